@@ -79,8 +79,8 @@ export function buildMixOffers(tables: ReadonlyMap<string, PriceTable>, init: Of
     for (const regionPrices of table.regions) {
       const { region, egressUsdPerGB } = regionPrices;
       if (!init.regions.includes(`${table.provider}:${region}`)) continue;
-      for (const machine of table.machines.filter((each) => each.region === region && !each.isShared && !each.isNamedOnly)) {
-        const { machineType, vcpus, networkGbitS = 0, onDemandUsdPerHour, spotUsdPerHour } = machine;
+      for (const typePrices of table.machines.filter((each) => each.region === region && !each.isShared && !each.isNamedOnly)) {
+        const { machineType, vcpus, networkGbitS = 0, onDemandUsdPerHour, spotUsdPerHour } = typePrices;
         const common = {
           cloud: table.provider,
           region,
@@ -89,8 +89,8 @@ export function buildMixOffers(tables: ReadonlyMap<string, PriceTable>, init: Of
           endpointsMax: Math.floor(Math.min(endpointsPerCore * vcpus, (networkGbitS * 1e9 * networkUtilizationMax) / egressBps)),
           usdPerEndpoint: (egressBytes(1, runS, egressBps) / GB_BYTES) * egressUsdPerGB,
         };
-        const besideUsd = hoursUsd(diskUsdPerHour(table, regionPrices), runS) + (hasAddress ? addressUsd(regionPrices, runS) : 0);
-        const usdOf = (usdPerHour: number): number => hoursUsd(usdPerHour, runS) + besideUsd;
+        const diskAndAddressUsd = hoursUsd(diskUsdPerHour(table, regionPrices), runS) + (hasAddress ? addressUsd(regionPrices, runS) : 0);
+        const usdOf = (usdPerHour: number): number => hoursUsd(usdPerHour, runS) + diskAndAddressUsd;
         offers.push({ ...common, market: 'on-demand', usdPerMachine: usdOf(onDemandUsdPerHour) });
         if (spotUsdPerHour !== undefined) offers.push({ ...common, market: 'spot', usdPerMachine: usdOf(spotUsdPerHour) });
       }
@@ -103,21 +103,25 @@ export function buildMixOffers(tables: ReadonlyMap<string, PriceTable>, init: Of
  * Fails with QUILT_MIX_NEED (an invalid number, or too many offers), QUILT_MIX_NONE (no offer, or no sufficient mix) or
  * QUILT_MIX_SOLVER.
  */
-export async function cheapestMix(offers: readonly MixOffer[], need: MixRequirements, solve: IntegerProgramSolver): Promise<Result<Mix>> {
-  const wrong = validateInput(offers, need);
-  if (wrong !== null) return fail(wrong);
-  const solved = offers.length === 0 ? ok(null) : await solve(programText(offers, need));
+export async function cheapestMix(
+  offers: readonly MixOffer[],
+  requirements: MixRequirements,
+  solve: IntegerProgramSolver,
+): Promise<Result<Mix>> {
+  const invalidInput = validateInput(offers, requirements);
+  if (invalidInput !== null) return fail(invalidInput);
+  const solved = offers.length === 0 ? ok(null) : await solve(programText(offers, requirements));
   if (!solved.ok) return solved;
-  if (solved.value === null) return fail(infeasibleProblem(offers, need));
+  if (solved.value === null) return fail(infeasibleProblem(offers, requirements));
   const values = solved.value;
-  const at = (name: string): number => Math.round(values.get(name) ?? 0);
-  const all = offers.map((offer, index) => ({ offer, machines: at(`m${index}`), endpoints: at(`e${index}`) }));
-  const broken = unmetRequirements(all, need);
-  if (broken.length > 0) {
-    const message = `the solver's solution violates these constraints: ${broken.join('; ')}`;
+  const valueOf = (name: string): number => Math.round(values.get(name) ?? 0);
+  const allParts = offers.map((offer, index) => ({ offer, machines: valueOf(`m${index}`), endpoints: valueOf(`e${index}`) }));
+  const violations = unmetRequirements(allParts, requirements);
+  if (violations.length > 0) {
+    const message = `the solver's solution violates these constraints: ${violations.join('; ')}`;
     return fail({ code: 'QUILT_MIX_SOLVER', message, hint: 'specify the instances with --on, and report this as a bug' });
   }
-  const parts = all.filter(({ machines }) => machines > 0);
+  const parts = allParts.filter(({ machines }) => machines > 0);
   return ok({ parts, totalUsd: mixCostUsd(parts) });
 }
 
@@ -125,40 +129,41 @@ export const mixCostUsd = (parts: readonly MixPart[]): number =>
   parts.reduce((sum, { offer, machines, endpoints }) => sum + machines * offer.usdPerMachine + endpoints * offer.usdPerEndpoint, 0);
 
 /** Describes each requirement that these parts do not meet. */
-export function unmetRequirements(parts: readonly MixPart[], need: MixRequirements): string[] {
-  const sum = (of: (part: MixPart) => number, within: readonly MixPart[] = parts): number =>
-    within.reduce((total, part) => total + of(part), 0);
+export function unmetRequirements(parts: readonly MixPart[], requirements: MixRequirements): string[] {
+  const sum = (getValue: (part: MixPart) => number, subset: readonly MixPart[] = parts): number =>
+    subset.reduce((total, part) => total + getValue(part), 0);
   const coresOf = ({ offer, machines }: MixPart): number => offer.cores * machines;
   const endpointsOf = ({ endpoints }: MixPart): number => endpoints;
-  const broken: string[] = [];
-  if (parts.some(({ machines, endpoints }) => machines < 0 || endpoints < 0)) broken.push('no negative counts');
-  if (sum(coresOf) < need.cores) broken.push(`${need.cores} cores`);
-  if (sum(endpointsOf) < need.endpoints) broken.push(`${need.endpoints} endpoints`);
-  if (sum(({ machines }) => machines) > need.machinesMax) broken.push(`at most ${need.machinesMax} instances`);
+  const violations: string[] = [];
+  if (parts.some(({ machines, endpoints }) => machines < 0 || endpoints < 0)) violations.push('no negative counts');
+  if (sum(coresOf) < requirements.cores) violations.push(`${requirements.cores} cores`);
+  if (sum(endpointsOf) < requirements.endpoints) violations.push(`${requirements.endpoints} endpoints`);
+  if (sum(({ machines }) => machines) > requirements.machinesMax) violations.push(`at most ${requirements.machinesMax} instances`);
   if (parts.some(({ offer, machines, endpoints }) => endpoints > offer.endpointsMax * machines))
-    broken.push('endpoint capacity per instance');
+    violations.push('endpoint capacity per instance');
   const spot = parts.filter(({ offer }) => offer.market === 'spot');
-  if (100 * sum(coresOf, spot) > need.spotPercentMax * sum(coresOf)) broken.push(`at most ${need.spotPercentMax} % spot`);
-  for (const { name, regions, cores, endpoints } of need.areas) {
-    const there = parts.filter(({ offer }) => regions.includes(regionKeyOf(offer)));
-    if (sum(coresOf, there) < cores) broken.push(`${cores} cores in ${name}`);
-    if (sum(endpointsOf, there) < endpoints) broken.push(`${endpoints} endpoints in ${name}`);
+  if (100 * sum(coresOf, spot) > requirements.spotPercentMax * sum(coresOf))
+    violations.push(`at most ${requirements.spotPercentMax} % spot`);
+  for (const { name, regions, cores, endpoints } of requirements.areas) {
+    const areaParts = parts.filter(({ offer }) => regions.includes(regionKeyOf(offer)));
+    if (sum(coresOf, areaParts) < cores) violations.push(`${cores} cores in ${name}`);
+    if (sum(endpointsOf, areaParts) < endpoints) violations.push(`${endpoints} endpoints in ${name}`);
   }
-  return broken;
+  return violations;
 }
 
 const regionKeyOf = ({ cloud, region }: MixOffer): string => `${cloud}:${region}`;
 
 /** Renders the program in CPLEX LP format. For offer i, `mi` is the instance count and `ei` the endpoint count. */
-function programText(offers: readonly MixOffer[], need: MixRequirements): string {
+function programText(offers: readonly MixOffer[], requirements: MixRequirements): string {
   const machines = (weight: (offer: MixOffer) => number): Term[] => offers.map((offer, index) => [weight(offer), `m${index}`]);
   const endpoints = (weight: (offer: MixOffer) => number): Term[] => offers.map((offer, index) => [weight(offer), `e${index}`]);
   const inArea = (area: MixArea, offer: MixOffer): number => (area.regions.includes(regionKeyOf(offer)) ? 1 : 0);
   const rows: ReadonlyArray<readonly [Term[], '>=' | '<=', number]> = [
-    [machines(({ cores }) => cores), '>=', need.cores],
-    [endpoints(() => 1), '>=', need.endpoints],
-    [machines(() => 1), '<=', need.machinesMax],
-    [machines(({ cores, market }) => cores * ((market === 'spot' ? 100 : 0) - need.spotPercentMax)), '<=', 0],
+    [machines(({ cores }) => cores), '>=', requirements.cores],
+    [endpoints(() => 1), '>=', requirements.endpoints],
+    [machines(() => 1), '<=', requirements.machinesMax],
+    [machines(({ cores, market }) => cores * ((market === 'spot' ? 100 : 0) - requirements.spotPercentMax)), '<=', 0],
     ...offers.map(
       (offer, index) =>
         [
@@ -170,7 +175,7 @@ function programText(offers: readonly MixOffer[], need: MixRequirements): string
           0,
         ] as const,
     ),
-    ...need.areas.flatMap((area) => [
+    ...requirements.areas.flatMap((area) => [
       [machines((offer) => inArea(area, offer) * offer.cores), '>=', area.cores] as const,
       [endpoints((offer) => inArea(area, offer)), '>=', area.endpoints] as const,
     ]),
@@ -197,29 +202,37 @@ type Term = readonly [weight: number, name: string];
 const sumText = (terms: readonly Term[]): string =>
   terms.map(([weight, name]) => `${weight < 0 ? '-' : '+'} ${Math.abs(weight)} ${name}`).join('\n  ');
 
-function validateInput(offers: readonly MixOffer[], need: MixRequirements): Problem | null {
-  const wrong = (message: string, hint: string): Problem => ({ code: 'QUILT_MIX_NEED', message, hint });
+function validateInput(offers: readonly MixOffer[], requirements: MixRequirements): Problem | null {
+  const invalidInput = (message: string, hint: string): Problem => ({ code: 'QUILT_MIX_NEED', message, hint });
   if (offers.length > OFFERS_MAX)
-    return wrong(`${offers.length} offers are too many to choose from`, `specify regions to reduce the offers to at most ${OFFERS_MAX}`);
-  const wholes = [need.cores, need.endpoints, need.machinesMax, ...need.areas.flatMap(({ cores, endpoints }) => [cores, endpoints])];
-  const strange = wholes.find((value) => !Number.isSafeInteger(value) || value < 0 || value > 1e9);
-  if (strange !== undefined)
-    return wrong(`invalid number of cores, endpoints or instances: ${strange}`, 'use an integer from 0 to one billion');
-  const { spotPercentMax } = need;
+    return invalidInput(
+      `${offers.length} offers are too many to choose from`,
+      `specify regions to reduce the offers to at most ${OFFERS_MAX}`,
+    );
+  const counts = [
+    requirements.cores,
+    requirements.endpoints,
+    requirements.machinesMax,
+    ...requirements.areas.flatMap(({ cores, endpoints }) => [cores, endpoints]),
+  ];
+  const invalidCount = counts.find((value) => !Number.isSafeInteger(value) || value < 0 || value > 1e9);
+  if (invalidCount !== undefined)
+    return invalidInput(`invalid number of cores, endpoints or instances: ${invalidCount}`, 'use an integer from 0 to one billion');
+  const { spotPercentMax } = requirements;
   if (!Number.isInteger(spotPercentMax) || spotPercentMax < 0 || spotPercentMax > 100)
-    return wrong(`invalid spot percentage: ${spotPercentMax} %`, 'use an integer from 0 to 100');
+    return invalidInput(`invalid spot percentage: ${spotPercentMax} %`, 'use an integer from 0 to 100');
   return null;
 }
 
 function infeasibleProblem(offers: readonly MixOffer[], { machinesMax, areas }: MixRequirements): Problem {
   const offered = new Set(offers.map(regionKeyOf));
-  const empty = areas.find(
+  const areaWithoutOffers = areas.find(
     ({ regions, cores, endpoints }) => cores + endpoints > 0 && !regions.some((regionPrices) => offered.has(regionPrices)),
   );
   const message =
-    empty === undefined
+    areaWithoutOffers === undefined
       ? `no mix of ${offers.length} offers meets the requirements with at most ${machinesMax} instances`
-      : `no instance type is available in ${empty.name} (${empty.regions.join(', ')})`;
+      : `no instance type is available in ${areaWithoutOffers.name} (${areaWithoutOffers.regions.join(', ')})`;
   return {
     code: 'QUILT_MIX_NONE',
     message,

@@ -73,7 +73,7 @@ const PROVIDER_DELETE_GRACE_S = 900;
 export const shellQuote = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
 
 /** Returns the seconds from boot until the kill timer fires. */
-const killAfter = ({ killAfterS, isDeletedByProvider = false }: BootInit): number =>
+const killDelayS = ({ killAfterS, isDeletedByProvider = false }: BootInit): number =>
   killAfterS + (isDeletedByProvider ? PROVIDER_DELETE_GRACE_S : 0);
 
 /** Returns shell commands that download bundle.tar.gz from peers. Without python3, or on any failure, they leave no file. */
@@ -138,7 +138,7 @@ const LEAVE_TO_PROVIDER = 'log "exit code $code: the launcher or the provider de
  * it can block when the console has no reader.
  */
 const WRITE_TO_CONSOLE = `[ ! -w /dev/console ] || printf '%s\\n' "$*" | timeout 5 sed 's/^/quilt-swarm: /' >/dev/console`;
-const LAST_LINES = 8;
+const LOG_TAIL_LINES = 8;
 
 /** Returns the script from after the kill timer until shutdown. Only cloud instances write to the console. */
 function bootSteps(init: BootInit, isCloudInstance: boolean): string {
@@ -152,7 +152,7 @@ exec >>"$folder/boot.log" 2>&1
 toConsole() { ${isCloudInstance ? WRITE_TO_CONSOLE : ':'}; }
 log() { line="$(date -u +%FT%TZ) $*"; echo "$line"; toConsole "$line"; }
 # Shuts the instance down however this script ends: success, failure or signal.
-leave() { code=$?; trap - EXIT; [ "$code" = 0 ] || toConsole "$(tail -n ${LAST_LINES} "$folder/boot.log")"; ${isDeletedByProvider ? LEAVE_TO_PROVIDER : POWER_OFF}; exit "$code"; }
+leave() { code=$?; trap - EXIT; [ "$code" = 0 ] || toConsole "$(tail -n ${LOG_TAIL_LINES} "$folder/boot.log")"; ${isDeletedByProvider ? LEAVE_TO_PROVIDER : POWER_OFF}; exit "$code"; }
 trap leave EXIT
 trap 'exit 143' TERM INT HUP
 wanted=${shellQuote(bundleSha256)}
@@ -172,7 +172,7 @@ exit "$?"
 
 /** Returns the same steps as a single script, for hosts without cloud-init (the local and ssh providers). */
 export const bootScript = (init: BootInit): string =>
-  `#!/bin/sh\n${killTimer(String(killAfter(init)), init.folder)}\n${bootSteps(init, false)}`;
+  `#!/bin/sh\n${killTimer(String(killDelayS(init)), init.folder)}\n${bootSteps(init, false)}`;
 
 /**
  * Renders `#cloud-config` user data. The kill timer is in `bootcmd`, which cloud-init runs first, long before the boot
@@ -180,14 +180,14 @@ export const bootScript = (init: BootInit): string =>
  * provider's limit, or QUILT_BOOT if a value is invalid.
  */
 export function renderUserData(init: BootInit, userDataBytesMax: number): Result<string> {
-  const wrong = validateBootInit(init);
-  if (wrong !== null) return fail({ code: 'QUILT_BOOT', message: wrong });
+  const problem = validateBootInit(init);
+  if (problem !== null) return fail({ code: 'QUILT_BOOT', message: problem });
   const { folder, isDeletedByProvider = false } = init;
   const scriptPath = `${folder}/boot.sh`;
   const script = { path: scriptPath, owner: 'root:root', permissions: '0700', content: `#!/bin/sh\n${bootSteps(init, true)}` };
   const unit = { path: `/etc/systemd/system/${REBOOT_UNIT}`, content: rebootUnit(folder) };
   const config = {
-    bootcmd: [['sh', '-c', bootCommand(killAfter(init), folder)]],
+    bootcmd: [['sh', '-c', bootCommand(killDelayS(init), folder)]],
     write_files: isDeletedByProvider ? [script] : [script, unit],
     runcmd: [...(isDeletedByProvider ? [] : [['systemctl', '--quiet', 'enable', REBOOT_UNIT]]), ['sh', scriptPath]],
   };
@@ -203,12 +203,12 @@ function validateBootInit(init: BootInit): string | null {
   const { bundleUrls = [], spread, announce }: Partial<DownloadBoot> = init;
   if (!Number.isSafeInteger(killAfterS) || killAfterS < 1) return `invalid kill timer: ${killAfterS} s`;
   const hashes = [bundleSha256, ...(spread === undefined ? [] : [spread.scriptSha256, spread.blocksSha256])];
-  const noHash = hashes.find((hash) => !/^[0-9a-f]{64}$/.test(hash));
-  if (noHash !== undefined) return `'${noHash}' is not a SHA-256 hash`;
+  const invalidHash = hashes.find((hash) => !/^[0-9a-f]{64}$/.test(hash));
+  if (invalidHash !== undefined) return `'${invalidHash}' is not a SHA-256 hash`;
   if (bundleUrls.length === 0 && !('committee' in init)) return 'no bundle URL was given';
-  const strange = [...bundleUrls, ...(spread === undefined ? [] : [spread.url]), ...(announce === undefined ? [] : [announce.url])].find(
+  const invalidUrl = [...bundleUrls, ...(spread === undefined ? [] : [spread.url]), ...(announce === undefined ? [] : [announce.url])].find(
     (url) => !/^https?:\/\/\S+$/.test(url),
   );
-  if (strange !== undefined) return `'${strange}' is not an http(s) URL`;
+  if (invalidUrl !== undefined) return `'${invalidUrl}' is not an http(s) URL`;
   return folder.startsWith('/') ? null : `'${folder}' is not an absolute path`;
 }

@@ -22,7 +22,7 @@ export async function cloudFiles(): Promise<Readonly<Record<string, string>>> {
 export function cloudFilesOf(modules: readonly ScannedModule[]): Readonly<Record<string, string>> {
   const files: Record<string, string> = {};
   for (const scanned of modules) {
-    for (const { name } of cloudTypesIn(scanned)) {
+    for (const { name } of exportedCloudTypes(scanned)) {
       if (files[name] !== undefined) throw new Error(`bootstrap/clouds/${scanned.file}: cloud '${name}' is already in ${files[name]}`);
       files[name] = scanned.file;
     }
@@ -30,7 +30,7 @@ export function cloudFilesOf(modules: readonly ScannedModule[]): Readonly<Record
   return files;
 }
 
-function cloudTypesIn({ file, module }: ScannedModule): readonly CloudType[] {
+function exportedCloudTypes({ file, module }: ScannedModule): readonly CloudType[] {
   const { cloudType, cloudTypes } = module as { cloudType?: CloudType; cloudTypes?: readonly CloudType[] };
   const types = cloudTypes ?? (cloudType === undefined ? [] : [cloudType]);
   if (!types.some(({ name }) => name === nameOfFile(file)))
@@ -46,7 +46,7 @@ export async function loadCloudType(name: string): Promise<Result<CloudType>> {
     const hint = suggestion(name, Object.keys(await cloudFiles()).sort());
     return fail({ code: 'QUILT_CLOUD_UNKNOWN', message: `'${name}' is not a known cloud provider`, hint });
   }
-  const type = cloudTypesIn({ file, module: await load('clouds', file) }).find((each) => each.name === name);
+  const type = exportedCloudTypes({ file, module: await load('clouds', file) }).find((each) => each.name === name);
   if (type === undefined) throw new Error(`bootstrap/clouds/${file} no longer exports the cloud '${name}'`);
   return ok(type);
 }

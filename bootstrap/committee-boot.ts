@@ -21,7 +21,7 @@ export interface CommitteeBoot {
 const { key, program, start, announce } = COMMITTEE_FILES;
 
 /** Reads a body only with a valid HMAC over its name, size and hash, and discards a body whose hash differs. */
-const RECEIVER = `import hashlib, hmac, http.server, os, socketserver, sys, threading
+const RECEIVER_SCRIPT = `import hashlib, hmac, http.server, os, socketserver, sys, threading
 NAMES = ('${program}', '${start}')
 KEY = bytes.fromhex(open('${key}').read())
 lock = threading.Lock()
@@ -51,7 +51,7 @@ socketserver.ThreadingTCPServer((sys.argv[1], int(sys.argv[2])), Receiver).serve
 /** Returns shell commands that store the program and the start message in the folder, or exit. The caller verifies the program's hash. */
 export const receiveSteps = ({ uploadKey, host, port, waitS }: CommitteeBoot): string => `printf %s ${shellJoin(uploadKey)} >${key}
 cat >receive.py <<'END'
-${RECEIVER}END
+${RECEIVER_SCRIPT}END
 log 'waiting for the launcher on port ${port}'
 timeout --foreground -k 5 ${waitS} python3 -I -B receive.py ${shellJoin(host)} ${port} &
 receiver=$!

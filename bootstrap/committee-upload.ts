@@ -67,14 +67,14 @@ function put(
   const headers = { 'content-length': sizeBytes, 'x-sha256': sha256, 'x-hmac': mac };
   return new Promise((resolve) => {
     // Bypass the global agent, so that the proxy for provider APIs is not used.
-    const sent = request({ host, port, method: 'PUT', path: `/${name}`, headers, agent: false, timeout: IDLE_MS_MAX, signal });
-    sent.on('response', ({ statusCode }) => {
+    const httpRequest = request({ host, port, method: 'PUT', path: `/${name}`, headers, agent: false, timeout: IDLE_MS_MAX, signal });
+    httpRequest.on('response', ({ statusCode }) => {
       resolve(statusCode === 204 ? null : `HTTP status ${statusCode}`);
-      sent.destroy();
+      httpRequest.destroy();
     });
-    sent.on('timeout', () => sent.destroy(new Error('the connection timed out')));
-    sent.on('error', (error) => resolve(error.message));
-    pipeline(body, sent, (error) => error && resolve(error.message));
+    httpRequest.on('timeout', () => httpRequest.destroy(new Error('the connection timed out')));
+    httpRequest.on('error', (error) => resolve(error.message));
+    pipeline(body, httpRequest, (error) => error && resolve(error.message));
   });
 }
 

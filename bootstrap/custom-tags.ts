@@ -12,14 +12,14 @@ export interface TagRules {
 /** Returns name-value pairs, or null if the text is invalid or uses one of quilt-swarm's tag keys. */
 export function parseCustomTags(
   text: string,
-  { name: nameForm, value: valueForm, countMax }: TagRules,
+  { name: namePattern, value: valuePattern, countMax }: TagRules,
 ): readonly (readonly [string, string])[] | null {
   const pairs = text
     .split(',')
-    .map((word) => word.trim())
-    .filter((word) => word !== '');
-  const tags = pairs.map((word) => [word.split('=', 1)[0]?.trim() ?? '', word.replace(/^[^=]*=?/, '').trim()] as const);
-  const isValid = tags.every(([name, value], index) => pairs[index]?.includes('=') && nameForm.test(name) && valueForm.test(value));
+    .map((pair) => pair.trim())
+    .filter((pair) => pair !== '');
+  const tags = pairs.map((pair) => [pair.split('=', 1)[0]?.trim() ?? '', pair.replace(/^[^=]*=?/, '').trim()] as const);
+  const isValid = tags.every(([name, value], index) => pairs[index]?.includes('=') && namePattern.test(name) && valuePattern.test(value));
   const names = new Set(tags.map(([name]) => name));
   const usesReservedKey = Object.values(TAG_KEYS).some((tagKey) => names.has(tagKey));
   return isValid && !usesReservedKey && names.size === tags.length && tags.length <= countMax ? tags : null;

@@ -10,16 +10,16 @@ type Clouds = Pick<FleetComponents, 'clouds'>;
 /** Adds the billed account to each region. A failed lookup is reported and does not block the launch. */
 export function withAccounts(
   components: Clouds & Pick<FleetComponents, 'onProgress'>,
-  locations: readonly FleetRegion[],
+  regions: readonly FleetRegion[],
 ): Promise<FleetRegion[]> {
   return Promise.all(
-    locations.map(async (location) => {
-      const result = await cloudOf(components, location.cloud).account?.(location.region);
-      if (result?.ok) return { ...location, account: result.value };
-      const why = result?.problems.map(({ message }) => message).join('; ');
-      if (why !== undefined)
-        components.onProgress?.(`${location.cloud} ${location.region}: the launch is recorded without its account: ${why}`);
-      return location;
+    regions.map(async (fleetRegion) => {
+      const result = await cloudOf(components, fleetRegion.cloud).account?.(fleetRegion.region);
+      if (result?.ok) return { ...fleetRegion, account: result.value };
+      const reason = result?.problems.map(({ message }) => message).join('; ');
+      if (reason !== undefined)
+        components.onProgress?.(`${fleetRegion.cloud} ${fleetRegion.region}: the launch is recorded without its account: ${reason}`);
+      return fleetRegion;
     }),
   );
 }
@@ -29,11 +29,11 @@ export async function checkAccountMatches(components: Clouds, { cloud, region, a
   if (account === undefined) return null;
   const result = await cloudOf(components, cloud).account?.(region);
   if (result === undefined || (result.ok && result.value === account)) return null;
-  const now = result.ok ? `these credentials belong to ${result.value}` : `the account of these credentials is unknown`;
-  const why = result.ok ? '' : `: ${result.problems.map(({ message }) => message).join('; ')}`;
+  const currentAccount = result.ok ? `these credentials belong to ${result.value}` : `the account of these credentials is unknown`;
+  const reason = result.ok ? '' : `: ${result.problems.map(({ message }) => message).join('; ')}`;
   return {
     code: 'QUILT_REAP_ACCOUNT',
-    message: `${cloud} ${region}: the run was launched in account ${account}, but ${now}${why}`,
+    message: `${cloud} ${region}: the run was launched in account ${account}, but ${currentAccount}${reason}`,
     hint: `use the credentials of ${account}; only they can find its instances`,
   };
 }

@@ -31,9 +31,9 @@ const FATAL_ERROR_MS = 20_000;
 
 /** Terminates all instances of the run, and deletes its record if nothing is left. Returns the problems with whatever remains. */
 export async function terminateFleet(components: FleetComponents, record: FleetRecord): Promise<readonly Problem[]> {
-  const left = (await Promise.all(record.places.map((fleetRegion) => terminateInRegion(components, fleetRegion, record)))).flat();
-  if (left.length === 0) components.journal.remove(record.runId);
-  return left;
+  const problems = (await Promise.all(record.places.map((fleetRegion) => terminateInRegion(components, fleetRegion, record)))).flat();
+  if (problems.length === 0) components.journal.remove(record.runId);
+  return problems;
 }
 
 /**
@@ -46,11 +46,11 @@ export async function awaitSelfTermination(
   { runId, places }: FleetRecord,
   pollsMax: number,
 ): Promise<boolean> {
-  const beganMs = components.wallNowMs();
+  const startedMs = components.wallNowMs();
   for (let poll = 0; poll < pollsMax; poll++) {
     if (poll > 0) await components.sleep(POLL_MS);
     // An unresponsive provider can use up the time of all polls in the first one.
-    if (components.wallNowMs() - beganMs >= pollsMax * POLL_MS) return false;
+    if (components.wallNowMs() - startedMs >= pollsMax * POLL_MS) return false;
     const listed = await Promise.all(places.map(({ cloud, region }) => cloudOf(components, cloud).list({ region, runId })));
     if (listed.every((result) => result.ok && !result.value.some(isAlive))) return true;
   }
@@ -58,7 +58,7 @@ export async function awaitSelfTermination(
 }
 
 /** Returns the time from which the providers' lists include everything that was launched. */
-function listedWallMs({ launched, expiresWallMs }: FleetRecord, nowMs: number): number {
+function allListedWallMs({ launched, expiresWallMs }: FleetRecord, nowMs: number): number {
   if (launched !== undefined) return Math.min(launched.wallMs, nowMs) + LIST_DELAY_MS_MAX;
   return expiresWallMs <= nowMs ? nowMs : nowMs + LIST_DELAY_MS_MAX;
 }
@@ -71,30 +71,30 @@ async function terminateInRegion(
   const { sleep, wallNowMs, onProgress } = components;
   const { runId, launched } = record;
   const provider = cloudOf(components, cloud);
-  const beganMs = wallNowMs();
-  const allListedMs = provider.hasConsistentList === true ? beganMs : listedWallMs(record, beganMs);
-  const isWhole = launched !== undefined && launched.isUnclear !== true;
-  const known = (launched?.machines ?? []).filter((machine) => machine.cloud === cloud && machine.region === region);
+  const startedMs = wallNowMs();
+  const allListedMs = provider.hasConsistentList === true ? startedMs : allListedWallMs(record, startedMs);
+  const areIdsComplete = launched !== undefined && launched.isUnclear !== true;
+  const recordedInstances = (launched?.machines ?? []).filter((instance) => instance.cloud === cloud && instance.region === region);
   const emptyPollsMin = provider.hasConsistentList === true ? 1 : EMPTY_POLLS;
   let problems: readonly Problem[] = [];
   let emptyPolls = 0;
-  let reportedMs = beganMs;
+  let reportedMs = startedMs;
   let fatalSinceMs: number | null = null;
   for (let poll = 0; poll < POLLS_MAX; poll++) {
     if (poll > 0) await sleep(poll < FAST_POLLS ? POLL_MS : SLOW_POLL_MS);
     const nowMs = wallNowMs();
-    if (nowMs - beganMs >= TEARDOWN_MS_MAX) break;
-    const lateIds = nowMs < allListedMs ? known.map(({ id }) => id) : [];
-    const untilMs = Math.min(nowMs + PROGRESS_INTERVAL_MS, beganMs + TEARDOWN_MS_MAX);
-    const seen = await listAndTerminate(provider, { region, runId }, lateIds, untilMs);
-    problems = seen.problems;
-    emptyPolls = seen.alive === 0 && problems.length === 0 ? emptyPolls + 1 : 0;
-    if (emptyPolls >= emptyPollsMin && (isWhole || nowMs >= allListedMs)) return [];
+    if (nowMs - startedMs >= TEARDOWN_MS_MAX) break;
+    const lateIds = nowMs < allListedMs ? recordedInstances.map(({ id }) => id) : [];
+    const untilMs = Math.min(nowMs + PROGRESS_INTERVAL_MS, startedMs + TEARDOWN_MS_MAX);
+    const pollResult = await listAndTerminate(provider, { region, runId }, lateIds, untilMs);
+    problems = pollResult.problems;
+    emptyPolls = pollResult.alive === 0 && problems.length === 0 ? emptyPolls + 1 : 0;
+    if (emptyPolls >= emptyPollsMin && (areIdsComplete || nowMs >= allListedMs)) return [];
     fatalSinceMs = isFatal(problems) ? (fatalSinceMs ?? nowMs) : null;
     if (fatalSinceMs !== null && wallNowMs() - fatalSinceMs >= FATAL_ERROR_MS) break;
     if (wallNowMs() - reportedMs < PROGRESS_INTERVAL_MS) continue;
     reportedMs = wallNowMs();
-    onProgress?.(`${cloud} ${region}: still terminating run ${runId}: ${reasonOf(seen, allListedMs - reportedMs)}`);
+    onProgress?.(`${cloud} ${region}: still terminating run ${runId}: ${reasonOf(pollResult, allListedMs - reportedMs)}`);
   }
   const message = `${cloud} ${region}: instances, disks or addresses of run ${runId} may remain`;
   return [
@@ -117,9 +117,9 @@ async function listAndTerminate(
 ): Promise<PollResult> {
   const listed = await provider.list(filter);
   if (!listed.ok) return { alive: 0, problems: listed.problems };
-  const shown = new Set(listed.value.map(({ id }) => id));
+  const listedIds = new Set(listed.value.map(({ id }) => id));
   const alive = listed.value.filter(isAlive).map(({ id }) => id);
-  const { errors } = await provider.terminate(filter, [...alive, ...lateIds.filter((id) => !shown.has(id))], untilWallMs);
+  const { errors } = await provider.terminate(filter, [...alive, ...lateIds.filter((id) => !listedIds.has(id))], untilWallMs);
   return { alive: alive.length, problems: errors };
 }
 

@@ -51,24 +51,29 @@ export async function launchFleet(
   signal: AbortSignal,
   { earlier, unsuitableReason, hint, mayProceed }: FleetOptions = {},
 ): Promise<Result<Fleet>> {
-  const endEarlier = async (): Promise<readonly Problem[]> => (earlier === undefined ? [] : terminateFleet(components, earlier));
+  const terminateEarlier = async (): Promise<readonly Problem[]> => (earlier === undefined ? [] : terminateFleet(components, earlier));
   const rethrow = async (error: unknown): Promise<never> => {
-    await endEarlier();
+    await terminateEarlier();
     throw error;
   };
-  const plain = fleetRecordOf(parts);
-  const wrong = await validateParts((name) => cloudOf(components, name), parts).catch(rethrow);
-  const taken = earlier === undefined ? await checkRunIdUnused(components, plain) : [];
-  const clocks = plain.places.flatMap((fleetRegion) => checkClockSkew(fleetRegion, cloudOf(components, fleetRegion.cloud)) ?? []);
-  if (wrong.length + taken.length + clocks.length > 0) return fail(...wrong, ...taken, ...clocks, ...(await endEarlier()));
-  const known = earlier?.places ?? [];
-  const added = plain.places.filter(({ cloud, region }) => !known.some((each) => each.cloud === cloud && each.region === region));
-  const places = [...known, ...(await withAccounts(components, added).catch(rethrow))];
-  const expiresWallMs = Math.max(plain.expiresWallMs, earlier?.expiresWallMs ?? 0);
-  const record = { ...plain, expiresWallMs, places };
+  const baseRecord = fleetRecordOf(parts);
+  const validationErrors = await validateParts((name) => cloudOf(components, name), parts).catch(rethrow);
+  const runIdProblems = earlier === undefined ? await checkRunIdUnused(components, baseRecord) : [];
+  const clockProblems = baseRecord.places.flatMap(
+    (fleetRegion) => checkClockSkew(fleetRegion, cloudOf(components, fleetRegion.cloud)) ?? [],
+  );
+  if (validationErrors.length + runIdProblems.length + clockProblems.length > 0)
+    return fail(...validationErrors, ...runIdProblems, ...clockProblems, ...(await terminateEarlier()));
+  const earlierRegions = earlier?.places ?? [];
+  const newRegions = baseRecord.places.filter(
+    ({ cloud, region }) => !earlierRegions.some((each) => each.cloud === cloud && each.region === region),
+  );
+  const places = [...earlierRegions, ...(await withAccounts(components, newRegions).catch(rethrow))];
+  const expiresWallMs = Math.max(baseRecord.expiresWallMs, earlier?.expiresWallMs ?? 0);
+  const record = { ...baseRecord, expiresWallMs, places };
   if (signal.aborted) {
-    const left = await endEarlier();
-    return fail(interrupted(record.runId, left.length === 0), ...left);
+    const teardownProblems = await terminateEarlier();
+    return fail(interruptedProblem(record.runId, teardownProblems.length === 0), ...teardownProblems);
   }
   try {
     components.journal.write(record);
@@ -89,12 +94,16 @@ export async function launchFleet(
   const { record: launched, instances, errors } = await submitted.answered;
   const shortfall = instances.length < instancesMin ? `needs ${instancesMin}` : (unsuitableReason?.(instances) ?? null);
   if (!signal.aborted && shortfall === null) return ok({ record: launched, instances, errors });
-  const left = await terminateFleet(components, launched);
-  const isEnded = left.length === 0;
-  const why = signal.aborted
-    ? interrupted(record.runId, isEnded)
-    : tooFew(`run ${record.runId} got ${instances.length} instances but ${shortfall}; ${rollbackStatus(isEnded)}`, errors, hint);
-  return fail(why, ...errors, ...left);
+  const teardownProblems = await terminateFleet(components, launched);
+  const isRolledBack = teardownProblems.length === 0;
+  const problem = signal.aborted
+    ? interruptedProblem(record.runId, isRolledBack)
+    : tooFewInstancesProblem(
+        `run ${record.runId} got ${instances.length} instances but ${shortfall}; ${rollbackStatus(isRolledBack)}`,
+        errors,
+        hint,
+      );
+  return fail(problem, ...errors, ...teardownProblems);
 }
 
 interface SubmitOptions {
@@ -105,34 +114,34 @@ interface SubmitOptions {
 
 /** `open` and `instances` change as the providers respond. */
 function submitRequests(components: FleetComponents, parts: readonly FleetPart[], { record, earlier, signal }: SubmitOptions) {
-  const cancelled = new AbortController();
-  const stopped = AbortSignal.any([signal, cancelled.signal]);
+  const cancellation = new AbortController();
+  const stopSignal = AbortSignal.any([signal, cancellation.signal]);
   const open = new Set(parts);
   const instances: Instance[] = [];
   const fleetRegion = async (part: FleetPart): Promise<LaunchOutcome> => {
-    const outcome = await launchPart(components, part, stopped);
+    const outcome = await launchPart(components, part, stopSignal);
     open.delete(part);
     instances.push(...outcome.instances);
     return outcome;
   };
   const answered = Promise.all(parts.map(fleetRegion)).then((outcomes): Fleet => {
-    const launched = { ...record, launched: launchedOf(parts, outcomes, components.wallNowMs(), earlier?.launched) };
+    const launched = { ...record, launched: toRecordedLaunch(parts, outcomes, components.wallNowMs(), earlier?.launched) };
     updateFleetRecord(components, launched);
     return { record: launched, instances: outcomes.flatMap((each) => each.instances), errors: outcomes.flatMap((each) => each.errors) };
   });
-  return { open, instances, answered, cancel: () => cancelled.abort() };
+  return { open, instances, answered, cancel: () => cancellation.abort() };
 }
 
 /** Validates all requests concurrently. Each provider also gets its earlier requests, because they share its quotas. */
-export async function validateParts(cloudNamed: (name: string) => Cloud, parts: readonly FleetPart[]): Promise<CloudError[]> {
+export async function validateParts(getCloud: (name: string) => Cloud, parts: readonly FleetPart[]): Promise<CloudError[]> {
   const errors = parts.map(({ cloud, request }, index) => {
     const earlier = parts.slice(0, index).flatMap((part) => (part.cloud === cloud ? [part.request] : []));
-    return cloudNamed(cloud).validate(request, earlier);
+    return getCloud(cloud).validate(request, earlier);
   });
   return (await Promise.all(errors)).flat();
 }
 
-function launchedOf(
+function toRecordedLaunch(
   parts: readonly FleetPart[],
   outcomes: readonly LaunchOutcome[],
   wallMs: number,
@@ -171,7 +180,7 @@ async function launchPart(components: FleetComponents, { cloud, request }: Fleet
 
 /** A second launch with the same run ID would share the first one's tags, so terminating one would terminate both. */
 async function checkRunIdUnused(components: FleetComponents, { runId, places }: FleetRecord): Promise<Problem[]> {
-  const looked = await Promise.all(
+  const regionProblems = await Promise.all(
     places.map(async ({ cloud, region }) => {
       const listed = await cloudOf(components, cloud).list({ region, runId });
       if (!listed.ok) return listed.problems;
@@ -181,17 +190,17 @@ async function checkRunIdUnused(components: FleetComponents, { runId, places }: 
       return [{ code: 'QUILT_RUN_LAUNCHED' as const, message, hint: `terminate them with quilt-swarm reap ${runId}` }];
     }),
   );
-  return looked.flat();
+  return regionProblems.flat();
 }
 
-const rollbackStatus = (isEnded: boolean): string =>
-  isEnded ? 'all launched instances were terminated' : 'some launched instances may not have been terminated';
-const interrupted = (runId: string, isEnded: boolean): Problem => ({
+const rollbackStatus = (isRolledBack: boolean): string =>
+  isRolledBack ? 'all launched instances were terminated' : 'some launched instances may not have been terminated';
+const interruptedProblem = (runId: string, isRolledBack: boolean): Problem => ({
   code: 'QUILT_LAUNCH_INTERRUPTED',
-  message: `the launch of run ${runId} was interrupted; ${rollbackStatus(isEnded)}`,
+  message: `the launch of run ${runId} was interrupted; ${rollbackStatus(isRolledBack)}`,
 });
 /** Suggests other zones and types only for capacity and quota errors. Other errors carry their own hints. */
-function tooFew(message: string, errors: readonly CloudError[], hint?: string): Problem {
+function tooFewInstancesProblem(message: string, errors: readonly CloudError[], hint?: string): Problem {
   const isCapacityOrQuota = errors.every(({ cause }) => cause === 'capacity' || cause === 'quota');
   const hints = [
     ...(isCapacityOrQuota ? ['add zones or instance types to --on, or launch fewer instances'] : []),

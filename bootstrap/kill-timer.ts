@@ -22,7 +22,7 @@ const REMAINING_S_MIN = 180;
 const PANIC_S = 10;
 
 /** /run is empty after each boot. */
-const FIRST_BOOT = '/run/quilt-first-boot';
+const FIRST_BOOT_MARKER = '/run/quilt-first-boot';
 export const REBOOT_UNIT = 'quilt-again.service';
 
 /**
@@ -37,12 +37,12 @@ const NO_DEFAULT_DEPENDENCIES = '--timer-property=DefaultDependencies=no --prope
  */
 export function killTimer(seconds: string, folder: string): string {
   // No semicolon, because systemd-run would pass it on with a backslash.
-  const end = `timeout ${SELF_DELETE_S_MAX} ${shellJoin(`${folder}/${SELF_DELETE_FILE}`)} || :`;
+  const selfDelete = `timeout ${SELF_DELETE_S_MAX} ${shellJoin(`${folder}/${SELF_DELETE_FILE}`)} || :`;
   const timer = `--unit=quilt-kill-timer --on-active=${seconds} --timer-property=AccuracySec=1s ${NO_DEFAULT_DEPENDENCIES}`;
   return [
-    `if systemd-run --quiet ${timer} sh -c ${shellJoin(`${end} && systemctl poweroff --force`)}; then :`,
+    `if systemd-run --quiet ${timer} sh -c ${shellJoin(`${selfDelete} && systemctl poweroff --force`)}; then :`,
     `elif shutdown -P +$(((${seconds} + 59) / 60)) 'quilt-swarm: the run is over'; then :`,
-    `else (sleep ${seconds}; ${end}; poweroff -f) </dev/null >/dev/null 2>&1 & fi`,
+    `else (sleep ${seconds}; ${selfDelete}; poweroff -f) </dev/null >/dev/null 2>&1 & fi`,
   ].join('\n');
 }
 
@@ -63,7 +63,7 @@ esac
 [ "$isFirst" = yes ] || [ "$left" -ge ${REMAINING_S_MIN} ] || left=${REMAINING_S_MIN}
 ${killTimer('$left', folder)}
 sysctl -q kernel.panic=${PANIC_S}
-[ "$isFirst" = no ] || { touch ${FIRST_BOOT}; mkdir -p ${shellJoin(folder)}; echo "$INSTANCE_ID $((now + left))" >${deadline}; sync; }`;
+[ "$isFirst" = no ] || { touch ${FIRST_BOOT_MARKER}; mkdir -p ${shellJoin(folder)}; echo "$INSTANCE_ID $((now + left))" >${deadline}; sync; }`;
 }
 
 /**
@@ -72,7 +72,7 @@ sysctl -q kernel.panic=${PANIC_S}
  */
 export const rebootUnit = (folder: string): string => `[Unit]
 Description=quilt-swarm: this machine has booted again and its node is gone, it ends
-ConditionPathExists=!${FIRST_BOOT}
+ConditionPathExists=!${FIRST_BOOT_MARKER}
 Wants=network-online.target
 After=network-online.target
 [Service]

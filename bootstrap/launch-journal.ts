@@ -49,7 +49,7 @@ export function createLaunchJournal(folder: string): LaunchJournal {
       rmSync(pathOf(runId), { force: true });
     },
     read() {
-      const names = namesIn(folder);
+      const names = listRecordFiles(folder);
       if (!names.ok) return { records: [], problems: names.problems };
       const results = names.value.map((name) => readRecord(join(folder, name)));
       return {
@@ -70,7 +70,7 @@ function syncFolder(folder: string): void {
   }
 }
 
-function namesIn(folder: string): Result<readonly string[]> {
+function listRecordFiles(folder: string): Result<readonly string[]> {
   try {
     const names = readdirSync(folder).filter((name) => name.endsWith(SUFFIX));
     return ok(names.sort());
@@ -88,10 +88,10 @@ function namesIn(folder: string): Result<readonly string[]> {
 function readRecord(path: string): Result<LaunchRecord> {
   try {
     const record: unknown = JSON.parse(readFileSync(path, 'utf8'));
-    if (isRecord(record)) return ok(dropUnknownFields(record));
-    return fail(unreadable(path, 'it is not a launch record'));
+    if (isLaunchRecord(record)) return ok(dropUnknownFields(record));
+    return fail(unreadableRecordProblem(path, 'it is not a launch record'));
   } catch (error) {
-    return fail(unreadable(path, (error as Error).message));
+    return fail(unreadableRecordProblem(path, (error as Error).message));
   }
 }
 
@@ -100,7 +100,7 @@ function dropUnknownFields({ launcher, whereabouts, account, launched, places, .
   return {
     ...record,
     places: places.map(normalizeRegion),
-    ...(isLaunched(launched) ? { launched } : {}),
+    ...(isRecordedLaunch(launched) ? { launched } : {}),
     ...(isLauncher(launcher) ? { launcher } : {}),
     ...(isStringMap(whereabouts) ? { whereabouts } : {}),
     ...(isStringMap(account) ? { account } : {}),
@@ -113,7 +113,7 @@ const normalizeRegion = ({ cloud, region, account }: FleetRegion): FleetRegion =
   ...(typeof account === 'string' ? { account } : {}),
 });
 
-function isLaunched(value: unknown): value is RecordedLaunch {
+function isRecordedLaunch(value: unknown): value is RecordedLaunch {
   const { wallMs, machines } = (value ?? {}) as Record<string, unknown>;
   return (
     typeof wallMs === 'number' && Array.isArray(machines) && machines.every((each) => isFleetRegion(each) && typeof each.id === 'string')
@@ -123,7 +123,7 @@ function isLaunched(value: unknown): value is RecordedLaunch {
 const isStringMap = (value: unknown): value is Readonly<Record<string, string>> =>
   typeof value === 'object' && value !== null && Object.values(value).every((text) => typeof text === 'string');
 
-function isRecord(value: unknown): value is LaunchRecord {
+function isLaunchRecord(value: unknown): value is LaunchRecord {
   if (typeof value !== 'object' || value === null) return false;
   const { runId, expiresWallMs, places } = value as Record<string, unknown>;
   return (
@@ -140,7 +140,7 @@ const isFleetRegion = (value: unknown): boolean => {
   return typeof cloud === 'string' && typeof region === 'string';
 };
 
-const unreadable = (path: string, reason: string): Problem => ({
+const unreadableRecordProblem = (path: string, reason: string): Problem => ({
   code: 'QUILT_LAUNCH_RECORD',
   message: `cannot read the launch record ${path}: ${reason}`,
   hint: 'check for instances of that run with quilt-swarm reap RUN --on CLOUD:REGION, then delete the file',

@@ -37,21 +37,22 @@ export function combineJournals(folders: readonly string[], warn: (problem: Prob
     folders,
     read,
     write(record) {
-      const errors = journals.flatMap(({ folder, write }) => errorsOf(folder, () => write(record)));
+      const errors = journals.flatMap(({ folder, write }) => captureErrors(folder, () => write(record)));
       if (errors.length === journals.length) throw new NotRecorded(notRecordedProblem(errors));
-      for (const { folder, error } of errors) warn(notWritten(folder, record.runId, error));
+      for (const { folder, error } of errors) warn(notWrittenProblem(folder, record.runId, error));
     },
     remove(runId) {
       // The run may have been launched from another folder, whose journal also has the record.
       const launchedIn = read().records.find((record) => record.runId === runId)?.launcher?.folder;
-      const elsewhere = launchedIn === undefined ? [] : [join(launchedIn, LAUNCHES_FOLDER)];
-      for (const folder of new Set([...folders, ...elsewhere]))
-        for (const { error } of errorsOf(folder, () => createLaunchJournal(folder).remove(runId))) warn(notRemoved(folder, runId, error));
+      const launcherFolders = launchedIn === undefined ? [] : [join(launchedIn, LAUNCHES_FOLDER)];
+      for (const folder of new Set([...folders, ...launcherFolders]))
+        for (const { error } of captureErrors(folder, () => createLaunchJournal(folder).remove(runId)))
+          warn(notRemovedProblem(folder, runId, error));
     },
   };
 }
 
-function errorsOf(folder: string, work: () => void): { folder: string; error: Error }[] {
+function captureErrors(folder: string, work: () => void): { folder: string; error: Error }[] {
   try {
     work();
     return [];
@@ -65,12 +66,12 @@ const notRecordedProblem = (errors: readonly { readonly folder: string; readonly
   message: `nothing was launched, because the launch record could not be written to any folder: ${errors.map(({ error }) => error.message).join('; ')}`,
   hint: 'set XDG_STATE_HOME to a writable, persistent folder, so that quilt-swarm reap can find the launch',
 });
-const notWritten = (folder: string, runId: string, { message }: Error): Problem => ({
+const notWrittenProblem = (folder: string, runId: string, { message }: Error): Problem => ({
   code: 'QUILT_LAUNCH_RECORD',
   message: `the launch of run ${runId} is not recorded in ${folder}: ${message}`,
   hint: 'quilt-swarm reap can find it only from this folder',
 });
-const notRemoved = (folder: string, runId: string, { message }: Error): Problem => ({
+const notRemovedProblem = (folder: string, runId: string, { message }: Error): Problem => ({
   code: 'QUILT_LAUNCH_RECORD',
   message: `run ${runId} has ended, but its record in ${folder} could not be removed: ${message}`,
 });

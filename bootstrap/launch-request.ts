@@ -30,8 +30,8 @@ export type InstanceRequest = LaunchRequest & {
 /** The most members that a swarm's ticket allows. A larger count is probably a typo. */
 export const INSTANCES_MAX = 4096;
 
-const FORM = /^([a-z][a-z0-9-]*):([^:=@]+):([^:=@]+)=(\d+)(?:@([a-z-]+\+?))?$/;
-const WORD = /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/;
+const REQUEST_PATTERN = /^([a-z][a-z0-9-]*):([^:=@]+):([^:=@]+)=(\d+)(?:@([a-z-]+\+?))?$/;
+const NAME_PATTERN = /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/;
 const EXAMPLE = 'for example aws:us-east-1:c7i.large=10, or gce:europe-west1/europe-west1-b:e2-standard-4=5@spot+';
 
 const MARKETS: Readonly<Record<string, readonly Market[]>> = {
@@ -42,13 +42,13 @@ const MARKETS: Readonly<Record<string, readonly Market[]>> = {
 
 /** Fails with QUILT_LAUNCH_REQUEST, naming the invalid part. */
 export function parseLaunchRequest(text: string): Result<LaunchRequest> {
-  const parts = FORM.exec(text);
+  const parts = REQUEST_PATTERN.exec(text);
   if (parts === null) return invalid(text, 'expected NAME:REGION:TYPE=COUNT');
   const [, cloud, location, types, countText, marketText] = parts as unknown as [string, string, string, string, string, string?];
   const [region, zoneText, ...more] = location.split('/') as [string, string?, ...string[]];
   const zones = zoneText === undefined ? [] : zoneText.split(',');
   const machineTypes = types.split(',');
-  const invalidName = [region, ...zones, ...machineTypes].find((word) => !WORD.test(word));
+  const invalidName = [region, ...zones, ...machineTypes].find((name) => !NAME_PATTERN.test(name));
   if (more.length > 0 || invalidName !== undefined)
     return invalid(text, `'${more[0] ?? invalidName}' is not a valid region, zone or instance type`);
   const count = Number(countText);

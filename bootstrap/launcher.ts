@@ -56,12 +56,12 @@ export const currentLauncher = (): Launcher => ({
   folder: process.cwd(),
 });
 
-export function stateOfLauncher(launcher: Launcher, here: HostIdentity = currentHostIdentity()): LauncherState {
+export function stateOfLauncher(launcher: Launcher, current: HostIdentity = currentHostIdentity()): LauncherState {
   const { machine, boot, processSpace, pid, startTicks } = launcher;
-  if (boot !== here.boot) return machine !== '' && machine === here.machine ? 'gone' : 'unknown';
-  if (processSpace !== here.processSpace) return 'unknown';
-  const isSame = startTicks === '' ? isProcessAlive(pid) : startTicksOf(pid) === startTicks;
-  return isSame ? 'alive' : 'gone';
+  if (boot !== current.boot) return machine !== '' && machine === current.machine ? 'gone' : 'unknown';
+  if (processSpace !== current.processSpace) return 'unknown';
+  const isSameProcess = startTicks === '' ? isProcessAlive(pid) : startTicksOf(pid) === startTicks;
+  return isSameProcess ? 'alive' : 'gone';
 }
 
 export function isLauncher(value: unknown): value is Launcher {

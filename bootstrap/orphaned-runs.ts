@@ -57,13 +57,13 @@ export function groupTaggedResources(
     ...instances.filter(({ state }) => state !== 'gone').map((instance) => ({ ...instance, kind: 'machine' as const })),
     ...networkResources,
   ];
-  return [...Map.groupBy(resources, ({ runId }) => runId)].map(([runId, own]) => {
-    const ends = own.flatMap(({ expiresWallMs }) => expiresWallMs ?? []);
-    const count = (wanted: (typeof resources)[number]['kind']): number => own.filter(({ kind }) => kind === wanted).length;
+  return [...Map.groupBy(resources, ({ runId }) => runId)].map(([runId, runResources]) => {
+    const expiries = runResources.flatMap(({ expiresWallMs }) => expiresWallMs ?? []);
+    const count = (wanted: (typeof resources)[number]['kind']): number => runResources.filter(({ kind }) => kind === wanted).length;
     return {
       runId,
       place,
-      expiresWallMs: ends.length === 0 ? null : Math.max(...ends),
+      expiresWallMs: expiries.length === 0 ? null : Math.max(...expiries),
       machines: count('machine'),
       addresses: count('address'),
       groups: count('group'),

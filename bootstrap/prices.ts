@@ -16,7 +16,7 @@ import { bootDiskGB } from './disk-size.ts';
 import type { InstancePrice, PriceTable, RegionPrice } from './prices/table.ts';
 
 const HOUR_S = 3600;
-const HOURS_A_MONTH = 730;
+const HOURS_PER_MONTH = 730;
 const MONTH_MS = 30.44 * 86_400_000;
 
 /** One launch request, with the duration and traffic of its instances. */
@@ -30,8 +30,8 @@ export interface CostInput {
   /** Lifetime if the run starts as late as allowed. Default: `runS`. */
   readonly lateS?: number;
   /** Maximum lifetime of an instance, whatever fails. Default: `lateS`. */
-  readonly lifeS?: number;
-  /** Added to `lateS` and `lifeS` for instances that start before the others or stay after them. */
+  readonly lifetimeS?: number;
+  /** Added to `lateS` and `lifetimeS` for instances that start before the others or stay after them. */
   readonly extraS?: number;
   /** Total across the request's instances. Each endpoint sends `egressBps` for `sendS`. */
   readonly endpoints: number;
@@ -52,7 +52,7 @@ export interface CostLine {
   readonly disksUsd: number;
   readonly addressesUsd: number;
   readonly egressUsd: number;
-  /** Total cost if the instances run for `lifeS`. */
+  /** Total cost if the instances run for `lifetimeS`. */
   readonly worstUsd: number;
   readonly asOf: string;
 }
@@ -87,7 +87,7 @@ export const egressBytes = (endpoints: number, sendS: number, egressBps = UPLINK
 const billedS = (runS: number): number => Math.max(BILLED_S_MIN, Math.ceil(runS));
 
 export const diskUsdPerHour = ({ diskGB = 0 }: PriceTable, { diskUsdPerGBMonth = 0 }: RegionPrice, dataGB?: number): number =>
-  (bootDiskGB(dataGB, diskGB) * diskUsdPerGBMonth) / HOURS_A_MONTH;
+  (bootDiskGB(dataGB, diskGB) * diskUsdPerGBMonth) / HOURS_PER_MONTH;
 
 /** Returns the cost of one instance's address for `runS` seconds. */
 export const addressUsd = ({ addressUsdPerHour }: RegionPrice, runS: number): number =>
@@ -103,7 +103,7 @@ export function estimateCost(
   const priced = inputs.map((input) => priceOf(tables.get(input.cloud), input, wallNowMs));
   const lines = priced.flatMap(({ line }) => (line === null ? [] : [line]));
   const missing = [...new Set(priced.flatMap((each) => each.missing))];
-  const sum = (of: (each: Priced) => number): number => roundUsd(priced.reduce((total, each) => total + of(each), 0));
+  const sum = (getValue: (each: PricedRequest) => number): number => roundUsd(priced.reduce((total, each) => total + getValue(each), 0));
   const totalUsd = sum(({ line }) => (line === null ? 0 : line.machinesUsd + line.disksUsd + line.addressesUsd + line.egressUsd));
   const isKnown = missing.length === 0;
   return {
@@ -119,7 +119,7 @@ export function estimateCost(
   };
 }
 
-interface Priced {
+interface PricedRequest {
   readonly line: CostLine | null;
   readonly lateUsd: number;
   readonly missing: readonly string[];
@@ -128,10 +128,10 @@ interface Priced {
   readonly notes: readonly string[];
 }
 
-const UNPRICED: Priced = { line: null, lateUsd: 0, missing: [], excluded: [], unpriced: [], notes: [] };
+const UNPRICED: PricedRequest = { line: null, lateUsd: 0, missing: [], excluded: [], unpriced: [], notes: [] };
 
-function priceOf(table: PriceTable | undefined, input: CostInput, wallNowMs: number | null): Priced {
-  const { cloud, request, runS, lateS = runS, lifeS = lateS, extraS = 0, endpoints, egressBps, sendS = runS } = input;
+function priceOf(table: PriceTable | undefined, input: CostInput, wallNowMs: number | null): PricedRequest {
+  const { cloud, request, runS, lateS = runS, lifetimeS = lateS, extraS = 0, endpoints, egressBps, sendS = runS } = input;
   const { region, machineTypes, count, markets, address } = request;
   if (table === undefined) return { ...UNPRICED, missing: [`no price table for ${cloud}`] };
   const common = { cloud, region, count, ...(request.isCommittee ? { isCommittee: true as const } : {}) };
@@ -140,7 +140,7 @@ function priceOf(table: PriceTable | undefined, input: CostInput, wallNowMs: num
     return { ...UNPRICED, line: { ...common, machineType: machineTypes[0] ?? '', ...free, asOf: table.asOf } };
   }
   const regionPrice = table.regions.find((each) => each.region === region);
-  const found = machineTypes.map((type) => machineIn(table, region, type));
+  const found = machineTypes.map((type) => findInstancePrice(table, region, type));
   const missing = machineTypes
     .filter((_type, index) => found[index] === undefined)
     .map((type) => `no price for ${cloud} ${region} ${type}`);
@@ -151,14 +151,15 @@ function priceOf(table: PriceTable | undefined, input: CostInput, wallNowMs: num
     const hint = `to fetch the current ${cloud} prices: quilt-swarm prices --refresh ${cloud}:${region}`;
     return { ...UNPRICED, missing, notes: table.hasPublicList ? [hint] : [] };
   }
-  const costliest = prices.reduce((most, each) => (hourlyUsd(each, markets) > hourlyUsd(most, markets) ? each : most), first);
+  const costliest = prices.reduce((highest, each) => (hourlyUsd(each, markets) > hourlyUsd(highest, markets) ? each : highest), first);
   const machinesUsd = count * hoursUsd(hourlyUsd(costliest, markets), runS);
   const ceilingUsd = Math.max(...prices.map(({ onDemandUsdPerHour }) => onDemandUsdPerHour));
-  const machinesUsdMax = (forS: number): number => count * hoursUsd(ceilingUsd, forS);
-  const disksUsd = (forS: number): number => count * hoursUsd(diskUsdPerHour(table, regionPrice, request.dataGB), forS);
-  const addressesUsd = (forS: number): number => (address === 'none' ? 0 : count * addressUsd(regionPrice, forS));
+  const machinesUsdMax = (durationS: number): number => count * hoursUsd(ceilingUsd, durationS);
+  const disksUsd = (durationS: number): number => count * hoursUsd(diskUsdPerHour(table, regionPrice, request.dataGB), durationS);
+  const addressesUsd = (durationS: number): number => (address === 'none' ? 0 : count * addressUsd(regionPrice, durationS));
   const egressUsd = (egressBytes(endpoints, sendS, egressBps) / GB_BYTES) * regionPrice.egressUsdPerGB;
-  const allUsd = (forS: number): number => roundUsd(machinesUsdMax(forS) + disksUsd(forS) + addressesUsd(forS) + egressUsd);
+  const totalUsdMax = (durationS: number): number =>
+    roundUsd(machinesUsdMax(durationS) + disksUsd(durationS) + addressesUsd(durationS) + egressUsd);
   const asOf = regionPrice.asOf ?? table.asOf;
   const line = {
     ...common,
@@ -167,7 +168,7 @@ function priceOf(table: PriceTable | undefined, input: CostInput, wallNowMs: num
     disksUsd: roundUsd(disksUsd(runS)),
     addressesUsd: roundUsd(addressesUsd(runS)),
     egressUsd: roundUsd(egressUsd),
-    worstUsd: allUsd(lifeS + extraS),
+    worstUsd: totalUsdMax(lifetimeS + extraS),
     asOf,
   };
   const notes = [ageNote(table, region, asOf, wallNowMs)];
@@ -186,7 +187,7 @@ function priceOf(table: PriceTable | undefined, input: CostInput, wallNowMs: num
   const unpriced = (table.diskGB ?? 0) > 0 ? excluded : [];
   if (unpriced.length > 0 && table.hasPublicList)
     notes.push(`${unpriced.join()}: fetch the price with quilt-swarm prices --refresh ${cloud}:${region}`);
-  return { line, lateUsd: allUsd(lateS + extraS), missing, excluded, unpriced, notes };
+  return { line, lateUsd: totalUsdMax(lateS + extraS), missing, excluded, unpriced, notes };
 }
 
 /** Returns the number of whole months since a date. */
@@ -204,29 +205,29 @@ function ageNote({ provider, hasPublicList }: PriceTable, region: string, asOf: 
 
 /**
  * Returns the longest instance lifetime that keeps the launch within `usdMax`, assuming all planned traffic. The result
- * is in whole seconds and at most `lifeSMax`; 0 means that no lifetime fits.
+ * is in whole seconds and at most `lifetimeSMax`; 0 means that no lifetime fits.
  */
 export function lifetimeWithinBudgetS(
   tables: ReadonlyMap<string, PriceTable>,
   inputs: readonly CostInput[],
-  { usdMax, lifeSMax }: { readonly usdMax: number; readonly lifeSMax: number },
+  { usdMax, lifetimeSMax }: { readonly usdMax: number; readonly lifetimeSMax: number },
 ): number {
-  const isWithin = (lifeS: number): boolean => {
+  const isAffordable = (lifetimeS: number): boolean => {
     const { lines } = estimateCost(
       tables,
-      inputs.map((input) => ({ ...input, lifeS })),
+      inputs.map((input) => ({ ...input, lifetimeS })),
     );
     return lines.reduce((sum, { worstUsd }) => sum + worstUsd, 0) <= usdMax;
   };
-  if (isWithin(lifeSMax)) return lifeSMax;
-  let [within, over] = [0, lifeSMax];
-  if (!isWithin(within)) return 0;
-  while (over - within > 1) {
-    const middle = Math.floor((within + over) / 2);
-    if (isWithin(middle)) within = middle;
-    else over = middle;
+  if (isAffordable(lifetimeSMax)) return lifetimeSMax;
+  let [affordableS, unaffordableS] = [0, lifetimeSMax];
+  if (!isAffordable(affordableS)) return 0;
+  while (unaffordableS - affordableS > 1) {
+    const middle = Math.floor((affordableS + unaffordableS) / 2);
+    if (isAffordable(middle)) affordableS = middle;
+    else unaffordableS = middle;
   }
-  return within;
+  return affordableS;
 }
 
 /** Returns the rates of the most expensive type that a request allows, or null if its instances are free or have no price. */
@@ -237,12 +238,13 @@ export function instanceRate(
   const table = tables.get(cloud);
   const regionPrice = table?.regions.find(({ region }) => region === request.region);
   if (table === undefined || table.isOwn || regionPrice === undefined) return null;
-  const prices = request.machineTypes.map((type) => machineIn(table, request.region, type));
+  const prices = request.machineTypes.map((type) => findInstancePrice(table, request.region, type));
   const known = prices.filter((price) => price !== undefined);
   if (known.length === 0 || known.length < prices.length) return null;
-  const extrasUsd = diskUsdPerHour(table, regionPrice, request.dataGB) + (request.address === 'none' ? 0 : regionPrice.addressUsdPerHour);
-  const usdPerHour = Math.max(...known.map((price) => hourlyUsd(price, request.markets))) + extrasUsd;
-  const usdPerHourMax = Math.max(...known.map(({ onDemandUsdPerHour }) => onDemandUsdPerHour)) + extrasUsd;
+  const diskAndAddressUsd =
+    diskUsdPerHour(table, regionPrice, request.dataGB) + (request.address === 'none' ? 0 : regionPrice.addressUsdPerHour);
+  const usdPerHour = Math.max(...known.map((price) => hourlyUsd(price, request.markets))) + diskAndAddressUsd;
+  const usdPerHourMax = Math.max(...known.map(({ onDemandUsdPerHour }) => onDemandUsdPerHour)) + diskAndAddressUsd;
   return { usdPerHour, usdPerHourMax, usdPerGB: regionPrice.egressUsdPerGB, vcpus: Math.min(...known.map(({ vcpus }) => vcpus)) };
 }
 
@@ -263,7 +265,7 @@ const creditsUsdPerHour = ({ creditUsdPerVcpuHour = {} }: PriceTable, { machineT
   (creditUsdPerVcpuHour[machineType.replace(/\..*/, '')] ?? 0) * vcpus;
 
 /** Includes CPU credits, because generating load keeps the cores busy. */
-function machineIn(table: PriceTable, region: string, type: string): InstancePrice | undefined {
+function findInstancePrice(table: PriceTable, region: string, type: string): InstancePrice | undefined {
   const price = table.machines.find((each) => each.region === region && each.machineType === type);
   if (price === undefined) return undefined;
   const creditsUsd = creditsUsdPerHour(table, price);
@@ -283,18 +285,18 @@ const hourlyUsd = ({ onDemandUsdPerHour, spotUsdPerHour }: InstancePrice, market
 export function checkCostLimit({ totalUsd, lateUsd, missing, unpriced }: CostEstimate, costUsdMax: number): readonly Problem[] {
   if (!(costUsdMax > 0))
     return [{ code: 'QUILT_COST_OVER', message: `invalid cost limit: ${costUsdMax} USD`, hint: 'use a positive amount' }];
-  const unknown = [...missing, ...unpriced.map((what) => `no price for ${what}`)].map(
+  const missingPriceProblems = [...missing, ...unpriced.map((item) => `no price for ${item}`)].map(
     (message): Problem => ({
       code: 'QUILT_PRICE_MISSING',
       message,
       hint: 'fetch the prices (quilt-swarm prices --refresh CLOUD:REGION), choose a region and type that have prices, or omit --max-cost',
     }),
   );
-  if (lateUsd <= costUsdMax) return unknown;
-  const late =
+  if (lateUsd <= costUsdMax) return missingPriceProblems;
+  const lateStartNote =
     totalUsd > costUsdMax ? '' : ' if its instances join as late as --join-within allows and spot instances cost the on-demand price';
   const usd = formatUsd(totalUsd > costUsdMax ? totalUsd : lateUsd);
-  const message = `the launch may cost ${usd}${late}, but --max-cost is ${formatUsd(costUsdMax)}`;
-  const hint = `use fewer instances, a shorter ${late === '' ? '--max-run-time' : '--join-within'}, or a higher --max-cost`;
-  return [...unknown, { code: 'QUILT_COST_OVER', message, hint }];
+  const message = `the launch may cost ${usd}${lateStartNote}, but --max-cost is ${formatUsd(costUsdMax)}`;
+  const hint = `use fewer instances, a shorter ${lateStartNote === '' ? '--max-run-time' : '--join-within'}, or a higher --max-cost`;
+  return [...missingPriceProblems, { code: 'QUILT_COST_OVER', message, hint }];
 }

@@ -9,7 +9,17 @@
 import { createHash } from 'node:crypto';
 import { decode as decodeCbor, encode as encodeCbor } from '@ipld/dag-cbor';
 import { isSignedWith, PUBLIC_KEY_BYTES, publicKeyObject, SIGNATURE_BYTES } from '../node/base/binary/ed25519.ts';
-import { bytesOf, fields, flagShape, integerOf, listOf, optional, type Shape, textOf, tupleOf } from '../node/base/binary/shape-check.ts';
+import {
+  bytesOf,
+  fields,
+  flagShape,
+  integerOf,
+  listShape,
+  optionalShape,
+  type Shape,
+  textOf,
+  tupleOf,
+} from '../node/base/binary/shape-check.ts';
 import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
 import { COORDINATOR_TIMEOUT_MS } from '../node/core/config.ts';
 
@@ -58,19 +68,19 @@ const contentShapes: readonly Shape[] = [
   (value) => typeof value === 'string' && /^[a-z0-9-]{1,40}$/.test(value),
   bytesOf(32, 32),
   bytesOf(PUBLIC_KEY_BYTES, PUBLIC_KEY_BYTES),
-  (value) => Array.isArray(value) && value.length > 0 && listOf(textOf(256), 8)(value),
+  (value) => Array.isArray(value) && value.length > 0 && listShape(textOf(256), 8)(value),
   integerOf(1, 4096),
   integerOf(0, 64),
   integerOf(1000, 7 * 86_400_000),
   // The latest time that Date can represent.
   integerOf(0, 8.64e15),
   (value) => typeof value === 'string' && /^[\w.+-]{1,64}$/.test(value),
-  optional(flagShape),
-  optional(
+  optionalShape(flagShape),
+  optionalShape(
     fields<TicketOptions>({
-      minNodes: optional(integerOf(1, 4096)),
-      coordinatorTimeoutMs: optional(integerOf(COORDINATOR_TIMEOUT_MS.min, COORDINATOR_TIMEOUT_MS.max)),
-      founder: optional(textOf(128)),
+      minNodes: optionalShape(integerOf(1, 4096)),
+      coordinatorTimeoutMs: optionalShape(integerOf(COORDINATOR_TIMEOUT_MS.min, COORDINATOR_TIMEOUT_MS.max)),
+      founder: optionalShape(textOf(128)),
     }),
   ),
 ];
@@ -93,7 +103,7 @@ export function encodeTicket(ticket: Ticket, sign: (bytes: Uint8Array) => Uint8A
     ticket.program,
     ...optionalContent(ticket),
   ];
-  if (!isContent(content)) return fail(CONTENT);
+  if (!isContent(content)) return fail(INVALID_CONTENT);
   const signed = encodeCbor(content);
   const body = Buffer.concat([sign(signedBytes(signed)), signed]);
   const version = content.length === contentShapes.length ? VERSION_WITH_OPTIONS : VERSION;
@@ -114,7 +124,7 @@ function optionalContent({ isLedBySeed = false, expectNodes, minNodes, coordinat
 export const founderOf = ({ founder, seeds }: Pick<Ticket, 'founder' | 'seeds'>): string => founder ?? seeds[0]?.split('/').at(-1) ?? '';
 
 /** Whether the text appears to contain a ticket, at any position. */
-export const isLikeTicket = (text: string): boolean => /quilt\d+-/.test(text);
+export const looksLikeTicket = (text: string): boolean => /quilt\d+-/.test(text);
 
 /** Maximum number of fragments into which a mail client may have split a ticket. Text after the ticket can look like further fragments. */
 const PARTS_MAX = 60;
@@ -126,7 +136,7 @@ const PARTS_MAX = 60;
 export function decodeTicket(text: string, nowWallMs: number): Result<Ticket> {
   const [, version, rest = ''] = /quilt(\d+)-(.*)/s.exec(text.slice(0, TEXT_LENGTH_MAX * 2)) ?? [];
   if (version === undefined) return fail(NOT_A_TICKET);
-  if (version !== String(VERSION) && version !== String(VERSION_WITH_OPTIONS)) return fail(otherVersion(version));
+  if (version !== String(VERSION) && version !== String(VERSION_WITH_OPTIONS)) return fail(unsupportedVersionProblem(version));
   let compact = PREFIX;
   let body: Buffer | null = null;
   for (const part of rest.split(/[^\w-]+/, PARTS_MAX)) {
@@ -141,7 +151,7 @@ export function decodeTicket(text: string, nowWallMs: number): Result<Ticket> {
   const ticket = readContent(content);
   if (ticket === null) return fail(DAMAGED);
   if (!isSignedWith(publicKeyObject(ticket.operatorKey), signedBytes(content), signature)) return fail(FORGED);
-  if (nowWallMs >= ticket.expiresWallMs) return fail(expired(ticket.expiresWallMs));
+  if (nowWallMs >= ticket.expiresWallMs) return fail(expiredProblem(ticket.expiresWallMs));
   return ok(ticket);
 }
 
@@ -202,13 +212,13 @@ const FORGED: Problem = {
   message: 'the ticket was altered after its operator signed it',
   hint: 'do not use it; ask the operator for a ticket over another channel',
 };
-const CONTENT: Problem = {
+const INVALID_CONTENT: Problem = {
   code: 'QUILT_TICKET_CONTENT',
   message: 'the values for the ticket are invalid',
   hint: 'a ticket needs a swarm ID of a-z, 0-9 and -, one to eight seed addresses, 1 to 4096 expected nodes, and at most 64 witnesses',
 };
 
-function otherVersion(version: string): Problem {
+function unsupportedVersionProblem(version: string): Problem {
   return {
     code: 'QUILT_TICKET_VERSION',
     message: `the ticket has version ${version.slice(0, 9)}, but this program reads versions ${VERSION} and ${VERSION_WITH_OPTIONS}`,
@@ -216,7 +226,7 @@ function otherVersion(version: string): Problem {
   };
 }
 
-function expired(expiresWallMs: number): Problem {
+function expiredProblem(expiresWallMs: number): Problem {
   return {
     code: 'QUILT_TICKET_EXPIRED',
     message: `the ticket expired at ${new Date(expiresWallMs).toISOString()}`,

@@ -4,7 +4,7 @@
 import { Command, CommanderError } from 'commander';
 import manifest from '../package.json' with { type: 'json' };
 import { unsetEmptyVariables } from './adapters/environment.ts';
-import { errLines, flushed } from './adapters/terminal.ts';
+import { errLines, whenFlushed } from './adapters/terminal.ts';
 import { usageErrorWriter } from './app/finish.ts';
 import { beginsWithAddress, SCHEMES_HINT } from './app/options/scenario-argument.ts';
 import { EXIT } from './base/errors.ts';
@@ -68,5 +68,5 @@ try {
   errLines(`quilt-swarm: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`);
   exitCode = EXIT.internalFault;
 }
-await flushed();
+await whenFlushed();
 process.exit(exitCode);

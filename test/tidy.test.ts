@@ -71,9 +71,9 @@ describe('the tree', () => {
   });
 });
 
-const opening = '// A header comment that is long enough for the header rule.\n';
+const HEADER_COMMENT = '// A header comment that is long enough for the header rule.\n';
 const rulesBrokenBy = (path: string, code: string): string[] => [
-  ...new Set(checkFile({ path, text: opening + code }).map(({ rule }) => rule)),
+  ...new Set(checkFile({ path, text: HEADER_COMMENT + code }).map(({ rule }) => rule)),
 ];
 
 /** [path, source, the rule that must reject it] */
@@ -183,7 +183,7 @@ describe('the rules', () => {
   });
 
   it.each(titled(allowed))('accept in $path: $title', ({ path, code }) => {
-    expect(format(checkFile({ path, text: opening + code }))).toEqual([]);
+    expect(format(checkFile({ path, text: HEADER_COMMENT + code }))).toEqual([]);
   });
 
   it('require a header comment', () => {
@@ -196,7 +196,7 @@ describe('the rules', () => {
   });
 
   it('report the line', () => {
-    const text = `${opening}\nconst x = \`\n\${Date.now()}\n\`;\n`;
+    const text = `${HEADER_COMMENT}\nconst x = \`\n\${Date.now()}\n\`;\n`;
     expect(format(checkFile({ path: 'node/cli/run.ts', text }))).toEqual([
       'node/cli/run.ts:4 [restricted] Date.now is not allowed here: Date.now',
     ]);

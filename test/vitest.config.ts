@@ -10,13 +10,13 @@ import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 import { LongestFirst } from './support/longest-first.ts';
 
-const computing = ['test/tidy.test.ts', 'test/{golden,property,sim,unit}/**/*.test.ts'];
+const cpuBoundTests = ['test/tidy.test.ts', 'test/{golden,property,sim,unit}/**/*.test.ts'];
 
 /** Tests whose timing assertions need an otherwise idle machine: a full run, and a viewer on a slow link. */
-const alone = ['test/integration/run.test.ts', 'test/integration/web/hls-oracle.test.ts'];
+const isolatedTests = ['test/integration/run.test.ts', 'test/integration/web/hls-oracle.test.ts'];
 
 /** Tests that take minutes with real browsers, media servers and whole swarms, for `npm run test:long`. */
-const long = ['test/long/**/*.test.ts'];
+const longTests = ['test/long/**/*.test.ts'];
 
 export default defineConfig({
   root: fileURLToPath(new URL('..', import.meta.url)),
@@ -36,14 +36,14 @@ export default defineConfig({
     projects: [
       {
         extends: true,
-        test: { name: 'quick', include: computing, isolate: false, maxWorkers: 2, sequence: { groupOrder: 0 } },
+        test: { name: 'quick', include: cpuBoundTests, isolate: false, maxWorkers: 2, sequence: { groupOrder: 0 } },
       },
       {
         extends: true,
         test: {
           name: 'real',
           include: ['test/**/*.test.ts'],
-          exclude: [...computing, ...alone, ...long],
+          exclude: [...cpuBoundTests, ...isolatedTests, ...longTests],
           maxWorkers: 5,
           sequence: { groupOrder: 1 },
         },
@@ -52,7 +52,7 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'alone',
-          include: process.env.QUILT_TEST_LONG === undefined ? alone : [...alone, ...long],
+          include: process.env.QUILT_TEST_LONG === undefined ? isolatedTests : [...isolatedTests, ...longTests],
           maxWorkers: 1,
           sequence: { groupOrder: 2 },
         },

@@ -44,7 +44,7 @@ async function list(names: readonly string[]): Promise<number> {
 }
 
 /** Runs one benchmark in this child process. The process must exit on its own, so that a leak shows up as a hang. */
-async function runHere(name: string, quick: boolean): Promise<number> {
+async function runInProcess(name: string, quick: boolean): Promise<number> {
   const { about, bench } = await load(name);
   out(`${name}: ${about}${quick ? ' (quick)' : ''}`);
   out(`machine: ${describeMachine()}`);
@@ -54,7 +54,7 @@ async function runHere(name: string, quick: boolean): Promise<number> {
 }
 
 /** Runs a benchmark in a child process. Returns whether it succeeded in time. */
-async function isMeasured(name: string, quick: boolean): Promise<boolean> {
+async function runInChild(name: string, quick: boolean): Promise<boolean> {
   const args = [fileURLToPath(import.meta.url), '--here', name, ...(quick ? ['--quick'] : [])];
   const minutes = quick ? minutesMax.quick : ((await load(name)).minutesMax ?? minutesMax.full);
   const { status, signal } = spawnSync(process.execPath, args, {
@@ -79,9 +79,9 @@ async function main(): Promise<number> {
   }
   const [first] = positionals;
   if (first === undefined) return list(names);
-  if (values.here) return runHere(first, values.quick);
+  if (values.here) return runInProcess(first, values.quick);
   const failed: string[] = [];
-  for (const name of positionals) if (!(await isMeasured(name, values.quick))) failed.push(name);
+  for (const name of positionals) if (!(await runInChild(name, values.quick))) failed.push(name);
   if (failed.length > 0) err(`not measured: ${failed.join(', ')}`);
   return failed.length === 0 ? EXIT.pass : EXIT.internalFault;
 }

@@ -56,10 +56,10 @@ const bundleDirname = import.meta.dirname, bundleFilename = import.meta.filename
 
 /** Generates the replacement for registry-scan.ts: the same `scan`, over the files known at build time. */
 function registryModule(): string {
-  const imported = (kind: RegistryKind, file: string): string =>
+  const importSpecifier = (kind: RegistryKind, file: string): string =>
     kind === 'clouds' ? `new URL('${cloudBundle(file)}', import.meta.url).href` : `'${registryFolder(kind)}${file}'`;
   const tables = registryKinds.map((kind) => {
-    const rows = filesOf(kind).map((file) => `  { file: '${file}', load: () => import(${imported(kind, file)}) },`);
+    const rows = filesOf(kind).map((file) => `  { file: '${file}', load: () => import(${importSpecifier(kind, file)}) },`);
     return [`'${kind}': [`, ...rows, '],'].join('\n');
   });
   return `const files = {\n${tables.join('\n')}\n};
@@ -96,7 +96,7 @@ const lazyBundles: Plugin = {
   setup({ onResolve }) {
     onResolve({ filter: /\.ts$/ }, ({ kind, path, resolveDir }) => {
       const source = kind === 'dynamic-import' ? relative(rootPath, join(resolveDir, path)) : '';
-      const bundle = lazyEntries.find(([each]) => each === source)?.[1];
+      const bundle = lazyEntries.find(([entrySource]) => entrySource === source)?.[1];
       return bundle === undefined ? undefined : { path: `./${bundle}`, external: true };
     });
   },

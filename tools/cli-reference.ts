@@ -72,7 +72,7 @@ function commandSection(command: Command): string {
 export async function renderCliReference(): Promise<string> {
   const commands = [completionCommand()];
   for (const { load } of Object.values(commandTable)) commands.push((await load()).command());
-  commands.sort((one, other) => (one.name() < other.name() ? -1 : 1));
+  commands.sort((left, right) => (left.name() < right.name() ? -1 : 1));
   const overview = commands.map((command) => {
     const name = command.name();
     return [`[\`${name}\`](#${name})`, capitalize(commandTable[name]?.about ?? command.description())];

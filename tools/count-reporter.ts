@@ -39,12 +39,12 @@ function costOf(testModule: TestModule): FileCost {
   return { path: testModule.relativeModuleId, wallMs: Math.round(setupDuration + collectDuration + duration), processorMs, programs };
 }
 
-const SLOWEST = 10;
+const SLOWEST_SHOWN = 10;
 
 /** Lists the slowest files with their wall time and CPU time. The difference is time spent waiting. */
 export function slowestFiles(files: readonly FileCost[]): string[] {
   const seconds = (ms: number | null): string => (ms === null ? '?' : (ms / 1000).toFixed(1)).padStart(7);
-  const rows = files.toSorted((one, other) => other.wallMs - one.wallMs).slice(0, SLOWEST);
+  const rows = files.toSorted((left, right) => right.wallMs - left.wallMs).slice(0, SLOWEST_SHOWN);
   return ['  s wall   s busy', ...rows.map(({ path, wallMs, processorMs }) => `${seconds(wallMs)}  ${seconds(processorMs)}  ${path}`)];
 }
 
@@ -53,8 +53,8 @@ export function countReporter(): CountReporter {
   const skips: string[] = [];
   const files: FileCost[] = [];
   const countModule = (testModule: TestModule): void => {
-    const outside = [...testModule.children.allSuites()].flatMap((suite) => suite.errors());
-    counts.failed += Math.min(1, testModule.errors().length + outside.length);
+    const suiteErrors = [...testModule.children.allSuites()].flatMap((suite) => suite.errors());
+    counts.failed += Math.min(1, testModule.errors().length + suiteErrors.length);
     files.push(costOf(testModule));
     for (const test of testModule.children.allTests()) {
       const result = test.result();

@@ -36,7 +36,7 @@ async function exitCodeOf(child: ChildProcess): Promise<number> {
 }
 
 /** Returns the running processes whose command line contains the text, or null on a system without /proc. */
-function processesNaming(text: string): string[] | null {
+function findProcesses(text: string): string[] | null {
   if (process.platform !== 'linux') return null;
   const pids = readdirSync('/proc').filter((name) => /^\d+$/.test(name));
   return pids.flatMap((pid) => {
@@ -62,10 +62,10 @@ async function demo(): Promise<number> {
   const exitCode = await exitCodeOf(spawn(process.execPath, [program, ...args], { stdio: 'inherit' }));
   target.child.stdin?.end();
   await exitCodeOf(target.child);
-  const left = processesNaming(runs);
-  for (const line of left ?? []) log(`left behind: ${line}`);
-  if (left?.length === 0) log('no process was left behind');
-  return exitCode === 0 && left?.length ? 1 : exitCode;
+  const leftovers = findProcesses(runs);
+  for (const line of leftovers ?? []) log(`left behind: ${line}`);
+  if (leftovers?.length === 0) log('no process was left behind');
+  return exitCode === 0 && leftovers?.length ? 1 : exitCode;
 }
 
 process.exitCode = await demo();

@@ -48,20 +48,20 @@ const total: Counts = { passed: 0, failed: 0, skipped: 0 };
 
 /** Runs a step alongside Vitest. Its output is printed in one piece at the end, and only on failure. */
 async function runStep({ name, command, args }: Step): Promise<string> {
-  let [stdout, all] = ['', ''];
+  let [stdout, output] = ['', ''];
   const status = await new Promise<number | string | null>((resolve) => {
     if (!existsSync(command)) return resolve(`${command} does not exist; run npm ci`);
     const child = spawn(command, args, { cwd: rootPath, stdio: ['ignore', 'pipe', 'pipe'] });
     child.stdout.on('data', (text) => {
       stdout += text;
-      all += text;
+      output += text;
     });
-    child.stderr.on('data', (text) => (all += text));
+    child.stderr.on('data', (text) => (output += text));
     child.once('error', (error) => resolve(error.message));
     child.once('close', resolve);
   });
   total[status === 0 ? 'passed' : 'failed']++;
-  if (status !== 0) errLines(all);
+  if (status !== 0) errLines(output);
   out(status === 0 ? `passed: ${name}` : `FAILED: ${name} (${status})`);
   return stdout;
 }
@@ -78,8 +78,8 @@ async function maybeBoot(): Promise<void> {
  * A file that declares no program has already run without any. The others run again with every program missing, which
  * finds tests that use a declared program but are not skipped without it.
  */
-function bareStep(ran: readonly FileCost[]): Step {
-  const declaring = ran.filter(({ programs }) => programs.length > 0).map(({ path }) => path);
+function bareStep(fileCosts: readonly FileCost[]): Step {
+  const declaring = fileCosts.filter(({ programs }) => programs.length > 0).map(({ path }) => path);
   return { name: 'bare machine', command: process.execPath, args: ['tools/run-tests.ts', '--bare', ...declaring] };
 }
 
@@ -90,8 +90,8 @@ interface MissingPart {
 }
 
 /** Returns the install command for the skipped tests' packages, or undefined if no package is missing. */
-function installLine(findings: string): string | undefined {
-  const { parts } = JSON.parse(findings || '{"parts":[]}') as { parts: readonly MissingPart[] };
+function installLine(doctorOutput: string): string | undefined {
+  const { parts } = JSON.parse(doctorOutput || '{"parts":[]}') as { parts: readonly MissingPart[] };
   const missing = parts.filter(({ isOk, debianPackage }) => !isOk && debianPackage !== undefined);
   if (missing.length === 0) return undefined;
   const packages = missing.map(({ debianPackage }) => debianPackage).join(' ');
@@ -112,22 +112,22 @@ const run = async (specifications: readonly TestSpecification[]): Promise<void> 
   if (specifications.length > 0) await vitest.runTestSpecifications([...specifications]);
 };
 
-const isWhole = filters.length === 0;
-const parts = isWhole || isInstalling ? runStep(doctor) : Promise.resolve('');
-const checks = isWhole
+const isFullRun = filters.length === 0;
+const parts = isFullRun || isInstalling ? runStep(doctor) : Promise.resolve('');
+const checks = isFullRun
   ? runStep(types)
       .then(() => runStep(pageTypes))
       .then(() => runStep(lint))
   : undefined;
 // Start the boot tests early: they mostly wait, for minutes, and would otherwise finish last.
-const booted = isWhole ? parts.then(maybeBoot) : undefined;
-const of = (name: string): TestSpecification[] => files.filter(({ project }) => project.name === name);
+const booted = isFullRun ? parts.then(maybeBoot) : undefined;
+const filesOf = (name: string): TestSpecification[] => files.filter(({ project }) => project.name === name);
 // The quick tests need no external programs. The others use what doctor may still be installing.
-await run(of('quick'));
-const findings = await parts;
-await Promise.all([run(of('real')), checks, booted]);
-await run(of('alone'));
-if (isWhole && isCi() && !options.bare) await runStep(bareStep(reporter.files));
+await run(filesOf('quick'));
+const doctorOutput = await parts;
+await Promise.all([run(filesOf('real')), checks, booted]);
+await run(filesOf('alone'));
+if (isFullRun && isCi() && !options.bare) await runStep(bareStep(reporter.files));
 
 for (const state of ['passed', 'failed', 'skipped'] as const) total[state] += reporter.counts[state];
 // A filter that matches nothing is a failure, so that a renamed file does not silently drop out of a list such as CI's.
@@ -140,7 +140,7 @@ await vitest.close();
 if (options.report !== undefined) writeFileSync(options.report, `${JSON.stringify(reporter.files, null, 2)}\n`);
 for (const line of slowestFiles(reporter.files)) out(line);
 for (const skip of reporter.skips) out(`skipped: ${skip}`);
-const installHint = installLine(findings);
+const installHint = installLine(doctorOutput);
 if (installHint !== undefined) out(installHint);
 process.exitCode = total.failed === 0 ? 0 : 1;
 out(countLine(total));

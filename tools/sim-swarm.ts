@@ -8,16 +8,16 @@ import { describeSwarm, runSwarm, SWARM_1000, SWARM_FAULTS, type SwarmCase } fro
 const USAGE = `usage: npm run sim:swarm -- [--nodes N] [--voters N] [--seed S] [--policy reelect|terminate] [--history-s N]
   [--faults none|${SWARM_FAULTS.join(',')}] [--pause-ms N] [--sync-ms N] [--trace]`;
 
-const text = (value: string | number) => ({ type: 'string', default: String(value) }) as const;
+const stringOption = (value: string | number) => ({ type: 'string', default: String(value) }) as const;
 const OPTIONS = {
-  nodes: text(SWARM_1000.loadNodes),
-  voters: text(SWARM_1000.dedicatedVoters),
-  seed: text(SWARM_1000.seed),
-  policy: text(SWARM_1000.onCoordinatorLoss),
-  'history-s': text(SWARM_1000.historyS),
-  faults: text(SWARM_1000.faults.join(',')),
-  'pause-ms': text(SWARM_1000.pauseMs),
-  'sync-ms': text(SWARM_1000.syncMs),
+  nodes: stringOption(SWARM_1000.loadNodes),
+  voters: stringOption(SWARM_1000.dedicatedVoters),
+  seed: stringOption(SWARM_1000.seed),
+  policy: stringOption(SWARM_1000.onCoordinatorLoss),
+  'history-s': stringOption(SWARM_1000.historyS),
+  faults: stringOption(SWARM_1000.faults.join(',')),
+  'pause-ms': stringOption(SWARM_1000.pauseMs),
+  'sync-ms': stringOption(SWARM_1000.syncMs),
   trace: { type: 'boolean', default: false },
 } as const;
 
@@ -26,7 +26,7 @@ const print = (line: string): void => {
 };
 
 function oneOf<T extends string>(flag: string, value: string, choices: readonly T[]): T {
-  const choice = choices.find((one) => one === value);
+  const choice = choices.find((candidate) => candidate === value);
   if (choice === undefined) throw new Error(`--${flag} needs one of ${choices.join(', ')}, not '${value}'`);
   return choice;
 }
@@ -35,19 +35,19 @@ function oneOf<T extends string>(flag: string, value: string, choices: readonly 
 function readArguments(args: string[]): SwarmCase | string {
   try {
     const { values } = parseArgs({ args, options: OPTIONS });
-    const whole = (flag: Exclude<keyof typeof OPTIONS, 'trace'>, min = 0): number => {
+    const integerOption = (flag: Exclude<keyof typeof OPTIONS, 'trace'>, min = 0): number => {
       if (/^\d+$/.test(values[flag]) && Number(values[flag]) >= min) return Number(values[flag]);
       throw new Error(`--${flag} needs a whole number of at least ${min}, not '${values[flag]}'`);
     };
     return {
-      seed: whole('seed'),
-      loadNodes: whole('nodes', 2),
-      dedicatedVoters: whole('voters'),
+      seed: integerOption('seed'),
+      loadNodes: integerOption('nodes', 2),
+      dedicatedVoters: integerOption('voters'),
       onCoordinatorLoss: oneOf('policy', values.policy, ['reelect', 'terminate']),
-      historyS: whole('history-s'),
+      historyS: integerOption('history-s'),
       faults: values.faults === 'none' ? [] : values.faults.split(',').map((fault) => oneOf('faults', fault, SWARM_FAULTS)),
-      pauseMs: whole('pause-ms'),
-      syncMs: whole('sync-ms'),
+      pauseMs: integerOption('pause-ms'),
+      syncMs: integerOption('sync-ms'),
       log: print,
       ...(values.trace ? { write: print } : {}),
     };

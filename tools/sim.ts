@@ -42,19 +42,19 @@ const print = (text: string): void => {
 function readArguments(args: readonly string[]): SimOptions | string {
   try {
     const { values } = parseArgs({ args: [...args], options: OPTIONS });
-    const whole = (name: 'seeds' | 'from' | 'seconds' | 'jobs' | 'failures' | 'seed'): number => {
+    const integerOption = (name: 'seeds' | 'from' | 'seconds' | 'jobs' | 'failures' | 'seed'): number => {
       const text = values[name] ?? '';
       if (!/^\d+$/.test(text)) throw new Error(`--${name} needs a whole number, not '${text}'`);
       return Number(text);
     };
-    const many = {
-      seeds: whole('seeds'),
-      from: whole('from'),
-      seconds: whole('seconds'),
-      jobs: whole('jobs'),
-      failures: whole('failures'),
+    const numbers = {
+      seeds: integerOption('seeds'),
+      from: integerOption('from'),
+      seconds: integerOption('seconds'),
+      jobs: integerOption('jobs'),
+      failures: integerOption('failures'),
     };
-    return { ...many, seed: values.seed === undefined ? null : whole('seed'), trace: values.trace };
+    return { ...numbers, seed: values.seed === undefined ? null : integerOption('seed'), trace: values.trace };
   } catch (error) {
     return error instanceof Error ? error.message : String(error);
   }

@@ -20,10 +20,10 @@ const VIEWPORT = { width: 1280, height: 2400 };
 /** Margin below the first row of charts. */
 const MARGIN_PX = 12;
 /** By this time the charts show the loss of the node and the recovery. */
-const TAKEN_AT = /^00:2[4-6]\s*\//;
+const CAPTURE_TIME = /^00:2[4-6]\s*\//;
 
 /** Returns the console link that the run prints. */
-async function linkOf(run: ChildProcess): Promise<string> {
+async function readConsoleLink(run: ChildProcess): Promise<string> {
   if (run.stderr !== null)
     for await (const line of createInterface({ input: run.stderr })) {
       const [, link] = /^console: (\S+)/.exec(line) ?? [];
@@ -44,10 +44,11 @@ const browser = await chromium.launch({
 });
 try {
   const page = await browser.newPage({ viewport: VIEWPORT, colorScheme: 'light', reducedMotion: 'reduce' });
-  await page.goto(await linkOf(run));
+  await page.goto(await readConsoleLink(run));
   run.stderr?.resume();
-  const clock = (moment: RegExp): Promise<void> => page.getByRole('timer').filter({ hasText: moment }).waitFor({ timeout: 120_000 });
-  await clock(TAKEN_AT);
+  const waitForClock = (pattern: RegExp): Promise<void> =>
+    page.getByRole('timer').filter({ hasText: pattern }).waitFor({ timeout: 120_000 });
+  await waitForClock(CAPTURE_TIME);
   const chart = await page.locator('.chart').first().boundingBox();
   const height = chart === null ? VIEWPORT.height : Math.round(chart.y + chart.height + MARGIN_PX);
   await page.screenshot({ path: process.argv[2] ?? defaultPath, clip: { x: 0, y: 0, width: VIEWPORT.width, height } });

@@ -87,7 +87,7 @@ export async function packProgram({ distFolder, runtimePath, extras, outPath }: 
       const problem = await stageExtra(extra, join(staging, 'extras', extra.name));
       if (problem !== null) return fail(problem);
     }
-    return await archive(staging, outPath);
+    return await writeArchive(staging, outPath);
   } finally {
     rmSync(staging, { recursive: true, force: true });
   }
@@ -106,12 +106,12 @@ export async function stageExtras(extras: readonly BundleExtra[], folder: string
 }
 
 function linkFolder(from: string, to: string): Problem | null {
-  if (!statSync(from).isDirectory()) return noFolder(from);
+  if (!statSync(from).isDirectory()) return notFolderProblem(from);
   symlinkSync(resolve(from), to);
   return null;
 }
 
-const noFolder = (path: string): Problem => ({
+const notFolderProblem = (path: string): Problem => ({
   code: 'QUILT_BUNDLE_PART',
   message: `${path} is not a folder`,
   hint: 'put the file into a folder',
@@ -122,15 +122,24 @@ function missingParts(distFolder: string, runtimePath: string, extras: readonly 
     { path: join(distFolder, 'quilt-swarm.mjs'), hint: 'create it with npm run build' },
     { path: runtimePath, hint: 'specify the Node executable for the instances' },
   ];
-  return [...parts.filter(({ path }) => !existsSync(path)).map(({ path, hint }) => absentPart(path, hint)), ...missingExtras(extras)];
+  return [
+    ...parts.filter(({ path }) => !existsSync(path)).map(({ path, hint }) => missingPathProblem(path, hint)),
+    ...missingExtras(extras),
+  ];
 }
 
-const absentPart = (path: string, hint: string): Problem => ({ code: 'QUILT_BUNDLE_PART', message: `${path} does not exist`, hint });
+const missingPathProblem = (path: string, hint: string): Problem => ({
+  code: 'QUILT_BUNDLE_PART',
+  message: `${path} does not exist`,
+  hint,
+});
 
 function missingExtras(extras: readonly BundleExtra[]): Problem[] {
   const duplicates = extras.filter(({ name }, index) => extras.findIndex((other) => other.name === name) !== index);
   return [
-    ...extras.filter(({ folder }) => !existsSync(folder)).map(({ folder }) => absentPart(folder, 'correct the folder after --with NAME=')),
+    ...extras
+      .filter(({ folder }) => !existsSync(folder))
+      .map(({ folder }) => missingPathProblem(folder, 'correct the folder after --with NAME=')),
     ...duplicates.map(({ name }): Problem => ({ code: 'QUILT_BUNDLE_PART', message: `two extras are named ${name}`, hint: 'rename one' })),
   ];
 }
@@ -139,10 +148,10 @@ function missingExtras(extras: readonly BundleExtra[]): Problem[] {
  * Adds this platform's native addons, without which media costs twice the CPU and WebRTC fails. `npm run build` puts
  * them into dist/, but npm installs them next to the package, where a copy of dist/ would miss them.
  */
-function addMediaAddons(distFolder: string, staged: string): void {
-  const machine = `${process.platform}-${process.arch}`;
-  for (const name of [`@koromix/koffi-${machine}`, `@node-datachannel/${machine}-gnu`]) {
-    const to = join(staged, 'node_modules', name);
+function addMediaAddons(distFolder: string, stagedDistFolder: string): void {
+  const platformArch = `${process.platform}-${process.arch}`;
+  for (const name of [`@koromix/koffi-${platformArch}`, `@node-datachannel/${platformArch}-gnu`]) {
+    const to = join(stagedDistFolder, 'node_modules', name);
     const searchPaths = createRequire(resolve(distFolder, 'quilt-swarm.mjs')).resolve.paths(name) ?? [];
     const from = searchPaths.map((searchPath) => join(searchPath, name)).find((path) => existsSync(path));
     if (from !== undefined && !existsSync(to)) cpSync(from, to, { recursive: true, dereference: true });
@@ -154,7 +163,7 @@ const REASON_LENGTH_MAX = 500;
 async function stageExtra({ folder, revision }: BundleExtra, to: string): Promise<Problem | null> {
   mkdirSync(to, { recursive: true });
   if (revision === null) {
-    if (!statSync(folder).isDirectory()) return noFolder(folder);
+    if (!statSync(folder).isDirectory()) return notFolderProblem(folder);
     // The folder itself may be a link (stageExtras). Links inside it are preserved.
     cpSync(realpathSync(folder), to, { recursive: true, verbatimSymlinks: true });
     return null;
@@ -174,12 +183,12 @@ async function stageExtra({ folder, revision }: BundleExtra, to: string): Promis
   }
 }
 
-async function archive(staging: string, outPath: string): Promise<Result<ProgramBundle>> {
+async function writeArchive(staging: string, outPath: string): Promise<Result<ProgramBundle>> {
   mkdirSync(dirname(resolve(outPath)), { recursive: true });
-  const part = `${outPath}.part`;
+  const partialPath = `${outPath}.part`;
   const hash = createHash('sha256');
   let sizeBytes = 0;
-  const counted = new Transform({
+  const hashingStream = new Transform({
     transform(bytes: Buffer, _encoding, done) {
       hash.update(bytes);
       sizeBytes += bytes.length;
@@ -189,16 +198,16 @@ async function archive(staging: string, outPath: string): Promise<Result<Program
   // The gzip header has no timestamp, so the output is reproducible. Level 6 would take three times as long to save a
   // tenth of the size, while the user waits for the launch.
   try {
-    await pipeline(await packFolder(staging), createGzip({ level: 1 }), counted, createWriteStream(part, { mode: 0o644 }));
+    await pipeline(await packFolder(staging), createGzip({ level: 1 }), hashingStream, createWriteStream(partialPath, { mode: 0o644 }));
   } catch (error) {
-    rmSync(part, { force: true });
+    rmSync(partialPath, { force: true });
     return fail({
       code: 'QUILT_BUNDLE_OUT',
       message: `cannot write ${outPath}: ${(error as Error).message}`,
       hint: 'choose another output path',
     });
   }
-  renameSync(part, outPath);
+  renameSync(partialPath, outPath);
   return ok({ path: outPath, sha256: hash.digest('hex'), sizeBytes });
 }
 

@@ -72,7 +72,7 @@ interface ServerState {
   readonly blocksText: string;
   readonly script: Buffer;
   readonly tracker: Tracker;
-  readonly counted: MutableCounters;
+  readonly counters: MutableCounters;
 }
 
 /** spread.py is next to this module in the sources. tools/build.ts copies it next to the program in dist/. */
@@ -89,35 +89,35 @@ export const bundlePaths = async (bundle: ProgramBundle, token: string): Promise
 
 /** Starts the server. Fails with QUILT_BUNDLE_PORT if it cannot listen. */
 export async function serveBundle({ bundle, host, port, token, machines }: BundleServerInit): Promise<Result<BundleServer>> {
-  const counted: MutableCounters = { served: 0, blocks: 0, bytes: 0, refused: 0, asked: 0 };
+  const counters: MutableCounters = { served: 0, blocks: 0, bytes: 0, refused: 0, asked: 0 };
   const blocks = await readBlockList(bundle);
   const encoded = encodeBlockList(blocks);
   const script = readSpreadScript();
   const random = (): number => randomBytes(4).readUInt32LE() / 2 ** 32;
   const tracker = createTracker({ blockCount: blocks.sha256.length, expected: machines, random });
-  const routes = routesOf({ bundle, blocks, blocksText: encoded.text, script, tracker, counted });
+  const route = createRouter({ bundle, blocks, blocksText: encoded.text, script, tracker, counters });
   const server = createServer((request, response) => {
     const prefix = `/${token}/`;
-    if (request.url?.startsWith(prefix) && routes(request.url.slice(prefix.length), request, response)) {
-      counted.asked += 1;
+    if (request.url?.startsWith(prefix) && route(request.url.slice(prefix.length), request, response)) {
+      counters.asked += 1;
       return;
     }
-    counted.refused += 1;
+    counters.refused += 1;
     response.writeHead(404).end();
   });
   Object.assign(server, { maxConnections: CONNECTIONS_MAX, timeout: IDLE_MS_MAX, requestTimeout: REQUEST_MS_MAX });
-  const problem = await new Promise<Error | null>((resolve) => {
+  const listenError = await new Promise<Error | null>((resolve) => {
     server.once('error', resolve);
     server.listen(port, host, () => resolve(null));
   });
-  if (problem !== null) {
-    const message = `cannot serve the bundle on ${host} port ${port}: ${problem.message}`;
+  if (listenError !== null) {
+    const message = `cannot serve the bundle on ${host} port ${port}: ${listenError.message}`;
     return fail({ code: 'QUILT_BUNDLE_PORT', message, hint: 'choose another port with --bundle-port' });
   }
   return ok({
     port: (server.address() as AddressInfo).port,
     ...pathsOf(bundle, token, encoded.sha256),
-    counters: () => ({ ...counted, fetched: counted.served + tracker.complete() }),
+    counters: () => ({ ...counters, fetched: counters.served + tracker.complete() }),
     close: () =>
       new Promise((resolve) => {
         server.close(() => resolve());
@@ -127,23 +127,23 @@ export async function serveBundle({ bundle, host, port, token, machines }: Bundl
 }
 
 /** Returns the handler for paths below the token. The handler returns false for an unknown route. */
-function routesOf(served: ServerState): (rest: string, request: IncomingMessage, response: ServerResponse) => boolean {
-  const whole = bundleName(served.bundle);
-  return (rest, request, response) => {
+function createRouter(state: ServerState): (subpath: string, request: IncomingMessage, response: ServerResponse) => boolean {
+  const bundleFileName = bundleName(state.bundle);
+  return (subpath, request, response) => {
     if (request.method === 'POST') {
-      if (rest !== 'peers') return false;
-      handlePeerReport(served, request, response);
+      if (subpath !== 'peers') return false;
+      handlePeerReport(state, request, response);
       return true;
     }
     if (request.method !== 'GET' && request.method !== 'HEAD') return false;
-    const block = /^block\/(\d{1,6})$/.exec(rest)?.[1];
-    const range = block === undefined ? null : blockRange(served.blocks, Number(block));
-    if (rest === whole) sendBundle(served, request, response);
-    else if (rest === 'spread.py') response.writeHead(200, { 'content-type': 'text/x-python' }).end(served.script);
+    const block = /^block\/(\d{1,6})$/.exec(subpath)?.[1];
+    const range = block === undefined ? null : blockRange(state.blocks, Number(block));
+    if (subpath === bundleFileName) sendBundle(state, request, response);
+    else if (subpath === 'spread.py') response.writeHead(200, { 'content-type': 'text/x-python' }).end(state.script);
     // Returns the client's public address, which most providers do not assign to any interface of the instance.
-    else if (rest === 'address') response.writeHead(200).end((request.socket.remoteAddress ?? '').replace(/^::ffff:/, ''));
-    else if (rest === 'blocks') response.writeHead(200, { 'content-type': 'application/json' }).end(served.blocksText);
-    else if (range !== null) send(served, response, { ...range, status: 200, headers: {}, counter: 'blocks' });
+    else if (subpath === 'address') response.writeHead(200).end((request.socket.remoteAddress ?? '').replace(/^::ffff:/, ''));
+    else if (subpath === 'blocks') response.writeHead(200, { 'content-type': 'application/json' }).end(state.blocksText);
+    else if (range !== null) sendRange(state, response, { ...range, status: 200, headers: {}, counter: 'blocks' });
     else return false;
     return true;
   };
@@ -172,35 +172,35 @@ async function readBlockList({ path, sizeBytes }: ProgramBundle): Promise<BlockL
   return { sizeBytes, blockBytes, sha256 };
 }
 
-function handlePeerReport({ tracker, blocks, counted }: ServerState, request: IncomingMessage, response: ServerResponse): void {
-  const parts: Buffer[] = [];
+function handlePeerReport({ tracker, blocks, counters }: ServerState, request: IncomingMessage, response: ServerResponse): void {
+  const chunks: Buffer[] = [];
   let sizeBytes = 0;
   request.on('data', (bytes: Buffer) => {
     sizeBytes += bytes.length;
-    if (sizeBytes <= REPORT_BYTES_MAX) parts.push(bytes);
+    if (sizeBytes <= REPORT_BYTES_MAX) chunks.push(bytes);
     else request.destroy();
   });
   request.on('end', () => {
-    const report = parseReport(Buffer.concat(parts).toString(), blocks.sha256.length);
+    const report = parseReport(Buffer.concat(chunks).toString(), blocks.sha256.length);
     const trackerResponse = report && tracker.report(report, request.socket.remoteAddress ?? '', monotonicNowMs());
     if (trackerResponse === null) {
-      counted.refused += 1;
+      counters.refused += 1;
       response.writeHead(report === null ? 400 : 503).end();
     } else response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(trackerResponse));
   });
 }
 
-function sendBundle(served: ServerState, request: IncomingMessage, response: ServerResponse): void {
-  const { sizeBytes } = served.bundle;
-  const from = firstByte(request.headers.range, sizeBytes);
+function sendBundle(state: ServerState, request: IncomingMessage, response: ServerResponse): void {
+  const { sizeBytes } = state.bundle;
+  const from = parseRangeStart(request.headers.range, sizeBytes);
   if (from === null) {
     response.writeHead(416, { 'content-range': `bytes */${sizeBytes}` }).end();
     return;
   }
   const headers = { 'content-type': 'application/gzip', 'accept-ranges': 'bytes' };
-  const partial = { ...headers, 'content-range': `bytes ${from}-${sizeBytes - 1}/${sizeBytes}` };
+  const partialHeaders = { ...headers, 'content-range': `bytes ${from}-${sizeBytes - 1}/${sizeBytes}` };
   const part = { start: from, end: sizeBytes - 1, counter: 'served' } as const;
-  send(served, response, from > 0 ? { ...part, status: 206, headers: partial } : { ...part, status: 200, headers });
+  sendRange(state, response, from > 0 ? { ...part, status: 206, headers: partialHeaders } : { ...part, status: 200, headers });
 }
 
 interface RangeResponse {
@@ -212,7 +212,11 @@ interface RangeResponse {
   readonly counter: 'served' | 'blocks';
 }
 
-function send({ bundle, counted }: ServerState, response: ServerResponse, { start, end, status, headers, counter }: RangeResponse): void {
+function sendRange(
+  { bundle, counters }: ServerState,
+  response: ServerResponse,
+  { start, end, status, headers, counter }: RangeResponse,
+): void {
   response.writeHead(status, { ...headers, 'content-length': end - start + 1 });
   if (response.req.method === 'HEAD') {
     response.end();
@@ -220,13 +224,13 @@ function send({ bundle, counted }: ServerState, response: ServerResponse, { star
   }
   const file = createReadStream(bundle.path, { start, end });
   file.on('data', (bytes) => {
-    counted.bytes += bytes.length;
+    counters.bytes += bytes.length;
   });
   // The headers are already sent, so close the connection. The client then requests the remaining bytes.
   file.on('error', () => response.destroy());
   response.on('close', () => file.destroy());
   response.on('finish', () => {
-    counted[counter] += 1;
+    counters[counter] += 1;
   });
   file.pipe(response);
 }
@@ -235,7 +239,7 @@ function send({ bundle, counted }: ServerState, response: ServerResponse, { star
  * Parses `bytes=N-`, the form that a resumed download sends. Returns null if the range is unsatisfiable. Other forms
  * are ignored and get the whole file (RFC 9110, 14.2).
  */
-function firstByte(range: string | undefined, sizeBytes: number): number | null {
+function parseRangeStart(range: string | undefined, sizeBytes: number): number | null {
   const from = /^bytes=(\d{1,15})-$/.exec(range ?? '')?.[1];
   if (from === undefined) return 0;
   return Number(from) < sizeBytes ? Number(from) : null;

@@ -24,7 +24,7 @@ const LEASE_MS_MAX = 30_000;
 /** An instance without a new block for this long may download from the seed what its peers should have provided. */
 const STUCK_MS = 3_000;
 /** An instance that has not reported for this long is dropped. Longer than a report takes over a saturated link. */
-const SILENT_MS_MAX = 12_000;
+const REPORT_TIMEOUT_MS = 12_000;
 const REPORTS_PER_S_MAX = 300;
 const PAUSE_S_MIN = 0.3;
 
@@ -108,70 +108,70 @@ export function parseReport(text: string, blockCount: number): PeerReport | null
   return parsed.data;
 }
 
-const has = (bits: Buffer, block: number): boolean => (((bits[block >> 3] as number) >> (block & 7)) & 1) === 1;
-const nameOf = ({ host, port }: TrackedInstance): string => `${host}:${port}`;
+const hasBlock = (bits: Buffer, block: number): boolean => (((bits[block >> 3] as number) >> (block & 7)) & 1) === 1;
+const addressOf = ({ host, port }: TrackedInstance): string => `${host}:${port}`;
 
 export function createTracker({ blockCount, expected, random }: TrackerInit): Tracker {
-  const machines = new Map<string, TrackedInstance>();
+  const instances = new Map<string, TrackedInstance>();
   const completed = new Set<string>();
   const blocks = Array.from({ length: blockCount }, (_, block) => block);
-  const missingIn = (bits: Buffer): number[] => blocks.filter((block) => !has(bits, block));
+  const missingBlocks = (bits: Buffer): number[] => blocks.filter((block) => !hasBlock(bits, block));
 
   /** Returns further blocks that the instance may download from the seed. */
   function assignBlocks(
-    machine: TrackedInstance,
+    instance: TrackedInstance,
     missing: readonly number[],
     sources: readonly TrackedInstance[],
     nowMs: number,
   ): number[] {
-    const { leases, changedMs } = machine;
-    const all = [...machines.values()].reduce((sum, each) => sum + each.leases.size, 0);
-    const leasesEach = Math.min(LEASES_PER_INSTANCE_MAX, Math.max(1, Math.floor(LEASES_MAX / machines.size)));
-    const count = Math.min(LEASES_MAX - all, leasesEach - leases.size);
+    const { leases, changedMs } = instance;
+    const leaseCount = [...instances.values()].reduce((sum, each) => sum + each.leases.size, 0);
+    const leasesPerInstance = Math.min(LEASES_PER_INSTANCE_MAX, Math.max(1, Math.floor(LEASES_MAX / instances.size)));
+    const count = Math.min(LEASES_MAX - leaseCount, leasesPerInstance - leases.size);
     if (count <= 0) return [];
     const copies = missing
       .filter((block) => !leases.has(block))
-      .map((block) => ({ block, copies: sources.filter((each) => has(each.have, block) || each.leases.has(block)).length }))
+      .map((block) => ({ block, copies: sources.filter((each) => hasBlock(each.have, block) || each.leases.has(block)).length }))
       .sort((one, other) => one.copies - other.copies);
-    const fresh = copies.filter((each) => each.copies === 0).slice(0, count);
+    const unseeded = copies.filter((each) => each.copies === 0).slice(0, count);
     const isStuck = nowMs - changedMs > STUCK_MS && leases.size === 0;
-    return (fresh.length === 0 && isStuck ? copies.slice(0, 1) : fresh).map(({ block }) => block);
+    return (unseeded.length === 0 && isStuck ? copies.slice(0, 1) : unseeded).map(({ block }) => block);
   }
 
   /** Samples peers, preferring those that have a missing block. The others may get one later, and can serve it if the seed disappears. */
   function samplePeers(sources: readonly TrackedInstance[], missing: readonly number[]): PeerEntry[] {
     if (missing.length === 0) return [];
-    const drawn = sources.map((each) => ({ ...each, order: random() + (missing.some((block) => has(each.have, block)) ? 0 : 1) }));
-    drawn.sort((one, other) => one.order - other.order);
-    return drawn.slice(0, PEERS_MAX).map(({ host, port, have }) => ({ host, port: port as number, have: have.toString('hex') }));
+    const ranked = sources.map((each) => ({ ...each, order: random() + (missing.some((block) => hasBlock(each.have, block)) ? 0 : 1) }));
+    ranked.sort((one, other) => one.order - other.order);
+    return ranked.slice(0, PEERS_MAX).map(({ host, port, have }) => ({ host, port: port as number, have: have.toString('hex') }));
   }
 
   return {
     complete: () => completed.size,
     report({ id, port, host, have, taking, avoid }, fromAddress, nowMs) {
-      for (const [each, { seenMs }] of machines) if (nowMs - seenMs > SILENT_MS_MAX) machines.delete(each);
-      const before = machines.get(id);
-      if (before === undefined && machines.size >= INSTANCES_MAX) return null;
+      for (const [each, { seenMs }] of instances) if (nowMs - seenMs > REPORT_TIMEOUT_MS) instances.delete(each);
+      const previous = instances.get(id);
+      if (previous === undefined && instances.size >= INSTANCES_MAX) return null;
       const bits = Buffer.from(have, 'hex');
-      const missing = missingIn(bits);
-      const kept = [...(before?.leases ?? [])].filter(
-        ([block, sinceMs]) => taking.includes(block) && !has(bits, block) && nowMs - sinceMs <= LEASE_MS_MAX,
+      const missing = missingBlocks(bits);
+      const keptLeases = [...(previous?.leases ?? [])].filter(
+        ([block, sinceMs]) => taking.includes(block) && !hasBlock(bits, block) && nowMs - sinceMs <= LEASE_MS_MAX,
       );
-      const machine: TrackedInstance = {
+      const instance: TrackedInstance = {
         host: host ?? fromAddress.replace(/^::ffff:/, ''),
         port,
         have: bits,
         seenMs: nowMs,
-        leases: new Map(kept),
-        changedMs: before?.have.equals(bits) ? before.changedMs : nowMs,
+        leases: new Map(keptLeases),
+        changedMs: previous?.have.equals(bits) ? previous.changedMs : nowMs,
       };
-      machines.set(id, machine);
+      instances.set(id, instance);
       if (missing.length === 0 && completed.size < INSTANCES_MAX) completed.add(id);
       const avoided = new Set(avoid);
-      const sources = [...machines.values()].filter((each) => each !== machine && each.port !== null && !avoided.has(nameOf(each)));
-      const take = assignBlocks(machine, missing, sources, nowMs);
-      machines.set(id, { ...machine, leases: new Map([...kept, ...take.map((block) => [block, nowMs] as const)]) });
-      const pauseS = Math.max(PAUSE_S_MIN, machines.size / REPORTS_PER_S_MAX);
+      const sources = [...instances.values()].filter((each) => each !== instance && each.port !== null && !avoided.has(addressOf(each)));
+      const take = assignBlocks(instance, missing, sources, nowMs);
+      instances.set(id, { ...instance, leases: new Map([...keptLeases, ...take.map((block) => [block, nowMs] as const)]) });
+      const pauseS = Math.max(PAUSE_S_MIN, instances.size / REPORTS_PER_S_MAX);
       return { peers: samplePeers(sources, missing), take, complete: completed.size, expected, pauseS };
     },
   };

@@ -105,27 +105,27 @@ const byFamily = (left: InstancePrice, right: InstancePrice): number =>
  * Replaces a region's prices with the provider's published ones, for all types sold there, unless the table's are
  * newer. Without published egress and address prices, the region's row is unchanged, so a new region stays unpriced.
  */
-export function withPublicPrices(table: PriceTable, region: string, found: PublicPrices): PriceTable {
-  const before = table.regions.find((each) => each.region === region);
-  if (before !== undefined && (before.asOf ?? table.asOf) > found.asOf) return table;
-  const { asOf, egressUsdPerGB, addressUsdPerHour, diskUsdPerGBMonth = before?.diskUsdPerGBMonth } = found;
-  const isWhole = egressUsdPerGB !== undefined && addressUsdPerHour !== undefined;
-  const regionPrice: RegionPrice | undefined = isWhole
+export function withPublicPrices(table: PriceTable, region: string, published: PublicPrices): PriceTable {
+  const previous = table.regions.find((each) => each.region === region);
+  if (previous !== undefined && (previous.asOf ?? table.asOf) > published.asOf) return table;
+  const { asOf, egressUsdPerGB, addressUsdPerHour, diskUsdPerGBMonth = previous?.diskUsdPerGBMonth } = published;
+  const hasNetworkPrices = egressUsdPerGB !== undefined && addressUsdPerHour !== undefined;
+  const regionPrice: RegionPrice | undefined = hasNetworkPrices
     ? { region, asOf, egressUsdPerGB, addressUsdPerHour, ...(diskUsdPerGBMonth === undefined ? {} : { diskUsdPerGBMonth }) }
-    : before;
-  const tried = new Map(table.machines.filter(({ isNamedOnly }) => !isNamedOnly).map((machine) => [machine.machineType, machine]));
-  const machines = found.machines.map((machine): InstancePrice => {
-    const known = tried.get(machine.machineType);
-    if (known === undefined) return { ...machine, region, isNamedOnly: true };
+    : previous;
+  const selectableTypes = new Map(table.machines.filter(({ isNamedOnly }) => !isNamedOnly).map((price) => [price.machineType, price]));
+  const machines = published.machines.map((price): InstancePrice => {
+    const known = selectableTypes.get(price.machineType);
+    if (known === undefined) return { ...price, region, isNamedOnly: true };
     const { networkGbitS, isShared } = known;
-    return { ...machine, region, networkGbitS, ...(isShared === undefined ? {} : { isShared }) };
+    return { ...price, region, networkGbitS, ...(isShared === undefined ? {} : { isShared }) };
   });
   return {
     ...table,
     regions:
-      before === undefined
+      previous === undefined
         ? [...table.regions, ...(regionPrice === undefined ? [] : [regionPrice])]
-        : table.regions.map((each) => (each === before ? (regionPrice ?? before) : each)),
+        : table.regions.map((each) => (each === previous ? (regionPrice ?? previous) : each)),
     machines: [...table.machines.filter((each) => each.region !== region), ...machines.sort(byFamily)],
   };
 }

@@ -10,7 +10,7 @@ import { open, readdir, readFile, rename, rm, stat, statfs, writeFile } from 'no
 import { dirname, join, relative, sep } from 'node:path';
 import { validateKey } from '../results/artifacts/address.ts';
 import { hashFile, localFileProblem, makeFolders, receiveFile } from '../results/artifacts/files.ts';
-import { PACED_CHUNK_BYTES, type Pacer } from '../results/artifacts/pacer.ts';
+import { PACED_CHUNK_BYTES, type UploadPacer } from '../results/artifacts/pacer.ts';
 import {
   type ArtifactInfo,
   type ArtifactStore,
@@ -25,7 +25,7 @@ import {
 
 export interface DirStoreInit {
   readonly path: string;
-  readonly pacer?: Pacer;
+  readonly pacer?: UploadPacer;
 }
 
 const META_FOLDER = '.quilt';
@@ -35,23 +35,23 @@ const PROBE_KEY = 'quilt-probe';
 
 export function createDirStore({ path: root, pacer }: DirStoreInit): ArtifactStore {
   const pathOf = (key: string): string => join(root, ...key.split('/'));
-  const metaOf = (key: string): string => join(root, META_FOLDER, `${key}.json`);
-  const guarded = <T>(key: string, signal: AbortSignal, act: () => Promise<StoreResult<T>>): Promise<StoreResult<T>> =>
-    withStoreErrors(key, root, signal, act);
+  const metaPathOf = (key: string): string => join(root, META_FOLDER, `${key}.json`);
+  const guarded = <T>(key: string, signal: AbortSignal, operation: () => Promise<StoreResult<T>>): Promise<StoreResult<T>> =>
+    withStoreErrors(key, root, signal, operation);
 
   const head = async (key: string): Promise<ArtifactInfo | null> => {
     const found = await stat(pathOf(key)).catch(nullIfMissing);
     if (found === null || !found.isFile()) return null;
-    const meta = await readFile(metaOf(key), 'utf8').catch(nullIfMissing);
+    const meta = await readFile(metaPathOf(key), 'utf8').catch(nullIfMissing);
     return { key, sizeBytes: found.size, sha256: meta === null ? null : parseMetaHash(meta) };
   };
 
   const putFile: ArtifactStore['putFile'] = (key, path, { signal, sha256 }) =>
     guarded(key, signal, async (): Promise<StoreResult<PutReceipt>> => {
-      const wanted = sha256 ?? (await hashFile(path, signal)).sha256;
-      const received = await receiveFile(readPaced(path, pacer, signal), pathOf(key), wanted);
+      const expectedSha256 = sha256 ?? (await hashFile(path, signal)).sha256;
+      const received = await receiveFile(readPaced(path, pacer, signal), pathOf(key), expectedSha256);
       if (!received.ok) return received;
-      await writeMeta(metaOf(key), received.value.sha256);
+      await writeMeta(metaPathOf(key), received.value.sha256);
       return storeOk({ key, ...received.value, resumedBytes: 0 });
     });
 
@@ -70,7 +70,7 @@ export function createDirStore({ path: root, pacer }: DirStoreInit): ArtifactSto
     head: (key, signal) => guarded(key, signal, async () => storeOk(await head(key))),
     list: (prefix, after, signal, limit = LIST_PAGE_MAX) =>
       guarded(PROBE_KEY, signal, async () => {
-        const found = (await keysBelow(root)).filter((key) => key.startsWith(prefix) && key > after).sort();
+        const found = (await listKeys(root)).filter((key) => key.startsWith(prefix) && key > after).sort();
         const page = found.slice(0, Math.min(limit, LIST_PAGE_MAX));
         const items = (await Promise.all(page.map((key) => statArtifact(key, pathOf(key))))).filter((item) => item !== null);
         return storeOk({ items, next: found.length > page.length ? (page.at(-1) ?? null) : null });
@@ -78,7 +78,7 @@ export function createDirStore({ path: root, pacer }: DirStoreInit): ArtifactSto
     delete: (key, signal) =>
       guarded(key, signal, async () => {
         await rm(pathOf(key), { force: true });
-        await rm(metaOf(key), { force: true });
+        await rm(metaPathOf(key), { force: true });
         return storeOk(null);
       }),
     check: (signal) => check(root, signal),
@@ -90,13 +90,13 @@ async function withStoreErrors<T>(
   key: string,
   root: string,
   signal: AbortSignal,
-  act: () => Promise<StoreResult<T>>,
+  operation: () => Promise<StoreResult<T>>,
 ): Promise<StoreResult<T>> {
   const keyError = validateKey(key);
   if (keyError !== null) return storeFailure('invalid', keyError, 'choose another key');
   try {
     signal.throwIfAborted();
-    return await act();
+    return await operation();
   } catch (error) {
     if (signal.aborted) return storeFailure('aborted', `${key}: aborted`, 'try again');
     const path = (error as NodeJS.ErrnoException).path ?? root;
@@ -143,7 +143,7 @@ async function writeMeta(path: string, sha256: string): Promise<void> {
   await rename(`${path}.part`, path);
 }
 
-async function* readPaced(path: string, pacer: Pacer | undefined, signal: AbortSignal): AsyncGenerator<Uint8Array, void, undefined> {
+async function* readPaced(path: string, pacer: UploadPacer | undefined, signal: AbortSignal): AsyncGenerator<Uint8Array, void, undefined> {
   for await (const chunk of createReadStream(path, { highWaterMark: PACED_CHUNK_BYTES, signal })) {
     await pacer?.take(chunk.length, signal);
     signal.throwIfAborted();
@@ -157,7 +157,7 @@ async function statArtifact(key: string, path: string): Promise<ListedArtifact |
 }
 
 /** Lists all keys in one pass. A folder suits small stores; use S3 for millions of objects. */
-async function keysBelow(root: string): Promise<string[]> {
+async function listKeys(root: string): Promise<string[]> {
   const entries = (await readdir(root, { recursive: true, withFileTypes: true }).catch(nullIfMissing)) ?? [];
   return entries
     .filter((entry) => entry.isFile())
@@ -178,9 +178,9 @@ async function check(root: string, signal: AbortSignal): Promise<readonly StoreP
     // The name is unique because several nodes may probe concurrently.
     const probe = join(root, `.${PROBE_KEY}-${randomUUID()}`);
     await writeFile(probe, PROBE_KEY);
-    const read = await readFile(probe, 'utf8');
+    const readBack = await readFile(probe, 'utf8');
     await rm(probe);
-    return read === PROBE_KEY
+    return readBack === PROBE_KEY
       ? []
       : storeFailure('corrupt', `${root}: the data read back differs from the data written`, 'check the disk').problems;
   } catch (error) {

@@ -45,8 +45,8 @@ export function loadOrMakeIdentity(path: string): Result<Identity> {
   const loaded = loadIdentity(path);
   if (loaded.ok || loaded.problems[0]?.code !== 'QUILT_KEY_MISSING') return loaded;
   const identity = makeIdentity();
-  const written = saveIdentity(path, identity);
-  return written.ok ? ok(identity) : written;
+  const saveResult = saveIdentity(path, identity);
+  return saveResult.ok ? ok(identity) : saveResult;
 }
 
 /** Loads the key at `path`. Fails with QUILT_KEY_MISSING if the file does not exist. */
@@ -115,7 +115,7 @@ export function nodeIdOf(publicKey: Uint8Array): NodeId {
 
 /** Verifies a signature against the key embedded in a node ID. */
 export function verifyByNode(node: NodeId, bytes: Uint8Array, signature: Uint8Array): boolean {
-  const key = cached(node, () => {
+  const key = cachedKey(node, () => {
     const raw = peerIdFromString(node).publicKey?.raw;
     return raw === undefined ? null : publicKeyObject(raw);
   });
@@ -124,26 +124,26 @@ export function verifyByNode(node: NodeId, bytes: Uint8Array, signature: Uint8Ar
 
 /** Verifies a signature against a 32-byte public key, such as the operator's. */
 export function verifyByKey(publicKey: Uint8Array, bytes: Uint8Array, signature: Uint8Array): boolean {
-  const key = cached(Buffer.from(publicKey).toString('latin1'), () => publicKeyObject(publicKey));
+  const key = cachedKey(Buffer.from(publicKey).toString('latin1'), () => publicKeyObject(publicKey));
   return isSignedWith(key, bytes, signature);
 }
 
 /** Node IDs arrive from the network, so the cache is cleared at this size. Each KeyObject holds about 1 KB outside the heap. */
 const CACHED_KEYS_MAX = 8192;
-const keys = new Map<string, KeyObject | null>();
+const keyCache = new Map<string, KeyObject | null>();
 
-function cached(name: string, make: () => KeyObject | null): KeyObject | null {
-  const known = keys.get(name);
-  if (known !== undefined) return known;
-  let made: KeyObject | null = null;
+function cachedKey(name: string, create: () => KeyObject | null): KeyObject | null {
+  const cachedValue = keyCache.get(name);
+  if (cachedValue !== undefined) return cachedValue;
+  let created: KeyObject | null = null;
   try {
-    made = make();
+    created = create();
   } catch {
     // Not a valid Ed25519 key. The negative result is cached too.
   }
-  if (keys.size >= CACHED_KEYS_MAX) keys.clear();
-  keys.set(name, made);
-  return made;
+  if (keyCache.size >= CACHED_KEYS_MAX) keyCache.clear();
+  keyCache.set(name, created);
+  return created;
 }
 
 function identityOf(privateKey: KeyObject): Identity {

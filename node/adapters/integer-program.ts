@@ -28,8 +28,8 @@ export async function solveIntegerProgram(lpText: string): Promise<Result<Readon
     const solution = solver.solve(lpText, { time_limit: SOLVE_S_MAX, mip_rel_gap: 0, mip_abs_gap: 0, output_flag: false });
     if (solution.Status === 'Infeasible') return ok(null);
     if (solution.Status === 'Optimal') return ok(new Map(Object.entries(solution.Columns).map(([name, { Primal }]) => [name, Primal])));
-    if (solution.Status === 'Time limit reached') return fail(SLOW);
-    return fail(failed(`it ended with '${solution.Status}'`));
+    if (solution.Status === 'Time limit reached') return fail(TIMEOUT_PROBLEM);
+    return fail(solverProblem(`it ended with '${solution.Status}'`));
   } catch (error) {
     loading = null;
     return fail({
@@ -40,13 +40,13 @@ export async function solveIntegerProgram(lpText: string): Promise<Result<Readon
   }
 }
 
-const SLOW: Problem = {
+const TIMEOUT_PROBLEM: Problem = {
   code: 'QUILT_SOLVER_SLOW',
   message: `no provably optimal solution found within ${SOLVE_S_MAX} s`,
   hint: 'allow fewer instance types or regions',
 };
-const failed = (why: string): Problem => ({
+const solverProblem = (reason: string): Problem => ({
   code: 'QUILT_SOLVER_FAILED',
-  message: `the solver failed: ${why}`,
+  message: `the solver failed: ${reason}`,
   hint: 'choose instances manually with --on, or reinstall the solver with npm ci',
 });

@@ -23,13 +23,13 @@ export interface NoticeWatchInit {
 }
 
 const POLL_MS = 2_000;
-const CALL_MS_MAX = 1_500;
+const REQUEST_TIMEOUT_MS = 1_500;
 const GCE_NOTICE_MS = 30_000;
 const AWS_NOTICE_MS = 120_000;
-const TOKEN_S = 21_600;
+const TOKEN_TTL_S = 21_600;
 
-const call = (url: string, init: RequestInit): Promise<Response> =>
-  fetch(url, { ...init, redirect: 'error', signal: AbortSignal.timeout(CALL_MS_MAX) });
+const fetchMetadata = (url: string, init: RequestInit): Promise<Response> =>
+  fetch(url, { ...init, redirect: 'error', signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
 
 type NoticePoller = () => Promise<InterruptionNotice | null>;
 
@@ -39,12 +39,14 @@ function awsPoller({ environment, wallNowMs }: NoticeWatchInit): NoticePoller {
   let token: string | null = null;
   return async () => {
     if (token === null) {
-      const headers = { 'x-aws-ec2-metadata-token-ttl-seconds': String(TOKEN_S) };
-      const tokenResponse = await call(`${origin}/latest/api/token`, { method: 'PUT', headers });
+      const headers = { 'x-aws-ec2-metadata-token-ttl-seconds': String(TOKEN_TTL_S) };
+      const tokenResponse = await fetchMetadata(`${origin}/latest/api/token`, { method: 'PUT', headers });
       if (!tokenResponse.ok) return null;
       token = await tokenResponse.text();
     }
-    const response = await call(`${origin}/latest/meta-data/spot/instance-action`, { headers: { 'x-aws-ec2-metadata-token': token } });
+    const response = await fetchMetadata(`${origin}/latest/meta-data/spot/instance-action`, {
+      headers: { 'x-aws-ec2-metadata-token': token },
+    });
     if (response.status === 401) token = null;
     if (!response.ok) return null;
     const { action = 'terminate', time = '' } = (await response.json()) as { action?: string; time?: string };
@@ -58,7 +60,9 @@ function awsPoller({ environment, wallNowMs }: NoticeWatchInit): NoticePoller {
 function gcePoller({ environment }: NoticeWatchInit): NoticePoller {
   const host = environment('GCE_METADATA_HOST') ?? 'metadata.google.internal';
   return async () => {
-    const response = await call(`http://${host}/computeMetadata/v1/instance/preempted`, { headers: { 'metadata-flavor': 'Google' } });
+    const response = await fetchMetadata(`http://${host}/computeMetadata/v1/instance/preempted`, {
+      headers: { 'metadata-flavor': 'Google' },
+    });
     if (!response.ok || (await response.text()).trim() !== 'TRUE') return null;
     return { reason: 'Google is reclaiming this spot instance', remainingMs: GCE_NOTICE_MS };
   };

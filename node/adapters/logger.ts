@@ -64,15 +64,18 @@ export function createLogger({ path, fields = {}, level = 'info', bytesMax = BYT
       level,
       base: { pid: process.pid, ...fields },
       timestamp: pino.stdTimeFunctions.isoTime,
-      formatters: { level: (label) => ({ level: label }), log: (logged) => withoutSecrets(logged, DEPTH_MAX) as Record<string, unknown> },
+      formatters: {
+        level: (label) => ({ level: label }),
+        log: (entryFields) => withoutSecrets(entryFields, DEPTH_MAX) as Record<string, unknown>,
+      },
     },
     { write },
   );
   return {
-    debug: (logged, message) => logger.debug(logged, message),
-    info: (logged, message) => logger.info(logged, message),
-    warn: (logged, message) => logger.warn(logged, message),
-    error: (logged, message) => logger.error(logged, message),
+    debug: (entryFields, message) => logger.debug(entryFields, message),
+    info: (entryFields, message) => logger.info(entryFields, message),
+    warn: (entryFields, message) => logger.warn(entryFields, message),
+    error: (entryFields, message) => logger.error(entryFields, message),
     flush() {
       try {
         fsyncSync(file);

@@ -45,7 +45,7 @@ interface MeshContext {
   readonly limits: MeshLimits;
   readonly counters: MeshCounters;
   readonly host: Libp2pHost;
-  readonly watch: ConnectionMonitor;
+  readonly monitor: ConnectionMonitor;
   readonly inbound: InboundStreams;
   readonly addressBook: AddressBook;
   /** Peers registered through `learn`. */
@@ -63,13 +63,13 @@ export async function createMesh(init: MeshInit): Promise<Result<Mesh>> {
   if (addressError !== null) return fail(addressError);
   const limits: MeshLimits = { ...DEFAULT_MESH_LIMITS, ...init.limits };
   const counters = newCounters();
-  const watch = createConnectionMonitor(limits, counters);
+  const monitor = createConnectionMonitor(limits, counters);
   const members = new Set<NodeId>();
   const host = await createHost(
     init,
     limits,
     GOSSIP_TOPICS.map((topic) => topicName(init.swarmId, topic)),
-    watch.gater,
+    monitor.gater,
     (peer) => members.has(peer),
   );
   const inbound = createInboundStreams(limits, counters, init.handlers);
@@ -82,7 +82,7 @@ export async function createMesh(init: MeshInit): Promise<Result<Mesh>> {
     limits,
     counters,
     host,
-    watch,
+    monitor,
     inbound,
     addressBook,
     members,
@@ -138,7 +138,7 @@ function subscribeGossip({ init, limits, counters, host }: MeshContext): () => v
 }
 
 function assemble(context: MeshContext, direct: DirectChannel, delivery: DirectChannel): Mesh {
-  const { init, limits, counters, host, watch, inbound, addressBook, recovery, identified } = context;
+  const { init, limits, counters, host, monitor, inbound, addressBook, recovery, identified } = context;
   const self = host.peerId.toString();
   const sweepGossip = subscribeGossip(context);
   const seeds = createSeedConnector({
@@ -151,7 +151,7 @@ function assemble(context: MeshContext, direct: DirectChannel, delivery: DirectC
   const sweeper = setInterval(() => {
     inbound.sweep();
     sweepGossip();
-    watch.sweep(host.getConnections(), (connection) => reopenGossip(host.services.gossip, connection));
+    monitor.sweep(host.getConnections(), (connection) => reopenGossip(host.services.gossip, connection));
     void seeds.ensureConnected();
   }, limits.sweepMs);
   sweeper.unref();
@@ -202,7 +202,7 @@ function assemble(context: MeshContext, direct: DirectChannel, delivery: DirectC
     },
     seedState: () => ({ connected: identified.peers.size > 0, problem: identified.problem ?? seeds.problem() }),
     counters() {
-      watch.countWire();
+      monitor.updateWireCounters();
       counters.connections = host.getConnections().length;
       return { ...counters };
     },
@@ -240,11 +240,11 @@ function listenForPeerEvents({ init, host, addressBook, counters, identified }: 
 /** Concurrent dials of one peer share a single attempt, because the core repeats its dial requests every round. */
 function dial(context: MeshContext, peer: NodeId, addresses: readonly string[]): Promise<Result<null>> {
   context.addressBook.learn(peer, addresses);
-  const dialling = context.pendingDials.get(peer);
-  if (dialling !== undefined) return dialling;
-  const dialled = dialPeer(context, peer).finally(() => context.pendingDials.delete(peer));
-  context.pendingDials.set(peer, dialled);
-  return dialled;
+  const pendingDial = context.pendingDials.get(peer);
+  if (pendingDial !== undefined) return pendingDial;
+  const dialResult = dialPeer(context, peer).finally(() => context.pendingDials.delete(peer));
+  context.pendingDials.set(peer, dialResult);
+  return dialResult;
 }
 
 async function dialPeer(context: MeshContext, peer: NodeId): Promise<Result<null>> {
@@ -256,7 +256,7 @@ async function dialPeer(context: MeshContext, peer: NodeId): Promise<Result<null
 }
 
 async function dialAddresses(
-  { limits, counters, host, watch }: MeshContext,
+  { limits, counters, host, monitor }: MeshContext,
   peer: NodeId,
   addresses: readonly string[],
 ): Promise<Result<null>> {
@@ -268,9 +268,9 @@ async function dialAddresses(
     return ok(null);
   } catch (error) {
     counters.dialsFailed += 1;
-    return fail(dialProblem(error, watch.reached(peer)));
+    return fail(dialProblem(error, monitor.wasReached(peer)));
   } finally {
-    watch.forgetReached(peer);
+    monitor.forgetReached(peer);
   }
 }
 
@@ -278,8 +278,8 @@ type OpenStreamResult = { readonly stream: Stream; readonly problem?: undefined 
 
 async function openStream(context: MeshContext, peer: NodeId, name: string): Promise<OpenStreamResult> {
   const { init, limits, host } = context;
-  const dialled = await dial(context, peer, []);
-  if (!dialled.ok) return { stream: null, problem: dialled.problems[0] ?? NO_ADDRESS };
+  const dialResult = await dial(context, peer, []);
+  if (!dialResult.ok) return { stream: null, problem: dialResult.problems[0] ?? NO_ADDRESS };
   const connection = openConnection(context, peer);
   if (connection === undefined || host.status !== 'started') return { stream: null, problem: NO_STREAM };
   try {

@@ -22,16 +22,16 @@ async function lookupFailure(name: string, timeoutMs: number): Promise<string | 
   const timedOut = new Promise<string>((resolve) => {
     timer = setTimeout(() => resolve(`no response within ${timeoutMs / 1000} s`), timeoutMs);
   });
-  const lookedUp = lookup(name).then(
+  const lookupResult = lookup(name).then(
     () => null,
-    (error: NodeJS.ErrnoException) => reasons[error.code ?? ''] ?? error.code ?? error.message,
+    (error: NodeJS.ErrnoException) => REASON_BY_CODE[error.code ?? ''] ?? error.code ?? error.message,
   );
-  const reason = await Promise.race([lookedUp, timedOut]);
+  const reason = await Promise.race([lookupResult, timedOut]);
   clearTimeout(timer);
   return reason;
 }
 
-const reasons: Readonly<Record<string, string>> = {
+const REASON_BY_CODE: Readonly<Record<string, string>> = {
   ENOTFOUND: 'no such name',
   EAI_AGAIN: 'the name server is not responding',
 };

@@ -5,14 +5,14 @@
 import http from 'node:http';
 import { proxySettings } from '../base/proxy-settings.ts';
 
-let isSet = false;
+let isConfigured = false;
 
 /** Idempotent. Returns false if a proxy is configured but this version of Node.js is too old to use it. */
 export function useProxies(environment: (name: string) => string | undefined): boolean {
-  const settings = isSet ? null : proxySettings(environment);
+  const settings = isConfigured ? null : proxySettings(environment);
   if (settings === null) return true;
   if (typeof http.setGlobalProxyFromEnv !== 'function') return false;
   http.setGlobalProxyFromEnv({ ...settings });
-  isSet = true;
+  isConfigured = true;
   return true;
 }

@@ -65,14 +65,14 @@ const UNREACHABLE_CODES =
 
 export function s3CauseOf(error: unknown): StoreCause {
   const { name = '', message = '', Code = '', code, cause, $metadata } = error as SdkError;
-  const system = code ?? cause?.code ?? '';
+  const systemCode = code ?? cause?.code ?? '';
   // Checked before the name, because the SDK reports a reset connection as a TimeoutError.
-  if (UNREACHABLE_CODES.test(system)) return 'unreachable';
-  const named = CAUSE_BY_NAME[name] ?? CAUSE_BY_NAME[Code];
-  if (named !== undefined) return named;
-  if (system === 'ETIMEDOUT' || system === 'ESOCKETTIMEDOUT') return 'slow';
+  if (UNREACHABLE_CODES.test(systemCode)) return 'unreachable';
+  const causeByName = CAUSE_BY_NAME[name] ?? CAUSE_BY_NAME[Code];
+  if (causeByName !== undefined) return causeByName;
+  if (systemCode === 'ETIMEDOUT' || systemCode === 'ESOCKETTIMEDOUT') return 'slow';
   // The HTTP parser failed, so the server speaks another protocol.
-  if (system.startsWith('HPE_')) return 'wrong-endpoint';
+  if (systemCode.startsWith('HPE_')) return 'wrong-endpoint';
   const status = $metadata?.httpStatusCode;
   // A web page instead of S3 XML. With a 5xx status, it may come from a proxy in front of the correct store.
   if (/XML parse error/.test(message) && (status === undefined || status < 500)) return 'wrong-endpoint';
@@ -94,33 +94,34 @@ function causeOfStatus(status: number | undefined, name: string): StoreCause {
 /** Returns whether the error invalidates the saved upload state, so that the upload must restart. */
 export function isUploadLost(error: unknown): boolean {
   const { name = '', Code = '' } = error as SdkError;
-  return [name, Code].some((each) => ['NoSuchUpload', 'InvalidPart', 'InvalidPartOrder', 'EntityTooSmall'].includes(each));
+  return [name, Code].some((errorName) => ['NoSuchUpload', 'InvalidPart', 'InvalidPartOrder', 'EntityTooSmall'].includes(errorName));
 }
 
 export function s3ProblemOf(error: unknown, context: S3ProblemContext): StoreProblem {
   const cause = s3CauseOf(error);
   const { name = 'Error', message = String(error) } = error as SdkError;
-  const sentence = `s3://${context.bucket}: ${context.operation}: ${name}: ${(message.split('\n')[0] ?? '').slice(0, 300)}`;
-  return storeFailure(cause, sentence, s3HintFor(cause, context)).problems[0] as StoreProblem;
+  const description = `s3://${context.bucket}: ${context.operation}: ${name}: ${(message.split('\n')[0] ?? '').slice(0, 300)}`;
+  return storeFailure(cause, description, s3HintFor(cause, context)).problems[0] as StoreProblem;
 }
 
 export function s3HintFor(cause: StoreCause, { bucket, endpoint }: S3ProblemContext): string {
-  const where = endpoint === null ? 'the default AWS endpoint (AWS_ENDPOINT_URL_S3 is not set)' : `AWS_ENDPOINT_URL_S3=${endpoint}`;
+  const endpointDescription =
+    endpoint === null ? 'the default AWS endpoint (AWS_ENDPOINT_URL_S3 is not set)' : `AWS_ENDPOINT_URL_S3=${endpoint}`;
   switch (cause) {
     case 'bucket-missing':
-      return `create the bucket ${bucket}, or correct its name; using ${where}`;
+      return `create the bucket ${bucket}, or correct its name; using ${endpointDescription}`;
     case 'credentials':
       return 'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (and AWS_SESSION_TOKEN for temporary credentials) to credentials that are valid for this store';
     case 'denied':
       return `grant this key s3:ListBucket on ${bucket}, and s3:PutObject, s3:GetObject, s3:DeleteObject, s3:AbortMultipartUpload, s3:ListMultipartUploadParts on its objects`;
     case 'unreachable':
-      return `check that the host is reachable and its certificate is trusted; using ${where}`;
+      return `check that the host is reachable and its certificate is trusted; using ${endpointDescription}`;
     case 'wrong-endpoint':
-      return `the server is not the S3 endpoint of this bucket: correct the endpoint or AWS_REGION; using ${where}`;
+      return `the server is not the S3 endpoint of this bucket: correct the endpoint or AWS_REGION; using ${endpointDescription}`;
     case 'clock-skew':
       return "synchronize this machine's clock (NTP): request signatures expire within minutes";
     case 'slow':
-      return `check the network path to the store, or choose a closer store; using ${where}`;
+      return `check the network path to the store, or choose a closer store; using ${endpointDescription}`;
     case 'throttled':
       return 'it is retried automatically; if the problem persists, lower the upload rate or ask the provider for a higher limit';
     case 'full':

@@ -16,7 +16,7 @@ import { Readable } from 'node:stream';
 import { DeleteObjectCommand, GetObjectCommand, HeadObjectCommand, ListObjectsV2Command, S3Client } from '@aws-sdk/client-s3';
 import { validateKey } from '../results/artifacts/address.ts';
 import { type HashedFile, hashFile, localFileProblem, receiveFile } from '../results/artifacts/files.ts';
-import { type Pacer, pacedChunks } from '../results/artifacts/pacer.ts';
+import { pacedChunks, type UploadPacer } from '../results/artifacts/pacer.ts';
 import { partBytesFor, type UploadRequest } from '../results/artifacts/resume.ts';
 import {
   type ArtifactInfo,
@@ -41,7 +41,7 @@ export interface S3StoreInit {
    * default chain (profiles, instance roles).
    */
   readonly environment: (name: string) => string | undefined;
-  readonly pacer?: Pacer;
+  readonly pacer?: UploadPacer;
   readonly partBytes?: number;
   /** Parts in flight for each file. Each is held in memory. */
   readonly concurrentParts?: number;
@@ -89,19 +89,19 @@ export function createS3Store(init: S3StoreInit): ArtifactStore {
   const partBytes = init.partBytes ?? PART_BYTES;
   const problemContext = (operation: string): S3ProblemContext => ({ bucket, operation, endpoint });
   const address = `s3://${bucket}/${prefix}`.replace(/\/$/, '');
-  const full = (key: string): { Bucket: string; Key: string } => ({ Bucket: bucket, Key: `${prefix}${key}` });
+  const locationOf = (key: string): { Bucket: string; Key: string } => ({ Bucket: bucket, Key: `${prefix}${key}` });
 
   const guarded = async <T>(
     operation: string,
     key: string,
     signal: AbortSignal,
-    act: () => Promise<StoreResult<T>>,
+    action: () => Promise<StoreResult<T>>,
   ): Promise<StoreResult<T>> => {
     const keyError = validateKey(key);
     if (keyError !== null) return storeFailure('invalid', keyError, 'choose another key');
     try {
       signal.throwIfAborted();
-      return await act();
+      return await action();
     } catch (error) {
       if (signal.aborted) return storeFailure('aborted', `${operation} ${key}: aborted`, 'try again');
       const { path } = error as NodeJS.ErrnoException;
@@ -112,7 +112,7 @@ export function createS3Store(init: S3StoreInit): ArtifactStore {
 
   const head = async (key: string, signal: AbortSignal): Promise<ArtifactInfo | null> => {
     try {
-      const { ContentLength = 0, Metadata } = await client.send(new HeadObjectCommand(full(key)), { abortSignal: signal });
+      const { ContentLength = 0, Metadata } = await client.send(new HeadObjectCommand(locationOf(key)), { abortSignal: signal });
       return { key, sizeBytes: ContentLength, sha256: Metadata?.[HASH_METADATA] ?? null };
     } catch (error) {
       if ((error as Error).name === 'NotFound' || (error as Error).name === 'NoSuchKey') return null;
@@ -122,8 +122,8 @@ export function createS3Store(init: S3StoreInit): ArtifactStore {
 
   const putFile: ArtifactStore['putFile'] = (key, path, { signal, sha256, onNote }) =>
     guarded('put', key, signal, async (): Promise<StoreResult<PutReceipt>> => {
-      const hashed = await hashOnce(path, sha256, signal);
-      const order: UploadRequest = {
+      const hashed = await hashUnlessKnown(path, sha256, signal);
+      const uploadRequest: UploadRequest = {
         store: `${endpoint ?? ''}|${address}`,
         key,
         ...hashed,
@@ -134,9 +134,9 @@ export function createS3Store(init: S3StoreInit): ArtifactStore {
       const { resumedBytes } = await uploadFile({
         client,
         bucket,
-        objectKey: full(key).Key,
+        objectKey: locationOf(key).Key,
         path,
-        order,
+        uploadRequest,
         signal,
         note: onNote ?? (() => {}),
         concurrentParts: init.concurrentParts ?? CONCURRENT_PARTS,
@@ -148,15 +148,15 @@ export function createS3Store(init: S3StoreInit): ArtifactStore {
 
   const getFile: ArtifactStore['getFile'] = (key, path, signal) =>
     guarded('get', key, signal, async (): Promise<StoreResult<ArtifactInfo>> => {
-      const { Body, Metadata } = await client.send(new GetObjectCommand(full(key)), { abortSignal: signal });
+      const { Body, Metadata } = await client.send(new GetObjectCommand(locationOf(key)), { abortSignal: signal });
       const expectedSha256 = Metadata?.[HASH_METADATA] ?? null;
       const received = await receiveFile(Body as Readable, path, expectedSha256);
       return received.ok ? storeOk({ key, sizeBytes: received.value.sizeBytes, sha256: expectedSha256 }) : received;
     });
 
-  const list: ArtifactStore['list'] = (wanted, after, signal, limit = LIST_PAGE_MAX) =>
+  const list: ArtifactStore['list'] = (keyPrefix, after, signal, limit = LIST_PAGE_MAX) =>
     guarded('list', PROBE_KEY, signal, async () => {
-      const page = await listPage(client, { bucket, prefix, wanted, after, limit }, signal);
+      const page = await listPage(client, { bucket, prefix, keyPrefix, after, limit }, signal);
       if (page !== null) return storeOk(page);
       return storeFailure(
         'wrong-endpoint',
@@ -167,7 +167,7 @@ export function createS3Store(init: S3StoreInit): ArtifactStore {
 
   const remove: ArtifactStore['delete'] = (key, signal) =>
     guarded('delete', key, signal, async () => {
-      await client.send(new DeleteObjectCommand(full(key)), { abortSignal: signal });
+      await client.send(new DeleteObjectCommand(locationOf(key)), { abortSignal: signal });
       return storeOk(null);
     });
 
@@ -200,7 +200,7 @@ async function isAlreadyUploaded(
 interface PageRequest {
   readonly bucket: string;
   readonly prefix: string;
-  readonly wanted: string;
+  readonly keyPrefix: string;
   readonly after: string;
   readonly limit: number;
 }
@@ -208,13 +208,13 @@ interface PageRequest {
 /** Lists one page. Returns null if the response is not an S3 listing. */
 async function listPage(
   client: S3Client,
-  { bucket, prefix, wanted, after, limit }: PageRequest,
+  { bucket, prefix, keyPrefix, after, limit }: PageRequest,
   signal: AbortSignal,
 ): Promise<ArtifactPage | null> {
   const StartAfter = after === '' ? undefined : `${prefix}${after}`;
   const command = new ListObjectsV2Command({
     Bucket: bucket,
-    Prefix: `${prefix}${wanted}`,
+    Prefix: `${prefix}${keyPrefix}`,
     MaxKeys: Math.min(limit, LIST_PAGE_MAX),
     StartAfter,
   });
@@ -229,8 +229,8 @@ async function listPage(
  * the same bucket has neither.
  */
 export async function resolveLocalRegion(environment: (name: string) => string | undefined): Promise<string> {
-  const named = environment('AWS_REGION') ?? environment('AWS_DEFAULT_REGION');
-  if (named !== undefined) return named;
+  const configuredRegion = environment('AWS_REGION') ?? environment('AWS_DEFAULT_REGION');
+  if (configuredRegion !== undefined) return configuredRegion;
   const client = new S3Client({});
   try {
     return await client.config.region();
@@ -277,22 +277,31 @@ function createClient({ environment, pacer, ...init }: S3StoreInit, endpoint: st
   return client;
 }
 
-async function hashOnce(path: string, sha256: string | undefined, signal: AbortSignal): Promise<{ sizeBytes: number; sha256: string }> {
+async function hashUnlessKnown(
+  path: string,
+  sha256: string | undefined,
+  signal: AbortSignal,
+): Promise<{ sizeBytes: number; sha256: string }> {
   if (sha256 === undefined) return hashFile(path, signal);
   return { sizeBytes: (await stat(path)).size, sha256 };
 }
 
 /** S3 names the missing resource in its response. A bare 404 for a listing comes from another kind of server. */
-const notS3 = (address: string): StoreProblem =>
+const notS3Problem = (address: string): StoreProblem =>
   storeFailure('wrong-endpoint', `${address}: the server does not implement the S3 API`, 'correct AWS_ENDPOINT_URL_S3')
     .problems[0] as StoreProblem;
 
-async function checkWithDeadline(store: ArtifactStore, signal: AbortSignal, msMax: number, hint: string): Promise<readonly StoreProblem[]> {
-  const deadline = AbortSignal.timeout(msMax);
+async function checkWithDeadline(
+  store: ArtifactStore,
+  signal: AbortSignal,
+  timeoutMs: number,
+  hint: string,
+): Promise<readonly StoreProblem[]> {
+  const deadline = AbortSignal.timeout(timeoutMs);
   const problems = await check(store, AbortSignal.any([signal, deadline]));
-  const isLate = deadline.aborted && !signal.aborted && problems.some(({ cause }) => cause === 'aborted');
-  return isLate
-    ? storeFailure('slow', `${store.address}: writing and reading ${PROBE_BYTES} bytes took more than ${msMax} ms`, hint).problems
+  const isTimedOut = deadline.aborted && !signal.aborted && problems.some(({ cause }) => cause === 'aborted');
+  return isTimedOut
+    ? storeFailure('slow', `${store.address}: writing and reading ${PROBE_BYTES} bytes took more than ${timeoutMs} ms`, hint).problems
     : problems;
 }
 
@@ -303,16 +312,16 @@ async function checkWithDeadline(store: ArtifactStore, signal: AbortSignal, msMa
 async function check(store: ArtifactStore, signal: AbortSignal): Promise<readonly StoreProblem[]> {
   const listed = await store.list('', '', signal);
   if (!listed.ok)
-    return listed.problems.map((problem) => (problem.cause === 'not-found' ? { ...problem, ...notS3(store.address) } : problem));
+    return listed.problems.map((problem) => (problem.cause === 'not-found' ? { ...problem, ...notS3Problem(store.address) } : problem));
   // The key is random because nodes probe concurrently, and instances of one image have the same process IDs.
   const key = `${PROBE_KEY}-${randomUUID()}`;
   const path = join(tmpdir(), key);
   try {
     await writeFile(path, Buffer.alloc(PROBE_BYTES, PROBE_KEY), { mode: 0o600 });
-    const put = await store.putFile(key, path, { signal });
-    if (!put.ok) return put.problems;
-    const got = await store.getFile(key, path, signal);
-    if (!got.ok) return got.problems;
+    const uploaded = await store.putFile(key, path, { signal });
+    if (!uploaded.ok) return uploaded.problems;
+    const downloaded = await store.getFile(key, path, signal);
+    if (!downloaded.ok) return downloaded.problems;
     const deleted = await store.delete(key, signal);
     return deleted.ok ? [] : deleted.problems;
   } catch (error) {

@@ -25,7 +25,7 @@ import {
   parseUploadState,
   planResume,
   type ResumePlan,
-  type SentPart,
+  type UploadedFilePart,
   type UploadRequest,
   type UploadState,
   uploadedPartEtag,
@@ -40,7 +40,7 @@ export interface UploadInit {
   /** Includes the store's prefix. */
   readonly objectKey: string;
   readonly path: string;
-  readonly order: UploadRequest;
+  readonly uploadRequest: UploadRequest;
   readonly concurrentParts: number;
   readonly signal: AbortSignal;
   readonly note: (note: string) => void;
@@ -62,10 +62,10 @@ export class UploadCorruptedError extends Error {
 
 /** Uploads a file and returns the number of bytes that resuming saved. Throws the client's exceptions. */
 export async function uploadFile(init: UploadInit): Promise<{ resumedBytes: number }> {
-  const { bucket, objectKey, path, order, signal } = init;
-  const before = await stat(path);
+  const { bucket, objectKey, path, uploadRequest, signal } = init;
+  const statsBefore = await stat(path);
   const statePath = uploadStatePath(path);
-  const plan = await planFor(init, statePath);
+  const plan = await planUpload(init, statePath);
   const tracker = createPartTracker(init, plan, statePath);
   const abortController = new AbortController();
   const abort = (): void => abortController.abort();
@@ -74,16 +74,16 @@ export async function uploadFile(init: UploadInit): Promise<{ resumedBytes: numb
   try {
     const upload = new Upload({
       client: tracker.client,
-      partSize: order.partBytes,
+      partSize: uploadRequest.partBytes,
       queueSize: init.concurrentParts,
       leavePartsOnError: true,
       abortController,
-      params: { Bucket: bucket, Key: objectKey, Body: body, Metadata: { [HASH_METADATA]: order.sha256 } },
+      params: { Bucket: bucket, Key: objectKey, Body: body, Metadata: { [HASH_METADATA]: uploadRequest.sha256 } },
     });
     if (signal.aborted) abort();
     await upload.done();
     const after = await stat(path);
-    if (after.size !== before.size || after.mtimeMs !== before.mtimeMs)
+    if (after.size !== statsBefore.size || after.mtimeMs !== statsBefore.mtimeMs)
       throw new UploadCorruptedError('the file changed during the upload');
     await rm(statePath, { force: true });
     return { resumedBytes: tracker.resumedBytes() };
@@ -98,22 +98,22 @@ export async function uploadFile(init: UploadInit): Promise<{ resumedBytes: numb
   }
 }
 
-async function planFor(init: UploadInit, statePath: string): Promise<ResumePlan> {
+async function planUpload(init: UploadInit, statePath: string): Promise<ResumePlan> {
   const text = await readFile(statePath, 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return null;
     throw error;
   });
   if (text === null) return { kind: 'fresh', why: 'it is new', abandonedUploadId: null };
   const state = parseUploadState(text);
-  const mismatch = state === null ? 'the upload state file is invalid' : uploadStateMismatch(state, init.order);
+  const mismatch = state === null ? 'the upload state file is invalid' : uploadStateMismatch(state, init.uploadRequest);
   const plan: ResumePlan =
     state === null || mismatch !== null
-      ? { kind: 'fresh', why: mismatch ?? '', abandonedUploadId: state?.store === init.order.store ? state.uploadId : null }
+      ? { kind: 'fresh', why: mismatch ?? '', abandonedUploadId: state?.store === init.uploadRequest.store ? state.uploadId : null }
       : planResume(state, await listParts(init, state.uploadId));
   if (plan.kind === 'fresh') {
     init.note(`restarting the upload of ${init.objectKey}: ${plan.why}`);
     await rm(statePath, { force: true });
-    if (plan.abandonedUploadId !== null && state?.key === init.order.key) await abandon(init, plan.abandonedUploadId);
+    if (plan.abandonedUploadId !== null && state?.key === init.uploadRequest.key) await abortUpload(init, plan.abandonedUploadId);
   } else {
     init.note(`resuming the upload of ${init.objectKey}: the store lists ${plan.listed.length} parts`);
   }
@@ -121,7 +121,7 @@ async function planFor(init: UploadInit, statePath: string): Promise<ResumePlan>
 }
 
 async function listParts({ client, bucket, objectKey, signal }: UploadInit, uploadId: string): Promise<ListedParts> {
-  const parts: SentPart[] = [];
+  const parts: UploadedFilePart[] = [];
   let after: string | undefined;
   try {
     do {
@@ -144,7 +144,7 @@ async function listParts({ client, bucket, objectKey, signal }: UploadInit, uplo
   }
 }
 
-async function abandon({ client, bucket, objectKey, signal, note }: UploadInit, uploadId: string): Promise<void> {
+async function abortUpload({ client, bucket, objectKey, signal, note }: UploadInit, uploadId: string): Promise<void> {
   try {
     await client.send(new AbortMultipartUploadCommand({ Bucket: bucket, Key: objectKey, UploadId: uploadId }), { abortSignal: signal });
   } catch (error) {
@@ -165,17 +165,17 @@ interface PartTracker {
 type Send = (command: unknown, options?: object) => Promise<Record<string, unknown>>;
 
 function createPartTracker(init: UploadInit, plan: ResumePlan, statePath: string): PartTracker {
-  const { client, order, signal } = init;
+  const { client, uploadRequest, signal } = init;
   const send: Send = (command) => (client.send as unknown as Send).call(client, command, { abortSignal: signal });
-  const parts = new Map<number, SentPart>();
-  const tidier = createGcTrigger('major', order.partBytes);
+  const parts = new Map<number, UploadedFilePart>();
+  const gcTrigger = createGcTrigger('major', uploadRequest.partBytes);
   let resumedBytes = 0;
   let uploadId = plan.kind === 'resume' ? plan.uploadId : '';
-  let writing: Promise<unknown> = Promise.resolve();
-  const record = (): Promise<unknown> => {
-    const state: UploadState = { version: 1, ...order, uploadId, parts: [...parts.values()] };
-    writing = writing.then(() => writeAtomically(statePath, JSON.stringify(state)));
-    return writing;
+  let pendingWrite: Promise<unknown> = Promise.resolve();
+  const saveState = (): Promise<unknown> => {
+    const state: UploadState = { version: 1, ...uploadRequest, uploadId, parts: [...parts.values()] };
+    pendingWrite = pendingWrite.then(() => writeAtomically(statePath, JSON.stringify(state)));
+    return pendingWrite;
   };
 
   const sendPart = async (command: UploadPartCommand): Promise<Record<string, unknown>> => {
@@ -183,13 +183,13 @@ function createPartTracker(init: UploadInit, plan: ResumePlan, statePath: string
     const number = command.input.PartNumber ?? 0;
     const md5 = createHash('md5').update(bytes).digest();
     const part = { number, sizeBytes: bytes.byteLength, md5: md5.toString('hex') };
-    const known = uploadedPartEtag(plan, part);
-    if (known !== null) resumedBytes += part.sizeBytes;
-    const tag = known ?? (await sendVerified(send, command, md5));
-    parts.set(number, { number, tag, sizeBytes: part.sizeBytes });
-    tidier.addGarbage(part.sizeBytes);
-    if (known === null) await record();
-    return { ETag: tag };
+    const existingEtag = uploadedPartEtag(plan, part);
+    if (existingEtag !== null) resumedBytes += part.sizeBytes;
+    const etag = existingEtag ?? (await sendVerified(send, command, md5));
+    parts.set(number, { number, tag: etag, sizeBytes: part.sizeBytes });
+    gcTrigger.addGarbage(part.sizeBytes);
+    if (existingEtag === null) await saveState();
+    return { ETag: etag };
   };
 
   const trackingSend: Send = async (command) => {
@@ -197,7 +197,7 @@ function createPartTracker(init: UploadInit, plan: ResumePlan, statePath: string
       if (uploadId !== '') return { UploadId: uploadId };
       const created = await send(command);
       uploadId = String(created.UploadId);
-      await record();
+      await saveState();
       return created;
     }
     if (command instanceof UploadPartCommand) return sendPart(command);
@@ -208,23 +208,23 @@ function createPartTracker(init: UploadInit, plan: ResumePlan, statePath: string
       return { ETag: await sendVerified(send, command, md5) };
     }
     // Let pending writes of the state file finish before the upload completes.
-    if (command instanceof CompleteMultipartUploadCommand) await writing;
+    if (command instanceof CompleteMultipartUploadCommand) await pendingWrite;
     return send(command);
   };
   const facade = Object.create(client, { send: { value: trackingSend } }) as S3Client;
-  return { client: facade, resumedBytes: () => resumedBytes, settle: async () => void (await writing.catch(() => undefined)) };
+  return { client: facade, resumedBytes: () => resumedBytes, settle: async () => void (await pendingWrite.catch(() => undefined)) };
 }
 
 /** Sends a body with its Content-MD5, verifies the returned ETag, and returns it. */
 async function sendVerified(send: Send, command: PutObjectCommand | UploadPartCommand, md5: Buffer): Promise<string> {
   command.input.ContentMD5 = md5.toString('base64');
   const response = await send(command);
-  const tag = String(response.ETag ?? '');
+  const etag = String(response.ETag ?? '');
   const isEncrypted = response.SSECustomerAlgorithm !== undefined || String(response.ServerSideEncryption ?? 'AES256') !== 'AES256';
-  if (isEtagMismatch(tag, md5.toString('hex'), isEncrypted)) {
-    throw new UploadCorruptedError(`the store returned ETag ${tag} for data with MD5 ${md5.toString('hex')}`);
+  if (isEtagMismatch(etag, md5.toString('hex'), isEncrypted)) {
+    throw new UploadCorruptedError(`the store returned ETag ${etag} for data with MD5 ${md5.toString('hex')}`);
   }
-  return tag;
+  return etag;
 }
 
 async function writeAtomically(path: string, text: string): Promise<void> {

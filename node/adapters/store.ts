@@ -87,61 +87,61 @@ function assemble(database: Database, { folder, codec, verifyEntry }: StoreInit)
     }
   };
   const entryPuts = (entries: readonly Entry[]): Operation[] =>
-    entries.map((entry) => ({ type: 'put', key: keyOf('e', entry.author) + digits(entry.seq), value: codec.encode(entry) }));
+    entries.map((entry) => ({ type: 'put', key: keyPrefixOf('e', entry.author) + padNumber(entry.seq), value: codec.encode(entry) }));
 
   return {
     appendOwn: (entries) => write(entryPuts(entries), true),
     appendReplicated: (entries) => write(entryPuts(entries), false),
     putWindows: (node, windows) =>
       write(
-        windows.map(({ number, payload }) => ({ type: 'put', key: keyOf('w', node) + digits(number), value: payload })),
+        windows.map(({ number, payload }) => ({ type: 'put', key: keyPrefixOf('w', node) + padNumber(number), value: payload })),
         true,
       ),
     async windows(node, from, to) {
-      const prefix = keyOf('w', node);
+      const prefix = keyPrefixOf('w', node);
       const windows: WindowFrame[] = [];
-      for await (const [key, payload] of database.iterator({ gte: prefix + digits(from), lte: prefix + digits(to) })) {
-        windows.push({ number: Number(key.slice(prefix.length)), payload: plain(payload) });
+      for await (const [key, payload] of database.iterator({ gte: prefix + padNumber(from), lte: prefix + padNumber(to) })) {
+        windows.push({ number: Number(key.slice(prefix.length)), payload: toUint8Array(payload) });
       }
       return windows;
     },
     async restore(self) {
       const entries: Entry[] = [];
-      for await (const bytes of database.values(range('e/'))) {
-        const entry = codec.decode(plain(bytes));
+      for await (const bytes of database.values(prefixRange('e/'))) {
+        const entry = codec.decode(toUint8Array(bytes));
         if (entry.ok && verifyEntry(entry.value)) entries.push(entry.value);
       }
-      const spool = keyOf('w', self);
-      const [newest] = await database.keys({ ...range(spool), reverse: true, limit: 1 }).all();
-      return { entries, windowLast: Number(newest?.slice(spool.length) ?? 0) };
+      const spoolPrefix = keyPrefixOf('w', self);
+      const [newest] = await database.keys({ ...prefixRange(spoolPrefix), reverse: true, limit: 1 }).all();
+      return { entries, windowLast: Number(newest?.slice(spoolPrefix.length) ?? 0) };
     },
     close: () => database.close(),
   };
 }
 
 /** LevelDB returns Buffers, some of whose methods behave differently from those of Uint8Array. */
-function plain(bytes: Uint8Array): Uint8Array {
+function toUint8Array(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
 /** Keys sort as text, so numbers have a fixed width: 16 digits hold every safe integer. */
-function digits(number: number): string {
+function padNumber(number: number): string {
   assert(Number.isSafeInteger(number) && number >= 0, `invalid number in a store key: ${number}`);
   return String(number).padStart(16, '0');
 }
 
-function keyOf(space: 'e' | 'w', node: NodeId): string {
+function keyPrefixOf(namespace: 'e' | 'w', node: NodeId): string {
   assert(node.length > 0 && !node.includes('/'), `invalid node ID in a store key: ${node}`);
-  return `${space}/${node}/`;
+  return `${namespace}/${node}/`;
 }
 
 /** Returns the range of all keys with a prefix ('0' is the character after '/'). */
-function range(prefix: string): { gt: string; lt: string } {
+function prefixRange(prefix: string): { gt: string; lt: string } {
   return { gt: prefix, lt: `${prefix.slice(0, -1)}0` };
 }
 
 function storeProblem(error: unknown, folder: string): Problem {
-  const text = describe(error);
+  const text = describeError(error);
   if (/LEVEL_LOCKED|already held|lock .*temporarily unavailable/i.test(text)) {
     return {
       code: 'QUILT_STORE_LOCKED',
@@ -179,9 +179,9 @@ function storeProblem(error: unknown, folder: string): Problem {
 }
 
 /** Returns the codes and messages along the chain of causes. Used only for classification. */
-function describe(error: unknown): string {
+function describeError(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  return `${(error as NodeJS.ErrnoException).code ?? ''} ${error.message} ${error.cause === undefined ? '' : describe(error.cause)}`;
+  return `${(error as NodeJS.ErrnoException).code ?? ''} ${error.message} ${error.cause === undefined ? '' : describeError(error.cause)}`;
 }
 
 /** Returns the innermost message, which comes from the operating system. */

@@ -12,14 +12,14 @@ interface Sink {
   flushed: () => Promise<void>;
 }
 
-function sinkTo(stream: NodeJS.WriteStream): Sink {
+function createSink(stream: NodeJS.WriteStream): Sink {
   let isBroken = false;
-  let isGuarded = false;
+  let hasErrorHandler = false;
   return {
     write(text) {
       if (isBroken) return;
-      if (!isGuarded) {
-        isGuarded = true;
+      if (!hasErrorHandler) {
+        hasErrorHandler = true;
         stream.on('error', () => {
           isBroken = true;
         });
@@ -35,11 +35,11 @@ function sinkTo(stream: NodeJS.WriteStream): Sink {
   };
 }
 
-const standardOutput = sinkTo(process.stdout);
-const standardError = sinkTo(process.stderr);
+const standardOutput = createSink(process.stdout);
+const standardError = createSink(process.stderr);
 
 /** Resolves once all output has left the process or the reader has closed the pipe. */
-export async function flushed(): Promise<void> {
+export async function whenFlushed(): Promise<void> {
   await Promise.all([standardOutput.flushed(), standardError.flushed()]);
 }
 
@@ -79,7 +79,7 @@ export function columns(): number {
 }
 
 /** Returns the terminal height in lines, or 24 without a terminal. */
-export function rows(): number {
+export function terminalRows(): number {
   return process.stdout.rows || 24;
 }
 

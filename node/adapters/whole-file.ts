@@ -23,11 +23,11 @@ const tooLarge = (path: string, bytesMax: number, hint = 'split it'): ReturnType
 /** Reads the file at `resolvedPath`. `path` is the user's spelling, for messages, and `hint` is shown if the file is too large. */
 export function readWholeFile(resolvedPath: string, path: string, bytesMax: number, hint?: string): Result<Uint8Array> {
   try {
-    const state = statSync(resolvedPath);
-    if (state.isDirectory()) return fail({ code: 'QUILT_FILE', message: `${path} is a folder`, hint: 'specify a file in it' });
-    if (!state.isFile())
+    const stats = statSync(resolvedPath);
+    if (stats.isDirectory()) return fail({ code: 'QUILT_FILE', message: `${path} is a folder`, hint: 'specify a file in it' });
+    if (!stats.isFile())
       return fail({ code: 'QUILT_FILE', message: `${path} is a pipe or a device, not a regular file`, hint: 'save it as a file' });
-    return state.size > bytesMax ? tooLarge(path, bytesMax, hint) : ok(readFileSync(resolvedPath));
+    return stats.size > bytesMax ? tooLarge(path, bytesMax, hint) : ok(readFileSync(resolvedPath));
   } catch (error) {
     return readFailure(error, path);
   }
@@ -37,8 +37,8 @@ export function readWholeFile(resolvedPath: string, path: string, bytesMax: numb
 export async function readFileOrPipe(path: string, bytesMax: number): Promise<Result<Uint8Array>> {
   let file: number;
   try {
-    const state = statSync(path);
-    if (state.isFile() || state.isDirectory()) return readWholeFile(path, path, bytesMax);
+    const stats = statSync(path);
+    if (stats.isFile() || stats.isDirectory()) return readWholeFile(path, path, bytesMax);
     // Without O_NONBLOCK, opening a pipe would block until it has a writer.
     file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
   } catch (error) {

@@ -29,12 +29,12 @@ export interface EndpointType<Options = unknown> {
   /** Schema of the group's `behavior:`. It must be a strict object, so that unknown keys are errors. */
   readonly options: ZodType<Options>;
   /** Validation beyond the schema, such as a missing program. The `key` of a problem is relative to `behavior`. */
-  readonly check?: (options: Options, facts: ValidationEnvironment) => Problem[];
+  readonly check?: (options: Options, environment: ValidationEnvironment) => Problem[];
   /**
    * Warnings of `validate` about options that are valid but probably unintended. `rawOptions` is the behavior before
    * defaults are applied.
    */
-  readonly warnings?: (options: Options, written: unknown, facts: ValidationEnvironment) => Problem[];
+  readonly warnings?: (options: Options, rawOptions: unknown, environment: ValidationEnvironment) => Problem[];
   /**
    * Returns the host:port pairs or URLs that this behavior sends load to, for the manifest's target allowlist (P7).
    * Templates such as ${meeting.x} are returned unexpanded.

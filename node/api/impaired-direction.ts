@@ -15,9 +15,9 @@ const REORDER_MS = 30;
  */
 const JITTER_STEP_MS = 19;
 /** A delayed packet may leave this late, and no packet may overtake it meanwhile. */
-const CLEARING_MS = 200;
+const DRAIN_MARGIN_MS = 200;
 /** After this many burst periods without a packet, the burst state is sampled afresh. */
-const BURSTS_REMEMBERED = 10;
+const BURST_RESET_PERIODS = 10;
 
 export class ImpairedDirection {
   /** Due time of the last packet passed. As a return value, it would be boxed on the heap for every packet. */
@@ -28,11 +28,11 @@ export class ImpairedDirection {
   /** State of an inline splitmix32. A separate generator object would cost three more cache lines per packet. */
   #random: number;
   #isInBurst = false;
-  #flipMs = Number.NEGATIVE_INFINITY;
+  #nextTransitionMs = Number.NEGATIVE_INFINITY;
   #delayMs = Number.NaN;
-  #redrawMs = Number.NEGATIVE_INFINITY;
+  #nextJitterSampleMs = Number.NEGATIVE_INFINITY;
   /** When the rate-limited link is idle again. */
-  #freeMs = Number.NEGATIVE_INFINITY;
+  #idleAtMs = Number.NEGATIVE_INFINITY;
   #lastDueMs = Number.NEGATIVE_INFINITY;
 
   constructor(conditions: LinkConditions, seed: number) {
@@ -41,59 +41,59 @@ export class ImpairedDirection {
   }
 
   /** The time after which no packet passed so far is still in flight. */
-  get emptyMs(): number {
-    return this.#lastDueMs + CLEARING_MS;
+  get drainedAtMs(): number {
+    return this.#lastDueMs + DRAIN_MARGIN_MS;
   }
 
   change(conditions: LinkConditions): void {
-    if (conditions.bursts !== this.#conditions.bursts) this.#flipMs = Number.NEGATIVE_INFINITY;
+    if (conditions.bursts !== this.#conditions.bursts) this.#nextTransitionMs = Number.NEGATIVE_INFINITY;
     this.#conditions = conditions;
-    this.#redrawMs = Number.NEGATIVE_INFINITY;
+    this.#nextJitterSampleMs = Number.NEGATIVE_INFINITY;
   }
 
   /** Returns how many copies of a datagram sent at `atMs` arrive: 0, 1 or 2. */
   pass(atMs: number, bytes: number): number {
     const { loss, bursts, delayMs, jitterMs, reorder, duplicate, rateBps, queueMs } = this.#conditions;
-    if (loss > 0 && this.#happens(loss)) return 0;
+    if (loss > 0 && this.#occursWithProbability(loss)) return 0;
     if (bursts !== null) {
-      if (atMs >= this.#flipMs) this.#flip(bursts, atMs);
-      if (this.#isInBurst && this.#happens(bursts.loss)) return 0;
+      if (atMs >= this.#nextTransitionMs) this.#advanceBurstState(bursts, atMs);
+      if (this.#isInBurst && this.#occursWithProbability(bursts.loss)) return 0;
     }
     let dueMs = atMs;
     if (rateBps !== null) {
-      if (this.#freeMs - atMs > queueMs) return 0;
-      dueMs = Math.max(atMs, this.#freeMs) + ((bytes + IP_UDP_BYTES) * 8000) / rateBps;
-      this.#freeMs = dueMs;
+      if (this.#idleAtMs - atMs > queueMs) return 0;
+      dueMs = Math.max(atMs, this.#idleAtMs) + ((bytes + IP_UDP_BYTES) * 8000) / rateBps;
+      this.#idleAtMs = dueMs;
     }
-    if (atMs >= this.#redrawMs) {
-      this.#delayMs = delayMs + jitterMs * (2 * this.#draw() - 1);
-      this.#redrawMs = atMs + JITTER_STEP_MS;
+    if (atMs >= this.#nextJitterSampleMs) {
+      this.#delayMs = delayMs + jitterMs * (2 * this.#nextRandom() - 1);
+      this.#nextJitterSampleMs = atMs + JITTER_STEP_MS;
     }
     dueMs = Math.max(dueMs + this.#delayMs, this.#lastDueMs);
-    if (reorder > 0 && this.#happens(reorder)) dueMs += REORDER_MS;
+    if (reorder > 0 && this.#occursWithProbability(reorder)) dueMs += REORDER_MS;
     else if (dueMs > atMs) this.#lastDueMs = dueMs;
     this.dueMs = dueMs;
-    this.mustWait = dueMs > atMs || atMs <= this.emptyMs;
-    return duplicate > 0 && this.#happens(duplicate) ? 2 : 1;
+    this.mustWait = dueMs > atMs || atMs <= this.drainedAtMs;
+    return duplicate > 0 && this.#occursWithProbability(duplicate) ? 2 : 1;
   }
 
   /** The two-state Gilbert-Elliott model, with exponentially distributed durations. */
-  #flip({ everyMs, lengthMs }: NonNullable<LinkConditions['bursts']>, atMs: number): void {
-    if (atMs - this.#flipMs > everyMs * BURSTS_REMEMBERED) {
-      this.#isInBurst = !this.#happens(lengthMs / everyMs);
-      this.#flipMs = atMs;
+  #advanceBurstState({ everyMs, lengthMs }: NonNullable<LinkConditions['bursts']>, atMs: number): void {
+    if (atMs - this.#nextTransitionMs > everyMs * BURST_RESET_PERIODS) {
+      this.#isInBurst = !this.#occursWithProbability(lengthMs / everyMs);
+      this.#nextTransitionMs = atMs;
     }
-    while (this.#flipMs <= atMs) {
+    while (this.#nextTransitionMs <= atMs) {
       this.#isInBurst = !this.#isInBurst;
-      this.#flipMs -= (this.#isInBurst ? lengthMs : everyMs - lengthMs) * Math.log(1 - this.#draw());
+      this.#nextTransitionMs -= (this.#isInBurst ? lengthMs : everyMs - lengthMs) * Math.log(1 - this.#nextRandom());
     }
   }
 
-  #happens(probability: number): boolean {
-    return this.#draw() < probability;
+  #occursWithProbability(probability: number): boolean {
+    return this.#nextRandom() < probability;
   }
 
-  #draw(): number {
+  #nextRandom(): number {
     this.#random = (this.#random + 0x9e3779b9) | 0;
     return mix32(this.#random) / 2 ** 32;
   }

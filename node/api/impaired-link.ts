@@ -13,7 +13,7 @@ export interface ImpairedLinkWatcher {
 }
 
 const DIRECTIONS = ['up', 'down'] as const;
-const CLEAR: LinkConditions = { loss: 0, bursts: null, delayMs: 0, jitterMs: 0, reorder: 0, duplicate: 0, rateBps: null, queueMs: 0 };
+const UNIMPAIRED: LinkConditions = { loss: 0, bursts: null, delayMs: 0, jitterMs: 0, reorder: 0, duplicate: 0, rateBps: null, queueMs: 0 };
 
 export class ImpairedLink {
   up: ImpairedDirection | null = null;
@@ -23,7 +23,7 @@ export class ImpairedLink {
   readonly #clock: Pick<Clock, 'nowMs' | 'at'>;
   readonly #seed: number;
   #watchers: readonly ImpairedLinkWatcher[] = [];
-  #changes = 0;
+  #generation = 0;
 
   constructor(clock: Pick<Clock, 'nowMs' | 'at'>, seed: number) {
     this.#clock = clock;
@@ -32,13 +32,13 @@ export class ImpairedLink {
 
   /** Replaces the active impairments. */
   set(impairments: readonly Impairment[]): void {
-    const change = ++this.#changes;
+    const generation = ++this.#generation;
     for (const [index, direction] of DIRECTIONS.entries()) {
-      const all = impairments.flatMap((impairment) => impairment[direction] ?? []);
-      if (all.length === 0) this.#clear(direction, change);
+      const activeConditions = impairments.flatMap((impairment) => impairment[direction] ?? []);
+      if (activeConditions.length === 0) this.#clear(direction, generation);
       else {
-        const conditions = all.reduce(combine);
-        this[direction] ??= new ImpairedDirection(conditions, hashInts(this.#seed, index, change));
+        const conditions = activeConditions.reduce(combine);
+        this[direction] ??= new ImpairedDirection(conditions, hashInts(this.#seed, index, generation));
         this[direction].change(conditions);
       }
     }
@@ -55,12 +55,12 @@ export class ImpairedLink {
     this.#watchers = this.#watchers.filter((each) => each !== watcher);
   }
 
-  #clear(direction: keyof Impairment, change: number): void {
-    const lane = this[direction];
-    if (lane === null) return;
-    lane.change(CLEAR);
-    this.#clock.at(Math.max(this.#clock.nowMs(), lane.emptyMs), () => {
-      if (change !== this.#changes) return;
+  #clear(direction: keyof Impairment, generation: number): void {
+    const model = this[direction];
+    if (model === null) return;
+    model.change(UNIMPAIRED);
+    this.#clock.at(Math.max(this.#clock.nowMs(), model.drainedAtMs), () => {
+      if (generation !== this.#generation) return;
       this[direction] = null;
       this.#notify();
     });
@@ -71,20 +71,20 @@ export class ImpairedLink {
   }
 }
 
-const either = (one: number, other: number): number => 1 - (1 - one) * (1 - other);
-const lostInBursts = ({ bursts }: LinkConditions): number => (bursts === null ? 0 : (bursts.loss * bursts.lengthMs) / bursts.everyMs);
+const combineProbabilities = (first: number, second: number): number => 1 - (1 - first) * (1 - second);
+const burstLossRatio = ({ bursts }: LinkConditions): number => (bursts === null ? 0 : (bursts.loss * bursts.lengthMs) / bursts.everyMs);
 
 /** Combines two impairments in series. Only the worse burst model is kept. */
-function combine(one: LinkConditions, other: LinkConditions): LinkConditions {
-  const narrower = (one.rateBps ?? Number.POSITIVE_INFINITY) <= (other.rateBps ?? Number.POSITIVE_INFINITY) ? one : other;
+function combine(first: LinkConditions, second: LinkConditions): LinkConditions {
+  const bottleneck = (first.rateBps ?? Number.POSITIVE_INFINITY) <= (second.rateBps ?? Number.POSITIVE_INFINITY) ? first : second;
   return {
-    loss: either(one.loss, other.loss),
-    bursts: lostInBursts(one) >= lostInBursts(other) ? one.bursts : other.bursts,
-    delayMs: Math.min(WAIT_MS_MAX, one.delayMs + other.delayMs),
-    jitterMs: Math.min(WAIT_MS_MAX, one.jitterMs + other.jitterMs),
-    reorder: either(one.reorder, other.reorder),
-    duplicate: either(one.duplicate, other.duplicate),
-    rateBps: narrower.rateBps,
-    queueMs: narrower.queueMs,
+    loss: combineProbabilities(first.loss, second.loss),
+    bursts: burstLossRatio(first) >= burstLossRatio(second) ? first.bursts : second.bursts,
+    delayMs: Math.min(WAIT_MS_MAX, first.delayMs + second.delayMs),
+    jitterMs: Math.min(WAIT_MS_MAX, first.jitterMs + second.jitterMs),
+    reorder: combineProbabilities(first.reorder, second.reorder),
+    duplicate: combineProbabilities(first.duplicate, second.duplicate),
+    rateBps: bottleneck.rateBps,
+    queueMs: bottleneck.queueMs,
   };
 }

@@ -31,13 +31,13 @@ function optionDescription(option: Option): string {
 
 /** Sanitizes Commander's errors, which echo the input. The input may be a ticket, or pasted text with line breaks. */
 export const usageErrorWriter = (argv: readonly string[]) => (text: string) => {
-  const typed = argv.flatMap((word) => [word, word.slice(word.indexOf('=') + 1)]).filter((word) => sanitizeLine(word) !== word);
-  const lines = typed.reduce((sanitized, word) => sanitized.replaceAll(word, sanitizeLine(word)), text.trimEnd()).split('\n');
+  const unsafeArguments = argv.flatMap((word) => [word, word.slice(word.indexOf('=') + 1)]).filter((word) => sanitizeLine(word) !== word);
+  const lines = unsafeArguments.reduce((sanitized, word) => sanitized.replaceAll(word, sanitizeLine(word)), text.trimEnd()).split('\n');
   errLines(redactKeys(lines.map(sanitizeLine).join('\n')));
 };
 
 /** Flag names of other load testing tools, and their equivalents here. */
-const FOREIGN_FLAGS: Readonly<Record<string, string>> = {
+const OTHER_TOOL_FLAGS: Readonly<Record<string, string>> = {
   '--vus': '--users',
   '--virtual-users': '--users',
   '--concurrency': '--users',
@@ -58,7 +58,7 @@ const FOREIGN_FLAGS: Readonly<Record<string, string>> = {
 /** Returns the known flag that an unknown one probably means. Commander itself suggests flags with similar spelling. */
 export function suggestFlag(errorText: string, known: readonly (string | undefined)[]): string | null {
   const [, flag = ''] = /^error: unknown option '(-[\w-]+)/.exec(errorText) ?? [];
-  const suggested = FOREIGN_FLAGS[flag] ?? `-${flag}`;
+  const suggested = OTHER_TOOL_FLAGS[flag] ?? `-${flag}`;
   return flag !== '' && known.includes(suggested) ? suggested : null;
 }
 
@@ -114,7 +114,7 @@ export function listenArgument(text: string): ListenAddress {
 
 /** Collects repeated NAME=VALUE options into one record. */
 export function nameValue(text: string, previous: Readonly<Record<string, string>> = {}): Record<string, string> {
-  const at = text.indexOf('=');
-  if (at < 1) throw new InvalidArgumentError('Expected NAME=VALUE.');
-  return { ...previous, [text.slice(0, at)]: text.slice(at + 1) };
+  const separatorIndex = text.indexOf('=');
+  if (separatorIndex < 1) throw new InvalidArgumentError('Expected NAME=VALUE.');
+  return { ...previous, [text.slice(0, separatorIndex)]: text.slice(separatorIndex + 1) };
 }

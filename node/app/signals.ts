@@ -8,10 +8,10 @@ import type { ComposedNode } from './compose/compose-node.ts';
 import { finish } from './finish.ts';
 import { showSummary } from './run-report.ts';
 
-const NAMES = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+const SIGNAL_NAMES = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-export function onSignals(onSignal: (name: (typeof NAMES)[number]) => void): void {
-  for (const name of NAMES) process.on(name, () => onSignal(name));
+export function onSignals(onSignal: (name: (typeof SIGNAL_NAMES)[number]) => void): void {
+  for (const name of SIGNAL_NAMES) process.on(name, () => onSignal(name));
 }
 
 /**
@@ -26,7 +26,7 @@ export function holdSignals(): () => boolean {
     isInterrupted = true;
     err('stopping before the run starts; press Ctrl-C again to exit immediately');
   };
-  for (const name of NAMES) process.once(name, onEarlySignal);
+  for (const name of SIGNAL_NAMES) process.once(name, onEarlySignal);
   return () => {
     // Keep the listeners, or a signal would kill the process before the next ones are installed.
     isHeld = false;

@@ -74,10 +74,10 @@ function decoded(bytes: Uint8Array, encoding: string): string | null {
 }
 
 /** Bytes that are letters in windows-1250 but symbols in windows-1252, next to a letter, where a symbol is implausible. */
-const CENTRAL =
+const CENTRAL_EUROPEAN =
   /[A-Za-z][\u00a3\u00a5\u00af\u00b3\u00b9\u00bc\u00be\u00bf]|[\u00a3\u00a5\u00af\u00b3\u00b9\u00bc\u00be][a-z\u00e0-\u00ff]|[\u009d\u008d]/;
 /** No language that windows-1252 covers has three accented letters in a row. */
-const FOREIGN = /[\u00c0-\u00ff]{3}/;
+const NON_LATIN = /[\u00c0-\u00ff]{3}/;
 /**
  * Sequences that indicate a wrong encoding: a symbol between letters (except apostrophes, dashes and l·l), an opening
  * quote or control character after a letter, accented capitals inside a word, or three accented letters in a row.
@@ -121,11 +121,14 @@ function nonAsciiWords(bytes: Uint8Array): string[] {
 function guessLegacyEncoding(bytes: Uint8Array): string | null {
   const words = nonAsciiWords(bytes);
   const sample = Buffer.from(words.join(' '), 'latin1');
-  const latin = decoded(sample, 'windows-1252') ?? '';
-  const others = CENTRAL.test(latin) ? ['windows-1250'] : ['windows-1252', 'macintosh', DOS, 'windows-1250'];
-  const odds = others.map((encoding) => ({ encoding, odd: (decoded(sample, encoding) ?? '').match(IMPLAUSIBLE)?.length ?? 0 }));
-  const best = odds.reduce((least, each) => (each.odd < least.odd ? each : least));
-  return FOREIGN.test(latin) || 2 * best.odd >= words.length ? null : best.encoding;
+  const windows1252Text = decoded(sample, 'windows-1252') ?? '';
+  const candidates = CENTRAL_EUROPEAN.test(windows1252Text) ? ['windows-1250'] : ['windows-1252', 'macintosh', DOS, 'windows-1250'];
+  const scores = candidates.map((encoding) => ({
+    encoding,
+    implausibleCount: (decoded(sample, encoding) ?? '').match(IMPLAUSIBLE)?.length ?? 0,
+  }));
+  const best = scores.reduce((lowest, each) => (each.implausibleCount < lowest.implausibleCount ? each : lowest));
+  return NON_LATIN.test(windows1252Text) || 2 * best.implausibleCount >= words.length ? null : best.encoding;
 }
 
 /** Mojibake: a UTF-8 sequence decoded as windows-1252. */
@@ -133,9 +136,9 @@ const MOJIBAKE = /\u00c3[^\0-\u007f\u00c0-\u00ff]/;
 
 /** Strips leading byte order marks, of which there may be two, and a trailing MS-DOS Ctrl-Z. */
 function stripMarkers(text: string): string {
-  const marks = /^\ufeff*/.exec(text)?.[0].length ?? 0;
+  const bomCount = /^\ufeff*/.exec(text)?.[0].length ?? 0;
   const end = /\u001a[\s\u001a]*$/.exec(text.slice(-SAMPLE_MAX))?.[0].length ?? 0;
-  return marks + end === 0 ? text : text.slice(marks, text.length - end);
+  return bomCount + end === 0 ? text : text.slice(bomCount, text.length - end);
 }
 
 export interface Utf8Text {
@@ -180,16 +183,16 @@ export function decodeText(bytes: Uint8Array, encoding?: string): Result<Decoded
     fail({ code: 'QUILT_NO_TEXT', message, hint, ...(line === undefined ? {} : { line, column: 1 }) });
   const magic = detectBinaryFormat(bytes);
   if (magic !== null) return problem(`is ${magic}, not text`, 'save it as text in UTF-8');
-  const known = encoding ?? detectUtf16(bytes);
-  const text = decoded(bytes, known ?? 'utf-8');
+  const knownEncoding = encoding ?? detectUtf16(bytes);
+  const text = decoded(bytes, knownEncoding ?? 'utf-8');
   if (text?.includes('\0') === true) return problem('contains zero bytes, so it is not a text file', 'save it as text in UTF-8');
   if (text !== null) return ok({ text: stripMarkers(text), guess: null });
-  if (known !== null) return problem(`is not valid ${known}`, 'save it as text in UTF-8');
-  const latin = new TextDecoder('windows-1252').decode(bytes);
-  const first = latin.search(/[^\0-\u007f]/);
-  const line = lineOf(latin, first);
-  if (latin.includes('\0')) return problem('contains zero bytes, so it is not a text file', 'save it as text in UTF-8');
-  if (MOJIBAKE.test(latin)) {
+  if (knownEncoding !== null) return problem(`is not valid ${knownEncoding}`, 'save it as text in UTF-8');
+  const windows1252Text = new TextDecoder('windows-1252').decode(bytes);
+  const firstNonAscii = windows1252Text.search(/[^\0-\u007f]/);
+  const line = lineOf(windows1252Text, firstNonAscii);
+  if (windows1252Text.includes('\0')) return problem('contains zero bytes, so it is not a text file', 'save it as text in UTF-8');
+  if (MOJIBAKE.test(windows1252Text)) {
     const lenient = new TextDecoder().decode(bytes);
     return problem(
       'is UTF-8, but this line contains invalid bytes',
@@ -197,10 +200,10 @@ export function decodeText(bytes: Uint8Array, encoding?: string): Result<Decoded
       lineOf(lenient, lenient.indexOf('\ufffd')),
     );
   }
-  const guessed = guessLegacyEncoding(bytes);
-  if (guessed === null) return problem('is not UTF-8, and its encoding could not be detected', 'save it as UTF-8', line);
-  const guess = decoded(bytes, guessed) ?? latin;
-  const word = /[^\s,;:|"'\t]*$/.exec(guess.slice(0, first))?.[0] ?? '';
-  const sample = `${word}${/^[^\s,;:|"'\t]*/.exec(guess.slice(first))?.[0] ?? ''}`.slice(0, SAMPLE_MAX);
-  return ok({ text: stripMarkers(guess), guess: { encoding: guessed, line, sample } });
+  const guessedEncoding = guessLegacyEncoding(bytes);
+  if (guessedEncoding === null) return problem('is not UTF-8, and its encoding could not be detected', 'save it as UTF-8', line);
+  const guess = decoded(bytes, guessedEncoding) ?? windows1252Text;
+  const word = /[^\s,;:|"'\t]*$/.exec(guess.slice(0, firstNonAscii))?.[0] ?? '';
+  const sample = `${word}${/^[^\s,;:|"'\t]*/.exec(guess.slice(firstNonAscii))?.[0] ?? ''}`.slice(0, SAMPLE_MAX);
+  return ok({ text: stripMarkers(guess), guess: { encoding: guessedEncoding, line, sample } });
 }

@@ -17,12 +17,12 @@ const unitOf = (word: string): string => (/^(ms|milli)/.test(word) ? 'ms' : word
 
 /** Returns milliseconds, or null if the text is not a duration or exceeds one week. */
 export function parseDuration(text: string): number | null {
-  const written = text.trim().toLowerCase();
-  if (written === '' || written.length > 40) return null;
+  const normalized = text.trim().toLowerCase();
+  if (normalized === '' || normalized.length > 40) return null;
   let totalMs = 0;
-  for (let at = 0; at < written.length; at = PART.lastIndex) {
+  for (let at = 0; at < normalized.length; at = PART.lastIndex) {
     PART.lastIndex = at;
-    const [, amount = '', unit = ''] = PART.exec(written) ?? [];
+    const [, amount = '', unit = ''] = PART.exec(normalized) ?? [];
     if (unit === '') return null;
     totalMs += Number(amount.replace(',', '.')) * unitMs[unitOf(unit)]!;
   }
@@ -31,8 +31,8 @@ export function parseDuration(text: string): number | null {
 
 /** Returns the error message for text that is not a valid duration. */
 export function durationErrorMessage(text: string): string {
-  const [, one, other] = /^\s*(\d+):(\d+)\s*$/.exec(text) ?? [];
-  if (one !== undefined) return `${text.trim()} is ambiguous: write ${one}m${other}s or ${one}h${other}m`;
+  const [, major, minor] = /^\s*(\d+):(\d+)\s*$/.exec(text) ?? [];
+  if (major !== undefined) return `${text.trim()} is ambiguous: write ${major}m${minor}s or ${major}h${minor}m`;
   return 'expected a duration such as 500ms, 2s or 1m30s';
 }
 

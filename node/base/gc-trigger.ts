@@ -24,13 +24,13 @@ function exposeGc(): Collect | null {
 }
 
 /** `intervalBytes` is the amount of garbage between collections. A smaller value costs CPU time, and a larger one costs memory. */
-export function createGcTrigger(kind: Kind, bytesBetween: number): GcTrigger {
-  let bytesSince = 0;
+export function createGcTrigger(kind: Kind, intervalBytes: number): GcTrigger {
+  let garbageBytes = 0;
   return {
     addGarbage(bytes) {
-      bytesSince += bytes;
-      if (bytesSince < bytesBetween) return;
-      bytesSince = 0;
+      garbageBytes += bytes;
+      if (garbageBytes < intervalBytes) return;
+      garbageBytes = 0;
       collect ??= exposeGc();
       collect?.({ type: kind });
     },

@@ -12,7 +12,7 @@ export interface NetworkCause {
 /** The error caused by the `cut` fault. It is attributed to the target's side, because it simulates a network failure. */
 export const CONNECTION_CUT = { side: 'target', cause: 'cut', example: 'an injected fault cut the connection' } as const;
 
-const CAUSES: Readonly<Record<string, string>> = {
+const CAUSE_BY_CODE: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'connect-refused',
   ECONNRESET: 'reset',
   EPIPE: 'reset',
@@ -37,17 +37,22 @@ const CAUSES: Readonly<Record<string, string>> = {
 };
 
 /** The generator ran out of ports, descriptors or buffers, so the measurement no longer reflects the target. */
-const EXHAUSTED = new Set(['EMFILE', 'ENFILE', 'EADDRNOTAVAIL', 'ENOBUFS', 'ENOMEM']);
-const UNSENDABLE = new Set(['UND_ERR_INVALID_ARG', 'UND_ERR_REQ_CONTENT_LENGTH_MISMATCH', 'ERR_INVALID_URL', 'UND_ERR_NOT_SUPPORTED']);
+const EXHAUSTION_CODES = new Set(['EMFILE', 'ENFILE', 'EADDRNOTAVAIL', 'ENOBUFS', 'ENOMEM']);
+const INVALID_REQUEST_CODES = new Set([
+  'UND_ERR_INVALID_ARG',
+  'UND_ERR_REQ_CONTENT_LENGTH_MISMATCH',
+  'ERR_INVALID_URL',
+  'UND_ERR_NOT_SUPPORTED',
+]);
 
 export function networkCause(error: { readonly code?: unknown; readonly name?: string }): NetworkCause {
   const code = typeof error.code === 'string' ? error.code : '';
-  if (EXHAUSTED.has(code)) return { side: 'generator', cause: 'sockets-exhausted' };
+  if (EXHAUSTION_CODES.has(code)) return { side: 'generator', cause: 'sockets-exhausted' };
   if (code === 'QUILT_MEMORY') return { side: 'generator', cause: 'memory-exhausted' };
   if (code === 'QUILT_NO_LIBRARY') return { side: 'generator', cause: 'no-library' };
-  if (UNSENDABLE.has(code)) return { side: 'generator', cause: 'invalid-request' };
-  const known = CAUSES[code];
-  if (known !== undefined) return { side: 'target', cause: known };
+  if (INVALID_REQUEST_CODES.has(code)) return { side: 'generator', cause: 'invalid-request' };
+  const knownCause = CAUSE_BY_CODE[code];
+  if (knownCause !== undefined) return { side: 'target', cause: knownCause };
   if (error.name === 'HTTPParserError' || code.startsWith('HPE_') || code.startsWith('WS_ERR_'))
     return { side: 'target', cause: 'garbage' };
   if (code.startsWith('ERR_TLS') || code.startsWith('ERR_SSL') || code.includes('CERT') || code === 'EPROTO')
@@ -77,8 +82,8 @@ interface SystemError {
   readonly message?: string;
 }
 
-export function tlsFields({ code: given, message = '' }: SystemError): ErrorFields {
-  const code = NOT_TLS.test(message) ? TLS_CODES.notTls : /altnames/i.test(message) ? TLS_CODES.wrongName : given;
+export function tlsFields({ code: rawCode, message = '' }: SystemError): ErrorFields {
+  const code = NOT_TLS.test(message) ? TLS_CODES.notTls : /altnames/i.test(message) ? TLS_CODES.wrongName : rawCode;
   const tlsError = withoutAdvice(message).replace(OPENSSL_FRAME, '$1');
   return { ...(typeof code === 'string' && { code }), ...(tlsError !== '' && { tlsError }) };
 }

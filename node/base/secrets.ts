@@ -74,10 +74,10 @@ function maskJsonFields(text: string, mask: string): string {
 /** Replaces the values that their syntax or the name of their form field marks as secret. */
 function replaceSecretSyntax(text: string, replace: (value: string) => string): string {
   let replaced = text;
-  for (const pattern of SECRET_SYNTAX) replaced = replaced.replace(pattern, (_, kept: string, value: string) => kept + replace(value));
+  for (const pattern of SECRET_SYNTAX) replaced = replaced.replace(pattern, (_, prefix: string, value: string) => prefix + replace(value));
   for (const pattern of NAMED_VALUES)
-    replaced = replaced.replace(pattern, (whole, kept: string, name: string, value: string) =>
-      isSecretName(name) ? kept + replace(value) : whole,
+    replaced = replaced.replace(pattern, (fullMatch, prefix: string, name: string, value: string) =>
+      isSecretName(name) ? prefix + replace(value) : fullMatch,
     );
   return replaced;
 }

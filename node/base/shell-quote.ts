@@ -3,4 +3,4 @@
 
 const quoteArgument = (text: string): string => (/^[\w./:=@%+-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
 
-export const shellJoin = (...all: readonly string[]): string => all.map(quoteArgument).join(' ');
+export const shellJoin = (...args: readonly string[]): string => args.map(quoteArgument).join(' ');

@@ -14,10 +14,10 @@ export function editDistance(left: string, right: string): number {
     const above = rows[row - 1]!;
     for (let column = 1; column <= b.length; column++) {
       const isSame = a[row - 1] === b[column - 1];
-      let least = Math.min(above[column - 1]! + (isSame ? 0 : 1), above[column]! + 1, current[column - 1]! + 1);
+      let distance = Math.min(above[column - 1]! + (isSame ? 0 : 1), above[column]! + 1, current[column - 1]! + 1);
       const isSwap = row > 1 && column > 1 && a[row - 1] === b[column - 2] && a[row - 2] === b[column - 1];
-      if (isSwap) least = Math.min(least, rows[row - 2]![column - 2]! + 1);
-      current.push(least);
+      if (isSwap) distance = Math.min(distance, rows[row - 2]![column - 2]! + 1);
+      current.push(distance);
     }
     rows.push(current);
   }
@@ -40,8 +40,8 @@ export function nearest(word: string, known: readonly string[]): string | null {
 
 /** Returns a hint for an unknown word: the likely intended word, or up to twelve known ones. */
 export function suggestion(word: string, known: readonly string[]): string {
-  const near = nearest(word, known);
-  if (near !== null) return `did you mean ${near}?`;
+  const closest = nearest(word, known);
+  if (closest !== null) return `did you mean ${closest}?`;
   if (known.length === 0) return 'none are defined';
   const shown = known.slice(0, 12).join(', ');
   return `known: ${shown}${known.length > 12 ? `, and ${known.length - 12} more` : ''}`;

@@ -18,31 +18,31 @@ const completionOfArgument = (argument: Argument): Completion =>
 interface Flag {
   /** Including dashes, with the short name first. */
   readonly names: readonly string[];
-  readonly about: string;
+  readonly description: string;
   /** Null if the flag takes no value or an optional one, so the next word may be an argument. */
   readonly value: Completion | null;
 }
 
 interface CommandSpec {
   readonly name: string;
-  readonly about: string;
+  readonly description: string;
   readonly flags: readonly Flag[];
   readonly arguments: Completion;
 }
 
 const specOf = (command: Command): CommandSpec => ({
   name: command.name(),
-  about: command.description(),
+  description: command.description(),
   flags: new Help().visibleOptions(command).map((option) => ({
     names: [option.short, option.long].filter((name) => name !== undefined),
-    about: option.description,
+    description: option.description,
     value: option.required ? completionOf(option) : null,
   })),
   // One completion for all positions. In commands with several arguments, the later ones or all of them are paths.
   arguments: command.registeredArguments.map(completionOfArgument).find((completion) => completion !== 'nothing') ?? 'nothing',
 });
 
-const quoted = (text: string): string => `'${text.replaceAll("'", String.raw`'\''`)}'`;
+const shellQuote = (text: string): string => `'${text.replaceAll("'", String.raw`'\''`)}'`;
 
 /** Returns the cases for completing a flag's value, with one line for all flags that complete alike. */
 function bashCases(commandSpecs: readonly CommandSpec[]): string[] {
@@ -52,20 +52,20 @@ function bashCases(commandSpecs: readonly CommandSpec[]): string[] {
     positions.set(action, [...(positions.get(action) ?? []), position]);
   };
   for (const { name, flags } of commandSpecs)
-    for (const { names, value } of flags) if (value !== null) for (const each of names) add(`'${name} ${each}'`, value);
+    for (const { names, value } of flags) if (value !== null) for (const flagName of names) add(`'${name} ${flagName}'`, value);
   const actions: Readonly<Record<string, string>> = {
     file: 'return',
     folder: 'compopt -o dirnames +o default 2>/dev/null; return',
     nothing: ':',
   };
-  return [...positions].map(([action, at]) => `    ${at.join('|')}) ${actions[action] ?? action} ;;`);
+  return [...positions].map(([action, patterns]) => `    ${patterns.join('|')}) ${actions[action] ?? action} ;;`);
 }
 
 function bash(commandSpecs: readonly CommandSpec[]): string {
   const commandCases = commandSpecs.map(({ name, flags, arguments: completion }) => {
     const words = flags.flatMap(({ names }) => names).join(' ');
     const argument = typeof completion === 'string' ? (completion === 'nothing' ? ':' : 'return') : `words='${completion.join(' ')}'`;
-    return `    ${quoted(`${name} `)}*) case $cur in -*) words='${words}' ;; *) ${argument} ;; esac ;;`;
+    return `    ${shellQuote(`${name} `)}*) case $cur in -*) words='${words}' ;; *) ${argument} ;; esac ;;`;
   });
   // `return` falls back to the shell's file completion, and every other path disables it. Bash splits `--flag=value`
   // into three words.
@@ -87,7 +87,7 @@ complete -o default -F _quilt_swarm quilt-swarm
 `;
 }
 
-const zshText = (text: string): string => text.replace(/[[\]:\\]/g, String.raw`\$&`);
+const escapeZsh = (text: string): string => text.replace(/[[\]:\\]/g, String.raw`\$&`);
 
 function zshAction(completion: Completion): string {
   if (typeof completion !== 'string') return `(${completion.join(' ')})`;
@@ -96,21 +96,21 @@ function zshAction(completion: Completion): string {
 
 function zsh(commandSpecs: readonly CommandSpec[]): string {
   const cases = commandSpecs.map(({ name, flags, arguments: completion }) => {
-    const specs = flags.flatMap(({ names, about, value }) =>
-      names.map((each) => {
+    const specs = flags.flatMap(({ names, description, value }) =>
+      names.map((flagName) => {
         const takesValue = value === null ? '' : `:value:${zshAction(value)}`;
         // Flags with a value are treated as repeatable, as most are.
-        const start = value === null ? each : `*${each}${each.startsWith('--') ? '=' : '+'}`;
-        return quoted(`${start}[${zshText(about)}]${takesValue}`);
+        const flagSpec = value === null ? flagName : `*${flagName}${flagName.startsWith('--') ? '=' : '+'}`;
+        return shellQuote(`${flagSpec}[${escapeZsh(description)}]${takesValue}`);
       }),
     );
-    return `    ${name}) _arguments ${[...specs, quoted(`*:argument:${zshAction(completion)}`)].join(' ')} ;;`;
+    return `    ${name}) _arguments ${[...specs, shellQuote(`*:argument:${zshAction(completion)}`)].join(' ')} ;;`;
   });
   return `#compdef quilt-swarm
 # zsh completion of quilt-swarm, made by: quilt-swarm completion zsh
 _quilt_swarm() {
   if ((CURRENT == 2)); then
-    local -a subcommands=(${commandSpecs.map(({ name, about }) => quoted(`${name}:${zshText(about)}`)).join(' ')})
+    local -a subcommands=(${commandSpecs.map(({ name, description }) => shellQuote(`${name}:${escapeZsh(description)}`)).join(' ')})
     _describe command subcommands
     return
   fi
@@ -128,20 +128,24 @@ if [[ $funcstack[1] == _quilt-swarm ]]; then _quilt_swarm "$@"; else compdef _qu
 
 function fishValue(value: Completion | null): string {
   if (value === null) return '';
-  if (typeof value !== 'string') return ` -x -a ${quoted(value.join(' '))}`;
+  if (typeof value !== 'string') return ` -x -a ${shellQuote(value.join(' '))}`;
   return { nothing: ' -x', file: ' -r -F', folder: " -x -a '(__fish_complete_directories)'" }[value];
 }
 
 function fish(commandSpecs: readonly CommandSpec[]): string {
-  const lines = commandSpecs.flatMap(({ name, about, flags, arguments: completion }) => {
-    const within = `complete -c quilt-swarm -n '__fish_seen_subcommand_from ${name}'`;
+  const lines = commandSpecs.flatMap(({ name, description, flags, arguments: completion }) => {
+    const linePrefix = `complete -c quilt-swarm -n '__fish_seen_subcommand_from ${name}'`;
     const argument =
-      completion === 'nothing' ? [] : [`${within}${typeof completion === 'string' ? ' -F' : ` -a ${quoted(completion.join(' '))}`}`];
+      completion === 'nothing'
+        ? []
+        : [`${linePrefix}${typeof completion === 'string' ? ' -F' : ` -a ${shellQuote(completion.join(' '))}`}`];
     return [
-      `complete -c quilt-swarm -n __fish_use_subcommand -a ${name} -d ${quoted(about)}`,
-      ...flags.map(({ names, about: flagAbout, value }) => {
-        const spelt = names.map((each) => (each.startsWith('--') ? `-l ${each.slice(2)}` : `-s ${each.slice(1)}`)).join(' ');
-        return `${within} ${spelt}${fishValue(value)} -d ${quoted(flagAbout)}`;
+      `complete -c quilt-swarm -n __fish_use_subcommand -a ${name} -d ${shellQuote(description)}`,
+      ...flags.map(({ names, description: flagAbout, value }) => {
+        const nameOptions = names
+          .map((flagName) => (flagName.startsWith('--') ? `-l ${flagName.slice(2)}` : `-s ${flagName.slice(1)}`))
+          .join(' ');
+        return `${linePrefix} ${nameOptions}${fishValue(value)} -d ${shellQuote(flagAbout)}`;
       }),
       ...argument,
     ];
@@ -152,14 +156,14 @@ function fish(commandSpecs: readonly CommandSpec[]): string {
 const scripts = { bash, zsh, fish } as const;
 export type Shell = keyof typeof scripts;
 
-const from =
+const generatorFor =
   (write: (commandSpecs: readonly CommandSpec[]) => string) =>
   (commands: readonly Command[]): string =>
     write(commands.map(specOf));
 
 /** Script generators by shell. */
 export const completionScripts: Readonly<Record<Shell, (commands: readonly Command[]) => string>> = {
-  bash: from(bash),
-  zsh: from(zsh),
-  fish: from(fish),
+  bash: generatorFor(bash),
+  zsh: generatorFor(zsh),
+  fish: generatorFor(fish),
 };

@@ -8,8 +8,8 @@ import type { Summary } from '../results/schemas/summary-types.ts';
 export const coversWholeSwarm = ({ run }: Summary): boolean => run.madeAloneBy === undefined;
 
 /** Returns false for reports of different runs. */
-export function isMoreComplete(report: Summary, before: Summary): boolean {
-  if (report.run.runId !== before.run.runId) return false;
-  if (coversWholeSwarm(report) !== coversWholeSwarm(before)) return coversWholeSwarm(report);
-  return report.integrity.windows > before.integrity.windows;
+export function isMoreComplete(report: Summary, previous: Summary): boolean {
+  if (report.run.runId !== previous.run.runId) return false;
+  if (coversWholeSwarm(report) !== coversWholeSwarm(previous)) return coversWholeSwarm(report);
+  return report.integrity.windows > previous.integrity.windows;
 }

@@ -10,7 +10,7 @@ import { childEnvironment } from '../adapters/environment.ts';
 import { createPersistedText } from '../adapters/persisted-text.ts';
 import { err } from '../adapters/terminal.ts';
 import { type ControlTarget, queryNode } from '../app/control/control-client.ts';
-import { runIdOf, sendOperatorCommandTo, unknownGroup } from '../app/control/send-command.ts';
+import { runIdOf, sendOperatorCommandTo, unknownGroupProblem } from '../app/control/send-command.ts';
 import { entryPaths } from '../app/entry-paths.ts';
 import { buildBreakCommand, buildHealCommand, makeCommandId } from '../app/faults/fault-commands.ts';
 import { programVersion } from '../app/program-version.ts';
@@ -19,13 +19,13 @@ import { readStartRecord } from '../app/report/start-record.ts';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
 import { shellJoin } from '../base/shell-quote.ts';
 import { breakArgv } from '../plan/fault-format.ts';
-import type { LogTail, StatusView } from '../runtime/control-handler.ts';
+import type { NodeLogTail, StatusView } from '../runtime/control-handler.ts';
 import { loadFaultTypes } from '../runtime/registry/fault-registry.ts';
 import { createRuntimeClock } from '../runtime/runtime-clock.ts';
 import type { RunReport, TimelineResponse } from '../runtime/statistics/collector.ts';
 import type { ActionResponse, CommandRequest, StartedProcessView } from './protocol.ts';
 import { createConsole } from './server/app.ts';
-import type { Catapult } from './server/catapult.ts';
+import type { CatapultService } from './server/catapult.ts';
 import { createLiveFeed, type FeedSource, type LiveFeed } from './server/live-feed.ts';
 import { type ConsoleRole, createSessions } from './server/sessions.ts';
 
@@ -38,16 +38,16 @@ export interface ConsoleOptions {
   /** Returns the swarm that is currently watched. */
   readonly target: () => ControlTarget | null;
   /** Returns the run folder or ticket as commands take it, or null for the latest run. */
-  readonly where: () => string | null;
+  readonly runLocation: () => string | null;
   readonly keyPath: string | undefined;
   readonly canSteer: boolean;
-  readonly catapult: Catapult | null;
+  readonly catapult: CatapultService | null;
   /** File for the hashed sessions, so that open pages survive a restart. If null, sessions end with this process. */
   readonly sessionsPath: string | null;
   /** A sentence that explains how to get a new link after one is used. By default it suggests starting another console. */
-  readonly nextLink?: string;
+  readonly newLinkHint?: string;
   /** Revokes the stored sessions, links and tokens. */
-  readonly forget?: boolean;
+  readonly revokeSessions?: boolean;
 }
 
 /** A node that serves the console uses its terminal's keys for other functions. */
@@ -77,11 +77,11 @@ function pageFolder(): string {
   const folder = join(dirname(node), ...(isSource ? ['..', 'dist'] : []), 'console');
   if (isSource && !existsSync(join(folder, 'index.html'))) {
     err('building the console page (first use only)');
-    const built = spawnSync(process.execPath, [join(dirname(node), '..', 'tools', 'build-page.ts'), folder], {
+    const build = spawnSync(process.execPath, [join(dirname(node), '..', 'tools', 'build-page.ts'), folder], {
       encoding: 'utf8',
       env: childEnvironment(),
     });
-    if (built.status !== 0) err(`the page could not be built: ${built.stderr.trim()}`);
+    if (build.status !== 0) err(`the page could not be built: ${build.stderr.trim()}`);
   }
   return folder;
 }
@@ -104,19 +104,19 @@ const sourceOf = (target: ControlTarget): FeedSource => ({
     const stored = response.ok || target.folder === null ? null : await reportOf(target.folder);
     return stored === null ? response : ok(stored);
   },
-  log: (node) => queryNode<LogTail>(target, { ask: 'log', node }),
+  log: (node) => queryNode<NodeLogTail>(target, { ask: 'log', node }),
 });
 
 /** Falls back to the last cached data when the swarm is gone. */
-const withCachedFallback = (from: FeedSource, { known }: Pick<LiveFeed, 'known'>): FeedSource => ({
-  ...from,
+const withCachedFallback = (feedSource: FeedSource, { cache }: Pick<LiveFeed, 'cache'>): FeedSource => ({
+  ...feedSource,
   async timeline(fromMs) {
-    const response = await from.timeline(fromMs);
-    return response.ok || known.timeline === null ? response : ok(known.timeline);
+    const response = await feedSource.timeline(fromMs);
+    return response.ok || cache.timeline === null ? response : ok(cache.timeline);
   },
   async report() {
-    const response = await from.report();
-    return response.ok || known.report === null ? response : ok(known.report);
+    const response = await feedSource.report();
+    return response.ok || cache.report === null ? response : ok(cache.report);
   },
 });
 
@@ -124,27 +124,27 @@ const withCachedFallback = (from: FeedSource, { known }: Pick<LiveFeed, 'known'>
 export async function startConsole(options: ConsoleOptions): Promise<Result<RunningConsole>> {
   const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
   const { sessionsPath } = options;
-  const keeper =
+  const storeOption =
     sessionsPath === null
       ? {}
-      : { keeper: createPersistedText(sessionsPath, (why) => err(`users will have to log in again after a restart: ${why}`)) };
-  const sessions = createSessions({ wallNowMs, ...keeper });
-  if (options.forget === true) sessions.revokeAll();
+      : { store: createPersistedText(sessionsPath, (reason) => err(`users will have to log in again after a restart: ${reason}`)) };
+  const sessions = createSessions({ wallNowMs, ...storeOption });
+  if (options.revokeSessions === true) sessions.revokeAll();
   const source = (): FeedSource | null => {
     const target = options.target();
     return target === null ? null : sourceOf(target);
   };
-  const kept = (): FeedSource | null => {
-    const from = source();
-    return from === null ? null : withCachedFallback(from, feed);
+  const cachedSource = (): FeedSource | null => {
+    const feedSource = source();
+    return feedSource === null ? null : withCachedFallback(feedSource, feed);
   };
   const started = (): StartedProcessView | null => options.catapult?.started() ?? null;
-  const waiting = (): string => {
+  const waitingMessage = (): string => {
     const view = started();
     if (view?.isRunning === true) return view.verb === 'launch' ? 'instances are being launched' : 'the swarm is forming';
     return view?.hasFailed === true ? 'the command exited before a run started' : 'no run is active';
   };
-  const feed = createLiveFeed({ source, waiting, started, wallNowMs, after: clock.after });
+  const feed = createLiveFeed({ source, waitingMessage, started, wallNowMs, after: clock.after });
   const { catapult, canSteer, tls, hosts } = options;
   const { app, close } = await createConsole({
     version: programVersion(),
@@ -155,14 +155,14 @@ export async function startConsole(options: ConsoleOptions): Promise<Result<Runn
     hosts,
     tls,
     mode: () => (catapult === null ? 'watch' : 'catapult'),
-    swarmId: () => feed.known.swarmId,
+    swarmId: () => feed.cache.swarmId,
     after: clock.after,
-    order: (request) => executeCommand(options, request),
+    sendCommand: (request) => executeCommand(options, request),
     wallNowMs,
-    source: kept,
+    source: cachedSource,
     catapult,
     onStarted: () => feed.restart(),
-    newLinkHint: options.nextLink ?? NEW_LINK_HINT,
+    newLinkHint: options.newLinkHint ?? NEW_LINK_HINT,
     watchedArgs: () => (catapult === null ? runArguments(options) : []),
   });
   try {
@@ -174,8 +174,8 @@ export async function startConsole(options: ConsoleOptions): Promise<Result<Runn
   }
   const address = app.server.address();
   const port = typeof address === 'object' && address !== null ? address.port : options.port;
-  const shown = hosts[0] ?? (options.host === '0.0.0.0' ? '127.0.0.1' : options.host);
-  const origin = `${tls === null ? 'http' : 'https'}://${shown.includes(':') ? `[${shown}]` : shown}:${port}`;
+  const displayHost = hosts[0] ?? (options.host === '0.0.0.0' ? '127.0.0.1' : options.host);
+  const origin = `${tls === null ? 'http' : 'https'}://${displayHost.includes(':') ? `[${displayHost}]` : displayHost}:${port}`;
   return ok({
     link: () => `${origin}/login#${sessions.code('operator')}`,
     shareLink: () => `${origin}/login#${sessions.code('reader')}`,
@@ -192,15 +192,18 @@ export async function startConsole(options: ConsoleOptions): Promise<Result<Runn
 /** Lead time, so that every node receives a scale command before it takes effect. */
 const SCALE_LEAD_MS = 1500;
 
-async function executeCommand({ where, keyPath, catapult }: ConsoleOptions, request: CommandRequest): Promise<Result<ActionResponse>> {
+async function executeCommand(
+  { runLocation, keyPath, catapult }: ConsoleOptions,
+  request: CommandRequest,
+): Promise<Result<ActionResponse>> {
   if (request.order === 'interrupt') return interruptStarted(catapult) ?? fail(NOTHING_STARTED);
-  const location = where();
+  const location = runLocation();
   const faultId = makeCommandId();
   const types = request.order === 'break' ? await loadFaultTypes() : new Map();
-  const given = await sendOperatorCommandTo(location ?? undefined, keyPath, (status) => {
+  const result = await sendOperatorCommandTo(location ?? undefined, keyPath, (status) => {
     const runId = runIdOf(status);
     if (!runId.ok) return runId;
-    if (request.runId !== undefined && request.runId !== runId.value) return fail(anotherRun(request.runId, runId.value));
+    if (request.runId !== undefined && request.runId !== runId.value) return fail(otherRunProblem(request.runId, runId.value));
     if (request.order === 'stop') return ok({ order: 'stop', runId: runId.value, mode: request.mode, reason: 'from the console' });
     if (request.order === 'break') return buildBreakCommand(status, faultId, request, types);
     if (request.order === 'heal') return buildHealCommand(status, faultId, request.fault ?? null);
@@ -210,22 +213,22 @@ async function executeCommand({ where, keyPath, catapult }: ConsoleOptions, requ
         message: `the run is ${status.phase}`,
         hint: 'load can be scaled only while the run is running',
       });
-    const unknown = unknownGroup(status, request.group);
-    if (unknown !== null) return fail(unknown);
+    const groupProblem = unknownGroupProblem(status, request.group);
+    if (groupProblem !== null) return fail(groupProblem);
     const scale = { group: request.group, factor: request.factor, atMs: Math.max(0, status.sinceT0Ms) + SCALE_LEAD_MS };
     return ok({ order: 'scale', runId: runId.value, scale });
   });
   // While instances are being launched there is no run to stop, so interrupt the launcher.
-  const isUnnamed = request.order === 'stop' && request.runId === undefined && catapult?.started()?.isOfOthers !== true;
-  if (!given.ok) return (isUnnamed ? interruptStarted(catapult) : null) ?? given;
-  const named = runArguments({ where });
-  const run = named.flatMap((word) => ['--run', word]);
-  if (request.order === 'break') return ok({ command: shellJoin(...breakArgv(request), ...run), faultId });
+  const isStopWithoutRunId = request.order === 'stop' && request.runId === undefined && catapult?.started()?.isOfOthers !== true;
+  if (!result.ok) return (isStopWithoutRunId ? interruptStarted(catapult) : null) ?? result;
+  const runArgs = runArguments({ runLocation });
+  const runFlags = runArgs.flatMap((arg) => ['--run', arg]);
+  if (request.order === 'break') return ok({ command: shellJoin(...breakArgv(request), ...runFlags), faultId });
   if (request.order === 'heal')
-    return ok({ command: shellJoin('quilt-swarm', 'heal', ...(request.fault === undefined ? [] : [request.fault]), ...run) });
+    return ok({ command: shellJoin('quilt-swarm', 'heal', ...(request.fault === undefined ? [] : [request.fault]), ...runFlags) });
   if (request.order === 'stop')
-    return ok({ command: shellJoin('quilt-swarm', 'stop', ...named, ...(request.mode === 'now' ? ['--now'] : [])) });
-  return ok({ command: shellJoin('quilt-swarm', 'scale', request.group, String(request.factor), ...named) });
+    return ok({ command: shellJoin('quilt-swarm', 'stop', ...runArgs, ...(request.mode === 'now' ? ['--now'] : [])) });
+  return ok({ command: shellJoin('quilt-swarm', 'scale', request.group, String(request.factor), ...runArgs) });
 }
 
 const NOTHING_STARTED: Problem = {
@@ -235,22 +238,22 @@ const NOTHING_STARTED: Problem = {
 };
 
 /** Another run was started after the page was last updated. */
-const anotherRun = (meant: string, watched: string): Problem => ({
+const otherRunProblem = (requestedRunId: string, watchedRunId: string): Problem => ({
   code: 'QUILT_OTHER_RUN',
-  message: `the command is for run ${meant}, but this console is now watching run ${watched}: nothing was changed`,
+  message: `the command is for run ${requestedRunId}, but this console is now watching run ${watchedRunId}: nothing was changed`,
   hint: 'check which run is shown, and send the command again',
 });
 
 /** Interrupts the process that the console started. Returns null if none is running. */
-function interruptStarted(catapult: Catapult | null): Result<{ command: string }> | null {
-  const done = catapult?.interrupt() ?? null;
-  return done === null ? null : ok(done);
+function interruptStarted(catapult: CatapultService | null): Result<{ command: string }> | null {
+  const result = catapult?.interrupt() ?? null;
+  return result === null ? null : ok(result);
 }
 
 /** Returns the watched run as a command argument. A ticket is a secret, so a placeholder replaces it. */
-function runArguments({ where }: Pick<ConsoleOptions, 'where'>): readonly string[] {
-  const location = where();
+function runArguments({ runLocation }: Pick<ConsoleOptions, 'runLocation'>): readonly string[] {
+  const location = runLocation();
   if (location === null) return [];
-  const near = relative(process.cwd(), location);
-  return [location.startsWith('quilt') ? 'TICKET' : near.startsWith('..') || near === '' ? location : near];
+  const relativePath = relative(process.cwd(), location);
+  return [location.startsWith('quilt') ? 'TICKET' : relativePath.startsWith('..') || relativePath === '' ? location : relativePath];
 }

@@ -1,7 +1,7 @@
 // Limits shared by the page and the server: the schemas reject larger values, and the page's form fields prevent them.
 
 /** Maximum number of local nodes in a run. */
-export const NODES_MAX = 50;
+export const CONSOLE_NODES_MAX = 50;
 /** Maximum number of --on or --mix arguments in a launch. */
 export const PLACEMENTS_MAX = 32;
 /** Maximum scale factor of the planned load. */

@@ -9,18 +9,18 @@ import type { RunningConsole } from './console-server.ts';
 
 /** Returns a function that closes the console after the node exits. A port that is in use only causes a warning. */
 export async function openNodeConsole(flags: ConsoleFlags, { folder, canSteer, print }: NodeConsoleInit): Promise<() => Promise<void>> {
-  const wanted = listenFlags(flags);
-  const tls = tlsOf(wanted, '--console-');
+  const listenOptions = listenFlags(flags);
+  const tls = tlsOf(listenOptions, '--console-');
   if (flags.console === undefined || !tls.ok) return async () => {};
   // Loaded lazily, so that nodes without a console do not pay for it.
   const { startConsole } = await import('./console-server.ts');
   const target = localTarget(folder);
   const opened = await startConsole({
-    ...wanted.listen,
+    ...listenOptions.listen,
     tls: tls.value,
     hosts: flags.consoleHost ?? [],
     target: () => target,
-    where: () => folder,
+    runLocation: () => folder,
     keyPath: undefined,
     canSteer,
     catapult: null,
@@ -38,9 +38,9 @@ export async function openNodeConsole(flags: ConsoleFlags, { folder, canSteer, p
   };
 }
 
-function printLinks(page: RunningConsole, flags: ConsoleFlags, print: (text: string) => void): void {
-  print(`console: ${page.link()}`);
-  if (flags.consoleShare === true) print(`console, read-only: ${page.shareLink()}`);
-  if (flags.consoleToken === true) print(`console, read-only token: ${page.token('reader')}`);
-  if (flags.consoleOperatorToken === true) print(`console, operator token: ${page.token('operator')}`);
+function printLinks(webConsole: RunningConsole, flags: ConsoleFlags, print: (text: string) => void): void {
+  print(`console: ${webConsole.link()}`);
+  if (flags.consoleShare === true) print(`console, read-only: ${webConsole.shareLink()}`);
+  if (flags.consoleToken === true) print(`console, read-only token: ${webConsole.token('reader')}`);
+  if (flags.consoleOperatorToken === true) print(`console, operator token: ${webConsole.token('operator')}`);
 }

@@ -13,7 +13,7 @@ import type * as problems from './schemas/problems.ts';
 import type * as session from './schemas/session.ts';
 
 /** GET /api/v1/nodes/{node}/log */
-export type { LogTail } from '../runtime/control-handler.ts';
+export type { NodeLogTail } from '../runtime/control-handler.ts';
 
 /** Version 1 allows only additions. Removals and changes of meaning require version 2, under /api/v2. */
 export const CONSOLE_PROTOCOL = 1;

@@ -40,13 +40,13 @@ const ROUND_PERIODS_MAX = 4;
  * While a large swarm forms, neighbors are chosen only once half of the expected nodes, or this many, are known.
  * Otherwise all nodes would choose the first few.
  */
-const CHOICE_MIN = 64;
-const SMALL_SWARM = 16;
+const NEIGHBOR_CANDIDATES_MIN = 64;
+const SMALL_SWARM_NODES = 16;
 /** A peer that has been silent for this many idle periods no longer receives announcements. */
 const FORGET_PERIODS = 4;
 /** A neighbor that is disconnected and silent for UNREACHABLE_PERIODS idle periods is replaced, and retried after RETRY_PERIODS. */
 const UNREACHABLE_PERIODS = 2;
-const TRY_AGAIN_PERIODS = 12;
+const RETRY_PERIODS = 12;
 
 export const createSyncState = (): SyncState => ({
   connected: new Set(),
@@ -61,7 +61,7 @@ export const createSyncState = (): SyncState => ({
   nextRoundMs: 0,
 });
 
-function peerOf(state: NodeState, peer: NodeId): PeerSync {
+function ensurePeerSync(state: NodeState, peer: NodeId): PeerSync {
   let sync = state.sync.peers.get(peer);
   if (sync === undefined) {
     sync = { known: new Map(), unannounced: new Set(), chosen: false, lastReceivedMs: state.nowMs, lastSentMs: Number.NEGATIVE_INFINITY };
@@ -100,11 +100,11 @@ function greet(state: NodeState, effects: Effects, peer: NodeId): void {
   effects.send.push({ to: peer, message: { type: 'have', have: {}, digest: state.log.digest, full: false } });
 }
 
-const isGone = (state: NodeState, node: NodeId): boolean => state.facts.byes.has(node) || state.chain.down.has(node);
+const hasLeftOrFailed = (state: NodeState, node: NodeId): boolean => state.facts.byes.has(node) || state.chain.down.has(node);
 
 /** Returns the sorted candidates for neighbors. */
 function candidates(state: NodeState): NodeId[] {
-  const known = [...state.facts.hellos.keys()].filter((node) => node !== state.config.self && !isGone(state, node)).sort();
+  const known = [...state.facts.hellos.keys()].filter((node) => node !== state.config.self && !hasLeftOrFailed(state, node)).sort();
   // Machines can fail silently. A node whose neighbors have all failed would otherwise stay cut off from the live ones.
   const reachable = known.filter((node) => (state.sync.unreachable.get(node) ?? 0) <= state.nowMs);
   return reachable.length > 0 ? reachable : known;
@@ -135,12 +135,12 @@ function chooseNeighbors(state: NodeState, others: readonly NodeId[]): Set<NodeI
 function canChooseLater(state: NodeState): boolean {
   const { config, sync, facts, chain } = state;
   const expected = config.expectNodes + config.expectWitnesses;
-  const isGathering = chain.roster.size === 0 && facts.hellos.size < Math.min(CHOICE_MIN, expected / 2);
+  const isForming = chain.roster.size === 0 && facts.hellos.size < Math.min(NEIGHBOR_CANDIDATES_MIN, expected / 2);
   // A referred node has no peer to learn from until it chooses neighbors.
-  if (expected > SMALL_SWARM && isGathering && sync.peers.size > 0) return true;
-  let live = 0;
-  for (const [peer, { chosen }] of sync.peers) if (chosen && !facts.byes.has(peer) && !chain.down.has(peer)) live += 1;
-  return live >= CORE_LIMITS.neighborsMax;
+  if (expected > SMALL_SWARM_NODES && isForming && sync.peers.size > 0) return true;
+  let liveCount = 0;
+  for (const [peer, { chosen }] of sync.peers) if (chosen && !facts.byes.has(peer) && !chain.down.has(peer)) liveCount += 1;
+  return liveCount >= CORE_LIMITS.neighborsMax;
 }
 
 function dial(state: NodeState, effects: Effects, peer: NodeId): void {
@@ -153,15 +153,15 @@ function refreshNeighbors(state: NodeState, effects: Effects): void {
   for (const [peer, sync] of state.sync.peers) sync.chosen = chosen.has(peer);
   for (const peer of chosen) {
     const known = state.sync.peers.has(peer);
-    const sync = peerOf(state, peer);
+    const sync = ensurePeerSync(state, peer);
     sync.chosen = true;
     if (!known || !state.sync.connected.has(peer)) dial(state, effects, peer);
     if (!known) announce(state, effects, peer, sync, false);
   }
 }
 
-function replace(state: NodeState, peer: NodeId): void {
-  state.sync.unreachable.set(peer, state.nowMs + state.config.timing.syncIdleMs * TRY_AGAIN_PERIODS);
+function replaceNeighbor(state: NodeState, peer: NodeId): void {
+  state.sync.unreachable.set(peer, state.nowMs + state.config.timing.syncIdleMs * RETRY_PERIODS);
   state.sync.peers.delete(peer);
   state.sync.neighborsDirty = true;
 }
@@ -198,7 +198,7 @@ const isAwaited = ({ sync, nowMs }: NodeState, requestedAtMs: number): boolean =
 function requestMissing(state: NodeState, effects: Effects, peer: NodeId, sync: PeerSync, full: boolean): boolean {
   if (sync.known.size === 0 && !full) return false;
   const after = emptyVector();
-  let any = full;
+  let shouldRequest = full;
   for (const [author, seq] of sync.known) {
     const held = heldSeq(state.log, author);
     if (seq <= held) {
@@ -212,10 +212,10 @@ function requestMissing(state: NodeState, effects: Effects, peer: NodeId, sync: 
     if (inFlightSeq >= seq) continue;
     state.sync.requested.set(author, { seq, atMs: state.nowMs });
     after[author] = Math.max(held, inFlightSeq);
-    any = true;
+    shouldRequest = true;
   }
-  if (any) effects.send.push({ to: peer, message: { type: 'want', after, full } });
-  return any;
+  if (shouldRequest) effects.send.push({ to: peer, message: { type: 'want', after, full } });
+  return shouldRequest;
 }
 
 /** Requests an author's newer entries directly from that author, unless they were just requested. */
@@ -238,7 +238,7 @@ function refer(state: NodeState, effects: Effects, peer: NodeId): void {
   const hellos: Entry[] = [];
   for (const node of state.sync.connected) {
     const first = entryAt(state.log, node, 1);
-    if (node !== peer && first?.kind === 'hello' && first.body.addresses.length > 0 && !isGone(state, node)) hellos.push(first);
+    if (node !== peer && first?.kind === 'hello' && first.body.addresses.length > 0 && !hasLeftOrFailed(state, node)) hellos.push(first);
   }
   const recent = hellos.slice(-Math.max(CORE_LIMITS.neighborsMax, hellos.length >> 1));
   const entries = sample(state, recent);
@@ -272,7 +272,7 @@ function admit(state: NodeState, effects: Effects, peer: NodeId): boolean {
 
 function onHave(state: NodeState, effects: Effects, from: NodeId, message: Extract<Message, { type: 'have' }>): void {
   if (!admit(state, effects, from)) return;
-  const sync = peerOf(state, from);
+  const sync = ensurePeerSync(state, from);
   sync.lastReceivedMs = state.nowMs;
   if (message.full) sync.known.clear();
   const authors = Object.keys(message.have);
@@ -282,13 +282,13 @@ function onHave(state: NodeState, effects: Effects, from: NodeId, message: Extra
     if (seq > held) sync.known.set(author, Math.max(seq, sync.known.get(author) ?? 0));
     if (seq >= held) sync.unannounced.delete(author);
   }
-  const quiet = authors.length === 0;
-  const differs = message.digest !== state.log.digest;
-  const hasRequested = requestMissing(state, effects, from, sync, differs && quiet && !message.full);
+  const isDigestOnly = authors.length === 0;
+  const digestDiffers = message.digest !== state.log.digest;
+  const hasRequested = requestMissing(state, effects, from, sync, digestDiffers && isDigestOnly && !message.full);
   // An idle digest is acknowledged with an empty request. Otherwise a node whose neighbors have no updates would
   // consider itself cut off and turn to the seed.
-  if (!hasRequested && quiet && !sync.chosen) effects.send.push({ to: from, message: { type: 'want', after: {}, full: false } });
-  if (!message.full || !differs) return;
+  if (!hasRequested && isDigestOnly && !sync.chosen) effects.send.push({ to: from, message: { type: 'want', after: {}, full: false } });
+  if (!message.full || !digestDiffers) return;
   // The peer sent its full vector, so announce every author for which it is behind.
   for (const [author, entries] of state.log.authors) if ((message.have[author] ?? 0) < entries.length) sync.unannounced.add(author);
   if (sync.unannounced.size > 0) announce(state, effects, from, sync, false);
@@ -297,7 +297,7 @@ function onHave(state: NodeState, effects: Effects, from: NodeId, message: Extra
 function onWant(state: NodeState, effects: Effects, from: NodeId, message: Extract<Message, { type: 'want' }>): void {
   // A request for specific authors is served without making the sender a peer, because every node may send one to the
   // coordinator.
-  const sync = message.full && admit(state, effects, from) ? peerOf(state, from) : state.sync.peers.get(from);
+  const sync = message.full && admit(state, effects, from) ? ensurePeerSync(state, from) : state.sync.peers.get(from);
   if (sync !== undefined) sync.lastReceivedMs = state.nowMs;
   if (sync !== undefined && message.full) announce(state, effects, from, sync, true);
   const entries: Entry[] = [];
@@ -326,17 +326,17 @@ export function onSyncMessage(
  * After a batch with `newCount` new entries, requests what the message limit cut off. A batch without new entries
  * triggers no request, because the same entries would be returned and rejected in a tight loop (as with a forked log).
  */
-export function requestMore(state: NodeState, effects: Effects, from: NodeId, newCount: number, received: number): void {
+export function requestMore(state: NodeState, effects: Effects, from: NodeId, newCount: number, receivedCount: number): void {
   const sync = state.sync.peers.get(from);
   if (sync === undefined) return refer(state, effects, from);
   if (newCount === 0) return;
-  const isCutShort = received >= CORE_LIMITS.entriesPerMessageMax;
+  const isTruncated = receivedCount >= CORE_LIMITS.entriesPerMessageMax;
   let responseMs = RESPONSE_MS_MAX;
   let isResponse = false;
   for (const [author, { seq, atMs }] of state.sync.requested) {
     const held = heldSeq(state.log, author);
     if (held >= seq) [responseMs, isResponse] = [Math.min(responseMs, state.nowMs - atMs), true];
-    if (held >= seq || (isCutShort && (sync.known.get(author) ?? 0) > held)) state.sync.requested.delete(author);
+    if (held >= seq || (isTruncated && (sync.known.get(author) ?? 0) > held)) state.sync.requested.delete(author);
   }
   if (isResponse) state.sync.responseMs += (responseMs - state.sync.responseMs) / 4;
   requestMissing(state, effects, from, sync, false);
@@ -391,7 +391,7 @@ export function syncTick(state: NodeState, effects: Effects): number {
         announce(state, effects, peer, peerSync, false);
       if (peerSync.chosen && !sync.connected.has(peer)) {
         dial(state, effects, peer);
-        if (silentMs > recentMs) replace(state, peer);
+        if (silentMs > recentMs) replaceNeighbor(state, peer);
       }
       // A request to a disconnected peer would block the same request to a live one.
       if (sync.connected.has(peer)) requestMissing(state, effects, peer, peerSync, false);

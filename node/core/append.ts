@@ -6,7 +6,7 @@ import { noteProgress } from './anti-entropy.ts';
 import { assignmentOf, chainOf } from './chain.ts';
 import type { Effects } from './events.ts';
 import { applyEntry, refKey } from './facts.ts';
-import { coordinatorsIn } from './leadership.ts';
+import { electedCoordinators } from './leadership.ts';
 import { appendOwn, ingest, nextHeader } from './log.ts';
 import { type Entry, type EntryBodies, type EntryDraft, type EntryKind, isFaultReportEntry, type NodeId } from './messages.ts';
 import { countRejected, type NodeState } from './state.ts';
@@ -16,7 +16,7 @@ import { countRejected, type NodeState } from './state.ts';
  * the message count per node independent of swarm size. `release` is rare, and a new coordinator needs it to decide
  * whether its predecessor was lost.
  */
-const GOSSIPED: ReadonlySet<EntryKind> = new Set([
+const GOSSIPED_KINDS: ReadonlySet<EntryKind> = new Set([
   'lead',
   'roster',
   'down',
@@ -30,7 +30,7 @@ const GOSSIPED: ReadonlySet<EntryKind> = new Set([
   'returned',
 ]);
 /** Kinds that the coordinator counts, and therefore receives directly. */
-const FOR_COORDINATOR: ReadonlySet<EntryKind> = new Set([
+const COORDINATOR_KINDS: ReadonlySet<EntryKind> = new Set([
   'hello',
   'accept',
   'returned',
@@ -47,7 +47,7 @@ const FOR_COORDINATOR: ReadonlySet<EntryKind> = new Set([
 ]);
 
 /** Kinds that change the set of anti-entropy neighbors. */
-const CHANGES_NEIGHBORS: ReadonlySet<EntryKind> = new Set(['hello', 'down', 'roster', 'bye']);
+const NEIGHBOR_CHANGING_KINDS: ReadonlySet<EntryKind> = new Set(['hello', 'down', 'roster', 'bye']);
 
 function gossip(effects: Effects, entry: Entry): void {
   const last = effects.publish[effects.publish.length - 1];
@@ -57,8 +57,8 @@ function gossip(effects: Effects, entry: Entry): void {
 
 /** Sends entries directly. Entries for one node within one step are combined into one message. */
 export function sendEntries(effects: Effects, to: NodeId, entries: readonly Entry[]): void {
-  const open = effects.send.find((sent) => sent.to === to && sent.message.type === 'entries');
-  if (open?.message.type === 'entries') (open.message.entries as Entry[]).push(...entries);
+  const pendingSend = effects.send.find((sent) => sent.to === to && sent.message.type === 'entries');
+  if (pendingSend?.message.type === 'entries') (pendingSend.message.entries as Entry[]).push(...entries);
   else effects.send.push({ to, message: { type: 'entries', entries: [...entries] } });
 }
 
@@ -73,8 +73,8 @@ export function append<K extends EntryKind>(state: NodeState, effects: Effects, 
   refreshDerived(state);
   const coordinator = state.coordinator?.node;
   // Hundreds of nodes may report the outcome of one fault dispatch, and only the coordinator waits for those reports.
-  if (GOSSIPED.has(kind) && (coordinator === self || !isFaultReportEntry(entry))) gossip(effects, entry);
-  if (coordinator !== undefined && coordinator !== self && FOR_COORDINATOR.has(kind)) sendEntries(effects, coordinator, [entry]);
+  if (GOSSIPED_KINDS.has(kind) && (coordinator === self || !isFaultReportEntry(entry))) gossip(effects, entry);
+  if (coordinator !== undefined && coordinator !== self && COORDINATOR_KINDS.has(kind)) sendEntries(effects, coordinator, [entry]);
   return entry;
 }
 
@@ -105,7 +105,7 @@ export function receiveEntries(state: NodeState, effects: Effects, entries: read
     }
     if (entry.kind === 'release')
       effects.report.push({ event: 'left', node: entry.author, claims: entry.body.claims.length, reason: entry.body.reason });
-    if (CHANGES_NEIGHBORS.has(entry.kind)) state.sync.neighborsDirty = true;
+    if (NEIGHBOR_CHANGING_KINDS.has(entry.kind)) state.sync.neighborsDirty = true;
     if (entry.author !== notedAuthor) noteProgress(state, entry.author, from);
     notedAuthor = entry.author;
   }
@@ -118,7 +118,7 @@ export function refreshDerived(state: NodeState): void {
   if (state.derivedVersion !== state.facts.chainVersion) {
     const { facts, config } = state;
     state.derivedVersion = facts.chainVersion;
-    state.coordinators = coordinatorsIn(facts, config.founder);
+    state.coordinators = electedCoordinators(facts, config.founder);
     state.coordinator = [...state.coordinators.values()].at(-1) ?? null;
     const chain = chainOf(facts, config.founder, state.coordinator);
     state.chainComplete = chain !== null;

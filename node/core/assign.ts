@@ -38,19 +38,19 @@ export const emptyAssignment = (plan: Plan): Assignment => ({
 
 export function canRun(shard: Shard, capabilities: Capabilities): boolean {
   if (!capabilities.types.includes(shard.type)) return false;
-  for (const [label, wanted] of Object.entries(shard.constraints)) if (capabilities.labels[label] !== wanted) return false;
+  for (const [label, required] of Object.entries(shard.constraints)) if (capabilities.labels[label] !== required) return false;
   return true;
 }
 
 function unplaceableReason(shard: Shard, bins: readonly Bin[]): string {
   if (bins.length === 0) return 'no load node is left';
-  const typed = bins.filter((bin) => bin.capabilities.types.includes(shard.type));
-  if (typed.length === 0) return `no node can run endpoints of type '${shard.type}'`;
-  const fitting = typed.filter((bin) => canRun(shard, bin.capabilities));
+  const binsWithType = bins.filter((bin) => bin.capabilities.types.includes(shard.type));
+  if (binsWithType.length === 0) return `no node can run endpoints of type '${shard.type}'`;
+  const eligibleBins = binsWithType.filter((bin) => canRun(shard, bin.capabilities));
   const labels = Object.entries(shard.constraints).map(([label, value]) => `${label}=${value}`);
-  if (fitting.length === 0) return `no node that runs '${shard.type}' has the label ${labels.join(', ')}`;
-  const free = Math.max(...fitting.map((bin) => bin.capabilities.capacityMillicores - bin.filledMillicores));
-  return `needs ${shard.costMillicores} millicores, but the least loaded eligible node has ${Math.max(0, Math.round(free))} left`;
+  if (eligibleBins.length === 0) return `no node that runs '${shard.type}' has the label ${labels.join(', ')}`;
+  const freeMillicores = Math.max(...eligibleBins.map((bin) => bin.capabilities.capacityMillicores - bin.filledMillicores));
+  return `needs ${shard.costMillicores} millicores, but the least loaded eligible node has ${Math.max(0, Math.round(freeMillicores))} left`;
 }
 
 const utilization = (bin: Bin, addedMillicores = 0): number =>
@@ -59,11 +59,11 @@ const hasRoom = (bin: Bin, millicores: number): boolean => bin.filledMillicores 
 const byNodeId = (a: Bin, b: Bin): number => (a.node < b.node ? -1 : 1);
 
 function batchesOf(shards: readonly Shard[], bins: readonly Bin[]): Batch[] {
-  const similar = Map.groupBy(shards, ({ kind, type, constraints }) => canonicalJson([kind, type, constraints]));
-  return [...similar.values()].map((all) => ({
-    sample: all[0]!,
-    shards: all,
-    eligible: bins.filter((bin) => canRun(all[0]!, bin.capabilities)),
+  const shardsByKind = Map.groupBy(shards, ({ kind, type, constraints }) => canonicalJson([kind, type, constraints]));
+  return [...shardsByKind.values()].map((similarShards) => ({
+    sample: similarShards[0]!,
+    shards: similarShards,
+    eligible: bins.filter((bin) => canRun(similarShards[0]!, bin.capabilities)),
   }));
 }
 
@@ -72,8 +72,12 @@ function batchesOf(shards: readonly Shard[], bins: readonly Bin[]): Batch[] {
  * Shards with few eligible nodes come before shards that can run anywhere, so that the latter do not take their room.
  */
 function placementOrder(shards: readonly Shard[], bins: readonly Bin[]): Batch[] {
-  const batches = batchesOf(shards, bins).flatMap(({ shards: all, eligible }) =>
-    [...Map.groupBy(all, (shard) => shard.costMillicores).values()].map((equal) => ({ sample: equal[0]!, shards: equal, eligible })),
+  const batches = batchesOf(shards, bins).flatMap(({ shards: similarShards, eligible }) =>
+    [...Map.groupBy(similarShards, (shard) => shard.costMillicores).values()].map((equalCostShards) => ({
+      sample: equalCostShards[0]!,
+      shards: equalCostShards,
+      eligible,
+    })),
   );
   return batches.sort(
     (a, b) =>
@@ -96,7 +100,7 @@ function receiversOf(bins: readonly Bin[], costMillicores: number): Heap<Bin> {
 }
 
 /** Gives an owner to each shard for which a node has room. All shards of the batch have the same cost. */
-function fill({ sample: { costMillicores }, shards, eligible }: Batch, placed: Map<ShardId, Bin>): void {
+function placeBatch({ sample: { costMillicores }, shards, eligible }: Batch, placed: Map<ShardId, Bin>): void {
   const receivers = receiversOf(eligible, costMillicores);
   for (const shard of shards) {
     const bin = receivers.pop();
@@ -109,9 +113,9 @@ function fill({ sample: { costMillicores }, shards, eligible }: Batch, placed: M
 
 /** Moves shards from the busiest nodes to joiners while that evens out the load. A node never gives up its last shard. */
 function moveToJoiners({ shards, eligible }: Batch, placed: Map<ShardId, Bin>, joiners: ReadonlySet<NodeId>): void {
-  const shardsOf = Map.groupBy(shards, (shard) => placed.get(shard.id)!);
+  const shardsByBin = Map.groupBy(shards, (shard) => placed.get(shard.id)!);
   const donors = createHeap(
-    [...shardsOf.keys()].filter((bin) => !joiners.has(bin.node)),
+    [...shardsByBin.keys()].filter((bin) => !joiners.has(bin.node)),
     (a, b) => utilization(b) - utilization(a) || byNodeId(a, b),
   );
   const receivers = receiversOf(
@@ -121,17 +125,17 @@ function moveToJoiners({ shards, eligible }: Batch, placed: Map<ShardId, Bin>, j
   for (let turn = 0; ; turn++) {
     const [donor, receiver] = [donors.pop(), receivers.pop()];
     if (donor === undefined || receiver === undefined) return;
-    const own = shardsOf.get(donor)!;
+    const donorShards = shardsByBin.get(donor)!;
     // The position rotates, so that joiners get shards of all groups.
-    const at = turn % own.length;
-    const { id, costMillicores } = own[at]!;
-    const isGain = receiver.filledMillicores === 0 || utilization(receiver, costMillicores) < utilization(donor);
-    if (isGain && hasRoom(receiver, costMillicores) && donor.filledMillicores > costMillicores) {
-      own.splice(at, 1);
+    const at = turn % donorShards.length;
+    const { id, costMillicores } = donorShards[at]!;
+    const improvesBalance = receiver.filledMillicores === 0 || utilization(receiver, costMillicores) < utilization(donor);
+    if (improvesBalance && hasRoom(receiver, costMillicores) && donor.filledMillicores > costMillicores) {
+      donorShards.splice(at, 1);
       placed.set(id, receiver);
       donor.filledMillicores -= costMillicores;
       receiver.filledMillicores += costMillicores;
-      if (own.length > 0) donors.push(donor);
+      if (donorShards.length > 0) donors.push(donor);
     }
     receivers.push(receiver);
   }
@@ -153,27 +157,27 @@ export function placeShards({ plan, previous, nodes, movable, onlyTo }: Placemen
   const bins = nodes
     .filter(({ role }) => role === 'load')
     .map(({ node, capabilities }): Bin => ({ node, capabilities, filledMillicores: 0 }));
-  const binOf = new Map<NodeId | null | undefined, Bin>(bins.map((bin) => [bin.node, bin]));
+  const binByNode = new Map<NodeId | null | undefined, Bin>(bins.map((bin) => [bin.node, bin]));
   // A movable shard keeps its capacity on its current owner until a joiner takes it.
   const placed = new Map<ShardId, Bin>();
   for (const shard of plan.shards) {
-    const bin = binOf.get(previous.owners[shard.id]);
+    const bin = binByNode.get(previous.owners[shard.id]);
     if (bin === undefined || (onlyTo === null && movable.has(shard.id))) continue;
     bin.filledMillicores += shard.costMillicores;
     if (movable.has(shard.id)) placed.set(shard.id, bin);
   }
   const shards = plan.shards.filter((shard) => movable.has(shard.id));
-  const owned = shards.filter((shard) => placed.has(shard.id));
-  const ownerless = (): Batch[] =>
+  const ownedShards = shards.filter((shard) => placed.has(shard.id));
+  const ownerlessBatches = (): Batch[] =>
     placementOrder(
       shards.filter((shard) => !placed.has(shard.id)),
       bins,
     );
-  for (const batch of ownerless()) fill(batch, placed);
+  for (const batch of ownerlessBatches()) placeBatch(batch, placed);
   if (onlyTo !== null) {
-    for (const batch of batchesOf(owned, bins)) moveToJoiners(batch, placed, onlyTo);
+    for (const batch of batchesOf(ownedShards, bins)) moveToJoiners(batch, placed, onlyTo);
     // The moves may have freed capacity for shards that did not fit.
-    for (const batch of ownerless()) fill(batch, placed);
+    for (const batch of ownerlessBatches()) placeBatch(batch, placed);
   }
 
   const owners = [...previous.owners];
@@ -185,7 +189,7 @@ export function placeShards({ plan, previous, nodes, movable, onlyTo }: Placemen
   }
   // A shard that an earlier decision could not place stays unplaceable unless it is movable.
   const unplaceable = previous.unplaceable.filter(({ shard }) => !movable.has(shard));
-  for (const batch of ownerless()) {
+  for (const batch of ownerlessBatches()) {
     const reason = unplaceableReason(batch.sample, bins);
     for (const { id } of batch.shards) unplaceable.push({ shard: id, reason });
   }

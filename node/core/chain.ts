@@ -78,7 +78,7 @@ export const emptyChain = (founder: NodeId): ChainView => ({
 });
 
 /** Returns the decisions from the first to `tip`, or null if one has not arrived yet. */
-function walk(facts: LogFacts, tip: DecisionRef | null): DecisionEntry[] | null {
+function collectDecisions(facts: LogFacts, tip: DecisionRef | null): DecisionEntry[] | null {
   const decisions: DecisionEntry[] = [];
   for (let ref = tip; ref !== null; ) {
     const entry = facts.decisions.get(refKey(ref));
@@ -141,7 +141,7 @@ function buildChainView(facts: LogFacts, founder: NodeId, term: number, decision
 export function chainOf(facts: LogFacts, founder: NodeId, coordinator: Coordinator | null): ChainView | null {
   if (coordinator === null) return emptyChain(founder);
   const last = facts.decisionLast.get(`${coordinator.term}/${coordinator.node}`);
-  const decisions = walk(facts, last === undefined ? coordinator.base : refOf(last));
+  const decisions = collectDecisions(facts, last === undefined ? coordinator.base : refOf(last));
   return decisions === null ? null : buildChainView(facts, founder, coordinator.term, decisions);
 }
 
@@ -151,22 +151,22 @@ function loadNodes(roster: ReadonlyMap<NodeId, RosterMember>, down: ReadonlySet<
 
 /** Shards that a node released always move. Shards of a lost node move only if `reassign` is set. */
 function afterDown(plan: Plan, previous: Assignment, entry: EntryOf<'down'>, nodes: RosterMember[], reassign: boolean): Assignment {
-  const movesOn = new Map(entry.body.nodes.map(({ node, silentMs }) => [node, reassign || silentMs === RELEASED_SHARDS]));
+  const shouldMoveByNode = new Map(entry.body.nodes.map(({ node, silentMs }) => [node, reassign || silentMs === RELEASED_SHARDS]));
   const movable = new Set<ShardId>();
   const owners = previous.owners.map((owner, shard) => {
-    const moves = owner === null ? undefined : movesOn.get(owner);
-    if (moves === true) movable.add(shard);
-    return moves === false ? null : owner;
+    const shouldMove = owner === null ? undefined : shouldMoveByNode.get(owner);
+    if (shouldMove === true) movable.add(shard);
+    return shouldMove === false ? null : owner;
   });
-  const kept = { ...previous, owners };
-  return movable.size === 0 ? kept : placeShards({ plan, previous: kept, nodes, movable, onlyTo: null });
+  const retained = { ...previous, owners };
+  return movable.size === 0 ? retained : placeShards({ plan, previous: retained, nodes, movable, onlyTo: null });
 }
 
 function afterJoin(plan: Plan, previous: Assignment, entry: EntryOf<'roster'>, nodes: RosterMember[], reassign: boolean): Assignment {
   const movable = new Set<ShardId>();
-  const from = entry.body.movableFromMs;
+  const movableFromMs = entry.body.movableFromMs;
   for (const shard of plan.shards) {
-    const notStarted = from >= 0 && shard.kind === 'endpoints' && shard.startMs >= from;
+    const notStarted = movableFromMs >= 0 && shard.kind === 'endpoints' && shard.startMs >= movableFromMs;
     if (notStarted || (reassign && previous.owners[shard.id] === null)) movable.add(shard.id);
   }
   return placeShards({ plan, previous, nodes, movable, onlyTo: new Set(entry.body.add.map((member) => member.node)) });
@@ -219,10 +219,10 @@ function applyDecision(derived: AssignmentState, entry: DecisionEntry, policy: N
  * Returns the assignment after the last decision of `chain`. Continues from `cached` if that covers a prefix of the
  * chain, because the first decision costs shards x nodes and later ones are cheap.
  */
-export function assignmentOf(plan: Plan, chain: ChainView, policy: NodeLossPolicy, known: AssignmentState | null): AssignmentState {
-  const isPrefix = known !== null && known.plan === plan && known.count > 0 && chain.decisions[known.count - 1] === known.last;
+export function assignmentOf(plan: Plan, chain: ChainView, policy: NodeLossPolicy, cached: AssignmentState | null): AssignmentState {
+  const isPrefix = cached !== null && cached.plan === plan && cached.count > 0 && chain.decisions[cached.count - 1] === cached.last;
   const derived = isPrefix
-    ? known
+    ? cached
     : { plan, count: 0, last: null, roster: new Map(), down: new Set<NodeId>(), started: false, assignment: null, holders: new Map() };
   for (const entry of chain.decisions.slice(derived.count)) applyDecision(derived, entry, policy);
   return derived;

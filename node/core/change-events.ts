@@ -34,12 +34,12 @@ interface Moves {
 }
 
 function reportPairs(effects: Effects, { id, pairs }: Moves): void {
-  const all = [...pairs.values()];
-  const isMany = all.length > REPORTED_PAIRS_MAX;
-  const reported = isMany ? all.slice(0, REPORTED_PAIRS_MAX - 1) : all;
+  const allPairs = [...pairs.values()];
+  const isTruncated = allPairs.length > REPORTED_PAIRS_MAX;
+  const reported = isTruncated ? allPairs.slice(0, REPORTED_PAIRS_MAX - 1) : allPairs;
   for (const pair of reported) effects.report.push({ event: 'moved', ...pair, handover: id, isFirst: pair === reported[0] });
-  if (!isMany) return;
-  const rest = all.slice(reported.length);
+  if (!isTruncated) return;
+  const rest = allPairs.slice(reported.length);
   const shards = rest.reduce((sum, pair) => sum + pair.shards, 0);
   effects.report.push({ event: 'moved-more', shards, pairs: rest.length, handover: id });
 }
@@ -69,10 +69,13 @@ function reportMoves(state: NodeState, effects: Effects): void {
     reportPairs(effects, moves);
   }
   // An unplaceable shard leaves a gap in the load of a continuing run. The coordinator reports it once.
-  const [unplaced, ...more] = assignment.unplaceable.filter(({ shard }) => before.owners[shard] !== null);
+  const [unplaced, ...otherUnplaced] = assignment.unplaceable.filter(({ shard }) => before.owners[shard] !== null);
   if (unplaced === undefined || state.leader === null || state.leader.resigned) return;
-  const others = more.length > 0 ? ` (and ${more.length} more)` : '';
-  effects.report.push({ event: 'problem', message: `shard ${unplaced.shard} no longer fits on any node: ${unplaced.reason}${others}` });
+  const countSuffix = otherUnplaced.length > 0 ? ` (and ${otherUnplaced.length} more)` : '';
+  effects.report.push({
+    event: 'problem',
+    message: `shard ${unplaced.shard} no longer fits on any node: ${unplaced.reason}${countSuffix}`,
+  });
 }
 
 /**
@@ -85,8 +88,8 @@ function reportHandovers(state: NodeState, effects: Effects): void {
     const { id, pending, from, count, beganMs } = handover;
     for (let last = pending.at(-1); last !== undefined; last = pending.at(-1)) {
       const { shard, epoch, to } = last;
-      const isPast = assignment?.epochs[shard] !== epoch;
-      if (!isPast && facts.claims.get(claimKey(shard, epoch))?.has(to) !== true) break;
+      const isSuperseded = assignment?.epochs[shard] !== epoch;
+      if (!isSuperseded && facts.claims.get(claimKey(shard, epoch))?.has(to) !== true) break;
       pending.pop();
     }
     if (pending.length > 0) continue;
@@ -97,7 +100,7 @@ function reportHandovers(state: NodeState, effects: Effects): void {
 }
 
 /** Counts the shards of `node` in the last reported assignment. */
-const ownedBefore = ({ reported }: NodeState, node: NodeId): number =>
+const countPreviousShards = ({ reported }: NodeState, node: NodeId): number =>
   (reported.assignment?.owners ?? []).reduce((count, owner) => count + (owner === node ? 1 : 0), 0);
 
 /** Reports nodes that were declared down or have returned. Runs before the resulting moves are reported. */
@@ -114,7 +117,7 @@ function reportDown(state: NodeState, effects: Effects): void {
     // A new coordinator measures silence from its election. A node that missed the lost coordinator's heartbeats has
     // the more accurate value.
     const missedMs = Math.round(state.nowMs - (reported.silentSinceMs.get(node) ?? state.nowMs));
-    effects.report.push({ event: 'down', node, silentMs: Math.max(silentMs, missedMs), shards: ownedBefore(state, node) });
+    effects.report.push({ event: 'down', node, silentMs: Math.max(silentMs, missedMs), shards: countPreviousShards(state, node) });
   }
   for (const node of before) if (!chain.down.has(node)) effects.report.push({ event: 'back', node });
 }
@@ -145,7 +148,7 @@ function reportCommands(state: NodeState, effects: Effects): void {
   }
 }
 
-function reportSilence(state: NodeState, effects: Effects, isNew: boolean): void {
+function reportSilence(state: NodeState, effects: Effects, isNewCoordinator: boolean): void {
   const { reported, coordinator, config } = state;
   const sinceMs = Math.max(state.election.lastHeartbeatMs, reported.coordinatorSinceMs);
   const silentMs = state.nowMs - sinceMs;
@@ -158,7 +161,7 @@ function reportSilence(state: NodeState, effects: Effects, isNew: boolean): void
   if (isSilent) {
     reported.silentSinceMs.set(coordinator.node, sinceMs);
     effects.report.push({ event: 'coordinator-silent', node: coordinator.node, silentMs: Math.round(silentMs) });
-  } else if (!isNew && isExpected) {
+  } else if (!isNewCoordinator && isExpected) {
     reported.silentSinceMs.delete(coordinator.node);
     effects.report.push({ event: 'coordinator-heard', node: coordinator.node });
   }
@@ -174,14 +177,15 @@ export function reportChanges(state: NodeState, effects: Effects): void {
     [reported.phase, reported.endReason] = [chain.phase, chain.endReason];
     effects.report.push({ event: 'phase', phase: chain.phase, reason: chain.endReason, message: chain.endMessage });
   }
-  const isNew = coordinator !== null && (coordinator.term !== reported.coordinator?.term || coordinator.node !== reported.coordinator.node);
-  if (isNew) {
+  const isNewCoordinator =
+    coordinator !== null && (coordinator.term !== reported.coordinator?.term || coordinator.node !== reported.coordinator.node);
+  if (isNewCoordinator) {
     reported.coordinator = coordinator;
     reported.coordinatorSinceMs = state.nowMs;
     reportStatusSoon(state);
     effects.report.push({ event: 'coordinator', node: coordinator.node, term: coordinator.term });
   }
-  reportSilence(state, effects, isNew);
+  reportSilence(state, effects, isNewCoordinator);
   reportCommittee(state, effects);
   reportCommands(state, effects);
 }

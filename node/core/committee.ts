@@ -31,7 +31,7 @@ interface Candidate {
   readonly isOriginal: boolean;
   readonly isDedicated: boolean;
   readonly isRelayed: boolean;
-  readonly vendor: string;
+  readonly provider: string;
   readonly region: string;
 }
 
@@ -52,31 +52,31 @@ function candidatesOf(state: NodeState, leader: LeaderState): Candidate[] {
     const isDedicated = body.role === 'witness';
     const isMember = isVoter || state.chain.roster.has(node) || (isDedicated && state.chain.phase === 'forming');
     if (!body.voter || !isMember || !isAvailable(state, leader, node)) continue;
-    const { vendor = '', region = '' } = body.capabilities.labels;
+    const { vendor: provider = '', region = '' } = body.capabilities.labels;
     const isRelayed = body.addresses.every((address) => isRelayedAddress(address));
     const isOriginal = state.chain.phase === 'forming' || state.chain.originals.has(node);
-    candidates.push({ node, isVoter, isOriginal, isDedicated, isRelayed, vendor, region });
+    candidates.push({ node, isVoter, isOriginal, isDedicated, isRelayed, provider, region });
   }
   return candidates;
 }
 
 /** Returns the committee size, which never shrinks. An even size tolerates no more failures than the next smaller odd size. */
-function sizeFor(all: readonly Candidate[], currentSize: number): number {
-  const candidates = all.filter(({ isOriginal }) => isOriginal);
-  const dedicated = candidates.filter(({ isDedicated }) => isDedicated).length;
-  const count = Math.min(CORE_LIMITS.votersMax, dedicated >= DEDICATED_VOTERS_MIN ? dedicated : candidates.length);
+function committeeSizeFor(allCandidates: readonly Candidate[], currentSize: number): number {
+  const candidates = allCandidates.filter(({ isOriginal }) => isOriginal);
+  const dedicatedCount = candidates.filter(({ isDedicated }) => isDedicated).length;
+  const count = Math.min(CORE_LIMITS.votersMax, dedicatedCount >= DEDICATED_VOTERS_MIN ? dedicatedCount : candidates.length);
   return Math.max(currentSize, count % 2 === 0 ? count - 1 : count);
 }
 
 /** Returns a rank that is compared lexicographically. Lower is better. */
 function rankOf(candidate: Candidate, chosen: readonly Candidate[], self: NodeId): number[] {
-  const sameProvider = chosen.filter(({ vendor }) => vendor === candidate.vendor);
+  const sameProvider = chosen.filter(({ provider }) => provider === candidate.provider);
   const sameRegion = sameProvider.filter(({ region }) => region === candidate.region);
   const { node, isDedicated, isVoter, isOriginal, isRelayed } = candidate;
   return [node !== self, !isVoter, !isOriginal, !isDedicated, isRelayed, sameRegion.length, sameProvider.length].map(Number);
 }
 
-function isBefore(a: readonly number[], b: readonly number[]): boolean {
+function ranksHigher(a: readonly number[], b: readonly number[]): boolean {
   const index = a.findIndex((value, at) => value !== b[at]);
   return (a[index] ?? 0) < (b[index] ?? 0);
 }
@@ -87,9 +87,9 @@ function chooseVoters(state: NodeState, leader: LeaderState): NodeId[] {
   const candidates = candidatesOf(state, leader);
   // An observer does not hand over to a single witness while more are expected, because losing that witness would end
   // the swarm.
-  const wanted = Math.min(DEDICATED_VOTERS_MIN, state.config.expectWitnesses - 1);
-  if (!state.config.voter && state.chain.phase === 'forming' && candidates.length < wanted) return [...voters];
-  const size = sizeFor(candidates, voters.length);
+  const candidatesMin = Math.min(DEDICATED_VOTERS_MIN, state.config.expectWitnesses - 1);
+  if (!state.config.voter && state.chain.phase === 'forming' && candidates.length < candidatesMin) return [...voters];
+  const size = committeeSizeFor(candidates, voters.length);
   // Nearly every review ends here, because an available voter keeps its seat.
   if (size === voters.length && candidates.filter(({ isVoter }) => isVoter).length === size) return [...voters];
   const remaining = new Set(candidates.sort((a, b) => (a.node < b.node ? -1 : 1)));
@@ -98,7 +98,7 @@ function chooseVoters(state: NodeState, leader: LeaderState): NodeId[] {
     let best: { candidate: Candidate; rank: number[] } | null = null;
     for (const candidate of remaining) {
       const rank = rankOf(candidate, chosen, state.config.self);
-      if (best === null || isBefore(rank, best.rank)) best = { candidate, rank };
+      if (best === null || ranksHigher(rank, best.rank)) best = { candidate, rank };
     }
     if (best === null) break;
     chosen.push(best.candidate);

@@ -10,7 +10,7 @@ import { isSoleVoter } from './quorum.ts';
 import type { NodeState } from './state.ts';
 
 /** Allowance for a returning coordinator to learn of its successor, and for its entry to propagate. */
-const RETURN_MS = 2000;
+const RETURN_MARGIN_MS = 2000;
 
 const hasReturned = ({ facts }: NodeState, node: NodeId, term: number): boolean => (facts.returned.get(node) ?? 0) >= term;
 
@@ -28,7 +28,7 @@ export function supersededTermsTick(state: NodeState, effects: Effects): void {
 /** A release is void once its author rejoins. In that case, the `down` decision still records how the node left. */
 function hasResigned({ chain, facts }: NodeState, node: NodeId, term: number): boolean {
   for (const { kind, body } of chain.decisions) {
-    const removed = kind === 'down' && body.term > term ? body.nodes.find((one) => one.node === node) : undefined;
+    const removed = kind === 'down' && body.term > term ? body.nodes.find((downNode) => downNode.node === node) : undefined;
     if (removed !== undefined) return removed.silentMs === RELEASED_SHARDS;
   }
   return facts.leaving.has(node);
@@ -36,12 +36,12 @@ function hasResigned({ chain, facts }: NodeState, node: NodeId, term: number): b
 
 /** Returns the terms whose coordinator was replaced while load was running and has not returned. Empty unless that can end the run. */
 export function absentTerms(state: NodeState): number[] {
-  const { manifest, startTerm, endTerm, term: current } = state.chain;
-  if (manifest?.onCoordinatorLoss !== 'terminate' || startTerm === null || startTerm === current) return [];
+  const { manifest, startTerm, endTerm, term: currentTerm } = state.chain;
+  if (manifest?.onCoordinatorLoss !== 'terminate' || startTerm === null || startTerm === currentTerm) return [];
   return [...state.coordinators.values()]
     .filter(
       ({ node, term }) =>
-        term >= startTerm && term < (endTerm ?? current) && !hasReturned(state, node, term) && !hasResigned(state, node, term),
+        term >= startTerm && term < (endTerm ?? currentTerm) && !hasReturned(state, node, term) && !hasResigned(state, node, term),
     )
     .map(({ term }) => term);
 }
@@ -49,7 +49,7 @@ export function absentTerms(state: NodeState): number[] {
 /** Returns the first absent term whose coordinator has been gone for `extraMs` beyond the timeout. */
 export function lostTerm(state: NodeState, extraMs = 0): number | null {
   const { config, nowMs, supersededMs } = state;
-  const limitMs = config.timing.coordinatorTimeoutMs + RETURN_MS + extraMs;
+  const limitMs = config.timing.coordinatorTimeoutMs + RETURN_MARGIN_MS + extraMs;
   return absentTerms(state).find((term) => nowMs - (supersededMs.get(term) ?? nowMs) > limitMs) ?? null;
 }
 
@@ -64,6 +64,6 @@ export const coordinatorLossEnd = (term: number): { reason: EndReason; message: 
  */
 export function noteOwnStall({ chain, config, leader }: NodeState, stalledMs: number): void {
   if (leader === null || config.isLedBySeed === true || !isSoleVoter(chain.committee, config.self) || chain.phase !== 'running') return;
-  if (chain.manifest?.onCoordinatorLoss === 'terminate' && stalledMs > config.timing.coordinatorTimeoutMs + RETURN_MS)
+  if (chain.manifest?.onCoordinatorLoss === 'terminate' && stalledMs > config.timing.coordinatorTimeoutMs + RETURN_MARGIN_MS)
     leader.abort ??= coordinatorLossEnd(leader.term);
 }

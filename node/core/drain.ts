@@ -6,7 +6,7 @@ import { append, appendHello } from './append.ts';
 import { needsReplacement } from './committee.ts';
 import type { Effects } from './events.ts';
 import { departedNodes, resign } from './leader.ts';
-import { meetingsIn } from './meetings.ts';
+import { provisionedMeetings } from './meetings.ts';
 import type { NodeId } from './messages.ts';
 import { meetingsOf, stopShards } from './owned-shards.ts';
 import { type NodeState, operatorCommandsOf } from './state.ts';
@@ -32,17 +32,17 @@ export function drain(state: NodeState, effects: Effects): void {
     `draining: ${chain.endReason}`,
   );
   if (isBusy(state)) return;
-  const { facts, torndown } = meetingsIn(state);
-  let waiting = false;
+  const { facts, torndown } = provisionedMeetings(state);
+  let isAwaitingTeardown = false;
   for (const shard of owner.owned.values()) {
     if (plan === null || plan.shards[shard.claim.shard]?.kind !== 'meetings' || shard.torndown) continue;
-    waiting = true;
+    isAwaitingTeardown = true;
     if (shard.stage === 'finished') continue;
     shard.stage = 'finished';
     const meetings = meetingsOf(plan, shard.claim).filter((meeting) => facts.has(meeting) && !torndown.has(meeting));
     effects.start.push({ what: 'teardown', claim: shard.claim, meetings });
   }
-  if (waiting || owner.lastWindowAfter > 0) return;
+  if (isAwaitingTeardown || owner.lastWindowAfter > 0) return;
   owner.lastWindowAfter = owner.windowLast + 1;
   // A scout's last window keeps its full length, because thresholds read its rates, which are too coarse over a
   // fraction of a second.
@@ -66,8 +66,9 @@ function isHandedOver(state: NodeState): boolean {
   const { config, owner, coordinator, facts, chain, windows } = state;
   const isStaying = coordinator !== null && !facts.byes.has(coordinator.node) && !facts.leaving.has(coordinator.node);
   const isSuccessor = (node: NodeId | null | undefined): boolean => isStaying && node === coordinator.node;
-  const keepsMore = chain.phase !== 'sealed' && [...departedNodes(state)].some((node) => node !== config.self && windows.held.has(node));
-  if (keepsMore && !isSuccessor(windows.handedOverTo)) return false;
+  const holdsDepartedWindows =
+    chain.phase !== 'sealed' && [...departedNodes(state)].some((node) => node !== config.self && windows.held.has(node));
+  if (holdsDepartedWindows && !isSuccessor(windows.handedOverTo)) return false;
   if (config.role === 'witness') return true;
   return isSuccessor(windows.confirmed?.by) && owner.doneWritten && (windows.confirmed?.upTo ?? 0) >= owner.windowLast;
 }
@@ -92,7 +93,7 @@ export function leaveSwarm(state: NodeState, effects: Effects): void {
     // A leaving coordinator resigns first, because only a successor can accept its last windows and reassign its shards.
     if (state.leader !== null && !state.leader.resigned) resign(state, effects, state.leader, reason);
     state.exitAtMs = state.nowMs + state.config.timing.flushMs;
-    state.exitAs = {
+    state.pendingExit = {
       exit: 'stoppedByOperator',
       message: state.departure === null ? 'asked to leave' : `asked to leave: ${state.departure.reason}`,
     };

@@ -20,10 +20,10 @@ const JITTER_FACTOR_MAX = 3;
 /** Maximum term increase accepted from a peer. A larger one is a bug or an attack. */
 const TERM_JUMP_MAX = 1000;
 
-export function createElection(nowMs: number, restored: boolean, leaseMs: number): ElectionState {
+export function createElection(nowMs: number, isRestored: boolean, leaseMs: number): ElectionState {
   return {
     // A restarted node may have made a lease promise just before it crashed.
-    promisedUntilMs: restored ? nowMs + leaseMs : nowMs,
+    promisedUntilMs: isRestored ? nowMs + leaseMs : nowMs,
     promisedTerm: 0,
     heartbeatTerm: 0,
     lastHeartbeat: 0,
@@ -99,10 +99,15 @@ function requestVotes({ chain, config }: NodeState, effects: Effects, term: numb
 function startCampaign(state: NodeState, effects: Effects, pre: boolean): void {
   const term = highestKnownTerm(state) + 1;
   if (term > CORE_LIMITS.termMax) return;
-  const before = state.election.campaign;
+  const previousCampaign = state.election.campaign;
   // Pre-votes that were just granted for the same term remain valid.
-  const isSame = pre && before?.pre === true && before.term === term;
-  state.election.campaign = { term, pre, sentMs: state.nowMs, granted: isSame ? before.granted : new Set([state.config.self]) };
+  const isSamePreVote = pre && previousCampaign?.pre === true && previousCampaign.term === term;
+  state.election.campaign = {
+    term,
+    pre,
+    sentMs: state.nowMs,
+    granted: isSamePreVote ? previousCampaign.granted : new Set([state.config.self]),
+  };
   if (!pre) {
     vote(state, effects, term, state.config.self);
     // Each vote binds its voter for one lease, so starting another term before then would waste these votes.
@@ -140,8 +145,8 @@ export function onVoteRequest(state: NodeState, effects: Effects, from: NodeId, 
     // The candidate may lack the entries that precede the vote, so send the last few with it.
     const tail: Entry[] = [];
     for (let seq = Math.max(1, entry.seq - 2); seq <= heldSeq(state.log, entry.author); seq++) {
-      const own = entryAt(state.log, entry.author, seq);
-      if (own !== undefined) tail.push(own);
+      const ownEntry = entryAt(state.log, entry.author, seq);
+      if (ownEntry !== undefined) tail.push(ownEntry);
     }
     sendEntries(effects, from, tail);
     state.election.promisedUntilMs = Math.max(state.election.promisedUntilMs, state.nowMs + state.config.timing.leaseMs);

@@ -24,23 +24,23 @@ function hardLimitMs(state: NodeState): number {
  * Extends deadlines after this process was suspended (laptop sleep, live migration), so that the pause does not count
  * as the silence of its peers.
  */
-export function discountSuspension(state: NodeState, sleptMs: number): void {
-  state.orphanSinceMs += sleptMs;
-  state.drainingSinceMs += sleptMs;
-  for (const [term, atMs] of state.supersededMs) state.supersededMs.set(term, atMs + sleptMs);
-  const granted = state.leader?.grantedMs;
-  if (granted !== undefined) for (const [node, atMs] of granted) granted.set(node, atMs + sleptMs);
+export function discountSuspension(state: NodeState, suspendedMs: number): void {
+  state.orphanSinceMs += suspendedMs;
+  state.drainingSinceMs += suspendedMs;
+  for (const [term, atMs] of state.supersededMs) state.supersededMs.set(term, atMs + suspendedMs);
+  const grantedMsByNode = state.leader?.grantedMs;
+  if (grantedMsByNode !== undefined) for (const [node, atMs] of grantedMsByNode) grantedMsByNode.set(node, atMs + suspendedMs);
 }
 
 /** Witnesses that were responsive within this time are waited for, because operators look there for the verdict. */
-const MISSED_SINCE_MS = 60_000;
+const WITNESS_RECENT_MS = 60_000;
 export const WITNESS_WAIT_MS = 24_000;
 
 /** Returns whether a disconnected witness may return for the verdict, which it can get only from a node that is still running. */
 function awaitsWitness({ chain, config, facts, nowMs }: NodeState, leader: LeaderState): boolean {
   for (const { node, role } of chain.roster.values()) {
     if (role !== 'witness' || node === config.self || facts.byes.has(node) || facts.leaving.has(node)) continue;
-    if ((leader.ackedMs.get(node) ?? leader.sinceMs) > nowMs - MISSED_SINCE_MS) return true;
+    if ((leader.ackedMs.get(node) ?? leader.sinceMs) > nowMs - WITNESS_RECENT_MS) return true;
   }
   return false;
 }
@@ -50,8 +50,8 @@ const awaitsObserver = ({ config, facts }: NodeState): boolean =>
   facts.hellos.get(config.founder)?.body.voter === false && !facts.byes.has(config.founder) && !facts.leaving.has(config.founder);
 
 function scheduleExit(state: NodeState, exit: ExitName, message: string, atMs: number): void {
-  if (state.exitAs !== null && state.exitAtMs <= atMs) return;
-  state.exitAs = { exit, message };
+  if (state.pendingExit !== null && state.exitAtMs <= atMs) return;
+  state.pendingExit = { exit, message };
   state.exitAtMs = atMs;
 }
 
@@ -59,28 +59,28 @@ function scheduleExit(state: NodeState, exit: ExitName, message: string, atMs: n
  * A console on another machine polls once a second and must still find the swarm to get its report. The console of a
  * seed-led run is served from the seed's process or its run folder, so that run need not wait.
  */
-const WATCHED_LINGER_MS = 1300;
+const REMOTE_CONSOLE_LINGER_MS = 1300;
 
-function sealed(state: NodeState, effects: Effects): void {
+function exitAfterSeal(state: NodeState, effects: Effects): void {
   const { chain, facts, config, leader, nowMs, coordinator } = state;
-  if (state.exitAs !== null) return;
+  if (state.pendingExit !== null) return;
   const exit = chain.exit ?? 'internalFault';
-  const lingerMs = config.isLedBySeed === true ? LINGER_MS : WATCHED_LINGER_MS;
+  const lingerMs = config.isLedBySeed === true ? LINGER_MS : REMOTE_CONSOLE_LINGER_MS;
   if (!facts.byes.has(config.self)) {
     append(state, effects, 'bye', { reason: 'sealed' });
   }
   if (leader === null || coordinator?.node !== config.self) return scheduleExit(state, exit, chain.endMessage, nowMs + lingerMs);
   leader.sealedMs = Math.min(leader.sealedMs, nowMs);
   // The coordinator exits last. It waits for a `bye` from every responsive node.
-  const waiting = [...leader.ackedMs].some(([node, echoedMs]) => !facts.byes.has(node) && echoedMs >= nowMs - config.timing.leaseMs);
+  const awaitsBye = [...leader.ackedMs].some(([node, ackedAtMs]) => !facts.byes.has(node) && ackedAtMs >= nowMs - config.timing.leaseMs);
   const sealedForMs = nowMs - leader.sealedMs;
-  const isLate = sealedForMs > config.timing.graceMs / 2;
+  const isOverdue = sealedForMs > config.timing.graceMs / 2;
   if (sealedForMs <= WITNESS_WAIT_MS && awaitsWitness(state, leader)) return;
   if (sealedForMs <= config.timing.observerWaitMs && chain.t0SwarmMs !== null && awaitsObserver(state)) return;
-  if (!waiting || isLate) scheduleExit(state, exit, chain.endMessage, nowMs + lingerMs);
+  if (!awaitsBye || isOverdue) scheduleExit(state, exit, chain.endMessage, nowMs + lingerMs);
 }
 
-function localLimits(state: NodeState): void {
+function checkLocalLimits(state: NodeState): void {
   const { chain, config, nowMs } = state;
   const { graceMs, formMsMax } = config.timing;
   if (hasCoordinatorContact(state)) state.orphanSinceMs = nowMs;
@@ -95,25 +95,25 @@ function localLimits(state: NodeState): void {
     if (nowMs - endMs > config.timing.observerWaitMs) scheduleExit(state, 'budgetReached', WALL_LIMIT_MESSAGE, nowMs);
     return;
   }
-  const orphanMs = nowMs - state.orphanSinceMs;
+  const isolatedMs = nowMs - state.orphanSinceMs;
   if (chain.phase === 'forming') {
     // The coordinator times out on its own clock, which may have started up to formMsMax later.
-    if (nowMs - state.bootedMs > formMsMax * (orphanMs > graceMs ? 1 : 2) + graceMs) {
+    if (nowMs - state.bootedMs > formMsMax * (isolatedMs > graceMs ? 1 : 2) + graceMs) {
       scheduleExit(
         state,
         'capacityNeverReached',
-        `the swarm never formed${orphanMs > graceMs ? ': no coordinator was reached' : ''}`,
+        `the swarm never formed${isolatedMs > graceMs ? ': no coordinator was reached' : ''}`,
         nowMs,
       );
     }
     return;
   }
-  if (orphanMs > (config.isolatedMsMax ?? graceMs)) {
+  if (isolatedMs > (config.isolatedMsMax ?? graceMs)) {
     const exit = chain.endReason === null ? 'quorumLost' : EXIT_OF_REASON[chain.endReason];
     scheduleExit(
       state,
       exit === 'pass' ? 'quorumLost' : exit,
-      `no coordinator with a majority for ${Math.round(orphanMs / 1000)} s`,
+      `no coordinator with a majority for ${Math.round(isolatedMs / 1000)} s`,
       nowMs,
     );
   }
@@ -132,11 +132,11 @@ function localLimits(state: NodeState): void {
 export function exitConditionsTick(state: NodeState, effects: Effects): number {
   // Reset the timer if the drain was decided by a deposed coordinator and is void.
   state.drainingSinceMs = state.chain.phase === 'draining' ? Math.min(state.drainingSinceMs, state.nowMs) : Number.POSITIVE_INFINITY;
-  if (state.chain.phase === 'sealed') sealed(state, effects);
-  else localLimits(state);
-  if (state.exitAs !== null && state.nowMs >= state.exitAtMs && !state.exited) {
+  if (state.chain.phase === 'sealed') exitAfterSeal(state, effects);
+  else checkLocalLimits(state);
+  if (state.pendingExit !== null && state.nowMs >= state.exitAtMs && !state.exited) {
     state.exited = true;
-    effects.exit = state.exitAs;
+    effects.exit = state.pendingExit;
   }
-  return state.exitAs === null ? Number.POSITIVE_INFINITY : state.exitAtMs;
+  return state.pendingExit === null ? Number.POSITIVE_INFINITY : state.exitAtMs;
 }

@@ -99,8 +99,9 @@ function noteChainChange(facts: LogFacts): void {
 function applyVote(facts: LogFacts, entry: EntryOf<'vote'>): void {
   const votes = facts.votes.get(entry.body.term) ?? new Map<NodeId, { candidate: NodeId; seq: number }>();
   facts.votes.set(entry.body.term, votes);
-  const known = votes.get(entry.author);
-  if (known === undefined || entry.seq < known.seq) votes.set(entry.author, { candidate: entry.body.candidate, seq: entry.seq });
+  const earlierVote = votes.get(entry.author);
+  if (earlierVote === undefined || entry.seq < earlierVote.seq)
+    votes.set(entry.author, { candidate: entry.body.candidate, seq: entry.seq });
   noteChainChange(facts);
 }
 

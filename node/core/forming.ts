@@ -22,24 +22,24 @@ export function applicants(state: NodeState): RosterMember[] {
 }
 
 /** Returns why the run cannot start on these members yet, or null if it can. */
-export function formingObstacle(state: NodeState, leader: LeaderState, members: readonly RosterMember[]): string | null {
+export function formingBlocker(state: NodeState, leader: LeaderState, members: readonly RosterMember[]): string | null {
   const { config, nowMs, plan } = state;
   const { expectNodes, expectWitnesses, minNodes = expectNodes } = config;
-  const count = members.filter(({ role }) => role === 'load').length;
-  if (count !== leader.joined.count) leader.joined = { count, sinceMs: nowMs, unplaceable: null };
+  const loadNodeCount = members.filter(({ role }) => role === 'load').length;
+  if (loadNodeCount !== leader.joined.count) leader.joined = { count: loadNodeCount, sinceMs: nowMs, unplaceable: null };
   const { joined } = leader;
-  const isLastChance = nowMs - state.bootedMs > config.timing.formMsMax;
-  const shortfall = `${count} of ${expectNodes} expected nodes joined`;
-  if (count < minNodes) return minNodes < expectNodes ? `${shortfall}, and the minimum is ${minNodes}` : shortfall;
-  if (count < expectNodes) {
-    if (plan === null || (nowMs - joined.sinceMs < JOIN_PAUSE_MS && !isLastChance)) return shortfall;
+  const isPastDeadline = nowMs - state.bootedMs > config.timing.formMsMax;
+  const shortfall = `${loadNodeCount} of ${expectNodes} expected nodes joined`;
+  if (loadNodeCount < minNodes) return minNodes < expectNodes ? `${shortfall}, and the minimum is ${minNodes}` : shortfall;
+  if (loadNodeCount < expectNodes) {
+    if (plan === null || (nowMs - joined.sinceMs < JOIN_PAUSE_MS && !isPastDeadline)) return shortfall;
     joined.unplaceable ??= assign(plan, members).unplaceable;
     const [unplaced] = joined.unplaceable;
     if (unplaced !== undefined) return `${shortfall}, and the load does not fit on them: ${unplaced.reason}`;
   }
   // Only a responsive node can become a voter. Without this wait, a load node would take a seed's seat and keep it.
   const isReady = ({ node, voter }: RosterMember): boolean => !voter || state.chain.voters.has(node) || isResponsive(state, leader, node);
-  const seeds = members.filter((member) => member.role === 'witness' && isReady(member)).length;
-  const hasSeeds = seeds >= expectWitnesses || nowMs - joined.sinceMs > SEED_WAIT_MS || isLastChance;
-  return hasSeeds ? null : `${seeds} of ${expectWitnesses} expected seeds joined`;
+  const seedCount = members.filter((member) => member.role === 'witness' && isReady(member)).length;
+  const hasSeeds = seedCount >= expectWitnesses || nowMs - joined.sinceMs > SEED_WAIT_MS || isPastDeadline;
+  return hasSeeds ? null : `${seedCount} of ${expectWitnesses} expected seeds joined`;
 }

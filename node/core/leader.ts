@@ -13,10 +13,10 @@ import { quorumValue } from './quorum.ts';
 import { type LeaderState, type NodeState, swarmNow } from './state.ts';
 
 /** Clocks may drift by 1% at each end, so the coordinator relies on a correspondingly shorter lease than its voters promise. */
-const LEASE_SAFETY = 0.97;
+const LEASE_SAFETY_FACTOR = 0.97;
 
 /** Returns how long the coordinator may act after sending a message that a voter acknowledged. */
-export const leaderLeaseMs = ({ config }: NodeState): number => config.timing.leaseMs * LEASE_SAFETY;
+export const leaderLeaseMs = ({ config }: NodeState): number => config.timing.leaseMs * LEASE_SAFETY_FACTOR;
 
 /** Number of heartbeat send times kept for matching acknowledgments. At one per second, this outlasts any lease. */
 const HEARTBEATS_KEPT = 64;
@@ -52,11 +52,11 @@ export function becomeLeader(state: NodeState, effects: Effects, term: number, c
     ackedMs,
     grantedMs: new Map(),
     departedCount: 0,
-    lostMs: nowMs,
+    lastDepartureMs: nowMs,
     doneCount: 0,
     doneMs: nowMs,
-    actsUntilMs: Number.NEGATIVE_INFINITY,
-    actsFor: null,
+    leaseUntilMs: Number.NEGATIVE_INFINITY,
+    leaseCommittee: null,
     exits: new Map(),
     nominees: [],
     committeeStepMs: nowMs,
@@ -77,9 +77,9 @@ export function becomeLeader(state: NodeState, effects: Effects, term: number, c
 
 /** Returns when this coordinator's lease expires: the oldest acknowledgment of the majority plus the lease. */
 export function actingUntilMs(state: NodeState, leader: LeaderState): number {
-  const echoedMs = (voter: NodeId): number =>
+  const ackedAtMs = (voter: NodeId): number =>
     voter === state.config.self ? Number.POSITIVE_INFINITY : (leader.ackedMs.get(voter) ?? Number.NEGATIVE_INFINITY);
-  return quorumValue(state.chain.committee, echoedMs) + leaderLeaseMs(state);
+  return quorumValue(state.chain.committee, ackedAtMs) + leaderLeaseMs(state);
 }
 
 /** Returns whether this node was elected and has not resigned. See isActingLeader for whether it may make decisions. */
@@ -91,10 +91,10 @@ export function isActingLeader(state: NodeState): boolean {
   if (leader === null || leader.resigned || coordinator === null) return false;
   if (coordinator.node !== state.config.self || coordinator.term !== leader.term) return false;
   // Acknowledgment times only increase, so the expiry computed for this committee stays valid until it passes.
-  if (leader.actsFor === state.chain.committee && state.nowMs < leader.actsUntilMs) return true;
-  leader.actsFor = state.chain.committee;
-  leader.actsUntilMs = actingUntilMs(state, leader);
-  return state.nowMs < leader.actsUntilMs;
+  if (leader.leaseCommittee === state.chain.committee && state.nowMs < leader.leaseUntilMs) return true;
+  leader.leaseCommittee = state.chain.committee;
+  leader.leaseUntilMs = actingUntilMs(state, leader);
+  return state.nowMs < leader.leaseUntilMs;
 }
 
 export const hasCoordinatorContact = (state: NodeState): boolean =>
@@ -119,8 +119,8 @@ export function sendHeartbeat(state: NodeState, effects: Effects, leader: Leader
 }
 
 /** An older acknowledgment means that the node is not receiving heartbeats, even if its reports arrive. */
-const isRecentAck = ({ config: { timing }, nowMs }: NodeState, echoedMs: number): boolean =>
-  nowMs - echoedMs <= timing.leaseMs + timing.statusReportMs - timing.heartbeatMs;
+const isRecentAck = ({ config: { timing }, nowMs }: NodeState, ackedAtMs: number): boolean =>
+  nowMs - ackedAtMs <= timing.leaseMs + timing.statusReportMs - timing.heartbeatMs;
 
 export const isResponsive = (state: NodeState, leader: LeaderState, node: NodeId): boolean =>
   isRecentAck(state, leader.ackedMs.get(node) ?? Number.NEGATIVE_INFINITY) && exitedMs(state, leader, node) === null;
@@ -137,10 +137,10 @@ function exitedMs({ facts }: NodeState, leader: LeaderState, node: NodeId): numb
 }
 
 /** Returns whether the sender of a status report may run load for another lease. */
-function mayGrantLease(state: NodeState, leader: LeaderState, from: NodeId, echoedMs: number): boolean {
+function mayGrantLease(state: NodeState, leader: LeaderState, from: NodeId, ackedAtMs: number): boolean {
   if (!state.chain.roster.has(from) || state.chain.down.has(from) || exitedMs(state, leader, from) !== null) return false;
   // A node that receives no heartbeats gets no lease, so that an asymmetric partition also ends in `down`.
-  return isRecentAck(state, echoedMs) && leader.term === state.coordinator?.term;
+  return isRecentAck(state, ackedAtMs) && leader.term === state.coordinator?.term;
 }
 
 /** Returns the nodes whose windows can no longer be requested: those declared down, and those that left before the end. */
@@ -157,10 +157,10 @@ export function onStatusReport(
 ): void {
   const { leader } = state;
   if (leader === null || statusReport.term !== leader.term || leader.resigned || !state.facts.hellos.has(from)) return;
-  const echoed = leader.heartbeatSentMs.get(statusReport.heartbeat) ?? Number.NEGATIVE_INFINITY;
-  if (echoed > (leader.ackedMs.get(from) ?? Number.NEGATIVE_INFINITY)) leader.ackedMs.set(from, echoed);
+  const ackedAtMs = leader.heartbeatSentMs.get(statusReport.heartbeat) ?? Number.NEGATIVE_INFINITY;
+  if (ackedAtMs > (leader.ackedMs.get(from) ?? Number.NEGATIVE_INFINITY)) leader.ackedMs.set(from, ackedAtMs);
   if (!isActingLeader(state)) return;
-  const granted = mayGrantLease(state, leader, from, echoed);
+  const granted = mayGrantLease(state, leader, from, ackedAtMs);
   if (granted) leader.grantedMs.set(from, state.nowMs);
   effects.send.push({
     to: from,
@@ -204,9 +204,9 @@ export function declareDown(state: NodeState, effects: Effects, leader: LeaderSt
   let isDue = false;
   for (const node of state.chain.roster.keys()) {
     if (node === state.config.self || state.chain.down.has(node)) continue;
-    const overdue = hasLeft(state, node) ? Number.POSITIVE_INFINITY : overdueMs(state, leader, node);
-    if (overdue < 0) continue;
-    isDue ||= overdue >= batchingMs;
+    const nodeOverdueMs = hasLeft(state, node) ? Number.POSITIVE_INFINITY : overdueMs(state, leader, node);
+    if (nodeOverdueMs < 0) continue;
+    isDue ||= nodeOverdueMs >= batchingMs;
     const sinceMs = Math.max(0, Math.round(state.nowMs - (leader.grantedMs.get(node) ?? leader.sinceMs)));
     nodes.push({ node, silentMs: state.facts.leaving.has(node) ? RELEASED_SHARDS : sinceMs });
   }

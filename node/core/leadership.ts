@@ -33,7 +33,7 @@ export function isAccepted(facts: LogFacts, joint: Committee, decision: Decision
 const isSameList = (a: readonly NodeId[], b: readonly NodeId[]): boolean => a.length === b.length && a.every((node, at) => node === b[at]);
 
 /** A committee may become joint; a joint one may be decided again in a later term, or completed once it is accepted. */
-function mayFollow(facts: LogFacts, { committee, decision }: CommitteeInForce, next: Committee): boolean {
+function isValidTransition(facts: LogFacts, { committee, decision }: CommitteeInForce, next: Committee): boolean {
   if (!isJoint(committee)) return isSameList(next.outgoing, committee.voters);
   if (!isSameList(next.voters, committee.voters)) return false;
   return isJoint(next) ? isSameList(next.outgoing, committee.outgoing) : isAccepted(facts, committee, decision);
@@ -46,42 +46,42 @@ function mayFollow(facts: LogFacts, { committee, decision }: CommitteeInForce, n
 function committeeAt(
   facts: LogFacts,
   elected: ReadonlyMap<number, Coordinator>,
-  known: Map<string, CommitteeInForce | null>,
+  cache: Map<string, CommitteeInForce | null>,
   base: DecisionRef | null,
 ): CommitteeInForce | null {
   const keyOf = (ref: DecisionRef | null): string => (ref === null ? '' : refKey(ref));
   const path: DecisionEntry[] = [];
   let key = keyOf(base);
-  while (!known.has(key)) {
+  while (!cache.has(key)) {
     // This also terminates a reference cycle.
-    known.set(key, null);
+    cache.set(key, null);
     const entry = facts.decisions.get(key);
     if (entry === undefined || elected.get(entry.body.term)?.node !== entry.author) return null;
     path.push(entry);
     key = keyOf(entry.body.previous);
   }
-  let inForce = known.get(key) ?? null;
+  let inForce = cache.get(key) ?? null;
   for (const entry of path.reverse()) {
     if (inForce !== null && entry.kind === 'committee')
-      inForce = mayFollow(facts, inForce, entry.body) ? { committee: entry.body, decision: refOf(entry) } : null;
-    known.set(refKey(entry), inForce);
+      inForce = isValidTransition(facts, inForce, entry.body) ? { committee: entry.body, decision: refOf(entry) } : null;
+    cache.set(refKey(entry), inForce);
   }
   return inForce;
 }
 
 /** Returns the elected coordinators by ascending term. */
-export function coordinatorsIn(facts: LogFacts, founder: NodeId): Map<number, Coordinator> {
+export function electedCoordinators(facts: LogFacts, founder: NodeId): Map<number, Coordinator> {
   const elected = new Map<number, Coordinator>();
-  const known = new Map<string, CommitteeInForce | null>([['', { committee: firstCommittee(founder), decision: null }]]);
+  const cache = new Map<string, CommitteeInForce | null>([['', { committee: firstCommittee(founder), decision: null }]]);
   for (const [term, leads] of [...facts.leads].sort(([a], [b]) => a - b)) {
     const lead = leads.find(({ author, body }) => {
-      const inForce = committeeAt(facts, elected, known, body.base);
+      const inForce = committeeAt(facts, elected, cache, body.base);
       return inForce !== null && hasVotes(facts, inForce.committee, term, author);
     });
     if (lead === undefined) continue;
     elected.set(term, { node: lead.author, term, base: lead.body.base });
     // Decisions of this term are valid from here on.
-    for (const [key, inForce] of known) if (inForce === null) known.delete(key);
+    for (const [key, inForce] of cache) if (inForce === null) cache.delete(key);
   }
   return elected;
 }

@@ -13,9 +13,9 @@ import { isLargeSwarm } from './config.ts';
 import { absentTerms, coordinatorLossEnd, lostTerm } from './coordinator-loss.ts';
 import type { Effects } from './events.ts';
 import { refKey } from './facts.ts';
-import { applicants, formingObstacle } from './forming.ts';
+import { applicants, formingBlocker } from './forming.ts';
 import { declareDown, isActingLeader, isResponsive, noteAdmitted } from './leader.ts';
-import { meetingsIn } from './meetings.ts';
+import { provisionedMeetings } from './meetings.ts';
 import { type EndReason, type NodeId, type Phase, RELEASED_SHARDS } from './messages.ts';
 import { lastOwnershipDecision } from './owned-shards.ts';
 import { measureStartLeadMs } from './start-lead.ts';
@@ -25,7 +25,7 @@ import { finalMissingWindows, noteDepartures } from './window-tracking.ts';
 /** A review examines every node, so a large swarm is reviewed less often. Decisions wait for the next review. */
 const REVIEW_MS = { small: 20, large: 200 } as const;
 /** Each roster decision makes every node recompute the assignment, so a large swarm admits joiners in batches. */
-const ADMISSION_MS = 5000;
+const ADMISSION_INTERVAL_MS = 5000;
 
 /** The exit status for each end reason. For 'completed', thresholds and generator health decide (verdict.ts). */
 export const EXIT_OF_REASON: Readonly<Record<EndReason, ExitName>> = {
@@ -58,21 +58,27 @@ function decidePhase(
   append(state, effects, 'phase', { term: leader.term, previous: state.chain.tip, phase, atSwarmMs, reason, message, exit });
 }
 
-function end(state: NodeState, effects: Effects, leader: LeaderState, reason: EndReason, message: string): void {
+function endRun(state: NodeState, effects: Effects, leader: LeaderState, reason: EndReason, message: string): void {
   decidePhase(state, effects, leader, 'draining', swarmNow(state), reason, message, null);
 }
 
-function forming(state: NodeState, effects: Effects, leader: LeaderState): void {
-  const first = firstManifest(state);
-  if (first !== null && operatorCommandsOf(state, first.manifest.runId).stop !== 'no') {
+function advanceForming(state: NodeState, effects: Effects, leader: LeaderState): void {
+  const submitted = firstManifest(state);
+  if (submitted !== null && operatorCommandsOf(state, submitted.manifest.runId).stop !== 'no') {
     return decidePhase(state, effects, leader, 'sealed', swarmNow(state), 'stopped', 'stopped by the operator', 'stoppedByOperator');
   }
   const members = applicants(state);
-  const obstacle = formingObstacle(state, leader, members);
+  const obstacle = formingBlocker(state, leader, members);
   // An observer leaves the roster to its successor, which then has no earlier leases to wait for.
   const isHandingOver = !state.config.voter && isCommitteeChanging(state, leader);
-  if (obstacle === null && first !== null && !isHandingOver) {
-    append(state, effects, 'roster', { term: leader.term, previous: state.chain.tip, manifest: first.ref, add: members, movableFromMs: 0 });
+  if (obstacle === null && submitted !== null && !isHandingOver) {
+    append(state, effects, 'roster', {
+      term: leader.term,
+      previous: state.chain.tip,
+      manifest: submitted.ref,
+      add: members,
+      movableFromMs: 0,
+    });
     noteAdmitted(
       state,
       leader,
@@ -80,7 +86,7 @@ function forming(state: NodeState, effects: Effects, leader: LeaderState): void 
     );
     return;
   }
-  const message = first === null ? 'no scenario was submitted' : obstacle;
+  const message = submitted === null ? 'no scenario was submitted' : obstacle;
   if (message === null || state.nowMs - state.bootedMs <= state.config.timing.formMsMax) return;
   decidePhase(state, effects, leader, 'sealed', swarmNow(state), 'capacity-never-reached', message, 'capacityNeverReached');
 }
@@ -94,7 +100,7 @@ const liveLoadNodes = (state: NodeState): NodeId[] =>
  * Checks the end conditions that apply in every phase before draining: operator stop, time limit, abort, and node loss
  * under a strict policy.
  */
-function commonEnd(state: NodeState, leader: LeaderState): { reason: EndReason; message: string } | null {
+function commonEndCondition(state: NodeState, leader: LeaderState): { reason: EndReason; message: string } | null {
   const { manifest } = state.chain;
   if (manifest === null) return null;
   if (leader.abort !== null) return leader.abort;
@@ -102,10 +108,10 @@ function commonEnd(state: NodeState, leader: LeaderState): { reason: EndReason; 
   if (state.nowMs - state.manifestSeenMs > manifest.wallMsMax) {
     return { reason: 'wall-limit', message: `the time limit is ${Math.round(manifest.wallMsMax / 1000)} s` };
   }
-  return lossEnd(state, manifest.onNodeLoss);
+  return nodeLossEndCondition(state, manifest.onNodeLoss);
 }
 
-function lossEnd(
+function nodeLossEndCondition(
   state: NodeState,
   policy: NonNullable<NodeState['chain']['manifest']>['onNodeLoss'],
 ): { reason: EndReason; message: string } | null {
@@ -113,9 +119,9 @@ function lossEnd(
   if (lost.length === 0) return null;
   if (liveLoadNodes(state).length === 0) return { reason: 'node-lost', message: 'every load node was lost' };
   // A node that released its shards before leaving is not a loss, even after a new hello has voided its release.
-  const missed = lost.filter((node) => state.chain.silentMs.get(node) !== RELEASED_SHARDS);
-  if (missed.length === 0) return null;
-  if (policy.kind === 'fail') return { reason: 'node-lost', message: `${missed.length} node(s) lost, and onNodeLoss is fail` };
+  const failedNodes = lost.filter((node) => state.chain.silentMs.get(node) !== RELEASED_SHARDS);
+  if (failedNodes.length === 0) return null;
+  if (policy.kind === 'fail') return { reason: 'node-lost', message: `${failedNodes.length} node(s) lost, and onNodeLoss is fail` };
   if (policy.kind === 'reassign' || state.assignment === null || state.plan === null) return null;
   let lostCount = 0;
   let count = 0;
@@ -138,14 +144,14 @@ function describeUnplaceable(state: NodeState, plan: Plan, unplaceable: Assignme
     0,
   );
   const [unplaced] = unplaceable;
-  const more = unplaceable.length > 1 ? ` (and ${unplaceable.length - 1} more)` : '';
-  const example = unplaced === undefined ? '' : `shard ${unplaced.shard} cannot be placed: ${unplaced.reason}${more}`;
+  const countSuffix = unplaceable.length > 1 ? ` (and ${unplaceable.length - 1} more)` : '';
+  const example = unplaced === undefined ? '' : `shard ${unplaced.shard} cannot be placed: ${unplaced.reason}${countSuffix}`;
   if (neededMillicores <= availableMillicores) return example;
   return `the nodes are too small: ${formatCores(neededMillicores)} cores needed at the peak, ${formatCores(availableMillicores)} available; ${example}`;
 }
 
 /** Returns null once every live load node is ready for the latest decision, otherwise 'waiting' or a reason to end the run. */
-function notReady(state: NodeState): { reason: EndReason; message: string } | 'waiting' | null {
+function readinessObstacle(state: NodeState): { reason: EndReason; message: string } | 'waiting' | null {
   const { plan, assignment } = state;
   if (state.planFailed !== null) return { reason: 'setup-failed', message: state.planFailed };
   if (plan === null || assignment === null) return 'waiting';
@@ -153,7 +159,7 @@ function notReady(state: NodeState): { reason: EndReason; message: string } | 'w
     return { reason: 'unplaceable', message: describeUnplaceable(state, plan, assignment.unplaceable) };
   const tip = lastOwnershipDecision(state);
   if (tip === null) return 'waiting';
-  let waiting = state.startBlocker !== null || meetingsIn(state).facts.size < plan.meetingCount;
+  let waiting = state.startBlocker !== null || provisionedMeetings(state).facts.size < plan.meetingCount;
   const key = refKey(tip);
   for (const node of liveLoadNodes(state)) {
     const problem = state.facts.ready.get(node)?.get(key);
@@ -164,7 +170,7 @@ function notReady(state: NodeState): { reason: EndReason; message: string } | 'w
 }
 
 /** Decides T0. No node may start load before the leases of earlier terms expire, so an earlier T0 would make every node start late. */
-function start(state: NodeState, effects: Effects, leader: LeaderState, leadMs: number, message: string): void {
+function startRun(state: NodeState, effects: Effects, leader: LeaderState, leadMs: number, message: string): void {
   // Nodes learn that the leases have expired from their next status acknowledgment.
   const unsettledMs = Math.max(
     0,
@@ -174,30 +180,36 @@ function start(state: NodeState, effects: Effects, leader: LeaderState, leadMs: 
   decidePhase(state, effects, leader, 'running', t0SwarmMs, null, message, null);
 }
 
-function claiming(state: NodeState, effects: Effects, leader: LeaderState): void {
-  const ended = commonEnd(state, leader);
-  if (ended !== null) return end(state, effects, leader, ended.reason, ended.message);
-  const obstacle = notReady(state) ?? (isCommitteeChanging(state, leader) ? 'waiting' : null);
+function advanceClaiming(state: NodeState, effects: Effects, leader: LeaderState): void {
+  const endCondition = commonEndCondition(state, leader);
+  if (endCondition !== null) return endRun(state, effects, leader, endCondition.reason, endCondition.message);
+  const obstacle = readinessObstacle(state) ?? (isCommitteeChanging(state, leader) ? 'waiting' : null);
   const { manifest } = state.chain;
   if (obstacle === null) {
     const leadMs = measureStartLeadMs(state, effects, leader);
-    if (leadMs !== null) start(state, effects, leader, leadMs, 'all nodes are ready');
+    if (leadMs !== null) startRun(state, effects, leader, leadMs, 'all nodes are ready');
     return;
   }
   leader.probe = null;
-  if (obstacle !== 'waiting') return end(state, effects, leader, obstacle.reason, obstacle.message);
+  if (obstacle !== 'waiting') return endRun(state, effects, leader, obstacle.reason, obstacle.message);
   leader.claimingSinceMs = Math.min(leader.claimingSinceMs, state.nowMs);
   const setupMs = state.nowMs - leader.claimingSinceMs;
   if (manifest !== null && setupMs > manifest.setupMsMax) {
-    const why = state.startBlocker === null ? '' : `: ${state.startBlocker}`;
-    end(state, effects, leader, 'setup-failed', `the nodes were not ready within ${Math.round(manifest.setupMsMax / 1000)} s${why}`);
+    const blockerSuffix = state.startBlocker === null ? '' : `: ${state.startBlocker}`;
+    endRun(
+      state,
+      effects,
+      leader,
+      'setup-failed',
+      `the nodes were not ready within ${Math.round(manifest.setupMsMax / 1000)} s${blockerSuffix}`,
+    );
   }
 }
 
 /** Admits joiners. They receive only shards that start far enough in the future that no lease under an older decision can cover them. */
 function admitJoiners(state: NodeState, effects: Effects, leader: LeaderState): void {
   // Before the start, each admission makes all nodes confirm their readiness again.
-  if (isLargeSwarm(state.config) && (state.chain.phase === 'claiming' || state.nowMs < leader.admittedMs + ADMISSION_MS)) return;
+  if (isLargeSwarm(state.config) && (state.chain.phase === 'claiming' || state.nowMs < leader.admittedMs + ADMISSION_INTERVAL_MS)) return;
   const joiners = applicants(state).filter(({ node }) => node !== state.config.self && isResponsive(state, leader, node));
   if (joiners.length === 0) return;
   const { ownerLeaseMs, stopMs, downMarginMs, startLeadMs } = state.config.timing;
@@ -213,17 +225,17 @@ function admitJoiners(state: NodeState, effects: Effects, leader: LeaderState): 
   );
 }
 
-function running(state: NodeState, effects: Effects, leader: LeaderState): void {
+function advanceRunning(state: NodeState, effects: Effects, leader: LeaderState): void {
   const { chain, plan } = state;
   const lost = lostTerm(state);
-  const ended = lost === null ? commonEnd(state, leader) : coordinatorLossEnd(lost);
-  if (ended !== null) return end(state, effects, leader, ended.reason, ended.message);
+  const endCondition = lost === null ? commonEndCondition(state, leader) : coordinatorLossEnd(lost);
+  if (endCondition !== null) return endRun(state, effects, leader, endCondition.reason, endCondition.message);
   // A coordinator that cannot load the plan resigns, and must not move T0 before it does.
   if (plan === null || chain.t0SwarmMs === null) return;
   // T0 refers to the clock of a coordinator that was lost before this node synchronized with it. On this node's clock,
   // it could be hours off.
   if (chain.startTerm !== null && chain.startTerm < leader.term && chain.startTerm > leader.clockTerm) {
-    return start(
+    return startRun(
       state,
       effects,
       leader,
@@ -232,16 +244,16 @@ function running(state: NodeState, effects: Effects, leader: LeaderState): void 
     );
   }
   if (swarmNow(state) >= chain.t0SwarmMs + plan.durationMs) {
-    end(state, effects, leader, 'completed', 'the planned load is complete');
+    endRun(state, effects, leader, 'completed', 'the planned load is complete');
   }
 }
 
-function draining(state: NodeState, effects: Effects, leader: LeaderState): void {
+function advanceDraining(state: NodeState, effects: Effects, leader: LeaderState): void {
   const reason = state.chain.endReason ?? 'completed';
   // A coordinator that disappeared shortly before the planned end still gets its full timeout to return.
   if (reason === 'completed' && leader.evaluation === 'no' && absentTerms(state).length > 0) {
     const lost = lostTerm(state);
-    if (lost !== null) end(state, effects, leader, 'coordinator-lost', coordinatorLossEnd(lost).message);
+    if (lost !== null) endRun(state, effects, leader, 'coordinator-lost', coordinatorLossEnd(lost).message);
     return;
   }
   if (leader.evaluation === 'no') {
@@ -282,10 +294,10 @@ function plannedEndMs({ chain, plan, clock, manifestSeenMs, leave }: NodeState):
 
 function advancePhase(state: NodeState, effects: Effects, leader: LeaderState): void {
   const { phase } = state.chain;
-  if (phase === 'forming') forming(state, effects, leader);
-  else if (phase === 'claiming') claiming(state, effects, leader);
-  else if (phase === 'running') running(state, effects, leader);
-  else if (phase === 'draining') draining(state, effects, leader);
-  const open = state.chain.phase === 'claiming' || state.chain.phase === 'running';
-  if (open && state.nowMs >= leader.settledAtMs) admitJoiners(state, effects, leader);
+  if (phase === 'forming') advanceForming(state, effects, leader);
+  else if (phase === 'claiming') advanceClaiming(state, effects, leader);
+  else if (phase === 'running') advanceRunning(state, effects, leader);
+  else if (phase === 'draining') advanceDraining(state, effects, leader);
+  const admitsJoiners = state.chain.phase === 'claiming' || state.chain.phase === 'running';
+  if (admitsJoiners && state.nowMs >= leader.settledAtMs) admitJoiners(state, effects, leader);
 }

@@ -43,7 +43,7 @@ function chainRejection(entries: readonly Entry[], entry: Entry): EntryRejection
   return null;
 }
 
-function push(log: LogState, entries: Entry[], entry: Entry): void {
+function pushEntry(log: LogState, entries: Entry[], entry: Entry): void {
   entries.push(entry);
   log.size += 1;
   log.digest ^= digestOf(entry);
@@ -52,34 +52,34 @@ function push(log: LogState, entries: Entry[], entry: Entry): void {
 
 function bufferPending(log: LogState, entry: Entry): EntryRejection | null {
   if (log.pendingCount >= CORE_LIMITS.pendingEntriesMax) return 'pending-full';
-  const waiting = log.pending.get(entry.author) ?? new Map<number, Entry>();
-  log.pending.set(entry.author, waiting);
-  const held = waiting.get(entry.seq);
-  if (held !== undefined) return held.hash === entry.hash ? null : 'fork';
-  waiting.set(entry.seq, entry);
+  const buffered = log.pending.get(entry.author) ?? new Map<number, Entry>();
+  log.pending.set(entry.author, buffered);
+  const existing = buffered.get(entry.seq);
+  if (existing !== undefined) return existing.hash === entry.hash ? null : 'fork';
+  buffered.set(entry.seq, entry);
   log.pendingCount += 1;
   return null;
 }
 
 /** Moves buffered entries into the log once their predecessor is present. Returns a rejection if one of them is invalid. */
 function drainPending(log: LogState, author: NodeId, entries: Entry[], accepted: Entry[]): EntryRejection | null {
-  const waiting = log.pending.get(author);
-  if (waiting === undefined) return null;
+  const buffered = log.pending.get(author);
+  if (buffered === undefined) return null;
   let rejection: EntryRejection | null = null;
-  for (let next = waiting.get(entries.length + 1); next !== undefined; next = waiting.get(entries.length + 1)) {
-    waiting.delete(next.seq);
+  for (let next = buffered.get(entries.length + 1); next !== undefined; next = buffered.get(entries.length + 1)) {
+    buffered.delete(next.seq);
     log.pendingCount -= 1;
     rejection = chainRejection(entries, next);
     if (rejection !== null) break;
-    push(log, entries, next);
+    pushEntry(log, entries, next);
     accepted.push(next);
   }
-  for (const seq of waiting.keys()) {
+  for (const seq of buffered.keys()) {
     if (seq > entries.length) continue;
-    waiting.delete(seq);
+    buffered.delete(seq);
     log.pendingCount -= 1;
   }
-  if (waiting.size === 0) log.pending.delete(author);
+  if (buffered.size === 0) log.pending.delete(author);
   return rejection;
 }
 
@@ -93,15 +93,15 @@ export function ingest(log: LogState, entry: Entry, accepted: Entry[]): EntryRej
     log.authors.set(entry.author, entries);
   }
   if (entry.seq > CORE_LIMITS.entriesPerAuthorMax) return 'too-many-entries';
-  const held = entries[entry.seq - 1];
-  if (held !== undefined) return held.hash === entry.hash ? null : 'fork';
+  const existing = entries[entry.seq - 1];
+  if (existing !== undefined) return existing.hash === entry.hash ? null : 'fork';
   if (entry.seq > entries.length + 1) return bufferPending(log, entry);
   const rejection = chainRejection(entries, entry);
   if (rejection !== null) {
     if (entries.length === 0) log.authors.delete(entry.author);
     return rejection;
   }
-  push(log, entries, entry);
+  pushEntry(log, entries, entry);
   accepted.push(entry);
   return drainPending(log, entry.author, entries, accepted);
 }
@@ -118,5 +118,5 @@ export function appendOwn(log: LogState, entry: Entry): void {
   const entries = log.authors.get(entry.author) ?? [];
   log.authors.set(entry.author, entries);
   assert(entry.seq === entries.length + 1 && chainRejection(entries, entry) === null, 'a local entry does not continue the local log');
-  push(log, entries, entry);
+  pushEntry(log, entries, entry);
 }

@@ -12,8 +12,8 @@ function collectMeetings(state: NodeState): MeetingsCache {
   for (const { author, lamport, body } of state.facts.meetings) {
     if (!state.chain.roster.has(author)) continue;
     for (const fact of body.facts) {
-      const known = facts.get(fact.meeting);
-      const isLater = known === undefined || lamport > known.lamport || (lamport === known.lamport && author > known.author);
+      const existing = facts.get(fact.meeting);
+      const isLater = existing === undefined || lamport > existing.lamport || (lamport === existing.lamport && author > existing.author);
       if (isLater) facts.set(fact.meeting, { facts: fact, lamport, author });
     }
     for (const meeting of body.torndown) torndown.add(meeting);
@@ -22,9 +22,9 @@ function collectMeetings(state: NodeState): MeetingsCache {
 }
 
 /** Returns the meetings by index, each with the node that provisioned it, and the set of those torn down. */
-export function meetingsIn(state: NodeState): Meetings {
-  const known = state.meetings;
-  if (known !== null && known.entries === state.facts.meetings.length && known.roster === state.chain.roster) return known;
+export function provisionedMeetings(state: NodeState): Meetings {
+  const existing = state.meetings;
+  if (existing !== null && existing.entries === state.facts.meetings.length && existing.roster === state.chain.roster) return existing;
   state.meetings = collectMeetings(state);
   return state.meetings;
 }

@@ -41,7 +41,7 @@ function restore(state: NodeState, restored: RestoredState): void {
     const accepted: typeof entries = [];
     const rejection = ingest(state.log, entry, accepted);
     if (rejection !== null) countRejected(state, rejection);
-    for (const one of accepted) applyEntry(state.facts, one, state.config.verifyCommand);
+    for (const acceptedEntry of accepted) applyEntry(state.facts, acceptedEntry, state.config.verifyCommand);
   }
   for (const [term, votes] of state.facts.votes)
     if (votes.has(state.config.self)) state.election.votedTerm = Math.max(state.election.votedTerm, term);
@@ -86,7 +86,7 @@ export function createNode(config: NodeConfig, nowMs: number, restored?: Restore
     leave: 'no',
     departure: null,
     exitAtMs: Number.POSITIVE_INFINITY,
-    exitAs: null,
+    pendingExit: null,
     exited: false,
     refused: new Map(),
     reported: createReportedState(),
@@ -99,7 +99,7 @@ export function createNode(config: NodeConfig, nowMs: number, restored?: Restore
 }
 
 /** Appends a `hello` at first start and for each new incarnation. */
-function maybeHello(state: NodeState, effects: Effects): void {
+function appendHelloIfNeeded(state: NodeState, effects: Effects): void {
   const { config, facts } = state;
   const known = facts.hellos.get(config.self);
   if (known !== undefined && known.body.incarnation >= config.incarnation) return;
@@ -164,23 +164,23 @@ function onMessage(state: NodeState, effects: Effects, from: NodeId, message: Me
   }
 }
 
-export function exitOfSignal(mode: SignalMode, why: Departure | undefined): { exit: ExitName; message: string } {
-  if (why?.exit !== undefined) return { exit: why.exit, message: why.reason };
+export function exitOfSignal(mode: SignalMode, departure: Departure | undefined): { exit: ExitName; message: string } {
+  if (departure?.exit !== undefined) return { exit: departure.exit, message: departure.reason };
   return mode === 'orphaned'
     ? { exit: 'quorumLost', message: 'the process that started this node has exited' }
     : { exit: 'stoppedByOperator', message: 'stopped by a signal' };
 }
 
-function onSignal(state: NodeState, mode: SignalMode, why: Departure | undefined): void {
+function onSignal(state: NodeState, mode: SignalMode, departure: Departure | undefined): void {
   // There is nothing to hand over before the roster, and no node to take it after the seal.
-  const isNeeded = state.chain.phase !== 'sealed' && (state.config.role === 'load' || state.chain.phase !== 'forming');
-  if (mode === 'leave' && isNeeded && state.leave === 'no' && state.exitAs === null) {
+  const needsHandover = state.chain.phase !== 'sealed' && (state.config.role === 'load' || state.chain.phase !== 'forming');
+  if (mode === 'leave' && needsHandover && state.leave === 'no' && state.pendingExit === null) {
     state.leave = 'wanted';
-    state.departure = why ?? null;
+    state.departure = departure ?? null;
     return;
   }
   state.leave = 'now';
-  state.exitAs = exitOfSignal(mode, why);
+  state.pendingExit = exitOfSignal(mode, departure);
   state.exitAtMs = state.nowMs;
 }
 
@@ -225,7 +225,7 @@ function handle(state: NodeState, effects: Effects, event: NodeEvent): void {
     case 'signal':
       return onSignal(state, event.mode, event.why);
     case 'storage-failed':
-      state.exitAs = { exit: 'internalFault', message: event.message };
+      state.pendingExit = { exit: 'internalFault', message: event.message };
       state.exitAtMs = state.nowMs;
       return;
     case 'clock-jumped':
@@ -273,7 +273,7 @@ export function step(state: NodeState, event: NodeEvent): Effects {
   }
   state.nowMs = Math.max(state.nowMs, event.nowMs);
   expireLeaseIfDue(state, effects);
-  maybeHello(state, effects);
+  appendHelloIfNeeded(state, effects);
   handle(state, effects, event);
   maybeLoadPlan(state, effects);
   const campaignMs = electionTick(state, effects);
@@ -286,10 +286,10 @@ export function step(state: NodeState, event: NodeEvent): Effects {
   if (state.config.role !== 'witness') ownerTick(state, effects);
   else if (state.leave === 'wanted' || state.leave === 'released') leaveSwarm(state, effects);
   const syncMs = syncTick(state, effects);
-  const guardMs = exitConditionsTick(state, effects);
+  const exitCheckMs = exitConditionsTick(state, effects);
   state.wakeAtMs = Math.max(
     state.nowMs + 1,
-    Math.min(state.nowMs + TICK_MS_MAX, campaignMs, heartbeatMs, reviewMs, reportMs, syncMs, guardMs),
+    Math.min(state.nowMs + TICK_MS_MAX, campaignMs, heartbeatMs, reviewMs, reportMs, syncMs, exitCheckMs),
   );
   return effects;
 }

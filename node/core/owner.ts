@@ -10,7 +10,7 @@ import { drain, leaveSwarm, undoDrain } from './drain.ts';
 import type { Effects, NodeEvent } from './events.ts';
 import { claimKey, refKey } from './facts.ts';
 import { hasCoordinatorContact } from './leader.ts';
-import { meetingsIn } from './meetings.ts';
+import { provisionedMeetings } from './meetings.ts';
 import type { Claim, DecisionRef } from './messages.ts';
 import { isAssignedToSelf, lastOwnershipDecision, meetingsOf, stopShards } from './owned-shards.ts';
 import { type NodeState, type OwnedShard, operatorCommandsOf } from './state.ts';
@@ -44,21 +44,21 @@ function reconcile(state: NodeState, effects: Effects): void {
     'the shard moved to another node',
   );
   if (state.chain.phase !== 'claiming' && state.chain.phase !== 'running') return;
-  const fresh: Claim[] = [];
+  const newClaims: Claim[] = [];
   assignment.owners.forEach((node, shard) => {
     const claim = { shard, epoch: assignment.epochs[shard] ?? 0 };
-    if (node === config.self && !owner.owned.has(shard) && isAssignedToSelf(state, claim)) fresh.push(claim);
+    if (node === config.self && !owner.owned.has(shard) && isAssignedToSelf(state, claim)) newClaims.push(claim);
   });
   const tip = lastOwnershipDecision(state);
-  if (fresh.length === 0 || tip === null) return;
-  for (const claim of fresh)
+  if (newClaims.length === 0 || tip === null) return;
+  for (const claim of newClaims)
     owner.owned.set(claim.shard, { claim, stage: 'claimed', provisioning: false, torndown: false, started: false });
-  append(state, effects, 'claim', { decision: tip, claims: fresh });
-  effects.start.push({ what: 'prepare', claims: fresh });
+  append(state, effects, 'claim', { decision: tip, claims: newClaims });
+  effects.start.push({ what: 'prepare', claims: newClaims });
 }
 
 const unprovisionedMeetings = (state: NodeState, plan: Plan, claim: Claim): number[] =>
-  meetingsOf(plan, claim).filter((meeting) => !meetingsIn(state).facts.has(meeting));
+  meetingsOf(plan, claim).filter((meeting) => !provisionedMeetings(state).facts.has(meeting));
 
 function provision(state: NodeState, effects: Effects, plan: Plan): void {
   if (plan.meetingCount === 0) return;
@@ -104,19 +104,19 @@ function startLoad(state: NodeState, effects: Effects, plan: Plan): void {
   const t0Ms = chain.t0SwarmMs - clock.offsetMs;
   const lateMs = state.nowMs - t0Ms;
   if (lateMs < -DISPATCH_LEAD_MS) return;
-  const due: OwnedShard[] = [];
+  const dueShards: OwnedShard[] = [];
   for (const shard of owner.owned.values())
-    if (shard.stage === 'ready' && plan.shards[shard.claim.shard]?.kind === 'endpoints') due.push(shard);
-  if (due.length === 0) return;
-  const nodes = [...chain.roster.values()].filter((member) => member.role === 'load' && !chain.down.has(member.node)).length;
-  for (const shard of due) {
+    if (shard.stage === 'ready' && plan.shards[shard.claim.shard]?.kind === 'endpoints') dueShards.push(shard);
+  if (dueShards.length === 0) return;
+  const loadNodeCount = [...chain.roster.values()].filter((member) => member.role === 'load' && !chain.down.has(member.node)).length;
+  for (const shard of dueShards) {
     if (owner.leaving.size > 0 && [...owner.leaving].some((key) => key.startsWith(`${shard.claim.shard}.`))) continue;
-    const restart = shard.started || shard.claim.epoch > 1 || lateMs > LATE_START_MS;
+    const isRestart = shard.started || shard.claim.epoch > 1 || lateMs > LATE_START_MS;
     shard.stage = 'running';
     shard.started = true;
     owner.startedT0SwarmMs = chain.t0SwarmMs;
-    const restartRatePerS = Math.max(1, plan.restartRatePerS / Math.max(1, nodes));
-    effects.start.push({ what: 'load', claim: shard.claim, t0Ms, fromMs: restart ? Math.max(0, lateMs) : 0, restartRatePerS });
+    const restartRatePerS = Math.max(1, plan.restartRatePerS / Math.max(1, loadNodeCount));
+    effects.start.push({ what: 'load', claim: shard.claim, t0Ms, fromMs: isRestart ? Math.max(0, lateMs) : 0, restartRatePerS });
   }
 }
 
@@ -128,7 +128,7 @@ function forwardScaleCommands(state: NodeState, effects: Effects): void {
   state.owner.scalesForwarded = scales.length;
 }
 
-function ownedBy(state: NodeState, claim: Claim): OwnedShard | undefined {
+function ownedShardOf(state: NodeState, claim: Claim): OwnedShard | undefined {
   const shard = state.owner.owned.get(claim.shard);
   return shard?.claim.epoch === claim.epoch ? shard : undefined;
 }
@@ -145,7 +145,7 @@ export function onLocalEvent(state: NodeState, effects: Effects, event: NodeEven
   switch (event.type) {
     case 'prepared':
       for (const claim of event.claims) {
-        const shard = ownedBy(state, claim);
+        const shard = ownedShardOf(state, claim);
         if (shard?.stage === 'claimed' && event.problem === null) shard.stage = 'ready';
       }
       if (event.problem === null) return;
@@ -161,12 +161,12 @@ export function onLocalEvent(state: NodeState, effects: Effects, event: NodeEven
     case 'load-stopped':
       for (const claim of event.claims) {
         owner.leaving.delete(claimKey(claim.shard, claim.epoch));
-        const shard = ownedBy(state, claim);
+        const shard = ownedShardOf(state, claim);
         if (shard !== undefined) shard.stage = event.finished || state.chain.phase === 'draining' ? 'finished' : 'ready';
       }
       return;
     case 'torn-down': {
-      const shard = ownedBy(state, event.claim);
+      const shard = ownedShardOf(state, event.claim);
       if (shard !== undefined) shard.torndown = true;
       owner.teardownFailures += event.failures;
       if (event.meetings.length > 0) append(state, effects, 'meeting', { facts: [], torndown: event.meetings });

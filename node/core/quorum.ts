@@ -15,10 +15,10 @@ export const membersOf = ({ voters, outgoing }: Committee): Set<NodeId> => new S
 
 /** Returns the highest value that a quorum has reached or exceeded. */
 export function quorumValue(committee: Committee, valueOfVoter: (voter: NodeId) => number): number {
-  const reachedBy = (voters: readonly NodeId[]): number =>
+  const majorityValue = (voters: readonly NodeId[]): number =>
     voters.map(valueOfVoter).sort((a, b) => (a === b ? 0 : b - a))[majority(voters.length) - 1] ?? Number.NEGATIVE_INFINITY;
-  const value = reachedBy(committee.voters);
-  return isJoint(committee) ? Math.min(value, reachedBy(committee.outgoing)) : value;
+  const value = majorityValue(committee.voters);
+  return isJoint(committee) ? Math.min(value, majorityValue(committee.outgoing)) : value;
 }
 
 /** Returns whether `node` alone forms a quorum. */

@@ -133,15 +133,15 @@ export interface LeaderState {
    * of those nodes that have not arrived yet.
    */
   departedCount: number;
-  lostMs: number;
+  lastDepartureMs: number;
   /** The number of nodes that have appended `done`, and when the last one did. */
   doneCount: number;
   doneMs: number;
   /** By node: the incarnation whose process is known to have exited, and when that became known. */
   readonly exits: Map<NodeId, { readonly incarnation: number; readonly atMs: number }>;
   /** Cached lease expiry, and the committee that it was computed for. */
-  actsUntilMs: number;
-  actsFor: Committee | null;
+  leaseUntilMs: number;
+  leaseCommittee: Committee | null;
   /** committee.ts: nodes that are about to become voters, and when the current step of that change began. */
   nominees: readonly NodeId[];
   committeeStepMs: number;
@@ -288,7 +288,7 @@ export interface NodeState {
   /** Why this node was asked to leave, or null if no reason was given. */
   departure: Departure | null;
   exitAtMs: number;
-  exitAs: { exit: ExitName; message: string } | null;
+  pendingExit: { exit: ExitName; message: string } | null;
   exited: boolean;
   readonly refused: Map<string, number>;
   readonly reported: ReportedState;
@@ -317,6 +317,6 @@ export function firstManifest(state: NodeState): { ref: DecisionRef; manifest: M
   return null;
 }
 
-export function countRejected(state: NodeState, what: string): void {
-  state.refused.set(what, (state.refused.get(what) ?? 0) + 1);
+export function countRejected(state: NodeState, reason: string): void {
+  state.refused.set(reason, (state.refused.get(reason) ?? 0) + 1);
 }

@@ -17,7 +17,7 @@ import { countRejected, type NodeState } from './state.ts';
 const GRANT_STEP_MS = 400;
 
 /** Sufficient clock accuracy for the start, because timers are no more precise. */
-const CLOCK_ERROR_MS_ENOUGH = 0.5;
+const CLOCK_ERROR_TARGET_MS = 0.5;
 
 const sameRef = (a: DecisionRef | null, b: DecisionRef | null): boolean =>
   a === null ? b === null : b !== null && a.author === b.author && a.seq === b.seq;
@@ -29,7 +29,7 @@ const sameRef = (a: DecisionRef | null, b: DecisionRef | null): boolean =>
 function isSyncingClock({ chain, clock, config, nowMs }: NodeState): boolean {
   // A large swarm took many samples while it formed, and extra reports from every node would delay them all.
   if (isLargeSwarm(config) || chain.phase !== 'running' || chain.t0SwarmMs === null) return false;
-  return nowMs + clock.offsetMs < chain.t0SwarmMs && clock.errorMs > CLOCK_ERROR_MS_ENOUGH;
+  return nowMs + clock.offsetMs < chain.t0SwarmMs && clock.errorMs > CLOCK_ERROR_TARGET_MS;
 }
 
 /**
@@ -125,15 +125,15 @@ export function onHeartbeat(state: NodeState, effects: Effects, from: NodeId, { 
 /** Sends a status report when due, or renews an acting coordinator's owner lease. Returns the time of the next wakeup. */
 export function statusReportTick(state: NodeState, effects: Effects): number {
   const { owner, coordinator, config } = state;
-  const lapseMs = owner.isLeaseExpired ? Number.POSITIVE_INFINITY : owner.grantUntilMs;
+  const leaseExpiryMs = owner.isLeaseExpired ? Number.POSITIVE_INFINITY : owner.grantUntilMs;
   if (isLeading(state)) {
     grantSelf(state, effects);
-    return lapseMs;
+    return leaseExpiryMs;
   }
-  if (coordinator === null || coordinator.node === config.self) return lapseMs;
+  if (coordinator === null || coordinator.node === config.self) return leaseExpiryMs;
   // A new member requests its first lease immediately, because it is not ready without one.
   if (isMember(state) && !owner.wasMember) reportStatusSoon(state);
   owner.wasMember = isMember(state);
   if (state.nowMs >= owner.nextReportMs) sendStatusReport(state, effects, coordinator.node, coordinator.term);
-  return Math.min(owner.nextReportMs, lapseMs);
+  return Math.min(owner.nextReportMs, leaseExpiryMs);
 }

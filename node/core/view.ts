@@ -3,7 +3,7 @@
 
 import type { MeetingFacts, ShardId } from '../plan/plan-types.ts';
 import { isActingLeader } from './leader.ts';
-import { meetingsIn } from './meetings.ts';
+import { provisionedMeetings } from './meetings.ts';
 import type { Capabilities, Manifest, NodeId, NodeRole, Phase } from './messages.ts';
 import { hasQuorum } from './quorum.ts';
 import type { NodeState } from './state.ts';
@@ -21,10 +21,10 @@ export function coordinatorSilentMs(state: NodeState, nowMs: number): number {
 
 /** Returns whether this node may act as coordinator at local time `nowMs` (P1). */
 export function isActing(state: NodeState, nowMs: number): boolean {
-  const remembered = state.nowMs;
-  state.nowMs = Math.max(remembered, nowMs);
+  const savedNowMs = state.nowMs;
+  state.nowMs = Math.max(savedNowMs, nowMs);
   const acting = isActingLeader(state);
-  state.nowMs = remembered;
+  state.nowMs = savedNowMs;
   return acting;
 }
 
@@ -100,12 +100,13 @@ export function nodesOf(state: NodeState): NodeView[] {
     .sort((a, b) => (a.node < b.node ? -1 : 1));
 }
 
-export const meetingFactsOf = (state: NodeState): MeetingFacts[] => [...meetingsIn(state).facts.values()].map(({ facts }) => facts);
+export const meetingFactsOf = (state: NodeState): MeetingFacts[] =>
+  [...provisionedMeetings(state).facts.values()].map(({ facts }) => facts);
 
 /** Returns a canonical serialization of all state derived from the log. */
 export function viewDigest(state: NodeState): string {
   const { chain, coordinator, facts } = state;
-  const meetings = meetingsIn(state);
+  const meetings = provisionedMeetings(state);
   return JSON.stringify([
     coordinator,
     state.chainComplete ? chain.decisions.map((entry) => entry.hash) : null,

@@ -52,7 +52,7 @@ export function noteDepartures(state: NodeState, leader: LeaderState): void {
   const count = departedNodes(state).size;
   if (count === leader.departedCount) return;
   leader.departedCount = count;
-  leader.lostMs = state.nowMs;
+  leader.lastDepartureMs = state.nowMs;
 }
 
 /** Returns the windows that will never arrive, or null while some still may. */
@@ -61,14 +61,15 @@ export function finalMissingWindows(state: NodeState, leader: LeaderState): Miss
   const waitMs = (state.plan?.gracefulStopMs ?? 0) + stopMs + flushMs;
   // The drain deadline spans terms. A new coordinator, and a node that finishes late, still get half of the flush time.
   const deadlineMs = state.drainingSinceMs + waitMs;
-  const late = state.nowMs > Math.max(deadlineMs, Math.max(leader.sinceMs, Math.min(leader.doneMs, deadlineMs)) + flushMs / 2);
-  const isGathered = state.windows.isCaughtUp && state.nowMs - leader.lostMs >= state.config.timing.heartbeatMs * GATHER_HEARTBEATS;
+  const isPastDeadline = state.nowMs > Math.max(deadlineMs, Math.max(leader.sinceMs, Math.min(leader.doneMs, deadlineMs)) + flushMs / 2);
+  const isGathered =
+    state.windows.isCaughtUp && state.nowMs - leader.lastDepartureMs >= state.config.timing.heartbeatMs * GATHER_HEARTBEATS;
   const missing: MissingWindows[] = [];
   for (const { node, role } of state.chain.roster.values()) {
     if (role === 'witness') continue;
     const gaps = missingWindowsOf(state, node, state.facts.done.get(node)?.windowLast ?? null);
-    const isGone = state.chain.down.has(node) || state.facts.byes.has(node);
-    if (gaps.length > 0 && !late && !(isGone && isGathered)) return null;
+    const hasDeparted = state.chain.down.has(node) || state.facts.byes.has(node);
+    if (gaps.length > 0 && !isPastDeadline && !(hasDeparted && isGathered)) return null;
     missing.push(...gaps);
   }
   return [...missing, ...strandedNodes(state).flatMap((node) => missingWindowsOf(state, node, null))];

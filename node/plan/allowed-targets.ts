@@ -9,7 +9,8 @@ import type { ValidScenario } from './scenario-types.ts';
  */
 export function targetsOf(scenario: ValidScenario): string[] {
   const texts = [...Object.values(scenario.targets), ...scenario.groups.flatMap((group) => group.targets)];
-  for (const call of [scenario.meetings?.provision, scenario.meetings?.teardown]) if (call != null) texts.push(call.url, call.proxy ?? '');
+  for (const request of [scenario.meetings?.provision, scenario.meetings?.teardown])
+    if (request != null) texts.push(request.url, request.proxy ?? '');
   const found = new Set<string>();
   for (const text of texts) {
     const pattern = targetPatternOf(text);

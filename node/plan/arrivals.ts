@@ -34,17 +34,17 @@ export function forEachArrival(
   visit: (index: number, startMs: number) => void,
 ): void {
   let index = 0;
-  let before = 0;
+  let areaBefore = 0;
   let point = points(0);
   for (const segment of segments) {
     const area = areaOf(segment);
-    const after = before + area;
-    while (point < after) {
-      visit(index, segment.fromMs + timeOfArea(segment, point - before));
+    const areaAfter = areaBefore + area;
+    while (point < areaAfter) {
+      visit(index, segment.fromMs + timeOfArea(segment, point - areaBefore));
       index += 1;
       point = points(index);
     }
-    before = after;
+    areaBefore = areaAfter;
   }
 }
 
@@ -78,40 +78,49 @@ export function poissonPoints(seed: number, groupIndex: number): (index: number)
 }
 
 /** Draws a duration in milliseconds from a distribution, using one or two uniform numbers derived from the key. Never negative. */
-export function drawDuration(spread: DurationDistribution, key: number): number {
-  const first = spread.distribution === 'fixed' ? 0 : uniformOf(mixKey(key, 1));
-  switch (spread.distribution) {
+export function drawDuration(distribution: DurationDistribution, key: number): number {
+  const uniform = distribution.distribution === 'fixed' ? 0 : uniformOf(mixKey(key, 1));
+  switch (distribution.distribution) {
     case 'fixed':
-      return spread.ms;
+      return distribution.ms;
     case 'uniform':
-      return spread.minMs + first * (spread.maxMs - spread.minMs);
+      return distribution.minMs + uniform * (distribution.maxMs - distribution.minMs);
     case 'exponential':
-      return clamp(-Math.log(first) * spread.meanMs, spread.minMs, spread.maxMs);
+      return clamp(-Math.log(uniform) * distribution.meanMs, distribution.minMs, distribution.maxMs);
     case 'normal':
-      return clamp(spread.meanMs + spread.deviationMs * standardNormal(first, uniformOf(mixKey(key, 2))), 0, spread.maxMs);
+      return clamp(
+        distribution.meanMs + distribution.deviationMs * standardNormal(uniform, uniformOf(mixKey(key, 2))),
+        0,
+        distribution.maxMs,
+      );
     case 'lognormal':
-      return clamp(spread.medianMs * Math.exp(spread.sigma * standardNormal(first, uniformOf(mixKey(key, 2)))), spread.minMs, spread.maxMs);
+      return clamp(
+        distribution.medianMs * Math.exp(distribution.sigma * standardNormal(uniform, uniformOf(mixKey(key, 2)))),
+        distribution.minMs,
+        distribution.maxMs,
+      );
     default:
-      return unreachable(spread);
+      return unreachable(distribution);
   }
 }
 
 /** The Box-Muller transform (1958). Returns one value of the pair. */
-const standardNormal = (first: number, second: number): number => Math.sqrt(-2 * Math.log(first)) * Math.cos(2 * Math.PI * second);
+const standardNormal = (uniform: number, secondUniform: number): number =>
+  Math.sqrt(-2 * Math.log(uniform)) * Math.cos(2 * Math.PI * secondUniform);
 
 /** Returns the mean duration in milliseconds before clamping, for estimates shown to the user. */
-export function meanDurationOf(spread: DurationDistribution): number {
-  switch (spread.distribution) {
+export function meanDurationOf(distribution: DurationDistribution): number {
+  switch (distribution.distribution) {
     case 'fixed':
-      return spread.ms;
+      return distribution.ms;
     case 'uniform':
-      return (spread.minMs + spread.maxMs) / 2;
+      return (distribution.minMs + distribution.maxMs) / 2;
     case 'exponential':
     case 'normal':
-      return spread.meanMs;
+      return distribution.meanMs;
     case 'lognormal':
-      return spread.medianMs * Math.exp(spread.sigma ** 2 / 2);
+      return distribution.medianMs * Math.exp(distribution.sigma ** 2 / 2);
     default:
-      return unreachable(spread);
+      return unreachable(distribution);
   }
 }

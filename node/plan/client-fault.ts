@@ -25,11 +25,12 @@ export const groupsSchema = z
 /** Returns the names of the affected groups, or a problem if there are none. */
 export function affectedGroups(fault: ClientFault, groups: readonly { readonly name: string; readonly type: string }[]): Result<string[]> {
   const types = fault.what === 'cut' ? CUT_TYPES : IMPAIRED_TYPES;
-  const reject = (why: string): Result<string[]> => fail({ code: 'QUILT_FAULT_GROUPS', message: why });
+  const reject = (message: string): Result<string[]> => fail({ code: 'QUILT_FAULT_GROUPS', message: message });
   const scope = `${fault.what === 'cut' ? 'a cut' : 'an impairment'} applies only to groups of type ${types.join(', ')}`;
   for (const name of fault.groups) {
-    const group = groups.find((each) => each.name === name);
-    if (group === undefined) return reject(`unknown group '${name}': the scenario has ${groups.map((each) => each.name).join(', ')}`);
+    const group = groups.find((candidate) => candidate.name === name);
+    if (group === undefined)
+      return reject(`unknown group '${name}': the scenario has ${groups.map((candidate) => candidate.name).join(', ')}`);
     if (!types.includes(group.type)) return reject(`${scope}, but '${name}' is of type ${group.type}`);
   }
   const affected = groups.filter(({ name, type }) => (fault.groups.length === 0 ? types.includes(type) : fault.groups.includes(name)));

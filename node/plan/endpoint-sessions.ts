@@ -39,7 +39,7 @@ export function forEachSession(
   if (group.load.unit === 'rate') return forEachArrivalSession(scenario, group, commands, partition, visit);
   const segments = scaledSegments(group.load.segments, commands);
   if (group.stay === null) forEachActivation(segments, partition, sessionCounter(partition, visit));
-  else forEachActivation(segments, partition, churning(scenario.seed, group, partition, visit));
+  else forEachActivation(segments, partition, withChurn(scenario.seed, group, partition, visit));
 }
 
 type Activation = (slot: number, fromMs: number, toMs: number) => void;
@@ -47,11 +47,11 @@ type Activation = (slot: number, fromMs: number, toMs: number) => void;
 /** Walks the curve with a stack of the times at which slots became active, highest slot on top. */
 function forEachActivation(segments: readonly LoadSegment[], { stripe, stripes }: Stripe, visit: Activation): void {
   const sinceMs: number[] = [];
-  const raise = (wanted: number, timeOf: (slot: number) => number): void => {
-    for (let slot = stripe + sinceMs.length * stripes; slot < wanted; slot += stripes) sinceMs.push(timeOf(slot));
+  const activateUpTo = (slotCount: number, timeOf: (slot: number) => number): void => {
+    for (let slot = stripe + sinceMs.length * stripes; slot < slotCount; slot += stripes) sinceMs.push(timeOf(slot));
   };
-  const lower = (wanted: number, timeOf: (slot: number) => number): void => {
-    for (let slot = stripe + (sinceMs.length - 1) * stripes; sinceMs.length > 0 && slot >= wanted; slot -= stripes) {
+  const deactivateDownTo = (slotCount: number, timeOf: (slot: number) => number): void => {
+    for (let slot = stripe + (sinceMs.length - 1) * stripes; sinceMs.length > 0 && slot >= slotCount; slot -= stripes) {
       const fromMs = sinceMs.pop()!;
       const toMs = timeOf(slot);
       if (toMs > fromMs) visit(slot, fromMs, toMs);
@@ -59,15 +59,15 @@ function forEachActivation(segments: readonly LoadSegment[], { stripe, stripes }
   };
   for (const { fromMs, toMs, fromLevel, toLevel } of segments) {
     const atStart = (): number => fromMs;
-    raise(wantedSlots(fromLevel), atStart);
-    lower(wantedSlots(fromLevel), atStart);
+    activateUpTo(wantedSlots(fromLevel), atStart);
+    deactivateDownTo(wantedSlots(fromLevel), atStart);
     const slopeMs = (toMs - fromMs) / (toLevel - fromLevel);
     const crossing = (slot: number): number => Math.min(toMs, Math.max(fromMs, fromMs + (slot - fromLevel) * slopeMs));
-    if (toLevel > fromLevel) raise(wantedSlots(toLevel), crossing);
-    if (toLevel < fromLevel) lower(wantedSlots(toLevel), crossing);
+    if (toLevel > fromLevel) activateUpTo(wantedSlots(toLevel), crossing);
+    if (toLevel < fromLevel) deactivateDownTo(wantedSlots(toLevel), crossing);
   }
   const endMs = curveEndMs(segments);
-  lower(0, () => endMs);
+  deactivateDownTo(0, () => endMs);
 }
 
 /** Makes each activation one session. Sessions are numbered per slot. */
@@ -82,7 +82,7 @@ function sessionCounter({ stripe, stripes }: Stripe, visit: SessionVisitor): Act
 }
 
 /** Splits an activation into sessions with pauses in between (leave and rejoin). The last session ends with the activation. */
-function churning(seed: number, group: ValidGroup, partition: Stripe, visit: SessionVisitor): Activation {
+function withChurn(seed: number, group: ValidGroup, partition: Stripe, visit: SessionVisitor): Activation {
   const stay = group.stay;
   assert(stay !== null, 'churn requires a stay');
   const stayKey = hashInts(seed, group.index, STAY_KEY);
@@ -127,16 +127,16 @@ const arrivalCache = new WeakMap<ValidScenario, Map<string, Float64Array>>();
 const CACHE_ENTRIES_PER_GROUP = 2;
 
 function arrivalStarts(scenario: ValidScenario, group: ValidGroup, commands: readonly ScaleCommand[]): Float64Array {
-  const known = arrivalCache.get(scenario) ?? new Map<string, Float64Array>();
-  arrivalCache.set(scenario, known);
+  const cache = arrivalCache.get(scenario) ?? new Map<string, Float64Array>();
+  arrivalCache.set(scenario, cache);
   const key = `${group.index}:${commands.map(({ factor, atMs }) => `${factor}@${atMs}`).join()}`;
-  const found = known.get(key);
-  if (found !== undefined) return found;
+  const cached = cache.get(key);
+  if (cached !== undefined) return cached;
   const points = group.load.arrivals === 'even' ? evenPoints : poissonPoints(scenario.seed, group.index);
   const starts: number[] = [];
   forEachArrival(scaledSegments(group.load.segments, commands), points, (_index, startMs) => starts.push(startMs));
-  const made = Float64Array.from(starts);
-  if (known.size >= CACHE_ENTRIES_PER_GROUP * scenario.groups.length) known.delete(known.keys().next().value!);
-  known.set(key, made);
-  return made;
+  const startTimes = Float64Array.from(starts);
+  if (cache.size >= CACHE_ENTRIES_PER_GROUP * scenario.groups.length) cache.delete(cache.keys().next().value!);
+  cache.set(key, startTimes);
+  return startTimes;
 }

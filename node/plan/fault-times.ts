@@ -4,18 +4,18 @@
 import type { PlannedFault } from './fault-types.ts';
 
 /** Returns milliseconds from the start of load, or null if the fault follows an unknown fault or is part of a cycle. */
-export function earliestMsOf(fault: PlannedFault, all: readonly PlannedFault[]): number | null {
+export function earliestMsOf(fault: PlannedFault, faults: readonly PlannedFault[]): number | null {
   let { when } = fault;
-  let laterMs = 0;
-  for (let steps = 0; steps <= all.length; steps++) {
-    if (when.kind === 'at') return when.atMs + laterMs;
-    laterMs += when.waitMs;
-    if (when.kind === 'after-thresholds') return laterMs;
-    const followed = when.fault;
-    const before = all.find(({ name }) => name === followed);
-    if (before === undefined) return null;
-    laterMs += before.forMs;
-    when = before.when;
+  let delayMs = 0;
+  for (let steps = 0; steps <= faults.length; steps++) {
+    if (when.kind === 'at') return when.atMs + delayMs;
+    delayMs += when.waitMs;
+    if (when.kind === 'after-thresholds') return delayMs;
+    const predecessorName = when.fault;
+    const predecessor = faults.find(({ name }) => name === predecessorName);
+    if (predecessor === undefined) return null;
+    delayMs += predecessor.forMs;
+    when = predecessor.when;
   }
   return null;
 }

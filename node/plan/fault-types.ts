@@ -65,10 +65,10 @@ export const FAULT_LIMITS = {
   roundsMax: 20,
 } as const;
 
-export const hasLabels = (labels: Labels, wanted: Labels): boolean =>
-  Object.entries(wanted).every(([name, value]) => labels[name] === value);
+export const hasLabels = (labels: Labels, required: Labels): boolean =>
+  Object.entries(required).every(([name, value]) => labels[name] === value);
 
-export const matchesWhere = (labels: Labels, where: Fault['where']): boolean => where.some((wanted) => hasLabels(labels, wanted));
+export const matchesWhere = (labels: Labels, where: Fault['where']): boolean => where.some((required) => hasLabels(labels, required));
 
 export const pickCount = (pick: HostPick, matching: number): number =>
   Math.min(matching, 'count' in pick ? pick.count : Math.ceil(pick.share * matching - 1e-9));

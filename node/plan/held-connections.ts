@@ -33,7 +33,7 @@ export const connectionsOf = (scenario: ValidScenario, { groupIndex, activeMax }
  */
 export function workersToHold(connections: readonly number[], perWorker: number): number {
   const total = sum(connections);
-  const largest = connections.reduce((most, each) => Math.max(most, each), 0);
+  const largest = connections.reduce((max, count) => Math.max(max, count), 0);
   if (total <= perWorker) return Math.sign(total);
   if (largest > perWorker) return Number.POSITIVE_INFINITY;
   // Each worker's unused capacity is less than one shard.

@@ -21,7 +21,7 @@ import {
 const CHECK_KINDS = ['status', 'header', 'json', 'bodyContains', 'bodyMatches', 'durationBelow'] as const;
 const COMPARISONS = ['equals', 'contains', 'matches', 'exists'] as const;
 
-const kindsOf = (written: object, kinds: readonly string[]): string[] => kinds.filter((kind) => kind in written);
+const presentKeys = (input: object, kinds: readonly string[]): string[] => kinds.filter((kind) => kind in input);
 
 /** One assertion on a response. */
 export const checkSchema = z
@@ -38,15 +38,15 @@ export const checkSchema = z
     matches: regexSchema.optional(),
     exists: z.boolean().optional(),
   })
-  .refine((check) => kindsOf(check, CHECK_KINDS).length === 1, { message: `a check needs exactly one of: ${CHECK_KINDS.join(', ')}` })
-  .refine((check) => 'header' in check || 'json' in check || kindsOf(check, COMPARISONS).length === 0, {
+  .refine((check) => presentKeys(check, CHECK_KINDS).length === 1, { message: `a check needs exactly one of: ${CHECK_KINDS.join(', ')}` })
+  .refine((check) => 'header' in check || 'json' in check || presentKeys(check, COMPARISONS).length === 0, {
     message: 'equals, contains, matches and exists require header or json',
   });
 
 const CAPTURE_SOURCES = ['json', 'header', 'regex', 'text'] as const;
 
-const isMatchedHeader = (capture: object): boolean =>
-  kindsOf(capture, CAPTURE_SOURCES).length === 2 && 'header' in capture && 'regex' in capture;
+const isHeaderWithRegex = (capture: object): boolean =>
+  presentKeys(capture, CAPTURE_SOURCES).length === 2 && 'header' in capture && 'regex' in capture;
 
 /** Selects a value in a response. */
 export const captureSchema = z.union([
@@ -67,10 +67,10 @@ export const captureSchema = z.union([
       value: jsonPathSchema.optional().describe('Part of the item to capture, such as $.id. Default: the whole item.'),
       optional: z.boolean().optional().describe('A missing value is not a failure, such as the next-page link on the last page.'),
     })
-    .refine((capture) => kindsOf(capture, CAPTURE_SOURCES).length === 1 || isMatchedHeader(capture), {
+    .refine((capture) => presentKeys(capture, CAPTURE_SOURCES).length === 1 || isHeaderWithRegex(capture), {
       message: 'a capture needs exactly one of: json, header, regex, text; or header together with regex',
     })
-    .refine((capture) => 'json' in capture || kindsOf(capture, ['where', 'value']).length === 0, {
+    .refine((capture) => 'json' in capture || presentKeys(capture, ['where', 'value']).length === 0, {
       message: 'where and value require json, because they select from the items of a list',
     })
     .refine((capture) => 'json' in capture || 'regex' in capture || !('pick' in capture), {
@@ -219,4 +219,4 @@ export type PartOptions = z.output<typeof partSchema>;
 export type FormOptions = z.output<typeof formSchema>;
 
 /** A parsed HTTP call. */
-export type CallOptions = z.output<z.ZodObject<typeof callFields>>;
+export type HttpCallOptions = z.output<z.ZodObject<typeof callFields>>;

@@ -39,12 +39,12 @@ export interface ImpairmentMixPart extends Impairment {
 export const IMPAIRED_TYPES: readonly string[] = ['h323', 'rtp', 'sip', 'webrtc'];
 export const NETWORK_TAG = 'network';
 /** The tag value for the unimpaired remainder of a group. */
-const CLEAN_NETWORK = 'clean';
+const UNIMPAIRED_NETWORK = 'clean';
 
 /** Returns a group's mix, plus an unimpaired part for any remainder. */
 export function withUnimpairedRemainder(mix: readonly ImpairmentMixPart[]): readonly ImpairmentMixPart[] {
   const share = mix.reduce((rest, part) => rest - part.share, 1);
-  return share < 1e-9 ? mix : [...mix, { name: CLEAN_NETWORK, share, up: null, down: null }];
+  return share < 1e-9 ? mix : [...mix, { name: UNIMPAIRED_NETWORK, share, up: null, down: null }];
 }
 
 /** Maximum delay and queue time. All packets within that time are held in memory. */
@@ -100,9 +100,9 @@ export const impairmentSchema = linkSchema.extend({
 });
 type ImpairmentInput = z.output<typeof impairmentSchema>;
 
-function conditionsOf(written: ImpairmentInput, direction: keyof Impairment): LinkConditions | null {
-  const preset = linkSchema.parse(written.preset === undefined ? {} : PRESETS[written.preset]);
-  const all = { ...preset, ...preset[direction], ...written, ...written[direction] };
+function conditionsOf(input: ImpairmentInput, direction: keyof Impairment): LinkConditions | null {
+  const preset = linkSchema.parse(input.preset === undefined ? {} : PRESETS[input.preset]);
+  const all = { ...preset, ...preset[direction], ...input, ...input[direction] };
   const { loss = 0, bursts, jitter = 0, delay = jitter, reorder = 0, duplicate = 0, bandwidth = null, queue = QUEUE_MS } = all;
   if (loss + delay + jitter + reorder + duplicate === 0 && bursts === undefined && bandwidth === null) return null;
   return {
@@ -117,18 +117,18 @@ function conditionsOf(written: ImpairmentInput, direction: keyof Impairment): Li
   };
 }
 
-export const impairmentOf = (written: ImpairmentInput): Impairment => ({
-  up: conditionsOf(written, 'up'),
-  down: conditionsOf(written, 'down'),
+export const impairmentOf = (input: ImpairmentInput): Impairment => ({
+  up: conditionsOf(input, 'up'),
+  down: conditionsOf(input, 'down'),
 });
 
-export function checkImpairment(written: ImpairmentInput, context: z.RefinementCtx): void {
+export function checkImpairment(input: ImpairmentInput, context: z.RefinementCtx): void {
   if (context.issues.length > 0) return;
-  const { up, down } = impairmentOf(written);
+  const { up, down } = impairmentOf(input);
   if (up === null && down === null)
     context.addIssue('no impairment is set: give a preset, or loss, bursts, delay, jitter, reorder, duplicate or bandwidth');
-  const early = [up, down].find((each) => each !== null && each.jitterMs > each.delayMs);
-  if (early) context.addIssue(`a jitter of ${early.jitterMs}ms needs at least as much delay, but the delay is ${early.delayMs}ms`);
+  const invalid = [up, down].find((conditions) => conditions !== null && conditions.jitterMs > conditions.delayMs);
+  if (invalid) context.addIssue(`a jitter of ${invalid.jitterMs}ms needs at least as much delay, but the delay is ${invalid.delayMs}ms`);
 }
 
 const partSchema = impairmentSchema
@@ -142,14 +142,14 @@ const partSchema = impairmentSchema
 /** The `impairment` key of a group. */
 export const impairmentMixSchema = z
   .union([presetSchema, partSchema, z.array(partSchema).min(1).max(PARTS_MAX)])
-  .transform((written, context): readonly ImpairmentMixPart[] => {
-    const list: z.output<typeof partSchema>[] = typeof written === 'string' ? [{ preset: written }] : [written].flat();
+  .transform((input, context): readonly ImpairmentMixPart[] => {
+    const list: z.output<typeof partSchema>[] = typeof input === 'string' ? [{ preset: input }] : [input].flat();
     const parts = list.map((part) => ({ name: part.name ?? part.preset ?? 'impaired', share: part.share ?? 1, ...impairmentOf(part) }));
     const total = parts.reduce((sum, { share }) => sum + share, 0);
     if (total > 1 + 1e-9)
       context.addIssue(`the percentages add up to ${percentText(total)}: give each part a \`percentage\`, at most 100% in total`);
-    const taken = [CLEAN_NETWORK, ...parts.map(({ name }) => name)].find((name, index, all) => all.indexOf(name) < index);
-    if (taken !== undefined) context.addIssue(`the name '${taken}' is already in use: give each part a unique \`name\``);
+    const duplicateName = [UNIMPAIRED_NETWORK, ...parts.map(({ name }) => name)].find((name, index, all) => all.indexOf(name) < index);
+    if (duplicateName !== undefined) context.addIssue(`the name '${duplicateName}' is already in use: give each part a unique \`name\``);
     return parts;
   })
   .meta({

@@ -31,22 +31,22 @@ export function segmentsOf(stages: readonly LoadStage[], startLevel = 0): LoadSe
   const segments: LoadSegment[] = [];
   let level = startLevel;
   let atMs = 0;
-  const go = (fromLevel: number, toLevel: number, forMs: number): void => {
+  const addSegment = (fromLevel: number, toLevel: number, forMs: number): void => {
     if (forMs > 0) segments.push({ fromMs: atMs, toMs: atMs + forMs, fromLevel, toLevel });
     atMs += Math.max(0, forMs);
     level = toLevel;
   };
   for (const stage of stages) {
-    if (stage.kind === 'ramp') go(level, stage.to, stage.overMs);
-    else if (stage.kind === 'hold') go(level, level, stage.forMs);
-    else if (stage.kind === 'step') go(stage.to, stage.to, stage.forMs);
+    if (stage.kind === 'ramp') addSegment(level, stage.to, stage.overMs);
+    else if (stage.kind === 'hold') addSegment(level, level, stage.forMs);
+    else if (stage.kind === 'step') addSegment(stage.to, stage.to, stage.forMs);
     else if (stage.kind === 'spike') {
-      const before = level;
-      go(before, stage.to, stage.overMs);
-      go(stage.to, stage.to, stage.forMs);
-      go(stage.to, before, stage.overMs);
+      const previousLevel = level;
+      addSegment(previousLevel, stage.to, stage.overMs);
+      addSegment(stage.to, stage.to, stage.forMs);
+      addSegment(stage.to, previousLevel, stage.overMs);
     } else {
-      for (let tooth = 0; tooth < stage.times; tooth++) go(stage.low, stage.high, stage.periodMs);
+      for (let tooth = 0; tooth < stage.times; tooth++) addSegment(stage.low, stage.high, stage.periodMs);
       level = stage.low;
     }
   }
@@ -82,11 +82,11 @@ export function levelAt(segments: readonly LoadSegment[], atMs: number): number 
 
 /** Returns the scale commands for a group, sorted by time. Of two with the same time, the later one takes effect. */
 export function scaleCommandsFor(group: string, scales: readonly ScaleCommand[]): ScaleCommand[] {
-  const own = scales.filter((command) => command.group === group || command.group === '*');
-  return own
-    .map((command, given) => ({ order: command, given }))
-    .sort((a, b) => a.order.atMs - b.order.atMs || a.given - b.given)
-    .map(({ order: command }) => command);
+  const groupCommands = scales.filter((command) => command.group === group || command.group === '*');
+  return groupCommands
+    .map((command, index) => ({ command: command, index }))
+    .sort((a, b) => a.command.atMs - b.command.atMs || a.index - b.index)
+    .map(({ command }) => command);
 }
 
 /**

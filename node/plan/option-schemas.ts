@@ -13,13 +13,15 @@ export const durationSchema = z
   .transform((text) => parseDuration(text) as number)
   .meta({ description: 'A duration: 500ms, 2s, 1m30s.' });
 
-const BITS = { k: 1e3, m: 1e6, g: 1e9 } as const;
+const BITS_BY_PREFIX = { k: 1e3, m: 1e6, g: 1e9 } as const;
 
 /** '800kbit', '1.5 Mbit/s' -> bits per second. */
 export const bitrateSchema = z
   .string()
   .regex(/^\s*\d+(\.\d+)?\s*[kmg]bit(\/s)?\s*$/i, 'expected a rate such as 800kbit or 1.5Mbit')
-  .transform((text) => Number.parseFloat(text) * BITS[(/[kmg]/i.exec(text)?.[0] ?? 'k').toLowerCase() as keyof typeof BITS])
+  .transform(
+    (text) => Number.parseFloat(text) * BITS_BY_PREFIX[(/[kmg]/i.exec(text)?.[0] ?? 'k').toLowerCase() as keyof typeof BITS_BY_PREFIX],
+  )
   .refine((bps) => bps >= 1000, { message: 'at least 1kbit' })
   .meta({ description: 'Bits per second: 800kbit, 1.5Mbit.' });
 
@@ -84,17 +86,17 @@ const TAIL_FACTOR = 10;
 
 export const thinkSchema = z
   .union([durationSchema, distributions])
-  .transform((written): ThinkTime => {
-    if (typeof written === 'number') return { distribution: 'fixed', ms: written };
-    if ('uniform' in written) {
-      const [one, other] = written.uniform;
-      return { distribution: 'uniform', minMs: Math.min(one, other), maxMs: Math.max(one, other) };
+  .transform((input): ThinkTime => {
+    if (typeof input === 'number') return { distribution: 'fixed', ms: input };
+    if ('uniform' in input) {
+      const [first, second] = input.uniform;
+      return { distribution: 'uniform', minMs: Math.min(first, second), maxMs: Math.max(first, second) };
     }
-    if ('normal' in written) {
-      const { mean, deviation, max } = written.normal;
+    if ('normal' in input) {
+      const { mean, deviation, max } = input.normal;
       return { distribution: 'normal', meanMs: mean, deviationMs: deviation, maxMs: max ?? mean + TAIL_FACTOR * deviation };
     }
-    const { mean, max } = written.exponential;
+    const { mean, max } = input.exponential;
     return { distribution: 'exponential', meanMs: mean, minMs: 0, maxMs: max ?? mean * TAIL_FACTOR };
   })
   .meta({ description: 'A fixed duration, or {uniform: [1s, 3s]}, {normal: {mean, deviation}}, {exponential: {mean}}.' });
@@ -123,8 +125,8 @@ export const statusSchema = z
     z.int().min(100).max(599),
     z.string().regex(/^\s*([1-5]xx|[1-5]\d\d(\s*-\s*[1-5]\d\d)?)\s*$/i, 'expected a status such as 200, 2xx or 200-204'),
   ])
-  .transform((written): readonly [number, number] => {
-    const text = String(written).trim().toLowerCase();
+  .transform((input): readonly [number, number] => {
+    const text = String(input).trim().toLowerCase();
     if (text.endsWith('xx')) return [Number(text[0]) * 100, Number(text[0]) * 100 + 99];
     const [from, to] = text.split('-');
     return [Number(from), Number(to ?? from)];
@@ -133,7 +135,7 @@ export const statusSchema = z
 
 /** One status, or several as a list or a comma-separated string. */
 export const statusesSchema = z.union([
-  statusSchema.transform((one) => [one]),
+  statusSchema.transform((first) => [first]),
   z.array(statusSchema).min(1),
   z
     .string()

@@ -27,9 +27,12 @@ function hashedMeetings(meetings: ValidMeetings | null): object | null {
   return { count, provision: provision && hashedCall(provision), teardown: teardown && hashedCall(teardown) };
 }
 
-function hashedCall({ timeout: timeoutMs, rate: ratePerS, captures, save, ...others }: MeetingCall): object {
-  const saved = Object.entries(save ?? captures).map(([name, where]) => [name, typeof where === 'string' ? { json: where } : where]);
-  return { ...others, timeoutMs, ratePerS, save: Object.fromEntries(saved) };
+function hashedCall({ timeout: timeoutMs, rate: ratePerS, captures, save, ...rest }: MeetingCall): object {
+  const captureEntries = Object.entries(save ?? captures).map(([name, capture]) => [
+    name,
+    typeof capture === 'string' ? { json: capture } : capture,
+  ]);
+  return { ...rest, timeoutMs, ratePerS, save: Object.fromEntries(captureEntries) };
 }
 
 /** Phrases of fault descriptions, and how release 2615698b wrote them. The descriptions are part of that release's hash. */

@@ -16,13 +16,13 @@ export const SHARDS_MAX = 4096;
 const ENDPOINTS_PER_SHARD = 50;
 const MEETINGS_PER_SHARD = 25;
 /** A group is split into about this many shards before they reach the default size, so that a small run also uses all nodes. */
-const SPREAD = 12;
+const SMALL_GROUP_SHARDS = 12;
 /**
  * Minimum shard cost in a large group of very cheap endpoints. It keeps claims few and avoids inflating costs by
  * rounding up. A larger value would give a shard too many connections for a worker with 1,000 file descriptors.
  */
 const SHARD_MILLICORES_MIN = 2;
-const LARGE_GROUP = 20_000;
+const LARGE_GROUP_ENDPOINTS = 20_000;
 /** Half a core, so that every shard fits on a small machine. */
 const SHARD_MILLICORES_MAX = 500;
 
@@ -50,22 +50,22 @@ interface GroupSessions {
  */
 export function makePlan(scenario: ValidScenario, costs: Readonly<Record<string, number>> = {}): Plan {
   const groups = scenario.groups.map((group) => sessionsOf(scenario, group));
-  const [only] = groups;
-  const all = only !== undefined && groups.length === 1 ? only.sorted : sortedTimes(groups);
-  const durationMs = all.stops.at(-1) ?? 0;
+  const [firstGroup] = groups;
+  const allTimes = firstGroup !== undefined && groups.length === 1 ? firstGroup.sorted : sortedTimes(groups);
+  const durationMs = allTimes.stops.at(-1) ?? 0;
   const meetingCount = scenario.meetings?.provision == null ? 0 : scenario.meetings.count;
-  const sizes = shardCounts(scenario, meetingCount, groups, costs);
-  const shards = meetingShards(meetingCount, sizes.meetings, durationMs);
+  const shardCountsByKind = shardCounts(scenario, meetingCount, groups, costs);
+  const shards = meetingShards(meetingCount, shardCountsByKind.meetings, durationMs);
   groups.forEach((sessions, index) => {
-    shards.push(...stripesOf(sessions, sizes.groups[index]!, shards.length, meetingCount > 0, costs));
+    shards.push(...stripesOf(sessions, shardCountsByKind.groups[index]!, shards.length, meetingCount > 0, costs));
   });
   const content = {
     meetingCount,
-    endpointCount: all.starts.length,
-    activeMax: peakConcurrency(all),
+    endpointCount: allTimes.starts.length,
+    activeMax: peakConcurrency(allTimes),
     durationMs,
     gracefulStopMs: Math.max(scenario.gracefulStopMs, ...scenario.groups.map((group) => group.gracefulStopMs)),
-    restartRatePerS: Math.max(1, mostStartsPerSecond(all.starts)),
+    restartRatePerS: Math.max(1, peakStartsPerSecond(allTimes.starts)),
     shards,
   };
   return { hash: hashOfPlan(scenario, content), ...content };
@@ -187,24 +187,24 @@ function sortedTimes(parts: readonly { readonly starts: readonly number[]; reado
 
 /** Returns the peak number of concurrent sessions. A session that stops just as another starts does not overlap it. */
 function peakConcurrency({ starts, stops }: Times): number {
-  let most = 0;
+  let peak = 0;
   let stopped = 0;
   for (let started = 0; started < starts.length; started++) {
     while (stops[stopped]! <= starts[started]!) stopped += 1;
-    most = Math.max(most, started + 1 - stopped);
+    peak = Math.max(peak, started + 1 - stopped);
   }
-  return most;
+  return peak;
 }
 
 /** Returns the plan's steepest ramp, as the most starts within any one second. A step of 500 endpoints counts as 500 per second. */
-function mostStartsPerSecond(starts: Float64Array): number {
-  let most = 0;
+function peakStartsPerSecond(starts: Float64Array): number {
+  let peak = 0;
   let first = 0;
   for (let last = 0; last < starts.length; last++) {
     while (starts[last]! - starts[first]! >= 1000) first += 1;
-    most = Math.max(most, last + 1 - first);
+    peak = Math.max(peak, last + 1 - first);
   }
-  return most;
+  return peak;
 }
 
 /**
@@ -217,30 +217,37 @@ function shardCounts(
   groups: readonly GroupSessions[],
   costs: Readonly<Record<string, number>>,
 ): { meetings: number; groups: number[] } {
-  const meetingsEach = scenario.shardMeetings ?? Math.max(1, Math.min(MEETINGS_PER_SHARD, Math.ceil(meetingCount / SPREAD)));
-  const meetings = Math.ceil(meetingCount / meetingsEach);
-  const wanted = groups.map(({ group, activeMax }) => {
-    const size = scenario.shardEndpoints ?? sizeFor(activeMax, costEachOf(group, activeMax, costs));
+  const meetingsPerShard =
+    scenario.shardMeetings ?? Math.max(1, Math.min(MEETINGS_PER_SHARD, Math.ceil(meetingCount / SMALL_GROUP_SHARDS)));
+  const meetings = Math.ceil(meetingCount / meetingsPerShard);
+  const desiredCounts = groups.map(({ group, activeMax }) => {
+    const size = scenario.shardEndpoints ?? shardSizeFor(activeMax, endpointCostOf(group, activeMax, costs));
     return Math.max(1, Math.ceil(activeMax / size));
   });
-  const total = wanted.reduce((sum, count) => sum + count, meetings);
+  const total = desiredCounts.reduce((sum, count) => sum + count, meetings);
   const factor = Math.min(1, (SHARDS_MAX - groups.length - 1) / total);
   const scaleDown = (count: number): number => (count === 0 ? 0 : Math.max(1, Math.floor(count * factor)));
-  return { meetings: scaleDown(meetings), groups: wanted.map(scaleDown) };
+  return { meetings: scaleDown(meetings), groups: desiredCounts.map(scaleDown) };
 }
 
-function costEachOf({ type, costMillicores, connections }: ValidGroup, activeMax: number, costs: Readonly<Record<string, number>>): number {
-  return costs[type] ?? (activeMax < LARGE_GROUP ? costMillicores : (connections?.millicoresOfMany ?? costMillicores));
+function endpointCostOf(
+  { type, costMillicores, connections }: ValidGroup,
+  activeMax: number,
+  costs: Readonly<Record<string, number>>,
+): number {
+  return costs[type] ?? (activeMax < LARGE_GROUP_ENDPOINTS ? costMillicores : (connections?.millicoresOfMany ?? costMillicores));
 }
 
 /**
  * Returns the endpoints per shard: at most 50, and few enough that a small group still spreads and a shard of expensive
  * endpoints fits on any node.
  */
-function sizeFor(activeMax: number, costMillicores: number): number {
-  const affordable = Math.floor(SHARD_MILLICORES_MAX / Math.max(costMillicores, Number.MIN_VALUE));
-  const usual = Math.max(1, Math.min(ENDPOINTS_PER_SHARD, Math.ceil(activeMax / SPREAD), affordable));
-  return activeMax < LARGE_GROUP ? usual : Math.max(usual, Math.floor(SHARD_MILLICORES_MIN / Math.max(costMillicores, 1e-3)));
+function shardSizeFor(activeMax: number, costMillicores: number): number {
+  const sizeMaxByCost = Math.floor(SHARD_MILLICORES_MAX / Math.max(costMillicores, Number.MIN_VALUE));
+  const defaultSize = Math.max(1, Math.min(ENDPOINTS_PER_SHARD, Math.ceil(activeMax / SMALL_GROUP_SHARDS), sizeMaxByCost));
+  return activeMax < LARGE_GROUP_ENDPOINTS
+    ? defaultSize
+    : Math.max(defaultSize, Math.floor(SHARD_MILLICORES_MIN / Math.max(costMillicores, 1e-3)));
 }
 
 function meetingShards(meetingCount: number, shardCount: number, stopMs: number): Shard[] {
@@ -280,7 +287,7 @@ function stripesOf(
     bucket.starts.push(sessions.starts[at]!);
     bucket.stops.push(sessions.stops[at]!);
   });
-  const costEach = costEachOf(group, sessions.activeMax, costs);
+  const endpointCost = endpointCostOf(group, sessions.activeMax, costs);
   return buckets.map((bucket, stripe) => {
     const times = sortedTimes([bucket]);
     const activeMax = peakConcurrency(times);
@@ -295,7 +302,7 @@ function stripesOf(
       meetingCount: 0,
       count: times.starts.length,
       activeMax,
-      costMillicores: Math.max(1, Math.ceil(costEach * activeMax)),
+      costMillicores: Math.max(1, Math.ceil(endpointCost * activeMax)),
       startMs: times.starts[0] ?? 0,
       stopMs: times.stops.at(-1) ?? 0,
       needsMeetings: areMeetingsProvisioned && group.meetings !== null,

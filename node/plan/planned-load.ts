@@ -79,24 +79,24 @@ interface Timeline {
 
 /** Cache size per group. Operators issue only a few scale commands per run, and evicted timelines are recomputed on demand. */
 const TIMELINES_MAX = 16;
-const timelines = new WeakMap<ValidGroup, Map<string, Timeline>>();
+const timelineCache = new WeakMap<ValidGroup, Map<string, Timeline>>();
 
 function timelineOf(scenario: ValidScenario, group: ValidGroup, commands: readonly ScaleCommand[]): Timeline {
-  const known = timelines.get(group) ?? new Map<string, Timeline>();
-  timelines.set(group, known);
+  const cache = timelineCache.get(group) ?? new Map<string, Timeline>();
+  timelineCache.set(group, cache);
   const key = commands.map(({ factor, atMs }) => `${factor}@${atMs}`).join();
-  const found = known.get(key);
-  if (found !== undefined) return found;
+  const cached = cache.get(key);
+  if (cached !== undefined) return cached;
   const starts: number[] = [];
   const stops: number[] = [];
   forEachSession(scenario, group, commands, WHOLE_GROUP, (_slot, _session, startMs, stopMs) => {
     starts.push(startMs);
     stops.push(stopMs);
   });
-  const made = { starts: Float64Array.from(starts).sort(), stops: Float64Array.from(stops).sort() };
-  if (known.size >= TIMELINES_MAX) known.delete(known.keys().next().value!);
-  known.set(key, made);
-  return made;
+  const timeline = { starts: Float64Array.from(starts).sort(), stops: Float64Array.from(stops).sort() };
+  if (cache.size >= TIMELINES_MAX) cache.delete(cache.keys().next().value!);
+  cache.set(key, timeline);
+  return timeline;
 }
 
 /** Returns how many of the sorted times are at or before `atMs`. */

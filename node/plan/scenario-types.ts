@@ -6,7 +6,7 @@
 import type { Problem } from '../base/errors.ts';
 import type { Threshold } from '../stats/threshold-syntax.ts';
 import type { FaultSchedule } from './fault-types.ts';
-import type { CallOptions, LinkOptions } from './http-call-schema.ts';
+import type { HttpCallOptions, LinkOptions } from './http-call-schema.ts';
 import type { ImpairmentMixPart } from './impairment.ts';
 import type { DurationDistribution } from './option-schemas.ts';
 import type { NodeLossPolicy } from './plan-types.ts';
@@ -93,9 +93,9 @@ export interface ValidGroup {
 }
 
 /** One call to the provisioning API. Strings are templates over meeting.index, vars, targets and, for teardown, the captured meeting.x. */
-export type MeetingCall = CallOptions &
+export type MeetingCall = HttpCallOptions &
   LinkOptions &
-  Required<Pick<CallOptions, 'method' | 'timeout' | 'expect'>> & {
+  Required<Pick<HttpCallOptions, 'method' | 'timeout' | 'expect'>> & {
     /** Calls per second that one worker makes. */
     readonly rate: number;
   };

@@ -32,29 +32,29 @@ export function shardForNodes<T extends Planned>(planned: T, nodes: number): T {
   const shardings = groupShardings(planned, nodes * SHARDS_PER_NODE);
   // When SHARDS_MAX is too small for all groups, each pool first gets a shard for every node, because any pool may hold
   // nearly all nodes. The remainder goes to the groups with the most expensive shards.
-  const byNeed = (a: GroupSharding, b: GroupSharding): number =>
+  const byPriority = (a: GroupSharding, b: GroupSharding): number =>
     Math.min(a.pool.shards, nodes) - Math.min(b.pool.shards, nodes) || b.millicores / b.stripes - a.millicores / a.stripes;
   for (let total = plan.shards.length; total < SHARDS_MAX; total++) {
-    const open = shardings.filter(({ stripes, stripesMax }) => stripes < stripesMax);
-    if (open.length === 0) break;
-    const neediest = open.reduce((best, sharding) => (byNeed(sharding, best) < 0 ? sharding : best));
-    neediest.stripes += 1;
-    neediest.pool.shards += 1;
+    const splittable = shardings.filter(({ stripes, stripesMax }) => stripes < stripesMax);
+    if (splittable.length === 0) break;
+    const next = splittable.reduce((best, sharding) => (byPriority(sharding, best) < 0 ? sharding : best));
+    next.stripes += 1;
+    next.pool.shards += 1;
   }
   const counts = shardings.map(({ stripes }) => stripes);
   return { ...planned, plan: withStripes(scenario, plan, counts) };
 }
 
-function groupShardings({ scenario, plan }: Planned, stripesWanted: number): GroupSharding[] {
-  const shardsOf = Map.groupBy(plan.shards, ({ groupIndex }) => groupIndex);
+function groupShardings({ scenario, plan }: Planned, desiredStripes: number): GroupSharding[] {
+  const shardsByGroup = Map.groupBy(plan.shards, ({ groupIndex }) => groupIndex);
   const pools = new Map<string, GroupSharding['pool']>();
   return scenario.groups.map((group) => {
-    const shards = shardsOf.get(group.index) ?? [];
+    const shards = shardsByGroup.get(group.index) ?? [];
     const key = canonicalJson(group.constraints);
     const pool = pools.get(key) ?? { shards: 0 };
     pools.set(key, pool);
     pool.shards += shards.length;
-    const stripesMax = shards.length >= stripesWanted ? shards.length : Math.min(stripesWanted, activeMaxOf(scenario, group));
+    const stripesMax = shards.length >= desiredStripes ? shards.length : Math.min(desiredStripes, activeMaxOf(scenario, group));
     return { stripes: shards.length, stripesMax, millicores: shards.reduce((sum, shard) => sum + shard.costMillicores, 0), pool };
   });
 }

@@ -31,17 +31,17 @@ export function malformedReference(text: string): string | null {
  * expanded as a template. `escapeAt` encodes values for their position.
  */
 export function substituteKnown(text: string, known: ReadonlyMap<string, Scalar>, escapeAt?: TemplateEscape): Scalar {
-  const whole = SOLE_REFERENCE.exec(text);
-  const only = whole === null ? undefined : known.get(whole[1]!);
-  if (only !== undefined && typeof only !== 'string') return only;
+  const soleMatch = SOLE_REFERENCE.exec(text);
+  const soleValue = soleMatch === null ? undefined : known.get(soleMatch[1]!);
+  if (soleValue !== undefined && typeof soleValue !== 'string') return soleValue;
   return text.replace(REFERENCE, (reference, _literal, name: string | undefined, filter: string | undefined, at: number) => {
     const found = name === undefined ? undefined : known.get(name);
     if (found === undefined) return reference;
     const value = filter === undefined ? String(found) : (filters[filter]?.(String(found)) ?? '');
     const escaped = escapeAt?.(text.slice(0, at), filter)?.(value) ?? value;
     // Avoid a double slash when joining `http://host/` and `/users`.
-    const isDoubled = name?.startsWith('targets.') && escaped.endsWith('/') && text[at + reference.length] === '/';
-    return (isDoubled ? escaped.slice(0, -1) : escaped).replaceAll('${', () => '$${');
+    const hasDoubleSlash = name?.startsWith('targets.') && escaped.endsWith('/') && text[at + reference.length] === '/';
+    return (hasDoubleSlash ? escaped.slice(0, -1) : escaped).replaceAll('${', () => '$${');
   });
 }
 
@@ -49,9 +49,9 @@ export function substituteKnown(text: string, known: ReadonlyMap<string, Scalar>
 export function nameHint(name: string, known: readonly string[]): string {
   if (name.startsWith('env.') || name === 'env')
     return 'the environment is not available to scenarios: declare a variable and pass it with -e NAME=VALUE';
-  const ending = known.find((candidate) => candidate.endsWith(`.${name}`));
-  const near = ending ?? nearest(name, known);
-  if (near !== null && near !== undefined) return `did you mean \${${near}}?`;
+  const suffixMatch = known.find((candidate) => candidate.endsWith(`.${name}`));
+  const closest = suffixMatch ?? nearest(name, known);
+  if (closest !== null && closest !== undefined) return `did you mean \${${closest}}?`;
   const shown = known.slice(0, 16).map((candidate) => `\${${candidate}}`);
   return shown.length === 0
     ? 'no references are available here'

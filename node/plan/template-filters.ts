@@ -6,16 +6,16 @@ export const filters: Readonly<Record<string, Filter>> = {
   url: (value) => encodeURIComponent(value.toWellFormed()),
   base64: (value) => Buffer.from(value, 'utf8').toString('base64'),
   /** Decodes the HTML entities in an attribute or text, as a browser does. */
-  html: (value) => value.replace(ENTITY, characterOf),
+  html: (value) => value.replace(ENTITY, decodeEntity),
   /** Formats the value as JSON: valid JSON such as a number stays as it is, and other text is quoted. */
   json: (value) => (isJson(value) ? value : JSON.stringify(value)),
 };
 
 const ENTITY = /&(?:#(\d{1,7})|#x([\da-f]{1,6})|(amp|lt|gt|quot|apos|nbsp));/gi;
-const NAMED: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'", nbsp: '\u00a0' };
+const NAMED_ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'", nbsp: '\u00a0' };
 
-function characterOf(entity: string, decimal?: string, hex?: string, name?: string): string {
-  if (name !== undefined) return NAMED[name.toLowerCase()] ?? entity;
+function decodeEntity(entity: string, decimal?: string, hex?: string, name?: string): string {
+  if (name !== undefined) return NAMED_ENTITIES[name.toLowerCase()] ?? entity;
   const code = decimal === undefined ? Number.parseInt(hex ?? '', 16) : Number(decimal);
   return code > 0 && code <= 0x10ffff ? String.fromCodePoint(code) : entity;
 }

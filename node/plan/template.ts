@@ -3,7 +3,7 @@
 // An unknown name makes rendering return undefined, which the caller counts, because a request to /meetings//join would
 // measure the wrong thing. `$${` produces a literal `${`, and `${name | url}` URL-encodes the value.
 
-import { EXACT } from '../base/exact-number.ts';
+import { EXACT_NUMBER_PREFIX } from '../base/exact-number.ts';
 import { type Filter, filters } from './template-filters.ts';
 
 export type TemplateValues = Readonly<Record<string, string>>;
@@ -45,7 +45,7 @@ interface Parts {
 function split(source: string, escapeAt: TemplateEscape | undefined): Parts {
   const literals: string[] = [];
   const names: string[] = [];
-  const used: (Filter | undefined)[] = [];
+  const nameFilters: (Filter | undefined)[] = [];
   let literal = '';
   let from = 0;
   for (const match of source.matchAll(REFERENCE)) {
@@ -55,19 +55,23 @@ function split(source: string, escapeAt: TemplateEscape | undefined): Parts {
       literal += match[1];
       continue;
     }
-    const own = match[3] === undefined ? undefined : filters[match[3]];
-    const escaped = escapeAt?.(source.slice(0, match.index), match[3]);
-    used.push(own === undefined || escaped === undefined ? (own ?? escaped) : (value) => escaped(own(value)));
+    const explicitFilter = match[3] === undefined ? undefined : filters[match[3]];
+    const positionalEscape = escapeAt?.(source.slice(0, match.index), match[3]);
+    nameFilters.push(
+      explicitFilter === undefined || positionalEscape === undefined
+        ? (explicitFilter ?? positionalEscape)
+        : (value) => positionalEscape(explicitFilter(value)),
+    );
     literals.push(literal);
     names.push(match[2] as string);
     literal = '';
   }
   literals.push(literal + source.slice(from));
-  return { literals, names, filters: used };
+  return { literals, names, filters: nameFilters };
 }
 
 export function compileTemplate(source: string, escapeAt?: TemplateEscape): Template {
-  const { literals, names, filters: used } = split(source, escapeAt);
+  const { literals, names, filters: nameFilters } = split(source, escapeAt);
   const first = literals[0] as string;
   if (names.length === 0) return { source, names, constant: first, render: () => first };
   const render = (values: TemplateValues, local?: TemplateValues): string | undefined => {
@@ -76,7 +80,7 @@ export function compileTemplate(source: string, escapeAt?: TemplateEscape): Temp
       const name = names[index] as string;
       const value = local?.[name] ?? values[name];
       if (value === undefined) return undefined;
-      const filter = used[index];
+      const filter = nameFilters[index];
       text += (filter === undefined ? value : filter(value)) + (literals[index + 1] as string);
     }
     return text;
@@ -105,7 +109,7 @@ export function missingNames(template: Pick<Template, 'names'>, values: Template
   return template.names.filter((name) => values[name] === undefined && local[name] === undefined);
 }
 
-const EXACT_NUMBER = new RegExp(`"${EXACT}(-?)\\+?0*(\\d+)"`, 'g');
+const EXACT_NUMBER = new RegExp(`"${EXACT_NUMBER_PREFIX}(-?)\\+?0*(\\d+)"`, 'g');
 
 /**
  * Compiles a JSON value whose strings are templates, with substituted values JSON-escaped and `before` as a prefix. A

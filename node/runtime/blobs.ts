@@ -9,7 +9,7 @@ import { closeSync, existsSync, mkdirSync, openSync, readSync, renameSync, rmSyn
 import { join } from 'node:path';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
 import type { NodeId } from '../core/messages.ts';
-import { BUNDLE_BYTES_MAX, hashOf, readBytes } from './bundle.ts';
+import { BUNDLE_BYTES_MAX, readBytes, sha256Hex } from './bundle.ts';
 
 export interface BlobStore {
   /** Stores the bytes and returns their hash. */
@@ -67,7 +67,7 @@ export function createBlobStore(folder: string, requestBlob: BlobRequest, nowMs:
   mkdirSync(folder, { recursive: true, mode: 0o700 });
 
   const put = (bytes: Uint8Array): string => {
-    const hash = hashOf(bytes);
+    const hash = sha256Hex(bytes);
     const path = join(folder, hash);
     if (!existsSync(path)) {
       writeFileSync(`${path}.part`, bytes, { mode: 0o600 });
@@ -81,7 +81,7 @@ export function createBlobStore(folder: string, requestBlob: BlobRequest, nowMs:
     if (!HASH_PATTERN.test(hash) || !existsSync(path)) return undefined;
     const bytes = readBytes(path);
     // A file that was truncated by a full disk must not be served or run.
-    return hashOf(bytes) === hash ? bytes : undefined;
+    return sha256Hex(bytes) === hash ? bytes : undefined;
   };
 
   const sendRequest = (peer: NodeId, text: string): Promise<Result<Uint8Array>> => requestBlob(peer, new TextEncoder().encode(text));
@@ -89,8 +89,8 @@ export function createBlobStore(folder: string, requestBlob: BlobRequest, nowMs:
   /** Returns null once the blob is stored, otherwise the problems. */
   const fetchFrom = async (peer: NodeId, hash: string): Promise<readonly Problem[] | null> => {
     const path = join(folder, hash);
-    const part = `${path}.part`;
-    const file = openSync(part, 'w', 0o600);
+    const partPath = `${path}.part`;
+    const file = openSync(partPath, 'w', 0o600);
     const digest = createHash('sha256');
     try {
       for (let size = 0; size <= BUNDLE_BYTES_MAX * 2; ) {
@@ -104,11 +104,11 @@ export function createBlobStore(folder: string, requestBlob: BlobRequest, nowMs:
       }
       if (digest.digest('hex') !== hash)
         return [{ code: 'QUILT_BLOB_MISMATCH', message: `the data from ${peer} does not match the hash ${hash}` }];
-      renameSync(part, path);
+      renameSync(partPath, path);
       return null;
     } finally {
       closeSync(file);
-      rmSync(part, { force: true });
+      rmSync(partPath, { force: true });
     }
   };
 

@@ -29,13 +29,14 @@ export interface BundleFile {
 export const BUNDLE_BYTES_MAX = 48 * 1024 * 1024;
 export const BUNDLE_FILES_MAX = 1_000;
 
-export const hashOf = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
+export const sha256Hex = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
 
 /** Returns the normalized relative path with forward slashes, or undefined if it escapes the folder. */
-function insidePath(path: string): string | undefined {
-  const normal = normalize(path).split(sep).join('/');
-  if (normal === '' || normal === '.' || isAbsolute(normal) || normal === '..' || normal.startsWith('../')) return undefined;
-  return normal;
+function normalizeRelativePath(path: string): string | undefined {
+  const normalized = normalize(path).split(sep).join('/');
+  if (normalized === '' || normalized === '.' || isAbsolute(normalized) || normalized === '..' || normalized.startsWith('../'))
+    return undefined;
+  return normalized;
 }
 
 /** The inputs of packBundle. */
@@ -56,21 +57,21 @@ export function packBundle({ scenarioPath, scenarioText, variables, tags, paths,
   const files = new Map<string, BundleFile>();
   let sizeBytes = Buffer.byteLength(scenarioText);
   for (const path of paths) {
-    const inside = insidePath(path);
-    if (inside === undefined) {
+    const relativePath = normalizeRelativePath(path);
+    if (relativePath === undefined) {
       const hint = 'Files are sent to the other nodes with the scenario: put the file next to the scenario or in a subfolder.';
       problems.push({ code: 'QUILT_BUNDLE_OUTSIDE', message: `${path} is outside the scenario's folder`, hint, file: scenarioPath });
       continue;
     }
-    if (extras.some((name) => inside.startsWith(`extras/${name}/`))) continue;
+    if (extras.some((name) => relativePath.startsWith(`extras/${name}/`))) continue;
     try {
-      const state = statSync(join(folder, inside));
-      sizeBytes += state.size;
+      const stats = statSync(join(folder, relativePath));
+      sizeBytes += stats.size;
       if (sizeBytes > BUNDLE_BYTES_MAX || files.size >= BUNDLE_FILES_MAX) break;
-      files.set(inside, {
-        path: inside,
-        bytes: readBytes(join(folder, inside)),
-        executable: (state.mode & 0o100) !== 0,
+      files.set(relativePath, {
+        path: relativePath,
+        bytes: readBytes(join(folder, relativePath)),
+        executable: (stats.mode & 0o100) !== 0,
       });
     } catch (error) {
       problems.push({ code: 'QUILT_BUNDLE_FILE', message: `cannot read ${path}: ${(error as Error).message}`, file: scenarioPath });
@@ -105,27 +106,27 @@ class ZeroCopyBytes extends Uint8Array<ArrayBuffer> {
 
 export const encodeBundle = (bundle: Bundle): Uint8Array => encode(bundle);
 
-const isTexts = (value: unknown): value is Record<string, string> =>
+const isStringRecord = (value: unknown): value is Record<string, string> =>
   typeof value === 'object' && value !== null && Object.values(value).every((each) => typeof each === 'string');
 
 /** Decodes and validates a bundle. The caller has verified its hash, so any invalid content comes from the signer of the manifest. */
 export function decodeBundle(bytes: Uint8Array): Result<Bundle> {
-  const refused = (why: string) => fail({ code: 'QUILT_BUNDLE_BAD', message: `the scenario bundle is not usable: ${why}` });
+  const invalid = (reason: string) => fail({ code: 'QUILT_BUNDLE_BAD', message: `the scenario bundle is not usable: ${reason}` });
   let value: Partial<Bundle>;
   try {
     value = decode(new ZeroCopyBytes(bytes.buffer as ArrayBuffer, bytes.byteOffset, bytes.byteLength)) as Partial<Bundle>;
   } catch (error) {
-    return refused((error as Error).message);
+    return invalid((error as Error).message);
   }
   const { scenarioFile, scenarioText, variables, tags, files } = value ?? {};
-  if (typeof scenarioFile !== 'string' || basename(scenarioFile) !== scenarioFile || insidePath(scenarioFile) === undefined) {
-    return refused('its scenario file name is invalid');
+  if (typeof scenarioFile !== 'string' || basename(scenarioFile) !== scenarioFile || normalizeRelativePath(scenarioFile) === undefined) {
+    return invalid('its scenario file name is invalid');
   }
-  if (typeof scenarioText !== 'string' || !Array.isArray(files)) return refused('a required field is missing');
-  if (!isTexts(variables) || !isTexts(tags)) return refused('a variable or tag is not a string');
+  if (typeof scenarioText !== 'string' || !Array.isArray(files)) return invalid('a required field is missing');
+  if (!isStringRecord(variables) || !isStringRecord(tags)) return invalid('a variable or tag is not a string');
   for (const file of files) {
-    if (typeof file?.path !== 'string' || insidePath(file.path) !== file.path || !(file.bytes instanceof Uint8Array)) {
-      return refused('one of its files has an invalid path or content');
+    if (typeof file?.path !== 'string' || normalizeRelativePath(file.path) !== file.path || !(file.bytes instanceof Uint8Array)) {
+      return invalid('one of its files has an invalid path or content');
     }
   }
   return ok({ scenarioFile, scenarioText, variables, tags, files });
@@ -135,14 +136,14 @@ export function decodeBundle(bytes: Uint8Array): Result<Bundle> {
 export function unpackBundle(bundle: Bundle, hash: string, parentFolder: string): string {
   const folder = join(parentFolder, hash.slice(0, 16));
   if (existsSync(folder)) return folder;
-  const draft = `${folder}.${process.pid}.part`;
-  rmSync(draft, { recursive: true, force: true });
-  mkdirSync(draft, { recursive: true, mode: 0o700 });
-  writeFileSync(join(draft, bundle.scenarioFile), bundle.scenarioText);
+  const tempFolder = `${folder}.${process.pid}.part`;
+  rmSync(tempFolder, { recursive: true, force: true });
+  mkdirSync(tempFolder, { recursive: true, mode: 0o700 });
+  writeFileSync(join(tempFolder, bundle.scenarioFile), bundle.scenarioText);
   for (const file of bundle.files) {
-    mkdirSync(dirname(join(draft, file.path)), { recursive: true });
-    writeFileSync(join(draft, file.path), file.bytes, { mode: file.executable ? 0o700 : 0o600 });
+    mkdirSync(dirname(join(tempFolder, file.path)), { recursive: true });
+    writeFileSync(join(tempFolder, file.path), file.bytes, { mode: file.executable ? 0o700 : 0o600 });
   }
-  renameSync(draft, folder);
+  renameSync(tempFolder, folder);
   return folder;
 }

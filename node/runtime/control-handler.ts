@@ -73,7 +73,7 @@ export interface StatusView {
 }
 
 /** The response to a `log` request. */
-export interface LogTail {
+export interface NodeLogTail {
   readonly node: NodeId;
   /** One JSON object per line, with time, level and msg. Any of them may contain untrusted text. */
   readonly lines: readonly string[];
@@ -92,7 +92,7 @@ export interface StatusInit {
 }
 
 /** Number of most recent notes in a status. The `timeline` response has all retained notes. */
-const NOTES_SHOWN = 50;
+const STATUS_NOTES_MAX = 50;
 
 /** Adds a warning if there is no coordinator. The node then shows its last known metrics, although the load may have stopped. */
 export function withSilenceWarning(board: DashboardView, silentMs: number): DashboardView {
@@ -101,10 +101,10 @@ export function withSilenceWarning(board: DashboardView, silentMs: number): Dash
   return { ...board, troubles: [{ level: 'error', text }, ...board.troubles] };
 }
 
-export function statusOf({ swarmId, state, nowMs, board, live, notes, workerPids, counters, waitingFor }: StatusInit): StatusView {
+export function buildNodeStatus({ swarmId, state, nowMs, board, live, notes, workerPids, counters, waitingFor }: StatusInit): StatusView {
   const { chain, coordinator, assignment } = state;
   const swarmMs = nowMs + state.clock.offsetMs;
-  const plays = injectionsOf(state);
+  const injections = injectionsOf(state);
   const silentMs = coordinatorSilentMs(state, nowMs);
   return {
     statusVersion: 1,
@@ -139,8 +139,8 @@ export function statusOf({ swarmId, state, nowMs, board, live, notes, workerPids
     latencyByPlace: live.latencyByPlace,
     shardMap: shardMapOf(state, nowMs),
     scales: operatorCommandsOf(state, chain.manifest?.runId ?? '').scales,
-    ...(plays.length === 0 ? {} : { plays }),
-    notes: notes.slice(-NOTES_SHOWN),
+    ...(injections.length === 0 ? {} : { plays: injections }),
+    notes: notes.slice(-STATUS_NOTES_MAX),
     workerPids,
     counters,
     waitingFor,
@@ -183,24 +183,24 @@ export interface ControlContext {
 const errorResponse = (code: string, message: string): ControlResponse => ({ ok: false, code, message });
 
 /** Returns the coordinator's response, or the local one if the coordinator is unreachable. */
-async function fromCoordinator(
+async function forwardToCoordinator(
   request: ControlRequest,
   context: ControlContext,
-  own: () => ControlResponse | Promise<ControlResponse>,
+  respondLocally: () => ControlResponse | Promise<ControlResponse>,
 ): Promise<ControlResponse> {
   const coordinator = context.coordinator();
   // `direct` prevents a forwarding loop between two nodes that disagree on the coordinator.
-  if (coordinator === null || coordinator === context.self || request.direct === true) return own();
+  if (coordinator === null || coordinator === context.self || request.direct === true) return respondLocally();
   const response = await context.forward(coordinator, { ...request, direct: true });
-  if (!response.ok) return own();
+  if (!response.ok) return respondLocally();
   return JSON.parse(new TextDecoder().decode(response.value)) as ControlResponse;
 }
 
 /** Fetches a node's log directly, or through the coordinator if the node is unreachable from here. */
-async function logOf(request: ControlRequest, context: ControlContext): Promise<ControlResponse> {
+async function fetchLog(request: ControlRequest, context: ControlContext): Promise<ControlResponse> {
   const { self, forward, coordinator } = context;
   const node = request.node ?? self;
-  if (node === self) return { ok: true, value: { node, lines: context.log() } satisfies LogTail };
+  if (node === self) return { ok: true, value: { node, lines: context.log() } satisfies NodeLogTail };
   const routes = request.direct === true ? [node] : [node, coordinator() ?? node];
   for (const peer of new Set(routes)) {
     const response = await forward(peer, { ...request, direct: true });
@@ -225,22 +225,22 @@ function submitCommand(text: string | undefined, context: ControlContext): Contr
 export async function handleControlRequest(request: ControlRequest, context: ControlContext): Promise<ControlResponse> {
   switch (request.ask) {
     case 'status':
-      return fromCoordinator(request, context, async () => {
+      return forwardToCoordinator(request, context, async () => {
         await context.statistics.refreshViews();
         return { ok: true, value: context.status() };
       });
     case 'report':
-      return fromCoordinator(request, context, () => {
+      return forwardToCoordinator(request, context, () => {
         const report = context.statistics.report();
         return report === null ? errorResponse('QUILT_NO_REPORT', 'there is no report yet') : { ok: true, value: report };
       });
     case 'timeline':
-      return fromCoordinator(request, context, async () => {
+      return forwardToCoordinator(request, context, async () => {
         const timeline = await context.statistics.timeline(request.fromMs);
         return timeline === null ? errorResponse('QUILT_NO_TIMELINE', 'nothing has been measured yet') : { ok: true, value: timeline };
       });
     case 'log':
-      return logOf(request, context);
+      return fetchLog(request, context);
     case 'order':
       return submitCommand(request.order, context);
   }

@@ -90,8 +90,8 @@ export async function serveControl(path: string, handle: ControlHandler): Promis
     socket.setTimeout(RESPONSE_MS_MAX, () => socket.destroy());
     readLine(socket, (line) => {
       const request = parseControlRequest(line);
-      const responding = request === undefined ? Promise.resolve(badRequest) : handle(request);
-      responding
+      const pendingResponse = request === undefined ? Promise.resolve(badRequest) : handle(request);
+      pendingResponse
         .catch((error): ControlResponse => ({ ok: false, code: 'QUILT_CONTROL_FAILED', message: (error as Error).message }))
         .then((response) => socket.end(`${JSON.stringify(response)}\n`));
     });
@@ -116,12 +116,12 @@ export async function serveControl(path: string, handle: ControlHandler): Promis
 export function sendControlRequest(path: string, request: ControlRequest): Promise<Result<ControlResponse>> {
   return new Promise((settle) => {
     const socket = createConnection(path);
-    const failUnreachable = (why: string): void => {
+    const failUnreachable = (reason: string): void => {
       socket.destroy();
       settle(
         fail({
           code: 'QUILT_NODE_AWAY',
-          message: `no node responds at ${path}: ${why}`,
+          message: `no node responds at ${path}: ${reason}`,
           hint: 'Check that the run is still in progress, and see its log.',
         }),
       );

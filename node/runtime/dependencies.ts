@@ -16,11 +16,11 @@ export interface RuntimeClock {
   readonly turn: () => Promise<void>;
 }
 
-export type LogFields = Readonly<Record<string, unknown>>;
+export type RuntimeLogFields = Readonly<Record<string, unknown>>;
 export interface RuntimeLog {
-  readonly info: (fields: LogFields, message: string) => void;
-  readonly warn: (fields: LogFields, message: string) => void;
-  readonly error: (fields: LogFields, message: string) => void;
+  readonly info: (fields: RuntimeLogFields, message: string) => void;
+  readonly warn: (fields: RuntimeLogFields, message: string) => void;
+  readonly error: (fields: RuntimeLogFields, message: string) => void;
   /** Ensures that everything logged so far is in the file. */
   readonly flush: () => void;
   /** Returns the most recent lines, oldest first. */
@@ -30,7 +30,7 @@ export interface RuntimeLog {
 export type MeshTopic = 'entries' | 'heartbeats';
 export type MeshProtocol = 'control' | 'blob';
 
-export interface MeshHandlers {
+export interface RuntimeMeshHandlers {
   gossip(from: NodeId, topic: MeshTopic, bytes: Uint8Array): void;
   /** Returns false when the sender's queue is full. */
   message(from: NodeId, bytes: Uint8Array): unknown;

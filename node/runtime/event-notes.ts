@@ -12,13 +12,13 @@ export interface EventNote extends Note {
   readonly number: number;
 }
 
-const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
+const formatSeconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 
 /** There is one election span at a time, which the next coordinator ends regardless of which one fell silent. */
-const election = (is: SpanMark['is'], agoMs = 0): SpanMark[] => [{ kind: 'election', key: 'coordinator', is, agoMs }];
+const electionSpans = (is: SpanMark['is'], agoMs = 0): SpanMark[] => [{ kind: 'election', key: 'coordinator', is, agoMs }];
 
 /** A loss lasts from the node's last contact until others claim its shards or, if it had none, until it was declared down. */
-const lossOf = ({ node, silentMs, shards }: Extract<NodeReportEvent, { event: 'down' }>): SpanMark[] => [
+const lossSpans = ({ node, silentMs, shards }: Extract<NodeReportEvent, { event: 'down' }>): SpanMark[] => [
   { kind: 'loss', key: node, is: shards === 0 ? 'whole' : 'begin', agoMs: silentMs },
 ];
 
@@ -32,7 +32,7 @@ function scaledNote({ group, factor, fromMs, agoMs }: Extract<NodeReportEvent, {
   };
 }
 
-function movedNote(report: Extract<NodeReportEvent, { event: 'moved' | 'moved-more' }>, name: (node: NodeId) => string): Note {
+function movedNote(report: Extract<NodeReportEvent, { event: 'moved' | 'moved-more' }>, nameOf: (node: NodeId) => string): Note {
   const key = String(report.handover);
   const shards = plural(report.shards, 'shard');
   if (report.event === 'moved-more') {
@@ -40,85 +40,95 @@ function movedNote(report: Extract<NodeReportEvent, { event: 'moved' | 'moved-mo
     return { kind: 'move', level: 'info', text, spans: [{ kind: 'move', key, is: 'goes-on' }] };
   }
   const spans: SpanMark[] = [{ kind: 'move', key, is: report.isFirst ? 'begin' : 'goes-on' }];
-  return { kind: 'move', level: 'info', text: `${shards} moved from ${name(report.from)} to ${name(report.to)}`, spans };
+  return { kind: 'move', level: 'info', text: `${shards} moved from ${nameOf(report.from)} to ${nameOf(report.to)}`, spans };
 }
 
 /** Omits the duration, which differs slightly between nodes and is shown as the length of the span. */
-function takenOverNote(report: Extract<NodeReportEvent, { event: 'taken-over' }>, name: (node: NodeId) => string): Note {
+function takenOverNote(report: Extract<NodeReportEvent, { event: 'taken-over' }>, nameOf: (node: NodeId) => string): Note {
   const { handover, shards, lost } = report;
   const spans: SpanMark[] = [
     { kind: 'move', key: String(handover), is: 'end' },
     ...lost.map((node): SpanMark => ({ kind: 'loss', key: node, is: 'end' })),
   ];
-  const whose = lost.length === 0 ? '' : ` of ${lost.map(name).join(', ')}`;
-  return { kind: 'move', level: 'info', text: `${plural(shards, 'shard')}${whose} ${shards === 1 ? 'is' : 'are'} taken over`, spans };
+  const ownersSuffix = lost.length === 0 ? '' : ` of ${lost.map(nameOf).join(', ')}`;
+  return {
+    kind: 'move',
+    level: 'info',
+    text: `${plural(shards, 'shard')}${ownersSuffix} ${shards === 1 ? 'is' : 'are'} taken over`,
+    spans,
+  };
 }
 
 /** Converts a report event of the core to a line of the event list. */
-export function noteOf(report: NodeReportEvent, name: (node: NodeId) => string, self: NodeId): Note {
+export function noteOf(report: NodeReportEvent, nameOf: (node: NodeId) => string, self: NodeId): Note {
   switch (report.event) {
     case 'became-coordinator':
       return {
         kind: 'election',
         level: 'info',
-        text: `${name(self)} became coordinator in term ${report.term}`,
-        spans: election('goes-on'),
+        text: `${nameOf(self)} became coordinator in term ${report.term}`,
+        spans: electionSpans('goes-on'),
       };
     case 'lost-coordination': {
-      const text = `${name(self)} is no longer coordinator of term ${report.term}: ${report.reason}`;
-      return { kind: 'election', level: 'warning', text, spans: election('goes-on') };
+      const text = `${nameOf(self)} is no longer coordinator of term ${report.term}: ${report.reason}`;
+      return { kind: 'election', level: 'warning', text, spans: electionSpans('goes-on') };
     }
     case 'coordinator':
       return {
         kind: 'election',
         level: 'info',
-        text: `${name(report.node)} is coordinator (term ${report.term})`,
-        spans: election('end'),
+        text: `${nameOf(report.node)} is coordinator (term ${report.term})`,
+        spans: electionSpans('end'),
       };
     case 'coordinator-silent': {
-      const text = `the coordinator ${name(report.node)} has been silent for ${seconds(report.silentMs)}`;
-      return { kind: 'election', level: 'warning', text, spans: election('goes-on', report.silentMs) };
+      const text = `the coordinator ${nameOf(report.node)} has been silent for ${formatSeconds(report.silentMs)}`;
+      return { kind: 'election', level: 'warning', text, spans: electionSpans('goes-on', report.silentMs) };
     }
     case 'coordinator-heard':
-      return { kind: 'election', level: 'info', text: `the coordinator ${name(report.node)} is reachable again`, spans: election('end') };
+      return {
+        kind: 'election',
+        level: 'info',
+        text: `the coordinator ${nameOf(report.node)} is reachable again`,
+        spans: electionSpans('end'),
+      };
     case 'committee':
-      return { kind: 'election', level: 'info', text: `the voters are ${report.voters.map(name).join(', ')}` };
+      return { kind: 'election', level: 'info', text: `the voters are ${report.voters.map(nameOf).join(', ')}` };
     case 'joined':
-      return { kind: 'join', level: 'info', text: `${name(report.node)} joined` };
+      return { kind: 'join', level: 'info', text: `${nameOf(report.node)} joined` };
     case 'down':
       return {
         kind: 'loss',
         level: 'warning',
-        text: `${name(report.node)} is lost: silent for ${seconds(report.silentMs)}`,
-        spans: lossOf(report),
+        text: `${nameOf(report.node)} is lost: silent for ${formatSeconds(report.silentMs)}`,
+        spans: lossSpans(report),
       };
     case 'back':
       return {
         kind: 'loss',
         level: 'info',
-        text: `${name(report.node)} rejoined`,
+        text: `${nameOf(report.node)} rejoined`,
         spans: [{ kind: 'loss', key: report.node, is: 'end' }],
       };
     case 'left': {
-      const text = `${name(report.node)} is leaving and releases ${plural(report.claims, 'shard')}: ${report.reason}`;
+      const text = `${nameOf(report.node)} is leaving and releases ${plural(report.claims, 'shard')}: ${report.reason}`;
       return { kind: 'leave', level: 'warning', text };
     }
     case 'moved':
     case 'moved-more':
-      return movedNote(report, name);
+      return movedNote(report, nameOf);
     case 'taken-over':
-      return takenOverNote(report, name);
+      return takenOverNote(report, nameOf);
     case 'phase': {
-      const why = report.message === '' ? (report.reason ?? '') : report.message;
-      return { kind: 'phase', level: 'info', text: `${report.phase}${why === '' ? '' : `: ${why}`}` };
+      const detail = report.message === '' ? (report.reason ?? '') : report.message;
+      return { kind: 'phase', level: 'info', text: `${report.phase}${detail === '' ? '' : `: ${detail}`}` };
     }
     case 'lapsed':
-      return { kind: 'trouble', level: 'warning', text: `lease expired: ${name(self)} stopped ${plural(report.claims, 'shard')}` };
+      return { kind: 'trouble', level: 'warning', text: `lease expired: ${nameOf(self)} stopped ${plural(report.claims, 'shard')}` };
     case 'refused':
       return { kind: 'trouble', level: 'warning', text: `refused ${report.count} x ${report.what}` };
     case 'clock-jumped': {
-      const way = report.byMs > 0 ? 'forward' : 'back';
-      const text = `the wall clock of this machine was set ${way} by ${seconds(Math.abs(report.byMs))}`;
+      const direction = report.byMs > 0 ? 'forward' : 'back';
+      const text = `the wall clock of this machine was set ${direction} by ${formatSeconds(Math.abs(report.byMs))}`;
       return { kind: 'trouble', level: 'warning', text };
     }
     case 'scaled':

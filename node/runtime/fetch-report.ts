@@ -7,14 +7,14 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Analysis } from '../results/schemas/analysis-types.ts';
 import type { RuntimeClock } from './dependencies.ts';
-import { decodeFilePart, type FilePart, type FileRequest, PART_BYTES, SERVE_REPORT_MS_MAX } from './run-files.ts';
+import { decodeFilePart, type FilePart, PART_BYTES, type RunFileRequest, SERVE_REPORT_MS_MAX } from './run-files.ts';
 import { RUN_FILES } from './run-folder.ts';
 
 export interface FetchInit {
   readonly folder: string;
   readonly clock: Pick<RuntimeClock, 'nowMs' | 'after'>;
   /** Resolves to null if the request failed. */
-  readonly request: (request: FileRequest) => Promise<Uint8Array | null>;
+  readonly request: (request: RunFileRequest) => Promise<Uint8Array | null>;
   /** True for a voter that has already counted every window of the report. */
   readonly hasWindows: boolean;
   readonly hasArtifactStore: boolean;
@@ -28,8 +28,8 @@ const FETCH_MS_MAX = SERVE_REPORT_MS_MAX - 5000;
 /** The operator waits for the summary meanwhile, so windows that are safe in an artifact store get less time. */
 const STORED_WINDOWS_MS_MAX = 20_000;
 /** An optional file is abandoned if it would not arrive in time even at this multiple of the rate so far. */
-const RATE_OPTIMISM = 3;
-const RATE_KNOWN_MS = 3000;
+const RATE_TOLERANCE_FACTOR = 3;
+const RATE_SAMPLE_MS_MIN = 3000;
 const POLL_MS = 500;
 
 interface TransferLimit {
@@ -58,9 +58,9 @@ class Transfer {
   }
 
   /** Resolves to whether the whole file has arrived. */
-  into(draft: FileHandle, limit: TransferLimit): Promise<boolean> {
+  downloadTo(tempFile: FileHandle, limit: TransferLimit): Promise<boolean> {
     this.#watch(limit);
-    this.#requestMore(draft);
+    this.#requestMore(tempFile);
     return this.#ended.promise;
   }
 
@@ -72,21 +72,21 @@ class Transfer {
 
   #watch(limit: TransferLimit): void {
     const { clock } = this.#init;
-    const [spentMs, leftMs] = [clock.nowMs() - this.#beganMs, limit.untilMs - clock.nowMs()];
-    const isTooSlow = (RATE_OPTIMISM * this.#doneBytes * leftMs) / spentMs < this.#sizeBytes - this.#doneBytes;
-    if (leftMs <= 0 || (limit.isOptional && spentMs >= RATE_KNOWN_MS && isTooSlow)) this.#end(false);
+    const [elapsedMs, remainingMs] = [clock.nowMs() - this.#beganMs, limit.untilMs - clock.nowMs()];
+    const isTooSlow = (RATE_TOLERANCE_FACTOR * this.#doneBytes * remainingMs) / elapsedMs < this.#sizeBytes - this.#doneBytes;
+    if (remainingMs <= 0 || (limit.isOptional && elapsedMs >= RATE_SAMPLE_MS_MIN && isTooSlow)) this.#end(false);
     else this.#cancelTimer = clock.after(POLL_MS, () => this.#watch(limit));
   }
 
-  #requestMore(draft: FileHandle): void {
+  #requestMore(tempFile: FileHandle): void {
     while (!this.#isEnded && this.#inFlight < this.#inFlightMax && this.#requestedBytes < this.#sizeBytes) {
       this.#inFlight += 1;
-      this.#fetchPart(draft, this.#requestedBytes).catch(() => this.#end(false));
+      this.#fetchPart(tempFile, this.#requestedBytes).catch(() => this.#end(false));
       this.#requestedBytes += PART_BYTES;
     }
   }
 
-  async #partAt(offset: number): Promise<FilePart | null> {
+  async #requestPart(offset: number): Promise<FilePart | null> {
     for (let attempt = 0; attempt < ATTEMPTS_MAX && !this.#isEnded; attempt++) {
       const encoded = await this.#init.request({ file: this.#file, offset });
       if (encoded !== null) return decodeFilePart(encoded);
@@ -95,30 +95,30 @@ class Transfer {
     return null;
   }
 
-  async #fetchPart(draft: FileHandle, offset: number): Promise<void> {
-    const part = await this.#partAt(offset);
+  async #fetchPart(tempFile: FileHandle, offset: number): Promise<void> {
+    const part = await this.#requestPart(offset);
     if (this.#isEnded) return;
     if (part === null || part.sizeBytes === 0) return this.#end(false);
     // Late windows may still extend the file. The first reported size applies.
     if (this.#sizeBytes === Number.POSITIVE_INFINITY) this.#sizeBytes = part.sizeBytes;
     const length = Math.max(0, Math.min(PART_BYTES, this.#sizeBytes - offset));
-    if (part.bytes.length < length || (await draft.write(part.bytes, 0, length, offset)).bytesWritten < length) return this.#end(false);
+    if (part.bytes.length < length || (await tempFile.write(part.bytes, 0, length, offset)).bytesWritten < length) return this.#end(false);
     this.#doneBytes += length;
     if (this.#doneBytes === this.#sizeBytes) return this.#end(true);
     this.#inFlight -= 1;
     this.#inFlightMax = Math.min(IN_FLIGHT.max, this.#inFlightMax + 1);
-    this.#requestMore(draft);
+    this.#requestMore(tempFile);
   }
 }
 
 /** Replaces the local file atomically, so the local copy stays unless the download completes. */
 async function fetchFile(init: FetchInit, file: string, limit: TransferLimit, localName = file): Promise<boolean> {
-  const draftPath = join(init.folder, `.${localName}.part`);
-  const draft = await open(draftPath, 'w', 0o600);
-  const isComplete = await new Transfer(init, file).into(draft, limit);
-  await draft.close();
-  if (isComplete) renameSync(draftPath, join(init.folder, localName));
-  else rmSync(draftPath);
+  const tempPath = join(init.folder, `.${localName}.part`);
+  const tempFile = await open(tempPath, 'w', 0o600);
+  const isComplete = await new Transfer(init, file).downloadTo(tempFile, limit);
+  await tempFile.close();
+  if (isComplete) renameSync(tempPath, join(init.folder, localName));
+  else rmSync(tempPath);
   return isComplete;
 }
 
@@ -133,19 +133,19 @@ function takeChartsFromAnalysis(folder: string): void {
 export async function fetchReportFiles(init: FetchInit): Promise<boolean> {
   const { folder, clock, hasWindows, hasArtifactStore } = init;
   const beganMs = clock.nowMs();
-  const needed = { untilMs: beganMs + FETCH_MS_MAX, isOptional: false };
-  const optional = { untilMs: beganMs + (hasArtifactStore ? STORED_WINDOWS_MS_MAX : FETCH_MS_MAX), isOptional: true };
+  const requiredLimit = { untilMs: beganMs + FETCH_MS_MAX, isOptional: false };
+  const optionalLimit = { untilMs: beganMs + (hasArtifactStore ? STORED_WINDOWS_MS_MAX : FETCH_MS_MAX), isOptional: true };
   const [, hasAnalysis] = await Promise.all([
-    fetchFile(init, RUN_FILES.facts, needed),
-    !hasWindows && fetchFile(init, RUN_FILES.servedAnalysis, needed, RUN_FILES.fetchedAnalysis),
+    fetchFile(init, RUN_FILES.facts, requiredLimit),
+    !hasWindows && fetchFile(init, RUN_FILES.servedAnalysis, requiredLimit, RUN_FILES.fetchedAnalysis),
   ]);
   if (hasAnalysis) takeChartsFromAnalysis(folder);
-  else await Promise.all([RUN_FILES.timeline, RUN_FILES.heat].map((file) => fetchFile(init, file, needed)));
+  else await Promise.all([RUN_FILES.timeline, RUN_FILES.heat].map((file) => fetchFile(init, file, requiredLimit)));
   if (hasWindows) return true;
-  if (!(await fetchFile(init, RUN_FILES.windows, optional))) return false;
+  if (!(await fetchFile(init, RUN_FILES.windows, optionalLimit))) return false;
   rmSync(join(folder, RUN_FILES.fetchedAnalysis), { force: true });
   // The local checkpoint refers to the file that was just replaced.
   rmSync(join(folder, RUN_FILES.localCheckpoint), { force: true });
-  await fetchFile(init, RUN_FILES.checkpoint, optional);
+  await fetchFile(init, RUN_FILES.checkpoint, optionalLimit);
   return true;
 }

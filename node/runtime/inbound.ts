@@ -20,22 +20,22 @@ export interface Inbound {
   /** Returns false if the sender's queue is full. */
   message(from: NodeId, bytes: Uint8Array): boolean;
   /** Returns the rejection counts, keyed by `${reason} ${peer}`. */
-  refused(): ReadonlyMap<string, number>;
+  rejections(): ReadonlyMap<string, number>;
 }
 
 /** Size of the cache of verified hashes, at about 100 bytes each. */
 const VERIFIED_MAX = 50_000;
 /** Maximum number of distinct (reason, peer) pairs. Further peers are counted together. */
-const REFUSED_KEYS_MAX = 1_000;
+const REJECTION_KEYS_MAX = 1_000;
 
 export function createInbound(init: InboundInit): Inbound {
   const verified = new Set<string>();
-  const refused = new Map<string, number>();
+  const rejections = new Map<string, number>();
 
   const reject = (from: NodeId, reason: string, count = 1): null => {
     let key = `${reason} ${from}`;
-    if (!refused.has(key) && refused.size >= REFUSED_KEYS_MAX) key = `${reason} (others)`;
-    refused.set(key, (refused.get(key) ?? 0) + count);
+    if (!rejections.has(key) && rejections.size >= REJECTION_KEYS_MAX) key = `${reason} (others)`;
+    rejections.set(key, (rejections.get(key) ?? 0) + count);
     return null;
   };
 
@@ -50,9 +50,9 @@ export function createInbound(init: InboundInit): Inbound {
   };
 
   const verifiedEntries = (from: NodeId, entries: readonly Entry[]): Entry[] => {
-    const kept = entries.filter(isVerified);
-    if (kept.length < entries.length) reject(from, 'bad-signature', entries.length - kept.length);
-    return kept;
+    const valid = entries.filter(isVerified);
+    if (valid.length < entries.length) reject(from, 'bad-signature', entries.length - valid.length);
+    return valid;
   };
 
   const decodeGossip = (from: NodeId, topic: MeshTopic, bytes: Uint8Array): EventDraft | null => {
@@ -85,6 +85,6 @@ export function createInbound(init: InboundInit): Inbound {
   return {
     gossip: (from, topic, bytes) => void enqueue(from, bytes, () => decodeGossip(from, topic, bytes)),
     message: (from, bytes) => enqueue(from, bytes, () => decodeMessage(from, bytes)),
-    refused: () => refused,
+    rejections: () => rejections,
   };
 }

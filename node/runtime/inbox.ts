@@ -32,7 +32,7 @@ export class Inbox<T> {
   readonly #isVoter: (peer: NodeId) => boolean;
   readonly #queues = new Map<NodeId, Queue<T>>();
   /** The non-empty queues in round-robin order: voters, then all others. */
-  readonly #turns = [new Set<Queue<T>>(), new Set<Queue<T>>()] as const;
+  readonly #rotations = [new Set<Queue<T>>(), new Set<Queue<T>>()] as const;
   #bytes = 0;
   #dropped = 0;
 
@@ -56,7 +56,7 @@ export class Inbox<T> {
       this.#dropped += 1;
       return false;
     }
-    if (queue.items.length === 0) this.#enlist(queue);
+    if (queue.items.length === 0) this.#addToRotation(queue);
     queue.items.push({ item, bytes });
     this.#resize(queue, bytes);
     return true;
@@ -64,14 +64,14 @@ export class Inbox<T> {
 
   /** Returns the next item of a peer that is within its budget, or null if there is none right now. */
   take(nowMs: number): T | null {
-    for (const turns of this.#turns) {
-      for (const queue of turns) {
+    for (const rotation of this.#rotations) {
+      for (const queue of rotation) {
         const next = queue.budget.hasTokens(nowMs) ? queue.items.shift() : undefined;
         if (next === undefined) continue;
         queue.budget.spend(next.bytes);
         this.#resize(queue, -next.bytes);
-        turns.delete(queue);
-        if (queue.items.length > 0) this.#enlist(queue);
+        rotation.delete(queue);
+        if (queue.items.length > 0) this.#addToRotation(queue);
         return next.item;
       }
     }
@@ -83,8 +83,8 @@ export class Inbox<T> {
     this.#queues.get(peer)?.budget.spend(bytes);
   }
 
-  #enlist(queue: Queue<T>): void {
-    this.#turns[this.#isVoter(queue.peer) ? 0 : 1].add(queue);
+  #addToRotation(queue: Queue<T>): void {
+    this.#rotations[this.#isVoter(queue.peer) ? 0 : 1].add(queue);
   }
 
   #resize(queue: Queue<T>, byBytes: number): void {
@@ -93,8 +93,8 @@ export class Inbox<T> {
   }
 
   #queueOf(peer: NodeId, nowMs: number): Queue<T> {
-    const known = this.#queues.get(peer);
-    if (known !== undefined) return known;
+    const existing = this.#queues.get(peer);
+    if (existing !== undefined) return existing;
     if (this.#queues.size >= TRACKED_PEERS_MAX) {
       for (const [other, { items, budget }] of this.#queues) if (items.length === 0 && budget.isFull(nowMs)) this.#queues.delete(other);
     }
@@ -107,12 +107,12 @@ export class Inbox<T> {
   #makeRoom(requester: Queue<T>, bytes: number): boolean {
     while (this.#bytes + bytes > INBOX_LIMITS.bytesMax) {
       let longest = requester;
-      for (const turns of this.#turns) for (const queue of turns) if (queue.bytes > longest.bytes) longest = queue;
+      for (const rotation of this.#rotations) for (const queue of rotation) if (queue.bytes > longest.bytes) longest = queue;
       const newest = longest.bytes > requester.bytes + bytes ? longest.items.pop() : undefined;
       if (newest === undefined) return false;
       this.#resize(longest, -newest.bytes);
       this.#dropped += 1;
-      if (longest.items.length === 0) for (const turns of this.#turns) turns.delete(longest);
+      if (longest.items.length === 0) for (const rotation of this.#rotations) rotation.delete(longest);
     }
     return true;
   }

@@ -85,8 +85,8 @@ export async function fetchBundle({
 
 /** Links the extras into the scenario's folder, unless the scenario has its own folder of that name. */
 export function linkExtras(extrasFolder: string, folder: string): void {
-  const at = join(folder, 'extras');
-  if (!existsSync(at)) symlinkSync(resolve(extrasFolder), at);
+  const linkPath = join(folder, 'extras');
+  if (!existsSync(linkPath)) symlinkSync(resolve(extrasFolder), linkPath);
 }
 
 interface Unpacked {
@@ -121,9 +121,9 @@ export async function loadRun(init: LoadRunInit): Promise<Result<LoadedRun>> {
   const { bundle, folder } = unpacked.value;
   const { scenarioFile, scenarioText, variables } = bundle;
   await clock.turn();
-  const read = await readScenario({ text: scenarioText, file: scenarioFile, folder, variables });
-  if (!read.ok) return read;
-  const { scenario, types } = read.value;
+  const parsed = await readScenario({ text: scenarioText, file: scenarioFile, folder, variables });
+  if (!parsed.ok) return parsed;
+  const { scenario, types } = parsed.value;
   await clock.turn();
   const plan = makePlan(scenario);
   if (plan.hash !== manifest.planHash) {

@@ -72,11 +72,11 @@ const HURRY_MS = 2_500;
  * Time limit when the store rejects uploads (no credentials, no such bucket). An error that needs an operator must not
  * keep a paid instance running.
  */
-const REFUSED_MS_MAX = 15_000;
+const REJECTED_UPLOAD_MS_MAX = 15_000;
 const POLL_MS = 500;
 const POLL_MS_MAX = 5_000;
 /** Longer than the mesh needs to reconnect after a brief outage. */
-const AWAY_MS = 10_000;
+const DISCONNECT_GRACE_MS = 10_000;
 /** Has the same record format as windows.bin (run-folder.ts). */
 export const OWN_WINDOWS = 'own-windows.bin';
 
@@ -90,8 +90,8 @@ class ArtifactUploader implements NodeArtifacts {
   readonly #options: ArtifactsOptions;
   readonly #note: Note;
   /** Aborts everything, whereas `#uploadAbort` aborts only this node's uploads. */
-  readonly #ending = new AbortController();
-  readonly #sending = new AbortController();
+  readonly #shutdownAbort = new AbortController();
+  readonly #uploadAbort = new AbortController();
   #runId: string | null = null;
   #collector: Promise<ArtifactCollector | null> = Promise.resolve(null);
   #isHurried = false;
@@ -140,8 +140,8 @@ class ArtifactUploader implements NodeArtifacts {
 
   #abortIfRejected(collector: ArtifactCollector): void {
     if (this.#rejection === null) return;
-    this.#init.clock.after(REFUSED_MS_MAX, () => {
-      if (collector.counters().confirmedFiles === this.#rejection?.confirmedFiles) this.#sending.abort();
+    this.#init.clock.after(REJECTED_UPLOAD_MS_MAX, () => {
+      if (collector.counters().confirmedFiles === this.#rejection?.confirmedFiles) this.#uploadAbort.abort();
     });
   }
 
@@ -154,13 +154,15 @@ class ArtifactUploader implements NodeArtifacts {
     const collector = await this.#collector;
     if (collector === null) return;
     this.#isFinishing = true;
-    clock.after(UPLOAD_MS_MAX, () => this.#ending.abort());
+    clock.after(UPLOAD_MS_MAX, () => this.#shutdownAbort.abort());
     this.#abortIfRejected(collector);
     this.#waitingFor = () => {
       const { waitingFiles, waitingBytes } = collector.counters();
       return `this node is still uploading ${formatCount(waitingFiles)} file(s), ${formatBytes(waitingBytes)}`;
     };
-    const { isComplete, remaining, counters } = await collector.finish(AbortSignal.any([this.#ending.signal, this.#sending.signal]));
+    const { isComplete, remaining, counters } = await collector.finish(
+      AbortSignal.any([this.#shutdownAbort.signal, this.#uploadAbort.signal]),
+    );
     this.#waitingFor = () => null;
     log.info({ ...counters }, 'artifacts');
     if (isComplete) return;
@@ -176,14 +178,17 @@ class ArtifactUploader implements NodeArtifacts {
     const names = new Map(summary.nodes.map(({ node, name }) => [node, name]));
     const request = { store, runId: this.#runId, roster: [...names.keys()] };
     const lost = new Set(summary.nodes.filter(({ state }) => state === 'lost').map(({ node }) => node));
-    await this.#waitForOthers({ ...request, roster: request.roster.filter((node) => !lost.has(node)), signal: this.#ending.signal }, peers);
+    await this.#waitForOthers(
+      { ...request, roster: request.roster.filter((node) => !lost.has(node)), signal: this.#shutdownAbort.signal },
+      peers,
+    );
     this.#waitingFor = () => null;
-    const limit = new AbortController();
-    const cancel = this.#init.clock.after(this.#isHurried ? HURRY_MS : SURVEY_MS_MAX, () => limit.abort());
-    const surveyed = await (isAuthor ? writeManifest : auditRunArtifacts)({ ...request, signal: limit.signal });
+    const timeout = new AbortController();
+    const cancel = this.#init.clock.after(this.#isHurried ? HURRY_MS : SURVEY_MS_MAX, () => timeout.abort());
+    const audit = await (isAuthor ? writeManifest : auditRunArtifacts)({ ...request, signal: timeout.signal });
     cancel();
-    if (surveyed.ok) return artifactsSummary(store.address, surveyed.value, names);
-    const problem = surveyed.problems.map(formatStoreProblem).join('; ');
+    if (audit.ok) return artifactsSummary(store.address, audit.value, names);
+    const problem = audit.problems.map(formatStoreProblem).join('; ');
     return { store: store.address, files: 0, bytes: 0, gaps: [], gapsLeftOut: 0, problem };
   }
 
@@ -196,12 +201,12 @@ class ArtifactUploader implements NodeArtifacts {
     while (waiting.length > 0 && !request.signal.aborted) {
       // Check connections before final lists, so that a node that finishes and exits in between counts as finished.
       const nowMs = clock.nowMs();
-      const here = new Set(peers());
-      for (const node of waiting) if (here.has(node) || !seenMs.has(node)) seenMs.set(node, nowMs);
+      const connected = new Set(peers());
+      for (const node of waiting) if (connected.has(node) || !seenMs.has(node)) seenMs.set(node, nowMs);
       const finished = await finishedNodes({ ...request, roster: waiting });
       if (!finished.ok) return;
       const done = new Set(finished.value);
-      waiting = waiting.filter((node) => !done.has(node) && nowMs - (seenMs.get(node) ?? nowMs) < AWAY_MS);
+      waiting = waiting.filter((node) => !done.has(node) && nowMs - (seenMs.get(node) ?? nowMs) < DISCONNECT_GRACE_MS);
       if (waiting.length === 0) return;
       log.info({ waiting: waiting.length }, 'artifacts: other nodes are still uploading');
       this.#waitingFor = () => `${waiting.length} other node${waiting.length === 1 ? ' is' : 's are'} still uploading artifacts`;
@@ -217,7 +222,7 @@ class ArtifactUploader implements NodeArtifacts {
   hurry(): void {
     if (this.#isHurried) return;
     this.#isHurried = true;
-    this.#init.clock.after(HURRY_MS, () => this.#ending.abort());
+    this.#init.clock.after(HURRY_MS, () => this.#shutdownAbort.abort());
   }
 
   msMax(): number {
@@ -236,12 +241,13 @@ const EXCLUDED_DATA_FOLDERS = /^(store|blobs|bundles|earlier)\//;
  * and this node's data folder.
  */
 function sourcesOf({ dataFolder, runFolder }: NodeArtifactsInit): { folder: string; isWanted: (path: string) => boolean } {
-  const inside = relative(runFolder.path, dataFolder).split(sep).join('/');
-  const isOfData = (path: string): boolean => !EXCLUDED_DATA_FOLDERS.test(path);
-  if (inside === '' || inside.startsWith('..') || isAbsolute(inside)) {
-    return { folder: dataFolder, isWanted: (path) => isArtifactFile(path) && isOfData(path) };
+  const dataPath = relative(runFolder.path, dataFolder).split(sep).join('/');
+  const isCollectedDataFile = (path: string): boolean => !EXCLUDED_DATA_FOLDERS.test(path);
+  if (dataPath === '' || dataPath.startsWith('..') || isAbsolute(dataPath)) {
+    return { folder: dataFolder, isWanted: (path) => isArtifactFile(path) && isCollectedDataFile(path) };
   }
-  const own = `${inside}/`;
-  const isOwn = (path: string): boolean => (path.startsWith(own) ? isOfData(path.slice(own.length)) : !path.includes('/'));
-  return { folder: runFolder.path, isWanted: (path) => isArtifactFile(path) && isOwn(path) };
+  const dataPrefix = `${dataPath}/`;
+  const belongsToNode = (path: string): boolean =>
+    path.startsWith(dataPrefix) ? isCollectedDataFile(path.slice(dataPrefix.length)) : !path.includes('/');
+  return { folder: runFolder.path, isWanted: (path) => isArtifactFile(path) && belongsToNode(path) };
 }

@@ -11,7 +11,7 @@ import type { Summary } from '../results/schemas/summary-types.ts';
 import type { Series } from '../stats/stats-types.ts';
 import type { ControlRequest, ControlResponse } from './control.ts';
 import type { StatusView } from './control-handler.ts';
-import type { MeshHandlers, RuntimeClock, RuntimeLog, RuntimeMesh, RuntimeStore, SpawnWorker } from './dependencies.ts';
+import type { RuntimeClock, RuntimeLog, RuntimeMesh, RuntimeMeshHandlers, RuntimeStore, SpawnWorker } from './dependencies.ts';
 import type { ReadScenario } from './load-run.ts';
 import type { ArtifactsOptions } from './node-artifacts.ts';
 import type { RunFolder } from './run-folder.ts';
@@ -55,7 +55,7 @@ export interface NodeProcessInit {
   /** Returns the series that the node itself adds to a window of this duration, such as the cost of its instance. */
   readonly ownSeries: (durationMs: number) => readonly Series[];
   /** For a scout: the fault executor and the IP addresses of its host. */
-  readonly scout?: { readonly hands: FaultExecutor; readonly addresses: readonly string[] };
+  readonly scout?: { readonly executor: FaultExecutor; readonly addresses: readonly string[] };
   /** If omitted, artifacts stay on the local disk. */
   readonly artifacts?: ArtifactsOptions;
   /** If omitted, no metrics are exported during the run. */
@@ -64,12 +64,12 @@ export interface NodeProcessInit {
 
 export interface NodeProcess {
   readonly self: NodeId;
-  readonly handlers: MeshHandlers;
+  readonly handlers: RuntimeMeshHandlers;
   readonly exited: Promise<NodeExit>;
   /** Stores a bundle so that peers can fetch it, and returns its hash. */
   putBundle(bytes: Uint8Array): string;
   submitCommand(command: SignedCommand): void;
-  signal(mode: SignalMode, why?: Departure): void;
+  signal(mode: SignalMode, departure?: Departure): void;
   /**
    * Called by the parent of other nodes when one of their processes has exited, so that its shards need not wait for
    * its lease to expire.

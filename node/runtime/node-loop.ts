@@ -29,7 +29,7 @@ export interface NodeLoopInit {
   readonly isVoter: (peer: NodeId) => boolean;
   /** While this is true, the loop ticks only at the core's wakeup times, and at least every RELAXED_TICK_MS_MAX. */
   readonly isRelaxed?: () => boolean;
-  readonly onFault: (error: unknown) => void;
+  readonly onInternalError: (error: unknown) => void;
 }
 
 export interface NodeLoop {
@@ -70,15 +70,15 @@ function responseBytes({ send }: Effects): number {
 
 /** Returns a function that reports whether the wall clock was stepped since its last call. */
 function watchWallClock(clock: RuntimeClock): () => EventDraft[] {
-  let wallStepMs = clock.wallMs() - clock.nowMs();
+  let wallOffsetMs = clock.wallMs() - clock.nowMs();
   return () => {
     const beforeMs = clock.nowMs();
-    const stepNow = clock.wallMs() - beforeMs;
+    const currentOffsetMs = clock.wallMs() - beforeMs;
     // A pause between the two readings would otherwise look like a clock step.
     if (clock.nowMs() - beforeMs > JUMP_MS_MIN / 2) return [];
-    const byMs = Math.round(stepNow - wallStepMs);
+    const byMs = Math.round(currentOffsetMs - wallOffsetMs);
     if (Math.abs(byMs) < JUMP_MS_MIN) return [];
-    wallStepMs = stepNow;
+    wallOffsetMs = currentOffsetMs;
     return [{ type: 'clock-jumped', byMs }];
   };
 }
@@ -87,19 +87,19 @@ export function createNodeLoop(init: NodeLoopInit): NodeLoop {
   const { clock, isRelaxed } = init;
   const tickMsMax = (): number => (isRelaxed?.() === true ? RELAXED_TICK_MS_MAX : TICK_MS_MAX);
   const inbox = new Inbox<DecodeMessage>(init.isVoter);
-  const own: EventDraft[] = [];
+  const localEvents: EventDraft[] = [];
   let isTurnAwaited = false;
   let isPumping = false;
   let isStopped = false;
   let isPaused = false;
   let tickedAtMs = clock.nowMs();
   let cancelTick: () => void = () => {};
-  const clockJump = watchWallClock(clock);
+  const detectClockJump = watchWallClock(clock);
 
-  const fault = (error: unknown): void => {
+  const failLoop = (error: unknown): void => {
     if (isStopped) return;
     stop();
-    init.onFault(error);
+    init.onInternalError(error);
   };
 
   const stop = (): void => {
@@ -111,7 +111,7 @@ export function createNodeLoop(init: NodeLoopInit): NodeLoop {
     cancelTick();
     const waitMs = Math.min(tickMsMax(), Math.max(TICK_MS_MIN, init.wakeAtMs() - clock.nowMs()));
     cancelTick = clock.after(waitMs, () => {
-      own.push(...clockJump(), { type: 'tick' });
+      localEvents.push(...detectClockJump(), { type: 'tick' });
       pump();
     });
   };
@@ -130,7 +130,7 @@ export function createNodeLoop(init: NodeLoopInit): NodeLoop {
   const drain = async (): Promise<void> => {
     let yieldAtMs = clock.nowMs() + TURN_MS;
     while (!isStopped && !isPaused) {
-      const next = own.shift() ?? inbox.take(clock.nowMs());
+      const next = localEvents.shift() ?? inbox.take(clock.nowMs());
       if (next === null) return;
       const event = typeof next === 'function' ? next() : next;
       if (event?.type !== 'tick' && isTickOverdue()) await stepOne({ type: 'tick' });
@@ -146,10 +146,10 @@ export function createNodeLoop(init: NodeLoopInit): NodeLoop {
     if (isPumping || isStopped || isPaused) return;
     isPumping = true;
     drain()
-      .catch(fault)
+      .catch(failLoop)
       .finally(() => {
         isPumping = false;
-        if (own.length > 0) pump();
+        if (localEvents.length > 0) pump();
         if (!isStopped) scheduleTick();
       });
   };
@@ -168,7 +168,7 @@ export function createNodeLoop(init: NodeLoopInit): NodeLoop {
   return {
     push(event) {
       if (isStopped) return false;
-      own.push(event);
+      localEvents.push(event);
       pump();
       return true;
     },

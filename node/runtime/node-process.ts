@@ -8,7 +8,7 @@ import { createProver, ed25519Keys } from '../core/codec/delivery-proofs.ts';
 import { isLargeSwarm, isObserver } from '../core/config.ts';
 import type { WindowGroup } from '../core/delivery/merge-windows.ts';
 import type { Departure, NodeReportEvent, SignalMode, StartEffect } from '../core/events.ts';
-import { meetingsIn } from '../core/meetings.ts';
+import { provisionedMeetings } from '../core/meetings.ts';
 import type { EndReason, Entry, Manifest, NodeId } from '../core/messages.ts';
 import { createNode, exitOfSignal, step } from '../core/node.ts';
 import type { NodeState } from '../core/state.ts';
@@ -19,8 +19,8 @@ import type { Note } from '../results/aggregate/notes.ts';
 import type { Series } from '../stats/stats-types.ts';
 import { blobsFolderOf, createBlobStore } from './blobs.ts';
 import { type ControlRequest, type ControlResponse, parseControlRequest } from './control.ts';
-import { handleControlRequest, type StatusView, statusOf } from './control-handler.ts';
-import type { LogFields } from './dependencies.ts';
+import { buildNodeStatus, handleControlRequest, type StatusView } from './control-handler.ts';
+import type { RuntimeLogFields } from './dependencies.ts';
 import { noteOf } from './event-notes.ts';
 import { createClientFaultExecutor } from './faults/client-fault-executor.ts';
 import { NodeFaultScheduler } from './faults/node-fault-scheduler.ts';
@@ -38,7 +38,7 @@ import { runShutdownSteps } from './shutdown-steps.ts';
 import type { RunReport } from './statistics/collector.ts';
 import { NodeDelivery } from './statistics/node-delivery.ts';
 import { COMPLETE_MS_MAX } from './statistics/output-files.ts';
-import { Statistics } from './statistics/statistics.ts';
+import { NodeStatistics } from './statistics/statistics.ts';
 import {
   awaitedObserver,
   createReportRequester,
@@ -54,7 +54,7 @@ import { createWindowCloser } from './telemetry/window-closer.ts';
 import { createWorkerPool, type WorkerPool } from './worker-pool/worker-pool.ts';
 
 /** Slack beyond the core's last deadline (drain, flush, grace), after which the process exits regardless of the core. */
-const WALL_SLACK_MS = 120_000;
+const TIME_LIMIT_SLACK_MS = 120_000;
 /** An immediate stop takes at most this long, even if the disk or the mesh hangs. */
 const LEAVE_MS_MAX = 5_000;
 /** Time allowed for a voter's checkpoint, or for its report if it ends alone. Either may cover hours of a large swarm. */
@@ -66,7 +66,7 @@ const needsFewTicks = ({ config, chain: { phase } }: NodeState): boolean =>
   config.role === 'scout' || (isLargeSwarm(config) && (phase === 'forming' || phase === 'claiming'));
 
 /** The end reason for a node that exits without a sealed verdict. */
-const END_REASON_OF: Partial<Record<ExitName, EndReason>> = {
+const END_REASON_BY_EXIT: Partial<Record<ExitName, EndReason>> = {
   quorumLost: 'coordinator-lost',
   budgetReached: 'wall-limit',
   stoppedByOperator: 'stopped',
@@ -83,7 +83,7 @@ class RunningNode {
   readonly #init: NodeProcessInit;
   readonly #state: NodeState;
   readonly #loop: NodeLoop;
-  readonly #statistics: Statistics;
+  readonly #statistics: NodeStatistics;
   readonly #delivery: NodeDelivery;
   readonly #faultScheduler: NodeFaultScheduler;
   readonly #health;
@@ -99,12 +99,12 @@ class RunningNode {
   readonly #exited = Promise.withResolvers<NodeExit>();
   #pool: WorkerPool | null = null;
   #run: LoadedRun | null = null;
-  #adopting: Promise<void> = Promise.resolve();
+  #pendingAdoption: Promise<void> = Promise.resolve();
   readonly #reportServer: ReportServer;
   #isEnding = false;
   #isSignaled = false;
   #isTimeLimitArmed = false;
-  #done: () => void = () => {};
+  #resolveExit: () => void = () => {};
 
   constructor(init: NodeProcessInit) {
     this.#init = init;
@@ -122,7 +122,7 @@ class RunningNode {
       onReport: (report) => this.#onReport(report),
       onExit: (exit) => this.#end(exit),
       onStorageFailed: (message) => this.#push({ type: 'storage-failed', message }),
-      count: (what) => this.#count(what),
+      count: (name) => this.#count(name),
     });
     this.#loop = createNodeLoop({
       clock,
@@ -131,7 +131,7 @@ class RunningNode {
       perform: (effects) => perform(effects).then(() => this.#delivery.update()),
       isVoter: (peer) => this.#state.chain.voters.has(peer),
       isRelaxed: () => needsFewTicks(this.#state),
-      onFault: (error) => this.#onFault(error),
+      onInternalError: (error) => this.#onInternalError(error),
     });
     this.#inbound = createInbound({ codec, verifyEntry: init.verifyEntry, receive: this.#loop.receive });
     this.#blobs = createBlobStore(blobsFolderOf(init.dataFolder), (peer, request) => mesh.request(peer, 'blob', request), clock.nowMs);
@@ -150,7 +150,7 @@ class RunningNode {
       health: this.#health,
       numberLast: init.restored.windowLast,
       toSwarmMs: (nowMs) => nowMs + this.#state.clock.offsetMs,
-      own: (durationMs) => [...this.#ownSeries(durationMs), ...(this.#measuresBetweenNodes() ? swarmTime() : [])],
+      nodeSeries: (durationMs) => [...this.#ownSeries(durationMs), ...(this.#measuresBetweenNodes() ? swarmTime() : [])],
       spool: async (frame, window) => {
         await store.putWindows(config.self, [frame]);
         this.#delivery.closed(frame);
@@ -160,7 +160,7 @@ class RunningNode {
       },
       emit: (event) => this.#push(event),
     });
-    this.#statistics = new Statistics({
+    this.#statistics = new NodeStatistics({
       ...init,
       state: this.#state,
       notes: this.#notes,
@@ -170,19 +170,19 @@ class RunningNode {
       outputFiles: init.outputs?.run ?? [],
       outputTypes: init.outputs?.runTypes ?? {},
       emit: (event) => this.#push(event),
-      onFault: (error) => this.#onFault(error),
+      onInternalError: (error) => this.#onInternalError(error),
     });
     this.#delivery = this.#createDelivery();
     this.#artifacts = createNodeArtifacts(init, note);
     this.#faultScheduler = this.#createFaultScheduler();
     init.runFolder.appendEntries(init.restored.entries);
-    if (isObserver(config)) this.#endWithSurvivingReport().catch((error) => this.#onFault(error));
+    if (isObserver(config)) this.#endWithSurvivingReport().catch((error) => this.#onInternalError(error));
   }
 
   #createFaultScheduler(): NodeFaultScheduler {
     const { clock, scout, log, runFolder } = this.#init;
     const executor =
-      scout?.hands ??
+      scout?.executor ??
       createSwarmFaultExecutor({
         clock,
         clientExecutor: createClientFaultExecutor({ clock, pool: () => this.#pool, scenario: () => this.#run?.scenario ?? null }),
@@ -195,10 +195,10 @@ class RunningNode {
       state: this.#state,
       executor,
       addresses: scout?.addresses ?? [],
-      evaluateRecent: (interval, response) => this.#statistics.evaluateRecent(interval, response),
+      evaluateRecent: (interval, result) => this.#statistics.evaluateRecent(interval, result),
       emit: (event) => this.#push(event),
       note: (note) => this.#note(note),
-      persistInjections: (plays) => void runShutdownSteps(log, [() => runFolder.writeInjections(plays)]),
+      persistInjections: (injections) => void runShutdownSteps(log, [() => runFolder.writeInjections(injections)]),
     });
   }
 
@@ -216,8 +216,8 @@ class RunningNode {
         request: (from, protocol, bytes) => this.#onRequest(from, protocol, bytes),
       },
       putBundle: (bytes) => this.#blobs.put(bytes),
-      submitCommand: (order) => this.#push({ type: 'order', order }),
-      signal: (mode, why) => this.#onSignal(mode, why),
+      submitCommand: (command) => this.#push({ type: 'order', order: command }),
+      signal: (mode, departure) => this.#onSignal(mode, departure),
       nodeExited: (node) => this.#push({ type: 'node-exited', node }),
       control: (request) => this.#onControl(request),
       startSearch: (plan) => this.#statistics.startSearch(plan),
@@ -246,10 +246,10 @@ class RunningNode {
       case 'provision':
         return this.#pool?.provision(start.claim, start.meetings);
       case 'teardown': {
-        const known = meetingsIn(this.#state).facts;
+        const meetingFacts = provisionedMeetings(this.#state).facts;
         return this.#pool?.teardown(
           start.claim,
-          start.meetings.flatMap((meeting) => known.get(meeting)?.facts ?? []),
+          start.meetings.flatMap((meeting) => meetingFacts.get(meeting)?.facts ?? []),
         );
       }
       case 'load':
@@ -284,12 +284,12 @@ class RunningNode {
         this.#statistics.send({ type: 'replica', message });
       },
       emit: (event) => this.#push(event),
-      count: (what) => this.#count(what),
+      count: (name) => this.#count(name),
     });
   }
 
-  #count(what: string): void {
-    this.#counts.set(what, (this.#counts.get(what) ?? 0) + 1);
+  #count(name: string): void {
+    this.#counts.set(name, (this.#counts.get(name) ?? 0) + 1);
   }
 
   /** A scout does not load the scenario, whose secrets and data must not reach a host under test. */
@@ -403,7 +403,7 @@ class RunningNode {
     if (added.length > 0) this.#pool.meetings(added);
   }
 
-  #note(note: Note, fields: LogFields = {}): void {
+  #note(note: Note, fields: RuntimeLogFields = {}): void {
     this.#init.log[note.level === 'warning' ? 'warn' : note.level](fields, note.text);
     this.#notes.add(note);
   }
@@ -412,17 +412,17 @@ class RunningNode {
     const note = noteOf(report, (node) => nodeName(this.#state, node), this.#init.config.self);
     this.#note(note, report);
     if (report.event === 'down') this.#lostAtMs.set(report.node, this.#init.clock.nowMs());
-    const isWatcher = this.#init.config.role === 'witness';
-    if (report.event === 'phase' && report.phase === 'sealed' && isWatcher) this.#adopting = this.#adoptReport();
+    const isWitness = this.#init.config.role === 'witness';
+    if (report.event === 'phase' && report.phase === 'sealed' && isWitness) this.#pendingAdoption = this.#adoptReport();
   }
 
   /** Operators look for the report on witnesses, so witnesses copy it from the coordinator before it exits. */
   async #adoptReport(): Promise<void> {
     const coordinator = this.#state.coordinator?.node;
     if (this.#statistics.report() !== null || coordinator === undefined) return;
-    let response = await this.#onControl({ ask: 'report' });
-    for (let attempt = 1; !response.ok && attempt < REPORT_ATTEMPTS_MAX; attempt++) response = await this.#onControl({ ask: 'report' });
-    if (response.ok) await this.#copyReport(coordinator, response.value as RunReport);
+    let result = await this.#onControl({ ask: 'report' });
+    for (let attempt = 1; !result.ok && attempt < REPORT_ATTEMPTS_MAX; attempt++) result = await this.#onControl({ ask: 'report' });
+    if (result.ok) await this.#copyReport(coordinator, result.value as RunReport);
   }
 
   async #endWithSurvivingReport(): Promise<void> {
@@ -435,7 +435,7 @@ class RunningNode {
     });
     if (found === null) return;
     const { voter, report } = found;
-    this.#adopting = this.#copyReport(voter, report);
+    this.#pendingAdoption = this.#copyReport(voter, report);
     this.#end({ exit: report.summary.verdict.exit, message: 'a majority of the committee was lost', hasSurvivingReport: true });
   }
 
@@ -471,17 +471,18 @@ class RunningNode {
     return handleControlRequest(request, {
       self: this.#init.config.self,
       coordinator: () => this.#state.coordinator?.node ?? null,
-      forward: (peer, ask) => this.#init.mesh.request(peer, 'control', new TextEncoder().encode(JSON.stringify(ask))),
+      forward: (peer, forwardedRequest) =>
+        this.#init.mesh.request(peer, 'control', new TextEncoder().encode(JSON.stringify(forwardedRequest))),
       status: () => this.#status(),
       statistics: this.#statistics,
       log: () => this.#init.log.tail(),
-      submitCommand: (order) => this.#push({ type: 'order', order }),
+      submitCommand: (command) => this.#push({ type: 'order', order: command }),
       verifyCommand: this.#init.config.verifyCommand,
     });
   }
 
   #status(): StatusView {
-    return statusOf({
+    return buildNodeStatus({
       swarmId: this.#init.swarmId,
       state: this.#state,
       nowMs: this.#init.clock.nowMs(),
@@ -492,8 +493,8 @@ class RunningNode {
       counters: {
         ...this.#init.mesh.counters(),
         ...Object.fromEntries(this.#counts),
-        ...Object.fromEntries(this.#inbound.refused()),
-        ...Object.fromEntries([...this.#state.refused].map(([what, count]) => [`log ${what}`, count])),
+        ...Object.fromEntries(this.#inbound.rejections()),
+        ...Object.fromEntries([...this.#state.refused].map(([name, count]) => [`log ${name}`, count])),
         inboxDropped: this.#loop.dropped(),
         logIgnored: this.#state.facts.ignored,
       },
@@ -505,7 +506,7 @@ class RunningNode {
     this.#isTimeLimitArmed = true;
     const { clock, config } = this.#init;
     const end = (): void => this.#end({ exit: 'budgetReached', message: 'the time limit of the run has passed' });
-    clock.after(wallMsMax + WALL_SLACK_MS, () => {
+    clock.after(wallMsMax + TIME_LIMIT_SLACK_MS, () => {
       // Neither an observer nor a coordinator that holds the report for one generates load, so they may keep waiting
       // for each other.
       if (isObserver(config) || this.#state.chain.phase === 'sealed') clock.after(config.timing.observerWaitMs, end);
@@ -513,17 +514,17 @@ class RunningNode {
     });
   }
 
-  #onSignal(mode: SignalMode, why?: Departure): void {
-    this.#push({ type: 'signal', mode, ...(why === undefined ? {} : { why }) });
+  #onSignal(mode: SignalMode, departure?: Departure): void {
+    this.#push({ type: 'signal', mode, ...(departure === undefined ? {} : { why: departure }) });
     this.#isSignaled = true;
     if (mode === 'leave') return;
     this.#artifacts?.hurry();
-    this.#init.clock.after(LEAVE_MS_MAX, () => this.#end(exitOfSignal(mode, why)));
+    this.#init.clock.after(LEAVE_MS_MAX, () => this.#end(exitOfSignal(mode, departure)));
     // The node may already be shutting down and waiting for the artifact store.
-    this.#init.clock.after(LEAVE_MS_MAX * 2, () => this.#done());
+    this.#init.clock.after(LEAVE_MS_MAX * 2, () => this.#resolveExit());
   }
 
-  #onFault(error: unknown): void {
+  #onInternalError(error: unknown): void {
     this.#init.log.error({ error: error instanceof Error ? error.stack : String(error) }, 'internal fault');
     this.#end({ exit: 'internalFault', message: error instanceof Error ? error.message : String(error) });
   }
@@ -539,7 +540,7 @@ class RunningNode {
     this.#loop.stop();
     this.#delivery.stop();
     this.#health.close();
-    this.#done = (): void => {
+    this.#resolveExit = (): void => {
       log.flush();
       this.#exited.resolve(exit);
     };
@@ -548,30 +549,34 @@ class RunningNode {
     const isSealed = this.#state.chain.phase === 'sealed';
     const observer = this.#run === null ? null : awaitedObserver(this.#state, exit.exit);
     const observerWaitMs = observer === null ? 0 : config.timing.observerWaitMs;
-    const isLending = observer !== null || (isSealed && witnesses.length > 0 && this.#state.coordinator?.node === config.self);
-    const areFilesMoving = isLending || witnesses.includes(config.self);
+    const isServingReport = observer !== null || (isSealed && witnesses.length > 0 && this.#state.coordinator?.node === config.self);
+    const isTransferringFiles = isServingReport || witnesses.includes(config.self);
     const reportMsMax = this.#statistics.isStarted() ? REPORT_MS_MAX : 0;
     clock.after(
-      LEAVE_MS_MAX + reportMsMax + sendMsMax + observerWaitMs + (areFilesMoving ? SERVE_REPORT_MS_MAX + COMPLETE_MS_MAX : 0),
-      this.#done,
+      LEAVE_MS_MAX + reportMsMax + sendMsMax + observerWaitMs + (isTransferringFiles ? SERVE_REPORT_MS_MAX + COMPLETE_MS_MAX : 0),
+      this.#resolveExit,
     );
-    const reported = [
-      () => this.#adopting,
-      () => this.#reportAlone(exit),
+    const reportSteps = [
+      () => this.#pendingAdoption,
+      () => this.#writeLocalReport(exit),
       () => this.#statistics.close(),
       () => this.#outputs?.finish(),
       () => runFolder.close(),
     ];
     // The mesh stays up meanwhile, because a connection shows that a node is still working.
-    const uploaded = [
+    const uploadSteps = [
       () => this.#artifacts?.finish(),
       () => this.#surveyArtifacts(),
       () => (observer === null ? undefined : this.#reportServer.waitForRequest(observer, observerWaitMs, () => this.#isSignaled)),
-      () => (isLending ? this.#reportServer.waitUntilIdle(witnesses, () => mesh.peers()) : undefined),
+      () => (isServingReport ? this.#reportServer.waitUntilIdle(witnesses, () => mesh.peers()) : undefined),
     ];
-    void runShutdownSteps(log, [() => this.#faultScheduler.close(), ...reported, ...uploaded, () => mesh.stop(), () => store.close()]).then(
-      this.#done,
-    );
+    void runShutdownSteps(log, [
+      () => this.#faultScheduler.close(),
+      ...reportSteps,
+      ...uploadSteps,
+      () => mesh.stop(),
+      () => store.close(),
+    ]).then(this.#resolveExit);
   }
 
   /** Only the coordinator and witnesses survey the artifacts. Other load nodes exit once their own artifacts are uploaded. */
@@ -587,14 +592,14 @@ class RunningNode {
   }
 
   /** A run that lost its coordinator has no report unless its nodes write one from their own data (P6). */
-  async #reportAlone(exit: NodeExit): Promise<void> {
+  async #writeLocalReport(exit: NodeExit): Promise<void> {
     const { endReason, phase } = this.#state.chain;
     if (phase === 'sealed') {
       const input = this.#isSignaled ? null : substituteReportInput(this.#state);
       if (input !== null && this.#statistics.isStarted()) await this.#statistics.evaluateRunAlone(input, async () => []);
       return;
     }
-    const reason = endReason === null || endReason === 'completed' ? (END_REASON_OF[exit.exit] ?? 'coordinator-lost') : endReason;
+    const reason = endReason === null || endReason === 'completed' ? (END_REASON_BY_EXIT[exit.exit] ?? 'coordinator-lost') : endReason;
     await this.#statistics.evaluateRunAlone({ reason, message: exit.message }, () => this.#spooledWindows());
   }
 }

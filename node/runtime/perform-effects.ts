@@ -41,10 +41,10 @@ export function createPerformer(init: PerformInit): (effects: Effects) => Promis
   };
 
   const publish = (gossip: Gossip): void => {
-    const isLog = gossip.type === 'entries';
-    const parts = isLog ? codec.encodeEntries(gossip.entries, GOSSIP_BYTES_MAX) : [codec.encodeGossip(gossip)];
+    const isEntries = gossip.type === 'entries';
+    const parts = isEntries ? codec.encodeEntries(gossip.entries, GOSSIP_BYTES_MAX) : [codec.encodeGossip(gossip)];
     for (const bytes of parts) {
-      mesh.publish(isLog ? 'entries' : 'heartbeats', bytes).then(
+      mesh.publish(isEntries ? 'entries' : 'heartbeats', bytes).then(
         (isPublished) => isPublished || init.count('publish-refused'),
         () => init.count('publish-failed'),
       );
@@ -78,7 +78,7 @@ export function createPerformer(init: PerformInit): (effects: Effects) => Promis
     if (effects.persist.length > 0) init.onEntries(effects.persist);
     if (effects.keep.length > 0) init.onEntries(effects.keep);
     for (const gossip of effects.publish) publish(gossip);
-    for (const each of effects.dial) dial(each);
+    for (const target of effects.dial) dial(target);
     for (const { to, message } of effects.send) send(to, message);
     for (const start of effects.start) init.onStart(start);
     for (const stop of effects.stop) init.onStop(stop);

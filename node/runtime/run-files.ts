@@ -18,9 +18,9 @@ const SERVED_FILES: ReadonlySet<unknown> = new Set([facts, servedAnalysis, timel
 export const PART_BYTES = 512 * 1024;
 const SIZE_BYTES = 8;
 /** The report's JSON files must arrive over the worst link, while the binary files are large and optional. */
-const LEVEL = { json: 12, binary: 1 } as const;
+const COMPRESSION_LEVEL = { json: 12, binary: 1 } as const;
 
-export interface FileRequest {
+export interface RunFileRequest {
   readonly file: string;
   readonly offset: number;
 }
@@ -32,9 +32,9 @@ export interface FilePart {
 }
 
 /** Returns null unless the text is a valid request for a file that is served. */
-export function parseFileRequest(text: string): FileRequest | null {
+export function parseFileRequest(text: string): RunFileRequest | null {
   try {
-    const request = JSON.parse(text) as FileRequest;
+    const request = JSON.parse(text) as RunFileRequest;
     return SERVED_FILES.has(request.file) && Number.isSafeInteger(request.offset) && request.offset >= 0 ? request : null;
   } catch {
     return null;
@@ -54,13 +54,13 @@ async function readPart(path: string, offset: number): Promise<FilePart> {
 }
 
 /** Encodes the file's size, followed by the zstd-compressed part. Reading and compression do not block the event loop. */
-export async function encodeFilePart(folder: string, { file, offset }: FileRequest): Promise<Uint8Array> {
+export async function encodeFilePart(folder: string, { file, offset }: RunFileRequest): Promise<Uint8Array> {
   const { bytes, sizeBytes } = await readPart(join(folder, file), offset);
-  const head = Buffer.alloc(SIZE_BYTES);
-  head.writeDoubleBE(sizeBytes);
-  const params = { [constants.ZSTD_c_compressionLevel]: file.endsWith('.bin') ? LEVEL.binary : LEVEL.json };
+  const header = Buffer.alloc(SIZE_BYTES);
+  header.writeDoubleBE(sizeBytes);
+  const params = { [constants.ZSTD_c_compressionLevel]: file.endsWith('.bin') ? COMPRESSION_LEVEL.binary : COMPRESSION_LEVEL.json };
   // Without the size, zstd allocates 40 MB of tables for each part at the higher level, even for an empty one.
-  return Buffer.concat([head, await promisify(zstdCompress)(bytes, { params, pledgedSrcSize: bytes.length })]);
+  return Buffer.concat([header, await promisify(zstdCompress)(bytes, { params, pledgedSrcSize: bytes.length })]);
 }
 
 /** Returns null if the bytes are not a valid part. */

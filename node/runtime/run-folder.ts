@@ -69,7 +69,7 @@ export interface RunFolder {
   clearWindows(): void;
   writeSummary(summary: unknown, text: string): void;
   writeFacts(facts: unknown): void;
-  writeInjections(plays: unknown): void;
+  writeInjections(injections: unknown): void;
   /** Writes the per-second columns without indentation, because they are large. */
   writeTimeline(timeline: unknown): void;
   writeHeat(heat: unknown): void;
@@ -84,7 +84,7 @@ const BUFFER_BYTES_MAX = 64 * 1024;
 /** Buffered data is lost if the process is killed. */
 const FLUSH_MS = 1000;
 
-const pretty = (value: unknown): string => `${JSON.stringify(value, null, 2)}\n`;
+const prettyJson = (value: unknown): string => `${JSON.stringify(value, null, 2)}\n`;
 
 /** Formats an entry in its wire form, so that its hash can be verified, with bytes as base64. */
 function jsonLine(entry: Entry): string {
@@ -141,7 +141,7 @@ function createAppender(path: string): Appender {
 
 /** `text` is the human-readable summary. */
 export function writeSummaryTo(path: string, summary: unknown, text: string): void {
-  replaceFile(join(path, RUN_FILES.summary), pretty(summary));
+  replaceFile(join(path, RUN_FILES.summary), prettyJson(summary));
   replaceFile(join(path, RUN_FILES.summaryText), text);
 }
 
@@ -153,9 +153,10 @@ export function openRunFolder(path: string): RunFolder {
   let isClosed = false;
   return {
     path,
-    writeManifest: (manifest) => writeFileSync(join(path, RUN_FILES.manifest), pretty(manifest)),
+    writeManifest: (manifest) => writeFileSync(join(path, RUN_FILES.manifest), prettyJson(manifest)),
     writeScenario: (bundle) => writeFileSync(join(path, RUN_FILES.scenario), bundle.scenarioText),
-    writePlan: ({ shards, ...plan }) => writeFileSync(join(path, RUN_FILES.plan), pretty({ ...plan, shardCount: shards.length, shards })),
+    writePlan: ({ shards, ...plan }) =>
+      writeFileSync(join(path, RUN_FILES.plan), prettyJson({ ...plan, shardCount: shards.length, shards })),
     appendEntries(added) {
       if (!isClosed) for (const entry of added) entries.add(Buffer.from(jsonLine(entry)));
     },
@@ -170,8 +171,8 @@ export function openRunFolder(path: string): RunFolder {
       windows = createAppender(windowsPath);
     },
     writeSummary: (summary, text) => writeSummaryTo(path, summary, text),
-    writeFacts: (facts) => replaceFile(join(path, RUN_FILES.facts), pretty(facts)),
-    writeInjections: (plays) => replaceFile(join(path, RUN_FILES.plays), pretty(plays)),
+    writeFacts: (facts) => replaceFile(join(path, RUN_FILES.facts), prettyJson(facts)),
+    writeInjections: (injections) => replaceFile(join(path, RUN_FILES.plays), prettyJson(injections)),
     writeTimeline: (timeline) => replaceFile(join(path, RUN_FILES.timeline), JSON.stringify(timeline)),
     writeHeat: (heat) => replaceFile(join(path, RUN_FILES.heat), JSON.stringify(heat)),
     flush() {
@@ -214,11 +215,11 @@ export function startOfFolder(name: string): number | null {
 /** Creates a new run folder below `parent` and points `parent`/latest at it. */
 export function createRunFolder(parent: string, scenarioName: string, wallMs: number): string {
   makeFolder(parent);
-  const first = join(parent, runFolderName(scenarioName, wallMs));
-  let path = first;
-  for (let count = 2; existsSync(path); count++) path = `${first}-${count}`;
+  const basePath = join(parent, runFolderName(scenarioName, wallMs));
+  let path = basePath;
+  for (let count = 2; existsSync(path); count++) path = `${basePath}-${count}`;
   makeFolder(join(path, RUN_FILES.nodes), 0o700);
-  pointLatest(path);
+  updateLatestLink(path);
   return path;
 }
 
@@ -226,16 +227,16 @@ export function createRunFolder(parent: string, scenarioName: string, wallMs: nu
 export function dropRunFolder(path: string): void {
   rmSync(path, { recursive: true, force: true });
   const parent = dirname(path);
-  const others = readdirSync(parent, { withFileTypes: true }).filter((each) => each.isDirectory());
-  const last = others
+  const runFolders = readdirSync(parent, { withFileTypes: true }).filter((each) => each.isDirectory());
+  const last = runFolders
     .map(({ name }) => name)
     .sort()
     .at(-1);
   if (last === undefined) rmSync(join(parent, 'latest'), { force: true });
-  else pointLatest(join(parent, last));
+  else updateLatestLink(join(parent, last));
 }
 
-function pointLatest(path: string): void {
+function updateLatestLink(path: string): void {
   const link = join(dirname(path), 'latest');
   try {
     rmSync(link, { force: true });

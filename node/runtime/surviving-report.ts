@@ -26,8 +26,8 @@ function observerServedBy({ chain, config, facts }: NodeState): NodeId | null {
  * it does not know how the run ended.
  */
 export function awaitedObserver(state: NodeState, exit: ExitName): NodeId | null {
-  const hasGivenUp = state.chain.phase !== 'sealed' && state.exited && state.leave === 'no' && exit !== 'internalFault';
-  return hasGivenUp ? observerServedBy(state) : null;
+  const hasTimedOut = state.chain.phase !== 'sealed' && state.exited && state.leave === 'no' && exit !== 'internalFault';
+  return hasTimedOut ? observerServedBy(state) : null;
 }
 
 /**
@@ -55,8 +55,8 @@ export function substituteReportInput({ chain, config }: NodeState): Pick<Evalua
 export function createReportRequester(mesh: NodeProcessInit['mesh']): SurvivorSearch['requestReport'] {
   const request = new TextEncoder().encode(JSON.stringify({ ask: 'report', direct: true } satisfies ControlRequest));
   return async (voter) => {
-    const answer = await mesh.request(voter, 'control', request);
-    return answer.ok ? (JSON.parse(new TextDecoder().decode(answer.value)) as ControlResponse) : null;
+    const response = await mesh.request(voter, 'control', request);
+    return response.ok ? (JSON.parse(new TextDecoder().decode(response.value)) as ControlResponse) : null;
   };
 }
 
@@ -73,7 +73,7 @@ export interface SurvivorSearch {
   readonly isCancelled: () => boolean;
 }
 
-const windowsOf = ({ report }: SurvivingReport): number => sum(report.summary.nodes.map(({ windows }) => windows));
+const windowCountOf = ({ report }: SurvivingReport): number => sum(report.summary.nodes.map(({ windows }) => windows));
 
 /**
  * Resolves to the most complete report once every reachable voter has written one, or to null if the run is sealed or
@@ -81,20 +81,20 @@ const windowsOf = ({ report }: SurvivingReport): number => sum(report.summary.no
  */
 export async function findSurvivingReport({ state, clock, requestReport, isCancelled }: SurvivorSearch): Promise<SurvivingReport | null> {
   const isOver = (): boolean => isCancelled() || state.chain.phase === 'sealed';
-  const isOrphaned = (): boolean => !isOver() && state.nowMs - state.orphanSinceMs > state.config.timing.graceMs;
+  const isIsolated = (): boolean => !isOver() && state.nowMs - state.orphanSinceMs > state.config.timing.graceMs;
   while (!isOver()) {
     await wait(clock, POLL_MS);
-    if (!isOrphaned()) continue;
+    if (!isIsolated()) continue;
     const voters = [...state.chain.voters].filter((voter) => voter !== state.config.self);
-    const first = await Promise.all(voters.map(requestReport));
-    if (!first.some((answer) => answer?.ok)) continue;
+    const firstResponses = await Promise.all(voters.map(requestReport));
+    if (!firstResponses.some((response) => response?.ok)) continue;
     // Retry unreachable voters, because this machine's network may have recovered after their dials failed.
     const responses = await Promise.all(
-      voters.map(async (voter, index) => ({ voter, answer: first[index] ?? (await requestReport(voter)) })),
+      voters.map(async (voter, index) => ({ voter, answer: firstResponses[index] ?? (await requestReport(voter)) })),
     );
-    if (!isOrphaned() || responses.some(({ answer }) => answer?.ok === false)) continue;
-    const found = responses.flatMap(({ voter, answer }) => (answer?.ok ? { voter, report: answer.value as RunReport } : []));
-    const [best] = found.sort((one, other) => windowsOf(other) - windowsOf(one));
+    if (!isIsolated() || responses.some(({ answer: response }) => response?.ok === false)) continue;
+    const found = responses.flatMap(({ voter, answer: response }) => (response?.ok ? { voter, report: response.value as RunReport } : []));
+    const [best] = found.sort((one, other) => windowCountOf(other) - windowCountOf(one));
     if (best !== undefined) return best;
   }
   return null;

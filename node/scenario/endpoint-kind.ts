@@ -12,9 +12,9 @@ export interface EndpointKind {
   readonly type: string;
   readonly options: ZodType;
   // biome-ignore lint/suspicious/noExplicitAny: every type has options of its own, which come out of its own schema above.
-  check?(options: any, facts: ValidationEnvironment): Problem[];
+  check?(options: any, environment: ValidationEnvironment): Problem[];
   // biome-ignore lint/suspicious/noExplicitAny: as above.
-  warnings?(options: any, written: unknown, facts: ValidationEnvironment): Problem[];
+  warnings?(options: any, rawOptions: unknown, environment: ValidationEnvironment): Problem[];
   // biome-ignore lint/suspicious/noExplicitAny: as above.
   targets(options: any): readonly string[];
   readonly metrics: readonly MetricDeclaration[];

@@ -15,19 +15,19 @@ const isJson = (value: unknown): value is Json => typeof value === 'object' && v
 /** Draft 2020-12. The output is deterministic, because a test compares it with the committed file. */
 export function editorSchema(kinds: readonly EndpointKind[], faultTypes: FaultRegistry): Json {
   const typeFields = [...faultTypes.values()].map(({ type, options, summary }) => [type, options.optional().describe(summary)]);
-  const whole = generate(scenarioSchema.extend({ faults: faultsSchemaOf(Object.fromEntries(typeFields)) }), 'scenario');
-  const parts = { ...(whole.$defs as Json) };
-  const groups = at(whole, 'properties', 'groups', 'additionalProperties');
+  const jsonSchema = generate(scenarioSchema.extend({ faults: faultsSchemaOf(Object.fromEntries(typeFields)) }), 'scenario');
+  const definitions = { ...(jsonSchema.$defs as Json) };
+  const groups = objectAt(jsonSchema, 'properties', 'groups', 'additionalProperties');
   const byType = [...kinds].sort((a, b) => (a.type < b.type ? -1 : 1));
   groups.allOf = byType.map(({ type, options }) => {
     const { $schema: _dialect, $defs, ...behavior } = generate(options, type);
-    Object.assign(parts, $defs);
+    Object.assign(definitions, $defs);
     // biome-ignore lint/suspicious/noThenProperty: a keyword of JSON Schema, not a promise.
     return { if: { properties: { type: { const: type } } }, then: { properties: { behavior } } };
   });
   const properties = groups.properties as Json;
   properties.type = { ...(properties.type as Json), examples: byType.map(({ type }) => type) };
-  return { ...whole, title: 'quilt-swarm scenario', $defs: parts };
+  return { ...jsonSchema, title: 'quilt-swarm scenario', $defs: definitions };
 }
 
 /** Returns the contents of scenarios/scenario.schema.json. */
@@ -36,8 +36,8 @@ export const editorSchemaText = (kinds: readonly EndpointKind[], faultTypes: Fau
 
 /** Reused schemas go under $defs, with names that are unique to this schema. */
 function generate(schema: z.ZodType, name: string): Json {
-  const whole = z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any', reused: 'ref' });
-  const text = JSON.stringify(allowVariables(addStandardKeys(whole))).replaceAll(/(?<=["/])__schema(\d+)(?=")/g, `${name}$1`);
+  const jsonSchema = z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any', reused: 'ref' });
+  const text = JSON.stringify(allowVariables(addStandardKeys(jsonSchema))).replaceAll(/(?<=["/])__schema(\d+)(?=")/g, `${name}$1`);
   return JSON.parse(text) as Json;
 }
 
@@ -70,11 +70,11 @@ function allowVariables(value: unknown): unknown {
   const isPatterned = copy.type === 'string' && copy.pattern !== undefined;
   if (!NON_STRING_TYPES.has(copy.type) && !isPatterned) return copy;
   const { description, default: initial, deprecated, ...strict } = copy;
-  const notes = { ...(description === undefined ? {} : { description }), ...(initial === undefined ? {} : { default: initial }) };
-  return { ...notes, ...(deprecated === undefined ? {} : { deprecated }), anyOf: [strict, VARIABLE] };
+  const annotations = { ...(description === undefined ? {} : { description }), ...(initial === undefined ? {} : { default: initial }) };
+  return { ...annotations, ...(deprecated === undefined ? {} : { deprecated }), anyOf: [strict, VARIABLE] };
 }
 
-function at(json: Json, ...path: readonly string[]): Json {
+function objectAt(json: Json, ...path: readonly string[]): Json {
   let inner: unknown = json;
   for (const step of path) inner = isJson(inner) ? inner[step] : undefined;
   if (!isJson(inner)) throw new Error(`the generated schema has no ${path.join('.')}`);

@@ -7,7 +7,7 @@ import type { ZodType, z } from 'zod';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
 import { pathAsWritten, withSchemaKeys } from '../base/yaml/key-aliases.ts';
 import { keyText } from '../base/yaml/problems.ts';
-import { asSpelled, hintForKey, keysAt, type ScenarioFinding } from '../base/yaml/schema-problems.ts';
+import { hintForKey, keysAt, type ScenarioFinding, withOriginalSpelling } from '../base/yaml/schema-problems.ts';
 import { parseYamlSource, type YamlSource } from '../base/yaml/source-map.ts';
 import type { FaultRegistry } from '../faults/fault.ts';
 import { withUnimpairedRemainder } from '../plan/impairment.ts';
@@ -16,7 +16,7 @@ import { type EndpointKind, NO_FILES, type ScenarioFiles } from './endpoint-kind
 import { groupSchema, isName, scalarSections, scenarioSchema } from './schema.ts';
 import { checkTargets, type LoadedTables, loadTables } from './sections.ts';
 import { withTotal } from './total.ts';
-import { checkFaultSchedule, writtenFaults } from './validate/fault-schedule.ts';
+import { checkFaultSchedule, readRawFaults } from './validate/fault-schedule.ts';
 import {
   checkBehavior,
   checkGroup,
@@ -26,7 +26,7 @@ import {
   kindOfGroup,
   metricsOfBehavior,
   type ParsedBehavior,
-  type WrittenGroup,
+  type RawGroup,
 } from './validate/groups.ts';
 import { namesAt } from './validate/names-at.ts';
 import { checkRun } from './validate/run.ts';
@@ -108,7 +108,7 @@ interface ParseInputs {
   readonly faultTypes: FaultRegistry | undefined;
 }
 
-function assemble(state: ParseState, parts: ParseInputs): ValidScenario | null {
+function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null {
   const section = <T>(name: string, schema: ZodType<T>): T | undefined => checkValue(state, schema, state.tree[name], [name]);
   const name = section('name', scalarSections.name);
   const description = section('description', scalarSections.description);
@@ -120,23 +120,23 @@ function assemble(state: ParseState, parts: ParseInputs): ValidScenario | null {
   const tags = section('tags', scalarSections.tags);
   const shards = section('shards', scalarSections.shards);
   const total = section('total', scalarSections.total);
-  const before = state.findings.length;
-  const written = section('meetings', scalarSections.meetings);
+  const findingCount = state.findings.length;
+  const rawSection = section('meetings', scalarSections.meetings);
   for (const name of ['provision', 'teardown'] as const)
-    if (written?.[name] !== undefined) checkMeetingCall(written[name], ['meetings', name], parts.files, state.findings);
-  const isMeetingsBroken = state.findings.length > before;
-  const facts: GroupCheckContext = {
-    kinds: parts.kinds,
-    meetingCount: isMeetingsBroken ? null : (written?.count ?? 0),
-    tables: parts.loaded.tables,
-    tableNames: parts.loaded.names,
-    machine: parts.files,
+    if (rawSection?.[name] !== undefined) checkMeetingCall(rawSection[name], ['meetings', name], inputs.files, state.findings);
+  const hasInvalidMeetings = state.findings.length > findingCount;
+  const context: GroupCheckContext = {
+    kinds: inputs.kinds,
+    meetingCount: hasInvalidMeetings ? null : (rawSection?.count ?? 0),
+    tables: inputs.loaded.tables,
+    tableNames: inputs.loaded.names,
+    machine: inputs.files,
     gracefulStopMs: gracefulStopMs ?? 0,
     deadlineMs: deadline ?? null,
     tags: tags ?? {},
   };
-  const { groups, emitted } = groupsOf(state, facts);
-  const faults = writtenFaults(state, state.tree.faults);
+  const { groups, emitted } = groupsOf(state, context);
+  const faults = readRawFaults(state, state.tree.faults);
   const metrics: ScenarioMetrics = { ...emitted, faults: faults.map((fault) => fault.name) };
   const thresholds = checkThresholds(state, state.tree.thresholds, metrics);
   const run = checkRun(
@@ -146,16 +146,18 @@ function assemble(state: ParseState, parts: ParseInputs): ValidScenario | null {
   );
   const loadMs = groups.length > 0 && groups.length === emitted.groups.length ? run.endMs : null;
   const faultSchedule =
-    parts.faultTypes && checkFaultSchedule(state, state.tree, faults, { types: parts.faultTypes, metrics, loadMs, policies });
+    inputs.faultTypes && checkFaultSchedule(state, state.tree, faults, { types: inputs.faultTypes, metrics, loadMs, policies });
   if (state.findings.length > 0) return null;
   return {
     name: name ?? '',
     description: description ?? '',
     seed: seed ?? 0,
-    variables: parts.resolved.variables,
-    targets: parts.targets,
+    variables: inputs.resolved.variables,
+    targets: inputs.targets,
     meetings:
-      written === undefined ? null : { count: written.count, provision: written.provision ?? null, teardown: written.teardown ?? null },
+      rawSection === undefined
+        ? null
+        : { count: rawSection.count, provision: rawSection.provision ?? null, teardown: rawSection.teardown ?? null },
     groups: run.groups,
     thresholds,
     ...(faultSchedule ? { timetable: faultSchedule } : {}),
@@ -167,13 +169,13 @@ function assemble(state: ParseState, parts: ParseInputs): ValidScenario | null {
     shardMeetings: shards?.meetings ?? null,
     tags: tags ?? {},
     files: [],
-    notes: parts.loaded.notes,
+    notes: inputs.loaded.notes,
   };
 }
 
-function groupsOf(state: ParseState, facts: GroupCheckContext): { groups: ValidGroup[]; emitted: Omit<ScenarioMetrics, 'faults'> } {
-  const written = state.tree.groups;
-  const names = Object.keys(mappingOf(written));
+function groupsOf(state: ParseState, context: GroupCheckContext): { groups: ValidGroup[]; emitted: Omit<ScenarioMetrics, 'faults'> } {
+  const rawSection = state.tree.groups;
+  const names = Object.keys(mappingOf(rawSection));
   if (names.length === 0) {
     const hint = 'groups: {visitors: {type: http, load: ..., behavior: ...}}';
     state.findings.push({
@@ -191,13 +193,13 @@ function groupsOf(state: ParseState, facts: GroupCheckContext): { groups: ValidG
     const path = ['groups', name];
     if (!isName(name))
       state.findings.push({ path, part: 'key', code: 'QUILT_SCENARIO_NAME', message: 'must be a name: letters, digits, _ and -' });
-    const raw = mappingOf(mappingOf(written)[name]);
-    const kind = kindOfGroup(raw.type, path, facts.kinds, state.findings);
-    const behavior = kind === null ? null : behaviorOf(state, kind, raw, path, facts);
+    const raw = mappingOf(mappingOf(rawSection)[name]);
+    const kind = kindOfGroup(raw.type, path, context.kinds, state.findings);
+    const behavior = kind === null ? null : behaviorOf(state, kind, raw, path, context);
     isIncomplete ||= kind === null || (behavior === null && kind.metricsOf !== undefined);
     const { behaviour: _, ...rest } = raw;
-    const group = checkValue<WrittenGroup>(state, groupSchema, typeof raw.behaviour === 'object' ? rest : mappingOf(written)[name], path);
-    const tags = { ...facts.tags, ...group?.tags };
+    const group = checkValue<RawGroup>(state, groupSchema, typeof raw.behaviour === 'object' ? rest : mappingOf(rawSection)[name], path);
+    const tags = { ...context.tags, ...group?.tags };
     if (kind !== null)
       groupMetrics.push({
         group: name,
@@ -207,7 +209,7 @@ function groupsOf(state: ParseState, facts: GroupCheckContext): { groups: ValidG
         networks: group?.impairment === undefined ? [] : withUnimpairedRemainder(group.impairment).map((part) => part.name),
         tagValues: behavior === null ? {} : (kind.tagValues?.(behavior.options) ?? {}),
       });
-    const valid = group === undefined ? null : checkGroup(name, index, group, behavior, facts, state.findings);
+    const valid = group === undefined ? null : checkGroup(name, index, group, behavior, context, state.findings);
     if (valid !== null) groups.push(valid);
   }
   return { groups, emitted: { groups: names, groupMetrics, isIncomplete } };
@@ -218,16 +220,16 @@ function behaviorOf(
   kind: EndpointKind,
   raw: Mapping,
   path: readonly string[],
-  facts: GroupCheckContext,
+  context: GroupCheckContext,
 ): ParsedBehavior | null {
-  const before = state.findings.length;
+  const findingCount = state.findings.length;
   // Accepts the British spelling.
   const key = raw.behavior === undefined && raw.behaviour !== undefined ? 'behaviour' : 'behavior';
   const options = checkValue(state, kind.options, raw[key] ?? {}, [...path, key]);
-  if (state.findings.length > before) return null;
+  if (state.findings.length > findingCount) return null;
   const behavior = { kind, options };
-  checkBehavior(behavior, [...path, key], facts.machine, state.findings);
-  collectBehaviorWarnings(behavior, raw[key], [...path, key], facts.machine, state.warnings);
+  checkBehavior(behavior, [...path, key], context.machine, state.findings);
+  collectBehaviorWarnings(behavior, raw[key], [...path, key], context.machine, state.warnings);
   return behavior;
 }
 
@@ -236,12 +238,12 @@ function locateFindings({ substituted }: ParseState, findings: readonly Scenario
   const problems: Problem[] = [];
   for (const finding of findings) {
     const path = pathAsWritten(source.value, finding.path);
-    const { part, code, message, hint } = asSpelled(finding, source.spellingOf(path));
+    const { part, code, message, hint } = withOriginalSpelling(finding, source.spellingOf(path));
     if (code !== 'QUILT_REFERENCE' && code !== 'QUILT_REFERENCE_UNKNOWN' && substituted.poisoned.has(pathKey(path))) continue;
-    const shown = { code, message, ...(hint === undefined ? {} : { hint }) };
+    const problem = { code, message, ...(hint === undefined ? {} : { hint }) };
     const first = String(path[0] ?? '');
-    if (first.startsWith('-e ')) problems.push({ ...shown, key: first });
-    else problems.push({ ...shown, file, ...source.positionOf(path, part), key: keyText(path) });
+    if (first.startsWith('-e ')) problems.push({ ...problem, key: first });
+    else problems.push({ ...problem, file, ...source.positionOf(path, part), key: keyText(path) });
   }
   const seen = new Set<string>();
   return problems.filter(({ line, column, key, message }) => {
@@ -252,23 +254,23 @@ function locateFindings({ substituted }: ParseState, findings: readonly Scenario
 
 /** Records which files a scenario uses, so that the bundle can include them. */
 function recordingFileUse(files: ScenarioFiles, used: Set<string>): ScenarioFiles {
-  const note = (path: string, exists: boolean): boolean => {
+  const recordUse = (path: string, exists: boolean): boolean => {
     if (exists) used.add(path);
     return exists;
   };
   return {
     read: (path) => {
       const bytes = files.read(path);
-      note(path, bytes.ok);
+      recordUse(path, bytes.ok);
       return bytes;
     },
-    fileExists: (path) => note(path, files.fileExists(path)),
+    fileExists: (path) => recordUse(path, files.fileExists(path)),
     commandExists: (name) => files.commandExists(name),
   };
 }
 
-function policiesOf(written: z.output<typeof scalarSections.policies> | undefined): ValidPolicies {
-  const { onNodeLoss: loss = 'reassign', onCoordinatorLoss = 'terminate' } = written ?? {};
+function policiesOf(rawSection: z.output<typeof scalarSections.policies> | undefined): ValidPolicies {
+  const { onNodeLoss: loss = 'reassign', onCoordinatorLoss = 'terminate' } = rawSection ?? {};
   return {
     onNodeLoss: typeof loss === 'string' ? { kind: loss } : { kind: 'tolerate', percent: Number.parseFloat(loss.tolerate) },
     onCoordinatorLoss,

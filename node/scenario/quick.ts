@@ -25,8 +25,8 @@ export interface QuickInit {
   readonly for?: number | undefined;
 }
 
-const escaped = (text: string): string => text.replaceAll("'", "''").replaceAll('${', () => '$${');
-const quoted = (text: string): string => `'${escaped(text)}'`;
+const escapeText = (text: string): string => text.replaceAll("'", "''").replaceAll('${', () => '$${');
+const quote = (text: string): string => `'${escapeText(text)}'`;
 
 /** The parts of a scenario as unindented lines, which the caller assembles. */
 export interface QuickParts {
@@ -40,17 +40,17 @@ export interface QuickParts {
   readonly thresholds: readonly string[];
 }
 
-export function quickParts(written: string, init: QuickInit): QuickParts {
-  const scheme = written.slice(0, written.indexOf(':')).toLowerCase();
+export function quickParts(input: string, init: QuickInit): QuickParts {
+  const scheme = input.slice(0, input.indexOf(':')).toLowerCase();
   // A stream has only one publisher.
   const { endpoints = scheme.startsWith('whip') ? 1 : QUICK_USERS, rate, for: lengthMs = QUICK_MS } = init;
-  const address = written.replace(/^wh[ie]ps?/i, scheme.endsWith('s') ? 'https' : 'http');
+  const address = input.replace(/^wh[ie]ps?/i, scheme.endsWith('s') ? 'https' : 'http');
   const { host, origin, path } = partsOf(address);
   const { ramp, hold } = quickStages(lengthMs);
-  const [type, behavior, thresholds] = kinds(scheme, { address, path, isArrival: rate !== undefined });
+  const [type, behavior, thresholds] = presetFor(scheme, { address, path, isArrival: rate !== undefined });
   return {
     name: slugify(host) || 'target',
-    target: quoted(origin),
+    target: quote(origin),
     type,
     load: `{ ${rate === undefined ? `endpoints: ${endpoints}` : `rate: ${rate}`}, shape: [{ ramp: 100%, over: ${ramp} }, { hold: ${hold} }] }`,
     stay: rate === undefined ? null : '5s',
@@ -80,9 +80,9 @@ export function quickRun(address: string, init: QuickInit): { readonly text: str
   const text = quickScenario(address, init);
   const [, password] = /^[a-z]+:(?:\/\/)?[^:/?#]*:([^/?#]+)@/i.exec(address) ?? [];
   if (password === undefined) return { text, variables: {} };
-  const without = text.replaceAll(`:${escaped(password)}@`, () => ':${vars.password}@');
+  const redacted = text.replaceAll(`:${escapeText(password)}@`, () => ':${vars.password}@');
   return {
-    text: `${without}variables:\n  password: { required: true }   # -e password=..., URL-encoded\n`,
+    text: `${redacted}variables:\n  password: { required: true }   # -e password=..., URL-encoded\n`,
     variables: { password },
   };
 }
@@ -104,21 +104,21 @@ function partsOf(address: string): AddressParts {
 /** Includes DASH, so that viewers report it as unsupported. Testing the manifest as a plain page would pass misleadingly. */
 const isStream = (path: string): boolean => /\.(m3u8?|mpd)([?#;]|$)|\bformat=(m3u8|mpd)/i.test(path);
 
-type Kind = readonly [type: string, behavior: readonly string[], thresholds: readonly string[]];
+type Preset = readonly [type: string, behavior: readonly string[], thresholds: readonly string[]];
 
-function kinds(scheme: string, { address, path, isArrival }: { address: string; path: string; isArrival: boolean }): Kind {
+function presetFor(scheme: string, { address, path, isArrival }: { address: string; path: string; isArrival: boolean }): Preset {
   if (scheme.startsWith('wh')) {
     const name = scheme.slice(0, 4);
     // The bit rate threshold catches a stalled stream, which loses no packets. `webrtc_frozen` would fail an audio-only
     // stream for lack of samples.
     const quality = name === 'whip' ? ['webrtc_dropped: rate<1%'] : ['webrtc_unrepaired: rate<1%', 'webrtc_bitrate: p(5)>0'];
-    return ['webrtc', [`${name}:`, `  url: ${quoted(address)}`], ['webrtc_join_failed: rate<1%', 'webrtc_join: p(95)<5000', ...quality]];
+    return ['webrtc', [`${name}:`, `  url: ${quote(address)}`], ['webrtc_join_failed: rate<1%', 'webrtc_join: p(95)<5000', ...quality]];
   }
   if (scheme.startsWith('http') && isStream(path)) {
     const repeat = isArrival ? [] : ['repeat: true              # an on-demand stream may be shorter than the run'];
     return [
       'hls',
-      [`url: ${quoted(address)}`, ...repeat],
+      [`url: ${quote(address)}`, ...repeat],
       ['hls_req_failed: rate<1%', 'hls_first_frame: p(95)<5000', 'hls_stalled: rate<1%'],
     ];
   }
@@ -126,16 +126,16 @@ function kinds(scheme: string, { address, path, isArrival }: { address: string; 
     const pace = isArrival ? 'repeat: 1' : 'think: 1s                 # between the requests of one virtual user';
     return [
       'http',
-      ['baseUrl: ${targets.service}', pace, 'requests:', `  - url: ${quoted(path)}`],
+      ['baseUrl: ${targets.service}', pace, 'requests:', `  - url: ${quote(path)}`],
       ['http_req_failed: rate<1%', 'http_req_duration: p(95)<2000'],
     ];
   }
   if (scheme.startsWith('ws')) {
     // A Socket.IO server rejects clients that do not use its protocol.
     const protocol = /\/socket\.io(\/|\?|$)|[?&]EIO=\d/.test(path) ? ['protocol: socket.io'] : [];
-    return ['websocket', [`url: ${quoted(address)}`, ...protocol], ['ws_connect_failed: rate<1%', 'ws_connecting: p(95)<2000']];
+    return ['websocket', [`url: ${quote(address)}`, ...protocol], ['ws_connect_failed: rate<1%', 'ws_connecting: p(95)<2000']];
   }
-  const behavior = ['server: ${targets.service}', `call: ${quoted(address)}`, 'do: [{ talk: 10s }]', `repeat: ${!isArrival}`];
+  const behavior = ['server: ${targets.service}', `call: ${quote(address)}`, 'do: [{ talk: 10s }]', `repeat: ${!isArrival}`];
   const type = scheme === 'h323' ? scheme : 'sip';
   return [type, behavior, [`${type}_call_failed: rate<1%`, `${type}_call_setup: p(95)<5000`, `${type}_mos: p(5)>3.5`]];
 }

@@ -119,10 +119,10 @@ export const stageSchema = z
     times: z.int().min(1).max(1000).optional(),
   })
   .superRefine((stage, context) => {
-    const named = STAGE_NAMES.filter((name) => stage[name] !== undefined);
-    const name = named[0];
-    if (name === undefined || named.length > 1) {
-      const message = name === undefined ? 'is not a valid stage' : `combines ${named.join(' and ')} in one stage`;
+    const presentNames = STAGE_NAMES.filter((name) => stage[name] !== undefined);
+    const name = presentNames[0];
+    if (name === undefined || presentNames.length > 1) {
+      const message = name === undefined ? 'is not a valid stage' : `combines ${presentNames.join(' and ')} in one stage`;
       context.addIssue({ code: 'custom', message, params: { hint: `each stage is one of ${STAGE_NAMES.join(', ')}` } });
       return;
     }
@@ -130,13 +130,14 @@ export const stageSchema = z
       const message = `${stage.low} is above the sawtooth's peak of ${stage.sawtooth}`;
       context.addIssue({ code: 'custom', path: ['low'], message, params: { hint: 'low is the level at which each tooth begins' } });
     }
-    const own: Readonly<Record<string, boolean>> = STAGES[name];
+    const allowedKeys: Readonly<Record<string, boolean>> = STAGES[name];
     for (const key of ['over', 'for', 'low', 'period', 'times'] as const) {
-      if (stage[key] !== undefined && !(key in own)) {
-        const hint = Object.keys(own).length === 0 ? `${name} takes no other keys` : `${name} takes ${Object.keys(own).join(', ')}`;
+      if (stage[key] !== undefined && !(key in allowedKeys)) {
+        const hint =
+          Object.keys(allowedKeys).length === 0 ? `${name} takes no other keys` : `${name} takes ${Object.keys(allowedKeys).join(', ')}`;
         context.addIssue({ code: 'custom', path: [key], message: `is not part of ${name}`, params: { hint } });
       }
-      if (stage[key] === undefined && own[key] === true) {
+      if (stage[key] === undefined && allowedKeys[key] === true) {
         const example = key === 'times' ? 'times: 3' : `${key}: 10s`;
         context.addIssue({ code: 'custom', path: [key], message: `is missing: ${name} needs it`, params: { hint: `e.g. ${example}` } });
       }

@@ -21,10 +21,10 @@ export interface LoadedTables {
 
 export function loadTables(section: unknown, resolved: ResolvedVariables, files: ScenarioFiles): LoadedTables {
   const tables = new Map<string, DataTable>();
-  const findings: ScenarioFinding[] = notMapping(section, ['data']);
+  const findings: ScenarioFinding[] = checkIsMapping(section, ['data']);
   const notes: Problem[] = [];
-  const written = isMapping(section) ? section : {};
-  for (const [name, value] of Object.entries(written)) {
+  const declared = isMapping(section) ? section : {};
+  for (const [name, value] of Object.entries(declared)) {
     const path = ['data', name];
     if (!isName(name))
       findings.push({ path, part: 'key', code: 'QUILT_SCENARIO_NAME', message: 'must be a name: letters, digits, _ and -' });
@@ -46,7 +46,7 @@ export function loadTables(section: unknown, resolved: ResolvedVariables, files:
       findings.push({ path: [...path, 'file'], part: 'value', code, message: text, ...(hint === undefined ? {} : { hint }) });
     }
   }
-  return { tables, names: Object.keys(written), findings, notes };
+  return { tables, names: Object.keys(declared), findings, notes };
 }
 
 /** Checks that each target is a string with a host and a port. `targets` holds the values after substitution. */
@@ -56,7 +56,7 @@ export function checkTargets(
   resolved: ResolvedVariables,
   findings: ScenarioFinding[],
 ): void {
-  findings.push(...notMapping(section, ['targets']));
+  findings.push(...checkIsMapping(section, ['targets']));
   for (const [name, value] of Object.entries(isMapping(section) ? section : {})) {
     const path = ['targets', name];
     if (!isName(name))
@@ -80,7 +80,7 @@ function portTooLarge(target: string): string | null {
   return port === undefined || Number(port) <= 65_535 ? null : `port ${port} is out of range`;
 }
 
-function notMapping(section: unknown, path: readonly string[]): ScenarioFinding[] {
+function checkIsMapping(section: unknown, path: readonly string[]): ScenarioFinding[] {
   if (section === undefined || section === null || isMapping(section)) return [];
   return [{ path, part: 'value', code: 'QUILT_SCENARIO_TYPE', message: `must be a map of names, not ${kindOf(section)}` }];
 }

@@ -7,10 +7,10 @@ import { quickParts } from './quick.ts';
 export const STARTER_TYPES = ['http', 'websocket', 'hls', 'viewer', 'webrtc', 'sip', 'h323', 'rtp', 'sipp', 'exec'] as const;
 export type StarterType = (typeof STARTER_TYPES)[number];
 
-export const starterText = (name: string, type: StarterType): string => [head(name), bodies[type], tail(thresholds[type])].join('\n');
+export const starterText = (name: string, type: StarterType): string => [header(name), BODIES[type], footer(thresholds[type])].join('\n');
 
 /** Commented suggestions that follow the behavior, by endpoint type. */
-const more: Readonly<Record<string, readonly string[]>> = {
+const SUGGESTIONS: Readonly<Record<string, readonly string[]>> = {
   http: [
     '  # Each user repeats this list of requests. To log in and send the token with later requests:',
     '  # - { method: POST, url: /api/login, json: { user: ann, password: secret }, captures: { token: $.token } }',
@@ -49,7 +49,7 @@ groups:
     # endpoints is the number of concurrent virtual users across all machines; it is 100% in the shape.
     load: ${load}
     behavior:
-${[...behavior, ...(more[type] ?? [])].map((line) => `      ${line}`).join('\n')}
+${[...behavior, ...(SUGGESTIONS[type] ?? [])].map((line) => `      ${line}`).join('\n')}
 
 # The run passes only if every threshold is met. Syntax: metric{tag:value}: aggregation operator number
 thresholds:
@@ -57,7 +57,7 @@ ${thresholds.map((line) => `  ${line}`).join('\n')}
 `;
 }
 
-const head = (
+const header = (
   name: string,
 ): string => `# A quilt-swarm scenario. Check it with \`quilt-swarm validate\`, preview it with \`quilt-swarm plan\`, and run it with
 # \`quilt-swarm run\`. To start a test service for it: \`quilt-swarm target --port 8080\`.
@@ -77,7 +77,7 @@ targets:
   api: \${vars.target}
 `;
 
-const meetings = (
+const meetingsSection = (
   saved: string,
 ): string => `# Meetings are created before the load starts and deleted after it. Saved values are available as \${meeting.NAME}.
 meetings:
@@ -94,7 +94,7 @@ meetings:
 
 `;
 
-const bodies: Readonly<Record<StarterType, string>> = {
+const BODIES: Readonly<Record<StarterType, string>> = {
   http: `groups:
   visitors:
     type: http
@@ -121,7 +121,7 @@ const bodies: Readonly<Record<StarterType, string>> = {
           checks:
             - { name: correct user, json: $.user, matches: '^visitors-' }
 `,
-  websocket: `${meetings('id: $.id, passcode: $.passcode')}groups:
+  websocket: `${meetingsSection('id: $.id, passcode: $.passcode')}groups:
   talkers:
     type: websocket
     perMeeting: 5              # 4 meetings of 5 are 20 endpoints at 100%
@@ -224,7 +224,7 @@ groups:
       # ice: { servers: [{ url: 'turn:10.0.0.9:3478', username: load, credential: secret }], relayOnly: true }
       # reconnect: { attempts: 3, wait: 1s }
 `,
-  sip: `${meetings('id: $.id, passcode: $.passcode, uri: $.sipUri')}# The target takes calls with --sip-port 5060.
+  sip: `${meetingsSection('id: $.id, passcode: $.passcode, uri: $.sipUri')}# The target takes calls with --sip-port 5060.
 groups:
   callers:
     type: sip
@@ -252,7 +252,7 @@ groups:
         # - hold: 5s           # hold and resume with re-INVITE
       repeat: true
 `,
-  h323: `${meetings('id: $.id, passcode: $.passcode')}# The target takes calls with --h323-port 1720, and registrations with --gatekeeper-port 1719.
+  h323: `${meetingsSection('id: $.id, passcode: $.passcode')}# The target takes calls with --h323-port 1720, and registrations with --gatekeeper-port 1719.
 groups:
   rooms:
     type: h323
@@ -284,7 +284,7 @@ groups:
           audio: audio-80k     # PCMU, 20 ms
           # receive: false     # only send: nothing comes back
 `,
-  sipp: `${meetings('id: $.id')}# The target takes calls with --sip-port 5060. SIPp must be on every machine: apt-get install sip-tester
+  sipp: `${meetingsSection('id: $.id')}# The target takes calls with --sip-port 5060. SIPp must be on every machine: apt-get install sip-tester
 groups:
   callers:
     type: sipp
@@ -373,7 +373,7 @@ const thresholds: Readonly<Record<StarterType, readonly string[]>> = {
   exec: ['call_duration: p(95)<500', 'ep_failed: count==0'],
 };
 
-const tail = (
+const footer = (
   lines: readonly string[],
 ): string => `# The run passes only if every threshold is met. Syntax: metric{tag:value}: aggregation operator number
 thresholds:

@@ -22,49 +22,49 @@ type Unit = ValidGroup['load']['unit'];
  * would get none takes one from the largest.
  */
 function apportion(peaks: readonly number[], total: number, isWhole: boolean): number[] {
-  const sum = peaks.reduce((all, peak) => all + peak, 0);
+  const sum = peaks.reduce((subtotal, peak) => subtotal + peak, 0);
   const exact = peaks.map((peak) => (peak * total) / sum);
   if (!isWhole) return exact;
-  const whole = exact.map(Math.floor);
-  const left = Math.round(total - whole.reduce((all, count) => all + count, 0));
-  const byRemainder = [...exact.keys()].sort((a, b) => exact[b]! - whole[b]! - (exact[a]! - whole[a]!));
-  for (const at of byRemainder.slice(0, left)) whole[at]! += 1;
-  for (const at of whole.keys()) {
-    const most = Math.max(...whole);
-    if (whole[at] !== 0 || most < 2) continue;
-    whole[whole.indexOf(most)]! -= 1;
-    whole[at] = 1;
+  const counts = exact.map(Math.floor);
+  const remainder = Math.round(total - counts.reduce((subtotal, count) => subtotal + count, 0));
+  const byRemainder = [...exact.keys()].sort((a, b) => exact[b]! - counts[b]! - (exact[a]! - counts[a]!));
+  for (const at of byRemainder.slice(0, remainder)) counts[at]! += 1;
+  for (const at of counts.keys()) {
+    const largest = Math.max(...counts);
+    if (counts[at] !== 0 || largest < 2) continue;
+    counts[counts.indexOf(largest)]! -= 1;
+    counts[at] = 1;
   }
-  return whole;
+  return counts;
 }
 
 export function withTotal(groups: readonly ValidGroup[], total: LoadTotal, findings: ScenarioFinding[]): readonly ValidGroup[] {
   const levels = new Map<ValidGroup, number>();
   const scale = (key: 'endpoints' | 'rate', unit: Unit): void => {
-    const wanted = total[key];
-    if (wanted === undefined) return;
-    const concerned = groups.filter(({ load }) => load.unit === unit && curvePeak(load.segments) > 0);
-    if (concerned.length === 0) {
+    const targetTotal = total[key];
+    if (targetTotal === undefined) return;
+    const matching = groups.filter(({ load }) => load.unit === unit && curvePeak(load.segments) > 0);
+    if (matching.length === 0) {
       const message = unit === 'rate' ? 'no group has an arrival rate' : 'all groups have an arrival rate';
       const hint = unit === 'rate' ? 'set endpoints (--users) instead' : 'set rate (--rate) instead';
       findings.push({ path: ['total', key], part: 'key', code: 'QUILT_TOTAL', message, hint });
       return;
     }
-    const peaks = concerned.map(({ load }) => curvePeak(load.segments));
-    const amounts = apportion(peaks, wanted, unit === 'endpoints');
-    for (const [at, group] of concerned.entries()) levels.set(group, amounts[at]! / peaks[at]!);
+    const peaks = matching.map(({ load }) => curvePeak(load.segments));
+    const amounts = apportion(peaks, targetTotal, unit === 'endpoints');
+    for (const [at, group] of matching.entries()) levels.set(group, amounts[at]! / peaks[at]!);
   };
   scale('endpoints', 'endpoints');
   scale('rate', 'rate');
   const endMs = Math.max(0, ...groups.map(({ load }) => curveEndMs(load.segments)));
-  const time = total.for === undefined || endMs === 0 ? 1 : total.for / endMs;
+  const timeScale = total.for === undefined || endMs === 0 ? 1 : total.for / endMs;
   return groups.map((group) => {
-    const level = levels.get(group) ?? 1;
+    const levelScale = levels.get(group) ?? 1;
     const segments = group.load.segments.map(({ fromMs, toMs, fromLevel, toLevel }) => ({
-      fromMs: fromMs * time,
-      toMs: toMs * time,
-      fromLevel: fromLevel * level,
-      toLevel: toLevel * level,
+      fromMs: fromMs * timeScale,
+      toMs: toMs * timeScale,
+      fromLevel: fromLevel * levelScale,
+      toLevel: toLevel * levelScale,
     }));
     return { ...group, load: { ...group.load, segments } };
   });
@@ -72,16 +72,16 @@ export function withTotal(groups: readonly ValidGroup[], total: LoadTotal, findi
 
 /** Returns the scenario text with this total added, so that every node reads the same values. Existing lines keep their numbers. */
 export function writeTotal(text: string, { endpoints, rate, for: forMs }: LoadTotal): string {
-  const written = {
+  const fields = {
     ...(endpoints === undefined ? {} : { endpoints }),
     ...(rate === undefined ? {} : { rate }),
     ...(forMs === undefined ? {} : { for: `${forMs}ms` }),
   };
-  if (Object.keys(written).length === 0) return text;
+  if (Object.keys(fields).length === 0) return text;
   const document = parseDocument(text);
   if (document.errors.length > 0 || !isMap(document.contents)) return text;
-  if (!document.has('total') && document.contents.flow !== true) return `${text.replace(/\n*$/, '\n')}total: ${JSON.stringify(written)}\n`;
-  const before = document.get('total');
-  document.set('total', document.createNode({ ...(isMap(before) ? (before.toJSON() as object) : {}), ...written }));
+  if (!document.has('total') && document.contents.flow !== true) return `${text.replace(/\n*$/, '\n')}total: ${JSON.stringify(fields)}\n`;
+  const existing = document.get('total');
+  document.set('total', document.createNode({ ...(isMap(existing) ? (existing.toJSON() as object) : {}), ...fields }));
   return String(document);
 }

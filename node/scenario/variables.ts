@@ -28,7 +28,7 @@ const isMapping = (value: unknown): value is Record<string, unknown> =>
 /** Errors in `cliValues` have the path ['-e NAME'] and no position in the file. */
 export function resolveVariables(
   section: unknown,
-  given: Readonly<Record<string, string>>,
+  cliValues: Readonly<Record<string, string>>,
   spellingOf: (path: readonly PropertyKey[]) => string | undefined = () => undefined,
 ): ResolvedVariables {
   const resolved: ResolvedVariables = { variables: {}, known: new Map(), jsonNumbers: new Map(), placeholders: new Set(), findings: [] };
@@ -36,11 +36,11 @@ export function resolveVariables(
     resolved.findings.push({ path: ['variables'], part: 'value', code: 'QUILT_SCENARIO_TYPE', message: 'must be a map of names' });
   }
   const declared = isMapping(section) ? section : {};
-  for (const [name, written] of Object.entries(declared)) {
-    const text = Object.hasOwn(given, name) ? given[name] : undefined;
-    declare(resolved, name, written, { text, spelling: spellingOf(['variables', name]) ?? spellingOf(['variables', name, 'default']) });
+  for (const [name, declaration] of Object.entries(declared)) {
+    const text = Object.hasOwn(cliValues, name) ? cliValues[name] : undefined;
+    declare(resolved, name, declaration, { text, spelling: spellingOf(['variables', name]) ?? spellingOf(['variables', name, 'default']) });
   }
-  for (const name of Object.keys(given)) {
+  for (const name of Object.keys(cliValues)) {
     if (Object.hasOwn(declared, name)) continue;
     const hint = Object.keys(declared).length === 0 ? 'the scenario declares no variables' : suggestion(name, Object.keys(declared));
     resolved.findings.push({
@@ -54,23 +54,23 @@ export function resolveVariables(
   return resolved;
 }
 
-interface Given {
+interface VariableInput {
   /** The value from the command line. */
   readonly text: string | undefined;
   /** The original spelling of a numeric default. */
   readonly spelling: string | undefined;
 }
 
-function declare(resolved: ResolvedVariables, name: string, written: unknown, { text, spelling }: Given): void {
+function declare(resolved: ResolvedVariables, name: string, declaration: unknown, { text, spelling }: VariableInput): void {
   const path = ['variables', name];
   const reportError = (message: string, hint: string | undefined, at: readonly PropertyKey[] = path): void => {
     resolved.findings.push({ path: at, part: 'key', code: 'QUILT_VARIABLE', message, ...(hint === undefined ? {} : { hint }) });
     resolved.placeholders.add(`vars.${name}`);
   };
   if (!isName(name)) reportError('must be a name: letters, digits, _ and -', undefined);
-  const parsed = variableSchema.safeParse(written);
+  const parsed = variableSchema.safeParse(declaration);
   if (!parsed.success) {
-    resolved.findings.push(...findingsOf(parsed.error.issues, variableSchema, written, path));
+    resolved.findings.push(...findingsOf(parsed.error.issues, variableSchema, declaration, path));
     resolved.placeholders.add(`vars.${name}`);
   }
   const options = !parsed.success ? {} : typeof parsed.data === 'object' ? parsed.data : { default: parsed.data };
@@ -87,12 +87,12 @@ function declare(resolved: ResolvedVariables, name: string, written: unknown, { 
   } else if (parsed.success && (options.default === undefined || options.required === true)) {
     reportError('has no value', `pass -e ${name}=VALUE${options.required === true ? '' : ', or give it a default'}`);
   }
-  const shown = text ?? spelling;
+  const sourceText = text ?? spelling;
   // 0471 is a number where one is expected, and keeps its spelling everywhere else.
-  const isSpelled = typeof value === 'number' && shown !== undefined && shown.trim() !== String(value);
-  resolved.variables[name] = isSpelled ? shown.trim() : String(value);
-  resolved.known.set(`vars.${name}`, isSpelled ? shown.trim() : value);
-  if (isSpelled && isQuantity(shown.trim())) resolved.jsonNumbers.set(`vars.${name}`, Number(shown));
+  const isSpelled = typeof value === 'number' && sourceText !== undefined && sourceText.trim() !== String(value);
+  resolved.variables[name] = isSpelled ? sourceText.trim() : String(value);
+  resolved.known.set(`vars.${name}`, isSpelled ? sourceText.trim() : value);
+  if (isSpelled && isQuantity(sourceText.trim())) resolved.jsonNumbers.set(`vars.${name}`, Number(sourceText));
 }
 
 /** False for digits that identify something: a PIN with leading zeros, a phone number, or an ID that a double would round. */
@@ -153,10 +153,10 @@ export function substituteTree(tree: unknown, resolved: ResolvedVariables, names
       if (!isKnown) poisoned.add(pathKey(path));
       const asJson = isJson ? substituteKnown(value, knownInJson) : undefined;
       const escapeAt = path.at(-1) === 'url' || path.at(-1) === 'goto' ? urlEscape : undefined;
-      const put = typeof asJson === 'number' ? asJson : substituteKnown(value, resolved.known, escapeAt);
-      if (put !== value) replaced.add(pathKey(path));
+      const substituted = typeof asJson === 'number' ? asJson : substituteKnown(value, resolved.known, escapeAt);
+      if (substituted !== value) replaced.add(pathKey(path));
       if (namesIn(value).some((name) => resolved.placeholders.has(name))) poisoned.add(pathKey(path));
-      return typeof put === 'string' ? withPlanPlaceholders(put) : put;
+      return typeof substituted === 'string' ? withPlanPlaceholders(substituted) : substituted;
     }
     if (Array.isArray(value)) return value.map((item, index) => visit(item, [...path, index], isJson));
     if (!isMapping(value)) return value;
@@ -172,28 +172,28 @@ export function substituteTree(tree: unknown, resolved: ResolvedVariables, names
 }
 
 function checkReferences(text: string, path: readonly PropertyKey[], resolved: ResolvedVariables, namesAt: NamesAt): boolean {
-  const before = resolved.findings.length;
-  const broken = malformedReference(text);
-  if (broken !== null) {
+  const findingCount = resolved.findings.length;
+  const malformed = malformedReference(text);
+  if (malformed !== null) {
     const hint = 'write ${vars.NAME}, or ${vars.NAME | url} or | base64; a literal ${ is written $${';
-    resolved.findings.push({ path, part: 'value', code: 'QUILT_REFERENCE', message: `'${broken}' is not a valid reference`, hint });
+    resolved.findings.push({ path, part: 'value', code: 'QUILT_REFERENCE', message: `'${malformed}' is not a valid reference`, hint });
   }
   const local = namesAt(path);
   for (const name of namesIn(text)) {
-    if (resolved.known.has(name) || local.includes(name) || local.some((family) => family.endsWith('.') && name.startsWith(family)))
+    if (resolved.known.has(name) || local.includes(name) || local.some((prefix) => prefix.endsWith('.') && name.startsWith(prefix)))
       continue;
     if (local.some((standard) => OLDER_PLACEHOLDERS.get(standard) === name)) continue;
     const hint = hintForReference(name, local, [...local.filter((word) => !word.endsWith('.')), ...resolved.known.keys()]);
     resolved.findings.push({ path, part: 'value', code: 'QUILT_REFERENCE_UNKNOWN', message: `\${${name}} is not defined here`, hint });
   }
-  return resolved.findings.length === before;
+  return resolved.findings.length === findingCount;
 }
 
 function hintForReference(name: string, local: readonly string[], known: readonly string[]): string {
-  const namesOf = (family: string): string[] => local.flatMap((word) => (word.startsWith(family) ? [word.slice(family.length)] : []));
+  const namesOf = (prefix: string): string[] => local.flatMap((word) => (word.startsWith(prefix) ? [word.slice(prefix.length)] : []));
   if (name.startsWith('captured.')) {
-    const near = nearest(name.slice('captured.'.length), namesOf('captured.'));
-    return near === null ? 'no earlier request or message captures it' : `did you mean \${captured.${near}}?`;
+    const closest = nearest(name.slice('captured.'.length), namesOf('captured.'));
+    return closest === null ? 'no earlier request or message captures it' : `did you mean \${captured.${closest}}?`;
   }
   if (nearest(name, known) === null && name.startsWith('meeting.') && namesOf('meeting.').length === 0)
     return '${meeting.NAME} is available only in groups with meetings (perMeeting: or meetings:)';

@@ -12,12 +12,12 @@ export function callAliasOf(metric: string): string | null {
 
 /** Returns the metrics that a threshold on `name` covers. A metric that has exactly this name takes precedence over the alias. */
 export function metricsNamed(name: string, declared: readonly MetricDeclaration[]): MetricDeclaration[] {
-  const own = declared.find((each) => each.name === name);
-  return own === undefined ? declared.filter((each) => callAliasOf(each.name) === name) : [own];
+  const exact = declared.find((declaration) => declaration.name === name);
+  return exact === undefined ? declared.filter((declaration) => callAliasOf(declaration.name) === name) : [exact];
 }
 
 /** Returns the names under which the samples for `name` are recorded, even if no endpoint type declares it. */
 export const recordedNames = (name: string, declared: readonly MetricDeclaration[]): string[] => [
   name,
-  ...metricsNamed(name, declared).map((each) => each.name),
+  ...metricsNamed(name, declared).map((declaration) => declaration.name),
 ];

@@ -156,7 +156,7 @@ export function recordInHistogram(histogram: Histogram, value: number): boolean 
  * Like `recordInHistogram`, but resolves values between two thousandths if rounding would lose precision. Times do not use
  * it, because nothing is measured below a microsecond and counting every short time twice is expensive.
  */
-export function recordFinely(histogram: Histogram, value: number): boolean {
+export function recordHighPrecision(histogram: Histogram, value: number): boolean {
   const units = toUnits(value);
   if (!(units > 0 && Math.abs(units - Math.round(units)) > units / (2 * SUB_BUCKET_HALF))) return recordInHistogram(histogram, value);
   recordInLayer(histogram, 0, units);
@@ -262,18 +262,18 @@ export function valueAtPercentile(histogram: Histogram, percentile: number): num
   if (histogram.count === 0) return 0;
   // The small subtraction cancels the rounding error of the product, as in HdrHistogram: p99 of 100 values is the 99th,
   // not the 100th.
-  const wanted = Math.ceil((Math.min(percentile, 100) / 100) * histogram.count - 1e-9 * histogram.count);
+  const targetRank = Math.ceil((Math.min(percentile, 100) / 100) * histogram.count - 1e-9 * histogram.count);
   // The minimum and the maximum are known exactly.
-  if (wanted <= 1) return histogram.minUnits / UNITS_PER_VALUE;
+  if (targetRank <= 1) return histogram.minUnits / UNITS_PER_VALUE;
   let seen = 0;
   let found = histogram.maxUnits;
-  if (wanted < histogram.count && histogram.layers === null) {
-    found = unitsAtRank(histogram.pages, wanted);
-  } else if (wanted < histogram.count) {
+  if (targetRank < histogram.count && histogram.layers === null) {
+    found = unitsAtRank(histogram.pages, targetRank);
+  } else if (targetRank < histogram.count) {
     for (const { units, count } of layeredCounts(histogram)) {
       seen += count;
       found = units;
-      if (seen >= wanted) break;
+      if (seen >= targetRank) break;
     }
   }
   return Math.max(histogram.minUnits, Math.min(found, histogram.maxUnits)) / UNITS_PER_VALUE;
@@ -313,13 +313,13 @@ export function encodeHistogram(histogram: Histogram): Uint8Array {
 }
 
 export function joinBytes(parts: readonly Uint8Array[]): Uint8Array {
-  const all = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
+  const joined = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
   let at = 0;
   for (const part of parts) {
-    all.set(part, at);
+    joined.set(part, at);
     at += part.length;
   }
-  return all;
+  return joined;
 }
 
 function encodePages(pages: Pages, scale: number): Uint8Array {
@@ -494,7 +494,7 @@ export function encodedCount(bytes: Uint8Array): number {
 }
 
 /** The exact values that an encoded histogram lacks, in the metric's unit. SeriesData stores them next to it. */
-export interface Extremes {
+export interface ExactStats {
   readonly count: number;
   readonly sum: number;
   readonly min: number;
@@ -502,7 +502,7 @@ export interface Extremes {
 }
 
 /** Adds an encoded histogram without building one. The bytes must have passed `encodedCount`. */
-export function mergeEncoded(into: Histogram, bytes: Uint8Array, extremes: Extremes): void {
+export function mergeEncoded(into: Histogram, bytes: Uint8Array, extremes: ExactStats): void {
   const isWellFormed = isOnePart(bytes) ? mergePart(into.pages, bytes) : mergeParts(into, bytes);
   assert(isWellFormed, 'an encoded histogram was not checked before it was merged');
   into.count += extremes.count;
@@ -511,7 +511,7 @@ export function mergeEncoded(into: Histogram, bytes: Uint8Array, extremes: Extre
   into.maxUnits = Math.max(into.maxUnits, toUnits(extremes.max));
 }
 
-export function extremesOf(histogram: Histogram): Extremes {
+export function exactStatsOf(histogram: Histogram): ExactStats {
   const { count, sumUnits, minUnits, maxUnits } = histogram;
   return { count, sum: sumUnits / UNITS_PER_VALUE, min: count === 0 ? 0 : minUnits / UNITS_PER_VALUE, max: maxUnits / UNITS_PER_VALUE };
 }

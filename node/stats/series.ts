@@ -2,7 +2,7 @@
 // order never matters.
 
 import { unreachable } from '../base/assert.ts';
-import { createHistogram, encodeHistogram, extremesOf, mergeEncoded } from './histogram.ts';
+import { createHistogram, encodeHistogram, exactStatsOf, mergeEncoded } from './histogram.ts';
 import type { SeriesData, Tags } from './stats-types.ts';
 
 /** The tags that samples get once a worker or the aggregate has reached its series limit. */
@@ -22,16 +22,16 @@ const KEYS_MAX = 20_000;
  * Memoizes `createKey` so that it returns the same string instance. A new string must be flattened and hashed before a
  * map can look it up.
  */
-export function memoizeKeys<First>(make: (first: First, second: string) => string): typeof make {
-  const known = new Map<First, Map<string, string>>();
+export function memoizeKeys<First>(createKey: (first: First, second: string) => string): typeof createKey {
+  const cache = new Map<First, Map<string, string>>();
   let count = 0;
   return (first, second) => {
-    const found = known.get(first)?.get(second);
+    const found = cache.get(first)?.get(second);
     if (found !== undefined) return found;
     count += 1;
-    if (count % KEYS_MAX === 0) known.clear();
-    const key = make(first, second);
-    known.set(first, (known.get(first) ?? new Map()).set(second, key));
+    if (count % KEYS_MAX === 0) cache.clear();
+    const key = createKey(first, second);
+    cache.set(first, (cache.get(first) ?? new Map()).set(second, key));
     return key;
   };
 }
@@ -65,7 +65,7 @@ export function mergeData(left: SeriesData, right: SeriesData): SeriesData | nul
       const histogram = createHistogram();
       mergeEncoded(histogram, left.histogram, left);
       mergeEncoded(histogram, right.histogram, right);
-      return { kind: 'trend', histogram: encodeHistogram(histogram), ...extremesOf(histogram) };
+      return { kind: 'trend', histogram: encodeHistogram(histogram), ...exactStatsOf(histogram) };
     }
     case 'counter':
       return right.kind === 'counter' ? { kind: 'counter', sum: left.sum + right.sum } : null;

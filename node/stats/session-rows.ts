@@ -50,7 +50,7 @@ export const mergeMeetingBits = (left: MeetingBits | undefined, right: MeetingBi
   left === undefined ? right : { held: left.held | right.held, hit: left.hit | right.hit, poor: left.poor | right.poor };
 
 /** Meetings per row. Their bits must fit into a tag as hexadecimal digits. */
-const BLOCK = 1024;
+const MEETINGS_PER_BLOCK = 1024;
 const HEX_BLOCK = /^[0-9a-f]{1,256}$/;
 /** Further meetings are not tracked. At this limit, one timeline point takes 12 kB. */
 const BLOCKS_MAX = 32;
@@ -60,15 +60,15 @@ const SCORES_MAX = 16;
 function blocksOf(meetings: Iterable<number>): Map<number, bigint> {
   const blocks = new Map<number, bigint>();
   for (const meeting of meetings) {
-    const block = Math.floor(meeting / BLOCK);
-    if (block < BLOCKS_MAX) blocks.set(block, (blocks.get(block) ?? 0n) | (1n << BigInt(meeting % BLOCK)));
+    const block = Math.floor(meeting / MEETINGS_PER_BLOCK);
+    if (block < BLOCKS_MAX) blocks.set(block, (blocks.get(block) ?? 0n) | (1n << BigInt(meeting % MEETINGS_PER_BLOCK)));
   }
   return blocks;
 }
 
 /** Returns no tags if no meeting has poor media. */
-function poorTags(block: number, all: readonly MeetingScore[]): Tags {
-  const scores = all.filter(({ meeting }) => Math.floor(meeting / BLOCK) === block);
+function poorTags(block: number, allScores: readonly MeetingScore[]): Tags {
+  const scores = allScores.filter(({ meeting }) => Math.floor(meeting / MEETINGS_PER_BLOCK) === block);
   const bits = blocksOf(scores.map(({ meeting }) => meeting)).get(block);
   if (bits === undefined) return {};
   const lowest = scores.sort((left, right) => left.score - right.score).slice(0, SCORES_MAX);
@@ -92,14 +92,15 @@ export function meetingRows(group: string, held: Iterable<number>, hit: Iterable
 export function meetingsOfRow({ tags }: Series): MeetingBits {
   const block = Number(tags.block);
   const isBlock = Number.isInteger(block) && block >= 0 && block < BLOCKS_MAX;
-  const bitsOf = (digits = ''): bigint => (isBlock && /^[0-9a-f]+$/.test(digits) ? BigInt(`0x${digits}`) << BigInt(block * BLOCK) : 0n);
+  const bitsOf = (digits = ''): bigint =>
+    isBlock && /^[0-9a-f]+$/.test(digits) ? BigInt(`0x${digits}`) << BigInt(block * MEETINGS_PER_BLOCK) : 0n;
   return { held: bitsOf(tags.held), hit: bitsOf(tags.hit), poor: bitsOf(tags.poor) };
 }
 
 export function scoresOfRow({ tags: { scores = '' } }: Series): MeetingScore[] {
   return [...scores.matchAll(/(\d+):(audio|video):(\d\.\d+)/g)]
     .map(([, meeting, media, score]) => ({ meeting: Number(meeting), media: media as ScoredMedia, score: Number(score) }))
-    .filter(({ meeting }) => meeting < BLOCK * BLOCKS_MAX);
+    .filter(({ meeting }) => meeting < MEETINGS_PER_BLOCK * BLOCKS_MAX);
 }
 
 /** Whether this is a row of meetings without errors or poor media. No analysis needs to know which node such a row came from. */
@@ -108,8 +109,8 @@ export const isQuietMeetingRow = ({ metric, tags }: Series): boolean =>
 
 /** Merges `rows`, which must all be quiet, into one row per group and block. */
 export function mergeQuietMeetingRows(rows: readonly Series[]): Series[] {
-  return [...Map.groupBy(rows, ({ tags }) => `${tags.block} ${tags.group}`).values()].map((same) => {
-    const held = same.reduce((bits, { tags }) => bits | BigInt(`0x${tags.held}`), 0n);
-    return { ...same[0]!, tags: { ...same[0]!.tags, held: held.toString(16) } };
+  return [...Map.groupBy(rows, ({ tags }) => `${tags.block} ${tags.group}`).values()].map((blockRows) => {
+    const held = blockRows.reduce((bits, { tags }) => bits | BigInt(`0x${tags.held}`), 0n);
+    return { ...blockRows[0]!, tags: { ...blockRows[0]!.tags, held: held.toString(16) } };
   });
 }

@@ -7,9 +7,9 @@ import { boundedFields, type ErrorFields } from '../base/error-fields.ts';
 import {
   createHistogram,
   encodeHistogram,
-  extremesOf,
+  exactStatsOf,
   type Histogram,
-  recordFinely,
+  recordHighPrecision,
   recordInHistogram,
   resetHistogram,
 } from './histogram.ts';
@@ -62,7 +62,7 @@ interface Store {
   readonly cells: Map<string, Cell>;
   readonly overflowCells: Map<string, Cell>;
   /** Trends that are not durations, such as ratios and sizes. */
-  readonly untimed: Set<string>;
+  readonly nonDurationTrends: Set<string>;
   readonly errors: Map<string, Map<string, { -readonly [K in keyof ErrorCount]: ErrorCount[K] }>>;
   overflowed: number;
   errorsOverflowed: number;
@@ -106,11 +106,11 @@ function resolve(store: Store, kind: MetricKind, metric: string, tags: Tags): { 
 
 function trendOf(store: Store, metric: string, tags: Tags): { record(value: number): void } {
   const { cell, isOverflow } = resolve(store, 'trend', metric, tags) as { cell: CellOf<'trend'> | null; isOverflow: boolean };
-  const recordValue = store.untimed.has(metric) ? recordFinely : recordInHistogram;
+  const recordValue = store.nonDurationTrends.has(metric) ? recordHighPrecision : recordInHistogram;
   const add = (value: number): void => {
     if (cell !== null && !recordValue(cell.histogram, value)) cell.outOfRange += 1;
   };
-  return { record: isOverflow ? counted(store, add) : add };
+  return { record: isOverflow ? countingOverflow(store, add) : add };
 }
 
 function counterOf(store: Store, metric: string, tags: Tags): { add(n: number): void } {
@@ -118,7 +118,7 @@ function counterOf(store: Store, metric: string, tags: Tags): { add(n: number): 
   const add = (n: number): void => {
     if (cell !== null && Number.isFinite(n)) cell.sum += n;
   };
-  return { add: isOverflow ? counted(store, add) : add };
+  return { add: isOverflow ? countingOverflow(store, add) : add };
 }
 
 function rateOf(store: Store, metric: string, tags: Tags): { add(pass: boolean, count?: number): void } {
@@ -142,11 +142,11 @@ function gaugeOf(store: Store, metric: string, tags: Tags): { set(value: number)
     cell.isSet = true;
   };
   const add = (delta: number): void => set((cell?.last ?? 0) + delta);
-  return isOverflow ? { set: counted(store, set), add: counted(store, add) } : { set, add };
+  return isOverflow ? { set: countingOverflow(store, set), add: countingOverflow(store, add) } : { set, add };
 }
 
 /** Wraps a recording function of an overflowing series, so that its samples are also counted as overflow. */
-function counted<T>(store: Store, perform: (value: T) => void): (value: T) => void {
+function countingOverflow<T>(store: Store, perform: (value: T) => void): (value: T) => void {
   return (value) => {
     store.overflowed += 1;
     perform(value);
@@ -154,11 +154,11 @@ function counted<T>(store: Store, perform: (value: T) => void): (value: T) => vo
 }
 
 /** Returns the cell's data since the last call, or null if there is none, and resets the cell. */
-function take(cell: Cell): SeriesData | null {
+function drainCell(cell: Cell): SeriesData | null {
   switch (cell.kind) {
     case 'trend': {
       if (cell.histogram.count === 0) return null;
-      const data: SeriesData = { kind: 'trend', histogram: encodeHistogram(cell.histogram), ...extremesOf(cell.histogram) };
+      const data: SeriesData = { kind: 'trend', histogram: encodeHistogram(cell.histogram), ...exactStatsOf(cell.histogram) };
       resetHistogram(cell.histogram);
       return data;
     }
@@ -192,21 +192,21 @@ function countError(store: Store, side: ErrorCount['side'], group: string, cause
     store.errors.set(group, causes);
   }
   let key = `${side}:${cause}`;
-  let shownCause = cause;
+  let recordedCause = cause;
   if (!causes.has(key) && causes.size >= store.limits.causesMax) {
     store.errorsOverflowed += 1;
-    shownCause = 'other';
+    recordedCause = 'other';
     key = `${side}:other`;
   }
   const found = causes.get(key);
   if (found !== undefined) found.count += 1;
   else {
     const sample = { example: example.slice(0, store.limits.exampleLengthMax), ...(fields && { fields: boundedFields(fields) }) };
-    causes.set(key, { side, group, cause: shownCause, count: 1, ...sample });
+    causes.set(key, { side, group, cause: recordedCause, count: 1, ...sample });
   }
 }
 
-function takeAll(store: Store): { series: Series[]; errors: ErrorCount[] } {
+function drainAll(store: Store): { series: Series[]; errors: ErrorCount[] } {
   const series: Series[] = [];
   let outOfRange = 0;
   for (const cells of [store.cells, store.overflowCells]) {
@@ -215,7 +215,7 @@ function takeAll(store: Store): { series: Series[]; errors: ErrorCount[] } {
         outOfRange += cell.outOfRange;
         cell.outOfRange = 0;
       }
-      const data = take(cell);
+      const data = drainCell(cell);
       if (data !== null) series.push({ metric: cell.metric, tags: cell.tags, data });
     }
   }
@@ -248,7 +248,7 @@ export function createStatistics(limits: Partial<StatisticsLimits> = {}): Statis
     limits: { ...STATISTICS_LIMITS, ...limits },
     cells: new Map(),
     overflowCells: new Map(),
-    untimed: new Set(),
+    nonDurationTrends: new Set(),
     errors: new Map(),
     overflowed: 0,
     errorsOverflowed: 0,
@@ -256,11 +256,11 @@ export function createStatistics(limits: Partial<StatisticsLimits> = {}): Statis
   return {
     ...recorderOf(store, {}),
     declare(metrics) {
-      for (const { name, kind, unit } of metrics) if (kind === 'trend' && unit !== 'ms') store.untimed.add(name);
+      for (const { name, kind, unit } of metrics) if (kind === 'trend' && unit !== 'ms') store.nonDurationTrends.add(name);
     },
     tagged: (tags) => recorderOf(store, tags),
     error: (side, group, cause, example, fields) => countError(store, side, group, cause, example, fields),
-    snapshot: () => takeAll(store),
+    snapshot: () => drainAll(store),
     seriesCount: () => store.cells.size + store.overflowCells.size,
   };
 }

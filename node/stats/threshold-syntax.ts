@@ -110,20 +110,20 @@ export function parseExpression(text: string, metric?: string): Result<Threshold
   const match = EXPRESSION.exec(text);
   if (match === null)
     return problem(`'${text}' is not a valid threshold`, "write aggregation, operator, number: 'p(95)<200', 'rate>0.99', 'count<10'");
-  const [, word = '', argument, joined, sign = '', number = '', written] = match;
+  const [, word = '', argument, attachedArgument, operatorText = '', number = '', unitText] = match;
   // Fault metrics can be minutes long. For a latency, 200m is a typo for 200ms and would never fail.
-  if (written?.toLowerCase() === 'm' && !FAULT_METRICS.some(({ name }) => name === metric))
+  if (unitText?.toLowerCase() === 'm' && !FAULT_METRICS.some(({ name }) => name === metric))
     return problem(`'${text}' is not a valid threshold`, `for a duration, write ${number}ms or ${number}min`);
-  const aggregation = aggregationOf(word.toLowerCase(), argument ?? joined);
+  const aggregation = aggregationOf(word.toLowerCase(), argument ?? attachedArgument);
   if (!aggregation.ok) return aggregation;
   if (THOUSANDS.test(number))
     return problem(
       `${number} is ambiguous: it could mean ${number.replace(',', '')} or ${Number(number.replace(',', '.'))}`,
       'write it without the comma',
     );
-  const operator = OPERATOR_ALIASES[sign] ?? (sign as Operator);
+  const operator = OPERATOR_ALIASES[operatorText] ?? (operatorText as Operator);
   const amount = Number(number.replace(',', '.'));
-  return ok({ aggregation: aggregation.value, operator, ...limitOf(amount, written?.toLowerCase()) });
+  return ok({ aggregation: aggregation.value, operator, ...limitOf(amount, unitText?.toLowerCase()) });
 }
 
 function limitOf(amount: number, word: string | undefined): Pick<ThresholdExpression, 'limit' | 'unit'> {

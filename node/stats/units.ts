@@ -47,11 +47,11 @@ export function formatMs(ms: number): string {
   // Trailing zeros are kept (30.0), so that the decimal points line up in a column.
   if (size < 999.5) return `${ms.toFixed(size >= 99.95 ? 0 : size >= 9.995 ? 1 : size >= 0.9995 ? 2 : 3)} ms`;
   if (size < 59_995) return `${(ms / 1000).toFixed(size < 9_995 ? 2 : 1)} s`;
-  return formatDuration(ms);
+  return formatElapsed(ms);
 }
 
 /** Formats a duration: 32 s, 2 m 05 s, 1 h 02 m. */
-export function formatDuration(ms: number): string {
+export function formatElapsed(ms: number): string {
   const seconds = Math.round(ms / 1000);
   if (seconds < 60) return `${seconds} s`;
   const pad = (value: number): string => value.toString().padStart(2, '0');
@@ -121,27 +121,27 @@ export function formatValue(value: number, unit: MetricUnit): string {
 }
 
 /** The scale factor and suffix of each base unit, for values that need all their digits. */
-const PLAIN_UNITS: Readonly<Record<MetricUnit, { readonly perUnit: number; readonly word: string }>> = {
-  ms: { perUnit: 1, word: ' ms' },
-  bytes: { perUnit: 1, word: ' B' },
-  percent: { perUnit: 100, word: ' %' },
-  bps: { perUnit: 1, word: ' bit/s' },
-  mos: { perUnit: 1, word: '' },
-  usd: { perUnit: 1, word: ' USD' },
-  count: { perUnit: 1, word: '' },
+const PLAIN_UNITS: Readonly<Record<MetricUnit, { readonly perUnit: number; readonly suffix: string }>> = {
+  ms: { perUnit: 1, suffix: ' ms' },
+  bytes: { perUnit: 1, suffix: ' B' },
+  percent: { perUnit: 100, suffix: ' %' },
+  bps: { perUnit: 1, suffix: ' bit/s' },
+  mos: { perUnit: 1, suffix: '' },
+  usd: { perUnit: 1, suffix: ' USD' },
+  count: { perUnit: 1, suffix: '' },
 };
 
 /** Formats a value that `formatValue` would round away, such as 0.0015 or 2e-6 ms. Returns null for any other value. */
 export function formatTiny(value: number, unit: MetricUnit): string | null {
-  const { perUnit, word } = PLAIN_UNITS[unit];
+  const { perUnit, suffix } = PLAIN_UNITS[unit];
   const plain = Number((value * perUnit).toPrecision(3));
   if (plain === 0 || Math.abs(plain) >= 0.01) return null;
-  return `${Math.abs(plain) < 1e-4 ? plain.toExponential() : plain}${word}`;
+  return `${Math.abs(plain) < 1e-4 ? plain.toExponential() : plain}${suffix}`;
 }
 
 const DIGITS_MAX = 9;
 /** Normalizes the number in a text, so that 1 %, 1.0 % and 1.00 % compare as equal. */
-const normalized = (text: string): string => text.replace(/^-?[\d,.]+/, (number) => `${Number(number.replaceAll(',', ''))}`);
+const normalizeNumber = (text: string): string => text.replace(/^-?[\d,.]+/, (number) => `${Number(number.replaceAll(',', ''))}`);
 
 /**
  * Formats a value that is compared with a limit. If it would look equal to the limit, digits are added until the
@@ -149,12 +149,12 @@ const normalized = (text: string): string => text.replace(/^-?[\d,.]+/, (number)
  */
 export function formatMeasured(value: number, limit: number, unit: MetricUnit): string {
   const text = formatValue(value, unit);
-  if (value === limit || normalized(text) !== normalized(formatValue(limit, unit))) return text;
-  const { perUnit, word } = PLAIN_UNITS[unit];
+  if (value === limit || normalizeNumber(text) !== normalizeNumber(formatValue(limit, unit))) return text;
+  const { perUnit, suffix } = PLAIN_UNITS[unit];
   for (let digits = 0; digits <= DIGITS_MAX; digits++) {
     const [whole = '', fraction] = (value * perUnit).toFixed(digits).split('.');
     if (Number((value * perUnit).toFixed(digits)) === Number((limit * perUnit).toFixed(digits))) continue;
-    return `${whole.replace(/\B(?=(\d{3})+$)/g, ',')}${fraction === undefined ? '' : `.${fraction}`}${word}`;
+    return `${whole.replace(/\B(?=(\d{3})+$)/g, ',')}${fraction === undefined ? '' : `.${fraction}`}${suffix}`;
   }
   return text;
 }

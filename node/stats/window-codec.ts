@@ -129,9 +129,9 @@ function branchOf({ next }: KnownTags, text: string): KnownTags {
   if (found !== undefined) return found;
   branchCount += 1;
   if (branchCount % BRANCHES_MAX === 0) knownTags.next.clear();
-  const made: KnownTags = { tags: null, next: new Map() };
-  next.set(text, made);
-  return made;
+  const created: KnownTags = { tags: null, next: new Map() };
+  next.set(text, created);
+  return created;
 }
 
 /** The CBOR reader returns the same frozen list for a label that it has read before. */
@@ -184,10 +184,10 @@ function joinLayers(rows: unknown): unknown {
   const joined: unknown[] = [];
   for (const row of rows) {
     const layer = Array.isArray(row) && row[0] === METRIC.outOfRange ? row[HISTOGRAM_FIELD] : undefined;
-    const before = joined.at(-1);
-    const histogram = Array.isArray(before) ? before[HISTOGRAM_FIELD] : undefined;
+    const previous = joined.at(-1);
+    const histogram = Array.isArray(previous) ? previous[HISTOGRAM_FIELD] : undefined;
     if (layer instanceof Uint8Array && isLayer(layer) && histogram instanceof Uint8Array) {
-      joined[joined.length - 1] = (before as unknown[]).with(HISTOGRAM_FIELD, joinBytes([histogram, layer]));
+      joined[joined.length - 1] = (previous as unknown[]).with(HISTOGRAM_FIELD, joinBytes([histogram, layer]));
     } else joined.push(row);
   }
   return joined;
@@ -202,7 +202,7 @@ function readError(row: unknown): ErrorCount | null {
 }
 
 /** Returns the fields that `row` holds for the preceding `error`, or null if `row` is a separate error. */
-function fieldsIn(row: ErrorCount, error: ErrorCount): ErrorFields | null {
+function parseFieldsRow(row: ErrorCount, error: ErrorCount): ErrorFields | null {
   const isSameKey = row.side === error.side && row.group === error.group && row.cause === error.cause;
   if (row.count !== 0 || !isSameKey || !row.example.startsWith(`${fieldsMarker(error.example)}{`)) return null;
   try {
@@ -215,10 +215,10 @@ function fieldsIn(row: ErrorCount, error: ErrorCount): ErrorFields | null {
 function joinFields(rows: readonly ErrorCount[]): ErrorCount[] {
   const errors: ErrorCount[] = [];
   for (const row of rows) {
-    const before = errors.at(-1);
-    const fields = before === undefined ? null : fieldsIn(row, before);
-    if (before === undefined || fields === null) errors.push(row);
-    else errors[errors.length - 1] = { ...before, fields };
+    const previous = errors.at(-1);
+    const fields = previous === undefined ? null : parseFieldsRow(row, previous);
+    if (previous === undefined || fields === null) errors.push(row);
+    else errors[errors.length - 1] = { ...previous, fields };
   }
   return errors;
 }
@@ -262,16 +262,16 @@ export function decodeWindow(bytes: Uint8Array): Result<Window> {
     return invalidWindow('not dag-cbor');
   }
   if (!Array.isArray(fields) || fields.length !== 8) return invalidWindow('not a list of 8 fields');
-  const [version, number, startMs, durationMs, rows, rowsOfErrors, health, loadRows] = fields as unknown[];
+  const [version, number, startMs, durationMs, rows, rawErrors, health, loadRows] = fields as unknown[];
   if (version !== WINDOW_VERSION) return invalidWindow(`version ${String(version)}, expected ${WINDOW_VERSION}`);
   if (!isCount(number) || number === 0 || !isNumber(startMs) || !isLevel(durationMs)) return invalidWindow('invalid number or times');
   const series = readRows(joinLayers(rows), readSeries);
   if (series === null) return invalidWindow('invalid series');
-  const errors = readRows(rowsOfErrors, readError);
+  const errors = readRows(rawErrors, readError);
   if (errors === null) return invalidWindow('invalid errors');
-  const readableHealth = readHealth(health);
-  if (readableHealth === null) return invalidWindow('invalid health');
+  const parsedHealth = readHealth(health);
+  if (parsedHealth === null) return invalidWindow('invalid health');
   const load = readRows(loadRows, readLoad);
   if (load === null) return invalidWindow('invalid load');
-  return ok({ number, startMs, durationMs, series, errors: joinFields(errors), health: readableHealth, load });
+  return ok({ number, startMs, durationMs, series, errors: joinFields(errors), health: parsedHealth, load });
 }

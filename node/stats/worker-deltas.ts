@@ -2,7 +2,7 @@
 // so they are summed; all other metrics merge as they do over time. The order of the deltas does not matter.
 
 import { keptSample } from './error-sample.ts';
-import { createHistogram, encodeHistogram, extremesOf, mergeEncoded } from './histogram.ts';
+import { createHistogram, encodeHistogram, exactStatsOf, mergeEncoded } from './histogram.ts';
 import { mergeData, seriesKey } from './series.ts';
 import type { ErrorCount, GroupLoad, Series, SeriesData } from './stats-types.ts';
 
@@ -14,19 +14,19 @@ export interface WorkerDelta {
 
 /** Returns the values to carry over for a worker that has not reported this second yet: its last gauge levels and load. */
 export const levelsOf = ({ series, load }: WorkerDelta): WorkerDelta => ({
-  series: series.flatMap((one) => {
-    if (one.data.kind !== 'gauge') return [];
-    const { last } = one.data;
-    return [{ ...one, data: { kind: 'gauge', last, min: last, max: last } }];
+  series: series.flatMap((entry) => {
+    if (entry.data.kind !== 'gauge') return [];
+    const { last } = entry.data;
+    return [{ ...entry, data: { kind: 'gauge', last, min: last, max: last } }];
   }),
   errors: [],
-  load: load.map((one) => ({ ...one, started: 0, finished: 0, failed: 0 })),
+  load: load.map((entry) => ({ ...entry, started: 0, finished: 0, failed: 0 })),
 });
 
 function mergeTrends(parts: readonly Series[]): SeriesData {
   const histogram = createHistogram();
   for (const { data } of parts) if (data.kind === 'trend') mergeEncoded(histogram, data.histogram, data);
-  return { kind: 'trend', histogram: encodeHistogram(histogram), ...extremesOf(histogram) };
+  return { kind: 'trend', histogram: encodeHistogram(histogram), ...exactStatsOf(histogram) };
 }
 
 function addData(left: SeriesData, right: SeriesData): SeriesData {
@@ -36,9 +36,9 @@ function addData(left: SeriesData, right: SeriesData): SeriesData {
   return mergeData(left, right) ?? left;
 }
 
-function mergeSeries(all: readonly Series[]): Series[] {
+function mergeSeries(entries: readonly Series[]): Series[] {
   const byKey = new Map<string, Series[]>();
-  for (const series of all) {
+  for (const series of entries) {
     const key = `${series.data.kind}:${seriesKey(series.metric, series.tags)}`;
     const parts = byKey.get(key);
     if (parts === undefined) byKey.set(key, [series]);
@@ -55,9 +55,9 @@ function mergeSeries(all: readonly Series[]): Series[] {
   });
 }
 
-function mergeErrors(all: readonly ErrorCount[]): ErrorCount[] {
+function mergeErrors(entries: readonly ErrorCount[]): ErrorCount[] {
   const byKey = new Map<string, ErrorCount>();
-  for (const error of all) {
+  for (const error of entries) {
     const key = `${error.side}\u001f${error.group}\u001f${error.cause}`;
     const found = byKey.get(key);
     byKey.set(
@@ -70,9 +70,9 @@ function mergeErrors(all: readonly ErrorCount[]): ErrorCount[] {
   return [...byKey.values()];
 }
 
-function mergeLoad(all: readonly GroupLoad[]): GroupLoad[] {
+function mergeLoad(entries: readonly GroupLoad[]): GroupLoad[] {
   const byGroup = new Map<string, GroupLoad>();
-  for (const load of all) {
+  for (const load of entries) {
     const found = byGroup.get(load.group);
     if (found === undefined) {
       byGroup.set(load.group, load);

@@ -25,9 +25,9 @@ export function rankPair(worst: PairSummary[], pair: PairSummary): void {
   const last = worst[PAIRS_MAX - 1];
   if (last !== undefined && worstFirst(pair, last) > 0) return;
   const key = keyOf(pair);
-  const known = worst.find((each) => keyOf(each) === key);
-  if (known === undefined) worst.push(pair);
-  else if (pair.score < known.score) worst[worst.indexOf(known)] = pair;
+  const existing = worst.find((ranked) => keyOf(ranked) === key);
+  if (existing === undefined) worst.push(pair);
+  else if (pair.score < existing.score) worst[worst.indexOf(existing)] = pair;
   worst.sort(worstFirst).splice(PAIRS_MAX);
 }
 

@@ -59,7 +59,7 @@ function roomUrlOf(request: FastifyRequest, meetingId: string): string {
 function addMeetingRoutes(scope: FastifyInstance, service: TargetService): void {
   scope.post<{ Body: { title: string; passcode?: string } }>('/api/meetings', { schema: { body: MEETING_BODY } }, (request, reply) => {
     const created = createMeeting(service.meetings, service.options, request.body.title, request.body.passcode);
-    if (!created.ok) return reject(reply, created.refusal);
+    if (!created.ok) return reject(reply, created.error);
     countStart(service.counters.meetings);
     const { id, title, passcode } = created.value;
     const joinUrl = `http://${request.host}/api/meetings/${id}/participants`;
@@ -81,12 +81,12 @@ function addMeetingRoutes(scope: FastifyInstance, service: TargetService): void 
 
   scope.get<{ Params: { id: string } }>('/api/meetings/:id', (request, reply) => {
     const found = findMeeting(service.meetings, request.params.id);
-    return found.ok ? reply.send(summaryOf(service, found.value)) : reject(reply, found.refusal);
+    return found.ok ? reply.send(summaryOf(service, found.value)) : reject(reply, found.error);
   });
 
   scope.delete<{ Params: { id: string } }>('/api/meetings/:id', (request, reply) => {
     const ended = endMeeting(service, request.params.id);
-    return ended.ok ? reply.code(204).send() : reject(reply, ended.refusal);
+    return ended.ok ? reply.code(204).send() : reject(reply, ended.error);
   });
 }
 
@@ -97,7 +97,7 @@ function addParticipantRoutes(scope: FastifyInstance, service: TargetService): v
     (request, reply) => {
       const { name, passcode } = request.body;
       const added = addParticipant(service.meetings, service.options, request.params.id, name, passcode);
-      if (!added.ok) return reject(reply, added.refusal);
+      if (!added.ok) return reject(reply, added.error);
       countStart(service.counters.participants);
       const { id: participantId, token } = added.value;
       return reply.code(201).send({ participantId, token, roomUrl: `${roomUrlOf(request, request.params.id)}?token=${token}` });
@@ -106,7 +106,7 @@ function addParticipantRoutes(scope: FastifyInstance, service: TargetService): v
 
   scope.delete<{ Params: { id: string; participantId: string } }>('/api/meetings/:id/participants/:participantId', (request, reply) => {
     const removed = dismissParticipant(service, request.params.id, request.params.participantId);
-    return removed.ok ? reply.code(204).send() : reject(reply, removed.refusal);
+    return removed.ok ? reply.code(204).send() : reject(reply, removed.error);
   });
 }
 
@@ -154,7 +154,7 @@ function addWebcastRoutes(scope: FastifyInstance, service: TargetService): void 
 }
 
 /** The index page, which links to the main routes. */
-function addFrontPage(scope: FastifyInstance): void {
+function addIndexRoute(scope: FastifyInstance): void {
   scope.get('/', (request, reply) =>
     reply.send({
       meetings: `http://${request.host}/api/meetings`,
@@ -168,7 +168,7 @@ function addFrontPage(scope: FastifyInstance): void {
 export async function loadRoutes(scope: FastifyInstance, { service }: { service: TargetService }): Promise<void> {
   scope.addHook('onRequest', gateHook(service));
   scope.setNotFoundHandler((_request, reply) => reply.code(404).send({ error: 'not_found', message: 'there is no such route' }));
-  addFrontPage(scope);
+  addIndexRoute(scope);
   addMeetingRoutes(scope, service);
   addParticipantRoutes(scope, service);
   addLoginRoutes(scope, service);

@@ -46,7 +46,7 @@ export const systemClock: TargetClock = {
 const POLL_MS = 10;
 
 /** Resolves when `isDone` returns true, or after `limitMs`. */
-export async function drain(clock: TargetClock, limitMs: number, isDone: () => boolean): Promise<void> {
+export async function waitUntilDone(clock: TargetClock, limitMs: number, isDone: () => boolean): Promise<void> {
   const done = Promise.withResolvers<void>();
   const stopPolling = clock.every(POLL_MS, () => {
     if (isDone()) done.resolve();

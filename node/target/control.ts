@@ -7,7 +7,7 @@ import { statsOf, type TargetStats } from './counters.ts';
 import { checkSettings } from './options.ts';
 import type { TargetService } from './service.ts';
 
-export function isLoopback(address: string | undefined): boolean {
+export function isLoopbackClient(address: string | undefined): boolean {
   return address !== undefined && (address === '::1' || /^(::ffff:)?127\.\d+\.\d+\.\d+$/.test(address));
 }
 
@@ -24,7 +24,7 @@ export async function controlRoutes(scope: FastifyInstance, { service }: { servi
   scope.get('/api/stats', (_request, reply) => reply.send(targetStats(service)));
   scope.get('/api/settings', (_request, reply) => reply.send(service.settings));
   scope.patch('/api/settings', (request, reply) => {
-    if (!isLoopback(request.socket.remoteAddress)) {
+    if (!isLoopbackClient(request.socket.remoteAddress)) {
       return reply.code(403).send({ error: 'loopback_only', message: 'settings can be changed from this machine only' });
     }
     const checked = checkSettings(service.settings, request.body);

@@ -199,14 +199,14 @@ export function createCounters(): TargetCounters {
   };
 }
 
-export function countStart(tally: ActivityCounter): void {
-  tally.active += 1;
-  tally.total += 1;
-  if (tally.active > tally.peak) tally.peak = tally.active;
+export function countStart(counter: ActivityCounter): void {
+  counter.active += 1;
+  counter.total += 1;
+  if (counter.active > counter.peak) counter.peak = counter.active;
 }
 
-export function countEnd(tally: ActivityCounter, count = 1): void {
-  tally.active -= count;
+export function countEnd(counter: ActivityCounter, count = 1): void {
+  counter.active -= count;
 }
 
 /** Increments the count of `key`, which must come from a bounded set. */

@@ -31,14 +31,14 @@ export function createGate(): RequestGate {
  */
 export function faultAt(seed: number, index: number, settings: TargetSettings): RequestFault | undefined {
   const draw = drawAt(seed, RANDOM_STREAMS.fate, index);
-  let edge = settings.errorRate;
-  if (draw < edge) return 'error';
-  edge += settings.hangRate;
-  if (draw < edge) return 'hang';
-  edge += settings.resetRate;
-  if (draw < edge) return 'reset';
-  edge += settings.garbageRate;
-  return draw < edge ? 'garbage' : undefined;
+  let threshold = settings.errorRate;
+  if (draw < threshold) return 'error';
+  threshold += settings.hangRate;
+  if (draw < threshold) return 'hang';
+  threshold += settings.resetRate;
+  if (draw < threshold) return 'reset';
+  threshold += settings.garbageRate;
+  return draw < threshold ? 'garbage' : undefined;
 }
 
 /** Decides the next request and reserves capacity for it. */

@@ -26,7 +26,7 @@ export interface MeetingStore {
 }
 
 export type MeetingError = 'unknown_meeting' | 'unknown_participant' | 'wrong_passcode' | 'too_many_meetings' | 'too_many_participants';
-export type MeetingResult<Value> = { ok: true; value: Value } | { ok: false; refusal: MeetingError };
+export type MeetingResult<Value> = { ok: true; value: Value } | { ok: false; error: MeetingError };
 
 /** Nine digits, like common meeting IDs, so that they are not mistaken for counts. */
 const FIRST_MEETING_ID = 100_000_000;
@@ -44,64 +44,64 @@ function hexAt(seed: number, index: number): string {
   return bitsAt(seed, RANDOM_STREAMS.token, index).toString(16).padStart(8, '0');
 }
 
-export function createMeeting(state: MeetingStore, options: TargetOptions, title: string, passcode?: string): MeetingResult<TargetMeeting> {
-  if (state.byId.size >= options.meetingsMax) return { ok: false, refusal: 'too_many_meetings' };
-  const index = state.meetingsCreated;
-  state.meetingsCreated += 1;
+export function createMeeting(store: MeetingStore, options: TargetOptions, title: string, passcode?: string): MeetingResult<TargetMeeting> {
+  if (store.byId.size >= options.meetingsMax) return { ok: false, error: 'too_many_meetings' };
+  const index = store.meetingsCreated;
+  store.meetingsCreated += 1;
   const meeting: TargetMeeting = {
     id: String(FIRST_MEETING_ID + index),
     title,
     passcode: passcode ?? passcodeAt(options.seed, index),
     participants: new Map(),
   };
-  state.byId.set(meeting.id, meeting);
+  store.byId.set(meeting.id, meeting);
   return { ok: true, value: meeting };
 }
 
-export function findMeeting(state: MeetingStore, meetingId: string): MeetingResult<TargetMeeting> {
-  const meeting = state.byId.get(meetingId);
-  return meeting === undefined ? { ok: false, refusal: 'unknown_meeting' } : { ok: true, value: meeting };
+export function findMeeting(store: MeetingStore, meetingId: string): MeetingResult<TargetMeeting> {
+  const meeting = store.byId.get(meetingId);
+  return meeting === undefined ? { ok: false, error: 'unknown_meeting' } : { ok: true, value: meeting };
 }
 
-export function listMeetings(state: MeetingStore, offset: number, limit: number): TargetMeeting[] {
-  return state.byId.values().drop(offset).take(limit).toArray();
+export function listMeetings(store: MeetingStore, offset: number, limit: number): TargetMeeting[] {
+  return store.byId.values().drop(offset).take(limit).toArray();
 }
 
-export function deleteMeeting(state: MeetingStore, meetingId: string): MeetingResult<TargetMeeting> {
-  const found = findMeeting(state, meetingId);
+export function deleteMeeting(store: MeetingStore, meetingId: string): MeetingResult<TargetMeeting> {
+  const found = findMeeting(store, meetingId);
   if (!found.ok) return found;
-  state.byId.delete(meetingId);
-  state.participantsTotal -= found.value.participants.size;
+  store.byId.delete(meetingId);
+  store.participantsTotal -= found.value.participants.size;
   return found;
 }
 
 export function addParticipant(
-  state: MeetingStore,
+  store: MeetingStore,
   options: TargetOptions,
   meetingId: string,
   name: string,
   passcode: string,
 ): MeetingResult<TargetParticipant> {
-  const found = findMeeting(state, meetingId);
+  const found = findMeeting(store, meetingId);
   if (!found.ok) return found;
-  if (found.value.passcode !== passcode) return { ok: false, refusal: 'wrong_passcode' };
-  const full = found.value.participants.size >= options.participantsMax || state.participantsTotal >= options.participantsTotalMax;
-  if (full) return { ok: false, refusal: 'too_many_participants' };
-  state.participantsCreated += 1;
-  const id = `p${state.participantsCreated}`;
-  const participant: TargetParticipant = { id, name, token: `${id}.${hexAt(options.seed, state.participantsCreated)}` };
+  if (found.value.passcode !== passcode) return { ok: false, error: 'wrong_passcode' };
+  const isFull = found.value.participants.size >= options.participantsMax || store.participantsTotal >= options.participantsTotalMax;
+  if (isFull) return { ok: false, error: 'too_many_participants' };
+  store.participantsCreated += 1;
+  const id = `p${store.participantsCreated}`;
+  const participant: TargetParticipant = { id, name, token: `${id}.${hexAt(options.seed, store.participantsCreated)}` };
   found.value.participants.set(id, participant);
-  state.participantsTotal += 1;
+  store.participantsTotal += 1;
   return { ok: true, value: participant };
 }
 
-export function removeParticipant(state: MeetingStore, meetingId: string, participantId: string): MeetingResult<TargetParticipant> {
-  const found = findMeeting(state, meetingId);
+export function removeParticipant(store: MeetingStore, meetingId: string, participantId: string): MeetingResult<TargetParticipant> {
+  const found = findMeeting(store, meetingId);
   if (!found.ok) return found;
   const participant = found.value.participants.get(participantId);
-  if (participant === undefined) return { ok: false, refusal: 'unknown_participant' };
+  if (participant === undefined) return { ok: false, error: 'unknown_participant' };
   found.value.participants.delete(participantId);
-  state.participantsTotal -= 1;
+  store.participantsTotal -= 1;
   return { ok: true, value: participant };
 }
 

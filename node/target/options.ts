@@ -114,7 +114,7 @@ type ValueOf<Entry> = Entry extends { choices: readonly (infer Choice)[] }
 export type TargetOptions = { [Entry in Field as Entry['key']]: ValueOf<Entry> };
 export type TargetSettings = Pick<TargetOptions, SettingKey>;
 
-export type Checked<Value> = { ok: true; value: Value } | { ok: false; errors: string[] };
+export type TargetOptionsResult<Value> = { ok: true; value: Value } | { ok: false; errors: string[] };
 
 export const DEFAULT_OPTIONS = Object.freeze(
   Object.fromEntries(TARGET_FIELDS.map((field) => [field.key, field.initial])),
@@ -130,7 +130,7 @@ const EXCLUSIVE_RATES: readonly (readonly Extract<SettingKey, `${string}Rate`>[]
 
 const SETTING_KEYS = TARGET_FIELDS.filter((field) => 'setting' in field).map((field) => field.key) as SettingKey[];
 
-export function settingsOf(options: TargetOptions): TargetSettings {
+export function targetSettingsOf(options: TargetOptions): TargetSettings {
   return Object.fromEntries(SETTING_KEYS.map((key) => [key, options[key]])) as TargetSettings;
 }
 
@@ -166,15 +166,15 @@ function check(current: object, patch: object, keys: readonly string[]): string[
 }
 
 /** Merges options with the defaults, or returns all errors. */
-export function checkOptions(options: Partial<TargetOptions>): Checked<TargetOptions> {
-  const known = TARGET_FIELDS.map((field) => field.key);
-  const given = Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined));
-  const errors = check(DEFAULT_OPTIONS, given, known);
-  return errors.length > 0 ? { ok: false, errors } : { ok: true, value: { ...DEFAULT_OPTIONS, ...given } };
+export function checkOptions(options: Partial<TargetOptions>): TargetOptionsResult<TargetOptions> {
+  const knownKeys = TARGET_FIELDS.map((field) => field.key);
+  const provided = Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined));
+  const errors = check(DEFAULT_OPTIONS, provided, knownKeys);
+  return errors.length > 0 ? { ok: false, errors } : { ok: true, value: { ...DEFAULT_OPTIONS, ...provided } };
 }
 
 /** Applies a patch to the settings atomically, or returns all errors. */
-export function checkSettings(current: TargetSettings, patch: unknown): Checked<TargetSettings> {
+export function checkSettings(current: TargetSettings, patch: unknown): TargetOptionsResult<TargetSettings> {
   if (typeof patch !== 'object' || patch === null || Array.isArray(patch)) return { ok: false, errors: ['expected a JSON object'] };
   const errors = check(current, patch, SETTING_KEYS);
   return errors.length > 0 ? { ok: false, errors } : { ok: true, value: { ...current, ...patch } };

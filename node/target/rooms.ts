@@ -12,14 +12,14 @@ interface Member {
   participantId: string;
   meetingId: string;
   socket: WebSocket;
-  refusedMessages: number;
+  rejectedMessages: number;
   heardSinceHeartbeat: boolean;
 }
 
 export type Rooms = Map<string, Map<string, Member>>;
 
 /** Prevents a broken client from keeping the server busy with error replies. */
-const REFUSED_MESSAGES_MAX = 10;
+const REJECTED_MESSAGES_MAX = 10;
 
 export function createRooms(): Rooms {
   return new Map();
@@ -74,9 +74,9 @@ function deliver(service: TargetService, from: Member, message: ServerMessage): 
 
 function reject(service: TargetService, member: Member, reason: string): void {
   service.counters.messages.refused += 1;
-  member.refusedMessages += 1;
+  member.rejectedMessages += 1;
   send(service, member, encode({ type: 'error', reason }));
-  if (member.refusedMessages < REFUSED_MESSAGES_MAX || member.socket.readyState !== WebSocket.OPEN) return;
+  if (member.rejectedMessages < REJECTED_MESSAGES_MAX || member.socket.readyState !== WebSocket.OPEN) return;
   service.counters.sockets.closedForErrors += 1;
   member.socket.close(CLOSE_CODES.tooManyErrors, 'too many refused messages');
 }
@@ -114,7 +114,7 @@ function removeMember(service: TargetService, member: Member): void {
 
 /** Adds an accepted socket to its room. A participant's second socket replaces the first, which is how clients reconnect. */
 export function joinRoom(service: TargetService, meetingId: string, participantId: string, socket: WebSocket): void {
-  const member: Member = { participantId, meetingId, socket, refusedMessages: 0, heardSinceHeartbeat: true };
+  const member: Member = { participantId, meetingId, socket, rejectedMessages: 0, heardSinceHeartbeat: true };
   const room = service.rooms.get(meetingId) ?? new Map<string, Member>();
   service.rooms.set(meetingId, room);
   const previous = room.get(participantId);

@@ -14,7 +14,7 @@ import {
   removeParticipant,
   type TargetMeeting,
 } from './meetings.ts';
-import { settingsOf, type TargetOptions, type TargetSettings } from './options.ts';
+import { type TargetOptions, type TargetSettings, targetSettingsOf } from './options.ts';
 import { createRooms, endRoom, leaveRoom, type Rooms } from './rooms.ts';
 import type { Webcasts } from './webcast/webcasts.ts';
 import type { WebrtcServer } from './webrtc/server.ts';
@@ -29,7 +29,7 @@ export interface TargetService {
   readonly startedAtMs: number;
   settings: TargetSettings;
   /** True if the target depends on a store and has no connection to it. */
-  isStoreGone: boolean;
+  isStoreDown: boolean;
   /** SIP and H.323 callers, from ringing on. */
   readonly callers: { readonly byMeeting: WeakMap<TargetMeeting, Set<Caller>>; readonly byParticipant: Map<string, Caller> };
   /** Null for a server that is not running. */
@@ -52,8 +52,8 @@ export function createTargetService(options: TargetOptions, clock: TargetClock):
     meetings: createMeetingStore(),
     rooms: createRooms(),
     startedAtMs: clock.nowMs(),
-    settings: settingsOf(options),
-    isStoreGone: false,
+    settings: targetSettingsOf(options),
+    isStoreDown: false,
     callers: { byMeeting: new WeakMap(), byParticipant: new Map() },
     ports: { sip: null, h323: null, gatekeeper: null },
     webcasts: null,

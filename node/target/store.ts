@@ -16,16 +16,16 @@ export async function serveStore(host: string, port: number): Promise<Server> {
   return server;
 }
 
-/** Keeps `service.isStoreGone` up to date until the returned function is called. */
+/** Keeps `service.isStoreDown` up to date until the returned function is called. */
 export function holdStoreSession(service: TargetService, host: string, port: number): () => void {
   let missedCount = 0;
   const onResponse = (): void => {
     missedCount = 0;
-    service.isStoreGone = false;
+    service.isStoreDown = false;
   };
   const dial = () => {
     missedCount = 0;
-    service.isStoreGone = true;
+    service.isStoreDown = true;
     // An error destroys the socket, which the next heartbeat detects.
     return connect(port, host)
       .on('data', onResponse)

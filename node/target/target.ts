@@ -108,7 +108,7 @@ export async function startTarget(options: Partial<TargetOptions> = {}, clock: T
   });
   service.webcasts = new Webcasts(service);
   const stopHeartbeat = clock.every(service.options.heartbeatMs, () => sweepRooms(service));
-  const leaveStore = storePort === null ? null : holdStoreSession(service, storeHost, storePort);
+  const closeStoreSession = storePort === null ? null : holdStoreSession(service, storeHost, storePort);
   let stopping: Promise<StopReport> | undefined;
   return {
     url,
@@ -119,7 +119,7 @@ export async function startTarget(options: Partial<TargetOptions> = {}, clock: T
     stats: () => targetStats(service),
     stop() {
       stopHeartbeat();
-      leaveStore?.();
+      closeStoreSession?.();
       stopping ??= stopAll({ service, http, server, upgrades, streams, dialIn });
       return stopping;
     },

@@ -17,7 +17,7 @@ export function decideRequest(service: TargetService): GateDecision {
     service.counters.refused.requests += 1;
     return { disposition: 'over_capacity', delayMs: 0, retryAfterSeconds: 1 };
   }
-  if (service.isStoreGone) return { disposition: 'store_gone', delayMs: 0, retryAfterSeconds: 1 };
+  if (service.isStoreDown) return { disposition: 'store_gone', delayMs: 0, retryAfterSeconds: 1 };
   const decision = admitRequest(service.gate, service.settings, service.options.seed, nowMs);
   if (decision.disposition === 'over_capacity') service.counters.injected.overCapacity += 1;
   else if (decision.disposition !== 'serve' && decision.disposition !== 'store_gone') service.counters.injected[decision.disposition] += 1;
@@ -25,20 +25,20 @@ export function decideRequest(service: TargetService): GateDecision {
 }
 
 /** Returns the status and JSON body for a request that the gate rejects. */
-export function gateRejectionOf(fate: 'error' | 'over_capacity' | 'store_gone'): {
+export function gateRejectionOf(disposition: 'error' | 'over_capacity' | 'store_gone'): {
   status: number;
   body: { error: string; message: string };
 } {
-  if (fate === 'store_gone') return { status: 503, body: { error: fate, message: 'the store is not responding' } };
-  return fate === 'error'
+  if (disposition === 'store_gone') return { status: 503, body: { error: disposition, message: 'the store is not responding' } };
+  return disposition === 'error'
     ? { status: 503, body: { error: 'injected_error', message: 'this error was injected by errorRate' } }
     : { status: 429, body: { error: 'over_capacity', message: 'more requests than capacity, try again later' } };
 }
 
-function outcomeOf(reply: FastifyReply, fate: GateDecision['disposition']): string {
+function outcomeOf(reply: FastifyReply, disposition: GateDecision['disposition']): string {
   if (reply.raw.writableFinished) return String(reply.raw.statusCode);
-  if (fate === 'hang') return 'hung';
-  return fate === 'reset' ? 'reset' : 'aborted';
+  if (disposition === 'hang') return 'hung';
+  return disposition === 'reset' ? 'reset' : 'aborted';
 }
 
 /** Fastify's onRequest hook for all load routes. */

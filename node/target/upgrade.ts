@@ -23,14 +23,14 @@ const routeOf = ({ url = '' }: IncomingMessage): string =>
 /** A longer frame closes the connection immediately (close code 1009). Up to this size, a message over the limit gets an error reply. */
 const FRAME_BYTES_MAX = 2 * 1_048_576;
 
-interface Attempt {
+interface PendingUpgrade {
   service: TargetService;
   request: IncomingMessage;
   socket: Duplex;
   head: Buffer;
 }
 
-function respond(attempt: Attempt, status: number, body: string, retryAfterSeconds?: number): void {
+function respond(pending: PendingUpgrade, status: number, body: string, retryAfterSeconds?: number): void {
   const lines = [
     `HTTP/1.1 ${status} ${STATUS_CODES[status]}`,
     'connection: close',
@@ -38,9 +38,9 @@ function respond(attempt: Attempt, status: number, body: string, retryAfterSecon
     `content-length: ${Buffer.byteLength(body)}`,
     ...(retryAfterSeconds === undefined ? [] : [`retry-after: ${retryAfterSeconds}`]),
   ];
-  endRequest(attempt.service.counters, routeOf(attempt.request), String(status));
-  attempt.socket.once('finish', () => attempt.socket.destroy());
-  attempt.socket.end(`${lines.join('\r\n')}\r\n\r\n${body}`);
+  endRequest(pending.service.counters, routeOf(pending.request), String(status));
+  pending.socket.once('finish', () => pending.socket.destroy());
+  pending.socket.end(`${lines.join('\r\n')}\r\n\r\n${body}`);
 }
 
 type Admission = { meetingId: string; participantId: string } | { status: number; error: string; message: string };
@@ -51,7 +51,7 @@ function admissionOf(service: TargetService, address: string): Admission {
   const meetingId = /^\/rooms\/([^/]+)$/.exec(url?.pathname ?? '')?.[1];
   if (url === null || meetingId === undefined) return { status: 404, error: 'not_found', message: 'rooms are at /rooms/MEETING' };
   const found = findMeeting(service.meetings, meetingId);
-  if (!found.ok) return { status: 404, error: found.refusal, message: `there is no meeting ${meetingId}` };
+  if (!found.ok) return { status: 404, error: found.error, message: `there is no meeting ${meetingId}` };
   const participant = participantOfToken(found.value, url.searchParams.get('token'));
   if (participant !== undefined) return { meetingId, participantId: participant.id };
   return { status: 401, error: 'wrong_token', message: 'token is missing or does not belong to this meeting' };
@@ -67,7 +67,7 @@ function echo({ options }: TargetService, webSocket: WebSocket): void {
 }
 
 /** The API decodes IDs, so socket URLs must be decoded too. Text that cannot be decoded is used as it is. */
-function decoded(text: string): string {
+function decodeOrKeep(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {
@@ -76,23 +76,23 @@ function decoded(text: string): string {
 }
 
 /** Viewers are numerous and mostly receive, so their sockets bypass the `ws` package. */
-function upgradeViewer(attempt: Attempt): void {
-  const { service, request, socket, head } = attempt;
+function upgradeViewer(pending: PendingUpgrade): void {
+  const { service, request, socket, head } = pending;
   const { pathname, searchParams } = new URL(request.url ?? '/', 'http://target');
   const status = service.webcasts?.enter(
-    decoded(pathname.slice('/webcasts/'.length)),
+    decodeOrKeep(pathname.slice('/webcasts/'.length)),
     searchParams.get('token'),
     request,
     socket as Socket,
     head,
   );
   if (status === 101) endRequest(service.counters, WEBCASTS, '101');
-  else if (status === 401) respond(attempt, 401, JSON.stringify({ error: 'wrong_token', message: 'token is missing or invalid' }));
-  else respond(attempt, 400, JSON.stringify({ error: 'bad_request', message: 'not a valid WebSocket handshake' }));
+  else if (status === 401) respond(pending, 401, JSON.stringify({ error: 'wrong_token', message: 'token is missing or invalid' }));
+  else respond(pending, 400, JSON.stringify({ error: 'bad_request', message: 'not a valid WebSocket handshake' }));
 }
 
-async function upgradeSfu(sockets: WebSocketServer, attempt: Attempt): Promise<void> {
-  const { service, request, socket, head } = attempt;
+async function upgradeSfu(sockets: WebSocketServer, pending: PendingUpgrade): Promise<void> {
+  const { service, request, socket, head } = pending;
   const webrtc = await webrtcOf(service);
   const address = request.socket.remoteAddress;
   if (webrtc === null || address === undefined || !socket.readable || !socket.writable) {
@@ -101,13 +101,13 @@ async function upgradeSfu(sockets: WebSocketServer, attempt: Attempt): Promise<v
   }
   sockets.handleUpgrade(request, socket, head, (webSocket) => {
     endRequest(service.counters, SFU, '101');
-    webSocket.on('error', ignored);
+    webSocket.on('error', noop);
     webrtc.join(webSocket, address, new URL(request.url ?? '/', 'http://target'));
   });
 }
 
-function upgrade(sockets: WebSocketServer, attempt: Attempt): void {
-  const { service, request, socket, head } = attempt;
+function upgrade(sockets: WebSocketServer, pending: PendingUpgrade): void {
+  const { service, request, socket, head } = pending;
   if (!socket.destroyed && /^\/(\?|$)/.test(request.url ?? '')) {
     sockets.handleUpgrade(request, socket, head, (webSocket) => {
       endRequest(service.counters, 'GET /', '101');
@@ -115,13 +115,13 @@ function upgrade(sockets: WebSocketServer, attempt: Attempt): void {
     });
     return;
   }
-  if (!socket.destroyed && routeOf(request) === WEBCASTS) return upgradeViewer(attempt);
-  if (routeOf(request) === SFU) return void upgradeSfu(sockets, attempt);
+  if (!socket.destroyed && routeOf(request) === WEBCASTS) return upgradeViewer(pending);
+  if (routeOf(request) === SFU) return void upgradeSfu(sockets, pending);
   const admission = admissionOf(service, request.url ?? '/');
   if (socket.destroyed) {
     endRequest(service.counters, routeOf(request), 'aborted');
   } else if ('status' in admission) {
-    respond(attempt, admission.status, JSON.stringify({ error: admission.error, message: admission.message }));
+    respond(pending, admission.status, JSON.stringify({ error: admission.error, message: admission.message }));
   } else {
     sockets.handleUpgrade(request, socket, head, (webSocket) => {
       endRequest(service.counters, ROOMS, '101');
@@ -132,24 +132,24 @@ function upgrade(sockets: WebSocketServer, attempt: Attempt): void {
 
 function applyDecision(
   sockets: WebSocketServer,
-  attempt: Attempt,
+  pending: PendingUpgrade,
   retryAfterSeconds: number,
-  fate: ReturnType<typeof decideRequest>['disposition'],
+  disposition: ReturnType<typeof decideRequest>['disposition'],
 ): void {
-  const { service, request, socket } = attempt;
-  switch (fate) {
+  const { service, request, socket } = pending;
+  switch (disposition) {
     case 'serve':
-      upgrade(sockets, attempt);
+      upgrade(sockets, pending);
       break;
     case 'error':
     case 'store_gone':
     case 'over_capacity': {
-      const rejection = gateRejectionOf(fate);
-      respond(attempt, rejection.status, JSON.stringify(rejection.body), retryAfterSeconds);
+      const rejection = gateRejectionOf(disposition);
+      respond(pending, rejection.status, JSON.stringify(rejection.body), retryAfterSeconds);
       break;
     }
     case 'garbage':
-      respond(attempt, 200, GARBAGE);
+      respond(pending, 200, GARBAGE);
       break;
     case 'reset':
       endRequest(service.counters, routeOf(request), 'reset');
@@ -172,36 +172,36 @@ export interface UpgradeHandler {
 }
 
 /** A client can reset before a handler takes over. The `close` event that follows is sufficient. */
-const ignored = (): void => {};
+const noop = (): void => {};
 
 /** A separate function, so that the listener retains only the socket and not its request. */
-function track(raw: Set<Duplex>, socket: Duplex): void {
-  raw.add(socket);
-  socket.once('close', () => raw.delete(socket));
-  socket.on('error', ignored);
+function track(openSockets: Set<Duplex>, socket: Duplex): void {
+  openSockets.add(socket);
+  socket.once('close', () => openSockets.delete(socket));
+  socket.on('error', noop);
 }
 
 /** Attaches the WebSocket upgrade handler to the HTTP server. */
 export function attachUpgradeHandler(service: TargetService, server: Server): UpgradeHandler {
   const sockets = new WebSocketServer({ noServer: true, perMessageDeflate: false, maxPayload: FRAME_BYTES_MAX });
-  const raw = new Set<Duplex>();
+  const openSockets = new Set<Duplex>();
   sockets.on('wsClientError', (_error, socket, request) => {
     const body = JSON.stringify({ error: 'bad_request', message: 'not a valid WebSocket handshake' });
     respond({ service, request, socket, head: Buffer.alloc(0) }, 400, body);
   });
   server.on('upgrade', (request, socket, head) => {
-    track(raw, socket);
+    track(openSockets, socket);
     const decision = decideRequest(service);
-    const attempt: Attempt = { service, request, socket, head };
-    service.clock.after(decision.delayMs, () => applyDecision(sockets, attempt, decision.retryAfterSeconds, decision.disposition));
+    const pending: PendingUpgrade = { service, request, socket, head };
+    service.clock.after(decision.delayMs, () => applyDecision(sockets, pending, decision.retryAfterSeconds, decision.disposition));
   });
   return {
-    openSockets: () => raw.size,
+    openSockets: () => openSockets.size,
     goAway(code, reason) {
       for (const socket of sockets.clients) socket.close(code, reason);
     },
     terminate() {
-      for (const socket of raw) socket.destroy();
+      for (const socket of openSockets) socket.destroy();
     },
   };
 }

@@ -8,7 +8,7 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { S3StoreInit } from '../../node/adapters/s3-store.ts';
-import { PACED_CHUNK_BYTES, type Pacer } from '../../node/results/artifacts/pacer.ts';
+import { PACED_CHUNK_BYTES, type UploadPacer } from '../../node/results/artifacts/pacer.ts';
 import type { ArtifactStore, StoreProblem } from '../../node/results/artifacts/store.ts';
 import { PROXY_PAGE } from '../support/clouds/ec2.ts';
 import { type FaultProxy, type SeenRequest, startFaultProxy } from '../support/faults/fault-proxy.ts';
@@ -27,38 +27,38 @@ export function expectProblemWithHint(problems: readonly StoreProblem[], cause: 
   expect(problems[0]?.hint).toMatch(hint);
 }
 
-export function s3FaultSuite(title: string, openLab: () => Promise<S3Harness>): void {
+export function s3FaultSuite(title: string, openHarness: () => Promise<S3Harness>): void {
   describe(title, { timeout: 60_000 }, () => {
-    let lab: S3Harness;
+    let harness: S3Harness;
     let proxy: FaultProxy;
     let count = 0;
     beforeAll(async () => {
-      lab = await openLab();
+      harness = await openHarness();
     }, 120_000);
-    afterAll(() => lab?.close());
+    afterAll(() => harness?.close());
     beforeEach(async () => {
-      proxy = await startFaultProxy(lab.url);
+      proxy = await startFaultProxy(harness.url);
     });
     afterEach(() => proxy.close());
 
     /** Opens a store through the proxy. Parts are sent sequentially, so that a test knows which ones were sent. */
-    const open = (changes: Partial<S3StoreInit> = {}): ArtifactStore =>
-      lab.openWith({ AWS_ENDPOINT_URL_S3: proxy.url }, { concurrentParts: 1, ...changes });
+    const open = (overrides: Partial<S3StoreInit> = {}): ArtifactStore =>
+      harness.openWith({ AWS_ENDPOINT_URL_S3: proxy.url }, { concurrentParts: 1, ...overrides });
     const fileOf = (bytes: Uint8Array): string => {
       count += 1;
-      const path = join(lab.folder, `faulty-${count}`);
+      const path = join(harness.folder, `faulty-${count}`);
       writeFileSync(path, bytes);
       return path;
     };
     const expectStored = async (store: ArtifactStore, key: string, bytes: Buffer): Promise<void> => {
-      const path = join(lab.folder, 'back');
+      const path = join(harness.folder, 'back');
       expect(unwrapResult(await store.getFile(key, path, neverAborted)).sha256).toBe(hashOf(bytes));
       expect(readFileSync(path).equals(bytes)).toBe(true);
     };
 
     it('reports a missing bucket', async () => {
       expectProblemWithHint(
-        await lab.openWith({}, { bucket: 'no-such-bucket' }).check(neverAborted),
+        await harness.openWith({}, { bucket: 'no-such-bucket' }).check(neverAborted),
         'bucket-missing',
         /create the bucket no-such-bucket/,
       );
@@ -66,7 +66,7 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Harness>): 
 
     it('reports an endpoint with no listener, and one that is not S3', async () => {
       expectProblemWithHint(
-        await lab.openWith({ AWS_ENDPOINT_URL_S3: 'http://127.0.0.1:9' }).check(neverAborted),
+        await harness.openWith({ AWS_ENDPOINT_URL_S3: 'http://127.0.0.1:9' }).check(neverAborted),
         'unreachable',
         /AWS_ENDPOINT_URL_S3=http:/,
       );
@@ -82,7 +82,7 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Harness>): 
         });
         await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
         const address = server.address() as { port: number };
-        const problems = await lab.openWith({ AWS_ENDPOINT_URL_S3: `http://127.0.0.1:${address.port}` }).check(neverAborted);
+        const problems = await harness.openWith({ AWS_ENDPOINT_URL_S3: `http://127.0.0.1:${address.port}` }).check(neverAborted);
         server.closeAllConnections();
         server.close();
         expectProblemWithHint(problems, 'wrong-endpoint', /endpoint|AWS_ENDPOINT_URL_S3/);
@@ -110,14 +110,14 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Harness>): 
     ] as const)('reports %s', async (code, status, cause) => {
       proxy.choose = ({ method }) => (method === 'PUT' ? { kind: 'answer', status, body: errorBody(code) } : null);
       expect(causesOf(await open().putFile('rejected', fileOf(Buffer.from('x')), { signal: neverAborted }))).toEqual([cause]);
-      expect(unwrapResult(await lab.open().head('rejected', neverAborted))).toBeNull();
+      expect(unwrapResult(await harness.open().head('rejected', neverAborted))).toBeNull();
     });
 
     it.each([
       [503, errorBody('SlowDown')],
       [502, PROXY_PAGE],
     ])('retries after status %i, up to the attempt limit', async (status, body) => {
-      proxy.choose = ({ method, count: tries }) => (method === 'PUT' && tries < 3 ? { kind: 'answer', status, body } : null);
+      proxy.choose = ({ method, count: attempts }) => (method === 'PUT' && attempts < 3 ? { kind: 'answer', status, body } : null);
       unwrapResult(await open({ attemptsMax: 3 }).putFile('again', fileOf(Buffer.from('x')), { signal: neverAborted }));
       expect(proxy.seen.filter(({ method }) => method === 'PUT')).toHaveLength(3);
     });
@@ -128,7 +128,7 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Harness>): 
       expect(causesOf(await open().putFile('altered', path, { signal: neverAborted }))).toEqual(['corrupt']);
       const long = fileOf(randomBytes(PART_BYTES * 2));
       expect(causesOf(await open().putFile('altered-long', long, { signal: neverAborted }))).toEqual(['corrupt']);
-      expect(unwrapResult(await lab.open().head('altered-long', neverAborted))).toBeNull();
+      expect(unwrapResult(await harness.open().head('altered-long', neverAborted))).toBeNull();
     });
 
     it('resumes after an interrupted part, keeping the parts that the store has', async () => {
@@ -141,12 +141,12 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Harness>): 
       proxy.choose = () => null;
       proxy.seen.length = 0;
       const put = unwrapResult(await open().putFile('cut', path, { signal: neverAborted, onNote: (note) => notes.push(note) }));
-      expect(put.resumedBytes).toBe(lab.canListParts ? PART_BYTES * 2 : 0);
-      expect(proxy.seen.filter(isPart).map(partNumber)).toEqual(lab.canListParts ? [3, 4] : [1, 2, 3, 4]);
+      expect(put.resumedBytes).toBe(harness.canListParts ? PART_BYTES * 2 : 0);
+      expect(proxy.seen.filter(isPart).map(partNumber)).toEqual(harness.canListParts ? [3, 4] : [1, 2, 3, 4]);
       expect(notes).toHaveLength(1);
-      expect(notes[0]).toContain(lab.canListParts ? 'resuming the upload' : 'restarting the upload');
+      expect(notes[0]).toContain(harness.canListParts ? 'resuming the upload' : 'restarting the upload');
       expect(existsSync(`${path}.upload`)).toBe(false);
-      await expectStored(lab.open(), 'cut', bytes);
+      await expectStored(harness.open(), 'cut', bytes);
     });
 
     it('does not resend a part whose response was lost', async () => {
@@ -156,9 +156,9 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Harness>): 
       expect(causesOf(await open().putFile('lost-answer', path, { signal: neverAborted }))).toEqual(['unreachable']);
       proxy.choose = () => null;
       expect(unwrapResult(await open().putFile('lost-answer', path, { signal: neverAborted })).resumedBytes).toBe(
-        lab.canListParts ? PART_BYTES * 2 : 0,
+        harness.canListParts ? PART_BYTES * 2 : 0,
       );
-      await expectStored(lab.open(), 'lost-answer', bytes);
+      await expectStored(harness.open(), 'lost-answer', bytes);
     });
 
     it('finds the object when only the final response was lost', async () => {
@@ -170,7 +170,7 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Harness>): 
       proxy.seen.length = 0;
       expect(unwrapResult(await open().putFile('lost-end', path, { signal: neverAborted })).resumedBytes).toBe(bytes.length);
       expect(proxy.seen.map(({ method }) => method)).toEqual(['HEAD']);
-      await expectStored(lab.open(), 'lost-end', bytes);
+      await expectStored(harness.open(), 'lost-end', bytes);
     });
 
     it('restarts the upload, with a note, if the store cannot list parts', async () => {
@@ -184,7 +184,7 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Harness>): 
       const put = unwrapResult(await open().putFile('unlisted', path, { signal: neverAborted, onNote: (note) => notes.push(note) }));
       expect(put.resumedBytes).toBe(0);
       expect(notes.join()).toMatch(/restarting the upload of \S+: the store did not list the uploaded parts/);
-      await expectStored(lab.open(), 'unlisted', bytes);
+      await expectStored(harness.open(), 'unlisted', bytes);
     });
 
     it('restarts the upload if the file has changed or the state file is corrupt', async () => {
@@ -197,32 +197,32 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Harness>): 
         else writeFileSync(`${path}.upload`, readFileSync(`${path}.upload`, 'utf8').slice(0, -20));
         proxy.choose = () => null;
         expect(unwrapResult(await open().putFile('changed', path, { signal: neverAborted })).resumedBytes).toBe(0);
-        await expectStored(lab.open(), 'changed', bytes);
+        await expectStored(harness.open(), 'changed', bytes);
       }
     });
 
     it('paces every chunk before it is sent, without changing the signed bytes', async () => {
       const bytes = randomBytes(PART_BYTES + 200_000);
-      const taken: number[] = [];
-      const pacer: Pacer = {
+      const pacedSizes: number[] = [];
+      const pacer: UploadPacer = {
         take(pieceBytes) {
-          taken.push(pieceBytes);
+          pacedSizes.push(pieceBytes);
           return Promise.resolve();
         },
       };
       unwrapResult(await open({ pacer }).putFile('paced', fileOf(bytes), { signal: neverAborted }));
-      expect(Math.max(...taken)).toBeLessThanOrEqual(PACED_CHUNK_BYTES);
+      expect(Math.max(...pacedSizes)).toBeLessThanOrEqual(PACED_CHUNK_BYTES);
       // The part list that completes an upload is also a paced body.
-      const sum = taken.reduce((total, each) => total + each, 0);
+      const sum = pacedSizes.reduce((total, each) => total + each, 0);
       expect(sum).toBeGreaterThanOrEqual(bytes.length);
       expect(sum).toBeLessThan(bytes.length + 2000);
-      await expectStored(lab.open(), 'paced', bytes);
+      await expectStored(harness.open(), 'paced', bytes);
     });
 
     it('leaves no file after a truncated response', async () => {
       const bytes = randomBytes(3_000_000);
-      unwrapResult(await lab.open().putFile('cut-get', fileOf(bytes), { signal: neverAborted }));
-      const path = join(lab.folder, 'cut-back');
+      unwrapResult(await harness.open().putFile('cut-get', fileOf(bytes), { signal: neverAborted }));
+      const path = join(harness.folder, 'cut-back');
       const server = createServer((request, response) => {
         request.resume();
         response.writeHead(200, { 'content-length': bytes.length, 'x-amz-meta-quilt-sha256': hashOf(bytes) });
@@ -230,9 +230,9 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Harness>): 
       });
       await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
       const { port } = server.address() as { port: number };
-      const got = await lab.openWith({ AWS_ENDPOINT_URL_S3: `http://127.0.0.1:${port}` }).getFile('cut-get', path, neverAborted);
+      const result = await harness.openWith({ AWS_ENDPOINT_URL_S3: `http://127.0.0.1:${port}` }).getFile('cut-get', path, neverAborted);
       server.close();
-      expect(causesOf(got)).toEqual(['unreachable']);
+      expect(causesOf(result)).toEqual(['unreachable']);
       expect(existsSync(path)).toBe(false);
     });
   });

@@ -24,41 +24,41 @@ describe.skipIf(swift.isMissing)(swift.title('real Swift'), () => {
   s3FaultSuite('S3 faults (Swift)', openSwiftHarness);
 
   it('distinguishes a wrong secret from denied access', { timeout: 120_000 }, async () => {
-    const lab = await openSwiftHarness();
-    const problems = await lab.openWith({ AWS_SECRET_ACCESS_KEY: 'not it' }).check(neverAborted);
-    await lab.close();
+    const harness = await openSwiftHarness();
+    const problems = await harness.openWith({ AWS_SECRET_ACCESS_KEY: 'not it' }).check(neverAborted);
+    await harness.close();
     expectProblemWithHint(problems, 'credentials', /AWS_SECRET_ACCESS_KEY/);
   });
 });
 
 describe('the folder store', () => {
   it('detects an object that was modified on disk', async () => {
-    const lab = await openDirHarness();
-    const store = lab.open();
-    const path = join(lab.folder, 'file');
+    const harness = await openDirHarness();
+    const store = harness.open();
+    const path = join(harness.folder, 'file');
     writeFileSync(path, 'what was written');
     unwrapResult(await store.putFile('a/b', path, { signal: neverAborted }));
-    const objectPath = join(lab.folder, 'store', 'a', 'b');
+    const objectPath = join(harness.folder, 'store', 'a', 'b');
     writeFileSync(objectPath, readFileSync(objectPath, 'utf8').replace('written', 'w r o n g'.slice(0, 7)));
     expect(causesOf(await store.getFile('a/b', `${path}.back`, neverAborted))).toEqual(['corrupt']);
-    await lab.close();
+    await harness.close();
   });
 
   it('reports a path that cannot be a folder', async () => {
-    const lab = await openDirHarness();
-    writeFileSync(join(lab.folder, 'file'), '');
-    const problems = await createDirStore({ path: join(lab.folder, 'file', 'below') }).check(neverAborted);
+    const harness = await openDirHarness();
+    writeFileSync(join(harness.folder, 'file'), '');
+    const problems = await createDirStore({ path: join(harness.folder, 'file', 'below') }).check(neverAborted);
     expect(problems.map(({ cause }) => cause)).toEqual(['bucket-missing']);
     expect(problems[0]?.hint).toContain('folder');
-    await lab.close();
+    await harness.close();
   });
 
   it.skipIf(process.getuid?.() === 0)('reports a folder that is not writable', async () => {
-    const lab = await openDirHarness();
-    mkdirSync(join(lab.folder, 'closed'));
-    chmodSync(join(lab.folder, 'closed'), 0o500);
-    const problems = await createDirStore({ path: join(lab.folder, 'closed', 'store') }).check(neverAborted);
+    const harness = await openDirHarness();
+    mkdirSync(join(harness.folder, 'closed'));
+    chmodSync(join(harness.folder, 'closed'), 0o500);
+    const problems = await createDirStore({ path: join(harness.folder, 'closed', 'store') }).check(neverAborted);
     expect(problems.map(({ cause }) => cause)).toEqual(['denied']);
-    await lab.close();
+    await harness.close();
   });
 });

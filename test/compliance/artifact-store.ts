@@ -24,20 +24,20 @@ export const causesOf = (result: { readonly ok: boolean; readonly problems?: rea
 
 export const hashOf = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
 
-export function artifactStoreCompliance(title: string, openLab: () => Promise<StoreHarness>): void {
+export function artifactStoreCompliance(title: string, openHarness: () => Promise<StoreHarness>): void {
   describe(title, { timeout: 60_000 }, () => {
-    let lab: StoreHarness;
+    let harness: StoreHarness;
     let store: ArtifactStore;
     let count = 0;
     beforeAll(async () => {
-      lab = await openLab();
-      store = lab.open();
+      harness = await openHarness();
+      store = harness.open();
     }, 120_000);
-    afterAll(() => lab?.close());
+    afterAll(() => harness?.close());
 
     const fileOf = (bytes: Uint8Array): string => {
       count += 1;
-      const path = join(lab.folder, `file-${count}`);
+      const path = join(harness.folder, `file-${count}`);
       writeFileSync(path, bytes);
       return path;
     };
@@ -70,7 +70,7 @@ export function artifactStoreCompliance(title: string, openLab: () => Promise<St
     it('replaces an object', async () => {
       unwrapResult(await store.putFile('twice', fileOf(Buffer.from('first')), { signal: neverAborted }));
       unwrapResult(await store.putFile('twice', fileOf(Buffer.from('the second')), { signal: neverAborted }));
-      const path = join(lab.folder, 'twice-back');
+      const path = join(harness.folder, 'twice-back');
       unwrapResult(await store.getFile('twice', path, neverAborted));
       expect(readFileSync(path, 'utf8')).toBe('the second');
     });
@@ -113,10 +113,10 @@ export function artifactStoreCompliance(title: string, openLab: () => Promise<St
     });
 
     it('reports a missing object and leaves no file', async () => {
-      const path = join(lab.folder, 'not-there');
+      const path = join(harness.folder, 'not-there');
       expect(unwrapResult(await store.head('missing/object', neverAborted))).toBeNull();
       expect(causesOf(await store.getFile('missing/object', path, neverAborted))).toEqual(['not-found']);
-      expect(readdirSync(lab.folder).filter((name) => name.includes('not-there'))).toEqual([]);
+      expect(readdirSync(harness.folder).filter((name) => name.includes('not-there'))).toEqual([]);
     });
 
     it.each(['', '/absolute', 'a//b', '../up', 'a/../b', '.hidden', 'a/.hidden', 'spa ce', 'ünï', 'x'.repeat(800)])(
@@ -131,7 +131,7 @@ export function artifactStoreCompliance(title: string, openLab: () => Promise<St
     );
 
     it('reports a missing source file', async () => {
-      const result = await store.putFile('from/nothing', join(lab.folder, 'no-such-file'), { signal: neverAborted });
+      const result = await store.putFile('from/nothing', join(harness.folder, 'no-such-file'), { signal: neverAborted });
       expect(causesOf(result)).toEqual(['local-file']);
       expect(unwrapResult(await store.head('from/nothing', neverAborted))).toBeNull();
     });
@@ -140,9 +140,9 @@ export function artifactStoreCompliance(title: string, openLab: () => Promise<St
       const bytes = Buffer.from('these bytes');
       const put = await store.putFile('claimed', fileOf(bytes), { signal: neverAborted, sha256: hashOf(Buffer.from('other bytes')) });
       // The hash is stored with the object, so either the put or the get detects the mismatch.
-      const got = put.ok ? await store.getFile('claimed', join(lab.folder, 'claimed-back'), neverAborted) : put;
-      expect(causesOf(got)).toEqual(['corrupt']);
-      expect(existsSync(join(lab.folder, 'claimed-back'))).toBe(false);
+      const result = put.ok ? await store.getFile('claimed', join(harness.folder, 'claimed-back'), neverAborted) : put;
+      expect(causesOf(result)).toEqual(['corrupt']);
+      expect(existsSync(join(harness.folder, 'claimed-back'))).toBe(false);
     });
 
     it('stops immediately when aborted before or during a call', async () => {

@@ -23,18 +23,18 @@ describe.skipIf(!hasAwsSdk)(libraryTitle, () => {
 
 const region = process.env.QUILT_TEST_AWS_REGION;
 describe.skipIf(!hasAwsSdk || region === undefined)('against the endpoint of the environment (QUILT_TEST_AWS_REGION)', () => {
-  const BOUND_MS = 110_000;
+  const TIMEOUT_MS = 110_000;
   cloudCompliance(cloudType, async (): Promise<CloudHarness> => {
     const opened = await cloudType.create({
       environment: (name) => process.env[name],
       wallNowMs: () => 0,
       random: () => 0.5,
-      sleep: (ms) => new Promise((wake) => setTimeout(wake, ms)),
+      sleep: (ms) => new Promise((resolve) => setTimeout(resolve, ms)),
     });
     if (!opened.ok) throw new Error(JSON.stringify(opened.problems));
     const cloud = opened.value;
     const regionName = region ?? '';
-    const alive = async () => {
+    const liveInstances = async () => {
       const listed = await cloud.list({ region: regionName, runId: null });
       if (!listed.ok) throw new Error(JSON.stringify(listed.problems));
       return listed.value.filter(({ state }) => state === 'pending' || state === 'running');
@@ -44,10 +44,10 @@ describe.skipIf(!hasAwsSdk || region === undefined)('against the endpoint of the
       region: regionName,
       machineType: 't3.micro',
       userData: '#cloud-config\n',
-      count: async () => (await alive()).length,
-      until: (predicate) => until('the machines are as expected', predicate, BOUND_MS),
+      count: async () => (await liveInstances()).length,
+      until: (predicate) => until('the machines are as expected', predicate, TIMEOUT_MS),
       async close() {
-        for (const { id, runId } of await alive()) await cloud.terminate({ region: regionName, runId }, [id]);
+        for (const { id, runId } of await liveInstances()) await cloud.terminate({ region: regionName, runId }, [id]);
       },
     };
   });

@@ -16,7 +16,7 @@ export interface FaultyCloudHarness extends CloudHarness {
   /** Returns the number of calls so far, including those that were cut off. */
   calls(): number;
   /** Runs `action` before the provider responds to a call. 1 is the next call. */
-  atCall(call: number, act: () => void): void;
+  atCall(call: number, action: () => void): void;
   /** Returns the billable resources that remain, according to the provider. */
   leftovers(): Promise<readonly string[]>;
   /** Limits the provider's capacity to this many more instances. */
@@ -29,46 +29,46 @@ export interface FaultyCloudHarness extends CloudHarness {
 const CALLS_MAX = 80;
 const EMPTY_LISTINGS = 3;
 const LISTINGS_MAX = 60;
-const never = new AbortController().signal;
+const neverAborted = new AbortController().signal;
 
-export function cloudFaultCompliance(type: CloudType, openLab: () => Promise<FaultyCloudHarness>): void {
-  const launchRequestFor = (lab: CloudHarness, changes: Partial<CloudLaunchRequest> = {}): CloudLaunchRequest => ({
+export function cloudFaultCompliance(type: CloudType, openHarness: () => Promise<FaultyCloudHarness>): void {
+  const launchRequestFor = (harness: CloudHarness, overrides: Partial<CloudLaunchRequest> = {}): CloudLaunchRequest => ({
     runId: 'run1',
     orderId: 'order-0',
     expiresWallMs: 1_900_000_000_000,
-    region: lab.region,
+    region: harness.region,
     zones: [],
     image: null,
-    machineTypes: [lab.machineType],
+    machineTypes: [harness.machineType],
     count: 3,
-    userData: lab.userData,
+    userData: harness.userData,
     markets: ['on-demand'],
     address: 'reserved',
     meshPort: 4001,
     wallMsMax: 600_000,
-    ...changes,
+    ...overrides,
   });
 
   /** Returns the runs that can be found by their tags alone, without any local record. */
-  const taggedRuns = async (lab: CloudHarness, cloud: Cloud): Promise<readonly string[]> => {
-    const machines = await cloud.list({ region: lab.region, runId: null });
-    const resources = (await cloud.listNetworkResources?.(lab.region)) ?? { ok: true, value: [] };
+  const taggedRuns = async (harness: CloudHarness, cloud: Cloud): Promise<readonly string[]> => {
+    const machines = await cloud.list({ region: harness.region, runId: null });
+    const resources = (await cloud.listNetworkResources?.(harness.region)) ?? { ok: true, value: [] };
     if (!machines.ok || !resources.ok) throw new Error(JSON.stringify([machines, resources]));
     return [...machines.value.filter(({ state }) => state !== 'gone'), ...resources.value].map(({ runId }) => runId);
   };
 
   /** Lists and terminates until several consecutive listings are empty, as the fleet does. */
-  const endAll = async (lab: FaultyCloudHarness, cloud: Cloud): Promise<void> => {
-    const filter = { region: lab.region, runId: 'run1' };
-    let emptyLooks = 0;
-    for (let look = 0; look < LISTINGS_MAX && emptyLooks < EMPTY_LISTINGS; look++) {
+  const terminateAll = async (harness: FaultyCloudHarness, cloud: Cloud): Promise<void> => {
+    const filter = { region: harness.region, runId: 'run1' };
+    let emptyListings = 0;
+    for (let attempt = 0; attempt < LISTINGS_MAX && emptyListings < EMPTY_LISTINGS; attempt++) {
       const listed = await cloud.list(filter);
       if (!listed.ok) throw new Error(JSON.stringify(listed.problems));
       const alive = listed.value.filter(({ state }) => state === 'pending' || state === 'running').map(({ id }) => id);
       const { errors } = await cloud.terminate(filter, alive);
-      emptyLooks = alive.length === 0 && errors.length === 0 ? emptyLooks + 1 : 0;
+      emptyListings = alive.length === 0 && errors.length === 0 ? emptyListings + 1 : 0;
       let hasPaused = false;
-      await lab.until(async () => {
+      await harness.until(async () => {
         const before = hasPaused;
         hasPaused = true;
         return before;
@@ -77,14 +77,14 @@ export function cloudFaultCompliance(type: CloudType, openLab: () => Promise<Fau
   };
 
   /** Runs `work` in a fresh harness for k = 1, 2, ... until k exceeds the number of calls. Returns the last k. */
-  const forEveryCall = async (work: (lab: FaultyCloudHarness, k: number) => Promise<{ callsMade: number }>): Promise<number> => {
+  const forEveryCall = async (work: (harness: FaultyCloudHarness, k: number) => Promise<{ callsMade: number }>): Promise<number> => {
     for (let k = 1; k <= CALLS_MAX; k++) {
-      const lab = await openLab();
+      const harness = await openHarness();
       try {
-        const { callsMade } = await work(lab, k);
+        const { callsMade } = await work(harness, k);
         if (callsMade < k) return k;
       } finally {
-        await lab.close();
+        await harness.close();
       }
     }
     throw new Error(`more than ${CALLS_MAX} calls`);
@@ -92,92 +92,92 @@ export function cloudFaultCompliance(type: CloudType, openLab: () => Promise<Fau
 
   describe(`the cloud ${type.name} under faults`, { timeout: 120_000 }, () => {
     it('launches as many instances as possible and explains the shortfall', async () => {
-      const lab = await openLab();
-      lab.allow(2);
-      const { instances, errors } = await lab.cloud.launch(launchRequestFor(lab), never);
+      const harness = await openHarness();
+      harness.allow(2);
+      const { instances, errors } = await harness.cloud.launch(launchRequestFor(harness), neverAborted);
       expect(instances.length).toBe(2);
-      expect(await lab.count()).toBe(2);
+      expect(await harness.count()).toBe(2);
       expect(errors.length).toBeGreaterThan(0);
       for (const { code, cause, hint } of errors) {
         expect(code).toMatch(/^QUILT_/);
         expect(['capacity', 'quota']).toContain(cause);
         expect(hint ?? '').not.toBe('');
       }
-      await lab.close();
+      await harness.close();
     });
 
     it('neither lists nor terminates instances without its tags', async () => {
-      const lab = await openLab();
-      const unrelated = await lab.addUnrelatedInstance();
-      const { instances } = await lab.cloud.launch(launchRequestFor(lab), never);
-      const all = await lab.cloud.list({ region: lab.region, runId: null });
+      const harness = await openHarness();
+      const unrelated = await harness.addUnrelatedInstance();
+      const { instances } = await harness.cloud.launch(launchRequestFor(harness), neverAborted);
+      const all = await harness.cloud.list({ region: harness.region, runId: null });
       expect(all.ok && all.value.map(({ id }) => id).sort()).toEqual(instances.map(({ id }) => id).sort());
-      await lab.cloud.terminate({ region: lab.region, runId: 'run1' }, [unrelated, ...instances.map(({ id }) => id)]);
-      await endAll(lab, lab.cloud);
-      expect(await lab.leftovers()).toEqual([unrelated]);
-      await lab.close();
+      await harness.cloud.terminate({ region: harness.region, runId: 'run1' }, [unrelated, ...instances.map(({ id }) => id)]);
+      await terminateAll(harness, harness.cloud);
+      expect(await harness.leftovers()).toEqual([unrelated]);
+      await harness.close();
     });
 
     it('leaves nothing that list and terminate cannot find, whichever call the launcher dies at', async () => {
-      const ks = await forEveryCall(async (lab, k) => {
-        lab.cutAfter(k);
-        await lab.cloud.launch(launchRequestFor(lab), never);
-        const callsMade = lab.calls();
-        lab.restore();
-        const cloud = await lab.reopen();
-        await lab.until(async () => (await lab.leftovers()).length === 0 || (await taggedRuns(lab, cloud)).includes('run1'));
-        await endAll(lab, cloud);
-        expect(await lab.leftovers(), `killed at call ${k}`).toEqual([]);
-        expect(await taggedRuns(lab, cloud)).toEqual([]);
+      const lastCall = await forEveryCall(async (harness, k) => {
+        harness.cutAfter(k);
+        await harness.cloud.launch(launchRequestFor(harness), neverAborted);
+        const callsMade = harness.calls();
+        harness.restore();
+        const cloud = await harness.reopen();
+        await harness.until(async () => (await harness.leftovers()).length === 0 || (await taggedRuns(harness, cloud)).includes('run1'));
+        await terminateAll(harness, cloud);
+        expect(await harness.leftovers(), `killed at call ${k}`).toEqual([]);
+        expect(await taggedRuns(harness, cloud)).toEqual([]);
         return { callsMade };
       });
-      expect(ks).toBeGreaterThan(3);
+      expect(lastCall).toBeGreaterThan(3);
     });
 
     it('leaves nothing if the launcher dies at any call during termination', async () => {
-      await forEveryCall(async (lab, k) => {
-        const { instances } = await lab.cloud.launch(launchRequestFor(lab), never);
-        const before = lab.calls();
-        lab.cutAfter(k);
-        await lab.cloud.terminate(
-          { region: lab.region, runId: 'run1' },
+      await forEveryCall(async (harness, k) => {
+        const { instances } = await harness.cloud.launch(launchRequestFor(harness), neverAborted);
+        const before = harness.calls();
+        harness.cutAfter(k);
+        await harness.cloud.terminate(
+          { region: harness.region, runId: 'run1' },
           instances.map(({ id }) => id),
         );
-        const callsMade = lab.calls() - before;
-        lab.restore();
-        await endAll(lab, await lab.reopen());
-        expect(await lab.leftovers(), `killed at call ${k}`).toEqual([]);
+        const callsMade = harness.calls() - before;
+        harness.restore();
+        await terminateAll(harness, await harness.reopen());
+        expect(await harness.leftovers(), `killed at call ${k}`).toEqual([]);
         return { callsMade };
       });
     });
 
     it('ends up with the requested count when a launch is repeated after a death at any call', async () => {
-      await forEveryCall(async (lab, k) => {
-        lab.cutAfter(k);
-        await lab.cloud.launch(launchRequestFor(lab), never);
-        const callsMade = lab.calls();
-        lab.restore();
-        const { instances, errors } = await (await lab.reopen()).launch(launchRequestFor(lab), never);
+      await forEveryCall(async (harness, k) => {
+        harness.cutAfter(k);
+        await harness.cloud.launch(launchRequestFor(harness), neverAborted);
+        const callsMade = harness.calls();
+        harness.restore();
+        const { instances, errors } = await (await harness.reopen()).launch(launchRequestFor(harness), neverAborted);
         expect(errors, `killed at call ${k}`).toEqual([]);
         expect(new Set(instances.map(({ id }) => id)).size).toBe(3);
-        expect(await lab.count(), `killed at call ${k}`).toBe(3);
+        expect(await harness.count(), `killed at call ${k}`).toBe(3);
         return { callsMade };
       });
     });
 
     it('lists all instances and leaves nothing after an abort at any call', async () => {
-      await forEveryCall(async (lab, k) => {
+      await forEveryCall(async (harness, k) => {
         const controller = new AbortController();
-        lab.atCall(k, () => controller.abort());
-        const { instances } = await lab.cloud.launch(launchRequestFor(lab), controller.signal);
-        const callsMade = lab.calls();
-        await lab.until(async () => {
-          const listed = await lab.cloud.list({ region: lab.region, runId: 'run1' });
+        harness.atCall(k, () => controller.abort());
+        const { instances } = await harness.cloud.launch(launchRequestFor(harness), controller.signal);
+        const callsMade = harness.calls();
+        await harness.until(async () => {
+          const listed = await harness.cloud.list({ region: harness.region, runId: 'run1' });
           const ids = listed.ok ? listed.value.map(({ id }) => id) : [];
-          return instances.every(({ id }) => ids.includes(id)) && ids.length === (await lab.count());
+          return instances.every(({ id }) => ids.includes(id)) && ids.length === (await harness.count());
         });
-        await endAll(lab, lab.cloud);
-        expect(await lab.leftovers(), `aborted at call ${k}`).toEqual([]);
+        await terminateAll(harness, harness.cloud);
+        expect(await harness.leftovers(), `aborted at call ${k}`).toEqual([]);
         return { callsMade };
       });
     });

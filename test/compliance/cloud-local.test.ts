@@ -8,31 +8,31 @@ import { until } from '../support/until.ts';
 import { type CloudHarness, cloudCompliance } from './cloud.ts';
 
 /** Returns the instances according to the kernel: the distinct HOME folders below `folder` of live processes. Zombies have none. */
-function groupsBelow(folder: string): Set<string> {
-  const groups = new Set<string>();
+function liveInstanceHomes(folder: string): Set<string> {
+  const homes = new Set<string>();
   for (const pid of readdirSync('/proc').filter((name) => /^\d+$/.test(name))) {
     try {
       const environment = readFileSync(`/proc/${pid}/environ`, 'utf8');
       const machine = /(?:^|\0)HOME=([^\0]*)/.exec(environment)?.[1] ?? '';
-      if (machine.startsWith(`${folder}/`)) groups.add(machine);
+      if (machine.startsWith(`${folder}/`)) homes.add(machine);
     } catch {
       // The process exited while it was being inspected.
     }
   }
-  return groups;
+  return homes;
 }
 
-async function openLab(): Promise<CloudHarness> {
+async function openHarness(): Promise<CloudHarness> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-local-'));
   const opened = await cloudType.create({
     environment: (name) => (name === 'QUILT_LOCAL_MACHINES' ? folder : undefined),
     wallNowMs: () => 0,
-    sleep: (ms) => new Promise((wake) => setTimeout(wake, ms)),
+    sleep: (ms) => new Promise((resolve) => setTimeout(resolve, ms)),
     random: () => 0.5,
   });
   if (!opened.ok) throw new Error('the local cloud did not open');
   const cloud = opened.value;
-  const count = async (): Promise<number> => groupsBelow(folder).size;
+  const count = async (): Promise<number> => liveInstanceHomes(folder).size;
   return {
     cloud,
     region: 'here',
@@ -50,4 +50,4 @@ async function openLab(): Promise<CloudHarness> {
   };
 }
 
-cloudCompliance(cloudType, openLab);
+cloudCompliance(cloudType, openHarness);

@@ -7,7 +7,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { CloudLaunchRequest } from '../../bootstrap/cloud.ts';
-import { typeNamed } from '../support/clouds/openstack-harness.ts';
+import { cloudTypeNamed } from '../support/clouds/openstack-harness.ts';
 import {
   metadataFor,
   openRealOpenStack,
@@ -20,57 +20,57 @@ import {
 import { cloudCompliance } from './cloud.ts';
 
 const title = REAL_REGION === undefined ? 'real OpenStack: SKIPPED, nothing tested: npm run test:openstack starts one' : 'real OpenStack';
-const never = new AbortController().signal;
+const neverAborted = new AbortController().signal;
 
 describe.skipIf(REAL_REGION === undefined)(title, { timeout: 120_000 }, () => {
-  cloudCompliance(typeNamed('openstack'), openRealOpenStackHarness);
+  cloudCompliance(cloudTypeNamed('openstack'), openRealOpenStackHarness);
 
-  let lab: RealOpenStackHarness;
-  const launchRequest = (changes: Partial<CloudLaunchRequest> = {}): CloudLaunchRequest => ({
+  let harness: RealOpenStackHarness;
+  const launchRequest = (overrides: Partial<CloudLaunchRequest> = {}): CloudLaunchRequest => ({
     runId: 'run1',
     orderId: 'os-0',
     expiresWallMs: 1_900_000_000_000,
-    region: lab.region,
+    region: harness.region,
     zones: [],
-    machineTypes: [lab.machineType],
+    machineTypes: [harness.machineType],
     count: 2,
     image: null,
-    userData: lab.userData,
+    userData: harness.userData,
     markets: ['on-demand'],
     address: 'ephemeral',
     meshPort: 4001,
     wallMsMax: 600_000,
-    ...changes,
+    ...overrides,
   });
-  const endAll = async () =>
-    lab.cloud.terminate(
-      { region: lab.region, runId: 'run1' },
-      (await lab.alive()).map(({ id }) => id),
+  const terminateAll = async () =>
+    harness.cloud.terminate(
+      { region: harness.region, runId: 'run1' },
+      (await harness.alive()).map(({ id }) => id),
     );
   beforeEach(async () => {
-    lab = await openRealOpenStackHarness();
+    harness = await openRealOpenStackHarness();
   });
-  afterEach(() => lab.close());
+  afterEach(() => harness.close());
 
   it('gives each instance a floating IP, and releases them all', async () => {
-    const { instances, errors } = await lab.cloud.launch(launchRequest({ address: 'reserved' }), never);
+    const { instances, errors } = await harness.cloud.launch(launchRequest({ address: 'reserved' }), neverAborted);
     expect(errors).toEqual([]);
     expect(new Set(instances.map(({ publicAddress }) => publicAddress)).size).toBe(2);
     for (const { publicAddress, privateAddress } of instances) {
       expect(publicAddress).toMatch(/^203\.0\.113\./);
       expect(privateAddress).toMatch(/^10\.77\.0\./);
     }
-    const again = await lab.cloud.launch(launchRequest({ address: 'reserved' }), never);
+    const again = await harness.cloud.launch(launchRequest({ address: 'reserved' }), neverAborted);
     expect(again.errors).toEqual([]);
-    expect((await lab.rows('network', 'floatingips', 'floatingips')).length).toBe(2);
-    await lab.until(async () => (await lab.alive()).every(({ publicAddress }) => publicAddress !== null));
-    expect((await endAll()).errors).toEqual([]);
-    expect(await lab.rows('network', 'floatingips', 'floatingips')).toEqual([]);
+    expect((await harness.rows('network', 'floatingips', 'floatingips')).length).toBe(2);
+    await harness.until(async () => (await harness.alive()).every(({ publicAddress }) => publicAddress !== null));
+    expect((await terminateAll()).errors).toEqual([]);
+    expect(await harness.rows('network', 'floatingips', 'floatingips')).toEqual([]);
   });
 
   it('opens only the mesh port, and deletes the security group', async () => {
-    await lab.cloud.launch(launchRequest(), never);
-    const [group] = (await lab.rows('network', 'security-groups', 'security_groups')).filter(({ name }) => name === 'quilt-run1');
+    await harness.cloud.launch(launchRequest(), neverAborted);
+    const [group] = (await harness.rows('network', 'security-groups', 'security_groups')).filter(({ name }) => name === 'quilt-run1');
     const rules = group?.security_group_rules as ReadonlyArray<{ direction: string; ethertype: string; port_range_min: number | null }>;
     expect(rules.map(({ direction, ethertype, port_range_min }) => `${direction} ${ethertype} ${port_range_min}`).sort()).toEqual([
       'egress IPv4 null',
@@ -78,33 +78,33 @@ describe.skipIf(REAL_REGION === undefined)(title, { timeout: 120_000 }, () => {
       'ingress IPv4 4001',
       'ingress IPv6 4001',
     ]);
-    for (const server of await lab.rows('compute', 'servers/detail', 'servers'))
+    for (const server of await harness.rows('compute', 'servers/detail', 'servers'))
       expect(server.security_groups).toEqual([{ name: 'quilt-run1' }, ...[]]);
-    expect((await endAll()).errors).toEqual([]);
-    const left = await lab.rows('network', 'security-groups', 'security_groups');
-    expect(left.map(({ name }) => name)).toEqual(['default']);
+    expect((await terminateAll()).errors).toEqual([]);
+    const remaining = await harness.rows('network', 'security-groups', 'security_groups');
+    expect(remaining.map(({ name }) => name)).toEqual(['default']);
   });
 
   it('falls back to the second type if no host fits the first, and leaves no failed instance', async () => {
-    const { instances, errors } = await lab.cloud.launch(launchRequest({ machineTypes: ['m1.giant', 'm1.small'] }), never);
+    const { instances, errors } = await harness.cloud.launch(launchRequest({ machineTypes: ['m1.giant', 'm1.small'] }), neverAborted);
     expect(instances.map(({ machineType }) => machineType)).toEqual(['m1.small', 'm1.small']);
     expect(errors).toMatchObject([{ cause: 'capacity', message: expect.stringContaining('No valid host') }]);
-    expect(await lab.count()).toBe(2);
+    expect(await harness.count()).toBe(2);
   });
 
   it('reports an insufficient quota in validation and at launch', async () => {
-    expect(await lab.cloud.validate(launchRequest({ count: 15 }))).toMatchObject([{ cause: 'quota' }]);
-    const { instances, errors } = await lab.cloud.launch(launchRequest({ count: 11, machineTypes: ['m1.small'] }), never);
+    expect(await harness.cloud.validate(launchRequest({ count: 15 }))).toMatchObject([{ cause: 'quota' }]);
+    const { instances, errors } = await harness.cloud.launch(launchRequest({ count: 11, machineTypes: ['m1.small'] }), neverAborted);
     expect(errors).toMatchObject([{ cause: 'quota' }]);
     expect(instances.length).toBe(10);
   });
 
   it('validates zones', async () => {
-    expect(await lab.cloud.validate(launchRequest({ zones: ['nova'] }))).toEqual([]);
-    expect(await lab.cloud.validate(launchRequest({ zones: ['mars'] }))).toMatchObject([
+    expect(await harness.cloud.validate(launchRequest({ zones: ['nova'] }))).toEqual([]);
+    expect(await harness.cloud.validate(launchRequest({ zones: ['mars'] }))).toMatchObject([
       { cause: 'not-found', hint: 'its zones are nova' },
     ]);
-    const { instances, errors } = await lab.cloud.launch(launchRequest({ zones: ['mars', 'nova'] }), never);
+    const { instances, errors } = await harness.cloud.launch(launchRequest({ zones: ['mars', 'nova'] }), neverAborted);
     expect(errors).toMatchObject([{ cause: 'not-found' }]);
     expect(instances.map(({ zone }) => zone)).toEqual(['nova', 'nova']);
   });
@@ -115,57 +115,57 @@ describe.skipIf(REAL_REGION === undefined)(title, { timeout: 120_000 }, () => {
     ['an unknown network', { QUILT_OS_NETWORK: 'nobodys' }, 'not-found'],
     ['an unknown image', { QUILT_OS_IMAGE: 'nobodys' }, 'not-found'],
     ['a port without a listener', { OS_AUTH_URL: 'http://127.0.0.1:9/v3' }, 'unreachable'],
-  ])('rejects %s with its cause', async (_title, changes: Readonly<Record<string, string>>, cause) => {
-    const cloud = await openRealOpenStack({ ...realComponents, environment: (name) => changes[name] ?? process.env[name] });
+  ])('rejects %s with its cause', async (_title, overrides: Readonly<Record<string, string>>, cause) => {
+    const cloud = await openRealOpenStack({ ...realComponents, environment: (name) => overrides[name] ?? process.env[name] });
     expect(await cloud.validate(launchRequest())).toMatchObject([{ cause }]);
   });
 
   it('lets an instance delete itself, and nothing else, with the script in its user data', async () => {
-    const [machine, other] = (await lab.cloud.launch(launchRequest(), never)).instances;
-    const [{ tenant_id }] = (await lab.rows('compute', 'servers/detail', 'servers')) as unknown as [{ tenant_id: string }];
+    const [machine, other] = (await harness.cloud.launch(launchRequest(), neverAborted)).instances;
+    const [{ tenant_id }] = (await harness.rows('compute', 'servers/detail', 'servers')) as unknown as [{ tenant_id: string }];
     const metadata = await metadataFor(machine?.id ?? '', tenant_id);
     const userData = await (await fetch(`${metadata.url}/openstack/latest/user_data`)).text();
-    expect(userData).toContain(lab.userData);
+    expect(userData).toContain(harness.userData);
     const [, script = ''] = /quilt-swarm\/end <<'QUILT_END'\n([\s\S]*?)QUILT_END\n/.exec(userData) ?? [];
     const run = (text: string) => promisify(execFile)('/usr/bin/python3', ['-c', text, metadata.url]);
     // The credential is rejected for the other instance and for other calls.
     await expect(run(script.replace('me["uuid"]', JSON.stringify(other?.id)))).rejects.toThrow(/401/);
     await expect(run(script.replace('"DELETE"', '"GET"'))).rejects.toThrow(/401/);
-    expect(await lab.count()).toBe(2);
+    expect(await harness.count()).toBe(2);
     await run(script);
-    await lab.until(async () => (await lab.count()) === 1);
-    expect((await lab.alive()).map(({ id }) => id)).toEqual([other?.id]);
+    await harness.until(async () => (await harness.count()) === 1);
+    expect((await harness.alive()).map(({ id }) => id)).toEqual([other?.id]);
     metadata.close();
-    expect((await endAll()).errors).toEqual([]);
+    expect((await terminateAll()).errors).toEqual([]);
     const access = await realAccess();
-    for (const what of ['application_credentials', 'access_rules']) expect(await access.identity(what)).toEqual([]);
+    for (const resource of ['application_credentials', 'access_rules']) expect(await access.identity(resource)).toEqual([]);
   });
 
   it.each([5, 10, 14, 17, 22, 26])('leaves nothing if the launcher dies at call %i, whose response is lost', async (k) => {
     const { fetch } = globalThis;
     let calls = 0;
-    vi.stubGlobal('fetch', async (...words: Parameters<typeof fetch>) => {
+    vi.stubGlobal('fetch', async (...args: Parameters<typeof fetch>) => {
       calls += 1;
-      const answer = calls <= k ? await fetch(...words) : null;
-      if (answer === null || calls >= k) throw new TypeError('fetch failed', { cause: new Error('cut') });
-      return answer;
+      const response = calls <= k ? await fetch(...args) : null;
+      if (response === null || calls >= k) throw new TypeError('fetch failed', { cause: new Error('cut') });
+      return response;
     });
     try {
-      await lab.cloud.launch(launchRequest({ address: 'reserved' }), never);
+      await harness.cloud.launch(launchRequest({ address: 'reserved' }), neverAborted);
     } finally {
       vi.unstubAllGlobals();
     }
     expect(calls).toBeGreaterThan(k);
-    lab = await openRealOpenStackHarness();
-    await lab.until(async () => (await endAll()).errors.length === 0 && (await lab.count()) === 0);
-    expect((await endAll()).errors).toEqual([]);
-    expect(await lab.rows('network', 'floatingips', 'floatingips')).toEqual([]);
-    expect((await lab.rows('network', 'security-groups', 'security_groups')).map(({ name }) => name)).toEqual(['default']);
+    harness = await openRealOpenStackHarness();
+    await harness.until(async () => (await terminateAll()).errors.length === 0 && (await harness.count()) === 0);
+    expect((await terminateAll()).errors).toEqual([]);
+    expect(await harness.rows('network', 'floatingips', 'floatingips')).toEqual([]);
+    expect((await harness.rows('network', 'security-groups', 'security_groups')).map(({ name }) => name)).toEqual(['default']);
     expect(await (await realAccess()).identity('application_credentials')).toEqual([]);
   });
 
   it('rejects a region that is not in the catalog, and lists those that are', async () => {
-    expect(await lab.cloud.validate(launchRequest({ region: 'Nowhere' }))).toMatchObject([
+    expect(await harness.cloud.validate(launchRequest({ region: 'Nowhere' }))).toMatchObject([
       { cause: 'not-found', hint: expect.stringContaining('RegionOne') },
     ]);
   });

@@ -11,12 +11,12 @@ import { lowerTestPriority } from '../support/test-priority.ts';
 import { until } from '../support/until.ts';
 import { cloudCompliance } from './cloud.ts';
 
-const never = new AbortController().signal;
+const neverAborted = new AbortController().signal;
 
-let lab: SshHarness;
+let harness: SshHarness;
 let folder = '';
 let port = 0;
-const configWith = (name: string, key?: string, known?: string): string => lab.configWith(name, key, known);
+const configWith = (name: string, key?: string, knownHosts?: string): string => harness.configWith(name, key, knownHosts);
 
 /** `machines` is the base folder on the hosts, with one subfolder per host. */
 async function openCloud(machines: string, config = configWith('config'), hosts = HOSTS, hostPort = port): Promise<Cloud> {
@@ -33,7 +33,7 @@ async function openCloud(machines: string, config = configWith('config'), hosts 
   const opened = await cloudType.create({
     environment: (name) => ({ QUILT_SSH_HOSTS: inventory, QUILT_SSH_CONFIG: config })[name],
     wallNowMs: () => 0,
-    sleep: (ms) => new Promise((wake) => setTimeout(wake, ms)),
+    sleep: (ms) => new Promise((resolve) => setTimeout(resolve, ms)),
     random: () => 0.5,
   });
   if (!opened.ok) throw new Error(JSON.stringify(opened.problems));
@@ -60,7 +60,7 @@ function isSleepOfTimer(pid: string): boolean {
   return parent !== '0' && readFileSync(`/proc/${parent}/cmdline`, 'utf8').includes('timer.sh');
 }
 
-const launchRequest = (changes: Partial<CloudLaunchRequest> = {}): CloudLaunchRequest => ({
+const launchRequest = (overrides: Partial<CloudLaunchRequest> = {}): CloudLaunchRequest => ({
   runId: 'run1',
   orderId: 'order-0',
   expiresWallMs: 1_900_000_000_000,
@@ -74,10 +74,10 @@ const launchRequest = (changes: Partial<CloudLaunchRequest> = {}): CloudLaunchRe
   address: 'ephemeral',
   meshPort: 4001,
   wallMsMax: 600_000,
-  ...changes,
+  ...overrides,
 });
 
-async function endAll(cloud: Cloud, instances: readonly Instance[]): Promise<void> {
+async function terminateAll(cloud: Cloud, instances: readonly Instance[]): Promise<void> {
   for (const [runId, each] of Map.groupBy(instances, (instance) => instance.runId))
     await cloud.terminate(
       { region: 'lab', runId },
@@ -86,15 +86,15 @@ async function endAll(cloud: Cloud, instances: readonly Instance[]): Promise<voi
 }
 
 const causesOf = async (cloud: Cloud): Promise<string[]> =>
-  (await cloud.launch(launchRequest(), never)).errors.map(({ code, cause }) => `${code} ${cause}`);
+  (await cloud.launch(launchRequest(), neverAborted)).errors.map(({ code, cause }) => `${code} ${cause}`);
 
 lowerTestPriority();
 describe.skipIf(sshd.isMissing)(sshd.title('over sshd'), { timeout: 60_000 }, () => {
   beforeAll(async () => {
-    lab = await startSshHarness();
-    ({ folder, port } = lab);
+    harness = await startSshHarness();
+    ({ folder, port } = harness);
   }, 30_000);
-  afterAll(() => lab.close());
+  afterAll(() => harness.close());
 
   cloudCompliance(cloudType, async () => {
     const machines = mkdtempSync(join(folder, 'machines-'));
@@ -110,28 +110,28 @@ describe.skipIf(sshd.isMissing)(sshd.title('over sshd'), { timeout: 60_000 }, ()
       until: (predicate) => until('the machines are as expected', predicate),
       async close() {
         const listed = await cloud.list({ region: 'lab', runId: null });
-        await endAll(cloud, listed.ok ? listed.value : []);
+        await terminateAll(cloud, listed.ok ? listed.value : []);
         await until('all machines are gone', async () => (await count()) === 0);
         rmSync(machines, { recursive: true, force: true });
       },
     };
   });
 
-  const inLab = async (story: (cloud: Cloud, machines: string) => Promise<void>): Promise<void> => {
+  const withCloud = async (run: (cloud: Cloud, machines: string) => Promise<void>): Promise<void> => {
     const machines = mkdtempSync(join(folder, 'story-'));
     const cloud = await openCloud(machines);
     try {
-      await story(cloud, machines);
+      await run(cloud, machines);
     } finally {
       const listed = await cloud.list({ region: 'lab', runId: null });
-      await endAll(cloud, listed.ok ? listed.value : []);
+      await terminateAll(cloud, listed.ok ? listed.value : []);
     }
   };
 
   it('terminates an instance at its kill timer, even if its script ignores signals and its leader was killed', () =>
-    inLab(async (cloud, machines) => {
+    withCloud(async (cloud, machines) => {
       const userData = `#!/bin/sh\ntrap '' TERM HUP INT\nwhile :; do sleep 1; done\n`;
-      await cloud.launch(launchRequest({ userData, wallMsMax: 2_500 }), never);
+      await cloud.launch(launchRequest({ userData, wallMsMax: 2_500 }), neverAborted);
       const [leader = ''] = readFileSync(join(machines, 'host 0', 'run1.order-0', 'process'), 'utf8').split(' ');
       process.kill(Number(leader), 'SIGKILL');
       const listed = await cloud.list({ region: 'lab', runId: 'run1' });
@@ -140,10 +140,10 @@ describe.skipIf(sshd.isMissing)(sshd.title('over sshd'), { timeout: 60_000 }, ()
     }));
 
   it('cannot power off the host: poweroff and systemctl only end the instance', () =>
-    inLab(async (cloud, machines) => {
+    withCloud(async (cloud, machines) => {
       const userData =
         '#!/bin/sh\nsystemd-run systemctl poweroff || shutdown -P now || echo neither\ntype poweroff\npoweroff\necho still here\n';
-      await cloud.launch(launchRequest({ userData }), never);
+      await cloud.launch(launchRequest({ userData }), neverAborted);
       await until('it has ended', async () => homesBelow(machines).length === 0);
       const log = readFileSync(join(machines, 'host 0', 'run1.order-0', 'output.log'), 'utf8');
       expect(log).toContain('neither');
@@ -152,27 +152,27 @@ describe.skipIf(sshd.isMissing)(sshd.title('over sshd'), { timeout: 60_000 }, ()
     }));
 
   it('cleans up after an instance that exited, including its ticket', () =>
-    inLab(async (cloud, machines) => {
-      await cloud.launch(launchRequest({ userData: '#!/bin/sh\necho secret >ticket\n' }), never);
+    withCloud(async (cloud, machines) => {
+      await cloud.launch(launchRequest({ userData: '#!/bin/sh\necho secret >ticket\n' }), neverAborted);
       await until('it has ended', async () => homesBelow(machines).length === 0);
       expect((await cloud.terminate({ region: 'lab', runId: 'run1' }, [])).errors).toEqual([]);
       expect(readdirSync(join(machines, 'host 0'))).toEqual(['lock']);
     }));
 
   it('skips a busy host, and reports the shortfall when no hosts are left', () =>
-    inLab(async (cloud) => {
-      await cloud.launch(launchRequest({ runId: 'other', count: 2 }), never);
-      const { instances, errors } = await cloud.launch(launchRequest({ count: 3 }), never);
+    withCloud(async (cloud) => {
+      await cloud.launch(launchRequest({ runId: 'other', count: 2 }), neverAborted);
+      const { instances, errors } = await cloud.launch(launchRequest({ count: 3 }), neverAborted);
       expect(instances.map(({ id }) => id.split(':')[0])).toEqual([HOSTS[2], HOSTS[3]]);
       expect(errors.map(({ code, cause }) => `${code} ${cause}`)).toContain('QUILT_SSH_START capacity');
       expect(errors.at(-1)).toMatchObject({ code: 'QUILT_SSH_SHORT', cause: 'capacity' });
     }));
 
   it('chooses by cores and label', () =>
-    inLab(async (cloud) => {
+    withCloud(async (cloud) => {
       expect(await cloud.validate(launchRequest({ machineTypes: ['c3'], count: 3 }))).toMatchObject([{ code: 'QUILT_SSH_ORDER' }]);
       expect(await cloud.validate(launchRequest({ zones: ['r7'] }))).not.toEqual([]);
-      const { instances } = await cloud.launch(launchRequest({ machineTypes: ['c3'], zones: ['r1'] }), never);
+      const { instances } = await cloud.launch(launchRequest({ machineTypes: ['c3'], zones: ['r1'] }), neverAborted);
       expect(instances).toMatchObject([{ publicAddress: HOSTS[3], machineType: 'c3' }]);
     }));
 
@@ -198,7 +198,7 @@ describe.skipIf(sshd.isMissing)(sshd.title('over sshd'), { timeout: 60_000 }, ()
     ['an unknown key', 'lab: [{ host: a, prot: 22 }]', /prot/],
     ['a duplicate host', 'lab: [{ host: a }, { host: a }]', /twice/],
     ['no list', 'lab: {}', /array/],
-  ])('rejects an inventory with %s', async (_title, text, words) => {
+  ])('rejects an inventory with %s', async (_title, text, pattern) => {
     const path = join(folder, 'bad.yaml');
     if (text !== undefined) writeFileSync(path, text);
     const opened = await cloudType.create({
@@ -207,6 +207,6 @@ describe.skipIf(sshd.isMissing)(sshd.title('over sshd'), { timeout: 60_000 }, ()
       sleep: async () => {},
       random: () => 0.5,
     });
-    expect(opened).toMatchObject({ ok: false, problems: [{ code: 'QUILT_SSH_HOSTS', message: expect.stringMatching(words) }] });
+    expect(opened).toMatchObject({ ok: false, problems: [{ code: 'QUILT_SSH_HOSTS', message: expect.stringMatching(pattern) }] });
   });
 });

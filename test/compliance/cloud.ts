@@ -19,71 +19,71 @@ export interface CloudHarness {
   close(): Promise<void>;
 }
 
-const never = new AbortController().signal;
+const neverAborted = new AbortController().signal;
 
-export function cloudCompliance(type: CloudType, openLab: () => Promise<CloudHarness>): void {
-  let lab: CloudHarness;
-  const launchRequest = (changes: Partial<CloudLaunchRequest> = {}): CloudLaunchRequest => ({
+export function cloudCompliance(type: CloudType, openHarness: () => Promise<CloudHarness>): void {
+  let harness: CloudHarness;
+  const launchRequest = (overrides: Partial<CloudLaunchRequest> = {}): CloudLaunchRequest => ({
     runId: 'run1',
     orderId: 'order-0',
     expiresWallMs: 1_900_000_000_000,
-    region: lab.region,
+    region: harness.region,
     zones: [],
     image: null,
-    machineTypes: [lab.machineType],
+    machineTypes: [harness.machineType],
     count: 3,
-    userData: lab.userData,
+    userData: harness.userData,
     markets: ['on-demand'],
     address: 'ephemeral',
     meshPort: 4001,
     wallMsMax: 600_000,
-    ...changes,
+    ...overrides,
   });
   const listed = async (runId: string | null = 'run1'): Promise<readonly Instance[]> => {
-    const result = await lab.cloud.list({ region: lab.region, runId });
+    const result = await harness.cloud.list({ region: harness.region, runId });
     if (!result.ok) throw new Error(JSON.stringify(result.problems));
     return result.value.filter(({ state }) => state === 'pending' || state === 'running');
   };
   const idsOf = (instances: readonly Instance[]): string[] => instances.map(({ id }) => id).sort();
-  const launch = async (changes?: Partial<CloudLaunchRequest>): Promise<readonly Instance[]> => {
-    const { instances, errors } = await lab.cloud.launch(launchRequest(changes), never);
+  const launch = async (overrides?: Partial<CloudLaunchRequest>): Promise<readonly Instance[]> => {
+    const { instances, errors } = await harness.cloud.launch(launchRequest(overrides), neverAborted);
     expect(errors).toEqual([]);
     return instances;
   };
 
   describe(`the cloud ${type.name}`, { timeout: 120_000 }, () => {
     beforeEach(async () => {
-      lab = await openLab();
+      harness = await openHarness();
     });
-    afterEach(() => lab.close());
+    afterEach(() => harness.close());
 
     it('describes itself', () => {
       expect(type.name).toMatch(/^[a-z][a-z0-9-]*$/);
       expect(type.summary.length).toBeGreaterThan(10);
       expect(type.userDataBytesMax).toBeGreaterThanOrEqual(16_384);
       expect(type.markets).toContain('on-demand');
-      expect(type.joinFlags(lab.machineType).every((word) => typeof word === 'string')).toBe(true);
+      expect(type.joinFlags(harness.machineType).every((word) => typeof word === 'string')).toBe(true);
     });
 
     it('accepts a valid request and plans all of it', async () => {
-      expect(await lab.cloud.validate(launchRequest())).toEqual([]);
-      expect(lab.cloud.plan(launchRequest()).batches.reduce((sum, size) => sum + size, 0)).toBe(3);
-      expect(await lab.count()).toBe(0);
+      expect(await harness.cloud.validate(launchRequest())).toEqual([]);
+      expect(harness.cloud.plan(launchRequest()).batches.reduce((sum, size) => sum + size, 0)).toBe(3);
+      expect(await harness.count()).toBe(0);
     });
 
     it.each([
       ['an unknown instance type', { machineTypes: ['no-such-type'] }],
       ['user data over the limit', { userData: `#!/bin/sh\n${'#'.repeat(type.userDataBytesMax)}` }],
       ['zero instances', { count: 0 }],
-    ])('rejects %s with a hint, and creates nothing', async (_title, changes) => {
-      const rejections = await lab.cloud.validate(launchRequest(changes));
+    ])('rejects %s with a hint, and creates nothing', async (_title, overrides) => {
+      const rejections = await harness.cloud.validate(launchRequest(overrides));
       expect(rejections.length).toBeGreaterThan(0);
       for (const { code, message, hint } of rejections) {
         expect(code).toMatch(/^QUILT_/);
         expect(message).not.toBe('');
         expect(hint ?? '').not.toBe('');
       }
-      expect(await lab.count()).toBe(0);
+      expect(await harness.count()).toBe(0);
     });
 
     it('launches the requested instances, tags them with the run, and lists them', async () => {
@@ -94,26 +94,26 @@ export function cloudCompliance(type: CloudType, openLab: () => Promise<CloudHar
         expect(instance).toMatchObject({
           runId: 'run1',
           orderId: 'order-0',
-          region: lab.region,
-          machineType: lab.machineType,
+          region: harness.region,
+          machineType: harness.machineType,
           market: 'on-demand',
         });
-      expect(await lab.count()).toBe(3);
+      expect(await harness.count()).toBe(3);
     });
 
     it('tags every resource with the run and its expiry', async () => {
       await launch({ count: 1 });
       await launch({ count: 1, runId: 'run2', expiresWallMs: 1_900_000_000_001 });
-      const resources = (await lab.cloud.listNetworkResources?.(lab.region)) ?? { ok: true, value: [] };
+      const resources = (await harness.cloud.listNetworkResources?.(harness.region)) ?? { ok: true, value: [] };
       if (!resources.ok) throw new Error(JSON.stringify(resources.problems));
-      const ends = [...(await listed(null)), ...resources.value].map(({ runId, expiresWallMs }) => `${runId} ${expiresWallMs}`);
-      expect([...new Set(ends)].sort()).toEqual(['run1 1900000000000', 'run2 1900000000001']);
+      const expiries = [...(await listed(null)), ...resources.value].map(({ runId, expiresWallMs }) => `${runId} ${expiresWallMs}`);
+      expect([...new Set(expiries)].sort()).toEqual(['run1 1900000000000', 'run2 1900000000001']);
     });
 
     it('launches a repeated request only once', async () => {
       const first = await launch();
       expect(idsOf(await launch())).toEqual(idsOf(first));
-      expect(await lab.count()).toBe(3);
+      expect(await harness.count()).toBe(3);
     });
 
     it('distinguishes requests and runs', async () => {
@@ -128,34 +128,34 @@ export function cloudCompliance(type: CloudType, openLab: () => Promise<CloudHar
     it('terminates only the given instances, idempotently', async () => {
       const [first, second] = idsOf(await launch({ count: 2 })) as [string, string];
       const other = await launch({ count: 1, runId: 'run2' });
-      const filter = { region: lab.region, runId: 'run1' };
-      expect((await lab.cloud.terminate(filter, [first, ...idsOf(other)])).errors).toEqual([]);
-      await lab.until(async () => (await lab.count()) === 2);
+      const filter = { region: harness.region, runId: 'run1' };
+      expect((await harness.cloud.terminate(filter, [first, ...idsOf(other)])).errors).toEqual([]);
+      await harness.until(async () => (await harness.count()) === 2);
       expect(idsOf(await listed())).toEqual([second]);
       expect(idsOf(await listed('run2'))).toEqual(idsOf(other));
-      expect((await lab.cloud.terminate(filter, [first, second])).errors).toEqual([]);
-      expect((await lab.cloud.terminate(filter, [first, second])).errors).toEqual([]);
-      await lab.until(async () => (await lab.count()) === 1);
+      expect((await harness.cloud.terminate(filter, [first, second])).errors).toEqual([]);
+      expect((await harness.cloud.terminate(filter, [first, second])).errors).toEqual([]);
+      await harness.until(async () => (await harness.count()) === 1);
     });
 
     it('launches nothing if the signal is already aborted', async () => {
-      const { instances } = await lab.cloud.launch(launchRequest(), AbortSignal.abort());
+      const { instances } = await harness.cloud.launch(launchRequest(), AbortSignal.abort());
       expect(instances).toEqual([]);
-      expect(await lab.count()).toBe(0);
+      expect(await harness.count()).toBe(0);
     });
 
     it('lists every instance that an abort in mid-launch left', async () => {
       const controller = new AbortController();
-      const launching = lab.cloud.launch(launchRequest(), controller.signal);
+      const launching = harness.cloud.launch(launchRequest(), controller.signal);
       queueMicrotask(() => controller.abort());
       await launching;
-      await lab.until(async () => (await listed()).length === (await lab.count()));
-      await lab.cloud.terminate({ region: lab.region, runId: 'run1' }, idsOf(await listed()));
-      await lab.until(async () => (await lab.count()) === 0);
+      await harness.until(async () => (await listed()).length === (await harness.count()));
+      await harness.cloud.terminate({ region: harness.region, runId: 'run1' }, idsOf(await listed()));
+      await harness.until(async () => (await harness.count()) === 0);
     });
 
     it('passes its self-check', async () => {
-      const findings = await lab.cloud.check(lab.region);
+      const findings = await harness.cloud.check(harness.region);
       expect(findings.length).toBeGreaterThan(0);
       for (const { name, isOk, remedy } of findings) expect({ name, isOk, remedy }).toMatchObject({ isOk: true });
     });

@@ -15,6 +15,6 @@ endpointCompliance(endpointType as EndpointType<unknown>, {
 });
 
 it('matches its listing in docs/extending.md', () => {
-  const shown = /<!-- example: (\S+) -->\n```ts\n([\s\S]*?)```/.exec(read('../../docs/extending.md'));
-  expect(shown?.[2]).toBe(read(shown?.[1] ?? ''));
+  const listing = /<!-- example: (\S+) -->\n```ts\n([\s\S]*?)```/.exec(read('../../docs/extending.md'));
+  expect(listing?.[2]).toBe(read(listing?.[1] ?? ''));
 });

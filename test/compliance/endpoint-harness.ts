@@ -32,7 +32,12 @@ export interface RunningEndpoint {
   readonly abort: (reason: 'leave' | 'drain' | 'now') => void;
 }
 
-function watchedRecorder(type: EndpointType<unknown>, options: unknown, recorded: Map<string, number[]>, violations: string[]): Recorder {
+function createCheckingRecorder(
+  type: EndpointType<unknown>,
+  options: unknown,
+  recorded: Map<string, number[]>,
+  violations: string[],
+): Recorder {
   const declared = new Map([...type.metrics, ...(type.metricsOf?.(options) ?? [])].map((metric) => [metric.name, metric]));
   const checkDeclared = (kind: MetricKind, name: string, tags: Tags = {}): ((value: number | boolean) => void) => {
     const metric = declared.get(name);
@@ -49,9 +54,9 @@ function watchedRecorder(type: EndpointType<unknown>, options: unknown, recorded
     };
   };
   const finite =
-    (name: string, note: (value: number) => void) =>
+    (name: string, record: (value: number) => void) =>
     (value: number): void => {
-      note(value);
+      record(value);
       if (!Number.isFinite(value) || value < 0) violations.push(`${name} recorded ${value}`);
     };
   return {
@@ -59,8 +64,8 @@ function watchedRecorder(type: EndpointType<unknown>, options: unknown, recorded
     counter: (name, tags) => ({ add: finite(name, checkDeclared('counter', name, tags)) }),
     rate: (name, tags) => ({ add: checkDeclared('rate', name, tags) }),
     gauge: (name, tags) => {
-      const note = checkDeclared('gauge', name, tags);
-      return { set: note, add: note };
+      const record = checkDeclared('gauge', name, tags);
+      return { set: record, add: record };
     },
   };
 }
@@ -76,11 +81,11 @@ export async function createEndpointHarness(
   const errors: EndpointHarness['errors'] = [];
   const joined = new Set<number>();
   let runs = 0;
-  const clock = createTimers({ nowMs: monotonicNowMs, onFired: () => {}, onFault: (error) => broken.push(String(error)) });
+  const clock = createTimers({ nowMs: monotonicNowMs, onFired: () => {}, onError: (error) => broken.push(String(error)) });
   const factory = await type.prepare({
     group,
     options,
-    recorder: watchedRecorder(type, options, recorded, violations),
+    recorder: createCheckingRecorder(type, options, recorded, violations),
     clock,
     wallNowMs,
     health: { taint: () => {}, socketDrops: () => {} },

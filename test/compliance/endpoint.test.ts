@@ -8,10 +8,10 @@ import { samples } from './endpoint-samples.ts';
 const types = await loadEndpointTypes();
 
 /** Its suite starts twenty Chromium instances, so test/long/web/browser.test.ts runs it. */
-const ELSEWHERE = ['browser'];
+const TESTED_ELSEWHERE = ['browser'];
 
 it('has a sample for every endpoint type', () => {
-  expect([...types.keys()].filter((type) => samples[type] === undefined)).toEqual(ELSEWHERE);
+  expect([...types.keys()].filter((type) => samples[type] === undefined)).toEqual(TESTED_ELSEWHERE);
 });
 
 for (const [name, type] of types) {

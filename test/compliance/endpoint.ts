@@ -36,8 +36,8 @@ export function endpointCompliance(type: EndpointType<unknown>, sample: Endpoint
     });
 
     it('describes itself: strict options, targets, a cost, documented metrics', () => {
-      const written = sample.behavior(server.port);
-      expect(type.options.safeParse({ ...written, quiltUnknownKey: 1 }).success).toBe(false);
+      const behavior = sample.behavior(server.port);
+      expect(type.options.safeParse({ ...behavior, quiltUnknownKey: 1 }).success).toBe(false);
       expect(type.options.safeParse({}).success).toBe(false);
       expect(type.targets(optionsOf()).join(' ')).toContain(`127.0.0.1:${server.port}`);
       expect(type.costMillicores(optionsOf())).toBeGreaterThan(0);
@@ -60,13 +60,13 @@ export function endpointCompliance(type: EndpointType<unknown>, sample: Endpoint
 
     it('sends nothing to a target that is not listed', async () => {
       const outcome = await createEndpointHarness(type, optionsOf(), ['127.0.0.1:1']).then(
-        async (made) => {
-          harness = made;
-          const running = made.run(GRACE_MS);
+        async (created) => {
+          harness = created;
+          const running = created.run(GRACE_MS);
           await sleep(200);
           running.abort('now');
           await running.ended;
-          return made.broken.join();
+          return created.broken.join();
         },
         (error: Error) => error.message,
       );
@@ -74,28 +74,28 @@ export function endpointCompliance(type: EndpointType<unknown>, sample: Endpoint
       expect(server.accepted()).toBe(0);
     });
 
-    it.each(SERVER_MODES.flatMap((mood) => (['leave', 'drain', 'now'] as const).map((reason) => [mood, reason] as const)))(
+    it.each(SERVER_MODES.flatMap((mode) => (['leave', 'drain', 'now'] as const).map((reason) => [mode, reason] as const)))(
       'with a target that is %s, leaves in time on a request to %s at any stage',
-      async (mood, reason) => {
-        server.mode = mood;
+      async (mode, reason) => {
+        server.mode = mode;
         await start();
-        const stages = [0, 15, 60, 250].map(async (afterMs) => {
+        const shutdownTimes = [0, 15, 60, 250].map(async (afterMs) => {
           const running = harness.run(GRACE_MS);
           await sleep(afterMs);
           running.abort(reason);
           return running.ended;
         });
         const limitMs = (reason === 'now' ? 100 : GRACE_MS) + SLACK_MS;
-        for (const tookMs of await Promise.all(stages)) expect(tookMs ?? 0).toBeLessThan(limitMs);
+        for (const elapsedMs of await Promise.all(shutdownTimes)) expect(elapsedMs ?? 0).toBeLessThan(limitMs);
         expect(harness.broken).toEqual([]);
         expect(harness.violations).toEqual([]);
       },
     );
 
-    it.each(['resetting', 'garbage', 'half'] as const)('attributes the errors of a target that is %s to the target', async (mood) => {
-      server.mode = mood;
+    it.each(['resetting', 'garbage', 'half'] as const)('attributes the errors of a target that is %s to the target', async (mode) => {
+      server.mode = mode;
       // A plain echo client may mistake garbage for its echo.
-      const isTextBlind = sample.isConnectOnly || (type.type === 'exec' && mood !== 'resetting');
+      const isTextBlind = sample.isConnectOnly || (type.type === 'exec' && mode !== 'resetting');
       await start();
       const running = harness.run(GRACE_MS);
       if (!isTextBlind) await expect.poll(() => harness.failures.length, { timeout: 10_000, interval: 20 }).toBeGreaterThan(0);
@@ -119,8 +119,8 @@ export function endpointCompliance(type: EndpointType<unknown>, sample: Endpoint
     });
 
     it('leaks no connection or process when closed while running', async () => {
-      const held = () => resources(/TCPSocketWrap|UDPWrap|TLSWrap|ProcessWrap/);
-      const before = held();
+      const openHandles = () => resources(/TCPSocketWrap|UDPWrap|TLSWrap|ProcessWrap/);
+      const before = openHandles();
       await start();
       const running = Array.from({ length: 3 }, () => harness.run(GRACE_MS));
       const arrived = () => (sample.isDatagram ? server.accepted() : server.open());
@@ -129,7 +129,7 @@ export function endpointCompliance(type: EndpointType<unknown>, sample: Endpoint
       await Promise.all(running.map(({ ended }) => ended));
       await harness.close();
       await expect.poll(() => server.open(), { timeout: 5000, interval: 10 }).toBe(0);
-      await expect.poll(held, { timeout: 5000, interval: 10 }).toBeLessThanOrEqual(before);
+      await expect.poll(openHandles, { timeout: 5000, interval: 10 }).toBeLessThanOrEqual(before);
     });
   });
 }

@@ -11,7 +11,7 @@ import { faultOf, scoutFileOf } from '../support/faults/fault-harness.ts';
 
 const manual = readFileSync(new URL('../../docs/fault-types.md', import.meta.url), 'utf8');
 const SENTENCE = /^(?!.*(undefined|NaN|\[object)).{5,200}$/;
-const ODD = [null, '', ' ', -1, 0, 1e99, true, [], [[]], {}, 'a\nb', '$(id)', '-1s', '200%'];
+const UNUSUAL_VALUES = [null, '', ' ', -1, 0, 1e99, true, [], [[]], {}, 'a\nb', '$(id)', '-1s', '200%'];
 
 describe.each([...(await loadFaultTypes())])('the fault type %s', (name, type) => {
   const { example } = type;
@@ -27,9 +27,12 @@ describe.each([...(await loadFaultTypes())])('the fault type %s', (name, type) =
 
   it('rejects an unknown key, and rejects or describes unusual values', () => {
     expect(type.options.safeParse({ ...keyed, misspelt: 1 }).success).toBe(false);
-    for (const odd of [...ODD, ...Object.keys(keyed).flatMap((key) => ODD.map((value) => ({ ...keyed, [key]: value })))]) {
-      const parsed = type.options.safeParse(odd);
-      if (parsed.success) expect(type.describe(parsed.data), JSON.stringify(odd)).not.toMatch(/undefined|NaN|\[object/);
+    for (const input of [
+      ...UNUSUAL_VALUES,
+      ...Object.keys(keyed).flatMap((key) => UNUSUAL_VALUES.map((value) => ({ ...keyed, [key]: value }))),
+    ]) {
+      const parsed = type.options.safeParse(input);
+      if (parsed.success) expect(type.describe(parsed.data), JSON.stringify(input)).not.toMatch(/undefined|NaN|\[object/);
     }
   });
 

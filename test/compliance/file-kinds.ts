@@ -77,7 +77,7 @@ const USERS = [
   ['cyd', '+49301234567', 'ß|ü;'],
 ];
 
-const tableIn = (file: string) => (bytes: Uint8Array) => {
+const tableReader = (file: string) => (bytes: Uint8Array) => {
   const { table } = unwrap(readTable({ name: 'people', file, unique: true }, filesOf({ [file]: bytes })));
   return { columns: table.columns, rows: [...table.rows] };
 };
@@ -148,15 +148,15 @@ export const FILE_KINDS: readonly FileKind[] = [
       return scenario;
     }),
   },
-  { name: 'a CSV table', samples: { text: csvText(USERS), csv: USERS }, read: tableIn('people.csv') },
-  { name: 'a workbook', samples: { workbook: USERS }, read: tableIn('people.xlsx') },
+  { name: 'a CSV table', samples: { text: csvText(USERS), csv: USERS }, read: tableReader('people.csv') },
+  { name: 'a workbook', samples: { workbook: USERS }, read: tableReader('people.xlsx') },
   {
     name: "SIPp's scenario",
     samples: { text: xml },
     read(bytes) {
-      const given = unwrap(decodeText(Buffer.from(normalizeSippXml(bytes) ?? bytes))).text;
-      expect(given).not.toMatch(/^\ufeff|\r(?!\n)/);
-      return { needs: unwrap(sippRequirementsOf(bytes)), given: given.replaceAll('\r\n', '\n').trimEnd() };
+      const normalized = unwrap(decodeText(Buffer.from(normalizeSippXml(bytes) ?? bytes))).text;
+      expect(normalized).not.toMatch(/^\ufeff|\r(?!\n)/);
+      return { needs: unwrap(sippRequirementsOf(bytes)), given: normalized.replaceAll('\r\n', '\n').trimEnd() };
     },
   },
   {

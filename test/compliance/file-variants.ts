@@ -3,7 +3,7 @@
 
 import { gzipSync } from 'node:zlib';
 import { strToU8, zipSync } from 'fflate';
-import { buildPcap, buildPcapng, call } from '../support/media/captures.ts';
+import { buildPcap, buildPcapng, callFrames } from '../support/media/captures.ts';
 import { chunk, type WavOptions, wav } from '../support/media/wav-files.ts';
 
 /** The first row names the columns. */
@@ -44,7 +44,7 @@ const text: Variants<string> = {
 };
 
 /** Extra content that spreadsheets have around and inside a table, in any file format. */
-const sheets: Readonly<Record<string, (rows: Rows) => Rows>> = {
+const sheetEdits: Readonly<Record<string, (rows: Rows) => Rows>> = {
   'a title above': (rows) => [['Users of March'], [], ...rows],
   'empty rows': ([header = [], ...rows]) => [header, [], ...rows.flatMap((row) => [row, header.map(() => '')]), []],
   'empty columns on both sides': (rows) => rows.map((row) => ['', ...row, '', '']),
@@ -65,7 +65,7 @@ const csv: Variants<Rows> = {
   'surrounding spaces': padded(' ', '  '),
   'surrounding no-break spaces': padded('\u00a0', '\u202f'),
   'invisible characters': padded('\u200b', '\ufeff'),
-  ...Object.fromEntries(Object.entries(sheets).map(([name, edit]) => [name, (rows: Rows) => utf8(csvText(edit(rows)))])),
+  ...Object.fromEntries(Object.entries(sheetEdits).map(([name, edit]) => [name, (rows: Rows) => utf8(csvText(edit(rows)))])),
   semicolons: (rows) => utf8(csvText(rows, ';')),
   tabs: (rows) => utf8(csvText(rows, '\t')),
   bars: (rows) => utf8(csvText(rows, '|')),
@@ -91,7 +91,7 @@ function workbook(rows: Rows, { prefix = '', isShared = false, sheet = 'Sheet1',
     return tag('c', tag('is', tag('t', xmlText(cell), ' xml:space="preserve"')), `${at} t="inlineStr"`);
   };
   const lines = rows.map((row, at) => tag('row', row.map((cell, column) => cellOf(cell, at, column)).join(''), ` r="${at + 1}"`));
-  const space = prefix === '' ? 'xmlns' : `xmlns:${prefix.slice(0, -1)}`;
+  const namespaceAttribute = prefix === '' ? 'xmlns' : `xmlns:${prefix.slice(0, -1)}`;
   return zipSync({
     'xl/workbook.xml': strToU8(
       `<workbook xmlns="${MAIN}" xmlns:r="${RELATIONS}"><sheets>${before}<sheet name="${sheet}" sheetId="1" r:id="rId1"/></sheets></workbook>`,
@@ -99,13 +99,15 @@ function workbook(rows: Rows, { prefix = '', isShared = false, sheet = 'Sheet1',
     'xl/_rels/workbook.xml.rels': strToU8(
       `<Relationships><Relationship Id="rId1" Type="${RELATIONS}/worksheet" Target="worksheets/sheet1.xml"/></Relationships>`,
     ),
-    'xl/sharedStrings.xml': strToU8(`<sst xmlns="${MAIN}">${texts.map((each) => `<si><t>${xmlText(each)}</t></si>`).join('')}</sst>`),
-    'xl/worksheets/sheet1.xml': strToU8(tag('worksheet', tag('sheetData', lines.join('')), ` ${space}="${MAIN}"`)),
+    'xl/sharedStrings.xml': strToU8(
+      `<sst xmlns="${MAIN}">${texts.map((sharedText) => `<si><t>${xmlText(sharedText)}</t></si>`).join('')}</sst>`,
+    ),
+    'xl/worksheets/sheet1.xml': strToU8(tag('worksheet', tag('sheetData', lines.join('')), ` ${namespaceAttribute}="${MAIN}"`)),
   });
 }
 
 const workbooks: Variants<Rows> = {
-  ...Object.fromEntries(Object.entries(sheets).map(([name, edit]) => [name, (rows: Rows) => workbook(edit(rows))])),
+  ...Object.fromEntries(Object.entries(sheetEdits).map(([name, edit]) => [name, (rows: Rows) => workbook(edit(rows))])),
   plain: (rows) => workbook(rows),
   'surrounding spaces and invisible characters': (rows) => workbook(rows.map((row) => row.map((cell) => `\u200b\u00a0 ${cell}\u202f `))),
   'shared strings': (rows) => workbook(rows, { isShared: true }),
@@ -113,7 +115,7 @@ const workbooks: Variants<Rows> = {
   'a hidden first sheet': (rows) => workbook(rows, { before: '<sheet name="Lists" sheetId="2" state="hidden" r:id="rId1"/>' }),
 };
 
-const spelled =
+const respelled =
   (from: string | RegExp, to: string) =>
   (text: string): Uint8Array => {
     const changed = text.replace(from, to);
@@ -122,20 +124,20 @@ const spelled =
   };
 
 const words: Variants<string> = {
-  'spaces before units': spelled(/\b(\d+)(s|%)/g, '$1 $2'),
-  'long units': spelled(/\b(\d+)s\b/g, '$1sec'),
-  'units in capitals': spelled(/\b(\d+)s\b/g, '$1S'),
-  'numbers in quotes': spelled(/: (\d+)([, \n])/g, ": '$1'$2"),
-  'thousands as 1k': spelled(/\b(\d)000\b/g, '$1k'),
-  'thousands with underscores': spelled(/\b(\d)000\b/g, '$1_000'),
-  'thousands with apostrophes': spelled(/: (\d)000\b/g, ": '$1''000'"),
-  'thousands with spaces': spelled(/: (\d)000\b/g, ': $1 000'),
-  'yes for true': spelled(/\btrue\b/g, 'yes'),
-  'off for false': spelled(/\bfalse\b/g, 'Off'),
-  'no-break spaces after colons': spelled(/: (?=\w)/g, ':\u00a0'),
-  'no-break spaces in the indentation': spelled(/^ {2}/gm, '\u00a0\u00a0'),
-  'Markdown code fences': spelled(/^[\s\S]*$/, '```yaml\n$&```\n'),
-  behaviour: spelled(/behavior/g, 'behaviour'),
+  'spaces before units': respelled(/\b(\d+)(s|%)/g, '$1 $2'),
+  'long units': respelled(/\b(\d+)s\b/g, '$1sec'),
+  'units in capitals': respelled(/\b(\d+)s\b/g, '$1S'),
+  'numbers in quotes': respelled(/: (\d+)([, \n])/g, ": '$1'$2"),
+  'thousands as 1k': respelled(/\b(\d)000\b/g, '$1k'),
+  'thousands with underscores': respelled(/\b(\d)000\b/g, '$1_000'),
+  'thousands with apostrophes': respelled(/: (\d)000\b/g, ": '$1''000'"),
+  'thousands with spaces': respelled(/: (\d)000\b/g, ': $1 000'),
+  'yes for true': respelled(/\btrue\b/g, 'yes'),
+  'off for false': respelled(/\bfalse\b/g, 'Off'),
+  'no-break spaces after colons': respelled(/: (?=\w)/g, ':\u00a0'),
+  'no-break spaces in the indentation': respelled(/^ {2}/gm, '\u00a0\u00a0'),
+  'Markdown code fences': respelled(/^[\s\S]*$/, '```yaml\n$&```\n'),
+  behaviour: respelled(/behavior/g, 'behaviour'),
 };
 
 /** Returns one second of a tone, with the same amplitude in every format. */
@@ -179,13 +181,14 @@ const speech: Variants<number> = {
 
 const NANOSECONDS = { magic: 0xa1b23c4d };
 const capture: Variants<readonly number[]> = {
-  pcap: (packets) => buildPcap(call(packets)),
-  'pcap, big-endian': (packets) => buildPcap(call(packets), { isLittle: false }),
-  'pcap in nanoseconds': (packets) => buildPcap(call(packets, undefined, 1_000_000), NANOSECONDS),
-  pcapng: (packets) => buildPcapng(call(packets)),
-  'pcapng, big-endian, in nanoseconds': (packets) => buildPcapng(call(packets, undefined, 1_000_000), { isLittle: false, resolution: 9 }),
-  'pcap.gz': (packets) => gzipSync(buildPcap(call(packets))),
-  'pcapng.gz': (packets) => gzipSync(buildPcapng(call(packets))),
+  pcap: (packets) => buildPcap(callFrames(packets)),
+  'pcap, big-endian': (packets) => buildPcap(callFrames(packets), { isLittle: false }),
+  'pcap in nanoseconds': (packets) => buildPcap(callFrames(packets, undefined, 1_000_000), NANOSECONDS),
+  pcapng: (packets) => buildPcapng(callFrames(packets)),
+  'pcapng, big-endian, in nanoseconds': (packets) =>
+    buildPcapng(callFrames(packets, undefined, 1_000_000), { isLittle: false, resolution: 9 }),
+  'pcap.gz': (packets) => gzipSync(buildPcap(callFrames(packets))),
+  'pcapng.gz': (packets) => gzipSync(buildPcapng(callFrames(packets))),
 };
 
 export const VARIANTS: { readonly [Nature in keyof Samples]: Variants<Samples[Nature]> } = {

@@ -55,25 +55,25 @@ describe.each(Object.keys(APIS))('the server of %s', (name) => {
     ['HTTP 429', (response) => response.writeHead(429, { 'retry-after': '3600' }).end(), 1],
     ['redirects', (response) => response.writeHead(307, { location: '/login' }).end(), 1],
     ['the response is not a valid', (response) => response.end('<html>'), 1],
-  ])('reports the gap "%s"', async (words, instead, questions) => {
-    const lab = await openSourceHarness(name, { instead });
-    expect(gapsOf(await lab.pull())).toContain(words);
-    expect(lab.asked).toHaveLength(questions);
+  ])('reports the gap "%s"', async (expectedText, instead, requestCount) => {
+    const harness = await openSourceHarness(name, { instead });
+    expect(gapsOf(await harness.pull())).toContain(expectedText);
+    expect(harness.asked).toHaveLength(requestCount);
   });
 
   it('is retried after the time in Retry-After', async () => {
-    const lab = await openSourceHarness(name, {
+    const harness = await openSourceHarness(name, {
       instead: (response, count) => count === 2 && response.writeHead(429, { 'retry-after': '7' }).end(),
     });
-    expect((await lab.pull()).missing).toEqual([]);
-    expect(lab.waitsMs).toEqual([7000]);
+    expect((await harness.pull()).missing).toEqual([]);
+    expect(harness.waitsMs).toEqual([7000]);
   });
 
   it('is abandoned at the deadline', async () => {
-    const lab = await openSourceHarness(name, {
-      instead: (response, count): unknown => count === 2 && response.write('[', () => lab.endTime()),
+    const harness = await openSourceHarness(name, {
+      instead: (response, count): unknown => count === 2 && response.write('[', () => harness.endTime()),
     });
-    expect(gapsOf(await lab.pull())).toMatch(/^too slow: did not finish within 1m.*$/);
+    expect(gapsOf(await harness.pull())).toMatch(/^too slow: did not finish within 1m.*$/);
   });
 });
 
@@ -88,29 +88,29 @@ it.each(windowSources)('the source $name gives the same result for windows in an
       ['scout', { ...window, load: [], series: [drops] }],
     ];
   });
-  const [forth, back] = [windows, windows.toReversed()].map((all) => {
+  const [forward, reversed] = [windows, windows.toReversed()].map((ordered) => {
     const watcher = source.watch();
-    for (const [node, window] of all) watcher.onWindow(node, window);
+    for (const [node, window] of ordered) watcher.onWindow(node, window);
     const findings = beginReading(source.name, { fromMs: 5000, toMs: 8000 });
     watcher.emit(findings, { nodes: [{ node: 'a', name: 'first' } as NodeSummary] });
     return findings.end();
   });
-  expect(timesOf(forth!)).toEqual([0, 1000, 2000]);
-  expect(back).toEqual(forth);
+  expect(timesOf(forward!)).toEqual([0, 1000, 2000]);
+  expect(reversed).toEqual(forward);
 });
 
 it('a huge response fails only its own query', async () => {
-  const lab = await openSourceHarness('prometheus', {
+  const harness = await openSourceHarness('prometheus', {
     instead: (response, count) => count === 2 && response.end(Buffer.alloc(RESPONSE_MIB_MAX * 2 ** 20 + 1)),
   });
-  const reading = await lab.pull();
+  const reading = await harness.pull();
   expect(gapsOf(reading)).toBe('the response is larger than 16 MiB: narrow the query; missing: host_cpu');
   expect(reading.series).toHaveLength(7);
 });
 
 it("atop's fields become ratios and rates", async () => {
-  const lab = await openSourceHarness('atop');
-  expect(Object.fromEntries((await lab.pull()).series.map(({ name, values }) => [name, values[0]]))).toEqual({
+  const harness = await openSourceHarness('atop');
+  expect(Object.fromEntries((await harness.pull()).series.map(({ name, values }) => [name, values[0]]))).toEqual({
     host_cpu: 0.5,
     host_cpu_steal: 0.1,
     host_load: 6.29,
@@ -119,22 +119,22 @@ it("atop's fields become ratios and rates", async () => {
     host_net_in: 4000,
     host_net_out: 8000,
   });
-  expect(gapsOf(await lab.pull({ from: `${lab.from}.gone` }))).toBe('the file does not exist');
-  expect(gapsOf(await lab.pull({ from: import.meta.filename }))).toContain('neither an atop raw log');
+  expect(gapsOf(await harness.pull({ from: `${harness.from}.gone` }))).toBe('the file does not exist');
+  expect(gapsOf(await harness.pull({ from: import.meta.filename }))).toContain('neither an atop raw log');
 });
 
 it('Sensu is read page by page, with status changes, timestamps in any unit, and a gap for expired history', async () => {
   const history = Array.from({ length: 21 }, (_, index) => ({ status: index < 10 ? 0 : 2, executed: T0_S + 40 + index }));
   const points = [1, 1e3, 1e6, 1e9].map((scale, value) => ({ name: 'queue', value, timestamp: (T0_S + 1 + value) * scale, tags: null }));
-  const lab = await openSourceHarness('sensu', {
+  const harness = await openSourceHarness('sensu', {
     instead: (response, _count, { url }) =>
       url.searchParams.get('continue') === 'a+b'
         ? response.end(JSON.stringify([sensuEvent('web-2', [], points)]))
         : response.setHeader('Sensu-Continue', 'a+b').end(JSON.stringify([sensuEvent('web-1', history)])),
   });
-  const { series, markers, missing } = await lab.pull({ from: `${lab.from}#shop`, where: 'a == b && c == d' });
-  expect(lab.asked[2]?.url.pathname).toBe('/api/core/v2/namespaces/shop/events');
-  expect(lab.asked[2]?.url.searchParams.get('fieldSelector')).toBe('a == b && c == d');
+  const { series, markers, missing } = await harness.pull({ from: `${harness.from}#shop`, where: 'a == b && c == d' });
+  expect(harness.asked[2]?.url.pathname).toBe('/api/core/v2/namespaces/shop/events');
+  expect(harness.asked[2]?.url.searchParams.get('fieldSelector')).toBe('a == b && c == d');
   expect(markers).toEqual([{ atMs: 50_000, kind: 'alert', text: 'check-cpu on web-1 is critical' }]);
   expect(series[1]?.atMs.slice(0, 4)).toEqual([1000, 2000, 3000, 4000]);
   expect(missing[0]).toEqual({ text: expect.stringContaining('last 21 results'), fromMs: 0, toMs: 40_000 });
@@ -148,10 +148,10 @@ it.each([
   ['prometheus_text', '# TYPE disk_used gauge\ndisk_used{mount="/a b"} 7.5\n', 'disk_used', { mount: '/a b' }],
 ])('reads the metrics of a stored Sensu event in the format %s', async (format, output, name, tags) => {
   const check = { metadata: { name: 'disk' }, executed: T0_S + 1, output, output_metric_format: format };
-  const lab = await openSourceHarness('sensu', {
+  const harness = await openSourceHarness('sensu', {
     instead: (response) => response.end(JSON.stringify([{ entity: { metadata: { name: 'db' } }, check }])),
   });
-  expect((await lab.pull()).series).toEqual([{ name, unit: 'count', tags: { host: 'db', ...tags }, atMs: [1000], values: [7.5] }]);
+  expect((await harness.pull()).series).toEqual([{ name, unit: 'count', tags: { host: 'db', ...tags }, atMs: [1000], values: [7.5] }]);
 });
 
 it('New Relic returns deployments, percentiles and facets in at most 366 buckets, and errors with status 200', async () => {
@@ -162,22 +162,22 @@ it('New Relic returns deployments, percentiles and facets in at most 366 buckets
     'percentile.duration': { 50: 1, 99: 3 },
     max: null,
   };
-  const lab = await openSourceHarness('newrelic', {
+  const harness = await openSourceHarness('newrelic', {
     instead: (response, count) => count === 3 && response.end(JSON.stringify(nerdGraphRows([row]))),
   });
   const query = `SELECT percentile(duration, 50, 99) FROM Transaction WHERE name = '" since' FACET appName, region`;
   const toMs = T0_MS + 12 * 3_600_000;
-  const { series, markers } = await lab.pull({ defaults: false, queries: [{ name: 'own', query, unit: 'ms' }] }, { ...RUN, toMs });
-  expect(JSON.parse(lab.asked[2]!.body).variables.nrql).toBe(`${query}\nSINCE ${T0_MS} UNTIL ${toMs} TIMESERIES 120 seconds`);
+  const { series, markers } = await harness.pull({ defaults: false, queries: [{ name: 'own', query, unit: 'ms' }] }, { ...RUN, toMs });
+  expect(JSON.parse(harness.asked[2]!.body).variables.nrql).toBe(`${query}\nSINCE ${T0_MS} UNTIL ${toMs} TIMESERIES 120 seconds`);
   expect(markers).toEqual([{ atMs: SAMPLE_MS, kind: 'deployment', text: 'deployment shop 1.2' }]);
   expect(series).toMatchObject([{ values: [1] }, { tags: { facet: 'shop, eu', column: 'percentile.duration 99' }, values: [3] }]);
-  expect(gapsOf(await lab.pull({ from: '43' }))).toBe('the query was rejected: Access denied');
+  expect(gapsOf(await harness.pull({ from: '43' }))).toBe('the query was rejected: Access denied');
 });
 
 it('names the query that Prometheus has no samples for, if it has the others', async () => {
-  const lab = await openSourceHarness('prometheus', {
+  const harness = await openSourceHarness('prometheus', {
     instead: (response, count) => count === 2 && response.end('{"data":{"result":[]}}'),
   });
-  const reading = await lab.pull({ queries: [{ name: 'queue', query: 'queue', unit: 'count' }] });
+  const reading = await harness.pull({ queries: [{ name: 'queue', query: 'queue', unit: 'count' }] });
   expect(gapsOf(reading)).toBe('no samples of queue during the run');
 });

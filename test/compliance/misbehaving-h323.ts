@@ -28,7 +28,7 @@ export async function answerH323(socket: Socket, first: Buffer, port: number): P
   };
   // Only a gatekeeper would need the UDP network.
   const network = {} as UdpNetwork;
-  const clock = createTimers({ nowMs: monotonicNowMs, onFired: () => {}, onFault: () => socket.destroy() });
+  const clock = createTimers({ nowMs: monotonicNowMs, onFired: () => {}, onError: () => socket.destroy() });
   const stack = createH323Stack({
     clock,
     wallMs: wallNowMs,

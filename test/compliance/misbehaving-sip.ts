@@ -1,7 +1,7 @@
 // The well-behaved SIP peer of the misbehaving server. It sends one response to each request on a stream, with the
 // minimum that RFC 3261 and RFC 3264 require. It is written without our codec, so that the two cannot share a bug.
 
-const headerIn = (request: string, name: string): string => new RegExp(`^${name}:\\s*(.*)$`, 'im').exec(request)?.[1]?.trim() ?? '';
+const headerValueOf = (request: string, name: string): string => new RegExp(`^${name}:\\s*(.*)$`, 'im').exec(request)?.[1]?.trim() ?? '';
 
 /** Returns the responses to the requests in `text`. The SDP requests media at `port` on 127.0.0.1. */
 export function sipResponses(text: string, port: number): string {
@@ -11,7 +11,7 @@ export function sipResponses(text: string, port: number): string {
 
 function respond(request: string, port: number): string {
   const via = [...request.matchAll(/^via:\s*(.*)$/gim)].map(([, value]) => `Via: ${value?.trim()}\r\n`).join('');
-  const to = headerIn(request, 'to');
+  const to = headerValueOf(request, 'to');
   const isInvite = request.startsWith('INVITE ');
   const sdp = ['v=0', 'o=- 1 1 IN IP4 127.0.0.1', 's=-', 'c=IN IP4 127.0.0.1', 't=0 0', `m=audio ${port} RTP/AVP 0`, 'a=rtcp-mux', ''].join(
     '\r\n',
@@ -19,10 +19,10 @@ function respond(request: string, port: number): string {
   const body = isInvite ? sdp : '';
   return [
     'SIP/2.0 200 OK',
-    `${via}From: ${headerIn(request, 'from')}`,
+    `${via}From: ${headerValueOf(request, 'from')}`,
     `To: ${to}${/;tag=/.test(to) ? '' : ';tag=nasty'}`,
-    `Call-ID: ${headerIn(request, 'call-id')}`,
-    `CSeq: ${headerIn(request, 'cseq')}`,
+    `Call-ID: ${headerValueOf(request, 'call-id')}`,
+    `CSeq: ${headerValueOf(request, 'cseq')}`,
     `Contact: <sip:nasty@127.0.0.1:${port};transport=tcp>`,
     ...(isInvite ? ['Content-Type: application/sdp'] : []),
     `Content-Length: ${body.length}`,

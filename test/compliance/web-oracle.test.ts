@@ -97,14 +97,14 @@ interface Difference {
   readonly journeys?: readonly string[];
   readonly why: string;
   /** Normalizes both sides before the comparison. Without it, nothing is compared. */
-  readonly rest?: (seen: RecordedWebRequest) => RecordedWebRequest;
+  readonly rest?: (recorded: RecordedWebRequest) => RecordedWebRequest;
 }
 
-const allowed: readonly Difference[] = [
+const knownDifferences: readonly Difference[] = [
   {
     from: 'chromium',
     why: 'escapes | in a path, which the URL standard does not',
-    rest: (seen) => ({ ...seen, request: seen.request.replace(/\|(?=.*\?)/, '%7C') }),
+    rest: (recorded) => ({ ...recorded, request: recorded.request.replace(/\|(?=.*\?)/, '%7C') }),
   },
   {
     from: 'chromium',
@@ -121,7 +121,7 @@ const allowed: readonly Difference[] = [
     from: 'curl',
     journeys: ['is redirected to other hosts', 'searches with a form'],
     why: 'writes escapes in lower case and escapes fewer characters',
-    rest: (seen) => ({ ...seen, request: decodeURIComponent(seen.request.replaceAll('+', ' ')) }),
+    rest: (recorded) => ({ ...recorded, request: decodeURIComponent(recorded.request.replaceAll('+', ' ')) }),
   },
   { from: 'curl', journeys: ['requests unusual URLs'], why: 'sends the URL as typed, escaped or not' },
   {
@@ -137,8 +137,8 @@ const allowed: readonly Difference[] = [
   { from: 'curl', journeys: ['is redirected to unusual locations'], why: 'follows 300 and treats a backslash as an ordinary character' },
 ];
 
-function sortedCookies(seen: RecordedWebRequest): RecordedWebRequest {
-  return { ...seen, cookie: seen.cookie.split('; ').sort().join('; ') };
+function sortedCookies(recorded: RecordedWebRequest): RecordedWebRequest {
+  return { ...recorded, cookie: recorded.cookie.split('; ').sort().join('; ') };
 }
 
 /**
@@ -146,19 +146,19 @@ function sortedCookies(seen: RecordedWebRequest): RecordedWebRequest {
  * repeated, and Chromium may match in any one attempt, or in its best reuse over all attempts.
  */
 const CHROMIUM_ATTEMPTS_MAX = 10;
-const connectionsIn = (seen: readonly RecordedWebRequest[]): string => seen.map(({ connection }) => connection).join();
-const withFewest = (seen: readonly RecordedWebRequest[], before: readonly RecordedWebRequest[]): RecordedWebRequest[] =>
-  seen.map((each, index) => ({ ...each, connection: Math.min(each.connection, before[index]?.connection ?? Infinity) }));
+const connectionsOf = (recorded: readonly RecordedWebRequest[]): string => recorded.map(({ connection }) => connection).join();
+const withFewestConnections = (recorded: readonly RecordedWebRequest[], before: readonly RecordedWebRequest[]): RecordedWebRequest[] =>
+  recorded.map((entry, index) => ({ ...entry, connection: Math.min(entry.connection, before[index]?.connection ?? Infinity) }));
 
 async function repeatUntilMatch(
-  own: readonly RecordedWebRequest[],
-  play: () => Promise<RecordedWebRequest[]>,
+  quiltRequests: readonly RecordedWebRequest[],
+  runJourney: () => Promise<RecordedWebRequest[]>,
 ): Promise<RecordedWebRequest[]> {
   let fewest: RecordedWebRequest[] = [];
   for (let attempts = 0; attempts < CHROMIUM_ATTEMPTS_MAX; attempts++) {
-    const seen = await play();
-    fewest = withFewest(seen, fewest);
-    for (const each of [seen, fewest]) if (connectionsIn(each) === connectionsIn(own)) return each;
+    const recorded = await runJourney();
+    fewest = withFewestConnections(recorded, fewest);
+    for (const entry of [recorded, fewest]) if (connectionsOf(entry) === connectionsOf(quiltRequests)) return entry;
   }
   return fewest;
 }
@@ -177,21 +177,21 @@ describe.skipIf(need.isMissing)(need.title('the http type, Chromium and curl'), 
     recorder.close();
   });
 
-  const play = async (player: JourneyClient, steps: readonly JourneyAction[]): Promise<RecordedWebRequest[]> => {
-    await player(steps, recorder);
+  const runJourney = async (client: JourneyClient, steps: readonly JourneyAction[]): Promise<RecordedWebRequest[]> => {
+    await client(steps, recorder);
     return recorder.take();
   };
 
   it.each(Object.entries(journeys))('a user who %s', async (journey, steps) => {
-    const own = await play(quiltClient, steps);
-    const chromium = await repeatUntilMatch(own, () => play(chromiumClient(browser), steps));
-    const others = { chromium, curl: await play(curlClient, steps) };
-    for (const [name, seen] of Object.entries(others)) {
-      const differences = allowed.filter(({ from, journeys: only = [journey] }) => from === name && only.includes(journey));
+    const quiltRequests = await runJourney(quiltClient, steps);
+    const chromium = await repeatUntilMatch(quiltRequests, () => runJourney(chromiumClient(browser), steps));
+    const others = { chromium, curl: await runJourney(curlClient, steps) };
+    for (const [name, recorded] of Object.entries(others)) {
+      const differences = knownDifferences.filter(({ from, journeys: only = [journey] }) => from === name && only.includes(journey));
       if (differences.some(({ rest }) => rest === undefined)) continue;
-      const restOf = (all: readonly RecordedWebRequest[]): RecordedWebRequest[] =>
-        all.map((each) => differences.reduce((left, { rest }) => rest?.(left) ?? left, each));
-      expect.soft(restOf(own), `as ${name} does`).toEqual(restOf(seen));
+      const normalizeAll = (requests: readonly RecordedWebRequest[]): RecordedWebRequest[] =>
+        requests.map((entry) => differences.reduce((normalized, { rest }) => rest?.(normalized) ?? normalized, entry));
+      expect.soft(normalizeAll(quiltRequests), `as ${name} does`).toEqual(normalizeAll(recorded));
     }
   });
 });

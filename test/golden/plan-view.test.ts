@@ -31,13 +31,13 @@ thresholds:
 policies: { onNodeLoss: { tolerate: 10% } }
 `);
 const plan = makePlan(scenario);
-const node = (name: string, more: Partial<NodeAllocation>): NodeAllocation => ({
+const node = (name: string, overrides: Partial<NodeAllocation>): NodeAllocation => ({
   node: name,
   shards: 18,
   endpointsMax: 158,
   millicores: 320,
   capacityMillicores: 500,
-  ...more,
+  ...overrides,
 });
 
 it('a plan that fits', async () => {

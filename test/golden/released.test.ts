@@ -45,7 +45,7 @@ function planHash(text: string, name: string): string {
 }
 
 /** The short and long flags that a help text defines, and its environment variables. Descriptions are free to change. */
-function flagsIn(help: string): string[] {
+function parseFlags(help: string): string[] {
   const defined = [...help.matchAll(/^ {2}(?:(-\w), )?(--[a-z][\w-]+)/gm)].flatMap(([, short, long = '']) =>
     short ? [short, long] : [long],
   );
@@ -58,12 +58,12 @@ const withAnyWording = (json: string): Record<string, unknown> =>
   JSON.parse(json, (key, value) => (PROSE.has(key) && typeof value === 'string' ? expect.any(String) : value));
 
 /** Returns the paths of the keys that a JSON Schema accepts. */
-function keysIn(schema: unknown, path = ''): string[] {
+function schemaKeysOf(schema: unknown, path = ''): string[] {
   if (typeof schema !== 'object' || schema === null) return [];
   return Object.entries(schema).flatMap(([name, part]) =>
     name === 'properties'
-      ? Object.entries(part as object).flatMap(([key, inner]) => [`${path}.${key}`, ...keysIn(inner, `${path}.${key}`)])
-      : keysIn(part, path),
+      ? Object.entries(part as object).flatMap(([key, inner]) => [`${path}.${key}`, ...schemaKeysOf(inner, `${path}.${key}`)])
+      : schemaKeysOf(part, path),
   );
 }
 
@@ -118,9 +118,9 @@ describe.each(readdirSync(folder))('release %s', (release) => {
     );
   });
 
-  it.each(readdirSync(path('help')).map((name) => name.replace('.txt', '')))('had a command %s whose flags still exist', (verb) => {
-    const accepted = flagsIn(quilt(path(), verb, '--help')).flatMap((flag) => [flag, OLDER_FLAGS.get(flag) ?? flag]);
-    expect(accepted).toEqual(expect.arrayContaining(flagsIn(read('help', `${verb}.txt`))));
+  it.each(readdirSync(path('help')).map((name) => name.replace('.txt', '')))('had a command %s whose flags still exist', (command) => {
+    const accepted = parseFlags(quilt(path(), command, '--help')).flatMap((flag) => [flag, OLDER_FLAGS.get(flag) ?? flag]);
+    expect(accepted).toEqual(expect.arrayContaining(parseFlags(read('help', `${command}.txt`))));
   });
 });
 
@@ -151,9 +151,9 @@ describe('release 2615698b only', () => {
 
   it('printed a report whose JSON fields and measured values are still printed', () => {
     expect(JSON.parse(quilt(path(), 'report', 'run', '--json'))).toMatchObject(withAnyWording(read('report.json')));
-    const numbersIn = (text: string): string[] => text.match(/\d+(?:[.,]\d+)*/g) ?? [];
-    const printed = new Set(numbersIn(quilt(path(), 'report', 'run', ...FULL_TEXT)));
-    expect(numbersIn(read('report.txt')).filter((number) => !printed.has(number))).toEqual([]);
+    const extractNumbers = (text: string): string[] => text.match(/\d+(?:[.,]\d+)*/g) ?? [];
+    const printed = new Set(extractNumbers(quilt(path(), 'report', 'run', ...FULL_TEXT)));
+    expect(extractNumbers(read('report.txt')).filter((number) => !printed.has(number))).toEqual([]);
   });
 
   it('saved a baseline that a run can be compared with', () => {
@@ -168,8 +168,8 @@ describe('release 2615698b only', () => {
   });
 
   it('had a JSON Schema whose keys are still accepted', () => {
-    const accepted = new Set(keysIn(JSON.parse(quilt(path(), 'validate', '--schema'))));
-    const released = keysIn(JSON.parse(read('scenarios', 'scenario.schema.json')));
+    const accepted = new Set(schemaKeysOf(JSON.parse(quilt(path(), 'validate', '--schema'))));
+    const released = schemaKeysOf(JSON.parse(read('scenarios', 'scenario.schema.json')));
     expect(released).toContain('.groups.load.endpoints');
     expect(released.filter((key) => !accepted.has(key))).toEqual([]);
   });
@@ -181,8 +181,8 @@ describe('a stored run whose limits the releases read differently', () => {
     ['d10c96f', 'run', 'pass', [1.2, 5]],
     ['d10c96f', 'dir:evidence', 'pass', [1.2, 5]],
     ['2615698b', 'run', 'thresholdFailed', [0.012, 0.05]],
-  ])('keeps the verdict of %s, read from %s', (release, place, exit, limits) => {
-    const report = quilt(resolve(import.meta.dirname, 'percent-limit', release), 'report', place, '--json');
+  ])('keeps the verdict of %s, read from %s', (release, location, exit, limits) => {
+    const report = quilt(resolve(import.meta.dirname, 'percent-limit', release), 'report', location, '--json');
     const { verdict, thresholds } = JSON.parse(report) as Summary;
     expect([verdict.exit, thresholds.map(({ limit }) => limit)]).toEqual([exit, limits]);
   });

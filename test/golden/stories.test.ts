@@ -5,9 +5,9 @@
 import { describe, expect, it } from 'vitest';
 import { createStory, manifestOf, type Story, signedForTests } from '../support/swarm/story.ts';
 
-function submit(story: Story, over: Parameters<typeof manifestOf>[0] = {}): void {
+function submit(story: Story, overrides: Parameters<typeof manifestOf>[0] = {}): void {
   story.until(100);
-  story.give('seed', { type: 'order', order: signedForTests({ order: 'manifest', manifest: manifestOf(over) }) });
+  story.dispatch('seed', { type: 'order', order: signedForTests({ order: 'manifest', manifest: manifestOf(overrides) }) });
 }
 
 const STORIES: Record<string, () => Story> = {
@@ -45,9 +45,9 @@ const STORIES: Record<string, () => Story> = {
     const story = createStory(3);
     submit(story);
     story.until(1500);
-    for (const other of ['seed', 'n1', 'n2']) story.cut('n0', other, true);
+    for (const peer of ['seed', 'n1', 'n2']) story.cut('n0', peer, true);
     story.until(16_500);
-    for (const other of ['seed', 'n1', 'n2']) story.cut('n0', other, false);
+    for (const peer of ['seed', 'n1', 'n2']) story.cut('n0', peer, false);
     story.until(70_000);
     return story;
   },
@@ -63,7 +63,7 @@ const STORIES: Record<string, () => Story> = {
     const story = createStory(3);
     submit(story);
     story.until(6000);
-    story.give('n2', { type: 'signal', mode: 'leave' });
+    story.dispatch('n2', { type: 'signal', mode: 'leave' });
     story.until(70_000);
     return story;
   },
@@ -87,13 +87,13 @@ const STORIES: Record<string, () => Story> = {
     const story = createStory(3);
     submit(story, { onCoordinatorLoss: 'reelect' });
     story.until(6000);
-    for (const [one, other] of [
+    for (const [first, peer] of [
       ['seed', 'n1'],
       ['seed', 'n2'],
       ['n0', 'n1'],
       ['n0', 'n2'],
     ] as const)
-      story.cut(one, other, true);
+      story.cut(first, peer, true);
     story.until(70_000);
     return story;
   },
@@ -101,9 +101,9 @@ const STORIES: Record<string, () => Story> = {
     const story = createStory(3);
     submit(story);
     story.until(6000);
-    for (const other of ['n0', 'n1', 'n2']) story.cut('seed', other, true);
+    for (const peer of ['n0', 'n1', 'n2']) story.cut('seed', peer, true);
     story.until(15_500);
-    for (const other of ['n0', 'n1', 'n2']) story.cut('seed', other, false);
+    for (const peer of ['n0', 'n1', 'n2']) story.cut('seed', peer, false);
     story.until(70_000);
     return story;
   },
@@ -111,10 +111,10 @@ const STORIES: Record<string, () => Story> = {
     const story = createStory(4);
     submit(story, { onCoordinatorLoss: 'reelect' });
     story.until(1000);
-    story.give('seed', { type: 'signal', mode: 'leave' });
+    story.dispatch('seed', { type: 'signal', mode: 'leave' });
     story.until(11_300);
     const coordinator = story.nodes.get('n1')?.coordinator?.node ?? '';
-    story.give(coordinator, { type: 'signal', mode: 'leave' });
+    story.dispatch(coordinator, { type: 'signal', mode: 'leave' });
     story.until(70_000);
     return story;
   },
@@ -123,7 +123,7 @@ const STORIES: Record<string, () => Story> = {
     story.kill('n2');
     submit(story);
     story.until(3000);
-    story.give('n0', { type: 'order', order: signedForTests({ order: 'stop', runId: 'run', mode: 'drain', reason: 'enough' }) });
+    story.dispatch('n0', { type: 'order', order: signedForTests({ order: 'stop', runId: 'run', mode: 'drain', reason: 'enough' }) });
     story.until(70_000);
     return story;
   },
@@ -131,7 +131,7 @@ const STORIES: Record<string, () => Story> = {
     const story = createStory(2);
     submit(story);
     story.until(6000);
-    story.give('n0', { type: 'order', order: signedForTests({ order: 'stop', runId: 'run', mode: 'drain', reason: 'enough' }) });
+    story.dispatch('n0', { type: 'order', order: signedForTests({ order: 'stop', runId: 'run', mode: 'drain', reason: 'enough' }) });
     story.until(70_000);
     return story;
   },

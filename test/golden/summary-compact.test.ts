@@ -14,14 +14,14 @@ import { sampleAggregate, sampleFacts } from '../support/results/sample-run.ts';
 const demo = JSON.parse(readFileSync(new URL('summary/demo-run.json', import.meta.url), 'utf8')) as Summary;
 const render = (summary: Summary, columns = 80): string[] => renderCompactSummary(summary, { color: false, columns });
 const text = (summary: Summary): string => `${render(summary).join('\n')}\n`;
-const times = <Item>(count: number, make: (index: number) => Item): Item[] => Array.from({ length: count }, (_, index) => make(index));
+const generate = <Item>(count: number, make: (index: number) => Item): Item[] => Array.from({ length: count }, (_, index) => make(index));
 
 /** The HTTP group of the sample run on one node. It has errors, failed checks, and a threshold with this limit. */
 function oneHttpGroup(limitMs: number): Summary {
   const facts = sampleFacts({ limitMs });
   const nodes = facts.nodes.filter(({ node }) => node === 'seed' || node === 'node-1');
-  const only = { groups: facts.groups.slice(0, 1), types: facts.types.slice(0, 1), thresholds: facts.thresholds.slice(0, 2) };
-  const summary = summarize(sampleAggregate(), { ...facts, ...only, nodes, missing: [] });
+  const overrides = { groups: facts.groups.slice(0, 1), types: facts.types.slice(0, 1), thresholds: facts.thresholds.slice(0, 2) };
+  const summary = summarize(sampleAggregate(), { ...facts, ...overrides, nodes, missing: [] });
   return { ...summary, categories: summary.categories.filter(({ category }) => category !== 'other') };
 }
 
@@ -64,7 +64,7 @@ describe('the compact summary at 80 columns', () => {
 
   it("shows the metrics of the user's own program", () => {
     const values = { kind: 'counter', sum: 7, ratePerS: 1 } as const;
-    const metrics = times(
+    const metrics = generate(
       9,
       (index) => ({ metric: `jobs_${index}`, tags: {}, kind: 'counter', unit: 'count', help: '', values, groups: [] }) as const,
     );
@@ -78,7 +78,7 @@ describe('the compact summary of a large run', () => {
 
   it('lists failing requests first, then the slowest, and counts the others', () => {
     const rows = [
-      ...times(49, (index) => request(`request-${index}`, { p95: index })),
+      ...generate(49, (index) => request(`request-${index}`, { p95: index })),
       request('broken', { p95: 1, failed: 2 }),
       request('350 others', { type: '' }),
     ];
@@ -91,13 +91,13 @@ describe('the compact summary of a large run', () => {
 
   it('keeps to 30 lines for one group with many requests', () => {
     const quiet = { ...oneHttpGroup(60), errors: demo.errors };
-    const rows = times(50, (index) => request(`request-${index}`, {}));
+    const rows = generate(50, (index) => request(`request-${index}`, {}));
     expect(render({ ...quiet, requests: { ...demo.requests!, rows } })).toHaveLength(30);
   });
 
   it('adds up the errors of hundreds of groups by cause', () => {
-    const groups = times(300, (index) => ({ ...demo.load.groups[0]!, group: `g${index}` }));
-    const causes = times(100, (index) => ({
+    const groups = generate(300, (index) => ({ ...demo.load.groups[0]!, group: `g${index}` }));
+    const causes = generate(100, (index) => ({
       side: 'target' as const,
       group: `g${index}`,
       cause: `status-50${index % 10}`,
@@ -112,10 +112,10 @@ describe('the compact summary of a large run', () => {
 
   it('lists every threshold that is not met, with its whole selector', () => {
     const long = `http_req_duration{name:"${'long name '.repeat(9)}END"}`;
-    const unmet = [...times(12, (index) => threshold(`failed_${index}_`, 'fail')), threshold('silent', 'no-samples')];
+    const unmet = [...generate(12, (index) => threshold(`failed_${index}_`, 'fail')), threshold('silent', 'no-samples')];
     const shown = text({
       ...demo,
-      thresholds: [...times(200, (index) => threshold(`met_${index}`, 'pass')), ...unmet, threshold(long, 'fail')],
+      thresholds: [...generate(200, (index) => threshold(`met_${index}`, 'pass')), ...unmet, threshold(long, 'fail')],
     });
     for (const { selector } of unmet) expect(shown).toContain(selector);
     expect(shown).toContain('END"}');
@@ -123,7 +123,7 @@ describe('the compact summary of a large run', () => {
   });
 
   it('prints every reason once', () => {
-    const reasons = times(12, (index) => ({ code: `code-${index}`, level: 'fail' as const, message: `reason ${index}.` }));
+    const reasons = generate(12, (index) => ({ code: `code-${index}`, level: 'fail' as const, message: `reason ${index}.` }));
     const shown = text({ ...demo, verdict: { ...demo.verdict, reasons } });
     for (const { message } of reasons) expect(shown.split(message)).toHaveLength(2);
   });
@@ -131,8 +131,8 @@ describe('the compact summary of a large run', () => {
   it('keeps every fault that was not healed, with its command', () => {
     const stuck = { state: 'stuck', healedSwarmMs: null, why: 'busy', commands: ['nft flush ruleset'] } as const;
     const plays = [
-      ...times(20, (index) => injectionOf(`ok-${index}`, 10, 12)),
-      ...times(8, (index) => injectionOf(`bad-${index}`, 30, 40, {}, stuck)),
+      ...generate(20, (index) => injectionOf(`ok-${index}`, 10, 12)),
+      ...generate(8, (index) => injectionOf(`bad-${index}`, 30, 40, {}, stuck)),
     ];
     const shown = text(summaryOf([], { plays }));
     expect(shown.match(/^ {4}bad-\d +00:30/gm)).toHaveLength(8);

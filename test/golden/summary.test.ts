@@ -47,7 +47,7 @@ describe('the summary', () => {
 
 describe('the live view', () => {
   it.each([60, 80, 120])('at %i columns, in a healthy run and after a node is lost', async (columns) => {
-    const well = dashboardView(sampleAggregate(12), sampleDashboardFacts());
+    const healthy = dashboardView(sampleAggregate(12), sampleDashboardFacts());
     const lost = dashboardView(
       sampleAggregate(22),
       sampleDashboardFacts({ elapsedMs: 22_000, nodesLive: 3, nodesLost: ['node-3'], note: 'load 110 %' }),
@@ -56,7 +56,7 @@ describe('the live view', () => {
       sampleAggregate(0),
       sampleDashboardFacts({ phase: 'forming', elapsedMs: 1200, totalMs: null, nodesLive: 2, coordinator: null, term: 0, groups: [] }),
     );
-    const lines = [forming, well, lost].flatMap((view) => [...renderDashboard(view, { columns, rows: 24 }, createStyle(false)), '']);
+    const lines = [forming, healthy, lost].flatMap((view) => [...renderDashboard(view, { columns, rows: 24 }, createStyle(false)), '']);
     await expect(`${lines.join('\n')}\n`).toMatchFileSnapshot(`summary/board-${columns}.txt`);
   });
 });

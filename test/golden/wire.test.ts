@@ -28,15 +28,15 @@ describe('wire version 2', () => {
     const lines = readFileSync(FIXTURE, 'utf8').trim().split('\n');
     expect(lines.length).toBe(entries.size + Object.keys(gossips).length + Object.keys(messages).length);
     for (const line of lines) {
-      const [what = '', type = '', hash, bytes = ''] = line.split(' ');
+      const [category = '', type = '', hash, bytes = ''] = line.split(' ');
       const raw = new Uint8Array(Buffer.from(bytes, 'hex'));
-      if (what === 'entry') {
+      if (category === 'entry') {
         const decoded = entryCodec.decode(raw);
         expect(decoded, line).toEqual({ ok: true, value: entries.get(type as never) });
         expect(decoded.ok && decoded.value.hash).toBe(hash);
       } else {
-        const decoded = what === 'gossip' ? messageCodec.decodeGossip(raw) : messageCodec.decodeMessage(raw);
-        const original = what === 'gossip' ? gossips[type as keyof typeof gossips] : messages[type as keyof typeof messages];
+        const decoded = category === 'gossip' ? messageCodec.decodeGossip(raw) : messageCodec.decodeMessage(raw);
+        const original = category === 'gossip' ? gossips[type as keyof typeof gossips] : messages[type as keyof typeof messages];
         expect(decoded, line).toEqual({ ok: true, value: { message: original, rejectedEntries: 0 } });
       }
     }

@@ -10,7 +10,7 @@ import { builtProgram } from '../support/shared-build.ts';
 
 const entry = await builtProgram();
 /** A timeout only; no assertion depends on it. */
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 const plain = `name: plain
 targets: { api: 'http://127.0.0.1:9' }
@@ -41,7 +41,7 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-const quilt = (...args: string[]) => spawnSync(process.execPath, [entry, ...args], { cwd: folder, encoding: 'utf8', timeout: PATIENCE_MS });
+const quilt = (...args: string[]) => spawnSync(process.execPath, [entry, ...args], { cwd: folder, encoding: 'utf8', timeout: TIMEOUT_MS });
 
 it.each<[string, string[], RegExp]>([
   ['an empty scenario', ['run', 'empty.yaml'], /a scenario must be a map of keys/],
@@ -57,10 +57,10 @@ it.each<[string, string[], RegExp]>([
   ['an undeclared variable', ['run', 'plain.yaml', '-e', 'rate=5'], /-e rate/],
   ['an invalid data folder and listen address', ['seed', '--data', 'plain.yaml/x', '--listen', 'garbage'], /data folder/],
   ['an invalid ticket', ['join', 'quilt9-abc'], /version 9/],
-])('%s', { timeout: PATIENCE_MS }, (_what, args, words) => {
+])('%s', { timeout: TIMEOUT_MS }, (_title, args, expected) => {
   const before = readdirSync(folder).sort();
   const { status, stderr } = quilt(...args);
-  expect(stderr).toMatch(words);
+  expect(stderr).toMatch(expected);
   expect(stderr).not.toMatch(/^\s+at /m);
   expect(status).toBe(104);
   expect(readdirSync(folder).sort()).toEqual(before);
@@ -69,13 +69,13 @@ it.each<[string, string[], RegExp]>([
 it.each([
   ['that is invalid', 'junk', 'junk is not a valid multiaddr'],
   ['without a port', '/ip4/127.0.0.1/tcp/0', 'has no port'],
-])('an announced address %s', { timeout: PATIENCE_MS }, (_what, address, words) => {
-  const { status, stderr, stdout } = quilt('seed', '--data', `seed-${words.length}`, '--announce', address);
-  expect(stderr).toContain(words);
+])('an announced address %s', { timeout: TIMEOUT_MS }, (_title, address, expected) => {
+  const { status, stderr, stdout } = quilt('seed', '--data', `seed-${expected.length}`, '--announce', address);
+  expect(stderr).toContain(expected);
   expect([status, stdout]).toEqual([104, '']);
 });
 
-it.skipIf(process.platform !== 'linux')('folders that cannot be created', { timeout: PATIENCE_MS }, () => {
+it.skipIf(process.platform !== 'linux')('folders that cannot be created', { timeout: TIMEOUT_MS }, () => {
   for (const args of [
     ['run', 'plain.yaml', '--run-folder', '/proc/x'],
     ['seed', '--data', '/proc/x/y'],

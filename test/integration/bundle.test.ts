@@ -27,26 +27,26 @@ import { lowerTestPriority } from '../support/test-priority.ts';
 
 const need = needs('git');
 let folder: string;
-const at = (...names: string[]): string => join(folder, ...names);
+const pathOf = (...names: string[]): string => join(folder, ...names);
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'quilt-pack-'));
-  mkdirSync(at('dist', 'prebuilds'), { recursive: true });
-  writeFileSync(at('dist', 'quilt-swarm.mjs'), 'the node\n');
-  writeFileSync(at('dist', 'worker.mjs'), 'the worker\n');
-  writeFileSync(at('runtime'), '#!/bin/sh\necho runtime\n', { mode: 0o755 });
+  mkdirSync(pathOf('dist', 'prebuilds'), { recursive: true });
+  writeFileSync(pathOf('dist', 'quilt-swarm.mjs'), 'the node\n');
+  writeFileSync(pathOf('dist', 'worker.mjs'), 'the worker\n');
+  writeFileSync(pathOf('runtime'), '#!/bin/sh\necho runtime\n', { mode: 0o755 });
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
 const pack = (name: string, extras: readonly string[] = []) =>
   packProgram({
-    distFolder: at('dist'),
-    runtimePath: at('runtime'),
+    distFolder: pathOf('dist'),
+    runtimePath: pathOf('runtime'),
     extras: extras.map((text) => {
       const extra = parseExtra(text);
       if (!extra.ok) throw new Error(text);
       return extra.value;
     }),
-    outPath: at(name),
+    outPath: pathOf(name),
   });
 const packed = async (name: string, extras?: readonly string[]): Promise<ProgramBundle> => {
   const result = await pack(name, extras);
@@ -54,35 +54,35 @@ const packed = async (name: string, extras?: readonly string[]): Promise<Program
   return result.value;
 };
 const git = (...args: string[]) =>
-  expect(spawnSync('git', ['-C', at('sim'), '-c', 'user.name=t', '-c', 'user.email=t@t', ...args]).status).toBe(0);
+  expect(spawnSync('git', ['-C', pathOf('sim'), '-c', 'user.name=t', '-c', 'user.email=t@t', ...args]).status).toBe(0);
 
 lowerTestPriority();
 describe('the program bundle', () => {
   it('is reproducible regardless of file times', async () => {
-    const one = await packed('one.tar.gz');
-    utimesSync(at('dist', 'worker.mjs'), 1, 1);
-    chmodSync(at('dist', 'worker.mjs'), 0o600);
-    const two = await packed('two.tar.gz');
-    expect(two.sha256).toBe(one.sha256);
-    expect(createHash('sha256').update(readFileSync(two.path)).digest('hex')).toBe(one.sha256);
-    expect(readFileSync(two.path).length).toBe(two.sizeBytes);
-    writeFileSync(at('dist', 'worker.mjs'), 'another worker\n');
-    expect((await packed('three.tar.gz')).sha256).not.toBe(one.sha256);
+    const firstBundle = await packed('one.tar.gz');
+    utimesSync(pathOf('dist', 'worker.mjs'), 1, 1);
+    chmodSync(pathOf('dist', 'worker.mjs'), 0o600);
+    const secondBundle = await packed('two.tar.gz');
+    expect(secondBundle.sha256).toBe(firstBundle.sha256);
+    expect(createHash('sha256').update(readFileSync(secondBundle.path)).digest('hex')).toBe(firstBundle.sha256);
+    expect(readFileSync(secondBundle.path).length).toBe(secondBundle.sizeBytes);
+    writeFileSync(pathOf('dist', 'worker.mjs'), 'another worker\n');
+    expect((await packed('three.tar.gz')).sha256).not.toBe(firstBundle.sha256);
   });
 
   it.skipIf(long.isMissing)(long.title('contains the console page and is identical after a rebuild'), { timeout: 180_000 }, async () => {
     const bundles = [];
     for (const name of ['first', 'second']) {
-      const built = builtProgram(at(name));
+      const built = builtProgram(pathOf(name));
       if (!built.ok) throw new Error(JSON.stringify(built.problems));
       expect(readFileSync(join(built.value, 'console', 'index.html'), 'utf8')).toContain('<script');
       // A node started from the bundle needs this file to launch instances itself.
       expect(existsSync(join(built.value, 'spread.py'))).toBe(true);
       const packing = await packProgram({
         distFolder: built.value,
-        runtimePath: at('runtime'),
+        runtimePath: pathOf('runtime'),
         extras: [],
-        outPath: at(`${name}.tar.gz`),
+        outPath: pathOf(`${name}.tar.gz`),
       });
       if (!packing.ok) throw new Error(JSON.stringify(packing.problems));
       bundles.push(packing.value.sha256);
@@ -91,63 +91,63 @@ describe('the program bundle', () => {
   });
 
   it.skipIf(need.isMissing)(need.title('unpacks to a working runtime and named extras'), async () => {
-    mkdirSync(at('sim'));
-    writeFileSync(at('sim', 'phone.sh'), 'old\n');
+    mkdirSync(pathOf('sim'));
+    writeFileSync(pathOf('sim', 'phone.sh'), 'old\n');
     git('init', '-q');
     git('add', '.');
     git('commit', '-qm', 'first');
     git('tag', 'v1');
-    writeFileSync(at('sim', 'phone.sh'), 'new\n');
-    const { path } = await packed('all.tar.gz', [`old=${at('sim')}#v1`, `lying=${at('sim')}`]);
-    mkdirSync(at('there'));
-    expect(spawnSync('tar', ['-xzf', path, '-C', at('there')]).status).toBe(0);
-    expect(spawnSync(at('there', 'runtime', 'node'), { encoding: 'utf8' }).stdout).toBe('runtime\n');
-    expect(readFileSync(at('there', 'extras', 'old', 'phone.sh'), 'utf8')).toBe('old\n');
-    expect(readFileSync(at('there', 'extras', 'lying', 'phone.sh'), 'utf8')).toBe('new\n');
+    writeFileSync(pathOf('sim', 'phone.sh'), 'new\n');
+    const { path } = await packed('all.tar.gz', [`old=${pathOf('sim')}#v1`, `lying=${pathOf('sim')}`]);
+    mkdirSync(pathOf('there'));
+    expect(spawnSync('tar', ['-xzf', path, '-C', pathOf('there')]).status).toBe(0);
+    expect(spawnSync(pathOf('there', 'runtime', 'node'), { encoding: 'utf8' }).stdout).toBe('runtime\n');
+    expect(readFileSync(pathOf('there', 'extras', 'old', 'phone.sh'), 'utf8')).toBe('old\n');
+    expect(readFileSync(pathOf('there', 'extras', 'lying', 'phone.sh'), 'utf8')).toBe('new\n');
   });
 
   it('packs without a tar program and preserves long names and links', async () => {
     const longName = `${'é'.repeat(100)}.txt`;
-    mkdirSync(at('sim'));
-    writeFileSync(at('sim', longName), 'long\n');
-    symlinkSync(longName, at('sim', 'link'));
-    vi.stubEnv('PATH', at('nowhere'));
-    const { path } = await packed('all.tar.gz', [`sim=${at('sim')}`]).finally(() => vi.unstubAllEnvs());
-    mkdirSync(at('there'));
-    expect(spawnSync('tar', ['-xzf', path, '-C', at('there')], { encoding: 'utf8' })).toMatchObject({ status: 0, stderr: '' });
-    expect(readlinkSync(at('there', 'extras', 'sim', 'link'))).toBe(longName);
-    expect(readFileSync(at('there', 'extras', 'sim', 'link'), 'utf8')).toBe('long\n');
+    mkdirSync(pathOf('sim'));
+    writeFileSync(pathOf('sim', longName), 'long\n');
+    symlinkSync(longName, pathOf('sim', 'link'));
+    vi.stubEnv('PATH', pathOf('nowhere'));
+    const { path } = await packed('all.tar.gz', [`sim=${pathOf('sim')}`]).finally(() => vi.unstubAllEnvs());
+    mkdirSync(pathOf('there'));
+    expect(spawnSync('tar', ['-xzf', path, '-C', pathOf('there')], { encoding: 'utf8' })).toMatchObject({ status: 0, stderr: '' });
+    expect(readlinkSync(pathOf('there', 'extras', 'sim', 'link'))).toBe(longName);
+    expect(readFileSync(pathOf('there', 'extras', 'sim', 'link'), 'utf8')).toBe('long\n');
   });
 
   it.skipIf(need.isMissing)(need.title('keeps the symbolic links of a git revision, also those that point outside it'), async () => {
-    mkdirSync(at('sim'));
-    symlinkSync('/usr/share/sounds', at('sim', 'absolute'));
-    symlinkSync('../other/data', at('sim', 'relative'));
+    mkdirSync(pathOf('sim'));
+    symlinkSync('/usr/share/sounds', pathOf('sim', 'absolute'));
+    symlinkSync('../other/data', pathOf('sim', 'relative'));
     git('init', '-q');
     git('add', '.');
     git('commit', '-qm', 'first');
-    const { path } = await packed('all.tar.gz', [`sim=${at('sim')}#HEAD`]);
-    mkdirSync(at('there'));
-    expect(spawnSync('tar', ['-xzf', path, '-C', at('there')]).status).toBe(0);
-    const links = ['absolute', 'relative'].map((name) => readlinkSync(at('there', 'extras', 'sim', name)));
+    const { path } = await packed('all.tar.gz', [`sim=${pathOf('sim')}#HEAD`]);
+    mkdirSync(pathOf('there'));
+    expect(spawnSync('tar', ['-xzf', path, '-C', pathOf('there')]).status).toBe(0);
+    const links = ['absolute', 'relative'].map((name) => readlinkSync(pathOf('there', 'extras', 'sim', name)));
     expect(links).toEqual(['/usr/share/sounds', '../other/data']);
   });
 
   it('reports all missing parts and leaves no archive', async () => {
-    rmSync(at('dist', 'quilt-swarm.mjs'));
-    const result = await pack('none.tar.gz', [`gone=${at('gone')}`]);
+    rmSync(pathOf('dist', 'quilt-swarm.mjs'));
+    const result = await pack('none.tar.gz', [`gone=${pathOf('gone')}`]);
     expect(result).toMatchObject({ ok: false, problems: [{ hint: 'create it with npm run build' }, { code: 'QUILT_BUNDLE_PART' }] });
-    expect(existsSync(at('none.tar.gz'))).toBe(false);
+    expect(existsSync(pathOf('none.tar.gz'))).toBe(false);
   });
 
   it.skipIf(need.isMissing)(need.title('reports the git error for an unknown revision'), async () => {
-    mkdirSync(at('sim'));
+    mkdirSync(pathOf('sim'));
     git('init', '-q');
-    expect(await pack('none.tar.gz', [`sim=${at('sim')}#v9`])).toMatchObject({
+    expect(await pack('none.tar.gz', [`sim=${pathOf('sim')}#v9`])).toMatchObject({
       ok: false,
       problems: [{ code: 'QUILT_BUNDLE_TOOL', message: expect.stringContaining('v9') }],
     });
-    expect(existsSync(at('none.tar.gz'))).toBe(false);
+    expect(existsSync(pathOf('none.tar.gz'))).toBe(false);
   });
 
   it.each(['sim', '=x', 'Sim=x', 'a/b=x', 'sim=x#--output=/etc/y', 'sim=x#a#b'])('rejects --with %s', (text) => {
@@ -164,16 +164,16 @@ describe('the bundle server', () => {
     if (!served.ok) throw new Error('not served');
     const { port, path, counters, close } = served.value;
     const bytes = readFileSync(bundle.path);
-    const get = async (where: string, headers: Record<string, string> = {}) => {
-      const response = await fetch(`http://127.0.0.1:${port}${where}`, { headers });
+    const get = async (urlPath: string, headers: Record<string, string> = {}) => {
+      const response = await fetch(`http://127.0.0.1:${port}${urlPath}`, { headers });
       return { status: response.status, body: Buffer.from(await response.arrayBuffer()) };
     };
     try {
       expect(await get(path)).toEqual({ status: 200, body: bytes });
       expect(await get(path, { range: 'bytes=100-' })).toEqual({ status: 206, body: bytes.subarray(100) });
       expect((await get(path, { range: `bytes=${bytes.length}-` })).status).toBe(416);
-      for (const other of ['/', `/${token}/`, path.replace(token, 'x'), `${path}/..`, `/${token}/../../etc/passwd`])
-        expect((await get(other)).status).toBe(404);
+      for (const otherPath of ['/', `/${token}/`, path.replace(token, 'x'), `${path}/..`, `/${token}/../../etc/passwd`])
+        expect((await get(otherPath)).status).toBe(404);
       expect(counters()).toMatchObject({ served: 2, bytes: bytes.length * 2 - 100, refused: 5 });
     } finally {
       await close();

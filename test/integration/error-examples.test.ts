@@ -155,8 +155,8 @@ describe('the example of an unexpected status', () => {
     ['Latin-1', 400, Buffer.from('ungültig', 'latin1'), { 'content-type': 'text/plain; charset=iso-8859-1' }, ': ungültig'],
     ['bytes', 500, Buffer.alloc(300, 0x80), {}, ': (binary data)'],
     ['a long text', 500, 'x '.repeat(50_000), {}, `: ${'x '.repeat(80)}...`],
-  ])('shows %s', async (_name, status, body, headers, shown) => {
-    expect((await http(`http://${await respondWith(status, body, headers)}/`)).example).toBe(`home returned ${status}${shown}`);
+  ])('shows %s', async (_name, status, body, headers, expectedSuffix) => {
+    expect((await http(`http://${await respondWith(status, body, headers)}/`)).example).toBe(`home returned ${status}${expectedSuffix}`);
   });
 
   it.each([

@@ -21,7 +21,7 @@ afterEach(async () => {
 const python = needs('python3');
 const curl = needs('curl');
 const supervised = needs('python3', 'sipp');
-const causesOf = (lab: WorkerHarness): string[] => [...new Set(lab.errors().map(({ side, cause }) => `${side} ${cause}`))].sort();
+const causesOf = (harness: WorkerHarness): string[] => [...new Set(harness.errors().map(({ side, cause }) => `${side} ${cause}`))].sort();
 
 async function listen(server: Server): Promise<number> {
   server.listen(0, '127.0.0.1');
@@ -44,19 +44,19 @@ async function start(behavior: object, { endpoints = 1, forMs = '2s', gracefulSt
     behavior: { targets: ['127.0.0.1:9'], ...behavior },
   };
   const targets = (behavior as { targets?: string[] }).targets ?? ['127.0.0.1:9'];
-  const lab = await startWorkerHarness({
+  const harness = await startWorkerHarness({
     scenario: JSON.stringify({ name: 'exec', groups: { programs: group } }),
     targets,
     scenarioFolder: examples,
   });
-  cleanups.push(() => lab.close());
-  return lab;
+  cleanups.push(() => harness.close());
+  return harness;
 }
 
 async function run(behavior: object, timing?: Run): Promise<WorkerHarness> {
-  const lab = await start(behavior, timing);
-  await lab.runAll();
-  return lab;
+  const harness = await start(behavior, timing);
+  await harness.runAll();
+  return harness;
 }
 
 /** Returns the processes whose command line contains the text. */
@@ -76,7 +76,7 @@ function processesWith(text: string): number[] {
 describe('examples', () => {
   it.skipIf(python.isMissing)(python.title('tcp_echo.py: many endpoints in one process'), async () => {
     const port = await listen(createServer((socket) => socket.on('error', () => {}).pipe(socket)));
-    const lab = await run(
+    const harness = await run(
       {
         command: ['python3', './tcp_echo.py'],
         settings: { host: '127.0.0.1', port, intervalMs: 100 },
@@ -86,32 +86,32 @@ describe('examples', () => {
       },
       { endpoints: 5, forMs: '1500ms' },
     );
-    expect(counterOf(lab.metric('echo_lines'))).toBeGreaterThan(25);
-    expect(trendOf(lab.metric('echo_rtt', { group: 'programs' })).count).toBe(counterOf(lab.metric('echo_lines')));
-    expect(trendOf(lab.metric('ep_join_duration')).count).toBe(5);
-    expect(causesOf(lab)).toEqual([]);
-    expect(lab.counts()).toEqual({ started: 5, finished: 5, failed: 0 });
+    expect(counterOf(harness.metric('echo_lines'))).toBeGreaterThan(25);
+    expect(trendOf(harness.metric('echo_rtt', { group: 'programs' })).count).toBe(counterOf(harness.metric('echo_lines')));
+    expect(trendOf(harness.metric('ep_join_duration')).count).toBe(5);
+    expect(causesOf(harness)).toEqual([]);
+    expect(harness.counts()).toEqual({ started: 5, finished: 5, failed: 0 });
   });
 
   it.skipIf(python.isMissing)(python.title('tcp_echo.py: an unreachable target counts as a target error'), async () => {
-    const lab = await run({ command: ['python3', './tcp_echo.py'], settings: { host: '127.0.0.1', port: 1 } });
-    expect(causesOf(lab)).toEqual(['target connect-refused']);
-    expect(lab.counts()).toEqual({ started: 1, finished: 0, failed: 1 });
+    const harness = await run({ command: ['python3', './tcp_echo.py'], settings: { host: '127.0.0.1', port: 1 } });
+    expect(causesOf(harness)).toEqual(['target connect-refused']);
+    expect(harness.counts()).toEqual({ started: 1, finished: 0, failed: 1 });
   });
 
   it.skipIf(curl.isMissing)(curl.title('probe.sh: one endpoint per process'), async () => {
     const port = await listen(createHttpServer((_request, response) => response.end('ok')));
     const url = `http://127.0.0.1:${port}/`;
     const metrics = { probe_ms: { kind: 'trend', unit: 'ms' }, probe_ok: { kind: 'rate', unit: 'percent' } };
-    const lab = await run({ command: ['sh', './probe.sh', url], targets: [url], metrics }, { endpoints: 2, forMs: '1500ms' });
-    expect(rateOf(lab.metric('probe_ok')).pass).toBeGreaterThanOrEqual(2);
-    expect(trendOf(lab.metric('probe_ms')).count).toBe(rateOf(lab.metric('probe_ok')).pass);
-    expect(causesOf(lab)).toEqual([]);
+    const harness = await run({ command: ['sh', './probe.sh', url], targets: [url], metrics }, { endpoints: 2, forMs: '1500ms' });
+    expect(rateOf(harness.metric('probe_ok')).pass).toBeGreaterThanOrEqual(2);
+    expect(trendOf(harness.metric('probe_ms')).count).toBe(rateOf(harness.metric('probe_ok')).pass);
+    expect(causesOf(harness)).toEqual([]);
   });
 
   it.skipIf(supervised.isMissing)(supervised.title('sipp_supervisor.py: calls, failures and individual response times'), async () => {
-    const answering = spawn('sipp', ['-sn', 'uas', '-i', '127.0.0.1', '-p', '15072', '-nostdin'], { stdio: 'ignore' });
-    cleanups.push(() => answering.kill('SIGKILL'));
+    const uas = spawn('sipp', ['-sn', 'uas', '-i', '127.0.0.1', '-p', '15072', '-nostdin'], { stdio: 'ignore' });
+    cleanups.push(() => uas.kill('SIGKILL'));
     await expect.poll(() => readFileSync('/proc/net/udp', 'utf8').includes(':3AE0')).toBe(true);
     const metrics = {
       sip_calls: { kind: 'counter' },
@@ -122,13 +122,13 @@ describe('examples', () => {
     };
     const settings = { target: '127.0.0.1:15072', localIp: '127.0.0.1', rate: 50 };
     const timing = { forMs: '3s', gracefulStop: '3s' };
-    const lab = await run({ command: ['python3', './sipp_supervisor.py'], targets: ['127.0.0.1:15072'], settings, metrics }, timing);
-    const calls = counterOf(lab.metric('sip_calls'));
+    const harness = await run({ command: ['python3', './sipp_supervisor.py'], targets: ['127.0.0.1:15072'], settings, metrics }, timing);
+    const calls = counterOf(harness.metric('sip_calls'));
     expect(calls).toBeGreaterThan(50);
-    expect(counterOf(lab.metric('sip_calls_succeeded'))).toBe(calls);
-    expect(counterOf(lab.metric('sip_calls_failed'))).toBe(0);
-    expect(trendOf(lab.metric('sip_response_time')).count).toBe(calls);
-    expect(causesOf(lab)).toEqual([]);
+    expect(counterOf(harness.metric('sip_calls_succeeded'))).toBe(calls);
+    expect(counterOf(harness.metric('sip_calls_failed'))).toBe(0);
+    expect(trendOf(harness.metric('sip_response_time')).count).toBe(calls);
+    expect(causesOf(harness)).toEqual([]);
   });
 });
 
@@ -159,28 +159,28 @@ describe('a program that violates the protocol', () => {
     ['is never ready', { command: ['sleep', '61'], startTimeout: '300ms' }, 'simulator-silent'],
     ['ignores stop', program('while :; do echo \'{"type":"alive"}\'; sleep 0.2; done'), 'simulator-overstayed'],
   ])('%s', async (_name, behavior, cause) => {
-    const lab = await run(behavior, { forMs: cause === 'simulator-overstayed' ? '300ms' : '20s', gracefulStop: '500ms' });
-    expect(causesOf(lab)).toEqual([`generator ${cause}`]);
-    expect(lab.counts()).toEqual({ started: 1, finished: 0, failed: 1 });
+    const harness = await run(behavior, { forMs: cause === 'simulator-overstayed' ? '300ms' : '20s', gracefulStop: '500ms' });
+    expect(causesOf(harness)).toEqual([`generator ${cause}`]);
+    expect(harness.counts()).toEqual({ started: 1, finished: 0, failed: 1 });
   });
 });
 
 describe('process cleanup', () => {
   it("kills a program's children along with it", async () => {
-    const lab = await start(program('sleep 987.1 & sleep 987.2'), { forMs: '60s' });
-    lab.grant(60_000);
-    lab.load(lab.shards[0] as NonNullable<(typeof lab.shards)[0]>);
+    const harness = await start(program('sleep 987.1 & sleep 987.2'), { forMs: '60s' });
+    harness.grant(60_000);
+    harness.load(harness.shards[0] as NonNullable<(typeof harness.shards)[0]>);
     await expect.poll(() => processesWith('987.').length, { timeout: 5000 }).toBeGreaterThan(1);
-    await lab.close();
+    await harness.close();
     await expect.poll(() => processesWith('987.'), { timeout: 5000 }).toEqual([]);
   });
 
   it('stops programs immediately when the grant expires', async () => {
-    const lab = await start(program('sleep 988.1'), { forMs: '60s' });
-    lab.grant(700);
-    lab.load(lab.shards[0] as NonNullable<(typeof lab.shards)[0]>);
+    const harness = await start(program('sleep 988.1'), { forMs: '60s' });
+    harness.grant(700);
+    harness.load(harness.shards[0] as NonNullable<(typeof harness.shards)[0]>);
     await expect.poll(() => processesWith('988.').length, { timeout: 5000 }).toBeGreaterThan(0);
-    expect(await lab.waitForMessage('stopped')).toMatchObject({ finished: false });
+    expect(await harness.waitForMessage('stopped')).toMatchObject({ finished: false });
     await expect.poll(() => processesWith('988.'), { timeout: 5000 }).toEqual([]);
   });
 });

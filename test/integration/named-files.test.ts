@@ -7,20 +7,20 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { Summary } from '../../node/results/schemas/summary-types.ts';
-import { buildPcap, call } from '../support/media/captures.ts';
+import { buildPcap, callFrames } from '../support/media/captures.ts';
 import { needs } from '../support/prerequisites.ts';
 import { expectPassed } from '../support/results/verdicts.ts';
-import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../support/swarm/swarm-harness.ts';
+import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../support/swarm/swarm-harness.ts';
 
 const sipp = needs('sipp');
-let kit: SwarmHarness;
+let harness: SwarmHarness;
 const sockets: Socket[] = [];
 beforeAll(async () => {
-  kit = await createSwarmHarness();
-}, PATIENCE_MS);
+  harness = await createSwarmHarness();
+}, SWARM_TIMEOUT_MS);
 afterAll(async () => {
   for (const socket of sockets) socket.close();
-  await kit.close();
+  await harness.close();
 });
 
 async function listen(onMessage: (bytes: Buffer, respond: (text: string) => void) => void): Promise<number> {
@@ -90,7 +90,7 @@ createInterface({ input: process.stdin }).on('line', (line) => {
 });
 `;
 
-it.skipIf(sipp.isMissing)(sipp.title('files referenced from other files reach every node'), { timeout: PATIENCE_MS * 2 }, async () => {
+it.skipIf(sipp.isMissing)(sipp.title('files referenced from other files reach every node'), { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
   const streams = new Set<string>();
   const callers = new Set<string>();
   const mediaPort = await listen((packet) => void streams.add(`${(packet[1] ?? 0) & 0x7f} ${packet.subarray(12).toString('hex')}`));
@@ -100,11 +100,11 @@ it.skipIf(sipp.isMissing)(sipp.title('files referenced from other files reach ev
     const response = responseTo(text, mediaPort);
     if (response !== null) respond(response);
   });
-  for (const folder of ['calls/media', 'books']) mkdirSync(join(kit.folder, folder), { recursive: true });
-  const write = (path: string, content: string | Uint8Array): void => writeFileSync(join(kit.folder, path), content);
+  for (const folder of ['calls/media', 'books']) mkdirSync(join(harness.folder, folder), { recursive: true });
+  const write = (path: string, content: string | Uint8Array): void => writeFileSync(join(harness.folder, path), content);
   write('calls/call.xml', XML);
   write('calls/users.csv', 'SEQUENTIAL\nann\nbob\ncyd\ndan\n');
-  write('calls/media/tone.pcap', buildPcap(call([1, 2, 3])));
+  write('calls/media/tone.pcap', buildPcap(callFrames([1, 2, 3])));
   write('reader.mjs', PROGRAM);
   write('books/one.txt', '42\n');
   const load = { endpoints: 4, shape: [{ step: '100%', for: '3s' }] };
@@ -130,9 +130,9 @@ it.skipIf(sipp.isMissing)(sipp.title('files referenced from other files reach ev
     thresholds: { read: 'count==168', sipp_calls_succeeded: 'count>3', 'errors{side:generator}': 'count==0' },
   };
   write('named.yaml', JSON.stringify(scenario));
-  const ran = await kit.run('run', 'named.yaml', '-n', '2', '--workers', '1', '--json');
-  expectPassed(ran.code, ran.out(), ran.err());
-  const summary = JSON.parse(ran.out()) as Summary;
+  const result = await harness.run('run', 'named.yaml', '-n', '2', '--workers', '1', '--json');
+  expectPassed(result.code, result.out(), result.err());
+  const summary = JSON.parse(result.out()) as Summary;
   expect(summary.load.total).toMatchObject({ started: 8, failed: 0 });
   expect([...streams].sort()).toEqual(['0 01', '0 02', '0 03']);
   expect(callers.size).toBeGreaterThanOrEqual(2);

@@ -13,9 +13,9 @@ const folder = mkdtempSync(join(tmpdir(), 'quilt-new-'));
 
 const textOf = (name: string): string => readFileSync(join(folder, name), 'utf8');
 
-const quilt = (words: readonly string[], input = ''): Promise<{ code: number; output: string }> =>
+const quilt = (args: readonly string[], input = ''): Promise<{ code: number; output: string }> =>
   new Promise((resolve) => {
-    const child = execFile(process.execPath, [main, ...words], { cwd: folder }, (error, stdout, stderr) =>
+    const child = execFile(process.execPath, [main, ...args], { cwd: folder }, (error, stdout, stderr) =>
       resolve({ code: Number(error?.code ?? 0), output: stdout + stderr }),
     );
     child.stdin?.end(input);
@@ -42,9 +42,9 @@ it('creates a scenario from standard input', async () => {
 it('never overwrites a file, and writes nothing if the input is missing', async () => {
   writeFileSync(join(folder, 'there.yaml'), 'mine');
   // Runs in this process, because other tests cover the output.
-  const codeOf = async (...words: string[]): Promise<number> => {
+  const codeOf = async (...args: string[]): Promise<number> => {
     process.exitCode = undefined;
-    const code = await run(words.map((word) => (word.endsWith('.yaml') ? join(folder, word) : word)));
+    const code = await run(args.map((word) => (word.endsWith('.yaml') ? join(folder, word) : word)));
     process.exitCode = undefined;
     return code;
   };

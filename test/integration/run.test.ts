@@ -7,19 +7,27 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../node/results/schemas/summary-types.ts';
 import { readWindows } from '../../node/runtime/run-folder.ts';
-import { createSwarmHarness, nodeFolder, PATIENCE_MS, type SwarmHarness, seedFolder } from '../support/swarm/swarm-harness.ts';
+import { createSwarmHarness, nodeFolder, SWARM_TIMEOUT_MS, type SwarmHarness, seedFolder } from '../support/swarm/swarm-harness.ts';
 
-let kit: SwarmHarness;
+let harness: SwarmHarness;
 beforeAll(async () => {
-  kit = await createSwarmHarness();
-  kit.scenario('lost', { holdS: 1, url: 'http://nowhere.invalid:80' });
-}, PATIENCE_MS);
-afterAll(() => kit.close());
+  harness = await createSwarmHarness();
+  harness.scenario('lost', { holdS: 1, url: 'http://nowhere.invalid:80' });
+}, SWARM_TIMEOUT_MS);
+afterAll(() => harness.close());
 
 describe('run', () => {
-  it('delivers what is planned, reports it and leaves nothing behind', { timeout: PATIENCE_MS }, async () => {
-    const before = kit.target.stats().requests.total;
-    const { code, out, err } = await kit.run('run', kit.scenario('whole', { holdS: 3 }), '--nodes', '2', '--json', '--tag', 'build=7');
+  it('delivers what is planned, reports it and leaves nothing behind', { timeout: SWARM_TIMEOUT_MS }, async () => {
+    const requestsBefore = harness.target.stats().requests.total;
+    const { code, out, err } = await harness.run(
+      'run',
+      harness.scenario('whole', { holdS: 3 }),
+      '--nodes',
+      '2',
+      '--json',
+      '--tag',
+      'build=7',
+    );
     expect(err()).toContain('running');
     const summary = JSON.parse(out()) as Summary;
     expect(summary.verdict).toMatchObject({ verdict: 'pass', exitCode: 0 });
@@ -27,12 +35,12 @@ describe('run', () => {
     expect(summary.load.total).toMatchObject({ livesDue: 12, started: 12, finished: 12, failed: 0, activePeak: 12 });
     expect(summary.run).toMatchObject({ scenario: 'whole', end: 'completed', tags: { build: '7' } });
     expect(summary.integrity.gaps).toEqual([]);
-    expect(kit.target.stats().requests.total - before).toBeGreaterThan(24);
-    expect(kit.processes()).toEqual([]);
+    expect(harness.target.stats().requests.total - requestsBefore).toBeGreaterThan(24);
+    expect(harness.processes()).toEqual([]);
   });
 
   it('keeps all files that the report was built from', () => {
-    const folder = kit.runFolder();
+    const folder = harness.runFolder();
     for (const name of ['manifest.json', 'scenario.yaml', 'plan.json', 'windows.bin', 'summary.json', 'summary.txt', 'entries.jsonl']) {
       expect(existsSync(join(folder, name)), name).toBe(true);
     }
@@ -48,27 +56,27 @@ describe('run', () => {
     }
   });
 
-  it('stops cleanly as soon as it has a folder, and does not become the latest run', { timeout: PATIENCE_MS }, async () => {
-    const runs = join(kit.folder, 'runs');
+  it('stops cleanly as soon as it has a folder, and does not become the latest run', { timeout: SWARM_TIMEOUT_MS }, async () => {
+    const runs = join(harness.folder, 'runs');
     const latest = readlinkSync(join(runs, 'latest'));
-    const ran = kit.start('run', kit.scenario('hasty', { holdS: 30 }), '--nodes', '1');
+    const command = harness.start('run', harness.scenario('hasty', { holdS: 30 }), '--nodes', '1');
     // The signal is sent immediately. A moment later the run would be forming, and would write a report.
-    const changes = watch(runs);
-    await once(changes, 'change');
-    ran.child.kill('SIGINT');
-    changes.close();
-    expect(await ran.ended).toBe(105);
-    expect(ran.err()).toContain('stopped by a signal before it started');
+    const watcher = watch(runs);
+    await once(watcher, 'change');
+    command.child.kill('SIGINT');
+    watcher.close();
+    expect(await command.ended).toBe(105);
+    expect(command.err()).toContain('stopped by a signal before it started');
     expect(readlinkSync(join(runs, 'latest'))).toBe(latest);
-    expect(kit.processes()).toEqual([]);
+    expect(harness.processes()).toEqual([]);
   });
 
-  it('fails with 99 when a threshold is not met', { timeout: PATIENCE_MS }, async () => {
-    const scenario = kit.scenario('strict', { holdS: 1, threshold: 'rate>0.5' });
-    const { code, out } = await kit.run('run', scenario, '--nodes', '1', '--no-color', '--quiet');
+  it('fails with 99 when a threshold is not met', { timeout: SWARM_TIMEOUT_MS }, async () => {
+    const scenario = harness.scenario('strict', { holdS: 1, threshold: 'rate>0.5' });
+    const { code, out } = await harness.run('run', scenario, '--nodes', '1', '--no-color', '--quiet');
     expect(out()).toContain('FAIL');
     expect(code).toBe(99);
-    expect(kit.processes()).toEqual([]);
+    expect(harness.processes()).toEqual([]);
   });
 
   it.each([
@@ -78,10 +86,10 @@ describe('run', () => {
     ['a target that does not resolve', ['run', 'lost.yaml'], 'nowhere.invalid'],
     ['a truncated ticket', ['join', 'quilt2-abcdefgh'], 'the ticket is incomplete'],
     ['a missing run folder', ['status', 'runs/none'], 'the run folder runs/none does not exist'],
-  ])('rejects %s with 104 before anything starts', { timeout: PATIENCE_MS }, async (_what, args, expected) => {
-    const { code, err } = await kit.run(...args);
+  ])('rejects %s with 104 before anything starts', { timeout: SWARM_TIMEOUT_MS }, async (_title, args, expected) => {
+    const { code, err } = await harness.run(...args);
     expect(err()).toContain(expected);
     expect(code).toBe(104);
-    expect(kit.processes()).toEqual([]);
+    expect(harness.processes()).toEqual([]);
   });
 });

@@ -17,7 +17,7 @@ import { sampleAggregate, sampleFacts } from '../support/results/sample-run.ts';
 import { builtProgram } from '../support/shared-build.ts';
 
 /** Clears the screen, forges a line, reverses the text direction, and starts a C1 sequence. */
-const EVIL = 'x\u001b[2J\u0007\nFORGED\r\u202ey\u009b1m';
+const HOSTILE_TEXT = 'x\u001b[2J\u0007\nFORGED\r\u202ey\u009b1m';
 /** Anything that a terminal would interpret. The product's own lines end with a line feed, and color is off. */
 const TERMINAL_CONTROLS = /[\u0000-\u0009\u000b-\u001f\u007f-\u009f\u200e\u200f\u2028-\u202e\u2066-\u2069]|^\s*FORGED/m;
 
@@ -28,11 +28,11 @@ let control: ControlServer;
 /** Keys with enumerated values, which never hold user-defined text. */
 const ENUM_KEYS = new Set(['kind', 'unit', 'state', 'level', 'verdict', 'exit', 'end', 'code', 'side', 'role', 'type', 'vendor']);
 /** Appends the hostile text to every free-form string in a document. */
-function poisoned(value: unknown, key = ''): unknown {
-  if (typeof value === 'string') return ENUM_KEYS.has(key) ? value : value + EVIL;
-  if (Array.isArray(value)) return value.map((each) => poisoned(each, key));
+function withHostileText(value: unknown, key = ''): unknown {
+  if (typeof value === 'string') return ENUM_KEYS.has(key) ? value : value + HOSTILE_TEXT;
+  if (Array.isArray(value)) return value.map((each) => withHostileText(each, key));
   if (typeof value !== 'object' || value === null) return value;
-  return Object.fromEntries(Object.entries(value).map(([name, each]) => [name, poisoned(each, name)]));
+  return Object.fromEntries(Object.entries(value).map(([name, each]) => [name, withHostileText(each, name)]));
 }
 
 const scenario = `name: plain
@@ -46,37 +46,37 @@ groups:
 thresholds: { 'http_req_duration{name:"a\\e[2J\\nFORGED"}': p(95)<9 }
 `.replace(`{ 'http_req_duration{name:"a\\e[2J\\nFORGED"}': p(95)<9 }`, `{ "http_req_duration{name:'a\\e[2J\\nFORGED'}": p(95)<9 }`);
 
-const summary = poisoned(summarize(sampleAggregate(), sampleFacts())) as ReturnType<typeof summarize>;
+const summary = withHostileText(summarize(sampleAggregate(), sampleFacts())) as ReturnType<typeof summarize>;
 
 beforeAll(async () => {
   mkdirSync(join(folder, 'bin'));
   writeFileSync(join(folder, 'bin', 'sipp'), `#!/bin/sh\nprintf 'SIPp v3.7\\033[2J\\202\\nFORGED'\n`);
   chmodSync(join(folder, 'bin', 'sipp'), 0o755);
   for (const [name, content] of [
-    [`good${EVIL}.yaml`, scenario],
-    [`bad${EVIL}.yaml`, `${scenario}"k\\e[2J\\nFORGED": 1\n`],
+    [`good${HOSTILE_TEXT}.yaml`, scenario],
+    [`bad${HOSTILE_TEXT}.yaml`, `${scenario}"k\\e[2J\\nFORGED": 1\n`],
     ['summary.json', JSON.stringify(summary)],
-    ['summary.txt', `report ${EVIL}`.replace('\n', '')],
+    ['summary.txt', `report ${HOSTILE_TEXT}`.replace('\n', '')],
   ] as const)
     writeFileSync(join(folder, name), content);
   mkdirSync(join(folder, '.quilt', 'launches'), { recursive: true });
   const record = { runId: 'r1', expiresWallMs: 4e12, places: [{ cloud: 'aws', region: 'eu' }] };
   writeFileSync(join(folder, '.quilt', 'launches', 'r1.json'), JSON.stringify(record));
-  writeFileSync(join(folder, '.quilt', 'launches', `r2${EVIL}.json`), '{');
+  writeFileSync(join(folder, '.quilt', 'launches', `r2${HOSTILE_TEXT}.json`), '{');
   mkdirSync(join(folder, 'live'));
   const node = {
-    node: `id${EVIL}`,
-    name: `n${EVIL}`,
+    node: `id${HOSTILE_TEXT}`,
+    name: `n${HOSTILE_TEXT}`,
     role: 'load',
     load: true,
     state: 'live',
     shards: 1,
-    labels: { region: EVIL },
+    labels: { region: HOSTILE_TEXT },
     health: null,
   };
   const dashboard = {
     boardVersion: 1,
-    scenario: EVIL,
+    scenario: HOSTILE_TEXT,
     phase: 'running',
     elapsedMs: 1,
     totalMs: 2,
@@ -85,20 +85,20 @@ beforeAll(async () => {
     endpointsPeak: 1,
     nodesLive: 1,
     nodesExpected: 1,
-    coordinator: EVIL,
+    coordinator: HOSTILE_TEXT,
     term: 1,
-    groups: [{ group: EVIL, type: EVIL, active: 1, planned: 1, peak: 1, ratePerS: 1, p95Ms: 1, errorsPerS: 1 }],
-    troubles: [{ level: 'error', text: EVIL }],
-    note: EVIL,
+    groups: [{ group: HOSTILE_TEXT, type: HOSTILE_TEXT, active: 1, planned: 1, peak: 1, ratePerS: 1, p95Ms: 1, errorsPerS: 1 }],
+    troubles: [{ level: 'error', text: HOSTILE_TEXT }],
+    note: HOSTILE_TEXT,
     spending: null,
   };
   const status = {
-    runId: EVIL,
+    runId: HOSTILE_TEXT,
     shards: 1,
     shardsOwned: 1,
     sinceT0Ms: 1,
     nodes: [node],
-    notes: [{ level: 'info', text: EVIL }],
+    notes: [{ level: 'info', text: HOSTILE_TEXT }],
     board: dashboard,
   };
   control = await serveControl(socketPathOf(join(folder, 'live')), async () => ({ ok: true, value: status }));
@@ -115,29 +115,29 @@ async function outputOf(...args: string[]): Promise<string> {
 }
 
 it.concurrent.each<[string, string[], string]>([
-  ['plan', [`good${EVIL}.yaml`], 'callers'],
-  ['validate', [`good${EVIL}.yaml`], 'valid'],
-  ['validate', [`bad${EVIL}.yaml`], 'is an unknown key'],
-  ['run', [`none${EVIL}.yaml`], 'none'],
+  ['plan', [`good${HOSTILE_TEXT}.yaml`], 'callers'],
+  ['validate', [`good${HOSTILE_TEXT}.yaml`], 'valid'],
+  ['validate', [`bad${HOSTILE_TEXT}.yaml`], 'is an unknown key'],
+  ['run', [`none${HOSTILE_TEXT}.yaml`], 'none'],
   ['compare', ['summary.json', 'summary.json', '--max-worse', '10%'], 'REQUESTS'],
-  ['compare', [`none${EVIL}`, 'summary.json'], 'does not exist'],
-  ['report', [`none${EVIL}`], 'none'],
+  ['compare', [`none${HOSTILE_TEXT}`, 'summary.json'], 'does not exist'],
+  ['report', [`none${HOSTILE_TEXT}`], 'none'],
   ['status', ['live'], 'shards owned'],
   ['status', ['.'], 'report'],
-  ['status', [`none${EVIL}`], 'the run folder'],
+  ['status', [`none${HOSTILE_TEXT}`], 'the run folder'],
   ['logs', ['nobody', 'live'], 'nodes: n'],
-  ['scale', [`g${EVIL}`, `2${EVIL}`, 'live'], 'a multiplier'],
+  ['scale', [`g${HOSTILE_TEXT}`, `2${HOSTILE_TEXT}`, 'live'], 'a multiplier'],
   ['reap', [], 'r2'],
-  ['reap', [`r${EVIL}`], 'no launch of run'],
+  ['reap', [`r${HOSTILE_TEXT}`], 'no launch of run'],
   ['doctor', [], 'SIPp'],
   ['prices', [], 'prices as of'],
-  ['prices', ['--refresh', EVIL], 'no price table'],
-  [`verb${EVIL}`, [], 'unknown command'],
-  ['run', [`--flag${EVIL}`], 'unknown option'],
-])('%s %j', { timeout: 60_000 }, async (command, args, word) => {
-  const shown = await outputOf(command, ...args);
-  expect(shown).toContain(word);
-  expect(shown).not.toMatch(TERMINAL_CONTROLS);
+  ['prices', ['--refresh', HOSTILE_TEXT], 'no price table'],
+  [`verb${HOSTILE_TEXT}`, [], 'unknown command'],
+  ['run', [`--flag${HOSTILE_TEXT}`], 'unknown option'],
+])('%s %j', { timeout: 60_000 }, async (command, args, expected) => {
+  const output = await outputOf(command, ...args);
+  expect(output).toContain(expected);
+  expect(output).not.toMatch(TERMINAL_CONTROLS);
 });
 
 it('the summary of a run', () => {
@@ -169,8 +169,8 @@ it.concurrent.each([
   ['prices', '--refresh', ticket],
   ['console', ticket],
 ])('%s does not echo a ticket', { timeout: 60_000 }, async (...args) => {
-  const shown = await outputOf(...args);
-  expect(shown).not.toBe('');
+  const output = await outputOf(...args);
+  expect(output).not.toBe('');
   // Not even a part of it may appear.
-  expect(shown).not.toContain(ticket.slice(60, 120));
+  expect(output).not.toContain(ticket.slice(60, 120));
 });

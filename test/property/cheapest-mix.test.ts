@@ -17,11 +17,11 @@ import { solveIntegerProgram } from '../../node/adapters/integer-program.ts';
 import { SEED } from '../support/swarm/core-arbitraries.ts';
 
 const MACHINES_MAX = 3;
-const places = ['aws:east', 'gce:east', 'gce:west'] as const;
+const regionKeys = ['aws:east', 'gce:east', 'gce:west'] as const;
 
 const offer: fc.Arbitrary<MixOffer> = fc
   .record({
-    place: fc.constantFrom(...places),
+    place: fc.constantFrom(...regionKeys),
     market: fc.constantFrom('on-demand' as const, 'spot' as const),
     cores: fc.constantFrom(1, 2, 4),
     endpointsMax: fc.integer({ min: 0, max: 3 }),
@@ -33,11 +33,16 @@ const offer: fc.Arbitrary<MixOffer> = fc
     const [cloud, region] = place.split(':') as [string, string];
     return { ...rest, cloud, region, machineType: 'any' };
   });
-const need: fc.Arbitrary<MixRequirements> = fc.record({
+const requirementsArbitrary: fc.Arbitrary<MixRequirements> = fc.record({
   cores: fc.nat(9),
   endpoints: fc.nat(6),
   areas: fc.array(
-    fc.record({ name: fc.constant('area'), regions: fc.subarray([...places], { minLength: 1 }), cores: fc.nat(4), endpoints: fc.nat(3) }),
+    fc.record({
+      name: fc.constant('area'),
+      regions: fc.subarray([...regionKeys], { minLength: 1 }),
+      cores: fc.nat(4),
+      endpoints: fc.nat(3),
+    }),
     { maxLength: 2 },
   ),
   spotPercentMax: fc.constantFrom(0, 33, 50, 100),
@@ -45,13 +50,13 @@ const need: fc.Arbitrary<MixRequirements> = fc.record({
 });
 
 /** Tries every instance and endpoint count for every offer. Returns the lowest cost, or null if no mix is feasible. */
-function cheapestOfAll(offers: readonly MixOffer[], wanted: MixRequirements): number | null {
+function exhaustiveMinCost(offers: readonly MixOffer[], requirements: MixRequirements): number | null {
   let best: number | null = null;
   const parts: MixPart[] = [];
   const visit = (index: number, machinesLeft: number): void => {
     const each = offers[index];
     if (each === undefined) {
-      if (unmetRequirements(parts, wanted).length === 0) best = Math.min(best ?? Number.POSITIVE_INFINITY, mixCostUsd(parts));
+      if (unmetRequirements(parts, requirements).length === 0) best = Math.min(best ?? Number.POSITIVE_INFINITY, mixCostUsd(parts));
       return;
     }
     for (let machines = 0; machines <= machinesLeft; machines++) {
@@ -62,30 +67,30 @@ function cheapestOfAll(offers: readonly MixOffer[], wanted: MixRequirements): nu
       }
     }
   };
-  visit(0, wanted.machinesMax);
+  visit(0, requirements.machinesMax);
   return best;
 }
 
 describe('the cheapest mix', { timeout: 120_000 }, () => {
   it('has the same cost as the best mix of an exhaustive search', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(offer, { minLength: 1, maxLength: 4 }), need, async (offers, wanted) => {
-        const best = cheapestOfAll(offers, wanted);
-        const mix = await cheapestMix(offers, wanted, solveIntegerProgram);
+      fc.asyncProperty(fc.array(offer, { minLength: 1, maxLength: 4 }), requirementsArbitrary, async (offers, requirements) => {
+        const best = exhaustiveMinCost(offers, requirements);
+        const mix = await cheapestMix(offers, requirements, solveIntegerProgram);
         if (best === null) {
           expect(mix).toMatchObject({ ok: false, problems: [{ code: 'QUILT_MIX_NONE' }] });
           return;
         }
         if (!mix.ok) throw new Error(JSON.stringify(mix.problems));
         expect(mix.value.totalUsd).toBeCloseTo(best, 6);
-        expect(unmetRequirements(mix.value.parts, wanted)).toEqual([]);
+        expect(unmetRequirements(mix.value.parts, requirements)).toEqual([]);
       }),
       { seed: SEED, numRuns: 200 },
     );
   });
 
-  const plain: MixRequirements = { cores: 4, endpoints: 2, areas: [], spotPercentMax: 0, machinesMax: 10 };
-  const one: MixOffer = {
+  const baseRequirements: MixRequirements = { cores: 4, endpoints: 2, areas: [], spotPercentMax: 0, machinesMax: 10 };
+  const singleOffer: MixOffer = {
     cloud: 'aws',
     region: 'east',
     machineType: 'any',
@@ -98,19 +103,22 @@ describe('the cheapest mix', { timeout: 120_000 }, () => {
 
   it("verifies the solver's result", async () => {
     for (const values of [{ m0: 1, e0: 2 }, { m0: 2, e0: 1 }, { m0: 11, e0: 2 }, { m0: 2, e0: 11 }, { m0: -2, e0: 2 }, {}]) {
-      const mix = await cheapestMix([one], plain, async () => ({ ok: true, value: new Map(Object.entries(values)) }));
+      const mix = await cheapestMix([singleOffer], baseRequirements, async () => ({ ok: true, value: new Map(Object.entries(values)) }));
       expect(mix).toMatchObject({ ok: false, problems: [{ code: 'QUILT_MIX_SOLVER' }] });
     }
   });
 
   it('reports an area that has no offers', async () => {
     const areas = [{ name: 'the west', regions: ['gce:west'], cores: 1, endpoints: 0 }];
-    const mix = await cheapestMix([one], { ...plain, areas }, solveIntegerProgram);
+    const mix = await cheapestMix([singleOffer], { ...baseRequirements, areas }, solveIntegerProgram);
     expect(mix).toMatchObject({
       ok: false,
       problems: [{ code: 'QUILT_MIX_NONE', message: expect.stringContaining('the west (gce:west)') }],
     });
-    expect(await cheapestMix([], plain, solveIntegerProgram)).toMatchObject({ ok: false, problems: [{ code: 'QUILT_MIX_NONE' }] });
+    expect(await cheapestMix([], baseRequirements, solveIntegerProgram)).toMatchObject({
+      ok: false,
+      problems: [{ code: 'QUILT_MIX_NONE' }],
+    });
   });
 
   it.each([
@@ -119,7 +127,7 @@ describe('the cheapest mix', { timeout: 120_000 }, () => {
     ['a negative endpoint count', { endpoints: -1 }],
     ['NaN', { machinesMax: Number.NaN }],
   ])('rejects %s', async (_title, changes) => {
-    expect(await cheapestMix([one], { ...plain, ...changes }, solveIntegerProgram)).toMatchObject({
+    expect(await cheapestMix([singleOffer], { ...baseRequirements, ...changes }, solveIntegerProgram)).toMatchObject({
       ok: false,
       problems: [{ code: 'QUILT_MIX_NEED' }],
     });

@@ -19,7 +19,7 @@ const encodedMessages = [
 ];
 
 /** Generates bytes with flipped bits, a deleted range, or inserted data. */
-const damaged = (originals: readonly Uint8Array[]) =>
+const corrupted = (originals: readonly Uint8Array[]) =>
   fc
     .tuple(
       fc.constantFrom(...originals),
@@ -36,7 +36,7 @@ const damaged = (originals: readonly Uint8Array[]) =>
 describe('corrupted entries', () => {
   it('never throw, and never have a valid signature', () => {
     fc.assert(
-      fc.property(damaged(encodedEntries), ({ original, bytes }) => {
+      fc.property(corrupted(encodedEntries), ({ original, bytes }) => {
         const decoded = entryCodec.decode(bytes);
         if (!decoded.ok || Buffer.compare(original, bytes) === 0) return;
         expect(Buffer.compare(entryCodec.encode({ ...decoded.value }), bytes), 'the encoding is canonical').toBe(0);
@@ -66,7 +66,7 @@ describe('corrupted entries', () => {
 describe('corrupted messages', () => {
   it('never throw', () => {
     fc.assert(
-      fc.property(damaged(encodedMessages), ({ bytes }) => {
+      fc.property(corrupted(encodedMessages), ({ bytes }) => {
         messageCodec.decodeGossip(bytes);
         messageCodec.decodeMessage(bytes);
       }),

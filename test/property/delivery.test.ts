@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import { SIGNATURE_BYTES } from '../../node/base/binary/ed25519.ts';
 import { hasNumber } from '../../node/base/number-set.ts';
-import { batchBytes, type DeliveryView, type NodeWindow, type WindowGroup } from '../../node/core/delivery/messages.ts';
+import { batchBytes, type DeliveryView, type ProvenWindow, type ProvenWindowGroup } from '../../node/core/delivery/messages.ts';
 import type { NodeId } from '../../node/core/messages.ts';
 import { DeliveryWorld, type Member, windowKey } from '../support/swarm/delivery-world.ts';
 
@@ -23,14 +23,14 @@ function announce(world: DeliveryWorld, { coordinator, voters, former = [], isMe
     const rotated = others.map((_, offset) => others[(index + offset) % others.length]!);
     const aggregators = isMerging && others.length > 0 ? rotated : [coordinator];
     const view: DeliveryView = { coordinator, aggregators, replicas: voters, sources: [...voters, ...former], isMerging };
-    world.agenda.after(world.chance.between(0, spreadMs), () => world.setView(id, view));
+    world.events.after(world.random.between(0, spreadMs), () => world.setView(id, view));
   }
   world.runFor(0);
 }
 
 function runLoad(world: DeliveryWorld, nodes: readonly NodeId[], seconds: number): void {
   for (let second = 0; second < seconds; second++) {
-    for (const [index, id] of nodes.entries()) world.agenda.after((index * 1000) / nodes.length, () => world.closeWindow(id));
+    for (const [index, id] of nodes.entries()) world.events.after((index * 1000) / nodes.length, () => world.closeWindow(id));
     world.runFor(1000);
   }
 }
@@ -72,30 +72,30 @@ function attack(world: DeliveryWorld, voters: readonly NodeId[]): void {
 }
 
 function injectFault(world: DeliveryWorld, committee: Committee, lost: Set<NodeId>): Committee {
-  const { chance } = world;
+  const { random } = world;
   const alive = [...world.members.keys()].filter((id) => !lost.has(id) && id !== 'hostile');
-  const voter = chance.pick(committee.voters);
-  const anyone = chance.pick(alive);
+  const voter = random.pick(committee.voters);
+  const anyMember = random.pick(alive);
   const restart = (id: NodeId): void => {
     world.member(id).isUp = false;
-    world.agenda.after(chance.between(100, 6000), () => lost.has(id) || world.start(id));
+    world.events.after(random.between(100, 6000), () => lost.has(id) || world.start(id));
   };
   const spare = alive.find((id) => id.startsWith('v') && !committee.voters.includes(id) && !committee.former?.includes(id));
-  const fault = chance.pick(['restart', 'restart voter', 'stall', 'cut', 'elect', 'replace', 'lose']);
-  if (fault === 'restart') restart(anyone);
+  const fault = random.pick(['restart', 'restart voter', 'stall', 'cut', 'elect', 'replace', 'lose']);
+  if (fault === 'restart') restart(anyMember);
   if (fault === 'restart voter') restart(voter);
-  if (fault === 'stall') world.stall(voter, chance.between(500, 20_000));
-  if (fault === 'cut') for (const other of alive) if (chance.bernoulli(0.5)) world.cut.add(`${voter}>${other}`);
+  if (fault === 'stall') world.stall(voter, random.between(500, 20_000));
+  if (fault === 'cut') for (const other of alive) if (random.bernoulli(0.5)) world.cut.add(`${voter}>${other}`);
   if (fault === 'elect') return { ...committee, coordinator: voter };
-  const victim = fault === 'replace' && spare !== undefined ? voter : fault === 'lose' && anyone.startsWith('n') ? anyone : null;
-  if (victim === null) return committee;
-  if (victim !== voter || chance.bernoulli(0.7)) {
-    lost.add(victim);
-    world.member(victim).isUp = false;
+  const removed = fault === 'replace' && spare !== undefined ? voter : fault === 'lose' && anyMember.startsWith('n') ? anyMember : null;
+  if (removed === null) return committee;
+  if (removed !== voter || random.bernoulli(0.7)) {
+    lost.add(removed);
+    world.member(removed).isUp = false;
   }
-  if (victim !== voter) return committee;
+  if (removed !== voter) return committee;
   const voters = committee.voters.map((id) => (id === voter ? spare! : id));
-  const coordinator = voter === committee.coordinator ? chance.pick(voters) : committee.coordinator;
+  const coordinator = voter === committee.coordinator ? random.pick(voters) : committee.coordinator;
   return { ...committee, voters, coordinator, former: [...(committee.former ?? []), voter] };
 }
 
@@ -103,15 +103,15 @@ describe('under faults', () => {
   it.each(Array.from({ length: 40 }, (_, seed) => seed))('every window counts once at the final coordinator, seed %i', (seed) => {
     const nodes = [...names('n', 6), 'v1'];
     const world = new DeliveryWorld(seed, [...names('v', 8), ...names('n', 6), 'hostile']);
-    const { chance } = world;
+    const { random } = world;
     const lost = new Set<NodeId>();
-    const isAttacked = chance.bernoulli(0.3);
-    let committee: Committee = { coordinator: 'v0', voters: names('v', chance.pick([1, 3, 5])), isMerging: chance.bernoulli(0.7) };
-    Object.assign(world.link, { loss: chance.pick([0, 0.02, 0.2]), delayMs: chance.between(1, 200) });
+    const isAttacked = random.bernoulli(0.3);
+    let committee: Committee = { coordinator: 'v0', voters: names('v', random.pick([1, 3, 5])), isMerging: random.bernoulli(0.7) };
+    Object.assign(world.link, { loss: random.pick([0, 0.02, 0.2]), delayMs: random.between(1, 200) });
     announce(world, committee);
     for (let round = 0; round < 15; round++) {
       if (isAttacked) attack(world, committee.voters);
-      if (chance.bernoulli(0.3)) world.cut.clear();
+      if (random.bernoulli(0.3)) world.cut.clear();
       committee = injectFault(world, committee, lost);
       announce(world, committee, 1900);
       runLoad(world, nodes, 2);
@@ -143,7 +143,7 @@ describe.each([
 ])('in %s', (_name, isMerging) => {
   const voters = names('v', 5);
   const nodes = names('n', 12);
-  function loaded(): DeliveryWorld {
+  function createLoadedWorld(): DeliveryWorld {
     const world = new DeliveryWorld(1, [...voters, ...nodes, 'hostile']);
     world.link.delayMs = 150;
     announce(world, { coordinator: 'v0', voters, isMerging });
@@ -153,7 +153,7 @@ describe.each([
   }
 
   it('a successor and a last surviving voter have the history without any retransmission', () => {
-    const world = loaded();
+    const world = createLoadedWorld();
     for (const id of voters.slice(0, -1)) world.member(id).isUp = false;
     expectComplete(world, 'v4', nodes);
     announce(world, { coordinator: 'v4', voters, isMerging });
@@ -163,7 +163,7 @@ describe.each([
   });
 
   it('a stalled voter receives a limited number of windows, and the rest after it resumes', () => {
-    const world = loaded();
+    const world = createLoadedWorld();
     const stalled = isMerging ? 'v1' : 'v0';
     world.stall(stalled, 12_000);
     runLoad(world, nodes, 11);
@@ -210,7 +210,7 @@ it('limits the storage that a flood of windows can use', () => {
   announce(world, { coordinator: 'v0', voters: ['v0'], isMerging: false });
   for (let serial = 1; serial <= 2000; serial++) {
     const frames = Array.from({ length: 10 }, (_, index) => world.frameOf('hostile', serial * 100 + index * 2));
-    world.agenda.after(serial, () => world.send('hostile', 'v0', { type: 'windows', serial, last: 2 ** 40, isFirstOffer: false, frames }));
+    world.events.after(serial, () => world.send('hostile', 'v0', { type: 'windows', serial, last: 2 ** 40, isFirstOffer: false, frames }));
   }
   runLoad(world, ['n0'], 3);
   expectComplete(world, 'v0', ['n0']);
@@ -223,7 +223,7 @@ describe('with a hostile voter', () => {
   const nodes = names('n', 2);
 
   /** The hostile voter's process is stopped, so only the test sends messages on its behalf. */
-  function started(isMerging: boolean): DeliveryWorld {
+  function createWorld(isMerging: boolean): DeliveryWorld {
     const world = new DeliveryWorld(1, [...voters, ...nodes]);
     world.member('hostile').isUp = false;
     announce(world, { coordinator: 'v0', voters, isMerging });
@@ -231,10 +231,10 @@ describe('with a hostile voter', () => {
   }
 
   /** Offers the coordinator a log with one batch for each group. */
-  function offerLog(world: DeliveryWorld, origin: string, groups: readonly WindowGroup[]): void {
+  function offerLog(world: DeliveryWorld, origin: string, groups: readonly ProvenWindowGroup[]): void {
     const { proofs } = world.member('hostile').replica.config;
-    const quiet = { want: [], request: 1, serving: 0, sent: {}, unmergeable: [] };
-    world.send('hostile', 'v0', { type: 'progress', origin: 'hostile/1', have: { [origin]: groups.length }, ...quiet });
+    const emptyProgress = { want: [], request: 1, serving: 0, sent: {}, unmergeable: [] };
+    world.send('hostile', 'v0', { type: 'progress', origin: 'hostile/1', have: { [origin]: groups.length }, ...emptyProgress });
     for (const [index, group] of groups.entries()) {
       const content = { origin, seq: index + 1, groups: [group] };
       world.send('hostile', 'v0', { type: 'batches', batches: [{ ...content, signature: proofs.signBatch(content) }] });
@@ -242,16 +242,16 @@ describe('with a hostile voter', () => {
     world.runFor(500);
   }
 
-  const windowOf = (world: DeliveryWorld, node: NodeId, aggregator: NodeId | null): NodeWindow => ({
+  const windowOf = (world: DeliveryWorld, node: NodeId, aggregator: NodeId | null): ProvenWindow => ({
     node,
     frame: world.frameOf(node, 1, aggregator),
   });
-  const falsified = ({ node, frame }: NodeWindow): NodeWindow => ({
+  const falsified = ({ node, frame }: ProvenWindow): ProvenWindow => ({
     node,
     frame: { ...frame, payload: new TextEncoder().encode('forged') },
   });
 
-  it.each<[string, string, (world: DeliveryWorld) => WindowGroup]>([
+  it.each<[string, string, (world: DeliveryWorld) => ProvenWindowGroup]>([
     ['a fabricated window', 'hostile/1', (world) => [{ ...windowOf(world, 'hostile', null), node: 'n0' }]],
     ['a modified window', 'hostile/1', (world) => [falsified(windowOf(world, 'n0', null))]],
     ['a window addressed to another voter', 'hostile/1', (world) => [falsified(windowOf(world, 'n0', 'v1'))]],
@@ -259,7 +259,7 @@ describe('with a hostile voter', () => {
     ["a batch in another voter's name", 'v1/9', (world) => [falsified(windowOf(world, 'n0', 'v1'))]],
   ])('%s is rejected, and the real windows count', (_name, origin, forge) => {
     for (const isMerging of [false, true]) {
-      const world = started(isMerging);
+      const world = createWorld(isMerging);
       offerLog(world, origin, [forge(world)]);
       expect(world.member('v0').log).toEqual([]);
       runLoad(world, nodes, 3);
@@ -274,7 +274,7 @@ describe('with a hostile voter', () => {
     ['its own windows', (world: DeliveryWorld, number: number) => ({ node: 'hostile', frame: world.frameOf('hostile', number) })],
     ["copies of another node's window", (world: DeliveryWorld) => windowOf(world, 'n0', null)],
   ])('a flood of batches with %s is capped at twice the budget and does not affect other nodes', (_name, make) => {
-    const world = started(false);
+    const world = createWorld(false);
     Object.assign(world, { windowBytes: 10_000, budgetBytes: 100_000 });
     const groups = Array.from({ length: 100 }, (_, index) => [make(world, index + 1)]);
     offerLog(world, 'hostile/1', groups);

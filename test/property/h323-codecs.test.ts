@@ -17,16 +17,16 @@ import { oneOf, pathsOf, randomBytes, randomValue } from '../support/h323/per-va
 import { hex } from '../support/media/captures.ts';
 
 /** Under `npm run fuzz`, each decoder runs a tenth of the requested iterations with a random seed. */
-const { QUILT_FUZZ: fuzzTurns = '' } = process.env;
-const seed = fuzzTurns === '' ? 323 : randomInt(1e6);
-const turns = Number(fuzzTurns || 3000) / 10;
-const patience = { timeout: 30_000 + turns * 5 };
+const { QUILT_FUZZ: fuzzIterations = '' } = process.env;
+const seed = fuzzIterations === '' ? 323 : randomInt(1e6);
+const iterations = Number(fuzzIterations || 3000) / 10;
+const testOptions = { timeout: 30_000 + iterations * 5 };
 
-function damaged(rng: Rng, bytes: Uint8Array): Uint8Array {
+function corrupt(rng: Rng, bytes: Uint8Array): Uint8Array {
   const at = rng.below(bytes.length);
   const spliced = (dropped: number, put: Uint8Array) => Buffer.concat([bytes.subarray(0, at), put, bytes.subarray(at + dropped)]);
   const lengthByte = oneOf(rng, [0, 1, 0x7f, 0x80, 0xbf, 0xc1, 0xc4, 0xff]);
-  const once = oneOf(rng, [
+  const mutated = oneOf(rng, [
     () => spliced(1, Uint8Array.of((bytes[at] ?? 0) ^ (1 << rng.below(8)))),
     () => spliced(1, Uint8Array.of(lengthByte)),
     () => spliced(rng.below(4), randomBytes(rng, rng.below(4))),
@@ -34,25 +34,25 @@ function damaged(rng: Rng, bytes: Uint8Array): Uint8Array {
     () => spliced(0, Buffer.concat(Array(rng.below(100)).fill(bytes.subarray(at, at + 1 + rng.below(6))))),
     () => spliced(0, Buffer.alloc(rng.below(rng.below(50) === 0 ? 65_536 : 64), lengthByte)),
   ])();
-  return rng.below(3) === 0 ? damaged(rng, once) : once;
+  return rng.below(3) === 0 ? corrupt(rng, mutated) : mutated;
 }
 
 /**
  * Runs `isAccepted` on corrupted inputs; it throws on a violation. Accepted and rejected inputs must both be common, or
  * the corruption tests nothing.
  */
-function fuzz(corpus: readonly Uint8Array[], isRead: (bytes: Uint8Array, rng: Rng) => boolean): void {
+function fuzz(corpus: readonly Uint8Array[], isAccepted: (bytes: Uint8Array, rng: Rng) => boolean): void {
   const rng = createRng(seed);
-  let readCount = 0;
-  for (let turn = 0; turn < turns; turn++) {
-    const bytes = damaged(rng, oneOf(rng, corpus));
+  let acceptedCount = 0;
+  for (let iteration = 0; iteration < iterations; iteration++) {
+    const bytes = corrupt(rng, oneOf(rng, corpus));
     try {
-      if (isRead(bytes, rng)) readCount++;
+      if (isAccepted(bytes, rng)) acceptedCount++;
     } catch (cause) {
-      throw new Error(`seed ${seed}, turn ${turn}: ${Buffer.from(bytes).toString('hex', 0, 1000)}`, { cause });
+      throw new Error(`seed ${seed}, turn ${iteration}: ${Buffer.from(bytes).toString('hex', 0, 1000)}`, { cause });
     }
   }
-  expect(Math.min(readCount, turns - readCount)).toBeGreaterThan(turns / 20);
+  expect(Math.min(acceptedCount, iterations - acceptedCount)).toBeGreaterThan(iterations / 20);
 }
 
 describe.each(Object.entries<AsnType>({ H323UserInformation, RasMessage, MultimediaSystemControlMessage, OpenLogicalChannel }))(
@@ -72,12 +72,12 @@ describe.each(Object.entries<AsnType>({ H323UserInformation, RasMessage, Multime
       }
     });
 
-    it(`handles ${turns} corrupted messages`, patience, () => {
+    it(`handles ${iterations} corrupted messages`, testOptions, () => {
       fuzz(corpus, (bytes) => {
         const result = decodePer(type, bytes);
         if (!result.ok) return false;
-        const again = encodePer(type, result.value);
-        deepStrictEqual(decodePer(type, again), { ok: true, value: result.value, byteLength: again.length });
+        const reencoded = encodePer(type, result.value);
+        deepStrictEqual(decodePer(type, reencoded), { ok: true, value: result.value, byteLength: reencoded.length });
         return true;
       });
     });
@@ -89,24 +89,24 @@ const q931Messages = [
   hex('08028001 7d 08028291 14010a 1c00 1e028088 2c0123 9e010100 96020100'),
 ];
 
-it(`Q.931 handles ${turns} corrupted messages`, patience, () => {
+it(`Q.931 handles ${iterations} corrupted messages`, testOptions, () => {
   fuzz(q931Messages, (bytes) => {
     const result = decodeQ931(bytes);
     if (!result.ok) return false;
-    const again = decodeQ931(encodeQ931(result.value));
+    const reencoded = decodeQ931(encodeQ931(result.value));
     // Encoding truncates the display element and sorts the other elements.
-    const changing = { display: '', others: [] };
-    deepStrictEqual(again.ok && { ...again.value, ...changing }, { ...result.value, ...changing });
+    const ignoredFields = { display: '', others: [] };
+    deepStrictEqual(reencoded.ok && { ...reencoded.value, ...ignoredFields }, { ...result.value, ...ignoredFields });
     return true;
   });
 });
 
-it(`TPKT frames ${turns} corrupted streams identically for any chunking`, patience, () => {
-  function framed(bytes: Uint8Array, pieceBytes: number) {
+it(`TPKT frames ${iterations} corrupted streams identically for any chunking`, testOptions, () => {
+  function framed(bytes: Uint8Array, chunkBytes: number) {
     const packets: string[] = [];
     const framer = new TpktFramer({ onPacket: (payload) => packets.push(Buffer.from(payload).toString('hex')) });
     let failure = null;
-    for (let at = 0; at < bytes.length; at += pieceBytes) failure = framer.push(bytes.subarray(at, at + pieceBytes));
+    for (let at = 0; at < bytes.length; at += chunkBytes) failure = framer.push(bytes.subarray(at, at + chunkBytes));
     return { packets, failure, pendingBytes: framer.pendingBytes };
   }
   fuzz([encodeTpkt([hex(''), ...q931Messages])], (bytes, rng) => {

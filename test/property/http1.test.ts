@@ -34,19 +34,19 @@ function parseChunks(
   });
   parser.expect(method);
   let from = 0;
-  for (let turn = 0; from < bytes.length; turn++) {
-    const size = sizes[turn % sizes.length] as number;
+  for (let chunkIndex = 0; from < bytes.length; chunkIndex++) {
+    const size = sizes[chunkIndex % sizes.length] as number;
     // The buffer is overwritten after each call, as a socket's is.
-    const piece = Buffer.from(bytes.subarray(from, from + size));
-    const problem = parser.feed(piece);
-    piece.fill(0);
+    const chunk = Buffer.from(bytes.subarray(from, from + size));
+    const problem = parser.feed(chunk);
+    chunk.fill(0);
     if (problem !== null) return { parsedResponses, problem };
     from += size;
   }
   return { parsedResponses, problem: parser.finish() };
 }
 
-const whole = (text: string, options = {}) => parseChunks(Buffer.from(text, 'latin1'), [Number.MAX_SAFE_INTEGER], options);
+const parseWhole = (text: string, options = {}) => parseChunks(Buffer.from(text, 'latin1'), [Number.MAX_SAFE_INTEGER], options);
 
 describe('responses', () => {
   it.each([
@@ -88,31 +88,33 @@ describe('responses', () => {
       true,
     ],
   ])('are parsed with %s', (_name, text, status, body, isKept) => {
-    const { parsedResponses, problem } = whole(text);
+    const { parsedResponses, problem } = parseWhole(text);
     expect(problem).toBeNull();
     expect(parsedResponses).toMatchObject([{ status, body, isKept }]);
   });
 
   it('to HEAD have no body regardless of content-length', () => {
-    expect(whole('HTTP/1.1 200 OK\r\ncontent-length: 500\r\n\r\n', { method: 'HEAD' })).toMatchObject({
+    expect(parseWhole('HTTP/1.1 200 OK\r\ncontent-length: 500\r\n\r\n', { method: 'HEAD' })).toMatchObject({
       parsedResponses: [{ body: '', isKept: true }],
       problem: null,
     });
   });
 
   it('keep repeated header fields', () => {
-    const [answer] = whole(
+    const [response] = parseWhole(
       'HTTP/1.1 200 OK\r\nSet-Cookie: a=1\r\nset-cookie: b=2\r\nVary: x\r\nvary:  y \r\n__proto__: z\r\ncontent-length: 0\r\n\r\n',
     ).parsedResponses;
-    expect(answer?.fields['set-cookie']).toEqual(['a=1', 'b=2']);
-    expect(answer?.fields.vary).toBe('x, y');
+    expect(response?.fields['set-cookie']).toEqual(['a=1', 'b=2']);
+    expect(response?.fields.vary).toBe('x, y');
   });
 
   it.each([
     ['UTF-8', '/caf\u00c3\u00a9', '/caf\u00e9'],
     ['Latin-1', '/caf\u00e9', '/caf\u00e9'],
   ])('have header fields in %s', (_name, bytes, text) => {
-    expect(whole(`HTTP/1.1 302 Found\r\nlocation: ${bytes}\r\ncontent-length: 0\r\n\r\n`).parsedResponses[0]?.fields.location).toBe(text);
+    expect(parseWhole(`HTTP/1.1 302 Found\r\nlocation: ${bytes}\r\ncontent-length: 0\r\n\r\n`).parsedResponses[0]?.fields.location).toBe(
+      text,
+    );
   });
 
   it.each([
@@ -128,11 +130,11 @@ describe('responses', () => {
     ['an upgrade', 'HTTP/1.1 101 Switching\r\n\r\n', /upgrade/],
     ['an oversized head', `HTTP/1.1 200 OK\r\n${'a: b\r\n'.repeat(HEAD_BYTES_MAX / 6)}`, /head larger than/],
     ['an oversized chunk line', `HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n${'0'.repeat(3000)}`, /chunk line/],
-  ])('are rejected for %s', (_name, text, problem) => expect(whole(text).problem).toMatch(problem));
+  ])('are rejected for %s', (_name, text, problem) => expect(parseWhole(text).problem).toMatch(problem));
 });
 
 /** Generates well-formed responses together with the expected parse result. */
-const answer = fc
+const response = fc
   .record({
     status: fc.constantFrom(200, 201, 404, 503),
     chunks: fc.array(fc.string({ minLength: 1, maxLength: 40, unit: 'grapheme-ascii' }), { maxLength: 5 }),
@@ -150,7 +152,7 @@ const sizes = fc.array(fc.integer({ min: 1, max: 30 }), { minLength: 1, maxLengt
 describe('properties', () => {
   it('parses the same responses for any chunking', () => {
     fc.assert(
-      fc.property(fc.array(answer, { minLength: 1, maxLength: 4 }), sizes, (answers, cuts) => {
+      fc.property(fc.array(response, { minLength: 1, maxLength: 4 }), sizes, (answers, cuts) => {
         const bytes = Buffer.from(answers.map(({ text }) => text).join(''), 'latin1');
         const { parsedResponses, problem } = parseChunks(bytes, cuts, { answers: answers.length });
         expect(problem).toBeNull();
@@ -194,7 +196,7 @@ describe("compared with Node's client", () => {
 
   it('parses the same response as Node', async () => {
     await fc.assert(
-      fc.asyncProperty(answer, sizes, async (one, cuts) => {
+      fc.asyncProperty(response, sizes, async (one, cuts) => {
         text = one.text;
         const call = request({ port: (server.address() as AddressInfo).port, host: '127.0.0.1', agent: false }).end();
         const [response] = (await once(call, 'response')) as [
@@ -211,8 +213,8 @@ describe("compared with Node's client", () => {
 });
 
 describe('request heads', () => {
-  const head = (more: object): string | null =>
-    requestHead({ method: 'GET', path: '/a?b', host: 'h:1', fields: [], bodyBytes: null, ...more });
+  const head = (overrides: object): string | null =>
+    requestHead({ method: 'GET', path: '/a?b', host: 'h:1', fields: [], bodyBytes: null, ...overrides });
   it.each([
     [{}, 'GET /a?b HTTP/1.1\r\nhost: h:1\r\n\r\n'],
     [{ fields: ['host', 'other', 'x', 'y'] }, 'GET /a?b HTTP/1.1\r\nhost: other\r\nx: y\r\n\r\n'],
@@ -222,5 +224,5 @@ describe('request heads', () => {
     [{ fields: ['x', '\u20ac'] }, 'GET /a?b HTTP/1.1\r\nx: \u00e2\u0082\u00ac\r\nhost: h:1\r\n\r\n'],
     [{ path: '/a b' }, null],
     [{ path: '/a\r\nx' }, null],
-  ])('%j', (more, text) => expect(head(more)).toBe(text));
+  ])('%j', (overrides, text) => expect(head(overrides)).toBe(text));
 });

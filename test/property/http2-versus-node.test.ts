@@ -65,7 +65,7 @@ server.on('stream', async (stream, headers) => {
   stream.end();
 });
 
-const clock = createTimers({ nowMs: monotonicNowMs, onFired: () => {}, onFault: () => {} });
+const clock = createTimers({ nowMs: monotonicNowMs, onFired: () => {}, onError: () => {} });
 const transport = createHttpTransport({
   clock,
   admitTarget: () => {},
@@ -90,14 +90,14 @@ afterAll(async () => {
 });
 
 /** Sends the request with our client. Returns null on failure. */
-async function byOurs({ method, fields, body }: Plan): Promise<ReceivedResponse | null> {
+async function sendWithOurClient({ method, fields, body }: Plan): Promise<ReceivedResponse | null> {
   const request = { origin, path: '/a?b=c', method, headers: Object.entries(fields).flat(), body };
-  const answer = await client.send(request, clock.nowMs(), { timeoutMs: 5_000, redirectsMax: 0, body: 'text' });
-  expect(['answered', 'failed']).toContain(answer.ended);
-  return answer.ended === 'failed' ? null : { status: answer.status, headers: answer.headers, body: answer.text() };
+  const response = await client.send(request, clock.nowMs(), { timeoutMs: 5_000, redirectsMax: 0, body: 'text' });
+  expect(['answered', 'failed']).toContain(response.ended);
+  return response.ended === 'failed' ? null : { status: response.status, headers: response.headers, body: response.text() };
 }
 
-async function byNode({ method, fields, body }: Plan): Promise<ReceivedResponse | null> {
+async function sendWithNodeClient({ method, fields, body }: Plan): Promise<ReceivedResponse | null> {
   const length = body === undefined ? (method === 'POST' ? { 'content-length': 0 } : {}) : { 'content-length': Buffer.byteLength(body) };
   const session = connect(origin).on('error', () => {});
   const call = session.request({ ':method': method, ':path': '/a?b=c', ...fields, ...length }, { endStream: body === undefined });
@@ -114,7 +114,7 @@ async function byNode({ method, fields, body }: Plan): Promise<ReceivedResponse 
   }
 }
 
-const plain: Plan = {
+const basePlan: Plan = {
   method: 'GET',
   fields: {},
   body: undefined,
@@ -154,7 +154,7 @@ const plans: fc.Arbitrary<Plan> = fc.record({
 });
 
 /** Strips Node's symbol keys. */
-const bare = (told: unknown): unknown => JSON.parse(JSON.stringify(told ?? null));
+const withoutSymbols = (outcome: unknown): unknown => JSON.parse(JSON.stringify(outcome ?? null));
 
 it('sends and receives the same as the client of Node', async () => {
   await fc.assert(
@@ -162,9 +162,9 @@ it('sends and receives the same as the client of Node', async () => {
       plan = next;
       serverRequests = [];
       for (const session of sessions) for (const headerTableSize of plan.tableSizes) session.settings({ headerTableSize });
-      const outcomes = [await byOurs(plan), await byNode(plan)];
-      expect(bare(outcomes[0])).toEqual(bare(outcomes[1]));
-      expect(bare(serverRequests[0])).toEqual(bare(serverRequests[1]));
+      const outcomes = [await sendWithOurClient(plan), await sendWithNodeClient(plan)];
+      expect(withoutSymbols(outcomes[0])).toEqual(withoutSymbols(outcomes[1]));
+      expect(withoutSymbols(serverRequests[0])).toEqual(withoutSymbols(serverRequests[1]));
     }),
     { seed: SEED, numRuns: 60 },
   );
@@ -177,8 +177,8 @@ it.each([
   ['te', 'trailers', 'te', 'trailers'],
   ['connection', 'close', 'connection', undefined],
   ['x-one', ' a b\t', 'x-one', 'a b'],
-])('translates the header %s: %s to HTTP/2', async (field, written, name, outcomes) => {
-  plan = { ...plain, method: 'POST', fields: { [field]: written }, body: 'abc' };
-  expect(await byOurs(plan)).toMatchObject({ status: 200 });
+])('translates the header %s: %s to HTTP/2', async (field, fieldValue, name, outcomes) => {
+  plan = { ...basePlan, method: 'POST', fields: { [field]: fieldValue }, body: 'abc' };
+  expect(await sendWithOurClient(plan)).toMatchObject({ status: 200 });
   expect(serverRequests.at(-1)?.headers[name]).toBe(outcomes);
 });

@@ -8,7 +8,7 @@ import { FLAG, FRAME, frame, SETTING, settingsPayload, uint32 } from '../../node
 import { type HeaderField, HpackDecoder, HpackEncoder } from '../../node/protocols/http/codec/http2/hpack.ts';
 import { SEED } from '../support/swarm/core-arbitraries.ts';
 
-const bounded = { seed: SEED, numRuns: 100 };
+const RUN_OPTIONS = { seed: SEED, numRuns: 100 };
 const name = fc.constantFrom('x-one', 'x-two', 'etag', 'accept', 'server', 'x-a-name-that-is-longer');
 const value = fc.oneof(fc.constantFrom('', 'a', 'b', 'gzip, deflate'), fc.stringMatching(/^([!-~]([ -~]{0,60}[!-~])?)?$/));
 const sizes = fc.array(fc.integer({ min: 1, max: 60 }), { minLength: 1, maxLength: 10 });
@@ -23,21 +23,21 @@ describe('header compression', () => {
 
   it('round-trips fields while the dynamic table changes and is resized', () => {
     fc.assert(
-      fc.property(fc.array(fc.record({ block, limits }), { maxLength: 30 }), name, (turns, passing) => {
+      fc.property(fc.array(fc.record({ block, limits }), { maxLength: 30 }), name, (turns, unindexedName) => {
         const [encoder, decoder] = [new HpackEncoder(), new HpackDecoder()];
         for (const { block: fields, limits: all } of turns) {
-          for (const limit of all) encoder.limit(limit);
-          const written = encoder.encode(fields, (each) => (each === passing ? 'passing' : 'kept'));
+          for (const limit of all) encoder.setTableSizeLimit(limit);
+          const written = encoder.encode(fields, (each) => (each === unindexedName ? 'passing' : 'kept'));
           expect(decoder.decode(written)).toEqual(fields);
         }
       }),
-      bounded,
+      RUN_OPTIONS,
     );
   });
 
   it('signals the smallest and the final table size (RFC 7541, 4.2)', () => {
     const encoder = new HpackEncoder();
-    for (const limit of [100, 4096, 20, 50]) encoder.limit(limit);
+    for (const limit of [100, 4096, 20, 50]) encoder.setTableSizeLimit(limit);
     expect([...encoder.encode([], () => 'kept')]).toEqual([0x20 | 20, 0x3f, 50 - 31]);
     expect(encoder.encode([], () => 'kept')).toHaveLength(0);
   });
@@ -48,7 +48,7 @@ describe('header compression', () => {
         const decoder = new HpackDecoder();
         for (const each of blocks) if (decoder.decode(Buffer.from(each)) === null) return;
       }),
-      bounded,
+      RUN_OPTIONS,
     );
   });
 });
@@ -64,7 +64,7 @@ interface ParsedResponse {
 }
 
 /** Feeds the bytes in chunks as responses to three requests. With `isStuck`, the server does not read. */
-function parseChunks(bytes: Buffer, cuts: readonly number[], { method = 'GET', isStuck = false } = {}) {
+function parseChunks(bytes: Buffer, chunkSizes: readonly number[], { method = 'GET', isStuck = false } = {}) {
   let written = 0;
   const client = new Http2Client(
     ({ length }) => {
@@ -73,34 +73,34 @@ function parseChunks(bytes: Buffer, cuts: readonly number[], { method = 'GET', i
     () => isStuck,
   );
   const outcomes = Array.from({ length: 3 }, () => {
-    const one: ParsedResponse = { status: 0, fields: [], body: '', end: '' };
+    const outcome: ParsedResponse = { status: 0, fields: [], body: '', end: '' };
     client.request(
       { method, scheme: 'http', authority: 'a', path: '/', fields: [], body },
       {
-        onHead: (status, fields) => void Object.assign(one, { status, fields: fields.slice(1) }),
+        onHead: (status, fields) => void Object.assign(outcome, { status, fields: fields.slice(1) }),
         onData(data) {
-          one.body += data.toString('latin1');
+          outcome.body += data.toString('latin1');
         },
         onEnd() {
-          one.end += 'whole';
+          outcome.end += 'whole';
         },
-        onReset(why) {
-          one.end += why;
+        onReset(reason) {
+          outcome.end += reason;
         },
         onHttp1Required() {
-          one.end += 'HTTP/1.1';
+          outcome.end += 'HTTP/1.1';
         },
       },
     );
-    return one;
+    return outcome;
   });
   let from = 0;
   for (let turn = 0; from < bytes.length; turn++) {
     // The buffer is overwritten after each call, as a socket's is.
-    const piece = Buffer.from(bytes.subarray(from, from + (cuts[turn % cuts.length] as number)));
-    const problem = client.feed(piece);
-    from += piece.length;
-    piece.fill(0);
+    const chunk = Buffer.from(bytes.subarray(from, from + (chunkSizes[turn % chunkSizes.length] as number)));
+    const problem = client.feed(chunk);
+    from += chunk.length;
+    chunk.fill(0);
     if (problem !== null) return { outcomes, problem, written };
   }
   return { outcomes, problem: null, written };
@@ -163,36 +163,36 @@ const conversation = fc
 describe('conversations', () => {
   it('are parsed identically for any chunking', () => {
     fc.assert(
-      fc.property(conversation, sizes, ({ frames, expected }, cuts) => {
-        expect(parseChunks(Buffer.concat(frames), cuts)).toMatchObject({ problem: null, outcomes: expected });
+      fc.property(conversation, sizes, ({ frames, expected }, chunkSizes) => {
+        expect(parseChunks(Buffer.concat(frames), chunkSizes)).toMatchObject({ problem: null, outcomes: expected });
       }),
-      bounded,
+      RUN_OPTIONS,
     );
   });
 
   it('never throw when corrupted', () => {
-    const anything = fc
+    const anyFrame = fc
       .tuple(fc.nat(11), fc.nat(255), fc.constantFrom(0, 1, 2, 3, 5, 7, 2 ** 31 - 1), fc.uint8Array({ maxLength: 20 }))
       .map(([type, flags, stream, payload]) => frame(type, flags, stream, Buffer.from(payload)));
     const corrupted = fc
       .tuple(
         conversation,
-        fc.array(fc.tuple(fc.nat(), anything), { maxLength: 3 }),
+        fc.array(fc.tuple(fc.nat(), anyFrame), { maxLength: 3 }),
         fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 4 }),
       )
-      .map(([{ frames }, more, changes]) => {
-        for (const [at, each] of more) frames.splice(1 + (at % frames.length), 0, each);
+      .map(([{ frames }, extraFrames, changes]) => {
+        for (const [at, each] of extraFrames) frames.splice(1 + (at % frames.length), 0, each);
         const all = Buffer.concat(frames);
         for (const [at, byte] of changes) all[at % all.length] = byte;
         return all;
       });
     fc.assert(
-      fc.property(corrupted, sizes, (all, cuts) => {
-        const { outcomes, written } = parseChunks(all, cuts);
+      fc.property(corrupted, sizes, (all, chunkSizes) => {
+        const { outcomes, written } = parseChunks(all, chunkSizes);
         for (const { end } of outcomes) expect(end).toMatch(/^(whole|the .*)?$/);
         expect(written).toBeLessThan(400_000);
       }),
-      bounded,
+      RUN_OPTIONS,
     );
   });
 
@@ -208,8 +208,12 @@ describe('conversations', () => {
     ['DATA on an idle stream', /never opened/, [first, data(7, 'x')]],
     ['a response on a server-initiated stream', /never opened/, [first, head(2)]],
     ['a window that is too large', /window/, [settings([SETTING.initialWindow, 2 ** 31])]],
-    ['a flow-control window overflow', /flow-control window/, [first, ...Array(2).fill(frame(FRAME.window, 0, 0, uint32(2 ** 31 - 1)))]],
-    ['a push', /PUSH_PROMISE/, [first, frame(FRAME.push, endHeaders, 1, Buffer.alloc(8))]],
+    [
+      'a flow-control window overflow',
+      /flow-control window/,
+      [first, ...Array(2).fill(frame(FRAME.windowUpdate, 0, 0, uint32(2 ** 31 - 1)))],
+    ],
+    ['a push', /PUSH_PROMISE/, [first, frame(FRAME.pushPromise, endHeaders, 1, Buffer.alloc(8))]],
     ['an interrupted header block', /interrupted/, [first, frame(FRAME.headers, 0, 1, ok), head(3)]],
     ['a second header block', /second header block/, [first, head(1), head(1)]],
     ['an invalid status', /status/, [first, head(1, 0, block([':status', '200.5']))]],

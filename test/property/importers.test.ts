@@ -7,7 +7,7 @@ import { expect, it } from 'vitest';
 import { harOf } from '../support/web/har.ts';
 import { imported, requestsOf } from '../support/web/imported.ts';
 
-const traps = [
+const specialSequences = [
   ...[
     '${',
     '$${',
@@ -58,7 +58,10 @@ const traps = [
 ];
 const anyText = fc
   .array(
-    fc.oneof({ weight: 3, arbitrary: fc.constantFrom(...traps) }, { weight: 1, arbitrary: fc.string({ unit: 'binary', maxLength: 5 }) }),
+    fc.oneof(
+      { weight: 3, arbitrary: fc.constantFrom(...specialSequences) },
+      { weight: 1, arbitrary: fc.string({ unit: 'binary', maxLength: 5 }) },
+    ),
     {
       maxLength: 6,
     },
@@ -97,7 +100,7 @@ it('preserves text from a HAR file', () => {
       (url, field, text, json, fields) => {
         const form = new URLSearchParams(fields.map(([name, value]) => [name.toWellFormed(), value.toWellFormed()])).toString();
         const type = { 'content-type': 'text/x' };
-        const made = imported(
+        const scenario = imported(
           harOf([
             { url, headers: { 'x-a': field } },
             { url, post: text, headers: type },
@@ -106,9 +109,9 @@ it('preserves text from a HAR file', () => {
           ]),
           { name: `${text}.har` },
         );
-        const [get, post, posted, filled] = requestsOf(made);
-        const whole = (request = get): string => `${request?.origin}${request?.path}`;
-        expect([whole(), get?.headers['x-a'] ?? '', post?.body ?? '']).toEqual([url, field, text]);
+        const [get, post, posted, filled] = requestsOf(scenario);
+        const urlOf = (request = get): string => `${request?.origin}${request?.path}`;
+        expect([urlOf(), get?.headers['x-a'] ?? '', post?.body ?? '']).toEqual([url, field, text]);
         expect(JSON.parse(posted?.body ?? '')).toEqual(JSON.parse(JSON.stringify(json)));
         expect([...new URLSearchParams(filled?.body ?? '')]).toEqual([...new URLSearchParams(form)]);
       },
@@ -134,12 +137,12 @@ it.each(Object.keys(shells))('preserves text from a curl command with %s', (shel
   const quoted = shells[shell] as (text: string) => string;
   const isWindows = shell.includes('Windows');
   fc.assert(
-    fc.property(anyAddress, anyField, anyArgument, (url, field, written) => {
+    fc.property(anyAddress, anyField, anyArgument, (url, field, argument) => {
       // The Windows command line turns every line ending into a line feed.
-      const text = isWindows ? written.replace(/\r\n?/g, '\n') : written;
+      const text = isWindows ? argument.replace(/\r\n?/g, '\n') : argument;
       const header = field.toWellFormed().replaceAll('\r', '');
-      const words = ['curl', quoted(url), '-H', quoted(`x-a: ${header}`), '-H', quoted('content-type: text/x'), '--data-raw', quoted(text)];
-      const [request] = requestsOf(imported(words.join(' ')));
+      const args = ['curl', quoted(url), '-H', quoted(`x-a: ${header}`), '-H', quoted('content-type: text/x'), '--data-raw', quoted(text)];
+      const [request] = requestsOf(imported(args.join(' ')));
       expect([`${request?.origin}${request?.path}`, request?.headers['x-a'] ?? '', request?.body ?? '']).toEqual([url, header, text]);
     }),
     options,

@@ -8,20 +8,20 @@ import type { Entry } from '../../node/core/messages.ts';
 import { chains, interleave, SEED } from '../support/swarm/core-arbitraries.ts';
 import { sealForTests } from '../support/swarm/story.ts';
 
-const bounded = { seed: SEED, numRuns: 300 };
+const RUN_OPTIONS = { seed: SEED, numRuns: 300 };
 
-function fill(entries: readonly Entry[]): { log: LogState; accepted: Entry[]; refusals: string[] } {
+function ingestAll(entries: readonly Entry[]): { log: LogState; accepted: Entry[]; refusals: string[] } {
   const log = createLog();
   const accepted: Entry[] = [];
-  const refusals: string[] = [];
+  const rejections: string[] = [];
   for (const entry of entries) {
-    const refusal = ingest(log, entry, accepted);
-    if (refusal !== null) refusals.push(refusal);
+    const rejection = ingest(log, entry, accepted);
+    if (rejection !== null) rejections.push(rejection);
   }
-  return { log, accepted, refusals };
+  return { log, accepted, refusals: rejections };
 }
 
-const pictureOf = (log: LogState) => ({
+const snapshotOf = (log: LogState) => ({
   hashes: [...log.authors].map(([author, entries]) => `${author}: ${entries.map(({ hash }) => hash)}`).sort(),
   waiting: [log.pending.size, log.pendingCount],
   sums: [log.size, log.digest, log.lamport],
@@ -41,13 +41,13 @@ describe('the log', () => {
   it('accepts valid chains and converges for any delivery order and duplication', () => {
     fc.assert(
       fc.property(delivery, ({ logs, order }) => {
-        const straight = fill(interleave(logs, [0]));
-        const shuffled = fill(order);
+        const inOrder = ingestAll(interleave(logs, [0]));
+        const shuffled = ingestAll(order);
         expect(shuffled.refusals).toEqual([]);
-        expect(pictureOf(shuffled.log)).toEqual(pictureOf(straight.log));
+        expect(snapshotOf(shuffled.log)).toEqual(snapshotOf(inOrder.log));
         expect(new Set(shuffled.accepted.map(({ hash }) => hash)).size).toBe(shuffled.accepted.length);
       }),
-      bounded,
+      RUN_OPTIONS,
     );
   });
 
@@ -55,34 +55,34 @@ describe('the log', () => {
     fc.assert(
       fc.property(delivery, ({ order }) => {
         const next = new Map<string, number>();
-        for (const { author, seq } of fill(order).accepted) {
+        for (const { author, seq } of ingestAll(order).accepted) {
           expect(seq).toBe((next.get(author) ?? 0) + 1);
           next.set(author, seq);
         }
       }),
-      bounded,
+      RUN_OPTIONS,
     );
   });
 
   it('rejects an entry that does not continue its chain and does not keep it pending', () => {
     fc.assert(
-      fc.property(delivery, fc.nat(), fc.constantFrom('prev', 'lamport', 'fork'), fc.nat(), ({ logs, order }, pick, harm, at) => {
+      fc.property(delivery, fc.nat(), fc.constantFrom('prev', 'lamport', 'fork'), fc.nat(), ({ logs, order }, pick, corruption, at) => {
         const entries = logs.flat();
         const target = entries[pick % entries.length];
         if (target === undefined) return;
         const { hash: _hash, sig: _sig, ...draft } = target;
-        const harmed = { prev: { prev: 'nothing' }, lamport: { lamport: 0 }, fork: { lamport: target.lamport + 1 } }[harm];
-        const bad = sealForTests({ ...draft, ...harmed } as Parameters<typeof sealForTests>[0]);
-        const valid = fill(order);
-        const place = at % (order.length + 1);
+        const corruptedFields = { prev: { prev: 'nothing' }, lamport: { lamport: 0 }, fork: { lamport: target.lamport + 1 } }[corruption];
+        const bad = sealForTests({ ...draft, ...corruptedFields } as Parameters<typeof sealForTests>[0]);
+        const valid = ingestAll(order);
+        const position = at % (order.length + 1);
         // A fork that arrives first is as valid as the original entry, so only a later one can be rejected.
-        const isFirst = harm === 'fork' && order.findIndex(({ hash }) => hash === target.hash) >= place;
+        const isFirst = corruption === 'fork' && order.findIndex(({ hash }) => hash === target.hash) >= position;
         if (isFirst) return;
-        const mixed = fill([...order.slice(0, place), bad, ...order.slice(place), ...interleave(logs, [1])]);
-        expect(pictureOf(mixed.log)).toEqual(pictureOf(valid.log));
+        const mixed = ingestAll([...order.slice(0, position), bad, ...order.slice(position), ...interleave(logs, [1])]);
+        expect(snapshotOf(mixed.log)).toEqual(snapshotOf(valid.log));
         expect(mixed.refusals.length).toBeGreaterThan(0);
       }),
-      bounded,
+      RUN_OPTIONS,
     );
   });
 });

@@ -16,7 +16,7 @@ import { createSrtpReceiver, createSrtpSender } from '../support/webrtc/srtp-hel
 
 const key = { suite: 'AES_CM_128_HMAC_SHA1_80' as const, keyAndSalt: Uint8Array.from({ length: 30 }, (_, n) => n * 7) };
 
-function words(...values: readonly number[]): Buffer {
+function uint32sLE(...values: readonly number[]): Buffer {
   const bytes = Buffer.alloc(values.length * 4);
   for (const [index, value] of values.entries()) bytes.writeUInt32LE(value >>> 0, index * 4);
   return bytes;
@@ -38,29 +38,24 @@ function udpIp(payload: Uint8Array): Buffer {
 const frames = [1, 2, 3].map((sequence) => udpIp(rtp(sequence, new Uint8Array(40))));
 const wavFile = Buffer.concat([
   Buffer.from('RIFF\0\0\0\0WAVEfmt '),
-  words(16, 0x0002_0001, 16_000, 64_000, 0x0010_0004),
+  uint32sLE(16, 0x0002_0001, 16_000, 64_000, 0x0010_0004),
   Buffer.from('data'),
-  words(240),
+  uint32sLE(240),
   Buffer.alloc(240, 3),
 ]);
 const pcapFile = Buffer.concat([
-  words(0xa1b2c3d4, 0x0004_0002, 0, 0, 65_535, 101),
-  ...frames.flatMap((frame, index) => [words(9, index * 20_000, frame.length, frame.length), frame]),
+  uint32sLE(0xa1b2c3d4, 0x0004_0002, 0, 0, 65_535, 101),
+  ...frames.flatMap((frame, index) => [uint32sLE(9, index * 20_000, frame.length, frame.length), frame]),
 ]);
-const block = (type: number, body: Buffer): Buffer => Buffer.concat([words(type, 12 + body.length), body, words(12 + body.length)]);
+const block = (type: number, body: Buffer): Buffer => Buffer.concat([uint32sLE(type, 12 + body.length), body, uint32sLE(12 + body.length)]);
 const pcapngFile = Buffer.concat([
-  block(0x0a0d0d0a, words(0x1a2b3c4d, 1, 0xffff_ffff, 0xffff_ffff)),
-  block(1, words(101, 0, 0x0001_0009, 9, 0)),
-  ...frames.map((frame, index) => block(6, Buffer.concat([words(0, 0, index * 20_000_000, frame.length, frame.length), frame]))),
+  block(0x0a0d0d0a, uint32sLE(0x1a2b3c4d, 1, 0xffff_ffff, 0xffff_ffff)),
+  block(1, uint32sLE(101, 0, 0x0001_0009, 9, 0)),
+  ...frames.map((frame, index) => block(6, Buffer.concat([uint32sLE(0, 0, index * 20_000_000, frame.length, frame.length), frame]))),
 ]);
 const files = [wavFile, pcapFile, pcapngFile];
 
-function hostile(
-  count: number,
-  seed: number,
-  corpus: readonly Buffer[],
-  check: (bytes: Buffer, rng: Rng) => boolean,
-): { accepted: number } {
+function fuzz(count: number, seed: number, corpus: readonly Buffer[], check: (bytes: Buffer, rng: Rng) => boolean): { accepted: number } {
   const rng = createRng(seed);
   let accepted = 0;
   for (let turn = 0; turn < count; turn++) if (check(mutated(rng, corpus), rng)) accepted++;
@@ -89,15 +84,15 @@ describe('SRTP', () => {
     const sealed = [1, 2, 3].map((sequence) => Buffer.from(sender.protect(rtp(sequence, new Uint8Array(sequence * 50)))));
     const report = Buffer.from(sender.protectRtcp(Buffer.from('80c90001010203040000000000000000', 'hex')));
     const receiver = createSrtpReceiver(key);
-    const true_ = new Set([...sealed, report].map((packet) => packet.toString('latin1')));
-    const { accepted } = hostile(30_000, 1, [...sealed, report], (bytes, rng) => {
-      if (true_.has(bytes.toString('latin1'))) return false;
+    const genuine = new Set([...sealed, report].map((packet) => packet.toString('latin1')));
+    const { accepted } = fuzz(30_000, 1, [...sealed, report], (bytes, rng) => {
+      if (genuine.has(bytes.toString('latin1'))) return false;
       // The bytes around the packet in the shared buffer must not change.
       const arena = Buffer.concat([Buffer.alloc(8, 0xee), bytes, Buffer.alloc(8, 0xee)]);
-      const before = Buffer.from(arena);
+      const lastTimestamp = Buffer.from(arena);
       const length = receiver.unprotectInPlace(arena, 8, bytes.length);
       expect(length).toBeGreaterThanOrEqual(SRTP_MALFORMED - 2);
-      if (length < 0) expect(Buffer.compare(arena, before)).toBe(0);
+      if (length < 0) expect(Buffer.compare(arena, lastTimestamp)).toBe(0);
       return length >= 0 || (rng.below(3) === 0 && receiver.unprotectRtcp(bytes) !== null);
     });
     expect(accepted).toBe(0);
@@ -110,30 +105,30 @@ it('detects at most one digit per event start in 20,000 corrupted DTMF packets',
   const corpus = dtmfPackets('159D', { clockRateHz: 8000, durationMs: 60, gapMs: 40, ptimeMs: 20 }).map(({ payload }) =>
     Buffer.from(payload),
   );
-  let told = 0;
-  let begun = 0;
-  let before = 0;
+  let detected = 0;
+  let started = 0;
+  let lastTimestamp = 0;
   const detector = createDtmfDetector(8000, (digit, durationMs) => {
-    told++;
+    detected++;
     expect(digit).toMatch(/^[0-9*#A-D]$/);
     expect(durationMs).toBeGreaterThanOrEqual(0);
   });
-  hostile(20_000, 2, corpus, (bytes, rng) => {
-    const timestamp = rng.below(4) === 0 ? rng.uint32() : before;
+  fuzz(20_000, 2, corpus, (bytes, rng) => {
+    const timestamp = rng.below(4) === 0 ? rng.uint32() : lastTimestamp;
     const isDigit = detector.packet(bytes, timestamp);
     expect(isDigit).toBe(parseDtmf(bytes) !== null);
-    if (isDigit && timestamp !== before) begun++;
-    if (isDigit) before = timestamp;
+    if (isDigit && timestamp !== lastTimestamp) started++;
+    if (isDigit) lastTimestamp = timestamp;
     return isDigit;
   });
   detector.flush();
-  expect(told).toBeGreaterThan(100);
-  expect(told).toBeLessThanOrEqual(begun + 1);
+  expect(detected).toBeGreaterThan(100);
+  expect(detected).toBeLessThanOrEqual(started + 1);
 });
 
 it('parses or rejects 30,000 corrupted files', () => {
   const kinds = new Set<string>();
-  const { accepted } = hostile(30_000, 3, files, (bytes) => {
+  const { accepted } = fuzz(30_000, 3, files, (bytes) => {
     const wav = readWav(bytes);
     kinds.add(wav.ok ? 'wav' : wav.failure.kind);
     if (wav.ok) expect(wav.samples.length).toBeLessThanOrEqual(bytes.length);

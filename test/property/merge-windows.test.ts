@@ -35,7 +35,7 @@ const RULES: MergeRules = {
 };
 
 const count = fc.integer({ min: 0, max: 9 });
-const sketch = fc.record({
+const windowSpec = fc.record({
   startMs: fc.integer({ min: 0, max: 2999 }),
   durationMs: fc.oneof({ weight: 9, arbitrary: fc.integer({ min: 950, max: 1050 }) }, fc.integer({ min: 0, max: 5000 })),
   durations: fc.dictionary(fc.constantFrom(...GROUPS), fc.array(fc.integer({ min: 0, max: 100_000 }), { minLength: 1, maxLength: 5 })),
@@ -65,31 +65,31 @@ const sketch = fc.record({
   tainted: fc.subarray(['cpu', 'lateness']),
 });
 const swarmWindows = fc
-  .array(fc.tuple(fc.constantFrom(...Object.keys(LABELS)), sketch, fc.integer({ min: 0, max: 150 })), { minLength: 15, maxLength: 50 })
+  .array(fc.tuple(fc.constantFrom(...Object.keys(LABELS)), windowSpec, fc.integer({ min: 0, max: 150 })), { minLength: 15, maxLength: 50 })
   .map((parts) => parts.map(([node, part, variant], index) => framed(node, fullWindow({ ...part, number: index + 1 }, variant))));
 
 const IN_EUROPE = { selectorText: 'eu', nodeLabels: { region: 'eu' }, metrics: ['http_req_duration'], tags: {} };
 
-function foldOf(windows: readonly NodeWindow[], isWinner = (claimId: string): boolean => claimId !== 'lost.1'): RunAggregation {
-  const places = {
+function aggregationOf(windows: readonly NodeWindow[], isWinner = (claimId: string): boolean => claimId !== 'lost.1'): RunAggregation {
+  const locations = {
     labelsOf: (node: string) => LABELS[node] ?? {},
     isKept: (metric: string) => metric === 'http_req_duration',
     selectors: () => [IN_EUROPE],
   };
-  const fold = createRunAggregation(createAggregate({ isWinner, places }));
-  const watch = startWatchers(fold, [metricSource]);
+  const aggregation = createRunAggregation(createAggregate({ isWinner, places: locations }));
+  const watch = startWatchers(aggregation, [metricSource]);
   const decoded = [...completeGroups(windows)].flat().sort((left, right) => left.window.number - right.window.number);
   for (const { node, window } of decoded) {
-    addWindowToAggregate(fold.aggregate, node, window);
-    watch(node, collectWindowData(fold, node, window, ANY_TIME));
+    addWindowToAggregate(aggregation.aggregate, node, window);
+    watch(node, collectWindowData(aggregation, node, window, ANY_TIME));
   }
-  compactTimeline(fold.aggregate.timeline);
-  return fold;
+  compactTimeline(aggregation.aggregate.timeline);
+  return aggregation;
 }
 
 /** The summary, thresholds, timeline, locations and analysis are all computed from this state. */
-function stateOf(fold: RunAggregation): unknown {
-  const { premises: _rulesAsked, ...state } = toStoredAggregation(fold);
+function stateOf(aggregation: RunAggregation): unknown {
+  const { premises: _rulesAsked, ...state } = toStoredAggregation(aggregation);
   return state;
 }
 
@@ -105,7 +105,7 @@ describe('merged windows', () => {
         merged += groups.filter(({ length }) => length > 1).length;
         expect(groups.flat()).toHaveLength(raw.length);
         for (const group of groups) if (group.length === 1) expect(raw).toContainEqual(group[0]);
-        expect(stateOf(foldOf(groups.flat()))).toEqual(stateOf(foldOf(raw)));
+        expect(stateOf(aggregationOf(groups.flat()))).toEqual(stateOf(aggregationOf(raw)));
       }),
       { numRuns: 40 },
     );
@@ -123,12 +123,12 @@ describe('merged windows', () => {
 
   it('exclude a long window, an unreadable one, and one whose values could overflow a sum', () => {
     const load = [{ active: 1 }];
-    const odd = [
+    const unmergeable = [
       framed('d', makeWindow({ number: 1, durationMs: 3000, load })),
       { node: 'e', frame: { number: 1, payload: Uint8Array.of(1, 2, 3) } },
       framed('f', makeWindow({ number: 1, counters: { bytes: 1e308 }, load })),
     ];
-    expect(mergeWindows([...three, ...odd], MERGE_ALL).slice(0, 3)).toEqual(odd.map((window) => [window]));
+    expect(mergeWindows([...three, ...unmergeable], MERGE_ALL).slice(0, 3)).toEqual(unmergeable.map((window) => [window]));
   });
 
   it('stay readable when one of them has no room for the marker', () => {
@@ -154,8 +154,8 @@ describe('merged windows', () => {
   });
 
   it('are counted as discarded when their claim later loses', () => {
-    expect(foldOf(mergeWindows(three, MERGE_ALL).flat(), () => false).aggregate.discarded).toMatchObject({ windows: 3, merged: 3 });
-    expect(foldOf(three, () => false).aggregate.discarded.merged).toBeUndefined();
+    expect(aggregationOf(mergeWindows(three, MERGE_ALL).flat(), () => false).aggregate.discarded).toMatchObject({ windows: 3, merged: 3 });
+    expect(aggregationOf(three, () => false).aggregate.discarded.merged).toBeUndefined();
   });
 
   it('give outputs sums tagged with the location but not a node', () => {

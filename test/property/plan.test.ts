@@ -45,21 +45,21 @@ const anyScales = fc
     }),
     { maxLength: 3 },
   )
-  .map((orders): ScaleCommand[] => orders);
+  .map((commands): ScaleCommand[] => commands);
 
 const sessionsOfScenario = (scenario: ValidScenario, scales: ScaleCommand[] = []): PlannedSession[] =>
   makePlan(scenario).shards.flatMap((shard) => [...expandShard(scenario, shard, scales)]);
-const sorted = (lives: PlannedSession[]): PlannedSession[] =>
-  [...lives].sort((a, b) => a.endpointIndex - b.endpointIndex || a.sessionIndex - b.sessionIndex);
+const sorted = (sessions: PlannedSession[]): PlannedSession[] =>
+  [...sessions].sort((a, b) => a.endpointIndex - b.endpointIndex || a.sessionIndex - b.sessionIndex);
 const keyOf = ({ endpointIndex, sessionIndex }: PlannedSession): string => `${endpointIndex}.${sessionIndex}`;
 
 describe('the union of all shards', () => {
   it('is the same for any shard size, scaled or not', () => {
     fc.assert(
       fc.property(anyScenario, anyScales, (scenario, scales) => {
-        const whole = sorted(sessionsOfScenario({ ...scenario, shardEndpoints: 10_000 }, scales));
-        expect(sorted(sessionsOfScenario(scenario, scales))).toEqual(whole);
-        expect(new Set(whole.map(keyOf)).size).toBe(whole.length);
+        const unsharded = sorted(sessionsOfScenario({ ...scenario, shardEndpoints: 10_000 }, scales));
+        expect(sorted(sessionsOfScenario(scenario, scales))).toEqual(unsharded);
+        expect(new Set(unsharded.map(keyOf)).size).toBe(unsharded.length);
       }),
       { numRuns: 80 },
     );
@@ -69,21 +69,24 @@ describe('the union of all shards', () => {
     fc.assert(
       fc.property(anyScenario, (scenario) => {
         const plan = makePlan(scenario);
-        const lives = sessionsOfScenario(scenario);
-        expect(plan.shards.reduce((sum, shard) => sum + shard.count, 0)).toBe(lives.length);
-        expect(plan.endpointCount).toBe(lives.length);
-        expect(plan.durationMs).toBe(Math.max(0, ...lives.map(({ stopMs }) => stopMs)));
-        const most = Math.max(
+        const sessions = sessionsOfScenario(scenario);
+        expect(plan.shards.reduce((sum, shard) => sum + shard.count, 0)).toBe(sessions.length);
+        expect(plan.endpointCount).toBe(sessions.length);
+        expect(plan.durationMs).toBe(Math.max(0, ...sessions.map(({ stopMs }) => stopMs)));
+        const peak = Math.max(
           0,
-          ...lives.map(({ startMs }) => lives.filter((one) => one.startMs <= startMs && startMs < one.stopMs).length),
+          ...sessions.map(({ startMs }) => sessions.filter((one) => one.startMs <= startMs && startMs < one.stopMs).length),
         );
-        expect(plan.activeMax).toBe(most);
+        expect(plan.activeMax).toBe(peak);
         for (const shard of plan.shards) {
-          const own = [...expandShard(scenario, shard)];
-          expect(own.map(({ startMs }) => startMs)).toEqual(own.map(({ startMs }) => startMs).sort((a, b) => a - b));
-          expect(own.length).toBe(shard.count);
-          if (own.length > 0)
-            expect([shard.startMs, shard.stopMs]).toEqual([own[0]!.startMs, Math.max(...own.map(({ stopMs }) => stopMs))]);
+          const shardSessions = [...expandShard(scenario, shard)];
+          expect(shardSessions.map(({ startMs }) => startMs)).toEqual(shardSessions.map(({ startMs }) => startMs).sort((a, b) => a - b));
+          expect(shardSessions.length).toBe(shard.count);
+          if (shardSessions.length > 0)
+            expect([shard.startMs, shard.stopMs]).toEqual([
+              shardSessions[0]!.startMs,
+              Math.max(...shardSessions.map(({ stopMs }) => stopMs)),
+            ]);
         }
       }),
       { numRuns: 50 },
@@ -92,13 +95,13 @@ describe('the union of all shards', () => {
 
   it('matches plannedActive under any scale commands', () => {
     fc.assert(
-      fc.property(anyScenario, anyScales, fc.double({ min: 0, max: 1.2, noNaN: true }), (scenario, scales, where) => {
-        const atMs = where * curveEndMs(scenario.groups[0]!.load.segments) + 0.0137;
-        const lives = sessionsOfScenario(scenario, scales);
+      fc.property(anyScenario, anyScales, fc.double({ min: 0, max: 1.2, noNaN: true }), (scenario, scales, fraction) => {
+        const atMs = fraction * curveEndMs(scenario.groups[0]!.load.segments) + 0.0137;
+        const sessions = sessionsOfScenario(scenario, scales);
         // Both results are valid exactly at a change, so such times are excluded.
-        fc.pre(lives.every(({ startMs, stopMs }) => Math.abs(startMs - atMs) > 1e-3 && Math.abs(stopMs - atMs) > 1e-3));
-        fc.pre(scales.every((order) => Math.abs(order.atMs - atMs) > 1e-3));
-        const active = lives.filter(({ startMs, stopMs }) => startMs <= atMs && atMs < stopMs).length;
+        fc.pre(sessions.every(({ startMs, stopMs }) => Math.abs(startMs - atMs) > 1e-3 && Math.abs(stopMs - atMs) > 1e-3));
+        fc.pre(scales.every((command) => Math.abs(command.atMs - atMs) > 1e-3));
+        const active = sessions.filter(({ startMs, stopMs }) => startMs <= atMs && atMs < stopMs).length;
         expect(plannedActive(scenario, 'viewers', atMs, scales)).toBe(active);
       }),
       { numRuns: 200 },

@@ -17,7 +17,7 @@ const PACKETS = 100_000;
 const SSRC = 0x0102_0304;
 const OWN_SSRC = 0x0a0b_0c0d;
 
-const rtpOf = (sequence: number, changes: object = {}): Buffer =>
+const rtpOf = (sequence: number, overrides: object = {}): Buffer =>
   Buffer.from(
     writeRtp({
       marker: false,
@@ -29,7 +29,7 @@ const rtpOf = (sequence: number, changes: object = {}): Buffer =>
       extension: null,
       payload: new Uint8Array(160).fill(0x55),
       paddingBytes: 0,
-      ...changes,
+      ...overrides,
     }),
   );
 const report = {
@@ -77,11 +77,11 @@ describe(`${PACKETS} corrupted packets`, () => {
       const parsed = parseRtp(bytes);
       outcomes.set(typeof parsed === 'string' ? parsed : 'read', (outcomes.get(typeof parsed === 'string' ? parsed : 'read') ?? 0) + 1);
       if (typeof parsed === 'string') continue;
-      const again = writeRtp(parsed);
+      const reencoded = writeRtp(parsed);
       // Only the content of the padding is lost.
       const end = bytes.length - parsed.paddingBytes;
-      if (again.length !== bytes.length || Buffer.compare(again.subarray(0, end), bytes.subarray(0, end)) !== 0)
-        throw new Error(`read from ${bytes.toString('hex')}, written ${Buffer.from(again).toString('hex')}`);
+      if (reencoded.length !== bytes.length || Buffer.compare(reencoded.subarray(0, end), bytes.subarray(0, end)) !== 0)
+        throw new Error(`read from ${bytes.toString('hex')}, written ${Buffer.from(reencoded).toString('hex')}`);
     }
     expect([...outcomes.keys()].sort()).toEqual(['padding', 'read', 'truncated', 'version']);
     expect(outcomes.get('read')).toBeGreaterThan(PACKETS / 10);
@@ -95,11 +95,11 @@ describe(`${PACKETS} corrupted packets`, () => {
       const parsed = parseRtcp(bytes);
       if (!parsed.ok) continue;
       read += 1;
-      const again = parseRtcp(writeRtcp(parsed.packets));
+      const reencoded = parseRtcp(writeRtcp(parsed.packets));
       // Invalid UTF-8 grows when it is encoded again and may exceed its length field.
-      if (bytes.every((byte) => byte < 0x80 || byte > 0xbf) && JSON.stringify(again) !== JSON.stringify(parsed)) {
+      if (bytes.every((byte) => byte < 0x80 || byte > 0xbf) && JSON.stringify(reencoded) !== JSON.stringify(parsed)) {
         const isText = JSON.stringify(parsed).includes('\ufffd');
-        if (!isText) throw new Error(`read from ${bytes.toString('hex')}: ${JSON.stringify(parsed)} became ${JSON.stringify(again)}`);
+        if (!isText) throw new Error(`read from ${bytes.toString('hex')}: ${JSON.stringify(parsed)} became ${JSON.stringify(reencoded)}`);
       }
     }
     expect(read).toBeGreaterThan(PACKETS / 100);
@@ -135,15 +135,15 @@ describe(`${PACKETS} corrupted packets`, () => {
     const secure = { suite: 'AES_CM_128_HMAC_SHA1_80' as const, keyAndSalt: new Uint8Array(30) };
     const securePort = await engine.openPort({ host: '127.0.0.1', isMuxed: true });
     const protectedStream = engine.openStream({ ...init, port: securePort, ssrc: OWN_SSRC + 1, srtp: { send: secure, receive: secure } });
-    const strangers = [peer, network.address('127.0.0.1', 4_001)];
-    let sound = 0;
+    const senders = [peer, network.address('127.0.0.1', 4_001)];
+    let validCount = 0;
     for (let count = 0; count < PACKETS; count++) {
       nowMs += rng.float() * 2;
       if (count % 64 === 0) network.pass(nowMs);
       // Interleaves valid packets, so that there is stream state to corrupt.
-      if (count % 4 === 0) network.receive(port.rtp.port, rtpOf(sound++ & 0xffff), peer, nowMs);
+      if (count % 4 === 0) network.receive(port.rtp.port, rtpOf(validCount++ & 0xffff), peer, nowMs);
       const bytes = mutated(rng, rng.below(4) === 0 ? rtcpCorpus : rtpCorpus);
-      network.receive(rng.below(8) === 0 ? securePort.rtp.port : port.rtp.port, bytes, strangers[rng.below(10) === 0 ? 1 : 0]!, nowMs);
+      network.receive(rng.below(8) === 0 ? securePort.rtp.port : port.rtp.port, bytes, senders[rng.below(10) === 0 ? 1 : 0]!, nowMs);
     }
     engine.flush();
     const { packetsReceived, packetsExpected, jitterMs, duplicates, reordered } = stream.totals();
@@ -154,10 +154,10 @@ describe(`${PACKETS} corrupted packets`, () => {
     // These kinds describe a packet that was still received.
     const notes = ['restart', 'ssrc-change', 'event'];
     const rejected = [...series.rejections].reduce((sum, [kind, count]) => sum + (notes.includes(kind) ? 0 : count), 0);
-    expect(rejected + packetsReceived + duplicates).toBeLessThanOrEqual(PACKETS + sound);
-    expect(rejected + packetsReceived + duplicates).toBeGreaterThan((PACKETS + sound) * 0.97);
+    expect(rejected + packetsReceived + duplicates).toBeLessThanOrEqual(PACKETS + validCount);
+    expect(rejected + packetsReceived + duplicates).toBeGreaterThan((PACKETS + validCount) * 0.97);
     expect(Number.isFinite(jitterMs) && jitterMs >= 0 && reordered >= 0).toBe(true);
-    for (const share of series.values.lossShare) expect(share >= 0 && share <= 1).toBe(true);
+    for (const ratio of series.values.lossShare) expect(ratio >= 0 && ratio <= 1).toBe(true);
     for (const mos of series.values.mos) expect(mos >= 1 && mos <= 5).toBe(true);
     // The rejection kinds come from a fixed set, never from the sender.
     const kinds = ['auth', 'event', 'late', 'padding', 'payload-type', 'probation', 'restart', 'rtcp', 'rtcp-stranger', 'sequence'];

@@ -126,24 +126,24 @@ it('gives both sides the same result for an offer/answer exchange and a followin
       const answered = answerOffer(read(offer), callee);
       if (!answered.ok) return;
       const applied = applyAnswer(offer, read(answered.answer), caller);
-      if (!applied.ok) throw new Error(applied.refusal);
-      for (const [index, ours] of applied.agreed.entries()) {
-        const theirs = answered.agreed[index];
-        expect(theirs?.isRejected).toBe(ours.isRejected);
-        if (ours.isRejected || theirs === undefined || theirs.isRejected) continue;
-        expect(theirs.receivePayloadTypes).toContain(ours.sendPayloadType);
-        expect(ours.receivePayloadTypes).toContain(theirs.sendPayloadType);
-        expect(theirs.dtmfReceivePayloadType).toBe(ours.dtmfPayloadType);
-        expect(theirs.isMuxed).toBe(ours.isMuxed);
-        expect(theirs.srtp?.send).toEqual(ours.srtp?.receive);
-        expect(theirs.srtp?.receive).toEqual(ours.srtp?.send);
-        expect([ours.remote.port, theirs.remote.port]).toEqual([
-          callee.media[theirs.localIndex]?.port,
-          caller.media[ours.localIndex]?.port,
+      if (!applied.ok) throw new Error(applied.rejection);
+      for (const [index, callerLine] of applied.agreed.entries()) {
+        const calleeLine = answered.agreed[index];
+        expect(calleeLine?.isRejected).toBe(callerLine.isRejected);
+        if (callerLine.isRejected || calleeLine === undefined || calleeLine.isRejected) continue;
+        expect(calleeLine.receivePayloadTypes).toContain(callerLine.sendPayloadType);
+        expect(callerLine.receivePayloadTypes).toContain(calleeLine.sendPayloadType);
+        expect(calleeLine.dtmfReceivePayloadType).toBe(callerLine.dtmfPayloadType);
+        expect(calleeLine.isMuxed).toBe(callerLine.isMuxed);
+        expect(calleeLine.srtp?.send).toEqual(callerLine.srtp?.receive);
+        expect(calleeLine.srtp?.receive).toEqual(callerLine.srtp?.send);
+        expect([callerLine.remote.port, calleeLine.remote.port]).toEqual([
+          callee.media[calleeLine.localIndex]?.port,
+          caller.media[callerLine.localIndex]?.port,
         ]);
       }
       const hold = answerOffer(read(makeOffer(onHold(callee), answered.answer)), caller, offer);
-      if (!hold.ok) throw new Error(hold.refusal);
+      if (!hold.ok) throw new Error(hold.rejection);
       expect(hold.agreed.map(({ isRejected }) => isRejected)).toEqual(applied.agreed.map(({ isRejected }) => isRejected));
       for (const line of hold.agreed) if (!line.isRejected) expect(['sendrecv', 'sendonly']).not.toContain(line.direction);
     }),
@@ -151,7 +151,7 @@ it('gives both sides the same result for an offer/answer exchange and a followin
   );
 });
 
-const foreign = [
+const browserSdp = [
   'v=0',
   'o=mozilla-THIS_IS_SDPARTA 4858251974351650128 0 IN IP4 0.0.0.0',
   's=-',
@@ -181,7 +181,7 @@ const foreign = [
 it('parses or rejects 20,000 corrupted descriptions', () => {
   const rng = createRng(20_260);
   const random = fc.sample(description, { numRuns: 30, seed: 4 }).map(writeSdp);
-  const samples = [foreign, ...random].map((text) => Buffer.from(text));
+  const samples = [browserSdp, ...random].map((text) => Buffer.from(text));
   const [local] = fc.sample(session, { numRuns: 1, seed: 5 }) as [LocalSession];
   const kinds = new Map<string, number>();
   for (let turn = 0; turn < 20_000; turn++) {

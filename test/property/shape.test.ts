@@ -16,17 +16,17 @@ function activeAt(sessions: readonly { startMs: number; stopMs: number }[], atMs
 describe('concurrent endpoints', () => {
   it('follow the curve exactly at any time between two changes', () => {
     fc.assert(
-      fc.property(anySegments, fc.double({ min: 0, max: 1, noNaN: true }), (segments, where) => {
+      fc.property(anySegments, fc.double({ min: 0, max: 1, noNaN: true }), (segments, fraction) => {
         const scenario = scenarioOf({ load: { unit: 'endpoints', arrivals: 'even', segments } });
         const sessions: { slot: number; startMs: number; stopMs: number }[] = [];
-        forEachSession(scenario, scenario.groups[0]!, [], { stripe: 0, stripes: 1 }, (slot, _life, startMs, stopMs) =>
+        forEachSession(scenario, scenario.groups[0]!, [], { stripe: 0, stripes: 1 }, (slot, _sessionIndex, startMs, stopMs) =>
           sessions.push({ slot, startMs, stopMs }),
         );
         // The midpoint of two adjacent changes is never a change itself.
         const changes = [...new Set([0, curveEndMs(segments), ...sessions.flatMap(({ startMs, stopMs }) => [startMs, stopMs])])].sort(
           (a, b) => a - b,
         );
-        const at = Math.min(changes.length - 2, Math.floor(where * (changes.length - 1)));
+        const at = Math.min(changes.length - 2, Math.floor(fraction * (changes.length - 1)));
         fc.pre(at >= 0 && changes[at + 1]! - changes[at]! > 1e-3);
         const atMs = (changes[at]! + changes[at + 1]!) / 2;
         expect(activeAt(sessions, atMs)).toBe(wantedSlots(levelAt(segments, atMs)));
@@ -46,13 +46,13 @@ describe('concurrent endpoints', () => {
           pause: { distribution: 'uniform', minMs: 0, maxMs: pauseMs },
         });
         const last = new Map<number, { life: number; stopMs: number }>();
-        forEachSession(scenario, scenario.groups[0]!, [], { stripe: 0, stripes: 1 }, (slot, life, startMs, stopMs) => {
-          const before = last.get(slot);
-          expect(life).toBe((before?.life ?? -1) + 1);
-          expect(startMs).toBeGreaterThanOrEqual(before?.stopMs ?? 0);
+        forEachSession(scenario, scenario.groups[0]!, [], { stripe: 0, stripes: 1 }, (slot, sessionIndex, startMs, stopMs) => {
+          const previous = last.get(slot);
+          expect(sessionIndex).toBe((previous?.life ?? -1) + 1);
+          expect(startMs).toBeGreaterThanOrEqual(previous?.stopMs ?? 0);
           expect(stopMs).toBeGreaterThan(startMs);
           expect(stopMs).toBeLessThanOrEqual(curveEndMs(segments));
-          last.set(slot, { life, stopMs });
+          last.set(slot, { life: sessionIndex, stopMs });
         });
       }),
       { numRuns: 60 },
@@ -81,7 +81,7 @@ describe('arrivals', () => {
 
 describe('scaling', () => {
   it('multiplies the level by the most recent factor', () => {
-    const order = fc.record({
+    const command = fc.record({
       group: fc.constant('*'),
       factor: hundredths(5),
       atMs: fc.integer({ min: 0, max: 60_000 }),
@@ -89,14 +89,14 @@ describe('scaling', () => {
     fc.assert(
       fc.property(
         anySegments,
-        fc.array(order, { maxLength: 4 }),
+        fc.array(command, { maxLength: 4 }),
         fc.double({ min: 0, max: 1, noNaN: true }),
-        (segments, unsorted, where) => {
-          const orders = [...unsorted].sort((a, b) => a.atMs - b.atMs);
-          const atMs = where * curveEndMs(segments);
-          const factor = orders.filter((one) => one.atMs <= atMs).at(-1)?.factor ?? 1;
-          expect(levelAt(scaledSegments(segments, orders), atMs)).toBeCloseTo(levelAt(segments, atMs) * factor, 6);
-          expect(curveEndMs(scaledSegments(segments, orders))).toBe(curveEndMs(segments));
+        (segments, unsorted, fraction) => {
+          const commands = [...unsorted].sort((a, b) => a.atMs - b.atMs);
+          const atMs = fraction * curveEndMs(segments);
+          const factor = commands.filter((one) => one.atMs <= atMs).at(-1)?.factor ?? 1;
+          expect(levelAt(scaledSegments(segments, commands), atMs)).toBeCloseTo(levelAt(segments, atMs) * factor, 6);
+          expect(curveEndMs(scaledSegments(segments, commands))).toBe(curveEndMs(segments));
         },
       ),
     );

@@ -89,35 +89,35 @@ describe('round trips', () => {
       body: fc.uint8Array({ maxLength: 50 }),
     });
     fc.assert(
-      fc.property(parts, (written) => {
-        const result = parseSip(writeRequest(written));
+      fc.property(parts, (original) => {
+        const result = parseSip(writeRequest(original));
         if (!result.ok || result.message.kind !== 'request') throw new Error(JSON.stringify(result));
         const { message } = result;
         const { method, uri, callId, cseq } = message;
         expect({ method, uri, callId, cseq }).toEqual({
-          method: written.method,
-          uri: written.uri,
-          callId: written.callId,
-          cseq: written.cseq,
+          method: original.method,
+          uri: original.uri,
+          callId: original.callId,
+          cseq: original.cseq,
         });
-        expect(message.cseqMethod).toBe(written.method);
-        expect(message.via.text).toBe(written.via[0]);
-        expect(headerValues(message, 'via')).toEqual(written.via);
-        expect([headerOf(message, 'from'), headerOf(message, 'to')]).toEqual([written.from, written.to]);
-        expect(message.headers.filter(({ name }) => name.startsWith('x-'))).toEqual(written.headers);
-        expect([...message.body]).toEqual([...written.body]);
+        expect(message.cseqMethod).toBe(original.method);
+        expect(message.via.text).toBe(original.via[0]);
+        expect(headerValues(message, 'via')).toEqual(original.via);
+        expect([headerOf(message, 'from'), headerOf(message, 'to')]).toEqual([original.from, original.to]);
+        expect(message.headers.filter(({ name }) => name.startsWith('x-'))).toEqual(original.headers);
+        expect([...message.body]).toEqual([...original.body]);
       }),
     );
   });
 
   it('URIs and addresses', () => {
     fc.assert(
-      fc.property(sipUri, line, parameters(fc.option(word)), (uri, displayName, ofHeader) => {
+      fc.property(sipUri, line, parameters(fc.option(word)), (uri, displayName, headerParameters) => {
         const text = formatUri(uri);
         const read = parseUri(text);
         expect(read).toEqual(uri);
         expect(read !== null && isSameUri(uri, read)).toBe(true);
-        const address = { displayName, uri: text, parameters: ofHeader };
+        const address = { displayName, uri: text, parameters: headerParameters };
         expect(parseAddress(formatAddress(address))).toEqual(address);
       }),
     );
@@ -132,7 +132,7 @@ describe('round trips', () => {
     const common = { realm: quotable, nonce: quotable, opaque: fc.option(quotable), algorithm: fc.constantFrom(...digestAlgorithms) };
     const qop = fc.constantFrom('auth' as const, 'auth-int' as const);
     const challenge = fc.record({ ...common, qop: fc.uniqueArray(qop), isStale: fc.boolean() });
-    fc.assert(fc.property(challenge, (written) => void expect(parseChallenge(formatChallenge(written))).toEqual(written)));
+    fc.assert(fc.property(challenge, (original) => void expect(parseChallenge(formatChallenge(original))).toEqual(original)));
     const response = fc.stringMatching(/^[0-9a-f]{32}$/);
     const old = fc.record({
       ...common,
@@ -146,16 +146,18 @@ describe('round trips', () => {
     const cnonce = quotable.filter((text) => text !== '');
     const nc = fc.integer({ min: 0, max: 2 ** 32 - 1 });
     const counted = fc.record({ ...common, username: quotable, uri: quotable, response, qop, nc, cnonce });
-    fc.assert(fc.property(fc.oneof(old, counted), (written) => void expect(parseCredentials(formatCredentials(written))).toEqual(written)));
+    fc.assert(
+      fc.property(fc.oneof(old, counted), (original) => void expect(parseCredentials(formatCredentials(original))).toEqual(original)),
+    );
   });
 
   it('streams in any chunks', () => {
     const text = sipSamples.join('\r\n\r\n');
-    const whole = parseStream(sipBytes(text), [text.length]);
-    expect(whole.received).toHaveLength(sipSamples.length);
+    const unchunked = parseStream(sipBytes(text), [text.length]);
+    expect(unchunked.received).toHaveLength(sipSamples.length);
     fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 400 }), { minLength: 1, maxLength: 20 }), (sizes) => {
-        expect(parseStream(sipBytes(text), sizes)).toEqual(whole);
+        expect(parseStream(sipBytes(text), sizes)).toEqual(unchunked);
       }),
     );
   });
@@ -207,7 +209,7 @@ const capabilities: readonly ServerCapabilities[] = (['endpoint', 'registrar', '
 const destinations = createDestinationResolver((host) => Promise.resolve(host), 'udp');
 
 /** Calls every accessor and parser on a message and its values. None may throw. */
-function readEverything(message: SipMessage): void {
+function callAllParsers(message: SipMessage): void {
   for (const { name, value } of message.headers) {
     for (const one of headerValues(message, name)) {
       const address = parseAddress(one);
@@ -238,7 +240,7 @@ function problemOf(bytes: Buffer, result: SipParseResult): string | null {
   if (message === null) return null;
   if (message.headers.length > HEADERS_MAX || message.body.length > bytes.length) return 'more data than was received';
   if (message.headers.some(({ value }) => /[\r\n]/.test(value))) return 'a line ending in a value';
-  readEverything(message);
+  callAllParsers(message);
   if (message.kind === 'response') {
     isMisrouted(message);
     return message.status >= 100 && message.status <= 699 ? null : `status ${message.status}`;
@@ -254,12 +256,13 @@ function problemOf(bytes: Buffer, result: SipParseResult): string | null {
 
 /** The first message of a stream must equal that of the datagram, if it has the Content-Length that streams require. */
 function disagreement(bytes: Buffer, result: SipParseResult): string | null {
-  const whole = parseStream(bytes, [bytes.length]);
+  const unchunked = parseStream(bytes, [bytes.length]);
   const chunked = parseStream(bytes, [97]);
-  if (JSON.stringify(whole) !== JSON.stringify(chunked)) return `whole ${JSON.stringify(whole)}, in chunks ${JSON.stringify(chunked)}`;
+  if (JSON.stringify(unchunked) !== JSON.stringify(chunked))
+    return `whole ${JSON.stringify(unchunked)}, in chunks ${JSON.stringify(chunked)}`;
   if (!result.ok || headerOf(result.message, 'content-length') === undefined) return null;
   const { callId, cseqMethod, body } = result.message;
-  return whole.received[0] === `${callId} ${cseqMethod} ${body.length}` ? null : `stream ${whole.received[0]}`;
+  return unchunked.received[0] === `${callId} ${cseqMethod} ${body.length}` ? null : `stream ${unchunked.received[0]}`;
 }
 
 /** `npm run fuzz` runs many more iterations, with a new seed each time. */

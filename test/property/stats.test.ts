@@ -9,7 +9,7 @@ import {
   createHistogram,
   encodedCount,
   encodeHistogram,
-  extremesOf,
+  exactStatsOf,
   mergeHistograms,
   recordInHistogram,
   valueAtPercentile,
@@ -23,7 +23,7 @@ const histogramOf = (samples: readonly number[]) => {
   for (const sample of samples) recordInHistogram(histogram, sample);
   return histogram;
 };
-const stateOf = (histogram: ReturnType<typeof createHistogram>) => [encodeHistogram(histogram), extremesOf(histogram)];
+const stateOf = (histogram: ReturnType<typeof createHistogram>) => [encodeHistogram(histogram), exactStatsOf(histogram)];
 
 describe('histograms', () => {
   it('merge as if all values had been recorded in one, in any order and grouping', () => {
@@ -69,7 +69,7 @@ describe('histograms', () => {
 
 const NODES = ['node-a', 'node-b', 'node-c'];
 const GROUPS = ['viewers', 'speakers'];
-const sketch: fc.Arbitrary<Omit<WindowSpec, 'number'>> = fc.record({
+const spec: fc.Arbitrary<Omit<WindowSpec, 'number'>> = fc.record({
   // Clocks disagree, and one is far off. The timeline must tolerate that.
   startMs: fc.oneof(
     { weight: 9, arbitrary: fc.integer({ min: 0, max: 30_000 }) },
@@ -109,7 +109,7 @@ const sketch: fc.Arbitrary<Omit<WindowSpec, 'number'>> = fc.record({
 type Delivery = { node: string; sketch: WindowSpec };
 /** Windows of three nodes with unique numbers, and the same windows shuffled and partly repeated. */
 const deliveries: fc.Arbitrary<{ tidy: Delivery[]; untidy: Delivery[] }> = fc
-  .array(fc.tuple(fc.constantFrom(...NODES), sketch), { minLength: 1, maxLength: 25 })
+  .array(fc.tuple(fc.constantFrom(...NODES), spec), { minLength: 1, maxLength: 25 })
   .map((parts) => {
     const last = new Map<string, number>();
     return parts.map(([node, part]) => {
@@ -118,15 +118,18 @@ const deliveries: fc.Arbitrary<{ tidy: Delivery[]; untidy: Delivery[] }> = fc
       return { node, sketch: { ...part, number } };
     });
   })
-  .chain((tidy) =>
+  .chain((ordered) =>
     fc
-      .tuple(fc.shuffledSubarray(tidy, { minLength: tidy.length }), fc.array(fc.constantFrom(...tidy), { maxLength: 8 }))
-      .map(([shuffled, repeated]) => ({ tidy, untidy: [...shuffled.slice(0, 3), ...repeated, ...shuffled.slice(3), ...repeated] })),
+      .tuple(fc.shuffledSubarray(ordered, { minLength: ordered.length }), fc.array(fc.constantFrom(...ordered), { maxLength: 8 }))
+      .map(([shuffled, repeated]) => ({
+        tidy: ordered,
+        untidy: [...shuffled.slice(0, 3), ...repeated, ...shuffled.slice(3), ...repeated],
+      })),
   );
 
 const aggregateOf = (all: readonly Delivery[], pointsMax: number): Aggregate => {
   const aggregate = createAggregate({ isWinner: (claimId) => !claimId.startsWith('lost'), pointsMax });
-  for (const { node, sketch } of all) addWindowToAggregate(aggregate, node, makeWindow(sketch));
+  for (const { node, sketch: spec } of all) addWindowToAggregate(aggregate, node, makeWindow(spec));
   return aggregate;
 };
 const sortedMap = <T>(map: ReadonlyMap<string, T>): [string, T][] => [...map].sort(([left], [right]) => (left < right ? -1 : 1));
@@ -152,8 +155,8 @@ const snapshotOf = (aggregate: Aggregate) => ({
 describe('the aggregate', () => {
   it('is the same for late, reordered and repeated windows', () => {
     fc.assert(
-      fc.property(deliveries, fc.constantFrom(4, 16, 3600), ({ tidy, untidy }, pointsMax) => {
-        expect(snapshotOf(aggregateOf(untidy, pointsMax))).toEqual(snapshotOf(aggregateOf(tidy, pointsMax)));
+      fc.property(deliveries, fc.constantFrom(4, 16, 3600), ({ tidy: ordered, untidy: disordered }, pointsMax) => {
+        expect(snapshotOf(aggregateOf(disordered, pointsMax))).toEqual(snapshotOf(aggregateOf(ordered, pointsMax)));
       }),
       { numRuns: 150 },
     );
@@ -161,12 +164,12 @@ describe('the aggregate', () => {
 
   it('counts every sample of winning claims once, and none of losing ones', () => {
     fc.assert(
-      fc.property(deliveries, ({ tidy, untidy }) => {
-        const aggregate = aggregateOf(untidy, 3600);
+      fc.property(deliveries, ({ tidy: ordered, untidy: disordered }) => {
+        const aggregate = aggregateOf(disordered, 3600);
         let started = 0;
         let discarded = 0;
         let samples = 0;
-        for (const { sketch: part } of tidy) {
+        for (const { sketch: part } of ordered) {
           const losing = new Set((part.load ?? []).filter(({ claims }) => claims?.includes('lost.0')).map(({ group }) => group));
           for (const load of part.load ?? []) {
             if (losing.has(load.group)) discarded += (load.claims?.includes('lost.0') ? load.started : 0) ?? 0;
@@ -185,8 +188,8 @@ describe('the aggregate', () => {
 
   it('limits the number of points for any clocks, and loses no sum when the step widens', () => {
     fc.assert(
-      fc.property(deliveries, ({ tidy }) => {
-        const aggregate = aggregateOf(tidy, 4);
+      fc.property(deliveries, ({ tidy: ordered }) => {
+        const aggregate = aggregateOf(ordered, 4);
         const sums = timelineReport(aggregate, 0).metrics.filter(({ metric }) => metric === 'bytes');
         const inTimeline = sums.flatMap(({ perS }) => perS).reduce<number>((sum, perS) => sum + (perS ?? 0) * aggregate.timeline.stepS, 0);
         const whole = selectMetric(aggregate, 'bytes', {});
@@ -235,7 +238,7 @@ describe('the aggregate', () => {
 describe('windows', () => {
   it('survive encoding and decoding with any content', () => {
     fc.assert(
-      fc.property(sketch, fc.integer({ min: 1, max: 1e9 }), (part, number) => {
+      fc.property(spec, fc.integer({ min: 1, max: 1e9 }), (part, number) => {
         const window = makeWindow({ ...part, number });
         expect(decodeWindow(encodeWindow(window))).toEqual({ ok: true, value: window });
       }),
@@ -244,7 +247,7 @@ describe('windows', () => {
 
   it('are rejected without an exception when bytes are changed', () => {
     fc.assert(
-      fc.property(sketch, fc.nat(), fc.nat(255), (part, at, byte) => {
+      fc.property(spec, fc.nat(), fc.nat(255), (part, at, byte) => {
         const bytes = encodeWindow(makeWindow({ ...part, number: 1 }));
         bytes[at % bytes.length] = byte;
         const decoded = decodeWindow(bytes);

@@ -20,34 +20,34 @@ const NAMES = ['ann', 'bob', 'cid', 'dan', 'eve'];
 const IDLE_MS = DEFAULT_TIMING.syncIdleMs;
 /** The neighbors that a node chose, including nonexistent ones, plus the nodes that chose it. */
 const NEIGHBORS = CORE_LIMITS.neighborsMax + NAMES.length;
-const bounded = { seed: SEED, numRuns: 100 };
+const runOptions = { seed: SEED, numRuns: 100 };
 
 const digestsOf = (net: SyncNet): string[] => [
   ...new Set([...net.states.values()].map((state) => `${entrySetDigest(state)} ${viewDigest(state)}`)),
 ];
 
 /** Returns the initial entries of each node: a prefix of every author's log, with a length from `draws`. */
-function parts(logs: readonly Entry[][], nodes: readonly NodeId[], draws: readonly number[]): Record<NodeId, Entry[]> {
+function initialEntries(logs: readonly Entry[][], nodes: readonly NodeId[], draws: readonly number[]): Record<NodeId, Entry[]> {
   let draw = 0;
   return Object.fromEntries(
     nodes.map((node) => [node, logs.flatMap((log) => log.slice(0, (draws[draw++ % draws.length] ?? 0) % (log.length + 1)))]),
   );
 }
 
-const worlds = fc.record({
+const clusters = fc.record({
   logs: chains,
   draws: fc.array(fc.nat(40), { minLength: 8, maxLength: 24 }),
   size: fc.integer({ min: 2, max: 5 }),
 });
 /** Each node knows only the next one, which is the minimal connected topology. */
-const line = (nodes: readonly NodeId[]) => (node: NodeId) => nodes.slice(nodes.indexOf(node) + 1, nodes.indexOf(node) + 2);
+const chainTopology = (nodes: readonly NodeId[]) => (node: NodeId) => nodes.slice(nodes.indexOf(node) + 1, nodes.indexOf(node) + 2);
 
 describe('anti-entropy', () => {
   it('converges connected nodes on the same log, and then goes quiet', () => {
     fc.assert(
-      fc.property(worlds, ({ logs, draws, size }) => {
+      fc.property(clusters, ({ logs, draws, size }) => {
         const nodes = NAMES.slice(0, size);
-        const net = createSyncNet(parts(logs, nodes, draws), line(nodes));
+        const net = createSyncNet(initialEntries(logs, nodes, draws), chainTopology(nodes));
         net.run(3 * IDLE_MS);
         expect(digestsOf(net)).toHaveLength(1);
         const { messages, entries } = net.counts;
@@ -56,39 +56,39 @@ describe('anti-entropy', () => {
         expect(net.counts.entries).toBe(entries);
         expect(net.counts.messages - messages).toBeLessThanOrEqual(3 * size * NEIGHBORS);
       }),
-      bounded,
+      runOptions,
     );
   });
 
   it('converges after a period of message loss', () => {
     fc.assert(
-      fc.property(worlds, fc.integer(), fc.double({ min: 0.1, max: 1, noNaN: true }), ({ logs, draws, size }, seed, loss) => {
+      fc.property(clusters, fc.integer(), fc.double({ min: 0.1, max: 1, noNaN: true }), ({ logs, draws, size }, seed, loss) => {
         const nodes = NAMES.slice(0, size);
-        const net = createSyncNet(parts(logs, nodes, draws), line(nodes));
+        const net = createSyncNet(initialEntries(logs, nodes, draws), chainTopology(nodes));
         const rng = createRng(seed);
         net.run(2 * IDLE_MS, () => rng.float() < loss);
         net.run(4 * IDLE_MS);
         expect(digestsOf(net)).toHaveLength(1);
       }),
-      bounded,
+      runOptions,
     );
   });
 
   it('transfers logs that are larger than one message', () => {
-    const scribe = createLogBuilder();
+    const builder = createLogBuilder();
     for (const author of ['x', 'y']) {
-      scribe.hello(author);
-      for (let index = 0; index < 700; index++) scribe.write(author, 'done', { windowLast: index, teardownFailures: 0 });
+      builder.hello(author);
+      for (let index = 0; index < 700; index++) builder.write(author, 'done', { windowLast: index, teardownFailures: 0 });
     }
-    const net = createSyncNet({ ann: scribe.entries, bob: [] }, line(['ann', 'bob']));
+    const net = createSyncNet({ ann: builder.entries, bob: [] }, chainTopology(['ann', 'bob']));
     net.run(2000);
     expect(digestsOf(net)).toHaveLength(1);
     expect(net.counts.messages).toBeLessThan(40);
   });
 
   it('does not request entries again that are in flight when an earlier response arrives', () => {
-    const scribe = createLogBuilder();
-    const [first] = [scribe.hello('x'), scribe.hello('y')];
+    const builder = createLogBuilder();
+    const [first] = [builder.hello('x'), builder.hello('y')];
     const state = createNode(configOf('ann', 3), 0);
     for (const author of ['x', 'y'])
       onSyncMessage(state, noEffects(), 'bob', { type: 'have', have: { [author]: 1 }, digest: 1, full: false });
@@ -105,7 +105,7 @@ describe('anti-entropy', () => {
       for (let seq = 1; seq <= length; seq++) log.push(entry(seq, log[log.length - 1], windowLast));
       return log;
     };
-    const net = createSyncNet({ ann: fork(1, 3), bob: fork(2, 9) }, line(['ann', 'bob']));
+    const net = createSyncNet({ ann: fork(1, 3), bob: fork(2, 9) }, chainTopology(['ann', 'bob']));
     net.run(2 * IDLE_MS);
     expect(net.states.get('ann')?.refused.get('broken-chain')).toBeGreaterThan(0);
     expect(net.counts.messages).toBeLessThan(60);
@@ -115,9 +115,9 @@ describe('anti-entropy', () => {
 describe('messages', () => {
   /** Each node starts with its own hello and knows only the first node. All nodes must learn of all others. */
   function messagesPerNode(size: number): { mean: number; busiest: number } {
-    const scribe = createLogBuilder();
+    const builder = createLogBuilder();
     const nodes = Array.from({ length: size }, (_, index) => `node-${index}`);
-    const logs = Object.fromEntries(nodes.map((node) => [node, [scribe.hello(node)]]));
+    const logs = Object.fromEntries(nodes.map((node) => [node, [builder.hello(node)]]));
     const net = createSyncNet(logs, (node) => (node === nodes[0] ? [] : nodes.slice(0, 1)));
     net.run(3 * IDLE_MS);
     expect(digestsOf(net)).toHaveLength(1);
@@ -135,16 +135,16 @@ describe('messages', () => {
 });
 
 describe('a seed', () => {
-  function joined(size: number): SyncNet {
-    const scribe = createLogBuilder();
+  function createJoiningNet(size: number): SyncNet {
+    const builder = createLogBuilder();
     const nodes = Array.from({ length: size }, (_, index) => `node-${index}`);
-    const logs = Object.fromEntries(nodes.map((node) => [node, [scribe.hello(node, { addresses: [`/dns/${node}`] })]]));
+    const logs = Object.fromEntries(nodes.map((node) => [node, [builder.hello(node, { addresses: [`/dns/${node}`] })]]));
     return createSyncNet(logs, (node) => (node === 'node-0' ? [] : ['node-0']));
   }
 
   it('exchanges a limited amount for each joining node, and the log spreads within two seconds', () => {
     const [small = 0, large = 0] = [50, 200].map((size) => {
-      const net = joined(size);
+      const net = createJoiningNet(size);
       net.run(2000);
       expect(digestsOf(net)).toHaveLength(1);
       net.run(2 * IDLE_MS);
@@ -154,13 +154,13 @@ describe('a seed', () => {
   });
 
   it('is not a neighbor of every joiner once the swarm has formed', () => {
-    const net = joined(100);
+    const net = createJoiningNet(100);
     net.run(8 * IDLE_MS);
     expect(net.states.get('node-0')?.sync.peers.size).toBeLessThanOrEqual(3 * CORE_LIMITS.neighborsMax);
   });
 
   it('serves joining nodes that cannot reach any other node', () => {
-    const net = joined(30);
+    const net = createJoiningNet(30);
     net.run(5 * IDLE_MS, (from, to) => from !== 'node-0' && to !== 'node-0');
     expect(digestsOf(net)).toHaveLength(1);
   });

@@ -33,9 +33,9 @@ describe('tickets', () => {
   it('are rejected if any one character is changed', () => {
     const characters = [...'ABCabc012-_/+= é'];
     fc.assert(
-      fc.property(tickets, fc.nat(), fc.constantFrom(...characters), (ticket, at, character) => {
+      fc.property(tickets, fc.nat(), fc.constantFrom(...characters), (ticket, position, character) => {
         const text = encode(ticket);
-        const index = at % text.length;
+        const index = position % text.length;
         fc.pre(text[index] !== character);
         expect(decodeTicket(text.slice(0, index) + character + text.slice(index + 1), 0).ok).toBe(false);
       }),

@@ -8,25 +8,31 @@ import { VIDEO_PAYLOAD_BYTES } from '../../node/protocols/media/codec/video/type
 import { CODECS, frameOf, HEIGHTS, keyHeightOf, payloadsOf } from '../support/webrtc/video-frames.ts';
 
 /** `npm run fuzz` runs many more iterations, with a new seed each time. */
-const { QUILT_FUZZ: fuzzTurns = '' } = process.env;
-const seed = fuzzTurns === '' ? 7741 : randomInt(1e6);
+const { QUILT_FUZZ: fuzzIterations = '' } = process.env;
+const seed = fuzzIterations === '' ? 7741 : randomInt(1e6);
 
 describe.each(CODECS)(`%s, seed ${seed}`, (codec) => {
   it('has the requested size, in packets of equal size, and recognizes its own key frames', () => {
     const rng = createRng(seed);
-    for (let turn = 0; turn < 100; turn++) {
-      const bytes = turn % 3 === 0 ? rng.below(20_000) : rng.below(4) * VIDEO_PAYLOAD_BYTES + rng.below(3);
-      const picture = frameOf({ height: HEIGHTS[turn % 4]!, bytes, number: rng.uint32(), sinceKey: rng.below(5), isLayered: turn < 50 });
-      const payloads = payloadsOf(codec, picture);
+    for (let iteration = 0; iteration < 100; iteration++) {
+      const bytes = iteration % 3 === 0 ? rng.below(20_000) : rng.below(4) * VIDEO_PAYLOAD_BYTES + rng.below(3);
+      const frame = frameOf({
+        height: HEIGHTS[iteration % 4]!,
+        bytes,
+        number: rng.uint32(),
+        sinceKey: rng.below(5),
+        isLayered: iteration < 50,
+      });
+      const payloads = payloadsOf(codec, frame);
       const sizes = payloads.map(({ length }) => length);
-      const isKey = picture.sinceKey === 0;
-      const bytesMin = Buffer.concat(payloadsOf(codec, { ...picture, bytes: 0 })).length;
+      const isKey = frame.sinceKey === 0;
+      const bytesMin = Buffer.concat(payloadsOf(codec, { ...frame, bytes: 0 })).length;
       expect(Buffer.concat(payloads).length).toBe(Math.max(bytes, bytesMin));
-      expect(Buffer.concat(payloads).equals(Buffer.concat(payloadsOf(codec, picture, 0)))).toBe(true);
+      expect(Buffer.concat(payloads).equals(Buffer.concat(payloadsOf(codec, frame, 0)))).toBe(true);
       expect(Math.max(...sizes)).toBeLessThanOrEqual(VIDEO_PAYLOAD_BYTES);
       if (!(isKey && codec === 'H264')) expect(sizes.slice(0, -1).filter((size) => size !== Math.max(...sizes))).toEqual([]);
       expect(payloads.map((payload) => keyHeightOf(codec, payload))).toEqual(
-        sizes.map((_, index) => (isKey && index === 0 ? picture.height : -1)),
+        sizes.map((_, index) => (isKey && index === 0 ? frame.height : -1)),
       );
     }
   });
@@ -34,17 +40,17 @@ describe.each(CODECS)(`%s, seed ${seed}`, (codec) => {
   // The timeout only catches a parser that hangs.
   it('returns a plausible height or none for garbage, regardless of the surrounding bytes', { timeout: 3_600_000 }, () => {
     const rng = createRng(seed);
-    const sound = payloadsOf(codec, frameOf({ bytes: 200, isLayered: true }))[0]!;
+    const validPayload = payloadsOf(codec, frameOf({ bytes: 200, isLayered: true }))[0]!;
     const signs = new Set<number>();
-    for (let turn = Number(fuzzTurns || 5_000); turn > 0; turn--) {
-      const payload = Buffer.alloc(rng.below(80), sound);
-      for (let left = rng.below(turn % 4 === 0 ? 200 : 5); left > 0; left--)
+    for (let iteration = Number(fuzzIterations || 5_000); iteration > 0; iteration--) {
+      const payload = Buffer.alloc(rng.below(80), validPayload);
+      for (let remaining = rng.below(iteration % 4 === 0 ? 200 : 5); remaining > 0; remaining--)
         payload[rng.below(80)] = rng.below(4) === 0 ? 0 : rng.below(256);
-      const around = Buffer.alloc(120, rng.below(256));
-      around.set(payload, 7);
+      const padded = Buffer.alloc(120, rng.below(256));
+      padded.set(payload, 7);
       const height = keyHeightOf(codec, payload);
-      const isPossible = Number.isInteger(height) && height >= -1 && height <= 65_536;
-      if (!isPossible || VIDEO_PAYLOAD_FORMATS[codec].keyHeight(around, 7, 7 + payload.length) !== height)
+      const isPlausible = Number.isInteger(height) && height >= -1 && height <= 65_536;
+      if (!isPlausible || VIDEO_PAYLOAD_FORMATS[codec].keyHeight(padded, 7, 7 + payload.length) !== height)
         expect.fail(`${height} of ${payload.toString('hex')}`);
       signs.add(Math.sign(height));
     }

@@ -9,7 +9,7 @@ import { type MasterKey, SrtpReceiver } from '../../node/protocols/media/codec/s
 import { type OpenSsl, openSsl } from '../../node/protocols/media/openssl.ts';
 import { formatCandidate, parseCandidate, parseIceServerUrl, usableHost } from '../../node/protocols/webrtc/link/candidate.ts';
 import { DtlsTransport, fingerprintOf } from '../../node/protocols/webrtc/link/dtls.ts';
-import { mdnsAddressIn } from '../../node/protocols/webrtc/link/mdns.ts';
+import { parseMdnsAddress } from '../../node/protocols/webrtc/link/mdns.ts';
 import { hmac, randomBytes } from '../../node/protocols/webrtc/link/small-crypto.ts';
 import {
   ATTRIBUTE,
@@ -25,13 +25,13 @@ import { ManualClock } from '../support/manual-clock.ts';
 import { openSslNeed, rtpOf } from '../support/webrtc/link-harness.ts';
 import { ciphers, createSrtpSender } from '../support/webrtc/srtp-helpers.ts';
 
-const { QUILT_FUZZ: fuzzTurns } = process.env;
-const turns = Number(fuzzTurns ?? 2_000);
-const seed = fuzzTurns === undefined ? 1 : randomInt(2 ** 31);
-const runs = { seed, numRuns: Math.ceil(turns / 40) };
+const { QUILT_FUZZ: fuzzIterations } = process.env;
+const iterations = Number(fuzzIterations ?? 2_000);
+const seed = fuzzIterations === undefined ? 1 : randomInt(2 ** 31);
+const runOptions = { seed, numRuns: Math.ceil(iterations / 40) };
 
 /** Changes a few bytes, often to values that break length fields, and sometimes truncates or extends the packet. */
-function mutated(bytes: Uint8Array, rng: Rng): Buffer {
+function mutate(bytes: Uint8Array, rng: Rng): Buffer {
   const copy = Buffer.concat([bytes], rng.below(4) === 0 ? rng.below(bytes.length + 30) : bytes.length);
   for (let count = 1 + rng.below(3); count > 0 && copy.length > 0; count--)
     copy[rng.below(copy.length)] = [0, 255][rng.below(6)] ?? rng.below(256);
@@ -42,7 +42,7 @@ const hosts = fc
   .oneof(fc.ipV4(), fc.ipV6())
   .map(usableHost)
   .filter((host) => host !== null);
-const places = fc.record({ host: hosts, port: fc.integer({ min: 1, max: 65_535 }) });
+const addresses = fc.record({ host: hosts, port: fc.integer({ min: 1, max: 65_535 }) });
 
 /** RFC 5769, 2.2. */
 const RESPONSE = Buffer.from(
@@ -54,21 +54,21 @@ const PASSWORD = 'VOkJxbRl1RmTxUk/WvJxBt';
 
 describe(`with seed ${seed}`, { timeout: 3_600_000 }, () => {
   it('STUN survives a round trip', () => {
-    const check = fc.property(places, fc.string({ unit: 'grapheme' }), fc.nat(), (place, text, number) => {
+    const check = fc.property(addresses, fc.string({ unit: 'grapheme' }), fc.nat(), (address, text, number) => {
       const attributes = [
         [ATTRIBUTE.username, text],
-        [ATTRIBUTE.peerAddress, place],
+        [ATTRIBUTE.peerAddress, address],
         [ATTRIBUTE.priority, number],
       ] as const;
       const message = decodeStun(encodeStun(1, 'f1'.repeat(12), attributes, text))!;
       expect([usernameOf(message), stunAddressOf(message, ATTRIBUTE.peerAddress), stunNumberOf(message, ATTRIBUTE.priority)]).toEqual([
         text,
-        place,
+        address,
         number,
       ]);
       expect([isAuthentic(message, text), isAuthentic(message, `${text}x`)]).toEqual([true, false]);
     });
-    fc.assert(check, runs);
+    fc.assert(check, runOptions);
   });
 
   it('the response of RFC 5769 is authentic, and no mutation of it is', () => {
@@ -80,8 +80,8 @@ describe(`with seed ${seed}`, { timeout: 3_600_000 }, () => {
     const rng = createRng(seed);
     // The fingerprint is removed, because it would reject nearly every mutation.
     const bare = Buffer.from(RESPONSE.subarray(0, -8)).fill(0x34, 3, 4);
-    for (let turn = 0; turn < turns; turn++) {
-      const message = decodeStun(mutated(bare, rng));
+    for (let iteration = 0; iteration < iterations; iteration++) {
+      const message = decodeStun(mutate(bare, rng));
       if (message === null) continue;
       for (const name of message.attributes.keys()) for (const read of [stunAddressOf, stunNumberOf, stunErrorOf]) read(message, name);
       if (isAuthentic(message, PASSWORD)) expect(message.attributes).toEqual(known.attributes);
@@ -90,15 +90,15 @@ describe(`with seed ${seed}`, { timeout: 3_600_000 }, () => {
 
   it('a candidate survives a round trip, and a mutated one is rejected or has a usable address', () => {
     const rng = createRng(seed);
-    const check = fc.property(places, fc.nat(), fc.constantFrom('host', 'srflx', 'relay'), (place, priority, type) => {
-      const line = formatCandidate(type, { ...place, priority });
-      expect(parseCandidate(line)).toEqual({ ...place, priority });
-      for (let turn = 0; turn < 10; turn++) {
-        const read = parseCandidate(mutated(Buffer.from(line), rng).toString());
+    const check = fc.property(addresses, fc.nat(), fc.constantFrom('host', 'srflx', 'relay'), (address, priority, type) => {
+      const line = formatCandidate(type, { ...address, priority });
+      expect(parseCandidate(line)).toEqual({ ...address, priority });
+      for (let iteration = 0; iteration < 10; iteration++) {
+        const read = parseCandidate(mutate(Buffer.from(line), rng).toString());
         if (read !== null) expect([usableHost(read.host), read.port & 0xffff]).toEqual([read.host, read.port]);
       }
     });
-    fc.assert(check, runs);
+    fc.assert(check, runOptions);
     const unusable = [
       '0.0.0.0',
       '::',
@@ -121,13 +121,14 @@ describe(`with seed ${seed}`, { timeout: 3_600_000 }, () => {
     ['turns:a.test?transport=udp', null],
     ['turn:a.test:70000', null],
     ['turn://a.test', null],
-  ])('%s is parsed', (url, place) => expect(parseIceServerUrl(url)).toEqual(place));
+  ])('%s is parsed', (url, address) => expect(parseIceServerUrl(url)).toEqual(address));
 
   it('a mutated mDNS response yields a valid address or none', () => {
     const rng = createRng(seed);
     const response = Buffer.from(`0000840000010001000000000161056c6f63616c00001c0001c00c001c00010000000a0010fd${'00'.repeat(14)}01`, 'hex');
-    expect(mdnsAddressIn(response)).toBe('fd00::1');
-    for (let turn = 0; turn < turns / 4; turn++) expect(mdnsAddressIn(mutated(response, rng)) ?? '::').toMatch(/^[\da-f:.]+$/);
+    expect(parseMdnsAddress(response)).toBe('fd00::1');
+    for (let iteration = 0; iteration < iterations / 4; iteration++)
+      expect(parseMdnsAddress(mutate(response, rng)) ?? '::').toMatch(/^[\da-f:.]+$/);
   });
 
   it.each(ciphers)('$name accepts no forgery, and stays within the packet', ({ key, maker }) => {
@@ -138,12 +139,12 @@ describe(`with seed ${seed}`, { timeout: 3_600_000 }, () => {
       ['unprotect', sender.protect(rtpOf(1, 1, 40))],
       ['unprotectRtcp', sender.protectRtcp(rtpOf(1, 1, 40))],
     ] as const) {
-      for (let turn = 0; turn < turns / 2; turn++) {
-        const forged = mutated(sealed, rng);
+      for (let iteration = 0; iteration < iterations / 2; iteration++) {
+        const forged = mutate(sealed, rng);
         if (forged.equals(sealed)) continue;
         arena.fill(0xee).set(forged, 50);
-        const isRefused = receiver[open](arena, 50, forged.length) < 0;
-        if (!isRefused || arena.fill(0xee, 50, 50 + forged.length).some((byte) => byte !== 0xee)) expect.fail(forged.toString('hex'));
+        const isRejected = receiver[open](arena, 50, forged.length) < 0;
+        if (!isRejected || arena.fill(0xee, 50, 50 + forged.length).some((byte) => byte !== 0xee)) expect.fail(forged.toString('hex'));
       }
       expect(receiver[open](sealed, 0, sealed.length)).toBe(40);
     }
@@ -155,14 +156,14 @@ describe(`with seed ${seed}`, { timeout: 3_600_000 }, () => {
       const library = openSsl() as OpenSsl;
       const rng = createRng(seed);
       const fingerprints = [{ algorithm: 'sha-512', value: fingerprintOf(library.certificate(), 'sha-512') }];
-      const innocent = generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' });
-      for (let turn = 0; turn < runs.numRuns; turn++) {
+      const unrelatedKey = generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' });
+      for (let iteration = 0; iteration < runOptions.numRuns; iteration++) {
         const clock = new ManualClock(0);
         const outcomes: (string | MasterKey[] | null)[] = [null, null];
         const sides: DtlsTransport[] = [0, 1].map((side) => {
           const send = (datagram: Uint8Array): void => {
-            const all = rng.below(3) === 0 ? [mutated(datagram, rng), datagram] : [datagram, mutated(datagram, rng)];
-            for (const each of all) clock.at(clock.nowMs() + 1, () => sides[1 - side]?.receive(each));
+            const datagrams = rng.below(3) === 0 ? [mutate(datagram, rng), datagram] : [datagram, mutate(datagram, rng)];
+            for (const packet of datagrams) clock.at(clock.nowMs() + 1, () => sides[1 - side]?.receive(packet));
           };
           const carrier = { send, ended: (cause: string) => outcomes.splice(side, 1, cause) };
           return new DtlsTransport({
@@ -180,9 +181,9 @@ describe(`with seed ${seed}`, { timeout: 3_600_000 }, () => {
         const [client, server] = outcomes;
         expect(outcomes).not.toContain(null);
         if (Array.isArray(client) && Array.isArray(server)) expect(client).toEqual(server.toReversed());
-        sides[turn % 2]?.close();
+        sides[iteration % 2]?.close();
         await clock.advance(10);
-        expect(createPublicKey(innocent).type).toBe('public');
+        expect(createPublicKey(unrelatedKey).type).toBe('public');
       }
     },
   );
@@ -197,7 +198,7 @@ describe('signatures and random bytes', () => {
       bytes,
       (algorithm, key, message) => hmac(algorithm, key, message).equals(createHmac(algorithm, key).update(message).digest()),
     );
-    fc.assert(agrees, runs);
+    fc.assert(agrees, runOptions);
   });
 
   it('never returns the same bytes twice, and does not overwrite returned bytes', () => {

@@ -10,35 +10,35 @@ import { PUBLISH_PROFILES } from '../../node/protocols/webrtc/profiles.ts';
 import { createSimulatedLink } from '../support/webrtc/webrtc-simulated-link.ts';
 
 /** `npm run fuzz` runs many more iterations, with a new seed each time. */
-const { QUILT_FUZZ: fuzzTurns = '' } = process.env;
-const seed = fuzzTurns === '' ? 4585 : randomInt(1e6);
-const turns = Number(fuzzTurns || 10_000);
-const between = { from: 1, about: 2 };
+const { QUILT_FUZZ: fuzzIterations = '' } = process.env;
+const seed = fuzzIterations === '' ? 4585 : randomInt(1e6);
+const iterations = Number(fuzzIterations || 10_000);
+const ssrcs = { from: 1, about: 2 };
 
 function parsedFeedback(bytes: Uint8Array): number[][] {
   const reported: number[][] = [];
-  const note = (...numbers: number[]): void => void reported.push(numbers);
+  const record = (...numbers: number[]): void => void reported.push(numbers);
   const parsed = parseRtcp(bytes, 'reduced');
   for (const part of parsed.ok ? parsed.packets : [])
-    if (part.type === 'unknown') readFeedback(part, { nack: note, keyRequest: note, rateLimit: note, arrival: note });
+    if (part.type === 'unknown') readFeedback(part, { nack: record, keyframeRequest: record, rateLimit: record, arrival: record });
   return reported;
 }
 
-describe(`seed ${seed}`, { timeout: 30_000 + turns }, () => {
+describe(`seed ${seed}`, { timeout: 30_000 + iterations }, () => {
   const rng = createRng(seed);
 
   it('feedback survives a round trip', () => {
     const out = new Uint8Array(1_400);
-    for (let turn = 0; turn < 100; turn++) {
+    for (let iteration = 0; iteration < 100; iteration++) {
       const first = 65_500 + rng.below(36);
       const timesMs = [
-        ...Array.from({ length: rng.below(120) }, (_, at) => (rng.below(4) === 0 ? Number.NaN : 9_000 + at + rng.below(400) / 4)),
+        ...Array.from({ length: rng.below(120) }, (_, index) => (rng.below(4) === 0 ? Number.NaN : 9_000 + index + rng.below(400) / 4)),
         9_500,
       ];
-      const end = writeTransportFeedback(out, 0, between, { number: turn, first, count: timesMs.length, timesMs });
-      expect(parsedFeedback(out.subarray(0, end))).toEqual(timesMs.map((atMs, at) => [(first + at) & 0xffff, atMs]));
-      const missing = timesMs.flatMap((atMs, at) => (Number.isNaN(atMs) ? [first + at] : []));
-      expect(parsedFeedback(out.subarray(0, writeNacks(out, 0, between, missing)))).toEqual(
+      const end = writeTransportFeedback(out, 0, ssrcs, { number: iteration, first, count: timesMs.length, timesMs });
+      expect(parsedFeedback(out.subarray(0, end))).toEqual(timesMs.map((atMs, index) => [(first + index) & 0xffff, atMs]));
+      const missing = timesMs.flatMap((atMs, index) => (Number.isNaN(atMs) ? [first + index] : []));
+      expect(parsedFeedback(out.subarray(0, writeNacks(out, 0, ssrcs, missing)))).toEqual(
         missing.map((sequence) => [2, sequence & 0xffff]),
       );
     }
@@ -50,13 +50,13 @@ describe(`seed ${seed}`, { timeout: 30_000 + turns }, () => {
   });
 
   it('mutated packets never produce invalid metric values', async () => {
-    for (let round = 0; round < turns / 2_000; round++) {
+    for (let round = 0; round < iterations / 2_000; round++) {
       const { publisher, viewer, sent, shape, play, connect, nowMs } = createSimulatedLink(PUBLISH_PROFILES['camera-360p']);
       await connect();
       shape.extraMs = () => (rng.below(20) === 0 ? Number.POSITIVE_INFINITY : 0);
       play(1_000);
-      for (let turn = 0; turn < 2_000; turn++) {
-        const kind = turn % 2 === 0 ? 'rtp' : 'rtcp';
+      for (let iteration = 0; iteration < 2_000; iteration++) {
+        const kind = iteration % 2 === 0 ? 'rtp' : 'rtcp';
         const packet = Buffer.from(sent[kind][rng.below(sent[kind].length)]!);
         for (let count = rng.below(4); count >= 0; count--) packet[rng.below(Math.min(40, packet.length))] = rng.below(256);
         for (const { peer } of [publisher, viewer])
@@ -65,18 +65,18 @@ describe(`seed ${seed}`, { timeout: 30_000 + turns }, () => {
       }
       for (const { peer, values } of [publisher, viewer]) {
         peer.close();
-        expect([...values].filter(([, all]) => all.some((value) => !(value >= 0 && Number.isFinite(value)))).map(([key]) => key)).toEqual(
-          [],
-        );
+        expect(
+          [...values].filter(([, samples]) => samples.some((value) => !(value >= 0 && Number.isFinite(value)))).map(([key]) => key),
+        ).toEqual([]);
       }
     }
   });
 
   it('mutated descriptions are either rejected with a cause or used', async () => {
-    const words = ['', '0', '255', '99999999999', '-1', '__proto__', 'rtx', 'audio', '\r\nm=', 'x'.repeat(300), 'é'];
-    for (let turn = 0; turn < turns / 100; turn++) {
+    const replacements = ['', '0', '255', '99999999999', '-1', '__proto__', 'rtx', 'audio', '\r\nm=', 'x'.repeat(300), 'é'];
+    for (let iteration = 0; iteration < iterations / 100; iteration++) {
       const { publisher, viewer, play, connect } = createSimulatedLink(PUBLISH_PROFILES['camera-720p-simulcast']);
-      await connect((sdp) => sdp.replace(/\w+/g, (word) => (rng.below(80) === 0 ? words[rng.below(words.length)]! : word)));
+      await connect((sdp) => sdp.replace(/\w+/g, (word) => (rng.below(80) === 0 ? replacements[rng.below(replacements.length)]! : word)));
       play(150);
       for (const { failures } of [publisher, viewer]) expect(failures.join()).toMatch(/^(sdp-[\w-]+)?$/);
     }

@@ -59,7 +59,7 @@ it('parses the same way in any chunks', () => {
     serverFrame(OPCODE.close, closing),
     serverFrame(OPCODE.text, text(9)),
   ];
-  const whole = Buffer.concat(frames);
+  const stream = Buffer.concat(frames);
   const expected = [
     'message abcab',
     'ping abc',
@@ -70,14 +70,14 @@ it('parses the same way in any chunks', () => {
   ];
   fc.assert(
     fc.property(fc.array(fc.integer({ min: 0, max: 700 }), { maxLength: 12 }), (cuts) => {
-      const places = [0, ...cuts.map((cut) => (cut < 400 ? cut : cut * 100)).sort((one, other) => one - other), whole.length];
-      const { received, room, unfinished } = parseChunks(places.slice(1).map((end, index) => whole.subarray(places[index], end)));
+      const offsets = [0, ...cuts.map((cut) => (cut < 400 ? cut : cut * 100)).sort((a, b) => a - b), stream.length];
+      const { received, room, unfinished } = parseChunks(offsets.slice(1).map((end, index) => stream.subarray(offsets[index], end)));
       expect(received).toEqual(expected);
       expect([room.bytes, unfinished]).toEqual([0, null]);
     }),
     { numRuns: 100 },
   );
-  expect(parseChunks([...whole].slice(0, 260).map((byte) => Buffer.from([byte]))).received).toEqual(expected.slice(0, 3));
+  expect(parseChunks([...stream].slice(0, 260).map((byte) => Buffer.from([byte]))).received).toEqual(expected.slice(0, 3));
 });
 
 it.each<[string, Buffer[], number]>([

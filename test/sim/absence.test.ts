@@ -21,17 +21,19 @@ interface SimulationResult {
 
 /** Simulates an otherwise fault-free cluster whose first node carries no load, like a seed. */
 function simulate(injected: FaultSpec, seed: number, { isLedBySeed = false } = {}): SimulationResult {
-  const calm = faultFreeSpec({ faults: [injected], healMs: injected.atMs + injected.durationMs });
-  const nodes = calm.nodes.map((node, index) => (index === 0 ? { ...node, role: 'witness' as const } : { ...node, voter: !isLedBySeed }));
-  const spec = { ...calm, seed, nodes, expectNodes: calm.expectNodes - 1, expectWitnesses: 1, isLedBySeed };
+  const faultFree = faultFreeSpec({ faults: [injected], healMs: injected.atMs + injected.durationMs });
+  const nodes = faultFree.nodes.map((node, index) =>
+    index === 0 ? { ...node, role: 'witness' as const } : { ...node, voter: !isLedBySeed },
+  );
+  const spec = { ...faultFree, seed, nodes, expectNodes: faultFree.expectNodes - 1, expectWitnesses: 1, isLedBySeed };
   let world: SimWorld | undefined;
-  const watch = {
-    event: <Event>(event: Event, _node: unknown, seen: SimWorld): Event => {
-      world = seen;
+  const observer = {
+    event: <Event>(event: Event, _node: unknown, current: SimWorld): Event => {
+      world = current;
       return event;
     },
   };
-  const { failure, counts } = runSeed(seed, { spec, sabotage: watch });
+  const { failure, counts } = runSeed(seed, { spec, sabotage: observer });
   return { exits: world?.nodes.map(({ exit }) => exit) ?? [], failure: failure?.message ?? null, elections: counts.elections };
 }
 

@@ -25,7 +25,7 @@ const withTiming = (config: NodeConfig, timing: Partial<NodeConfig['timing']>): 
 const isPast = (world: SimWorld, ms: number): boolean => world.eventQueue.nowMs > ms;
 
 /** Keeps the header and hash but changes the content, so that the state depends on more than the set of entries. */
-function forget(entry: Entry, world: SimWorld): Entry {
+function withoutClaims(entry: Entry, world: SimWorld): Entry {
   if (entry.kind !== 'claim') return entry;
   const changed = { ...entry, body: { ...entry.body, claims: [] } } as Entry;
   world.sealed.add(changed);
@@ -42,11 +42,11 @@ const stopped = faultFreeSpec({ faults: [fault('sigstop', 12_000, 3, 20_000)], h
 const isolated = faultFreeSpec({ faults: [fault('isolate', 12_000, 3, 20_000)], healMs: 34_000 });
 
 /** A coordinator that treats silence as acknowledgment: on every tick, some node appears to have responded to its last heartbeat. */
-function selfAssured(event: NodeEvent, node: SimNode, world: SimWorld): NodeEvent {
+function fakeAcknowledgment(event: NodeEvent, node: SimNode, world: SimWorld): NodeEvent {
   const leader = node.state?.leader ?? null;
   if (event.type !== 'tick' || leader === null || !isPast(world, 12_000)) return event;
   const others = world.nodes.map(({ id }) => id).filter((id) => id !== node.id);
-  const from = others.sort((one, other) => (leader.ackedMs.get(one) ?? 0) - (leader.ackedMs.get(other) ?? 0))[0]!;
+  const from = others.sort((a, b) => (leader.ackedMs.get(a) ?? 0) - (leader.ackedMs.get(b) ?? 0))[0]!;
   return {
     type: 'message',
     nowMs: 0,
@@ -78,8 +78,8 @@ function withoutSeconds(summary: Summary): Summary {
   return { ...summary, integrity: { ...summary.integrity, gaps } };
 }
 
-function withStarted(summary: Summary, by: number): Summary {
-  const groups = summary.load.groups.map((group, index) => (index === 0 ? { ...group, started: group.started + by } : group));
+function withStarted(summary: Summary, delta: number): Summary {
+  const groups = summary.load.groups.map((group, index) => (index === 0 ? { ...group, started: group.started + delta } : group));
   return { ...summary, load: { ...summary.load, groups } };
 }
 
@@ -105,7 +105,7 @@ const BUGS: readonly Bug[] = [
   {
     name: 'a coordinator treats silence as acknowledgment',
     spec: faultFreeSpec({ faults: [fault('isolate', 12_000, 'coordinator', 20_000)], healMs: 34_000 }),
-    sabotage: { event: selfAssured },
+    sabotage: { event: fakeAcknowledgment },
     alarm: /^P1: .* act at the same time/,
   },
   {
@@ -115,9 +115,9 @@ const BUGS: readonly Bug[] = [
       event: (event, node, world) => {
         if (node.index !== 2) return event;
         if (event.type === 'gossip' && event.gossip.type === 'entries')
-          return { ...event, gossip: { ...event.gossip, entries: event.gossip.entries.map((entry) => forget(entry, world)) } };
+          return { ...event, gossip: { ...event.gossip, entries: event.gossip.entries.map((entry) => withoutClaims(entry, world)) } };
         if (event.type === 'message' && event.message.type === 'entries')
-          return { ...event, message: { ...event.message, entries: event.message.entries.map((entry) => forget(entry, world)) } };
+          return { ...event, message: { ...event.message, entries: event.message.entries.map((entry) => withoutClaims(entry, world)) } };
         return event;
       },
     },

@@ -24,16 +24,19 @@ const POLICIES: readonly [string, Policies][] = [
 ];
 
 function simulate(target: SimFaultTarget, policies: Policies, seed: number): { world: SimWorld; failure: string } {
-  const calm = faultFreeSpec({ faults: [fault('spot-notice', NOTICE_MS, target, MACHINE_MS, GRACE_MS)], healMs: NOTICE_MS + MACHINE_MS });
-  const spec = { ...calm, seed, manifest: { ...calm.manifest, ...policies } };
+  const faultFree = faultFreeSpec({
+    faults: [fault('spot-notice', NOTICE_MS, target, MACHINE_MS, GRACE_MS)],
+    healMs: NOTICE_MS + MACHINE_MS,
+  });
+  const spec = { ...faultFree, seed, manifest: { ...faultFree.manifest, ...policies } };
   let world: SimWorld | undefined;
-  const watch = {
-    event: <Event>(event: Event, _node: unknown, seen: SimWorld): Event => {
-      world = seen;
+  const observer = {
+    event: <Event>(event: Event, _node: unknown, current: SimWorld): Event => {
+      world = current;
       return event;
     },
   };
-  const { failure } = runSeed(seed, { spec, sabotage: watch });
+  const { failure } = runSeed(seed, { spec, sabotage: observer });
   if (world === undefined) throw new Error('the simulation did not run');
   return { world, failure: failure === null ? 'clean' : `${failure.guarantee} ${failure.message}` };
 }
@@ -65,16 +68,16 @@ describe.each(POLICIES)('a planned departure where %s', (_, policies) => {
       expect(failure, label).toBe('clean');
       expect(Object.keys(world.counts.endings), label).toEqual(['completed']);
       expect(undelivered(world), label).toEqual([]);
-      const left = world.nodes.filter(({ exit }) => exit === 'stoppedByOperator');
-      expect(left, label).toHaveLength(1);
+      const departed = world.nodes.filter(({ exit }) => exit === 'stoppedByOperator');
+      expect(departed, label).toHaveLength(1);
       // No node was declared lost.
       const downs = (finalChain(world)?.decisions ?? []).flatMap((entry) => (entry.kind === 'down' ? entry.body.nodes : []));
       expect(
         downs.map(({ node, silentMs }) => [node, silentMs]),
         label,
-      ).toEqual([[left[0]!.id, RELEASED_SHARDS]]);
-      expect(left[0]!.exitMs - NOTICE_MS, label).toBeLessThan(MACHINE_MS);
-      const moved = world.runs.filter((runs) => runs.some(({ nodeIndex }) => nodeIndex === left[0]!.index) && runs.length > 1);
+      ).toEqual([[departed[0]!.id, RELEASED_SHARDS]]);
+      expect(departed[0]!.exitMs - NOTICE_MS, label).toBeLessThan(MACHINE_MS);
+      const moved = world.runs.filter((runs) => runs.some(({ nodeIndex }) => nodeIndex === departed[0]!.index) && runs.length > 1);
       expect(moved.length, label).toBeGreaterThan(0);
       expect(gapMsMax(world), label).toBeGreaterThan(0);
       expect(gapMsMax(world), label).toBeLessThan(gapBoundMs);
@@ -83,9 +86,9 @@ describe.each(POLICIES)('a planned departure where %s', (_, policies) => {
 });
 
 it('an instance that ends during the handover is a lost node under its policy', () => {
-  const calm = faultFreeSpec({ faults: [fault('spot-notice', NOTICE_MS, ORDINARY, 100, GRACE_MS)], healMs: NOTICE_MS + MACHINE_MS });
-  const manifest: Manifest = { ...calm.manifest, onNodeLoss: { kind: 'fail' } };
-  const { failure, counts } = runSeed(1, { spec: { ...calm, manifest } });
+  const faultFree = faultFreeSpec({ faults: [fault('spot-notice', NOTICE_MS, ORDINARY, 100, GRACE_MS)], healMs: NOTICE_MS + MACHINE_MS });
+  const manifest: Manifest = { ...faultFree.manifest, onNodeLoss: { kind: 'fail' } };
+  const { failure, counts } = runSeed(1, { spec: { ...faultFree, manifest } });
   expect(failure?.message ?? 'clean').toBe('clean');
   expect(Object.keys(counts.endings)).toEqual(['node-lost']);
 });

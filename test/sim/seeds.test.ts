@@ -6,11 +6,11 @@ import { describe, expect, it } from 'vitest';
 import { runSeed } from '../../tools/sim/run-seed.ts';
 import { describeFailure } from '../../tools/sim/summary.ts';
 
-const FIRST = 100_000;
-const COUNT = 60;
-const PER_TEST = 10;
+const FIRST_SEED = 100_000;
+const SEED_COUNT = 60;
+const SEEDS_PER_TEST = 10;
 
-const known = readFileSync(new URL('seeds.txt', import.meta.url), 'utf8')
+const regressionSeeds = readFileSync(new URL('seeds.txt', import.meta.url), 'utf8')
   .split('\n')
   .map((line) => line.trim())
   .filter((line) => line !== '' && !line.startsWith('#'))
@@ -22,12 +22,12 @@ function outcomeOf(seed: number): string {
 }
 
 describe('seeds', () => {
-  const groups = Array.from({ length: COUNT / PER_TEST }, (_, group) => FIRST + group * PER_TEST);
-  it.each(groups)(`%i and the next ${PER_TEST - 1} are clean`, (first) => {
-    for (let seed = first; seed < first + PER_TEST; seed++) expect(outcomeOf(seed)).toBe('clean');
+  const groups = Array.from({ length: SEED_COUNT / SEEDS_PER_TEST }, (_, group) => FIRST_SEED + group * SEEDS_PER_TEST);
+  it.each(groups)(`%i and the next ${SEEDS_PER_TEST - 1} are clean`, (first) => {
+    for (let seed = first; seed < first + SEEDS_PER_TEST; seed++) expect(outcomeOf(seed)).toBe('clean');
   });
 
-  it.each(known)('$seed is clean again ($cause)', ({ seed }) => {
+  it.each(regressionSeeds)('$seed is clean again ($cause)', ({ seed }) => {
     expect(seed).toBeGreaterThan(0);
     expect(outcomeOf(seed)).toBe('clean');
   });
@@ -36,11 +36,11 @@ describe('seeds', () => {
 describe('a seed', () => {
   it.each([3, 18, 46])('%i gives the same run twice', (seed) => {
     const lines: string[] = [];
-    const again: string[] = [];
+    const secondLines: string[] = [];
     const first = runSeed(seed, { write: (line) => lines.push(line) });
-    const second = runSeed(seed, { write: (line) => again.push(line) });
+    const second = runSeed(seed, { write: (line) => secondLines.push(line) });
     expect(lines.length).toBeGreaterThan(500);
-    expect(again).toEqual(lines);
+    expect(secondLines).toEqual(lines);
     expect(second.traceHash).toBe(first.traceHash);
     // Tracing does not affect the run.
     expect(runSeed(seed).traceHash).toBe(first.traceHash);

@@ -42,8 +42,8 @@ describe.skipIf(linuxCalls() === null)('the bundled worker', () => {
         workFolder: scratchPath,
         workerIndex: 0,
       });
-      const [answer] = await once(worker, 'message');
-      expect(answer).toMatchObject({ type: 'ready' });
+      const [reply] = await once(worker, 'message');
+      expect(reply).toMatchObject({ type: 'ready' });
       const mapped = readFileSync(`/proc/${worker.pid}/maps`, 'utf8');
       expect(mapped).toContain(join(distPath, 'node_modules', '@koromix'));
     } finally {

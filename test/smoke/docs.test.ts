@@ -21,7 +21,7 @@ import {
   type Block,
   blocksOf,
   builtinMetricRows,
-  codeIn,
+  codeSpanOf,
   commandsOf,
   keysAt,
   linksOf,
@@ -83,13 +83,13 @@ describe.each(pages)('%s', (page) => {
   const markdown = read(page);
 
   it('links to files and headings that exist', () => {
-    const dead = linksOf(markdown).filter((link) => {
+    const brokenLinks = linksOf(markdown).filter((link) => {
       const [path = '', anchor] = link.split('#');
       const file = path === '' ? join(root, page) : join(root, dirname(page), path);
       if (!existsSync(file)) return true;
       return anchor !== undefined && !anchorsOf(readFileSync(file, 'utf8')).includes(anchor);
     });
-    expect(dead).toEqual([]);
+    expect(brokenLinks).toEqual([]);
   });
 
   it('shows commands that exist', async () => {
@@ -116,7 +116,7 @@ describe.each(pages)('%s', (page) => {
 });
 
 it('the command check rejects invalid command lines', async () => {
-  const wrong = [
+  const invalidLines = [
     'quilt-swarm rnu x.yaml',
     'quilt-swarm run',
     'quilt-swarm run x.yaml --node 3',
@@ -124,12 +124,12 @@ it('the command check rejects invalid command lines', async () => {
     'npm run sim -- --sed 1',
     'node tools/target/main.ts --prt 1',
   ];
-  for (const line of wrong) expect([line, await commandLineErrors(root, line.split(' '), 'whole')]).not.toEqual([line, []]);
+  for (const line of invalidLines) expect([line, await commandLineErrors(root, line.split(' '), 'whole')]).not.toEqual([line, []]);
   for (const line of ['quilt-swarm run x.yaml --nodes 3', 'quilt-swarm doctor --install', 'npm run sim -- --seed 1', 'npm ci'])
     expect([line, await commandLineErrors(root, line.split(' '), 'whole')]).toEqual([line, []]);
 });
 
-const isWithMistakes = ({ text }: Block): boolean => text.startsWith('# typo.yaml');
+const isInvalidExample = ({ text }: Block): boolean => text.startsWith('# typo.yaml');
 const csv = blocksOf(read('docs/test-data.md')).find((block) => block.language === 'csv')?.text ?? '';
 /** Mock files: every program is installed, and the folder has the manual's CSV file and the exec examples. */
 const contents: readonly (readonly [ending: string, text: string])[] = [
@@ -150,7 +150,7 @@ const yamlBlocks = pages
   .filter((page) => !OTHER_YAML_PAGES.includes(page))
   .flatMap((page) =>
     blocksOf(read(page))
-      .filter((block) => block.language === 'yaml' && !isWithMistakes(block))
+      .filter((block) => block.language === 'yaml' && !isInvalidExample(block))
       .map((block) => ({ ...block, page, place: `${page}:${block.line}` })),
   );
 
@@ -186,9 +186,9 @@ describe('scenarios in the pages', () => {
 
   it('the invalid example produces the errors that the page shows', () => {
     const blocks = blocksOf(read(scenarioPage));
-    const at = blocks.findIndex(isWithMistakes);
-    const result = parseScenario(blocks[at]?.text ?? '', 'typo.yaml', { endpointTypes });
-    expect(`${result.ok ? '' : renderProblems(result.problems)}\n`).toBe(blocks[at + 1]?.text);
+    const start = blocks.findIndex(isInvalidExample);
+    const result = parseScenario(blocks[start]?.text ?? '', 'typo.yaml', { endpointTypes });
+    expect(`${result.ok ? '' : renderProblems(result.problems)}\n`).toBe(blocks[start + 1]?.text);
   });
 
   it('the minimal example has 15 lines', () => {
@@ -211,23 +211,23 @@ describe('tables of keys', () => {
   });
 
   it('are on the page of their endpoint type', () => {
-    const strays = keyTables.filter(({ marker, page }) => {
+    const misplaced = keyTables.filter(({ marker, page }) => {
       const [root = ''] = marker.slice(6).split('.');
       return root !== 'scenario' && page !== typePage(root);
     });
-    expect(strays.map(({ marker }) => marker)).toEqual([]);
+    expect(misplaced.map(({ marker }) => marker)).toEqual([]);
   });
 
   it.each(keyTables)('$marker', ({ marker, rows }) => {
     const keys = keysAt(marker.slice(6), shapes);
-    expect(rows.map(([key = '']) => codeIn(key)).sort()).toEqual(Object.keys(keys).sort());
+    expect(rows.map(([key = '']) => codeSpanOf(key)).sort()).toEqual(Object.keys(keys).sort());
     for (const [cell = '', , written = ''] of rows) {
-      const key = codeIn(cell) ?? '';
-      const left = keys[key]?.safeParse(undefined);
-      const example = codeIn(written);
-      if (written === 'required') expect([key, left?.success]).toEqual([key, false]);
-      else if (example === null) expect([key, written, left]).toEqual([key, '–', { success: true, data: undefined }]);
-      else expect([key, keys[key]?.safeParse(parse(example))]).toEqual([key, left]);
+      const key = codeSpanOf(cell) ?? '';
+      const defaultResult = keys[key]?.safeParse(undefined);
+      const example = codeSpanOf(written);
+      if (written === 'required') expect([key, defaultResult?.success]).toEqual([key, false]);
+      else if (example === null) expect([key, written, defaultResult]).toEqual([key, '–', { success: true, data: undefined }]);
+      else expect([key, keys[key]?.safeParse(parse(example))]).toEqual([key, defaultResult]);
     }
   });
 });
@@ -235,9 +235,9 @@ describe('tables of keys', () => {
 /** Returns the rows of the table whose first header cell is `first`. */
 function rowsUnder(markdown: string, first: string): string[][] {
   const lines = markdown.split('\n');
-  const at = lines.findIndex((line) => line.startsWith(`| ${first} |`));
+  const start = lines.findIndex((line) => line.startsWith(`| ${first} |`));
   const rows: string[][] = [];
-  for (let index = at + 2; at >= 0 && lines[index]?.startsWith('|') === true; index++)
+  for (let index = start + 2; start >= 0 && lines[index]?.startsWith('|') === true; index++)
     rows.push(
       (lines[index] ?? '')
         .slice(1, -1)
@@ -246,7 +246,7 @@ function rowsUnder(markdown: string, first: string): string[][] {
     );
   return rows;
 }
-const wordsIn = (cell: string): string[] => [...cell.matchAll(/`([^`]+)`/g)].map(([, word = '']) => word);
+const codeSpansOf = (cell: string): string[] => [...cell.matchAll(/`([^`]+)`/g)].map(([, word = '']) => word);
 
 it('every guarantee has a row with its tests in docs/architecture.md', () => {
   const rows = markedTables(read('docs/architecture.md')).find(({ marker }) => marker === 'promises')?.rows ?? [];
@@ -264,7 +264,7 @@ it('every package is listed with its reason, and no other', () => {
   const { dependencies, devDependencies, optionalDependencies } = JSON.parse(read('package.json')) as Record<string, object>;
   const listed = markedTables(read('docs/dependencies.md'))
     .filter(({ marker }) => marker === 'packages')
-    .flatMap(({ rows }) => rows.flatMap(([names = '']) => wordsIn(names)));
+    .flatMap(({ rows }) => rows.flatMap(([names = '']) => codeSpansOf(names)));
   expect(listed.sort()).toEqual(Object.keys({ ...dependencies, ...devDependencies, ...optionalDependencies }).sort());
 });
 
@@ -276,10 +276,10 @@ it('every shipped scenario is in the list', () => {
 });
 
 it('the table of stages lists the required and optional keys of each', () => {
-  const rows = rowsUnder(read('docs/load-profiles.md'), 'Stage').map(([stage = '', needs = '', may = '']) => [
+  const rows = rowsUnder(read('docs/load-profiles.md'), 'Stage').map(([stage = '', required = '', optional = '']) => [
     /`(\w+):/.exec(stage)?.[1],
-    wordsIn(needs),
-    wordsIn(may),
+    codeSpansOf(required),
+    codeSpansOf(optional),
   ]);
   const stages = Object.entries<Readonly<Record<string, boolean>>>(STAGES).map(([name, keys]) => {
     const own = Object.keys(keys);
@@ -289,18 +289,19 @@ it('the table of stages lists the required and optional keys of each', () => {
 });
 
 /** Composite endpoint types. Their pages link to the metric tables of their component types. */
-const MADE_OF: Readonly<Record<string, readonly string[]>> = { viewer: ['hls', 'websocket'] };
+const COMPONENT_TYPES: Readonly<Record<string, readonly string[]>> = { viewer: ['hls', 'websocket'] };
 
-it.each(Object.entries(MADE_OF))('%s records only metrics of %j', (of, parts) => {
+it.each(Object.entries(COMPONENT_TYPES))('%s records only metrics of %j', (subject, parts) => {
   const known = metricRows(endpointTypes.filter(({ type }) => parts.includes(type)));
-  expect(known).toEqual(expect.arrayContaining(metricRows(endpointTypes.filter(({ type }) => type === of))));
+  expect(known).toEqual(expect.arrayContaining(metricRows(endpointTypes.filter(({ type }) => type === subject))));
 });
 
-const described = endpointTypes.map(({ type }) => type).filter((type) => !(type in MADE_OF));
+const described = endpointTypes.map(({ type }) => type).filter((type) => !(type in COMPONENT_TYPES));
 
-it.each(['every run', ...described])('the table of metrics of %s matches the registry', (of) => {
-  const tables = tablesOf('metrics').filter(({ marker }) => marker === `metrics: ${of}`);
-  const declared = of === 'every run' ? builtinMetricRows(endpointTypes) : metricRows(endpointTypes.filter(({ type }) => type === of));
+it.each(['every run', ...described])('the table of metrics of %s matches the registry', (subject) => {
+  const tables = tablesOf('metrics').filter(({ marker }) => marker === `metrics: ${subject}`);
+  const declared =
+    subject === 'every run' ? builtinMetricRows(endpointTypes) : metricRows(endpointTypes.filter(({ type }) => type === subject));
   // The exec type has no table, because the scenario declares its metrics.
   const written = tables.map(({ rows }) => rows.map((row) => `| ${row.join(' | ')} |`).sort());
   expect(written).toEqual(declared.length === 0 ? [] : [declared.sort()]);
@@ -309,7 +310,7 @@ it.each(['every run', ...described])('the table of metrics of %s matches the reg
 it('the table of aggregations matches the threshold syntax', () => {
   const rows = rowsUnder(read('docs/thresholds.md'), 'Metric kind').map(([kind = '', names = '']) => [
     kind,
-    wordsIn(names)
+    codeSpansOf(names)
       .map((name) => name.replace('(N)', ''))
       .sort(),
   ]);

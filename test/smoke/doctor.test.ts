@@ -13,39 +13,39 @@ const entryPath = fileURLToPath(new URL('../../node/quilt-swarm.mjs', import.met
 const scratchPath = mkdtempSync(join(tmpdir(), 'quilt-doctor-test-'));
 afterAll(() => rmSync(scratchPath, { recursive: true, force: true }));
 
-function program(folder: string, name: string, script: string): void {
+function writeMock(folder: string, name: string, script: string): void {
   writeFileSync(join(folder, name), `#!/bin/sh\n${script}\n`);
   chmodSync(join(folder, name), 0o755);
 }
 
-interface Stage {
+interface AptMock {
   candidate: string;
   aptGet: string;
 }
 
 /** Runs `doctor` with a folder of mocks as its entire PATH. */
-function runDoctor({ candidate, aptGet }: Stage) {
+function runDoctor({ candidate, aptGet }: AptMock) {
   const folder = mkdtempSync(join(scratchPath, 'path-'));
   const logPath = join(folder, 'apt.txt');
-  program(folder, 'setpriv', 'echo setpriv from util-linux 2.38.1');
-  program(folder, 'python3', 'echo Python 3.11.2');
-  program(folder, 'kamailio', 'echo version: kamailio 5.6.3');
-  program(folder, 'nft', 'echo nftables v1.0.6');
-  program(folder, 'tshark', 'echo TShark 4.0.17');
-  program(folder, 'apt-cache', `echo "$2:"; echo "  Candidate: ${candidate}"`);
-  program(folder, 'apt-get', `echo "$@" >> "${logPath}"\n${aptGet.replaceAll('$BIN', folder)}`);
-  const answer = spawnSync(process.execPath, [entryPath, 'doctor', '--install', '--json'], {
+  writeMock(folder, 'setpriv', 'echo setpriv from util-linux 2.38.1');
+  writeMock(folder, 'python3', 'echo Python 3.11.2');
+  writeMock(folder, 'kamailio', 'echo version: kamailio 5.6.3');
+  writeMock(folder, 'nft', 'echo nftables v1.0.6');
+  writeMock(folder, 'tshark', 'echo TShark 4.0.17');
+  writeMock(folder, 'apt-cache', `echo "$2:"; echo "  Candidate: ${candidate}"`);
+  writeMock(folder, 'apt-get', `echo "$@" >> "${logPath}"\n${aptGet.replaceAll('$BIN', folder)}`);
+  const result = spawnSync(process.execPath, [entryPath, 'doctor', '--install', '--json'], {
     cwd: folder,
     env: { PATH: folder },
     encoding: 'utf8',
     timeout: 20_000,
   });
-  const findings = JSON.parse(answer.stdout) as { ready: boolean; parts: Array<{ name: string; isOk: boolean; cost: string }> };
+  const findings = JSON.parse(result.stdout) as { ready: boolean; parts: Array<{ name: string; isOk: boolean; cost: string }> };
   return {
-    status: answer.status,
+    status: result.status,
     sipp: findings.parts.find(({ name }) => name === 'sipp'),
     asked: existsSync(logPath) ? readFileSync(logPath, 'utf8').trim().split('\n') : [],
-    output: answer.stderr,
+    output: result.stderr,
   };
 }
 

@@ -11,7 +11,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { BUILD_MS_MAX, linkProgram, sharedBuild } from '../support/shared-build.ts';
-import { olderNode } from '../support/swarm/older-node.ts';
+import { findOlderNode } from '../support/swarm/older-node.ts';
 import { lowerTestPriority } from '../support/test-priority.ts';
 
 const rootPath = fileURLToPath(new URL('../..', import.meta.url));
@@ -26,7 +26,7 @@ function start(executable: string, ...args: string[]) {
 }
 
 /** Copies the entry point into a folder that has only the given empty files and no packages. */
-function entryAlone(...files: string[]): string {
+function copyEntryInIsolation(...files: string[]): string {
   const folder = mkdtempSync(join(scratchPath, 'alone-'));
   for (const path of ['node/quilt-swarm.mjs', ...files]) mkdirSync(join(folder, dirname(path)), { recursive: true });
   for (const path of files) writeFileSync(join(folder, path), '');
@@ -108,21 +108,21 @@ describe('the entry on the pinned runtime', () => {
     { what: 'its bundle', files: [], description: /dist\/quilt-swarm\.mjs is missing: [^\n]*reinstall quilt-swarm/ },
     { what: 'node_modules', files: ['node/main.ts'], description: /not installed: run npm ci in / },
   ])('reports in one line that $what is missing', ({ files, description }) => {
-    const { status, stdout, stderr } = start(process.execPath, entryAlone(...files), '--version');
+    const { status, stdout, stderr } = start(process.execPath, copyEntryInIsolation(...files), '--version');
     expect({ status, stdout }).toEqual({ status: 1, stdout: '' });
     expect(stderr).toMatch(description);
     expect(stderr.trimEnd()).not.toContain('\n');
   });
 });
 
-const older = olderNode();
-describe.skipIf(older === undefined)(
-  `the entry on ${older === undefined ? 'an older Node (skipped: none in PATH)' : 'the older Node'}`,
+const olderNodePath = findOlderNode();
+describe.skipIf(olderNodePath === undefined)(
+  `the entry on ${olderNodePath === undefined ? 'an older Node (skipped: none in PATH)' : 'the older Node'}`,
   () => {
-    testCommonBehavior(older ?? '', () => entryPath);
+    testCommonBehavior(olderNodePath ?? '', () => entryPath);
 
     it('reports the required Node version in one line when the pinned runtime is not installed', () => {
-      const { status, stdout, stderr } = start(older ?? '', entryAlone('dist/quilt-swarm.mjs'), '--version');
+      const { status, stdout, stderr } = start(olderNodePath ?? '', copyEntryInIsolation('dist/quilt-swarm.mjs'), '--version');
       expect({ status, stdout }).toEqual({ status: 1, stdout: '' });
       expect(stderr).toMatch(/^quilt-swarm: needs Node 24 or newer \(this is v\d+\.[^\n]*install Node 24[^\n]*\n$/);
     });
@@ -149,64 +149,67 @@ function entryWithProbe(): string {
   return join(folder, 'node', 'quilt-swarm.mjs');
 }
 
-describe.skipIf(older === undefined)(`re-execution ${older === undefined ? '(skipped: no older Node in PATH)' : ''}`, () => {
-  async function launch(...args: string[]) {
-    const launcher = spawn(older ?? '', [entryWithProbe(), ...args], { cwd: scratchPath, stdio: ['ignore', 'pipe', 'inherit'] });
-    const exited = once(launcher, 'exit') as Promise<[number | null, NodeJS.Signals | null]>;
-    launcher.stdout.setEncoding('utf8');
-    let output = '';
-    launcher.stdout.on('data', (text: string) => {
-      output += text;
+describe.skipIf(olderNodePath === undefined)(
+  `re-execution ${olderNodePath === undefined ? '(skipped: no older Node in PATH)' : ''}`,
+  () => {
+    async function launch(...args: string[]) {
+      const launcher = spawn(olderNodePath ?? '', [entryWithProbe(), ...args], { cwd: scratchPath, stdio: ['ignore', 'pipe', 'inherit'] });
+      const exited = once(launcher, 'exit') as Promise<[number | null, NodeJS.Signals | null]>;
+      launcher.stdout.setEncoding('utf8');
+      let output = '';
+      launcher.stdout.on('data', (text: string) => {
+        output += text;
+      });
+      const closed = once(launcher.stdout, 'close');
+      return { launcher, exited, closed, output: () => output };
+    }
+
+    async function launchRunning(...args: string[]) {
+      const launched = await launch(...args);
+      await once(launched.launcher.stdout, 'data');
+      const hello = JSON.parse(launched.output()) as { pid: number; argv: string[]; launched: string | null };
+      return { ...launched, hello };
+    }
+
+    it('forwards arguments and leaves no marker in the environment', async () => {
+      const { launcher, exited, hello } = await launchRunning('run', '--flag', 'a b', '');
+      expect(hello).toMatchObject({ argv: ['run', '--flag', 'a b', ''], launched: null });
+      expect(hello.pid).not.toBe(launcher.pid);
+      launcher.kill('SIGTERM');
+      await exited;
     });
-    const closed = once(launcher.stdout, 'close');
-    return { launcher, exited, closed, output: () => output };
-  }
 
-  async function launchRunning(...args: string[]) {
-    const launched = await launch(...args);
-    await once(launched.launcher.stdout, 'data');
-    const hello = JSON.parse(launched.output()) as { pid: number; argv: string[]; launched: string | null };
-    return { ...launched, hello };
-  }
+    it.each([
+      ['SIGTERM', 42],
+      ['SIGHUP', 43],
+    ] as const)('forwards %s and exits with the exit code of the program', async (signal, code) => {
+      const { launcher, exited, closed, output } = await launchRunning();
+      launcher.kill(signal);
+      expect(await exited).toEqual([code, null]);
+      await closed;
+      expect(output()).toContain(`${signal} reached`);
+    });
 
-  it('forwards arguments and leaves no marker in the environment', async () => {
-    const { launcher, exited, hello } = await launchRunning('run', '--flag', 'a b', '');
-    expect(hello).toMatchObject({ argv: ['run', '--flag', 'a b', ''], launched: null });
-    expect(hello.pid).not.toBe(launcher.pid);
-    launcher.kill('SIGTERM');
-    await exited;
-  });
+    it('exits with the exit code of the program', async () => {
+      const { exited } = await launch('code');
+      expect(await exited).toEqual([7, null]);
+    });
 
-  it.each([
-    ['SIGTERM', 42],
-    ['SIGHUP', 43],
-  ] as const)('forwards %s and exits with the exit code of the program', async (signal, code) => {
-    const { launcher, exited, closed, output } = await launchRunning();
-    launcher.kill(signal);
-    expect(await exited).toEqual([code, null]);
-    await closed;
-    expect(output()).toContain(`${signal} reached`);
-  });
+    it('terminates with the signal that killed the program', async () => {
+      const { exited } = await launch('die');
+      expect(await exited).toEqual([null, 'SIGKILL']);
+    });
 
-  it('exits with the exit code of the program', async () => {
-    const { exited } = await launch('code');
-    expect(await exited).toEqual([7, null]);
-  });
-
-  it('terminates with the signal that killed the program', async () => {
-    const { exited } = await launch('die');
-    expect(await exited).toEqual([null, 'SIGKILL']);
-  });
-
-  it('terminates the program when it is killed with SIGKILL', async () => {
-    const { launcher, exited, closed, output } = await launchRunning();
-    launcher.kill('SIGKILL');
-    await exited;
-    // The program holds the other end of this pipe, so the pipe closes when the program exits.
-    await closed;
-    expect(output()).toContain('SIGTERM reached');
-  });
-});
+    it('terminates the program when it is killed with SIGKILL', async () => {
+      const { launcher, exited, closed, output } = await launchRunning();
+      launcher.kill('SIGKILL');
+      await exited;
+      // The program holds the other end of this pipe, so the pipe closes when the program exits.
+      await closed;
+      expect(output()).toContain('SIGTERM reached');
+    });
+  },
+);
 
 describe('the bundle', () => {
   const bundlePath = join(scratchPath, 'bundle');
@@ -217,9 +220,9 @@ describe('the bundle', () => {
   });
 
   it('writes its entry file last, so that a checkout does not run an interrupted build', async () => {
-    const written = (await sharedBuild()).stdout.match(/[\w-]+\.mjs/g);
-    expect(written).toContain('worker.mjs');
-    expect(written?.at(-1)).toBe('quilt-swarm.mjs');
+    const writtenFiles = (await sharedBuild()).stdout.match(/[\w-]+\.mjs/g);
+    expect(writtenFiles).toContain('worker.mjs');
+    expect(writtenFiles?.at(-1)).toBe('quilt-swarm.mjs');
   });
 
   testCommonBehavior(process.execPath, () => join(bundlePath, 'quilt-swarm.mjs'));
@@ -247,7 +250,7 @@ describe('type stripping', () => {
 
   it('accepts every source file', () => {
     expect(sources).toContain(join('node', 'main.ts'));
-    const refused = sources.flatMap((file) => {
+    const rejected = sources.flatMap((file) => {
       try {
         stripTypeScriptTypes(readFileSync(join(rootPath, file), 'utf8'), { mode: 'strip' });
         return [];
@@ -255,7 +258,7 @@ describe('type stripping', () => {
         return [`${file}: ${error instanceof Error ? error.message : error}`];
       }
     });
-    expect(refused).toEqual([]);
+    expect(rejected).toEqual([]);
   });
 
   it('rejects non-erasable syntax', () => {

@@ -13,18 +13,18 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { EXIT } from '../../node/base/errors.ts';
 import type { Summary } from '../../node/results/schemas/summary-types.ts';
 import { declarePrograms } from '../support/program-gate.ts';
-import { expectPassed, summaryIn } from '../support/results/verdicts.ts';
+import { expectPassed, readSummaryText } from '../support/results/verdicts.ts';
 import { linkProgram } from '../support/shared-build.ts';
-import { olderNode } from '../support/swarm/older-node.ts';
+import { findOlderNode } from '../support/swarm/older-node.ts';
 import { lowerTestPriority } from '../support/test-priority.ts';
 
 const rootPath = fileURLToPath(new URL('../..', import.meta.url));
 const scratchPath = mkdtempSync(join(tmpdir(), 'quilt-package-'));
-const at = (...names: string[]): string => join(scratchPath, ...names);
+const pathTo = (...names: string[]): string => join(scratchPath, ...names);
 const { version } = JSON.parse(readFileSync(join(rootPath, 'package.json'), 'utf8')) as { version: string };
-const older = olderNode();
+const olderNodePath = findOlderNode();
 /** The timeout is long because npm unpacks a runtime while other tests are running. */
-const MS_MAX = 300_000;
+const TIMEOUT_MS = 300_000;
 
 const isRequested = process.env.QUILT_TEST_INSTALL !== undefined;
 
@@ -32,42 +32,42 @@ const isRequested = process.env.QUILT_TEST_INSTALL !== undefined;
 const skipNote = isRequested ? '' : ': SKIPPED, npm run test:install does it';
 if (isRequested) declarePrograms('curl', 'git');
 
-const started: ChildProcess[] = [];
+const children: ChildProcess[] = [];
 afterAll(() => {
-  for (const child of started) child.kill('SIGKILL');
+  for (const child of children) child.kill('SIGKILL');
   rmSync(scratchPath, { recursive: true, force: true });
 });
 
 /** Returns a folder that contains only this Node, because its own folder may hold all system programs. */
-function folderWith(node: string): string {
-  const folder = at(node === older ? 'older-node' : 'pinned-node');
+function folderWithNode(node: string): string {
+  const folder = pathTo(node === olderNodePath ? 'older-node' : 'pinned-node');
   if (mkdirSync(folder, { recursive: true }) !== undefined) symlinkSync(node, join(folder, 'node'));
   return folder;
 }
 
 /** The environment for npm and the installed command. */
-const environmentOn = (node: string): NodeJS.ProcessEnv => ({
+const environmentFor = (node: string): NodeJS.ProcessEnv => ({
   ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^npm_/i.test(name))),
-  PATH: [folderWith(node), process.env.PATH].join(delimiter),
-  QUILT_LOCAL_MACHINES: at('machines'),
+  PATH: [folderWithNode(node), process.env.PATH].join(delimiter),
+  QUILT_LOCAL_MACHINES: pathTo('machines'),
 });
 
 /** Avoids `spawnSync`: a command can take minutes under load, and a test process that blocks for that long is killed. */
 async function run(node: string, folder: string, command: string, ...args: string[]): Promise<{ stdout: string; stderr: string }> {
   mkdirSync(folder, { recursive: true });
-  const child = spawn(command, args, { cwd: folder, env: environmentOn(node), stdio: ['ignore', 'pipe', 'pipe'], timeout: MS_MAX });
+  const child = spawn(command, args, { cwd: folder, env: environmentFor(node), stdio: ['ignore', 'pipe', 'pipe'], timeout: TIMEOUT_MS });
   const ended = new Promise((resolve, reject) => child.once('close', resolve).once('error', reject));
   const [stdout, stderr, status] = await Promise.all([text(child.stdout), text(child.stderr), ended]);
   const output = `${command} ${args.join(' ')}: ${stderr}`;
-  if (status === EXIT.generatorOverloaded) expectPassed(status, summaryIn(join(folder, 'runs', 'latest')), output);
+  if (status === EXIT.generatorOverloaded) expectPassed(status, readSummaryText(join(folder, 'runs', 'latest')), output);
   else expect(status, output).toBe(0);
   return { stdout, stderr };
 }
 
 /** Starts a long-running command and returns its first line of output. */
 async function serve(node: string, folder: string, command: string, ...args: string[]): Promise<string> {
-  const child = spawn(command, args, { cwd: folder, env: environmentOn(node), stdio: ['ignore', 'pipe', 'ignore'] });
-  started.push(child);
+  const child = spawn(command, args, { cwd: folder, env: environmentFor(node), stdio: ['ignore', 'pipe', 'ignore'] });
+  children.push(child);
   return new Promise((resolve) => createInterface({ input: child.stdout }).once('line', resolve));
 }
 
@@ -82,28 +82,28 @@ let archive: string;
 
 /** Copies the tree without the files that git ignores. */
 function copyTree(to: string): void {
-  const left = new Set(['.git', 'node_modules', 'dist', 'runs', 'coverage', '.quilt']);
-  cpSync(rootPath, to, { recursive: true, filter: (path) => !left.has(basename(path)) });
+  const excluded = new Set(['.git', 'node_modules', 'dist', 'runs', 'coverage', '.quilt']);
+  cpSync(rootPath, to, { recursive: true, filter: (path) => !excluded.has(basename(path)) });
 }
 
 beforeAll(async () => {
-  copyTree(at('tree'));
-  symlinkSync(join(rootPath, 'node_modules'), at('tree', 'node_modules'));
+  copyTree(pathTo('tree'));
+  symlinkSync(join(rootPath, 'node_modules'), pathTo('tree', 'node_modules'));
   // Packing triggers a build, so reuse the test run's shared build when possible.
-  if (!isRequested) await linkProgram(at('tree', 'dist'), { hasPage: true });
+  if (!isRequested) await linkProgram(pathTo('tree', 'dist'), { hasPage: true });
   const flags = isRequested ? [] : ['--ignore-scripts'];
-  const { stdout } = await run(process.execPath, at('tree'), 'npm', 'pack', '--json', '--silent', ...flags);
+  const { stdout } = await run(process.execPath, pathTo('tree'), 'npm', 'pack', '--json', '--silent', ...flags);
   [packed] = JSON.parse(stdout.slice(stdout.lastIndexOf('\n[') + 1)) as [Packed];
-  archive = at('tree', packed.filename);
-}, MS_MAX);
+  archive = pathTo('tree', packed.filename);
+}, TIMEOUT_MS);
 
 lowerTestPriority(2);
 describe('the archive', () => {
   it('contains only the program and its manual', () => {
-    const runs =
+    const allowedPath =
       /^(dist\/|node\/quilt-swarm\.mjs$|scenarios\/(scouts\/)?[\w.-]+\.(yaml|json)$|package\.json$|LICENSE$|(README|CHANGELOG)\.md$|docs\/([\w-]+\/)?[\w-]+\.md$|docs\/scoreboard\.png$|bootstrap\/Dockerfile$)/;
     const paths = packed.files.map(({ path }) => path);
-    expect(paths.filter((path) => !runs.test(path))).toEqual([]);
+    expect(paths.filter((path) => !allowedPath.test(path))).toEqual([]);
     expect(paths).toEqual(
       expect.arrayContaining(['dist/quilt-swarm.mjs', 'dist/worker.mjs', 'dist/console/index.html', 'scenarios/demo.yaml']),
     );
@@ -121,20 +121,20 @@ function shorten(path: string): void {
 }
 
 // The global installation below covers the pinned Node.
-describe("installed into an empty folder, on the system's Node", { timeout: MS_MAX }, () => {
-  const node = older ?? process.execPath;
-  const folder = at('folder');
+describe("installed into an empty folder, on the system's Node", { timeout: TIMEOUT_MS }, () => {
+  const node = olderNodePath ?? process.execPath;
+  const folder = pathTo('folder');
   const command = join(folder, 'node_modules', '.bin', 'quilt-swarm');
   const quilt = (...args: string[]) => run(node, folder, command, ...args);
   let target: string;
 
   beforeAll(async () => {
     // With Node 24 installed, the optional runtime is not needed.
-    const flags = node === older ? [] : ['--omit=optional'];
+    const flags = node === olderNodePath ? [] : ['--omit=optional'];
     const { stderr } = await run(node, folder, 'npm', 'install', '--prefer-offline', ...flags, archive);
     expect(stderr).toBe('');
     expect(readdirSync(join(folder, 'node_modules')).filter((name) => !name.startsWith('.')).length).toBeLessThan(7);
-  }, MS_MAX);
+  }, TIMEOUT_MS);
 
   it('creates, validates and runs a scenario', async () => {
     expect((await quilt('--version')).stdout).toBe(`${version}\n`);
@@ -148,8 +148,8 @@ describe("installed into an empty folder, on the system's Node", { timeout: MS_M
 
   it('serves the page', async () => {
     const link = await serve(node, folder, command, 'console', '--listen', '0');
-    const answer = await fetch(new URL('/', link));
-    expect(await answer.text()).toContain('<script');
+    const response = await fetch(new URL('/', link));
+    expect(await response.text()).toContain('<script');
   });
 
   it.runIf(isRequested)(`launches local instances and bundles itself for other hosts${skipNote}`, async () => {
@@ -162,10 +162,10 @@ describe("installed into an empty folder, on the system's Node", { timeout: MS_M
   });
 });
 
-describe('installed in other ways', { timeout: MS_MAX }, () => {
+describe('installed in other ways', { timeout: TIMEOUT_MS }, () => {
   it.runIf(isRequested)(`a global installation provides the command${skipNote}`, async () => {
-    await run(process.execPath, at('global'), 'npm', 'install', '--global', '--prefix', at('global'), '--omit=optional', archive);
-    const quilt = (...args: string[]) => run(process.execPath, at('global'), at('global', 'bin', 'quilt-swarm'), ...args);
+    await run(process.execPath, pathTo('global'), 'npm', 'install', '--global', '--prefix', pathTo('global'), '--omit=optional', archive);
+    const quilt = (...args: string[]) => run(process.execPath, pathTo('global'), pathTo('global', 'bin', 'quilt-swarm'), ...args);
     expect((await quilt('--version')).stdout).toBe(`${version}\n`);
     await quilt('new', 'mine.yaml');
     await quilt('validate', 'mine.yaml');
@@ -174,12 +174,12 @@ describe('installed in other ways', { timeout: MS_MAX }, () => {
   it.runIf(isRequested)(`npx runs it without an installation${skipNote}`, async () => {
     const { stdout } = await run(
       process.execPath,
-      at('npx'),
+      pathTo('npx'),
       'npx',
       '--yes',
       '--omit=optional',
       '--cache',
-      at('cache'),
+      pathTo('cache'),
       '--package',
       archive,
       'quilt-swarm',
@@ -190,16 +190,17 @@ describe('installed in other ways', { timeout: MS_MAX }, () => {
 
   // This installs all build dependencies, which takes as long as all the tests above.
   it.runIf(isRequested)(`is packed from git${skipNote}`, async () => {
-    copyTree(at('repository'));
-    const git = (...args: string[]) => run(process.execPath, at('repository'), 'git', '-c', 'user.name=t', '-c', 'user.email=t@t', ...args);
+    copyTree(pathTo('repository'));
+    const git = (...args: string[]) =>
+      run(process.execPath, pathTo('repository'), 'git', '-c', 'user.name=t', '-c', 'user.email=t@t', ...args);
     await git('init', '--quiet');
     await git('add', '.');
     await git('commit', '--quiet', '--message', 'all');
-    const { stdout } = await run(process.execPath, at('git'), 'npm', 'pack', '--silent', `git+file://${at('repository')}`);
-    const files = await run(process.execPath, at('git'), 'tar', '-tzf', stdout.trim().split('\n').at(-1) ?? '');
+    const { stdout } = await run(process.execPath, pathTo('git'), 'npm', 'pack', '--silent', `git+file://${pathTo('repository')}`);
+    const files = await run(process.execPath, pathTo('git'), 'tar', '-tzf', stdout.trim().split('\n').at(-1) ?? '');
     // The names of page assets and bundle chunks contain a hash that depends on the build location.
-    const plain = (path: string): string => path.replace(/^package\//, '').replace(/-[\w-]{8}\.(m?js)\b/, '.$1');
-    const there = new Set(files.stdout.split('\n').map(plain));
-    expect(packed.files.map(({ path }) => plain(path)).filter((path) => !there.has(path))).toEqual([]);
+    const withoutHash = (path: string): string => path.replace(/^package\//, '').replace(/-[\w-]{8}\.(m?js)\b/, '.$1');
+    const gitFiles = new Set(files.stdout.split('\n').map(withoutHash));
+    expect(packed.files.map(({ path }) => withoutHash(path)).filter((path) => !gitFiles.has(path))).toEqual([]);
   });
 });

@@ -13,7 +13,7 @@ const rootPath = fileURLToPath(new URL('../..', import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'quilt-gate-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-const PLANTED = {
+const GENERATED_TESTS = {
   'a-declares': `const sipp = needs('sipp');
     it.skipIf(sipp.isMissing)('declared', () => execFileSync('sipp'));
     it('not skipped with its program', () => execFileSync('sipp'));`,
@@ -25,7 +25,7 @@ const PLANTED = {
 mkdirSync(join(folder, 'bin'));
 writeFileSync(join(folder, 'bin', 'sipp'), '#!/bin/sh\n', { mode: 0o755 });
 symlinkSync(join(rootPath, 'node_modules'), join(folder, 'node_modules'));
-for (const [name, source] of Object.entries(PLANTED)) {
+for (const [name, source] of Object.entries(GENERATED_TESTS)) {
   const imports = `import { execFileSync } from 'node:child_process'; import { it } from 'vitest';
     import { needs } from ${JSON.stringify(join(rootPath, 'test/support/prerequisites.ts'))};`;
   writeFileSync(join(folder, `${name}.test.ts`), `${imports}\n${source}`);
@@ -42,7 +42,7 @@ interface Report {
 }
 
 /** Returns the outcome of each generated test by title. */
-async function outcomes(environment: NodeJS.ProcessEnv): Promise<Record<string, string>> {
+async function runGeneratedTests(environment: NodeJS.ProcessEnv): Promise<Record<string, string>> {
   const PATH = [join(folder, 'bin'), process.env.PATH].join(delimiter);
   const env = { ...process.env, PATH, QUILT_TEST_MACHINE_PATH: undefined, QUILT_TEST_BARE: undefined, ...environment };
   const args = [join(rootPath, 'node_modules/vitest/vitest.mjs'), 'run', '--no-cache', '--reporter=json', '--outputFile=report.json'];
@@ -53,7 +53,7 @@ async function outcomes(environment: NodeJS.ProcessEnv): Promise<Record<string, 
 }
 
 it('fails a test that starts an installed program which its file did not declare', { timeout: 90_000 }, async () => {
-  expect(await outcomes({})).toEqual({
+  expect(await runGeneratedTests({})).toEqual({
     declared: 'passed',
     'not skipped with its program': 'passed',
     undeclared: 'failed',
@@ -63,7 +63,7 @@ it('fails a test that starts an installed program which its file did not declare
 });
 
 it('with --bare, also fails a test that is not skipped when its program is missing', { timeout: 90_000 }, async () => {
-  expect(await outcomes({ QUILT_TEST_BARE: '1', CI: 'true' })).toMatchObject({
+  expect(await runGeneratedTests({ QUILT_TEST_BARE: '1', CI: 'true' })).toMatchObject({
     declared: 'skipped',
     'not skipped with its program': 'failed',
     'base programs': 'passed',

@@ -15,7 +15,7 @@ declare module 'vitest' {
 /** Linux reports these times in hundredths of a second, regardless of the kernel's tick rate (proc(5), sysconf(_SC_CLK_TCK)). */
 const TICK_MS = 10;
 
-function spentMs(): number {
+function cpuTimeMs(): number {
   try {
     // utime, stime, cutime and cstime are fields 14 to 17. The first two fields are removed, because the name may
     // contain spaces.
@@ -30,11 +30,11 @@ function spentMs(): number {
 }
 
 /** A worker may run several files, so each file reports the time since the previous one. */
-const shared = globalThis as { toldProcessorMs?: number };
+const shared = globalThis as { reportedCpuMs?: number };
 
 // biome-ignore lint/correctness/noEmptyPattern: vitest reads from the pattern which fixtures the hook wants.
 afterAll(({}, suite) => {
-  const nowMs = spentMs();
-  suite.meta.processorMs = nowMs - (shared.toldProcessorMs ?? 0);
-  shared.toldProcessorMs = nowMs;
+  const nowMs = cpuTimeMs();
+  suite.meta.processorMs = nowMs - (shared.reportedCpuMs ?? 0);
+  shared.reportedCpuMs = nowMs;
 });

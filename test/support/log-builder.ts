@@ -9,16 +9,16 @@ import { manifestOf, sealForTests, signedForTests } from './swarm/story.ts';
 export interface LogBuilder {
   readonly entries: Entry[];
   write<K extends EntryKind>(author: NodeId, kind: K, body: EntryBodies[K]): EntryOf<K>;
-  hello(author: NodeId, over?: Partial<EntryBodies['hello']>): Entry;
+  hello(author: NodeId, overrides?: Partial<EntryBodies['hello']>): Entry;
   /** Writes each voter's vote for the candidate, and the candidate's `lead` entry. */
   elect(term: number, candidate: NodeId, voters: readonly NodeId[], base?: Entry | null): Entry;
   /** The founder elects itself in term 1 and makes the given voters the committee. Returns the second of the two committee decisions. */
   found(founder: NodeId, voters: readonly NodeId[], acceptors?: readonly NodeId[]): Entry;
   committee(author: NodeId, term: number, previous: Entry | null, voters: readonly NodeId[], outgoing?: readonly NodeId[]): Entry;
-  manifest(author: NodeId, over?: Parameters<typeof manifestOf>[0]): Entry;
+  manifest(author: NodeId, overrides?: Parameters<typeof manifestOf>[0]): Entry;
   roster(author: NodeId, term: number, previous: Entry | null, manifest: Entry | null, nodes: readonly NodeId[]): EntryOf<'roster'>;
   down(author: NodeId, term: number, previous: Entry, node: NodeId): EntryOf<'down'>;
-  phase(author: NodeId, term: number, previous: Entry | null, over: Partial<EntryBodies['phase']>): EntryOf<'phase'>;
+  phase(author: NodeId, term: number, previous: Entry | null, overrides: Partial<EntryBodies['phase']>): EntryOf<'phase'>;
 }
 
 const capabilities: Capabilities = memberOf('x', 2000).capabilities;
@@ -27,8 +27,13 @@ const refOrNull = (entry: Entry | null): DecisionRef | null => (entry === null ?
 export function createLogBuilder(): LogBuilder {
   const entries: Entry[] = [];
   const write = <K extends EntryKind>(author: NodeId, kind: K, body: EntryBodies[K]): EntryOf<K> => {
-    const own = entries.filter((entry) => entry.author === author);
-    const header = { author, seq: own.length + 1, prev: own[own.length - 1]?.hash ?? '', lamport: entries.length + 1 };
+    const authorEntries = entries.filter((entry) => entry.author === author);
+    const header = {
+      author,
+      seq: authorEntries.length + 1,
+      prev: authorEntries[authorEntries.length - 1]?.hash ?? '',
+      lamport: entries.length + 1,
+    };
     const entry = sealForTests({ ...header, kind, body } as unknown as EntryDraft);
     entries.push(entry);
     return entry as EntryOf<K>;
@@ -44,13 +49,13 @@ export function createLogBuilder(): LogBuilder {
     },
     committee: (author, term, previous, voters, outgoing = []) =>
       write(author, 'committee', { term, previous: refOrNull(previous), voters, outgoing }),
-    hello: (author, over = {}) =>
-      write(author, 'hello', { incarnation: 1, voter: true, role: 'load', capabilities, addresses: [], version: '0', ...over }),
+    hello: (author, overrides = {}) =>
+      write(author, 'hello', { incarnation: 1, voter: true, role: 'load', capabilities, addresses: [], version: '0', ...overrides }),
     elect: (term, candidate, voters, base = null) => {
       for (const voter of voters) write(voter, 'vote', { term, candidate });
       return write(candidate, 'lead', { term, base: refOrNull(base) });
     },
-    manifest: (author, over = {}) => write(author, 'manifest', signedForTests({ order: 'manifest', manifest: manifestOf(over) })),
+    manifest: (author, overrides = {}) => write(author, 'manifest', signedForTests({ order: 'manifest', manifest: manifestOf(overrides) })),
     roster: (author, term, previous, manifest, nodes) =>
       write(author, 'roster', {
         term,
@@ -61,7 +66,7 @@ export function createLogBuilder(): LogBuilder {
       }),
     down: (author, term, previous, node) =>
       write(author, 'down', { term, previous: refOrNull(previous), nodes: [{ node, silentMs: 7000 }] }),
-    phase: (author, term, previous, over) =>
+    phase: (author, term, previous, overrides) =>
       write(author, 'phase', {
         term,
         previous: refOrNull(previous),
@@ -70,7 +75,7 @@ export function createLogBuilder(): LogBuilder {
         reason: null,
         message: '',
         exit: null,
-        ...over,
+        ...overrides,
       }),
   };
   return builder;
@@ -78,6 +83,6 @@ export function createLogBuilder(): LogBuilder {
 
 export function factsOf(entries: readonly Entry[]): LogFacts {
   const facts = createLogFacts();
-  for (const entry of entries) applyEntry(facts, entry, (order) => order.signature[0] === 1);
+  for (const entry of entries) applyEntry(facts, entry, (command) => command.signature[0] === 1);
   return facts;
 }

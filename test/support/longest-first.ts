@@ -5,7 +5,7 @@
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 /** Longest first. A missing name only costs a few seconds at the end of a run. */
-const longest: readonly string[] = [
+const LONGEST_FILES: readonly string[] = [
   'package',
   'artifacts-run',
   'kill',
@@ -33,8 +33,8 @@ const longest: readonly string[] = [
 ];
 
 const rank = ({ moduleId }: TestSpecification): number => {
-  const index = longest.findIndex((name) => moduleId.endsWith(`/${name}.test.ts`));
-  return index < 0 ? longest.length : index;
+  const index = LONGEST_FILES.findIndex((name) => moduleId.endsWith(`/${name}.test.ts`));
+  return index < 0 ? LONGEST_FILES.length : index;
 };
 
 export class LongestFirst extends BaseSequencer {

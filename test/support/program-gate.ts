@@ -53,11 +53,11 @@ function linkPrograms(folder: string, names: readonly string[]): string[] {
   return missing;
 }
 
-const baseFolderIn = (runFolder: string): string => join(runFolder, 'base-programs');
+const baseFolderOf = (runFolder: string): string => join(runFolder, 'base-programs');
 
 /** Called once for a test run, with a folder that is removed after it. */
 export function linkBasePrograms(runFolder: string): void {
-  const folder = baseFolderIn(runFolder);
+  const folder = baseFolderOf(runFolder);
   mkdirSync(folder);
   // Some tests start programs as another user.
   chmodSync(runFolder, 0o711);
@@ -71,7 +71,7 @@ export function restrictPath(runFolder: string): () => string[] {
   chmodSync(folder, 0o755);
   process.env[MACHINE_PATH] ??= process.env.PATH;
   process.env[DECLARED_FOLDER] = folder;
-  process.env.PATH = [folder, baseFolderIn(runFolder)].join(delimiter);
+  process.env.PATH = [folder, baseFolderOf(runFolder)].join(delimiter);
   // Scouts and the machines of the `local` cloud search the system's folders whatever their PATH is.
   process.env.QUILT_SYSTEM_PATH = process.env.PATH;
   return () => readdirSync(folder);

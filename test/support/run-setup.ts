@@ -8,17 +8,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { linkBasePrograms } from './program-gate.ts';
-import { BUILD_FOLDER_VARIABLE, buildPathsIn } from './shared-build.ts';
+import { BUILD_FOLDER_VARIABLE, buildPathsOf } from './shared-build.ts';
 
 const script = fileURLToPath(new URL('../../tools/build.ts', import.meta.url));
 const POLL_MS = 50;
 
 /** Starts the build when it is requested. Returns a function that cancels the polling and the build. */
 function buildOnDemand(folder: string): () => void {
-  const { wanted, dist, said } = buildPathsIn(folder);
+  const { requestFile, dist, resultFile } = buildPathsOf(folder);
   let stop = (): void => {};
   const poller = setInterval(() => {
-    if (!existsSync(wanted)) return;
+    if (!existsSync(requestFile)) return;
     clearInterval(poller);
     const child = spawn(process.execPath, [script, '--out', dist], { stdio: ['ignore', 'pipe', 'pipe'] });
     stop = () => child.kill();
@@ -27,8 +27,8 @@ function buildOnDemand(folder: string): () => void {
     child.stderr.on('data', (bytes) => (stderr += bytes));
     child.once('close', (status) => {
       if (!existsSync(folder)) return;
-      writeFileSync(`${said}.part`, JSON.stringify({ status, stdout, stderr }));
-      renameSync(`${said}.part`, said);
+      writeFileSync(`${resultFile}.part`, JSON.stringify({ status, stdout, stderr }));
+      renameSync(`${resultFile}.part`, resultFile);
     });
   }, POLL_MS);
   return () => {

@@ -27,8 +27,8 @@ export const mockEndpointKinds: readonly EndpointKind[] = [
   {
     type: 'exec',
     options: z.strictObject({ program: z.string() }),
-    check: ({ program }: { program: string }, facts) =>
-      facts.fileExists(program)
+    check: ({ program }: { program: string }, environment) =>
+      environment.fileExists(program)
         ? []
         : [{ code: 'QUILT_EXEC', message: `there is no ${program}`, hint: 'paths are relative', key: 'program' }],
     metrics: [{ name: 'calls', kind: 'gauge', unit: 'count', help: '' }],
@@ -57,8 +57,8 @@ export function problemLines(text: string, variables: Readonly<Record<string, st
 }
 
 /** Builds a single-group scenario directly, without parsing text. */
-export function scenarioOf(group: Partial<ValidGroup> & Pick<ValidGroup, 'load'>, more: Partial<ValidScenario> = {}): ValidScenario {
-  const whole: ValidGroup = {
+export function scenarioOf(group: Partial<ValidGroup> & Pick<ValidGroup, 'load'>, overrides: Partial<ValidScenario> = {}): ValidScenario {
+  const fullGroup: ValidGroup = {
     name: 'viewers',
     index: 0,
     type: 'http',
@@ -86,7 +86,7 @@ export function scenarioOf(group: Partial<ValidGroup> & Pick<ValidGroup, 'load'>
     variables: {},
     targets: {},
     meetings: null,
-    groups: [whole],
+    groups: [fullGroup],
     thresholds: [],
     policies: { onNodeLoss: { kind: 'reassign' }, onCoordinatorLoss: 'terminate' },
     deadlineMs: 1_000_000,
@@ -97,7 +97,7 @@ export function scenarioOf(group: Partial<ValidGroup> & Pick<ValidGroup, 'load'>
     tags: {},
     files: [],
     notes: [],
-    ...more,
+    ...overrides,
   };
 }
 

@@ -6,12 +6,12 @@ import { dirname, join, relative } from 'node:path';
 import { until } from './until.ts';
 
 export const BUILD_FOLDER_VARIABLE = 'QUILT_TEST_BUILD';
-export const buildPathsIn = (folder: string) => ({
+export const buildPathsOf = (folder: string) => ({
   /** Created to request the build. */
-  wanted: join(folder, 'wanted'),
+  requestFile: join(folder, 'wanted'),
   dist: join(folder, 'dist'),
   /** Written when the build ends. Contains its exit code and output. */
-  said: join(folder, 'said.json'),
+  resultFile: join(folder, 'said.json'),
 });
 /** Timeout for hooks that wait for the build, which takes seconds on an idle machine. */
 export const BUILD_MS_MAX = 90_000;
@@ -31,10 +31,10 @@ export function buildFolder(): string {
 }
 
 export async function sharedBuild(): Promise<SharedBuild> {
-  const { wanted, dist, said } = buildPathsIn(buildFolder());
-  writeFileSync(wanted, '');
-  await until('the program is built for all tests', () => existsSync(said), BUILD_MS_MAX);
-  return { ...(JSON.parse(readFileSync(said, 'utf8')) as Omit<SharedBuild, 'distFolder'>), distFolder: dist };
+  const { requestFile, dist, resultFile } = buildPathsOf(buildFolder());
+  writeFileSync(requestFile, '');
+  await until('the program is built for all tests', () => existsSync(resultFile), BUILD_MS_MAX);
+  return { ...(JSON.parse(readFileSync(resultFile, 'utf8')) as Omit<SharedBuild, 'distFolder'>), distFolder: dist };
 }
 
 /** Returns the path of the shared program, for tests that only start it. */

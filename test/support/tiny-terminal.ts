@@ -41,7 +41,9 @@ export function createTinyTerminal(): TinyTerminal {
       }
     },
     screen: () =>
-      lines.map((line) => line.trimEnd()).filter((line, index, all) => line !== '' || all.slice(index).some((later) => later !== '')),
+      lines
+        .map((line) => line.trimEnd())
+        .filter((line, index, allLines) => line !== '' || allLines.slice(index).some((later) => later !== '')),
     isCursorHidden: () => isHidden,
   };
 }

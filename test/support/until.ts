@@ -5,12 +5,12 @@
 const STEP_MS_FIRST = 10;
 const STEP_MS_MAX = 100;
 
-export async function until(what: string, predicate: () => boolean | Promise<boolean>, timeoutMs = 20_000): Promise<void> {
+export async function until(description: string, predicate: () => boolean | Promise<boolean>, timeoutMs = 20_000): Promise<void> {
   let stepMs = STEP_MS_FIRST;
   for (let waitedMs = 0; waitedMs < timeoutMs; waitedMs += stepMs) {
     if (await predicate()) return;
     await new Promise((resolve) => setTimeout(resolve, stepMs));
     stepMs = Math.min(STEP_MS_MAX, stepMs * 1.3);
   }
-  throw new Error(`gave up after ${timeoutMs} ms waiting until ${what}`);
+  throw new Error(`gave up after ${timeoutMs} ms waiting until ${description}`);
 }

@@ -67,7 +67,7 @@ export async function openNetwork(): Promise<LabNetwork> {
   if (mode === undefined) throw new Error(`a lab needs ${missingForNetwork()}`);
   const holders: ChildProcess[] = [];
 
-  const hold = async (unshare: readonly string[], addresses: Addresses): Promise<LabHost> => {
+  const createNamespace = async (unshare: readonly string[], addresses: Addresses): Promise<LabHost> => {
     // Detached, so that after Ctrl-C the network outlives the processes that still shut down over it.
     const holder = spawn('env', [...unshare, '--net', 'sh', '-c', 'echo && exec cat'], {
       detached: true,
@@ -83,7 +83,7 @@ export async function openNetwork(): Promise<LabNetwork> {
     return { pid, ...addresses, inside: ['nsenter', ...enter], run };
   };
 
-  const hub = await hold(['unshare', ...mode.unshare], addressesOf(0, 1));
+  const hub = await createNamespace(['unshare', ...mode.unshare], addressesOf(0, 1));
   // Without a fixed MAC address, a bridge takes that of a port and changes it when a port is added.
   ip(hub, 'link add switch address 02:77:00:00:00:01 type bridge mcast_snooping 0', ...bringUp('switch', hub));
 
@@ -91,14 +91,14 @@ export async function openNetwork(): Promise<LabNetwork> {
     hub,
     async addHost() {
       const index = holders.length + 1;
-      const host = await hold([...hub.inside, 'unshare'], addressesOf(0, index));
+      const host = await createNamespace([...hub.inside, 'unshare'], addressesOf(0, index));
       ip(hub, `link add port${index} up master switch type veth peer name eth0 netns ${host.pid}`);
       ip(host, ...bringUp('eth0', host));
       return host;
     },
     async addContainer(host) {
       const gateway = addressesOf(holders.length, 1);
-      const container = await hold([...hub.inside, 'unshare'], addressesOf(holders.length, 2));
+      const container = await createNamespace([...hub.inside, 'unshare'], addressesOf(holders.length, 2));
       ip(host, `link add docker0 type veth peer name eth0 netns ${container.pid}`, ...bringUp('docker0', gateway));
       ip(container, ...bringUp('eth0', container), `route add default via ${gateway.address}`);
       host.run(['tee', '/proc/sys/net/ipv4/ip_forward'], '1');

@@ -30,23 +30,23 @@ const ALLOW = {
 };
 
 export async function startScoutedSwarm(
-  kit: SwarmHarness,
+  harness: SwarmHarness,
   hub: LabHost,
   scouts: readonly LabScout[],
   seedFlags: readonly string[],
 ): Promise<ScoutedSwarm> {
-  const pathOf = (name: string): string => join(kit.folder, name);
-  const seed = kit.start(
+  const pathOf = (name: string): string => join(harness.folder, name);
+  const seed = harness.start(
     ['seed', '--listen', `/ip4/${hub.address}/tcp/0`, '--data', pathOf('seed'), '--join-within', '1m', ...seedFlags],
     hub,
   );
   const ticket = await ticketOf(seed);
-  const others = [kit.start(['join', '--workers', '1', '--data', pathOf('load')], { ticket, inside: hub.inside })];
+  const others = [harness.start(['join', '--workers', '1', '--data', pathOf('load')], { ticket, inside: hub.inside })];
   for (const { on, labels } of scouts) {
     const data = pathOf(labels.host);
     writeFileSync(`${data}.yaml`, stringify({ labels, allow: ALLOW }));
     others.push(
-      kit.start(['scout', '--allow', `${data}.yaml`, '--data', data, '--journal', `${data}-journal`], { ticket, inside: on.inside }),
+      harness.start(['scout', '--allow', `${data}.yaml`, '--data', data, '--journal', `${data}-journal`], { ticket, inside: on.inside }),
     );
   }
   return { seed, ticket, others, runFolder: pathOf('seed/report') };

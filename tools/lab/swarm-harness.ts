@@ -51,7 +51,7 @@ export interface SwarmHarness {
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 /** Time limit for killed processes to disappear. Beyond it, they are stuck in the kernel. */
-const GONE_MS_MAX = 5_000;
+const KILL_TIMEOUT_MS = 5_000;
 
 /** Returns the other processes whose command line contains `text`. */
 function pidsWith(text: string): number[] {
@@ -75,7 +75,7 @@ export function kill(pid: number, signal: NodeJS.Signals = 'SIGKILL'): void {
   }
 }
 
-function startIn(
+function startProcess(
   folder: string,
   args: readonly string[],
   { entry = join(folder, 'dist/quilt-swarm.mjs'), ticket, inside = [] }: HarnessStartOptions,
@@ -95,7 +95,7 @@ function startIn(
 }
 
 async function close(folder: string): Promise<void> {
-  const untilMs = monotonicNowMs() + GONE_MS_MAX;
+  const untilMs = monotonicNowMs() + KILL_TIMEOUT_MS;
   for (let pids = pidsWith(folder); pids.length > 0 && monotonicNowMs() < untilMs; pids = pidsWith(folder)) {
     for (const pid of pids) kill(pid);
     await sleep(20);
@@ -120,7 +120,7 @@ export async function withSwarmHarness<T>(work: (harness: SwarmHarness) => Promi
         writeFileSync(path, text);
         return path;
       },
-      start: (args, init = {}) => startIn(folder, args, init),
+      start: (args, init = {}) => startProcess(folder, args, init),
       pids: () => pidsWith(folder),
     });
   } finally {
@@ -131,9 +131,9 @@ export async function withSwarmHarness<T>(work: (harness: SwarmHarness) => Promi
 
 /** Waits until `poll` returns a value. Throws with the output of these processes if one of them exits or `limitMs` passes. */
 export async function until<T>(
-  what: string,
+  description: string,
   poll: () => Promise<T | null> | T | null,
-  of: readonly HarnessProcess[],
+  processes: readonly HarnessProcess[],
   limitMs = 60_000,
   pollMs = 50,
 ): Promise<T> {
@@ -141,10 +141,10 @@ export async function until<T>(
   for (;;) {
     const found = await poll();
     if (found !== null) return found;
-    const isEnded = of.some((each) => !each.isRunning());
+    const isEnded = processes.some((each) => !each.isRunning());
     if (isEnded || monotonicNowMs() > untilMs) {
-      const output = of.map((each) => `[${each.pid}] ${each.text().slice(-1000)}`).join('\n');
-      throw new Error(`${isEnded ? 'a process exited' : `${limitMs} ms passed`} while waiting until ${what}:\n${output}`);
+      const output = processes.map((each) => `[${each.pid}] ${each.text().slice(-1000)}`).join('\n');
+      throw new Error(`${isEnded ? 'a process exited' : `${limitMs} ms passed`} while waiting until ${description}:\n${output}`);
     }
     await sleep(pollMs);
   }

@@ -52,12 +52,12 @@ export function createCounts(): Counts {
   return { ...numbers, exits: {}, endings: {} };
 }
 
-export function countName(table: Record<string, number>, name: string, by = 1): void {
-  table[name] = (table[name] ?? 0) + by;
+export function countName(table: Record<string, number>, name: string, amount = 1): void {
+  table[name] = (table[name] ?? 0) + amount;
 }
 
-export function addCounts(sum: Counts, more: Counts): void {
-  for (const name of COUNTED) sum[name] += more[name];
-  for (const [name, by] of Object.entries(more.exits)) countName(sum.exits, name, by);
-  for (const [name, by] of Object.entries(more.endings)) countName(sum.endings, name, by);
+export function addCounts(sum: Counts, other: Counts): void {
+  for (const name of COUNTED) sum[name] += other[name];
+  for (const [name, amount] of Object.entries(other.exits)) countName(sum.exits, name, amount);
+  for (const [name, amount] of Object.entries(other.endings)) countName(sum.endings, name, amount);
 }

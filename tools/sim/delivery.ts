@@ -13,8 +13,8 @@ import {
   type DeliveryView,
   frameBytes,
   type ProvenFrame,
+  type ProvenWindowGroup,
   splitFrames,
-  type WindowGroup,
 } from '../../node/core/delivery/messages.ts';
 import { applyBatch, createReplica, type ReplicaEvent, stepReplica } from '../../node/core/delivery/replica.ts';
 import type { ReplicaConfig, ReplicaEffects, ReplicaState } from '../../node/core/delivery/replica-state.ts';
@@ -71,7 +71,7 @@ export const isMerging = (spec: SimSpec): boolean =>
 const nowOf = (world: SimWorld, node: SimNode): number => toNodeMs(node.clock, world.eventQueue.nowMs);
 
 /** Runs `run` in the event loop of the current process, after `delayMs`. */
-function inLoop(world: SimWorld, node: SimNode, delayMs: number, run: () => void): void {
+function scheduleJob(world: SimWorld, node: SimNode, delayMs: number, run: () => void): void {
   const { incarnation } = node;
   world.eventQueue.after(delayMs, () => {
     if (node.incarnation === incarnation) world.deliver(node, { type: 'job', costMs: 0, run });
@@ -133,11 +133,11 @@ export function updateDeliveryView(world: SimWorld, node: SimNode): void {
   runReplica(world, node, { type: 'view', view }, 0);
 }
 
-function wake(world: SimWorld, node: SimNode, part: 'sender' | 'replica', wakeAtMs: number, tick: () => void): void {
+function scheduleWakeUp(world: SimWorld, node: SimNode, part: 'sender' | 'replica', wakeAtMs: number, tick: () => void): void {
   const { timerAtMs } = node.delivery!;
   if (wakeAtMs >= timerAtMs[part]) return;
   timerAtMs[part] = wakeAtMs;
-  inLoop(world, node, Math.max(0, toTrueMs(node.clock, wakeAtMs) - world.eventQueue.nowMs) + 1, () => {
+  scheduleJob(world, node, Math.max(0, toTrueMs(node.clock, wakeAtMs) - world.eventQueue.nowMs) + 1, () => {
     if (timerAtMs[part] !== wakeAtMs) return;
     timerAtMs[part] = Number.POSITIVE_INFINITY;
     tick();
@@ -152,7 +152,7 @@ function messageBytes(message: DeliveryMessage): number {
 
 function send(world: SimWorld, node: SimNode, to: NodeId, message: DeliveryMessage): void {
   const bytes = messageBytes(message);
-  if (to === node.id) inLoop(world, node, 0, () => receive(world, node, to, message));
+  if (to === node.id) scheduleJob(world, node, 0, () => receive(world, node, to, message));
   else transmit(world, node, to, bytes, (target) => receiveFromPeer(world, target, node.id, message, bytes));
 }
 
@@ -188,7 +188,7 @@ export function runSender(world: SimWorld, node: SimNode, event: SenderEvent): v
     for (const part of parts) send(world, node, to, { ...header, serial: header.serial - 1, frames: part });
     send(world, node, to, { ...header, frames: final });
   }
-  wake(world, node, 'sender', sender.wakeAtMs, () => runSender(world, node, { type: 'tick' }));
+  scheduleWakeUp(world, node, 'sender', sender.wakeAtMs, () => runSender(world, node, { type: 'tick' }));
 }
 
 /** Adds the synthetic windows of every node (history.ts) once their last batch is counted. */
@@ -199,7 +199,7 @@ function countHistory({ history }: SimWorld, { disk, delivery }: SimNode): void 
   }
 }
 
-export function countGroups(world: SimWorld, node: SimNode, groups: readonly WindowGroup[]): void {
+export function countGroups(world: SimWorld, node: SimNode, groups: readonly ProvenWindowGroup[]): void {
   for (const group of groups) {
     for (const { node: author, frame } of group) {
       if (!addNumber(numbersOf(node.disk.counted, author), frame.number))
@@ -210,20 +210,20 @@ export function countGroups(world: SimWorld, node: SimNode, groups: readonly Win
   }
 }
 
-function aggregationMs({ history, spec }: SimWorld, group: WindowGroup): number {
+function aggregationMs({ history, spec }: SimWorld, group: ProvenWindowGroup): number {
   const count = group[0]?.node === HISTORY_AUTHOR ? (history?.ranges.size ?? 0) : group.length;
   return count * (count > 1 && isMerging(spec) ? COST_MS.foldMergedWindow : COST_MS.foldWindow);
 }
 
 function write(world: SimWorld, node: SimNode, batches: ReplicaEffects['write']): void {
   // A crash before the sync may leave any prefix of the write.
-  const early = world.random.disk.integer(0, batches.length);
-  for (const batch of batches.slice(0, early)) storeBatch(node.disk, batch);
+  const unsyncedPrefix = world.random.disk.integer(0, batches.length);
+  for (const batch of batches.slice(0, unsyncedPrefix)) storeBatch(node.disk, batch);
   const groups = batches.flatMap((batch) => batch.groups);
   const costMs = groups.reduce<number>((sum, group) => sum + aggregationMs(world, group), COST_MS.write);
   world.counts.mergedGroups += groups.filter(({ length }) => length > 1).length;
-  inLoop(world, node, syncTimeMs(world, node), () => {
-    for (const batch of batches.slice(early)) storeBatch(node.disk, batch);
+  scheduleJob(world, node, syncTimeMs(world, node), () => {
+    for (const batch of batches.slice(unsyncedPrefix)) storeBatch(node.disk, batch);
     runReplica(world, node, { type: 'written' }, costMs);
   });
 }
@@ -232,7 +232,7 @@ function report(world: SimWorld, node: SimNode, delivery: SimDelivery, replica: 
   const status = takeStatus(replica, delivery.tracker);
   if (status === null) return;
   delivery.reportsWaiting += 1;
-  inLoop(world, node, 0, () => {
+  scheduleJob(world, node, 0, () => {
     delivery.reportsWaiting -= 1;
     world.step(node, { type: 'windows-held', nowMs: 0, ...status });
   });
@@ -244,8 +244,8 @@ function runReplica(world: SimWorld, node: SimNode, event: ReplicaEvent, costMs:
   if (replica === null) return;
   onStatisticsThread(world, node, costMs, () => {
     if (!isUp(node)) return;
-    const stepped = stepReplica(replica, event, nowOf(world, node));
-    const effects = world.sabotage.replica?.(stepped, world) ?? stepped;
+    const rawEffects = stepReplica(replica, event, nowOf(world, node));
+    const effects = world.sabotage.replica?.(rawEffects, world) ?? rawEffects;
     for (const offense of effects.offenses) failGuarantee('P7', `${node.id} accuses the honest ${offense.node} of ${offense.kind}`);
     if (effects.write.length > 0) write(world, node, effects.write);
     countGroups(world, node, effects.count);
@@ -257,6 +257,6 @@ function runReplica(world: SimWorld, node: SimNode, event: ReplicaEvent, costMs:
       send(world, node, to, message);
     }
     report(world, node, delivery, replica);
-    wake(world, node, 'replica', replica.wakeAtMs, () => runReplica(world, node, { type: 'tick' }, 0));
+    scheduleWakeUp(world, node, 'replica', replica.wakeAtMs, () => runReplica(world, node, { type: 'tick' }, 0));
   });
 }

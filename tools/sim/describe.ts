@@ -111,28 +111,28 @@ function startText(start: StartEffect): string {
 }
 
 function reportText(report: NodeReportEvent): string {
-  const { event, ...facts } = report;
-  return `${event}${JSON.stringify(facts)}`;
+  const { event, ...fields } = report;
+  return `${event}${JSON.stringify(fields)}`;
 }
 
-const listed = (name: string, items: readonly string[]): string[] =>
+const formatList = (name: string, items: readonly string[]): string[] =>
   items.length === 0 ? [] : [`${name} ${items.slice(0, 4).join('; ')}${items.length > 4 ? `; +${items.length - 4}` : ''}`];
 
 export function describeEffects(effects: Effects): string {
   const parts = [
-    ...listed('persist', effects.persist.map(entryText)),
-    ...listed('keep', effects.keep.map(entryText)),
-    ...listed('publish', effects.publish.map(messageText)),
-    ...listed(
+    ...formatList('persist', effects.persist.map(entryText)),
+    ...formatList('keep', effects.keep.map(entryText)),
+    ...formatList('publish', effects.publish.map(messageText)),
+    ...formatList(
       'send',
       effects.send.map((send) => `${send.to}: ${messageText(send.message)}`),
     ),
-    ...listed('start', effects.start.map(startText)),
-    ...listed(
+    ...formatList('start', effects.start.map(startText)),
+    ...formatList(
       'stop',
       effects.stop.map((stop) => `load ${claimsText(stop.claims)} (${stop.reason})`),
     ),
-    ...listed('report', effects.report.map(reportText)),
+    ...formatList('report', effects.report.map(reportText)),
   ];
   if (effects.exit !== null) parts.push(`EXIT ${effects.exit.exit} (${effects.exit.message})`);
   return parts.join(' | ');

@@ -48,8 +48,8 @@ export function numbersOf(byNode: Map<NodeId, NumberSet>, node: NodeId): NumberS
 export function addRange({ intervals }: NumberSet, range: WindowRange): void {
   const sorted = [...intervals.splice(0), { ...range }].sort((a, b) => a.first - b.first);
   for (const next of sorted) {
-    const before = intervals.at(-1);
-    if (before !== undefined && next.first <= before.last + 1) before.last = Math.max(before.last, next.last);
+    const previous = intervals.at(-1);
+    if (previous !== undefined && next.first <= previous.last + 1) previous.last = Math.max(previous.last, next.last);
     else intervals.push(next);
   }
 }
@@ -69,9 +69,9 @@ export function* countedNumbers({ counted }: SimDisk, node: NodeId): Generator<n
 
 /** Drops a random suffix of the unsynced entries. */
 export function loseUnsynced(disk: SimDisk, nowMs: number, random: SimRandom): number {
-  let safe = disk.kept.length;
-  while (safe > 0 && disk.kept[safe - 1]!.atMs > nowMs - UNSYNCED_MS) safe -= 1;
-  const lost = Math.floor((disk.kept.length - safe) * random.between(0, 1.0001));
+  let durableCount = disk.kept.length;
+  while (durableCount > 0 && disk.kept[durableCount - 1]!.atMs > nowMs - UNSYNCED_MS) durableCount -= 1;
+  const lost = Math.floor((disk.kept.length - durableCount) * random.between(0, 1.0001));
   disk.kept.length -= lost;
   return lost;
 }

@@ -26,9 +26,9 @@ function siftUp(heap: Item[], item: Item): void {
   heap.push(item);
   while (index > 0) {
     const parent = (index - 1) >> 1;
-    const above = heap[parent]!;
-    if (!isEarlier(item, above)) break;
-    heap[index] = above;
+    const parentItem = heap[parent]!;
+    if (!isEarlier(item, parentItem)) break;
+    heap[index] = parentItem;
     index = parent;
   }
   heap[index] = item;
@@ -44,9 +44,9 @@ function popFirst(heap: Item[]): Item {
     let child = 2 * index + 1;
     if (child >= size) break;
     if (child + 1 < size && isEarlier(heap[child + 1]!, heap[child]!)) child += 1;
-    const below = heap[child]!;
-    if (!isEarlier(below, last)) break;
-    heap[index] = below;
+    const childItem = heap[child]!;
+    if (!isEarlier(childItem, last)) break;
+    heap[index] = childItem;
     index = child;
   }
   heap[index] = last;

@@ -12,7 +12,7 @@ import { crashWorkers } from './workers.ts';
 import { isUp, type SimNode, type SimWorld } from './world.ts';
 
 /** A broken connection is detected within this time (keep-alive). A paused process keeps its connections for any duration. */
-const NOTICE_MS = 9000;
+const DETECTION_MS_MAX = 9000;
 
 function targetOf(world: SimWorld, fault: FaultSpec): SimNode {
   if (fault.target !== 'coordinator') return world.nodes[fault.target]!;
@@ -28,25 +28,25 @@ function targetOf(world: SimWorld, fault: FaultSpec): SimNode {
  * Blocks every (from, to) pair that `shouldBlock` selects, and closes their connections after a delay. Reverted after
  * the fault's duration.
  */
-function cut(world: SimWorld, fault: FaultSpec, isCut: (from: SimNode, to: SimNode) => boolean): void {
+function blockLinks(world: SimWorld, fault: FaultSpec, shouldBlock: (from: SimNode, to: SimNode) => boolean): void {
   const { network, nodes, eventQueue, random } = world;
   const pairs: (readonly [SimNode, SimNode])[] = [];
-  for (const from of nodes) for (const to of nodes) if (from !== to && isCut(from, to)) pairs.push([from, to]);
-  const change = (by: number): void => {
-    for (const [from, to] of pairs) network.blocked[from.index * network.size + to.index]! += by;
+  for (const from of nodes) for (const to of nodes) if (from !== to && shouldBlock(from, to)) pairs.push([from, to]);
+  const adjustBlocks = (delta: number): void => {
+    for (const [from, to] of pairs) network.blocked[from.index * network.size + to.index]! += delta;
     topologyChanged(network);
   };
-  change(1);
+  adjustBlocks(1);
   let isOver = false;
   for (const [from, to] of fault.kind === 'outage' ? [] : pairs) {
-    eventQueue.after(random.network.between(300, NOTICE_MS), () => {
+    eventQueue.after(random.network.between(300, DETECTION_MS_MAX), () => {
       if (!isOver) disconnect(world, from, to, 50);
     });
   }
   const end = (): void => {
     if (isOver) return;
     isOver = true;
-    change(-1);
+    adjustBlocks(-1);
     world.trace.note(eventQueue.nowMs, `${fault.kind} ends`);
   };
   eventQueue.at(Math.min(eventQueue.nowMs + fault.durationMs, world.spec.healMs), end);
@@ -54,19 +54,19 @@ function cut(world: SimWorld, fault: FaultSpec, isCut: (from: SimNode, to: SimNo
 
 function partition(world: SimWorld, fault: FaultSpec): void {
   const side = new Set<SimNode>();
-  const wanted = Math.max(1, Math.round(world.nodes.length * fault.amount));
+  const sideSize = Math.max(1, Math.round(world.nodes.length * fault.amount));
   side.add(targetOf(world, fault));
-  while (side.size < wanted) side.add(world.random.network.pick(world.nodes));
+  while (side.size < sideSize) side.add(world.random.network.pick(world.nodes));
   world.trace.note(world.eventQueue.nowMs, `${fault.kind}: ${[...side].map((node) => node.id).join(' ')} | the rest`);
   const isOneWay = fault.kind === 'one-way';
   if (isOneWay) world.counts.oneWays += 1;
   else world.counts.partitions += 1;
-  cut(world, fault, (from, to) => side.has(from) !== side.has(to) && (!isOneWay || side.has(from)));
+  blockLinks(world, fault, (from, to) => side.has(from) !== side.has(to) && (!isOneWay || side.has(from)));
 }
 
 function isolate(world: SimWorld, fault: FaultSpec, target: SimNode): void {
   world.counts.partitions += 1;
-  cut(world, fault, (from, to) => from === target || to === target);
+  blockLinks(world, fault, (from, to) => from === target || to === target);
 }
 
 function crash(world: SimWorld, fault: FaultSpec, target: SimNode): void {

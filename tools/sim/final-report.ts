@@ -20,8 +20,8 @@ export function scenarioOf(plan: Plan): ValidScenario {
   for (const { kind, groupIndex, type, startMs, stopMs, count, stripes } of plan.shards) {
     if (kind !== 'endpoints' || groups.has(groupIndex)) continue;
     const level = count * stripes;
-    const before = startMs > 0 ? [{ fromMs: 0, toMs: startMs, fromLevel: 0, toLevel: 0 }] : [];
-    const segments = [...before, { fromMs: startMs, toMs: stopMs, fromLevel: level, toLevel: level }];
+    const leadIn = startMs > 0 ? [{ fromMs: 0, toMs: startMs, fromLevel: 0, toLevel: 0 }] : [];
+    const segments = [...leadIn, { fromMs: startMs, toMs: stopMs, fromLevel: level, toLevel: level }];
     const load = { unit: 'endpoints' as const, arrivals: 'even' as const, segments };
     groups.set(groupIndex, {
       name: groupName(groupIndex),
@@ -57,9 +57,9 @@ export function finalReport(world: SimWorld, evaluator: SimNode, { reason, messa
   const { plan, manifest } = world.spec;
   const run = { manifest, plan, scenario: scenarioOf(plan), bundle: { tags: {}, variables: {} }, types: [] } as unknown as LoadedRun;
   const aggregate = aggregateAt(world, evaluator);
-  const ended = { version: 'sim', wallMs: 0, end: reason, endMessage: message };
+  const endInfo = { version: 'sim', wallMs: 0, end: reason, endMessage: message };
   const { lostAtMs } = evaluator.ghost;
-  const facts = summaryFacts({ state: evaluator.state!, run, aggregate, ...ended, missing, notes: [], lostAtMs, files: [] });
-  const summary = summarize(aggregate, facts);
+  const summaryInput = summaryFacts({ state: evaluator.state!, run, aggregate, ...endInfo, missing, notes: [], lostAtMs, files: [] });
+  const summary = summarize(aggregate, summaryInput);
   return world.sabotage.summary?.(summary) ?? summary;
 }

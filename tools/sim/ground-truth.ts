@@ -41,7 +41,7 @@ export interface GroundTruth {
 
 const indexAt = (atMs: number, size: number): number => Math.min(size, Math.max(0, Math.ceil(atMs / STEP_MS)));
 
-function add(levels: Float64Array, fromMs: number, toMs: number, count: number): void {
+function addLevel(levels: Float64Array, fromMs: number, toMs: number, count: number): void {
   const to = indexAt(toMs, levels.length);
   for (let at = indexAt(fromMs, levels.length); at < to; at++) levels[at]! += count;
 }
@@ -82,14 +82,14 @@ export function groundTruthOf(
     if (kind !== 'endpoints') continue;
     const levels = (): Float64Array => new Float64Array(size);
     const name = groupName(groupIndex);
-    const made = { group: name, planned: 0, everRan: 0, plannedLevels: levels(), ran: levels(), known: levels(), startsKnown: 0 };
-    const truth = groups.get(groupIndex) ?? made;
+    const initial = { group: name, planned: 0, everRan: 0, plannedLevels: levels(), ran: levels(), known: levels(), startsKnown: 0 };
+    const truth = groups.get(groupIndex) ?? initial;
     groups.set(groupIndex, truth);
     truth.planned += count;
     if (world.runs[id]!.length > 0) truth.everRan += count;
-    add(truth.plannedLevels, startMs, stopMs, count);
+    addLevel(truth.plannedLevels, startMs, stopMs, count);
     for (const run of world.runs[id]!) {
-      add(truth.ran, run.beginMs - t0Ms, run.endMs - t0Ms, count);
+      addLevel(truth.ran, run.beginMs - t0Ms, run.endMs - t0Ms, count);
       const node = world.nodes[run.nodeIndex]!;
       const merged = numbersOf(evaluator.disk.counted, node.id);
       const missed = unknown.get(node) ?? new Set();
@@ -102,7 +102,7 @@ export function groundTruthOf(
         const fromMs = Math.max(openedMs, run.beginMs) - t0Ms;
         if (!hasNumber(merged, number)) {
           if (closedMs > t0Ms) missed.add(number);
-        } else if (closedMs - openedMs < PAUSED_MS) add(truth.known, fromMs, Math.min(closedMs, run.endMs) - t0Ms, count);
+        } else if (closedMs - openedMs < PAUSED_MS) addLevel(truth.known, fromMs, Math.min(closedMs, run.endMs) - t0Ms, count);
         else hasPause = true;
       }
     }

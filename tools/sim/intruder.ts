@@ -7,7 +7,7 @@ import { forgeCommand, seal } from './mock-crypto.ts';
 import { isUp, type SimWorld } from './world.ts';
 
 /** Each intrusion uses a new identity, because an author that forks its own log is a faulty node, which P2 excludes. */
-const nameOf = (world: SimWorld): string => `zz-intruder${world.counts.intruders}`;
+const nextIntruderId = (world: SimWorld): string => `zz-intruder${world.counts.intruders}`;
 /**
  * Far above any term or Lamport time that a run reaches. The highest Lamport time that the log accepts would exhaust
  * the swarm's own clocks.
@@ -17,8 +17,8 @@ const FAR_LAMPORT = Math.floor(Number.MAX_SAFE_INTEGER / 2);
 
 type Draft = { [K in EntryKind]: { readonly kind: K; readonly body: EntryBodies[K] } }[EntryKind];
 
-function drafts(world: SimWorld, name: string, writesHello: boolean): Draft[] {
-  const victim = world.nodes[0]!.id;
+function forgeDrafts(world: SimWorld, name: string, writesHello: boolean): Draft[] {
+  const targetId = world.nodes[0]!.id;
   const capabilities = world.nodes[0]!.spec.capabilities;
   const self = { node: name, voter: true, role: 'load' as const, capabilities };
   const claims = world.spec.plan.shards.map((shard) => ({ shard: shard.id, epoch: 9 }));
@@ -43,7 +43,7 @@ function drafts(world: SimWorld, name: string, writesHello: boolean): Draft[] {
         movableFromMs: 0,
       } as unknown as EntryBodies['roster'],
     },
-    { kind: 'down', body: { term: FAR_TERM, previous: null, nodes: [{ node: victim, silentMs: 1 }] } },
+    { kind: 'down', body: { term: FAR_TERM, previous: null, nodes: [{ node: targetId, silentMs: 1 }] } },
     { kind: 'committee', body: { term: FAR_TERM, previous: null, voters: [name], outgoing: [] } },
     { kind: 'vote', body: { term: FAR_TERM + 1, candidate: name } },
     { kind: 'lead', body: { term: FAR_TERM + 1, base: { author: name, seq: first.length + 5 } } },
@@ -64,15 +64,15 @@ function drafts(world: SimWorld, name: string, writesHello: boolean): Draft[] {
   ];
 }
 
-function sealAll(world: SimWorld, name: string, all: readonly Draft[], lamport: number): Entry[] {
+function sealAll(world: SimWorld, name: string, entryDrafts: readonly Draft[], lamport: number): Entry[] {
   const entries: Entry[] = [];
-  for (const draft of all) {
+  for (const draft of entryDrafts) {
     const seq = entries.length + 1;
     const entry = seal({
       author: name,
       seq,
       prev: entries[seq - 2]?.hash ?? '',
-      lamport: lamport - all.length + seq,
+      lamport: lamport - entryDrafts.length + seq,
       ...draft,
     } as EntryDraft);
     world.sealed.add(entry);
@@ -83,8 +83,8 @@ function sealAll(world: SimWorld, name: string, all: readonly Draft[], lamport: 
 
 /** `strength` (0..1) selects whether the intruder writes a `hello` entry, and whether it uses a near or a far Lamport time. */
 export function intrude(world: SimWorld, strength: number): void {
-  const name = nameOf(world);
-  const entries = sealAll(world, name, drafts(world, name, strength > 0.5), strength % 0.5 > 0.25 ? FAR_LAMPORT : 1_000_000);
+  const name = nextIntruderId(world);
+  const entries = sealAll(world, name, forgeDrafts(world, name, strength > 0.5), strength % 0.5 > 0.25 ? FAR_LAMPORT : 1_000_000);
   const gossips: Gossip[] = [
     { type: 'entries', entries },
     { type: 'heartbeat', term: FAR_TERM, heartbeat: 1, swarmMs: 0 },

@@ -14,10 +14,10 @@ const PAUSED_MS = 2000;
 /** Names are zero-padded so that none is a substring of another. */
 export const groupName = (groupIndex: number): string => `group-${String(groupIndex).padStart(3, '0')}`;
 
-type Tally = { -readonly [K in keyof GroupLoad]: GroupLoad[K] } & { readonly claims: string[] };
+type MutableGroupLoad = { -readonly [K in keyof GroupLoad]: GroupLoad[K] } & { readonly claims: string[] };
 
-interface Content {
-  readonly load: Map<string, Tally>;
+interface WindowContent {
+  readonly load: Map<string, MutableGroupLoad>;
   readonly errors: ErrorCount[];
 }
 
@@ -40,7 +40,7 @@ export function skipHistory({ history }: SimWorld, { id }: SimNode, number: numb
 }
 
 /** Adds one load interval to every window that it overlaps. */
-function addRun(world: SimWorld, contents: Map<number, Content>, windows: readonly SimWindow[], run: ShardRun): void {
+function addRun(world: SimWorld, contents: Map<number, WindowContent>, windows: readonly SimWindow[], run: ShardRun): void {
   const { groupIndex, count } = world.spec.plan.shards[run.claim.shard]!;
   const group = groupName(groupIndex);
   const first = windowAt(windows, run.beginMs);
@@ -48,9 +48,17 @@ function addRun(world: SimWorld, contents: Map<number, Content>, windows: readon
   for (let number = first; number < windows.length; number = skipHistory(world, world.nodes[run.nodeIndex]!, number + 1)) {
     const { openedMs, closedMs } = windows[number]!;
     if (openedMs > run.endMs) break;
-    const content: Content = contents.get(number) ?? { load: new Map(), errors: [] };
+    const content: WindowContent = contents.get(number) ?? { load: new Map(), errors: [] };
     contents.set(number, content);
-    const load: Tally = content.load.get(group) ?? { group, owned: 0, active: 0, started: 0, finished: 0, failed: 0, claims: [] };
+    const load: MutableGroupLoad = content.load.get(group) ?? {
+      group,
+      owned: 0,
+      active: 0,
+      started: 0,
+      finished: 0,
+      failed: 0,
+      claims: [],
+    };
     content.load.set(group, load);
     load.claims.push(`${run.claim.shard}.${run.claim.epoch}`);
     if (number === first) load.started += count;
@@ -68,7 +76,7 @@ function addRun(world: SimWorld, contents: Map<number, Content>, windows: readon
 /** Returns a lookup function for a node's windows, numbered from 1. */
 export function loadWindows(world: SimWorld, node: SimNode): (number: number) => Window {
   const { windows } = node.ghost;
-  const contents = new Map<number, Content>();
+  const contents = new Map<number, WindowContent>();
   for (const runs of world.runs) for (const run of runs) if (run.nodeIndex === node.index) addRun(world, contents, windows, run);
   return (number) => {
     const { openedMs, closedMs, startSwarmMs, durationMs } = windows[number]!;

@@ -22,15 +22,15 @@ export function seal(draft: EntryDraft): Entry {
   return { ...draft, hash: hex(hashString(text)) + hex(hashString(text, 1)), sig: NO_SIGNATURE } as Entry;
 }
 
-const signatureOf = (order: OperatorCommand): number => hashString(JSON.stringify(order, canonical), OPERATOR_KEY);
+const signatureOf = (command: OperatorCommand): number => hashString(JSON.stringify(command, canonical), OPERATOR_KEY);
 
-export function mockSignCommand(order: OperatorCommand): SignedCommand {
-  const value = signatureOf(order);
-  return { order, signature: Uint8Array.of(value >>> 24, (value >>> 16) & 255, (value >>> 8) & 255, value & 255) };
+export function mockSignCommand(command: OperatorCommand): SignedCommand {
+  const value = signatureOf(command);
+  return { order: command, signature: Uint8Array.of(value >>> 24, (value >>> 16) & 255, (value >>> 8) & 255, value & 255) };
 }
 
 /** Returns a command with an invalid signature, as an attacker without the operator's key could make. */
-export const forgeCommand = (order: OperatorCommand): SignedCommand => ({ order, signature: Uint8Array.of(1, 2, 3, 4) });
+export const forgeCommand = (command: OperatorCommand): SignedCommand => ({ order: command, signature: Uint8Array.of(1, 2, 3, 4) });
 
 /** The NodeConfig.verifyCommand of every simulated node. */
 export function mockVerifyCommand(signed: SignedCommand): boolean {

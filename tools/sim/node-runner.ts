@@ -61,8 +61,8 @@ function wakeWhenFree(world: SimWorld, node: SimNode): void {
   });
 }
 
-export function stepNode(world: SimWorld, node: SimNode, given: NodeEvent): void {
-  const event = world.sabotage.event === undefined ? given : world.sabotage.event(given, node, world);
+export function stepNode(world: SimWorld, node: SimNode, original: NodeEvent): void {
+  const event = world.sabotage.event === undefined ? original : world.sabotage.event(original, node, world);
   if (event === null) return;
   const nowMs = toNodeMs(node.clock, world.eventQueue.nowMs);
   (event as { nowMs: number }).nowMs = nowMs;
@@ -183,12 +183,12 @@ export function startNode(world: SimWorld, node: SimNode): void {
 }
 
 /** Connects to a few of the ticket's seeds in a node-specific order, as node/adapters/mesh/seeds.ts does. */
-function keepSeeds(world: SimWorld, node: SimNode, indexes: readonly number[]): void {
+function dialSeeds(world: SimWorld, node: SimNode, indexes: readonly number[]): void {
   const rankOf = ({ id, index }: SimNode): number =>
     isLinked(world.network, node.index, index) ? -1 : hashString(id, hashString(node.id));
-  let kept = 0;
+  let connectedCount = 0;
   for (const seed of indexes.map((index) => world.nodes[index]!).sort((a, b) => rankOf(a) - rankOf(b)))
-    if (kept < SEEDS_DIALED && connect(world, node, seed)) kept += 1;
+    if (connectedCount < SEEDS_DIALED && connect(world, node, seed)) connectedCount += 1;
 }
 
 /**
@@ -199,7 +199,7 @@ function joinMesh(world: SimWorld, node: SimNode, incarnation: number): void {
   if (node.incarnation !== incarnation || !isUp(node)) return;
   const { ticketSeeds } = world.spec;
   if (ticketSeeds !== undefined) {
-    if (node.status === 'live') keepSeeds(world, node, ticketSeeds);
+    if (node.status === 'live') dialSeeds(world, node, ticketSeeds);
     return world.eventQueue.after(DEFAULT_MESH_LIMITS.sweepMs, () => joinMesh(world, node, incarnation));
   }
   if (node.status === 'live') {

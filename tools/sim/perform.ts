@@ -13,7 +13,7 @@ import { grantLoad, killWorkers, startLoad, stopLoad } from './workers.ts';
 import { isUp, type SimNode, type SimWorld } from './world.ts';
 
 /** Number of times that the runtime requests the bundle before it gives up. */
-const BUNDLE_TRIES = 16;
+const BUNDLE_ATTEMPTS = 16;
 
 export function makeDurable(node: SimNode, effects: Effects): void {
   for (const entry of effects.persist) node.disk.own.push(entry);
@@ -70,15 +70,15 @@ function respond(world: SimWorld, node: SimNode, delayMs: number, event: NodeEve
 }
 
 function performStart(world: SimWorld, node: SimNode, start: StartEffect): void {
-  const { workers: chance } = world.random;
+  const { workers: random } = world.random;
   const { failureRates } = world.spec;
   switch (start.what) {
     case 'load-plan':
-      loadPlan(world, node, start, node.incarnation, BUNDLE_TRIES);
+      loadPlan(world, node, start, node.incarnation, BUNDLE_ATTEMPTS);
       return;
     case 'prepare': {
-      const problem = chance.bernoulli(failureRates.prepareFails) ? 'no such program' : null;
-      respond(world, node, chance.between(5, 800), { type: 'prepared', nowMs: 0, claims: start.claims, problem });
+      const problem = random.bernoulli(failureRates.prepareFails) ? 'no such program' : null;
+      respond(world, node, random.between(5, 800), { type: 'prepared', nowMs: 0, claims: start.claims, problem });
       return;
     }
     case 'provision':
@@ -91,8 +91,8 @@ function performStart(world: SimWorld, node: SimNode, start: StartEffect): void 
       grantLoad(world, node.workers, start.untilMs);
       return;
     case 'teardown': {
-      const failures = chance.bernoulli(failureRates.teardownFails) ? 1 : 0;
-      respond(world, node, chance.between(20, 1000), {
+      const failures = random.bernoulli(failureRates.teardownFails) ? 1 : 0;
+      respond(world, node, random.between(20, 1000), {
         type: 'torn-down',
         nowMs: 0,
         claim: start.claim,
@@ -102,13 +102,13 @@ function performStart(world: SimWorld, node: SimNode, start: StartEffect): void 
       return;
     }
     case 'close-window':
-      world.eventQueue.after(chance.between(2, 200), node.closeWindow);
+      world.eventQueue.after(random.between(2, 200), node.closeWindow);
       return;
     case 'evaluate':
       world.counts.judged += 1;
       countName(world.counts.endings, start.reason);
       world.checkers.judges(node, start);
-      respond(world, node, chance.between(20, 800), {
+      respond(world, node, random.between(20, 800), {
         type: 'evaluated',
         nowMs: 0,
         exit: EXIT_OF_REASON[start.reason],
@@ -125,10 +125,10 @@ function loadPlan(
   node: SimNode,
   start: Extract<StartEffect, { what: 'load-plan' }>,
   incarnation: number,
-  triesLeft: number,
+  attemptsLeft: number,
 ): void {
   if (node.incarnation !== incarnation || !isUp(node)) return;
-  const { workers: chance } = world.random;
+  const { workers: random } = world.random;
   const canServeBundle = (id: string): boolean => {
     const peer = world.nodeById.get(id);
     return (
@@ -140,28 +140,33 @@ function loadPlan(
   };
   if (node.hasBundle || start.from.some(canServeBundle)) {
     node.hasBundle = true;
-    const failed = chance.bernoulli(world.spec.failureRates.loadPlanFails);
+    const failed = random.bernoulli(world.spec.failureRates.loadPlanFails);
     const event: NodeEvent = failed
       ? { type: 'plan-failed', nowMs: 0, message: 'hashes differ' }
       : { type: 'plan-loaded', nowMs: 0, plan: world.spec.plan };
-    respond(world, node, chance.between(5, 300), event);
+    respond(world, node, random.between(5, 300), event);
     return;
   }
-  if (triesLeft === 0) return respond(world, node, 0, { type: 'plan-failed', nowMs: 0, message: 'no peer has the bundle' });
-  world.eventQueue.after(500, () => loadPlan(world, node, start, incarnation, triesLeft - 1));
+  if (attemptsLeft === 0) return respond(world, node, 0, { type: 'plan-failed', nowMs: 0, message: 'no peer has the bundle' });
+  world.eventQueue.after(500, () => loadPlan(world, node, start, incarnation, attemptsLeft - 1));
 }
 
 /** Returns the meetings in one or two batches, as a slow target would. */
 function provision(world: SimWorld, node: SimNode, start: Extract<StartEffect, { what: 'provision' }>): void {
-  const { workers: chance } = world.random;
+  const { workers: random } = world.random;
   const { claim, meetings } = start;
-  if (chance.bernoulli(world.spec.failureRates.provisionFails)) {
-    return respond(world, node, chance.between(50, 2000), { type: 'provision-failed', nowMs: 0, claim, message: 'target returned 503' });
+  if (random.bernoulli(world.spec.failureRates.provisionFails)) {
+    return respond(world, node, random.between(50, 2000), { type: 'provision-failed', nowMs: 0, claim, message: 'target returned 503' });
   }
-  const facts = meetings.map((meeting): MeetingFacts => ({ meeting, values: { pin: `${meeting}-${node.id}` } }));
-  const cut = chance.integer(0, facts.length);
-  const firstMs = chance.between(50, 1500);
-  if (cut > 0) respond(world, node, firstMs, { type: 'meetings-provisioned', nowMs: 0, claim, facts: facts.slice(0, cut) });
-  if (cut < facts.length)
-    respond(world, node, firstMs + chance.between(0, 1000), { type: 'meetings-provisioned', nowMs: 0, claim, facts: facts.slice(cut) });
+  const provisioned = meetings.map((meeting): MeetingFacts => ({ meeting, values: { pin: `${meeting}-${node.id}` } }));
+  const splitAt = random.integer(0, provisioned.length);
+  const firstMs = random.between(50, 1500);
+  if (splitAt > 0) respond(world, node, firstMs, { type: 'meetings-provisioned', nowMs: 0, claim, facts: provisioned.slice(0, splitAt) });
+  if (splitAt < provisioned.length)
+    respond(world, node, firstMs + random.between(0, 1000), {
+      type: 'meetings-provisioned',
+      nowMs: 0,
+      claim,
+      facts: provisioned.slice(splitAt),
+    });
 }

@@ -181,8 +181,8 @@ function simulate(world: SimWorld, { shouldStop }: SeedOptions): void {
     if (shouldStop?.() === true) return;
     if (isOver(world)) break;
   }
-  const deathMs = world.eventQueue.nowMs + 2 * world.spec.timing.stopMs;
-  while (world.eventQueue.runNext(deathMs)) {
+  const drainUntilMs = world.eventQueue.nowMs + 2 * world.spec.timing.stopMs;
+  while (world.eventQueue.runNext(drainUntilMs)) {
     // Workers exit shortly after their nodes, so drain the remaining events.
   }
   world.checkers.atEnd();
@@ -194,7 +194,7 @@ export function simulateOnce(spec: SimSpec, options: SeedOptions, linesKept: num
   try {
     simulate(world, options);
   } catch (error) {
-    const guarantee = error instanceof SimAlarm ? error.promise : 'crash';
+    const guarantee = error instanceof SimAlarm ? error.guarantee : 'crash';
     const message = error instanceof SimAlarm ? error.message : String(error instanceof Error ? error.stack : error);
     failure = { seed: spec.seed, guarantee, message, atMs: world.eventQueue.nowMs, lines: world.trace.lines.slice(-LINES_SHOWN) };
   }
@@ -212,6 +212,6 @@ export function runSeed(seed: number, options: SeedOptions = {}): SeedOutcome {
   const spec = options.spec ?? drawSpec(seed);
   const outcome = simulateOnce(spec, options, 0);
   if (outcome.failure === null || options.write !== undefined) return outcome;
-  const again = simulateOnce(spec, options, LINES_SHOWN);
-  return { ...outcome, failure: { ...outcome.failure, lines: again.failure?.lines ?? [] } };
+  const replay = simulateOnce(spec, options, LINES_SHOWN);
+  return { ...outcome, failure: { ...outcome.failure, lines: replay.failure?.lines ?? [] } };
 }

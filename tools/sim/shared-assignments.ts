@@ -10,22 +10,22 @@ import type { SimNode, SimWorld } from './world.ts';
 const cache = new WeakMap<object, AssignmentState>();
 
 /** `assignmentOf` mutates the state that it continues from, and other nodes still use that state. */
-function copyOf(fold: AssignmentState): AssignmentState {
+function copyOf(state: AssignmentState): AssignmentState {
   const copy = (value: unknown): unknown => (value instanceof Map ? new Map(value) : value instanceof Set ? new Set(value) : value);
-  return Object.fromEntries(Object.entries(fold).map(([name, value]) => [name, copy(value)])) as unknown as AssignmentState;
+  return Object.fromEntries(Object.entries(state).map(([name, value]) => [name, copy(value)])) as unknown as AssignmentState;
 }
 
 export function sharedAssignmentOf(world: SimWorld, node: SimNode): typeof assignmentOf {
-  return (plan, chain, policy, known) => {
+  return (plan, chain, policy, previous) => {
     const last = chain.decisions.at(-1);
     if (last === undefined) return assignmentOf(plan, chain, policy, null);
-    let fold = cache.get(last);
-    if (fold === undefined) {
-      fold = assignmentOf(plan, chain, policy, known === null ? null : copyOf(known));
-      cache.set(last, fold);
+    let state = cache.get(last);
+    if (state === undefined) {
+      state = assignmentOf(plan, chain, policy, previous === null ? null : copyOf(previous));
+      cache.set(last, state);
     }
-    const placedShards = Math.max(0, fold.holders.size - (known?.holders.size ?? 0));
-    occupy(world, node.usage.loop, placedShards * fold.roster.size * COST_MS.score);
-    return fold;
+    const placedShards = Math.max(0, state.holders.size - (previous?.holders.size ?? 0));
+    occupy(world, node.usage.loop, placedShards * state.roster.size * COST_MS.score);
+    return state;
   };
 }

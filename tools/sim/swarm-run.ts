@@ -85,8 +85,8 @@ interface Run {
   isStarted: boolean;
 }
 
-function log({ world, swarm }: Run, what: string): void {
-  swarm.log?.(`${(world.eventQueue.nowMs / 1000).toFixed(1)} s: ${what}`);
+function log({ world, swarm }: Run, message: string): void {
+  swarm.log?.(`${(world.eventQueue.nowMs / 1000).toFixed(1)} s: ${message}`);
 }
 
 const nameOf = ({ spec, index }: SimNode): string => `${spec.role} ${index} (${spec.capabilities.labels.region})`;
@@ -117,12 +117,12 @@ function injectSwarmFault(run: Run, fault: SwarmFault): void {
 
 function measureSteadyState(run: Run): void {
   const { world, result } = run;
-  const before = world.nodes.map(({ usage }) => ({ loopMs: usage.loop.busyMs, statisticsMs: usage.statistics.busyMs }));
+  const baseline = world.nodes.map(({ usage }) => ({ loopMs: usage.loop.busyMs, statisticsMs: usage.statistics.busyMs }));
   const spanMs = STEADY_TO_MS - STEADY_FROM_MS;
   world.eventQueue.after(spanMs, () => {
     const { usage, index, state } = run.coordinator;
-    result.loopUtilization = (usage.loop.busyMs - before[index]!.loopMs) / spanMs;
-    const statisticsMs = world.nodes.map((node) => node.usage.statistics.busyMs - before[node.index]!.statisticsMs);
+    result.loopUtilization = (usage.loop.busyMs - baseline[index]!.loopMs) / spanMs;
+    const statisticsMs = world.nodes.map((node) => node.usage.statistics.busyMs - baseline[node.index]!.statisticsMs);
     result.statisticsUtilization = Math.max(...statisticsMs) / spanMs;
     const loadNodes = world.nodes.filter(({ spec }) => spec.role === 'load');
     const counts = loadNodes.filter(({ id }) => state?.chain.voters.has(id) !== true).map(({ peers }) => peers.connected.length);
@@ -167,11 +167,11 @@ function onElected(run: Run, node: SimNode, term: number): void {
 /** The P6 checker verifies that every window not listed as missing is in the report. */
 function countWindows({ world, result }: Run, { missing }: EvaluateEffect): void {
   const survivors = world.nodes.filter((node) => node.spec.role === 'load' && !node.isGone);
-  const lastOf = new Map(survivors.map((node) => [node.id, node.disk.windowLast]));
+  const lastWindowByNode = new Map(survivors.map((node) => [node.id, node.disk.windowLast]));
   result.survivorWindows = survivors.reduce((sum, node) => sum + node.disk.windowLast, 0);
   result.missingWindows = 0;
   for (const { node, from, to } of missing)
-    if (lastOf.has(node)) result.missingWindows += Math.max(0, (to ?? lastOf.get(node)!) - from + 1);
+    if (lastWindowByNode.has(node)) result.missingWindows += Math.max(0, (to ?? lastWindowByNode.get(node)!) - from + 1);
 }
 
 function watch(world: SimWorld, swarm: SwarmCase, result: SwarmResult): Checker {
@@ -179,7 +179,7 @@ function watch(world: SimWorld, swarm: SwarmCase, result: SwarmResult): Checker 
   const lastBootMs = Math.max(...world.spec.nodes.map(({ bornMs }) => bornMs));
   const joined = new Set<SimNode>();
   let lastJoinMs = 0;
-  const waiting = new Set(world.spec.plan.shards.map(({ id }) => id));
+  const unstartedShards = new Set(world.spec.plan.shards.map(({ id }) => id));
   return {
     afterStep(node, event, effects) {
       if (event.type === 'peer-up' && !joined.has(node)) {
@@ -195,14 +195,14 @@ function watch(world: SimWorld, swarm: SwarmCase, result: SwarmResult): Checker 
       for (const entry of effects.persist) onDecision(run, node, entry);
     },
     runBegins(_node, { shard }) {
-      if (!waiting.delete(shard) || waiting.size > 0) return;
+      if (!unstartedShards.delete(shard) || unstartedShards.size > 0) return;
       result.startMs = world.eventQueue.nowMs - lastJoinMs;
       result.startAfterBootMs = world.eventQueue.nowMs - lastBootMs;
     },
     runEnds(node, _claim, isFinished) {
       if (!isFinished && !node.isGone && result.end === null) result.stoppedShards += 1;
     },
-    judges: (_node, judge) => countWindows(run, judge),
+    judges: (_node, evaluation) => countWindows(run, evaluation),
   };
 }
 

@@ -18,14 +18,14 @@ export interface Trace {
 
 const typeHashes = new Map<string, number>();
 function typeHash(type: string): number {
-  const known = typeHashes.get(type);
-  if (known !== undefined) return known;
+  const cached = typeHashes.get(type);
+  if (cached !== undefined) return cached;
   const hash = hashString(type);
   typeHashes.set(type, hash);
   return hash;
 }
 
-const stamp = (trueMs: number): string => (trueMs / 1000).toFixed(3).padStart(9);
+const formatTime = (trueMs: number): string => (trueMs / 1000).toFixed(3).padStart(9);
 
 function effectsHash(effects: Effects): number {
   let hash = effects.persist.length;
@@ -54,12 +54,12 @@ export function createTrace(options: { readonly keep: number; readonly write?: (
       this.hash = mix32(this.hash ^ Math.imul(Math.round(trueMs * 1000), 31) ^ (node.index << 20) ^ typeHash(event.type));
       this.hash = mix32(this.hash ^ effectsHash(effects));
       if (!isOn) return;
-      const done = describeEffects(effects);
-      if (event.type === 'tick' && done === '') return;
-      add(`${stamp(trueMs)} ${node.id} ${describeEvent(event)}${done === '' ? '' : ` -> ${done}`}`);
+      const effectsText = describeEffects(effects);
+      if (event.type === 'tick' && effectsText === '') return;
+      add(`${formatTime(trueMs)} ${node.id} ${describeEvent(event)}${effectsText === '' ? '' : ` -> ${effectsText}`}`);
     },
     note(trueMs, text) {
-      if (isOn) add(`${stamp(trueMs)} ** ${text}`);
+      if (isOn) add(`${formatTime(trueMs)} ** ${text}`);
     },
   };
 }

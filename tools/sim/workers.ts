@@ -30,7 +30,7 @@ export interface SimWorkers {
   readonly loads: Map<string, Load>;
   /** Expiry of the grant, on the node's clock. */
   untilMs: number;
-  isGuardScheduled: boolean;
+  isWatchdogScheduled: boolean;
   areDead: boolean;
 }
 
@@ -39,7 +39,7 @@ export const createWorkers = (node: SimNode, incarnation: number): SimWorkers =>
   incarnation,
   loads: new Map(),
   untilMs: Number.NEGATIVE_INFINITY,
-  isGuardScheduled: false,
+  isWatchdogScheduled: false,
   areDead: false,
 });
 
@@ -69,7 +69,7 @@ function endLoad(world: SimWorld, workers: SimWorkers, load: Load, finished: boo
 }
 
 /** Ends the loads after `delayMs` and reports them in one event. The delay is short enough to ignore clock drift. */
-function windDown(world: SimWorld, workers: SimWorkers, loads: readonly Load[], delayMs: number, finished: boolean): void {
+function stopAfter(world: SimWorld, workers: SimWorkers, loads: readonly Load[], delayMs: number, finished: boolean): void {
   for (const load of loads) load.phase = 'stopping';
   world.eventQueue.after(delayMs, () => {
     if (workers.areDead) return;
@@ -83,31 +83,31 @@ function windDown(world: SimWorld, workers: SimWorkers, loads: readonly Load[], 
   });
 }
 
-const notStopping = (workers: SimWorkers): Load[] => [...workers.loads.values()].filter((load) => load.phase !== 'stopping');
+const activeLoads = (workers: SimWorkers): Load[] => [...workers.loads.values()].filter((load) => load.phase !== 'stopping');
 
 /** The workers' watchdog: all load stops within `stopMs` after the grant expires. */
-function guardGrant(world: SimWorld, workers: SimWorkers): void {
-  workers.isGuardScheduled = false;
+function enforceGrant(world: SimWorld, workers: SimWorkers): void {
+  workers.isWatchdogScheduled = false;
   if (workers.areDead || workers.loads.size === 0 || world.sabotage.workersIgnoreGrant === true) return;
-  if (localNowMs(world, workers) < workers.untilMs) return scheduleGuard(world, workers);
-  const expired = notStopping(workers);
+  if (localNowMs(world, workers) < workers.untilMs) return scheduleWatchdog(world, workers);
+  const expired = activeLoads(workers);
   if (expired.length === 0) return;
   world.counts.lapses += 1;
   world.trace.note(world.eventQueue.nowMs, `workers of ${workers.node.id}: grant expired, stopping ${expired.length} loads`);
-  windDown(world, workers, expired, world.random.workers.between(0, world.spec.timing.stopMs * 0.98), false);
+  stopAfter(world, workers, expired, world.random.workers.between(0, world.spec.timing.stopMs * 0.98), false);
 }
 
-function scheduleGuard(world: SimWorld, workers: SimWorkers): void {
-  if (workers.isGuardScheduled || workers.untilMs === Number.NEGATIVE_INFINITY) return;
-  workers.isGuardScheduled = true;
-  world.eventQueue.at(toTrueMs(workers.node.clock, workers.untilMs) + 0.01, () => guardGrant(world, workers));
+function scheduleWatchdog(world: SimWorld, workers: SimWorkers): void {
+  if (workers.isWatchdogScheduled || workers.untilMs === Number.NEGATIVE_INFINITY) return;
+  workers.isWatchdogScheduled = true;
+  world.eventQueue.at(toTrueMs(workers.node.clock, workers.untilMs) + 0.01, () => enforceGrant(world, workers));
 }
 
 function beginLoad(world: SimWorld, workers: SimWorkers, load: Load): void {
   if (workers.areDead || load.phase !== 'waiting') return;
   const { node } = workers;
   if (localNowMs(world, workers) >= workers.untilMs && world.sabotage.workersIgnoreGrant !== true) {
-    windDown(world, workers, [load], 1, false);
+    stopAfter(world, workers, [load], 1, false);
     return;
   }
   load.phase = 'running';
@@ -124,7 +124,7 @@ function beginLoad(world: SimWorld, workers: SimWorkers, load: Load): void {
   world.checkers.runBegins(node, load.claim);
   const gracefulMs = world.random.workers.between(0, world.spec.plan.gracefulStopMs * 0.5);
   world.eventQueue.at(toTrueMs(node.clock, load.stopAtNodeMs) + gracefulMs, () => {
-    if (!workers.areDead && load.phase === 'running') windDown(world, workers, [load], 0, true);
+    if (!workers.areDead && load.phase === 'running') stopAfter(world, workers, [load], 0, true);
   });
 }
 
@@ -135,29 +135,29 @@ export function startLoad(world: SimWorld, workers: SimWorkers, start: Extract<S
   const stopAtNodeMs = start.t0Ms + shard.stopMs;
   const load: Load = { claim: start.claim, phase: 'waiting', run: null, stopAtNodeMs };
   workers.loads.set(keyOf(start.claim), load);
-  if (stopAtNodeMs <= localNowMs(world, workers)) return windDown(world, workers, [load], 1, true);
+  if (stopAtNodeMs <= localNowMs(world, workers)) return stopAfter(world, workers, [load], 1, true);
   world.eventQueue.at(toTrueMs(node.clock, start.t0Ms + shard.startMs), () => beginLoad(world, workers, load));
-  scheduleGuard(world, workers);
+  scheduleWatchdog(world, workers);
 }
 
 export function grantLoad(world: SimWorld, workers: SimWorkers, untilMs: number): void {
   workers.untilMs = untilMs;
-  scheduleGuard(world, workers);
+  scheduleWatchdog(world, workers);
 }
 
 export function stopLoad(world: SimWorld, workers: SimWorkers, stop: StopEffect): void {
-  const known: Load[] = [];
-  const unknown: Claim[] = [];
+  const toStop: Load[] = [];
+  const unknownClaims: Claim[] = [];
   for (const claim of stop.claims) {
     const load = workers.loads.get(keyOf(claim));
-    if (load === undefined) unknown.push(claim);
-    else if (load.phase !== 'stopping') known.push(load);
+    if (load === undefined) unknownClaims.push(claim);
+    else if (load.phase !== 'stopping') toStop.push(load);
   }
   // Reply asynchronously, because earlier messages from the workers may still be in flight to the node.
-  if (unknown.length > 0) world.eventQueue.after(0.2, () => reportStopped(world, workers, unknown, false));
+  if (unknownClaims.length > 0) world.eventQueue.after(0.2, () => reportStopped(world, workers, unknownClaims, false));
   const { stopMs } = world.spec.timing;
-  if (known.length > 0)
-    windDown(world, workers, known, Math.min(stopMs, stop.graceMs + 50) * world.random.workers.between(0.01, 0.98), false);
+  if (toStop.length > 0)
+    stopAfter(world, workers, toStop, Math.min(stopMs, stop.graceMs + 50) * world.random.workers.between(0.01, 0.98), false);
 }
 
 /** Crashes and restarts a worker process. The same claims resume after a gap, and the node's core is not notified. */

@@ -1,8 +1,8 @@
 // Runs `quilt-swarm target` directly from the sources, without the launcher and its runtime selection.
 
-import { flushed } from '../../node/adapters/terminal.ts';
+import { whenFlushed } from '../../node/adapters/terminal.ts';
 import { run } from '../../node/cli/commands/target.ts';
 
 const exitCode = await run(process.argv.slice(2));
-await flushed();
+await whenFlushed();
 process.exit(exitCode);

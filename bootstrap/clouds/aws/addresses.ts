@@ -11,7 +11,7 @@ import { type CallEc2, type Ec2Result, hasEc2ErrorCode, isAmbiguousEc2Error, map
 import type { Ec2Error } from './errors.ts';
 import { ec2TagsOf, listInstances, runTagFilters } from './listing.ts';
 
-const retryCodes = [
+const ASSOCIATE_RETRY_CODES = [
   'InvalidInstanceID',
   'InvalidInstanceID.NotFound',
   'IncorrectInstanceState',
@@ -28,7 +28,7 @@ export interface AddressOutcome {
 
 export interface AddressInit extends Pick<CloudComponents, 'sleep'> {
   readonly call: CallEc2;
-  readonly order: CloudLaunchRequest;
+  readonly request: CloudLaunchRequest;
   readonly signal: AbortSignal;
 }
 
@@ -40,11 +40,11 @@ const RUNNING_POLL_MS = 5_000;
  * Waits for the instances to run. Returns an error by ID for each that terminated or did not start in time, also after
  * an abort or when EC2 stops responding.
  */
-async function untilRunning(
-  { call, order: request, sleep, signal }: AddressInit,
-  machines: readonly Instance[],
+async function waitUntilRunning(
+  { call, request, sleep, signal }: AddressInit,
+  launchedInstances: readonly Instance[],
 ): Promise<Map<string, Ec2Error>> {
-  const errors = new Map(machines.filter(({ state }) => state !== 'running').map(({ id }) => [id, notRunning(id)]));
+  const errors = new Map(launchedInstances.filter(({ state }) => state !== 'running').map(({ id }) => [id, notRunningError(id)]));
   let pending = [...errors.keys()];
   for (let poll = 0; poll < RUNNING_POLLS_MAX && pending.length > 0 && !signal.aborted; poll++) {
     // An abort ends the wait, and the loop.
@@ -58,7 +58,7 @@ async function untilRunning(
   return errors;
 }
 
-const notRunning = (id: string): Ec2Error => ({
+const notRunningError = (id: string): Ec2Error => ({
   code: 'QUILT_AWS_START',
   message: `aws: ${id} is not running, so no address can be associated with it`,
   hint: 'try again, or use another instance type or zone',
@@ -72,22 +72,20 @@ const ATTEMPTS_MAX = 3;
 /** Time for a new address to become visible in EC2's eventually consistent API. */
 const VISIBILITY_DELAY_MS = 3_000;
 
-export async function assignElasticIps(init: AddressInit, machines: readonly Instance[]): Promise<AddressOutcome> {
-  const refused = await untilRunning(init, machines);
+export async function assignElasticIps(init: AddressInit, launchedInstances: readonly Instance[]): Promise<AddressOutcome> {
+  const startErrors = await waitUntilRunning(init, launchedInstances);
   const instances: Instance[] = [];
-  let withoutAddress = machines;
+  let withoutAddress = launchedInstances;
   let errors: readonly Ec2Error[] = [];
   for (let attempt = 1; withoutAddress.length > 0 && attempt <= ATTEMPTS_MAX; attempt++) {
-    const responses = await assignOnce(init, withoutAddress, refused);
+    const responses = await assignOnce(init, withoutAddress, startErrors);
     instances.push(
-      ...responses.flatMap(({ machine: instance, answer }) =>
-        answer.ok ? [{ ...instance, publicAddress: answer.value.PublicIp ?? null }] : [],
-      ),
+      ...responses.flatMap(({ instance, result }) => (result.ok ? [{ ...instance, publicAddress: result.value.PublicIp ?? null }] : [])),
     );
-    withoutAddress = responses.flatMap(({ machine: instance, answer }) => (answer.ok ? [] : [instance]));
-    errors = responses.flatMap(({ answer }) => (answer.ok ? [] : [answer.error]));
-    const isLost = errors.some((rejection) => isAmbiguousEc2Error(rejection) && ![...refused.values()].includes(rejection));
-    if (!isLost || init.signal.aborted) break;
+    withoutAddress = responses.flatMap(({ instance, result }) => (result.ok ? [] : [instance]));
+    errors = responses.flatMap(({ result }) => (result.ok ? [] : [result.error]));
+    const isResponseLost = errors.some((error) => isAmbiguousEc2Error(error) && ![...startErrors.values()].includes(error));
+    if (!isResponseLost || init.signal.aborted) break;
     // An abort ends the wait and the loop.
     if (attempt < ATTEMPTS_MAX) await init.sleep(VISIBILITY_DELAY_MS, init.signal).catch(() => {});
     if (init.signal.aborted) break;
@@ -96,29 +94,29 @@ export async function assignElasticIps(init: AddressInit, machines: readonly Ins
 }
 
 interface Assignment {
-  readonly machine: Instance;
-  readonly answer: Ec2Result<ElasticIp>;
+  readonly instance: Instance;
+  readonly result: Ec2Result<ElasticIp>;
 }
 
 async function assignOnce(
-  { call, order: request, signal }: AddressInit,
-  machines: readonly Instance[],
-  refused: ReadonlyMap<string, Ec2Error>,
+  { call, request, signal }: AddressInit,
+  launchedInstances: readonly Instance[],
+  startErrors: ReadonlyMap<string, Ec2Error>,
 ): Promise<readonly Assignment[]> {
-  const known = await call('DescribeAddresses', { Filters: runTagFilters(request.runId) }, { signal });
-  if (!known.ok) return machines.map((instance) => ({ machine: instance, answer: known }));
-  const mine = (known.value.Addresses ?? []).filter(({ Tags }) => tagOf(Tags, TAG_KEYS.order) === request.orderId);
-  const free = mine.filter(({ AssociationId }) => !AssociationId);
-  return mapEc2Calls(machines, async (instance) => {
-    const attached = mine.find(({ InstanceId }) => InstanceId === instance.id);
-    if (attached !== undefined) return { machine: instance, answer: okay(attached) };
-    const error = refused.get(instance.id);
-    if (error !== undefined) return { machine: instance, answer: { ok: false, error } };
-    return { machine: instance, answer: await assignAddress(call, request, instance, free, signal) };
+  const described = await call('DescribeAddresses', { Filters: runTagFilters(request.runId) }, { signal });
+  if (!described.ok) return launchedInstances.map((instance) => ({ instance: instance, result: described }));
+  const requestAddresses = (described.value.Addresses ?? []).filter(({ Tags }) => tagOf(Tags, TAG_KEYS.order) === request.orderId);
+  const free = requestAddresses.filter(({ AssociationId }) => !AssociationId);
+  return mapEc2Calls(launchedInstances, async (instance) => {
+    const attached = requestAddresses.find(({ InstanceId }) => InstanceId === instance.id);
+    if (attached !== undefined) return { instance: instance, result: toSuccess(attached) };
+    const error = startErrors.get(instance.id);
+    if (error !== undefined) return { instance: instance, result: { ok: false, error } };
+    return { instance: instance, result: await assignAddress(call, request, instance, free, signal) };
   });
 }
 
-const okay = (value: ElasticIp): Ec2Result<ElasticIp> => ({ ok: true, value });
+const toSuccess = (value: ElasticIp): Ec2Result<ElasticIp> => ({ ok: true, value });
 
 /** Associates an address with the instance. Uses one from `free` before it allocates a new one. */
 async function assignAddress(
@@ -135,15 +133,19 @@ async function assignAddress(
     if (!allocated.ok) return allocated;
     address = allocated.value;
   }
-  const attached = await call('AssociateAddress', { AllocationId: address.AllocationId ?? '', InstanceId: id }, { signal, retryCodes });
-  return attached.ok ? okay(address) : attached;
+  const attached = await call(
+    'AssociateAddress',
+    { AllocationId: address.AllocationId ?? '', InstanceId: id },
+    { signal, retryCodes: ASSOCIATE_RETRY_CODES },
+  );
+  return attached.ok ? toSuccess(address) : attached;
 }
 
 /** Releases all addresses of a run. Returns an error for each that cannot be released. */
 export async function releaseAddresses(call: CallEc2, runId: string): Promise<readonly Ec2Error[]> {
-  const known = await call('DescribeAddresses', { Filters: runTagFilters(runId) });
-  if (!known.ok) return [known.error];
-  const errors = await mapEc2Calls(known.value.Addresses ?? [], async ({ AllocationId = '', AssociationId }) => {
+  const described = await call('DescribeAddresses', { Filters: runTagFilters(runId) });
+  if (!described.ok) return [described.error];
+  const errors = await mapEc2Calls(described.value.Addresses ?? [], async ({ AllocationId = '', AssociationId }) => {
     if (AssociationId) {
       const disassociated = await call('DisassociateAddress', { AssociationId });
       if (!disassociated.ok && !hasEc2ErrorCode(disassociated, ['InvalidAssociationID.NotFound'])) return [disassociated.error];

@@ -16,7 +16,7 @@ export type Ec2Result<Value> = { readonly ok: true; readonly value: Value } | { 
 /** A failing call gives up after about a minute. */
 const ATTEMPTS_MAX = 8;
 /** Once a region has given no usable response to any call for this long, calls are not retried. */
-const SILENT_MS_MAX = 2 * 60_000;
+const UNRESPONSIVE_MS_MAX = 2 * 60_000;
 /** Delay before a pending call is reported. A response normally takes a second or two. */
 const SLOW_CALL_MS = 10_000;
 /** Minimum interval between progress messages about one region. */
@@ -37,51 +37,51 @@ export interface Ec2CallOptions {
 export type CallEc2 = <Name extends ActionName>(
   name: Name,
   input: Ec2Actions[Name]['input'],
-  init?: Ec2CallOptions,
+  options?: Ec2CallOptions,
 ) => Promise<Ec2Result<Ec2Actions[Name]['output']>>;
 
 /** `region` appears only in progress messages. */
 export function createEc2Caller(send: SendToEc2, { sleep, random, wallNowMs, onProgress }: CloudComponents, region = ''): CallEc2 {
-  let silentSinceMs: number | null = null;
+  let unresponsiveSinceMs: number | null = null;
   let reportedMs = Number.NEGATIVE_INFINITY;
-  const reportProgress = (sentence: string): void => {
+  const reportProgress = (message: string): void => {
     if (wallNowMs() - reportedMs < PROGRESS_INTERVAL_MS) return;
     reportedMs = wallNowMs();
-    onProgress?.(`aws ${region}: ${sentence}`);
+    onProgress?.(`aws ${region}: ${message}`);
   };
-  const awaited: SendToEc2 = async (name, input) => {
+  const sendWithProgress: SendToEc2 = async (name, input) => {
     if (onProgress === undefined) return send(name, input);
-    const answered = new AbortController();
-    sleep(SLOW_CALL_MS, answered.signal).then(
+    const slowCallTimer = new AbortController();
+    sleep(SLOW_CALL_MS, slowCallTimer.signal).then(
       () => reportProgress(`waiting for a response to ${name}`),
       () => {},
     );
-    return send(name, input).finally(() => answered.abort());
+    return send(name, input).finally(() => slowCallTimer.abort());
   };
   return async (name, input, { signal, isNonIdempotent = false, retryCodes = [] } = {}) => {
-    let hasClock = false;
-    for (let tries = 1; ; tries++) {
-      const beganMs = wallNowMs();
-      let rejection: Ec2Error;
+    let hasSeenClockSkew = false;
+    for (let attempt = 1; ; attempt++) {
+      const startedMs = wallNowMs();
+      let ec2Error: Ec2Error;
       try {
-        const value = await awaited(name, input);
-        silentSinceMs = null;
+        const value = await sendWithProgress(name, input);
+        unresponsiveSinceMs = null;
         return { ok: true, value };
       } catch (error) {
-        rejection = toEc2Error(name, error, wallNowMs());
+        ec2Error = toEc2Error(name, error, wallNowMs());
       }
-      silentSinceMs = isAmbiguousEc2Error(rejection) ? (silentSinceMs ?? beganMs) : null;
-      const isSilent = silentSinceMs !== null && wallNowMs() - silentSinceMs >= SILENT_MS_MAX;
-      const isClock = CLOCK_SKEW_CODES.includes(rejection.providerCode);
-      const isPassing = isClock ? !hasClock : isRetryable(rejection, isNonIdempotent, retryCodes);
-      hasClock ||= isClock;
-      if (tries === ATTEMPTS_MAX || !isPassing || isSilent || signal?.aborted) return { ok: false, error: rejection };
-      if (isAmbiguousEc2Error(rejection) || rejection.cause === 'throttled') reportProgress(`retrying: ${rejection.message}`);
+      unresponsiveSinceMs = isAmbiguousEc2Error(ec2Error) ? (unresponsiveSinceMs ?? startedMs) : null;
+      const isUnresponsive = unresponsiveSinceMs !== null && wallNowMs() - unresponsiveSinceMs >= UNRESPONSIVE_MS_MAX;
+      const isClockSkew = CLOCK_SKEW_CODES.includes(ec2Error.providerCode);
+      const shouldRetry = isClockSkew ? !hasSeenClockSkew : isRetryable(ec2Error, isNonIdempotent, retryCodes);
+      hasSeenClockSkew ||= isClockSkew;
+      if (attempt === ATTEMPTS_MAX || !shouldRetry || isUnresponsive || signal?.aborted) return { ok: false, error: ec2Error };
+      if (isAmbiguousEc2Error(ec2Error) || ec2Error.cause === 'throttled') reportProgress(`retrying: ${ec2Error.message}`);
       try {
-        await sleep(ec2BackoffMs(tries, random()), signal);
+        await sleep(ec2BackoffMs(attempt, random()), signal);
       } catch {
         // Aborted during the backoff: return the last error.
-        return { ok: false, error: rejection };
+        return { ok: false, error: ec2Error };
       }
     }
   };
@@ -98,9 +98,9 @@ const SERVER_ERROR_CODES = [
 /** The SDK corrects its clock offset after the first of these errors. A second one means that the credentials have expired. */
 const CLOCK_SKEW_CODES = ['RequestExpired', 'RequestTimeTooSkewed'];
 
-function isRetryable(rejection: Ec2Error, isOnce: boolean, notYet: readonly string[]): boolean {
-  if (rejection.cause === 'throttled' || notYet.includes(rejection.providerCode)) return true;
-  return !isOnce && isAmbiguousEc2Error(rejection);
+function isRetryable(ec2Error: Ec2Error, isNonIdempotent: boolean, retryCodes: readonly string[]): boolean {
+  if (ec2Error.cause === 'throttled' || retryCodes.includes(ec2Error.providerCode)) return true;
+  return !isNonIdempotent && isAmbiguousEc2Error(ec2Error);
 }
 
 /** Whether the request may have been executed despite the error, because the response was lost or the server failed. */
@@ -109,10 +109,10 @@ export const isAmbiguousEc2Error = ({ cause, providerCode, isTransient }: Ec2Err
 
 /** Maps `work` over the items with limited concurrency. The results are in the order of `items`. */
 export function mapEc2Calls<Item, Value>(items: readonly Item[], work: (item: Item, index: number) => Promise<Value>): Promise<Value[]> {
-  const turn = limitConcurrency(CONCURRENT_CALLS_MAX);
-  return Promise.all(items.map((item, index) => turn(() => work(item, index))));
+  const limit = limitConcurrency(CONCURRENT_CALLS_MAX);
+  return Promise.all(items.map((item, index) => limit(() => work(item, index))));
 }
 
 /** Whether the call failed with one of these codes. Used for harmless errors, such as a resource that is already deleted. */
-export const hasEc2ErrorCode = (answer: Ec2Result<unknown>, codes: readonly string[]): boolean =>
-  !answer.ok && codes.includes(answer.error.providerCode);
+export const hasEc2ErrorCode = (result: Ec2Result<unknown>, codes: readonly string[]): boolean =>
+  !result.ok && codes.includes(result.error.providerCode);

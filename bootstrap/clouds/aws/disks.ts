@@ -8,17 +8,17 @@ import { hasEc2ErrorCode, mapEc2Calls } from './calls.ts';
 import type { Ec2Error } from './errors.ts';
 import { runTagFilters } from './listing.ts';
 
-const PAGE = 500;
+const PAGE_SIZE = 500;
 const PAGES_MAX = 100;
 const DELETED_STATES = ['deleting', 'deleted'];
 const UNATTACHED_STATES = ['available', 'error'];
 
 /** Lists the volumes of a run, or of all runs if `runId` is null, except those that are being deleted. */
-async function disksOf(call: CallEc2, runId: string | null): Promise<Ec2Result<readonly Volume[]>> {
+async function listDisks(call: CallEc2, runId: string | null): Promise<Ec2Result<readonly Volume[]>> {
   const disks: Volume[] = [];
   let token: string | undefined;
   for (let page = 0; page < PAGES_MAX; page++) {
-    const input = { Filters: runTagFilters(runId), MaxResults: PAGE, ...(token === undefined ? {} : { NextToken: token }) };
+    const input = { Filters: runTagFilters(runId), MaxResults: PAGE_SIZE, ...(token === undefined ? {} : { NextToken: token }) };
     const result = await call('DescribeVolumes', input);
     // Older IAM policies lack this permission. `doctor` reports that, and it must not fail a run.
     if (!result.ok && result.error.cause === 'permission') break;
@@ -32,23 +32,23 @@ async function disksOf(call: CallEc2, runId: string | null): Promise<Ec2Result<r
 
 /** Lists the unattached volumes of all runs. */
 export async function listUnattachedDisks(call: CallEc2): Promise<Ec2Result<readonly Volume[]>> {
-  const disks = await disksOf(call, null);
+  const disks = await listDisks(call, null);
   return disks.ok ? { ok: true, value: disks.value.filter(({ State = '' }) => UNATTACHED_STATES.includes(State)) } : disks;
 }
 
 /** Deletes the volumes of a run that has no instances left. Returns an error for each that cannot be deleted. */
 export async function deleteDisks(call: CallEc2, runId: string): Promise<readonly Ec2Error[]> {
-  const disks = await disksOf(call, runId);
+  const disks = await listDisks(call, runId);
   if (!disks.ok) return [disks.error];
   const errors = await mapEc2Calls(disks.value, async ({ VolumeId = '', State = '' }) => {
-    if (!UNATTACHED_STATES.includes(State)) return [notFree(VolumeId, State)];
+    if (!UNATTACHED_STATES.includes(State)) return [volumeInUseError(VolumeId, State)];
     const deleted = await call('DeleteVolume', { VolumeId });
     return deleted.ok || hasEc2ErrorCode(deleted, ['InvalidVolume.NotFound']) ? [] : [deleted.error];
   });
   return errors.flat();
 }
 
-const notFree = (id: string, state: string): Ec2Error => ({
+const volumeInUseError = (id: string, state: string): Ec2Error => ({
   code: 'QUILT_AWS_DISK',
   message: `aws: volume ${id} is still ${state}`,
   hint: 'it is deleted with its instance or at the next attempt; detach it if another instance uses it',

@@ -6,7 +6,7 @@ import type { CloudFinding, CloudLaunchRequest } from '../../cloud.ts';
 import type { CallEc2, Ec2Result } from './calls.ts';
 import { NO_NETWORK, SUBNET_HINT } from './errors.ts';
 import { ec2TagsOf, runTagFilters } from './listing.ts';
-import { DEFAULT_NETWORK, type FoundNetwork, findNetwork } from './network.ts';
+import { DEFAULT_NETWORK, type FoundNetwork, findEc2Network } from './network.ts';
 import { renderPolicy } from './permissions.ts';
 import { buildRunInstancesInput, ec2PlacementsOf } from './run-instances.ts';
 import { groupNameOf } from './security-group.ts';
@@ -30,22 +30,22 @@ const sampleRequest = (region: string): CloudLaunchRequest => ({
   wallMsMax: 60_000,
 });
 
-export async function checkRegion(call: CallEc2, region: string, subnetIds: readonly string[]): Promise<readonly CloudFinding[]> {
+export async function checkEc2Region(call: CallEc2, region: string, subnetIds: readonly string[]): Promise<readonly CloudFinding[]> {
   const zones = await call('DescribeAvailabilityZones', {});
   if (!zones.ok) {
     const { cause, message, hint = '' } = zones.error;
     const name = cause === 'unreachable' ? 'reachability' : cause === 'permission' ? 'permissions' : 'credentials';
     return [{ name, isOk: false, detail: message, remedy: hint }];
   }
-  const names = (zones.value.AvailabilityZones ?? []).map(({ ZoneName }) => ZoneName).join(', ');
-  const own = await findNetwork(call, region, subnetIds);
+  const zoneNames = (zones.value.AvailabilityZones ?? []).map(({ ZoneName }) => ZoneName).join(', ');
+  const foundNetwork = await findEc2Network(call, region, subnetIds);
   const [permissions, network, addresses] = await Promise.all([
-    checkPermissions(call, region, own),
-    checkNetwork(call, region, own),
+    checkPermissions(call, region, foundNetwork),
+    checkNetwork(call, region, foundNetwork),
     checkAddresses(call),
   ]);
   return [
-    { name: 'reachability', isOk: true, detail: `EC2 responds; zones ${names}` },
+    { name: 'reachability', isOk: true, detail: `EC2 responds; zones ${zoneNames}` },
     { name: 'credentials', isOk: true, detail: 'accepted by EC2' },
     ...[permissions, network, addresses],
     {
@@ -57,15 +57,18 @@ export async function checkRegion(call: CallEc2, region: string, subnetIds: read
   ];
 }
 
-async function checkPermissions(call: CallEc2, region: string, own: FoundNetwork): Promise<CloudFinding> {
+async function checkPermissions(call: CallEc2, region: string, foundNetwork: FoundNetwork): Promise<CloudFinding> {
   const request = sampleRequest(region);
-  const { vpcId, subnets } = own.ok ? own.value : DEFAULT_NETWORK;
+  const { vpcId, subnets } = foundNetwork.ok ? foundNetwork.value : DEFAULT_NETWORK;
   const [placement] = ec2PlacementsOf(request, subnets);
   if (placement === undefined) throw new Error('the sample launch request has no placement');
   const tags = ec2TagsOf(request);
-  const tried: readonly (readonly [string, Ec2Result<unknown>])[] = await Promise.all([
-    named('RunInstances', call('RunInstances', { ...buildRunInstancesInput(request, placement, null, 'dry-run-doctor', 1), DryRun: true })),
-    named(
+  const actionResults: readonly (readonly [string, Ec2Result<unknown>])[] = await Promise.all([
+    withActionName(
+      'RunInstances',
+      call('RunInstances', { ...buildRunInstancesInput(request, placement, null, 'dry-run-doctor', 1), DryRun: true }),
+    ),
+    withActionName(
       'CreateSecurityGroup',
       call('CreateSecurityGroup', {
         GroupName: groupNameOf(request),
@@ -75,16 +78,18 @@ async function checkPermissions(call: CallEc2, region: string, own: FoundNetwork
         TagSpecifications: [{ ResourceType: 'security-group', Tags: tags }],
       }),
     ),
-    named(
+    withActionName(
       'AllocateAddress',
       call('AllocateAddress', { Domain: 'vpc', DryRun: true, TagSpecifications: [{ ResourceType: 'elastic-ip', Tags: tags }] }),
     ),
-    named('DescribeInstances', call('DescribeInstances', { Filters: runTagFilters(request.runId), MaxResults: 5 })),
-    named('DescribeVolumes', call('DescribeVolumes', { Filters: runTagFilters(request.runId), MaxResults: 5 })),
-    named('DescribeSecurityGroups', call('DescribeSecurityGroups', { Filters: runTagFilters(request.runId), MaxResults: 5 })),
+    withActionName('DescribeInstances', call('DescribeInstances', { Filters: runTagFilters(request.runId), MaxResults: 5 })),
+    withActionName('DescribeVolumes', call('DescribeVolumes', { Filters: runTagFilters(request.runId), MaxResults: 5 })),
+    withActionName('DescribeSecurityGroups', call('DescribeSecurityGroups', { Filters: runTagFilters(request.runId), MaxResults: 5 })),
   ]);
   const name = 'permissions';
-  const missing = tried.filter(([, result]) => !result.ok && result.error.cause === 'permission').map(([action]) => `ec2:${action}`);
+  const missing = actionResults
+    .filter(([, result]) => !result.ok && result.error.cause === 'permission')
+    .map(([action]) => `ec2:${action}`);
   if (missing.length > 0)
     return {
       name,
@@ -93,29 +98,29 @@ async function checkPermissions(call: CallEc2, region: string, own: FoundNetwork
       remedy: `attach this policy to the user:\n${renderPolicy()}`,
     };
   // Without a VPC, EC2 rejects the dry run early. The network check reports that.
-  const expected = ['DryRunOperation', ...NO_NETWORK];
-  const broken = tried.find(([, result]) => !result.ok && !expected.includes(result.error.providerCode))?.[1];
-  if (broken !== undefined && !broken.ok)
-    return { name, isOk: false, detail: broken.error.message, remedy: broken.error.hint ?? 'try again' };
+  const expectedCodes = ['DryRunOperation', ...NO_NETWORK];
+  const unexpectedFailure = actionResults.find(([, result]) => !result.ok && !expectedCodes.includes(result.error.providerCode))?.[1];
+  if (unexpectedFailure !== undefined && !unexpectedFailure.ok)
+    return { name, isOk: false, detail: unexpectedFailure.error.message, remedy: unexpectedFailure.error.hint ?? 'try again' };
   return {
     name,
     isOk: true,
-    detail: `allowed: ${tried.map(([action]) => action).join(', ')}; termination cannot be checked without an instance`,
+    detail: `allowed: ${actionResults.map(([action]) => action).join(', ')}; termination cannot be checked without an instance`,
   };
 }
 
-const named = async <Value>(name: string, result: Promise<Ec2Result<Value>>): Promise<readonly [string, Ec2Result<Value>]> => [
+const withActionName = async <Value>(name: string, result: Promise<Ec2Result<Value>>): Promise<readonly [string, Ec2Result<Value>]> => [
   name,
   await result,
 ];
 
-async function checkNetwork(call: CallEc2, region: string, own: FoundNetwork): Promise<CloudFinding> {
+async function checkNetwork(call: CallEc2, region: string, foundNetwork: FoundNetwork): Promise<CloudFinding> {
   const name = 'network';
-  if (!own.ok) return { name, isOk: false, detail: own.error.message, remedy: own.error.hint ?? '' };
-  const { vpcId, subnets } = own.value;
+  if (!foundNetwork.ok) return { name, isOk: false, detail: foundNetwork.error.message, remedy: foundNetwork.error.hint ?? '' };
+  const { vpcId, subnets } = foundNetwork.value;
   if (vpcId !== null) {
-    const rooms = subnets.map(({ id, zone, free }) => `${id} in ${zone} with ${free} free addresses`);
-    return { name, isOk: true, detail: `${vpcId}: ${rooms.join(', ')}` };
+    const subnetSummaries = subnets.map(({ id, zone, free }) => `${id} in ${zone} with ${free} free addresses`);
+    return { name, isOk: true, detail: `${vpcId}: ${subnetSummaries.join(', ')}` };
   }
   const attributes = await accountAttributes(call);
   if (!attributes.ok) return { name, isOk: false, detail: attributes.error.message, remedy: attributes.error.hint ?? '' };
@@ -126,7 +131,7 @@ async function checkNetwork(call: CallEc2, region: string, own: FoundNetwork): P
 
 async function checkAddresses(call: CallEc2): Promise<CloudFinding> {
   const name = 'quota of addresses'; // released wording
-  const room = await elasticIpQuota(call);
-  if (!room.ok) return { name, isOk: false, detail: room.error.message, remedy: room.error.hint ?? '' };
-  return { name, isOk: true, detail: `${room.value.free} of ${room.value.max} Elastic IP addresses are available` };
+  const quota = await elasticIpQuota(call);
+  if (!quota.ok) return { name, isOk: false, detail: quota.error.message, remedy: quota.error.hint ?? '' };
+  return { name, isOk: true, detail: `${quota.value.free} of ${quota.value.max} Elastic IP addresses are available` };
 }

@@ -5,7 +5,7 @@
 
 import type { CloudError, CloudErrorCause } from '../../cloud.ts';
 
-interface Row {
+interface ErrorCodeRow {
   readonly codes: readonly string[];
   readonly cause: CloudErrorCause;
   readonly hint: string;
@@ -18,7 +18,7 @@ const RENEW_HINT = 'renew the credentials (for single sign-on: aws sso login) an
 const OPT_IN_HINT =
   'the region may need to be enabled for the account (aws account enable-region), and then only accepts session tokens from its regional STS endpoint (AWS_STS_REGIONAL_ENDPOINTS=regional)';
 /** Termination reason for a failure that EC2 attributes to the client. */
-const CLIENT_FAULT = 'Client.InternalError';
+const CLIENT_INTERNAL_ERROR = 'Client.InternalError';
 
 /** The instance no longer exists, or is not visible yet. */
 export const NO_INSTANCE = ['InvalidInstanceID.NotFound'];
@@ -29,7 +29,7 @@ export const NO_GROUP = ['InvalidGroup.NotFound', 'InvalidGroupId.NotFound', 'In
 export const NO_NETWORK = ['VPCIdNotSpecified', 'DefaultVpcDoesNotExist', 'MissingInput'];
 export const SUBNET_HINT = 'set QUILT_AWS_SUBNET=subnet-..., or create a default VPC: aws ec2 create-default-vpc';
 
-export const ec2ErrorRows: readonly Row[] = [
+export const ec2ErrorRows: readonly ErrorCodeRow[] = [
   // EC2 returns most of these with HTTP 500 or 503. They are matched by code, because a retry does not help.
   {
     codes: [
@@ -125,7 +125,7 @@ export const ec2ErrorRows: readonly Row[] = [
     hint: 'if the instance has termination protection, run: aws ec2 modify-instance-attribute --no-disable-api-termination (and --no-disable-api-stop) --instance-id i-...',
   },
   {
-    codes: [CLIENT_FAULT, 'CustomerKeyHasBeenRevoked'],
+    codes: [CLIENT_INTERNAL_ERROR, 'CustomerKeyHasBeenRevoked'],
     cause: 'permission',
     hint: 'usually the KMS key that encrypts a volume may not be used: docs/cloud.md lists the required permissions',
   },
@@ -204,7 +204,7 @@ export const ec2ErrorRows: readonly Row[] = [
   },
 ];
 
-const rowByCode: ReadonlyMap<string, Row> = new Map(ec2ErrorRows.flatMap((row) => row.codes.map((code) => [code, row] as const)));
+const rowByCode: ReadonlyMap<string, ErrorCodeRow> = new Map(ec2ErrorRows.flatMap((row) => row.codes.map((code) => [code, row] as const)));
 /** Patterns for codes that are not in the table. Invalid IDs and parameters would fail again on a retry. */
 const CODE_PATTERNS: readonly (readonly [RegExp, CloudErrorCause, string | null])[] = [
   [/^Insufficient/, 'capacity', CAPACITY_HINT],
@@ -268,19 +268,19 @@ export function toEc2Error(action: string, error: unknown, wallNowMs: number): E
   const status = $metadata?.httpStatusCode ?? $response?.statusCode ?? 0;
   const isTransient = !rowByCode.has(providerCode) && TRANSIENT_STATUSES.includes(status);
   const row = rowByCode.get(providerCode) ?? (isTransient ? rowByCode.get('InternalError') : undefined);
-  const [, formCause = 'vendor', formHint = null] = CODE_PATTERNS.find(([form]) => form.test(providerCode)) ?? [];
-  const cause = row?.cause ?? formCause;
-  const unknown = /iamInstanceProfile/.test(message) ? NO_PROFILE_HINT : 'look up the code in "Error codes for the Amazon EC2 API"';
-  const isForeign = NOT_EC2_RESPONSE.test(message);
-  const hint = isForeign ? NOT_EC2_HINT : /explicit deny/.test(message) ? DENIED_HINT : (row?.hint ?? formHint ?? unknown);
+  const [, patternCause = 'vendor', patternHint = null] = CODE_PATTERNS.find(([pattern]) => pattern.test(providerCode)) ?? [];
+  const cause = row?.cause ?? patternCause;
+  const fallbackHint = /iamInstanceProfile/.test(message) ? NO_PROFILE_HINT : 'look up the code in "Error codes for the Amazon EC2 API"';
+  const isNonEc2Response = NOT_EC2_RESPONSE.test(message);
+  const hint = isNonEc2Response ? NOT_EC2_HINT : /explicit deny/.test(message) ? DENIED_HINT : (row?.hint ?? patternHint ?? fallbackHint);
   const base = { code: `QUILT_AWS_${cause.replace('-', '_').toUpperCase()}` as const, providerCode, cause, isTransient };
   const name = isTransient ? `HTTP ${status}` : providerCode;
-  const text = `aws ${action}: ${name}: ${isForeign ? 'the response is not from EC2' : message.slice(0, 500)}`;
+  const text = `aws ${action}: ${name}: ${isNonEc2Response ? 'the response is not from EC2' : message.slice(0, 500)}`;
   const skewMs = cause === 'credentials' ? wallNowMs - Date.parse($response?.headers?.date ?? '') : 0;
   if (Number.isNaN(skewMs)) return { ...base, message: text, hint };
   // EC2 also returns RequestExpired for expired credentials.
   if (Math.abs(skewMs) <= SKEW_MS_MAX) return { ...base, message: text, hint: providerCode === 'RequestExpired' ? RENEW_HINT : hint };
   const seconds = Math.round(Math.abs(skewMs) / 1000);
-  const wrongClock = `this computer's clock is ${seconds} s ${skewMs > 0 ? 'ahead of' : 'behind'} AWS's`;
-  return { ...base, message: `${text}; ${wrongClock}`, hint: "set this computer's clock (NTP) and try again" };
+  const skewMessage = `this computer's clock is ${seconds} s ${skewMs > 0 ? 'ahead of' : 'behind'} AWS's`;
+  return { ...base, message: `${text}; ${skewMessage}`, hint: "set this computer's clock (NTP) and try again" };
 }

@@ -17,10 +17,10 @@ const ATTEMPTS_MAX = 3;
 
 /** Uses the regional STS endpoint: its tokens are valid in every region, and opt-in regions accept no others. */
 export function identityUrlOf(environment: CloudComponents['environment'], region: string): string {
-  const named = environment('AWS_ENDPOINT_URL_STS') ?? environment('AWS_ENDPOINT_URL');
-  const ec2 = environment('AWS_ENDPOINT_URL_EC2');
-  if (named !== undefined) return named;
-  if (ec2 !== undefined && !isAmazon(URL.parse(ec2)?.hostname ?? '')) return ec2;
+  const configuredUrl = environment('AWS_ENDPOINT_URL_STS') ?? environment('AWS_ENDPOINT_URL');
+  const ec2Url = environment('AWS_ENDPOINT_URL_EC2');
+  if (configuredUrl !== undefined) return configuredUrl;
+  if (ec2Url !== undefined && !isAmazon(URL.parse(ec2Url)?.hostname ?? '')) return ec2Url;
   return `https://sts.${region}.${domainOf(region)}`;
 }
 
@@ -28,7 +28,7 @@ export function identityUrlOf(environment: CloudComponents['environment'], regio
 export async function fetchAwsAccountId({ environment, region, sign }: IdentityInit): Promise<Result<string>> {
   const url = new URL(identityUrlOf(environment, region));
   let detail = '';
-  for (let tries = 0; tries < ATTEMPTS_MAX; tries++) {
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     try {
       const headers = await sign('sts', url, BODY);
       const signal = AbortSignal.timeout(RESPONSE_MS_MAX);

@@ -9,7 +9,7 @@ import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import { type Cloud, type CloudComponents, type CloudLaunchRequest, type CloudType, type LaunchPlan, openPortsOf } from '../../cloud.ts';
 import type { OnProviderTime, SendToEc2 } from './api-types.ts';
 import { type CallEc2, createEc2Caller } from './calls.ts';
-import { checkRegion } from './doctor.ts';
+import { checkEc2Region } from './doctor.ts';
 import { toEc2Error } from './errors.ts';
 import { fetchAwsAccountId } from './identity.ts';
 import { launchEc2Instances } from './launch.ts';
@@ -23,82 +23,82 @@ import {
 } from './launch-settings.ts';
 import { listInstances, runTagFilters } from './listing.ts';
 import type { AwsLogin } from './login.ts';
-import { findNetwork, subnetIdsFrom } from './network.ts';
+import { findEc2Network, subnetIdsFrom } from './network.ts';
 import { listAwsNetworkResources } from './network-resources.ts';
 import { renderPolicy } from './permissions.ts';
 import { readPriceList } from './price-list.ts';
 import { rootVolumeFor } from './root-volume.ts';
-import { architectureOf, batchesOf, ec2PlacementsOf } from './run-instances.ts';
+import { batchesOf, ec2ArchitectureOf, ec2PlacementsOf } from './run-instances.ts';
 import { loadAwsSdk, openAwsClient, openLogin } from './sdk.ts';
 import { groupNameOf } from './security-group.ts';
-import { spotPricesOf } from './spot-prices.ts';
+import { fetchSpotPrices } from './spot-prices.ts';
 import { terminateRun } from './terminate.ts';
 import { terminationReasons } from './termination-reasons.ts';
-import { USER_DATA_BYTES_MAX, validateEc2Request, validateEc2RequestOffline } from './validate.ts';
+import { EC2_USER_DATA_BYTES_MAX, validateEc2Request, validateEc2RequestOffline } from './validate.ts';
 
 export interface AwsCloudInit extends CloudComponents {
   /** Creates the client for a region, on first use. */
   readonly sendTo: (region: string, onProviderTime: OnProviderTime) => SendToEc2;
-  readonly accountIn?: (region: string) => Promise<Result<string>>;
-  readonly extras?: AwsLaunchSettings;
+  readonly fetchAccountId?: (region: string) => Promise<Result<string>>;
+  readonly settings?: AwsLaunchSettings;
   /** Subnets to use instead of the default VPC. */
   readonly subnetIds?: readonly string[];
 }
 
-export function createAwsCloud({ sendTo, accountIn, extras = {}, subnetIds = [], ...components }: AwsCloudInit): Cloud {
-  const calls = new Map<string, CallEc2>();
+export function createAwsCloud({ sendTo, fetchAccountId, settings = {}, subnetIds = [], ...components }: AwsCloudInit): Cloud {
+  const callers = new Map<string, CallEc2>();
   const aheadMs = new Map<string, number>();
-  const callsOf = (region: string): CallEc2 => {
+  const callerFor = (region: string): CallEc2 => {
     const onProviderTime: OnProviderTime = (wallMs) => aheadMs.set(region, components.wallNowMs() - wallMs);
-    const known = calls.get(region) ?? createEc2Caller(withLaunchSettings(sendTo(region, onProviderTime), extras), components, region);
-    calls.set(region, known);
-    return known;
+    const caller = callers.get(region) ?? createEc2Caller(withLaunchSettings(sendTo(region, onProviderTime), settings), components, region);
+    callers.set(region, caller);
+    return caller;
   };
   return {
     async validate(request, earlier = []) {
-      const wrong = validateEc2RequestOffline(request);
-      if (wrong.length > 0) return wrong;
-      const call = callsOf(request.region);
-      const template = await validateLaunchTemplate(call, extras);
-      if (template.length > 0) return template;
-      const network = await findNetwork(call, request.region, subnetIds);
+      const offlineErrors = validateEc2RequestOffline(request);
+      if (offlineErrors.length > 0) return offlineErrors;
+      const call = callerFor(request.region);
+      const templateErrors = await validateLaunchTemplate(call, settings);
+      if (templateErrors.length > 0) return templateErrors;
+      const network = await findEc2Network(call, request.region, subnetIds);
       const errors = network.ok ? await validateEc2Request(call, request, network.value, earlier) : [network.error];
       if (errors.length > 0) return errors;
-      const volume = await rootVolumeFor(call, request, extras);
+      const volume = await rootVolumeFor(call, request, settings);
       return volume.ok ? [] : [volume.error];
     },
-    plan: (request) => planOf(request, extras, subnetIds),
+    plan: (request) => planOf(request, settings, subnetIds),
     async launch(request, signal) {
-      const call = callsOf(request.region);
-      const network = await findNetwork(call, request.region, subnetIds);
+      const call = callerFor(request.region);
+      const network = await findEc2Network(call, request.region, subnetIds);
       if (!network.ok) return { instances: [], errors: [network.error] };
-      const volume = await rootVolumeFor(call, request, extras);
+      const volume = await rootVolumeFor(call, request, settings);
       if (!volume.ok) return { instances: [], errors: [volume.error] };
-      return launchEc2Instances({ call, order: request, network: network.value, rootVolume: volume.value, signal, ...components });
+      return launchEc2Instances({ call, request: request, network: network.value, rootVolume: volume.value, signal, ...components });
     },
     async list({ region, runId }) {
-      const listed = await listInstances(callsOf(region), region, runTagFilters(runId));
+      const listed = await listInstances(callerFor(region), region, runTagFilters(runId));
       return listed.ok ? ok(listed.value) : fail(listed.error);
     },
     async terminationReasons(region, ids) {
-      const reasons = await terminationReasons(callsOf(region), ids);
+      const reasons = await terminationReasons(callerFor(region), ids);
       return reasons.ok ? ok(reasons.value) : fail(reasons.error);
     },
-    listNetworkResources: (region) => listAwsNetworkResources(callsOf(region)),
+    listNetworkResources: (region) => listAwsNetworkResources(callerFor(region)),
     terminate: ({ region, runId }, ids, untilWallMs) =>
-      terminateRun({ call: callsOf(region), region, runId, ids, ...components, ...(untilWallMs === undefined ? {} : { untilWallMs }) }),
-    ...(accountIn === undefined ? {} : { account: accountIn }),
+      terminateRun({ call: callerFor(region), region, runId, ids, ...components, ...(untilWallMs === undefined ? {} : { untilWallMs }) }),
+    ...(fetchAccountId === undefined ? {} : { account: fetchAccountId }),
     clockAheadMs: (region) => aheadMs.get(region) ?? null,
-    check: (region) => checkRegion(callsOf(region), region, subnetIds),
+    check: (region) => checkEc2Region(callerFor(region), region, subnetIds),
     async checkRole(region) {
-      const rejection = await checkInstanceRole(callsOf(region), extras);
-      return rejection === null ? [] : [rejection];
+      const error = await checkInstanceRole(callerFor(region), settings);
+      return error === null ? [] : [error];
     },
-    spotPrices: (region, machineTypes) => spotPricesOf(callsOf(region), machineTypes, components.wallNowMs()),
+    spotPrices: (region, machineTypes) => fetchSpotPrices(callerFor(region), machineTypes, components.wallNowMs()),
   };
 }
 
-function planOf(request: CloudLaunchRequest, extras: AwsLaunchSettings, subnetIds: readonly string[]): LaunchPlan {
+function planOf(request: CloudLaunchRequest, settings: AwsLaunchSettings, subnetIds: readonly string[]): LaunchPlan {
   const { count, region, address } = request;
   const placements = ec2PlacementsOf(request).map(
     ({ market, machineType, zone }) => `${machineType} ${market}${zone === null ? '' : ` in ${zone}`}`,
@@ -108,7 +108,7 @@ function planOf(request: CloudLaunchRequest, extras: AwsLaunchSettings, subnetId
     notes: [
       `security group ${groupNameOf(request)} in ${region}, open to TCP ${openPortsOf(request).join(' and ')} from anywhere`,
       ...(address === 'reserved' ? [`${count} Elastic IP addresses, released at teardown`] : []),
-      ...launchSettingsNotes(extras),
+      ...launchSettingsNotes(settings),
       ...(subnetIds.length === 0 ? [] : [`subnets ${subnetIds.join(', ')}, if they are in ${region}, in this order`]),
       `tried in this order: ${placements.join('; ')}`,
     ],
@@ -122,17 +122,17 @@ function planOf(request: CloudLaunchRequest, extras: AwsLaunchSettings, subnetId
 const logins = new Map<string, AwsLogin>();
 
 async function create(components: CloudComponents): Promise<Result<Cloud>> {
-  const library = await loadAwsSdk();
-  if (!library.ok) return library;
+  const sdk = await loadAwsSdk();
+  if (!sdk.ok) return sdk;
   const { environment } = components;
-  const extras = readLaunchSettings(environment);
-  if ('code' in extras) return fail(extras);
+  const settings = readLaunchSettings(environment);
+  if ('code' in settings) return fail(settings);
   const subnetIds = subnetIdsFrom(environment);
   if ('code' in subnetIds) return fail(subnetIds);
   const profile = environment('AWS_ACCESS_KEY_ID') === undefined ? (environment('AWS_PROFILE') ?? 'default') : null;
   // The credential chain works with any region, and no request is sent to EC2.
   const region = environment('AWS_REGION') ?? environment('AWS_DEFAULT_REGION') ?? 'us-east-1';
-  const login = logins.get(profile ?? '') ?? openLogin(library.value, { ...components, region });
+  const login = logins.get(profile ?? '') ?? openLogin(sdk.value, { ...components, region });
   try {
     await login.keys();
   } catch (error) {
@@ -140,21 +140,21 @@ async function create(components: CloudComponents): Promise<Result<Cloud>> {
   }
   if (profile !== null) logins.set(profile, login);
   const init = { ...components, login };
-  const sendTo: AwsCloudInit['sendTo'] = (region, onProviderTime) => openAwsClient(library.value, { ...init, region, onProviderTime }).send;
-  const accountIn = (region: string): Promise<Result<string>> =>
-    fetchAwsAccountId({ environment, region, sign: openAwsClient(library.value, { ...init, region }).sign });
-  return ok(createAwsCloud({ ...components, sendTo, accountIn, extras, subnetIds }));
+  const sendTo: AwsCloudInit['sendTo'] = (region, onProviderTime) => openAwsClient(sdk.value, { ...init, region, onProviderTime }).send;
+  const fetchAccountId = (region: string): Promise<Result<string>> =>
+    fetchAwsAccountId({ environment, region, sign: openAwsClient(sdk.value, { ...init, region }).sign });
+  return ok(createAwsCloud({ ...components, sendTo, fetchAccountId, settings, subnetIds }));
 }
 
 export const cloudType: CloudType = {
   name: 'aws',
   summary: 'Amazon EC2; uses the same credentials as the AWS CLI, and AWS_ENDPOINT_URL_EC2 overrides the endpoint',
   selfTermination: 'shutdown',
-  userDataBytesMax: USER_DATA_BYTES_MAX,
+  userDataBytesMax: EC2_USER_DATA_BYTES_MAX,
   markets: ['on-demand', 'spot'],
   boot: 'cloud-init',
   hasInterruptionNotice: true,
-  architectureOf,
+  architectureOf: ec2ArchitectureOf,
   joinFlags: () => [],
   minimumPermissions: renderPolicy,
   accountVariables: ['AWS_PROFILE'],

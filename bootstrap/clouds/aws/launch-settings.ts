@@ -47,7 +47,7 @@ const TEMPLATE = /^([a-zA-Z0-9().\-/_]{3,128})(?::(\d{1,9}|\$Latest|\$Default))?
 
 /** Returns an error if a variable is malformed. */
 export function readLaunchSettings(environment: (name: string) => string | undefined): AwsLaunchSettings | CloudError {
-  const invalid = (name: string, hint: string): CloudError => ({
+  const invalidVariableError = (name: string, hint: string): CloudError => ({
     code: 'QUILT_AWS_ORDER',
     message: `invalid ${name}`,
     hint,
@@ -56,35 +56,42 @@ export function readLaunchSettings(environment: (name: string) => string | undef
   const key = environment('QUILT_AWS_KEY_NAME');
   const profile = environment('QUILT_AWS_INSTANCE_PROFILE');
   const template = environment('QUILT_AWS_LAUNCH_TEMPLATE');
-  if (key !== undefined && !KEY_NAME.test(key)) return invalid('QUILT_AWS_KEY_NAME', 'use the name of a key pair in the region');
+  if (key !== undefined && !KEY_NAME.test(key))
+    return invalidVariableError('QUILT_AWS_KEY_NAME', 'use the name of a key pair in the region');
   if (profile !== undefined && !PROFILE.test(profile))
-    return invalid('QUILT_AWS_INSTANCE_PROFILE', 'use the name of an instance profile, or arn:aws:iam::ACCOUNT:instance-profile/NAME');
+    return invalidVariableError(
+      'QUILT_AWS_INSTANCE_PROFILE',
+      'use the name of an instance profile, or arn:aws:iam::ACCOUNT:instance-profile/NAME',
+    );
   const [, name, version = '$Default'] = TEMPLATE.exec(template ?? '') ?? [];
   if (template !== undefined && name === undefined)
-    return invalid('QUILT_AWS_LAUNCH_TEMPLATE', 'use a name or lt-..., optionally followed by :VERSION');
+    return invalidVariableError('QUILT_AWS_LAUNCH_TEMPLATE', 'use a name or lt-..., optionally followed by :VERSION');
   const tags = parseCustomTags(environment('QUILT_AWS_TAGS') ?? '', { name: TAG_NAME, value: TAG_VALUE, countMax: TAGS_MAX });
   if (tags === null)
-    return invalid('QUILT_AWS_TAGS', 'use comma-separated NAME=VALUE pairs that are valid EC2 tags; no name may begin with quilt-');
+    return invalidVariableError(
+      'QUILT_AWS_TAGS',
+      'use comma-separated NAME=VALUE pairs that are valid EC2 tags; no name may begin with quilt-',
+    );
   const sshFrom = (environment('QUILT_AWS_SSH_FROM') ?? '')
     .split(/[\s,]+/)
     .filter((word) => word !== '')
-    .map(networkOf);
+    .map(parseCidr);
   if (!sshFrom.every((network) => network !== null))
-    return invalid('QUILT_AWS_SSH_FROM', 'use an address or a CIDR block, such as 203.0.113.7 or 203.0.113.0/24');
-  const which = name?.startsWith('lt-') ? { LaunchTemplateId: name } : { LaunchTemplateName: name ?? '' };
+    return invalidVariableError('QUILT_AWS_SSH_FROM', 'use an address or a CIDR block, such as 203.0.113.7 or 203.0.113.0/24');
+  const templateRef = name?.startsWith('lt-') ? { LaunchTemplateId: name } : { LaunchTemplateName: name ?? '' };
   return {
     ...(key === undefined ? {} : { KeyName: key }),
     ...(profile === undefined ? {} : { IamInstanceProfile: profile.startsWith('arn:') ? { Arn: profile } : { Name: profile } }),
-    ...(name === undefined ? {} : { LaunchTemplate: { ...which, Version: version } }),
+    ...(name === undefined ? {} : { LaunchTemplate: { ...templateRef, Version: version } }),
     ...(tags.length === 0 ? {} : { tags: tags.map(([Key, Value]) => ({ Key, Value })) }),
     ...(sshFrom.length === 0 ? {} : { sshFrom }),
   };
 }
 
-function networkOf(text: string): string | null {
-  const [address = '', bits, ...more] = text.split('/');
+function parseCidr(text: string): string | null {
+  const [address = '', bits, ...extra] = text.split('/');
   const bitsMax = { 0: -1, 4: 32, 6: 128 }[isIP(address)] ?? -1;
-  if (more.length > 0 || bitsMax < 0 || !/^\d{1,3}$/.test(bits ?? '0') || Number(bits ?? 0) > bitsMax) return null;
+  if (extra.length > 0 || bitsMax < 0 || !/^\d{1,3}$/.test(bits ?? '0') || Number(bits ?? 0) > bitsMax) return null;
   return `${address}/${bits ?? bitsMax}`;
 }
 
@@ -92,26 +99,26 @@ function networkOf(text: string): string | null {
  * Wraps `send` to add the settings to every request that creates a resource. That includes dry runs, which therefore
  * detect an unknown key pair or a missing required tag.
  */
-export function withLaunchSettings(send: SendToEc2, { tags = [], sshFrom = [], ...machine }: AwsLaunchSettings): SendToEc2 {
+export function withLaunchSettings(send: SendToEc2, { tags = [], sshFrom = [], ...instanceSettings }: AwsLaunchSettings): SendToEc2 {
   const ssh = sshFrom.map((network) => allowTcp(SSH_PORT, network));
   return (name, input) => {
-    const more = {
-      ...(name === 'RunInstances' ? machine : {}),
-      ...('TagSpecifications' in input && tags.length > 0 ? { TagSpecifications: tagged(input.TagSpecifications, tags) } : {}),
-      ...(name === 'AuthorizeSecurityGroupIngress' && ssh.length > 0 ? { IpPermissions: [...permissionsIn(input), ...ssh] } : {}),
+    const extra = {
+      ...(name === 'RunInstances' ? instanceSettings : {}),
+      ...('TagSpecifications' in input && tags.length > 0 ? { TagSpecifications: withCustomTags(input.TagSpecifications, tags) } : {}),
+      ...(name === 'AuthorizeSecurityGroupIngress' && ssh.length > 0 ? { IpPermissions: [...ipPermissionsOf(input), ...ssh] } : {}),
     };
-    return send(name, { ...input, ...more });
+    return send(name, { ...input, ...extra });
   };
 }
 
-const permissionsIn = (input: object): readonly IpPermission[] =>
+const ipPermissionsOf = (input: object): readonly IpPermission[] =>
   (input as Ec2Actions['AuthorizeSecurityGroupIngress']['input']).IpPermissions;
 
 /** A custom tag overrides a generated one, such as Name. */
-const tagged = (specifications: unknown, own: readonly Ec2Tag[]): readonly TagSpecification[] =>
+const withCustomTags = (specifications: unknown, customTags: readonly Ec2Tag[]): readonly TagSpecification[] =>
   (specifications as RunInstancesInput['TagSpecifications']).map(({ ResourceType, Tags }) => ({
     ResourceType,
-    Tags: [...Tags.filter((tag) => !own.some(({ Key }) => Key === tag.Key)), ...own],
+    Tags: [...Tags.filter((tag) => !customTags.some(({ Key }) => Key === tag.Key)), ...customTags],
   }));
 
 /** Describes the settings for the launch plan. */
@@ -139,8 +146,8 @@ const NO_ROLE: CloudError = {
   cause: 'invalid',
 };
 
-export async function templateDataOf(call: CallEc2, { Version, ...which }: LaunchTemplate): Promise<Ec2Result<TemplateData>> {
-  const found = await call('DescribeLaunchTemplateVersions', { ...which, Versions: [Version] });
+export async function fetchTemplateData(call: CallEc2, { Version, ...templateRef }: LaunchTemplate): Promise<Ec2Result<TemplateData>> {
+  const found = await call('DescribeLaunchTemplateVersions', { ...templateRef, Versions: [Version] });
   return found.ok ? { ok: true, value: found.value.LaunchTemplateVersions?.[0]?.LaunchTemplateData ?? {} } : found;
 }
 
@@ -156,12 +163,12 @@ const FORBIDDEN_TEMPLATE_FIELDS: readonly (readonly [keyof TemplateData, string]
 
 export async function validateLaunchTemplate(call: CallEc2, { LaunchTemplate }: AwsLaunchSettings): Promise<readonly CloudError[]> {
   if (LaunchTemplate === undefined) return [];
-  const found = await templateDataOf(call, LaunchTemplate);
+  const found = await fetchTemplateData(call, LaunchTemplate);
   if (!found.ok) return [found.error];
   return FORBIDDEN_TEMPLATE_FIELDS.filter(([field]) => !['undefined', 'false'].includes(String(found.value[field]))).map(
-    ([field, why]) => ({
+    ([field, reason]) => ({
       code: 'QUILT_AWS_ORDER',
-      message: `the launch template of QUILT_AWS_LAUNCH_TEMPLATE has ${field}: ${why}`,
+      message: `the launch template of QUILT_AWS_LAUNCH_TEMPLATE has ${field}: ${reason}`,
       hint: 'create a template version without that field, and set QUILT_AWS_LAUNCH_TEMPLATE=NAME:VERSION',
       cause: 'invalid',
     }),
@@ -175,7 +182,7 @@ export async function checkInstanceRole(
 ): Promise<CloudError | null> {
   if (IamInstanceProfile !== undefined) return null;
   if (LaunchTemplate === undefined) return NO_ROLE;
-  const found = await templateDataOf(call, LaunchTemplate);
+  const found = await fetchTemplateData(call, LaunchTemplate);
   // A user who may not describe the template may still launch with it, so assume that it has a role.
   if (!found.ok) return found.error.cause === 'permission' ? null : found.error;
   return found.value.IamInstanceProfile !== undefined

@@ -20,7 +20,7 @@ import { terminateInstances } from './terminate.ts';
 
 export interface Ec2LaunchOptions extends Pick<CloudComponents, 'wallNowMs' | 'sleep'> {
   readonly call: CallEc2;
-  readonly order: CloudLaunchRequest;
+  readonly request: CloudLaunchRequest;
   readonly network: AwsNetwork;
   /** Null keeps the root volume of the image or launch template. */
   readonly rootVolume: BlockDevice | null;
@@ -37,36 +37,37 @@ interface Progress {
 }
 
 export async function launchEc2Instances(init: Ec2LaunchOptions): Promise<LaunchOutcome> {
-  const { call, order, network, signal } = init;
+  const { call, request: launchRequest, network, signal } = init;
   if (signal.aborted) return { instances: [], errors: [] };
   const group = await ensureSecurityGroup(init);
   if (!group.ok) return { instances: [], errors: [group.error] };
-  const before = await listInstances(call, order.region, runTagFilters(order.runId));
-  if (!before.ok) return { instances: [], errors: [before.error] };
-  const existing = before.value.filter((instance) => instance.orderId === order.orderId && isAlive(instance));
+  const listed = await listInstances(call, launchRequest.region, runTagFilters(launchRequest.runId));
+  if (!listed.ok) return { instances: [], errors: [listed.error] };
+  const existing = listed.value.filter((instance) => instance.orderId === launchRequest.orderId && isAlive(instance));
 
   const progress: Progress = { exhausted: new Set(), errors: [], isStopped: false, isAmbiguous: false };
-  const placements = ec2PlacementsOf(order, network.subnets);
-  const isWhole = existing.length >= order.count;
-  const made = isWhole
+  const placements = ec2PlacementsOf(launchRequest, network.subnets);
+  const isComplete = existing.length >= launchRequest.count;
+  const launched = isComplete
     ? []
-    : await mapEc2Calls(batchesOf(order.count), (size, index) =>
+    : await mapEc2Calls(batchesOf(launchRequest.count), (size, index) =>
         launchBatch(init, { placements, groupId: group.value, progress, index, size }),
       );
-  const arrived = await checkNewInstances(init, made.flat(), progress);
-  const instances = uniqueOf([...existing, ...arrived]);
-  const surplus = instances.splice(order.count);
-  const { errors: left } = await terminateInstances(call, surplus);
-  progress.errors.push(...left);
-  if (order.address !== 'reserved' || signal.aborted || instances.length === 0) return outcomeOf(order, instances, progress);
-  const addressed = await assignElasticIps(init, instances);
+  const aliveInstances = await checkNewInstances(init, launched.flat(), progress);
+  const instances = uniqueById([...existing, ...aliveInstances]);
+  const surplus = instances.splice(launchRequest.count);
+  const { errors: remaining } = await terminateInstances(call, surplus);
+  progress.errors.push(...remaining);
+  if (launchRequest.address !== 'reserved' || signal.aborted || instances.length === 0)
+    return outcomeOf(launchRequest, instances, progress);
+  const addressOutcome = await assignElasticIps(init, instances);
   // An instance without its reserved address is useless against a target with an allowlist.
-  const ended = signal.aborted ? { errors: [] } : await terminateInstances(call, addressed.withoutAddress);
-  const kept = signal.aborted ? instances : addressed.instances;
-  return outcomeOf(order, kept, { ...progress, errors: [...progress.errors, ...addressed.errors, ...ended.errors] });
+  const termination = signal.aborted ? { errors: [] } : await terminateInstances(call, addressOutcome.withoutAddress);
+  const kept = signal.aborted ? instances : addressOutcome.instances;
+  return outcomeOf(launchRequest, kept, { ...progress, errors: [...progress.errors, ...addressOutcome.errors, ...termination.errors] });
 }
 
-const uniqueOf = (instances: readonly Instance[]): Instance[] => [...new Map(instances.map((each) => [each.id, each])).values()];
+const uniqueById = (instances: readonly Instance[]): Instance[] => [...new Map(instances.map((each) => [each.id, each])).values()];
 
 function outcomeOf(
   { count }: CloudLaunchRequest,
@@ -87,35 +88,41 @@ interface BatchInit {
 }
 
 async function launchBatch(
-  { call, order, rootVolume, signal }: Ec2LaunchOptions,
+  { call, request: launchRequest, rootVolume, signal }: Ec2LaunchOptions,
   { placements, groupId, progress, index, size }: BatchInit,
 ): Promise<readonly Ec2Instance[]> {
-  const made: Ec2Instance[] = [];
+  const launched: Ec2Instance[] = [];
   for (const placement of placements) {
-    const left = size - made.length;
-    if (left === 0 || signal.aborted || progress.isStopped) break;
+    const remaining = size - launched.length;
+    if (remaining === 0 || signal.aborted || progress.isStopped) break;
     if (progress.exhausted.has(placement)) continue;
-    const request = buildRunInstancesInput(order, placement, groupId, clientTokenOf(order, index, placement, left), left);
-    const sized = rootVolume === null ? request : { ...request, BlockDeviceMappings: [rootVolume] };
-    const result = await call('RunInstances', sized, { signal, retryCodes: NO_GROUP });
+    const input = buildRunInstancesInput(
+      launchRequest,
+      placement,
+      groupId,
+      clientTokenOf(launchRequest, index, placement, remaining),
+      remaining,
+    );
+    const inputWithVolume = rootVolume === null ? input : { ...input, BlockDeviceMappings: [rootVolume] };
+    const result = await call('RunInstances', inputWithVolume, { signal, retryCodes: NO_GROUP });
     if (result.ok) {
       const alive = (result.value.Instances ?? []).filter(({ State }) => State?.Name === 'pending' || State?.Name === 'running');
-      made.push(...alive);
+      launched.push(...alive);
       if (alive.length > 0) {
         // EC2 launches as many as it can and gives no reason for the shortfall.
-        if (alive.length < left) progress.errors.push(partialCapacityError(order, placement, alive.length, left));
+        if (alive.length < remaining) progress.errors.push(partialCapacityError(launchRequest, placement, alive.length, remaining));
         continue;
       }
-      progress.errors.push(alreadyTerminatedError(order));
+      progress.errors.push(alreadyTerminatedError(launchRequest));
       progress.isStopped = true;
       break;
     }
     progress.errors.push(result.error);
     progress.isAmbiguous ||= isAmbiguousEc2Error(result.error);
-    for (const closed of placementsExcludedBy(result.error, placement, placements)) progress.exhausted.add(closed);
+    for (const excluded of placementsExcludedBy(result.error, placement, placements)) progress.exhausted.add(excluded);
     progress.isStopped ||= !progress.exhausted.has(placement);
   }
-  return made;
+  return launched;
 }
 
 /**
@@ -138,17 +145,21 @@ export function placementsExcludedBy(
  * Returns the current state of new instances. One that terminated immediately (a volume error, or no capacity after
  * all) is recorded as an error with EC2's reason.
  */
-async function checkNewInstances(init: Ec2LaunchOptions, made: readonly Ec2Instance[], { errors }: Progress): Promise<readonly Instance[]> {
-  const { call, order, signal, wallNowMs } = init;
-  if (made.length === 0) return [];
-  const ids = made.flatMap(({ InstanceId }) => InstanceId ?? []);
-  const shown = signal.aborted ? [] : await describeNewInstances(call, ids, signal);
-  const byId = new Map([...made, ...shown].map((instance) => [instance.InstanceId, instance]));
+async function checkNewInstances(
+  init: Ec2LaunchOptions,
+  launched: readonly Ec2Instance[],
+  { errors }: Progress,
+): Promise<readonly Instance[]> {
+  const { call, request: launchRequest, signal, wallNowMs } = init;
+  if (launched.length === 0) return [];
+  const ids = launched.flatMap(({ InstanceId }) => InstanceId ?? []);
+  const described = signal.aborted ? [] : await describeNewInstances(call, ids, signal);
+  const byId = new Map([...launched, ...described].map((instance) => [instance.InstanceId, instance]));
   const instances = [...byId.values()].flatMap((instance) => {
-    const [mine] = instanceOf(instance, order.region);
-    if (mine === undefined || isAlive(mine)) return mine ?? [];
+    const [converted] = instanceOf(instance, launchRequest.region);
+    if (converted === undefined || isAlive(converted)) return converted ?? [];
     const { Code = 'Server.InternalError', Message = 'the instance terminated immediately' } = instance.StateReason ?? {};
-    errors.push(toEc2Error(mine.id, { name: codeOfStateReason(Code), message: Message }, wallNowMs()));
+    errors.push(toEc2Error(converted.id, { name: codeOfStateReason(Code), message: Message }, wallNowMs()));
     return [];
   });
   return instances;
@@ -157,11 +168,11 @@ async function checkNewInstances(init: Ec2LaunchOptions, made: readonly Ec2Insta
 const partialCapacityError = (
   { region }: CloudLaunchRequest,
   { market, machineType, zone }: Ec2Placement,
-  got: number,
-  asked: number,
+  launchedCount: number,
+  requestedCount: number,
 ): CloudError => ({
   code: 'QUILT_AWS_CAPACITY',
-  message: `aws RunInstances: ${zone ?? region} provided only ${got} of ${asked} ${machineType} ${market}`,
+  message: `aws RunInstances: ${zone ?? region} provided only ${launchedCount} of ${requestedCount} ${machineType} ${market}`,
   hint: 'list more zones or instance types in --on, or use the other market',
   cause: 'capacity',
 });

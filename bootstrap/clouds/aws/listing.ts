@@ -7,7 +7,7 @@ import { TAG_KEYS } from '../../cloud.ts';
 import { type Ec2Filter, type Ec2Instance, type Ec2Tag, tagOf } from './api-types.ts';
 import type { CallEc2, Ec2CallOptions, Ec2Result } from './calls.ts';
 
-const PAGE = 1000;
+const PAGE_SIZE = 1000;
 /** Guards against a server that paginates forever. */
 const PAGES_MAX = 1000;
 const IDS_PER_CALL_MAX = 100;
@@ -31,13 +31,13 @@ export async function listInstances(
   call: CallEc2,
   region: string,
   filters: readonly Ec2Filter[],
-  init: Ec2CallOptions = {},
+  options: Ec2CallOptions = {},
 ): Promise<Ec2Result<readonly Instance[]>> {
   const found: Instance[] = [];
   let token: string | undefined;
   for (let page = 0; page < PAGES_MAX; page++) {
-    const input = { Filters: filters, MaxResults: PAGE, ...(token === undefined ? {} : { NextToken: token }) };
-    const result = await call('DescribeInstances', input, init);
+    const input = { Filters: filters, MaxResults: PAGE_SIZE, ...(token === undefined ? {} : { NextToken: token }) };
+    const result = await call('DescribeInstances', input, options);
     if (!result.ok) return result;
     const instances = (result.value.Reservations ?? []).flatMap(({ Instances }) => Instances ?? []);
     found.push(...instances.flatMap((instance) => instanceOf(instance, region)));
@@ -52,7 +52,7 @@ export async function runIdsOfInstances(call: CallEc2, ids: readonly string[]): 
   const runs = new Map<string, string>();
   for (let from = 0; from < ids.length; from += IDS_PER_CALL_MAX) {
     const Filters = [{ Name: 'instance-id', Values: ids.slice(from, from + IDS_PER_CALL_MAX) }];
-    const result = await call('DescribeInstances', { Filters, MaxResults: PAGE });
+    const result = await call('DescribeInstances', { Filters, MaxResults: PAGE_SIZE });
     if (!result.ok) return result;
     for (const { InstanceId = '', Tags } of (result.value.Reservations ?? []).flatMap(({ Instances }) => Instances ?? []))
       runs.set(InstanceId, tagOf(Tags, TAG_KEYS.run) ?? '');

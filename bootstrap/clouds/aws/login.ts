@@ -14,7 +14,7 @@ export type AwsKeysProvider = () => Promise<AwsKeys>;
 export interface AwsLogin {
   readonly keys: AwsKeysProvider;
   /** Reloads the credentials. Returns whether they differ from the rejected ones. */
-  renew(refused: AwsKeys): Promise<boolean>;
+  renew(rejectedKeys: AwsKeys): Promise<boolean>;
 }
 
 const CREDENTIAL_ERROR_CODES = [
@@ -44,16 +44,16 @@ export function createLogin(openChain: () => AwsKeysProvider): AwsLogin {
   };
   return {
     keys: () => chain(),
-    async renew(refused) {
+    async renew(rejectedKeys) {
       try {
         // Another call may have reloaded them already.
-        if (areSame(await chain(), refused)) {
+        if (areSame(await chain(), rejectedKeys)) {
           renewing ??= reload().finally(() => {
             renewing = null;
           });
           await renewing;
         }
-        return !areSame(await chain(), refused);
+        return !areSame(await chain(), rejectedKeys);
       } catch {
         // No credentials are found anymore. The original AWS error is more informative.
         return false;

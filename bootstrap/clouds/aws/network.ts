@@ -21,7 +21,7 @@ export interface AwsNetwork {
 
 export const DEFAULT_NETWORK: AwsNetwork = { vpcId: null, subnets: [] };
 
-const SUBNET = /^subnet-([0-9a-f]{8}|[0-9a-f]{17})$/;
+const SUBNET_ID = /^subnet-([0-9a-f]{8}|[0-9a-f]{17})$/;
 
 const requestError = (cause: CloudError['cause'], message: string, hint: string): CloudError => ({
   code: 'QUILT_AWS_ORDER',
@@ -33,13 +33,13 @@ const requestError = (cause: CloudError['cause'], message: string, hint: string)
 /** Returns an error if the variable is malformed. */
 export function subnetIdsFrom(environment: (name: string) => string | undefined): readonly string[] | CloudError {
   const ids = (environment('QUILT_AWS_SUBNET') ?? '').split(/[\s,]+/).filter((id) => id !== '');
-  if (ids.every((id) => SUBNET.test(id))) return [...new Set(ids)];
+  if (ids.every((id) => SUBNET_ID.test(id))) return [...new Set(ids)];
   return requestError('invalid', 'invalid QUILT_AWS_SUBNET', 'use subnet-..., or several separated by commas');
 }
 
 export type FoundNetwork = { readonly ok: true; readonly value: AwsNetwork } | { readonly ok: false; readonly error: CloudError };
 
-export async function findNetwork(call: CallEc2, region: string, subnetIds: readonly string[]): Promise<FoundNetwork> {
+export async function findEc2Network(call: CallEc2, region: string, subnetIds: readonly string[]): Promise<FoundNetwork> {
   if (subnetIds.length === 0) return { ok: true, value: DEFAULT_NETWORK };
   // Use a filter, because requesting another region's subnet by ID is an error.
   const found = await call('DescribeSubnets', { Filters: [{ Name: 'subnet-id', Values: subnetIds }] });

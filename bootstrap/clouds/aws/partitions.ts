@@ -14,6 +14,6 @@ const DOMAINS: readonly (readonly [RegExp, string])[] = [
 
 export const isRegion = (text: string): boolean => /^[a-z]{2,5}(-[a-z]+)+-\d{1,2}$/.test(text);
 
-export const domainOf = (region: string): string => DOMAINS.find(([form]) => form.test(region))?.[1] ?? '';
+export const domainOf = (region: string): string => DOMAINS.find(([pattern]) => pattern.test(region))?.[1] ?? '';
 
 export const isAmazon = (hostname: string): boolean => DOMAINS.some(([, domain]) => hostname.endsWith(`.${domain}`));

@@ -88,7 +88,7 @@ const arnsOf = (kinds: readonly string[]): readonly string[] => kinds.map((kind)
 
 /** Returns the statements of the IAM policy. */
 function policyStatements(): readonly Statement[] {
-  const hasRunTag = (where: 'RequestTag' | 'ResourceTag') => ({ Null: { [`aws:${where}/${TAG_KEYS.run}`]: 'false' } });
+  const hasRunTag = (conditionKey: 'RequestTag' | 'ResourceTag') => ({ Null: { [`aws:${conditionKey}/${TAG_KEYS.run}`]: 'false' } });
   return [
     { Sid: 'AnyResource', Effect: 'Allow', Action: actionsOf('any'), Resource: '*' },
     {
@@ -104,7 +104,7 @@ function policyStatements(): readonly Statement[] {
       Resource: arnsOf(CREATED_RESOURCES),
       Condition: hasRunTag('RequestTag'),
     },
-    { Sid: 'LaunchResources', Effect: 'Allow', Action: actionsOf('tag-on-create'), Resource: arnsOf(USED_RESOURCES).map(publicImages) },
+    { Sid: 'LaunchResources', Effect: 'Allow', Action: actionsOf('tag-on-create'), Resource: arnsOf(USED_RESOURCES).map(withoutAccountId) },
     {
       Sid: 'TagOnCreate',
       Effect: 'Allow',
@@ -124,7 +124,7 @@ function policyStatements(): readonly Statement[] {
 }
 
 /** The ARNs of images and snapshots have no account ID. */
-const publicImages = (arn: string): string => arn.replace(/:\*:(image|snapshot)\//, '::$1/').replace('ec2::', 'ec2:*::');
+const withoutAccountId = (arn: string): string => arn.replace(/:\*:(image|snapshot)\//, '::$1/').replace('ec2::', 'ec2:*::');
 
 /** Returns the least-privilege policy as IAM JSON. */
 export function renderPolicy(): string {

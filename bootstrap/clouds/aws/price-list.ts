@@ -7,7 +7,7 @@ import { fail, ok, type Problem, type Result } from '../../../node/base/errors.t
 import type { InstancePrice, PublicPrices } from '../../prices/table.ts';
 import { isRegion } from './partitions.ts';
 
-const HOST = 'https://pricing.us-east-1.amazonaws.com';
+const DEFAULT_ORIGIN = 'https://pricing.us-east-1.amazonaws.com';
 /** Limit on one decompressed file: several times the size of the largest. */
 const BYTES_MAX = 4e9;
 /** Time limit per file. Hundreds of megabytes take minutes on a slow link. */
@@ -27,24 +27,24 @@ type Rate = (column: string) => string;
 /** Fails with QUILT_PRICE_LIST. Egress and address prices come from separate files, and are omitted if those cannot be read. */
 export async function readPriceList({ region, environment }: PriceListInit): Promise<Result<PublicPrices>> {
   if (!isRegion(region)) return fail(priceListProblem(`${region} is not an AWS region`));
-  const origin = environment('AWS_ENDPOINT_URL_PRICING') ?? environment('AWS_ENDPOINT_URL') ?? HOST;
+  const origin = environment('AWS_ENDPOINT_URL_PRICING') ?? environment('AWS_ENDPOINT_URL') ?? DEFAULT_ORIGIN;
   const urlOf = (service: string): string => `${origin.replace(/\/+$/, '')}/offers/v1.0/aws/${service}/current/${region}/index.csv`;
-  const machines = new Map<string, InstancePrice>();
+  const prices = new Map<string, InstancePrice>();
   let diskUsdPerGBMonth: number | undefined;
   const listed = await readRates(urlOf('AmazonEC2'), (rate, usd) => {
     if (USAGE.disk.test(rate('usageType'))) diskUsdPerGBMonth = higherPrice(diskUsdPerGBMonth, usd);
-    const machine = machineOf(rate, region, usd);
-    if (machine === null) return;
-    const known = machines.get(machine.machineType);
-    if (known === undefined || known.onDemandUsdPerHour < usd) machines.set(machine.machineType, machine);
+    const price = parseInstancePrice(rate, region, usd);
+    if (price === null) return;
+    const known = prices.get(price.machineType);
+    if (known === undefined || known.onDemandUsdPerHour < usd) prices.set(price.machineType, price);
   });
   if (!listed.ok) return listed;
-  if (machines.size === 0) return fail(priceListProblem(`the list for ${region} has no instance types`));
+  if (prices.size === 0) return fail(priceListProblem(`the list for ${region} has no instance types`));
   const addressUsdPerHour = await highestRate(urlOf('AmazonVPC'), USAGE.address);
   const egressUsdPerGB = await highestRate(urlOf('AWSDataTransfer'), USAGE.egress);
   return ok({
     asOf: listed.value,
-    machines: [...machines.values()],
+    machines: [...prices.values()],
     ...(diskUsdPerGBMonth === undefined ? {} : { diskUsdPerGBMonth }),
     ...(addressUsdPerHour === undefined ? {} : { addressUsdPerHour }),
     ...(egressUsdPerGB === undefined ? {} : { egressUsdPerGB }),
@@ -71,18 +71,18 @@ async function highestRate(url: string, usage: RegExp): Promise<number | undefin
 }
 
 /** Accepts only plain Linux rates with shared tenancy. Dedicated tenancy, preinstalled software and reservations cost more. */
-function machineOf(rate: Rate, region: string, usd: number): InstancePrice | null {
+function parseInstancePrice(rate: Rate, region: string, usd: number): InstancePrice | null {
   if (!USAGE.machine.test(rate('usageType')) || rate('Operating System') !== 'Linux' || rate('Tenancy') !== 'Shared') return null;
   if (rate('Pre Installed S/W') !== 'NA' || rate('CapacityStatus') !== 'Used' || rate('Unit') !== 'Hrs') return null;
   const [vcpus, memoryGiB] = [rate('vCPU'), rate('Memory')].map((text) => Number.parseFloat(text.replaceAll(',', '')));
   if (!(vcpus !== undefined && vcpus > 0 && memoryGiB !== undefined && memoryGiB > 0)) return null;
-  const networkGbitS = gigabits(rate('Network Performance'));
+  const networkGbitS = parseGbitS(rate('Network Performance'));
   const common = { region, machineType: rate('Instance Type'), vcpus, memoryGiB, onDemandUsdPerHour: usd };
   return common.machineType === '' ? null : { ...common, ...(networkGbitS === null ? {} : { networkGbitS }) };
 }
 
 /** Parses 'Up to 12.5 Gigabit' or '12500 Megabit'. Returns null for older types, which have labels such as 'Moderate'. */
-function gigabits(text: string): number | null {
+function parseGbitS(text: string): number | null {
   const [, amount, unit] = /([\d.]+) (Giga|Mega)bit/i.exec(text) ?? [];
   return amount === undefined ? null : Number(amount) / (unit?.toLowerCase() === 'mega' ? 1000 : 1);
 }
@@ -95,7 +95,7 @@ async function readRates(url: string, onRate: (rate: Rate, usd: number) => void)
   const onLine = (line: string): void => {
     lineCount += 1;
     if (columns === null) {
-      const fields = fieldsOf(line);
+      const fields = splitCsvLine(line);
       if (fields[0] === 'Publication Date') asOf = fields[1]?.slice(0, 10) ?? '';
       if (fields[0] === 'SKU') columns = new Map(fields.map((name, index) => [name.toLowerCase(), index]));
       else if (lineCount > METADATA_LINES_MAX) throw new Error('the response is not a price list');
@@ -103,9 +103,9 @@ async function readRates(url: string, onRate: (rate: Rate, usd: number) => void)
     }
     // Nine in ten lines are reservations, so skip them before parsing.
     if (!line.includes('"OnDemand"')) return;
-    const fields = fieldsOf(line);
-    const at = columns;
-    const rate: Rate = (column) => fields[at.get(column.toLowerCase()) ?? -1] ?? '';
+    const fields = splitCsvLine(line);
+    const columnIndexes = columns;
+    const rate: Rate = (column) => fields[columnIndexes.get(column.toLowerCase()) ?? -1] ?? '';
     const usd = Number(rate('PricePerUnit'));
     if (rate('TermType') === 'OnDemand' && rate('Currency') === 'USD' && usd > 0) onRate(rate, usd);
   };
@@ -140,7 +140,7 @@ async function readLines(body: ReadableStream<Uint8Array>, onLine: (line: string
 }
 
 /** Splits one CSV line into fields (RFC 4180). */
-const fieldsOf = (line: string): string[] =>
+const splitCsvLine = (line: string): string[] =>
   [...line.matchAll(/(?:^|,)(?:"((?:[^"]|"")*)"|([^,"\r]*))/g)].map(([, quoted, plain = '']) => quoted?.replaceAll('""', '"') ?? plain);
 
 const priceListProblem = (message: string): Problem => ({

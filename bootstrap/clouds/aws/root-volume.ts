@@ -6,7 +6,7 @@ import type { CloudLaunchRequest } from '../../cloud.ts';
 import { bootDiskGB } from '../../disk-size.ts';
 import type { BlockDevice } from './api-types.ts';
 import type { CallEc2, Ec2Result } from './calls.ts';
-import { type AwsLaunchSettings, templateDataOf } from './launch-settings.ts';
+import { type AwsLaunchSettings, fetchTemplateData } from './launch-settings.ts';
 
 interface RootDevice {
   readonly name: string;
@@ -16,7 +16,7 @@ interface RootDevice {
 /** The root device of Debian's images. */
 const DEFAULT_ROOT: RootDevice = { name: '/dev/xvda', sizeGB: 8 };
 
-const invalid = (message: string, hint: string): Ec2Result<never> => ({
+const invalidRequest = (message: string, hint: string): Ec2Result<never> => ({
   ok: false,
   error: { code: 'QUILT_AWS_ORDER', message, hint, cause: 'invalid', providerCode: '', isTransient: false },
 });
@@ -31,13 +31,13 @@ export async function rootVolumeFor(
   if (neededGB <= DEFAULT_ROOT.sizeGB) return { ok: true, value: null };
   const root = await rootDeviceOf(call, request.image, neededGB);
   if (!root.ok) return root;
-  const template = settings.LaunchTemplate === undefined ? null : await templateDataOf(call, settings.LaunchTemplate);
+  const template = settings.LaunchTemplate === undefined ? null : await fetchTemplateData(call, settings.LaunchTemplate);
   if (template?.ok === false) return template;
-  const fixed = template?.value.BlockDeviceMappings?.find(({ DeviceName }) => DeviceName === root.value.name);
-  const sizeGB = fixed?.Ebs?.VolumeSize ?? root.value.sizeGB;
+  const templateRoot = template?.value.BlockDeviceMappings?.find(({ DeviceName }) => DeviceName === root.value.name);
+  const sizeGB = templateRoot?.Ebs?.VolumeSize ?? root.value.sizeGB;
   if (sizeGB >= neededGB) return { ok: true, value: null };
-  if (fixed !== undefined) {
-    return invalid(
+  if (templateRoot !== undefined) {
+    return invalidRequest(
       `the launch template of QUILT_AWS_LAUNCH_TEMPLATE has a root volume of ${sizeGB} GB, but this run needs ${neededGB} GB`,
       'create a template version with a larger root volume, and set QUILT_AWS_LAUNCH_TEMPLATE=NAME:VERSION',
     );
@@ -52,7 +52,7 @@ async function rootDeviceOf(call: CallEc2, image: string | null, neededGB: numbe
   const { RootDeviceName: name, BlockDeviceMappings = [] } = found?.value.Images?.[0] ?? {};
   if (name === undefined) {
     const message = `this run needs a root volume of ${neededGB} GB, but the root device of image ${image} is unknown`;
-    return invalid(message, 'specify the image by its ID: --image ami-...');
+    return invalidRequest(message, 'specify the image by its ID: --image ami-...');
   }
   return { ok: true, value: { name, sizeGB: BlockDeviceMappings.find(({ DeviceName }) => DeviceName === name)?.Ebs?.VolumeSize ?? 0 } };
 }

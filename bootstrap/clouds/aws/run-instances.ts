@@ -12,10 +12,10 @@ import { ec2TagsOf } from './listing.ts';
 import type { Subnet } from './network.ts';
 
 /** Instances per call. Larger batches fail as a whole more often; smaller ones use more of the API rate limit. */
-const BATCH = 20;
+const BATCH_SIZE = 20;
 
 export const batchesOf = (count: number): readonly number[] =>
-  Array.from({ length: Math.ceil(count / BATCH) }, (_, index) => Math.min(BATCH, count - index * BATCH));
+  Array.from({ length: Math.ceil(count / BATCH_SIZE) }, (_, index) => Math.min(BATCH_SIZE, count - index * BATCH_SIZE));
 
 export interface Ec2Placement {
   readonly market: Market;
@@ -31,14 +31,16 @@ export function ec2PlacementsOf(
   { markets, machineTypes, zones }: CloudLaunchRequest,
   subnets: readonly Subnet[] = [],
 ): readonly Ec2Placement[] {
-  const wanted =
-    subnets.length === 0 ? (zones.length === 0 ? [{ zone: null }] : zones.map((zone) => ({ zone }))) : subnetsIn(zones, subnets);
-  return markets.flatMap((market) => machineTypes.flatMap((machineType) => wanted.map((where) => ({ market, machineType, ...where }))));
+  const candidates =
+    subnets.length === 0 ? (zones.length === 0 ? [{ zone: null }] : zones.map((zone) => ({ zone }))) : subnetsForZones(zones, subnets);
+  return markets.flatMap((market) =>
+    machineTypes.flatMap((machineType) => candidates.map((location) => ({ market, machineType, ...location }))),
+  );
 }
 
-function subnetsIn(zones: readonly string[], subnets: readonly Subnet[]): readonly Pick<Ec2Placement, 'zone' | 'subnetId'>[] {
-  const wanted = zones.length === 0 ? subnets : zones.flatMap((zone) => subnets.filter((subnet) => subnet.zone === zone));
-  return wanted.map(({ id, zone }) => ({ zone, subnetId: id }));
+function subnetsForZones(zones: readonly string[], subnets: readonly Subnet[]): readonly Pick<Ec2Placement, 'zone' | 'subnetId'>[] {
+  const candidates = zones.length === 0 ? subnets : zones.flatMap((zone) => subnets.filter((subnet) => subnet.zone === zone));
+  return candidates.map(({ id, zone }) => ({ zone, subnetId: id }));
 }
 
 /**
@@ -51,8 +53,8 @@ export function clientTokenOf(
   placement: Ec2Placement,
   size: number,
 ): string {
-  const where = placement.subnetId ?? placement.zone ?? '';
-  const parts = [runId, orderId, region, batchIndex, placement.market, placement.machineType, where, size];
+  const location = placement.subnetId ?? placement.zone ?? '';
+  const parts = [runId, orderId, region, batchIndex, placement.market, placement.machineType, location, size];
   return createHash('sha256').update(JSON.stringify(parts)).digest('hex');
 }
 
@@ -60,10 +62,11 @@ export function clientTokenOf(
 const DEFAULT_IMAGE = 'resolve:ssm:/aws/service/debian/release/12/latest';
 
 /** Graviton types have a g after the generation: c7g, m8gd, is4gen. g6 is a GPU type, and g5g is both. */
-export const architectureOf = (machineType: string): 'arm64' | 'amd64' =>
+export const ec2ArchitectureOf = (machineType: string): 'arm64' | 'amd64' =>
   /^(a1|[a-z]+\d+[a-z]*g[a-z]*)\./.test(machineType) ? 'arm64' : 'amd64';
 
-export const imageOf = (image: string | null, machineType: string): string => image ?? `${DEFAULT_IMAGE}/${architectureOf(machineType)}`;
+export const ec2ImageOf = (image: string | null, machineType: string): string =>
+  image ?? `${DEFAULT_IMAGE}/${ec2ArchitectureOf(machineType)}`;
 
 /**
  * Burstable types are launched with unlimited CPU credits. A generator that ran out of credits would be throttled and
@@ -71,7 +74,7 @@ export const imageOf = (image: string | null, machineType: string): string => im
  */
 const isBurstable = (machineType: string): boolean => /^t\d/.test(machineType);
 
-const SPOT = {
+const SPOT_OPTIONS = {
   // A persistent request would relaunch terminated instances.
   InstanceMarketOptions: {
     MarketType: 'spot',
@@ -84,7 +87,7 @@ const SPOT = {
  * Five days is the default of all other types. Only Nitro types accept the setting, and every type from the sixth
  * generation on is one.
  */
-const IDLE_TCP = { ConnectionTrackingSpecification: { TcpEstablishedTimeout: 432_000 } } as const;
+const IDLE_TCP_TRACKING = { ConnectionTrackingSpecification: { TcpEstablishedTimeout: 432_000 } } as const;
 const isRecentGeneration = (machineType: string): boolean => Number(/^[a-z]+(\d+)/.exec(machineType)?.[1]) >= 6;
 
 export function buildRunInstancesInput(
@@ -103,7 +106,7 @@ export function buildRunInstancesInput(
   ];
   return {
     ClientToken: token,
-    ImageId: imageOf(image, placement.machineType),
+    ImageId: ec2ImageOf(image, placement.machineType),
     InstanceType: placement.machineType,
     // Accept a partial batch. The remainder goes to the next placement.
     MinCount: 1,
@@ -120,13 +123,13 @@ export function buildRunInstancesInput(
         AssociatePublicIpAddress: address === 'ephemeral',
         ...(groupId === null ? {} : { Groups: [groupId] }),
         ...(placement.subnetId === undefined ? {} : { SubnetId: placement.subnetId }),
-        ...(isRecentGeneration(placement.machineType) ? IDLE_TCP : {}),
+        ...(isRecentGeneration(placement.machineType) ? IDLE_TCP_TRACKING : {}),
       },
     ],
     TagSpecifications: tagSpecifications,
     // A subnet already determines the zone.
     ...(placement.zone === null || placement.subnetId !== undefined ? {} : { Placement: { AvailabilityZone: placement.zone } }),
     ...(isBurstable(placement.machineType) ? { CreditSpecification: { CpuCredits: 'unlimited' } } : {}),
-    ...(placement.market === 'spot' ? SPOT : {}),
+    ...(placement.market === 'spot' ? SPOT_OPTIONS : {}),
   };
 }

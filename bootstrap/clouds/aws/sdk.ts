@@ -19,8 +19,8 @@ export interface SdkInit extends Pick<CloudComponents, 'environment' | 'prompt'>
 }
 
 /** Timeouts that detect a dead peer. EC2 responds to a RunInstances batch within seconds. */
-const CONNECT_MS = 10_000;
-const REQUEST_MS = 60_000;
+const CONNECT_TIMEOUT_MS = 10_000;
+const REQUEST_TIMEOUT_MS = 60_000;
 
 interface HandlerOutput {
   readonly response?: { readonly headers?: Readonly<Record<string, string | undefined>> };
@@ -46,8 +46,8 @@ interface AwsSdk {
 /** Fails with QUILT_AWS_LIBRARY. */
 export async function loadAwsSdk(): Promise<Result<AwsSdk>> {
   try {
-    const library = await import('@aws-sdk/client-ec2');
-    return ok({ EC2Client: library.EC2Client as unknown as AwsSdk['EC2Client'], commands: library as unknown as AwsSdk['commands'] });
+    const sdk = await import('@aws-sdk/client-ec2');
+    return ok({ EC2Client: sdk.EC2Client as unknown as AwsSdk['EC2Client'], commands: sdk as unknown as AwsSdk['commands'] });
   } catch (error) {
     const message = `aws: cannot load the AWS SDK: ${(error as Error).message}`;
     return fail({ code: 'QUILT_AWS_LIBRARY', message, hint: 'install @aws-sdk/client-ec2 next to quilt-swarm' });
@@ -61,7 +61,7 @@ export interface AwsClient {
 }
 
 /** Trims the values, because a key pasted into CI settings often ends in a line break. */
-function keysIn(environment: SdkInit['environment']): (AwsKeys & { readonly secretAccessKey: string }) | null {
+function keysFromEnvironment(environment: SdkInit['environment']): (AwsKeys & { readonly secretAccessKey: string }) | null {
   const [accessKeyId, secretAccessKey, sessionToken] = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY', 'AWS_SESSION_TOKEN'].map((name) =>
     environment(name)?.trim(),
   );
@@ -70,9 +70,9 @@ function keysIn(environment: SdkInit['environment']): (AwsKeys & { readonly secr
 }
 
 export function openLogin({ EC2Client }: AwsSdk, { environment, prompt, region }: SdkInit): AwsLogin {
-  const keys = keysIn(environment);
+  const keys = keysFromEnvironment(environment);
   if (keys !== null) return createLogin(() => async () => keys);
-  const requestHandler = handlerOf(environment, REQUEST_MS);
+  const requestHandler = requestHandlerOptions(environment, REQUEST_TIMEOUT_MS);
   const mfaCodeProvider = (device: string): Promise<string> => promptMfaCode(device, prompt);
   // The client passes the last two options on to the SDK's credential chain.
   return createLogin(
@@ -80,33 +80,33 @@ export function openLogin({ EC2Client }: AwsSdk, { environment, prompt, region }
   );
 }
 
-async function promptMfaCode(device: string, askLine: CloudComponents['prompt']): Promise<string> {
-  const code = await askLine?.(`MFA code for ${device}: `);
+async function promptMfaCode(device: string, prompt: CloudComponents['prompt']): Promise<string> {
+  const code = await prompt?.(`MFA code for ${device}: `);
   if (code !== undefined && code !== null) return code.trim();
   throw Object.assign(new Error(`the profile requires an MFA code for ${device}, but there is no terminal to prompt at`), {
     name: 'NoCode',
   });
 }
 
-function handlerOf(environment: SdkInit['environment'], answerMsMax: number): object {
+function requestHandlerOptions(environment: SdkInit['environment'], responseMsMax: number): object {
   const proxyEnv = proxySettings(environment);
   const agent = proxyEnv === null ? null : { keepAlive: true, proxyEnv };
   return {
-    connectionTimeout: CONNECT_MS,
-    requestTimeout: answerMsMax,
+    connectionTimeout: CONNECT_TIMEOUT_MS,
+    requestTimeout: responseMsMax,
     // Without this, the SDK only warns about a slow request and waits forever.
     throwOnRequestTimeout: true,
     ...(agent === null ? {} : { httpAgent: agent, httpsAgent: agent }),
   };
 }
 
-export function openAwsClient(library: AwsSdk, init: SdkInit): AwsClient {
-  const { environment, region, responseMsMax = REQUEST_MS, login = openLogin(library, init), onProviderTime } = init;
+export function openAwsClient(sdk: AwsSdk, init: SdkInit): AwsClient {
+  const { environment, region, responseMsMax = REQUEST_TIMEOUT_MS, login = openLogin(sdk, init), onProviderTime } = init;
   const endpoint = environment('AWS_ENDPOINT_URL_EC2') ?? environment('AWS_ENDPOINT_URL');
-  const client = new library.EC2Client({
+  const client = new sdk.EC2Client({
     region,
     maxAttempts: 1,
-    requestHandler: handlerOf(environment, responseMsMax),
+    requestHandler: requestHandlerOptions(environment, responseMsMax),
     ...(endpoint === undefined ? {} : { endpoint }),
     // This flag stops the SDK from caching the credentials itself.
     credentials: Object.assign(() => login.keys(), { memoized: true }),
@@ -121,7 +121,7 @@ export function openAwsClient(library: AwsSdk, init: SdkInit): AwsClient {
     };
   client.middlewareStack.add(reportServerTime, { step: 'deserialize', name: 'reportServerTime' });
   const send = async (name: string, input: unknown): Promise<unknown> => {
-    const Command = library.commands[`${name}Command`];
+    const Command = sdk.commands[`${name}Command`];
     if (Command === undefined) throw new Error(`the AWS SDK has no ${name}Command`);
     const keys = await login.keys();
     try {

@@ -10,7 +10,7 @@ import { ec2TagsOf, runTagFilters } from './listing.ts';
 import type { AwsNetwork } from './network.ts';
 
 /** A small page suffices, because a run has at most two groups in a region. */
-const PAGE = 100;
+const PAGE_SIZE = 100;
 const PAGES_MAX = 100;
 /** Number of polls, one second apart, for a new group to become visible. */
 const POLLS_MAX = 20;
@@ -26,7 +26,7 @@ export async function listSecurityGroups(
   const groups: SecurityGroup[] = [];
   let token: string | undefined;
   for (let page = 0; page < PAGES_MAX; page++) {
-    const input = { Filters: runTagFilters(runId), MaxResults: PAGE, ...(token === undefined ? {} : { NextToken: token }) };
+    const input = { Filters: runTagFilters(runId), MaxResults: PAGE_SIZE, ...(token === undefined ? {} : { NextToken: token }) };
     const result = await call('DescribeSecurityGroups', input, signal === undefined ? {} : { signal });
     if (!result.ok) return result;
     groups.push(...(result.value.SecurityGroups ?? []));
@@ -38,28 +38,28 @@ export async function listSecurityGroups(
 
 export interface SecurityGroupOptions extends Pick<CloudComponents, 'sleep'> {
   readonly call: CallEc2;
-  readonly order: CloudLaunchRequest;
+  readonly request: CloudLaunchRequest;
   readonly network: AwsNetwork;
   readonly signal: AbortSignal;
 }
 
 /** Returns the group's ID, and creates the group if it does not exist. */
 export async function ensureSecurityGroup(init: SecurityGroupOptions): Promise<Ec2Result<string>> {
-  const { call, order: request, signal } = init;
+  const { call, request, signal } = init;
   const found = await listSecurityGroups(call, request.runId, signal);
   if (!found.ok) return found;
   let id = found.value.find(({ GroupName }) => GroupName === groupNameOf(request))?.GroupId;
   if (id === undefined) {
-    const made = await createGroup(init);
-    if (!made.ok) return made;
-    id = made.value;
+    const created = await createGroup(init);
+    if (!created.ok) return created;
+    id = created.value;
   }
-  const opened = await call(
+  const authorized = await call(
     'AuthorizeSecurityGroupIngress',
     { GroupId: id, IpPermissions: openPortsOf(request).map((port) => allowTcp(port, '0.0.0.0/0', '::/0')) },
     { signal, retryCodes: NO_GROUP },
   );
-  return opened.ok || hasEc2ErrorCode(opened, ['InvalidPermission.Duplicate']) ? { ok: true, value: id } : opened;
+  return authorized.ok || hasEc2ErrorCode(authorized, ['InvalidPermission.Duplicate']) ? { ok: true, value: id } : authorized;
 }
 
 /** Returns an ingress rule for a TCP port from these CIDR blocks, such as 203.0.113.0/24. */
@@ -71,9 +71,9 @@ export const allowTcp = (port: number, ...networks: readonly string[]): IpPermis
   Ipv6Ranges: networks.filter((network) => network.includes(':')).map((CidrIpv6) => ({ CidrIpv6 })),
 });
 
-async function createGroup({ call, order: request, network: { vpcId }, signal, sleep }: SecurityGroupOptions): Promise<Ec2Result<string>> {
+async function createGroup({ call, request, network: { vpcId }, signal, sleep }: SecurityGroupOptions): Promise<Ec2Result<string>> {
   const { runId } = request;
-  const made = await call(
+  const created = await call(
     'CreateSecurityGroup',
     {
       GroupName: groupNameOf(request),
@@ -83,21 +83,24 @@ async function createGroup({ call, order: request, network: { vpcId }, signal, s
     },
     { signal },
   );
-  if (made.ok) return { ok: true, value: made.value.GroupId ?? '' };
-  if (!hasEc2ErrorCode(made, ['InvalidGroup.Duplicate'])) return made;
+  if (created.ok) return { ok: true, value: created.value.GroupId ?? '' };
+  if (!hasEc2ErrorCode(created, ['InvalidGroup.Duplicate'])) return created;
   // The group was created by another request of the run, by a launcher that has since died, or by an attempt whose
   // response was lost. EC2 may not show it yet. Search with a name filter, because the GroupNames parameter only covers
   // the default VPC.
-  const named = [{ Name: 'group-name', Values: [groupNameOf(request)] }, ...(vpcId === null ? [] : [{ Name: 'vpc-id', Values: [vpcId] }])];
+  const nameFilters = [
+    { Name: 'group-name', Values: [groupNameOf(request)] },
+    ...(vpcId === null ? [] : [{ Name: 'vpc-id', Values: [vpcId] }]),
+  ];
   for (let poll = 1; poll <= POLLS_MAX && !signal.aborted; poll++) {
-    const found = await call('DescribeSecurityGroups', { Filters: named }, { signal });
+    const found = await call('DescribeSecurityGroups', { Filters: nameFilters }, { signal });
     if (!found.ok) return found;
     const groups = found.value.SecurityGroups ?? [];
-    const mine = groups.find(({ Tags }) => tagOf(Tags, TAG_KEYS.run) === runId);
-    if (mine?.GroupId !== undefined) return { ok: true, value: mine.GroupId };
+    const runGroup = groups.find(({ Tags }) => tagOf(Tags, TAG_KEYS.run) === runId);
+    if (runGroup?.GroupId !== undefined) return { ok: true, value: runGroup.GroupId };
     if (groups.length > 0) break;
     await sleep(POLL_MS);
   }
   const hint = `delete the security group ${groupNameOf(request)} if it is unused, or use another run ID`;
-  return { ok: false, error: { ...made.error, hint } };
+  return { ok: false, error: { ...created.error, hint } };
 }

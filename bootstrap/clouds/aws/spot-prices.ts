@@ -5,11 +5,11 @@ import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import type { CallEc2 } from './calls.ts';
 
 const DAY_MS = 86_400_000;
-const PAGE = 1000;
+const PAGE_SIZE = 1000;
 const PAGES_MAX = 100;
 
 /** Returns US dollars per hour by instance type. Types without a history are omitted. */
-export async function spotPricesOf(
+export async function fetchSpotPrices(
   call: CallEc2,
   machineTypes: readonly string[],
   wallMs: number,
@@ -21,7 +21,7 @@ export async function spotPricesOf(
       StartTime: new Date(wallMs - DAY_MS),
       InstanceTypes: machineTypes,
       ProductDescriptions: ['Linux/UNIX'],
-      MaxResults: PAGE,
+      MaxResults: PAGE_SIZE,
       ...(token === undefined ? {} : { NextToken: token }),
     });
     if (!result.ok) return fail(result.error);

@@ -14,11 +14,11 @@ import { type Ec2Error, NO_GROUP, NO_INSTANCE } from './errors.ts';
 import { listInstances, runIdsOfInstances, runTagFilters } from './listing.ts';
 import { listSecurityGroups } from './security-group.ts';
 
-const IDS_MAX = 100;
+const IDS_PER_CALL_MAX = 100;
 /** Instances take about 30 seconds to terminate, and rarely more than two minutes. */
 const GROUP_POLLS_MAX = 48;
 const GROUP_POLL_MS = 5_000;
-const IN_USE = ['DependencyViolation', 'InvalidGroup.InUse'];
+const IN_USE_CODES = ['DependencyViolation', 'InvalidGroup.InUse'];
 
 export interface TerminateOptions extends Pick<CloudComponents, 'sleep' | 'wallNowMs'> {
   readonly call: CallEc2;
@@ -38,57 +38,59 @@ export async function terminateRun(init: TerminateOptions): Promise<TerminateOut
   const { call, region, runId, ids } = init;
   const listed = await listInstances(call, region, runTagFilters(runId));
   if (!listed.ok) return { terminated: [], errors: [listed.error] };
-  const asked = listed.value.filter(({ id }) => ids.includes(id));
-  const [shown, late] = [await terminateInstances(call, asked), await terminateUnlisted(init, listed.value)];
-  const terminated = [...shown.terminated, ...late.terminated];
-  const errors = [...shown.errors, ...late.errors];
-  const left = listed.value.filter((instance) => isAlive(instance) && !terminated.includes(instance.id));
-  if (left.length > 0) return { terminated, errors };
-  const addresses = await releaseAddresses(call, runId);
+  const requested = listed.value.filter(({ id }) => ids.includes(id));
+  const [visible, unlistedResult] = [await terminateInstances(call, requested), await terminateUnlisted(init, listed.value)];
+  const terminated = [...visible.terminated, ...unlistedResult.terminated];
+  const errors = [...visible.errors, ...unlistedResult.errors];
+  const remaining = listed.value.filter((instance) => isAlive(instance) && !terminated.includes(instance.id));
+  if (remaining.length > 0) return { terminated, errors };
+  const addressErrors = await releaseAddresses(call, runId);
   // If a new instance could not be terminated, the caller must retry anyway, so do not wait for the group.
-  const groups = await deleteGroups(late.errors.length === 0 ? init : { ...init, untilWallMs: 0 });
-  const kept = [...addresses, ...groups, ...(await deleteDisks(call, runId))];
-  return { terminated, errors: [...errors, ...kept] };
+  const groups = await deleteGroups(unlistedResult.errors.length === 0 ? init : { ...init, untilWallMs: 0 });
+  const releaseErrors = [...addressErrors, ...groups, ...(await deleteDisks(call, runId))];
+  return { terminated, errors: [...errors, ...releaseErrors] };
 }
 
 /** Terminates new instances that the list does not show yet. Skips any that EC2 shows without the run's tag. */
 async function terminateUnlisted({ call, runId, ids }: TerminateOptions, listed: readonly Instance[]): Promise<TerminationResult> {
   const unlisted = ids.filter((id) => !listed.some((instance) => instance.id === id));
   if (unlisted.length === 0) return { terminated: [], errors: [] };
-  const shown = await runIdsOfInstances(call, unlisted);
-  if (!shown.ok) return { terminated: [], errors: [shown.error] };
-  const ours = unlisted.filter((id) => (shown.value.get(id) ?? runId) === runId);
-  return terminateIds(call, ours);
+  const visible = await runIdsOfInstances(call, unlisted);
+  if (!visible.ok) return { terminated: [], errors: [visible.error] };
+  const runInstanceIds = unlisted.filter((id) => (visible.value.get(id) ?? runId) === runId);
+  return terminateIds(call, runInstanceIds);
 }
 
 export async function terminateInstances(call: CallEc2, instances: readonly Instance[]): Promise<TerminationResult> {
-  const gone = instances.filter((instance) => !isAlive(instance)).map(({ id }) => id);
+  const alreadyTerminated = instances.filter((instance) => !isAlive(instance)).map(({ id }) => id);
   const { terminated, errors } = await terminateIds(call, instances.filter(isAlive).map(({ id }) => id)); // biome-ignore format: one line
-  return { terminated: [...gone, ...terminated], errors };
+  return { terminated: [...alreadyTerminated, ...terminated], errors };
 }
 
 async function terminateIds(call: CallEc2, ids: readonly string[]): Promise<TerminationResult> {
-  const chunks = Array.from({ length: Math.ceil(ids.length / IDS_MAX) }, (_, index) => ids.slice(index * IDS_MAX, (index + 1) * IDS_MAX));
-  const done = await mapEc2Calls(chunks, (chunk) => terminateAll(call, chunk));
-  return { terminated: done.flatMap(({ terminated }) => terminated), errors: done.flatMap(({ errors }) => errors) };
+  const chunks = Array.from({ length: Math.ceil(ids.length / IDS_PER_CALL_MAX) }, (_, index) =>
+    ids.slice(index * IDS_PER_CALL_MAX, (index + 1) * IDS_PER_CALL_MAX),
+  );
+  const results = await mapEc2Calls(chunks, (chunk) => terminateChunk(call, chunk));
+  return { terminated: results.flatMap(({ terminated }) => terminated), errors: results.flatMap(({ errors }) => errors) };
 }
 
 /**
  * One unknown ID fails the whole call, so retry without the IDs that the error names. Those do not count as terminated,
  * because EC2 may not recognize them yet.
  */
-async function terminateAll(call: CallEc2, ids: readonly string[]): Promise<TerminationResult> {
-  let left = ids;
+async function terminateChunk(call: CallEc2, ids: readonly string[]): Promise<TerminationResult> {
+  let remaining = ids;
   const errors: Ec2Error[] = [];
-  while (left.length > 0) {
-    const result = await call('TerminateInstances', { InstanceIds: left });
+  while (remaining.length > 0) {
+    const result = await call('TerminateInstances', { InstanceIds: remaining });
     if (result.ok) break;
     errors.push(result.error);
     const { message } = result.error;
-    const known = hasEc2ErrorCode(result, NO_INSTANCE) ? left.filter((id) => !message.includes(id)) : [];
-    left = known.length === left.length ? [] : known;
+    const recognizedIds = hasEc2ErrorCode(result, NO_INSTANCE) ? remaining.filter((id) => !message.includes(id)) : [];
+    remaining = recognizedIds.length === remaining.length ? [] : recognizedIds;
   }
-  return { terminated: left, errors };
+  return { terminated: remaining, errors };
 }
 
 async function deleteGroups(init: TerminateOptions): Promise<readonly Ec2Error[]> {
@@ -109,7 +111,7 @@ async function deleteGroup(
   for (let poll = 1; ; poll++) {
     const deleted = await call('DeleteSecurityGroup', { GroupId });
     if (deleted.ok || hasEc2ErrorCode(deleted, NO_GROUP)) return { ok: true, value: {} };
-    if (!hasEc2ErrorCode(deleted, IN_USE)) return deleted;
+    if (!hasEc2ErrorCode(deleted, IN_USE_CODES)) return deleted;
     const hint = 'its instances are still terminating, or another resource uses it: check with aws ec2 describe-network-interfaces';
     if (poll === GROUP_POLLS_MAX || wallNowMs() >= untilWallMs) return { ok: false, error: { ...deleted.error, hint } };
     await sleep(GROUP_POLL_MS);

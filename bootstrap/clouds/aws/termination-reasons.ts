@@ -22,8 +22,8 @@ export async function terminationReasons(call: CallEc2, ids: readonly string[]):
       const { Code = '', Message = '' } = StateReason ?? {};
       // The message usually begins with the code.
       const reason = Message.startsWith(Code) ? Message : `${Code}: ${Message}`;
-      const meaning = EXPLANATIONS[Code];
-      if (reason !== '') reasons.set(InstanceId, meaning === undefined ? reason : `${reason} (${meaning})`);
+      const explanation = EXPLANATIONS[Code];
+      if (reason !== '') reasons.set(InstanceId, explanation === undefined ? reason : `${reason} (${explanation})`);
     }
   }
   return { ok: true, value: reasons };

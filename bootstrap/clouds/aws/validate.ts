@@ -7,15 +7,15 @@ import type { CloudError, CloudLaunchRequest } from '../../cloud.ts';
 import type { CallEc2, Ec2Result } from './calls.ts';
 import { type AwsNetwork, zonesWithoutSubnet } from './network.ts';
 import { isRegion } from './partitions.ts';
-import { buildRunInstancesInput, ec2PlacementsOf, imageOf } from './run-instances.ts';
+import { buildRunInstancesInput, ec2ImageOf, ec2PlacementsOf } from './run-instances.ts';
 
 /** EC2 allows 16 KB before Base64 encoding. */
-export const USER_DATA_BYTES_MAX = 16_384;
+export const EC2_USER_DATA_BYTES_MAX = 16_384;
 const COUNT_MAX = 1_000;
 const RUN_ID = /^[A-Za-z0-9][A-Za-z0-9-]{0,62}$/;
-const ORDER_ID = /^[a-z0-9-]{1,20}$/;
+const REQUEST_ID = /^[a-z0-9-]{1,20}$/;
 const IMAGE = /^(ami-[0-9a-f]{8,17}|resolve:ssm:[\w./:-]{1,512})$/;
-const OFFERINGS_PAGE = 100;
+const OFFERINGS_PAGE_SIZE = 100;
 const PAGES_MAX = 50;
 
 const invalid = (message: string, hint: string): CloudError => ({ code: 'QUILT_AWS_ORDER', message, hint, cause: 'invalid' });
@@ -32,14 +32,17 @@ export function validateEc2RequestOffline(launchRequest: CloudLaunchRequest): re
   if (machineTypes.length === 0) errors.push(invalid('no instance type was given', 'specify one, such as c7i.large'));
   if (markets.length === 0) errors.push(invalid('no market was given', 'use on-demand, spot or both'));
   const bytes = Buffer.byteLength(userData);
-  if (bytes > USER_DATA_BYTES_MAX)
+  if (bytes > EC2_USER_DATA_BYTES_MAX)
     errors.push(
-      invalid(`the user data is too large: ${bytes} bytes`, `EC2 allows ${USER_DATA_BYTES_MAX}; download large content at boot instead`),
+      invalid(
+        `the user data is too large: ${bytes} bytes`,
+        `EC2 allows ${EC2_USER_DATA_BYTES_MAX}; download large content at boot instead`,
+      ),
     );
   if (image !== null && !IMAGE.test(image))
     errors.push(invalid(`'${image}' is not a valid image`, 'use ami-..., or resolve:ssm: followed by a parameter name'));
   if (!(meshPort >= 1 && meshPort <= 65_535)) errors.push(invalid(`invalid port ${meshPort}`, 'use a port from 1 to 65535'));
-  if (!RUN_ID.test(runId) || !ORDER_ID.test(orderId))
+  if (!RUN_ID.test(runId) || !REQUEST_ID.test(orderId))
     errors.push(invalid(`'${runId}' and '${orderId}' are not valid tag values`, 'use only letters, digits and -'));
   return errors;
 }
@@ -54,13 +57,13 @@ export async function validateEc2Request(
   const zones = await call('DescribeAvailabilityZones', {});
   // If the first call fails, the others would fail too.
   if (!zones.ok) return [zones.error];
-  const names = (zones.value.AvailabilityZones ?? []).flatMap(({ ZoneName }) => ZoneName ?? []);
-  const noZones = launchRequest.zones
-    .filter((zone) => !names.includes(zone))
-    .map((zone) => notFound(`aws ${launchRequest.region} has no zone '${zone}'`, suggestion(zone, names)));
-  if (noZones.length > 0) return noZones;
-  const noSubnets = zonesWithoutSubnet(launchRequest, network);
-  if (noSubnets.length > 0) return noSubnets;
+  const zoneNames = (zones.value.AvailabilityZones ?? []).flatMap(({ ZoneName }) => ZoneName ?? []);
+  const zoneErrors = launchRequest.zones
+    .filter((zone) => !zoneNames.includes(zone))
+    .map((zone) => notFound(`aws ${launchRequest.region} has no zone '${zone}'`, suggestion(zone, zoneNames)));
+  if (zoneErrors.length > 0) return zoneErrors;
+  const subnetErrors = zonesWithoutSubnet(launchRequest, network);
+  if (subnetErrors.length > 0) return subnetErrors;
   const checks = await Promise.all([
     checkInstanceTypes(call, launchRequest, network),
     checkImage(call, launchRequest),
@@ -77,7 +80,7 @@ async function checkInstanceTypes(
 ): Promise<readonly CloudError[]> {
   const { machineTypes, region } = launchRequest;
   const zones = launchRequest.zones.length > 0 ? launchRequest.zones : [...new Set(subnets.map(({ zone }) => zone))];
-  const offers = await offersOf(call, machineTypes);
+  const offers = await fetchOfferedZones(call, machineTypes);
   if (!offers.ok) return [offers.error];
   return machineTypes.flatMap((type) => {
     const offeredZones = offers.value.get(type) ?? [];
@@ -89,14 +92,17 @@ async function checkInstanceTypes(
 }
 
 /** Returns the zones that offer each instance type. */
-async function offersOf(call: CallEc2, machineTypes: readonly string[]): Promise<Ec2Result<ReadonlyMap<string, readonly string[]>>> {
+async function fetchOfferedZones(
+  call: CallEc2,
+  machineTypes: readonly string[],
+): Promise<Ec2Result<ReadonlyMap<string, readonly string[]>>> {
   const zones = new Map<string, string[]>();
   let token: string | undefined;
   for (let page = 0; page < PAGES_MAX; page++) {
     const result = await call('DescribeInstanceTypeOfferings', {
       LocationType: 'availability-zone',
       Filters: [{ Name: 'instance-type', Values: machineTypes }],
-      MaxResults: OFFERINGS_PAGE,
+      MaxResults: OFFERINGS_PAGE_SIZE,
       ...(token === undefined ? {} : { NextToken: token }),
     });
     if (!result.ok) return result;
@@ -123,13 +129,13 @@ async function checkAddressQuota(
 ): Promise<readonly CloudError[]> {
   const { address, region } = launchRequest;
   if (address !== 'reserved') return [];
-  const sharing = earlier.filter((other) => other.region === region && other.address === 'reserved');
-  const count = sharing.reduce((sum, other) => sum + other.count, launchRequest.count);
-  const room = await elasticIpQuota(call);
-  if (!room.ok) return [room.error];
-  if (room.value.free >= count) return [];
-  const { free, max } = room.value;
-  const message = `${count} Elastic IP addresses are needed${sharing.length === 0 ? '' : ' for the whole launch'}, but only ${free} of the account's ${max} in ${region} are available`;
+  const earlierInRegion = earlier.filter((other) => other.region === region && other.address === 'reserved');
+  const count = earlierInRegion.reduce((sum, other) => sum + other.count, launchRequest.count);
+  const quota = await elasticIpQuota(call);
+  if (!quota.ok) return [quota.error];
+  if (quota.value.free >= count) return [];
+  const { free, max } = quota.value;
+  const message = `${count} Elastic IP addresses are needed${earlierInRegion.length === 0 ? '' : ' for the whole launch'}, but only ${free} of the account's ${max} in ${region} are available`;
   const hint = 'launch fewer instances, release addresses, or request a higher quota in the Service Quotas console';
   return [{ code: 'QUILT_AWS_QUOTA', message, hint, cause: 'quota' }];
 }
@@ -161,6 +167,6 @@ async function dryRun(call: CallEc2, launchRequest: CloudLaunchRequest, { subnet
   const result = await call('RunInstances', { ...request, DryRun: true });
   if (!result.ok && result.error.providerCode === 'DryRunOperation') return [];
   if (result.ok) return [];
-  const image = imageOf(launchRequest.image, placement.machineType);
+  const image = ec2ImageOf(launchRequest.image, placement.machineType);
   return [{ ...result.error, message: `${result.error.message} (dry run of one ${placement.machineType} with ${image})` }];
 }

@@ -59,13 +59,13 @@ interface Page {
 }
 
 export interface ComputeApi {
-  call<T>(init: GceCallOptions): Promise<GceResult<T>>;
+  call<T>(options: GceCallOptions): Promise<GceResult<T>>;
   /** Waits until the operation is done. A failed poll does not indicate the operation's state, and is retried. */
-  waitForOperation(operation: Operation, init: OperationWaitOptions): Promise<OperationResult>;
+  waitForOperation(operation: Operation, options: OperationWaitOptions): Promise<OperationResult>;
   /** Waits before poll number `polls`, counted from 0. Returns false if the signal aborted the wait. */
   pauseBeforePoll(polls: number, signal?: AbortSignal): Promise<boolean>;
   /** Fetches all pages of a list. */
-  pages<T extends Page>(init: GceCallOptions): Promise<GceResult<readonly T[]>>;
+  pages<T extends Page>(options: GceCallOptions): Promise<GceResult<readonly T[]>>;
 }
 
 /** All instances of a launch start concurrently; only their API calls are queued. */
@@ -77,7 +77,7 @@ const ATTEMPTS_MAX = 6;
  * several minutes.
  */
 const THROTTLED_ATTEMPTS_MAX = { GET: 14, POST: 60, DELETE: 60 };
-const pauseMs = exponentialBackoff({ firstMs: 1_000, maxMs: 20_000 });
+const backoffMs = exponentialBackoff({ firstMs: 1_000, maxMs: 20_000 });
 const THROTTLE_REPORT_INTERVAL_MS = 60_000;
 const CALL_MS_MAX = 60_000;
 const POLL_MS = 2_000;
@@ -89,7 +89,7 @@ const POLL_MS_MAX = 5_000;
 const POLLS_MAX = 150;
 /** Maximum number of consecutive failed polls, each after all its retries. */
 const FAILED_POLLS_MAX = 5;
-const PAGE_ROWS = '500';
+const PAGE_SIZE = '500';
 const PAGES_MAX = 200;
 
 export function createComputeApi(
@@ -107,29 +107,29 @@ export function createComputeApi(
       throw error;
     }
   };
-  const turn = limitConcurrency(CONCURRENT_CALLS_MAX);
-  const once = async (
-    init: GceCallOptions,
+  const limit = limitConcurrency(CONCURRENT_CALLS_MAX);
+  const attempt = async (
+    options: GceCallOptions,
   ): Promise<{ value: unknown } | { error: GceApiError; token?: string } | { fatalError: CloudError }> => {
-    if (init.isWanted?.() === false) return { error: abortedError };
+    if (options.isWanted?.() === false) return { error: abortedError };
     const token = await tokens.token();
     if (!token.ok) {
-      const silent = token.problems.find(({ code }) => code === GCE_UNREACHABLE);
-      if (silent !== undefined) return { error: { status: null, reason: 'network', message: silent.message } };
-      return { fatalError: gceCredentialsError(init.action, token.problems) };
+      const unreachable = token.problems.find(({ code }) => code === GCE_UNREACHABLE);
+      if (unreachable !== undefined) return { error: { status: null, reason: 'network', message: unreachable.message } };
+      return { fatalError: gceCredentialsError(options.action, token.problems) };
     }
-    const url = new URL(`/compute/v1/${init.path}`, endpoint);
-    for (const [name, value] of Object.entries(init.query ?? {})) url.searchParams.set(name, value);
+    const url = new URL(`/compute/v1/${options.path}`, endpoint);
+    for (const [name, value] of Object.entries(options.query ?? {})) url.searchParams.set(name, value);
     try {
       const response = await fetch(url, {
-        method: init.method ?? 'GET',
+        method: options.method ?? 'GET',
         redirect: 'error',
         signal: AbortSignal.timeout(CALL_MS_MAX),
-        headers: { authorization: `Bearer ${token.value}`, ...(init.body === undefined ? {} : { 'content-type': 'application/json' }) },
-        ...(init.body === undefined ? {} : { body: JSON.stringify(init.body) }),
+        headers: { authorization: `Bearer ${token.value}`, ...(options.body === undefined ? {} : { 'content-type': 'application/json' }) },
+        ...(options.body === undefined ? {} : { body: JSON.stringify(options.body) }),
       });
       const text = await response.text();
-      return response.ok ? { value: JSON.parse(text) as unknown } : { error: errorIn(response.status, text), token: token.value };
+      return response.ok ? { value: JSON.parse(text) as unknown } : { error: parseError(response.status, text), token: token.value };
     } catch (error) {
       const { message, cause } = error as Error;
       if (error instanceof SyntaxError) return { error: { status: 500, reason: '', message: 'the response is not valid JSON' } };
@@ -142,66 +142,66 @@ export function createComputeApi(
     throttleReportedMs = wallNowMs();
     onProgress?.('gce: the API rate quota is exhausted; waiting for it to refill');
   };
-  const call = async <T>(init: GceCallOptions): Promise<GceResult<T>> => {
-    const { method = 'GET', untilWallMs = Number.POSITIVE_INFINITY } = init;
-    const tries = { failed: 0, throttled: 0 };
+  const call = async <T>(options: GceCallOptions): Promise<GceResult<T>> => {
+    const { method = 'GET', untilWallMs = Number.POSITIVE_INFINITY } = options;
+    const attempts = { failed: 0, throttled: 0 };
     let rejectedTokens = 0;
     for (;;) {
-      const done = await turn(() => once(init));
-      if ('value' in done) return { ok: true, value: done.value as T };
-      if ('fatalError' in done) return { ok: false, error: done.fatalError };
-      const cause = gceErrorCause(done.error);
-      if (cause === 'credentials' && done.token !== undefined && rejectedTokens++ === 0) {
-        tokens.invalidate(done.token);
+      const outcome = await limit(() => attempt(options));
+      if ('value' in outcome) return { ok: true, value: outcome.value as T };
+      if ('fatalError' in outcome) return { ok: false, error: outcome.fatalError };
+      const cause = gceErrorCause(outcome.error);
+      if (cause === 'credentials' && outcome.token !== undefined && rejectedTokens++ === 0) {
+        tokens.invalidate(outcome.token);
         continue;
       }
-      const error = toGceError(init.action, done.error);
-      tries[cause === 'throttled' ? 'throttled' : 'failed'] += 1;
+      const error = toGceError(options.action, outcome.error);
+      attempts[cause === 'throttled' ? 'throttled' : 'failed'] += 1;
       const isOutOfTime = cause === 'throttled' && wallNowMs() >= untilWallMs;
       if (
-        tries.failed >= ATTEMPTS_MAX ||
-        tries.throttled >= THROTTLED_ATTEMPTS_MAX[method] ||
+        attempts.failed >= ATTEMPTS_MAX ||
+        attempts.throttled >= THROTTLED_ATTEMPTS_MAX[method] ||
         isOutOfTime ||
-        !isTransientGceError(cause, done.error)
+        !isTransientGceError(cause, outcome.error)
       )
         return { ok: false, error };
-      if (tries.throttled >= ATTEMPTS_MAX) reportThrottled();
-      if (!(await pause(pauseMs(tries.failed + tries.throttled, random()), init.signal))) return { ok: false, error };
+      if (attempts.throttled >= ATTEMPTS_MAX) reportThrottled();
+      if (!(await pause(backoffMs(attempts.failed + attempts.throttled, random()), options.signal))) return { ok: false, error };
     }
   };
   const pauseBeforePoll: ComputeApi['pauseBeforePoll'] = (polls, signal) => pause(Math.min(POLL_MS_MAX, POLL_MS * 1.3 ** polls), signal);
   return {
     call,
     pauseBeforePoll,
-    waitForOperation: (operation, init) => finish({ call, pauseBeforePoll, wallNowMs }, operation, init),
-    async pages<T extends Page>(init: GceCallOptions) {
-      const all: T[] = [];
+    waitForOperation: (operation, options) => pollOperation({ call, pauseBeforePoll, wallNowMs }, operation, options),
+    async pages<T extends Page>(options: GceCallOptions) {
+      const allPages: T[] = [];
       let pageToken = '';
       do {
-        if (all.length === PAGES_MAX) return { ok: false, error: toGceError(init.action, tooManyPagesError) };
-        const query = { ...init.query, maxResults: PAGE_ROWS, ...(pageToken === '' ? {} : { pageToken }) };
-        const page = await call<T>({ ...init, query });
+        if (allPages.length === PAGES_MAX) return { ok: false, error: toGceError(options.action, tooManyPagesError) };
+        const query = { ...options.query, maxResults: PAGE_SIZE, ...(pageToken === '' ? {} : { pageToken }) };
+        const page = await call<T>({ ...options, query });
         if (!page.ok) return page;
-        all.push(page.value);
+        allPages.push(page.value);
         pageToken = page.value.nextPageToken ?? '';
       } while (pageToken !== '');
-      return { ok: true, value: all };
+      return { ok: true, value: allPages };
     },
   };
 }
 
-async function finish(
+async function pollOperation(
   { call, pauseBeforePoll, wallNowMs }: Pick<ComputeApi, 'call' | 'pauseBeforePoll'> & Pick<CloudComponents, 'wallNowMs'>,
   operation: Operation,
   { scopePath, action, signal, untilWallMs = Number.POSITIVE_INFINITY, watch }: OperationWaitOptions,
 ): Promise<OperationResult> {
-  const unknown = (error: CloudError): OperationResult => ({ ok: false, error, isUnknown: true });
+  const unknownOutcome = (error: CloudError): OperationResult => ({ ok: false, error, isUnknown: true });
   let latest = operation;
   let failedPolls = 0;
   for (let polls = 0; latest.status !== 'DONE'; polls++) {
-    if (polls === POLLS_MAX || wallNowMs() >= untilWallMs) return unknown(toGceError(action, timeoutError(latest, polls)));
+    if (polls === POLLS_MAX || wallNowMs() >= untilWallMs) return unknownOutcome(toGceError(action, timeoutError(latest, polls)));
     let progress = watch === undefined ? await pauseBeforePoll(polls, signal).then((): OperationProgress => 'unknown') : await watch();
-    if (signal?.aborted) return unknown(toGceError(action, abortedError));
+    if (signal?.aborted) return unknownOutcome(toGceError(action, abortedError));
     if (progress === 'done') return { ok: true, value: null };
     if (progress === 'unknown') {
       const polled = await call<Operation>({ path: `${scopePath}/operations/${latest.name}`, action, signal, untilWallMs });
@@ -209,7 +209,7 @@ async function finish(
       else progress = polled.error;
     }
     if (typeof progress === 'string') failedPolls = 0;
-    else if (++failedPolls === FAILED_POLLS_MAX) return unknown(progress);
+    else if (++failedPolls === FAILED_POLLS_MAX) return unknownOutcome(progress);
   }
   const [error] = latest.error?.errors ?? [];
   if (error === undefined) return { ok: true, value: null };
@@ -224,7 +224,7 @@ const timeoutError = ({ name, status }: Operation, polls: number): GceApiError =
   message: `operation ${name} is still ${status} after ${polls} polls`,
 });
 
-function errorIn(status: number, text: string): GceApiError {
+function parseError(status: number, text: string): GceApiError {
   try {
     const { error } = JSON.parse(text) as { error?: { message?: string; errors?: ReadonlyArray<{ reason?: string }> } };
     return { status, reason: error?.errors?.[0]?.reason ?? '', message: error?.message ?? `status ${status}` };

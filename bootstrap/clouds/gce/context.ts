@@ -4,7 +4,14 @@
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import { type CloudComponents, type CloudError, type CloudLaunchRequest, type Instance, TAG_KEYS } from '../../cloud.ts';
 import { type ComputeApi, createComputeApi, type GceCallOptions, type GceResult } from './compute-api.ts';
-import { type GceInstanceSettings, type GoogleInstance, instanceFrom, isStopped, pathOfSubnetwork, regionOfZone } from './instance.ts';
+import {
+  type GceInstanceSettings,
+  type GoogleInstance,
+  instanceFromGce,
+  isGceInstanceStopped,
+  pathOfSubnetwork,
+  regionOfZone,
+} from './instance.ts';
 import { createTokenSource } from './token.ts';
 
 export interface GceContext extends GceInstanceSettings {
@@ -25,14 +32,14 @@ export interface ListedGceInstance {
 }
 
 export interface GceListing {
-  readonly machines: readonly ListedGceInstance[];
+  readonly listedInstances: readonly ListedGceInstance[];
   /** Set if a zone of the region did not respond, so more instances may exist. Null if the list is complete. */
   readonly incompleteError: CloudError | null;
 }
 
 export const GCE_ENDPOINT = 'https://compute.googleapis.com';
-const PROJECT = /^[a-z][a-z0-9.:-]{4,61}[a-z0-9]$/;
-const ACCOUNT = /^[^@\s]+@[^@\s]+$/;
+const PROJECT_ID = /^[a-z][a-z0-9.:-]{4,61}[a-z0-9]$/;
+const ACCOUNT_EMAIL = /^[^@\s]+@[^@\s]+$/;
 
 const invalidSetting = (message: string, hint: string) => fail({ code: 'QUILT_GCE_SETTINGS', message, hint });
 
@@ -46,18 +53,18 @@ export async function openGceContext(components: CloudComponents): Promise<Resul
   const tokens = await createTokenSource(components);
   if (!tokens.ok) return tokens;
   const project = environment('QUILT_GCE_PROJECT') ?? environment('GOOGLE_CLOUD_PROJECT') ?? tokens.value.project ?? '';
-  if (!PROJECT.test(project))
+  if (!PROJECT_ID.test(project))
     return invalidSetting(`missing or invalid project ID: '${project}'`, 'set QUILT_GCE_PROJECT to the project ID');
   const serviceAccount = environment('QUILT_GCE_SERVICE_ACCOUNT') ?? '';
-  if (serviceAccount !== '' && !ACCOUNT.test(serviceAccount))
+  if (serviceAccount !== '' && !ACCOUNT_EMAIL.test(serviceAccount))
     return invalidSetting(
       `QUILT_GCE_SERVICE_ACCOUNT is not an email address: '${serviceAccount}'`,
       `for example load@${project}.iam.gserviceaccount.com`,
     );
   const subnetwork = environment('QUILT_GCE_SUBNETWORK') ?? null;
   // As in gcloud, a bare name is a network of this project.
-  const named = environment('QUILT_GCE_NETWORK') ?? (subnetwork === null ? 'default' : null);
-  const network = named === null || named.includes('/') ? named : `global/networks/${named}`;
+  const specified = environment('QUILT_GCE_NETWORK') ?? (subnetwork === null ? 'default' : null);
+  const network = specified === null || specified.includes('/') ? specified : `global/networks/${specified}`;
   const projectPath = `projects/${project}`;
   return ok({
     api: createComputeApi(endpoint, tokens.value, components),
@@ -93,23 +100,23 @@ export async function listGceInstances(
     ...limits,
   });
   if (!pages.ok) return pages;
-  const machines: ListedGceInstance[] = [];
+  const listedInstances: ListedGceInstance[] = [];
   for (const listed of pages.value.flatMap(({ items }) => Object.values(items ?? {})).flatMap(({ instances }) => instances ?? [])) {
-    const instance = instanceFrom(listed);
+    const instance = instanceFromGce(listed);
     if (instance === null || instance.region !== region || (runId ?? instance.runId) !== instance.runId) continue;
-    machines.push({ instance, zone: instance.zone ?? '', name: listed.name ?? '', isStopped: isStopped(listed) });
+    listedInstances.push({ instance, zone: instance.zone ?? '', name: listed.name ?? '', isStopped: isGceInstanceStopped(listed) });
   }
   const unreachable = [...new Set(pages.value.flatMap((page) => unreachableZones(page, region)))];
-  return { ok: true, value: { machines, incompleteError: unreachable.length === 0 ? null : incompleteListError(unreachable) } };
+  return { ok: true, value: { listedInstances, incompleteError: unreachable.length === 0 ? null : incompleteListError(unreachable) } };
 }
 
 const UNREACHABLE_WARNING = 'UNREACHABLE';
 
 /** Returns the unreachable zones of this region, or the region itself if the response names none. */
 function unreachableZones({ unreachables = [], items = {}, warning }: AggregatedPage, region: string): readonly string[] {
-  const named = [...unreachables, ...Object.keys(items).filter((scope) => items[scope]?.warning?.code === UNREACHABLE_WARNING)];
-  if (named.length === 0) return warning?.code === UNREACHABLE_WARNING ? [region] : [];
-  return named.map((scope) => scope.split('/').at(-1) ?? '').filter((name) => name === region || regionOfZone(name) === region);
+  const specified = [...unreachables, ...Object.keys(items).filter((scope) => items[scope]?.warning?.code === UNREACHABLE_WARNING)];
+  if (specified.length === 0) return warning?.code === UNREACHABLE_WARNING ? [region] : [];
+  return specified.map((scope) => scope.split('/').at(-1) ?? '').filter((name) => name === region || regionOfZone(name) === region);
 }
 
 const incompleteListError = (unreachable: readonly string[]): CloudError => ({
@@ -120,18 +127,19 @@ const incompleteListError = (unreachable: readonly string[]): CloudError => ({
 });
 
 /** Resolves a configured resource, which may be relative to this project, in another project (Shared VPC), or a URL. */
-const pathIn = ({ projectPath }: GceContext, named: string): string => /projects\/.*$/.exec(named)?.[0] ?? `${projectPath}/${named}`;
+const resolveResourcePath = ({ projectPath }: GceContext, specified: string): string =>
+  /projects\/.*$/.exec(specified)?.[0] ?? `${projectPath}/${specified}`;
 
 const SUBNETWORK_PERMISSION_HINT = 'set its network in QUILT_GCE_NETWORK, or grant yourself the compute.subnetworks.get permission';
 
 /** Looks up the network of a region's instances, either by its name or through their subnetwork. */
-export async function findNetwork(context: GceContext, region: string): Promise<GceResult<string>> {
+export async function findGceNetwork(context: GceContext, region: string): Promise<GceResult<string>> {
   const { api, network, subnetwork } = context;
   if (network !== null) {
-    const result = await api.call<unknown>({ path: pathIn(context, network), action: `get network ${network}` });
+    const result = await api.call<unknown>({ path: resolveResourcePath(context, network), action: `get network ${network}` });
     return result.ok ? { ok: true, value: network } : result;
   }
-  const path = pathIn(context, pathOfSubnetwork(subnetwork ?? '', region));
+  const path = resolveResourcePath(context, pathOfSubnetwork(subnetwork ?? '', region));
   const result = await api.call<{ readonly network?: string }>({ path, action: `find the network of subnetwork ${subnetwork}` });
   if (!result.ok)
     return result.error.cause === 'permission' ? { ok: false, error: { ...result.error, hint: SUBNETWORK_PERMISSION_HINT } } : result;
@@ -139,7 +147,7 @@ export async function findNetwork(context: GceContext, region: string): Promise<
 }
 
 /** Returns the image size in GB, or 0 for the default image, which fits every disk. */
-export async function imageSize({ api }: GceContext, { image }: CloudLaunchRequest): Promise<GceResult<number>> {
+export async function fetchImageSizeGB({ api }: GceContext, { image }: CloudLaunchRequest): Promise<GceResult<number>> {
   if (image === null) return { ok: true, value: 0 };
   const found = await api.call<{ readonly diskSizeGb?: string }>({ path: image, action: `get image ${image}` });
   return found.ok ? { ok: true, value: Number(found.value.diskSizeGb ?? 0) } : found;

@@ -18,7 +18,7 @@ const CALL_MS_MAX = 20_000;
 /** Includes the library's retries. */
 const EXCHANGE_MS_MAX = 60_000;
 /** One hour is allowed for every service account. */
-const LIFETIME = '3600s';
+const TOKEN_LIFETIME = '3600s';
 
 /** Required fields by credential type. */
 const REQUIRED_FIELDS: Readonly<Record<string, readonly string[]>> = {
@@ -51,8 +51,8 @@ export const GCE_UNREACHABLE = 'QUILT_GCE_UNREACHABLE';
 export const isTransientStatus = (status: number): boolean => status === 429 || status >= 500;
 
 const credentialsFailure = (message: string, hint: string) => fail({ code: 'QUILT_GCE_CREDENTIALS', message, hint });
-const isMap = (value: unknown): value is CredentialsFile => typeof value === 'object' && value !== null && !Array.isArray(value);
-const textIn = (file: CredentialsFile, name: string): string | null => (typeof file[name] === 'string' ? file[name] : null);
+const isRecord = (value: unknown): value is CredentialsFile => typeof value === 'object' && value !== null && !Array.isArray(value);
+const stringField = (file: CredentialsFile, name: string): string | null => (typeof file[name] === 'string' ? file[name] : null);
 
 /**
  * Reads the file without making a request. Fails with QUILT_GCE_CREDENTIALS or QUILT_GCE_LIBRARY; an exchange can also
@@ -64,12 +64,12 @@ export async function openCredentialsFile(path: string): Promise<Result<GoogleCr
     file = JSON.parse(readFileSync(path, 'utf8'));
   } catch (error) {
     // Omit the parser's message, because it may quote the private key.
-    const why = (error as NodeJS.ErrnoException).code === 'ENOENT' ? 'does not exist' : 'cannot be read as JSON';
-    return credentialsFailure(`the Google credentials file ${path} ${why}`, LOGIN_HINT);
+    const problem = (error as NodeJS.ErrnoException).code === 'ENOENT' ? 'does not exist' : 'cannot be read as JSON';
+    return credentialsFailure(`the Google credentials file ${path} ${problem}`, LOGIN_HINT);
   }
   const reason = validateFile(file);
-  if (reason !== null || !isMap(file)) return credentialsFailure(`${path} is not a Google credentials file: ${reason}`, LOGIN_HINT);
-  const project = textIn(file, 'project_id') ?? textIn(file, 'quota_project_id') ?? projectOfAccount(file);
+  if (reason !== null || !isRecord(file)) return credentialsFailure(`${path} is not a Google credentials file: ${reason}`, LOGIN_HINT);
+  const project = stringField(file, 'project_id') ?? stringField(file, 'quota_project_id') ?? projectOfAccount(file);
   try {
     const library = await import('google-auth-library');
     return ok({ project, exchange: () => exchangeToken(library, file, path) });
@@ -83,27 +83,27 @@ const LOGIN_HINT = 'run `gcloud auth application-default login`, or set GOOGLE_A
 
 /** Returns the project of the impersonated service account. */
 const projectOfAccount = (file: CredentialsFile): string | null =>
-  /@([a-z0-9-]+)\.iam\.gserviceaccount\.com:/.exec(textIn(file, 'service_account_impersonation_url') ?? '')?.[1] ?? null;
+  /@([a-z0-9-]+)\.iam\.gserviceaccount\.com:/.exec(stringField(file, 'service_account_impersonation_url') ?? '')?.[1] ?? null;
 
 function validateFile(file: unknown): string | null {
-  const type = isMap(file) ? textIn(file, 'type') : null;
+  const type = isRecord(file) ? stringField(file, 'type') : null;
   const fields = REQUIRED_FIELDS[type ?? ''];
-  if (!isMap(file) || fields === undefined) return `its type is not one of ${Object.keys(REQUIRED_FIELDS).join(', ')}`;
+  if (!isRecord(file) || fields === undefined) return `its type is not one of ${Object.keys(REQUIRED_FIELDS).join(', ')}`;
   const missing = fields.find((name) => file[name] === undefined || file[name] === '');
   if (missing !== undefined) return `it has no ${missing}`;
-  const open = URL_FIELDS.find((name) => file[name] !== undefined && !isSafe(textIn(file, name) ?? ''));
-  if (open !== undefined) return `its ${open} is not https`;
-  if (type === 'service_account' && !isKey(textIn(file, 'private_key') ?? '')) return 'its private_key is invalid';
+  const insecureField = URL_FIELDS.find((name) => file[name] !== undefined && !isSecureUrl(stringField(file, name) ?? ''));
+  if (insecureField !== undefined) return `its ${insecureField} is not https`;
+  if (type === 'service_account' && !isValidPrivateKey(stringField(file, 'private_key') ?? '')) return 'its private_key is invalid';
   return type === 'impersonated_service_account' ? validateFile(file.source_credentials) : null;
 }
 
 /** Allows plaintext only to loopback addresses. */
-function isSafe(address: string): boolean {
+function isSecureUrl(address: string): boolean {
   const url = URL.parse(address);
   return url?.protocol === 'https:' || /^(127\.\d+\.\d+\.\d+|localhost|\[::1\])$/.test(url?.hostname ?? '');
 }
 
-function isKey(pem: string): boolean {
+function isValidPrivateKey(pem: string): boolean {
   try {
     createPrivateKey(pem);
     return true;
@@ -114,11 +114,11 @@ function isKey(pem: string): boolean {
 
 async function exchangeToken(library: Library, file: CredentialsFile, path: string): Promise<Result<AccessToken>> {
   const deadline = AbortSignal.timeout(EXCHANGE_MS_MAX);
-  const tooLate = new Promise<never>((_resolve, reject) => {
+  const timeout = new Promise<never>((_resolve, reject) => {
     deadline.addEventListener('abort', () => reject(new Error(`no response within ${EXCHANGE_MS_MAX / 1000} s`)));
   });
   try {
-    return ok(await Promise.race([tokenOf(library, file, SCOPE), tooLate]));
+    return ok(await Promise.race([fetchToken(library, file, SCOPE), timeout]));
   } catch (error) {
     const { message, status } = error as Error & { readonly status?: number };
     const isTransient = status === undefined ? NETWORK_ERROR.test(message) : isTransientStatus(status);
@@ -133,23 +133,23 @@ async function exchangeToken(library: Library, file: CredentialsFile, path: stri
 const NETWORK_ERROR = /^request to|^fetch failed|^no response|time(d )?out|aborted/;
 const NETWORK_HINT = "check this computer's network connection";
 
-async function tokenOf(library: Library, file: CredentialsFile, scope: string): Promise<AccessToken> {
+async function fetchToken(library: Library, file: CredentialsFile, scope: string): Promise<AccessToken> {
   if (file.type === 'impersonated_service_account') return impersonate(library, file, scope);
-  const client = clientOf(library, file, scope);
+  const client = createAuthClient(library, file, scope);
   const { token } = await client.getAccessToken();
   if (typeof token !== 'string' || token === '') throw new Error('the response has no token');
   return { token, untilMs: client.credentials.expiry_date ?? null };
 }
 
 /** Creates a new client each time, because the caller caches the token and must be able to discard it. */
-function clientOf(
+function createAuthClient(
   library: Library,
   file: CredentialsFile,
   scope: string,
 ): AuthClient & { getAccessToken(): Promise<{ token?: string | null }> } {
   const { JWT, UserRefreshClient, ExternalAccountAuthorizedUserClient, AwsClient, PluggableAuthClient, IdentityPoolClient } = library;
   const transporterOptions = { timeout: CALL_MS_MAX, redirect: 'error' as const };
-  const text = (name: string): string => textIn(file, name) ?? '';
+  const text = (name: string): string => stringField(file, name) ?? '';
   if (file.type === 'service_account') {
     const key = { email: text('client_email'), key: text('private_key'), keyId: text('private_key_id') };
     return withTokenUri(new JWT({ ...key, scopes: [scope], transporterOptions }), file);
@@ -162,7 +162,7 @@ function clientOf(
   type Options<T extends abstract new (options: never) => unknown> = ConstructorParameters<T>[0];
   if (file.type === 'external_account_authorized_user')
     return new ExternalAccountAuthorizedUserClient(options as unknown as Options<typeof ExternalAccountAuthorizedUserClient>);
-  const source = isMap(file.credential_source) ? file.credential_source : {};
+  const source = isRecord(file.credential_source) ? file.credential_source : {};
   if (source.environment_id !== undefined) return new AwsClient(options as unknown as Options<typeof AwsClient>);
   if (source.executable !== undefined) return new PluggableAuthClient(options as unknown as Options<typeof PluggableAuthClient>);
   return new IdentityPoolClient(options as unknown as Options<typeof IdentityPoolClient>);
@@ -170,7 +170,7 @@ function clientOf(
 
 /** Redirects the client's requests to the file's `token_uri`. These two clients request nothing but tokens. */
 function withTokenUri<T extends AuthClient>(client: T, file: CredentialsFile): T {
-  const address = textIn(file, 'token_uri');
+  const address = stringField(file, 'token_uri');
   if (address !== null)
     client.transporter.interceptors.request.add({ resolved: async (request) => ({ ...request, url: new URL(address) }) });
   return client;
@@ -178,13 +178,13 @@ function withTokenUri<T extends AuthClient>(client: T, file: CredentialsFile): T
 
 /** cloud.google.com, "Create short-lived credentials for a service account": projects.serviceAccounts.generateAccessToken. */
 async function impersonate(library: Library, file: CredentialsFile, scope: string): Promise<AccessToken> {
-  const { token } = await tokenOf(library, file.source_credentials as CredentialsFile, SOURCE_SCOPE);
-  const response = await fetch(textIn(file, 'service_account_impersonation_url') ?? '', {
+  const { token } = await fetchToken(library, file.source_credentials as CredentialsFile, SOURCE_SCOPE);
+  const response = await fetch(stringField(file, 'service_account_impersonation_url') ?? '', {
     method: 'POST',
     redirect: 'error',
     signal: AbortSignal.timeout(CALL_MS_MAX),
     headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json' },
-    body: JSON.stringify({ scope: [scope], lifetime: LIFETIME, delegates: file.delegates }),
+    body: JSON.stringify({ scope: [scope], lifetime: TOKEN_LIFETIME, delegates: file.delegates }),
   });
   const text = await response.text();
   if (isTransientStatus(response.status)) throw Object.assign(new Error(`status ${response.status}`), { status: response.status });

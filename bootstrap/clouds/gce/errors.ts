@@ -31,8 +31,8 @@ const NOT_IN_ZONE = /does not exist in zone/;
 
 export function gceErrorCause({ status, reason, message }: GceApiError): CloudErrorCause {
   if (NOT_IN_ZONE.test(message)) return 'not-found';
-  const named = CAUSES_BY_REASON.find(([pattern]) => pattern.test(reason));
-  if (named !== undefined) return named[1];
+  const match = CAUSES_BY_REASON.find(([pattern]) => pattern.test(reason));
+  if (match !== undefined) return match[1];
   if (status === null) return reason === 'network' ? 'unreachable' : 'vendor';
   if (status === 401) return 'credentials';
   if (status === 403) return 'permission';
@@ -57,13 +57,13 @@ const HINTS: Readonly<Record<CloudErrorCause, string>> = {
 
 /** A resource with this name exists. The caller must fetch it to see whether it is the requested one. */
 export const ALREADY_EXISTS = 'QUILT_GCE_EXISTS';
-const isExisting = ({ reason }: GceApiError): boolean => /^alreadyExists$|^RESOURCE_ALREADY_EXISTS$/.test(reason);
+const isAlreadyExistsError = ({ reason }: GceApiError): boolean => /^alreadyExists$|^RESOURCE_ALREADY_EXISTS$/.test(reason);
 
 /** `action` describes the failed call to the operator. */
 export function toGceError(action: string, error: GceApiError): CloudError {
   const cause = gceErrorCause(error);
   const detail = [error.reason, error.message].filter((each) => each !== '').join(': ');
-  const code = isExisting(error) ? ALREADY_EXISTS : (`QUILT_GCE_${cause.toUpperCase().replace('-', '_')}` as const);
+  const code = isAlreadyExistsError(error) ? ALREADY_EXISTS : (`QUILT_GCE_${cause.toUpperCase().replace('-', '_')}` as const);
   return { code, message: `gce: ${action}: ${detail.slice(0, 500)}`, hint: HINTS[cause], cause };
 }
 

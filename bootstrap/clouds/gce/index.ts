@@ -19,40 +19,47 @@ import {
   type TerminateOutcome,
 } from '../../cloud.ts';
 import { type GceContext, type ListedGceInstance, listGceInstances, openGceContext } from './context.ts';
-import { architectureOf, firewallRuleName } from './instance.ts';
+import { firewallRuleName, gceArchitectureOf } from './instance.ts';
 import { watchInstances } from './instance-watch.ts';
 import { launchGceInstances } from './launch.ts';
 import { deleteGceResource, listGceNetworkResources, releaseGceNetworkResources } from './network-resources.ts';
 import { renderRole } from './permissions.ts';
-import { checkRegion, getGceRegion, USER_DATA_BYTES_MAX, validateGceRequest, validateGceRequestOffline, zonesOf } from './validate.ts';
+import {
+  checkGceRegion,
+  GCE_USER_DATA_BYTES_MAX,
+  getGceRegion,
+  validateGceRequest,
+  validateGceRequestOffline,
+  zonesOf,
+} from './validate.ts';
 
 function createGceCloud(context: GceContext): Cloud {
   return {
     async validate(request, earlier = []) {
-      const wrong = validateGceRequestOffline(request);
-      return wrong.length > 0 ? wrong : validateGceRequest(context, request, earlier);
+      const offlineErrors = validateGceRequestOffline(request);
+      return offlineErrors.length > 0 ? offlineErrors : validateGceRequest(context, request, earlier);
     },
     plan: (request) => planOf(context, request),
     async launch(request, signal) {
-      const wrong = validateGceRequestOffline(request);
-      if (wrong.length > 0 || signal.aborted) return { instances: [], errors: wrong };
-      const facts = await getGceRegion(context, request.region);
-      if (!facts.ok) return { instances: [], errors: [facts.error] };
-      return launchGceInstances(context, request, zonesOf(request, facts.value), signal);
+      const offlineErrors = validateGceRequestOffline(request);
+      if (offlineErrors.length > 0 || signal.aborted) return { instances: [], errors: offlineErrors };
+      const regionInfo = await getGceRegion(context, request.region);
+      if (!regionInfo.ok) return { instances: [], errors: [regionInfo.error] };
+      return launchGceInstances(context, request, zonesOf(request, regionInfo.value), signal);
     },
     async list({ region, runId }) {
       const listed = await listGceInstances(context, region, runId);
       if (!listed.ok) return fail(listed.error);
-      const { machines, incompleteError } = listed.value;
+      const { listedInstances, incompleteError } = listed.value;
       // A partial list still lets the caller terminate the visible instances of a run. `terminate` reports that more
       // may exist.
-      const isOfUse = runId !== null && machines.some(({ instance }) => isAlive(instance));
-      return incompleteError === null || isOfUse ? ok(machines.map(({ instance }) => instance)) : fail(incompleteError);
+      const isPartialListUsable = runId !== null && listedInstances.some(({ instance }) => isAlive(instance));
+      return incompleteError === null || isPartialListUsable ? ok(listedInstances.map(({ instance }) => instance)) : fail(incompleteError);
     },
     listNetworkResources: (region) => listGceNetworkResources(context, region),
     terminate: (filter, ids, untilWallMs) => terminate(context, filter, ids, untilWallMs),
     account: async () => ok(context.project),
-    check: (region) => checkRegion(context, region),
+    check: (region) => checkGceRegion(context, region),
   };
 }
 
@@ -81,11 +88,11 @@ async function terminate(
   const { region, runId } = filter;
   const listed = await listGceInstances(context, region, runId, { untilWallMs });
   if (!listed.ok) return { terminated: [], errors: [listed.error] };
-  const { machines, incompleteError } = listed.value;
-  const chosen = machines.filter(({ instance, isStopped }) => isStopped || ids.includes(instance.id));
+  const { listedInstances, incompleteError } = listed.value;
+  const toDelete = listedInstances.filter(({ instance, isStopped }) => isStopped || ids.includes(instance.id));
   const watch = watchInstances(context, { region, runId, untilWallMs });
   const results = await Promise.all(
-    chosen.map(({ instance, zone, name }) =>
+    toDelete.map(({ instance, zone, name }) =>
       deleteGceResource(context.api, `instances/${name}`, {
         scopePath: `${context.projectPath}/zones/${zone}`,
         action: `delete ${name} in ${zone}`,
@@ -94,14 +101,14 @@ async function terminate(
       }),
     ),
   );
-  const terminated = chosen.filter((_machine, index) => results[index] === null).map(({ instance }) => instance.id);
+  const terminated = toDelete.filter((_listed, index) => results[index] === null).map(({ instance }) => instance.id);
   const errors = results.filter((error) => error !== null);
-  const left = machines.filter(({ instance }) => !terminated.includes(instance.id));
+  const remaining = listedInstances.filter(({ instance }) => !terminated.includes(instance.id));
   if (incompleteError !== null) return { terminated, errors: [...errors, incompleteError] };
-  if (left.length === 0) return { terminated, errors: [...errors, ...(await releaseGceNetworkResources(context, region, runId))] };
+  if (remaining.length === 0) return { terminated, errors: [...errors, ...(await releaseGceNetworkResources(context, region, runId))] };
   // Addresses can be released only after the instance is deleted, so the caller must retry.
-  const isLeaving = errors.length === 0 && left.every(({ instance }) => instance.state === 'stopping');
-  return { terminated, errors: isLeaving ? left.map(stillDeletingError) : errors };
+  const isStillDeleting = errors.length === 0 && remaining.every(({ instance }) => instance.state === 'stopping');
+  return { terminated, errors: isStillDeleting ? remaining.map(stillDeletingError) : errors };
 }
 
 const stillDeletingError = ({ zone, name }: ListedGceInstance): CloudError => ({
@@ -115,12 +122,12 @@ export const cloudType: CloudType = {
   name: 'gce',
   summary: 'Google Compute Engine: spot or on-demand instances, which Google deletes when their time limit expires',
   selfTermination: 'max-run-duration',
-  userDataBytesMax: USER_DATA_BYTES_MAX,
+  userDataBytesMax: GCE_USER_DATA_BYTES_MAX,
   markets: ['on-demand', 'spot'],
   boot: 'cloud-init',
   hasInterruptionNotice: true,
   bootsWithReservedAddress: true,
-  architectureOf,
+  architectureOf: gceArchitectureOf,
   // The node has the whole instance.
   joinFlags: () => [],
   minimumPermissions: renderRole,

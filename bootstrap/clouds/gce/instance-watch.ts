@@ -15,7 +15,7 @@ export interface InstanceWatch {
 }
 
 interface Snapshot {
-  readonly machines: ReadonlyMap<string, ListedGceInstance>;
+  readonly instancesById: ReadonlyMap<string, ListedGceInstance>;
   /** Set if a zone did not respond, in which case a missing instance may still exist. */
   readonly incompleteError: CloudError | null;
 }
@@ -35,9 +35,9 @@ export function watchInstances(context: GceContext, { region, runId, signal, unt
     if (!(await context.api.pauseBeforePoll(polls++, signal))) return { ok: false, error: ABORTED };
     const listed = await listGceInstances(context, region, runId, { signal, untilWallMs });
     if (!listed.ok) return listed;
-    const { machines, incompleteError } = listed.value;
-    for (const { instance } of machines) seen.set(instance.id, instance);
-    return { ok: true, value: { machines: new Map(machines.map((machine) => [machine.instance.id, machine])), incompleteError } };
+    const { listedInstances, incompleteError } = listed.value;
+    for (const { instance } of listedInstances) seen.set(instance.id, instance);
+    return { ok: true, value: { instancesById: new Map(listedInstances.map((entry) => [entry.instance.id, entry])), incompleteError } };
   };
   const next = (): Promise<GceResult<Snapshot>> => {
     pending ??= poll().finally(() => {
@@ -50,16 +50,16 @@ export function watchInstances(context: GceContext, { region, runId, signal, unt
     async created(id) {
       const snapshot = await next();
       if (!snapshot.ok) return snapshot.error;
-      const state = snapshot.value.machines.get(id)?.instance.state;
+      const state = snapshot.value.instancesById.get(id)?.instance.state;
       if (state === 'running') return 'done';
       return state === 'pending' ? 'running' : 'unknown';
     },
     async deleted(id) {
       const snapshot = await next();
       if (!snapshot.ok) return snapshot.error;
-      const machine = snapshot.value.machines.get(id);
-      if (machine === undefined) return snapshot.value.incompleteError === null ? 'done' : 'unknown';
-      return machine.instance.state === 'stopping' && !machine.isStopped ? 'running' : 'unknown';
+      const entry = snapshot.value.instancesById.get(id);
+      if (entry === undefined) return snapshot.value.incompleteError === null ? 'done' : 'unknown';
+      return entry.instance.state === 'stopping' && !entry.isStopped ? 'running' : 'unknown';
     },
   };
 }

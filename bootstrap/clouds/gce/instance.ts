@@ -49,10 +49,10 @@ export const DEFAULT_IMAGE = 'projects/ubuntu-os-cloud/global/images/family/ubun
 const DEFAULT_IMAGE_ARM = 'projects/ubuntu-os-cloud/global/images/family/ubuntu-2404-lts-arm64';
 
 /** T2A, and families like C4A and N4A (cloud.google.com, "Arm VMs on Compute"). */
-export const architectureOf = (machineType: string): 'arm64' | 'amd64' => (/^(t2a|[a-z]+[4-9]a)-/.test(machineType) ? 'arm64' : 'amd64');
+export const gceArchitectureOf = (machineType: string): 'arm64' | 'amd64' => (/^(t2a|[a-z]+[4-9]a)-/.test(machineType) ? 'arm64' : 'amd64');
 
-export const imageOf = (image: string | null, machineType: string): string =>
-  image ?? (architectureOf(machineType) === 'arm64' ? DEFAULT_IMAGE_ARM : DEFAULT_IMAGE);
+export const gceImageOf = (image: string | null, machineType: string): string =>
+  image ?? (gceArchitectureOf(machineType) === 'arm64' ? DEFAULT_IMAGE_ARM : DEFAULT_IMAGE);
 
 /**
  * C3 and newer reject the API's default, pd-standard, and the fourth generation and later support only Hyperdisk
@@ -125,7 +125,7 @@ export function insertBody(
         boot: true,
         autoDelete: true,
         initializeParams: {
-          sourceImage: imageOf(request.image, machineType),
+          sourceImage: gceImageOf(request.image, machineType),
           diskSizeGb: String(diskGbOf(request, imageGb)),
           diskType: `zones/${zone}/diskTypes/${diskTypeOf(machineType)}`,
         },
@@ -166,9 +166,9 @@ const STATES: Readonly<Record<string, InstanceState>> = {
   TERMINATED: 'stopping',
 };
 
-export const isStopped = ({ status }: GoogleInstance): boolean => ['TERMINATED', 'STOPPED', 'SUSPENDED'].includes(status ?? '');
+export const isGceInstanceStopped = ({ status }: GoogleInstance): boolean => ['TERMINATED', 'STOPPED', 'SUSPENDED'].includes(status ?? '');
 
-const lastPart = (url: string | undefined): string => (url ?? '').split('/').at(-1) ?? '';
+const lastPathSegment = (url: string | undefined): string => (url ?? '').split('/').at(-1) ?? '';
 
 /** Zones are named after their region: us-central1-a, us-central1-ai1a. */
 export const regionOfZone = (zone: string): string => zone.replace(/-[a-z0-9]+$/, '');
@@ -177,9 +177,9 @@ export const regionOfZone = (zone: string): string => zone.replace(/-[a-z0-9]+$/
 export const isAiZone = (zone: string): boolean => /-ai\d[a-z0-9]*$/.test(zone);
 
 /** Returns null if the instance lacks the run or request label. */
-export function instanceFrom(listed: GoogleInstance): Instance | null {
+export function instanceFromGce(listed: GoogleInstance): Instance | null {
   const { [TAG_KEYS.run]: runId, [TAG_KEYS.order]: orderId, [TAG_KEYS.expires]: expires } = listed.labels ?? {};
-  const zone = lastPart(listed.zone);
+  const zone = lastPathSegment(listed.zone);
   if (runId === undefined || orderId === undefined || listed.name === undefined || zone === '') return null;
   const [networkInterface] = listed.networkInterfaces ?? [];
   const expiresWallMs = Number(expires);
@@ -189,7 +189,7 @@ export function instanceFrom(listed: GoogleInstance): Instance | null {
     orderId,
     region: regionOfZone(zone),
     zone,
-    machineType: lastPart(listed.machineType),
+    machineType: lastPathSegment(listed.machineType),
     expiresWallMs: expires !== undefined && Number.isSafeInteger(expiresWallMs) ? expiresWallMs : null,
     market: listed.scheduling?.provisioningModel === 'SPOT' ? 'spot' : 'on-demand',
     // An unknown status must not be mistaken for a deleted instance.

@@ -9,15 +9,15 @@
 import type { CloudError, CloudLaunchRequest, Instance, LaunchOutcome } from '../../cloud.ts';
 import { isAlive } from '../../cloud.ts';
 import type { Operation, OperationResult } from './compute-api.ts';
-import { type GceContext, imageSize, listGceInstances } from './context.ts';
+import { fetchImageSizeGB, type GceContext, listGceInstances } from './context.ts';
 import { ALREADY_EXISTS, isMaintenancePolicyError } from './errors.ts';
-import { type GcePlacement, type GoogleInstance, gceInstanceName, insertBody, instanceFrom, requestIdOf } from './instance.ts';
+import { type GcePlacement, type GoogleInstance, gceInstanceName, insertBody, instanceFromGce, requestIdOf } from './instance.ts';
 import { type InstanceWatch, watchInstances } from './instance-watch.ts';
 import { openMeshPort, releaseAddress, reserveAddress } from './network-resources.ts';
 
 /** State that all instances of a request share. */
 interface LaunchState {
-  readonly order: CloudLaunchRequest;
+  readonly request: CloudLaunchRequest;
   readonly signal: AbortSignal;
   readonly zones: readonly string[];
   readonly imageGb: number;
@@ -37,18 +37,18 @@ export async function launchGceInstances(
   zones: readonly string[],
   signal: AbortSignal,
 ): Promise<LaunchOutcome> {
-  const known = await listGceInstances(context, request.region, request.runId);
-  if (!known.ok) return { instances: [], errors: [known.error] };
-  const { machines, incompleteError } = known.value;
+  const listed = await listGceInstances(context, request.region, request.runId);
+  if (!listed.ok) return { instances: [], errors: [listed.error] };
+  const { listedInstances, incompleteError } = listed.value;
   // The list is incomplete, so an instance of this request may already exist.
   if (incompleteError !== null) return { instances: [], errors: [incompleteError] };
-  const image = await imageSize(context, request);
+  const image = await fetchImageSizeGB(context, request);
   if (!image.ok) return { instances: [], errors: [image.error] };
   if (signal.aborted) return { instances: [], errors: [] };
-  const closed = await openMeshPort(context, request);
-  if (closed !== null) return { instances: [], errors: [closed] };
+  const firewallError = await openMeshPort(context, request);
+  if (firewallError !== null) return { instances: [], errors: [firewallError] };
   const state: LaunchState = {
-    order: request,
+    request: request,
     signal,
     zones,
     imageGb: image.value,
@@ -58,19 +58,19 @@ export async function launchGceInstances(
     errors: [],
     hasFatalError: false,
   };
-  const byName = new Map(machines.map(({ name, instance }) => [name, instance]));
-  const indexes = Array.from({ length: request.count }, (_none, index) => index);
-  const made = await Promise.all(
+  const byName = new Map(listedInstances.map(({ name, instance }) => [name, instance]));
+  const indexes = Array.from({ length: request.count }, (_, index) => index);
+  const launched = await Promise.all(
     indexes.map(async (index) => {
       const existing = byName.get(gceInstanceName(request, index));
       return existing !== undefined && isAlive(existing) ? existing : launchInstance(context, state, index);
     }),
   );
-  return { instances: made.filter((instance) => instance !== null), errors: state.errors };
+  return { instances: launched.filter((instance) => instance !== null), errors: state.errors };
 }
 
 async function launchInstance(context: GceContext, state: LaunchState, index: number): Promise<Instance | null> {
-  const { order: request, signal } = state;
+  const { request, signal } = state;
   if (signal.aborted || state.hasFatalError) return null;
   let address: string | null = null;
   if (request.address === 'reserved') {
@@ -80,14 +80,14 @@ async function launchInstance(context: GceContext, state: LaunchState, index: nu
   }
   const instance = await tryCandidates(context, state, index, address);
   if (instance === null && address !== null) {
-    const kept = await releaseAddress(context, request.region, gceInstanceName(request, index));
-    if (kept !== null) state.errors.push(kept);
+    const releaseError = await releaseAddress(context, request.region, gceInstanceName(request, index));
+    if (releaseError !== null) state.errors.push(releaseError);
   }
   return instance;
 }
 
 async function tryCandidates(context: GceContext, state: LaunchState, index: number, address: string | null): Promise<Instance | null> {
-  const { order: request, signal, exhausted } = state;
+  const { request, signal, exhausted } = state;
   for (const candidate of candidatesOf(request, state.zones, index)) {
     if (signal.aborted || state.hasFatalError) return null;
     if (exhausted.has(keyOf(candidate))) continue;
@@ -104,8 +104,8 @@ async function tryCandidates(context: GceContext, state: LaunchState, index: num
   return null;
 }
 
-function failLaunch(state: LaunchState, rejection: CloudError): null {
-  if (!state.hasFatalError) state.errors.push(rejection);
+function failLaunch(state: LaunchState, error: CloudError): null {
+  if (!state.hasFatalError) state.errors.push(error);
   state.hasFatalError = true;
   return null;
 }
@@ -115,9 +115,9 @@ const keyOf = ({ zone, machineType, market }: GcePlacement): string => `${zone} 
 /** If the request names no zones, the instances are spread across all of them. */
 export function candidatesOf(request: CloudLaunchRequest, zones: readonly string[], index: number): readonly GcePlacement[] {
   const first = request.zones.length > 0 ? 0 : index % Math.max(1, zones.length);
-  const turned = [...zones.slice(first), ...zones.slice(0, first)];
+  const rotatedZones = [...zones.slice(first), ...zones.slice(0, first)];
   return request.markets.flatMap((market) =>
-    request.machineTypes.flatMap((machineType) => turned.map((zone) => ({ zone, machineType, market }))),
+    request.machineTypes.flatMap((machineType) => rotatedZones.map((zone) => ({ zone, machineType, market }))),
   );
 }
 
@@ -131,14 +131,14 @@ async function insertInstance(
   candidate: GcePlacement,
   address: string | null,
 ): Promise<InsertOutcome> {
-  const { order: request, signal } = state;
+  const { request, signal } = state;
   const { api, projectPath } = context;
   const { zone, machineType, market } = candidate;
   const name = gceInstanceName(request, index);
   const action = `launch ${name} (${machineType}, ${market}) in ${zone}`;
   const path = `${projectPath}/zones/${zone}/instances`;
   const isMaintenanceFlipped = state.flippedMaintenanceTypes.has(machineType);
-  const words = [
+  const requestIdParts = [
     'machine',
     request.runId,
     request.orderId,
@@ -148,33 +148,33 @@ async function insertInstance(
     market,
     ...(isMaintenanceFlipped ? ['turned'] : []),
   ];
-  const query = { requestId: requestIdOf(...words) };
+  const query = { requestId: requestIdOf(...requestIdParts) };
   const body = insertBody(request, index, candidate, context, { address, imageGb: state.imageGb, isMaintenanceFlipped });
   const isWanted = (): boolean => !signal.aborted && !state.hasFatalError && !state.exhausted.has(keyOf(candidate));
-  const asked = await api.call<Operation>({ method: 'POST', path, query, body, action, isWanted });
-  if (!asked.ok && !isWanted()) return null;
+  const inserted = await api.call<Operation>({ method: 'POST', path, query, body, action, isWanted });
+  if (!inserted.ok && !isWanted()) return null;
   const id = `${zone}/${name}`;
   const wait = { scopePath: `${projectPath}/zones/${zone}`, action, signal, watch: () => state.watch.created(id) };
-  const done: OperationResult = asked.ok ? await api.waitForOperation(asked.value, wait) : asked;
+  const result: OperationResult = inserted.ok ? await api.waitForOperation(inserted.value, wait) : inserted;
   // GCE accepted the request, so the instance may exist. It is counted, so that it can join and is deleted at teardown.
-  if (done.isUnknown) return { instance: pendingInstance(request, name, candidate) };
+  if (result.isUnknown) return { instance: pendingInstance(request, name, candidate) };
   const seen = state.watch.lastSeen(id);
-  if (done.ok && seen?.state === 'running') return { instance: seen };
-  if (!done.ok && isMaintenancePolicyError(done.error)) {
-    if (market === 'spot') return { error: noSpot(done.error) };
-    if (isMaintenanceFlipped) return { error: done.error };
+  if (result.ok && seen?.state === 'running') return { instance: seen };
+  if (!result.ok && isMaintenancePolicyError(result.error)) {
+    if (market === 'spot') return { error: noSpotError(result.error) };
+    if (isMaintenanceFlipped) return { error: result.error };
     state.flippedMaintenanceTypes.add(machineType);
     return insertInstance(context, state, index, candidate, address);
   }
-  if (!done.ok && done.error.code !== ALREADY_EXISTS) return { error: done.error };
+  if (!result.ok && result.error.code !== ALREADY_EXISTS) return { error: result.error };
   const existing = await api.call<GoogleInstance>({ path: `${path}/${name}`, action });
-  const instance = existing.ok ? instanceFrom(existing.value) : null;
+  const instance = existing.ok ? instanceFromGce(existing.value) : null;
   if (instance !== null && instance.runId === request.runId && instance.orderId === request.orderId && isAlive(instance))
     return { instance };
-  if (!done.ok) return { error: done.error };
+  if (!result.ok) return { error: result.error };
   // The instance was created but is not visible: it was preempted immediately, or the lookup failed.
   return existing.ok || existing.error.cause === 'not-found'
-    ? { error: vanished(name, zone) }
+    ? { error: vanishedError(name, zone) }
     : { instance: pendingInstance(request, name, candidate) };
 }
 
@@ -197,13 +197,13 @@ const pendingInstance = (
 });
 
 /** Spot instances support only one onHostMaintenance policy. Another market may offer the type. */
-const noSpot = (rejection: CloudError): CloudError => ({
-  ...rejection,
+const noSpotError = (error: CloudError): CloudError => ({
+  ...error,
   cause: 'not-found',
   hint: 'Google has no spot instances of this type: use @spot+ to fall back to on-demand, or omit @spot',
 });
 
-const vanished = (name: string, zone: string): CloudError => ({
+const vanishedError = (name: string, zone: string): CloudError => ({
   code: 'QUILT_GCE_VANISHED',
   message: `gce: ${name} in ${zone} was launched but has already terminated`,
   cause: 'capacity',

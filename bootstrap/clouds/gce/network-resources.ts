@@ -14,7 +14,7 @@ import {
   parseTagDescription,
 } from '../../cloud.ts';
 import type { GceResult, Operation, OperationResult, OperationWaitOptions } from './compute-api.ts';
-import { findNetwork, type GceContext } from './context.ts';
+import { findGceNetwork, type GceContext } from './context.ts';
 import { firewallRuleName, gceInstanceName, requestIdOf } from './instance.ts';
 
 /** Creates no rule for port 0, where nodes only make outbound connections. */
@@ -22,7 +22,7 @@ export async function openMeshPort(context: GceContext, request: CloudLaunchRequ
   const { api, networkProjectPath } = context;
   const { runId, region, meshPort } = request;
   if (meshPort === 0) return null;
-  const found = context.network === null ? await findNetwork(context, region) : null;
+  const found = context.network === null ? await findGceNetwork(context, region) : null;
   if (found?.ok === false) return found.error;
   const network = found?.value ?? context.network;
   const name = firewallRuleName(runId, region, firewallSuffixOf(request));
@@ -38,11 +38,11 @@ export async function openMeshPort(context: GceContext, request: CloudLaunchRequ
   };
   // No request ID is sent, because GCE would return the operation of a rule that has since been deleted. The name makes
   // the call idempotent.
-  const made = await api.call<Operation>({ method: 'POST', path: `${networkProjectPath}/global/firewalls`, body, action });
-  const done = made.ok ? await api.waitForOperation(made.value, { scopePath: `${networkProjectPath}/global`, action }) : made;
-  if (done.ok) return null;
+  const created = await api.call<Operation>({ method: 'POST', path: `${networkProjectPath}/global/firewalls`, body, action });
+  const result = created.ok ? await api.waitForOperation(created.value, { scopePath: `${networkProjectPath}/global`, action }) : created;
+  if (result.ok) return null;
   const existing = await api.call<TaggedResource>({ path: `${networkProjectPath}/global/firewalls/${name}`, action });
-  return existing.ok && belongsToRun(runId, existing.value) ? null : done.error;
+  return existing.ok && belongsToRun(runId, existing.value) ? null : result.error;
 }
 
 /** Returns the reserved IP address. */
@@ -57,13 +57,15 @@ export async function reserveAddress(
   const path = `${projectPath}/regions/${region}/addresses`;
   const query = { requestId: requestIdOf('address', runId, request.orderId, String(index), region) };
   const body = { name, description: formatTagDescription(request), addressType: 'EXTERNAL' };
-  const made = await api.call<Operation>({ method: 'POST', path, query, body, action });
-  const done = made.ok ? await api.waitForOperation(made.value, { scopePath: `${projectPath}/regions/${region}`, action }) : made;
+  const created = await api.call<Operation>({ method: 'POST', path, query, body, action });
+  const result = created.ok
+    ? await api.waitForOperation(created.value, { scopePath: `${projectPath}/regions/${region}`, action })
+    : created;
   const existing = await api.call<TaggedResource>({ path: `${path}/${name}`, action });
-  if (!existing.ok) return done.ok ? existing : done;
+  if (!existing.ok) return result.ok ? existing : result;
   const { address } = existing.value;
   if (belongsToRun(runId, existing.value) && address !== undefined) return { ok: true, value: address };
-  return done.ok ? { ok: false, error: nameTakenError(name) } : done;
+  return result.ok ? { ok: false, error: nameTakenError(name) } : result;
 }
 
 export async function releaseAddress({ api, projectPath }: GceContext, region: string, name: string): Promise<CloudError | null> {
@@ -75,10 +77,10 @@ export async function releaseAddress({ api, projectPath }: GceContext, region: s
 export async function releaseGceNetworkResources(context: GceContext, region: string, runId: string): Promise<readonly CloudError[]> {
   const addresses = await listNamedResources(context, `regions/${region}/addresses`);
   if (!addresses.ok) return [addresses.error];
-  const ours = addresses.value.filter((address) => belongsToRun(runId, address));
-  const released = await Promise.all(ours.map(({ name }) => releaseAddress(context, region, name ?? '')));
-  const closed = await Promise.all(ruleNamesOf(runId, region).map((name) => deleteRule(context, runId, name)));
-  return [...released, ...closed].filter((error) => error !== null);
+  const runAddresses = addresses.value.filter((address) => belongsToRun(runId, address));
+  const addressErrors = await Promise.all(runAddresses.map(({ name }) => releaseAddress(context, region, name ?? '')));
+  const ruleErrors = await Promise.all(ruleNamesOf(runId, region).map((name) => deleteRule(context, runId, name)));
+  return [...addressErrors, ...ruleErrors].filter((error) => error !== null);
 }
 
 const ruleNamesOf = (runId: string, region: string): string[] => FIREWALL_SUFFIXES.map((suffix) => firewallRuleName(runId, region, suffix));
@@ -111,11 +113,11 @@ export async function listGceNetworkResources(context: GceContext, region: strin
 
 async function listNamedResources(
   { api, projectPath, networkProjectPath }: GceContext,
-  what: string,
+  relativePath: string,
 ): Promise<GceResult<readonly TaggedResource[]>> {
   const query = { filter: 'name eq "quilt-.*"' };
-  const owner = what.startsWith('global/') ? networkProjectPath : projectPath;
-  const pages = await api.pages<ResourcePage>({ path: `${owner}/${what}`, query, action: `list ${what}` });
+  const ownerPath = relativePath.startsWith('global/') ? networkProjectPath : projectPath;
+  const pages = await api.pages<ResourcePage>({ path: `${ownerPath}/${relativePath}`, query, action: `list ${relativePath}` });
   return pages.ok ? { ok: true, value: pages.value.flatMap(({ items }) => items ?? []) } : pages;
 }
 
@@ -132,11 +134,15 @@ interface ResourcePage {
 }
 
 /** Returns null once the resource is gone, also if it did not exist. */
-export async function deleteGceResource(api: GceContext['api'], what: string, init: OperationWaitOptions): Promise<CloudError | null> {
-  const { scopePath, action, untilWallMs } = init;
-  const asked = await api.call<Operation>({ method: 'DELETE', path: `${scopePath}/${what}`, action, untilWallMs });
-  const done: OperationResult = asked.ok ? await api.waitForOperation(asked.value, init) : asked;
-  return done.ok || (done.error.cause === 'not-found' && done.isUnknown !== true) ? null : done.error;
+export async function deleteGceResource(
+  api: GceContext['api'],
+  relativePath: string,
+  options: OperationWaitOptions,
+): Promise<CloudError | null> {
+  const { scopePath, action, untilWallMs } = options;
+  const requested = await api.call<Operation>({ method: 'DELETE', path: `${scopePath}/${relativePath}`, action, untilWallMs });
+  const result: OperationResult = requested.ok ? await api.waitForOperation(requested.value, options) : requested;
+  return result.ok || (result.error.cause === 'not-found' && result.isUnknown !== true) ? null : result.error;
 }
 
 const nameTakenError = (name: string): CloudError => ({

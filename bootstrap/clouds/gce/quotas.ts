@@ -9,7 +9,7 @@ import { diskGbOf, diskTypeOf } from './instance.ts';
 export type Quotas = ReadonlyArray<{ readonly metric?: string; readonly limit?: number; readonly usage?: number }>;
 
 export interface SizedRequest {
-  readonly order: CloudLaunchRequest;
+  readonly request: CloudLaunchRequest;
   /** The vCPUs of each machine type. A type that is missing is not checked. */
   readonly vcpus: ReadonlyMap<string, number>;
   readonly imageGb: number;
@@ -27,7 +27,7 @@ function cpuMetricOf(machineType: string, market: Market, quotas: Quotas): strin
   return family === 'e2' || family === 'n1' ? 'CPUS' : `${family.toUpperCase()}_CPUS`;
 }
 
-function demandsOf({ order: request, vcpus, imageGb }: SizedRequest, quotas: Quotas): Demand[] {
+function demandsOf({ request, vcpus, imageGb }: SizedRequest, quotas: Quotas): Demand[] {
   const { machineTypes, markets, address } = request;
   const cpus = machineTypes.flatMap((type) => markets.map((market) => [cpuMetricOf(type, market, quotas), vcpus.get(type) ?? 0] as const));
   return [
@@ -42,28 +42,30 @@ function demandsOf({ order: request, vcpus, imageGb }: SizedRequest, quotas: Quo
 
 /** `earlier` holds the launch's other requests in this region that were checked before this one. */
 export function checkGceQuotas(sized: SizedRequest, earlier: readonly SizedRequest[], quotas: Quotas): CloudError[] {
-  const { count, region } = sized.order;
+  const { count, region } = sized.request;
   // Google reports a quota without a limit as -1.
   const limited = quotas.filter(({ limit = 0 }) => limit >= 0);
   const free = new Map(limited.map(({ metric, limit = 0, usage = 0 }) => [metric, Math.max(0, limit - usage)]));
   const freeOf = (metric: string): number => free.get(metric) ?? Number.POSITIVE_INFINITY;
   for (const other of earlier) {
-    const certain = demandsOf(other, quotas).filter((demand) => demand.size === 1);
-    for (const [metric, amount] of certain.flatMap((demand) => [...demand]))
-      free.set(metric, Math.max(0, freeOf(metric) - amount * other.order.count));
+    const unambiguousDemands = demandsOf(other, quotas).filter((demand) => demand.size === 1);
+    for (const [metric, amount] of unambiguousDemands.flatMap((demand) => [...demand]))
+      free.set(metric, Math.max(0, freeOf(metric) - amount * other.request.count));
   }
   return demandsOf(sized, quotas).flatMap((demand): CloudError[] => {
-    const options = [...demand];
-    if (options.some(([, amount]) => amount === 0)) return [];
-    const fitting = options.reduce((sum, [metric, amount]) => sum + Math.floor(freeOf(metric) / amount), 0);
-    if (fitting >= count) return [];
-    const needs = options.map(([metric, amount]) => `${amount * count} of the quota ${metric} (${freeOf(metric)} available)`).join(' or ');
-    const beside = earlier.length === 0 ? '' : ' in addition to the other instances of this launch';
+    const alternatives = [...demand];
+    if (alternatives.some(([, amount]) => amount === 0)) return [];
+    const instancesThatFit = alternatives.reduce((sum, [metric, amount]) => sum + Math.floor(freeOf(metric) / amount), 0);
+    if (instancesThatFit >= count) return [];
+    const needs = alternatives
+      .map(([metric, amount]) => `${amount * count} of the quota ${metric} (${freeOf(metric)} available)`)
+      .join(' or ');
+    const otherInstancesNote = earlier.length === 0 ? '' : ' in addition to the other instances of this launch';
     return [
       {
         code: 'QUILT_GCE_QUOTA',
         cause: 'quota',
-        message: `gce: ${count === 1 ? '1 instance needs' : `${count} instances need`} ${needs} in ${region}; there is room for ${fitting}${beside}`,
+        message: `gce: ${count === 1 ? '1 instance needs' : `${count} instances need`} ${needs} in ${region}; there is room for ${instancesThatFit}${otherInstancesNote}`,
         hint: 'request a higher quota (Google Cloud console: IAM & Admin, Quotas), or spread the instances over more regions',
       },
     ];

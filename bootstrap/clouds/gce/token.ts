@@ -12,7 +12,7 @@ import { type AccessToken, GCE_UNREACHABLE, isTransientStatus, openCredentialsFi
 const EXPIRY_MARGIN_MS = 60_000;
 /** Short, because the metadata server does not respond outside Google Cloud. */
 const METADATA_MS_MAX = 3_000;
-const FLAVOR = { 'Metadata-Flavor': 'Google' };
+const METADATA_HEADERS = { 'Metadata-Flavor': 'Google' };
 
 export interface TokenSource {
   /** Project of the credentials, or null if they name none. */
@@ -26,39 +26,43 @@ export interface TokenSource {
 /** Fails with QUILT_GCE_CREDENTIALS. */
 export async function createTokenSource(components: CloudComponents): Promise<Result<TokenSource>> {
   const path = findCredentialsFile(components.environment);
-  if (path === null) return fromMetadata(components);
+  if (path === null) return createMetadataTokenSource(components);
   const login = await openCredentialsFile(path);
-  return login.ok ? ok(cached(login.value.project, login.value.exchange, components)) : login;
+  return login.ok ? ok(createCachingTokenSource(login.value.project, login.value.exchange, components)) : login;
 }
 
 /** gcloud stores its credentials in ~/.config/gcloud, or in %APPDATA%\gcloud on Windows. */
 function findCredentialsFile(environment: CloudComponents['environment']): string | null {
-  const named = environment('GOOGLE_APPLICATION_CREDENTIALS') ?? '';
-  if (named !== '') return named;
-  const folderIn = (name: string, ...below: readonly string[]): string[] => {
-    const start = environment(name) ?? '';
-    return start === '' ? [] : [join(start, ...below)];
+  const configuredPath = environment('GOOGLE_APPLICATION_CREDENTIALS') ?? '';
+  if (configuredPath !== '') return configuredPath;
+  const folderFromVariable = (name: string, ...segments: readonly string[]): string[] => {
+    const base = environment(name) ?? '';
+    return base === '' ? [] : [join(base, ...segments)];
   };
-  const [folder] = [...folderIn('CLOUDSDK_CONFIG'), ...folderIn('APPDATA', 'gcloud'), ...folderIn('HOME', '.config', 'gcloud')];
+  const [folder] = [
+    ...folderFromVariable('CLOUDSDK_CONFIG'),
+    ...folderFromVariable('APPDATA', 'gcloud'),
+    ...folderFromVariable('HOME', '.config', 'gcloud'),
+  ];
   const login = folder === undefined ? null : join(folder, 'application_default_credentials.json');
   return login !== null && existsSync(login) ? login : null;
 }
 
-async function fromMetadata(components: CloudComponents): Promise<Result<TokenSource>> {
+async function createMetadataTokenSource(components: CloudComponents): Promise<Result<TokenSource>> {
   const host = components.environment('GCE_METADATA_HOST') ?? 'metadata.google.internal';
-  const request = async <T>(what: string, read: (response: Response) => Promise<T>): Promise<Result<T>> => {
-    const url = `http://${host}/computeMetadata/v1/${what}`;
+  const request = async <T>(path: string, read: (response: Response) => Promise<T>): Promise<Result<T>> => {
+    const url = `http://${host}/computeMetadata/v1/${path}`;
     try {
       const signal = AbortSignal.timeout(METADATA_MS_MAX);
-      const response = await fetch(url, { headers: FLAVOR, redirect: 'error', signal });
+      const response = await fetch(url, { headers: METADATA_HEADERS, redirect: 'error', signal });
       // Other servers, such as a captive portal, do not send this header.
-      if (response.headers.get('metadata-flavor') !== FLAVOR['Metadata-Flavor'])
-        return noCredentials(`${host} is not a Google metadata server`);
+      if (response.headers.get('metadata-flavor') !== METADATA_HEADERS['Metadata-Flavor'])
+        return noCredentialsFailure(`${host} is not a Google metadata server`);
       if (response.ok) return ok(await read(response));
-      return noCredentials(`${host} returned status ${response.status} for ${what}`, isTransientStatus(response.status));
+      return noCredentialsFailure(`${host} returned status ${response.status} for ${path}`, isTransientStatus(response.status));
     } catch (error) {
       const { message, cause } = error as Error;
-      return noCredentials(`${host}: ${cause instanceof Error ? cause.message : message}`, true);
+      return noCredentialsFailure(`${host}: ${cause instanceof Error ? cause.message : message}`, true);
     }
   };
   const project = await request('project/project-id', (response) => response.text());
@@ -69,36 +73,41 @@ async function fromMetadata(components: CloudComponents): Promise<Result<TokenSo
       const { access_token: token, expires_in: lifetimeS } = (await response.json()) as { access_token: string; expires_in: number };
       return { token, untilMs: components.wallNowMs() + lifetimeS * 1000 };
     });
-  return ok(cached(project.value.trim(), exchange, components));
+  return ok(createCachingTokenSource(project.value.trim(), exchange, components));
 }
 
-const noCredentials = (message: string, isTransient = false) =>
+const noCredentialsFailure = (message: string, isTransient = false) =>
   fail({
     code: isTransient ? GCE_UNREACHABLE : 'QUILT_GCE_CREDENTIALS',
     message: `found no credentials file and no metadata server: ${message}`,
     hint: 'run `gcloud auth application-default login`, set GOOGLE_APPLICATION_CREDENTIALS to a credentials or key file, or run on a GCE instance that has a service account',
   });
 
-function cached(project: string | null, exchange: () => Promise<Result<AccessToken>>, { wallNowMs }: CloudComponents): TokenSource {
-  let held: AccessToken | null = null;
+function createCachingTokenSource(
+  project: string | null,
+  exchange: () => Promise<Result<AccessToken>>,
+  { wallNowMs }: CloudComponents,
+): TokenSource {
+  let cachedToken: AccessToken | null = null;
   let pending: Promise<Result<string>> | null = null;
   const request = async (): Promise<Result<string>> => {
     const response = await exchange();
     if (!response.ok) return response;
-    held = response.value;
-    return ok(held.token);
+    cachedToken = response.value;
+    return ok(cachedToken.token);
   };
   return {
     project,
     async token() {
-      if (held !== null && (held.untilMs ?? Number.POSITIVE_INFINITY) - EXPIRY_MARGIN_MS > wallNowMs()) return ok(held.token);
+      if (cachedToken !== null && (cachedToken.untilMs ?? Number.POSITIVE_INFINITY) - EXPIRY_MARGIN_MS > wallNowMs())
+        return ok(cachedToken.token);
       pending ??= request().finally(() => {
         pending = null;
       });
       return pending;
     },
     invalidate(token) {
-      if (held?.token === token) held = null;
+      if (cachedToken?.token === token) cachedToken = null;
     },
   };
 }

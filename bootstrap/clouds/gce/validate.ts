@@ -4,17 +4,17 @@
 
 import type { CloudError, CloudFinding, CloudLaunchRequest } from '../../cloud.ts';
 import type { GceResult } from './compute-api.ts';
-import { findNetwork, type GceContext, type GceListing, listGceInstances } from './context.ts';
-import { DEFAULT_IMAGE, imageOf, isAiZone } from './instance.ts';
+import { findGceNetwork, type GceContext, type GceListing, listGceInstances } from './context.ts';
+import { DEFAULT_IMAGE, gceImageOf, isAiZone } from './instance.ts';
 import { checkGceQuotas, type Quotas, type SizedRequest } from './quotas.ts';
 
-export const USER_DATA_BYTES_MAX = 256 * 1024;
+export const GCE_USER_DATA_BYTES_MAX = 256 * 1024;
 const INSTANCES_MAX = 1000;
 /** Google's limits for maxRunDuration. */
 const RUN_S_MIN = 30;
 const RUN_S_MAX = 120 * 24 * 3600;
 const IMAGE = /^projects\/[a-z][a-z0-9.:-]+\/global\/images\/(family\/)?[a-z][a-z0-9-]*$/;
-const WORD = /^[a-z][a-z0-9-]{0,62}$/;
+const RESOURCE_NAME = /^[a-z][a-z0-9-]{0,62}$/;
 
 export interface GoogleRegion {
   readonly status?: string;
@@ -25,21 +25,21 @@ export interface GoogleRegion {
 export const getGceRegion = ({ api, projectPath }: GceContext, region: string): Promise<GceResult<GoogleRegion>> =>
   api.call<GoogleRegion>({ path: `${projectPath}/regions/${region}`, action: `get region ${region}` });
 
-const namesOf = ({ zones }: GoogleRegion): readonly string[] => (zones ?? []).map((url) => url.split('/').at(-1) ?? '').sort();
+const zoneNamesOf = ({ zones }: GoogleRegion): readonly string[] => (zones ?? []).map((url) => url.split('/').at(-1) ?? '').sort();
 
 /** Returns the requested zones, or else all zones of the region except AI zones. */
 export const zonesOf = (request: Pick<CloudLaunchRequest, 'zones'>, regionInfo: GoogleRegion): readonly string[] =>
-  request.zones.length > 0 ? request.zones : namesOf(regionInfo).filter((zone) => !isAiZone(zone));
+  request.zones.length > 0 ? request.zones : zoneNamesOf(regionInfo).filter((zone) => !isAiZone(zone));
 
 export function validateGceRequestOffline(request: CloudLaunchRequest): readonly CloudError[] {
   const { runId, orderId, region, machineTypes, zones, count, userData, wallMsMax, meshPort, image, markets } = request;
-  const found: CloudError[] = [];
+  const errors: CloudError[] = [];
   const rejectIf = (isInvalid: boolean, message: string, hint: string): void => {
-    if (isInvalid) found.push({ code: 'QUILT_GCE_ORDER', message: `gce: ${message}`, hint, cause: 'invalid' });
+    if (isInvalid) errors.push({ code: 'QUILT_GCE_ORDER', message: `gce: ${message}`, hint, cause: 'invalid' });
   };
   rejectIf(!/^[a-z0-9]{1,40}$/.test(runId), `'${runId}' is not a valid run ID`, 'use at most 40 lowercase letters and digits');
   rejectIf(!/^[a-z0-9-]{1,20}$/.test(orderId), `'${orderId}' is not a valid request ID`, 'use at most 20 lowercase letters, digits and -');
-  const invalid = [region, ...machineTypes, ...zones].find((word) => !WORD.test(word));
+  const invalid = [region, ...machineTypes, ...zones].find((name) => !RESOURCE_NAME.test(name));
   rejectIf(invalid !== undefined, `'${invalid}' is not a valid region, zone or type name`, 'for example gce:europe-west1:e2-standard-4=5');
   rejectIf(
     machineTypes.length === 0 || markets.length === 0,
@@ -53,9 +53,9 @@ export function validateGceRequestOffline(request: CloudLaunchRequest): readonly
   );
   const sizeBytes = Buffer.byteLength(userData);
   rejectIf(
-    sizeBytes > USER_DATA_BYTES_MAX,
+    sizeBytes > GCE_USER_DATA_BYTES_MAX,
     `the user data is too large: ${sizeBytes} bytes`,
-    `GCE allows ${USER_DATA_BYTES_MAX}: use fewer labels, seeds or bundle URLs`,
+    `GCE allows ${GCE_USER_DATA_BYTES_MAX}: use fewer labels, seeds or bundle URLs`,
   );
   const runS = Math.ceil(wallMsMax / 1000);
   rejectIf(
@@ -73,7 +73,7 @@ export function validateGceRequestOffline(request: CloudLaunchRequest): readonly
     `'${image}' is not a valid image`,
     `for example ${DEFAULT_IMAGE}; it must have cloud-init`,
   );
-  return found;
+  return errors;
 }
 
 export async function validateGceRequest(
@@ -83,16 +83,16 @@ export async function validateGceRequest(
 ): Promise<readonly CloudError[]> {
   const regionInfo = await getGceRegion(context, request.region);
   if (!regionInfo.ok) return [regionInfo.error];
-  const known = namesOf(regionInfo.value);
-  const invalid = request.zones.find((zone) => !known.includes(zone));
-  if (invalid !== undefined) return [noZone(invalid, request.region, known)];
-  const neighbors = earlier.filter((other) => other.region === request.region && validateGceRequestOffline(other).length === 0);
+  const knownZones = zoneNamesOf(regionInfo.value);
+  const invalid = request.zones.find((zone) => !knownZones.includes(zone));
+  if (invalid !== undefined) return [unknownZoneError(invalid, request.region, knownZones)];
+  const earlierInRegion = earlier.filter((other) => other.region === request.region && validateGceRequestOffline(other).length === 0);
   const [network, sized, ...others] = await Promise.all([
-    findNetwork(context, request.region),
+    findGceNetwork(context, request.region),
     lookUpSizes(context, request, regionInfo.value),
-    ...neighbors.map((other) => lookUpSizes(context, other, regionInfo.value)),
+    ...earlierInRegion.map((other) => lookUpSizes(context, other, regionInfo.value)),
   ]);
-  return [...sized.errors, ...noNetwork(context, network), ...checkGceQuotas(sized, others, regionInfo.value.quotas ?? [])];
+  return [...sized.errors, ...networkErrors(context, network), ...checkGceQuotas(sized, others, regionInfo.value.quotas ?? [])];
 }
 
 interface GoogleMachineType {
@@ -106,11 +106,11 @@ async function lookUpSizes(
   request: CloudLaunchRequest,
   region: GoogleRegion,
 ): Promise<SizedRequest & { readonly errors: readonly CloudError[] }> {
-  const wanted = imageOf(request.image, request.machineTypes[0] ?? '');
+  const imagePath = gceImageOf(request.image, request.machineTypes[0] ?? '');
   const lookUp = (type: string, zone: string): Promise<GceResult<GoogleMachineType>> =>
     api.call({ path: `${projectPath}/zones/${zone}/machineTypes/${type}`, action: `find ${type} in ${zone}` });
   const [image, ...types] = await Promise.all([
-    api.call<{ readonly diskSizeGb?: string }>({ path: wanted, action: `get image ${wanted}` }),
+    api.call<{ readonly diskSizeGb?: string }>({ path: imagePath, action: `get image ${imagePath}` }),
     ...request.machineTypes.map(async (type) => {
       const results = await Promise.all(zonesOf(request, region).map((zone) => lookUp(type, zone)));
       return { type, answer: results.find(({ ok }) => ok) ?? results[0] };
@@ -121,14 +121,14 @@ async function lookUpSizes(
   const vcpus = new Map(
     types.map(({ type, answer: result }) => [type, result?.ok && !result.value.isSharedCpu ? (result.value.guestCpus ?? 0) : 0]),
   );
-  return { order: request, vcpus, imageGb: image.ok ? Number(image.value.diskSizeGb ?? 0) : 0, errors };
+  return { request: request, vcpus, imageGb: image.ok ? Number(image.value.diskSizeGb ?? 0) : 0, errors };
 }
 
 /**
  * Organizations may forbid the default network, and a new project gets it only after its first call. A permission error
  * is ignored for a named network, because a user may use a shared network without being allowed to read it.
  */
-function noNetwork({ network }: GceContext, result: GceResult<unknown>): readonly CloudError[] {
+function networkErrors({ network }: GceContext, result: GceResult<unknown>): readonly CloudError[] {
   if (result.ok) return [];
   if (network === null) return [result.error];
   return result.error.cause === 'not-found' ? [{ ...result.error, hint: NETWORK_HINT }] : [];
@@ -137,11 +137,11 @@ function noNetwork({ network }: GceContext, result: GceResult<unknown>): readonl
 const NETWORK_HINT =
   'in a new project, try again in a minute; otherwise set QUILT_GCE_NETWORK, and QUILT_GCE_SUBNETWORK unless the network is in auto mode';
 
-const noZone = (zone: string, region: string, known: readonly string[]): CloudError => ({
+const unknownZoneError = (zone: string, region: string, knownZones: readonly string[]): CloudError => ({
   code: 'QUILT_GCE_NOT_FOUND',
   message: `gce: ${region} has no zone '${zone}'`,
   cause: 'not-found',
-  hint: `its zones are ${known.join(', ')}`,
+  hint: `its zones are ${knownZones.join(', ')}`,
 });
 
 /** The quotas that a load test reaches first. Per-family quotas (N2_CPUS, C2_CPUS and so on) are reported when a launch exceeds them. */
@@ -149,15 +149,15 @@ const QUOTAS = ['CPUS', 'PREEMPTIBLE_CPUS', 'INSTANCES', 'IN_USE_ADDRESSES', 'ST
 /** A project-wide quota, which is low in new projects. */
 const PROJECT_QUOTA = 'CPUS_ALL_REGIONS';
 
-export async function checkRegion(context: GceContext, region: string): Promise<readonly CloudFinding[]> {
+export async function checkGceRegion(context: GceContext, region: string): Promise<readonly CloudFinding[]> {
   const { api, project, projectPath } = context;
   const regionInfo = await getGceRegion(context, region);
   // All further checks would fail with the same error.
-  if (!regionInfo.ok) return [failed('credentials and region', regionInfo.error)];
+  if (!regionInfo.ok) return [failedFinding('credentials and region', regionInfo.error)];
   const { status, quotas = [] } = regionInfo.value;
-  const machines = await listGceInstances(context, region, null);
-  const net = await findNetwork(context, region);
-  const whole = await api.call<Pick<GoogleRegion, 'quotas'>>({ path: projectPath, action: `get the quotas of ${project}` });
+  const instances = await listGceInstances(context, region, null);
+  const network = await findGceNetwork(context, region);
+  const projectInfo = await api.call<Pick<GoogleRegion, 'quotas'>>({ path: projectPath, action: `get the quotas of ${project}` });
   return [
     { name: 'credentials', isOk: true, detail: `valid for project ${project}` },
     {
@@ -166,21 +166,25 @@ export async function checkRegion(context: GceContext, region: string): Promise<
       detail: `${region} is ${status}`,
       ...(status === 'UP' ? {} : { remedy: 'choose another region' }),
     },
-    machinesFinding(machines, region),
-    net.ok ? { name: 'network', isOk: true, detail: net.value } : failed('network', net.error),
+    instancesFinding(instances, region),
+    network.ok ? { name: 'network', isOk: true, detail: network.value } : failedFinding('network', network.error),
     ...QUOTAS.map((metric) => quotaFinding(metric, quotas)),
     // A launch does not need permission to read this quota.
-    whole.ok
-      ? quotaFinding(PROJECT_QUOTA, whole.value.quotas ?? [])
-      : { name: `quota ${PROJECT_QUOTA}`, isOk: true, detail: `not readable: ${whole.error.message}` },
+    projectInfo.ok
+      ? quotaFinding(PROJECT_QUOTA, projectInfo.value.quotas ?? [])
+      : { name: `quota ${PROJECT_QUOTA}`, isOk: true, detail: `not readable: ${projectInfo.error.message}` },
     { name: 'rights to launch', isOk: true, detail: 'not checked, because GCE has no dry run; read access works' }, // released wording
   ];
 }
 
-function machinesFinding(listed: GceResult<GceListing>, region: string): CloudFinding {
+function instancesFinding(listed: GceResult<GceListing>, region: string): CloudFinding {
   const error = listed.ok ? listed.value.incompleteError : listed.error;
-  if (error !== null) return failed('machines', error);
-  return { name: 'machines', isOk: true, detail: `${listed.ok ? listed.value.machines.length : 0} launched by quilt-swarm in ${region}` };
+  if (error !== null) return failedFinding('machines', error);
+  return {
+    name: 'machines',
+    isOk: true,
+    detail: `${listed.ok ? listed.value.listedInstances.length : 0} launched by quilt-swarm in ${region}`,
+  };
 }
 
 function quotaFinding(metric: string, quotas: Quotas): CloudFinding {
@@ -190,9 +194,14 @@ function quotaFinding(metric: string, quotas: Quotas): CloudFinding {
   const { limit = 0, usage = 0 } = quota;
   // Spot instances use the standard CPU quota if they have no separate one.
   const isOk = usage < limit || metric === 'PREEMPTIBLE_CPUS';
-  const elsewhere = metric === PROJECT_QUOTA ? '' : ', or choose another region';
-  const remedy = `request a higher quota (console: IAM & Admin, Quotas)${elsewhere}`;
+  const regionHint = metric === PROJECT_QUOTA ? '' : ', or choose another region';
+  const remedy = `request a higher quota (console: IAM & Admin, Quotas)${regionHint}`;
   return { name, isOk, detail: `${usage} of ${limit} are in use`, ...(isOk ? {} : { remedy }) };
 }
 
-const failed = (name: string, { message, hint }: CloudError): CloudFinding => ({ name, isOk: false, detail: message, remedy: hint ?? '' });
+const failedFinding = (name: string, { message, hint }: CloudError): CloudFinding => ({
+  name,
+  isOk: false,
+  detail: message,
+  remedy: hint ?? '',
+});

@@ -34,9 +34,9 @@ function createLocalCloud({ environment, sleep }: CloudComponents): Cloud {
       const instances: Instance[] = [];
       for (let index = 0; index < request.count && !signal.aborted; index++) {
         const id = `${request.runId}-${request.orderId}-${index}`;
-        const machine = known.find((each) => each.id === id) ?? startLocalInstance(folder, id, request, environment('QUILT_SYSTEM_PATH'));
-        if (!machine.isAlive()) return { instances, errors: [notStarted(machine)] };
-        instances.push(instanceOf(machine));
+        const instance = known.find((each) => each.id === id) ?? startLocalInstance(folder, id, request, environment('QUILT_SYSTEM_PATH'));
+        if (!instance.isAlive()) return { instances, errors: [notStartedError(instance)] };
+        instances.push(instanceOf(instance));
         // Lets an abort be handled between two instances.
         await sleep(0);
       }
@@ -44,24 +44,29 @@ function createLocalCloud({ environment, sleep }: CloudComponents): Cloud {
     },
     async list({ region, runId }) {
       try {
-        const machines = readLocalInstances(folder).filter(
-          (machine) => machine.region === region && (runId ?? machine.runId) === machine.runId,
+        const instances = readLocalInstances(folder).filter(
+          (instance) => instance.region === region && (runId ?? instance.runId) === instance.runId,
         );
-        return ok(machines.map(instanceOf));
+        return ok(instances.map(instanceOf));
       } catch (error) {
         return fail({ code: 'QUILT_LOCAL_STATE', message: `cannot read ${folder}: ${(error as Error).message}` });
       }
     },
     async terminate({ region, runId }, ids) {
-      const machines = readLocalInstances(folder).filter((each) => each.region === region && each.runId === runId && ids.includes(each.id));
-      const alive = (): LocalInstance[] => machines.filter((machine) => machine.isAlive());
-      for (const machine of alive()) signalLocalInstance(machine, 'SIGTERM');
-      for (let waitedMs = 0; waitedMs < SHUTDOWN_MS_MAX && alive().length > 0; waitedMs += POLL_MS) await sleep(POLL_MS);
-      for (const machine of alive()) signalLocalInstance(machine, 'SIGKILL');
-      for (let waitedMs = 0; waitedMs < SHUTDOWN_MS_MAX && alive().length > 0; waitedMs += POLL_MS) await sleep(POLL_MS);
-      for (const machine of readLocalInstances(folder))
-        if (machine.runId === runId && machine.region === region && !machine.isAlive()) deleteProgramFiles(machine);
-      return { terminated: machines.filter((machine) => !machine.isAlive()).map(({ id }) => id), errors: alive().map(notTerminated) };
+      const instances = readLocalInstances(folder).filter(
+        (each) => each.region === region && each.runId === runId && ids.includes(each.id),
+      );
+      const aliveInstances = (): LocalInstance[] => instances.filter((instance) => instance.isAlive());
+      for (const instance of aliveInstances()) signalLocalInstance(instance, 'SIGTERM');
+      for (let waitedMs = 0; waitedMs < SHUTDOWN_MS_MAX && aliveInstances().length > 0; waitedMs += POLL_MS) await sleep(POLL_MS);
+      for (const instance of aliveInstances()) signalLocalInstance(instance, 'SIGKILL');
+      for (let waitedMs = 0; waitedMs < SHUTDOWN_MS_MAX && aliveInstances().length > 0; waitedMs += POLL_MS) await sleep(POLL_MS);
+      for (const instance of readLocalInstances(folder))
+        if (instance.runId === runId && instance.region === region && !instance.isAlive()) deleteProgramFiles(instance);
+      return {
+        terminated: instances.filter((instance) => !instance.isAlive()).map(({ id }) => id),
+        errors: aliveInstances().map(notTerminatedError),
+      };
     },
     async check() {
       try {
@@ -78,8 +83,9 @@ function createLocalCloud({ environment, sleep }: CloudComponents): Cloud {
 function validateRequest({ machineTypes, markets, address, count, zones, userData }: CloudLaunchRequest): CloudError[] {
   const invalid = (message: string, hint: string): CloudError => ({ code: 'QUILT_LOCAL_ORDER', message, hint, cause: 'invalid' });
   const errors: CloudError[] = [];
-  const strange = machineTypes.find((type) => coresOf(type) === 0);
-  if (strange !== undefined) errors.push(invalid(`local has no instance type '${strange}'`, 'use c1 for one core, c4 for four, and so on'));
+  const invalidType = machineTypes.find((type) => coresOf(type) === 0);
+  if (invalidType !== undefined)
+    errors.push(invalid(`local has no instance type '${invalidType}'`, 'use c1 for one core, c4 for four, and so on'));
   if (!markets.includes('on-demand')) errors.push(invalid('local has no spot market', 'omit @spot, or use @spot+'));
   if (address === 'reserved') errors.push(invalid('local cannot reserve addresses', 'omit --reserve-addresses'));
   if (zones.length > 0) errors.push(invalid('local has no zones', 'specify only the region'));
@@ -109,9 +115,9 @@ function checkDiskSpace({ count, dataGB }: CloudLaunchRequest, folder: string): 
   ];
 }
 
-const instanceOf = (machine: LocalInstance): Instance => {
-  const { id, runId, orderId, expiresWallMs, region, machineType } = machine;
-  const state = machine.isAlive() ? 'running' : 'gone';
+const instanceOf = (instance: LocalInstance): Instance => {
+  const { id, runId, orderId, expiresWallMs, region, machineType } = instance;
+  const state = instance.isAlive() ? 'running' : 'gone';
   const address = '127.0.0.1';
   return {
     id,
@@ -128,13 +134,13 @@ const instanceOf = (machine: LocalInstance): Instance => {
   };
 };
 
-const notStarted = ({ id, folder }: LocalInstance): CloudError => ({
+const notStartedError = ({ id, folder }: LocalInstance): CloudError => ({
   code: 'QUILT_LOCAL_START',
   message: `instance ${id} exited immediately after it started`,
   hint: `see ${folder}/output.log`,
   cause: 'vendor',
 });
-const notTerminated = ({ id, pid }: LocalInstance): CloudError => ({
+const notTerminatedError = ({ id, pid }: LocalInstance): CloudError => ({
   code: 'QUILT_LOCAL_END',
   message: `instance ${id} is still running as process group ${pid}`,
   hint: `kill -9 -- -${pid}`,

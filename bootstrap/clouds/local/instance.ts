@@ -82,10 +82,10 @@ export function startLocalInstance(
   const state: LocalInstanceState = { id, runId, orderId, expiresWallMs, region, machineType, pid, startTicks: startTicksOf(pid) };
   writeFileSync(join(folder, `${STATE_FILE}.part`), `${JSON.stringify(state)}\n`, { mode: 0o600, flush: true });
   renameSync(join(folder, `${STATE_FILE}.part`), join(folder, STATE_FILE));
-  return machineOf(state, folder);
+  return toLocalInstance(state, folder);
 }
 
-const machineOf = (state: LocalInstanceState, folder: string): LocalInstance => ({ ...state, folder, isAlive: () => isAlive(state) });
+const toLocalInstance = (state: LocalInstanceState, folder: string): LocalInstance => ({ ...state, folder, isAlive: () => isAlive(state) });
 
 /** Misses instances whose state file was never written. Their kill timer terminates them. */
 export function readLocalInstances(stateFolder: string): LocalInstance[] {
@@ -94,17 +94,17 @@ export function readLocalInstances(stateFolder: string): LocalInstance[] {
     .sort()
     .map((name) => resolve(stateFolder, name))
     .filter((folder) => existsSync(join(folder, STATE_FILE)))
-    .map((folder) => machineOf(JSON.parse(readFileSync(join(folder, STATE_FILE), 'utf8')) as LocalInstanceState, folder));
+    .map((folder) => toLocalInstance(JSON.parse(readFileSync(join(folder, STATE_FILE), 'utf8')) as LocalInstanceState, folder));
 }
 
 /** SIGTERM goes to the leader, which forwards it and kills the group once the script exits. SIGKILL goes to the whole group. */
-export function signalLocalInstance(machine: LocalInstance, signal: 'SIGTERM' | 'SIGKILL'): void {
-  if (!machine.isAlive()) return;
+export function signalLocalInstance(instance: LocalInstance, signal: 'SIGTERM' | 'SIGKILL'): void {
+  if (!instance.isAlive()) return;
   try {
-    process.kill(signal === 'SIGKILL' || !isLeaderAlive(machine) ? -machine.pid : machine.pid, signal);
+    process.kill(signal === 'SIGKILL' || !isLeaderAlive(instance) ? -instance.pid : instance.pid, signal);
   } catch (error) {
     // The process exited between the check and the signal.
-    if (!isGone(error)) throw error;
+    if (!isNoSuchProcess(error)) throw error;
   }
 }
 
@@ -124,10 +124,10 @@ function isAlive(state: LocalInstanceState): boolean {
     process.kill(-pid, 0);
     return true;
   } catch (error) {
-    if (isGone(error)) return false;
+    if (isNoSuchProcess(error)) return false;
     throw error;
   }
 }
 
 const isLeaderAlive = ({ pid, startTicks }: LocalInstanceState): boolean => startTicksOf(pid) === startTicks;
-const isGone = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === 'ESRCH';
+const isNoSuchProcess = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === 'ESRCH';

@@ -79,11 +79,11 @@ const ATTEMPTS_MAX = 6;
  * Retry-After, these attempts last at least 9 minutes for a new server and 95 s for other calls.
  */
 const THROTTLED_ATTEMPTS_MAX = { create: 60, other: 14 };
-const waitMs = exponentialBackoff({ firstMs: 1_000, maxMs: 20_000 });
+const backoffMs = exponentialBackoff({ firstMs: 1_000, maxMs: 20_000 });
 /** A longer Retry-After fails the call. Rackspace's rate limit windows are one minute. */
 const RETRY_AFTER_MS_MAX = 90_000;
 const CALL_MS_MAX = 60_000;
-const PAGE_ROWS = '500';
+const PAGE_SIZE = '500';
 const PAGES_MAX = 200;
 
 type AttemptResult =
@@ -93,42 +93,42 @@ type AttemptResult =
 
 export function createOpenStackApi(init: OpenStackApiOptions): OpenStackApi {
   const { provider, region, sessions, interface: endpointInterface, components } = init;
-  const turn = limitConcurrency(CONCURRENT_CALLS_MAX);
+  const limit = limitConcurrency(CONCURRENT_CALLS_MAX);
   /** Returns the backoff delay, or null if the error is permanent or the attempts are exhausted. */
-  const pauseAfter = (error: OpenStackApiError, tries: number, mayRepeat: boolean, isCreate = false): number | null => {
-    const pauseMs = error.retryAfterMs ?? waitMs(tries, components.random());
+  const retryDelayMs = (error: OpenStackApiError, attempt: number, isRetrySafe: boolean, isCreate = false): number | null => {
+    const pauseMs = error.retryAfterMs ?? backoffMs(attempt, components.random());
     if (openStackErrorCause(error) !== 'throttled')
-      return tries < ATTEMPTS_MAX && isAmbiguousOpenStackError(error) && mayRepeat ? pauseMs : null;
-    return tries < THROTTLED_ATTEMPTS_MAX[isCreate ? 'create' : 'other'] && pauseMs <= RETRY_AFTER_MS_MAX ? pauseMs : null;
+      return attempt < ATTEMPTS_MAX && isAmbiguousOpenStackError(error) && isRetrySafe ? pauseMs : null;
+    return attempt < THROTTLED_ATTEMPTS_MAX[isCreate ? 'create' : 'other'] && pauseMs <= RETRY_AFTER_MS_MAX ? pauseMs : null;
   };
   const call = async <T>(options: OpenStackCallOptions): Promise<OpenStackResult<T>> => {
-    for (let tries = 1; ; tries++) {
-      const done = await turn(() => once(init, options));
-      if ('value' in done) return { ok: true, value: done.value as T };
-      if ('fatalError' in done) return { ok: false, error: done.fatalError };
-      const { error, token = '', isLogin = false } = done;
-      const isOldToken = openStackErrorCause(error) === 'credentials' && token !== '' && tries === 1;
-      if (isOldToken) sessions.invalidate(token);
-      const refused = isLogin ? keystoneLoginError(provider, error) : toOpenStackError(provider, options.action, error);
-      const failed = {
+    for (let attempt = 1; ; attempt++) {
+      const outcome = await limit(() => attemptCall(init, options));
+      if ('value' in outcome) return { ok: true, value: outcome.value as T };
+      if ('fatalError' in outcome) return { ok: false, error: outcome.fatalError };
+      const { error, token = '', isLogin = false } = outcome;
+      const isStaleToken = openStackErrorCause(error) === 'credentials' && token !== '' && attempt === 1;
+      if (isStaleToken) sessions.invalidate(token);
+      const cloudError = isLogin ? keystoneLoginError(provider, error) : toOpenStackError(provider, options.action, error);
+      const failure = {
         ok: false as const,
-        error: refused,
+        error: cloudError,
         isAmbiguous: isAmbiguousOpenStackError(error) && !isLogin,
         status: error.status,
       };
-      const mayRepeat = isLogin || options.method !== 'POST' || options.isIdempotent === true;
+      const isRetrySafe = isLogin || options.method !== 'POST' || options.isIdempotent === true;
       // Only server creation waits that long, because it can be canceled (`isWanted`), whereas teardown has a deadline.
-      const pauseMs = isOldToken ? 0 : pauseAfter(error, tries, mayRepeat, options.isWanted !== undefined);
-      if (pauseMs === null) return failed;
-      if (!isOldToken) await components.sleep(pauseMs);
+      const pauseMs = isStaleToken ? 0 : retryDelayMs(error, attempt, isRetrySafe, options.isWanted !== undefined);
+      if (pauseMs === null) return failure;
+      if (!isStaleToken) await components.sleep(pauseMs);
     }
   };
   const session = async (): Promise<OpenStackResult<KeystoneSession>> => {
-    for (let tries = 1; ; tries++) {
-      const done = await sessions.get();
-      if ('session' in done) return { ok: true, value: done.session };
-      const pauseMs = pauseAfter(done.error, tries, true);
-      if (pauseMs === null) return { ok: false, error: keystoneLoginError(provider, done.error) };
+    for (let attempt = 1; ; attempt++) {
+      const outcome = await sessions.get();
+      if ('session' in outcome) return { ok: true, value: outcome.session };
+      const pauseMs = retryDelayMs(outcome.error, attempt, true);
+      if (pauseMs === null) return { ok: false, error: keystoneLoginError(provider, outcome.error) };
       await components.sleep(pauseMs);
     }
   };
@@ -140,15 +140,17 @@ export function createOpenStackApi(init: OpenStackApiOptions): OpenStackApi {
     list: (options, key) => listPages(provider, call, options, key),
     findOrCreate: (options) => findOrCreate(components, options),
     async endpoint(service) {
-      const open = await session();
-      if (!open.ok) return open;
-      const url = urlOf(open.value.endpoints, service, region, endpointInterface);
-      return url === null ? { ok: false, error: noEndpoint(provider, region, service, open.value.endpoints) } : { ok: true, value: url };
+      const sessionResult = await session();
+      if (!sessionResult.ok) return sessionResult;
+      const url = endpointUrlOf(sessionResult.value.endpoints, service, region, endpointInterface);
+      return url === null
+        ? { ok: false, error: noEndpointError(provider, region, service, sessionResult.value.endpoints) }
+        : { ok: true, value: url };
     },
   };
 }
 
-async function once(
+async function attemptCall(
   { provider, region, sessions, interface: endpointInterface }: OpenStackApiOptions,
   options: OpenStackCallOptions,
 ): Promise<AttemptResult> {
@@ -157,8 +159,8 @@ async function once(
   const login = await sessions.get();
   if ('error' in login) return { error: login.error, isLogin: true };
   const { token, endpoints } = login.session;
-  const base = service === 'identity' ? sessions.login.url : urlOf(endpoints, service, region, endpointInterface);
-  if (base === null) return { fatalError: noEndpoint(provider, region, service, endpoints) };
+  const base = service === 'identity' ? sessions.login.url : endpointUrlOf(endpoints, service, region, endpointInterface);
+  if (base === null) return { fatalError: noEndpointError(provider, region, service, endpoints) };
   const search = new URLSearchParams(query).toString();
   const headers = { 'x-auth-token': token, accept: 'application/json' };
   const content =
@@ -183,16 +185,16 @@ async function listPages<T extends { readonly id?: string }>(
   const rows: T[] = [];
   let marker = '';
   for (let page = 0; page < PAGES_MAX; page++) {
-    const query = { ...options.query, limit: PAGE_ROWS, ...(marker === '' ? {} : { marker }) };
+    const query = { ...options.query, limit: PAGE_SIZE, ...(marker === '' ? {} : { marker }) };
     const response = await call<Readonly<Record<string, unknown>>>({ ...options, query });
     if (!response.ok) return response;
-    const got = (response.value[key] ?? []) as T[];
-    rows.push(...got);
+    const pageRows = (response.value[key] ?? []) as T[];
+    rows.push(...pageRows);
     // Glance returns `next`; Nova and Neutron return KEY_links. A page may have fewer rows than requested.
     const links = (response.value[`${key}_links`] ?? []) as ReadonlyArray<{ readonly rel?: string }>;
-    const isMore = response.value.next !== undefined || links.some(({ rel }) => rel === 'next');
-    marker = got.at(-1)?.id ?? '';
-    if (marker === '' || !isMore) return { ok: true, value: rows };
+    const hasNextPage = response.value.next !== undefined || links.some(({ rel }) => rel === 'next');
+    marker = pageRows.at(-1)?.id ?? '';
+    if (marker === '' || !hasNextPage) return { ok: true, value: rows };
   }
   return { ok: false, error: openStackError(provider, 'vendor', `${options.action}: more than ${PAGES_MAX} pages`) };
 }
@@ -204,30 +206,35 @@ async function findOrCreate<T>(
   const found = isAbsent ? null : await find();
   if (found?.ok === false) return found;
   if (found !== null && found.value !== null) return { ok: true, value: found.value };
-  for (let tries = 1; ; tries++) {
-    const made = await create();
-    if (made.ok || made.isAmbiguous !== true || tries >= ATTEMPTS_MAX) return made;
-    await components.sleep(waitMs(tries, components.random()));
+  for (let attempt = 1; ; attempt++) {
+    const created = await create();
+    if (created.ok || created.isAmbiguous !== true || attempt >= ATTEMPTS_MAX) return created;
+    await components.sleep(backoffMs(attempt, components.random()));
     // Look up even after an abort, so that a created resource is not leaked.
     const existing = await find();
-    if (!existing.ok || existing.value !== null) return existing.ok ? { ok: true, value: existing.value as T } : made;
-    if (signal?.aborted) return made;
+    if (!existing.ok || existing.value !== null) return existing.ok ? { ok: true, value: existing.value as T } : created;
+    if (signal?.aborted) return created;
   }
 }
 
 /** Catalogs list endpoints with or without a version. Regions are compared case-insensitively, because users write both dfw and DFW. */
-function urlOf(endpoints: readonly CatalogEndpoint[], service: OpenStackService, region: string, endpointInterface: string): string | null {
-  const here = endpoints.filter(
+function endpointUrlOf(
+  endpoints: readonly CatalogEndpoint[],
+  service: OpenStackService,
+  region: string,
+  endpointInterface: string,
+): string | null {
+  const matching = endpoints.filter(
     (each) => each.type === service && each.region.toLowerCase() === region.toLowerCase() && each.interface === endpointInterface,
   );
-  const [endpoint] = here;
+  const [endpoint] = matching;
   if (endpoint === undefined || !/^https?:\/\//.test(endpoint.url)) return null;
   const url = endpoint.url.replace(/\/+$/, '');
   if (service === 'compute') return /\/v2(\.\d+)?(\/|$)/.test(url) ? url : `${url}/v2.1`;
   return `${url.replace(/\/v\d+(\.\d+)?$/, '')}${service === 'network' ? '/v2.0' : '/v2'}`;
 }
 
-function noEndpoint(provider: string, region: string, service: OpenStackService, endpoints: readonly CatalogEndpoint[]): CloudError {
+function noEndpointError(provider: string, region: string, service: OpenStackService, endpoints: readonly CatalogEndpoint[]): CloudError {
   const regions = [...new Set(endpoints.filter(({ type }) => type === service).map((each) => each.region))]
     .filter((each) => each !== '')
     .sort();

@@ -10,7 +10,7 @@ import type { CloudComponents } from '../../cloud.ts';
 const CERTIFICATES = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 
 /** User data is limited. A longer file is the system's CA bundle, which instances already have. */
-const SENT_CHARS_MAX = 6_000;
+const USER_DATA_PEM_CHARS_MAX = 6_000;
 
 /** Returns the certificates that instances need, or an empty string. Fails with QUILT_OS_CREDENTIALS. */
 export function trustCaCertificate(environment: CloudComponents['environment']): Result<string> {
@@ -21,8 +21,8 @@ export function trustCaCertificate(environment: CloudComponents['environment']):
     const found = readFileSync(path, 'utf8').match(CERTIFICATES) ?? [];
     if (found.length === 0) return fail({ code: 'QUILT_OS_CREDENTIALS', message: `OS_CACERT: ${path} has no certificate`, hint });
     setDefaultCACertificates([...new Set([...getCACertificates('default'), ...found])]);
-    const sent = found.join('\n');
-    return ok(sent.length > SENT_CHARS_MAX ? '' : sent);
+    const pem = found.join('\n');
+    return ok(pem.length > USER_DATA_PEM_CHARS_MAX ? '' : pem);
   } catch (error) {
     return fail({ code: 'QUILT_OS_CREDENTIALS', message: `OS_CACERT: ${path} cannot be read: ${(error as Error).message}`, hint });
   }

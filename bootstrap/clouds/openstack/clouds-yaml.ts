@@ -13,20 +13,20 @@ import type { CloudComponents } from '../../cloud.ts';
 type Environment = CloudComponents['environment'];
 type Values = Readonly<Record<string, unknown>>;
 
-const isMap = (value: unknown): value is Values => typeof value === 'object' && value !== null && !Array.isArray(value);
+const isRecord = (value: unknown): value is Values => typeof value === 'object' && value !== null && !Array.isArray(value);
 
 /** Returns the paths in the search order of OpenStack's tools. */
 const searchPaths = (environment: Environment): readonly string[] => {
-  const named = environment('OS_CLIENT_CONFIG_FILE');
+  const configuredPath = environment('OS_CLIENT_CONFIG_FILE');
   const folders = ['.', join(environment('XDG_CONFIG_HOME') ?? join(homedir(), '.config'), 'openstack'), '/etc/openstack'];
   return [
-    ...(named === undefined ? [] : [named]),
+    ...(configuredPath === undefined ? [] : [configuredPath]),
     ...folders.flatMap((folder) => [join(folder, 'clouds.yaml'), join(folder, 'clouds.yml')]),
   ];
 };
 
 /** Returns null if the file does not exist. Throws if it is not valid YAML. */
-function cloudsIn(path: string): Values | null {
+function readClouds(path: string): Values | null {
   let text: string;
   try {
     text = readFileSync(path, 'utf8');
@@ -34,13 +34,13 @@ function cloudsIn(path: string): Values | null {
     return null;
   }
   const file: unknown = parse(text);
-  return isMap(file) && isMap(file.clouds) ? file.clouds : {};
+  return isRecord(file) && isRecord(file.clouds) ? file.clouds : {};
 }
 
-function merged(below: unknown, above: unknown): unknown {
-  if (!isMap(below) || !isMap(above)) return above ?? below;
-  const names = new Set([...Object.keys(below), ...Object.keys(above)]);
-  return Object.fromEntries([...names].map((name) => [name, merged(below[name], above[name])]));
+function deepMerge(base: unknown, override: unknown): unknown {
+  if (!isRecord(base) || !isRecord(override)) return override ?? base;
+  const names = new Set([...Object.keys(base), ...Object.keys(override)]);
+  return Object.fromEntries([...names].map((name) => [name, deepMerge(base[name], override[name])]));
 }
 
 /** Older files use "tenant" for "project". */
@@ -50,8 +50,8 @@ const ALIASES: Readonly<Record<string, string>> = {
   OS_INTERFACE: 'endpoint_type',
 };
 
-function valueIn(cloud: Values, name: string): string | undefined {
-  const auth = isMap(cloud.auth) ? cloud.auth : {};
+function lookUpVariable(cloud: Values, name: string): string | undefined {
+  const auth = isRecord(cloud.auth) ? cloud.auth : {};
   const key = name.replace(/^OS_/, '').toLowerCase();
   const value = auth[key] ?? cloud[key] ?? auth[ALIASES[name] ?? ''] ?? cloud[ALIASES[name] ?? ''];
   return typeof value === 'string' || typeof value === 'number' ? String(value) : undefined;
@@ -61,22 +61,25 @@ function valueIn(cloud: Values, name: string): string | undefined {
 export function withNamedCloud(environment: Environment): Result<Environment> {
   const name = environment('OS_CLOUD') ?? '';
   if (name === '') return ok(environment);
-  const refuse = (message: string, hint: string) => fail({ code: 'QUILT_OS_CREDENTIALS', message, hint });
+  const credentialsFailure = (message: string, hint: string) => fail({ code: 'QUILT_OS_CREDENTIALS', message, hint });
   const paths = searchPaths(environment);
   for (const path of paths) {
     try {
-      const clouds = cloudsIn(path);
+      const clouds = readClouds(path);
       if (clouds === null) continue;
-      const cloud = merged(clouds[name], cloudsIn(join(dirname(path), 'secure.yaml'))?.[name]);
-      if (!isMap(cloud))
-        return refuse(`OS_CLOUD is ${name}, but ${path} has no such cloud`, `it has ${Object.keys(clouds).join(', ') || 'none'}`);
-      return ok((variable) => (variable.startsWith('OS_') ? valueIn(cloud, variable) : undefined) ?? environment(variable));
+      const cloud = deepMerge(clouds[name], readClouds(join(dirname(path), 'secure.yaml'))?.[name]);
+      if (!isRecord(cloud))
+        return credentialsFailure(
+          `OS_CLOUD is ${name}, but ${path} has no such cloud`,
+          `it has ${Object.keys(clouds).join(', ') || 'none'}`,
+        );
+      return ok((variable) => (variable.startsWith('OS_') ? lookUpVariable(cloud, variable) : undefined) ?? environment(variable));
     } catch (error) {
-      return refuse(
+      return credentialsFailure(
         `${path} cannot be read: ${(error as Error).message.split('\n')[0]}`,
         'it must be valid YAML in the clouds.yaml format',
       );
     }
   }
-  return refuse(`OS_CLOUD is ${name}, but no clouds.yaml was found`, `searched ${paths.join(', ')}`);
+  return credentialsFailure(`OS_CLOUD is ${name}, but no clouds.yaml was found`, `searched ${paths.join(', ')}`);
 }

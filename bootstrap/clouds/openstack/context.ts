@@ -8,7 +8,7 @@ import type { OpenStackApi } from './api.ts';
 import { openStackError } from './errors.ts';
 import type { OpenStackResult } from './identity.ts';
 import type { OpenStackSettings } from './profiles.ts';
-import { instanceFrom, isDeleting, type LaunchResources, type NovaServer } from './server.ts';
+import { instanceFromNova, isDeleting, type LaunchResources, type NovaServer } from './server.ts';
 
 export interface OpenStackContext {
   readonly api: OpenStackApi;
@@ -40,7 +40,7 @@ export async function listServers(
   if (!rows.ok) return rows;
   const servers: ListedServer[] = [];
   for (const row of rows.value) {
-    const instance = instanceFrom(row, region);
+    const instance = instanceFromNova(row, region);
     if (instance === null || (runId ?? instance.runId) !== instance.runId) continue;
     const { name = '', created = '', status = '' } = row;
     servers.push({ id: instance.id, name, created, instance, status, isDeleting: isDeleting(row) });
@@ -121,9 +121,9 @@ export async function findImage(
   const found =
     wanted !== null
       ? usable[0]
-      : DEFAULT_IMAGES.map((form) => usable.find(({ name = '' }) => form.test(name))).find((each) => each !== undefined);
+      : DEFAULT_IMAGES.map((pattern) => usable.find(({ name = '' }) => pattern.test(name))).find((each) => each !== undefined);
   if (found !== undefined) return { ok: true, value: imageOf(found) };
-  const some = [...new Set(newestFirst.map(({ name = '' }) => name))].slice(0, 10).join(', ');
+  const candidates = [...new Set(newestFirst.map(({ name = '' }) => name))].slice(0, 10).join(', ');
   const message = wanted === null ? 'found no current Debian or Ubuntu image' : `no image '${wanted}'`;
   return {
     ok: false,
@@ -131,7 +131,7 @@ export async function findImage(
       provider,
       'not-found',
       message,
-      `specify an image with cloud-init in --image or QUILT_OS_IMAGE${some === '' ? '' : `; available: ${some}`}`,
+      `specify an image with cloud-init in --image or QUILT_OS_IMAGE${candidates === '' ? '' : `; available: ${candidates}`}`,
     ),
   };
 }
@@ -156,7 +156,7 @@ export async function resolveLaunchResources(
   if (!image.ok) return image;
   if (!networks.ok) return networks;
   const missing = request.machineTypes.find((type) => (flavors.value.get(type) ?? null) === null);
-  if (missing !== undefined) return { ok: false, error: flavorNotFound(context, missing) };
+  if (missing !== undefined) return { ok: false, error: flavorNotFoundError(context, missing) };
   const found = new Map([...flavors.value].flatMap(([type, flavor]) => (flavor === null ? [] : [[type, flavor] as const])));
   const needsFloating = request.address === 'reserved' && !context.settings.isClassic;
   const floating = needsFloating ? floatingNetworkOf(context, networks.value.all) : null;
@@ -167,7 +167,7 @@ export async function resolveLaunchResources(
   };
 }
 
-export const flavorNotFound = ({ provider, region }: OpenStackContext, type: string) =>
+export const flavorNotFoundError = ({ provider, region }: OpenStackContext, type: string) =>
   openStackError(
     provider,
     'not-found',
@@ -212,33 +212,37 @@ export async function findNetworks({ api, provider, settings }: OpenStackContext
     };
   }
   const usable = all.filter(({ status, subnets = [] }) => status === 'ACTIVE' && subnets.length > 0);
-  const inner = usable.filter((each) => each['router:external'] !== true);
-  const own = inner.filter(({ project_id }) => project_id === session.value.projectId);
+  const internalNetworks = usable.filter((each) => each['router:external'] !== true);
+  const projectNetworks = internalNetworks.filter(({ project_id }) => project_id === session.value.projectId);
   // The last choice covers a project without a network, at a provider that attaches instances directly to the internet.
-  const choices = [own, inner, usable].find((some) => some.length > 0) ?? [];
-  const [only, ...more] = choices;
-  if (only?.id !== undefined && more.length === 0) return { ok: true, value: { chosen: [only.id], all } };
-  const message = only === undefined ? 'the project has no network with a subnet' : `the project has several networks: ${namesOf(choices)}`;
+  const choices = [projectNetworks, internalNetworks, usable].find((candidates) => candidates.length > 0) ?? [];
+  const [first, ...others] = choices;
+  if (first?.id !== undefined && others.length === 0) return { ok: true, value: { chosen: [first.id], all } };
+  const message =
+    first === undefined ? 'the project has no network with a subnet' : `the project has several networks: ${namesOf(choices)}`;
   return {
     ok: false,
     error: openStackError(
       provider,
       'invalid',
       message,
-      only === undefined ? 'create a network, a subnet and a router to the external network' : 'set QUILT_OS_NETWORK',
+      first === undefined ? 'create a network, a subnet and a router to the external network' : 'set QUILT_OS_NETWORK',
     ),
   };
 }
 
 function floatingNetworkOf({ provider, settings }: OpenStackContext, all: readonly Network[]): OpenStackResult<string> {
-  const outer = all.filter((each) => each['router:external'] === true);
+  const externalNetworks = all.filter((each) => each['router:external'] === true);
   const nameOrId = settings.floatingNetwork;
-  const choices = nameOrId === null ? outer : outer.filter(({ id, name }) => id === nameOrId || name === nameOrId);
-  const [only, ...more] = choices;
-  if (only?.id !== undefined && more.length === 0) return { ok: true, value: only.id };
+  const choices = nameOrId === null ? externalNetworks : externalNetworks.filter(({ id, name }) => id === nameOrId || name === nameOrId);
+  const [first, ...others] = choices;
+  if (first?.id !== undefined && others.length === 0) return { ok: true, value: first.id };
   const message =
     choices.length === 0 ? 'found no external network for floating IPs' : `several networks offer floating IPs: ${namesOf(choices)}`;
-  const hint = outer.length === 0 ? 'launch without --reserve-addresses' : `set QUILT_OS_FLOATING_NETWORK to one of ${namesOf(outer)}`;
+  const hint =
+    externalNetworks.length === 0
+      ? 'launch without --reserve-addresses'
+      : `set QUILT_OS_FLOATING_NETWORK to one of ${namesOf(externalNetworks)}`;
   return { ok: false, error: openStackError(provider, 'invalid', message, hint) };
 }
 

@@ -74,18 +74,22 @@ export function openStackError(provider: string, cause: CloudErrorCause, message
 export const isAmbiguousOpenStackError = ({ status }: OpenStackApiError): boolean => status === null || status >= 500;
 
 export function parseOpenStackError(status: number, text: string, retryAfter: string | null): OpenStackApiError {
-  const given = { status, retryAfterMs: parseRetryAfterMs(retryAfter) };
+  const base = { status, retryAfterMs: parseRetryAfterMs(retryAfter) };
   try {
     const [[key, value] = ['', null]] = Object.entries(JSON.parse(text) as Readonly<Record<string, unknown>>);
-    const { type, message, retryAfter: waits } = (typeof value === 'object' ? (value ?? {}) : {}) as Readonly<Record<string, unknown>>;
-    const waitsS = Number(waits ?? Number.NaN);
+    const {
+      type,
+      message,
+      retryAfter: bodyRetryAfter,
+    } = (typeof value === 'object' ? (value ?? {}) : {}) as Readonly<Record<string, unknown>>;
+    const retryAfterS = Number(bodyRetryAfter ?? Number.NaN);
     return {
-      ...given,
-      retryAfterMs: given.retryAfterMs ?? (waitsS > 0 ? waitsS * 1000 : null),
+      ...base,
+      retryAfterMs: base.retryAfterMs ?? (retryAfterS > 0 ? retryAfterS * 1000 : null),
       reason: typeof type === 'string' ? type : key,
       message: typeof message === 'string' ? message : `status ${status}`,
     };
   } catch {
-    return { ...given, reason: '', message: `status ${status}` };
+    return { ...base, reason: '', message: `status ${status}` };
   }
 }

@@ -45,7 +45,7 @@ export interface KeystoneSessions {
 }
 
 /** A token that expires while a call is in flight would cost a retry. */
-const MARGIN_MS = 60_000;
+const EXPIRY_MARGIN_MS = 60_000;
 const LOGIN_MS_MAX = 30_000;
 
 export function createKeystoneSessions(login: KeystoneLogin, { wallNowMs }: Pick<CloudComponents, 'wallNowMs'>): KeystoneSessions {
@@ -54,13 +54,13 @@ export function createKeystoneSessions(login: KeystoneLogin, { wallNowMs }: Pick
   return {
     login,
     async get() {
-      if (current !== null && current.expiresWallMs - MARGIN_MS > wallNowMs()) return { session: current };
+      if (current !== null && current.expiresWallMs - EXPIRY_MARGIN_MS > wallNowMs()) return { session: current };
       pending ??= logIn(login).finally(() => {
         pending = null;
       });
-      const done = await pending;
-      if ('session' in done) current = done.session;
-      return done;
+      const outcome = await pending;
+      if ('session' in outcome) current = outcome.session;
+      return outcome;
     },
     invalidate(token) {
       if (current?.token === token) current = null;
@@ -83,10 +83,10 @@ async function logIn({
     });
     const text = await response.text();
     if (!response.ok) return { error: parseOpenStackError(response.status, text, response.headers.get('retry-after')) };
-    const read = form === 'v3' ? sessionOfV3(response.headers.get('x-subject-token') ?? '', text) : sessionOfV2(text);
-    if (read.token === '' || Number.isNaN(read.expiresWallMs))
+    const session = form === 'v3' ? parseV3Session(response.headers.get('x-subject-token') ?? '', text) : parseV2Session(text);
+    if (session.token === '' || Number.isNaN(session.expiresWallMs))
       return { error: malformedResponse('the identity service returned no token') };
-    return { session: read };
+    return { session: session };
   } catch (error) {
     return { error: networkError(error as Error) };
   }
@@ -119,10 +119,16 @@ interface TokenV3 {
   };
 }
 
-function sessionOfV3(token: string, text: string): KeystoneSession {
+function parseV3Session(token: string, text: string): KeystoneSession {
   const { expires_at = '', user, project, catalog = [] } = (JSON.parse(text) as TokenV3).token ?? {};
-  const endpoints = catalog.flatMap(({ type = '', name = '', endpoints: all = [] }) =>
-    all.map(({ region = '', interface: endpointInterface = '', url = '' }) => ({ type, name, region, interface: endpointInterface, url })),
+  const endpoints = catalog.flatMap(({ type = '', name = '', endpoints: serviceEndpoints = [] }) =>
+    serviceEndpoints.map(({ region = '', interface: endpointInterface = '', url = '' }) => ({
+      type,
+      name,
+      region,
+      interface: endpointInterface,
+      url,
+    })),
   );
   return { token, userId: user?.id ?? '', projectId: project?.id ?? '', expiresWallMs: Date.parse(expires_at), endpoints };
 }
@@ -140,10 +146,10 @@ interface AccessV2 {
 }
 
 /** The catalog also lists Rackspace's first-generation servers, with the same type but no region. */
-function sessionOfV2(text: string): KeystoneSession {
+function parseV2Session(text: string): KeystoneSession {
   const { token, user, serviceCatalog = [] } = (JSON.parse(text) as AccessV2).access ?? {};
-  const endpoints = serviceCatalog.flatMap(({ type = '', name = '', endpoints: all = [] }) =>
-    all.flatMap(({ region = '', publicURL = '', internalURL = '' }) => [
+  const endpoints = serviceCatalog.flatMap(({ type = '', name = '', endpoints: serviceEndpoints = [] }) =>
+    serviceEndpoints.flatMap(({ region = '', publicURL = '', internalURL = '' }) => [
       { type, name, region, interface: 'public', url: publicURL },
       { type, name, region, interface: 'internal', url: internalURL },
     ]),

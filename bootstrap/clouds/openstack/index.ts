@@ -23,7 +23,7 @@ import { launchOpenStackInstances } from './launch.ts';
 import { groupName, listOpenStackNetworkResources } from './network-resources.ts';
 import { renderAccessRules } from './permissions.ts';
 import { openstackSettings, rackspaceSettings, type SettingsForRegion } from './profiles.ts';
-import { USER_DATA_BYTES_MAX } from './server.ts';
+import { NOVA_USER_DATA_BYTES_MAX } from './server.ts';
 import { terminateOpenStackRun } from './terminate.ts';
 import { validateOpenStackRequest, validateOpenStackRequestOffline } from './validate.ts';
 
@@ -36,8 +36,8 @@ function createCloud(provider: string, openRegion: OpenRegion): Cloud {
     async validate(request, earlier = []) {
       const context = openRegion(request.region);
       if (!context.ok) return context.errors;
-      const wrong = validateOpenStackRequestOffline(provider, context.value.settings.isClassic, request);
-      return wrong.length > 0 ? wrong : validateOpenStackRequest(context.value, request, earlier);
+      const offlineErrors = validateOpenStackRequestOffline(provider, context.value.settings.isClassic, request);
+      return offlineErrors.length > 0 ? offlineErrors : validateOpenStackRequest(context.value, request, earlier);
     },
     plan(request) {
       const context = openRegion(request.region);
@@ -47,8 +47,8 @@ function createCloud(provider: string, openRegion: OpenRegion): Cloud {
     async launch(request, signal) {
       const context = openRegion(request.region);
       if (!context.ok) return { instances: [], errors: context.errors };
-      const wrong = validateOpenStackRequestOffline(provider, context.value.settings.isClassic, request);
-      if (wrong.length > 0 || signal.aborted) return { instances: [], errors: wrong };
+      const offlineErrors = validateOpenStackRequestOffline(provider, context.value.settings.isClassic, request);
+      if (offlineErrors.length > 0 || signal.aborted) return { instances: [], errors: offlineErrors };
       return launchOpenStackInstances(context.value, request, signal);
     },
     async list({ region, runId }) {
@@ -106,13 +106,13 @@ function createRegionOpener(provider: string, settingsOf: SettingsForRegion, com
   // Regions of one provider share a login.
   const sessions = new Map<string, KeystoneSessions>();
   const sessionsOf = (login: KeystoneLogin): KeystoneSessions => {
-    const known = sessions.get(login.url) ?? createKeystoneSessions(login, components);
-    sessions.set(login.url, known);
-    return known;
+    const cached = sessions.get(login.url) ?? createKeystoneSessions(login, components);
+    sessions.set(login.url, cached);
+    return cached;
   };
   return (region) => {
-    const known = contexts.get(region);
-    if (known !== undefined) return { ok: true, value: known };
+    const cached = contexts.get(region);
+    if (cached !== undefined) return { ok: true, value: cached };
     const settings = settingsOf(region);
     if (!settings.ok) return { ok: false, errors: settings.problems.map((problem) => ({ ...problem, cause: 'credentials' })) };
     const api = createOpenStackApi({
@@ -128,7 +128,7 @@ function createRegionOpener(provider: string, settingsOf: SettingsForRegion, com
   };
 }
 
-function typeOf(
+function defineCloudType(
   name: string,
   summary: string,
   settingsFrom: (environment: CloudComponents['environment']) => Result<SettingsForRegion>,
@@ -137,7 +137,7 @@ function typeOf(
     name,
     summary,
     selfTermination: 'credential',
-    userDataBytesMax: USER_DATA_BYTES_MAX,
+    userDataBytesMax: NOVA_USER_DATA_BYTES_MAX,
     markets: ['on-demand'],
     boot: 'cloud-init',
     // The node has the whole instance.
@@ -152,12 +152,12 @@ function typeOf(
 }
 
 export const cloudTypes: readonly CloudType[] = [
-  typeOf(
+  defineCloudType(
     'openstack',
     'OpenStack: with a password login, instances delete themselves; otherwise a powered-off one is billed until teardown or reap',
     openstackSettings,
   ),
-  typeOf(
+  defineCloudType(
     'rackspace',
     'Rackspace: OpenStack Flex, and the classic cloud, where a powered-off instance is billed until teardown or reap',
     rackspaceSettings,

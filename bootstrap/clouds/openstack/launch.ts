@@ -20,14 +20,14 @@ interface Attempt {
 }
 
 interface LaunchState {
-  readonly place: OpenStackContext;
-  readonly order: CloudLaunchRequest;
+  readonly context: OpenStackContext;
+  readonly request: CloudLaunchRequest;
   readonly signal: AbortSignal;
-  readonly facts: LaunchResources;
+  readonly resources: LaunchResources;
   readonly group: string | null;
   /** Instances by name. */
-  readonly machines: Map<string, Instance>;
-  readonly asked: Map<string, Attempt>;
+  readonly instances: Map<string, Instance>;
+  readonly attempts: Map<string, Attempt>;
   /** Candidates without capacity or quota, by `keyOf`. */
   readonly exhausted: Set<string>;
   readonly errors: CloudError[];
@@ -50,61 +50,61 @@ const FAILED_POLLS_MAX = 5;
 
 export async function launchOpenStackInstances(
   context: OpenStackContext,
-  ordered: CloudLaunchRequest,
+  originalRequest: CloudLaunchRequest,
   signal: AbortSignal,
 ): Promise<LaunchOutcome> {
-  const found = await resolveLaunchResources(context, ordered);
+  const found = await resolveLaunchResources(context, originalRequest);
   if (!found.ok) return { instances: [], errors: [found.error] };
-  const { floatingNetwork, ...facts } = found.value;
-  const userData = await userDataFor(context, ordered);
+  const { floatingNetwork, ...resources } = found.value;
+  const userData = await userDataFor(context, originalRequest);
   if (!userData.ok) return { instances: [], errors: [userData.error] };
-  const request = { ...ordered, userData: userData.value };
-  const known = await listServers(context, request.runId);
-  if (!known.ok) return { instances: [], errors: [known.error] };
+  const request = { ...originalRequest, userData: userData.value };
+  const listed = await listServers(context, request.runId);
+  if (!listed.ok) return { instances: [], errors: [listed.error] };
   if (signal.aborted) return { instances: [], errors: [] };
   const group = context.settings.isClassic ? null : await ensureGroup(context, request, signal);
   if (group?.ok === false) return { instances: [], errors: [group.error] };
   const launch: LaunchState = {
-    place: context,
-    order: request,
+    context: context,
+    request: request,
     signal,
-    facts,
+    resources,
     group: group?.value ?? null,
-    machines: new Map(),
-    asked: new Map(),
+    instances: new Map(),
+    attempts: new Map(),
     exhausted: new Set(),
     errors: [],
     hasFatalError: false,
     isSequential: false,
   };
-  keepKnown(launch, known.value);
+  adoptExistingServers(launch, listed.value);
   await launchInRounds(launch);
-  if (!signal.aborted) launch.errors.push(...(await enableSelfDelete(context, request, [...launch.machines.values()], signal)));
+  if (!signal.aborted) launch.errors.push(...(await enableSelfDelete(context, request, [...launch.instances.values()], signal)));
   if (floatingNetwork !== null && !signal.aborted) await assignFloatingIps(launch, floatingNetwork);
-  return { instances: [...launch.machines.values()], errors: launch.errors };
+  return { instances: [...launch.instances.values()], errors: launch.errors };
 }
 
-const namesOf = (request: CloudLaunchRequest): readonly string[] =>
-  Array.from({ length: request.count }, (_none, index) => serverName(request, index));
+const serverNamesOf = (request: CloudLaunchRequest): readonly string[] =>
+  Array.from({ length: request.count }, (_, index) => serverName(request, index));
 
-function keepKnown({ order: request, machines }: LaunchState, servers: readonly ListedServer[]): void {
-  const names = namesOf(request);
+function adoptExistingServers({ request, instances }: LaunchState, servers: readonly ListedServer[]): void {
+  const names = serverNamesOf(request);
   for (const { name, instance } of servers)
-    if (names.includes(name) && isAlive(instance) && !machines.has(name)) machines.set(name, instance);
+    if (names.includes(name) && isAlive(instance) && !instances.has(name)) instances.set(name, instance);
 }
 
 async function launchInRounds(launch: LaunchState): Promise<void> {
-  const { order: request, signal, machines } = launch;
+  const { request, signal, instances } = launch;
   for (;;) {
-    const missing = namesOf(request).flatMap((name, index) => {
+    const missing = serverNamesOf(request).flatMap((name, index) => {
       const candidate = candidatesOf(request).find((each) => !launch.exhausted.has(keyOf(each)));
-      return machines.has(name) || candidate === undefined ? [] : [{ name, index, candidate }];
+      return instances.has(name) || candidate === undefined ? [] : [{ name, index, candidate }];
     });
-    const isOver = (): boolean => signal.aborted || launch.hasFatalError;
+    const shouldStop = (): boolean => signal.aborted || launch.hasFatalError;
     if (launch.isSequential) for (const each of missing) await createServer(launch, each);
     else await Promise.all(missing.map((each) => createServer(launch, each)));
-    if (signal.aborted || !(await settle(launch))) return;
-    if (missing.length === 0 || isOver()) return;
+    if (signal.aborted || !(await waitUntilBuilt(launch))) return;
+    if (missing.length === 0 || shouldStop()) return;
   }
 }
 
@@ -123,7 +123,7 @@ interface MissingServer {
 }
 
 async function createServer(launch: LaunchState, { name, index, candidate }: MissingServer): Promise<void> {
-  const { place: context, order: request, signal, facts, group, machines, asked, exhausted } = launch;
+  const { context, request, signal, resources, group, instances, attempts, exhausted } = launch;
   const { api } = context;
   const { isSequential } = launch;
   const isWanted = (): boolean =>
@@ -139,8 +139,8 @@ async function createServer(launch: LaunchState, { name, index, candidate }: Mis
       return { ok: true, value: servers.value.find((each) => each.name === name && isAlive(each.instance))?.instance ?? null };
     },
     async create(): Promise<OpenStackResult<Instance>> {
-      const body = serverBody(request, index, candidate, facts, group);
-      const made = await api.call<{ server: { id: string } }>({
+      const body = serverBody(request, index, candidate, resources, group);
+      const created = await api.call<{ server: { id: string } }>({
         service: 'compute',
         method: 'POST',
         path: '/servers',
@@ -148,12 +148,12 @@ async function createServer(launch: LaunchState, { name, index, candidate }: Mis
         action,
         isWanted,
       });
-      return made.ok ? { ok: true, value: pendingInstance(request, made.value.server.id, candidate) } : made;
+      return created.ok ? { ok: true, value: pendingInstance(request, created.value.server.id, candidate) } : created;
     },
   });
   if (result.ok) {
-    machines.set(name, result.value);
-    asked.set(name, { candidate, isSequential });
+    instances.set(name, result.value);
+    attempts.set(name, { candidate, isSequential });
     return;
   }
   // Another instance already recorded the error, or the launch was aborted.
@@ -162,17 +162,19 @@ async function createServer(launch: LaunchState, { name, index, candidate }: Mis
 }
 
 function recordError(launch: LaunchState, { candidate, isSequential }: Attempt, failure: CloudError): void {
-  const { order: request, exhausted } = launch;
+  const { request, exhausted } = launch;
   if (failure.cause === 'quota' && !isSequential && request.count > 1) {
     launch.isSequential = true;
     return;
   }
-  const isFull = ['capacity', 'quota', 'not-found'].includes(failure.cause);
-  if (isFull ? !exhausted.has(keyOf(candidate)) : !launch.hasFatalError) launch.errors.push(failure);
-  if (!isFull) launch.hasFatalError = true;
+  const isCandidateExhausted = ['capacity', 'quota', 'not-found'].includes(failure.cause);
+  if (isCandidateExhausted ? !exhausted.has(keyOf(candidate)) : !launch.hasFatalError) launch.errors.push(failure);
+  if (!isCandidateExhausted) launch.hasFatalError = true;
   // Quotas are per project, so the type is exhausted in the other zones too.
-  const isShared = ({ machineType }: NovaPlacement): boolean => failure.cause === 'quota' && machineType === candidate.machineType;
-  for (const each of isFull ? candidatesOf(request).filter((other) => keyOf(other) === keyOf(candidate) || isShared(other)) : [])
+  const sharesQuota = ({ machineType }: NovaPlacement): boolean => failure.cause === 'quota' && machineType === candidate.machineType;
+  for (const each of isCandidateExhausted
+    ? candidatesOf(request).filter((other) => keyOf(other) === keyOf(candidate) || sharesQuota(other))
+    : [])
     exhausted.add(keyOf(each));
 }
 
@@ -195,11 +197,11 @@ const pendingInstance = (
 });
 
 /** Polls until no instance is building, and updates each to its last known state. Returns false if the list cannot be read. */
-async function settle(launch: LaunchState): Promise<boolean> {
-  const { place: context, order: request, signal, machines, errors } = launch;
-  const unseen = new Map<string, number>();
+async function waitUntilBuilt(launch: LaunchState): Promise<boolean> {
+  const { context, request, signal, instances, errors } = launch;
+  const missedLists = new Map<string, number>();
   let failedPolls = 0;
-  for (let poll = 0; poll < POLLS_MAX && machines.size > 0 && !signal.aborted; poll++) {
+  for (let poll = 0; poll < POLLS_MAX && instances.size > 0 && !signal.aborted; poll++) {
     const listed = await listServers(context, request.runId);
     if (!listed.ok) {
       if (++failedPolls < FAILED_POLLS_MAX) continue;
@@ -208,13 +210,13 @@ async function settle(launch: LaunchState): Promise<boolean> {
     }
     failedPolls = 0;
     await deleteDuplicates(launch, listed.value);
-    for (const [name, { id }] of [...machines]) {
+    for (const [name, { id }] of [...instances]) {
       const seen = listed.value.find((server) => server.id === id);
-      unseen.set(name, seen === undefined ? (unseen.get(name) ?? 0) + 1 : 0);
-      if (seen !== undefined && isAlive(seen.instance)) machines.set(name, seen.instance);
-      else if (seen !== undefined || unseen.get(name) === MISSED_LISTS_MAX) await handleLostServer(launch, name, seen);
+      missedLists.set(name, seen === undefined ? (missedLists.get(name) ?? 0) + 1 : 0);
+      if (seen !== undefined && isAlive(seen.instance)) instances.set(name, seen.instance);
+      else if (seen !== undefined || missedLists.get(name) === MISSED_LISTS_MAX) await handleLostServer(launch, name, seen);
     }
-    if (![...machines.values()].some(({ state }) => state === 'pending')) return true;
+    if (![...instances.values()].some(({ state }) => state === 'pending')) return true;
     await context.components.sleep(POLL_MS, signal).catch((error: unknown) => {
       if (!signal.aborted) throw error;
     });
@@ -223,68 +225,68 @@ async function settle(launch: LaunchState): Promise<boolean> {
 }
 
 /** An attempt whose response was lost may have been executed after the lookup, creating a duplicate. */
-async function deleteDuplicates({ place: context, machines }: LaunchState, servers: readonly ListedServer[]): Promise<void> {
-  const duplicates = servers.filter(({ name, id, instance }) => isAlive(instance) && machines.has(name) && machines.get(name)?.id !== id);
+async function deleteDuplicates({ context, instances }: LaunchState, servers: readonly ListedServer[]): Promise<void> {
+  const duplicates = servers.filter(({ name, id, instance }) => isAlive(instance) && instances.has(name) && instances.get(name)?.id !== id);
   await Promise.all(duplicates.map(({ id, name }) => deleteServer(context, id, name)));
 }
 
 async function handleLostServer(launch: LaunchState, name: string, seen: ListedServer | undefined): Promise<void> {
-  const { place: context, machines, asked } = launch;
-  const id = machines.get(name)?.id ?? '';
-  machines.delete(name);
-  const before = asked.get(name);
-  const failure = seen?.status === 'ERROR' ? await faultOf(context, id, name) : '';
+  const { context, instances, attempts } = launch;
+  const id = instances.get(name)?.id ?? '';
+  instances.delete(name);
+  const attempt = attempts.get(name);
+  const failure = seen?.status === 'ERROR' ? await fetchFaultMessage(context, id, name) : '';
   const cause = seen?.status === 'ERROR' ? causeOfFault(failure) : 'vendor';
   const message = `launch ${name}: ${failure || `its status is ${seen?.status ?? 'gone'}`}`;
   if (seen?.status === 'ERROR') {
-    const kept = await deleteServer(context, id, name);
-    if (!kept.ok) launch.errors.push(kept.error);
+    const deleted = await deleteServer(context, id, name);
+    if (!deleted.ok) launch.errors.push(deleted.error);
   }
-  if (before === undefined) launch.errors.push(openStackError(context.provider, cause, message));
-  else recordError(launch, before, openStackError(context.provider, cause, message));
+  if (attempt === undefined) launch.errors.push(openStackError(context.provider, cause, message));
+  else recordError(launch, attempt, openStackError(context.provider, cause, message));
 }
 
 /**
  * Fetches the server itself, because lists omit the fault of a server that was never scheduled (Nova keeps those in a
  * separate database).
  */
-async function faultOf({ api }: OpenStackContext, id: string, name: string): Promise<string> {
+async function fetchFaultMessage({ api }: OpenStackContext, id: string, name: string): Promise<string> {
   const path = `/servers/${id}`;
-  const shown = await api.call<{ readonly server?: NovaServer }>({ service: 'compute', path, action: `get the fault of ${name}` });
-  return shown.ok ? (shown.value.server?.fault?.message ?? '') : shown.error.message;
+  const response = await api.call<{ readonly server?: NovaServer }>({ service: 'compute', path, action: `get the fault of ${name}` });
+  return response.ok ? (response.value.server?.fault?.message ?? '') : response.error.message;
 }
 
 export async function deleteServer({ api }: OpenStackContext, id: string, name: string): Promise<OpenStackResult<null>> {
-  const done = await api.call({ service: 'compute', method: 'DELETE', path: `/servers/${id}`, action: `delete ${name}` });
-  return done.ok || done.error.cause === 'not-found' ? { ok: true, value: null } : done;
+  const result = await api.call({ service: 'compute', method: 'DELETE', path: `/servers/${id}`, action: `delete ${name}` });
+  return result.ok || result.error.cause === 'not-found' ? { ok: true, value: null } : result;
 }
 
 /** An instance that gets no floating IP is useless for this request, and is deleted. */
 async function assignFloatingIps(launch: LaunchState, floatingNetwork: string): Promise<void> {
-  const { place: context, order: request, machines, signal, errors } = launch;
-  const known = await listFloatingIps(context, request.runId);
-  if (!known.ok) {
-    errors.push(known.error);
+  const { context, request, instances, signal, errors } = launch;
+  const listed = await listFloatingIps(context, request.runId);
+  if (!listed.ok) {
+    errors.push(listed.error);
     return;
   }
   await Promise.all(
-    namesOf(request).map(async (name, index) => {
-      const machine = machines.get(name);
-      if (machine === undefined || signal.aborted) return;
+    serverNamesOf(request).map(async (name, index) => {
+      const instance = instances.get(name);
+      if (instance === undefined || signal.aborted) return;
       const address = await assignFloatingIp(context, {
-        order: request,
+        request: request,
         index,
-        serverId: machine.id,
+        serverId: instance.id,
         floatingNetwork,
-        known: known.value,
+        known: listed.value,
         signal,
       });
-      if (address.ok) return void machines.set(name, { ...machine, publicAddress: address.value });
+      if (address.ok) return void instances.set(name, { ...instance, publicAddress: address.value });
       errors.push(address.error);
       if (signal.aborted) return;
-      machines.delete(name);
-      const kept = await deleteServer(context, machine.id, name);
-      if (!kept.ok) errors.push(kept.error);
+      instances.delete(name);
+      const deleted = await deleteServer(context, instance.id, name);
+      if (!deleted.ok) errors.push(deleted.error);
     }),
   );
 }

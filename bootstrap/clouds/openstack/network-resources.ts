@@ -18,7 +18,7 @@ import type { OpenStackContext } from './context.ts';
 import type { OpenStackResult } from './identity.ts';
 
 export const groupName = (request: CloudLaunchRequest): string => `quilt-${request.runId}${firewallSuffixOf(request)}`;
-const addressText = (request: CloudLaunchRequest, index: number): string =>
+const addressDescription = (request: CloudLaunchRequest, index: number): string =>
   `${formatTagDescription(request)} ${TAG_KEYS.order}=${request.orderId} ${index}`;
 
 interface Group {
@@ -27,7 +27,7 @@ interface Group {
 }
 
 /** A `runId` of null means all runs. */
-async function groupsOf({ api }: OpenStackContext, runId: string | null, name?: string): Promise<OpenStackResult<readonly Group[]>> {
+async function listGroups({ api }: OpenStackContext, runId: string | null, name?: string): Promise<OpenStackResult<readonly Group[]>> {
   const query: Record<string, string> = name === undefined ? {} : { name };
   const action = `find the security group ${query.name ?? 'of each run'}`;
   const rows = await api.list<Group>({ service: 'network', path: '/security-groups', query, action }, 'security_groups');
@@ -51,19 +51,19 @@ export async function ensureGroup(
   const group = await api.findOrCreate({
     signal,
     async find() {
-      const groups = await groupsOf(context, request.runId, name);
+      const groups = await listGroups(context, request.runId, name);
       return groups.ok ? { ok: true, value: groups.value[0] ?? null } : groups;
     },
     async create() {
       const body = { security_group: { name, description: formatTagDescription(request) } };
-      const made = await api.call<{ security_group: Group }>({
+      const created = await api.call<{ security_group: Group }>({
         service: 'network',
         method: 'POST',
         path: '/security-groups',
         body,
         action,
       });
-      return made.ok ? { ok: true, value: made.value.security_group } : made;
+      return created.ok ? { ok: true, value: created.value.security_group } : created;
     },
   });
   if (!group.ok) return group;
@@ -92,14 +92,14 @@ async function openPort(
     isAbsent: true,
     find: async () => ({ ok: true, value: null }),
     async create() {
-      const made = await api.call({
+      const created = await api.call({
         service: 'network',
         method: 'POST',
         path: '/security-group-rules',
         body,
         action: `open TCP port ${port}`,
       });
-      return made.ok || made.status === 409 ? { ok: true, value: null } : made;
+      return created.ok || created.status === 409 ? { ok: true, value: null } : created;
     },
   });
 }
@@ -117,7 +117,7 @@ export async function listFloatingIps({ api }: OpenStackContext, runId: string |
 }
 
 export interface FloatingIpOptions {
-  readonly order: CloudLaunchRequest;
+  readonly request: CloudLaunchRequest;
   readonly index: number;
   readonly serverId: string;
   readonly floatingNetwork: string;
@@ -130,35 +130,35 @@ export interface FloatingIpOptions {
  * Allocates a floating IP and associates it with the instance's port in one call. An address that an earlier instance
  * with this index had is moved instead.
  */
-export async function assignFloatingIp(context: OpenStackContext, init: FloatingIpOptions): Promise<OpenStackResult<string>> {
+export async function assignFloatingIp(context: OpenStackContext, options: FloatingIpOptions): Promise<OpenStackResult<string>> {
   const { api } = context;
-  const { order: request, index, serverId, floatingNetwork, known, signal } = init;
-  const description = addressText(request, index);
+  const { request, index, serverId, floatingNetwork, known, signal } = options;
+  const description = addressDescription(request, index);
   const action = `assign a floating IP to instance ${index}`;
   const query = { device_id: serverId };
   const ports = await api.list<{ readonly id?: string }>({ service: 'network', path: '/ports', query, action }, 'ports');
   if (!ports.ok) return ports;
   const portId = ports.value[0]?.id ?? '';
-  const mine = (all: readonly FloatingIp[]): FloatingIp | null => all.find((each) => each.description === description) ?? null;
-  const existing = mine(known);
+  const findByDescription = (all: readonly FloatingIp[]): FloatingIp | null => all.find((each) => each.description === description) ?? null;
+  const existing = findByDescription(known);
   const address = await api.findOrCreate<FloatingIp>({
     signal,
     isAbsent: existing === null,
     async find() {
       if (existing !== null) return { ok: true, value: existing };
       const all = await listFloatingIps(context, request.runId);
-      return all.ok ? { ok: true, value: mine(all.value) } : all;
+      return all.ok ? { ok: true, value: findByDescription(all.value) } : all;
     },
     async create() {
       const body = { floatingip: { floating_network_id: floatingNetwork, port_id: portId, description } };
-      const made = await api.call<{ floatingip: FloatingIp }>({
+      const created = await api.call<{ floatingip: FloatingIp }>({
         service: 'network',
         method: 'POST',
         path: '/floatingips',
         body,
         action,
       });
-      return made.ok ? { ok: true, value: made.value.floatingip } : made;
+      return created.ok ? { ok: true, value: created.value.floatingip } : created;
     },
   });
   if (!address.ok) return address;
@@ -172,7 +172,7 @@ export async function assignFloatingIp(context: OpenStackContext, init: Floating
 /** Lists the resources of all runs. */
 export async function listOpenStackNetworkResources(context: OpenStackContext): Promise<Result<readonly NetworkResource[]>> {
   if (context.settings.isClassic) return ok([]);
-  const groups = await groupsOf(context, null);
+  const groups = await listGroups(context, null);
   const addresses = await listFloatingIps(context, null);
   if (!groups.ok) return fail(groups.error);
   if (!addresses.ok) return fail(addresses.error);
@@ -190,8 +190,8 @@ export async function listOpenStackNetworkResources(context: OpenStackContext): 
 export async function releaseOpenStackNetworkResources(context: OpenStackContext, runId: string): Promise<readonly CloudError[]> {
   const { api, settings } = context;
   if (settings.isClassic) return [];
-  const [addresses, groups] = await Promise.all([listFloatingIps(context, runId), groupsOf(context, runId)]);
-  const unseen = [addresses, groups].flatMap((result) => (result.ok ? [] : [result.error]));
+  const [addresses, groups] = await Promise.all([listFloatingIps(context, runId), listGroups(context, runId)]);
+  const listErrors = [addresses, groups].flatMap((result) => (result.ok ? [] : [result.error]));
   const paths = [
     ...(addresses.ok ? addresses.value.map(({ id }) => `/floatingips/${id}`) : []),
     ...(groups.ok ? groups.value.map(({ id }) => `/security-groups/${id}`) : []),
@@ -199,5 +199,5 @@ export async function releaseOpenStackNetworkResources(context: OpenStackContext
   const results = await Promise.all(
     paths.map((path) => api.call({ service: 'network', method: 'DELETE', path, action: `delete ${path.slice(1)}` })),
   );
-  return [...unseen, ...results.flatMap((result) => (result.ok || result.error.cause === 'not-found' ? [] : [result.error]))];
+  return [...listErrors, ...results.flatMap((result) => (result.ok || result.error.cause === 'not-found' ? [] : [result.error]))];
 }

@@ -53,7 +53,7 @@ function resourceSettings(environment: Environment): Pick<OpenStackSettings, 'in
   };
 }
 
-const credentials = (message: string, hint: string): Problem => ({ code: 'QUILT_OS_CREDENTIALS', message, hint });
+const credentialsProblem = (message: string, hint: string): Problem => ({ code: 'QUILT_OS_CREDENTIALS', message, hint });
 
 const PASSWORD_HINT =
   'set OS_CLOUD to a name in clouds.yaml; or set OS_AUTH_URL, OS_USERNAME, OS_PASSWORD, OS_PROJECT_NAME, OS_USER_DOMAIN_NAME and OS_PROJECT_DOMAIN_NAME (the openrc file of the provider sets them), or OS_APPLICATION_CREDENTIAL_ID and _SECRET';
@@ -66,39 +66,40 @@ const domainOf = (environment: Environment, owner: 'USER' | 'PROJECT') => {
 };
 
 /** The settings are the same in all regions. Fails with QUILT_OS_CREDENTIALS. */
-export function openstackSettings(given: Environment): Result<SettingsForRegion> {
-  const named = withNamedCloud(given);
-  if (!named.ok) return named;
-  const environment = named.value;
+export function openstackSettings(baseEnvironment: Environment): Result<SettingsForRegion> {
+  const withCloud = withNamedCloud(baseEnvironment);
+  if (!withCloud.ok) return withCloud;
+  const environment = withCloud.value;
   const url = environment('OS_AUTH_URL') ?? '';
   if (!isUrl(url))
-    return fail(credentials(url === '' ? 'OS_AUTH_URL is not set' : `OS_AUTH_URL is not a valid URL: '${url}'`, PASSWORD_HINT));
-  if (/\/v2\.0\/?$/.test(url)) return fail(credentials(`OS_AUTH_URL points to identity v2.0: '${url}'`, "use the provider's v3 URL"));
-  const body = bodyFor(environment);
+    return fail(credentialsProblem(url === '' ? 'OS_AUTH_URL is not set' : `OS_AUTH_URL is not a valid URL: '${url}'`, PASSWORD_HINT));
+  if (/\/v2\.0\/?$/.test(url))
+    return fail(credentialsProblem(`OS_AUTH_URL points to identity v2.0: '${url}'`, "use the provider's v3 URL"));
+  const body = buildAuth(environment);
   if (!body.ok) return body;
-  const trusted = trustCaCertificate(environment);
-  if (!trusted.ok) return trusted;
-  const { isDelegate, ...auth } = body.value;
-  const login: KeystoneLogin = { form: 'v3', url: v3Url(url), body: { auth }, canDelegate: !isDelegate };
-  return ok(() => ok({ login, isClassic: false, caCertificates: trusted.value, ...resourceSettings(environment) }));
+  const caCertificates = trustCaCertificate(environment);
+  if (!caCertificates.ok) return caCertificates;
+  const { isApplicationCredential, ...auth } = body.value;
+  const login: KeystoneLogin = { form: 'v3', url: v3Url(url), body: { auth }, canDelegate: !isApplicationCredential };
+  return ok(() => ok({ login, isClassic: false, caCertificates: caCertificates.value, ...resourceSettings(environment) }));
 }
 
 interface Auth {
   readonly identity: unknown;
   readonly scope?: unknown;
-  readonly isDelegate: boolean;
+  readonly isApplicationCredential: boolean;
 }
 
-function bodyFor(environment: Environment): Result<Auth> {
+function buildAuth(environment: Environment): Result<Auth> {
   const [id, secret, name] = ['ID', 'SECRET', 'NAME'].map((part) => environment(`OS_APPLICATION_CREDENTIAL_${part}`));
   const userId = environment('OS_USER_ID');
   const userName = environment('OS_USERNAME');
   const user = userId !== undefined ? { id: userId } : { name: userName, domain: domainOf(environment, 'USER') };
   if (id !== undefined || name !== undefined) {
-    if (secret === undefined) return fail(credentials('OS_APPLICATION_CREDENTIAL_SECRET is not set', PASSWORD_HINT));
+    if (secret === undefined) return fail(credentialsProblem('OS_APPLICATION_CREDENTIAL_SECRET is not set', PASSWORD_HINT));
     // An ID is globally unique, whereas a name needs its user.
     const credential = id !== undefined ? { id, secret } : { name, secret, user };
-    return ok({ identity: { methods: ['application_credential'], application_credential: credential }, isDelegate: true });
+    return ok({ identity: { methods: ['application_credential'], application_credential: credential }, isApplicationCredential: true });
   }
   const password = environment('OS_PASSWORD');
   const projectId = environment('OS_PROJECT_ID');
@@ -108,12 +109,12 @@ function bodyFor(environment: Environment): Result<Auth> {
     ...(password === undefined ? ['OS_PASSWORD'] : []),
     ...(projectId === undefined && projectName === undefined ? ['OS_PROJECT_NAME'] : []),
   ];
-  if (missing.length > 0) return fail(credentials(`${missing.join(', ')} not set`, PASSWORD_HINT));
+  if (missing.length > 0) return fail(credentialsProblem(`${missing.join(', ')} not set`, PASSWORD_HINT));
   const project = projectId !== undefined ? { id: projectId } : { name: projectName, domain: domainOf(environment, 'PROJECT') };
-  return ok({ identity: passwordOf({ ...user, password }), scope: { project }, isDelegate: false });
+  return ok({ identity: passwordIdentity({ ...user, password }), scope: { project }, isApplicationCredential: false });
 }
 
-const passwordOf = (user: unknown) => ({ methods: ['password'], password: { user } });
+const passwordIdentity = (user: unknown) => ({ methods: ['password'], password: { user } });
 
 /** The settings depend on the region, because the two clouds differ. Fails with QUILT_OS_CREDENTIALS. */
 export function rackspaceSettings(environment: Environment): Result<SettingsForRegion> {
@@ -121,7 +122,7 @@ export function rackspaceSettings(environment: Environment): Result<SettingsForR
   const apiKey = environment('RACKSPACE_API_KEY');
   if (name === undefined || apiKey === undefined)
     return fail(
-      credentials(
+      credentialsProblem(
         `${name === undefined ? 'RACKSPACE_USERNAME' : 'RACKSPACE_API_KEY'} is not set`,
         'the user name and API key are in the control panel, under account settings',
       ),
@@ -145,11 +146,14 @@ export function rackspaceSettings(environment: Environment): Result<SettingsForR
     const projectName = environment('RACKSPACE_PROJECT_NAME') ?? environment('OS_PROJECT_NAME');
     if (projectName === undefined)
       return fail(
-        credentials('RACKSPACE_PROJECT_NAME is not set', 'OpenStack Flex regions require a project; find its name in the Flex console'),
+        credentialsProblem(
+          'RACKSPACE_PROJECT_NAME is not set',
+          'OpenStack Flex regions require a project; find its name in the Flex console',
+        ),
       );
     const template = environment('RACKSPACE_FLEX_URL') ?? 'https://keystone.api.{region}.rackspacecloud.com/v3';
     const domain = { name: FLEX_DOMAIN };
-    const auth = { identity: passwordOf({ name, domain, password: apiKey }), scope: { project: { name: projectName, domain } } };
+    const auth = { identity: passwordIdentity({ name, domain, password: apiKey }), scope: { project: { name: projectName, domain } } };
     const url = v3Url(template.replace('{region}', region.toLowerCase()));
     return ok({
       login: { form: 'v3', url, body: { auth }, canDelegate: true },

@@ -34,10 +34,10 @@ const descriptionOf = (runId: string, region: string): string => `${TAG_KEYS.run
  * Returns the deletion script, in Python because cloud-init guarantees it. Its optional argument overrides the metadata
  * service URL, for tests.
  */
-export const selfDeleteScript = (authUrl: string, computeUrl: string, authority = ''): string => `#!/usr/bin/python3
+export const selfDeleteScript = (authUrl: string, computeUrl: string, caCertificates = ''): string => `#!/usr/bin/python3
 import json, ssl, sys, time, urllib.request
 trust = ssl.create_default_context()
-${authority === '' ? '' : `trust.load_verify_locations(cadata=${JSON.stringify(authority)})\n`}def ask(url, method="GET", body=None, headers={}):
+${caCertificates === '' ? '' : `trust.load_verify_locations(cadata=${JSON.stringify(caCertificates)})\n`}def ask(url, method="GET", body=None, headers={}):
     data = None if body is None else json.dumps(body).encode()
     return urllib.request.urlopen(urllib.request.Request(url, data, {"content-type": "application/json", **headers}, method=method), timeout=20, context=trust)
 def end(base):
@@ -55,14 +55,14 @@ for pause in 2, 4, 8, 0:
         time.sleep(pause)
 `;
 
-const PROGRAM_PATH = `${BOOT_FOLDER}/${SELF_DELETE_FILE}`;
+const SCRIPT_PATH = `${BOOT_FOLDER}/${SELF_DELETE_FILE}`;
 
-const setUp = (program: string): string => `#!/bin/sh
+const installScript = (script: string): string => `#!/bin/sh
 umask 077
 mkdir -p ${BOOT_FOLDER}
-cat >${PROGRAM_PATH} <<'QUILT_END'
-${program}QUILT_END
-chmod 700 ${PROGRAM_PATH}
+cat >${SCRIPT_PATH} <<'QUILT_END'
+${script}QUILT_END
+chmod 700 ${SCRIPT_PATH}
 cat >/etc/systemd/system/quilt-end.service <<'QUILT_END'
 [Unit]
 Description=deletes this machine at its shutdown
@@ -72,7 +72,7 @@ After=network-online.target
 Type=oneshot
 RemainAfterExit=yes
 ExecStart=/bin/true
-ExecStop=${PROGRAM_PATH}
+ExecStop=${SCRIPT_PATH}
 TimeoutStopSec=60
 QUILT_END
 systemctl daemon-reload
@@ -83,7 +83,7 @@ systemctl start --no-block quilt-end.service
  * Prepends the script to the user data as a cloud-init multipart message. Shell parts run in name order, before runcmd.
  * Other user data formats are returned unchanged.
  */
-export function withSelfDelete(userData: string, program: string): string {
+export function withSelfDelete(userData: string, script: string): string {
   const type = userData.startsWith('#cloud-config') ? 'text/cloud-config' : userData.startsWith('#!') ? 'text/x-shellscript' : null;
   if (type === null) return userData;
   const boundary = `quilt-${createHash('sha256').update(userData).digest('hex').slice(0, 16)}`;
@@ -93,7 +93,7 @@ export function withSelfDelete(userData: string, program: string): string {
     const head = `--${boundary}\nContent-Type: ${contentType}; charset="utf-8"\nContent-Transfer-Encoding: ${encoding}\nMIME-Version: 1.0\n\n`;
     return `${head}${isPlain ? text : Buffer.from(text).toString('base64')}\n`;
   };
-  const parts = [part('text/x-shellscript', setUp(program)), part(type, userData)];
+  const parts = [part('text/x-shellscript', installScript(script)), part(type, userData)];
   return `Content-Type: multipart/mixed; boundary="${boundary}"\nMIME-Version: 1.0\n\n${parts.join('')}--${boundary}--\n`;
 }
 
@@ -115,23 +115,23 @@ export async function userDataFor(context: OpenStackContext, { userData }: Cloud
 export async function enableSelfDelete(
   context: OpenStackContext,
   request: CloudLaunchRequest,
-  machines: readonly Instance[],
+  instances: readonly Instance[],
   signal: AbortSignal,
 ): Promise<readonly CloudError[]> {
-  if (!context.settings.login.canDelegate || machines.length === 0) return [];
-  const known = await credentialsOf(context);
+  if (!context.settings.login.canDelegate || instances.length === 0) return [];
+  const known = await listCredentials(context);
   if (!known.ok) return [withHint(known.error)];
   const results = await Promise.all(
-    machines.map(async ({ id }) => {
+    instances.map(async ({ id }) => {
       const result = await grantSelfDelete(context, request, id, known.value, signal);
       if (result.ok || result.isAmbiguous !== true) return result;
       // A credential may have been created whose secret was lost with the response, so replace it.
-      const now = await credentialsOf(context);
-      return now.ok ? grantSelfDelete(context, request, id, now.value, signal) : now;
+      const refreshed = await listCredentials(context);
+      return refreshed.ok ? grantSelfDelete(context, request, id, refreshed.value, signal) : refreshed;
     }),
   );
-  const first = results.find((result) => !result.ok);
-  return signal.aborted || first === undefined || first.ok ? [] : [withHint(first.error)];
+  const firstFailure = results.find((result) => !result.ok);
+  return signal.aborted || firstFailure === undefined || firstFailure.ok ? [] : [withHint(firstFailure.error)];
 }
 
 const withHint = (error: CloudError): CloudError => ({
@@ -139,20 +139,20 @@ const withHint = (error: CloudError): CloudError => ({
   hint: 'the instances are running but cannot delete themselves: a powered-off instance is billed until the launch ends or quilt-swarm reap deletes it',
 });
 
-interface Row extends Credential {
+interface CredentialRow extends Credential {
   readonly name?: string;
 }
 
-async function usersPath({ api }: OpenStackContext): Promise<OpenStackResult<string>> {
+async function currentUserPath({ api }: OpenStackContext): Promise<OpenStackResult<string>> {
   const session = await api.session();
   return session.ok ? { ok: true, value: `/users/${session.value.userId}` } : session;
 }
 
-async function credentialsOf(context: OpenStackContext): Promise<OpenStackResult<readonly Row[]>> {
-  const user = await usersPath(context);
+async function listCredentials(context: OpenStackContext): Promise<OpenStackResult<readonly CredentialRow[]>> {
+  const user = await currentUserPath(context);
   if (!user.ok) return user;
   const path = `${user.value}/application_credentials`;
-  const rows = await context.api.call<{ readonly application_credentials?: readonly Row[] }>({
+  const rows = await context.api.call<{ readonly application_credentials?: readonly CredentialRow[] }>({
     service: 'identity',
     path,
     action: 'list application credentials',
@@ -164,11 +164,11 @@ async function grantSelfDelete(
   context: OpenStackContext,
   request: CloudLaunchRequest,
   serverId: string,
-  known: readonly Row[],
+  known: readonly CredentialRow[],
   signal: AbortSignal,
 ): Promise<OpenStackResult<unknown>> {
   const { api, region, components } = context;
-  const user = await usersPath(context);
+  const user = await currentUserPath(context);
   if (!user.ok) return user;
   const name = `quilt-${serverId}`;
   const action = `allow instance ${serverId} to delete itself`;
@@ -180,8 +180,8 @@ async function grantSelfDelete(
     // so replace it.
     const metadata = await api.call<{ readonly metadata?: Readonly<Record<string, string>> }>({ service: 'compute', path, action });
     if (!metadata.ok || metadata.value.metadata?.[CREDENTIAL_METADATA_KEY]?.startsWith(`${existing.id} `) === true) return metadata;
-    const removed = await removeCredential(context, existing);
-    if (removed !== null) return { ok: false, error: removed };
+    const removeError = await removeCredential(context, existing);
+    if (removeError !== null) return { ok: false, error: removeError };
   }
   const rule = { service: 'compute', method: 'DELETE', path: accessRulePath(`/servers/${serverId}`) };
   const application_credential = {
@@ -191,7 +191,7 @@ async function grantSelfDelete(
     access_rules: [rule],
     expires_at: new Date(components.wallNowMs() + request.wallMsMax + EXPIRY_MARGIN_MS).toISOString(),
   };
-  const made = await api.call<{ readonly application_credential?: Credential }>({
+  const created = await api.call<{ readonly application_credential?: Credential }>({
     service: 'identity',
     method: 'POST',
     path: `${user.value}/application_credentials`,
@@ -199,8 +199,8 @@ async function grantSelfDelete(
     action,
     isWanted,
   });
-  if (!made.ok) return made;
-  const { id, secret } = made.value.application_credential ?? {};
+  if (!created.ok) return created;
+  const { id, secret } = created.value.application_credential ?? {};
   const body = { metadata: { [CREDENTIAL_METADATA_KEY]: `${id} ${secret}` } };
   return api.call({ service: 'compute', method: 'POST', path, body, action, isIdempotent: true });
 }
@@ -208,33 +208,33 @@ async function grantSelfDelete(
 /** Deletes the run's application credentials for this region. */
 export async function removeCredentials(context: OpenStackContext, runId: string): Promise<readonly CloudError[]> {
   if (!context.settings.login.canDelegate) return [];
-  const rows = await credentialsOf(context);
+  const rows = await listCredentials(context);
   if (!rows.ok) return [rows.error];
-  const mine = rows.value.filter(({ description }) => description === descriptionOf(runId, context.region));
-  return (await Promise.all(mine.map((row) => removeCredential(context, row)))).filter((error) => error !== null);
+  const runCredentials = rows.value.filter(({ description }) => description === descriptionOf(runId, context.region));
+  return (await Promise.all(runCredentials.map((row) => removeCredential(context, row)))).filter((error) => error !== null);
 }
 
 /**
  * Deletes the credential and then its access rules, which Keystone keeps per user and which cannot be deleted while in
  * use. A rule that a crash leaves behind is harmless.
  */
-async function removeCredential(context: OpenStackContext, { id, access_rules = [] }: Row): Promise<CloudError | null> {
-  const user = await usersPath(context);
+async function removeCredential(context: OpenStackContext, { id, access_rules = [] }: CredentialRow): Promise<CloudError | null> {
+  const user = await currentUserPath(context);
   if (!user.ok) return user.error;
   const remove = async (path: string): Promise<CloudError | null> => {
-    const done = await context.api.call({
+    const result = await context.api.call({
       service: 'identity',
       method: 'DELETE',
       path: `${user.value}${path}`,
       action: `delete ${path.slice(1)}`,
     });
-    return done.ok || done.error.cause === 'not-found' ? null : done.error;
+    return result.ok || result.error.cause === 'not-found' ? null : result.error;
   };
-  const refused = await remove(`/application_credentials/${id}`);
-  if (refused !== null) return refused;
+  const credentialError = await remove(`/application_credentials/${id}`);
+  if (credentialError !== null) return credentialError;
   for (const rule of access_rules) {
-    const kept = await remove(`/access_rules/${rule.id}`);
-    if (kept !== null) return kept;
+    const ruleError = await remove(`/access_rules/${rule.id}`);
+    if (ruleError !== null) return ruleError;
   }
   return null;
 }

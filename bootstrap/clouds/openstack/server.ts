@@ -33,7 +33,7 @@ const USER_DATA_CHARS_MAX = 65_535;
 /** Maximum size that self-delete.ts adds. */
 export const SELF_DELETE_BYTES_MAX = 3_000;
 export const SENT_BYTES_MAX = Math.floor(USER_DATA_CHARS_MAX / 4) * 3;
-export const USER_DATA_BYTES_MAX = SENT_BYTES_MAX - SELF_DELETE_BYTES_MAX;
+export const NOVA_USER_DATA_BYTES_MAX = SENT_BYTES_MAX - SELF_DELETE_BYTES_MAX;
 
 /** Extra tags, because Nova shows a flavor only by its ID, and an instance cannot look up its region. */
 export const TYPE_TAG = 'quilt-type';
@@ -117,10 +117,10 @@ const STATES: Readonly<Record<string, InstanceState>> = {
 
 export const isDeleting = (server: NovaServer): boolean => (server['OS-EXT-STS:task_state'] ?? '').endsWith('deleting');
 
-const PRIVATE = /^(10\.|127\.|169\.254\.|192\.168\.|172\.(1[6-9]|2\d|3[01])\.|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7])\.)/;
+const PRIVATE_IPV4 = /^(10\.|127\.|169\.254\.|192\.168\.|172\.(1[6-9]|2\d|3[01])\.|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7])\.)/;
 
 /** Returns null if the server lacks quilt-swarm's tags. */
-export function instanceFrom(server: NovaServer, region: string): Instance | null {
+export function instanceFromNova(server: NovaServer, region: string): Instance | null {
   const {
     [TAG_KEYS.run]: runId,
     [TAG_KEYS.order]: orderId,
@@ -129,7 +129,7 @@ export function instanceFrom(server: NovaServer, region: string): Instance | nul
   } = server.metadata ?? {};
   if (runId === undefined || orderId === undefined || server.id === undefined) return null;
   const expiresWallMs = Number(expires);
-  const known = STATES[server.status ?? ''] ?? 'running';
+  const mappedState = STATES[server.status ?? ''] ?? 'running';
   const zone = server['OS-EXT-AZ:availability_zone'] ?? '';
   return {
     id: server.id,
@@ -141,7 +141,7 @@ export function instanceFrom(server: NovaServer, region: string): Instance | nul
     market: 'on-demand',
     expiresWallMs: expires !== undefined && Number.isSafeInteger(expiresWallMs) ? expiresWallMs : null,
     // An unknown status must not be mistaken for a deleted instance.
-    state: isDeleting(server) && known !== 'gone' ? 'stopping' : known,
+    state: isDeleting(server) && mappedState !== 'gone' ? 'stopping' : mappedState,
     ...addressesOf(server),
   };
 }
@@ -152,8 +152,8 @@ function addressesOf({ addresses, accessIPv4 }: NovaServer): Pick<Instance, 'pub
     .filter(({ version }) => version === 4);
   const floating = all.find((each) => each['OS-EXT-IPS:type'] === 'floating');
   const fixed = all.filter((each) => each !== floating).map(({ addr = '' }) => addr);
-  const open = fixed.find((addr) => !PRIVATE.test(addr));
-  const inner = fixed.find((addr) => PRIVATE.test(addr));
+  const publicIp = fixed.find((addr) => !PRIVATE_IPV4.test(addr));
+  const privateIp = fixed.find((addr) => PRIVATE_IPV4.test(addr));
   const access = accessIPv4 === undefined || accessIPv4 === '' ? null : accessIPv4;
-  return { publicAddress: floating?.addr ?? access ?? open ?? null, privateAddress: inner ?? null };
+  return { publicAddress: floating?.addr ?? access ?? publicIp ?? null, privateAddress: privateIp ?? null };
 }

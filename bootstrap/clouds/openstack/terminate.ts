@@ -26,16 +26,16 @@ export async function terminateOpenStackRun(
 ): Promise<TerminateOutcome> {
   const listed = await listServers(context, runId);
   if (!listed.ok) return { terminated: [], errors: [listed.error] };
-  const chosen = listed.value.filter(({ id, instance }) => ids.includes(id) || !isAlive(instance));
+  const toDelete = listed.value.filter(({ id, instance }) => ids.includes(id) || !isAlive(instance));
   const results = await Promise.all(
-    chosen.map(async (server) => ({ server, answer: server.isDeleting ? null : await deleteServer(context, server.id, server.name) })),
+    toDelete.map(async (server) => ({ server, answer: server.isDeleting ? null : await deleteServer(context, server.id, server.name) })),
   );
   const terminated = results.filter(({ answer: result }) => result === null || result.ok).map(({ server }) => server.id);
   const errors = results.flatMap(({ answer: result }) => (result === null || result.ok ? [] : [result.error]));
   if (listed.value.some(({ id }) => !terminated.includes(id))) return { terminated, errors };
-  const left = terminated.length === 0 ? [] : await waitUntilDeleted(context, runId, untilWallMs);
+  const remaining = terminated.length === 0 ? [] : await waitUntilDeleted(context, runId, untilWallMs);
   // Remaining instances still use the security group, so the caller must retry.
-  if (left.length > 0) return { terminated, errors: left };
+  if (remaining.length > 0) return { terminated, errors: remaining };
   return {
     terminated,
     errors: [...(await removeCredentials(context, runId)), ...(await releaseOpenStackNetworkResources(context, runId))],
@@ -46,11 +46,11 @@ async function waitUntilDeleted(context: OpenStackContext, runId: string, untilW
   for (let poll = 1; ; poll++) {
     const listed = await listServers(context, runId);
     if (!listed.ok) return [listed.error];
-    const left = listed.value.filter(({ instance }) => instance.state !== 'gone');
-    const failed = left.filter(({ isDeleting, status }) => !isDeleting && status === 'ERROR');
+    const remaining = listed.value.filter(({ instance }) => instance.state !== 'gone');
+    const failed = remaining.filter(({ isDeleting, status }) => !isDeleting && status === 'ERROR');
     const isLast = poll === POLLS_MAX || context.components.wallNowMs() >= untilWallMs;
-    if (left.length === 0 || failed.length > 0 || isLast)
-      return (failed.length > 0 ? failed : left).map((server) => notDeletedError(context, server));
+    if (remaining.length === 0 || failed.length > 0 || isLast)
+      return (failed.length > 0 ? failed : remaining).map((server) => notDeletedError(context, server));
     await context.components.sleep(POLL_MS);
   }
 }

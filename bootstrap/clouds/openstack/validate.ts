@@ -4,18 +4,18 @@
 
 import type { CloudError, CloudLaunchRequest } from '../../cloud.ts';
 import { bootDiskGB } from '../../disk-size.ts';
-import { type Flavor, findFlavors, flavorNotFound, type OpenStackContext, resolveLaunchResources } from './context.ts';
+import { type Flavor, findFlavors, flavorNotFoundError, type OpenStackContext, resolveLaunchResources } from './context.ts';
 import { openStackError, openStackErrorCode } from './errors.ts';
 import { userDataFor } from './self-delete.ts';
-import { SENT_BYTES_MAX, USER_DATA_BYTES_MAX } from './server.ts';
+import { NOVA_USER_DATA_BYTES_MAX, SENT_BYTES_MAX } from './server.ts';
 
 const INSTANCES_MAX = 1000;
 
 export function validateOpenStackRequestOffline(provider: string, isClassic: boolean, request: CloudLaunchRequest): readonly CloudError[] {
   const { runId, orderId, machineTypes, zones, count, userData, meshPort, markets } = request;
-  const found: CloudError[] = [];
+  const errors: CloudError[] = [];
   const rejectIf = (isInvalid: boolean, message: string, hint: string): void => {
-    if (isInvalid) found.push({ code: openStackErrorCode('invalid'), message: `${provider}: ${message}`, hint, cause: 'invalid' });
+    if (isInvalid) errors.push({ code: openStackErrorCode('invalid'), message: `${provider}: ${message}`, hint, cause: 'invalid' });
   };
   rejectIf(!/^[a-z0-9]{1,40}$/.test(runId), `'${runId}' is not a valid run ID`, 'use at most 40 lowercase letters and digits');
   rejectIf(!/^[a-z0-9-]{1,20}$/.test(orderId), `'${orderId}' is not a valid request ID`, 'use at most 20 lowercase letters, digits and -');
@@ -29,16 +29,16 @@ export function validateOpenStackRequestOffline(provider: string, isClassic: boo
   );
   const sizeBytes = Buffer.byteLength(userData);
   rejectIf(
-    sizeBytes > USER_DATA_BYTES_MAX,
+    sizeBytes > NOVA_USER_DATA_BYTES_MAX,
     `the user data is too large: ${sizeBytes} bytes`,
-    `Nova allows ${USER_DATA_BYTES_MAX}: use fewer labels, seeds or bundle URLs`,
+    `Nova allows ${NOVA_USER_DATA_BYTES_MAX}: use fewer labels, seeds or bundle URLs`,
   );
   rejectIf(
     !Number.isInteger(meshPort) || meshPort < 0 || meshPort > 65_535,
     `invalid mesh port ${meshPort}`,
     'use 1 to 65535, or 0 for none',
   );
-  return found;
+  return errors;
 }
 
 export async function validateOpenStackRequest(
@@ -46,19 +46,28 @@ export async function validateOpenStackRequest(
   request: CloudLaunchRequest,
   earlier: readonly CloudLaunchRequest[],
 ): Promise<readonly CloudError[]> {
-  const [flavors, facts, zones] = await Promise.all([
+  const [flavors, resources, zones] = await Promise.all([
     findFlavors(context, request.machineTypes),
     resolveLaunchResources(context, request),
     checkZones(context, request),
   ]);
   if (!flavors.ok) return [flavors.error];
-  const missing = [...flavors.value].flatMap(([type, flavor]) => (flavor === null ? [flavorNotFound(context, type)] : []));
-  const first = flavors.value.get(request.machineTypes[0] ?? '') ?? null;
-  const quotas = first === null ? [] : await checkQuotas(context, [...earlier.filter(({ region }) => region === request.region), request]);
-  const sent = await userDataFor(context, request);
-  const tooLong = sent.ok && Buffer.byteLength(sent.value) > SENT_BYTES_MAX ? [longUserData(context, request)] : [];
-  const small = [...flavors.value].flatMap(([type, flavor]) => (flavor === null ? [] : checkDiskSize(context, request, type, flavor)));
-  return [...missing, ...small, ...tooLong, ...(facts.ok || missing.length > 0 ? [] : [facts.error]), ...zones, ...quotas];
+  const missing = [...flavors.value].flatMap(([type, flavor]) => (flavor === null ? [flavorNotFoundError(context, type)] : []));
+  const preferredFlavor = flavors.value.get(request.machineTypes[0] ?? '') ?? null;
+  const quotas =
+    preferredFlavor === null ? [] : await checkQuotas(context, [...earlier.filter(({ region }) => region === request.region), request]);
+  const finalUserData = await userDataFor(context, request);
+  const userDataErrors =
+    finalUserData.ok && Buffer.byteLength(finalUserData.value) > SENT_BYTES_MAX ? [userDataTooLargeError(context, request)] : [];
+  const diskErrors = [...flavors.value].flatMap(([type, flavor]) => (flavor === null ? [] : checkDiskSize(context, request, type, flavor)));
+  return [
+    ...missing,
+    ...diskErrors,
+    ...userDataErrors,
+    ...(resources.ok || missing.length > 0 ? [] : [resources.error]),
+    ...zones,
+    ...quotas,
+  ];
 }
 
 /** A flavor's disk has a fixed size. A flavor without one boots from a volume, which is created with the required size. */
@@ -72,7 +81,7 @@ function checkDiskSize({ provider }: OpenStackContext, { dataGB }: CloudLaunchRe
 }
 
 /** Non-ASCII text grows by a third when it is encoded next to the self-deletion script. */
-const longUserData = ({ provider }: OpenStackContext, { userData }: CloudLaunchRequest): CloudError =>
+const userDataTooLargeError = ({ provider }: OpenStackContext, { userData }: CloudLaunchRequest): CloudError =>
   openStackError(
     provider,
     'invalid',
@@ -88,13 +97,13 @@ async function checkZones({ api, provider, region }: OpenStackContext, { zones }
   if (zones.length === 0) return [];
   const result = await api.call<Zones>({ service: 'compute', path: '/os-availability-zone', action: `list zones of ${region}` });
   if (!result.ok) return [result.error];
-  const open = (result.value.availabilityZoneInfo ?? [])
+  const availableZones = (result.value.availabilityZoneInfo ?? [])
     .filter(({ zoneState }) => zoneState?.available === true)
     .map(({ zoneName = '' }) => zoneName);
-  const unknownZone = zones.find((zone) => !open.includes(zone));
+  const unknownZone = zones.find((zone) => !availableZones.includes(zone));
   return unknownZone === undefined
     ? []
-    : [openStackError(provider, 'not-found', `${region} has no zone '${unknownZone}'`, `its zones are ${open.join(', ')}`)];
+    : [openStackError(provider, 'not-found', `${region} has no zone '${unknownZone}'`, `its zones are ${availableZones.join(', ')}`)];
 }
 
 export interface NovaLimits {
@@ -102,7 +111,7 @@ export interface NovaLimits {
 }
 
 export interface OpenStackQuota {
-  readonly what: string;
+  readonly resource: string;
   readonly used: number;
   /** Negative means unlimited. */
   readonly limit: number;
@@ -115,7 +124,7 @@ export const QUOTA_KEYS = [
 ] as const;
 
 export const quotasOf = ({ limits }: NovaLimits): readonly OpenStackQuota[] =>
-  QUOTA_KEYS.map(([what, used, limit]) => ({ what, used: limits?.absolute?.[used] ?? 0, limit: limits?.absolute?.[limit] ?? -1 }));
+  QUOTA_KEYS.map(([resource, used, limit]) => ({ resource, used: limits?.absolute?.[used] ?? 0, limit: limits?.absolute?.[limit] ?? -1 }));
 
 /**
  * `requests` holds the launch's requests in this region, which share its quotas. An unknown flavor is reported when its
@@ -139,8 +148,8 @@ async function checkQuotas(context: OpenStackContext, requests: readonly CloudLa
   const hint = 'request a higher quota from the provider, or launch fewer instances';
   return quotas
     .filter(({ used, limit, needed }) => limit >= 0 && used + needed > limit)
-    .map(({ what, used, limit, needed }) =>
-      openStackError(provider, 'quota', `${needed} more ${what} are needed, but ${used} of ${limit} are in use in ${region}`, hint),
+    .map(({ resource, used, limit, needed }) =>
+      openStackError(provider, 'quota', `${needed} more ${resource} are needed, but ${used} of ${limit} are in use in ${region}`, hint),
     );
 }
 
@@ -155,5 +164,5 @@ export async function addressQuota({ api }: Pick<OpenStackContext, 'api'>): Prom
   const path = `/quotas/${session.value.projectId}/details.json`;
   const result = await api.call<NetworkQuota>({ service: 'network', path, action: 'get the floating IP quota' });
   const { limit = -1, used = 0 } = (result.ok ? result.value.quota?.floatingip : undefined) ?? {};
-  return result.ok ? { what: 'floating addresses', used, limit } : null; // released wording
+  return result.ok ? { resource: 'floating addresses', used, limit } : null; // released wording
 }

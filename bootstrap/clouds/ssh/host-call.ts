@@ -19,7 +19,7 @@ export const OUTPUT_PREFIX = 'quilt: ';
 /** The longest script, graceful termination, takes 20 s, and a slow host needs as long again to log in. */
 const CALL_MS_MAX = 60_000;
 const OUTPUT_BYTES_MAX = 1024 * 1024;
-const OPTIONS = {
+const SSH_OPTIONS = {
   BatchMode: 'yes',
   ControlMaster: 'no',
   ControlPath: 'none',
@@ -33,7 +33,7 @@ const OPTIONS = {
 };
 
 function sshArguments({ host, user, port }: Host, configPath: string | undefined): string[] {
-  const options = Object.entries(OPTIONS).flatMap(([name, value]) => ['-o', `${name}=${value}`]);
+  const options = Object.entries(SSH_OPTIONS).flatMap(([name, value]) => ['-o', `${name}=${value}`]);
   const config = configPath === undefined ? [] : ['-F', configPath];
   return ['-T', ...config, ...options, '-p', String(port), ...(user === null ? [] : ['-l', user]), '--', host, 'sh -s'];
 }
@@ -42,15 +42,15 @@ export function callHost(host: Host, script: string, configPath: string | undefi
   return new Promise((resolve) => {
     const child = spawn('ssh', sshArguments(host, configPath), { timeout: CALL_MS_MAX, killSignal: 'SIGKILL' });
     const text = { out: '', err: '' };
-    const keep = (name: 'out' | 'err') => (chunk: string) => {
+    const collectInto = (name: 'out' | 'err') => (chunk: string) => {
       text[name] = (text[name] + chunk).slice(0, OUTPUT_BYTES_MAX);
     };
-    child.stdout.setEncoding('utf8').on('data', keep('out'));
-    child.stderr.setEncoding('utf8').on('data', keep('err'));
+    child.stdout.setEncoding('utf8').on('data', collectInto('out'));
+    child.stderr.setEncoding('utf8').on('data', collectInto('err'));
     // The host closed the connection before reading everything. The exit code gives the reason.
     child.stdin.on('error', () => {});
     child.stdin.end(script);
-    child.on('error', (error) => resolve({ lines: [], error: noSsh(error) }));
+    child.on('error', (error) => resolve({ lines: [], error: sshMissingError(error) }));
     child.on('close', (code) => {
       const lines = text.out.split('\n').filter((line) => line.startsWith(OUTPUT_PREFIX));
       resolve({
@@ -61,7 +61,7 @@ export function callHost(host: Host, script: string, configPath: string | undefi
   });
 }
 
-const noSsh = (error: Error): CloudError => ({
+const sshMissingError = (error: Error): CloudError => ({
   code: 'QUILT_SSH_MISSING',
   message: `cannot start ssh: ${error.message}`,
   cause: 'invalid',

@@ -9,7 +9,7 @@ import type { Host } from './inventory.ts';
 export async function checkDisk(
   host: Host,
   { dataGB }: CloudLaunchRequest,
-  call: (host: Host, program: string) => Promise<HostResult>,
+  call: (host: Host, script: string) => Promise<HostResult>,
 ): Promise<CloudError | null> {
   if (dataGB === undefined) return null;
   const [freeKiB = ''] = (await call(host, freeSpaceScript(host.folder))).lines;

@@ -11,7 +11,7 @@ import type { Host } from './inventory.ts';
 export type PlatformCheck = (host: Host) => Promise<CloudError | null>;
 
 /** Queries each host only once, because a launch validates its request twice before it starts anything. */
-export function createPlatformCheck(call: (host: Host, program: string) => Promise<HostResult>): PlatformCheck {
+export function createPlatformCheck(call: (host: Host, script: string) => Promise<HostResult>): PlatformCheck {
   const expected = `Linux ${machine()}`;
   const responses = new Map<Host, Promise<HostResult>>();
   return async (host) => {

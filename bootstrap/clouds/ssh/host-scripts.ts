@@ -67,7 +67,7 @@ kill -9 "-$$"
 `;
 
 /** The kill timer. It uses the host's uptime, which cannot be changed, and exits when the instance is gone. */
-const TIMER = `${SHELL_PRELUDE}
+const KILL_TIMER_SCRIPT = `${SHELL_PRELUDE}
 uptime() { read -r up rest </proc/uptime; echo "\${up%.*}"; }
 until=$(($(uptime) + $2))
 while isAlive "$1"; do
@@ -96,15 +96,17 @@ const writeFile = (path: string, text: string): string => `printf %s ${shellQuot
  */
 export function startInstanceScript(folder: string, tags: SshInstanceTags, userData: string, killAfterS: number): string {
   const folderName = instanceFolderName(tags);
-  const bins = Object.entries(MOCK_COMMANDS).map(([name, body]) => `${writeFile(`bin/${name}`, `#!/bin/sh\n${body}\n`)} || exit 73`);
+  const mockCommandLines = Object.entries(MOCK_COMMANDS).map(
+    ([name, body]) => `${writeFile(`bin/${name}`, `#!/bin/sh\n${body}\n`)} || exit 73`,
+  );
   return `${SHELL_PRELUDE}main() {
   ${openFolder(folder)}
   if [ -d ${folderName} ]; then if isAlive ${folderName}; then reply running; else reply gone; fi; return 0; fi
   for other in */; do if [ -d "$other" ] && isAlive "$other"; then reply busy "\${other%/}"; return 0; fi; done
   mkdir ${folderName} ${folderName}/bin && cd ${folderName} || exit 73
-  ${bins.join('\n  ')}
+  ${mockCommandLines.join('\n  ')}
   chmod 700 bin/*
-  ${writeFile('timer.sh', TIMER)} || exit 73
+  ${writeFile('timer.sh', KILL_TIMER_SCRIPT)} || exit 73
   ${writeFile('power.sh', supervisorScript(folderName, killAfterS))} || exit 73
   ${writeFile('boot.sh', userData)} || exit 73
   echo ${tags.expiresWallMs} ${shellQuote(tags.machineType)} >marks || exit 73

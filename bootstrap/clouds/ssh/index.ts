@@ -24,15 +24,15 @@ import { type Host, type Inventory, readInventory } from './inventory.ts';
 const CONCURRENT_CALLS_MAX = 16;
 const USER_DATA_BYTES_MAX = 512 * 1024;
 const CORES_TYPE = /^c([1-9]\d{0,2})$/;
-const WORD = /^[A-Za-z0-9-]{1,40}$/;
+const RUN_ID = /^[A-Za-z0-9-]{1,40}$/;
 
-type Call = (host: Host, program: string) => Promise<HostResult>;
+type HostCall = (host: Host, script: string) => Promise<HostResult>;
 
-export function createSshCloud(inventory: Inventory, call: Call): Cloud {
+export function createSshCloud(inventory: Inventory, call: HostCall): Cloud {
   const hostsOf = (region: string): readonly Host[] => inventory.get(region) ?? [];
   const checkPlatform = createPlatformCheck(call);
   /** Returns the matching hosts that can run the program and store its data, and an error for each matching host that cannot. */
-  const usableFor = async (request: CloudLaunchRequest): Promise<{ candidates: Map<Host, string>; mismatches: CloudError[] }> => {
+  const findUsableHosts = async (request: CloudLaunchRequest): Promise<{ candidates: Map<Host, string>; mismatches: CloudError[] }> => {
     const candidates = candidatesFor(request, hostsOf(request.region));
     const checked = await mapConcurrently([...candidates.keys()], async (host) => ({
       host,
@@ -45,10 +45,10 @@ export function createSshCloud(inventory: Inventory, call: Call): Cloud {
     async validate(request, earlier = []) {
       const errors = validateRequest(request, inventory);
       if (errors.length > 0) return errors;
-      const { candidates, mismatches } = await usableFor(request);
+      const { candidates, mismatches } = await findUsableHosts(request);
       if (candidates.size < request.count) return mismatches;
-      const sharing = earlier.filter((other) => other.region === request.region && validateRequest(other, inventory).length === 0);
-      const others = await Promise.all(sharing.map(async (other) => ({ count: other.count, ...(await usableFor(other)) })));
+      const earlierInRegion = earlier.filter((other) => other.region === request.region && validateRequest(other, inventory).length === 0);
+      const others = await Promise.all(earlierInRegion.map(async (other) => ({ count: other.count, ...(await findUsableHosts(other)) })));
       return checkCombinedCapacity(request.region, [...others, { count: request.count, candidates }]);
     },
     plan: ({ count, region }) => ({
@@ -57,24 +57,25 @@ export function createSshCloud(inventory: Inventory, call: Call): Cloud {
         `one instance on each of ${count} of the ${hostsOf(region).length} hosts of ${region}, with up to ${CONCURRENT_CALLS_MAX} concurrent ssh calls`,
       ],
     }),
-    launch: async (request, signal) => launch(request, (await usableFor(request)).candidates, call, signal),
+    launch: async (request, signal) => launch(request, (await findUsableHosts(request)).candidates, call, signal),
     list: (filter) => list(hostsOf(filter.region), call, filter),
     async terminate({ region, runId }, ids) {
-      if (!WORD.test(runId))
+      if (!RUN_ID.test(runId))
         return { terminated: [], errors: [invalid(`'${runId}' is not a valid run ID`, 'use only letters, digits and -')] };
-      const mine = ids.filter((id) => id.slice(id.indexOf('/') + 1).startsWith(`${runId}.`));
+      const runInstanceIds = ids.filter((id) => id.slice(id.indexOf('/') + 1).startsWith(`${runId}.`));
       const results = await mapConcurrently(hostsOf(region), async (host) => {
-        const marks = mine.filter((id) => id.startsWith(`${host.name}/`)).map((id) => id.slice(host.name.length + 1));
-        return { host, marks, result: await call(host, terminateInstancesScript(host.folder, runId, marks.filter(isFolderName))) };
+        const tags = runInstanceIds.filter((id) => id.startsWith(`${host.name}/`)).map((id) => id.slice(host.name.length + 1));
+        return { host, marks: tags, result: await call(host, terminateInstancesScript(host.folder, runId, tags.filter(isFolderName))) };
       });
-      const left = (name: string, { lines, error }: HostResult, mark: string): boolean => error !== null || lines.includes(`left ${mark}`);
+      const mayRemain = (name: string, { lines, error }: HostResult, folderName: string): boolean =>
+        error !== null || lines.includes(`left ${folderName}`);
       return {
-        terminated: results.flatMap(({ host, marks, result }) =>
-          marks.filter((mark) => !left(host.name, result, mark)).map((mark) => `${host.name}/${mark}`),
+        terminated: results.flatMap(({ host, marks: tags, result }) =>
+          tags.filter((folderName) => !mayRemain(host.name, result, folderName)).map((folderName) => `${host.name}/${folderName}`),
         ),
         errors: results.flatMap(({ host, result }) => [
           ...(result.error === null ? [] : [result.error]),
-          ...result.lines.map((line) => notTerminated(host, line)),
+          ...result.lines.map((line) => notTerminatedError(host, line)),
         ]),
       };
     },
@@ -89,34 +90,34 @@ function checkCombinedCapacity(
 ): CloudError[] {
   type Request = (typeof requests)[number];
   const owners = new Map<Host, Request>();
-  const place = (request: Request, tried: Set<Request>): boolean => {
+  const assignHost = (request: Request, tried: Set<Request>): boolean => {
     if (tried.has(request)) return false;
     tried.add(request);
     const hosts = [...request.candidates.keys()];
-    const host = hosts.find((each) => !owners.has(each)) ?? hosts.find((each) => place(owners.get(each) as Request, tried));
+    const host = hosts.find((each) => !owners.has(each)) ?? hosts.find((each) => assignHost(owners.get(each) as Request, tried));
     if (host !== undefined) owners.set(host, request);
     return host !== undefined;
   };
-  const machines = requests.flatMap((request) => Array<Request>(request.count).fill(request));
-  const placed = machines.filter((request) => place(request, new Set())).length;
-  if (placed === machines.length) return [];
+  const slots = requests.flatMap((request) => Array<Request>(request.count).fill(request));
+  const placed = slots.filter((request) => assignHost(request, new Set())).length;
+  if (placed === slots.length) return [];
   return [
     invalid(
-      `this launch needs ${machines.length} hosts of ${region} in total, but only ${placed} match`,
+      `this launch needs ${slots.length} hosts of ${region} in total, but only ${placed} match`,
       'launch fewer instances, or add hosts',
     ),
   ];
 }
 
-const isFolderName = (mark: string): boolean => /^[A-Za-z0-9-]+\.[a-z0-9-]+$/.test(mark);
+const isFolderName = (folderName: string): boolean => /^[A-Za-z0-9-]+\.[a-z0-9-]+$/.test(folderName);
 
 /** Returns each matching host with its instance type, ordered by type and then by position in the file. */
 function candidatesFor({ machineTypes, zones }: CloudLaunchRequest, hosts: readonly Host[]): Map<Host, string> {
   const found = new Map<Host, string>();
   for (const type of machineTypes) {
     for (const host of hosts) {
-      const isThere = zones.length === 0 || Object.values(host.labels).some((value) => zones.includes(value));
-      if (isThere && fits(host, type) && !found.has(host)) found.set(host, type);
+      const isInZone = zones.length === 0 || Object.values(host.labels).some((value) => zones.includes(value));
+      if (isInZone && fits(host, type) && !found.has(host)) found.set(host, type);
     }
   }
   return found;
@@ -127,7 +128,12 @@ function fits({ cores }: Host, type: string): boolean {
   return wanted === undefined ? type === 'host' : cores !== null && cores >= Number(wanted);
 }
 
-async function launch(request: CloudLaunchRequest, candidates: Map<Host, string>, call: Call, signal: AbortSignal): Promise<LaunchOutcome> {
+async function launch(
+  request: CloudLaunchRequest,
+  candidates: Map<Host, string>,
+  call: HostCall,
+  signal: AbortSignal,
+): Promise<LaunchOutcome> {
   if (signal.aborted) return { instances: [], errors: [] };
   const listed = await mapConcurrently([...candidates.keys()], async (host) => ({ host, found: await list([host], call, request) }));
   const instances = listed.flatMap(({ found }) =>
@@ -148,22 +154,22 @@ async function launch(request: CloudLaunchRequest, candidates: Map<Host, string>
     return 0;
   });
   if (instances.length >= request.count) return { instances, errors: [] };
-  return { instances, errors: [...errors, ...(signal.aborted ? [] : [tooFew(request, instances.length, candidates.size)])] };
+  return { instances, errors: [...errors, ...(signal.aborted ? [] : [tooFewHostsError(request, instances.length, candidates.size)])] };
 }
 
-type Started = { readonly ok: true; readonly value: Instance } | { readonly ok: false; readonly errors: readonly CloudError[] };
+type StartResult = { readonly ok: true; readonly value: Instance } | { readonly ok: false; readonly errors: readonly CloudError[] };
 
-async function start(host: Host, machineType: string, request: CloudLaunchRequest, call: Call): Promise<Started> {
-  const marks = { ...request, machineType };
-  const { lines, error } = await call(host, startInstanceScript(host.folder, marks, request.userData, Math.ceil(request.wallMsMax / 1000)));
+async function start(host: Host, machineType: string, request: CloudLaunchRequest, call: HostCall): Promise<StartResult> {
+  const tags = { ...request, machineType };
+  const { lines, error } = await call(host, startInstanceScript(host.folder, tags, request.userData, Math.ceil(request.wallMsMax / 1000)));
   if (error !== null) return { ok: false, errors: [error] };
-  const [word = 'nothing', ...rest] = (lines.at(-1) ?? '').split(' ');
-  if (word === 'started' || word === 'running')
-    return { ok: true, value: instanceOf(host, request.region, { ...marks, state: 'running' }) };
-  const why = word === 'busy' ? `it is busy with ${rest.join(' ')}` : `the instance did not start (${word}): ${rest.join(' ')}`;
-  const hint = word === 'busy' ? `wait, or run quilt-swarm reap ${rest[0]?.split('.')[0]}` : 'use another run ID, or check the host';
-  const cause = word === 'busy' ? 'capacity' : 'vendor';
-  return { ok: false, errors: [{ code: 'QUILT_SSH_START', message: `${host.name}: ${why}`, hint, cause }] };
+  const [status = 'nothing', ...rest] = (lines.at(-1) ?? '').split(' ');
+  if (status === 'started' || status === 'running')
+    return { ok: true, value: instanceOf(host, request.region, { ...tags, state: 'running' }) };
+  const reason = status === 'busy' ? `it is busy with ${rest.join(' ')}` : `the instance did not start (${status}): ${rest.join(' ')}`;
+  const hint = status === 'busy' ? `wait, or run quilt-swarm reap ${rest[0]?.split('.')[0]}` : 'use another run ID, or check the host';
+  const cause = status === 'busy' ? 'capacity' : 'vendor';
+  return { ok: false, errors: [{ code: 'QUILT_SSH_START', message: `${host.name}: ${reason}`, hint, cause }] };
 }
 
 interface Filter {
@@ -171,18 +177,20 @@ interface Filter {
   readonly runId: string | null;
 }
 
-type Listed = { readonly ok: true; readonly value: readonly Instance[] } | { readonly ok: false; readonly problems: readonly CloudError[] };
+type ListResult =
+  | { readonly ok: true; readonly value: readonly Instance[] }
+  | { readonly ok: false; readonly problems: readonly CloudError[] };
 
 /** Fails if any host is unreachable, because it may be running an instance. */
-async function list(hosts: readonly Host[], call: Call, { region, runId }: Filter): Promise<Listed> {
+async function list(hosts: readonly Host[], call: HostCall, { region, runId }: Filter): Promise<ListResult> {
   const results = await mapConcurrently(hosts, async (host) => ({ host, ...(await call(host, listInstancesScript(host.folder))) }));
   const errors = results.flatMap(({ error }) => (error === null ? [] : [error]));
   if (errors.length > 0) return { ok: false, problems: errors };
   const instances = results.flatMap(({ host, lines }) =>
     lines.map((line) => {
       const [run = '', orderId = '', expires = '', machineType = '', state] = line.split(' ');
-      const marks = { runId: run, orderId, expiresWallMs: Number(expires), machineType };
-      return instanceOf(host, region, { ...marks, state: state === 'running' ? 'running' : 'gone' });
+      const tags = { runId: run, orderId, expiresWallMs: Number(expires), machineType };
+      return instanceOf(host, region, { ...tags, state: state === 'running' ? 'running' : 'gone' });
     }),
   );
   return { ok: true, value: instances.filter((instance) => runId === null || instance.runId === runId) };
@@ -222,15 +230,16 @@ function validateRequest(request: CloudLaunchRequest, inventory: Inventory): Clo
   const hosts = inventory.get(region);
   if (hosts === undefined) return [invalid(`the inventory has no group '${region}'`, suggestion(region, [...inventory.keys()]))];
   const errors: CloudError[] = [];
-  const strange = machineTypes.find((type) => type !== 'host' && !CORES_TYPE.test(type));
+  const invalidType = machineTypes.find((type) => type !== 'host' && !CORES_TYPE.test(type));
   const found = candidatesFor(request, hosts).size;
   const labels = new Set(hosts.flatMap((host) => Object.values(host.labels)));
-  const nowhere = zones.find((zone) => !labels.has(zone));
-  if (strange !== undefined)
-    errors.push(invalid(`ssh has no instance type '${strange}'`, 'use host for a whole host, or c8 for eight of its cores'));
-  if (nowhere !== undefined) errors.push(invalid(`no host of ${region} has the label '${nowhere}'`, suggestion(nowhere, [...labels])));
+  const unknownLabel = zones.find((zone) => !labels.has(zone));
+  if (invalidType !== undefined)
+    errors.push(invalid(`ssh has no instance type '${invalidType}'`, 'use host for a whole host, or c8 for eight of its cores'));
+  if (unknownLabel !== undefined)
+    errors.push(invalid(`no host of ${region} has the label '${unknownLabel}'`, suggestion(unknownLabel, [...labels])));
   if (count < 1) errors.push(invalid(`cannot launch ${count} instances`, 'launch at least one'));
-  else if (strange === undefined && count > found)
+  else if (invalidType === undefined && count > found)
     errors.push(
       invalid(
         `${count} instances were requested, but only ${found} hosts of ${region} match`,
@@ -243,27 +252,32 @@ function validateRequest(request: CloudLaunchRequest, inventory: Inventory): Clo
     errors.push(invalid('the boot script is too long', `at most ${USER_DATA_BYTES_MAX} bytes`));
   if (userData !== '' && !userData.startsWith('#!')) errors.push(invalid('the boot script is not a script', 'it must start with #!'));
   if (userData.includes('\0')) errors.push(invalid('the boot script contains a zero byte', 'a shell script must be text'));
-  if (!WORD.test(runId) || !isFolderName(instanceFolderName(request)))
+  if (!RUN_ID.test(runId) || !isFolderName(instanceFolderName(request)))
     errors.push(invalid(`'${runId}' and '${orderId}' are not valid tag values`, 'use only letters, digits and -'));
   if (!(wallMsMax > 0)) errors.push(invalid(`invalid kill timer: ${wallMsMax} ms`, 'use a duration above 0'));
   return errors;
 }
 
-const tooFew = ({ region, count }: CloudLaunchRequest, got: number, fit: number): CloudError => ({
+const tooFewHostsError = ({ region, count }: CloudLaunchRequest, startedCount: number, matchingCount: number): CloudError => ({
   code: 'QUILT_SSH_SHORT',
-  message: `started ${got} of ${count} instances: none of the ${fit} matching hosts of ${region} is still free`,
+  message: `started ${startedCount} of ${count} instances: none of the ${matchingCount} matching hosts of ${region} is still free`,
   hint: 'launch fewer instances, stop other runs, or add hosts to the inventory',
   cause: 'capacity',
 });
 
-const notTerminated = (host: Host, line: string): CloudError => ({
+const notTerminatedError = (host: Host, line: string): CloudError => ({
   code: 'QUILT_SSH_END',
   message: `${host.name}: still running: ${line.replace(/^left /, '')}`,
   hint: `check ${host.folder} on the host; at the latest, the kill timer terminates the instance`,
   cause: 'vendor',
 });
 
-async function check(hosts: readonly Host[], region: string, call: Call, checkPlatform: PlatformCheck): Promise<readonly CloudFinding[]> {
+async function check(
+  hosts: readonly Host[],
+  region: string,
+  call: HostCall,
+  checkPlatform: PlatformCheck,
+): Promise<readonly CloudFinding[]> {
   if (hosts.length === 0)
     return [{ name: region, isOk: false, detail: 'the inventory has no such group', remedy: 'add it to the file in QUILT_SSH_HOSTS' }];
   return mapConcurrently(hosts, async (host) => {
@@ -291,6 +305,6 @@ export const cloudType: CloudType = {
     const inventory = readInventory(environment('QUILT_SSH_HOSTS'));
     if (!inventory.ok) return inventory;
     const configPath = environment('QUILT_SSH_CONFIG');
-    return ok(createSshCloud(inventory.value, (host, program) => callHost(host, program, configPath)));
+    return ok(createSshCloud(inventory.value, (host, script) => callHost(host, script, configPath)));
   },
 };

@@ -60,13 +60,13 @@ export function readInventory(path: string | undefined): Result<Inventory> {
   try {
     const text = decodeText(readFileSync(path));
     if (!text.ok) return fail(...text.problems.map((problem): Problem => ({ ...problem, code: 'QUILT_SSH_HOSTS', file: path })));
-    return inventoryOf(parse(withLineFeeds(text.value.text)), path);
+    return parseInventory(parse(withLineFeeds(text.value.text)), path);
   } catch (error) {
     return fail({ code: 'QUILT_SSH_HOSTS', file: path, message: `cannot be read: ${(error as Error).message}`, hint: EXAMPLE });
   }
 }
 
-function inventoryOf(content: unknown, path: string): Result<Inventory> {
+function parseInventory(content: unknown, path: string): Result<Inventory> {
   const groups = Array.isArray(content) ? { [basename(path, extname(path))]: content } : content;
   const parsed = fileSchema.safeParse(groups);
   const invalid = (message: string, key = ''): Problem => ({ code: 'QUILT_SSH_HOSTS', file: path, key, message, hint: EXAMPLE });

@@ -25,10 +25,10 @@ function acceptInBatches(server: Server): void {
   server.on('connection', () => {
     if (isAccepting || ++connections <= SMALL_SWARM_CONNECTIONS) return;
     if (accept === undefined) accept = loadAccept();
-    const listening = (server as { _handle?: { fd?: number } })._handle?.fd ?? -1;
+    const listenFd = (server as { _handle?: { fd?: number } })._handle?.fd ?? -1;
     isAccepting = true;
     for (let count = 1; count < HANDSHAKES_MAX; count++) {
-      const fd = accept?.(listening, null, null, SOCK_NONBLOCK | SOCK_CLOEXEC) ?? -1;
+      const fd = accept?.(listenFd, null, null, SOCK_NONBLOCK | SOCK_CLOEXEC) ?? -1;
       if (fd < 0) break;
       server.emit('connection', new Socket({ fd, readable: true, writable: true }).setNoDelay().setKeepAlive(true));
     }

@@ -19,20 +19,20 @@ interface MonitoredConnection {
 export interface ConnectionMonitor {
   readonly gater: ConnectionGater;
   /** Returns whether the peer accepted a TCP connection. Distinguishes a rejected key from an unreachable peer. */
-  reached(peer: string): boolean;
+  wasReached(peer: string): boolean;
   forgetReached(peer: string): void;
   /** Calls `reopenGossip` for each connection whose peer gets no gossip. If that does not help, the connection is closed. */
   sweep(connections: readonly Connection[], reopenGossip: (connection: Connection) => void): void;
   /** Updates the counters with the bytes of all sockets, open and closed. */
-  countWire(): void;
+  updateWireCounters(): void;
 }
 
 export function createConnectionMonitor(limits: MeshLimits, counters: MeshCounters): ConnectionMonitor {
   const watched = new Map<MultiaddrConnection, MonitoredConnection>();
   const upgraded = new WeakSet<MultiaddrConnection>();
   const gossiplessSweeps = new WeakMap<Connection, number>();
-  const reached = new Set<string>();
-  const closed = { inBytes: 0, outBytes: 0 };
+  const reachedPeers = new Set<string>();
+  const closedTotals = { inBytes: 0, outBytes: 0 };
   const sweepsMax = Math.max(1, Math.ceil(limits.silenceMsMax / limits.sweepMs));
 
   const watch = (wire: MultiaddrConnection, inbound: boolean): boolean => {
@@ -42,8 +42,8 @@ export function createConnectionMonitor(limits: MeshLimits, counters: MeshCounte
     watched.set(wire, { wire, socket, readBytes: 0, silentSweeps: 0 });
     wire.addEventListener('close', () => {
       watched.delete(wire);
-      closed.inBytes += socket?.bytesRead ?? 0;
-      closed.outBytes += socket?.bytesWritten ?? 0;
+      closedTotals.inBytes += socket?.bytesRead ?? 0;
+      closedTotals.outBytes += socket?.bytesWritten ?? 0;
       if (inbound && !upgraded.has(wire)) counters.refusedConnections += 1;
     });
     return false;
@@ -78,7 +78,7 @@ export function createConnectionMonitor(limits: MeshLimits, counters: MeshCounte
     gater: {
       denyInboundConnection: (wire) => watch(wire, true),
       denyOutboundConnection: (peer, wire) => {
-        reached.add(peer.toString());
+        reachedPeers.add(peer.toString());
         return watch(wire, false);
       },
       denyInboundUpgradedConnection: (_peer: PeerId, wire) => {
@@ -86,17 +86,17 @@ export function createConnectionMonitor(limits: MeshLimits, counters: MeshCounte
         return false;
       },
     },
-    reached: (peer) => reached.has(peer),
+    wasReached: (peer) => reachedPeers.has(peer),
     forgetReached: (peer) => {
-      reached.delete(peer);
+      reachedPeers.delete(peer);
     },
     sweep(connections, reopenGossip) {
       sweepSilent();
       sweepGossipless(connections, reopenGossip);
     },
-    countWire() {
-      counters.wireInBytes = closed.inBytes;
-      counters.wireOutBytes = closed.outBytes;
+    updateWireCounters() {
+      counters.wireInBytes = closedTotals.inBytes;
+      counters.wireOutBytes = closedTotals.outBytes;
       for (const { socket } of watched.values()) {
         counters.wireInBytes += socket?.bytesRead ?? 0;
         counters.wireOutBytes += socket?.bytesWritten ?? 0;

@@ -24,8 +24,8 @@ export function parseAddresses(peer: NodeId, addresses: readonly string[]): Mult
   const parsed: Multiaddr[] = [];
   for (const address of addresses.slice(0, ADDRESSES_PER_PEER_MAX)) {
     try {
-      const full = address.endsWith('/p2p-circuit') || peerOf(address) === null ? `${address}/p2p/${peer}` : address;
-      if (peerOf(full) === peer) parsed.push(multiaddr(full));
+      const fullAddress = address.endsWith('/p2p-circuit') || peerOf(address) === null ? `${address}/p2p/${peer}` : address;
+      if (peerOf(fullAddress) === peer) parsed.push(multiaddr(fullAddress));
     } catch {
       // The peer announced an invalid multiaddr. Its other addresses may still work.
     }
@@ -48,11 +48,11 @@ export function addressProblem(addresses: readonly string[]): Problem | null {
 
 /** Validates announced addresses. Like addressProblem, but also rejects port 0, which peers cannot dial. */
 export function announceProblem(addresses: readonly string[]): Problem | null {
-  const without = addresses.find((address) => /\/(tcp|udp)\/0(\/|$)/.test(address));
-  if (without === undefined) return addressProblem(addresses);
+  const portlessAddress = addresses.find((address) => /\/(tcp|udp)\/0(\/|$)/.test(address));
+  if (portlessAddress === undefined) return addressProblem(addresses);
   return {
     code: 'QUILT_ADDRESS',
-    message: `the announced address ${without} has no port`,
+    message: `the announced address ${portlessAddress} has no port`,
     hint: 'specify the port that peers should dial, and listen on it',
   };
 }
@@ -102,7 +102,7 @@ export function versionProblem(protocols: readonly string[]): Problem | null {
 
 /** Classifies a dial error. `reached` means that the TCP connection was accepted, so the failure is in a higher layer. */
 export function dialProblem(error: unknown, reached: boolean): Problem {
-  const text = describe(error);
+  const text = describeError(error);
   if (/UnexpectedPeer|expected peer|identity key/i.test(text)) {
     return {
       code: 'QUILT_DIAL_WRONG_PEER',
@@ -132,8 +132,8 @@ export function dialProblem(error: unknown, reached: boolean): Problem {
 }
 
 /** Returns the names and messages of an error and its causes. Used only for classification. */
-function describe(error: unknown): string {
+function describeError(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  const inner = error instanceof AggregateError ? error.errors.map(describe).join(' ') : '';
-  return `${error.name} ${error.message} ${inner} ${error.cause === undefined ? '' : describe(error.cause)}`;
+  const inner = error instanceof AggregateError ? error.errors.map(describeError).join(' ') : '';
+  return `${error.name} ${error.message} ${inner} ${error.cause === undefined ? '' : describeError(error.cause)}`;
 }

@@ -27,15 +27,15 @@ export function createFrameDecoder(messageBytesMax: number): FrameDecoder {
   let malformed = false;
 
   /** Returns all buffered bytes as one array. Does not copy in the common case of a single chunk. */
-  const joined = (): Uint8Array => {
+  const joinParts = (): Uint8Array => {
     if (parts.length > 1) {
-      const whole = new Uint8Array(heldBytes);
+      const combined = new Uint8Array(heldBytes);
       let offset = 0;
       for (const part of parts) {
-        whole.set(part, offset);
+        combined.set(part, offset);
         offset += part.byteLength;
       }
-      parts = [whole];
+      parts = [combined];
     }
     return parts[0] ?? new Uint8Array(0);
   };
@@ -50,7 +50,7 @@ export function createFrameDecoder(messageBytesMax: number): FrameDecoder {
       parts.push(chunk);
       heldBytes += chunk.byteLength;
       while (heldBytes >= neededBytes) {
-        const data = joined();
+        const data = joinParts();
         const messageBytes = new DataView(data.buffer, data.byteOffset, HEADER_BYTES).getUint32(0);
         if (messageBytes > messageBytesMax) {
           malformed = true;

@@ -99,13 +99,13 @@ const AUTHOR_BURST_BYTES = 2 * MIB;
 const MESSAGE_BYTES_MIN = 2048;
 
 function createAuthorLimit(authorsMax: number): (author: string, bytes: number, nowMs: number) => boolean {
-  const budgets = new Map<string, TokenBucket>();
+  const buckets = new Map<string, TokenBucket>();
   return (author, bytes, nowMs) => {
-    if (budgets.size >= authorsMax) budgets.clear();
-    const budget = budgets.get(author) ?? new TokenBucket(AUTHOR_BYTES_PER_S, AUTHOR_BURST_BYTES, nowMs);
-    budgets.set(author, budget);
-    if (!budget.hasTokens(nowMs)) return false;
-    budget.spend(Math.max(bytes, MESSAGE_BYTES_MIN));
+    if (buckets.size >= authorsMax) buckets.clear();
+    const bucket = buckets.get(author) ?? new TokenBucket(AUTHOR_BYTES_PER_S, AUTHOR_BURST_BYTES, nowMs);
+    buckets.set(author, bucket);
+    if (!bucket.hasTokens(nowMs)) return false;
+    bucket.spend(Math.max(bytes, MESSAGE_BYTES_MIN));
     return true;
   };
 }
@@ -122,12 +122,12 @@ export function wireGossip(
   deliver: (from: string, topic: string, bytes: Uint8Array) => void,
 ): () => void {
   let elapsedMs = 0;
-  const allows = createAuthorLimit(limits.addressBookPeersMax);
+  const isWithinRate = createAuthorLimit(limits.addressBookPeersMax);
   for (const topic of topics) {
     service.topicValidators.set(topic, (_peer, message) => {
       const { byteLength } = message.data;
       const isTooLarge = byteLength > limits.gossipBytesMax;
-      if (!isTooLarge && message.type === 'signed' && allows(message.from.toString(), byteLength, elapsedMs))
+      if (!isTooLarge && message.type === 'signed' && isWithinRate(message.from.toString(), byteLength, elapsedMs))
         return TopicValidatorResult.Accept;
       counters.refusedGossip += 1;
       // Do not penalize the neighbor that only relayed a flood.

@@ -76,7 +76,7 @@ export async function createHost(
     connectionGater: gater,
     connectionManager: connectionManagerOptions(limits),
     connectionMonitor: { enabled: false },
-    logger: SILENT,
+    logger: SILENT_COMPONENT_LOGGER,
     nodeInfo: { name: 'quilt-swarm', userAgent: 'quilt-swarm' },
     services,
   }) as unknown as Libp2pHost;
@@ -150,4 +150,4 @@ const silentLogger: Logger = Object.assign(() => {}, {
   enabled: false,
   newScope: () => silentLogger,
 });
-const SILENT: ComponentLogger = { forComponent: () => silentLogger };
+const SILENT_COMPONENT_LOGGER: ComponentLogger = { forComponent: () => silentLogger };

@@ -25,8 +25,8 @@ interface InboundStream {
   readonly stream: Stream;
   readonly decoder: FrameDecoder;
   /** A request must complete within REQUEST_SWEEPS_MAX sweeps, whereas a direct stream may be idle between frames indefinitely. */
-  readonly request: boolean;
-  heldBytes: number;
+  readonly isRequest: boolean;
+  lastBufferedBytes: number;
   stalledSweeps: number;
   sweeps: number;
 }
@@ -39,32 +39,39 @@ export interface InboundStreams {
 }
 
 export function createInboundStreams(limits: MeshLimits, counters: MeshCounters, handlers: MeshHandlers): InboundStreams {
-  const open = new Set<InboundStream>();
+  const openStreams = new Set<InboundStream>();
   const activeRequests = new Map<NodeId, number>();
 
-  const reject = (inbound: InboundStream, why: string): void => {
+  const reject = (inbound: InboundStream, reason: string): void => {
     counters.malformed += 1;
-    open.delete(inbound);
-    inbound.stream.abort(new Error(why));
+    openStreams.delete(inbound);
+    inbound.stream.abort(new Error(reason));
   };
 
-  const track = (stream: Stream, bytesMax: number, request: boolean, onFrame: (frame: Uint8Array) => void): InboundStream => {
-    const inbound: InboundStream = { stream, decoder: createFrameDecoder(bytesMax), request, heldBytes: 0, stalledSweeps: 0, sweeps: 0 };
-    open.add(inbound);
+  const track = (stream: Stream, bytesMax: number, isRequest: boolean, onFrame: (frame: Uint8Array) => void): InboundStream => {
+    const inbound: InboundStream = {
+      stream,
+      decoder: createFrameDecoder(bytesMax),
+      isRequest,
+      lastBufferedBytes: 0,
+      stalledSweeps: 0,
+      sweeps: 0,
+    };
+    openStreams.add(inbound);
     stream.addEventListener('message', (event) => {
-      if (!open.has(inbound)) return;
+      if (!openStreams.has(inbound)) return;
       for (const frame of inbound.decoder.push(event.data.subarray())) onFrame(frame);
       if (inbound.decoder.malformed) reject(inbound, 'frame too large');
     });
-    const ended = (): void => {
+    const onEnd = (): void => {
       // The stream ended in mid-frame: the sender declared a wrong length or crashed.
-      if (open.delete(inbound) && inbound.decoder.bufferedBytes > 0) counters.malformed += 1;
+      if (openStreams.delete(inbound) && inbound.decoder.bufferedBytes > 0) counters.malformed += 1;
     };
-    stream.addEventListener('close', ended);
+    stream.addEventListener('close', onEnd);
     // The peer has finished writing. Close this side too, or the stream would stay half-open forever.
     stream.addEventListener('remoteCloseWrite', () => {
-      ended();
-      if (!request) void stream.close().catch((error: Error) => stream.abort(error));
+      onEnd();
+      if (!isRequest) void stream.close().catch((error: Error) => stream.abort(error));
     });
     return inbound;
   };
@@ -80,8 +87,8 @@ export function createInboundStreams(limits: MeshLimits, counters: MeshCounters,
       counters.refusedRequests += 1;
       stream.abort(error instanceof Error ? error : new Error(String(error)));
     } finally {
-      const left = (activeRequests.get(from) ?? 1) - 1;
-      if (left > 0) activeRequests.set(from, left);
+      const remaining = (activeRequests.get(from) ?? 1) - 1;
+      if (remaining > 0) activeRequests.set(from, remaining);
       else activeRequests.delete(from);
     }
   };
@@ -110,18 +117,18 @@ export function createInboundStreams(limits: MeshLimits, counters: MeshCounters,
       const inbound = track(stream, limits.requestBytesMax, true, (frame) => {
         if (isReceived) return;
         isReceived = true;
-        open.delete(inbound);
+        openStreams.delete(inbound);
         void respond(from, protocol, stream, frame);
       });
     },
     sweep() {
-      for (const inbound of open) {
-        const held = inbound.decoder.bufferedBytes;
+      for (const inbound of openStreams) {
+        const bufferedBytes = inbound.decoder.bufferedBytes;
         inbound.sweeps += 1;
-        inbound.stalledSweeps = held > 0 && held === inbound.heldBytes ? inbound.stalledSweeps + 1 : 0;
-        inbound.heldBytes = held;
+        inbound.stalledSweeps = bufferedBytes > 0 && bufferedBytes === inbound.lastBufferedBytes ? inbound.stalledSweeps + 1 : 0;
+        inbound.lastBufferedBytes = bufferedBytes;
         if (inbound.stalledSweeps >= STALLED_SWEEPS_MAX) reject(inbound, 'frame stalled');
-        else if (inbound.request && inbound.sweeps > REQUEST_SWEEPS_MAX) reject(inbound, 'timed out receiving the request');
+        else if (inbound.isRequest && inbound.sweeps > REQUEST_SWEEPS_MAX) reject(inbound, 'timed out receiving the request');
       }
     },
   };

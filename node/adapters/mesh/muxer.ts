@@ -39,7 +39,7 @@ const FRAME_BYTES_MAX = 60 * 1024;
 const SMALL_FRAME_BYTES = 1024;
 
 /** Coalesced frames must fit into one Noise message. */
-const HELD_FRAMES_MAX = 32;
+const CORKED_FRAMES_MAX = 32;
 
 /** Polling interval of a stream that is waiting for room in the socket. */
 const ROOM_POLL_MS = 10;
@@ -50,15 +50,16 @@ interface Layer {
   readonly maConn?: Layer;
   readonly socket?: Socket;
 }
-const socketUnder = (layer: Layer | undefined): Socket | undefined => layer && (layer.socket ?? socketUnder(layer.stream ?? layer.maConn));
+const underlyingSocket = (layer: Layer | undefined): Socket | undefined =>
+  layer && (layer.socket ?? underlyingSocket(layer.stream ?? layer.maConn));
 
 /** Returns a function that corks the muxer: small frames are held until the end of the current task and then sent in one packet. */
 function createCork(muxer: YamuxMuxer): () => void {
   const send = muxer.send.bind(muxer);
-  let held: Uint8Array[] | null = null;
+  let corkedFrames: Uint8Array[] | null = null;
   const uncork = (): void => {
-    const frames = held ?? [];
-    held = null;
+    const frames = corkedFrames ?? [];
+    corkedFrames = null;
     if (frames.length > 0) send(Buffer.concat(frames));
   };
   const uncorkAtEnd = (): void => {
@@ -69,24 +70,29 @@ function createCork(muxer: YamuxMuxer): () => void {
     }
   };
   muxer.send = (frame) => {
-    if (held === null || held.length >= HELD_FRAMES_MAX || frame.byteLength > SMALL_FRAME_BYTES || muxer.status !== 'open') {
+    if (
+      corkedFrames === null ||
+      corkedFrames.length >= CORKED_FRAMES_MAX ||
+      frame.byteLength > SMALL_FRAME_BYTES ||
+      muxer.status !== 'open'
+    ) {
       uncork();
       return send(frame);
     }
-    held.push(frame.subarray());
+    corkedFrames.push(frame.subarray());
     return true;
   };
   return () => {
     // A tick that is requested from a microtask runs after all microtasks.
-    if (held === null) queueMicrotask(() => process.nextTick(uncorkAtEnd));
-    held ??= [];
+    if (corkedFrames === null) queueMicrotask(() => process.nextTick(uncorkAtEnd));
+    corkedFrames ??= [];
   };
 }
 
 function patchStream(stream: YamuxStream, socket: Socket | undefined, cork: () => void): YamuxStream {
   // The stream keeps unsent data and retries while the connection accepts more.
   const sendData = stream.sendData.bind(stream);
-  let poll: NodeJS.Timeout | undefined;
+  let pollTimer: NodeJS.Timeout | undefined;
   stream.sendData = (data) => {
     const { byteLength } = data;
     if (stream.protocol === '') cork();
@@ -96,7 +102,7 @@ function patchStream(stream: YamuxStream, socket: Socket | undefined, cork: () =
     }
     const frameBytes = Math.min(byteLength, FRAME_BYTES_MAX, socket === undefined ? byteLength : bulkRoomBytes(socket));
     if (frameBytes > 0) return sendData(data.sublist(0, frameBytes));
-    poll = poll?.refresh() ?? setTimeout(() => stream.onMuxerDrain(), ROOM_POLL_MS).unref();
+    pollTimer = pollTimer?.refresh() ?? setTimeout(() => stream.onMuxerDrain(), ROOM_POLL_MS).unref();
     return { sentBytes: 0, canSendMore: false };
   };
   // A stream waits for drain only after one of its own frames saturated the connection. Otherwise the oldest stream
@@ -120,7 +126,7 @@ export const streamMuxer = (options: Parameters<typeof yamux>[0]) => (): StreamM
       const cork = createCork(internals);
       internals._newStream = (...parameters) => {
         cork();
-        return patchStream(newStream(...parameters), socketUnder(connection as Layer), cork);
+        return patchStream(newStream(...parameters), underlyingSocket(connection as Layer), cork);
       };
       return muxer;
     },

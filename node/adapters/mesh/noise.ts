@@ -16,16 +16,16 @@ interface Bytes {
   getUint16(offset: number): number;
 }
 /** The private members of the package's encrypter and connection. Every handshake fails if the former change. */
-interface Internals {
+interface EncrypterInternals {
   staticKey: KeyPair;
-  readonly crypto: { generateKeypair(): KeyPair; dh(own: KeyPair, publicKey: Bytes): Uint8Array };
+  readonly crypto: { generateKeypair(): KeyPair; dh(localKeyPair: KeyPair, publicKey: Bytes): Uint8Array };
 }
-interface Encrypted {
+interface EncryptedConnection {
   readonly decoder: { lengthDecoder(received: Bytes): number };
 }
 
 const LENGTH_BYTES = 2;
-const INCOMPLETE = new RangeError('the length of the next Noise message has not arrived');
+const INCOMPLETE_LENGTH_ERROR = new RangeError('the length of the next Noise message has not arrived');
 
 function generateKeyPair(): KeyPair {
   // The type declarations lack the overload that encodes only the public key.
@@ -40,13 +40,13 @@ function sharedSecret({ privateKey }: KeyPair, publicKey: Bytes): Uint8Array {
 }
 
 function readLength(received: Bytes): number {
-  if (received.byteLength < LENGTH_BYTES) throw INCOMPLETE;
+  if (received.byteLength < LENGTH_BYTES) throw INCOMPLETE_LENGTH_ERROR;
   return received.getUint16(0);
 }
 
 export const noiseEncrypter: ReturnType<typeof noise> = (components) => {
   const encrypter = noise()(components);
-  const internals = encrypter as unknown as Internals;
+  const internals = encrypter as unknown as EncrypterInternals;
   internals.staticKey = generateKeyPair();
   internals.crypto.generateKeypair = generateKeyPair;
   internals.crypto.dh = sharedSecret;
@@ -54,7 +54,7 @@ export const noiseEncrypter: ReturnType<typeof noise> = (components) => {
     const secure = encrypter[direction].bind(encrypter);
     encrypter[direction] = async (connection, options) => {
       const secured = await secure(connection, options);
-      (secured.connection as unknown as Encrypted).decoder.lengthDecoder = readLength;
+      (secured.connection as unknown as EncryptedConnection).decoder.lengthDecoder = readLength;
       return secured;
     };
   }

@@ -12,20 +12,20 @@ import { capRetransmissionTimeout } from './socket.ts';
 import type { MeshCounters, MeshLimits } from './types.ts';
 
 /** Interval between dials while the link is down. This and the following times are multiples of `limits.responseMsMax`. */
-const DIAL_PERIOD = 0.25;
+const DIAL_PERIOD_FACTOR = 0.25;
 /** A dial without a response is abandoned after this time. Later dials are already in progress. */
-const UNANSWERED_DIAL = 2;
+const DIAL_TIMEOUT_FACTOR = 2;
 /** A reachable peer that stays silent this long is redialed anyway, because a NAT may have dropped its mapping. */
-const SLOW_PEER = 12;
+const SLOW_PEER_FACTOR = 12;
 /** Connections opened within this time of each other are a simultaneous dial by both peers. */
-const SIMULTANEOUS = 2;
+const SIMULTANEOUS_DIAL_FACTOR = 2;
 
 /** The private members of libp2p's connection. A relayed connection has no socket. */
-interface Internals {
+interface ConnectionInternals {
   readonly maConn: { readonly socket?: Socket };
   readonly muxer: StreamMuxer & { ping(): Promise<number> };
 }
-const internalsOf = (connection: Connection): Internals => connection as unknown as Internals;
+const internalsOf = (connection: Connection): ConnectionInternals => connection as unknown as ConnectionInternals;
 
 /** Lets the event loop poll sockets once more after the timer, because in a busy process the response may already be waiting. */
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(setImmediate, ms, resolve).unref());
@@ -81,14 +81,14 @@ export class ConnectionRecovery {
   }
 
   /** Closes older connections to the same peer, because a peer redials only after abandoning its previous connection. */
-  #onOpen(opened: Connection): void {
-    const { socket } = internalsOf(opened).maConn;
+  #onOpen(connection: Connection): void {
+    const { socket } = internalsOf(connection).maConn;
     if (socket !== undefined) capRetransmissionTimeout(socket);
-    if (opened.direction === 'outbound') this.#dialed.set(opened.remotePeer.toString(), opened);
-    for (const earlier of this.#host.getConnections(opened.remotePeer)) {
-      if (opened.timeline.open - earlier.timeline.open < SIMULTANEOUS * this.#limits.responseMsMax) continue;
+    if (connection.direction === 'outbound') this.#dialed.set(connection.remotePeer.toString(), connection);
+    for (const existing of this.#host.getConnections(connection.remotePeer)) {
+      if (connection.timeline.open - existing.timeline.open < SIMULTANEOUS_DIAL_FACTOR * this.#limits.responseMsMax) continue;
       this.#counters.replaced += 1;
-      earlier.abort(new Error('replaced by a newer connection'));
+      existing.abort(new Error('replaced by a newer connection'));
     }
   }
 
@@ -105,7 +105,7 @@ export class ConnectionRecovery {
       .catch(() => {});
     await sleep(responseMsMax);
     if (isSilent() && (await isPathIntact(socket, responseMsMax))) {
-      for (let waited = 0; waited < SLOW_PEER && isSilent(); waited++) await sleep(responseMsMax);
+      for (let waited = 0; waited < SLOW_PEER_FACTOR && isSilent(); waited++) await sleep(responseMsMax);
       if (isSilent()) await this.#dial(connection, new AbortController().signal, () => {});
       return;
     }
@@ -119,28 +119,28 @@ export class ConnectionRecovery {
    * Dials at a fixed rate until the old connection receives data or closes, because a single dial would back off like
    * the old connection. Once the peer responds to one dial, the others are aborted.
    */
-  async #redial(silent: Connection, isSilent: () => boolean): Promise<void> {
+  async #redial(silentConnection: Connection, isSilent: () => boolean): Promise<void> {
     const { responseMsMax } = this.#limits;
-    const unanswered = new Set<AbortController>();
-    const abandon = (dial: AbortController): void => void (unanswered.delete(dial) && dial.abort());
-    const answered = new Set<AbortController>();
+    const pendingDials = new Set<AbortController>();
+    const abandon = (dial: AbortController): void => void (pendingDials.delete(dial) && dial.abort());
+    const connectedDials = new Set<AbortController>();
     const ended = Promise.withResolvers<void>();
-    silent.addEventListener('close', () => ended.resolve(), { once: true });
+    silentConnection.addEventListener('close', () => ended.resolve(), { once: true });
     while (isSilent()) {
-      if (answered.size === 0) {
+      if (connectedDials.size === 0) {
         const dial = new AbortController();
-        unanswered.add(dial);
-        void sleep(UNANSWERED_DIAL * responseMsMax).then(() => abandon(dial));
+        pendingDials.add(dial);
+        void sleep(DIAL_TIMEOUT_FACTOR * responseMsMax).then(() => abandon(dial));
         const onResponse = (): void => {
-          unanswered.delete(dial);
-          answered.add(dial);
-          unanswered.forEach(abandon);
+          pendingDials.delete(dial);
+          connectedDials.add(dial);
+          pendingDials.forEach(abandon);
         };
-        void this.#dial(silent, dial.signal, onResponse).then(() => answered.delete(dial));
+        void this.#dial(silentConnection, dial.signal, onResponse).then(() => connectedDials.delete(dial));
       }
-      await Promise.race([sleep(DIAL_PERIOD * responseMsMax), ended.promise]);
+      await Promise.race([sleep(DIAL_PERIOD_FACTOR * responseMsMax), ended.promise]);
     }
-    for (const dial of [...unanswered, ...(silent.status === 'open' ? answered : [])]) dial.abort();
+    for (const dial of [...pendingDials, ...(silentConnection.status === 'open' ? connectedDials : [])]) dial.abort();
   }
 
   /** Bypasses libp2p's dial queue, which would merge concurrent dials to one peer. */

@@ -27,27 +27,27 @@ export interface SeedConnector {
 export function createSeedConnector({ self, seeds, isConnected, dial }: SeedConnectorInit): SeedConnector {
   const addresses = Map.groupBy(seeds, peerOf);
   const rankOf = (peer: NodeId): number => hashString(peer, hashString(self));
-  const ranked = [...addresses.keys()]
+  const rankedSeeds = [...addresses.keys()]
     .filter((peer): peer is NodeId => peer !== null && peer !== self)
     .sort((a, b) => rankOf(a) - rankOf(b));
   let isDialing = false;
-  let problem: Problem | null = ranked.length > 0 || seeds.length === 0 ? null : NO_ADDRESS;
+  let problem: Problem | null = rankedSeeds.length > 0 || seeds.length === 0 ? null : NO_ADDRESS;
 
   return {
     async ensureConnected() {
-      const missing = ranked.filter((peer) => !isConnected(peer));
-      const wanted = Math.min(SEED_CONNECTIONS, ranked.length) - (ranked.length - missing.length);
-      if (isDialing || wanted <= 0) return;
+      const disconnectedSeeds = rankedSeeds.filter((peer) => !isConnected(peer));
+      const dialCount = Math.min(SEED_CONNECTIONS, rankedSeeds.length) - (rankedSeeds.length - disconnectedSeeds.length);
+      if (isDialing || dialCount <= 0) return;
       isDialing = true;
       let failure: Problem | null = null;
       const dialOne = async (): Promise<void> => {
-        for (let peer = missing.shift(); peer !== undefined; peer = missing.shift()) {
-          const dialed = await dial(peer, addresses.get(peer) ?? []);
-          if (dialed.ok) return;
-          failure = dialed.problems[0] ?? null;
+        for (let peer = disconnectedSeeds.shift(); peer !== undefined; peer = disconnectedSeeds.shift()) {
+          const dialResult = await dial(peer, addresses.get(peer) ?? []);
+          if (dialResult.ok) return;
+          failure = dialResult.problems[0] ?? null;
         }
       };
-      await Promise.all(Array.from({ length: wanted }, dialOne));
+      await Promise.all(Array.from({ length: dialCount }, dialOne));
       problem = failure;
       isDialing = false;
     },

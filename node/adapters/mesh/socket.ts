@@ -14,7 +14,7 @@ const TCP_RTO_MAX_MS = 44;
 /** The smallest value that Linux accepts. */
 const RETRANSMISSION_MS_MAX = 1000;
 /** Indexes of 32-bit words in struct tcp_info. */
-const INFO = { segmentBytes: 4, roundTripUs: 17, congestionWindow: 20, unsentBytes: 36, words: 37 };
+const TCP_INFO_INDEX = { segmentBytes: 4, roundTripUs: 17, congestionWindow: 20, unsentBytes: 36, words: 37 };
 /** The kernel may queue as much as it can send in this time, and at least two segments. */
 const QUEUE_US = 50_000;
 
@@ -22,9 +22,9 @@ interface SocketSyscalls {
   setsockopt(fd: number, level: number, option: number, value: Uint32Array, length: number): number;
   getsockopt(fd: number, level: number, option: number, value: Uint32Array, length: Uint32Array): number;
 }
-let calls: SocketSyscalls | null | undefined;
+let syscalls: SocketSyscalls | null | undefined;
 
-function loadCalls(): SocketSyscalls | null {
+function loadSyscalls(): SocketSyscalls | null {
   const libc = loadKoffi()?.load(null);
   if (libc === undefined) return null;
   return {
@@ -34,29 +34,29 @@ function loadCalls(): SocketSyscalls | null {
 }
 
 /** Returns null for a connection within one machine, which needs no tuning. */
-function callsFor(socket: Socket): SocketSyscalls | null {
+function syscallsFor(socket: Socket): SocketSyscalls | null {
   if (socket.remoteAddress === socket.localAddress) return null;
-  if (calls === undefined) calls = loadCalls();
-  return calls;
+  if (syscalls === undefined) syscalls = loadSyscalls();
+  return syscalls;
 }
 
 const descriptorOf = (socket: Socket): number => (socket as { _handle?: { fd?: number } })._handle?.fd ?? -1;
 
 export function capRetransmissionTimeout(socket: Socket): void {
   const value = Uint32Array.of(RETRANSMISSION_MS_MAX);
-  callsFor(socket)?.setsockopt(descriptorOf(socket), IPPROTO_TCP, TCP_RTO_MAX_MS, value, value.byteLength);
+  syscallsFor(socket)?.setsockopt(descriptorOf(socket), IPPROTO_TCP, TCP_RTO_MAX_MS, value, value.byteLength);
 }
 
-const info = new Uint32Array(new ArrayBuffer(INFO.words * Uint32Array.BYTES_PER_ELEMENT));
+const info = new Uint32Array(new ArrayBuffer(TCP_INFO_INDEX.words * Uint32Array.BYTES_PER_ELEMENT));
 const infoBytes = new Uint32Array(new ArrayBuffer(Uint32Array.BYTES_PER_ELEMENT));
 
 /** Returns how much bulk data the socket can accept without delaying later writes, or Infinity if unknown. */
 export function bulkRoomBytes(socket: Socket): number {
   infoBytes[0] = info.byteLength;
-  const isRead = callsFor(socket)?.getsockopt(descriptorOf(socket), IPPROTO_TCP, TCP_INFO, info, infoBytes) === 0;
+  const isRead = syscallsFor(socket)?.getsockopt(descriptorOf(socket), IPPROTO_TCP, TCP_INFO, info, infoBytes) === 0;
   if (!isRead || infoBytes[0] < info.byteLength) return Number.POSITIVE_INFINITY;
   const word = (index: number): number => info[index] ?? 0;
-  const segments = Math.max(2, (word(INFO.congestionWindow) * QUEUE_US) / Math.max(1, word(INFO.roundTripUs)));
-  const roomBytes = Math.floor(segments * word(INFO.segmentBytes)) - word(INFO.unsentBytes) - socket.writableLength;
-  return roomBytes < word(INFO.segmentBytes) ? 0 : roomBytes;
+  const segments = Math.max(2, (word(TCP_INFO_INDEX.congestionWindow) * QUEUE_US) / Math.max(1, word(TCP_INFO_INDEX.roundTripUs)));
+  const roomBytes = Math.floor(segments * word(TCP_INFO_INDEX.segmentBytes)) - word(TCP_INFO_INDEX.unsentBytes) - socket.writableLength;
+  return roomBytes < word(TCP_INFO_INDEX.segmentBytes) ? 0 : roomBytes;
 }

@@ -20,7 +20,7 @@ export interface SearchOutcome {
   readonly ending: SearchEndReason;
   /** Null if there is only one endpoint type. */
   readonly split: CpuSplit | null;
-  readonly left: NodeExit;
+  readonly nodeExit: NodeExit;
 }
 
 /** Each poll visits all nodes, so polling once per window would be quadratic. */
@@ -28,7 +28,7 @@ const POLL_MS = 200;
 
 const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
 
-const CUT_SHORT: Readonly<Partial<Record<SearchEndReason, string>>> = {
+const EARLY_END_MESSAGES: Readonly<Partial<Record<SearchEndReason, string>>> = {
   'out-of-time': 'the time limit was reached; use a longer --for',
   interrupted: 'the search was stopped',
   'not-recovered': 'the target did not recover',
@@ -52,10 +52,10 @@ export async function driveSearch(init: DriveRunOptions, prepared: PreparedSearc
   const sendCommand = (command: OperatorCommand): void => node.submitCommand(signOperatorCommand(swarm.swarmId, swarm.operator, command));
   const searchPlan = searchPlanOf(prepared);
   const pollSearch = node.startSearch(searchPlan);
-  let progress: SearchProgress = { orders: [], steps: [], searchEnding: null, isWeighing: false, split: null, ending: null };
+  let progress: SearchProgress = { scaleCommands: [], steps: [], searchEnding: null, isWeighing: false, split: null, ending: null };
   /** The outcome of the search and the cost measurement together. */
   let ending = null as SearchEndReason | null;
-  let givenUp: NodeExit | null = null;
+  let abortExit: NodeExit | null = null;
   let interrupts = 0;
   let hasLeft = false;
 
@@ -70,13 +70,13 @@ export async function driveSearch(init: DriveRunOptions, prepared: PreparedSearc
       scaleCount: scales.length,
     });
     if (next === null || ending !== null) return;
-    for (const scale of next.orders) sendCommand({ order: 'scale', runId, scale });
+    for (const scale of next.scaleCommands) sendCommand({ order: 'scale', runId, scale });
     for (const step of next.steps.slice(progress.steps.length)) print(formatSearchStep(step, unit));
     if (next.isWeighing && !progress.isWeighing) print('measuring the generator cost of each endpoint type; press Ctrl-C to skip');
     [progress, ending] = [next, next.ending];
     if (ending !== null) sendCommand({ order: 'stop', runId, mode: 'drain', reason: 'the capacity search has finished' });
   };
-  const keepPolling = async (): Promise<void> => {
+  const pollUntilEnded = async (): Promise<void> => {
     while (ending === null) await poll().then(() => wait(clock, POLL_MS));
   };
   const interrupt = (): void => {
@@ -97,16 +97,16 @@ export async function driveSearch(init: DriveRunOptions, prepared: PreparedSearc
   const { onCoordinatorLoss = scenario.policies.onCoordinatorLoss, maxCost: costUsdMax } = flags;
   const limits = { onCoordinatorLoss, wallMsMax: scenario.deadlineMs, costUsdMax };
   sendCommand({ order: 'manifest', manifest: makeManifest({ runId, scenario, plan, bundleHash, ...scenario.policies, ...limits }) });
-  managed?.watch?.(print, (why) => {
-    givenUp = why;
+  managed?.watch?.(print, (abortReason) => {
+    abortExit = abortReason;
     node.signal('now');
   });
 
-  void keepPolling();
-  const left = await seed.exited.then((exit) => givenUp ?? exit);
+  void pollUntilEnded();
+  const nodeExit = await seed.exited.then((exit) => abortExit ?? exit);
   hasLeft = true;
-  ending ??= left.exit === 'stoppedByOperator' ? 'interrupted' : 'swarm-failed';
+  ending ??= nodeExit.exit === 'stoppedByOperator' ? 'interrupted' : 'swarm-failed';
   await managed?.end({ phase: node.status().phase, interrupts });
-  const split = hasSeveralTypes(searchPlan) ? (progress.split ?? { why: CUT_SHORT[ending] ?? 'the run ended early' }) : null;
-  return { steps: progress.steps, ending: progress.searchEnding ?? ending, split, left };
+  const split = hasSeveralTypes(searchPlan) ? (progress.split ?? { why: EARLY_END_MESSAGES[ending] ?? 'the run ended early' }) : null;
+  return { steps: progress.steps, ending: progress.searchEnding ?? ending, split, nodeExit };
 }

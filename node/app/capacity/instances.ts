@@ -47,11 +47,11 @@ export async function generatorSize(
   const { scenario, plan } = scaledPlan(run, load / rules.from);
   const types: GeneratorSize['types'][number][] = [];
   const costFactors = new Map<string, number>();
-  for (const [type, own] of Map.groupBy(plan.shards, (shard) => shard.type)) {
+  for (const [type, typeShards] of Map.groupBy(plan.shards, (shard) => shard.type)) {
     const share = split !== null && 'shares' in split ? split.shares.get(type) : undefined;
-    const ownCores = cores * (share?.value ?? costOf(own) / costOf(plan.shards));
-    types.push({ type, cores: ownCores, ...(share && { share }) });
-    costFactors.set(type, (ownCores * 1000) / costOf(own));
+    const typeCores = cores * (share?.value ?? costOf(typeShards) / costOf(plan.shards));
+    types.push({ type, cores: typeCores, ...(share && { share }) });
+    costFactors.set(type, (typeCores * 1000) / costOf(typeShards));
   }
   const shards = plan.shards.map((shard) => ({ ...shard, costMillicores: shard.costMillicores * costFactors.get(shard.type)! }));
   const planned = { scenario, plan: { ...plan, shards } };

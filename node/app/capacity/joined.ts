@@ -37,8 +37,8 @@ export async function runJoined(
 ): Promise<void> {
   const { name, deadlineMs } = prepared.scenario;
   const isInterrupted = holdSignals();
-  const started = { scenario: file, words: argv, variables: flags.variable, nodes: 1, with: [...flags.with] };
-  const opened = startRunFolder(flags.runFolder, name, { verb: 'run', ...started });
+  const startRecord = { scenario: file, words: argv, variables: flags.variable, nodes: 1, with: [...flags.with] };
+  const opened = startRunFolder(flags.runFolder, name, { verb: 'run', ...startRecord });
   if (!opened.ok) return finishWithProblems(opened.problems);
   const folder = opened.value;
   const seed = await composeSeedIn(folder, {

@@ -17,7 +17,7 @@ import { BUILTIN_METRICS } from '../../stats/metrics/builtin-metrics.ts';
 import { sum } from '../../stats/numbers.ts';
 import type { Extras } from '../options/extras.ts';
 import { readScenario, readScenarioFile } from '../plan/read-scenario.ts';
-import { type PreparedRun, prepareRead, type ScenarioFlags } from '../run/prepare-run.ts';
+import { type PreparedRun, prepareParsedRun, type ScenarioFlags } from '../run/prepare-run.ts';
 
 export interface SearchFlags extends Pick<ScenarioFlags, 'variable' | 'tag'> {
   readonly upTo: number;
@@ -49,14 +49,14 @@ const FACTOR_MAX = 100;
 /** A shorter hold cannot show drift. The maximum exists because a step's windows are kept in memory. */
 const HOLD_S_MIN = 4;
 const HOLD_S_MAX = 300;
-const PATIENCE_HOLDS = 6;
+const STEP_TIMEOUT_HOLDS = 6;
 /** Shards are sized at the starting load and only grow. With fewer, nodes and workers would be loaded unevenly. */
 const SHARDS_PER_NODE = 16;
 
 const endpointShards = ({ shards }: Plan): Shard[] => shards.filter(({ kind }) => kind === 'endpoints');
 
 /** Returns a smaller shard size if the plan has too few shards for `nodes` nodes. */
-function finerShards({ scenario, plan }: PreparedRun, nodes: number): number | undefined {
+function smallerShardSize({ scenario, plan }: PreparedRun, nodes: number): number | undefined {
   const sizes = endpointShards(plan).map(({ activeMax }) => activeMax);
   if (scenario.shardEndpoints !== null || sizes.length >= nodes * SHARDS_PER_NODE) return undefined;
   return Math.max(1, Math.min(...sizes, Math.floor(plan.activeMax / (nodes * SHARDS_PER_NODE))));
@@ -98,9 +98,9 @@ function notesOf({ thresholds, timetable, meetings, groups }: ValidScenario, cri
  * or at the upper limit.
  */
 export async function prepareSearch(file: string, flags: SearchFlags, extras: Extras, nodes = 0): Promise<Result<PreparedSearch>> {
-  const read = await readScenarioFile(file, flags.variable, extras.folder);
-  if (!read.ok) return read;
-  const { scenario, types, variables } = read.value;
+  const scenarioFile = await readScenarioFile(file, flags.variable, extras.folder);
+  if (!scenarioFile.ok) return scenarioFile;
+  const { scenario, types, variables } = scenarioFile.value;
   const { groups } = scenario;
   const isWhole = groups.some(({ load }) => load.unit === 'endpoints');
   const unit = isWhole ? 'endpoints' : 'rate';
@@ -113,33 +113,41 @@ export async function prepareSearch(file: string, flags: SearchFlags, extras: Ex
   const holdS = Math.round(flags.hold / 1000);
   // Arrivals accumulate for as long as they stay.
   const stayS = Math.max(...groups.map(({ load, stay }) => (load.unit === 'rate' && stay !== null ? meanDurationOf(stay) / 1000 : 0)));
-  const rules = { from, upTo, isWhole, precision: flags.precision / 100, holdS, patienceS: PATIENCE_HOLDS * holdS + 2 * stayS };
+  const rules = { from, upTo, isWhole, precision: flags.precision / 100, holdS, patienceS: STEP_TIMEOUT_HOLDS * holdS + 2 * stayS };
   const problems = problemsOf(rules, criteria, lengthMs);
   if (problems.length > 0) return fail(...problems);
 
   const peak = sum(groups.map(({ load }) => (load.unit === unit ? curvePeak(load.segments) : 0)));
   const readAt = async (load: number, shardEndpoints?: number) => {
-    const text = writeConstantLoadScenario(read.value.text, scenario, {
+    const text = writeConstantLoadScenario(scenarioFile.value.text, scenario, {
       factor: load / peak,
       rampMs: RAMP_MS,
       holdMs: lengthMs,
       shardEndpoints,
     });
-    const level = await readScenario({ text, file, folder: isAddress(file) ? '.' : dirname(file), variables, extrasFolder: extras.folder });
-    if (level.ok) return ok({ ...read.value, ...level.value, text });
+    const constantLoad = await readScenario({
+      text,
+      file,
+      folder: isAddress(file) ? '.' : dirname(file),
+      variables,
+      extrasFolder: extras.folder,
+    });
+    if (constantLoad.ok) return ok({ ...scenarioFile.value, ...constantLoad.value, text });
     // Omit source positions, because they refer to generated text.
-    const at = `at a load of ${load} for ${formatDuration(lengthMs)} (--up-to, --for)`;
-    return fail(...level.problems.map(({ code, message, hint }): Problem => ({ code, file, message: `${at}: ${message}`, hint })));
+    const loadContext = `at a load of ${load} for ${formatDuration(lengthMs)} (--up-to, --for)`;
+    return fail(
+      ...constantLoad.problems.map(({ code, message, hint }): Problem => ({ code, file, message: `${loadContext}: ${message}`, hint })),
+    );
   };
-  const prepareFirst = async (shardEndpoints?: number): Promise<Result<PreparedRun>> => {
-    const first = await readAt(from, shardEndpoints);
-    return first.ok ? prepareRead(file, first.value, flags.tag, extras) : first;
+  const prepareStartingRun = async (shardEndpoints?: number): Promise<Result<PreparedRun>> => {
+    const startingScenario = await readAt(from, shardEndpoints);
+    return startingScenario.ok ? prepareParsedRun(file, startingScenario.value, flags.tag, extras) : startingScenario;
   };
   const highest = await readAt(upTo);
   if (!highest.ok) return highest;
-  const usual = await prepareFirst();
-  const finer = usual.ok ? finerShards(usual.value, nodes) : undefined;
-  const run = finer === undefined ? usual : await prepareFirst(finer);
+  const defaultRun = await prepareStartingRun();
+  const shardSize = defaultRun.ok ? smallerShardSize(defaultRun.value, nodes) : undefined;
+  const run = shardSize === undefined ? defaultRun : await prepareStartingRun(shardSize);
   if (!run.ok) return run;
   if (endpointShards(run.value.plan).length < nodes) {
     const message = `the starting load of ${from} has too few shards for ${nodes} nodes: some would stay idle at any load`;

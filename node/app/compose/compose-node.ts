@@ -22,7 +22,7 @@ import type { Capabilities, NodeRole } from '../../core/messages.ts';
 import { createMachineMeter } from '../../faults/scout/meters/load-machine.ts';
 import type { MachinePrice } from '../../results/aggregate/spending.ts';
 import { type ControlServer, serveControl, socketPathOf } from '../../runtime/control.ts';
-import type { MeshHandlers, SpawnWorker } from '../../runtime/dependencies.ts';
+import type { RuntimeMeshHandlers, SpawnWorker } from '../../runtime/dependencies.ts';
 import type { ReadScenario } from '../../runtime/load-run.ts';
 import { makeFolder } from '../../runtime/make-folder.ts';
 import type { ArtifactsOptions } from '../../runtime/node-artifacts.ts';
@@ -42,7 +42,7 @@ import { openNodeStore, tryInFolder } from './node-store.ts';
  * Time without a coordinator after which a node with `waitsLongerForCoordinator` exits. It covers a laptop that lost
  * its network or a machine being migrated.
  */
-const ALONE_MS_MAX = 60_000;
+const ISOLATED_MS_MAX = 60_000;
 
 /** Up to this many nodes, a seed that is the only voter (and so holds no lease) skips the statistics thread and its startup time. */
 const UNTHREADED_NODES_MAX = 50;
@@ -52,7 +52,7 @@ export interface ComposeInit {
    * Waits longer for a coordinator. For a node that carries no load and shows the run to users, or that exits with the
    * seed's process anyway.
    */
-  readonly isPatient?: boolean;
+  readonly waitsLongerForCoordinator?: boolean;
   readonly swarm: { readonly swarmId: string; readonly swarmKey: Uint8Array; readonly operatorKey: Uint8Array };
   readonly expectNodes: number;
   readonly witnesses: number;
@@ -123,24 +123,24 @@ async function capabilitiesOf({ role, cores = 0, labels }: ComposeInit): Promise
 }
 
 /** Buffers mesh events until the node exists. Only connections occur in that time. */
-function lateHandlers(): MeshHandlers & { bind(handlers: MeshHandlers): void } {
-  let target: MeshHandlers | null = null;
-  const early = new Set<string>();
+function bufferedHandlers(): RuntimeMeshHandlers & { bind(handlers: RuntimeMeshHandlers): void } {
+  let target: RuntimeMeshHandlers | null = null;
+  const connectedPeers = new Set<string>();
   return {
     bind(handlers) {
       target = handlers;
-      for (const peer of early) handlers.peerUp(peer);
+      for (const peer of connectedPeers) handlers.peerUp(peer);
     },
     gossip: (from, topic, bytes) => target?.gossip(from, topic, bytes),
     message: (from, bytes) => target?.message(from, bytes),
     delivery: (from, bytes) => target?.delivery?.(from, bytes),
     request: (from, protocol, bytes) => target?.request(from, protocol, bytes) ?? Promise.reject(new Error('not ready')),
-    peerUp: (peer) => (target === null ? early.add(peer) : target.peerUp(peer)),
-    peerDown: (peer) => (target === null ? early.delete(peer) : target.peerDown(peer)),
+    peerUp: (peer) => (target === null ? connectedPeers.add(peer) : target.peerUp(peer)),
+    peerDown: (peer) => (target === null ? connectedPeers.delete(peer) : target.peerDown(peer)),
   };
 }
 
-const workerSpawnerIn = (dataFolder: string): SpawnWorker =>
+const workerSpawnerFor = (dataFolder: string): SpawnWorker =>
   createWorkerSpawner({ scriptPath: entryPaths().worker, logPath: join(dataFolder, 'workers.log'), runtimePath: process.execPath });
 
 export async function composeNode(init: ComposeInit): Promise<Result<ComposedNode>> {
@@ -160,11 +160,11 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     return fail(pidProblem);
   }
   const workerCount = init.role === 'load' ? (init.workers ?? 0) : 0;
-  const spawnWorker = startWorkersEarly(workerSpawnerIn(dataFolder), workerCount);
+  const spawnWorker = startWorkersEarly(workerSpawnerFor(dataFolder), workerCount);
   // Imported here, so that the workers load their code in parallel.
   const [{ createMesh }, { startNode }] = await Promise.all([import('../../adapters/mesh.ts'), import('../../runtime/node-process.ts')]);
   const log = createLogger({ path: join(dataFolder, 'node.log'), fields: { node: self.nodeId.slice(-6) } });
-  const handlers = lateHandlers();
+  const handlers = bufferedHandlers();
   const mesh = await createMesh({
     privateKey: self.seed,
     swarmKey: swarm.swarmKey,
@@ -193,7 +193,7 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     expectWitnesses: init.witnesses,
     minNodes: init.minNodes,
     isLedBySeed,
-    ...timesOf(init),
+    ...timingConfigOf(init),
     randomSeed: randomBytes(4).readUInt32LE(),
     incarnation: nextIncarnation(dataFolder),
     seal: (draft) => entryCodec.seal(draft, (hash) => self.sign(hash)),
@@ -216,7 +216,7 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     spawnWorker,
     workerCount,
     openFilesMax: openFilesMax(),
-    readScenario: readScenarioLater,
+    readScenario: readScenarioLazily,
     extrasFolder: init.extrasFolder ?? undefined,
     renderSummary: summaryText,
     statisticsPath: init.isLedBySeed === true && init.expectNodes <= UNTHREADED_NODES_MAX ? undefined : entryPaths().statistics,
@@ -234,10 +234,10 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
   return ok({ node, addresses: () => mesh.value.addresses(), seedState: () => mesh.value.seedState(), exited });
 }
 
-function timesOf(init: ComposeInit): Pick<NodeConfig, 'timing' | 'isolatedMsMax'> {
+function timingConfigOf(init: ComposeInit): Pick<NodeConfig, 'timing' | 'isolatedMsMax'> {
   const timing = { ...timingFor(init), formMsMax: init.formMsMax };
-  if (init.isPatient !== true) return { timing };
-  return { timing, isolatedMsMax: ALONE_MS_MAX + Math.max(0, timing.coordinatorTimeoutMs - COORDINATOR_TIMEOUT_MS.default) };
+  if (init.waitsLongerForCoordinator !== true) return { timing };
+  return { timing, isolatedMsMax: ISOLATED_MS_MAX + Math.max(0, timing.coordinatorTimeoutMs - COORDINATOR_TIMEOUT_MS.default) };
 }
 
 function ownSeriesOf({ price, role }: ComposeInit): NodeProcessInit['ownSeries'] {
@@ -266,7 +266,7 @@ async function relayedAddresses(mesh: Mesh): Promise<readonly string[]> {
 }
 
 /** Loaded lazily: the parser is a third of the program, and a node that is waiting for its run does not need it. */
-const readScenarioLater: ReadScenario = async (source) => (await import('../plan/read-scenario.ts')).readScenario(source);
+const readScenarioLazily: ReadScenario = async (source) => (await import('../plan/read-scenario.ts')).readScenario(source);
 
 /** The socket is optional. Without it, only local `status` cannot see the node. */
 async function openControl(dataFolder: string, node: NodeProcess): Promise<ControlServer | null> {

@@ -26,24 +26,24 @@ export function settingsOf(
 }
 
 export function readTicket(argument: string | undefined, commandName: 'join' | 'scout'): Result<Ticket> {
-  const given = argument ?? environmentVariable('QUILT_TICKET');
+  const ticketText = argument ?? environmentVariable('QUILT_TICKET');
   // Keep the swarm key from workers and from the programs that a scenario starts.
   unsetVariable('QUILT_TICKET');
-  if (given === undefined) {
+  if (ticketText === undefined) {
     const hint = `use quilt-swarm ${commandName} TICKET or ${commandName} @FILE, or set QUILT_TICKET`;
     return fail({ code: 'QUILT_TICKET_MISSING', message: 'a ticket is required', hint });
   }
-  const ticket = readTicketArgument(given);
-  const other = ticket.ok ? checkProgramVersion(ticket.value.program) : null;
-  return other === null ? ticket : fail(other);
+  const ticket = readTicketArgument(ticketText);
+  const versionProblem = ticket.ok ? checkProgramVersion(ticket.value.program) : null;
+  return versionProblem === null ? ticket : fail(versionProblem);
 }
 
 /** Each node computes the plan independently, so all must run the same program. A run from the sources only gets a warning. */
-function checkProgramVersion(wanted: string): Problem | null {
-  const own = programVersion();
-  if (own === wanted) return null;
-  const message = `this program is ${own}, but the swarm runs ${wanted}`;
-  if (own.endsWith(SOURCES_SUFFIX) || wanted.endsWith(SOURCES_SUFFIX)) {
+function checkProgramVersion(swarmVersion: string): Problem | null {
+  const localVersion = programVersion();
+  if (localVersion === swarmVersion) return null;
+  const message = `this program is ${localVersion}, but the swarm runs ${swarmVersion}`;
+  if (localVersion.endsWith(SOURCES_SUFFIX) || swarmVersion.endsWith(SOURCES_SUFFIX)) {
     err(`${message}: they must be built from the same sources`);
     return null;
   }
@@ -54,13 +54,13 @@ function checkProgramVersion(wanted: string): Problem | null {
   };
 }
 
-const WATCH_MS = 500;
+const POLL_MS = 500;
 
 /**
  * Reports when the swarm is reached, and until then the reason why not. Otherwise a wrong key or a dead seed would look
  * like a slow start.
  */
-export function watchJoining({ seedState }: ComposedNode, swarmId: string): { reportLeft(left: NodeExit): void } {
+export function watchJoining({ seedState }: ComposedNode, swarmId: string): { reportExit(nodeExit: NodeExit): void } {
   const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
   let lastMessage = '';
   let isJoined = false;
@@ -71,11 +71,11 @@ export function watchJoining({ seedState }: ComposedNode, swarmId: string): { re
     if (isJoined) return err(`connected to swarm ${swarmId}`);
     if (problem !== null && problem.message !== lastMessage) err(`not connected yet: ${problem.message}  (${problem.hint ?? 'retrying'})`);
     lastMessage = problem?.message ?? lastMessage;
-    cancel = clock.after(WATCH_MS, poll);
+    cancel = clock.after(POLL_MS, poll);
   };
   poll();
   return {
-    reportLeft({ exit, message }) {
+    reportExit({ exit, message }) {
       cancel();
       const problem = isJoined ? null : seedState().problem;
       err(

@@ -41,13 +41,13 @@ export async function openNodeStore(dataFolder: string, swarmId: string, codec: 
   if (!store.ok) return store;
   const idPath = join(dataFolder, 'swarm-id');
   // Earlier releases wrote no ID, but every node that has run has an incarnation file.
-  const isOwn = existsSync(idPath) ? readFileSync(idPath, 'utf8') === swarmId : !existsSync(join(dataFolder, 'incarnation'));
-  if (!isOwn) await store.value.close();
+  const isSameSwarm = existsSync(idPath) ? readFileSync(idPath, 'utf8') === swarmId : !existsSync(join(dataFolder, 'incarnation'));
+  if (!isSameSwarm) await store.value.close();
   const problem = tryInFolder(dataFolder, () => {
-    if (!isOwn) moveAside(dataFolder);
+    if (!isSameSwarm) moveAside(dataFolder);
     writeFileSync(idPath, swarmId, { flush: true });
   });
-  if (problem === null) return isOwn ? store : open();
+  if (problem === null) return isSameSwarm ? store : open();
   await store.value.close();
   return fail(problem);
 }

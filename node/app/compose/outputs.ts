@@ -37,12 +37,12 @@ export interface OutputFlags {
 const HEADER_VARIABLES = ['OTEL_EXPORTER_OTLP_HEADERS', 'QUILT_OUT_HEADERS'] as const;
 const PORT_MAX = 65_535;
 
-const ABOUT = Object.entries(OUTPUTS)
+const OUTPUT_DESCRIPTIONS = Object.entries(OUTPUTS)
   .map(([name, { about }]) => `${name} (${about})`)
   .join(', ');
 
 export const outputOptions = (): readonly Option[] => [
-  new Option('--out <name=argument>', `export metrics or results to an output: ${ABOUT}; repeatable`)
+  new Option('--out <name=argument>', `export metrics or results to an output: ${OUTPUT_DESCRIPTIONS}; repeatable`)
     .argParser((text: string, all: readonly string[]) => [...all, text])
     .default([], ''),
   new Option(
@@ -58,14 +58,15 @@ interface NamedOutput {
 }
 
 function parseOut(text: string): Result<NamedOutput> {
-  const at = text.indexOf('=');
-  const name = at < 0 ? text : text.slice(0, at);
+  const separatorIndex = text.indexOf('=');
+  const name = separatorIndex < 0 ? text : text.slice(0, separatorIndex);
   const type = Object.hasOwn(OUTPUTS, name) ? OUTPUTS[name] : undefined;
   if (type === undefined) {
     return fail({ code: 'QUILT_OUT', message: `--out ${name}: unknown output`, hint: suggestion(name, Object.keys(OUTPUTS)) });
   }
-  if (at < 0) return fail({ code: 'QUILT_OUT', message: `--out ${name} needs a destination`, hint: `--out ${name}=..., ${type.about}` });
-  return ok({ name, argument: text.slice(at + 1), type });
+  if (separatorIndex < 0)
+    return fail({ code: 'QUILT_OUT', message: `--out ${name} needs a destination`, hint: `--out ${name}=..., ${type.about}` });
+  return ok({ name, argument: text.slice(separatorIndex + 1), type });
 }
 
 const random = (): number => randomBytes(4).readUInt32LE() / 2 ** 32;
@@ -83,7 +84,7 @@ export async function openOutputs(
   const node: OpenNodeOutput[] = [];
   const run: RowFile[] = [];
   const problems: Problem[] = [];
-  const keep = <T>(result: Result<T>, list: T[]): void => {
+  const collect = <T>(result: Result<T>, list: T[]): void => {
     if (result.ok) list.push(result.value);
     else problems.push(...result.problems);
   };
@@ -95,17 +96,17 @@ export async function openOutputs(
     }
     const { name, argument, type } = parsed.value;
     const context = { environment: environmentVariable, random };
-    if (type.scope === 'summary') keep(keepsRun ? type.check(argument) : fail(needsRunFolder(name)), []);
-    else if (type.scope === 'node') keep(type.check(argument, context), node);
-    else if (keepsRun) keep(openRowFile(name, argument), run);
-    else problems.push(needsRunFolder(name));
+    if (type.scope === 'summary') collect(keepsRun ? type.check(argument) : fail(needsRunFolderProblem(name)), []);
+    else if (type.scope === 'node') collect(type.check(argument, context), node);
+    else if (keepsRun) collect(openRowFile(name, argument), run);
+    else problems.push(needsRunFolderProblem(name));
   }
   if (problems.length > 0) return fail(...problems);
   const scrape = metricsListen === undefined ? ok(null) : await startScrapeServer(metricsListen);
   return scrape.ok ? ok({ node, run, runTypes: RUN_OUTPUTS, scrape: scrape.value }) : scrape;
 }
 
-const needsRunFolder = (name: string): Problem => ({
+const needsRunFolderProblem = (name: string): Problem => ({
   code: 'QUILT_OUT',
   message: `--out ${name} only works with run, seed and launch, because files are written where the run folder is`,
 });
@@ -120,17 +121,17 @@ export const summaryOutputs = ({ out }: OutputFlags): readonly SummaryOutput[] =
   });
 
 /** Keeps the receivers' credentials from workers and from the programs that a scenario starts. */
-export function forgetHeaders(): void {
+export function unsetHeaderVariables(): void {
   for (const name of HEADER_VARIABLES) unsetVariable(name);
 }
 
 /** Returns the header variables that are set here, which remote machines will lack. */
-export const headersSet = (): readonly string[] => HEADER_VARIABLES.filter((name) => environmentVariable(name) !== undefined);
+export const definedHeaderVariables = (): readonly string[] => HEADER_VARIABLES.filter((name) => environmentVariable(name) !== undefined);
 
 /** Whether any output is passed to other nodes. */
-export const sendsFromNodes = ({ out }: OutputFlags): boolean => nodeOuts(out).length > 0;
+export const sendsFromNodes = ({ out }: OutputFlags): boolean => nodeScopedOutputs(out).length > 0;
 
-const nodeOuts = (out: readonly string[]): string[] =>
+const nodeScopedOutputs = (out: readonly string[]): string[] =>
   out.filter((text) => {
     const parsed = parseOut(text);
     return parsed.ok && parsed.value.type.scope === 'node';
@@ -140,7 +141,7 @@ const listenArgs = ({ host, port }: ListenAddress): string[] => ['--metrics-list
 
 /** Returns the output arguments for nodes on separate machines. */
 export const outputArgs = ({ out, metricsListen }: OutputFlags): string[] => [
-  ...nodeOuts(out).flatMap((text) => ['--out', text]),
+  ...nodeScopedOutputs(out).flatMap((text) => ['--out', text]),
   ...(metricsListen === undefined ? [] : listenArgs(metricsListen)),
 ];
 

@@ -4,7 +4,7 @@
 
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { isLikeTicket } from '../../../bootstrap/ticket.ts';
+import { looksLikeTicket } from '../../../bootstrap/ticket.ts';
 import { makeIdentity } from '../../adapters/identity.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { type ControlRequest, type ControlResponse, sendControlRequest, socketPathOf } from '../../runtime/control.ts';
@@ -31,7 +31,7 @@ export function latestRun(): string | null {
 }
 
 /** Returns the sockets of the nodes in this folder: its own, then the seed's, then the others'. */
-function socketsIn(folder: string): string[] {
+function findSockets(folder: string): string[] {
   const nodesFolder = join(folder, RUN_FILES.nodes);
   const nodes = existsSync(nodesFolder) ? readdirSync(nodesFolder).sort((a, b) => Number(b === 'seed') - Number(a === 'seed')) : [];
   return [folder, ...nodes.map((node) => join(nodesFolder, node))].map(socketPathOf).filter((path) => existsSync(path));
@@ -50,7 +50,7 @@ export function localTarget(folder: string): ControlTarget {
   return {
     folder,
     async request(request) {
-      for (const path of socketsIn(folder)) {
+      for (const path of findSockets(folder)) {
         const response = await sendControlRequest(path, request);
         if (response.ok) return response;
       }
@@ -60,7 +60,7 @@ export function localTarget(folder: string): ControlTarget {
   };
 }
 
-const ignoreAll = { gossip: () => {}, message: () => {}, peerUp: () => {}, peerDown: () => {} };
+const noopHandlers = { gossip: () => {}, message: () => {}, peerUp: () => {}, peerDown: () => {} };
 
 async function meshTarget(text: string): Promise<Result<ControlTarget>> {
   const ticket = readTicketArgument(text);
@@ -75,7 +75,7 @@ async function meshTarget(text: string): Promise<Result<ControlTarget>> {
     swarmId,
     listen: [],
     seeds,
-    handlers: { ...ignoreAll, request },
+    handlers: { ...noopHandlers, request },
   });
   if (!mesh.ok) return mesh;
   return ok({
@@ -84,8 +84,8 @@ async function meshTarget(text: string): Promise<Result<ControlTarget>> {
       const problems: Problem[] = [];
       for (const seed of seeds) {
         const peer = seed.slice(seed.lastIndexOf('/p2p/') + '/p2p/'.length);
-        const dialled = await mesh.value.dial(peer, [seed]);
-        const response = dialled.ok ? await mesh.value.request(peer, 'control', new TextEncoder().encode(JSON.stringify(query))) : dialled;
+        const dialed = await mesh.value.dial(peer, [seed]);
+        const response = dialed.ok ? await mesh.value.request(peer, 'control', new TextEncoder().encode(JSON.stringify(query))) : dialed;
         if (response.ok) return ok(JSON.parse(new TextDecoder().decode(response.value)) as ControlResponse);
         problems.push(...response.problems);
       }
@@ -95,9 +95,10 @@ async function meshTarget(text: string): Promise<Result<ControlTarget>> {
   });
 }
 
-export async function findTarget(where: string | undefined): Promise<Result<ControlTarget>> {
-  if (where !== undefined && !existsSync(where) && (where.startsWith('@') || isLikeTicket(where))) return meshTarget(where);
-  const folder = where ?? latestRun();
+export async function findTarget(targetArgument: string | undefined): Promise<Result<ControlTarget>> {
+  if (targetArgument !== undefined && !existsSync(targetArgument) && (targetArgument.startsWith('@') || looksLikeTicket(targetArgument)))
+    return meshTarget(targetArgument);
+  const folder = targetArgument ?? latestRun();
   if (folder === null) {
     return fail({ code: 'QUILT_NO_RUN', message: `there is no run in ${RUNS_FOLDER}/ here`, hint: 'specify a run folder or a ticket' });
   }

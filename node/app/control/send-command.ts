@@ -44,11 +44,11 @@ const NO_KEY = fail({
 
 /** Returns the swarm's status at the time when the command was accepted. */
 export async function sendOperatorCommandTo(
-  where: string | undefined,
+  targetArgument: string | undefined,
   keyPath: string | undefined,
   buildCommand: (status: StatusView) => Result<OperatorCommand>,
 ): Promise<Result<StatusView>> {
-  const target = await findTarget(where);
+  const target = await findTarget(targetArgument);
   if (!target.ok) return target;
   try {
     return await sendOperatorCommand(target.value, keyPath, buildCommand);
@@ -58,13 +58,13 @@ export async function sendOperatorCommandTo(
 }
 
 /** Describes a node that has lost contact with the coordinator (StatusView.silentMs). */
-export const silenceText = (silentMs: number): string =>
+export const noCoordinatorText = (silentMs: number): string =>
   `this node has had no contact with a coordinator for ${Math.round(silentMs / 1000)} s`;
 
 /** The command would reach the other nodes late, and a gradual change would take effect abruptly. */
 export const noCoordinatorProblem = (silentMs: number): Problem => ({
   code: 'QUILT_NO_COORDINATOR',
-  message: `${silenceText(silentMs)}, so the command cannot be executed now`,
+  message: `${noCoordinatorText(silentMs)}, so the command cannot be executed now`,
   hint: 'try again when quilt-swarm status shows a coordinator, or use another node',
 });
 
@@ -75,7 +75,7 @@ export function runIdOf(status: StatusView): Result<string> {
 }
 
 /** Returns QUILT_NO_GROUP if the run has no such group. */
-export function unknownGroup({ board }: StatusView, group: string): Problem | null {
+export function unknownGroupProblem({ board }: StatusView, group: string): Problem | null {
   const groups = board.groups.map((each) => each.group);
   if (group === '*' || groups.includes(group)) return null;
   return { code: 'QUILT_NO_GROUP', message: `the run has no group '${group}'`, hint: suggestion(group, [...groups, '*']) };

@@ -48,8 +48,8 @@ function regionLines(nodes: readonly StatusNode[], width: number, style: Style):
       { text: formatCount(members.reduce((sum, { shards }) => sum + shards, 0)) },
     ];
   });
-  const numbers = ['live', 'candidate', 'lost', 'left', 'tainted', 'shards'].map((title) => ({ title, align: 'right' as const }));
-  const columns = [{ title: 'nodes', align: 'left' as const, isFlexible: true }, ...numbers];
+  const countColumns = ['live', 'candidate', 'lost', 'left', 'tainted', 'shards'].map((title) => ({ title, align: 'right' as const }));
+  const columns = [{ title: 'nodes', align: 'left' as const, isFlexible: true }, ...countColumns];
   return renderTable({ columns, width, indent: 1, paintTitle: style.dim, hasTitles: true }, rows);
 }
 

@@ -8,9 +8,9 @@ import type { Result } from '../../base/errors.ts';
 
 const FILE_BYTES_MAX = 1024 * 1024;
 
-export function readTicketArgument(given: string): Result<Ticket> {
-  if (!given.startsWith('@')) return decodeTicket(given, wallNowMs());
-  const path = given.slice(1);
+export function readTicketArgument(argument: string): Result<Ticket> {
+  if (!argument.startsWith('@')) return decodeTicket(argument, wallNowMs());
+  const path = argument.slice(1);
   const bytes = readWholeFile(path, path, FILE_BYTES_MAX);
   if (!bytes.ok) return bytes;
   const text = decodeText(bytes.value);

@@ -44,14 +44,14 @@ export interface DoctorFinding extends ProbeResult {
   remedy?: string;
 }
 
-const runtimeMajorMin = 24;
+const RUNTIME_MAJOR_MIN = 24;
 /** Below this, a worker hits EMFILE before its core saturates at a few thousand connections. */
-const openFilesMin = 4096;
+const OPEN_FILES_MIN = 4096;
 /** On a busy machine, some programs take seconds to print their version, and must not be reported as missing. */
-const probeMsMax = 30_000;
-const gibibyte = 1024 ** 3;
+const PROBE_MS_MAX = 30_000;
+const GIB_BYTES = 1024 ** 3;
 /** With a clock earlier than this release, every ticket would appear not yet valid. */
-const releasedMs = Date.UTC(2026, 0, 1);
+const RELEASE_WALL_MS = Date.UTC(2026, 0, 1);
 
 /** Returns the full path of a program in PATH, or undefined. */
 export function findExecutable(name: string): string | undefined {
@@ -75,7 +75,7 @@ export const chromiumProgram = (): string =>
 function probeProgram(name: string, versionFlag: string): ProbeResult {
   const path = findExecutable(name);
   if (path === undefined) return { isOk: false, detail: 'not found in PATH' };
-  const result = spawnSync(path, [versionFlag], { encoding: 'utf8', timeout: probeMsMax, stdio: ['ignore', 'pipe', 'pipe'] });
+  const result = spawnSync(path, [versionFlag], { encoding: 'utf8', timeout: PROBE_MS_MAX, stdio: ['ignore', 'pipe', 'pipe'] });
   const line = `${result.stdout}\n${result.stderr}`.split('\n').find((each) => /\d+\.\d+/.test(each));
   if (result.error !== undefined || line === undefined)
     return { isOk: false, detail: `${path} exists, but prints no version for ${versionFlag}` };
@@ -94,7 +94,7 @@ function probeParentDeathSignal(): ProbeResult {
 }
 
 function probeRuntime(): ProbeResult {
-  const isOk = Number.parseInt(process.versions.node, 10) >= runtimeMajorMin;
+  const isOk = Number.parseInt(process.versions.node, 10) >= RUNTIME_MAJOR_MIN;
   return { isOk, detail: `Node ${process.version} on ${process.platform} ${process.arch}` };
 }
 
@@ -112,15 +112,18 @@ async function probeStoreAddon(): Promise<ProbeResult> {
 function probeOpenFiles(): ProbeResult {
   const limit = openFilesMax();
   if (limit === Number.POSITIVE_INFINITY) return { isOk: true, detail: 'no known limit' };
-  const held = connectionsPerWorker(limit).toLocaleString('en');
+  const connections = connectionsPerWorker(limit).toLocaleString('en');
   const ports = `each address has ${portsPerAddress().toLocaleString('en')} ports per target`;
-  return { isOk: limit >= openFilesMin, detail: `${limit} open files per process: a worker can hold ${held} connections; ${ports}` };
+  return {
+    isOk: limit >= OPEN_FILES_MIN,
+    detail: `${limit} open files per process: a worker can hold ${connections} connections; ${ports}`,
+  };
 }
 
 function probeMachine(): ProbeResult {
   const cores = availableParallelism();
-  const detail = `${cores} cores, ${(totalmem() / gibibyte).toFixed(1)} GiB memory, ${(freemem() / gibibyte).toFixed(1)} GiB free`;
-  return { isOk: cores >= 2 && freemem() >= gibibyte / 2, detail };
+  const detail = `${cores} cores, ${(totalmem() / GIB_BYTES).toFixed(1)} GiB memory, ${(freemem() / GIB_BYTES).toFixed(1)} GiB free`;
+  return { isOk: cores >= 2 && freemem() >= GIB_BYTES / 2, detail };
 }
 
 function probeLoopback(): Promise<ProbeResult> {
@@ -146,7 +149,7 @@ function probeRunFolder(): ProbeResult {
 }
 
 function probeClock(): ProbeResult {
-  const isOk = wallNowMs() > releasedMs && Math.abs(wallStepMs()) < 1000;
+  const isOk = wallNowMs() > RELEASE_WALL_MS && Math.abs(wallStepMs()) < 1000;
   return { isOk, detail: new Date(wallNowMs()).toISOString() };
 }
 
@@ -178,7 +181,7 @@ export const doctorChecks: readonly DoctorCheck[] = [
     name: 'open files',
     isRequired: false,
     cost: 'a worker runs out of connections before it saturates its core',
-    remedy: `ulimit -n ${openFilesMin * 16}`,
+    remedy: `ulimit -n ${OPEN_FILES_MIN * 16}`,
     probe: probeOpenFiles,
   },
   {

@@ -18,11 +18,11 @@ export interface CloudReport {
 }
 
 /** Fails with QUILT_CLOUD_UNKNOWN or QUILT_DOCTOR_PLACE. Missing credentials are reported as a finding. */
-export async function examineClouds(specs: readonly string[]): Promise<Result<readonly CloudReport[]>> {
+export async function checkClouds(specs: readonly string[]): Promise<Result<readonly CloudReport[]>> {
   const reports: CloudReport[] = [];
   const problems: Problem[] = [];
   for (const spec of specs) {
-    const [, cloud, named] = /^([a-z][a-z0-9-]*)(?::([A-Za-z0-9._-]+))?$/.exec(spec) ?? [];
+    const [, cloud, specifiedRegion] = /^([a-z][a-z0-9-]*)(?::([A-Za-z0-9._-]+))?$/.exec(spec) ?? [];
     if (cloud === undefined) {
       problems.push({
         code: 'QUILT_DOCTOR_PLACE',
@@ -35,7 +35,10 @@ export async function examineClouds(specs: readonly string[]): Promise<Result<re
     if (!type.ok) problems.push(...type.problems);
     else
       reports.push(
-        await examineCloud(cloud, named ?? defaultRegion(type.value) ?? bundledPriceTables().get(cloud)?.regions[0]?.region ?? 'default'),
+        await checkCloud(
+          cloud,
+          specifiedRegion ?? defaultRegion(type.value) ?? bundledPriceTables().get(cloud)?.regions[0]?.region ?? 'default',
+        ),
       );
   }
   return problems.length > 0 ? fail(...problems) : ok(reports);
@@ -44,7 +47,7 @@ export async function examineClouds(specs: readonly string[]): Promise<Result<re
 const defaultRegion = ({ regionVariables = [] }: CloudType): string | undefined =>
   regionVariables.map((name) => environmentVariable(name)?.trim()).find((region) => region !== undefined);
 
-async function examineCloud(cloud: string, region: string): Promise<CloudReport> {
+async function checkCloud(cloud: string, region: string): Promise<CloudReport> {
   const opened = await openClouds([cloud]);
   if (opened.ok) {
     const findings = await opened.value.cloudOf(cloud).check(region);
@@ -66,7 +69,7 @@ export async function minimumPermissionsText(specs: readonly string[]): Promise<
   return ok(texts.join('\n\n'));
 }
 
-export function showClouds(reports: readonly CloudReport[]): void {
+export function printCloudReports(reports: readonly CloudReport[]): void {
   for (const { cloud, region, findings } of reports) {
     const width = Math.max(...findings.map(({ name }) => name.length)) + 2;
     print(`${cloud} in ${region}`);
@@ -77,9 +80,9 @@ export function showClouds(reports: readonly CloudReport[]): void {
     }
     print('');
   }
-  const broken = reports.filter(isBroken).map(({ cloud }) => cloud);
-  if (broken.length > 0) err(`a launch would fail at: ${broken.join(', ')}`);
+  const failedClouds = reports.filter(hasFailedCheck).map(({ cloud }) => cloud);
+  if (failedClouds.length > 0) err(`a launch would fail at: ${failedClouds.join(', ')}`);
   else print('ready to launch');
 }
 
-export const isBroken = ({ findings }: CloudReport): boolean => findings.some(({ isOk }) => !isOk);
+export const hasFailedCheck = ({ findings }: CloudReport): boolean => findings.some(({ isOk }) => !isOk);

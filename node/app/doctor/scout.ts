@@ -34,22 +34,22 @@ const METERS: readonly (readonly [name: string, start: string, without: string])
   ['container', 'host_cgroup', 'no container limits to monitor'],
 ];
 
-async function examineMeters(file: ScoutFile) {
+async function checkMeters(file: ScoutFile) {
   const errors: string[] = [];
-  const opened = openHostMeters({ file, labels: {}, reportError: (sentence) => errors.push(sentence) });
-  opened.take(MEASURE_MS);
-  await Promise.all([opened.settled(), wait(createRuntimeClock(monotonicNowMs, wallNowMs), MEASURE_MS)]);
-  const series = opened.take(MEASURE_MS);
-  await opened.settled();
-  await opened.close();
-  const meters = METERS.map(([name, start, without]) => {
-    const found = series.filter(({ metric }) => metric.startsWith(start));
-    return { name, parts: found.flatMap(({ tags }) => Object.values(tags)), lacks: found.length === 0 ? without : null };
+  const hostMeters = openHostMeters({ file, labels: {}, reportError: (message) => errors.push(message) });
+  hostMeters.take(MEASURE_MS);
+  await Promise.all([hostMeters.settled(), wait(createRuntimeClock(monotonicNowMs, wallNowMs), MEASURE_MS)]);
+  const series = hostMeters.take(MEASURE_MS);
+  await hostMeters.settled();
+  await hostMeters.close();
+  const meters = METERS.map(([name, metricPrefix, missingReason]) => {
+    const found = series.filter(({ metric }) => metric.startsWith(metricPrefix));
+    return { name, parts: found.flatMap(({ tags }) => Object.values(tags)), lacks: found.length === 0 ? missingReason : null };
   });
   return { meters, errors, seriesCount: series.length };
 }
 
-async function examineFaults(allowed: ScoutFile['allow']['faults'] | null): Promise<FaultFinding[]> {
+async function checkFaults(allowed: ScoutFile['allow']['faults'] | null): Promise<FaultFinding[]> {
   const host = inspectHost();
   const findings: FaultFinding[] = [];
   for (const each of (await loadFaultTypes()).values()) {
@@ -61,30 +61,32 @@ async function examineFaults(allowed: ScoutFile['allow']['faults'] | null): Prom
   return findings;
 }
 
-const row = (state: string, name: string, detail: string): void => print(`${state.padEnd(8)}${name.padEnd(14)}${detail}`.trimEnd());
+const printRow = (state: string, name: string, detail: string): void => print(`${state.padEnd(8)}${name.padEnd(14)}${detail}`.trimEnd());
 
 /** Exits with 1 if the file allows a fault that this host cannot apply. */
 export async function doctorScout(path: string | undefined, isJson: boolean): Promise<void> {
   const host = readScoutHost(path);
   if (!host.ok) return finishWithProblems(host.problems);
   const { labels, allow } = host.value;
-  const { meters, errors, seriesCount } = await examineMeters(host.value);
-  const faults = await examineFaults(path === undefined ? null : allow.faults);
-  const broken = faults.filter(({ isAllowed, lacks }) => allow.faults !== 'all' && isAllowed && lacks !== null).map(({ type }) => type);
-  if (broken.length > 0) finish('internalFault');
-  const report = { ready: broken.length === 0, labels, meters, complaints: errors, seriesCount, faults }; // The JSON key `complaints` is kept for compatibility with earlier releases.
+  const { meters, errors, seriesCount } = await checkMeters(host.value);
+  const faults = await checkFaults(path === undefined ? null : allow.faults);
+  const unsupportedFaults = faults
+    .filter(({ isAllowed, lacks }) => allow.faults !== 'all' && isAllowed && lacks !== null)
+    .map(({ type }) => type);
+  if (unsupportedFaults.length > 0) finish('internalFault');
+  const report = { ready: unsupportedFaults.length === 0, labels, meters, complaints: errors, seriesCount, faults }; // The JSON key `complaints` is kept for compatibility with earlier releases.
   if (isJson) return out(JSON.stringify(report, null, 2));
 
   if (path !== undefined) for (const line of [...scoutHostLines(host.value), '']) print(line);
-  for (const { name, parts, lacks } of meters) row(lacks === null ? 'ok' : 'missing', name, lacks ?? parts.join(', '));
-  for (const error of errors) row('missing', error, '');
+  for (const { name, parts, lacks } of meters) printRow(lacks === null ? 'ok' : 'missing', name, lacks ?? parts.join(', '));
+  for (const error of errors) printRow('missing', error, '');
   print();
   for (const { type, summary, isAllowed, lacks } of faults) {
-    if (isAllowed !== false) row(lacks === null ? 'ok' : 'cannot', type, lacks ?? summary);
+    if (isAllowed !== false) printRow(lacks === null ? 'ok' : 'cannot', type, lacks ?? summary);
   }
   const denied = faults.filter(({ isAllowed }) => isAllowed === false).map(({ type }) => type);
   if (denied.length > 0) print(`not in allow.faults: ${denied.join(', ')}`);
   print();
-  if (broken.length > 0) print(`${path} allows faults that this host cannot apply: ${broken.join(', ')}`);
+  if (unsupportedFaults.length > 0) print(`${path} allows faults that this host cannot apply: ${unsupportedFaults.join(', ')}`);
   else print(`ready for a scout, with ${seriesCount} metric series${errors.length === 0 ? '' : ', except for those missing above'}`);
 }

@@ -42,27 +42,28 @@ export function buildBreakCommand(status: StatusView, id: string, request: Break
       message: `this run has reached its limit of ${FAULT_LIMITS.faultsMax} manual faults`,
       hint: 'start a new run',
     });
-  const fault = faultOf(status, request, types);
+  const fault = resolveFault(status, request, types);
   return fault.ok ? faultCommandOf(status, { do: 'break', id, fault: fault.value }) : fault;
 }
 
 /** A name that is both a scenario fault and a fault type means the type if any option is given. */
-function faultOf(status: StatusView, request: BreakRequest, types: FaultRegistry): Result<string | Fault> {
-  const { fault: word } = request;
+function resolveFault(status: StatusView, request: BreakRequest, types: FaultRegistry): Result<string | Fault> {
+  const { fault: faultName } = request;
   const planned = (status.plays ?? []).filter(({ isByHand }) => !isByHand);
-  const named = planned.find(({ name }) => name === word);
-  if (named !== undefined && (request.options ?? request.for ?? request.where ?? request.pick) === undefined) return ok(word);
-  if (types.has(word)) return newFault(status, named === undefined ? word : `${word}-by-hand`, request, types);
-  if (named !== undefined) {
-    const hint = `for another duration or other hosts, use its type: ${named.type}`;
-    return fail({ code: 'QUILT_FAULT', message: `${word} can only be injected as the scenario defines it`, hint });
+  const scenarioFault = planned.find(({ name }) => name === faultName);
+  if (scenarioFault !== undefined && (request.options ?? request.for ?? request.where ?? request.pick) === undefined) return ok(faultName);
+  if (types.has(faultName))
+    return buildManualFault(status, scenarioFault === undefined ? faultName : `${faultName}-by-hand`, request, types);
+  if (scenarioFault !== undefined) {
+    const hint = `for another duration or other hosts, use its type: ${scenarioFault.type}`;
+    return fail({ code: 'QUILT_FAULT', message: `${faultName} can only be injected as the scenario defines it`, hint });
   }
-  const near = nearest(word, [...planned.map(({ name }) => name), ...types.keys()]);
-  const hint = near === null ? 'quilt-swarm break lists them' : `did you mean ${near}?`;
-  return fail({ code: 'QUILT_NO_FAULT', message: `'${word}' is neither a fault of this run nor a fault type`, hint });
+  const closest = nearest(faultName, [...planned.map(({ name }) => name), ...types.keys()]);
+  const hint = closest === null ? 'quilt-swarm break lists them' : `did you mean ${closest}?`;
+  return fail({ code: 'QUILT_NO_FAULT', message: `'${faultName}' is neither a fault of this run nor a fault type`, hint });
 }
 
-function optionsOf({ fault, options }: BreakRequest): Result<unknown> {
+function parseFaultOptions({ fault, options }: BreakRequest): Result<unknown> {
   if (options === undefined) return ok(undefined);
   const source = parseYamlSource(options, `the options of ${fault}`);
   if (!source.ok) return source;
@@ -70,25 +71,25 @@ function optionsOf({ fault, options }: BreakRequest): Result<unknown> {
 }
 
 /** Rewrites a scenario problem for the command line, where there is no source position and keys are flags. */
-function asSentence({ key = '', message, ...problem }: Problem): Problem {
+function toCommandLineProblem({ key = '', message, ...problem }: Problem): Problem {
   const subject = /^(for|where|pick)\b/.test(key) ? `--${key}` : key;
   return { ...problem, message: `${subject}${/^(is|must|needs|has) /.test(message) ? '' : ':'} ${message}` };
 }
 
-function newFault({ board, nodes }: StatusView, name: string, request: BreakRequest, types: FaultRegistry): Result<Fault> {
-  const options = optionsOf(request);
+function buildManualFault({ board, nodes }: StatusView, name: string, request: BreakRequest, types: FaultRegistry): Result<Fault> {
+  const options = parseFaultOptions(request);
   if (!options.ok) return options;
   const groups = board.groups.map(({ group, type }) => ({ name: group, type }));
   const fault = parseManualFault(name, { ...request, type: request.fault, options: options.value }, { types, groups });
-  if (!fault.ok) return fail(...fault.problems.map(asSentence));
+  if (!fault.ok) return fail(...fault.problems.map(toCommandLineProblem));
   const { actor, where } = fault.value;
   const eligible = nodes.filter(({ role, state }) => role === actor && state === 'live');
   if (actor === 'coordinator' || eligible.some(({ labels }) => matchesWhere(labels, where))) return fault;
-  const known = new Set(eligible.flatMap(({ labels }) => Object.entries(labels).map((pair) => pair.join('='))));
+  const knownLabels = new Set(eligible.flatMap(({ labels }) => Object.entries(labels).map((pair) => pair.join('='))));
   const hint =
     eligible.length === 0 && actor === 'scout'
       ? 'start one on that host: quilt-swarm scout TICKET --allow scout.yaml'
-      : `for labels, ${suggestion('', [...known])}`;
+      : `for labels, ${suggestion('', [...knownLabels])}`;
   return fail({ code: 'QUILT_FAULT_NOBODY', message: `there is no ${formatFaultHosts(fault.value, where)} in this run`, hint });
 }
 

@@ -14,15 +14,15 @@ const POLL_MS = 250;
 /** Allows for an election, the dispatch, and a service that is slow to stop or start. */
 const RESPONSE_MS_MAX = 60_000;
 /** Longer than an election. */
-const SILENT_MS_MAX = 10_000;
+const UNRESPONSIVE_MS_MAX = 10_000;
 
 export const runOption = (): Option => new Option('--run <where>', 'run folder, data folder or ticket (default: the latest run)');
 
 export interface FollowOptions {
   readonly ids: readonly string[];
-  readonly isOver: (injection: Injection) => boolean;
+  readonly isFinished: (injection: Injection) => boolean;
   /** Extra time to wait, once these injections are known. */
-  readonly moreMs?: (plays: readonly Injection[]) => number;
+  readonly extraWaitMs?: (injections: readonly Injection[]) => number;
   /** Suppresses the 'applied' state, which is not news when healing. */
   readonly isHealing?: boolean;
 }
@@ -31,31 +31,31 @@ export interface FollowOptions {
 export async function followInjections(
   target: ControlTarget,
   options: FollowOptions,
-): Promise<{ plays: Injection[]; unknown: string | null }> {
-  const { ids, isOver, moreMs, isHealing = false } = options;
+): Promise<{ injections: Injection[]; unknownReason: string | null }> {
+  const { ids, isFinished, extraWaitMs, isHealing = false } = options;
   const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
   const printed = new Set<string>();
   const printChanges = ({ id, name, hosts, forMs }: Injection): void => {
     for (const host of hosts.filter(({ state }) => state !== 'cued' && !(isHealing && state === 'applied'))) {
       const lines = hostResultLines(`${name} on ${host.name}`, host, forMs === 0);
-      const news = `${id} ${host.node} ${lines[0]}`;
-      if (!printed.has(news)) for (const line of lines) print(line);
-      printed.add(news);
+      const changeKey = `${id} ${host.node} ${lines[0]}`;
+      if (!printed.has(changeKey)) for (const line of lines) print(line);
+      printed.add(changeKey);
     }
   };
   const startMs = monotonicNowMs();
   let respondedMs = startMs;
-  let plays: Injection[] = [];
-  while (monotonicNowMs() - startMs < RESPONSE_MS_MAX + (moreMs?.(plays) ?? 0)) {
+  let injections: Injection[] = [];
+  while (monotonicNowMs() - startMs < RESPONSE_MS_MAX + (extraWaitMs?.(injections) ?? 0)) {
     const status = await queryNode<StatusView>(target, { ask: 'status' });
     if (status.ok) {
       respondedMs = monotonicNowMs();
-      plays = (status.value.plays ?? []).filter(({ id }) => ids.includes(id));
-      for (const injection of plays) printChanges(injection);
-      if (plays.length === ids.length && plays.every(isOver)) return { plays, unknown: null };
-      if (status.value.phase === 'sealed') return { plays, unknown: 'the run ended before all hosts had responded' };
-    } else if (monotonicNowMs() - respondedMs > SILENT_MS_MAX) return { plays, unknown: 'the swarm stopped responding' };
+      injections = (status.value.plays ?? []).filter(({ id }) => ids.includes(id));
+      for (const injection of injections) printChanges(injection);
+      if (injections.length === ids.length && injections.every(isFinished)) return { injections, unknownReason: null };
+      if (status.value.phase === 'sealed') return { injections, unknownReason: 'the run ended before all hosts had responded' };
+    } else if (monotonicNowMs() - respondedMs > UNRESPONSIVE_MS_MAX) return { injections, unknownReason: 'the swarm stopped responding' };
     await wait(clock, POLL_MS);
   }
-  return { plays, unknown: 'not all hosts responded in time' };
+  return { injections, unknownReason: 'not all hosts responded in time' };
 }

@@ -27,7 +27,7 @@ const clock: HostClock = {
     }),
 };
 
-export function thisMachine(): HostRuntime {
+export function localHostRuntime(): HostRuntime {
   const environment = Object.fromEntries(Object.entries(childEnvironment()).filter(([name]) => !name.startsWith('QUILT_')));
   environment.PATH = [environment.PATH, systemPath(SYSTEM_PATH)].filter(Boolean).join(':');
   return { clock, environment, watchdogPath: entryPaths().watchdog };

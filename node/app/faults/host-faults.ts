@@ -13,7 +13,7 @@ import { createScoutExecutor } from '../../faults/scout/scout-executor.ts';
 import type { ScoutFile } from '../../faults/scout/scout-file.ts';
 import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
 import { stateFolder } from '../state-folder.ts';
-import { thisMachine } from './host-environment.ts';
+import { localHostRuntime } from './host-environment.ts';
 
 /** Root's journal does not depend on a home folder, because a service has none and sudo may keep another user's. */
 export function journalFolder(): string {
@@ -22,14 +22,14 @@ export function journalFolder(): string {
 }
 
 export const openHostFaultExecutor = (file: ScoutFile, folder = journalFolder()): FaultExecutor =>
-  createScoutExecutor({ file, journal: new FaultJournal(resolve(folder)), machine: thisMachine(), loadTypes: loadFaultTypes });
+  createScoutExecutor({ file, journal: new FaultJournal(resolve(folder)), runtime: localHostRuntime(), loadTypes: loadFaultTypes });
 
 /** Also reverts faults that are still active. */
 export const healHost = (folder = journalFolder()): Promise<Result<LeftoverFault[]>> =>
-  healLeftovers(new FaultJournal(resolve(folder)), thisMachine(), 'all');
+  healLeftovers(new FaultJournal(resolve(folder)), localHostRuntime(), 'all');
 
 /** Reverts only faults that have lost their watchdog or scout. */
 export const healHostLeftovers = (folder = journalFolder()): Promise<Result<LeftoverFault[]>> =>
-  healLeftovers(new FaultJournal(resolve(folder)), thisMachine(), 'orphans');
+  healLeftovers(new FaultJournal(resolve(folder)), localHostRuntime(), 'orphans');
 
-export const inspectHost = (): HostProbe => hostProbeOf(thisMachine());
+export const inspectHost = (): HostProbe => hostProbeOf(localHostRuntime());

@@ -18,14 +18,14 @@ export type HostFaultResult = Pick<InjectionHost, 'state' | 'touched' | 'why' | 
 
 /** `isInstant` means that the fault has nothing to revert. */
 export function hostResultText({ state, touched, why }: HostFaultResult, isInstant: boolean): string {
-  const what = touched.length === 0 ? '' : `: ${touched.join(', ')}`;
+  const touchedText = touched.length === 0 ? '' : `: ${touched.join(', ')}`;
   switch (state) {
     case 'cued':
       return 'has not responded yet';
     case 'applied':
-      return `${isInstant ? 'done' : 'applied'}${what}`;
+      return `${isInstant ? 'done' : 'applied'}${touchedText}`;
     case 'healed':
-      return `${isInstant ? 'done' : 'healed'}${what}${why === '' ? '' : ` (${why})`}`;
+      return `${isInstant ? 'done' : 'healed'}${touchedText}${why === '' ? '' : ` (${why})`}`;
     case 'refused':
       return `refused: ${why}`;
     case 'stuck':

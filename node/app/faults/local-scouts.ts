@@ -17,7 +17,7 @@ import { readScoutHost } from './scout-host.ts';
 
 const POLL_MS = 50;
 const JOIN_MS_MAX = 30_000;
-const MORE_SCOUTS =
+const ADD_SCOUTS_HINT =
   'each --scout scout.yaml starts one on this machine; for other hosts, run quilt-swarm seed here and quilt-swarm scout there';
 
 /** Several scouts on one machine are named after their files, unless a file sets the host label. */
@@ -38,21 +38,24 @@ function readLocalHosts(paths: readonly string[]): Result<KnownHost[]> {
 
 /** Returns a problem for each fault in the scenario `file` that lacks scouts or load nodes. */
 function missingHostProblems(timetable: FaultSchedule, hosts: readonly KnownHost[], nodes: number, file: string): Problem[] {
-  const missing = (key: string, message: string, hint = MORE_SCOUTS): Problem[] => [
+  const missingHostProblem = (key: string, message: string, hint = ADD_SCOUTS_HINT): Problem[] => [
     { code: 'QUILT_FAULT_NOBODY', file, key, message, hint },
   ];
-  const lacking = timetable.faults.flatMap((fault) => {
+  const problems = timetable.faults.flatMap((fault) => {
     const { name, actor, where, pick } = fault;
     if (actor === 'coordinator' && nodes < 2)
-      return missing(`faults.${name}`, 'electing a new coordinator needs two more voting nodes', 'add -n 2');
-    if (fault.type === 'lose-node' && nodes < 2) return missing(`faults.${name}`, 'would stop the only load node of this run', 'add -n 2');
+      return missingHostProblem(`faults.${name}`, 'electing a new coordinator needs two more voting nodes', 'add -n 2');
+    if (fault.type === 'lose-node' && nodes < 2)
+      return missingHostProblem(`faults.${name}`, 'would stop the only load node of this run', 'add -n 2');
     const count = hosts.filter((host) => matchesWhere(host.file.labels, where)).length;
     if (actor !== 'scout' || count >= ('count' in pick ? pick.count : 1)) return [];
-    return missing(`faults.${name}`, `needs ${whereText(fault)}, but this run has ${count === 0 ? 'none' : count}`);
+    return missingHostProblem(`faults.${name}`, `needs ${whereText(fault)}, but this run has ${count === 0 ? 'none' : count}`);
   });
   if (timetable.scoutsExpected > hosts.length)
-    lacking.push(...missing('scouts', `the load waits for ${plural(timetable.scoutsExpected, 'scout')}, but this run has ${hosts.length}`));
-  return lacking;
+    problems.push(
+      ...missingHostProblem('scouts', `the load waits for ${plural(timetable.scoutsExpected, 'scout')}, but this run has ${hosts.length}`),
+    );
+  return problems;
 }
 
 /** Returns the hosts of the scout files, if the fault schedule can run on them. */
@@ -63,10 +66,10 @@ export async function resolveLocalScouts(
 ): Promise<Result<KnownHost[]>> {
   const hosts = readLocalHosts(scout);
   if (!hosts.ok || timetable === undefined) return hosts;
-  const { problems: placed } = await planFaults(timetable, hosts.value, { text, file });
+  const { problems: planProblems } = await planFaults(timetable, hosts.value, { text, file });
   const problems = [
-    ...placed,
-    ...missingHostProblems(timetable, hosts.value, nodes, file).filter(({ key }) => placed.every((each) => each.key !== key)),
+    ...planProblems,
+    ...missingHostProblems(timetable, hosts.value, nodes, file).filter(({ key }) => planProblems.every((each) => each.key !== key)),
   ];
   return problems.length === 0 ? hosts : fail(...problems);
 }
@@ -77,10 +80,10 @@ export const scoutArgs = ({ path, file }: KnownHost): string[] => ['scout', '--a
  * Waits for the scouts to join. Resolves to a scout that exited instead, if any. After a timeout, the swarm keeps
  * waiting for a slow scout that it needs.
  */
-export async function untilJoined({ nodes }: ChildNodes, seed: NodeProcess, clock: RuntimeClock): Promise<ChildNode | undefined> {
+export async function waitForScouts({ nodes }: ChildNodes, seed: NodeProcess, clock: RuntimeClock): Promise<ChildNode | undefined> {
   const untilMs = clock.nowMs() + JOIN_MS_MAX;
-  const ended = (): ChildNode | undefined => nodes.find((scout) => !scout.isRunning());
-  const joined = (): number => seed.status().nodes.filter(({ node }) => node !== seed.self).length;
-  while (joined() < nodes.length && ended() === undefined && clock.nowMs() < untilMs) await wait(clock, POLL_MS);
-  return ended();
+  const exitedScout = (): ChildNode | undefined => nodes.find((scout) => !scout.isRunning());
+  const joinedCount = (): number => seed.status().nodes.filter(({ node }) => node !== seed.self).length;
+  while (joinedCount() < nodes.length && exitedScout() === undefined && clock.nowMs() < untilMs) await wait(clock, POLL_MS);
+  return exitedScout();
 }

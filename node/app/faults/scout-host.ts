@@ -32,18 +32,18 @@ function labelProblems(labels: Labels): Problem[] {
 }
 
 /** Returns the scout file with all its labels. `overrides` replace the file's labels, and `host` is the default host label. */
-export function readScoutHost(path: string | undefined, given: Labels = {}, host = hostname()): Result<ScoutFile> {
+export function readScoutHost(path: string | undefined, overrides: Labels = {}, host = hostname()): Result<ScoutFile> {
   // Uses the file names, so that a scout loads no fault type until it needs one.
   const types = filesOf('faults').map((file) => file.replace(/(\/index)?\.ts$/, ''));
   const file = path === undefined ? ok(MONITOR_ONLY) : readScoutFile(path, types);
   if (!file.ok) return file;
-  const labels = { host: host.slice(0, LABEL_LENGTH_MAX), ...file.value.labels, ...given };
+  const labels = { host: host.slice(0, LABEL_LENGTH_MAX), ...file.value.labels, ...overrides };
   const problems = labelProblems(labels);
   return problems.length === 0 ? ok({ ...file.value, labels }) : fail(...problems);
 }
 
 /** Returns the addresses at which other hosts may reach this one. */
-export const ownAddresses = (): string[] =>
+export const hostAddresses = (): string[] =>
   Object.values(networkInterfaces())
     .flatMap((addresses = []) => addresses.filter(({ internal, scopeid }) => !internal && !scopeid).map(({ address }) => address))
     .slice(0, ADDRESSES_MAX);

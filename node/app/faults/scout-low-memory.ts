@@ -14,13 +14,14 @@ const MALLOC = { name: 'MALLOC_MMAP_THRESHOLD_', value: '16384' } as const;
 
 /** Returns only in the process that should run the scout. `argv` holds the arguments after the command name. */
 export function restartWithLowMemory(argv: readonly string[]): void {
-  const own = fileURLToPath(import.meta.url);
-  const lean = join(dirname(own), 'scout.mjs');
+  const currentPath = fileURLToPath(import.meta.url);
+  const scoutBundlePath = join(dirname(currentPath), 'scout.mjs');
   const threshold = environmentVariable(MALLOC.name);
   // A service that a fault restarts must not inherit it.
-  if (own === lean && threshold === MALLOC.value) unsetVariable(MALLOC.name);
+  if (currentPath === scoutBundlePath && threshold === MALLOC.value) unsetVariable(MALLOC.name);
   // execve would close the IPC channel that detects the wrapper process's death (quilt-swarm.mjs).
-  if (own === lean || process.platform !== 'linux' || process.channel !== undefined || !existsSync(lean)) return;
-  const args = [process.execPath, ...V8_FLAGS, ...process.execArgv, lean, 'scout', ...argv];
+  if (currentPath === scoutBundlePath || process.platform !== 'linux' || process.channel !== undefined || !existsSync(scoutBundlePath))
+    return;
+  const args = [process.execPath, ...V8_FLAGS, ...process.execArgv, scoutBundlePath, 'scout', ...argv];
   process.execve?.(process.execPath, args, childEnvironment({ [MALLOC.name]: threshold ?? MALLOC.value }));
 }

@@ -7,28 +7,28 @@ import { runHog } from '../../faults/scout/hog.ts';
 import { messageOf } from '../../faults/scout/host-runtime.ts';
 import { FaultJournal } from '../../faults/scout/journal.ts';
 import { Watchdog, type WatchdogMessage } from '../../faults/scout/watchdog.ts';
-import { thisMachine } from './host-environment.ts';
+import { localHostRuntime } from './host-environment.ts';
 
-const machine = thisMachine();
+const runtime = localHostRuntime();
 
 async function runWatchdog([tag = '', folder = '', liveUntilMs]: readonly string[]): Promise<void> {
   const send = (message: WatchdogMessage): void => void process.stdout.write(`${JSON.stringify(message)}\n`);
-  const watchdog = new Watchdog({ tag, liveUntilMs: Number(liveUntilMs), journal: new FaultJournal(folder), machine, send });
-  const orphan = (): void => watchdog.end('the scout is gone');
+  const watchdog = new Watchdog({ tag, deadlineMs: Number(liveUntilMs), journal: new FaultJournal(folder), runtime, send });
+  const onScoutGone = (): void => watchdog.end('the scout is gone');
   for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGQUIT'])
     process.on(signal, () => watchdog.end(`its watchdog received ${signal}`));
   process.on('uncaughtException', (error) => watchdog.end(`its watchdog failed: ${messageOf(error)}`));
-  process.stdout.on('error', orphan);
+  process.stdout.on('error', onScoutGone);
   createInterface({ input: process.stdin })
     .on('line', (line) => watchdog.handleCommand(JSON.parse(line)))
-    .on('error', orphan)
-    .on('close', orphan);
+    .on('error', onScoutGone)
+    .on('close', onScoutGone);
   await watchdog.run().finally(() => watchdog.end(null));
 }
 
 try {
   const args = process.argv.slice(2);
-  await (args[0] === 'hog' ? runHog(JSON.parse(args[1] ?? ''), machine.clock) : runWatchdog(args));
+  await (args[0] === 'hog' ? runHog(JSON.parse(args[1] ?? ''), runtime.clock) : runWatchdog(args));
 } finally {
   process.stdin.destroy();
 }

@@ -9,7 +9,7 @@ import { fail, ok, type Result } from '../../base/errors.ts';
 import { suggestion } from '../../base/suggest.ts';
 import type { ArtifactStore } from '../../results/artifacts/store.ts';
 import { makeFolder } from '../../runtime/make-folder.ts';
-import { openChosenStore } from '../options/artifact-store.ts';
+import { openConfiguredStore } from '../options/artifact-store.ts';
 import type { OpenFlags } from '../report/open-run.ts';
 import { isStoreAddress } from '../report/stored-report.ts';
 
@@ -70,8 +70,8 @@ async function withArtifactBaselineStore<T>(
       location: store.address,
       names: namesOf(listed.value.items.map(({ key }) => key.slice(KEY_PREFIX.length))),
       async read(name) {
-        const got = await store.getFile(keyOf(name), path, signal());
-        return got.ok ? ok(readFileSync(path)) : got;
+        const downloaded = await store.getFile(keyOf(name), path, signal());
+        return downloaded.ok ? ok(readFileSync(path)) : downloaded;
       },
       write(name, text) {
         writeFileSync(path, text);
@@ -92,7 +92,7 @@ export async function withBaselineStore<T>(
   use: (baselines: BaselineStore) => Promise<Result<T>>,
 ): Promise<Result<T>> {
   const location = flags.baselines ?? join(scenario !== undefined && existsSync(scenario) ? dirname(scenario) : '.', 'baselines');
-  const opened = await openChosenStore({ ...flags, artifacts: isStoreAddress(location) ? location : undefined, artifactsEvery: 0 });
+  const opened = await openConfiguredStore({ ...flags, artifacts: isStoreAddress(location) ? location : undefined, artifactsEvery: 0 });
   if (!opened.ok) return opened;
   try {
     return await (opened.value === undefined ? use(folderBaselineStore(location)) : withArtifactBaselineStore(opened.value.store, use));

@@ -10,7 +10,7 @@ import type { WindowWatcher } from '../../results/analysis/run-aggregation.ts';
 import { createProfiler, PROFILE_BLOCKS, type Profiler } from '../../results/compare/profile.ts';
 import type { ComparedRun } from '../../results/compare/runs.ts';
 import { SUMMARY_VERSION, type Summary } from '../../results/schemas/summary-types.ts';
-import { requestsOf } from '../../results/summary/request-rows.ts';
+import { summarizeRequests } from '../../results/summary/request-rows.ts';
 import { loadEndpointTypes } from '../../runtime/registry/endpoint-registry.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { type OpenFlags, openRun } from '../report/open-run.ts';
@@ -37,24 +37,28 @@ const profileSchema = z.record(
 
 export function parseRun(bytes: Uint8Array, label: string): Result<ComparedRun> {
   const decoded = decodeText(bytes);
-  let read: (Partial<Summary> & { readonly profile?: unknown }) | null = null;
+  let parsed: (Partial<Summary> & { readonly profile?: unknown }) | null = null;
   try {
-    read = JSON.parse(decoded.ok ? decoded.value.text : '');
+    parsed = JSON.parse(decoded.ok ? decoded.value.text : '');
   } catch {
     return fail({ code: 'QUILT_BAD_SUMMARY', message: `${label} is not JSON` });
   }
-  const { profile, ...summary } = read ?? {};
-  const isWhole = REQUIRED_FIELDS.every((part) => typeof summary[part] === 'object' && summary[part] !== null);
-  if (summary.summaryVersion !== SUMMARY_VERSION || !isWhole) {
+  const { profile, ...summary } = parsed ?? {};
+  const isComplete = REQUIRED_FIELDS.every((part) => typeof summary[part] === 'object' && summary[part] !== null);
+  if (summary.summaryVersion !== SUMMARY_VERSION || !isComplete) {
     return fail({
       code: 'QUILT_BAD_SUMMARY',
       message: `${label} is not a summary of version ${SUMMARY_VERSION}`,
       hint: 'create one from a run folder with quilt-swarm report --json',
     });
   }
-  const damage = findInvalidSummaryField(summary);
-  if (damage !== null)
-    return fail({ code: 'QUILT_BAD_SUMMARY', message: `${label} is corrupt at ${damage}`, hint: 'regenerate it from its run folder' });
+  const invalidField = findInvalidSummaryField(summary);
+  if (invalidField !== null)
+    return fail({
+      code: 'QUILT_BAD_SUMMARY',
+      message: `${label} is corrupt at ${invalidField}`,
+      hint: 'regenerate it from its run folder',
+    });
   return ok({ label, summary: summary as Summary, profile: profileSchema.safeParse(profile).data ?? null });
 }
 
@@ -70,7 +74,7 @@ export function baselineText({ summary, profile }: ComparedRun): string {
   return `{\n${parts.flatMap(([name, part]) => (part === undefined ? [] : `"${name}": ${JSON.stringify(part)}`)).join(',\n')}\n}\n`;
 }
 
-async function fromWindows(where: string, flags: OpenFlags): Promise<Result<ComparedRun>> {
+async function rebuildFromWindows(location: string, flags: OpenFlags): Promise<Result<ComparedRun>> {
   const types = [...(await loadEndpointTypes()).values()];
   const watcher: WindowWatcher<Profiler['state']> = {
     name: 'profile for comparisons',
@@ -79,21 +83,21 @@ async function fromWindows(where: string, flags: OpenFlags): Promise<Result<Comp
       return { state, onWindow: (_node, window) => add(window) };
     },
   };
-  const opened = await openRun(where, flags, { watchers: [watcher] });
+  const opened = await openRun(location, flags, { watchers: [watcher] });
   if (!opened.ok) return opened;
   const { summary: reported, aggregate, t0SwarmMs, watched } = opened.value;
   // Runs of the first release have no per-request table, but it can be rebuilt from their windows.
   const typesOfRun = types.filter(({ type }) => opened.value.types.some((used) => used.type === type));
-  const requests = reported.requests ?? requestsOf(aggregate, typesOfRun, reported.run.durationMs);
+  const requests = reported.requests ?? summarizeRequests(aggregate, typesOfRun, reported.run.durationMs);
   const summary = requests === null ? reported : { ...reported, requests };
   const profiler = createProfiler(types, watched.get(watcher.name) as Profiler['state']);
-  return ok({ label: where, summary, aggregate, profile: profiler.finish(summary, t0SwarmMs) });
+  return ok({ label: location, summary, aggregate, profile: profiler.finish(summary, t0SwarmMs) });
 }
 
-export async function readRun(where: string, flags: OpenFlags): Promise<Result<ComparedRun>> {
-  if (isStoreAddress(where)) return fromWindows(where, flags);
-  const isFolder = existsSync(where) && statSync(where).isDirectory();
-  const path = isFolder ? join(where, RUN_FILES.summary) : where;
+export async function readRun(location: string, flags: OpenFlags): Promise<Result<ComparedRun>> {
+  if (isStoreAddress(location)) return rebuildFromWindows(location, flags);
+  const isFolder = existsSync(location) && statSync(location).isDirectory();
+  const path = isFolder ? join(location, RUN_FILES.summary) : location;
   if (!existsSync(path)) {
     return fail({
       code: 'QUILT_NO_SUMMARY',
@@ -101,12 +105,12 @@ export async function readRun(where: string, flags: OpenFlags): Promise<Result<C
       hint: 'specify a run folder or a summary.json; quilt-swarm report --json creates one',
     });
   }
-  const read = parseRun(readFileSync(path), path);
-  if (!read.ok || !isFolder) return read;
-  const { summary } = read.value;
-  const rebuilt = await fromWindows(where, flags);
+  const parsed = parseRun(readFileSync(path), path);
+  if (!parsed.ok || !isFolder) return parsed;
+  const { summary } = parsed.value;
+  const rebuilt = await rebuildFromWindows(location, flags);
   // Truncated windows, or those of another run, would give confidence intervals that do not match the values shown.
-  if (!rebuilt.ok || !hasSameMeasurements(rebuilt.value.summary, summary)) return ok({ label: where, summary, profile: null });
+  if (!rebuilt.ok || !hasSameMeasurements(rebuilt.value.summary, summary)) return ok({ label: location, summary, profile: null });
   const { requests } = rebuilt.value.summary;
   return ok({ ...rebuilt.value, summary: requests === undefined ? summary : { requests, ...summary } });
 }

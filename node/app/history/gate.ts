@@ -21,15 +21,15 @@ import { readBaseline, readRun } from './compared-run.ts';
 import type { GateFlags, RunGate, RunGateFlags } from './gate-flags.ts';
 
 /** A value with a comparison operator is a budget. Otherwise it may name a file of budgets. */
-function readBudgets(given: string): Result<readonly Budget[]> {
-  if (/[<>]/.test(given) || !existsSync(given) || !statSync(given).isFile()) {
-    const budget = parseBudget(given);
+function readBudgets(argument: string): Result<readonly Budget[]> {
+  if (/[<>]/.test(argument) || !existsSync(argument) || !statSync(argument).isFile()) {
+    const budget = parseBudget(argument);
     return budget.ok ? ok([budget.value]) : budget;
   }
-  return parseBudgets(readFileSync(given, 'utf8'), given);
+  return parseBudgets(readFileSync(argument, 'utf8'), argument);
 }
 
-export const allOf = <T>(results: readonly Result<T>[]): Result<readonly T[]> => {
+export const combineResults = <T>(results: readonly Result<T>[]): Result<readonly T[]> => {
   const problems: readonly Problem[] = results.flatMap((each) => (each.ok ? [] : each.problems));
   return problems.length > 0 ? fail(...problems) : ok(results.flatMap((each) => (each.ok ? [each.value] : [])));
 };
@@ -40,7 +40,7 @@ export interface RegressionLimits {
 }
 
 export function readRegressionLimits({ budget = [], maxWorse }: GateFlags): Result<RegressionLimits> {
-  const budgets = allOf(budget.map(readBudgets));
+  const budgets = combineResults(budget.map(readBudgets));
   return budgets.ok ? ok({ budgets: budgets.value.flat(), worseMax: maxWorse ?? null }) : budgets;
 }
 
@@ -56,11 +56,11 @@ export async function evaluateRuns(
   const evaluated: EvaluatedRun[] = [];
   for (const recorded of others) {
     const other = runWithoutSecrets(recorded, secrets);
-    const allowed = redactStrings(limits, createRunRedactor(recorded.summary, secrets));
+    const redactedLimits = redactStrings(limits, createRunRedactor(recorded.summary, secrets));
     const [first, second] = [base.summary, other.summary];
     const pairs = requestPairs(first, second);
-    const ofWindows = { intervals: gateIntervals(base, other), aggregates: [base.aggregate, other.aggregate] };
-    const budget = isGate ? evaluateBudgets({ ...allowed, first, second, pairs, types, ...ofWindows }) : ok(null);
+    const windowData = { intervals: gateIntervals(base, other), aggregates: [base.aggregate, other.aggregate] };
+    const budget = isGate ? evaluateBudgets({ ...redactedLimits, first, second, pairs, types, ...windowData }) : ok(null);
     if (!budget.ok)
       return fail(...scenarioNotes(base, other).map((message): Problem => ({ code: 'QUILT_BASELINE', message })), ...budget.problems);
     evaluated.push({
@@ -82,8 +82,8 @@ export async function openRunGate(scenario: string, flags: RunGateFlags): Promis
   if (!limits.ok) return limits;
   const first = await withBaselineStore(flags, scenario, (baselines) => readBaseline(baselines, baseline));
   if (!first.ok) return first;
-  const tried = await evaluateRuns(runWithoutSecrets(first.value, []), [first.value], limits.value);
-  if (!tried.ok) return tried;
+  const trialEvaluation = await evaluateRuns(runWithoutSecrets(first.value, []), [first.value], limits.value);
+  if (!trialEvaluation.ok) return trialEvaluation;
   return ok(async (exit, folder) => {
     const second = await readRun(folder, flags);
     const secrets = secretValuesOf(flags.variable);

@@ -14,7 +14,7 @@ import { SUMMARY_VERSION, type Summary } from '../../results/schemas/summary-typ
 import { withoutSecrets } from '../../results/summary/secrets.ts';
 import { type FoundRun, readingsOf, type UnreadRun } from '../../results/trend/trend.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
-import { openChosenStore } from '../options/artifact-store.ts';
+import { openConfiguredStore } from '../options/artifact-store.ts';
 import type { OpenFlags } from '../report/open-run.ts';
 import { secretsOf } from '../report/reproduction.ts';
 import { isStoreAddress } from '../report/stored-report.ts';
@@ -30,7 +30,7 @@ const NO_SUMMARY = 'it has no summary: it is still running or was killed';
  * Returns null unless the file is a valid summary of this version. It reads every field that a trend uses, so that an
  * error can name the file.
  */
-function summaryIn(path: string): Summary | null {
+function readSummary(path: string): Summary | null {
   try {
     const summary = JSON.parse(readFileSync(path, 'utf8')) as Summary;
     const { run, verdict, summaryVersion } = summary;
@@ -45,7 +45,7 @@ function summaryIn(path: string): Summary | null {
 }
 
 function readRun(where: string, path: string): PastRun {
-  const summary = summaryIn(path);
+  const summary = readSummary(path);
   return summary === null
     ? { where, why: `no readable summary of version ${SUMMARY_VERSION}` }
     : { where, summary: withoutSecrets(summary, secretsOf(path)) };
@@ -54,7 +54,7 @@ function readRun(where: string, path: string): PastRun {
 const manifestSchema = z.object({ scenarioName: z.string(), submittedWallMs: z.number() });
 
 /** Returns null if there is no manifest. */
-function submissionIn(path: string): Submission | null {
+function readSubmission(path: string): Submission | null {
   try {
     const { scenarioName, submittedWallMs } = manifestSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
     return { scenario: scenarioName, orderedWallMs: submittedWallMs };
@@ -70,11 +70,11 @@ function submissionByName(folder: string): Submission {
 }
 
 /** Links, such as `latest`, are not followed. */
-function runsBelow(folder: string, depth: number): PastRun[] {
+function findRunsBelow(folder: string, depth: number): PastRun[] {
   const has = (name: string): boolean => existsSync(join(folder, name));
   // No time is set, so that it never counts as the newest run.
   if (has('size.json')) return [{ where: folder, why: 'a capacity search' }];
-  const submission = submissionIn(join(folder, RUN_FILES.manifest));
+  const submission = readSubmission(join(folder, RUN_FILES.manifest));
   if (submission !== null || [RUN_FILES.summary, RUN_FILES.windows, RUN_FILES.started].some(has)) {
     const run = has(RUN_FILES.summary) ? readRun(folder, join(folder, RUN_FILES.summary)) : { where: folder, why: NO_SUMMARY };
     return [{ ...run, ...(submission ?? submissionByName(folder)) }];
@@ -83,7 +83,7 @@ function runsBelow(folder: string, depth: number): PastRun[] {
     return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
       const path = join(folder, entry.name);
       if (entry.isFile()) return depth === 0 && entry.name.endsWith('.json') ? readRun(path, path) : [];
-      return entry.isDirectory() && depth < DEPTH_MAX && !/^(\.|node_modules$)/.test(entry.name) ? runsBelow(path, depth + 1) : [];
+      return entry.isDirectory() && depth < DEPTH_MAX && !/^(\.|node_modules$)/.test(entry.name) ? findRunsBelow(path, depth + 1) : [];
     });
   } catch (error) {
     return [{ where: folder, why: (error as Error).message }];
@@ -91,7 +91,7 @@ function runsBelow(folder: string, depth: number): PastRun[] {
 }
 
 /** Applies `read` to each node's copy of a file. Returns an Error if a copy cannot be decompressed. */
-async function storedCopies<T>(
+async function readStoredCopies<T>(
   fetchRequest: Pick<FetchRunRequest, 'store' | 'runId' | 'signal'>,
   name: string,
   read: (path: string) => T,
@@ -107,9 +107,9 @@ async function storedCopies<T>(
   }
 }
 
-async function storedRun(store: ArtifactStore, runId: string, signal: AbortSignal): Promise<Result<PastRun>> {
+async function readStoredRun(store: ArtifactStore, runId: string, signal: AbortSignal): Promise<Result<PastRun>> {
   const where = `${store.address}#${runId}`;
-  const read = await storedCopies({ store, runId, signal }, RUN_FILES.summary, (path) => readRun(where, path));
+  const read = await readStoredCopies({ store, runId, signal }, RUN_FILES.summary, (path) => readRun(where, path));
   const copies: Result<readonly PastRun[]> =
     read instanceof Error ? ok([{ where, why: `its summary cannot be decompressed: ${read.message}` }]) : read;
   if (!copies.ok) return copies;
@@ -117,18 +117,18 @@ async function storedRun(store: ArtifactStore, runId: string, signal: AbortSigna
   const swarmSummary = copies.value.findLast((copy) => 'summary' in copy && copy.summary.run.madeAloneBy === undefined);
   const run = swarmSummary ?? copies.value.at(-1) ?? { where, why: NO_SUMMARY };
   if ('summary' in run && run.summary.run.startedWallMs !== null) return ok(run);
-  const submissions = await storedCopies({ store, runId, signal }, RUN_FILES.manifest, submissionIn);
+  const submissions = await readStoredCopies({ store, runId, signal }, RUN_FILES.manifest, readSubmission);
   if (submissions instanceof Error) return ok(run);
   return submissions.ok ? ok({ ...run, ...submissions.value.find((fetchRequest) => fetchRequest !== null) }) : submissions;
 }
 
-async function runsIn(store: ArtifactStore): Promise<Result<readonly PastRun[]>> {
+async function readStoredRuns(store: ArtifactStore): Promise<Result<readonly PastRun[]>> {
   const { signal } = new AbortController();
   const ids = await listStoredRuns(store, signal);
   if (!ids.ok) return ids;
   const runs: PastRun[] = [];
   for (const runId of ids.value) {
-    const run = await storedRun(store, runId, signal);
+    const run = await readStoredRun(store, runId, signal);
     if (!run.ok) return run;
     runs.push(run.value);
   }
@@ -143,9 +143,9 @@ export async function readHistory(where: string, flags: OpenFlags): Promise<Resu
       message: `the folder ${folder} does not exist`,
       hint: 'specify the folder that holds the run folders',
     });
-  if (!isStoreAddress(where)) return ok(runsBelow(where, 0));
-  const opened = await openChosenStore({ ...flags, artifacts: where, artifactsEvery: 0 });
+  if (!isStoreAddress(where)) return ok(findRunsBelow(where, 0));
+  const opened = await openConfiguredStore({ ...flags, artifacts: where, artifactsEvery: 0 });
   if (!opened.ok || opened.value === undefined) return opened.ok ? fail() : opened;
   const { store } = opened.value;
-  return runsIn(store).finally(() => store.close());
+  return readStoredRuns(store).finally(() => store.close());
 }

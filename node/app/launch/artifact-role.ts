@@ -32,10 +32,10 @@ export async function missingRoles(
   const provisioned = regions.filter(({ cloud }) => clouds.typeOf(cloud).boot === 'cloud-init');
   const unique = [...new Map(provisioned.map(({ cloud, region }) => [`${cloud}:${region}`, { cloud, region }])).values()];
   const found = await Promise.all(unique.map(async ({ cloud, region }) => (await clouds.cloudOf(cloud).checkRole?.(region)) ?? []));
-  const without = unique.filter(({ cloud }) => clouds.cloudOf(cloud).checkRole === undefined).map(({ cloud }) => cloud);
+  const cloudsWithoutRoles = unique.filter(({ cloud }) => clouds.cloudOf(cloud).checkRole === undefined).map(({ cloud }) => cloud);
   return {
     problems: [...new Map(found.flat().map((problem) => [problem.message, problem])).values()],
-    notes: [...new Set(without)].map(
+    notes: [...new Set(cloudsWithoutRoles)].map(
       (cloud) =>
         `${cloud}: instances have no role for ${artifacts}, so their logs and captures are lost when they terminate; the report is not affected`,
     ),

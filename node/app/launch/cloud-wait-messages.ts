@@ -11,23 +11,23 @@ export interface CloudWaitMessagesInit {
 }
 
 /** Most responses arrive within this time. */
-const FIRST_MS = 5_000;
+const FIRST_MESSAGE_DELAY_MS = 5_000;
 const REPEAT_MS = 60_000;
 
 /** Create one per command, so that concurrent calls with the same description share a line. */
 export function createCloudWaitMessages({ clock, print }: CloudWaitMessagesInit): (name: string, cloud: Cloud) => Cloud {
   const printedMs = new Map<string, number>();
-  const during = async <T>(what: string, work: () => Promise<T>): Promise<T> => {
+  const withWaitMessage = async <T>(description: string, work: () => Promise<T>): Promise<T> => {
     const sinceMs = clock.nowMs();
     const report = (): void => {
       const nowMs = clock.nowMs();
-      if (nowMs - (printedMs.get(what) ?? Number.NEGATIVE_INFINITY) >= REPEAT_MS) {
-        printedMs.set(what, nowMs);
-        print(`waiting for ${what}: ${Math.round((nowMs - sinceMs) / 1000)} s so far`);
+      if (nowMs - (printedMs.get(description) ?? Number.NEGATIVE_INFINITY) >= REPEAT_MS) {
+        printedMs.set(description, nowMs);
+        print(`waiting for ${description}: ${Math.round((nowMs - sinceMs) / 1000)} s so far`);
       }
       cancel = clock.after(REPEAT_MS, report);
     };
-    let cancel = clock.after(FIRST_MS, report);
+    let cancel = clock.after(FIRST_MESSAGE_DELAY_MS, report);
     try {
       return await work();
     } finally {
@@ -36,13 +36,14 @@ export function createCloudWaitMessages({ clock, print }: CloudWaitMessagesInit)
   };
   return (name, cloud) => ({
     ...cloud,
-    validate: (request, earlier) => during(`${name} ${request.region} to validate the request`, () => cloud.validate(request, earlier)),
-    launch: (request, signal) => during(`${name} ${request.region} to launch instances`, () => cloud.launch(request, signal)),
-    list: (filter) => during(`${name} ${filter.region} to list instances`, () => cloud.list(filter)),
+    validate: (request, earlier) =>
+      withWaitMessage(`${name} ${request.region} to validate the request`, () => cloud.validate(request, earlier)),
+    launch: (request, signal) => withWaitMessage(`${name} ${request.region} to launch instances`, () => cloud.launch(request, signal)),
+    list: (filter) => withWaitMessage(`${name} ${filter.region} to list instances`, () => cloud.list(filter)),
     terminate: (filter, ids, untilWallMs) =>
-      during(`${name} ${filter.region} to terminate instances and release their resources`, () =>
+      withWaitMessage(`${name} ${filter.region} to terminate instances and release their resources`, () =>
         cloud.terminate(filter, ids, untilWallMs),
       ),
-    check: (region) => during(`${name} ${region} to respond`, () => cloud.check(region)),
+    check: (region) => withWaitMessage(`${name} ${region} to respond`, () => cloud.check(region)),
   });
 }

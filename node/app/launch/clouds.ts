@@ -69,9 +69,9 @@ export function enableProviderProxies(): void {
 
 /** A record may come from an untrusted folder, so it overrides only the provider's own inventory variables. */
 function componentsFor(type: CloudType, { whereabouts = {} }: LaunchEnvironment): CloudComponents {
-  const own = Object.keys(type.inventoryVariables?.(environmentVariable) ?? {});
+  const inventoryVariableNames = Object.keys(type.inventoryVariables?.(environmentVariable) ?? {});
   const environment = (name: string): string | undefined =>
-    (own.includes(name) ? whereabouts[name] : undefined) ?? environmentVariable(name);
+    (inventoryVariableNames.includes(name) ? whereabouts[name] : undefined) ?? environmentVariable(name);
   return { ...components, environment };
 }
 
@@ -80,38 +80,38 @@ const accountOf = ({ accountVariables = [] }: CloudType): Record<string, string>
 
 /** Another account would list no instances of the run, which would look as if the run had ended. */
 function checkAccountVariables(type: CloudType, { account = {} }: LaunchEnvironment): readonly Problem[] {
-  const different = Object.entries(accountOf(type)).filter(([name, value]) => (account[name] ?? value) !== value);
-  if (different.length === 0) return [];
-  const then = different.map(([name]) => `${name}=${account[name]}`).join(' ');
-  const now = different.map(([name, value]) => `${name}=${value}`).join(' ');
+  const changedVariables = Object.entries(accountOf(type)).filter(([name, value]) => (account[name] ?? value) !== value);
+  if (changedVariables.length === 0) return [];
+  const recordedSetting = changedVariables.map(([name]) => `${name}=${account[name]}`).join(' ');
+  const currentSetting = changedVariables.map(([name, value]) => `${name}=${value}`).join(' ');
   return [
     {
       code: 'QUILT_REAP_ACCOUNT',
-      message: `${type.name}: the run was launched with ${then}, but the current setting is ${now}`,
+      message: `${type.name}: the run was launched with ${recordedSetting}, but the current setting is ${currentSetting}`,
       hint: `restore the setting, or use the current one by naming the run and region (reap RUN --on ${type.name}:REGION)`,
     },
   ];
 }
 
 /** Reports the problems of all providers together. `launchEnvironment` comes from the launch record whose instances are being looked up. */
-export async function openClouds(names: readonly string[], where: LaunchEnvironment = {}): Promise<Result<OpenClouds>> {
+export async function openClouds(names: readonly string[], launchEnvironment: LaunchEnvironment = {}): Promise<Result<OpenClouds>> {
   enableProviderProxies();
   const types = new Map<string, CloudType>();
   const clouds = new Map<string, Cloud>();
   const problems: Problem[] = [];
   for (const name of new Set(names)) {
     const type = await loadCloudType(name);
-    const wrong = type.ok ? checkAccountVariables(type.value, where) : [];
-    problems.push(...wrong);
-    if (wrong.length > 0) continue;
-    const cloud = type.ok ? await type.value.create(componentsFor(type.value, where)) : type;
+    const accountProblems = type.ok ? checkAccountVariables(type.value, launchEnvironment) : [];
+    problems.push(...accountProblems);
+    if (accountProblems.length > 0) continue;
+    const cloud = type.ok ? await type.value.create(componentsFor(type.value, launchEnvironment)) : type;
     if (!cloud.ok) problems.push(...cloud.problems);
     if (!cloud.ok || !type.ok) continue;
     types.set(name, type.value);
     clouds.set(name, withWaitMessages(name, cloud.value));
   }
   if (problems.length > 0) return fail(...problems);
-  const one = <T>(map: ReadonlyMap<string, T>, name: string): T => {
+  const getOpened = <T>(map: ReadonlyMap<string, T>, name: string): T => {
     const found = map.get(name);
     if (found === undefined) throw new Error(`cloud ${name} was not opened`);
     return found;
@@ -129,7 +129,7 @@ export async function openClouds(names: readonly string[], where: LaunchEnvironm
   };
   return ok({
     fleet: { clouds, journal, sleep, wallNowMs, onProgress: err },
-    typeOf: (name) => one(types, name),
-    cloudOf: (name) => one(clouds, name),
+    typeOf: (name) => getOpened(types, name),
+    cloudOf: (name) => getOpened(clouds, name),
   });
 }

@@ -84,33 +84,33 @@ interface Step<Each, Value> {
 }
 
 /** Repeats a step for each member until all have completed it, a majority is out of reach, or the time is up. */
-async function forMajority<Each extends CommitteeMember, Value>(
+async function runStepForMajority<Each extends CommitteeMember, Value>(
   { fleet, size, signal }: CommitteeRun,
   members: readonly Each[],
   step: Step<Each, Value>,
 ): Promise<Result<Value[]>> {
-  const over = new AbortController();
-  const stopped = AbortSignal.any([signal, over.signal]);
+  const stepAbort = new AbortController();
+  const stopSignal = AbortSignal.any([signal, stepAbort.signal]);
   const values = new Map<Each, Value>();
   const reasons = new Map<Each, string>();
   const pending = new Set(members);
   let untilMs = fleet.wallNowMs() + step.limitMs;
-  const repeat = async (member: Each): Promise<void> => {
-    while (!stopped.aborted) {
-      const attempt = await step.attempt(member, stopped);
-      if (stopped.aborted) return;
+  const retryUntilDone = async (member: Each): Promise<void> => {
+    while (!stopSignal.aborted) {
+      const attempt = await step.attempt(member, stopSignal);
+      if (stopSignal.aborted) return;
       if ('value' in attempt) values.set(member, attempt.value);
       else reasons.set(member, attempt.reason);
       if ('value' in attempt || attempt.isFinal) return void pending.delete(member);
       await fleet.sleep(RETRY_MS[member.cloud === 'local' ? 'local' : 'remote']);
     }
   };
-  for (const member of members) void repeat(member);
+  for (const member of members) void retryUntilDone(member);
   while (pending.size > 0 && values.size + pending.size >= majorityOf(size) && !signal.aborted && fleet.wallNowMs() < untilMs) {
     if (values.size >= majorityOf(size)) untilMs = Math.min(untilMs, fleet.wallNowMs() + STRAGGLER_MS);
     await fleet.sleep(RETRY_MS.local);
   }
-  over.abort();
+  stepAbort.abort();
   if (signal.aborted)
     return fail({ code: 'QUILT_LAUNCH_INTERRUPTED', message: 'the launch was interrupted while its committee was starting' });
   const missing = members
@@ -150,7 +150,7 @@ export function uploadToCommittee(
     'on a private network, add --reserve-addresses, or use --committee 0 with --host',
     ...consoles.map((command) => `see ${command}`),
   ];
-  return forMajority<(typeof created)[number], ReadyMember>(run, created, {
+  return runStepForMajority<(typeof created)[number], ReadyMember>(run, created, {
     outcome: 'received the program',
     hint: hints.join('; '),
     limitMs: waitMs,
@@ -190,7 +190,7 @@ export function joinCommittee(
   { ticket, token, load, hasJoined }: CommitteeJoinOptions,
 ): Promise<Result<ReadyMember[]>> {
   const started = new Set<ReadyMember>();
-  return forMajority<ReadyMember, ReadyMember>(run, members, {
+  return runStepForMajority<ReadyMember, ReadyMember>(run, members, {
     outcome: 'joined the swarm',
     hint: `this machine must be able to connect to TCP port ${members[0]?.request.meshPort} of the instances`,
     limitMs: JOIN_MS_MAX,

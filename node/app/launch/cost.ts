@@ -23,7 +23,7 @@ import { DEFAULT_TIMING } from '../../core/config.ts';
 import type { Plan } from '../../plan/plan-types.ts';
 import { plannedCurve } from '../../plan/planned-load.ts';
 import { UPLINK_BPS_DEFAULT, type ValidScenario } from '../../plan/scenario-types.ts';
-import { formatDuration, formatUsd } from '../../stats/units.ts';
+import { formatElapsed, formatUsd } from '../../stats/units.ts';
 import { JOIN_WITHIN_MS_DEFAULT } from '../options/node-options.ts';
 import { currentPrices } from './price-tables.ts';
 
@@ -54,15 +54,15 @@ export interface LaunchCost {
 }
 
 /** Time from the launch request to the first endpoint's start, and from the last endpoint's end to power-off. */
-const BEFORE_MS = 180_000;
-const AFTER_MS = 90_000;
+const STARTUP_MS = 180_000;
+const SHUTDOWN_MS = 90_000;
 /** Time beyond the run's limit for uploading artifacts, before the kill timer fires. */
 const END_SLACK_MS = 10 * 60_000;
 /** Billed time outside the kill timer: booting before it is armed, and powering off. */
-const TIMER_LATE_MS = 120_000;
+const BILLED_OUTSIDE_TIMER_MS = 120_000;
 const CURVE_SAMPLES = 241;
 
-const addressOf = (isReserved: boolean): 'reserved' | 'ephemeral' => (isReserved ? 'reserved' : 'ephemeral');
+const addressModeOf = (isReserved: boolean): 'reserved' | 'ephemeral' => (isReserved ? 'reserved' : 'ephemeral');
 
 interface MeanTraffic {
   /** Mean number of endpoints with known egress over the plan, and their mean egress. */
@@ -81,10 +81,10 @@ function meanTraffic({ scenario, plan }: LaunchedPlan): MeanTraffic {
     name: scenario.groups[index]?.name ?? '',
   }));
   const known = groups.filter(({ bps }) => bps !== null);
-  const endpointsOf = (some: typeof groups): number => some.reduce((sum, { mean }) => sum + mean, 0);
-  const bpsOf = (some: typeof groups): number => {
-    const total = some.reduce((sum, { mean, bps }) => sum + mean * (bps ?? UPLINK_BPS_DEFAULT), 0);
-    return total === 0 ? 0 : total / endpointsOf(some);
+  const endpointsOf = (subset: typeof groups): number => subset.reduce((sum, { mean }) => sum + mean, 0);
+  const bpsOf = (subset: typeof groups): number => {
+    const total = subset.reduce((sum, { mean, bps }) => sum + mean * (bps ?? UPLINK_BPS_DEFAULT), 0);
+    return total === 0 ? 0 : total / endpointsOf(subset);
   };
   return {
     endpoints: endpointsOf(known),
@@ -104,49 +104,50 @@ export function costOfLaunch(
   const { endpoints, egressBps, guessedBps, unknown } = meanTraffic(planned);
   const { durationMs, gracefulStopMs } = planned.plan;
   const loadMs = Math.min(durationMs + gracefulStopMs, wallMsMax);
-  const runMs = BEFORE_MS + loadMs + AFTER_MS;
-  const lateS = (Math.max(runMs, joinWithinMs + loadMs + AFTER_MS) + TIMER_LATE_MS) / 1000;
+  const runMs = STARTUP_MS + loadMs + SHUTDOWN_MS;
+  const lateS = (Math.max(runMs, joinWithinMs + loadMs + SHUTDOWN_MS) + BILLED_OUTSIDE_TIMER_MS) / 1000;
   const lifetimeMsMax = joinWithinMs + wallMsMax + END_SLACK_MS;
   const committeeExtraMs = requests.some(({ isCommittee }) => isCommittee) ? joinWithinMs + DEFAULT_TIMING.observerWaitMs : 0;
-  const orders = requests.map((request) => ({ cloud: request.cloud, request: { ...request, address: addressOf(hasReserved) } }));
-  const rates = orders.map((part) => instanceRate(tables, part));
+  const parts = requests.map((request) => ({ cloud: request.cloud, request: { ...request, address: addressModeOf(hasReserved) } }));
+  const rates = parts.map((part) => instanceRate(tables, part));
   // Load is distributed by cores. An instance of unknown size counts as one core.
-  const weights = orders.map(({ request }, index) => (request.isSeed ? 0 : request.count * (rates[index]?.vcpus ?? 1)));
-  const weightAll = weights.reduce((sum, weight) => sum + weight, 0);
-  const inputs = orders.map(
+  const weights = parts.map(({ request }, index) => (request.isSeed ? 0 : request.count * (rates[index]?.vcpus ?? 1)));
+  const totalWeight = weights.reduce((sum, weight) => sum + weight, 0);
+  const inputs = parts.map(
     (part, index): CostInput => ({
       ...part,
-      runS: (runMs + (part.request.isCommittee ? Math.min(BEFORE_MS, joinWithinMs) : 0)) / 1000,
+      runS: (runMs + (part.request.isCommittee ? Math.min(STARTUP_MS, joinWithinMs) : 0)) / 1000,
       extraS: part.request.isCommittee ? committeeExtraMs / 1000 : 0,
       lateS,
       sendS: Math.min(durationMs, wallMsMax) / 1000,
       egressBps,
-      endpoints: (endpoints * (weights[index] ?? 0)) / Math.max(1, weightAll),
+      endpoints: (endpoints * (weights[index] ?? 0)) / Math.max(1, totalWeight),
     }),
   );
-  const paidSMax = (lifetimeMsMax + TIMER_LATE_MS) / 1000;
-  const withinS = maxCostUsd === undefined ? paidSMax : lifetimeWithinBudgetS(tables, inputs, { usdMax: maxCostUsd, lifeSMax: paidSMax });
+  const billedSMax = (lifetimeMsMax + BILLED_OUTSIDE_TIMER_MS) / 1000;
+  const affordableS =
+    maxCostUsd === undefined ? billedSMax : lifetimeWithinBudgetS(tables, inputs, { usdMax: maxCostUsd, lifetimeSMax: billedSMax });
   // A limit that does not even cover the run is rejected later, and does not shorten the lifetime.
-  const paidS = withinS < lateS ? paidSMax : withinS;
+  const billedS = affordableS < lateS ? billedSMax : affordableS;
   const estimate = estimateCost(
     tables,
-    inputs.map((question) => ({ ...question, lifeS: paidS })),
+    inputs.map((input) => ({ ...input, lifetimeS: billedS })),
     wallNowMs(),
   );
   const unknownTraffic = unknown.length === 0 ? [] : [`traffic of ${unknown.join(', ')}, which cannot be predicted`];
   return {
     estimate: { ...estimate, excluded: [...estimate.excluded, ...(isFree(estimate) ? [] : unknownTraffic)] },
     runMs,
-    lifeMs: Math.max(0, paidS * 1000 - TIMER_LATE_MS),
+    lifeMs: Math.max(0, billedS * 1000 - BILLED_OUTSIDE_TIMER_MS),
     committeeExtraMs,
     egressBps: guessedBps,
-    usdPerHour: orders.reduce((sum, { request }, index) => sum + request.count * (rates[index]?.usdPerHourMax ?? 0), 0),
+    usdPerHour: parts.reduce((sum, { request }, index) => sum + request.count * (rates[index]?.usdPerHourMax ?? 0), 0),
   };
 }
 
 /** Returns the `join` arguments that give a node the price of its instance. */
 export function priceFlags(request: InstanceRequest, hasReserved: boolean, paidSinceWallMs: number): string[] {
-  const rate = instanceRate(currentPrices(), { cloud: request.cloud, request: { ...request, address: addressOf(hasReserved) } });
+  const rate = instanceRate(currentPrices(), { cloud: request.cloud, request: { ...request, address: addressModeOf(hasReserved) } });
   if (rate === null) return [];
   const flags = [
     ['--usd-per-hour', rate.usdPerHour],
@@ -157,33 +158,33 @@ export function priceFlags(request: InstanceRequest, hasReserved: boolean, paidS
 }
 
 /** Never shows a positive amount as zero. */
-const partUsd = (usd: number): string => (usd > 0 && usd < 0.01 ? 'under 0.01 USD' : formatUsd(usd));
+const formatCostPart = (usd: number): string => (usd > 0 && usd < 0.01 ? 'under 0.01 USD' : formatUsd(usd));
 
 export function costLines({ estimate, runMs, lifeMs, committeeExtraMs, usdPerHour }: LaunchCost): string[] {
   const { lines, totalUsd, expectedUsd, worstUsd, missing, excluded, notes } = estimate;
   if (isFree(estimate)) return ['cost        none: these instances are free'];
   // Instances that differ only in their disks are requested separately but share a row.
   const byKind = Map.groupBy(lines, (line) => `${line.cloud} ${line.region} ${line.machineType}${line.isCommittee ? ' (committee)' : ''}`);
-  const rows = [...byKind].map(([kind, alike]) => {
+  const rows = [...byKind].map(([kind, kindLines]) => {
     const sum = (field: 'count' | `${'machines' | 'disks' | 'addresses' | 'egress'}Usd`): number =>
-      alike.reduce((total, line) => total + line[field], 0);
-    const parts = `instances ${partUsd(sum('machinesUsd'))}, disks ${partUsd(sum('disksUsd'))}, public IPs ${partUsd(sum('addressesUsd'))}`;
-    return `  ${sum('count')} x ${kind}: ${parts}, traffic ${partUsd(sum('egressUsd'))}`;
+      kindLines.reduce((total, line) => total + line[field], 0);
+    const parts = `instances ${formatCostPart(sum('machinesUsd'))}, disks ${formatCostPart(sum('disksUsd'))}, public IPs ${formatCostPart(sum('addressesUsd'))}`;
+    return `  ${sum('count')} x ${kind}: ${parts}, traffic ${formatCostPart(sum('egressUsd'))}`;
   });
-  const time = `in total (each instance runs for ${formatDuration(runMs)})`;
+  const time = `in total (each instance runs for ${formatElapsed(runMs)})`;
   const rate = `${formatUsd(usdPerHour)} per hour plus traffic`;
   const total =
     expectedUsd === null || worstUsd === null
       ? [
           'cost        unknown',
-          ...missing.map((what) => `  ${what}`),
+          ...missing.map((message) => `  ${message}`),
           ...(lines.length === 0 ? [] : [`  the others: about ${formatUsd(totalUsd)} ${time}, ${rate}`]),
         ]
       : [
           `cost        about ${formatUsd(expectedUsd)} ${time}; at worst ${formatUsd(worstUsd)}`,
-          `  at worst: the run never starts or teardown fails, and the shutdown timers fire after ${formatDuration(lifeMs)}, at ${rate}`,
+          `  at worst: the run never starts or teardown fails, and the shutdown timers fire after ${formatElapsed(lifeMs)}, at ${rate}`,
         ];
-  const longer = `  the committee's instances can run ${formatDuration(committeeExtraMs)} longer, which the worst case includes`;
+  const longer = `  the committee's instances can run ${formatElapsed(committeeExtraMs)} longer, which the worst case includes`;
   const committee = committeeExtraMs === 0 ? [] : [longer];
   return [
     ...total,
@@ -207,10 +208,10 @@ export async function confirmCost(
 ): Promise<readonly Problem[]> {
   const { estimate } = cost;
   if (flags.maxCost !== undefined) {
-    const refused = checkCostLimit(estimate, flags.maxCost);
-    if (refused.length > 0) {
+    const limitProblems = checkCostLimit(estimate, flags.maxCost);
+    if (limitProblems.length > 0) {
       if (estimate.expectedUsd !== null) for (const line of costLines(cost)) err(line);
-      return refused;
+      return limitProblems;
     }
   }
   if (isFree(estimate)) return [];

@@ -14,7 +14,7 @@ import { type DriveRunOptions, driveRun, type ManagedNodes } from '../run/drive-
 import { capacityShortfall } from './capacity.ts';
 import { STRAGGLER_MS } from './committee.ts';
 import type { LaunchInterrupts } from './interrupts.ts';
-import { instanceCountOf, loadOf } from './layout.ts';
+import { instanceCountOf, loadRequestsOf } from './layout.ts';
 import { watchInstanceJoins } from './missing-instances.ts';
 import { isConfirmedForming, observeRun } from './observer.ts';
 import { portsLine } from './ports.ts';
@@ -32,16 +32,17 @@ const MIN_NODES_HINT = '--min-nodes lets a run start without all of its instance
 interface LaunchInstancesOptions extends FleetOptions {
   readonly parts: readonly FleetPart[];
   readonly instancesMin: number;
-  readonly launching: LaunchInterrupts;
+  readonly launchInterrupts: LaunchInterrupts;
 }
 
 /** Creates instances. After a failure, all instances of the run have been terminated, or a problem lists what remains. */
 async function launchInstances(
   fleet: FleetComponents,
-  { parts, instancesMin, launching, ...options }: LaunchInstancesOptions,
+  { parts, instancesMin, launchInterrupts, ...options }: LaunchInstancesOptions,
 ): Promise<Result<Fleet>> {
-  const ordered = launchFleet(fleet, parts, instancesMin, launching.signal, options).catch(notRecorded);
-  const launched = (await Promise.race([ordered, launching.abandoned])) ?? fail(INTERRUPTED, ...unconfirmedTeardown(fleetRecordOf(parts)));
+  const pendingFleet = launchFleet(fleet, parts, instancesMin, launchInterrupts.signal, options).catch(toNotRecordedFailure);
+  const launched =
+    (await Promise.race([pendingFleet, launchInterrupts.abandoned])) ?? fail(INTERRUPTED, ...unconfirmedTeardown(fleetRecordOf(parts)));
   if (launched.ok) reportLaunchErrors(launched.value, err);
   return launched;
 }
@@ -54,7 +55,7 @@ function reportLaunchErrors({ errors }: Fleet, print: (text: string) => void): v
 export async function launchCommittee(
   fleet: FleetComponents,
   parts: readonly FleetPart[],
-  launching: LaunchInterrupts,
+  launchInterrupts: LaunchInterrupts,
 ): Promise<Result<Fleet>> {
   const instancesMin = majorityOf(parts.length);
   let untilMs = Number.POSITIVE_INFINITY;
@@ -62,11 +63,11 @@ export async function launchCommittee(
     if (instances.length >= instancesMin) untilMs = Math.min(untilMs, fleet.wallNowMs() + STRAGGLER_MS);
     return fleet.wallNowMs() >= untilMs;
   };
-  const launched = await launchInstances(fleet, { parts, instancesMin, launching, mayProceed });
+  const launched = await launchInstances(fleet, { parts, instancesMin, launchInterrupts, mayProceed });
   const open = launched.ok ? launched.value.open : undefined;
   if (open === undefined) return launched;
   open.cancel();
-  const delivered = await Promise.race([open.completed, launching.abandoned]);
+  const delivered = await Promise.race([open.completed, launchInterrupts.abandoned]);
   return delivered === null ? fail(INTERRUPTED, ...unconfirmedTeardown(fleetRecordOf(parts))) : ok(delivered);
 }
 
@@ -85,7 +86,7 @@ function mayStartRun({ clouds, flags, minNodes }: LaunchContext, { node }: Seed)
 
 const INTERRUPTED: Problem = { code: 'QUILT_LAUNCH_INTERRUPTED', message: 'the launch was interrupted' };
 
-function notRecorded(error: Error): Result<never> {
+function toNotRecordedFailure(error: Error): Result<never> {
   if (error instanceof NotRecorded) return fail(error.problem);
   throw error;
 }
@@ -103,7 +104,7 @@ export interface FleetRunOptions {
   readonly seed: Seed;
   /** One part for each of the plan's first requests: all of them, or all but the committee. */
   readonly parts: readonly FleetPart[];
-  readonly launching: LaunchInterrupts;
+  readonly launchInterrupts: LaunchInterrupts;
   /** The bundle server on this computer, or null with a committee. */
   readonly server: BundleServer | null;
   /** The record of the committee, which is already running. */
@@ -115,7 +116,7 @@ function shortfallCheck(
   { prepared, requests, minNodes }: LaunchContext,
   parts: readonly FleetPart[],
 ): NonNullable<FleetOptions['unsuitableReason']> {
-  const load = loadOf(requests);
+  const load = loadRequestsOf(requests);
   return (instances) => {
     const byRequest = Map.groupBy(instances, ({ orderId }) => orderId);
     const present = load.map((request, index) => ({ ...request, count: byRequest.get(parts[index]?.request.orderId ?? '')?.length ?? 0 }));
@@ -127,20 +128,20 @@ function shortfallCheck(
 
 /** Resolves to the reason if too few instances were delivered or remain while the swarm forms, and otherwise to null. */
 async function watchShortfall(
-  plan: LaunchContext,
+  context: LaunchContext,
   parts: readonly FleetPart[],
   { record, instances }: Fleet,
   { isForming, confirm }: Required<Pick<TerminationWatchOptions, 'isForming' | 'confirm'>>,
 ): Promise<string | null> {
-  const shortfallOf = shortfallCheck(plan, parts);
+  const shortfallOf = shortfallCheck(context, parts);
   const shortfall = shortfallOf(instances);
   if (shortfall !== null && isForming() && (await confirm()))
     return `run ${record.runId} got ${instances.length} instances but ${shortfall}`;
   // A run can start without a redundant seed.
-  const loadRequestIds = new Set(parts.slice(0, loadOf(plan.requests).length).map(({ request }) => request.orderId));
+  const loadRequestIds = new Set(parts.slice(0, loadRequestsOf(context.requests).length).map(({ request }) => request.orderId));
   const loadInstances = instances.filter(({ orderId }) => loadRequestIds.has(orderId));
   return watchTerminations({
-    ...plan.clouds.fleet,
+    ...context.clouds.fleet,
     record,
     instances: loadInstances,
     suffice: (remaining) => shortfallOf(remaining) === null,
@@ -154,29 +155,40 @@ function printStarting({ record, instances, open }: Fleet): void {
   err(`${status}; if this process dies, clean up with: quilt-swarm reap ${record.runId}`);
 }
 
-export async function runOnFleet(plan: LaunchContext, { seed, parts, launching, server, earlier }: FleetRunOptions): Promise<void> {
-  const { prepared, flags, runFolder, clouds, requests, minNodes } = plan;
-  const load = loadOf(requests);
+export async function runOnFleet(
+  context: LaunchContext,
+  { seed, parts, launchInterrupts, server, earlier }: FleetRunOptions,
+): Promise<void> {
+  const { prepared, flags, runFolder, clouds, requests, minNodes } = context;
+  const load = loadRequestsOf(requests);
   const wanted = instanceCountOf(requests.slice(0, parts.length));
   err(`launching ${wanted} instances: ${parts.map(({ cloud, request }) => `${cloud} ${request.region} ${request.count}`).join(', ')}`);
   const { host, meshPort } = flags;
-  if (host !== undefined && server !== null) err(portsLine(host.urlHost, meshPort, server.port, plan.rawFlags));
+  if (host !== undefined && server !== null) err(portsLine(host.urlHost, meshPort, server.port, context.rawFlags));
   const instancesMin = wanted - instanceCountOf(load) + minNodes;
   const takeover = createTakeover(clouds.fleet);
-  const options = { earlier, unsuitableReason: shortfallCheck(plan, parts), hint: MIN_NODES_HINT, mayProceed: mayStartRun(plan, seed) };
-  const launched = await launchInstances({ ...clouds.fleet, journal: takeover.journal }, { parts, instancesMin, launching, ...options });
+  const options = {
+    earlier,
+    unsuitableReason: shortfallCheck(context, parts),
+    hint: MIN_NODES_HINT,
+    mayProceed: mayStartRun(context, seed),
+  };
+  const launched = await launchInstances(
+    { ...clouds.fleet, journal: takeover.journal },
+    { parts, instancesMin, launchInterrupts, ...options },
+  );
   if (!launched.ok) return abandonLaunch(seed, launched.problems);
-  launching.release();
+  launchInterrupts.release();
   const { record, open } = launched.value;
   const delivered = open?.completed ?? Promise.resolve(launched.value);
   printStarting(launched.value);
   const { node } = seed;
   const committee = earlier?.launched?.machines;
   const observer = committee === undefined ? null : observeRun({ seed, fleet: clouds.fleet, record, committee, flags, runFolder });
-  const machines = createLaunchTeardown(clouds.fleet, record, open);
-  let missing = null as ReturnType<typeof watchInstanceJoins> | null;
-  let machineCount = record.launched?.machines.length;
-  let left: readonly Problem[] = [];
+  const teardown = createLaunchTeardown(clouds.fleet, record, open);
+  let joinWatch = null as ReturnType<typeof watchInstanceJoins> | null;
+  let instanceCount = record.launched?.machines.length;
+  let teardownProblems: readonly Problem[] = [];
   let cannotStart = false;
   /** Cleared before teardown, so that instances terminated by the launcher are not reported as lost. */
   let isWaiting = true;
@@ -185,13 +197,13 @@ export async function runOnFleet(plan: LaunchContext, { seed, parts, launching, 
   /** Resolves to the reason why the run cannot start, or to null. */
   const watchInstances = async (fleet: Fleet, print: (text: string) => void): Promise<string | null> => {
     const { instances } = fleet;
-    machineCount = fleet.record.launched?.machines.length;
+    instanceCount = fleet.record.launched?.machines.length;
     if (!isWaiting) return null;
     if (open !== undefined) reportLaunchErrors(fleet, print);
     if (server === null || host !== undefined)
-      missing = watchInstanceJoins({ node, server, parts, instances, host: host?.urlHost ?? '', meshPort });
-    missing?.watch(print);
-    return watchShortfall(plan, parts, fleet, { isForming, confirm });
+      joinWatch = watchInstanceJoins({ node, server, parts, instances, host: host?.urlHost ?? '', meshPort });
+    joinWatch?.watch(print);
+    return watchShortfall(context, parts, fleet, { isForming, confirm });
   };
   const watchTakeover = async (print: (text: string) => void): Promise<void> => {
     const { onCoordinatorLoss = prepared.scenario.policies.onCoordinatorLoss } = flags;
@@ -222,8 +234,8 @@ export async function runOnFleet(plan: LaunchContext, { seed, parts, launching, 
     interrupted(interrupts, hasLeft) {
       isWaiting = false;
       observer?.cancel();
-      if (interrupts > 1 || hasLeft) machines.terminateNow();
-      if (interrupts > 2) machines.giveUp();
+      if (interrupts > 1 || hasLeft) teardown.terminateNow();
+      if (interrupts > 2) teardown.giveUp();
       if (hasLeft)
         err(
           interrupts > 2 ? 'leaving' : `terminating the instances now; a third interrupt leaves them to quilt-swarm reap ${record.runId}`,
@@ -231,19 +243,19 @@ export async function runOnFleet(plan: LaunchContext, { seed, parts, launching, 
     },
     async end({ phase, interrupts }) {
       isWaiting = false;
-      missing?.end(phase, interrupts);
+      joinWatch?.end(phase, interrupts);
       // If the swarm never formed or its committee was lost, the nodes get no command to leave, so terminate them
       // immediately.
-      left = await machines.end(observer === null ? phase !== 'forming' : phase === 'sealed');
-      if (left.length === 0) err(`all ${machineCount === undefined ? '' : `${machineCount} `}instances have terminated`);
+      teardownProblems = await teardown.end(observer === null ? phase !== 'forming' : phase === 'sealed');
+      if (teardownProblems.length === 0) err(`all ${instanceCount === undefined ? '' : `${instanceCount} `}instances have terminated`);
     },
   };
-  const drive = plan.controlled?.drive ?? ((init: DriveRunOptions) => driveRun(init, plan.openConsole));
+  const drive = context.controlled?.drive ?? ((init: DriveRunOptions) => driveRun(init, context.openConsole));
   const exit = await drive({ seed, prepared, folder: runFolder, flags, runId: record.runId, managed }).catch((error) => {
     isWaiting = false;
-    return terminateAndRethrow(machines)(error);
+    return terminateAndRethrow(teardown)(error);
   });
-  if (!cannotStart) for (const line of missing?.lines() ?? []) err(line);
-  if (left.length > 0) return finishWithProblems(left, exitAfterTeardown(exit, left));
-  finish(await plan.gate(exit, runFolder));
+  if (!cannotStart) for (const line of joinWatch?.lines() ?? []) err(line);
+  if (teardownProblems.length > 0) return finishWithProblems(teardownProblems, exitAfterTeardown(exit, teardownProblems));
+  finish(await context.gate(exit, runFolder));
 }

@@ -62,7 +62,7 @@ export async function selectInstances(planned: LaunchedPlan, flags: InstanceFlag
       message: `no prices for ${unpriced.join(', ')}`,
       hint: `prices are available for ${pricedRegions().join(', ')}`,
     });
-  const mix = await mixFor(planned, flags);
+  const mix = await findCheapestMix(planned, flags);
   return mix.ok ? ok(mix.value.parts.map(requestOf)) : mix;
 }
 
@@ -89,7 +89,7 @@ export const formatOnFlags = (requests: readonly LaunchRequest[]): string =>
     })
     .join(' ');
 
-async function mixFor(planned: LaunchedPlan, flags: InstanceFlags): Promise<Result<Mix>> {
+async function findCheapestMix(planned: LaunchedPlan, flags: InstanceFlags): Promise<Result<Mix>> {
   const { shards, activeMax } = planned.plan;
   const coresOf = (all: typeof shards): number =>
     Math.max(1, Math.ceil(all.reduce((sum, { costMillicores }) => sum + costMillicores, 0) / 1000 / CPU_UTILIZATION));
@@ -118,10 +118,10 @@ function areasOf({ plan }: LaunchedPlan, locations: readonly string[], coresOf: 
   const areas: MixArea[] = [];
   const problems: Problem[] = [];
   for (const [key, shards] of constrained) {
-    const wanted = new Map(JSON.parse(key) as [string, string][]);
-    const other = [...wanted.keys()].find((label) => label !== 'vendor' && label !== 'region');
-    if (other !== undefined) {
-      const message = `part of the load requires instances with the label ${other}=${wanted.get(other)}`;
+    const requiredLabels = new Map(JSON.parse(key) as [string, string][]);
+    const unsupportedLabel = [...requiredLabels.keys()].find((label) => label !== 'vendor' && label !== 'region');
+    if (unsupportedLabel !== undefined) {
+      const message = `part of the load requires instances with the label ${unsupportedLabel}=${requiredLabels.get(unsupportedLabel)}`;
       problems.push({
         code: 'QUILT_MIX_NEED',
         message,
@@ -130,9 +130,9 @@ function areasOf({ plan }: LaunchedPlan, locations: readonly string[], coresOf: 
     }
     const fits = (location: string): boolean => {
       const [cloud, region] = location.split(':');
-      return (wanted.get('vendor') ?? cloud) === cloud && (wanted.get('region') ?? region) === region;
+      return (requiredLabels.get('vendor') ?? cloud) === cloud && (requiredLabels.get('region') ?? region) === region;
     };
-    const name = [...wanted].map(([label, value]) => `${label} ${value}`).join(', ');
+    const name = [...requiredLabels].map(([label, value]) => `${label} ${value}`).join(', ');
     const endpoints = shards.reduce((sum, { kind, activeMax }) => sum + (kind === 'endpoints' ? activeMax : 0), 0);
     areas.push({ name, regions: locations.filter(fits), cores: coresOf(shards), endpoints });
   }
@@ -140,7 +140,7 @@ function areasOf({ plan }: LaunchedPlan, locations: readonly string[], coresOf: 
 }
 
 /** Returns the instances as swarm members, for shard placement. `defaultCores` applies to types of unknown size. */
-export function membersOf(requests: readonly LaunchRequest[], types: readonly string[], defaultCores: number): RosterMember[] {
+export function plannedMembersOf(requests: readonly LaunchRequest[], types: readonly string[], defaultCores: number): RosterMember[] {
   return requests.flatMap((request) => {
     const cores = vcpusOf(currentPrices().get(request.cloud), request.machineTypes) ?? defaultCores;
     const labels = { vendor: request.cloud, region: request.region };

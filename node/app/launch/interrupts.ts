@@ -17,7 +17,7 @@ export interface LaunchInterrupts {
 
 export function handleLaunchInterrupts(sleep: FleetComponents['sleep']): LaunchInterrupts {
   const interrupt = new AbortController();
-  const patience = createTeardownWait(sleep);
+  const teardownWait = createTeardownWait(sleep);
   let interrupts = 0;
   let isLaunching = true;
   onSignals(() => {
@@ -26,12 +26,12 @@ export function handleLaunchInterrupts(sleep: FleetComponents['sleep']): LaunchI
     if (interrupts === 1) err('interrupted: terminating the launched instances');
     else err(interrupts === 2 ? 'still terminating; interrupt again to exit' : 'leaving');
     interrupt.abort();
-    patience.begin();
-    if (interrupts > 2) patience.giveUp();
+    teardownWait.begin();
+    if (interrupts > 2) teardownWait.giveUp();
   });
   return {
     signal: interrupt.signal,
-    abandoned: patience.expired.then(() => null),
+    abandoned: teardownWait.expired.then(() => null),
     release() {
       isLaunching = false;
     },

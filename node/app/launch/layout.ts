@@ -42,7 +42,7 @@ const VOTER_VCPUS = { small: 2, large: 4 };
 
 export const instanceCountOf = (requests: readonly LaunchRequest[]): number => requests.reduce((sum, { count }) => sum + count, 0);
 export const committeeOf = (requests: readonly InstanceRequest[]): InstanceRequest[] => requests.filter(({ isCommittee }) => isCommittee);
-export const loadOf = (requests: readonly InstanceRequest[]): InstanceRequest[] => requests.filter(({ isSeed }) => !isSeed);
+export const loadRequestsOf = (requests: readonly InstanceRequest[]): InstanceRequest[] => requests.filter(({ isSeed }) => !isSeed);
 export const mayBeSpot = ({ markets }: LaunchRequest): boolean => markets.includes('spot');
 
 /** Whether any instance runs on another computer. */
@@ -70,35 +70,41 @@ export const layoutOptions = (): Option[] => [
 /** Fails with QUILT_LAUNCH_REQUEST, QUILT_COMMITTEE or QUILT_MIN_NODES. */
 export function planLayout(planned: LaunchedPlan, load: readonly LaunchRequest[], flags: LayoutFlags): Result<LaunchLayout> {
   const { seedOn = [] } = flags;
-  const named = seedOn.length === 0 ? ok([]) : parseLaunchRequests(seedOn);
-  const seeds = named.ok ? seedsFor(load, named.value, flags) : named;
+  const seedOnRequests = seedOn.length === 0 ? ok([]) : parseLaunchRequests(seedOn);
+  const seeds = seedOnRequests.ok ? seedsFor(load, seedOnRequests.value, flags) : seedOnRequests;
   const minNodes = resolveMinNodes(flags.minNodes, instanceCountOf(load));
-  const tooFew = minNodes.ok && flags.minNodes !== undefined ? minNodesProblem(planned.plan, load, minNodes.value) : null;
-  if (!seeds.ok || !minNodes.ok || tooFew !== null)
-    return fail(...[seeds, minNodes].flatMap((result) => (result.ok ? [] : result.problems)), ...(tooFew === null ? [] : [tooFew]));
+  const minNodesError = minNodes.ok && flags.minNodes !== undefined ? minNodesProblem(planned.plan, load, minNodes.value) : null;
+  if (!seeds.ok || !minNodes.ok || minNodesError !== null)
+    return fail(
+      ...[seeds, minNodes].flatMap((result) => (result.ok ? [] : result.problems)),
+      ...(minNodesError === null ? [] : [minNodesError]),
+    );
   const requests = [...load.map((request) => ({ ...request, isSeed: false })), ...seeds.value];
   // The launcher's node is a member too.
   if (instanceCountOf(committeeOf(requests)) > 0 && instanceCountOf(requests) >= INSTANCES_MAX)
-    return unplaceable(
+    return committeePlacementFailure(
       `a swarm has at most ${INSTANCES_MAX} nodes, including the committee and this machine`,
       'use fewer, larger instances',
     );
   return ok({ requests: withDisks(planned, requests, flags), minNodes: minNodes.value });
 }
 
-const unplaceable = (reason: string, hint: string): Result<never> =>
+const committeePlacementFailure = (reason: string, hint: string): Result<never> =>
   fail({ code: 'QUILT_COMMITTEE', message: `the committee cannot be placed: ${reason}`, hint });
 
-function seedsFor(load: readonly LaunchRequest[], named: readonly LaunchRequest[], flags: LayoutFlags): Result<InstanceRequest[]> {
+function seedsFor(load: readonly LaunchRequest[], seedOnRequests: readonly LaunchRequest[], flags: LayoutFlags): Result<InstanceRequest[]> {
   const isLarge = instanceCountOf(load) > LARGE_LAUNCH;
   const committee =
-    named.length > 0
-      ? placeManually(load, named, flags.committee)
+    seedOnRequests.length > 0
+      ? placeManually(load, seedOnRequests, flags.committee)
       : placeAutomatically(load, flags.committee ?? COMMITTEE_SIZE_DEFAULT, isLarge);
   // With --host, the instances connect to this machine, which may be unable to reach them on a private network.
-  const isDefault = committee.ok && flags.host === undefined && (isLarge || (named.length > 0 && hasRemoteInstances([...load, ...named])));
+  const isDefault =
+    committee.ok &&
+    flags.host === undefined &&
+    (isLarge || (seedOnRequests.length > 0 && hasRemoteInstances([...load, ...seedOnRequests])));
   const isWanted = flags.committee === undefined ? isDefault : flags.committee > 0;
-  if (!isWanted) return ok(named.map((request) => ({ ...request, isSeed: true })));
+  if (!isWanted) return ok(seedOnRequests.map((request) => ({ ...request, isSeed: true })));
   return committee.ok ? ok(committee.value.map((request) => ({ ...request, isSeed: true, isCommittee: true }))) : committee;
 }
 
@@ -106,25 +112,29 @@ function seedsFor(load: readonly LaunchRequest[], named: readonly LaunchRequest[
 function placeAutomatically(load: readonly LaunchRequest[], size: number, isLarge: boolean): Result<readonly LaunchRequest[]> {
   const eligible = hasRemoteInstances(load) ? load.filter(({ cloud }) => currentPrices().get(cloud)?.isOwn !== true) : load;
   if (eligible.length === 0)
-    return unplaceable(
+    return committeePlacementFailure(
       'the launch has no provider that creates instances',
       `name ${plural(size, 'host')} with --seed-on, or use --committee 0 with --host`,
     );
   return ok(placeCommittee({ load: eligible, size, vcpusMin: VOTER_VCPUS[isLarge ? 'large' : 'small'], tables: currentPrices() }));
 }
 
-function placeManually(load: readonly LaunchRequest[], named: readonly LaunchRequest[], size?: number): Result<readonly LaunchRequest[]> {
-  const count = instanceCountOf(named);
+function placeManually(
+  load: readonly LaunchRequest[],
+  seedOnRequests: readonly LaunchRequest[],
+  size?: number,
+): Result<readonly LaunchRequest[]> {
+  const count = instanceCountOf(seedOnRequests);
   if (count !== (size ?? count) || !COMMITTEE_SIZES.includes(count))
-    return unplaceable(
+    return committeePlacementFailure(
       `--committee is ${size}, but --seed-on names ${plural(count, 'instance')}`,
       'make the numbers equal, or omit --seed-on',
     );
-  if (named.some(mayBeSpot))
-    return unplaceable('--seed-on names spot instances, which can be reclaimed together', 'remove @spot from --seed-on');
-  if (hasRemoteInstances([...load, ...named]) && named.some(({ cloud }) => cloud === 'local'))
-    return unplaceable('remote instances cannot reach a local one', 'name instances of another provider with --seed-on');
-  return ok(named);
+  if (seedOnRequests.some(mayBeSpot))
+    return committeePlacementFailure('--seed-on names spot instances, which can be reclaimed together', 'remove @spot from --seed-on');
+  if (hasRemoteInstances([...load, ...seedOnRequests]) && seedOnRequests.some(({ cloud }) => cloud === 'local'))
+    return committeePlacementFailure('remote instances cannot reach a local one', 'name instances of another provider with --seed-on');
+  return ok(seedOnRequests);
 }
 
 /** Every image has this much free space, so smaller runs neither request nor check a disk size. */
@@ -138,21 +148,21 @@ const spaceFor = (bytes: number): Pick<InstanceRequest, 'dataGB'> =>
 /** A voter stores the history of the whole run. Giving that much disk to hundreds of load instances would exceed most quotas. */
 function withDisks({ scenario, plan }: LaunchedPlan, requests: readonly InstanceRequest[], flags: LayoutFlags): InstanceRequest[] {
   const { loadNodeBytes, voterBytes } = estimateDiskBytes({
-    nodes: instanceCountOf(loadOf(requests)),
+    nodes: instanceCountOf(loadRequestsOf(requests)),
     durationMs: Math.min(plan.durationMs + plan.gracefulStopMs, flags.maxWall ?? scenario.deadlineMs),
     groups: scenario.groups.length,
     hasArtifactStore: flags.artifacts !== undefined,
   });
-  const voting = spaceFor(voterBytes + loadNodeBytes);
+  const voterDisk = spaceFor(voterBytes + loadNodeBytes);
   return requests.flatMap((request) => {
     if (request.isSeed) return { ...request, ...spaceFor(voterBytes) };
     const isSpot = mayBeSpot(request) && currentPrices().get(request.cloud)?.isOwn !== true;
     if (isSpot || flags.isLedBySeed === true) return { ...request, ...spaceFor(loadNodeBytes) };
-    if (voting.dataGB === undefined || committeeOf(requests).length === 0) return { ...request, ...voting };
+    if (voterDisk.dataGB === undefined || committeeOf(requests).length === 0) return { ...request, ...voterDisk };
     const isResizable = currentPrices().get(request.cloud)?.diskGB !== undefined;
     const standbys = isResizable ? Math.min(STANDBYS_MAX, request.count) : 0;
     const others = { ...request, ...spaceFor(loadNodeBytes), count: request.count - standbys, isSpare: true };
-    return [others, { ...request, ...voting, count: standbys }].filter(({ count }) => count > 0);
+    return [others, { ...request, ...voterDisk, count: standbys }].filter(({ count }) => count > 0);
   });
 }
 
@@ -160,7 +170,7 @@ function diskLine(requests: readonly InstanceRequest[]): string[] {
   const sized = [...Map.groupBy(requests, ({ dataGB = 0 }) => dataGB)]
     .filter(([dataGB]) => dataGB > 0)
     .sort(([one], [other]) => other - one);
-  const sizes = sized.map(([dataGB, some]) => `${dataGB} GB on ${plural(instanceCountOf(some), 'instance')}`);
+  const sizes = sized.map(([dataGB, sameSize]) => `${dataGB} GB on ${plural(instanceCountOf(sameSize), 'instance')}`);
   return sizes.length === 0 ? [] : [`disks       space for results: ${sizes.join(', ')}`];
 }
 
@@ -177,15 +187,15 @@ export const unsizedText = (types: readonly string[]): string => `the number of 
 /** Returns the lines that `plan` and `launch` print about the layout, above the cost. */
 export function layoutLines({ requests, minNodes }: LaunchLayout): string[] {
   const committee = committeeOf(requests);
-  const loadCount = instanceCountOf(loadOf(requests));
+  const loadCount = instanceCountOf(loadRequestsOf(requests));
   const members = committee.map(({ count, cloud, region, machineTypes }) => `${count} x ${cloud} ${region} ${machineTypes.join(',')}`);
   const warning = concentrationWarning(committee);
-  const unsized = unsizedTypes(loadOf(requests));
-  const isMissing = committee.length === 0 && loadCount > LARGE_LAUNCH;
+  const unsized = unsizedTypes(loadRequestsOf(requests));
+  const lacksCommittee = committee.length === 0 && loadCount > LARGE_LAUNCH;
   return [
     ...(committee.length === 0 ? [] : [`committee   ${members.join(', ')}; on demand, without load`]),
     ...(warning === null ? [] : [`  ${warning}`]),
-    ...(isMissing ? ['committee   none: this machine votes and must stay online and reachable; --committee 5 is advised'] : []),
+    ...(lacksCommittee ? ['committee   none: this machine votes and must stay online and reachable; --committee 5 is advised'] : []),
     ...diskLine(requests),
     ...(minNodes < loadCount ? [`start       with at least ${minNodes} of ${loadCount} load instances; the others may join late`] : []),
     ...(minNodes < loadCount && unsized.length > 0 ? [`  this minimum is checked only when nodes join: ${unsizedText(unsized)}`] : []),

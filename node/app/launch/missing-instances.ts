@@ -10,7 +10,7 @@ import type { NodeProcess } from '../../runtime/node-contract.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 
 /** Instances boot and download the program within two minutes. At this point the user can still inspect one. */
-const LATE_MS = 240_000;
+const DIAGNOSIS_DELAY_MS = 240_000;
 
 export interface JoinProgress {
   /** Number of instances that were launched. */
@@ -25,14 +25,14 @@ export interface JoinProgress {
 /** Returns a diagnosis, or null if all instances have joined. */
 export function diagnoseMissingInstances({ wanted, joined, bundle, host, bundlePort, meshPort }: JoinProgress): string | null {
   if (joined >= wanted) return null;
-  const all = `${wanted} instance${wanted === 1 ? '' : 's'}`;
+  const instancesText = `${wanted} instance${wanted === 1 ? '' : 's'}`;
   const fetched = Math.min(wanted, bundle.fetched);
-  if (joined > 0) return `${joined} of ${all} joined, and ${fetched} downloaded the program: check the consoles of the others`;
+  if (joined > 0) return `${joined} of ${instancesText} joined, and ${fetched} downloaded the program: check the consoles of the others`;
   if (fetched > 0)
-    return `${fetched} of ${all} downloaded the program, but none joined: check that TCP port ${meshPort} is open at ${host}`;
+    return `${fetched} of ${instancesText} downloaded the program, but none joined: check that TCP port ${meshPort} is open at ${host}`;
   if (bundle.asked > 0)
-    return `none of ${all} has the whole program yet: this computer's uplink may be too slow; allow more time with --join-within`;
-  return `none of ${all} has downloaded the program: check that TCP port ${bundlePort} is open at ${host}`;
+    return `none of ${instancesText} has the whole program yet: this computer's uplink may be too slow; allow more time with --join-within`;
+  return `none of ${instancesText} has downloaded the program: check that TCP port ${bundlePort} is open at ${host}`;
 }
 
 type InstanceLocation = Pick<Instance, 'id' | 'region' | 'zone'>;
@@ -40,7 +40,7 @@ type InstanceLocation = Pick<Instance, 'id' | 'region' | 'zone'>;
 const openstack = ({ id }: InstanceLocation): string => `openstack console log show ${id}`;
 
 /** The command that shows an instance's console, by provider name. */
-const CONSOLE: Readonly<Record<string, (machine: InstanceLocation) => string>> = {
+const CONSOLE_COMMANDS: Readonly<Record<string, (instance: InstanceLocation) => string>> = {
   aws: ({ id, region }) => `aws ec2 get-console-output --latest --output text --region ${region} --instance-id ${id}`,
   gce: ({ id, zone }) => `gcloud compute instances get-serial-port-output ${id.split('/').at(-1)} --zone ${zone}`,
   openstack,
@@ -48,9 +48,9 @@ const CONSOLE: Readonly<Record<string, (machine: InstanceLocation) => string>> =
 };
 
 /** Returns one command per provider, because its instances usually fail for the same reason. */
-export function consoleCommands(machines: readonly (InstanceLocation & { readonly cloud: string })[]): string[] {
-  const first = machines.filter(({ cloud }, index) => machines.findIndex((each) => each.cloud === cloud) === index);
-  return first.flatMap((machine) => CONSOLE[machine.cloud]?.(machine) ?? []);
+export function consoleCommands(cloudInstances: readonly (InstanceLocation & { readonly cloud: string })[]): string[] {
+  const firstPerCloud = cloudInstances.filter(({ cloud }, index) => cloudInstances.findIndex((each) => each.cloud === cloud) === index);
+  return firstPerCloud.flatMap((instance) => CONSOLE_COMMANDS[instance.cloud]?.(instance) ?? []);
 }
 
 export interface JoinWatchOptions {
@@ -66,25 +66,25 @@ export interface JoinWatchOptions {
 /** Prints the diagnosis once during the wait, and again if the wait fails. */
 export function watchInstanceJoins({ node, server, parts, instances, host, meshPort }: JoinWatchOptions) {
   const clouds = new Map(parts.map(({ cloud, request }) => [request.orderId, cloud]));
-  const machines = instances.map((instance) => ({ ...instance, cloud: clouds.get(instance.orderId) ?? '' }));
+  const cloudInstances = instances.map((instance) => ({ ...instance, cloud: clouds.get(instance.orderId) ?? '' }));
   let cancel: () => void = () => {};
   let isLate = false;
-  let last: readonly string[] = [];
+  let finalDiagnosis: readonly string[] = [];
   const diagnose = (): readonly string[] => {
     const { nodes, node: self } = node.status();
     const joined = nodes.filter((each) => each.node !== self && each.state !== 'lost' && (server !== null || each.load)).length;
     const wanted = instances.length;
-    const withCommittee =
+    const committeeDiagnosis =
       joined >= wanted ? null : `${joined} of ${wanted} load instances joined; their consoles show how far the others got`;
     const diagnosis =
       server === null
-        ? withCommittee
+        ? committeeDiagnosis
         : diagnoseMissingInstances({ wanted, joined, bundle: server.counters(), host, bundlePort: server.port, meshPort });
-    return diagnosis === null ? [] : [diagnosis, ...consoleCommands(machines).map((command) => `  ${command}`)];
+    return diagnosis === null ? [] : [diagnosis, ...consoleCommands(cloudInstances).map((command) => `  ${command}`)];
   };
   return {
     watch(print: (text: string) => void): void {
-      cancel = createRuntimeClock(monotonicNowMs, wallNowMs).after(LATE_MS, () => {
+      cancel = createRuntimeClock(monotonicNowMs, wallNowMs).after(DIAGNOSIS_DELAY_MS, () => {
         isLate = true;
         if (node.status().phase === 'forming') for (const line of diagnose()) print(line);
       });
@@ -92,9 +92,9 @@ export function watchInstanceJoins({ node, server, parts, instances, host, meshP
     /** Call before the teardown. Gives no diagnosis if the user interrupted early. */
     end(phase: Phase, interrupts: number): void {
       cancel();
-      if (phase === 'forming' && (isLate || interrupts === 0)) last = diagnose();
+      if (phase === 'forming' && (isLate || interrupts === 0)) finalDiagnosis = diagnose();
     },
     /** The final diagnosis, to be printed last. */
-    lines: () => last,
+    lines: () => finalDiagnosis,
   };
 }

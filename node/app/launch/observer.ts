@@ -50,9 +50,9 @@ interface RunEndWatch {
   readonly warn: (text: string) => void;
 }
 
-const MISSED = 'the run ended while this machine was out of contact';
+const ENDED_OUT_OF_CONTACT = 'the run ended while this machine was out of contact';
 
-const isIn = (location: FleetRegion, { cloud, region }: RecordedInstance): boolean =>
+const isInRegion = (location: FleetRegion, { cloud, region }: RecordedInstance): boolean =>
   location.cloud === cloud && location.region === region;
 
 /** Queries the providers about the run. `isOnline` means that at least one region of the committee responded. */
@@ -63,16 +63,16 @@ async function queryProviders({ fleet, record: { runId, places }, committee }: R
     return listed?.ok ? { place: location, alive: new Set(listed.value.filter(isAlive).map(({ id }) => id)) } : [];
   });
   return {
-    isOnline: responded.some(({ place: location }) => committee.some((member) => isIn(location, member))),
+    isOnline: responded.some(({ place: location }) => committee.some((member) => isInRegion(location, member))),
     areAllGone: responded.length === places.length && responded.every(({ alive }) => alive.size === 0),
     membersGone: committee.filter((member) =>
-      responded.some(({ place: location, alive }) => isIn(location, member) && !alive.has(member.id)),
+      responded.some(({ place: location, alive }) => isInRegion(location, member) && !alive.has(member.id)),
     ).length,
   };
 }
 
 /** Resolves to the reason why the run counts as ended, or to null if the wait is canceled. */
-async function awaitRunOver(watch: RunEndWatch): Promise<string | null> {
+async function waitForRunEnd(watch: RunEndWatch): Promise<string | null> {
   const { fleet, record, committee, isConnected, isCancelled, warn } = watch;
   const pollMs = POLL_MS[record.places.every(({ cloud }) => cloud === 'local') ? 'local' : 'remote'];
   let silentPolls = 0;
@@ -83,7 +83,7 @@ async function awaitRunOver(watch: RunEndWatch): Promise<string | null> {
       silentPolls = 0;
       continue;
     }
-    if (fleet.wallNowMs() >= record.expiresWallMs) return MISSED;
+    if (fleet.wallNowMs() >= record.expiresWallMs) return ENDED_OUT_OF_CONTACT;
     const { isOnline, areAllGone, membersGone } = await queryProviders(watch);
     if (isCancelled()) return null;
     if (areAllGone) return 'all instances terminated before a report reached this machine';
@@ -116,36 +116,36 @@ export function observeRun({ seed, fleet, record, committee, flags, runFolder }:
   };
   const isConnected = (): boolean => !hasLeft && seed.seedState().connected;
   let warn: (text: string) => void = () => {};
-  const over = Promise.race([
-    awaitRunOver({ fleet, record, committee, isConnected, isCancelled: () => isCancelled, warn: (text) => warn(text) }),
+  const runEnded = Promise.race([
+    waitForRunEnd({ fleet, record, committee, isConnected, isCancelled: () => isCancelled, warn: (text) => warn(text) }),
     cancelled.promise,
   ]);
-  let isKnownOver = false;
+  let isKnownEnded = false;
   return {
     cancel,
     watch(print, giveUp) {
       warn = print;
-      void over.then((message) => {
-        isKnownOver = message !== null;
+      void runEnded.then((message) => {
+        isKnownEnded = message !== null;
         if (message !== null && !hasLeft && node.status().phase !== 'sealed') giveUp({ exit: 'quorumLost', message });
       });
     },
-    async resolveEnd(left) {
+    async resolveEnd(nodeExit) {
       hasLeft = true;
       warn = err;
       const { phase, sinceT0Ms } = node.status();
       const hasReport = node.report() !== null || existsSync(join(runFolder, RUN_FILES.facts));
-      const isOfSurvivor = left.hasSurvivingReport === true;
-      if (isOfSurvivor) err(`${left.message}; the report is from a surviving voter`);
-      if (isCancelled || isOfSurvivor || (phase === 'sealed' && (hasReport || sinceT0Ms === null))) {
+      const isSurvivorReport = nodeExit.hasSurvivingReport === true;
+      if (isSurvivorReport) err(`${nodeExit.message}; the report is from a surviving voter`);
+      if (isCancelled || isSurvivorReport || (phase === 'sealed' && (hasReport || sinceT0Ms === null))) {
         cancel();
-        return left;
+        return nodeExit;
       }
-      if (!isKnownOver)
+      if (!isKnownEnded)
         err('this machine has lost contact with the run and is waiting for its instances to shut down; Ctrl-C terminates them');
-      const reason = await over;
+      const reason = await runEnded;
       if (reason === null) return { exit: 'stoppedByOperator', message: 'interrupted while this machine was out of contact with the run' };
-      const exit = phase === 'sealed' ? left.exit : 'quorumLost';
+      const exit = phase === 'sealed' ? nodeExit.exit : 'quorumLost';
       // The node's own summary, which has no measurements, is shown in place of the message.
       const withoutReport = (message: string): NodeExit => {
         if (node.report() !== null) err(message);
@@ -153,10 +153,10 @@ export function observeRun({ seed, fleet, record, committee, flags, runFolder }:
       };
       if (flags.artifacts === undefined)
         return withoutReport(`${reason}; use --artifacts to keep the measurements after the instances terminate`);
-      const again = shellJoin('quilt-swarm', 'report', `${flags.artifacts}#${record.runId}`);
+      const reportCommand = shellJoin('quilt-swarm', 'report', `${flags.artifacts}#${record.runId}`);
       const stored = await openRun(flags.artifacts, { ...flags, of: record.runId });
-      if (!stored.ok) return withoutReport(`${reason}, and ${stored.problems[0]?.message}; try again with ${again}`);
-      err(`${reason}; the report is from the artifact store: ${again}`);
+      if (!stored.ok) return withoutReport(`${reason}, and ${stored.problems[0]?.message}; try again with ${reportCommand}`);
+      err(`${reason}; the report is from the artifact store: ${reportCommand}`);
       const { summary } = stored.value;
       // This node wrote them without any measurements, so a report made from them would contradict the stored one.
       for (const name of [RUN_FILES.facts, RUN_FILES.windows, RUN_FILES.timeline, RUN_FILES.heat])

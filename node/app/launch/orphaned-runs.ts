@@ -13,7 +13,7 @@ import { checkClockSkew } from '../../../bootstrap/provider-clock.ts';
 import type { Problem, Result } from '../../base/errors.ts';
 import type { LaunchEnvironment, OpenClouds } from './clouds.ts';
 
-export type CloudOpener = (names: readonly string[], where?: LaunchEnvironment) => Promise<Result<OpenClouds>>;
+export type CloudOpener = (names: readonly string[], launchEnvironment?: LaunchEnvironment) => Promise<Result<OpenClouds>>;
 
 export interface OrphanCandidate extends RunExpiryInfo {
   readonly runId: string;
@@ -54,7 +54,7 @@ export async function scanForRuns(places: readonly FleetRegion[], journals: Laun
 }
 
 export function toOrphanCandidate(runId: string, record: LaunchRecord | undefined, tagged: readonly TaggedRun[] = []): OrphanCandidate {
-  const ends = tagged.flatMap(({ expiresWallMs }) => expiresWallMs ?? []);
+  const expiries = tagged.flatMap(({ expiresWallMs }) => expiresWallMs ?? []);
   // Prefer the recorded region, which also has the account.
   const places = new Map(
     [...tagged.map(({ place: location }) => location), ...(record?.places ?? [])].map((location) => [
@@ -68,12 +68,12 @@ export function toOrphanCandidate(runId: string, record: LaunchRecord | undefine
     record: record ?? null,
     seenAt: tagged.map(({ place: location }) => formatFleetRegion(location)),
     recordedEndMs: record?.expiresWallMs ?? null,
-    taggedEndMs: ends.length === 0 ? null : Math.max(...ends),
-    launcher: launcherOf(record),
+    taggedEndMs: expiries.length === 0 ? null : Math.max(...expiries),
+    launcher: launcherStateOf(record),
   };
 }
 
-function launcherOf(record: LaunchRecord | undefined): RunExpiryInfo['launcher'] {
+function launcherStateOf(record: LaunchRecord | undefined): RunExpiryInfo['launcher'] {
   if (record?.launcher === undefined) return 'unknown';
   const state = stateOfLauncher(record.launcher);
   return state === 'gone' && record.outlivesLauncher === true ? 'unknown' : state;
@@ -86,8 +86,8 @@ async function scanRegion(location: FleetRegion, open: CloudOpener): Promise<{ s
     const cloud = opened.value.cloudOf(location.cloud);
     const listed = await cloud.list({ region: location.region, runId: null });
     if (!listed.ok) return { seen: null, problems: listed.problems };
-    const clock = checkClockSkew(location, cloud);
-    if (clock !== null) return { seen: null, problems: [clock] };
+    const clockProblem = checkClockSkew(location, cloud);
+    if (clockProblem !== null) return { seen: null, problems: [clockProblem] };
     const networkResources = (await cloud.listNetworkResources?.(location.region)) ?? { ok: true, value: [] };
     const runs = groupTaggedResources(location, listed.value, networkResources.ok ? networkResources.value : []);
     return { seen: { place: location, runs }, problems: networkResources.ok ? [] : networkResources.problems };
@@ -109,30 +109,38 @@ export async function reapRun(
   journals: LaunchJournals,
   open: CloudOpener,
 ): Promise<readonly Problem[]> {
-  const left = await Promise.all(
-    [...Map.groupBy(places, ({ cloud }) => cloud)].map(async ([cloud, own]) => {
+  const problemsByCloud = await Promise.all(
+    [...Map.groupBy(places, ({ cloud }) => cloud)].map(async ([cloud, cloudRegions]) => {
       const isSeen = (location: FleetRegion): boolean => seenAt.includes(formatFleetRegion(location));
       const { whereabouts, account, launched } = record ?? {};
       // Compare the account variables only if the account itself was not recorded. If the user named the region, or the
       // run was found there, the current account is the intended one.
-      const isOpen = own.every((each) => isSeen(each) || each.account !== undefined);
-      const opened = await open([cloud], { ...(whereabouts && { whereabouts }), ...(account && !isOpen && { account }) });
+      const skipsAccountVariableCheck = cloudRegions.every((each) => isSeen(each) || each.account !== undefined);
+      const opened = await open([cloud], {
+        ...(whereabouts && { whereabouts }),
+        ...(account && !skipsAccountVariableCheck && { account }),
+      });
       if (!opened.ok) return opened.problems;
       const { fleet } = opened.value;
       const results = await Promise.all(
-        own.map(async (location) => ({ place: location, foreign: await checkAccountMatches(fleet, location) })),
+        cloudRegions.map(async (location) => ({ place: location, accountProblem: await checkAccountMatches(fleet, location) })),
       );
-      const here = results
-        .filter(({ place: location, foreign }) => foreign === null || isSeen(location))
+      const regionsToReap = results
+        .filter(({ place: location, accountProblem }) => accountProblem === null || isSeen(location))
         .map(({ place: location }) => location);
       // A single provider's result does not determine whether the record can be deleted.
-      const alone = { ...fleet, journal: { ...fleet.journal, remove() {} } };
+      const fleetKeepingRecord = { ...fleet, journal: { ...fleet.journal, remove() {} } };
       const expiresWallMs = record?.expiresWallMs ?? 0;
-      const problems = await terminateFleet(alone, { runId, expiresWallMs, places: here, ...(launched && { launched }) });
-      return [...results.flatMap(({ foreign }) => foreign ?? []), ...problems];
+      const problems = await terminateFleet(fleetKeepingRecord, {
+        runId,
+        expiresWallMs,
+        places: regionsToReap,
+        ...(launched && { launched }),
+      });
+      return [...results.flatMap(({ accountProblem }) => accountProblem ?? []), ...problems];
     }),
   );
-  const problems = left.flat();
+  const problems = problemsByCloud.flat();
   if (problems.length === 0 && record !== null) journals.remove(runId);
   return problems;
 }

@@ -15,31 +15,32 @@ export interface HostPlatform {
 /** Providers write amd64 for Node's x64. */
 const providerArchName = (arch: string): string => (arch === 'x64' ? 'amd64' : arch);
 
-const otherSystem = (platform: string): Problem => ({
+const unsupportedSystemProblem = (platform: string): Problem => ({
   code: 'QUILT_LAUNCH_ARCHITECTURE',
   message: `remote machines must run Linux, but the program that they would receive from this computer is for ${platform}`,
   hint: 'launch from a Linux computer, or from the container (bootstrap/Dockerfile)',
 });
-const otherArchitecture = (cloud: string, type: string, theirs: string, here: string): Problem => ({
+const architectureMismatchProblem = (cloud: string, type: string, instanceArch: string, localArch: string): Problem => ({
   code: 'QUILT_LAUNCH_ARCHITECTURE',
-  message: `${cloud} ${type} has ${theirs} CPUs, but the program from this computer is for ${here}`,
-  hint: `use ${here} instances, or launch from an ${theirs} computer`,
+  message: `${cloud} ${type} has ${instanceArch} CPUs, but the program from this computer is for ${localArch}`,
+  hint: `use ${localArch} instances, or launch from an ${instanceArch} computer`,
 });
 
 export async function checkInstancePlatforms(
   requests: readonly LaunchRequest[],
   { platform, arch }: HostPlatform = process,
 ): Promise<readonly Problem[]> {
-  const here = providerArchName(arch);
+  const localArch = providerArchName(arch);
   const found = new Map<string, Problem>();
   for (const { cloud, machineTypes } of requests) {
     const type = await loadCloudType(cloud);
     if (!type.ok || cloud === 'local') continue;
-    if (platform !== 'linux') found.set(platform, otherSystem(platform));
+    if (platform !== 'linux') found.set(platform, unsupportedSystemProblem(platform));
     if (type.value.architectureOf === undefined) continue;
     for (const machineType of machineTypes) {
-      const theirs = type.value.architectureOf(machineType);
-      if (theirs !== here) found.set(`${cloud} ${machineType}`, otherArchitecture(cloud, machineType, theirs, here));
+      const instanceArch = type.value.architectureOf(machineType);
+      if (instanceArch !== localArch)
+        found.set(`${cloud} ${machineType}`, architectureMismatchProblem(cloud, machineType, instanceArch, localArch));
     }
   }
   return [...found.values()];

@@ -12,9 +12,9 @@ import { fail, ok, type Result } from '../../base/errors.ts';
 export const MESH_PORT = 4001;
 export const BUNDLE_PORT = 4002;
 /** Maximum number of concurrent launches on one computer. */
-const PAIRS = 10;
-const PAIR = 2;
-const ANYWHERE = '0.0.0.0';
+const PORT_PAIRS = 10;
+const PORTS_PER_PAIR = 2;
+const ALL_INTERFACES = '0.0.0.0';
 
 export interface RequestedPorts {
   /** Ports from the flags. Undefined selects a free one. */
@@ -32,7 +32,7 @@ export interface ServedProgram {
 
 const NO_PORTS = {
   code: 'QUILT_BUNDLE_PORT',
-  message: `cloud instances must reach this machine, but no pair of ports from ${MESH_PORT} to ${MESH_PORT + PAIRS * PAIR - 1} is free`,
+  message: `cloud instances must reach this machine, but no pair of ports from ${MESH_PORT} to ${MESH_PORT + PORT_PAIRS * PORTS_PER_PAIR - 1} is free`,
   hint: 'stop the programs that use them, or choose and open other ports with --mesh-port and --bundle-port',
 } as const;
 
@@ -60,13 +60,13 @@ export async function freeLoopbackPorts(count: number): Promise<number[]> {
 /** Fails with QUILT_BUNDLE_PORT. */
 export async function serveProgram(bundle: Omit<BundleServerInit, 'port'>, requested: RequestedPorts): Promise<Result<ServedProgram>> {
   const { meshPort, bundlePort, isRemote } = requested;
-  const pairs = isRemote ? Array.from({ length: PAIRS }, (_, index) => index * PAIR) : [0];
+  const offsets = isRemote ? Array.from({ length: PORT_PAIRS }, (_, index) => index * PORTS_PER_PAIR) : [0];
   const isFixed = !isRemote || bundlePort !== undefined;
-  for (const next of pairs) {
-    const mesh = meshPort ?? (isRemote ? MESH_PORT + next : 0);
-    const port = bundlePort ?? (isRemote ? BUNDLE_PORT + next : 0);
-    const isNamed = meshPort !== undefined && bundlePort !== undefined;
-    if (mesh === port && port !== 0 && !isNamed) continue;
+  for (const offset of offsets) {
+    const mesh = meshPort ?? (isRemote ? MESH_PORT + offset : 0);
+    const port = bundlePort ?? (isRemote ? BUNDLE_PORT + offset : 0);
+    const areBothSpecified = meshPort !== undefined && bundlePort !== undefined;
+    if (mesh === port && port !== 0 && !areBothSpecified) continue;
     if (isRemote && meshPort === undefined && !(await isFree(mesh, bundle.host))) continue;
     const served = await serveBundle({ ...bundle, port });
     if (served.ok) return ok({ server: served.value, meshPort: mesh });
@@ -77,9 +77,9 @@ export async function serveProgram(bundle: Omit<BundleServerInit, 'port'>, reque
 
 /** Returns the line that lists the ports to open, with the reason if they differ from the defaults. */
 export function portsLine(host: string, mesh: number, bundle: number, { meshPort, bundlePort }: Omit<RequestedPorts, 'isRemote'>): string {
-  const isNext = meshPort === undefined && bundlePort === undefined && mesh !== MESH_PORT;
-  const why = isNext ? `; ${MESH_PORT} or ${BUNDLE_PORT} is already in use` : '';
-  return `instances download the program from ${host}:${bundle} and join at ${host}:${mesh}: both must be open (TCP)${why}`;
+  const isFallbackPair = meshPort === undefined && bundlePort === undefined && mesh !== MESH_PORT;
+  const note = isFallbackPair ? `; ${MESH_PORT} or ${BUNDLE_PORT} is already in use` : '';
+  return `instances download the program from ${host}:${bundle} and join at ${host}:${mesh}: both must be open (TCP)${note}`;
 }
 
 /** Reports for `doctor` which ports a launch would use. It cannot detect a firewall between this computer and the instances. */
@@ -89,13 +89,13 @@ export async function portsFinding(): Promise<CloudFinding> {
     all.flatMap(({ family, address }) => (family === 'IPv4' ? address : [])),
   );
   const isBehindNat = !addresses.some(isPublic);
-  for (let next = 0; next < PAIRS * PAIR; next += PAIR) {
-    const ports = [MESH_PORT + next, BUNDLE_PORT + next];
-    const free = await Promise.all(ports.map((port) => isFree(port, ANYWHERE)));
+  for (let offset = 0; offset < PORT_PAIRS * PORTS_PER_PAIR; offset += PORTS_PER_PAIR) {
+    const ports = [MESH_PORT + offset, BUNDLE_PORT + offset];
+    const free = await Promise.all(ports.map((port) => isFree(port, ALL_INTERFACES)));
     if (free.includes(false)) continue;
-    const taken = next === 0 ? '' : `${MESH_PORT} or ${BUNDLE_PORT} is already in use; `;
+    const inUseNote = offset === 0 ? '' : `${MESH_PORT} or ${BUNDLE_PORT} is already in use; `;
     const advice = isBehindNat ? 'this computer has no public address, so a router must forward both' : 'the firewall must allow both';
-    return { name, isOk: true, detail: `${taken}instances reach --host on TCP ${ports.join(' and ')}, which are free: ${advice}` };
+    return { name, isOk: true, detail: `${inUseNote}instances reach --host on TCP ${ports.join(' and ')}, which are free: ${advice}` };
   }
   return { name, isOk: false, detail: NO_PORTS.message, remedy: NO_PORTS.hint };
 }

@@ -12,11 +12,11 @@ import { bundledPriceTables, type PriceTable, publicPricesSchema, withPublicPric
 import { wallNowMs } from '../../adapters/clock.ts';
 import { stateFolder } from '../state-folder.ts';
 
-const FOLDER_FILE = '.quilt/prices.json';
+const WORKING_FOLDER_CACHE = '.quilt/prices.json';
 /** Returns the user's cache file, or the working folder's if the user has no home folder. */
 function pricesFile(): string {
   const state = stateFolder();
-  return state === null ? FOLDER_FILE : join(state, 'prices.json');
+  return state === null ? WORKING_FOLDER_CACHE : join(state, 'prices.json');
 }
 const SPOT_TTL_MS = 7 * 86_400_000;
 const LISTS_MAX = 100;
@@ -60,7 +60,8 @@ function mergeCaches(...all: readonly PriceCache[]): PriceCache {
   };
 }
 
-export const readPriceCache = (paths: readonly string[] = [FOLDER_FILE, pricesFile()]): PriceCache => mergeCaches(...paths.map(readCache));
+export const readPriceCache = (paths: readonly string[] = [WORKING_FOLDER_CACHE, pricesFile()]): PriceCache =>
+  mergeCaches(...paths.map(readCache));
 
 function writeCache(path: string, cache: PriceCache): void {
   mkdirSync(dirname(path), { recursive: true });

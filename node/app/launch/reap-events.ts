@@ -50,14 +50,14 @@ export const scanEvents = ({ place, runs }: ScannedRegion): readonly ReapEvent[]
 
 export function skippedEvent({ runId, places, record, recordedEndMs, taggedEndMs, launcher }: OrphanCandidate, nowMs: number): ReapEvent {
   const endMs = recordedEndMs ?? taggedEndMs;
-  const byTime = endMs === null ? 'no-end' : endMs <= nowMs ? 'just-over' : 'within-its-time';
+  const expiryReason = endMs === null ? 'no-end' : endMs <= nowMs ? 'just-over' : 'within-its-time';
   return {
     event: 'left-alone',
     run: runId,
     places: places.map(formatFleetRegion),
     until: isoTime(endMs),
     isRecorded: record !== null,
-    why: launcher === 'alive' ? 'launcher-works' : byTime,
+    why: launcher === 'alive' ? 'launcher-works' : expiryReason,
   };
 }
 
@@ -82,7 +82,8 @@ export const endedEvent = ({ runId, places }: OrphanCandidate): ReapEvent => ({
   places: places.map(formatFleetRegion),
 });
 
-const counted = (count: number, one: string, more: string): string[] => (count === 0 ? [] : [`${count} ${count === 1 ? one : more}`]);
+const countText = (count: number, singular: string, pluralForm: string): string[] =>
+  count === 0 ? [] : [`${count} ${count === 1 ? singular : pluralForm}`];
 
 export function formatReapEvent(event: ReapEvent): string {
   switch (event.event) {
@@ -91,10 +92,10 @@ export function formatReapEvent(event: ReapEvent): string {
     case 'found': {
       const { machines, addresses, groups, disks, until } = event;
       const resources = [
-        ...counted(machines, 'machine', 'machines'),
-        ...counted(addresses, 'address', 'addresses'),
-        ...counted(groups, 'group', 'groups'),
-        ...counted(disks, 'disk', 'disks'),
+        ...countText(machines, 'machine', 'machines'),
+        ...countText(addresses, 'address', 'addresses'),
+        ...countText(groups, 'group', 'groups'),
+        ...countText(disks, 'disk', 'disks'),
       ];
       return `run ${event.run} has ${resources.join(', ')} in ${event.place}, ${until === null ? 'with no expiry tag' : `until ${until}`}`;
     }

@@ -24,16 +24,16 @@ export interface ReapWatchOptions {
 const TEARDOWNS_MAX = 20;
 
 /** Runs until the signal aborts. */
-export async function watchRuns(init: ReapWatchOptions, signal: AbortSignal): Promise<void> {
+export async function watchRuns(options: ReapWatchOptions, signal: AbortSignal): Promise<void> {
   const terminating = new Set<string>();
   while (!signal.aborted) {
     try {
-      await scanOnce(init, terminating);
+      await scanOnce(options, terminating);
     } catch (error) {
-      init.emit(problemEvent(scanFailed((error as Error).message)));
+      options.emit(problemEvent(scanFailedProblem((error as Error).message)));
     }
     try {
-      await init.sleep(init.everyMs, signal);
+      await options.sleep(options.everyMs, signal);
     } catch (error) {
       if (!signal.aborted) throw error;
     }
@@ -44,14 +44,14 @@ async function scanOnce({ places, journals, open, wallNowMs, emit }: ReapWatchOp
   const { runs, scanned, problems } = await scanForRuns(places, journals, open);
   for (const problem of problems) emit(problemEvent(problem));
   for (const event of scanned.flatMap(scanEvents)) emit(event);
-  const end = async (run: OrphanCandidate): Promise<void> => {
+  const terminateRun = async (run: OrphanCandidate): Promise<void> => {
     terminating.add(run.runId);
     try {
-      const left = await reapRun(run, journals, open);
-      for (const problem of left) emit(problemEvent(problem));
-      if (left.length === 0) emit(endedEvent(run));
+      const teardownProblems = await reapRun(run, journals, open);
+      for (const problem of teardownProblems) emit(problemEvent(problem));
+      if (teardownProblems.length === 0) emit(endedEvent(run));
     } catch (error) {
-      emit(problemEvent(scanFailed((error as Error).message)));
+      emit(problemEvent(scanFailedProblem((error as Error).message)));
     } finally {
       terminating.delete(run.runId);
     }
@@ -59,11 +59,11 @@ async function scanOnce({ places, journals, open, wallNowMs, emit }: ReapWatchOp
   for (const run of runs) {
     if (terminating.has(run.runId)) continue;
     if (classifyRun(run, wallNowMs()) !== 'over') emit(skippedEvent(run, wallNowMs()));
-    else if (terminating.size < TEARDOWNS_MAX) void end(run);
+    else if (terminating.size < TEARDOWNS_MAX) void terminateRun(run);
   }
 }
 
-const scanFailed = (reason: string): Problem => ({
+const scanFailedProblem = (reason: string): Problem => ({
   code: 'QUILT_REAP_LOOK',
   message: `the scan failed: ${reason}`,
   hint: 'it is retried at the next interval',

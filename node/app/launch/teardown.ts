@@ -10,9 +10,9 @@ import { err } from '../../adapters/terminal.ts';
 import type { ExitName, Problem } from '../../base/errors.ts';
 
 /** Polls are two seconds apart. Nodes leave within seconds, and their instances take a few more to be listed as terminated. */
-const LEAVE_POLLS_MAX = 15;
+const SHUTDOWN_POLLS_MAX = 15;
 /** Time limit for all polls, so that an unresponsive provider does not delay the teardown at another. */
-const LEAVE_MS_MAX = 30_000;
+const SHUTDOWN_MS_MAX = 30_000;
 /** Minimum wait even on an immediate exit, so that the providers receive the termination requests. They respond within a second or two. */
 const REQUEST_GRACE_MS = 5_000;
 
@@ -29,16 +29,16 @@ export interface TeardownWait {
 }
 
 export function createTeardownWait(sleep: FleetComponents['sleep']): TeardownWait {
-  const requested = Promise.withResolvers<void>();
-  const lost = Promise.withResolvers<void>();
+  const gracePassed = Promise.withResolvers<void>();
+  const givenUp = Promise.withResolvers<void>();
   let hasBegun = false;
   return {
     begin() {
-      if (!hasBegun) void sleep(REQUEST_GRACE_MS).then(requested.resolve);
+      if (!hasBegun) void sleep(REQUEST_GRACE_MS).then(gracePassed.resolve);
       hasBegun = true;
     },
-    giveUp: () => lost.resolve(),
-    expired: Promise.all([requested.promise, lost.promise]).then(() => {}),
+    giveUp: () => givenUp.resolve(),
+    expired: Promise.all([gracePassed.promise, givenUp.promise]).then(() => {}),
   };
 }
 
@@ -53,29 +53,29 @@ export interface LaunchTeardown {
 
 export function createLaunchTeardown(fleet: FleetComponents, record: FleetRecord, open?: PendingLaunch): LaunchTeardown {
   const teardownWait = createTeardownWait(fleet.sleep);
-  const hurried = Promise.withResolvers<void>();
-  let ending: Promise<readonly Problem[]> | null = null;
-  const endAll = async (): Promise<readonly Problem[]> => {
+  const waitSkipped = Promise.withResolvers<void>();
+  let termination: Promise<readonly Problem[]> | null = null;
+  const terminateAll = async (): Promise<readonly Problem[]> => {
     open?.cancel();
     const delivered = open && (await Promise.race([open.completed, fleet.sleep(CANCEL_MS_MAX)]));
     return terminateFleet(fleet, delivered ? delivered.record : record);
   };
-  const now = (): Promise<readonly Problem[]> => {
-    hurried.resolve();
+  const startTermination = (): Promise<readonly Problem[]> => {
+    waitSkipped.resolve();
     teardownWait.begin();
-    ending ??= endAll().catch((error: Error) => [...unconfirmedTeardown(record), providerBug(error)]);
-    return ending;
+    termination ??= terminateAll().catch((error: Error) => [...unconfirmedTeardown(record), providerBugProblem(error)]);
+    return termination;
   };
   return {
-    terminateNow: () => void now(),
+    terminateNow: () => void startTermination(),
     giveUp: teardownWait.giveUp,
     async end(awaitShutdown) {
       open?.cancel();
-      if (awaitShutdown && ending === null) {
-        const haveLeft = awaitSelfTermination(fleet, record, LEAVE_POLLS_MAX).catch(() => false);
-        await Promise.race([haveLeft, fleet.sleep(LEAVE_MS_MAX), hurried.promise]);
+      if (awaitShutdown && termination === null) {
+        const selfTerminated = awaitSelfTermination(fleet, record, SHUTDOWN_POLLS_MAX).catch(() => false);
+        await Promise.race([selfTerminated, fleet.sleep(SHUTDOWN_MS_MAX), waitSkipped.promise]);
       }
-      return Promise.race([now(), teardownWait.expired.then(() => unconfirmedTeardown(record))]);
+      return Promise.race([startTermination(), teardownWait.expired.then(() => unconfirmedTeardown(record))]);
     },
   };
 }
@@ -92,8 +92,8 @@ export const terminateAndRethrow =
  * A passing run exits as a failed teardown if billed resources may remain, so that callers that only read the exit code
  * notice. A failed run keeps its code.
  */
-export const exitAfterTeardown = (exit: ExitName, left: readonly Problem[]): ExitName =>
-  left.length > 0 && exit === 'pass' ? 'teardownFailed' : exit;
+export const exitAfterTeardown = (exit: ExitName, teardownProblems: readonly Problem[]): ExitName =>
+  teardownProblems.length > 0 && exit === 'pass' ? 'teardownFailed' : exit;
 
 /** The problem to report when the providers' responses were not awaited. */
 export const unconfirmedTeardown = ({ runId, places }: FleetRecord): Problem[] => [
@@ -103,4 +103,8 @@ export const unconfirmedTeardown = ({ runId, places }: FleetRecord): Problem[] =
     hint: `run quilt-swarm reap ${runId}, or delete them in the provider's console`,
   },
 ];
-const providerBug = ({ message }: Error): Problem => ({ code: 'QUILT_CLOUD_BROKE', message, hint: 'this is a bug in the provider module' });
+const providerBugProblem = ({ message }: Error): Problem => ({
+  code: 'QUILT_CLOUD_BROKE',
+  message,
+  hint: 'this is a bug in the provider module',
+});

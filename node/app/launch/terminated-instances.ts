@@ -18,26 +18,26 @@ export interface TerminationCheckOptions {
 
 /** Returns a message for each region with terminated instances, or null if there are none or the others suffice. */
 export async function findTerminatedInstances({ clouds, record, instances, suffice }: TerminationCheckOptions): Promise<string | null> {
-  const mine = new Set(instances.map(({ id }) => id));
-  const lost = new Set<string>();
-  const sentences = await Promise.all(
+  const launchedIds = new Set(instances.map(({ id }) => id));
+  const terminatedIds = new Set<string>();
+  const regionMessages = await Promise.all(
     record.places.map(async ({ cloud: name, region }) => {
       const cloud = clouds.get(name);
       const listed = await cloud?.list({ region, runId: record.runId });
       if (cloud === undefined || !listed?.ok) return [];
       const terminated = listed.value
-        .filter(({ id, state }) => mine.has(id) && (state === 'gone' || state === 'stopping'))
+        .filter(({ id, state }) => launchedIds.has(id) && (state === 'gone' || state === 'stopping'))
         .map(({ id }) => id);
       if (terminated.length === 0) return [];
-      for (const id of terminated) lost.add(id);
+      for (const id of terminated) terminatedIds.add(id);
       const reasons = await cloud.terminationReasons?.(region, terminated);
-      const why = [...new Set(reasons?.ok ? reasons.value.values() : [])].join('; ');
+      const reasonText = [...new Set(reasons?.ok ? reasons.value.values() : [])].join('; ');
       const count = terminated.length === 1 ? `instance ${terminated[0]}` : `${terminated.length} instances`;
-      return [`${name} ${region}: ${count} terminated before the run started${why === '' ? '' : `: ${why}`}`];
+      return [`${name} ${region}: ${count} terminated before the run started${reasonText === '' ? '' : `: ${reasonText}`}`];
     }),
   );
-  const found = sentences.flat();
-  return found.length === 0 || suffice?.(instances.filter(({ id }) => !lost.has(id))) ? null : found.join('; ');
+  const found = regionMessages.flat();
+  return found.length === 0 || suffice?.(instances.filter(({ id }) => !terminatedIds.has(id))) ? null : found.join('; ');
 }
 
 export interface TerminationWatchOptions extends TerminationCheckOptions {

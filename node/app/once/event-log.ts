@@ -6,7 +6,7 @@ import type { OnceEvent, PrintedEvent } from './events.ts';
 import type { Masker } from './masking.ts';
 import { roundMs, sanitize } from './sanitize.ts';
 
-export interface EventLog {
+export interface OnceEventLog {
   readonly add: (group: string | null, event: OnceEvent) => void;
   /** Prints the events that are waiting. */
   readonly flush: () => void;
@@ -15,7 +15,7 @@ export interface EventLog {
 /** A target that floods its endpoint must not fill a CI log. Events beyond the limit still count toward the result. */
 const EVENTS_PER_GROUP_MAX = 2000;
 
-export function createEventLog(clock: Clock, masker: Masker, print: (event: PrintedEvent) => void): EventLog {
+export function createOnceEventLog(clock: Clock, masker: Masker, print: (event: PrintedEvent) => void): OnceEventLog {
   const startMs = clock.nowMs();
   const counts = new Map<string | null, number>();
   const waiting: { readonly atMs: number; readonly group: string | null; readonly event: OnceEvent }[] = [];

@@ -17,7 +17,7 @@ import type { ToWorker } from '../../runtime/worker/protocol.ts';
 import { setUpWorker, type WorkerSetup } from '../../runtime/worker/setup.ts';
 import type { Timers } from '../../runtime/worker/timers.ts';
 import { createStatistics } from '../../stats/stats.ts';
-import type { EventLog } from './event-log.ts';
+import type { OnceEventLog } from './event-log.ts';
 import { GroupRun } from './group-run.ts';
 import type { Masker } from './masking.ts';
 import { createSingleMeeting, type SingleMeeting } from './meeting.ts';
@@ -26,7 +26,7 @@ import { runSchedule } from './schedule.ts';
 export interface OnceExecutionOptions {
   readonly setup: Extract<ToWorker, { type: 'setup' }>;
   readonly timers: Timers;
-  readonly log: EventLog;
+  readonly log: OnceEventLog;
   readonly masker: Masker;
   readonly stayMs: number;
   readonly limitMs: number;
@@ -49,7 +49,7 @@ export async function executeOnce(init: OnceExecutionOptions): Promise<OnceOutco
   const statistics = createStatistics();
   const types = new Map([...(await loadEndpointTypes())].map(([name, type]) => [name, typeForOnce(type, runs, init)]));
   const health = { taint: () => {}, socketDrops: () => {} };
-  const ready = await setUpWorker(setup, { types, statistics, clock: timers, wallNowMs, health, onGeneratorFault: () => {} });
+  const ready = await setUpWorker(setup, { types, statistics, clock: timers, wallNowMs, health, onGeneratorError: () => {} });
   if (!ready.ok) return { exit: 'setupFailed', text: `Setup failed: ${ready.problems.map(({ message }) => message).join('; ')}` };
   const { scenario, groups, admitTarget } = ready.value;
   const parts = groups.flatMap((group) => group.parts);
@@ -83,10 +83,10 @@ export async function executeOnce(init: OnceExecutionOptions): Promise<OnceOutco
   if (!isTornDown) return { exit: 'teardownFailed', text: 'Teardown failed, so the meeting may still exist on the target.' };
   if (interruption.aborted) return { exit: 'stoppedByOperator', text: 'The run was interrupted.' };
   if (provisionFailure !== null) return { exit: 'setupFailed', text: `Provisioning failed: ${provisionFailure}` };
-  const ofAll = `of ${runs.size} ${runs.size === 1 ? 'group' : 'groups'}`;
+  const totalText = `of ${runs.size} ${runs.size === 1 ? 'group' : 'groups'}`;
   return failed > 0
-    ? { exit: 'thresholdFailed', text: `${failed} ${ofAll} failed.` }
-    : { exit: 'pass', text: `${runs.size} ${ofAll} passed.` };
+    ? { exit: 'thresholdFailed', text: `${failed} ${totalText} failed.` }
+    : { exit: 'pass', text: `${runs.size} ${totalText} passed.` };
 }
 
 /** Gives each group of this type its options for a single pass and its trace function, and adds it to `runs`. */
@@ -120,8 +120,8 @@ function runEndpoints(
     const session = firstSession(scenario, groupIndex, limitMs + 2 * GRACE_MS);
     const values = valuesFor(session, scenario, session.meetingIndex < 0 ? null : meeting.facts());
     for (const [name, value] of Object.entries(values)) if (name.startsWith('data.')) masker.learn(name, value);
-    const share = { stripe: 0, stripes: 1, endpointsMax: 1 };
-    run.start({ group, timers, share, seed: scenario.seed, runStartMs, impairmentsOf: () => [], valuesOf: () => values }, session);
+    const partition = { stripe: 0, stripes: 1, endpointsMax: 1 };
+    run.start({ group, timers, partition, seed: scenario.seed, runStartMs, impairmentsOf: () => [], valuesOf: () => values }, session);
   };
   const interrupted = new Promise<void>((resolve) => interruption.addEventListener('abort', () => resolve()));
   return runSchedule({ clock: timers, runs, start, stayMs, limitMs, graceMs: GRACE_MS, interrupted });

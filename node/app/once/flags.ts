@@ -15,22 +15,24 @@ export const onceOptions = (): Option[] => [
 ];
 
 /** Every other flag concerns load, the swarm or the report. */
-const SUPPORTED = ['--once', '--show-secrets', '--variable', '--for', '--max-run-time', '--with', '--json', '--no-color'];
+const SUPPORTED_FLAGS = ['--once', '--show-secrets', '--variable', '--for', '--max-run-time', '--with', '--json', '--no-color'];
 
 /** Settings from the environment are meant for load runs, so they are ignored instead of rejected. */
 export function onceFlagProblems(command: Command): Problem[] {
   const { once, showSecrets, for: stayMs } = command.opts<OnceFlags & { for?: number }>();
   const problem = (message: string, hint: string): Problem => ({ code: 'QUILT_ONCE_FLAG', message, hint });
   if (once !== true) return showSecrets === true ? [problem('--show-secrets requires --once', 'add --once, or remove the flag')] : [];
-  const given = command.options.filter((option) => !isOlderFlag(option) && command.getOptionValueSource(option.attributeName()) === 'cli');
-  const unsupported = given.filter(({ long = '' }) => !SUPPORTED.includes(long));
+  const passedOptions = command.options.filter(
+    (option) => !isOlderFlag(option) && command.getOptionValueSource(option.attributeName()) === 'cli',
+  );
+  const unsupported = passedOptions.filter(({ long = '' }) => !SUPPORTED_FLAGS.includes(long));
   // An alias such as --viewers shares its value with the flag that it stands for.
-  const names = [...Map.groupBy(unsupported, (option) => option.attributeName()).values()].map((same) =>
-    same.map(({ long }) => long).join('/'),
+  const names = [...Map.groupBy(unsupported, (option) => option.attributeName()).values()].map((aliases) =>
+    aliases.map(({ long }) => long).join('/'),
   );
   const message = `${names.join(', ')} cannot be used with --once, which runs one endpoint of each group without a swarm or a report`;
   return [
-    ...(names.length > 0 ? [problem(message, `--once accepts only ${SUPPORTED.slice(1).join(', ')}`)] : []),
+    ...(names.length > 0 ? [problem(message, `--once accepts only ${SUPPORTED_FLAGS.slice(1).join(', ')}`)] : []),
     ...(stayMs === 0 ? [problem('--for must be longer than 0s', 'for example, write --for 10s')] : []),
   ];
 }

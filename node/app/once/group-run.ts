@@ -86,8 +86,8 @@ export class GroupRun {
     if (!this.#hasJoined) return notJoined;
     if (this.#group.load.failed > 0) return 'the target disconnected the endpoint';
     if (requires === undefined) return null;
-    const own = series.filter(({ metric, tags }) => metric === requires.metric && tags.group === this.name);
-    return own.some(({ data }) => (data.kind === 'rate' ? data.pass > 0 : data.kind === 'trend' && data.count > 0))
+    const groupSeries = series.filter(({ metric, tags }) => metric === requires.metric && tags.group === this.name);
+    return groupSeries.some(({ data }) => (data.kind === 'rate' ? data.pass > 0 : data.kind === 'trend' && data.count > 0))
       ? null
       : requires.problem;
   }
@@ -109,8 +109,8 @@ export class GroupRun {
     };
     return {
       ...group,
-      targetFault: onError('target'),
-      generatorFault: onError('generator'),
+      reportTargetError: onError('target'),
+      reportGeneratorError: onError('generator'),
       partOf: (index) => ({ ...group.partOf(index), joinDuration: { record: onJoined } }),
     };
   }

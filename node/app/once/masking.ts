@@ -41,35 +41,36 @@ const PUBLIC_HEADER = /^(sec-websocket-key|(www|proxy)-authenticate|session-expi
 const SECRET_FIELD = /token|password|encryptionSync|h235Key|alphanumeric|signalType|keypad/i;
 
 export function createMasker(): Masker {
-  const known = new Set<string>();
-  const remember = (value: string): void => void known.add(value).add(encodeURIComponent(value.toWellFormed()));
+  const secrets = new Set<string>();
+  const remember = (value: string): void => void secrets.add(value).add(encodeURIComponent(value.toWellFormed()));
   const hide = (value: string): string => {
-    if (value.length >= OBSERVED_LENGTH_MIN && known.size < OBSERVED_MAX) remember(value);
+    if (value.length >= OBSERVED_LENGTH_MIN && secrets.size < OBSERVED_MAX) remember(value);
     return MASK;
   };
   const text = (original: string): string => {
     secretFieldValues(original).forEach(hide);
-    return maskCredentials(original, [...known], MASK);
+    return maskCredentials(original, [...secrets], MASK);
   };
   const named = (name: string, value: string): string => (isSecretName(name) || /cookie/i.test(name) ? hide(value) : text(value));
-  const cookie = (pair: string): string => pair.replace(/^([^=]*=)?(.+)$/s, (_, kept = '', value: string) => kept + hide(value));
+  const maskCookie = (pair: string): string => pair.replace(/^([^=]*=)?(.+)$/s, (_, prefix = '', value: string) => prefix + hide(value));
   return {
     learn(name, value) {
       if (isSecretName(name) && value.length >= DECLARED_LENGTH_MIN) remember(value);
     },
     learnRequest({ summary, headers = [], body }) {
       // Cookies are chosen by the target, so the longer minimum of `hide` applies to them.
-      const own = headers.filter(([name]) => !/^cookie$/i.test(name) && !PUBLIC_HEADER.test(name)).flat();
+      const otherHeaders = headers.filter(([name]) => !/^cookie$/i.test(name) && !PUBLIC_HEADER.test(name)).flat();
       const content = body instanceof Uint8Array ? Buffer.from(body.buffer, body.byteOffset, body.length) : body;
-      for (const secret of secretsSent({ path: summary, headers: own, body: content })) if (known.size < OBSERVED_MAX) remember(secret);
+      for (const secret of secretsSent({ path: summary, headers: otherHeaders, body: content }))
+        if (secrets.size < OBSERVED_MAX) remember(secret);
     },
     text,
     named,
     header(name, value) {
       if (/^(proxy-)?authorization$/i.test(name))
         return value.replace(/^([a-z]{1,16} )?(.+)$/is, (_, scheme = '', credentials: string) => scheme + hide(credentials));
-      if (/^cookie$/i.test(name)) return value.split(';').map(cookie).join(';');
-      if (/^set-cookie$/i.test(name)) return value.replace(/^[^;]*/, cookie);
+      if (/^cookie$/i.test(name)) return value.split(';').map(maskCookie).join(';');
+      if (/^set-cookie$/i.test(name)) return value.replace(/^[^;]*/, maskCookie);
       return PUBLIC_HEADER.test(name) ? text(value) : named(name, value);
     },
     field: (name, value) => (SECRET_FIELD.test(name) ? MASK : value),

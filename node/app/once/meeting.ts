@@ -4,7 +4,7 @@ import type { Trace } from '../../base/trace.ts';
 import type { MeetingFacts } from '../../plan/plan-types.ts';
 import { createMeetingRegistry, type MeetingRegistryInit } from '../../runtime/worker/meeting-registry.ts';
 import type { FromWorker } from '../../runtime/worker/protocol.ts';
-import type { EventLog } from './event-log.ts';
+import type { OnceEventLog } from './event-log.ts';
 
 export interface SingleMeeting {
   /** Resolves with the reason for a failure, or with null. */
@@ -22,7 +22,7 @@ const TEARDOWN = '(teardown)';
 const SUCCESS_STATUS = /^HTTP\/\S+ 2\d\d/;
 const NOT_TORN_DOWN = 'The target accepted the request, so the meeting may exist there; it was not torn down.';
 
-export function createSingleMeeting(init: Omit<MeetingRegistryInit, 'send' | 'trace'>, log: EventLog): SingleMeeting {
+export function createSingleMeeting(init: Omit<MeetingRegistryInit, 'send' | 'trace'>, log: OnceEventLog): SingleMeeting {
   let phase = PROVISION;
   const provisioned = Promise.withResolvers<string | null>();
   const tornDown = Promise.withResolvers<boolean>();

@@ -20,7 +20,7 @@ import type { Extras } from '../options/extras.ts';
 import type { RunFlags } from '../options/run-flags.ts';
 import { prepareRun } from '../run/prepare-run.ts';
 import { onSignals } from '../signals.ts';
-import { createEventLog, type EventLog } from './event-log.ts';
+import { createOnceEventLog, type OnceEventLog } from './event-log.ts';
 import type { PrintedEvent } from './events.ts';
 import { executeOnce, type OnceOutcome } from './execute.ts';
 import type { OnceFlags } from './flags.ts';
@@ -44,16 +44,16 @@ export async function runOnce(file: string, flags: RunFlags & OnceFlags, extras:
   const masker = flags.showSecrets === true ? NO_MASKING : createMasker();
   for (const [name, value] of Object.entries(scenario.variables)) masker.learn(name, value);
   let hasCrashed = false;
-  const onFault = (error: unknown): void => {
+  const onInternalError = (error: unknown): void => {
     hasCrashed = true;
     log.add(null, { kind: 'error', side: 'generator', cause: 'contract-broken', text: (error as Error)?.stack ?? String(error) });
   };
-  const timers = createTimers({ nowMs: monotonicNowMs, onFired: () => {}, onFault });
-  const log = createEventLog(timers, masker, printerFor(scenario, flags));
+  const timers = createTimers({ nowMs: monotonicNowMs, onFired: () => {}, onError: onInternalError });
+  const log = createOnceEventLog(timers, masker, printerFor(scenario, flags));
   // An exception in endpoint code must not prevent the teardown.
-  process.on('uncaughtException', onFault).on('unhandledRejection', onFault);
+  process.on('uncaughtException', onInternalError).on('unhandledRejection', onInternalError);
   const { interruption, abandoned } = watchSignals(log);
-  for (const text of notesOn(scenario, file, flags)) log.add(null, { kind: 'note', text });
+  for (const text of introNotes(scenario, file, flags)) log.add(null, { kind: 'note', text });
 
   const workFolder = mkdtempSync(join(tmpdir(), 'quilt-once-'));
   try {
@@ -82,7 +82,7 @@ function printerFor({ groups, meetings }: ValidScenario, { json, color }: RunFla
   return (event) => out(render(event).join('\n'));
 }
 
-function notesOn({ name, thresholds, timetable }: ValidScenario, file: string, { showSecrets }: OnceFlags): string[] {
+function introNotes({ name, thresholds, timetable }: ValidScenario, file: string, { showSecrets }: OnceFlags): string[] {
   return [
     `Running one endpoint of each group of ${name} once. Load profiles and think times are skipped.`,
     ...(thresholds.length > 0 && !isAddress(file) ? ['The thresholds of this scenario are not evaluated with --once.'] : []),
@@ -92,7 +92,7 @@ function notesOn({ name, thresholds, timetable }: ValidScenario, file: string, {
 }
 
 /** The first signal stops the run gracefully, with the teardown. The second abandons it. */
-function watchSignals(log: EventLog): { readonly interruption: AbortSignal; readonly abandoned: Promise<OnceOutcome> } {
+function watchSignals(log: OnceEventLog): { readonly interruption: AbortSignal; readonly abandoned: Promise<OnceOutcome> } {
   const controller = new AbortController();
   const abandoned = Promise.withResolvers<OnceOutcome>();
   onSignals(() => {

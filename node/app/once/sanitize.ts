@@ -19,8 +19,8 @@ const SCANNED_CHARACTERS_MAX = 32_768;
 
 type Body = Pick<PrintedMessage, 'body' | 'bodyBytes' | 'bodyHex' | 'bodyTruncated'>;
 
-const shortened = (text: string, lengthMax: number): string => (text.length > lengthMax ? `${text.slice(0, lengthMax)}...` : text);
-const scanned = (text: string): string => text.slice(0, SCANNED_CHARACTERS_MAX);
+const shorten = (text: string, lengthMax: number): string => (text.length > lengthMax ? `${text.slice(0, lengthMax)}...` : text);
+const limitForScan = (text: string): string => text.slice(0, SCANNED_CHARACTERS_MAX);
 const hexOf = (bytes: Uint8Array): string => Buffer.from(bytes.subarray(0, HEX_BYTES_MAX)).toString('hex');
 
 /** Text with an occasional control character or wrongly encoded letter is still text. */
@@ -31,7 +31,7 @@ function isBinary(text: string): boolean {
 
 function bodyOf({ body = '', bodyBytes = Buffer.byteLength(body) }: TraceMessage, masker: Masker): Body {
   if (body.length === 0) return bodyBytes === 0 ? {} : { bodyBytes };
-  const text = typeof body === 'string' ? scanned(body) : new TextDecoder().decode(body.subarray(0, SCANNED_CHARACTERS_MAX));
+  const text = typeof body === 'string' ? limitForScan(body) : new TextDecoder().decode(body.subarray(0, SCANNED_CHARACTERS_MAX));
   if (isBinary(text)) return { bodyBytes, bodyHex: hexOf(typeof body === 'string' ? Buffer.from(text) : body) };
   const masked = masker.text(text).trimEnd();
   const lines = masked.slice(0, BODY_CHARACTERS_MAX).split(/\r?\n/);
@@ -50,8 +50,8 @@ function fieldsOf(fields: unknown, masker: Masker): unknown {
   const convert = (name: string, original: unknown): unknown => {
     const value = masker.field(name, original);
     count++;
-    if (value instanceof Uint8Array) return shortened(bytesText(name, value), FOUND_CHARACTERS_MAX);
-    if (typeof value === 'string') return sanitizeLine(shortened(masker.text(value), FOUND_CHARACTERS_MAX));
+    if (value instanceof Uint8Array) return shorten(bytesText(name, value), FOUND_CHARACTERS_MAX);
+    if (typeof value === 'string') return sanitizeLine(shorten(masker.text(value), FOUND_CHARACTERS_MAX));
     if (typeof value !== 'object' || value === null) return value;
     const entries: [string, unknown][] = [];
     for (const [key, item] of Object.entries(value)) {
@@ -66,15 +66,17 @@ function fieldsOf(fields: unknown, masker: Masker): unknown {
 }
 
 export function sanitize(event: OnceEvent, masker: Masker): PrintedMessage | Exclude<OnceEvent, TraceMessage> {
-  const line = (text: string): string => sanitizeLine(shortened(masker.text(scanned(text)), LINE_CHARACTERS_MAX));
-  const found = (name: string, value: string | null): string | null =>
-    value && sanitizeLine(shortened(masker.named(name, scanned(value)), FOUND_CHARACTERS_MAX));
+  const line = (text: string): string => sanitizeLine(shorten(masker.text(limitForScan(text)), LINE_CHARACTERS_MAX));
+  const sanitizeValue = (name: string, value: string | null): string | null =>
+    value && sanitizeLine(shorten(masker.named(name, limitForScan(value)), FOUND_CHARACTERS_MAX));
   switch (event.kind) {
     case 'message': {
       const { kind, protocol, direction, summary, peer, headers, fields, timingsMs } = event;
       const shownHeaders = headers
         ?.slice(0, HEADERS_MAX)
-        .map(([name, value]) => [line(name), sanitizeLine(shortened(masker.header(name, scanned(value)), LINE_CHARACTERS_MAX))] as const);
+        .map(
+          ([name, value]) => [line(name), sanitizeLine(shorten(masker.header(name, limitForScan(value)), LINE_CHARACTERS_MAX))] as const,
+        );
       if (headers !== undefined && headers.length > HEADERS_MAX)
         shownHeaders?.push(['...', `${headers.length - HEADERS_MAX} more headers`]);
       return {
@@ -90,9 +92,14 @@ export function sanitize(event: OnceEvent, masker: Masker): PrintedMessage | Exc
       };
     }
     case 'check':
-      return { ...event, name: line(event.name), source: line(event.source), found: found(event.source, event.found) };
+      return { ...event, name: line(event.name), source: line(event.source), found: sanitizeValue(event.source, event.found) };
     case 'capture':
-      return { ...event, name: line(event.name), source: line(event.source), found: found(`${event.name} ${event.source}`, event.found) };
+      return {
+        ...event,
+        name: line(event.name),
+        source: line(event.source),
+        found: sanitizeValue(`${event.name} ${event.source}`, event.found),
+      };
     case 'error':
       return { ...event, cause: line(event.cause), text: line(event.text) };
     case 'result':

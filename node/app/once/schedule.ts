@@ -22,11 +22,12 @@ const JOIN_MS_MAX = 35_000;
 /** Resolves when every endpoint that was started has ended. */
 export async function runSchedule({ clock, runs, start, stayMs, limitMs, graceMs, interrupted }: ScheduleInit): Promise<void> {
   const after = (ms: number): Promise<unknown> => clock.until(clock.nowMs() + ms);
-  const all = (some: readonly GroupRun[], moment: 'settled' | 'ended'): Promise<unknown> => Promise.all(some.map((run) => run[moment]));
-  const first = runs.filter(({ plan }) => plan.headStartMs !== undefined);
+  const whenAll = (subset: readonly GroupRun[], milestone: 'settled' | 'ended'): Promise<unknown> =>
+    Promise.all(subset.map((run) => run[milestone]));
+  const earlyRuns = runs.filter(({ plan }) => plan.headStartMs !== undefined);
   const others = runs.filter(({ plan }) => plan.headStartMs === undefined);
-  const ending = runs.filter(({ plan }) => plan.endsItself === true);
-  const staying = runs.filter(({ plan }) => plan.endsItself !== true);
+  const selfEndingRuns = runs.filter(({ plan }) => plan.endsItself === true);
+  const stayingRuns = runs.filter(({ plan }) => plan.endsItself !== true);
   const aborted = Promise.race([
     interrupted.then(() => 'interrupted'),
     after(limitMs).then(() => `not finished after ${formatDuration(limitMs)}; use --max-run-time to allow more time`),
@@ -36,11 +37,11 @@ export async function runSchedule({ clock, runs, start, stayMs, limitMs, graceMs
 
   for (const run of runs.filter(({ plan }) => plan.retriesJoin === true))
     void run.settled.then(() => (run.hasJoined ? undefined : run.leave(null, graceMs)));
-  first.forEach(start);
-  let failure = await waitFor(Promise.all(first.map((run) => Promise.race([run.settled, after(run.plan.headStartMs ?? 0)]))));
+  earlyRuns.forEach(start);
+  let failure = await waitFor(Promise.all(earlyRuns.map((run) => Promise.race([run.settled, after(run.plan.headStartMs ?? 0)]))));
   if (failure === null) others.forEach(start);
-  failure ??= await waitFor(all(staying, 'settled'), after(JOIN_MS_MAX));
-  failure ??= await waitFor(all(staying, 'ended'), after(stayMs));
-  failure ??= await waitFor(all(ending, 'ended'));
-  for (const stage of [others, first]) await Promise.all(stage.map((run) => run.leave(failure, graceMs)));
+  failure ??= await waitFor(whenAll(stayingRuns, 'settled'), after(JOIN_MS_MAX));
+  failure ??= await waitFor(whenAll(stayingRuns, 'ended'), after(stayMs));
+  failure ??= await waitFor(whenAll(selfEndingRuns, 'ended'));
+  for (const stage of [others, earlyRuns]) await Promise.all(stage.map((run) => run.leave(failure, graceMs)));
 }

@@ -98,7 +98,7 @@ function folderProblem(path: string): Problem | null {
 }
 
 /** Returns undefined if no store is configured. Makes no request to the store. */
-export async function openChosenStore(flags: ArtifactFlags): Promise<Result<ArtifactsOptions | undefined>> {
+export async function openConfiguredStore(flags: ArtifactFlags): Promise<Result<ArtifactsOptions | undefined>> {
   const { artifacts: address, artifactsEvery, artifactsEndpoint, artifactsRegion } = flags;
   if (address === undefined) return ok(undefined);
   const overrides: Readonly<Record<string, string | undefined>> = { AWS_ENDPOINT_URL_S3: artifactsEndpoint, AWS_REGION: artifactsRegion };
@@ -112,12 +112,12 @@ export async function openChosenStore(flags: ArtifactFlags): Promise<Result<Arti
 }
 
 /** Tests the store by using it, and returns any problems. */
-export const storeProblems = async (choice: ArtifactsOptions | undefined): Promise<readonly Problem[]> =>
-  choice === undefined ? [] : choice.store.check(new AbortController().signal);
+export const storeProblems = async (options: ArtifactsOptions | undefined): Promise<readonly Problem[]> =>
+  options === undefined ? [] : options.store.check(new AbortController().signal);
 
 /** Opens and tests the store, so that a command that starts a run fails early. */
-export async function openWorkingStore(flags: ArtifactFlags): Promise<Result<ArtifactsOptions | undefined>> {
-  const opened = await openChosenStore(flags);
+export async function openVerifiedStore(flags: ArtifactFlags): Promise<Result<ArtifactsOptions | undefined>> {
+  const opened = await openConfiguredStore(flags);
   if (!opened.ok) return opened;
   const problems = await storeProblems(opened.value);
   return problems.length > 0 ? fail(...problems) : opened;

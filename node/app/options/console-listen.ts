@@ -19,7 +19,7 @@ export function tlsOf(
   { listen, tlsCert, tlsKey, insecure }: ListenFlags,
   prefix = '--',
 ): Result<{ readonly cert: string; readonly key: string } | null> {
-  const refuse = (message: string, hint?: string): Result<never> => {
+  const tlsFailure = (message: string, hint?: string): Result<never> => {
     const problem: Problem = { code: 'QUILT_CONSOLE_TLS', message };
     return fail(hint === undefined ? problem : { ...problem, hint });
   };
@@ -27,13 +27,13 @@ export function tlsOf(
     try {
       return ok({ cert: readFileSync(tlsCert, 'utf8'), key: readFileSync(tlsKey, 'utf8') });
     } catch (error) {
-      return refuse(`cannot read the certificate or key: ${(error as Error).message}`, 'both must be PEM files');
+      return tlsFailure(`cannot read the certificate or key: ${(error as Error).message}`, 'both must be PEM files');
     }
   }
   if ((tlsCert ?? tlsKey) !== undefined)
-    return refuse('TLS needs both a certificate and a key', `${prefix}tls-cert FILE ${prefix}tls-key FILE`);
+    return tlsFailure('TLS needs both a certificate and a key', `${prefix}tls-cert FILE ${prefix}tls-key FILE`);
   if (LOOPBACK.test(listen.host) || insecure === true) return ok(null);
-  return refuse(
+  return tlsFailure(
     `unencrypted traffic on ${listen.host} can be intercepted`,
     `use ${prefix}tls-cert and ${prefix}tls-key, or ${prefix}insecure if the network is trusted (an ssh -L tunnel needs neither)`,
   );

@@ -27,14 +27,14 @@ export async function openExtras(texts: readonly string[]): Promise<Result<Extra
   if (texts.length === 0) return ok({ folder: null, parts: [], close: () => {} });
   const parsed = texts.map(parseExtra);
   const problems: Problem[] = parsed.flatMap((each) => (each.ok ? [] : each.problems));
-  const named = parsed.flatMap((each) => (each.ok ? [each.value] : []));
+  const extras = parsed.flatMap((each) => (each.ok ? [each.value] : []));
   const folder = mkdtempSync(join(tmpdir(), 'quilt-extras-'));
   const close = (): void => rmSync(folder, { recursive: true, force: true });
-  if (problems.length === 0) problems.push(...(await stageExtras(named, folder)));
+  if (problems.length === 0) problems.push(...(await stageExtras(extras, folder)));
   if (problems.length > 0) {
     close();
     return fail(...problems);
   }
-  const parts = named.map(({ name }): BundleExtra => ({ name, folder: join(folder, name), revision: null }));
+  const parts = extras.map(({ name }): BundleExtra => ({ name, folder: join(folder, name), revision: null }));
   return ok({ folder, parts, close });
 }

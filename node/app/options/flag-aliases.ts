@@ -38,10 +38,10 @@ export function addOlderFlags(command: Command): void {
     });
     command.addOption(older);
     const rejectBoth = (event: string, standard: string): void => {
-      const given = new Set<Option>();
+      const usedOptions = new Set<Option>();
       for (const each of [option, older])
         command.on(`${event}:${each.name()}`, () => {
-          if (given.add(each).size > 1)
+          if (usedOptions.add(each).size > 1)
             command.error(`error: ${OLDER_FLAGS.get(standard)} is the older name of ${standard}; use only ${standard}`);
         });
     };

@@ -21,15 +21,15 @@ interface Flag<Value> {
 }
 const flag = <Value>(option: Option): Flag<Value> => ({ option });
 
-type Texts = Readonly<Record<string, string>>;
+type StringRecord = Readonly<Record<string, string>>;
 
 /** Keyed by Commander's attribute names. */
 export const runFlags = () => ({
-  variable: flag<Texts>(variableOption().default({})),
+  variable: flag<StringRecord>(variableOption().default({})),
   users: flag<number | undefined>(usersOption()),
   rate: flag<number | undefined>(rateOption()),
   for: flag<number | undefined>(lengthOption()),
-  tag: flag<Texts>(new Option('--tag <name=value>', 'add a tag to the run summary; repeatable').argParser(nameValue).default({})),
+  tag: flag<StringRecord>(new Option('--tag <name=value>', 'add a tag to the run summary; repeatable').argParser(nameValue).default({})),
   onNodeLoss: flag<NodeLossPolicy | undefined>(
     new Option('--on-node-loss <policy>', 'action when a node is lost: reassign, tolerate:P% or fail (default: from the scenario)')
       .argParser(nodeLossArgument)
@@ -52,14 +52,14 @@ export const runFlags = () => ({
   color: flag<boolean>(new Option('--no-color', 'disable colored output')),
 });
 
-type Table = ReturnType<typeof runFlags>;
-type RunFlagValues = { readonly [Name in keyof Table]: Table[Name] extends Flag<infer Value> ? Value : never };
+type FlagTable = ReturnType<typeof runFlags>;
+type RunFlagValues = { readonly [Name in keyof FlagTable]: FlagTable[Name] extends Flag<infer Value> ? Value : never };
 export interface RunFlags extends RunFlagValues, ArtifactFlags, ConsoleFlags, OutputFlags {}
 
 /** `descriptions` overrides the descriptions of individual flags for this command. */
-export function addRunFlags(command: Command, about: { readonly [Name in keyof Table]?: string } = {}): Command {
+export function addRunFlags(command: Command, descriptions: { readonly [Name in keyof FlagTable]?: string } = {}): Command {
   for (const [name, { option }] of Object.entries(runFlags())) {
-    option.description = about[name as keyof Table] ?? option.description;
+    option.description = descriptions[name as keyof FlagTable] ?? option.description;
     command.addOption(option);
   }
   const shared = [
@@ -80,8 +80,8 @@ function nodeLossArgument(text: string): NodeLossPolicy {
 
 /** Validates the flags, then calls `start` with the --with extras staged until it finishes. */
 export async function startWith(flags: RunFlags, start: (extras: Extras) => Promise<void>): Promise<void> {
-  const wrong = consoleProblems(flags);
-  const extras = wrong.length > 0 ? fail(...wrong) : await openExtras(flags.with);
+  const problems = consoleProblems(flags);
+  const extras = problems.length > 0 ? fail(...problems) : await openExtras(flags.with);
   if (!extras.ok) return finishWithProblems(extras.problems);
   try {
     await start(extras.value);

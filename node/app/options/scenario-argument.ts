@@ -25,15 +25,15 @@ export const beginsWithAddress = ([first = '', ...rest]: readonly string[]): boo
   isService(first) || (first.startsWith('-') && rest.some(isService));
 
 /** Returns a hint for a scenario file that does not exist. */
-export function missingHint(path: string): string {
+export function missingScenarioHint(path: string): string {
   if (ANY_SCHEME.test(path)) return SCHEMES_HINT;
   const bare = path.replace(/^["'\u2018-\u201f\u00ab\u00bb]+|["'\u2018-\u201f\u00ab\u00bb]+$/g, '');
   if (bare !== path && existsSync(bare)) return `the quotes became part of the file name: use ${bare}`;
   const folder = dirname(path);
-  const others = existsSync(folder) ? readdirSync(folder).filter((name) => /\.ya?ml$/.test(name)) : [];
-  const near = nearest(
+  const yamlFiles = existsSync(folder) ? readdirSync(folder).filter((name) => /\.ya?ml$/.test(name)) : [];
+  const closest = nearest(
     path,
-    others.map((name) => join(folder, name)),
+    yamlFiles.map((name) => join(folder, name)),
   );
-  return near === null ? 'create a starter scenario with quilt-swarm new' : `did you mean ${near}?`;
+  return closest === null ? 'create a starter scenario with quilt-swarm new' : `did you mean ${closest}?`;
 }

@@ -49,14 +49,14 @@ export async function planConnections({
 }: ConnectionsPlanOptions): Promise<ConnectionsPlan | null> {
   const nodes = [...new Set(owners)].filter((node) => node !== null);
   // Unplaced shards are spread over the nodes instead of counting as an extra node.
-  const held = plan.shards.map((shard) => ({
+  const placedShards = plan.shards.map((shard) => ({
     shard,
     node: owners[shard.id] ?? nodes[shard.id % nodes.length],
     count: connectionsOf(scenario, shard),
   }));
-  const connections = held.reduce((sum, { count }) => sum + count, 0);
+  const connections = placedShards.reduce((sum, { count }) => sum + count, 0);
   if (connections < CONNECTIONS_SHOWN_MIN) return null;
-  const machines = [...new Set(held.map(({ node }) => node))].map((node) => held.filter((each) => each.node === node));
+  const machines = [...new Set(placedShards.map(({ node }) => node))].map((node) => placedShards.filter((each) => each.node === node));
   const workers = machines.map((each) =>
     workersToHold(
       each.map(({ count }) => count),
@@ -64,16 +64,16 @@ export async function planConnections({
     ),
   );
   const needed = new Map<string, TargetConnections>();
-  for (const machine of isLocal ? [held] : machines) {
-    for (const [key, towards] of connectionsByTarget(scenario, machine))
-      if (towards.count > (needed.get(key)?.count ?? 0)) needed.set(key, towards);
+  for (const machine of isLocal ? [placedShards] : machines) {
+    for (const [key, targetConnections] of connectionsByTarget(scenario, machine))
+      if (targetConnections.count > (needed.get(key)?.count ?? 0)) needed.set(key, targetConnections);
   }
-  const many = [...needed.values()].filter(({ count }) => count >= CONNECTIONS_SHOWN_MIN);
+  const significant = [...needed.values()].filter(({ count }) => count >= CONNECTIONS_SHOWN_MIN);
   return {
     connections,
     openFilesMax,
     workers: Math.max(...workers),
-    ports: await Promise.all(many.map((each) => portsFor(each, isLocal))),
+    ports: await Promise.all(significant.map((each) => portDemandOf(each, isLocal))),
   };
 }
 
@@ -84,9 +84,12 @@ interface TargetConnections {
   count: number;
 }
 
-function connectionsByTarget({ groups }: ValidScenario, held: readonly { readonly shard: Shard }[]): Map<string, TargetConnections> {
+function connectionsByTarget(
+  { groups }: ValidScenario,
+  placedShards: readonly { readonly shard: Shard }[],
+): Map<string, TargetConnections> {
   const found = new Map<string, TargetConnections>();
-  for (const { shard } of held) {
+  for (const { shard } of placedShards) {
     const group = groups[shard.groupIndex];
     const connections: HeldConnectionsByUrl | null = group?.connections ?? null;
     if (connections === null) continue;
@@ -95,23 +98,24 @@ function connectionsByTarget({ groups }: ValidScenario, held: readonly { readonl
       const target = hostPortOf(url) ?? hostPortOf(first);
       if (target === null) continue;
       const key = `${target} ${areSpread}`;
-      const towards = found.get(key) ?? { target, isSpread: areSpread, count: 0 };
-      towards.count += each * shard.activeMax;
-      found.set(key, towards);
+      const targetConnections = found.get(key) ?? { target, isSpread: areSpread, count: 0 };
+      targetConnections.count += each * shard.activeMax;
+      found.set(key, targetConnections);
     }
   }
   // The default address is one of the source addresses, so connections bound to it use up ports of the spread ones.
-  for (const towards of found.values()) if (towards.isSpread) towards.count += found.get(`${towards.target} false`)?.count ?? 0;
+  for (const targetConnections of found.values())
+    if (targetConnections.isSpread) targetConnections.count += found.get(`${targetConnections.target} false`)?.count ?? 0;
   return found;
 }
 
-async function portsFor({ target, isSpread, count }: TargetConnections, isHere: boolean): Promise<PortDemand> {
+async function portDemandOf({ target, isSpread, count }: TargetConnections, isLocal: boolean): Promise<PortDemand> {
   const host = hostOf(target);
   const each = portsPerAddress();
   // IPv6 has one loopback address only.
   if (isSpread && host !== '::1' && (host === 'localhost' || isLoopback(host)))
     return { target, isSpread, needed: count, there: Number.POSITIVE_INFINITY, addresses: 1 };
-  if (!isSpread || !isHere) return { target, isSpread, needed: count, there: each, addresses: 1 };
+  if (!isSpread || !isLocal) return { target, isSpread, needed: count, there: each, addresses: 1 };
   // If there is no route or the name does not resolve, the run reports it.
   const addresses = await addressesToward(host, Number(target.slice(target.lastIndexOf(':') + 1))).then(
     ({ length }) => length,
@@ -127,16 +131,18 @@ export function connectionsPlanLines({ connections, openFilesMax, workers, ports
     openFilesMax === Number.POSITIVE_INFINITY
       ? ''
       : `; the limit is ${formatCount(connectionsPerWorker(openFilesMax))} per worker (ulimit -n ${openFilesMax})`;
-  const enough = workers <= WORKERS_MAX ? '' : ': NOT ENOUGH, raise ulimit -n or use more nodes';
-  const byWorkers = `${formatCount(Math.min(workers, WORKERS_MAX))} ${workers === 1 ? 'worker' : 'workers'} per node${each}`;
-  const lines = [`connections ${formatCount(connections)} in total at the peak, on ${byWorkers}${enough}`];
+  const shortageNote = workers <= WORKERS_MAX ? '' : ': NOT ENOUGH, raise ulimit -n or use more nodes';
+  const workersText = `${formatCount(Math.min(workers, WORKERS_MAX))} ${workers === 1 ? 'worker' : 'workers'} per node${each}`;
+  const lines = [`connections ${formatCount(connections)} in total at the peak, on ${workersText}${shortageNote}`];
   for (const { target, needed, there, addresses, isSpread } of ports) {
     const from = addresses === 1 ? 'one address' : `${addresses} addresses`;
     const hint = isSpread ? 'add addresses to the interface' : 'widen net.ipv4.ip_local_port_range';
-    const enough = there >= needed ? '' : `: NOT ENOUGH, ${hint} or use more machines`;
-    const has = there === Number.POSITIVE_INFINITY ? 'as many as needed' : `${formatCount(there)} on ${from}`;
-    const isSum = isSpread && ports.some((other) => other.target === target && !other.isSpread);
-    lines.push(`ports       ${formatCount(needed)} needed${isSum ? ' with the listeners' : ''} to ${target}, ${has}${enough}`);
+    const shortageNote = there >= needed ? '' : `: NOT ENOUGH, ${hint} or use more machines`;
+    const availableText = there === Number.POSITIVE_INFINITY ? 'as many as needed' : `${formatCount(there)} on ${from}`;
+    const includesListeners = isSpread && ports.some((other) => other.target === target && !other.isSpread);
+    lines.push(
+      `ports       ${formatCount(needed)} needed${includesListeners ? ' with the listeners' : ''} to ${target}, ${availableText}${shortageNote}`,
+    );
   }
   return lines;
 }

@@ -12,15 +12,15 @@ import { section } from './plan-view.ts';
 /** A port range can have thousands of entries. */
 const AFFECTED_SHOWN = 8;
 
-function affectedText(one: string, many: string, touched: readonly (string | number | Labels)[] | 'all' = []): string[] {
-  if (touched === 'all') return [`all ${many}`];
+function affectedText(singular: string, pluralForm: string, touched: readonly (string | number | Labels)[] | 'all' = []): string[] {
+  if (touched === 'all') return [`all ${pluralForm}`];
   if (touched.length === 0) return [];
   const shown = touched.slice(0, AFFECTED_SHOWN).map((each) => (typeof each === 'object' ? `{${labelsText(each)}}` : each));
   const more = touched.length > shown.length ? ` (${touched.length - shown.length} more)` : '';
-  return [`${touched.length === 1 ? one : many} ${shown.join(', ')}${more}`];
+  return [`${touched.length === 1 ? singular : pluralForm} ${shown.join(', ')}${more}`];
 }
 
-function reachText({ processes, ports, peers, paths, commands }: FaultScope): string {
+function scopeText({ processes, ports, peers, paths, commands }: FaultScope): string {
   const parts = [
     ...affectedText('process', 'processes', processes),
     ...affectedText('port', 'ports', ports),
@@ -38,25 +38,25 @@ function hostVerdictText({ file, refusal, doubt }: HostFaultVerdict): string {
 
 function faultLines(row: FaultPlanRow): string[] {
   const { name, when, earliestMs, reach, search, hosts } = row;
-  const below = [
-    `on ${whereText(row)}${reach === null ? '' : `; affects ${reachText(reach)}`}`,
+  const details = [
+    `on ${whereText(row)}${reach === null ? '' : `; affects ${scopeText(reach)}`}`,
     ...(search === null ? [] : [`search: ${searchText(search)}`]),
     ...hosts.map(hostVerdictText),
   ];
   const time = `${when.kind === 'at' ? ' ' : '≥'} ${formatDuration(earliestMs)}`;
-  return section(time, [`${name}, ${scheduledFaultText(row)}`, ...below.map((line) => `  ${line}`)]);
+  return section(time, [`${name}, ${scheduledFaultText(row)}`, ...details.map((line) => `  ${line}`)]);
 }
 
 function scoutLines({ faults, scoutsExpected }: FaultPlan): string[] {
-  const ofScouts = faults.filter(({ actor }) => actor === 'scout');
+  const scoutFaults = faults.filter(({ actor }) => actor === 'scout');
   const awaited = [
     ...(scoutsExpected > 0 ? [`${scoutsExpected} ${scoutsExpected === 1 ? 'has' : 'have'} joined`] : []),
-    ...(ofScouts.length > 0 ? ['every fault has a matching scout'] : []),
+    ...(scoutFaults.length > 0 ? ['every fault has a matching scout'] : []),
   ];
   const lines = awaited.length === 0 ? [] : [`the load starts when ${awaited.join(' and ')}`];
-  if (ofScouts.some(({ reach }) => (reach?.ports ?? reach?.peers) !== undefined))
+  if (scoutFaults.some(({ reach }) => (reach?.ports ?? reach?.peers) !== undefined))
     lines.push("the scouts' own connections to the swarm stay open");
-  if (ofScouts.some(({ hosts }) => hosts.length === 0)) lines.push('to see what a host allows, add --scout with its scout.yaml');
+  if (scoutFaults.some(({ hosts }) => hosts.length === 0)) lines.push('to see what a host allows, add --scout with its scout.yaml');
   return lines;
 }
 

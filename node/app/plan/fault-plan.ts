@@ -39,7 +39,7 @@ export interface FaultPlan extends FaultSchedule {
 
 export const scoutOption = (): Option =>
   new Option('--scout <file>', 'check that this scout.yaml allows the faults of the scenario; repeatable')
-    .argParser((path: string, all: readonly string[]) => [...all, path])
+    .argParser((path: string, allFaults: readonly string[]) => [...allFaults, path])
     .default([]);
 
 export async function readHosts(paths: readonly string[]): Promise<Result<KnownHost[]>> {
@@ -54,47 +54,53 @@ export async function readHosts(paths: readonly string[]): Promise<Result<KnownH
 }
 
 /** A file without a host label may be on any host. */
-const mayHave = ({ file }: KnownHost, wanted: Labels): boolean => hasLabels({ host: wanted.host ?? '', ...file.labels }, wanted);
-const appliesToHost = (host: KnownHost, { actor, where }: Fault): boolean => actor === 'scout' && where.some((each) => mayHave(host, each));
-const isOnAll = ({ pick, where }: Fault): boolean => 'share' in pick && pick.share === 1 && where.every(({ host }) => host === undefined);
+const mayHaveLabels = ({ file }: KnownHost, wanted: Labels): boolean => hasLabels({ host: wanted.host ?? '', ...file.labels }, wanted);
+const appliesToHost = (host: KnownHost, { actor, where }: Fault): boolean =>
+  actor === 'scout' && where.some((each) => mayHaveLabels(host, each));
+const affectsAllHosts = ({ pick, where }: Fault): boolean =>
+  'share' in pick && pick.share === 1 && where.every(({ host }) => host === undefined);
 
 /** Returns the faults that are known to be active when this one starts. */
-function overlapping(fault: PlannedFault, all: readonly PlannedFault[]): PlannedFault[] {
+function overlappingFaults(fault: PlannedFault, allFaults: readonly PlannedFault[]): PlannedFault[] {
   if (fault.when.kind !== 'at') return [];
   const { atMs } = fault.when;
-  return all.filter(
+  return allFaults.filter(
     (other) => other !== fault && other.when.kind === 'at' && other.when.atMs <= atMs && atMs < other.when.atMs + other.forMs,
   );
 }
 
-function rowOf(fault: PlannedFault, all: readonly PlannedFault[], hosts: readonly KnownHost[], types: FaultRegistry): FaultPlanRow {
+function rowOf(fault: PlannedFault, allFaults: readonly PlannedFault[], hosts: readonly KnownHost[], types: FaultRegistry): FaultPlanRow {
   const type = types.get(fault.type);
-  const row = { ...fault, earliestMs: earliestMsOf(fault, all) ?? 0 };
+  const row = { ...fault, earliestMs: earliestMsOf(fault, allFaults) ?? 0 };
   if (type?.actor !== 'scout') return { ...row, reach: null, hosts: [] };
-  const longest = { ...fault, forMs: fault.search?.grow === 'for' ? fault.search.forMsMax : fault.forMs };
+  const longestVariant = { ...fault, forMs: fault.search?.grow === 'for' ? fault.search.forMsMax : fault.forMs };
   const verdictOf = (host: KnownHost): HostFaultVerdict => {
     const { atOnce } = host.file.allow;
-    const others = overlapping(fault, all).filter((other) => appliesToHost(host, other));
+    const others = overlappingFaults(fault, allFaults).filter((other) => appliesToHost(host, other));
     const overlapReason = `it overlaps with ${others.map(({ name }) => name).join(', ')}, and allow.maxConcurrent is ${atOnce}`;
-    const refusal = policyViolationOf(host.file, longest, type) ?? (others.filter(isOnAll).length >= atOnce ? overlapReason : null);
+    const refusal =
+      policyViolationOf(host.file, longestVariant, type) ?? (others.filter(affectsAllHosts).length >= atOnce ? overlapReason : null);
     return { file: host.path, refusal, doubt: refusal === null && others.length >= atOnce ? overlapReason : null };
   };
-  const concerned = hosts.filter((host) => appliesToHost(host, fault));
-  return { ...row, reach: type.scope(type.options.parse(fault.options)), hosts: concerned.map(verdictOf) };
+  const matchingHosts = hosts.filter((host) => appliesToHost(host, fault));
+  return { ...row, reach: type.scope(type.options.parse(fault.options)), hosts: matchingHosts.map(verdictOf) };
 }
 
 function problemsOf(row: FaultPlanRow, hosts: readonly KnownHost[]): Problem[] {
   if (row.actor !== 'scout' || hosts.length === 0) return [];
-  const absent = row.where
-    .filter((wanted) => !hosts.some((host) => mayHave(host, wanted)))
+  const unmatchedLabelProblems = row.where
+    .filter((wanted) => !hosts.some((host) => mayHaveLabels(host, wanted)))
     .map((wanted): Problem => {
       const hint = "add that host's file with --scout, or fix the labels";
       return { code: 'QUILT_FAULT_NOBODY', message: `none of these scouts has ${labelsText(wanted)}`, hint };
     });
   const refusing = row.hosts.filter(({ refusal }) => refusal !== null);
   // Hosts that reject a fault are picked last.
-  if (!isOnAll(row) && refusing.length < row.hosts.length) return absent;
-  return [...absent, ...refusing.map(({ file, refusal }): Problem => ({ code: 'QUILT_FAULT_REFUSED', message: `${file}: ${refusal}` }))];
+  if (!affectsAllHosts(row) && refusing.length < row.hosts.length) return unmatchedLabelProblems;
+  return [
+    ...unmatchedLabelProblems,
+    ...refusing.map(({ file, refusal }): Problem => ({ code: 'QUILT_FAULT_REFUSED', message: `${file}: ${refusal}` })),
+  ];
 }
 
 /** The problems get source positions from the scenario's `text`. */

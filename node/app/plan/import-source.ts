@@ -15,21 +15,21 @@ const SOURCE_BYTES_MAX = 256 * 1024 * 1024;
 /** Limits for CSV files next to the source. Their beginning shows whether they belong to it. */
 const TABLES_MAX = 50;
 const TABLE_BYTES_MAX = 16 * 1024 * 1024;
-const TABLE_LENGTH = 2000;
+const TABLE_PREVIEW_BYTES = 2000;
 
-const TO_PASTE = 'to paste a curl command: quilt-swarm new --from -';
+const PASTE_HINT = 'to paste a curl command: quilt-swarm new --from -';
 const HINTS: Readonly<Record<string, string>> = { QUILT_FILE_TOO_LARGE: 'make a shorter recording, or save it without response bodies' };
 
 /** `file` is the path of the scenario to be written. */
 export async function readImportSource(from: string, file: string): Promise<Result<ImportSource>> {
   const bytes = from === STANDARD_INPUT ? await readStandardInput() : await readFileOrPipe(from, SOURCE_BYTES_MAX);
-  if (!bytes.ok) return fail(...bytes.problems.map((problem) => ({ ...problem, hint: HINTS[problem.code] ?? TO_PASTE })));
+  if (!bytes.ok) return fail(...bytes.problems.map((problem) => ({ ...problem, hint: HINTS[problem.code] ?? PASTE_HINT })));
   const decoded = decodeText(bytes.value);
   if (!decoded.ok) return fail(...decoded.problems.map((problem) => ({ ...problem, file: from })));
   const { text } = decoded.value;
   if (from === STANDARD_INPUT) return ok({ name: 'standard input', text });
   const nameOf = (path: string): string => relative(dirname(file), path).split(sep).join('/');
-  return ok({ name: nameOf(from), text, beside: tablesIn(dirname(from), nameOf) });
+  return ok({ name: nameOf(from), text, beside: readCsvFiles(dirname(from), nameOf) });
 }
 
 async function readStandardInput(): Promise<Result<Uint8Array>> {
@@ -46,11 +46,11 @@ async function readStandardInput(): Promise<Result<Uint8Array>> {
 }
 
 /** Returns the CSV files in this folder, which may belong to the source. */
-export function tablesIn(folder: string, nameOf: (path: string) => string): ImportSource['beside'] {
+export function readCsvFiles(folder: string, nameOf: (path: string) => string): ImportSource['beside'] {
   const names = readdirSync(folder).filter((name) => /\.csv$/i.test(name));
   return names.slice(0, TABLES_MAX).flatMap((name) => {
     const path = join(folder, name);
     const bytes = readWholeFile(path, path, TABLE_BYTES_MAX);
-    return bytes.ok ? [{ name: nameOf(path), text: new TextDecoder().decode(bytes.value.subarray(0, TABLE_LENGTH)) }] : [];
+    return bytes.ok ? [{ name: nameOf(path), text: new TextDecoder().decode(bytes.value.subarray(0, TABLE_PREVIEW_BYTES)) }] : [];
   });
 }

@@ -12,7 +12,7 @@ import { shardForNodes } from '../../plan/shard-for-nodes.ts';
 import { formatCores } from '../../stats/units.ts';
 import { minEqualNodesProblem } from '../launch/capacity.ts';
 import { costOfLaunch, type LaunchCost, type LaunchedPlan } from '../launch/cost.ts';
-import { type InstanceFlags, membersOf, selectInstances } from '../launch/instance-mix.ts';
+import { type InstanceFlags, plannedMembersOf, selectInstances } from '../launch/instance-mix.ts';
 import { type LaunchLayout, type LayoutFlags, planLayout } from '../launch/layout.ts';
 import { type MinNodes, resolveMinNodes } from '../options/swarm-options.ts';
 import type { NodeAllocation } from './plan-view.ts';
@@ -39,9 +39,9 @@ export interface EqualNodes {
 }
 
 /** Places the plan on identical nodes that can run every type of the scenario. */
-export function placeOnNodes(planned: LaunchedPlan, { nodes, cores: coresEach, labels = {} }: EqualNodes): PlacedPlan {
+export function placeOnNodes(planned: LaunchedPlan, { nodes, cores: coresPerNode, labels = {} }: EqualNodes): PlacedPlan {
   const { scenario, plan } = shardForNodes(planned, nodes);
-  const cores = coresEach ?? availableParallelism() / nodes;
+  const cores = coresPerNode ?? availableParallelism() / nodes;
   const capabilities = { types: typesOf(scenario), cores, memoryMb: 0, capacityMillicores: Math.floor(cores * 1000), labels };
   const members = Array.from({ length: nodes }, (_, index) => ({
     node: `node-${index + 1}`,
@@ -49,25 +49,25 @@ export function placeOnNodes(planned: LaunchedPlan, { nodes, cores: coresEach, l
     role: 'load' as const,
     capabilities,
   }));
-  return { ...placed(plan, members), machines: [], layout: null, cost: null };
+  return { ...placeOnMembers(plan, members), machines: [], layout: null, cost: null };
 }
 
 /** Like `placeOnNodes`, for a swarm that may start with fewer nodes. Fails with QUILT_MIN_NODES. */
-export function placeWithMinNodes(planned: LaunchedPlan, equal: EqualNodes, atLeast: MinNodes | undefined): Result<PlacedPlan> {
-  const minNodes = resolveMinNodes(atLeast, equal.nodes);
+export function placeWithMinNodes(planned: LaunchedPlan, equalNodes: EqualNodes, requestedMin: MinNodes | undefined): Result<PlacedPlan> {
+  const minNodes = resolveMinNodes(requestedMin, equalNodes.nodes);
   if (!minNodes.ok) return minNodes;
-  const all = placeOnNodes(planned, equal);
-  const node = { labels: equal.labels ?? {}, millicores: all.nodes[0]?.capacityMillicores ?? 0 };
-  const tooFew = minEqualNodesProblem(all.plan, node, equal.nodes, minNodes.value);
-  return tooFew === null ? ok(all) : fail(tooFew);
+  const placement = placeOnNodes(planned, equalNodes);
+  const node = { labels: equalNodes.labels ?? {}, millicores: placement.nodes[0]?.capacityMillicores ?? 0 };
+  const problem = minEqualNodesProblem(placement.plan, node, equalNodes.nodes, minNodes.value);
+  return problem === null ? ok(placement) : fail(problem);
 }
 
 /**
  * Detects before the swarm forms that this machine has too few cores. Returns null if they suffice or if placement
  * fails for another reason, which the swarm then reports.
  */
-export function tooSmallProblem(planned: LaunchedPlan, equal: EqualNodes): Problem | null {
-  const { plan, nodes, unplaceable } = placeOnNodes(planned, equal);
+export function tooSmallProblem(planned: LaunchedPlan, equalNodes: EqualNodes): Problem | null {
+  const { plan, nodes, unplaceable } = placeOnNodes(planned, equalNodes);
   const needed = plan.shards.reduce((sum, { costMillicores }) => sum + costMillicores, 0);
   const available = nodes.reduce((sum, { capacityMillicores }) => sum + capacityMillicores, 0);
   if (unplaceable.length === 0 || needed <= available) return null;
@@ -89,14 +89,19 @@ export async function placeOnInstances(
 ): Promise<Result<PlacedPlan>> {
   const requests = await selectInstances(planned, flags);
   if (!requests.ok) return requests;
-  const members = membersOf(requests.value, typesOf(planned.scenario), defaultCores ?? availableParallelism());
+  const members = plannedMembersOf(requests.value, typesOf(planned.scenario), defaultCores ?? availableParallelism());
   const layout = planLayout(planned, requests.value, flags);
   if (!layout.ok) return layout;
   const cost = costOfLaunch(planned, layout.value.requests, flags.reserveAddresses === true);
-  return ok({ ...placed(shardForNodes(planned, members.length).plan, members), machines: requests.value, layout: layout.value, cost });
+  return ok({
+    ...placeOnMembers(shardForNodes(planned, members.length).plan, members),
+    machines: requests.value,
+    layout: layout.value,
+    cost,
+  });
 }
 
-function placed(plan: Plan, members: readonly RosterMember[]): Omit<PlacedPlan, 'machines' | 'layout' | 'cost'> {
+function placeOnMembers(plan: Plan, members: readonly RosterMember[]): Omit<PlacedPlan, 'machines' | 'layout' | 'cost'> {
   const { owners, unplaceable } = assign(plan, members);
   const counts = new Map<string, number>();
   for (const { reason } of unplaceable) counts.set(reason, (counts.get(reason) ?? 0) + 1);
@@ -105,12 +110,12 @@ function placed(plan: Plan, members: readonly RosterMember[]): Omit<PlacedPlan, 
   return { plan, owners, unplaceable: reasons, nodes: members.map((member) => allocationOf(member, shardsOf.get(member.node) ?? [])) };
 }
 
-function allocationOf({ node, capabilities }: RosterMember, own: readonly Shard[]): NodeAllocation {
+function allocationOf({ node, capabilities }: RosterMember, shards: readonly Shard[]): NodeAllocation {
   return {
     node,
-    shards: own.length,
-    endpointsMax: own.reduce((sum, shard) => sum + (shard.kind === 'endpoints' ? shard.activeMax : 0), 0),
-    millicores: own.reduce((sum, shard) => sum + shard.costMillicores, 0),
+    shards: shards.length,
+    endpointsMax: shards.reduce((sum, shard) => sum + (shard.kind === 'endpoints' ? shard.activeMax : 0), 0),
+    millicores: shards.reduce((sum, shard) => sum + shard.costMillicores, 0),
     capacityMillicores: capabilities.capacityMillicores,
   };
 }

@@ -16,7 +16,7 @@ export interface NodeAllocation {
   readonly capacityMillicores: number;
 }
 
-export interface PlanView {
+export interface TerminalPlanView {
   readonly scenario: ValidScenario;
   readonly plan: Plan;
   readonly nodes: readonly NodeAllocation[];
@@ -32,9 +32,9 @@ const NODE_ROWS_MAX = 30;
 const NODE_ROWS_EACH_END = 5;
 
 /** Strips control characters, because names, targets and thresholds are untrusted text. */
-export const renderPlan = (view: PlanView): string[] => linesOf(view).map(sanitizeLine);
+export const renderPlan = (view: TerminalPlanView): string[] => linesOf(view).map(sanitizeLine);
 
-function linesOf(view: PlanView): string[] {
+function linesOf(view: TerminalPlanView): string[] {
   const { scenario, plan } = view;
   const counts = [
     `${plan.endpointCount} endpoint sessions`,
@@ -70,7 +70,7 @@ function thresholdText({ selectorText, expressionText, abortOnFail, delayAbortEv
 export const section = (title: string, lines: readonly string[]): string[] =>
   lines.map((line, index) => `${(index === 0 ? title : '').padEnd(12)}${line}`);
 
-function groupTable({ scenario, plan }: PlanView): string[] {
+function groupTable({ scenario, plan }: TerminalPlanView): string[] {
   const rows = scenario.groups.map((group) => {
     const shards = plan.shards.filter((shard) => shard.groupIndex === group.index);
     const sum = (value: (shard: Plan['shards'][number]) => number): number => shards.reduce((total, shard) => total + value(shard), 0);
@@ -84,10 +84,10 @@ function groupTable({ scenario, plan }: PlanView): string[] {
       formatCores(sum(({ costMillicores }) => costMillicores)),
     ];
   });
-  return table(['group', 'type', 'sessions', 'peak', 'from', 'to', 'cores'], rows);
+  return planTable(['group', 'type', 'sessions', 'peak', 'from', 'to', 'cores'], rows);
 }
 
-function nodeTable({ nodes, plan, unplaceable }: PlanView): string[] {
+function nodeTable({ nodes, plan, unplaceable }: TerminalPlanView): string[] {
   const neededMillicores = plan.shards.reduce((sum, shard) => sum + shard.costMillicores, 0);
   const capacityMillicores = nodes.reduce((sum, node) => sum + node.capacityMillicores, 0);
   // A truncated table shows the busiest and the least busy nodes.
@@ -99,16 +99,16 @@ function nodeTable({ nodes, plan, unplaceable }: PlanView): string[] {
     String(node.endpointsMax),
     `${formatCores(node.millicores)} of ${formatCores(node.capacityMillicores)}`,
   ]);
-  const lines = table(['node', 'shards', 'peak', 'cores'], rows);
+  const lines = planTable(['node', 'shards', 'peak', 'cores'], rows);
   if (shown.length < nodes.length) lines.splice(1 + NODE_ROWS_EACH_END, 0, `(${nodes.length - shown.length} more nodes; --json lists all)`);
   const idle = nodes.filter(({ endpointsMax }) => endpointsMax === 0).length;
   const idleText = `${idle} of ${nodes.length} nodes get no load: use fewer nodes, or check constraints and shards.endpoints`;
-  const enough = unplaceable.length === 0 ? '' : ': NOT ENOUGH, the run would end with exit 113';
+  const shortageNote = unplaceable.length === 0 ? '' : ': NOT ENOUGH, the run would end with exit 113';
   return [
     ...lines,
     '',
     ...section('capacity', [
-      `${formatCores(neededMillicores)} cores needed at the peak, ${formatCores(capacityMillicores)} available${enough}`,
+      `${formatCores(neededMillicores)} cores needed at the peak, ${formatCores(capacityMillicores)} available${shortageNote}`,
     ]),
     ...section('idle', idle > 0 && unplaceable.length === 0 ? [idleText] : []),
     ...section(
@@ -119,7 +119,7 @@ function nodeTable({ nodes, plan, unplaceable }: PlanView): string[] {
 }
 
 /** Formats a table with text aligned left and numbers aligned right. */
-export function table(header: readonly string[], rows: readonly (readonly string[])[]): string[] {
+export function planTable(header: readonly string[], rows: readonly (readonly string[])[]): string[] {
   const widths = header.map((title, column) => Math.max(title.length, ...rows.map((row) => row[column]?.length ?? 0)));
   const isText = header.map((_, column) => rows.every((row) => !/^[\d.-]/.test(row[column] ?? '')));
   const line = (cells: readonly string[]): string =>
@@ -131,12 +131,14 @@ export function table(header: readonly string[], rows: readonly (readonly string
 }
 
 /** Charts active endpoints over time. Each column shows the maximum of its interval, so that spikes stay visible. */
-function chart({ scenario, plan, columns }: PlanView): string[] {
+function chart({ scenario, plan, columns }: TerminalPlanView): string[] {
   const labelWidth = String(plan.activeMax).length;
   const width = Math.max(20, Math.min(columns, 100) - labelWidth - 3);
-  const finer = 4;
-  const { total } = plannedCurve(scenario, plan.durationMs, width * finer);
-  const levels = Array.from({ length: width }, (_, column) => Math.max(...total.slice(column * finer, (column + 1) * finer)));
+  const samplesPerColumn = 4;
+  const { total } = plannedCurve(scenario, plan.durationMs, width * samplesPerColumn);
+  const levels = Array.from({ length: width }, (_, column) =>
+    Math.max(...total.slice(column * samplesPerColumn, (column + 1) * samplesPerColumn)),
+  );
   const top = Math.max(1, plan.activeMax);
   const lines: string[] = [];
   for (let row = CHART_ROWS - 1; row >= 0; row--) {

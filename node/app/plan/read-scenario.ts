@@ -24,7 +24,7 @@ import { isAddress, quickRun } from '../../scenario/quick.ts';
 import { type LoadTotal, writeTotal } from '../../scenario/total.ts';
 import { UNKNOWN_TYPE } from '../../scenario/validate/groups.ts';
 import { unresolvedProblems } from '../../scenario/validate/unresolved-hosts.ts';
-import { missingHint } from '../options/scenario-argument.ts';
+import { missingScenarioHint } from '../options/scenario-argument.ts';
 
 function isExecutable(path: string): boolean {
   try {
@@ -37,28 +37,32 @@ function isExecutable(path: string): boolean {
 
 /** Limit for files from --with. All other files must fit into the bundle that every node fetches. */
 const EXTRA_BYTES_MAX = 256 * 1024 * 1024;
-const TOO_LARGE = 'every node downloads it: split it, or pass its folder with --with NAME=FOLDER and refer to it as ./extras/NAME/...';
+const TOO_LARGE_HINT = 'every node downloads it: split it, or pass its folder with --with NAME=FOLDER and refer to it as ./extras/NAME/...';
 
 /** A UTF-16 file has twice as many bytes. */
 const SCENARIO_FILE_BYTES_MAX = 2 * SCENARIO_BYTES_MAX;
 
 /** File name of a scenario that is generated from an address. */
-const QUICK_NAME = 'scenario.yaml';
+const GENERATED_SCENARIO_NAME = 'scenario.yaml';
 
 /** Gives the parser access to the scenario's folder and to this machine's programs. */
 export function scenarioFiles(folder: string, extrasFolder: string | null = null): ScenarioFiles {
-  const at = (path: string): string => {
+  const resolvePath = (path: string): string => {
     if (isAbsolute(path)) return path;
-    const inside = normalize(path);
-    return extrasFolder !== null && inside.startsWith('extras/') ? join(extrasFolder, inside.slice('extras/'.length)) : join(folder, path);
+    const normalized = normalize(path);
+    return extrasFolder !== null && normalized.startsWith('extras/')
+      ? join(extrasFolder, normalized.slice('extras/'.length))
+      : join(folder, path);
   };
   const searchPath = (environmentVariable('PATH') ?? '').split(delimiter).filter((part) => part !== '');
   return {
-    read: (path) => readWholeFile(at(path), path, normalize(path).startsWith('extras/') ? EXTRA_BYTES_MAX : BUNDLE_BYTES_MAX, TOO_LARGE),
+    read: (path) =>
+      readWholeFile(resolvePath(path), path, normalize(path).startsWith('extras/') ? EXTRA_BYTES_MAX : BUNDLE_BYTES_MAX, TOO_LARGE_HINT),
     fileExists(path) {
-      return statSync(at(path), { throwIfNoEntry: false })?.isFile() === true;
+      return statSync(resolvePath(path), { throwIfNoEntry: false })?.isFile() === true;
     },
-    commandExists: (name) => (name.includes('/') ? isExecutable(at(name)) : searchPath.some((part) => isExecutable(join(part, name)))),
+    commandExists: (name) =>
+      name.includes('/') ? isExecutable(resolvePath(name)) : searchPath.some((part) => isExecutable(join(part, name))),
   };
 }
 
@@ -77,8 +81,8 @@ export const readScenario: ReadScenario = async ({ text, file, folder, variables
   const types = endpointTypes
     .filter(({ type }) => used.has(type))
     .map(({ type, metrics, metricsOf }) => {
-      const own = parsed.value.groups.filter((group) => group.type === type).flatMap(({ behavior }) => metricsOf?.(behavior) ?? []);
-      return { type, metrics: [...metrics, ...own] };
+      const additional = parsed.value.groups.filter((group) => group.type === type).flatMap(({ behavior }) => metricsOf?.(behavior) ?? []);
+      return { type, metrics: [...metrics, ...additional] };
     });
   return ok({ scenario: parsed.value, types });
 };
@@ -87,7 +91,7 @@ export const readScenario: ReadScenario = async ({ text, file, folder, variables
  * Explains that a file is not a scenario if it belongs to another tool. The importers are loaded lazily, because nodes
  * do not need them.
  */
-async function otherFile(name: string, text: string): Promise<Problem | null> {
+async function otherToolProblem(name: string, text: string): Promise<Problem | null> {
   const { foreignFileProblem } = await import('../../scenario/import/import-scenario.ts');
   return foreignFileProblem({ name, text });
 }
@@ -103,16 +107,16 @@ export async function readScenarioFile(
   total: LoadTotal = {},
 ) {
   if (isAddress(path)) {
-    const { text, variables: own } = quickRun(path, total);
-    const all = { ...own, ...variables };
-    const read = await readScenario({ text, file: path, folder: '.', variables: all, extrasFolder });
-    return read.ok ? ok({ ...read.value, text, variables: all, name: QUICK_NAME }) : read;
+    const { text, variables: additional } = quickRun(path, total);
+    const allVariables = { ...additional, ...variables };
+    const read = await readScenario({ text, file: path, folder: '.', variables: allVariables, extrasFolder });
+    return read.ok ? ok({ ...read.value, text, variables: allVariables, name: GENERATED_SCENARIO_NAME }) : read;
   }
   const bytes = await readFileOrPipe(path, SCENARIO_FILE_BYTES_MAX);
   if (!bytes.ok) {
-    const other = existsSync(path) ? await otherFile(path, '') : null;
-    if (other !== null) return fail(other);
-    const hint = missingHint(path);
+    const formatProblem = existsSync(path) ? await otherToolProblem(path, '') : null;
+    if (formatProblem !== null) return fail(formatProblem);
+    const hint = missingScenarioHint(path);
     return fail(...bytes.problems.map(({ message }): Problem => ({ code: 'QUILT_SCENARIO_FILE', message, hint })));
   }
   const decoded = decodeText(bytes.value);
@@ -121,8 +125,8 @@ export async function readScenarioFile(
   const text = writeTotal(decoded.value.text, total);
   const read = await readScenario({ text, file: path, folder: dirname(path), variables, extrasFolder });
   if (!read.ok) {
-    const other = await otherFile(path, decoded.value.text);
-    return other === null ? read : fail(other);
+    const formatProblem = await otherToolProblem(path, decoded.value.text);
+    return formatProblem === null ? read : fail(formatProblem);
   }
   const notes = [...(guess === null ? [] : [{ ...encodingGuessNote(guess), file: path }]), ...read.value.scenario.notes];
   for (const note of notes) err(renderNote(note));

@@ -23,12 +23,12 @@ import { loadWindowSources } from '../../runtime/registry/metric-registry.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import {
   CHECKPOINT_WINDOWS_MIN,
-  fingerprintOf,
+  fileFingerprintOf,
   readCheckpoint,
   unusableCheckpoint,
   writeCheckpoint,
 } from '../../runtime/statistics/checkpoint-file.ts';
-import { formatBytes, formatDuration } from '../../stats/units.ts';
+import { formatBytes, formatElapsed } from '../../stats/units.ts';
 import { programVersion } from '../program-version.ts';
 import { aggregateWindows } from './aggregate-windows.ts';
 
@@ -45,8 +45,8 @@ export interface AggregateRunOptions {
   readonly before?: RunAggregation | undefined;
 }
 
-interface Start {
-  readonly fold: RunAggregation;
+interface ResumePoint {
+  readonly aggregation: RunAggregation;
   readonly fromByte: number;
 }
 
@@ -69,18 +69,18 @@ function dropRegions({ aggregate: { places, timeline }, premises }: RunAggregati
 }
 
 function resume(
-  kept: StoredRunAggregation,
+  stored: StoredRunAggregation,
   config: AggregationFacts,
   watchers: readonly WindowWatcher[],
   hasTail: boolean,
 ): Result<RunAggregation> {
-  const lacking = watchers.find(({ name }) => !kept.watched.has(name));
-  if (lacking !== undefined) return unusableCheckpoint(`it has no ${lacking.name}`);
-  const fold = { ...kept, windowsResumed: kept.windows, aggregate: { ...kept.aggregate, init: config.rules, requests: null } };
-  const broken = violatedPrecondition(fold.premises, fold.aggregate, config, hasTail);
-  if (broken !== null) return unusableCheckpoint(broken);
-  if (config.rules.places === undefined) dropRegions(fold);
-  return ok(fold);
+  const missingWatcher = watchers.find(({ name }) => !stored.watched.has(name));
+  if (missingWatcher !== undefined) return unusableCheckpoint(`it has no ${missingWatcher.name}`);
+  const aggregation = { ...stored, windowsResumed: stored.windows, aggregate: { ...stored.aggregate, init: config.rules, requests: null } };
+  const violation = violatedPrecondition(aggregation.premises, aggregation.aggregate, config, hasTail);
+  if (violation !== null) return unusableCheckpoint(violation);
+  if (config.rules.places === undefined) dropRegions(aggregation);
+  return ok(aggregation);
 }
 
 function valueOrWarn<T>(name: string, result: Result<T>): T | undefined {
@@ -99,33 +99,38 @@ export async function resumeFetched(
   return valueOrWarn(RUN_FILES.checkpoint, read.ok ? resume(read.value.fold, config, await watchersOf(options), true) : read);
 }
 
-function startIn(folder: string, sizeBytes: number, config: AggregationFacts, watchers: readonly WindowWatcher[]): Start | undefined {
-  const startAt = (path: string): Result<Start> => {
+function findResumePoint(
+  folder: string,
+  sizeBytes: number,
+  config: AggregationFacts,
+  watchers: readonly WindowWatcher[],
+): ResumePoint | undefined {
+  const resumeFrom = (path: string): Result<ResumePoint> => {
     const read = readCheckpoint(path, programVersion());
     if (!read.ok) return read;
-    const { fold, coveredBytes, fingerprint } = read.value;
-    if (coveredBytes > sizeBytes || fingerprintOf(join(folder, RUN_FILES.windows), coveredBytes) !== fingerprint)
+    const { fold: aggregation, coveredBytes, fingerprint } = read.value;
+    if (coveredBytes > sizeBytes || fileFingerprintOf(join(folder, RUN_FILES.windows), coveredBytes) !== fingerprint)
       return unusableCheckpoint(`it was built from a different ${RUN_FILES.windows}`);
-    const resumed = resume(fold, config, watchers, coveredBytes < sizeBytes);
-    return resumed.ok ? ok({ fold: resumed.value, fromByte: coveredBytes }) : resumed;
+    const resumed = resume(aggregation, config, watchers, coveredBytes < sizeBytes);
+    return resumed.ok ? ok({ aggregation: resumed.value, fromByte: coveredBytes }) : resumed;
   };
   // If both exist, the local checkpoint is the newer one.
   for (const path of [RUN_FILES.localCheckpoint, RUN_FILES.checkpoint].map((name) => join(folder, name))) {
-    const start = existsSync(path) ? valueOrWarn(path, startAt(path)) : undefined;
+    const start = existsSync(path) ? valueOrWarn(path, resumeFrom(path)) : undefined;
     if (start !== undefined) return start;
   }
   return undefined;
 }
 
 function progressReporter(bytes: number): (doneBytes: number) => void {
-  const beganMs = monotonicNowMs();
+  const startedMs = monotonicNowMs();
   let dueMs = PROGRESS_MS;
   return (doneBytes) => {
-    const spentMs = monotonicNowMs() - beganMs;
+    const spentMs = monotonicNowMs() - startedMs;
     if (spentMs < dueMs) return;
     dueMs = spentMs + Math.max(PROGRESS_MS, spentMs / 4);
-    const leftS = Math.ceil((spentMs / 1000) * (bytes / doneBytes - 1));
-    err(`reading windows: ${formatBytes(doneBytes)} of ${formatBytes(bytes)}, about ${formatDuration(leftS * 1000)} left`);
+    const remainingS = Math.ceil((spentMs / 1000) * (bytes / doneBytes - 1));
+    err(`reading windows: ${formatBytes(doneBytes)} of ${formatBytes(bytes)}, about ${formatElapsed(remainingS * 1000)} left`);
   };
 }
 
@@ -140,22 +145,22 @@ export async function aggregateRun(
   const watchers = await watchersOf(options);
   const path = join(folder, RUN_FILES.windows);
   const toByte = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
-  const start = raw ? undefined : startIn(folder, toByte, config, watchers);
-  const { fold, fromByte } = start ?? { fold: before ?? createRunAggregation(createAggregate(config.rules)), fromByte: 0 };
-  const notifyWatchers = startWatchers(fold, watchers);
+  const start = raw ? undefined : findResumePoint(folder, toByte, config, watchers);
+  const { aggregation, fromByte } = start ?? { aggregation: before ?? createRunAggregation(createAggregate(config.rules)), fromByte: 0 };
+  const notifyWatchers = startWatchers(aggregation, watchers);
   const onWindow: OnWindow = (node, window) => {
     notifyWatchers(node, window);
     options.onWindow?.(node, window);
   };
-  const windowsBefore = fold.windows;
+  const windowsBefore = aggregation.windows;
   if (fromByte < toByte)
-    aggregateWindows(fold, { path, fromByte, toByte, terms: config, onWindow, onProgress: progressReporter(toByte - fromByte) });
-  if (fold.windows - windowsBefore >= windowsMin) {
-    const checkpoint = { fold: toStoredAggregation(fold), coveredBytes: toByte, fingerprint: fingerprintOf(path, toByte) };
+    aggregateWindows(aggregation, { path, fromByte, toByte, facts: config, onWindow, onProgress: progressReporter(toByte - fromByte) });
+  if (aggregation.windows - windowsBefore >= windowsMin) {
+    const checkpoint = { fold: toStoredAggregation(aggregation), coveredBytes: toByte, fingerprint: fileFingerprintOf(path, toByte) };
     await writeCheckpoint(join(folder, RUN_FILES.localCheckpoint), programVersion(), checkpoint).catch((error: Error) =>
       err(`cannot write a checkpoint: ${error.message}`),
     );
   }
-  for (const copy of copies) aggregateWindows(fold, { path: copy, terms: config, onWindow, isCopy: true });
-  return fold;
+  for (const copy of copies) aggregateWindows(aggregation, { path: copy, facts: config, onWindow, isCopy: true });
+  return aggregation;
 }

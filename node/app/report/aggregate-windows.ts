@@ -19,7 +19,7 @@ import { type ReadOptions, readWindowFile } from '../../runtime/statistics/windo
 
 export interface AggregateWindowsOptions extends Omit<ReadOptions, 'onDamage'> {
   readonly path: string;
-  readonly terms: AggregationFacts;
+  readonly facts: AggregationFacts;
   readonly onWindow: OnWindow;
   /** Most windows in this file are already aggregated, and do not count as duplicates. */
   readonly isCopy?: boolean;
@@ -31,7 +31,7 @@ export interface AggregateWindowsOptions extends Omit<ReadOptions, 'onDamage'> {
  */
 const OPEN_SECONDS_MAX = 64;
 
-function groupsIn(
+function readGroups(
   init: AggregateWindowsOptions,
   flaws: DataProblems,
   isWanted: (node: string, number: number) => boolean,
@@ -47,7 +47,7 @@ function groupsIn(
 
 function createGroupConsumer(
   aggregation: RunAggregation,
-  { terms, onWindow }: AggregateWindowsOptions,
+  { facts, onWindow }: AggregateWindowsOptions,
 ): (group: readonly DecodedWindow[]) => void {
   const { aggregate } = aggregation;
   const openSeconds = new Set<number>();
@@ -58,7 +58,7 @@ function createGroupConsumer(
     }
     for (const { node, window } of group) {
       addWindowToAggregate(aggregate, node, window);
-      onWindow(node, collectWindowData(aggregation, node, window, terms.possible));
+      onWindow(node, collectWindowData(aggregation, node, window, facts.possible));
       openSeconds.add(Math.floor(window.startMs / 1000));
     }
     if (openSeconds.size > OPEN_SECONDS_MAX) {
@@ -70,8 +70,8 @@ function createGroupConsumer(
 
 export function aggregateWindows(aggregation: RunAggregation, init: AggregateWindowsOptions): void {
   const { aggregate, flaws, premises } = aggregation;
-  const { members, possible } = init.terms;
-  const take = createGroupConsumer(aggregation, init);
+  const { members, possible } = init.facts;
+  const consume = createGroupConsumer(aggregation, init);
   const isUnknownNode = (node: string): boolean => members.size > 0 && !members.has(node);
   const isSuspect = ({ node, window }: DecodedWindow): boolean => isUnknownNode(node) || isOutsideRunTime(window, possible);
   const isNew = (node: string, number: number): boolean => !init.isCopy || !hasWindow(aggregate, node, number);
@@ -79,21 +79,21 @@ export function aggregateWindows(aggregation: RunAggregation, init: AggregateWin
   const deferred = new Set<string>();
   // A node that joined too late for the roster is also unknown, but it never has load that counts.
   let hasOtherRun = false;
-  for (const group of groupsIn(init, flaws, isNew)) {
+  for (const group of readGroups(init, flaws, isNew)) {
     if (group.some(isSuspect)) for (const { node } of group) deferred.add(node);
-    else take(group);
+    else consume(group);
     hasOtherRun ||= group.some(({ node, window }) => isUnknownNode(node) && hasLoad(withoutLosingClaims(aggregate, node, window)));
   }
-  if (deferred.size > 0 || flaws.damagedBytes > 0) premises.settledFor = limitsText(init.terms);
+  if (deferred.size > 0 || flaws.damagedBytes > 0) premises.settledFor = limitsText(init.facts);
   if (deferred.size === 0) return;
 
   const isDeferred = (node: string, number: number): boolean => deferred.has(node) && isNew(node, number);
-  const isSpare = (node: string, number: number): boolean =>
+  const isSurplus = (node: string, number: number): boolean =>
     hasWindow(aggregate, node, number) || number > (members.get(node) || Number.POSITIVE_INFINITY);
-  const isForeign = ({ node, window }: DecodedWindow): boolean => (isUnknownNode(node) ? hasOtherRun : isSpare(node, window.number));
-  for (const group of groupsIn({ ...init, onProgress: () => {} }, createDataProblems(), isDeferred)) {
+  const isForeign = ({ node, window }: DecodedWindow): boolean => (isUnknownNode(node) ? hasOtherRun : isSurplus(node, window.number));
+  for (const group of readGroups({ ...init, onProgress: () => {} }, createDataProblems(), isDeferred)) {
     if (!group.some(isSuspect)) continue;
     if (group.some(isForeign)) flaws.foreign += group.length;
-    else take(group);
+    else consume(group);
   }
 }

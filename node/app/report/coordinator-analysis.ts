@@ -45,14 +45,14 @@ export function readFetchedReport(folder: string, runFolder = folder): FetchedRe
   const fetched = readJson<Analysis>(join(folder, RUN_FILES.fetchedAnalysis));
   const summary = readJson<Summary>(join(folder, RUN_FILES.summary));
   if (fetched?.analysisVersion !== 1 || summary === null) return null;
-  const hide = createRunRedactor(summary, secretsOf(runFolder));
+  const redact = createRunRedactor(summary, secretsOf(runFolder));
   const bundleHash = readJson<Manifest>(join(folder, RUN_FILES.manifest))?.bundleHash ?? null;
   return {
     summary,
     analysis: (sources = [], annotations = []) => ({
       ...fetched,
-      summary: redactStrings(summary, hide),
-      changes: fetched.changes.map((change) => ({ ...change, what: hide(change.what) })),
+      summary: redactStrings(summary, redact),
+      changes: fetched.changes.map((change) => ({ ...change, what: redact(change.what) })),
       markers: [...fetched.markers, ...annotations, ...sources.flatMap(({ markers }) => markers)].sort(
         (left, right) => left.atMs - right.atMs,
       ),

@@ -12,8 +12,8 @@ export interface OpenFlags extends Pick<ArtifactFlags, 'artifactsEndpoint' | 'ar
   readonly of?: string;
 }
 
-export function openRun(where: string, flags: OpenFlags, options: AggregateRunOptions = {}): Promise<Result<RebuiltReport>> {
-  if (!isStoreAddress(where)) return rebuildReport(where, options);
-  const named = flags.of === undefined ? /^(.+)#([^#/]+)$/.exec(where) : null;
-  return reportFromStore({ ...flags, artifacts: named?.[1] ?? where, artifactsEvery: 0 }, named?.[2] ?? flags.of, options);
+export function openRun(location: string, flags: OpenFlags, options: AggregateRunOptions = {}): Promise<Result<RebuiltReport>> {
+  if (!isStoreAddress(location)) return rebuildReport(location, options);
+  const match = flags.of === undefined ? /^(.+)#([^#/]+)$/.exec(location) : null;
+  return reportFromStore({ ...flags, artifacts: match?.[1] ?? location, artifactsEvery: 0 }, match?.[2] ?? flags.of, options);
 }

@@ -9,7 +9,7 @@ import type { Manifest } from '../../core/messages.ts';
 import type { Plan } from '../../plan/plan-types.ts';
 import { plannedFromCurve } from '../../plan/planned-load.ts';
 import { WINDOWS_ABSENT_HINT } from '../../results/aggregate/absent-windows.ts';
-import { type Aggregate, type AggregateInit, claimKey, hasWindow } from '../../results/aggregate/aggregate.ts';
+import { type Aggregate, type AggregateInit, claimOwnerKey, hasWindow } from '../../results/aggregate/aggregate.ts';
 import { type LocationRules, labelSelectors, locationMetrics } from '../../results/aggregate/locations.ts';
 import type { NodeFacts, SavedFacts, SummaryFacts } from '../../results/aggregate/summary-facts.ts';
 import type { AggregationFacts } from '../../results/analysis/aggregate-preconditions.ts';
@@ -44,7 +44,7 @@ function regionRulesOf({ nodes, types, thresholds }: SummaryFacts): LocationRule
 
 function rulesOf(known: SavedFacts | null): AggregateInit {
   const lost = new Set(known?.claimsLost ?? []);
-  const isWinner = (claimId: string, node: string): boolean => !lost.has(claimKey(claimId, node));
+  const isWinner = (claimId: string, node: string): boolean => !lost.has(claimOwnerKey(claimId, node));
   const scouts = new Set(known?.facts.nodes.flatMap(({ node, isScout }) => (isScout ? node : [])));
   const isScout = (node: string): boolean => scouts.has(node);
   return { isWinner, isScout, ...(known === null ? {} : { places: regionRulesOf(known.facts) }) };
@@ -63,7 +63,7 @@ function membersAndTimeOf(
 ): Pick<AggregationFacts, 'members' | 'possible'> {
   const authors = (): string[] => entryLines(folder).flatMap((line) => /"author":"([^"]+)"/.exec(line)?.[1] ?? []);
   const members = new Map(facts?.nodes.map(({ node, windowLast }) => [node, windowLast]) ?? authors().map((node) => [node, 0]));
-  const t0Ms = facts?.t0SwarmMs ?? decidedStart(folder);
+  const t0Ms = facts?.t0SwarmMs ?? readLoadStartMs(folder);
   if (t0Ms === null) return { members, possible: ANY_TIME };
   const endMs = facts?.endSwarmMs ?? t0Ms + (manifest?.wallMsMax ?? Number.POSITIVE_INFINITY);
   const stopMs = readJson<Plan>(join(folder, RUN_FILES.plan))?.gracefulStopMs ?? 0;
@@ -71,7 +71,7 @@ function membersAndTimeOf(
 }
 
 /** Returns the load's start time as decided by the last coordinator, or null if none was decided or recorded. */
-function decidedStart(folder: string): number | null {
+function readLoadStartMs(folder: string): number | null {
   const decision = entryLines(folder).findLast((line) => line.includes('"phase":"running"'));
   try {
     return (JSON.parse(decision ?? 'null') as { body: { atSwarmMs: number } } | null)?.body.atSwarmMs ?? null;
@@ -109,9 +109,9 @@ async function partialFacts(folder: string, manifest: Manifest | null, { aggrega
   const plays = readJson<Injection[]>(join(folder, RUN_FILES.plays)) ?? [];
   const types = [...(await loadEndpointTypes()).values()].map(({ type, metrics }) => ({ type, metrics }));
   const { oldestStartMs, newestStartMs } = aggregate;
-  const all = Number.isFinite(oldestStartMs) ? { fromMs: oldestStartMs, toMs: newestStartMs + 1000 } : null;
+  const fullSpan = Number.isFinite(oldestStartMs) ? { fromMs: oldestStartMs, toMs: newestStartMs + 1000 } : null;
   // Windows from before the load, while the swarm was forming, do not count toward the run's duration.
-  const span = loaded === null ? all : { ...loaded, fromMs: decidedStart(folder) ?? loaded.fromMs };
+  const span = loaded === null ? fullSpan : { ...loaded, fromMs: readLoadStartMs(folder) ?? loaded.fromMs };
   return {
     runId: manifest?.runId ?? 'unknown',
     scenario: manifest?.scenarioName ?? folder,
@@ -144,11 +144,11 @@ async function partialFacts(folder: string, manifest: Manifest | null, { aggrega
 }
 
 /** Updates the metadata of a node that evaluated the run alone, once windows that it lacked have been read. */
-function widened(facts: SummaryFacts, aggregate: Aggregate): SummaryFacts {
+function withRecoveredNodes(facts: SummaryFacts, aggregate: Aggregate): SummaryFacts {
   const { madeAloneBy, ...common } = facts;
   if (madeAloneBy === undefined || !facts.missing.some(({ node, from }) => hasWindow(aggregate, node, from))) return facts;
-  const read = facts.nodes.filter(({ node, role }) => role === 'load' && aggregate.nodes.has(node));
-  return { ...common, piecedFrom: read.map(({ name }) => name).sort() };
+  const recoveredNodes = facts.nodes.filter(({ node, role }) => role === 'load' && aggregate.nodes.has(node));
+  return { ...common, piecedFrom: recoveredNodes.map(({ name }) => name).sort() };
 }
 
 export function timesOf(
@@ -190,7 +190,7 @@ export async function rebuildReport(folder: string, options: AggregateRunOptions
   }
   const aggregated = await aggregateRun(folder, terms, options, copies);
   const { aggregate, flaws, details, watched, windowsResumed } = aggregated;
-  const facts = known === null ? await partialFacts(folder, manifest, aggregated) : widened(known.facts, aggregate);
+  const facts = known === null ? await partialFacts(folder, manifest, aggregated) : withRecoveredNodes(known.facts, aggregate);
   const recomputed = written ?? summarize(aggregate, facts, hasClockProblems(flaws));
   // The summary of a node that evaluated the run alone is not final.
   const summarized = known !== null && copies.length === 0 ? withStoredVerdict(recomputed, folder) : recomputed;

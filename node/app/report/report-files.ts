@@ -14,7 +14,7 @@ import { reportPage } from '../../results/render/html/report-page.ts';
 import type { Analysis, Marker } from '../../results/schemas/analysis-types.ts';
 import type { RunSummary } from '../../results/schemas/summary-types.ts';
 
-const PAGE = 'report.html';
+const DEFAULT_PAGE_NAME = 'report.html';
 
 const FORMATS = {
   html: (analysis) => [reportPage(analysis)],
@@ -88,7 +88,7 @@ export function writeReportFile({ format, path }: ReportFile, analysis: Analysis
 
 /** Writes the default page into the run folder, or into the working folder if that fails or there is none. */
 export function writeDefaultPage(folder: string | null, analysis: Analysis, run: AnalyzedRun | null): void {
-  if (folder !== null && writeReportFile({ format: 'html', path: join(folder, PAGE) }, analysis, run) === null) return;
-  const problem = writeReportFile({ format: 'html', path: PAGE }, analysis, run);
+  if (folder !== null && writeReportFile({ format: 'html', path: join(folder, DEFAULT_PAGE_NAME) }, analysis, run) === null) return;
+  const problem = writeReportFile({ format: 'html', path: DEFAULT_PAGE_NAME }, analysis, run);
   if (problem !== null) err(`${problem.message}; ${problem.hint}`);
 }

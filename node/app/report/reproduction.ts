@@ -13,14 +13,14 @@ import { readStartRecord, rerunArgs, type StartRecord } from './start-record.ts'
 const HIDDEN = '...';
 const PUBLIC_FLAGS =
   /^(-n|--(nodes|workers|users|viewers|rate|for|on|mix|seed-on|spot-(percent|share)|machines-max|max-(cost|run-time|wall)|on-(node|coordinator)-loss|scout))$/;
-const NAMING_FLAGS = /^(-e|--(variable|tag|label|out))$/;
-const BARE_FLAGS = /^--reserve-addresses$/;
+const NAME_VALUE_FLAGS = /^(-e|--(variable|tag|label|out))$/;
+const VALUELESS_FLAGS = /^--reserve-addresses$/;
 /** Matches both name and value, because a bare number could be a PIN or a meeting ID. */
 const PUBLIC_VARIABLE = /^(users|viewers|callers|people|phones|meetings|rooms|peak|rate|time|duration|hours)=\d{1,5}(ms|s|m|h)?$/i;
 
 function shownValue(flag: string, value: string): string {
   if (PUBLIC_FLAGS.test(flag) || (/^(-e|--variable)$/.test(flag) && PUBLIC_VARIABLE.test(value))) return value;
-  return `${(NAMING_FLAGS.test(flag) && /^[\w.-]+=/.exec(value)?.[0]) || ''}${HIDDEN}`;
+  return `${(NAME_VALUE_FLAGS.test(flag) && /^[\w.-]+=/.exec(value)?.[0]) || ''}${HIDDEN}`;
 }
 
 function shownScenario(word: string): string {
@@ -30,16 +30,16 @@ function shownScenario(word: string): string {
   return `${url.protocol}//${url.host}/${url.pathname.length > 1 || url.search !== '' ? HIDDEN : ''}`;
 }
 
-export function commandWithoutSecrets(started: StartRecord): string {
-  const shown = ['quilt-swarm', started.verb];
+export function commandWithoutSecrets(startRecord: StartRecord): string {
+  const shown = ['quilt-swarm', startRecord.verb];
   /** The flag that expects the next word as its value. A value may itself look like a flag. */
-  let open: string | null = null;
-  for (const word of rerunArgs(started).slice(1)) {
-    const parts: readonly (string | undefined)[] = (open === null && /^(--[a-z\d-]+|-[a-zA-Z])(?:=?(.+))?$/s.exec(word)) || [];
+  let pendingFlag: string | null = null;
+  for (const word of rerunArgs(startRecord).slice(1)) {
+    const parts: readonly (string | undefined)[] = (pendingFlag === null && /^(--[a-z\d-]+|-[a-zA-Z])(?:=?(.+))?$/s.exec(word)) || [];
     const [, flag, value] = parts;
     if (flag !== undefined) shown.push(flag, ...(value === undefined ? [] : [shownValue(flag, value)]));
-    else shown.push(word === started.scenario ? shownScenario(word) : shownValue(open ?? '', word));
-    open = flag !== undefined && value === undefined && !BARE_FLAGS.test(flag) ? flag : null;
+    else shown.push(word === startRecord.scenario ? shownScenario(word) : shownValue(pendingFlag ?? '', word));
+    pendingFlag = flag !== undefined && value === undefined && !VALUELESS_FLAGS.test(flag) ? flag : null;
   }
   return shellJoin(...shown);
 }
@@ -53,10 +53,10 @@ function seedOf(folder: string): string | null {
 }
 
 /** Returns the values of -e variables with secret-like names. `path` is a run folder or the summary in one. */
-export const secretsOf = (where: string): string[] =>
-  secretValuesOf((readStartRecord(where) ?? readStartRecord(dirname(where)))?.variables ?? {});
+export const secretsOf = (path: string): string[] =>
+  secretValuesOf((readStartRecord(path) ?? readStartRecord(dirname(path)))?.variables ?? {});
 
 export function reproductionOf(folder: string, bundleHash: string | null): Reproduction {
-  const started = readStartRecord(folder);
-  return { command: started === null ? null : commandWithoutSecrets(started), seed: seedOf(folder), bundleHash };
+  const startRecord = readStartRecord(folder);
+  return { command: startRecord === null ? null : commandWithoutSecrets(startRecord), seed: seedOf(folder), bundleHash };
 }

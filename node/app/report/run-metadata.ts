@@ -28,22 +28,24 @@ export function readJson<T>(path: string): T | null {
   }
 }
 
-function factsIn(place: string): SavedFacts | null {
-  const saved = readJson<SavedFacts>(join(place, RUN_FILES.facts));
+function readSavedFacts(factsFolder: string): SavedFacts | null {
+  const saved = readJson<SavedFacts>(join(factsFolder, RUN_FILES.facts));
   return saved?.factsVersion === 1 && Array.isArray(saved.facts?.nodes) ? saved : null;
 }
 
-const isOfSwarm = (saved: SavedFacts | null): boolean => saved !== null && saved.facts.madeAloneBy === undefined;
+const isFromSwarm = (saved: SavedFacts | null): boolean => saved !== null && saved.facts.madeAloneBy === undefined;
 
 /** `runId` is the ID in the folder's manifest. */
 export function selectRunMetadata(folder: string, runId: string | undefined): RunMetadata {
-  const own = factsIn(folder);
-  if (isOfSwarm(own)) return { known: own, factsFlaw: null, copies: [] };
+  const localFacts = readSavedFacts(folder);
+  if (isFromSwarm(localFacts)) return { known: localFacts, factsFlaw: null, copies: [] };
   const nodeFolders = nodeReportFolders(folder);
-  const copies = nodeFolders.map((place) => join(place, RUN_FILES.windows)).filter(existsSync);
-  const others = nodeFolders.map((place) => ({ place, saved: factsIn(place) })).filter(({ saved }) => saved && saved.facts.runId === runId);
-  const successor = others.find(({ saved }) => isOfSwarm(saved));
-  if (own !== null) return { known: successor?.saved ?? own, factsFlaw: null, copies };
+  const copies = nodeFolders.map((factsFolder) => join(factsFolder, RUN_FILES.windows)).filter(existsSync);
+  const others = nodeFolders
+    .map((factsFolder) => ({ factsFolder, saved: readSavedFacts(factsFolder) }))
+    .filter(({ saved }) => saved && saved.facts.runId === runId);
+  const successor = others.find(({ saved }) => isFromSwarm(saved));
+  if (localFacts !== null) return { known: successor?.saved ?? localFacts, factsFlaw: null, copies };
 
   const flaw = `${RUN_FILES.facts} is ${existsSync(join(folder, RUN_FILES.facts)) ? 'damaged' : 'missing'}`;
   const written = readJson<Summary>(join(folder, RUN_FILES.summary));
@@ -51,9 +53,9 @@ export function selectRunMetadata(folder: string, runId: string | undefined): Ru
     const factsFlaw = `${flaw}: verdict and totals are taken from ${RUN_FILES.summary}, charts from the windows`;
     return { known: null, written, factsFlaw, copies };
   }
-  const other = successor ?? others[0];
-  const instead = other
-    ? `the copy in ${relative(folder, other.place)} is used`
+  const fallback = successor ?? others[0];
+  const fallbackText = fallback
+    ? `the copy in ${relative(folder, fallback.factsFolder)} is used`
     : 'the report is built from its windows alone, which may be incomplete';
-  return { known: other?.saved ?? null, factsFlaw: `${flaw}: ${instead}`, copies };
+  return { known: fallback?.saved ?? null, factsFlaw: `${flaw}: ${fallbackText}`, copies };
 }

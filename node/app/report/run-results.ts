@@ -15,10 +15,10 @@ interface Results extends LiveTimeline {
   readonly report: RunReport;
 }
 
-let last: { readonly place: string; readonly made: Promise<Result<Results>> } | null = null;
+let cached: { readonly lostFolder: string; readonly results: Promise<Result<Results>> } | null = null;
 
-async function rebuild(place: string): Promise<Result<Results>> {
-  const rebuilt = await rebuildReport(place);
+async function rebuild(lostFolder: string): Promise<Result<Results>> {
+  const rebuilt = await rebuildReport(lostFolder);
   if (!rebuilt.ok) return rebuilt;
   const { summary, aggregate, t0SwarmMs, plannedAt } = rebuilt.value;
   const types = [...(await loadEndpointTypes()).values()];
@@ -30,11 +30,11 @@ async function rebuild(place: string): Promise<Result<Results>> {
 }
 
 async function rebuildLostRun(folder: string): Promise<Results | null> {
-  const place = lostRunFolder(folder);
-  if (place === null) return null;
-  if (last?.place !== place) last = { place, made: rebuild(place) };
-  const made = await last.made;
-  return made.ok ? made.value : null;
+  const lostFolder = lostRunFolder(folder);
+  if (lostFolder === null) return null;
+  if (cached?.lostFolder !== lostFolder) cached = { lostFolder, results: rebuild(lostFolder) };
+  const results = await cached.results;
+  return results.ok ? results.value : null;
 }
 
 /** Returns null if no report is readable yet. A later call may succeed. */

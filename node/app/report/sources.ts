@@ -36,7 +36,7 @@ const GAPS_PRINTED_MAX = 3;
 
 const components: PullComponents = {
   // A key that was read from a file often ends in a line feed.
-  variable: (name) => environmentVariable(name)?.trim() || undefined,
+  env: (name) => environmentVariable(name)?.trim() || undefined,
   wallNowMs,
   after: createRuntimeClock(monotonicNowMs, wallNowMs).after,
 };
@@ -63,11 +63,11 @@ async function readEntries(path: string): Promise<Result<SourceEntry[]>> {
   return decoded.ok ? entriesOfFile(decoded.value.text, path) : fail(...decoded.problems.map((problem) => ({ ...problem, file: path })));
 }
 
-async function choose({ source = [], sources }: SourceFlags): Promise<Result<ChosenSource[]>> {
+async function resolveSources({ source = [], sources }: SourceFlags): Promise<Result<ChosenSource[]>> {
   const listed = sources === undefined ? ok([]) : await readEntries(sources);
   if (!listed.ok) return listed;
   const known = (await loadMetricSources()).filter((each) => each.kind === 'pulled');
-  return chooseSources([...listed.value, ...source.map(entryOfFlag)], known, components.variable);
+  return chooseSources([...listed.value, ...source.map(entryOfFlag)], known, components.env);
 }
 
 async function pullFor({ startedWallMs, durationMs, endMessage }: RunSummary, chosen: ChosenSource): Promise<MetricSourceData> {
@@ -87,7 +87,7 @@ function printGaps({ source, missing }: MetricSourceData): void {
 }
 
 export async function openSources(flags: SourceFlags): Promise<Result<Sources>> {
-  const chosen = await choose(flags);
+  const chosen = await resolveSources(flags);
   if (!chosen.ok) return chosen;
   return ok({
     async pull({ folder, summary, t0SwarmMs, watched }) {
@@ -101,7 +101,7 @@ export async function openSources(flags: SourceFlags): Promise<Result<Sources>> 
   });
 }
 
-async function examine(chosen: ChosenSource): Promise<{ source: string; isOk: boolean; detail: string }> {
+async function checkSourceForDoctor(chosen: ChosenSource): Promise<{ source: string; isOk: boolean; detail: string }> {
   const source = sourceTitleOf(chosen);
   const checked = await checkSource(chosen, components);
   if (!checked.ok) return { source, isOk: false, detail: checked.problems.map(({ message }) => message).join('; ') };
@@ -109,9 +109,9 @@ async function examine(chosen: ChosenSource): Promise<{ source: string; isOk: bo
 }
 
 export async function doctorSources(flags: SourceFlags, asJson: boolean): Promise<void> {
-  const chosen = await choose(flags);
+  const chosen = await resolveSources(flags);
   if (!chosen.ok) return finishWithProblems(chosen.problems);
-  const findings = await Promise.all(chosen.value.map(examine));
+  const findings = await Promise.all(chosen.value.map(checkSourceForDoctor));
   if (asJson) out(JSON.stringify(findings, null, 2));
   else for (const { source, isOk, detail } of findings) print(`${(isOk ? 'ok' : 'BROKEN').padEnd(8)}${source}: ${detail}`);
   finish(findings.every(({ isOk }) => isOk) ? 'pass' : 'internalFault');

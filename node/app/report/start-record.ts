@@ -10,7 +10,7 @@ import { fail, ok, type Result } from '../../base/errors.ts';
 import { createRunFolder, RUN_FILES } from '../../runtime/run-folder.ts';
 
 const text = z.string().max(4096);
-const startedSchema = z.strictObject({
+const startRecordSchema = z.strictObject({
   startedVersion: z.literal(1),
   verb: z.enum(['run', 'launch']),
   /** The path as given, relative to the command's working folder. */
@@ -34,9 +34,9 @@ const startedSchema = z.strictObject({
   /** All arguments after the command name, as given. */
   words: z.array(text).max(1000),
 });
-export type StartRecord = z.infer<typeof startedSchema>;
+export type StartRecord = z.infer<typeof startRecordSchema>;
 
-type Parts = Partial<Omit<StartRecord, 'startedVersion' | 'verb' | 'scenario' | 'words'>>;
+type OptionalFields = Partial<Omit<StartRecord, 'startedVersion' | 'verb' | 'scenario' | 'words'>>;
 const DEFAULTS = {
   variables: {},
   nodes: 0,
@@ -56,21 +56,21 @@ export function writeStartRecord(
   verb: StartRecord['verb'],
   scenario: string,
   words: readonly string[],
-  parts: Parts,
+  fields: OptionalFields,
 ): void {
-  const record: StartRecord = { startedVersion: 1, verb, scenario, ...DEFAULTS, ...parts, words: [...words] };
+  const record: StartRecord = { startedVersion: 1, verb, scenario, ...DEFAULTS, ...fields, words: [...words] };
   writeFileSync(join(folder, RUN_FILES.started), `${JSON.stringify(record, null, 2)}\n`, { mode: 0o600 });
 }
 
-export interface StartInit extends Parts, Pick<StartRecord, 'verb' | 'scenario'> {
+export interface StartInit extends OptionalFields, Pick<StartRecord, 'verb' | 'scenario'> {
   readonly words: readonly string[];
 }
 
 /** Creates a run folder below `parent` for the scenario `name`, and writes the start record. Fails with QUILT_RUN_FOLDER. */
-export function startRunFolder(parent: string, name: string, { verb, scenario, words, ...parts }: StartInit): Result<string> {
+export function startRunFolder(parent: string, name: string, { verb, scenario, words, ...fields }: StartInit): Result<string> {
   try {
     const folder = createRunFolder(parent, name, wallNowMs());
-    writeStartRecord(folder, verb, scenario, words, parts);
+    writeStartRecord(folder, verb, scenario, words, fields);
     return ok(folder);
   } catch (error) {
     const message = `cannot create a run folder in ${parent}: ${(error as Error).message}`;
@@ -81,7 +81,7 @@ export function startRunFolder(parent: string, name: string, { verb, scenario, w
 /** Returns null for an older run or an invalid file. */
 export function readStartRecord(folder: string): StartRecord | null {
   try {
-    return startedSchema.parse(JSON.parse(readFileSync(join(folder, RUN_FILES.started), 'utf8')));
+    return startRecordSchema.parse(JSON.parse(readFileSync(join(folder, RUN_FILES.started), 'utf8')));
   } catch {
     return null;
   }
@@ -103,12 +103,12 @@ const FORM_FLAGS_JOINED = /^-[en]./;
 
 /** Returns the arguments for which Catapult's form has no field. */
 export function argsBeyondForm(record: StartRecord): readonly string[] {
-  const beyond: string[] = [];
+  const extraArgs: string[] = [];
   let isValue = false;
   for (const word of rerunArgs(record).slice(1)) {
     const isForm: boolean = !isValue && (FORM_FLAGS.test(word) || FORM_FLAGS_JOINED.test(word));
-    if (!isForm && !isValue && word !== record.scenario) beyond.push(word);
+    if (!isForm && !isValue && word !== record.scenario) extraArgs.push(word);
     isValue = isForm && FORM_FLAGS.test(word) && !word.includes('=');
   }
-  return beyond;
+  return extraArgs;
 }

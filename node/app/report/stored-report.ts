@@ -21,7 +21,7 @@ import { withArtifacts } from '../../results/summary/summary-artifacts.ts';
 import { OWN_WINDOWS } from '../../runtime/node-artifacts.ts';
 import { openRunFolder, RUN_FILES } from '../../runtime/run-folder.ts';
 import { readWindowFile } from '../../runtime/statistics/window-file.ts';
-import { type ArtifactFlags, openChosenStore } from '../options/artifact-store.ts';
+import { type ArtifactFlags, openConfiguredStore } from '../options/artifact-store.ts';
 import { type AggregateRunOptions, resumeFetched } from './aggregate-run.ts';
 import { type RebuiltReport, readFacts, rebuildReport } from './rebuild-report.ts';
 
@@ -37,8 +37,8 @@ const isOwnWindows = isSource(OWN_WINDOWS);
 const isCheckpoint = isSource(RUN_FILES.checkpoint);
 const isFacts = isSource(RUN_FILES.facts);
 /** Files that are identical on every node. */
-const COMMON = [RUN_FILES.manifest, RUN_FILES.plan, RUN_FILES.scenario];
-const isCommon = isSource(...COMMON);
+const COMMON_FILES = [RUN_FILES.manifest, RUN_FILES.plan, RUN_FILES.scenario];
+const isCommon = isSource(...COMMON_FILES);
 const isSummary = isSource(RUN_FILES.summary);
 const isInjections = isSource(RUN_FILES.plays);
 
@@ -55,67 +55,69 @@ export async function reportFromStore(
       message: `the folder ${address.slice('dir:'.length)} does not exist`,
       hint: 'correct the address',
     });
-  const opened = await openChosenStore(flags);
+  const opened = await openConfiguredStore(flags);
   if (!opened.ok || opened.value === undefined) return opened.ok ? fail() : opened;
   const { store } = opened.value;
-  const scratch = mkdtempSync(join(tmpdir(), 'quilt-report-'));
+  const tempFolder = mkdtempSync(join(tmpdir(), 'quilt-report-'));
   try {
-    return await rebuild(store, runId, scratch, options);
+    return await rebuild(store, runId, tempFolder, options);
   } finally {
     store.close();
-    rmSync(scratch, { recursive: true, force: true });
+    rmSync(tempFolder, { recursive: true, force: true });
   }
 }
 
 async function rebuild(
   store: ArtifactStore,
-  wanted: string | undefined,
-  scratch: string,
+  requestedRunId: string | undefined,
+  tempFolder: string,
   options: AggregateRunOptions,
 ): Promise<Result<RebuiltReport>> {
   const { signal } = new AbortController();
   const runs = await listStoredRuns(store, signal);
   if (!runs.ok) return runs;
-  const chosen = chooseRun(store.address, runs.value, wanted);
+  const chosen = chooseRun(store.address, runs.value, requestedRunId);
   if (!chosen.ok) return chosen;
   const runId = chosen.value;
   const fetchAll = (isWanted: FetchRunRequest['isWanted']) =>
-    fetchRun({ store, runId, isWanted, folder: mkdtempSync(join(scratch, 'parts-')), signal });
+    fetchRun({ store, runId, isWanted, folder: mkdtempSync(join(tempFolder, 'parts-')), signal });
   const fetched = await fetchAll(
     (source) => isFacts(source) || isSummary(source) || isCommon(source) || isInjections(source) || (!options.raw && isCheckpoint(source)),
   );
   if (!fetched.ok) return fetched;
   const { nodes, files } = fetched.value;
-  const folder = join(scratch, 'run');
+  const folder = join(tempFolder, 'run');
   mkdirSync(folder);
   assembleFacts(folder, files);
   const { known, terms } = readFacts(folder);
   const checkpoints = files.filter(({ source, isComplete }) => isCheckpoint(source) && isComplete);
-  const [kept] = checkpoints.sort((left, right) => largestFirst(left.path, right.path));
-  const before = kept && (await resumeFetched(kept.path, terms, options));
-  const windows = await fetchAll(kept && before && known ? windowsBeyond(before.aggregate, kept.node, known.facts.nodes) : isWindows);
+  const [largestCheckpoint] = checkpoints.sort((left, right) => largestFirst(left.path, right.path));
+  const before = largestCheckpoint && (await resumeFetched(largestCheckpoint.path, terms, options));
+  const windows = await fetchAll(
+    largestCheckpoint && before && known ? windowsBeyond(before.aggregate, largestCheckpoint.node, known.facts.nodes) : isWindows,
+  );
   if (!windows.ok) return windows;
   assembleWindows(folder, windows.value.files, before?.aggregate);
   const rebuilt = await rebuildReport(folder, { ...options, before, windowsMin: Number.POSITIVE_INFINITY });
   if (!rebuilt.ok) return rebuilt;
   const { summary } = rebuilt.value;
   const names = new Map(summary.nodes.map(({ node, name }) => [node, name]));
-  const surveyed = await auditRunArtifacts({ store, runId, roster: [...new Set([...names.keys(), ...nodes])], signal });
-  if (!surveyed.ok) return surveyed;
+  const audit = await auditRunArtifacts({ store, runId, roster: [...new Set([...names.keys(), ...nodes])], signal });
+  if (!audit.ok) return audit;
   const storeFiles = [{ what: 'artifact store', path: `${store.address}/${runId}` }];
   return ok({
     ...rebuilt.value,
-    summary: { ...withArtifacts(summary, artifactsSummary(store.address, surveyed.value, names)), files: storeFiles },
+    summary: { ...withArtifacts(summary, artifactsSummary(store.address, audit.value, names)), files: storeFiles },
   });
 }
 
-function chooseRun(address: string, runs: readonly string[], wanted: string | undefined): Result<string> {
+function chooseRun(address: string, runs: readonly string[], requestedRunId: string | undefined): Result<string> {
   const shown = runs.slice(0, 20).join(', ');
   const hint = runs.length === 0 ? 'correct the address: its last part is the prefix of all runs' : `select one with --run: ${shown}`;
-  if (wanted !== undefined && !runs.includes(wanted))
-    return fail({ code: 'QUILT_NO_RUN', message: `${address} holds no run ${wanted}`, hint });
-  const chosen = wanted ?? runs[0];
-  if (chosen === undefined || (wanted === undefined && runs.length > 1))
+  if (requestedRunId !== undefined && !runs.includes(requestedRunId))
+    return fail({ code: 'QUILT_NO_RUN', message: `${address} holds no run ${requestedRunId}`, hint });
+  const chosen = requestedRunId ?? runs[0];
+  if (chosen === undefined || (requestedRunId === undefined && runs.length > 1))
     return fail({ code: 'QUILT_NO_RUN', message: `${address} holds ${runs.length} runs`, hint });
   return ok(chosen);
 }
@@ -160,11 +162,11 @@ function assembleWindows(folder: string, files: readonly FetchedFile[], aggregat
 function assembleFacts(folder: string, files: readonly FetchedFile[]): void {
   const facts = files.filter(({ source, isComplete }) => isFacts(source) && isComplete);
   // There are several if a coordinator was lost. The node that sealed the run names itself as coordinator, and wrote last.
-  const authoritative = facts.findLast(({ node, path }) => coordinatorIn(path) === node) ?? facts.at(-1);
+  const authoritative = facts.findLast(({ node, path }) => readCoordinator(path) === node) ?? facts.at(-1);
   if (authoritative !== undefined) copyFileSync(authoritative.path, join(folder, RUN_FILES.facts));
   const summary = files.findLast(({ source, node, isComplete }) => isSummary(source) && isComplete && node === authoritative?.node);
   if (summary !== undefined) copyFileSync(summary.path, join(folder, RUN_FILES.summary));
-  for (const name of COMMON) {
+  for (const name of COMMON_FILES) {
     const copy = files.findLast(({ source, isComplete }) => isSource(name)(source) && isComplete);
     if (copy !== undefined) copyFileSync(copy.path, join(folder, name));
   }
@@ -174,7 +176,7 @@ function assembleFacts(folder: string, files: readonly FetchedFile[]): void {
   if (fullest !== undefined) copyFileSync(fullest, join(folder, RUN_FILES.plays));
 }
 
-function coordinatorIn(path: string): string | null {
+function readCoordinator(path: string): string | null {
   try {
     const { facts } = JSON.parse(readFileSync(path, 'utf8')) as SavedFacts;
     return facts.nodes.find(({ isCoordinator }) => isCoordinator)?.node ?? null;

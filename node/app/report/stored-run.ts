@@ -26,10 +26,10 @@ export function nodeReportFolders(folder: string): string[] {
   return locations.sort((left, right) => windowBytes(right) - windowBytes(left));
 }
 
-const jsonIn = <T>(location: string, name: string): T => JSON.parse(readFileSync(join(location, name), 'utf8')) as T;
+const readJsonFile = <T>(location: string, name: string): T => JSON.parse(readFileSync(join(location, name), 'utf8')) as T;
 
 /** The end reasons of a node that evaluated the run alone. */
-const CUT_OFF: ReadonlySet<EndReason> = new Set(['coordinator-lost', 'quorum-lost']);
+const ISOLATED_END_REASONS: ReadonlySet<EndReason> = new Set(['coordinator-lost', 'quorum-lost']);
 
 /**
  * Returns the name of the node that wrote this report alone, or null if it covers the whole swarm. Older reports do not
@@ -40,13 +40,13 @@ function loneAuthor(folder: string, location: string, { run, nodes }: Summary): 
   if (!location.startsWith(join(folder, RUN_FILES.nodes, '/'))) return null;
   const author = basename(dirname(location));
   const hasCoordinated = nodes.some(({ name, isCoordinator }) => isCoordinator && name === author);
-  return hasCoordinated && !CUT_OFF.has(run.end) ? null : author;
+  return hasCoordinated && !ISOLATED_END_REASONS.has(run.end) ? null : author;
 }
 
 /** Also false if there is no readable report. */
-function isOfSwarm(folder: string, location: string): boolean {
+function coversWholeSwarm(folder: string, location: string): boolean {
   try {
-    return loneAuthor(folder, location, jsonIn<Summary>(location, RUN_FILES.summary)) === null;
+    return loneAuthor(folder, location, readJsonFile<Summary>(location, RUN_FILES.summary)) === null;
   } catch {
     return false;
   }
@@ -54,16 +54,16 @@ function isOfSwarm(folder: string, location: string): boolean {
 
 /** Returns the folder with this file of the run, preferring the swarm's copy to a single node's, or null if there is none yet. */
 export function storedReportFolder(folder: string, name: string = RUN_FILES.summary): string | null {
-  const has = (location: string): boolean => existsSync(join(location, name));
-  const own = [folder, join(folder, REPORT_FOLDER)].filter(has);
-  const whole = own.find((location) => isOfSwarm(folder, location));
-  if (whole !== undefined) return whole;
-  const ofNodes = nodeReportFolders(folder).filter(has);
-  return ofNodes.find((location) => isOfSwarm(folder, location)) ?? own[0] ?? ofNodes[0] ?? null;
+  const hasFile = (location: string): boolean => existsSync(join(location, name));
+  const topLevelFolders = [folder, join(folder, REPORT_FOLDER)].filter(hasFile);
+  const swarmFolder = topLevelFolders.find((location) => coversWholeSwarm(folder, location));
+  if (swarmFolder !== undefined) return swarmFolder;
+  const nodeFolders = nodeReportFolders(folder).filter(hasFile);
+  return nodeFolders.find((location) => coversWholeSwarm(folder, location)) ?? topLevelFolders[0] ?? nodeFolders[0] ?? null;
 }
 
 /** Whether the run's seed is running. The socket alone is not proof, because a killed node leaves it behind. */
-export function isRunning(folder: string): boolean {
+export function isRunInProgress(folder: string): boolean {
   const seed = join(folder, RUN_FILES.nodes, 'seed');
   return existsSync(socketPathOf(seed)) && hasProcess(seed);
 }
@@ -108,7 +108,7 @@ export function storedReport(folder: string): RunReport | null {
   const location = storedReportFolder(folder);
   if (location === null) return null;
   try {
-    const summary = jsonIn<Summary>(location, RUN_FILES.summary);
+    const summary = readJsonFile<Summary>(location, RUN_FILES.summary);
     const text = readFileSync(join(location, RUN_FILES.summaryText), 'utf8');
     const author = loneAuthor(folder, location, summary);
     return { summary: author === null ? summary : markAsPartial(summary, author), text };
@@ -123,8 +123,8 @@ export function storedTimeline(folder: string, name = folder): Result<LiveTimeli
   const hint = `the coordinator writes ${RUN_FILES.timeline} at the end of the run`;
   if (location === null) return fail({ code: 'QUILT_NO_TIMELINE', message: `${name} has no timeline`, hint });
   try {
-    const heat = existsSync(join(location, RUN_FILES.heat)) ? jsonIn<LiveTimeline['heat']>(location, RUN_FILES.heat) : [];
-    return ok({ timeline: jsonIn<LiveTimeline['timeline']>(location, RUN_FILES.timeline), heat });
+    const heat = existsSync(join(location, RUN_FILES.heat)) ? readJsonFile<LiveTimeline['heat']>(location, RUN_FILES.heat) : [];
+    return ok({ timeline: readJsonFile<LiveTimeline['timeline']>(location, RUN_FILES.timeline), heat });
   } catch (error) {
     return fail({ code: 'QUILT_NO_TIMELINE', message: `cannot read the timeline of ${name}: ${(error as Error).message}`, hint });
   }

@@ -53,7 +53,7 @@ const summary = z.object({
 true satisfies Summary extends Infer<typeof summary> ? true : false;
 
 /** Describes the first invalid field, or returns null if the summary is valid. */
-export function findInvalidSummaryField(read: unknown): string | null {
-  const issue = summary.safeParse(read).error?.issues[0];
+export function findInvalidSummaryField(value: unknown): string | null {
+  const issue = summary.safeParse(value).error?.issues[0];
   return issue === undefined ? null : `${issue.path.join('.')}: ${issue.message}`;
 }

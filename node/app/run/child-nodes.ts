@@ -71,7 +71,7 @@ export function startChildNodes(init: ChildNodesInit): ChildNodes {
   const children = init.children.map(({ name, args }) => ({ name, child: startChild(init, name, args) }));
   const isRunning = (child: ChildProcess): boolean => child.pid !== undefined && child.exitCode === null && child.signalCode === null;
   const POLL_MS = 20;
-  const untilGone = async (limitMs: number): Promise<boolean> => {
+  const waitForExit = async (limitMs: number): Promise<boolean> => {
     const untilMs = init.clock.nowMs() + limitMs;
     while (children.some(({ child }) => isRunning(child))) {
       if (init.clock.nowMs() > untilMs) return false;
@@ -102,20 +102,20 @@ export function startChildNodes(init: ChildNodesInit): ChildNodes {
     linkBlob(dataFolder, hash) {
       for (const { name } of children) {
         try {
-          const own = blobsFolderOf(join(init.folder, name));
-          mkdirSync(own, { recursive: true, mode: 0o700 });
-          linkSync(join(blobsFolderOf(dataFolder), hash), join(own, hash));
+          const childBlobsFolder = blobsFolderOf(join(init.folder, name));
+          mkdirSync(childBlobsFolder, { recursive: true, mode: 0o700 });
+          linkSync(join(blobsFolderOf(dataFolder), hash), join(childBlobsFolder, hash));
         } catch {
           // The file system has no hard links, or the blob already exists.
         }
       }
     },
     async end(graceMs) {
-      if (await untilGone(graceMs)) return;
+      if (await waitForExit(graceMs)) return;
       for (const { child } of children) child.stdin?.end();
-      if (await untilGone(LEAVE_MS_MAX)) return;
+      if (await waitForExit(LEAVE_MS_MAX)) return;
       for (const { child } of children) child.kill('SIGKILL');
-      await untilGone(LEAVE_MS_MAX);
+      await waitForExit(LEAVE_MS_MAX);
     },
   };
 }

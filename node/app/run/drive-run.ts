@@ -42,9 +42,9 @@ export interface ManagedNodes {
    * Called when the wait for the run begins. `print` shows a message next to the dashboard, and `giveUp` aborts a wait
    * that cannot succeed.
    */
-  watch?(print: (text: string) => void, giveUp: (why: NodeExit) => void): void;
+  watch?(print: (text: string) => void, giveUp: (reason: NodeExit) => void): void;
   /** Called before `end` if the run can continue without this node. Returns the outcome of the run itself. */
-  resolveEnd?(left: NodeExit): Promise<NodeExit & { readonly summary?: Summary }>;
+  resolveEnd?(nodeExit: NodeExit): Promise<NodeExit & { readonly summary?: Summary }>;
   /** Called before the manifest is sent, so that local nodes can get the bundle without a transfer. */
   shareBundle?(bundleHash: string): void;
   /**
@@ -101,29 +101,29 @@ export async function driveRun(
   const print = (text: string): void => (dashboard === null ? err(text) : dashboard.print(text));
 
   managed?.watch?.(print, ({ exit, message }) => node.signal('now', { exit, reason: message, graceMsMax: 0 }));
-  const stopping = prepared === null ? null : stopper({ node, runId, sendCommand, print, after: clock.after, managed });
-  if (stopping === null) leaveOnSignals(node);
-  else if (managed === null) onSignals(seedStopper(node, stopping, print));
+  const runStopper = prepared === null ? null : createStopper({ node, runId, sendCommand, print, after: clock.after, managed });
+  if (runStopper === null) leaveOnSignals(node);
+  else if (managed === null) onSignals(seedSignalHandler(node, runStopper, print));
   else
     onSignals((name) => {
-      stopping.interrupt();
+      runStopper.interrupt();
       const { sigtermDrainMs } = managed;
-      if (name !== 'SIGTERM' || sigtermDrainMs === undefined || stopping.count() > 1) return;
+      if (name !== 'SIGTERM' || sigtermDrainMs === undefined || runStopper.count() > 1) return;
       clock.after(sigtermDrainMs, () => {
-        if (stopping.count() === 1) stopping.interrupt();
+        if (runStopper.count() === 1) runStopper.interrupt();
       });
     });
   const stopKeys =
-    managed === null || stopping === null
+    managed === null || runStopper === null
       ? null
-      : listenToRunKeys({ runId, sendCommand, status: () => node.status(), interrupt: stopping.interrupt, print });
+      : listenToRunKeys({ runId, sendCommand, status: () => node.status(), interrupt: runStopper.interrupt, print });
   const closeConsole = await openConsole(flags, { folder, canSteer: true, print });
 
-  const left = await seed.exited;
-  stopping?.left();
+  const nodeExit = await seed.exited;
+  runStopper?.markLeft();
   dashboard?.stop();
   stopKeys?.();
-  const ended: NodeExit & { readonly summary?: Summary } = (await managed?.resolveEnd?.(left)) ?? left;
+  const ended: NodeExit & { readonly summary?: Summary } = (await managed?.resolveEnd?.(nodeExit)) ?? nodeExit;
   const { exit, message } = ended;
   const printResult = async (): Promise<void> => {
     await closeConsole();
@@ -131,14 +131,14 @@ export async function driveRun(
     const summary = ended.summary ?? node.report()?.summary ?? (await rebuildSummary(folder));
     const isExitPending = flags.maxWorse !== undefined || flags.budget !== undefined;
     showSummary(summary, message, { json: flags.json === true, color, mode: flags.summaryMode, isExitPending });
-    if (summary !== null) writeOut(summary, flags);
+    if (summary !== null) writeSummaryOutputs(summary, flags);
   };
   // Start terminating billed instances first, and print the result without waiting for that.
-  await Promise.all([managed?.end({ phase: node.status().phase, interrupts: stopping?.count() ?? 0 }), printResult()]);
+  await Promise.all([managed?.end({ phase: node.status().phase, interrupts: runStopper?.count() ?? 0 }), printResult()]);
   return exit;
 }
 
-function writeOut(summary: Summary, flags: RunFlags): void {
+function writeSummaryOutputs(summary: Summary, flags: RunFlags): void {
   for (const output of summaryOutputs(flags)) {
     try {
       output(summary);
@@ -159,12 +159,12 @@ async function rebuildSummary(folder: string): Promise<Summary | null> {
 }
 
 /** Ctrl-C means that the user wants to stop the run. Other signals concern only this machine, and the run can continue without it. */
-function seedStopper(node: NodeProcess, stopping: Stopper, print: (text: string) => void): (name: string) => void {
+function seedSignalHandler(node: NodeProcess, runStopper: Stopper, print: (text: string) => void): (name: string) => void {
   let isLeaving = false;
   return (name) => {
     if (isLeaving) return node.signal('now');
-    isLeaving = name !== 'SIGINT' && stopping.count() === 0 && handsOver(node, print);
-    if (!isLeaving) stopping.interrupt();
+    isLeaving = name !== 'SIGINT' && runStopper.count() === 0 && tryHandOver(node, print);
+    if (!isLeaving) runStopper.interrupt();
   };
 }
 
@@ -172,7 +172,7 @@ function seedStopper(node: NodeProcess, stopping: Stopper, print: (text: string)
  * Leaves the run to the other nodes when the seed's machine shuts down or its terminal closes. Returns false if they
  * are too few to elect a coordinator.
  */
-function handsOver(node: NodeProcess, print: (text: string) => void): boolean {
+function tryHandOver(node: NodeProcess, print: (text: string) => void): boolean {
   const { nodes, phase, node: self } = node.status();
   if (phase !== 'claiming' && phase !== 'running') return false;
   const voters = nodes.filter(({ voter }) => voter);
@@ -196,14 +196,14 @@ interface Stopper {
   interrupt(): void;
   count(): number;
   /** Records that this node has left. The others may still be uploading artifacts. */
-  left(): void;
+  markLeft(): void;
 }
 
 /** Time that a seed waits for the other nodes after "stop now". */
 const STOP_MS_MAX = 5_000;
 
 /** The first interrupt drains, the second stops immediately, and the third makes this node leave without waiting for the others. */
-function stopper({ node, runId, sendCommand, print, after, managed }: StopperInit): Stopper {
+function createStopper({ node, runId, sendCommand, print, after, managed }: StopperInit): Stopper {
   let count = 0;
   let hasLeft = false;
   const interrupt = (): void => {
@@ -227,7 +227,7 @@ function stopper({ node, runId, sendCommand, print, after, managed }: StopperIni
   return {
     interrupt,
     count: () => count,
-    left() {
+    markLeft() {
       hasLeft = true;
     },
   };

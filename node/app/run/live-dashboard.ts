@@ -4,7 +4,7 @@
 
 import { isColorDisabled } from '../../adapters/environment.ts';
 import { canReadKeys } from '../../adapters/keyboard.ts';
-import { columns, err, isTty, onResize, rows, write } from '../../adapters/terminal.ts';
+import { columns, err, isTty, onResize, terminalRows, write } from '../../adapters/terminal.ts';
 import { createScoreboard } from '../../results/render/terminal/live/live.ts';
 import type { StatusView } from '../../runtime/control-handler.ts';
 import type { RuntimeClock } from '../../runtime/dependencies.ts';
@@ -40,7 +40,7 @@ export function startLiveDashboard({ clock, status, color, plain }: LiveDashboar
     color,
     hasKeys: canReadKeys(),
     write: isLive ? write : writeProgress,
-    size: () => ({ columns: columns(), rows: rows() }),
+    size: () => ({ columns: columns(), rows: terminalRows() }),
     onResize,
   });
   let cancel: () => void = () => {};
@@ -49,11 +49,11 @@ export function startLiveDashboard({ clock, status, color, plain }: LiveDashboar
   let lastReason: string | null = null;
 
   /** Explains a slow shutdown, and again whenever the reason changes. */
-  const reportWait = (what: string | null): void => {
+  const reportWait = (reason: string | null): void => {
     sealedPolls += 1;
-    if (what === null || what === lastReason || sealedPolls < QUIET_POLLS) return;
-    lastReason = what;
-    dashboard.print(`artifacts: ${what}; press Ctrl-C twice to skip the rest`);
+    if (reason === null || reason === lastReason || sealedPolls < QUIET_POLLS) return;
+    lastReason = reason;
+    dashboard.print(`artifacts: ${reason}; press Ctrl-C twice to skip the rest`);
   };
 
   const tick = (): void => {

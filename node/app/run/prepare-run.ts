@@ -25,12 +25,12 @@ export interface PreparedRun {
   readonly takeBundle: () => Uint8Array;
 }
 
-type Texts = Readonly<Record<string, string>>;
+type StringRecord = Readonly<Record<string, string>>;
 
 /** The flags that modify the scenario. */
 export interface ScenarioFlags {
-  readonly variable: Texts;
-  readonly tag: Texts;
+  readonly variable: StringRecord;
+  readonly tag: StringRecord;
   readonly users?: number | undefined;
   readonly rate?: number | undefined;
   readonly for?: number | undefined;
@@ -38,18 +38,23 @@ export interface ScenarioFlags {
 
 export async function prepareRun(file: string, flags: ScenarioFlags, extras: Extras | null = null): Promise<Result<PreparedRun>> {
   const { variable, tag: tags, users: endpoints, rate, for: forMs } = flags;
-  const read = await readScenarioFile(file, variable, extras?.folder ?? null, { endpoints, rate, for: forMs });
-  return read.ok ? prepareRead(file, read.value, tags, extras) : read;
+  const parsed = await readScenarioFile(file, variable, extras?.folder ?? null, { endpoints, rate, for: forMs });
+  return parsed.ok ? prepareParsedRun(file, parsed.value, tags, extras) : parsed;
 }
 
-interface ReadFile extends Pick<PreparedRun, 'scenario' | 'text'> {
+interface ParsedScenarioFile extends Pick<PreparedRun, 'scenario' | 'text'> {
   readonly name: string;
-  readonly variables: Texts;
+  readonly variables: StringRecord;
 }
 
 /** Prepares a scenario that has already been read. */
-export async function prepareRead(file: string, read: ReadFile, tags: Texts, extras: Extras | null): Promise<Result<PreparedRun>> {
-  const { scenario, text, name, variables } = read;
+export async function prepareParsedRun(
+  file: string,
+  parsed: ParsedScenarioFile,
+  tags: StringRecord,
+  extras: Extras | null,
+): Promise<Result<PreparedRun>> {
+  const { scenario, text, name, variables } = parsed;
   const problems: Problem[] = [];
   for (const [host, reason] of await unresolvedHosts(targetsOf(scenario).map(hostOf))) {
     problems.push({

@@ -22,20 +22,20 @@ const SCALE_LEAD_MS = 1500;
 
 export function listenToRunKeys({ runId: run, sendCommand, status, interrupt, print }: RunKeysInit): () => void {
   const load = createLoadControl();
-  const runIdNow = (): string => (typeof run === 'string' ? run : run());
+  const currentRunId = (): string => (typeof run === 'string' ? run : run());
 
   const scale = (action: KeyAction): void => {
     const { phase, sinceT0Ms } = status() ?? { phase: 'forming', sinceT0Ms: null };
     if (phase !== 'running' || sinceT0Ms === null) return print('the load can only be changed while it is running');
     const factor = load.factorAfter(action);
     if (factor === null) return;
-    sendCommand({ order: 'scale', runId: runIdNow(), scale: { group: '*', factor, atMs: Math.max(0, sinceT0Ms) + SCALE_LEAD_MS } });
+    sendCommand({ order: 'scale', runId: currentRunId(), scale: { group: '*', factor, atMs: Math.max(0, sinceT0Ms) + SCALE_LEAD_MS } });
     print(load.isPaused() ? 'pausing; press p to resume' : `setting the load to ${Math.round(factor * 100)} % of the plan`);
   };
   const stop = (mode: 'drain' | 'now', key: string): void => {
     // Before the start there is nothing to drain, and no coordinator to seal the run.
     if ((status()?.phase ?? 'forming') === 'forming') return interrupt();
-    sendCommand({ order: 'stop', runId: runIdNow(), mode, reason: `key ${key}` });
+    sendCommand({ order: 'stop', runId: currentRunId(), mode, reason: `key ${key}` });
     print(mode === 'drain' ? 'draining: stopping the endpoints gracefully; press Q to stop now' : 'stopping now');
   };
   const perform = (action: KeyAction): void => {

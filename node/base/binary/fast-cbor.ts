@@ -4,7 +4,7 @@
 
 import { decode, encode } from '@ipld/dag-cbor';
 
-const MAJOR = { whole: 0, negative: 1, bytes: 2, text: 3, list: 4 } as const;
+const MAJOR = { unsigned: 0, negative: 1, bytes: 2, text: 3, list: 4 } as const;
 const FLOAT_64 = 0xfb;
 /** Additional information below this value is the argument itself. From this value on, 1, 2, 4 or 8 argument bytes follow. */
 const ONE_BYTE_ARGUMENT = 24;
@@ -14,7 +14,7 @@ const DEPTH_MAX = 8;
 const TEXT_BYTES_MAX = 512;
 
 /** Interned strings in a direct-mapped cache, indexed by a hash of their bytes. A large swarm repeats tens of thousands of claims. */
-const texts = new Array<string>(65_536).fill('');
+const internedTexts = new Array<string>(65_536).fill('');
 
 /** The prefix of a row, such as a metric and its tags: a string and a list of strings. Labels make up half of a window's bytes. */
 interface Label {
@@ -24,7 +24,7 @@ interface Label {
   readonly texts: readonly string[];
 }
 /** Interned labels, cached like `internedTexts`. */
-const labels = new Array<Label | undefined>(16_384).fill(undefined);
+const internedLabels = new Array<Label | undefined>(16_384).fill(undefined);
 const LABEL_BYTES_MAX = 512;
 const WORD_BYTES = 4;
 
@@ -36,14 +36,14 @@ interface Cursor {
 
 // Each reader returns undefined for input outside the supported subset.
 
-function readArgument(cursor: Cursor, short: number): number | undefined {
-  if (short < ONE_BYTE_ARGUMENT) return short;
-  const least = ARGUMENT_MIN[short - ONE_BYTE_ARGUMENT];
-  const end = cursor.at + (1 << (short - ONE_BYTE_ARGUMENT));
-  if (least === undefined || end > cursor.bytes.length) return undefined;
+function readArgument(cursor: Cursor, additionalInfo: number): number | undefined {
+  if (additionalInfo < ONE_BYTE_ARGUMENT) return additionalInfo;
+  const argumentMin = ARGUMENT_MIN[additionalInfo - ONE_BYTE_ARGUMENT];
+  const end = cursor.at + (1 << (additionalInfo - ONE_BYTE_ARGUMENT));
+  if (argumentMin === undefined || end > cursor.bytes.length) return undefined;
   let value = 0;
   while (cursor.at < end) value = value * 256 + cursor.bytes[cursor.at++]!;
-  return value >= least && value < Number.MAX_SAFE_INTEGER ? value : undefined;
+  return value >= argumentMin && value < Number.MAX_SAFE_INTEGER ? value : undefined;
 }
 
 function readFloat(cursor: Cursor): number | undefined {
@@ -57,25 +57,25 @@ function textAt(bytes: Uint8Array, from: number, length: number): string | undef
   if (length > TEXT_BYTES_MAX) return undefined;
   let hash = 0;
   for (let at = from; at < from + length; at++) hash = (Math.imul(hash, 31) + bytes[at]!) | 0;
-  const slot = hash & (texts.length - 1);
-  const known = texts[slot]!;
-  let isKnown = known.length === length;
-  for (let index = 0; isKnown && index < length; index++) isKnown = known.charCodeAt(index) === bytes[from + index];
-  if (isKnown) return known;
+  const slot = hash & (internedTexts.length - 1);
+  const cached = internedTexts[slot]!;
+  let isCached = cached.length === length;
+  for (let index = 0; isCached && index < length; index++) isCached = cached.charCodeAt(index) === bytes[from + index];
+  if (isCached) return cached;
   const codes: number[] = [];
   for (let at = from; at < from + length; at++) {
     if (bytes[at]! >= 0x80) return undefined;
     codes.push(bytes[at]!);
   }
-  texts[slot] = String.fromCharCode(...codes);
-  return texts[slot];
+  internedTexts[slot] = String.fromCharCode(...codes);
+  return internedTexts[slot];
 }
 
 /** Returns the end of a string shorter than 256 bytes that starts at `at`, or -1 for any other item. */
 function shortTextEnd(bytes: Uint8Array, at: number): number {
-  const short = (bytes[at] ?? 0) - (MAJOR.text << 5);
-  if (short < 0 || short > ONE_BYTE_ARGUMENT) return -1;
-  return short < ONE_BYTE_ARGUMENT ? at + 1 + short : at + 2 + (bytes[at + 1] ?? 0);
+  const additionalInfo = (bytes[at] ?? 0) - (MAJOR.text << 5);
+  if (additionalInfo < 0 || additionalInfo > ONE_BYTE_ARGUMENT) return -1;
+  return additionalInfo < ONE_BYTE_ARGUMENT ? at + 1 + additionalInfo : at + 2 + (bytes[at + 1] ?? 0);
 }
 
 /** Returns the end of a label that starts at the cursor, or -1 if there is none. */
@@ -104,14 +104,14 @@ function readLabel(cursor: Cursor, depth: number): Label | undefined {
   let hash = view.getInt32(end - WORD_BYTES, true);
   for (let from = at; from < end - WORD_BYTES; from += WORD_BYTES)
     hash = Math.imul(hash ^ (hash >>> 15), 0x9e3779b1) ^ view.getInt32(from, true);
-  const slot = (Math.imul(hash ^ (hash >>> 15), 0x9e3779b1) >>> 16) & (labels.length - 1);
-  let label = labels[slot];
+  const slot = (Math.imul(hash ^ (hash >>> 15), 0x9e3779b1) >>> 16) & (internedLabels.length - 1);
+  let label = internedLabels[slot];
   if (label === undefined || !isLabelAt(label, cursor, end - at)) {
     const reader = { bytes, view, at };
     const [name, list] = [readItem(reader, depth), readItem(reader, depth)];
     if (name === undefined || list === undefined) return undefined;
     label = { encoded: new DataView(bytes.slice(at, end).buffer), name: name as string, texts: Object.freeze(list as string[]) };
-    labels[slot] = label;
+    internedLabels[slot] = label;
   }
   cursor.at = end;
   return label;
@@ -131,11 +131,11 @@ function readList(cursor: Cursor, length: number, depth: number): unknown[] | un
 function readItem(cursor: Cursor, depth: number): unknown {
   const { bytes } = cursor;
   if (cursor.at >= bytes.length || depth > DEPTH_MAX) return undefined;
-  const head = bytes[cursor.at++]!;
-  if (head === FLOAT_64) return readFloat(cursor);
-  const major = head >> 5;
-  const argument = readArgument(cursor, head & 0x1f);
-  if (argument === undefined || major === MAJOR.whole) return argument;
+  const initialByte = bytes[cursor.at++]!;
+  if (initialByte === FLOAT_64) return readFloat(cursor);
+  const major = initialByte >> 5;
+  const argument = readArgument(cursor, initialByte & 0x1f);
+  if (argument === undefined || major === MAJOR.unsigned) return argument;
   if (major === MAJOR.negative) return -1 - argument;
   if (major === MAJOR.list) return readList(cursor, argument, depth);
   const from = cursor.at;
@@ -157,11 +157,11 @@ export function decodeCbor(bytes: Uint8Array): unknown {
 /** The buffer shared by all encodings. Larger values fall back to the library. */
 const output = new Uint8Array(256 * 1024);
 const outputView = new DataView(output.buffer);
-const HEAD_BYTES_MAX = 9;
+const HEADER_BYTES_MAX = 9;
 
 // Each writer returns the next output offset, or -1 for a value outside the supported subset.
 
-function writeHead(at: number, major: number, argument: number): number {
+function writeHeader(at: number, major: number, argument: number): number {
   let size = -1;
   while (argument >= (ARGUMENT_MIN[size + 1] ?? Number.POSITIVE_INFINITY)) size += 1;
   output[at] = (major << 5) | (size < 0 ? argument : ONE_BYTE_ARGUMENT + size);
@@ -171,15 +171,15 @@ function writeHead(at: number, major: number, argument: number): number {
 }
 
 function writeNumber(at: number, value: number): number {
-  if (Number.isSafeInteger(value)) return value >= 0 ? writeHead(at, MAJOR.whole, value) : writeHead(at, MAJOR.negative, -1 - value);
+  if (Number.isSafeInteger(value)) return value >= 0 ? writeHeader(at, MAJOR.unsigned, value) : writeHeader(at, MAJOR.negative, -1 - value);
   if (!Number.isFinite(value)) return -1;
   output[at] = FLOAT_64;
   outputView.setFloat64(at + 1, value);
-  return at + HEAD_BYTES_MAX;
+  return at + HEADER_BYTES_MAX;
 }
 
 function writeText(at: number, text: string): number {
-  const from = writeHead(at, MAJOR.text, text.length);
+  const from = writeHeader(at, MAJOR.text, text.length);
   if (from + text.length > output.length) return -1;
   for (let index = 0; index < text.length; index++) {
     const code = text.charCodeAt(index);
@@ -190,16 +190,16 @@ function writeText(at: number, text: string): number {
 }
 
 function writeItem(at: number, item: unknown, depth: number): number {
-  if (at + HEAD_BYTES_MAX > output.length || depth > DEPTH_MAX) return -1;
+  if (at + HEADER_BYTES_MAX > output.length || depth > DEPTH_MAX) return -1;
   if (typeof item === 'number') return writeNumber(at, item);
   if (typeof item === 'string') return writeText(at, item);
   if (Array.isArray(item)) {
-    let end = writeHead(at, MAJOR.list, item.length);
+    let end = writeHeader(at, MAJOR.list, item.length);
     for (let index = 0; index < item.length && end >= 0; index++) end = writeItem(end, item[index], depth + 1);
     return end;
   }
   if (!(item instanceof Uint8Array)) return -1;
-  const from = writeHead(at, MAJOR.bytes, item.length);
+  const from = writeHeader(at, MAJOR.bytes, item.length);
   if (from + item.length > output.length) return -1;
   output.set(item, from);
   return from + item.length;

@@ -41,7 +41,7 @@ export const oneOf = (...literals: readonly (string | number)[]): Shape => {
   return (value) => allowed.has(value);
 };
 
-export const listOf =
+export const listShape =
   (shape: Shape, countMax: number): Shape =>
   (value) =>
     Array.isArray(value) && value.length <= countMax && value.every(shape);
@@ -55,13 +55,13 @@ export const recordOf =
     return values.length <= keysMax && values.every(shape);
   };
 
-const optionals = new WeakSet<Shape>();
+const optionalShapes = new WeakSet<Shape>();
 
 /** Marks a key of `fields` as optional. Used for keys added after version 1, so that messages without them keep their encoding. */
-export function optional(shape: Shape): Shape {
-  const own: Shape = (value) => shape(value);
-  optionals.add(own);
-  return own;
+export function optionalShape(shape: Shape): Shape {
+  const wrapper: Shape = (value) => shape(value);
+  optionalShapes.add(wrapper);
+  return wrapper;
 }
 
 /** An array with these elements, of which `optional` ones may be absent. */
@@ -70,24 +70,24 @@ export const tupleOf =
   (value) =>
     Array.isArray(value) &&
     value.length <= shapes.length &&
-    shapes.every((shape, index) => (value[index] === undefined && optionals.has(shape)) || shape(value[index]));
+    shapes.every((shape, index) => (value[index] === undefined && optionalShapes.has(shape)) || shape(value[index]));
 
 /** An object with exactly these keys. */
 export function fields<T>(shapes: { readonly [K in keyof T]-?: Shape }): Shape {
   const expected = Object.entries<Shape>(shapes);
-  const needed = expected.filter(([, shape]) => !optionals.has(shape)).length;
+  const requiredCount = expected.filter(([, shape]) => !optionalShapes.has(shape)).length;
   return (value) => {
     if (!isPlainObject(value)) return false;
     let count = 0;
     for (const _key in value) count += 1;
-    if (count < needed || count > expected.length) return false;
-    let known = 0;
+    if (count < requiredCount || count > expected.length) return false;
+    let matchedCount = 0;
     for (const [key, shape] of expected) {
       const isPresent = Object.hasOwn(value, key);
-      if (isPresent ? !shape(value[key]) : !optionals.has(shape)) return false;
-      if (isPresent) known += 1;
+      if (isPresent ? !shape(value[key]) : !optionalShapes.has(shape)) return false;
+      if (isPresent) matchedCount += 1;
     }
-    return known === count;
+    return matchedCount === count;
   };
 }
 
@@ -96,7 +96,7 @@ export function dataOf(depthMax: number): Shape {
   const scalar = eitherOf(nullShape, flagShape, numberShape, textOf(64 * 1024), bytesOf(0, 64 * 1024));
   if (depthMax === 0) return scalar;
   const inner = dataOf(depthMax - 1);
-  return eitherOf(scalar, listOf(inner, 10_000), recordOf(inner, 10_000));
+  return eitherOf(scalar, listShape(inner, 10_000), recordOf(inner, 10_000));
 }
 
 function isPlainObject(value: unknown): value is Record<string, unknown> {

@@ -44,19 +44,19 @@ export interface Program {
  * A parent-death signal reaches only one process, so it goes to a shell that just waits and then kills the whole group.
  * The shell passes its stdin explicitly, because a background command would otherwise get none.
  */
-const GUARDIAN = 'trap "kill -9 0" TERM; exec 3<&0 </dev/null; "$@" <&3 3<&- & exec 3<&-; wait $!';
+const GUARDIAN_SCRIPT = 'trap "kill -9 0" TERM; exec 3<&0 </dev/null; "$@" <&3 3<&- & exec 3<&-; wait $!';
 
 type Child = ChildProcessByStdio<Writable, Readable, Readable>;
 
 /** Process groups to kill when this process exits for any reason. */
-const running = new Set<Child>();
+const runningChildren = new Set<Child>();
 let isExitWatched = false;
 
 function watchExit(): void {
   if (isExitWatched) return;
   isExitWatched = true;
   process.on('exit', () => {
-    for (const child of running) killGroup(child);
+    for (const child of runningChildren) killGroup(child);
   });
 }
 
@@ -65,7 +65,7 @@ function argvOf({ command, environment = {} }: ProgramInit): string[] {
   const assignments = Object.entries(environment).map(([name, value]) => `${name}=${value}`);
   const setpriv = findSetpriv();
   return [
-    ...(setpriv === null ? [] : [setpriv, '--pdeathsig', 'TERM', '/bin/sh', '-c', GUARDIAN, 'guardian']),
+    ...(setpriv === null ? [] : [setpriv, '--pdeathsig', 'TERM', '/bin/sh', '-c', GUARDIAN_SCRIPT, 'guardian']),
     ...(assignments.length > 0 ? ['/usr/bin/env', ...assignments] : []),
     ...command,
   ];
@@ -75,13 +75,13 @@ export function startProgram(init: ProgramInit): Program {
   const [file = '', ...args] = argvOf(init);
   const child: Child = spawn(file, args, { cwd: init.folder, stdio: ['pipe', 'pipe', 'pipe'], detached: true });
   watchExit();
-  running.add(child);
+  runningChildren.add(child);
   captureStderr(child, init.logPath, init.logBytesMax);
   // Ignore write errors. `ended` reports that the program is gone.
   child.stdin.on('error', () => {});
   const ended = new Promise<ProgramEnd>((resolve) => {
     const end = (isStarted: boolean, code: number | null, description: string): void => {
-      running.delete(child);
+      runningChildren.delete(child);
       resolve({ isStarted, code, description });
     };
     child.once('error', (error) => {
@@ -107,12 +107,12 @@ function killGroup(child: Child): void {
 /** Copies the first `bytesMax` bytes of stderr to a file. The cause of a crash appears early or is repeated. */
 function captureStderr(child: Child, path: string, bytesMax: number): void {
   let fd: number | null = null;
-  let written = 0;
+  let writtenBytes = 0;
   child.stderr.on('data', (chunk: Buffer) => {
-    const part = chunk.subarray(0, Math.max(0, bytesMax - written));
+    const part = chunk.subarray(0, Math.max(0, bytesMax - writtenBytes));
     if (part.length === 0) return;
     fd ??= openSync(path, 'a', 0o600);
-    written += writeSync(fd, part);
+    writtenBytes += writeSync(fd, part);
   });
   child.stderr.once('close', () => {
     if (fd !== null) closeSync(fd);

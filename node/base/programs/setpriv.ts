@@ -15,12 +15,12 @@ export function probeSetpriv(candidates: readonly string[] = CANDIDATES): string
   return candidates.find((command) => spawnSync(command, args, { stdio: 'ignore', timeout: PROBE_TIMEOUT_MS }).status === 0) ?? null;
 }
 
-let probed: string | null | undefined;
+let cachedSetpriv: string | null | undefined;
 
 /** The result of `probeSetpriv`, determined once per process. */
 export function findSetpriv(): string | null {
-  if (probed === undefined) probed = probeSetpriv();
-  return probed;
+  if (cachedSetpriv === undefined) cachedSetpriv = probeSetpriv();
+  return cachedSetpriv;
 }
 
 /** Prefixes a command so that the kernel kills it with this process. Without a usable `setpriv`, returns it unchanged. */

@@ -6,9 +6,9 @@ import { dirname, isAbsolute, join } from 'node:path';
 import { decodeText, withLineFeeds } from '../decode-text.ts';
 import { fail, ok, type Problem, type Result } from '../errors.ts';
 
-const PLAYED = /\b(?:play_pcap_(?:audio|video|image)|rtp_stream)\s*=\s*(?:"([^"]*)"|'([^']*)')/g;
+const MEDIA_ATTRIBUTE = /\b(?:play_pcap_(?:audio|video|image)|rtp_stream)\s*=\s*(?:"([^"]*)"|'([^']*)')/g;
 /** `rtp_stream` values that are commands or generated patterns, not files. */
-const NO_FILE = /^(pause|resume|[av]pattern|$)/;
+const NON_FILE_VALUE = /^(pause|resume|[av]pattern|$)/;
 
 /** The first message. Preceding elements, such as <nop> and <pause>, are irrelevant. */
 const FIRST_MESSAGE = /<(?:send|recv|sendCmd|recvCmd)\b[^>]*>/;
@@ -29,12 +29,14 @@ export function sippRequirementsOf(bytes: Uint8Array): Result<SippRequirements> 
   if (!decoded.ok) return decoded;
   const text = decoded.value.text.replace(/<!--.*?-->/gs, '');
   if (!text.includes('<scenario')) return fail({ code: 'QUILT_SIPP_XML', message: 'contains no <scenario> element' });
-  const paths = [...text.matchAll(PLAYED)].map(([, one, other]) => (one ?? other ?? '').split(',')[0] as string);
-  const own = [...text.matchAll(FIELD)].filter(([, , file]) => file === undefined);
+  const paths = [...text.matchAll(MEDIA_ATTRIBUTE)].map(
+    ([, doubleQuoted, singleQuoted]) => (doubleQuoted ?? singleQuoted ?? '').split(',')[0] as string,
+  );
+  const defaultFileFields = [...text.matchAll(FIELD)].filter(([, , file]) => file === undefined);
   return ok({
-    media: [...new Set(paths.filter((path) => !NO_FILE.test(path)))],
+    media: [...new Set(paths.filter((path) => !NON_FILE_VALUE.test(path)))],
     isServer: /^<recv\b[^>]*\srequest\s*=/.test(FIRST_MESSAGE.exec(text)?.[0] ?? ''),
-    fields: own.reduce((most, [, index]) => Math.max(most, Number(index) + 1), 0),
+    fields: defaultFileFields.reduce((count, [, index]) => Math.max(count, Number(index) + 1), 0),
   });
 }
 
@@ -43,8 +45,9 @@ export function sippRequirementsOf(bytes: Uint8Array): Result<SippRequirements> 
  * byte order marks nor UTF-16, and does not treat a lone CR as a line ending.
  */
 export function normalizeSippXml(bytes: Uint8Array): string | null {
-  const isMarked = (bytes[0] === 0xef && bytes[1] === 0xbb) || bytes[0] === 0xff || bytes[0] === 0xfe || bytes[0] === 0 || bytes[1] === 0;
-  if (!isMarked && !/\r(?!\n)/.test(Buffer.from(bytes).toString('latin1'))) return null;
+  const hasBomOrUtf16 =
+    (bytes[0] === 0xef && bytes[1] === 0xbb) || bytes[0] === 0xff || bytes[0] === 0xfe || bytes[0] === 0 || bytes[1] === 0;
+  if (!hasBomOrUtf16 && !/\r(?!\n)/.test(Buffer.from(bytes).toString('latin1'))) return null;
   const decoded = decodeText(bytes);
   return decoded.ok ? withLineFeeds(decoded.value.text).replace(/encoding\s*=\s*(["'])[^"']*\1/, 'encoding="UTF-8"') : null;
 }
@@ -58,11 +61,13 @@ export interface SippFileAccess {
  * Checks that the media files played by the scenario at `path` exist, so that they can be bundled. `key` is the
  * scenario key that names the file.
  */
-export function mediaProblems(path: string, facts: SippFileAccess, key: string): Problem[] {
-  const bytes = facts.read(path);
-  const needs = bytes.ok ? sippRequirementsOf(bytes.value) : bytes;
-  if (!needs.ok) return needs.problems.map((problem) => ({ ...problem, message: `${path} ${problem.message}`, key }));
-  const missing = needs.value.media.filter((played) => !isAbsolute(played) && !facts.fileExists(join(dirname(path), played)));
+export function mediaProblems(path: string, files: SippFileAccess, key: string): Problem[] {
+  const bytes = files.read(path);
+  const requirements = bytes.ok ? sippRequirementsOf(bytes.value) : bytes;
+  if (!requirements.ok) return requirements.problems.map((problem) => ({ ...problem, message: `${path} ${problem.message}`, key }));
+  const missing = requirements.value.media.filter(
+    (mediaPath) => !isAbsolute(mediaPath) && !files.fileExists(join(dirname(path), mediaPath)),
+  );
   const hint = 'media paths are relative to the XML file';
-  return missing.map((played) => ({ code: 'QUILT_SIPP_FILE', message: `${path} plays ${played}, which does not exist`, hint, key }));
+  return missing.map((mediaPath) => ({ code: 'QUILT_SIPP_FILE', message: `${path} plays ${mediaPath}, which does not exist`, hint, key }));
 }

@@ -24,38 +24,38 @@ export function parseLenientNumber(text: string): number | undefined {
 }
 
 /** Returns the types that the schema would accept at the issue's path. */
-function wantedBy(issue: Issue): readonly string[] {
+function expectedTypesOf(issue: Issue): readonly string[] {
   if (issue.code === 'invalid_type') return [issue.expected];
   // For a union of a number and a formatted string, zod reports only the string's format error.
   if (issue.code === 'invalid_format') return ['number'];
   if (issue.code !== 'invalid_union') return [];
-  return issue.errors.flat().flatMap((inner) => (inner.path.length === 0 ? wantedBy(inner) : []));
+  return issue.errors.flat().flatMap((inner) => (inner.path.length === 0 ? expectedTypesOf(inner) : []));
 }
 
-function coerced(found: unknown, wanted: readonly string[], isFromVariable: boolean): unknown {
-  const isWanted = (...types: string[]): boolean => types.some((type) => wanted.includes(type));
+function coerceValue(found: unknown, expectedTypes: readonly string[], isFromVariable: boolean): unknown {
+  const expects = (...types: string[]): boolean => types.some((type) => expectedTypes.includes(type));
   if (typeof found === 'string') {
-    const word = isWanted('boolean') ? BOOLEAN_WORDS[found.trim().toLowerCase()] : undefined;
-    return word ?? (isWanted('number', 'int') ? parseLenientNumber(found) : undefined);
+    const word = expects('boolean') ? BOOLEAN_WORDS[found.trim().toLowerCase()] : undefined;
+    return word ?? (expects('number', 'int') ? parseLenientNumber(found) : undefined);
   }
-  return (typeof found === 'number' || typeof found === 'boolean') && isFromVariable && isWanted('string') ? String(found) : undefined;
+  return (typeof found === 'number' || typeof found === 'boolean') && isFromVariable && expects('string') ? String(found) : undefined;
 }
 
 /** Returns a copy of `value` with the value at `path` replaced. */
-function withValueAt(value: unknown, path: readonly PropertyKey[], put: unknown): unknown {
+function withValueAt(value: unknown, path: readonly PropertyKey[], replacement: unknown): unknown {
   const [step, ...rest] = path;
-  if (step === undefined) return put;
-  const inner = withValueAt((value as Record<PropertyKey, unknown>)[step], rest, put);
+  if (step === undefined) return replacement;
+  const inner = withValueAt((value as Record<PropertyKey, unknown>)[step], rest, replacement);
   if (Array.isArray(value)) return value.with(Number(step), inner);
   return { ...(value as object), [step]: inner };
 }
 
 /** Returns `value` with the values at the issues' paths coerced to the expected types, or null if none can be coerced. */
 export function coerceAt(value: unknown, issues: readonly Issue[], isFromVariable: (path: readonly PropertyKey[]) => boolean): unknown {
-  let changed: unknown = null;
+  let result: unknown = null;
   for (const issue of issues) {
-    const put = coerced(valueAt(value, issue.path), wantedBy(issue), isFromVariable(issue.path));
-    if (put !== undefined) changed = withValueAt(changed ?? value, issue.path, put);
+    const replacement = coerceValue(valueAt(value, issue.path), expectedTypesOf(issue), isFromVariable(issue.path));
+    if (replacement !== undefined) result = withValueAt(result ?? value, issue.path, replacement);
   }
-  return changed;
+  return result;
 }

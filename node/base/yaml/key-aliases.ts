@@ -32,7 +32,7 @@ export const STANDARD_KEYS: ReadonlyMap<string, string> = new Map([
   ['toAll', 'broadcast'],
 ]);
 
-const OLDER_KEYS: ReadonlyMap<string, string> = new Map([...STANDARD_KEYS].map(([older, standard]) => [standard, older]));
+const OLDER_KEYS: ReadonlyMap<string, string> = new Map([...STANDARD_KEYS].map(([olderKey, standard]) => [standard, olderKey]));
 
 export const standardKey = (key: string): string => STANDARD_KEYS.get(key) ?? key;
 
@@ -58,8 +58,8 @@ interface SchemaDefinition {
 function alternativesOf(schema: ZodType): SchemaDefinition[] {
   const definition = schema._zod.def as unknown as SchemaDefinition;
   // The input side of z.preprocess is a function, so its output side describes the keys.
-  const piped = definition.in?._zod.def.type === 'transform' ? definition.out : definition.in;
-  const inner = definition.innerType ?? piped ?? definition.getter?.();
+  const pipeSide = definition.in?._zod.def.type === 'transform' ? definition.out : definition.in;
+  const inner = definition.innerType ?? pipeSide ?? definition.getter?.();
   return inner === undefined ? (definition.options?.flatMap(alternativesOf) ?? [definition]) : alternativesOf(inner);
 }
 
@@ -78,13 +78,13 @@ export function withSchemaKeys(schema: ZodType, value: unknown, path: Path, find
     const recordValues = alternatives.flatMap(({ valueType }) => valueType ?? []);
     if (shapes.length + recordValues.length === 0) return node;
     const fieldsOf = (key: string): ZodType[] => shapes.flatMap((shape) => (Object.hasOwn(shape, key) ? (shape[key] ?? []) : []));
-    const entries = Object.entries(node).flatMap(([written, inner]) => {
-      const older = OLDER_KEYS.get(written);
-      const key = older !== undefined && fieldsOf(older).length > 0 && fieldsOf(written).length === 0 ? older : written;
-      if (key === written || !Object.hasOwn(node, key))
-        return [[key, rename([...fieldsOf(key), ...recordValues], inner, [...at, written])] as const];
-      const message = `is the older name of ${written}, which is also given`;
-      findings.push({ path: [...at, key], part: 'key', code: 'QUILT_YAML_DUPLICATE_KEY', message, hint: `keep only ${written}` });
+    const entries = Object.entries(node).flatMap(([writtenKey, inner]) => {
+      const olderKey = OLDER_KEYS.get(writtenKey);
+      const key = olderKey !== undefined && fieldsOf(olderKey).length > 0 && fieldsOf(writtenKey).length === 0 ? olderKey : writtenKey;
+      if (key === writtenKey || !Object.hasOwn(node, key))
+        return [[key, rename([...fieldsOf(key), ...recordValues], inner, [...at, writtenKey])] as const];
+      const message = `is the older name of ${writtenKey}, which is also given`;
+      findings.push({ path: [...at, key], part: 'key', code: 'QUILT_YAML_DUPLICATE_KEY', message, hint: `keep only ${writtenKey}` });
       return [];
     });
     return Object.fromEntries(entries);
@@ -97,8 +97,8 @@ export function pathAsWritten(root: unknown, path: Path): PropertyKey[] {
   let node = root;
   return path.map((step) => {
     const parent = isObject(node) ? node : {};
-    const written = typeof step === 'string' && !Object.hasOwn(parent, step) ? standardKey(step) : step;
-    node = parent[written];
-    return written;
+    const writtenKey = typeof step === 'string' && !Object.hasOwn(parent, step) ? standardKey(step) : step;
+    node = parent[writtenKey];
+    return writtenKey;
   });
 }

@@ -11,11 +11,11 @@ const RESET = '\u001b[0m';
 
 /** `scenario.yaml:12:5  groups.viewers.load.shape[1].over  must be a duration  (10s, 1m30s)` */
 export function renderProblem(problem: Problem, withColor = false): string {
-  const paint = (code: string, text: string): string => (withColor && text !== '' ? `${code}${text}${RESET}` : text);
+  const colorize = (code: string, text: string): string => (withColor && text !== '' ? `${code}${text}${RESET}` : text);
   const position = problem.line === undefined ? '' : `:${problem.line}:${problem.column ?? 1}`;
   const location = problem.file === undefined ? '' : sanitizeLine(`${problem.file}${position}`);
-  const hint = problem.hint === undefined ? '' : paint(DIM, `(${sanitizeLine(problem.hint)})`);
-  return [paint(RED, location), sanitizeLine(problem.key ?? ''), sanitizeLine(problem.message), hint]
+  const hint = problem.hint === undefined ? '' : colorize(DIM, `(${sanitizeLine(problem.hint)})`);
+  return [colorize(RED, location), sanitizeLine(problem.key ?? ''), sanitizeLine(problem.message), hint]
     .filter((part) => part !== '')
     .join('  ');
 }
@@ -24,17 +24,17 @@ export function renderProblem(problem: Problem, withColor = false): string {
 export const renderNote = (note: Problem): string => `note: ${renderProblem(note)}`;
 
 /** More problems than this usually mean that the file is of the wrong kind. */
-const PROBLEMS_SHOWN = 50;
+const PROBLEMS_SHOWN_MAX = 50;
 
 /** Formats the problems in file order, followed by a line with their count. */
 export function renderProblems(problems: readonly Problem[], withColor = false): string {
   const lines = sortProblems(problems)
-    .slice(0, PROBLEMS_SHOWN)
+    .slice(0, PROBLEMS_SHOWN_MAX)
     .map((problem) => renderProblem(problem, withColor));
-  if (problems.length > PROBLEMS_SHOWN) lines.push(`... and ${problems.length - PROBLEMS_SHOWN} more`);
+  if (problems.length > PROBLEMS_SHOWN_MAX) lines.push(`... and ${problems.length - PROBLEMS_SHOWN_MAX} more`);
   const files = new Set(problems.map((problem) => problem.file).filter((file) => file !== undefined));
-  const where = files.size === 1 ? ` in ${sanitizeLine([...files][0] ?? '')}` : '';
-  return [...lines, `${problems.length} ${problems.length === 1 ? 'problem' : 'problems'}${where}`].join('\n');
+  const fileSuffix = files.size === 1 ? ` in ${sanitizeLine([...files][0] ?? '')}` : '';
+  return [...lines, `${problems.length} ${problems.length === 1 ? 'problem' : 'problems'}${fileSuffix}`].join('\n');
 }
 
 /** Stable sort by file and line. Problems without a line, such as those of the command line, come first. */

@@ -20,15 +20,17 @@ type Issue = z.core.$ZodIssue;
 export function findingsOf(issues: readonly Issue[], schema: ZodType, value: unknown, path: readonly PropertyKey[]): ScenarioFinding[] {
   const findings = issues.flatMap((issue) => findingsOfIssue(issue, schema, value, path));
   // If `ovr` is a misspelling of `over`, the missing `over` is the same mistake.
-  const meant = new Set(findings.flatMap(({ path: at, meantKey }) => (meantKey ? [[...at.slice(0, -1), meantKey].join('\u0000')] : [])));
+  const intendedPaths = new Set(
+    findings.flatMap(({ path: at, intendedKey }) => (intendedKey ? [[...at.slice(0, -1), intendedKey].join('\u0000')] : [])),
+  );
   return findings
-    .filter(({ path: at, isMissing }) => !isMissing || !meant.has(at.join('\u0000')))
-    .map(({ meantKey: _meantKey, isMissing: _isMissing, ...finding }) => finding);
+    .filter(({ path: at, isMissing }) => !isMissing || !intendedPaths.has(at.join('\u0000')))
+    .map(({ intendedKey: _intendedKey, isMissing: _isMissing, ...finding }) => finding);
 }
 
 interface SchemaFinding extends ScenarioFinding {
   /** For an unknown key: the known key that was probably intended. */
-  readonly meantKey?: string | null;
+  readonly intendedKey?: string | null;
   readonly isMissing?: boolean;
 }
 
@@ -49,11 +51,15 @@ function findingsOfIssue(issue: Issue, schema: ZodType, value: unknown, base: re
     }));
   }
   if (issue.code === 'invalid_union') {
-    const best = closest(issue.errors, valueAt(value, issue.path));
+    const best = closestUnionMember(issue.errors, valueAt(value, issue.path));
     if (best !== null)
       return best.flatMap((inner) => findingsOfIssue({ ...inner, path: [...issue.path, ...inner.path] }, schema, value, base));
     return [
-      unionFinding(path, 'options' in issue ? (issue.options ?? []).map(String) : wantedBy(issue.errors), valueAt(value, issue.path)),
+      unionFinding(
+        path,
+        'options' in issue ? (issue.options ?? []).map(String) : expectedValuesOf(issue.errors),
+        valueAt(value, issue.path),
+      ),
     ];
   }
   if (issue.code === 'invalid_key') {
@@ -65,7 +71,13 @@ function findingsOfIssue(issue: Issue, schema: ZodType, value: unknown, base: re
   const found = valueAt(value, issue.path);
   if (issue.code === 'invalid_type' && found === undefined) {
     return [
-      { path, part: 'key', code: 'QUILT_SCENARIO_MISSING', message: `is missing: it must be ${article(issue.expected)}`, isMissing: true },
+      {
+        path,
+        part: 'key',
+        code: 'QUILT_SCENARIO_MISSING',
+        message: `is missing: it must be ${describeType(issue.expected)}`,
+        isMissing: true,
+      },
     ];
   }
   if (issue.code === 'invalid_type' && issue.expected === 'string' && typeof found === 'number' && looksLikeDuration(path))
@@ -84,12 +96,12 @@ function findingsOfIssue(issue: Issue, schema: ZodType, value: unknown, base: re
   ];
 }
 
-const QUOTE_IT = 'quote it: ';
+const QUOTE_HINT_PREFIX = 'quote it: ';
 
 /** YAML reads 0049171 as 49171, so the hint must quote the original spelling, or the user would dial another number. */
-export function asSpelled(finding: ScenarioFinding, spelling: string | undefined): ScenarioFinding {
-  if (spelling === undefined || !finding.hint?.startsWith(QUOTE_IT)) return finding;
-  return { ...finding, hint: `${QUOTE_IT}'${spelling}'` };
+export function withOriginalSpelling(finding: ScenarioFinding, spelling: string | undefined): ScenarioFinding {
+  if (spelling === undefined || !finding.hint?.startsWith(QUOTE_HINT_PREFIX)) return finding;
+  return { ...finding, hint: `${QUOTE_HINT_PREFIX}'${spelling}'` };
 }
 
 /** Suggests `token` for `$token`. */
@@ -99,7 +111,7 @@ function nameHint(key: string): string | undefined {
 }
 
 /** Hints for the key names that other tools use. */
-const FOREIGN_KEY_HINTS: Readonly<Record<string, readonly [known: string, here: string]>> = {
+const OTHER_TOOL_KEY_HINTS: Readonly<Record<string, readonly [known: string, here: string]>> = {
   body: ['json', 'json, text or form'],
   data: ['json', 'json, text or form'],
   verb: ['method', 'method'],
@@ -131,36 +143,39 @@ const LOAD_KEY_EXAMPLES: Readonly<Record<string, string>> = {
 
 /** Returns the known key that is closest under either of its names. */
 function nearestKey(key: string, known: readonly string[]): string | null {
-  const near = nearest(key, [...new Set([...known.map(standardKey), ...known])]);
-  return known.find((each) => each === near || standardKey(each) === near) ?? null;
+  const closestMatch = nearest(key, [...new Set([...known.map(standardKey), ...known])]);
+  return known.find((each) => each === closestMatch || standardKey(each) === closestMatch) ?? null;
 }
 
 export function hintForKey(key: string, known: readonly string[]): string {
-  const near = nearestKey(key, known);
-  return foreignKeyHint(key, known) ?? (near === null ? suggestion(key, known.map(standardKey)) : `did you mean ${standardKey(near)}?`);
+  const closestMatch = nearestKey(key, known);
+  return (
+    otherToolKeyHint(key, known) ??
+    (closestMatch === null ? suggestion(key, known.map(standardKey)) : `did you mean ${standardKey(closestMatch)}?`)
+  );
 }
 
-function adviceForKey(key: string, known: readonly string[]): Pick<SchemaFinding, 'hint' | 'meantKey'> {
-  return { hint: hintForKey(key, known), meantKey: foreignKeyHint(key, known) === null ? nearestKey(key, known) : null };
+function adviceForKey(key: string, known: readonly string[]): Pick<SchemaFinding, 'hint' | 'intendedKey'> {
+  return { hint: hintForKey(key, known), intendedKey: otherToolKeyHint(key, known) === null ? nearestKey(key, known) : null };
 }
 
-function foreignKeyHint(key: string, known: readonly string[]): string | null {
+function otherToolKeyHint(key: string, known: readonly string[]): string | null {
   // `{ endpoints: 1,000 }` has a key 000.
   if (/^\d+$/.test(key)) return 'a comma ends a value here: write numbers without thousands separators';
   if (known.includes('load') && Object.hasOwn(LOAD_KEY_EXAMPLES, key))
     return `it belongs under load: { ${LOAD_KEY_EXAMPLES[key]}, shape: ... }`;
-  const habit = FOREIGN_KEY_HINTS[key];
-  return habit !== undefined && known.includes(habit[0]) ? `the equivalent is ${habit[1]}` : null;
+  const equivalent = OTHER_TOOL_KEY_HINTS[key];
+  return equivalent !== undefined && known.includes(equivalent[0]) ? `the equivalent is ${equivalent[1]}` : null;
 }
 
 function messageOf(issue: Issue, found: unknown): string {
   switch (issue.code) {
     case 'invalid_type':
-      return `must be ${article(issue.expected)}, not ${kindOf(found)}`;
+      return `must be ${describeType(issue.expected)}, not ${kindOf(found)}`;
     case 'too_small':
-      return tooSmallOrBig('at least', 'more than', issue.minimum, issue.inclusive === true, issue.origin);
+      return rangeMessage('at least', 'more than', issue.minimum, issue.inclusive === true, issue.origin);
     case 'too_big':
-      return tooSmallOrBig('at most', 'less than', issue.maximum, issue.inclusive === true, issue.origin);
+      return rangeMessage('at most', 'less than', issue.maximum, issue.inclusive === true, issue.origin);
     case 'invalid_value':
       return `must be ${issue.values.map(String).join(' or ')}, not ${kindOf(found)}`;
     default:
@@ -168,7 +183,7 @@ function messageOf(issue: Issue, found: unknown): string {
   }
 }
 
-function tooSmallOrBig(inclusive: string, exclusive: string, limit: number | bigint, isInclusive: boolean, origin: string): string {
+function rangeMessage(inclusive: string, exclusive: string, limit: number | bigint, isInclusive: boolean, origin: string): string {
   const amount = `${isInclusive ? inclusive : exclusive} ${limit}`;
   if (origin === 'string') return limit === 1 ? 'must not be empty' : `must have ${amount} characters`;
   if (origin === 'array') return `must have ${amount} ${limit === 1 ? 'entry' : 'entries'}`;
@@ -181,22 +196,22 @@ function hintFor(issue: Issue, found: unknown, path: readonly PropertyKey[]): st
   }
   if (issue.code === 'invalid_type' && issue.expected === 'string' && (typeof found === 'number' || typeof found === 'boolean')) {
     if (looksLikeDuration(path)) return 'write a duration such as 10s';
-    return percentageHint(found, path) ?? `${QUOTE_IT}'${String(found)}'`;
+    return percentageHint(found, path) ?? `${QUOTE_HINT_PREFIX}'${String(found)}'`;
   }
-  if (issue.code === 'invalid_type' && issue.expected === 'object') return SHORTEST_MAPS.get(path.at(-1));
+  if (issue.code === 'invalid_type' && issue.expected === 'object') return MINIMAL_MAP_HINTS.get(path.at(-1));
   return undefined;
 }
 
 /** Hints for maps that are often mistakenly written as a single value. */
-const SHORTEST_MAPS = new Map<unknown, string>([
+const MINIMAL_MAP_HINTS = new Map<unknown, string>([
   ['register', 'write register: {}, or remove it'],
   ['pin', "write pin: { digits: '1234#' }"],
 ]);
 
 /** Keys that hold durations, where a bare number needs a unit rather than quotes. */
-const durationKeys =
+const DURATION_KEYS =
   /^(over|for|hold|period|stay|pause|timeout|deadline|setupTimeout|gracefulStop|delayAbortEval|think|every|wait|start|at|recoverWithin|steadyOver|expires|after|silenceMax|firstPacketWithin|keyframeEvery)$|Timeout$/;
-const looksLikeDuration = (path: readonly PropertyKey[]): boolean => durationKeys.test(String(path.at(-1) ?? ''));
+const looksLikeDuration = (path: readonly PropertyKey[]): boolean => DURATION_KEYS.test(String(path.at(-1) ?? ''));
 
 const unitlessDuration = (found: number): Pick<ScenarioFinding, 'message' | 'hint'> => ({
   message: `must be a duration, not ${found}`,
@@ -213,18 +228,18 @@ function hintOf(params: Record<string, unknown> | undefined): string | undefined
 }
 
 /** Returns the issues of the union member that was probably intended, or null if the value has the type of none of them. */
-function closest(errors: readonly (readonly Issue[])[], value: unknown): readonly Issue[] | null {
-  const candidates = errors.filter((issues) => isOfKind(issues, value)).map((issues) => ({ issues, cost: costOf(issues, value) }));
+function closestUnionMember(errors: readonly (readonly Issue[])[], value: unknown): readonly Issue[] | null {
+  const candidates = errors.filter((issues) => matchesMemberType(issues, value)).map((issues) => ({ issues, cost: costOf(issues, value) }));
   const best = candidates.sort((a, b) => a.cost - b.cost)[0]?.issues ?? null;
   // A misspelled key is the cause. The missing key is only a consequence.
-  const unknown = best?.filter((issue) => issue.code === 'unrecognized_keys') ?? [];
-  return unknown.length > 0 ? unknown : best;
+  const unknownKeyIssues = best?.filter((issue) => issue.code === 'unrecognized_keys') ?? [];
+  return unknownKeyIssues.length > 0 ? unknownKeyIssues : best;
 }
 
-function isOfKind(issues: readonly Issue[], value: unknown): boolean {
+function matchesMemberType(issues: readonly Issue[], value: unknown): boolean {
   return issues.every((issue) => {
     if (issue.path.length > 0) return true;
-    if (issue.code === 'invalid_union') return closest(issue.errors, value) !== null;
+    if (issue.code === 'invalid_union') return closestUnionMember(issue.errors, value) !== null;
     return issue.code !== 'invalid_type' && issue.code !== 'invalid_value';
   });
 }
@@ -240,39 +255,39 @@ function costOf(issues: readonly Issue[], value: unknown): number {
 }
 
 function unionFinding(path: readonly PropertyKey[], allowed: readonly string[], found: unknown): ScenarioFinding {
-  const wanted = [...new Set(allowed)];
+  const expected = [...new Set(allowed)];
   const [list, key] = path.slice(-2);
   // `captures: { text: true }` specifies a source but no name.
   const isUnnamed = (list === 'captures' || list === 'save') && /^(json|header|regex|text)$/.test(String(key));
-  if (typeof found === 'number' && wanted.includes('text') && looksLikeDuration(path))
+  if (typeof found === 'number' && expected.includes('text') && looksLikeDuration(path))
     return { path, part: 'value', code: 'QUILT_SCENARIO_TYPE', ...unitlessDuration(found) };
   const hint = isUnnamed
     ? `name it: NAME: { ${String(key)}: ... }`
     : typeof found === 'string'
-      ? typoHint(found, wanted)
-      : typeof found === 'number' && wanted.join() === 'text,a list'
-        ? `${QUOTE_IT}'${found}'`
+      ? typoHint(found, expected)
+      : typeof found === 'number' && expected.join() === 'text,a list'
+        ? `${QUOTE_HINT_PREFIX}'${found}'`
         : percentageHint(found, path);
-  const message = `must be ${wanted.join(' or ') || 'something else'}, not ${kindOf(found)}`;
+  const message = `must be ${expected.join(' or ') || 'something else'}, not ${kindOf(found)}`;
   return { path, part: 'value', code: 'QUILT_SCENARIO_TYPE', message, ...(hint === undefined ? {} : { hint }) };
 }
 
 /** Returns what each member of a union would have accepted in place of the whole value. */
-function wantedBy(errors: readonly (readonly Issue[])[]): string[] {
+function expectedValuesOf(errors: readonly (readonly Issue[])[]): string[] {
   return errors.flat().flatMap((issue) => {
     if (issue.path.length > 0) return [];
-    if (issue.code === 'invalid_type') return [article(issue.expected)];
+    if (issue.code === 'invalid_type') return [describeType(issue.expected)];
     if (issue.code === 'invalid_value') return issue.values.map(String);
-    return issue.code === 'invalid_union' ? wantedBy(issue.errors) : [];
+    return issue.code === 'invalid_union' ? expectedValuesOf(issue.errors) : [];
   });
 }
 
 function typoHint(found: string, known: readonly string[]): string | undefined {
-  const near = nearest(found, known);
-  return near === null ? undefined : `did you mean ${near}?`;
+  const closestMatch = nearest(found, known);
+  return closestMatch === null ? undefined : `did you mean ${closestMatch}?`;
 }
 
-const articles: Readonly<Record<string, string>> = {
+const TYPE_DESCRIPTIONS: Readonly<Record<string, string>> = {
   object: 'a map of keys',
   record: 'a map of names',
   array: 'a list',
@@ -283,7 +298,7 @@ const articles: Readonly<Record<string, string>> = {
   boolean: 'true or false',
   nonoptional: 'given',
 };
-const article = (expected: string): string => articles[expected] ?? expected;
+const describeType = (expected: string): string => TYPE_DESCRIPTIONS[expected] ?? expected;
 
 export function kindOf(value: unknown): string {
   if (value === undefined) return 'nothing';

@@ -40,14 +40,14 @@ export interface YamlSource {
 }
 
 /** Special spaces that web pages and word processors insert, in the indentation and after a colon or a dash. */
-const ODD_BLANKS = /(?<=^[\s\u00a0\u2000-\u200b\u202f\u3000-]*|:|- )[\u00a0\u2000-\u200b\u202f\u3000]/gm;
+const SPECIAL_SPACES = /(?<=^[\s\u00a0\u2000-\u200b\u202f\u3000-]*|:|- )[\u00a0\u2000-\u200b\u202f\u3000]/gm;
 
 /** Code fences copied from a chat or wiki. They become empty lines, so that line numbers do not change. */
 const FIRST_FENCE = /^(\s*)```[\w-]*(?=\s*\n)/;
 const LAST_FENCE = /\n```(\s*)$/;
 
-export function parseYamlSource(written: string, file: string): Result<YamlSource> {
-  const text = withLineFeeds(written).replace(ODD_BLANKS, ' ').replace(FIRST_FENCE, '$1').replace(LAST_FENCE, '\n$1');
+export function parseYamlSource(rawText: string, file: string): Result<YamlSource> {
+  const text = withLineFeeds(rawText).replace(SPECIAL_SPACES, ' ').replace(FIRST_FENCE, '$1').replace(LAST_FENCE, '\n$1');
   if (text.length > SCENARIO_BYTES_MAX) {
     return {
       ok: false,
@@ -61,41 +61,47 @@ export function parseYamlSource(written: string, file: string): Result<YamlSourc
     const hint = 'save it as UTF-8, without NUL bytes';
     return { ok: false, problems: [{ code: 'QUILT_SCENARIO_NOT_TEXT', file, message: 'the file is not UTF-8 text', hint }] };
   }
-  const tooDeep: Problem = {
+  const tooDeepProblem: Problem = {
     code: 'QUILT_YAML',
     file,
     message: 'the file is nested too deeply',
     hint: 'expand the aliases, or use fewer levels',
   };
-  if (isTooDeep(text)) return { ok: false, problems: [tooDeep] };
+  if (isTooDeep(text)) return { ok: false, problems: [tooDeepProblem] };
   const lineCounter = new LineCounter();
   let document: Document.Parsed;
   let value: unknown;
-  let spelled: Spelled;
+  let spellings: Spellings;
   const problems: Problem[] = [];
   try {
     document = parseDocument(text, { lineCounter, uniqueKeys: false, prettyErrors: false });
-    const wrong = [...document.errors, ...document.warnings];
-    if (wrong.some(({ message }) => message.startsWith('Maximum call stack'))) throw new RangeError();
-    problems.push(...worthShowing(wrong, lineCounter).map((error) => syntaxProblem(error, text, file, lineCounter)));
-    if (wrong.length > 0) return { ok: false, problems };
+    const syntaxErrors = [...document.errors, ...document.warnings];
+    if (syntaxErrors.some(({ message }) => message.startsWith('Maximum call stack'))) throw new RangeError();
+    problems.push(...selectErrorsToShow(syntaxErrors, lineCounter).map((error) => syntaxProblem(error, text, file, lineCounter)));
+    if (syntaxErrors.length > 0) return { ok: false, problems };
     problems.push(...duplicateKeys(document).map((at) => duplicateProblem(at, file, lineCounter)));
-    spelled = keepSpellings(document);
+    spellings = keepSpellings(document);
     value = document.toJS({ maxAliasCount: ALIAS_COUNT_MAX });
     rejectCycles(value);
   } catch (error) {
     // RangeError: nested too deeply for the parser's stack. ReferenceError: aliases that would expand without limit.
-    const isAliases = error instanceof ReferenceError;
-    return { ok: false, problems: [isAliases ? { ...tooDeep, message: 'the aliases (*name) expand to too much data' } : tooDeep] };
+    const isAliasOverflow = error instanceof ReferenceError;
+    return {
+      ok: false,
+      problems: [isAliasOverflow ? { ...tooDeepProblem, message: 'the aliases (*name) expand to too much data' } : tooDeepProblem],
+    };
   }
   const positionOf = (path: readonly PropertyKey[], part: 'key' | 'value') => {
     const { line, col } = lineCounter.linePos(offsetOf(document, path, part));
     return { line: Math.max(1, line), column: Math.max(1, col) };
   };
-  const notes = spelled.odd.map(
+  const notes = spellings.odd.map(
     ({ path, message, hint }): Problem => ({ code: 'QUILT_ODD_VALUE', file, ...positionOf(path, 'value'), message, hint }),
   );
-  return { ok: true, value: { value, problems, notes, spellingOf: (path) => spelled.numbers.get(path.map(String).join('.')), positionOf } };
+  return {
+    ok: true,
+    value: { value, problems, notes, spellingOf: (path) => spellings.numbers.get(path.map(String).join('.')), positionOf },
+  };
 }
 
 /** Maximum bracket depth; the deepest real scenario has ten levels. It is checked first because the parser is slow on deep input. */
@@ -131,21 +137,21 @@ function duplicateProblem(at: number, file: string, lineCounter: LineCounter): P
   return { code: 'QUILT_YAML_DUPLICATE_KEY', file, line, column: col, message: 'duplicate key', hint: 'keep one of them' };
 }
 
-interface Spelled {
+interface Spellings {
   readonly numbers: ReadonlyMap<string, string>;
   readonly odd: readonly { readonly path: readonly PropertyKey[]; readonly message: string; readonly hint: string }[];
 }
 
 /** Paths at which a number is always treated as a string. */
-const LABELS = /^(tags|groups\.[^.]+\.(tags|constraints))\.[^.]+$/;
+const STRING_VALUE_PATHS = /^(tags|groups\.[^.]+\.(tags|constraints))\.[^.]+$/;
 
 /**
  * YAML reads PINs, versions and IDs as numbers: 0471, 1.10 and 2733382000000000049 become 471, 1.1 and
  * 2733382000000000000. Labels and variables keep their original text, and long numbers keep their digits.
  */
-function keepSpellings(document: Document.Parsed): Spelled {
+function keepSpellings(document: Document.Parsed): Spellings {
   const numbers = new Map<string, string>();
-  const odd: Spelled['odd'][number][] = [];
+  const suspicious: Spellings['odd'][number][] = [];
   visit(document, {
     Scalar(key, node, ancestors) {
       const { value, source } = node;
@@ -155,7 +161,7 @@ function keepSpellings(document: Document.Parsed): Spelled {
         typeof value === 'string' &&
         /^[\u201c\u201e\u2018\u201a\u00ab].*[\u201c\u201d\u2018\u2019\u00bb]$/.test(value)
       )
-        odd.push({
+        suspicious.push({
           path: pathThrough([...ancestors, node]),
           message: `the typographic quotes in ${value} are part of the value`,
           hint: `YAML quotes are ' and "`,
@@ -165,15 +171,15 @@ function keepSpellings(document: Document.Parsed): Spelled {
       const text = path.join('.');
       numbers.set(text, source);
       if (path[0] === 'variables') return;
-      if (LABELS.test(text)) node.value = source;
+      if (STRING_VALUE_PATHS.test(text)) node.value = source;
       else if (/^[+-]?\d+$/.test(source) && !Number.isSafeInteger(value)) node.value = path.includes('json') ? exactNumber(source) : source;
       else if (AMBIGUOUS_THOUSANDS.test(source))
-        odd.push({ path, message: `${source} is the number ${value}`, hint: `write ${source.replace('.', '')} for thousands` });
+        suspicious.push({ path, message: `${source} is the number ${value}`, hint: `write ${source.replace('.', '')} for thousands` });
       else if (/^[+-]?0\d|^\+\d/.test(source) || (path.includes('json') && /\.\d*0$/.test(source)))
-        odd.push({ path, message: `${source} is the number ${value}`, hint: `quote it to keep '${source}'` });
+        suspicious.push({ path, message: `${source} is the number ${value}`, hint: `quote it to keep '${source}'` });
     },
   });
-  return { numbers, odd };
+  return { numbers, odd: suspicious };
 }
 
 /** Returns the keys and list indexes from the document root to a node. */
@@ -185,19 +191,19 @@ function pathThrough(nodes: readonly unknown[]): PropertyKey[] {
 }
 
 /** Rejects an alias inside its own anchor, which would create a cyclic value. */
-function rejectCycles(value: unknown, above = new Set<unknown>()): void {
+function rejectCycles(value: unknown, ancestors = new Set<unknown>()): void {
   if (typeof value !== 'object' || value === null) return;
-  if (above.has(value)) throw new ReferenceError('an alias within its own anchor');
-  above.add(value);
-  for (const part of Object.values(value)) rejectCycles(part, above);
-  above.delete(value);
+  if (ancestors.has(value)) throw new ReferenceError('an alias within its own anchor');
+  ancestors.add(value);
+  for (const part of Object.values(value)) rejectCycles(part, ancestors);
+  ancestors.delete(value);
 }
 
 /** Maximum syntax errors shown. With more, the file is probably not YAML. */
 const SYNTAX_PROBLEMS_MAX = 5;
 
 /** Keeps one error per line, and drops "unexpected token" errors after the first error, because they are usually its consequences. */
-function worthShowing(errors: readonly YAMLError[], lineCounter: LineCounter): YAMLError[] {
+function selectErrorsToShow(errors: readonly YAMLError[], lineCounter: LineCounter): YAMLError[] {
   const seen = new Set<number>();
   return errors.filter(({ pos, code }) => {
     const { line } = lineCounter.linePos(pos[0]);
@@ -208,11 +214,15 @@ function worthShowing(errors: readonly YAMLError[], lineCounter: LineCounter): Y
 
 function syntaxProblem(error: YAMLError, text: string, file: string, lineCounter: LineCounter): Problem {
   const { line, col } = lineCounter.linePos(error.pos[0]);
-  const message = messages[error.code] ?? error.message.replace(/\s+/g, ' ').slice(0, 200);
+  const message = SYNTAX_MESSAGES[error.code] ?? error.message.replace(/\s+/g, ' ').slice(0, 200);
   // The most common mistake is `{ url: ${targets.api} }`: inside braces, YAML reads the next { as a map.
-  const written = text.split('\n')[line - 1] ?? '';
-  const isUnquoted = written.replace(/'[^']*'|"[^"]*"/g, '').includes('${');
-  const hint = /^\s*\/[/*]/.test(written) ? 'a comment begins with #' : isUnquoted ? "within { } quote it: '${...}'" : hints[error.code];
+  const rawText = text.split('\n')[line - 1] ?? '';
+  const isUnquoted = rawText.replace(/'[^']*'|"[^"]*"/g, '').includes('${');
+  const hint = /^\s*\/[/*]/.test(rawText)
+    ? 'a comment begins with #'
+    : isUnquoted
+      ? "within { } quote it: '${...}'"
+      : SYNTAX_HINTS[error.code];
   return {
     code: 'QUILT_YAML',
     file,
@@ -224,13 +234,13 @@ function syntaxProblem(error: YAMLError, text: string, file: string, lineCounter
 }
 
 /** Replacements for library messages that are too technical. */
-const messages: Readonly<Record<string, string>> = {
+const SYNTAX_MESSAGES: Readonly<Record<string, string>> = {
   MULTIPLE_DOCS: 'a second document begins here',
   BLOCK_AS_IMPLICIT_KEY: 'an unquoted value contains a colon',
   MULTILINE_IMPLICIT_KEY: 'this line has no key, so it continues onto the next line',
 };
 
-const hints: Readonly<Record<string, string>> = {
+const SYNTAX_HINTS: Readonly<Record<string, string>> = {
   BLOCK_AS_IMPLICIT_KEY: "put it in quotes: 'Test: the login'",
   TAB_AS_INDENT: 'indent with spaces',
   MULTILINE_IMPLICIT_KEY: 'write it as key: value, or as a comment after #',
@@ -241,13 +251,13 @@ const hints: Readonly<Record<string, string>> = {
 };
 
 /** Caches the first pair of each key in a map, because a file with many errors looks up many positions. */
-const pairs = new WeakMap<YAMLMap, ReadonlyMap<string, Pair>>();
+const pairCache = new WeakMap<YAMLMap, ReadonlyMap<string, Pair>>();
 
 function pairsOf(map: YAMLMap): ReadonlyMap<string, Pair> {
-  const known =
-    pairs.get(map) ?? new Map(map.items.toReversed().map((pair) => [String(isScalar(pair.key) ? pair.key.value : pair.key), pair]));
-  pairs.set(map, known);
-  return known;
+  const pairsByKey =
+    pairCache.get(map) ?? new Map(map.items.toReversed().map((pair) => [String(isScalar(pair.key) ? pair.key.value : pair.key), pair]));
+  pairCache.set(map, pairsByKey);
+  return pairsByKey;
 }
 
 /** Follows the path through the document as far as it exists. */
@@ -275,4 +285,4 @@ function offsetOf(document: Document.Parsed, path: readonly PropertyKey[], part:
   return offset;
 }
 
-const startOf = (node: unknown, otherwise: number): number => (isNode(node) && node.range ? node.range[0] : otherwise);
+const startOf = (node: unknown, fallback: number): number => (isNode(node) && node.range ? node.range[0] : fallback);

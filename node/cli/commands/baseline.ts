@@ -23,7 +23,7 @@ import { incompletenessOf } from '../../results/compare/evaluate.ts';
 import type { ComparedRun } from '../../results/compare/runs.ts';
 import { runWithoutSecrets } from '../../results/compare/secrets.ts';
 import { seriesLabel } from '../../stats/series.ts';
-import { formatBytes, formatDuration } from '../../stats/units.ts';
+import { formatBytes, formatElapsed } from '../../stats/units.ts';
 
 interface Flags extends BaselineStoreFlags {
   readonly force?: boolean;
@@ -35,7 +35,7 @@ const ACTIONS = ['save', 'list', 'remove'] as const;
 
 function describeRun({ summary: { run, verdict }, profile }: ComparedRun): string {
   const day = run.startedWallMs === null ? 'never started' : new Date(run.startedWallMs).toISOString().slice(0, 10);
-  const parts = [seriesLabel(run.scenario, run.tags), `run ${run.runId}`, day, formatDuration(run.durationMs), verdict.verdict];
+  const parts = [seriesLabel(run.scenario, run.tags), `run ${run.runId}`, day, formatElapsed(run.durationMs), verdict.verdict];
   return [...parts, ...(profile === null ? ['no per-window data'] : [])].join(', ');
 }
 
@@ -43,23 +43,23 @@ async function reasonNotToSave(store: BaselineStore, name: string, { label, summ
   const flaw = incompletenessOf(summary) ?? (summary.run.end === 'completed' ? null : `it ended early (${summary.run.end})`);
   if (flaw !== null) return `${label} is not a complete measurement: ${flaw}`;
   if (!store.names.includes(name)) return null;
-  const old = await readBaseline(store, name);
-  if (!old.ok) return `the existing ${name} in ${store.location} cannot be read as a baseline`;
-  const { scenario } = old.value.summary.run;
+  const existing = await readBaseline(store, name);
+  if (!existing.ok) return `the existing ${name} in ${store.location} cannot be read as a baseline`;
+  const { scenario } = existing.value.summary.run;
   return scenario === summary.run.scenario
     ? null
     : `baseline ${name} belongs to another scenario: ${scenario}, not ${summary.run.scenario}`;
 }
 
-async function save(store: BaselineStore, name: string, where: string, flags: Flags): Promise<OutputLines> {
-  const read = await readRun(where, flags);
+async function save(store: BaselineStore, name: string, runLocation: string, flags: Flags): Promise<OutputLines> {
+  const read = await readRun(runLocation, flags);
   if (!read.ok) return read;
   const message = flags.force ? null : await reasonNotToSave(store, name, read.value);
   if (message !== null) return fail({ code: 'QUILT_BASELINE', message, hint: 'use --force to save it anyway' });
-  const text = baselineText(runWithoutSecrets(read.value, secretsOf(where)));
+  const text = baselineText(runWithoutSecrets(read.value, secretsOf(runLocation)));
   const written = await store.write(name, text);
-  const done = store.names.includes(name) ? 'replaced' : 'saved';
-  return written.ok ? ok([`${done} ${name} in ${store.location} (${formatBytes(text.length)}): ${describeRun(read.value)}`]) : written;
+  const action = store.names.includes(name) ? 'replaced' : 'saved';
+  return written.ok ? ok([`${action} ${name} in ${store.location} (${formatBytes(text.length)}): ${describeRun(read.value)}`]) : written;
 }
 
 async function list(store: BaselineStore): Promise<OutputLines> {
@@ -81,27 +81,27 @@ async function remove(store: BaselineStore, name: string, { force }: Flags): Pro
   return removed.ok ? ok([`removed ${name} from ${store.location}`]) : removed;
 }
 
-async function baseline(action: (typeof ACTIONS)[number], name: string | undefined, where: string, flags: Flags): Promise<void> {
-  const output = await withBaselineStore(flags, readStartRecord(where)?.scenario, async (store): Promise<OutputLines> => {
+async function baseline(action: (typeof ACTIONS)[number], name: string | undefined, runLocation: string, flags: Flags): Promise<void> {
+  const output = await withBaselineStore(flags, readStartRecord(runLocation)?.scenario, async (store): Promise<OutputLines> => {
     if (action === 'list') return list(store);
     if (name === undefined)
       return fail({ code: 'QUILT_BASELINE', message: `${action} needs a name`, hint: `quilt-swarm baseline ${action} main` });
-    return action === 'save' ? save(store, name, where, flags) : remove(store, name, flags);
+    return action === 'save' ? save(store, name, runLocation, flags) : remove(store, name, flags);
   });
   if (!output.ok) return finishWithProblems(output.problems);
   for (const line of output.value) out(sanitizeLine(line));
 }
 
 export function command(): Command {
-  const made = new Command('baseline')
+  const cli = new Command('baseline')
     .description('manage named baselines for the --baseline option of compare, run, seed and launch')
     .addArgument(new Argument('<action>', 'action to perform').choices(ACTIONS))
     .argument('[name]', 'name of the baseline, e.g. main', baselineName)
     .addArgument(new PathArgument('[run]', 'run to save: a run folder, STORE#RUN or summary.json').default(LATEST_RUN))
     .option('--force', 'save even if the run was tainted or ended early, or the name belongs to another scenario')
     .action(baseline);
-  for (const option of [baselinesOption(), ...s3Options()]) made.addOption(option);
-  return made;
+  for (const option of [baselinesOption(), ...s3Options()]) cli.addOption(option);
+  return cli;
 }
 
 export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

@@ -11,7 +11,7 @@ import { buildBreakCommand, exampleText, makeCommandId } from '../../app/faults/
 import { followInjections, runOption } from '../../app/faults/follow-injections.ts';
 import { stateOfInjection } from '../../app/faults/injection-view.ts';
 import { finish, finishWithProblems, nameValue, runCommand } from '../../app/finish.ts';
-import { table } from '../../app/plan/plan-view.ts';
+import { planTable } from '../../app/plan/plan-view.ts';
 import { formatDuration } from '../../base/duration.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 import type { Injection } from '../../core/fault-injection.ts';
@@ -26,37 +26,37 @@ interface Flags extends Pick<BreakRequest, 'for' | 'where' | 'pick'> {
   readonly key?: string;
 }
 
-async function list(where: string | undefined): Promise<void> {
-  const target = await findTarget(where);
+async function listFaults(targetArgument: string | undefined): Promise<void> {
+  const target = await findTarget(targetArgument);
   const status = target.ok ? await queryNode<StatusView>(target.value, { ask: 'status' }) : target;
   if (target.ok) await target.value.close();
-  if (!status.ok && where !== undefined) return finishWithProblems(status.problems);
+  if (!status.ok && targetArgument !== undefined) return finishWithProblems(status.problems);
   const types = [...(await loadFaultTypes()).values()];
   const width = Math.max(...types.map(({ type }) => type.length)) + 2;
   for (const type of types) print(`${type.type.padEnd(width)}${type.summary}  (e.g. ${shellJoin(exampleText(type))})`);
   const injections = status.ok ? (status.value.plays ?? []) : [];
   const rows = injections.map((injection) => [injection.name, stateOfInjection(injection), `${injection.type}: ${injection.text}`]);
-  if (rows.length > 0) for (const line of ['', ...table(['fault of this run', 'state', 'what'], rows)]) print(line);
+  if (rows.length > 0) for (const line of ['', ...planTable(['fault of this run', 'state', 'what'], rows)]) print(line);
 }
 
 async function injectFault(target: ControlTarget, request: BreakRequest, { key, wait = false }: Flags): Promise<void> {
   const id = makeCommandId();
   const types = await loadFaultTypes();
-  const given = await sendOperatorCommand(target, key, (status) => buildBreakCommand(status, id, request, types));
-  if (!given.ok) return finishWithProblems(given.problems);
-  err(`run ${given.value.runId}: requested fault ${request.fault}`);
-  const isOver = ({ dueSwarmMs, hosts }: Injection): boolean =>
+  const sent = await sendOperatorCommand(target, key, (status) => buildBreakCommand(status, id, request, types));
+  if (!sent.ok) return finishWithProblems(sent.problems);
+  err(`run ${sent.value.runId}: requested fault ${request.fault}`);
+  const isFinished = ({ dueSwarmMs, hosts }: Injection): boolean =>
     dueSwarmMs !== null && !hosts.some(wait ? isInjectionOpen : ({ state }) => state === 'cued');
-  const { plays: injections, unknown } = await followInjections(target, {
+  const { injections, unknownReason } = await followInjections(target, {
     ids: [id],
-    isOver,
-    moreMs: ([injection]) => (wait ? (injection?.forMs ?? 0) : 0),
+    isFinished,
+    extraWaitMs: ([injection]) => (wait ? (injection?.forMs ?? 0) : 0),
   });
   const [injection] = injections;
   if (injection !== undefined && stateOfInjection(injection) === 'stuck') return finish('faultNotReverted');
-  if (injection === undefined || unknown !== null) {
+  if (injection === undefined || unknownReason !== null) {
     const hint = 'any applied fault heals automatically; check its state with quilt-swarm status';
-    return finishWithProblems([{ code: 'QUILT_FAULT_UNKNOWN', message: unknown ?? 'the command was not accepted', hint }]);
+    return finishWithProblems([{ code: 'QUILT_FAULT_UNKNOWN', message: unknownReason ?? 'the command was not accepted', hint }]);
   }
   if (!wasApplied(injection))
     return finishWithProblems([
@@ -70,7 +70,7 @@ async function injectFault(target: ControlTarget, request: BreakRequest, { key, 
 
 async function breakAction(fault: string | undefined, options: string | undefined, flags: Flags, cli: Command): Promise<void> {
   if (fault === undefined && (flags.for ?? flags.where ?? flags.pick) !== undefined) cli.error("error: missing required argument 'fault'");
-  if (fault === undefined) return list(flags.run);
+  if (fault === undefined) return listFaults(flags.run);
   const target = await findTarget(flags.run);
   if (!target.ok) return finishWithProblems(target.problems);
   await injectFault(target.value, { fault, options, for: flags.for, where: flags.where, pick: flags.pick }, flags);

@@ -27,10 +27,10 @@ interface Flags {
  * in `scratchFolder`, because an existing build may be stale. Fails with QUILT_BUNDLE_BUILD and the build's output.
  */
 export function builtProgram(scratchFolder: string): Result<string> {
-  const beside = dirname(entryPaths().node);
-  if (existsSync(join(beside, 'worker.mjs'))) return ok(beside);
+  const programFolder = dirname(entryPaths().node);
+  if (existsSync(join(programFolder, 'worker.mjs'))) return ok(programFolder);
   const distFolder = join(scratchFolder, 'dist');
-  const built = spawnSync(process.execPath, [join(dirname(beside), 'tools', 'build.ts'), '--out', distFolder], {
+  const built = spawnSync(process.execPath, [join(dirname(programFolder), 'tools', 'build.ts'), '--out', distFolder], {
     encoding: 'utf8',
     env: childEnvironment(),
   });
@@ -44,9 +44,9 @@ async function bundle(flags: Flags): Promise<void> {
   if (!runtime.ok) return finishWithProblems(runtime.problems);
   const extras = await openExtras(flags.with);
   if (!extras.ok) return finishWithProblems(extras.problems);
-  const scratch = mkdtempSync(join(tmpdir(), 'quilt-build-'));
+  const tempFolder = mkdtempSync(join(tmpdir(), 'quilt-build-'));
   try {
-    const built = builtProgram(scratch);
+    const built = builtProgram(tempFolder);
     const packed = built.ok
       ? await packProgram({ distFolder: built.value, runtimePath: runtime.value, extras: extras.value.parts, outPath: flags.out })
       : built;
@@ -54,7 +54,7 @@ async function bundle(flags: Flags): Promise<void> {
     printBundle(packed.value, flags.json === true);
   } finally {
     extras.value.close();
-    rmSync(scratch, { recursive: true, force: true });
+    rmSync(tempFolder, { recursive: true, force: true });
   }
 }
 

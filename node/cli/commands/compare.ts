@@ -8,7 +8,7 @@ import { columns, isTty, out, write } from '../../adapters/terminal.ts';
 import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
 import { withBaselineStore } from '../../app/history/baseline-store.ts';
 import { LATEST_RUN, readBaseline, readRun } from '../../app/history/compared-run.ts';
-import { allOf, evaluateRuns, readRegressionLimits } from '../../app/history/gate.ts';
+import { combineResults, evaluateRuns, readRegressionLimits } from '../../app/history/gate.ts';
 import { collect, type GateFlags, gateOptions, hasBudget } from '../../app/history/gate-flags.ts';
 import { s3Options } from '../../app/options/artifact-store.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
@@ -32,7 +32,7 @@ interface Flags extends GateFlags {
   readonly color: boolean;
 }
 
-interface Compared {
+interface ComparisonSet {
   readonly first: ComparedRun;
   readonly others: readonly EvaluatedRun[];
 }
@@ -42,23 +42,25 @@ const RUNS_MAX = 6;
 
 /** Merges the budget verdicts of all runs. A regression takes precedence over a run that cannot be evaluated. */
 function mergeBudgetVerdicts(others: readonly EvaluatedRun[]): BudgetVerdict {
-  const named = (label: string, text: string): string => (others.length === 1 ? text : `${label}: ${text}`);
+  const runArguments = (label: string, text: string): string => (others.length === 1 ? text : `${label}: ${text}`);
   const exits = others.map(({ budget }) => budget?.exit ?? 'pass').filter((exit) => exit !== 'pass');
   return {
     exit: exits.includes('thresholdFailed') ? 'thresholdFailed' : (exits[0] ?? 'pass'),
-    obstacles: others.flatMap(({ label, budget }) => budget?.obstacles.map((text) => named(label, text)) ?? []),
-    results: others.flatMap(({ label, budget }) => budget?.results.map((result) => ({ ...result, what: named(label, result.what) })) ?? []),
+    obstacles: others.flatMap(({ label, budget }) => budget?.obstacles.map((text) => runArguments(label, text)) ?? []),
+    results: others.flatMap(
+      ({ label, budget }) => budget?.results.map((result) => ({ ...result, what: runArguments(label, result.what) })) ?? [],
+    ),
   };
 }
 
-const OUTPUT_RENDERERS: Readonly<Record<string, (compared: Compared) => string>> = {
+const OUTPUT_RENDERERS: Readonly<Record<string, (compared: ComparisonSet) => string>> = {
   html: ({ first, others }) => comparePage(first, others),
   junit: ({ others }) => junitComparison(others[0]!.summary, mergeBudgetVerdicts(others)),
   md: ({ first, others }) =>
     others.map((other) => markdownComparison({ ...other, first: first.summary, second: other.summary })).join('\n'),
 };
 
-function openFile(text: string, isGate: boolean): Result<(compared: Compared) => void> {
+function openFile(text: string, isGate: boolean): Result<(compared: ComparisonSet) => void> {
   const [, name = text, path = ''] = /^([^=]*)=(.*)$/s.exec(text) ?? [];
   const textOf = Object.hasOwn(OUTPUT_RENDERERS, name) ? OUTPUT_RENDERERS[name] : undefined;
   if (textOf === undefined)
@@ -73,14 +75,14 @@ function openFile(text: string, isGate: boolean): Result<(compared: Compared) =>
   return opened.ok ? ok((compared) => opened.value(textOf(compared))) : opened;
 }
 
-async function readRuns(named: readonly string[], flags: Flags): Promise<Result<readonly ComparedRun[]>> {
+async function readRuns(runArguments: readonly string[], flags: Flags): Promise<Result<readonly ComparedRun[]>> {
   const { baseline } = flags;
-  const [runPath = LATEST_RUN, ...more] = named;
+  const [runPath = LATEST_RUN, ...more] = runArguments;
   const runs: Result<ComparedRun>[] = [];
   if (baseline !== undefined)
     runs.push(await withBaselineStore(flags, readStartRecord(runPath)?.scenario, (store) => readBaseline(store, baseline)));
-  for (const where of [runPath, ...more]) runs.push(await readRun(where, flags));
-  return allOf(runs);
+  for (const location of [runPath, ...more]) runs.push(await readRun(location, flags));
+  return combineResults(runs);
 }
 
 /** Includes the summaries exactly as they were recorded. */
@@ -101,13 +103,13 @@ async function compare(cmd: Command): Promise<void> {
   if (length + (flags.baseline === undefined ? 0 : 1) > RUNS_MAX)
     cmd.error(`error: at most ${RUNS_MAX} runs can be compared; use quilt-swarm trend for more`);
   const runs = await readRuns(cmd.args, flags);
-  const allowance = readRegressionLimits(flags);
-  const files = allOf(flags.out.map((text) => openFile(text, hasBudget(flags))));
-  const problems = [runs, allowance, files].flatMap((read) => (read.ok ? [] : read.problems));
-  if (!runs.ok || !allowance.ok || !files.ok) return finishWithProblems(problems);
+  const limits = readRegressionLimits(flags);
+  const files = combineResults(flags.out.map((text) => openFile(text, hasBudget(flags))));
+  const problems = [runs, limits, files].flatMap((read) => (read.ok ? [] : read.problems));
+  if (!runs.ok || !limits.ok || !files.ok) return finishWithProblems(problems);
   const secrets = cmd.args.length === 0 ? secretsOf(LATEST_RUN) : cmd.args.flatMap(secretsOf);
   const first = runWithoutSecrets(runs.value[0]!, secrets);
-  const evaluated = await evaluateRuns(first, runs.value.slice(1), allowance.value, secrets);
+  const evaluated = await evaluateRuns(first, runs.value.slice(1), limits.value, secrets);
   if (!evaluated.ok) return finishWithProblems(evaluated.problems);
   const others = evaluated.value;
   if (flags.json) out(jsonOf(runs.value, others));

@@ -33,64 +33,64 @@ const PORT = 7717;
 const SESSIONS_PATH = join('.quilt', 'console-sessions.json');
 
 /** Anyone with access to the terminal also saw the first link, so a new one reveals nothing more. */
-const ENTER = 'For a new link, press Enter in the terminal in which the console runs.';
-const RESTART = 'For a new link, restart the console; open pages keep working.';
+const NEW_LINK_BY_ENTER = 'For a new link, press Enter in the terminal in which the console runs.';
+const NEW_LINK_BY_RESTART = 'For a new link, restart the console; open pages keep working.';
 
-async function openConsole(where: string | undefined, flags: Flags): Promise<void> {
+async function openConsole(targetArgument: string | undefined, flags: Flags): Promise<void> {
   const tls = tlsOf(flags);
-  const watched = where === undefined ? ok(null) : await findTarget(where);
+  const watched = targetArgument === undefined ? ok(null) : await findTarget(targetArgument);
   const problems: Problem[] = [tls, watched].flatMap((result) => (result.ok ? [] : result.problems));
   if (!tls.ok || !watched.ok) return finishWithProblems(problems);
-  const catapult = where === undefined ? createCatapult('.') : null;
+  const catapult = targetArgument === undefined ? createCatapult('.') : null;
   // A start that failed leaves a folder without a node to query.
-  const started = (): string | null => (catapult === null || catapult.started()?.hasFailed === true ? null : catapult.runFolder());
-  const current = (): ControlTarget | null => {
-    const folder = started();
+  const startedRunFolder = (): string | null => (catapult === null || catapult.started()?.hasFailed === true ? null : catapult.runFolder());
+  const currentTarget = (): ControlTarget | null => {
+    const folder = startedRunFolder();
     return watched.value ?? (folder === null ? null : localTarget(folder));
   };
   const isInteractive = isTty() && process.stdin.isTTY === true;
-  const running = await startConsole({
+  const consoleResult = await startConsole({
     host: flags.listen.host,
     port: flags.listen.port,
     tls: tls.value,
     hosts: flags.host,
-    target: current,
+    target: currentTarget,
     catapult,
-    where: () => where ?? started(),
+    runLocation: () => targetArgument ?? startedRunFolder(),
     keyPath: flags.key,
     sessionsPath: SESSIONS_PATH,
-    forget: flags.forget === true,
-    nextLink: isInteractive ? ENTER : RESTART,
+    revokeSessions: flags.forget === true,
+    newLinkHint: isInteractive ? NEW_LINK_BY_ENTER : NEW_LINK_BY_RESTART,
     // A run folder contains the operator's key; a ticket does not.
     canSteer: flags.key !== undefined || watched.value === null || watched.value.folder !== null,
   });
-  if (!running.ok) return finishWithProblems(running.problems);
-  printLinks(running.value, flags);
+  if (!consoleResult.ok) return finishWithProblems(consoleResult.problems);
+  printLinks(consoleResult.value, flags);
   if (isInteractive) err('press Enter for another link');
-  const stopListening = isInteractive ? listenToLines(() => out(running.value.link())) : () => {};
+  const stopListening = isInteractive ? listenToLines(() => out(consoleResult.value.link())) : () => {};
   await new Promise<void>((resolve) => {
     for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(name, () => resolve());
   });
   stopListening();
   err('closing the console; any active run continues');
-  await running.value.close();
+  await consoleResult.value.close();
   await watched.value?.close();
   finish('pass');
 }
 
-function printLinks(page: RunningConsole, { share, token, operatorToken }: Flags): void {
-  out(page.link());
+function printLinks(webConsole: RunningConsole, { share, token, operatorToken }: Flags): void {
+  out(webConsole.link());
   err('open this link in a browser; it works once and expires in ten minutes');
   if (share === true) {
-    out(page.shareLink());
+    out(webConsole.shareLink());
     err('the second link is read-only and can be reused');
   }
   if (token === true) {
-    out(page.token('reader'));
+    out(webConsole.token('reader'));
     err('read-only API token, valid for a week: Authorization: Bearer TOKEN');
   }
   if (operatorToken === true) {
-    out(page.token('operator'));
+    out(webConsole.token('operator'));
     err('API token that can start and control runs, valid for a week: Authorization: Bearer TOKEN');
   }
 }

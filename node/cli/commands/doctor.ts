@@ -11,22 +11,22 @@ import { Command, Option } from 'commander';
 import { childEnvironment, isCi } from '../../adapters/environment.ts';
 import { err, out, print } from '../../adapters/terminal.ts';
 import { type DoctorFinding, findExecutable, runDoctorChecks } from '../../app/doctor/checks.ts';
-import { examineClouds, isBroken, minimumPermissionsText, showClouds } from '../../app/doctor/clouds.ts';
+import { checkClouds, hasFailedCheck, minimumPermissionsText, printCloudReports } from '../../app/doctor/clouds.ts';
 import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
-import { type ArtifactFlags, artifactsOption, openWorkingStore, s3Options } from '../../app/options/artifact-store.ts';
+import { type ArtifactFlags, artifactsOption, openVerifiedStore, s3Options } from '../../app/options/artifact-store.ts';
 import { aliased } from '../../app/options/flag-aliases.ts';
 import { type SourceFlags, sourceOptions } from '../../app/options/source-flags.ts';
 
-const installMinutesMax = 5;
+const INSTALL_MINUTES_MAX = 5;
 
 function aptGet(...args: string[]): boolean {
   // On a fresh machine, another package manager may hold the lock for minutes, so wait for it.
-  const all = ['-o', 'DPkg::Lock::Timeout=600', '-y', '-q', ...args];
-  err(`doctor: apt-get ${all.join(' ')}`);
-  const { status } = spawnSync('apt-get', all, {
+  const aptArgs = ['-o', 'DPkg::Lock::Timeout=600', '-y', '-q', ...args];
+  err(`doctor: apt-get ${aptArgs.join(' ')}`);
+  const { status } = spawnSync('apt-get', aptArgs, {
     stdio: ['ignore', 2, 2],
     env: childEnvironment({ DEBIAN_FRONTEND: 'noninteractive' }),
-    timeout: installMinutesMax * 60_000,
+    timeout: INSTALL_MINUTES_MAX * 60_000,
   });
   return status === 0;
 }
@@ -38,10 +38,10 @@ function areKnownToApt(names: readonly string[]): boolean {
 }
 
 /** Skips man pages on a single-use test machine, because indexing them takes longer than installing most packages. */
-const withoutManuals = ['-o', 'Dpkg::Options::=--path-exclude=/usr/share/man/*'];
+const SKIP_MAN_PAGES_ARGS = ['-o', 'Dpkg::Options::=--path-exclude=/usr/share/man/*'];
 
 /** Installs the packages of missing components. After a failure, the findings still show the component as missing. */
-function install(missing: readonly DoctorFinding[], isForOneRun: boolean): void {
+function install(missing: readonly DoctorFinding[], isSingleUseMachine: boolean): void {
   const packages = [...new Set(missing.flatMap(({ debianPackage }) => debianPackage?.split(' ') ?? []))];
   if (packages.length === 0) return;
   if (findExecutable('apt-get') === undefined || process.getuid?.() !== 0) {
@@ -49,8 +49,8 @@ function install(missing: readonly DoctorFinding[], isForOneRun: boolean): void 
     return;
   }
   if (!areKnownToApt(packages)) aptGet('update');
-  const how = ['--no-install-recommends', ...(isForOneRun ? withoutManuals : [])];
-  if (!aptGet('install', ...how, ...packages)) err(`doctor: apt-get could not install ${packages.join(' ')}`);
+  const installArgs = ['--no-install-recommends', ...(isSingleUseMachine ? SKIP_MAN_PAGES_ARGS : [])];
+  if (!aptGet('install', ...installArgs, ...packages)) err(`doctor: apt-get could not install ${packages.join(' ')}`);
 }
 
 function stateOf({ isOk, isRequired }: DoctorFinding): string {
@@ -62,7 +62,7 @@ function hintOf({ debianPackage, remedy }: DoctorFinding): string {
   return debianPackage === undefined ? (remedy ?? '') : `quilt-swarm doctor --install (Debian package ${debianPackage})`;
 }
 
-function show(findings: readonly DoctorFinding[]): void {
+function printFindings(findings: readonly DoctorFinding[]): void {
   for (const finding of findings) {
     print(`${stateOf(finding).padEnd(8)}${finding.name.padEnd(12)}${finding.detail}`);
     if (finding.isOk) continue;
@@ -91,11 +91,11 @@ async function doctorClouds({ cloud, rights, json }: Options): Promise<void> {
     const text = await minimumPermissionsText(cloud);
     return text.ok ? out(text.value) : finishWithProblems(text.problems);
   }
-  const examined = await examineClouds(cloud);
-  if (!examined.ok) return finishWithProblems(examined.problems);
-  if (json === true) out(JSON.stringify(examined.value, null, 2));
-  else showClouds(examined.value);
-  finish(examined.value.some(isBroken) ? 'internalFault' : 'pass');
+  const reports = await checkClouds(cloud);
+  if (!reports.ok) return finishWithProblems(reports.problems);
+  if (json === true) out(JSON.stringify(reports.value, null, 2));
+  else printCloudReports(reports.value);
+  finish(reports.value.some(hasFailedCheck) ? 'internalFault' : 'pass');
 }
 
 async function doctor(options: Options): Promise<void> {
@@ -118,10 +118,10 @@ async function doctor(options: Options): Promise<void> {
     findings = await runDoctorChecks(forTests);
   }
   const isReady = findings.every(({ isOk, isRequired }) => isOk || !isRequired);
-  const opened = await openWorkingStore({ ...options, artifactsEvery: 0 });
+  const opened = await openVerifiedStore({ ...options, artifactsEvery: 0 });
   const artifacts = opened.ok ? [] : opened.problems;
   if (options.json === true) out(JSON.stringify({ ready: isReady && opened.ok, parts: findings, artifacts }, null, 2));
-  else show(findings);
+  else printFindings(findings);
   if (options.json !== true && opened.ok && opened.value !== undefined) print(`the artifact store ${opened.value.store.address} works`);
   if (!isReady) finish('internalFault');
   else if (!opened.ok) finishWithProblems(artifacts);
@@ -135,7 +135,7 @@ export function command(): Command {
     .option(
       '--cloud <name>',
       'check access to a cloud provider instead, as NAME or NAME:REGION; repeatable',
-      (text, all: string[]) => [...all, text],
+      (text, aptArgs: string[]) => [...aptArgs, text],
       [],
     )
     .addOption(

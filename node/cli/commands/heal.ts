@@ -42,19 +42,26 @@ async function healHere(journal?: string): Promise<void> {
 
 const isInDoubt = ({ state }: InjectionHost): boolean => state !== 'healed' && state !== 'refused';
 /** An instantaneous fault leaves nothing to revert, even on a host that never confirmed it. */
-const mayBeBroken = ({ forMs, hosts }: Injection): boolean =>
+const mayBeUnhealed = ({ forMs, hosts }: Injection): boolean =>
   hosts.some((host) => isInDoubt(host) && (forMs > 0 || host.state !== 'unconfirmed'));
 
 async function healSwarm(target: ControlTarget, name: string | null, key: string | undefined): Promise<void> {
-  const given = await sendOperatorCommand(target, key, (status) => buildHealCommand(status, makeCommandId(), name));
-  if (!given.ok) return finishWithProblems(given.problems);
-  const { runId, plays: before = [] } = given.value;
-  const ids = before.filter((injection) => (name === null || injection.name === name) && mayBeBroken(injection)).map(({ id }) => id);
+  const sent = await sendOperatorCommand(target, key, (status) => buildHealCommand(status, makeCommandId(), name));
+  if (!sent.ok) return finishWithProblems(sent.problems);
+  const { runId, plays: knownInjections = [] } = sent.value;
+  const ids = knownInjections
+    .filter((injection) => (name === null || injection.name === name) && mayBeUnhealed(injection))
+    .map(({ id }) => id);
   if (ids.length === 0) return print(`run ${runId}: ${name === null ? 'no fault is active' : `${name} is not active`}`);
   err(`run ${runId}: requested to heal ${name ?? 'everything'}`);
-  const { plays, unknown } = await followInjections(target, { ids, isOver: ({ hosts }) => !hosts.some(isInjectionOpen), isHealing: true });
-  if (unknown !== null) finishWithProblems([{ code: 'QUILT_FAULT_UNKNOWN', message: unknown, hint: HEAL_HERE_HINT }], 'faultNotReverted');
-  else if (plays.some(mayBeBroken)) finish('faultNotReverted');
+  const { injections, unknownReason } = await followInjections(target, {
+    ids,
+    isFinished: ({ hosts }) => !hosts.some(isInjectionOpen),
+    isHealing: true,
+  });
+  if (unknownReason !== null)
+    finishWithProblems([{ code: 'QUILT_FAULT_UNKNOWN', message: unknownReason, hint: HEAL_HERE_HINT }], 'faultNotReverted');
+  else if (injections.some(mayBeUnhealed)) finish('faultNotReverted');
 }
 
 async function heal(name: string | undefined, flags: Flags, cli: Command): Promise<void> {

@@ -11,10 +11,10 @@ import { NOTICE_PROVIDERS, type NoticeProvider, watchInterruptionNotices } from 
 import { err } from '../../adapters/terminal.ts';
 import { composeNode } from '../../app/compose/compose-node.ts';
 import { readTicket, settingsOf, watchJoining } from '../../app/compose/joining.ts';
-import { forgetHeaders, type OutputFlags, openOutputs, outputOptions } from '../../app/compose/outputs.ts';
+import { type OutputFlags, openOutputs, outputOptions, unsetHeaderVariables } from '../../app/compose/outputs.ts';
 import { ticketArgument } from '../../app/compose/parent-ticket.ts';
 import { finish, finishWithProblems, runCommand, wholeNumber } from '../../app/finish.ts';
-import { type ArtifactFlags, artifactOptions, openChosenStore, storeProblems } from '../../app/options/artifact-store.ts';
+import { type ArtifactFlags, artifactOptions, openConfiguredStore, storeProblems } from '../../app/options/artifact-store.ts';
 import { type ConsoleFlags, consoleOptions, consoleProblems, withConsoleDefault } from '../../app/options/console-flags.ts';
 import { aliased } from '../../app/options/flag-aliases.ts';
 import { labelOption, machineCores, usdArgument, workersFor, workersOption } from '../../app/options/node-options.ts';
@@ -77,10 +77,10 @@ async function joinSwarm(argument: string | undefined, options: JoinOptions): Pr
   // identity.
   const dataFolder = options.data ?? join('.quilt', `${swarmId}-${process.pid}`);
   const cores = options.cores ?? machineCores();
-  const artifacts = await openChosenStore(options);
+  const artifacts = await openConfiguredStore(options);
   if (!artifacts.ok) warnArtifactsNotStored(artifacts.problems);
   const outputs = await openOutputs(options, { keepsRun: false });
-  forgetHeaders();
+  unsetHeaderVariables();
   if (!outputs.ok) return finishWithProblems(outputs.problems);
   const composed = await composeNode({
     ...settingsOf(ticket.value),
@@ -96,7 +96,7 @@ async function joinSwarm(argument: string | undefined, options: JoinOptions): Pr
     isRelayed: options.behindNat === true,
     // Spot instances of one pool can all be reclaimed together, which could cost the committee its majority.
     isVoter: options.spare !== true && options.watchNotice === undefined,
-    isPatient: options.asSeed === true || options.withParent === true,
+    waitsLongerForCoordinator: options.asSeed === true || options.withParent === true,
     version: programVersion(),
     extrasFolder: options.extras,
     artifacts: artifacts.ok ? artifacts.value : undefined,
@@ -115,7 +115,7 @@ async function joinSwarm(argument: string | undefined, options: JoinOptions): Pr
   const { exit, message } = await exited;
   stopNotices();
   await closeConsole();
-  watch.reportLeft({ exit, message });
+  watch.reportExit({ exit, message });
   const reportFolder = join(dataFolder, 'report');
   if (existsSync(join(reportFolder, RUN_FILES.summary))) err(`report: ${shellJoin('quilt-swarm', 'report', reportFolder)}`);
   finish(exit);

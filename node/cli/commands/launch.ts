@@ -16,7 +16,7 @@ import { validateParts } from '../../../bootstrap/fleet.ts';
 import type { FleetPart } from '../../../bootstrap/fleet-record.ts';
 import { INSTANCES_MAX, type InstanceRequest, parseLaunchRequests } from '../../../bootstrap/launch-request.ts';
 import { err } from '../../adapters/terminal.ts';
-import { headersSet, openOutputs, outputArgs, sendsFromNodes } from '../../app/compose/outputs.ts';
+import { definedHeaderVariables, openOutputs, outputArgs, sendsFromNodes } from '../../app/compose/outputs.ts';
 import { makeRunId, makeSwarm } from '../../app/control/operator.ts';
 import { finishWithProblems, runCommand, wholeNumber } from '../../app/finish.ts';
 import { gateOptions } from '../../app/history/gate-flags.ts';
@@ -35,7 +35,7 @@ import {
   instanceCountOf,
   layoutLines,
   layoutOptions,
-  loadOf,
+  loadRequestsOf,
   planLayout,
 } from '../../app/launch/layout.ts';
 import { checkInstancePlatforms } from '../../app/launch/platform-check.ts';
@@ -43,7 +43,7 @@ import { BUNDLE_PORT, MESH_PORT, serveProgram } from '../../app/launch/ports.ts'
 import { fleetPartsOf, type LaunchRequestContext, LOOPBACK, NO_HOST, toCloudLaunchRequest } from '../../app/launch/requests.ts';
 import { createLaunchTeardown, terminateAndRethrow } from '../../app/launch/teardown.ts';
 import type { ControlledRun, LaunchContext, LaunchFlags, RawLaunchFlags } from '../../app/launch/types.ts';
-import { artifactArgs, openWorkingStore, resolveArtifactFlags } from '../../app/options/artifact-store.ts';
+import { artifactArgs, openVerifiedStore, resolveArtifactFlags } from '../../app/options/artifact-store.ts';
 import { withConsoleDefault } from '../../app/options/console-flags.ts';
 import type { Extras } from '../../app/options/extras.ts';
 import { joinWithinOption, maxCostOption, runFolderOption } from '../../app/options/node-options.ts';
@@ -77,19 +77,22 @@ export async function launch(
     prepared.ok && load.ok
       ? planLayout(controlled?.peak ?? prepared.value, load.value, { ...rawFlags, isLedBySeed: controlled !== undefined })
       : null;
-  const named = layout?.ok ? layout.value.requests : load.ok ? load.value : [];
-  const clouds = await openClouds(named.map(({ cloud }) => cloud));
-  const foreign = await checkInstancePlatforms(named);
-  const wrong = [...[load, layout, prepared, clouds].flatMap((result) => (result?.ok === false ? result.problems : [])), ...foreign];
-  if (!layout?.ok || !prepared.ok || !clouds.ok || foreign.length > 0) return finishWithProblems([...new Set(wrong)]);
+  const requested = layout?.ok ? layout.value.requests : load.ok ? load.value : [];
+  const clouds = await openClouds(requested.map(({ cloud }) => cloud));
+  const platformProblems = await checkInstancePlatforms(requested);
+  const problems = [
+    ...[load, layout, prepared, clouds].flatMap((result) => (result?.ok === false ? result.problems : [])),
+    ...platformProblems,
+  ];
+  if (!layout?.ok || !prepared.ok || !clouds.ok || platformProblems.length > 0) return finishWithProblems([...new Set(problems)]);
   const { requests } = layout.value;
   const isRemote = hasRemoteInstances(requests);
   const hasCommittee = committeeOf(requests).length > 0;
   const runtime = chooseRuntime(!isRemote);
   if (!runtime.ok) return finishWithProblems(runtime.problems);
-  const isOpen = rawFlags.host !== undefined || (isRemote && hasCommittee);
-  const flags: LaunchFlags = { ...rawFlags, meshPort: rawFlags.meshPort ?? (isOpen ? MESH_PORT : 0) };
-  if (isRemote && !isOpen) return finishWithProblems([NO_HOST]);
+  const isReachable = rawFlags.host !== undefined || (isRemote && hasCommittee);
+  const flags: LaunchFlags = { ...rawFlags, meshPort: rawFlags.meshPort ?? (isReachable ? MESH_PORT : 0) };
+  if (isRemote && !isReachable) return finishWithProblems([NO_HOST]);
   if (isRemote && hasCommittee && !hasTwoPorts(flags)) return finishWithProblems([COMMITTEE_PORTS]);
   if (isRemote && flags.artifacts?.startsWith('dir:')) return finishWithProblems([REMOTE_ARTIFACTS_FOLDER]);
   if (sharesPort(requests, flags)) return finishWithProblems([SHARED_PORT]);
@@ -97,10 +100,10 @@ export async function launch(
   if (!gate.ok) return finishWithProblems(gate.problems);
   const roles = await missingRoles(clouds.value, requests, flags);
   if (roles.problems.length > 0) return finishWithProblems(roles.problems);
-  const artifacts = await openWorkingStore(flags);
+  const artifacts = await openVerifiedStore(flags);
   if (!artifacts.ok) return finishWithProblems(artifacts.problems);
-  const refused = await validateWithProviders(clouds.value, requests, flags);
-  if (refused.length > 0) return finishWithProblems(refused);
+  const providerProblems = await validateWithProviders(clouds.value, requests, flags);
+  if (providerProblems.length > 0) return finishWithProblems(providerProblems);
   for (const note of roles.notes) err(note);
   const hasCloudInstances = requests.some(({ cloud }) => clouds.value.typeOf(cloud).boot === 'cloud-init');
   if (flags.host?.isLoopback && hasCloudInstances && !hasCommittee) err(loopbackWarning(flags.host));
@@ -108,8 +111,8 @@ export async function launch(
   if (hasCommittee && flags.host !== undefined) err('--host is not used: with a committee, no instance connects to this machine');
   const limits = { joinWithinMs: flags.joinWithin, wallMsMax: flags.maxWall, maxCostUsd: flags.maxCost };
   const cost = costOfLaunch(controlled?.peak ?? prepared.value, requests, flags.reserveAddresses === true, limits);
-  const disagreed = await confirmCost(cost, flags);
-  if (disagreed.length > 0) return finishWithProblems(disagreed);
+  const costProblems = await confirmCost(cost, flags);
+  if (costProblems.length > 0) return finishWithProblems(costProblems);
   const outputs = await openOutputs(flags, { keepsRun: true });
   if (!outputs.ok) return finishWithProblems(outputs.problems);
   if (isRemote && sendsFromNodes(flags)) warnUnsentHeaders();
@@ -131,7 +134,7 @@ export async function launch(
   });
   if (!started.ok) return finishWithProblems(started.problems);
   const values = {
-    prepared: shardForNodes(prepared.value, instanceCountOf(loadOf(requests))),
+    prepared: shardForNodes(prepared.value, instanceCountOf(loadRequestsOf(requests))),
     ...layout.value,
     runId: makeRunId(),
     clouds: clouds.value,
@@ -141,7 +144,7 @@ export async function launch(
     artifacts: artifacts.value,
     outputs: outputs.value,
   };
-  await withBundle(
+  await packAndLaunch(
     {
       ...values,
       flags: { ...flags, ...(await resolveArtifactFlags(flags)) },
@@ -182,28 +185,29 @@ const sharesPort = (requests: readonly InstanceRequest[], { metricsListen }: Lau
 
 /** Headers may hold secrets, which never go into user data. */
 function warnUnsentHeaders(): void {
-  for (const name of headersSet()) err(`${name} is not passed to cloud instances, so they send metrics without it (docs/outputs.md)`);
+  for (const name of definedHeaderVariables())
+    err(`${name} is not passed to cloud instances, so they send metrics without it (docs/outputs.md)`);
 }
 
 /** `isInterrupted` reports a signal since the run folder was created. Nothing has been provisioned at this point. */
-async function withBundle(plan: LaunchContext, isInterrupted: () => boolean): Promise<void> {
-  const outPath = join(plan.runFolder, 'program.tar.gz');
-  const built = builtProgram(plan.runFolder);
+async function packAndLaunch(launchContext: LaunchContext, isInterrupted: () => boolean): Promise<void> {
+  const outPath = join(launchContext.runFolder, 'program.tar.gz');
+  const built = builtProgram(launchContext.runFolder);
   const packed = built.ok
-    ? await packProgram({ distFolder: built.value, runtimePath: plan.runtimePath, extras: plan.extras.parts, outPath })
+    ? await packProgram({ distFolder: built.value, runtimePath: launchContext.runtimePath, extras: launchContext.extras.parts, outPath })
     : built;
   if (!packed.ok) return finishWithProblems(packed.problems);
   if (isInterrupted()) {
-    dropRunFolder(plan.runFolder);
-    return leaveEarly(null, plan.flags);
+    dropRunFolder(launchContext.runFolder);
+    return leaveEarly(null, launchContext.flags);
   }
   const isInterruptedSince = holdSignals();
   const version = built.ok ? programVersion(built.value) : '';
   // The archive contains the build.
-  rmSync(join(plan.runFolder, 'dist'), { recursive: true, force: true });
-  const start = committeeOf(plan.requests).length > 0 ? withCommittee : withOwnSeed;
+  rmSync(join(launchContext.runFolder, 'dist'), { recursive: true, force: true });
+  const start = committeeOf(launchContext.requests).length > 0 ? launchWithCommittee : launchWithLocalSeed;
   try {
-    await start(plan, { ...packed.value, version }, isInterruptedSince);
+    await start(launchContext, { ...packed.value, version }, isInterruptedSince);
   } finally {
     rmSync(outPath, { force: true });
   }
@@ -213,8 +217,8 @@ async function withBundle(plan: LaunchContext, isInterrupted: () => boolean): Pr
 const makeToken = (): string => randomBytes(16).toString('hex');
 
 /** Instances download the program from this machine and join through it. */
-async function withOwnSeed(asked: LaunchContext, program: Program, isInterrupted: () => boolean): Promise<void> {
-  const { requests, rawFlags, runFolder } = asked;
+async function launchWithLocalSeed(baseContext: LaunchContext, program: Program, isInterrupted: () => boolean): Promise<void> {
+  const { requests, rawFlags, runFolder } = baseContext;
   const { host } = rawFlags;
   const served = await serveProgram(
     { bundle: program, host: host?.listenHost ?? LOOPBACK, token: makeToken(), machines: instanceCountOf(requests) },
@@ -222,23 +226,34 @@ async function withOwnSeed(asked: LaunchContext, program: Program, isInterrupted
   );
   if (!served.ok) return finishWithProblems(served.problems);
   const { server, meshPort } = served.value;
-  const plan = { ...asked, flags: { ...asked.flags, meshPort } };
+  const launchContext = { ...baseContext, flags: { ...baseContext.flags, meshPort } };
   try {
-    const seed = await startSeed(plan, program, {
+    const seed = await startSeed(launchContext, program, {
       listen: [`${host?.listenMultiaddrPrefix ?? `/ip4/${LOOPBACK}`}/tcp/${meshPort}`],
       announce: host === undefined ? [] : [`${host.multiaddrPrefix}/tcp/${meshPort}`],
       witnesses: 1 + instanceCountOf(requests.filter(({ isSeed }) => isSeed)),
-      isPatient: host !== undefined,
+      waitsLongerForCoordinator: host !== undefined,
     });
     if (!seed.ok) return finishWithProblems(seed.problems);
     if (isInterrupted()) {
-      await leaveEarly(seed.value, plan.flags);
+      await leaveEarly(seed.value, launchContext.flags);
       return dropRunFolder(runFolder);
     }
     const originsOf = (): string[] => [`http://${host?.urlHost ?? LOOPBACK}:${server.port}`];
-    const parts = fleetPartsOf({ ...requestContext(plan, program), requests, ticket: seed.value.ticket, paths: server, originsOf });
+    const parts = fleetPartsOf({
+      ...requestContext(launchContext, program),
+      requests,
+      ticket: seed.value.ticket,
+      paths: server,
+      originsOf,
+    });
     if (!parts.ok) return await abandonLaunch(seed.value, parts.problems);
-    await runOnFleet(plan, { seed: seed.value, parts: parts.value, launching: handleLaunchInterrupts(plan.clouds.fleet.sleep), server });
+    await runOnFleet(launchContext, {
+      seed: seed.value,
+      parts: parts.value,
+      launchInterrupts: handleLaunchInterrupts(launchContext.clouds.fleet.sleep),
+      server,
+    });
   } finally {
     await server.close();
   }
@@ -248,35 +263,35 @@ async function withOwnSeed(asked: LaunchContext, program: Program, isInterrupted
  * The committee starts first and receives the program from this machine. Load instances download it from the committee
  * and join through it.
  */
-async function withCommittee(plan: LaunchContext, program: Program, isInterrupted: () => boolean): Promise<void> {
-  const { requests, flags, clouds, lifeMs, committeeExtraMs } = plan;
-  const context = requestContext(plan, program);
+async function launchWithCommittee(launchContext: LaunchContext, program: Program, isInterrupted: () => boolean): Promise<void> {
+  const { requests, flags, clouds, lifeMs, committeeExtraMs } = launchContext;
+  const sharedRequestContext = requestContext(launchContext, program);
   const waitMs = flags.joinWithin;
   const token = makeToken();
   const paths = await bundlePaths(program, token);
-  const members = await committeeRequests({ ...context, lifeMs: lifeMs + committeeExtraMs }, committeeOf(requests), {
+  const members = await committeeRequests({ ...sharedRequestContext, lifeMs: lifeMs + committeeExtraMs }, committeeOf(requests), {
     bundlePort: flags.bundlePort,
     waitMs,
   });
   if (!members.ok) return finishWithProblems(members.problems);
   if (isInterrupted()) {
-    dropRunFolder(plan.runFolder);
+    dropRunFolder(launchContext.runFolder);
     return leaveEarly(null, flags);
   }
-  const launching = handleLaunchInterrupts(clouds.fleet.sleep);
+  const launchInterrupts = handleLaunchInterrupts(clouds.fleet.sleep);
   const size = members.value.length;
-  err(`launching the committee of ${size}; if this process dies, clean up with: quilt-swarm reap ${plan.runId}`);
-  const launched = await launchCommittee(clouds.fleet, members.value, launching);
+  err(`launching the committee of ${size}; if this process dies, clean up with: quilt-swarm reap ${launchContext.runId}`);
+  const launched = await launchCommittee(clouds.fleet, members.value, launchInterrupts);
   if (!launched.ok) return abandonLaunch(null, launched.problems);
   const { record, instances } = launched.value;
-  const run = { fleet: clouds.fleet, size, signal: launching.signal };
+  const run = { fleet: clouds.fleet, size, signal: launchInterrupts.signal };
   let seed: Seed | null = null;
   const startCommittee = async (): Promise<Result<{ seed: Seed; parts: FleetPart[] }>> => {
     err(`uploading the program (${Math.ceil(program.sizeBytes / 1e6)} MB) to each committee instance when it has booted`);
     const ready = await uploadToCommittee(run, members.value, { instances, bundle: program, waitMs });
     if (!ready.ok) return ready;
     const committee = ready.value.map(seedAddressOf);
-    const started = await startSeed(plan, program, {
+    const started = await startSeed(launchContext, program, {
       committee,
       listen: [],
       announce: [],
@@ -286,41 +301,47 @@ async function withCommittee(plan: LaunchContext, program: Program, isInterrupte
     if (!started.ok) return started;
     seed = started.value;
     const { node, ticket } = seed;
-    const load = loadOf(requests);
+    const load = loadRequestsOf(requests);
     const hasJoined = (id: string): boolean => node.status().nodes.some((each) => each.node === id);
     const joined = await joinCommittee(run, ready.value, { ticket, token, load, hasJoined });
     if (!joined.ok) return joined;
-    const parts = fleetPartsOf({ ...context, requests: load, ticket, paths, originsOf: (request) => originsFor(joined.value, request) });
+    const parts = fleetPartsOf({
+      ...sharedRequestContext,
+      requests: load,
+      ticket,
+      paths,
+      originsOf: (request) => originsFor(joined.value, request),
+    });
     return parts.ok ? ok({ seed: started.value, parts: parts.value }) : parts;
   };
-  const machines = createLaunchTeardown(clouds.fleet, record);
-  void launching.abandoned.then(machines.giveUp);
-  const started = await startCommittee().catch(terminateAndRethrow(machines));
-  if (!started.ok) return abandonLaunch(seed, [...started.problems, ...(await machines.end(false))]);
+  const teardown = createLaunchTeardown(clouds.fleet, record);
+  void launchInterrupts.abandoned.then(teardown.giveUp);
+  const started = await startCommittee().catch(terminateAndRethrow(teardown));
+  if (!started.ok) return abandonLaunch(seed, [...started.problems, ...(await teardown.end(false))]);
   err('the committee is up; keep this machine online until it has taken over');
-  await runOnFleet(plan, { ...started.value, launching, server: null, earlier: record });
+  await runOnFleet(launchContext, { ...started.value, launchInterrupts, server: null, earlier: record });
 }
 
-type SeedRole = Pick<SeedInit, 'listen' | 'announce' | 'witnesses' | 'isPatient' | 'isVoter' | 'committee'>;
+type SeedRole = Pick<SeedInit, 'listen' | 'announce' | 'witnesses' | 'waitsLongerForCoordinator' | 'isVoter' | 'committee'>;
 
-async function startSeed(plan: LaunchContext, { version }: Program, role: SeedRole): Promise<Result<Seed>> {
-  const { flags, requests, runFolder } = plan;
+async function startSeed(launchContext: LaunchContext, { version }: Program, role: SeedRole): Promise<Result<Seed>> {
+  const { flags, requests, runFolder } = launchContext;
   const seed = await composeSeed({
     ...role,
     swarm: makeSwarm(),
     folder: runFolder,
     dataFolder: join(runFolder, RUN_FILES.nodes, 'seed'),
     runFolder,
-    expectNodes: instanceCountOf(loadOf(requests)),
-    minNodes: plan.minNodes,
+    expectNodes: instanceCountOf(loadRequestsOf(requests)),
+    minNodes: launchContext.minNodes,
     coordinatorTimeoutMs: flags.coordinatorTimeout,
-    isLedBySeed: plan.controlled !== undefined,
+    isLedBySeed: launchContext.controlled !== undefined,
     formMsMax: flags.joinWithin,
-    ticketMs: plan.lifeMs + plan.committeeExtraMs,
+    ticketMs: launchContext.lifeMs + launchContext.committeeExtraMs,
     version,
-    extrasFolder: plan.extras.folder,
-    artifacts: plan.artifacts,
-    outputs: plan.outputs,
+    extrasFolder: launchContext.extras.folder,
+    artifacts: launchContext.artifacts,
+    outputs: launchContext.outputs,
   });
   if (seed.ok) saveTicket(runFolder, seed.value);
   return seed;

@@ -9,7 +9,7 @@ import { finishWithProblems, runCommand } from '../../app/finish.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
-import type { LogTail, StatusView } from '../../runtime/control-handler.ts';
+import type { NodeLogTail, StatusView } from '../../runtime/control-handler.ts';
 import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
 
 interface Flags {
@@ -19,13 +19,13 @@ interface Flags {
 const FOLLOW_MS = 1000;
 
 /** Finds a node by its dashboard name, its ID or a suffix of its ID. */
-export async function nodeNamed(target: ControlTarget, text: string): Promise<Result<string>> {
+export async function findNode(target: ControlTarget, text: string): Promise<Result<string>> {
   const status = await queryNode<StatusView>(target, { ask: 'status' });
   if (!status.ok) return status;
   const { nodes } = status.value;
   const found = nodes.filter(({ node, name }) => name === text || node === text || node.endsWith(text));
-  const [only] = found;
-  if (found.length === 1 && only !== undefined) return ok(only.node);
+  const [match] = found;
+  if (found.length === 1 && match !== undefined) return ok(match.node);
   return fail({
     code: 'QUILT_NO_SUCH_NODE',
     message: `${found.length === 0 ? 'no node of this swarm matches' : `${found.length} nodes of this swarm match`} ${JSON.stringify(text)}`,
@@ -36,25 +36,25 @@ export async function nodeNamed(target: ControlTarget, text: string): Promise<Re
 /** Returns the lines after the last one shown. Each poll returns a sliding tail of the log. */
 export function newLines(shown: readonly string[], lines: readonly string[]): readonly string[] {
   const last = shown.at(-1);
-  const at = last === undefined ? -1 : lines.lastIndexOf(last);
-  return lines.slice(at + 1);
+  const lastShownIndex = last === undefined ? -1 : lines.lastIndexOf(last);
+  return lines.slice(lastShownIndex + 1);
 }
 
 /** Strips control characters on a terminal. A pipe gets the lines unchanged. */
-const asShown = (line: string): string => (isTty() ? sanitizeLine(line) : line);
+const formatLogLine = (line: string): string => (isTty() ? sanitizeLine(line) : line);
 
-async function logs(name: string, where: string | undefined, flags: Flags): Promise<void> {
-  const target = await findTarget(where);
+async function logs(name: string, targetArgument: string | undefined, flags: Flags): Promise<void> {
+  const target = await findTarget(targetArgument);
   if (!target.ok) return finishWithProblems(target.problems);
   try {
-    const node = await nodeNamed(target.value, name);
+    const node = await findNode(target.value, name);
     if (!node.ok) return finishWithProblems(node.problems);
     const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
     let shown: readonly string[] = [];
     for (;;) {
-      const tail = await queryNode<LogTail>(target.value, { ask: 'log', node: node.value });
+      const tail = await queryNode<NodeLogTail>(target.value, { ask: 'log', node: node.value });
       if (!tail.ok) return finishWithProblems(tail.problems);
-      for (const line of newLines(shown, tail.value.lines)) out(asShown(line));
+      for (const line of newLines(shown, tail.value.lines)) out(formatLogLine(line));
       shown = tail.value.lines;
       if (flags.follow !== true) return;
       await wait(clock, FOLLOW_MS);

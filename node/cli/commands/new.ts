@@ -31,7 +31,8 @@ interface Scenario {
 const baseOf = (file: string): string => basename(file, extname(file));
 
 /** `shop.har` becomes shop.yaml. */
-const fileFor = ({ from }: Flags): string => (from === undefined || from === STANDARD_INPUT ? 'scenario.yaml' : `${baseOf(from)}.yaml`);
+const defaultFileFor = ({ from }: Flags): string =>
+  from === undefined || from === STANDARD_INPUT ? 'scenario.yaml' : `${baseOf(from)}.yaml`;
 
 async function scenarioFor(file: string, { type = 'http', url, from, keep = [] }: Flags): Promise<Result<Scenario>> {
   if (from !== undefined) {
@@ -42,7 +43,7 @@ async function scenarioFor(file: string, { type = 'http', url, from, keep = [] }
   return ok({ text, notes: [] });
 }
 
-async function write(first: string | undefined, second: string | undefined, flags: Flags, command: Command): Promise<void> {
+async function writeScenario(first: string | undefined, second: string | undefined, flags: Flags, command: Command): Promise<void> {
   const isFirstAddress = first !== undefined && isAddress(first);
   const url = isFirstAddress ? first : flags.url;
   if (!isFirstAddress && second !== undefined) command.error(`error: ${first} is not a target URL, and only one file can be written`);
@@ -50,28 +51,28 @@ async function write(first: string | undefined, second: string | undefined, flag
     command.error(`error: ${url} is not a target URL: it must start with http://, ws://, sip: or h323:`);
   if (url !== undefined && (flags.from ?? flags.type ?? (isFirstAddress ? flags.url : undefined)) !== undefined)
     command.error('error: an address cannot be combined with --url, --type or --from');
-  const file = (isFirstAddress ? second : first) ?? fileFor(flags);
+  const file = (isFirstAddress ? second : first) ?? defaultFileFor(flags);
   if (/\.har$/i.test(file)) command.error(`error: the file to create cannot be a HAR file; to import it: quilt-swarm new --from ${file}`);
-  const made = await scenarioFor(file, { ...flags, ...(url === undefined ? {} : { url }) });
-  if (!made.ok) return finishWithProblems(made.problems);
+  const scenario = await scenarioFor(file, { ...flags, ...(url === undefined ? {} : { url }) });
+  if (!scenario.ok) return finishWithProblems(scenario.problems);
   try {
     // 'wx' fails if the file exists, which avoids a race between checking and writing.
-    writeFileSync(file, made.value.text, { flag: flags.force ? 'w' : 'wx' });
+    writeFileSync(file, scenario.value.text, { flag: flags.force ? 'w' : 'wx' });
   } catch (error) {
     const exists = (error as NodeJS.ErrnoException).code === 'EEXIST';
     const message = exists ? 'already exists' : `cannot be written: ${(error as Error).message}`;
     const source = exists ? await readImportSource(file, file) : null;
     // If the file is a script or a recording, the user probably meant to import it.
-    const other = source?.ok ? foreignFileProblem({ ...source.value, name: file }) : null;
-    const hint = other?.hint ?? (exists ? 'use --force to overwrite it' : 'choose another path');
+    const importProblem = source?.ok ? foreignFileProblem({ ...source.value, name: file }) : null;
+    const hint = importProblem?.hint ?? (exists ? 'use --force to overwrite it' : 'choose another path');
     return finishWithProblems([{ code: 'QUILT_FILE', file, message, hint }]);
   }
   out(`wrote ${file}`);
-  for (const note of made.value.notes) err(`note: ${sanitizeLine(note)}`);
+  for (const note of scenario.value.notes) err(`note: ${sanitizeLine(note)}`);
   err(`next: quilt-swarm validate ${file}, quilt-swarm plan ${file}, quilt-swarm run ${file}`);
 }
 
-const listed = (text: string, previous: readonly string[] = []): readonly string[] => [...previous, text];
+const collect = (text: string, previous: readonly string[] = []): readonly string[] => [...previous, text];
 
 export function command(): Command {
   return new Command('new')
@@ -82,12 +83,12 @@ export function command(): Command {
     .option(
       '--keep <WHAT>',
       'with --from, keep requests that are skipped by default: static (images, styles, scripts) or a hostname; repeatable',
-      listed,
+      collect,
     )
     .option('--url <URL>', 'target URL, as an alternative to the address argument')
     .addOption(new Option('--type <TYPE>', 'endpoint type of the template (default: http)').choices([...STARTER_TYPES]))
     .option('--force', 'overwrite an existing file')
-    .action(write);
+    .action(writeScenario);
 }
 
 export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

@@ -57,13 +57,13 @@ async function plan(file: string, flags: Flags): Promise<void> {
   if (!hosts.ok) return finishWithProblems(hosts.problems);
   const { scenario, text } = read.value;
   const faults = scenario.timetable && (await planFaults(scenario.timetable, hosts.value, { text, file }));
-  const uncut = { scenario, plan: makePlan(scenario) };
-  const localNodes = flags.nodes ?? nodesFor(uncut.plan, scenario.timetable);
+  const initialPlan = { scenario, plan: makePlan(scenario) };
+  const localNodes = flags.nodes ?? nodesFor(initialPlan.plan, scenario.timetable);
   const usesCloud = flags.on.length + flags.mix.length > 0;
   if (!usesCloud && (flags.committee !== undefined || (flags.seedOn ?? []).length > 0)) return finishWithProblems([NO_INSTANCES]);
   const placed = usesCloud
-    ? await placeOnInstances(uncut, flags, flags.cores)
-    : placeWithMinNodes(uncut, { nodes: localNodes, cores: flags.cores, labels: flags.label }, flags.minNodes);
+    ? await placeOnInstances(initialPlan, flags, flags.cores)
+    : placeWithMinNodes(initialPlan, { nodes: localNodes, cores: flags.cores, labels: flags.label }, flags.minNodes);
   if (!placed.ok) return finishWithProblems(placed.problems);
   const planned = { scenario, plan: placed.value.plan };
   const { nodes, unplaceable, owners, machines, layout, cost } = placed.value;

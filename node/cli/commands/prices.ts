@@ -50,13 +50,13 @@ function printRegion(table: PriceTable, location: RegionPrice, spotDays: Readonl
   const disk = diskUsdPerGBMonth === undefined ? '' : `, disk ${diskUsdPerGBMonth} USD per GB-month`;
   const age = asOf === undefined ? '' : `, as of ${ageOf(asOf)}`;
   print(`  ${region}: traffic ${egressUsdPerGB} USD per GB, public address ${addressUsdPerHour} USD per hour${disk}${age}`);
-  const machines = table.machines.filter((each) => each.region === region);
-  for (const { machineType, vcpus, onDemandUsdPerHour, spotUsdPerHour } of machines.filter(({ isNamedOnly }) => !isNamedOnly)) {
+  const typePrices = table.machines.filter((each) => each.region === region);
+  for (const { machineType, vcpus, onDemandUsdPerHour, spotUsdPerHour } of typePrices.filter(({ isNamedOnly }) => !isNamedOnly)) {
     const day = spotDays.get(`${table.provider} ${region} ${machineType}`);
     const spot = spotUsdPerHour === undefined ? '' : `, spot at most ${spotUsdPerHour}${day === undefined ? '' : ` (read ${day})`}`;
     print(`    ${machineType.padEnd(18)} ${vcpus} cores  ${onDemandUsdPerHour} USD per hour${spot}`);
   }
-  const others = machines.filter(({ isNamedOnly }) => isNamedOnly).length;
+  const others = typePrices.filter(({ isNamedOnly }) => isNamedOnly).length;
   if (others > 0) print(`    and ${others} more that --on accepts; --json lists all`);
 }
 
@@ -78,18 +78,18 @@ async function refreshRegion(text: string): Promise<readonly Problem[]> {
   const listed = await publicPrices({ environment: environmentVariable }, region);
   if (listed.ok) cachePriceList({ cloud, region, prices: listed.value });
   else if (!table.regions.some((each) => each.region === region)) return listed.problems;
-  const spot = await spotRows({ cloud, region }, table);
+  const spot = await fetchSpotRows({ cloud, region }, table);
   if (spot.ok) cacheSpotRows(spot.value);
-  const failed = [listed, spot].flatMap((result) => (result.ok ? [] : result.problems));
-  if (!listed.ok && !spot.ok) return failed;
-  for (const { message } of failed) err(`not updated: ${message}`);
+  const problems = [listed, spot].flatMap((result) => (result.ok ? [] : result.problems));
+  if (!listed.ok && !spot.ok) return problems;
+  for (const { message } of problems) err(`not updated: ${message}`);
   return [];
 }
 
 const regionProblem = (message: string, hint: string): Problem => ({ code: 'QUILT_PRICE_PLACE', message, hint });
 
 /** Fetches spot prices for the types that the bundled table has in any region. */
-async function spotRows({ cloud, region }: CloudRegion, table: PriceTable): Promise<Result<readonly SpotRow[]>> {
+async function fetchSpotRows({ cloud, region }: CloudRegion, table: PriceTable): Promise<Result<readonly SpotRow[]>> {
   const types = new Set(table.machines.filter(({ isNamedOnly }) => !isNamedOnly).map(({ machineType }) => machineType));
   const clouds = await openClouds([cloud]);
   if (!clouds.ok) return clouds;

@@ -33,12 +33,12 @@ type EmitEvent = (event: ReapEvent) => void;
 const EVERY_MS_DEFAULT = 5 * 60_000;
 
 async function reap(runId: string | undefined, flags: Flags): Promise<void> {
-  const places = flags.on.map(parseRegion);
-  if (!places.every((place) => place !== null)) return finishWithProblems([INVALID_REGION]);
+  const regions = flags.on.map(parseRegion);
+  if (!regions.every((place) => place !== null)) return finishWithProblems([INVALID_REGION]);
   if (flags.watch && (runId !== undefined || flags.all)) return finishWithProblems([WATCH_CONFLICT]);
-  if (flags.watch) return watch(places, flags);
+  if (flags.watch) return watch(regions, flags);
   const emit = flags.json ? emitJson : (event: ReapEvent): void => print(formatReapEvent(event));
-  const problems = runId === undefined ? await reapOrphans(places, flags, emit) : await reapNamed(runId, places, emit);
+  const problems = runId === undefined ? await reapOrphans(regions, flags, emit) : await reapById(runId, regions, emit);
   if (problems === null) return;
   if (problems.length === 0) return finish('pass');
   if (!flags.json) return finishWithProblems(problems, 'internalFault');
@@ -49,33 +49,33 @@ async function reap(runId: string | undefined, flags: Flags): Promise<void> {
 const emitJson = (event: ReapEvent): void => out(JSON.stringify({ at: new Date(wallNowMs()).toISOString(), ...event }));
 
 /** Returns null, after printing the problem, if the run is unknown. */
-async function reapNamed(runId: string, places: readonly FleetRegion[], emit: EmitEvent): Promise<readonly Problem[] | null> {
+async function reapById(runId: string, regions: readonly FleetRegion[], emit: EmitEvent): Promise<readonly Problem[] | null> {
   const journals = openJournals();
   const { records, problems } = journals.read();
   const record = records.find((each) => each.runId === runId);
-  if (record === undefined && places.length === 0) {
+  if (record === undefined && regions.length === 0) {
     const recorded = records.map((each) => each.runId).join(', ');
-    finishWithProblems([...problems, unknownRun(runId, recorded, journals.folders)]);
+    finishWithProblems([...problems, unknownRunProblem(runId, recorded, journals.folders)]);
     return null;
   }
-  const found = places.map((place) => ({ runId, place, expiresWallMs: null, machines: 0, addresses: 0, groups: 0, disks: 0 }));
+  const found = regions.map((place) => ({ runId, place, expiresWallMs: null, machines: 0, addresses: 0, groups: 0, disks: 0 }));
   return [...problems, ...(await terminateAll([toOrphanCandidate(runId, record, found)], emit))];
 }
 
-async function reapOrphans(places: readonly FleetRegion[], { all, yes }: Flags, emit: EmitEvent): Promise<readonly Problem[]> {
+async function reapOrphans(regions: readonly FleetRegion[], { all, yes }: Flags, emit: EmitEvent): Promise<readonly Problem[]> {
   const journals = openJournals();
-  const scan = await scanForRuns(places, journals, openClouds);
+  const scan = await scanForRuns(regions, journals, openClouds);
   for (const event of scan.scanned.flatMap(scanEvents)) emit(event);
-  const isEnded = (run: OrphanCandidate): boolean => ['over', 'abandoned'].includes(classifyRun(run, wallNowMs()));
-  const wanted = scan.runs.filter((run) => isEnded(run) || (all === true && isCoveredByAll(run)));
-  const unrecorded = wanted.filter((run) => !isEnded(run) && run.record === null);
-  const isAgreed = yes === true || unrecorded.length === 0 || (await confirmTermination(unrecorded));
-  const ended = isAgreed ? wanted : wanted.filter((run) => !unrecorded.includes(run));
-  const left = await terminateAll(ended, emit);
-  for (const run of scan.runs) if (!ended.includes(run)) emit(skippedEvent(run, wallNowMs()));
-  if (scan.runs.length === 0 && places.length === 0 && scan.problems.length === 0)
+  const isOrphaned = (run: OrphanCandidate): boolean => ['over', 'abandoned'].includes(classifyRun(run, wallNowMs()));
+  const candidates = scan.runs.filter((run) => isOrphaned(run) || (all === true && isCoveredByAll(run)));
+  const unrecorded = candidates.filter((run) => !isOrphaned(run) && run.record === null);
+  const isConfirmed = yes === true || unrecorded.length === 0 || (await confirmTermination(unrecorded));
+  const toTerminate = isConfirmed ? candidates : candidates.filter((run) => !unrecorded.includes(run));
+  const teardownProblems = await terminateAll(toTerminate, emit);
+  for (const run of scan.runs) if (!toTerminate.includes(run)) emit(skippedEvent(run, wallNowMs()));
+  if (scan.runs.length === 0 && regions.length === 0 && scan.problems.length === 0)
     emit({ event: 'nothing-recorded', folders: journals.folders });
-  return [...scan.problems, ...left];
+  return [...scan.problems, ...teardownProblems];
 }
 
 /** The unexpired runs that `--all` covers: those launched from this folder, or found in a named region. */
@@ -85,14 +85,14 @@ const isCoveredByAll = ({ record, seenAt }: OrphanCandidate): boolean =>
 /** Terminates the runs concurrently. Returns the problems with whatever remains. */
 async function terminateAll(runs: readonly OrphanCandidate[], emit: EmitEvent): Promise<readonly Problem[]> {
   const journals = openJournals();
-  const left = await Promise.all(
+  const teardownProblems = await Promise.all(
     runs.map(async (run) => {
       const problems = await reapRun(run, journals, openClouds);
       if (problems.length === 0) emit(endedEvent(run));
       return problems;
     }),
   );
-  return left.flat();
+  return teardownProblems.flat();
 }
 
 /** Without a terminal, `--all` counts as the confirmation. */
@@ -102,15 +102,15 @@ async function confirmTermination(runs: readonly OrphanCandidate[]): Promise<boo
   return answer === null || /^y(es)?$/i.test(answer.trim());
 }
 
-async function watch(places: readonly FleetRegion[], { every, json }: Flags): Promise<void> {
+async function watch(regions: readonly FleetRegion[], { every, json }: Flags): Promise<void> {
   const stop = new AbortController();
   const stopped = new Promise<void>((resolve) => stop.signal.addEventListener('abort', () => resolve(), { once: true }));
   onSignals(() => stop.abort());
   const journals = openJournals();
-  const where = [`launches recorded in ${journals.folders.join(' or ')}`, ...places.map(formatFleetRegion)];
-  if (!json) print(`scanning every ${formatDuration(every)}: ${where.join(', ')}`);
+  const scanTargets = [`launches recorded in ${journals.folders.join(' or ')}`, ...regions.map(formatFleetRegion)];
+  if (!json) print(`scanning every ${formatDuration(every)}: ${scanTargets.join(', ')}`);
   const emit = json ? emitJson : logChanges();
-  const watching = watchRuns({ places, everyMs: every, journals, open: openClouds, wallNowMs, sleep, emit }, stop.signal);
+  const watching = watchRuns({ places: regions, everyMs: every, journals, open: openClouds, wallNowMs, sleep, emit }, stop.signal);
   // An interrupted teardown is picked up by the next scan.
   await Promise.race([watching, stopped]);
   finish('pass');
@@ -123,13 +123,13 @@ const STATES_MAX = 10_000;
 function logChanges(): EmitEvent {
   const states = new Map<string, string>();
   return (event) => {
-    const sentence = formatReapEvent(event);
+    const line = formatReapEvent(event);
     const isState = event.event !== 'ended' && event.event !== 'problem';
-    const about = isState ? [event.event, 'run' in event ? event.run : '', 'place' in event ? event.place : ''].join(' ') : '';
-    if (isState && states.get(about) === sentence) return;
+    const stateKey = isState ? [event.event, 'run' in event ? event.run : '', 'place' in event ? event.place : ''].join(' ') : '';
+    if (isState && states.get(stateKey) === line) return;
     if (states.size >= STATES_MAX) states.clear();
-    if (isState) states.set(about, sentence);
-    print(`${new Date(wallNowMs()).toISOString().replace(/\.\d+/, '')} ${sentence}`);
+    if (isState) states.set(stateKey, line);
+    print(`${new Date(wallNowMs()).toISOString().replace(/\.\d+/, '')} ${line}`);
   };
 }
 
@@ -148,7 +148,7 @@ const WATCH_CONFLICT: Problem = {
   message: '--watch terminates all expired runs and no others',
   hint: 'omit the run ID and --all, or omit --watch',
 };
-const unknownRun = (runId: string, recorded: string, folders: readonly string[]): Problem => ({
+const unknownRunProblem = (runId: string, recorded: string, folders: readonly string[]): Problem => ({
   code: 'QUILT_REAP_RUN',
   message: `no launch of run ${runId} is recorded here`,
   hint: `${recorded === '' ? `nothing is recorded in ${folders.join(' or ')}` : `recorded: ${recorded}`}; add --on CLOUD:REGION to search a provider anyway`,

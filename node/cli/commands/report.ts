@@ -55,8 +55,8 @@ async function report(folder: string | undefined, flags: Flags): Promise<void> {
     const { describeAnalysis } = await import('../../results/schemas/analysis.ts');
     return out(JSON.stringify(describeAnalysis(), null, 2));
   }
-  const chosen = folder ?? latestRun();
-  if (chosen === null) {
+  const location = folder ?? latestRun();
+  if (location === null) {
     return finishWithProblems([
       { code: 'QUILT_NO_RUN', message: 'there is no run here', hint: 'specify a run folder, or start a run with quilt-swarm run' },
     ]);
@@ -64,21 +64,21 @@ async function report(folder: string | undefined, flags: Flags): Promise<void> {
   const sources = await openSources(flags);
   if (!sources.ok) return finishWithProblems(sources.problems);
   const needsWindows = flags.raw === true || (flags.out ?? []).some(({ format }) => format === 'hlog');
-  const fetched = needsWindows || isStoreAddress(chosen) ? null : readFetchedReport(chosen);
-  if (fetched !== null) return reportFetched(chosen, fetched, sources.value, flags);
+  const fetched = needsWindows || isStoreAddress(location) ? null : readFetchedReport(location);
+  if (fetched !== null) return reportFetched(location, fetched, sources.value, flags);
   const watch = watchRequests([...(await loadEndpointTypes()).values()], CHECKPOINT_WINDOWS_MIN);
-  const rebuilt = await openRun(chosen, flags, { raw: flags.raw, onWindow: watch.onWindow });
+  const rebuilt = await openRun(location, flags, { raw: flags.raw, onWindow: watch.onWindow });
   if (!rebuilt.ok) return finishWithProblems(rebuilt.problems);
   const { summary, aggregate, factsFlaw, t0SwarmMs, plannedAt, details, watched, windowsResumed } = rebuilt.value;
-  if (factsFlaw !== null && !flags.timeline && (await isActive(chosen))) {
+  if (factsFlaw !== null && !flags.timeline && (await isActive(location))) {
     const hint = 'use quilt-swarm status to watch it, or --timeline for its metrics so far';
-    return finishWithProblems([{ code: 'QUILT_RUN_GOING', message: `the run in ${chosen} is still active`, hint }]);
+    return finishWithProblems([{ code: 'QUILT_RUN_GOING', message: `the run in ${location} is still active`, hint }]);
   }
   if (windowsResumed > 0) err(`${formatCount(windowsResumed)} windows were loaded from a checkpoint; use --raw to read them again`);
   for (const { text } of describeDataProblems(rebuilt.value)) err(text);
   if (flags.timeline) out(JSON.stringify(timelineReport(aggregate, t0SwarmMs, {}, plannedAt)));
-  else show(summary, flags);
-  const runFolder = isStoreAddress(chosen) ? null : chosen;
+  else printSummary(summary, flags);
+  const runFolder = isStoreAddress(location) ? null : location;
   await writeFiles(runFolder, rebuilt.value, flags, async () => {
     const readings = await sources.value.pull({ folder: runFolder, summary, t0SwarmMs, watched });
     const requests = windowsResumed === 0 ? watch.finish(t0SwarmMs) : undefined;
@@ -89,13 +89,13 @@ async function report(folder: string | undefined, flags: Flags): Promise<void> {
 async function reportFetched(folder: string, { summary, analysis }: FetchedReport, sources: Sources, flags: Flags): Promise<void> {
   err(WINDOWS_ABSENT_HINT);
   if (flags.timeline) out(JSON.stringify(analysis().timeline));
-  else show(summary, flags);
+  else printSummary(summary, flags);
   await writeFiles(folder, null, flags, async () =>
     analysis(await sources.pull({ folder, summary, t0SwarmMs: 0 }), toAnnotationMarkers(flags.mark ?? [], summary.run)),
   );
 }
 
-const show = (summary: Summary, flags: Flags): void =>
+const printSummary = (summary: Summary, flags: Flags): void =>
   showSummary(summary, '', { json: flags.json === true, color: wantsColor(flags.color), mode: flags.summaryMode, writesHtml: true });
 
 async function writeFiles(
@@ -106,8 +106,8 @@ async function writeFiles(
 ): Promise<void> {
   const { out: files = [] } = flags;
   const wantsDefaultPage = !flags.json && !flags.timeline && files.every(({ format }) => format !== 'html');
-  const namesSources = (flags.source ?? []).length > 0 || flags.sources !== undefined;
-  if (!wantsDefaultPage && files.length === 0 && !namesSources) return;
+  const hasSourceFlags = (flags.source ?? []).length > 0 || flags.sources !== undefined;
+  if (!wantsDefaultPage && files.length === 0 && !hasSourceFlags) return;
   const analysis = await analyzeRun();
   if (wantsDefaultPage) writeDefaultPage(folder, analysis, run);
   const problems = files.flatMap((file) => writeReportFile(file, analysis, run) ?? []);
@@ -115,7 +115,7 @@ async function writeFiles(
 }
 
 export function command(): Command {
-  const reports = new Command('report')
+  const cli = new Command('report')
     .description('rebuild the summary of a run from its stored metrics, print it and write report.html')
     .addArgument(
       new PathArgument('[folder]', 'run folder, or an artifact store such as dir:PATH or s3://BUCKET/PREFIX (default: the latest run)'),
@@ -137,8 +137,8 @@ export function command(): Command {
     .option('--raw', 'read all stored metrics instead of the checkpoint of a large run')
     .option('--no-color', 'disable colored output')
     .action(report);
-  for (const option of [...s3Options(), ...sourceOptions()]) reports.addOption(option);
-  return reports;
+  for (const option of [...s3Options(), ...sourceOptions()]) cli.addOption(option);
+  return cli;
 }
 
 export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

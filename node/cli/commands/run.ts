@@ -8,12 +8,12 @@ import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { isConnectionRefused } from '../../adapters/connection-probe.ts';
 import { err, errLines } from '../../adapters/terminal.ts';
 import { localOutputArgs, openOutputs, sharedPortProblem } from '../../app/compose/outputs.ts';
-import { resolveLocalScouts, scoutArgs, untilJoined } from '../../app/faults/local-scouts.ts';
+import { resolveLocalScouts, scoutArgs, waitForScouts } from '../../app/faults/local-scouts.ts';
 import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
 import { type GateFlags, gateOptions } from '../../app/history/gate-flags.ts';
 import { runGateOf } from '../../app/history/run-gate.ts';
 import { type OnceFlags, onceFlagProblems, onceOptions } from '../../app/once/flags.ts';
-import { artifactArgs, openWorkingStore } from '../../app/options/artifact-store.ts';
+import { artifactArgs, openVerifiedStore } from '../../app/options/artifact-store.ts';
 import { withConsoleDefault } from '../../app/options/console-flags.ts';
 import type { Extras } from '../../app/options/extras.ts';
 import { machineCores, nodesFor, nodesOption, runFolderOption, workersFor, workersOption } from '../../app/options/node-options.ts';
@@ -75,21 +75,21 @@ const LISTEN = '/ip4/127.0.0.1/tcp/0';
 
 const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
 
-async function runScenario(file: string, written: RawRunFlags, extras: Extras, argv: readonly string[]): Promise<void> {
-  const prepared = await prepareRun(file, written, extras);
+async function runScenario(file: string, rawFlags: RawRunFlags, extras: Extras, argv: readonly string[]): Promise<void> {
+  const prepared = await prepareRun(file, rawFlags, extras);
   if (!prepared.ok) return finishWithProblems(prepared.problems);
-  const gate = await runGateOf(file, written);
+  const gate = await runGateOf(file, rawFlags);
   if (!gate.ok) return finishWithProblems(gate.problems);
   const drive: LocalRun['drive'] = async (init) => gate.value(await driveRun(init, openNodeConsole), init.folder);
-  return runPrepared({ file, argv, extras, prepared: prepared.value, drive }, written);
+  return runPrepared({ file, argv, extras, prepared: prepared.value, drive }, rawFlags);
 }
 
 /** Starts the swarm on this machine and passes it to `drive`. */
-export async function runPrepared(local: LocalRun, written: RawRunFlags): Promise<void> {
+export async function runPrepared(local: LocalRun, rawFlags: RawRunFlags): Promise<void> {
   const { file, prepared } = local;
-  const refused = isAddress(file) ? await checkTargetListening(prepared) : null;
-  if (refused !== null) return finishWithProblems([refused]);
-  const flags: Flags = { ...written, nodes: written.nodes ?? nodesFor(prepared.plan, prepared.scenario.timetable) };
+  const refusedProblem = isAddress(file) ? await checkTargetListening(prepared) : null;
+  if (refusedProblem !== null) return finishWithProblems([refusedProblem]);
+  const flags: Flags = { ...rawFlags, nodes: rawFlags.nodes ?? nodesFor(prepared.plan, prepared.scenario.timetable) };
   const hosts = await resolveLocalScouts(prepared, flags, file);
   if (!hosts.ok) return finishWithProblems(hosts.problems);
   const tooSmall = tooSmallProblem(prepared, { nodes: flags.nodes, cores: machineCores() / flags.nodes });
@@ -106,15 +106,15 @@ const losesCoordinator = ({ scenario }: PreparedRun): boolean =>
   scenario.timetable?.faults.some(({ actor }) => actor === 'coordinator') === true;
 
 async function runSwarm({ file, argv, flags, extras, prepared, hosts, drive }: CheckedRun): Promise<void> {
-  const artifacts = await openWorkingStore(flags);
+  const artifacts = await openVerifiedStore(flags);
   if (!artifacts.ok) return finishWithProblems(artifacts.problems);
   const portProblem = sharedPortProblem(flags, flags.nodes + hosts.length);
   const outputs = portProblem === null ? await openOutputs(flags, { keepsRun: true }) : fail(portProblem);
   if (!outputs.ok) return finishWithProblems(outputs.problems);
   const { scenario } = prepared;
-  const started = { variables: flags.variable, nodes: flags.nodes, with: [...flags.with] };
+  const startFields = { variables: flags.variable, nodes: flags.nodes, with: [...flags.with] };
   const isInterrupted = holdSignals();
-  const opened = startRunFolder(flags.runFolder, scenario.name, { verb: 'run', scenario: file, words: argv, ...started });
+  const opened = startRunFolder(flags.runFolder, scenario.name, { verb: 'run', scenario: file, words: argv, ...startFields });
   if (!opened.ok) return finishWithProblems(opened.problems);
   const folder = opened.value;
   const children = startNodes(folder, flags, extras, prepared);
@@ -137,18 +137,18 @@ async function runSwarm({ file, argv, flags, extras, prepared, hosts, drive }: C
     return finishWithProblems(seed.problems);
   }
   scouts.sendTicket(seed.value.ticket);
-  const ended = await untilJoined(scouts, seed.value.node, clock);
+  const exitedScout = await waitForScouts(scouts, seed.value.node, clock);
   if (isInterrupted()) {
     await endChildren();
     await leaveEarly(seed.value, flags);
     return dropRunFolder(folder);
   }
-  if (ended !== undefined) {
-    errLines(`${ended.name} exited before it joined:\n${ended.output().trimEnd()}`);
+  if (exitedScout !== undefined) {
+    errLines(`${exitedScout.name} exited before it joined:\n${exitedScout.output().trimEnd()}`);
     seed.value.node.signal('now');
     await Promise.all([endChildren(), seed.value.exited]);
     dropRunFolder(folder);
-    return finish(ended.exitCode() === EXIT.faultNotReverted ? 'faultNotReverted' : 'badConfiguration');
+    return finish(exitedScout.exitCode() === EXIT.faultNotReverted ? 'faultNotReverted' : 'badConfiguration');
   }
   saveTicket(folder, seed.value);
   children.onExit(seed.value.node.nodeExited);
@@ -172,12 +172,12 @@ async function checkTargetListening({ scenario }: PreparedRun): Promise<Problem 
 }
 
 function startNodes(folder: string, flags: Flags, extras: Extras, { plan }: PreparedRun): ChildNodes {
-  const coresEach = machineCores() / flags.nodes;
+  const coresPerNode = machineCores() / flags.nodes;
   // A shard runs in one worker, so more workers than shards would only slow the start.
   const shardCount = Math.max(1, plan.shards.filter(({ kind }) => kind === 'endpoints').length);
-  const workers = flags.workers ?? Math.min(workersFor(coresEach), shardCount);
+  const workers = flags.workers ?? Math.min(workersFor(coresPerNode), shardCount);
   const common = [
-    ...['--cores', String(coresEach), '--workers', String(workers), '--listen', LISTEN],
+    ...['--cores', String(coresPerNode), '--workers', String(workers), '--listen', LISTEN],
     ...artifactArgs(flags),
     ...(extras.folder === null ? [] : ['--extras', extras.folder]),
   ];
@@ -208,11 +208,11 @@ function managedNodes(children: ChildNodes, scouts: ChildNodes, seed: NodeProces
       // Once the swarm has formed, it detects a lost node itself. Before that, it would wait for the node until the
       // timeout.
       for (const { name, exited, output } of children.nodes) {
-        void exited.then((how) => {
+        void exited.then((exitStatus) => {
           if (isEnding || seed.status().phase !== 'forming') return;
           isEnding = true;
           for (const line of output().split('\n').filter(Boolean)) print(`${name}: ${line}`);
-          giveUp({ exit: 'capacityNeverReached', message: `${name} exited before the run started (${how})` });
+          giveUp({ exit: 'capacityNeverReached', message: `${name} exited before the run started (${exitStatus})` });
         });
       }
     },
@@ -235,7 +235,7 @@ function managedNodes(children: ChildNodes, scouts: ChildNodes, seed: NodeProces
 
 /** `argv` holds the arguments after the command name, which are recorded in the run folder. */
 export function command(argv: readonly string[] = []): Command {
-  const runs = new Command('run')
+  const cli = new Command('run')
     .description('run a load test on this machine')
     .addArgument(
       new PathArgument('<scenario>', 'scenario file (create one with quilt-swarm new), or a target URL (http, ws, sip or h323)').argParser(
@@ -259,8 +259,8 @@ export function command(argv: readonly string[] = []): Command {
         flags.once ? (await import('../../app/once/run-once.ts')).runOnce(file, flags, extras) : runScenario(file, flags, extras, argv),
       );
     });
-  for (const option of [...onceOptions(), ...gateOptions()]) runs.addOption(option);
-  return addRunFlags(runs);
+  for (const option of [...onceOptions(), ...gateOptions()]) cli.addOption(option);
+  return addRunFlags(cli);
 }
 
 export const run = (argv: readonly string[]): Promise<number> => runCommand(command(argv), withConsoleDefault(argv));

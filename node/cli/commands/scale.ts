@@ -4,7 +4,7 @@
 
 import { Command, InvalidArgumentError } from 'commander';
 import { err } from '../../adapters/terminal.ts';
-import { keyOption, noCoordinatorProblem, runIdOf, sendOperatorCommandTo, unknownGroup } from '../../app/control/send-command.ts';
+import { keyOption, noCoordinatorProblem, runIdOf, sendOperatorCommandTo, unknownGroupProblem } from '../../app/control/send-command.ts';
 import { finishWithProblems, runCommand } from '../../app/finish.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
 import { fail, ok } from '../../base/errors.ts';
@@ -37,21 +37,21 @@ function secondsArgument(text: string): number {
 }
 
 /** Returns the group's current factor, from the last command for it or for all groups. */
-function factorNow(status: StatusView, group: string): number {
+function currentFactorOf(status: StatusView, group: string): number {
   const last = status.scales.filter((scale) => scale.group === group || scale.group === '*' || group === '*').at(-1);
   return last?.factor ?? 1;
 }
 
-const factorOf = (amount: Amount, now: number): number =>
-  Math.min(FACTOR_MAX, Math.max(0, 'factor' in amount ? amount.factor : now * (1 + amount.percent / 100)));
+const factorOf = (amount: Amount, currentFactor: number): number =>
+  Math.min(FACTOR_MAX, Math.max(0, 'factor' in amount ? amount.factor : currentFactor * (1 + amount.percent / 100)));
 
-async function scale(group: string, amount: Amount, where: string | undefined, flags: Flags): Promise<void> {
+async function scale(group: string, amount: Amount, targetArgument: string | undefined, flags: Flags): Promise<void> {
   let factor = 1;
-  const given = await sendOperatorCommandTo(where, flags.key, (status) => {
+  const sent = await sendOperatorCommandTo(targetArgument, flags.key, (status) => {
     const runId = runIdOf(status);
     if (!runId.ok) return runId;
-    const unknown = unknownGroup(status, group);
-    if (unknown !== null) return fail(unknown);
+    const groupProblem = unknownGroupProblem(status, group);
+    if (groupProblem !== null) return fail(groupProblem);
     if (status.phase !== 'running' || status.sinceT0Ms === null) {
       return fail({
         code: 'QUILT_NOT_RUNNING',
@@ -60,12 +60,12 @@ async function scale(group: string, amount: Amount, where: string | undefined, f
       });
     }
     if (status.silentMs !== undefined) return fail(noCoordinatorProblem(status.silentMs));
-    factor = factorOf(amount, factorNow(status, group));
+    factor = factorOf(amount, currentFactorOf(status, group));
     const atMs = Math.max(0, status.sinceT0Ms) + flags.in * 1000;
     return ok({ order: 'scale', runId: runId.value, scale: { group, factor, atMs } });
   });
-  if (!given.ok) return finishWithProblems(given.problems);
-  err(`run ${given.value.runId}: ${group === '*' ? 'all groups' : group} at ${Math.round(factor * 100)} % of the plan in ${flags.in} s`);
+  if (!sent.ok) return finishWithProblems(sent.problems);
+  err(`run ${sent.value.runId}: ${group === '*' ? 'all groups' : group} at ${Math.round(factor * 100)} % of the plan in ${flags.in} s`);
 }
 
 export function command(): Command {
@@ -80,6 +80,6 @@ export function command(): Command {
 }
 
 /** Commander would parse `-20%` as a flag. */
-const protect = (argument: string): string => (/^-\d+(?:\.\d+)?%$/.test(argument) ? ` ${argument}` : argument);
+const escapeNegativePercent = (argument: string): string => (/^-\d+(?:\.\d+)?%$/.test(argument) ? ` ${argument}` : argument);
 
-export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv.map(protect));
+export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv.map(escapeNegativePercent));

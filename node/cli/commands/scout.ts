@@ -8,11 +8,11 @@ import { Command } from 'commander';
 import { err } from '../../adapters/terminal.ts';
 import { composeNode } from '../../app/compose/compose-node.ts';
 import { readTicket, settingsOf, watchJoining } from '../../app/compose/joining.ts';
-import { forgetHeaders, type OutputFlags, openOutputs, outputOptions } from '../../app/compose/outputs.ts';
+import { type OutputFlags, openOutputs, outputOptions, unsetHeaderVariables } from '../../app/compose/outputs.ts';
 import { ticketArgument } from '../../app/compose/parent-ticket.ts';
 import { healHostLeftovers, openHostFaultExecutor } from '../../app/faults/host-faults.ts';
 import { hostResultLines } from '../../app/faults/injection-view.ts';
-import { ownAddresses, readScoutHost, scoutHostLines } from '../../app/faults/scout-host.ts';
+import { hostAddresses, readScoutHost, scoutHostLines } from '../../app/faults/scout-host.ts';
 import { restartWithLowMemory } from '../../app/faults/scout-low-memory.ts';
 import { finish, finishWithProblems, nameValue, runCommand } from '../../app/finish.ts';
 import { programVersion } from '../../app/program-version.ts';
@@ -30,12 +30,12 @@ interface Flags extends OutputFlags {
   readonly withParent?: true;
 }
 
-function printOutcome(what: string, { is, ...details }: FaultOutcome, touched: readonly string[] = []): void {
-  for (const line of hostResultLines(what, { state: is, touched, why: '', commands: [], ...details })) err(line);
+function printOutcome(subject: string, { is, ...details }: FaultOutcome, touched: readonly string[] = []): void {
+  for (const line of hostResultLines(subject, { state: is, touched, why: '', commands: [], ...details })) err(line);
 }
 
 /** Returns false if a fault remains or the journal cannot be read. */
-async function maybeHeal(journal: string | undefined): Promise<boolean> {
+async function healBeforeJoining(journal: string | undefined): Promise<boolean> {
   const leftovers = await healHostLeftovers(journal);
   if (!leftovers.ok) {
     finishWithProblems(leftovers.problems);
@@ -68,11 +68,11 @@ const withLogging = (executor: FaultExecutor, onStuck: () => void): FaultExecuto
 async function scout(argument: string | undefined, flags: Flags): Promise<void> {
   const ticket = readTicket(await ticketArgument(argument, flags.withParent === true), 'scout');
   // Heal before reporting any input error, because the ticket may have expired during a reboot.
-  if (!(await maybeHeal(flags.journal))) return;
+  if (!(await healBeforeJoining(flags.journal))) return;
   const host = readScoutHost(flags.allow, flags.label);
   if (!ticket.ok || !host.ok) return finishWithProblems([ticket, host].flatMap((each) => (each.ok ? [] : each.problems)));
   const outputs = await openOutputs(flags, { keepsRun: false });
-  forgetHeaders();
+  unsetHeaderVariables();
   if (!outputs.ok) return finishWithProblems(outputs.problems);
   const { swarmId } = ticket.value;
   const file = host.value;
@@ -94,20 +94,20 @@ async function scout(argument: string | undefined, flags: Flags): Promise<void> 
     price: null,
     role: 'scout',
     isRelayed: true,
-    isPatient: true,
+    waitsLongerForCoordinator: true,
     version: programVersion(),
     outputs: outputs.value,
-    host: { ownSeries: meters.take, scout: { hands: executor, addresses: ownAddresses() } },
+    host: { ownSeries: meters.take, scout: { executor: executor, addresses: hostAddresses() } },
   });
   if (!composed.ok) return finishWithProblems(composed.problems);
   if (flags.withParent === true) leaveWithParent(composed.value.node);
   else leaveOnSignals(composed.value.node);
   if (outputs.value?.scrape != null) err(`metrics at ${outputs.value.scrape.url}`);
   const watch = watchJoining(composed.value, swarmId);
-  const left = await composed.value.exited;
-  watch.reportLeft(left);
+  const nodeExit = await composed.value.exited;
+  watch.reportExit(nodeExit);
   await meters.close();
-  finish(isStuck ? 'faultNotReverted' : left.exit);
+  finish(isStuck ? 'faultNotReverted' : nodeExit.exit);
 }
 
 export function command(): Command {

@@ -11,7 +11,7 @@ import { makeSwarm } from '../../app/control/operator.ts';
 import { finish, finishWithProblems, runCommand, wholeNumber } from '../../app/finish.ts';
 import { type GateFlags, gateOptions } from '../../app/history/gate-flags.ts';
 import { runGateOf } from '../../app/history/run-gate.ts';
-import { openWorkingStore } from '../../app/options/artifact-store.ts';
+import { openVerifiedStore } from '../../app/options/artifact-store.ts';
 import { withConsoleDefault } from '../../app/options/console-flags.ts';
 import type { Extras } from '../../app/options/extras.ts';
 import { aliased } from '../../app/options/flag-aliases.ts';
@@ -54,13 +54,13 @@ async function serve(flags: Flags, extras: Extras): Promise<void> {
   const planned = prepared.value && shardForNodes(prepared.value, flags.expectNodes);
   const gate = await runGateOf(flags.scenario, flags);
   if (!gate.ok) return finishWithProblems(gate.problems);
-  const artifacts = await openWorkingStore(flags);
+  const artifacts = await openVerifiedStore(flags);
   if (!artifacts.ok) return finishWithProblems(artifacts.problems);
   const isInterrupted = holdSignals();
   const swarm = makeSwarm();
   const folder = flags.data ?? join('.quilt', `${swarm.swarmId}-seed`);
-  const free = claimFolder(folder);
-  if (!free.ok) return finishWithProblems(free.problems);
+  const claimed = claimFolder(folder);
+  if (!claimed.ok) return finishWithProblems(claimed.problems);
   const outputs = await openOutputs(flags, { keepsRun: true });
   if (!outputs.ok) return finishWithProblems(outputs.problems);
   const runFolder = join(folder, 'report');
@@ -78,7 +78,7 @@ async function serve(flags: Flags, extras: Extras): Promise<void> {
     witnesses: flags.seeds,
     formMsMax: flags.joinWithin,
     ticketMs: flags.valid ?? VALID_MS_DEFAULT,
-    isPatient: true,
+    waitsLongerForCoordinator: true,
     extrasFolder: extras.folder,
     artifacts: artifacts.value,
     outputs: outputs.value,
@@ -97,8 +97,8 @@ async function serve(flags: Flags, extras: Extras): Promise<void> {
   }
   out(seed.value.ticket);
   if (outputs.value?.scrape != null) err(`metrics at ${outputs.value.scrape.url}`);
-  const atLeast = minNodes.value < flags.expectNodes ? ` (at least ${minNodes.value})` : '';
-  const awaited = `${plural(flags.expectNodes, 'node')}${atLeast}`;
+  const minNodesNote = minNodes.value < flags.expectNodes ? ` (at least ${minNodes.value})` : '';
+  const awaited = `${plural(flags.expectNodes, 'node')}${minNodesNote}`;
   err(`swarm ${swarm.swarmId}: waiting for ${awaited}; operator key in ${join(folder, RUN_FILES.operatorKey)}`);
   const exit = await driveRun({ seed: seed.value, prepared: planned, folder, flags, managed: null }, openNodeConsole);
   finish(await gate.value(exit, runFolder));
@@ -118,7 +118,7 @@ function claimFolder(folder: string): Result<null> {
 }
 
 export function command(): Command {
-  const seeds = new Command('seed')
+  const cli = new Command('seed')
     .description('start a swarm and print the ticket for joining it')
     .option('--expect-nodes <count>', 'number of load generator nodes to wait for', wholeNumber(1, EXPECTED_MAX), 1)
     .addOption(minNodesOption())
@@ -138,8 +138,8 @@ export function command(): Command {
     .addOption(labelOption().default({}))
     .addOption(maxCostOption())
     .action((flags: Flags) => startWith(flags, (extras) => serve(flags, extras)));
-  for (const option of gateOptions()) seeds.addOption(option);
-  return addRunFlags(seeds, { quiet: 'hide progress messages', json: 'print the summary as JSON, after the ticket' });
+  for (const option of gateOptions()) cli.addOption(option);
+  return addRunFlags(cli, { quiet: 'hide progress messages', json: 'print the summary as JSON, after the ticket' });
 }
 
 export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), withConsoleDefault(argv));

@@ -37,9 +37,9 @@ import { sum } from '../../stats/numbers.ts';
 import { launch, command as launchCommand } from './launch.ts';
 import { command as localRunCommand, type RawRunFlags, runPrepared } from './run.ts';
 
-type Flags = RawRunFlags & SearchFlags & JoinedFlags & LaunchFlags & OwnFlags;
+type Flags = RawRunFlags & SearchFlags & JoinedFlags & LaunchFlags & SizeOnlyFlags;
 
-interface OwnFlags {
+interface SizeOnlyFlags {
   readonly need?: number;
   readonly expectNodes?: number;
 }
@@ -54,12 +54,12 @@ function loadArgument(text: string): number {
 
 async function reportResult(
   search: PreparedSearch,
-  { steps, ending, split, left }: SearchOutcome,
+  { steps, ending, split, nodeExit }: SearchOutcome,
   folder: string,
   flags: Flags,
 ): Promise<ExitName> {
   const searchResults = searchResultsOf(steps, flags.need);
-  const hasRunFailed = ending === 'swarm-failed' && left.exit !== 'stoppedByOperator' && left.exit !== 'pass';
+  const hasRunFailed = ending === 'swarm-failed' && nodeExit.exit !== 'stoppedByOperator' && nodeExit.exit !== 'pass';
   const sizing: Sizing = {
     sizingVersion: 1,
     scenario: search.run.scenario.name,
@@ -69,7 +69,7 @@ async function reportResult(
     ...searchResults,
     steps,
     generator: await generatorSize(search, { steps, split }, flags.need ?? searchResults.carries?.load ?? 0, flags.mix),
-    notes: [...search.notes, ...(hasRunFailed ? [`The run ended: ${left.message}`] : [])],
+    notes: [...search.notes, ...(hasRunFailed ? [`The run ended: ${nodeExit.message}`] : [])],
   };
   const json = JSON.stringify(sizing);
   for (const line of flags.json ? [json] : ['', ...formatSizing(sizing).split('\n'), '']) out(line);
@@ -80,7 +80,7 @@ async function reportResult(
   } catch (error) {
     err(`the result could not be written: ${(error as Error).message}`);
   }
-  return hasRunFailed ? left.exit : sizingExitOf(sizing);
+  return hasRunFailed ? nodeExit.exit : sizingExitOf(sizing);
 }
 
 async function size(file: string, flags: Flags, extras: Extras): Promise<void> {
@@ -112,10 +112,16 @@ async function size(file: string, flags: Flags, extras: Extras): Promise<void> {
 }
 
 function launchArgs({ on, host, meshPort, bundlePort, image, maxCost, reserveAddresses }: Flags): string[] {
-  const valued = { '--host': host?.urlHost, '--mesh-port': meshPort, '--bundle-port': bundlePort, '--image': image, '--max-cost': maxCost };
+  const flagValues = {
+    '--host': host?.urlHost,
+    '--mesh-port': meshPort,
+    '--bundle-port': bundlePort,
+    '--image': image,
+    '--max-cost': maxCost,
+  };
   return [
-    ...on.flatMap((machines) => ['--on', machines]),
-    ...Object.entries(valued).flatMap(([flag, value]) => (value === undefined ? [] : [flag, String(value)])),
+    ...on.flatMap((request) => ['--on', request]),
+    ...Object.entries(flagValues).flatMap(([flag, value]) => (value === undefined ? [] : [flag, String(value)])),
     ...(reserveAddresses === true ? ['--reserve-addresses'] : []),
   ];
 }
@@ -133,13 +139,15 @@ const NOT_WITH: Readonly<Record<string, readonly string[]>> = { '--expect-nodes'
 
 /** Checks only the command line, because the environment may hold settings for other commands. */
 function swarmProblems(cli: Command): Problem[] {
-  const typed = cli.options.filter((option) => cli.getOptionValueSource(option.attributeName()) === 'cli').map(({ long }) => long ?? '');
-  const isTyped = (flag: string): boolean => typed.includes(flag);
+  const passedFlags = cli.options
+    .filter((option) => cli.getOptionValueSource(option.attributeName()) === 'cli')
+    .map(({ long }) => long ?? '');
+  const isPassed = (flag: string): boolean => passedFlags.includes(flag);
   const hint = 'nodes either run on this machine (--nodes), join (--expect-nodes) or are cloud instances (--on)';
-  return typed
+  return passedFlags
     .flatMap((flag) => [
-      ...(ONLY_WITH[flag]?.some(isTyped) === false ? [`${flag} needs ${ONLY_WITH[flag].join(' or ')}`] : []),
-      ...(NOT_WITH[flag] ?? []).filter(isTyped).map((other) => `${other} cannot be combined with ${flag}`),
+      ...(ONLY_WITH[flag]?.some(isPassed) === false ? [`${flag} needs ${ONLY_WITH[flag].join(' or ')}`] : []),
+      ...(NOT_WITH[flag] ?? []).filter(isPassed).map((other) => `${other} cannot be combined with ${flag}`),
     ])
     .map((message) => ({ code: 'QUILT_SIZE', message, hint }));
 }
@@ -147,7 +155,7 @@ function swarmProblems(cli: Command): Problem[] {
 export function command(): Command {
   const shared = runFlags();
   const collect = (text: string, all: readonly string[]): string[] => [...all, text];
-  const launches = launchCommand();
+  const launchCli = launchCommand();
   const cli: Command = new Command('size')
     .description('find the highest load that passes the thresholds; the search overloads the target')
     .addArgument(new PathArgument('<scenario>', 'scenario file or target URL').argParser(scenarioArgument))
@@ -189,14 +197,14 @@ export function command(): Command {
     .addOption(runFolderOption())
     .option('--quiet', 'hide the steps and print only the result')
     .option('--json', 'print the result as JSON, after the ticket if there is one')
-    .action((file: string, own: Flags) => {
+    .action((file: string, sizeFlags: Flags) => {
       const problems = swarmProblems(cli);
       if (problems.length > 0) return finishWithProblems(problems);
       // The other flags of `run` and `launch` keep their defaults.
-      const flags = { ...launches.opts(), ...localRunCommand().opts(), ...own };
+      const flags = { ...launchCli.opts(), ...localRunCommand().opts(), ...sizeFlags };
       return startWith(flags, (extras) => size(file, flags, extras));
     });
-  for (const option of launches.options) if (LAUNCH_FLAGS.includes(option.long ?? '')) cli.addOption(option);
+  for (const option of launchCli.options) if (LAUNCH_FLAGS.includes(option.long ?? '')) cli.addOption(option);
   return cli;
 }
 

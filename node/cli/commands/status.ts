@@ -64,7 +64,7 @@ function showFinished(folder: string | null, flags: Flags): boolean {
 }
 
 /** Shows the live dashboard, as `run` does, until the run ends. Keys control the run if the operator's key is available. */
-async function watchLive(target: ControlTarget, where: string | undefined, flags: Flags): Promise<Problem | null> {
+async function watchLive(target: ControlTarget, targetArgument: string | undefined, flags: Flags): Promise<Problem | null> {
   const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
   let last: StatusView | null = null;
   let problem: Problem | null = null;
@@ -81,8 +81,8 @@ async function watchLive(target: ControlTarget, where: string | undefined, flags
   });
   let isInterrupted = false;
   const sendCommand = (operatorCommand: OperatorCommand): void => {
-    sendOperatorCommandTo(where, flags.key, () => ok(operatorCommand)).then((given) => {
-      for (const { message, hint } of given.ok ? [] : given.problems) dashboard.print(`${message}  (${hint ?? ''})`);
+    sendOperatorCommandTo(targetArgument, flags.key, () => ok(operatorCommand)).then((sent) => {
+      for (const { message, hint } of sent.ok ? [] : sent.problems) dashboard.print(`${message}  (${hint ?? ''})`);
     });
   };
   const stopKeys = listenToRunKeys({
@@ -101,7 +101,7 @@ async function watchLive(target: ControlTarget, where: string | undefined, flags
   return isInterrupted ? null : problem;
 }
 
-async function watch(target: ControlTarget, where: string | undefined, flags: Flags): Promise<void> {
+async function watch(target: ControlTarget, targetArgument: string | undefined, flags: Flags): Promise<void> {
   const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
   const style = createStyle(wantsColor(flags.color));
   for (;;) {
@@ -111,8 +111,8 @@ async function watch(target: ControlTarget, where: string | undefined, flags: Fl
       return;
     }
     if (flags.watch && !flags.json && isTty()) {
-      const over = await watchLive(target, where, flags);
-      if (over !== null && !showFinished(target.folder, flags)) finishWithProblems([over]);
+      const endProblem = await watchLive(target, targetArgument, flags);
+      if (endProblem !== null && !showFinished(target.folder, flags)) finishWithProblems([endProblem]);
       return;
     }
     show(status.value, flags, style);
@@ -121,10 +121,10 @@ async function watch(target: ControlTarget, where: string | undefined, flags: Fl
   }
 }
 
-async function status(where: string | undefined, flags: Flags): Promise<void> {
-  const target = await findTarget(where);
+async function status(targetArgument: string | undefined, flags: Flags): Promise<void> {
+  const target = await findTarget(targetArgument);
   if (!target.ok) return finishWithProblems(target.problems);
-  await watch(target.value, where, flags);
+  await watch(target.value, targetArgument, flags);
   await target.value.close();
 }
 

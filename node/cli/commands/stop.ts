@@ -3,7 +3,7 @@
 
 import { Command } from 'commander';
 import { err } from '../../adapters/terminal.ts';
-import { keyOption, runIdOf, sendOperatorCommandTo, silenceText } from '../../app/control/send-command.ts';
+import { keyOption, noCoordinatorText, runIdOf, sendOperatorCommandTo } from '../../app/control/send-command.ts';
 import { finishWithProblems, runCommand } from '../../app/finish.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
 import { ok } from '../../base/errors.ts';
@@ -14,16 +14,16 @@ interface Flags {
   readonly reason: string;
 }
 
-async function stop(where: string | undefined, flags: Flags): Promise<void> {
+async function stop(targetArgument: string | undefined, flags: Flags): Promise<void> {
   const mode = flags.now ? 'now' : 'drain';
-  const given = await sendOperatorCommandTo(where, flags.key, (status) => {
+  const sent = await sendOperatorCommandTo(targetArgument, flags.key, (status) => {
     const runId = runIdOf(status);
     return runId.ok ? ok({ order: 'stop', runId: runId.value, mode, reason: flags.reason }) : runId;
   });
-  if (!given.ok) return finishWithProblems(given.problems);
-  const { runId, silentMs } = given.value;
+  if (!sent.ok) return finishWithProblems(sent.problems);
+  const { runId, silentMs } = sent.value;
   err(`run ${runId}: requested to ${mode === 'now' ? 'stop now' : 'drain and stop'}`);
-  if (silentMs !== undefined) err(`${silenceText(silentMs)}: the other nodes stop when the command reaches them`);
+  if (silentMs !== undefined) err(`${noCoordinatorText(silentMs)}: the other nodes stop when the command reaches them`);
 }
 
 export function command(): Command {

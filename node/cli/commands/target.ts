@@ -18,18 +18,18 @@ const options = TARGET_FIELDS.map((field) => {
 });
 
 /** `first` resolves at the first signal or, if requested, when standard input closes. `second` resolves at the next. */
-function stopSignals(isWithParent: boolean): { first: Promise<void>; again: Promise<void> } {
+function stopSignals(exitsOnStdinClose: boolean): { first: Promise<void>; second: Promise<void> } {
   const first = Promise.withResolvers<void>();
-  const again = Promise.withResolvers<void>();
+  const second = Promise.withResolvers<void>();
   let count = 0;
-  const end = (): void => (count++ === 0 ? first : again).resolve();
-  for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(name, end);
-  if (isWithParent) {
-    process.stdin.once('close', end);
+  const onSignal = (): void => (count++ === 0 ? first : second).resolve();
+  for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(name, onSignal);
+  if (exitsOnStdinClose) {
+    process.stdin.once('close', onSignal);
     process.stdin.on('error', () => process.stdin.destroy());
     process.stdin.resume();
   }
-  return { first: first.promise, again: again.promise };
+  return { first: first.promise, second: second.promise };
 }
 
 async function serve(flags: Readonly<Record<string, unknown>>): Promise<void> {
@@ -41,13 +41,13 @@ async function serve(flags: Readonly<Record<string, unknown>>): Promise<void> {
     const message = `cannot listen on ${checked.value.host}: ${target.message}`;
     return finishWithProblems([{ code: 'QUILT_TARGET_LISTEN', message, hint: 'choose another --port or --host' }]);
   }
-  const { first, again } = stopSignals(flags.exitOnStdinClose === true);
+  const { first, second } = stopSignals(flags.exitOnStdinClose === true);
   const { url, wsUrl, sipPort, h323Port, gatekeeperPort } = target;
   out(JSON.stringify({ ready: true, url, wsUrl, sipPort, ...(h323Port !== null && { h323Port, gatekeeperPort }) }));
   if (isTty()) err('press Ctrl-C to stop');
   await first;
   // A second signal skips waiting for requests in flight.
-  await Promise.race([target.stop(), again]);
+  await Promise.race([target.stop(), second]);
   finish('pass');
 }
 

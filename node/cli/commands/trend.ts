@@ -33,16 +33,16 @@ interface Flags extends OpenFlags {
 /** The search is quadratic in the number of runs. */
 const RUNS_MAX = 1000;
 
-function chosenRuns(where: string, all: readonly FoundRun[], { scenario, tag }: Flags): Result<readonly FoundRun[]> {
-  const refuse = (holds: string, hint: string) => fail({ code: 'QUILT_NO_RUN', message: `${where} holds ${holds}`, hint });
-  if (all.length === 0) return refuse('no run with a summary', 'specify a folder of run folders, or a store: dir:PATH, s3://BUCKET/PREFIX');
+function selectRuns(location: string, all: readonly FoundRun[], { scenario, tag }: Flags): Result<readonly FoundRun[]> {
+  const noRuns = (contents: string, hint: string) => fail({ code: 'QUILT_NO_RUN', message: `${location} holds ${contents}`, hint });
+  if (all.length === 0) return noRuns('no run with a summary', 'specify a folder of run folders, or a store: dir:PATH, s3://BUCKET/PREFIX');
   const tagged = all.filter(({ summary }) => Object.entries(tag).every(([name, value]) => summary.run.tags[name] === value));
-  if (tagged.length === 0) return refuse('no run with these tags', 'tag runs with quilt-swarm run --tag NAME=VALUE');
+  if (tagged.length === 0) return noRuns('no run with these tags', 'tag runs with quilt-swarm run --tag NAME=VALUE');
   const byName = Map.groupBy(tagged, ({ summary }) => summary.run.scenario);
   const hint = `select one with --scenario: ${[...byName.keys()].slice(0, 20).join(', ')}`;
-  if (scenario === undefined) return byName.size === 1 ? ok(tagged) : refuse(`runs of ${byName.size} scenarios`, hint);
-  const named = byName.get(scenario);
-  return named === undefined ? refuse(`no run of ${scenario}`, hint) : ok(named);
+  if (scenario === undefined) return byName.size === 1 ? ok(tagged) : noRuns(`runs of ${byName.size} scenarios`, hint);
+  const matching = byName.get(scenario);
+  return matching === undefined ? noRuns(`no run of ${scenario}`, hint) : ok(matching);
 }
 
 function openFile(text: string): Result<(trend: Trend) => void> {
@@ -53,11 +53,11 @@ function openFile(text: string): Result<(trend: Trend) => void> {
   return opened.ok ? ok((trend) => opened.value(name === 'html' ? trendPage(trend) : `${JSON.stringify(trend)}\n`)) : opened;
 }
 
-async function showTrend(where: string, flags: Flags): Promise<void> {
-  const history = await readHistory(where, flags);
+async function showTrend(location: string, flags: Flags): Promise<void> {
+  const history = await readHistory(location, flags);
   if (!history.ok) return finishWithProblems(history.problems);
   const readable = history.value.filter((each) => 'summary' in each);
-  const found = chosenRuns(where, readable, flags);
+  const found = selectRuns(location, readable, flags);
   if (!found.ok) return finishWithProblems(found.problems);
   const files = flags.out.map(openFile);
   const problems = files.flatMap((file) => (file.ok ? [] : file.problems));
@@ -77,7 +77,7 @@ async function showTrend(where: string, flags: Flags): Promise<void> {
 }
 
 export function command(): Command {
-  const trends = new Command('trend')
+  const trendCommand = new Command('trend')
     .description('find the builds at which the results of a scenario regressed or improved')
     .addArgument(
       new PathArgument('[folder]', 'folder of runs or summaries, or an artifact store such as dir:PATH or s3://BUCKET/PREFIX').default(
@@ -98,8 +98,8 @@ export function command(): Command {
     .option('--line', 'print a one-line result for CI')
     .option('--json', 'print runs, metrics, step changes and drifts as JSON')
     .action(showTrend);
-  for (const option of s3Options()) trends.addOption(option);
-  return trends;
+  for (const option of s3Options()) trendCommand.addOption(option);
+  return trendCommand;
 }
 
 export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

@@ -32,12 +32,12 @@ async function validate(files: readonly string[], flags: Flags, command: Command
   const problems: Problem[] = hosts.ok ? [] : [...hosts.problems];
   if (hosts.ok && files.length === 0 && !flags.json) for (const path of flags.scout) err(`${path}: valid`);
   for (const file of files) {
-    const read = await readScenarioFile(file, flags.variable, extras.value.folder);
-    if (!read.ok) {
-      problems.push(...read.problems);
+    const loaded = await readScenarioFile(file, flags.variable, extras.value.folder);
+    if (!loaded.ok) {
+      problems.push(...loaded.problems);
       continue;
     }
-    const { scenario, text } = read.value;
+    const { scenario, text } = loaded.value;
     const faults = scenario.timetable && (await planFaults(scenario.timetable, hosts.ok ? hosts.value : [], { text, file }));
     problems.push(...(faults?.problems ?? []));
     if (flags.json) continue;

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { DURATION_MS_MAX } from '../../base/duration.ts';
 import { count, flag, ms, named, nullable, numbers, numeric, text, texts, wallMs } from '../../results/schemas/builders.ts';
 import { exitCodeSchema } from '../../results/schemas/summary.ts';
-import { FILE_BYTES_MAX, NODES_MAX } from '../limits.ts';
+import { CONSOLE_NODES_MAX, FILE_BYTES_MAX } from '../limits.ts';
 import { agreedUsdSchema, costViewSchema, instancesPlanSchema, instancesRequestSchema } from './instances.ts';
 import { problemViewSchema } from './problems.ts';
 import { namedRequest } from './request.ts';
@@ -28,7 +28,7 @@ const variables = z
   .default({})
   .describe('Variables, as with -e NAME=VALUE.');
 const machines = instancesRequestSchema.optional().describe('Cloud instances to use instead of local nodes.');
-const nodes = z.int().min(1).max(NODES_MAX).default(2).describe('Number of local load nodes.');
+const nodes = z.int().min(1).max(CONSOLE_NODES_MAX).default(2).describe('Number of local load nodes.');
 
 const endpoints = z.int().min(1).max(10_000_000);
 const forMs = z.int().min(1).max(DURATION_MS_MAX);

@@ -6,12 +6,12 @@ import { PLACEMENTS_MAX } from '../limits.ts';
 import { problemViewSchema } from './problems.ts';
 import { namedRequest } from './request.ts';
 
-const WORD_LENGTH_MAX = 200;
+const ARGUMENT_LENGTH_MAX = 200;
 const HOST = /^[A-Za-z0-9][A-Za-z0-9.:-]{0,252}$/;
 const MAX_COST_USD = 1e9;
 
 /** A command-line argument. It must not start with a dash, so that it cannot be parsed as a flag. */
-const placement = z.string().min(1).max(WORD_LENGTH_MAX).regex(/^[^-]/);
+const placement = z.string().min(1).max(ARGUMENT_LENGTH_MAX).regex(/^[^-]/);
 
 export const instancesRequestSchema = namedRequest(
   'MachinesRequest',

@@ -7,7 +7,7 @@ import { locationLatencySchema, thresholdResultSchema } from '../../results/sche
 import { noteFields } from '../../results/schemas/notes.ts';
 import { summarySchema } from '../../results/schemas/summary.ts';
 import { heatMapSchema, timelineReportSchema } from '../../results/schemas/timeline.ts';
-import type { LogTail } from '../../runtime/control-handler.ts';
+import type { NodeLogTail } from '../../runtime/control-handler.ts';
 import type { LiveTimeline, RunReport } from '../../runtime/statistics/collector.ts';
 import { faultRowSchema } from './faults.ts';
 
@@ -110,7 +110,7 @@ export const runReportSchema = schemaOf<RunReport>()(
   z.strictObject({ summary: summarySchema, text: text('The summary as the terminal prints it.') }),
 );
 
-export const logTailSchema = schemaOf<LogTail>()(
+export const logTailSchema = schemaOf<NodeLogTail>()(
   'LogTail',
   'The most recent log lines of a node.',
   z.strictObject({

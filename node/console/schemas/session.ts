@@ -62,14 +62,14 @@ export const actionResponseSchema = named(
   },
 );
 
-const forRun = z
+const runIdField = z
   .string()
   .min(1)
   .max(200)
   .optional()
   .describe('The intended run. The command is rejected if the console is watching a different run. Defaults to the watched run.');
 
-const word = z.string().min(1).max(200);
+const shortText = z.string().min(1).max(200);
 
 export const commandRequestSchema = namedRequest(
   'OrderRequest',
@@ -82,12 +82,12 @@ export const commandRequestSchema = namedRequest(
     }),
     z.strictObject({
       order: z.literal('stop').describe('Ends the run.'),
-      runId: forRun,
+      runId: runIdField,
       mode: z.enum(['drain', 'now']).describe('drain: endpoints leave gracefully; now: they are disconnected immediately.'),
     }),
     z.strictObject({
       order: z.literal('scale').describe('Changes the load during the run.'),
-      runId: forRun,
+      runId: runIdField,
       group: z.string().min(1).max(200).describe('Group name, or * for all groups.'),
       factor: z
         .number()
@@ -99,17 +99,17 @@ export const commandRequestSchema = namedRequest(
       order: z
         .literal('break')
         .describe('Injects a fault immediately, regardless of the steady state. The live state reports the outcome.'),
-      runId: forRun,
-      fault: word.describe('A fault type, or the name of a scenario fault. A scenario fault accepts no further options.'),
+      runId: runIdField,
+      fault: shortText.describe('A fault type, or the name of a scenario fault. A scenario fault accepts no further options.'),
       options: z.string().min(1).max(4096).optional().describe('Options of the fault type as in a scenario, as YAML or JSON text.'),
-      for: word.optional().describe('Duration after which the fault is healed, such as 30s.'),
-      where: z.record(word, word).optional().describe('Labels that a host must have.'),
-      pick: word.optional().describe('Number of matching hosts to affect, such as one, all, 2 or 50%.'),
+      for: shortText.optional().describe('Duration after which the fault is healed, such as 30s.'),
+      where: z.record(shortText, shortText).optional().describe('Labels that a host must have.'),
+      pick: shortText.optional().describe('Number of matching hosts to affect, such as one, all, 2 or 50%.'),
     }),
     z.strictObject({
       order: z.literal('heal').describe('Heals active faults immediately. The fault schedule continues.'),
-      runId: forRun,
-      fault: word.optional().describe('Fault name. Defaults to all faults.'),
+      runId: runIdField,
+      fault: shortText.optional().describe('Fault name. Defaults to all faults.'),
     }),
   ]),
   { order: 'stop', mode: 'drain' },

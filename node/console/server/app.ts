@@ -18,7 +18,7 @@ import { type ApiContext, registerRoutes } from './route.ts';
 import { API } from './routes.ts';
 import { createGuards, type Guards } from './visitor.ts';
 
-export interface ConsoleInit extends Omit<ApiContext, 'description' | 'isSecure'> {
+export interface ConsoleInit extends Omit<ApiContext, 'openApiDocument' | 'isSecure'> {
   /** Folder of the page that `npm run build` builds. */
   readonly pageFolder: string;
   readonly feed: Pick<LiveFeed, 'watch'>;
@@ -77,10 +77,10 @@ export async function createConsole(init: ConsoleInit): Promise<ConsoleServer> {
     sendApiError(reply, [{ code: 'QUILT_CONSOLE_ORIGIN', message: 'the Host or Origin of this request is not allowed', hint }], 403);
   });
   installErrorHandlers(app);
-  const description = (): object => describeApi(API, init.version);
-  registerRoutes(app, API, { ...init, isSecure: init.tls !== null, description }, guards);
-  await pageRoutes(app, init, guards);
-  const sockets = liveSocket(app, init, guards);
+  const openApiDocument = (): object => describeApi(API, init.version);
+  registerRoutes(app, API, { ...init, isSecure: init.tls !== null, openApiDocument }, guards);
+  await registerPageRoutes(app, init, guards);
+  const sockets = createLiveSocketServer(app, init, guards);
   return {
     app,
     async close() {
@@ -92,18 +92,18 @@ export async function createConsole(init: ConsoleInit): Promise<ConsoleServer> {
 
 /** Closes the sockets gracefully so that the last messages arrive, then terminates them so that an open page cannot delay the exit. */
 async function closeSockets(sockets: WebSocketServer, after: ConsoleInit['after']): Promise<void> {
-  const open = [...sockets.clients];
+  const openSockets = [...sockets.clients];
   sockets.close();
   await new Promise<void>((done) => {
     const cancel = after(CLOSE_MS_MAX, done);
-    const closed = open.map((socket) => new Promise((resolve) => socket.once('close', resolve)));
-    for (const socket of open) socket.close(GOING_AWAY);
+    const closed = openSockets.map((socket) => new Promise((resolve) => socket.once('close', resolve)));
+    for (const socket of openSockets) socket.close(GOING_AWAY);
     void Promise.all(closed).then(() => {
       cancel();
       done();
     });
   });
-  for (const socket of open) socket.terminate();
+  for (const socket of openSockets) socket.terminate();
 }
 
 /** Converts the errors of Fastify and its plugins to the API's error format. */
@@ -123,7 +123,7 @@ function installErrorHandlers(app: FastifyInstance): void {
   });
 }
 
-async function pageRoutes(app: FastifyInstance, { pageFolder, newLinkHint }: ConsoleInit, { visitorOf }: Guards): Promise<void> {
+async function registerPageRoutes(app: FastifyInstance, { pageFolder, newLinkHint }: ConsoleInit, { visitorOf }: Guards): Promise<void> {
   app.get('/login', (_request, reply) => reply.type('text/html; charset=utf-8').send(loginPage(newLinkHint)));
   app.get('/login.js', (_request, reply) => reply.type('text/javascript; charset=utf-8').send(LOGIN_SCRIPT));
   app.get('/login.css', (_request, reply) => reply.type('text/css; charset=utf-8').send(LOGIN_STYLE));
@@ -138,7 +138,7 @@ async function pageRoutes(app: FastifyInstance, { pageFolder, newLinkHint }: Con
   });
 }
 
-function liveSocket(app: FastifyInstance, { feed, tls }: ConsoleInit, { isAllowedOrigin, visitorOf }: Guards): WebSocketServer {
+function createLiveSocketServer(app: FastifyInstance, { feed, tls }: ConsoleInit, { isAllowedOrigin, visitorOf }: Guards): WebSocketServer {
   // Compression is per socket. On loopback it would dominate the CPU time and gain nothing.
   const perMessageDeflate = tls === null ? false : { threshold: 4096 };
   const sockets = new WebSocketServer({ noServer: true, perMessageDeflate, maxPayload: 1024 });

@@ -3,13 +3,13 @@
 
 import type { LiveTimeline } from '../../runtime/statistics/collector.ts';
 import type { LiveMessage } from '../protocol.ts';
-import type { EventFeed, Watcher } from './event-feed.ts';
+import type { EventFeed, EventFeedClient } from './event-feed.ts';
 import type { RunCache } from './run-cache.ts';
 
 export interface Broadcaster {
   readonly size: () => number;
   /** Returns a function that removes the watcher. */
-  add(watcher: Watcher): () => void;
+  add(watcher: EventFeedClient): () => void;
   broadcast(message: LiveMessage): void;
   /** Sends a serialized message to operators only. */
   sendToOperators(text: string): void;
@@ -25,11 +25,11 @@ const timelineText = (timeline: LiveTimeline, isWhole: boolean): string =>
   JSON.stringify({ type: 'timeline', isWhole, ...timeline } satisfies LiveMessage);
 
 /** `unreachableMessage` returns the message for an unreachable swarm, or null if the swarm responds. */
-export function createBroadcaster(known: RunCache, events: EventFeed, away: () => LiveMessage | null): Broadcaster {
+export function createBroadcaster(cache: RunCache, events: EventFeed, unreachableMessage: () => LiveMessage | null): Broadcaster {
   /** A watcher is 'whole' until it has received the full timeline. */
-  const watchers = new Map<Watcher, 'whole' | 'new'>();
+  const watchers = new Map<EventFeedClient, 'whole' | 'new'>();
 
-  const sendFullTimeline = (watcher: Watcher, text: string | null): void => {
+  const sendFullTimeline = (watcher: EventFeedClient, text: string | null): void => {
     if (text !== null && watcher.send(text)) watchers.set(watcher, 'new');
   };
 
@@ -38,14 +38,14 @@ export function createBroadcaster(known: RunCache, events: EventFeed, away: () =
     add(watcher) {
       watchers.set(watcher, 'whole');
       const send = (message: LiveMessage): boolean => watcher.send(JSON.stringify(message));
-      const { state, timeline } = known;
-      const report = known.reportMessage();
+      const { state, timeline } = cache;
+      const report = cache.reportMessage();
       if (state !== null) send({ type: 'state', state });
       sendFullTimeline(watcher, timeline === null ? null : timelineText(timeline, true));
       events.sendAll(watcher);
       if (report !== null) send(report);
-      const silence = away();
-      if (silence !== null) send(silence);
+      const unreachable = unreachableMessage();
+      if (unreachable !== null) send(unreachable);
       return () => void watchers.delete(watcher);
     },
     broadcast(message) {
@@ -58,13 +58,13 @@ export function createBroadcaster(known: RunCache, events: EventFeed, away: () =
     broadcastTimeline(part, isWhole) {
       if (watchers.size === 0) return;
       const partText = timelineText(part, isWhole);
-      let wholeText = isWhole ? partText : null;
+      let fullText = isWhole ? partText : null;
       for (const [watcher, needs] of watchers) {
         if (needs === 'new') {
           if (!watcher.send(partText)) watchers.set(watcher, 'whole');
         } else {
-          wholeText ??= timelineText(known.timeline ?? part, true);
-          sendFullTimeline(watcher, wholeText);
+          fullText ??= timelineText(cache.timeline ?? part, true);
+          sendFullTimeline(watcher, fullText);
         }
       }
     },

@@ -12,7 +12,7 @@ import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 import { makePlan } from '../../plan/plan.ts';
 import { writeTotal } from '../../scenario/total.ts';
-import { NODES_MAX } from '../limits.ts';
+import { CONSOLE_NODES_MAX } from '../limits.ts';
 import type {
   ActionResponse,
   CloudRow,
@@ -48,7 +48,7 @@ export interface PlanInput {
   readonly total?: TotalLoadRequest | undefined;
 }
 
-export interface Catapult extends ScenarioFolder, NewFiles, Pick<RunList, 'runs' | 'folder' | 'summary' | 'timeline'> {
+export interface CatapultService extends ScenarioFolder, NewFiles, Pick<RunList, 'runs' | 'folder' | 'summary' | 'timeline'> {
   plan(input: PlanInput): Promise<PlanView>;
   clouds(): Promise<readonly CloudRow[]>;
   start(request: StartRequest): Promise<Result<ActionResponse>>;
@@ -75,7 +75,7 @@ const NO_OWN_RUN: Problem = {
   message: 'this console has not started a run',
   hint: 'GET /api/v1/run returns the run as soon as there is one',
 };
-const NO_MACHINES: InstancesPlan = { on: [], cost: null, problems: [] };
+const NO_INSTANCES: InstancesPlan = { on: [], cost: null, problems: [] };
 
 const startArgs = ({ path, variables, nodes, machines, total }: StartRequest): readonly string[] =>
   machines === undefined
@@ -88,7 +88,7 @@ function requestOf(record: StartRecord): StartRequest {
   return {
     path: scenario,
     variables,
-    nodes: verb === 'run' ? Math.min(nodes, NODES_MAX) : 2,
+    nodes: verb === 'run' ? Math.min(nodes, CONSOLE_NODES_MAX) : 2,
     ...(verb === 'launch' ? { machines: { on, mix, spotSharePercent, host, maxCostUsd } } : {}),
     ...(total === undefined ? {} : { total }),
   };
@@ -107,43 +107,47 @@ function startProblems({ problems, cost }: InstancesPlan, agreedUsd: StartReques
   return costProblem === null ? [] : [costProblem];
 }
 
-export function createCatapult(folder: string): Catapult {
+export function createCatapult(folder: string): CatapultService {
   const root = realpathSync(folder);
   const files = createScenarioFolder(root);
-  const { started: startOf, ...storedRuns } = createRunList(root);
+  const { startRecord: startRecordOf, ...storedRuns } = createRunList(root);
   const run = createRunProcess(root);
-  const { inside } = files;
+  const { resolveInside } = files;
 
   /** Returns the cost and the problems of a launch; a local run has neither. Fails if the scenario is invalid. */
   const preflight = async (
     { path, version, variables, machines, total }: StartRequest,
-    beyond?: ExtraLaunchOptions,
+    extraOptions?: ExtraLaunchOptions,
   ): Promise<Result<InstancesPlan>> => {
     const source = files.source(path, version);
     if (!source.ok) return source;
-    const extras = await openExtras(beyond?.with ?? []);
+    const extras = await openExtras(extraOptions?.with ?? []);
     if (!extras.ok) return extras;
-    const init = { ...source.value, text: writeTotal(source.value.text, totalOf(total)), file: path, variables };
-    const read = await readScenario({ ...init, extrasFolder: extras.value.folder }).finally(extras.value.close);
-    if (!read.ok) return read;
-    if (machines === undefined) return ok(NO_MACHINES);
-    const { scenario } = read.value;
-    return ok((await planOnInstances({ scenario, plan: makePlan(scenario) }, machines, beyond)).machines);
+    const input = { ...source.value, text: writeTotal(source.value.text, totalOf(total)), file: path, variables };
+    const parsed = await readScenario({ ...input, extrasFolder: extras.value.folder }).finally(extras.value.close);
+    if (!parsed.ok) return parsed;
+    if (machines === undefined) return ok(NO_INSTANCES);
+    const { scenario } = parsed.value;
+    return ok((await planOnInstances({ scenario, plan: makePlan(scenario) }, machines, extraOptions)).machines);
   };
 
   /** `argv` is the command name followed by its arguments. */
-  const begin = async (request: StartRequest, all: readonly string[], beyond?: ExtraLaunchOptions): Promise<Result<ActionResponse>> => {
+  const startRun = async (
+    request: StartRequest,
+    argv: readonly string[],
+    extraOptions?: ExtraLaunchOptions,
+  ): Promise<Result<ActionResponse>> => {
     if (run.isRunning()) return fail(BUSY);
-    const checked = await preflight(request, beyond);
+    const checked = await preflight(request, extraOptions);
     if (!checked.ok) return checked;
-    const obstacles = startProblems(checked.value, request.agreedUsd);
-    if (obstacles.length > 0) return fail(...obstacles);
+    const blockers = startProblems(checked.value, request.agreedUsd);
+    if (blockers.length > 0) return fail(...blockers);
     // Another request may have started a run in the meantime.
     if (run.isRunning()) return fail(BUSY);
-    const [verb = 'run', ...rest] = all;
-    const agreed = verb === 'launch' ? ['--yes'] : [];
-    const command = shellJoin('quilt-swarm', ...all, ...agreed);
-    run.start(verb === 'launch' ? 'launch' : 'run', [...rest, ...agreed, '--quiet'], command);
+    const [verb = 'run', ...rest] = argv;
+    const confirmArgs = verb === 'launch' ? ['--yes'] : [];
+    const command = shellJoin('quilt-swarm', ...argv, ...confirmArgs);
+    run.start(verb === 'launch' ? 'launch' : 'run', [...rest, ...confirmArgs, '--quiet'], command);
     return ok({ command });
   };
 
@@ -156,29 +160,29 @@ export function createCatapult(folder: string): Catapult {
     startedHere: run.view,
     runFolder: run.runFolder,
     isRunning: run.isRunning,
-    watch: (which) => (run.watch(which) ? ok({ ok: true }) : fail(NO_OWN_RUN)),
-    async plan({ path, text: written, variables, nodes, machines, total }) {
-      const where = machines === undefined ? ['-n', String(nodes)] : planArgs(machines);
-      const command = shellJoin('quilt-swarm', 'plan', path, ...where, ...totalLoadArgs(total), ...variableArgs(variables));
+    watch: (choice) => (run.watch(choice) ? ok({ ok: true }) : fail(NO_OWN_RUN)),
+    async plan({ path, text: editorText, variables, nodes, machines, total }) {
+      const placementArgs = machines === undefined ? ['-n', String(nodes)] : planArgs(machines);
+      const command = shellJoin('quilt-swarm', 'plan', path, ...placementArgs, ...totalLoadArgs(total), ...variableArgs(variables));
       const start = shellJoin('quilt-swarm', ...startArgs({ path, variables, nodes, machines, total }));
-      const text = writeTotal(written, totalOf(total));
-      const real = inside(path) ?? join(root, 'scenario.yaml');
-      const read = await readScenario({ text, file: path, folder: dirname(real), variables });
-      if (!read.ok) return { ok: false, problems: read.problems.map(problemView).map(dropPositionBeyond(written)), command };
-      return buildPlanView({ scenario: read.value.scenario, text, nodes, machines, command, start });
+      const text = writeTotal(editorText, totalOf(total));
+      const realPath = resolveInside(path) ?? join(root, 'scenario.yaml');
+      const parsed = await readScenario({ text, file: path, folder: dirname(realPath), variables });
+      if (!parsed.ok) return { ok: false, problems: parsed.problems.map(problemView).map(dropPositionBeyond(editorText)), command };
+      return buildPlanView({ scenario: parsed.value.scenario, text, nodes, machines, command, start });
     },
     start(request) {
-      const real = inside(request.path);
-      const path = real === null ? request.path : relative(root, real);
-      return begin({ ...request, path }, startArgs({ ...request, path }));
+      const realPath = resolveInside(request.path);
+      const path = realPath === null ? request.path : relative(root, realPath);
+      return startRun({ ...request, path }, startArgs({ ...request, path }));
     },
     async rerunInfo(id) {
-      const kept = startOf(id);
-      if (!kept.ok) return kept;
-      const { record, text } = kept.value;
-      const real = inside(record.scenario);
-      const request = { ...requestOf(record), path: real === null ? record.scenario : relative(root, real) };
-      const now = files.read(request.path);
+      const stored = startRecordOf(id);
+      if (!stored.ok) return stored;
+      const { record, text } = stored.value;
+      const realPath = resolveInside(record.scenario);
+      const request = { ...requestOf(record), path: realPath === null ? record.scenario : relative(root, realPath) };
+      const currentText = files.read(request.path);
       const checked = await preflight(request, record);
       const problems = checked.ok ? checked.value.problems : checked.problems.map(problemView);
       return ok({
@@ -186,16 +190,16 @@ export function createCatapult(folder: string): Catapult {
         request,
         more: argsBeyondForm(record),
         problems,
-        isChanged: !now.ok || (text !== null && now.value !== text),
+        isChanged: !currentText.ok || (text !== null && currentText.value !== text),
         cost: checked.ok ? checked.value.cost : null,
       });
     },
     async rerun(id, agreedUsd) {
-      const kept = startOf(id);
-      if (!kept.ok) return kept;
-      const { record } = kept.value;
+      const stored = startRecordOf(id);
+      if (!stored.ok) return stored;
+      const { record } = stored.value;
       const request = requestOf(record);
-      return begin(agreedUsd === undefined ? request : { ...request, agreedUsd }, rerunArgs(record), record);
+      return startRun(agreedUsd === undefined ? request : { ...request, agreedUsd }, rerunArgs(record), record);
     },
     interrupt() {
       const pid = run.interrupt();

@@ -9,7 +9,7 @@ import type { ErrorStatus } from '../schemas/problems.ts';
 export const BAD_REQUEST = 'QUILT_CONSOLE_REQUEST';
 
 /** HTTP status by error code. All other codes get 409. */
-const STATUS_OF: Readonly<Record<string, ErrorStatus>> = {
+const STATUS_BY_CODE: Readonly<Record<string, ErrorStatus>> = {
   [BAD_REQUEST]: 400,
   QUILT_CONSOLE_CODE: 401,
   QUILT_CONSOLE_PATH: 404,
@@ -23,7 +23,7 @@ export function toErrorResponse({ code, message, hint, line, column, key }: Prob
 export function sendApiError(reply: FastifyReply, problems: readonly Problem[], status?: ErrorStatus): FastifyReply {
   const [problem = { code: 'QUILT_CONSOLE_FAULT', message: 'the request was rejected for an unknown reason' } as const] = problems;
   return reply
-    .code(status ?? STATUS_OF[problem.code] ?? 409)
+    .code(status ?? STATUS_BY_CODE[problem.code] ?? 409)
     .type('application/json; charset=utf-8')
     .send(toErrorResponse(problem, Math.max(0, problems.length - 1)));
 }

@@ -5,20 +5,20 @@ import type { EventNote } from '../../runtime/event-notes.ts';
 import type { LiveMessage } from '../protocol.ts';
 import { createEventLog } from './event-log.ts';
 
-export interface Watcher {
+export interface EventFeedClient {
   /** Operators also receive the started process, whose arguments may contain secrets. */
   readonly isOperator: boolean;
   /** Returns false if the watcher lags behind. It then receives the full data again later. */
-  send(message: string): boolean;
+  send(serialize: string): boolean;
 }
 
 export interface EventFeed {
   /** Adds a node's notes, ignoring duplicates. A different run ID clears the log first. */
   add(received: { readonly node: string; readonly notes: readonly EventNote[]; readonly runId?: string | null }): void;
   /** Sends pending events to the given watchers, and forgets all others. */
-  send(t0SwarmMs: number, watchers: ReadonlyMap<Watcher, unknown>): void;
+  send(t0SwarmMs: number, watchers: ReadonlyMap<EventFeedClient, unknown>): void;
   /** Sends all events broadcast so far to a new watcher. */
-  sendAll(watcher: Watcher): void;
+  sendAll(watcher: EventFeedClient): void;
   clear(): void;
 }
 
@@ -28,45 +28,45 @@ const T0_TOLERANCE_MS = 500;
 export function createEventFeed(): EventFeed {
   const log = createEventLog();
   /** The watchers that have all events up to `sentCount`. */
-  const upToDate = new Set<Watcher>();
-  let count = 0;
+  const upToDate = new Set<EventFeedClient>();
+  let sentCount = 0;
   let version = 0;
   let t0Ms = 0;
-  let run: string | null = null;
+  let currentRunId: string | null = null;
   const clear = (): void => {
     log.clear();
-    run = null;
+    currentRunId = null;
   };
-  const message = (isWhole: boolean): string =>
-    JSON.stringify({ type: 'events', isWhole, events: log.rows(t0Ms, isWhole ? 0 : count) } satisfies LiveMessage);
+  const serialize = (isWhole: boolean): string =>
+    JSON.stringify({ type: 'events', isWhole, events: log.rows(t0Ms, isWhole ? 0 : sentCount) } satisfies LiveMessage);
 
   return {
     clear,
     add({ node, notes, runId = null }) {
-      if (runId !== null && run !== null && runId !== run) clear();
-      run = runId ?? run;
+      if (runId !== null && currentRunId !== null && runId !== currentRunId) clear();
+      currentRunId = runId ?? currentRunId;
       log.add(node, notes);
     },
     sendAll(watcher) {
-      if (count > 0 && log.version === version && watcher.send(message(true))) upToDate.add(watcher);
+      if (sentCount > 0 && log.version === version && watcher.send(serialize(true))) upToDate.add(watcher);
     },
     send(t0SwarmMs, watchers) {
       if (log.version !== version || Math.abs(t0SwarmMs - t0Ms) > T0_TOLERANCE_MS) {
-        [count, version, t0Ms] = [0, log.version, t0SwarmMs];
+        [sentCount, version, t0Ms] = [0, log.version, t0SwarmMs];
         upToDate.clear();
       }
       // Pages clear the events of a previous run themselves.
       if (log.count === 0) return;
       for (const watcher of upToDate) if (!watchers.has(watcher)) upToDate.delete(watcher);
-      const fresh = log.count > count ? message(false) : null;
-      let whole: string | null = null;
+      const updateText = log.count > sentCount ? serialize(false) : null;
+      let fullText: string | null = null;
       for (const watcher of watchers.keys()) {
         if (!upToDate.has(watcher)) {
-          whole ??= message(true);
-          if (watcher.send(whole)) upToDate.add(watcher);
-        } else if (fresh !== null && !watcher.send(fresh)) upToDate.delete(watcher);
+          fullText ??= serialize(true);
+          if (watcher.send(fullText)) upToDate.add(watcher);
+        } else if (updateText !== null && !watcher.send(updateText)) upToDate.delete(watcher);
       }
-      count = log.count;
+      sentCount = log.count;
     },
   };
 }

@@ -33,14 +33,14 @@ export function createEventLog(): EventLog {
   const isDuplicate = ({ text, atSwarmMs }: EventNote): boolean =>
     notes.some((note) => note.text === text && Math.abs(note.atSwarmMs - atSwarmMs) < DUPLICATE_WINDOW_MS);
 
-  const add = (fresh: readonly EventNote[]): void => {
-    const isInOrder = (notes.at(-1)?.number ?? 0) < (fresh[0]?.number ?? 0);
+  const add = (newNotes: readonly EventNote[]): void => {
+    const isInOrder = (notes.at(-1)?.number ?? 0) < (newNotes[0]?.number ?? 0);
     if (!isInOrder) version += 1;
-    notes = [...notes, ...fresh];
+    notes = [...notes, ...newNotes];
     if (!isInOrder) notes.sort((left, right) => left.atSwarmMs - right.atSwarmMs);
-    const over = Math.max(0, notes.length - EVENTS_MAX);
-    if (over > 0) notes = notes.slice(over);
-    dropped += over;
+    const excess = Math.max(0, notes.length - EVENTS_MAX);
+    if (excess > 0) notes = notes.slice(excess);
+    dropped += excess;
   };
 
   return {
@@ -56,9 +56,9 @@ export function createEventLog(): EventLog {
         seen.clear();
         sinceSwarmMs = (notes.at(-1)?.atSwarmMs ?? Number.NEGATIVE_INFINITY) - DUPLICATE_WINDOW_MS;
       }
-      const fresh = received.filter((note) => !seen.has(note.number) && note.atSwarmMs > sinceSwarmMs);
+      const newNotes = received.filter((note) => !seen.has(note.number) && note.atSwarmMs > sinceSwarmMs);
       for (const { number } of received) seen.add(number);
-      const unique = Number.isFinite(sinceSwarmMs) ? fresh.filter((note) => !isDuplicate(note)) : fresh;
+      const unique = Number.isFinite(sinceSwarmMs) ? newNotes.filter((note) => !isDuplicate(note)) : newNotes;
       if (unique.length > 0) add(unique);
     },
     rows: (t0SwarmMs, from = 0) =>

@@ -22,7 +22,7 @@ import {
 } from '../schemas/folder.ts';
 import { runTimelineSchema } from '../schemas/live.ts';
 import { actionResponseSchema, okResponseSchema, watchRequestSchema } from '../schemas/session.ts';
-import type { Catapult } from './catapult.ts';
+import type { CatapultService } from './catapult.ts';
 import { lastStarted } from './last-started.ts';
 import { type ApiContext, type ApiRoute, route } from './route.ts';
 import { scenarioEtag } from './scenario-folder.ts';
@@ -39,7 +39,7 @@ const NO_FOLDER = fail({
 /** Calls `use` with the Catapult backend, or fails if the console has none. */
 export function withCatapult<T>(
   { catapult }: ApiContext,
-  use: (catapult: Catapult) => Result<T> | Promise<Result<T>>,
+  use: (catapult: CatapultService) => Result<T> | Promise<Result<T>>,
 ): Result<T> | Promise<Result<T>> {
   return catapult === null ? NO_FOLDER : use(catapult);
 }

@@ -19,18 +19,18 @@ import { problemView } from './problem-view.ts';
 
 /** How long a credentials check is cached. */
 const CACHE_MS = 30_000;
-const NAMES_MAX = 64;
+const CACHE_ENTRIES_MAX = 64;
 
 /** Cached, because looking for credentials may wait for a metadata server to time out. */
-const opened = new Map<string, { readonly untilMs: number; readonly problems: Promise<readonly Problem[]> }>();
+const problemCache = new Map<string, { readonly untilMs: number; readonly problems: Promise<readonly Problem[]> }>();
 
-function problemsOfCloud(name: string): Promise<readonly Problem[]> {
-  const known = opened.get(name);
-  if (known !== undefined && known.untilMs > monotonicNowMs()) return known.problems;
+function checkCloud(name: string): Promise<readonly Problem[]> {
+  const cached = problemCache.get(name);
+  if (cached !== undefined && cached.untilMs > monotonicNowMs()) return cached.problems;
   const problems = openClouds([name]).then((clouds) => (clouds.ok ? [] : clouds.problems));
   // Limit the cache, because the names are user input.
-  if (opened.size >= NAMES_MAX) opened.clear();
-  opened.set(name, { untilMs: monotonicNowMs() + CACHE_MS, problems });
+  if (problemCache.size >= CACHE_ENTRIES_MAX) problemCache.clear();
+  problemCache.set(name, { untilMs: monotonicNowMs() + CACHE_MS, problems });
   return problems;
 }
 
@@ -40,7 +40,7 @@ export async function cloudRows(): Promise<readonly CloudRow[]> {
   );
   return Promise.all(
     names.map(async (name): Promise<CloudRow> => {
-      const [type, [problem]] = [await loadCloudType(name), await problemsOfCloud(name)];
+      const [type, [problem]] = [await loadCloudType(name), await checkCloud(name)];
       const table = currentPrices().get(name);
       const regions = (table?.regions ?? []).map(({ region }) => ({
         region,
@@ -70,16 +70,16 @@ export interface ExtraLaunchOptions {
 }
 const NO_EXTRA_OPTIONS: ExtraLaunchOptions = { with: [], machinesMax: INSTANCES_MAX, seedOn: [], reserveAddresses: false, words: [] };
 
-function committeeIn(words: readonly string[]): number | undefined {
-  const size = /(?:^|\n)--committee[=\n](\d)(?:\n|$)/.exec(words.join('\n'))?.[1];
+function parseCommitteeSize(args: readonly string[]): number | undefined {
+  const size = /(?:^|\n)--committee[=\n](\d)(?:\n|$)/.exec(args.join('\n'))?.[1];
   return size === undefined ? undefined : Number(size);
 }
 
 const flagsOf = (
   { on, mix, spotSharePercent, host }: InstancesRequest,
-  { machinesMax, reserveAddresses, seedOn, words }: ExtraLaunchOptions,
+  { machinesMax, reserveAddresses, seedOn, words: args }: ExtraLaunchOptions,
 ): InstanceFlags & LayoutFlags => ({
-  committee: committeeIn(words),
+  committee: parseCommitteeSize(args),
   seedOn,
   host: host ?? undefined,
   on,
@@ -92,7 +92,7 @@ const flagsOf = (
 /** Returns the arguments that `plan` and `launch` share. */
 export function planArgs({ on, mix, spotSharePercent }: InstancesRequest): readonly string[] {
   const spotArgs = mix.length > 0 && spotSharePercent > 0 ? ['--spot-percent', String(spotSharePercent)] : [];
-  return [...on.flatMap((word) => ['--on', word]), ...mix.flatMap((location) => ['--mix', location]), ...spotArgs];
+  return [...on.flatMap((placement) => ['--on', placement]), ...mix.flatMap((location) => ['--mix', location]), ...spotArgs];
 }
 
 export const launchArgs = (machines: InstancesRequest): readonly string[] => [
@@ -104,7 +104,7 @@ export const launchArgs = (machines: InstancesRequest): readonly string[] => [
 export function costView(cost: LaunchCost): CostView {
   const { estimate, usdPerHour, runMs } = cost;
   const vendors = [...Map.groupBy(estimate.lines, ({ cloud }) => cloud)].map(([cloud, lines]): ProviderCost => {
-    const sum = (of: (line: (typeof lines)[number]) => number): number => lines.reduce((total, line) => total + of(line), 0);
+    const sum = (valueOf: (line: (typeof lines)[number]) => number): number => lines.reduce((total, line) => total + valueOf(line), 0);
     const parts = { machinesUsd: sum((line) => line.machinesUsd + line.disksUsd), addressesUsd: sum((line) => line.addressesUsd) };
     const trafficUsd = sum((line) => line.egressUsd);
     const totalUsd = parts.machinesUsd + parts.addressesUsd + trafficUsd;
@@ -114,19 +114,23 @@ export function costView(cost: LaunchCost): CostView {
   return { vendors, totalUsd, worstUsd, usdPerHour, runMs, missing, notes, lines: costLines(cost) };
 }
 
-export interface InstancePlan {
+export interface InstancePlacement {
   readonly placed: PlacedPlan | null;
   readonly machines: InstancesPlan;
 }
 
 /** Places the load on the instances, and returns the cost and all problems that `launch` detects before it contacts a provider. */
-export async function planOnInstances(planned: LaunchedPlan, machines: InstancesRequest, extra = NO_EXTRA_OPTIONS): Promise<InstancePlan> {
+export async function planOnInstances(
+  planned: LaunchedPlan,
+  machines: InstancesRequest,
+  extra = NO_EXTRA_OPTIONS,
+): Promise<InstancePlacement> {
   const placed = await placeOnInstances(planned, flagsOf(machines, extra));
   if (!placed.ok) return { placed: null, machines: { on: [], cost: null, problems: placed.problems.map(problemView) } };
-  const all = placed.value.layout?.requests ?? [];
-  const cost = costOfLaunch(planned, all, extra.reserveAddresses, { maxCostUsd: machines.maxCostUsd ?? undefined });
-  const problems = (await Promise.all([...new Set(all.map(({ cloud }) => cloud))].map(problemsOfCloud))).flat();
-  if (hasRemoteInstances(all) && machines.host === null && committeeOf(all).length === 0) problems.push(NO_HOST);
+  const requests = placed.value.layout?.requests ?? [];
+  const cost = costOfLaunch(planned, requests, extra.reserveAddresses, { maxCostUsd: machines.maxCostUsd ?? undefined });
+  const problems = (await Promise.all([...new Set(requests.map(({ cloud }) => cloud))].map(checkCloud))).flat();
+  if (hasRemoteInstances(requests) && machines.host === null && committeeOf(requests).length === 0) problems.push(NO_HOST);
   if (machines.maxCostUsd !== null) problems.push(...checkCostLimit(cost.estimate, machines.maxCostUsd));
   const on = placed.value.machines.map((request) => formatOnFlags([request]).replace(/^--on /, ''));
   return { placed: placed.value, machines: { on, cost: costView(cost), problems: problems.map(problemView) } };
@@ -136,10 +140,10 @@ export async function planOnInstances(planned: LaunchedPlan, machines: Instances
 export function checkAcceptedCost(cost: CostView, agreedUsd: number | undefined): Problem | null {
   const isFree = cost.totalUsd === 0 && cost.missing.length === 0;
   if (isFree || (agreedUsd !== undefined && cost.totalUsd <= agreedUsd + 1e-6)) return null;
-  const about = cost.missing.length > 0 ? 'an unknown amount' : `about ${cost.totalUsd.toFixed(4)} USD`;
+  const costText = cost.missing.length > 0 ? 'an unknown amount' : `about ${cost.totalUsd.toFixed(4)} USD`;
   const message =
     agreedUsd === undefined
-      ? `this launch costs ${about}, and the cost was not accepted`
-      : `this launch costs ${about}, which is more than was accepted`;
+      ? `this launch costs ${costText}, and the cost was not accepted`
+      : `this launch costs ${costText}, which is more than was accepted`;
   return { code: 'QUILT_COST_AGREE', message, hint: 'review the plan again and accept its cost (agreedUsd)' };
 }

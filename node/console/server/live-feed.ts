@@ -5,11 +5,11 @@
 // second.
 
 import type { Result } from '../../base/errors.ts';
-import type { LogTail, StatusView } from '../../runtime/control-handler.ts';
+import type { NodeLogTail, StatusView } from '../../runtime/control-handler.ts';
 import type { LiveTimeline, RunReport, TimelineResponse } from '../../runtime/statistics/collector.ts';
 import type { LiveMessage, StartedProcessView } from '../protocol.ts';
 import { type Broadcaster, createBroadcaster } from './broadcaster.ts';
-import type { Watcher } from './event-feed.ts';
+import type { EventFeedClient } from './event-feed.ts';
 import { createEventFeed, type EventFeed } from './event-feed.ts';
 import { createRunCache, type RunCache } from './run-cache.ts';
 import { createStartedFeed } from './started-feed.ts';
@@ -33,14 +33,14 @@ export interface FeedSource {
   timeline(fromMs: number | undefined): Promise<Result<FeedTimeline>>;
   /** Returns the report, from storage if the nodes have exited. */
   report(): Promise<Result<RunReport>>;
-  log(node: string): Promise<Result<LogTail>>;
+  log(node: string): Promise<Result<NodeLogTail>>;
 }
 
 export interface FeedInit {
   /** Returns null if there is nothing to watch. */
   readonly source: () => FeedSource | null;
   /** Returns the reason why there is nothing to watch. */
-  readonly waiting: () => string;
+  readonly waitingMessage: () => string;
   /** Returns the most recently started process, or null if there is none to show. */
   readonly started: () => StartedProcessView | null;
   readonly wallNowMs: () => number;
@@ -50,9 +50,9 @@ export interface FeedInit {
 
 export interface LiveFeed {
   /** Sends the watcher all known data and then updates. Returns a function that unsubscribes. */
-  watch(watcher: Watcher): () => void;
+  watch(watcher: EventFeedClient): () => void;
   /** The last known data, for clients that poll. */
-  readonly known: Pick<RunCache, 'swarmId' | 'timeline' | 'report'>;
+  readonly cache: Pick<RunCache, 'swarmId' | 'timeline' | 'report'>;
   /** Resets the feed for another swarm. */
   restart(): void;
   /** Polls and broadcasts one last time, before the node that serves the console exits. */
@@ -82,42 +82,42 @@ const FULL_RELOAD_POLLS: ReadonlySet<number> = new Set([5, 15, 30]);
 
 export function createLiveFeed(init: FeedInit): LiveFeed {
   const { source, after } = init;
-  const known = createRunCache();
-  const poller = createPoller(init, known);
-  const { audience } = poller;
+  const cache = createRunCache();
+  const poller = createPoller(init, cache);
+  const { audience: broadcaster } = poller;
   const startedFeed = createStartedFeed(init.started);
   let cancel: () => void = () => {};
   let polling: Promise<void> | null = null;
   let isClosed = false;
 
   /** Returns the delay until the next poll, or null if polling should stop. */
-  const pauseMs = (): number | null => {
+  const nextDelayMs = (): number | null => {
     const isRemote = source()?.isRemote === true;
-    const isOver = poller.away() !== null && known.report !== null;
-    if (audience.size() === 0 && (!isRemote || isOver)) return null;
+    const isOver = poller.unreachableReason() !== null && cache.report !== null;
+    if (broadcaster.size() === 0 && (!isRemote || isOver)) return null;
     if (poller.isNearEnd()) return END_POLL_MS;
-    return isRemote && (isOver || poller.awayLooks() > FAILED_POLLS_MAX) ? SLOW_POLL_MS : POLL_MS;
+    return isRemote && (isOver || poller.failedPolls() > FAILED_POLLS_MAX) ? SLOW_POLL_MS : POLL_MS;
   };
 
   const pollNext = (): void => {
-    if (polling !== null || isClosed || pauseMs() === null) return;
-    const news = startedFeed.next();
-    if (news !== null) audience.sendToOperators(news);
-    const cancelSlow = after(SLOW_MS, () => poller.reportUnavailable('the swarm is slow to respond'));
-    polling = poller.ask().finally(() => {
+    if (polling !== null || isClosed || nextDelayMs() === null) return;
+    const startedMessage = startedFeed.next();
+    if (startedMessage !== null) broadcaster.sendToOperators(startedMessage);
+    const cancelSlow = after(SLOW_MS, () => poller.reportUnreachable('the swarm is slow to respond'));
+    polling = poller.pollOnce().finally(() => {
       polling = null;
       cancelSlow();
-      const ms = isClosed ? null : pauseMs();
+      const ms = isClosed ? null : nextDelayMs();
       if (ms !== null) cancel = after(ms, pollNext);
     });
   };
 
   pollNext();
   return {
-    known,
+    cache,
     watch(watcher) {
-      poller.turnToNewest();
-      const stop = audience.add(watcher);
+      poller.followNewest();
+      const stop = broadcaster.add(watcher);
       const lastStarted = startedFeed.last();
       if (watcher.isOperator && lastStarted !== null) watcher.send(lastStarted);
       cancel();
@@ -127,13 +127,13 @@ export function createLiveFeed(init: FeedInit): LiveFeed {
     restart() {
       poller.restart();
       // Notify pages immediately, or they would show the previous run until the new one responds.
-      if (source() === null) poller.reportUnavailable(init.waiting());
+      if (source() === null) poller.reportUnreachable(init.waitingMessage());
     },
     async finish() {
       isClosed = true;
       cancel();
-      if (audience.size() === 0) return;
-      const last = (polling ?? Promise.resolve()).then(() => poller.ask(true));
+      if (broadcaster.size() === 0) return;
+      const last = (polling ?? Promise.resolve()).then(() => poller.pollOnce(true));
       await new Promise<void>((done) => {
         const cancelWait = after(FINISH_MS_MAX, done);
         void last.then(() => {
@@ -150,53 +150,53 @@ export function createLiveFeed(init: FeedInit): LiveFeed {
 }
 
 interface TimelinePoller {
-  poll(from: FeedSource): Promise<void>;
+  poll(feedSource: FeedSource): Promise<void>;
   /** Fetches the stored timeline after the nodes have exited, until it succeeds once. */
-  loadStored(from: FeedSource): Promise<void>;
+  loadStored(feedSource: FeedSource): Promise<void>;
   reset(): void;
 }
 
 /** Polls the timeline incrementally, and fetches it in full when older points may have changed. */
-function createTimelinePoller(to: { known: RunCache; events: EventFeed; audience: Broadcaster }): TimelinePoller {
-  const { known, events, audience } = to;
-  let answeredBy: string | undefined;
+function createTimelinePoller(dependencies: { known: RunCache; events: EventFeed; broadcaster: Broadcaster }): TimelinePoller {
+  const { known: cache, events, broadcaster } = dependencies;
+  let respondingNode: string | undefined;
   /** Number of polls since the responding node changed. */
   let polls = Number.POSITIVE_INFINITY;
-  let hasWritten = false;
+  let hasLoadedStored = false;
   return {
     reset() {
-      hasWritten = false;
-      answeredBy = undefined;
+      hasLoadedStored = false;
+      respondingNode = undefined;
       polls = Number.POSITIVE_INFINITY;
     },
-    async loadStored(from) {
+    async loadStored(feedSource) {
       // A remote swarm has no stored timeline on this machine.
-      if (hasWritten || (from.isRemote && known.timeline !== null)) return;
-      const written = await from.timeline(undefined);
-      if (!written.ok) return;
-      hasWritten = true;
-      const { timeline, heat } = written.value;
-      known.add({ timeline, heat }, true);
-      audience.broadcastTimeline({ timeline, heat }, true);
+      if (hasLoadedStored || (feedSource.isRemote && cache.timeline !== null)) return;
+      const stored = await feedSource.timeline(undefined);
+      if (!stored.ok) return;
+      hasLoadedStored = true;
+      const { timeline, heat } = stored.value;
+      cache.add({ timeline, heat }, true);
+      broadcaster.broadcastTimeline({ timeline, heat }, true);
     },
-    async poll(from) {
-      const before = known.timeline?.timeline;
-      const toMs = before?.atMs.at(-1);
+    async poll(feedSource) {
+      const cached = cache.timeline?.timeline;
+      const toMs = cached?.atMs.at(-1);
       polls += 1;
-      const asked = toMs === undefined || FULL_RELOAD_POLLS.has(polls) ? undefined : toMs - LATE_MS;
-      const answer = await from.timeline(asked);
-      if (!answer.ok) return;
-      if (answeredBy !== undefined && answer.value.node !== answeredBy) polls = 0;
-      answeredBy = answer.value.node;
+      const atRequest = toMs === undefined || FULL_RELOAD_POLLS.has(polls) ? undefined : toMs - LATE_MS;
+      const reply = await feedSource.timeline(atRequest);
+      if (!reply.ok) return;
+      if (respondingNode !== undefined && reply.value.node !== respondingNode) polls = 0;
+      respondingNode = reply.value.node;
       // A change of the step size invalidates all points.
-      const isOther = before !== undefined && answer.value.timeline.stepMs !== before.stepMs;
-      const response = asked !== undefined && isOther ? await from.timeline(undefined) : answer;
+      const hasStepChanged = cached !== undefined && reply.value.timeline.stepMs !== cached.stepMs;
+      const response = atRequest !== undefined && hasStepChanged ? await feedSource.timeline(undefined) : reply;
       if (!response.ok) return;
       const { timeline, heat, node, notes = [] } = response.value;
       if (node !== undefined) events.add({ node, notes });
-      const isWhole = asked === undefined || isOther;
-      known.add({ timeline, heat }, isWhole);
-      audience.broadcastTimeline({ timeline, heat }, isWhole);
+      const isWhole = atRequest === undefined || hasStepChanged;
+      cache.add({ timeline, heat }, isWhole);
+      broadcaster.broadcastTimeline({ timeline, heat }, isWhole);
     },
   };
 }
@@ -205,119 +205,119 @@ function createTimelinePoller(to: { known: RunCache; events: EventFeed; audience
 class StaleResponseError extends Error {}
 
 /** Wraps a source so that a response throws unless `isCurrent` still holds when it arrives. */
-function whileCurrent(from: FeedSource, isCurrent: () => boolean): FeedSource {
-  const held = async <T>(answer: Promise<T>): Promise<T> => {
-    const value = await answer;
+function whileCurrent(feedSource: FeedSource, isCurrent: () => boolean): FeedSource {
+  const guard = async <T>(reply: Promise<T>): Promise<T> => {
+    const value = await reply;
     if (!isCurrent()) throw new StaleResponseError();
     return value;
   };
   return {
-    id: from.id,
-    isRemote: from.isRemote,
-    isOneMachine: from.isOneMachine,
-    status: () => held(from.status()),
-    timeline: (fromMs) => held(from.timeline(fromMs)),
-    report: () => held(from.report()),
-    log: from.log,
+    id: feedSource.id,
+    isRemote: feedSource.isRemote,
+    isOneMachine: feedSource.isOneMachine,
+    status: () => guard(feedSource.status()),
+    timeline: (fromMs) => guard(feedSource.timeline(fromMs)),
+    report: () => guard(feedSource.report()),
+    log: feedSource.log,
   };
 }
 
 /** Creates the poller, which queries the swarm, caches the responses and broadcasts them. */
-function createPoller({ source, waiting, started, wallNowMs }: FeedInit, known: RunCache) {
-  let watched: string | null = null;
+function createPoller({ source, waitingMessage, started, wallNowMs }: FeedInit, cache: RunCache) {
+  let watchedId: string | null = null;
   /** The reason why the swarm is unreachable, or null if the last poll succeeded. */
-  let away: string | null = null;
+  let unreachableReason: string | null = null;
   let failedPolls = 0;
   let endPolls = 0;
   /** Incremented whenever the watched run changes. */
-  let round = 0;
+  let generation = 0;
   const events = createEventFeed();
-  const awayMessage = (why: string): LiveMessage => {
-    const message = known.unreachableMessage(why, started()?.isRunning === true);
+  const unreachableMessageOf = (reason: string): LiveMessage => {
+    const message = cache.unreachableMessage(reason, started()?.isRunning === true);
     // A swarm that is still forming is expected not to respond.
-    return message.isForming ? { ...message, message: waiting() } : message;
+    return message.isForming ? { ...message, message: waitingMessage() } : message;
   };
-  const audience = createBroadcaster(known, events, () => (away === null ? null : awayMessage(away)));
-  const timelinePoller = createTimelinePoller({ known, events, audience });
+  const broadcaster = createBroadcaster(cache, events, () => (unreachableReason === null ? null : unreachableMessageOf(unreachableReason)));
+  const timelinePoller = createTimelinePoller({ known: cache, events, broadcaster });
 
   const reset = (): void => {
-    round += 1;
-    known.clear();
+    generation += 1;
+    cache.clear();
     events.clear();
     timelinePoller.reset();
-    watched = null;
-    away = null;
+    watchedId = null;
+    unreachableReason = null;
     endPolls = 0;
-    audience.reset();
+    broadcaster.reset();
   };
 
-  const reportUnreachable = (why: string): void => {
-    away = why;
+  const reportUnreachable = (reason: string): void => {
+    unreachableReason = reason;
     failedPolls += 1;
-    audience.broadcast(awayMessage(why));
+    broadcaster.broadcast(unreachableMessageOf(reason));
   };
 
-  const pollReport = async (from: FeedSource): Promise<boolean> => {
-    const report = await from.report();
-    if (!report.ok || !known.setReport(report.value, from.isOneMachine)) return false;
-    const message = known.reportMessage();
-    if (message !== null) audience.broadcast(message);
+  const pollReport = async (feedSource: FeedSource): Promise<boolean> => {
+    const report = await feedSource.report();
+    if (!report.ok || !cache.setReport(report.value, feedSource.isOneMachine)) return false;
+    const message = cache.reportMessage();
+    if (message !== null) broadcaster.broadcast(message);
     return true;
   };
 
-  const pollAll = async (from: FeedSource): Promise<void> => {
-    const status = await from.status();
+  const pollAll = async (feedSource: FeedSource): Promise<void> => {
+    const status = await feedSource.status();
     if (!status.ok) {
       // Nodes exit soon after the end, so the report may only be available now. If it replaces the local report of a
       // single node, the timeline must be reloaded too.
-      if (known.needsReport() && (await pollReport(from))) timelinePoller.reset();
-      if (known.report !== null) await timelinePoller.loadStored(from);
+      if (cache.needsReport() && (await pollReport(feedSource))) timelinePoller.reset();
+      if (cache.report !== null) await timelinePoller.loadStored(feedSource);
       return reportUnreachable(status.problems[0]?.message ?? 'the swarm does not respond');
     }
-    away = null;
+    unreachableReason = null;
     failedPolls = 0;
-    if (!known.setStatus(status.value, wallNowMs(), from.isOneMachine)) {
+    if (!cache.setStatus(status.value, wallNowMs(), feedSource.isOneMachine)) {
       events.clear();
       timelinePoller.reset();
-      audience.reset();
+      broadcaster.reset();
     }
-    if (known.state !== null) audience.broadcast({ type: 'state', state: known.state });
+    if (cache.state !== null) broadcaster.broadcast({ type: 'state', state: cache.state });
     events.add(status.value);
-    await timelinePoller.poll(from);
-    audience.broadcastEvents(t0SwarmMsOf(status.value));
-    if (known.needsReport() && known.isEnding()) await pollReport(from);
+    await timelinePoller.poll(feedSource);
+    broadcaster.broadcastEvents(t0SwarmMsOf(status.value));
+    if (cache.needsReport() && cache.isEnding()) await pollReport(feedSource);
   };
 
-  const isNearEnd = (): boolean => away === null && known.report === null && known.isEnding();
+  const isNearEnd = (): boolean => unreachableReason === null && cache.report === null && cache.isEnding();
 
   /** Discards the cached data if the source has switched to another run. */
   const followNewest = (): void => {
-    const now = source();
-    if (now !== null && watched !== null && watched !== now.id) reset();
+    const currentSource = source();
+    if (currentSource !== null && watchedId !== null && watchedId !== currentSource.id) reset();
   };
 
-  const ask = async (isLast: boolean): Promise<void> => {
-    const now = source();
-    if (now === null) return reportUnreachable(waiting());
+  const pollOnce = async (isLast: boolean): Promise<void> => {
+    const currentSource = source();
+    if (currentSource === null) return reportUnreachable(waitingMessage());
     followNewest();
-    watched = now.id;
-    const asked = round;
-    const from = whileCurrent(now, () => round === asked);
+    watchedId = currentSource.id;
+    const atRequest = generation;
+    const feedSource = whileCurrent(currentSource, () => generation === atRequest);
     endPolls = isNearEnd() && !isLast ? endPolls + 1 : 0;
-    if (endPolls % END_POLLS_PER_FULL_POLL === 0) return pollAll(from);
+    if (endPolls % END_POLLS_PER_FULL_POLL === 0) return pollAll(feedSource);
     // Fetch the final state along with the report, because the nodes may exit right afterwards.
-    if (await pollReport(from)) await pollAll(from);
+    if (await pollReport(feedSource)) await pollAll(feedSource);
   };
 
   return {
-    audience,
+    audience: broadcaster,
     restart: reset,
-    turnToNewest: followNewest,
-    reportUnavailable: reportUnreachable,
+    followNewest: followNewest,
+    reportUnreachable: reportUnreachable,
     isNearEnd,
-    away: () => away,
-    awayLooks: () => failedPolls,
-    ask: (isLast = false): Promise<void> =>
-      ask(isLast).catch((error: Error) => void (error instanceof StaleResponseError || reportUnreachable(error.message))),
+    unreachableReason: () => unreachableReason,
+    failedPolls: () => failedPolls,
+    pollOnce: (isLast = false): Promise<void> =>
+      pollOnce(isLast).catch((error: Error) => void (error instanceof StaleResponseError || reportUnreachable(error.message))),
   };
 }

@@ -2,10 +2,10 @@
 // exchanges it for a session and redirects to the console. Script and style are separate files, because the CSP forbids
 // inline code.
 
-const escaped = (text: string): string => text.replace(/[&<>"']/g, (sign) => `&#${sign.charCodeAt(0)};`);
+const escapeHtml = (text: string): string => text.replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
 
 /** `newLinkHint` is a sentence that explains how to get a new link. */
-export const loginPage = (nextLink: string): string => `<!doctype html>
+export const loginPage = (newLinkHint: string): string => `<!doctype html>
 <html lang="en">
 <head><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1"><meta name="color-scheme" content="light dark"><title>Log in · quilt-swarm</title><link rel="icon" href="data:,"><link rel="stylesheet" href="/login.css"><script src="/login.js" defer></script></head>
 <body>
@@ -16,7 +16,7 @@ export const loginPage = (nextLink: string): string => `<!doctype html>
 <p><input id="code" name="code" autocomplete="off" autocapitalize="none" spellcheck="false" aria-describedby="message" autofocus required> <button>Log in</button></p>
 <p id="message" role="status"></p>
 </form>
-<p class="next">A link from the terminal works once and expires in ten minutes. ${escaped(nextLink)}</p>
+<p class="next">A link from the terminal works once and expires in ten minutes. ${escapeHtml(newLinkHint)}</p>
 <noscript><p>The console needs JavaScript.</p></noscript>
 </main>
 </body>

@@ -15,21 +15,21 @@ const columnsOf = (row: Row): [name: string, cells: Cell[]][] =>
 function mergeRows<T extends object>(
   rows: T[],
   added: readonly T[],
-  { keep, count, empty, nameOf }: { keep: number; count: number; empty: Cell; nameOf: (row: T) => string },
+  { keep: keepCount, count, empty, nameOf }: { keep: number; count: number; empty: Cell; nameOf: (row: T) => string },
 ): void {
   const fill = (length: number): Cell[] => new Array<Cell>(length).fill(empty);
   const newer = new Map(added.map((row) => [nameOf(row), row]));
   for (const row of rows) {
-    const news = newer.get(nameOf(row)) as Row | undefined;
+    const update = newer.get(nameOf(row)) as Row | undefined;
     newer.delete(nameOf(row));
     for (const [name, cells] of columnsOf(row as Row)) {
-      cells.length = keep;
-      cells.push(...((news?.[name] as Cell[] | undefined) ?? fill(count)));
+      cells.length = keepCount;
+      cells.push(...((update?.[name] as Cell[] | undefined) ?? fill(count)));
     }
-    for (const [name, cells] of columnsOf(news ?? {})) if (!(name in row)) Object.assign(row, { [name]: [...fill(keep), ...cells] });
+    for (const [name, cells] of columnsOf(update ?? {})) if (!(name in row)) Object.assign(row, { [name]: [...fill(keepCount), ...cells] });
   }
   for (const row of newer.values())
-    rows.push({ ...row, ...Object.fromEntries(columnsOf(row as Row).map(([name, cells]) => [name, [...fill(keep), ...cells]])) });
+    rows.push({ ...row, ...Object.fromEntries(columnsOf(row as Row).map(([name, cells]) => [name, [...fill(keepCount), ...cells]])) });
 }
 
 interface Tables {
@@ -41,38 +41,43 @@ interface Tables {
 }
 
 /** Modifies `cached` in place, replacing its points from the first point of `part` on. Both must have the same step. */
-export function mergeTimeline(whole: LiveTimeline, part: LiveTimeline): void {
-  const { atMs, groups, metrics, overall, causes } = { overall: [], causes: [], ...whole.timeline } as unknown as Tables;
-  Object.assign(whole.timeline, { overall, causes });
-  const news = part.timeline;
-  const fromMs = news.atMs[0];
+export function mergeTimeline(cached: LiveTimeline, part: LiveTimeline): void {
+  const { atMs, groups, metrics, overall, causes } = { overall: [], causes: [], ...cached.timeline } as unknown as Tables;
+  Object.assign(cached.timeline, { overall, causes });
+  const update = part.timeline;
+  const fromMs = update.atMs[0];
   if (fromMs === undefined) return;
-  let keep = atMs.length;
-  while (keep > 0 && (atMs[keep - 1] as number) >= fromMs) keep -= 1;
-  const count = news.atMs.length;
-  atMs.length = keep;
-  atMs.push(...news.atMs);
+  let keepCount = atMs.length;
+  while (keepCount > 0 && (atMs[keepCount - 1] as number) >= fromMs) keepCount -= 1;
+  const count = update.atMs.length;
+  atMs.length = keepCount;
+  atMs.push(...update.atMs);
   const groupOf = (row: object): string => (row as { group: string }).group;
   const causeOf = (row: object): string =>
     `${(row as { side: string }).side}\u001f${(row as { cause: string }).cause}\u001f${groupOf(row)}`;
   const seriesOf = (row: object): string => `${(row as { metric: string }).metric}\u001f${groupOf(row)}`;
-  mergeRows(groups, news.groups, { keep, count, empty: 0, nameOf: groupOf });
-  mergeRows(metrics, news.metrics, { keep, count, empty: null, nameOf: seriesOf });
-  mergeRows(overall, news.overall ?? [], { keep, count, empty: null, nameOf: seriesOf });
-  mergeRows(causes, news.causes ?? [], { keep, count, empty: 0, nameOf: causeOf });
-  const hosts = [...(whole.timeline.hosts ?? [])];
-  mergeRows(hosts, news.hosts ?? [], { keep, count, empty: null, nameOf: (row) => `${row.host}\u001f${row.service}\u001f${row.metric}` });
-  if (hosts.length > 0) Object.assign(whole.timeline, { hosts });
-  const heats = whole.heat as { metric: string; group: string; boundsMs: readonly number[]; rows: (readonly number[])[] }[];
-  for (const { rows } of heats) rows.length = Math.min(rows.length, keep);
+  mergeRows(groups, update.groups, { keep: keepCount, count, empty: 0, nameOf: groupOf });
+  mergeRows(metrics, update.metrics, { keep: keepCount, count, empty: null, nameOf: seriesOf });
+  mergeRows(overall, update.overall ?? [], { keep: keepCount, count, empty: null, nameOf: seriesOf });
+  mergeRows(causes, update.causes ?? [], { keep: keepCount, count, empty: 0, nameOf: causeOf });
+  const hosts = [...(cached.timeline.hosts ?? [])];
+  mergeRows(hosts, update.hosts ?? [], {
+    keep: keepCount,
+    count,
+    empty: null,
+    nameOf: (row) => `${row.host}\u001f${row.service}\u001f${row.metric}`,
+  });
+  if (hosts.length > 0) Object.assign(cached.timeline, { hosts });
+  const heats = cached.heat as { metric: string; group: string; boundsMs: readonly number[]; rows: (readonly number[])[] }[];
+  for (const { rows } of heats) rows.length = Math.min(rows.length, keepCount);
   for (const { metric, group, boundsMs, rows } of part.heat) {
-    let own = heats.find((heat) => heat.metric === metric && heat.group === group);
-    if (own === undefined) {
-      own = { metric, group, boundsMs, rows: [] };
-      heats.push(own);
+    let cachedHeat = heats.find((heat) => heat.metric === metric && heat.group === group);
+    if (cachedHeat === undefined) {
+      cachedHeat = { metric, group, boundsMs, rows: [] };
+      heats.push(cachedHeat);
     }
-    while (own.rows.length < keep) own.rows.push([]);
-    own.rows.push(...rows);
+    while (cachedHeat.rows.length < keepCount) cachedHeat.rows.push([]);
+    cachedHeat.rows.push(...rows);
   }
-  for (const { rows } of heats) while (rows.length < keep + count) rows.push([]);
+  for (const { rows } of heats) while (rows.length < keepCount + count) rows.push([]);
 }

@@ -5,7 +5,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, extname, join, relative } from 'node:path';
 import { parse } from 'yaml';
-import { tablesIn } from '../../app/plan/import-source.ts';
+import { readCsvFiles } from '../../app/plan/import-source.ts';
 import { readScenario } from '../../app/plan/read-scenario.ts';
 import { decodeText } from '../../base/decode-text.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
@@ -27,12 +27,12 @@ export interface NewFiles {
   addFile(request: FileRequest): Result<AddedFilesView>;
 }
 
-const NUMBER_MAX = 99;
+const NAME_SUFFIX_MAX = 99;
 const STEM_LENGTH_MAX = 80;
 /** The name that importers use for text without a file. */
-const PASTED = 'standard input';
-const TABLE = /\.(csv|tsv|xlsx)$/i;
-const SCENARIO = /\.ya?ml$/i;
+const PASTED_TEXT_NAME = 'standard input';
+const TABLE_EXTENSION = /\.(csv|tsv|xlsx)$/i;
+const SCENARIO_EXTENSION = /\.ya?ml$/i;
 
 const invalidField = (key: 'address' | 'path' | 'name', message: string, hint?: string): Problem => ({
   code: BAD_REQUEST,
@@ -64,13 +64,13 @@ function safeFileName(name: string): string {
     .normalize('NFC')
     .replace(/[^\p{L}\p{M}\p{N}._-]+/gu, '-')
     .replace(/^[.-]+/, '');
-  const end = extname(safe);
-  return `${basename(safe, end).slice(0, STEM_LENGTH_MAX) || 'file'}${end.slice(0, 10)}`;
+  const extension = extname(safe);
+  return `${basename(safe, extension).slice(0, STEM_LENGTH_MAX) || 'file'}${extension.slice(0, 10)}`;
 }
 
-function numbered(name: string, number: number): string {
-  const end = extname(name);
-  return number === 1 ? name : `${basename(name, end)}-${number}${end}`;
+function withNumber(name: string, number: number): string {
+  const extension = extname(name);
+  return number === 1 ? name : `${basename(name, extension)}-${number}${extension}`;
 }
 
 /** Creates a file. Fails with QUILT_CONSOLE_TAKEN if it exists, or with the write error. */
@@ -106,25 +106,25 @@ const hasSameContents = (path: string, bytes: Uint8Array): boolean => {
 
 /** Returns the name, with a number if necessary, that is unused or holds identical contents. Returns null if all are taken. */
 function freeName(folder: string, name: string, bytes: Uint8Array): string | null {
-  for (let number = 1; number <= NUMBER_MAX; number++) {
-    const free = numbered(name, number);
-    if (!existsSync(join(folder, free)) || hasSameContents(join(folder, free), bytes)) return free;
+  for (let number = 1; number <= NAME_SUFFIX_MAX; number++) {
+    const candidate = withNumber(name, number);
+    if (!existsSync(join(folder, candidate)) || hasSameContents(join(folder, candidate), bytes)) return candidate;
   }
   return null;
 }
 
 /** Writes the file under a free name and returns that name. An identical existing file is reused. */
 function writeUnderFreeName(folder: string, name: string, bytes: Uint8Array): Result<string> {
-  const free = freeName(folder, name, bytes);
-  if (free === null)
+  const candidate = freeName(folder, name, bytes);
+  if (candidate === null)
     return fail({
       code: 'QUILT_CONSOLE_TAKEN',
-      message: `${name} and its numbered variants up to ${NUMBER_MAX} already exist`,
+      message: `${name} and its numbered variants up to ${NAME_SUFFIX_MAX} already exist`,
       hint: 'give the file another name',
     });
-  if (hasSameContents(join(folder, free), bytes)) return ok(free);
-  const written = writeNew(join(folder, free), bytes);
-  return written.ok ? ok(free) : written;
+  if (hasSameContents(join(folder, candidate), bytes)) return ok(candidate);
+  const written = writeNew(join(folder, candidate), bytes);
+  return written.ok ? ok(candidate) : written;
 }
 
 /** Prefixes problems with the file name, which the page would not show otherwise. */
@@ -143,21 +143,26 @@ function isScenario(text: string): boolean {
 }
 
 /** `root` must be a real path, without symbolic links. */
-export function createNewFiles(root: string, { inside }: Pick<ScenarioFolder, 'inside'>): NewFiles {
+export function createNewFiles(root: string, { resolveInside }: Pick<ScenarioFolder, 'resolveInside'>): NewFiles {
   const resolveScenarioPath = (path: string): Result<string> => {
-    const real = inside(path);
+    const real = resolveInside(path);
     if (real !== null && !basename(path).startsWith('-')) return ok(real);
     return fail(invalidField('path', 'this is not a valid scenario path in this folder', 'such as my-service.yaml'));
   };
 
   const addTable = (name: string, bytes: Uint8Array): Result<AddedFilesView> => {
-    const read = readTable({ name: 'people', file: name, unique: false }, { read: () => ok(bytes) });
-    if (!read.ok) return withFileName(name, read.problems);
+    const parsed = readTable({ name: 'people', file: name, unique: false }, { read: () => ok(bytes) });
+    if (!parsed.ok) return withFileName(name, parsed.problems);
     const written = writeUnderFreeName(root, name, bytes);
     if (!written.ok) return written;
-    const columns = read.value.table.columns.map((column) => `\${data.${column}}`).join(', ');
-    const use = `To use it, add data: { people: { file: ${written.value} } } to a scenario and data: people to a group. Its columns are ${columns}.`;
-    return ok({ path: null, files: [written.value], notes: [use, ...read.value.notes.map(({ message }) => message)], command: null });
+    const columns = parsed.value.table.columns.map((column) => `\${data.${column}}`).join(', ');
+    const usageNote = `To use it, add data: { people: { file: ${written.value} } } to a scenario and data: people to a group. Its columns are ${columns}.`;
+    return ok({
+      path: null,
+      files: [written.value],
+      notes: [usageNote, ...parsed.value.notes.map(({ message }) => message)],
+      command: null,
+    });
   };
 
   const addScenario = (name: string, bytes: Uint8Array): Result<AddedFilesView> => {
@@ -174,19 +179,24 @@ export function createNewFiles(root: string, { inside }: Pick<ScenarioFolder, 'i
     const target = path === undefined ? ok(join(root, name)) : resolveScenarioPath(path);
     if (!target.ok) return target;
     const folder = dirname(target.value);
-    const beside = tablesIn(folder, (table) => basename(table));
-    const imported = importScenario({ name: given === undefined ? PASTED : (freeName(folder, name, bytes) ?? name), text, beside });
+    const beside = readCsvFiles(folder, (table) => basename(table));
+    const imported = importScenario({
+      name: given === undefined ? PASTED_TEXT_NAME : (freeName(folder, name, bytes) ?? name),
+      text,
+      beside,
+    });
     if (!imported.ok) return withFileName(name, imported.problems);
     const { notes, needsSource } = imported.value;
-    const made = writeTotal(imported.value.text, totalOf(total));
-    if (made.length > SCENARIO_LENGTH_MAX) {
+    const scenarioText = writeTotal(imported.value.text, totalOf(total));
+    if (scenarioText.length > SCENARIO_LENGTH_MAX) {
       const message = `the scenario imported from ${name} is too long for this page`;
       return fail({ code: 'QUILT_IMPORT', message, hint: 'record a shorter visit' });
     }
     const source = needsSource ? writeUnderFreeName(folder, name, bytes) : null;
     if (source?.ok === false) return source;
-    const ownName = `${basename(name, extname(name))}.yaml`;
-    const written = path === undefined ? writeUnderFreeName(folder, ownName, Buffer.from(made)) : writeNew(target.value, made);
+    const defaultName = `${basename(name, extname(name))}.yaml`;
+    const written =
+      path === undefined ? writeUnderFreeName(folder, defaultName, Buffer.from(scenarioText)) : writeNew(target.value, scenarioText);
     if (!written.ok) return written;
     const files = [written.value ?? basename(target.value), ...(source === null ? [] : [source.value])].map((file) =>
       relative(root, join(folder, file)),
@@ -198,24 +208,24 @@ export function createNewFiles(root: string, { inside }: Pick<ScenarioFolder, 'i
   return {
     async createScenario({ path, address: given, endpoints, forMs }) {
       const address = given.trim();
-      const wrong = addressProblem(address);
-      if (wrong !== null) return fail(wrong);
+      const problem = addressProblem(address);
+      if (problem !== null) return fail(problem);
       const target = resolveScenarioPath(path);
       if (!target.ok) return target;
       const text = quickScenario(address, { endpoints, for: forMs });
-      const read = await readScenario({ text, file: path, folder: dirname(target.value), variables: {} });
-      if (!read.ok) return fail(...read.problems.map(({ message, hint }) => invalidField('address', message, hint)));
+      const parsed = await readScenario({ text, file: path, folder: dirname(target.value), variables: {} });
+      if (!parsed.ok) return fail(...parsed.problems.map(({ message, hint }) => invalidField('address', message, hint)));
       const written = writeNew(target.value, text);
-      const own = relative(root, target.value);
-      return written.ok ? ok({ path: own, files: [own], notes: [], command: null }) : written;
+      const relativePath = relative(root, target.value);
+      return written.ok ? ok({ path: relativePath, files: [relativePath], notes: [], command: null }) : written;
     },
     addFile(request) {
       const name = safeFileName(request.name ?? 'scenario.txt');
       const bytes = Buffer.from(request.base64, 'base64');
-      if (TABLE.test(name)) return addTable(name, bytes);
+      if (TABLE_EXTENSION.test(name)) return addTable(name, bytes);
       const text = decodeText(bytes);
       if (!text.ok) return withFileName(name, text.problems);
-      if (SCENARIO.test(name) && isScenario(text.value.text)) return addScenario(name, bytes);
+      if (SCENARIO_EXTENSION.test(name) && isScenario(text.value.text)) return addScenario(name, bytes);
       return importOther(name, bytes, text.value.text, request);
     },
   };

@@ -10,7 +10,7 @@ import { liveMessageSchema } from '../schemas/live.ts';
 import { apiErrorSchema, ERROR_STATUSES, type ErrorStatus } from '../schemas/problems.ts';
 import { requestSchemas } from '../schemas/request.ts';
 import type { ApiRoute } from './route.ts';
-import { COOKIE } from './visitor.ts';
+import { SESSION_COOKIE } from './visitor.ts';
 
 const DESCRIPTION = `The API behind the console page, also available to scripts. See docs/console-api.md for examples.
 
@@ -32,11 +32,11 @@ function componentsOf(registry: typeof responseSchemas, io: 'input' | 'output'):
     },
   });
   return Object.fromEntries(
-    Object.entries(schemas).map(([id, { $schema: _dialect, $id: _own, ...schema }]) => [id, compactNullables(schema) as Json] as const),
+    Object.entries(schemas).map(([id, { $schema: _dialect, $id: _id, ...schema }]) => [id, compactNullables(schema) as Json] as const),
   );
 }
 
-const referTo = (schema: z.ZodType): Json => {
+const refOf = (schema: z.ZodType): Json => {
   const id = responseSchemas.get(schema)?.id ?? requestSchemas.get(schema)?.id;
   if (id === undefined) throw new Error('an API schema has no name: register it with named() or namedRequest()');
   return { $ref: uri(id) };
@@ -58,7 +58,7 @@ function parametersOf(schema: z.ZodType | undefined, location: 'path' | 'query')
 /** Returns all error statuses that a route can return. */
 export function errorStatusesOf({ role, params, query, body, errorStatuses = [], perMinuteMax }: ApiRoute): ErrorStatus[] {
   const hasInput = [params, query, body].some((schema) => schema !== undefined);
-  const all: ErrorStatus[] = [
+  const statuses: ErrorStatus[] = [
     ...errorStatuses,
     403,
     500,
@@ -67,7 +67,7 @@ export function errorStatusesOf({ role, params, query, body, errorStatuses = [],
     ...(role === 'anonymous' ? [] : ([401] as const)),
     ...(perMinuteMax === undefined ? [] : ([429] as const)),
   ];
-  return [...new Set(all)].sort((a, b) => a - b);
+  return [...new Set(statuses)].sort((a, b) => a - b);
 }
 
 const ROLE_DESCRIPTIONS = {
@@ -76,20 +76,20 @@ const ROLE_DESCRIPTIONS = {
   operator: 'Requires an operator session or token.',
 } as const;
 
-function operationOf(row: ApiRoute): Json {
-  const { method, path, role, summary, params, query, body, answers, media = 'application/json' } = row;
+function operationOf(apiRoute: ApiRoute): Json {
+  const { method, path, role, summary, params, query, body, answers, media = 'application/json' } = apiRoute;
   const parameters = [...parametersOf(params, 'path'), ...parametersOf(query, 'query')];
-  const problem = { content: { 'application/json': { schema: referTo(apiErrorSchema) } } };
+  const problem = { content: { 'application/json': { schema: refOf(apiErrorSchema) } } };
   return {
     operationId: operationId(method, path),
     summary,
     description: ROLE_DESCRIPTIONS[role],
     ...(role === 'anonymous' ? { security: [] } : {}),
     ...(parameters.length === 0 ? {} : { parameters }),
-    ...(body === undefined ? {} : { requestBody: { required: true, content: { 'application/json': { schema: referTo(body) } } } }),
+    ...(body === undefined ? {} : { requestBody: { required: true, content: { 'application/json': { schema: refOf(body) } } } }),
     responses: {
-      200: { description: answers.description ?? summary, content: { [media]: { schema: referTo(answers) } } },
-      ...Object.fromEntries(errorStatusesOf(row).map((status) => [status, { description: ERROR_STATUSES[status], ...problem }])),
+      200: { description: answers.description ?? summary, content: { [media]: { schema: refOf(answers) } } },
+      ...Object.fromEntries(errorStatusesOf(apiRoute).map((status) => [status, { description: ERROR_STATUSES[status], ...problem }])),
     },
   };
 }
@@ -103,11 +103,11 @@ const operationId = (method: string, path: string): string =>
     .map((word) => word.charAt(0).toUpperCase() + word.slice(1))
     .join('');
 
-export function describeApi(rows: readonly ApiRoute[], programVersion: string): Json {
+export function describeApi(routes: readonly ApiRoute[], programVersion: string): Json {
   const paths: Record<string, Json> = {};
-  for (const row of rows) {
-    paths[row.path] ??= {};
-    (paths[row.path] as Json)[row.method] = operationOf(row);
+  for (const apiRoute of routes) {
+    paths[apiRoute.path] ??= {};
+    (paths[apiRoute.path] as Json)[apiRoute.method] = operationOf(apiRoute);
   }
   return {
     openapi: '3.1.0',
@@ -125,16 +125,16 @@ export function describeApi(rows: readonly ApiRoute[], programVersion: string): 
       schemas: { ...componentsOf(responseSchemas, 'output'), ...componentsOf(requestSchemas, 'input') },
       securitySchemes: {
         token: { type: 'http', scheme: 'bearer', description: 'for scripts: quilt-swarm console --token, --operator-token' },
-        session: { type: 'apiKey', in: 'cookie', name: COOKIE, description: 'for browsers: POST /api/v1/login' },
+        session: { type: 'apiKey', in: 'cookie', name: SESSION_COOKIE, description: 'for browsers: POST /api/v1/login' },
       },
     },
     'x-websocket': {
       '/api/v1/live': {
         description: "LiveMessage as JSON text; cookie authentication requires the console's own Origin, a token does not",
         security: ['token', 'session'],
-        sends: referTo(liveMessageSchema),
+        sends: refOf(liveMessageSchema),
         takes: null,
-        refused: { 403: referTo(apiErrorSchema), 503: referTo(apiErrorSchema) },
+        refused: { 403: refOf(apiErrorSchema), 503: refOf(apiErrorSchema) },
       },
     },
   };

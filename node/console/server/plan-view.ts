@@ -11,7 +11,7 @@ import type { Plan } from '../../plan/plan-types.ts';
 import { plannedCurve } from '../../plan/planned-load.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import type { InstancesRequest, PlanView } from '../protocol.ts';
-import { type InstancePlan, planOnInstances } from './launches.ts';
+import { type InstancePlacement, planOnInstances } from './launches.ts';
 
 const CURVE_SAMPLES = 121;
 
@@ -27,33 +27,33 @@ export interface PlanViewInput {
 }
 
 export async function buildPlanView({ scenario, text, nodes, machines, command, start }: PlanViewInput): Promise<ValidPlan> {
-  const uncut = { scenario, plan: makePlan(scenario) };
-  const onInstances: InstancePlan | null = machines === undefined ? null : await planOnInstances(uncut, machines);
-  const placed: PlacedPlan | null = onInstances === null ? placeOnNodes(uncut, { nodes }) : onInstances.placed;
-  const { plan } = placed ?? uncut;
+  const unsharded = { scenario, plan: makePlan(scenario) };
+  const onInstances: InstancePlacement | null = machines === undefined ? null : await planOnInstances(unsharded, machines);
+  const placed: PlacedPlan | null = onInstances === null ? placeOnNodes(unsharded, { nodes }) : onInstances.placed;
+  const { plan } = placed ?? unsharded;
   const { stepMs, total } = plannedCurve(scenario, plan.durationMs, CURVE_SAMPLES);
   const faults = (scenario.timetable?.faults ?? []).map((fault) => `${fault.name}, ${scheduledFaultText(fault)}; on ${whereText(fault)}`);
   return {
     ok: true,
     command,
     start,
-    ...variablesIn(text),
+    ...parseVariables(text),
     durationMs: plan.durationMs,
     endpointCount: plan.endpointCount,
     activeMax: plan.activeMax,
     meetingCount: plan.meetingCount,
     shardCount: plan.shards.length,
     total: {
-      endpoints: levelIn(scenario, 'endpoints'),
-      rate: levelIn(scenario, 'rate'),
+      endpoints: peakLoadOf(scenario, 'endpoints'),
+      rate: peakLoadOf(scenario, 'rate'),
       forMs: Math.max(0, ...scenario.groups.map(({ load }) => curveEndMs(load.segments))),
     },
     curve: { stepMs, total },
     groups: scenario.groups.map(({ name, type, index }) => {
-      const own = plan.shards.filter(({ groupIndex }) => groupIndex === index);
-      return { name, type, peak: peakOf(own), cores: coresOf(own) };
+      const groupShards = plan.shards.filter(({ groupIndex }) => groupIndex === index);
+      return { name, type, peak: peakOf(groupShards), cores: coresOf(groupShards) };
     }),
-    nodesDefault: nodesFor(uncut.plan, scenario.timetable),
+    nodesDefault: nodesFor(unsharded.plan, scenario.timetable),
     nodes: (placed?.nodes ?? []).map(({ node, shards, endpointsMax, millicores, capacityMillicores }) => ({
       name: node,
       shards,
@@ -70,7 +70,7 @@ export async function buildPlanView({ scenario, text, nodes, machines, command, 
 }
 
 /** Sums the peaks of all groups whose load has this unit. Returns null if there are none. */
-function levelIn({ groups }: ValidScenario, unit: 'endpoints' | 'rate'): number | null {
+function peakLoadOf({ groups }: ValidScenario, unit: 'endpoints' | 'rate'): number | null {
   const level = groups.reduce((sum, { load }) => sum + (load.unit === unit ? levelOf(load.segments) : 0), 0);
   return level === 0 ? null : level;
 }
@@ -80,7 +80,7 @@ const peakOf = (shards: Plan['shards']): number =>
 const coresOf = (shards: Plan['shards']): number => shards.reduce((sum, { costMillicores }) => sum + costMillicores, 0) / 1000;
 
 /** Reads the defaults and descriptions under `variables:`. Each variable is a plain value or a mapping with `default:`. */
-function variablesIn(text: string): Pick<ValidPlan, 'variables' | 'descriptions'> {
+function parseVariables(text: string): Pick<ValidPlan, 'variables' | 'descriptions'> {
   const { variables } = parse(text) as { variables?: Record<string, unknown> };
   const rows = Object.entries(variables ?? {}).map(([name, value]) => {
     const isMap = typeof value === 'object' && value !== null;
@@ -88,10 +88,10 @@ function variablesIn(text: string): Pick<ValidPlan, 'variables' | 'descriptions'
       default?: unknown;
       description?: unknown;
     };
-    return { name, usual: String(defaultValue), description: String(description) };
+    return { name, defaultValue: String(defaultValue), description: String(description) };
   });
   return {
-    variables: Object.fromEntries(rows.map(({ name, usual: defaultValue }) => [name, defaultValue])),
+    variables: Object.fromEntries(rows.map(({ name, defaultValue }) => [name, defaultValue])),
     descriptions: Object.fromEntries(rows.flatMap(({ name, description }) => (description === '' ? [] : [[name, description]]))),
   };
 }

@@ -9,7 +9,7 @@ import { findingsOf } from '../../base/yaml/schema-problems.ts';
 import type { Infer } from '../../results/schemas/builders.ts';
 import type { ActionResponse, CommandRequest, SessionView } from '../protocol.ts';
 import type { ErrorStatus } from '../schemas/problems.ts';
-import type { Catapult } from './catapult.ts';
+import type { CatapultService } from './catapult.ts';
 import { BAD_REQUEST, sendApiError } from './error-response.ts';
 import type { FeedSource } from './live-feed.ts';
 import type { ConsoleRole, ConsoleSessions } from './sessions.ts';
@@ -24,11 +24,11 @@ export interface ApiContext {
   readonly mode: () => SessionView['mode'];
   readonly swarmId: () => string | null;
   readonly canSteer: boolean;
-  readonly order: (request: CommandRequest) => Promise<Result<ActionResponse>>;
+  readonly sendCommand: (request: CommandRequest) => Promise<Result<ActionResponse>>;
   readonly wallNowMs: () => number;
   readonly source: () => FeedSource | null;
   /** Null if the console is attached to a ticket or a run, where nothing can be started. */
-  readonly catapult: Catapult | null;
+  readonly catapult: CatapultService | null;
   /** Called when the console switches to another run. */
   readonly onStarted: () => void;
   /** Returns the command-line arguments that identify the watched run. Empty for the newest run. */
@@ -36,7 +36,7 @@ export interface ApiContext {
   /** A hint that explains how to get a new login link. */
   readonly newLinkHint: string;
   /** Returns the OpenAPI document. */
-  readonly description: () => object;
+  readonly openApiDocument: () => object;
 }
 
 type Input = z.ZodType | undefined;
@@ -100,9 +100,9 @@ export function route<
   B extends Input = undefined,
   A extends z.ZodType = z.ZodType,
 >(init: RouteInit<P, Q, B, A>): ApiRoute {
-  const { handle, params, query, body, ...described } = init;
+  const { handle, params, query, body, ...metadata } = init;
   return {
-    ...described,
+    ...metadata,
     params,
     query,
     body,
@@ -117,20 +117,20 @@ export function route<
         const hint = `see ${init.method.toUpperCase()} ${init.path} in /api/v1/openapi.json for the allowed values`;
         return { ok: false, problems: problems.map((problem) => ({ hint, ...problem })) };
       }
-      const [givenParams, givenQuery, givenBody] = parts.map((part) => (part.ok ? part.value : undefined));
-      const request = { params: givenParams, query: givenQuery, body: givenBody, visitor, host, reply };
+      const [parsedParams, parsedQuery, parsedBody] = parts.map((part) => (part.ok ? part.value : undefined));
+      const request = { params: parsedParams, query: parsedQuery, body: parsedBody, visitor, host, reply };
       return handle(request as unknown as RouteRequest<P, Q, B>, context);
     },
   };
 }
 
 /** Validates one part of a request. `partName` prefixes the field paths in problems. */
-function validate(where: string, schema: z.ZodType | undefined, value: unknown): Result<unknown> {
+function validate(partName: string, schema: z.ZodType | undefined, value: unknown): Result<unknown> {
   if (schema === undefined) return { ok: true, value: undefined };
   const parsed = schema.safeParse(value);
   if (parsed.success) return { ok: true, value: parsed.data };
   const problems = findingsOf(parsed.error.issues, schema, value, []).map(({ path, message, hint }): Problem => {
-    const key = [where, ...path]
+    const key = [partName, ...path]
       .reduce<string>((text, step) => (typeof step === 'number' ? `${text}[${step}]` : `${text}.${String(step)}`), '')
       .slice(1);
     return { code: BAD_REQUEST, key, message: `${key} ${message}`, ...(hint === undefined ? {} : { hint }) };
@@ -139,21 +139,21 @@ function validate(where: string, schema: z.ZodType | undefined, value: unknown):
 }
 
 /** Registers the routes with Fastify. */
-export function registerRoutes(app: FastifyInstance, rows: readonly ApiRoute[], context: ApiContext, guards: Guards): void {
-  for (const row of rows) {
+export function registerRoutes(app: FastifyInstance, routes: readonly ApiRoute[], context: ApiContext, guards: Guards): void {
+  for (const apiRoute of routes) {
     app.route({
-      method: row.method.toUpperCase(),
-      url: row.path.replaceAll(/\{(\w+)\}/g, ':$1'),
+      method: apiRoute.method.toUpperCase(),
+      url: apiRoute.path.replaceAll(/\{(\w+)\}/g, ':$1'),
       // Authorize before the body is read, so that validation errors reveal nothing to unauthorized clients.
-      onRequest: row.role === 'anonymous' ? [] : [guards[row.role]],
-      ...(row.bodyBytesMax === undefined ? {} : { bodyLimit: row.bodyBytesMax }),
-      ...(row.perMinuteMax === undefined ? {} : { config: { rateLimit: { max: row.perMinuteMax, timeWindow: 60_000 } } }),
+      onRequest: apiRoute.role === 'anonymous' ? [] : [guards[apiRoute.role]],
+      ...(apiRoute.bodyBytesMax === undefined ? {} : { bodyLimit: apiRoute.bodyBytesMax }),
+      ...(apiRoute.perMinuteMax === undefined ? {} : { config: { rateLimit: { max: apiRoute.perMinuteMax, timeWindow: 60_000 } } }),
       handler: async (request, reply) => {
         const { params, query, body } = request;
         const { host = '' } = request.headers;
-        const result = await row.run({ params, query, body, visitor: guards.visitorOf(request.headers), host, reply }, context);
+        const result = await apiRoute.run({ params, query, body, visitor: guards.visitorOf(request.headers), host, reply }, context);
         if (!result.ok) return sendApiError(reply, result.problems);
-        return row.media === undefined ? reply.send(result.value) : reply.type(`${row.media}; charset=utf-8`).send(result.value);
+        return apiRoute.media === undefined ? reply.send(result.value) : reply.type(`${apiRoute.media}; charset=utf-8`).send(result.value);
       },
     });
   }

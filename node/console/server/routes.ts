@@ -26,7 +26,7 @@ import { launchRoutes } from './launch-routes.ts';
 import { reportRoutes } from './report-routes.ts';
 import { type ApiRoute, route } from './route.ts';
 import { stateViewOf } from './state.ts';
-import { COOKIE } from './visitor.ts';
+import { SESSION_COOKIE } from './visitor.ts';
 
 const LOGINS_PER_MINUTE = 10;
 
@@ -51,7 +51,7 @@ const sessionRoutes: readonly ApiRoute[] = [
       if (token === null) {
         return fail({ code: 'QUILT_CONSOLE_CODE', message: 'this link has expired or was already used', hint: newLinkHint });
       }
-      reply.setCookie(COOKIE, token, { path: '/', httpOnly: true, sameSite: 'strict', secure: isSecure });
+      reply.setCookie(SESSION_COOKIE, token, { path: '/', httpOnly: true, sameSite: 'strict', secure: isSecure });
       return ok({ ok: true });
     },
   }),
@@ -65,7 +65,7 @@ const sessionRoutes: readonly ApiRoute[] = [
     handle({ visitor: { by, secret = '' }, reply }, { sessions }) {
       if (by === 'token') sessions.revokeToken(secret);
       else sessions.logout(secret);
-      reply.clearCookie(COOKIE, { path: '/' });
+      reply.clearCookie(SESSION_COOKIE, { path: '/' });
       return ok({ ok: true });
     },
   }),
@@ -109,7 +109,7 @@ const sessionRoutes: readonly ApiRoute[] = [
     role: 'reader',
     summary: 'returns the OpenAPI document',
     answers: named('OpenApi', 'An OpenAPI 3.1 document.', z.record(z.string(), z.unknown())),
-    handle: (_request, { description }) => ok(description() as Record<string, unknown>),
+    handle: (_request, { openApiDocument }) => ok(openApiDocument() as Record<string, unknown>),
   }),
 ];
 
@@ -122,10 +122,10 @@ const swarmRoutes: readonly ApiRoute[] = [
     summary: 'returns the current state of the swarm',
     answers: stateViewSchema,
     async handle(_request, { source, wallNowMs }) {
-      const from = source();
-      if (from === null) return NO_RUN;
-      const status = await from.status();
-      return status.ok ? ok(stateViewOf(status.value, wallNowMs(), from.isOneMachine)) : status;
+      const feedSource = source();
+      if (feedSource === null) return NO_RUN;
+      const status = await feedSource.status();
+      return status.ok ? ok(stateViewOf(status.value, wallNowMs(), feedSource.isOneMachine)) : status;
     },
   }),
   route({
@@ -171,7 +171,7 @@ const swarmRoutes: readonly ApiRoute[] = [
     summary: 'stops or scales the run, or injects or heals a fault',
     body: commandRequestSchema,
     answers: actionResponseSchema,
-    handle: ({ body }, { order }) => order(body),
+    handle: ({ body }, { sendCommand }) => sendCommand(body),
   }),
   route({
     method: 'get',

@@ -26,7 +26,7 @@ export interface RunCache {
   /** Returns whether the run has a report or was ending at its last status. */
   isEnding(): boolean;
   /** Builds the message for an unreachable swarm. `isStarted` means that a started process is still running. */
-  unreachableMessage(why: string, isStarted: boolean): UnreachableMessage;
+  unreachableMessage(reason: string, isStarted: boolean): UnreachableMessage;
   clear(): void;
 }
 
@@ -35,7 +35,7 @@ export function createRunCache(): RunCache {
   let state: LiveState | null = null;
   let report: RunReport | null = null;
   let timeline: LiveTimeline | null = null;
-  let isOfOneMachine = false;
+  let isReportOneMachine = false;
   const clear = (): void => {
     swarmId = null;
     state = null;
@@ -45,12 +45,12 @@ export function createRunCache(): RunCache {
   const isEnding = (): boolean => report !== null || state?.board.phase === 'draining' || state?.board.phase === 'sealed';
   return {
     setStatus(status, wallMs, isOneMachine) {
-      const before = state?.runId ?? report?.summary.run.runId ?? null;
-      const isSame = before === null || before === status.runId;
-      if (!isSame) clear();
+      const cachedRunId = state?.runId ?? report?.summary.run.runId ?? null;
+      const isSameRun = cachedRunId === null || cachedRunId === status.runId;
+      if (!isSameRun) clear();
       swarmId = status.swarmId;
       state = liveStateOf(status, wallMs, isOneMachine);
-      return isSame;
+      return isSameRun;
     },
     add(part, isWhole) {
       if (isWhole || timeline === null) timeline = part;
@@ -58,13 +58,13 @@ export function createRunCache(): RunCache {
     },
     setReport(received, isOneMachine) {
       const runId = state?.runId ?? null;
-      const isOther = runId !== null && runId !== received.summary.run.runId;
-      if (isOther || (report !== null && !isMoreComplete(received.summary, report.summary))) return false;
+      const isOtherRun = runId !== null && runId !== received.summary.run.runId;
+      if (isOtherRun || (report !== null && !isMoreComplete(received.summary, report.summary))) return false;
       report = received;
-      isOfOneMachine = isOneMachine;
+      isReportOneMachine = isOneMachine;
       return true;
     },
-    reportMessage: () => (report === null ? null : { type: 'report', summary: report.summary, isOneMachine: isOfOneMachine }),
+    reportMessage: () => (report === null ? null : { type: 'report', summary: report.summary, isOneMachine: isReportOneMachine }),
     get swarmId() {
       return swarmId;
     },

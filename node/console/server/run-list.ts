@@ -7,7 +7,7 @@ import { RUNS_FOLDER } from '../../app/control/control-client.ts';
 import { NOT_EVALUATED_MESSAGE } from '../../app/report/rebuild-report.ts';
 import { reportOf, timelineOf } from '../../app/report/run-results.ts';
 import { readStartRecord, type StartRecord } from '../../app/report/start-record.ts';
-import { isRunning, lostRunFolder, storedReportFolder } from '../../app/report/stored-run.ts';
+import { isRunInProgress, lostRunFolder, storedReportFolder } from '../../app/report/stored-run.ts';
 import { EXIT, fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
 import { RUN_FILES, startOfFolder } from '../../runtime/run-folder.ts';
@@ -25,7 +25,7 @@ export interface RunList {
   /** Returns the per-second timeline of a run. */
   timeline(id: string): Promise<Result<LiveTimeline>>;
   /** Returns the start record and the scenario text of a run. The text is null if it was not stored. */
-  started(id: string): Result<{ readonly record: StartRecord; readonly text: string | null }>;
+  startRecord(id: string): Result<{ readonly record: StartRecord; readonly text: string | null }>;
 }
 
 export function createRunList(root: string): RunList {
@@ -33,14 +33,14 @@ export function createRunList(root: string): RunList {
     /^[\w.-]+$/.test(id) && !id.startsWith('.') && existsSync(join(root, RUNS_FOLDER, id)) ? join(root, RUNS_FOLDER, id) : null;
   return {
     runs() {
-      const at = join(root, RUNS_FOLDER);
-      if (!existsSync(at)) return [];
-      const names = readdirSync(at).filter((name) => name !== 'latest' && statSync(join(at, name)).isDirectory());
+      const runsFolder = join(root, RUNS_FOLDER);
+      if (!existsSync(runsFolder)) return [];
+      const names = readdirSync(runsFolder).filter((name) => name !== 'latest' && statSync(join(runsFolder, name)).isDirectory());
       return names
         .sort()
         .reverse()
         .slice(0, RUNS_MAX)
-        .map((id) => runRow(id, join(at, id)));
+        .map((id) => runRow(id, join(runsFolder, id)));
     },
     folder(id) {
       const folder = folderOf(id);
@@ -57,7 +57,7 @@ export function createRunList(root: string): RunList {
       const folder = folderOf(id);
       return folder === null ? fail(NO_RUN) : timelineOf(folder, id);
     },
-    started(id) {
+    startRecord(id) {
       const folder = folderOf(id);
       const record = folder === null ? null : readStartRecord(folder);
       if (folder === null || record === null)
@@ -73,9 +73,9 @@ export function createRunList(root: string): RunList {
 }
 
 function runRow(id: string, folder: string): RunRow {
-  const dataFolder = isRunning(folder) ? folder : storedReportFolder(folder);
+  const dataFolder = isRunInProgress(folder) ? folder : storedReportFolder(folder);
   const path = join(dataFolder ?? folder, RUN_FILES.summary);
-  const unknown: RunRow = {
+  const defaultRow: RunRow = {
     id,
     scenario: id.replace(/^[\dT-]+-/, ''),
     startedWallMs: startOfFolder(id),
@@ -86,24 +86,28 @@ function runRow(id: string, folder: string): RunRow {
     isKept: readStartRecord(folder) !== null,
   };
   if (!existsSync(path)) {
-    if (isRunning(folder)) return { ...unknown, verdict: 'running' };
+    if (isRunInProgress(folder)) return { ...defaultRow, verdict: 'running' };
     // Use the verdict that the report will have, because building the report is slow.
-    const lost = { verdict: 'fail', exitCode: EXIT.quorumLost, reason: `the coordinator was lost: ${NOT_EVALUATED_MESSAGE}` } as const;
-    return lostRunFolder(folder) === null ? unknown : { ...unknown, ...lost };
+    const lostVerdict = {
+      verdict: 'fail',
+      exitCode: EXIT.quorumLost,
+      reason: `the coordinator was lost: ${NOT_EVALUATED_MESSAGE}`,
+    } as const;
+    return lostRunFolder(folder) === null ? defaultRow : { ...defaultRow, ...lostVerdict };
   }
   try {
     const { run, verdict } = JSON.parse(readFileSync(path, 'utf8')) as Summary;
     const { scenario, startedWallMs, durationMs } = run;
     return {
-      ...unknown,
+      ...defaultRow,
       scenario,
-      startedWallMs: startedWallMs ?? unknown.startedWallMs,
+      startedWallMs: startedWallMs ?? defaultRow.startedWallMs,
       durationMs,
       verdict: verdict.verdict,
       exitCode: verdict.exitCode,
       reason: verdict.reasons[0]?.message ?? '',
     };
   } catch {
-    return unknown;
+    return defaultRow;
   }
 }

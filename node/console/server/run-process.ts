@@ -12,7 +12,7 @@ import { childEnvironment } from '../../adapters/environment.ts';
 import { latestRun } from '../../app/control/control-client.ts';
 import { entryPaths } from '../../app/entry-paths.ts';
 import { readStartRecord, rerunArgs } from '../../app/report/start-record.ts';
-import { hasRun, isRunning as isAnswering } from '../../app/report/stored-run.ts';
+import { hasRun, isRunInProgress as isAnswering } from '../../app/report/stored-run.ts';
 import { EXIT } from '../../base/errors.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
@@ -24,7 +24,7 @@ const STDERR_LINES_MAX = 60;
  * Maximum time from the first file in a run folder to the seed's PID file on a busy machine. A run that dies in between
  * counts as forming for this long.
  */
-const BEGIN_MS_MAX = 20_000;
+const STARTUP_MS_MAX = 20_000;
 
 export interface RunProcess {
   /** `command` is the command line to display. */
@@ -63,72 +63,81 @@ function readTail(fd: number): string[] {
 /** Returns whether the run's process is running or still starting. */
 function isAlive(folder: string): boolean {
   if (isAnswering(folder)) return true;
-  const first = statSync(join(folder, RUN_FILES.started), { throwIfNoEntry: false });
+  const startFile = statSync(join(folder, RUN_FILES.started), { throwIfNoEntry: false });
   const hasBegun = existsSync(join(folder, RUN_FILES.nodes, 'seed', 'pid')) || existsSync(join(folder, RUN_FILES.summary));
-  return first !== undefined && !hasBegun && wallNowMs() - first.mtimeMs < BEGIN_MS_MAX;
+  return startFile !== undefined && !hasBegun && wallNowMs() - startFile.mtimeMs < STARTUP_MS_MAX;
 }
 
 /** `root` is the working folder of the started processes. */
 export function createRunProcess(root: string): RunProcess {
   let last: { child: ChildProcess; fd: number; verb: StartedProcessView['verb']; command: string; failure: string | null } | null = null;
-  let before: string | null = null;
+  let previousRun: string | null = null;
   /** The run folder of the process started here: the first folder that appeared while it was running. */
-  let own: string | null = null;
+  let ownRun: string | null = null;
   /** A run that was started elsewhere and was seen running. */
-  let others: string | null = null;
+  let externalRun: string | null = null;
   /** The newest run at the time when the user selected this console's own run, or null. */
-  let passedOver: string | null = null;
+  let skippedRun: string | null = null;
 
   const newestRun = (): string | null => {
     const latest = latestRun();
     return latest === null ? null : realpathSync(latest);
   };
-  const newestSince = (): string | null => {
+  const newestSinceStart = (): string | null => {
     const newest = newestRun();
-    return newest === before ? null : newest;
+    return newest === previousRun ? null : newest;
   };
   const isRunning = (): boolean => last !== null && last.failure === null && last.child.exitCode === null && last.child.signalCode === null;
-  const findOwn = (): void => {
-    own ??= newestSince();
+  const findOwnRun = (): void => {
+    ownRun ??= newestSinceStart();
   };
   const runFolder = (): string | null => {
-    const newest = newestSince();
-    return own !== null && passedOver !== null && (isRunning() || newest === passedOver) ? own : newest;
+    const newest = newestSinceStart();
+    return ownRun !== null && skippedRun !== null && (isRunning() || newest === skippedRun) ? ownRun : newest;
   };
 
   const view = (): StartedProcessView | null => {
     if (last === null) return null;
-    if (isRunning()) findOwn();
+    if (isRunning()) findOwnRun();
     const { verb, command, child, fd, failure } = last;
-    const isGoing = isRunning();
+    const isActive = isRunning();
     return {
       verb,
       command,
-      isRunning: isGoing,
+      isRunning: isActive,
       exitCode: child.exitCode,
-      run: own === null ? null : basename(own),
+      run: ownRun === null ? null : basename(ownRun),
       said: failure === null ? readTail(fd) : [failure],
       // A process that passed had a run, even if its folder is gone.
-      hasFailed: !isGoing && child.exitCode !== EXIT.pass && (own === null || !hasRun(own)),
+      hasFailed: !isActive && child.exitCode !== EXIT.pass && (ownRun === null || !hasRun(ownRun)),
     };
   };
 
-  const viewOfOthers = (folder: string): StartedProcessView | null => {
-    const isGoing = isAlive(folder);
-    if (isGoing) others = folder;
+  const externalViewOf = (folder: string): StartedProcessView | null => {
+    const isActive = isAlive(folder);
+    if (isActive) externalRun = folder;
     const record = readStartRecord(folder);
     // A run that ended before it was seen is shown only if it hides a run in progress.
-    if (record === null || (others !== folder && !isRunning())) return null;
+    if (record === null || (externalRun !== folder && !isRunning())) return null;
     const command = shellJoin('quilt-swarm', ...rerunArgs(record));
-    const hasFailed = !isGoing && !hasRun(folder);
-    return { verb: record.verb, command, isRunning: isGoing, exitCode: null, run: basename(folder), said: [], hasFailed, isOfOthers: true };
+    const hasFailed = !isActive && !hasRun(folder);
+    return {
+      verb: record.verb,
+      command,
+      isRunning: isActive,
+      exitCode: null,
+      run: basename(folder),
+      said: [],
+      hasFailed,
+      isOfOthers: true,
+    };
   };
 
-  const besideOf = (folder: string | null): Pick<StartedProcessView, 'beside'> => {
-    const newest = newestSince();
-    if (own === null || folder === null || newest === null) return {};
-    if (folder !== own) return isRunning() ? { beside: { run: basename(own), isOwn: true } } : {};
-    return newest !== own && isAlive(newest) ? { beside: { run: basename(newest), isOwn: false } } : {};
+  const concurrentRunOf = (folder: string | null): Pick<StartedProcessView, 'beside'> => {
+    const newest = newestSinceStart();
+    if (ownRun === null || folder === null || newest === null) return {};
+    if (folder !== ownRun) return isRunning() ? { beside: { run: basename(ownRun), isOwn: true } } : {};
+    return newest !== ownRun && isAlive(newest) ? { beside: { run: basename(newest), isOwn: false } } : {};
   };
 
   return {
@@ -136,21 +145,21 @@ export function createRunProcess(root: string): RunProcess {
     isRunning,
     view,
     watched() {
-      const here = view();
+      const ownView = view();
       const folder = runFolder();
-      const shown = folder === null || folder === own ? here : viewOfOthers(folder);
-      return shown === null ? null : { ...shown, ...besideOf(folder) };
+      const watchedView = folder === null || folder === ownRun ? ownView : externalViewOf(folder);
+      return watchedView === null ? null : { ...watchedView, ...concurrentRunOf(folder) };
     },
     watch(run) {
-      if (own === null) return run === 'newest';
-      passedOver = run === 'own' ? newestRun() : null;
+      if (ownRun === null) return run === 'newest';
+      skippedRun = run === 'own' ? newestRun() : null;
       return true;
     },
     start(verb, args, command) {
       if (last !== null) closeSync(last.fd);
-      before = newestRun();
-      own = null;
-      passedOver = null;
+      previousRun = newestRun();
+      ownRun = null;
+      skippedRun = null;
       const fd = openUnlinkedFile();
       const child = spawn(process.execPath, [entryPaths().node, verb, ...args], {
         cwd: root,
@@ -165,7 +174,7 @@ export function createRunProcess(root: string): RunProcess {
       });
       // The run may not have been polled while the process was running.
       child.on('exit', () => {
-        if (last === started) findOwn();
+        if (last === started) findOwnRun();
       });
       child.unref();
     },

@@ -23,7 +23,7 @@ export interface ScenarioFolder {
   /** Writes a scenario. If `version` is given, the existing file must match it. */
   save(path: string, text: string, version?: string): Result<{ readonly command: string }>;
   /** Returns the real path of a scenario, which need not exist, or null if the path is not allowed. */
-  inside(path: string): string | null;
+  resolveInside(path: string): string | null;
 }
 
 const NOT_FOUND: Problem = {
@@ -43,7 +43,7 @@ function readText(path: string): string {
 }
 
 /** Returns a problem unless the file still has this version. `text` is null if the file was deleted. */
-function changedSince(version: string | undefined, path: string, text: string | null): Problem | null {
+function checkVersion(version: string | undefined, path: string, text: string | null): Problem | null {
   if (version === undefined || (text !== null && scenarioEtag(text) === version)) return null;
   const message = `${path} ${text === null ? 'was deleted' : 'has changed'} since it was loaded`;
   return { code: 'QUILT_CONSOLE_CHANGED', message, hint: 'reload it, or overwrite the current file' };
@@ -51,15 +51,15 @@ function changedSince(version: string | undefined, path: string, text: string | 
 
 /** `root` must be a real path, without symbolic links. */
 export function createScenarioFolder(root: string): ScenarioFolder {
-  const inside = (path: string): string | null => {
+  const resolveInside = (path: string): string | null => {
     if (!/\.ya?ml$/.test(path) || path.includes('\0')) return null;
-    const full = resolve(root, path);
-    const real = existsSync(full)
-      ? realpathSync(full)
-      : existsSync(dirname(full))
-        ? join(realpathSync(dirname(full)), basename(full))
+    const fullPath = resolve(root, path);
+    const realPath = existsSync(fullPath)
+      ? realpathSync(fullPath)
+      : existsSync(dirname(fullPath))
+        ? join(realpathSync(dirname(fullPath)), basename(fullPath))
         : null;
-    return real?.startsWith(root + sep) ? real : null;
+    return realPath?.startsWith(root + sep) ? realPath : null;
   };
 
   const rowOf = (path: string): ScenarioRow => {
@@ -78,13 +78,13 @@ export function createScenarioFolder(root: string): ScenarioFolder {
   };
 
   return {
-    inside,
+    resolveInside,
     scenarios: () =>
       FOLDERS.flatMap((name) => {
-        const at = join(root, name);
-        if (!existsSync(at) || !statSync(at).isDirectory()) return [];
-        return readdirSync(at)
-          .filter((file) => /\.ya?ml$/.test(file) && statSync(join(at, file)).size <= SCENARIO_LENGTH_MAX)
+        const folderPath = join(root, name);
+        if (!existsSync(folderPath) || !statSync(folderPath).isDirectory()) return [];
+        return readdirSync(folderPath)
+          .filter((file) => /\.ya?ml$/.test(file) && statSync(join(folderPath, file)).size <= SCENARIO_LENGTH_MAX)
           .map((file) => (name === '' ? file : `${name}/${file}`));
       })
         .sort()
@@ -93,25 +93,25 @@ export function createScenarioFolder(root: string): ScenarioFolder {
         // Skip YAML files that are not scenarios.
         .filter(({ isValid }) => isValid),
     read(path) {
-      const real = inside(path);
-      if (real === null || !existsSync(real) || statSync(real).size > SCENARIO_LENGTH_MAX) return fail(NOT_FOUND);
-      return ok(readText(real));
+      const realPath = resolveInside(path);
+      if (realPath === null || !existsSync(realPath) || statSync(realPath).size > SCENARIO_LENGTH_MAX) return fail(NOT_FOUND);
+      return ok(readText(realPath));
     },
     source(path, version) {
-      const real = inside(path);
-      if (real === null || !existsSync(real)) return fail(NOT_FOUND);
-      const text = readText(real);
-      const changed = changedSince(version, path, text);
-      return changed === null ? ok({ text, folder: dirname(real) }) : fail(changed);
+      const realPath = resolveInside(path);
+      if (realPath === null || !existsSync(realPath)) return fail(NOT_FOUND);
+      const text = readText(realPath);
+      const conflict = checkVersion(version, path, text);
+      return conflict === null ? ok({ text, folder: dirname(realPath) }) : fail(conflict);
     },
     save(path, text, version) {
-      const real = inside(path);
-      if (real === null) return fail(NOT_FOUND);
-      const changed = changedSince(version, path, existsSync(real) ? readText(real) : null);
-      if (changed !== null) return fail(changed);
-      writeFileSync(`${real}.part`, text);
-      renameSync(`${real}.part`, real);
-      return ok({ command: `$EDITOR ${shellJoin(relative(root, real))}` });
+      const realPath = resolveInside(path);
+      if (realPath === null) return fail(NOT_FOUND);
+      const conflict = checkVersion(version, path, existsSync(realPath) ? readText(realPath) : null);
+      if (conflict !== null) return fail(conflict);
+      writeFileSync(`${realPath}.part`, text);
+      renameSync(`${realPath}.part`, realPath);
+      return ok({ command: `$EDITOR ${shellJoin(relative(root, realPath))}` });
     },
   };
 }

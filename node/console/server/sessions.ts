@@ -34,7 +34,7 @@ export interface ConsoleSessionStore {
 export interface ConsoleSessionsInit {
   /** The wall clock, because a later process reads the stored expiry times. */
   readonly wallNowMs: () => number;
-  readonly keeper?: ConsoleSessionStore;
+  readonly store?: ConsoleSessionStore;
   readonly random?: () => string;
 }
 
@@ -46,7 +46,7 @@ const SESSIONS_MAX = 64;
 const TOKEN_MS_MAX = 7 * 24 * 3_600_000;
 const TOKENS_MAX = 64;
 const CODES_MAX = 64;
-const BYTES = 18;
+const SECRET_BYTES = 18;
 
 const hashOf = (text: string): string => createHash('sha256').update(text).digest('hex');
 
@@ -79,19 +79,19 @@ function restore(text: string | null): { codes: GrantTable; sessions: GrantTable
   }
 }
 
-const randomToken = (): string => randomBytes(BYTES).toString('base64url');
+const randomToken = (): string => randomBytes(SECRET_BYTES).toString('base64url');
 
-export function createSessions({ wallNowMs, keeper, random = randomToken }: ConsoleSessionsInit): ConsoleSessions {
-  const { codes, sessions, tokens } = restore(keeper?.load() ?? null);
-  const save = (): void => keeper?.save(JSON.stringify({ codes: [...codes], sessions: [...sessions], tokens: [...tokens] }));
-  const keep = (table: GrantTable, key: string, grant: Grant, max: number): void => {
-    for (const [other, { untilMs }] of table) if (untilMs <= wallNowMs()) table.delete(other);
+export function createSessions({ wallNowMs, store, random = randomToken }: ConsoleSessionsInit): ConsoleSessions {
+  const { codes, sessions, tokens } = restore(store?.load() ?? null);
+  const save = (): void => store?.save(JSON.stringify({ codes: [...codes], sessions: [...sessions], tokens: [...tokens] }));
+  const addGrant = (table: GrantTable, key: string, grant: Grant, max: number): void => {
+    for (const [hash, { untilMs }] of table) if (untilMs <= wallNowMs()) table.delete(hash);
     const [oldest] = table.keys();
     if (table.size >= max && oldest !== undefined) table.delete(oldest);
     table.set(key, grant);
     save();
   };
-  const roleIn = (table: GrantTable, secret: string | undefined): ConsoleRole | null => {
+  const lookUpRole = (table: GrantTable, secret: string | undefined): ConsoleRole | null => {
     const found = secret === undefined ? undefined : table.get(hashOf(secret));
     return found === undefined || found.untilMs <= wallNowMs() ? null : found.role;
   };
@@ -99,7 +99,7 @@ export function createSessions({ wallNowMs, keeper, random = randomToken }: Cons
     code(role) {
       const code = random();
       const untilMs = wallNowMs() + (role === 'reader' ? READER_CODE_MS_MAX : CODE_MS_MAX);
-      keep(codes, hashOf(code), { role, untilMs }, CODES_MAX);
+      addGrant(codes, hashOf(code), { role, untilMs }, CODES_MAX);
       return code;
     },
     login(code) {
@@ -108,19 +108,19 @@ export function createSessions({ wallNowMs, keeper, random = randomToken }: Cons
       if (found === undefined || found.untilMs <= wallNowMs()) return null;
       if (found.role === 'operator') codes.delete(key);
       const token = random();
-      keep(sessions, hashOf(token), { role: found.role, untilMs: wallNowMs() + SESSION_MS_MAX }, SESSIONS_MAX);
+      addGrant(sessions, hashOf(token), { role: found.role, untilMs: wallNowMs() + SESSION_MS_MAX }, SESSIONS_MAX);
       return token;
     },
-    roleOf: (token) => roleIn(sessions, token),
+    roleOf: (token) => lookUpRole(sessions, token),
     logout(token) {
       if (sessions.delete(hashOf(token))) save();
     },
     token(role) {
       const token = random();
-      keep(tokens, hashOf(token), { role, untilMs: wallNowMs() + TOKEN_MS_MAX }, TOKENS_MAX);
+      addGrant(tokens, hashOf(token), { role, untilMs: wallNowMs() + TOKEN_MS_MAX }, TOKENS_MAX);
       return token;
     },
-    roleOfToken: (token) => roleIn(tokens, token),
+    roleOfToken: (token) => lookUpRole(tokens, token),
     revokeToken(token) {
       if (tokens.delete(hashOf(token))) save();
     },

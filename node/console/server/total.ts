@@ -17,11 +17,11 @@ export const totalLoadArgs = ({ endpoints, rate, forMs }: TotalLoadRequest = {})
 /** Parses the total load from command-line arguments. Returns undefined if they set none. */
 export function parseTotalLoadArgs(args: readonly string[]): TotalLoadRequest | undefined {
   const textAfter = (flag: string): string | undefined => {
-    const at = args.findLastIndex((each) => each === flag || each.startsWith(`${flag}=`));
-    return at < 0 ? undefined : args[at] === flag ? args[at + 1] : args[at]?.slice(flag.length + 1);
+    const index = args.findLastIndex((arg) => arg === flag || arg.startsWith(`${flag}=`));
+    return index < 0 ? undefined : args[index] === flag ? args[index + 1] : args[index]?.slice(flag.length + 1);
   };
-  const [users, rate, length] = [textAfter('--users'), textAfter('--rate'), textAfter('--for')];
-  const forMs = parseDuration(length ?? '');
+  const [users, rate, duration] = [textAfter('--users'), textAfter('--rate'), textAfter('--for')];
+  const forMs = parseDuration(duration ?? '');
   const total = {
     ...(users === undefined ? {} : { endpoints: Number(users) }),
     ...(rate === undefined ? {} : { rate: Number(rate) }),

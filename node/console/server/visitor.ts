@@ -8,7 +8,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { sendApiError } from './error-response.ts';
 import type { ConsoleRole, ConsoleSessions } from './sessions.ts';
 
-export const COOKIE = 'quilt_session';
+export const SESSION_COOKIE = 'quilt_session';
 
 export interface Visitor {
   /** Null if the request is not authenticated. */
@@ -21,7 +21,7 @@ export interface Visitor {
 export interface Guards {
   readonly visitorOf: (headers: IncomingHttpHeaders) => Visitor;
   /** Checks the Host and Origin headers. `isModifying` is true for modifying requests and WebSocket upgrades. */
-  readonly isAllowedOrigin: (headers: IncomingHttpHeaders, isChange: boolean) => boolean;
+  readonly isAllowedOrigin: (headers: IncomingHttpHeaders, isModifying: boolean) => boolean;
   readonly reader: (request: FastifyRequest, reply: FastifyReply) => Promise<void>;
   readonly operator: (request: FastifyRequest, reply: FastifyReply) => Promise<void>;
 }
@@ -29,20 +29,20 @@ export interface Guards {
 export function createGuards(app: FastifyInstance, sessions: ConsoleSessions, hosts: readonly string[]): Guards {
   const visitorOf = ({ authorization, cookie }: IncomingHttpHeaders): Visitor => {
     if (authorization === undefined) {
-      const secret = app.parseCookie(cookie ?? '')[COOKIE];
+      const secret = app.parseCookie(cookie ?? '')[SESSION_COOKIE];
       return { role: sessions.roleOf(secret), by: 'cookie', secret };
     }
     const secret = /^Bearer +([\w~+/.=-]+)$/i.exec(authorization)?.[1];
     return { role: sessions.roleOfToken(secret), by: 'token', secret };
   };
-  const needs = (wanted: ConsoleRole) => async (request: FastifyRequest, reply: FastifyReply) => {
+  const requireRole = (requiredRole: ConsoleRole) => async (request: FastifyRequest, reply: FastifyReply) => {
     const { role, by } = visitorOf(request.headers);
     if (role === null) {
       const message = by === 'token' ? 'this token is invalid, revoked or expired' : 'log in with the link from the terminal';
       const hint = by === 'token' ? 'create a new one with quilt-swarm console --token' : 'scripts send a token: Authorization: Bearer …';
       reply.header('www-authenticate', 'Bearer');
       sendApiError(reply, [{ code: 'QUILT_CONSOLE_LOGIN', message, hint }], 401);
-    } else if (wanted === 'operator' && role !== 'operator') {
+    } else if (requiredRole === 'operator' && role !== 'operator') {
       const message = by === 'token' ? 'this token is read-only' : 'this link is read-only';
       const hint =
         by === 'token'
@@ -53,14 +53,14 @@ export function createGuards(app: FastifyInstance, sessions: ConsoleSessions, ho
   };
   return {
     visitorOf,
-    isAllowedOrigin({ host = '', origin, authorization }, isChange) {
+    isAllowedOrigin({ host = '', origin, authorization }, isModifying) {
       const address = app.server.address();
       const port = typeof address === 'object' && address !== null ? address.port : 0;
-      const known = [...new Set(['127.0.0.1', 'localhost', '[::1]', ...hosts])].flatMap((name) => [`${name}:${port}`, name]);
-      if (!known.includes(host)) return false;
-      return origin === undefined ? !isChange || authorization !== undefined : URL.parse(origin)?.host === host;
+      const allowedHosts = [...new Set(['127.0.0.1', 'localhost', '[::1]', ...hosts])].flatMap((name) => [`${name}:${port}`, name]);
+      if (!allowedHosts.includes(host)) return false;
+      return origin === undefined ? !isModifying || authorization !== undefined : URL.parse(origin)?.host === host;
     },
-    reader: needs('reader'),
-    operator: needs('operator'),
+    reader: requireRole('reader'),
+    operator: requireRole('operator'),
   };
 }

@@ -7,12 +7,12 @@ import { type OperatorCommand, type SignedCommand, WIRE_VERSION } from '../messa
 import { commandShape } from './entry-validators.ts';
 
 /** Returns the bytes that the operator's signature covers. */
-export function commandBytes(swarmId: string, order: OperatorCommand): Uint8Array {
-  return new Uint8Array(Buffer.concat([Buffer.from(`quilt order ${WIRE_VERSION} ${swarmId}\n`), encodeCbor(order)]));
+export function commandBytes(swarmId: string, command: OperatorCommand): Uint8Array {
+  return new Uint8Array(Buffer.concat([Buffer.from(`quilt order ${WIRE_VERSION} ${swarmId}\n`), encodeCbor(command)]));
 }
 
-export function signCommand(swarmId: string, order: OperatorCommand, sign: (bytes: Uint8Array) => Uint8Array): SignedCommand {
-  return { order, signature: sign(commandBytes(swarmId, order)) };
+export function signCommand(swarmId: string, command: OperatorCommand, sign: (bytes: Uint8Array) => Uint8Array): SignedCommand {
+  return { order: command, signature: sign(commandBytes(swarmId, command)) };
 }
 
 /** Never throws, because commands arrive from control sockets and peers. */

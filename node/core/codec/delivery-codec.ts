@@ -6,15 +6,15 @@
 import { encode as encodeCbor } from '@ipld/dag-cbor';
 import { SIGNATURE_BYTES } from '../../base/binary/ed25519.ts';
 import { decodeCbor } from '../../base/binary/fast-cbor.ts';
-import { bytesOf, fields, integerOf, listOf, oneOf, recordOf, type Shape, textOf } from '../../base/binary/shape-check.ts';
+import { bytesOf, fields, integerOf, listShape, oneOf, recordOf, type Shape, textOf } from '../../base/binary/shape-check.ts';
 import {
   type AckMessage,
   DELIVERY_LIMITS,
   type DeliveryMessage,
   groupBytes,
-  type NodeWindow,
   type ProgressMessage,
   type ProvenFrame,
+  type ProvenWindow,
   type WindowBatch,
   type WindowRange,
   type WindowsMessage,
@@ -44,23 +44,23 @@ const ackShape = fields<AckMessage>({
   type: oneOf('ack'),
   serial: countShape,
   upTo: countShape,
-  missing: listOf(rangeShape, DELIVERY_LIMITS.rangesPerAckMax),
+  missing: listShape(rangeShape, DELIVERY_LIMITS.rangesPerAckMax),
   credit: integerOf(0, DELIVERY_LIMITS.windowsMax),
 });
 const progressShape = fields<ProgressMessage>({
   type: oneOf('progress'),
   origin: originShape,
   have: vectorShape,
-  want: listOf(originShape, DELIVERY_LIMITS.originsMax),
+  want: listShape(originShape, DELIVERY_LIMITS.originsMax),
   request: countShape,
   serving: countShape,
   sent: vectorShape,
-  unmergeable: listOf(nodeShape, DELIVERY_LIMITS.unmergeableMax),
+  unmergeable: listShape(nodeShape, DELIVERY_LIMITS.unmergeableMax),
 });
 const windowShape = tupleOf(nodeShape, positiveShape, bytesOf(0, DELIVERY_LIMITS.groupBytesMax), bytesOf(0, ENTRUSTED_PROOF_BYTES));
-const groupShape = listOf(windowShape, DELIVERY_LIMITS.windowsMax);
-const batchShape = tupleOf(originShape, positiveShape, listOf(groupShape, DELIVERY_LIMITS.windowsMax), bytesOf(0, SIGNATURE_BYTES));
-const batchListShape = listOf(bytesOf(1, Number.MAX_SAFE_INTEGER), DELIVERY_LIMITS.windowsMax);
+const groupShape = listShape(windowShape, DELIVERY_LIMITS.windowsMax);
+const batchShape = tupleOf(originShape, positiveShape, listShape(groupShape, DELIVERY_LIMITS.windowsMax), bytesOf(0, SIGNATURE_BYTES));
+const batchListShape = listShape(bytesOf(1, Number.MAX_SAFE_INTEGER), DELIVERY_LIMITS.windowsMax);
 
 type WindowRow = [node: string, number: number, payload: Uint8Array, proof: Uint8Array];
 type BatchRow = [origin: string, seq: number, groups: WindowRow[][], signature: Uint8Array];
@@ -76,7 +76,7 @@ function decodeAs<T>(bytes: Uint8Array, shape: Shape): T | null {
   }
 }
 
-function tagged(type: DeliveryMessage['type'], value: unknown): Uint8Array {
+function encodeTagged(type: DeliveryMessage['type'], value: unknown): Uint8Array {
   const body = encodeCbor(value);
   const bytes = new Uint8Array(1 + body.byteLength);
   bytes[0] = TYPES.indexOf(type);
@@ -96,17 +96,17 @@ export function decodeBatch(bytes: Uint8Array): WindowBatch | null {
   const row = decodeAs<BatchRow>(bytes, batchShape);
   if (row === null) return null;
   const groups = row[2].map((group) =>
-    group.map(([node, number, payload, proof]): NodeWindow => ({ node, frame: { number, payload, proof } })),
+    group.map(([node, number, payload, proof]): ProvenWindow => ({ node, frame: { number, payload, proof } })),
   );
-  const isDistinct = (group: readonly NodeWindow[]): boolean =>
+  const isDistinct = (group: readonly ProvenWindow[]): boolean =>
     group.length === 1 || new Set(group.map(({ node, frame }) => `${frame.number} ${node}`)).size === group.length;
-  const isValid = (group: readonly NodeWindow[]): boolean =>
+  const isValid = (group: readonly ProvenWindow[]): boolean =>
     group.length > 0 && groupBytes(group) <= DELIVERY_LIMITS.groupBytesMax && isDistinct(group);
   return groups.length > 0 && groups.every(isValid) ? { origin: row[0], seq: row[1], groups, signature: row[3] } : null;
 }
 
 /** Builds a `batches` message from batches that are already encoded, as in the log. */
-export const encodeBatches = (batches: readonly Uint8Array[]): Uint8Array => tagged('batches', batches);
+export const encodeBatches = (batches: readonly Uint8Array[]): Uint8Array => encodeTagged('batches', batches);
 
 function encodeWindows({ serial, last, isFirstOffer, frames }: WindowsMessage): Uint8Array {
   const bytes = new Uint8Array(
@@ -149,7 +149,7 @@ function decodeWindows(bytes: Uint8Array): WindowsMessage | null {
 
 export function encodeDelivery(message: DeliveryMessage): Uint8Array {
   if (message.type === 'windows') return encodeWindows(message);
-  return message.type === 'batches' ? encodeBatches(message.batches.map(encodeBatch)) : tagged(message.type, message);
+  return message.type === 'batches' ? encodeBatches(message.batches.map(encodeBatch)) : encodeTagged(message.type, message);
 }
 
 /** Returns null for anything that is not exactly a message of its type. */

@@ -6,7 +6,7 @@
 
 import { createHash, createHmac, hash, type KeyObject, sign } from 'node:crypto';
 import { isSignedWith, privateKeyObject, publicKeyObject, publicKeyOfNode, SIGNATURE_BYTES } from '../../base/binary/ed25519.ts';
-import { type DeliveryProofs, type NodeWindow, type ProofKind, voterOf, type WindowBatch } from '../delivery/messages.ts';
+import { type DeliveryProofs, type ProofKind, type ProvenWindow, voterOf, type WindowBatch } from '../delivery/messages.ts';
 import type { NodeId, WindowFrame } from '../messages.ts';
 
 /** Verifying a token without a cached predecessor takes up to this many hashes, which costs about as much as its signature. */
@@ -15,7 +15,7 @@ const TOKEN_BYTES = 16;
 /** The signature, the position in the chain, and the token. */
 export const ENTRUSTED_PROOF_BYTES = SIGNATURE_BYTES + 1 + TOKEN_BYTES;
 /** Node IDs arrive from the network, so a cache is cleared at this size. */
-const CACHED_MAX = 16_384;
+const CACHE_ENTRIES_MAX = 16_384;
 
 export interface NodeKeys {
   /** Only this node knows it. */
@@ -34,20 +34,20 @@ interface ChainLink {
   readonly token: Buffer;
 }
 
-function remember<T>(cache: Map<string, T>, key: string, value: T): T {
-  if (cache.size >= CACHED_MAX) cache.clear();
+function cacheValue<T>(cache: Map<string, T>, key: string, value: T): T {
+  if (cache.size >= CACHE_ENTRIES_MAX) cache.clear();
   cache.set(key, value);
   return value;
 }
 
 /** `privateKey` is the 32-byte seed of the node's identity. */
 export function ed25519Keys(privateKey: Uint8Array): NodeKeys {
-  const own = privateKeyObject(privateKey);
+  const signingKey = privateKeyObject(privateKey);
   const keys = new Map<NodeId, KeyObject | null>();
-  const keyOf = (node: NodeId): KeyObject | null => keys.get(node) ?? remember(keys, node, publicKeyObject(publicKeyOfNode(node)));
+  const keyOf = (node: NodeId): KeyObject | null => keys.get(node) ?? cacheValue(keys, node, publicKeyObject(publicKeyOfNode(node)));
   return {
     secret: privateKey,
-    sign: (bytes) => sign(null, bytes, own),
+    sign: (bytes) => sign(null, bytes, signingKey),
     verify: (node, bytes, signature) => isSignedWith(keyOf(node), bytes, signature),
   };
 }
@@ -77,13 +77,13 @@ function earlierToken(token: Buffer, steps: number): Buffer {
 
 export function createProver(swarmId: string, keys: NodeKeys): Prover {
   let chain: { readonly aggregator: NodeId; readonly first: number; readonly signature: Uint8Array; readonly tokens: Buffer[] } | undefined;
-  let next = 0;
+  let nextNumber = 0;
   const derive = (...parts: readonly (string | number)[]): Buffer =>
     createHmac('sha256', keys.secret)
       .update(statement(swarmId, ...parts))
       .digest();
   // Nodes renew their chains in different seconds, so that a voter does not have to verify all their signatures together.
-  const phase = derive('phase')[0]! % CHAIN_LENGTH;
+  const renewalOffset = derive('phase')[0]! % CHAIN_LENGTH;
 
   const startChain = (aggregator: NodeId, first: number): NonNullable<typeof chain> => {
     const tokens: Buffer[] = [derive('seed', aggregator, first).subarray(0, TOKEN_BYTES)];
@@ -95,8 +95,9 @@ export function createProver(swarmId: string, keys: NodeKeys): Prover {
     if (aggregator === null) return keys.sign(windowStatement(swarmId, frame));
     const { number } = frame;
     // A token reveals all earlier ones, so a chain must not skip a window that went elsewhere.
-    if (chain?.aggregator !== aggregator || number !== next || number % CHAIN_LENGTH === phase) chain = startChain(aggregator, number);
-    next = number + 1;
+    if (chain?.aggregator !== aggregator || number !== nextNumber || number % CHAIN_LENGTH === renewalOffset)
+      chain = startChain(aggregator, number);
+    nextNumber = number + 1;
     const position = number - chain.first;
     return Buffer.concat([chain.signature, Uint8Array.of(position), chain.tokens[position]!]);
   };
@@ -106,13 +107,13 @@ export function createProofs(swarmId: string, keys: NodeKeys): DeliveryProofs {
   /** The latest valid link, by author and aggregator. This cache never changes a result. */
   const verified = new Map<string, ChainLink>();
 
-  const follows = (link: ChainLink, known: ChainLink | undefined): boolean =>
-    known?.first === link.first &&
-    known.position <= link.position &&
-    known.signature.equals(link.signature) &&
-    known.token.equals(earlierToken(link.token, link.position - known.position));
+  const extendsChain = (link: ChainLink, verifiedLink: ChainLink | undefined): boolean =>
+    verifiedLink?.first === link.first &&
+    verifiedLink.position <= link.position &&
+    verifiedLink.signature.equals(link.signature) &&
+    verifiedLink.token.equals(earlierToken(link.token, link.position - verifiedLink.position));
 
-  const isEntrusted = ({ node, frame }: NodeWindow, aggregator: NodeId): boolean => {
+  const isEntrusted = ({ node, frame }: ProvenWindow, aggregator: NodeId): boolean => {
     // A copy, because the cache must not keep the whole message alive.
     const proof = Buffer.from(new Uint8Array(frame.proof).buffer);
     const position = proof[SIGNATURE_BYTES]!;
@@ -121,9 +122,9 @@ export function createProofs(swarmId: string, keys: NodeKeys): DeliveryProofs {
     const link = { first: frame.number - position, position, signature, token };
     const key = `${node} ${aggregator}`;
     const isValid =
-      follows(link, verified.get(key)) ||
+      extendsChain(link, verified.get(key)) ||
       keys.verify(node, chainStatement(swarmId, aggregator, link.first, earlierToken(token, position + 1)), signature);
-    if (isValid) remember(verified, key, link);
+    if (isValid) cacheValue(verified, key, link);
     return isValid;
   };
 

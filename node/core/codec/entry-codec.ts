@@ -36,16 +36,16 @@ export interface EntryCodec {
 export function createEntryCodec(swarmId: string): EntryCodec {
   const domain = Buffer.from(`quilt entry ${WIRE_VERSION} ${swarmId}\n`);
   // Entries are relayed several times and stored, so their encoding is cached for their lifetime.
-  const encodedOf = new WeakMap<Entry, Uint8Array>();
+  const encodingCache = new WeakMap<Entry, Uint8Array>();
   // Duplicates arrive from several neighbors, and a cache hit costs a fiftieth of decoding.
-  const recent = new Map<string, Entry>();
+  const recentEntries = new Map<string, Entry>();
   const hashOf = (content: Uint8Array): Uint8Array => createHash('sha256').update(domain).update(content).digest();
 
   const encode = (entry: Entry): Uint8Array => {
-    const known = encodedOf.get(entry);
-    if (known !== undefined) return known;
+    const cachedBytes = encodingCache.get(entry);
+    if (cachedBytes !== undefined) return cachedBytes;
     const bytes = encodeCbor([encodeContent(entry), entry.sig]);
-    encodedOf.set(entry, bytes);
+    encodingCache.set(entry, bytes);
     return bytes;
   };
 
@@ -67,11 +67,11 @@ export function createEntryCodec(swarmId: string): EntryCodec {
     decode(bytes) {
       if (bytes.byteLength > ENTRY_BYTES_MAX) return fail(TOO_LARGE);
       const key = Buffer.from(bytes.subarray(-SIGNATURE_BYTES)).toString('latin1');
-      const copy = recent.get(key);
-      if (copy !== undefined && sameBytes(encode(copy), bytes)) return ok(copy);
+      const cachedEntry = recentEntries.get(key);
+      if (cachedEntry !== undefined && sameBytes(encode(cachedEntry), bytes)) return ok(cachedEntry);
       // Copy the bytes, because a view would keep the whole network chunk alive as long as the entry.
-      const own = new Uint8Array(bytes);
-      const decoded = decodeOuter(own);
+      const ownedBytes = new Uint8Array(bytes);
+      const decoded = decodeOuter(ownedBytes);
       if (!decoded.ok) return decoded;
       const { content, sig, parts } = decoded.value;
       const [author, seq, prev, lamport, kind, body] = parts;
@@ -86,10 +86,10 @@ export function createEntryCodec(swarmId: string): EntryCodec {
         hash,
         sig,
       } as Entry;
-      encodedOf.set(entry, own);
-      if (own.byteLength <= RECENT_BYTES_MAX) {
-        if (recent.size >= RECENT_MAX) recent.clear();
-        recent.set(key, entry);
+      encodingCache.set(entry, ownedBytes);
+      if (ownedBytes.byteLength <= RECENT_BYTES_MAX) {
+        if (recentEntries.size >= RECENT_MAX) recentEntries.clear();
+        recentEntries.set(key, entry);
       }
       return ok(entry);
     },
@@ -130,8 +130,8 @@ function decodeOuter(bytes: Uint8Array): Result<{ content: Uint8Array; sig: Uint
 
 /** Returns the length of the canonical DAG-CBOR of [content, sig]. Every other encoding of two byte strings is longer. */
 function outerBytes(contentBytes: number): number {
-  const headBytes = contentBytes < 24 ? 1 : contentBytes < 256 ? 2 : contentBytes < 65_536 ? 3 : 5;
-  return 1 + headBytes + contentBytes + 2 + SIGNATURE_BYTES;
+  const headerBytes = contentBytes < 24 ? 1 : contentBytes < 256 ? 2 : contentBytes < 65_536 ? 3 : 5;
+  return 1 + headerBytes + contentBytes + 2 + SIGNATURE_BYTES;
 }
 
 function isWellFormed(parts: unknown): parts is Content {

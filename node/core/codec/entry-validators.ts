@@ -9,11 +9,11 @@ import {
   fields,
   flagShape,
   integerOf,
-  listOf,
+  listShape,
   nullOr,
   numberShape,
   oneOf,
-  optional,
+  optionalShape,
   recordOf,
   type Shape,
   textOf,
@@ -47,11 +47,11 @@ const LIST_MAX = 100_000;
 const nameShape = textOf(256);
 const messageTextShape = textOf(4096);
 export const decisionShape = fields<DecisionRef>({ author: nodeShape, seq: countShape });
-const votersShape = listOf(nodeShape, CORE_LIMITS.votersMax);
+const votersShape = listShape(nodeShape, CORE_LIMITS.votersMax);
 const claimShape = fields<Claim>({ shard: countShape, epoch: countShape });
-const claimsShape = listOf(claimShape, LIST_MAX);
+const claimsShape = listShape(claimShape, LIST_MAX);
 const capabilitiesShape = fields<Capabilities>({
-  types: listOf(nameShape, 256),
+  types: listShape(nameShape, 256),
   cores: numberShape,
   memoryMb: numberShape,
   capacityMillicores: numberShape,
@@ -82,18 +82,18 @@ const manifestShape = fields<Manifest>({
   scenarioName: nameShape,
   bundleHash: nameShape,
   planHash: nameShape,
-  stripes: optional(listOf(countShape, 4096)),
-  targets: listOf(nameShape, 1024),
+  stripes: optionalShape(listShape(countShape, 4096)),
+  targets: listShape(nameShape, 1024),
   onNodeLoss: eitherOf(fields({ kind: oneOf('reassign', 'fail') }), fields({ kind: oneOf('tolerate'), percent: numberShape })),
   onCoordinatorLoss: oneOf('terminate', 'reelect'),
   wallMsMax: numberShape,
-  costUsdMax: optional(numberShape),
+  costUsdMax: optionalShape(numberShape),
   setupMsMax: numberShape,
   submittedWallMs: numberShape,
 });
 
 /** The command's type must match the kind of the entry that carries it. */
-const signed = (order: Shape): Shape => fields<SignedCommand>({ order, signature: bytesOf(64, 64) });
+const signedCommandOf = (order: Shape): Shape => fields<SignedCommand>({ order, signature: bytesOf(64, 64) });
 const commandShapes = {
   manifest: fields({ order: oneOf('manifest'), manifest: manifestShape }),
   stop: fields({ order: oneOf('stop'), runId: nameShape, mode: oneOf('drain', 'now'), reason: messageTextShape }),
@@ -113,7 +113,7 @@ export const bodyShapes: { readonly [K in EntryKind]: Shape } = {
     voter: flagShape,
     load: flagShape,
     capabilities: capabilitiesShape,
-    addresses: listOf(textOf(512), 64),
+    addresses: listShape(textOf(512), 64),
     version: nameShape,
   }),
   vote: fields<EntryBodies['vote']>({ term: countShape, candidate: nodeShape }),
@@ -122,13 +122,13 @@ export const bodyShapes: { readonly [K in EntryKind]: Shape } = {
     term: countShape,
     previous: nullOr(decisionShape),
     manifest: nullOr(decisionShape),
-    add: listOf(fields<WireMember>({ node: nodeShape, voter: flagShape, load: flagShape, capabilities: capabilitiesShape }), LIST_MAX),
+    add: listShape(fields<WireMember>({ node: nodeShape, voter: flagShape, load: flagShape, capabilities: capabilitiesShape }), LIST_MAX),
     movableFromMs: numberShape,
   }),
   down: fields<EntryBodies['down']>({
     term: countShape,
     previous: nullOr(decisionShape),
-    nodes: listOf(fields({ node: nodeShape, silentMs: numberShape }), LIST_MAX),
+    nodes: listShape(fields({ node: nodeShape, silentMs: numberShape }), LIST_MAX),
   }),
   committee: fields<EntryBodies['committee']>({
     term: countShape,
@@ -138,15 +138,15 @@ export const bodyShapes: { readonly [K in EntryKind]: Shape } = {
   }),
   accept: fields<EntryBodies['accept']>({ term: countShape, length: countShape, decision: decisionShape }),
   returned: fields<EntryBodies['returned']>({ term: countShape }),
-  manifest: signed(commandShapes.manifest),
-  stop: signed(commandShapes.stop),
-  scale: signed(commandShapes.scale),
-  fault: signed(commandShapes.fault),
+  manifest: signedCommandOf(commandShapes.manifest),
+  stop: signedCommandOf(commandShapes.stop),
+  scale: signedCommandOf(commandShapes.scale),
+  fault: signedCommandOf(commandShapes.fault),
   claim: fields<EntryBodies['claim']>({ decision: decisionShape, claims: claimsShape }),
   release: fields<EntryBodies['release']>({ claims: claimsShape, reason: messageTextShape }),
   meeting: fields<EntryBodies['meeting']>({
-    facts: listOf(fields({ meeting: countShape, values: recordOf(textOf(16 * 1024), 256) }), 10_000),
-    torndown: listOf(countShape, LIST_MAX),
+    facts: listShape(fields({ meeting: countShape, values: recordOf(textOf(16 * 1024), 256) }), 10_000),
+    torndown: listShape(countShape, LIST_MAX),
   }),
   ready: fields<EntryBodies['ready']>({
     decision: decisionShape,

@@ -4,7 +4,7 @@
 // cannot block anti-entropy between two honest nodes.
 
 import { decode as decodeCbor, encode as encodeCbor } from '@ipld/dag-cbor';
-import { bytesOf, fields, flagShape, listOf, nullOr, numberShape, oneOf, recordOf, type Shape } from '../../base/binary/shape-check.ts';
+import { bytesOf, fields, flagShape, listShape, nullOr, numberShape, oneOf, recordOf, type Shape } from '../../base/binary/shape-check.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { type Entry, type Gossip, type Message, WIRE_VERSION } from '../messages.ts';
 import { ENTRY_BYTES_MAX, type EntryCodec } from './entry-codec.ts';
@@ -30,7 +30,7 @@ export interface MessageCodec {
 }
 
 /** A message's signatures are verified without yielding, so this limit blocks the loop for at most 100 ms. */
-const entriesShape = listOf(bytesOf(1, ENTRY_BYTES_MAX), 1000);
+const entriesShape = listShape(bytesOf(1, ENTRY_BYTES_MAX), 1000);
 const vectorShape = recordOf(countShape, 10_000);
 const version = oneOf(WIRE_VERSION);
 
@@ -38,9 +38,10 @@ const version = oneOf(WIRE_VERSION);
 type FieldsOf<U extends { type: string }, T extends U['type']> = {
   readonly [K in Exclude<keyof Extract<U, { type: T }>, 'type'>]-?: Shape;
 };
-const typed = (type: string, shapes: Readonly<Record<string, Shape>>): Shape => fields({ v: version, type: oneOf(type), ...shapes });
-const gossip = <T extends Gossip['type']>(type: T, shapes: FieldsOf<Gossip, T>): Shape => typed(type, shapes);
-const message = <T extends Message['type']>(type: T, shapes: FieldsOf<Message, T>): Shape => typed(type, shapes);
+const envelopeShapeOf = (type: string, shapes: Readonly<Record<string, Shape>>): Shape =>
+  fields({ v: version, type: oneOf(type), ...shapes });
+const gossip = <T extends Gossip['type']>(type: T, shapes: FieldsOf<Gossip, T>): Shape => envelopeShapeOf(type, shapes);
+const message = <T extends Message['type']>(type: T, shapes: FieldsOf<Message, T>): Shape => envelopeShapeOf(type, shapes);
 
 const gossipShapes: { readonly [T in Gossip['type']]: Shape } = {
   entries: gossip('entries', { entries: entriesShape }),
@@ -76,7 +77,7 @@ export function createMessageCodec(entryCodec: EntryCodec): MessageCodec {
     encodeCbor(outgoing.type === 'entries' ? envelopeOf(outgoing.entries.map(entryCodec.encode)) : { v: WIRE_VERSION, ...outgoing });
 
   /** Decodes entries, and counts those that are invalid. */
-  const openEntries = (raw: readonly Uint8Array[]): DecodedMessage<{ type: 'entries'; entries: Entry[] }> => {
+  const decodeEntries = (raw: readonly Uint8Array[]): DecodedMessage<{ type: 'entries'; entries: Entry[] }> => {
     const entries: Entry[] = [];
     for (const bytes of raw) {
       const entry = entryCodec.decode(bytes);
@@ -94,7 +95,7 @@ export function createMessageCodec(entryCodec: EntryCodec): MessageCodec {
     if (envelope.v !== WIRE_VERSION) return fail(OTHER_VERSION);
     const shape = Object.hasOwn(shapes, String(envelope.type)) ? shapes[envelope.type as T['type']] : undefined;
     if (shape === undefined || !shape(envelope)) return fail(MALFORMED);
-    if (envelope.type === 'entries') return ok(openEntries(envelope.entries as Uint8Array[]) as unknown as DecodedMessage<T>);
+    if (envelope.type === 'entries') return ok(decodeEntries(envelope.entries as Uint8Array[]) as unknown as DecodedMessage<T>);
     const { v: _v, ...rest } = envelope;
     return ok({ message: rest as unknown as T, rejectedEntries: 0 });
   };

@@ -13,18 +13,18 @@ export type WireHello = WireForm<EntryBodies['hello']>;
 export type WireMember = WireForm<RosterMember>;
 type WireRoster = Omit<EntryBodies['roster'], 'add'> & { readonly add: readonly WireMember[] };
 
-const SCOUT = 'scout';
+const SCOUT_MARKER = 'scout';
 
 function toWireForm<T extends WithRole>({ role, ...rest }: T): WireForm<T> {
   const { capabilities } = rest;
   if (role !== 'scout') return { ...rest, load: role === 'load' };
-  return { ...rest, load: false, capabilities: { ...capabilities, types: [SCOUT, ...capabilities.types] } };
+  return { ...rest, load: false, capabilities: { ...capabilities, types: [SCOUT_MARKER, ...capabilities.types] } };
 }
 
 function fromWireForm<T extends WireHello | WireMember>({ load, ...rest }: T): Omit<T, 'load'> & WithRole {
   const { capabilities } = rest;
   const [first, ...types] = capabilities.types;
-  if (load || first !== SCOUT) return { ...rest, role: load ? 'load' : 'witness' };
+  if (load || first !== SCOUT_MARKER) return { ...rest, role: load ? 'load' : 'witness' };
   return { ...rest, role: 'scout', capabilities: { ...capabilities, types } };
 }
 

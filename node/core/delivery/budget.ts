@@ -22,13 +22,13 @@ const accountOf = ({ config }: ReplicaState, node: NodeId): NodeId => (config.is
 export const storedBytes = ({ accounts }: ReplicaState, voter: NodeId, author: NodeId): number => accounts.get(voter)?.get(author) ?? 0;
 
 /** The windows of a group are charged equal parts of its size, because one of them carries the sums of all. */
-export function chargesOf({ groups }: WindowBatch, nameOf = (node: NodeId): NodeId => node): Charges {
+export function chargesOf({ groups }: WindowBatch, accountNameOf = (node: NodeId): NodeId => node): Charges {
   const charges: Charges = new Map();
   for (const group of groups) {
-    const shareBytes = Math.max(CHARGE_BYTES_MIN, groupBytes(group) / group.length);
+    const bytesPerWindow = Math.max(CHARGE_BYTES_MIN, groupBytes(group) / group.length);
     for (const { node } of group) {
-      const name = nameOf(node);
-      charges.set(name, (charges.get(name) ?? 0) + shareBytes);
+      const accountName = accountNameOf(node);
+      charges.set(accountName, (charges.get(accountName) ?? 0) + bytesPerWindow);
     }
   }
   return charges;
@@ -42,11 +42,11 @@ export function charge({ accounts }: ReplicaState, voter: NodeId, charges: Charg
 
 function hasRoomFor(state: ReplicaState, voter: NodeId, origin: BatchOrigin): boolean {
   if (state.logs.has(origin)) return true;
-  return [...state.logs.keys()].filter((known) => accountOf(state, voterOf(known)) === voter).length < VOTER_ORIGINS_MAX;
+  return [...state.logs.keys()].filter((existingOrigin) => accountOf(state, voterOf(existingOrigin)) === voter).length < VOTER_ORIGINS_MAX;
 }
 
 /** Returns what a batch from another voter would add to the accounts, or null if it exceeds the budget. */
-export function priceCopy(state: ReplicaState, batch: WindowBatch): { readonly voter: NodeId; readonly charges: Charges } | null {
+export function chargesForCopy(state: ReplicaState, batch: WindowBatch): { readonly voter: NodeId; readonly charges: Charges } | null {
   const voter = accountOf(state, voterOf(batch.origin));
   const charges = chargesOf(batch, (node) => accountOf(state, node));
   const limitBytes = COPY_TOLERANCE * state.config.budgetBytes();

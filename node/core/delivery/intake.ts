@@ -10,10 +10,10 @@ import {
   DELIVERY_LIMITS,
   frameBytes,
   groupBytes,
-  type NodeWindow,
+  type ProvenWindow,
+  type ProvenWindowGroup,
   splitBySize,
   type WindowBatch,
-  type WindowGroup,
   type WindowsMessage,
 } from './messages.ts';
 import {
@@ -57,7 +57,7 @@ export const createIntake = (): Intake => ({
   grantedBytes: 0,
 });
 
-function authorOf({ intake, nowMs }: ReplicaState, node: NodeId): AuthorState {
+function ensureAuthorState({ intake, nowMs }: ReplicaState, node: NodeId): AuthorState {
   const author = intake.authors.get(node) ?? {
     pending: new Set(),
     pendingBytes: 0,
@@ -75,7 +75,7 @@ function authorOf({ intake, nowMs }: ReplicaState, node: NodeId): AuthorState {
 
 const chargeOf = (frame: WindowFrame): number => Math.max(CHARGE_BYTES_MIN, frameBytes(frame));
 
-function budgetLeftBytes(state: ReplicaState, node: NodeId, author: AuthorState): number {
+function remainingBudgetBytes(state: ReplicaState, node: NodeId, author: AuthorState): number {
   // The log also accounts for what earlier incarnations accepted.
   author.spentBytes = Math.max(author.spentBytes, storedBytes(state, state.config.self, node));
   return state.config.budgetBytes() - author.spentBytes;
@@ -94,13 +94,13 @@ function hasRoom(state: ReplicaState, effects: ReplicaEffects, node: NodeId, aut
   const held = state.held.get(node) ?? createNumberSet();
   if (hasNumber(held, frame.number) || author.pending.has(frame.number)) return false;
   const bytes = chargeOf(frame);
-  if (bytes > budgetLeftBytes(state, node, author)) {
+  if (bytes > remainingBudgetBytes(state, node, author)) {
     rejectOverBudget(effects, node, author, bytes);
     return false;
   }
-  const isScattered = held.intervals.length >= RANGES_MAX && !hasNumber(held, frame.number - 1) && frame.number > 1;
+  const isFragmented = held.intervals.length >= RANGES_MAX && !hasNumber(held, frame.number - 1) && frame.number > 1;
   const isFull = author.pendingBytes + bytes > AUTHOR_PENDING_BYTES_MAX || intake.pendingBytes + bytes > PENDING_BYTES_MAX;
-  if (isScattered || isFull || bytes > author.allowanceBytes) {
+  if (isFragmented || isFull || bytes > author.allowanceBytes) {
     if (effects.refused.length === 0) effects.refused.push('windows-over-limit');
     return false;
   }
@@ -126,7 +126,7 @@ export function onWindows(state: ReplicaState, effects: ReplicaEffects, from: No
   const { intake, nowMs } = state;
   const isAddressee = message.isFirstOffer ? state.view.sources.includes(state.config.self) : isCoordinator(state);
   if (!isReplica(state) || !isAddressee) return;
-  const author = authorOf(state, from);
+  const author = ensureAuthorState(state, from);
   const isForMerging = message.isFirstOffer && isMergeable(state, from);
   for (const frame of message.frames) {
     if (!hasRoom(state, effects, from, author, frame)) continue;
@@ -140,13 +140,13 @@ export function onWindows(state: ReplicaState, effects: ReplicaEffects, from: No
     admit(state, author, frame);
     (isForMerging && kind === 'entrusted' ? intake.mergeable : intake.raw).push(window);
   }
-  const due = { serial: message.serial, last: message.last };
-  if (author.pending.size === 0) return acknowledge(state, effects, from, due);
-  intake.acksDue.set(from, due);
+  const ackDue = { serial: message.serial, last: message.last };
+  if (author.pending.size === 0) return acknowledge(state, effects, from, ackDue);
+  intake.acksDue.set(from, ackDue);
   intake.closeAtMs = Math.min(intake.closeAtMs, state.view.isMerging && message.isFirstOffer ? nowMs + MERGE_WAIT_MS : nowMs);
 }
 
-function mergedGroups(state: ReplicaState, windows: readonly NodeWindow[]): readonly WindowGroup[] {
+function mergedGroups(state: ReplicaState, windows: readonly ProvenWindow[]): readonly ProvenWindowGroup[] {
   if (windows.length <= 1) return windows.map((window) => [window]);
   const proofs = new Map(windows.map(({ node, frame }) => [`${frame.number} ${node}`, frame.proof]));
   const groups = state.config
@@ -154,14 +154,14 @@ function mergedGroups(state: ReplicaState, windows: readonly NodeWindow[]): read
     .map((group) =>
       group.map(({ node, frame: { number, payload } }) => ({ node, frame: { number, payload, proof: proofs.get(`${number} ${node}`)! } })),
     );
-  const fits = (group: WindowGroup): boolean =>
+  const fits = (group: ProvenWindowGroup): boolean =>
     group.length <= DELIVERY_LIMITS.windowsMax && groupBytes(group) <= DELIVERY_LIMITS.groupBytesMax;
   if (groups.every(fits)) return groups;
   const half = windows.length >> 1;
   return [...mergedGroups(state, windows.slice(0, half)), ...mergedGroups(state, windows.slice(half))];
 }
 
-function sealBatch(state: ReplicaState, groups: readonly WindowGroup[]): WindowBatch {
+function sealBatch(state: ReplicaState, groups: readonly ProvenWindowGroup[]): WindowBatch {
   const { origin, config } = state;
   const content = { origin, seq: ++logOf(state, origin).received, groups };
   const batch = { ...content, signature: config.proofs.signBatch(content) };
@@ -174,7 +174,7 @@ export function closeBatches(state: ReplicaState): { batches: WindowBatch[]; ack
   const { intake } = state;
   const { acksDue } = intake;
   // A window that arrived by another path during the wait would invalidate its whole group.
-  const isNew = ({ node, frame }: NodeWindow): boolean => !hasNumber(state.held.get(node) ?? createNumberSet(), frame.number);
+  const isNew = ({ node, frame }: ProvenWindow): boolean => !hasNumber(state.held.get(node) ?? createNumberSet(), frame.number);
   const groups = [...intake.raw.filter(isNew).map((window) => [window]), ...mergedGroups(state, intake.mergeable.filter(isNew))];
   for (const { node, frame } of [...intake.raw, ...intake.mergeable])
     intake.closed.push({ node, number: frame.number, bytes: chargeOf(frame) });
@@ -189,12 +189,12 @@ export function closeBatches(state: ReplicaState): { batches: WindowBatch[]; ack
 export function finishBatches(state: ReplicaState, effects: ReplicaEffects, acksDue: ReadonlyMap<NodeId, AckDue>): void {
   const { intake } = state;
   for (const { node, number, bytes } of intake.closed.splice(0)) {
-    const author = authorOf(state, node);
+    const author = ensureAuthorState(state, node);
     author.pending.delete(number);
     author.pendingBytes -= bytes;
     intake.pendingBytes -= bytes;
   }
-  for (const [node, due] of acksDue) acknowledge(state, effects, node, due);
+  for (const [node, ackDue] of acksDue) acknowledge(state, effects, node, ackDue);
 }
 
 /** Divides the credit among the authors that are retransmitting. Each gets at least one window, so none starves. */
@@ -210,14 +210,14 @@ function grantCredit(state: ReplicaState, node: NodeId, missingCount: number): n
     release(holder);
   }
   if (missingCount === 0 || nowMs < state.catchingUpUntilMs) return 0;
-  const author = authorOf(state, node);
+  const author = ensureAuthorState(state, node);
   const { windowBytes, allowanceBytes } = author;
   // Otherwise an author at its limit would retransmit the same dropped windows in a tight loop.
   const isAtLimit =
-    allowanceBytes < AUTHOR_CREDIT_BYTES_MAX || (author.hasExceededBudget && windowBytes > budgetLeftBytes(state, node, author));
+    allowanceBytes < AUTHOR_CREDIT_BYTES_MAX || (author.hasExceededBudget && windowBytes > remainingBudgetBytes(state, node, author));
   if (isAtLimit || intake.pendingBytes > PENDING_BYTES_MAX / 2) return 0;
-  const shareBytes = Math.min(AUTHOR_CREDIT_BYTES_MAX, CREDIT_BYTES_MAX / (intake.grants.size + 1), CREDIT_BYTES_MAX - intake.grantedBytes);
-  const credit = Math.min(missingCount, Math.max(1, Math.floor(shareBytes / windowBytes)));
+  const grantBytes = Math.min(AUTHOR_CREDIT_BYTES_MAX, CREDIT_BYTES_MAX / (intake.grants.size + 1), CREDIT_BYTES_MAX - intake.grantedBytes);
+  const credit = Math.min(missingCount, Math.max(1, Math.floor(grantBytes / windowBytes)));
   intake.grants.set(node, { bytes: credit * windowBytes, untilMs: nowMs + GRANT_MS });
   intake.grantedBytes += credit * windowBytes;
   return credit;

@@ -4,7 +4,7 @@
 // aggregating a whole group gives the same statistics as aggregating its raw windows, so a group counts completely or
 // not at all.
 
-import { createHistogram, encodeHistogram, extremesOf, type Histogram, mergeEncoded, releaseHistogram } from '../../stats/histogram.ts';
+import { createHistogram, encodeHistogram, exactStatsOf, type Histogram, mergeEncoded, releaseHistogram } from '../../stats/histogram.ts';
 import { isAdditive, isMerged, mergeMarker } from '../../stats/merged-rows.ts';
 import { memoizeKeys, seriesKey } from '../../stats/series.ts';
 import { isQuietMeetingRow, mergeQuietMeetingRows } from '../../stats/session-rows.ts';
@@ -72,7 +72,7 @@ function addToSums(sums: Map<string, Sum>, { metric, tags, data }: Series): void
 
 function seriesOfSum({ metric, tags, ...sum }: Sum): Series {
   const data: SeriesData =
-    sum.kind === 'trend' ? { kind: 'trend', histogram: encodeHistogram(sum.histogram), ...extremesOf(sum.histogram) } : sum;
+    sum.kind === 'trend' ? { kind: 'trend', histogram: encodeHistogram(sum.histogram), ...exactStatsOf(sum.histogram) } : sum;
   if (sum.kind === 'trend') releaseHistogram(sum.histogram);
   return { metric, tags, data };
 }
@@ -82,26 +82,29 @@ function splitSeries(candidates: readonly Candidate[]): { kept: Series[][]; shar
   const sums = new Map<string, Sum>();
   const worstPairs: PairSummary[] = [];
   const quietMeetings: Series[] = [];
-  const kept = candidates.map(({ window }) => {
-    const own: Series[] = [];
+  const perNode = candidates.map(({ window }) => {
+    const nodeSeries: Series[] = [];
     for (const series of window.series) {
       if (isPairSeries(series)) rankPairSeries(worstPairs, series);
       else if (isQuietMeetingRow(series)) quietMeetings.push(series);
       else if (isAdditive(series)) addToSums(sums, series);
-      else own.push(series);
+      else nodeSeries.push(series);
     }
-    return own;
+    return nodeSeries;
   });
-  return { kept, shared: [...sums.values().map(seriesOfSum), ...worstPairs.map(seriesOfPair), ...mergeQuietMeetingRows(quietMeetings)] };
+  return {
+    kept: perNode,
+    shared: [...sums.values().map(seriesOfSum), ...worstPairs.map(seriesOfPair), ...mergeQuietMeetingRows(quietMeetings)],
+  };
 }
 
 function mergeCandidates(candidates: readonly Candidate[]): WindowGroup[] {
   const size = candidates.length;
   if (size === 1) return [candidates.map(({ node, frame }) => ({ node, frame }))];
   if (size <= MERGE_LIMITS.windowsMax) {
-    const { kept, shared } = splitSeries(candidates);
+    const { kept: perNode, shared } = splitSeries(candidates);
     const group = candidates.map(({ node, frame, window }, position): NodeWindow => {
-      const series = [mergeMarker({ position, size }), ...kept[position]!, ...(position === 0 ? shared : [])];
+      const series = [mergeMarker({ position, size }), ...perNode[position]!, ...(position === 0 ? shared : [])];
       return { node, frame: { number: frame.number, payload: encodeWindow({ ...window, series }) } };
     });
     const bytes = group.reduce((sum, { frame }) => sum + frame.payload.length, 0);
@@ -138,16 +141,16 @@ export function mergeWindows(windows: readonly NodeWindow[], rules: MergeRules):
   const unchanged: WindowGroup[] = [];
   const merged: WindowGroup[] = [];
   // Processes one location at a time, because long-lived decoded windows are expensive to garbage-collect.
-  for (const [location, ofLocation] of Map.groupBy(windows, ({ node }) => rules.locationOf(node))) {
+  for (const [location, locationWindows] of Map.groupBy(windows, ({ node }) => rules.locationOf(node))) {
     const candidates: Candidate[] = [];
-    for (const { node, frame } of ofLocation) {
+    for (const { node, frame } of locationWindows) {
       const decoded = location === null ? null : decodeWindow(frame.payload);
       if (decoded?.ok && isMergeable(node, decoded.value, rules)) candidates.push({ node, frame, window: decoded.value });
       else unchanged.push([{ node, frame }]);
     }
     // Sorted, so that the same node carries the sums in each second and their time spans follow one another.
-    for (const same of Map.groupBy(candidates, ({ window }) => Math.floor(window.startMs / 1000)).values())
-      merged.push(...mergeCandidates(same.sort(byNodeAndNumber)));
+    for (const sameSecond of Map.groupBy(candidates, ({ window }) => Math.floor(window.startMs / 1000)).values())
+      merged.push(...mergeCandidates(sameSecond.sort(byNodeAndNumber)));
   }
   return [...unchanged, ...merged];
 }

@@ -8,13 +8,13 @@ export interface ProvenFrame extends WindowFrame {
   readonly proof: Uint8Array;
 }
 
-export interface NodeWindow {
+export interface ProvenWindow {
   readonly node: NodeId;
   readonly frame: ProvenFrame;
 }
 
 /** Windows that count either all together or not at all (merge-windows.ts). */
-export type WindowGroup = readonly NodeWindow[];
+export type ProvenWindowGroup = readonly ProvenWindow[];
 
 /** A signed window is exactly what its author wrote. An entrusted one may have been changed by its aggregator. */
 export type ProofKind = 'signed' | 'entrusted';
@@ -22,7 +22,7 @@ export type ProofKind = 'signed' | 'entrusted';
 /** Must give the same results on every replica, because a replica distrusts a voter whose batch fails these checks. */
 export interface DeliveryProofs {
   /** Returns the kind of proof, or null if the window's author did not authorize `voter` to store it. */
-  checkWindow(window: NodeWindow, voter: NodeId): ProofKind | null;
+  checkWindow(window: ProvenWindow, voter: NodeId): ProofKind | null;
   signBatch(batch: Omit<WindowBatch, 'signature'>): Uint8Array;
   /** Returns whether the batch was signed by the voter of its origin. */
   isBatchSigned(batch: WindowBatch): boolean;
@@ -45,7 +45,7 @@ export type BatchVector = Readonly<Record<BatchOrigin, number>>;
 export interface WindowBatch {
   readonly origin: BatchOrigin;
   readonly seq: number;
-  readonly groups: readonly WindowGroup[];
+  readonly groups: readonly ProvenWindowGroup[];
   readonly signature: Uint8Array;
 }
 
@@ -136,7 +136,7 @@ export const DELIVERY_LIMITS = {
 const WINDOW_OVERHEAD_BYTES = 176;
 
 export const frameBytes = ({ payload }: WindowFrame): number => payload.byteLength + WINDOW_OVERHEAD_BYTES;
-export const groupBytes = (group: readonly NodeWindow[]): number => group.reduce((sum, { frame }) => sum + frameBytes(frame), 0);
+export const groupBytes = (group: readonly ProvenWindow[]): number => group.reduce((sum, { frame }) => sum + frameBytes(frame), 0);
 export const batchBytes = ({ groups }: WindowBatch): number => groups.reduce((sum, group) => sum + groupBytes(group), 0);
 
 /** Splits `items`, in order, into parts that each fit in one message. */

@@ -10,10 +10,10 @@ import type {
   BatchVector,
   DeliveryProofs,
   DeliveryView,
-  NodeWindow,
   ProgressMessage,
+  ProvenWindow,
+  ProvenWindowGroup,
   WindowBatch,
-  WindowGroup,
 } from './messages.ts';
 
 export interface ReplicaConfig {
@@ -57,8 +57,8 @@ export interface AckDue {
 
 export interface Intake {
   readonly authors: Map<NodeId, AuthorState>;
-  mergeable: NodeWindow[];
-  raw: NodeWindow[];
+  mergeable: ProvenWindow[];
+  raw: ProvenWindow[];
   /** The windows of the write in progress. */
   readonly closed: { readonly node: NodeId; readonly number: number; readonly bytes: number }[];
   acksDue: Map<NodeId, AckDue>;
@@ -119,7 +119,7 @@ export interface ReplicaEffects {
   /** Append these to the log with one sync, then send the event 'written'. */
   write: readonly WindowBatch[];
   /** Windows to add to the statistics. Each (node, number) appears once in the lifetime of the log. */
-  readonly count: WindowGroup[];
+  readonly count: ProvenWindowGroup[];
   readonly send: { readonly to: NodeId; readonly message: AckMessage | ProgressMessage }[];
   /** Read these batches from the log and send them as one message, before `send`. */
   readonly sendBatches: { readonly to: NodeId; readonly origin: BatchOrigin; readonly first: number; readonly last: number }[];

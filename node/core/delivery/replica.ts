@@ -6,12 +6,20 @@ import { addNumber, createNumberSet, hasNumber } from '../../base/number-set.ts'
 import type { NodeId } from '../messages.ts';
 import { charge, chargesOf } from './budget.ts';
 import { closeBatches, createIntake, finishBatches, onWindows } from './intake.ts';
-import { batchBytes, type DeliveryView, EMPTY_VIEW, type ReplicaMessage, voterOf, type WindowBatch, type WindowGroup } from './messages.ts';
+import {
+  batchBytes,
+  type DeliveryView,
+  EMPTY_VIEW,
+  type ProvenWindowGroup,
+  type ReplicaMessage,
+  voterOf,
+  type WindowBatch,
+} from './messages.ts';
 import { logOf, type ReplicaConfig, type ReplicaEffects, type ReplicaState, storedCount } from './replica-state.ts';
 import { acknowledgeCopies, CATCH_UP_MS, onBatches, onProgress, replicationTick, updateSubscriptions } from './replication.ts';
 
 /** Conflicts of one node within this time count as one incident. */
-const INCIDENT_MS = 10_000;
+const CONFLICT_INCIDENT_MS = 10_000;
 
 export type ReplicaEvent =
   | { readonly type: 'tick' }
@@ -46,26 +54,27 @@ export function createReplica(config: ReplicaConfig, nowMs: number): ReplicaStat
 }
 
 function noteConflict({ conflicts, nowMs }: ReplicaState, node: NodeId): void {
-  const before = conflicts.get(node);
-  if (before === undefined || nowMs - before.atMs >= INCIDENT_MS) conflicts.set(node, { count: (before?.count ?? 0) + 1, atMs: nowMs });
+  const previous = conflicts.get(node);
+  if (previous === undefined || nowMs - previous.atMs >= CONFLICT_INCIDENT_MS)
+    conflicts.set(node, { count: (previous?.count ?? 0) + 1, atMs: nowMs });
 }
 
 /**
  * Applies a batch that is on disk and returns the groups that count. After a restart, the caller replays every batch in
  * file order, which reproduces the earlier decisions.
  */
-export function applyBatch(state: ReplicaState, batch: WindowBatch): WindowGroup[] {
+export function applyBatch(state: ReplicaState, batch: WindowBatch): ProvenWindowGroup[] {
   const log = logOf(state, batch.origin);
   if (batch.seq !== storedCount(state, batch.origin) + 1) return [];
   log.endBytes.push((log.endBytes.at(-1) ?? 0) + batchBytes(batch));
   // Only a replayed batch is new here. It was verified before it was written.
   if (batch.seq > log.received) charge(state, voterOf(batch.origin), chargesOf(batch));
   log.received = Math.max(log.received, batch.seq);
-  const counted: WindowGroup[] = [];
+  const counted: ProvenWindowGroup[] = [];
   for (const group of batch.groups) {
-    const known = group.filter(({ node, frame }) => hasNumber(state.held.get(node) ?? createNumberSet(), frame.number));
-    if (known.length > 0) {
-      if (known.length < group.length) for (const { node } of known) noteConflict(state, node);
+    const duplicates = group.filter(({ node, frame }) => hasNumber(state.held.get(node) ?? createNumberSet(), frame.number));
+    if (duplicates.length > 0) {
+      if (duplicates.length < group.length) for (const { node } of duplicates) noteConflict(state, node);
       continue;
     }
     for (const window of group) {
@@ -93,8 +102,8 @@ function onWritten(state: ReplicaState, effects: ReplicaEffects): void {
 function startWrite(state: ReplicaState, effects: ReplicaEffects): void {
   const isDue = state.nowMs >= state.intake.closeAtMs;
   if (state.writing !== null || (!isDue && state.copies.length === 0)) return;
-  const own = isDue ? closeBatches(state) : { batches: [], acksDue: new Map() };
-  state.writing = { batches: [...state.copies, ...own.batches], acksDue: own.acksDue };
+  const localWrite = isDue ? closeBatches(state) : { batches: [], acksDue: new Map() };
+  state.writing = { batches: [...state.copies, ...localWrite.batches], acksDue: localWrite.acksDue };
   state.copies = [];
   effects.write = state.writing.batches;
   if (effects.write.length === 0) onWritten(state, effects);

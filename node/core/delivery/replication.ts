@@ -4,15 +4,15 @@
 // is stored only if its voter signed it and the author of each window authorized that voter to store it (P7).
 
 import type { NodeId } from '../messages.ts';
-import { charge, priceCopy } from './budget.ts';
+import { charge, chargesForCopy } from './budget.ts';
 import {
   type BatchOrigin,
   batchBytes,
   DELIVERY_LIMITS,
   type ProgressMessage,
+  type ProvenWindowGroup,
   voterOf,
   type WindowBatch,
-  type WindowGroup,
 } from './messages.ts';
 import {
   batchVectorOf,
@@ -27,11 +27,11 @@ import {
 
 const MIB = 1024 * 1024;
 
-const PROGRESS_MS = 1000;
+const PROGRESS_INTERVAL_MS = 1000;
 /** A peer that has been silent for this long is no longer a source and is not waited for. */
-const SILENT_MS = 2500;
+const PEER_TIMEOUT_MS = 2500;
 /** Batches that are written within this time share one message. */
-const PUSH_MS = 100;
+const PUSH_INTERVAL_MS = 100;
 /** Per peer. More would not be faster over TCP, and would delay heartbeats on the same connection. */
 const IN_FLIGHT_BYTES_MAX = 4 * MIB;
 /** Limit on copies waiting for the disk. It exceeds what all honest peers can have in flight. */
@@ -41,10 +41,10 @@ export const CATCH_UP_MS = 2000;
 /** A node's windows are no longer merged after they invalidated groups in this many incidents. One stalled aggregator is one incident. */
 export const CONFLICTS_MAX = 3;
 
-const isPeerAlive = ({ nowMs }: ReplicaState, peer: ReplicaPeer): boolean => nowMs - peer.lastReceivedMs < SILENT_MS;
-const countAt = (peer: ReplicaPeer, origin: BatchOrigin): number => peer.progress?.have[origin] ?? 0;
+const isPeerAlive = ({ nowMs }: ReplicaState, peer: ReplicaPeer): boolean => nowMs - peer.lastReceivedMs < PEER_TIMEOUT_MS;
+const peerBatchCount = (peer: ReplicaPeer, origin: BatchOrigin): number => peer.progress?.have[origin] ?? 0;
 
-function peerOf(state: ReplicaState, node: NodeId): ReplicaPeer {
+function ensurePeer(state: ReplicaState, node: NodeId): ReplicaPeer {
   const peer = state.peers.get(node) ?? {
     lastReceivedMs: Number.NEGATIVE_INFINITY,
     progress: null,
@@ -93,7 +93,7 @@ export function onProgress(state: ReplicaState, effects: ReplicaEffects, from: N
   if (!sources.includes(from) && !replicas.includes(from)) return void effects.refused.push('progress-of-a-non-voter');
   // Otherwise a voter could pose as the best source of another voter's log, and withhold it.
   if (voterOf(progress.origin) !== from) return void effects.refused.push('progress-of-another-origin');
-  const peer = peerOf(state, from);
+  const peer = ensurePeer(state, from);
   if (progress.request !== peer.progress?.request) peer.sent.clear();
   for (const origin of peer.sent.keys()) if (!progress.want.includes(origin)) peer.sent.delete(origin);
   if (!isPeerAlive(state, peer)) peer.progressAtMs = state.nowMs;
@@ -111,7 +111,7 @@ export function onProgress(state: ReplicaState, effects: ReplicaEffects, from: N
 
 function isAuthentic({ config: { proofs } }: ReplicaState, batch: WindowBatch): boolean {
   const voter = voterOf(batch.origin);
-  const isProven = (group: WindowGroup): boolean =>
+  const isProven = (group: ProvenWindowGroup): boolean =>
     group.every((window) => {
       const kind = proofs.checkWindow(window, voter);
       return kind === 'entrusted' || (kind === 'signed' && group.length === 1);
@@ -129,23 +129,23 @@ function distrust(state: ReplicaState, effects: ReplicaEffects, node: NodeId, pe
 
 export function onBatches(state: ReplicaState, effects: ReplicaEffects, from: NodeId, batches: readonly WindowBatch[]): void {
   if (!state.view.sources.includes(from)) return void effects.refused.push('batches-of-a-non-voter');
-  const peer = peerOf(state, from);
+  const peer = ensurePeer(state, from);
   peer.lastReceivedMs = state.nowMs;
   for (const batch of batches) {
     const { origin, seq } = batch;
     if (!peer.want.includes(origin) || seq !== (state.logs.get(origin)?.received ?? 0) + 1) continue;
     const isFull = state.copyBytes > COPY_BYTES_MAX || (!state.logs.has(origin) && state.logs.size >= DELIVERY_LIMITS.originsMax);
     if (isFull) return void effects.refused.push('batches-over-limit');
-    const price = priceCopy(state, batch);
-    if (price === null) return void effects.refused.push('batches-over-budget');
+    const copyCharges = chargesForCopy(state, batch);
+    if (copyCharges === null) return void effects.refused.push('batches-over-budget');
     if (!isAuthentic(state, batch)) return distrust(state, effects, from, peer);
-    charge(state, price.voter, price.charges);
+    charge(state, copyCharges.voter, copyCharges.charges);
     logOf(state, origin).received = seq;
     state.copies.push(batch);
     const bytes = batchBytes(batch);
     state.copyBytes += bytes;
     peer.unacknowledgedBytes += bytes;
-    if (countAt(peer, origin) > seq) state.catchingUpUntilMs = state.nowMs + CATCH_UP_MS;
+    if (peerBatchCount(peer, origin) > seq) state.catchingUpUntilMs = state.nowMs + CATCH_UP_MS;
   }
 }
 
@@ -155,11 +155,11 @@ export function acknowledgeCopies(state: ReplicaState): void {
 }
 
 /** Sends the batches that the peer subscribed to, as far as its window allows. Returns whether any were sent. */
-function push(state: ReplicaState, effects: ReplicaEffects, to: NodeId, peer: ReplicaPeer): boolean {
+function pushBatches(state: ReplicaState, effects: ReplicaEffects, to: NodeId, peer: ReplicaPeer): boolean {
   const cursors = (peer.progress?.want ?? [])
-    .filter((origin) => countAt(peer, origin) < storedCount(state, origin))
+    .filter((origin) => peerBatchCount(peer, origin) < storedCount(state, origin))
     .map((origin) => {
-      const acknowledged = countAt(peer, origin);
+      const acknowledged = peerBatchCount(peer, origin);
       return { origin, endBytes: logOf(state, origin).endBytes, acknowledged, sent: Math.max(acknowledged, peer.sent.get(origin) ?? 0) };
     });
   const count = effects.sendBatches.length;
@@ -195,7 +195,7 @@ export function isCaughtUp(state: ReplicaState): boolean {
   // This runs after every window, so it allocates nothing.
   for (const [node, peer] of state.peers) {
     if (peer.progress === null || !isSource(state, node, peer)) continue;
-    for (const origin in peer.progress.have) if (countAt(peer, origin) > storedCount(state, origin)) return false;
+    for (const origin in peer.progress.have) if (peerBatchCount(peer, origin) > storedCount(state, origin)) return false;
   }
   return true;
 }
@@ -205,7 +205,7 @@ export function isHandedOver(state: ReplicaState): boolean {
   const { coordinator } = state.view;
   const peer = coordinator === null ? undefined : state.peers.get(coordinator);
   if (state.intake.pendingBytes > 0) return false;
-  for (const [origin, { received }] of state.logs) if (received > (peer === undefined ? 0 : countAt(peer, origin))) return false;
+  for (const [origin, { received }] of state.logs) if (received > (peer === undefined ? 0 : peerBatchCount(peer, origin))) return false;
   return true;
 }
 
@@ -214,18 +214,18 @@ export function replicationTick(state: ReplicaState, effects: ReplicaEffects): n
   const { view, config, nowMs } = state;
   // A former voter copies nothing, and stays in contact only until the coordinator has its batches.
   const isActive = isReplica(state) || !isHandedOver(state);
-  if (isActive) for (const node of view.replicas) if (node !== config.self) peerOf(state, node);
+  if (isActive) for (const node of view.replicas) if (node !== config.self) ensurePeer(state, node);
   let wakeAtMs = Number.POSITIVE_INFINITY;
   for (const [node, peer] of state.peers) {
     const isListed = view.replicas.includes(node);
     if (isListed && isPeerAlive(state, peer)) {
       if (nowMs < peer.pushAtMs) wakeAtMs = Math.min(wakeAtMs, peer.pushAtMs);
-      else if (push(state, effects, node, peer)) peer.pushAtMs = nowMs + PUSH_MS;
+      else if (pushBatches(state, effects, node, peer)) peer.pushAtMs = nowMs + PUSH_INTERVAL_MS;
     }
     if (!isActive || !(isListed || isPeerAlive(state, peer))) continue;
     if (nowMs >= peer.progressAtMs) {
       effects.send.push({ to: node, message: progressFor(state, peer) });
-      peer.progressAtMs = nowMs + PROGRESS_MS;
+      peer.progressAtMs = nowMs + PROGRESS_INTERVAL_MS;
       peer.unacknowledgedBytes = 0;
     }
     wakeAtMs = Math.min(wakeAtMs, peer.progressAtMs);

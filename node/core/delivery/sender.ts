@@ -106,8 +106,8 @@ function offer(state: SenderState, number: number, nowMs: number): Transmission[
     return [];
   }
   const transmission = transmit(state, to, [{ first, last: number }], true);
-  for (let each = first; each <= number; each++)
-    state.offers.push({ number: each, to, serial: state.serial, sentMs: nowMs, isAcknowledged: false });
+  for (let windowNumber = first; windowNumber <= number; windowNumber++)
+    state.offers.push({ number: windowNumber, to, serial: state.serial, sentMs: nowMs, isAcknowledged: false });
   return [transmission];
 }
 
@@ -120,15 +120,15 @@ function lastOverdue({ offers, view, last, confirmed }: SenderState): number {
 function retransmit(state: SenderState, to: NodeId, { serial, missing, credit }: AckMessage): Transmission[] {
   // The stream is ordered, so any window that is still missing after this serial was lost.
   if (serial >= state.resentSerial) state.resentUpTo = 0;
-  const overdue = lastOverdue(state);
+  const overdueUpTo = lastOverdue(state);
   const ranges: WindowRange[] = [];
-  let left = credit;
+  let remainingCredit = credit;
   for (const hole of missing) {
-    if (hole.first > overdue) break;
-    state.doubtful = Math.max(state.doubtful, Math.min(hole.last, overdue));
-    const last = Math.min(hole.last, overdue, hole.first + left - 1);
+    if (hole.first > overdueUpTo) break;
+    state.doubtful = Math.max(state.doubtful, Math.min(hole.last, overdueUpTo));
+    const last = Math.min(hole.last, overdueUpTo, hole.first + remainingCredit - 1);
     const first = Math.max(hole.first, state.resentUpTo + 1);
-    left -= Math.max(0, last - hole.first + 1);
+    remainingCredit -= Math.max(0, last - hole.first + 1);
     if (first <= last) ranges.push({ first, last });
   }
   const newest = ranges.at(-1);

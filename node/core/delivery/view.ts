@@ -15,10 +15,10 @@ const LOCAL_LOAD_FACTOR_MAX = 1.25;
 function orderAggregators({ chain, config, facts }: NodeState, voters: readonly NodeId[]): NodeId[] {
   const { region } = config.capabilities.labels;
   const isLocal = (voter: NodeId): boolean => facts.hellos.get(voter)?.body.capabilities.labels.region === region;
-  let neighbors = 0;
-  for (const { capabilities } of chain.roster.values()) if (capabilities.labels.region === region) neighbors += 1;
+  let regionNodeCount = 0;
+  for (const { capabilities } of chain.roster.values()) if (capabilities.labels.region === region) regionNodeCount += 1;
   const localSlots = (LOCAL_LOAD_FACTOR_MAX * chain.roster.size * voters.filter(isLocal).length) / voters.length;
-  const staysLocal = (hashString(config.self) / 2 ** 32) * neighbors <= localSlots;
+  const staysLocal = (hashString(config.self) / 2 ** 32) * regionNodeCount <= localSlots;
   const rank = (voter: NodeId): number => (isLocal(voter) === staysLocal ? 0 : 2 ** 32) + hashString(`${config.self} ${voter}`);
   return voters.toSorted((a, b) => rank(a) - rank(b));
 }
@@ -26,7 +26,7 @@ function orderAggregators({ chain, config, facts }: NodeState, voters: readonly 
 export function deliveryViewOf(state: NodeState, isMerging: boolean): DeliveryView {
   const { chain } = state;
   const coordinator = state.coordinator?.node ?? null;
-  const leading = coordinator === null ? [] : [coordinator];
+  const coordinatorList = coordinator === null ? [] : [coordinator];
   const voters = [...chain.voters].filter((voter) => voter !== coordinator && !hasLeft(state, voter));
   const available = voters.filter((voter) => !chain.down.has(voter));
   const witnesses = isMerging ? [] : [...chain.roster.values()].filter(({ node, role }) => role === 'witness' && !hasLeft(state, node));
@@ -36,9 +36,9 @@ export function deliveryViewOf(state: NodeState, isMerging: boolean): DeliveryVi
   return {
     isDeferring,
     coordinator,
-    aggregators: isMerging && available.length > 0 ? orderAggregators(state, available) : leading,
-    replicas: [...new Set([...leading, ...voters, ...witnesses.map(({ node }) => node)])],
-    sources: [...new Set([...leading, ...chain.votersEver])],
+    aggregators: isMerging && available.length > 0 ? orderAggregators(state, available) : coordinatorList,
+    replicas: [...new Set([...coordinatorList, ...voters, ...witnesses.map(({ node }) => node)])],
+    sources: [...new Set([...coordinatorList, ...chain.votersEver])],
     isMerging,
   };
 }
@@ -50,17 +50,17 @@ export const keepsLog = ({ replicas, sources }: DeliveryView, self: NodeId): boo
 export function watchDeliveryView(state: NodeState, isMerging = isLargeSwarm(state.config)): () => DeliveryView | null {
   let chain: NodeState['chain'] | null = null;
   let coordinator: NodeState['coordinator'] = null;
-  let [leaving, byes, text] = [0, 0, ''];
+  let [leavingCount, byeCount, viewJson] = [0, 0, ''];
   return () => {
     const { facts } = state;
-    if (chain === state.chain && coordinator === state.coordinator && leaving === facts.leaving.size && byes === facts.byes.size)
+    if (chain === state.chain && coordinator === state.coordinator && leavingCount === facts.leaving.size && byeCount === facts.byes.size)
       return null;
     // After the seal, every node appends `bye` and windows no longer matter.
     if (state.chain.phase === 'sealed' && chain !== null) return null;
-    [chain, coordinator, leaving, byes] = [state.chain, state.coordinator, facts.leaving.size, facts.byes.size];
+    [chain, coordinator, leavingCount, byeCount] = [state.chain, state.coordinator, facts.leaving.size, facts.byes.size];
     const view = deliveryViewOf(state, isMerging);
-    const before = text;
-    text = JSON.stringify(view);
-    return text === before ? null : view;
+    const previousJson = viewJson;
+    viewJson = JSON.stringify(view);
+    return viewJson === previousJson ? null : view;
   };
 }

@@ -22,24 +22,24 @@ export function* completeGroups(
   stored: Iterable<NodeWindow>,
   { isWanted, onUnreadable }: GroupReadOptions = {},
 ): Generator<DecodedWindow[]> {
-  let open: DecodedWindow[] = [];
-  let openSize = 0;
+  let currentGroup: DecodedWindow[] = [];
+  let currentGroupSize = 0;
   for (const { node, frame } of stored) {
     const decoded = isWanted?.(node, frame.number) === false ? null : decodeWindow(frame.payload);
     if (!decoded?.ok) {
       if (decoded !== null) onUnreadable?.({ node, frame });
-      open = [];
+      currentGroup = [];
       continue;
     }
     const { position, size } = groupPositionOf(decoded.value) ?? { position: 0, size: 1 };
-    if (position === 0) [open, openSize] = [[], size];
-    if (position !== open.length || size !== openSize) {
-      open = [];
+    if (position === 0) [currentGroup, currentGroupSize] = [[], size];
+    if (position !== currentGroup.length || size !== currentGroupSize) {
+      currentGroup = [];
       continue;
     }
     // Use the frame's number, which is the one that was acknowledged. A node that misnumbers its windows affects only
     // its own.
-    open.push({ node, frame, window: { ...decoded.value, number: frame.number } });
-    if (open.length === size) yield open.splice(0);
+    currentGroup.push({ node, frame, window: { ...decoded.value, number: frame.number } });
+    if (currentGroup.length === size) yield currentGroup.splice(0);
   }
 }

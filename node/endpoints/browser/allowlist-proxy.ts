@@ -24,10 +24,10 @@ export interface AllowlistProxy {
 }
 
 function relay(browser: Socket, request: Buffer, { isAllowed, onFailed }: AllowlistProxyInit): void {
-  const portAt = 5 + (request[4] ?? 0);
-  if (request.length !== portAt + 2 || !CONNECT_BY_NAME.equals(request.subarray(0, 4))) return void browser.destroy();
-  const host = request.toString('latin1', 5, portAt);
-  const port = request.readUInt16BE(portAt);
+  const portOffset = 5 + (request[4] ?? 0);
+  if (request.length !== portOffset + 2 || !CONNECT_BY_NAME.equals(request.subarray(0, 4))) return void browser.destroy();
+  const host = request.toString('latin1', 5, portOffset);
+  const port = request.readUInt16BE(portOffset);
   const hostPort = host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
   if (!/^[\w.:-]+$/.test(host) || !isAllowed(hostPort)) return void browser.destroy();
   const target = connect({ host, port, noDelay: true });

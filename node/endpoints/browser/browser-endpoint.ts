@@ -23,11 +23,11 @@ export interface BrowserEndpointComponents {
 }
 
 /** Reports only the start lines, because one page makes many requests. */
-function traceRequests(session: BrowserContext, trace: Trace): void {
-  session.on('request', (request) =>
+function traceRequests(browserContext: BrowserContext, trace: Trace): void {
+  browserContext.on('request', (request) =>
     trace({ kind: 'message', protocol: 'browser', direction: 'sent', summary: `${request.method()} ${request.url()}` }),
   );
-  session.on('response', (response) =>
+  browserContext.on('response', (response) =>
     trace({ kind: 'message', protocol: 'browser', direction: 'received', summary: `HTTP ${response.status()}`, peer: response.url() }),
   );
 }
@@ -36,8 +36,8 @@ export class BrowserEndpoint implements Endpoint {
   readonly #components: BrowserEndpointComponents;
   readonly #context: EndpointContext;
   readonly #observer: PageObserver;
-  readonly #over = Promise.withResolvers<void>();
-  #isOver = false;
+  readonly #finished = Promise.withResolvers<void>();
+  #isFinished = false;
   #page: Page | null = null;
 
   constructor(components: BrowserEndpointComponents, context: EndpointContext) {
@@ -47,21 +47,23 @@ export class BrowserEndpoint implements Endpoint {
   }
 
   leave(): void {
-    this.#isOver = true;
-    this.#over.resolve();
+    this.#isFinished = true;
+    this.#finished.resolve();
   }
 
   async run(): Promise<void> {
     const proxy = await startAllowlistProxy(this.#observer);
     if (this.#context.leaving !== null) return proxy.close();
-    const session = this.#openSession(proxy);
-    session.then((opened) => this.#browse(opened)).catch((error) => this.#failAsGeneratorError('browser-not-started', firstLineOf(error)));
-    await this.#over.promise;
+    const browserContext = this.#openSession(proxy);
+    browserContext
+      .then((opened) => this.#browse(opened))
+      .catch((error) => this.#failAsGeneratorError('browser-not-started', firstLineOf(error)));
+    await this.#finished.promise;
     if (this.#page !== null && this.#context.leaving !== 'now') await this.#closePagesGracefully(this.#page);
     this.#observer.end();
     proxy.close();
     // This fails only if the browser has exited, in which case the context is already closed.
-    session.then((opened) => opened.close()).catch(() => {});
+    browserContext.then((opened) => opened.close()).catch(() => {});
   }
 
   async #openSession(proxy: AllowlistProxy): Promise<BrowserContext> {
@@ -75,28 +77,28 @@ export class BrowserEndpoint implements Endpoint {
     });
   }
 
-  async #browse(session: BrowserContext): Promise<void> {
+  async #browse(browserContext: BrowserContext): Promise<void> {
     const { options, admitTarget, recorder, clock, trace } = this.#components.group;
     const observer = this.#observer;
-    session.setDefaultTimeout(options.timeout);
-    session.on('response', (response) => observer.handleResponse(response));
-    if (trace !== undefined) traceRequests(session, trace);
-    session.on('requestfailed', (request) => observer.requestFailed(request));
-    session.on('weberror', (thrown) => observer.reportError('target', 'page-error', firstLineOf(thrown.error())));
-    session.on('close', () => this.#failAsGeneratorError('browser-crashed', 'Chromium exited during a session'));
-    await session.exposeFunction('quiltReport', (message: unknown) => observer.handleMessage(message));
-    await session.addInitScript(pageScript(admitTarget.patterns ?? [], options.timeout));
-    const page = await session.newPage();
+    browserContext.setDefaultTimeout(options.timeout);
+    browserContext.on('response', (response) => observer.handleResponse(response));
+    if (trace !== undefined) traceRequests(browserContext, trace);
+    browserContext.on('requestfailed', (request) => observer.requestFailed(request));
+    browserContext.on('weberror', (webError) => observer.reportError('target', 'page-error', firstLineOf(webError.error())));
+    browserContext.on('close', () => this.#failAsGeneratorError('browser-crashed', 'Chromium exited during a session'));
+    await browserContext.exposeFunction('quiltReport', (message: unknown) => observer.handleMessage(message));
+    await browserContext.addInitScript(pageScript(admitTarget.patterns ?? [], options.timeout));
+    const page = await browserContext.newPage();
     page.on('crash', () =>
       this.#failAsGeneratorError('browser-crashed', 'the renderer process of a page crashed: is there enough memory?'),
     );
     this.#page = page;
     recorder.trend('browser_start').record(clock.nowMs() - this.#context.dueMs);
-    for (const step of this.#components.steps) if (!this.#isOver) await this.#perform(step, page);
-    if (!this.#isOver) this.#joined();
+    for (const step of this.#components.steps) if (!this.#isFinished) await this.#perform(step, page);
+    if (!this.#isFinished) this.#markJoined();
   }
 
-  readonly #joined = (): void => {
+  readonly #markJoined = (): void => {
     this.#context.joined();
     this.#context.session?.('up');
   };
@@ -107,12 +109,12 @@ export class BrowserEndpoint implements Endpoint {
     const { values, signal } = this.#context;
     const startMs = clock.nowMs();
     try {
-      await perform({ page, values, signal, joined: this.#joined });
-      if (name === null || this.#isOver) return;
+      await perform({ page, values, signal, joined: this.#markJoined });
+      if (name === null || this.#isFinished) return;
       recorder.trend('browser_step_duration', { name }).record(clock.nowMs() - startMs);
       recorder.rate('browser_step_failed', { name }).add(false);
     } catch (error) {
-      if (name === null || this.#isOver) return;
+      if (name === null || this.#isFinished) return;
       recorder.rate('browser_step_failed', { name }).add(true);
       this.#observer.stepFailed(name, error);
       this.#context.session?.('lost');
@@ -122,7 +124,7 @@ export class BrowserEndpoint implements Endpoint {
   }
 
   #failAsGeneratorError(cause: string, example: string): void {
-    if (this.#isOver) return;
+    if (this.#isFinished) return;
     this.#observer.reportError('generator', cause, example);
     this.#context.disconnected();
     this.leave();
@@ -134,7 +136,7 @@ export class BrowserEndpoint implements Endpoint {
     const teardowns = page
       .context()
       .pages()
-      .map((each) => flushPage(each).then(() => each.goto('about:blank')));
+      .map((openPage) => flushPage(openPage).then(() => openPage.goto('about:blank')));
     void Promise.allSettled(teardowns).then(() => tornDown.abort());
     await clock.until(clock.nowMs() + Math.min(TEARDOWN_MS_MAX, this.#context.graceMs / 2), tornDown.signal);
   }

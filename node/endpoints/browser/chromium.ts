@@ -18,9 +18,9 @@ export const INSTALL_HINT = 'apt-get install chromium-headless-shell, or set the
 
 export const chromiumCandidates = ({ chromium }: BrowserOptions): readonly string[] => (chromium === undefined ? PROGRAMS : [chromium]);
 
-const NOT_FOUND = 127;
+const EXIT_CODE_NOT_FOUND = 127;
 /** Runs the first installed program listed in $0 (one per line), with the pipes on the file descriptors that Chromium expects. */
-const LAUNCHER = `IFS='\n'; for name in $0; do command -v "$name" >/dev/null && exec "$name" "$@" 3<&0 4>&1 </dev/null >&2; done; exit ${NOT_FOUND}`;
+const LAUNCHER = `IFS='\n'; for name in $0; do command -v "$name" >/dev/null && exec "$name" "$@" 3<&0 4>&1 </dev/null >&2; done; exit ${EXIT_CODE_NOT_FOUND}`;
 const START_MS_MAX = 60_000;
 const LOG_BYTES_MAX = 1024 * 1024;
 
@@ -98,7 +98,7 @@ export async function prepareChromium(group: GroupContext<BrowserOptions>): Prom
   const driver: BrowserType = createRequire(import.meta.url)('playwright-core').chromium;
   const denyAllProxy = await startAllowlistProxy({ isAllowed: () => false });
   const logPath = join(group.workFolder, `${group.group}-chromium-${process.pid}.log`);
-  let running: { program: Program; browser: Promise<Browser>; gone: Promise<void> } | null = null;
+  let running: { program: Program; browser: Promise<Browser>; cleanedUp: Promise<void> } | null = null;
 
   const connect = async (program: Program, artifactsDir: string): Promise<Browser> => {
     const ended = program.ended.then(() => null);
@@ -110,21 +110,21 @@ export async function prepareChromium(group: GroupContext<BrowserOptions>): Prom
     program.kill();
     const { code, description } = await program.ended;
     throw new Error(
-      code === NOT_FOUND
+      code === EXIT_CODE_NOT_FOUND
         ? `Chromium is not installed on this node: ${INSTALL_HINT}`
         : `Chromium did not start (${description}): see ${logPath}`,
     );
   };
   const start = (): NonNullable<typeof running> => {
     const profile = mkdtempSync(resolve(group.workFolder, '.chromium-'));
-    const own = [`--user-data-dir=${profile}`, `--proxy-server=${denyAllProxy.url}`, `--proxy-bypass-list=${NO_BYPASS}`];
-    const command = ['/bin/sh', '-c', LAUNCHER, chromiumCandidates(group.options).join('\n'), ...flagsOf(group), ...own];
+    const instanceFlags = [`--user-data-dir=${profile}`, `--proxy-server=${denyAllProxy.url}`, `--proxy-bypass-list=${NO_BYPASS}`];
+    const command = ['/bin/sh', '-c', LAUNCHER, chromiumCandidates(group.options).join('\n'), ...flagsOf(group), ...instanceFlags];
     const program = startProgram({ command, folder: group.scenarioFolder, logPath, logBytesMax: LOG_BYTES_MAX });
-    const gone = program.ended.then(async () => {
+    const cleanedUp = program.ended.then(async () => {
       running = null;
       await Promise.allSettled([rm(profile, { recursive: true, maxRetries: 3 })]);
     });
-    return { program, browser: connect(program, profile), gone };
+    return { program, browser: connect(program, profile), cleanedUp };
   };
   return {
     browser() {
@@ -134,7 +134,7 @@ export async function prepareChromium(group: GroupContext<BrowserOptions>): Prom
     async close() {
       denyAllProxy.close();
       running?.program.kill();
-      await running?.gone;
+      await running?.cleanedUp;
     },
   };
 }

@@ -55,7 +55,9 @@ export interface PageWindow {
   readonly top: unknown;
   readonly location: { readonly protocol: string };
   readonly performance: { now(): number; readonly timeOrigin: number; getEntriesByType(type: string): PagePerformanceEntry[] };
-  readonly PerformanceObserver: new (take: (list: { getEntries(): PagePerformanceEntry[] }) => void) => { observe(options: object): void };
+  readonly PerformanceObserver: new (
+    callback: (list: { getEntries(): PagePerformanceEntry[] }) => void,
+  ) => { observe(options: object): void };
   RTCPeerConnection: { new (configuration?: PageRtcConfiguration): PagePeerConnection; readonly prototype: PagePeerConnection };
   webkitRTCPeerConnection: unknown;
   /** Sends a message to the worker. */

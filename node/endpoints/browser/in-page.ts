@@ -15,8 +15,8 @@ import type {
 function watchVitals(window: PageWindow): void {
   if (window.top !== window || !window.location.protocol.startsWith('http')) return;
   const notify = (name: string, value = 0): unknown => window.quiltReport({ what: 'vital', name, value });
-  const observe = (type: string, take: (entry: PagePerformanceEntry) => void): void =>
-    new window.PerformanceObserver((list) => list.getEntries().forEach(take)).observe({ type, buffered: true, durationThreshold: 16 });
+  const observe = (type: string, onEntry: (entry: PagePerformanceEntry) => void): void =>
+    new window.PerformanceObserver((list) => list.getEntries().forEach(onEntry)).observe({ type, buffered: true, durationThreshold: 16 });
   notify('ttfb', window.performance.getEntriesByType('navigation')[0]?.responseStart);
   notify('cls', 0);
   observe('paint', ({ name, startTime }) => name === 'first-contentful-paint' && notify('fcp', startTime));
@@ -24,71 +24,75 @@ function watchVitals(window: PageWindow): void {
   observe('first-input', ({ duration }) => notify('inp', duration));
   observe('event', ({ interactionId, duration }) => interactionId > 0 && notify('inp', duration));
   // CLS session window: shifts accumulate while they are less than one second apart, for at most five seconds.
-  let burst = { fromMs: 0, lastMs: Number.NEGATIVE_INFINITY, sum: 0 };
+  let shiftWindow = { fromMs: 0, lastMs: Number.NEGATIVE_INFINITY, sum: 0 };
   observe('layout-shift', ({ hadRecentInput, startTime, value }) => {
     if (hadRecentInput) return;
-    const isSameWindow = startTime - burst.lastMs < 1000 && startTime - burst.fromMs < 5000;
-    burst = { fromMs: isSameWindow ? burst.fromMs : startTime, lastMs: startTime, sum: (isSameWindow ? burst.sum : 0) + value };
-    notify('cls', burst.sum);
+    const isSameWindow = startTime - shiftWindow.lastMs < 1000 && startTime - shiftWindow.fromMs < 5000;
+    shiftWindow = {
+      fromMs: isSameWindow ? shiftWindow.fromMs : startTime,
+      lastMs: startTime,
+      sum: (isSameWindow ? shiftWindow.sum : 0) + value,
+    };
+    notify('cls', shiftWindow.sum);
   });
 }
 
-interface Guard {
-  readonly admitted: (configuration?: PageRtcConfiguration) => PageRtcConfiguration;
+interface PeerGuard {
+  readonly filterConfiguration: (configuration?: PageRtcConfiguration) => PageRtcConfiguration;
   /** Returns true if the connection received remote candidates and none of them was an allowed target. */
-  readonly isShutOut: (connection: PagePeerConnection) => boolean;
+  readonly areAllCandidatesBlocked: (connection: PagePeerConnection) => boolean;
 }
 
 /** Enforces the target allowlist (P7) for UDP, which bypasses the proxy. ICE servers and candidates that are not targets are removed. */
-function guardPeers(window: PageWindow, patterns: readonly RegExp[]): Guard {
+function guardPeers(window: PageWindow, patterns: readonly RegExp[]): PeerGuard {
   const hasAllowedCandidate = new WeakMap<PagePeerConnection, boolean>();
-  const admits = (hostPort: string): boolean => {
+  const isAllowed = (hostPort: string): boolean => {
     const isTarget = patterns.some((pattern) => pattern.test(hostPort.toLowerCase()));
     if (!isTarget) void window.quiltReport({ what: 'refused', hostPort });
     return isTarget;
   };
-  const admitsServer = (url: string): boolean => {
+  const isServerAllowed = (url: string): boolean => {
     const [, secure, host, port] = /^(?:stun|turn)(s?):(.*?)(?::(\d+))?(?:\?.*)?$/i.exec(url) ?? [];
-    return admits(`${host}:${port ?? (secure ? 5349 : 3478)}`);
+    return isAllowed(`${host}:${port ?? (secure ? 5349 : 3478)}`);
   };
-  const admitsCandidate = (connection: PagePeerConnection, line: string): boolean => {
+  const isCandidateAllowed = (connection: PagePeerConnection, line: string): boolean => {
     const [host = '', port] = line.trim().split(' ').slice(4);
-    const isTarget = admits(host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`);
+    const isTarget = isAllowed(host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`);
     hasAllowedCandidate.set(connection, isTarget || hasAllowedCandidate.get(connection) === true);
     return isTarget;
   };
-  const admitted: Guard['admitted'] = (configuration) => {
-    const servers = (configuration?.iceServers ?? []).map((server) => ({ ...server, urls: [server.urls].flat().filter(admitsServer) }));
+  const filterConfiguration: PeerGuard['filterConfiguration'] = (configuration) => {
+    const servers = (configuration?.iceServers ?? []).map((server) => ({ ...server, urls: [server.urls].flat().filter(isServerAllowed) }));
     return { ...configuration, iceServers: servers.filter(({ urls }) => urls.length > 0) };
   };
   const { prototype } = window.RTCPeerConnection;
   const { setConfiguration, setRemoteDescription, addIceCandidate } = prototype;
   prototype.setConfiguration = function (configuration) {
-    setConfiguration.call(this, admitted(configuration));
+    setConfiguration.call(this, filterConfiguration(configuration));
   };
   prototype.setRemoteDescription = function ({ type, sdp }, ...callbacks) {
-    const kept = sdp?.replace(/^a=candidate:.*\r?\n?/gm, (line) => (admitsCandidate(this, line) ? line : ''));
-    return setRemoteDescription.call(this, { type, sdp: kept }, ...callbacks);
+    const filteredSdp = sdp?.replace(/^a=candidate:.*\r?\n?/gm, (line) => (isCandidateAllowed(this, line) ? line : ''));
+    return setRemoteDescription.call(this, { type, sdp: filteredSdp }, ...callbacks);
   };
-  prototype.addIceCandidate = function (...all) {
-    const line = all[0]?.candidate;
-    return line && !admitsCandidate(this, line) ? Promise.resolve() : addIceCandidate.apply(this, all);
+  prototype.addIceCandidate = function (...args) {
+    const line = args[0]?.candidate;
+    return line && !isCandidateAllowed(this, line) ? Promise.resolve() : addIceCandidate.apply(this, args);
   };
-  return { admitted, isShutOut: (connection) => hasAllowedCandidate.get(connection) === false };
+  return { filterConfiguration, areAllCandidatesBlocked: (connection) => hasAllowedCandidate.get(connection) === false };
 }
 
 /** Reports the duration of each join phase, starting when the page creates the connection, or the cause of its failure. */
-function watchJoin(window: PageWindow, connection: PagePeerConnection, guard: Guard, timeoutMs: number): void {
+function watchJoin(window: PageWindow, connection: PagePeerConnection, guard: PeerGuard, timeoutMs: number): void {
   const clock = window.performance;
-  const madeMs = clock.now();
+  const createdMs = clock.now();
   const pendingPhases = ['signalling', 'ice', 'dtls'];
-  let lastMs = madeMs;
+  let lastMs = createdMs;
   let hasFailed = false;
-  const reach = (phase: string): void => {
+  const completePhase = (phase: string): void => {
     for (const name of pendingPhases.splice(0, pendingPhases.indexOf(phase) + 1)) {
       void window.quiltReport({ what: 'phase', name, ms: clock.now() - lastMs });
       lastMs = clock.now();
-      if (name === 'dtls') void window.quiltReport({ what: 'phase', name: 'join', ms: lastMs - madeMs });
+      if (name === 'dtls') void window.quiltReport({ what: 'phase', name: 'join', ms: lastMs - createdMs });
       // Without candidates, Chromium waits forever.
       if (name === 'signalling') setTimeout(() => pendingPhases.length > 0 && fail(), timeoutMs);
     }
@@ -96,14 +100,14 @@ function watchJoin(window: PageWindow, connection: PagePeerConnection, guard: Gu
   const fail = (): void => {
     if (hasFailed || connection.signalingState === 'closed') return;
     hasFailed = true;
-    const iceCause = guard.isShutOut(connection) ? 'target-refused' : 'ice-failed';
+    const iceCause = guard.areAllCandidatesBlocked(connection) ? 'target-refused' : 'ice-failed';
     const cause = pendingPhases.includes('ice') ? iceCause : pendingPhases.includes('dtls') ? 'dtls-failed' : 'consent-expired';
     void window.quiltReport({ what: 'failed', cause });
   };
-  connection.addEventListener('signalingstatechange', () => connection.signalingState === 'stable' && reach('signalling'));
-  connection.addEventListener('iceconnectionstatechange', () => connection.iceConnectionState === 'connected' && reach('ice'));
+  connection.addEventListener('signalingstatechange', () => connection.signalingState === 'stable' && completePhase('signalling'));
+  connection.addEventListener('iceconnectionstatechange', () => connection.iceConnectionState === 'connected' && completePhase('ice'));
   connection.addEventListener('connectionstatechange', () => {
-    if (connection.connectionState === 'connected') reach('dtls');
+    if (connection.connectionState === 'connected') completePhase('dtls');
     if (connection.connectionState === 'failed') fail();
   });
 }
@@ -113,34 +117,36 @@ function watchStreams(window: PageWindow, connection: PagePeerConnection, id: st
   const INTERVAL_MS = 5000;
   // There is no event for the first packet or frame, so the statistics are polled every POLL_MS for POLL_DURATION_MS
   // after a track is added.
-  const EAGER_MS = 10_000;
+  const POLL_DURATION_MS = 10_000;
   const POLL_MS = 50;
   const clock = window.performance;
   const tracks = new Map<string | undefined, { publisher: string | undefined; dueMs: number; hasPacket?: true; flowsSinceMs?: number }>();
   let reportedMs = 0;
-  let isBegun = false;
+  let isStarted = false;
 
   const pairOf = (report: PageRtcStatsReport): PageRtcStats | undefined =>
     report.get([...report.values()].find((stats) => stats.selectedCandidatePairId)?.selectedCandidatePairId);
-  const noteFirsts = ({ type, kind, trackIdentifier, packetsReceived, framesDecoded }: PageRtcStats): void => {
+  const reportFirstMedia = ({ type, kind, trackIdentifier, packetsReceived, framesDecoded }: PageRtcStats): void => {
     const track = tracks.get(trackIdentifier);
     if (type !== 'inbound-rtp' || !packetsReceived || track === undefined || track.flowsSinceMs !== undefined) return;
     const ms = clock.now() - track.dueMs;
     if (!track.hasPacket) void window.quiltReport({ what: 'first-packet', media: kind, ms });
     if (framesDecoded) void window.quiltReport({ what: 'phase', name: 'first_key_frame', ms });
     // Video that arrives but is never decoded counts as frozen.
-    if (framesDecoded || kind === 'audio' || (track.hasPacket && ms > EAGER_MS)) track.flowsSinceMs = clock.now();
+    if (framesDecoded || kind === 'audio' || (track.hasPacket && ms > POLL_DURATION_MS)) track.flowsSinceMs = clock.now();
     track.hasPacket = true;
   };
   const notify = async (): Promise<void> => {
-    if (!isBegun) return;
-    const received = connection.getTransceivers().flatMap(({ mid, currentDirection }) => (currentDirection?.includes('recv') ? [mid] : []));
+    if (!isStarted) return;
+    const receivingMids = connection
+      .getTransceivers()
+      .flatMap(({ mid, currentDirection }) => (currentDirection?.includes('recv') ? [mid] : []));
     const report = await connection.getStats();
     reportedMs = clock.now();
-    report.forEach(noteFirsts);
+    report.forEach(reportFirstMedia);
     const streams = [...report.values()]
       .filter(({ type, mid = '' }) =>
-        type === 'inbound-rtp' ? received.includes(mid) : type === 'outbound-rtp' || type === 'remote-inbound-rtp',
+        type === 'inbound-rtp' ? receivingMids.includes(mid) : type === 'outbound-rtp' || type === 'remote-inbound-rtp',
       )
       .map((stats) => {
         const { publisher = `mid ${stats.mid}`, flowsSinceMs = reportedMs } = tracks.get(stats.trackIdentifier) ?? {};
@@ -150,15 +156,17 @@ function watchStreams(window: PageWindow, connection: PagePeerConnection, id: st
     await window.quiltReport({ what: 'stats', connection: id, rttMs: rttS === undefined ? null : 1000 * rttS, streams });
   };
   const watch = async (): Promise<void> => {
-    isBegun = true;
+    isStarted = true;
     reportedMs = clock.now();
     for (const track of tracks.values()) track.dueMs = reportedMs;
     const report = await connection.getStats();
     void window.quiltReport({ what: 'path', kind: report.get(pairOf(report)?.localCandidateId)?.candidateType });
     while (connection.signalingState !== 'closed') {
-      const isEager = [...tracks.values()].some(({ dueMs, flowsSinceMs }) => flowsSinceMs === undefined && clock.now() < dueMs + EAGER_MS);
+      const shouldPoll = [...tracks.values()].some(
+        ({ dueMs, flowsSinceMs }) => flowsSinceMs === undefined && clock.now() < dueMs + POLL_DURATION_MS,
+      );
       if (clock.now() >= reportedMs + INTERVAL_MS) await notify();
-      else if (isEager) (await connection.getStats()).forEach(noteFirsts);
+      else if (shouldPoll) (await connection.getStats()).forEach(reportFirstMedia);
       await new Promise((resolve) => setTimeout(resolve, POLL_MS));
     }
   };
@@ -166,33 +174,33 @@ function watchStreams(window: PageWindow, connection: PagePeerConnection, id: st
   // getStats() can reject if the connection has closed in the meantime. That must not appear as a page error.
   connection.addEventListener(
     'connectionstatechange',
-    () => !isBegun && connection.connectionState === 'connected' && watch().catch(() => {}),
+    () => !isStarted && connection.connectionState === 'connected' && watch().catch(() => {}),
   );
   return () => notify().catch(() => {});
 }
 
 /** Guards and observes every peer connection that the page creates. */
-function watchPeers(window: PageWindow, guard: Guard, join: typeof watchJoin, streams: typeof watchStreams, timeoutMs: number): void {
+function watchPeers(window: PageWindow, guard: PeerGuard, join: typeof watchJoin, streams: typeof watchStreams, timeoutMs: number): void {
   const clock = window.performance;
-  const open = new Map<PagePeerConnection, () => Promise<void>>();
-  let madeCount = 0;
+  const flushByConnection = new Map<PagePeerConnection, () => Promise<void>>();
+  let createdCount = 0;
   const { prototype } = window.RTCPeerConnection;
   const { close } = prototype;
   prototype.close = function () {
-    void open.get(this)?.();
-    open.delete(this);
+    void flushByConnection.get(this)?.();
+    flushByConnection.delete(this);
     close.call(this);
   };
   window.RTCPeerConnection = new Proxy(window.RTCPeerConnection, {
     construct(native, [configuration], derived) {
-      const connection: PagePeerConnection = Reflect.construct(native, [guard.admitted(configuration)], derived);
+      const connection: PagePeerConnection = Reflect.construct(native, [guard.filterConfiguration(configuration)], derived);
       join(window, connection, guard, timeoutMs);
-      open.set(connection, streams(window, connection, `${clock.timeOrigin} ${madeCount++}`));
+      flushByConnection.set(connection, streams(window, connection, `${clock.timeOrigin} ${createdCount++}`));
       return connection;
     },
   });
   window.webkitRTCPeerConnection = window.RTCPeerConnection;
-  window.quiltFlush = () => Promise.all([...open.values()].map((notify) => notify()));
+  window.quiltFlush = () => Promise.all([...flushByConnection.values()].map((notify) => notify()));
 }
 
 /** `patterns` match the host:port of the run's targets. */

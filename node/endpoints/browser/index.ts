@@ -19,15 +19,15 @@ function urlsOf({ url, steps }: BrowserOptions): { key: string; url: string }[] 
   ];
 }
 
-function check(options: BrowserOptions, facts: ValidationEnvironment): Problem[] {
+function check(options: BrowserOptions, environment: ValidationEnvironment): Problem[] {
   const files = (['script', 'camera', 'microphone'] as const).flatMap((key) =>
     options[key] === undefined ? [] : [{ key, path: options[key] }],
   );
-  const problems = missingFiles(files, facts);
+  const problems = missingFiles(files, environment);
   for (const { key, url } of urlsOf(options)) {
     if (!url.includes('${') && !isWebUrl(url)) problems.push({ code: 'QUILT_BROWSER_URL', message: `not an http(s) URL: ${url}`, key });
   }
-  if (!chromiumCandidates(options).some((name) => facts.commandExists(name))) {
+  if (!chromiumCandidates(options).some((name) => environment.commandExists(name))) {
     problems.push({
       code: 'QUILT_BROWSER_MISSING',
       message: `${options.chromium ?? 'Chromium'} was not found on this machine`,

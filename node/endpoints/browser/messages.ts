@@ -6,7 +6,7 @@ import { z } from 'zod';
 
 const amount = z.number().min(0).max(1e12);
 const total = amount.catch(0);
-const text = z.string().transform((all) => all.slice(0, 200));
+const text = z.string().transform((value) => value.slice(0, 200));
 const media = z.enum(['audio', 'video']);
 
 const streamSchema = z.object({

@@ -16,7 +16,7 @@ import { InvalidStepError, PageLoadError } from './steps.ts';
 
 /** Maximum number of hosts remembered to explain a later failure. */
 const HOSTS_MAX = 100;
-const HOSTS_NAMED = 3;
+const HOSTS_LISTED_MAX = 3;
 
 /** Maps Chromium's network errors to the causes of network-cause.ts. */
 const CAUSES: readonly (readonly [RegExp, string])[] = [
@@ -35,11 +35,11 @@ export class PageObserver implements AllowlistProxyInit {
   readonly #group: Pick<GroupContext<unknown>, 'recorder' | 'admitTarget'>;
   readonly #context: EndpointContext;
   readonly #meter: PeerMeter;
-  readonly #refused = new Set<string>();
+  readonly #blockedHosts = new Set<string>();
   readonly #connectErrors = new Map<string, Error>();
   /** Web Vitals of the current document that can still increase. */
   readonly #vitals = new Map<string, number>();
-  #isOver = false;
+  #isEnded = false;
 
   constructor(group: GroupContext<unknown>, context: EndpointContext, onPair: (quality: PairQuality) => void) {
     this.#group = group;
@@ -56,7 +56,7 @@ export class PageObserver implements AllowlistProxyInit {
     recorder.counter('browser_connections').add(1);
     if (this.#isTarget(hostPort)) return true;
     recorder.counter('browser_refused').add(1);
-    this.#noteRefused(hostPort);
+    this.#recordBlockedHost(hostPort);
     return false;
   };
 
@@ -67,11 +67,11 @@ export class PageObserver implements AllowlistProxyInit {
 
   handleMessage(raw: unknown): void {
     const { data: message } = pageMessageSchema.safeParse(raw);
-    if (message === undefined || this.#isOver) return;
+    if (message === undefined || this.#isEnded) return;
     const { recorder } = this.#group;
     switch (message.what) {
       case 'vital':
-        this.#noteVital(message.name, message.value);
+        this.#updateVital(message.name, message.value);
         break;
       case 'phase':
         recorder.trend(`webrtc_${message.name}`).record(message.ms);
@@ -83,7 +83,7 @@ export class PageObserver implements AllowlistProxyInit {
         recorder.counter('webrtc_paths', { kind: message.kind }).add(1);
         break;
       case 'refused':
-        this.#noteRefused(message.hostPort);
+        this.#recordBlockedHost(message.hostPort);
         break;
       case 'failed':
         this.reportError(
@@ -112,10 +112,10 @@ export class PageObserver implements AllowlistProxyInit {
     const hostPort = hostPortOf(request.url());
     // The page canceled the request, or its status has already been counted.
     if (hostPort === null || /ABORTED|RESPONSE_CODE_FAILURE/.test(errorText)) return;
-    const unreached = errorText.includes('SOCKS') ? this.#connectErrors.get(hostPort) : undefined;
-    if (unreached !== undefined) {
-      const { side, cause } = networkCause(unreached);
-      this.reportError(side, cause, `${hostPort}: ${unreached.message}`, { stage: 'connect', address: hostPort });
+    const connectError = errorText.includes('SOCKS') ? this.#connectErrors.get(hostPort) : undefined;
+    if (connectError !== undefined) {
+      const { side, cause } = networkCause(connectError);
+      this.reportError(side, cause, `${hostPort}: ${connectError.message}`, { stage: 'connect', address: hostPort });
     } else if (this.#isTarget(hostPort)) {
       this.reportError(
         'target',
@@ -136,14 +136,14 @@ export class PageObserver implements AllowlistProxyInit {
 
   /** Errors caused by leaving are not reported. */
   reportError(side: 'target' | 'generator', cause: string, example: string, fields?: ErrorFields): void {
-    if (this.#isOver || this.#context.leaving !== null) return;
+    if (this.#isEnded || this.#context.leaving !== null) return;
     if (side === 'target') this.#context.fail(cause, example, fields);
     else this.#context.reportGeneratorError(cause, example);
   }
 
   end(): void {
     this.#recordVitals();
-    this.#isOver = true;
+    this.#isEnded = true;
   }
 
   #isTarget(hostPort: string): boolean {
@@ -155,15 +155,17 @@ export class PageObserver implements AllowlistProxyInit {
     }
   }
 
-  #noteRefused(hostPort: string): void {
-    if (this.#refused.size < HOSTS_MAX) this.#refused.add(hostPort);
+  #recordBlockedHost(hostPort: string): void {
+    if (this.#blockedHosts.size < HOSTS_MAX) this.#blockedHosts.add(hostPort);
   }
 
   #blockedHostsNote(): string {
-    return this.#refused.size === 0 ? '' : ` (not among the run's targets: ${[...this.#refused].slice(-HOSTS_NAMED).join(', ')})`;
+    return this.#blockedHosts.size === 0
+      ? ''
+      : ` (not among the run's targets: ${[...this.#blockedHosts].slice(-HOSTS_LISTED_MAX).join(', ')})`;
   }
 
-  #noteVital(name: string, value: number): void {
+  #updateVital(name: string, value: number): void {
     // TTFB is the first message from a new document.
     if (name === 'ttfb') this.#recordVitals();
     if (name === 'ttfb' || name === 'fcp') this.#group.recorder.trend(`browser_web_vital_${name}`).record(value);

@@ -14,9 +14,9 @@ const STREAMS_MAX = 2_000;
 /** A freeze lasts at least 150 ms, so an interval cannot contain more than this. */
 const FREEZES_MAX = 40;
 
-type Total = { [Key in keyof PageStreamStats]: PageStreamStats[Key] extends number ? Key : never }[keyof PageStreamStats];
+type CumulativeStat = { [Key in keyof PageStreamStats]: PageStreamStats[Key] extends number ? Key : never }[keyof PageStreamStats];
 /** Returns the increase of a cumulative statistic during the interval. */
-type StatDelta = (total: Total) => number;
+type StatDelta = (total: CumulativeStat) => number;
 
 interface Stream {
   stats: PageStreamStats;
@@ -38,19 +38,19 @@ export class PeerMeter {
     if (rttMs !== null) this.#recorder.trend('webrtc_rtt').record(rttMs);
     for (const stats of streams) {
       const key = `${connection} ${stats.id}`;
-      const before = this.#streams.get(key);
-      const stream = { stats, ongoingFreezeMs: before?.ongoingFreezeMs ?? 0 };
+      const previous = this.#streams.get(key);
+      const stream = { stats, ongoingFreezeMs: previous?.ongoingFreezeMs ?? 0 };
       this.#streams.delete(key);
       this.#streams.set(key, stream);
       if (this.#streams.size > STREAMS_MAX) this.#streams.delete(this.#streams.keys().next().value as string);
-      const delta: StatDelta = (total) => Math.max(0, stats[total] - (before?.stats[total] ?? 0));
+      const delta: StatDelta = (total) => Math.max(0, stats[total] - (previous?.stats[total] ?? 0));
       if (stats.type === 'remote-inbound-rtp') this.#recorder.trend('webrtc_sent_loss', { media: stats.kind }).record(stats.fractionLost);
-      else this.#count(stats, delta);
+      else this.#recordCounters(stats, delta);
       if (stats.type === 'inbound-rtp' && delta('flowingMs') >= INTERVAL_MS_MIN) this.#recordQuality(stream, delta, rttMs ?? 0);
     }
   }
 
-  #count({ type, kind: media }: PageStreamStats, delta: StatDelta): void {
+  #recordCounters({ type, kind: media }: PageStreamStats, delta: StatDelta): void {
     const recorder = this.#recorder;
     const by = type === 'inbound-rtp' ? 'us' : 'peer';
     recorder.counter('webrtc_packets_sent', { media }).add(delta('packetsSent'));
@@ -62,10 +62,10 @@ export class PeerMeter {
   }
 
   /** Windows hold only integer counts. */
-  #recordRate(metric: string, part: number, whole: number, tags: Tags = {}): void {
+  #recordRate(metric: string, part: number, total: number, tags: Tags = {}): void {
     const rate = this.#recorder.rate(metric, tags);
     rate.add(true, Math.round(part));
-    rate.add(false, Math.round(whole - part));
+    rate.add(false, Math.round(total - part));
   }
 
   #recordQuality(stream: Stream, delta: StatDelta, rttMs: number): void {
@@ -92,11 +92,12 @@ export class PeerMeter {
     const recorder = this.#recorder;
     const intervalMs = delta('flowingMs');
     const framesPerSecond = (1000 * delta('framesDecoded')) / intervalMs;
-    const endedMs = 1000 * delta('totalFreezesDuration');
+    const endedFreezesMs = 1000 * delta('totalFreezesDuration');
     const freezeCount = Math.min(delta('freezeCount'), FREEZES_MAX);
-    for (let left = freezeCount; left > 0; left--) recorder.trend('webrtc_freeze_duration').record(endedMs / freezeCount);
+    for (let remaining = freezeCount; remaining > 0; remaining--)
+      recorder.trend('webrtc_freeze_duration').record(endedFreezesMs / freezeCount);
     const isStill = framesPerSecond === 0;
-    const frozenMs = isStill ? intervalMs : Math.min(intervalMs, Math.max(0, endedMs - stream.ongoingFreezeMs));
+    const frozenMs = isStill ? intervalMs : Math.min(intervalMs, Math.max(0, endedFreezesMs - stream.ongoingFreezeMs));
     stream.ongoingFreezeMs = isStill ? stream.ongoingFreezeMs + intervalMs : 0;
     const height = stream.stats.frameHeight;
     const score = videoScore({ height, framesPerSecond, frozenRatio: frozenMs / intervalMs });

@@ -52,10 +52,10 @@ async function open(page: Page, url: string): Promise<void> {
   if (response !== null && response.status() >= 400) throw new PageLoadError();
 }
 
-function compileStep(written: BrowserStepOptions, index: number): BrowserStep {
-  const { goto, fill, click, wait, pause } = written;
+function compileStep(stepOptions: BrowserStepOptions, index: number): BrowserStep {
+  const { goto, fill, click, wait, pause } = stepOptions;
   const step = (action: string, perform: BrowserStep['perform']): BrowserStep => ({
-    name: written.name ?? `${action}-${index + 1}`,
+    name: stepOptions.name ?? `${action}-${index + 1}`,
     perform,
   });
   if (pause !== undefined) return { name: null, perform: ({ page }) => page.waitForTimeout(pause) };
@@ -64,12 +64,12 @@ function compileStep(written: BrowserStepOptions, index: number): BrowserStep {
     return step('goto', (stepContext) => open(stepContext.page, render(url, stepContext)));
   }
   const selector = compileTemplate(fill ?? click ?? wait ?? '');
-  const found = (stepContext: BrowserStepContext) =>
+  const locate = (stepContext: BrowserStepContext) =>
     stepContext.page.locator(render(selector, stepContext)).filter({ visible: true }).first();
-  if (click !== undefined) return step('click', (stepContext) => found(stepContext).click());
-  if (wait !== undefined) return step('wait', (stepContext) => found(stepContext).waitFor());
-  const text = compileTemplate(written.with ?? '');
-  return step('fill', (stepContext) => found(stepContext).fill(render(text, stepContext)));
+  if (click !== undefined) return step('click', (stepContext) => locate(stepContext).click());
+  if (wait !== undefined) return step('wait', (stepContext) => locate(stepContext).waitFor());
+  const text = compileTemplate(stepOptions.with ?? '');
+  return step('fill', (stepContext) => locate(stepContext).fill(render(text, stepContext)));
 }
 
 const compileSteps = ({ url, steps }: BrowserOptions): BrowserStep[] => [

@@ -22,31 +22,31 @@ const isScenarioFile = (text: string): boolean => /^\.{1,2}\/./.test(text);
 /** A flag such as `--scenario=./call.xml` may also name an output file, so the file is copied only if it exists. */
 const FILE_IN_FLAG = /^--?[\w-]+=(\.\/.+)$/;
 
-interface NamedFile {
+interface FileReference {
   readonly key: string;
   readonly path: string;
 }
 
 /** Finds file references at any depth. Paths with template variables are left to the program. */
-function filesIn(written: unknown, key: string): NamedFile[] {
-  if (typeof written === 'string') return isScenarioFile(written) && !written.includes('${') ? [{ key, path: written }] : [];
-  if (Array.isArray(written)) return written.flatMap((item, index) => filesIn(item, `${key}[${index}]`));
-  if (typeof written !== 'object' || written === null) return [];
-  return Object.entries(written).flatMap(([name, item]) => filesIn(item, `${key}.${name}`));
+function findFiles(value: unknown, key: string): FileReference[] {
+  if (typeof value === 'string') return isScenarioFile(value) && !value.includes('${') ? [{ key, path: value }] : [];
+  if (Array.isArray(value)) return value.flatMap((item, index) => findFiles(item, `${key}[${index}]`));
+  if (typeof value !== 'object' || value === null) return [];
+  return Object.entries(value).flatMap(([name, item]) => findFiles(item, `${key}.${name}`));
 }
 
-const filesOf = ({ command, settings, environment }: ExecOptions): NamedFile[] => [
-  ...filesIn(command, 'command'),
-  ...filesIn(settings, 'settings'),
-  ...filesIn(environment, 'environment'),
+const filesOf = ({ command, settings, environment }: ExecOptions): FileReference[] => [
+  ...findFiles(command, 'command'),
+  ...findFiles(settings, 'settings'),
+  ...findFiles(environment, 'environment'),
 ];
 
 /** A path in `settings` or `environment` may name an output, such as a log file or a cache folder. */
-const isRequired = ({ key, path }: NamedFile): boolean => key.startsWith('command') || path.startsWith('./extras/');
+const isRequired = ({ key, path }: FileReference): boolean => key.startsWith('command') || path.startsWith('./extras/');
 
-function warnings(options: ExecOptions, _written: unknown, facts: ValidationEnvironment): Problem[] {
+function warnings(options: ExecOptions, _rawOptions: unknown, environment: ValidationEnvironment): Problem[] {
   return filesOf(options)
-    .filter((file) => !isRequired(file) && !facts.fileExists(file.path))
+    .filter((file) => !isRequired(file) && !environment.fileExists(file.path))
     .map(({ key, path }) => ({
       code: 'QUILT_EXEC_FILE',
       message: `file ${path} does not exist, so it is not copied to the nodes`,
@@ -55,26 +55,26 @@ function warnings(options: ExecOptions, _written: unknown, facts: ValidationEnvi
     }));
 }
 
-function check(options: ExecOptions, facts: ValidationEnvironment): Problem[] {
+function check(options: ExecOptions, environment: ValidationEnvironment): Problem[] {
   const { command } = options;
   const files = filesOf(options);
   const problems = files
-    .filter((file) => !facts.fileExists(file.path) && isRequired(file))
+    .filter((file) => !environment.fileExists(file.path) && isRequired(file))
     .map(({ key, path }): Problem => {
       const hint = 'paths are relative to the scenario; --with NAME=FOLDER adds a whole folder as ./extras/NAME';
       return { code: 'QUILT_EXEC_FILE', message: `file ${path} does not exist`, hint, key };
     });
   for (const { key, path } of files) {
-    const bytes = /\.xml$/i.test(path) && facts.fileExists(path) ? facts.read(path) : null;
-    if (bytes?.ok === true && sippRequirementsOf(bytes.value).ok) problems.push(...mediaProblems(path, facts, key));
+    const bytes = /\.xml$/i.test(path) && environment.fileExists(path) ? environment.read(path) : null;
+    if (bytes?.ok === true && sippRequirementsOf(bytes.value).ok) problems.push(...mediaProblems(path, environment, key));
   }
   for (const argument of command) {
     const path = FILE_IN_FLAG.exec(argument)?.[1];
     // The result is not needed: the call registers the file, so that it is sent to the nodes.
-    if (path !== undefined) facts.fileExists(path);
+    if (path !== undefined) environment.fileExists(path);
   }
   const [program = ''] = command;
-  if (!isScenarioFile(program) && !facts.commandExists(program)) {
+  if (!isScenarioFile(program) && !environment.commandExists(program)) {
     const hint = 'install it, or write ./name for a file beside the scenario';
     problems.push({ code: 'QUILT_EXEC_COMMAND', message: `program ${program} was not found on this machine`, hint, key: 'command[0]' });
   }
@@ -111,12 +111,12 @@ class ExecEndpoint implements Endpoint {
     const { program, number, finished } = this.#pool.acquireSlot(this.#context);
     const stopInMs = Math.max(0, stopAtMs - clock.nowMs());
     program.send({ type: 'start', endpoint: number, values, dueAtMs: dueMs, stopAtMs, stopInMs, seed: rng.uint32() });
-    let isOver = false;
+    let isFinished = false;
     const leave = async (): Promise<void> => {
       const graceMs = signal.reason === 'now' ? IMMEDIATE_STOP_MS : this.#context.graceMs * GRACE_FRACTION;
       program.send({ type: 'stop', endpoint: number, graceMs });
       await clock.until(clock.nowMs() + graceMs);
-      if (isOver) return;
+      if (isFinished) return;
       if (signal.reason === 'now')
         program.failProtocol('killed-with-neighbour', 'another endpoint in the same process failed to stop immediately');
       else program.failProtocol('simulator-overstayed', `endpoint ${number} had not finished ${Math.round(graceMs)} ms after stop`);
@@ -124,7 +124,7 @@ class ExecEndpoint implements Endpoint {
     const onAbort = (): void => void leave();
     signal.addEventListener('abort', onAbort, { once: true });
     await finished;
-    isOver = true;
+    isFinished = true;
     signal.removeEventListener('abort', onAbort);
   }
 }

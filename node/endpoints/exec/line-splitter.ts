@@ -9,24 +9,24 @@ export interface LineSplitter {
 const NEWLINE = 0x0a;
 
 export function createLineSplitter(lineBytesMax: number, onLine: (line: string) => void, onTooLong: () => void): LineSplitter {
-  let rest: Buffer = Buffer.alloc(0);
-  let isOver = false;
+  let pending: Buffer = Buffer.alloc(0);
+  let hasOverflowed = false;
   return {
     push(chunk) {
-      if (isOver) return;
+      if (hasOverflowed) return;
       let from = 0;
-      for (let end = chunk.indexOf(NEWLINE); end !== -1 && !isOver; end = chunk.indexOf(NEWLINE, from)) {
+      for (let end = chunk.indexOf(NEWLINE); end !== -1 && !hasOverflowed; end = chunk.indexOf(NEWLINE, from)) {
         const part = chunk.subarray(from, end);
         from = end + 1;
-        if (rest.length + part.length > lineBytesMax) isOver = true;
-        else onLine((rest.length === 0 ? part : Buffer.concat([rest, part])).toString('utf8'));
-        rest = Buffer.alloc(0);
+        if (pending.length + part.length > lineBytesMax) hasOverflowed = true;
+        else onLine((pending.length === 0 ? part : Buffer.concat([pending, part])).toString('utf8'));
+        pending = Buffer.alloc(0);
       }
-      const left = chunk.subarray(from);
-      if (rest.length + left.length > lineBytesMax) isOver = true;
-      if (isOver) onTooLong();
+      const tail = chunk.subarray(from);
+      if (pending.length + tail.length > lineBytesMax) hasOverflowed = true;
+      if (hasOverflowed) onTooLong();
       // Copy the bytes, because the stream owns the chunk's memory.
-      else if (left.length > 0) rest = Buffer.concat([rest, left]);
+      else if (tail.length > 0) pending = Buffer.concat([pending, tail]);
     },
   };
 }

@@ -37,17 +37,17 @@ interface PooledProcess {
   sessionCount: number;
 }
 
-const WATCH_MS = 250;
+const CHECK_INTERVAL_MS = 250;
 /** Idle time after which an empty multi-endpoint process is shut down. */
 const IDLE_MS_MAX = 2_000;
 
 export function createExecProcessPool(group: GroupContext<ExecOptions>): ExecProcessPool {
   const { options, clock } = group;
   const processes = new Set<PooledProcess>();
-  let started = 0;
+  let startedCount = 0;
   let timer: NodeJS.Timeout | null = null;
 
-  const watch = (): void => {
+  const checkProcesses = (): void => {
     const nowMs = clock.nowMs();
     for (const pooled of processes) {
       const silentMs = nowMs - pooled.program.lastOutputMs();
@@ -59,8 +59,8 @@ export function createExecProcessPool(group: GroupContext<ExecOptions>): ExecPro
     }
   };
   const spawn = (): PooledProcess => {
-    timer ??= setInterval(watch, WATCH_MS);
-    const pooled: PooledProcess = createPooledProcess(group, started++, () => {
+    timer ??= setInterval(checkProcesses, CHECK_INTERVAL_MS);
+    const pooled: PooledProcess = createPooledProcess(group, startedCount++, () => {
       processes.delete(pooled);
       if (processes.size > 0 || timer === null) return;
       clearInterval(timer);
@@ -92,7 +92,7 @@ export function createExecProcessPool(group: GroupContext<ExecOptions>): ExecPro
 /** A process is replaced after this many sessions, so that its leaks do not accumulate over the run. */
 const SESSIONS_PER_PROCESS_MAX = 1_000_000;
 
-function createPooledProcess(group: GroupContext<ExecOptions>, number: number, onGone: () => void): PooledProcess {
+function createPooledProcess(group: GroupContext<ExecOptions>, number: number, onRemoved: () => void): PooledProcess {
   const { options, clock, recorder, scenarioFolder, workFolder, trace } = group;
   const sink = createSampleSink(options.metrics, recorder);
   const slots = new Map<number, HostedEndpoint>();
@@ -105,7 +105,7 @@ function createPooledProcess(group: GroupContext<ExecOptions>, number: number, o
     }
     slots.clear();
     sink.close();
-    onGone();
+    onRemoved();
   };
   const logPath = execLogPath(workFolder, group.group, number);
   const program = startExecProcess({
@@ -161,9 +161,9 @@ function handleMessage(pooled: PooledProcess, message: FromProgram): void {
     }
     case 'error': {
       // An error without an endpoint concerns all of them and is counted once.
-      const about = message.endpoint === undefined ? slots.values().next().value : slots.get(message.endpoint);
-      if (message.side === 'target') about?.context.fail(message.cause, message.example);
-      else about?.context.reportGeneratorError(message.cause, message.example);
+      const endpoint = message.endpoint === undefined ? slots.values().next().value : slots.get(message.endpoint);
+      if (message.side === 'target') endpoint?.context.fail(message.cause, message.example);
+      else endpoint?.context.reportGeneratorError(message.cause, message.example);
       break;
     }
   }

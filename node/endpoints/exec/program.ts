@@ -110,17 +110,17 @@ function createLineHandler(
   failProtocol: ExecProcess['failProtocol'],
   onActivity: () => boolean,
 ): (line: string) => void {
-  let secondMs = clock.nowMs();
-  let lines = 0;
+  let windowStartMs = clock.nowMs();
+  let lineCount = 0;
   return (line) => {
     if (!onActivity() || line === '') return;
     const nowMs = clock.nowMs();
-    if (nowMs - secondMs >= 1000) {
-      secondMs = nowMs;
-      lines = 0;
+    if (nowMs - windowStartMs >= 1000) {
+      windowStartMs = nowMs;
+      lineCount = 0;
     }
-    lines++;
-    if (lines > options.linesPerSecondMax)
+    lineCount++;
+    if (lineCount > options.linesPerSecondMax)
       return failProtocol('simulator-flood', `more than ${options.linesPerSecondMax} lines in one second`);
     trace?.({ kind: 'message', protocol: 'exec', direction: 'received', summary: 'stdout', body: line });
     const message = parseProgramLine(line);

@@ -30,7 +30,7 @@ export type ToProgram =
 const endpoint = z.int().min(0);
 const cause = z.string().regex(/^[a-z0-9][a-z0-9-]{0,63}$/i);
 
-const fromProgram = z.discriminatedUnion('type', [
+const fromProgramSchema = z.discriminatedUnion('type', [
   z.strictObject({ type: z.literal('ready') }),
   z.strictObject({ type: z.literal('alive') }),
   z.strictObject({ type: z.literal('joined'), endpoint }),
@@ -51,7 +51,7 @@ const fromProgram = z.discriminatedUnion('type', [
   z.strictObject({ type: z.literal('done'), endpoint }),
 ]);
 
-export type FromProgram = z.output<typeof fromProgram>;
+export type FromProgram = z.output<typeof fromProgramSchema>;
 export type ExecSample = Extract<FromProgram, { type: 'sample' }>;
 
 /** Returns the parsed message, or a description of the error. */
@@ -62,7 +62,7 @@ export function parseProgramLine(line: string): FromProgram | string {
   } catch {
     return `not JSON: ${line.slice(0, 100)}`;
   }
-  const parsed = fromProgram.safeParse(value);
+  const parsed = fromProgramSchema.safeParse(value);
   if (parsed.success) return parsed.data;
   const [issue] = parsed.error.issues;
   return `${issue?.path.join('.') || 'line'}: ${issue?.message}: ${line.slice(0, 100)}`;

@@ -19,37 +19,37 @@ type RecordValue = (value: number | boolean) => string | null;
 const SERIES_MAX = 500;
 
 export function createSampleSink(metrics: ExecOptions['metrics'], recorder: Recorder): SampleSink {
-  const known = new Map<string, RecordValue>();
+  const recordersBySeries = new Map<string, RecordValue>();
   const gaugeResets: (() => void)[] = [];
   const resolve = ({ metric, tags = {} }: ExecSample): RecordValue | string => {
     const declared = Object.hasOwn(metrics, metric) ? metrics[metric] : undefined;
     if (declared === undefined) return `metric ${metric} is not declared under behavior.metrics`;
     const unknown = Object.keys(tags).find((tag) => !declared.tags.includes(tag));
     if (unknown !== undefined) return `tag ${unknown} of metric ${metric} is not declared`;
-    if (known.size >= SERIES_MAX) return `more than ${SERIES_MAX} different series`;
-    return recordOf(declared.kind, metric, tags, recorder, gaugeResets);
+    if (recordersBySeries.size >= SERIES_MAX) return `more than ${SERIES_MAX} different series`;
+    return createValueRecorder(declared.kind, metric, tags, recorder, gaugeResets);
   };
   return {
     record(sample) {
       const key = sample.tags === undefined ? sample.metric : `${sample.metric} ${JSON.stringify(sample.tags)}`;
-      let record = known.get(key);
+      let record = recordersBySeries.get(key);
       if (record === undefined) {
         const resolved = resolve(sample);
         if (typeof resolved === 'string') return resolved;
         record = resolved;
-        known.set(key, record);
+        recordersBySeries.set(key, record);
       }
       return record(sample.value);
     },
     close() {
-      for (const take of gaugeResets) take();
+      for (const reset of gaugeResets) reset();
       gaugeResets.length = 0;
-      known.clear();
+      recordersBySeries.clear();
     },
   };
 }
 
-function recordOf(
+function createValueRecorder(
   kind: MetricKind,
   metric: string,
   tags: Readonly<Record<string, string>>,

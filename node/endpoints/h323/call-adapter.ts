@@ -2,7 +2,7 @@
 // empty capability set, a DTMF digit is a userInputIndication, and the media streams follow the logical channels.
 
 import type { MediaGroup } from '../../protocols/calls/media-group.ts';
-import type { CallSeries, RequestSeries } from '../../protocols/calls/metrics.ts';
+import type { CallRequestSeries, CallSeries } from '../../protocols/calls/metrics.ts';
 import type { CallStreams, NegotiatedStream } from '../../protocols/calls/streams.ts';
 import type { Call, CallFailure, CallListener, IncomingCall } from '../../protocols/calls/types.ts';
 import { addressText } from '../../protocols/h323/addresses.ts';
@@ -19,7 +19,7 @@ import type { H323Options } from './options.ts';
 
 export interface H323CallGroup {
   readonly options: H323Options;
-  readonly series: CallSeries & RequestSeries;
+  readonly series: CallSeries & CallRequestSeries;
   readonly media: MediaGroup;
   readonly offers: H323MediaOffers;
 }
@@ -33,7 +33,7 @@ export const toCallFailure = ({ cause, detail, fields, side }: H323Failure): Cal
 });
 
 /** Records a request's result. `responseMs` is null if it was rejected or timed out. */
-export function recordResponse(series: RequestSeries, method: string, responseMs: number | null): void {
+export function recordResponse(series: CallRequestSeries, method: string, responseMs: number | null): void {
   series.requestFailed(method).add(responseMs === null);
   if (responseMs !== null) series.requestDuration(method).record(responseMs);
 }
@@ -45,7 +45,7 @@ export class H323CallAdapter implements Call {
   readonly #call: H323Call;
   readonly #dueMs: number;
   /** The dialed alias. Failures include it, because a data table may hold thousands of numbers. */
-  readonly #called: string | null;
+  readonly #calledAlias: string | null;
   #listener: CallListener | null = null;
   #negotiated: readonly NegotiatedStream[] = [];
   #stage: 'calling' | 'early' | 'connected' | 'open' | 'leaving' = 'calling';
@@ -61,13 +61,13 @@ export class H323CallAdapter implements Call {
     group: H323CallGroup,
     media: CallStreams,
     dueMs: number,
-    called: string | null,
+    calledAlias: string | null,
     connect: (onEvent: H323CallListener) => H323Call,
   ) {
     this.#group = group;
     this.media = media;
     this.#dueMs = dueMs;
-    this.#called = called;
+    this.#calledAlias = calledAlias;
     this.#call = connect(this.#onEvent.bind(this));
     this.direction = this.#call.direction;
   }
@@ -136,7 +136,7 @@ export class H323CallAdapter implements Call {
       case 'failed':
         if (this.direction === 'in' && event.cause === 'cancelled') return listener.canceled();
         return listener.failed(
-          toCallFailure(this.#called === null ? event : { ...event, detail: `${event.detail}; called ${this.#called}` }),
+          toCallFailure(this.#calledAlias === null ? event : { ...event, detail: `${event.detail}; called ${this.#calledAlias}` }),
         );
       case 'ended':
         if (!this.#hasPeerVideo && atMs >= this.#videoDueMs) this.#group.series.unexpected('video-not-returned', 1);
@@ -185,12 +185,12 @@ export class H323CallAdapter implements Call {
   }
 
   #onResponse({ request, responseMs, refusal: rejection }: Extract<H323CallEvent, { kind: 'response' }>, listener: CallListener): void {
-    const awaited = this.#pendingRequest?.request === request ? this.#pendingRequest : null;
-    recordResponse(this.#group.series, awaited?.method ?? request, rejection === null ? responseMs : null);
-    if (awaited === null) return;
+    const pending = this.#pendingRequest?.request === request ? this.#pendingRequest : null;
+    recordResponse(this.#group.series, pending?.method ?? request, rejection === null ? responseMs : null);
+    if (pending === null) return;
     this.#pendingRequest = null;
-    if (rejection !== null) listener.requestRejected(`${request}-${rejection}`, `in-call ${awaited.method} request`);
-    awaited.done();
+    if (rejection !== null) listener.requestRejected(`${request}-${rejection}`, `in-call ${pending.method} request`);
+    pending.done();
   }
 }
 

@@ -42,26 +42,26 @@ const capabilityOf = (configured: StreamOptions): StreamCapability => ({
   bitsPerSecond: Math.round(streamBitsPerSecond(configured)),
 });
 
-const streamAt = (capability: StreamCapability, port: MediaPort | null): LocalStream | null =>
+const toLocalStream = (capability: StreamCapability, port: MediaPort | null): LocalStream | null =>
   port && { ...capability, rtp: port.rtp, rtcp: port.rtcp };
 
 export function createOffers(options: H323Options, streams: Required<CallStreamOptions>): H323MediaOffers {
   const audio = { ...capabilityOf(streams.audio), ptimeMs: packetMsOf(options) };
   const video = capabilityOf(streams.video);
   const content = capabilityOf(streams.content);
-  const made = new WeakMap<MediaPorts, H323LocalMedia>();
+  const offersByPorts = new WeakMap<MediaPorts, H323LocalMedia>();
   return {
     bitsPerSecond: options.bandwidth ?? Math.ceil((audio.bitsPerSecond + video.bitsPerSecond) / RATE_STEP_BPS) * RATE_STEP_BPS,
     isAboveLimit: ({ kind, bitsPerSecondMax = 0 }) =>
       kind !== 'audio' && bitsPerSecondMax > 0 && bitsPerSecondMax < (kind === 'video' ? video : content).bitsPerSecond,
     forPorts(ports) {
-      const offer = made.get(ports) ?? {
-        audio: streamAt(audio, ports.audio),
-        video: streamAt(video, ports.video),
-        content: streamAt(content, ports.content),
+      const offer = offersByPorts.get(ports) ?? {
+        audio: toLocalStream(audio, ports.audio),
+        video: toLocalStream(video, ports.video),
+        content: toLocalStream(content, ports.content),
         hasTelephoneEvents: options.media.dtmf === 'rfc4733',
       };
-      made.set(ports, offer);
+      offersByPorts.set(ports, offer);
       return offer;
     },
   };
@@ -73,15 +73,15 @@ const isRequired = (kind: MediaKind, { media }: H323Options): boolean => kind ==
 /** Returns the streams for the open channels. `previousStreams` is the previous result. */
 export function streamsForChannels(
   channels: readonly LogicalChannel[],
-  before: readonly NegotiatedStream[],
+  previousStreams: readonly NegotiatedStream[],
   options: H323Options,
 ): NegotiatedStream[] {
   return MEDIA_KINDS.flatMap((kind) => {
-    const earlier = before.find((stream) => stream.kind === kind);
-    const stream = streamOf(kind, channels, earlier, options);
+    const previous = previousStreams.find((stream) => stream.kind === kind);
+    const stream = streamOf(kind, channels, previous, options);
     return (
       stream ??
-      (earlier === undefined || kind === 'content' ? [] : { ...earlier, isSending: false, isReceiving: isRequired(kind, options) })
+      (previous === undefined || kind === 'content' ? [] : { ...previous, isSending: false, isReceiving: isRequired(kind, options) })
     );
   });
 }
@@ -90,30 +90,31 @@ export function streamsForChannels(
 function streamOf(
   kind: MediaKind,
   channels: readonly LogicalChannel[],
-  earlier: NegotiatedStream | undefined,
+  previous: NegotiatedStream | undefined,
   options: H323Options,
 ): NegotiatedStream | null {
-  const send = channels.find((each) => each.kind === kind && each.direction === 'send');
-  const receive = channels.find((each) => each.kind === kind && each.direction === 'receive');
-  const either = send ?? receive;
-  if (either === undefined) return null;
-  const { codec, payloadType } = receive ?? either;
-  const outgoing = (send === undefined ? earlier : undefined) ?? {
-    codec: either.codec,
-    sendPayloadType: either.payloadType,
+  const send = channels.find((channel) => channel.kind === kind && channel.direction === 'send');
+  const receive = channels.find((channel) => channel.kind === kind && channel.direction === 'receive');
+  const anyChannel = send ?? receive;
+  if (anyChannel === undefined) return null;
+  const { codec, payloadType } = receive ?? anyChannel;
+  const outgoing = (send === undefined ? previous : undefined) ?? {
+    codec: anyChannel.codec,
+    sendPayloadType: anyChannel.payloadType,
     // The peer signals a maximum packet duration, not a preferred one.
-    ptimeMs: either.ptimeMs !== null && either.ptimeMs < packetMsOf(options) ? either.ptimeMs : null,
+    ptimeMs: anyChannel.ptimeMs !== null && anyChannel.ptimeMs < packetMsOf(options) ? anyChannel.ptimeMs : null,
   };
-  const named = { host: either.rtp.host, port: either.rtp.port, rtcpPort: either.rtcp.port, ssrc: null };
+  const signaledAddress = { host: anyChannel.rtp.host, port: anyChannel.rtp.port, rtcpPort: anyChannel.rtcp.port, ssrc: null };
   // An incoming channel signals only the RTCP port. While that is unchanged, the known RTP port is better than a guess.
-  const isInPlace = send === undefined && earlier?.remote.host === named.host && earlier.remote.rtcpPort === named.rtcpPort;
+  const isSameRemote =
+    send === undefined && previous?.remote.host === signaledAddress.host && previous.remote.rtcpPort === signaledAddress.rtcpPort;
   return {
     kind,
     isSending: send !== undefined && send.bitsPerSecondMax !== 0,
     isReceiving: receive !== undefined || isRequired(kind, options),
     codec: outgoing.codec,
     sendPayloadType: outgoing.sendPayloadType,
-    remote: isInPlace ? earlier.remote : named,
+    remote: isSameRemote ? previous.remote : signaledAddress,
     ptimeMs: outgoing.ptimeMs,
     incoming: { codec, scoredAs: SCORED_AS[codec.name] ?? codec.name },
     receivePayloadTypes: [payloadType].concat(receive?.dtmfPayloadType ?? []),

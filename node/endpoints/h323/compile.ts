@@ -24,8 +24,8 @@ export function parseServerAddresses(options: H323Options): {
 }
 
 /** In other endpoint types this profile means VP8, which room systems do not support. */
-function videoOptionsOf(written: H323Options['media']['video']): StreamOptions {
-  return written && { ...(written === 'video-150k' ? h323VideoSchema.parse({}) : written), isDecodable: true };
+function videoOptionsOf(configured: H323Options['media']['video']): StreamOptions {
+  return configured && { ...(configured === 'video-150k' ? h323VideoSchema.parse({}) : configured), isDecodable: true };
 }
 
 export const h323StreamsOf = ({ media }: H323Options): Required<CallStreamOptions> => ({
@@ -47,8 +47,8 @@ export interface CompiledH323 {
 }
 
 function compileH323Step(step: H323Step): ProtocolStep<H323CallAdapter> {
-  if ('content' in step) return { think: step.content, toggle: (line, isOn, done) => line.present(isOn, done) };
-  return { text: null, perform: (line, _text, done) => line.roundTrip(done) };
+  if ('content' in step) return { think: step.content, toggle: (adapter, isOn, done) => adapter.present(isOn, done) };
+  return { text: null, perform: (adapter, _text, done) => adapter.roundTrip(done) };
 }
 
 const templateOf = (text: string | undefined): Template | null => (text === undefined ? null : compileTemplate(text));

@@ -26,10 +26,10 @@ export interface H323HostPort {
 /** Parses [h323:]HOST[:PORT]. Returns null for anything else. */
 export function parseH323HostPort(text: string, defaultPort: number): H323HostPort | null {
   const rest = text.replace(SCHEME, '');
-  const [, literal, name, digits] = HOST_PORT.exec(isIP(rest) === 6 ? `[${rest}]` : rest) ?? [];
+  const [, ipv6Literal, name, portText] = HOST_PORT.exec(isIP(rest) === 6 ? `[${rest}]` : rest) ?? [];
   // IPv6 is normalized, because targets are compared as text with addresses that peers send in binary.
-  const host = literal !== undefined && isIP(literal) === 6 ? formatIpv6(parseIpv6(literal)) : name?.toLowerCase();
-  const port = Number(digits ?? defaultPort);
+  const host = ipv6Literal !== undefined && isIP(ipv6Literal) === 6 ? formatIpv6(parseIpv6(ipv6Literal)) : name?.toLowerCase();
+  const port = Number(portText ?? defaultPort);
   return host === undefined || port < 1 || port > 65_535 ? null : { host, port };
 }
 
@@ -37,7 +37,7 @@ export function parseH323HostPort(text: string, defaultPort: number): H323HostPo
  * Parses an alias. Phone numbers lose their punctuation, because H.225.0 allows only digits. Returns null if the alias
  * is empty or too long.
  */
-export function aliasOf(text: string): H323Alias | null {
+export function parseDialedAlias(text: string): H323Alias | null {
   const trimmed = text.trim();
   return parseAlias(/^\+?(\d+)$/.exec(toUserPart(trimmed))?.[1] ?? trimmed);
 }
@@ -51,18 +51,18 @@ export interface Callee {
 /** Parses a dial string. `serverIp` is the resolved address of the server. Returns null if the string is invalid. */
 export function parseCallee(text: string, server: H323HostPort, serverIp: string): Callee | null {
   if (/^(sips?|tel):/i.test(text)) return null;
-  const written = text.trim().replace(SCHEME, '');
-  const [, host = '', room] = HOST_FIRST.exec(written) ?? [];
-  const rest = addressIn(host.trim(), server, serverIp) === null ? written : `${room}@${host.trim()}`;
-  const at = rest.lastIndexOf('@');
-  const address = addressIn(rest.slice(at + 1), server, serverIp);
-  if (address === null && LOOKS_LIKE_HOST_PORT.test(rest.slice(at + 1))) return null;
-  if (address !== null && at <= 0) return { to: [], address };
-  const alias = aliasOf(address !== null ? rest.slice(0, at) : at < 0 ? rest : text);
+  const dialed = text.trim().replace(SCHEME, '');
+  const [, host = '', room] = HOST_FIRST.exec(dialed) ?? [];
+  const rest = parseDestination(host.trim(), server, serverIp) === null ? dialed : `${room}@${host.trim()}`;
+  const atIndex = rest.lastIndexOf('@');
+  const address = parseDestination(rest.slice(atIndex + 1), server, serverIp);
+  if (address === null && LOOKS_LIKE_HOST_PORT.test(rest.slice(atIndex + 1))) return null;
+  if (address !== null && atIndex <= 0) return { to: [], address };
+  const alias = parseDialedAlias(address !== null ? rest.slice(0, atIndex) : atIndex < 0 ? rest : text);
   return alias === null ? null : { to: [alias], address };
 }
 
-function addressIn(text: string, server: H323HostPort, serverIp: string): H323Address | null {
+function parseDestination(text: string, server: H323HostPort, serverIp: string): H323Address | null {
   const hostPort = parseH323HostPort(text, server.port);
   if (hostPort?.host === server.host) return { host: serverIp, port: hostPort.port };
   return hostPort === null || isIP(hostPort.host) === 0 ? null : parseH323HostPort(text, CALL_PORT);

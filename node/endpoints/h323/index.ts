@@ -12,7 +12,7 @@ import { callOnce } from '../../protocols/calls/once.ts';
 import { mediaMetrics } from '../../protocols/media/metrics.ts';
 import { streamBitsPerSecond } from '../../protocols/media/stream-scripts.ts';
 import { h323StreamsOf, parseServerAddresses, portModeOf } from './compile.ts';
-import { aliasOf, parseCallee } from './dial-string.ts';
+import { parseCallee, parseDialedAlias } from './dial-string.ts';
 import { type H323Options, optionsSchema } from './options.ts';
 
 /** Call rate limits: one B channel, and the highest H.263 bitrate that H.245 can signal. */
@@ -20,7 +20,7 @@ const BANDWIDTH_BPS = { min: 64_000, max: 19_200_000 };
 
 const isLiteral = (text: string | undefined): text is string => text !== undefined && !text.includes('${');
 
-function check(options: H323Options, facts: ValidationEnvironment): Problem[] {
+function check(options: H323Options, environment: ValidationEnvironment): Problem[] {
   const problems: Problem[] = [];
   const addProblem = (key: string, message: string, hint: string): void => {
     problems.push({ code: 'QUILT_H323_OPTION', message, key, hint });
@@ -41,7 +41,7 @@ function check(options: H323Options, facts: ValidationEnvironment): Problem[] {
     );
   if (server !== null && isLiteral(call) && parseCallee(call, server, server.host) === null)
     addProblem('call', `not an H.323 address: ${call}`, 'use ALIAS, h323:ALIAS@HOST, HOST##ALIAS or h323:HOST');
-  if ([from].flat().some((alias) => isLiteral(alias) && aliasOf(alias) === null))
+  if ([from].flat().some((alias) => isLiteral(alias) && parseDialedAlias(alias) === null))
     addProblem('from', 'an alias must have 1 to 256 characters', 'use a number or a name');
   if (auth !== undefined && register === undefined)
     addProblem('auth', 'auth applies only to gatekeeper registration', 'add register: {}, or put a meeting PIN under pin');
@@ -55,7 +55,7 @@ function check(options: H323Options, facts: ValidationEnvironment): Problem[] {
     addProblem('do', 'the content step needs a content stream', 'add content: video-150k under media');
   if (bandwidth !== undefined && (bandwidth < BANDWIDTH_BPS.min || bandwidth > BANDWIDTH_BPS.max))
     addProblem('bandwidth', `call bandwidth of ${bandwidth} bit/s is out of range`, 'use 64k to 19.2M, such as 768k');
-  return [...problems, ...checkCallMedia(h323StreamsOf(options), facts, 'QUILT_H323_OPTION')];
+  return [...problems, ...checkCallMedia(h323StreamsOf(options), environment, 'QUILT_H323_OPTION')];
 }
 
 function warnings(options: H323Options): Problem[] {
@@ -78,14 +78,14 @@ function targetsOf(options: H323Options): string[] {
 
 /** Every socket counts as an open file, but only a call's sockets connect to the target. */
 function connections(options: H323Options): HeldConnectionsByUrl {
-  const ofCall = options.tunnelling ? 1 : 2;
-  const ofTerminal = options.register !== undefined ? 2 : options.call === undefined ? 1 : 0;
-  const ofMedia = portModeOf(options) === 'own' ? 2 * Object.values(h323StreamsOf(options)).filter(Boolean).length : 0;
+  const callSockets = options.tunnelling ? 1 : 2;
+  const terminalSockets = options.register !== undefined ? 2 : options.call === undefined ? 1 : 0;
+  const mediaSockets = portModeOf(options) === 'own' ? 2 * Object.values(h323StreamsOf(options)).filter(Boolean).length : 0;
   const url = targetsOf(options)[0] ?? '';
-  return { each: ofCall + ofTerminal + ofMedia, areSpread: false, places: [{ url, each: ofCall, areSpread: false }] };
+  return { each: callSockets + terminalSockets + mediaSockets, areSpread: false, places: [{ url, each: callSockets, areSpread: false }] };
 }
 
-const calls = callMetrics('h323', { answer: 'its Connect, admission included', ringing: 'Alerting', request: 'Setup' });
+const callMetricDeclarations = callMetrics('h323', { answer: 'its Connect, admission included', ringing: 'Alerting', request: 'Setup' });
 
 export const endpointType: EndpointType<H323Options> = {
   type: 'h323',
@@ -98,8 +98,8 @@ export const endpointType: EndpointType<H323Options> = {
   targets: targetsOf,
   metrics: [
     // The first trend is the type's primary latency metric.
-    ...calls.filter(({ name }) => name === 'h323_call_setup'),
-    ...calls.filter(({ name }) => name !== 'h323_call_setup'),
+    ...callMetricDeclarations.filter(({ name }) => name === 'h323_call_setup'),
+    ...callMetricDeclarations.filter(({ name }) => name !== 'h323_call_setup'),
     ...registerMetrics('h323', { answer: 'its confirmation, discovery included', request: 'RRQ' }),
     ...requestMetrics('h323'),
     ...mediaMetrics('h323'),

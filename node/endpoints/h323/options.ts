@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { durationSchema, thinkSchema } from '../../plan/option-schemas.ts';
 import { callMediaOptions } from '../../protocols/calls/media-options.ts';
 import { callOptions, DEFAULT_CALL_STEPS, stepsSchema } from '../../protocols/calls/options.ts';
-import { audioSchemaOf, bitrateSchema, videoKeys } from '../../protocols/media/stream-options.ts';
+import { audioSchemaOf, streamBitrateSchema, videoKeys } from '../../protocols/media/stream-options.ts';
 
 const contentStep = z.strictObject({ content: thinkSchema.describe('Present content (H.239) for this long while talking.') });
 const roundTripStep = z.strictObject({
@@ -84,7 +84,7 @@ export const optionsSchema = z.strictObject({
   ...callOptions,
   do: stepsSchema(contentStep, roundTripStep).default(DEFAULT_CALL_STEPS),
   media: mediaSchema.prefault({}),
-  bandwidth: bitrateSchema
+  bandwidth: streamBitrateSchema
     .optional()
     .describe('Call rate in one direction, as signaled to the peer and the gatekeeper. Default: the rate of the media.'),
   fastConnect: z.boolean().default(true).describe('Propose logical channels in the Setup (Fast Connect).'),

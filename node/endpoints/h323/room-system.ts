@@ -20,12 +20,12 @@ import type {
 } from '../../protocols/h323/types.ts';
 import { H323CallAdapter, type H323CallGroup, IncomingH323CallAdapter, recordResponse, toCallFailure } from './call-adapter.ts';
 import type { CompiledH323 } from './compile.ts';
-import { aliasOf, type H323HostPort, parseCallee } from './dial-string.ts';
+import { type H323HostPort, parseCallee, parseDialedAlias } from './dial-string.ts';
 import { IDENTIFIER_LENGTH_MAX } from './options.ts';
 
 const PORT_MAX = 65_535;
 
-const userOf = (text: string): string | null => (text === '' || text.length > IDENTIFIER_LENGTH_MAX ? null : text);
+const parseUserName = (text: string): string | null => (text === '' || text.length > IDENTIFIER_LENGTH_MAX ? null : text);
 
 export interface H323Group extends CompiledH323, H323CallGroup {
   readonly clock: Clock;
@@ -52,11 +52,11 @@ export class RoomSystem implements CallSignaling<H323CallAdapter>, RegistrationB
 
   async open(handler: IncomingCallHandler<H323CallAdapter> | null): Promise<boolean> {
     const { stack, media, options, from, procedures } = this.#group;
-    const aliases: H323Alias[] = from.flatMap((template) => this.#renderAndParse(template, aliasOf) ?? []);
+    const aliases: H323Alias[] = from.flatMap((template) => this.#renderAndParse(template, parseDialedAlias) ?? []);
     const displayName = renderOrReport(this.#group.displayName, this.#context);
     if (aliases.length < from.length || displayName === null) return false;
     const listenPort = options.listenPort === undefined ? 0 : options.listenPort + Number(this.#context.values['endpoint.index']);
-    if (listenPort > PORT_MAX) return this.#cannotListen(`port ${listenPort} is out of range: lower listenPort`);
+    if (listenPort > PORT_MAX) return this.#reportListenError(`port ${listenPort} is out of range: lower listenPort`);
     this.#ports = await media.openPorts();
     try {
       this.#terminal = await stack.createTerminal({
@@ -70,12 +70,12 @@ export class RoomSystem implements CallSignaling<H323CallAdapter>, RegistrationB
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;
       if (code !== 'EADDRINUSE' && code !== 'EACCES') throw error;
-      return this.#cannotListen(listenPort === 0 ? `no free port: ${message}` : `${message}: choose a different listenPort`);
+      return this.#reportListenError(listenPort === 0 ? `no free port: ${message}` : `${message}: choose a different listenPort`);
     }
     return true;
   }
 
-  #cannotListen(detail: string): false {
+  #reportListenError(detail: string): false {
     reportCallError({ cause: 'listen-port', detail, side: 'generator' }, this.#group.series, this.#context);
     return false;
   }
@@ -93,7 +93,9 @@ export class RoomSystem implements CallSignaling<H323CallAdapter>, RegistrationB
   bind(manager: RegistrationManager): H323Registration | null {
     const { options, from, auth, gatekeeper, series } = this.#group;
     const user =
-      auth === null ? '' : this.#renderAndParse(auth.user ?? from[0]!, (text) => userOf(auth.user === null ? aliasOf(text)!.text : text));
+      auth === null
+        ? ''
+        : this.#renderAndParse(auth.user ?? from[0]!, (text) => parseUserName(auth.user === null ? parseDialedAlias(text)!.text : text));
     const password = auth === null ? '' : renderOrReport(auth.password, this.#context);
     if (user === null || password === null) return null;
     const { id = null, discover, expires } = options.register!;
@@ -124,7 +126,7 @@ export class RoomSystem implements CallSignaling<H323CallAdapter>, RegistrationB
     if (callee === null) return null;
     const address = callee.address ?? (gatekeeper === null ? server : null);
     const media = offers.forPorts(this.#ports!);
-    return new H323CallAdapter(this.#group, this.#newStreams(), dueMs, callee.to[0]?.text ?? null, (onEvent) =>
+    return new H323CallAdapter(this.#group, this.#createStreams(), dueMs, callee.to[0]?.text ?? null, (onEvent) =>
       this.#terminal!.call({ to: callee.to, address, media, bitsPerSecond: offers.bitsPerSecond, onEvent }),
     );
   }
@@ -132,12 +134,12 @@ export class RoomSystem implements CallSignaling<H323CallAdapter>, RegistrationB
   #onIncomingCall(call: H323IncomingCall, handler: IncomingCallHandler<H323CallAdapter>): void {
     if (handler.isBusy()) return call.reject('busy');
     const { clock, offers } = this.#group;
-    const line = new IncomingH323CallAdapter(this.#group, this.#newStreams(), clock.nowMs(), call);
+    const adapter = new IncomingH323CallAdapter(this.#group, this.#createStreams(), clock.nowMs(), call);
     call.accept(offers.forPorts(this.#ports!));
-    handler.take(line);
+    handler.take(adapter);
   }
 
-  #newStreams(): CallStreams {
+  #createStreams(): CallStreams {
     return new CallStreams(this.#group.media, this.#ports!, this.#context);
   }
 

@@ -24,11 +24,11 @@ const CONNECTIONS = 2;
 /** Two requests every two seconds. */
 const UPLINK_BPS = 8 * 800;
 
-function check(options: HlsOptions, facts: ValidationEnvironment): Problem[] {
-  const files = options.before.flatMap((call, index) =>
-    requestFilesOf(call).map(({ key, path }) => ({ key: `before[${index}].${key}`, path })),
+function check(options: HlsOptions, environment: ValidationEnvironment): Problem[] {
+  const files = options.before.flatMap((request, index) =>
+    requestFilesOf(request).map(({ key, path }) => ({ key: `before[${index}].${key}`, path })),
   );
-  const problems = [...missingFiles(files, facts), ...connectionSettingsProblems(options, facts)];
+  const problems = [...missingFiles(files, environment), ...connectionSettingsProblems(options, environment)];
   if (!options.url.includes('${') && !/^https?:\/\//.test(options.url)) {
     problems.push({ code: 'QUILT_HLS_URL', message: `not an http(s) URL: ${options.url}`, key: 'url' });
   }
@@ -36,50 +36,50 @@ function check(options: HlsOptions, facts: ValidationEnvironment): Problem[] {
 }
 
 function targetsOf({ url, before, proxy }: HlsOptions): string[] {
-  return [...new Set([url, ...before.map((call) => call.url), ...(proxy === undefined ? [] : [proxy])])];
+  return [...new Set([url, ...before.map((request) => request.url), ...(proxy === undefined ? [] : [proxy])])];
 }
 
 type Steps = readonly RequestStep[];
 
 class Viewer implements Endpoint {
-  readonly #audience: HlsViewerGroup;
+  readonly #viewerGroup: HlsViewerGroup;
   readonly #before: Steps;
   readonly #context: EndpointContext;
   readonly #cookies = createCookieJar();
-  readonly #caller: HttpSession;
-  #watching: PlaybackSession | null = null;
+  readonly #httpSession: HttpSession;
+  #playback: PlaybackSession | null = null;
 
-  constructor(audience: HlsViewerGroup, before: Steps, context: EndpointContext) {
-    this.#audience = audience;
+  constructor(viewerGroup: HlsViewerGroup, before: Steps, context: EndpointContext) {
+    this.#viewerGroup = viewerGroup;
     this.#before = before;
     this.#context = context;
-    this.#caller = new HttpSession(audience.transport, context, this.#cookies);
+    this.#httpSession = new HttpSession(viewerGroup.transport, context, this.#cookies);
   }
 
   leave(): void {
-    this.#caller.leaveBy(this.#audience.init.clock.nowMs());
-    this.#watching?.leave();
+    this.#httpSession.leaveBy(this.#viewerGroup.init.clock.nowMs());
+    this.#playback?.leave();
   }
 
   cut(): void {
-    this.#caller.cut();
-    this.#watching?.cut();
+    this.#httpSession.cut();
+    this.#playback?.cut();
   }
 
   async run(): Promise<void> {
     const context = this.#context;
     const { joined } = context;
-    const caller = this.#caller;
+    const httpSession = this.#httpSession;
     try {
-      const { clock } = this.#audience.init;
-      const dueMs = await performRequestSteps(this.#before, { caller, clock, context, dueMs: context.dueMs, phase: 'before' });
+      const { clock } = this.#viewerGroup.init;
+      const dueMs = await performRequestSteps(this.#before, { caller: httpSession, clock, context, dueMs: context.dueMs, phase: 'before' });
       if (dueMs === null && context.leaving === null) context.session?.('lost');
-      caller.release();
+      httpSession.release();
       if (dueMs === null || context.leaving !== null) return;
-      this.#watching = new PlaybackSession(this.#audience, { context, captured: caller.captured, cookies: this.#cookies });
-      await this.#watching.run(dueMs, joined);
+      this.#playback = new PlaybackSession(this.#viewerGroup, { context, captured: httpSession.captured, cookies: this.#cookies });
+      await this.#playback.run(dueMs, joined);
     } finally {
-      caller.release();
+      httpSession.release();
     }
   }
 }
@@ -94,7 +94,7 @@ async function prepare({
 }: GroupContext<HlsOptions>): Promise<EndpointFactory> {
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
   for (const target of targetsOf(options)) if (hostPortOf(target) !== null && !target.includes('${')) admitTarget(target);
-  const audience = new HlsViewerGroup({
+  const viewerGroup = new HlsViewerGroup({
     options,
     series: createHlsSeries(recorder),
     recorder,
@@ -105,9 +105,9 @@ async function prepare({
   });
   const before = compileSetupRequests(options.before, recorder, 'hls_http_req_duration', readFile);
   return {
-    create: (context) => new Viewer(audience, before, context),
-    flush: () => audience.recordMetrics(),
-    close: audience.transport.close,
+    create: (context) => new Viewer(viewerGroup, before, context),
+    flush: () => viewerGroup.recordMetrics(),
+    close: viewerGroup.transport.close,
   };
 }
 

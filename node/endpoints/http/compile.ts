@@ -9,7 +9,7 @@ import type { RequestStep } from '../../protocols/http/request-steps.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import { createRequestMetrics } from './metrics.ts';
 import type { HttpOptions, JourneyStepOptions } from './options.ts';
-import { compileJourneyProgram, type JourneyProgram, requestsIn } from './program.ts';
+import { compileJourneyProgram, type JourneyProgram, listRequestSteps } from './program.ts';
 
 export interface CompiledJourney {
   readonly before: readonly RequestStep[];
@@ -17,28 +17,28 @@ export interface CompiledJourney {
   readonly after: readonly RequestStep[];
 }
 
-type SetupRequestOptions = NonNullable<HttpOptions['before']>[number];
+type HookRequestOptions = NonNullable<HttpOptions['before']>[number];
 /** The request lists, in execution order. */
 const LISTS = ['before', 'requests', 'after'] as const;
 
 /** Returns every request with its key in the options and its absolute URL. */
-export function requestsOf(
+export function allRequestsOf(
   options: HttpOptions,
-): { readonly request: SetupRequestOptions | JourneyStepOptions; readonly key: string; readonly url: string }[] {
-  const steps = LISTS.flatMap((list): { step: SetupRequestOptions | JourneyStepOptions; key: string }[] =>
+): { readonly request: HookRequestOptions | JourneyStepOptions; readonly key: string; readonly url: string }[] {
+  const steps = LISTS.flatMap((list): { step: HookRequestOptions | JourneyStepOptions; key: string }[] =>
     list === 'requests'
-      ? requestsIn(options.requests, list)
+      ? listRequestSteps(options.requests, list)
       : (options[list] ?? []).map((step, index) => ({ step, key: `${list}[${index}]` })),
   );
   return steps.map(({ step, key }) => ({ request: step, key, url: absoluteUrl(options.baseUrl, step.url ?? '') }));
 }
 
-const methodOf = (request: SetupRequestOptions | JourneyStepOptions): string =>
+const methodOf = (request: HookRequestOptions | JourneyStepOptions): string =>
   request.method ?? (BODY_KEYS.some((body) => request[body] !== undefined) ? 'POST' : 'GET');
 
 /** Returns the names of all requests, as used in tables and thresholds. */
 export const requestNames = (options: HttpOptions): readonly string[] =>
-  requestsOf(options).flatMap(({ request }) =>
+  allRequestsOf(options).flatMap(({ request }) =>
     request.url === undefined ? [] : [requestNameOf({ ...request, url: request.url }, methodOf(request))],
   );
 
@@ -55,17 +55,17 @@ export function compileJourney(options: HttpOptions, recorder: Recorder, readFil
     metricsOf: (name, method) => createRequestMetrics(recorder, name, method, options.redirects > 0),
     recorder,
   };
-  const stepOf = (written: SetupRequestOptions, requestDefaults: typeof defaults): RequestStep => {
-    const call = compileRequest(written, { ...requestDefaults, method: methodOf(written), keepsBodyStart: true });
-    return { call, think: written.think, repeat: written.repeat ?? 1 };
+  const compileHookStep = (stepOptions: HookRequestOptions, requestDefaults: typeof defaults): RequestStep => {
+    const compiled = compileRequest(stepOptions, { ...requestDefaults, method: methodOf(stepOptions), keepsBodyStart: true });
+    return { call: compiled, think: stepOptions.think, repeat: stepOptions.repeat ?? 1 };
   };
   // The `before` requests obtain the bearer token, so they are sent without it.
-  const before = options.auth?.bearer === undefined ? defaults : { ...defaults, auth: undefined };
-  const callOf = ({ url = '', ...step }: JourneyStepOptions) =>
+  const beforeDefaults = options.auth?.bearer === undefined ? defaults : { ...defaults, auth: undefined };
+  const compileJourneyRequest = ({ url = '', ...step }: JourneyStepOptions) =>
     compileRequest({ ...step, url }, { ...defaults, method: step.method, keepsBodyStart: false });
   return {
-    before: (options.before ?? []).map((request) => stepOf(request, before)),
-    program: compileJourneyProgram(options.requests, callOf, options.think),
-    after: (options.after ?? []).map((request) => stepOf(request, defaults)),
+    before: (options.before ?? []).map((request) => compileHookStep(request, beforeDefaults)),
+    program: compileJourneyProgram(options.requests, compileJourneyRequest, options.think),
+    after: (options.after ?? []).map((request) => compileHookStep(request, defaults)),
   };
 }

@@ -34,27 +34,27 @@ export interface JourneyCondition {
 
 const FALSY_VALUES: ReadonlySet<string> = new Set(['', 'false', '0', 'null']);
 
-export function compileCondition(written: ConditionOptions): JourneyCondition {
-  if (typeof written === 'string') {
-    const text = compileTemplate(written);
-    return { description: written, holds: (values, captured) => !FALSY_VALUES.has(text.render(values, captured) ?? '') };
+export function compileCondition(options: ConditionOptions): JourneyCondition {
+  if (typeof options === 'string') {
+    const template = compileTemplate(options);
+    return { description: options, holds: (values, captured) => !FALSY_VALUES.has(template.render(values, captured) ?? '') };
   }
-  const { value, equals, contains, matches, above, below, exists } = written;
-  const text = compileTemplate(value);
-  const other = compileTemplate(String(equals ?? contains ?? ''));
-  const wanted = contains === undefined ? other : compileTemplate(contains);
+  const { value, equals, contains, matches, above, below, exists } = options;
+  const template = compileTemplate(value);
+  const equalsTemplate = compileTemplate(String(equals ?? contains ?? ''));
+  const containsTemplate = contains === undefined ? equalsTemplate : compileTemplate(contains);
   const pattern = matches === undefined ? null : new RegExp(matches);
   const holds = (values: TemplateValues, captured: TemplateValues): boolean => {
-    const found = text.render(values, captured);
-    if (exists !== undefined && exists !== (found !== undefined)) return false;
-    if (found === undefined) return exists === false;
-    if (equals !== undefined && found !== other.render(values, captured)) return false;
-    if (contains !== undefined && !found.includes(wanted.render(values, captured) ?? '\u0000')) return false;
-    if (pattern !== null && !pattern.test(found)) return false;
-    const number = found.trim() === '' ? Number.NaN : Number(found);
+    const actual = template.render(values, captured);
+    if (exists !== undefined && exists !== (actual !== undefined)) return false;
+    if (actual === undefined) return exists === false;
+    if (equals !== undefined && actual !== equalsTemplate.render(values, captured)) return false;
+    if (contains !== undefined && !actual.includes(containsTemplate.render(values, captured) ?? '\u0000')) return false;
+    if (pattern !== null && !pattern.test(actual)) return false;
+    const number = actual.trim() === '' ? Number.NaN : Number(actual);
     return (above === undefined || number > above) && (below === undefined || number < below);
   };
-  const { value: _value, ...comparisons } = written;
+  const { value: _value, ...comparisons } = options;
   return {
     description: `${value} ${Object.entries(comparisons)
       .map((pair) => pair.join(' '))

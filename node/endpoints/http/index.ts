@@ -18,12 +18,12 @@ import {
 } from '../../protocols/http/transport/connection-settings.ts';
 import { createHttpTransport } from '../../protocols/http/transport/transport.ts';
 import { splitUrl } from '../../protocols/http/url.ts';
-import { compileJourney, requestNames, requestsOf } from './compile.ts';
+import { allRequestsOf, compileJourney, requestNames } from './compile.ts';
 import { JourneyEndpoint, type JourneyGroup } from './journey.ts';
 import { createSocketMetrics, httpMetrics } from './metrics.ts';
 import { journeyOnce } from './once.ts';
 import { type HttpOptions, type JourneyStepOptions, optionsSchema } from './options.ts';
-import { callsIn } from './program.ts';
+import { listCompiledRequests } from './program.ts';
 
 /** Millicores per request per second, and for an idle endpoint. Measured with tools/bench/web/http-rate.ts. */
 const MILLICORES_PER_REQUEST = 0.02;
@@ -33,8 +33,8 @@ const REQUESTS_PER_S_UNPACED = 100;
 /** Size of the request line, header fields and TCP/IP headers, for the traffic cost estimate. Request bodies are not included. */
 const REQUEST_BITS = 8 * 800;
 
-function check(options: HttpOptions, facts: ScenarioFileAccess): Problem[] {
-  const requests = requestsOf(options);
+function check(options: HttpOptions, fileAccess: ScenarioFileAccess): Problem[] {
+  const requests = allRequestsOf(options);
   const problems = requests.flatMap(({ request, key, url }): Problem[] => {
     if (url.includes('${') || splitUrl(url) !== undefined) return [];
     const isWithoutScheme = /^[\w.-]+:\d+(\/|$)/.test(url);
@@ -46,15 +46,15 @@ function check(options: HttpOptions, facts: ScenarioFileAccess): Problem[] {
     return [{ code: 'QUILT_HTTP_URL', message: `not an http(s) URL: ${url}`, hint, key: `${key}.url` }];
   });
   const files = requests.flatMap(({ request, key }) => requestFilesOf(request).map((file) => ({ ...file, key: `${key}.${file.key}` })));
-  return [...problems, ...missingFiles(files, facts), ...connectionSettingsProblems(options, facts)];
+  return [...problems, ...missingFiles(files, fileAccess), ...connectionSettingsProblems(options, fileAccess)];
 }
 
 /** Warns about a body without a method. In `before` and `after` a body implies POST, but in `requests` the default is always GET. */
-function warnings(options: HttpOptions, written: unknown): Problem[] {
-  return requestsOf(options).flatMap(({ request, key }): Problem[] => {
+function warnings(options: HttpOptions, rawOptions: unknown): Problem[] {
+  return allRequestsOf(options).flatMap(({ request, key }): Problem[] => {
     if (request.method !== 'GET' || !BODY_KEYS.some((body) => request[body] !== undefined)) return [];
     const path = parseJsonPath(`$.${key}.method`);
-    if (path !== undefined && getAtJsonPath(written, path) !== undefined) return [];
+    if (path !== undefined && getAtJsonPath(rawOptions, path) !== undefined) return [];
     const hint = 'add method: POST, or method: GET if that is intended';
     return [{ code: 'QUILT_HTTP_METHOD', message: 'has a body but no method, so it is sent as a GET', hint, key }];
   });
@@ -81,29 +81,29 @@ interface Work {
  * Estimates the requests and think time of one pass through the steps. A condition counts as its longer branch, and a
  * choice as its weighted mean.
  */
-function workOf(steps: readonly JourneyStepOptions[], think: ThinkTime | undefined): Work {
-  const add = (one: Work, other: Work, factor = 1): Work => ({
-    requests: one.requests + other.requests * factor,
-    thinkMs: one.thinkMs + other.thinkMs * factor,
+function estimateWork(steps: readonly JourneyStepOptions[], think: ThinkTime | undefined): Work {
+  const add = (base: Work, extra: Work, factor = 1): Work => ({
+    requests: base.requests + extra.requests * factor,
+    thinkMs: base.thinkMs + extra.thinkMs * factor,
   });
   let total: Work = { requests: 0, thinkMs: 0 };
   for (const step of steps) {
     const thinkMs = meanMs(step.think ?? (step.url === undefined ? undefined : think));
     let round: Work = { requests: step.url === undefined ? 0 : 1, thinkMs };
-    const inner = [step.requests ?? [], step.else ?? []].map((each) => workOf(each, think));
+    const inner = [step.requests ?? [], step.else ?? []].map((each) => estimateWork(each, think));
     round = add(
       round,
-      inner.reduce((most, each) => (each.requests > most.requests ? each : most)),
+      inner.reduce((longest, each) => (each.requests > longest.requests ? each : longest)),
     );
     const weights = (step.choose ?? []).reduce((sum, { weight }) => sum + weight, 0);
-    for (const { weight, requests } of step.choose ?? []) round = add(round, workOf(requests, think), weight / weights);
+    for (const { weight, requests } of step.choose ?? []) round = add(round, estimateWork(requests, think), weight / weights);
     total = add(total, round, step.repeat);
   }
   return total;
 }
 
 function requestsPerSecond(options: HttpOptions): number {
-  const { requests, thinkMs } = workOf(options.requests, options.think);
+  const { requests, thinkMs } = estimateWork(options.requests, options.think);
   const periodMs = Math.max(thinkMs, options.every ?? 0);
   return periodMs === 0 ? REQUESTS_PER_S_UNPACED : Math.min(REQUESTS_PER_S_UNPACED, (requests * 1000) / periodMs);
 }
@@ -119,31 +119,42 @@ async function prepare({
   trace,
 }: GroupContext<HttpOptions>): Promise<EndpointFactory> {
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
-  const journeys = compileJourney(options, recorder, readFile);
-  const calls = [...journeys.before, ...journeys.after].map(({ call }) => call);
-  for (const { parsedUrl } of [...calls, ...callsIn(journeys.program)]) if (parsedUrl !== undefined) admitTarget(parsedUrl.origin);
+  const journey = compileJourney(options, recorder, readFile);
+  const hookRequests = [...journey.before, ...journey.after].map(({ call }) => call);
+  for (const { parsedUrl } of [...hookRequests, ...listCompiledRequests(journey.program)])
+    if (parsedUrl !== undefined) admitTarget(parsedUrl.origin);
   if (options.proxy !== undefined) admitTarget(options.proxy);
   const { connections, connectionsMax, keepAlive, timeout: timeoutMs } = options;
-  const figures = createSocketMetrics(recorder);
-  const link = loadConnectionSettings(options, readFile);
-  const transport = createHttpTransport({ clock, admitTarget, connections, connectionsMax, keepAlive, link, timeoutMs, figures, trace });
+  const socketMetrics = createSocketMetrics(recorder);
+  const connectionSettings = loadConnectionSettings(options, readFile);
+  const transport = createHttpTransport({
+    clock,
+    admitTarget,
+    connections,
+    connectionsMax,
+    keepAlive,
+    link: connectionSettings,
+    timeoutMs,
+    figures: socketMetrics,
+    trace,
+  });
   const group: JourneyGroup = {
     options,
-    journeys,
+    journey,
     transport,
     iterations: recorder.counter('iterations'),
     iterationDuration: recorder.trend('iteration_duration'),
-    callers: new Set(),
+    sessions: new Set(),
   };
   const overdue = recorder.gauge('http_reqs_overdue');
-  let overdueBefore = 0;
+  let previousOverdueCount = 0;
   const countOverdue = (): void => {
     const nowMs = clock.nowMs();
     let count = 0;
-    for (const caller of group.callers) if (caller.isOverdue(nowMs)) count += 1;
+    for (const session of group.sessions) if (session.isOverdue(nowMs)) count += 1;
     // The series is created only once a request has been overdue.
-    if (count > 0 || overdueBefore > 0) overdue.set(count);
-    overdueBefore = count;
+    if (count > 0 || previousOverdueCount > 0) overdue.set(count);
+    previousOverdueCount = count;
   };
   return {
     create: (context) => new JourneyEndpoint(group, context),
@@ -162,7 +173,7 @@ export const endpointType: EndpointType<HttpOptions> = {
   check,
   warnings,
   targets: (options) => [
-    ...new Set([...requestsOf(options).map(({ url }) => url), ...(options.proxy === undefined ? [] : [options.proxy])]),
+    ...new Set([...allRequestsOf(options).map(({ url }) => url), ...(options.proxy === undefined ? [] : [options.proxy])]),
   ],
   metrics: httpMetrics,
   tagValues: (options) => ({ name: requestNames(options) }),

@@ -18,12 +18,12 @@ import { JourneyCursor, type JourneyInstruction } from './program.ts';
 /** State shared by the endpoints of a group. */
 export interface JourneyGroup {
   readonly options: HttpOptions;
-  readonly journeys: CompiledJourney;
+  readonly journey: CompiledJourney;
   readonly transport: HttpTransport;
   readonly iterations: ReturnType<Recorder['counter']>;
   readonly iterationDuration: ReturnType<Recorder['trend']>;
   /** The HTTP sessions of the active endpoints. */
-  readonly callers: Set<HttpSession>;
+  readonly sessions: Set<HttpSession>;
 }
 
 /** Minimum pause after a failure, so that a journey that cannot send does not block the event loop. */
@@ -42,7 +42,7 @@ const GRACE_FRACTION_WITH_AFTER = 0.4;
 export class JourneyEndpoint implements Endpoint {
   readonly #group: JourneyGroup;
   readonly #context: EndpointContext;
-  readonly #caller: HttpSession;
+  readonly #session: HttpSession;
   #dueMs: number;
   readonly #cursor = new JourneyCursor();
   #isJoined = false;
@@ -52,7 +52,7 @@ export class JourneyEndpoint implements Endpoint {
   constructor(group: JourneyGroup, context: EndpointContext) {
     this.#group = group;
     this.#context = context;
-    this.#caller = new HttpSession(group.transport, context, group.options.cookies ? createCookieJar() : null);
+    this.#session = new HttpSession(group.transport, context, group.options.cookies ? createCookieJar() : null);
     this.#dueMs = context.dueMs;
   }
 
@@ -63,18 +63,18 @@ export class JourneyEndpoint implements Endpoint {
   handleEvent(): void {
     const { signal, graceMs } = this.#context;
     this.#leaveMs = this.#group.transport.clock.nowMs();
-    const graceFraction = this.#group.journeys.after.length === 0 ? GRACE_FRACTION : GRACE_FRACTION_WITH_AFTER;
-    this.#caller.leaveBy(signal.reason === 'now' ? this.#leaveMs : this.#leaveMs + graceMs * graceFraction);
+    const graceFraction = this.#group.journey.after.length === 0 ? GRACE_FRACTION : GRACE_FRACTION_WITH_AFTER;
+    this.#session.leaveBy(signal.reason === 'now' ? this.#leaveMs : this.#leaveMs + graceMs * graceFraction);
   }
 
   cut(): void {
-    this.#caller.cut();
+    this.#session.cut();
   }
 
   async run(): Promise<void> {
     const { signal, dueMs } = this.#context;
     signal.addEventListener('abort', this, { once: true });
-    this.#group.callers.add(this.#caller);
+    this.#group.sessions.add(this.#session);
     try {
       this.#dueMs = dueMs + this.#thinkMs(this.#group.options.start);
       if (!(await this.#runBefore())) return;
@@ -82,36 +82,36 @@ export class JourneyEndpoint implements Endpoint {
       if (signal.reason !== 'now') await this.#runAfter();
     } finally {
       signal.removeEventListener('abort', this);
-      this.#group.callers.delete(this.#caller);
-      this.#caller.release();
+      this.#group.sessions.delete(this.#session);
+      this.#session.release();
     }
   }
 
   /** Performs the `before` requests, restarting from the first after a failure. Returns false if the endpoint never joined. */
   async #runBefore(): Promise<boolean> {
-    const { journeys, transport, options } = this.#group;
-    if (journeys.before.length === 0) return true;
+    const { journey, transport, options } = this.#group;
+    if (journey.before.length === 0) return true;
     const { clock } = transport;
     const context = this.#context;
     const { signal } = context;
     for (let failures = 0; ; failures++) {
-      const nextMs = await performRequestSteps(journeys.before, {
-        caller: this.#caller,
+      const nextMs = await performRequestSteps(journey.before, {
+        caller: this.#session,
         clock,
         context,
         dueMs: this.#dueMs,
         phase: 'before',
       });
       if (nextMs !== null) {
-        this.#caller.persistState();
+        this.#session.persistState();
         this.#join();
         this.#dueMs = nextMs;
         return true;
       }
       if (options.onFailure === 'leave' || failures + 1 === options.beforeAttemptsMax || signal.aborted) return false;
       const pauseMs = exponentialBackoffMs(Math.max(RETRY_PAUSE_MS_MIN, options.retryPause), failures, LOGIN_PAUSE_MS_MAX);
-      this.#dueMs = Math.max(clock.nowMs(), this.#caller.lastEndMs) + pauseMs;
-      this.#caller.resetIteration();
+      this.#dueMs = Math.max(clock.nowMs(), this.#session.lastEndMs) + pauseMs;
+      this.#session.resetIteration();
       if ((await clock.until(this.#dueMs, signal)) === 'aborted') return false;
     }
   }
@@ -120,11 +120,11 @@ export class JourneyEndpoint implements Endpoint {
     const { options, iterations, iterationDuration } = this.#group;
     const { signal } = this.#context;
     const firstDueMs = this.#dueMs;
-    const timesMax = options.repeat === 'until leave' ? Number.POSITIVE_INFINITY : options.repeat;
+    const iterationsMax = options.repeat === 'until leave' ? Number.POSITIVE_INFINITY : options.repeat;
     let index = 0;
-    for (; index < timesMax && !signal.aborted; index++) {
+    for (; index < iterationsMax && !signal.aborted; index++) {
       if (options.every !== undefined) this.#dueMs = firstDueMs + index * options.every;
-      const beganMs = this.#dueMs;
+      const startMs = this.#dueMs;
       const end = await this.#iterate();
       if (end === 'over') {
         index++;
@@ -132,22 +132,22 @@ export class JourneyEndpoint implements Endpoint {
       }
       if (end === 'aborted') continue;
       iterations.add(1);
-      const isFollowed = options.every === undefined && index + 1 < timesMax;
-      iterationDuration.record((await this.#iterationEndMs(isFollowed)) - beganMs);
+      const hasNextIteration = options.every === undefined && index + 1 < iterationsMax;
+      iterationDuration.record((await this.#iterationEndMs(hasNextIteration)) - startMs);
     }
     if (options.every !== undefined && signal.aborted)
-      this.#recordUnsent(firstDueMs + index * options.every, options.every, timesMax - index);
+      this.#recordUnsent(firstDueMs + index * options.every, options.every, iterationsMax - index);
   }
 
   /**
    * Returns the end time of the iteration. The think time after its last request is included only if another iteration
    * waits for it, and only until the endpoint is asked to leave.
    */
-  async #iterationEndMs(isFollowed: boolean): Promise<number> {
+  async #iterationEndMs(hasNextIteration: boolean): Promise<number> {
     const { clock } = this.#group.transport;
-    const { lastEndMs } = this.#caller;
+    const { lastEndMs } = this.#session;
     if (this.#dueMs <= lastEndMs) return lastEndMs;
-    if (isFollowed) await clock.until(this.#dueMs, this.#context.signal);
+    if (hasNextIteration) await clock.until(this.#dueMs, this.#context.signal);
     return Math.max(lastEndMs, Math.min(this.#dueMs, clock.nowMs()));
   }
 
@@ -158,7 +158,7 @@ export class JourneyEndpoint implements Endpoint {
   #recordUnsent(fromMs: number, everyMs: number, countMax: number): void {
     const lateMs = this.#leaveMs - fromMs;
     const count = Math.min(countMax, Math.floor((lateMs - UNSENT_MS_MIN) / everyMs) + 1);
-    const first = this.#group.journeys.program.find((instruction) => instruction.op === 'call');
+    const first = this.#group.journey.program.find((instruction) => instruction.op === 'call');
     if (count < 1 || first?.op !== 'call') return;
     const { call } = first;
     call.metrics?.unsent?.(count, lateMs, lateMs - (count - 1) * everyMs);
@@ -168,45 +168,45 @@ export class JourneyEndpoint implements Endpoint {
 
   /** Runs one iteration of the journey. 'over' means that the session has ended. */
   async #iterate(): Promise<'complete' | 'aborted' | 'over'> {
-    const { options, journeys, transport } = this.#group;
-    const { program } = journeys;
+    const { options, journey, transport } = this.#group;
+    const { program } = journey;
     const { clock } = transport;
     const { signal, values, rng } = this.#context;
-    this.#caller.resetIteration();
+    this.#session.resetIteration();
     let isIdle = true;
     /** Counts control-flow instructions, in order to yield to the event loop periodically. */
     let instructionCount = 0;
-    for (let at = 0; at < program.length; ) {
-      const instruction = program[at] as JourneyInstruction;
+    for (let position = 0; position < program.length; ) {
+      const instruction = program[position] as JourneyInstruction;
       if (instruction.op !== 'call') {
         if (++instructionCount % INSTRUCTIONS_PER_YIELD === 0 && (await clock.until(clock.nowMs() + 1, signal)) === 'aborted')
           return 'over';
         if (instruction.op === 'think') {
           this.#dueMs = Math.max(this.#dueMs, clock.nowMs()) + this.#thinkMs(instruction.think);
           if ((await clock.until(this.#dueMs, signal)) === 'aborted') return 'over';
-          at++;
+          position++;
           continue;
         }
-        at = this.#cursor.follow(instruction, at, values, this.#caller.captured, rng.float);
-        if (this.#cursor.unmet === null) continue;
-        this.#context.fail('until-unmet', `the loop ended without meeting its condition: ${this.#cursor.unmet.description}`);
+        position = this.#cursor.execute(instruction, position, values, this.#session.captured, rng.float);
+        if (this.#cursor.unmetCondition === null) continue;
+        this.#context.fail('until-unmet', `the loop ended without meeting its condition: ${this.#cursor.unmetCondition.description}`);
         if (options.onFailure === 'continue') continue;
         return options.onFailure === 'leave' ? 'over' : 'aborted';
       }
       const { call, think, repeat } = instruction;
       isIdle = false;
-      at++;
+      position++;
       for (let round = 0; round < repeat; round++) {
         // Skip reading the clock if the request was already due when the previous one ended.
-        const isDue = this.#dueMs <= this.#caller.lastEndMs || this.#dueMs <= clock.nowMs();
+        const isDue = this.#dueMs <= this.#session.lastEndMs || this.#dueMs <= clock.nowMs();
         if (!isDue && (await clock.until(this.#dueMs, signal)) === 'aborted') return 'over';
         if (signal.aborted) return 'over';
-        const outcome = await this.#caller.perform(call, this.#dueMs);
+        const outcome = await this.#session.perform(call, this.#dueMs);
         if (outcome === 'left') return 'over';
         if (outcome === 'ok') this.#join();
         // Without this pause, a journey with no think times would flood an unreachable target.
         const pauseMs = outcome === 'no-answer' ? Math.max(RETRY_PAUSE_MS_MIN, options.retryPause) : 0;
-        this.#dueMs = this.#caller.lastEndMs + Math.max(pauseMs, this.#thinkMs(think));
+        this.#dueMs = this.#session.lastEndMs + Math.max(pauseMs, this.#thinkMs(think));
         if (outcome === 'ok' || options.onFailure === 'continue') continue;
         return options.onFailure === 'leave' ? 'over' : 'aborted';
       }
@@ -218,12 +218,12 @@ export class JourneyEndpoint implements Endpoint {
 
   /** Performs the `after` requests, within the remaining grace period if the endpoint was asked to leave. */
   async #runAfter(): Promise<void> {
-    const { journeys, transport } = this.#group;
-    if (journeys.after.length === 0) return;
+    const { journey, transport } = this.#group;
+    if (journey.after.length === 0) return;
     const context = this.#context;
     const { clock } = transport;
-    if (context.signal.aborted) this.#caller.leaveBy(this.#leaveMs + context.graceMs * GRACE_FRACTION);
-    await performRequestSteps(journeys.after, { caller: this.#caller, clock, context, dueMs: clock.nowMs(), phase: 'after' });
+    if (context.signal.aborted) this.#session.leaveBy(this.#leaveMs + context.graceMs * GRACE_FRACTION);
+    await performRequestSteps(journey.after, { caller: this.#session, clock, context, dueMs: clock.nowMs(), phase: 'after' });
   }
 
   #join(): void {

@@ -16,17 +16,17 @@ const DESTINATIONS_MAX = 5;
 /** Maximum latency samples for unsent requests per endpoint. Additional ones are only counted. */
 const UNSENT_SAMPLES_MAX = 10_000;
 
-const perRequest = ['name', 'method', 'status'];
-const perName = ['name'];
+const REQUEST_TAGS = ['name', 'method', 'status'];
+const NAME_TAGS = ['name'];
 
 export const httpMetrics: readonly MetricDeclaration[] = [
-  { name: 'http_reqs', kind: 'counter', unit: 'count', help: 'requests made', tags: perRequest },
+  { name: 'http_reqs', kind: 'counter', unit: 'count', help: 'requests made', tags: REQUEST_TAGS },
   {
     name: 'http_req_duration',
     kind: 'trend',
     unit: 'ms',
     help: 'time from the scheduled start of a request to the end of its response or its timeout, including connection setup and generator delay',
-    tags: perRequest,
+    tags: REQUEST_TAGS,
     requests: { by: 'name', count: 'http_reqs', failed: 'http_req_failed' },
   },
   {
@@ -34,21 +34,21 @@ export const httpMetrics: readonly MetricDeclaration[] = [
     kind: 'trend',
     unit: 'ms',
     help: 'time from sending a request to the end of its response (http_req_duration in k6)',
-    tags: perName,
+    tags: NAME_TAGS,
   },
   {
     name: 'http_req_waiting',
     kind: 'trend',
     unit: 'ms',
     help: 'time from sending a request to the first byte of its response',
-    tags: perName,
+    tags: NAME_TAGS,
   },
   {
     name: 'http_req_blocked',
     kind: 'trend',
     unit: 'ms',
     help: 'time spent waiting for a connection, including connection setup',
-    tags: perName,
+    tags: NAME_TAGS,
   },
   { name: 'http_req_connecting', kind: 'trend', unit: 'ms', help: 'time to establish a connection, including TLS' },
   {
@@ -56,9 +56,15 @@ export const httpMetrics: readonly MetricDeclaration[] = [
     kind: 'rate',
     unit: 'percent',
     help: 'fraction of requests with no response or an unexpected status',
-    tags: perName,
+    tags: NAME_TAGS,
   },
-  { name: 'http_req_interrupted', kind: 'counter', unit: 'count', help: 'requests canceled because their endpoint stopped', tags: perName },
+  {
+    name: 'http_req_interrupted',
+    kind: 'counter',
+    unit: 'count',
+    help: 'requests canceled because their endpoint stopped',
+    tags: NAME_TAGS,
+  },
   {
     name: 'http_reqs_overdue',
     kind: 'gauge',

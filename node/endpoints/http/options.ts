@@ -66,7 +66,7 @@ function validateStep(step: JourneyStepOptions, context: z.RefinementCtx): void 
 }
 
 /** A request in `before` or `after`. As in the other endpoint types, the method defaults to POST if there is a body. */
-const setupRequestSchema = z.strictObject({ ...callFields, ...stepFields, url }).superRefine(validateCall);
+const hookRequestSchema = z.strictObject({ ...callFields, ...stepFields, url }).superRefine(validateCall);
 
 const journeySchema = z.strictObject({
   baseUrl: z.string().optional().describe('Prefix for URLs that start with /.'),
@@ -119,7 +119,7 @@ const journeySchema = z.strictObject({
     .describe('Minimum wait after a request that got no response, so that an unreachable target is not flooded.'),
   onFailure: z.enum(['continue', 'end-iteration', 'leave']).default('end-iteration').describe('Action to take after a failed request.'),
   before: z
-    .array(setupRequestSchema)
+    .array(hookRequestSchema)
     .max(REQUESTS_MAX)
     .optional()
     .describe(
@@ -127,7 +127,7 @@ const journeySchema = z.strictObject({
     ),
   requests: z.array(stepSchema).min(1).max(REQUESTS_MAX),
   after: z
-    .array(setupRequestSchema)
+    .array(hookRequestSchema)
     .max(REQUESTS_MAX)
     .optional()
     .describe('Requests to make once when the endpoint leaves, for example to log out.'),

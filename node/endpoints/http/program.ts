@@ -24,19 +24,19 @@ export type JourneyProgram = readonly JourneyInstruction[];
 
 export function compileJourneyProgram(
   steps: readonly JourneyStepOptions[],
-  callOf: (step: JourneyStepOptions) => CompiledRequest,
+  compileRequestStep: (step: JourneyStepOptions) => CompiledRequest,
   think: ThinkTime | undefined,
 ): JourneyProgram {
   const program: JourneyInstruction[] = [];
-  let loops = 0;
-  const go = (): { op: 'go'; to: number } => ({ op: 'go', to: 0 });
+  let loopCount = 0;
+  const createJump = (): { op: 'go'; to: number } => ({ op: 'go', to: 0 });
 
   const add = (step: JourneyStepOptions): void => {
     const test = step.if === undefined ? null : { op: 'test' as const, condition: compileCondition(step.if), otherwise: 0 };
     if (test !== null) program.push(test);
     addRounds(step);
     if (test === null) return;
-    const end = go();
+    const end = createJump();
     if (step.else !== undefined) program.push(end);
     test.otherwise = program.length;
     step.else?.forEach(add);
@@ -45,9 +45,9 @@ export function compileJourneyProgram(
   const addRounds = (step: JourneyStepOptions): void => {
     const { url, repeat, until } = step;
     if (url !== undefined && until === undefined)
-      return void program.push({ op: 'call', call: callOf(step), think: step.think ?? think, repeat });
+      return void program.push({ op: 'call', call: compileRequestStep(step), think: step.think ?? think, repeat });
     if (until === undefined && repeat === 1) return addRound(step);
-    const loop = loops++;
+    const loop = loopCount++;
     program.push({ op: 'begin', loop });
     const to = program.length;
     addRound(step);
@@ -56,7 +56,8 @@ export function compileJourneyProgram(
     program.push({ op: 'again', loop, times, until: until === undefined ? null : compileCondition(until), to });
   };
   const addRound = (step: JourneyStepOptions): void => {
-    if (step.url !== undefined) return void program.push({ op: 'call', call: callOf(step), think: step.think ?? think, repeat: 1 });
+    if (step.url !== undefined)
+      return void program.push({ op: 'call', call: compileRequestStep(step), think: step.think ?? think, repeat: 1 });
     if (step.choose !== undefined) addChoice(step.choose);
     step.requests?.forEach(add);
     if (step.think !== undefined) program.push({ op: 'think', think: step.think });
@@ -68,14 +69,14 @@ export function compileJourneyProgram(
     );
     const choose = { op: 'choose' as const, cumulativeWeights, branches: [] as number[] };
     program.push(choose);
-    const ends = choices.map(({ requests }) => {
+    const exitJumps = choices.map(({ requests }) => {
       choose.branches.push(program.length);
       requests.forEach(add);
-      const end = go();
+      const end = createJump();
       program.push(end);
       return end;
     });
-    for (const end of ends) end.to = program.length;
+    for (const end of exitJumps) end.to = program.length;
   };
   steps.forEach(add);
   return program;
@@ -85,17 +86,17 @@ export function compileJourneyProgram(
 export class JourneyCursor {
   readonly #rounds: number[] = [];
   /** After `execute`: the `until` condition of a loop that ran out of rounds, or null. */
-  unmet: JourneyCondition | null = null;
+  unmetCondition: JourneyCondition | null = null;
 
   /** Executes a control-flow instruction and returns the index of the next instruction. */
-  follow(
+  execute(
     instruction: Exclude<JourneyInstruction, { op: 'call' | 'think' }>,
     at: number,
     values: TemplateValues,
     captured: TemplateValues,
     random: () => number,
   ): number {
-    this.unmet = null;
+    this.unmetCondition = null;
     switch (instruction.op) {
       case 'test':
         return instruction.condition.holds(values, captured) ? at + 1 : instruction.otherwise;
@@ -115,25 +116,29 @@ export class JourneyCursor {
         this.#rounds[loop] = rounds;
         if (until?.holds(values, captured) === true) return at + 1;
         if (rounds < times) return to;
-        this.unmet = until;
+        this.unmetCondition = until;
         return at + 1;
       }
     }
   }
 }
 
-export const callsIn = (program: JourneyProgram): CompiledRequest[] =>
+export const listCompiledRequests = (program: JourneyProgram): CompiledRequest[] =>
   program.flatMap((instruction) => (instruction.op === 'call' ? [instruction.call] : []));
 
 /** Returns all requests of a journey, at any depth, with their keys in the options. */
-export function requestsIn(
+export function listRequestSteps(
   steps: readonly JourneyStepOptions[],
   at: string,
 ): { readonly step: JourneyStepOptions; readonly key: string }[] {
   return steps.flatMap((step, index) => {
     const key = `${at}[${index}]`;
-    const choices = (step.choose ?? []).flatMap(({ requests }, branch) => requestsIn(requests, `${key}.choose[${branch}].requests`));
-    const inner = [...requestsIn(step.requests ?? [], `${key}.requests`), ...requestsIn(step.else ?? [], `${key}.else`), ...choices];
+    const choices = (step.choose ?? []).flatMap(({ requests }, branch) => listRequestSteps(requests, `${key}.choose[${branch}].requests`));
+    const inner = [
+      ...listRequestSteps(step.requests ?? [], `${key}.requests`),
+      ...listRequestSteps(step.else ?? [], `${key}.else`),
+      ...choices,
+    ];
     return step.url === undefined ? inner : [{ step, key }, ...inner];
   });
 }

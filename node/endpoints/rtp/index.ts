@@ -13,7 +13,7 @@ import type { MediaPort } from '../../protocols/media/engine/engine-types.ts';
 import { acquireEngine } from '../../protocols/media/engine/shared-engine.ts';
 import { createMediaSeries, mediaMetrics } from '../../protocols/media/metrics.ts';
 import {
-  checkStreamFiles,
+  checkStream,
   codecsOf,
   type MediaFileAccess,
   scriptsOf,
@@ -31,7 +31,7 @@ const MILLICORES_IDLE = 0.02;
 const configuredMediaOf = ({ audio, video }: RtpStreamOptions) =>
   (audio || video || 'audio-80k') as Exclude<RtpStreamOptions['audio'] | RtpStreamOptions['video'], false | undefined>;
 
-function check({ streams }: RtpOptions, facts: MediaFileAccess): Problem[] {
+function check({ streams }: RtpOptions, fileAccess: MediaFileAccess): Problem[] {
   const problems: Problem[] = [];
   streams.forEach((stream, index) => {
     for (const key of ['to', 'rtcpTo'] as const) {
@@ -41,7 +41,7 @@ function check({ streams }: RtpOptions, facts: MediaFileAccess): Problem[] {
       problems.push({ code: 'QUILT_RTP_ADDRESS', message: `not an address: ${address}`, key: `streams[${index}].${key}`, hint });
     }
     for (const kind of ['audio', 'video'] as const) {
-      problems.push(...checkStreamFiles(stream[kind] ?? false, `streams[${index}].${kind}`, facts));
+      problems.push(...checkStream(stream[kind] ?? false, `streams[${index}].${kind}`, fileAccess));
     }
   });
   return problems;
@@ -58,12 +58,12 @@ async function prepare({
   for (const { to } of options.streams) if (!to.includes('${')) admitTarget(to);
   const rng = createRng(Math.floor(clock.nowMs() * 1000) ^ process.pid);
   const { engine, release } = await acquireEngine({ nowMs: clock.nowMs, random: rng.float, health }, clock);
-  const opened: MediaPort[] = [];
+  const openPorts: MediaPort[] = [];
   try {
     const open = (): Promise<MediaPort> => engine.openPort({ host: '0.0.0.0', isMuxed: options.rtcpMux });
-    if (options.ports === 'shared') opened.push(await open());
-    const [shared] = opened;
-    const borrowed = shared === undefined ? null : { ...shared, close: () => {} };
+    if (options.ports === 'shared') openPorts.push(await open());
+    const [shared] = openPorts;
+    const sharedPortHandle = shared === undefined ? null : { ...shared, close: () => {} };
     const failures = new Map<string, { add(n: number): void }>();
     const group: RtpGroup = {
       options,
@@ -71,9 +71,9 @@ async function prepare({
       engine,
       clock,
       admitTarget,
-      openPort: () => (borrowed === null ? open() : Promise.resolve(borrowed)),
+      openPort: () => (sharedPortHandle === null ? open() : Promise.resolve(sharedPortHandle)),
       lookup: async (host) => (isIP(host) === 0 ? (await resolve(host)).address : host),
-      failure(cause) {
+      countFailure(cause) {
         const counter = failures.get(cause) ?? recorder.counter('rtp_failures', { cause });
         failures.set(cause, counter);
         counter.add(1);
@@ -83,12 +83,12 @@ async function prepare({
       create: (endpoint) => new RtpParticipant(group, endpoint),
       flush: () => engine.flush(),
       async close() {
-        for (const port of opened) port.close();
+        for (const port of openPorts) port.close();
         release();
       },
     };
   } catch (error) {
-    for (const port of opened) port.close();
+    for (const port of openPorts) port.close();
     release();
     throw error;
   }

@@ -30,10 +30,10 @@ export interface RtpGroup {
   readonly openPort: () => Promise<MediaPort>;
   /** Resolves a hostname to an IP address. */
   readonly lookup: (host: string) => Promise<string>;
-  readonly failure: (cause: string) => void;
+  readonly countFailure: (cause: string) => void;
 }
 
-const hostPort = /^(?:\[([^\]]+)\]|([^:]+)):(\d{1,5})$/;
+const HOST_PORT = /^(?:\[([^\]]+)\]|([^:]+)):(\d{1,5})$/;
 
 export class RtpParticipant implements Endpoint {
   readonly #group: RtpGroup;
@@ -51,7 +51,7 @@ export class RtpParticipant implements Endpoint {
     try {
       for (const stream of streams) if (!(await this.#open(stream))) return;
       if (options.joinedWhen === 'sending' || !streams.some(({ isReceiving }) => isReceiving)) this.#context.joined();
-      await this.#watch();
+      await this.#watchForSilence();
     } finally {
       for (const { stream } of this.#streams) stream.close();
       for (const port of this.#ports) port.close();
@@ -62,8 +62,8 @@ export class RtpParticipant implements Endpoint {
     const { engine, options, openPort } = this.#group;
     const { rng, dueMs, signal } = this.#context;
     try {
-      const remote = await this.#remoteOf(compiled);
-      const srtp = this.#keysOf(compiled);
+      const remote = await this.#resolveRemote(compiled);
+      const srtp = this.#renderKeys(compiled);
       if (remote === null || srtp === undefined) return false;
       const port = await openPort();
       this.#ports.push(port);
@@ -98,25 +98,25 @@ export class RtpParticipant implements Endpoint {
       this.#streams.push({ stream, port, isReceiving, received: 0 });
       return true;
     } catch (error) {
-      this.#failed(error as Error & { code?: string });
+      this.#reportOpenError(error as Error & { code?: string });
       return false;
     }
   }
 
-  #failed(error: Error & { code?: string }): void {
+  #reportOpenError(error: Error & { code?: string }): void {
     if (error.name === 'TargetRefused') return this.#context.reportGeneratorError('target-refused', error.message);
     const { side, cause } = networkCause(error);
     if (side === 'target') this.#fail(cause, error.message);
     else this.#context.reportGeneratorError(cause, error.message);
   }
 
-  async #remoteOf({ to, rtcpTo }: CompiledStream): Promise<RemoteMedia | null> {
+  async #resolveRemote({ to, rtcpTo }: CompiledStream): Promise<RemoteMedia | null> {
     const address = this.#render(to);
     const rtcp = rtcpTo === null ? null : this.#render(rtcpTo);
     if (address === undefined || rtcp === undefined) return null;
-    const match = hostPort.exec(address);
+    const match = HOST_PORT.exec(address);
     const port = Number(match?.[3]);
-    const rtcpPort = rtcp === null ? (this.#group.options.rtcpMux ? null : port + 1) : Number(hostPort.exec(rtcp)?.[3]);
+    const rtcpPort = rtcp === null ? (this.#group.options.rtcpMux ? null : port + 1) : Number(HOST_PORT.exec(rtcp)?.[3]);
     if (match === null || port < 1 || port > 65_535 || !(rtcpPort === null || rtcpPort <= 65_535)) {
       this.#context.reportGeneratorError('bad-address', `${address}${rtcp === null ? '' : `, RTCP ${rtcp}`}: expected host:port`);
       return null;
@@ -127,13 +127,13 @@ export class RtpParticipant implements Endpoint {
   }
 
   /** Returns null without SRTP, and undefined after reporting a rendering error. */
-  #keysOf({ srtp }: CompiledStream): { send: SrtpKey; receive: SrtpKey } | null | undefined {
+  #renderKeys({ srtp }: CompiledStream): { send: SrtpKey; receive: SrtpKey } | null | undefined {
     if (srtp === null) return null;
     const send = this.#render(srtp.send);
     const receive = this.#render(srtp.receive);
     if (send === undefined || receive === undefined) return undefined;
-    const key = (text: string): SrtpKey => ({ suite: 'AES_CM_128_HMAC_SHA1_80', keyAndSalt: Buffer.from(text, 'base64') });
-    return { send: key(send), receive: key(receive) };
+    const toSrtpKey = (text: string): SrtpKey => ({ suite: 'AES_CM_128_HMAC_SHA1_80', keyAndSalt: Buffer.from(text, 'base64') });
+    return { send: toSrtpKey(send), receive: toSrtpKey(receive) };
   }
 
   #render(template: Template): string | undefined {
@@ -143,27 +143,27 @@ export class RtpParticipant implements Endpoint {
   }
 
   /** Checks for media timeouts until the session ends. Each silent stream is reported once, and the others continue. */
-  async #watch(): Promise<void> {
+  async #watchForSilence(): Promise<void> {
     const { clock, options } = this.#group;
     const { signal } = this.#context;
     const silent = new Set<MediaStream>();
     let waitMs = options.firstPacketWithin;
     while ((await clock.until(clock.nowMs() + waitMs, signal)) === 'due') {
-      for (const each of this.#streams) {
-        const received = each.stream.totals().packetsReceived;
-        if (each.isReceiving && received === each.received && !silent.has(each.stream)) {
-          silent.add(each.stream);
-          each.stream.markLost();
-          this.#fail(received === 0 ? 'media-silent' : 'media-lost', describeSilence(waitMs, each.port.describeUnknownSender()));
+      for (const entry of this.#streams) {
+        const received = entry.stream.totals().packetsReceived;
+        if (entry.isReceiving && received === entry.received && !silent.has(entry.stream)) {
+          silent.add(entry.stream);
+          entry.stream.markLost();
+          this.#fail(received === 0 ? 'media-silent' : 'media-lost', describeSilence(waitMs, entry.port.describeUnknownSender()));
         }
-        each.received = received;
+        entry.received = received;
       }
       waitMs = options.silenceMax;
     }
   }
 
   #fail(cause: string, example: string): void {
-    this.#group.failure(cause);
+    this.#group.countFailure(cause);
     this.#context.fail(cause, example);
   }
 }

@@ -10,7 +10,7 @@ import type {
 } from '../../protocols/sip/types.ts';
 import { sipCallFailure } from './failure-cause.ts';
 import type { SipSeries } from './metrics.ts';
-import { hostNameIn, withAddress } from './sdp-hostnames.ts';
+import { findSdpHostName, replaceSdpHostName } from './sdp-hostnames.ts';
 import type { SdpMedia } from './sdp-media.ts';
 
 export class SipCallAdapter implements Call {
@@ -23,13 +23,13 @@ export class SipCallAdapter implements Call {
   #listener: CallListener | null = null;
   #earlySdp: string | null = null;
   /** Called on the final response to the pending request. */
-  #done: (() => void) | null = null;
+  #onRequestDone: (() => void) | null = null;
 
   /** `connect` places or accepts the call with the given listener. */
-  constructor(series: SipSeries, sdp: SdpMedia, isOfferOurs: boolean, connect: (onEvent: SipCallListener) => SipCall) {
+  constructor(series: SipSeries, sdp: SdpMedia, isLocalOffer: boolean, connect: (onEvent: SipCallListener) => SipCall) {
     this.#series = series;
     this.#sdp = sdp;
-    this.#isLocalOffer = isOfferOurs;
+    this.#isLocalOffer = isLocalOffer;
     this.#call = connect((event) => this.#onEvent(event));
     this.direction = this.#call.direction;
   }
@@ -43,7 +43,7 @@ export class SipCallAdapter implements Call {
   }
 
   hold(isHeld: boolean, done: () => void): void {
-    this.#done = done;
+    this.#onRequestDone = done;
     this.#sdp.streams.setHeld(isHeld);
     this.#call.reinvite(this.#sdp.offer());
   }
@@ -53,12 +53,12 @@ export class SipCallAdapter implements Call {
   }
 
   info(type: string, body: string, done: () => void): void {
-    this.#done = done;
+    this.#onRequestDone = done;
     this.#call.info(type, body);
   }
 
   options(done: () => void): void {
-    this.#done = done;
+    this.#onRequestDone = done;
     this.#call.options();
   }
 
@@ -104,21 +104,21 @@ export class SipCallAdapter implements Call {
 
   /** An unusable SDP answer is ignored here. It fails the call later, when the call is answered. */
   #onEarlyMedia({ sdp, atMs, responseMs }: Extract<SipCallEvent, { kind: 'ringing' }>, listener: CallListener): void {
-    if (sdp === null || sdp === this.#earlySdp || hostNameIn(sdp) !== null) return;
+    if (sdp === null || sdp === this.#earlySdp || findSdpHostName(sdp) !== null) return;
     this.#earlySdp = sdp;
     if (this.#sdp.applyAnswer(sdp) === null) listener.earlyMedia(atMs, responseMs);
   }
 
   #open(sdp: string, atMs: number, listener: CallListener): void {
-    const name = hostNameIn(sdp);
-    if (name === null) return this.#opened(sdp, atMs, listener);
+    const name = findSdpHostName(sdp);
+    if (name === null) return this.#completeOpen(sdp, atMs, listener);
     this.#sdp.resolveHost(name).then(
-      (address) => this.#opened(withAddress(sdp, name, address), atMs, listener),
+      (address) => this.#completeOpen(replaceSdpHostName(sdp, name, address), atMs, listener),
       () => listener.unusable('dns', `cannot resolve ${name}, the media host in the SDP answer`),
     );
   }
 
-  #opened(sdp: string, atMs: number, listener: CallListener): void {
+  #completeOpen(sdp: string, atMs: number, listener: CallListener): void {
     const rejection = this.#isLocalOffer ? this.#sdp.applyAnswer(sdp) : null;
     if (rejection === null && this.#isLocalOffer) for (const kind of this.#sdp.declined) this.#series.unexpected(kind, 1);
     if (rejection === null) listener.opened(atMs);
@@ -143,8 +143,8 @@ export class SipCallAdapter implements Call {
       const reason = status === null ? (cause ?? 'timeout') : `status-${status}`;
       listener.requestRejected(`${method.toLowerCase()}-${reason}`, `in-call ${method} request`);
     }
-    const done = this.#done;
-    this.#done = null;
+    const done = this.#onRequestDone;
+    this.#onRequestDone = null;
     done?.();
   }
 }

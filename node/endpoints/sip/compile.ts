@@ -49,13 +49,13 @@ function compileSipStep(step: SipStep): ProtocolStep<SipCallAdapter> {
 
 /** Compiles a URI template. Values inserted before the @ are normalized as a user part; a value that is the whole URI is left unchanged. */
 function compileUri(uri: string): Template {
-  const inUser: TemplateEscape = (before) =>
-    /^tel:$/i.test(before) || (/^sips?:[^@]*$/i.test(before) && uri.includes('@', before.length)) ? toUserPart : undefined;
-  return compileTemplate(uri, inUser);
+  const escapeUserPart: TemplateEscape = (prefix) =>
+    /^tel:$/i.test(prefix) || (/^sips?:[^@]*$/i.test(prefix) && uri.includes('@', prefix.length)) ? toUserPart : undefined;
+  return compileTemplate(uri, escapeUserPart);
 }
 
 /** Joins the text into one line, as headers require. Table cells and YAML blocks may contain line breaks. */
-const compileLine = (text: string): Template =>
+const compileSingleLine = (text: string): Template =>
   joinTemplates([compileTemplate(text)], ([line = '']) => line.trim().replace(/\s*[\r\n]\s*/g, ' '));
 
 /** Compiles the options. They must have passed check(), so the server address is valid. */
@@ -68,11 +68,11 @@ export function compileSip(options: SipOptions): CompiledSip {
   return {
     server,
     from: compileUri(from),
-    displayName: compileLine(displayName),
+    displayName: compileSingleLine(displayName),
     auth: auth === undefined ? null : { user: compileTemplate(auth.user), password: compileTemplate(auth.password) },
     registrar: compileUri(options.register?.registrar ?? `${scheme}:${domain}`),
     call: call === undefined ? null : compileUri(call),
-    headers: Object.entries(options.headers).map(([name, value]) => [name, compileLine(value)] as const),
+    headers: Object.entries(options.headers).map(([name, value]) => [name, compileSingleLine(value)] as const),
     behavior: compileCalls(options, call !== undefined, compileSipStep),
   };
 }

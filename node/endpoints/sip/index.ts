@@ -15,7 +15,7 @@ import { sipSignalingMetrics } from './metrics.ts';
 import { optionsSchema, type SipOptions } from './options.ts';
 import { SipPhone } from './phone.ts';
 
-function check(options: SipOptions, facts: ValidationEnvironment): Problem[] {
+function check(options: SipOptions, environment: ValidationEnvironment): Problem[] {
   const problems: Problem[] = [];
   const { server, call, register, from, media } = options;
   if (!server.includes('${') && parseServer(server) === null) {
@@ -27,7 +27,7 @@ function check(options: SipOptions, facts: ValidationEnvironment): Problem[] {
       problems.push({ code: 'QUILT_SIP_URI', message: `not a SIP URI: ${uri}`, key, hint: 'use sip:USER@HOST' });
     }
   }
-  return [...problems, ...checkCallMedia(media, facts, 'QUILT_SIP_MEDIA')];
+  return [...problems, ...checkCallMedia(media, environment, 'QUILT_SIP_MEDIA')];
 }
 
 /**

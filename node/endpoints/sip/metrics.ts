@@ -2,11 +2,11 @@
 // metrics are declared with the packet engine.
 
 import {
+  type CallRequestSeries,
   type CallSeries,
   callMetrics,
   createCallSeries,
   createRequestSeries,
-  type RequestSeries,
   registerMetrics,
   requestMetrics,
 } from '../../protocols/calls/metrics.ts';
@@ -29,7 +29,7 @@ export const sipSignalingMetrics: readonly MetricDeclaration[] = [
   ...requestMetrics('sip'),
 ];
 
-export interface SipSeries extends CallSeries, RequestSeries {
+export interface SipSeries extends CallSeries, CallRequestSeries {
   readonly reinviteDuration: ReturnType<Recorder['trend']>;
 }
 

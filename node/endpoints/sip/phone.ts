@@ -10,7 +10,7 @@ import type { SipAgent, SipIncomingCall, SipRegistration } from '../../protocols
 import { IncomingSipCallAdapter, SipCallAdapter } from './call-adapter.ts';
 import { sipCallFailure } from './failure-cause.ts';
 import type { SipGroup } from './group.ts';
-import { hostNameIn, withAddress } from './sdp-hostnames.ts';
+import { findSdpHostName, replaceSdpHostName } from './sdp-hostnames.ts';
 import { SdpMedia } from './sdp-media.ts';
 
 /** RFC 4028, 4. */
@@ -87,19 +87,19 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
       if (text !== null) headers.push([name, text]);
     }
     if (target === null || headers.length < compiled.headers.length) return null;
-    const sdp = this.#newMedia();
+    const sdp = this.#createSdpMedia();
     return new SipCallAdapter(series, sdp, true, (onEvent) => this.#agent!.invite({ target, sdp: sdp.offer(), headers, dueMs, onEvent }));
   }
 
   #onInvite(call: SipIncomingCall, handler: IncomingCallHandler<SipCallAdapter>): void {
     if (handler.isBusy()) return call.reject(486, 'Busy Here');
-    const sdp = this.#newMedia();
-    const name = call.sdp === null ? null : hostNameIn(call.sdp);
+    const sdp = this.#createSdpMedia();
+    const name = call.sdp === null ? null : findSdpHostName(call.sdp);
     if (call.sdp === null || name === null) return this.#handleOffer(call, call.sdp, sdp, handler);
     const offer = call.sdp;
     sdp.resolveHost(name).then(
       (address) =>
-        handler.isBusy() ? call.reject(486, 'Busy Here') : this.#handleOffer(call, withAddress(offer, name, address), sdp, handler),
+        handler.isBusy() ? call.reject(486, 'Busy Here') : this.#handleOffer(call, replaceSdpHostName(offer, name, address), sdp, handler),
       () => call.reject(488, 'Not Acceptable Here'),
     );
   }
@@ -114,10 +114,10 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
     call.reject(488, 'Not Acceptable Here');
   }
 
-  #newMedia(): SdpMedia {
+  #createSdpMedia(): SdpMedia {
     const { media, options } = this.#group;
     const { rtcpMux: isMuxed, srtp } = options.media;
-    return new SdpMedia({ group: media, ports: this.#ports!, caller: this.#context, isMuxed, isSecure: srtp === 'sdes' });
+    return new SdpMedia({ group: media, ports: this.#ports!, owner: this.#context, isMuxed, isSecure: srtp === 'sdes' });
   }
 
   cut(): void {

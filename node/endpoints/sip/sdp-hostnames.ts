@@ -6,10 +6,10 @@ import { isIP } from 'node:net';
 const CONNECTION = /^c=IN IP[46] ([^\s/]+)/gm;
 
 /** Returns the first hostname in a connection line, or null if all are IP addresses. */
-export function hostNameIn(sdp: string): string | null {
+export function findSdpHostName(sdp: string): string | null {
   for (const [, host = ''] of sdp.matchAll(CONNECTION)) if (isIP(host) === 0 && /^[A-Za-z0-9.-]{1,253}$/.test(host)) return host;
   return null;
 }
 
-export const withAddress = (sdp: string, name: string, address: string): string =>
+export const replaceSdpHostName = (sdp: string, name: string, address: string): string =>
   sdp.replace(CONNECTION, (line, host) => (host === name ? `c=IN IP${isIP(address)} ${address}` : line));

@@ -19,7 +19,7 @@ function randomKey(rng: Rng): SrtpKey {
 export interface SdpMediaInit {
   readonly group: MediaGroup;
   readonly ports: MediaPorts;
-  readonly caller: CallOwner;
+  readonly owner: CallOwner;
   readonly isMuxed: boolean;
   readonly isSecure: boolean;
 }
@@ -33,7 +33,7 @@ export interface MediaRejection {
 export type MediaAnswer = { readonly ok: true; readonly sdp: string } | ({ readonly ok: false } & MediaRejection);
 
 /** The detail quotes only the connection and media lines of the description. */
-const rejection = (reason: string, sdp: string): MediaRejection => ({
+const createRejection = (reason: string, sdp: string): MediaRejection => ({
   reason,
   detail: `the peer's SDP has ${(sdp.match(/^[cm]=.*/gm) ?? [sdp.slice(0, 100)]).join(' ').slice(0, 300)}`,
 });
@@ -47,9 +47,9 @@ export class SdpMedia {
   /** The last local description sent. */
   #localDescription: SessionDescription | undefined;
 
-  constructor({ group, ports, caller, isMuxed, isSecure }: SdpMediaInit) {
-    const { rng } = caller;
-    this.streams = new CallStreams(group, ports, caller);
+  constructor({ group, ports, owner, isMuxed, isSecure }: SdpMediaInit) {
+    const { rng } = owner;
+    this.streams = new CallStreams(group, ports, owner);
     this.resolveHost = resolveHost;
     const { cname, ssrcs } = this.streams;
     const media: LocalMedia[] = [];
@@ -89,19 +89,19 @@ export class SdpMedia {
   /** Applies the peer's answer. Returns null on success. */
   applyAnswer(sdp: string): MediaRejection | null {
     const parsed = parseSdp(sdp);
-    if (!parsed.ok) return rejection(parsed.failure.kind, sdp);
-    if (this.#localDescription === undefined) return rejection('no-offer', sdp);
+    if (!parsed.ok) return createRejection(parsed.failure.kind, sdp);
+    if (this.#localDescription === undefined) return createRejection('no-offer', sdp);
     const applied = applyAnswer(this.#localDescription, parsed.description, this.#local);
-    return applied.ok ? this.#applyNegotiated(applied.agreed) : rejection(applied.refusal, sdp);
+    return applied.ok ? this.#applyNegotiated(applied.agreed) : createRejection(applied.rejection, sdp);
   }
 
   answerTo(sdp: string): MediaAnswer {
     const parsed = parseSdp(sdp);
-    if (!parsed.ok) return { ok: false, ...rejection(parsed.failure.kind, sdp) };
+    if (!parsed.ok) return { ok: false, ...createRejection(parsed.failure.kind, sdp) };
     const result = answerOffer(parsed.description, this.#session(), this.#localDescription);
-    if (!result.ok) return { ok: false, ...rejection(result.refusal, sdp) };
-    const refused = this.#applyNegotiated(result.agreed);
-    if (refused !== null) return { ok: false, ...refused };
+    if (!result.ok) return { ok: false, ...createRejection(result.rejection, sdp) };
+    const mediaRejection = this.#applyNegotiated(result.agreed);
+    if (mediaRejection !== null) return { ok: false, ...mediaRejection };
     this.#localDescription = result.answer;
     return { ok: true, sdp: writeSdp(result.answer) };
   }

@@ -3,7 +3,7 @@
 
 import { resolve } from 'node:path';
 import { compileTemplate, type Template, type TemplateValues } from '../../plan/template.ts';
-import { isFile, type SippOptions } from './options.ts';
+import { isRelativeFilePath, type SippOptions } from './options.ts';
 
 /** The endpoint-specific part of the command line. Endpoints with equal destinations can share a process. */
 export interface SippDestination {
@@ -69,15 +69,15 @@ export function compileDestination({ server, user, auth, keys }: SippOptions): (
     ...Object.entries(keys).map(([name, text]) => [['-key', name], compileTemplate(text)] as const),
   ];
   return (values) => {
-    const known = parseSippServer(address.render(values) ?? '');
-    if (known === null) return address.source;
+    const hostPort = parseSippServer(address.render(values) ?? '');
+    if (hostPort === null) return address.source;
     const args: string[] = [];
     for (const [flags, template] of templates) {
       const text = template.render(values);
       if (text === undefined) return template.source;
       args.push(...flags, text);
     }
-    return { server: known, args };
+    return { server: hostPort, args };
   };
 }
 
@@ -104,7 +104,7 @@ export function buildSippCommand(
   const rate = callRateOf(options, slots);
   return [
     'sipp',
-    ...(isFile(scenario) ? ['-sf', resolve(scenarioFolder, scenario)] : ['-sn', scenario]),
+    ...(isRelativeFilePath(scenario) ? ['-sf', resolve(scenarioFolder, scenario)] : ['-sn', scenario]),
     ...inject.flatMap((path) => ['-inf', path]),
     ...['-t', transport, '-p', String(localPort)],
     ...optionalFlag('-i', localIp),

@@ -8,16 +8,16 @@ import { mediaProblems, sippRequirementsOf } from '../../base/programs/sipp-scen
 import { compileDestination, parseSippServer, reservedFlagReason } from './command.ts';
 import { fieldCountOf, readInjection } from './injection.ts';
 import { sippMetrics } from './metrics.ts';
-import { isFile, optionsSchema, type SippOptions } from './options.ts';
+import { isRelativeFilePath, optionsSchema, type SippOptions } from './options.ts';
 import { createSippProcessPool } from './process-pool.ts';
 
 /** Built-in SIPp scenarios that place calls. The others wait for calls or are halves of a third-party call. */
-const BUILT_IN = ['uac', 'regexp', 'branchc'];
+const BUILT_IN_SCENARIOS = ['uac', 'regexp', 'branchc'];
 
-function check(options: SippOptions, facts: ValidationEnvironment): Problem[] {
+function check(options: SippOptions, environment: ValidationEnvironment): Problem[] {
   const problems: Problem[] = [];
   const { server, scenario, inject, args } = options;
-  if (!facts.commandExists('sipp')) {
+  if (!environment.commandExists('sipp')) {
     const hint = 'apt-get install sip-tester, or quilt-swarm doctor --install';
     problems.push({ code: 'QUILT_SIPP_MISSING', message: 'sipp is not installed on this machine', hint });
   }
@@ -29,27 +29,30 @@ function check(options: SippOptions, facts: ValidationEnvironment): Problem[] {
       key: 'server',
     });
   }
-  if (!isFile(scenario) && !BUILT_IN.includes(scenario)) {
-    const hint = `use ./file.xml, or a built-in SIPp scenario that places calls: ${BUILT_IN.join(', ')}`;
+  if (!isRelativeFilePath(scenario) && !BUILT_IN_SCENARIOS.includes(scenario)) {
+    const hint = `use ./file.xml, or a built-in SIPp scenario that places calls: ${BUILT_IN_SCENARIOS.join(', ')}`;
     problems.push({ code: 'QUILT_SIPP_SCENARIO', message: `not a SIPp scenario that places calls: ${scenario}`, hint, key: 'scenario' });
   }
   const files = [
-    ...(isFile(scenario) ? [['scenario', scenario] as const] : []),
+    ...(isRelativeFilePath(scenario) ? [['scenario', scenario] as const] : []),
     ...inject.map((path, index) => [`inject[${index}]`, path] as const),
   ];
   for (const [key, path] of files) {
-    if (facts.fileExists(path)) continue;
+    if (environment.fileExists(path)) continue;
     problems.push({ code: 'QUILT_SIPP_FILE', message: `file not found: ${path}`, hint: 'paths are relative to the scenario', key });
   }
-  const widths = inject.map((path, index) => {
-    const bytes = facts.fileExists(path) ? facts.read(path) : null;
-    const read = bytes?.ok === true ? readInjection(bytes.value) : bytes;
-    if (read?.ok === true) return fieldCountOf(read.value);
-    if (read !== null)
-      problems.push(...read.problems.map((problem) => ({ ...problem, message: `${path} ${problem.message}`, key: `inject[${index}]` })));
+  const fieldCounts = inject.map((path, index) => {
+    const bytes = environment.fileExists(path) ? environment.read(path) : null;
+    const injection = bytes?.ok === true ? readInjection(bytes.value) : bytes;
+    if (injection?.ok === true) return fieldCountOf(injection.value);
+    if (injection !== null)
+      problems.push(
+        ...injection.problems.map((problem) => ({ ...problem, message: `${path} ${problem.message}`, key: `inject[${index}]` })),
+      );
     return null;
   });
-  if (isFile(scenario) && facts.fileExists(scenario)) problems.push(...scenarioProblems(options, widths[0], facts));
+  if (isRelativeFilePath(scenario) && environment.fileExists(scenario))
+    problems.push(...scenarioProblems(options, fieldCounts[0], environment));
   args.forEach((argument, index) => {
     const reason = reservedFlagReason(argument);
     if (reason === undefined) return;
@@ -64,12 +67,16 @@ function check(options: SippOptions, facts: ValidationEnvironment): Problem[] {
 }
 
 /** `fieldCount` is the number of fields in the first injection file: undefined if there is no such file, null if it is unreadable. */
-function scenarioProblems({ scenario, inject }: SippOptions, width: number | null | undefined, facts: ValidationEnvironment): Problem[] {
-  const problems = mediaProblems(scenario, facts, 'scenario');
-  const bytes = facts.read(scenario);
-  const needs = bytes.ok ? sippRequirementsOf(bytes.value) : bytes;
-  if (!needs.ok) return problems;
-  const { isServer, fields } = needs.value;
+function scenarioProblems(
+  { scenario, inject }: SippOptions,
+  fieldCount: number | null | undefined,
+  environment: ValidationEnvironment,
+): Problem[] {
+  const problems = mediaProblems(scenario, environment, 'scenario');
+  const bytes = environment.read(scenario);
+  const requirements = bytes.ok ? sippRequirementsOf(bytes.value) : bytes;
+  if (!requirements.ok) return problems;
+  const { isServer, fields } = requirements.value;
   const add = (code: Problem['code'], message: string, hint: string): void => {
     problems.push({ code, message: `${scenario} ${message}`, hint, key: 'scenario' });
   };
@@ -79,13 +86,13 @@ function scenarioProblems({ scenario, inject }: SippOptions, width: number | nul
       'waits for calls instead of placing them',
       'run it separately, or answer the calls with a group of type sip',
     );
-  if (fields > 0 && width === undefined)
+  if (fields > 0 && fieldCount === undefined)
     add('QUILT_SIPP_CSV', `uses [field${fields - 1}], but there is no injection file`, 'add inject: [./users.csv]');
   // SIPp would silently use an empty value: INVITE sip:@host.
-  if (width !== null && width !== undefined && fields > width)
+  if (fieldCount !== null && fieldCount !== undefined && fields > fieldCount)
     add(
       'QUILT_SIPP_CSV',
-      `uses [field${fields - 1}], but the last field of ${inject[0]} is [field${width - 1}]`,
+      `uses [field${fields - 1}], but the last field of ${inject[0]} is [field${fieldCount - 1}]`,
       'add the column, or use another field',
     );
   return problems;
@@ -101,7 +108,7 @@ const MILLICORES_IDLE = 0.05;
 
 function costMillicores({ calls, scenario, rtpEcho }: SippOptions): number {
   // A scenario file is not inspected here, so it is assumed to play media. A call of unknown length counts as one second.
-  const media = rtpEcho || isFile(scenario) ? MILLICORES_MEDIA : 0;
+  const media = rtpEcho || isRelativeFilePath(scenario) ? MILLICORES_MEDIA : 0;
   const callsPerSecond = calls.rate ?? 1000 / Math.max(10, calls.length ?? 1000);
   return MILLICORES_IDLE + callsPerSecond * MILLICORES_PER_CALL + media;
 }

@@ -20,25 +20,25 @@ export function readInjection(bytes: Uint8Array): Result<InjectionFile> {
   if (!decoded.ok) return decoded;
   const lines = withLineFeeds(decoded.value.text).split('\n');
   if (/^"?sep=/i.test(lines[0] ?? '')) lines.shift();
-  const [written = '', ...below] = lines;
-  const order = written
+  const [firstLine = '', ...dataLines] = lines;
+  const order = firstLine
     .replace(/[\s;,]+$/, '')
     .replace(/^"(.*)"$/, '$1')
     .trim();
-  const rows = below.filter((line) => !/^[\s;,"]*$/.test(line) && !line.startsWith('#'));
+  const rows = dataLines.filter((line) => !/^[\s;,"]*$/.test(line) && !line.startsWith('#'));
   const problem = (message: string, hint: string) => fail({ code: 'QUILT_SIPP_CSV', message, hint });
   if (!ORDERS.test(order))
     return problem(`begins with '${order.slice(0, 40)}'`, 'the first line must give the row order: SEQUENTIAL, RANDOM or USER');
   if (rows.length === 0) return problem('has no rows', 'add one row per caller below the first line');
   // A spreadsheet pads the first line to the width of the others. In SIPp's native format, quotes are literal.
-  const isOwnFormat = !/^"|[;,]\s*$/.test(written) && rows.some((row) => row.includes(';'));
-  const fields = isOwnFormat ? rows : withSemicolons(rows.join('\n'));
+  const isNativeFormat = !/^"|[;,]\s*$/.test(firstLine) && rows.some((row) => row.includes(';'));
+  const fields = isNativeFormat ? rows : withSemicolons(rows.join('\n'));
   if (fields === null) return problem('has a field that contains a semicolon', 'SIPp cannot escape a semicolon: remove it');
   return ok({ order, rows: fields });
 }
 
 /** Returns the number of fields in the widest row. */
-export const fieldCountOf = ({ rows }: InjectionFile): number => rows.reduce((most, row) => Math.max(most, row.split(';').length), 0);
+export const fieldCountOf = ({ rows }: InjectionFile): number => rows.reduce((max, row) => Math.max(max, row.split(';').length), 0);
 
 /** Converts CSV rows to SIPp's semicolon format. A single-column list is unchanged. Returns null if a field contains a semicolon. */
 function withSemicolons(text: string): string[] | null {
@@ -54,11 +54,16 @@ function withSemicolons(text: string): string[] | null {
  * Returns the file for one partition, rotated past the first `used` rows. With fewer rows than partitions, some share a
  * row, because every process needs one.
  */
-export function renderInjectionPartition({ order, rows }: InjectionFile, part: number, parts: number, used: number): string {
+export function renderInjectionPartition(
+  { order, rows }: InjectionFile,
+  partitionIndex: number,
+  partitionCount: number,
+  used: number,
+): string {
   // PRINTF rows are templates from which SIPp generates the numbered rows, so every partition needs all of them.
-  const isPrinted = /PRINTF/i.test(order);
-  const own = isPrinted ? rows : rows.filter((_, at) => at % parts === part);
-  const taken = own.length > 0 || rows.length === 0 ? own : [rows[part % rows.length]!];
-  const from = taken.length === 0 ? 0 : used % taken.length;
-  return `${[order, ...taken.slice(from), ...taken.slice(0, from)].join('\n')}\n`;
+  const isPrintfFile = /PRINTF/i.test(order);
+  const partitionRows = isPrintfFile ? rows : rows.filter((_, index) => index % partitionCount === partitionIndex);
+  const selectedRows = partitionRows.length > 0 || rows.length === 0 ? partitionRows : [rows[partitionIndex % rows.length]!];
+  const offset = selectedRows.length === 0 ? 0 : used % selectedRows.length;
+  return `${[order, ...selectedRows.slice(offset), ...selectedRows.slice(0, offset)].join('\n')}\n`;
 }

@@ -46,4 +46,4 @@ export const optionsSchema = z.strictObject({
 
 export type SippOptions = z.output<typeof optionsSchema>;
 
-export const isFile = (path: string): boolean => path.startsWith('./') || path.startsWith('../');
+export const isRelativeFilePath = (path: string): boolean => path.startsWith('./') || path.startsWith('../');

@@ -18,8 +18,8 @@ export interface SippFinalState {
   readonly error: string;
 }
 
-const EXHAUSTED = /too many open files|cannot assign requested address|no buffer space|cannot allocate memory/i;
-const NETWORK: readonly (readonly [RegExp, string])[] = [
+const RESOURCE_EXHAUSTED = /too many open files|cannot assign requested address|no buffer space|cannot allocate memory/i;
+const NETWORK_CAUSES: readonly (readonly [RegExp, string])[] = [
   [/connection refused/i, 'connect-refused'],
   [/connection reset|broken pipe|closed the socket|reconnections/i, 'reset'],
   [/timed out/i, 'connect-timeout'],
@@ -35,11 +35,11 @@ export function classifySippExit(end: ProgramEnd, { isQuitRequested, failedCalls
   const { code } = end;
   if (code === 0 || (code === 1 && failedCalls > 0) || (isQuitRequested && NORMAL_EXIT_CODES.has(code ?? -1) && error === '')) return null;
   const example = error === '' ? `sipp ended: ${end.description}` : `${error} (${end.description})`;
-  if (EXHAUSTED.test(error)) return { side: 'generator', cause: 'sockets-exhausted', example };
-  const network = NETWORK.find(([pattern]) => pattern.test(error));
+  if (RESOURCE_EXHAUSTED.test(error)) return { side: 'generator', cause: 'sockets-exhausted', example };
+  const network = NETWORK_CAUSES.find(([pattern]) => pattern.test(error));
   if (code === 255 && network !== undefined) return { side: 'target', cause: network[1], example };
   return { side: 'generator', cause: 'simulator-crashed', example };
 }
 
 /** Returns the first error in SIPp's stderr. Error lines have a date, a Unix timestamp and a colon, sometimes after a progress message. */
-export const firstErrorIn = (stderr: string): string => /\d{10}\.\d{6}: ([^\n]+)/.exec(stderr)?.[1]?.trim() ?? '';
+export const findFirstError = (stderr: string): string => /\d{10}\.\d{6}: ([^\n]+)/.exec(stderr)?.[1]?.trim() ?? '';

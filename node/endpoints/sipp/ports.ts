@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 
 /** Returns a port that was free a moment ago. Rejects if `host` is not a local address. */
-export async function freePort(kind: 'udp' | 'tcp', host?: string): Promise<number> {
+export async function findFreePort(kind: 'udp' | 'tcp', host?: string): Promise<number> {
   if (kind === 'tcp') {
     const server = createServer().listen(0, host);
     await once(server, 'listening');

@@ -48,69 +48,69 @@ const GRACE_FRACTION = 0.9;
 export function createSippProcessPool(group: GroupContext<SippOptions>): SippProcessPool {
   const { options, clock } = group;
   const control = createSocket('udp4').unref();
-  const members = new Set<PooledProcess>();
-  let started = 0;
+  const pooledProcesses = new Set<PooledProcess>();
+  let startedCount = 0;
   let timer: NodeJS.Timeout | null = null;
   let isClosed = false;
 
   const poll = (): void => {
-    for (const member of members) {
-      member.process.poll();
-      updateSlots(member);
-      if (member.process.rows() > 0 || clock.nowMs() - member.startedMs <= options.startTimeout) continue;
-      handleExit(member, {
+    for (const pooled of pooledProcesses) {
+      pooled.process.poll();
+      updateSlots(pooled);
+      if (pooled.process.rows() > 0 || clock.nowMs() - pooled.startedMs <= options.startTimeout) continue;
+      handleExit(pooled, {
         side: 'generator',
         cause: 'simulator-silent',
         example: `no statistics within ${options.startTimeout} ms of starting`,
       });
-      member.process.kill();
+      pooled.process.kill();
     }
   };
   /** Calls made by exited processes, per partition of the injection rows. */
   const used = new Map<number, number>();
-  const spawnProcess = (destination: SippDestination, key: string, part: Omit<InjectionPartition, 'used'>): PooledProcess => {
+  const spawnProcess = (destination: SippDestination, key: string, rowPartition: Omit<InjectionPartition, 'used'>): PooledProcess => {
     const slots = new Set<Slot>();
     const leaving = new Set<Slot>();
-    const onFailedCall = (cause: string, answer: string | null): void =>
+    const onFailedCall = (cause: string, response: string | null): void =>
       nextSlot(slots, leaving)?.context.fail(
         cause,
-        `${answer === null ? '' : `${answer}, in response to `}a SIPp call to ${destination.server}`,
+        `${response === null ? '' : `${response}, in response to `}a SIPp call to ${destination.server}`,
       );
     const process = startSipp({
       group,
       destination,
-      number: started++,
-      part: { ...part, used: used.get(part.index) ?? 0 },
+      number: startedCount++,
+      partition: { ...rowPartition, used: used.get(rowPartition.index) ?? 0 },
       control,
       slots: () => slots.size,
       onFailedCall,
     });
     const startedMs = clock.nowMs();
-    const member: PooledProcess = { key, process, slots, leaving, unjoined: new Set(), startedMs, answered: 0, isClosing: false };
-    members.add(member);
+    const pooled: PooledProcess = { key, process, slots, leaving, unjoined: new Set(), startedMs, answered: 0, isClosing: false };
+    pooledProcesses.add(pooled);
     timer ??= setInterval(poll, POLL_MS);
     process.ended.then((outcome) => {
-      updateSlots(member);
-      used.set(part.index, (used.get(part.index) ?? 0) + process.started());
-      handleExit(member, outcome);
-      members.delete(member);
-      if (members.size > 0 || timer === null) return;
+      updateSlots(pooled);
+      used.set(rowPartition.index, (used.get(rowPartition.index) ?? 0) + process.started());
+      handleExit(pooled, outcome);
+      pooledProcesses.delete(pooled);
+      if (pooledProcesses.size > 0 || timer === null) return;
       clearInterval(timer);
       timer = null;
     });
-    return member;
+    return pooled;
   };
   return {
     runSession(context, destination) {
-      const part = partitionFor(options, context);
-      const key = JSON.stringify([destination, part.index]);
-      const isFree = (member: PooledProcess): boolean =>
-        !member.isClosing && member.key === key && member.slots.size < options.endpointsPerProcess;
-      return occupySlot([...members].find(isFree) ?? spawnProcess(destination, key, part), context, clock);
+      const rowPartition = partitionFor(options, context);
+      const key = JSON.stringify([destination, rowPartition.index]);
+      const isFree = (pooled: PooledProcess): boolean =>
+        !pooled.isClosing && pooled.key === key && pooled.slots.size < options.endpointsPerProcess;
+      return occupySlot([...pooledProcesses].find(isFree) ?? spawnProcess(destination, key, rowPartition), context, clock);
     },
     flush: poll,
     async close() {
-      const all = [...members];
+      const all = [...pooledProcesses];
       for (const { process } of all) process.kill();
       await Promise.all(all.map(({ process }) => process.ended));
       if (!isClosed) control.close();
@@ -126,13 +126,13 @@ function partitionFor(
 ): Omit<InjectionPartition, 'used'> {
   if (inject.length === 0) return { index: 0, count: 1 };
   const { stripe, stripes, endpointsMax } = partition;
-  const processes = Math.max(1, Math.ceil(endpointsMax / endpointsPerProcess));
-  const processIndex = Math.floor(Math.floor(endpointIndex / stripes) / endpointsPerProcess) % processes;
-  return { index: stripe + stripes * processIndex, count: stripes * processes };
+  const processCount = Math.max(1, Math.ceil(endpointsMax / endpointsPerProcess));
+  const processIndex = Math.floor(Math.floor(endpointIndex / stripes) / endpointsPerProcess) % processCount;
+  return { index: stripe + stripes * processIndex, count: stripes * processCount };
 }
 
-function occupySlot(member: PooledProcess, context: EndpointContext, clock: Clock): Promise<void> {
-  const { process, slots, leaving, unjoined } = member;
+function occupySlot(pooled: PooledProcess, context: EndpointContext, clock: Clock): Promise<void> {
+  const { process, slots, leaving, unjoined } = pooled;
   const { signal } = context;
   return new Promise((resolve) => {
     let deadline: TimerEntry | null = null;
@@ -147,7 +147,7 @@ function occupySlot(member: PooledProcess, context: EndpointContext, clock: Cloc
       slots.delete(slot);
       unjoined.delete(slot);
       const isLast = slots.size === 0;
-      if (isLast) member.isClosing = true;
+      if (isLast) pooled.isClosing = true;
       if (signal.reason === 'now') {
         if (isLast && leaving.size === 0) process.kill();
         else if (isLast) process.finish();
@@ -178,11 +178,11 @@ function nextSlot(slots: Set<Slot>, leaving: Set<Slot>): Slot | undefined {
 }
 
 /** Marks one endpoint as joined per answered call. Releases leaving endpoints once the active calls no longer exceed the occupied slots. */
-function updateSlots(member: PooledProcess): void {
-  const { process, slots, leaving, unjoined } = member;
-  const answers = process.answered() - member.answered;
-  member.answered += answers;
-  for (const slot of [...unjoined].slice(0, answers)) {
+function updateSlots(pooled: PooledProcess): void {
+  const { process, slots, leaving, unjoined } = pooled;
+  const newlyAnswered = process.answered() - pooled.answered;
+  pooled.answered += newlyAnswered;
+  for (const slot of [...unjoined].slice(0, newlyAnswered)) {
     unjoined.delete(slot);
     slot.context.joined();
   }
@@ -191,9 +191,9 @@ function updateSlots(member: PooledProcess): void {
   for (const slot of leaving) if (slots.size > 0 && process.rows() > slot.leftAtRow + 1) slot.release();
 }
 
-function handleExit(member: PooledProcess, outcome: SippExitError | null): void {
-  member.isClosing = true;
-  for (const { context, release } of [...member.slots, ...member.leaving]) {
+function handleExit(pooled: PooledProcess, outcome: SippExitError | null): void {
+  pooled.isClosing = true;
+  for (const { context, release } of [...pooled.slots, ...pooled.leaving]) {
     if (outcome?.side === 'target') context.fail(outcome.cause, outcome.example);
     else if (outcome !== null) context.reportGeneratorError(outcome.cause, outcome.example);
     release();

@@ -19,9 +19,9 @@ import {
 } from './command.ts';
 import { readInjection, renderInjectionPartition } from './injection.ts';
 import { MESSAGES_FILE, type MessageLog, openMessageLog } from './message-log.ts';
-import { isFile, type SippOptions } from './options.ts';
-import { classifySippExit, firstErrorIn, type SippExitError } from './outcome.ts';
-import { freePort } from './ports.ts';
+import { isRelativeFilePath, type SippOptions } from './options.ts';
+import { classifySippExit, findFirstError, type SippExitError } from './outcome.ts';
+import { findFreePort } from './ports.ts';
 import { createSippStatistics } from './statistics.ts';
 import { createFileTail, type FileTail } from './tail.ts';
 
@@ -53,7 +53,7 @@ export interface SippProcessInit {
   readonly destination: SippDestination;
   readonly number: number;
   /** The process's partition of the injection rows. */
-  readonly part: InjectionPartition;
+  readonly partition: InjectionPartition;
   readonly control: Socket;
   /** Returns the current limit of concurrent calls. */
   readonly slots: () => number;
@@ -71,7 +71,7 @@ export function startSipp(init: SippProcessInit): SippProcess {
   const { options, recorder, trace } = init.group;
   let response: string | null = null;
   const statistics = createSippStatistics(recorder, (cause) => init.onFailedCall(cause, cause === 'unexpected-message' ? response : null));
-  let files: Files | null = null;
+  let files: SippOutputFiles | null = null;
   let messages: MessageLog | null = null;
   let controlPort = 0;
   let killProgram: (() => void) | null = null;
@@ -86,20 +86,20 @@ export function startSipp(init: SippProcessInit): SippProcess {
     init.control.send(command, controlPort, CONTROL_HOST, () => {});
   };
   const read = (): void => {
-    let isRow = false;
+    let hasNewRow = false;
     messages?.read();
     files?.errors.read((line) => {
       response = UNEXPECTED_RESPONSE.exec(line)?.[1] ?? response;
     });
     files?.statistics.read((line) => {
-      if (!statistics.row(line)) return;
-      isRow = true;
+      if (!statistics.parseRow(line)) return;
+      hasNewRow = true;
       rows++;
     });
-    files?.responseTimes()?.read(statistics.responseTime);
+    files?.responseTimes()?.read(statistics.parseResponseTime);
     // SIPp reports its current number of users, or its rate, as the target.
     const slots = init.slots();
-    if (isRow && !isFinishing && statistics.target() !== (callRateOf(options, slots) ?? slots)) sentSlots = 0;
+    if (hasNewRow && !isFinishing && statistics.target() !== (callRateOf(options, slots) ?? slots)) sentSlots = 0;
   };
   const syncLimits = (): void => {
     if (rows === 0 || isQuitSent) return;
@@ -137,7 +137,7 @@ export function startSipp(init: SippProcessInit): SippProcess {
     killProgram = program.kill;
     const end = await program.ended;
     read();
-    const error = firstErrorIn(files.stderr());
+    const error = findFirstError(files.stderr());
     const failedCalls = statistics.failed();
     return isKilled ? null : classifySippExit(end, { isQuitRequested: isFinishing, failedCalls, error });
   };
@@ -173,37 +173,37 @@ const notStarted = ({ message }: Error): ProgramEnd => ({ isStarted: false, code
 async function prepareLaunch({
   group,
   number,
-  part,
+  partition,
 }: SippProcessInit): Promise<Pick<SippLaunch, 'inject' | 'controlPort' | 'localPort'> & { folder: string }> {
   const { transport, localIp, scenario, inject } = group.options;
   const [controlPort, localPort] = await Promise.all([
-    freePort('udp', CONTROL_HOST),
-    freePort(transport.startsWith('u') ? 'udp' : 'tcp', localIp),
+    findFreePort('udp', CONTROL_HOST),
+    findFreePort(transport.startsWith('u') ? 'udp' : 'tcp', localIp),
   ]);
   // SIPp runs in this folder and resolves paths against it.
   const folder = resolve(mkdtempSync(join(group.workFolder, `sipp-${group.group}-${number}-`)));
-  if (isFile(scenario)) normalizeScenario(join(group.scenarioFolder, scenario));
-  const parts = inject.map((path, index) => {
+  if (isRelativeFilePath(scenario)) normalizeScenario(join(group.scenarioFolder, scenario));
+  const partitionPaths = inject.map((path, index) => {
     const read = readInjection(readFileSync(join(group.scenarioFolder, path)));
     if (!read.ok) throw new Error(`${path} ${read.problems[0]?.message}`);
-    const rows = renderInjectionPartition(read.value, part.index, part.count, part.used);
-    const own = join(folder, `inject-${index}.csv`);
-    writeFileSync(own, rows);
-    return own;
+    const rows = renderInjectionPartition(read.value, partition.index, partition.count, partition.used);
+    const partitionPath = join(folder, `inject-${index}.csv`);
+    writeFileSync(partitionPath, rows);
+    return partitionPath;
   });
-  return { folder, inject: parts, controlPort, localPort };
+  return { folder, inject: partitionPaths, controlPort, localPort };
 }
 
 /** Normalizes the XML file in place, because media files are resolved relative to it. The file is this node's private copy. */
 function normalizeScenario(path: string): void {
-  const plain = normalizeSippXml(readFileSync(path));
-  if (plain === null) return;
-  const next = `${path}.${process.pid}`;
-  writeFileSync(next, plain);
-  renameSync(next, path);
+  const normalized = normalizeSippXml(readFileSync(path));
+  if (normalized === null) return;
+  const temporaryPath = `${path}.${process.pid}`;
+  writeFileSync(temporaryPath, normalized);
+  renameSync(temporaryPath, path);
 }
 
-interface Files {
+interface SippOutputFiles {
   readonly statistics: FileTail;
   readonly errors: FileTail;
   /** SIPp names this file after the scenario and its PID. Returns null until it exists. */
@@ -213,7 +213,7 @@ interface Files {
   readonly close: () => void;
 }
 
-function openFiles(folder: string): Files {
+function openFiles(folder: string): SippOutputFiles {
   const statistics = createFileTail(join(folder, STATISTICS_FILE));
   const errors = createFileTail(join(folder, ERRORS_FILE));
   const stderrPath = join(folder, 'stderr.log');

@@ -30,9 +30,9 @@ const TIMERS_MAX = 20;
 
 export interface SippStatistics {
   /** Reads a line of the statistics file. Returns true if it was a data row. */
-  readonly row: (line: string) => boolean;
+  readonly parseRow: (line: string) => boolean;
   /** Reads a line of the response time file. */
-  readonly responseTime: (line: string) => void;
+  readonly parseResponseTime: (line: string) => void;
   /** Number of answered calls: those that recorded a response time or completed. */
   readonly answered: () => number;
   readonly started: () => number;
@@ -52,9 +52,9 @@ export function createSippStatistics(recorder: Recorder, onFailed: (cause: strin
   const active = recorder.gauge('sipp_calls_active');
   const lengths = recorder.trend('sipp_call_length');
   const responses = createResponseTimes(recorder);
-  const before = new Map<string, number>();
+  const totals = new Map<string, number>();
   let header: ReadonlyMap<string, number> | null = null;
-  let current = 0;
+  let activeCount = 0;
   let target = 0;
 
   const fail = (cause: string, count: number): void => {
@@ -65,38 +65,38 @@ export function createSippStatistics(recorder: Recorder, onFailed: (cause: strin
   const record = (cell: (column: string) => string): void => {
     const delta = (column: string): number => {
       const total = Number(cell(column)) || 0;
-      const grown = Math.max(0, total - (before.get(column) ?? 0));
-      before.set(column, total);
-      return grown;
+      const increase = Math.max(0, total - (totals.get(column) ?? 0));
+      totals.set(column, total);
+      return increase;
     };
     calls.add(delta('TotalCallCreated'));
-    const good = delta('SuccessfulCall(C)');
-    succeeded.add(good);
+    const succeededCount = delta('SuccessfulCall(C)');
+    succeeded.add(succeededCount);
     retransmissions.add(delta('Retransmissions(C)'));
-    const bad = delta('FailedCall(C)');
+    const failedCount = delta('FailedCall(C)');
     // An unexpected message that ends its call counts as both a message and a failed call. Each column is read only
     // once, because `delta` is stateful.
     let unexpectedCount = 0;
-    let explained = 0;
+    let attributedCount = 0;
     for (const name of new Set([...UNEXPECTED, ...Object.keys(CAUSES)])) {
       const count = delta(`${name}(C)`);
       if (UNEXPECTED.includes(name)) unexpectedCount += count;
       const cause = CAUSES[name];
       if (cause === undefined) continue;
-      explained += count;
+      attributedCount += count;
       fail(cause, count);
     }
     unexpected.add(unexpectedCount);
-    fail('other', bad - explained);
+    fail('other', failedCount - attributedCount);
     const meanMs = parseSippDurationMs(cell('CallLength(P)'));
-    if (meanMs !== null) for (let index = 0; index < good + bad; index++) lengths.record(meanMs);
-    const now = Number(cell('CurrentCall')) || 0;
-    active.add(now - current);
-    current = now;
+    if (meanMs !== null) for (let index = 0; index < succeededCount + failedCount; index++) lengths.record(meanMs);
+    const activeNow = Number(cell('CurrentCall')) || 0;
+    active.add(activeNow - activeCount);
+    activeCount = activeNow;
     target = Number(cell('TargetRate')) || 0;
   };
   return {
-    row(line) {
+    parseRow(line) {
       const cells = line.split(';');
       if (header === null) header = new Map(cells.map((name, index) => [name, index]));
       else if (cells.length < header.size - 1) return false;
@@ -107,24 +107,24 @@ export function createSippStatistics(recorder: Recorder, onFailed: (cause: strin
       }
       return false;
     },
-    responseTime: responses.line,
-    answered: () => Math.max(before.get('SuccessfulCall(C)') ?? 0, responses.most()),
-    started: () => before.get('TotalCallCreated') ?? 0,
-    failed: () => before.get('FailedCall(C)') ?? 0,
-    active: () => current,
+    parseResponseTime: responses.line,
+    answered: () => Math.max(totals.get('SuccessfulCall(C)') ?? 0, responses.countMax()),
+    started: () => totals.get('TotalCallCreated') ?? 0,
+    failed: () => totals.get('FailedCall(C)') ?? 0,
+    active: () => activeCount,
     target: () => target,
     close() {
-      active.add(-current);
-      if (current > 0) recorder.counter('sipp_calls_cut').add(current);
-      current = 0;
+      active.add(-activeCount);
+      if (activeCount > 0) recorder.counter('sipp_calls_cut').add(activeCount);
+      activeCount = 0;
     },
   };
 }
 
 /** Parses the `Date_ms;response_time_ms;rtd_no` rows of the response time file. */
-function createResponseTimes(recorder: Recorder): { line: (line: string) => void; most: () => number } {
+function createResponseTimes(recorder: Recorder): { line: (line: string) => void; countMax: () => number } {
   const timers = new Map<string, { trend: { record(value: number): void }; count: number }>();
-  let most = 0;
+  let countMax = 0;
   return {
     line(line) {
       const [, time = '', name = ''] = line.split(';');
@@ -138,9 +138,9 @@ function createResponseTimes(recorder: Recorder): { line: (line: string) => void
       }
       timer.trend.record(ms);
       timer.count++;
-      most = Math.max(most, timer.count);
+      countMax = Math.max(countMax, timer.count);
     },
-    most: () => most,
+    countMax: () => countMax,
   };
 }
 

@@ -16,7 +16,7 @@ const LINE_CHARACTERS_MAX = 64 * 1024;
 /** The file need not exist yet. */
 export function createFileTail(path: string): FileTail {
   let fd: number | null = null;
-  let rest = '';
+  let partialLine = '';
   const open = (): number | null => {
     try {
       return openSync(path, 'r');
@@ -30,16 +30,16 @@ export function createFileTail(path: string): FileTail {
       fd ??= open();
       if (fd === null) return;
       for (let bytes = readSync(fd, chunk); bytes > 0; bytes = readSync(fd, chunk)) {
-        const lines = (rest + chunk.toString('latin1', 0, bytes)).split('\n');
-        rest = lines.pop() ?? '';
-        if (rest.length > LINE_CHARACTERS_MAX) rest = '';
+        const lines = (partialLine + chunk.toString('latin1', 0, bytes)).split('\n');
+        partialLine = lines.pop() ?? '';
+        if (partialLine.length > LINE_CHARACTERS_MAX) partialLine = '';
         for (const line of lines) onLine(line.replace(/\r$/, ''));
       }
     },
     close() {
       if (fd !== null) closeSync(fd);
       fd = null;
-      rest = '';
+      partialLine = '';
     },
   };
 }

@@ -31,20 +31,20 @@ const UPLINK_BPS = 8 * 900;
 const prefixKeys = (key: string, problems: readonly Problem[]): Problem[] =>
   problems.map((problem) => ({ ...problem, key: problem.key === undefined ? key : `${key}.${problem.key}` }));
 
-function check({ before, after, stream, socket }: ViewerOptions, facts: ValidationEnvironment): Problem[] {
-  const files = Object.entries({ before, after }).flatMap(([list, calls]) =>
-    calls.flatMap((call, index) => requestFilesOf(call).map(({ key, path }) => ({ key: `${list}[${index}].${key}`, path }))),
+function check({ before, after, stream, socket }: ViewerOptions, environment: ValidationEnvironment): Problem[] {
+  const files = Object.entries({ before, after }).flatMap(([list, requests]) =>
+    requests.flatMap((request, index) => requestFilesOf(request).map(({ key, path }) => ({ key: `${list}[${index}].${key}`, path }))),
   );
-  const problems = [...missingFiles(files, facts), ...prefixKeys('stream', connectionSettingsProblems(stream, facts))];
+  const problems = [...missingFiles(files, environment), ...prefixKeys('stream', connectionSettingsProblems(stream, environment))];
   if (!stream.url.includes('${') && !/^https?:\/\//.test(stream.url)) {
     problems.push({ code: 'QUILT_HLS_URL', message: `not an http(s) URL: ${stream.url}`, key: 'stream.url' });
   }
   if (socket === undefined) return problems;
-  return [...problems, ...prefixKeys('socket', [...socketProblems(socket), ...connectionSettingsProblems(socket, facts)])];
+  return [...problems, ...prefixKeys('socket', [...socketProblems(socket), ...connectionSettingsProblems(socket, environment)])];
 }
 
 function targetsOf({ before, after, stream, socket }: ViewerOptions): string[] {
-  const urls = [stream.url, socket?.url, ...[...before, ...after].map((call) => call.url), stream.proxy, socket?.proxy];
+  const urls = [stream.url, socket?.url, ...[...before, ...after].map((request) => request.url), stream.proxy, socket?.proxy];
   return [...new Set(urls.filter((url) => url !== undefined))];
 }
 
@@ -57,7 +57,7 @@ function connections({ stream, socket }: ViewerOptions): HeldConnectionsByUrl {
 /** Metrics that both types declare are listed only once. */
 const metrics: readonly MetricDeclaration[] = [
   ...hlsMetrics,
-  ...websocketMetrics.filter(({ name }) => !hlsMetrics.some((known) => known.name === name) && name !== 'ws_http_req_duration'),
+  ...websocketMetrics.filter(({ name }) => !hlsMetrics.some((hlsMetric) => hlsMetric.name === name) && name !== 'ws_http_req_duration'),
 ];
 
 function once({ before, after, stream, socket }: ViewerOptions, stayMs: number): OncePlan<ViewerOptions> {
@@ -87,14 +87,14 @@ async function prepare({
   for (const target of targetsOf(options)) if (hostPortOf(target) !== null && !target.includes('${')) admitTarget(target);
   const { stream, socket } = options;
   const shared = { recorder, clock, admitTarget, trace };
-  const audience = new HlsViewerGroup({
+  const hlsGroup = new HlsViewerGroup({
     ...shared,
     options: stream,
     series: createHlsSeries(recorder),
     link: loadConnectionSettings(stream, readFile),
   });
   const group: ViewerGroup = {
-    audience,
+    hlsGroup,
     socketGroup: socket === undefined ? null : createSocketGroup(socket, { ...shared, link: loadConnectionSettings(socket, readFile) }),
     before: compileSetupRequests(options.before, recorder, 'hls_http_req_duration', readFile),
     after: compileSetupRequests(options.after, recorder, 'hls_http_req_duration', readFile),
@@ -102,10 +102,10 @@ async function prepare({
   return {
     create: (context) => new ViewerEndpoint(group, context),
     flush() {
-      audience.recordMetrics();
+      hlsGroup.recordMetrics();
       group.socketGroup?.deliveries?.evaluateExpired(clock.nowMs());
     },
-    close: audience.transport.close,
+    close: hlsGroup.transport.close,
   };
 }
 

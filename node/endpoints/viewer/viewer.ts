@@ -11,7 +11,7 @@ import { ReconnectingSocket, type SocketGroup } from '../../protocols/websocket/
 import type { WebSocketSessionContext } from '../../protocols/websocket/session.ts';
 
 export interface ViewerGroup {
-  readonly audience: HlsViewerGroup;
+  readonly hlsGroup: HlsViewerGroup;
   /** Null if the viewers have no socket. */
   readonly socketGroup: SocketGroup | null;
   readonly before: readonly RequestStep[];
@@ -25,7 +25,7 @@ export class ViewerEndpoint implements Endpoint {
   readonly #group: ViewerGroup;
   readonly #context: EndpointContext;
   readonly #cookies = createCookieJar();
-  readonly #caller: HttpSession;
+  readonly #httpSession: HttpSession;
   #playback: PlaybackSession | null = null;
   #socket: ReconnectingSocket | null = null;
   /** True if the stream ended before the viewer was asked to leave. */
@@ -34,26 +34,26 @@ export class ViewerEndpoint implements Endpoint {
   constructor(group: ViewerGroup, context: EndpointContext) {
     this.#group = group;
     this.#context = context;
-    this.#caller = new HttpSession(group.audience.transport, context, this.#cookies);
+    this.#httpSession = new HttpSession(group.hlsGroup.transport, context, this.#cookies);
   }
 
   leave(): void {
-    if (this.#playback === null || this.#context.leaving === 'now') this.#caller.leaveBy(this.#group.audience.init.clock.nowMs());
+    if (this.#playback === null || this.#context.leaving === 'now') this.#httpSession.leaveBy(this.#group.hlsGroup.init.clock.nowMs());
     this.#playback?.leave();
     this.#socket?.leave();
   }
 
   cut(): void {
-    this.#caller.cut();
+    this.#httpSession.cut();
     this.#playback?.cut();
     this.#socket?.cut();
   }
 
   async run(): Promise<void> {
-    const { before, after, audience } = this.#group;
-    const { clock } = audience.init;
+    const { before, after, hlsGroup } = this.#group;
+    const { clock } = hlsGroup.init;
     const context = this.#context;
-    const caller = this.#caller;
+    const caller = this.#httpSession;
     try {
       const dueMs = await performRequestSteps(before, { caller, clock, context, dueMs: context.dueMs, phase: 'before' });
       if (dueMs === null && context.leaving === null) context.session?.('lost');
@@ -61,14 +61,14 @@ export class ViewerEndpoint implements Endpoint {
       // Release the login connection, which a server may keep open for minutes. Workers are sized only for the file
       // descriptors of the stream and the socket.
       caller.release();
-      const staying = this.#runSocket(dueMs);
-      this.#playback = new PlaybackSession(audience, { context, captured: caller.captured, cookies: this.#cookies });
+      const socketDone = this.#runSocket(dueMs);
+      this.#playback = new PlaybackSession(hlsGroup, { context, captured: caller.captured, cookies: this.#cookies });
       const end = await this.#playback.run(dueMs, context.joined);
       if (end === 'over') {
         this.#hasStreamEnded = true;
         this.#socket?.leave();
       }
-      await staying;
+      await socketDone;
       if (context.leaving === 'now' || after.length === 0) return;
       caller.leaveBy(clock.nowMs() + context.graceMs * AFTER_GRACE_FRACTION);
       await performRequestSteps(after, { caller, clock, context, dueMs: clock.nowMs(), phase: 'after' });
@@ -85,7 +85,7 @@ export class ViewerEndpoint implements Endpoint {
     return new Promise((resolve) => {
       this.#socket = new ReconnectingSocket(socketGroup, {
         context: this.#socketContext(),
-        captured: this.#caller.captured,
+        captured: this.#httpSession.captured,
         cookies: this.#cookies,
         idPrefix: () => `${values['endpoint.id'] ?? endpointIndex}.${sessionIndex}.`,
         onOver: () => resolve(),

@@ -8,20 +8,20 @@ import { connectionSettingsProblems, missingFiles } from '../../protocols/http/t
 import { type WebrtcOptions, webrtcBehaviorOf } from './options.ts';
 import { publishedKindsOf } from './publish-subscribe.ts';
 
-export function checkWebrtcOptions(options: WebrtcOptions, facts: ValidationEnvironment): Problem[] {
+export function checkWebrtcOptions(options: WebrtcOptions, environment: ValidationEnvironment): Problem[] {
   const { signaling, signalingOptions } = webrtcBehaviorOf(options);
   const files = (['before', 'after'] as const).flatMap((list) =>
-    options[list].flatMap((call, index) => requestFilesOf(call).map(({ key, path }) => ({ key: `${list}[${index}].${key}`, path }))),
+    options[list].flatMap((request, index) => requestFilesOf(request).map(({ key, path }) => ({ key: `${list}[${index}].${key}`, path }))),
   );
   return [
-    ...missingFiles(files, facts),
-    ...connectionSettingsProblems(options, facts),
+    ...missingFiles(files, environment),
+    ...connectionSettingsProblems(options, environment),
     ...(signaling.check?.(signalingOptions) ?? []).map((problem) => ({ ...problem, key: `${signaling.name}.${problem.key}` })),
-    ...roleProblems(options),
+    ...capabilityProblems(options),
   ];
 }
 
-function roleProblems(options: WebrtcOptions): Problem[] {
+function capabilityProblems(options: WebrtcOptions): Problem[] {
   const { capabilities, sends, subscription } = webrtcBehaviorOf(options);
   const { title, publishersMax, defaults } = capabilities;
   const { data, ice, turns } = options;

@@ -13,7 +13,7 @@ export interface DataEnvelope {
   unwrap(message: string | Uint8Array): string | null;
 }
 
-interface MessagesOptions {
+interface DataMessagesOptions {
   readonly rate: number;
   readonly size: number;
 }
@@ -26,18 +26,18 @@ const NO_ENVELOPE: DataEnvelope = {
 export class DataMessages {
   /** Whether any channel has opened. */
   isOpen = false;
-  readonly #options: MessagesOptions;
-  readonly #parts: VisitContext;
+  readonly #options: DataMessagesOptions;
+  readonly #visit: VisitContext;
   #isSending = false;
 
-  constructor(options: MessagesOptions, parts: VisitContext) {
+  constructor(options: DataMessagesOptions, visit: VisitContext) {
     this.#options = options;
-    this.#parts = parts;
+    this.#visit = visit;
   }
 
   /** Listens on a newly opened channel. Sending uses the first locally created channel. */
   attach(channel: DataChannel, isLocal: boolean, envelope = NO_ENVELOPE): void {
-    const { clock, context } = this.#parts;
+    const { clock, context } = this.#visit;
     const { rate } = this.#options;
     this.isOpen = true;
     channel.onMessage = (message) => this.#receive(envelope.unwrap(message));
@@ -47,11 +47,11 @@ export class DataMessages {
   }
 
   #sendAt(dueMs: number, channel: DataChannel, envelope: DataEnvelope): void {
-    const { dialogue, name, context, series } = this.#parts;
+    const { client, name, context, series } = this.#visit;
     const { size, rate } = this.#options;
-    dialogue.at(dueMs, () => {
-      const head = `{"from":${JSON.stringify(name)},"sentAtMs":${(dueMs - context.runStartMs).toFixed(2)},"padding":"`;
-      if (channel.send(envelope.wrap(`${head.padEnd(size - 2, 'x')}"}`))) series.dataSent.add(1);
+    client.at(dueMs, () => {
+      const prefix = `{"from":${JSON.stringify(name)},"sentAtMs":${(dueMs - context.runStartMs).toFixed(2)},"padding":"`;
+      if (channel.send(envelope.wrap(`${prefix.padEnd(size - 2, 'x')}"}`))) series.dataSent.add(1);
       else context.fail('data-blocked', `data channel ${channel.label} is closed or its send buffer is full`);
       this.#sendAt(dueMs + 1000 / rate, channel, envelope);
     });
@@ -59,7 +59,7 @@ export class DataMessages {
 
   #receive(text: string | null): void {
     if (text === null) return;
-    const { name, context, clock, series } = this.#parts;
+    const { name, context, clock, series } = this.#visit;
     series.dataReceived.add(1);
     // Echo servers may prefix the message with text.
     const { from, sentAtMs } = (parseJson(text.slice(text.indexOf('{'))) ?? {}) as { from?: unknown; sentAtMs?: unknown };

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { GroupContext } from '../../api/endpoint.ts';
 import { hostPortOf } from '../../base/host-port.ts';
-import type { CallOptions } from '../../plan/http-call-schema.ts';
+import type { HttpCallOptions } from '../../plan/http-call-schema.ts';
 import { compileTemplate, type Template } from '../../plan/template.ts';
 import { type CompiledRequest, compileRequest, type RequestMetrics } from '../../protocols/http/compile-request.ts';
 import type { RequestStep } from '../../protocols/http/request-steps.ts';
@@ -19,7 +19,7 @@ import { createVisitSeries } from './metrics.ts';
 import { type WebrtcOptions, webrtcBehaviorOf } from './options.ts';
 import { publishedKindsOf } from './publish-subscribe.ts';
 import type { SignalingClientGroup } from './signaling-client.ts';
-import { targetsOf } from './targets.ts';
+import { webrtcTargetsOf } from './targets.ts';
 import type { SignalingSessionFactory } from './types.ts';
 
 export interface WebrtcGroup extends SignalingClientGroup {
@@ -48,7 +48,7 @@ export async function prepareWebrtcGroup(
   const { options, recorder, clock, health, admitTarget, wallNowMs, scenarioFolder, trace } = context;
   const { signaling, signalingOptions, capabilities, sends, subscription } = webrtcBehaviorOf(options);
   const { ice, data, timeout: timeoutMs } = options;
-  for (const target of targetsOf(options)) if (hostPortOf(target) !== null) admitTarget(target);
+  for (const target of webrtcTargetsOf(options)) if (hostPortOf(target) !== null) admitTarget(target);
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
   const link = loadConnectionSettings(options, readFile);
   const metricsOf = (name: string): RequestMetrics => ({
@@ -57,15 +57,15 @@ export async function prepareWebrtcGroup(
     },
     giveUp() {},
   });
-  const callOf = (configured: CallOptions): CompiledRequest =>
+  const compileWithDefaults = (configured: HttpCallOptions): CompiledRequest =>
     compileRequest(configured, { method: 'POST', timeoutMs, expect: [[200, 299]], keepsBodyStart: true, metricsOf, recorder, readFile });
-  const stepOf = (configured: SetupRequestOptions): RequestStep => ({
-    call: callOf(configured),
+  const compileHookStep = (configured: SetupRequestOptions): RequestStep => ({
+    call: compileWithDefaults(configured),
     think: configured.think,
     repeat: configured.repeat ?? 1,
   });
-  const before = options.before.map(stepOf);
-  const after = options.after.map(stepOf);
+  const before = options.before.map(compileHookStep);
+  const after = options.after.map(compileHookStep);
   const createSession = await signaling.prepare(signalingOptions, {
     sends,
     subscription,
@@ -73,7 +73,7 @@ export async function prepareWebrtcGroup(
     isTrickling: ice.trickle,
     lacksRelay: ice.relayOnly && ice.servers.length === 0,
     wallNowMs,
-    compileCall: callOf,
+    compileCall: compileWithDefaults,
   });
   const peers = openPeers({ clock, recorder, health, admitTarget, onPair, trace });
   const library = peers.fallback !== null || data !== undefined || capabilities.needsChannels ? dataChannelLibrary() : null;
@@ -82,7 +82,7 @@ export async function prepareWebrtcGroup(
     throw new Error(library);
   }
   const series = createVisitSeries(recorder, peers.fallback);
-  const unpublished = subscription.publishers > 0 && !capabilities.needsSending ? 'media' : 'data channel';
+  const joinedWhenNotPublishing = subscription.publishers > 0 && !capabilities.needsSending ? 'media' : 'data channel';
   return {
     options,
     clock,
@@ -95,7 +95,7 @@ export async function prepareWebrtcGroup(
     createSession,
     before,
     after,
-    joinedWhen: publishedKindsOf(sends).length > 0 ? 'connection' : unpublished,
+    joinedWhen: publishedKindsOf(sends).length > 0 ? 'connection' : joinedWhenNotPublishing,
     transport: createHttpTransport({
       clock,
       admitTarget,

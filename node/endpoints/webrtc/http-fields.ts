@@ -9,7 +9,7 @@ const LINK_CHARACTERS_MAX = 8_192;
 /** Matches a link's target or one of its parameters. */
 const LINK_TOKEN = /<([^<>]*)>|;\s*([\w-]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^;,\s]*))/g;
 
-export function iceServersIn(field: string | readonly string[] = ''): IceServer[] {
+export function parseIceServerLinks(field: string | readonly string[] = ''): IceServer[] {
   const links: { url: string; parameters: Map<string, string> }[] = [];
   for (const [, url, name = '', quoted, bare = ''] of String(field).slice(0, LINK_CHARACTERS_MAX).matchAll(LINK_TOKEN)) {
     if (url !== undefined) links.push({ url, parameters: new Map() });
@@ -20,15 +20,19 @@ export function iceServersIn(field: string | readonly string[] = ''): IceServer[
     .map(({ url, parameters }) => ({ url, username: parameters.get('username'), credential: parameters.get('credential') }));
 }
 
-const linesOf = (sdp: string, start: string): string[] => sdp.split(/\r?\n/).filter((line) => line.startsWith(start));
+const linesStartingWith = (sdp: string, prefix: string): string[] => sdp.split(/\r?\n/).filter((line) => line.startsWith(prefix));
 
 export const sdpAttributeValues = (sdp: string, attribute: string): string[] =>
-  linesOf(sdp, `a=${attribute}:`).map((line) => line.slice(attribute.length + 3));
+  linesStartingWith(sdp, `a=${attribute}:`).map((line) => line.slice(attribute.length + 3));
 
 /** Builds an SDP fragment with the BUNDLE group, ICE credentials and candidates of a local description. */
 export function sdpFragmentOf(sdp: string): string {
-  const head = ['a=group:BUNDLE', 'm=', 'a=mid:', 'a=ice-ufrag:', 'a=ice-pwd:'].flatMap((start) => linesOf(sdp, start).slice(0, 1));
-  return [...new Set([...head, ...linesOf(sdp, 'a=candidate:'), ...linesOf(sdp, 'a=end-of-candidates')]), ''].join('\r\n');
+  const head = ['a=group:BUNDLE', 'm=', 'a=mid:', 'a=ice-ufrag:', 'a=ice-pwd:'].flatMap((prefix) =>
+    linesStartingWith(sdp, prefix).slice(0, 1),
+  );
+  return [...new Set([...head, ...linesStartingWith(sdp, 'a=candidate:'), ...linesStartingWith(sdp, 'a=end-of-candidates')]), ''].join(
+    '\r\n',
+  );
 }
 
 export const candidateLines = (candidates: readonly TrickleCandidate[]): string =>

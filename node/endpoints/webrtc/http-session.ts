@@ -11,7 +11,7 @@ import type { HttpResponse, SplitUrl } from '../../protocols/http/types.ts';
 import { resolveLocation, splitUrl, withUrlCredentials } from '../../protocols/http/url.ts';
 import type { IceServer } from '../../protocols/webrtc/link/types.ts';
 import type { Peer } from '../../protocols/webrtc/types.ts';
-import { candidateLines, iceServersIn, sdpAttributeValues, sdpFragmentOf } from './http-fields.ts';
+import { candidateLines, parseIceServerLinks, sdpAttributeValues, sdpFragmentOf } from './http-fields.ts';
 import { receiveCountsOf } from './publish-subscribe.ts';
 import { httpUrlSchema } from './schemas.ts';
 import { TrickleBuffer, type TrickleCandidate } from './trickle.ts';
@@ -32,21 +32,21 @@ interface HttpSessionGroup extends SignalingGroup {
   iceServers: readonly IceServer[];
 }
 
-interface Request {
+interface SessionRequest {
   readonly method: string;
   readonly headers?: readonly string[];
   readonly body?: string;
   /** Accepts responses other than 2xx. */
-  readonly isExpected?: (answer: HttpResponse) => boolean;
+  readonly isExpected?: (response: HttpResponse) => boolean;
 }
 
 const REDIRECTS_MAX = 5;
-const SDP = ['content-type', 'application/sdp'];
-const FRAGMENT = ['content-type', 'application/trickle-ice-sdpfrag'];
+const SDP_HEADERS = ['content-type', 'application/sdp'];
+const FRAGMENT_HEADERS = ['content-type', 'application/trickle-ice-sdpfrag'];
 
 const isRedirect = ({ status }: HttpResponse): boolean => status === 307 || status === 308;
-const hasDescription = (answer: HttpResponse): boolean => answer.text().startsWith('v=0');
-const isCounterOffer = (answer: HttpResponse): boolean => answer.status === 406 && hasDescription(answer);
+const hasDescription = (response: HttpResponse): boolean => response.text().startsWith('v=0');
+const isCounterOffer = (response: HttpResponse): boolean => response.status === 406 && hasDescription(response);
 /** Servers need not support trickle ICE or ICE restarts. */
 const isUnsupported = ({ status }: HttpResponse): boolean => status === 405 || status === 422 || status === 501;
 
@@ -55,58 +55,58 @@ export function prepareHttpSessions({ url, token, headers }: HttpSessionOptions,
   if (token !== undefined) fields.set('authorization', compileTemplate(`Bearer ${token}`));
   for (const [name, value] of Object.entries(headers)) fields.set(name.toLowerCase(), compileTemplate(value));
   const shared: HttpSessionGroup = { ...group, url: compileTemplate(url, urlEscape), headers: [...fields], iceServers: [] };
-  return (stage) => new HttpSession(shared, stage);
+  return (host) => new HttpSession(shared, host);
 }
 
 class HttpSession implements SignalingSession {
   readonly outlivesConnections = true;
   readonly #shared: HttpSessionGroup;
-  readonly #stage: SignalingHost;
+  readonly #host: SignalingHost;
   #url = '';
   #peer: Peer | null = null;
   #trickle: TrickleBuffer | null = null;
   /** SDP fragment of the latest local description. */
   #fragment = '';
   /** The session URL. Null until the offer is sent. */
-  #session: Promise<SplitUrl> | null = null;
+  #sessionUrl: Promise<SplitUrl> | null = null;
   /** Entity tag of the ICE session. */
   #entityTag: string | undefined;
   /** A PATCH that fails because the DELETE overtook it is not a server error. */
   #isLeaving = false;
 
-  constructor(shared: HttpSessionGroup, stage: SignalingHost) {
+  constructor(shared: HttpSessionGroup, host: SignalingHost) {
     this.#shared = shared;
-    this.#stage = stage;
+    this.#host = host;
   }
 
   async join(): Promise<void> {
     const shared = this.#shared;
-    this.#url = this.#stage.client.render(shared.url);
+    this.#url = this.#host.client.render(shared.url);
     const endpoint = splitUrl(this.#url);
     if (endpoint === undefined) throw visitGeneratorError('cannot-render', `not an http(s) URL: ${this.#url}`);
     if (shared.lacksRelay)
-      shared.iceServers = iceServersIn((await this.#send('ICE servers', endpoint, { method: 'OPTIONS' })).headers.link);
-    const peer = this.#open();
-    const posting = this.#send('offer', endpoint, {
+      shared.iceServers = parseIceServerLinks((await this.#send('ICE servers', endpoint, { method: 'OPTIONS' })).headers.link);
+    const peer = this.#openPeer();
+    const offerResponse = this.#send('offer', endpoint, {
       method: 'POST',
-      headers: SDP,
+      headers: SDP_HEADERS,
       body: await this.#awaitLocalDescription(peer.offer()),
       isExpected: isCounterOffer,
     });
-    this.#session = posting.then(sessionOf);
-    const session = await this.#session;
-    const answer = await posting;
-    assertHasDescription(answer);
-    this.#entityTag = answer.headers.etag;
-    shared.iceServers = iceServersIn(answer.headers.link);
-    if (isCounterOffer(answer)) {
+    this.#sessionUrl = offerResponse.then(sessionUrlOf);
+    const sessionUrl = await this.#sessionUrl;
+    const response = await offerResponse;
+    assertHasDescription(response);
+    this.#entityTag = response.headers.etag;
+    shared.iceServers = parseIceServerLinks(response.headers.link);
+    if (isCounterOffer(response)) {
       peer.close();
-      await this.#send('answer', session, {
+      await this.#send('answer', sessionUrl, {
         method: 'PATCH',
-        headers: SDP,
-        body: await this.#awaitLocalDescription(this.#open().answer(answer.text())),
+        headers: SDP_HEADERS,
+        body: await this.#awaitLocalDescription(this.#openPeer().answer(response.text())),
       });
-    } else peer.applyAnswer(answer.text());
+    } else peer.applyAnswer(response.text());
     this.#trickle?.release();
   }
 
@@ -115,14 +115,14 @@ class HttpSession implements SignalingSession {
     if (peer === null) return;
     this.#trickle?.hold();
     await this.#awaitLocalDescription(peer.offer({ restartsIce: true }));
-    const answer = await this.#patch('restart ICE', '"*"', this.#fragment);
+    const response = await this.#patch('restart ICE', '"*"', this.#fragment);
     if (this.#isLeaving) return;
-    const text = answer.text();
+    const text = response.text();
     const [ufrag] = sdpAttributeValues(text, 'ice-ufrag');
     const [password] = sdpAttributeValues(text, 'ice-pwd');
     if (ufrag === undefined || password === undefined)
-      throw visitTargetError('restart-refused', `no new ICE credentials: restart ICE ${describeResponse(answer)}`);
-    this.#entityTag = answer.headers.etag;
+      throw visitTargetError('restart-refused', `no new ICE credentials: restart ICE ${describeResponse(response)}`);
+    this.#entityTag = response.headers.etag;
     peer.applyIceCredentials(ufrag, password);
     for (const candidate of sdpAttributeValues(text, 'candidate')) peer.addCandidate(`candidate:${candidate}`);
     this.#trickle?.release();
@@ -132,15 +132,15 @@ class HttpSession implements SignalingSession {
     this.#isLeaving = true;
     // A server may already have removed the session of a viewer whose stream ended.
     const isExpected = ({ status }: HttpResponse): boolean => status === 404 || status === 410;
-    if (this.#session !== null) await this.#send('leave', await this.#session, { method: 'DELETE', isExpected });
+    if (this.#sessionUrl !== null) await this.#send('leave', await this.#sessionUrl, { method: 'DELETE', isExpected });
   }
 
-  #open(): Peer {
+  #openPeer(): Peer {
     const { subscription, iceServers, isTrickling } = this.#shared;
     const send = (candidates: readonly TrickleCandidate[]): void =>
-      this.#stage.client.queue(() => this.#patch('candidates', this.#entityTag, this.#fragment + candidateLines(candidates)));
+      this.#host.client.queue(() => this.#patch('candidates', this.#entityTag, this.#fragment + candidateLines(candidates)));
     this.#trickle = isTrickling ? new TrickleBuffer(send) : null;
-    this.#peer = this.#stage.openPeer({
+    this.#peer = this.#host.openPeer({
       isSending: true,
       receives: receiveCountsOf(subscription),
       url: this.#url,
@@ -157,31 +157,32 @@ class HttpSession implements SignalingSession {
   }
 
   async #patch(name: string, entityTag: string | undefined, body: string): Promise<HttpResponse> {
-    const headers = entityTag === undefined ? FRAGMENT : [...FRAGMENT, 'if-match', entityTag];
-    return this.#send(name, await (this.#session as Promise<SplitUrl>), {
+    const headers = entityTag === undefined ? FRAGMENT_HEADERS : [...FRAGMENT_HEADERS, 'if-match', entityTag];
+    return this.#send(name, await (this.#sessionUrl as Promise<SplitUrl>), {
       method: 'PATCH',
       headers,
       body,
-      isExpected: (answer) => this.#isLeaving || isUnsupported(answer),
+      isExpected: (response) => this.#isLeaving || isUnsupported(response),
     });
   }
 
   /** Servers balance load with redirects, so the token is also sent to other allowed targets, but never from https to http. */
-  async #send(name: string, first: SplitUrl, { method, headers = [], body, isExpected }: Request): Promise<HttpResponse> {
-    const { client } = this.#stage;
+  async #send(name: string, firstUrl: SplitUrl, { method, headers = [], body, isExpected }: SessionRequest): Promise<HttpResponse> {
+    const { client } = this.#host;
     const fields =
       withUrlCredentials(
         this.#shared.headers.flatMap(([field, value]) => [field, client.render(value)]),
         this.#url,
       ) ?? [];
-    const isAccepted = (answer: HttpResponse): boolean => answer.status < 300 || isRedirect(answer) || isExpected?.(answer) === true;
-    let location = first;
+    const isAccepted = (response: HttpResponse): boolean =>
+      response.status < 300 || isRedirect(response) || isExpected?.(response) === true;
+    let location = firstUrl;
     for (let redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
       if (this.#url.startsWith('https:') && !location.origin.startsWith('https:'))
         throw visitTargetError('redirect-refused', `${name}: the server redirected from https to ${location.origin}`);
-      const answer = await client.request(name, { ...location, method, headers: [...fields, ...headers], body }, isAccepted);
-      if (!isRedirect(answer)) return answer;
-      location = locationOf(name, answer);
+      const response = await client.request(name, { ...location, method, headers: [...fields, ...headers], body }, isAccepted);
+      if (!isRedirect(response)) return response;
+      location = locationOf(name, response);
       if (!client.isTarget(location.origin))
         throw visitTargetError('redirect-refused', `${name}: ${location.origin} is not among the run's targets`);
     }
@@ -189,14 +190,14 @@ class HttpSession implements SignalingSession {
   }
 }
 
-function assertHasDescription(answer: HttpResponse): void {
-  if (!hasDescription(answer)) throw visitTargetError('garbage', `no SDP: offer ${describeResponse(answer)}`);
+function assertHasDescription(response: HttpResponse): void {
+  if (!hasDescription(response)) throw visitTargetError('garbage', `no SDP: offer ${describeResponse(response)}`);
 }
 
 /** Returns the session URL. A created session must be deleted later, even if its response is otherwise invalid. */
-function sessionOf(answer: HttpResponse): SplitUrl {
-  if (answer.status !== 201) assertHasDescription(answer);
-  return locationOf('offer', answer);
+function sessionUrlOf(response: HttpResponse): SplitUrl {
+  if (response.status !== 201) assertHasDescription(response);
+  return locationOf('offer', response);
 }
 
 function locationOf(name: string, { request, headers, status }: HttpResponse): SplitUrl {

@@ -12,7 +12,7 @@ import { visitMetrics } from './metrics.ts';
 import { optionsSchema, type WebrtcOptions, webrtcBehaviorOf } from './options.ts';
 import { WebrtcParticipant } from './participant.ts';
 import { packetsReceivedPerS, packetsSentPerS, publishedKindsOf, sentBps } from './publish-subscribe.ts';
-import { targetsOf } from './targets.ts';
+import { webrtcTargetsOf } from './targets.ts';
 
 /** CPU cost in millicores of one packet per second (sent or received), and of signaling, consent checks and RTCP. */
 const MILLICORES_PER_PACKET = 0.016;
@@ -61,7 +61,7 @@ export const endpointType: EndpointType<WebrtcOptions> = {
   options: optionsSchema,
   once,
   check: checkWebrtcOptions,
-  targets: targetsOf,
+  targets: webrtcTargetsOf,
   metrics: [...peerMetrics, ...visitMetrics],
   names: ['sdp.offer', 'sdp.answer', 'candidate', 'candidate.mid'],
   costMillicores,

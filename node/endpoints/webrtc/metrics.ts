@@ -53,8 +53,8 @@ export const visitMetrics: readonly MetricDeclaration[] = [
 
 export const createVisitSeries = (recorder: Recorder, fallback: string | null) => ({
   /** `durationMs` is null if no response arrived. */
-  request(name: string, tookMs: number | null, hasFailed: boolean): void {
-    if (tookMs !== null) recorder.trend('webrtc_req_duration', { name }).record(tookMs);
+  request(name: string, durationMs: number | null, hasFailed: boolean): void {
+    if (durationMs !== null) recorder.trend('webrtc_req_duration', { name }).record(durationMs);
     recorder.rate('webrtc_req_failed', { name }).add(hasFailed);
   },
   joinFailed: recorder.rate('webrtc_join_failed'),

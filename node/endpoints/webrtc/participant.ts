@@ -16,29 +16,29 @@ export class WebrtcParticipant implements Endpoint {
   readonly #group: WebrtcGroup;
   readonly #context: EndpointContext;
   readonly #cookies = createCookieJar();
-  readonly #caller: HttpSession;
+  readonly #httpSession: HttpSession;
   #visit: Visit | null = null;
 
   constructor(group: WebrtcGroup, context: EndpointContext) {
     this.#group = group;
     this.#context = context;
-    this.#caller = new HttpSession(group.transport, context, this.#cookies);
+    this.#httpSession = new HttpSession(group.transport, context, this.#cookies);
   }
 
   leave(): void {
-    if (this.#visit === null || this.#context.leaving === 'now') this.#caller.leaveBy(this.#group.clock.nowMs());
+    if (this.#visit === null || this.#context.leaving === 'now') this.#httpSession.leaveBy(this.#group.clock.nowMs());
     this.#visit?.leave();
   }
 
   cut(): void {
-    this.#caller.cut();
+    this.#httpSession.cut();
     this.#visit?.cut();
   }
 
   async run(): Promise<void> {
     const { before, after, clock } = this.#group;
     const context = this.#context;
-    const caller = this.#caller;
+    const caller = this.#httpSession;
     try {
       const dueMs = await performRequestSteps(before, { caller, clock, context, dueMs: context.dueMs, phase: 'before' });
       if (dueMs === null && context.leaving === null) context.session?.('lost');
@@ -52,21 +52,21 @@ export class WebrtcParticipant implements Endpoint {
     }
   }
 
-  async #runVisits(firstMs: number): Promise<void> {
+  async #runVisits(firstDueMs: number): Promise<void> {
     const { clock, options } = this.#group;
     const { reconnect } = options;
     const context = this.#context;
-    let dueMs = firstMs;
-    let lost = 0;
+    let dueMs = firstDueMs;
+    let failureCount = 0;
     let isDisconnected = false;
     while ((await clock.until(dueMs, context.signal)) === 'due' && context.leaving === null) {
-      this.#visit = new Visit(this.#group, { context, captured: this.#caller.captured, cookies: this.#cookies, dueMs });
+      this.#visit = new Visit(this.#group, { context, captured: this.#httpSession.captured, cookies: this.#cookies, dueMs });
       const { hadJoined, failure } = await this.#visit.run();
       context.session?.(failure === null ? 'over' : 'lost');
       isDisconnected = failure !== null || (isDisconnected && !hadJoined);
-      if (hadJoined && reconnect?.resets === true) lost = 0;
-      if (failure === null || reconnect === undefined || lost >= reconnect.attempts) break;
-      dueMs = clock.nowMs() + Math.max(reconnectWaitMs(reconnect, lost++, context.rng.float), failure.retryAfterMs ?? 0);
+      if (hadJoined && reconnect?.resets === true) failureCount = 0;
+      if (failure === null || reconnect === undefined || failureCount >= reconnect.attempts) break;
+      dueMs = clock.nowMs() + Math.max(reconnectWaitMs(reconnect, failureCount++, context.rng.float), failure.retryAfterMs ?? 0);
     }
     if (isDisconnected) context.disconnected();
   }

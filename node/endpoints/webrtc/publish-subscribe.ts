@@ -109,15 +109,15 @@ const AUDIO_PACKETS_PER_S = 50;
 const HEADER_BYTES = 70;
 
 /** Packets per second for each layer. */
-const videoPackets = (video: VideoProfile | null): number[] =>
+const videoPacketRates = (video: VideoProfile | null): number[] =>
   video?.layers.map(({ rateBps }) => video.framesPerSecond * Math.ceil(rateBps / 8 / video.framesPerSecond / VIDEO_PAYLOAD_BYTES)) ?? [];
 
 export const packetsSentPerS = ({ audio, video }: PublishProfile): number =>
-  videoPackets(video).reduce((sum, packets) => sum + packets, audio === null ? 0 : AUDIO_PACKETS_PER_S);
+  videoPacketRates(video).reduce((sum, packets) => sum + packets, audio === null ? 0 : AUDIO_PACKETS_PER_S);
 
 /** Assumes that other participants publish the same profile. For a viewer, assumes 720p simulcast. */
 export function packetsReceivedPerS(sends: PublishProfile, subscription: Subscription): number {
-  const layers = videoPackets((publishedKindsOf(sends).length === 0 ? PUBLISH_PROFILES['camera-720p-simulcast'] : sends).video);
+  const layers = videoPacketRates((publishedKindsOf(sends).length === 0 ? PUBLISH_PROFILES['camera-720p-simulcast'] : sends).video);
   const { audio, video } = receiveCountsOf(subscription);
   return audio * AUDIO_PACKETS_PER_S + video * (layers.at(subscription.layer ?? -1) ?? layers.at(-1) ?? 0);
 }

@@ -28,10 +28,11 @@ export class RoomRoster<Member> {
   }
 
   /** Selects up to `count` matching members. Previous selections are kept. */
-  choose(count: number, fits: (member: Member) => boolean, rng: Rng): Member[] {
+  choose(count: number, isEligible: (member: Member) => boolean, rng: Rng): Member[] {
     const chosen = this.#chosen;
-    const free = chosen.size < count ? [...this.#members].filter(([id, member]) => !chosen.has(id) && fits(member)) : [];
-    while (chosen.size < count && free.length > 0) for (const [id] of free.splice(rng.below(free.length), 1)) chosen.add(id);
+    const candidates = chosen.size < count ? [...this.#members].filter(([id, member]) => !chosen.has(id) && isEligible(member)) : [];
+    while (chosen.size < count && candidates.length > 0)
+      for (const [id] of candidates.splice(rng.below(candidates.length), 1)) chosen.add(id);
     return [...chosen].map((id) => this.#members.get(id) as Member);
   }
 }

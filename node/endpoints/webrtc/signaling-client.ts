@@ -51,8 +51,8 @@ export interface SignalingSocketOptions {
 /** A request that awaits its response. Only the first call of `resolve` or `reject` takes effect. */
 export interface PendingRequest<Answer> {
   readonly response: Promise<Answer>;
-  readonly resolve: (answer: Answer) => void;
-  readonly reject: (fault: VisitError) => void;
+  readonly resolve: (response: Answer) => void;
+  readonly reject: (error: VisitError) => void;
 }
 
 /** Large enough for the participant list of a room of thousands, which arrives in one message. */
@@ -94,10 +94,10 @@ export class SignalingClient {
     return this.#group.transport.isAdmitted(origin);
   }
 
-  render(template: Template, own?: TemplateValues): string {
-    const text = template.constant ?? template.render(this.values, own);
+  render(template: Template, extraValues?: TemplateValues): string {
+    const text = template.constant ?? template.render(this.values, extraValues);
     if (text === undefined)
-      throw visitGeneratorError('cannot-render', `no value for ${missingNames(template, this.values, own).join(', ')}`);
+      throw visitGeneratorError('cannot-render', `no value for ${missingNames(template, this.values, extraValues).join(', ')}`);
     return text;
   }
 
@@ -155,65 +155,75 @@ export class SignalingClient {
     const { promise, resolve, reject } = Promise.withResolvers<Answer>();
     const sentMs = clock.nowMs();
     const settle = (hasFailed: boolean): void => {
-      clock.cancel(limit);
+      clock.cancel(timeoutTimer);
       if (this.#pending.delete(cancel) && !this.#isClosed) series.request(name, hasFailed ? null : clock.nowMs() - sentMs, hasFailed);
     };
-    const refuse = (fault: VisitError): void => {
+    const rejectRequest = (error: VisitError): void => {
       settle(true);
-      reject(fault);
+      reject(error);
     };
-    const cancel = (): void => refuse(new VisitError(null));
+    const cancel = (): void => rejectRequest(new VisitError(null));
     this.#trackPending(name, cancel);
-    const limit = clock.at(sentMs + timeoutMs, () => refuse(visitTargetError('timeout', `${name}: no response within ${timeoutMs} ms`)));
+    const timeoutTimer = clock.at(sentMs + timeoutMs, () =>
+      rejectRequest(visitTargetError('timeout', `${name}: no response within ${timeoutMs} ms`)),
+    );
     // The caller may fail for another reason before it awaits the promise.
     promise.catch(() => {});
     return {
       response: promise,
-      reject: refuse,
-      resolve(answer) {
+      reject: rejectRequest,
+      resolve(response) {
         settle(false);
-        resolve(answer);
+        resolve(response);
       },
     };
   }
 
-  async request(name: string, request: HttpRequest, isExpected: (answer: HttpResponse) => boolean): Promise<HttpResponse> {
+  async request(name: string, request: HttpRequest, isExpected: (response: HttpResponse) => boolean): Promise<HttpResponse> {
     const { transport, clock, series, timeoutMs } = this.#group;
     const client = new HttpClient({ transport, cookies: this.#init.cookies, observer: null });
-    const answer = await this.#runRequest(name, client, () =>
+    const response = await this.#runRequest(name, client, () =>
       client.send(request, clock.nowMs(), { timeoutMs, redirectsMax: 0, body: 'text' }),
     );
-    if (answer.ended === 'refused')
+    if (response.ended === 'refused')
       throw visitGeneratorError('target-refused', `${name}: ${request.origin} is not among the run's targets`);
-    const isAnswered = answer.ended === 'answered';
-    const hasFailed = !isAnswered || !isExpected(answer);
-    series.request(name, isAnswered ? answer.endMs - answer.dueMs : null, hasFailed);
-    if (!hasFailed) return answer;
-    const requestError = requestErrorOf(name, answer, () => describeResponse(answer, () => cookieSecrets(this.#init.cookies, answer)));
+    const isAnswered = response.ended === 'answered';
+    const hasFailed = !isAnswered || !isExpected(response);
+    series.request(name, isAnswered ? response.endMs - response.dueMs : null, hasFailed);
+    if (!hasFailed) return response;
+    const requestError = requestErrorOf(name, response, () =>
+      describeResponse(response, () => cookieSecrets(this.#init.cookies, response)),
+    );
     const fields = isAnswered ? { ...requestError.fields, stage: 'signaling' as const } : requestError.fields;
-    throw new VisitError({ ...requestError, fields, retryAfterMs: retryAfterMs(answer.headers) });
+    throw new VisitError({ ...requestError, fields, retryAfterMs: retryAfterMs(response.headers) });
   }
 
   /** Performs an HTTP call from the scenario. Resolves to the captured values. */
-  async call(call: CompiledRequest, own: TemplateValues): Promise<TemplateValues> {
+  async call(call: CompiledRequest, extraValues: TemplateValues): Promise<TemplateValues> {
     const { transport, clock } = this.#group;
     const { context, cookies } = this.#init;
     const failures: VisitFailure[] = [];
-    const noting =
+    const collectFailures =
       (side: VisitFailure['side']): ReportError =>
       (cause, example, fields) =>
         void failures.push({ side, cause, example, fields });
-    const values = { ...this.values, ...own };
-    const caller = new HttpSession(
+    const values = { ...this.values, ...extraValues };
+    const httpSession = new HttpSession(
       transport,
-      { values, rng: context.rng, signal: context.signal, fail: noting('target'), reportGeneratorError: noting('generator') },
+      {
+        values,
+        rng: context.rng,
+        signal: context.signal,
+        fail: collectFailures('target'),
+        reportGeneratorError: collectFailures('generator'),
+      },
       cookies,
     );
-    const outcome = await this.#runRequest(call.name, caller, () => caller.perform(call, clock.nowMs()));
+    const outcome = await this.#runRequest(call.name, httpSession, () => httpSession.perform(call, clock.nowMs()));
     const [first] = failures;
-    if (outcome !== 'ok') throw new VisitError(first === undefined ? null : { ...first, retryAfterMs: caller.retryAfterMs });
+    if (outcome !== 'ok') throw new VisitError(first === undefined ? null : { ...first, retryAfterMs: httpSession.retryAfterMs });
     for (const { cause, example, fields } of failures) context.fail(cause, example, fields);
-    return caller.captured;
+    return httpSession.captured;
   }
 
   /** Opens the visit's single WebSocket. Its closing is reported as an error. */

@@ -11,7 +11,7 @@ import type { SignalingClient } from './signaling-client.ts';
 /** The parts of a visit that speaker turns and data messages use. */
 export interface VisitContext {
   readonly name: string;
-  readonly dialogue: Pick<SignalingClient, 'at'>;
+  readonly client: Pick<SignalingClient, 'at'>;
   readonly context: Pick<EndpointContext, 'runStartMs' | 'rng' | 'fail'>;
   readonly clock: Clock;
   readonly series: VisitSeries;
@@ -39,10 +39,10 @@ export class SpeakerTurns {
   /** When the participant started talking, until the server reports it. */
   #talkStartMs: number | null = null;
 
-  constructor(options: TurnsOptions, parts: VisitContext) {
-    this.name = parts.name;
+  constructor(options: TurnsOptions, visit: VisitContext) {
+    this.name = visit.name;
     this.#options = options;
-    this.#visit = parts;
+    this.#visit = visit;
   }
 
   begin(peer: Pick<Peer, 'setTalking'>): void {
@@ -58,13 +58,13 @@ export class SpeakerTurns {
   }
 
   #startTurn(turn: number, peer: Pick<Peer, 'setTalking'>): void {
-    const { dialogue, context, clock } = this.#visit;
-    const isOwn = this.talkers === null ? context.rng.float() < this.#options.share : isTurnOf(this.name, this.talkers(), turn);
-    if (isOwn !== this.#isTalking) {
-      this.#isTalking = isOwn;
-      this.#talkStartMs = isOwn ? clock.nowMs() : null;
-      peer.setTalking(isOwn);
+    const { client, context, clock } = this.#visit;
+    const isMyTurn = this.talkers === null ? context.rng.float() < this.#options.share : isTurnOf(this.name, this.talkers(), turn);
+    if (isMyTurn !== this.#isTalking) {
+      this.#isTalking = isMyTurn;
+      this.#talkStartMs = isMyTurn ? clock.nowMs() : null;
+      peer.setTalking(isMyTurn);
     }
-    dialogue.at(context.runStartMs + (turn + 1) * this.#options.every, () => this.#startTurn(turn + 1, peer));
+    client.at(context.runStartMs + (turn + 1) * this.#options.every, () => this.#startTurn(turn + 1, peer));
   }
 }

@@ -10,7 +10,7 @@ export function iceTargetOf(url: string): string {
   return server === null ? url : formatIceAddress(server);
 }
 
-export function targetsOf(options: WebrtcOptions): string[] {
+export function webrtcTargetsOf(options: WebrtcOptions): string[] {
   const { signaling, signalingOptions } = webrtcBehaviorOf(options);
   const { before, after, ice, proxy } = options;
   const urls = signaling.urls(signalingOptions);

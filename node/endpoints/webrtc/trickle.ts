@@ -10,26 +10,26 @@ type Send = (candidates: readonly TrickleCandidate[]) => void;
 
 export class TrickleBuffer {
   readonly #send: Send;
-  #held: TrickleCandidate[] | null = [];
+  #buffered: TrickleCandidate[] | null = [];
 
   constructor(send: Send) {
     this.#send = send;
   }
 
   readonly add = (line: string | null, mid: string): void => {
-    if (this.#held === null) this.#send([{ line, mid }]);
-    else this.#held.push({ line, mid });
+    if (this.#buffered === null) this.#send([{ line, mid }]);
+    else this.#buffered.push({ line, mid });
   };
 
   /** Starts buffering while a new description is created. */
   hold(): void {
-    this.#held ??= [];
+    this.#buffered ??= [];
   }
 
   /** Sends the buffered candidates once the server has the description. */
   release(): void {
-    const held = this.#held ?? [];
-    this.#held = null;
-    if (held.length > 0) this.#send(held);
+    const buffered = this.#buffered ?? [];
+    this.#buffered = null;
+    if (buffered.length > 0) this.#send(buffered);
   }
 }

@@ -6,7 +6,7 @@
 import type { ZodType } from 'zod';
 import type { Problem } from '../../base/errors.ts';
 import type { Rng } from '../../base/rng.ts';
-import type { CallOptions } from '../../plan/http-call-schema.ts';
+import type { HttpCallOptions } from '../../plan/http-call-schema.ts';
 import type { CompiledRequest } from '../../protocols/http/compile-request.ts';
 import type { IceServer } from '../../protocols/webrtc/link/types.ts';
 import type { PublishProfileName } from '../../protocols/webrtc/profiles.ts';
@@ -28,7 +28,7 @@ export interface SignalingProtocol<Options = unknown> {
   prepare(options: Options, group: SignalingGroup): SignalingSessionFactory | Promise<SignalingSessionFactory>;
 }
 
-export type SignalingSessionFactory = (stage: SignalingHost) => SignalingSession;
+export type SignalingSessionFactory = (host: SignalingHost) => SignalingSession;
 
 /** The features that a protocol supports. A behavior that needs more is rejected before the run. */
 export interface SignalingCapabilities {
@@ -57,7 +57,7 @@ export interface SignalingGroup {
   readonly lacksRelay: boolean;
   readonly wallNowMs: () => number;
   /** Compiles an HTTP call. By default it is a POST that expects 2xx. */
-  readonly compileCall: (written: CallOptions) => CompiledRequest;
+  readonly compileCall: (options: HttpCallOptions) => CompiledRequest;
 }
 
 /** The signaling session of one visit. */

@@ -60,11 +60,11 @@ export class Visit implements SignalingHost {
   readonly #peers: Peer[] = [];
   readonly #ended = Promise.withResolvers<VisitEnd>();
   #state: 'staying' | 'leaving' | 'over' = 'staying';
-  #hangUp: TimerEntry | null = null;
+  #closePeersTimer: TimerEntry | null = null;
   #hasJoined = false;
   #hasMedia = false;
   /** When the server first promised media. */
-  #promisedMs = Number.POSITIVE_INFINITY;
+  #mediaExpectedSinceMs = Number.POSITIVE_INFINITY;
   /** A failure that occurred before the teardown. */
   #failure: VisitFailure | null = null;
 
@@ -76,16 +76,16 @@ export class Visit implements SignalingHost {
     this.name = context.values['endpoint.id'] ?? String(context.endpointIndex);
     this.rng = context.rng;
     this.client = new SignalingClient(group, { context, captured, cookies, onError: (error) => this.#onError(error) });
-    const parts = { name: this.name, dialogue: this.client, context, clock, series };
-    this.turns = options.turns === undefined ? null : new SpeakerTurns(options.turns, parts);
-    this.#messages = options.data === undefined ? null : new DataMessages(options.data, parts);
+    const visitContext = { name: this.name, client: this.client, context, clock, series };
+    this.turns = options.turns === undefined ? null : new SpeakerTurns(options.turns, visitContext);
+    this.#messages = options.data === undefined ? null : new DataMessages(options.data, visitContext);
     this.#session = group.createSession(this);
   }
 
   run(): Promise<VisitEnd> {
     const { joinTimeout } = this.#group.options;
     this.client.at(this.#init.dueMs + joinTimeout, () => {
-      if (!this.#hasJoined) throw visitTargetError('join-timeout', `${this.#missing()} within ${joinTimeout} ms`);
+      if (!this.#hasJoined) throw visitTargetError('join-timeout', `${this.#describeMissing()} within ${joinTimeout} ms`);
     });
     void this.client.attempt(() => this.#session.join());
     return this.#ended.promise;
@@ -103,7 +103,7 @@ export class Visit implements SignalingHost {
   }
 
   expectMedia(): void {
-    this.#promisedMs = Math.min(this.#promisedMs, this.#group.clock.nowMs());
+    this.#mediaExpectedSinceMs = Math.min(this.#mediaExpectedSinceMs, this.#group.clock.nowMs());
   }
 
   expectOffer(missing: () => readonly string[]): void {
@@ -136,22 +136,22 @@ export class Visit implements SignalingHost {
       onConnected: () => {
         if (!isSending) return;
         this.turns?.begin(peer);
-        this.#reached('connection');
+        this.#onMilestone('connection');
       },
       onScore: (kind, score) => this.#init.context.reportScore?.(kind, score),
       onMedia: () => {
         if (!this.#hasMedia) this.#group.transport.trace?.({ kind: 'state', protocol: 'webrtc', text: 'first media packet received' });
         this.#hasMedia = true;
-        this.#reached('media');
+        this.#onMilestone('media');
       },
       onChannel: (channel) => {
         this.#group.transport.trace?.({ kind: 'state', protocol: 'webrtc', text: `data channel ${channel.label} open` });
         this.#messages?.attach(channel, isSending && channel.label === channels?.[0], peerOptions.envelope);
-        this.#reached('data channel');
+        this.#onMilestone('data channel');
       },
       onProblem: (cause, detail) => {
         if (this.#state !== 'staying') return;
-        if (cause === 'no-media') this.#promisedMs = this.#init.dueMs;
+        if (cause === 'no-media') this.#mediaExpectedSinceMs = this.#init.dueMs;
         this.#init.context.fail(cause, detail);
       },
       onFailed: ({ side, cause, detail }) => {
@@ -169,10 +169,10 @@ export class Visit implements SignalingHost {
    * Uses the behavior's ICE servers if there are any. Otherwise uses the advertised ones that are allowed targets,
    * because many servers advertise public ones.
    */
-  #iceServers(named: readonly IceServer[]): IceServer[] {
+  #iceServers(advertised: readonly IceServer[]): IceServer[] {
     const { iceServers } = this.#group;
     const { client } = this;
-    if (iceServers.length === 0) return named.filter(({ url }) => client.isTarget(iceTargetOf(url))).slice(0, ICE_SERVERS_MAX);
+    if (iceServers.length === 0) return advertised.filter(({ url }) => client.isTarget(iceTargetOf(url))).slice(0, ICE_SERVERS_MAX);
     return iceServers.map(({ url, username, credential }) => ({
       url: client.render(url),
       username: client.render(username),
@@ -180,9 +180,9 @@ export class Visit implements SignalingHost {
     }));
   }
 
-  #reached(what: WebrtcGroup['joinedWhen']): void {
+  #onMilestone(milestone: WebrtcGroup['joinedWhen']): void {
     const { joinedWhen, series, options } = this.#group;
-    if (what !== joinedWhen || this.#hasJoined || this.#state !== 'staying') return;
+    if (milestone !== joinedWhen || this.#hasJoined || this.#state !== 'staying') return;
     this.#hasJoined = true;
     this.#group.hasAnyJoined = true;
     series.joinFailed.add(false);
@@ -204,7 +204,7 @@ export class Visit implements SignalingHost {
     });
   }
 
-  #missing(): string {
+  #describeMissing(): string {
     const { oldestPendingRequest } = this.client;
     return oldestPendingRequest === undefined ? `no ${this.#group.joinedWhen}` : `no response to ${oldestPendingRequest}`;
   }
@@ -221,8 +221,9 @@ export class Visit implements SignalingHost {
     });
     const { dueMs } = this.#init;
     if (!this.#hasJoined)
-      return nowMs - dueMs >= OVERDUE_MS || !this.#group.hasAnyJoined ? overdue('not-joined', this.#missing(), dueMs) : null;
-    if (!this.#hasMedia && nowMs - this.#promisedMs >= OVERDUE_MS) return overdue('no-media', 'no media at all', this.#promisedMs);
+      return nowMs - dueMs >= OVERDUE_MS || !this.#group.hasAnyJoined ? overdue('not-joined', this.#describeMissing(), dueMs) : null;
+    if (!this.#hasMedia && nowMs - this.#mediaExpectedSinceMs >= OVERDUE_MS)
+      return overdue('no-media', 'no media at all', this.#mediaExpectedSinceMs);
     return this.#messages?.isOpen === false && nowMs - dueMs >= 2 * OVERDUE_MS ? overdue('data-refused', 'no data channel', dueMs) : null;
   }
 
@@ -252,7 +253,7 @@ export class Visit implements SignalingHost {
     this.#state = 'leaving';
     const { clock } = this.#group;
     // Media stops on time, however slowly the server responds.
-    this.#hangUp = clock.at(clock.nowMs() + HEAD_START_MS, () => this.#closePeers());
+    this.#closePeersTimer = clock.at(clock.nowMs() + HEAD_START_MS, () => this.#closePeers());
     client.finishAt(clock.nowMs() + limitMs, () => {
       const { oldestPendingRequest } = client;
       if (limitMs >= OVERDUE_MS && oldestPendingRequest !== undefined)
@@ -273,7 +274,7 @@ export class Visit implements SignalingHost {
   }
 
   #closePeers(): void {
-    if (this.#hangUp !== null) this.#group.clock.cancel(this.#hangUp);
+    if (this.#closePeersTimer !== null) this.#group.clock.cancel(this.#closePeersTimer);
     for (const peer of this.#peers.splice(0)) peer.close();
   }
 

@@ -31,16 +31,16 @@ const MILLICORES_LIGHTWEIGHT = 0.005;
 /** Size of a worker's HTTP connection pool. Participants make few requests, so they share it. */
 const CONNECTIONS_MAX = 64;
 
-function check(options: WebsocketOptions, facts: ValidationEnvironment): Problem[] {
+function check(options: WebsocketOptions, environment: ValidationEnvironment): Problem[] {
   const files = (['before', 'after'] as const).flatMap((list) =>
-    options[list].flatMap((call, index) => requestFilesOf(call).map(({ key, path }) => ({ key: `${list}[${index}].${key}`, path }))),
+    options[list].flatMap((request, index) => requestFilesOf(request).map(({ key, path }) => ({ key: `${list}[${index}].${key}`, path }))),
   );
-  return [...missingFiles(files, facts), ...connectionSettingsProblems(options, facts), ...socketProblems(options)];
+  return [...missingFiles(files, environment), ...connectionSettingsProblems(options, environment), ...socketProblems(options)];
 }
 
 function targetsOf(options: WebsocketOptions): string[] {
   const { url, before, after, proxy } = options;
-  return [...new Set([url, ...[...before, ...after].map((call) => call.url), ...(proxy === undefined ? [] : [proxy])])];
+  return [...new Set([url, ...[...before, ...after].map((request) => request.url), ...(proxy === undefined ? [] : [proxy])])];
 }
 
 async function prepare({
@@ -66,14 +66,14 @@ async function prepare({
     trace,
   });
   const socketGroup = createSocketGroup(options, { recorder, clock, link, admitTarget, trace });
-  const participants: WebSocketEndpointGroup = {
+  const group: WebSocketEndpointGroup = {
     socketGroup,
     transport,
     before: compileSetupRequests(options.before, recorder, 'ws_http_req_duration', readFile),
     after: compileSetupRequests(options.after, recorder, 'ws_http_req_duration', readFile),
   };
   return {
-    create: (context) => new WebSocketEndpoint(participants, context),
+    create: (context) => new WebSocketEndpoint(group, context),
     flush: () => socketGroup.deliveries?.evaluateExpired(clock.nowMs()),
     close: transport.close,
   };

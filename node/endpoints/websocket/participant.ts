@@ -25,7 +25,7 @@ const NO_VALUES: TemplateValues = {};
 export class WebSocketEndpoint implements Endpoint {
   readonly #group: WebSocketEndpointGroup;
   readonly #context: EndpointContext;
-  #caller: HttpSession | null = null;
+  #httpSession: HttpSession | null = null;
   #socket: ReconnectingSocket | null = null;
 
   constructor(group: WebSocketEndpointGroup, context: EndpointContext) {
@@ -37,18 +37,19 @@ export class WebSocketEndpoint implements Endpoint {
     const { before, after, transport } = this.#group;
     if (before.length + after.length === 0) return this.#runSocket(this.#context.dueMs, null);
     const cookies = createCookieJar();
-    this.#caller = new HttpSession(transport, this.#context, cookies);
-    return this.#runWithRequests(this.#caller, cookies);
+    this.#httpSession = new HttpSession(transport, this.#context, cookies);
+    return this.#runWithRequests(this.#httpSession, cookies);
   }
 
   leave(): void {
     // An endpoint that has not connected yet has nothing to finish. The `after` requests get a separate deadline.
-    if (this.#socket?.hasBegun !== true || this.#context.leaving === 'now') this.#caller?.leaveBy(this.#group.socketGroup.clock.nowMs());
+    if (this.#socket?.hasBegun !== true || this.#context.leaving === 'now')
+      this.#httpSession?.leaveBy(this.#group.socketGroup.clock.nowMs());
     this.#socket?.leave();
   }
 
   cut(): void {
-    this.#caller?.cut();
+    this.#httpSession?.cut();
     this.#socket?.cut();
   }
 
@@ -81,7 +82,7 @@ export class WebSocketEndpoint implements Endpoint {
       const idPrefix = (): string => `${values['endpoint.id'] ?? endpointIndex}.${sessionIndex}.`;
       this.#socket = new ReconnectingSocket(this.#group.socketGroup, {
         context,
-        captured: this.#caller?.captured ?? NO_VALUES,
+        captured: this.#httpSession?.captured ?? NO_VALUES,
         cookies,
         idPrefix,
         onOver,

@@ -15,20 +15,20 @@ const LATE_MS_MAX = 5000;
 
 /** State of this process only. A restarted process begins with none. */
 export interface FaultAssignments {
-  readonly taken: Set<string>;
+  readonly handledIds: Set<string>;
   /** By injection ID: the names of the faults that were passed to the executor and not yet ordered to heal. */
-  readonly open: Map<string, string>;
-  readonly heals: Set<string>;
+  readonly activeFaults: Map<string, string>;
+  readonly seenHealIds: Set<string>;
 }
 
-export const createFaultAssignments = (): FaultAssignments => ({ taken: new Set(), open: new Map(), heals: new Set() });
+export const createFaultAssignments = (): FaultAssignments => ({ handledIds: new Set(), activeFaults: new Map(), seenHealIds: new Set() });
 
 export type FaultAction =
   | { readonly do: 'carry-out'; readonly task: FaultTask }
   | { readonly do: 'heal'; readonly id: string; readonly why: string }
   | { readonly do: 'report'; readonly id: string; readonly outcome: FaultOutcome };
 
-const BY_OPERATOR = 'the operator requested healing';
+const OPERATOR_HEAL_REASON = 'the operator requested healing';
 
 function stopReason({ chain, leave }: NodeState): string | null {
   if (leave !== 'no') return 'this node is leaving';
@@ -39,7 +39,7 @@ function rejectionReason(state: NodeState, record: InjectionRecord, lateMs: numb
   const { config, coordinator } = state;
   const isTarget = record.fault.actor === 'coordinator' ? coordinator?.node === config.self : isFaultTarget(record.fault, config);
   if (!isTarget) return "this node does not match the fault's host selection";
-  if ([...faultStateOf(state).heals.values()].some((heal) => isHealedBy(record, heal))) return BY_OPERATOR;
+  if ([...faultStateOf(state).heals.values()].some((heal) => isHealedBy(record, heal))) return OPERATOR_HEAL_REASON;
   if (lateMs > Math.min(LATE_MS_MAX, record.fault.forMs || LATE_MS_MAX))
     return `this node received the dispatch ${Math.ceil(lateMs / 1000)} s too late`;
   return stopReason(state) ?? (nowMs < faultLeaseUntilMs(state) ? null : 'this node has lost contact with the coordinator');
@@ -47,24 +47,24 @@ function rejectionReason(state: NodeState, record: InjectionRecord, lateMs: numb
 
 function acceptDispatch(state: NodeState, record: InjectionRecord, dispatch: FaultDispatch, nowMs: number): FaultAction[] {
   const { id, fault } = record;
-  const before = record.nodes.get(state.config.self)?.at(-1)?.outcome.is;
+  const lastOutcome = record.nodes.get(state.config.self)?.at(-1)?.outcome.is;
   // Applied by an earlier process of this node. A node starts only after its journal has been healed.
-  if (before === 'applied') return [{ do: 'report', id, outcome: { is: 'healed', why: 'this node was restarted' } }];
-  if (before !== undefined) return [];
+  if (lastOutcome === 'applied') return [{ do: 'report', id, outcome: { is: 'healed', why: 'this node was restarted' } }];
+  if (lastOutcome !== undefined) return [];
   const atMs = dispatch.atSwarmMs - state.clock.offsetMs;
-  const why = rejectionReason(state, record, nowMs - atMs, nowMs);
-  if (why !== null) return [{ do: 'report', id, outcome: { is: 'refused', why } }];
+  const reason = rejectionReason(state, record, nowMs - atMs, nowMs);
+  if (reason !== null) return [{ do: 'report', id, outcome: { is: 'refused', why: reason } }];
   return [{ do: 'carry-out', task: { id, fault, atMs, seed: dispatch.seed, peerContext: peerContextOf(state) } }];
 }
 
-function dueHeals(state: NodeState, { open, heals }: FaultAssignments): FaultAction[] {
-  const fresh = [...faultStateOf(state).heals].filter(([id]) => !heals.has(id));
-  for (const [id] of fresh) heals.add(id);
-  return [...open].flatMap(([id, name]): FaultAction[] => {
-    const why = fresh.some(([, heal]) => (heal.name ?? name) === name) ? BY_OPERATOR : stopReason(state);
-    if (why === null) return [];
-    open.delete(id);
-    return [{ do: 'heal', id, why }];
+function dueHeals(state: NodeState, { activeFaults, seenHealIds }: FaultAssignments): FaultAction[] {
+  const newHeals = [...faultStateOf(state).heals].filter(([id]) => !seenHealIds.has(id));
+  for (const [id] of newHeals) seenHealIds.add(id);
+  return [...activeFaults].flatMap(([id, name]): FaultAction[] => {
+    const reason = newHeals.some(([, heal]) => (heal.name ?? name) === name) ? OPERATOR_HEAL_REASON : stopReason(state);
+    if (reason === null) return [];
+    activeFaults.delete(id);
+    return [{ do: 'heal', id, why: reason }];
   });
 }
 
@@ -73,11 +73,11 @@ export function dueFaultActions(state: NodeState, assignments: FaultAssignments,
   const due = dueHeals(state, assignments);
   if (!hasSwarmTime(state.clock)) return due;
   for (const record of faultStateOf(state).injections.values()) {
-    if (record.dispatch === null || !record.nodes.has(state.config.self) || assignments.taken.has(record.id)) continue;
-    assignments.taken.add(record.id);
-    const taken = acceptDispatch(state, record, record.dispatch, nowMs);
-    if (taken[0]?.do === 'carry-out') assignments.open.set(record.id, record.fault.name);
-    due.push(...taken);
+    if (record.dispatch === null || !record.nodes.has(state.config.self) || assignments.handledIds.has(record.id)) continue;
+    assignments.handledIds.add(record.id);
+    const actions = acceptDispatch(state, record, record.dispatch, nowMs);
+    if (actions[0]?.do === 'carry-out') assignments.activeFaults.set(record.id, record.fault.name);
+    due.push(...actions);
   }
   return due;
 }

@@ -19,7 +19,7 @@ export const DISPATCH_LEAD_MS = 2000;
 /** Maximum interval between scheduling passes. Faults are dispatched this much earlier so that they are not late. */
 export const DISPATCH_INTERVAL_MS = 1000;
 /** Time that a new coordinator needs to receive the windows of the last seconds. */
-const GATHER_MS = 10_000;
+const WINDOW_CATCH_UP_MS = 10_000;
 
 export interface DispatcherContext {
   readonly state: NodeState;
@@ -45,18 +45,24 @@ interface SchedulingPass extends DispatcherContext, RecentEvaluations {
 const seedOf = ({ seed }: SchedulingPass, { fault }: InjectionRecord): number => hashString(fault.name, seed);
 
 /** Nodes that have rejected the fault are selected last. */
-function candidates(pass: SchedulingPass, record: InjectionRecord): NodeId[] {
+function candidateNodes(pass: SchedulingPass, record: InjectionRecord): NodeId[] {
   const hasRejected = (node: NodeId): number => Number(rejectionBy(pass.state, node, record.fault) !== undefined);
   return matchingNodes(pass.state, record.fault, seedOf(pass, record)).sort((a, b) => hasRejected(a) - hasRejected(b));
 }
 
-function dispatchOf(pass: SchedulingPass, record: InjectionRecord, dueMs: number, unsteady: string | null, hostsMore = 0): FaultDispatch {
+function createDispatch(
+  pass: SchedulingPass,
+  record: InjectionRecord,
+  dueMs: number,
+  steadyViolation: string | null,
+  extraHosts = 0,
+): FaultDispatch {
   const { id, fault } = record;
-  const all = candidates(pass, record);
-  const nobody: Injection['skipped'] =
-    all.length > 0 ? null : { cause: 'nobody', why: `there is no ${formatFaultHosts(fault, fault.where)}` };
-  const skipped: Injection['skipped'] = unsteady === null ? nobody : { cause: 'unsteady', why: unsteady };
-  const nodes = skipped === null ? all.slice(0, pickCount(fault.pick, all.length) + hostsMore) : [];
+  const matching = candidateNodes(pass, record);
+  const noMatch: Injection['skipped'] =
+    matching.length > 0 ? null : { cause: 'nobody', why: `there is no ${formatFaultHosts(fault, fault.where)}` };
+  const skipped: Injection['skipped'] = steadyViolation === null ? noMatch : { cause: 'unsteady', why: steadyViolation };
+  const nodes = skipped === null ? matching.slice(0, pickCount(fault.pick, matching.length) + extraHosts) : [];
   const atSwarmMs = Math.round(Math.max(dueMs, pass.nowMs + DISPATCH_LEAD_MS));
   return { say: 'cue', term: pass.term, id, atSwarmMs, nodes, seed: seedOf(pass, record), skipped };
 }
@@ -73,11 +79,11 @@ function roundEndMs({ state, faultSchedule }: SchedulingPass, record: InjectionR
  */
 function shouldContinueSearch(pass: SchedulingPass, { search }: PlannedFault, last: InjectionRecord, next: InjectionRecord): boolean {
   const { state, faultSchedule, nowMs, t0Ms, durationMs } = pass;
-  const isWhole = injectionOf(state, last).hosts.every((host) => host.state === 'healed');
-  if (last.settled?.isSteady !== true || !isWhole) return false;
+  const isFullyHealed = injectionOf(state, last).hosts.every((host) => host.state === 'healed');
+  if (last.settled?.isSteady !== true || !isFullyHealed) return false;
   if ([...faultStateOf(state).heals.values()].some((heal) => isHealedBy(last, heal))) return false;
   if (nowMs + DISPATCH_LEAD_MS + next.fault.forMs + faultSchedule.steadyOverMs + WINDOW_LAG_MS > t0Ms + durationMs) return false;
-  return search?.grow !== 'hosts' || last.nodes.size < pickCount(search.pickMax, candidates(pass, next).length);
+  return search?.grow !== 'hosts' || last.nodes.size < pickCount(search.pickMax, candidateNodes(pass, next).length);
 }
 
 /** Returns the round that was dispatched last and the one that may be dispatched next. */
@@ -97,8 +103,8 @@ function firstDueMs(pass: SchedulingPass, { name, when }: PlannedFault): number 
     const sinceMs = heldSinceMs.get(name);
     return sinceMs === undefined ? null : sinceMs + when.waitMs;
   }
-  const before = faultSchedule.faults.find((other) => other.name === when.fault);
-  const rounds = before === undefined ? null : roundsOf(pass, before);
+  const predecessor = faultSchedule.faults.find((other) => other.name === when.fault);
+  const rounds = predecessor === undefined ? null : roundsOf(pass, predecessor);
   const endedMs = rounds?.last === undefined || rounds.next !== undefined ? null : roundEndMs(pass, rounds.last);
   return endedMs === null ? null : endedMs + when.waitMs;
 }
@@ -110,7 +116,7 @@ function maybeDispatch(pass: SchedulingPass, fault: PlannedFault): FaultDispatch
   if (dueMs === null || dueMs > pass.nowMs + DISPATCH_LEAD_MS + DISPATCH_INTERVAL_MS) return [];
   const { violation } = pass.steady;
   if (violation !== null && pass.isEarly) return [];
-  return [dispatchOf(pass, next, dueMs, violation, fault.search?.grow === 'hosts' ? (next.round ?? 1) - 1 : 0)];
+  return [createDispatch(pass, next, dueMs, violation, fault.search?.grow === 'hosts' ? (next.round ?? 1) - 1 : 0)];
 }
 
 const NOT_OBSERVED: RecentThresholdResult = {
@@ -125,12 +131,12 @@ function maybeSettle(pass: SchedulingPass, fault: PlannedFault): RecoveryReport[
   if (last === undefined || last.settled !== null || faultSchedule.steady.length === 0) return [];
   const injection = injectionOf(state, last);
   const endMs = injectionEndMs(injection) ?? Number.POSITIVE_INFINITY;
-  const isOver = state.chain.endReason === 'completed';
+  const isRunCompleted = state.chain.endReason === 'completed';
   // The later rounds of a search are not required to recover.
-  if (!wasApplied(injection) || (fromMs < endMs && (!isOver || (last.round ?? 1) > 1))) return [];
+  if (!wasApplied(injection) || (fromMs < endMs && (!isRunCompleted || (last.round ?? 1) > 1))) return [];
   const { violation, hasNoSamples } = fromMs < endMs ? NOT_OBSERVED : pass.steady;
-  const isLast = isOver || (fromMs >= endMs + fault.recoverMsMax && !(hasNoSamples && pass.isEarly));
-  if (violation !== null && !isLast) return [];
+  const isFinalEvaluation = isRunCompleted || (fromMs >= endMs + fault.recoverMsMax && !(hasNoSamples && pass.isEarly));
+  if (violation !== null && !isFinalEvaluation) return [];
   return [{ say: 'settled', term, id: last.id, isSteady: violation === null, atSwarmMs: Math.round(fromMs), why: violation ?? '' }];
 }
 
@@ -150,15 +156,16 @@ export function scheduleFaults(
   const { leader, chain, clock } = state;
   const t0Ms = chain.t0SwarmMs;
   if (leader === null || t0Ms === null || chain.phase === 'sealed') return [];
-  const ledSinceMs = leader.sinceMs + clock.offsetMs;
-  const isEarly = evaluations.fromMs === t0Ms || (ledSinceMs > t0Ms && evaluations.untilMs + WINDOW_LAG_MS < ledSinceMs + GATHER_MS);
+  const leaderSinceMs = leader.sinceMs + clock.offsetMs;
+  const isEarly =
+    evaluations.fromMs === t0Ms || (leaderSinceMs > t0Ms && evaluations.untilMs + WINDOW_LAG_MS < leaderSinceMs + WINDOW_CATCH_UP_MS);
   const pass: SchedulingPass = { ...context, ...evaluations, nowMs, t0Ms, term: leader.term, isEarly };
   const settled = faultSchedule.faults.flatMap((fault) => maybeSettle(pass, fault));
   if (chain.phase !== 'running') return settled;
   const records = [...faultStateOf(state).injections.values()];
   const manual = records
     .filter(({ isByHand, dispatch }) => isByHand && dispatch === null)
-    .map((record) => dispatchOf(pass, record, nowMs, null));
+    .map((record) => createDispatch(pass, record, nowMs, null));
   // No further faults are scheduled automatically while one could not be healed.
   const isStuck = records.some(({ nodes }) => [...nodes.values()].some((reports) => reports.at(-1)?.outcome.is === 'stuck'));
   return [...settled, ...manual, ...(isStuck ? [] : faultSchedule.faults.flatMap((fault) => maybeDispatch(pass, fault)))];

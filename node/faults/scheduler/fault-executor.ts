@@ -14,7 +14,7 @@ export interface FaultExecutor {
    */
   apply(task: FaultTask, onOutcome: (outcome: FaultOutcome, atMs: number) => void): void;
   /** Heals a fault early. A fault that has not been applied yet is reported as refused. */
-  heal(id: string, why: string): void;
+  heal(id: string, reason: string): void;
   /** Extends the lease: faults may last until this time on the monotonic clock. Called for each response from the coordinator. */
   renew(untilMs: number): void;
   /** Heals all faults. */

@@ -59,35 +59,35 @@ export const isHealedBy = (record: InjectionRecord, { name, lamport }: HealComma
 
 function roundDurations({ forMs }: Fault, search: FaultSearch | null): number[] {
   if (search === null) return [forMs];
-  const all = Array.from({ length: FAULT_LIMITS.roundsMax }, () => forMs);
-  return search.grow === 'hosts' ? all : [...new Set(all.map((ms, index) => Math.min(search.forMsMax, ms * 2 ** index)))];
+  const durations = Array.from({ length: FAULT_LIMITS.roundsMax }, () => forMs);
+  return search.grow === 'hosts' ? durations : [...new Set(durations.map((ms, index) => Math.min(search.forMsMax, ms * 2 ** index)))];
 }
 
 function addRecord(
   faultState: FaultState,
-  head: Pick<InjectionRecord, 'id' | 'fault' | 'round' | 'when' | 'isByHand' | 'lamport'>,
+  fields: Pick<InjectionRecord, 'id' | 'fault' | 'round' | 'when' | 'isByHand' | 'lamport'>,
 ): InjectionRecord {
-  const record: InjectionRecord = { ...head, dispatch: null, nodes: new Map(), settled: null };
+  const record: InjectionRecord = { ...fields, dispatch: null, nodes: new Map(), settled: null };
   faultState.injections.set(record.id, record);
   return record;
 }
 
 /** Any node can append a signed command to the log again, so each command counts only once. */
-function applyCommand(faultState: FaultState, order: FaultCommand, lamport: number): void {
-  if (order.do === 'heal') {
-    if (!faultState.heals.has(order.id)) faultState.heals.set(order.id, { name: order.name, lamport });
-  } else if (order.do === 'break') {
-    const fault = typeof order.fault === 'string' ? faultState.planned.get(order.fault)?.[0]?.fault : order.fault;
-    if (fault !== undefined && !faultState.injections.has(order.id))
-      addRecord(faultState, { id: order.id, fault, round: null, when: '', isByHand: true, lamport });
-  } else if (!faultState.planned.has(order.fault.name)) {
-    const { fault, search } = order;
+function applyCommand(faultState: FaultState, command: FaultCommand, lamport: number): void {
+  if (command.do === 'heal') {
+    if (!faultState.heals.has(command.id)) faultState.heals.set(command.id, { name: command.name, lamport });
+  } else if (command.do === 'break') {
+    const fault = typeof command.fault === 'string' ? faultState.planned.get(command.fault)?.[0]?.fault : command.fault;
+    if (fault !== undefined && !faultState.injections.has(command.id))
+      addRecord(faultState, { id: command.id, fault, round: null, when: '', isByHand: true, lamport });
+  } else if (!faultState.planned.has(command.fault.name)) {
+    const { fault, search } = command;
     const rounds = roundDurations(fault, search).map((forMs, index) =>
       addRecord(faultState, {
         id: `${hash('sha256', fault.name).slice(0, 12)}-${index + 1}`,
         fault: { ...fault, forMs },
         round: search === null ? null : index + 1,
-        when: order.when,
+        when: command.when,
         isByHand: false,
         lamport: Number.POSITIVE_INFINITY,
       }),
@@ -102,7 +102,7 @@ function applyDispatch(record: InjectionRecord, dispatch: FaultDispatch, lamport
   for (const node of dispatch.nodes) if (!record.nodes.has(node)) record.nodes.set(node, []);
 }
 
-function read({ facts, chain, coordinators }: NodeState): FaultState {
+function buildFaultState({ facts, chain, coordinators }: NodeState): FaultState {
   const faultState: FaultState = {
     planned: new Map(),
     injections: new Map(),
@@ -112,9 +112,9 @@ function read({ facts, chain, coordinators }: NodeState): FaultState {
   };
   const runId = chain.manifest?.runId;
   for (const { entry, signed } of facts.commands) {
-    const { order } = signed;
-    if (order.order === 'fault' && order.runId === runId && isFaultCommand(order.fault))
-      applyCommand(faultState, order.fault, entry.lamport);
+    const { order: command } = signed;
+    if (command.order === 'fault' && command.runId === runId && isFaultCommand(command.fault))
+      applyCommand(faultState, command.fault, entry.lamport);
   }
   for (const { author, lamport, body } of facts.faultReports.toSorted(compareEntries)) {
     const message = body.order.order === 'fault' ? body.order.fault : null;
@@ -132,15 +132,15 @@ function read({ facts, chain, coordinators }: NodeState): FaultState {
   return faultState;
 }
 
-const cache = new WeakMap<NodeState, { readonly changes: string; readonly book: FaultState }>();
+const cache = new WeakMap<NodeState, { readonly changes: string; readonly faultState: FaultState }>();
 
 /** Returns the same object until the log changes. */
 export function faultStateOf(state: NodeState): FaultState {
   const { version, faultReports, byes } = state.facts;
-  const changes = `${version} ${faultReports.length} ${byes.size}`;
-  const known = cache.get(state);
-  if (known?.changes === changes) return known.book;
-  const faultState = read(state);
-  cache.set(state, { changes, book: faultState });
+  const logVersion = `${version} ${faultReports.length} ${byes.size}`;
+  const cached = cache.get(state);
+  if (cached?.changes === logVersion) return cached.faultState;
+  const faultState = buildFaultState(state);
+  cache.set(state, { changes: logVersion, faultState: faultState });
   return faultState;
 }

@@ -61,8 +61,8 @@ export function exitedOnPurpose(state: NodeState, nowSwarmMs: number): { readonl
 
 export function formatFaultHosts({ actor }: Fault, where: readonly Labels[]): string {
   const labels = where.map(labelsText);
-  const who = actor === 'scout' ? 'scout' : 'load node';
-  return labels.includes('') ? who : `${who} with ${labels.join(' or ')}`;
+  const noun = actor === 'scout' ? 'scout' : 'load node';
+  return labels.includes('') ? noun : `${noun} with ${labels.join(' or ')}`;
 }
 
 export interface StartBlocker {
@@ -80,8 +80,8 @@ function rejectionsOf(state: NodeState, fault: Fault): string[] {
   const rejecting = nodes.filter((node) => rejectionBy(state, node, fault) !== undefined);
   const [first] = rejecting;
   if (first === undefined || nodes.length - rejecting.length >= pickCount(fault.pick, nodes.length)) return [];
-  const more = rejecting.length > 1 ? ` and ${rejecting.length - 1} more` : '';
-  return [`${fault.name} is refused by ${nodeName(state, first)}${more}: ${rejectionBy(state, first, fault)}`];
+  const othersSuffix = rejecting.length > 1 ? ` and ${rejecting.length - 1} more` : '';
+  return [`${fault.name} is refused by ${nodeName(state, first)}${othersSuffix}: ${rejectionBy(state, first, fault)}`];
 }
 
 /** Returns what prevents the load from starting, or null if every fault has enough hosts that accept it. */
@@ -92,7 +92,7 @@ export function startBlockerOf(state: NodeState, { faults, scoutsExpected }: Fau
   if (state.chain.manifest === null || planned.size < faults.length) return waiting('the swarm');
   if (scouts.length < scoutsExpected) return waiting(`scouts: ${scouts.length} of ${scoutsExpected} have joined`);
   for (const fault of faults.filter(({ actor }) => actor === 'scout')) {
-    const absent = fault.where.filter((wanted) => !scouts.some(({ capabilities }) => hasLabels(capabilities.labels, wanted)));
+    const absent = fault.where.filter((labels) => !scouts.some(({ capabilities }) => hasLabels(capabilities.labels, labels)));
     if (absent.length > 0) return waiting(`a ${formatFaultHosts(fault, absent.slice(0, 1))}, for ${fault.name}`);
     const count = matchingNodes(state, fault, 0).length;
     if ('count' in fault.pick && count < fault.pick.count) return waiting(`scouts: ${fault.name} has ${count} of ${fault.pick.count}`);

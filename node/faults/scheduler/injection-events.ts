@@ -3,12 +3,12 @@
 
 import type { Injection, InjectionHost } from '../../core/fault-injection.ts';
 import type { Note, SpanMark } from '../../results/aggregate/notes.ts';
-import { formatDuration } from '../../stats/units.ts';
+import { formatElapsed } from '../../stats/units.ts';
 import { injectionEndMs, wasApplied } from './injections.ts';
 
 const NAMES_MAX = 3;
 
-function namesOf(hosts: readonly InjectionHost[]): string {
+function formatHostNames(hosts: readonly InjectionHost[]): string {
   const names = hosts.slice(0, NAMES_MAX).map(({ name }) => name);
   return `${names.join(', ')}${hosts.length > NAMES_MAX ? ` and ${hosts.length - NAMES_MAX} more` : ''}`;
 }
@@ -31,26 +31,26 @@ export function injectionEventsOf(injection: Injection, nowSwarmMs: number): Map
   ];
   if (skipped !== null) emit('skipped', 'warning', `is not applied: ${skipped.cause === 'unsteady' ? 'not steady, ' : ''}${skipped.why}`);
   if (wasApplied(injection)) {
-    const beganMs = Math.min(...hosts.flatMap(({ appliedSwarmMs }) => appliedSwarmMs ?? []));
-    const where = namesOf(hosts.filter(({ state }) => state !== 'refused'));
+    const startMs = Math.min(...hosts.flatMap(({ appliedSwarmMs }) => appliedSwarmMs ?? []));
+    const hostNames = formatHostNames(hosts.filter(({ state }) => state !== 'refused'));
     emit(
       'begin',
       'warning',
-      `begins on ${where}${forMs > 0 ? `, for ${formatDuration(forMs)}` : ''}: ${injection.text}`,
-      annotation('begin', beganMs),
+      `begins on ${hostNames}${forMs > 0 ? `, for ${formatElapsed(forMs)}` : ''}: ${injection.text}`,
+      annotation('begin', startMs),
     );
   }
   for (const [state, level, text] of PROBLEM_STATES) {
     const matchingHosts = hosts.filter((host) => host.state === state);
     if (matchingHosts[0] !== undefined)
-      emit(state, level, `${text} ${namesOf(matchingHosts)}${matchingHosts[0].why === '' ? '' : `: ${matchingHosts[0].why}`}`);
+      emit(state, level, `${text} ${formatHostNames(matchingHosts)}${matchingHosts[0].why === '' ? '' : `: ${matchingHosts[0].why}`}`);
   }
   const endMs = injectionEndMs(injection);
   if (endMs !== null && wasApplied(injection) && hosts.every(({ state }) => state !== 'stuck')) {
     const isHealed = forMs > 0 && hosts.every(({ state }) => state !== 'unconfirmed');
     const why = hosts.find((host) => host.state === 'healed' && host.why !== '')?.why;
-    const over = forMs > 0 && endMs > nowSwarmMs ? `over in ${formatDuration(endMs - nowSwarmMs)} at the latest` : 'over';
-    const text = `is ${isHealed ? 'healed' : over}${why === undefined ? '' : `: ${why}`}`;
+    const endText = forMs > 0 && endMs > nowSwarmMs ? `over in ${formatElapsed(endMs - nowSwarmMs)} at the latest` : 'over';
+    const text = `is ${isHealed ? 'healed' : endText}${why === undefined ? '' : `: ${why}`}`;
     emit('end', 'info', text, annotation('end', endMs));
   }
   if (settled?.isSteady === false) emit('settled', 'error', `is over, but the target has not returned to its steady state: ${settled.why}`);
@@ -60,10 +60,12 @@ export function injectionEventsOf(injection: Injection, nowSwarmMs: number): Map
 /** Describes the active faults for the live dashboard, or returns null if there are none. */
 export function formatActiveFaults(injections: readonly Injection[], nowSwarmMs: number): string | null {
   const lines = injections.flatMap(({ name, hosts, dueSwarmMs, forMs }) => {
-    const on = (state: InjectionHost['state']): InjectionHost[] => hosts.filter((host) => host.state === state);
-    if (on('stuck').length > 0) return [`fault ${name} COULD NOT BE HEALED on ${namesOf(on('stuck'))}`];
-    const leftMs = Math.max(0, Math.ceil(((dueSwarmMs ?? 0) + forMs - nowSwarmMs) / 1000) * 1000);
-    return on('applied').length === 0 ? [] : [`fault ${name} on ${namesOf(on('applied'))}, ${formatDuration(leftMs)} left`];
+    const hostsInState = (state: InjectionHost['state']): InjectionHost[] => hosts.filter((host) => host.state === state);
+    if (hostsInState('stuck').length > 0) return [`fault ${name} COULD NOT BE HEALED on ${formatHostNames(hostsInState('stuck'))}`];
+    const remainingMs = Math.max(0, Math.ceil(((dueSwarmMs ?? 0) + forMs - nowSwarmMs) / 1000) * 1000);
+    return hostsInState('applied').length === 0
+      ? []
+      : [`fault ${name} on ${formatHostNames(hostsInState('applied'))}, ${formatElapsed(remainingMs)} left`];
   });
   return lines.length === 0 ? null : lines.join('; ');
 }

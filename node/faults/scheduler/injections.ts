@@ -11,17 +11,17 @@ import type { OutcomeReport } from './log-messages.ts';
 
 export const isInjectionOpen = ({ state }: Pick<InjectionHost, 'state'>): boolean => state === 'cued' || state === 'applied';
 
-function hostOf(state: NodeState, node: NodeId, reports: readonly OutcomeReport[], isRunOver: boolean): InjectionHost {
+function injectionHostOf(state: NodeState, node: NodeId, reports: readonly OutcomeReport[], isRunOver: boolean): InjectionHost {
   const { chain, facts } = state;
   const applied = reports.find(({ outcome }) => outcome.is === 'applied');
   const last = reports.at(-1);
-  const is = last?.outcome.is ?? 'cued';
+  const reportedState = last?.outcome.is ?? 'cued';
   const isSilent = isRunOver || chain.down.has(node) || facts.byes.has(node);
   return {
     node,
     name: nodeName(state, node),
     labels: facts.hellos.get(node)?.body.capabilities.labels ?? {},
-    state: isSilent && isInjectionOpen({ state: is }) ? 'unconfirmed' : is,
+    state: isSilent && isInjectionOpen({ state: reportedState }) ? 'unconfirmed' : reportedState,
     appliedSwarmMs: applied?.atSwarmMs ?? null,
     healedSwarmMs: last?.outcome.is === 'healed' ? last.atSwarmMs : null,
     touched: applied?.outcome.is === 'applied' ? applied.outcome.touched : [],
@@ -47,7 +47,7 @@ export function injectionOf(
     dueSwarmMs: dispatch?.atSwarmMs ?? null,
     forMs: fault.forMs,
     skipped: dispatch?.skipped ?? null,
-    hosts: [...nodes].map(([node, reports]) => hostOf(state, node, reports, isRunOver)),
+    hosts: [...nodes].map(([node, reports]) => injectionHostOf(state, node, reports, isRunOver)),
     settled: settled === null ? null : { isSteady: settled.isSteady, atSwarmMs: settled.atSwarmMs, why: settled.why },
   };
 }
@@ -69,6 +69,6 @@ export const wasApplied = ({ hosts }: Injection): boolean => hosts.some(({ appli
 /** Returns when the last host finished, or null if the injection is pending or active. For a silent host, the planned end is used. */
 export function injectionEndMs({ dueSwarmMs, forMs, hosts }: Injection): number | null {
   if (dueSwarmMs === null || hosts.some(isInjectionOpen)) return null;
-  const ends = hosts.map(({ state, healedSwarmMs }) => healedSwarmMs ?? dueSwarmMs + (state === 'refused' ? 0 : forMs));
-  return Math.max(dueSwarmMs, ...ends);
+  const endTimesMs = hosts.map(({ state, healedSwarmMs }) => healedSwarmMs ?? dueSwarmMs + (state === 'refused' ? 0 : forMs));
+  return Math.max(dueSwarmMs, ...endTimesMs);
 }

@@ -7,11 +7,11 @@ import {
   fields,
   flagShape,
   integerOf,
-  listOf,
+  listShape,
   nullOr,
   numberShape,
   oneOf,
-  optional,
+  optionalShape,
   recordOf,
   type Shape,
   textOf,
@@ -62,7 +62,7 @@ export type FaultMessage =
 
 /** The maximum size of a log entry. */
 const text = textOf(64 * 1024);
-const texts = listOf(text, 10_000);
+const texts = listShape(text, 10_000);
 const id: Shape = (value) => typeof value === 'string' && /^[\w-]{1,64}$/.test(value);
 const pick = eitherOf(fields({ count: integerOf(1, 10_000) }), fields({ share: numberShape }));
 const fault = fields<Fault>({
@@ -71,13 +71,13 @@ const fault = fields<Fault>({
   options: dataOf(6),
   text,
   actor: oneOf('scout', 'load', 'coordinator'),
-  where: listOf(recordOf(text, 64), 64),
+  where: listShape(recordOf(text, 64), 64),
   pick,
   forMs: numberShape,
 });
 const search = eitherOf(fields({ grow: oneOf('for'), forMsMax: numberShape }), fields({ grow: oneOf('hosts'), pickMax: pick }));
 
-const command = eitherOf(
+const isCommand = eitherOf(
   fields({ do: oneOf('permit'), fault, search: nullOr(search), when: text }),
   fields({ do: oneOf('break'), id, fault: eitherOf(text, fault) }),
   fields({ do: oneOf('heal'), id, name: nullOr(text) }),
@@ -86,18 +86,18 @@ const command = eitherOf(
 const outcome = eitherOf(
   fields({ is: oneOf('applied'), touched: texts }),
   fields({ is: oneOf('refused'), why: text }),
-  fields({ is: oneOf('healed'), why: optional(text) }),
+  fields({ is: oneOf('healed'), why: optionalShape(text) }),
   fields({ is: oneOf('stuck'), why: text, commands: texts }),
 );
 
-const message = eitherOf(
+const isMessage = eitherOf(
   fields<OutcomeReport>({ say: oneOf('done'), id, atSwarmMs: numberShape, outcome }),
   fields<FaultDispatch>({
     say: oneOf('cue'),
     term: countShape,
     id,
     atSwarmMs: numberShape,
-    nodes: listOf(nodeShape, 10_000),
+    nodes: listShape(nodeShape, 10_000),
     seed: countShape,
     skipped: nullOr(fields({ cause: oneOf('unsteady', 'nobody'), why: text })),
   }),
@@ -106,13 +106,13 @@ const message = eitherOf(
     say: oneOf('answer'),
     faults: countShape,
     scouts: countShape,
-    refusals: listOf(fields({ name: text, why: text }), FAULT_LIMITS.faultsMax),
+    refusals: listShape(fields({ name: text, why: text }), FAULT_LIMITS.faultsMax),
   }),
   fields({ say: oneOf('here'), addresses: texts }),
 );
 
-export const isFaultCommand = (value: unknown): value is FaultCommand => command(value);
-export const isFaultMessage = (value: unknown): value is FaultMessage => message(value);
+export const isFaultCommand = (value: unknown): value is FaultCommand => isCommand(value);
+export const isFaultMessage = (value: unknown): value is FaultMessage => isMessage(value);
 
 const TEXT_LENGTH_MAX = 2000;
 const TEXTS_MAX = 50;
@@ -121,8 +121,8 @@ const TEXTS_MAX = 50;
 export const truncateForLog = (value: string): string => value.slice(0, TEXT_LENGTH_MAX).toWellFormed();
 
 export function truncateOutcome(reported: FaultOutcome): FaultOutcome {
-  const some = (all: readonly string[]): string[] => all.slice(0, TEXTS_MAX).map(truncateForLog);
-  if (reported.is === 'applied') return { is: 'applied', touched: some(reported.touched) };
-  if (reported.is === 'stuck') return { is: 'stuck', why: truncateForLog(reported.why), commands: some(reported.commands) };
+  const truncateList = (items: readonly string[]): string[] => items.slice(0, TEXTS_MAX).map(truncateForLog);
+  if (reported.is === 'applied') return { is: 'applied', touched: truncateList(reported.touched) };
+  if (reported.is === 'stuck') return { is: 'stuck', why: truncateForLog(reported.why), commands: truncateList(reported.commands) };
   return reported.why === undefined ? { is: 'healed' } : { is: reported.is, why: truncateForLog(reported.why) };
 }

@@ -10,7 +10,7 @@ import { evaluateThresholds } from '../../results/summary/threshold-eval.ts';
 import { recordedNames } from '../../stats/call-metric-aliases.ts';
 import type { MetricDeclaration, Window } from '../../stats/stats-types.ts';
 import type { Threshold } from '../../stats/threshold-syntax.ts';
-import { formatDuration, formatMeasured } from '../../stats/units.ts';
+import { formatElapsed, formatMeasured } from '../../stats/units.ts';
 
 /** Time from the start of a window until the coordinator has it: its one second, plus the wait for the next status report. */
 export const WINDOW_LAG_MS = 2500;
@@ -53,8 +53,8 @@ function summarizeResults(results: readonly ThresholdResult[], elapsedMs: number
   const worst = results.find(({ state }) => state === 'fail') ?? results.find(({ state }) => state !== 'pass');
   if (worst === undefined) return PASSING;
   const { selector, expression, observed, limit, unit } = worst;
-  const seen = observed === null ? 'no samples' : `observed ${formatMeasured(observed, limit, unit)}`;
-  return { violation: `${selector} ${expression}, ${seen} in ${formatDuration(elapsedMs)}`, hasNoSamples: observed === null };
+  const observedText = observed === null ? 'no samples' : `observed ${formatMeasured(observed, limit, unit)}`;
+  return { violation: `${selector} ${expression}, ${observedText} in ${formatElapsed(elapsedMs)}`, hasNoSamples: observed === null };
 }
 
 export function createRecentThresholds(schedule: FaultSchedule, metrics: readonly MetricDeclaration[]): RecentThresholds {
@@ -62,18 +62,18 @@ export function createRecentThresholds(schedule: FaultSchedule, metrics: readonl
   const triggers = triggersOf(schedule);
   const allThresholds = [...steady, ...triggers.flatMap(([, thresholds]) => thresholds)];
   const names = new Set(allThresholds.flatMap(({ metric }) => recordedNames(metric, metrics)));
-  const keptMs = steadyOverMs + WINDOW_LAG_MS * 2;
-  const kept = new Map<NodeId, Window[]>();
+  const retentionMs = steadyOverMs + WINDOW_LAG_MS * 2;
+  const windowsByNode = new Map<NodeId, Window[]>();
   return {
     add(node, window, nowSwarmMs) {
-      const isRecent = ({ startMs }: Window): boolean => Math.abs(nowSwarmMs - startMs) <= keptMs;
+      const isRecent = ({ startMs }: Window): boolean => Math.abs(nowSwarmMs - startMs) <= retentionMs;
       if (names.size === 0 || !isRecent(window)) return;
       const series = window.series.filter(({ metric }) => names.has(metric));
-      kept.set(node, [...(kept.get(node) ?? []).filter(isRecent), { ...window, series }]);
+      windowsByNode.set(node, [...(windowsByNode.get(node) ?? []).filter(isRecent), { ...window, series }]);
     },
     evaluate({ fromMs, untilMs }) {
       const aggregate = createAggregate({ isWinner: () => true });
-      for (const [node, windows] of kept)
+      for (const [node, windows] of windowsByNode)
         for (const window of windows)
           if (window.startMs >= fromMs && window.startMs < untilMs) addWindowToAggregate(aggregate, node, window);
       const elapsedMs = Math.max(0, untilMs - fromMs);

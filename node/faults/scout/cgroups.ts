@@ -17,21 +17,24 @@ export interface Cgroup {
 }
 
 /** Parses the contents of /proc/PID/cgroup and /proc/self/mountinfo. `controller` is the v1 name. */
-export function cgroupIn(memberships: string, mountinfo: string, controller: string): Cgroup | null {
+export function parseCgroup(memberships: string, mountinfo: string, controller: string): Cgroup | null {
   const lines = [...memberships.matchAll(/^\d+:([^:]*):(.*)$/gm)].map(([, names = '', path = '']) => ({ names: names.split(','), path }));
-  const old = lines.find(({ names }) => names.includes(controller));
-  const path = (old ?? lines.find(({ names }) => names[0] === ''))?.path;
+  const v1Membership = lines.find(({ names }) => names.includes(controller));
+  const path = (v1Membership ?? lines.find(({ names }) => names[0] === ''))?.path;
   if (path === undefined || path.startsWith('/..')) return null;
-  for (const [, root = '', at = '', type, options = ''] of mountinfo.matchAll(/^\S+ \S+ \S+ (\S+) (\S+) .* - (cgroup2?) \S+ (\S+)$/gm)) {
-    const isIts = old === undefined ? type === 'cgroup2' : options.split(',').includes(controller);
-    const below = relative(root, path);
-    if (isIts && !below.startsWith('..')) return { version: old === undefined ? 2 : 1, path, folder: join(at, below) };
+  for (const [, root = '', mountPoint = '', type, options = ''] of mountinfo.matchAll(
+    /^\S+ \S+ \S+ (\S+) (\S+) .* - (cgroup2?) \S+ (\S+)$/gm,
+  )) {
+    const isMatchingMount = v1Membership === undefined ? type === 'cgroup2' : options.split(',').includes(controller);
+    const relativePath = relative(root, path);
+    if (isMatchingMount && !relativePath.startsWith('..'))
+      return { version: v1Membership === undefined ? 2 : 1, path, folder: join(mountPoint, relativePath) };
   }
   return null;
 }
 
 export const cgroupOf = (pid: number, controller: string): Cgroup | null =>
-  cgroupIn(readTextOrEmpty(`/proc/${pid}/cgroup`), readTextOrEmpty('/proc/self/mountinfo'), controller);
+  parseCgroup(readTextOrEmpty(`/proc/${pid}/cgroup`), readTextOrEmpty('/proc/self/mountinfo'), controller);
 
 export function isWritable(path: string): boolean {
   try {
@@ -45,22 +48,23 @@ export function isWritable(path: string): boolean {
 /** `within` names a process whose cgroup limits the hog shares. */
 export function hogChanges(hog: HogLoad, within: string | undefined, context: HostFaultContext): Result<HostChange[]> {
   const { tag } = context;
-  const cgroups = within === undefined ? ok([]) : foldersOf(within, 'cores' in hog ? ['cpu', 'cpuacct', 'cpuset'] : ['memory'], context);
+  const cgroups =
+    within === undefined ? ok([]) : cgroupFoldersOf(within, 'cores' in hog ? ['cpu', 'cpuacct', 'cpuset'] : ['memory'], context);
   if (!cgroups.ok) return cgroups;
   const what = ['a hog process', ...cgroups.value.slice(0, 1)].join(' in ');
   return ok([{ what, make: [{ hog, cgroups: cgroups.value }], undo: [{ endMarked: tag }], isGone: { noneMarked: tag } }]);
 }
 
-function foldersOf(name: string, controllers: readonly string[], context: HostFaultContext): Result<string[]> {
-  const victim = targetProcessesOf(name, context);
-  if (!victim.ok) return victim;
+function cgroupFoldersOf(name: string, controllers: readonly string[], context: HostFaultContext): Result<string[]> {
+  const target = targetProcessesOf(name, context);
+  if (!target.ok) return target;
   const folders = controllers.flatMap((controller) => {
-    const cgroup = cgroupOf(victim.value.oldest.pid, controller);
+    const cgroup = cgroupOf(target.value.oldest.pid, controller);
     return cgroup === null || cgroup.path === '/' || cgroup.path === cgroupOf(process.pid, controller)?.path ? [] : [cgroup.folder];
   });
   if (folders.length === 0) return faultRejection(`${name} has no dedicated ${controllers[0]} cgroup`, 'remove within');
-  const closed = folders.find((folder) => !isWritable(join(folder, 'cgroup.procs')));
-  return closed === undefined
+  const unwritable = folders.find((folder) => !isWritable(join(folder, 'cgroup.procs')));
+  return unwritable === undefined
     ? ok([...new Set(folders)])
-    : faultRejection(`the scout has no permission to write to ${closed}`, 'start it as root, on the host itself');
+    : faultRejection(`the scout has no permission to write to ${unwritable}`, 'start it as root, on the host itself');
 }

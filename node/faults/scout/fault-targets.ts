@@ -12,7 +12,7 @@ import type { NamedProcess } from './scout-file.ts';
 import { unitStopBlocker } from './systemd-units.ts';
 
 export interface TargetProcesses {
-  readonly named: NamedProcess;
+  readonly definition: NamedProcess;
   readonly oldest: FoundProcess;
   readonly all: readonly FoundProcess[];
   /** Description, such as "mixer (process 412 and 3 more)". */
@@ -22,7 +22,7 @@ export interface TargetProcesses {
 /** More matches than this suggest an overly broad pattern rather than a service. */
 const PROCESSES_MAX = 512;
 /** systemd reports a simple service as active as soon as it has forked, even if it fails immediately. */
-const UNIT_STARTING_MS = 500;
+const UNIT_RECHECK_MS = 500;
 
 export const faultRejection = (message: string, hint: string) => fail({ code: 'QUILT_FAULT_REFUSED', message, hint });
 
@@ -33,13 +33,13 @@ export async function missingUtility(host: HostProbe, program: string): Promise<
 }
 
 export function targetProcessesOf(name: string, { file }: HostFaultContext): Result<TargetProcesses> {
-  const named = file.processes[name];
-  assert(named !== undefined, 'the process was checked against scout.yaml');
+  const definition = file.processes[name];
+  assert(definition !== undefined, 'the process was checked against scout.yaml');
   const hint = `check processes.${name} in scout.yaml`;
-  if ((named.unit ?? named.cgroup) !== undefined && matcherOf(named)(process.pid))
+  if ((definition.unit ?? definition.cgroup) !== undefined && matcherOf(definition)(process.pid))
     return faultRejection(`the scout itself is part of ${name}`, hint);
   const protectedPids = ancestryOf(process.pid);
-  const found = findProcesses(named);
+  const found = findProcesses(definition);
   const all = found.filter(({ pid }) => !protectedPids.includes(pid));
   const [oldest] = all;
   if (oldest === undefined)
@@ -50,7 +50,7 @@ export function targetProcessesOf(name: string, { file }: HostFaultContext): Res
   } catch {
     return faultRejection(`${name} belongs to another user`, 'start the scout as that user, or as root');
   }
-  return ok({ named, oldest, all, what: `${name} (process ${oldest.pid}${all.length === 1 ? '' : ` and ${all.length - 1} more`})` });
+  return ok({ definition, oldest, all, what: `${name} (process ${oldest.pid}${all.length === 1 ? '' : ` and ${all.length - 1} more`})` });
 }
 
 export async function restartChanges(
@@ -60,12 +60,17 @@ export async function restartChanges(
 ): Promise<Result<HostChange[]>> {
   const target = targetProcessesOf(name, context);
   if (!target.ok) return target;
-  const { named, all, what } = target.value;
-  const { unit, start } = named;
+  const { definition, all, what } = target.value;
+  const { unit, start } = definition;
   const common = { what, holds: `the process ${name}`, isSlow: true, isAlwaysUndone: true };
   if (start !== undefined)
     return ok([
-      { ...common, make: [{ signal, to: all }], undo: [{ start, after: all, unless: named }], isGone: { runs: named, after: all } },
+      {
+        ...common,
+        make: [{ signal, to: all }],
+        undo: [{ start, after: all, unless: definition }],
+        isGone: { runs: definition, after: all },
+      },
     ]);
   if (unit === undefined)
     return faultRejection(
@@ -76,8 +81,8 @@ export async function restartChanges(
   const isActive = systemctl('is-active');
   if ((await context.host.query(isActive)).code !== 0)
     return faultRejection(`${unit} is not active according to systemd`, `see systemctl status ${unit}`);
-  const why = await unitStopBlocker(unit, signal, context.host);
-  if (why !== null) return faultRejection(why, 'use pause instead, or define a command with its undo in allow.commands');
+  const blocker = await unitStopBlocker(unit, signal, context.host);
+  if (blocker !== null) return faultRejection(blocker, 'use pause instead, or define a command with its undo in allow.commands');
   // The kill also goes through systemd, because a user without permission for that could not restart the unit either.
   const make = signal === 'SIGKILL' ? systemctl('kill', '--signal=KILL') : systemctl('stop', '--no-block');
   // After repeated crashes, systemd refuses to start a unit until reset-failed. The change outlives a reboot, because
@@ -89,7 +94,7 @@ export async function restartChanges(
       undo: [systemctl('reset-failed'), systemctl('start')],
       isGone: isActive,
       outlivesBoot: true,
-      lookAgainMs: UNIT_STARTING_MS,
+      lookAgainMs: UNIT_RECHECK_MS,
     },
   ]);
 }
@@ -98,9 +103,9 @@ export async function restartChanges(
 export function realFolderOf(path: string, { file }: HostFaultContext): Result<string> {
   if (!existsSync(path) || !statSync(path).isDirectory())
     return faultRejection(`folder ${path} does not exist`, 'choose a folder on that disk');
-  const real = realpathSync(path);
+  const realPath = realpathSync(path);
   const allowed = file.allow.paths.filter((each) => existsSync(each)).map((each) => realpathSync(each));
-  return isBelowAny(real, allowed)
-    ? ok(real)
-    : faultRejection(`${path} resolves to ${real}, which scout.yaml does not allow`, 'add it to allow.paths');
+  return isBelowAny(realPath, allowed)
+    ? ok(realPath)
+    : faultRejection(`${path} resolves to ${realPath}, which scout.yaml does not allow`, 'add it to allow.paths');
 }

@@ -18,20 +18,20 @@ const CHUNK_BYTES = 1024 * 1024;
 /** Returns a function that starts the load. */
 export async function prepareHog(
   { hog, cgroups }: Extract<HostAction, { hog: unknown }>,
-  machine: HostRuntime,
+  runtime: HostRuntime,
   onEnd: () => void,
 ): Promise<() => void> {
-  const env = { ...machine.environment, UV_THREADPOOL_SIZE: String('cores' in hog ? hog.cores : 1) };
-  const child = spawn(process.execPath, [machine.watchdogPath, 'hog', JSON.stringify(hog)], {
+  const env = { ...runtime.environment, UV_THREADPOOL_SIZE: String('cores' in hog ? hog.cores : 1) };
+  const child = spawn(process.execPath, [runtime.watchdogPath, 'hog', JSON.stringify(hog)], {
     env,
     detached: true,
     stdio: ['pipe', 'pipe', 'ignore'],
-    signal: machine.signal,
+    signal: runtime.signal,
     killSignal: 'SIGKILL',
   });
   child.on('error', onEnd).on('exit', onEnd);
   child.stdin.on('error', onEnd);
-  await once(child.stdout, 'data', { signal: machine.signal });
+  await once(child.stdout, 'data', { signal: runtime.signal });
   // Make the OOM killer pick this process rather than any other.
   overwrite(`/proc/${child.pid}/oom_score_adj`, '1000');
   return () => {
@@ -41,9 +41,9 @@ export async function prepareHog(
 }
 
 export async function runHog(hogLoad: HogLoad, clock: HostClock): Promise<void> {
-  const ending = new AbortController();
-  const { signal } = ending;
-  const ended = once(process.stdin, 'end').finally(() => ending.abort());
+  const abortController = new AbortController();
+  const { signal } = abortController;
+  const ended = once(process.stdin, 'end').finally(() => abortController.abort());
   process.stdout.write('ready\n');
   await Promise.race([once(process.stdin, 'data'), ended]);
   const tasks =
@@ -66,10 +66,10 @@ async function burn(load: number, clock: HostClock, signal: AbortSignal): Promis
 async function leak(bytes: number, overMs: number, clock: HostClock, signal: AbortSignal): Promise<Buffer[]> {
   const fromMs = clock.nowMs();
   const chunks: Buffer[] = [];
-  for (let taken = 0; taken < bytes && !signal.aborted; taken += CHUNK_BYTES) {
-    await clock.until(fromMs + (overMs * taken) / bytes, signal);
+  for (let allocatedBytes = 0; allocatedBytes < bytes && !signal.aborted; allocatedBytes += CHUNK_BYTES) {
+    await clock.until(fromMs + (overMs * allocatedBytes) / bytes, signal);
     // Fill the buffer, because pages that were never written use no memory.
-    chunks.push(Buffer.alloc(Math.min(CHUNK_BYTES, bytes - taken), 'leak'));
+    chunks.push(Buffer.alloc(Math.min(CHUNK_BYTES, bytes - allocatedBytes), 'leak'));
   }
   return chunks;
 }

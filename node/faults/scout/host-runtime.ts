@@ -27,18 +27,18 @@ export interface HostRuntime {
 export const PROGRAM_MS_MAX = 30_000;
 const OUTPUT_LENGTH_MAX = 16 * 1024 * 1024;
 /** A background child of the program could keep its output pipes open forever. */
-const LAST_OUTPUT_MS = 500;
+const OUTPUT_DRAIN_MS = 500;
 /** The exit code with which a shell reports SIGKILL. */
 const CODE_KILLED = 137;
 const POLL_MS_FIRST = 5;
 const POLL_MS_MAX = 250;
 
-export const withFaultTag = (machine: HostRuntime, tag: string): HostRuntime => ({
-  ...machine,
-  environment: { ...machine.environment, [FAULT_TAG_VARIABLE]: tag },
+export const withFaultTag = (runtime: HostRuntime, tag: string): HostRuntime => ({
+  ...runtime,
+  environment: { ...runtime.environment, [FAULT_TAG_VARIABLE]: tag },
 });
 
-export const hostProbeOf = (machine: HostRuntime): HostProbe => ({ query: (run) => runProgram(run, machine) });
+export const hostProbeOf = (runtime: HostRuntime): HostProbe => ({ query: (run) => runProgram(run, runtime) });
 
 export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
@@ -52,8 +52,8 @@ export function runProgram(
     child.on('error', ({ message }) => resolve({ code: null, out: '', err: message }));
     if (pid === undefined) return;
     const output = { out: '', err: '' };
-    const kill = (why: string): void => {
-      output.err = why;
+    const kill = (reason: string): void => {
+      output.err = reason;
       try {
         process.kill(-pid, 'SIGKILL');
       } catch (error) {
@@ -73,7 +73,7 @@ export function runProgram(
     child.on('exit', () => {
       signal?.removeEventListener('abort', abort);
       cancel();
-      cancel = clock.at(clock.nowMs() + LAST_OUTPUT_MS, () => {
+      cancel = clock.at(clock.nowMs() + OUTPUT_DRAIN_MS, () => {
         child.stdout.destroy();
         child.stderr.destroy();
       });
@@ -85,9 +85,9 @@ export function runProgram(
   });
 }
 
-export async function pollUntil(clock: HostClock, withinMs: number, holds: () => boolean | Promise<boolean>): Promise<boolean> {
+export async function pollUntil(clock: HostClock, withinMs: number, condition: () => boolean | Promise<boolean>): Promise<boolean> {
   const endMs = clock.nowMs() + withinMs;
-  for (let stepMs = POLL_MS_FIRST; !(await holds()); stepMs = Math.min(POLL_MS_MAX, 2 * stepMs)) {
+  for (let stepMs = POLL_MS_FIRST; !(await condition()); stepMs = Math.min(POLL_MS_MAX, 2 * stepMs)) {
     if (clock.nowMs() >= endMs) return false;
     await clock.until(clock.nowMs() + stepMs);
   }

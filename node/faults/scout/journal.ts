@@ -21,7 +21,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { HostChange } from '../fault.ts';
-import { type FoundProcess, isRunning, processOf, readTextOrEmpty } from './processes.ts';
+import { type FoundProcess, isProcessRunning, processOf, readTextOrEmpty } from './processes.ts';
 
 const VERSION = 1;
 /** tag.boot.pid.start.json, or .draft while it is being written. */
@@ -55,7 +55,7 @@ export const networkNamespaceOf = (pid: number | 'self'): string => readlinkSync
 const isWritableOnlyByUs = ({ uid, mode }: Stats): boolean => uid === process.geteuid?.() && (mode & 0o022) === 0;
 const isMissing = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === 'ENOENT';
 
-function withOpen<Value>(path: string, use: (file: number) => Value): Value {
+function withOpenFile<Value>(path: string, use: (file: number) => Value): Value {
   const file = openSync(path, 'r');
   try {
     return use(file);
@@ -64,7 +64,7 @@ function withOpen<Value>(path: string, use: (file: number) => Value): Value {
   }
 }
 
-function entryIn(file: number): JournalEntry | null {
+function readEntry(file: number): JournalEntry | null {
   const entry: JournalEntry | null = isWritableOnlyByUs(fstatSync(file)) ? JSON.parse(readFileSync(file, 'utf8')) : null;
   return entry?.version === VERSION && Array.isArray(entry.changes) ? entry : null;
 }
@@ -81,14 +81,14 @@ export class FaultJournal {
     if (!this.#exists()) return [];
     const records: JournalRecord[] = [];
     for (const name of readdirSync(this.folder)) {
-      const [, tag, boot, pid, startTicks = '', ending] = FILE_NAME.exec(name) ?? [];
+      const [, tag, boot, pid, startTicks = '', extension] = FILE_NAME.exec(name) ?? [];
       if (tag === undefined) continue;
       const path = join(this.folder, name);
-      const named = { pid: Number(pid), startTicks };
-      const owner = boot === bootId() && isRunning(named) ? named : null;
-      const kind = ending === 'draft' ? 'draft' : tag.startsWith('run') ? 'claim' : 'fault';
+      const recordedOwner = { pid: Number(pid), startTicks };
+      const owner = boot === bootId() && isProcessRunning(recordedOwner) ? recordedOwner : null;
+      const kind = extension === 'draft' ? 'draft' : tag.startsWith('run') ? 'claim' : 'fault';
       try {
-        records.push({ path, tag, kind, owner, entry: withOpen(path, entryIn) });
+        records.push({ path, tag, kind, owner, entry: withOpenFile(path, readEntry) });
       } catch (error) {
         // Removed or renamed since the folder was listed.
         if (isMissing(error) && !readdirSync(this.folder).includes(name)) return this.records();
@@ -104,7 +104,7 @@ export class FaultJournal {
     const draft = this.#pathOf(tag, owner, 'draft');
     writeFileSync(draft, `${JSON.stringify(entry, null, 2)}\n`, { mode: 0o600, flush: true });
     renameSync(draft, this.#pathOf(tag, owner));
-    withOpen(this.folder, fsyncSync);
+    withOpenFile(this.folder, fsyncSync);
   }
 
   /** Not synced, to avoid delaying the fault. The marker matters only until a reboot, after which every fault is assumed to have begun. */
@@ -136,11 +136,11 @@ export class FaultJournal {
   /** Removes a record that this process owns. */
   remove(tag: string): void {
     this.setBegun(tag, false);
-    for (const ending of ['draft', 'json']) rmSync(this.#pathOf(tag, undefined, ending), { force: true });
+    for (const extension of ['draft', 'json']) rmSync(this.#pathOf(tag, undefined, extension), { force: true });
   }
 
-  #pathOf(tag: string, { pid, startTicks } = processOf(process.pid), ending = 'json'): string {
-    return join(this.folder, [tag, bootId(), pid, startTicks, ending].join('.'));
+  #pathOf(tag: string, { pid, startTicks } = processOf(process.pid), extension = 'json'): string {
+    return join(this.folder, [tag, bootId(), pid, startTicks, extension].join('.'));
   }
 
   #begunPath(tag: string): string {
@@ -148,16 +148,17 @@ export class FaultJournal {
   }
 
   #exists(): boolean {
-    const state = statSync(this.folder, { throwIfNoEntry: false });
-    if (state === undefined || (state.isDirectory() && isWritableOnlyByUs(state))) return state !== undefined;
+    const stats = statSync(this.folder, { throwIfNoEntry: false });
+    if (stats === undefined || (stats.isDirectory() && isWritableOnlyByUs(stats))) return stats !== undefined;
     throw new Error(
       `the journal ${this.folder} must be a folder that only this user can write to: fix it with chown and chmod 700, or set QUILT_JOURNAL`,
     );
   }
 
   #makeFolder(): void {
-    const first = mkdirSync(this.folder, { recursive: true, mode: 0o700 });
-    if (this.#exists() && first !== undefined)
-      for (let made = this.folder; made.startsWith(first); made = dirname(made)) withOpen(dirname(made), fsyncSync);
+    const firstCreated = mkdirSync(this.folder, { recursive: true, mode: 0o700 });
+    if (this.#exists() && firstCreated !== undefined)
+      for (let created = this.folder; created.startsWith(firstCreated); created = dirname(created))
+        withOpenFile(dirname(created), fsyncSync);
   }
 }

@@ -8,7 +8,15 @@ import { shellJoin } from '../../base/shell-quote.ts';
 import type { HostChange } from '../fault.ts';
 import { type HostRuntime, messageOf, pollUntil } from './host-runtime.ts';
 import { bootId, type FaultJournal, type JournalEntry, type JournalRecord, networkNamespaceOf } from './journal.ts';
-import { allPids, FAULT_TAG_VARIABLE, type FoundProcess, isRunning, readTextOrEmpty, trySignal, variableOf } from './processes.ts';
+import {
+  allPids,
+  environmentVariableOf,
+  FAULT_TAG_VARIABLE,
+  type FoundProcess,
+  isProcessRunning,
+  readTextOrEmpty,
+  trySignal,
+} from './processes.ts';
 import { type HealResult, undoAll } from './undo.ts';
 
 export interface LeftoverFault {
@@ -24,7 +32,7 @@ export const HEALING_MS_MAX = 120_000;
 const RECHECK_MS = 100;
 const TOUCHED_MAX = 16;
 
-export function touchedBy(changes: readonly HostChange[]): string[] {
+export function describeChanges(changes: readonly HostChange[]): string[] {
   const all = changes.map(({ what }) => what);
   return all.length <= TOUCHED_MAX ? all : [...all.slice(0, TOUCHED_MAX - 1), `and ${all.length - TOUCHED_MAX + 1} more`];
 }
@@ -32,8 +40,8 @@ export function touchedBy(changes: readonly HostChange[]): string[] {
 /** With `orphans`, heals only faults that have lost their watchdog or scout and are reachable from this network namespace. */
 export async function healLeftovers(
   journal: FaultJournal,
-  machine: HostRuntime,
-  which: 'orphans' | 'all',
+  runtime: HostRuntime,
+  scope: 'orphans' | 'all',
 ): Promise<Result<LeftoverFault[]>> {
   try {
     const records = journal.records();
@@ -41,13 +49,13 @@ export async function healLeftovers(
     const hasScout = ({ network }: JournalEntry): boolean =>
       records.some(({ kind, owner, entry }) => kind === 'claim' && owner !== null && entry?.network === network);
     const isOrphan = ({ owner, entry }: JournalRecord): boolean =>
-      entry === null ? owner === null : (owner === null || !hasScout(entry)) && otherNetworkOf(entry) === null;
+      entry === null ? owner === null : (owner === null || !hasScout(entry)) && otherNamespacePathOf(entry) === null;
     const healing = records
-      .filter((record) => record.kind === 'fault' && (which === 'all' || isOrphan(record)))
+      .filter((record) => record.kind === 'fault' && (scope === 'all' || isOrphan(record)))
       .map(async ({ tag, owner, entry }): Promise<LeftoverFault> => {
-        if (owner !== null && variableOf(owner.pid, FAULT_TAG_VARIABLE) === tag) await stopWatchdog(owner, machine);
-        const outcome = await healTag(journal, tag, machine);
-        return { name: entry?.name ?? tag, runId: entry?.runId ?? '', touched: touchedBy(entry?.changes ?? []), outcome };
+        if (owner !== null && environmentVariableOf(owner.pid, FAULT_TAG_VARIABLE) === tag) await stopWatchdog(owner, runtime);
+        const outcome = await healTag(journal, tag, runtime);
+        return { name: entry?.name ?? tag, runId: entry?.runId ?? '', touched: describeChanges(entry?.changes ?? []), outcome };
       });
     return ok(await Promise.all(healing));
   } catch (error) {
@@ -58,15 +66,15 @@ export async function healLeftovers(
 async function stopWatchdog(watchdog: FoundProcess, { clock }: HostRuntime): Promise<void> {
   trySignal(watchdog, 'SIGTERM');
   trySignal(watchdog, 'SIGCONT');
-  if (!(await pollUntil(clock, HEALING_MS_MAX, () => !isRunning(watchdog)))) trySignal(watchdog, 'SIGKILL');
+  if (!(await pollUntil(clock, HEALING_MS_MAX, () => !isProcessRunning(watchdog)))) trySignal(watchdog, 'SIGKILL');
 }
 
 /** Heals a fault whose watchdog has exited. Waits if another process is already healing it. */
-export async function healTag(journal: FaultJournal, tag: string, machine: HostRuntime): Promise<HealResult> {
+export async function healTag(journal: FaultJournal, tag: string, runtime: HostRuntime): Promise<HealResult> {
   let outcome: HealResult | null = null;
-  await pollUntil(machine.clock, HEALING_MS_MAX, async () => {
+  await pollUntil(runtime.clock, HEALING_MS_MAX, async () => {
     const record = journal.records().find((each) => each.tag === tag && each.kind === 'fault');
-    outcome = record === undefined ? { is: 'healed' } : await maybeHeal(journal, record, machine);
+    outcome = record === undefined ? { is: 'healed' } : await maybeHeal(journal, record, runtime);
     return outcome !== null;
   });
   return outcome ?? { is: 'stuck', why: 'another process is healing it and has not finished', commands: [healCommand(journal)] };
@@ -74,14 +82,14 @@ export async function healTag(journal: FaultJournal, tag: string, machine: HostR
 
 export const healCommand = ({ folder }: FaultJournal): string => shellJoin('env', `QUILT_JOURNAL=${folder}`, 'quilt-swarm', 'heal');
 
-async function maybeHeal(journal: FaultJournal, record: JournalRecord, machine: HostRuntime): Promise<HealResult | null> {
+async function maybeHeal(journal: FaultJournal, record: JournalRecord, runtime: HostRuntime): Promise<HealResult | null> {
   const { tag, path, entry, owner } = record;
   if (owner !== null) return null;
   if (entry === null) {
     const why = `${path} is corrupt, from another version, or writable by other users: undo the listed changes manually, then delete it`;
     return { is: 'stuck', why, commands: [shellJoin('cat', path)] };
   }
-  const network = otherNetworkOf(entry);
+  const network = otherNamespacePathOf(entry);
   if (network !== null)
     return {
       is: 'stuck',
@@ -89,37 +97,37 @@ async function maybeHeal(journal: FaultJournal, record: JournalRecord, machine: 
       commands: [`${shellJoin('nsenter', `--net=${network}`)} ${healCommand(journal)}`],
     };
   if (!journal.tryTakeOver(record)) return null;
-  const outcome = await undoRemaining(journal, tag, entry, machine);
+  const outcome = await undoRemaining(journal, tag, entry, runtime);
   if (outcome.is === 'healed') journal.remove(tag);
   else journal.release(tag);
   return outcome;
 }
 
-async function undoRemaining(journal: FaultJournal, tag: string, entry: JournalEntry, machine: HostRuntime): Promise<HealResult> {
-  const lasting = entry.changes.filter(({ outlivesBoot }) => outlivesBoot);
-  if (entry.bootId !== bootId()) return undoAll(lasting, machine);
+async function undoRemaining(journal: FaultJournal, tag: string, entry: JournalEntry, runtime: HostRuntime): Promise<HealResult> {
+  const persistent = entry.changes.filter(({ outlivesBoot }) => outlivesBoot);
+  if (entry.bootId !== bootId()) return undoAll(persistent, runtime);
   // A program that outlived the watchdog could apply its change after the undo.
   const inFlight: HostChange = { what: 'programs started by the fault', make: [], undo: [{ endMarked: tag }], isGone: { noneMarked: tag } };
-  const first = await undoAll([inFlight], machine);
-  if (!journal.hasBegun(tag)) return first;
-  await machine.clock.until(machine.clock.nowMs() + RECHECK_MS);
-  return undoAll([...entry.changes, inFlight], machine);
+  const killResult = await undoAll([inFlight], runtime);
+  if (!journal.hasBegun(tag)) return killResult;
+  await runtime.clock.until(runtime.clock.nowMs() + RECHECK_MS);
+  return undoAll([...entry.changes, inFlight], runtime);
 }
 
 /**
  * Returns a path to the entry's network namespace if it differs from ours and still exists. From this namespace, its
  * rules would appear to be gone.
  */
-function otherNetworkOf(entry: JournalEntry): string | null {
+function otherNamespacePathOf(entry: JournalEntry): string | null {
   if (entry.bootId !== bootId() || entry.network === networkNamespaceOf('self')) return null;
   const mounts = readTextOrEmpty('/proc/self/mountinfo').split('\n');
-  const named = mounts.map((line) => line.split(' ')).find(([, , , root]) => root === entry.network)?.[4];
-  const inside = allPids().find((pid) => {
+  const mountPath = mounts.map((line) => line.split(' ')).find(([, , , root]) => root === entry.network)?.[4];
+  const memberPid = allPids().find((pid) => {
     try {
       return networkNamespaceOf(pid) === entry.network;
     } catch {
       return false;
     }
   });
-  return named ?? (inside === undefined ? null : `/proc/${inside}/ns/net`);
+  return mountPath ?? (memberPid === undefined ? null : `/proc/${memberPid}/ns/net`);
 }

@@ -39,15 +39,16 @@ export function readTextOrEmpty(path: string): string {
   }
 }
 
-export const isRunning = ({ pid, startTicks }: FoundProcess): boolean => startTicks !== '' && startTicksOf(pid) === startTicks;
+export const isProcessRunning = ({ pid, startTicks }: FoundProcess): boolean => startTicks !== '' && startTicksOf(pid) === startTicks;
 
 export const processOf = (pid: number): FoundProcess => ({ pid, startTicks: startTicksOf(pid) });
 
 /** Returns one field of /proc/PID/status. */
-export const statusOf = (pid: number, field: string): string =>
+export const processStatusField = (pid: number, field: string): string =>
   new RegExp(`^${field}:\\s*(.*)$`, 'm').exec(readTextOrEmpty(`/proc/${pid}/status`))?.[1] ?? '';
 
-export const isStopped = (found: FoundProcess): boolean => isRunning(found) && statusOf(found.pid, 'State').startsWith('T');
+export const isProcessStopped = (found: FoundProcess): boolean =>
+  isProcessRunning(found) && processStatusField(found.pid, 'State').startsWith('T');
 
 export const softFileLimitOf = (pid: number): number =>
   Number(/^Max open files\s+(\d+)/m.exec(readTextOrEmpty(`/proc/${pid}/limits`))?.[1]);
@@ -55,7 +56,7 @@ export const softFileLimitOf = (pid: number): number =>
 /** Returns false if the process has exited. Throws if we lack permission to signal it. */
 export function trySignal(found: FoundProcess, signal: NodeJS.Signals | 0): boolean {
   try {
-    return found.pid > 1 && isRunning(found) && process.kill(found.pid, signal);
+    return found.pid > 1 && isProcessRunning(found) && process.kill(found.pid, signal);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ESRCH') return false;
     throw error;
@@ -63,7 +64,7 @@ export function trySignal(found: FoundProcess, signal: NodeJS.Signals | 0): bool
 }
 
 /** Returns a variable from the initial environment of a process. */
-export const variableOf = (pid: number, name: string): string | undefined =>
+export const environmentVariableOf = (pid: number, name: string): string | undefined =>
   readTextOrEmpty(`/proc/${pid}/environ`)
     .split('\0')
     .find((each) => each.startsWith(`${name}=`))
@@ -76,8 +77,8 @@ export const allPids = (): number[] => (process.platform === 'linux' ? readdirSy
  * cache the result and check it with `isRunning`.
  */
 export function findProcesses(finder: ProcessFinder): FoundProcess[] {
-  return (finder.pidFile === undefined ? allPids().filter(matcherOf(finder)) : pidsInFile(finder.pidFile).flatMap(withWorkers))
-    .filter((pid) => pid !== process.pid && statusOf(pid, 'VmSize') !== '' && !variableOf(pid, FAULT_TAG_VARIABLE))
+  return (finder.pidFile === undefined ? allPids().filter(matcherOf(finder)) : readPidFile(finder.pidFile).flatMap(withWorkers))
+    .filter((pid) => pid !== process.pid && processStatusField(pid, 'VmSize') !== '' && !environmentVariableOf(pid, FAULT_TAG_VARIABLE))
     .map(processOf)
     .filter(({ startTicks }) => startTicks !== '')
     .sort((one, other) => Number(one.startTicks) - Number(other.startTicks));
@@ -85,13 +86,13 @@ export function findProcesses(finder: ProcessFinder): FoundProcess[] {
 
 export const findByFaultTag = (tag: string): FoundProcess[] =>
   allPids()
-    .filter((pid) => pid !== process.pid && variableOf(pid, FAULT_TAG_VARIABLE) === tag)
+    .filter((pid) => pid !== process.pid && environmentVariableOf(pid, FAULT_TAG_VARIABLE) === tag)
     .map(processOf);
 
 /** Returns the process and its ancestors, up to PID 1. */
 export function ancestryOf(first: number): number[] {
   const pids: number[] = [];
-  for (let pid = first; pid > 1; pid = Number(statusOf(pid, 'PPid'))) pids.push(pid);
+  for (let pid = first; pid > 1; pid = Number(processStatusField(pid, 'PPid'))) pids.push(pid);
   return [...pids, 1];
 }
 
@@ -102,8 +103,8 @@ export function matcherOf({ comm, pattern, unit, cgroup }: ProcessFinder): (pid:
     return (pid) => expression.test(readTextOrEmpty(`/proc/${pid}/cmdline`).replaceAll('\0', ' ').trimEnd());
   }
   if (unit !== undefined) {
-    const ofInit = readTextOrEmpty('/proc/1/cgroup');
-    return (pid) => isInUnit(readTextOrEmpty(`/proc/${pid}/cgroup`), unit, ofInit);
+    const initCgroups = readTextOrEmpty('/proc/1/cgroup');
+    return (pid) => isInUnit(readTextOrEmpty(`/proc/${pid}/cgroup`), unit, initCgroups);
   }
   return (pid) => readTextOrEmpty(`/proc/${pid}/cgroup`).replaceAll('\n', '/\n').includes(`:${cgroup}/`);
 }
@@ -112,8 +113,8 @@ export function matcherOf({ comm, pattern, unit, cgroup }: ProcessFinder): (pid:
  * Takes the contents of /proc/PID/cgroup. Only slices lie between the host's systemd and its units; a unit with the
  * same name deeper in the tree belongs to a container or to a user's systemd.
  */
-export function isInUnit(memberships: string, unit: string, ofInit: string): boolean {
-  const root = /:(\/.*)\/init\.scope$/m.exec(ofInit)?.[1] ?? '';
+export function isInUnit(memberships: string, unit: string, initCgroups: string): boolean {
+  const root = /:(\/.*)\/init\.scope$/m.exec(initCgroups)?.[1] ?? '';
   return [...memberships.matchAll(/^\d+:[^:]*:(.*)$/gm)].some(([, path = '']) => {
     const names = path.startsWith(`${root}/`) ? path.slice(root.length + 1).split('/') : [];
     return names.find((name) => name !== '..' && !name.endsWith('.slice')) === unit;
@@ -127,8 +128,8 @@ export function isInUnit(memberships: string, unit: string, ofInit: string): boo
  */
 function withWorkers(master: number): number[] {
   if (ancestryOf(process.pid).includes(master)) return [master];
-  const hasItsName = matcherOf({ comm: readTextOrEmpty(`/proc/${master}/comm`).slice(0, -1) });
-  return [master, ...allPids().filter((pid) => pid !== master && hasItsName(pid) && ancestryOf(pid).includes(master))];
+  const hasSameName = matcherOf({ comm: readTextOrEmpty(`/proc/${master}/comm`).slice(0, -1) });
+  return [master, ...allPids().filter((pid) => pid !== master && hasSameName(pid) && ancestryOf(pid).includes(master))];
 }
 
 /**
@@ -136,17 +137,17 @@ function withWorkers(master: number): number[] {
  * links in its path must belong to root or to the process's owner, so that a user cannot point it at another user's
  * process.
  */
-function pidsInFile(path: string): number[] {
+function readPidFile(path: string): number[] {
   try {
     const file = statSync(path);
     const pid = file.isFile() ? Number.parseInt(readTextOrEmpty(path), 10) : 0;
     const bootMs = 1000 * Number(/^btime (\d+)/m.exec(readTextOrEmpty('/proc/stat'))?.[1]);
     const isStale = file.mtimeMs + PID_FILE_SLACK_MS < bootMs + Number(startTicksOf(pid)) * MS_PER_TICK;
     const pathSteps = path.split('/').map((_, index, parts) => lstatSync(parts.slice(0, index + 1).join('/') || '/'));
-    const isOwn = [file, ...pathSteps.filter((step) => step.isSymbolicLink())].every(
-      ({ uid }) => uid === 0 || uid === Number.parseInt(statusOf(pid, 'Uid'), 10),
+    const hasTrustedOwner = [file, ...pathSteps.filter((step) => step.isSymbolicLink())].every(
+      ({ uid }) => uid === 0 || uid === Number.parseInt(processStatusField(pid, 'Uid'), 10),
     );
-    return pid > 0 && isOwn && !isStale ? [pid] : [];
+    return pid > 0 && hasTrustedOwner && !isStale ? [pid] : [];
   } catch {
     return [];
   }

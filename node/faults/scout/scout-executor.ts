@@ -13,7 +13,7 @@ import { faultConflict, otherRunConflict } from './admission.ts';
 import { policyViolationOf } from './fault-policy.ts';
 import { type HostRuntime, hostProbeOf, messageOf, PROGRAM_MS_MAX } from './host-runtime.ts';
 import type { FaultJournal } from './journal.ts';
-import { healCommand, healTag, touchedBy } from './leftovers.ts';
+import { describeChanges, healCommand, healTag } from './leftovers.ts';
 import { processOf } from './processes.ts';
 import type { ScoutFile } from './scout-file.ts';
 import type { FaultCycle, FinalOutcome } from './watchdog.ts';
@@ -22,11 +22,11 @@ import { startWatchdog, type WatchdogProcess } from './watchdog-process.ts';
 export interface ScoutExecutorInit {
   readonly file: ScoutFile;
   readonly journal: FaultJournal;
-  readonly machine: HostRuntime;
+  readonly runtime: HostRuntime;
   readonly loadTypes: () => Promise<FaultRegistry>;
 }
 
-interface Allowed {
+interface AllowedFault {
   readonly type: HostFaultType<unknown>;
   readonly options: unknown;
 }
@@ -35,9 +35,9 @@ interface Job {
   readonly task: FaultTask;
   readonly tag: string;
   /** Faults that are scheduled to end before this one starts, with promises of their completion. */
-  readonly earlier: ReadonlyMap<Job, Promise<void>>;
+  readonly predecessors: ReadonlyMap<Job, Promise<void>>;
   /** Resolves once the fault is in the journal, or never will be. */
-  readonly written: PromiseWithResolvers<void>;
+  readonly journaled: PromiseWithResolvers<void>;
   watchdogProcess: WatchdogProcess | null;
   isApplied: boolean;
   cancelReason: string | null;
@@ -52,8 +52,8 @@ const SAME_MOMENT_MS = 100;
 
 const newTag = (kind: 'quilt' | 'run'): string => `${kind}_${randomBytes(6).toString('hex')}`;
 
-function throwIfRejected(why: string | null): void {
-  if (why !== null) throw new Error(why);
+function throwIfRejected(reason: string | null): void {
+  if (reason !== null) throw new Error(reason);
 }
 
 export const createScoutExecutor = (init: ScoutExecutorInit): FaultExecutor => new ScoutExecutor(init);
@@ -65,7 +65,7 @@ class ScoutExecutor implements FaultExecutor {
   readonly #claimTag = newTag('run');
   #hasClaim = false;
   #leaseUntilMs = 0;
-  #closed: string | null = null;
+  #closeReason: string | null = null;
 
   constructor(init: ScoutExecutorInit) {
     this.#init = init;
@@ -73,9 +73,9 @@ class ScoutExecutor implements FaultExecutor {
 
   async preflight(fault: Fault, peerContext: PeerContext): Promise<string | null> {
     try {
-      const allowed = await this.#allowed(fault, peerContext);
-      throwIfRejected(await allowed.type.missingPrerequisite(hostProbeOf(this.#init.machine), allowed.options));
-      await this.#changes(allowed, { fault, peerContext, seed: 0 }, newTag('quilt'));
+      const allowed = await this.#authorize(fault, peerContext);
+      throwIfRejected(await allowed.type.missingPrerequisite(hostProbeOf(this.#init.runtime), allowed.options));
+      await this.#computeChanges(allowed, { fault, peerContext, seed: 0 }, newTag('quilt'));
       return null;
     } catch (error) {
       return messageOf(error);
@@ -84,32 +84,32 @@ class ScoutExecutor implements FaultExecutor {
 
   apply(task: FaultTask, onOutcome: OnOutcome): void {
     const isEarlier = ({ atMs, fault }: FaultTask): boolean => atMs + fault.forMs <= task.atMs + SAME_MOMENT_MS;
-    const earlier = new Map([...this.#jobs].filter(([other]) => isEarlier(other.task)));
-    const cancelReason = this.#jobs.size < JOBS_MAX ? this.#closed : `this scout is already handling ${JOBS_MAX} faults`;
+    const predecessors = new Map([...this.#jobs].filter(([other]) => isEarlier(other.task)));
+    const cancelReason = this.#jobs.size < JOBS_MAX ? this.#closeReason : `this scout is already handling ${JOBS_MAX} faults`;
     const job: Job = {
       task,
       tag: newTag('quilt'),
-      earlier,
-      written: Promise.withResolvers(),
+      predecessors,
+      journaled: Promise.withResolvers(),
       watchdogProcess: null,
       isApplied: false,
       cancelReason,
     };
-    const end = this.#runJob(job, onOutcome)
-      .catch(async (error) => ({ ending: await this.#recover(job, messageOf(error)), atMs: this.#init.machine.clock.nowMs() }))
+    const completion = this.#runJob(job, onOutcome)
+      .catch(async (error) => ({ ending: await this.#recover(job, messageOf(error)), atMs: this.#init.runtime.clock.nowMs() }))
       .then(({ ending, atMs }) => {
         this.#jobs.delete(job);
-        job.written.resolve();
+        job.journaled.resolve();
         onOutcome(ending, atMs);
       });
-    this.#jobs.set(job, end);
+    this.#jobs.set(job, completion);
   }
 
-  heal(id: string, why: string): void {
+  heal(id: string, reason: string): void {
     for (const job of this.#jobs.keys()) {
       if (job.task.id !== id) continue;
-      job.cancelReason = why;
-      job.watchdogProcess?.send({ heal: why });
+      job.cancelReason = reason;
+      job.watchdogProcess?.send({ heal: reason });
     }
   }
 
@@ -121,8 +121,8 @@ class ScoutExecutor implements FaultExecutor {
   }
 
   async close(): Promise<void> {
-    this.#closed = 'the scout is shutting down';
-    for (const { task } of this.#jobs.keys()) this.heal(task.id, this.#closed);
+    this.#closeReason = 'the scout is shutting down';
+    for (const { task } of this.#jobs.keys()) this.heal(task.id, this.#closeReason);
     await Promise.all(this.#jobs.values());
     try {
       if (this.#hasClaim) this.#init.journal.remove(this.#claimTag);
@@ -131,7 +131,7 @@ class ScoutExecutor implements FaultExecutor {
     }
   }
 
-  async #allowed(fault: Fault, { runId }: PeerContext): Promise<Allowed> {
+  async #authorize(fault: Fault, { runId }: PeerContext): Promise<AllowedFault> {
     const { file, journal, loadTypes } = this.#init;
     const type = (await loadTypes()).get(fault.type);
     if (type === undefined)
@@ -142,44 +142,44 @@ class ScoutExecutor implements FaultExecutor {
     return { type, options: type.options.parse(fault.options) };
   }
 
-  async #changes(
-    { type, options }: Allowed,
+  async #computeChanges(
+    { type, options }: AllowedFault,
     { fault, peerContext, seed }: Omit<FaultTask, 'id' | 'atMs'>,
     tag: string,
   ): Promise<readonly HostChange[]> {
-    const { file, machine } = this.#init;
-    const changes = await type.changes(options, { ...peerContext, host: hostProbeOf(machine), file, tag, forMs: fault.forMs, seed });
+    const { file, runtime } = this.#init;
+    const changes = await type.changes(options, { ...peerContext, host: hostProbeOf(runtime), file, tag, forMs: fault.forMs, seed });
     if (changes.ok) return changes.value;
     throw new Error(changes.problems.map(({ message, hint }) => (hint === undefined ? message : `${message}: ${hint}`)).join('; '));
   }
 
   /** If this throws, the watchdog is no longer running. */
   async #runJob(job: Job, onOutcome: OnOutcome): Promise<{ ending: FinalOutcome; atMs: number }> {
-    const { journal, machine } = this.#init;
+    const { journal, runtime } = this.#init;
     const { fault, atMs, peerContext } = job.task;
-    const allowed = await this.#allowed(fault, peerContext);
-    throwIfRejected((await allowed.type.missingPrerequisite(hostProbeOf(machine), allowed.options)) ?? job.cancelReason);
+    const allowed = await this.#authorize(fault, peerContext);
+    throwIfRejected((await allowed.type.missingPrerequisite(hostProbeOf(runtime), allowed.options)) ?? job.cancelReason);
     this.#claim(peerContext.runId);
-    const watchdogProcess = await startWatchdog(job.tag, journal.folder, atMs + fault.forMs + PROGRAM_MS_MAX, machine);
+    const watchdogProcess = await startWatchdog(job.tag, journal.folder, atMs + fault.forMs + PROGRAM_MS_MAX, runtime);
     job.watchdogProcess = watchdogProcess;
     watchdogProcess.send(job.cancelReason === null ? { leaseUntilMs: this.#leaseUntilMs } : { heal: job.cancelReason });
     const dutyCycle = allowed.type.dutyCycle?.(allowed.options) ?? { onMs: fault.forMs, offMs: 0 };
-    const times = cyclesOf(job.task, dutyCycle, machine.clock.nowMs);
+    const cycles = cyclesOf(job.task, dutyCycle, runtime.clock.nowMs);
     let changes: readonly HostChange[] = [];
     for await (const message of watchdogProcess.messages) {
       if (message.is === 'over') {
         // A cycle may have been journaled just as the watchdog exited.
-        if (message.ending.is !== 'stuck') await healTag(journal, job.tag, machine);
+        if (message.ending.is !== 'stuck') await healTag(journal, job.tag, runtime);
         return message;
       }
       if (message.is === 'made') {
-        if (!job.isApplied) onOutcome({ is: 'applied', touched: touchedBy(changes) }, message.atMs);
+        if (!job.isApplied) onOutcome({ is: 'applied', touched: describeChanges(changes) }, message.atMs);
         job.isApplied = true;
         continue;
       }
       try {
         changes = await this.#writeInOrder(job, allowed, watchdogProcess);
-        watchdogProcess.send({ turn: { changes, ...times.next().value } });
+        watchdogProcess.send({ turn: { changes, ...cycles.next().value } });
       } catch (error) {
         watchdogProcess.send({ heal: messageOf(error) });
       }
@@ -199,40 +199,40 @@ class ScoutExecutor implements FaultExecutor {
   }
 
   /** If an earlier fault conflicts, retries after that fault has been healed, so this one starts slightly late. */
-  async #writeInOrder(job: Job, allowed: Allowed, watchdogProcess: WatchdogProcess): Promise<readonly HostChange[]> {
-    await Promise.all([...job.earlier.keys()].map(({ written }) => written.promise));
+  async #writeInOrder(job: Job, allowed: AllowedFault, watchdogProcess: WatchdogProcess): Promise<readonly HostChange[]> {
+    await Promise.all([...job.predecessors.keys()].map(({ journaled }) => journaled.promise));
     try {
       return await this.#journalChanges(job, allowed, watchdogProcess);
     } catch (error) {
-      if (job.earlier.size === 0) throw error;
-      await Promise.all(job.earlier.values());
+      if (job.predecessors.size === 0) throw error;
+      await Promise.all(job.predecessors.values());
       return await this.#journalChanges(job, allowed, watchdogProcess);
     } finally {
-      job.written.resolve();
+      job.journaled.resolve();
     }
   }
 
-  async #journalChanges({ task, tag }: Job, allowed: Allowed, { watchdog }: WatchdogProcess): Promise<readonly HostChange[]> {
+  async #journalChanges({ task, tag }: Job, allowed: AllowedFault, { watchdog }: WatchdogProcess): Promise<readonly HostChange[]> {
     const { file, journal } = this.#init;
     // Read the journal first: a fault that is healed while the type inspects the host has still affected what the type saw.
-    const before = journal.records();
-    const changes = await this.#changes(allowed, task, tag);
+    const recordsBefore = journal.records();
+    const changes = await this.#computeChanges(allowed, task, tag);
     const conflict = (records = journal.records()): string | null => faultConflict(records, tag, changes, file.allow.atOnce);
-    throwIfRejected(conflict(before) ?? conflict());
+    throwIfRejected(conflict(recordsBefore) ?? conflict());
     journal.write(tag, watchdog, { runId: task.peerContext.runId, name: task.fault.name, changes });
     // Another scout of this run may have written concurrently.
     throwIfRejected(conflict());
     return changes;
   }
 
-  async #recover({ tag, watchdogProcess, isApplied }: Job, why: string): Promise<FinalOutcome> {
-    const { journal, machine } = this.#init;
-    if (watchdogProcess === null) return { is: 'refused', why };
+  async #recover({ tag, watchdogProcess, isApplied }: Job, reason: string): Promise<FinalOutcome> {
+    const { journal, runtime } = this.#init;
+    if (watchdogProcess === null) return { is: 'refused', why: reason };
     try {
-      const healing = await healTag(journal, tag, machine);
-      return healing.is === 'stuck' ? healing : { is: isApplied ? 'healed' : 'refused', why };
+      const healResult = await healTag(journal, tag, runtime);
+      return healResult.is === 'stuck' ? healResult : { is: isApplied ? 'healed' : 'refused', why: reason };
     } catch (error) {
-      return { is: 'stuck', why: `${why}, and ${messageOf(error)}`, commands: [healCommand(journal)] };
+      return { is: 'stuck', why: `${reason}, and ${messageOf(error)}`, commands: [healCommand(journal)] };
     }
   }
 }
@@ -243,8 +243,8 @@ function* cyclesOf(
   { onMs, offMs }: { onMs: number; offMs: number },
   nowMs: () => number,
 ): Generator<Omit<FaultCycle, 'changes'>, never> {
-  const everyMs = onMs + offMs;
-  const last = Math.ceil(fault.forMs / Math.max(1, everyMs)) - 1;
-  for (let cycle = 0; ; cycle = Math.min(last, Math.max(cycle + 1, Math.round((nowMs() - atMs) / everyMs))))
-    yield { atMs: atMs + cycle * everyMs, forMs: Math.min(onMs, fault.forMs - cycle * everyMs), isLast: cycle >= last };
+  const periodMs = onMs + offMs;
+  const lastCycle = Math.ceil(fault.forMs / Math.max(1, periodMs)) - 1;
+  for (let cycle = 0; ; cycle = Math.min(lastCycle, Math.max(cycle + 1, Math.round((nowMs() - atMs) / periodMs))))
+    yield { atMs: atMs + cycle * periodMs, forMs: Math.min(onMs, fault.forMs - cycle * periodMs), isLast: cycle >= lastCycle };
 }

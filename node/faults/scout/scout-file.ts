@@ -25,14 +25,14 @@ const text = z.union([z.string(), z.number(), z.boolean()]).transform(String);
 const program = z.array(text).min(1);
 
 /** A key whose lines are all commented out is null. */
-const orEmpty = <Shape extends z.ZodType>(shape: Shape) => shape.nullish().transform((given) => given ?? shape.parse({}));
-const named = <Shape extends z.ZodType>(shape: Shape) =>
-  orEmpty(z.record(nameSchema, shape).refine((map) => Object.keys(map).length <= NAMES_MAX, `at most ${NAMES_MAX} names`));
-const someOrAll = <Shape extends z.ZodType>(shape: Shape) =>
+const orEmpty = <Shape extends z.ZodType>(schema: Shape) => schema.nullish().transform((input) => input ?? schema.parse({}));
+const namedMapOf = <Shape extends z.ZodType>(schema: Shape) =>
+  orEmpty(z.record(nameSchema, schema).refine((map) => Object.keys(map).length <= NAMES_MAX, `at most ${NAMES_MAX} names`));
+const listOrAll = <Shape extends z.ZodType>(schema: Shape) =>
   z
-    .union([z.literal('all'), z.array(shape)])
+    .union([z.literal('all'), z.array(schema)])
     .nullish()
-    .transform((given) => given ?? []);
+    .transform((input) => input ?? []);
 
 const processSchema = z
   .strictObject({
@@ -46,41 +46,41 @@ const processSchema = z
       .optional(),
     cgroup: path
       .refine(
-        (given) => /^(\/(?!\.\.?(\/|$))[^/]+)+$/.test(given),
+        (input) => /^(\/(?!\.\.?(\/|$))[^/]+)+$/.test(input),
         'expected a cgroup path as shown in /proc/PID/cgroup, other than the root',
       )
       .optional(),
     start: program.optional(),
     clockFile: path.optional(),
   })
-  .refine((given) => FINDERS.filter((key) => given[key] !== undefined).length === 1, `needs exactly one of ${FINDERS.join(', ')}`);
+  .refine((input) => FINDERS.filter((key) => input[key] !== undefined).length === 1, `needs exactly one of ${FINDERS.join(', ')}`);
 
 const portsSchema = text
-  .refine((given) => /^\d+(-\d+)?$/.test(given), { error: 'expected a port or a range such as 10000-20000', abort: true })
-  .transform((given) => ({ from: Number.parseInt(given, 10), to: Number(given.split('-').at(-1)) }))
+  .refine((input) => /^\d+(-\d+)?$/.test(input), { error: 'expected a port or a range such as 10000-20000', abort: true })
+  .transform((input) => ({ from: Number.parseInt(input, 10), to: Number(input.split('-').at(-1)) }))
   .refine(({ from, to }) => from >= 1 && from <= to && to <= 65_535, 'ports must be from 1 to 65535, with the lower one first');
 
-function isPeer(given: string): boolean {
-  const [, address = '', bits] = /^([\w.:-]+)(?:\/(\d+))?$/.exec(given) ?? [];
+function isPeer(input: string): boolean {
+  const [, address = '', bits] = /^([\w.:-]+)(?:\/(\d+))?$/.exec(input) ?? [];
   if (isIP(address) === 0) return bits === undefined && /^[\w.-]*[a-z][\w.-]*$/i.test(address);
   return Number(bits ?? 0) <= (isIP(address) === 4 ? 32 : 128);
 }
 
-const labelsSchema = named(text.pipe(z.string().min(1).max(64)));
+const labelsSchema = namedMapOf(text.pipe(z.string().min(1).max(64)));
 const peerSchema = z.union([
   z.string().refine(isPeer, 'expected an address, a network such as 10.0.0.0/8, or a host name'),
   z.record(nameSchema, text),
 ]);
 
-const selectorSchema = z.string().transform((given, { issues }) => {
-  const selector = parsePrometheusSelector(given);
-  if (selector === null) issues.push({ code: 'custom', input: given, message: 'expected NAME or NAME{label="value",other!="value"}' });
+const selectorSchema = z.string().transform((input, { issues }) => {
+  const selector = parsePrometheusSelector(input);
+  if (selector === null) issues.push({ code: 'custom', input: input, message: 'expected NAME or NAME{label="value",other!="value"}' });
   return selector ?? z.NEVER;
 });
 
 const exporterSchema = z.strictObject({
   url: z.url({ protocol: /^https?$/, error: 'expected an address such as http://127.0.0.1:9100/metrics' }),
-  series: named(selectorSchema).refine(
+  series: namedMapOf(selectorSchema).refine(
     (series) => Object.keys(series).length > 0,
     'list the series to collect, such as { calls: mixer_calls }',
   ),
@@ -88,27 +88,27 @@ const exporterSchema = z.strictObject({
 });
 
 const watchSchema = z.strictObject({
-  exporters: named(exporterSchema),
-  logs: named(z.strictObject({ file: path, match: regexSchema })),
+  exporters: namedMapOf(exporterSchema),
+  logs: namedMapOf(z.strictObject({ file: path, match: regexSchema })),
 });
 
 const allowSchema = z.strictObject({
-  faults: someOrAll(nameSchema),
-  processes: someOrAll(nameSchema),
-  ports: someOrAll(portsSchema),
-  peers: someOrAll(peerSchema),
+  faults: listOrAll(nameSchema),
+  processes: listOrAll(nameSchema),
+  ports: listOrAll(portsSchema),
+  peers: listOrAll(peerSchema),
   paths: z.array(path).default([]),
-  commands: named(z.strictObject({ run: program, undo: program, healed: program.optional() })),
+  commands: namedMapOf(z.strictObject({ run: program, undo: program, healed: program.optional() })),
   /** In milliseconds. */
   longest: durationSchema.prefault('5m'),
   atOnce: z
-    .preprocess((given) => (typeof given === 'string' ? (parseLenientNumber(given) ?? given) : given), z.int().min(1).max(16))
+    .preprocess((input) => (typeof input === 'string' ? (parseLenientNumber(input) ?? input) : input), z.int().min(1).max(16))
     .default(1),
 });
 
 const fileSchema = z.strictObject({
   labels: labelsSchema,
-  processes: named(processSchema),
+  processes: namedMapOf(processSchema),
   watch: orEmpty(watchSchema),
   allow: orEmpty(allowSchema),
 });
@@ -121,23 +121,23 @@ export const MONITOR_ONLY: ScoutFile = fileSchema.parse({});
 
 /** `types` lists the existing fault types, so that a misspelled one is reported immediately. */
 export function readScoutFile(file: string, types?: readonly string[]): Result<ScoutFile> {
-  const unread = (message: string) => fail({ code: 'QUILT_FILE', file, message, hint: "pass the path of the host's scout.yaml" });
+  const fileError = (message: string) => fail({ code: 'QUILT_FILE', file, message, hint: "pass the path of the host's scout.yaml" });
   let bytes: Uint8Array;
   try {
-    const state = statSync(file);
-    if (!state.isFile()) return unread('is not a file');
-    if (state.size > SCENARIO_BYTES_MAX) return unread('is larger than 1 MiB');
+    const stats = statSync(file);
+    if (!stats.isFile()) return fileError('is not a file');
+    if (stats.size > SCENARIO_BYTES_MAX) return fileError('is larger than 1 MiB');
     bytes = readFileSync(file);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    return unread(code === 'ENOENT' ? 'the file does not exist' : `cannot be read: ${message}`);
+    return fileError(code === 'ENOENT' ? 'the file does not exist' : `cannot be read: ${message}`);
   }
   const decoded = decodeText(bytes);
   return decoded.ok ? parseScoutFile(decoded.value.text, file, types) : fail(...decoded.problems.map((problem) => ({ ...problem, file })));
 }
 
-export function parseScoutFile(written: string, file: string, types?: readonly string[]): Result<ScoutFile> {
-  const source = parseYamlSource(written, file);
+export function parseScoutFile(yamlText: string, file: string, types?: readonly string[]): Result<ScoutFile> {
+  const source = parseYamlSource(yamlText, file);
   if (!source.ok) return source;
   const { value: root, problems, positionOf } = source.value;
   const duplicates: ScenarioFinding[] = [];
@@ -146,11 +146,11 @@ export function parseScoutFile(written: string, file: string, types?: readonly s
   const findings = parsed.success
     ? [...unknownNames(parsed.data, 'processes', Object.keys(parsed.data.processes)), ...unknownNames(parsed.data, 'faults', types)]
     : findingsOf(parsed.error.issues, fileSchema, value, []);
-  const placed = [...duplicates, ...findings].map(({ path: found, part, ...finding }) => {
-    const at = pathAsWritten(root, found);
-    return { ...finding, file, key: keyText(at), ...positionOf(at, part) };
+  const located = [...duplicates, ...findings].map(({ path: found, part, ...finding }) => {
+    const writtenPath = pathAsWritten(root, found);
+    return { ...finding, file, key: keyText(writtenPath), ...positionOf(writtenPath, part) };
   });
-  return parsed.success && problems.length + placed.length === 0 ? ok(parsed.data) : fail(...problems, ...placed);
+  return parsed.success && problems.length + located.length === 0 ? ok(parsed.data) : fail(...problems, ...located);
 }
 
 function unknownNames({ allow }: ScoutFile, key: 'faults' | 'processes', known: readonly string[] | undefined): ScenarioFinding[] {

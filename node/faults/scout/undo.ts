@@ -14,11 +14,11 @@ const RETRY_DELAY_MS = 250;
 const SETTLE_MS = 1000;
 const SETTLE_MS_SLOW = 30_000;
 
-export async function undoAll(changes: readonly HostChange[], machine: HostRuntime): Promise<HealResult> {
+export async function undoAll(changes: readonly HostChange[], runtime: HostRuntime): Promise<HealResult> {
   const reasons: string[] = [];
   const commands: string[] = [];
   for (const change of changes.toReversed()) {
-    const failure = await undo(change, machine);
+    const failure = await undo(change, runtime);
     if (failure === null) continue;
     reasons.push(`${change.what}: ${failure}`);
     commands.push(...change.undo.flatMap(shellCommandsOf));
@@ -29,16 +29,16 @@ export async function undoAll(changes: readonly HostChange[], machine: HostRunti
 /** Returns why the change could not be undone, or null on success. */
 async function undo(
   { undo: actions, isGone: check, isAlwaysUndone, isSlow, lookAgainMs }: HostChange,
-  machine: HostRuntime,
+  runtime: HostRuntime,
 ): Promise<string | null> {
-  const { clock } = machine;
+  const { clock } = runtime;
   let checkFailure = 'the original state was not restored';
   const isGone = async (): Promise<boolean> => {
     try {
-      if (check === null || !(await isCheckMet(check, machine))) return false;
+      if (check === null || !(await isCheckMet(check, runtime))) return false;
       if (lookAgainMs === undefined) return true;
       await clock.until(clock.nowMs() + lookAgainMs);
-      return await isCheckMet(check, machine);
+      return await isCheckMet(check, runtime);
     } catch (error) {
       checkFailure = messageOf(error);
       return false;
@@ -47,7 +47,7 @@ async function undo(
   if (!isAlwaysUndone && (await isGone())) return null;
   for (let attempt = 1; ; attempt++) {
     const failures: string[] = [];
-    for (const action of actions) await performAction(action, machine).catch((error) => failures.push(messageOf(error)));
+    for (const action of actions) await performAction(action, runtime).catch((error) => failures.push(messageOf(error)));
     // A successful undo is not repeated, because it might start a service twice.
     if (failures.length === 0)
       return check === null || (await pollUntil(clock, isSlow ? SETTLE_MS_SLOW : SETTLE_MS, isGone))

@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { type HostRuntime, withFaultTag } from './host-runtime.ts';
 import { HEALING_MS_MAX } from './leftovers.ts';
-import { type FoundProcess, isStopped, processOf } from './processes.ts';
+import { type FoundProcess, isProcessStopped, processOf } from './processes.ts';
 import type { WatchdogCommand, WatchdogMessage } from './watchdog.ts';
 
 export interface WatchdogProcess {
@@ -19,10 +19,10 @@ export interface WatchdogProcess {
 
 const CHECK_INTERVAL_MS = 500;
 
-export async function startWatchdog(tag: string, folder: string, liveUntilMs: number, machine: HostRuntime): Promise<WatchdogProcess> {
-  const { clock, environment, watchdogPath } = withFaultTag(machine, tag);
+export async function startWatchdog(tag: string, folder: string, deadlineMs: number, runtime: HostRuntime): Promise<WatchdogProcess> {
+  const { clock, environment, watchdogPath } = withFaultTag(runtime, tag);
   // The watchdog does not inherit the scout's terminal or pipes, which may be closed or blocked when it must heal.
-  const child = spawn(process.execPath, [watchdogPath, tag, folder, String(liveUntilMs)], {
+  const child = spawn(process.execPath, [watchdogPath, tag, folder, String(deadlineMs)], {
     env: environment,
     cwd: '/',
     detached: true,
@@ -30,10 +30,10 @@ export async function startWatchdog(tag: string, folder: string, liveUntilMs: nu
   });
   await once(child, 'spawn');
   const watchdog = processOf(child.pid ?? 0);
-  let dueMs = liveUntilMs;
+  let dueMs = deadlineMs;
   const check = (): void => {
     if (clock.nowMs() > dueMs + HEALING_MS_MAX) child.kill('SIGKILL');
-    else if (isStopped(watchdog)) child.kill('SIGCONT');
+    else if (isProcessStopped(watchdog)) child.kill('SIGCONT');
     cancel = clock.at(clock.nowMs() + CHECK_INTERVAL_MS, check);
   };
   let cancel = clock.at(clock.nowMs() + CHECK_INTERVAL_MS, check);

@@ -10,7 +10,7 @@ import { performAction } from './actions.ts';
 import { prepareHog } from './hog.ts';
 import { type HostRuntime, messageOf, withFaultTag } from './host-runtime.ts';
 import type { FaultJournal } from './journal.ts';
-import { isRunning, readTextOrEmpty } from './processes.ts';
+import { isProcessRunning, readTextOrEmpty } from './processes.ts';
 import { type HealResult, undoAll } from './undo.ts';
 
 /**
@@ -36,9 +36,9 @@ export type WatchdogMessage =
 
 export interface WatchdogInit {
   readonly tag: string;
-  readonly liveUntilMs: number;
+  readonly deadlineMs: number;
   readonly journal: FaultJournal;
-  readonly machine: HostRuntime;
+  readonly runtime: HostRuntime;
   readonly send: (message: WatchdogMessage) => void;
 }
 
@@ -57,23 +57,23 @@ function maybeSetOomScore(score: string): boolean {
 
 export class Watchdog {
   readonly #init: WatchdogInit;
-  readonly #ending = new AbortController();
-  #onCycle: (turn: FaultCycle | null) => void = () => undefined;
+  readonly #abortController = new AbortController();
+  #onCycle: (cycle: FaultCycle | null) => void = () => undefined;
   #leaseUntilMs = 0;
   #cancelLeaseTimer: () => void = () => undefined;
-  #wasMade = false;
+  #wasApplied = false;
   /** Why the fault ended early, or null if its time was up. */
-  #why: string | null = null;
+  #endReason: string | null = null;
 
   constructor(init: WatchdogInit) {
     this.#init = init;
   }
 
   handleCommand(command: WatchdogCommand): void {
-    const { clock } = this.#init.machine;
+    const { clock } = this.#init.runtime;
     if ('turn' in command) this.#onCycle(command.turn);
     else if ('heal' in command) this.end(command.heal);
-    else if (!this.#ending.signal.aborted) {
+    else if (!this.#abortController.signal.aborted) {
       this.#leaseUntilMs = command.leaseUntilMs;
       this.#cancelLeaseTimer();
       this.#cancelLeaseTimer = clock.at(command.leaseUntilMs, () => this.end(LEASE_EXPIRED));
@@ -82,36 +82,37 @@ export class Watchdog {
 
   /** Ends the fault. Only the first reason is kept. */
   end(why: string | null): void {
-    if (this.#ending.signal.aborted) return;
-    this.#why = why;
+    if (this.#abortController.signal.aborted) return;
+    this.#endReason = why;
     this.#cancelLeaseTimer();
-    this.#ending.abort();
+    this.#abortController.abort();
     this.#onCycle(null);
   }
 
   async run(): Promise<void> {
-    const { tag, liveUntilMs, journal, machine, send } = this.#init;
-    void machine.clock.until(liveUntilMs, this.#ending.signal).then(() => this.end("the watchdog's time to live expired"));
-    let healing: HealResult = { is: 'healed' };
-    while (healing.is === 'healed' && !this.#ending.signal.aborted) {
+    const { tag, deadlineMs, journal, runtime, send } = this.#init;
+    void runtime.clock.until(deadlineMs, this.#abortController.signal).then(() => this.end("the watchdog's time to live expired"));
+    let healResult: HealResult = { is: 'healed' };
+    while (healResult.is === 'healed' && !this.#abortController.signal.aborted) {
       journal.setBegun(tag, false);
-      const turn = await new Promise<FaultCycle | null>((resolve) => {
+      const cycle = await new Promise<FaultCycle | null>((resolve) => {
         this.#onCycle = resolve;
         send({ is: 'idle' });
       });
-      if (turn !== null) healing = await this.#runCycle(turn);
+      if (cycle !== null) healResult = await this.#runCycle(cycle);
     }
-    if (healing.is === 'healed') journal.remove(tag);
-    const why = this.#why;
-    const ending: FinalOutcome = healing.is === 'stuck' || why === null ? healing : { is: this.#wasMade ? 'healed' : 'refused', why };
-    send({ is: 'over', ending, atMs: machine.clock.nowMs() });
+    if (healResult.is === 'healed') journal.remove(tag);
+    const why = this.#endReason;
+    const ending: FinalOutcome =
+      healResult.is === 'stuck' || why === null ? healResult : { is: this.#wasApplied ? 'healed' : 'refused', why };
+    send({ is: 'over', ending, atMs: runtime.clock.nowMs() });
   }
 
   async #runCycle({ changes, atMs, forMs, isLast }: FaultCycle): Promise<HealResult> {
-    const { tag, journal, machine, send } = this.#init;
-    const { clock } = machine;
-    const { signal } = this.#ending;
-    const begun: HostChange[] = [];
+    const { tag, journal, runtime, send } = this.#init;
+    const { clock } = runtime;
+    const { signal } = this.#abortController;
+    const begunChanges: HostChange[] = [];
     try {
       const prepared = await Promise.all(
         changes.map(async (change) => ({ change, steps: await Promise.all(change.make.map((action) => this.#prepare(action))) })),
@@ -122,35 +123,35 @@ export class Watchdog {
       signal.throwIfAborted();
       journal.setBegun(tag, true);
       for (const { change, steps } of prepared) {
-        if (change.on !== undefined && !isRunning(change.on)) continue;
-        begun.push(change);
+        if (change.on !== undefined && !isProcessRunning(change.on)) continue;
+        begunChanges.push(change);
         for (const step of steps) {
           await step();
           signal.throwIfAborted();
         }
       }
-      if (begun.length === 0) throw new Error('all target processes have already exited');
-      this.#wasMade = true;
+      if (begunChanges.length === 0) throw new Error('all target processes have already exited');
+      this.#wasApplied = true;
       send({ is: 'made', atMs: clock.nowMs() });
       await this.#hold(fromMs + forMs);
       if (isLast) this.end(null);
     } catch (error) {
       this.end(messageOf(error));
     }
-    return undoAll(begun, machine);
+    return undoAll(begunChanges, runtime);
   }
 
   async #prepare(action: HostAction): Promise<() => void | Promise<void>> {
-    const machine = { ...withFaultTag(this.#init.machine, this.#init.tag), signal: this.#ending.signal };
-    if ('hog' in action) return prepareHog(action, machine, () => this.end('the hog process was killed, possibly by the OOM killer'));
-    return () => performAction(action, machine);
+    const runtime = { ...withFaultTag(this.#init.runtime, this.#init.tag), signal: this.#abortController.signal };
+    if ('hog' in action) return prepareHog(action, runtime, () => this.end('the hog process was killed, possibly by the OOM killer'));
+    return () => performAction(action, runtime);
   }
 
   /** The watchdog is exempt from the OOM killer only while it starts nothing, because a restarted service would inherit the exemption. */
   async #hold(untilMs: number): Promise<void> {
     const score = readTextOrEmpty(OOM_SCORE);
     const isExempt = maybeSetOomScore('-1000');
-    await this.#init.machine.clock.until(untilMs, this.#ending.signal);
+    await this.#init.runtime.clock.until(untilMs, this.#abortController.signal);
     if (isExempt) maybeSetOomScore(score);
   }
 }

@@ -5,7 +5,7 @@ import { z } from 'zod';
 import { bitrateSchema, durationSchema } from '../../plan/option-schemas.ts';
 import type { HostFaultType } from '../fault.ts';
 import { amountSchema, peersSchema, trafficFilterFields, trafficScopeOf, trafficText, withShortForm } from '../scout/network/options.ts';
-import { bytesIn, type FaultQueue, FRAME_BYTES, missingForQueues, queueChanges } from '../scout/network/queues.ts';
+import { bytesForDuration, type FaultQueue, FRAME_BYTES, missingQueuePrerequisite, queueChanges } from '../scout/network/queues.ts';
 
 /** TCP segmentation offload passes several segments as one packet, and a packet larger than the queue would never be sent. */
 const QUEUE_BYTES_MIN = 10 * FRAME_BYTES;
@@ -26,7 +26,7 @@ type BandwidthOptions = z.output<typeof options>;
 
 const queueOf = ({ rate, queue }: BandwidthOptions): FaultQueue => ({
   rateBps: rate,
-  qdisc: `bfifo limit ${Math.min(QUEUE_BYTES_MAX, Math.max(QUEUE_BYTES_MIN, bytesIn(queue, rate)))}`,
+  qdisc: `bfifo limit ${Math.min(QUEUE_BYTES_MAX, Math.max(QUEUE_BYTES_MIN, bytesForDuration(queue, rate)))}`,
 });
 
 export const faultType: HostFaultType<BandwidthOptions> = {
@@ -37,6 +37,6 @@ export const faultType: HostFaultType<BandwidthOptions> = {
   example: '2Mbit',
   describe: (limit) => `${Math.round(limit.rate) / 1e6} Mbit/s ${trafficText({ ...limit, direction: 'out' })}`,
   scope: trafficScopeOf,
-  missingPrerequisite: (host) => missingForQueues(host),
+  missingPrerequisite: (host) => missingQueuePrerequisite(host),
   changes: (limit, context) => queueChanges(limit, queueOf(limit), context),
 };

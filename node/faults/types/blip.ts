@@ -5,8 +5,8 @@
 import { z } from 'zod';
 import { hasLabels, type Labels } from '../../plan/fault-types.ts';
 import type { HostFaultType } from '../fault.ts';
-import { dropOnPath, missingForDrops } from '../scout/network/drops.ts';
-import { labelsSchema, labelsText, serviceText, trafficFilterFields, trafficScopeOf } from '../scout/network/options.ts';
+import { dropOnPath, missingDropPrerequisite } from '../scout/network/drops.ts';
+import { labelsSchema, peerLabelsText, serviceText, trafficFilterFields, trafficScopeOf } from '../scout/network/options.ts';
 
 const sideSchema = z
   .union([z.union([z.string().min(1), z.number()]).transform((zone): Labels => ({ zone: String(zone) })), labelsSchema])
@@ -21,13 +21,13 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   options,
   example: { between: ['a', 'b'] },
   describe(blip) {
-    const [one, other] = blip.between.map(labelsText);
+    const [one, other] = blip.between.map(peerLabelsText);
     const service = serviceText(blip);
     return `all traffic is dropped ${one === other ? `within ${one}` : `between ${one} and ${other}`}${service && ` (${service})`}`;
   },
   scope: (blip) => trafficScopeOf({ ...blip, peers: blip.between }),
   where: ({ between }) => between,
-  missingPrerequisite: (host) => missingForDrops(host),
+  missingPrerequisite: (host) => missingDropPrerequisite(host),
   changes({ between: [one, other], ...traffic }, context) {
     if (!hasLabels(context.labels, one)) return dropOnPath({ ...traffic, peers: [one] }, context);
     return dropOnPath({ ...traffic, peers: hasLabels(context.labels, other) ? [one, other] : [other] }, context);

@@ -12,14 +12,14 @@ import { readPlainFile } from '../scout/actions.ts';
 import { faultRejection, noPrerequisites, targetProcessesOf } from '../scout/fault-targets.ts';
 import { readTextOrEmpty } from '../scout/processes.ts';
 
-const stepMsOf = (text: string): number => (text.startsWith('-') ? -1 : 1) * (parseDuration(text.replace(/^[+-]/, '')) ?? 0);
+const parseOffsetMs = (text: string): number => (text.startsWith('-') ? -1 : 1) * (parseDuration(text.replace(/^[+-]/, '')) ?? 0);
 
 const options = z.strictObject({
   process: nameSchema,
   by: z
     .string()
-    .refine((text) => Math.abs(stepMsOf(text)) >= 1, 'expected an offset such as +1h or -30s, of at most one week')
-    .transform(stepMsOf),
+    .refine((text) => Math.abs(parseOffsetMs(text)) >= 1, 'expected an offset such as +1h or -30s, of at most one week')
+    .transform(parseOffsetMs),
 });
 
 export const faultType: HostFaultType<z.output<typeof options>> = {
@@ -32,28 +32,29 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   scope: ({ process }) => ({ processes: [process] }),
   missingPrerequisite: noPrerequisites,
   async changes({ process, by }, context) {
-    const victim = targetProcessesOf(process, context);
-    if (!victim.ok) return victim;
-    const file = victim.value.named.clockFile;
+    const target = targetProcessesOf(process, context);
+    if (!target.ok) return target;
+    const file = target.value.definition.clockFile;
     if (file === undefined)
       return faultRejection(`${process} has no clockFile in scout.yaml`, 'set clockFile to the FAKETIME_TIMESTAMP_FILE of the process');
-    if (!victim.value.all.some(({ pid }) => readTextOrEmpty(`/proc/${pid}/maps`).includes('libfaketime')))
+    if (!target.value.all.some(({ pid }) => readTextOrEmpty(`/proc/${pid}/maps`).includes('libfaketime')))
       return faultRejection(
         `${process} does not run under libfaketime`,
         `start it with libfaketime in LD_PRELOAD, FAKETIME_TIMESTAMP_FILE=${file} and FAKETIME_NO_CACHE=1`,
       );
-    const before = lstatSync(file, { throwIfNoEntry: false })?.isFile() ? readPlainFile(file) : '';
-    if (!/^[+-]\d+(\.\d+)?\s*$/.test(before)) return faultRejection(`${file} is not a file with an offset in seconds`, 'write +0 into it');
-    const offsetS = Number(before) + by / 1000;
-    const ours = `${offsetS < 0 ? '' : '+'}${offsetS}`;
+    const originalText = lstatSync(file, { throwIfNoEntry: false })?.isFile() ? readPlainFile(file) : '';
+    if (!/^[+-]\d+(\.\d+)?\s*$/.test(originalText))
+      return faultRejection(`${file} is not a file with an offset in seconds`, 'write +0 into it');
+    const offsetS = Number(originalText) + by / 1000;
+    const newOffset = `${offsetS < 0 ? '' : '+'}${offsetS}`;
     const what = `the offset in ${file}`;
     return ok([
       {
         what,
         holds: what,
-        make: [{ write: file, text: `${ours}\n` }],
-        undo: [{ write: file, text: before }],
-        isGone: { file, lacksLine: ours },
+        make: [{ write: file, text: `${newOffset}\n` }],
+        undo: [{ write: file, text: originalText }],
+        isGone: { file, lacksLine: newOffset },
         outlivesBoot: true,
       },
     ]);

@@ -9,8 +9,8 @@ import type { ClientFaultType } from '../fault.ts';
 
 const options = z
   .union([percentageSchema, z.strictObject({ share: percentageSchema.optional(), groups: groupsSchema.optional() })])
-  .transform((written): ClientFault => {
-    const { share = 1, groups = [] } = typeof written === 'number' ? { share: written } : written;
+  .transform((input): ClientFault => {
+    const { share = 1, groups = [] } = typeof input === 'number' ? { share: input } : input;
     return { groups, share, what: 'cut' };
   });
 

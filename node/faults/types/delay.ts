@@ -6,7 +6,7 @@ import { formatDuration } from '../../base/duration.ts';
 import { durationSchema } from '../../plan/option-schemas.ts';
 import type { HostFaultType } from '../fault.ts';
 import { amountSchema, peersSchema, trafficFilterFields, trafficScopeOf, trafficText, withShortForm } from '../scout/network/options.ts';
-import { type FaultQueue, missingForQueues, queueChanges } from '../scout/network/queues.ts';
+import { type FaultQueue, missingQueuePrerequisite, queueChanges } from '../scout/network/queues.ts';
 
 const DELAY_MS_MAX = 60_000;
 /** netem stores jitter as nanoseconds in 31 bits. */
@@ -49,6 +49,6 @@ export const faultType: HostFaultType<Delay> = {
     return `${formatDuration(delay.by)} delay${jitter} ${trafficText({ ...delay, direction: 'out' })}`;
   },
   scope: trafficScopeOf,
-  missingPrerequisite: (host) => missingForQueues(host, 'netem'),
+  missingPrerequisite: (host) => missingQueuePrerequisite(host, 'netem'),
   changes: (delay, context) => queueChanges(delay, queueOf(delay), context),
 };

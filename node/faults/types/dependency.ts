@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { suggestion } from '../../base/suggest.ts';
 import { nameSchema } from '../../plan/option-schemas.ts';
 import type { HostFaultType } from '../fault.ts';
-import { blockService, missingForMode } from '../scout/network/drops.ts';
+import { blockService, missingModePrerequisite } from '../scout/network/drops.ts';
 import {
   modeSchema,
   modeText,
@@ -46,10 +46,10 @@ const options = withShortForm(
     peers: peersSchema.prefault('all'),
     mode: modeSchema.default('silent'),
   }),
-).transform((written, context) => {
-  const { name } = written;
-  const ports = written.ports ?? portsSchema.safeParse(KNOWN_PORTS.get(name.toLowerCase())).data;
-  if (ports !== undefined) return { ...written, ports };
+).transform((input, context) => {
+  const { name } = input;
+  const ports = input.ports ?? portsSchema.safeParse(KNOWN_PORTS.get(name.toLowerCase())).data;
+  if (ports !== undefined) return { ...input, ports };
   context.addIssue(`no default ports for ${name}: use { name: ${name}, ports: ... }; ${suggestion(name, [...KNOWN_PORTS.keys()])}`);
   return z.NEVER;
 });
@@ -61,10 +61,10 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   options,
   example: 'zookeeper',
   describe(service) {
-    const at = service.peers === 'all' ? '' : ` at ${peersText(service.peers)}`;
-    return `${service.name} (${serviceText(service)}${at}) ${modeText(service.mode)}`;
+    const peersSuffix = service.peers === 'all' ? '' : ` at ${peersText(service.peers)}`;
+    return `${service.name} (${serviceText(service)}${peersSuffix}) ${modeText(service.mode)}`;
   },
   scope: trafficScopeOf,
-  missingPrerequisite: missingForMode,
+  missingPrerequisite: missingModePrerequisite,
   changes: (service, context) => blockService(service, service.mode, context),
 };

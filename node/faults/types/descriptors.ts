@@ -7,7 +7,7 @@ import { z } from 'zod';
 import { ok } from '../../base/errors.ts';
 import { nameSchema } from '../../plan/option-schemas.ts';
 import type { HostFaultType } from '../fault.ts';
-import { limitFiles } from '../scout/actions.ts';
+import { fileLimitCommand } from '../scout/actions.ts';
 import { faultRejection, missingUtility, targetProcessesOf } from '../scout/fault-targets.ts';
 import { withShortForm } from '../scout/network/options.ts';
 import { softFileLimitOf } from '../scout/processes.ts';
@@ -19,10 +19,10 @@ const options = withShortForm(
 );
 
 /** Returns the limit below which `leave` descriptor numbers are free. */
-function limitLeaving(pid: number, leave: number): number {
-  const open = new Set(readdirSync(`/proc/${pid}/fd`).map(Number));
+function limitWithFreeDescriptors(pid: number, leave: number): number {
+  const openDescriptors = new Set(readdirSync(`/proc/${pid}/fd`).map(Number));
   let limit = 0;
-  for (let free = 0; open.has(limit) || free < leave; limit++) if (!open.has(limit)) free += 1;
+  for (let free = 0; openDescriptors.has(limit) || free < leave; limit++) if (!openDescriptors.has(limit)) free += 1;
   return limit;
 }
 
@@ -36,20 +36,20 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   scope: ({ process }) => ({ processes: [process] }),
   missingPrerequisite: (host) => missingUtility(host, 'prlimit'),
   async changes({ process, leave }, context) {
-    const victim = targetProcessesOf(process, context);
-    if (!victim.ok) return victim;
-    const { named, all } = victim.value;
+    const target = targetProcessesOf(process, context);
+    if (!target.ok) return target;
+    const { definition, all } = target.value;
     const sinceTicks = Number(all.at(-1)?.startTicks);
-    const changes = all.flatMap((on) => {
-      const before = softFileLimitOf(on.pid);
-      const limit = { of: on, kin: named, sinceTicks, soft: limitLeaving(on.pid, leave) };
-      if (!(limit.soft < before)) return [];
+    const changes = all.flatMap((targetProcess) => {
+      const originalLimit = softFileLimitOf(targetProcess.pid);
+      const limit = { of: targetProcess, kin: definition, sinceTicks, soft: limitWithFreeDescriptors(targetProcess.pid, leave) };
+      if (!(limit.soft < originalLimit)) return [];
       return {
-        what: `the limit of open files of ${process} (process ${on.pid})`,
-        on,
-        holds: `the limits of process ${on.pid}`,
-        make: [limitFiles(on.pid, limit.soft)],
-        undo: [{ lift: limit, toSoft: before }],
+        what: `the limit of open files of ${process} (process ${targetProcess.pid})`,
+        on: targetProcess,
+        holds: `the limits of process ${targetProcess.pid}`,
+        make: [fileLimitCommand(targetProcess.pid, limit.soft)],
+        undo: [{ lift: limit, toSoft: originalLimit }],
         isGone: { noneUnder: limit },
       };
     });

@@ -21,8 +21,8 @@ function wouldStarveScout(folder: string, leaveBytes: number): boolean {
   const { dev } = statSync(folder);
   const { bfree, bavail, bsize } = statfsSync(folder);
   const reserveBytes = process.geteuid?.() === 0 ? (bfree - bavail) * bsize : 0;
-  const open = readdirSync('/proc/self/fd').map((number) => statSync(`/proc/self/fd/${number}`, { throwIfNoEntry: false }));
-  return leaveBytes + reserveBytes < SCOUT_BYTES && open.some((file) => file?.isFile() && file.dev === dev);
+  const openFiles = readdirSync('/proc/self/fd').map((number) => statSync(`/proc/self/fd/${number}`, { throwIfNoEntry: false }));
+  return leaveBytes + reserveBytes < SCOUT_BYTES && openFiles.some((file) => file?.isFile() && file.dev === dev);
 }
 
 export const faultType: HostFaultType<z.output<typeof options>> = {

@@ -4,7 +4,7 @@
 
 import { z } from 'zod';
 import type { HostFaultType } from '../fault.ts';
-import { blockService, missingForMode } from '../scout/network/drops.ts';
+import { blockService, missingModePrerequisite } from '../scout/network/drops.ts';
 import { modeSchema, modeText, peersSchema, peersText, portsSchema, trafficScopeOf, withShortForm } from '../scout/network/options.ts';
 
 /** Plain DNS, and DNS over TLS or QUIC. */
@@ -24,6 +24,6 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   example: 'silent',
   describe: ({ peers, mode }) => `DNS${peers === 'all' ? '' : ` at ${peersText(peers)}`} ${modeText(mode)}`,
   scope: trafficScopeOf,
-  missingPrerequisite: missingForMode,
+  missingPrerequisite: missingModePrerequisite,
   changes: (dns, context) => blockService(dns, dns.mode, context),
 };

@@ -5,7 +5,7 @@ import { z } from 'zod';
 import { formatDuration } from '../../base/duration.ts';
 import { durationSchema } from '../../plan/option-schemas.ts';
 import type { HostFaultType } from '../fault.ts';
-import { dropOnPath, missingForDrops } from '../scout/network/drops.ts';
+import { dropOnPath, missingDropPrerequisite } from '../scout/network/drops.ts';
 import { directionSchema, peersSchema, trafficFilterFields, trafficScopeOf, trafficText } from '../scout/network/options.ts';
 
 /** Each phase writes to disk and starts programs, so shorter phases could not be timed accurately. */
@@ -24,7 +24,7 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   example: { down: '2s', up: '3s' },
   describe: (flap) => `alternately ${formatDuration(flap.down)} down and ${formatDuration(flap.up)} up, ${trafficText(flap)}`,
   scope: trafficScopeOf,
-  missingPrerequisite: (host) => missingForDrops(host),
+  missingPrerequisite: (host) => missingDropPrerequisite(host),
   dutyCycle: ({ down, up }) => ({ onMs: down, offMs: up }),
   changes: dropOnPath,
 };

@@ -40,7 +40,7 @@ export const faultType: ClientFaultType<Options> = {
   type: 'impairment',
   actor: 'callers',
   summary: 'adds loss, delay, jitter or a bandwidth limit to the last mile of a fraction of the endpoints',
-  options: z.union([presetSchema, longFormSchema]).transform((written) => (typeof written === 'string' ? { preset: written } : written)),
+  options: z.union([presetSchema, longFormSchema]).transform((input) => (typeof input === 'string' ? { preset: input } : input)),
   example: { share: '20%', loss: '5%', delay: '80ms' },
   describe: (options) => `the network of ${affectedCallersText(selectionOf(options))}: ${networkText(options)}`,
   toClientFault: (options) => ({ ...selectionOf(options), what: impairmentOf(options) }),

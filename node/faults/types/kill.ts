@@ -25,9 +25,9 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   scope: ({ process }) => ({ processes: [process] }),
   missingPrerequisite: noPrerequisites,
   async changes({ process, signal }, context) {
-    const victim = targetProcessesOf(process, context);
-    if (!victim.ok) return victim;
-    const { what, all } = victim.value;
+    const target = targetProcessesOf(process, context);
+    if (!target.ok) return target;
+    const { what, all } = target.value;
     return ok([{ what, make: [{ signal: `SIG${signal}`, to: all }], undo: [], isGone: null, holds: `the process ${process}` }]);
   },
 };

@@ -4,7 +4,7 @@
 import { z } from 'zod';
 import { percentageSchema } from '../../plan/option-schemas.ts';
 import type { HostFaultType } from '../fault.ts';
-import { dropOnPath, missingForDrops } from '../scout/network/drops.ts';
+import { dropOnPath, missingDropPrerequisite } from '../scout/network/drops.ts';
 import {
   amountSchema,
   directionSchema,
@@ -34,6 +34,6 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   example: '10%',
   describe: (loss) => `${Number((loss.share * 100).toFixed(4))}% loss ${trafficText(loss)}`,
   scope: trafficScopeOf,
-  missingPrerequisite: (host, { share }) => missingForDrops(host, share),
+  missingPrerequisite: (host, { share }) => missingDropPrerequisite(host, share),
   changes: (loss, context) => dropOnPath(loss, context, loss.share),
 };

@@ -4,7 +4,7 @@
 
 import { z } from 'zod';
 import type { HostFaultType } from '../fault.ts';
-import { dropOnPath, missingForDrops } from '../scout/network/drops.ts';
+import { dropOnPath, missingDropPrerequisite } from '../scout/network/drops.ts';
 import { directionSchema, peersSchema, trafficFilterFields, trafficScopeOf, trafficText, withShortForm } from '../scout/network/options.ts';
 
 const options = withShortForm(
@@ -21,6 +21,6 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   example: { from: '192.0.2.0/24' },
   describe: (traffic) => `all traffic is dropped ${trafficText(traffic)}`,
   scope: trafficScopeOf,
-  missingPrerequisite: (host) => missingForDrops(host),
+  missingPrerequisite: (host) => missingDropPrerequisite(host),
   changes: dropOnPath,
 };

@@ -7,7 +7,7 @@ import { nameSchema } from '../../plan/option-schemas.ts';
 import type { HostFaultType } from '../fault.ts';
 import { faultRejection, noPrerequisites, targetProcessesOf } from '../scout/fault-targets.ts';
 import { withShortForm } from '../scout/network/options.ts';
-import { isStopped } from '../scout/processes.ts';
+import { isProcessStopped } from '../scout/processes.ts';
 
 const options = withShortForm('process', z.string(), z.strictObject({ process: nameSchema }));
 
@@ -21,18 +21,18 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   scope: ({ process }) => ({ processes: [process] }),
   missingPrerequisite: noPrerequisites,
   async changes({ process }, context) {
-    const victim = targetProcessesOf(process, context);
-    if (!victim.ok) return victim;
-    const awake = victim.value.all.filter((each) => !isStopped(each));
-    if (awake.length === 0) return faultRejection(`${process} is already stopped`, 'wait until it resumes');
+    const target = targetProcessesOf(process, context);
+    if (!target.ok) return target;
+    const running = target.value.all.filter((each) => !isProcessStopped(each));
+    if (running.length === 0) return faultRejection(`${process} is already stopped`, 'wait until it resumes');
     return ok(
-      awake.map((on) => ({
-        what: `${process} (process ${on.pid})`,
-        on,
-        holds: `process ${on.pid}`,
-        make: [{ signal: 'SIGSTOP', to: [on] }],
-        undo: [{ signal: 'SIGCONT', to: [on] }],
-        isGone: { notStopped: on },
+      running.map((targetProcess) => ({
+        what: `${process} (process ${targetProcess.pid})`,
+        on: targetProcess,
+        holds: `process ${targetProcess.pid}`,
+        make: [{ signal: 'SIGSTOP', to: [targetProcess] }],
+        undo: [{ signal: 'SIGCONT', to: [targetProcess] }],
+        isGone: { notStopped: targetProcess },
         // A process that is waiting for disk I/O stops only after the I/O completes.
         isAlwaysUndone: true,
       })),

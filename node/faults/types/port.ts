@@ -3,7 +3,7 @@
 
 import { z } from 'zod';
 import type { HostFaultType } from '../fault.ts';
-import { closeOwnPorts, missingForMode } from '../scout/network/drops.ts';
+import { blockLocalPorts, missingModePrerequisite } from '../scout/network/drops.ts';
 import {
   modeSchema,
   modeText,
@@ -29,6 +29,6 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   example: 5060,
   describe: (port) => `the host ${modeText(port.mode)} on ${serviceText(port)}`,
   scope: trafficScopeOf,
-  missingPrerequisite: missingForMode,
-  changes: (port, context) => closeOwnPorts(port, port.mode, context),
+  missingPrerequisite: missingModePrerequisite,
+  changes: (port, context) => blockLocalPorts(port, port.mode, context),
 };

@@ -18,7 +18,7 @@ const options = z.strictObject({
   rate: sizeSchema.refine((bytes) => bytes >= 1000, 'at least 1kB'),
 });
 
-const FILES = { 1: ['blkio.throttle.read_bps_device', 'blkio.throttle.write_bps_device'], 2: ['io.max'] } as const;
+const THROTTLE_FILES = { 1: ['blkio.throttle.read_bps_device', 'blkio.throttle.write_bps_device'], 2: ['io.max'] } as const;
 
 /** Returns `major:minor` of the whole disk, because a partition cannot be throttled. Returns '' if the folder is not on a block device. */
 function diskOf(folder: string): string {
@@ -29,20 +29,22 @@ function diskOf(folder: string): string {
 }
 
 /** An existing limit that is already lower is kept. */
-export function throttlesOf({ version, folder }: Cgroup, disk: string, rate: number): HostChange[] {
+export function throttleChanges({ version, folder }: Cgroup, disk: string, rate: number): HostChange[] {
   const unlimited = version === 1 ? `${disk} 0` : `${disk} rbps=max wbps=max riops=max wiops=max`;
-  return FILES[version].flatMap((name) => {
+  return THROTTLE_FILES[version].flatMap((name) => {
     const file = join(folder, name);
-    const before = new RegExp(`^${disk} .*`, 'm').exec(readTextOrEmpty(file))?.[0] ?? unlimited;
-    const ours = before.replace(/(?<= |bps=)(\d+|max)\b/g, (old) => String(Math.min(rate, Number(old) || rate)));
-    if (ours === before) return [];
+    const originalLine = new RegExp(`^${disk} .*`, 'm').exec(readTextOrEmpty(file))?.[0] ?? unlimited;
+    const throttledLine = originalLine.replace(/(?<= |bps=)(\d+|max)\b/g, (currentLimit) =>
+      String(Math.min(rate, Number(currentLimit) || rate)),
+    );
+    if (throttledLine === originalLine) return [];
     const what = `disk ${disk} in ${file}`;
     return {
       what,
       holds: what,
-      make: [{ write: file, text: ours }],
-      undo: [{ write: file, text: before }],
-      isGone: { file, lacksLine: ours },
+      make: [{ write: file, text: throttledLine }],
+      undo: [{ write: file, text: originalLine }],
+      isGone: { file, lacksLine: throttledLine },
     };
   });
 }
@@ -58,23 +60,27 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   missingPrerequisite: async () =>
     cgroupOf(process.pid, 'blkio') === null ? 'no cgroups are mounted: start the scout on the host itself' : null,
   async changes({ process: name, path, rate }, context) {
-    const victim = targetProcessesOf(name, context);
-    if (!victim.ok) return victim;
+    const target = targetProcessesOf(name, context);
+    if (!target.ok) return target;
     const folder = realFolderOf(path, context);
     if (!folder.ok) return folder;
     const disk = diskOf(folder.value);
     if (disk === '') return faultRejection(`${path} is not on a block device`, 'choose a folder on ext4 or XFS');
-    const { named, oldest } = victim.value;
-    const own = named.unit === undefined ? named.cgroup : `/${named.unit}`;
-    if (own === undefined)
+    const { definition, oldest } = target.value;
+    const serviceCgroup = definition.unit === undefined ? definition.cgroup : `/${definition.unit}`;
+    if (serviceCgroup === undefined)
       return faultRejection(`the cgroup of ${name} may contain other processes`, 'identify it by unit or cgroup in scout.yaml');
     const cgroup = cgroupOf(oldest.pid, 'blkio');
-    if (cgroup === null || !`${cgroup.path}/`.includes(`${own}/`) || !isWritable(join(cgroup.folder, FILES[cgroup.version][0])))
+    if (
+      cgroup === null ||
+      !`${cgroup.path}/`.includes(`${serviceCgroup}/`) ||
+      !isWritable(join(cgroup.folder, THROTTLE_FILES[cgroup.version][0]))
+    )
       return faultRejection(
         `${name} has no io controller that the scout can write to`,
         'set IOAccounting=yes in its unit, and start the scout as root',
       );
-    const changes = throttlesOf(cgroup, disk, rate);
+    const changes = throttleChanges(cgroup, disk, rate);
     return changes.length > 0 ? ok(changes) : faultRejection(`${name} is already limited to that rate or less`, 'use a lower rate');
   },
 };

@@ -46,8 +46,8 @@ export class Conversation<C extends Call> implements CallListener {
   #mediaTimer: TimerEntry | null = null;
   #answerTimer: TimerEntry | null = null;
   /** Sequence number of step requests, so that a late response to an abandoned request is ignored. */
-  #requests = 0;
-  #step = 0;
+  #requestSequence = 0;
+  #stepIndex = 0;
   #answeredMs = Number.NaN;
   readonly #startedMs: number;
   #isProceeding = false;
@@ -55,7 +55,7 @@ export class Conversation<C extends Call> implements CallListener {
   #isOpened = false;
   /** State of the PIN during early media. A PIN that could not be sent before the answer is sent after it. */
   #earlyPin: 'none' | 'due' | 'pressed' = 'none';
-  #received = 0;
+  #packetsAtLastCheck = 0;
   /** The outcome to report when the call is over. It is set by the code that hangs up. */
   #outcome: CallOutcome | null = null;
   #isOver = false;
@@ -132,7 +132,7 @@ export class Conversation<C extends Call> implements CallListener {
     if (this.#answerTimer !== null) clock.cancel(this.#answerTimer);
     if (this.#outcome !== null) return this.#hangUp();
     this.#answeredMs = atMs;
-    this.#received = this.#call.media.packetsReceived();
+    this.#packetsAtLastCheck = this.#call.media.packetsReceived();
     series.callsActive.add(1);
     if (this.#call.direction === 'out') series.callSetup.record(responseMs);
     this.#watchMedia(behavior.options.media.firstPacketWithin, 'media-silent');
@@ -204,7 +204,7 @@ export class Conversation<C extends Call> implements CallListener {
     const wasExpecting = media.expectsPackets();
     this.#mediaTimer = clock.at(clock.nowMs() + withinMs, () => {
       const received = media.packetsReceived();
-      if (wasExpecting && media.expectsPackets() && received === this.#received) {
+      if (wasExpecting && media.expectsPackets() && received === this.#packetsAtLastCheck) {
         // The call was alive two checks ago, so any earlier silence was a pause and not part of the outage.
         media.markLost(2 * withinMs);
         this.#fail(
@@ -213,18 +213,18 @@ export class Conversation<C extends Call> implements CallListener {
         );
         return this.#hangUp();
       }
-      this.#received = received;
+      this.#packetsAtLastCheck = received;
       this.#watchMedia(behavior.options.media.silenceMax, 'media-lost');
     });
   }
 
   #nextStep(): void {
     const { steps, options } = this.#group.behavior;
-    if (this.#step >= steps.length) {
+    if (this.#stepIndex >= steps.length) {
       if (!options.repeat) return;
-      this.#step = 0;
+      this.#stepIndex = 0;
     }
-    this.#perform(steps[this.#step++] as CallStep<C>);
+    this.#perform(steps[this.#stepIndex++] as CallStep<C>);
   }
 
   #perform(step: CallStep<C>): void {
@@ -263,13 +263,13 @@ export class Conversation<C extends Call> implements CallListener {
   }
 
   /** Enters a state that needs the peer's agreement, stays in it for `ms`, and then asks to leave it. */
-  #toggleFor(ms: number, turn: (isOn: boolean, done: () => void) => void): void {
+  #toggleFor(ms: number, setState: (isOn: boolean, done: () => void) => void): void {
     const end = (): void =>
-      turn(
+      setState(
         false,
         this.#awaitRequest(() => this.#nextStep()),
       );
-    turn(
+    setState(
       true,
       this.#awaitRequest(() => this.#after(ms, end)),
     );
@@ -300,15 +300,15 @@ export class Conversation<C extends Call> implements CallListener {
 
   /** Returns the callback that signaling invokes when the current step's request completes. */
   #awaitRequest(then: () => void): () => void {
-    const request = ++this.#requests;
-    const go = (): void => {
-      if (request !== this.#requests) return;
-      this.#requests++;
+    const request = ++this.#requestSequence;
+    const proceed = (): void => {
+      if (request !== this.#requestSequence) return;
+      this.#requestSequence++;
       if (this.#timer !== null) this.#group.clock.cancel(this.#timer);
       then();
     };
-    this.#after(REQUEST_MS_MAX, go);
-    return go;
+    this.#after(REQUEST_MS_MAX, proceed);
+    return proceed;
   }
 
   /** Reports the first failure of this call. Follow-on failures are ignored. */
@@ -358,7 +358,7 @@ export class Conversation<C extends Call> implements CallListener {
 
   #stopTimers(): void {
     for (const entry of [this.#timer, this.#mediaTimer, this.#answerTimer]) if (entry !== null) this.#group.clock.cancel(entry);
-    this.#requests++;
+    this.#requestSequence++;
   }
 }
 

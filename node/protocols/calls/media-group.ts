@@ -107,19 +107,19 @@ function createKindResources(
   const series = createMediaSeries(recorder, prefix, kind);
   // Gaps and bitrate are not measured for content: a slide can be static for minutes, and the channel may stay open
   // with no presenter.
-  const pauses = kind === 'content' ? { gapMs: UNMEASURED, bitrateShare: UNMEASURED } : {};
-  return { codecs: codecsOf(configured), scriptFor, series: { ...series, ...pauses } };
+  const seriesOverrides = kind === 'content' ? { gapMs: UNMEASURED, bitrateShare: UNMEASURED } : {};
+  return { codecs: codecsOf(configured), scriptFor, series: { ...series, ...seriesOverrides } };
 }
 
 const UNMEASURED = { record: (): void => {} };
 
-async function openPorts(engine: MediaEngine, at: MediaPortInit, streams: CallStreamOptions): Promise<MediaPorts> {
+async function openPorts(engine: MediaEngine, portInit: MediaPortInit, streams: CallStreamOptions): Promise<MediaPorts> {
   const ports: Record<MediaKind, MediaPort | null> = { audio: null, video: null, content: null };
   const close = (): void => {
     for (const kind of MEDIA_KINDS) ports[kind]?.close();
   };
   try {
-    for (const kind of MEDIA_KINDS) if (streams[kind]) ports[kind] = await engine.openPort(at);
+    for (const kind of MEDIA_KINDS) if (streams[kind]) ports[kind] = await engine.openPort(portInit);
     return { ...ports, close };
   } catch (error) {
     close();

@@ -5,7 +5,7 @@ import { z } from 'zod';
 import type { Problem } from '../../base/errors.ts';
 import { durationSchema } from '../../plan/option-schemas.ts';
 import { audioSchema, type StreamOptions, videoSchema } from '../media/stream-options.ts';
-import { checkStreamFiles, type MediaFileAccess, streamBitsPerSecond, streamPacketsPerSecond } from '../media/stream-scripts.ts';
+import { checkStream, type MediaFileAccess, streamBitsPerSecond, streamPacketsPerSecond } from '../media/stream-scripts.ts';
 
 export const callMediaOptions = {
   audio: audioSchema.default('audio-80k'),
@@ -30,13 +30,13 @@ export interface CallStreamOptions {
   readonly content?: StreamOptions;
 }
 
-export function checkCallMedia(media: CallStreamOptions, facts: MediaFileAccess, code: Problem['code']): Problem[] {
+export function checkCallMedia(media: CallStreamOptions, files: MediaFileAccess, code: Problem['code']): Problem[] {
   const problems: Problem[] = [];
   if (media.audio === false && media.video === false) {
     const hint = 'omit audio to use the default';
     problems.push({ code, message: 'a call needs audio or video', key: 'media', hint });
   }
-  for (const kind of MEDIA_KINDS) problems.push(...checkStreamFiles(media[kind] ?? false, `media.${kind}`, facts));
+  for (const kind of MEDIA_KINDS) problems.push(...checkStream(media[kind] ?? false, `media.${kind}`, files));
   return problems;
 }
 

@@ -119,13 +119,13 @@ export interface CallSeries {
 }
 
 /** Creates one series per tag value, on first use. */
-function byTag<T>(make: (value: string) => T): (value: string) => T {
-  const made = new Map<string, T>();
+function byTag<T>(create: (value: string) => T): (value: string) => T {
+  const seriesByValue = new Map<string, T>();
   return (value) => {
-    let series = made.get(value);
+    let series = seriesByValue.get(value);
     if (series === undefined) {
-      series = make(value);
-      made.set(value, series);
+      series = create(value);
+      seriesByValue.set(value, series);
     }
     return series;
   };
@@ -153,7 +153,7 @@ export function createCallSeries(recorder: Recorder, prefix: string): CallSeries
 }
 
 /** Series for `registerMetrics` and `requestMetrics`. */
-export interface RequestSeries {
+export interface CallRequestSeries {
   readonly registerDuration: Trend;
   readonly registerFailed: Rate;
   readonly registerRecovery: Trend;
@@ -162,7 +162,7 @@ export interface RequestSeries {
   readonly retransmissions: Counter;
 }
 
-export const createRequestSeries = (recorder: Recorder, prefix: string): RequestSeries => ({
+export const createRequestSeries = (recorder: Recorder, prefix: string): CallRequestSeries => ({
   registerDuration: recorder.trend(`${prefix}_register_duration`),
   registerFailed: recorder.rate(`${prefix}_register_failed`),
   registerRecovery: recorder.trend(`${prefix}_register_recovery`),
@@ -172,7 +172,7 @@ export const createRequestSeries = (recorder: Recorder, prefix: string): Request
 });
 
 /** Adds a count from a signaling stack to the matching series. */
-export function recordStackCount(series: CallSeries & RequestSeries, kind: string, count: number): void {
+export function recordStackCount(series: CallSeries & CallRequestSeries, kind: string, count: number): void {
   if (kind === 'retransmission-sent') series.retransmissions.add(count);
   else series.unexpected(kind, count);
 }

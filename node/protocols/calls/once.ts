@@ -16,7 +16,7 @@ const REGISTRATION_MS_MAX = 32_000;
 
 const isThink = (value: unknown): value is ThinkTime => typeof value === 'object' && value !== null && 'distribution' in value;
 
-const shortStep = (step: object): object =>
+const shortenStep = (step: object): object =>
   Object.fromEntries(Object.entries(step).map(([action, value]) => [action, isThink(value) ? shortWait(value) : value]));
 
 /**
@@ -32,8 +32,8 @@ export function callOnce<Options extends CallerOptions>(options: Options, stayMs
       requires: register === undefined ? { metric: `${prefix}_call_duration`, problem: 'it did not answer any call' } : undefined,
     };
   }
-  const hangUp = options.do.findIndex((step) => 'leave' in step || 'rejoin' in step);
-  const steps = options.do.slice(0, hangUp < 0 ? undefined : hangUp).map(shortStep);
+  const hangUpIndex = options.do.findIndex((step) => 'leave' in step || 'rejoin' in step);
+  const steps = options.do.slice(0, hangUpIndex < 0 ? undefined : hangUpIndex).map(shortenStep);
   return {
     // The call can end before `firstPacketWithin` has passed, so a call without media must not count as joined.
     options: {

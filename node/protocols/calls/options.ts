@@ -25,9 +25,9 @@ type CommonStep = z.output<(typeof commonSteps)[number]>;
 const STEPS_MAX = 100;
 
 /** Builds the schema of `do:` from the common steps and the type's own. */
-export const stepsSchema = <Own extends readonly z.ZodType[]>(...own: Own) =>
+export const stepsSchema = <Own extends readonly z.ZodType[]>(...protocolSteps: Own) =>
   z
-    .array(z.union([...commonSteps, ...own]))
+    .array(z.union([...commonSteps, ...protocolSteps]))
     .min(1)
     .max(STEPS_MAX);
 
@@ -94,14 +94,14 @@ export interface CallBehavior<C extends Call> {
 export function compileCalls<C extends Call, Own extends object>(
   options: CallOptions & { readonly do: readonly (CommonStep | Own)[] },
   isCalling: boolean,
-  compileOwn: (step: Own) => ProtocolStep<C> = unknownStep,
+  compileProtocolStep: (step: Own) => ProtocolStep<C> = unknownStep,
 ): CallBehavior<C> {
   const { pin } = options;
   return {
     options,
     isCalling,
     pin: pin === undefined ? null : { digits: compileDigits(pin.digits), afterMs: pin.after, isEarly: pin.early === true },
-    steps: options.do.map((step) => compileStep(step as CommonStep) ?? { kind: 'own', own: compileOwn(step as Own) }),
+    steps: options.do.map((step) => compileStep(step as CommonStep) ?? { kind: 'own', own: compileProtocolStep(step as Own) }),
   };
 }
 

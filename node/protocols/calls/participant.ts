@@ -79,10 +79,10 @@ export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHa
     let dueMs = firstDueMs;
     let failures = 0;
     while (!signal.aborted) {
-      const end = await this.#callOnce(dueMs);
-      if ((end.kind !== 'rejoin' && end.kind !== 'failed') || signal.aborted) return;
-      if (end.kind === 'rejoin') failures = 0;
-      const waitMs = end.kind === 'rejoin' ? end.waitMs : this.#redialMs(end, failures++);
+      const outcome = await this.#callOnce(dueMs);
+      if ((outcome.kind !== 'rejoin' && outcome.kind !== 'failed') || signal.aborted) return;
+      if (outcome.kind === 'rejoin') failures = 0;
+      const waitMs = outcome.kind === 'rejoin' ? outcome.waitMs : this.#redialMs(outcome, failures++);
       if (waitMs === null) return;
       dueMs = clock.nowMs() + Math.max(REDIAL_MS_MIN, waitMs);
       if ((await clock.until(dueMs, signal)) === 'aborted') return;
@@ -106,10 +106,10 @@ export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHa
     return new Promise((resolve) => this.#startConversation(call, resolve));
   }
 
-  #startConversation(call: C, onEnd: (end: CallOutcome) => void): Conversation<C> {
-    const conversation = new Conversation(this.#group, this.#context, call, (end) => {
+  #startConversation(call: C, onEnd: (outcome: CallOutcome) => void): Conversation<C> {
+    const conversation = new Conversation(this.#group, this.#context, call, (outcome) => {
       this.#conversation = null;
-      onEnd(end);
+      onEnd(outcome);
     });
     this.#conversation = conversation;
     return conversation;
@@ -146,9 +146,9 @@ export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHa
     const { registration } = this.#signaling;
     const { signal, graceMs } = this.#context;
     if (registration === null) return;
-    const answered = registration.unregister();
+    const unregistration = registration.unregister();
     if (signal.reason === 'now') return;
     const { clock } = this.#group;
-    await Promise.race([answered, clock.until(clock.nowMs() + graceMs * UNREGISTER_GRACE_FRACTION)]);
+    await Promise.race([unregistration, clock.until(clock.nowMs() + graceMs * UNREGISTER_GRACE_FRACTION)]);
   }
 }

@@ -6,7 +6,7 @@ import type { EndpointContext } from '../../api/endpoint.ts';
 import { exponentialBackoff } from '../../base/backoff.ts';
 import type { Clock } from '../../base/clock.ts';
 import { reportCallError, UNANSWERED_MS } from './error-reporting.ts';
-import type { CallSeries, RequestSeries } from './metrics.ts';
+import type { CallRequestSeries, CallSeries } from './metrics.ts';
 import type { CallFailure, CallRegistration } from './types.ts';
 
 /** Exponential backoff between attempts (RFC 5626, 4.5). Jitter shortens each delay by up to half. */
@@ -32,7 +32,7 @@ interface ResponseTiming {
 }
 
 interface RegistrationGroup {
-  readonly series: CallSeries & RequestSeries;
+  readonly series: CallSeries & CallRequestSeries;
   readonly clock: Clock;
 }
 
@@ -43,7 +43,7 @@ export class RegistrationManager implements CallRegistration {
   #binding: RegistrationBinding | null = null;
   /** Number of consecutive failed attempts, and the scheduled time of the first of them. */
   #failures = 0;
-  #failedMs = 0;
+  #firstFailureMs = 0;
   #onSettled: ((isRegistered: boolean) => void) | null = null;
   #onUnregistered: (() => void) | null = null;
 
@@ -54,7 +54,7 @@ export class RegistrationManager implements CallRegistration {
   }
 
   register(): Promise<boolean> {
-    const settled = this.#settled();
+    const settled = this.#waitUntilSettled();
     this.#binding = this.#binder.bind(this);
     if (this.#binding === null) this.#settle(false);
     return settled;
@@ -62,10 +62,10 @@ export class RegistrationManager implements CallRegistration {
 
   /** Returns a promise like that of `register` while a retry is pending after a failed attempt, and null otherwise. */
   recovery(): Promise<boolean> | null {
-    return this.#failures === 0 || this.#context.signal.aborted ? null : this.#settled();
+    return this.#failures === 0 || this.#context.signal.aborted ? null : this.#waitUntilSettled();
   }
 
-  #settled(): Promise<boolean> {
+  #waitUntilSettled(): Promise<boolean> {
     return new Promise((resolve) => {
       this.#onSettled = resolve;
       this.#context.signal.addEventListener('abort', this, { once: true });
@@ -104,7 +104,7 @@ export class RegistrationManager implements CallRegistration {
     const { series } = this.#group;
     series.registerDuration.record(responseMs);
     series.registerFailed.add(false);
-    if (this.#failures > 0) series.registerRecovery.record(atMs - this.#failedMs);
+    if (this.#failures > 0) series.registerRecovery.record(atMs - this.#firstFailureMs);
     this.#failures = 0;
     this.#settle(true);
   }
@@ -116,7 +116,7 @@ export class RegistrationManager implements CallRegistration {
     series.registerFailed.add(true);
     reportCallError({ ...failure, cause: `register-${failure.cause}` }, series, context);
     if (!isTransient || failure.side === 'generator' || context.signal.aborted) return this.unregistered();
-    if (this.#failures === 0) this.#failedMs = atMs - responseMs;
+    if (this.#failures === 0) this.#firstFailureMs = atMs - responseMs;
     const waitMs = exponentialBackoff({ firstMs: RETRY_MS_FIRST, maxMs: RETRY_MS_MAX })(++this.#failures, context.rng.float());
     clock.at(clock.nowMs() + Math.max(waitMs, failure.retryAfterMs ?? 0), () => {
       if (!context.signal.aborted) this.#binding?.refresh();

@@ -58,11 +58,11 @@ export class CallStreams implements CallMedia {
   #startMs = 0;
   #onFirstPacket: (atMs: number) => void = () => {};
 
-  constructor(group: MediaGroup, ports: MediaPorts, caller: CallOwner) {
-    const { rng } = caller;
+  constructor(group: MediaGroup, ports: MediaPorts, owner: CallOwner) {
+    const { rng } = owner;
     this.#group = group;
     this.#ports = ports;
-    this.#owner = caller;
+    this.#owner = owner;
     this.cname = rng.uint32().toString(36);
     this.ssrcs = { audio: rng.uint32(), video: rng.uint32() };
   }
@@ -157,20 +157,20 @@ export class CallStreams implements CallMedia {
   }
 
   silenceHint(): string | null {
-    const stranger = this.#ports.audio?.describeUnknownSender() ?? this.#ports.video?.describeUnknownSender() ?? null;
-    return stranger ?? (this.#expects('audio') && this.#packetsReceivedOf('video') > 0 ? 'video is arriving, but audio is not' : null);
+    const unknownSender = this.#ports.audio?.describeUnknownSender() ?? this.#ports.video?.describeUnknownSender() ?? null;
+    return unknownSender ?? (this.#expects('audio') && this.#packetsReceivedOf('video') > 0 ? 'video is arriving, but audio is not' : null);
   }
 
   leave(): void {
-    this.#end((stream) => stream.sendBye());
+    this.#endStreams((stream) => stream.sendBye());
   }
 
   close(): void {
-    this.#end((stream) => void stream.close());
+    this.#endStreams((stream) => void stream.close());
     this.#streams.clear();
   }
 
-  #end(end: (stream: MediaStream) => void): void {
+  #endStreams(end: (stream: MediaStream) => void): void {
     for (const { stream, negotiated } of this.#streams.values()) {
       // Silence from a peer that keeps the call on hold until the end is not an outage.
       if (this.#isHeldByPeer(negotiated)) stream.setReceiving(false);
@@ -181,8 +181,8 @@ export class CallStreams implements CallMedia {
   /** Opens streams that are new or have a different encoding, retargets those whose address changed, and closes those that were removed. */
   #openStreams(): void {
     const negotiated = this.#negotiated ?? [];
-    for (const [kind, { stream, negotiated: before }] of this.#streams) {
-      if (negotiated.some((each) => each.kind === kind && hasSameEncoding(each, before))) continue;
+    for (const [kind, { stream, negotiated: previous }] of this.#streams) {
+      if (negotiated.some((each) => each.kind === kind && hasSameEncoding(each, previous))) continue;
       stream.close();
       this.#streams.delete(kind);
     }

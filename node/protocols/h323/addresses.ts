@@ -57,14 +57,14 @@ const aliasKinds = {
   email: { key: 'emailID', form: /^[!-~]{1,255}@[!-~]{1,255}$/ },
   name: { key: 'h323ID', form: /^.{1,256}$/s },
 } as const;
-const kinds = Object.keys(aliasKinds) as readonly H323Alias['kind'][];
+const aliasKindNames = Object.keys(aliasKinds) as readonly H323Alias['kind'][];
 
 /**
  * Infers the alias type from its form: dialed digits, h323:..., a@b, or else a name. Returns null if it is empty or too
  * long for H.225.0.
  */
 export function parseAlias(text: string): H323Alias | null {
-  const kind = kinds.find((each) => aliasKinds[each].form.test(text));
+  const kind = aliasKindNames.find((each) => aliasKinds[each].form.test(text));
   return kind === undefined ? null : { kind, text };
 }
 
@@ -74,7 +74,7 @@ export const toAliases = (aliases: readonly H323Alias[]): AliasAddress[] =>
 export function fromAliases(values: readonly AliasAddress[] = []): H323Alias[] {
   const aliases: H323Alias[] = [];
   for (const value of values.slice(0, ALIASES_MAX)) {
-    for (const kind of kinds) {
+    for (const kind of aliasKindNames) {
       const text = value[aliasKinds[kind].key];
       if (text !== undefined) aliases.push({ kind, text });
     }

@@ -39,16 +39,16 @@ export abstract class BaseH323Call implements H323Call, StackCall, TimerTarget, 
   #deadlineMs = Infinity;
   #events: H323CallEvent[] = [];
   /** The `opened` event, held back until the call is connected. */
-  #opened: H323CallEvent | null = null;
+  #pendingOpenedEvent: H323CallEvent | null = null;
   #isFlushScheduled = false;
 
-  constructor(home: TerminalContext, identity: CallIdentity, bitsPerSecond: number) {
-    this.terminal = home;
+  constructor(terminal: TerminalContext, identity: CallIdentity, bitsPerSecond: number) {
+    this.terminal = terminal;
     this.identity = identity;
     this.bitsPerSecond = bitsPerSecond;
     this.state = identity.direction === 'out' ? 'initiated' : 'incoming';
-    home.calls.add(this);
-    home.core.callCount++;
+    terminal.calls.add(this);
+    terminal.core.callCount++;
   }
 
   get direction(): 'out' | 'in' {
@@ -73,7 +73,7 @@ export abstract class BaseH323Call implements H323Call, StackCall, TimerTarget, 
       this.#contentRequestedMs ??= this.terminal.core.nowMs();
       return this.#admission.requestBandwidth(this.#rateWithContent());
     }
-    if (!isPresenting) this.#returnBandwidth();
+    if (!isPresenting) this.#releaseContentBandwidth();
     this.#control()?.setContent(isPresenting);
   }
 
@@ -109,8 +109,8 @@ export abstract class BaseH323Call implements H323Call, StackCall, TimerTarget, 
 
   emit(event: H323CallEvent): void {
     if (this.state === 'over') return;
-    if (event.kind === 'response' && event.request === 'content' && event.refusal !== null) this.#returnBandwidth();
-    if (event.kind === 'opened' && this.state !== 'active') this.#opened = event;
+    if (event.kind === 'response' && event.request === 'content' && event.refusal !== null) this.#releaseContentBandwidth();
+    if (event.kind === 'opened' && this.state !== 'active') this.#pendingOpenedEvent = event;
     else this.#events.push(event);
     this.scheduleFlush();
   }
@@ -118,10 +118,10 @@ export abstract class BaseH323Call implements H323Call, StackCall, TimerTarget, 
   scheduleFlush(): void {
     if (this.#isFlushScheduled) return;
     this.#isFlushScheduled = true;
-    this.terminal.core.settleSoon(this);
+    this.terminal.core.flushSoon(this);
   }
 
-  settle(): void {
+  flush(): void {
     const { core, calls } = this.terminal;
     const nowMs = core.nowMs();
     // Events go first, so that the listener learns of a channel before the peer is asked to send on it.
@@ -161,7 +161,7 @@ export abstract class BaseH323Call implements H323Call, StackCall, TimerTarget, 
     this.onBandwidth(grant.bitsPerSecond);
   }
 
-  onRefused(failure: H323Failure): void {
+  onRejected(failure: H323Failure): void {
     this.end('gatekeeper', failure, releaseReasons.unadmitted);
   }
 
@@ -203,7 +203,7 @@ export abstract class BaseH323Call implements H323Call, StackCall, TimerTarget, 
     this.#deadlineMs = Infinity;
     this.leg?.onConnected();
     this.emit({ kind: 'connected' });
-    if (this.#opened !== null) this.emit(this.#opened);
+    if (this.#pendingOpenedEvent !== null) this.emit(this.#pendingOpenedEvent);
   }
 
   protected releaseLeg(release: ReleaseReason | null): void {
@@ -211,7 +211,7 @@ export abstract class BaseH323Call implements H323Call, StackCall, TimerTarget, 
     this.leg = null;
     this.#admission?.disengage();
     this.#admission = null;
-    this.#opened = null;
+    this.#pendingOpenedEvent = null;
     this.#deadlineMs = Infinity;
   }
 
@@ -229,7 +229,7 @@ export abstract class BaseH323Call implements H323Call, StackCall, TimerTarget, 
     return this.bitsPerSecond + (this.media?.content?.bitsPerSecond ?? 0);
   }
 
-  #returnBandwidth(): void {
+  #releaseContentBandwidth(): void {
     if (this.#isContentAllowed || this.#contentRequestedMs !== null) this.#admission?.requestBandwidth(this.bitsPerSecond);
     this.#isContentAllowed = false;
     this.#contentRequestedMs = null;

@@ -33,40 +33,40 @@ export class TpktConnection implements TcpStreamReader, TimerTarget {
   readonly #core: H323Core;
   readonly #framer = new TpktFramer(this);
   /** Remote address, or null for an accepted connection. */
-  readonly #to: H323Address | null;
-  #pipe: TcpStream | null = null;
+  readonly #remote: H323Address | null;
+  #stream: TcpStream | null = null;
   #owner: TpktConnectionOwner | null;
   /** 'stranger' is an accepted connection that has not identified its call yet. */
   #state: 'connecting' | 'stranger' | 'open' | 'lingering' | 'closed';
-  #secondEndMs = 0;
+  #rateWindowEndMs = 0;
   #packetCount = 0;
 
   /** Every outgoing TCP connection of the stack is made here, so none bypasses `admit`. */
-  static dial(core: H323Core, to: H323Address, owner: TpktConnectionOwner): TpktConnection | H323Failure {
+  static dial(core: H323Core, remote: H323Address, owner: TpktConnectionOwner): TpktConnection | H323Failure {
     try {
-      core.init.admit?.(to.host, to.port);
+      core.init.admit?.(remote.host, remote.port);
     } catch (error) {
       return targetFailure('redirect-refused', (error as Error).message);
     }
-    const connection = new TpktConnection(core, to, owner);
-    connection.#pipe = core.tcp.connect(to, connection);
+    const connection = new TpktConnection(core, remote, owner);
+    connection.#stream = core.tcp.connect(remote, connection);
     return connection;
   }
 
   /** Wraps an accepted connection. It is dropped unless it is adopted in time. */
-  static accept(core: H323Core, pipe: TcpStream, owner: TpktConnectionOwner): TpktConnection {
+  static accept(core: H323Core, stream: TcpStream, owner: TpktConnectionOwner): TpktConnection {
     const connection = new TpktConnection(core, null, owner);
-    connection.#pipe = pipe;
+    connection.#stream = stream;
     return connection;
   }
 
-  private constructor(core: H323Core, to: H323Address | null, owner: TpktConnectionOwner) {
+  private constructor(core: H323Core, remote: H323Address | null, owner: TpktConnectionOwner) {
     this.#core = core;
-    this.#to = to;
+    this.#remote = remote;
     this.#owner = owner;
-    this.#state = to === null ? 'stranger' : 'connecting';
+    this.#state = remote === null ? 'stranger' : 'connecting';
     core.connections.add(this);
-    this.#waitFor(core.timers.connectMs);
+    this.#setDeadline(core.timers.connectMs);
   }
 
   get isOpen(): boolean {
@@ -74,7 +74,7 @@ export class TpktConnection implements TcpStreamReader, TimerTarget {
   }
 
   localHost(): string {
-    return this.#core.init.advertisedHost ?? this.#pipe?.localHost() ?? this.#core.init.host;
+    return this.#core.init.advertisedHost ?? this.#stream?.localHost() ?? this.#core.init.host;
   }
 
   adopt(owner: TpktConnectionOwner): void {
@@ -85,10 +85,10 @@ export class TpktConnection implements TcpStreamReader, TimerTarget {
 
   /** Sends the payloads in one write. */
   send(payloads: readonly Uint8Array[]): void {
-    if (this.#pipe === null || !this.isOpen || payloads.length === 0) return;
+    if (this.#stream === null || !this.isOpen || payloads.length === 0) return;
     for (const payload of payloads) this.#trace('sent', payload);
     const bytes = encodeTpkt(payloads);
-    if (this.#pipe.queuedBytes() + bytes.length <= this.#core.limits.connectionQueueBytes) this.#pipe.write(bytes);
+    if (this.#stream.queuedBytes() + bytes.length <= this.#core.limits.connectionQueueBytes) this.#stream.write(bytes);
     else this.#abort('connection-stuck', 'stuck', 'the send queue is full because the peer is not reading');
   }
 
@@ -97,14 +97,14 @@ export class TpktConnection implements TcpStreamReader, TimerTarget {
     if (!this.isOpen) return this.destroy();
     this.#owner = null;
     this.#state = 'lingering';
-    this.#waitFor(LINGER_MS);
+    this.#setDeadline(LINGER_MS);
   }
 
   destroy(): void {
     this.#state = 'closed';
-    this.#pipe?.destroy();
+    this.#stream?.destroy();
     // The timer wheel may retain this object for seconds, so references are released here.
-    this.#pipe = null;
+    this.#stream = null;
     this.#owner = null;
     this.dueMs = Infinity;
     this.#core.connections.delete(this);
@@ -118,11 +118,11 @@ export class TpktConnection implements TcpStreamReader, TimerTarget {
 
   onBytes(bytes: Uint8Array): void {
     if (this.#owner === null) return this.destroy();
-    const fault = this.#framer.push(bytes);
-    if (fault !== null) return this.#abort('malformed', 'garbage', fault.detail);
+    const framingFailure = this.#framer.push(bytes);
+    if (framingFailure !== null) return this.#abort('malformed', 'garbage', framingFailure.detail);
     if (!this.isOpen) return;
     if (this.#framer.pendingBytes === 0) this.dueMs = Infinity;
-    else if (this.dueMs === Infinity) this.#waitFor(this.#core.timers.connectMs);
+    else if (this.dueMs === Infinity) this.#setDeadline(this.#core.timers.connectMs);
   }
 
   onPacket(payload: Uint8Array): void {
@@ -131,8 +131,8 @@ export class TpktConnection implements TcpStreamReader, TimerTarget {
     // Restarts the timeout for completing a packet.
     if (this.isOpen) this.dueMs = Infinity;
     const nowMs = this.#core.nowMs();
-    if (nowMs >= this.#secondEndMs) {
-      this.#secondEndMs = nowMs + 1000;
+    if (nowMs >= this.#rateWindowEndMs) {
+      this.#rateWindowEndMs = nowMs + 1000;
       this.#packetCount = 0;
     }
     if (++this.#packetCount > PACKETS_PER_SECOND_MAX)
@@ -142,7 +142,7 @@ export class TpktConnection implements TcpStreamReader, TimerTarget {
 
   onEnd(code: string | null): void {
     if (this.#owner === null) return this.destroy();
-    const address = this.#to === null ? null : addressText(this.#to);
+    const address = this.#remote === null ? null : addressText(this.#remote);
     this.#fail(
       code === null ? targetFailure('reset', `${address ?? 'the peer'} closed the connection`) : socketFailure(code, address, 'the peer'),
     );
@@ -156,11 +156,11 @@ export class TpktConnection implements TcpStreamReader, TimerTarget {
   #trace(direction: TraceDirection, payload: Uint8Array): void {
     const { trace } = this.#core.init;
     if (trace === undefined) return;
-    const peer = this.#to === null ? undefined : addressText(this.#to);
+    const peer = this.#remote === null ? undefined : addressText(this.#remote);
     (this.#owner?.carriesH245 ? traceH245 : traceQ931)(trace, direction, payload, peer);
   }
 
-  #waitFor(waitMs: number): void {
+  #setDeadline(waitMs: number): void {
     this.#core.wheel.schedule(this, this.#core.nowMs() + waitMs);
   }
 

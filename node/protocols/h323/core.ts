@@ -11,7 +11,7 @@ export interface TimerTarget extends TimerWheelItem {
 
 export interface StackCall {
   /** Emits the queued events and sends the queued messages. */
-  settle(): void;
+  flush(): void;
   cut(): void;
   /** Ends the call without notifying the peer or the listener. */
   abandon(): void;
@@ -29,7 +29,7 @@ export interface H323Core {
   nowMs(): number;
   count(kind: string): void;
   /** Schedules `flush` for the end of the current processing. */
-  settleSoon(call: StackCall): void;
+  flushSoon(call: StackCall): void;
 }
 
 /** The view of a terminal that its calls get. */

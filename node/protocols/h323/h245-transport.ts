@@ -20,9 +20,9 @@ export interface H245TransportOwner {
 /** Maximum size of the PDUs in one message, which must fit in a 64 KiB packet with its other fields. */
 const TUNNELED_BYTES_MAX = 32_768;
 /** A single message can request the capability set 30,000 times. */
-const WAITING_PDUS_MAX = 1024;
+const QUEUED_PDUS_MAX = 1024;
 
-const isBelow = (one: H323Address, other: H323Address): boolean =>
+const isLowerAddress = (one: H323Address, other: H323Address): boolean =>
   (Buffer.compare(ipBytesOf(one.host), ipBytesOf(other.host)) || one.port - other.port) < 0;
 
 const canCarryH245Address = ({ kind }: OutgoingSignal): boolean => kind === 'setup' || kind === 'alerting' || kind === 'connect';
@@ -36,7 +36,7 @@ export class H245Transport implements TpktConnectionOwner {
   #connectionState: 'none' | 'binding' | 'bound' | 'named' | 'asked' | 'dialling' | 'open' | 'closed' = 'none';
   #isRequestedByPeer = false;
   /** Cisco gateways cannot read several PDUs in one message. */
-  #isOneByOne = false;
+  #sendsOnePduPerMessage = false;
   #peerAddress: H323Address | null = null;
   #listener: TcpListener | null = null;
   #connection: TpktConnection | null = null;
@@ -57,7 +57,7 @@ export class H245Transport implements TpktConnectionOwner {
   }
 
   /** Neither usable yet nor abandoned. */
-  get isAwaited(): boolean {
+  get isPending(): boolean {
     return !this.isUsable && this.#connectionState !== 'closed';
   }
 
@@ -71,8 +71,8 @@ export class H245Transport implements TpktConnectionOwner {
   }
 
   onSignal(signal: IncomingSignal): void {
-    const isAsking = signal.reason === 'startH245';
-    if (signal.isFromCisco) this.#isOneByOne = true;
+    const isStartH245 = signal.reason === 'startH245';
+    if (signal.isFromCisco) this.#sendsOnePduPerMessage = true;
     if (this.#tunnel === 'offered' && signal.isTunnelling === false) {
       this.#tunnel = 'off';
       this.#pdus = [];
@@ -83,14 +83,14 @@ export class H245Transport implements TpktConnectionOwner {
         this.#owner.onPdu(pdu);
       }
     }
-    if (isAsking) {
+    if (isStartH245) {
       this.#tunnel = 'off';
       this.#isRequestedByPeer = true;
     }
     if (signal.h245Address == null) return;
     // If both sides sent startH245 simultaneously, the lower address yields (8.2.3).
-    const ours = isAsking && this.#connectionState === 'asked' ? this.#address() : null;
-    if (ours === null || isBelow(ours, signal.h245Address)) this.#peerAddress = signal.h245Address;
+    const localAddress = isStartH245 && this.#connectionState === 'asked' ? this.#localAddress() : null;
+    if (localAddress === null || isLowerAddress(localAddress, signal.h245Address)) this.#peerAddress = signal.h245Address;
   }
 
   /** Takes the next step toward a separate connection, unless a transport exists. */
@@ -102,7 +102,7 @@ export class H245Transport implements TpktConnectionOwner {
 
   send(pdu: Uint8Array): void {
     if (pdu.length > TUNNELED_BYTES_MAX) this.#core.count('oversized');
-    else if (this.#pdus.length === WAITING_PDUS_MAX) this.#core.count('flood');
+    else if (this.#pdus.length === QUEUED_PDUS_MAX) this.#core.count('flood');
     else if (this.isTunnelling || this.#connectionState !== 'closed') this.#pdus.push(pdu);
   }
 
@@ -138,24 +138,24 @@ export class H245Transport implements TpktConnectionOwner {
     this.#owner.onTransportLost({ ...failure, detail: `H.245: ${failure.detail}` }, wasOpen);
   }
 
-  #setState(own: 'dialling' | 'open' | 'closed'): void {
-    this.#connectionState = own;
+  #setState(state: 'dialling' | 'open' | 'closed'): void {
+    this.#connectionState = state;
     this.#listener?.close();
     this.#listener = null;
   }
 
   #dial(to: H323Address): void {
     this.#setState('dialling');
-    const dialled = TpktConnection.dial(this.#core, to, this);
-    if (dialled instanceof TpktConnection) this.#connection = dialled;
-    else this.onLost(dialled);
+    const dialResult = TpktConnection.dial(this.#core, to, this);
+    if (dialResult instanceof TpktConnection) this.#connection = dialResult;
+    else this.onLost(dialResult);
   }
 
   /** An H.245 connection does not identify its call, so each call listens on a separate port. */
   async #listen(): Promise<void> {
     this.#connectionState = 'binding';
     try {
-      const listener = await this.#core.tcp.listen(0, (pipe, from) => this.#accept(pipe, from));
+      const listener = await this.#core.tcp.listen(0, (stream, from) => this.#accept(stream, from));
       if (!this.isBinding) return listener.close();
       this.#listener = listener;
       this.#connectionState = 'bound';
@@ -166,7 +166,7 @@ export class H245Transport implements TpktConnectionOwner {
   }
 
   /** Accepts from any allowed target, not only the signaling peer, because a gatekeeper may route signaling and leave H.245 direct. */
-  #accept(pipe: TcpStream, from: H323Address): TpktConnection | null {
+  #accept(stream: TcpStream, from: H323Address): TpktConnection | null {
     if (this.#listener === null) return null;
     try {
       this.#core.init.admit?.(from.host, from.port);
@@ -174,17 +174,17 @@ export class H245Transport implements TpktConnectionOwner {
       this.#core.count('h245-stranger');
       return null;
     }
-    this.#connection = TpktConnection.accept(this.#core, pipe, this);
+    this.#connection = TpktConnection.accept(this.#core, stream, this);
     this.#connection.onOpen();
     return this.#connection;
   }
 
-  #address(): H323Address | null {
+  #localAddress(): H323Address | null {
     return this.#listener && { host: this.#owner.localHost(), port: this.#listener.port };
   }
 
   #advertiseAddress(signals: OutgoingSignal[]): void {
-    const h245Address = this.#address();
+    const h245Address = this.#localAddress();
     const carriers = signals.filter(canCarryH245Address);
     for (const signal of carriers) signal.h245Address = h245Address;
     if (this.#connectionState !== 'bound') return;
@@ -198,11 +198,11 @@ export class H245Transport implements TpktConnectionOwner {
     if (carrier?.kind === 'alerting') carrier = undefined;
     while (this.#pdus.length > 0) {
       let bytes = 0;
-      const beyond = this.#pdus.findIndex((pdu, index) => {
+      const overflowIndex = this.#pdus.findIndex((pdu, index) => {
         bytes += pdu.length + 2;
-        return index > 0 && (this.#isOneByOne || bytes > TUNNELED_BYTES_MAX);
+        return index > 0 && (this.#sendsOnePduPerMessage || bytes > TUNNELED_BYTES_MAX);
       });
-      const pdus = this.#pdus.splice(0, beyond < 0 ? Infinity : beyond);
+      const pdus = this.#pdus.splice(0, overflowIndex < 0 ? Infinity : overflowIndex);
       if (carrier === undefined) signals.push({ kind: 'facility', h245: pdus });
       // In h245Control, the PDUs would cancel Fast Connect (8.2.4).
       else if (carrier.kind === 'setup' && carrier.fastStart !== undefined) carrier.parallelH245 = pdus;

@@ -21,23 +21,32 @@ export class AnsweringCall extends BaseH323Call implements H323IncomingCall {
   /** The Fast Connect proposals. Null once they have been answered. */
   #offers: readonly Uint8Array[] | null;
 
-  static take(home: TerminalContext, connection: TpktConnection, setup: IncomingSignal, arrival: IncomingSetup): void {
-    const call = new AnsweringCall(home, connection.localHost(), setup, arrival);
-    const leg = new H323CallLeg(home, call);
+  static take(terminal: TerminalContext, connection: TpktConnection, setup: IncomingSignal, incoming: IncomingSetup): void {
+    const call = new AnsweringCall(terminal, connection.localHost(), setup, incoming);
+    const leg = new H323CallLeg(terminal, call);
     call.leg = leg;
     leg.adopt(connection, setup);
     if (call.state === 'over' || call.rejectIfOverloaded()) return;
-    if (home.init.onCall === undefined) return call.reject('declined');
+    if (terminal.init.onCall === undefined) return call.reject('declined');
     leg.send({ kind: 'callProceeding' });
-    call.waitFor(home.core.timers.ringMs);
-    if (home.ras === null) home.init.onCall(call);
-    else call.requestAdmission(home.ras, arrival.from);
+    call.waitFor(terminal.core.timers.ringMs);
+    if (terminal.ras === null) terminal.init.onCall(call);
+    else call.requestAdmission(terminal.ras, incoming.from);
   }
 
-  private constructor(home: TerminalContext, localHost: string, { callReference, fastStart = [] }: IncomingSignal, arrival: IncomingSetup) {
-    super(home, { direction: 'in', callReference, callId: arrival.callId, conferenceId: arrival.conferenceId }, arrival.bitsPerSecond);
-    this.from = arrival.from.aliases;
-    this.to = arrival.to;
+  private constructor(
+    terminal: TerminalContext,
+    localHost: string,
+    { callReference, fastStart = [] }: IncomingSignal,
+    incoming: IncomingSetup,
+  ) {
+    super(
+      terminal,
+      { direction: 'in', callReference, callId: incoming.callId, conferenceId: incoming.conferenceId },
+      incoming.bitsPerSecond,
+    );
+    this.from = incoming.from.aliases;
+    this.to = incoming.to;
     this.localHost = localHost;
     this.#offers = fastStart;
   }
@@ -71,13 +80,13 @@ export class AnsweringCall extends BaseH323Call implements H323IncomingCall {
     this.becomeActive();
   }
 
-  reject(why: H323RejectReason): void {
-    this.end('local', targetFailure(why, 'the call was rejected locally'), releaseReasons[why]);
+  reject(reason: H323RejectReason): void {
+    this.end('local', targetFailure(reason, 'the call was rejected locally'), releaseReasons[reason]);
   }
 
   #reply(leg: H323CallLeg, signal: OutgoingSignal): void {
     const offers = this.#offers;
-    if (offers !== null && (signal.kind === 'connect' || leg.isEarly)) {
+    if (offers !== null && (signal.kind === 'connect' || leg.wantsEarlyH245)) {
       assert(this.media !== null, 'accept() must be called before ring() or answer()');
       this.#offers = null;
       const control = leg.beginControl(this.media);

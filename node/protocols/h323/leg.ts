@@ -33,7 +33,7 @@ export class H323CallLeg implements TpktConnectionOwner, H245TransportOwner, H24
   control: H245Session | null = null;
   readonly #terminal: TerminalContext;
   readonly #owner: CallLegOwner;
-  readonly #path: H245Transport;
+  readonly #transport: H245Transport;
   #connection: TpktConnection | null = null;
   #signals: OutgoingSignal[] = [];
   #earlyPdus: Uint8Array[] = [];
@@ -41,32 +41,32 @@ export class H323CallLeg implements TpktConnectionOwner, H245TransportOwner, H24
   #hasReceivedPdu = false;
   #hasDigits = false;
   /** The first PDUs were sent in the Setup and have no response yet. Asterisk and peers before version 4 may ignore them there. */
-  #isInSetup = false;
+  #hasPdusInSetup = false;
   /** No H.245 timeout fires before this time, because a peer may ignore H.245 while ringing. */
   #timeoutsDeferredUntilMs = Infinity;
-  #ending: { readonly by: string; readonly failure: H323Failure; readonly atMs: number } | null = null;
+  #pendingEnd: { readonly by: string; readonly failure: H323Failure; readonly atMs: number } | null = null;
 
-  constructor(home: TerminalContext, owner: CallLegOwner) {
-    this.#terminal = home;
+  constructor(terminal: TerminalContext, owner: CallLegOwner) {
+    this.#terminal = terminal;
     this.#owner = owner;
-    this.#path = new H245Transport(home.core, this, home.init.procedures.isTunnelling);
+    this.#transport = new H245Transport(terminal.core, this, terminal.init.procedures.isTunnelling);
   }
 
   /** Whether either side wants H.245 before Connect. */
-  get isEarly(): boolean {
-    return this.#terminal.init.procedures.isEarlyH245 || this.#hasDigits || this.#path.isWantedByPeer;
+  get wantsEarlyH245(): boolean {
+    return this.#terminal.init.procedures.isEarlyH245 || this.#hasDigits || this.#transport.isWantedByPeer;
   }
 
   dial(to: H323Address): void {
-    const dialled = TpktConnection.dial(this.#terminal.core, to, this);
-    if (dialled instanceof TpktConnection) this.#connection = dialled;
-    else this.onLost(dialled);
+    const dialResult = TpktConnection.dial(this.#terminal.core, to, this);
+    if (dialResult instanceof TpktConnection) this.#connection = dialResult;
+    else this.onLost(dialResult);
   }
 
   adopt(connection: TpktConnection, setup: IncomingSignal): void {
     this.#connection = connection;
     connection.adopt(this);
-    this.#path.onSignal(setup);
+    this.#transport.onSignal(setup);
   }
 
   beginControl(media: H323LocalMedia): H245Session {
@@ -91,21 +91,21 @@ export class H323CallLeg implements TpktConnectionOwner, H245TransportOwner, H24
 
   flush(): void {
     if (this.#connection?.isOpen !== true) return;
-    if (this.control !== null && (this.isEarly || this.#timeoutsDeferredUntilMs < Infinity)) {
-      this.#path.establish();
+    if (this.control !== null && (this.wantsEarlyH245 || this.#timeoutsDeferredUntilMs < Infinity)) {
+      this.#transport.establish();
       this.#maybeStart();
     }
-    if (!this.#path.isBinding) this.#write();
+    if (!this.#transport.isBinding) this.#write();
   }
 
   dueMs(): number {
-    if (this.#ending !== null) return this.#ending.atMs;
-    return Math.max(this.#timeoutsDeferredUntilMs, this.#path.isAwaited ? 0 : (this.control?.dueMs() ?? Infinity));
+    if (this.#pendingEnd !== null) return this.#pendingEnd.atMs;
+    return Math.max(this.#timeoutsDeferredUntilMs, this.#transport.isPending ? 0 : (this.control?.dueMs() ?? Infinity));
   }
 
   expire(): void {
-    if (this.#ending !== null) this.#owner.end(this.#ending.by, this.#ending.failure, releaseReasons.normal);
-    else if (!this.#path.isAwaited) this.control?.expire();
+    if (this.#pendingEnd !== null) this.#owner.end(this.#pendingEnd.by, this.#pendingEnd.failure, releaseReasons.normal);
+    else if (!this.#transport.isPending) this.control?.expire();
     else this.onTransportLost(targetFailure('h245-timeout', 'the peer neither tunneled H.245 nor opened a connection for it'), false);
   }
 
@@ -113,14 +113,14 @@ export class H323CallLeg implements TpktConnectionOwner, H245TransportOwner, H24
   close(release: ReleaseReason | null): void {
     if (release === null || this.#connection?.isOpen !== true || this.#signals[0]?.kind === 'setup') {
       this.control = null;
-      this.#path.close(true);
+      this.#transport.close(true);
       this.#connection?.destroy();
       return;
     }
     // Flushes first, because the peer would ignore final DTMF digits inside a ReleaseComplete.
     this.#write();
     this.#endControl();
-    this.#path.close(false);
+    this.#transport.close(false);
     this.send({ kind: 'releaseComplete', cause: release.cause, reason: release.reason });
     this.#write();
     this.#connection.close();
@@ -142,17 +142,17 @@ export class H323CallLeg implements TpktConnectionOwner, H245TransportOwner, H24
     // Fast Connect is handled first, because PDUs in the same message depend on it.
     this.#owner.onSignal(signal);
     if (this.#connection?.isOpen !== true) return;
-    this.#path.onSignal(signal);
-    const isTunnelRefused = !this.#path.isUsable && !this.#hasReceivedPdu;
-    const isOverlooked = this.#isInSetup && (this.#hasReceivedPdu || signal.kind === 'connect');
-    if (isTunnelRefused || isOverlooked) {
+    this.#transport.onSignal(signal);
+    const isTunnelRefused = !this.#transport.isUsable && !this.#hasReceivedPdu;
+    const wasIgnoredInSetup = this.#hasPdusInSetup && (this.#hasReceivedPdu || signal.kind === 'connect');
+    if (isTunnelRefused || wasIgnoredInSetup) {
       this.#isStarted = false;
-      this.#isInSetup = false;
+      this.#hasPdusInSetup = false;
     }
   }
 
   onLost(failure: H323Failure): void {
-    this.#owner.end(this.#ending?.by ?? 'transport', this.#ending?.failure ?? failure, null);
+    this.#owner.end(this.#pendingEnd?.by ?? 'transport', this.#pendingEnd?.failure ?? failure, null);
   }
 
   localHost(): string {
@@ -179,11 +179,11 @@ export class H323CallLeg implements TpktConnectionOwner, H245TransportOwner, H24
 
   onTransportLost(failure: H323Failure, wasOpen: boolean): void {
     if (wasOpen) return this.#awaitRelease('transport', failure);
-    const isFastAlone = failure.cause === 'h245-timeout' && (this.control?.channels().length ?? 0) > 0;
-    if (!isFastAlone) return this.#owner.end(failure.cause, failure, releaseReasons.unavailable);
+    const isFastConnectOnly = failure.cause === 'h245-timeout' && (this.control?.channels().length ?? 0) > 0;
+    if (!isFastConnectOnly) return this.#owner.end(failure.cause, failure, releaseReasons.unavailable);
     // Simple endpoints (Annex F) have no H.245, and Fast Connect has already opened the channels.
     this.count('no-h245');
-    this.#path.close(true);
+    this.#transport.close(true);
   }
 
   nowMs(): number {
@@ -199,11 +199,11 @@ export class H323CallLeg implements TpktConnectionOwner, H245TransportOwner, H24
   }
 
   sendControl(pdu: Uint8Array): void {
-    this.#path.send(pdu);
+    this.#transport.send(pdu);
   }
 
   onControl(event: H245Event): void {
-    if (event.kind === 'response' && event.request === 'TCS') this.#isInSetup = false;
+    if (event.kind === 'response' && event.request === 'TCS') this.#hasPdusInSetup = false;
     this.#owner.emit(event);
   }
 
@@ -217,7 +217,7 @@ export class H323CallLeg implements TpktConnectionOwner, H245TransportOwner, H24
   }
 
   #maybeStart(): void {
-    if (this.#isStarted || this.control === null || !this.#path.isUsable) return;
+    if (this.#isStarted || this.control === null || !this.#transport.isUsable) return;
     this.#isStarted = true;
     this.control.start();
     for (const pdu of this.#earlyPdus.splice(0)) this.control?.receive(pdu);
@@ -230,16 +230,16 @@ export class H323CallLeg implements TpktConnectionOwner, H245TransportOwner, H24
 
   #awaitRelease(by: string, failure: H323Failure): void {
     this.#endControl();
-    this.#ending ??= { by, failure, atMs: this.nowMs() + RELEASE_WAIT_MS };
+    this.#pendingEnd ??= { by, failure, atMs: this.nowMs() + RELEASE_WAIT_MS };
     this.#owner.scheduleFlush();
   }
 
   #write(): void {
-    this.#path.flush(this.#signals);
+    this.#transport.flush(this.#signals);
     const payloads: Uint8Array[] = [];
     for (const signal of this.#signals.splice(0)) {
-      signal.isTunnelling = this.#path.isTunnelling;
-      if (signal.kind === 'setup' && (signal.parallelH245 ?? signal.h245) !== undefined) this.#isInSetup = true;
+      signal.isTunnelling = this.#transport.isTunnelling;
+      if (signal.kind === 'setup' && (signal.parallelH245 ?? signal.h245) !== undefined) this.#hasPdusInSetup = true;
       payloads.push(writeSignal(signal, this.#owner.identity, this.#terminal));
     }
     this.#connection?.send(payloads);

@@ -15,23 +15,23 @@ import type { H323CallInit } from './types.ts';
 const FORWARDS_MAX = 5;
 
 export class OutgoingCall extends BaseH323Call {
-  #to: H323Destination;
+  #destination: H323Destination;
   #forwardCount = 0;
   #isJoining = false;
-  #isFastOffered = false;
+  #isFastConnectOffered = false;
 
-  constructor(home: TerminalContext, callReference: number, init: H323CallInit) {
-    const { random } = home.core.init;
-    super(home, { direction: 'out', callReference, callId: createGuid(random), conferenceId: createGuid(random) }, init.bitsPerSecond);
+  constructor(terminal: TerminalContext, callReference: number, init: H323CallInit) {
+    const { random } = terminal.core.init;
+    super(terminal, { direction: 'out', callReference, callId: createGuid(random), conferenceId: createGuid(random) }, init.bitsPerSecond);
     this.listener = init.onEvent;
     this.media = init.media;
-    this.#to = { aliases: init.to, address: init.address };
+    this.#destination = { aliases: init.to, address: init.address };
     if (!this.rejectIfOverloaded()) this.#begin();
   }
 
   override onAdmitted(grant: Grant): void {
     super.onAdmitted(grant);
-    this.#setUp(grant);
+    this.#sendSetup(grant);
   }
 
   onOpen(): void {
@@ -42,35 +42,35 @@ export class OutgoingCall extends BaseH323Call {
     super.onSignal(signal);
     if (this.leg === null || this.state === 'active') return;
     const { kind, forward, fault } = signal;
-    if (forward !== undefined) return this.#follow(forward);
+    if (forward !== undefined) return this.#followForward(forward);
     if (kind === 'connect' && fault !== undefined)
       return this.end('protocol', targetFailure('garbage', `Connect: ${fault}`), releaseReasons.protocol);
     if (kind === 'alerting') this.#advance('delivered');
     else if (kind === 'callProceeding' || kind === 'progress' || kind === 'setupAcknowledge') this.#advance('proceeding');
-    if (this.#isFastOffered) this.#handleFastConnect(signal);
+    if (this.#isFastConnectOffered) this.#handleFastConnect(signal);
     if (kind === 'connect') this.becomeActive();
   }
 
   #begin(): void {
-    const { aliases, address } = this.#to;
-    if (this.terminal.ras !== null) this.requestAdmission(this.terminal.ras, this.#to);
-    else if (address !== null) this.#setUp({ address, peerAliases: aliases, bitsPerSecond: this.bitsPerSecond, endpointId: null });
+    const { aliases, address } = this.#destination;
+    if (this.terminal.ras !== null) this.requestAdmission(this.terminal.ras, this.#destination);
+    else if (address !== null) this.#sendSetup({ address, peerAliases: aliases, bitsPerSecond: this.bitsPerSecond, endpointId: null });
     else this.end('local', targetFailure('not-found', 'no address to call, and no gatekeeper to resolve the alias'), null);
   }
 
-  #setUp({ address, peerAliases, bitsPerSecond, endpointId, tokens }: Grant): void {
+  #sendSetup({ address, peerAliases, bitsPerSecond, endpointId, tokens }: Grant): void {
     if (this.media === null) return;
     const leg = new H323CallLeg(this.terminal, this);
     this.leg = leg;
     const control = leg.beginControl(this.media);
     const offers = this.terminal.init.procedures.isFastConnect ? control.offerFastConnect() : [];
-    this.#isFastOffered = offers.length > 0;
-    if (!this.#isFastOffered) control.openChannels();
+    this.#isFastConnectOffered = offers.length > 0;
+    if (!this.#isFastConnectOffered) control.openChannels();
     // A routing gatekeeper receives the dialed address, not its own.
-    const to = { aliases: peerAliases, address: endpointId === null ? address : this.#to.address };
+    const to = { aliases: peerAliases, address: endpointId === null ? address : this.#destination.address };
     const hasVideo = this.media.video !== null || this.media.content !== null;
     const invitation = { to, bitsPerSecond, endpointId, tokens, hasVideo, isJoining: this.#isJoining };
-    leg.send({ kind: 'setup', invitation, fastStart: this.#isFastOffered ? offers : undefined });
+    leg.send({ kind: 'setup', invitation, fastStart: this.#isFastConnectOffered ? offers : undefined });
     leg.dial(address);
   }
 
@@ -84,12 +84,12 @@ export class OutgoingCall extends BaseH323Call {
   /** The first message that mentions Fast Connect decides. A Connect without it is a rejection (8.1.7). */
   #handleFastConnect({ kind, fastStart = [], isFastRefused }: IncomingSignal): void {
     if (fastStart.length === 0 && isFastRefused !== true && kind !== 'connect') return;
-    this.#isFastOffered = false;
+    this.#isFastConnectOffered = false;
     if (fastStart.length > 0) this.leg?.control?.applyFastConnectAnswer(fastStart);
     this.leg?.control?.openChannels();
   }
 
-  #follow({ aliases, address, conferenceId }: CallForward): void {
+  #followForward({ aliases, address, conferenceId }: CallForward): void {
     if (++this.#forwardCount > FORWARDS_MAX)
       return this.end('protocol', targetFailure('redirect-limit', `forwarded more than ${FORWARDS_MAX} times`), releaseReasons.normal);
     if (this.channels().length > 0) this.emit({ kind: 'channels' });
@@ -99,8 +99,8 @@ export class OutgoingCall extends BaseH323Call {
     // With the old ID, a gatekeeper could confuse the new call with the one it is clearing.
     this.identity.callId = createGuid(this.terminal.core.init.random);
     // Without a gatekeeper, an alias with no address can only refer to the same host.
-    const known = this.terminal.ras === null ? this.#to.address : null;
-    this.#to = { aliases: aliases.length > 0 ? aliases : this.#to.aliases, address: address ?? known };
+    const fallbackAddress = this.terminal.ras === null ? this.#destination.address : null;
+    this.#destination = { aliases: aliases.length > 0 ? aliases : this.#destination.aliases, address: address ?? fallbackAddress };
     if (conferenceId !== undefined) {
       this.identity.conferenceId = conferenceId;
       this.#isJoining = true;

@@ -14,7 +14,7 @@ import type { H323Address, H323Alias } from './types.ts';
 
 export type SignalSender = Pick<TerminalContext, 'init' | 'endpointType' | 'address' | 'ras'>;
 
-const NOTHING = new Uint8Array(0);
+const EMPTY_BYTES = new Uint8Array(0);
 
 const transportOf = (address: H323Address | null | undefined) =>
   address == null || isWildcard(address.host) ? undefined : toTransport(address);
@@ -35,7 +35,7 @@ export function writeSignal(signal: OutgoingSignal, identity: CallIdentity, send
     isFromCallee: identity.direction === 'in',
     cause: cause === undefined ? undefined : { value: cause, location: 0 },
     callState: signal.callState,
-    facility: kind === 'facility' ? NOTHING : undefined,
+    facility: kind === 'facility' ? EMPTY_BYTES : undefined,
     display: kind === 'setup' || kind === 'connect' ? sender.init.displayName || undefined : undefined,
     userUser: encodePer(H323UserInformation, { h323UuPdu }),
   };
@@ -49,14 +49,14 @@ export function writeSignal(signal: OutgoingSignal, identity: CallIdentity, send
     message.calledNumber = numberOf(to.aliases);
   }
   const bytes = encodeQ931(message);
-  sender.ras?.signer?.seal(bytes);
+  sender.ras?.signer?.sign(bytes);
   return bytes;
 }
 
 function bodyOf(signal: OutgoingSignal, identity: CallIdentity, sender: SignalSender): H323MessageBody {
   if (signal.kind === 'setup') return { setup: setupOf(signal, identity, sender) };
   const { kind, reason } = signal;
-  const cryptoTokens = sender.ras?.signer?.tokens();
+  const cryptoTokens = sender.ras?.signer?.nextTokens();
   // Peers of every version read H.245 next to an empty body, but an empty body cannot carry a signature.
   if (kind === 'facility' && reason === undefined && cryptoTokens === undefined) return { empty: null };
   const protocolIdentifier = H225_PROTOCOL;
@@ -75,14 +75,14 @@ function bodyOf(signal: OutgoingSignal, identity: CallIdentity, sender: SignalSe
         },
       };
     case 'facility': {
-      const why = { [reason ?? 'transportedInformation']: null };
+      const facilityReason = { [reason ?? 'transportedInformation']: null };
       return {
         facility: {
           protocolIdentifier,
           callIdentifier,
           cryptoTokens,
           h245Address,
-          reason: why,
+          reason: facilityReason,
           multipleCalls: false,
           maintainConnection: false,
         },
@@ -92,7 +92,7 @@ function bodyOf(signal: OutgoingSignal, identity: CallIdentity, sender: SignalSe
     case 'alerting':
     case 'connect': {
       // CallProceeding and Alerting have the same fields as Connect, except for the conference ID.
-      const answer: H323MessageBody['connect'] = {
+      const response: H323MessageBody['connect'] = {
         protocolIdentifier,
         callIdentifier,
         cryptoTokens,
@@ -104,7 +104,7 @@ function bodyOf(signal: OutgoingSignal, identity: CallIdentity, sender: SignalSe
         multipleCalls: false,
         maintainConnection: false,
       };
-      return { [kind]: answer };
+      return { [kind]: response };
     }
     default:
       return unreachable(kind);
@@ -127,7 +127,7 @@ function setupOf(signal: Extract<OutgoingSignal, { kind: 'setup' }>, identity: C
     sourceCallSignalAddress: transportOf(sender.address),
     callIdentifier: { guid: identity.callId },
     tokens,
-    cryptoTokens: sender.ras?.signer?.tokens(),
+    cryptoTokens: sender.ras?.signer?.nextTokens(),
     fastStart: signal.fastStart,
     mediaWaitForConnect: false,
     canOverlapSend: false,

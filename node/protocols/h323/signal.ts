@@ -73,7 +73,7 @@ export interface CallForward extends H323Destination {
   readonly conferenceId: Uint8Array | undefined;
 }
 
-const kinds = new Map<number, IncomingSignal['kind']>(
+const kindByType = new Map<number, IncomingSignal['kind']>(
   Object.entries(Q931_TYPE).map(([kind, type]) => [type, kind as IncomingSignal['kind']]),
 );
 
@@ -82,7 +82,7 @@ export function readSignal(payload: Uint8Array): IncomingSignal | string {
   const message = decodeQ931(payload);
   if (!message.ok) return message.failure.detail;
   const { type, callReference, cause, callState, keypad, userUser } = message.value;
-  const kind = kinds.get(type) ?? 'unknown';
+  const kind = kindByType.get(type) ?? 'unknown';
   const signal: IncomingSignal = { kind, callReference, cause: cause?.value, callState, keypad };
   if (userUser === undefined) return kind === 'connect' ? { ...signal, fault: 'no user-user element' } : signal;
   const information = decodePer(H323UserInformation, userUser);
@@ -98,20 +98,20 @@ export function readSignal(payload: Uint8Array): IncomingSignal | string {
   return signal;
 }
 
-function readBody(body: H323MessageBody, message: Q931Message, into: IncomingSignal): void {
+function readBody(body: H323MessageBody, message: Q931Message, signal: IncomingSignal): void {
   const { setup, facility } = body;
   const progress = body.callProceeding ?? body.alerting ?? body.connect ?? body.progress;
-  const answer = progress ?? facility;
+  const response = progress ?? facility;
   const vendor = (setup?.sourceInfo ?? progress?.destinationInfo)?.vendor?.vendor;
   const reason: object | undefined = (facility ?? body.releaseComplete)?.reason;
-  into.fastStart = (setup ?? answer ?? body.information)?.fastStart;
-  into.isFastRefused = (answer ?? body.information)?.fastConnectRefused !== undefined;
-  into.h245Address = fromTransport((setup ?? answer)?.h245Address);
-  into.isFromCisco = vendor?.t35CountryCode === CISCO.country && vendor.manufacturerCode === CISCO.manufacturer;
-  into.parallelH245 = setup?.parallelH245Control;
-  into.reason = reason && choiceName(reason);
-  if (setup !== undefined && into.kind === 'setup') into.arrival = incomingSetupOf(setup, message);
-  if (facility !== undefined) into.forward = callForwardOf(facility);
+  signal.fastStart = (setup ?? response ?? body.information)?.fastStart;
+  signal.isFastRefused = (response ?? body.information)?.fastConnectRefused !== undefined;
+  signal.h245Address = fromTransport((setup ?? response)?.h245Address);
+  signal.isFromCisco = vendor?.t35CountryCode === CISCO.country && vendor.manufacturerCode === CISCO.manufacturer;
+  signal.parallelH245 = setup?.parallelH245Control;
+  signal.reason = reason && choiceName(reason);
+  if (setup !== undefined && signal.kind === 'setup') signal.arrival = incomingSetupOf(setup, message);
+  if (facility !== undefined) signal.forward = callForwardOf(facility);
 }
 
 function incomingSetupOf(setup: Setup, { bearerCapability, callingNumber, calledNumber }: Q931Message): IncomingSetup {
@@ -132,11 +132,11 @@ function withNumber(aliases: H323Alias[], number: PartyNumber | undefined): H323
 }
 
 function callForwardOf({ reason, alternativeAddress, alternativeAliasAddress, conferenceID }: Facility): CallForward | undefined {
-  const isToMc = reason.routeCallToMC !== undefined;
-  if (!isToMc && reason.callForwarded === undefined && reason.routeCallToGatekeeper === undefined) return undefined;
+  const isRoutedToMc = reason.routeCallToMC !== undefined;
+  if (!isRoutedToMc && reason.callForwarded === undefined && reason.routeCallToGatekeeper === undefined) return undefined;
   return {
     aliases: fromAliases(alternativeAliasAddress),
     address: fromTransport(alternativeAddress),
-    conferenceId: isToMc ? conferenceID : undefined,
+    conferenceId: isRoutedToMc ? conferenceID : undefined,
   };
 }

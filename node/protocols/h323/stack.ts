@@ -56,23 +56,23 @@ export function createH323Stack(init: H323StackInit): H323Stack {
 }
 
 function createCore(init: H323StackInit): H323Core {
-  const unsettled: StackCall[] = [];
-  const settle = (): void => {
-    for (const call of unsettled.splice(0)) call.settle();
+  const callsToFlush: StackCall[] = [];
+  const flushCalls = (): void => {
+    for (const call of callsToFlush.splice(0)) call.flush();
   };
   return {
     init,
     timers: { ...defaultTimers, ...init.timers },
     limits: { ...defaultLimits, ...init.limits },
     tcp: init.tcp ?? new NodeTcp(init.host),
-    wheel: new TimerWheel<TimerTarget>(init.clock, (sleeper, nowMs) => sleeper.onWake(nowMs)),
+    wheel: new TimerWheel<TimerTarget>(init.clock, (target, nowMs) => target.onWake(nowMs)),
     terminals: new Set(),
     connections: new Set(),
     callCount: 0,
     nowMs: () => init.clock.nowMs(),
     count: (kind) => init.onCount(kind, 1),
-    settleSoon(call) {
-      if (unsettled.push(call) === 1) queueMicrotask(settle);
+    flushSoon(call) {
+      if (callsToFlush.push(call) === 1) queueMicrotask(flushCalls);
     },
   };
 }

@@ -23,23 +23,25 @@ export class NodeTcp implements Tcp {
   }
 
   connect(to: H323Address, reader: TcpStreamReader): TcpStream {
-    const reading = new SocketReader();
-    const options = { host: to.host, port: to.port, noDelay: true, onread: reading.options() };
+    const socketReader = new SocketReader();
+    const options = { host: to.host, port: to.port, noDelay: true, onread: socketReader.options() };
     const socket = connect(this.#needsBinding(to) ? { ...options, localAddress: this.#host } : options);
     socket.on('connect', () => reader.onOpen());
-    reading.listen(socket, (bytes) => reader.onBytes(bytes));
+    socketReader.listen(socket, (bytes) => reader.onBytes(bytes));
     watchEnd(socket, reader);
     // The end of the connection is not detected unless the socket is flowing.
     socket.resume();
-    return new NodePipe(socket);
+    return new NodeTcpStream(socket);
   }
 
-  async listen(port: number, onPipe: (pipe: TcpStream, from: H323Address) => TcpStreamReader | null): Promise<TcpListener> {
+  async listen(port: number, onConnection: (stream: TcpStream, from: H323Address) => TcpStreamReader | null): Promise<TcpListener> {
     const server = createServer({ noDelay: true }, (socket) => {
       // A connection that was reset in the backlog has no address.
       const { remoteAddress, remotePort = 0 } = socket;
       const reader =
-        remoteAddress === undefined ? null : onPipe(new NodePipe(socket), { host: normalizeHost(remoteAddress), port: remotePort });
+        remoteAddress === undefined
+          ? null
+          : onConnection(new NodeTcpStream(socket), { host: normalizeHost(remoteAddress), port: remotePort });
       if (reader === null) return void socket.destroy();
       socket.on('data', (bytes: Buffer) => reader.onBytes(bytes));
       watchEnd(socket, reader);
@@ -57,7 +59,7 @@ export class NodeTcp implements Tcp {
       this.#isDefaultSourceFor.set(host, false);
       // If there is no route, the connection attempt reports it.
       addressesToward(host, port).then(
-        ([usual]) => this.#isDefaultSourceFor.set(host, usual === this.#host),
+        ([defaultSource]) => this.#isDefaultSourceFor.set(host, defaultSource === this.#host),
         () => {},
       );
     }
@@ -73,7 +75,7 @@ function watchEnd(socket: Socket, reader: TcpStreamReader): void {
   socket.on('error', (error: NodeJS.ErrnoException) => reader.onEnd(error.code ?? error.message));
 }
 
-class NodePipe implements TcpStream {
+class NodeTcpStream implements TcpStream {
   readonly #socket: Socket;
 
   constructor(socket: Socket) {

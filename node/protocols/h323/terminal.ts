@@ -49,7 +49,7 @@ export class StackTerminal implements H323Terminal, TerminalContext, TpktConnect
 
   async listen(port: number): Promise<void> {
     const { host, advertisedHost = host } = this.core.init;
-    this.#listener = await this.core.tcp.listen(port, (pipe) => this.#accept(pipe));
+    this.#listener = await this.core.tcp.listen(port, (stream) => this.#accept(stream));
     this.address = { host: advertisedHost, port: this.#listener.port };
   }
 
@@ -95,12 +95,12 @@ export class StackTerminal implements H323Terminal, TerminalContext, TpktConnect
     this.#unidentified.delete(connection);
   }
 
-  #accept(pipe: TcpStream): TpktConnection | null {
+  #accept(stream: TcpStream): TpktConnection | null {
     if (this.#unidentified.size >= this.core.limits.unidentifiedConnections) {
       this.core.count('overload');
       return null;
     }
-    const connection = TpktConnection.accept(this.core, pipe, this);
+    const connection = TpktConnection.accept(this.core, stream, this);
     this.#unidentified.add(connection);
     return connection;
   }

@@ -37,7 +37,7 @@ export interface H323Limits {
 export interface Tcp {
   connect(to: H323Address, reader: TcpStreamReader): TcpStream;
   /** Port 0 picks any free port. A connection that gets no reader is closed. */
-  listen(port: number, onPipe: (pipe: TcpStream, from: H323Address) => TcpStreamReader | null): Promise<TcpListener>;
+  listen(port: number, onConnection: (stream: TcpStream, from: H323Address) => TcpStreamReader | null): Promise<TcpListener>;
 }
 
 export interface TcpListener {
@@ -221,5 +221,5 @@ export interface H323IncomingCall extends H323Call {
   accept(media: H323LocalMedia): void;
   ring(): void;
   answer(): void;
-  reject(why: H323RejectReason): void;
+  reject(reason: H323RejectReason): void;
 }

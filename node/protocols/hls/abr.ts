@@ -37,7 +37,7 @@ export function chooseQuality(rule: AbrRule, input: AbrInput): number {
   );
   if (rule === 'lowest') return lowest;
   if (rule === 'highest') return highestWhere(rates, () => true) ?? lowest;
-  return (rule === 'buffer' ? byBuffer(input) : byBandwidth(input)) ?? lowest;
+  return (rule === 'buffer' ? chooseByBuffer(input) : chooseByBandwidth(input)) ?? lowest;
 }
 
 function highestWhere(rates: AbrInput['rates'], fits: (bps: number, index: number) => boolean): number | null {
@@ -48,7 +48,7 @@ function highestWhere(rates: AbrInput['rates'], fits: (bps: number, index: numbe
   return null;
 }
 
-function byBandwidth(input: AbrInput): number | null {
+function chooseByBandwidth(input: AbrInput): number | null {
   const { rates, last, bandwidth, aheadS, fragmentS, isLive } = input;
   const fits =
     (stallS: number) =>
@@ -60,9 +60,9 @@ function byBandwidth(input: AbrInput): number | null {
   return (aheadS > 0 ? highestWhere(rates, fits(0)) : null) ?? highestWhere(rates, fits(Math.min(fragmentS, STARVATION_S_MAX)));
 }
 
-function byBuffer({ rates, last, aheadS, aheadSMax }: AbrInput): number | null {
-  const known = rates.filter((rate) => rate !== null);
-  const [low, high] = [known[0] ?? 0, known.at(-1) ?? 0];
+function chooseByBuffer({ rates, last, aheadS, aheadSMax }: AbrInput): number | null {
+  const usableRates = rates.filter((rate) => rate !== null);
+  const [low, high] = [usableRates[0] ?? 0, usableRates.at(-1) ?? 0];
   const fraction = (aheadS / aheadSMax - RESERVOIR_FRACTION) / (FULL_FRACTION - RESERVOIR_FRACTION);
   const bps = low + Math.min(1, Math.max(0, fraction)) * (high - low);
   const wanted = highestWhere(rates, (rate) => rate <= bps);
@@ -88,7 +88,7 @@ export function isTooSlow(
 ): boolean {
   const streamingMs = forMs - firstByteMs;
   const rateBps = bytes > 0 && streamingMs > 0 ? (8000 * bytes) / streamingMs : bandwidth.bps;
-  const leftS = Math.max(0, bps * fragmentS - 8 * bytes) / rateBps;
-  const lowerS = bandwidth.firstByteMs / 1000 + (lowerBps * fragmentS) / rateBps;
-  return leftS > aheadS && lowerS < leftS && lowerS < fragmentS * 10;
+  const remainingS = Math.max(0, bps * fragmentS - 8 * bytes) / rateBps;
+  const lowerLoadS = bandwidth.firstByteMs / 1000 + (lowerBps * fragmentS) / rateBps;
+  return remainingS > aheadS && lowerLoadS < remainingS && lowerLoadS < fragmentS * 10;
 }

@@ -10,22 +10,22 @@ const WEIGHT_MIN = 0.001;
 const LOAD_MS_MIN = 50;
 
 class MovingAverage {
-  readonly #keptPerWeight: number;
+  readonly #decayPerWeight: number;
   #sum = 0;
   weight = 0;
 
   constructor(halfLife: number) {
-    this.#keptPerWeight = 0.5 ** (1 / halfLife);
+    this.#decayPerWeight = 0.5 ** (1 / halfLife);
   }
 
   add(weight: number, value: number): void {
-    const kept = this.#keptPerWeight ** weight;
-    this.#sum = value * (1 - kept) + kept * this.#sum;
+    const decay = this.#decayPerWeight ** weight;
+    this.#sum = value * (1 - decay) + decay * this.#sum;
     this.weight += weight;
   }
 
   get value(): number {
-    return this.#sum / (1 - this.#keptPerWeight ** this.weight);
+    return this.#sum / (1 - this.#decayPerWeight ** this.weight);
   }
 }
 

@@ -31,7 +31,7 @@ export interface HttpLoaderContext {
 }
 
 const REDIRECTS_MAX = 10;
-const PATH_CHARACTERS = 100;
+const PATH_CHARACTERS_MAX = 100;
 const EMPTY_BODY = new Uint8Array();
 const ABORTED = {
   ended: 'cut',
@@ -75,7 +75,7 @@ export class HttpLoader implements HlsLoader {
     });
     const { status, bodyBytes, firstByteMs, endMs } = response;
     const defect = defectOf(load, response, isPlaylist);
-    const isOk = response.ended === 'answered' && isContent(status) && defect === null;
+    const isOk = response.ended === 'answered' && isContentStatus(status) && defect === null;
     const ended = isOk ? 'ok' : response.ended === 'interrupted' ? 'cut' : 'failed';
     // Players tolerate an ignored Range header, but download many times the bytes.
     const isRangeIgnored = isOk && range !== null && status === 200 && bodyBytes !== range.length;
@@ -84,7 +84,7 @@ export class HttpLoader implements HlsLoader {
     if (isRangeIgnored)
       this.#reportError(name, response, {
         cause: 'range-ignored',
-        why: `requested ${range.length} bytes, but received the whole resource of ${bodyBytes}`,
+        detail: `requested ${range.length} bytes, but received the whole resource of ${bodyBytes}`,
       });
     return {
       ended,
@@ -95,7 +95,7 @@ export class HttpLoader implements HlsLoader {
       endMs,
       url: response.request,
       ageS: isOk ? ageOf(response) : 0,
-      text: () => this.#read(response),
+      text: () => this.#readText(response),
       content: () => response.content(),
     };
   }
@@ -109,7 +109,7 @@ export class HttpLoader implements HlsLoader {
   }
 
   /** Releases the body, because a VOD playlist can be megabytes long and its viewer stays for hours. */
-  #read(response: HttpResponse): string {
+  #readText(response: HttpResponse): string {
     const text = response.text();
     this.#client.releaseBody();
     return text;
@@ -141,11 +141,11 @@ export class HttpLoader implements HlsLoader {
       series.error('target-refused');
       return fail('target-refused', `${name}: the stream refers to ${origin}, which is not among the run's targets: add it to them`);
     }
-    const what = `${name} ${withoutQuery(response.request.path).slice(0, PATH_CHARACTERS)}`;
+    const label = `${name} ${withoutQuery(response.request.path).slice(0, PATH_CHARACTERS_MAX)}`;
     const { side, cause, example, fields } =
       defect === null
-        ? requestErrorOf(what, response, () => describeResponse(response, () => cookieSecrets(cookies, response)))
-        : { side: 'target', cause: defect.cause, example: `${what}: ${defect.why}`, fields: {} };
+        ? requestErrorOf(label, response, () => describeResponse(response, () => cookieSecrets(cookies, response)))
+        : { side: 'target', cause: defect.cause, example: `${label}: ${defect.detail}`, fields: {} };
     series.error(cause);
     if (side === 'target') fail(cause, example, { ...fields, request: name });
     else reportGeneratorError(cause, example);
@@ -154,10 +154,10 @@ export class HttpLoader implements HlsLoader {
 
 interface ResponseDefect {
   readonly cause: string;
-  readonly why: string;
+  readonly detail: string;
 }
 
-const isContent = (status: number): boolean => status === 200 || status === 206;
+const isContentStatus = (status: number): boolean => status === 200 || status === 206;
 
 /** Detects errors in a response that its status does not show. */
 function defectOf({ name, keepsBody, isClear }: LoadRequest, response: HttpResponse, isPlaylist: boolean): ResponseDefect | null {
@@ -165,17 +165,17 @@ function defectOf({ name, keepsBody, isClear }: LoadRequest, response: HttpRespo
   if (ended === 'timeout' && status !== 0) {
     return {
       cause: 'timeout',
-      why: `received ${bodyBytes} bytes, but the response did not finish within ${Math.round(response.endMs - response.dueMs)} ms`,
+      detail: `received ${bodyBytes} bytes, but the response did not finish within ${Math.round(response.endMs - response.dueMs)} ms`,
     };
   }
   if (ended !== 'answered') return null;
   if (REDIRECT_STATUSES.has(status) && redirects >= REDIRECTS_MAX)
-    return { cause: 'redirect-limit', why: `more than ${REDIRECTS_MAX} redirects` };
-  if (!isContent(status)) return null;
-  if (keepsBody && response.bodyProblem !== null) return { cause: 'body-unreadable', why: response.bodyProblem };
+    return { cause: 'redirect-limit', detail: `more than ${REDIRECTS_MAX} redirects` };
+  if (!isContentStatus(status)) return null;
+  if (keepsBody && response.bodyProblem !== null) return { cause: 'body-unreadable', detail: response.bodyProblem };
   // Subtitle segments are empty when there is no speech.
-  if (bodyBytes === 0 && !isPlaylist && name !== 'subtitles') return { cause: 'not-media', why: 'an empty response' };
-  return isClear === true && isHtmlPage(response) ? { cause: 'not-media', why: `an HTML page of ${bodyBytes} bytes` } : null;
+  if (bodyBytes === 0 && !isPlaylist && name !== 'subtitles') return { cause: 'not-media', detail: 'an empty response' };
+  return isClear === true && isHtmlPage(response) ? { cause: 'not-media', detail: `an HTML page of ${bodyBytes} bytes` } : null;
 }
 
 /** Uses the first byte where possible, because servers label media with many different content types. */

@@ -55,4 +55,4 @@ export const streamFields = {
   restart: thinkSchema.optional().describe('Wait before a player restarts after a fatal error. Default: 3s.'),
 };
 
-export type StreamOptions = z.output<z.ZodObject<typeof streamFields>>;
+export type HlsStreamOptions = z.output<z.ZodObject<typeof streamFields>>;

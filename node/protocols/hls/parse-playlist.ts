@@ -18,7 +18,7 @@ import type {
 import { OPEN_URI, restoreAttribute, sanitizePlaylist } from './sanitize-playlist.ts';
 
 /** Enough for a day of two-second segments. Parsing more would block the other viewers of the process. */
-const CHARACTERS_MAX = 8 * 1024 * 1024;
+const PLAYLIST_CHARACTERS_MAX = 8 * 1024 * 1024;
 /** Thirty years. In much larger sums, floating-point rounding loses a segment's duration and the player would not advance. */
 const LENGTH_S_MAX = 1e9;
 const EXAMPLE_CHARACTERS = 60;
@@ -27,7 +27,7 @@ const EXAMPLE_CHARACTERS = 60;
 setOptions({ strictMode: false, silent: true });
 
 export function parsePlaylist(text: string): Playlist | string {
-  if (text.length > CHARACTERS_MAX) return `a playlist larger than ${CHARACTERS_MAX >> 20} MiB`;
+  if (text.length > PLAYLIST_CHARACTERS_MAX) return `a playlist larger than ${PLAYLIST_CHARACTERS_MAX >> 20} MiB`;
   const source = text.charCodeAt(0) === 0xfeff ? text.slice(1) : text;
   if (!source.trimStart().startsWith('#EXTM3U')) {
     if (/<MPD\s/.test(source)) return 'a DASH manifest, but only HLS is supported';
@@ -36,8 +36,8 @@ export function parsePlaylist(text: string): Playlist | string {
       : `not a playlist: ${JSON.stringify(excerpt(source, []).slice(0, EXAMPLE_CHARACTERS))}`;
   }
   try {
-    const { text: plain, variables } = sanitizePlaylist(source);
-    const parsed = parse(plain);
+    const { text: sanitized, variables } = sanitizePlaylist(source);
+    const parsed = parse(sanitized);
     return parsed.isMasterPlaylist
       ? readMultivariant(parsed as types.MasterPlaylist, variables)
       : readMedia(parsed as types.MediaPlaylist, variables);
@@ -47,16 +47,16 @@ export function parsePlaylist(text: string): Playlist | string {
 }
 
 function readMultivariant(
-  { variants: written, start }: types.MasterPlaylist,
+  { variants: listed, start }: types.MasterPlaylist,
   variables: readonly PlaylistVariable[],
 ): MultivariantPlaylist | string {
-  const all = written.filter(({ uri }) => typeof uri === 'string' && uri !== '');
+  const all = listed.filter(({ uri }) => typeof uri === 'string' && uri !== '');
   const withVideo = all.filter(hasVideo);
-  const played = withVideo.length > 0 ? withVideo : all;
-  const [first] = played;
+  const playable = withVideo.length > 0 ? withVideo : all;
+  const [first] = playable;
   if (first === undefined) return 'a playlist without any rendition';
   const seen = new Set<string>();
-  const variants = played
+  const variants = playable
     .filter((variant) => isSameFamily(variant, first))
     .map((variant) => variantOf(variant, seen))
     .sort((one, other) => one.bps - other.bps);
@@ -105,12 +105,12 @@ const alternateOf = ({ uri, name, language, isDefault }: types.Rendition): Alter
 });
 
 function readMedia(parsed: types.MediaPlaylist, variables: readonly PlaylistVariable[]): MediaPlaylist | string {
-  const { targetDuration, segments: written, skip = 0, lowLatencyCompatibility: control, start } = parsed;
+  const { targetDuration, segments: listed, skip = 0, lowLatencyCompatibility: control, start } = parsed;
   const segments: MediaSegment[] = [];
   const endsS: number[] = [];
   let endS = 0;
   let beginDateMs = Number.NaN;
-  for (const segment of written) {
+  for (const segment of listed) {
     const dateMs = segment.programDateTime?.getTime();
     if (dateMs !== undefined) beginDateMs = dateMs - 1000 * endS;
     if (segment.uri === OPEN_URI) break;
@@ -119,7 +119,7 @@ function readMedia(parsed: types.MediaPlaylist, variables: readonly PlaylistVari
     endsS.push(endS);
   }
   if (segments.length > 0 && !(endS > 0 && endS < LENGTH_S_MAX)) return 'segments without a valid duration';
-  const last = written.at(-1) as types.Segment;
+  const last = listed.at(-1) as types.Segment;
   const open = segmentOf(last);
   if (segments.length + open.parts.length + skip === 0) return 'a playlist without any segment';
   const longestS = Math.max(0, ...segments.slice(0, 10).map(({ durationS }) => durationS));
@@ -180,11 +180,11 @@ function partsOf({ parts }: types.Segment): PartialSegment[] {
  * If the parts are byte ranges, a hint without a length means the rest of the segment. The player then waits for the
  * listed parts instead.
  */
-function hintOf({ parts }: types.Segment, before: PartialSegment | undefined): HlsResource | null {
-  const written = parts.find(({ hint }) => hint);
-  if (written === undefined) return null;
-  const hint = resourceOf(written);
-  return hint.range === null && before !== undefined && before.range !== null ? null : hint;
+function hintOf({ parts }: types.Segment, previousPart: PartialSegment | undefined): HlsResource | null {
+  const listed = parts.find(({ hint }) => hint);
+  if (listed === undefined) return null;
+  const hint = resourceOf(listed);
+  return hint.range === null && previousPart !== undefined && previousPart.range !== null ? null : hint;
 }
 
 const resourceOf = ({ uri, byterange }: { readonly uri: string; readonly byterange?: types.Byterange | undefined }): HlsResource => ({

@@ -19,13 +19,13 @@ import { splitUrl, withUrlCredentials } from '../http/url.ts';
 import { HttpLoader } from './http-loader.ts';
 import { InterruptibleSleep } from './interruptible-sleep.ts';
 import type { HlsSeries } from './metrics.ts';
-import type { StreamOptions } from './options.ts';
+import type { HlsStreamOptions } from './options.ts';
 import { HlsPlayer, type PlayerEnd, type PlayerSink } from './player.ts';
 import { PlaylistCache } from './playlist-cache.ts';
 import { queryOf } from './playlist-urls.ts';
 import { SegmentVerifier, type SegmentVerifierInit } from './segment-verifier.ts';
 
-const RESTART = { distribution: 'fixed', ms: 3000 } as const;
+const DEFAULT_RESTART_DELAY = { distribution: 'fixed', ms: 3000 } as const;
 const RESTART_MS_MAX = 60_000;
 /** A viewer that leaves sooner than this without a first frame is not an error, because it may have only just started. */
 const FIRST_FRAME_GRACE_MS = 2000;
@@ -33,12 +33,12 @@ const FIRST_FRAME_GRACE_MS = 2000;
 const PLAYLIST_BYTES_MAX = 8 * 1024 * 1024;
 const PLAYLIST_BYTES_TOTAL_MAX = 256 * 1024 * 1024;
 /** One in this many viewers verifies its segments. */
-const VERIFIED_EVERY = 100;
+const VERIFY_SAMPLE_INTERVAL = 100;
 /** Interval between latency samples of one viewer, in seconds. */
-const LATENCY_EVERY = 5;
+const LATENCY_INTERVAL_S = 5;
 
 export interface HlsViewerGroupInit {
-  readonly options: StreamOptions;
+  readonly options: HlsStreamOptions;
   readonly series: HlsSeries;
   readonly recorder: Recorder;
   readonly clock: Clock;
@@ -58,7 +58,7 @@ export class HlsViewerGroup {
   readonly #playlists = new PlaylistCache();
   readonly read = (text: string): ReturnType<PlaylistCache['read']> => this.#playlists.read(text);
   #ticks = 0;
-  #viewers = 0;
+  #viewerCount = 0;
 
   constructor(init: HlsViewerGroupInit) {
     const { options, series, clock, admitTarget, link } = init;
@@ -75,14 +75,17 @@ export class HlsViewerGroup {
       trace: init.trace,
     });
     this.url = compileTemplate(options.url);
-    const own = Object.entries(options.headers).map(([name, value]) => [name.toLowerCase(), value] as const);
-    this.headers = [...new Map([['user-agent', 'quilt-swarm'], ...own])].map(([name, value]) => [name, compileTemplate(value)]);
+    const configuredHeaders = Object.entries(options.headers).map(([name, value]) => [name.toLowerCase(), value] as const);
+    this.headers = [...new Map([['user-agent', 'quilt-swarm'], ...configuredHeaders])].map(([name, value]) => [
+      name,
+      compileTemplate(value),
+    ]);
   }
 
   /** Returns a verifier for a sampled viewer, and null for the others. */
   createVerifier(fail: SegmentVerifierInit['fail']): SegmentVerifier | null {
     const { options, recorder } = this.init;
-    return options.verify && this.#viewers++ % VERIFIED_EVERY === 0 ? new SegmentVerifier({ recorder, fail }) : null;
+    return options.verify && this.#viewerCount++ % VERIFY_SAMPLE_INTERVAL === 0 ? new SegmentVerifier({ recorder, fail }) : null;
   }
 
   /** Records the playing time, stall time and latency of the viewers. Called once per second. */
@@ -92,8 +95,8 @@ export class HlsViewerGroup {
     const tick = this.#ticks++;
     let at = 0;
     for (const session of this.sessions) {
-      session.countTimes(nowMs);
-      if ((at++ + tick) % LATENCY_EVERY !== 0) continue;
+      session.recordTimes(nowMs);
+      if ((at++ + tick) % LATENCY_INTERVAL_S !== 0) continue;
       const latencyMs = session.latencyMs(nowMs);
       if (latencyMs !== null) series.latency.record(latencyMs);
     }
@@ -121,16 +124,16 @@ export class PlaybackSession {
   readonly #slowLink: ReadThrottle | null;
   readonly #delayMs: number;
   readonly #verifier: SegmentVerifier | null;
-  readonly #restarting: InterruptibleSleep;
+  readonly #restartSleep: InterruptibleSleep;
 
   constructor(group: HlsViewerGroup, init: PlaybackSessionInit) {
     this.#group = group;
     this.#init = init;
     const { options, clock } = group.init;
-    const line = options.lines === undefined ? undefined : pickByFraction(options.lines, init.context.rng.float());
-    this.#slowLink = line?.down === undefined ? null : new ReadThrottle(clock, line.down);
-    this.#delayMs = line?.delay ?? 0;
-    this.#restarting = new InterruptibleSleep(clock);
+    const linkProfile = options.lines === undefined ? undefined : pickByFraction(options.lines, init.context.rng.float());
+    this.#slowLink = linkProfile?.down === undefined ? null : new ReadThrottle(clock, linkProfile.down);
+    this.#delayMs = linkProfile?.delay ?? 0;
+    this.#restartSleep = new InterruptibleSleep(clock);
     this.#verifier = group.createVerifier(init.context.fail);
   }
 
@@ -162,14 +165,17 @@ export class PlaybackSession {
       context.session?.('lost');
       // Reset the backoff after a long period of successful playback.
       if ((this.#outage?.sinceMs ?? dueMs) - dueMs > RESTART_MS_MAX) failures = 0;
-      const waitMs = exponentialBackoffMs(drawThinkMs(options.restart ?? RESTART, context.rng.float), Math.min(10, failures++));
-      if (context.leaving === null) await this.#restarting.until(clock.nowMs() + Math.min(RESTART_MS_MAX, waitMs));
+      const waitMs = exponentialBackoffMs(
+        drawThinkMs(options.restart ?? DEFAULT_RESTART_DELAY, context.rng.float),
+        Math.min(10, failures++),
+      );
+      if (context.leaving === null) await this.#restartSleep.until(clock.nowMs() + Math.min(RESTART_MS_MAX, waitMs));
     }
     return 'left';
   }
 
   /** Records the time spent playing and stalled since the last call. */
-  countTimes(nowMs: number): void {
+  recordTimes(nowMs: number): void {
     const { stalled } = this.#group.init.series;
     let { playedMs = 0, stalledMs = 0 } = this.#player?.takeTimes(nowMs) ?? {};
     if (this.#outage !== null) {
@@ -186,7 +192,7 @@ export class PlaybackSession {
 
   #endOutage(nowMs: number): void {
     if (this.#outage === null) return;
-    this.countTimes(nowMs);
+    this.recordTimes(nowMs);
     this.#group.init.series.stallDuration.record(nowMs - this.#outage.sinceMs);
     this.#outage = null;
   }
@@ -203,7 +209,7 @@ export class PlaybackSession {
 
   /** Call this when the endpoint is asked to leave. */
   leave(): void {
-    this.#restarting.wake();
+    this.#restartSleep.wake();
     this.#player?.leave();
   }
 
@@ -215,20 +221,20 @@ export class PlaybackSession {
     const { url, headers, read, init, transport, memory } = this.#group;
     const { context, captured, cookies } = this.#init;
     const { options, series, clock } = init;
-    const written = url.render(context.values, captured);
+    const renderedUrl = url.render(context.values, captured);
     const fields = renderFields(headers, context.values, captured);
-    const streamUrl = written === undefined ? undefined : splitUrl(written);
+    const streamUrl = renderedUrl === undefined ? undefined : splitUrl(renderedUrl);
     if (streamUrl === undefined || fields === undefined) {
       context.reportGeneratorError(
         'cannot-render',
-        written === undefined ? `a variable has no value in ${url.source}` : `not an http(s) URL: ${written}`,
+        renderedUrl === undefined ? `a variable has no value in ${url.source}` : `not an http(s) URL: ${renderedUrl}`,
       );
       return 'left';
     }
     const jar = cookies ?? createCookieJar();
     const { reportGeneratorError } = context;
-    const home = { origin: streamUrl.origin, fields: withUrlCredentials(fields, written) ?? fields };
-    const viewer = {
+    const home = { origin: streamUrl.origin, fields: withUrlCredentials(fields, renderedUrl) ?? fields };
+    const loaderContext = {
       transport,
       cookies: jar,
       fields,
@@ -241,7 +247,7 @@ export class PlaybackSession {
       memory,
     };
     const openChannel = (): HttpLoader => {
-      const loader = new HttpLoader(viewer);
+      const loader = new HttpLoader(loaderContext);
       this.#loaders.push(loader);
       return loader;
     };
@@ -258,19 +264,19 @@ export class PlaybackSession {
       audio: options.audio ?? null,
       subtitles: options.subtitles ?? null,
     };
-    const player = new HlsPlayer(config, streamUrl, this.#sink(dueMs, onFirstFrame));
+    const player = new HlsPlayer(config, streamUrl, this.#createSink(dueMs, onFirstFrame));
     this.#player = player;
-    const seeking = options.seek === undefined ? null : this.#seekNow(player);
+    const seeking = options.seek === undefined ? null : this.#startSeeking(player);
     const end = await player.run(dueMs);
     if (seeking !== null) seeking.isOver = true;
     const endMs = clock.nowMs();
-    this.countTimes(endMs);
+    this.recordTimes(endMs);
     if (end === 'failed' && this.#hasStarted) this.#outage ??= { sinceMs: player.stalledSinceMs(endMs), countedMs: endMs };
     for (const loader of this.#loaders.splice(0)) loader.release();
     return end;
   }
 
-  #sink(dueMs: number, onFirstFrame: () => void): PlayerSink {
+  #createSink(dueMs: number, onFirstFrame: () => void): PlayerSink {
     const { series } = this.#group.init;
     return {
       verifier: this.#verifier,
@@ -302,14 +308,14 @@ export class PlaybackSession {
     if (!this.#hasFailed) this.#reportError(UNANSWERED, `playback had not started after ${Math.round(waitedMs)} ms, when the viewer left`);
   }
 
-  #seekNow(player: HlsPlayer): { isOver: boolean } {
+  #startSeeking(player: HlsPlayer): { isOver: boolean } {
     const { options, clock } = this.#group.init;
     const { rng, signal } = this.#init.context;
     const state = { isOver: false };
     const loop = async (): Promise<void> => {
       while (options.seek !== undefined) {
-        const how = await clock.until(clock.nowMs() + Math.max(100, drawThinkMs(options.seek, rng.float)), signal);
-        if (how === 'aborted' || state.isOver) return;
+        const outcome = await clock.until(clock.nowMs() + Math.max(100, drawThinkMs(options.seek, rng.float)), signal);
+        if (outcome === 'aborted' || state.isOver) return;
         player.seek(rng.float());
       }
     };
@@ -319,10 +325,10 @@ export class PlaybackSession {
 }
 
 /** Picks an entry by its fraction. Returns undefined if `at` is beyond the sum of all fractions. */
-function pickByFraction<Share extends { readonly share: number }>(shares: readonly Share[], at: number): Share | undefined {
-  let before = 0;
-  return shares.find(({ share }) => {
-    before += share;
-    return at < before;
+function pickByFraction<Share extends { readonly share: number }>(entries: readonly Share[], at: number): Share | undefined {
+  let cumulative = 0;
+  return entries.find(({ share }) => {
+    cumulative += share;
+    return at < cumulative;
   });
 }

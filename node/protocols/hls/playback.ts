@@ -18,10 +18,10 @@ export class Playback {
   #positionS = 0;
   /** End of the buffered range. */
   #bufferedS = 0;
-  #atMs = Number.NaN;
+  #updatedAtMs = Number.NaN;
   /** Start of the current stall, or NaN while playing. */
   #stalledSinceMs = Number.NaN;
-  #isOver = false;
+  #isEndBuffered = false;
   /** Time spent playing and stalled since the last call of takeTimes. */
   #playedMs = 0;
   #stalledMs = 0;
@@ -31,7 +31,7 @@ export class Playback {
   }
 
   get hasBegun(): boolean {
-    return !Number.isNaN(this.#atMs);
+    return !Number.isNaN(this.#updatedAtMs);
   }
 
   get isStalled(): boolean {
@@ -43,7 +43,7 @@ export class Playback {
     this.#advance(nowMs);
     this.#positionS = positionS;
     this.#bufferedS = positionS;
-    this.#isOver = false;
+    this.#isEndBuffered = false;
   }
 
   /** Skips a gap in the stream. The buffer level does not change. */
@@ -65,14 +65,14 @@ export class Playback {
   }
 
   /** Extends the buffer to `untilS`. `isEndOfStream` means that no media follows. */
-  bufferUntil(untilS: number, isAll: boolean, nowMs: number): void {
+  bufferUntil(untilS: number, isEndOfStream: boolean, nowMs: number): void {
     this.#advance(nowMs);
     this.#bufferedS = Math.max(this.#bufferedS, untilS);
-    this.#isOver = isAll;
+    this.#isEndBuffered = isEndOfStream;
     const isEnough = this.#bufferedS - this.#positionS >= BUFFER_S_MIN;
     if (!isEnough) return;
     if (!this.hasBegun) {
-      this.#atMs = nowMs;
+      this.#updatedAtMs = nowMs;
       this.#sink.firstFrame(nowMs);
     } else if (this.isStalled) this.#resume(nowMs);
   }
@@ -85,7 +85,7 @@ export class Playback {
 
   /** Returns true if the stream has been played to its end. */
   isAtEnd(nowMs: number): boolean {
-    return this.#isOver && this.hasBegun && this.bufferedAheadS(nowMs) < BUFFER_S_MIN;
+    return this.#isEndBuffered && this.hasBegun && this.bufferedAheadS(nowMs) < BUFFER_S_MIN;
   }
 
   /** Returns the time spent playing and stalled since the last call. */
@@ -109,14 +109,14 @@ export class Playback {
   }
 
   #advance(nowMs: number): void {
-    if (!this.hasBegun || nowMs <= this.#atMs) return;
-    const passedMs = nowMs - this.#atMs;
-    const leftMs = Math.max(0, (this.#bufferedS - this.#positionS) * 1000);
-    const playedMs = this.isStalled ? 0 : Math.min(passedMs, leftMs);
-    if (!this.isStalled && playedMs < passedMs && !this.#isOver) this.#stalledSinceMs = this.#atMs + playedMs;
+    if (!this.hasBegun || nowMs <= this.#updatedAtMs) return;
+    const elapsedMs = nowMs - this.#updatedAtMs;
+    const bufferedMs = Math.max(0, (this.#bufferedS - this.#positionS) * 1000);
+    const playedMs = this.isStalled ? 0 : Math.min(elapsedMs, bufferedMs);
+    if (!this.isStalled && playedMs < elapsedMs && !this.#isEndBuffered) this.#stalledSinceMs = this.#updatedAtMs + playedMs;
     this.#positionS += playedMs / 1000;
     this.#playedMs += playedMs;
-    if (this.isStalled) this.#stalledMs += passedMs - playedMs;
-    this.#atMs = nowMs;
+    if (this.isStalled) this.#stalledMs += elapsedMs - playedMs;
+    this.#updatedAtMs = nowMs;
   }
 }

@@ -48,10 +48,10 @@ const BUFFER_S_MAX = 600;
 /** The initial bandwidth estimate is the bit rate of the first rendition, up to this limit. */
 const ASSUMED_BPS_MAX = 5_000_000;
 /** A live playlist is stale if it has not advanced for this many target durations. */
-const STALE_TARGETS = 1.5;
+const STALE_TARGET_DURATIONS = 1.5;
 const RETRY_MS = 1000;
 
-interface Readiness {
+interface BufferState {
   readonly untilS: number;
   readonly isAll: boolean;
 }
@@ -60,12 +60,12 @@ export class HlsPlayer {
   readonly #config: PlayerConfig;
   readonly #sink: PlayerSink;
   readonly #playback: Playback;
-  readonly #media: HlsLoader;
+  readonly #mediaLoader: HlsLoader;
   readonly #retryTimer: InterruptibleSleep;
-  readonly #main: HlsTrack;
+  readonly #mainTrack: HlsTrack;
   readonly #alternates: HlsTrack[] = [];
   /** Buffer state of the tracks that playback requires. Null while a track has nothing buffered. */
-  readonly #ready = new Map<HlsTrack, Readiness | null>();
+  readonly #bufferStates = new Map<HlsTrack, BufferState | null>();
   #base: PlaylistBase;
   #renditions = new Renditions([]);
   /** Start offset from the multivariant playlist (EXT-X-START). */
@@ -73,7 +73,7 @@ export class HlsPlayer {
   /** A stale playlist is reported once, until it advances again. */
   #isPlaylistStale = false;
   #bandwidth = new BandwidthEstimator(ASSUMED_BPS_MAX);
-  #last: number | null = null;
+  #lastIndex: number | null = null;
   #end: PlayerEnd | null = null;
   #onPlaylistLoaded: () => void = () => {};
 
@@ -82,20 +82,20 @@ export class HlsPlayer {
     this.#base = playlistBaseOf(playlistUrl, [], null);
     this.#sink = sink;
     this.#playback = new Playback(sink);
-    this.#media = config.openChannel();
+    this.#mediaLoader = config.openChannel();
     this.#retryTimer = new InterruptibleSleep(config.clock);
-    this.#main = new HlsTrack(config, this.#videoCallbacks(), config.openChannel(), this.#media);
-    this.#ready.set(this.#main, null);
+    this.#mainTrack = new HlsTrack(config, this.#videoCallbacks(), config.openChannel(), this.#mediaLoader);
+    this.#bufferStates.set(this.#mainTrack, null);
   }
 
   async run(dueMs: number): Promise<PlayerEnd> {
-    const isLoaded = await this.#begin(dueMs);
+    const isLoaded = await this.#loadFirstPlaylist(dueMs);
     if (!isLoaded) return this.#end ?? 'failed';
     const playlistLoaded = new Promise<void>((resolve) => {
       this.#onPlaylistLoaded = resolve;
     });
-    const main = this.#main.run();
-    if (this.#main.timeline === null) await playlistLoaded;
+    const main = this.#mainTrack.run();
+    if (this.#mainTrack.timeline === null) await playlistLoaded;
     await Promise.all([main, ...this.#alternates.map((track) => track.run())]);
     // After a failure the stall continues: see stalledSinceMs().
     if (this.#end !== 'failed') this.#playback.end(this.#config.clock.nowMs());
@@ -108,16 +108,16 @@ export class HlsPlayer {
 
   /** Seeks to a position in the playable range, from 0 to 1. */
   seek(fraction: number): void {
-    const { timeline } = this.#main;
+    const { timeline } = this.#mainTrack;
     if (timeline === null || !this.#playback.hasBegun) return;
     const nowMs = this.#config.clock.nowMs();
     const endS = timeline.isOver ? timeline.edgeS : timeline.syncS(nowMs, this.#config.isLowLatency);
-    this.#goTo(timeline.beginS + fraction * Math.max(0, endS - timeline.beginS), nowMs);
+    this.#seekTo(timeline.beginS + fraction * Math.max(0, endS - timeline.beginS), nowMs);
   }
 
   /** Returns the distance from the live edge, or null if the stream is not live or playback has not started. */
   latencyMs(nowMs: number): number | null {
-    const { timeline } = this.#main;
+    const { timeline } = this.#mainTrack;
     if (timeline === null || timeline.isOver || !this.#playback.hasBegun) return null;
     return Math.max(0, 1000 * (timeline.liveS(nowMs) - this.#playback.positionS(nowMs)));
   }
@@ -127,7 +127,7 @@ export class HlsPlayer {
   }
 
   get isVod(): boolean {
-    return this.#main.timeline?.isVod === true;
+    return this.#mainTrack.timeline?.isVod === true;
   }
 
   takeTimes(nowMs: number): ReturnType<Playback['takeTimes']> {
@@ -139,16 +139,16 @@ export class HlsPlayer {
     this.#end = end;
     this.#onPlaylistLoaded();
     this.#retryTimer.wake();
-    this.#media.abort();
-    for (const track of [this.#main, ...this.#alternates]) track.stop();
+    this.#mediaLoader.abort();
+    for (const track of [this.#mainTrack, ...this.#alternates]) track.stop();
   }
 
   /** Loads the stream's first playlist, with one retry. */
-  async #begin(dueMs: number): Promise<boolean> {
+  async #loadFirstPlaylist(dueMs: number): Promise<boolean> {
     const { clock, timeoutMs, read } = this.#config;
-    for (const tryMs of [dueMs, null]) {
+    for (const attemptDueMs of [dueMs, null]) {
       const request = { name: 'playlist', url: this.#base.url, range: null, keepsBody: true, timeoutMs } as const;
-      const loaded = await this.#media.get({ ...request, dueMs: tryMs ?? clock.nowMs() });
+      const loaded = await this.#mediaLoader.get({ ...request, dueMs: attemptDueMs ?? clock.nowMs() });
       if (this.#end !== null) return false;
       if (loaded.ended === 'ok') {
         const playlist = read(loaded.text());
@@ -158,11 +158,11 @@ export class HlsPlayer {
         }
         this.#base = playlistBaseOf(loaded.url, playlist.variables, null);
         this.#startS = playlist.startS;
-        if (playlist.kind === 'main') this.#choose(playlist.variants, playlist.firstIndex);
+        if (playlist.kind === 'main') this.#setUpTracks(playlist.variants, playlist.firstIndex);
         else this.#playMediaPlaylist(playlist, loaded);
         return true;
       }
-      if (tryMs !== null) await this.#retryTimer.until(clock.nowMs() + RETRY_MS);
+      if (attemptDueMs !== null) await this.#retryTimer.until(clock.nowMs() + RETRY_MS);
       if (this.#end !== null) return false;
     }
     return false;
@@ -170,50 +170,50 @@ export class HlsPlayer {
 
   #playMediaPlaylist(playlist: MediaPlaylist, loaded: LoadResult): void {
     const { origin, path } = loaded.url;
-    this.#choose([{ uri: origin + path, isRedundant: false, bps: 0, averageBps: 0, name: '', audio: [], subtitles: [] }], 0);
-    this.#main.begin(0, { playlist, loaded });
+    this.#setUpTracks([{ uri: origin + path, isRedundant: false, bps: 0, averageBps: 0, name: '', audio: [], subtitles: [] }], 0);
+    this.#mainTrack.begin(0, { playlist, loaded });
   }
 
-  #choose(variants: readonly VariantStream[], first: number): void {
+  #setUpTracks(variants: readonly VariantStream[], first: number): void {
     const { quality, audio, subtitles } = this.#config;
     this.#renditions = new Renditions(variants);
     this.#bandwidth = new BandwidthEstimator(Math.min(ASSUMED_BPS_MAX, variants[first]?.bps ?? ASSUMED_BPS_MAX));
     const isFixed = quality === 'highest' || quality === 'lowest';
     const index = isFixed ? chooseQuality(quality, this.#abrInput(0)) : first;
-    this.#main.begin(index, null);
+    this.#mainTrack.begin(index, null);
     const variant = variants[index] as VariantStream;
-    this.#expect('audio', audio, variant.audio);
-    this.#expect('subtitles', subtitles, variant.subtitles);
-    this.#add(variant, (each) => audioUri(each, audio), 'audio segment');
-    this.#add(variant, (each) => findAlternate(each.subtitles, subtitles)?.uri ?? null, 'subtitles');
+    this.#checkAlternateExists('audio', audio, variant.audio);
+    this.#checkAlternateExists('subtitles', subtitles, variant.subtitles);
+    this.#addAlternateTrack(variant, (each) => audioUri(each, audio), 'audio segment');
+    this.#addAlternateTrack(variant, (each) => findAlternate(each.subtitles, subtitles)?.uri ?? null, 'subtitles');
   }
 
-  #expect(option: string, wanted: string | null, tracks: readonly AlternateRendition[]): void {
+  #checkAlternateExists(option: string, wanted: string | null, tracks: readonly AlternateRendition[]): void {
     if (wanted === null || findAlternate(tracks, wanted) !== undefined) return;
-    const known = tracks.map(({ language, name }) => language || name).join(', ');
-    this.#sink.onError('track-unknown', `${option}: ${wanted} was requested, but the stream offers ${known || 'no alternatives'}`);
+    const offered = tracks.map(({ language, name }) => language || name).join(', ');
+    this.#sink.onError('track-unknown', `${option}: ${wanted} was requested, but the stream offers ${offered || 'no alternatives'}`);
   }
 
-  #add(first: VariantStream, uriWith: (variant: VariantStream) => string | null, requestName: HlsRequestName): void {
-    const uri = uriWith(first);
+  #addAlternateTrack(first: VariantStream, uriFor: (variant: VariantStream) => string | null, requestName: HlsRequestName): void {
+    const uri = uriFor(first);
     if (uri === null) return;
     const { openChannel } = this.#config;
-    const isNeeded = requestName !== 'subtitles';
-    const owner = this.#alternateCallbacks((variant) => uriWith(variant) ?? uri, requestName, isNeeded);
+    const isRequired = requestName !== 'subtitles';
+    const owner = this.#alternateCallbacks((variant) => uriFor(variant) ?? uri, requestName, isRequired);
     const track = new HlsTrack(this.#config, owner, openChannel(), openChannel());
     track.begin(
-      this.#renditions.variants.findIndex((variant) => (uriWith(variant) ?? uri) === uri),
+      this.#renditions.variants.findIndex((variant) => (uriFor(variant) ?? uri) === uri),
       null,
     );
     this.#alternates.push(track);
-    if (isNeeded) this.#ready.set(track, null);
+    if (isRequired) this.#bufferStates.set(track, null);
   }
 
   /** The callbacks that all tracks share. */
   #commonCallbacks(requestName: HlsRequestName): Pick<TrackOwner, 'requestName' | 'bufferS' | 'aheadS' | 'onError' | 'base'> {
     return {
       requestName,
-      bufferS: (index) => this.#bufferS(requestName === 'segment' ? index : (this.#last ?? 0)),
+      bufferS: (index) => this.#bufferS(requestName === 'segment' ? index : (this.#lastIndex ?? 0)),
       aheadS: (untilS) => untilS - this.#playback.positionS(this.#config.clock.nowMs()),
       onError: this.#sink.onError,
       base: () => this.#base,
@@ -229,10 +229,10 @@ export class HlsPlayer {
       choose: (_, fragmentS) => chooseQuality(this.#config.quality, this.#abrInput(fragmentS)),
       ready: (track, untilS, isAll) => this.#onBuffered(track, { untilS, isAll }),
       skipped: (lengthS) => this.#playback.skip(lengthS, this.#config.clock.nowMs()),
-      updated: (update, timeline) => this.#updated(update, timeline),
+      updated: (update, timeline) => this.#onPlaylistUpdated(update, timeline),
       initSegmentLoaded: (section) => this.#sink.verifier?.readInitSegment(section.content()),
-      loaded: (fragment, index, loaded) => this.#loaded(fragment, index, loaded),
-      canSwitchDown: (index) => this.#config.quality === 'auto' && this.#below(index) !== undefined,
+      loaded: (fragment, index, loaded) => this.#onFragmentLoaded(fragment, index, loaded),
+      canSwitchDown: (index) => this.#config.quality === 'auto' && this.#lowerBitrate(index) !== undefined,
       isTooSlow: (fragment, index, forMs) => this.#isTooSlow(fragment, index, forMs),
       discard: (index) => this.#renditions.maybeDiscard((variant) => variant === this.#renditions.variants[index]),
       onFatalError: () => this.#stop('failed'),
@@ -243,27 +243,27 @@ export class HlsPlayer {
    * Callbacks for an alternate track, which follows the rendition group of the current variant. Its renditions are
    * identified by the index of the first variant that uses them.
    */
-  #alternateCallbacks(uriWith: (variant: VariantStream) => string, requestName: HlsRequestName, isNeeded: boolean): TrackOwner {
-    const uris = this.#renditions.variants.map(uriWith);
-    const played = (fragmentS: number): number => {
-      const { index } = this.#main;
+  #alternateCallbacks(uriFor: (variant: VariantStream) => string, requestName: HlsRequestName, isRequired: boolean): TrackOwner {
+    const uris = this.#renditions.variants.map(uriFor);
+    const playingIndex = (fragmentS: number): number => {
+      const { index } = this.#mainTrack;
       return typeof this.#renditions.rates[index] === 'number' ? index : chooseQuality(this.#config.quality, this.#abrInput(fragmentS));
     };
     return {
       ...this.#commonCallbacks(requestName),
       uriOf: (index) => uris[index] ?? '',
-      referenceTimeline: () => this.#main.timeline,
+      referenceTimeline: () => this.#mainTrack.timeline,
       beginS: () => this.#playback.positionS(this.#config.clock.nowMs()),
-      choose: (_, fragmentS) => uris.indexOf(uris[played(fragmentS)] ?? ''),
-      ready: (track, untilS, isAll) => (isNeeded ? this.#onBuffered(track, { untilS, isAll }) : undefined),
+      choose: (_, fragmentS) => uris.indexOf(uris[playingIndex(fragmentS)] ?? ''),
+      ready: (track, untilS, isAll) => (isRequired ? this.#onBuffered(track, { untilS, isAll }) : undefined),
       skipped: () => {},
       updated: () => {},
       initSegmentLoaded: () => {},
       loaded: () => {},
       canSwitchDown: () => false,
       isTooSlow: () => false,
-      discard: (index) => isNeeded && this.#renditions.maybeDiscard((variant) => uriWith(variant) === uris[index]),
-      onFatalError: (track) => (isNeeded ? this.#stop('failed') : track.stop()),
+      discard: (index) => isRequired && this.#renditions.maybeDiscard((variant) => uriFor(variant) === uris[index]),
+      onFatalError: (track) => (isRequired ? this.#stop('failed') : track.stop()),
     };
   }
 
@@ -273,21 +273,21 @@ export class HlsPlayer {
     const startS = hasFallenBehind ? null : (this.#startS ?? timeline.playlist.startS);
     const positionS = startS === null ? timeline.syncS(nowMs, this.#config.isLowLatency) : timeline.offsetS(startS);
     if (hasFallenBehind) this.#sink.fellBehindWindow();
-    this.#goTo(positionS, nowMs);
+    this.#seekTo(positionS, nowMs);
     return positionS;
   }
 
-  #goTo(positionS: number, nowMs: number): void {
+  #seekTo(positionS: number, nowMs: number): void {
     this.#playback.seek(positionS, nowMs);
-    for (const track of this.#ready.keys()) this.#ready.set(track, null);
-    for (const track of [this.#main, ...this.#alternates]) if (track.timeline !== null) track.seek(positionS);
+    for (const track of this.#bufferStates.keys()) this.#bufferStates.set(track, null);
+    for (const track of [this.#mainTrack, ...this.#alternates]) if (track.timeline !== null) track.seek(positionS);
   }
 
-  #onBuffered(track: HlsTrack, readiness: Readiness): void {
-    this.#ready.set(track, readiness);
+  #onBuffered(track: HlsTrack, bufferState: BufferState): void {
+    this.#bufferStates.set(track, bufferState);
     let untilS = Number.POSITIVE_INFINITY;
     let isAll = true;
-    for (const each of this.#ready.values()) {
+    for (const each of this.#bufferStates.values()) {
       if (each === null) return;
       untilS = Math.min(untilS, each.untilS);
       isAll &&= each.isAll;
@@ -305,16 +305,16 @@ export class HlsPlayer {
     this.#stop('failed');
   }
 
-  #updated(update: PlaylistUpdate, { advancedMs, playlist, isOver }: RenditionTimeline): void {
+  #onPlaylistUpdated(update: PlaylistUpdate, { advancedMs, playlist, isOver }: RenditionTimeline): void {
     this.#onPlaylistLoaded();
-    const agoMs = this.#config.clock.nowMs() - advancedMs;
-    if (update === 'stale' && !isOver && agoMs > 1000 * STALE_TARGETS * playlist.targetS) this.#sink.stale();
-    const reportError = (cause: string, what: string): void => this.#sink.onError(cause, `${redactedUrl(this.#base.url)}: ${what}`);
-    const isStale = agoMs > 1000 * LAG_TARGETS * playlist.targetS;
+    const sinceAdvanceMs = this.#config.clock.nowMs() - advancedMs;
+    if (update === 'stale' && !isOver && sinceAdvanceMs > 1000 * STALE_TARGET_DURATIONS * playlist.targetS) this.#sink.stale();
+    const reportError = (cause: string, detail: string): void => this.#sink.onError(cause, `${redactedUrl(this.#base.url)}: ${detail}`);
+    const isStale = sinceAdvanceMs > 1000 * LAG_TARGETS * playlist.targetS;
     if (isStale && !this.#isPlaylistStale) {
       reportError(
         'playlist-stale',
-        `no new segment for ${Math.round(agoMs / 1000)} s: the encoder has stopped, or a cache is serving an old playlist`,
+        `no new segment for ${Math.round(sinceAdvanceMs / 1000)} s: the encoder has stopped, or a cache is serving an old playlist`,
       );
     }
     this.#isPlaylistStale = isStale;
@@ -328,10 +328,10 @@ export class HlsPlayer {
   }
 
   #abrInput(fragmentS: number): AbrInput {
-    const { timeline } = this.#main;
+    const { timeline } = this.#mainTrack;
     const { clock, isLowLatency } = this.#config;
     const isLive = timeline?.isOver === false;
-    const last = this.#last;
+    const last = this.#lastIndex;
     const aheadS = this.#playback.hasBegun ? this.#playback.bufferedAheadS(clock.nowMs()) : 0;
     return {
       // With two fragments buffered, a bit rate peak cannot cause a stall, so the average rates apply.
@@ -345,7 +345,7 @@ export class HlsPlayer {
     };
   }
 
-  #loaded(fragment: HlsFragment, index: number, loaded: LoadResult): void {
+  #onFragmentLoaded(fragment: HlsFragment, index: number, loaded: LoadResult): void {
     const { durationS, isPreloadHint } = fragment;
     const { bytes, firstByteMs, totalMs } = loaded;
     // The wait for a preload hint to become available is not a measure of bandwidth.
@@ -353,20 +353,20 @@ export class HlsPlayer {
     else this.#bandwidth.add(bytes, firstByteMs, totalMs);
     const { variants } = this.#renditions;
     // A change to a redundant variant with the same bit rate is not a quality switch.
-    if (this.#last !== null && variants[this.#last]?.bps !== variants[index]?.bps) this.#sink.switched(index > this.#last);
-    this.#last = index;
+    if (this.#lastIndex !== null && variants[this.#lastIndex]?.bps !== variants[index]?.bps) this.#sink.switched(index > this.#lastIndex);
+    this.#lastIndex = index;
     this.#sink.fragmentLoaded(variants[index]?.bps ?? 0, isPreloadHint ? null : totalMs / (1000 * durationS));
     this.#sink.verifier?.verifyFragment(fragment, loaded.content());
   }
 
-  #below(index: number): number | undefined {
+  #lowerBitrate(index: number): number | undefined {
     return this.#renditions.rates.slice(0, index).findLast((rate) => rate !== null) ?? undefined;
   }
 
   #isTooSlow({ durationS }: HlsFragment, index: number, forMs: number): boolean {
-    const lowerBps = this.#below(index);
+    const lowerBps = this.#lowerBitrate(index);
     if (lowerBps === undefined || !this.#playback.hasBegun) return false;
-    const { bytes, firstByteMs } = this.#media.progress();
+    const { bytes, firstByteMs } = this.#mediaLoader.progress();
     const load = { bytes, firstByteMs, forMs, bps: this.#renditions.variants[index]?.bps ?? 0, lowerBps };
     if (!isTooSlow(load, this.#abrInput(durationS))) return false;
     this.#bandwidth.add(bytes, firstByteMs, forMs);

@@ -8,19 +8,19 @@ import type { Playlist } from './playlist-types.ts';
 const CACHE_CHARACTERS_MAX = 8 * 1024 * 1024;
 
 export class PlaylistCache {
-  readonly #known = new Map<string, Playlist | string>();
+  readonly #playlists = new Map<string, Playlist | string>();
   #characters = 0;
 
   /** Returns the parsed playlist, or an error message. */
   read(text: string): Playlist | string {
-    const known = this.#known.get(text);
-    if (known !== undefined) return known;
+    const cached = this.#playlists.get(text);
+    if (cached !== undefined) return cached;
     const playlist = parsePlaylist(text);
-    this.#known.set(text, playlist);
+    this.#playlists.set(text, playlist);
     this.#characters += text.length;
-    for (const oldest of this.#known.keys()) {
+    for (const oldest of this.#playlists.keys()) {
       if (this.#characters <= CACHE_CHARACTERS_MAX) break;
-      this.#known.delete(oldest);
+      this.#playlists.delete(oldest);
       this.#characters -= oldest.length;
     }
     return playlist;

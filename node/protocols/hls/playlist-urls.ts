@@ -31,12 +31,12 @@ export function playlistBaseOf(url: SplitUrl, variables: readonly PlaylistVariab
 export function resolvePlaylistUri({ url, values }: PlaylistBase, uri: string): SplitUrl | undefined {
   if (values.size === 0) return resolveLocation(url, uri);
   let characters = 0;
-  const filled = uri.replace(/\{\$([\w-]+)\}/g, (written, name: string) => {
-    const value = values.get(name) ?? written;
+  const substituted = uri.replace(/\{\$([\w-]+)\}/g, (reference, name: string) => {
+    const value = values.get(name) ?? reference;
     characters += value.length;
-    return characters > VALUE_CHARACTERS_MAX ? written : value;
+    return characters > VALUE_CHARACTERS_MAX ? reference : value;
   });
-  return resolveLocation(url, filled);
+  return resolveLocation(url, substituted);
 }
 
 export const queryOf = ({ path }: SplitUrl): string => (path.includes('?') ? path.slice(path.indexOf('?') + 1) : '');

@@ -12,19 +12,19 @@ export class Renditions {
 
   constructor(variants: MultivariantPlaylist['variants']) {
     this.variants = variants;
-    this.#keep(variants);
+    this.#setRemaining(variants);
   }
 
   /** Removes failed variants. If none would remain, keeps them all and returns false, because the failure may be local or temporary. */
   maybeDiscard(hasFailed: (variant: VariantStream) => boolean): boolean {
-    const left = this.#remaining.filter((variant) => !hasFailed(variant));
-    if (left.length > 0) this.#keep(left);
-    return left.length > 0;
+    const remaining = this.#remaining.filter((variant) => !hasFailed(variant));
+    if (remaining.length > 0) this.#setRemaining(remaining);
+    return remaining.length > 0;
   }
 
-  #keep(left: readonly VariantStream[]): void {
-    const used = new Set(left.filter(({ isRedundant, bps }, index) => !isRedundant || left[index - 1]?.bps !== bps));
-    this.#remaining = left;
+  #setRemaining(remaining: readonly VariantStream[]): void {
+    const used = new Set(remaining.filter(({ isRedundant, bps }, index) => !isRedundant || remaining[index - 1]?.bps !== bps));
+    this.#remaining = remaining;
     this.rates = this.variants.map((variant) => (used.has(variant) ? variant.bps : null));
     this.averageRates = this.variants.map((variant) => (used.has(variant) ? variant.averageBps : null));
   }

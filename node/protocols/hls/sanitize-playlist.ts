@@ -9,7 +9,7 @@ export const OPEN_URI = '\ue001';
 /** Like OPEN_URI, a character from Unicode's private use area. */
 const APOSTROPHE = '\ue000';
 
-const MAIN_TAGS = /^#EXT-X-(STREAM-INF|MEDIA|START):/;
+const MULTIVARIANT_TAGS = /^#EXT-X-(STREAM-INF|MEDIA|START):/;
 const MEDIA_TAGS = /^#EXT-X-(TARGETDURATION|MEDIA-SEQUENCE|PLAYLIST-TYPE|ENDLIST|START|SERVER-CONTROL|PART-INF|SKIP)(:|$)/;
 const SEGMENT_TAGS = /^#EXT-X-(BYTERANGE|DISCONTINUITY|KEY|MAP|PROGRAM-DATE-TIME|GAP|PART|PRELOAD-HINT(?=.*TYPE=PART))(:|$)/;
 /** Limited because every viewer processes the variables on each reload. */
@@ -17,25 +17,27 @@ const VARIABLES_MAX = 100;
 
 export function sanitizePlaylist(original: string): { readonly text: string; readonly variables: readonly PlaylistVariable[] } {
   const lines = original.split(/[\r\n]+/).map((line) => line.trim());
-  const isMain = lines.some((line) => line.startsWith('#EXT-X-STREAM-INF:'));
-  const hasOwnKey = lines.some((line) => isKey(line) && !isForeignKey(line));
+  const isMultivariant = lines.some((line) => line.startsWith('#EXT-X-STREAM-INF:'));
+  const hasIdentityKey = lines.some((line) => isKey(line) && !isNonIdentityKey(line));
   const isNeeded = (line: string): boolean =>
-    isMain ? MAIN_TAGS.test(line) : MEDIA_TAGS.test(line) || (SEGMENT_TAGS.test(line) && !(hasOwnKey && isForeignKey(line)));
+    isMultivariant
+      ? MULTIVARIANT_TAGS.test(line)
+      : MEDIA_TAGS.test(line) || (SEGMENT_TAGS.test(line) && !(hasIdentityKey && isNonIdentityKey(line)));
   const kept = ['#EXTM3U'];
-  let isUriDue = false;
+  let expectsUri = false;
   for (const line of lines) {
-    if (!isMain && line.startsWith('#EXTINF:')) {
+    if (!isMultivariant && line.startsWith('#EXTINF:')) {
       kept.push(`#EXTINF:${Math.max(0, Number.parseFloat(line.slice('#EXTINF:'.length)) || 0)},`);
-      isUriDue = true;
+      expectsUri = true;
     } else if (isNeeded(line)) {
       kept.push(line.replaceAll("'", APOSTROPHE));
-      isUriDue ||= line.startsWith('#EXT-X-STREAM-INF:');
-    } else if (isUriDue && line !== '' && !line.startsWith('#')) {
+      expectsUri ||= line.startsWith('#EXT-X-STREAM-INF:');
+    } else if (expectsUri && line !== '' && !line.startsWith('#')) {
       kept.push(line);
-      isUriDue = false;
+      expectsUri = false;
     }
   }
-  if (!isMain) kept.push('#EXTINF:0,', OPEN_URI);
+  if (!isMultivariant) kept.push('#EXTINF:0,', OPEN_URI);
   const definitions = lines.filter((line) => line.startsWith('#EXT-X-DEFINE:')).slice(0, VARIABLES_MAX);
   return { text: kept.join('\n'), variables: definitions.map(variableOf) };
 }
@@ -44,7 +46,7 @@ export function sanitizePlaylist(original: string): { readonly text: string; rea
 export const restoreAttribute = (value: string): string => value.replaceAll(APOSTROPHE, "'");
 
 const isKey = (line: string): boolean => line.startsWith('#EXT-X-KEY:');
-const isForeignKey = (line: string): boolean => isKey(line) && /KEYFORMAT="(?!identity")/.test(line);
+const isNonIdentityKey = (line: string): boolean => isKey(line) && /KEYFORMAT="(?!identity")/.test(line);
 
 function variableOf(line: string): PlaylistVariable {
   const [, attribute, name = ''] = /[:,] ?(NAME|QUERYPARAM|IMPORT)="([^"]*)"/.exec(line) ?? [];

@@ -31,17 +31,21 @@ export class SegmentVerifier {
     this.#timescales = parseTimescales(content);
   }
 
-  verifyFragment({ uri: written, isEncrypted, startS, durationS, isDiscontinuity }: HlsFragment, content: Uint8Array): void {
+  verifyFragment({ uri: fullUri, isEncrypted, startS, durationS, isDiscontinuity }: HlsFragment, content: Uint8Array): void {
     if (isEncrypted) return;
-    const uri = withoutQuery(written);
+    const uri = withoutQuery(fullUri);
     if (isPackedAudio(content)) return this.#check('segment is media', true, () => uri);
     const times = mediaTimes(content, this.#timescales);
     this.#check('segment is media', typeof times !== 'string', () => `${uri}: ${times}`);
     if (typeof times === 'string') return;
     const { fromS, toS } = times;
-    const playsS = toS - fromS;
-    const isRight = Math.abs(playsS - durationS) <= Math.max(TOLERANCE_S, durationS * DURATION_TOLERANCE);
-    this.#check('segment length', isRight, () => `${uri} lasts ${playsS.toFixed(2)} s, but its playlist declares ${durationS}`);
+    const actualDurationS = toS - fromS;
+    const isWithinTolerance = Math.abs(actualDurationS - durationS) <= Math.max(TOLERANCE_S, durationS * DURATION_TOLERANCE);
+    this.#check(
+      'segment length',
+      isWithinTolerance,
+      () => `${uri} lasts ${actualDurationS.toFixed(2)} s, but its playlist declares ${durationS}`,
+    );
     const last = this.#last;
     // Continuity is not checked after a seek or a discontinuity.
     if (last !== null && !isDiscontinuity && Math.abs(last.endS - startS) < TOLERANCE_S) {
@@ -55,8 +59,8 @@ export class SegmentVerifier {
     this.#last = { toS, endS: startS + durationS };
   }
 
-  #check(check: SegmentCheckName, holds: boolean, example: () => string): void {
-    this.#init.recorder.rate('checks', { check }).add(holds);
-    if (!holds) this.#init.fail(`check-failed:${check}`, example());
+  #check(check: SegmentCheckName, passes: boolean, example: () => string): void {
+    this.#init.recorder.rate('checks', { check }).add(passes);
+    if (!passes) this.#init.fail(`check-failed:${check}`, example());
   }
 }

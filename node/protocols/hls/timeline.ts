@@ -47,52 +47,56 @@ export class RenditionTimeline {
   #olderEnd = Number.POSITIVE_INFINITY;
 
   /** `reference` is another rendition with which this timeline is aligned. */
-  constructor(playlist: MediaPlaylist, loadedMs: number, beside: RenditionTimeline | null) {
+  constructor(playlist: MediaPlaylist, loadedMs: number, reference: RenditionTimeline | null) {
     this.playlist = playlist;
     this.advancedMs = loadedMs;
-    this.isVod = !playlist.isLive && (beside?.isVod ?? true);
-    this.#originS = beside === null || this.isVod ? 0 : beside.#alignOrigin(playlist, loadedMs);
+    this.isVod = !playlist.isLive && (reference?.isVod ?? true);
+    this.#originS = reference === null || this.isVod ? 0 : reference.#alignOrigin(playlist, loadedMs);
   }
 
   /** Sequence numbers need not match across renditions (RFC 8216, 6.3.2). If the dates confirm them, they are the more precise source. */
   #alignOrigin(other: MediaPlaylist, loadedMs: number): number {
     const { targetS } = this.playlist;
-    const [byNumberS, byDateS, byEndS] = [this.#byNumber(other), this.#byDate(other), this.#byEnd(other, loadedMs)];
+    const [byNumberS, byDateS, byEndS] = [
+      this.#originBySequence(other),
+      this.#originByDate(other),
+      this.#originByLiveEdge(other, loadedMs),
+    ];
     const lagS = LAG_TARGETS * targetS;
-    const isLikely = (originS: number | null): originS is number =>
-      originS !== null && originS + lengthOf(other) >= this.edgeS - lagS && originS <= byEndS + lagS;
-    if (isLikely(byDateS)) return byNumberS !== null && Math.abs(byNumberS - byDateS) < targetS / 2 ? byNumberS : byDateS;
-    return isLikely(byNumberS) ? byNumberS : byEndS;
+    const isPlausible = (originS: number | null): originS is number =>
+      originS !== null && originS + durationOf(other) >= this.edgeS - lagS && originS <= byEndS + lagS;
+    if (isPlausible(byDateS)) return byNumberS !== null && Math.abs(byNumberS - byDateS) < targetS / 2 ? byNumberS : byDateS;
+    return isPlausible(byNumberS) ? byNumberS : byEndS;
   }
 
-  #byNumber(next: MediaPlaylist): number | null {
+  #originBySequence(next: MediaPlaylist): number | null {
     const { first } = this.playlist;
-    if (next.first > endOf(this.playlist) || endOf(next) < first) return null;
+    if (next.first > endSequenceOf(this.playlist) || endSequenceOf(next) < first) return null;
     return next.first >= first ? this.startOf(next.first) : this.#originS - (next.endsS[first - next.first - 1] ?? 0);
   }
 
-  #byDate(next: MediaPlaylist): number | null {
+  #originByDate(next: MediaPlaylist): number | null {
     const { endDateMs } = this.playlist;
     return endDateMs === null || next.endDateMs === null
       ? null
-      : this.#lastSegmentEndS + (next.endDateMs - endDateMs) / 1000 - lengthOf(next);
+      : this.#lastSegmentEndS + (next.endDateMs - endDateMs) / 1000 - durationOf(next);
   }
 
-  #byEnd(next: MediaPlaylist, loadedMs: number): number {
-    return this.liveS(loadedMs) - lengthOf(next);
+  #originByLiveEdge(next: MediaPlaylist, loadedMs: number): number {
+    return this.liveS(loadedMs) - durationOf(next);
   }
 
   update(next: MediaPlaylist, loadedMs: number): PlaylistUpdate {
     const { playlist } = this;
     const whole = next.skipped > 0 ? applyDelta(playlist, next) : next;
     if (whole === null) return 'torn';
-    const lead = endOf(whole) - endOf(playlist) || whole.open.parts.length - playlist.open.parts.length;
+    const lead = endSequenceOf(whole) - endSequenceOf(playlist) || whole.open.parts.length - playlist.open.parts.length;
     const isOlder = lead < 0 && whole.isLive;
     // An older playlist is assumed to be a cached copy, unless older playlists keep arriving and advance.
-    const isReset = isOlder && endOf(whole) > this.#olderEnd && loadedMs - this.advancedMs > 1000 * LAG_TARGETS * playlist.targetS;
-    this.#olderEnd = isOlder && !isReset ? endOf(whole) : Number.POSITIVE_INFINITY;
+    const isReset = isOlder && endSequenceOf(whole) > this.#olderEnd && loadedMs - this.advancedMs > 1000 * LAG_TARGETS * playlist.targetS;
+    this.#olderEnd = isOlder && !isReset ? endSequenceOf(whole) : Number.POSITIVE_INFINITY;
     if (isOlder && !isReset) return 'stale';
-    this.#originS = (isReset ? null : this.#byNumber(whole)) ?? this.#byEnd(whole, loadedMs);
+    this.#originS = (isReset ? null : this.#originBySequence(whole)) ?? this.#originByLiveEdge(whole, loadedMs);
     this.playlist = whole;
     if (lead === 0 && whole.isLive === playlist.isLive) return 'stale';
     this.advancedMs = loadedMs;
@@ -132,7 +136,7 @@ export class RenditionTimeline {
 
   /** Converts an EXT-X-START offset to a position, no later than the start of the last segment. */
   offsetS(startS: number): number {
-    return clamp((startS >= 0 ? this.#originS : this.edgeS) + startS, this.#originS, this.startOf(endOf(this.playlist) - 1));
+    return clamp((startS >= 0 ? this.#originS : this.edgeS) + startS, this.#originS, this.startOf(endSequenceOf(this.playlist) - 1));
   }
 
   /** Returns the default start position, which is also where a player resumes after falling behind the live window. */
@@ -149,13 +153,13 @@ export class RenditionTimeline {
     const { segments, endsS } = this.playlist;
     const atS = positionS - this.#originS + EPSILON_S;
     if (atS < (endsS.at(-1) ?? 0)) {
-      const index = firstBeyond(endsS, atS);
+      const index = firstIndexAfter(endsS, atS);
       const segment = segments[index] as MediaSegment;
       const startS = this.#originS + (endsS[index - 1] ?? 0);
       const whole = { ...segment, segment: segment.number, part: null, isPreloadHint: false, startS };
       // A player that has loaded the first parts of a segment continues with the remaining parts.
-      const isWithin = isLowLatency && positionS > startS + EPSILON_S;
-      const part = isWithin ? partAt(positionS, segment.parts, whole) : null;
+      const isMidSegment = isLowLatency && positionS > startS + EPSILON_S;
+      const part = isMidSegment ? partAt(positionS, segment.parts, whole) : null;
       const endS = startS + segment.durationS;
       return part ?? (endS - positionS < toleranceS(segment.durationS) ? this.fragmentAt(endS, isLowLatency) : whole);
     }
@@ -166,7 +170,13 @@ export class RenditionTimeline {
     const { open, hint, partTargetS } = this.playlist;
     const { parts } = open;
     if (parts.length === 0 && hint === null) return null;
-    const whole: HlsFragment = { ...open, segment: endOf(this.playlist), part: null, isPreloadHint: false, startS: this.#lastSegmentEndS };
+    const whole: HlsFragment = {
+      ...open,
+      segment: endSequenceOf(this.playlist),
+      part: null,
+      isPreloadHint: false,
+      startS: this.#lastSegmentEndS,
+    };
     const known = partAt(positionS, parts, whole);
     if (known !== null || hint === null || positionS >= this.edgeS + partTargetS / 2) return known;
     return { ...whole, ...hint, isPreloadHint: true, part: parts.length, startS: this.edgeS, durationS: partTargetS };
@@ -179,7 +189,7 @@ export class RenditionTimeline {
   partEndS({ segment, part }: HlsFragment): number | null {
     const parts = this.#partsOf(segment);
     if (part === null || part >= parts.length) return null;
-    const isLast = part === parts.length - 1 && segment < endOf(this.playlist);
+    const isLast = part === parts.length - 1 && segment < endSequenceOf(this.playlist);
     return isLast ? this.startOf(segment + 1) : this.startOf(segment) + sumS(parts.slice(0, part + 1));
   }
 
@@ -194,7 +204,7 @@ export class RenditionTimeline {
 
   #partsOf(number: number): readonly PartialSegment[] {
     const { first, segments, open } = this.playlist;
-    return (number === endOf(this.playlist) ? open : segments[number - first])?.parts ?? [];
+    return (number === endSequenceOf(this.playlist) ? open : segments[number - first])?.parts ?? [];
   }
 
   get isOver(): boolean {
@@ -225,9 +235,9 @@ export class RenditionTimeline {
 /** Tolerance for rounded durations. */
 const EPSILON_S = 0.002;
 
-const endOf = ({ first, segments }: MediaPlaylist): number => first + segments.length;
+const endSequenceOf = ({ first, segments }: MediaPlaylist): number => first + segments.length;
 
-const lengthOf = ({ endsS }: MediaPlaylist): number => endsS.at(-1) ?? 0;
+const durationOf = ({ endsS }: MediaPlaylist): number => endsS.at(-1) ?? 0;
 
 const sumS = (parts: readonly PartialSegment[]): number => parts.reduce((sum, { durationS }) => sum + durationS, 0);
 
@@ -242,7 +252,7 @@ function partAt(positionS: number, parts: readonly PartialSegment[], segment: Hl
 }
 
 /** Returns the index of the first end time after `atS`. */
-function firstBeyond(endsS: readonly number[], atS: number): number {
+function firstIndexAfter(endsS: readonly number[], atS: number): number {
   let [low, high] = [0, endsS.length];
   while (low < high) {
     const middle = (low + high) >> 1;
@@ -266,10 +276,10 @@ function applyDelta(known: MediaPlaylist, delta: MediaPlaylist): MediaPlaylist |
 
 function mergeDelta(known: MediaPlaylist, delta: MediaPlaylist): MediaPlaylist | null {
   const from = delta.first - delta.skipped;
-  const left = known.segments.filter(({ number }) => number >= from && number < delta.first);
-  if (left.length !== delta.skipped) return null;
+  const skippedSegments = known.segments.filter(({ number }) => number >= from && number < delta.first);
+  if (skippedSegments.length !== delta.skipped) return null;
   let endS = 0;
-  const endsS = left.map(({ durationS }) => {
+  const endsS = skippedSegments.map(({ durationS }) => {
     endS += durationS;
     return endS;
   });
@@ -277,7 +287,7 @@ function mergeDelta(known: MediaPlaylist, delta: MediaPlaylist): MediaPlaylist |
     ...delta,
     first: from,
     skipped: 0,
-    segments: [...left, ...delta.segments],
+    segments: [...skippedSegments, ...delta.segments],
     endsS: [...endsS, ...delta.endsS.map((atS) => atS + endS)],
   };
 }

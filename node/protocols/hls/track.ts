@@ -61,7 +61,7 @@ const RETRY_MS_MAX = 8000;
 /** Relative to the 20 s playlist timeout, hls.js allows a segment 120 s in total and 10 s for its first byte. */
 const SEGMENT_TIMEOUT_FACTOR = 6;
 const FIRST_BYTE_TIMEOUT_FACTOR = 0.5;
-const WATCH_MS = 250;
+const PROGRESS_CHECK_MS = 250;
 /** Tolerance for the accumulated rounding of durations. */
 const TOLERANCE_S = 0.05;
 
@@ -72,24 +72,24 @@ const isPermanentError = (status: number): boolean => status >= 400 && status < 
 export class HlsTrack {
   readonly #config: TrackConfig;
   readonly #owner: TrackOwner;
-  readonly #playlists: HlsLoader;
-  readonly #media: HlsLoader;
-  readonly #loading: InterruptibleSleep;
-  readonly #refreshing: InterruptibleSleep;
+  readonly #playlistLoader: HlsLoader;
+  readonly #mediaLoader: HlsLoader;
+  readonly #loadSleep: InterruptibleSleep;
+  readonly #reloadSleep: InterruptibleSleep;
   timeline: RenditionTimeline | null = null;
   /** The rendition whose playlist is loaded, its base URL, and the selected rendition. */
   index = -1;
   #base: PlaylistBase | null = null;
-  #wanted = 0;
+  #selectedIndex = 0;
   /** The rendition whose playlist is being requested. */
-  #requested = -1;
+  #requestedIndex = -1;
   /** The previous fragment. Null after a seek or a switch. */
-  #last: HlsFragment | null = null;
+  #lastFragment: HlsFragment | null = null;
   #nextS = Number.NaN;
   /** Position of the last ABR decision, so that there is one decision per fragment. */
   #chosenS = Number.NaN;
   #reloadMs = Number.NEGATIVE_INFINITY;
-  #tries = 0;
+  #failedAttempts = 0;
   #retryMs = Number.NEGATIVE_INFINITY;
   /** Preload hints are used until a request for one fails. */
   #usesPreloadHints = true;
@@ -100,41 +100,41 @@ export class HlsTrack {
   constructor(config: TrackConfig, owner: TrackOwner, playlists: HlsLoader, media: HlsLoader) {
     this.#config = config;
     this.#owner = owner;
-    this.#playlists = playlists;
-    this.#media = media;
-    this.#loading = new InterruptibleSleep(config.clock);
-    this.#refreshing = new InterruptibleSleep(config.clock);
+    this.#playlistLoader = playlists;
+    this.#mediaLoader = media;
+    this.#loadSleep = new InterruptibleSleep(config.clock);
+    this.#reloadSleep = new InterruptibleSleep(config.clock);
   }
 
   /** Passing an already loaded playlist avoids the first request. */
-  begin(wanted: number, known: { readonly playlist: MediaPlaylist; readonly loaded: LoadResult } | null): void {
-    this.#wanted = wanted;
-    if (known !== null) this.#applyPlaylist(wanted, known.playlist, known.loaded, this.#config.clock.nowMs());
+  begin(wanted: number, preloaded: { readonly playlist: MediaPlaylist; readonly loaded: LoadResult } | null): void {
+    this.#selectedIndex = wanted;
+    if (preloaded !== null) this.#applyPlaylist(wanted, preloaded.playlist, preloaded.loaded, this.#config.clock.nowMs());
   }
 
   /** Resolves when the track is stopped. */
   async run(): Promise<void> {
-    await Promise.all([this.#reloadPlaylists(), this.#load()]);
+    await Promise.all([this.#reloadPlaylists(), this.#loadFragments()]);
   }
 
   stop(): void {
     this.#isStopped = true;
-    this.#playlists.abort();
-    this.#media.abort();
-    this.#loading.wake();
-    this.#refreshing.wake();
+    this.#playlistLoader.abort();
+    this.#mediaLoader.abort();
+    this.#loadSleep.wake();
+    this.#reloadSleep.wake();
   }
 
   /** Continues loading from another position. */
   seek(positionS: number): void {
     this.#goTo(positionS);
-    this.#media.abort();
-    this.#loading.wake();
+    this.#mediaLoader.abort();
+    this.#loadSleep.wake();
   }
 
   #goTo(positionS: number): void {
     this.#nextS = this.timeline?.entryS(positionS, this.#config.isLowLatency) ?? positionS;
-    this.#last = null;
+    this.#lastFragment = null;
   }
 
   async #reloadPlaylists(): Promise<void> {
@@ -142,16 +142,16 @@ export class HlsTrack {
     let update: PlaylistUpdate = 'new';
     let failures = 0;
     while (!this.#isStopped) {
-      const index = this.#wanted;
-      const hasChanged = index !== this.#requested;
+      const index = this.#selectedIndex;
+      const hasChanged = index !== this.#requestedIndex;
       if (hasChanged) failures = 0;
-      this.#requested = index;
-      const isKnown = this.timeline !== null && this.#wanted === this.index;
-      if (isKnown && clock.nowMs() < this.#reloadMs) {
-        await this.#refreshing.until(this.#reloadMs);
+      this.#requestedIndex = index;
+      const isCurrent = this.timeline !== null && this.#selectedIndex === this.index;
+      if (isCurrent && clock.nowMs() < this.#reloadMs) {
+        await this.#reloadSleep.until(this.#reloadMs);
         continue;
       }
-      const isReload = isKnown && failures === 0;
+      const isReload = isCurrent && failures === 0;
       const dueMs = isReload && !hasChanged ? this.#reloadMs : clock.nowMs();
       // Retry without delivery directives, because they may have caused the failure.
       const directives = isReload ? (this.timeline?.directives(update, this.#config.isLowLatency) ?? '') : '';
@@ -162,36 +162,36 @@ export class HlsTrack {
       if (playlist !== null) {
         failures = 0;
         update = this.#applyPlaylist(index, playlist, loaded, dueMs);
-        this.#loading.wake();
+        this.#loadSleep.wake();
         continue;
       }
       failures += 1;
       const isExhausted = failures >= PLAYLIST_TRIES_MAX;
-      const isUnrecoverable = (isPermanentError(loaded.status) && directives === '') || (loaded.ended === 'ok' && !isKnown);
+      const isUnrecoverable = (isPermanentError(loaded.status) && directives === '') || (loaded.ended === 'ok' && !isCurrent);
       if ((isExhausted || isUnrecoverable) && this.#tryFailover(index)) continue;
       if (isExhausted) return this.#giveUp('playlist-gone', `no playlist at ${redactedUrl(loaded.url)}`);
-      await this.#refreshing.until(clock.nowMs() + backoffMs(failures));
+      await this.#reloadSleep.until(clock.nowMs() + backoffMs(failures));
     }
   }
 
   /** Reports an error and returns null if the response is not a usable media playlist. */
   #read(loaded: LoadResult, directives: string): MediaPlaylist | null {
-    const refuse = (why: string): null => {
-      this.#owner.onError('playlist-malformed', `${redactedUrl(loaded.url)}: ${why}`);
+    const rejectPlaylist = (reason: string): null => {
+      this.#owner.onError('playlist-malformed', `${redactedUrl(loaded.url)}: ${reason}`);
       return null;
     };
     const playlist = this.#config.read(loaded.text());
-    if (typeof playlist === 'string') return refuse(playlist);
-    if (playlist.kind === 'main') return refuse('expected a media playlist, but got a multivariant playlist');
-    return playlist.skipped > 0 && !directives.includes('_HLS_skip') ? refuse('a delta update that was not requested') : playlist;
+    if (typeof playlist === 'string') return rejectPlaylist(playlist);
+    if (playlist.kind === 'main') return rejectPlaylist('expected a media playlist, but got a multivariant playlist');
+    return playlist.skipped > 0 && !directives.includes('_HLS_skip') ? rejectPlaylist('a delta update that was not requested') : playlist;
   }
 
   /** Fails over to another rendition, if there is one. */
   #tryFailover(index: number): boolean {
     if (!this.#owner.discard(index)) return false;
-    this.#wanted = this.#owner.choose(this, this.timeline?.playlist.targetS ?? 0);
-    this.#tries = 0;
-    this.#loading.wake();
+    this.#selectedIndex = this.#owner.choose(this, this.timeline?.playlist.targetS ?? 0);
+    this.#failedAttempts = 0;
+    this.#loadSleep.wake();
     return true;
   }
 
@@ -205,20 +205,20 @@ export class HlsTrack {
     const isHeld = directives.includes('_HLS_msn');
     const base = this.#owner.base();
     const url = withQuery(withQuery(resolvePlaylistUri(base, this.#owner.uriOf(index)) ?? base.url, query), directives);
-    return this.#playlists.get({ name: isHeld ? 'playlist, held' : 'playlist', url, range: null, keepsBody: true, dueMs, timeoutMs });
+    return this.#playlistLoader.get({ name: isHeld ? 'playlist, held' : 'playlist', url, range: null, keepsBody: true, dueMs, timeoutMs });
   }
 
   #applyPlaylist(index: number, playlist: MediaPlaylist, loaded: LoadResult, requestedMs: number): PlaylistUpdate {
     // The Age of a revalidating cache is unreliable, so it is capped. A copy that really is older shows up as stale.
     const atMs = loaded.endMs - Math.min(loaded.ageS, playlist.targetS) * 1000;
-    const isSame = this.timeline !== null && index === this.index;
-    if (!isSame) {
+    const isSameRendition = this.timeline !== null && index === this.index;
+    if (!isSameRendition) {
       this.timeline = new RenditionTimeline(playlist, atMs, this.timeline ?? this.#owner.referenceTimeline());
       this.index = index;
     }
     const timeline = this.timeline as RenditionTimeline;
-    const update = isSame ? timeline.update(playlist, atMs) : 'new';
-    if (!isSame || update === 'reset') this.#last = null;
+    const update = isSameRendition ? timeline.update(playlist, atMs) : 'new';
+    if (!isSameRendition || update === 'reset') this.#lastFragment = null;
     this.#base = playlistBaseOf(loaded.url, playlist.variables, this.#owner.base());
     // With blocking playlist reload, the next request is sent immediately.
     const isHeld = timeline.playlist.canBlock && update === 'new';
@@ -231,13 +231,13 @@ export class HlsTrack {
     return update;
   }
 
-  async #load(): Promise<void> {
+  async #loadFragments(): Promise<void> {
     const { clock } = this.#config;
     const owner = this.#owner;
     while (!this.#isStopped) {
       const { timeline } = this;
       if (timeline === null) {
-        await this.#loading.until(Number.POSITIVE_INFINITY);
+        await this.#loadSleep.until(Number.POSITIVE_INFINITY);
         continue;
       }
       const hasFallenBehind = this.#nextS < timeline.beginS - TOLERANCE_S && !timeline.isOver;
@@ -245,21 +245,21 @@ export class HlsTrack {
       const fragment = this.#nextFragment(timeline);
       if (fragment === null) {
         if (timeline.isOver) owner.ready(this, this.#nextS, true);
-        await this.#loading.until(Number.POSITIVE_INFINITY);
+        await this.#loadSleep.until(Number.POSITIVE_INFINITY);
         continue;
       }
       const waitMs = Math.max(1000 * (owner.aheadS(this.#nextS) - owner.bufferS(this.index)), this.#retryMs - clock.nowMs());
       if (waitMs > 0) {
-        await this.#loading.until(clock.nowMs() + Math.max(10, waitMs));
+        await this.#loadSleep.until(clock.nowMs() + Math.max(10, waitMs));
         continue;
       }
       if (this.#chosenS !== this.#nextS) {
         this.#chosenS = this.#nextS;
-        this.#wanted = owner.choose(this, fragment.durationS);
+        this.#selectedIndex = owner.choose(this, fragment.durationS);
       }
-      if (this.#wanted !== this.index) {
+      if (this.#selectedIndex !== this.index) {
         this.#requestSelectedPlaylist();
-        await this.#loading.until(Number.POSITIVE_INFINITY);
+        await this.#loadSleep.until(Number.POSITIVE_INFINITY);
         continue;
       }
       const nextS = this.#nextS;
@@ -270,15 +270,15 @@ export class HlsTrack {
   }
 
   #nextFragment(timeline: RenditionTimeline): HlsFragment | null {
-    const behindS = this.#last === null ? null : timeline.partEndS(this.#last);
-    const fragment = timeline.fragmentAt(behindS ?? this.#nextS, this.#config.isLowLatency);
+    const lastPartEndS = this.#lastFragment === null ? null : timeline.partEndS(this.#lastFragment);
+    const fragment = timeline.fragmentAt(lastPartEndS ?? this.#nextS, this.#config.isLowLatency);
     return fragment?.isPreloadHint === true && !this.#usesPreloadHints ? null : fragment;
   }
 
   #requestSelectedPlaylist(): void {
-    if (this.#requested === this.#wanted) return;
-    this.#playlists.abort();
-    this.#refreshing.wake();
+    if (this.#requestedIndex === this.#selectedIndex) return;
+    this.#playlistLoader.abort();
+    this.#reloadSleep.wake();
   }
 
   #skip(fragment: HlsFragment): void {
@@ -287,7 +287,7 @@ export class HlsTrack {
   }
 
   #advancePast(fragment: HlsFragment): void {
-    this.#last = fragment;
+    this.#lastFragment = fragment;
     this.#nextS = fragment.startS + fragment.durationS;
     this.#owner.ready(this, this.#nextS, false);
   }
@@ -334,7 +334,7 @@ export class HlsTrack {
       return null;
     }
     const dueMs = clock.nowMs();
-    const pending = this.#media.get({
+    const pending = this.#mediaLoader.get({
       name,
       url: withQuery(url, query),
       range,
@@ -344,7 +344,7 @@ export class HlsTrack {
       timeoutMs: name === 'key' ? timeoutMs : timeoutMs * SEGMENT_TIMEOUT_FACTOR,
       firstByteMsMax: timeoutMs * FIRST_BYTE_TIMEOUT_FACTOR,
     });
-    const watch = fragment === null || !this.#owner.canSwitchDown(index) ? null : this.#watch(fragment, index, dueMs);
+    const watch = fragment === null || !this.#owner.canSwitchDown(index) ? null : this.#watchProgress(fragment, index, dueMs);
     const loaded = await pending;
     watch?.stop();
     if (this.#isStopped || loaded.ended === 'cut') {
@@ -352,7 +352,7 @@ export class HlsTrack {
       return null;
     }
     if (loaded.ended === 'ok') {
-      this.#tries = 0;
+      this.#failedAttempts = 0;
       return loaded;
     }
     if (fragment?.isPreloadHint === true) this.#usesPreloadHints = false;
@@ -360,23 +360,23 @@ export class HlsTrack {
     return null;
   }
 
-  #onLoadFailed(index: number, isPermanent: boolean, fragment: HlsFragment | null, what: string): void {
-    this.#tries += 1;
-    const isExhausted = this.#tries >= FRAGMENT_TRIES_MAX;
+  #onLoadFailed(index: number, isPermanent: boolean, fragment: HlsFragment | null, label: string): void {
+    this.#failedAttempts += 1;
+    const isExhausted = this.#failedAttempts >= FRAGMENT_TRIES_MAX;
     if ((isPermanent || isExhausted) && this.#tryFailover(index)) return;
-    if (isExhausted) return this.#giveUp('segment-gone', `${what} could not be loaded`);
+    if (isExhausted) return this.#giveUp('segment-gone', `${label} could not be loaded`);
     // The newest segment of a live stream may still appear. A missing segment that has successors is skipped.
     const { isOver, edgeS } = this.timeline as RenditionTimeline;
     if (isPermanent && fragment !== null && !isOver && fragment.startS + fragment.durationS < edgeS - TOLERANCE_S) this.#skip(fragment);
-    else this.#retryMs = this.#config.clock.nowMs() + backoffMs(this.#tries);
+    else this.#retryMs = this.#config.clock.nowMs() + backoffMs(this.#failedAttempts);
   }
 
   /** Checks the progress of a download periodically, starting at half of the fragment's duration. */
-  #watch(fragment: HlsFragment, index: number, fromMs: number): { readonly stop: () => void } {
+  #watchProgress(fragment: HlsFragment, index: number, fromMs: number): { readonly stop: () => void } {
     const { clock } = this.#config;
     const checkProgress = (): void => {
-      if (this.#owner.isTooSlow(fragment, index, clock.nowMs() - fromMs)) this.#media.abort();
-      else entry = clock.at(clock.nowMs() + WATCH_MS, checkProgress);
+      if (this.#owner.isTooSlow(fragment, index, clock.nowMs() - fromMs)) this.#mediaLoader.abort();
+      else entry = clock.at(clock.nowMs() + PROGRESS_CHECK_MS, checkProgress);
     };
     let entry = clock.at(fromMs + fragment.durationS * 500, checkProgress);
     return { stop: () => clock.cancel(entry) };

@@ -30,31 +30,31 @@ export const digestLoginOf = ({ digest }: AuthOptions): DigestLogin | null =>
  */
 function digestChallenges(field: string | string[] | undefined): string[] {
   const text = [field ?? []].flat().join(', ');
-  const plain = text.replace(/"(?:[^"\\]|\\.)*"/g, (quoted) => '"'.repeat(quoted.length));
-  const starts = [...plain.matchAll(/(?:^|,)\s*(?=[\w-]+[ \t]+[\w-]+[ \t]*=)/g)].map(({ index, 0: { length } }) => index + length);
+  const masked = text.replace(/"(?:[^"\\]|\\.)*"/g, (quoted) => '"'.repeat(quoted.length));
+  const starts = [...masked.matchAll(/(?:^|,)\s*(?=[\w-]+[ \t]+[\w-]+[ \t]*=)/g)].map(({ index, 0: { length } }) => index + length);
   return starts.map((from, index) => text.slice(from, starts[index + 1]).replace(/,\s*$/, '')).filter((part) => /^digest\s/i.test(part));
 }
 
 /** One endpoint's Digest state for the servers that have challenged it. */
 export class DigestAuthenticator {
   /** Keyed by origin. */
-  readonly #known = new Map<string, DigestClient>();
+  readonly #clients = new Map<string, DigestClient>();
 
   /** Returns the request with credentials added, if its origin has sent a challenge. */
   authorize(request: HttpRequest): HttpRequest {
-    const client = this.#known.get(request.origin);
+    const client = this.#clients.get(request.origin);
     if (client === undefined) return request;
     const credentials = client.authorize(request.method, request.path, bodyBuffer(request.body));
     const at = request.headers.indexOf('authorization');
-    const others = at < 0 ? request.headers : request.headers.toSpliced(at, 2);
-    return { ...request, headers: [...others, 'authorization', formatCredentials(credentials)] };
+    const otherHeaders = at < 0 ? request.headers : request.headers.toSpliced(at, 2);
+    return { ...request, headers: [...otherHeaders, 'authorization', formatCredentials(credentials)] };
   }
 
   /** Handles a 401 and returns true if the request should be retried. `isRetry` means that credentials were just rejected. */
   handleChallenge(
     login: DigestLogin,
     response: HttpResponse,
-    isSecond: boolean,
+    isRetry: boolean,
     values: TemplateValues,
     captured: TemplateValues,
     cnonce: string,
@@ -64,8 +64,8 @@ export class DigestAuthenticator {
     const password = login.password.render(values, captured);
     if (challenge === null || username === undefined || password === undefined) return false;
     // A stale nonce does not mean that the password is wrong.
-    if (isSecond && !challenge.isStale) return false;
-    this.#known.set(response.request.origin, createDigestClient({ challenge, username, password, cnonce }));
+    if (isRetry && !challenge.isStale) return false;
+    this.#clients.set(response.request.origin, createDigestClient({ challenge, username, password, cnonce }));
     return true;
   }
 }

@@ -90,8 +90,8 @@ function predicateOf(options: CheckOptions): Predicate {
     };
   }
   if (bodyContains !== undefined) {
-    const wanted = compileTemplate(bodyContains);
-    const passes = (response: CheckedResponse): boolean => response.text.includes(response.render(wanted) ?? MISSING_VALUE);
+    const expected = compileTemplate(bodyContains);
+    const passes = (response: CheckedResponse): boolean => response.text.includes(response.render(expected) ?? MISSING_VALUE);
     return { description: `body contains ${bodyContains}`, needsBody: true, passes };
   }
   if (bodyMatches !== undefined) {
@@ -123,13 +123,16 @@ function comparisonOf(options: CheckOptions): Comparison {
   const { equals, contains, matches, exists } = options;
   const parts: Comparison[] = [];
   if (equals !== undefined) {
-    const wanted = compileJsonTemplate(equals);
-    parts.push({ description: `equals ${wanted.source}`, holds: (value, response) => JSON.stringify(value) === response.render(wanted) });
+    const expected = compileJsonTemplate(equals);
+    parts.push({
+      description: `equals ${expected.source}`,
+      holds: (value, response) => JSON.stringify(value) === response.render(expected),
+    });
   }
   if (contains !== undefined) {
-    const wanted = compileTemplate(contains);
+    const expected = compileTemplate(contains);
     const holds = (value: unknown, response: CheckedResponse): boolean =>
-      value !== undefined && jsonText(value).includes(response.render(wanted) ?? MISSING_VALUE);
+      value !== undefined && jsonText(value).includes(response.render(expected) ?? MISSING_VALUE);
     parts.push({ description: `contains ${contains}`, holds });
   }
   if (matches !== undefined) {
@@ -150,8 +153,8 @@ function comparisonOf(options: CheckOptions): Comparison {
  * The returned function yields null if the rendered pattern is not a valid regular expression. A pattern with an
  * undefined variable does not match.
  */
-function compilePattern(written: string): (response: CheckedResponse) => RegExp | null {
-  const template = compileTemplate(written);
+function compilePattern(source: string): (response: CheckedResponse) => RegExp | null {
+  const template = compileTemplate(source);
   if (template.constant !== undefined) {
     const pattern = new RegExp(template.constant);
     return () => pattern;
@@ -177,54 +180,59 @@ export function compileCapture(name: string, options: CaptureOptions): ResponseC
 
 type Extractor = Pick<ResponseCapture, 'description' | 'needsBody' | 'extract'>;
 
-const textOrNothing = (value: unknown): string | undefined => (value === undefined || value === null ? undefined : jsonText(value));
+const textOrUndefined = (value: unknown): string | undefined => (value === undefined || value === null ? undefined : jsonText(value));
 
 function extractorOf(options: Exclude<CaptureOptions, string>): Extractor {
   const { json, header, regex, pick, where, value } = options;
   if (json !== undefined) {
-    if (pick !== undefined || where !== undefined || value !== undefined) return itemOf(json, options);
+    if (pick !== undefined || where !== undefined || value !== undefined) return itemExtractorOf(json, options);
     const path = parseJsonPath(json) as JsonPath;
-    return { description: json, needsBody: true, extract: (response) => textOrNothing(getAtJsonPath(response.json(), path)) };
+    return { description: json, needsBody: true, extract: (response) => textOrUndefined(getAtJsonPath(response.json(), path)) };
   }
-  const lower = header?.toLowerCase();
-  const textIn = (response: CheckedResponse): string | undefined => (lower === undefined ? response.text : headerText(response, lower));
-  if (lower !== undefined && regex === undefined) return { description: `header ${header}`, needsBody: false, extract: textIn };
+  const headerName = header?.toLowerCase();
+  const readText = (response: CheckedResponse): string | undefined =>
+    headerName === undefined ? response.text : headerText(response, headerName);
+  if (headerName !== undefined && regex === undefined) return { description: `header ${header}`, needsBody: false, extract: readText };
   if (regex === undefined) return { description: 'the body', needsBody: true, extract: (response) => response.text };
   // For the first match, the rest of a long page need not be scanned.
   const isFirst = pick === undefined || pick === 'first';
   const pattern = new RegExp(regex, isFirst ? '' : 'g');
   const extract = (response: CheckedResponse): string | undefined => {
-    const text = textIn(response) ?? '';
-    const match = isFirst ? pattern.exec(text) : picked([...text.matchAll(pattern)], pick, response);
+    const text = readText(response) ?? '';
+    const match = isFirst ? pattern.exec(text) : pickItem([...text.matchAll(pattern)], pick, response);
     return match?.[1] ?? match?.[0];
   };
-  return { description: lower === undefined ? regex : `${regex} in header ${header}`, needsBody: lower === undefined, extract };
+  return { description: headerName === undefined ? regex : `${regex} in header ${header}`, needsBody: headerName === undefined, extract };
 }
 
 /** Captures a value from one item of a JSON array, or from one value of an object. */
-function itemOf(json: string, { where = {}, pick, value = '$' }: Exclude<CaptureOptions, string>): Extractor {
+function itemExtractorOf(json: string, { where = {}, pick, value = '$' }: Exclude<CaptureOptions, string>): Extractor {
   const path = parseJsonPath(json) as JsonPath;
-  const wanted = Object.entries(where).map(([at, is]) => ({
+  const expected = Object.entries(where).map(([at, is]) => ({
     path: parseJsonPath(at) as JsonPath,
     is: is === null ? null : compileTemplate(String(is)),
   }));
-  const kept = parseJsonPath(value) as JsonPath;
+  const valuePath = parseJsonPath(value) as JsonPath;
   const extract = (response: CheckedResponse): string | undefined => {
     const list = getAtJsonPath(response.json(), path);
     if (typeof list !== 'object' || list === null) return undefined;
-    const texts = wanted.map(({ is }) => (is === null ? null : response.render(is)));
-    const fits = (item: unknown): boolean =>
-      wanted.every(({ path: at }, index) => {
+    const texts = expected.map(({ is }) => (is === null ? null : response.render(is)));
+    const matchesConditions = (item: unknown): boolean =>
+      expected.every(({ path: at }, index) => {
         const found = getAtJsonPath(item, at) ?? null;
         return found === null ? texts[index] === null : jsonText(found) === texts[index];
       });
-    return textOrNothing(getAtJsonPath(picked(Object.values(list).filter(fits), pick, response), kept));
+    return textOrUndefined(getAtJsonPath(pickItem(Object.values(list).filter(matchesConditions), pick, response), valuePath));
   };
   const conditions = Object.entries(where).map(([at, is]) => `${at} is ${is}`);
   return { description: `${json}${conditions.length === 0 ? '' : ` where ${conditions.join(' and ')}`}`, needsBody: true, extract };
 }
 
-function picked<Item>(items: readonly Item[], pick: 'first' | 'last' | 'random' = 'first', { random }: CheckedResponse): Item | undefined {
+function pickItem<Item>(
+  items: readonly Item[],
+  pick: 'first' | 'last' | 'random' = 'first',
+  { random }: CheckedResponse,
+): Item | undefined {
   return pick === 'random' ? items[Math.floor(random() * items.length)] : items.at(pick === 'first' ? 0 : -1);
 }
 

@@ -1,7 +1,7 @@
 // Compiles a request of a scenario, once for all endpoints of a group: its templates, header fields, JSON paths,
 // patterns and metric series. At run time, a request without variables needs no string processing.
 
-import type { AuthOptions, CallOptions } from '../../plan/http-call-schema.ts';
+import type { AuthOptions, HttpCallOptions } from '../../plan/http-call-schema.ts';
 import type { StatusRange } from '../../plan/option-schemas.ts';
 import { compileTemplate, joinTemplates, type Template } from '../../plan/template.ts';
 import { urlEscape } from '../../plan/template-filters.ts';
@@ -73,26 +73,28 @@ export interface CompiledRequest {
   readonly captures: readonly ResponseCapture[];
   readonly metrics: RequestMetrics | undefined;
   /** The longest response time of this request over all endpoints. */
-  readonly longest: RecentMaxLatency;
+  readonly recentMaxLatency: RecentMaxLatency;
   readonly descriptions: ResponseDescriptions;
 }
 
 /** Returns the name of a request in tables and thresholds. */
-export const requestNameOf = ({ name, method, url }: Pick<CallOptions, 'name' | 'method' | 'url'>, defaultMethod = 'GET'): string =>
+export const requestNameOf = ({ name, method, url }: Pick<HttpCallOptions, 'name' | 'method' | 'url'>, defaultMethod = 'GET'): string =>
   name || `${method ?? defaultMethod} ${url}`;
 
-export function compileRequest(written: CallOptions, defaults: RequestDefaults): CompiledRequest {
-  const method = written.method ?? defaults.method;
-  const name = requestNameOf(written, method);
-  const expect = written.expect ?? defaults.expect;
-  const checks = (written.checks ?? []).map((check) => compileCheck(check, defaults.recorder));
-  const captures = Object.entries(written.save ?? written.captures).map(([captured, where]) => compileCapture(captured, where));
+export function compileRequest(source: HttpCallOptions, defaults: RequestDefaults): CompiledRequest {
+  const method = source.method ?? defaults.method;
+  const name = requestNameOf(source, method);
+  const expect = source.expect ?? defaults.expect;
+  const checks = (source.checks ?? []).map((check) => compileCheck(check, defaults.recorder));
+  const captures = Object.entries(source.save ?? source.captures).map(([captureName, captureOptions]) =>
+    compileCapture(captureName, captureOptions),
+  );
   const needsBody = [...checks, ...captures].some((each) => each.needsBody);
-  const url = compileUrl(absoluteUrl(defaults.baseUrl, written.url), written.query);
-  const compiled = compileBody(written, defaults.readFile);
+  const url = compileUrl(absoluteUrl(defaults.baseUrl, source.url), source.query);
+  const compiled = compileBody(source, defaults.readFile);
   const body = compiled?.body;
-  const auth = written.auth ?? defaults.auth;
-  const headers = compileHeaders(written, defaults.headers ?? {}, auth, compiled?.contentType);
+  const auth = source.auth ?? defaults.auth;
+  const headers = compileHeaders(source, defaults.headers ?? {}, auth, compiled?.contentType);
   const parsedUrl = url.constant === undefined ? undefined : splitUrl(url.constant);
   const fields = withUrlCredentials(constantFields(headers), url.constant);
   const isConstant = parsedUrl !== undefined && fields !== undefined && (body === undefined || body.constant !== undefined);
@@ -100,25 +102,25 @@ export function compileRequest(written: CallOptions, defaults: RequestDefaults):
     name,
     method,
     url,
-    baseUrl: written.url.startsWith('${') && defaults.baseUrl !== undefined ? compileTemplate(defaults.baseUrl) : undefined,
+    baseUrl: source.url.startsWith('${') && defaults.baseUrl !== undefined ? compileTemplate(defaults.baseUrl) : undefined,
     headers,
     body,
     parsedUrl,
     fields,
     constant: isConstant ? { ...parsedUrl, method, headers: fields, body: body?.constant } : undefined,
     sendOptions: {
-      timeoutMs: written.timeout ?? defaults.timeoutMs,
+      timeoutMs: source.timeout ?? defaults.timeoutMs,
       redirectsMax: defaults.redirectsMax ?? 0,
       body: needsBody ? 'text' : defaults.keepsBodyStart ? 'beginning' : 'count',
       expect,
     },
     expect,
-    retries: written.retries ?? defaults.retries ?? 0,
+    retries: source.retries ?? defaults.retries ?? 0,
     digest: auth === undefined ? null : digestLoginOf(auth),
     checks,
     captures,
     metrics: defaults.metricsOf?.(name, method),
-    longest: new RecentMaxLatency(),
+    recentMaxLatency: new RecentMaxLatency(),
     descriptions: new ResponseDescriptions(),
   };
 }
@@ -128,11 +130,11 @@ export function absoluteUrl(baseUrl: string | undefined, url: string): string {
   return url.startsWith('/') && baseUrl !== undefined ? baseUrl.replace(/\/$/, '') + url : url;
 }
 
-function compileUrl(written: string, query: CallOptions['query']): Template {
+function compileUrl(source: string, query: HttpCallOptions['query']): Template {
   // The fragment is never sent, so it is removed before the query is appended.
-  if (query === undefined) return compileTemplate(written, urlEscape);
-  const parts = [compileTemplate(written.replace(/#.*$/, ''), urlEscape), compileForm(query)];
-  return joinTemplates(parts, ([before = '', behind]) => `${before}${before.includes('?') ? '&' : '?'}${behind}`);
+  if (query === undefined) return compileTemplate(source, urlEscape);
+  const parts = [compileTemplate(source.replace(/#.*$/, ''), urlEscape), compileForm(query)];
+  return joinTemplates(parts, ([base = '', queryString]) => `${base}${base.includes('?') ? '&' : '?'}${queryString}`);
 }
 
 /**
@@ -140,7 +142,7 @@ function compileUrl(written: string, query: CallOptions['query']): Template {
  * and `auth` unless a header sets them.
  */
 function compileHeaders(
-  written: CallOptions,
+  source: HttpCallOptions,
   defaults: Readonly<Record<string, string>>,
   auth: AuthOptions | undefined,
   contentType: string | undefined,
@@ -149,7 +151,7 @@ function compileHeaders(
   if (contentType !== undefined) fields.set('content-type', compileTemplate(contentType));
   const authorization = auth === undefined ? undefined : authorizationOf(auth);
   if (authorization !== undefined) fields.set('authorization', authorization);
-  for (const [name, value] of [...Object.entries(defaults), ...Object.entries(written.headers)])
+  for (const [name, value] of [...Object.entries(defaults), ...Object.entries(source.headers)])
     fields.set(name.toLowerCase(), compileTemplate(value));
   return [...fields];
 }

@@ -26,7 +26,7 @@ interface Cookie {
   readonly isHostOnly: boolean;
   readonly path: string;
   readonly isSecure: boolean;
-  readonly endsMs: number;
+  readonly expiresMs: number;
 }
 
 /** The per-site limit of browsers. Without it, a target could grow the generator's memory with every response. */
@@ -43,8 +43,8 @@ export function createCookieJar(): CookieJar {
       for (const line of typeof lines === 'string' ? [lines] : lines) {
         const cookie = parseCookie(line, from, fields.date, nowMs);
         if (cookie === undefined) continue;
-        const at = cookies.findIndex((other) => isSame(other, cookie));
-        if (cookie.endsMs <= nowMs) {
+        const at = cookies.findIndex((other) => isSameCookie(other, cookie));
+        if (cookie.expiresMs <= nowMs) {
           if (at >= 0) cookies = cookies.toSpliced(at, 1);
         } else if (at >= 0) cookies[at] = cookie;
         else if (cookies.length < COOKIES_MAX) cookies.push(cookie);
@@ -53,18 +53,18 @@ export function createCookieJar(): CookieJar {
     headerFor({ origin, path }, nowMs) {
       if (cookies.length === 0) return undefined;
       const host = hostOf(origin);
-      const isSafe = isTrustworthy(origin, host);
-      const sent = cookies.filter(
+      const isSecureContext = isTrustworthy(origin, host);
+      const matching = cookies.filter(
         (cookie) =>
-          cookie.endsMs > nowMs &&
+          cookie.expiresMs > nowMs &&
           (cookie.isHostOnly ? host === cookie.domain : domainMatches(host, cookie.domain)) &&
           pathMatches(path, cookie.path) &&
-          (isSafe || !cookie.isSecure),
+          (isSecureContext || !cookie.isSecure),
       );
-      if (sent.length === 0) return undefined;
+      if (matching.length === 0) return undefined;
       // Longer paths first, otherwise in creation order.
-      if (sent.length > 1) sent.sort((one, other) => other.path.length - one.path.length);
-      return sent.map(({ name, value }) => (name === '' ? value : `${name}=${value}`)).join('; ');
+      if (matching.length > 1) matching.sort((one, other) => other.path.length - one.path.length);
+      return matching.map(({ name, value }) => (name === '' ? value : `${name}=${value}`)).join('; ');
     },
     clear() {
       cookies = [];
@@ -72,18 +72,18 @@ export function createCookieJar(): CookieJar {
   };
 }
 
-const isSame = (one: Cookie, other: Cookie): boolean =>
+const isSameCookie = (one: Cookie, other: Cookie): boolean =>
   one.name === other.name && one.domain === other.domain && one.path === other.path && one.isHostOnly === other.isHostOnly;
 
 /** RFC 6265, 5.2 and 5.3. Returns undefined if the cookie is invalid or this host may not set it. */
 function parseCookie(line: string, from: SplitUrl, date: string | undefined, nowMs: number): Cookie | undefined {
-  const [pair = '', ...written] = line.split(';');
+  const [pair = '', ...attributeTexts] = line.split(';');
   const equals = pair.indexOf('=');
   const name = equals < 0 ? '' : pair.slice(0, equals).trim();
   const value = pair.slice(equals + 1).trim();
   if (name === '' && value === '') return undefined;
   const attributes = new Map<string, string>();
-  for (const attribute of written) {
+  for (const attribute of attributeTexts) {
     const at = attribute.indexOf('=');
     const key = (at < 0 ? attribute : attribute.slice(0, at)).trim().toLowerCase();
     attributes.set(key, at < 0 ? '' : attribute.slice(at + 1).trim());
@@ -93,7 +93,7 @@ function parseCookie(line: string, from: SplitUrl, date: string | undefined, now
   if (domain !== '' && !domainMatches(host, domain)) return undefined;
   const path = attributes.get('path') ?? '';
   const isSecure = attributes.has('secure');
-  const isHostOnly = domain === '' || isAddress(host);
+  const isHostOnly = domain === '' || isIpAddress(host);
   if (isSecure ? !isTrustworthy(from.origin, host) : mustBeSecure(name, attributes)) return undefined;
   if (/^__host-/i.test(name) && !(isHostOnly && path === '/')) return undefined;
   return {
@@ -103,7 +103,7 @@ function parseCookie(line: string, from: SplitUrl, date: string | undefined, now
     isHostOnly,
     path: path.startsWith('/') ? path : defaultPath(from.path),
     isSecure,
-    endsMs: nowMs + lifetimeMs(attributes, date),
+    expiresMs: nowMs + lifetimeMs(attributes, date),
   };
 }
 
@@ -136,15 +136,15 @@ const hostOf = (origin: string): string =>
     .replace(/:\d+$/, '')
     .toLowerCase();
 
-const isAddress = (host: string): boolean => host.startsWith('[') || /^[\d.]+$/.test(host);
+const isIpAddress = (host: string): boolean => host.startsWith('[') || /^[\d.]+$/.test(host);
 
 /** RFC 6265, 5.1.3. A domain without a dot matches only itself, because it would otherwise cover a whole top-level domain. */
 const domainMatches = (host: string, domain: string): boolean =>
-  host === domain || (domain.includes('.') && host.endsWith(`.${domain}`) && !isAddress(host));
+  host === domain || (domain.includes('.') && host.endsWith(`.${domain}`) && !isIpAddress(host));
 
-function pathMatches(path: string, folder: string): boolean {
-  if (!path.startsWith(folder)) return false;
-  return folder.endsWith('/') || path.length === folder.length || '/?'.includes(path[folder.length] as string);
+function pathMatches(path: string, cookiePath: string): boolean {
+  if (!path.startsWith(cookiePath)) return false;
+  return cookiePath.endsWith('/') || path.length === cookiePath.length || '/?'.includes(path[cookiePath.length] as string);
 }
 
 /** Browsers treat loopback as a secure context, to support local development. */
@@ -156,16 +156,21 @@ const isTrustworthy = (origin: string, host: string): boolean =>
  * there are none. Cookies already in the list take precedence, and all are sent in one header (RFC 6265, 5.4).
  */
 export function withCookies(fields: readonly string[], to: SplitUrl, jar: CookieJar, nowMs: number): readonly string[] {
-  const kept = jar.headerFor(to, nowMs);
-  if (kept === undefined) return fields;
+  const jarCookies = jar.headerFor(to, nowMs);
+  if (jarCookies === undefined) return fields;
   let at = 0;
   while (at < fields.length && fields[at] !== 'cookie') at += 2;
-  const own = fields[at + 1];
-  return [...fields.slice(0, at), 'cookie', own === undefined ? kept : mergeCookies(own, kept), ...fields.slice(at + 2)];
+  const explicit = fields[at + 1];
+  return [
+    ...fields.slice(0, at),
+    'cookie',
+    explicit === undefined ? jarCookies : mergeCookies(explicit, jarCookies),
+    ...fields.slice(at + 2),
+  ];
 }
 
-function mergeCookies(own: string, kept: string): string {
+function mergeCookies(explicit: string, jarCookies: string): string {
   const nameOf = (cookie: string): string => cookie.slice(0, cookie.indexOf('=')).trim();
-  const ownNames = new Set(own.split(';').map(nameOf));
-  return [own, ...kept.split('; ').filter((cookie) => !ownNames.has(nameOf(cookie)))].join('; ');
+  const explicitNames = new Set(explicit.split(';').map(nameOf));
+  return [explicit, ...jarCookies.split('; ').filter((cookie) => !explicitNames.has(nameOf(cookie)))].join('; ');
 }

@@ -15,7 +15,7 @@ const EXCERPT_LENGTH_MAX = 160;
 const REQUEST_BODY_LENGTH_MAX = 16 * 1024;
 
 /** Removes the start of a secret from the end of a text that was cut off, where masking would not recognize it. */
-function withoutCutSecret(text: string, secrets: readonly string[]): string {
+function trimTruncatedSecret(text: string, secrets: readonly string[]): string {
   if (Buffer.byteLength(text) < EXCERPT_SOURCE_BYTES / 2) return text;
   let cutAt = text.length;
   for (const secret of secrets)
@@ -26,7 +26,7 @@ function withoutCutSecret(text: string, secrets: readonly string[]): string {
 
 /** `secrets` are values to mask wherever they appear. */
 export function excerpt(text: string, secrets: readonly string[]): string {
-  const source = withoutCutSecret(text.slice(0, EXCERPT_SOURCE_BYTES), secrets);
+  const source = trimTruncatedSecret(text.slice(0, EXCERPT_SOURCE_BYTES), secrets);
   const line = sanitizeLine(maskCredentials(source, secrets).replace(/\s+/g, ' ').trim());
   const start = line.slice(0, EXCERPT_LENGTH_MAX).toWellFormed();
   if (start.split('\ufffd').length - 1 > Math.max(2, start.length / 10)) return '(binary data)';
@@ -35,8 +35,8 @@ export function excerpt(text: string, secrets: readonly string[]): string {
 
 /** `: field "sku" is required`, to follow a status; empty when there is no body or it cannot be decoded. */
 export function bodySuffix(bytes: Uint8Array, headers: IncomingHttpHeaders, secrets: () => readonly string[]): string {
-  const shown = bytes.length === 0 ? '' : excerpt(bodyStart(bytes, headers, EXCERPT_SOURCE_BYTES), secrets());
-  return shown === '' ? '' : `: ${shown}`;
+  const bodyExcerpt = bytes.length === 0 ? '' : excerpt(bodyStart(bytes, headers, EXCERPT_SOURCE_BYTES), secrets());
+  return bodyExcerpt === '' ? '' : `: ${bodyExcerpt}`;
 }
 
 /** A multipart body consists of several buffers. */
@@ -51,22 +51,22 @@ function searchedText(body: HttpRequest['body']): string {
 /** The credentials in a request's headers, query and body. Validation errors often repeat them. */
 export function secretsSent({ path, headers, body }: Pick<HttpRequest, 'path' | 'headers' | 'body'>): string[] {
   const values = secretFieldValues(`${path} ${searchedText(body)}`);
-  const named: string[] = [];
+  const headerSecrets: string[] = [];
   for (let index = 0; index < headers.length; index += 2) {
     const name = (headers[index] as string).toLowerCase();
     const value = headers[index + 1] as string;
     if (name === 'cookie') values.push(...value.split(';').map((pair) => pair.slice(pair.indexOf('=') + 1)));
-    else if (name.endsWith('authorization')) values.push(...credentialsIn(value));
-    else named.push(...secretValuesOf({ [name]: value }));
+    else if (name.endsWith('authorization')) values.push(...extractCredentials(value));
+    else headerSecrets.push(...secretValuesOf({ [name]: value }));
   }
-  return [...named, ...values.flatMap((secret) => secretValuesOf({ secret }))];
+  return [...headerSecrets, ...values.flatMap((secret) => secretValuesOf({ secret }))];
 }
 
 /** The values of the cookies that the jar holds for the request of this response. */
 export const cookieSecrets = (jar: CookieJar | null, { request, endMs }: HttpResponse): string[] =>
   jar === null ? [] : secretsSent({ path: '', headers: withCookies([], request, jar, endMs), body: undefined });
 
-function credentialsIn(authorization: string): string[] {
+function extractCredentials(authorization: string): string[] {
   const token = authorization.slice(authorization.indexOf(' ') + 1);
   if (!/^basic /i.test(authorization)) return [token];
   const login = Buffer.from(token, 'base64').toString();

@@ -69,7 +69,7 @@ export class HttpExchange implements HttpResponse {
   readonly #owner: ExchangeOwner;
   /** True during start(). A request that is sent synchronously uses the dispatch time as its send time. */
   #isDispatching = false;
-  #carrier: AbortableTransfer | null = null;
+  #transfer: AbortableTransfer | null = null;
   #fields: () => IncomingHttpHeaders = noFields;
   #chunks: Buffer[] = [];
   /** The decoded body, cached on first use. */
@@ -91,7 +91,7 @@ export class HttpExchange implements HttpResponse {
    * simultaneous events share one reading.
    */
   start(dispatcher: RequestDispatcher, request: HttpRequest, headers: readonly string[], options: ExchangeOptions): void {
-    this.#begin(request, options);
+    this.#reset(request, options);
     this.#isOpen = true;
     this.#isDispatching = true;
     try {
@@ -105,12 +105,12 @@ export class HttpExchange implements HttpResponse {
 
   /** Ends the exchange without sending, because the target is not allowed. */
   refuse(request: HttpRequest, options: ExchangeOptions): void {
-    this.#begin(request, options);
+    this.#reset(request, options);
     this.#isOpen = true;
     this.#end('refused', options.nowMs);
   }
 
-  #begin(request: HttpRequest, { nowMs, dueMs, deadlineMs, redirects, body, expect, memory }: ExchangeOptions): void {
+  #reset(request: HttpRequest, { nowMs, dueMs, deadlineMs, redirects, body, expect, memory }: ExchangeOptions): void {
     this.releaseBody();
     this.#memory = memory;
     this.request = request;
@@ -128,7 +128,7 @@ export class HttpExchange implements HttpResponse {
     this.deadlineMs = deadlineMs;
     this.#body = body;
     this.#expect = expect;
-    this.#carrier = null;
+    this.#transfer = null;
     this.#fields = noFields;
   }
 
@@ -138,7 +138,7 @@ export class HttpExchange implements HttpResponse {
   }
 
   text(): string {
-    return this.#read().text;
+    return this.#decodeBody().text;
   }
 
   content(): Uint8Array {
@@ -147,10 +147,10 @@ export class HttpExchange implements HttpResponse {
 
   get bodyProblem(): string | null {
     if (this.#body === 'text' && this.bodyBytes > BODY_BYTES_MAX) return `it exceeds the limit of ${BODY_BYTES_MAX >> 20} MiB`;
-    return this.#read().problem;
+    return this.#decodeBody().problem;
   }
 
-  #read(): BodyText {
+  #decodeBody(): BodyText {
     if (this.#chunks.length === 0) return NO_TEXT;
     const [first] = this.#chunks;
     this.#text ??= bodyText(this.#chunks.length === 1 && first !== undefined ? first : Buffer.concat(this.#chunks), this.headers);
@@ -174,9 +174,9 @@ export class HttpExchange implements HttpResponse {
   cut(ended: 'timeout' | 'interrupted'): void {
     if (!this.#isOpen) return;
     this.isAbandoned = true;
-    const carrier = this.#carrier;
+    const transfer = this.#transfer;
     this.#end(ended, this.#clock.nowMs());
-    carrier?.abort(new Error(ended));
+    transfer?.abort(new Error(ended));
   }
 
   /** Injects the fault `cut`: the exchange fails as if its connection had broken. */
@@ -185,9 +185,9 @@ export class HttpExchange implements HttpResponse {
   }
 
   /** Records that the request is being sent. `transfer` can abort it. */
-  sent(carrier: AbortableTransfer): void {
-    if (!this.#isOpen) return carrier.abort(new Error('aborted before it was sent'));
-    this.#carrier = carrier;
+  sent(transfer: AbortableTransfer): void {
+    if (!this.#isOpen) return transfer.abort(new Error('aborted before it was sent'));
+    this.#transfer = transfer;
     this.sentMs = this.#isDispatching ? this.dispatchedMs : this.#clock.nowMs();
   }
   begin(status: number, fields: () => IncomingHttpHeaders, atMs = this.#clock.nowMs()): void {
@@ -203,15 +203,15 @@ export class HttpExchange implements HttpResponse {
     this.leadByte ??= bytes[0];
     this.bodyBytes += bytes.length;
     if (this.#body === 'count') return;
-    const room = (this.#body === 'text' ? BODY_BYTES_MAX : EXCERPT_SOURCE_BYTES) - (this.bodyBytes - bytes.length);
+    const remainingBytes = (this.#body === 'text' ? BODY_BYTES_MAX : EXCERPT_SOURCE_BYTES) - (this.bodyBytes - bytes.length);
     // Copy the bytes, because the connection owns the buffer.
-    if (room <= 0) return;
-    const kept = Math.min(room, bytes.length);
-    if (this.#memory !== null && !this.#takeMemory(this.#memory, kept)) return;
-    this.#chunks.push(Buffer.from(bytes.subarray(0, kept)));
+    if (remainingBytes <= 0) return;
+    const keptBytes = Math.min(remainingBytes, bytes.length);
+    if (this.#memory !== null && !this.#reserveMemory(this.#memory, keptBytes)) return;
+    this.#chunks.push(Buffer.from(bytes.subarray(0, keptBytes)));
   }
 
-  #takeMemory(memory: BodyMemoryBudget, bytes: number): boolean {
+  #reserveMemory(memory: BodyMemoryBudget, bytes: number): boolean {
     const { bytesMax, bodyBytesMax } = memory;
     if (this.#bytesKept + bytes > bodyBytesMax)
       return this.#abort('UND_ERR_RES_EXCEEDED_MAX_SIZE', `a body of more than ${bodyBytesMax >> 20} MiB`);
@@ -224,12 +224,12 @@ export class HttpExchange implements HttpResponse {
 
   /** Fails the exchange and aborts the transfer. The error code determines which side is at fault. */
   #abort(code: string, message: string): false {
-    const carrier = this.#carrier;
+    const transfer = this.#transfer;
     this.isAbandoned = true;
     this.error = Object.assign(new Error(message), { code });
     this.#end('failed', this.#clock.nowMs());
     this.releaseBody();
-    carrier?.abort(this.error);
+    transfer?.abort(this.error);
     return false;
   }
 
@@ -245,7 +245,7 @@ export class HttpExchange implements HttpResponse {
   #end(ended: RequestEnd, atMs: number): void {
     if (!this.#isOpen) return;
     this.#isOpen = false;
-    this.#carrier = null;
+    this.#transfer = null;
     this.ended = ended;
     this.endMs = atMs;
     this.#owner.onExchangeEnd(this);

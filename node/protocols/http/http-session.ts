@@ -55,16 +55,16 @@ export class HttpSession implements RequestObserver {
   #cookieChecksLeft = COOKIE_CHECKS_MAX;
   readonly #client: HttpClient;
   /** The request in progress. */
-  #call: CompiledRequest | null = null;
+  #current: CompiledRequest | null = null;
   /** Start of the wait for the pending response, or NaN if none is pending. */
-  #sinceMs = Number.NaN;
+  #waitingSinceMs = Number.NaN;
   #isExpected = false;
   /** Time at which the request must be retried, or null if it is finished. */
   #retryAtMs: number | null = null;
   #retries = 0;
   #isChallenged = false;
   /** Null until a server sends a Digest challenge. */
-  #digests: DigestAuthenticator | null = null;
+  #digestAuthenticator: DigestAuthenticator | null = null;
   /** Retry-After of the last 429 or 503 response to this request, or 0 if there was none. */
   retryAfterMs = 0;
   #captured: Record<string, string> = {};
@@ -102,7 +102,7 @@ export class HttpSession implements RequestObserver {
 
   /** Returns true if the pending request has waited much longer than any recent response took. */
   isOverdue(nowMs: number): boolean {
-    return nowMs - this.#sinceMs > (this.#call?.longest.overdueAfterMs(OVERDUE_MS_MIN) ?? OVERDUE_MS_MIN);
+    return nowMs - this.#waitingSinceMs > (this.#current?.recentMaxLatency.overdueAfterMs(OVERDUE_MS_MIN) ?? OVERDUE_MS_MIN);
   }
 
   /** Sets the deadline for leaving. See HttpClient.leaveBy. */
@@ -119,36 +119,36 @@ export class HttpSession implements RequestObserver {
   }
 
   /** Performs one request, including its redirects and retries. */
-  async perform(call: CompiledRequest, dueMs: number): Promise<RequestOutcome> {
-    const request = renderRequest(call, this.#context.values, this.#captured);
+  async perform(compiled: CompiledRequest, dueMs: number): Promise<RequestOutcome> {
+    const request = renderRequest(compiled, this.#context.values, this.#captured);
     if (typeof request === 'string') {
       this.lastEndMs = this.#transport.clock.nowMs();
       this.#context.reportGeneratorError('cannot-render', request);
       return 'no-answer';
     }
-    this.#call = call;
+    this.#current = compiled;
     this.retryAfterMs = 0;
     this.#retries = 0;
     this.#isChallenged = false;
-    let response = await this.#send(request, dueMs, call);
+    let response = await this.#send(request, dueMs, compiled);
     for (let retryAtMs = this.#retryAtMs; retryAtMs !== null; retryAtMs = this.#retryAtMs) {
       const { clock } = this.#transport;
       if (retryAtMs > response.endMs && (await clock.until(retryAtMs, this.#context.signal)) === 'aborted') {
-        call.metrics?.giveUp();
-        this.#reportFailure(call, response);
+        compiled.metrics?.giveUp();
+        this.#reportFailure(compiled, response);
         return 'left';
       }
-      response = await this.#send(response.request, retryAtMs, call);
+      response = await this.#send(response.request, retryAtMs, compiled);
     }
     this.lastEndMs = response.endMs;
-    this.#sinceMs = Number.NaN;
+    this.#waitingSinceMs = Number.NaN;
     switch (response.ended) {
       case 'answered':
-        return this.#evaluate(call, response);
+        return this.#evaluate(compiled, response);
       case 'interrupted':
         return 'left';
       case 'refused':
-        this.#reportDisallowedTarget(call, response);
+        this.#reportDisallowedTarget(compiled, response);
         return 'no-answer';
       default:
         return 'no-answer';
@@ -158,34 +158,34 @@ export class HttpSession implements RequestObserver {
   #send(request: HttpRequest, dueMs: number, { digest, sendOptions }: CompiledRequest): Promise<HttpResponse> {
     this.#retryAtMs = null;
     // A request that is behind schedule is sent when the previous one ends.
-    this.#sinceMs = Math.max(dueMs, this.lastEndMs);
-    return this.#client.send(digest === null ? request : (this.#digests?.authorize(request) ?? request), dueMs, sendOptions);
+    this.#waitingSinceMs = Math.max(dueMs, this.lastEndMs);
+    return this.#client.send(digest === null ? request : (this.#digestAuthenticator?.authorize(request) ?? request), dueMs, sendOptions);
   }
 
-  #evaluate(call: CompiledRequest, response: HttpResponse): RequestOutcome {
-    const hasAllCaptures = this.#runChecksAndCaptures(call, response);
-    if (call.sendOptions.body !== 'count' || !this.#isExpected) this.#client.releaseBody();
+  #evaluate(compiled: CompiledRequest, response: HttpResponse): RequestOutcome {
+    const hasAllCaptures = this.#runChecksAndCaptures(compiled, response);
+    if (compiled.sendOptions.body !== 'count' || !this.#isExpected) this.#client.releaseBody();
     return hasAllCaptures && this.#isExpected ? 'ok' : 'failed';
   }
 
   onRequestEnd(response: HttpResponse, redirection: Redirection): void {
-    const call = this.#call;
-    if (call === null) return;
+    const compiled = this.#current;
+    if (compiled === null) return;
     const { ended, status } = response;
-    this.#sinceMs = redirection === 'followed' ? response.endMs : Number.NaN;
-    this.#retryAtMs = ended === 'answered' && redirection === 'none' && status >= 400 ? this.#nextRetryMs(call, response) : null;
+    this.#waitingSinceMs = redirection === 'followed' ? response.endMs : Number.NaN;
+    this.#retryAtMs = ended === 'answered' && redirection === 'none' && status >= 400 ? this.#nextRetryMs(compiled, response) : null;
     // Time spent waiting to be dispatched is not part of the server's response time.
     const waitedMs = response.endMs - response.dispatchedMs;
-    if (ended === 'answered') call.longest.record(waitedMs, response.endMs);
+    if (ended === 'answered') compiled.recentMaxLatency.record(waitedMs, response.endMs);
     this.#isExpected =
       ended === 'interrupted'
-        ? waitedMs <= call.longest.overdueAfterMs()
-        : this.#retryAtMs !== null || (ended === 'answered' && redirection !== 'too-many' && isStatusIn(status, call.expect));
-    call.metrics?.add(response, this.#retryAtMs === null ? this.#isExpected : null);
+        ? waitedMs <= compiled.recentMaxLatency.overdueAfterMs()
+        : this.#retryAtMs !== null || (ended === 'answered' && redirection !== 'too-many' && isStatusIn(status, compiled.expect));
+    compiled.metrics?.add(response, this.#retryAtMs === null ? this.#isExpected : null);
     if (redirection === 'too-many') {
-      const example = `${call.name}: still redirected after ${response.redirects} redirects, at ${response.request.path}`;
+      const example = `${compiled.name}: still redirected after ${response.redirects} redirects, at ${response.request.path}`;
       this.#context.fail('redirect-limit', example);
-    } else if (!this.#isExpected) this.#reportFailure(call, response);
+    } else if (!this.#isExpected) this.#reportFailure(compiled, response);
     else if (this.#cookies === null && ended === 'answered') this.#noteDroppedCookie(response);
   }
 
@@ -203,19 +203,19 @@ export class HttpSession implements RequestObserver {
     const { signal, values, rng } = this.#context;
     if (signal.aborted) return null;
     if (status === 401 && digest !== null) {
-      this.#digests ??= new DigestAuthenticator();
+      this.#digestAuthenticator ??= new DigestAuthenticator();
       const cnonce = Math.floor(rng.float() * 2 ** 48).toString(16);
-      const isSecond = this.#isChallenged;
+      const isRetry = this.#isChallenged;
       this.#isChallenged = true;
-      return this.#digests.handleChallenge(digest, response, isSecond, values, this.#captured, cnonce) ? endMs : null;
+      return this.#digestAuthenticator.handleChallenge(digest, response, isRetry, values, this.#captured, cnonce) ? endMs : null;
     }
     if (!isBusy || this.#retries >= retries) return null;
     const waitMs = exponentialBackoffMs(RETRY_MS_FIRST, this.#retries++);
     return endMs + (this.retryAfterMs || waitMs);
   }
 
-  #reportFailure(call: CompiledRequest, response: HttpResponse): void {
-    const { side, cause, example, fields } = requestErrorOf(call.name, response, () => this.#describe(call, response));
+  #reportFailure(compiled: CompiledRequest, response: HttpResponse): void {
+    const { side, cause, example, fields } = requestErrorOf(compiled.name, response, () => this.#describe(compiled, response));
     const { fail, reportGeneratorError } = this.#context;
     const hint = response.ended === 'answered' ? this.#hint(response) : '';
     // A long body must not push the hint beyond the length that a report keeps.
@@ -234,8 +234,8 @@ export class HttpSession implements RequestObserver {
 
   /** Hints at the most common cause of a 401 or 403 after a form login. */
   #hint({ status, request }: HttpResponse): string {
-    const isUnknown = (status === 401 || status === 403) && this.#hasDroppedCookie && !request.headers.includes('authorization');
-    return isUnknown ? ' (cookie not kept: add `cookies: true`)' : '';
+    const isAnonymous = (status === 401 || status === 403) && this.#hasDroppedCookie && !request.headers.includes('authorization');
+    return isAnonymous ? ' (cookie not kept: add `cookies: true`)' : '';
   }
 
   #reportDisallowedTarget({ name }: CompiledRequest, { request, redirects }: HttpResponse): void {
@@ -248,13 +248,13 @@ export class HttpSession implements RequestObserver {
    * Runs the checks and captures on a response. Returns false if a required capture found nothing, because later
    * requests would lack its value.
    */
-  #runChecksAndCaptures(call: CompiledRequest, response: HttpResponse): boolean {
-    const { name, checks, captures, sendOptions } = call;
+  #runChecksAndCaptures(compiled: CompiledRequest, response: HttpResponse): boolean {
+    const { name, checks, captures, sendOptions } = compiled;
     if (checks.length === 0 && captures.length === 0) return true;
     const { status, endMs, dueMs } = response;
-    const isRead = sendOptions.body === 'text';
-    const text = isRead ? response.text() : '';
-    const problem = isRead ? response.bodyProblem : null;
+    const hasBodyText = sendOptions.body === 'text';
+    const text = hasBodyText ? response.text() : '';
+    const problem = hasBodyText ? response.bodyProblem : null;
     const checked: CheckedResponse = {
       status,
       headers: () => response.headers,
@@ -265,11 +265,17 @@ export class HttpSession implements RequestObserver {
       render: (template) => template.constant ?? template.render(this.#context.values, this.#captured),
     };
     for (const check of checks) {
-      const holds = check.passes(checked);
-      check.series?.add(holds);
-      this.#transport.trace?.({ kind: 'check', name: check.name, passed: holds, source: check.source, found: check.find(checked) ?? null });
-      if (!holds && !(check.needsBody && problem !== null))
-        this.#context.fail(`check-failed:${check.name}`, `${name} ${this.#describe(call, response)}`, { request: name });
+      const passed = check.passes(checked);
+      check.series?.add(passed);
+      this.#transport.trace?.({
+        kind: 'check',
+        name: check.name,
+        passed: passed,
+        source: check.source,
+        found: check.find(checked) ?? null,
+      });
+      if (!passed && !(check.needsBody && problem !== null))
+        this.#context.fail(`check-failed:${check.name}`, `${name} ${this.#describe(compiled, response)}`, { request: name });
     }
     // The body could not be decoded, so failed body checks would be misleading.
     if (problem !== null) this.#context.fail('body-unreadable', `${name}: the response body cannot be checked: ${problem}`);
@@ -283,7 +289,7 @@ export class HttpSession implements RequestObserver {
         foundAll = false;
         // After an unexpected status or an unreadable body, a missing value is not a separate error.
         if (problem !== null || !this.#isExpected) continue;
-        const example = `${name}: no value at ${capture.description} for '${capture.name}'; the request ${this.#describe(call, response)}`;
+        const example = `${name}: no value at ${capture.description} for '${capture.name}'; the request ${this.#describe(compiled, response)}`;
         this.#context.fail(`capture-failed:${capture.name}`, example, { request: name });
       } else {
         this.#captured[capture.key] = value;

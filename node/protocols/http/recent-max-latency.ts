@@ -29,13 +29,13 @@ export class RecentMaxLatency {
     return Math.max(minMs, OVERDUE_FACTOR * this.ms);
   }
 
-  record(tookMs: number, atMs: number): void {
+  record(durationMs: number, atMs: number): void {
     if (++this.#responses > RESPONSES_MIN && atMs - this.#sinceMs > PERIOD_MS) {
       this.#previousMaxMs = this.#currentMaxMs;
       this.#currentMaxMs = 0;
       this.#responses = 1;
       this.#sinceMs = atMs;
     }
-    if (tookMs > this.#currentMaxMs) this.#currentMaxMs = tookMs;
+    if (durationMs > this.#currentMaxMs) this.#currentMaxMs = durationMs;
   }
 }

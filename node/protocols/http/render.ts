@@ -7,22 +7,23 @@ import type { HttpRequest, SplitUrl } from './types.ts';
 import { resolveLocation, splitUrl, withUrlCredentials } from './url.ts';
 
 /** Returns the request, or an error message if a variable has no value or the URL is invalid. */
-export function renderRequest(call: CompiledRequest, values: TemplateValues, captured: TemplateValues): HttpRequest | string {
-  if (call.constant !== undefined) return call.constant;
-  const url = call.parsedUrl === undefined ? call.url.render(values, captured) : undefined;
+export function renderRequest(compiled: CompiledRequest, values: TemplateValues, captured: TemplateValues): HttpRequest | string {
+  if (compiled.constant !== undefined) return compiled.constant;
+  const url = compiled.parsedUrl === undefined ? compiled.url.render(values, captured) : undefined;
   const parsedUrl =
-    call.parsedUrl ?? (url === undefined ? undefined : (splitUrl(url) ?? linkFrom(call.baseUrl?.render(values, captured), url)));
-  const body = call.body?.render(values, captured);
-  const headers = withUrlCredentials(call.fields ?? renderFields(call.headers, values, captured), url);
-  if (parsedUrl === undefined || headers === undefined || (call.body !== undefined && body === undefined)) {
-    const missing = [...new Set(templatesOf(call).flatMap((template) => missingNames(template, values, captured)))];
-    return missing.length > 0 ? `${call.name}: no value for ${missing.join(', ')}` : `${call.name}: not an http(s) URL: ${url}`;
+    compiled.parsedUrl ??
+    (url === undefined ? undefined : (splitUrl(url) ?? resolveRelativeLink(compiled.baseUrl?.render(values, captured), url)));
+  const body = compiled.body?.render(values, captured);
+  const headers = withUrlCredentials(compiled.fields ?? renderFields(compiled.headers, values, captured), url);
+  if (parsedUrl === undefined || headers === undefined || (compiled.body !== undefined && body === undefined)) {
+    const missing = [...new Set(templatesOf(compiled).flatMap((template) => missingNames(template, values, captured)))];
+    return missing.length > 0 ? `${compiled.name}: no value for ${missing.join(', ')}` : `${compiled.name}: not an http(s) URL: ${url}`;
   }
-  return { ...parsedUrl, method: call.method, headers, body };
+  return { ...parsedUrl, method: compiled.method, headers, body };
 }
 
 /** Resolves a relative link from a response, such as `/items?page=2`. */
-function linkFrom(baseUrl: string | undefined, link: string): SplitUrl | undefined {
+function resolveRelativeLink(baseUrl: string | undefined, link: string): SplitUrl | undefined {
   const base = baseUrl === undefined ? undefined : splitUrl(baseUrl);
   return base === undefined ? undefined : resolveLocation(base, link);
 }

@@ -3,7 +3,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { basename, extname } from 'node:path';
-import type { CallOptions, FormOptions, PartOptions } from '../../plan/http-call-schema.ts';
+import type { FormOptions, HttpCallOptions, PartOptions } from '../../plan/http-call-schema.ts';
 import { compileJsonTemplate, compileTemplate, joinTemplates, type Template } from '../../plan/template.ts';
 import type { RequestBody } from './types.ts';
 
@@ -16,31 +16,31 @@ export interface CompiledBody {
   readonly contentType: string | undefined;
 }
 
-export function compileBody({ json, text, form, multipart, file }: CallOptions, readFile: FileReader): CompiledBody | undefined {
+export function compileBody({ json, text, form, multipart, file }: HttpCallOptions, readFile: FileReader): CompiledBody | undefined {
   if (json !== undefined) return { body: compileJsonTemplate(json), contentType: 'application/json' };
   if (text !== undefined) return { body: compileTemplate(text), contentType: undefined };
   if (form !== undefined) return { body: compileForm(form), contentType: 'application/x-www-form-urlencoded' };
   if (multipart !== undefined) return compileMultipart(multipart, readFile);
   if (file === undefined) return undefined;
   const bytes = readFile(file);
-  return { body: { source: file, names: [], constant: bytes, render: () => bytes }, contentType: typeOf(file) };
+  return { body: { source: file, names: [], constant: bytes, render: () => bytes }, contentType: mediaTypeOf(file) };
 }
 
 /** Returns the files that a request sends, with their keys in its options. */
 export function requestFilesOf({
   file,
   multipart = {},
-}: Pick<CallOptions, 'file' | 'multipart'>): { readonly key: string; readonly path: string }[] {
+}: Pick<HttpCallOptions, 'file' | 'multipart'>): { readonly key: string; readonly path: string }[] {
   const parts = Object.entries(multipart).flatMap(([field, values]) => [values].flat().map((part) => [field, part] as const));
-  const inParts = parts.flatMap(([field, part]) =>
+  const partFiles = parts.flatMap(([field, part]) =>
     typeof part === 'string' || 'text' in part ? [] : [{ key: `multipart.${field}`, path: part.file }],
   );
-  return file === undefined ? inParts : [{ key: 'file', path: file }, ...inParts];
+  return file === undefined ? partFiles : [{ key: 'file', path: file }, ...partFiles];
 }
 
 /** Compiles application/x-www-form-urlencoded data, for a body or a query string. */
-export function compileForm(written: FormOptions): Template {
-  const fields = Object.entries(written).flatMap(([field, values]) => [values].flat().map((value) => [field, value] as const));
+export function compileForm(options: FormOptions): Template {
+  const fields = Object.entries(options).flatMap(([field, values]) => [values].flat().map((value) => [field, value] as const));
   return joinTemplates(
     fields.map(([, value]) => compileTemplate(value)),
     (texts) => new URLSearchParams(fields.map(([field], index): [string, string] => [field, texts[index] ?? ''])).toString(),
@@ -48,14 +48,14 @@ export function compileForm(written: FormOptions): Template {
 }
 
 /** RFC 7578, with names encoded as browsers do (HTML standard, "multipart form data"). */
-function compileMultipart(written: NonNullable<CallOptions['multipart']>, readFile: FileReader): CompiledBody {
+function compileMultipart(options: NonNullable<HttpCallOptions['multipart']>, readFile: FileReader): CompiledBody {
   const boundary = `----quilt-swarm-${randomBytes(12).toString('hex')}`;
   const texts: Template[] = [];
   /** For each text, the file that follows it, if any. */
   const files: (Buffer | null)[] = [];
-  const parts = Object.entries(written).flatMap(([field, values]) => [values].flat().map((part) => [field, part] as const));
+  const parts = Object.entries(options).flatMap(([field, values]) => [values].flat().map((part) => [field, part] as const));
   for (const [field, part] of parts) {
-    const { head, content } = partOf(field, part);
+    const { head, content } = compilePart(field, part);
     texts.push(compileTemplate(`--${boundary}\r\n`), head, compileTemplate('\r\n\r\n'));
     files.push(null, null, typeof content === 'string' ? readFile(content) : null);
     if (typeof content !== 'string') {
@@ -82,25 +82,25 @@ function compileMultipart(written: NonNullable<CallOptions['multipart']>, readFi
 }
 
 /** `content` is a text template or the path of a file. */
-function partOf(field: string, part: PartOptions): { readonly head: Template; readonly content: Template | string } {
-  const name = `content-disposition: form-data; name="${quoted(field)}"`;
+function compilePart(field: string, part: PartOptions): { readonly head: Template; readonly content: Template | string } {
+  const name = `content-disposition: form-data; name="${escapeQuoted(field)}"`;
   if (typeof part === 'string') return { head: literal(name), content: compileTemplate(part) };
   const headOf = (fileName: Template, type: string): Template =>
-    joinTemplates([fileName], ([text = '']) => `${name}; filename="${quoted(text)}"\r\ncontent-type: ${type}`);
+    joinTemplates([fileName], ([text = '']) => `${name}; filename="${escapeQuoted(text)}"\r\ncontent-type: ${type}`);
   if ('text' in part) {
     const head = part.name === undefined ? literal(`${name}\r\ncontent-type: ${part.type}`) : headOf(compileTemplate(part.name), part.type);
     return { head, content: compileTemplate(part.text) };
   }
-  const { file, type = typeOf(file) } = part;
+  const { file, type = mediaTypeOf(file) } = part;
   return { head: headOf(part.name === undefined ? literal(basename(file)) : compileTemplate(part.name), type), content: file };
 }
 
 const literal = (text: string): Template => compileTemplate(text.replaceAll('${', () => '$${'));
 
-const quoted = (text: string): string => text.replace(/["\r\n]/g, encodeURIComponent);
+const escapeQuoted = (text: string): string => text.replace(/["\r\n]/g, encodeURIComponent);
 
 /** Media types of common uploads. Other files are sent as application/octet-stream. */
-const types: Readonly<Record<string, string>> = {
+const MEDIA_TYPES: Readonly<Record<string, string>> = {
   '.csv': 'text/csv',
   '.gif': 'image/gif',
   '.html': 'text/html',
@@ -119,7 +119,7 @@ const types: Readonly<Record<string, string>> = {
   '.xml': 'text/xml',
   '.zip': 'application/zip',
 };
-const typeOf = (path: string): string => types[extname(path).toLowerCase()] ?? 'application/octet-stream';
+const mediaTypeOf = (path: string): string => MEDIA_TYPES[extname(path).toLowerCase()] ?? 'application/octet-stream';
 
 export const bodyBytes = (body: RequestBody): number =>
   typeof body === 'string'

@@ -26,14 +26,14 @@ export function requestErrorOf(
   const { ended, status, endMs, dueMs } = response;
   const fields = requestFields(name, response);
   if (ended === 'answered') return { side: 'target', cause: `status-${status}`, example: `${name} ${describe(response)}`, fields };
-  const where = `${name} at ${fields.address}`;
-  const missing = fields.stage === 'connect' ? 'no connection' : status === 0 ? 'no response' : 'the response did not end';
+  const label = `${name} at ${fields.address}`;
+  const symptom = fields.stage === 'connect' ? 'no connection' : status === 0 ? 'no response' : 'the response did not end';
   const waited = `${Math.round(endMs - dueMs)} ms`;
   if (ended === 'interrupted')
-    return { side: 'target', cause: UNANSWERED, example: `${where}: ${missing} in ${waited}, then the endpoint stopped`, fields };
-  if (ended === 'timeout') return { side: 'target', cause: 'timeout', example: `${where}: ${missing} within ${waited}`, fields };
+    return { side: 'target', cause: UNANSWERED, example: `${label}: ${symptom} in ${waited}, then the endpoint stopped`, fields };
+  if (ended === 'timeout') return { side: 'target', cause: 'timeout', example: `${label}: ${symptom} within ${waited}`, fields };
   const error = response.error ?? {};
-  const example = `${where}: ${networkDetail(error, fields.address)}`;
+  const example = `${label}: ${networkDetail(error, fields.address)}`;
   return { ...networkCause(error), example, fields: { ...fields, ...networkFields(error) } };
 }
 

@@ -33,7 +33,7 @@ export interface RequestStepsInit {
  */
 export async function performRequestSteps(
   steps: readonly RequestStep[],
-  { caller, clock, context, dueMs, phase }: RequestStepsInit,
+  { caller: session, clock, context, dueMs, phase }: RequestStepsInit,
 ): Promise<number | null> {
   const { signal, rng } = context;
   const isOver = (): boolean => signal.aborted && (phase === 'before' || signal.reason === 'now');
@@ -42,8 +42,8 @@ export async function performRequestSteps(
     for (let round = 0; round < repeat; round++) {
       await clock.until(nextMs, signal);
       if (isOver()) return null;
-      if ((await caller.perform(call, Math.min(nextMs, clock.nowMs()))) !== 'ok') return null;
-      nextMs = caller.lastEndMs + (think === undefined ? 0 : drawThinkMs(think, rng.float));
+      if ((await session.perform(call, Math.min(nextMs, clock.nowMs()))) !== 'ok') return null;
+      nextMs = session.lastEndMs + (think === undefined ? 0 : drawThinkMs(think, rng.float));
     }
   }
   return nextMs;

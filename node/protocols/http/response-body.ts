@@ -20,20 +20,20 @@ const TEXT_BYTES_MAX = 32 * 1024 * 1024;
  * Cache of recently decompressed bodies. Thousands of viewers receive the same few playlists, and initializing zlib
  * costs more than comparing them.
  */
-const recent: { readonly compressed: Buffer; readonly plain: Buffer }[] = [];
+const recentBodies: { readonly compressed: Buffer; readonly plain: Buffer }[] = [];
 const RECENT_MAX = 8;
 const RECENT_BYTES_MAX = 256 * 1024;
 
 const gunzip: Decompress = (compressed, options) => {
-  const known = recent.find((each) => each.compressed.equals(compressed));
-  if (known !== undefined) return known.plain;
+  const cached = recentBodies.find((each) => each.compressed.equals(compressed));
+  if (cached !== undefined) return cached.plain;
   const plain = gunzipSync(compressed, options);
-  if (compressed.length + plain.length <= RECENT_BYTES_MAX) recent.unshift({ compressed, plain });
-  if (recent.length > RECENT_MAX) recent.pop();
+  if (compressed.length + plain.length <= RECENT_BYTES_MAX) recentBodies.unshift({ compressed, plain });
+  if (recentBodies.length > RECENT_MAX) recentBodies.pop();
   return plain;
 };
 
-const codings: Readonly<Record<string, Decompress>> = {
+const decompressors: Readonly<Record<string, Decompress>> = {
   gzip: gunzip,
   'x-gzip': gunzip,
   // Many servers omit the zlib header.
@@ -45,7 +45,7 @@ const codings: Readonly<Record<string, Decompress>> = {
 export function bodyText(bytes: Buffer, headers: IncomingHttpHeaders): BodyText {
   let body = bytes;
   for (const coding of codingsOf(headers)) {
-    const decompress = Object.hasOwn(codings, coding) ? codings[coding] : undefined;
+    const decompress = Object.hasOwn(decompressors, coding) ? decompressors[coding] : undefined;
     if (decompress === undefined) return { text: '', problem: `unknown content-encoding ${coding.slice(0, 40)}` };
     try {
       body = decompress(body, { maxOutputLength: TEXT_BYTES_MAX });
@@ -65,7 +65,7 @@ export function bodyStart(bytes: Uint8Array, headers: IncomingHttpHeaders, bytes
   let body: Buffer = Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(bytes.length, bytesMax));
   try {
     for (const coding of codingsOf(headers)) {
-      const decompress = Object.hasOwn(codings, coding) ? codings[coding] : undefined;
+      const decompress = Object.hasOwn(decompressors, coding) ? decompressors[coding] : undefined;
       if (decompress === undefined) return '';
       // The cache of `gunzip` is for complete bodies.
       const options = { maxOutputLength: START_BYTES_MAX, finishFlush: PARTIAL_FLUSH[coding] ?? constants.Z_SYNC_FLUSH };

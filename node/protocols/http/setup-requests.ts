@@ -16,14 +16,14 @@ export function compileSetupRequests(
   metric: string,
   readFile: FileReader,
 ): RequestStep[] {
-  return requests.map((written) => {
-    const { method, timeout: timeoutMs, expect, think, repeat = 1 } = written;
+  return requests.map((options) => {
+    const { method, timeout: timeoutMs, expect, think, repeat = 1 } = options;
     const metricsOf = (name: string): RequestMetrics => {
       const duration = recorder.trend(metric, { name });
       return { add: ({ ended, dueMs, endMs }) => void (ended !== 'interrupted' && duration.record(endMs - dueMs)), giveUp() {} };
     };
     return {
-      call: compileRequest(written, { method, timeoutMs, expect, keepsBodyStart: true, metricsOf, recorder, readFile }),
+      call: compileRequest(options, { method, timeoutMs, expect, keepsBodyStart: true, metricsOf, recorder, readFile }),
       think,
       repeat,
     };

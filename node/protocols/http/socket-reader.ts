@@ -4,26 +4,26 @@
 import type { OnReadOpts, Socket } from 'node:net';
 
 /** Filled by one socket at a time. */
-const shared = Buffer.allocUnsafe(64 * 1024);
+const sharedBuffer = Buffer.allocUnsafe(64 * 1024);
 
 export class SocketReader {
   readonly #buffer: Buffer;
-  #isUsed = false;
+  #usesOnRead = false;
   #listener: ((bytes: Buffer) => void) | null = null;
   /** Data that arrived before a listener was attached. */
-  #early: Buffer[] = [];
+  #pendingChunks: Buffer[] = [];
 
   /** `bytesMax` is the maximum size of one read. */
-  constructor(bytesMax = shared.length) {
-    this.#buffer = shared.subarray(0, bytesMax);
+  constructor(bytesMax = sharedBuffer.length) {
+    this.#buffer = sharedBuffer.subarray(0, bytesMax);
   }
 
   /** Returns the `onread` option for a socket that is about to be created. */
   options(): OnReadOpts {
-    this.#isUsed = true;
+    this.#usesOnRead = true;
     const callback = (length: number): true => {
-      const bytes = shared.subarray(0, length);
-      if (this.#listener === null) this.#early.push(Buffer.from(bytes));
+      const bytes = sharedBuffer.subarray(0, length);
+      if (this.#listener === null) this.#pendingChunks.push(Buffer.from(bytes));
       else this.#listener(bytes);
       return true;
     };
@@ -32,8 +32,8 @@ export class SocketReader {
 
   /** A socket that was created without these options delivers ordinary 'data' events instead. */
   listen(socket: Socket, listener: (bytes: Buffer) => void): void {
-    if (!this.#isUsed) return void socket.on('data', listener);
+    if (!this.#usesOnRead) return void socket.on('data', listener);
     this.#listener = listener;
-    for (const bytes of this.#early.splice(0)) listener(bytes);
+    for (const bytes of this.#pendingChunks.splice(0)) listener(bytes);
   }
 }

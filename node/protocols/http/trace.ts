@@ -33,9 +33,9 @@ const isEncoded = (headers: IncomingHttpHeaders): boolean =>
 /** Traces the part of the response that arrived, and then the reason if it is incomplete. */
 export function traceResponse(trace: Trace, exchange: HttpExchange): void {
   const { ended, status, request, dispatchedMs, sentMs, firstByteMs, endMs } = exchange;
-  const state = (text: string): void => trace({ kind: 'state', protocol: 'http', text });
+  const traceState = (text: string): void => trace({ kind: 'state', protocol: 'http', text });
   const target = `${request.method} ${request.origin}${request.path}`;
-  if (ended === 'refused') return state(`${target} was not sent: its host is not one of the scenario's targets`);
+  if (ended === 'refused') return traceState(`${target} was not sent: its host is not one of the scenario's targets`);
   if (status !== 0) {
     const problem = exchange.bodyProblem;
     trace({
@@ -49,10 +49,10 @@ export function traceResponse(trace: Trace, exchange: HttpExchange): void {
       bodyBytes: exchange.bodyBytes,
       timingsMs: { connecting: sentMs - dispatchedMs, waiting: firstByteMs - sentMs, total: endMs - dispatchedMs },
     });
-    if (problem !== null && ended === 'answered') state(`the body could not be decoded: ${problem}`);
+    if (problem !== null && ended === 'answered') traceState(`the body could not be decoded: ${problem}`);
   }
   if (ended === 'answered') return;
-  const missing = status !== 0 ? 'incomplete response' : exchange.wasSent ? 'no response' : 'no connection';
+  const symptom = status !== 0 ? 'incomplete response' : exchange.wasSent ? 'no response' : 'no connection';
   const reason = ended === 'failed' ? (exchange.error?.message ?? ended) : ended === 'timeout' ? 'timed out' : 'canceled';
-  state(`${target}: ${missing} after ${Math.round(endMs - dispatchedMs)} ms (${reason})`);
+  traceState(`${target}: ${symptom} after ${Math.round(endMs - dispatchedMs)} ms (${reason})`);
 }

@@ -47,17 +47,17 @@ export class DelayLine {
   #ints = new Int32Array(0);
   #doubles = new Float64Array(0);
   /** The first and last row of each list: the slot lists, followed by the batch lists. */
-  #ends = new Int32Array(0);
+  #listEnds = new Int32Array(0);
   readonly #due = { dueMs: Number.NaN };
   /** Blocks, identified by their first row: the free ones, and those whose packets are being delivered. */
-  readonly #free: number[] = [];
-  readonly #emptying: number[] = [];
+  readonly #freeBlocks: number[] = [];
+  readonly #drainingBlocks: number[] = [];
   #size = 0;
   /** Unwrapped slot numbers: the last one processed, and the one for which a wake-up is scheduled. */
-  #done = 0;
-  #awaited = Number.POSITIVE_INFINITY;
+  #processedSlot = 0;
+  #wakeSlot = Number.POSITIVE_INFINITY;
   #hasOverflowed = false;
-  #leaveTurns: (() => void) | null = null;
+  #removeTask: (() => void) | null = null;
 
   constructor(network: Pick<PacketNetwork, 'addTask' | 'wake'>, nowMs: () => number) {
     this.#network = network;
@@ -71,8 +71,8 @@ export class DelayLine {
       return false;
     }
     if (this.#size++ === 0) this.#begin();
-    const slot = Math.min(this.#done + SLOTS, Math.max(this.#done + 1, Math.ceil(dueMs * SLOTS_PER_MS)));
-    const row = this.#rowIn(slot & (SLOTS - 1));
+    const slot = Math.min(this.#processedSlot + SLOTS, Math.max(this.#processedSlot + 1, Math.ceil(dueMs * SLOTS_PER_MS)));
+    const row = this.#allocateRow(slot & (SLOTS - 1));
     const ints = this.#ints;
     const at = row * INTS;
     this.#sinks[row] = sink;
@@ -82,8 +82,8 @@ export class DelayLine {
     ints[at + WORDS + 2] = third;
     this.#doubles[row * DOUBLES + DUE] = dueMs;
     this.#append(slot & (SLOTS - 1), row);
-    if (slot < this.#awaited) {
-      this.#awaited = slot;
+    if (slot < this.#wakeSlot) {
+      this.#wakeSlot = slot;
       this.#network.wake();
     }
     return true;
@@ -102,35 +102,35 @@ export class DelayLine {
   }
 
   close(): void {
-    this.#leaveTurns?.();
+    this.#removeTask?.();
   }
 
   #begin(): void {
-    this.#done = Math.floor(this.nowMs() * SLOTS_PER_MS);
-    if (this.#leaveTurns !== null) return;
-    this.#ends = new Int32Array((SLOTS + BATCHES) * 2);
-    this.#leaveTurns = this.#network.addTask((nowMs) => this.#advance(nowMs));
+    this.#processedSlot = Math.floor(this.nowMs() * SLOTS_PER_MS);
+    if (this.#removeTask !== null) return;
+    this.#listEnds = new Int32Array((SLOTS + BATCHES) * 2);
+    this.#removeTask = this.#network.addTask((nowMs) => this.#advance(nowMs));
   }
 
   #advance(nowMs: number): number {
     if (this.#size === 0) return Number.POSITIVE_INFINITY;
     const until = Math.floor(nowMs * SLOTS_PER_MS);
-    const last = Math.min(until, this.#done + SLOTS);
-    for (let slot = this.#done + 1; slot <= last; slot++) {
+    const last = Math.min(until, this.#processedSlot + SLOTS);
+    for (let slot = this.#processedSlot + 1; slot <= last; slot++) {
       for (let row = this.#shift(slot & (SLOTS - 1)); row !== NONE; row = this.#shift(slot & (SLOTS - 1))) {
-        if (row % BLOCK_ROWS === 0) this.#emptying.push(row);
+        if (row % BLOCK_ROWS === 0) this.#drainingBlocks.push(row);
         this.#append(SLOTS + (this.#ints[row * INTS + BATCH] as number), row);
       }
     }
-    this.#done = Math.max(this.#done, until);
+    this.#processedSlot = Math.max(this.#processedSlot, until);
     for (let list = SLOTS; list < SLOTS + BATCHES; list++) {
       for (let row = this.#shift(list); row !== NONE; row = this.#shift(list)) this.#deliver(row);
     }
-    while (this.#emptying.length > 0) this.#free.push(this.#emptying.pop() as number);
-    let next = this.#done + 1;
-    while (next < this.#done + HORIZON_SLOTS && this.#ends[(next & (SLOTS - 1)) * 2] === NONE) next++;
-    this.#awaited = this.#size === 0 ? Number.POSITIVE_INFINITY : next;
-    return this.#awaited / SLOTS_PER_MS;
+    while (this.#drainingBlocks.length > 0) this.#freeBlocks.push(this.#drainingBlocks.pop() as number);
+    let next = this.#processedSlot + 1;
+    while (next < this.#processedSlot + HORIZON_SLOTS && this.#listEnds[(next & (SLOTS - 1)) * 2] === NONE) next++;
+    this.#wakeSlot = this.#size === 0 ? Number.POSITIVE_INFINITY : next;
+    return this.#wakeSlot / SLOTS_PER_MS;
   }
 
   #deliver(row: number): void {
@@ -144,7 +144,7 @@ export class DelayLine {
   }
 
   #append(list: number, row: number): void {
-    const ends = this.#ends;
+    const ends = this.#listEnds;
     this.#ints[row * INTS + NEXT] = NONE;
     if (ends[list * 2] === NONE) ends[list * 2] = row;
     else this.#ints[(ends[list * 2 + 1] as number) * INTS + NEXT] = row;
@@ -152,15 +152,15 @@ export class DelayLine {
   }
 
   #shift(list: number): number {
-    const row = this.#ends[list * 2] as number;
-    if (row !== NONE) this.#ends[list * 2] = this.#ints[row * INTS + NEXT] as number;
+    const row = this.#listEnds[list * 2] as number;
+    if (row !== NONE) this.#listEnds[list * 2] = this.#ints[row * INTS + NEXT] as number;
     return row;
   }
 
-  #rowIn(list: number): number {
-    const next = (this.#ends[list * 2 + 1] as number) + 1;
-    const hasRoom = this.#ends[list * 2] !== NONE && next % BLOCK_ROWS !== 0;
-    return hasRoom ? next : (this.#free.pop() ?? this.#newBlock());
+  #allocateRow(list: number): number {
+    const next = (this.#listEnds[list * 2 + 1] as number) + 1;
+    const hasRoom = this.#listEnds[list * 2] !== NONE && next % BLOCK_ROWS !== 0;
+    return hasRoom ? next : (this.#freeBlocks.pop() ?? this.#newBlock());
   }
 
   #newBlock(): number {

@@ -35,9 +35,9 @@ export type DemuxDropReason = 'stranger' | 'ssrc' | 'payload-type';
 export const UNBOUND = -2;
 /** A source that is silent for this long may be replaced. Each value exceeds the normal packet interval of its kind. */
 export const SOURCE_SILENT_MS = { audio: 200, video: 500 } as const;
-const SSRCS = 0x1_0000_0000;
+const SSRC_RANGE = 0x1_0000_0000;
 /** Address indexes are below 2^18, or -1. */
-const ADDRESSES = 0x10_0000;
+const ADDRESS_RANGE = 0x10_0000;
 
 export class Demux {
   readonly flows = new FlowTable();
@@ -47,7 +47,7 @@ export class Demux {
   readonly #bySignaledSsrc = new Map<number, DemuxStream>();
   readonly #byRemoteSsrc = new Map<number, DemuxStream>();
   /** Receiving streams that have no source yet, by port. */
-  readonly #waiting = new Map<number, Set<DemuxStream>>();
+  readonly #unboundByPort = new Map<number, Set<DemuxStream>>();
   readonly #lastArrivalMs: (stream: number) => number;
   /** Why the last `learn` found no stream. */
   dropReason: DemuxDropReason = 'stranger';
@@ -63,24 +63,24 @@ export class Demux {
   add(stream: DemuxStream, isReceiving: boolean): void {
     const { port, address, rtcpAddress, ownSsrc, signaledSsrc } = stream;
     if (isReceiving) {
-      listIn(this.#byAddress, addressKey(port, address)).push(stream);
-      const waiting = this.#waiting.get(port) ?? new Set();
-      this.#waiting.set(port, waiting.add(stream));
+      getOrCreateList(this.#byAddress, addressKey(port, address)).push(stream);
+      const waiting = this.#unboundByPort.get(port) ?? new Set();
+      this.#unboundByPort.set(port, waiting.add(stream));
     }
-    listIn(this.#byRtcpAddress, addressKey(port, rtcpAddress)).push(stream);
+    getOrCreateList(this.#byRtcpAddress, addressKey(port, rtcpAddress)).push(stream);
     this.#byOwnSsrc.set(ssrcKey(port, ownSsrc), stream);
     if (signaledSsrc !== null && isReceiving) this.#bySignaledSsrc.set(ssrcKey(port, signaledSsrc), stream);
   }
 
   remove(stream: DemuxStream): void {
     const { port, address, rtcpAddress, ownSsrc, signaledSsrc, remoteSsrc } = stream;
-    unlist(this.#byAddress, addressKey(port, address), stream);
-    unlist(this.#byRtcpAddress, addressKey(port, rtcpAddress), stream);
-    unset(this.#byOwnSsrc, ssrcKey(port, ownSsrc), stream);
-    if (signaledSsrc !== null) unset(this.#bySignaledSsrc, ssrcKey(port, signaledSsrc), stream);
-    if (remoteSsrc !== null) unset(this.#byRemoteSsrc, ssrcKey(port, remoteSsrc), stream);
+    removeFromList(this.#byAddress, addressKey(port, address), stream);
+    removeFromList(this.#byRtcpAddress, addressKey(port, rtcpAddress), stream);
+    deleteIfMapped(this.#byOwnSsrc, ssrcKey(port, ownSsrc), stream);
+    if (signaledSsrc !== null) deleteIfMapped(this.#bySignaledSsrc, ssrcKey(port, signaledSsrc), stream);
+    if (remoteSsrc !== null) deleteIfMapped(this.#byRemoteSsrc, ssrcKey(port, remoteSsrc), stream);
     this.#forgetFlow(stream);
-    this.#waiting.get(port)?.delete(stream);
+    this.#unboundByPort.get(port)?.delete(stream);
   }
 
   /** Returns the ID of the stream for a packet with no cached flow. On NO_STREAM, `dropReason` has the reason. */
@@ -91,28 +91,28 @@ export class Demux {
     if (signaled !== undefined) return this.#bind(signaled, address, ssrc);
     const streams = this.#byAddress.get(addressKey(port, address));
     if (streams === undefined) return this.#guess(port, address, ssrc, payloadType);
-    const own = this.#byOwnSsrc.get(ssrcKey(port, ssrc));
-    if (own !== undefined && own.address === address) return this.#bind(own, address, ssrc);
-    const fitting = streams.filter(({ payloadTypes }) => payloadTypes.includes(payloadType));
-    if (fitting.length === 0) return this.#drop('payload-type');
-    const guessed = fitting.find(({ isGuessed }) => isGuessed);
+    const echoed = this.#byOwnSsrc.get(ssrcKey(port, ssrc));
+    if (echoed !== undefined && echoed.address === address) return this.#bind(echoed, address, ssrc);
+    const compatible = streams.filter(({ payloadTypes }) => payloadTypes.includes(payloadType));
+    if (compatible.length === 0) return this.#drop('payload-type');
+    const guessed = compatible.find(({ isGuessed }) => isGuessed);
     if (guessed !== undefined) return this.#bind(guessed, address, ssrc);
-    const free = fitting.find(({ flowAddress, signaledSsrc }) => flowAddress === UNBOUND && signaledSsrc === null);
-    if (free !== undefined) return this.#bind(free, address, ssrc);
-    const only = fitting.length === 1 ? (fitting[0] as DemuxStream) : undefined;
-    if (only === undefined || atMs - this.#lastArrivalMs(only.id) < only.silentMs) return this.#drop('ssrc');
-    if (only.candidate === ssrc) return this.#bind(only, address, ssrc);
-    only.candidate = ssrc;
+    const unbound = compatible.find(({ flowAddress, signaledSsrc }) => flowAddress === UNBOUND && signaledSsrc === null);
+    if (unbound !== undefined) return this.#bind(unbound, address, ssrc);
+    const soleStream = compatible.length === 1 ? (compatible[0] as DemuxStream) : undefined;
+    if (soleStream === undefined || atMs - this.#lastArrivalMs(soleStream.id) < soleStream.silentMs) return this.#drop('ssrc');
+    if (soleStream.candidate === ssrc) return this.#bind(soleStream, address, ssrc);
+    soleStream.candidate = ssrc;
     return this.#drop('ssrc');
   }
 
   /** Handles a sender at an unsignaled address. */
   #guess(port: number, address: number, ssrc: number, payloadType: number): number {
-    const waiting = this.#waiting.get(port);
-    const [only] = waiting?.size === 1 ? waiting : [];
-    if (only === undefined || !only.payloadTypes.includes(payloadType)) return this.#drop('stranger');
-    const id = this.#bind(only, address, ssrc);
-    only.isGuessed = true;
+    const waiting = this.#unboundByPort.get(port);
+    const [soleStream] = waiting?.size === 1 ? waiting : [];
+    if (soleStream === undefined || !soleStream.payloadTypes.includes(payloadType)) return this.#drop('stranger');
+    const id = this.#bind(soleStream, address, ssrc);
+    soleStream.isGuessed = true;
     return id;
   }
 
@@ -122,8 +122,8 @@ export class Demux {
 
   /** Finds the stream for an RTCP packet by the sender's SSRC, or by its address if only one stream has it. */
   findByRtcpSender(port: number, address: number, ssrc: number): DemuxStream | undefined {
-    const known = this.#byRemoteSsrc.get(ssrcKey(port, ssrc));
-    if (known !== undefined) return known;
+    const bound = this.#byRemoteSsrc.get(ssrcKey(port, ssrc));
+    if (bound !== undefined) return bound;
     const streams = this.#byRtcpAddress.get(addressKey(port, address));
     return streams?.length === 1 ? streams[0] : undefined;
   }
@@ -137,14 +137,14 @@ export class Demux {
     const { port, remoteSsrc, id } = stream;
     this.#forgetFlow(stream);
     if (remoteSsrc !== null && remoteSsrc !== ssrc) {
-      unset(this.#byRemoteSsrc, ssrcKey(port, remoteSsrc), stream);
+      deleteIfMapped(this.#byRemoteSsrc, ssrcKey(port, remoteSsrc), stream);
       this.isChanged = true;
     }
     stream.remoteSsrc = ssrc;
     stream.flowAddress = address;
     stream.candidate = null;
     stream.isGuessed = false;
-    this.#waiting.get(port)?.delete(stream);
+    this.#unboundByPort.get(port)?.delete(stream);
     this.#byRemoteSsrc.set(ssrcKey(port, ssrc), stream);
     this.flows.set(port, address, ssrc, id);
     return id;
@@ -158,10 +158,10 @@ export class Demux {
   }
 }
 
-const addressKey = (port: number, address: number): number => port * ADDRESSES + address + 1;
-const ssrcKey = (port: number, ssrc: number): number => port * SSRCS + (ssrc >>> 0);
+const addressKey = (port: number, address: number): number => port * ADDRESS_RANGE + address + 1;
+const ssrcKey = (port: number, ssrc: number): number => port * SSRC_RANGE + (ssrc >>> 0);
 
-function listIn<T>(lists: Map<number, T[]>, key: number): T[] {
+function getOrCreateList<T>(lists: Map<number, T[]>, key: number): T[] {
   let list = lists.get(key);
   if (list === undefined) {
     list = [];
@@ -170,13 +170,13 @@ function listIn<T>(lists: Map<number, T[]>, key: number): T[] {
   return list;
 }
 
-function unlist(lists: Map<number, DemuxStream[]>, key: number, stream: DemuxStream): void {
-  const left = lists.get(key)?.filter((each) => each !== stream);
-  if (left === undefined) return;
-  if (left.length === 0) lists.delete(key);
-  else lists.set(key, left);
+function removeFromList(lists: Map<number, DemuxStream[]>, key: number, stream: DemuxStream): void {
+  const remaining = lists.get(key)?.filter((each) => each !== stream);
+  if (remaining === undefined) return;
+  if (remaining.length === 0) lists.delete(key);
+  else lists.set(key, remaining);
 }
 
-function unset(map: Map<number, DemuxStream>, key: number, stream: DemuxStream): void {
+function deleteIfMapped(map: Map<number, DemuxStream>, key: number, stream: DemuxStream): void {
   if (map.get(key) === stream) map.delete(key);
 }

@@ -27,8 +27,8 @@ export interface DigitTiming {
 }
 
 export class DigitQueue {
-  #due: DuePacket[] = [];
-  #freeMs = Number.NEGATIVE_INFINITY;
+  #pending: DuePacket[] = [];
+  #idleAtMs = Number.NEGATIVE_INFINITY;
   /** Audio must be suppressed until this time: the end of the last digit, including its repeated packets. */
   quietUntilMs = Number.NEGATIVE_INFINITY;
 
@@ -38,23 +38,23 @@ export class DigitQueue {
    */
   add(digits: string, timing: DigitTiming): number {
     const { nowMs, durationMs = DURATION_MS, gapMs = GAP_MS, ptimeMs = PTIME_MS, clockRateHz, timestampAt } = timing;
-    const startMs = Math.max(nowMs, this.#freeMs);
+    const startMs = Math.max(nowMs, this.#idleAtMs);
     const base = timestampAt(startMs);
     for (const { offsetMs, timestampOffset, marker, payload } of dtmfPackets(digits, { clockRateHz, durationMs, gapMs, ptimeMs }))
-      this.#due.push({ dueMs: startMs + offsetMs, timestamp: base + timestampOffset, marker, payload });
-    this.quietUntilMs = Math.max(this.quietUntilMs, (this.#due.at(-1)?.dueMs ?? startMs) + 1);
-    this.#freeMs = startMs + digits.length * (durationMs + gapMs);
-    return this.#freeMs;
+      this.#pending.push({ dueMs: startMs + offsetMs, timestamp: base + timestampOffset, marker, payload });
+    this.quietUntilMs = Math.max(this.quietUntilMs, (this.#pending.at(-1)?.dueMs ?? startMs) + 1);
+    this.#idleAtMs = startMs + digits.length * (durationMs + gapMs);
+    return this.#idleAtMs;
   }
 
   /** Removes and returns the packets that are due, in order. */
   takeDue(nowMs: number): DuePacket[] {
-    const rest = this.#due.findIndex(({ dueMs }) => dueMs > nowMs);
-    return this.#due.splice(0, rest < 0 ? this.#due.length : rest);
+    const firstNotDue = this.#pending.findIndex(({ dueMs }) => dueMs > nowMs);
+    return this.#pending.splice(0, firstNotDue < 0 ? this.#pending.length : firstNotDue);
   }
 
   /** Due time of the next packet, or Infinity. */
   get nextMs(): number {
-    return this.#due[0]?.dueMs ?? Number.POSITIVE_INFINITY;
+    return this.#pending[0]?.dueMs ?? Number.POSITIVE_INFINITY;
   }
 }

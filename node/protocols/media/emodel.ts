@@ -56,10 +56,10 @@ const PERCEIVABLE_DELAY_MS = 100;
 /** Computes Id (G.107, 7.4) for a one-way delay with the default echo losses: talker echo + listener echo + absolute delay. */
 export function delayImpairment(ms: number): number {
   const terv = TELR - 40 * Math.log10((1 + ms / 10) / (1 + ms / 150)) + 6 * Math.exp(-0.3 * ms * ms);
-  const talker = (-1.5 * (NO - RLR) - (80 + 2.5 * (terv - 14))) / 2;
-  const idte = ms < 1 ? 0 : (talker + Math.sqrt(talker * talker + 100) - 1) * (1 - Math.exp(-ms));
-  const listener = (RO - 10.5 * (WEPL + 7) * (2 * ms + 1) ** -0.25) / 2;
-  const idle = listener + Math.sqrt(listener * listener + 169);
+  const talkerEcho = (-1.5 * (NO - RLR) - (80 + 2.5 * (terv - 14))) / 2;
+  const idte = ms < 1 ? 0 : (talkerEcho + Math.sqrt(talkerEcho * talkerEcho + 100) - 1) * (1 - Math.exp(-ms));
+  const listenerEcho = (RO - 10.5 * (WEPL + 7) * (2 * ms + 1) ** -0.25) / 2;
+  const idle = listenerEcho + Math.sqrt(listenerEcho * listenerEcho + 169);
   return idte + idle + absoluteDelay(ms);
 }
 

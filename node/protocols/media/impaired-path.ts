@@ -19,11 +19,11 @@ export class ImpairedPath implements DelayedPacketSink {
   readonly #scratch: PacketScratch;
   #deliver: PacketDelivery | null;
 
-  constructor(line: DelayLine, direction: 'up' | 'down', batch: number, arrive: PacketDelivery) {
+  constructor(line: DelayLine, direction: 'up' | 'down', batch: number, onDeliver: PacketDelivery) {
     this.#line = line;
     this.#scratch = scratches[direction];
     this.batch = batch;
-    this.#deliver = arrive;
+    this.#deliver = onDeliver;
   }
 
   /** `note` is an integer that is delivered with the packet. */

@@ -8,7 +8,7 @@ import type { NetworkTask } from './packet-batch.ts';
 /** Passes closer together than this mean that packets arrive fast enough to be worth batching. */
 const CLOSE_PASSES_MS = 1;
 /** How long to stay on the timer before trying wake-ups again. Starting and stopping the watch costs 3 µs. */
-const TIMED_MS = 20;
+const POLLING_MS = 20;
 /**
  * At this many packets per pass, the next pass waits an extra millisecond unless a task is due, because a wake-up costs
  * 60 µs, as much as these packets. Kernel timestamps keep the arrival times accurate.
@@ -45,12 +45,12 @@ export function createNetworkLoop({ nowMs, work, packets, watch }: NetworkLoopIn
   let isWoken = false;
   let openCount = 0;
   let lastPassMs = Number.NEGATIVE_INFINITY;
-  let timedUntilMs = Number.NEGATIVE_INFINITY;
+  let pollUntilMs = Number.NEGATIVE_INFINITY;
 
-  function setWatching(wanted: boolean): void {
-    if (watch === null || wanted === isWatching) return;
-    isWatching = wanted;
-    watch(wanted);
+  function setWatching(shouldWatch: boolean): void {
+    if (watch === null || shouldWatch === isWatching) return;
+    isWatching = shouldWatch;
+    watch(shouldWatch);
   }
 
   function cancel(): void {
@@ -68,9 +68,9 @@ export function createNetworkLoop({ nowMs, work, packets, watch }: NetworkLoopIn
     const nowAfterMs = nowMs();
     let waitMs = nextMs - nowAfterMs;
     if (openCount > 0 && watch !== null) {
-      const isTimed = nowAfterMs < timedUntilMs || waitMs <= 1;
-      setWatching(!isTimed);
-      if (isTimed) waitMs = passPackets < BUSY_PACKETS ? 1 : Math.min(waitMs, BUSY_WAIT_MS);
+      const isPolling = nowAfterMs < pollUntilMs || waitMs <= 1;
+      setWatching(!isPolling);
+      if (isPolling) waitMs = passPackets < BUSY_PACKETS ? 1 : Math.min(waitMs, BUSY_WAIT_MS);
     } else setWatching(false);
     if (waitMs < Number.POSITIVE_INFINITY) timer = setTimeout(runPass, Math.min(SLEEP_MS_MAX, Math.max(1, Math.ceil(waitMs))));
   }
@@ -85,7 +85,7 @@ export function createNetworkLoop({ nowMs, work, packets, watch }: NetworkLoopIn
     const packetsBefore = packets();
     try {
       const startMs = nowMs();
-      if (startMs - lastPassMs < CLOSE_PASSES_MS) timedUntilMs = startMs + TIMED_MS;
+      if (startMs - lastPassMs < CLOSE_PASSES_MS) pollUntilMs = startMs + POLLING_MS;
       lastPassMs = startMs;
       for (const task of tasks) nextMs = Math.min(nextMs, task(startMs));
       hasMore = work();

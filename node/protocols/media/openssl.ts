@@ -164,7 +164,7 @@ const RETRANSMIT_US_MAX = 8_000_000;
 /** Offsets in the scratch memory, one per purpose. */
 const IV = 0;
 const SUFFIX = 16;
-const WRITTEN = 20;
+const OUTPUT_LENGTH = 20;
 const CURSOR = 24;
 const DIGEST = 32;
 const KEY = 64;
@@ -179,12 +179,12 @@ const scratchView = new DataView(scratch.buffer);
 let koffi: typeof Koffi;
 let c: Calls;
 let scratchAt = 0;
-let known: OpenSsl | string | undefined;
+let loaded: OpenSsl | string | undefined;
 
 /** Returns the library after its self-tests pass, or the reason it is unavailable. */
 export function openSsl(): OpenSsl | string {
-  known ??= load();
-  return known;
+  loaded ??= load();
+  return loaded;
 }
 
 /** Returns OpenSSL's ciphers if available. Otherwise returns the portable AES counter mode, which costs several times as much. */
@@ -211,11 +211,11 @@ function load(): OpenSsl | string {
     return `the OpenSSL in this Node.js binary cannot be used (${(error as Error).message})`;
   }
   let identity: Identity | undefined;
-  const ours = (): Identity => (identity ??= createIdentity());
+  const getIdentity = (): Identity => (identity ??= createIdentity());
   return {
     cipher: (suite, keys, isRtcp) => (suite === 'AEAD_AES_128_GCM' ? new GcmCipher(keys, isRtcp) : new CounterCipher(keys)),
-    certificate: () => ours().certificate,
-    handshake: (isClient, suites) => new Handshake(ours(), isClient, suites),
+    certificate: () => getIdentity().certificate,
+    handshake: (isClient, suites) => new Handshake(getIdentity(), isClient, suites),
   };
 }
 
@@ -251,7 +251,7 @@ function takeError(): string {
 }
 
 /** Checks calls that fail only for lack of memory or of an algorithm, so that no null pointer is used. */
-function must(result: number): number {
+function checkResult(result: number): number {
   if (result <= 0) throw new Error(`OpenSSL: ${takeError()}`);
   return result;
 }
@@ -276,10 +276,10 @@ function checkedAddress(bytes: Uint8Array, start: number, payload: number, end: 
 const cipherContexts = new FinalizationRegistry<number>((context) => c.EVP_CIPHER_CTX_free(context));
 
 function cipherContext(holder: object, algorithm: number, key: Uint8Array): number {
-  const context = must(c.EVP_CIPHER_CTX_new());
+  const context = checkResult(c.EVP_CIPHER_CTX_new());
   cipherContexts.register(holder, context);
   scratch.set(key, KEY);
-  must(c.EVP_CipherInit_ex(context, algorithm, 0, scratchAt + KEY, 0, 1));
+  checkResult(c.EVP_CipherInit_ex(context, algorithm, 0, scratchAt + KEY, 0, 1));
   return context;
 }
 
@@ -311,7 +311,7 @@ class GcmCipher implements PacketCipher {
     const at = checkedAddress(bytes, start, payload, end, tagAt, GCM.tagBytes);
     writeIv(this.#salt, ssrc, index);
     this.#crypt(1, at + start, payload - start, end - payload, suffix);
-    c.EVP_CipherFinal_ex(this.#context, scratchAt + DIGEST, scratchAt + WRITTEN);
+    c.EVP_CipherFinal_ex(this.#context, scratchAt + DIGEST, scratchAt + OUTPUT_LENGTH);
     c.EVP_CIPHER_CTX_ctrl(this.#context, EVP_CTRL_AEAD_GET_TAG, GCM.tagBytes, at + tagAt);
   }
 
@@ -320,34 +320,34 @@ class GcmCipher implements PacketCipher {
     writeIv(this.#salt, ssrc, index);
     this.#crypt(0, at + start, payload - start, end - payload, suffix);
     c.EVP_CIPHER_CTX_ctrl(this.#context, EVP_CTRL_AEAD_SET_TAG, GCM.tagBytes, at + tagAt);
-    if (c.EVP_CipherFinal_ex(this.#context, scratchAt + DIGEST, scratchAt + WRITTEN) === 1) return true;
+    if (c.EVP_CipherFinal_ex(this.#context, scratchAt + DIGEST, scratchAt + OUTPUT_LENGTH) === 1) return true;
     c.ERR_clear_error();
     return false;
   }
 
   #crypt(encrypts: 0 | 1, at: number, clearBytes: number, secretBytes: number, suffix: number): void {
     const context = this.#context;
-    const written = scratchAt + WRITTEN;
+    const outputLengthAt = scratchAt + OUTPUT_LENGTH;
     c.EVP_CipherInit_ex(context, 0, 0, 0, scratchAt + IV, encrypts);
-    c.EVP_CipherUpdate(context, 0, written, at, clearBytes);
+    c.EVP_CipherUpdate(context, 0, outputLengthAt, at, clearBytes);
     // For RTP, the rollover counter is only in the IV.
     if (this.#isRtcp) {
       scratchView.setInt32(SUFFIX, suffix);
-      c.EVP_CipherUpdate(context, 0, written, scratchAt + SUFFIX, 4);
+      c.EVP_CipherUpdate(context, 0, outputLengthAt, scratchAt + SUFFIX, 4);
     }
-    c.EVP_CipherUpdate(context, at + clearBytes, written, at + clearBytes, secretBytes);
+    c.EVP_CipherUpdate(context, at + clearBytes, outputLengthAt, at + clearBytes, secretBytes);
   }
 }
 
 class CounterCipher implements PacketCipher {
   readonly #context: number;
-  readonly #keyed: Int32Array;
+  readonly #hmacStates: Int32Array;
   readonly #salt: Uint8Array;
 
   constructor(keys: SessionKeys) {
     this.#context = cipherContext(this, c.EVP_aes_128_ctr(), keys.cipher);
     this.#salt = keys.salt;
-    this.#keyed = keyedStates(keys.auth);
+    this.#hmacStates = keyedStates(keys.auth);
   }
 
   seal(bytes: Uint8Array, start: number, payload: number, end: number, ssrc: number, index: number, suffix: number, tagAt: number): void {
@@ -369,25 +369,25 @@ class CounterCipher implements PacketCipher {
   #crypt(at: number, length: number, ssrc: number, index: number): void {
     writeIv(this.#salt, ssrc, index);
     c.EVP_CipherInit_ex(this.#context, 0, 0, 0, scratchAt + IV, 1);
-    c.EVP_CipherUpdate(this.#context, at, scratchAt + WRITTEN, at, length);
+    c.EVP_CipherUpdate(this.#context, at, scratchAt + OUTPUT_LENGTH, at, length);
   }
 
   /** OpenSSL's HMAC keeps its key states in several memory blocks, and fetching them takes longer than hashing. */
   #digest(at: number, length: number, suffix: number): void {
     scratchView.setInt32(SUFFIX, suffix);
     const sha = scratchAt + SHA;
-    this.#resume(0);
+    this.#restoreHmacState(0);
     c.SHA1_Update(sha, at, length);
     c.SHA1_Update(sha, scratchAt + SUFFIX, 4);
     c.SHA1_Final(scratchAt + DIGEST, sha);
-    this.#resume(5);
+    this.#restoreHmacState(5);
     c.SHA1_Update(sha, scratchAt + DIGEST, 20);
     c.SHA1_Final(scratchAt + DIGEST, sha);
   }
 
   /** Restores the state after the 512-bit key block. SHA1_Final has left the block buffer empty. */
-  #resume(from: number): void {
-    for (let word = 0; word < 5; word++) shaWords[word] = this.#keyed[from + word] as number;
+  #restoreHmacState(from: number): void {
+    for (let word = 0; word < 5; word++) shaWords[word] = this.#hmacStates[from + word] as number;
     shaWords[5] = 512;
   }
 }
@@ -411,41 +411,43 @@ function derOf(certificate: number): Uint8Array {
   return bytes;
 }
 
-const callbackOf = (parameters: string[], callback: (first: number, second: number) => number): number =>
+const registerCallback = (parameters: string[], callback: (first: number, second: number) => number): number =>
   Number(koffi.address(koffi.register(callback, koffi.pointer(koffi.proto('int', parameters)))));
 
 function createIdentity(): Identity {
   const keyBytes = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({ type: 'pkcs8', format: 'der' });
-  const key = must(c.d2i_AutoPrivateKey(0, cursorAt(keyBytes), keyBytes.length));
+  const key = checkResult(c.d2i_AutoPrivateKey(0, cursorAt(keyBytes), keyBytes.length));
   keyBytes.fill(0);
-  const certificate = must(c.X509_new());
+  const certificate = checkResult(c.X509_new());
   const name = c.X509_get_subject_name(certificate);
-  must(c.X509_set_version(certificate, X509_VERSION_3));
-  must(c.ASN1_INTEGER_set(c.X509_get_serialNumber(certificate), randomInt(1, 2 ** 47)));
-  must(c.X509_gmtime_adj(c.X509_getm_notBefore(certificate), -DAY_S));
-  must(c.X509_gmtime_adj(c.X509_getm_notAfter(certificate), 365 * DAY_S));
-  must(c.X509_NAME_add_entry_by_txt(name, 'CN', MBSTRING_ASC, 'quilt-swarm', -1, -1, 0));
-  must(c.X509_set_issuer_name(certificate, name));
-  must(c.X509_set_pubkey(certificate, key));
-  must(c.X509_sign(certificate, key, c.EVP_sha256()));
+  checkResult(c.X509_set_version(certificate, X509_VERSION_3));
+  checkResult(c.ASN1_INTEGER_set(c.X509_get_serialNumber(certificate), randomInt(1, 2 ** 47)));
+  checkResult(c.X509_gmtime_adj(c.X509_getm_notBefore(certificate), -DAY_S));
+  checkResult(c.X509_gmtime_adj(c.X509_getm_notAfter(certificate), 365 * DAY_S));
+  checkResult(c.X509_NAME_add_entry_by_txt(name, 'CN', MBSTRING_ASC, 'quilt-swarm', -1, -1, 0));
+  checkResult(c.X509_set_issuer_name(certificate, name));
+  checkResult(c.X509_set_pubkey(certificate, key));
+  checkResult(c.X509_sign(certificate, key, c.EVP_sha256()));
 
-  const context = must(c.SSL_CTX_new(c.DTLS_method()));
-  must(c.SSL_CTX_use_certificate(context, certificate));
-  must(c.SSL_CTX_use_PrivateKey(context, key));
+  const context = checkResult(c.SSL_CTX_new(c.DTLS_method()));
+  checkResult(c.SSL_CTX_use_certificate(context, certificate));
+  checkResult(c.SSL_CTX_use_PrivateKey(context, key));
   // Security level 1, as in browsers, because some servers still present 1,024-bit RSA keys.
-  must(c.SSL_CTX_set_cipher_list(context, 'ECDHE-ECDSA-AES128-GCM-SHA256:ECDHE-RSA-AES128-GCM-SHA256:@SECLEVEL=1'));
-  must(c.SSL_CTX_ctrl(context, SSL_CTRL_SET_MAX_PROTO_VERSION, DTLS1_2_VERSION, 0));
-  must(c.SSL_CTX_ctrl(context, SSL_CTRL_SET_GROUPS_LIST, 0, addressOf(GROUPS)));
+  checkResult(c.SSL_CTX_set_cipher_list(context, 'ECDHE-ECDSA-AES128-GCM-SHA256:ECDHE-RSA-AES128-GCM-SHA256:@SECLEVEL=1'));
+  checkResult(c.SSL_CTX_ctrl(context, SSL_CTRL_SET_MAX_PROTO_VERSION, DTLS1_2_VERSION, 0));
+  checkResult(c.SSL_CTX_ctrl(context, SSL_CTRL_SET_GROUPS_LIST, 0, addressOf(GROUPS)));
   c.SSL_CTX_ctrl(context, SSL_CTRL_SET_SESS_CACHE_MODE, 0, 0);
   c.SSL_CTX_ctrl(context, SSL_CTRL_MODE, SSL_MODE_NO_AUTO_CHAIN, 0);
   c.SSL_CTX_set_options(context, SSL_OP_NO_QUERY_MTU | SSL_OP_NO_TICKET | SSL_OP_CIPHER_SERVER_PREFERENCE);
   // WebRTC never renegotiates (RFC 8827, 6.5), so a server need not signal secure renegotiation.
   c.SSL_CTX_set_options(context, SSL_OP_LEGACY_SERVER_CONNECT);
   // Any certificate is accepted here. The caller verifies it against the fingerprint.
-  const passes = callbackOf(['int64', 'int64'], () => 1);
-  c.SSL_CTX_set_cert_verify_callback(context, passes, 0);
+  const acceptAnyCertificate = registerCallback(['int64', 'int64'], () => 1);
+  c.SSL_CTX_set_cert_verify_callback(context, acceptAnyCertificate, 0);
   c.SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, 0);
-  const retransmitCallback = callbackOf(['int64', 'int'], (_, lastUs) => Math.min(RETRANSMIT_US_MAX, 2 * lastUs || RETRANSMIT_US_FIRST));
+  const retransmitCallback = registerCallback(['int64', 'int'], (_, lastUs) =>
+    Math.min(RETRANSMIT_US_MAX, 2 * lastUs || RETRANSMIT_US_FIRST),
+  );
   c.ERR_clear_error();
   return { context, certificate: derOf(certificate), retransmitCallback };
 }
@@ -453,12 +455,12 @@ function createIdentity(): Identity {
 class Handshake implements DtlsHandshake {
   /** 0 once freed. It owns the two BIOs. */
   #ssl: number;
-  readonly #input = must(c.BIO_new(c.BIO_s_mem()));
-  readonly #output = must(c.BIO_new(c.BIO_s_mem()));
+  readonly #input = checkResult(c.BIO_new(c.BIO_s_mem()));
+  readonly #output = checkResult(c.BIO_new(c.BIO_s_mem()));
   readonly #suites: readonly SrtpSuite[];
 
   constructor(identity: Identity, isClient: boolean, suites: readonly SrtpSuite[]) {
-    const ssl = must(c.SSL_new(identity.context));
+    const ssl = checkResult(c.SSL_new(identity.context));
     this.#ssl = ssl;
     this.#suites = suites;
     c.SSL_set_bio(ssl, this.#input, this.#output);
@@ -478,8 +480,8 @@ class Handshake implements DtlsHandshake {
     const failure = result === 1 || c.SSL_get_error(ssl, result) === SSL_ERROR_WANT_READ ? null : takeError();
     // Unread bytes must not be joined with the next datagram.
     c.BIO_ctrl(this.#input, BIO_CTRL_RESET, 0, 0);
-    const records = this.#written();
-    const outcome = result === 1 ? this.#session() : failure;
+    const records = this.#readOutput();
+    const outcome = result === 1 ? this.#exportSession() : failure;
     if (outcome !== null) this.free();
     c.ERR_clear_error();
     return { records, outcome };
@@ -490,27 +492,27 @@ class Handshake implements DtlsHandshake {
     this.#ssl = 0;
   }
 
-  #written(): Uint8Array {
+  #readOutput(): Uint8Array {
     const bytes = new Uint8Array(c.BIO_ctrl(this.#output, BIO_CTRL_PENDING, 0, 0));
     if (bytes.length > 0) c.BIO_read(this.#output, addressOf(bytes), bytes.length);
     return bytes;
   }
 
-  #session(): DtlsSession {
+  #exportSession(): DtlsSession {
     const ssl = this.#ssl;
     // The structure's first member is its name.
     const profile = c.SSL_get_selected_srtp_profile(ssl);
     const name: unknown = profile === 0 ? null : koffi.decode(BigInt(profile), 'str');
     const keyingMaterial = new Uint8Array(60);
-    must(c.SSL_export_keying_material(ssl, addressOf(keyingMaterial), 60, EXPORTER_LABEL, EXPORTER_LABEL.length, 0, 0, 0));
+    checkResult(c.SSL_export_keying_material(ssl, addressOf(keyingMaterial), 60, EXPORTER_LABEL, EXPORTER_LABEL.length, 0, 0, 0));
     const secrets = new Uint8Array(48 + 32 + 32);
     const at = addressOf(secrets);
-    c.SSL_SESSION_get_master_key(must(c.SSL_get_session(ssl)), at, 48);
+    c.SSL_SESSION_get_master_key(checkResult(c.SSL_get_session(ssl)), at, 48);
     c.SSL_get_server_random(ssl, at + 48, 32);
     c.SSL_get_client_random(ssl, at + 80, 32);
     const peerCertificate = derOf(c.SSL_get0_peer_certificate(ssl));
     c.SSL_shutdown(ssl);
     const suite = this.#suites.find((each) => PROFILES[each] === name) ?? null;
-    return { suite, keyingMaterial, peerCertificate, secrets, closeNotify: this.#written() };
+    return { suite, keyingMaterial, peerCertificate, secrets, closeNotify: this.#readOutput() };
   }
 }

@@ -209,9 +209,9 @@ export class Pacer<Source> {
     if (compiled === null || compiled === undefined) return;
     let dueMs = this.#dueMs(stream, compiled);
     if (nowMs - dueMs > SKIP_MS) {
-      const before = this.#ordinal(stream, compiled);
+      const firstSkipped = this.#ordinal(stream, compiled);
       this.#seek(stream, compiled, nowMs - SKIP_MS);
-      this.#output.skipped(this.#ordinal(stream, compiled) - before);
+      this.#output.skipped(this.#ordinal(stream, compiled) - firstSkipped);
       dueMs = this.#dueMs(stream, compiled);
     }
     const ints = this.#ints;

@@ -60,7 +60,7 @@ export class QualityMeter {
   /** Starts measuring, or resumes after a hold. */
   begin(inputs: IntervalInputs): void {
     this.#settleSilence(false);
-    this.#next(inputs);
+    this.#startInterval(inputs);
   }
 
   /** Treats the current silence as an outage, going back at most `forMsMax`. */
@@ -70,7 +70,7 @@ export class QualityMeter {
     this.#settleSilence(true);
   }
 
-  #next({ atMs, bytes, socketDrops }: IntervalInputs): void {
+  #startInterval({ atMs, bytes, socketDrops }: IntervalInputs): void {
     const { table, row } = this.#init;
     this.#startMs = atMs;
     this.#expected = table.expected(row);
@@ -82,7 +82,7 @@ export class QualityMeter {
   /** Records the interval that ends now, and starts the next. */
   end(inputs: IntervalInputs): void {
     this.#record(inputs);
-    this.#next(inputs);
+    this.#startInterval(inputs);
   }
 
   /** Records a partial interval, if it is long enough. */
@@ -118,7 +118,7 @@ export class QualityMeter {
     series.lost.add(false, expected - lost);
     series.lossShare.record(lost / expected);
     if (codec === null) return;
-    this.#score(mosOf({ codec, lossRatio: lost / expected, oneWayDelayMs: (roundTripMs ?? 0) / 2, jitterMs }));
+    this.#recordMos(mosOf({ codec, lossRatio: lost / expected, oneWayDelayMs: (roundTripMs ?? 0) / 2, jitterMs }));
   }
 
   #recordBitrate(bytes: number, packets: number, elapsedMs: number): void {
@@ -135,12 +135,12 @@ export class QualityMeter {
 
   #settleSilence(isOutage: boolean): void {
     const { codec } = this.#init;
-    if (isOutage && codec !== null) for (let left = this.#silentCount; left > 0; left--) this.#score(outageMos(codec));
+    if (isOutage && codec !== null) for (let remaining = this.#silentCount; remaining > 0; remaining--) this.#recordMos(outageMos(codec));
     this.#silentCount = 0;
     this.#silentMs = 0;
   }
 
-  #score(mos: number | null): void {
+  #recordMos(mos: number | null): void {
     if (mos === null) return;
     this.#init.series.mos.record(mos);
     this.#init.onMos?.(mos);

@@ -39,14 +39,14 @@ export const PROBATION_FAILED = 7;
 /** Accepted out of order. */
 export const REORDERED = 8;
 
-const MAX = 0;
+const MAX_SEQUENCE = 0;
 const CYCLES = 1;
-const BAD = 2;
+const BAD_SEQUENCE = 2;
 const STATE = 3;
 const SEEN_LOW = 4;
 const SEEN_HIGH = 5;
 const LAST_TIMESTAMP = 6;
-const STEP = 7;
+const MIN_TIMESTAMP_STEP = 7;
 const RECEIVED_COUNT = 8;
 const REORDERED_COUNT = 9;
 const DUPLICATE_COUNT = 10;
@@ -88,7 +88,7 @@ export class ReceiveTable {
     this.#ints.fill(0, row * INTS, (row + 1) * INTS);
     this.#doubles.fill(0, row * DOUBLES, (row + 1) * DOUBLES);
     this.#ints[row * INTS + CLOCK_RATE] = clockRateHz;
-    this.#ints[row * INTS + BAD] = -1;
+    this.#ints[row * INTS + BAD_SEQUENCE] = -1;
   }
 
   /**
@@ -101,16 +101,16 @@ export class ReceiveTable {
     this.gapMs = 0;
     const state = ints[at + STATE] as number;
     if (state !== VALID) return this.#validate(row, state, sequence, timestamp, atMs);
-    const ahead = (sequence - (ints[at + MAX] as number)) & 0xffff;
+    const ahead = (sequence - (ints[at + MAX_SEQUENCE] as number)) & 0xffff;
     let outcome = ACCEPTED;
-    if (ahead === 0) return this.#duplicate(at);
+    if (ahead === 0) return this.#countDuplicate(at);
     if (ahead < DROPOUT_MAX) {
-      if (sequence < (ints[at + MAX] as number)) ints[at + CYCLES] = (ints[at + CYCLES] as number) + 1;
-      ints[at + MAX] = sequence;
+      if (sequence < (ints[at + MAX_SEQUENCE] as number)) ints[at + CYCLES] = (ints[at + CYCLES] as number) + 1;
+      ints[at + MAX_SEQUENCE] = sequence;
       this.#shiftWindow(at, ahead);
     } else if (ahead <= 0x1_0000 - MISORDER_MAX) {
-      if (sequence !== ints[at + BAD]) {
-        ints[at + BAD] = (sequence + 1) & 0xffff;
+      if (sequence !== ints[at + BAD_SEQUENCE]) {
+        ints[at + BAD_SEQUENCE] = (sequence + 1) & 0xffff;
         return OUT_OF_RANGE;
       }
       this.restart(row);
@@ -119,7 +119,7 @@ export class ReceiveTable {
       ints[at + RECEIVED_COUNT] = (ints[at + RECEIVED_COUNT] as number) + 1;
       return RESTARTED;
     } else {
-      outcome = this.#behind(row, 0x1_0000 - ahead);
+      outcome = this.#receiveOutOfOrder(row, 0x1_0000 - ahead);
       if (outcome !== REORDERED) return outcome;
     }
     ints[at + RECEIVED_COUNT] = (ints[at + RECEIVED_COUNT] as number) + 1;
@@ -136,9 +136,9 @@ export class ReceiveTable {
   #validate(row: number, state: number, sequence: number, timestamp: number, atMs: number): number {
     const ints = this.#ints;
     const at = row * INTS;
-    if (state === PROBATION && sequence === (((ints[at + MAX] as number) + 1) & 0xffff)) {
+    if (state === PROBATION && sequence === (((ints[at + MAX_SEQUENCE] as number) + 1) & 0xffff)) {
       if (sequence === 0) ints[at + CYCLES] = 1;
-      ints[at + MAX] = sequence;
+      ints[at + MAX_SEQUENCE] = sequence;
       ints[at + SEEN_LOW] = 3;
       ints[at + STATE] = VALID;
       ints[at + RECEIVED_COUNT] = (ints[at + RECEIVED_COUNT] as number) + 2;
@@ -154,9 +154,9 @@ export class ReceiveTable {
   #begin(row: number, sequence: number, timestamp: number, atMs: number): void {
     const ints = this.#ints;
     const at = row * INTS;
-    ints[at + MAX] = sequence;
+    ints[at + MAX_SEQUENCE] = sequence;
     ints[at + CYCLES] = 0;
-    ints[at + BAD] = -1;
+    ints[at + BAD_SEQUENCE] = -1;
     ints[at + SEEN_LOW] = 1;
     ints[at + SEEN_HIGH] = 0;
     ints[at + LAST_TIMESTAMP] = timestamp;
@@ -164,21 +164,21 @@ export class ReceiveTable {
     this.#doubles[row * DOUBLES + BASE] = sequence;
   }
 
-  #shiftWindow(at: number, by: number): void {
+  #shiftWindow(at: number, distance: number): void {
     const ints = this.#ints;
     const low = ints[at + SEEN_LOW] as number;
     const high = ints[at + SEEN_HIGH] as number;
-    if (by < 32) {
-      ints[at + SEEN_HIGH] = (high << by) | (low >>> (32 - by));
-      ints[at + SEEN_LOW] = (low << by) | 1;
+    if (distance < 32) {
+      ints[at + SEEN_HIGH] = (high << distance) | (low >>> (32 - distance));
+      ints[at + SEEN_LOW] = (low << distance) | 1;
     } else {
-      ints[at + SEEN_HIGH] = by === 32 ? low : by < WINDOW ? low << (by - 32) : 0;
+      ints[at + SEEN_HIGH] = distance === 32 ? low : distance < WINDOW ? low << (distance - 32) : 0;
       ints[at + SEEN_LOW] = 1;
     }
   }
 
   /** Handles a packet `back` positions behind the newest: a reordered packet or a duplicate. */
-  #behind(row: number, back: number): number {
+  #receiveOutOfOrder(row: number, back: number): number {
     const ints = this.#ints;
     const at = row * INTS;
     if (back >= WINDOW) {
@@ -187,7 +187,7 @@ export class ReceiveTable {
     }
     const word = at + (back < 32 ? SEEN_LOW : SEEN_HIGH);
     const bit = 1 << (back & 31);
-    if (((ints[word] as number) & bit) !== 0) return this.#duplicate(at);
+    if (((ints[word] as number) & bit) !== 0) return this.#countDuplicate(at);
     ints[word] = (ints[word] as number) | bit;
     ints[at + REORDERED_COUNT] = (ints[at + REORDERED_COUNT] as number) + 1;
     const extended = this.highestSequence(row) - back;
@@ -196,7 +196,7 @@ export class ReceiveTable {
     return REORDERED;
   }
 
-  #duplicate(at: number): number {
+  #countDuplicate(at: number): number {
     this.#ints[at + DUPLICATE_COUNT] = (this.#ints[at + DUPLICATE_COUNT] as number) + 1;
     return DUPLICATE;
   }
@@ -206,20 +206,20 @@ export class ReceiveTable {
     const ints = this.#ints;
     const doubles = this.#doubles;
     const at = row * INTS;
-    const double = row * DOUBLES;
+    const doublesAt = row * DOUBLES;
     const ticksPerMs = (ints[at + CLOCK_RATE] as number) / 1000;
-    const elapsedMs = atMs - (doubles[double + LAST_ARRIVAL] as number);
-    const steps = (timestamp - (ints[at + LAST_TIMESTAMP] as number)) | 0;
-    const difference = Math.abs(elapsedMs * ticksPerMs - steps);
+    const elapsedMs = atMs - (doubles[doublesAt + LAST_ARRIVAL] as number);
+    const timestampDelta = (timestamp - (ints[at + LAST_TIMESTAMP] as number)) | 0;
+    const difference = Math.abs(elapsedMs * ticksPerMs - timestampDelta);
     if (difference < DISCONTINUITY_MS * ticksPerMs) {
-      const jitter = doubles[double + JITTER] as number;
-      doubles[double + JITTER] = jitter + (difference - jitter) * JITTER_GAIN;
+      const jitter = doubles[doublesAt + JITTER] as number;
+      doubles[doublesAt + JITTER] = jitter + (difference - jitter) * JITTER_GAIN;
     }
-    const step = ints[at + STEP] as number;
-    if (steps > 0 && (step === 0 || steps < step)) ints[at + STEP] = steps;
+    const step = ints[at + MIN_TIMESTAMP_STEP] as number;
+    if (timestampDelta > 0 && (step === 0 || timestampDelta < step)) ints[at + MIN_TIMESTAMP_STEP] = timestampDelta;
     if (step > 0 && elapsedMs > GAP_PACKETS * Math.max(PACKET_MS_MIN, step / ticksPerMs)) this.gapMs = elapsedMs;
     ints[at + LAST_TIMESTAMP] = timestamp;
-    doubles[double + LAST_ARRIVAL] = atMs;
+    doubles[doublesAt + LAST_ARRIVAL] = atMs;
   }
 
   isValid(row: number): boolean {
@@ -229,7 +229,7 @@ export class ReceiveTable {
   /** Extended highest sequence number since the last restart (6.4.1), or 0 before the first valid packet. */
   highestSequence(row: number): number {
     const at = row * INTS;
-    return (this.#ints[at + CYCLES] as number) * 0x1_0000 + (this.#ints[at + MAX] as number);
+    return (this.#ints[at + CYCLES] as number) * 0x1_0000 + (this.#ints[at + MAX_SEQUENCE] as number);
   }
 
   /** Packets expected, across all restarts. */

@@ -24,8 +24,8 @@ const ROUND_TRIP_MS_MAX = 60_000;
  */
 export function rtcpDelayMs(minMs: number, bitsPerSecond: number, isFirst: boolean, random: number): number {
   const byBandwidthMs = bitsPerSecond > 0 ? (MEMBERS * REPORT_BYTES * 8 * 1000) / (bitsPerSecond * BANDWIDTH_FRACTION) : 0;
-  const leastNowMs = isFirst ? minMs / 2 : minMs;
-  return Math.max(leastNowMs, byBandwidthMs) * (0.5 + random);
+  const effectiveMinMs = isFirst ? minMs / 2 : minMs;
+  return Math.max(effectiveMinMs, byBandwidthMs) * (0.5 + random);
 }
 
 /** Middle 32 bits of an NTP time: 16 bits of seconds, 16 of fraction. */
@@ -73,15 +73,15 @@ export class RtcpSession {
 
   /** Builds a sender report if anything was sent since the last one, or else a receiver report, followed by the CNAME. */
   report(inputs: RtcpReportInputs): Uint8Array {
-    return writeRtcp(this.#parts(inputs));
+    return writeRtcp(this.#buildPackets(inputs));
   }
 
   /** Builds the final report, with a BYE. */
   bye(inputs: RtcpReportInputs): Uint8Array {
-    return writeRtcp([...this.#parts(inputs), { type: 'bye', ssrcs: [inputs.ssrc], reason: null }]);
+    return writeRtcp([...this.#buildPackets(inputs), { type: 'bye', ssrcs: [inputs.ssrc], reason: null }]);
   }
 
-  #parts(inputs: RtcpReportInputs): RtcpPacket[] {
+  #buildPackets(inputs: RtcpReportInputs): RtcpPacket[] {
     const { ssrc, nowMs, packetsSent } = inputs;
     const reports = inputs.received === null ? [] : [this.block(inputs.received, nowMs)];
     const isSender = packetsSent > this.#packetsSentPrior;
@@ -92,13 +92,13 @@ export class RtcpSession {
 
   /** Builds the report block for an incoming stream. The fraction lost covers the time since the previous block. */
   block({ ssrc, expected, received, highestSequence, jitterTicks }: NonNullable<RtcpReportInputs['received']>, nowMs: number): ReportBlock {
-    const expectedNow = expected - this.#expectedPrior;
-    const lostNow = expectedNow - (received - this.#receivedPrior);
+    const expectedInterval = expected - this.#expectedPrior;
+    const lostInterval = expectedInterval - (received - this.#receivedPrior);
     this.#expectedPrior = expected;
     this.#receivedPrior = received;
     return {
       ssrc,
-      fractionLost: expectedNow <= 0 || lostNow <= 0 ? 0 : Math.min(255, Math.floor((lostNow * 256) / expectedNow)),
+      fractionLost: expectedInterval <= 0 || lostInterval <= 0 ? 0 : Math.min(255, Math.floor((lostInterval * 256) / expectedInterval)),
       cumulativeLost: Math.max(-0x80_0000, Math.min(0x7f_ffff, expected - received)),
       highestSequence,
       jitter: Math.floor(jitterTicks),

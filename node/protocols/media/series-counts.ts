@@ -57,12 +57,12 @@ export class LatenessMeter {
 
   /** Returns the upper edge in ms of the bucket that contains the percentile (0 to 100), or 0 without samples, and resets the histogram. */
   takePercentile(percentile: number): number {
-    const wanted = (this.#count * percentile) / 100;
-    let seen = 0;
+    const rank = (this.#count * percentile) / 100;
+    let cumulative = 0;
     let bucket = 0;
     while (this.#count > 0 && bucket < BUCKETS) {
-      seen += this.#buckets[bucket++] as number;
-      if (seen >= wanted) break;
+      cumulative += this.#buckets[bucket++] as number;
+      if (cumulative >= rank) break;
     }
     this.#buckets.fill(0);
     this.#count = 0;

@@ -20,9 +20,9 @@ export function wavScript({ bytes, codec, ptimeMs }: { bytes: Uint8Array; codec:
   const wav = readWav(bytes);
   if (!wav.ok) return wav;
   const ticks = Math.round((SPEECH_RATE_HZ * ptimeMs) / 1000);
-  const whole = new Int16Array(Math.ceil(wav.samples.length / ticks) * ticks);
-  whole.set(wav.samples);
-  return { ok: true, script: speechScript(codec, encodeG711(codec, whole), ticks, ptimeMs) };
+  const padded = new Int16Array(Math.ceil(wav.samples.length / ticks) * ticks);
+  padded.set(wav.samples);
+  return { ok: true, script: speechScript(codec, encodeG711(codec, padded), ticks, ptimeMs) };
 }
 
 export interface FramesInit {
@@ -83,26 +83,27 @@ const CLOCK_RATES: ReadonlyMap<string, number> = new Map([
 
 /** Replays a capture's RTP with its original timing. Packets missing from the capture leave no gap in the sequence numbers. */
 export function pcapScript({ bytes, kind, codec, clockRateHz, choice }: PcapScriptInit): ScriptResult {
-  const read = readRtpStream(bytes, { ...choice, isVideo: kind === 'video' });
-  if (!read.ok) return read;
-  const { payloadType, packets } = read.stream;
-  const captured = STATIC_CODECS.get(payloadType);
-  if (codec !== undefined && captured !== undefined && captured !== codec)
-    return fail('codec', `payload type ${payloadType} is ${captured}: use codec: ${captured}`);
-  const name = codec ?? captured;
+  const result = readRtpStream(bytes, { ...choice, isVideo: kind === 'video' });
+  if (!result.ok) return result;
+  const { payloadType, packets } = result.stream;
+  const staticCodec = STATIC_CODECS.get(payloadType);
+  if (codec !== undefined && staticCodec !== undefined && staticCodec !== codec)
+    return fail('codec', `payload type ${payloadType} is ${staticCodec}: use codec: ${staticCodec}`);
+  const name = codec ?? staticCodec;
   if (name === undefined) return fail('codec', `payload type ${payloadType} is dynamic: specify its codec`);
   const rateHz = clockRateHz ?? CLOCK_RATES.get(name.toUpperCase());
   if (rateHz === undefined) return fail('clock-rate', `specify the clock rate of ${name}`);
-  const large = packets.find(({ payload }) => payload.length > PAYLOAD_BYTES_MAX);
-  if (large !== undefined) return fail('too-large', `a payload has ${large.payload.length} bytes; the maximum is ${PAYLOAD_BYTES_MAX}`);
-  const cycle = cycleOf(read.stream, rateHz);
+  const oversized = packets.find(({ payload }) => payload.length > PAYLOAD_BYTES_MAX);
+  if (oversized !== undefined)
+    return fail('too-large', `a payload has ${oversized.payload.length} bytes; the maximum is ${PAYLOAD_BYTES_MAX}`);
+  const cycle = cycleOf(result.stream, rateHz);
   if (cycle === null) return fail('stands-still', 'the RTP timestamps do not advance, or do not match the duration of the capture');
   const script = packets.map(({ atMs, ticks, marker, payload }) => ({ dueMs: atMs, timestamp: ticks, marker, payload }));
   return { ok: true, script: { kind, codec: name, clockRateHz: rateHz, packets: script, ...cycle } };
 }
 
 /** Maximum difference between a capture's duration and the span of its RTP timestamps. */
-const DISAGREEMENT_MS_MAX = 60_000;
+const DURATION_MISMATCH_MS_MAX = 60_000;
 
 /**
  * The cycle ends one median step after the last packet. Its length follows the timestamps, so that a receiver sees no
@@ -111,10 +112,10 @@ const DISAGREEMENT_MS_MAX = 60_000;
 function cycleOf({ packets }: CapturedStream, clockRateHz: number): Pick<PacketScript, 'cycleMs' | 'cycleTicks'> | null {
   const last = packets.at(-1) as CapturedRtp;
   const steps = packets.map(({ ticks }, index) => ticks - (packets[index - 1]?.ticks ?? ticks)).filter((step) => step > 0);
-  const usual = steps.sort((a, b) => a - b)[steps.length >> 1];
-  if (usual === undefined) return null;
-  const cycleTicks = Math.max(last.ticks, 0) + usual;
+  const medianStep = steps.sort((a, b) => a - b)[steps.length >> 1];
+  if (medianStep === undefined) return null;
+  const cycleTicks = Math.max(last.ticks, 0) + medianStep;
   const ticksMs = (cycleTicks * 1000) / clockRateHz;
-  if (Math.abs(ticksMs - last.atMs) > DISAGREEMENT_MS_MAX) return null;
+  if (Math.abs(ticksMs - last.atMs) > DURATION_MISMATCH_MS_MAX) return null;
   return { cycleMs: Math.max(ticksMs, last.atMs + 1), cycleTicks };
 }

@@ -126,14 +126,14 @@ export function videoScript(init: VideoInit): PacketScript {
 }
 
 /** `targetBytes` is the frame's size on the wire. */
-function framePayloads(init: VideoInit, frame: number, wanted: number): Uint8Array[] {
+function framePayloads(init: VideoInit, frame: number, targetBytes: number): Uint8Array[] {
   const { codec, gop, packetBytesMax, isDecodable } = init;
   if (codec === 'H264' && isDecodable) {
     const packing = { unitBytesMax: packetBytesMax, overheadBytes: WIRE_OVERHEAD_BYTES };
-    return slicedFrame({ height: heightOf(init), sinceKey: frame, bytes: wanted, isExact: frame === gop - 1, ...packing });
+    return slicedFrame({ height: heightOf(init), sinceKey: frame, bytes: targetBytes, isExact: frame === gop - 1, ...packing });
   }
   const isKeyframe = frame === 0;
-  return fitFrame(wanted, (bytes) => {
+  return fitFrame(targetBytes, (bytes) => {
     if (codec === 'H264') return h264Payloads(h264Frame({ isKeyframe, frameNumber: frame, bytes }), packetBytesMax);
     if (codec === 'H263') return h263Payloads({ isKeyframe, frameNumber: frame, bytes }, packetBytesMax);
     // Picture IDs have 7 bits and must not jump when the cycle repeats.
@@ -150,10 +150,10 @@ function heightOf({ bitsPerSecond, framesPerSecond }: VideoInit): FrameHeight {
 const wireBytes = (payloads: readonly Uint8Array[]): number => payloads.reduce((sum, { length }) => sum + length + WIRE_OVERHEAD_BYTES, 0);
 
 /** Builds a frame of about `targetBytes` on the wire. The first pass measures the header overhead, and the second subtracts it. */
-function fitFrame(wanted: number, packetsOf: (bytes: number) => Uint8Array[]): Uint8Array[] {
-  const whole = Math.max(1, Math.round(wanted));
-  const headers = wireBytes(packetsOf(whole)) - whole;
-  return packetsOf(whole - headers);
+function fitFrame(targetBytes: number, packetsOf: (bytes: number) => Uint8Array[]): Uint8Array[] {
+  const roundedBytes = Math.max(1, Math.round(targetBytes));
+  const overheadBytes = wireBytes(packetsOf(roundedBytes)) - roundedBytes;
+  return packetsOf(roundedBytes - overheadBytes);
 }
 
 /** Builds a named profile: 80 kbit/s PCMU, or 150 kbit/s VP8 at 15 frames per second. */

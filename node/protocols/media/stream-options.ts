@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { durationSchema } from '../../plan/option-schemas.ts';
 
 /** '150k', '1.5M', or a number of bits per second. */
-export const bitrateSchema = z
+export const streamBitrateSchema = z
   .union([z.int().positive(), z.string().regex(/^\d+(\.\d+)?[kM]?$/, 'expected bits per second such as 150k or 1.5M')])
   .transform((configured) => {
     const text = String(configured);
@@ -19,15 +19,15 @@ export type AudioCodec = 'PCMU' | 'PCMA' | 'opus' | 'G722' | 'G7221' | 'G729';
 export type VideoCodec = 'VP8' | 'H264' | 'H263';
 
 /** `extraCodecs` lists the codecs that the protocol supports besides PCMU. */
-export const audioSchemaOf = (others: readonly AudioCodec[]) =>
+export const audioSchemaOf = (extraCodecs: readonly AudioCodec[]) =>
   z.union([
     z.literal(false).describe('No audio.'),
     z.literal('audio-80k').describe('PCMU, 20 ms: 80 kbit/s on the wire.'),
     z.strictObject({
-      codec: z.enum(['PCMU', ...others]).default('PCMU'),
+      codec: z.enum(['PCMU', ...extraCodecs]).default('PCMU'),
       accept: z
-        .array(z.enum(['PCMU', ...others]))
-        .max(others.length + 1)
+        .array(z.enum(['PCMU', ...extraCodecs]))
+        .max(extraCodecs.length + 1)
         .optional()
         .describe('Additional codecs to offer, in order of preference.'),
       packetTime: durationSchema.default(20).describe('Packet duration, unless the peer requests another (a=ptime).'),
@@ -38,7 +38,7 @@ export const audioSchemaOf = (others: readonly AudioCodec[]) =>
           'Audio file to loop, relative to the scenario: WAV for G.711, raw frames for G722 and G729. Default: a tone or a pattern.',
         ),
       pcap: z.string().optional().describe('Packet capture, relative to the scenario, whose RTP is replayed with its original timing.'),
-      bitrate: bitrateSchema.optional().describe('opus only: bits per second of payload, default 32k.'),
+      bitrate: streamBitrateSchema.optional().describe('opus only: bits per second of payload, default 32k.'),
     }),
   ]);
 
@@ -46,7 +46,7 @@ export const audioSchema = audioSchemaOf(['PCMA', 'opus', 'G722', 'G729']);
 
 /** Keys common to all video codecs. */
 export const videoKeys = {
-  bitrate: bitrateSchema.default(150_000).describe('Bitrate on the wire, including headers.'),
+  bitrate: streamBitrateSchema.default(150_000).describe('Bitrate on the wire, including headers.'),
   framesPerSecond: z.number().min(1).max(120).default(15),
   keyframeEvery: durationSchema.default(2000),
   pcap: z.string().optional(),

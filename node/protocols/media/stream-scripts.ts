@@ -80,10 +80,10 @@ export function createScriptSelector(configured: EnabledStreamOptions, readFile:
     if (script === null || packetTimeMs === null || packetTimeMs % PTIME_STEP_MS !== 0) return script;
     if (typeof options === 'string' || isVideo(options) || options.pcap !== undefined || options.packetTime === packetTimeMs) return script;
     const name = script.codec as AudioCodec;
-    const one: AudioOptions = { ...options, codec: name, accept: [], packetTime: packetTimeMs };
-    if (audioProblems(one).length > 0) return script;
+    const singleCodecOptions: AudioOptions = { ...options, codec: name, accept: [], packetTime: packetTimeMs };
+    if (audioProblems(singleCodecOptions).length > 0) return script;
     const key = `${name} ${packetTimeMs}`;
-    if (!byPacketTime.has(key)) byPacketTime.set(key, scriptOf(one, name, read));
+    if (!byPacketTime.has(key)) byPacketTime.set(key, scriptOf(singleCodecOptions, name, read));
     return byPacketTime.get(key) ?? null;
   };
 }
@@ -97,15 +97,15 @@ function scriptOf(
     if (name !== configured.codec) return null;
     const kind = isVideo(configured) ? 'video' : 'audio';
     const { clockRateHz } = CODECS[name];
-    return scriptIn(configured.pcap, pcapScript({ bytes: readFile(configured.pcap), kind, codec: name, clockRateHz }));
+    return unwrapScript(configured.pcap, pcapScript({ bytes: readFile(configured.pcap), kind, codec: name, clockRateHz }));
   }
   if (isVideo(configured)) return syntheticVideo({ ...configured, codec: name as VideoCodec });
   const codec = name as AudioCodec;
   const { file, packetTime: ptimeMs } = configured;
   if (file === undefined) return patternScript({ codec, ptimeMs, bytes: packetBytes(configured, codec) });
   const bytes = readFile(file);
-  if (codec === 'PCMU' || codec === 'PCMA') return scriptIn(file, wavScript({ bytes, codec, ptimeMs }));
-  return scriptIn(
+  if (codec === 'PCMU' || codec === 'PCMA') return unwrapScript(file, wavScript({ bytes, codec, ptimeMs }));
+  return unwrapScript(
     file,
     framesScript({ bytes, codec: codec as 'G722' | 'G7221' | 'G729', ptimeMs, packetBytes: packetBytes(configured, codec) }),
   );
@@ -125,7 +125,7 @@ const syntheticVideo = ({ codec, bitrate, framesPerSecond, keyframeEvery, isDeco
     isDecodable,
   });
 
-function scriptIn(path: string, result: ScriptResult): PacketScript {
+function unwrapScript(path: string, result: ScriptResult): PacketScript {
   if (result.ok) return result.script;
   throw new Error(`${path}: ${result.failure.detail} (${result.failure.kind})`);
 }
@@ -151,7 +151,7 @@ export function streamBitsPerSecond(configured: StreamOptions): number {
  * Checks for missing or unplayable files, sources that do not match the codec, and values that yield no valid packets.
  * `key` is the stream's path in the scenario.
  */
-export function checkStreamFiles(configured: StreamOptions, key: string, files: MediaFileAccess): Problem[] {
+export function checkStream(configured: StreamOptions, key: string, files: MediaFileAccess): Problem[] {
   if (configured === false || typeof configured === 'string') return [];
   const problems: Problem[] = [];
   const addProblem = (name: string, message: string, hint: string): void => {
@@ -174,12 +174,12 @@ export function checkStreamFiles(configured: StreamOptions, key: string, files: 
       );
   }
   if (configured.pcap === undefined) {
-    const numbers = isVideo(configured) ? videoProblems(configured) : audioProblems(configured);
-    problems.push(...numbers.map((problem) => ({ ...problem, key: `${key}.${problem.key}` })));
+    const valueProblems = isVideo(configured) ? videoProblems(configured) : audioProblems(configured);
+    problems.push(...valueProblems.map((problem) => ({ ...problem, key: `${key}.${problem.key}` })));
   }
   if (problems.length === 0 && (file ?? configured.pcap) !== undefined) {
     try {
-      scriptsOf(configured, (path) => bytesIn(path, files));
+      scriptsOf(configured, (path) => readOrThrow(path, files));
     } catch (error) {
       addProblem(file === undefined ? 'pcap' : 'file', (error as Error).message, 'the file is not transcoded, so it must match the stream');
     }
@@ -192,7 +192,7 @@ export interface MediaFileAccess {
   readonly read: (path: string) => Result<Uint8Array>;
 }
 
-function bytesIn(path: string, files: MediaFileAccess): Uint8Array {
+function readOrThrow(path: string, files: MediaFileAccess): Uint8Array {
   const bytes = files.read(path);
   if (!bytes.ok) throw new Error(bytes.problems[0]?.message ?? `${path} cannot be read`);
   return bytes.value;
@@ -225,8 +225,8 @@ function audioProblems(configured: AudioOptions): Problem[] {
 }
 
 function videoProblems(configured: VideoOptions): Problem[] {
-  const least = Math.ceil(scriptBitsPerSecond(syntheticVideo(configured)));
-  if (least <= configured.bitrate * (1 + BITRATE_EXCESS_MAX)) return [];
-  const message = `the smallest ${configured.codec} frames at ${configured.framesPerSecond} frames/s need ${least} bit/s`;
+  const bitrateMin = Math.ceil(scriptBitsPerSecond(syntheticVideo(configured)));
+  if (bitrateMin <= configured.bitrate * (1 + BITRATE_EXCESS_MAX)) return [];
+  const message = `the smallest ${configured.codec} frames at ${configured.framesPerSecond} frames/s need ${bitrateMin} bit/s`;
   return [{ code: 'QUILT_MEDIA_STREAM', message, key: 'bitrate', hint: 'raise bitrate or lower framesPerSecond' }];
 }

@@ -50,9 +50,9 @@ export class Agent implements SipAgent, StackAgent {
   invite(init: InviteInit): OutgoingCallFace {
     assert(!this.#isClosed, 'invite on a closed agent');
     const call = new SipDialingCall(this.#identity, init);
-    const hasRoom = this.#hasRoom();
-    if (hasRoom) this.#add(call);
-    call.start(hasRoom);
+    const hasCapacity = this.#hasCapacity();
+    if (hasCapacity) this.#add(call);
+    call.start(hasCapacity);
     return call;
   }
 
@@ -67,10 +67,10 @@ export class Agent implements SipAgent, StackAgent {
     const reject = (status: number, headers?: readonly SipHeader[], reason?: string): void =>
       core.servers.respond(transaction, { status, reason, headers, toTag: core.ids.tag() });
     const mergeKey = `${request.callId} ${request.fromTag} ${request.cseq}`;
-    if (core.merged.has(mergeKey)) return reject(482);
+    if (core.mergeKeys.has(mergeKey)) return reject(482);
     if (init.onInvite === undefined) return reject(480);
     if (headerOf(request, 'contact') === undefined) return reject(400, undefined, 'Missing Contact');
-    if (!this.#hasRoom()) return reject(503);
+    if (!this.#hasCapacity()) return reject(503);
     const timer = negotiateSessionTimer(request, init.sessionTimer ?? null);
     if (timer.kind === 'too-small') return reject(422, [{ name: 'min-se', value: String(timer.minS) }]);
     const dialogOf = (localTag: string) => calleeDialog(request, localTag);
@@ -83,7 +83,7 @@ export class Agent implements SipAgent, StackAgent {
     this.#identity.init.onMessage?.(sdpOf(request) ?? '', request);
   }
 
-  #hasRoom(): boolean {
+  #hasCapacity(): boolean {
     const { calls, limits, count } = this.#core;
     if (calls.size < limits.calls) return true;
     count('overload', 1);
@@ -109,10 +109,10 @@ export class Agent implements SipAgent, StackAgent {
     for (const call of [...calls]) call.drop();
     for (const registration of this.#registrations) registration.drop();
     this.#registrations.clear();
-    const { agents, agentOfPort, paths } = this.#core;
+    const { agents, agentsByPort, paths } = this.#core;
     if (agents.get(init.contactUser) === this) agents.delete(init.contactUser);
     if (init.localSocket !== 'own') return;
-    agentOfPort.delete(port);
+    agentsByPort.delete(port);
     paths.delete(port);
     void port.close();
   }

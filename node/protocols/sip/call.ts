@@ -66,7 +66,7 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
   protected localSdp = '';
   protected session: SipSessionTimer | null = null;
   /** The longest session interval that a 422 required, in seconds. */
-  protected demandedS = 0;
+  protected requiredIntervalS = 0;
   /** Evaluated only if a session timer needs it. */
   protected peerAllowsUpdate = false;
 
@@ -80,11 +80,11 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
   /** The peer's unanswered re-INVITE or UPDATE. */
   #peerOffer: ServerTransaction | null = null;
   /** The local 2xx to the peer's INVITE, kept until its ACK arrives. */
-  #answered: { readonly transaction: ServerTransaction; readonly cseq: number; readonly repeat: Retransmission } | null = null;
+  #unacked2xx: { readonly transaction: ServerTransaction; readonly cseq: number; readonly repeat: Retransmission } | null = null;
   /** The ACK for the last 2xx, resent if that response is retransmitted. */
   #ack: { readonly cseq: number; readonly text: string; readonly path: SipPath } | null = null;
   /** Why the local side hung up. */
-  #end: { readonly by: EndedBy; readonly reason: string } | null = null;
+  #endReason: { readonly by: EndedBy; readonly reason: string } | null = null;
 
   constructor(identity: AgentIdentity, callId: string, startedAtMs: number) {
     this.identity = identity;
@@ -130,7 +130,7 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
   protected finish(event: SipCallEvent): void {
     if (this.phase === 'over') return;
     const { listener } = this;
-    this.#refusePeerOffer();
+    this.#rejectPeerOffer();
     this.drop();
     listener?.(event, this);
   }
@@ -153,7 +153,7 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
 
   /** Returns the call's earliest deadline. */
   protected wakeAtMs(): number {
-    const repeatAtMs = this.#answered === null ? NEVER : retransmissionWakeAtMs(this.#answered.repeat);
+    const repeatAtMs = this.#unacked2xx === null ? NEVER : retransmissionWakeAtMs(this.#unacked2xx.repeat);
     const { session } = this;
     const sessionAtMs = session === null ? NEVER : Math.min(session.refreshAtMs, session.expiresAtMs);
     return Math.min(this.#glareAtMs, sessionAtMs, repeatAtMs);
@@ -175,12 +175,12 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
   }
 
   #retransmit2xx(nowMs: number): void {
-    const answered = this.#answered;
-    if (answered === null) return;
-    const what = stepRetransmission(answered.repeat, nowMs);
-    if (what === 'send') this.core.servers.retransmit(answered.transaction);
-    if (what === 'give-up') {
-      this.#answered = null;
+    const unacked = this.#unacked2xx;
+    if (unacked === null) return;
+    const action = stepRetransmission(unacked.repeat, nowMs);
+    if (action === 'send') this.core.servers.retransmit(unacked.transaction);
+    if (action === 'give-up') {
+      this.#unacked2xx = null;
       this.onNoAck(nowMs);
     }
   }
@@ -217,10 +217,10 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
   protected bye(by: EndedBy, reason: string, reasonHeader?: string): void {
     if (this.phase === 'ending' || this.phase === 'over') return;
     this.phase = 'ending';
-    this.#end = { by, reason };
+    this.#endReason = { by, reason };
     this.session = null;
     this.#glareAtMs = NEVER;
-    this.#refusePeerOffer();
+    this.#rejectPeerOffer();
     this.rearm();
     const { lines } = this.identity;
     this.sendRequest('BYE', reasonHeader === undefined ? lines : headerLine('Reason', reasonHeader) + lines);
@@ -228,7 +228,7 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
 
   /** Builds the event that `finish` emits when the local BYE completes. */
   protected endEvent(atMs: number, responseMs: number | null): SipCallEvent {
-    const { by, reason } = this.#end ?? { by: 'local', reason: '' };
+    const { by, reason } = this.#endReason ?? { by: 'local', reason: '' };
     return { kind: 'ended', by, reason, atMs, responseMs };
   }
 
@@ -238,7 +238,7 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
     if (status < 200) return;
     if (request !== this.#offer && request.method === 'INVITE') return this.#onRetransmitted2xx(response);
     if (this.#answerChallenge(request, response)) return;
-    if (request === this.#offer) return this.#onOfferAnswered(request, response, atMs);
+    if (request === this.#offer) return this.#onOfferResponse(request, response, atMs);
     if (request.method === 'BYE') {
       const ended = this.endEvent(atMs, atMs - request.startedAtMs);
       // A peer that hung up at the same moment responds with 481 (RFC 3261, 15.1.1).
@@ -255,17 +255,17 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
     if (request === this.#offer) this.#offer = null;
     if (!request.isRefresh)
       this.emit({ ...responseFields(request, atMs), status: null, cause: cause === 'not-admitted' ? 'transport' : cause, sdp: null });
-    if (cause === 'timeout') this.#lost(`${request.method}: ${detail}`, atMs, false);
+    if (cause === 'timeout') this.#onDialogLost(`${request.method}: ${detail}`, atMs, false);
   }
 
   #endIfDialogGone(request: SipOutgoingRequest, status: number, atMs: number): void {
-    if (status === 481 || status === 408) this.#lost(`${request.method}: ${status}`, atMs, status === 481);
+    if (status === 481 || status === 408) this.#onDialogLost(`${request.method}: ${status}`, atMs, status === 481);
   }
 
   /** A peer that does not know the dialog, or does not respond, has left it (RFC 3261, 12.2.1.2). */
-  #lost(reason: string, atMs: number, isForgotten: boolean): void {
+  #onDialogLost(reason: string, atMs: number, isDialogUnknown: boolean): void {
     if (this.phase !== 'established') return;
-    if (isForgotten) this.finish({ kind: 'ended', by: 'remote', reason, atMs, responseMs: null });
+    if (isDialogUnknown) this.finish({ kind: 'ended', by: 'remote', reason, atMs, responseMs: null });
     else this.bye('timeout', reason);
   }
 
@@ -324,7 +324,7 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
   /** Sends the offer, or queues it while another exchange is in progress. A refresh is never queued. */
   #sendOffer(method: 'INVITE' | 'UPDATE', body: string, isRefresh = false): void {
     if (this.phase !== 'established') return;
-    if (this.#glareAtMs !== NEVER || this.#offer !== null || this.#peerOffer !== null || this.#answered !== null) {
+    if (this.#glareAtMs !== NEVER || this.#offer !== null || this.#peerOffer !== null || this.#unacked2xx !== null) {
       if (body !== '' && !isRefresh) this.#queueOffer(method, body);
       return;
     }
@@ -337,7 +337,7 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
     const { session } = this;
     const options = this.identity.init.sessionTimer ?? (session === null ? null : PEER_REQUIRED_TIMER);
     if (options === null) return '';
-    const expiresS = Math.max(this.demandedS, session === null ? options.expiresS : session.intervalMs / 1000);
+    const expiresS = Math.max(this.requiredIntervalS, session === null ? options.expiresS : session.intervalMs / 1000);
     // The refresher keeps its role (RFC 4028, 7.4), so the request states it again.
     const refresher = session === null ? options.refresher : session.isRefresher ? 'local' : 'remote';
     return sessionTimerLines({ ...options, refresher }, expiresS);
@@ -345,20 +345,20 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
 
   /** Raises the session interval after a 422. Returns false if the required interval was already offered. */
   protected lengthenSession(response: SipResponse): boolean {
-    const demandedS = requiredMinSeS(response) ?? 0;
+    const requiredIntervalS = requiredMinSeS(response) ?? 0;
     const offeredS = Math.max(
-      this.demandedS,
+      this.requiredIntervalS,
       this.session === null ? (this.identity.init.sessionTimer?.expiresS ?? 0) : this.session.intervalMs / 1000,
     );
-    if (demandedS <= offeredS) return false;
-    this.demandedS = demandedS;
+    if (requiredIntervalS <= offeredS) return false;
+    this.requiredIntervalS = requiredIntervalS;
     return true;
   }
 
-  #onOfferAnswered(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
+  #onOfferResponse(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
     this.#offer = null;
     if (response.status < 300) this.#onOfferAccepted(request, response, atMs);
-    else this.#onOfferRefused(request, response, atMs);
+    else this.#onOfferRejected(request, response, atMs);
     this.#sendQueuedOffer();
     this.rearm();
   }
@@ -373,15 +373,15 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
       if (agreed !== null || request.isRefresh) this.session = agreed;
     }
     this.#glareCount = 0;
-    this.identity.noteSuccess(request, response);
+    this.identity.applyNextNonce(request, response);
     this.#emitResponse(request, response, atMs);
   }
 
-  #onOfferRefused(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
+  #onOfferRejected(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
     if (this.phase !== 'established') return;
     const { status } = response;
-    const isWaitedFor = !request.isRefresh && request.body !== '' && this.#glareCount < GLARE_RETRIES_MAX;
-    const waitMs = isWaitedFor ? this.#glareWaitMs(response) : null;
+    const isRetryable = !request.isRefresh && request.body !== '' && this.#glareCount < GLARE_RETRIES_MAX;
+    const waitMs = isRetryable ? this.#glareWaitMs(response) : null;
     if (waitMs !== null) {
       this.#glareCount++;
       this.#glareAtMs = atMs + waitMs;
@@ -414,27 +414,27 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
   /** Serves an in-dialog request. ACK and CANCEL are handled separately. */
   serve(dialog: SipDialog, request: SipRequest, transaction: ServerTransaction, atMs: number): void {
     const { servers } = this.core;
-    const answer = (status: number, headers?: readonly SipHeader[]): void => servers.respond(transaction, { status, headers });
-    if (!dialog.admits(request)) return answer(500);
+    const respond = (status: number, headers?: readonly SipHeader[]): void => servers.respond(transaction, { status, headers });
+    if (!dialog.acceptSequence(request)) return respond(500);
     if (request.method === 'BYE') {
-      answer(200);
+      respond(200);
       return this.onPeerBye(headerOf(request, 'reason') ?? '', atMs);
     }
     if (request.method === 'PRACK') return this.onPrack(request, transaction);
-    if (this.phase === 'ending') return answer(481);
+    if (this.phase === 'ending') return respond(481);
     switch (request.method) {
       case 'INVITE':
       case 'UPDATE':
         return this.#serveOffer(dialog, request, transaction, atMs);
       case 'INFO':
-        answer(200);
+        respond(200);
         return this.emit({ kind: 'info', contentType: headerOf(request, 'content-type') ?? '', body: sdpOf(request) ?? '', atMs });
       case 'OPTIONS':
-        return answer(200, this.identity.capabilityHeaders);
+        return respond(200, this.identity.capabilityHeaders);
       case 'MESSAGE':
-        return answer(200);
+        return respond(200);
       default:
-        return answer(501, this.identity.allowHeaders);
+        return respond(501, this.identity.allowHeaders);
     }
   }
 
@@ -444,7 +444,7 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
     // The peer's offer collides with a pending local offer (491), or with its own unanswered one (500; RFC 3261, 14.2;
     // RFC 3311, 5.2).
     if (this.#offer !== null && (isInvite || request.body.length > 0)) return core.servers.respond(transaction, { status: 491 });
-    if (this.#peerOffer !== null || (isInvite && (this.phase === 'early' || this.#answered !== null))) {
+    if (this.#peerOffer !== null || (isInvite && (this.phase === 'early' || this.#unacked2xx !== null))) {
       const retryAfter = { name: 'retry-after', value: String(Math.floor(core.random() * 11)) };
       return core.servers.respond(transaction, { status: 500, headers: [retryAfter] });
     }
@@ -467,10 +467,10 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
 
   /** Creates the handle with which the listener answers the offer. It works once, and only while the offer is pending. */
   #createPeerOffer(transaction: ServerTransaction, accept: (sdp: string) => void): PeerOffer {
-    const settle = (answer: () => void): void => {
+    const settle = (respond: () => void): void => {
       if (this.#peerOffer !== transaction || this.phase === 'over') return;
       this.#peerOffer = null;
-      answer();
+      respond();
       this.#sendQueuedOffer();
     };
     return {
@@ -490,12 +490,12 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
     if (timer.kind === 'agreed') this.session = createSipSessionTimer(timer.intervalS, timer.refresher === 'uas', nowMs);
     const headers = [...identity.responseHeaders, ...sessionTimerHeaders(timer), ...(sdp === '' ? [] : sdpHeaders)];
     core.servers.respond(transaction, { status: 200, headers, body: sdp, toTag: this.localTag });
-    if (isInvite) this.#answered = { transaction, cseq, repeat: start2xxRetransmission(nowMs, core.timers) };
+    if (isInvite) this.#unacked2xx = { transaction, cseq, repeat: start2xxRetransmission(nowMs, core.timers) };
     this.rearm();
   }
 
   /** Rejects the peer's pending offer, because the call is ending or the peer canceled it (RFC 3261, 15.1.2 and 9.2). */
-  #refusePeerOffer(): void {
+  #rejectPeerOffer(): void {
     const peerOffer = this.#peerOffer;
     this.#peerOffer = null;
     if (peerOffer !== null) this.core.servers.respond(peerOffer, { status: 487 });
@@ -504,14 +504,14 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
   /** Handles the peer's CANCEL of a re-INVITE. The CANCEL itself already has its response. */
   onOfferCanceled(invite: ServerTransaction): void {
     if (this.#peerOffer !== invite) return;
-    this.#refusePeerOffer();
+    this.#rejectPeerOffer();
     this.#sendQueuedOffer();
   }
 
   /** Returns true if this is the expected ACK. */
   onAck(request: SipRequest, _atMs: number): boolean {
-    if (this.#answered === null || request.cseq !== this.#answered.cseq) return false;
-    this.#answered = null;
+    if (this.#unacked2xx === null || request.cseq !== this.#unacked2xx.cseq) return false;
+    this.#unacked2xx = null;
     this.rearm();
     this.#sendQueuedOffer();
     return true;

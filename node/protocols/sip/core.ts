@@ -58,7 +58,7 @@ export interface SipCore {
   /** Keyed by the user part of the Contact. */
   readonly agents: Map<string, StackAgent>;
   /** Agents that have a dedicated socket. */
-  readonly agentOfPort: Map<SipPort, StackAgent>;
+  readonly agentsByPort: Map<SipPort, StackAgent>;
   /** Cache of recent next hops, by port and URI. */
   readonly paths: Map<SipPort, Map<string, SipPath>>;
   /** Registrations, keyed by the path they were made over. */
@@ -66,6 +66,6 @@ export interface SipCore {
   /** The next keep-alive of each UDP path in `bindings`. */
   readonly keepAlives: Map<SipPath, TimerEntry>;
   /** Keys of the active incoming INVITEs. A second INVITE with the same key and another branch is a merged request (8.2.2.2). */
-  readonly merged: Set<string>;
+  readonly mergeKeys: Set<string>;
   isClosed: boolean;
 }

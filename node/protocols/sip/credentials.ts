@@ -23,7 +23,7 @@ const CHALLENGES_MAX = 4;
 export class AgentCredentials {
   readonly #auth: SipAgentInit['auth'];
   readonly #random: () => number;
-  #known: readonly KnownChallenge[] = [];
+  #challenges: readonly KnownChallenge[] = [];
 
   constructor(auth: SipAgentInit['auth'], random: () => number) {
     this.#auth = auth;
@@ -33,7 +33,7 @@ export class AgentCredentials {
   /** Returns the authorization header lines for a request, or '' before any challenge. */
   lines(method: string, uri: string, body: string): string {
     let text = '';
-    for (const { header, isForRegister, client } of this.#known) {
+    for (const { header, isForRegister, client } of this.#challenges) {
       if (header === 'Authorization' && isForRegister !== (method === 'REGISTER')) continue;
       text += `${header}: ${formatCredentials(client.authorize(method, uri, body === '' ? undefined : Buffer.from(body)))}\r\n`;
     }
@@ -48,29 +48,29 @@ export class AgentCredentials {
     if (challenge === null || (this.#auth.realm !== undefined && this.#auth.realm !== challenge.realm)) return false;
     const header = isProxy ? 'Proxy-Authorization' : 'Authorization';
     const isForRegister = request.method === 'REGISTER';
-    const isSame = (known: KnownChallenge): boolean =>
+    const isSameRealm = (known: KnownChallenge): boolean =>
       known.header === header && known.realm === challenge.realm && (isProxy || known.isForRegister === isForRegister);
-    const tried = this.#known.find(isSame);
+    const previous = this.#challenges.find(isSameRealm);
     // Servers with single-use nonces challenge a repeated request with a new nonce.
-    if (tried !== undefined && !challenge.isStale && (request.challenges > 1 || tried.nonce === challenge.nonce)) return false;
+    if (previous !== undefined && !challenge.isStale && (request.challenges > 1 || previous.nonce === challenge.nonce)) return false;
     const { user: username, password } = this.#auth;
     const client = createDigestClient({ challenge, username, password, cnonce: this.#cnonce() });
     const { realm, nonce } = challenge;
-    this.#known = [...this.#known.filter((known) => !isSame(known)), { header, realm, nonce, isForRegister, client }];
+    this.#challenges = [...this.#challenges.filter((known) => !isSameRealm(known)), { header, realm, nonce, isForRegister, client }];
     request.challenges++;
     return true;
   }
 
   /** Applies the server's nextnonce, if there is one (RFC 7616, 3.5). */
   renew(request: SipOutgoingRequest, response: SipResponse): void {
-    if (this.#known.length === 0) return;
+    if (this.#challenges.length === 0) return;
     for (const header of ['Authorization', 'Proxy-Authorization'] as const) {
       const value = headerOf(response, header === 'Authorization' ? 'authentication-info' : 'proxy-authentication-info');
       const next = value === undefined ? null : (parseAuthenticationInfo(value)?.nextNonce ?? null);
       if (next === null) continue;
       const isForRegister = request.method === 'REGISTER';
       // The header has no realm, so it applies to the challenge answered last.
-      this.#known.findLast((known) => known.header === header && known.isForRegister === isForRegister)?.client.renew(next);
+      this.#challenges.findLast((known) => known.header === header && known.isForRegister === isForRegister)?.client.renew(next);
     }
   }
 

@@ -4,7 +4,7 @@
 
 import { headerOf, type SipResponse } from './codec/message.ts';
 
-const kept = /^(?:Via|Max-Forwards|Route|From|Call-ID|To): /;
+const COPIED_HEADERS = /^(?:Via|Max-Forwards|Route|From|Call-ID|To): /;
 
 /**
  * `invite` must come from request-text.ts (canonical names, one header per line). `response` is the one to acknowledge,
@@ -17,7 +17,7 @@ export function derivedRequest(invite: string, method: 'ACK' | 'CANCEL', respons
   for (const line of lines) {
     if (line.startsWith('CSeq: ')) text += `${line.slice(0, line.lastIndexOf(' '))} ${method}\r\n`;
     else if (to !== undefined && line.startsWith('To: ')) text += `To: ${to}\r\n`;
-    else if (kept.test(line)) text += `${line}\r\n`;
+    else if (COPIED_HEADERS.test(line)) text += `${line}\r\n`;
   }
   return `${text}Content-Length: 0\r\n\r\n`;
 }

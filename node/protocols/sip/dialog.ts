@@ -39,19 +39,19 @@ export class SipDialog implements RequestAddressing {
   hopUri: string;
   readonly #routes: readonly string[];
 
-  constructor(parts: DialogState) {
-    this.callId = parts.callId;
-    this.localTag = parts.localTag;
-    this.remoteTag = parts.remoteTag;
-    this.from = parts.from;
-    this.to = parts.to;
-    this.localSeq = parts.localSeq;
-    this.remoteSeq = parts.remoteSeq;
-    this.#routes = parts.routes;
-    this.requestUri = parts.target;
+  constructor(state: DialogState) {
+    this.callId = state.callId;
+    this.localTag = state.localTag;
+    this.remoteTag = state.remoteTag;
+    this.from = state.from;
+    this.to = state.to;
+    this.localSeq = state.localSeq;
+    this.remoteSeq = state.remoteSeq;
+    this.#routes = state.routes;
+    this.requestUri = state.target;
     this.routeLines = '';
-    this.hopUri = parts.target;
-    if (parts.routes.length > 0) this.retarget(parts.target);
+    this.hopUri = state.target;
+    if (state.routes.length > 0) this.retarget(state.target);
   }
 
   /** Applies a target refresh with the peer's new Contact. The route set never changes (12.2). */
@@ -63,7 +63,7 @@ export class SipDialog implements RequestAddressing {
   }
 
   /** Returns true and records the CSeq if the peer's request is in order. A lower CSeq gets a 500 (12.2.2). */
-  admits(request: SipRequest): boolean {
+  acceptSequence(request: SipRequest): boolean {
     if (this.remoteSeq !== null && request.cseq < this.remoteSeq) return false;
     this.remoteSeq = request.cseq;
     return true;

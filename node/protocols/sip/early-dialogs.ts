@@ -46,8 +46,8 @@ export class EarlyDialogs {
       early.rseq = rseq;
     }
     const { dialog } = early;
-    const { lines: own, core } = this.#identity;
-    const lines = `RAck: ${formatRAck({ rseq, cseq: inviteSeq, method: 'INVITE' })}\r\n${own}`;
+    const { lines: commonLines, core } = this.#identity;
+    const lines = `RAck: ${formatRAck({ rseq, cseq: inviteSeq, method: 'INVITE' })}\r\n${commonLines}`;
     this.#send(dialog, newRequest('PRACK', ++dialog.localSeq, lines, '', '', core.clock.nowMs()));
     return true;
   }
@@ -60,7 +60,7 @@ export class EarlyDialogs {
   /** Handles the response to a PRACK. Only a challenge needs action. */
   onResponse(request: SipOutgoingRequest, response: SipResponse): void {
     const { status } = response;
-    const dialog = this.confirmed(response.toTag);
+    const dialog = this.dialogFor(response.toTag);
     if (dialog === null || (status !== 401 && status !== 407) || !this.#identity.learnChallenge(request, response)) return;
     request.cseq = ++dialog.localSeq;
     this.#send(dialog, request);
@@ -71,7 +71,7 @@ export class EarlyDialogs {
   }
 
   /** Returns this fork's early dialog, whose CSeq includes the PRACKs, or null. */
-  confirmed(remoteTag: string): SipDialog | null {
+  dialogFor(remoteTag: string): SipDialog | null {
     return this.#byTag.get(remoteTag)?.dialog ?? null;
   }
 }

@@ -87,12 +87,12 @@ export class AgentIdentity implements ClientTransactionOwner {
     return this.#credentials.learn(request, response);
   }
 
-  noteSuccess(request: SipOutgoingRequest, response: SipResponse): void {
+  applyNextNonce(request: SipOutgoingRequest, response: SipResponse): void {
     this.#credentials.renew(request, response);
   }
 
   onResponse(request: SipOutgoingRequest, response: SipResponse): void {
-    if (request.method === 'INVITE' && response.status >= 200 && response.status < 300) this.dismiss(response);
+    if (request.method === 'INVITE' && response.status >= 200 && response.status < 300) this.terminateUnwantedDialog(response);
   }
 
   onNoResponse(): void {}
@@ -101,7 +101,7 @@ export class AgentIdentity implements ClientTransactionOwner {
    * Handles an unwanted 2xx, from another fork or after the call ended (RFC 3261, 13.2.2.4). It needs an ACK and then a
    * BYE, and both are built from the response alone.
    */
-  dismiss(response: SipResponse): void {
+  terminateUnwantedDialog(response: SipResponse): void {
     const { core, port, lines } = this;
     core.count('forked-answer', 1);
     const invite = {
@@ -113,10 +113,8 @@ export class AgentIdentity implements ClientTransactionOwner {
       localTag: response.fromTag,
     };
     const dialog = callerDialog(invite, response, this.init.aor);
-    const acknowledge = this.credentials('ACK', dialog.requestUri, '') + lines;
-    transmitStatelessly(core, port, dialog, (path) =>
-      requestText('ACK', dialog, response.cseq, path, core.ids.branch(), acknowledge, '', ''),
-    );
+    const ackLines = this.credentials('ACK', dialog.requestUri, '') + lines;
+    transmitStatelessly(core, port, dialog, (path) => requestText('ACK', dialog, response.cseq, path, core.ids.branch(), ackLines, '', ''));
     const bye = newRequest('BYE', ++dialog.localSeq, lines, '', '', core.clock.nowMs());
     transmit(core, port, dialog, bye, this.credentials('BYE', dialog.requestUri, ''), ignoreResponses);
   }

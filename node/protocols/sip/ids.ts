@@ -19,22 +19,22 @@ const digitsOf = (value: number): string =>
   (pairs[value >>> 22] as string) + (pairs[(value >>> 12) & 1023] as string) + (pairs[(value >>> 2) & 1023] as string) + DIGITS[value & 3];
 
 export function createSipIdGenerator(random: () => number): SipIdGenerator {
-  const word = (): string => digitsOf((random() * 2 ** 32) >>> 0);
-  const stack = word() + word();
-  let branchStart = `${BRANCH_COOKIE}${stack}-`;
+  const randomWord = (): string => digitsOf((random() * 2 ** 32) >>> 0);
+  const stackPrefix = randomWord() + randomWord();
+  let branchPrefix = `${BRANCH_COOKIE}${stackPrefix}-`;
   let counter = 0;
-  const number = (): string => {
+  const nextCounter = (): string => {
     counter = (counter + 1) >>> 0;
     // The counter wraps about once a day at 10,000 calls per second. A new prefix keeps the branches unique.
-    if (counter === 0) branchStart = `${BRANCH_COOKIE}${word()}${word()}-`;
+    if (counter === 0) branchPrefix = `${BRANCH_COOKIE}${randomWord()}${randomWord()}-`;
     return digitsOf(counter);
   };
   return {
     branch: () => {
-      const running = number();
-      return branchStart + running;
+      const counterDigits = nextCounter();
+      return branchPrefix + counterDigits;
     },
-    tag: () => `${word()}-${number()}`,
-    callId: () => `${word()}-${number()}-${stack}`,
+    tag: () => `${randomWord()}-${nextCounter()}`,
+    callId: () => `${randomWord()}-${nextCounter()}-${stackPrefix}`,
   };
 }

@@ -52,8 +52,8 @@ function respondStatelessly(core: SipCore, request: SipRequest, path: SipPath, s
 function responsePath(request: SipRequest, path: SipPath): SipPath {
   if (path.isReliable) return path;
   const { host, port } = responseTarget(request.via, path.remote);
-  const isSame = (host === path.remote.host && port === path.remote.port) || isIP(host) !== isIP(path.remote.host);
-  if (isSame) return path;
+  const usesSourcePath = (host === path.remote.host && port === path.remote.port) || isIP(host) !== isIP(path.remote.host);
+  if (usesSourcePath) return path;
   try {
     return path.port.pathTo('udp', host, port);
   } catch {
@@ -109,8 +109,8 @@ function serve(core: SipCore, request: SipRequest, transaction: ServerTransactio
 
 /** Returns the agent that owns the socket, or else the one named in the Request-URI. */
 function agentOf(core: SipCore, request: SipRequest, path: SipPath): StackAgent | null {
-  const own = core.agentOfPort.get(path.port);
-  if (own !== undefined) return own;
+  const portOwner = core.agentsByPort.get(path.port);
+  if (portOwner !== undefined) return portOwner;
   const uri = parseUri(request.uri);
   return uri?.kind === 'sip' && uri.user !== null ? (core.agents.get(uri.user) ?? null) : null;
 }

@@ -39,8 +39,8 @@ export class SipAnsweringCall extends BaseSipCall implements IncomingCallFace {
   #rseq = 0;
   /** The reliable provisional response that awaits its PRACK. */
   #unacknowledged: { readonly rseq: number; readonly repeat: Retransmission } | null = null;
-  #waitingRings: ProvisionalResponse[] = [];
-  #waitingAnswer: string | null = null;
+  #queuedProvisionals: ProvisionalResponse[] = [];
+  #queuedAnswer: string | null = null;
   #isAnswered = false;
   #answeredAtMs = 0;
   /** Set by a hang-up before the ACK, for which the BYE must wait (RFC 3261, 15). */
@@ -51,13 +51,13 @@ export class SipAnsweringCall extends BaseSipCall implements IncomingCallFace {
     identity: AgentIdentity,
     request: SipRequest,
     invite: ServerTransaction,
-    dialogOf: (localTag: string) => SipDialog,
+    createDialog: (localTag: string) => SipDialog,
     timer: SessionTimerDecision,
     mergeKey: string,
     atMs: number,
   ) {
     super(identity, request.callId, atMs);
-    this.dialog = dialogOf(this.localTag);
+    this.dialog = createDialog(this.localTag);
     // The body is copied, because it is a view of a reused buffer.
     this.request = { ...request, headers: request.headers, body: request.body.slice() };
     this.sdp = sdpOf(request);
@@ -66,9 +66,9 @@ export class SipAnsweringCall extends BaseSipCall implements IncomingCallFace {
     this.#invite = invite;
     this.#timer = timer;
     this.#mergeKey = mergeKey;
-    this.core.merged.add(mergeKey);
-    const has = (name: string): boolean => headerValues(request, name).includes('100rel');
-    this.#reliability = has('require') ? 'required' : has('supported') ? 'supported' : 'none';
+    this.core.mergeKeys.add(mergeKey);
+    const lists100rel = (name: string): boolean => headerValues(request, name).includes('100rel');
+    this.#reliability = lists100rel('require') ? 'required' : lists100rel('supported') ? 'supported' : 'none';
     invite.owner = this;
   }
 
@@ -77,9 +77,9 @@ export class SipAnsweringCall extends BaseSipCall implements IncomingCallFace {
   }
 
   ring(status = 180, { isReliable = false, sdp = '' }: { readonly isReliable?: boolean; readonly sdp?: string } = {}): void {
-    if (this.phase !== 'early' || this.#isAnswered || this.#waitingAnswer !== null) return;
+    if (this.phase !== 'early' || this.#isAnswered || this.#queuedAnswer !== null) return;
     const ring = { status, sdp, isReliable: this.#reliability === 'required' || (isReliable && this.#reliability === 'supported') };
-    if (this.#unacknowledged !== null) this.#waitingRings.push(ring);
+    if (this.#unacknowledged !== null) this.#queuedProvisionals.push(ring);
     else this.#ring(ring);
   }
 
@@ -99,27 +99,27 @@ export class SipAnsweringCall extends BaseSipCall implements IncomingCallFace {
   override onPrack(request: SipRequest, transaction: ServerTransaction): void {
     const { servers } = this.core;
     const acknowledged = parseRAck(headerOf(request, 'rack') ?? '');
-    const waits = this.#unacknowledged;
-    if (waits === null || acknowledged?.rseq !== waits.rseq || acknowledged.cseq !== this.request.cseq)
+    const pending = this.#unacknowledged;
+    if (pending === null || acknowledged?.rseq !== pending.rseq || acknowledged.cseq !== this.request.cseq)
       return servers.respond(transaction, { status: 481 });
     this.#unacknowledged = null;
     const offer = sdpOf(request);
     servers.respond(transaction, offer === null ? { status: 200 } : { status: 200, headers: sdpHeaders, body: this.localSdp });
-    const next = this.#waitingRings.shift();
+    const next = this.#queuedProvisionals.shift();
     if (next !== undefined) return this.#ring(next);
-    if (this.#waitingAnswer !== null) this.#answer(this.#waitingAnswer);
+    if (this.#queuedAnswer !== null) this.#answer(this.#queuedAnswer);
     this.rearm();
   }
 
   answer(sdp: string): void {
     if (this.phase !== 'early' || this.#isAnswered) return;
-    this.#waitingRings = [];
+    this.#queuedProvisionals = [];
     if (this.#unacknowledged === null) this.#answer(sdp);
-    else this.#waitingAnswer = sdp;
+    else this.#queuedAnswer = sdp;
   }
 
   #answer(sdp: string): void {
-    this.#waitingAnswer = null;
+    this.#queuedAnswer = null;
     this.#isAnswered = true;
     this.#answeredAtMs = this.core.clock.nowMs();
     this.localSdp = sdp;
@@ -128,8 +128,8 @@ export class SipAnsweringCall extends BaseSipCall implements IncomingCallFace {
 
   reject(status: number, reason = reasonPhrase(status), headers: readonly HeaderPair[] = []): void {
     if (this.phase !== 'early' || this.#isAnswered) return;
-    const more = headers.map(([name, value]) => ({ name: name.toLowerCase(), value }));
-    this.core.servers.respond(this.#invite, { status, reason, headers: more, toTag: this.localTag });
+    const extraHeaders = headers.map(([name, value]) => ({ name: name.toLowerCase(), value }));
+    this.core.servers.respond(this.#invite, { status, reason, headers: extraHeaders, toTag: this.localTag });
     this.#fail(status, reason, sipCauseOf(status, false), this.core.clock.nowMs());
   }
 
@@ -185,10 +185,10 @@ export class SipAnsweringCall extends BaseSipCall implements IncomingCallFace {
 
   override onWake(nowMs: number): void {
     if (this.#unacknowledged !== null && this.phase === 'early') {
-      const what = stepRetransmission(this.#unacknowledged.repeat, nowMs);
-      if (what === 'send') this.core.servers.retransmit(this.#invite);
+      const action = stepRetransmission(this.#unacknowledged.repeat, nowMs);
+      if (action === 'send') this.core.servers.retransmit(this.#invite);
       // Without a PRACK, the INVITE is rejected with a 5xx (RFC 3262, 3).
-      if (what === 'give-up') {
+      if (action === 'give-up') {
         this.core.servers.respond(this.#invite, { status: 504, toTag: this.localTag });
         return this.#fail(504, 'no PRACK', 'timeout', nowMs);
       }
@@ -198,7 +198,7 @@ export class SipAnsweringCall extends BaseSipCall implements IncomingCallFace {
 
   override drop(): void {
     super.drop();
-    this.core.merged.delete(this.#mergeKey);
+    this.core.mergeKeys.delete(this.#mergeKey);
     this.core.servers.abandon(this.#invite);
     if (this.#invite.owner === this) this.#invite.owner = null;
   }

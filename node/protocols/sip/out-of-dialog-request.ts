@@ -34,7 +34,7 @@ export function sendOutOfDialogRequest(identity: AgentIdentity, init: SipRequest
         request.cseq++;
         return send(request);
       }
-      if (status < 300) identity.noteSuccess(request, response);
+      if (status < 300) identity.applyNextNonce(request, response);
       init.onResult({ status, reason, atMs, responseMs: atMs - request.startedAtMs, cause: null });
     },
     onNoResponse(request, cause, detail, atMs): void {

@@ -38,7 +38,7 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
 
   readonly #init: InviteInit;
   #invite: SipOutgoingRequest;
-  #early: EarlyDialogs | null = null;
+  #earlyDialogs: EarlyDialogs | null = null;
   #earlySdp: string | null = null;
   /** SDP of unreliable provisional responses, by To tag. The first one of each fork is its answer (13.2.1). */
   readonly #unreliableSdp = new Map<string, string>();
@@ -66,8 +66,8 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
   }
 
   /** Sends the INVITE. If `hasCapacity` is false, the call fails with 'overload' instead. */
-  start(hasRoom: boolean): void {
-    if (hasRoom) this.#send();
+  start(hasCapacity: boolean): void {
+    if (hasCapacity) this.#send();
     else this.#failSoon('overload', 'too many calls');
   }
 
@@ -81,7 +81,7 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
   #newInvite(cseq: number): SipOutgoingRequest {
     const { identity } = this;
     const timerOptions = identity.init.sessionTimer ?? null;
-    const timer = timerOptions === null ? '' : sessionTimerLines(timerOptions, Math.max(timerOptions.expiresS, this.demandedS));
+    const timer = timerOptions === null ? '' : sessionTimerLines(timerOptions, Math.max(timerOptions.expiresS, this.requiredIntervalS));
     const lines = headerLines(this.#init.headers) + timer + identity.inviteLines + identity.reliableLines;
     return newRequest('INVITE', cseq, lines, SDP_TYPE, this.localSdp, this.startedAtMs);
   }
@@ -103,7 +103,7 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
   override onResponse(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
     if (request.method === 'CANCEL') return;
     if (request !== this.#invite) {
-      if (this.#early?.isPrack(request) === true) return this.#early.onResponse(request, response);
+      if (this.#earlyDialogs?.isPrack(request) === true) return this.#earlyDialogs.onResponse(request, response);
       return super.onResponse(request, response, atMs);
     }
     const { status } = response;
@@ -114,10 +114,10 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
   }
 
   override onNoResponse(request: SipOutgoingRequest, cause: NoResponseCause, detail: string, atMs: number): void {
-    if (request.method === 'CANCEL' || this.#early?.isPrack(request) === true) return;
+    if (request.method === 'CANCEL' || this.#earlyDialogs?.isPrack(request) === true) return;
     if (request !== this.#invite) return super.onNoResponse(request, cause, detail, atMs);
     if (this.phase !== 'early') return;
-    if (this.#tryNext()) return;
+    if (this.#tryNextTarget()) return;
     this.#fail(noResponseFailure(this.#isCanceled ? 'cancelled' : cause, detail, atMs, this.startedAtMs));
   }
 
@@ -133,8 +133,8 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
     this.#isTrying = true;
     const isReliable = headerOf(response, 'rseq') !== undefined && response.toTag !== '';
     if (isReliable) {
-      this.#early ??= new EarlyDialogs(this.identity, this);
-      if (!this.#early.acknowledge(response, this.#invite.cseq)) return;
+      this.#earlyDialogs ??= new EarlyDialogs(this.identity, this);
+      if (!this.#earlyDialogs.acknowledge(response, this.#invite.cseq)) return;
     }
     const sdp = sdpOf(response);
     if (isReliable && sdp !== null) this.#earlySdp = sdp;
@@ -144,7 +144,7 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
   }
 
   #onSuccessResponse(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
-    const dialog = this.#early?.confirmed(response.toTag) ?? null;
+    const dialog = this.#earlyDialogs?.dialogFor(response.toTag) ?? null;
     if (dialog === null) this.dialog = callerDialog(this, response, this.requestUri);
     else {
       this.dialog = dialog;
@@ -153,7 +153,7 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
     this.phase = 'established';
     this.#cancelEndAtMs = NEVER;
     this.acknowledge(request.cseq);
-    this.identity.noteSuccess(request, response);
+    this.identity.applyNextNonce(request, response);
     const responseMs = atMs - this.startedAtMs;
     const sdp = sdpOf(response) ?? this.#earlySdp ?? this.#unreliableSdp.get(response.toTag) ?? null;
     if (this.#isCanceled) return this.#abortEstablished(response, 'cancelled', atMs);
@@ -182,7 +182,7 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
   #onExtra2xx(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
     if (response.status < 200 || response.status >= 300) return;
     if (response.toTag === this.dialog?.remoteTag) super.onResponse(request, response, atMs);
-    else this.identity.dismiss(response);
+    else this.identity.terminateUnwantedDialog(response);
   }
 
   #onFailureResponse(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
@@ -195,7 +195,7 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
         return this.#retry(next);
       }
       if (status < 400) this.#addTargets(response);
-      if (status < 600 && this.#tryNext()) return;
+      if (status < 600 && this.#tryNextTarget()) return;
     }
     let cause = this.#isCanceled ? 'cancelled' : sipCauseOf(status, request.challenges > 0);
     if (status < 400 && this.#redirectsLeft < 0) cause = 'redirect-limit';
@@ -210,7 +210,7 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
     this.#targets = [...uris, ...(this.#targets ?? [])];
   }
 
-  #tryNext(): boolean {
+  #tryNextTarget(): boolean {
     const target = this.#targets?.shift();
     if (target === undefined || this.#isCanceled || --this.#redirectsLeft < 0) return false;
     this.requestUri = target;
@@ -265,7 +265,7 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
   }
 
   override dialogWith(remoteTag: string): SipDialog | null {
-    return super.dialogWith(remoteTag) ?? this.#early?.confirmed(remoteTag) ?? null;
+    return super.dialogWith(remoteTag) ?? this.#earlyDialogs?.dialogFor(remoteTag) ?? null;
   }
 
   /** A fork may still send a 2xx. The agent's identity takes over the transaction, so that the call can be freed. */

@@ -94,19 +94,19 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
     const { core } = this.#identity;
     const { bindings } = core;
     if (this.#path !== null) {
-      const others = bindings.get(this.#path);
-      others?.delete(this);
-      if (others?.size === 0) {
+      const remaining = bindings.get(this.#path);
+      remaining?.delete(this);
+      if (remaining?.size === 0) {
         bindings.delete(this.#path);
         stopKeepAlive(core, this.#path);
       }
     }
     this.#path = path;
     if (path === null) return;
-    const sharers = bindings.get(path);
-    if (sharers === undefined) bindings.set(path, new Set([this]));
-    else sharers.add(this);
-    if (sharers === undefined && !path.isReliable) startKeepAlive(core, path);
+    const pathBindings = bindings.get(path);
+    if (pathBindings === undefined) bindings.set(path, new Set([this]));
+    else pathBindings.add(this);
+    if (pathBindings === undefined && !path.isReliable) startKeepAlive(core, path);
   }
 
   onPathLost(): void {
@@ -143,7 +143,7 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
     if (request !== this.#pending || request.isDropped || response.status < 200) return;
     const { status } = response;
     const { startedAtMs } = request;
-    if (this.#follow(request, response)) return this.#send(startedAtMs, request.challenges);
+    if (this.#prepareRetry(request, response)) return this.#send(startedAtMs, request.challenges);
     this.#pending = null;
     if (this.#state === 'unregistering') return this.#onUnregistered(atMs, atMs - startedAtMs, status);
     if (status >= 300) this.#fail(responseFailure(response, sipCauseOf(status, request.challenges > 0), atMs, startedAtMs));
@@ -152,7 +152,7 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
   }
 
   /** Returns true if the request should be retried with modifications. */
-  #follow(request: SipOutgoingRequest, response: SipResponse): boolean {
+  #prepareRetry(request: SipOutgoingRequest, response: SipResponse): boolean {
     const { status } = response;
     if (status === 401 || status === 407) return this.#identity.learnChallenge(request, response);
     if (this.#retriesLeft-- <= 0) return false;
@@ -172,8 +172,8 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
   }
 
   #succeed(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
-    this.#identity.noteSuccess(request, response);
-    const expiresS = this.#granted(response);
+    this.#identity.applyNextNonce(request, response);
+    const expiresS = this.#grantedExpiresS(response);
     const { challenges, startedAtMs } = request;
     const isRefresh = this.#isRefresh;
     this.#state = 'registered';
@@ -185,13 +185,13 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
   }
 
   /** Returns the granted lifetime in seconds: from the agent's Contact, or else from Expires, or else as requested (10.2.4). */
-  #granted(response: SipResponse): number {
+  #grantedExpiresS(response: SipResponse): number {
     const contacts = contactsOf(response);
-    const own = parseUri(this.#identity.contactUri);
+    const localContact = parseUri(this.#identity.contactUri);
     const list = contacts === null || contacts === '*' ? [] : contacts;
     const binding = list.find(({ uri }) => {
-      const bound = parseUri(uri);
-      return own !== null && bound !== null && isSameUri(own, bound);
+      const contactUri = parseUri(uri);
+      return localContact !== null && contactUri !== null && isSameUri(localContact, contactUri);
     });
     const header = numberHeader(response, 'expires');
     return Math.max(1, binding?.expiresSeconds ?? (typeof header === 'number' ? header : this.#expiresS));

@@ -21,7 +21,7 @@ export interface RequestAddressing {
 /** `lines` has all other headers, each with its CRLF. Content-Length counts UTF-8 bytes. */
 export function requestText(
   method: string,
-  on: RequestAddressing,
+  addressing: RequestAddressing,
   cseq: number,
   path: SipPath,
   branch: string,
@@ -31,7 +31,7 @@ export function requestText(
 ): string {
   const tail =
     body === '' ? 'Content-Length: 0\r\n\r\n' : `Content-Type: ${contentType}\r\nContent-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`;
-  return `${method} ${on.requestUri} SIP/2.0\r\nVia: ${path.via};branch=${branch};rport\r\nMax-Forwards: 70\r\n${on.routeLines}From: ${on.from}\r\nTo: ${on.to}\r\nCall-ID: ${on.callId}\r\nCSeq: ${cseq} ${method}\r\n${lines}${tail}`;
+  return `${method} ${addressing.requestUri} SIP/2.0\r\nVia: ${path.via};branch=${branch};rport\r\nMax-Forwards: 70\r\n${addressing.routeLines}From: ${addressing.from}\r\nTo: ${addressing.to}\r\nCall-ID: ${addressing.callId}\r\nCSeq: ${cseq} ${method}\r\n${lines}${tail}`;
 }
 
 /** Formats one header line. A line break in the value is rejected, because it would inject another header. */

@@ -33,19 +33,19 @@ export function requiredMinSeS(response: SipResponse): number | null {
 export function createSipSessionTimer(intervalS: number, isRefresher: boolean, nowMs: number): SipSessionTimer {
   const intervalMs = intervalS * 1000;
   const refreshAtMs = isRefresher ? nowMs + intervalMs / 2 : NEVER;
-  return { intervalMs, isRefresher, refreshAtMs, expiresAtMs: nowMs + deadAfterMs(intervalMs) };
+  return { intervalMs, isRefresher, refreshAtMs, expiresAtMs: nowMs + expiresAfterMs(intervalMs) };
 }
 
 /** The BYE is sent this long after the last refresh, so that it arrives before the session expires (section 10). */
-const deadAfterMs = (intervalMs: number): number => intervalMs - Math.min(32_000, intervalMs / 3);
+const expiresAfterMs = (intervalMs: number): number => intervalMs - Math.min(32_000, intervalMs / 3);
 
 /** Returns the timer negotiated by a 2xx to a local request, or null if there is none (section 7.2). */
 export function sessionTimerOfResponse(response: SipResponse, nowMs: number): SipSessionTimer | null {
-  const agreed = agreedIn(response);
+  const agreed = readSessionExpires(response);
   return agreed === null ? null : createSipSessionTimer(agreed.seconds, agreed.refresher !== 'uas', nowMs);
 }
 
-function agreedIn(message: SipMessage): { readonly seconds: number; readonly refresher: 'uac' | 'uas' | null } | null {
+function readSessionExpires(message: SipMessage): { readonly seconds: number; readonly refresher: 'uac' | 'uas' | null } | null {
   const value = headerOf(message, 'session-expires');
   return value === undefined ? null : parseSessionExpires(value);
 }
@@ -59,7 +59,7 @@ export type SessionTimerDecision =
 /** Negotiates the timer for an incoming request (section 9). `options` is null if the agent has no session timer configured. */
 export function negotiateSessionTimer(request: SipRequest, options: SessionTimerOptions | null): SessionTimerDecision {
   const supportsTimer = tokenList(request, 'supported').has('timer') || tokenList(request, 'require').has('timer');
-  const requested = agreedIn(request);
+  const requested = readSessionExpires(request);
   // Without local options, a timer is used only if the peer requires it, and on the peer's terms.
   if (options === null) {
     if (requested === null || !tokenList(request, 'require').has('timer')) return { kind: 'none' };
@@ -78,8 +78,8 @@ export function negotiateSessionTimer(request: SipRequest, options: SessionTimer
 }
 
 /** Returns the session timer headers for a 2xx. */
-export function sessionTimerHeaders(reply: SessionTimerDecision): readonly SipHeader[] {
-  if (reply.kind !== 'agreed') return [];
-  const expires = { name: 'session-expires', value: formatSessionExpires({ seconds: reply.intervalS, refresher: reply.refresher }) };
-  return reply.refresher === 'uac' ? [expires, { name: 'require', value: 'timer' }] : [expires];
+export function sessionTimerHeaders(decision: SessionTimerDecision): readonly SipHeader[] {
+  if (decision.kind !== 'agreed') return [];
+  const expires = { name: 'session-expires', value: formatSessionExpires({ seconds: decision.intervalS, refresher: decision.refresher }) };
+  return decision.refresher === 'uac' ? [expires, { name: 'require', value: 'timer' }] : [expires];
 }

@@ -40,36 +40,36 @@ export async function createSipStack(init: SipStackInit): Promise<SipStack> {
     onLost: (path, detail) => {
       if (core.isClosed) return;
       core.clients.pathLost(path, detail);
-      const bound = core.bindings.get(path);
+      const registrations = core.bindings.get(path);
       core.bindings.delete(path);
-      for (const registration of bound ?? []) registration.onPathLost();
+      for (const registration of registrations ?? []) registration.onPathLost();
     },
   };
   const shared = await openPort(init, core, events, null);
   return {
     local: shared.local,
     async createAgent(agentInit: SipAgentInit) {
-      const isOwn = agentInit.localSocket === 'own';
-      const port = isOwn ? await openPort(init, core, events, shared) : shared;
+      const hasOwnSocket = agentInit.localSocket === 'own';
+      const port = hasOwnSocket ? await openPort(init, core, events, shared) : shared;
       if (core.isClosed) {
-        if (isOwn) await port.close();
+        if (hasOwnSocket) await port.close();
         throw new Error('the stack is closed');
       }
       const agent = new Agent(core, port, agentInit);
       core.agents.set(agentInit.contactUser, agent);
-      if (isOwn) core.agentOfPort.set(port, agent);
+      if (hasOwnSocket) core.agentsByPort.set(port, agent);
       return agent;
     },
     gauges: () => ({
       agents: core.agents.size,
       calls: core.calls.size,
       transactions: core.clients.size + core.servers.size,
-      connections: [shared, ...core.agentOfPort.keys()].reduce((sum, port) => sum + port.connectionCount(), 0),
+      connections: [shared, ...core.agentsByPort.keys()].reduce((sum, port) => sum + port.connectionCount(), 0),
     }),
     async close() {
       if (core.isClosed) return;
       core.isClosed = true;
-      const ports = [shared, ...core.agentOfPort.keys()];
+      const ports = [shared, ...core.agentsByPort.keys()];
       for (const agent of [...core.agents.values()]) agent.close();
       core.clients.close();
       core.servers.close();
@@ -112,11 +112,11 @@ function createCore(init: SipStackInit): SipCore {
     wheel: new TimerWheel<SipStackCall>(clock, (call, nowMs) => call.onWake(nowMs)),
     calls: new Map(),
     agents: new Map(),
-    agentOfPort: new Map(),
+    agentsByPort: new Map(),
     paths: new Map(),
     bindings: new Map(),
     keepAlives: new Map(),
-    merged: new Set(),
+    mergeKeys: new Set(),
     isClosed: false,
   };
 }

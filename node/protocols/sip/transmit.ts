@@ -24,8 +24,8 @@ export function withPath(
   hopUri: string,
   done: (path: SipPath | null, detail: string, cause?: NoResponseCause) => void,
 ): void {
-  const known = knownPath(core, port, hopUri);
-  if (known !== null) return done(known, '');
+  const cached = cachedPath(core, port, hopUri);
+  if (cached !== null) return done(cached, '');
   core.destinations.resolve(hopUri, (destination, detail) => {
     if (destination === null) return done(null, detail);
     let path: SipPath;
@@ -38,17 +38,17 @@ export function withPath(
       // The address is not an allowed target, the address table is full, or the family does not match the socket.
       return done(null, error instanceof Error ? error.message : String(error), cause);
     }
-    remember(core, port, hopUri, path);
+    cachePath(core, port, hopUri, path);
     done(path, '');
   });
 }
 
-function knownPath(core: SipCore, port: SipPort, hopUri: string): SipPath | null {
+function cachedPath(core: SipCore, port: SipPort, hopUri: string): SipPath | null {
   const path = core.paths.get(port)?.get(hopUri);
   return path?.isOpen ? path : null;
 }
 
-function remember(core: SipCore, port: SipPort, hopUri: string, path: SipPath): void {
+function cachePath(core: SipCore, port: SipPort, hopUri: string, path: SipPath): void {
   let paths = core.paths.get(port);
   if (paths === undefined) {
     paths = new Map();
@@ -67,8 +67,8 @@ export function transmit(
   credentials: string,
   owner: ClientTransactionOwner,
 ): void {
-  const known = knownPath(core, port, hop.hopUri);
-  if (known !== null) return start(core, known, hop, request, credentials, owner);
+  const cached = cachedPath(core, port, hop.hopUri);
+  if (cached !== null) return start(core, cached, hop, request, credentials, owner);
   withPath(core, port, hop.hopUri, (path, detail, cause = 'transport') => {
     if (core.isClosed || request.isDropped) return;
     if (path === null) failLater(core, request, cause, detail, owner);
@@ -87,19 +87,19 @@ function start(
   const branch = core.ids.branch();
   const { method, cseq, contentType, body } = request;
   const lines = credentials === '' ? request.lines : credentials + request.lines;
-  let chosen = path;
-  let text = requestText(method, hop, cseq, chosen, branch, lines, contentType, body);
+  let sendPath = path;
+  let text = requestText(method, hop, cseq, sendPath, branch, lines, contentType, body);
   if (text.length > LARGE_BYTES && path.transport === 'udp') {
     if (core.largeByTcp) {
       try {
-        chosen = path.port.pathTo('tcp', path.remote.host, path.remote.port);
+        sendPath = path.port.pathTo('tcp', path.remote.host, path.remote.port);
       } catch (error) {
         return failLater(core, request, 'overload', error instanceof Error ? error.message : String(error), owner);
       }
-      text = requestText(method, hop, cseq, chosen, branch, lines, contentType, body);
+      text = requestText(method, hop, cseq, sendPath, branch, lines, contentType, body);
     } else core.count('large-request', 1);
   }
-  if (core.clients.start(branch, text, chosen, owner, request) === null)
+  if (core.clients.start(branch, text, sendPath, owner, request) === null)
     failLater(core, request, 'overload', 'too many transactions', owner);
 }
 

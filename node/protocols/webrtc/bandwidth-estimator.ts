@@ -4,9 +4,9 @@
 // 20 seconds, so stalls of a busy generator, which delay only some packets, do not trigger it. The estimate starts at
 // the maximum, which a browser's probing reaches within seconds.
 
-const SPAN_MS = 250;
-const BASE_MS = 10_000;
-const QUEUE_MS = 30;
+const INTERVAL_MS = 250;
+const BASE_DELAY_WINDOW_MS = 10_000;
+const QUEUE_DELAY_MS_MAX = 30;
 /** Fewer packets give no meaningful loss ratio. */
 const LOSS_PACKETS_MIN = 20;
 const RATE_BPS_MIN = 50_000;
@@ -21,11 +21,11 @@ export class GccEstimator {
   #spanDelayMs = NONE;
   #baseStartMs = 0;
   #baseMs = NONE;
-  #baseBeforeMs = NONE;
+  #previousBaseMs = NONE;
   #queueMs = 0;
   #throughputBps = 0;
-  #arrived = 0;
-  #missed = 0;
+  #arrivedCount = 0;
+  #lostCount = 0;
   #lossRatio = 0;
 
   constructor(rateBpsMax: number) {
@@ -36,13 +36,13 @@ export class GccEstimator {
   /** The two times may come from different clocks. `sentMs` is -Infinity if unknown. */
   arrived(sentMs: number, atMs: number, bytes: number): void {
     const spanMs = atMs - this.#spanStartMs;
-    if (spanMs >= SPAN_MS) this.#endSpan(spanMs, atMs);
-    if (!(Math.abs(spanMs) < SPAN_MS)) {
+    if (spanMs >= INTERVAL_MS) this.#endSpan(spanMs, atMs);
+    if (!(Math.abs(spanMs) < INTERVAL_MS)) {
       this.#spanStartMs = atMs;
       this.#spanBytes = 0;
       this.#spanDelayMs = NONE;
     }
-    this.#arrived++;
+    this.#arrivedCount++;
     this.#spanBytes += bytes;
     this.#spanDelayMs = Math.min(this.#spanDelayMs, atMs - sentMs);
   }
@@ -52,12 +52,12 @@ export class GccEstimator {
    * browser's probing would achieve.
    */
   probe(): void {
-    if (this.#queueMs <= QUEUE_MS && this.#lossRatio < 0.02) this.rateBps = this.#rateBpsMax;
+    if (this.#queueMs <= QUEUE_DELAY_MS_MAX && this.#lossRatio < 0.02) this.rateBps = this.#rateBpsMax;
   }
 
   /** A negative count corrects for packets that arrived late. */
   missed(count: number): void {
-    this.#missed += count;
+    this.#lostCount += count;
   }
 
   /** Updates the estimate if the peer reports only the loss of an interval. */
@@ -67,24 +67,24 @@ export class GccEstimator {
   }
 
   #endSpan(spanMs: number, atMs: number): void {
-    if (Math.abs(atMs - this.#baseStartMs) > BASE_MS) {
+    if (Math.abs(atMs - this.#baseStartMs) > BASE_DELAY_WINDOW_MS) {
       this.#baseStartMs = atMs;
-      this.#baseBeforeMs = this.#baseMs;
+      this.#previousBaseMs = this.#baseMs;
       this.#baseMs = NONE;
     }
     this.#baseMs = Math.min(this.#baseMs, this.#spanDelayMs);
-    const queueMs = this.#spanDelayMs === NONE ? 0 : this.#spanDelayMs - Math.min(this.#baseMs, this.#baseBeforeMs);
+    const queueMs = this.#spanDelayMs === NONE ? 0 : this.#spanDelayMs - Math.min(this.#baseMs, this.#previousBaseMs);
     const spanBps = (this.#spanBytes * 8_000) / spanMs;
     // Uses the higher of two intervals, so that a pause of the sender is not mistaken for the link's capacity.
     const throughputBps = Math.max(spanBps, this.#throughputBps);
     this.#throughputBps = spanBps;
-    if (this.#arrived + this.#missed >= LOSS_PACKETS_MIN) {
-      this.#lossRatio = this.#missed / (this.#arrived + this.#missed);
-      this.#arrived = 0;
-      this.#missed = 0;
+    if (this.#arrivedCount + this.#lostCount >= LOSS_PACKETS_MIN) {
+      this.#lossRatio = this.#lostCount / (this.#arrivedCount + this.#lostCount);
+      this.#arrivedCount = 0;
+      this.#lostCount = 0;
       if (this.#lossRatio > 0.1) this.#lower((throughputBps / (1 - this.#lossRatio)) * (1 - this.#lossRatio / 2));
     }
-    if (queueMs <= QUEUE_MS) {
+    if (queueMs <= QUEUE_DELAY_MS_MAX) {
       if (this.#lossRatio < 0.02) this.#raise(spanMs);
     }
     // A constant extra delay without loss is a longer route, not a queue.

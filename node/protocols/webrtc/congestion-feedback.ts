@@ -14,7 +14,7 @@ const ARRIVALS_MAX = 128;
 const GAP_MAX = 1_024;
 /** Assumed capacity of the subscriber's link until it measures less. */
 const LINK_BPS = 50_000_000;
-const REMB_MS = 1_000;
+const REMB_INTERVAL_MS = 1_000;
 
 export class CongestionFeedback {
   readonly #rtcp: RtcpSender;
@@ -24,7 +24,7 @@ export class CongestionFeedback {
   #sendTimeId = 0;
   #mediaSsrc = 0;
   /** Null if the peer does not support REMB, or uses transport-wide sequence numbers. */
-  #estimate: GccEstimator | null = null;
+  #estimator: GccEstimator | null = null;
   #sendTime = 0;
   #sentRembBps = 0;
   #sentRembMs = Number.NEGATIVE_INFINITY;
@@ -38,25 +38,25 @@ export class CongestionFeedback {
     this.#transportId = Math.max(0, ...lines.map(({ extensions }) => extensions.transport));
     this.#sendTimeId = Math.max(0, ...lines.map(({ extensions }) => extensions.sendTime));
     if (this.#arrivals.first < 0 && lines.some(({ codecs }) => codecs[0]?.feedback.includes('goog-remb')))
-      this.#estimate ??= new GccEstimator(LINK_BPS);
+      this.#estimator ??= new GccEstimator(LINK_BPS);
   }
 
   onPacket(bytes: Uint8Array, start: number, payloadAt: number, end: number, atMs: number): void {
     const numberAt = extensionAt(bytes, start, payloadAt, this.#transportId, 2);
     if (numberAt >= 0) {
-      this.#estimate = null;
+      this.#estimator = null;
       this.#mediaSsrc = read32(bytes, start + 8);
       this.#recordArrival(read16(bytes, numberAt), atMs);
     }
-    if (this.#estimate === null) return;
+    if (this.#estimator === null) return;
     const timeAt = extensionAt(bytes, start, payloadAt, this.#sendTimeId, 3);
     if (timeAt >= 0) this.#sendTime += ((read24(bytes, timeAt) - this.#sendTime) << 8) >> 8;
     // A packet without a send time counts toward the bytes, but never has the minimum delay.
-    this.#estimate.arrived(timeAt < 0 ? Number.NEGATIVE_INFINITY : this.#sendTime / SEND_TIME_UNITS_PER_MS, atMs, end - payloadAt);
+    this.#estimator.arrived(timeAt < 0 ? Number.NEGATIVE_INFINITY : this.#sendTime / SEND_TIME_UNITS_PER_MS, atMs, end - payloadAt);
   }
 
   missed(count: number): void {
-    this.#estimate?.missed(count);
+    this.#estimator?.missed(count);
   }
 
   #recordArrival(low16: number, atMs: number): void {
@@ -98,8 +98,8 @@ export class CongestionFeedback {
 
   sendFeedback(nowMs: number, videoSsrcs: () => readonly number[]): void {
     this.#sendArrivals();
-    const rateBps = this.#estimate?.rateBps;
-    if (rateBps === undefined || (nowMs - this.#sentRembMs < REMB_MS && rateBps >= this.#sentRembBps)) return;
+    const rateBps = this.#estimator?.rateBps;
+    if (rateBps === undefined || (nowMs - this.#sentRembMs < REMB_INTERVAL_MS && rateBps >= this.#sentRembBps)) return;
     const ssrcs = videoSsrcs().slice(0, 255);
     if (ssrcs.length === 0) return;
     const rtcp = this.#rtcp;

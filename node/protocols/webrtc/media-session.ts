@@ -9,7 +9,7 @@ import { NACK_DELAY_MS } from './nack-tracker.ts';
 import { type NegotiatedMedia, RTC_MEDIA_KINDS } from './negotiation.ts';
 import { MediaPublisher, type MediaPublisherInit } from './publisher.ts';
 import { RtcpSender } from './rtcp-sender.ts';
-import { onGrid, type ScheduledPeer } from './scheduler.ts';
+import { alignToGrid, type ScheduledPeer } from './scheduler.ts';
 import { MediaSubscriber, type MediaSubscriberInit } from './subscriber.ts';
 
 const NEVER = Number.POSITIVE_INFINITY;
@@ -34,15 +34,15 @@ export class MediaSession implements ScheduledPeer {
   readonly #init: MediaSessionInit;
   readonly #publisher: MediaPublisher;
   readonly #rtcp: RtcpSender;
-  readonly #roundTrips = new RtcpSession();
+  readonly #rtcpSession = new RtcpSession();
   readonly #id: number;
   #dueMs = NEVER;
   #nackDueMs = NEVER;
   #tickDueMs: number;
   #ticks = 0;
   /** The socket's drop counts at the points after which drops affect this interval and the next. */
-  #drops: number;
-  #nextDrops = 0;
+  #dropsBaseline: number;
+  #nextDropsBaseline = 0;
   /** Time of the peer's last RTCP, or of the start of sending. NEVER once the silence has been reported. */
   #lastRtcpMs: number;
   #isClosed = false;
@@ -55,8 +55,8 @@ export class MediaSession implements ScheduledPeer {
     this.#publisher = new MediaPublisher(init, nowMs);
     this.subscriber = new MediaSubscriber({ peer, publishers, series, onPair, rtcp: this.#rtcp, path: this });
     this.#id = init.schedule.join(this);
-    this.#tickDueMs = onGrid(nowMs + TICK_MS);
-    this.#drops = link.drops();
+    this.#tickDueMs = alignToGrid(nowMs + TICK_MS);
+    this.#dropsBaseline = link.drops();
   }
 
   setNegotiated({ sending, receiving }: NegotiatedMedia, hasReducedRtcp: boolean, sinceMs: number): void {
@@ -67,21 +67,21 @@ export class MediaSession implements ScheduledPeer {
   }
 
   roundTripMs(): number {
-    return this.#measuredMs() ?? DEFAULT_ROUND_TRIP_MS;
+    return this.#measuredRoundTripMs() ?? DEFAULT_ROUND_TRIP_MS;
   }
 
   /** A receive-only session gets no reports, and uses the round-trip time from ICE. */
-  #measuredMs(): number | null {
-    return this.#roundTrips.roundTripMs ?? this.#init.link.roundTripMs;
+  #measuredRoundTripMs(): number | null {
+    return this.#rtcpSession.roundTripMs ?? this.#init.link.roundTripMs;
   }
 
   hasDropped(): boolean {
-    return this.#init.link.drops() !== this.#drops;
+    return this.#init.link.drops() !== this.#dropsBaseline;
   }
 
   onRtp(bytes: Uint8Array, start: number, end: number, atMs: number): void {
     if (!this.subscriber.onPacket(bytes, start, end, atMs) || this.#nackDueMs !== NEVER) return;
-    this.#nackDueMs = onGrid(atMs + NACK_DELAY_MS);
+    this.#nackDueMs = alignToGrid(atMs + NACK_DELAY_MS);
     this.#scheduleBy(this.#nackDueMs);
   }
 
@@ -99,13 +99,13 @@ export class MediaSession implements ScheduledPeer {
   }
 
   #onReportBlock(block: ReportBlock, atMs: number): void {
-    if (this.#publisher.onReportBlock(block, atMs)) this.#roundTrips.onReportBlock(block, atMs);
+    if (this.#publisher.onReportBlock(block, atMs)) this.#rtcpSession.onReportBlock(block, atMs);
   }
 
   runDue(nowMs: number): void {
     this.#dueMs = NEVER;
     const sendMs = this.#publisher.sendDue(nowMs);
-    if (this.#nackDueMs <= nowMs) this.#nackDueMs = this.subscriber.requestRepairs(nowMs) ? onGrid(nowMs + NACK_POLL_MS) : NEVER;
+    if (this.#nackDueMs <= nowMs) this.#nackDueMs = this.subscriber.requestRepairs(nowMs) ? alignToGrid(nowMs + NACK_POLL_MS) : NEVER;
     if (this.#tickDueMs <= nowMs) this.#tick(nowMs);
     this.#scheduleBy(Math.min(sendMs, this.#nackDueMs, this.#tickDueMs));
   }
@@ -117,13 +117,13 @@ export class MediaSession implements ScheduledPeer {
   }
 
   #tick(nowMs: number): void {
-    const missed = Math.floor((nowMs - this.#tickDueMs) / TICK_MS);
-    this.#tickDueMs += (missed + 1) * TICK_MS;
+    const missedTicks = Math.floor((nowMs - this.#tickDueMs) / TICK_MS);
+    this.#tickDueMs += (missedTicks + 1) * TICK_MS;
     // After a local stall, packets that arrived meanwhile are unread, not missing.
-    if (missed >= REPORT_TICKS / 2) return;
+    if (missedTicks >= REPORT_TICKS / 2) return;
     this.#ticks++;
     this.subscriber.sendCongestionFeedback(nowMs);
-    if ((this.#ticks + DROP_EFFECT_TICKS) % INTERVAL_TICKS === 0) this.#nextDrops = this.#init.link.drops();
+    if ((this.#ticks + DROP_EFFECT_TICKS) % INTERVAL_TICKS === 0) this.#nextDropsBaseline = this.#init.link.drops();
     if (this.#ticks % INTERVAL_TICKS === 0) this.#endInterval(nowMs, false);
     if (this.#ticks % REPORT_TICKS !== REPORT_TICKS / 2) return;
     // As in browsers: every second for video, and every five seconds for audio.
@@ -137,11 +137,11 @@ export class MediaSession implements ScheduledPeer {
   }
 
   #endInterval(nowMs: number, isEnd: boolean): void {
-    const roundTripMs = this.#measuredMs();
+    const roundTripMs = this.#measuredRoundTripMs();
     if (roundTripMs !== null) this.#init.series.roundTripMs.record(roundTripMs);
     this.#publisher.endInterval();
     this.subscriber.endInterval(nowMs, isEnd);
-    this.#drops = this.#nextDrops;
+    this.#dropsBaseline = this.#nextDropsBaseline;
   }
 
   /** Sends an RTCP BYE and records the last interval. */

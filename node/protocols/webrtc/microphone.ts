@@ -16,37 +16,44 @@ const SILENT_LEVEL = 127;
 
 export class Microphone {
   readonly source: LocalSource;
-  readonly #outlet: RtpSender;
+  readonly #sender: RtpSender;
   readonly #hasDtx: boolean;
-  readonly #bytes: number;
-  #sending: SendParameters | null = null;
-  #isLong = false;
+  readonly #payloadBytes: number;
+  #parameters: SendParameters | null = null;
+  #hasLongHeaders = false;
   #silentFrames = DTX_FRAMES;
 
-  constructor({ hasDtx, rateBps }: AudioProfile, source: LocalSource, outlet: RtpSender) {
+  constructor({ hasDtx, rateBps }: AudioProfile, source: LocalSource, sender: RtpSender) {
     this.source = source;
-    this.#outlet = outlet;
+    this.#sender = sender;
     this.#hasDtx = hasDtx;
-    this.#bytes = Math.min(PAYLOAD_BYTES_MAX, Math.round((rateBps * AUDIO_FRAME_MS) / 8_000));
+    this.#payloadBytes = Math.min(PAYLOAD_BYTES_MAX, Math.round((rateBps * AUDIO_FRAME_MS) / 8_000));
   }
 
-  setSending(sending: SendParameters | null): void {
-    this.#sending = sending;
-    this.#isLong = sending !== null && hasLongHeaders(sending);
+  setSending(parameters: SendParameters | null): void {
+    this.#parameters = parameters;
+    this.#hasLongHeaders = parameters !== null && hasLongHeaders(parameters);
   }
 
   capture(dueMs: number, isTalking: boolean): void {
-    const sending = this.#sending;
+    const parameters = this.#parameters;
     const isPaused = this.#hasDtx && !isTalking;
     const silentFrames = this.#silentFrames;
     this.#silentFrames = isPaused ? silentFrames + 1 : 0;
-    if (sending === null || (isPaused && silentFrames % DTX_FRAMES !== 0)) return;
+    if (parameters === null || (isPaused && silentFrames % DTX_FRAMES !== 0)) return;
     const { source } = this;
-    const outlet = this.#outlet;
+    const sender = this.#sender;
     const marker = !isPaused && silentFrames > 0 ? 0x80 : 0;
-    outlet.begin(sending, this.#isLong, source, marker | sending.codec.payloadType, source.sequence++, source.timestampAt(dueMs));
-    const { level } = sending.extensions;
-    if (level !== 0) outlet.out[outlet.extend(level, 1)] = isTalking ? TALKING_LEVEL : SILENT_LEVEL;
-    outlet.send(source, writeOpus(isTalking ? OPUS_TONE : OPUS_SILENCE, isPaused ? 0 : this.#bytes, outlet.out, outlet.payloadAt()));
+    sender.begin(
+      parameters,
+      this.#hasLongHeaders,
+      source,
+      marker | parameters.codec.payloadType,
+      source.sequence++,
+      source.timestampAt(dueMs),
+    );
+    const { level } = parameters.extensions;
+    if (level !== 0) sender.out[sender.extend(level, 1)] = isTalking ? TALKING_LEVEL : SILENT_LEVEL;
+    sender.send(source, writeOpus(isTalking ? OPUS_TONE : OPUS_SILENCE, isPaused ? 0 : this.#payloadBytes, sender.out, sender.payloadAt()));
   }
 }

@@ -73,10 +73,11 @@ export class NackTracker {
   }
 
   /** Returns the sequence numbers to NACK now, for the first time or `retryIntervalMs` after the previous NACK. */
-  dueNacks(nowMs: number, againMs: number): number[] {
+  dueNacks(nowMs: number, retryIntervalMs: number): number[] {
     const sequences: number[] = [];
     for (const [sequence, missing] of this.#missing) {
-      if (missing.nackCount >= NACKS_MAX || nowMs - missing.lastNackMs < (missing.nackCount === 0 ? NACK_DELAY_MS : againMs)) continue;
+      if (missing.nackCount >= NACKS_MAX || nowMs - missing.lastNackMs < (missing.nackCount === 0 ? NACK_DELAY_MS : retryIntervalMs))
+        continue;
       missing.nackCount++;
       missing.lastNackMs = nowMs;
       sequences.push(sequence);

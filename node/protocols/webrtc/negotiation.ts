@@ -78,8 +78,8 @@ export const sentCodecs = (sends: PublishProfile, kind: RtcMediaKind): readonly 
 function canSend(sends: PublishProfile, kind: RtcMediaKind, codec: RtcCodec): boolean {
   // Other H.264 packetization modes, and VP9 and AV1 profiles with other color formats, are different formats under the
   // same name.
-  const isOther = /packetization-mode=[02]|\bprofile(-id)?=[1-9]/.test(codec.fmtp ?? '');
-  return !isOther && sentCodecs(sends, kind).some((name) => isNamed(codec, name));
+  const isOtherFormat = /packetization-mode=[02]|\bprofile(-id)?=[1-9]/.test(codec.fmtp ?? '');
+  return !isOtherFormat && sentCodecs(sends, kind).some((name) => isNamed(codec, name));
 }
 
 const sourceOf = (party: LocalParty, kind: RtcMediaKind, codecs: readonly RtcCodec[]): RtcSource => {
@@ -124,21 +124,21 @@ export function offerSections(party: LocalParty, receives: Readonly<Record<RtcMe
 }
 
 export function answerSections(party: LocalParty, offered: readonly RtcSection[]): RtcSection[] {
-  const sent = new Set<RtcMediaKind>();
+  const sentKinds = new Set<RtcMediaKind>();
   return offered.map((theirs) => {
     const { kind, mid, protocol, formats, extensions } = theirs;
     const line = { ...EMPTY_SECTION, kind, mid, protocol, formats };
     if (theirs.isRejected) return { ...line, isRejected: true };
     if (!isRtcMediaKind(kind)) return { ...line, isRejected: kind !== 'application' || !party.hasChannels };
-    const known = theirs.codecs
+    const supported = theirs.codecs
       .filter((codec) => CODECS[kind].some(({ name }) => isNamed(codec, name)))
       .map((codec) => ({ ...codec, feedback: FEEDBACK[kind].filter((each) => codec.feedback.includes(each)) }));
     // An inactive m-line may have no formats, and may be reused later.
-    if (known.length === 0) return { ...line, isRejected: theirs.sends || theirs.receives };
-    const receiving = { ...line, receives: theirs.sends, codecs: known, extensions };
-    const codecs = known.filter((codec) => canSend(party.sends, kind, codec));
-    if (!theirs.receives || sent.has(kind) || codecs.length === 0) return receiving;
-    sent.add(kind);
+    if (supported.length === 0) return { ...line, isRejected: theirs.sends || theirs.receives };
+    const receiving = { ...line, receives: theirs.sends, codecs: supported, extensions };
+    const codecs = supported.filter((codec) => canSend(party.sends, kind, codec));
+    if (!theirs.receives || sentKinds.has(kind) || codecs.length === 0) return receiving;
+    sentKinds.add(kind);
     const sending = { ...receiving, sends: true, codecs, stream: party.name };
     const rids = kind === 'video' ? requestedRids(theirs).slice(0, party.sends.video?.layers.length) : [];
     if (rids.length <= 1) return { ...sending, source: sourceOf(party, kind, codecs) };
@@ -175,20 +175,20 @@ export interface NegotiatedMedia {
 export function negotiateMedia({ sends }: LocalParty, ours: readonly RtcSection[], theirs: readonly RtcSection[]): NegotiatedMedia {
   const sending: Record<RtcMediaKind, SendParameters | null> = { audio: null, video: null };
   const receiving: ReceiveParameters[] = [];
-  for (const [index, own] of ours.entries()) {
-    const { kind, mid } = own;
-    const other = theirs.find((section) => section.mid === mid && section.kind === kind) ?? theirs[index];
-    if (!isRtcMediaKind(kind) || other?.kind !== kind) continue;
-    const { extensions, source, stream, rateBpsMax } = other;
-    const shared = other.codecs.filter((codec) => own.codecs.some(({ name }) => isNamed(codec, name)));
+  for (const [index, ourSection] of ours.entries()) {
+    const { kind, mid } = ourSection;
+    const theirSection = theirs.find((section) => section.mid === mid && section.kind === kind) ?? theirs[index];
+    if (!isRtcMediaKind(kind) || theirSection?.kind !== kind) continue;
+    const { extensions, source, stream, rateBpsMax } = theirSection;
+    const common = theirSection.codecs.filter((codec) => ourSection.codecs.some(({ name }) => isNamed(codec, name)));
     // A peer that renumbers formats should send with the offered payload types (RFC 3264, 6.1), but may use its own.
-    if (own.receives && other.sends && shared.length > 0)
-      receiving.push({ kind, mid, codecs: [...shared, ...own.codecs], extensions, source, stream });
-    const codec = shared.find((each) => canSend(sends, kind, each));
-    if (!own.sends || !other.receives || codec === undefined) continue;
-    const rids = (own.simulcast?.rids ?? []).map((rid) => (requestedRids(other).includes(rid) ? rid : null));
-    const flowing = rids.map((rid) => (rid !== null && other.simulcast?.paused?.includes(rid) ? null : rid));
-    sending[kind] = { mid, codec, extensions, rids: rids.some((rid) => rid !== null) ? flowing : [], rateBpsMax };
+    if (ourSection.receives && theirSection.sends && common.length > 0)
+      receiving.push({ kind, mid, codecs: [...common, ...ourSection.codecs], extensions, source, stream });
+    const codec = common.find((each) => canSend(sends, kind, each));
+    if (!ourSection.sends || !theirSection.receives || codec === undefined) continue;
+    const rids = (ourSection.simulcast?.rids ?? []).map((rid) => (requestedRids(theirSection).includes(rid) ? rid : null));
+    const activeRids = rids.map((rid) => (rid !== null && theirSection.simulcast?.paused?.includes(rid) ? null : rid));
+    sending[kind] = { mid, codec, extensions, rids: rids.some((rid) => rid !== null) ? activeRids : [], rateBpsMax };
   }
   return { sending, receiving };
 }

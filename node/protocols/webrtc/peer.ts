@@ -36,7 +36,7 @@ export interface PeerComponents {
   readonly trace?: Trace | undefined;
 }
 
-const state = (text: string): TraceEvent => ({ kind: 'state', protocol: 'webrtc', text });
+const stateEvent = (text: string): TraceEvent => ({ kind: 'state', protocol: 'webrtc', text });
 
 export class PeerConnection implements Peer, LinkListener {
   readonly #init: PeerInit;
@@ -47,7 +47,7 @@ export class PeerConnection implements Peer, LinkListener {
   #link: WebrtcLink | null = null;
   #session: MediaSession | null = null;
   /** Serializes the creation of descriptions. */
-  #describing: Promise<unknown> = Promise.resolve();
+  #descriptionQueue: Promise<unknown> = Promise.resolve();
   #sections: readonly RtcSection[] | null = null;
   #version = 0;
   #remote: LinkParameters | null = null;
@@ -73,7 +73,7 @@ export class PeerConnection implements Peer, LinkListener {
   offer({ restartsIce } = { restartsIce: false }): Promise<string | null> {
     return this.#enqueue(async () => {
       if (restartsIce && this.#link !== null) {
-        this.#forgetCandidates();
+        this.#resetCandidates();
         this.#link.restart();
       }
       const link = this.#link ?? (await this.#open(null));
@@ -83,7 +83,7 @@ export class PeerConnection implements Peer, LinkListener {
   }
 
   applyAnswer(sdp: string): void {
-    const answer = this.#read(sdp, 'answer');
+    const answer = this.#parseDescription(sdp, 'answer');
     if (answer === null) return;
     if (this.#link === null || this.#sections === null)
       return this.failed({ side: 'target', cause: 'sdp-garbage', detail: 'received an answer without an offer' });
@@ -93,17 +93,17 @@ export class PeerConnection implements Peer, LinkListener {
 
   answer(sdp: string): Promise<string | null> {
     return this.#enqueue(async () => {
-      const offer = this.#read(sdp, 'offer');
+      const offer = this.#parseDescription(sdp, 'offer');
       if (offer === null) return null;
       const link = this.#link ?? (await this.#open(offer.transport));
       if (link === null) return null;
-      if (this.#remote !== null && this.#remote.ufrag !== offer.transport.ufrag) this.#forgetCandidates();
+      if (this.#remote !== null && this.#remote.ufrag !== offer.transport.ufrag) this.#resetCandidates();
       const sections = answerSections(this.#party, offer.sections);
       // The DTLS roles never change, whichever side offers later.
-      const ownSetup = this.#remote?.setup === 'active' ? 'passive' : 'active';
+      const localSetup = this.#remote?.setup === 'active' ? 'passive' : 'active';
       this.#sections = sections;
       this.#apply(link, sections, offer);
-      const text = await this.#describe(link.local.setup === 'actpass' ? { ...link.local, setup: ownSetup } : link.local, sections);
+      const text = await this.#describe(link.local.setup === 'actpass' ? { ...link.local, setup: localSetup } : link.local, sections);
       this.#markSignaled();
       return text;
     });
@@ -121,10 +121,10 @@ export class PeerConnection implements Peer, LinkListener {
   }
 
   setPublisher(mid: string, publisher: string | null): void {
-    const before = this.#publishers.get(mid);
-    if (before === publisher || (before === undefined && this.#publishers.size >= PUBLISHERS_MAX)) return;
-    if (before !== undefined || publisher === null)
-      this.#session?.subscriber.vacate(mid, this.#components.clock.nowMs(), publisher !== null);
+    const previous = this.#publishers.get(mid);
+    if (previous === publisher || (previous === undefined && this.#publishers.size >= PUBLISHERS_MAX)) return;
+    if (previous !== undefined || publisher === null)
+      this.#session?.subscriber.resetTrack(mid, this.#components.clock.nowMs(), publisher !== null);
     this.#publishers.set(mid, publisher);
   }
 
@@ -140,7 +140,7 @@ export class PeerConnection implements Peer, LinkListener {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#components.trace?.(state('peer connection closed'));
+    this.#components.trace?.(stateEvent('peer connection closed'));
     this.#session?.close(this.#components.clock.nowMs());
     this.#link?.close();
     this.#session = null;
@@ -150,9 +150,9 @@ export class PeerConnection implements Peer, LinkListener {
   }
 
   #enqueue(describe: () => Promise<string | null>): Promise<string | null> {
-    const text = this.#describing.then(() => (this.#isClosed ? null : describe()));
+    const text = this.#descriptionQueue.then(() => (this.#isClosed ? null : describe()));
     // The result is dropped, because it would otherwise be retained for the lifetime of the connection.
-    this.#describing = text.then(() => {});
+    this.#descriptionQueue = text.then(() => {});
     return text;
   }
 
@@ -182,11 +182,11 @@ export class PeerConnection implements Peer, LinkListener {
     return this.#link;
   }
 
-  #read(sdp: string, what: 'offer' | 'answer'): RtcDescription | null {
+  #parseDescription(sdp: string, type: 'offer' | 'answer'): RtcDescription | null {
     if (this.#isClosed) return null;
-    const read = readRtcDescription(sdp);
-    if (!('cause' in read)) return read;
-    this.failed({ side: 'target', cause: read.cause, detail: `the ${what}: ${read.detail}` });
+    const result = readRtcDescription(sdp);
+    if (!('cause' in result)) return result;
+    this.failed({ side: 'target', cause: result.cause, detail: `the ${type}: ${result.detail}` });
     return null;
   }
 
@@ -198,7 +198,7 @@ export class PeerConnection implements Peer, LinkListener {
     this.#hasReducedRtcp = theirs.hasReducedRtcp;
     this.#remote = { ...theirs.transport, setup: this.#remote?.setup ?? theirs.transport.setup };
     this.#session?.setNegotiated(negotiated, theirs.hasReducedRtcp, this.#components.clock.nowMs());
-    this.#components.trace?.(state(`remote description applied, ICE candidates in it: ${theirs.candidates.length}`));
+    this.#components.trace?.(stateEvent(`remote description applied, ICE candidates in it: ${theirs.candidates.length}`));
     link.setRemote(this.#remote);
     for (const line of theirs.candidates) link.addCandidate(line);
     if (theirs.hasAllCandidates) link.addCandidate(null);
@@ -209,10 +209,10 @@ export class PeerConnection implements Peer, LinkListener {
     const { sends } = this.#party;
     const namesOf = ({ codecs }: RtcSection): string => [...new Set(codecs.map(({ name }) => name))].slice(0, 8).join(', ');
     const declined = RTC_MEDIA_KINDS.filter((kind) => sends[kind] !== null && sending[kind] === null);
-    const unknown = theirs.filter((section, index) => isRtcMediaKind(section.kind) && section.sends && ours[index]?.isRejected);
+    const unsupported = theirs.filter((section, index) => isRtcMediaKind(section.kind) && section.sends && ours[index]?.isRejected);
     const problems = [
       ...declined.map((kind) => `the server does not accept the offered ${kind} (${sentCodecs(sends, kind).join(', ')})`),
-      ...unknown.slice(0, 2).map((section) => `the server's ${section.kind} uses no supported format (${namesOf(section)})`),
+      ...unsupported.slice(0, 2).map((section) => `the server's ${section.kind} uses no supported format (${namesOf(section)})`),
     ];
     const isIdle = sending.audio === null && sending.video === null && receiving.length === 0;
     if (isIdle && problems.length > 0) this.failed({ side: 'target', cause: 'sdp-refused', detail: problems.join('; ') });
@@ -229,10 +229,16 @@ export class PeerConnection implements Peer, LinkListener {
         this.#onGathered = resolve;
       });
     if (this.#isClosed) return null;
-    const known = isTrickling ? this.#candidates.slice(0, Math.max(0, this.#signaledCount)) : this.#candidates;
+    const included = isTrickling ? this.#candidates.slice(0, Math.max(0, this.#signaledCount)) : this.#candidates;
     if (isTrickling) clock.at(clock.nowMs(), () => this.#trickle());
-    const candidates = known.filter((line) => line !== null);
-    const description = { transport, sections, candidates, hasAllCandidates: known.includes(null), hasReducedRtcp: this.#hasReducedRtcp };
+    const candidates = included.filter((line) => line !== null);
+    const description = {
+      transport,
+      sections,
+      candidates,
+      hasAllCandidates: included.includes(null),
+      hasReducedRtcp: this.#hasReducedRtcp,
+    };
     return writeRtcDescription(description, this.#party.ssrc, ++this.#version);
   }
 
@@ -243,7 +249,7 @@ export class PeerConnection implements Peer, LinkListener {
       this.#init.onCandidate?.(this.#candidates[this.#signaledCount++] ?? null, mid);
   }
 
-  #forgetCandidates(): void {
+  #resetCandidates(): void {
     this.#candidates = [];
     this.#signaledCount = -1;
   }
@@ -257,7 +263,7 @@ export class PeerConnection implements Peer, LinkListener {
   }
 
   candidate(line: string | null): void {
-    this.#components.trace?.(state(line === null ? 'ICE gathering complete' : `local ICE ${line}`));
+    this.#components.trace?.(stateEvent(line === null ? 'ICE gathering complete' : `local ICE ${line}`));
     this.#candidates.push(line);
     if (this.#signaledCount >= 0) this.#trickle();
     if (line === null) this.#onGathered?.();
@@ -265,7 +271,7 @@ export class PeerConnection implements Peer, LinkListener {
 
   reached(atMs: number, kind: string): void {
     const { series } = this.#components;
-    this.#components.trace?.(state(`ICE connected through a ${kind} candidate`));
+    this.#components.trace?.(stateEvent(`ICE connected through a ${kind} candidate`));
     series.countPath(kind);
     if (this.#iceConnectedMs === null) series.iceMs.record(Math.max(0, atMs - this.#markSignaled()));
     this.#iceConnectedMs ??= atMs;
@@ -276,7 +282,7 @@ export class PeerConnection implements Peer, LinkListener {
     const peer = this.#init;
     const link = this.#link;
     if (link === null || this.#negotiated === null) return;
-    this.#components.trace?.(state('DTLS handshake complete'));
+    this.#components.trace?.(stateEvent('DTLS handshake complete'));
     series.dtlsMs.record(Math.max(0, atMs - (this.#iceConnectedMs ?? atMs)));
     series.joinMs.record(Math.max(0, atMs - peer.dueMs));
     this.#session = new MediaSession(

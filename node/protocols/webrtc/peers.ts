@@ -16,7 +16,7 @@ export interface PeersInit extends Pick<GroupContext<unknown>, 'clock' | 'record
 }
 
 /** Send errors that are the generator's fault. Others, such as a candidate without a route, are normal. */
-const OVERFLOWS = ['EAGAIN', 'ENOBUFS'];
+const OVERFLOW_CODES = ['EAGAIN', 'ENOBUFS'];
 
 function createShared(clock: Clock) {
   const network = createUdpNetwork({ nowMs: clock.nowMs });
@@ -30,7 +30,7 @@ function createShared(clock: Clock) {
     users: 0,
     reportHealth(health: PeersInit['health']): void {
       const { receiveDrops: drops, sendFailures } = network.counters();
-      const unsent = OVERFLOWS.reduce((sum, code) => sum + (sendFailures.get(code) ?? 0), 0);
+      const unsent = OVERFLOW_CODES.reduce((sum, code) => sum + (sendFailures.get(code) ?? 0), 0);
       for (const taint of [schedule.takeTaint(), links.takeTaint?.()]) if (taint) health.taint(taint);
       if (unsent > reported.unsent) health.taint('media could not be sent');
       if (drops > reported.drops) health.socketDrops(drops - reported.drops);
@@ -44,11 +44,11 @@ function createShared(clock: Clock) {
   };
 }
 
-const sharedBy = new WeakMap<Clock, ReturnType<typeof createShared>>();
+const sharedByClock = new WeakMap<Clock, ReturnType<typeof createShared>>();
 
 export function openPeers({ clock, recorder, health, admitTarget, onPair, trace }: PeersInit): Peers {
-  const shared = sharedBy.get(clock) ?? createShared(clock);
-  sharedBy.set(clock, shared);
+  const shared = sharedByClock.get(clock) ?? createShared(clock);
+  sharedByClock.set(clock, shared);
   shared.users++;
   const { links, schedule } = shared;
   const series = createPeerSeries(recorder);
@@ -69,7 +69,7 @@ export function openPeers({ clock, recorder, health, admitTarget, onPair, trace 
       for (const peer of peers) peer.close();
       series.flush();
       if (--shared.users > 0) return;
-      sharedBy.delete(clock);
+      sharedByClock.delete(clock);
       shared.close();
     },
   };

@@ -10,7 +10,7 @@ import type { WebrtcLink } from './link/types.ts';
 import { AUDIO_FRAME_MS, Microphone } from './microphone.ts';
 import { type LocalParty, type NegotiatedMedia, videoSource } from './negotiation.ts';
 import { LocalSource, RtpSender } from './rtp-sender.ts';
-import { onGrid, type PeerScheduler } from './scheduler.ts';
+import { alignToGrid, type PeerScheduler } from './scheduler.ts';
 import type { PeerSeries } from './series.ts';
 import type { PublishProfile, RtcMediaKind, VideoLayer } from './types.ts';
 import { VideoEncoding } from './video-encoding.ts';
@@ -41,7 +41,7 @@ export class MediaPublisher implements FeedbackListener {
   readonly #init: MediaPublisherInit;
   readonly #profile: PublishProfile;
   readonly #sender: RtpSender;
-  readonly #estimate: GccEstimator | null;
+  readonly #estimator: GccEstimator | null;
   readonly #microphone: Microphone | null;
   readonly #encodings: readonly VideoEncoding[];
   readonly #sources: readonly LocalSource[];
@@ -53,7 +53,7 @@ export class MediaPublisher implements FeedbackListener {
   /** Limits from REMB and from the description. */
   #limitBps = NEVER;
   #videoBpsMax = NEVER;
-  #hasArrivals = false;
+  #hasTransportFeedback = false;
   #reportMs: number;
 
   constructor(init: MediaPublisherInit, nowMs: number) {
@@ -62,8 +62,8 @@ export class MediaPublisher implements FeedbackListener {
     this.#init = init;
     this.#profile = party.sends;
     this.#reportMs = nowMs;
-    this.#estimate = video && new GccEstimator(video.layers.reduce((sum, { rateBps }) => sum + rateBps, audio?.rateBps ?? 0));
-    const sender = new RtpSender(init.link, init.out, this.#estimate);
+    this.#estimator = video && new GccEstimator(video.layers.reduce((sum, { rateBps }) => sum + rateBps, audio?.rateBps ?? 0));
+    const sender = new RtpSender(init.link, init.out, this.#estimator);
     this.#sender = sender;
     this.#microphone = audio && new Microphone(audio, new LocalSource(party.ssrc, series.audio, 48_000, rng.uint32()), sender);
     const sourceOf = (ssrc: number): LocalSource => new LocalSource(ssrc, series.video, 90_000, rng.uint32());
@@ -76,8 +76,8 @@ export class MediaPublisher implements FeedbackListener {
   }
 
   setSending({ audio, video }: NegotiatedMedia['sending'], nowMs: number): void {
-    const startMs = onGrid(nowMs + this.#init.rng.below(AUDIO_FRAME_MS));
-    const dueMs = (beforeMs: number): number => (beforeMs === NEVER ? startMs : beforeMs);
+    const startMs = alignToGrid(nowMs + this.#init.rng.below(AUDIO_FRAME_MS));
+    const dueMs = (currentDueMs: number): number => (currentDueMs === NEVER ? startMs : currentDueMs);
     this.#audioDueMs = audio === null ? NEVER : dueMs(this.#audioDueMs);
     this.#videoDueMs = video === null ? NEVER : dueMs(this.#videoDueMs);
     this.#videoBpsMax = video?.rateBpsMax ?? NEVER;
@@ -87,13 +87,13 @@ export class MediaPublisher implements FeedbackListener {
     const isSingle = video?.rids.length === 0;
     for (const [index, encoding] of this.#encodings.entries()) {
       const rid = isSingle && index === 0 ? '' : (video?.rids[index] ?? null);
-      if (rid !== null && !encoding.isNegotiated) this.#estimate?.probe();
+      if (rid !== null && !encoding.isNegotiated) this.#estimator?.probe();
       encoding.setSending(rid === null ? null : video, layers.at(isSingle ? -1 : index) as VideoLayer, rid ?? '');
     }
   }
 
   get isSending(): boolean {
-    return this.#audioDueMs !== NEVER || this.#encodings.some((_, index) => this.#wantedBps(index) > 0);
+    return this.#audioDueMs !== NEVER || this.#encodings.some((_, index) => this.#targetBps(index) > 0);
   }
 
   /** Must be called before feedback is handled, because the packets that it triggers are sent immediately. */
@@ -106,13 +106,13 @@ export class MediaPublisher implements FeedbackListener {
     this.setNow(nowMs);
     for (; this.#audioDueMs <= nowMs; this.#audioDueMs += AUDIO_FRAME_MS)
       if (this.#admit(nowMs - this.#audioDueMs)) this.#microphone?.capture(this.#audioDueMs, this.#init.preferences.isTalking);
-    for (; onGrid(this.#videoDueMs) <= nowMs; this.#videoDueMs += 1000 / (this.#profile.video?.framesPerSecond ?? 1))
-      if (this.#admit(nowMs - onGrid(this.#videoDueMs))) this.#capture(onGrid(this.#videoDueMs));
+    for (; alignToGrid(this.#videoDueMs) <= nowMs; this.#videoDueMs += 1000 / (this.#profile.video?.framesPerSecond ?? 1))
+      if (this.#admit(nowMs - alignToGrid(this.#videoDueMs))) this.#capture(alignToGrid(this.#videoDueMs));
     if (this.#isBursting) {
       this.#isBursting = false;
       for (const encoding of this.#encodings) if (encoding.burst()) this.#isBursting = true;
     }
-    return Math.min(this.#audioDueMs, onGrid(this.#isBursting ? nowMs + 1 : this.#videoDueMs));
+    return Math.min(this.#audioDueMs, alignToGrid(this.#isBursting ? nowMs + 1 : this.#videoDueMs));
   }
 
   #admit(lateMs: number): boolean {
@@ -122,24 +122,24 @@ export class MediaPublisher implements FeedbackListener {
 
   #videoBps(): number {
     const audioBps = this.#audioDueMs === NEVER ? 0 : (this.#profile.audio?.rateBps ?? 0);
-    return Math.max(VIDEO_BPS_MIN, Math.min(this.#videoBpsMax, Math.min(this.#limitBps, this.#estimate?.rateBps ?? NEVER) - audioBps));
+    return Math.max(VIDEO_BPS_MIN, Math.min(this.#videoBpsMax, Math.min(this.#limitBps, this.#estimator?.rateBps ?? NEVER) - audioBps));
   }
 
-  #wantedBps(index: number): number {
+  #targetBps(index: number): number {
     const { isNegotiated, layer } = this.#encodings[index] as VideoEncoding;
     return isNegotiated && ((this.#init.preferences.unwantedLayers >> index) & 1) === 0 ? layer.rateBps : 0;
   }
 
   #capture(dueMs: number): void {
     const { unwantedLayers } = this.#init.preferences;
-    if ((this.#unwantedLayers & ~unwantedLayers) !== 0) this.#estimate?.probe();
+    if ((this.#unwantedLayers & ~unwantedLayers) !== 0) this.#estimator?.probe();
     this.#unwantedLayers = unwantedLayers;
-    const allBps = this.#profile.video?.isAdaptive ? this.#videoBps() : NEVER;
+    const totalBps = this.#profile.video?.isAdaptive ? this.#videoBps() : NEVER;
     let usedBps = 0;
     for (let index = 0; index < this.#encodings.length; index++) {
-      const wantedBps = this.#wantedBps(index);
-      const leftBps = allBps - usedBps;
-      const rateBps = usedBps > 0 && leftBps < wantedBps * LAYER_FRACTION_MIN ? 0 : Math.min(wantedBps, leftBps);
+      const wantedBps = this.#targetBps(index);
+      const remainingBps = totalBps - usedBps;
+      const rateBps = usedBps > 0 && remainingBps < wantedBps * LAYER_FRACTION_MIN ? 0 : Math.min(wantedBps, remainingBps);
       this.#encodings[index]?.capture(dueMs, rateBps);
       usedBps += rateBps;
     }
@@ -147,7 +147,7 @@ export class MediaPublisher implements FeedbackListener {
   }
 
   endInterval(): void {
-    const wantedBps = this.#encodings.reduce((sum, _, index) => sum + this.#wantedBps(index), 0);
+    const wantedBps = this.#encodings.reduce((sum, _, index) => sum + this.#targetBps(index), 0);
     if (wantedBps > 0) this.#init.series.grantedRatio.record(Math.min(1, this.#videoBps() / wantedBps));
   }
 
@@ -163,8 +163,8 @@ export class MediaPublisher implements FeedbackListener {
     if (source === undefined) return false;
     source.isKnown = true;
     source.series.sentLossShare.record(fractionLost / 256);
-    if (!this.#hasArrivals && source === this.#encodings.find((_, index) => this.#wantedBps(index) > 0)?.source) {
-      this.#estimate?.onLossReport(fractionLost / 256, atMs - this.#reportMs);
+    if (!this.#hasTransportFeedback && source === this.#encodings.find((_, index) => this.#targetBps(index) > 0)?.source) {
+      this.#estimator?.onLossReport(fractionLost / 256, atMs - this.#reportMs);
       this.#reportMs = atMs;
     }
     return true;
@@ -175,7 +175,7 @@ export class MediaPublisher implements FeedbackListener {
     this.#encodingOf(ssrc)?.resend(sequence);
   }
 
-  keyRequest(ssrc: number): void {
+  keyframeRequest(ssrc: number): void {
     this.#init.series.keyRequests.peer.add(1);
     this.#encodingOf(ssrc)?.requestKeyFrame();
   }
@@ -186,7 +186,7 @@ export class MediaPublisher implements FeedbackListener {
   }
 
   arrival(sequence: number, atMs: number): void {
-    this.#hasArrivals = true;
+    this.#hasTransportFeedback = true;
     this.#sender.onArrivalFeedback(sequence, atMs);
   }
 

@@ -58,27 +58,27 @@ export class RtpSender {
   /** Send time of the packet being written. */
   nowMs = 0;
   readonly #link: WebrtcLink;
-  readonly #estimate: GccEstimator | null;
+  readonly #estimator: GccEstimator | null;
   /** Send times in quarter milliseconds, which wrap. */
   readonly #sentQuarters: Int32Array;
   /** Payload sizes. Negative while the packet is reported missing, and 0 once it has arrived. */
   readonly #sentBytes: Int16Array;
-  #number = 1;
-  #isNumbered = false;
-  #isLong = false;
+  #transportSequence = 1;
+  #hasTransportSequence = false;
+  #usesLongHeaders = false;
   #at = 0;
 
-  constructor(link: WebrtcLink, out: Uint8Array, estimate: GccEstimator | null) {
+  constructor(link: WebrtcLink, out: Uint8Array, estimator: GccEstimator | null) {
     this.#link = link;
     this.out = out;
-    this.#estimate = estimate;
-    this.#sentQuarters = new Int32Array(estimate === null ? 0 : HISTORY_SIZE);
+    this.#estimator = estimator;
+    this.#sentQuarters = new Int32Array(estimator === null ? 0 : HISTORY_SIZE);
     this.#sentBytes = new Int16Array(this.#sentQuarters.length);
   }
 
   begin(
     { extensions, mid }: SendParameters,
-    isLong: boolean,
+    usesLongHeaders: boolean,
     source: LocalSource,
     markerAndType: number,
     sequence: number,
@@ -88,22 +88,22 @@ export class RtpSender {
     out[1] = markerAndType;
     write32(out, write32(out, write16(out, 2, sequence), timestamp), source.ssrc);
     this.#at = EXTENSIONS_AT;
-    this.#isLong = isLong;
-    this.#isNumbered = extensions.transport !== 0;
-    if (this.#isNumbered) write16(out, this.extend(extensions.transport, 2), this.#number);
+    this.#usesLongHeaders = usesLongHeaders;
+    this.#hasTransportSequence = extensions.transport !== 0;
+    if (this.#hasTransportSequence) write16(out, this.extend(extensions.transport, 2), this.#transportSequence);
     if (extensions.sendTime !== 0) write24(out, this.extend(extensions.sendTime, 3), (this.nowMs * SEND_TIME_UNITS_PER_MS) | 0);
     if (!source.isKnown) this.writeIdExtension(extensions.mid, mid);
   }
 
   /** Offset of the next extension's value. */
   get valueAt(): number {
-    return this.#at + (this.#isLong ? 2 : 1);
+    return this.#at + (this.#usesLongHeaders ? 2 : 1);
   }
 
   /** Adds an extension header and returns the offset of its value. */
   extend(id: number, bytes: number): number {
     const at = this.valueAt;
-    if (this.#isLong) write16(this.out, this.#at, (id << 8) | bytes);
+    if (this.#usesLongHeaders) write16(this.out, this.#at, (id << 8) | bytes);
     else this.out[this.#at] = (id << 4) | (bytes - 1);
     this.#at = at + bytes;
     return at;
@@ -121,7 +121,11 @@ export class RtpSender {
     if (this.#at === EXTENSIONS_AT) this.#at = RTP_HEADER_BYTES;
     else {
       while ((this.#at & 3) !== 0) out[this.#at++] = 0;
-      write16(out, write16(out, RTP_HEADER_BYTES, this.#isLong ? TWO_BYTE_PROFILE : ONE_BYTE_PROFILE), (this.#at - EXTENSIONS_AT) / 4);
+      write16(
+        out,
+        write16(out, RTP_HEADER_BYTES, this.#usesLongHeaders ? TWO_BYTE_PROFILE : ONE_BYTE_PROFILE),
+        (this.#at - EXTENSIONS_AT) / 4,
+      );
     }
     return this.#at;
   }
@@ -132,9 +136,9 @@ export class RtpSender {
     source.octets += end - this.#at;
     counts.packets_sent++;
     counts.bytes_sent += end;
-    if (this.#isNumbered) {
-      const slot = this.#number++ & (HISTORY_SIZE - 1);
-      if (this.#estimate !== null) {
+    if (this.#hasTransportSequence) {
+      const slot = this.#transportSequence++ & (HISTORY_SIZE - 1);
+      if (this.#estimator !== null) {
         this.#sentQuarters[slot] = this.nowMs * 4;
         this.#sentBytes[slot] = end - this.#at;
       }
@@ -144,16 +148,16 @@ export class RtpSender {
 
   /** Handles transport-wide feedback. See `FeedbackListener.arrival`. */
   onArrivalFeedback(sequence: number, atMs: number): void {
-    const age = this.#number - unwrap16(sequence, this.#number);
-    if (this.#estimate === null || age < 1 || age > HISTORY_SIZE) return;
+    const age = this.#transportSequence - unwrap16(sequence, this.#transportSequence);
+    if (this.#estimator === null || age < 1 || age > HISTORY_SIZE) return;
     const slot = sequence & (HISTORY_SIZE - 1);
     const bytes = this.#sentBytes[slot] as number;
     const isMissing = Number.isNaN(atMs);
     if (bytes === 0 || (bytes < 0 && isMissing)) return;
     this.#sentBytes[slot] = isMissing ? -bytes : 0;
-    if (bytes < 0) this.#estimate.missed(-1);
-    const agoMs = ((((this.nowMs * 4) | 0) - (this.#sentQuarters[slot] as number)) | 0) / 4;
-    if (isMissing) this.#estimate.missed(1);
-    else this.#estimate.arrived(this.nowMs - agoMs, atMs, Math.abs(bytes));
+    if (bytes < 0) this.#estimator.missed(-1);
+    const ageMs = ((((this.nowMs * 4) | 0) - (this.#sentQuarters[slot] as number)) | 0) / 4;
+    if (isMissing) this.#estimator.missed(1);
+    else this.#estimator.arrived(this.nowMs - ageMs, atMs, Math.abs(bytes));
   }
 }

@@ -10,7 +10,7 @@ import { LatenessMeter } from '../media/series-counts.ts';
 const GRID_MS = 5;
 const HORIZON_MS = 50;
 
-export const onGrid = (ms: number): number => Math.ceil(ms / GRID_MS) * GRID_MS;
+export const alignToGrid = (ms: number): number => Math.ceil(ms / GRID_MS) * GRID_MS;
 
 export interface ScheduledPeer {
   /** Does the due work and schedules the next run. */
@@ -20,8 +20,8 @@ export interface ScheduledPeer {
 export class PeerScheduler {
   readonly #wheel: IndexedTimerWheel;
   readonly #wake: () => void;
-  readonly #members: (ScheduledPeer | undefined)[] = [];
-  readonly #free: number[] = [];
+  readonly #peers: (ScheduledPeer | undefined)[] = [];
+  readonly #freeIds: number[] = [];
   readonly #lateness = new LatenessMeter();
   #hasSkipped = false;
   #nowMs: number;
@@ -35,16 +35,16 @@ export class PeerScheduler {
     this.#wake = wake;
   }
 
-  join(member: ScheduledPeer): number {
-    const id = this.#free.pop() ?? this.#members.length;
-    this.#members[id] = member;
+  join(peer: ScheduledPeer): number {
+    const id = this.#freeIds.pop() ?? this.#peers.length;
+    this.#peers[id] = peer;
     return id;
   }
 
   leave(id: number): void {
     this.#wheel.remove(id);
-    this.#members[id] = undefined;
-    this.#free.push(id);
+    this.#peers[id] = undefined;
+    this.#freeIds.push(id);
   }
 
   setDue(id: number, dueMs: number): void {
@@ -61,7 +61,7 @@ export class PeerScheduler {
     return this.#quietUntilMs;
   }
 
-  readonly #fire = (id: number): void => this.#members[id]?.runDue(this.#nowMs);
+  readonly #fire = (id: number): void => this.#peers[id]?.runDue(this.#nowMs);
 
   /** Records a frame's lateness, and returns whether it should still be sent. */
   admit(lateMs: number): boolean {

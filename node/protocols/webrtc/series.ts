@@ -3,7 +3,7 @@
 import type { Recorder } from '../../stats/stats-types.ts';
 import type { RtcMediaKind } from './types.ts';
 
-const COUNTED = ['packets_sent', 'bytes_sent', 'packets_received', 'bytes_received'] as const;
+const COUNTER_NAMES = ['packets_sent', 'bytes_sent', 'packets_received', 'bytes_received'] as const;
 
 function createKindSeries(recorder: Recorder, media: RtcMediaKind) {
   const tags = { media };
@@ -43,7 +43,7 @@ export function createPeerSeries(recorder: Recorder) {
     reject: (kind: string): void => void rejected.set(kind, (rejected.get(kind) ?? 0) + 1),
     flush(): void {
       for (const [media, { counts }] of Object.entries(kinds))
-        for (const name of COUNTED) {
+        for (const name of COUNTER_NAMES) {
           if (counts[name] > 0) recorder.counter(`webrtc_${name}`, { media }).add(counts[name]);
           counts[name] = 0;
         }
@@ -57,7 +57,7 @@ export type PeerSeries = ReturnType<typeof createPeerSeries>;
 export type PeerKindSeries = ReturnType<typeof createKindSeries>;
 
 /** Adds `trueCount` true samples out of `totalCount` to a rate. */
-export function addRatio(rate: ReturnType<Recorder['rate']>, some: number, all: number): void {
-  if (some > 0) rate.add(true, some);
-  if (all > some) rate.add(false, all - some);
+export function addRatio(rate: ReturnType<Recorder['rate']>, trueCount: number, totalCount: number): void {
+  if (trueCount > 0) rate.add(true, trueCount);
+  if (totalCount > trueCount) rate.add(false, totalCount - trueCount);
 }

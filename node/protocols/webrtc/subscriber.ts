@@ -23,7 +23,7 @@ const STOPPED_MS = 5_000;
 const EARLY_LEAVE_WAIT_MS = 3_000;
 const SSRCS_MAX = 1_024;
 /** Packets that arrive this soon after their SSRC ended do not start a new stream (RFC 3550, 6.2.1). */
-const STRAGGLE_MS = 1_000;
+const LATE_PACKET_MS = 1_000;
 /** The SSRC and payload type of mediasoup's bandwidth probes. */
 const PROBE = { ssrc: 1_234, type: 127 };
 
@@ -53,25 +53,25 @@ export class MediaSubscriber {
   }
 
   setLines(lines: readonly ReceiveParameters[], nowMs: number): void {
-    const before = new Set(this.#tracks);
+    const obsolete = new Set(this.#tracks);
     this.#tracks = lines.map((line) => {
-      const kept = this.#tracks.find(
+      const existing = this.#tracks.find(
         ({ line: { mid, kind, source } }) => mid === line.mid && kind === line.kind && source?.ssrc === line.source?.ssrc,
       );
-      if (kept === undefined || !before.delete(kept)) return new RemoteTrack(line, this.#init.series, this.#init.path, nowMs);
-      kept.line = line;
-      return kept;
+      if (existing === undefined || !obsolete.delete(existing)) return new RemoteTrack(line, this.#init.series, this.#init.path, nowMs);
+      existing.line = line;
+      return existing;
     });
-    for (const track of before) {
+    for (const track of obsolete) {
       const { ssrc } = track;
-      if (ssrc !== null && !lines.some(({ source }) => source?.ssrc === ssrc >>> 0)) this.#noteEnd(ssrc, nowMs);
+      if (ssrc !== null && !lines.some(({ source }) => source?.ssrc === ssrc >>> 0)) this.#recordSsrcEnd(ssrc, nowMs);
       this.#retire(track);
     }
     this.#congestion.setLines(lines);
   }
 
   /** The m-line's publisher has left, so later packets belong to another one. */
-  vacate(mid: string, nowMs: number, isExpected: boolean): void {
+  resetTrack(mid: string, nowMs: number, isExpected: boolean): void {
     this.#tracks = this.#tracks.map((track) => {
       if (track.line.mid !== mid) return track;
       this.#retire(track);
@@ -87,9 +87,9 @@ export class MediaSubscriber {
     for (const [ssrc, each] of this.#bySsrc) if (each === track) this.#bySsrc.delete(ssrc);
   }
 
-  #noteEnd(ssrc: number, nowMs: number): void {
+  #recordSsrcEnd(ssrc: number, nowMs: number): void {
     for (const [each, endedMs] of this.#endedMs)
-      if (nowMs - endedMs >= STRAGGLE_MS || this.#endedMs.size >= SSRCS_MAX) this.#endedMs.delete(each);
+      if (nowMs - endedMs >= LATE_PACKET_MS || this.#endedMs.size >= SSRCS_MAX) this.#endedMs.delete(each);
     this.#endedMs.set(ssrc, nowMs);
   }
 
@@ -119,13 +119,13 @@ export class MediaSubscriber {
     const ssrc = read32(bytes, start + 8);
     const type = (bytes[start + 1] as number) & 0x7f;
     if (ssrc === PROBE.ssrc && type === PROBE.type) return undefined;
-    if (atMs - (this.#endedMs.get(ssrc) ?? Number.NEGATIVE_INFINITY) < STRAGGLE_MS) return undefined;
-    const fitting = this.#tracks.filter((each) => each.codecOf(type) !== undefined);
-    const mid = extensionText(bytes, start, payloadAt, fitting[0]?.line.extensions.mid ?? 0);
+    if (atMs - (this.#endedMs.get(ssrc) ?? Number.NEGATIVE_INFINITY) < LATE_PACKET_MS) return undefined;
+    const candidates = this.#tracks.filter((each) => each.codecOf(type) !== undefined);
+    const mid = extensionText(bytes, start, payloadAt, candidates[0]?.line.extensions.mid ?? 0);
     const track =
-      fitting.find(({ line: { source } }) => source?.ssrc === ssrc >>> 0 || source?.repairSsrc === ssrc >>> 0) ??
-      fitting.find(({ line }) => line.mid === mid) ??
-      (fitting.length === 1 ? fitting[0] : fitting.find((each) => each.ssrc === null && each.line.source === null));
+      candidates.find(({ line: { source } }) => source?.ssrc === ssrc >>> 0 || source?.repairSsrc === ssrc >>> 0) ??
+      candidates.find(({ line }) => line.mid === mid) ??
+      (candidates.length === 1 ? candidates[0] : candidates.find((each) => each.ssrc === null && each.line.source === null));
     const isRepair = track?.codecOf(type)?.repairType === type;
     if (
       track === undefined ||
@@ -148,8 +148,8 @@ export class MediaSubscriber {
   onBye(ssrc: number, atMs: number): void {
     const track = this.#trackOf(ssrc);
     if (track === undefined) return;
-    this.#noteEnd(ssrc | 0, atMs);
-    this.vacate(track.line.mid, atMs, false);
+    this.#recordSsrcEnd(ssrc | 0, atMs);
+    this.resetTrack(track.line.mid, atMs, false);
   }
 
   #trackOf(ssrc: number): RemoteTrack | undefined {
@@ -182,12 +182,12 @@ export class MediaSubscriber {
       if (!track.isStartUnchecked || waitedMs < (isEnd ? Math.min(EARLY_LEAVE_WAIT_MS, peer.timeoutMs) : peer.timeoutMs)) continue;
       track.isStartUnchecked = false;
       const { kind, mid, source } = track.line;
-      const what = `${kind} from ${this.#publisherOf(track)} within ${Math.round(waitedMs / 1000)} s`;
+      const subject = `${kind} from ${this.#publisherOf(track)} within ${Math.round(waitedMs / 1000)} s`;
       // An m-line with no named publisher may be an unused slot.
-      const isPromised = publishers.has(mid) ? publishers.get(mid) !== null : source !== null || !this.#hasMedia;
-      if (track.ssrc === null && isPromised) peer.onProblem('no-media', `connected, but no ${what}`);
+      const isAnnounced = publishers.has(mid) ? publishers.get(mid) !== null : source !== null || !this.#hasMedia;
+      if (track.ssrc === null && isAnnounced) peer.onProblem('no-media', `connected, but no ${subject}`);
       if (track.ssrc !== null && track.playback?.hasShownFrame === false)
-        peer.onProblem('no-key-frame', `packets arrived, but no complete keyframe in the ${what}`);
+        peer.onProblem('no-key-frame', `packets arrived, but no complete keyframe in the ${subject}`);
     }
     const hadStopped = this.#hasStopped;
     this.#hasStopped = this.#isStopped(nowMs);

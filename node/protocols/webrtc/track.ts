@@ -42,7 +42,7 @@ export class RemoteTrack implements VideoPlaybackListener {
   /** The check that the track started in time is still pending. */
   isStartUnchecked = true;
   readonly #series: PeerSeries;
-  readonly #path: TrackNetworkState;
+  readonly #network: TrackNetworkState;
   readonly #kindSeries: PeerKindSeries;
   #codec: RtcCodec;
   #format: VideoPayloadFormat | undefined;
@@ -52,17 +52,17 @@ export class RemoteTrack implements VideoPlaybackListener {
   #jitterMs = 0;
   /** Sum for the interval's mean, because the running jitter decays within a second. */
   #jitterSumMs = 0;
-  #timed = 0;
+  #jitterSamples = 0;
   /** How far the stream has recently lagged its timestamps, and the number of packets that were too late to play. */
-  #behindMs = 0;
-  #overdue = 0;
+  #lagMs = 0;
+  #latePackets = 0;
   #bytes = 0;
   #spanStartMs = 0;
   #keyRequestedMs = Number.NEGATIVE_INFINITY;
   #firSequence = 0;
 
-  constructor(line: ReceiveParameters, series: PeerSeries, path: TrackNetworkState, sinceMs: number) {
-    this.#path = path;
+  constructor(line: ReceiveParameters, series: PeerSeries, network: TrackNetworkState, sinceMs: number) {
+    this.#network = network;
     this.line = line;
     this.sinceMs = sinceMs;
     this.#series = series;
@@ -129,16 +129,16 @@ export class RemoteTrack implements VideoPlaybackListener {
   #updateJitter(timestamp: number, atMs: number): void {
     if (timestamp === this.#lastTimestamp) return;
     const stepMs = (((timestamp - this.#lastTimestamp) | 0) * 1000) / this.#codec.clockRateHz;
-    const offMs = atMs - this.#timestampMs - stepMs;
-    if (Math.abs(offMs) < 5_000) {
-      this.#jitterMs += (Math.abs(offMs) - this.#jitterMs) / 16;
+    const transitDeltaMs = atMs - this.#timestampMs - stepMs;
+    if (Math.abs(transitDeltaMs) < 5_000) {
+      this.#jitterMs += (Math.abs(transitDeltaMs) - this.#jitterMs) / 16;
       // Delayed packets arrive in a burst. A persistent lag is a longer route or a new source, and decays.
-      const isBunched = offMs < -stepMs / 2;
-      this.#behindMs = Math.max(0, this.#behindMs * (isBunched ? 1 : 0.9) + offMs);
-      if (isBunched && this.#behindMs > REORDER_MS) this.#overdue++;
+      const isBurst = transitDeltaMs < -stepMs / 2;
+      this.#lagMs = Math.max(0, this.#lagMs * (isBurst ? 1 : 0.9) + transitDeltaMs);
+      if (isBurst && this.#lagMs > REORDER_MS) this.#latePackets++;
     }
     this.#jitterSumMs += this.#jitterMs;
-    this.#timed++;
+    this.#jitterSamples++;
     this.#lastTimestamp = timestamp;
     this.#timestampMs = atMs;
   }
@@ -149,23 +149,23 @@ export class RemoteTrack implements VideoPlaybackListener {
   }
 
   requestRepairs(rtcp: RtcpSender, nowMs: number): void {
-    const roundTripMs = this.#path.roundTripMs();
+    const roundTripMs = this.#network.roundTripMs();
     const { feedback } = this.#codec;
     const canNack = this.playback !== null && feedback.includes('nack');
-    const between = { from: rtcp.ssrc, about: this.ssrc ?? 0 };
+    const feedbackSsrcs = { from: rtcp.ssrc, about: this.ssrc ?? 0 };
     const begin = (): number => rtcp.begin(() => this.block(nowMs));
     this.nackTracker.giveUp(nowMs - (canNack ? REPAIR_MS : REORDER_MS));
     this.playback?.drain(nowMs);
     const sequences = canNack ? this.nackTracker.dueNacks(nowMs, 1.5 * roundTripMs + 20) : [];
     if (sequences.length > 0) {
       this.#series.nacks.us.add(sequences.length);
-      rtcp.send(writeNacks(rtcp.out, begin(), between, sequences));
+      rtcp.send(writeNacks(rtcp.out, begin(), feedbackSsrcs, sequences));
     }
     if (this.playback?.needsKeyFrame !== true || nowMs - this.#keyRequestedMs < KEY_REQUEST_INTERVAL_MS + roundTripMs) return;
     this.#keyRequestedMs = nowMs;
     this.#series.keyRequests.us.add(1);
     const isFir = feedback.includes('ccm fir') && !feedback.includes('nack pli');
-    rtcp.send(isFir ? writeFir(rtcp.out, begin(), between, this.#firSequence++) : writePli(rtcp.out, begin(), between));
+    rtcp.send(isFir ? writeFir(rtcp.out, begin(), feedbackSsrcs, this.#firSequence++) : writePli(rtcp.out, begin(), feedbackSsrcs));
   }
 
   block(nowMs: number): ReportBlock | null {
@@ -181,28 +181,28 @@ export class RemoteTrack implements VideoPlaybackListener {
     if (this.ssrc === null || (spanMs < SPAN_MS_MIN && !isEnd)) return null;
     const series = this.#kindSeries;
     const { direct, repaired, unrecovered } = this.nackTracker.takeOutcomes();
-    const all = direct + repaired + unrecovered;
+    const totalPackets = direct + repaired + unrecovered;
     const stats = this.playback?.takeStats(nowMs, isEnd) ?? null;
     const rateBps = (this.#bytes * 8_000) / spanMs;
-    const jitterMs = this.#timed === 0 ? this.#jitterMs : this.#jitterSumMs / this.#timed;
-    const unplayed = unrecovered + this.#overdue;
+    const jitterMs = this.#jitterSamples === 0 ? this.#jitterMs : this.#jitterSumMs / this.#jitterSamples;
+    const unplayed = unrecovered + this.#latePackets;
     this.#jitterSumMs = 0;
-    this.#timed = 0;
-    this.#overdue = 0;
+    this.#jitterSamples = 0;
+    this.#latePackets = 0;
     this.#bytes = 0;
     this.#spanStartMs = nowMs;
-    if (this.#path.hasDropped()) return null;
-    addRatio(series.lost, repaired + unrecovered, all);
-    addRatio(series.unrepaired, unrecovered, all);
+    if (this.#network.hasDropped()) return null;
+    addRatio(series.lost, repaired + unrecovered, totalPackets);
+    addRatio(series.unrepaired, unrecovered, totalPackets);
     if (stats !== null) addRatio(this.#series.frozen, Math.round(stats.frozenMs), Math.round(stats.spanMs));
     if (spanMs < SPAN_MS_MIN) return null;
     series.rateBps.record(rateBps);
-    if (all > 0) series.jitterMs.record(jitterMs);
+    if (totalPackets > 0) series.jitterMs.record(jitterMs);
     if (this.playback === null && isOutage) return outageMos(this.#codec.name);
     if (this.playback === null)
-      return all === 0
+      return totalPackets === 0
         ? null
-        : mosOf({ codec: this.#codec.name, lossRatio: unplayed / all, oneWayDelayMs: this.#path.roundTripMs() / 2, jitterMs });
+        : mosOf({ codec: this.#codec.name, lossRatio: unplayed / totalPackets, oneWayDelayMs: this.#network.roundTripMs() / 2, jitterMs });
     if (stats === null) return this.isStartUnchecked ? null : 1;
     if (stats.spanMs < SPAN_MS_MIN / 2) return null;
     const { height } = this.playback;
@@ -217,7 +217,7 @@ export class RemoteTrack implements VideoPlaybackListener {
   }
 
   freeze(durationMs: number): void {
-    if (!this.#path.hasDropped()) this.#series.freezeMs.record(durationMs);
+    if (!this.#network.hasDropped()) this.#series.freezeMs.record(durationMs);
   }
 
   isAwaited(sequence: number): boolean {

@@ -16,7 +16,7 @@ const KEY_GAP_MS_MIN = 300;
 /** Maximum fraction by which a frame shrinks to compensate for keyframes and retransmissions. */
 const REPAY_FRACTION = 0.25;
 /** At least one second at common frame rates. */
-const FRAMES_KEPT = 40;
+const FRAME_HISTORY_SIZE = 40;
 /** Larger frames are sent in several bursts. */
 const BURST_PACKETS = 16;
 
@@ -31,49 +31,49 @@ export class VideoEncoding {
   readonly repair: LocalSource;
   layer: VideoLayer;
   readonly #profile: VideoProfile;
-  readonly #outlet: RtpSender;
-  #sending: SendParameters | null = null;
+  readonly #sender: RtpSender;
+  #parameters: SendParameters | null = null;
   #format: VideoPayloadFormat = VIDEO_PAYLOAD_FORMATS.VP8;
   #rid = '';
-  #isLong = false;
+  #hasLongHeaders = false;
   #dependenciesId = 0;
   /** Ring buffer, indexed by frame number. */
   #frames: Frame[] = [];
-  #last: Frame | null = null;
-  #number = 0;
+  #lastFrame: Frame | null = null;
+  #frameNumber = 0;
   #baseNumber = 0;
   #isKeyWanted = true;
-  #keyMs = Number.NEGATIVE_INFINITY;
+  #lastKeyFrameMs = Number.NEGATIVE_INFINITY;
   #debtBytes = 0;
   /** Retransmission budget. It never exceeds the packets sent, whatever the peer requests. */
   #repairsLeft = 0;
 
-  constructor(profile: VideoProfile, layer: VideoLayer, source: LocalSource, repair: LocalSource, outlet: RtpSender) {
+  constructor(profile: VideoProfile, layer: VideoLayer, source: LocalSource, repair: LocalSource, sender: RtpSender) {
     this.#profile = profile;
     this.layer = layer;
     this.source = source;
     this.repair = repair;
-    this.#outlet = outlet;
+    this.#sender = sender;
   }
 
   get isNegotiated(): boolean {
-    return this.#sending !== null;
+    return this.#parameters !== null;
   }
 
   /** `rid` is empty without simulcast. */
-  setSending(sending: SendParameters | null, layer: VideoLayer, rid: string): void {
-    if (sending?.codec.payloadType !== this.#sending?.codec.payloadType || layer !== this.layer) {
+  setSending(parameters: SendParameters | null, layer: VideoLayer, rid: string): void {
+    if (parameters?.codec.payloadType !== this.#parameters?.codec.payloadType || layer !== this.layer) {
       this.#frames = [];
-      this.#last = null;
+      this.#lastFrame = null;
     }
-    this.#sending = sending;
+    this.#parameters = parameters;
     this.layer = layer;
     this.#rid = rid;
-    if (sending === null) return;
-    const codec = sending.codec.name.toUpperCase() as RtcVideoCodec;
+    if (parameters === null) return;
+    const codec = parameters.codec.name.toUpperCase() as RtcVideoCodec;
     this.#format = VIDEO_PAYLOAD_FORMATS[codec];
-    this.#isLong = hasLongHeaders(sending);
-    this.#dependenciesId = codec === 'AV1' ? sending.extensions.dependencies : 0;
+    this.#hasLongHeaders = hasLongHeaders(parameters);
+    this.#dependenciesId = codec === 'AV1' ? parameters.extensions.dependencies : 0;
   }
 
   requestKeyFrame(): void {
@@ -83,14 +83,14 @@ export class VideoEncoding {
   /** Creates the current frame, for `burst` to send. A rate of 0 pauses the layer, which later resumes with a keyframe. */
   capture(dueMs: number, rateBps: number): void {
     while (this.burst());
-    const last = this.#last;
-    this.#last = null;
+    const last = this.#lastFrame;
+    this.#lastFrame = null;
     if (rateBps === 0) return;
     const { framesPerSecond, keyEveryMs } = this.#profile;
     // H.264 payloads do not identify their temporal layer.
     const isLayered = this.#profile.isLayered && this.#format !== VIDEO_PAYLOAD_FORMATS.H264;
     const keyGapMs = this.#isKeyWanted ? KEY_GAP_MS_MIN : (keyEveryMs ?? Number.POSITIVE_INFINITY);
-    const sinceKey = last === null || dueMs - this.#keyMs >= keyGapMs ? 0 : last.sinceKey + 1;
+    const sinceKey = last === null || dueMs - this.#lastKeyFrameMs >= keyGapMs ? 0 : last.sinceKey + 1;
     const meanBytes = rateBps / 8 / framesPerSecond;
     const bytes = Math.round(
       sinceKey === 0 ? meanBytes * KEY_FRAME_FACTOR : meanBytes - Math.min(this.#debtBytes, meanBytes * REPAY_FRACTION),
@@ -98,12 +98,12 @@ export class VideoEncoding {
     this.#debtBytes = Math.min(rateBps / 8, this.#debtBytes + bytes - meanBytes);
     if (sinceKey === 0) {
       this.#isKeyWanted = false;
-      this.#keyMs = dueMs;
+      this.#lastKeyFrameMs = dueMs;
     }
     if (!isLayered || sinceKey % 4 === 0) this.#baseNumber++;
-    const number = this.#number++;
+    const number = this.#frameNumber++;
     // Frame objects are reused. Otherwise thousands per second would live long enough to be promoted to the old generation.
-    const frame = this.#frames[number % FRAMES_KEPT] ?? blankFrame(this.layer, isLayered);
+    const frame = this.#frames[number % FRAME_HISTORY_SIZE] ?? blankFrame(this.layer, isLayered);
     frame.bytes = bytes;
     frame.number = number;
     frame.sinceKey = sinceKey;
@@ -111,14 +111,14 @@ export class VideoEncoding {
     frame.timestamp = this.source.timestampAt(dueMs);
     frame.firstSequence = this.source.sequence;
     frame.packets = this.#format.packetCount(frame);
-    this.#frames[number % FRAMES_KEPT] = frame;
-    this.#last = frame;
-    this.#repairsLeft = Math.min(frame.packets * FRAMES_KEPT, this.#repairsLeft + frame.packets);
+    this.#frames[number % FRAME_HISTORY_SIZE] = frame;
+    this.#lastFrame = frame;
+    this.#repairsLeft = Math.min(frame.packets * FRAME_HISTORY_SIZE, this.#repairsLeft + frame.packets);
   }
 
   /** Sends part of the latest frame. Returns true if more remains. */
   burst(): boolean {
-    const frame = this.#last;
+    const frame = this.#lastFrame;
     if (frame === null) return false;
     const { source } = this;
     const end = frame.firstSequence + frame.packets;
@@ -128,30 +128,30 @@ export class VideoEncoding {
 
   resend(low16: number): void {
     const sequence = unwrap16(low16, this.source.sequence);
-    if (this.#sending === null || this.#repairsLeft <= 0 || sequence >= this.source.sequence) return;
+    if (this.#parameters === null || this.#repairsLeft <= 0 || sequence >= this.source.sequence) return;
     const frame = this.#frames.find(
       (each) => each !== undefined && sequence >= each.firstSequence && sequence < each.firstSequence + each.packets,
     );
     if (frame === undefined) return;
     this.#repairsLeft--;
     if (this.#profile.isAdaptive) this.#debtBytes += frame.bytes / frame.packets;
-    this.#send(frame, sequence, this.#sending.codec.repairType);
+    this.#send(frame, sequence, this.#parameters.codec.repairType);
   }
 
   #send(frame: Frame, sequence: number, repairType: number | null): void {
-    const sending = this.#sending as SendParameters;
-    const outlet = this.#outlet;
-    const { out } = outlet;
+    const parameters = this.#parameters as SendParameters;
+    const sender = this.#sender;
+    const { out } = sender;
     const isRepair = repairType !== null;
     const source = isRepair ? this.repair : this.source;
     const index = sequence - frame.firstSequence;
-    const markerAndType = (index === frame.packets - 1 ? 0x80 : 0) | (repairType ?? sending.codec.payloadType);
-    outlet.begin(sending, this.#isLong, source, markerAndType, isRepair ? source.sequence++ : sequence, frame.timestamp);
-    if (!source.isKnown) outlet.writeIdExtension(isRepair ? sending.extensions.repairedRid : sending.extensions.rid, this.#rid);
+    const markerAndType = (index === frame.packets - 1 ? 0x80 : 0) | (repairType ?? parameters.codec.payloadType);
+    sender.begin(parameters, this.#hasLongHeaders, source, markerAndType, isRepair ? source.sequence++ : sequence, frame.timestamp);
+    if (!source.isKnown) sender.writeIdExtension(isRepair ? parameters.extensions.repairedRid : parameters.extensions.rid, this.#rid);
     if (this.#dependenciesId !== 0)
-      outlet.extend(this.#dependenciesId, writeDependencies(frame, index, frame.packets, out, outlet.valueAt) - outlet.valueAt);
-    const at = outlet.payloadAt();
-    outlet.send(source, this.#format.write(frame, index, out, isRepair ? write16(out, at, sequence) : at));
+      sender.extend(this.#dependenciesId, writeDependencies(frame, index, frame.packets, out, sender.valueAt) - sender.valueAt);
+    const at = sender.payloadAt();
+    sender.send(source, this.#format.write(frame, index, out, isRepair ? write16(out, at, sequence) : at));
   }
 }
 

@@ -7,7 +7,7 @@ const TICKS_PER_MS = 90;
 const FREEZE_MS_MIN = 150;
 /** An ongoing freeze counts only after this long, because the publisher may have left and the notification may still be in flight. */
 const ONGOING_FREEZE_MS_MIN = 1_000;
-const HELD_MAX = 2_000;
+const BUFFERED_PACKETS_MAX = 2_000;
 /** LiveKit ends a video with black keyframes of 8 or 2 lines, which do not reflect its resolution. */
 const BLANK_HEIGHT_MAX = 16;
 
@@ -33,15 +33,15 @@ export class VideoPlayback {
   height = 0;
   needsKeyFrame = true;
   readonly #listener: VideoPlaybackListener;
-  readonly #held = new Map<number, { readonly timestamp: number; readonly isLast: boolean; readonly keyHeight: number }>();
+  readonly #buffered = new Map<number, { readonly timestamp: number; readonly isLast: boolean; readonly keyHeight: number }>();
   /** Sequence number of the next packet to decode. */
-  #next = -1;
+  #nextSequence = -1;
   #timestamp = 0;
   #isInFrame = false;
   /** NaN before the first frame. `#frameIntervalMs` is NaN before the second. */
   #shownMs = Number.NaN;
   #shownTimestamp = 0;
-  #paceMs = Number.NaN;
+  #frameIntervalMs = Number.NaN;
   #spanStartMs = 0;
   #frames = 0;
   #heightSum = 0;
@@ -58,44 +58,44 @@ export class VideoPlayback {
 
   /** Accepts each packet once, in any order. */
   onPacket(sequence: number, timestamp: number, isLast: boolean, keyHeight: number, atMs: number): void {
-    if (sequence < this.#next) return;
-    if (sequence === this.#next) this.#decode(timestamp, isLast, keyHeight, atMs);
+    if (sequence < this.#nextSequence) return;
+    if (sequence === this.#nextSequence) this.#decode(timestamp, isLast, keyHeight, atMs);
     else {
       // A keyframe does not depend on earlier packets, except for its own first packets.
       const isNewKey = keyHeight >= 0 && (timestamp !== this.#timestamp || this.needsKeyFrame);
-      if (isNewKey || this.#held.size >= HELD_MAX) this.#skipTo(sequence);
-      this.#held.set(sequence, { timestamp, isLast, keyHeight });
+      if (isNewKey || this.#buffered.size >= BUFFERED_PACKETS_MAX) this.#skipTo(sequence);
+      this.#buffered.set(sequence, { timestamp, isLast, keyHeight });
     }
     this.drain(atMs);
   }
 
   /** Decodes held packets up to the next awaited one. Must be called after giving up on a packet. */
   drain(atMs: number): void {
-    while (this.#held.size > 0) {
-      const packet = this.#held.get(this.#next);
+    while (this.#buffered.size > 0) {
+      const packet = this.#buffered.get(this.#nextSequence);
       if (packet !== undefined) {
-        this.#held.delete(this.#next);
+        this.#buffered.delete(this.#nextSequence);
         this.#decode(packet.timestamp, packet.isLast, packet.keyHeight, atMs);
-      } else if (this.#listener.isAwaited(this.#next)) return;
-      else this.#skipTo(Math.min(...this.#held.keys()));
+      } else if (this.#listener.isAwaited(this.#nextSequence)) return;
+      else this.#skipTo(Math.min(...this.#buffered.keys()));
     }
   }
 
   /** Restarts for a new SSRC. */
   restart(): void {
-    this.#held.clear();
+    this.#buffered.clear();
     this.#skipTo(-1);
   }
 
   #skipTo(sequence: number): void {
-    for (const each of this.#held.keys()) if (each < sequence) this.#held.delete(each);
-    this.#next = sequence;
+    for (const each of this.#buffered.keys()) if (each < sequence) this.#buffered.delete(each);
+    this.#nextSequence = sequence;
     this.#isInFrame = false;
     this.needsKeyFrame = true;
   }
 
   #decode(timestamp: number, isLast: boolean, keyHeight: number, atMs: number): void {
-    this.#next++;
+    this.#nextSequence++;
     if (keyHeight === NO_PAYLOAD) return;
     // A server that drops upper layers may drop the marker bit with them.
     if (this.#isInFrame && timestamp !== this.#timestamp) this.#show(atMs);
@@ -113,10 +113,10 @@ export class VideoPlayback {
       if (stepMs === 0) return;
       this.#frames++;
       this.#heightSum += this.height;
-      if (Number.isNaN(this.#paceMs)) this.#paceMs = Math.min(Math.abs(stepMs), ONGOING_FREEZE_MS_MIN);
+      if (Number.isNaN(this.#frameIntervalMs)) this.#frameIntervalMs = Math.min(Math.abs(stepMs), ONGOING_FREEZE_MS_MIN);
       if (this.#maybeFreeze(atMs, 0)) this.#listener.freeze(atMs - this.#shownMs);
       // One long interval barely changes the expected interval, but a lower frame rate does within a few frames.
-      this.#paceMs += (Math.min(Math.abs(stepMs), this.#freezeMs()) - this.#paceMs) / 8;
+      this.#frameIntervalMs += (Math.min(Math.abs(stepMs), this.#freezeThresholdMs()) - this.#frameIntervalMs) / 8;
     } else {
       this.#spanStartMs = atMs;
       this.#listener.firstFrame(atMs);
@@ -125,12 +125,14 @@ export class VideoPlayback {
     this.#shownTimestamp = this.#timestamp;
   }
 
-  #freezeMs(): number {
-    return Number.isNaN(this.#paceMs) ? ONGOING_FREEZE_MS_MIN : Math.max(3 * this.#paceMs, this.#paceMs + FREEZE_MS_MIN);
+  #freezeThresholdMs(): number {
+    return Number.isNaN(this.#frameIntervalMs)
+      ? ONGOING_FREEZE_MS_MIN
+      : Math.max(3 * this.#frameIntervalMs, this.#frameIntervalMs + FREEZE_MS_MIN);
   }
 
-  #maybeFreeze(atMs: number, leastMs: number): boolean {
-    if (atMs - this.#shownMs < Math.max(leastMs, this.#freezeMs())) return false;
+  #maybeFreeze(atMs: number, minMs: number): boolean {
+    if (atMs - this.#shownMs < Math.max(minMs, this.#freezeThresholdMs())) return false;
     this.#frozenMs += Math.max(0, atMs - Math.max(this.#shownMs, this.#frozenUntilMs));
     this.#frozenUntilMs = atMs;
     return true;

@@ -17,7 +17,7 @@ const NUMERIC_NAMES = ['message.seq', 'message.sentAtMs'];
 export type MessageMatcher = (message: IncomingWebSocketMessage, values: TemplateValues, captured: TemplateValues) => boolean;
 
 const usesVariables = (conditions: readonly (MessageCondition | undefined)[]): boolean =>
-  conditions.some((condition) => [condition?.equals, condition?.not].some((wanted) => String(wanted ?? '').includes('${')));
+  conditions.some((condition) => [condition?.equals, condition?.not].some((expected) => String(expected ?? '').includes('${')));
 
 /** An outgoing message. */
 export interface CompiledMessage {
@@ -63,17 +63,17 @@ export interface CompiledWebsocket {
 
 const pathOf = (text: string): JsonPath => parseJsonPath(text) as JsonPath;
 
-export function compileWebsocket(written: WebSocketConnectionOptions & WebSocketSessionOptions): CompiledWebsocket {
-  const options = withProtocol(written);
+export function compileWebsocket(configured: WebSocketConnectionOptions & WebSocketSessionOptions): CompiledWebsocket {
+  const options = withProtocol(configured);
   const { send, roundTrip, delivery, joinedWhen, failWhen, subprotocols, jsonAfter = '', replies = [] } = options;
-  const compilePayload = (payload: MessagePayload): CompiledMessage => messageOf(payload, jsonAfter);
+  const compilePayload = (payload: MessagePayload): CompiledMessage => compileMessage(payload, jsonAfter);
   return {
     url: compileTemplate(options.url, urlEscape),
     headers: Object.entries(options.headers).map(([name, value]) => [name.toLowerCase(), compileTemplate(value)] as const),
     subprotocols,
     jsonAfter,
     needsValues: usesVariables([joinedWhen, failWhen, roundTrip?.when, delivery?.when, ...replies.map(({ when }) => when)]),
-    needsIds: send !== undefined || [...written.hello, ...replies, ...written.goodbye].some(hasMessageNames),
+    needsIds: send !== undefined || [...configured.hello, ...replies, ...configured.goodbye].some(hasMessageNames),
     disconnectMessage: options.disconnectMessage,
     replies: replies.map(({ when, after = null, captures = {}, ...payload }) => ({
       after,
@@ -109,7 +109,7 @@ export function compileWebsocket(written: WebSocketConnectionOptions & WebSocket
 const hasMessageNames = ({ json, text, base64 }: MessagePayload): boolean =>
   /\$\{\s*message\./.test(text ?? base64 ?? JSON.stringify(json ?? ''));
 
-function messageOf(payload: MessagePayload, jsonAfter: string): CompiledMessage {
+function compileMessage(payload: MessagePayload, jsonAfter: string): CompiledMessage {
   const { json, text, base64 } = payload;
   const isNumbered = hasMessageNames(payload);
   if (base64 !== undefined) return { template: compileTemplate(base64), isBinary: true, isNumbered };
@@ -121,23 +121,23 @@ function messageOf(payload: MessagePayload, jsonAfter: string): CompiledMessage 
 function compileCondition({ json, equals, not, contains, startsWith }: MessageCondition): MessageMatcher {
   const path = json === undefined ? null : pathOf(json);
   // Without a path, the whole message is compared as text.
-  const compile = (wanted: Scalar): Comparison => compileComparison(path === null ? String(wanted) : wanted);
-  const isWanted = equals === undefined ? null : compile(equals);
-  const isUnwanted = not === undefined ? null : compile(not);
+  const compile = (expected: Scalar): Comparison => compileComparison(path === null ? String(expected) : expected);
+  const matchesEquals = equals === undefined ? null : compile(equals);
+  const matchesNot = not === undefined ? null : compile(not);
   return (message, values, captured) => {
     if (startsWith !== undefined && !message.text.startsWith(startsWith)) return false;
     if (contains !== undefined && !message.text.includes(contains)) return false;
     const found = path === null ? message.text : getAtJsonPath(message.json(), path);
     if (found === undefined) return false;
-    return (isWanted?.(found, values, captured) ?? true) && !isUnwanted?.(found, values, captured);
+    return (matchesEquals?.(found, values, captured) ?? true) && !matchesNot?.(found, values, captured);
   };
 }
 
 type Scalar = string | number | boolean;
 type Comparison = (found: unknown, values: TemplateValues, captured: TemplateValues) => boolean;
 
-function compileComparison(wanted: Scalar): Comparison {
-  if (typeof wanted !== 'string') return (found) => found === wanted;
-  const template = compileTemplate(wanted);
+function compileComparison(expected: Scalar): Comparison {
+  if (typeof expected !== 'string') return (found) => found === expected;
+  const template = compileTemplate(expected);
   return (found, values, captured) => jsonText(found) === (template.constant ?? template.render(values, captured));
 }

@@ -31,27 +31,28 @@ export const clientKindFor = ({
 }: Pick<WebSocketConnectionOptions & WebSocketSessionOptions, 'send' | 'compression' | 'proxy'>): WebSocketClientKind =>
   send === undefined && compression !== true && proxy === undefined ? 'thin' : 'ws';
 
-interface Shared {
+interface SharedState {
   readonly plain: Readonly<Record<'thin' | 'prompt', ByteStreamFactory>>;
   readonly secure: ByteStreamFactory;
   readonly room: ReassemblyBudget;
 }
 
 /** Keyed by the worker's clock, because tests run several workers in one process. */
-const shared = new WeakMap<Clock, Shared>();
+const sharedByClock = new WeakMap<Clock, SharedState>();
 
-function sharedBy(clock: Clock): Shared {
-  let found = shared.get(clock);
+function sharedStateFor(clock: Clock): SharedState {
+  let found = sharedByClock.get(clock);
   if (found === undefined) {
     const calls = linuxCalls();
     const secure = new NodeStreams(clock.nowMs, calls === null ? null : new LinuxDialer(calls));
-    const plainly = (pace: 'resting' | 'prompt'): ByteStreamFactory => (calls === null ? secure : new LinuxStreams(calls, clock, pace));
+    const createPlainStreams = (pace: 'resting' | 'prompt'): ByteStreamFactory =>
+      calls === null ? secure : new LinuxStreams(calls, clock, pace);
     found = {
-      plain: { thin: plainly('resting'), prompt: plainly('prompt') },
+      plain: { thin: createPlainStreams('resting'), prompt: createPlainStreams('prompt') },
       secure,
       room: { bytes: 0, bytesMax: MESSAGE_MEMORY_BYTES_MAX },
     };
-    shared.set(clock, found);
+    sharedByClock.set(clock, found);
   }
   return found;
 }
@@ -63,7 +64,7 @@ export function connectorFor(kind: WebSocketClientKind, group: WebSocketConnecti
 
 function clientOf(kind: WebSocketClientKind, group: WebSocketConnectionGroup): WebSocketConnector {
   if (kind === 'ws') return (init, listener) => new WsConnection(group, init, listener);
-  const { plain, secure, room } = sharedBy(group.clock);
-  const thin = { ...group, room, streamsFor: (isSecure: boolean) => (isSecure ? secure : plain[kind]) };
-  return (init, listener) => new ThinConnection(thin, init, listener);
+  const { plain, secure, room } = sharedStateFor(group.clock);
+  const thinGroup = { ...group, room, streamsFor: (isSecure: boolean) => (isSecure ? secure : plain[kind]) };
+  return (init, listener) => new ThinConnection(thinGroup, init, listener);
 }

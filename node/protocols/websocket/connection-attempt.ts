@@ -70,10 +70,10 @@ export class ConnectionAttempt implements WebSocketListener {
   /** After `refused`: the minimum wait before the next attempt, from Retry-After. */
   retryAfterMs = 0;
 
-  constructor(group: ConnectionAttemptGroup, init: ConnectionAttemptInit, host: ConnectionAttemptOwner) {
+  constructor(group: ConnectionAttemptGroup, init: ConnectionAttemptInit, owner: ConnectionAttemptOwner) {
     this.#group = group;
     this.#init = init;
-    this.#owner = host;
+    this.#owner = owner;
   }
 
   begin(): void {

@@ -139,9 +139,9 @@ export function statusFailure(
 export const CLOSED_EARLY: ConnectFailure = { side: 'target', cause: 'reset', example: 'closed during the handshake' };
 
 /** `reason` is given by the target or the operating system. */
-export function closedByTarget(host: string, code: number, why: string): WebSocketClose {
-  const what = code === 1006 ? 'connection lost without a close frame' : `closed by the target with code ${code}`;
-  return { code, example: `at ${host}: ${what}${why === '' ? '' : ` (${why})`}`, fields: { address: host } };
+export function closedByTarget(host: string, code: number, reason: string): WebSocketClose {
+  const description = code === 1006 ? 'connection lost without a close frame' : `closed by the target with code ${code}`;
+  return { code, example: `at ${host}: ${description}${reason === '' ? '' : ` (${reason})`}`, fields: { address: host } };
 }
 
 export const messageTooLarge = (messageBytesMax: number): WebSocketClose => ({
@@ -149,8 +149,8 @@ export const messageTooLarge = (messageBytesMax: number): WebSocketClose => ({
   example: `closed by the endpoint: a message was larger than messageBytesMax (${messageBytesMax}); raise it if such messages are expected`,
 });
 
-export const protocolErrorClose = (host: string, code: number, what: string): WebSocketClose => ({
+export const protocolErrorClose = (host: string, code: number, description: string): WebSocketClose => ({
   code,
-  example: `at ${host}: closed by the endpoint: protocol error (${what})`,
+  example: `at ${host}: closed by the endpoint: protocol error (${description})`,
   fields: { address: host },
 });

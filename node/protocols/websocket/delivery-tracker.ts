@@ -14,7 +14,7 @@ const IN_FLIGHT_MS = 1_000;
 /** Maximum pending messages, each with one bit per slot. Beyond it, the oldest are evaluated early. */
 const MESSAGES_MAX = 4_096;
 /** Maximum remembered messages and senders. A forgotten message that arrives again counts as new. */
-const REMEMBERED_MAX = 16_384;
+const HISTORY_SIZE_MAX = 16_384;
 
 interface TrackedMessage {
   readonly id: string;
@@ -32,9 +32,9 @@ export class DeliveryTracker {
   readonly #sinceMs: number[] = [];
   readonly #untilMs: number[] = [];
   /** Slots of departed listeners that may still have pending messages, in order of departure. */
-  readonly #left = new Set<number>();
-  readonly #free: number[] = [];
-  #listeners = 0;
+  readonly #departedSlots = new Set<number>();
+  readonly #freeSlots: number[] = [];
+  #listenerCount = 0;
   readonly #messages = new Map<string, TrackedMessage>();
   readonly #evaluated = new Set<string>();
   readonly #ids = new MessageIdParser();
@@ -51,8 +51,8 @@ export class DeliveryTracker {
 
   /** Adds a listener and returns its slot. All times are clock times. */
   enter(nowMs: number): number {
-    if (this.#listeners++ === 0) this.#silentSinceMs = nowMs;
-    const slot = this.#free.pop() ?? this.#sinceMs.length;
+    if (this.#listenerCount++ === 0) this.#silentSinceMs = nowMs;
+    const slot = this.#freeSlots.pop() ?? this.#sinceMs.length;
     this.#sinceMs[slot] = nowMs;
     this.#untilMs[slot] = Number.POSITIVE_INFINITY;
     return slot;
@@ -60,8 +60,8 @@ export class DeliveryTracker {
 
   leave(slot: number, nowMs: number): void {
     this.#untilMs[slot] = nowMs;
-    this.#left.add(slot);
-    if (--this.#listeners > 0) return;
+    this.#departedSlots.add(slot);
+    if (--this.#listenerCount > 0) return;
     this.#endSilence(nowMs);
     this.evaluateExpired(Number.POSITIVE_INFINITY);
   }
@@ -74,7 +74,7 @@ export class DeliveryTracker {
   /** Registers this listener as `sender`, so that it is not expected to receive its own messages. */
   registerSender(slot: number, sender: string): void {
     this.#senderSlots.set(sender, slot);
-    forgetOldest(this.#senderSlots);
+    evictOldest(this.#senderSlots);
   }
 
   /** Records the delivery of an expected message. */
@@ -82,7 +82,7 @@ export class DeliveryTracker {
     // Consecutive calls are usually for the same message.
     if (this.#latest?.id !== id) this.#latest = this.#find(id, sentMs, nowMs);
     const message = this.#latest;
-    if (message === null || !maybeServe(message, slot)) return;
+    if (message === null || !markAccounted(message, slot)) return;
     message.lastDeliveredMs = nowMs;
     if (message.count++ > 0) return;
     message.sentMs = sentMs;
@@ -95,10 +95,10 @@ export class DeliveryTracker {
       if (nowMs - message.knownMs < DELIVERY_TIMEOUT_MS) break;
       this.#evaluate(message);
     }
-    for (const slot of this.#left) {
+    for (const slot of this.#departedSlots) {
       if (nowMs - (this.#untilMs[slot] as number) < DELIVERY_TIMEOUT_MS) break;
-      this.#left.delete(slot);
-      this.#free.push(slot);
+      this.#departedSlots.delete(slot);
+      this.#freeSlots.push(slot);
     }
   }
 
@@ -110,8 +110,8 @@ export class DeliveryTracker {
   /** Returns null if the message has already been evaluated. */
   #find(id: string, sentMs: number, nowMs: number): TrackedMessage | null {
     if (this.#evaluated.has(id)) return null;
-    const known = this.#messages.get(id);
-    if (known !== undefined) return known;
+    const existing = this.#messages.get(id);
+    if (existing !== undefined) return existing;
     this.#expectSkipped(id, sentMs, nowMs);
     return this.#expect(id, sentMs, nowMs);
   }
@@ -122,7 +122,7 @@ export class DeliveryTracker {
     const last = this.#senders.get(sender);
     if (number <= (last?.number ?? -1)) return;
     this.#senders.set(sender, { number, sentMs });
-    forgetOldest(this.#senders);
+    evictOldest(this.#senders);
     // A larger jump means that the numbers are not sequence numbers.
     if (last === undefined || number - last.number > MESSAGES_MAX) return;
     const steps = number - last.number;
@@ -136,7 +136,7 @@ export class DeliveryTracker {
     const message = { id, sentMs, knownMs, lastDeliveredMs: sentMs, served, count: 0 };
     this.#messages.set(id, message);
     const senderSlot = this.#senderSlots.get(this.#ids.read(id).sender);
-    if (senderSlot !== undefined) maybeServe(message, senderSlot);
+    if (senderSlot !== undefined) markAccounted(message, senderSlot);
     return message;
   }
 
@@ -144,12 +144,12 @@ export class DeliveryTracker {
     const { id, sentMs, lastDeliveredMs, count } = message;
     this.#messages.delete(id);
     this.#evaluated.add(id);
-    forgetOldest(this.#evaluated);
+    evictOldest(this.#evaluated);
     if (message === this.#latest) this.#latest = null;
     let missed = 0;
     for (let slot = 0; slot < this.#sinceMs.length; slot++) {
       const hasWaited = (this.#untilMs[slot] as number) >= lastDeliveredMs + IN_FLIGHT_MS;
-      if (hasWaited && this.isExpected(slot, sentMs) && maybeServe(message, slot)) missed++;
+      if (hasWaited && this.isExpected(slot, sentMs) && markAccounted(message, slot)) missed++;
     }
     if (count > 0) this.#series.audience.add(true, count);
     if (missed > 0) this.#series.audience.add(false, missed);
@@ -157,7 +157,7 @@ export class DeliveryTracker {
 }
 
 /** Marks the slot as served. Returns false if it already was, or if the slot is newer than the message. */
-function maybeServe({ served }: TrackedMessage, slot: number): boolean {
+function markAccounted({ served }: TrackedMessage, slot: number): boolean {
   const byte = served[slot >> 3];
   const bit = 1 << (slot & 7);
   if (byte === undefined || (byte & bit) !== 0) return false;
@@ -165,6 +165,6 @@ function maybeServe({ served }: TrackedMessage, slot: number): boolean {
   return true;
 }
 
-function forgetOldest(known: Set<string> | Map<string, unknown>): void {
-  if (known.size > REMEMBERED_MAX) known.delete(known.keys().next().value as string);
+function evictOldest(existing: Set<string> | Map<string, unknown>): void {
+  if (existing.size > HISTORY_SIZE_MAX) existing.delete(existing.keys().next().value as string);
 }

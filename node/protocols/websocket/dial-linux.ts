@@ -86,8 +86,8 @@ export class LinuxDialer {
 
   #sourcesToward(address: string, port: number): Sources {
     const key = `${address} ${port}`;
-    const known = this.#sources.get(key);
-    if (known !== undefined) return known;
+    const cached = this.#sources.get(key);
+    if (cached !== undefined) return cached;
     const sources = new SourceAddresses();
     let found = Promise.resolve();
     if (isLoopback(address)) sources.add(address === '::1' ? [] : loopbackAddresses(process.pid));
@@ -107,26 +107,26 @@ export class LinuxDialer {
     const endpoint = this.#addresses.intern(address, port);
     const fd = calls.socket(endpoint.family === 4 ? AF_INET : AF_INET6, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0) return socketError(calls, 'socket', address, port);
-    const failed = (syscall: string): Error => {
+    const closeWithError = (syscall: string): Error => {
       const error = socketError(calls, syscall, address, port);
       calls.close(fd);
       return error;
     };
-    this.#setOption(fd, SOL_SOCKET, SO_TIMESTAMPNS);
-    this.#setOption(fd, IPPROTO_TCP, TCP_NODELAY);
+    this.#enableOption(fd, SOL_SOCKET, SO_TIMESTAMPNS);
+    this.#enableOption(fd, IPPROTO_TCP, TCP_NODELAY);
     if (from !== null) {
-      this.#setOption(fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT);
-      if (calls.bind(fd, this.#arena.addressOf(0), this.#write(from, 0)) < 0) return failed('bind');
+      this.#enableOption(fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT);
+      if (calls.bind(fd, this.#arena.addressOf(0), this.#writeAddress(from, 0)) < 0) return closeWithError('bind');
     }
-    const result = calls.connect(fd, this.#arena.addressOf(0), this.#write(address, port));
-    return result < 0 && calls.errnoName() !== 'EINPROGRESS' ? failed('connect') : fd;
+    const result = calls.connect(fd, this.#arena.addressOf(0), this.#writeAddress(address, port));
+    return result < 0 && calls.errnoName() !== 'EINPROGRESS' ? closeWithError('connect') : fd;
   }
 
-  #write(address: string, port: number): number {
+  #writeAddress(address: string, port: number): number {
     return writeSockaddr(this.#arena, 0, this.#addresses, this.#addresses.intern(address, port).index);
   }
 
-  #setOption(fd: number, level: number, option: number): void {
+  #enableOption(fd: number, level: number, option: number): void {
     this.#arena.view.setInt32(VALUE_AT, 1, true);
     this.#calls.setsockopt(fd, level, option, this.#arena.addressOf(VALUE_AT), 4);
   }

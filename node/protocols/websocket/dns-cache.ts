@@ -19,7 +19,7 @@ interface CacheEntry {
 
 export class DnsCache {
   readonly #nowMs: () => number;
-  readonly #known = new Map<string, CacheEntry>();
+  readonly #entries = new Map<string, CacheEntry>();
 
   constructor(nowMs: () => number) {
     this.#nowMs = nowMs;
@@ -28,31 +28,31 @@ export class DnsCache {
   /** Calls back, synchronously or later, with the addresses in the order in which to try them. */
   resolve(host: string, callback: LookupCallback): void {
     if (isIP(host) !== 0) return callback([host], null);
-    let known = this.#known.get(host);
-    if (known === undefined) {
-      if (this.#known.size >= NAMES_MAX) this.#known.clear();
-      known = { addresses: [], untilMs: Number.NEGATIVE_INFINITY, waiting: [], useCount: 0 };
-      this.#known.set(host, known);
+    let entry = this.#entries.get(host);
+    if (entry === undefined) {
+      if (this.#entries.size >= NAMES_MAX) this.#entries.clear();
+      entry = { addresses: [], untilMs: Number.NEGATIVE_INFINITY, waiting: [], useCount: 0 };
+      this.#entries.set(host, entry);
     }
-    if (known.untilMs > this.#nowMs()) return callback(rotated(known), null);
-    known.waiting.push(callback);
-    if (known.waiting.length === 1) this.#lookUp(host, known);
+    if (entry.untilMs > this.#nowMs()) return callback(rotateAddresses(entry), null);
+    entry.waiting.push(callback);
+    if (entry.waiting.length === 1) this.#lookUp(host, entry);
   }
 
-  #lookUp(host: string, known: CacheEntry): void {
+  #lookUp(host: string, entry: CacheEntry): void {
     lookup(host, { all: true }, (error, found) => {
       if (error === null) {
-        known.addresses = found.map(({ address }) => address);
-        known.untilMs = this.#nowMs() + TTL_MS;
+        entry.addresses = found.map(({ address }) => address);
+        entry.untilMs = this.#nowMs() + TTL_MS;
       }
-      for (const callback of known.waiting.splice(0)) callback(rotated(known), error);
+      for (const callback of entry.waiting.splice(0)) callback(rotateAddresses(entry), error);
     });
   }
 }
 
-function rotated(known: CacheEntry): readonly string[] {
-  const { addresses } = known;
+function rotateAddresses(entry: CacheEntry): readonly string[] {
+  const { addresses } = entry;
   if (addresses.length < 2) return addresses;
-  const first = known.useCount++ % addresses.length;
+  const first = entry.useCount++ % addresses.length;
   return [...addresses.slice(first), ...addresses.slice(0, first)];
 }

@@ -8,7 +8,7 @@ import type { Recorder } from '../../stats/stats-types.ts';
 const SENDERS_MAX = 512;
 
 /** A parsed message ID of the form `<sender>.<number>`. */
-interface Id {
+interface MessageId {
   readonly text: string;
   readonly sender: string;
   /** Negative if the ID has no sequence number. */
@@ -17,9 +17,9 @@ interface Id {
 
 /** Parses message IDs and caches the last one, because thousands of receivers in a group get the same message in a row. */
 export class MessageIdParser {
-  #last: Id = { text: '', sender: '', number: -1 };
+  #last: MessageId = { text: '', sender: '', number: -1 };
 
-  read(text: string): Id {
+  read(text: string): MessageId {
     if (text === this.#last.text) return this.#last;
     const dot = text.lastIndexOf('.');
     const number = Number(text.slice(dot + 1));
@@ -35,7 +35,7 @@ export class GapDetector {
   readonly #ratio: ReturnType<Recorder['rate']>;
   #sender = '';
   #last = -1;
-  #others: Map<string, number> | null = null;
+  #otherSenders: Map<string, number> | null = null;
 
   constructor(ids: MessageIdParser, ratio: ReturnType<Recorder['rate']>) {
     this.#ids = ids;
@@ -50,19 +50,19 @@ export class GapDetector {
     if (this.#last < 0) {
       this.#sender = sender;
       this.#last = number;
-    } else if (sender === this.#sender) this.#last = this.#count(this.#last, number);
-    else this.#noteOther(sender, number);
+    } else if (sender === this.#sender) this.#last = this.#recordGap(this.#last, number);
+    else this.#recordOtherSender(sender, number);
   }
 
-  #noteOther(sender: string, number: number): void {
-    this.#others ??= new Map();
-    const last = this.#others.get(sender);
-    if (last !== undefined) this.#others.set(sender, this.#count(last, number));
-    else if (this.#others.size < SENDERS_MAX - 1) this.#others.set(sender, number);
+  #recordOtherSender(sender: string, number: number): void {
+    this.#otherSenders ??= new Map();
+    const last = this.#otherSenders.get(sender);
+    if (last !== undefined) this.#otherSenders.set(sender, this.#recordGap(last, number));
+    else if (this.#otherSenders.size < SENDERS_MAX - 1) this.#otherSenders.set(sender, number);
   }
 
   /** Counts any gap, and returns the highest number received. */
-  #count(last: number, number: number): number {
+  #recordGap(last: number, number: number): number {
     if (number > last + 1) this.#ratio.add(false, number - last - 1);
     return Math.max(last, number);
   }

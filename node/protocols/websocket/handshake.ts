@@ -23,15 +23,15 @@ export interface UpgradeRequest {
 
 /** Throws for an invalid WebSocket URL or invalid headers. */
 export function upgradeRequestFor({ url, headers }: WebSocketConnectionInit, subprotocols: readonly string[]): UpgradeRequest {
-  const web = url.replace(/^ws/i, 'http');
-  const target = /^wss?:/i.test(url) ? splitUrl(web) : undefined;
+  const httpUrl = url.replace(/^ws/i, 'http');
+  const target = /^wss?:/i.test(url) ? splitUrl(httpUrl) : undefined;
   if (target === undefined) throw new SyntaxError(`Invalid URL: ${url}`);
   const { hostname, port, host, protocol } = new URL(target.origin);
   const isSecure = protocol === 'https:';
   const key = randomBytes(KEY_BYTES).toString('base64');
-  const own = ['sec-websocket-version', '13', 'sec-websocket-key', key, 'connection', 'Upgrade', 'upgrade', 'websocket'];
-  const wanted = subprotocols.length === 0 ? [] : ['sec-websocket-protocol', subprotocols.join(',')];
-  const fields = [...own, ...(withUrlCredentials(headers, web) ?? []), ...wanted];
+  const upgradeFields = ['sec-websocket-version', '13', 'sec-websocket-key', key, 'connection', 'Upgrade', 'upgrade', 'websocket'];
+  const protocolFields = subprotocols.length === 0 ? [] : ['sec-websocket-protocol', subprotocols.join(',')];
+  const fields = [...upgradeFields, ...(withUrlCredentials(headers, httpUrl) ?? []), ...protocolFields];
   const head = requestHead({ method: 'GET', path: target.path, host, fields, bodyBytes: null });
   if (head === null) throw new TypeError(`invalid character in a header or in the path of ${url}`);
   return {
@@ -44,10 +44,10 @@ export function upgradeRequestFor({ url, headers }: WebSocketConnectionInit, sub
   };
 }
 
-const garbage = (host: string, what: string): ConnectFailure => ({
+const malformedResponse = (host: string, detail: string): ConnectFailure => ({
   side: 'target',
   cause: 'garbage',
-  example: `at ${host}: ${networkDetail({ message: what }, host)}`,
+  example: `at ${host}: ${networkDetail({ message: detail }, host)}`,
   fields: { stage: 'upgrade', address: host },
 });
 
@@ -72,14 +72,14 @@ export function validateUpgradeResponse(
   accept: string,
   subprotocols: readonly string[],
 ): ConnectFailure | null {
-  if (typeof response === 'string') return garbage(host, response);
+  if (typeof response === 'string') return malformedResponse(host, response);
   const fields = response.fields.all();
   const field = (name: string): string | undefined => (typeof fields[name] === 'string' ? fields[name] : undefined);
-  if (field('upgrade')?.toLowerCase() !== 'websocket') return garbage(host, 'Invalid Upgrade header');
-  if (!/\bupgrade\b/i.test(String(fields.connection))) return garbage(host, 'Invalid Connection header');
-  if (field('sec-websocket-accept') !== accept) return garbage(host, 'Invalid Sec-WebSocket-Accept header');
-  if (field('sec-websocket-extensions') !== undefined) return garbage(host, 'Server sent an extension that was not requested');
+  if (field('upgrade')?.toLowerCase() !== 'websocket') return malformedResponse(host, 'Invalid Upgrade header');
+  if (!/\bupgrade\b/i.test(String(fields.connection))) return malformedResponse(host, 'Invalid Connection header');
+  if (field('sec-websocket-accept') !== accept) return malformedResponse(host, 'Invalid Sec-WebSocket-Accept header');
+  if (field('sec-websocket-extensions') !== undefined) return malformedResponse(host, 'Server sent an extension that was not requested');
   const chosen = field('sec-websocket-protocol');
-  if (chosen === undefined) return subprotocols.length === 0 ? null : garbage(host, 'Server sent no subprotocol');
-  return subprotocols.includes(chosen) ? null : garbage(host, 'Server sent an invalid subprotocol');
+  if (chosen === undefined) return subprotocols.length === 0 ? null : malformedResponse(host, 'Server sent no subprotocol');
+  return subprotocols.includes(chosen) ? null : malformedResponse(host, 'Server sent an invalid subprotocol');
 }

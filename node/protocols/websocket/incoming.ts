@@ -26,7 +26,7 @@ export class MessageReader {
   read(data: Buffer): IncomingWebSocketMessage {
     const { length } = data;
     if (this.#last !== null && length === this.#length && data.compare(this.#bytes, 0, length) === 0) return this.#last;
-    const message = incoming(data.toString('utf8'), this.#jsonAfter);
+    const message = createIncomingMessage(data.toString('utf8'), this.#jsonAfter);
     this.#length = length <= CACHED_BYTES_MAX ? length : -1;
     this.#last = this.#length < 0 ? null : message;
     if (this.#length >= 0) data.copy(this.#bytes);
@@ -34,7 +34,7 @@ export class MessageReader {
   }
 }
 
-function incoming(text: string, jsonAfter: string): IncomingWebSocketMessage {
+function createIncomingMessage(text: string, jsonAfter: string): IncomingWebSocketMessage {
   let value: unknown;
   let isParsed = false;
   return {

@@ -28,11 +28,11 @@ const payloadFields = {
   base64: z.string().optional().describe('A binary message, base64-encoded. May contain ${...}.'),
 };
 
-const payloadsIn = (written: object): number => Object.keys(payloadFields).filter((name) => name in written).length;
-const isPayload = (written: object): boolean => payloadsIn(written) === 1;
-const NO_PAYLOAD = { message: 'a message needs exactly one of json, text or base64' };
+const countPayloads = (message: object): number => Object.keys(payloadFields).filter((name) => name in message).length;
+const isPayload = (message: object): boolean => countPayloads(message) === 1;
+const PAYLOAD_ERROR = { message: 'a message needs exactly one of json, text or base64' };
 
-const payloadSchema = z.strictObject(payloadFields).refine(isPayload, NO_PAYLOAD);
+const payloadSchema = z.strictObject(payloadFields).refine(isPayload, PAYLOAD_ERROR);
 
 const replySchema = z
   .strictObject({
@@ -44,7 +44,7 @@ const replySchema = z
       .optional()
       .describe('NAME: JSON path into the matched message. The value becomes ${captured.NAME}.'),
   })
-  .refine((reply) => payloadsIn(reply) === 1 || (payloadsIn(reply) === 0 && reply.captures !== undefined), {
+  .refine((reply) => countPayloads(reply) === 1 || (countPayloads(reply) === 0 && reply.captures !== undefined), {
     message: 'a reply needs one of json, text or base64, or captures',
   });
 
@@ -109,7 +109,7 @@ export const sessionFields = {
         .describe('Total message size in bytes, reached by filling ${message.padding}.'),
       behindMax: durationSchema.default(5_000).describe('Messages that are more than this behind schedule are skipped and counted.'),
     })
-    .refine(isPayload, NO_PAYLOAD)
+    .refine(isPayload, PAYLOAD_ERROR)
     .optional(),
   roundTrip: z
     .strictObject({

@@ -62,7 +62,7 @@ export function withProtocol<T extends Options>(options: T): WithProtocol<T> {
   if (options.protocol === undefined) return { ...options, helloAfterJoin: [], disconnectMessage: null };
   const preset = protocols[options.protocol](options);
   const { opening, isOpening, subprotocols = [], replies, joinedWhen, failWhen, jsonAfter, disconnectMessage = null } = preset;
-  const own = options.hello.filter(isOpening);
+  const customOpenings = options.hello.filter(isOpening);
   return {
     ...options,
     disconnectMessage,
@@ -70,7 +70,7 @@ export function withProtocol<T extends Options>(options: T): WithProtocol<T> {
     failWhen: options.failWhen ?? failWhen,
     jsonAfter: options.jsonAfter ?? jsonAfter,
     url: options.protocol === 'socket.io' ? socketIoUrl(options.url) : options.url,
-    hello: own.length > 0 ? own : [opening],
+    hello: customOpenings.length > 0 ? customOpenings : [opening],
     helloAfterJoin: options.hello.filter((message) => !isOpening(message)),
     subprotocols: options.subprotocols.length > 0 ? options.subprotocols : subprotocols,
     replies: [...(options.replies ?? []), ...replies],

@@ -38,9 +38,9 @@ export class ReconnectingSocket implements ConnectionAttemptOwner {
   #attempt: ConnectionAttempt | null = null;
   #attemptCount = 0;
   /** Number of consecutive lost or rejected connections. */
-  #lost = 0;
+  #consecutiveFailures = 0;
   /** Timer of the next connection attempt. */
-  #next: TimerEntry | null = null;
+  #reconnectTimer: TimerEntry | null = null;
   /** The slot in the group's delivery tracker. It is taken on the first join and kept across reconnections. */
   seat = NO_SLOT;
 
@@ -58,8 +58,8 @@ export class ReconnectingSocket implements ConnectionAttemptOwner {
     const { clock } = this.#group;
     if (this.#init.context.leaving !== null) return this.#init.onOver(false);
     if (dueMs <= clock.nowMs()) return this.#connect(dueMs);
-    this.#next = clock.at(dueMs, () => {
-      this.#next = null;
+    this.#reconnectTimer = clock.at(dueMs, () => {
+      this.#reconnectTimer = null;
       this.#connect(dueMs);
     });
   }
@@ -67,9 +67,9 @@ export class ReconnectingSocket implements ConnectionAttemptOwner {
   /** Call this when the endpoint is asked to leave. */
   leave(): void {
     this.stopListening();
-    if (this.#next === null) return this.#attempt?.leave();
-    this.#group.clock.cancel(this.#next);
-    this.#next = null;
+    if (this.#reconnectTimer === null) return this.#attempt?.leave();
+    this.#group.clock.cancel(this.#reconnectTimer);
+    this.#reconnectTimer = null;
     this.#init.onOver(false);
   }
 
@@ -104,9 +104,9 @@ export class ReconnectingSocket implements ConnectionAttemptOwner {
       return onOver(false);
     }
     context.session?.('lost');
-    if (reconnect?.resets === true && this.#attempt?.hasOpened) this.#lost = 0;
-    if (reconnect === undefined || this.#lost >= reconnect.attempts) return onOver(context.leaving === null);
-    const waitMs = reconnectWaitMs(reconnect, this.#lost++, context.rng.float);
+    if (reconnect?.resets === true && this.#attempt?.hasOpened) this.#consecutiveFailures = 0;
+    if (reconnect === undefined || this.#consecutiveFailures >= reconnect.attempts) return onOver(context.leaving === null);
+    const waitMs = reconnectWaitMs(reconnect, this.#consecutiveFailures++, context.rng.float);
     this.connectAt(clock.nowMs() + Math.max(waitMs, this.#attempt?.retryAfterMs ?? 0));
   }
 }

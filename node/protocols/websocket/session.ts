@@ -77,7 +77,7 @@ export class WebSocketSession {
   #isJoined = false;
   /** The messages that did not match `joinedWhen`. */
   #beforeJoin: { readonly count: number; readonly last: string } | null = null;
-  #hasReportedNoTime = false;
+  #hasReportedMissingTimestamp = false;
   #sequence = 0;
   /** Unscheduled messages have their own counter, so that they leave no gaps in the sequence numbers. */
   #unscheduledCount = 0;
@@ -122,20 +122,20 @@ export class WebSocketSession {
     const nowMs = clock.nowMs();
     if (this.#nextPing !== null) clock.cancel(this.#nextPing);
     series.sessionDuration.record(nowMs - this.#openMs);
-    const enoughMs = hasLeft ? Math.min(compiled.roundTrip?.longest.overdueAfterMs() ?? 0, options.roundTrip?.timeout ?? 0) : 0;
-    const waiting = [...(this.#pending ?? NONE_PENDING).values()].filter((sentMs) => nowMs - sentMs >= enoughMs);
-    for (const sentMs of waiting) this.#unanswered(nowMs - sentMs);
+    const overdueMs = hasLeft ? Math.min(compiled.roundTrip?.longest.overdueAfterMs() ?? 0, options.roundTrip?.timeout ?? 0) : 0;
+    const overdue = [...(this.#pending ?? NONE_PENDING).values()].filter((sentMs) => nowMs - sentMs >= overdueMs);
+    for (const sentMs of overdue) this.#recordUnanswered(nowMs - sentMs);
     this.#pending = null;
     if (!hasLeft) return;
     // If later messages got responses, the target is alive and the earlier ones were lost.
-    for (const sentMs of waiting.filter((each) => each < this.#lastResponseMs))
+    for (const sentMs of overdue.filter((each) => each < this.#lastResponseMs))
       this.#fail('no-answer', `no reply to a sent message for ${Math.round(nowMs - sentMs)} ms, although later messages got replies`);
-    const silentSinceMs = waiting.find((sentMs) => sentMs >= this.#lastResponseMs);
+    const silentSinceMs = overdue.find((sentMs) => sentMs >= this.#lastResponseMs);
     if (silentSinceMs !== undefined)
       this.#fail(UNANSWERED, `sent messages had no reply for up to ${Math.round(nowMs - silentSinceMs)} ms, then the endpoint left`);
   }
 
-  #unanswered(waitedMs: number): void {
+  #recordUnanswered(waitedMs: number): void {
     const { series } = this.#group;
     series.rtt.record(waitedMs);
     series.answered.add(false);
@@ -148,12 +148,12 @@ export class WebSocketSession {
 
   /** Renders an unscheduled message: a hello, reply or goodbye. */
   #renderUnscheduled(message: CompiledMessage, dueMs: number): string | undefined {
-    if (!message.isNumbered) return this.#textOf(message, this.#captured);
+    if (!message.isNumbered) return this.#render(message, this.#captured);
     const sequence = this.#unscheduledCount++;
-    return this.#textOf(message, this.#namesOf(`a${sequence}`, sequence, dueMs));
+    return this.#render(message, this.#messageValuesOf(`a${sequence}`, sequence, dueMs));
   }
 
-  #namesOf(id: string, sequence: number, dueMs: number): Record<string, string> {
+  #messageValuesOf(id: string, sequence: number, dueMs: number): Record<string, string> {
     const { context, idPrefix } = this.#init;
     return {
       ...this.#captured,
@@ -165,10 +165,10 @@ export class WebSocketSession {
   }
 
   /** Reports an error and returns undefined if a variable has no value. */
-  #textOf({ template }: CompiledMessage, local: TemplateValues): string | undefined {
+  #render({ template }: CompiledMessage, messageValues: TemplateValues): string | undefined {
     if (template.constant !== undefined) return template.constant;
     const { context } = this.#init;
-    const text = template.render(context.values, local);
+    const text = template.render(context.values, messageValues);
     if (text === undefined) context.reportGeneratorError('cannot-render', `a variable has no value in ${template.source.slice(0, 100)}`);
     return text;
   }
@@ -217,11 +217,11 @@ export class WebSocketSession {
       return;
     }
     const sequence = this.#sequence++;
-    const local = this.#namesOf(String(sequence), sequence, dueMs);
-    let text = this.#textOf(send.message, local);
+    const messageValues = this.#messageValuesOf(String(sequence), sequence, dueMs);
+    let text = this.#render(send.message, messageValues);
     if (text !== undefined && send.size > 0) {
-      local['message.padding'] = paddingOf(send.size - Buffer.byteLength(text));
-      text = this.#textOf(send.message, local);
+      messageValues['message.padding'] = paddingOf(send.size - Buffer.byteLength(text));
+      text = this.#render(send.message, messageValues);
     }
     if (text === undefined) return;
     if (compiled.roundTrip !== null) this.#expectResponse(sequence, dueMs);
@@ -237,7 +237,7 @@ export class WebSocketSession {
     for (const [pending, pendingDueMs] of this.#pending) {
       if (pendingDueMs >= oldestMs && this.#pending.size <= PENDING_MAX) break;
       this.#pending.delete(pending);
-      this.#unanswered(clock.nowMs() - pendingDueMs);
+      this.#recordUnanswered(clock.nowMs() - pendingDueMs);
       this.#fail('no-answer', `no reply to a sent message within ${options.roundTrip?.timeout} ms`);
     }
   }
@@ -281,7 +281,7 @@ export class WebSocketSession {
         : { count: (this.#beforeJoin?.count ?? 0) + 1, last: message.text.slice(0, EXCERPT_SOURCE_BYTES) };
     if (failWhen?.(message, values, this.#captured)) this.#fail('message', this.#excerpt(message.text));
     if (roundTrip?.when(message, values, this.#captured)) this.#onResponse(message, roundTrip.id, atMs);
-    if (delivery?.when(message, values, this.#captured)) this.#delivered(message, atMs);
+    if (delivery?.when(message, values, this.#captured)) this.#onDelivery(message, atMs);
   }
 
   /** Describes what arrived instead of the message that `joinedWhen` waits for. */
@@ -315,7 +315,7 @@ export class WebSocketSession {
         if (this.#connection.isOpen) this.#transmit(text, reply.isBinary);
       };
       if (after === null) send();
-      else clock.until(dueMs, context.signal).then((how) => how === 'due' && send());
+      else clock.until(dueMs, context.signal).then((outcome) => outcome === 'due' && send());
     }
   }
 
@@ -333,7 +333,7 @@ export class WebSocketSession {
     const { series } = this.#group;
     const pending = this.#pending;
     if (pending === null) return;
-    const sequence = id === null ? pending.keys().next().value : this.#ownNumber(getAtJsonPath(message.json(), id));
+    const sequence = id === null ? pending.keys().next().value : this.#parseOwnSequence(getAtJsonPath(message.json(), id));
     const dueMs = sequence === undefined ? undefined : pending.get(sequence);
     if (sequence === undefined || dueMs === undefined) return;
     pending.delete(sequence);
@@ -344,13 +344,13 @@ export class WebSocketSession {
   }
 
   /** Returns the sequence number if the ID belongs to a message of this session. */
-  #ownNumber(id: unknown): number | undefined {
+  #parseOwnSequence(id: unknown): number | undefined {
     const { idPrefix } = this.#init;
     const text = id === undefined ? '' : jsonText(id);
     return idPrefix !== null && text.startsWith(idPrefix) ? Number(text.slice(idPrefix.length)) : undefined;
   }
 
-  #delivered(message: IncomingWebSocketMessage, nowMs: number): void {
+  #onDelivery(message: IncomingWebSocketMessage, nowMs: number): void {
     const { compiled, series, idParser, deliveries } = this.#group;
     const { context, idPrefix, listener } = this.#init;
     const { delivery } = compiled;
@@ -361,7 +361,7 @@ export class WebSocketSession {
     const sentMs = context.runStartMs + Number(getAtJsonPath(message.json(), delivery.sentAt) ?? Number.NaN);
     // Without `toAll`, `when` may be a loose condition that also matches messages without a timestamp.
     if (!Number.isFinite(sentMs) && deliveries === null) return;
-    if (!Number.isFinite(sentMs) || sentMs > nowMs + AHEAD_MS_MAX) return this.#reportNoTime(message);
+    if (!Number.isFinite(sentMs) || sentMs > nowMs + AHEAD_MS_MAX) return this.#reportMissingTimestamp(message);
     if (deliveries !== null && (listener.seat === NO_SLOT || !deliveries.isExpected(listener.seat, sentMs))) return;
     // Clocks on different machines differ by the error of the swarm time estimate, so a fast delivery can appear negative.
     series.delivery.record(Math.max(0, nowMs - sentMs));
@@ -371,9 +371,9 @@ export class WebSocketSession {
     this.#gaps.record(idText);
   }
 
-  #reportNoTime({ text }: IncomingWebSocketMessage): void {
-    if (this.#hasReportedNoTime) return;
-    this.#hasReportedNoTime = true;
+  #reportMissingTimestamp({ text }: IncomingWebSocketMessage): void {
+    if (this.#hasReportedMissingTimestamp) return;
+    this.#hasReportedMissingTimestamp = true;
     this.#fail('no-time', `delivery.sentAt did not find a \${message.sentAtMs} of this run in ${this.#excerpt(text)}`);
   }
 

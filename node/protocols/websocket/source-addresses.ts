@@ -12,8 +12,8 @@ import { localAddressToward } from '../media/udp/local-address.ts';
  * Connections per address before the next address is used. Several processes share an address, and the kernel's search
  * for a free port becomes slow once half of the ports are in use.
  */
-const PORTS_EACH = 2_000;
-const LOOPBACK_EACH = 8;
+const PORTS_PER_ADDRESS = 2_000;
+const LOOPBACK_ADDRESSES_PER_PROCESS = 8;
 const PORTS_FILE = '/proc/sys/net/ipv4/ip_local_port_range';
 /** The Linux default. */
 const PORTS_DEFAULT = 28_232;
@@ -32,17 +32,20 @@ export function portsPerAddress(): number {
 
 /** Returns the addresses of the interface that leads to an IP literal, starting with the one that the kernel would choose. */
 export async function addressesToward(host: string, port: number): Promise<string[]> {
-  const usual = await localAddressToward(host, port);
+  const defaultAddress = await localAddressToward(host, port);
   const family = isIPv6(host) ? 'IPv6' : 'IPv4';
-  const own = Object.values(networkInterfaces()).find((each) => each?.some(({ address }) => address === usual)) ?? [];
-  const others = own.filter((each) => each.family === family && each.address !== usual && !each.address.startsWith('fe80'));
-  return [usual, ...others.map(({ address }) => address)];
+  const interfaceAddresses =
+    Object.values(networkInterfaces()).find((each) => each?.some(({ address }) => address === defaultAddress)) ?? [];
+  const others = interfaceAddresses.filter(
+    (each) => each.family === family && each.address !== defaultAddress && !each.address.startsWith('fe80'),
+  );
+  return [defaultAddress, ...others.map(({ address }) => address)];
 }
 
 /** Returns addresses in 127.0.0.0/8 that differ from those of processes with nearby PIDs. */
 export function loopbackAddresses(processId: number): string[] {
   const net = `127.${64 + (processId & 63)}.${(processId >> 6) & 255}`;
-  return Array.from({ length: LOOPBACK_EACH }, (_, index) => `${net}.${index + 1}`);
+  return Array.from({ length: LOOPBACK_ADDRESSES_PER_PROCESS }, (_, index) => `${net}.${index + 1}`);
 }
 
 /** The source addresses for one remote address and port. */
@@ -50,27 +53,27 @@ export class SourceAddresses {
   /** Null lets the kernel choose. */
   readonly #addresses: (string | null)[] = [null];
   readonly #used: number[] = [0];
-  readonly #isFull: boolean[] = [false];
-  #portsEach = PORTS_EACH;
+  readonly #isExhausted: boolean[] = [false];
+  #portsPerAddress = PORTS_PER_ADDRESS;
 
   add(addresses: readonly string[]): void {
     for (const address of addresses) {
       this.#addresses.push(address);
       this.#used.push(0);
-      this.#isFull.push(false);
+      this.#isExhausted.push(false);
     }
   }
 
   /** Reserves an address with free ports and returns its index, which must be released later. Returns -1 if all are exhausted. */
   take(): number {
-    if (this.#isFull.every(Boolean)) return -1;
+    if (this.#isExhausted.every(Boolean)) return -1;
     for (;;) {
-      const slot = this.#used.findIndex((used, index) => used < this.#portsEach && !this.#isFull[index]);
+      const slot = this.#used.findIndex((used, index) => used < this.#portsPerAddress && !this.#isExhausted[index]);
       if (slot >= 0) {
         this.#used[slot] = (this.#used[slot] as number) + 1;
         return slot;
       }
-      this.#portsEach += PORTS_EACH;
+      this.#portsPerAddress += PORTS_PER_ADDRESS;
     }
   }
 
@@ -80,16 +83,16 @@ export class SourceAddresses {
 
   /** Marks an address as having no free ports. */
   markExhausted(slot: number): void {
-    this.#isFull[slot] = true;
+    this.#isExhausted[slot] = true;
   }
 
   /** Clears the marks, because other processes release ports without notice. */
   clearExhausted(): void {
-    this.#isFull.fill(false);
+    this.#isExhausted.fill(false);
   }
 
   release(slot: number): void {
     this.#used[slot] = (this.#used[slot] as number) - 1;
-    this.#isFull[slot] = false;
+    this.#isExhausted[slot] = false;
   }
 }

@@ -36,7 +36,7 @@ import { DnsCache } from './dns-cache.ts';
 import type { ByteStream, ByteStreamFactory, ByteStreamInit, ByteStreamListener } from './stream.ts';
 
 /** Events per epoll call, and per turn of the loop. A turn is about 10 ms of work before yielding. */
-const EVENTS = 256;
+const EVENTS_PER_WAIT = 256;
 const EVENTS_PER_TURN = 2_048;
 /** Sleep between polls, which is also the maximum delay of a reply to the target. */
 export const POLL_INTERVAL_MS = 20;
@@ -46,8 +46,8 @@ const BUFFER_BYTES = 65_536;
 
 const EVENTS_AT = 0;
 /** A separate event structure for epoll_ctl, which may be called while the ready list is being processed. */
-const WANTED_AT = EVENTS * EPOLL_EVENT_BYTES;
-const HEADER_AT = WANTED_AT + 16;
+const CTL_EVENT_AT = EVENTS_PER_WAIT * EPOLL_EVENT_BYTES;
+const HEADER_AT = CTL_EVENT_AT + 16;
 const IOVEC_AT = HEADER_AT + MMSGHDR_BYTES;
 const CONTROL_AT = IOVEC_AT + IOVEC_BYTES;
 const IN_AT = CONTROL_AT + CONTROL_BYTES;
@@ -89,8 +89,8 @@ export class LinuxStreams implements ByteStreamFactory {
   readonly #isPrompt: boolean;
   readonly #arena: Arena;
   readonly #buffer: Buffer;
-  readonly #stamps: KernelTimestamps;
-  readonly #hosts: DnsCache;
+  readonly #timestamps: KernelTimestamps;
+  readonly #dnsCache: DnsCache;
   readonly #dialer: LinuxDialer;
   /** Indexed by file descriptor. */
   readonly #streams: (LinuxStream | undefined)[] = [];
@@ -101,7 +101,7 @@ export class LinuxStreams implements ByteStreamFactory {
   #isWatching = false;
   /** Set when a read filled the buffer. Sleeping then would apply backpressure to the target and count as its latency. */
   #hasMore = false;
-  #next: TimerEntry | null = null;
+  #pollTimer: TimerEntry | null = null;
 
   constructor(calls: LinuxCalls, clock: Clock, pace: 'resting' | 'prompt') {
     this.#calls = calls;
@@ -109,8 +109,8 @@ export class LinuxStreams implements ByteStreamFactory {
     this.#isPrompt = pace === 'prompt';
     this.#arena = createArena(calls, OUT_AT + BUFFER_BYTES);
     this.#buffer = Buffer.from(this.#arena.bytes.buffer);
-    this.#stamps = createKernelTimestamps(calls, clock.nowMs);
-    this.#hosts = new DnsCache(clock.nowMs);
+    this.#timestamps = createKernelTimestamps(calls, clock.nowMs);
+    this.#dnsCache = new DnsCache(clock.nowMs);
     this.#dialer = new LinuxDialer(calls);
     const { words } = this.#arena;
     writePointer(words, HEADER_AT / 4 + MSG_IOV, this.#arena.addressOf(IOVEC_AT));
@@ -124,7 +124,7 @@ export class LinuxStreams implements ByteStreamFactory {
     const stream = new LinuxStream(this, listener);
     stream.waiting = first;
     this.#openingCount++;
-    this.#hosts.resolve(host, (addresses, error) => {
+    this.#dnsCache.resolve(host, (addresses, error) => {
       if (stream.isOver) return;
       if (error === null) this.#dial(stream, addresses, port);
       else this.#failLater(stream, error);
@@ -147,7 +147,7 @@ export class LinuxStreams implements ByteStreamFactory {
     if (this.#epollFd < 0) this.#epollFd = this.#calls.epollCreate(EPOLL_CLOEXEC);
     // A connection to the same machine is established immediately.
     if (this.#dialer.isConnected(socket.fd)) this.#connected(stream);
-    this.#listen(stream, EPOLL_CTL_ADD);
+    this.#updateInterest(stream, EPOLL_CTL_ADD);
     if (this.#isPrompt) this.#watch(true);
     else this.#wakeIn(POLL_INTERVAL_MS_OPENING);
   }
@@ -162,11 +162,11 @@ export class LinuxStreams implements ByteStreamFactory {
     stream.listener.onEnd(error);
   }
 
-  #listen({ socket, waiting }: LinuxStream, operation: number): void {
+  #updateInterest({ socket, waiting }: LinuxStream, operation: number): void {
     if (socket === null) return;
-    this.#arena.view.setUint32(WANTED_AT, waiting === null ? EPOLLIN : EPOLLIN | EPOLLOUT, true);
-    this.#arena.view.setInt32(WANTED_AT + EPOLL_DATA_BYTE, socket.fd, true);
-    this.#calls.epollCtl(this.#epollFd, operation, socket.fd, this.#arena.addressOf(WANTED_AT));
+    this.#arena.view.setUint32(CTL_EVENT_AT, waiting === null ? EPOLLIN : EPOLLIN | EPOLLOUT, true);
+    this.#arena.view.setInt32(CTL_EVENT_AT + EPOLL_DATA_BYTE, socket.fd, true);
+    this.#calls.epollCtl(this.#epollFd, operation, socket.fd, this.#arena.addressOf(CTL_EVENT_AT));
   }
 
   #connected(stream: LinuxStream): void {
@@ -180,7 +180,7 @@ export class LinuxStreams implements ByteStreamFactory {
     stream.waiting = stream.waiting === null ? bytes : Buffer.concat([stream.waiting, bytes]);
     if (wasWaiting) return;
     this.#flush(stream);
-    if (stream.waiting !== null) this.#listen(stream, EPOLL_CTL_MOD);
+    if (stream.waiting !== null) this.#updateInterest(stream, EPOLL_CTL_MOD);
   }
 
   /** Send errors are reported by the next read. */
@@ -223,17 +223,17 @@ export class LinuxStreams implements ByteStreamFactory {
     this.#isWatching = false;
     this.#calls.close(this.#epollFd);
     this.#epollFd = -1;
-    if (this.#next !== null) this.#clock.cancel(this.#next);
-    this.#next = null;
+    if (this.#pollTimer !== null) this.#clock.cancel(this.#pollTimer);
+    this.#pollTimer = null;
   }
 
-  readonly #turn = (): void => {
+  readonly #runTurn = (): void => {
     // The poll handle stays active and fires again for any remaining events.
-    if (this.#isPrompt) return void this.#serve();
-    this.#next = null;
+    if (this.#isPrompt) return void this.#pollOnce();
+    this.#pollTimer = null;
     this.#hasMore = false;
     let events = 0;
-    for (let ready = EVENTS; ready === EVENTS && events < EVENTS_PER_TURN; events += ready) ready = this.#serve();
+    for (let ready = EVENTS_PER_WAIT; ready === EVENTS_PER_WAIT && events < EVENTS_PER_TURN; events += ready) ready = this.#pollOnce();
     if (this.#openCount === 0) return;
     if (events >= EVENTS_PER_TURN || this.#hasMore) this.#wakeIn(0);
     else if (events > 0) this.#wakeIn(this.#openingCount > 0 ? POLL_INTERVAL_MS_OPENING : POLL_INTERVAL_MS);
@@ -242,10 +242,10 @@ export class LinuxStreams implements ByteStreamFactory {
 
   #wakeIn(ms: number): void {
     const atMs = this.#clock.nowMs() + ms;
-    if (this.#next !== null && this.#next.atMs <= atMs) return;
-    if (this.#next !== null) this.#clock.cancel(this.#next);
+    if (this.#pollTimer !== null && this.#pollTimer.atMs <= atMs) return;
+    if (this.#pollTimer !== null) this.#clock.cancel(this.#pollTimer);
     this.#watch(false);
-    this.#next = this.#clock.at(atMs, this.#turn);
+    this.#pollTimer = this.#clock.at(atMs, this.#runTurn);
   }
 
   /** While idle, waits for the kernel to signal readiness instead of polling. */
@@ -253,17 +253,17 @@ export class LinuxStreams implements ByteStreamFactory {
     if (isWatching === this.#isWatching) return;
     this.#isWatching = isWatching;
     if (!isWatching) this.#handle?.stop();
-    else if (this.#handle === null) this.#handle = this.#calls.poll(this.#epollFd, this.#turn);
-    else this.#handle.start({ readable: true }, this.#turn);
+    else if (this.#handle === null) this.#handle = this.#calls.poll(this.#epollFd, this.#runTurn);
+    else this.#handle.start({ readable: true }, this.#runTurn);
   }
 
   /** Handles the ready connections and returns their number. */
-  #serve(): number {
+  #pollOnce(): number {
     if (this.#epollFd < 0) return 0;
-    const ready = this.#calls.epollWait(this.#epollFd, this.#arena.addressOf(EVENTS_AT), EVENTS, 0);
+    const ready = this.#calls.epollWait(this.#epollFd, this.#arena.addressOf(EVENTS_AT), EVENTS_PER_WAIT, 0);
     if (ready <= 0) return 0;
     const { view } = this.#arena;
-    this.#stamps.begin();
+    this.#timestamps.begin();
     for (let at = EVENTS_AT; at < EVENTS_AT + ready * EPOLL_EVENT_BYTES; at += EPOLL_EVENT_BYTES) {
       const stream = this.#streams[view.getInt32(at + EPOLL_DATA_BYTE, true)];
       if (stream !== undefined) this.#handleEvents(stream, view.getUint32(at, true));
@@ -274,7 +274,7 @@ export class LinuxStreams implements ByteStreamFactory {
   #handleEvents(stream: LinuxStream, events: number): void {
     if (stream.waiting !== null && (events & EPOLLOUT) !== 0 && (events & (EPOLLERR | EPOLLHUP)) === 0) {
       this.#connected(stream);
-      if (stream.waiting === null) this.#listen(stream, EPOLL_CTL_MOD);
+      if (stream.waiting === null) this.#updateInterest(stream, EPOLL_CTL_MOD);
     }
     if ((events & (EPOLLIN | EPOLLERR | EPOLLHUP)) !== 0) this.#read(stream);
   }
@@ -292,7 +292,7 @@ export class LinuxStreams implements ByteStreamFactory {
       stream.isOpening = false;
       this.#openingCount--;
     }
-    const atMs = this.#stamps.receivedAtMs(words, CONTROL_AT / 4 + TIMESTAMP_CMSG_WORD);
+    const atMs = this.#timestamps.receivedAtMs(words, CONTROL_AT / 4 + TIMESTAMP_CMSG_WORD);
     stream.listener.onBytes(this.#buffer.subarray(IN_AT, IN_AT + length), atMs);
   }
 

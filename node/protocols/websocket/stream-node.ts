@@ -28,7 +28,7 @@ export class NodeStreams implements ByteStreamFactory {
     const { host, port, link, first } = init;
     const stream = new NodeStream(listener);
     const callback = (length: number, buffer: Uint8Array): boolean => {
-      stream.take(buffer as Buffer, length, this.#nowMs());
+      stream.deliver(buffer as Buffer, length, this.#nowMs());
       return true;
     };
     const address = { host, port, onread: { buffer: this.#buffer, callback } };
@@ -42,13 +42,13 @@ export class NodeStreams implements ByteStreamFactory {
     socket.on('error', (error: ConnectError) => {
       // Use the last match: a machine without IPv6 reports the same error for an IPv6 address, which is tried first.
       const address = (error.errors ?? [error]).findLast(({ code }) => code === 'EADDRNOTAVAIL')?.address;
-      if (address !== undefined) void this.#openFromAnother(stream, { ...init, host: address }, tlsOptions);
+      if (address !== undefined) void this.#openFromOtherSource(stream, { ...init, host: address }, tlsOptions);
     });
     return stream;
   }
 
   /** `host` is an IP literal. */
-  async #openFromAnother(stream: NodeStream, { host, port, first }: ByteStreamInit, tlsOptions: ConnectionOptions): Promise<void> {
+  async #openFromOtherSource(stream: NodeStream, { host, port, first }: ByteStreamInit, tlsOptions: ConnectionOptions): Promise<void> {
     if (this.#dialer === null) return;
     stream.detachSocket();
     await this.#dialer.findSources(host, port);
@@ -58,7 +58,7 @@ export class NodeStreams implements ByteStreamFactory {
     // Node owns the descriptor from here on. It cannot use the shared buffer for TLS over an existing socket.
     const socket = connectSafely({ ...tlsOptions, socket: new Socket({ fd: dialed.fd }) });
     socket.once('close', () => dialed.sources.release(dialed.source));
-    socket.on('data', (bytes: Buffer) => stream.take(bytes, bytes.length, this.#nowMs()));
+    socket.on('data', (bytes: Buffer) => stream.deliver(bytes, bytes.length, this.#nowMs()));
     stream.begin(socket, 'secureConnect', first);
   }
 }
@@ -91,7 +91,7 @@ class NodeStream implements ByteStream {
     socket.resume();
   }
 
-  take(buffer: Buffer, length: number, atMs: number): void {
+  deliver(buffer: Buffer, length: number, atMs: number): void {
     if (!this.#isOver) this.#listener.onBytes(buffer.subarray(0, length), atMs);
   }
 

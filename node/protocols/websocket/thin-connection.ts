@@ -11,12 +11,12 @@ import {
   clientFrame,
   closePayload,
   type FrameParserState,
-  type FrameSink,
   type FrameViolation,
   isFrameViolation,
   OPCODE,
   type ReassemblyBudget,
   readFrames,
+  type WebSocketFrameSink,
 } from './codec/websocket.ts';
 import {
   CLOSED_EARLY,
@@ -58,13 +58,13 @@ interface Opening {
   head: Buffer;
 }
 
-export class ThinConnection implements WebSocketConnection, ByteStreamListener, FrameSink {
+export class ThinConnection implements WebSocketConnection, ByteStreamListener, WebSocketFrameSink {
   readonly #group: ThinConnectionGroup;
   readonly #listener: WebSocketListener;
   readonly #host: string;
   readonly #stream: ByteStream;
   #opening: Opening | null;
-  #unfinished: FrameParserState | null = null;
+  #parserState: FrameParserState | null = null;
   /** Arrival time of the bytes being parsed. */
   #atMs = 0;
   #hasSentClose = false;
@@ -81,7 +81,7 @@ export class ThinConnection implements WebSocketConnection, ByteStreamListener, 
     const { clock, options, link } = group;
     this.#host = internHost(host);
     this.#timer = clock.at(clock.nowMs() + options.connectTimeout, () =>
-      this.#refuse(timeoutFailure(this.pending, options.connectTimeout)),
+      this.#failConnect(timeoutFailure(this.pending, options.connectTimeout)),
     );
     this.#opening = { init, accept, connectFailure: null, head: Buffer.alloc(0) };
     this.#stream = group.streamsFor(isSecure).open({ host: hostname, port, link: isSecure ? link : null, first: head }, this);
@@ -117,8 +117,8 @@ export class ThinConnection implements WebSocketConnection, ByteStreamListener, 
   destroy(): void {
     if (this.#isOver) return;
     this.#isOver = true;
-    this.#unfinished?.release();
-    this.#unfinished = null;
+    this.#parserState?.release();
+    this.#parserState = null;
     this.#opening = null;
     this.#cancelTimer();
     this.#stream.destroy();
@@ -133,46 +133,46 @@ export class ThinConnection implements WebSocketConnection, ByteStreamListener, 
 
   onEnd(error: (Error & { code?: string }) | null): void {
     if (this.#isOver) return;
-    if (this.#pendingClose !== null) return this.#closed(this.#pendingClose);
-    if (this.#opening === null) return this.#closed(closedByTarget(this.#host, CLOSE.abnormal, ''));
-    this.#refuse(this.#opening.connectFailure ?? (error === null ? CLOSED_EARLY : networkFailure(error, this.pending)));
+    if (this.#pendingClose !== null) return this.#reportClose(this.#pendingClose);
+    if (this.#opening === null) return this.#reportClose(closedByTarget(this.#host, CLOSE.abnormal, ''));
+    this.#failConnect(this.#opening.connectFailure ?? (error === null ? CLOSED_EARLY : networkFailure(error, this.pending)));
   }
 
   #readResponse(bytes: Buffer, opening: Opening): void {
-    const all = opening.head.length === 0 ? bytes : Buffer.concat([opening.head, bytes]);
-    const handshakeResponse = parseUpgradeResponse(all);
+    const received = opening.head.length === 0 ? bytes : Buffer.concat([opening.head, bytes]);
+    const handshakeResponse = parseUpgradeResponse(received);
     if (handshakeResponse === null) {
-      opening.head = Buffer.from(all);
+      opening.head = Buffer.from(received);
       return;
     }
     if (typeof handshakeResponse !== 'string' && handshakeResponse.status !== 101)
-      return this.#readRejection(handshakeResponse, all, opening);
+      return this.#readRejection(handshakeResponse, received, opening);
     const failure = validateUpgradeResponse(handshakeResponse, this.#host, opening.accept, this.#group.subprotocols);
-    if (failure !== null || typeof handshakeResponse === 'string') return this.#refuse(failure ?? CLOSED_EARLY);
+    if (failure !== null || typeof handshakeResponse === 'string') return this.#failConnect(failure ?? CLOSED_EARLY);
     this.#opening = null;
     this.#cancelTimer();
     this.#listener.onOpen(this.#atMs, handshakeResponse.fields.all());
-    if (all.length > handshakeResponse.length && !this.#isOver) this.#read(all.subarray(handshakeResponse.length));
+    if (received.length > handshakeResponse.length && !this.#isOver) this.#read(received.subarray(handshakeResponse.length));
   }
 
   #readRejection(handshakeResponse: UpgradeResponse, bytes: Buffer, opening: Opening): void {
     const response = parseRejectedHandshake(handshakeResponse, bytes);
     const failure = statusFailure(opening.init, this.#host, response);
-    if (!response.isBodyDue || bytes.length > handshakeResponse.length + EXCERPT_SOURCE_BYTES) return this.#refuse(failure);
+    if (!response.isBodyDue || bytes.length > handshakeResponse.length + EXCERPT_SOURCE_BYTES) return this.#failConnect(failure);
     opening.head = Buffer.from(bytes);
     if (opening.connectFailure !== null) return;
     opening.connectFailure = failure;
     const { clock } = this.#group;
     this.#cancelTimer();
-    this.#timer = clock.at(clock.nowMs() + REJECTION_BODY_MS_MAX, () => this.#refuse(failure));
+    this.#timer = clock.at(clock.nowMs() + REJECTION_BODY_MS_MAX, () => this.#failConnect(failure));
   }
 
   #read(bytes: Buffer): void {
     const { options, room: budget } = this.#group;
-    const state = readFrames(bytes, this.#unfinished, { sink: this, messageBytesMax: options.messageBytesMax, budget });
+    const state = readFrames(bytes, this.#parserState, { sink: this, messageBytesMax: options.messageBytesMax, budget });
     if (isFrameViolation(state)) this.#onProtocolViolation(state);
     else if (this.#isOver) state?.release();
-    else this.#unfinished = state;
+    else this.#parserState = state;
   }
 
   onMessage(data: Buffer): void {
@@ -190,19 +190,19 @@ export class ThinConnection implements WebSocketConnection, ByteStreamListener, 
     const pendingClose = closedByTarget(this.#host, code, reason.slice(0, 100));
     this.#pendingClose = pendingClose;
     const { clock } = this.#group;
-    this.#timer = clock.at(clock.nowMs() + CLOSE_MS_MAX, () => this.#closed(pendingClose));
+    this.#timer = clock.at(clock.nowMs() + CLOSE_MS_MAX, () => this.#reportClose(pendingClose));
   }
 
   #onProtocolViolation({ code, message, isOverBudget }: FrameViolation): void {
     this.#sendClose(code);
     if (isOverBudget)
-      return this.#closed({
+      return this.#reportClose({
         code,
         isOutOfMemory: isOverBudget,
         example: `closed by the endpoint: in one worker, ${message}; use more workers`,
       });
     const { messageBytesMax } = this.#group.options;
-    this.#closed(code === CLOSE.tooLarge ? messageTooLarge(messageBytesMax) : protocolErrorClose(this.#host, code, message));
+    this.#reportClose(code === CLOSE.tooLarge ? messageTooLarge(messageBytesMax) : protocolErrorClose(this.#host, code, message));
   }
 
   #sendClose(code: number): void {
@@ -215,13 +215,13 @@ export class ThinConnection implements WebSocketConnection, ByteStreamListener, 
     if (!this.#isOver && !this.#hasSentClose) this.#stream.write(clientFrame(opcode, payload, randomMask()));
   }
 
-  #refuse(failure: ConnectFailure): void {
+  #failConnect(failure: ConnectFailure): void {
     if (this.#isOver) return;
     this.destroy();
     this.#listener.onRefused(failure);
   }
 
-  #closed(closed: WebSocketClose): void {
+  #reportClose(closed: WebSocketClose): void {
     if (this.#isOver) return;
     this.destroy();
     this.#listener.onClosed(closed);

@@ -6,10 +6,10 @@ import { requestHeaders, responseHeaders, statusLine } from '../http/trace.ts';
 import type { WebSocketConnector } from './connection.ts';
 
 export function tracedConnect(connect: WebSocketConnector, trace: Trace, subprotocols: readonly string[]): WebSocketConnector {
-  const frame = (direction: TraceDirection, summary: string, body?: string | Uint8Array): void =>
+  const traceFrame = (direction: TraceDirection, summary: string, body?: string | Uint8Array): void =>
     trace({ kind: 'message', protocol: 'websocket', direction, summary, body });
-  const state = (text: string): void => trace({ kind: 'state', protocol: 'websocket', text });
-  const response = (status: number, fields: IncomingHttpHeaders, body?: Uint8Array): void =>
+  const traceState = (text: string): void => trace({ kind: 'state', protocol: 'websocket', text });
+  const traceResponse = (status: number, fields: IncomingHttpHeaders, body?: Uint8Array): void =>
     trace({
       kind: 'message',
       protocol: 'websocket',
@@ -24,24 +24,24 @@ export function tracedConnect(connect: WebSocketConnector, trace: Trace, subprot
     trace({ kind: 'message', protocol: 'websocket', direction: 'sent', summary: `GET ${init.url}`, headers });
     const connection = connect(init, {
       onOpen(atMs, fields) {
-        response(101, fields as IncomingHttpHeaders);
+        traceResponse(101, fields as IncomingHttpHeaders);
         listener.onOpen(atMs, fields);
       },
       onRefused(error) {
-        if (error.response !== undefined) response(error.response.status, error.response.headers, error.response.body);
-        state(`handshake failed (${error.cause})`);
+        if (error.response !== undefined) traceResponse(error.response.status, error.response.headers, error.response.body);
+        traceState(`handshake failed (${error.cause})`);
         listener.onRefused(error);
       },
       onMessage(data, atMs) {
-        frame('received', 'message', data);
+        traceFrame('received', 'message', data);
         listener.onMessage(data, atMs);
       },
       onPong(data, atMs) {
-        frame('received', 'pong');
+        traceFrame('received', 'pong');
         listener.onPong(data, atMs);
       },
       onClosed(closed) {
-        state(`connection closed with code ${closed.code}`);
+        traceState(`connection closed with code ${closed.code}`);
         listener.onClosed(closed);
       },
     });
@@ -59,15 +59,15 @@ export function tracedConnect(connect: WebSocketConnector, trace: Trace, subprot
         return connection.bufferedBytes;
       },
       send(data) {
-        frame('sent', 'message', data);
+        traceFrame('sent', 'message', data);
         connection.send(data);
       },
       ping(data) {
-        frame('sent', 'ping');
+        traceFrame('sent', 'ping');
         connection.ping(data);
       },
       close(code) {
-        frame('sent', `close ${code}`);
+        traceFrame('sent', `close ${code}`);
         connection.close(code);
       },
       destroy: () => connection.destroy(),

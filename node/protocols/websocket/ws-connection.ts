@@ -38,7 +38,7 @@ export class WsConnection implements WebSocketConnection {
   #isOver = false;
   #error: NetworkError | null = null;
   /** Set while the body of a rejected handshake is awaited. */
-  #refuseByStatus: ((body?: Uint8Array) => void) | null = null;
+  #failWithStatus: ((body?: Uint8Array) => void) | null = null;
 
   constructor(group: WebSocketConnectionGroup, init: WebSocketConnectionInit, listener: WebSocketListener) {
     const { url, headers } = init;
@@ -78,32 +78,32 @@ export class WsConnection implements WebSocketConnection {
   #listenForEnds(init: WebSocketConnectionInit): void {
     this.#socket.once('unexpected-response', (request, response) => {
       const { clock } = this.#group;
-      const refuse = (body: Uint8Array = new Uint8Array()): void => {
-        this.#refuseByStatus = null;
-        clock.cancel(limit);
-        this.#refuse(statusFailure(init, this.#host, { status: response.statusCode ?? 0, headers: response.headers, body }));
+      const failWithStatus = (body: Uint8Array = new Uint8Array()): void => {
+        this.#failWithStatus = null;
+        clock.cancel(bodyTimer);
+        this.#failConnect(statusFailure(init, this.#host, { status: response.statusCode ?? 0, headers: response.headers, body }));
         request.destroy();
       };
-      const limit = clock.at(clock.nowMs() + REJECTION_BODY_MS_MAX, () => refuse());
-      this.#refuseByStatus = refuse;
-      response.once('data', (body: Buffer) => this.#refuseByStatus?.(body));
-      for (const end of ['end', 'error']) response.on(end, () => this.#refuseByStatus?.());
+      const bodyTimer = clock.at(clock.nowMs() + REJECTION_BODY_MS_MAX, () => failWithStatus());
+      this.#failWithStatus = failWithStatus;
+      response.once('data', (body: Buffer) => this.#failWithStatus?.(body));
+      for (const end of ['end', 'error']) response.on(end, () => this.#failWithStatus?.());
     });
     // Without a listener an 'error' would be thrown; 'close' always follows it.
     this.#socket.on('error', (error: NetworkError) => {
       this.#error = error;
-      if (!this.#hasOpened) this.#refuse(this.#failureOf(error));
+      if (!this.#hasOpened) this.#failConnect(this.#failureOf(error));
     });
     this.#socket.once('close', (code, reason) => {
-      if (!this.#hasOpened) return this.#refuse(CLOSED_EARLY);
-      if (!this.#isOver) this.#listener.onClosed(this.#closedBy(code, reason.toString('utf8').slice(0, 100)));
+      if (!this.#hasOpened) return this.#failConnect(CLOSED_EARLY);
+      if (!this.#isOver) this.#listener.onClosed(this.#describeClose(code, reason.toString('utf8').slice(0, 100)));
       this.#isOver = true;
     });
   }
 
-  #refuse(failure: ConnectFailure): void {
+  #failConnect(failure: ConnectFailure): void {
     // A status that has arrived is more informative than the error that cut off its body.
-    this.#refuseByStatus?.();
+    this.#failWithStatus?.();
     if (this.#isOver) return;
     this.#isOver = true;
     this.#listener.onRefused(failure);
@@ -116,12 +116,12 @@ export class WsConnection implements WebSocketConnection {
     return isHandshake ? { ...failure, cause: 'garbage' } : failure;
   }
 
-  #closedBy(code: number, reason: string): WebSocketClose {
-    const what = this.#error?.code ?? '';
-    if (what === 'WS_ERR_UNSUPPORTED_MESSAGE_LENGTH') return messageTooLarge(this.#group.options.messageBytesMax);
+  #describeClose(code: number, reason: string): WebSocketClose {
+    const errorCode = this.#error?.code ?? '';
+    if (errorCode === 'WS_ERR_UNSUPPORTED_MESSAGE_LENGTH') return messageTooLarge(this.#group.options.messageBytesMax);
     const text = this.#error?.message ?? reason;
-    if (!what.startsWith('WS_ERR_')) return closedByTarget(this.#host, code, text);
-    return protocolErrorClose(this.#host, what === 'WS_ERR_INVALID_UTF8' ? CLOSE.notText : CLOSE.protocol, text);
+    if (!errorCode.startsWith('WS_ERR_')) return closedByTarget(this.#host, code, text);
+    return protocolErrorClose(this.#host, errorCode === 'WS_ERR_INVALID_UTF8' ? CLOSE.notText : CLOSE.protocol, text);
   }
 
   get #host(): string {
@@ -160,11 +160,11 @@ function dialOptions(url: string, link: ConnectionSettings, timeoutMs: number): 
   if (!isSecure && link.proxy === null) return {};
   const { host } = new URL(url);
   const origin = `${isSecure ? 'https' : 'http'}://${host}`;
-  const createConnection = (_options: unknown, created: (error: Error | null, socket?: Socket) => void): void =>
+  const createConnection = (_options: unknown, onCreated: (error: Error | null, socket?: Socket) => void): void =>
     dial({ link, origin, protocols: ['http/1.1'], session: undefined, timeoutMs }, (error, socket) => {
       // The upgrade response needs a timeout too.
       socket?.setTimeout(timeoutMs);
-      created(error, socket ?? undefined);
+      onCreated(error, socket ?? undefined);
     });
   return { createConnection: createConnection as unknown as NonNullable<ClientOptions['createConnection']> };
 }

@@ -11,7 +11,7 @@ import { matchesTags } from '../../stats/series.ts';
 import type { Tags } from '../../stats/stats-types.ts';
 import { hasLostPart } from '../schemas/lost-parts.ts';
 import type { Aggregate, SeriesTotals } from './aggregate.ts';
-import { ALL_GROUPS, peakLevelOf } from './peaks.ts';
+import { PEAK_OF_ALL_GROUPS, peakLevelOf } from './peaks.ts';
 import { addTrendCell, rollupKey } from './timeline.ts';
 
 /**
@@ -76,24 +76,24 @@ function selectLevel(aggregate: Aggregate, field: 'owned' | 'active', tags: Tags
   const groups = new Set(groupsOf(aggregate, tags));
   if (groups.size === 0) return null;
   const { points, stepS } = aggregate.timeline;
-  const levelAt = (key: number, of: 'owned' | 'active'): number => {
+  const levelAt = (key: number, levelField: 'owned' | 'active'): number => {
     let levelMs = 0;
     for (const [group, load] of points.get(key)?.load ?? [])
-      if (groups.has(group)) levelMs += of === 'owned' ? load.ownedMs : load.activeMs;
+      if (groups.has(group)) levelMs += levelField === 'owned' ? load.ownedMs : load.activeMs;
     return Math.round(levelMs / (1000 * stepS));
   };
   const keys = [...points.keys()].sort((left, right) => left - right);
   // The level is always zero before and after the load, and the adjacent seconds are incomplete, so the minimum ignores
   // them.
-  const whole = keys.filter((key) => [key - 1, key, key + 1].every((near) => levelAt(near, 'owned') > 0));
-  const levels = whole.map((key) => levelAt(key, field));
-  const now = liveLoad(aggregate, groups);
-  const reported = peakLevelOf(aggregate.peaks, field === 'owned' ? METRIC.planned : METRIC.active, tags.group ?? ALL_GROUPS);
+  const completeKeys = keys.filter((key) => [key - 1, key, key + 1].every((neighbor) => levelAt(neighbor, 'owned') > 0));
+  const levels = completeKeys.map((key) => levelAt(key, field));
+  const current = liveLoad(aggregate, groups);
+  const reported = peakLevelOf(aggregate.peaks, field === 'owned' ? METRIC.planned : METRIC.active, tags.group ?? PEAK_OF_ALL_GROUPS);
   return {
     kind: 'gauge',
-    value: now[field],
-    min: levels.reduce((least, level) => Math.min(least, level), levels[0] ?? 0),
-    max: keys.reduce((most, key) => Math.max(most, levelAt(key, field)), reported),
+    value: current[field],
+    min: levels.reduce((lowest, level) => Math.min(lowest, level), levels[0] ?? 0),
+    max: keys.reduce((highest, key) => Math.max(highest, levelAt(key, field)), reported),
   };
 }
 
@@ -222,8 +222,8 @@ function openSeconds(aggregate: Aggregate, node: NodeId, { lostAtSwarmMs, t0Swar
 
 /** Returns the incomplete windows of nodes that had load. */
 function partialWindowGaps({ tainted, nodes }: Aggregate): WindowGap[] {
-  const lacking = tainted.filter(({ node, reasons }) => hasLostPart(reasons) && (nodes.get(node)?.started ?? 0) > 0);
-  return lacking.map(({ node, number }) => ({ node, from: number, to: number, seconds: 1, isPart: true }));
+  const partialWindows = tainted.filter(({ node, reasons }) => hasLostPart(reasons) && (nodes.get(node)?.started ?? 0) > 0);
+  return partialWindows.map(({ node, number }) => ({ node, from: number, to: number, seconds: 1, isPart: true }));
 }
 
 /**
@@ -247,11 +247,11 @@ export function gapsOf(aggregate: Aggregate, facts: WindowGapFacts): WindowGap[]
 
 /** Returns the fraction of windows with load that are tainted. */
 export function taintedRatio(aggregate: Aggregate): number {
-  let all = 0;
+  let loadWindows = 0;
   let tainted = 0;
   for (const totals of aggregate.nodes.values()) {
-    all += totals.loadWindows;
+    loadWindows += totals.loadWindows;
     tainted += totals.taintedLoadWindows;
   }
-  return all === 0 ? 0 : tainted / all;
+  return loadWindows === 0 ? 0 : tainted / loadWindows;
 }

@@ -19,7 +19,7 @@ import { isPairSeries, type PairSummary, rankPairSeries } from '../../stats/wors
 import { addToHostTracks, createHostTracks, type HostTracks, isHostSeries } from './host-tracks.ts';
 import { type GeneratorIncident, recordIncidents, STALL_MS_MIN } from './incidents.ts';
 import { addToLocations, type LocationAggregates, type LocationRules } from './locations.ts';
-import { ALL_GROUPS, addPeak, createPeaks, type Peaks } from './peaks.ts';
+import { addPeak, createPeaks, PEAK_OF_ALL_GROUPS, type Peaks } from './peaks.ts';
 import { addRecent, type RecentRequests } from './recent-requests.ts';
 import { addCauseToTimeline, addLoadToTimeline, addToTimeline, createTimeline, TIMELINE_LIMITS, type Timeline } from './timeline.ts';
 import { traceRegion, traceSession } from './traces.ts';
@@ -185,15 +185,15 @@ function nodeOf(aggregate: Aggregate, node: NodeId): NodeTotals {
 }
 
 /** Returns the key of a node's claim in facts.json. */
-export const claimKey = (claimId: string, node: NodeId): string => `${claimId} ${node}`;
+export const claimOwnerKey = (claimId: string, node: NodeId): string => `${claimId} ${node}`;
 
 export function isWinner(aggregate: Aggregate, claimId: string, node: NodeId): boolean {
-  const key = claimKey(claimId, node);
+  const key = claimOwnerKey(claimId, node);
   const decision = aggregate.claimsJudged.get(key);
   if (decision !== undefined) return decision.isWinner;
-  const verdict = aggregate.init.isWinner(claimId, node);
-  aggregate.claimsJudged.set(key, { claimId, node, isWinner: verdict });
-  return verdict;
+  const hasWonClaim = aggregate.init.isWinner(claimId, node);
+  aggregate.claimsJudged.set(key, { claimId, node, isWinner: hasWonClaim });
+  return hasWonClaim;
 }
 
 /** For each node and group, the most recent list of claims that all won. Most windows repeat the same list. */
@@ -203,8 +203,8 @@ const wonClaims = new WeakMap<NodeTotals, Map<string, readonly string[]>>();
 export function hasWon(aggregate: Aggregate, node: NodeId, { group, claims }: GroupLoad): boolean {
   const totals = aggregate.nodes.get(node);
   const won = totals && wonClaims.get(totals);
-  const known = won?.get(group);
-  if (known?.length === claims.length && known.every((claimId, index) => claimId === claims[index])) return true;
+  const previous = won?.get(group);
+  if (previous?.length === claims.length && previous.every((claimId, index) => claimId === claims[index])) return true;
   if (!claims.every((claimId) => isWinner(aggregate, claimId, node))) return false;
   if (totals !== undefined && claims.length > 0) wonClaims.set(totals, (won ?? new Map()).set(group, claims));
   return true;
@@ -223,17 +223,20 @@ const knownSeriesKey = memoizeKeys((tags: Tags, metric) => seriesKey(metric, tag
 
 function totalsOf(aggregate: Aggregate, { metric, tags, data }: Series): SeriesTotals {
   const seriesMax = aggregate.init.seriesMax ?? AGGREGATE_LIMITS.seriesMax;
-  let kept = { metric, tags };
+  let identity = { metric, tags };
   let key = kindKey(data.kind, knownSeriesKey(tags, metric));
   if (!aggregate.series.has(key) && aggregate.series.size >= seriesMax) {
     // The tags are dropped first. If a program keeps creating new metric names, the name is dropped too.
-    kept = { metric: aggregate.series.size < seriesMax + AGGREGATE_LIMITS.overflowSeriesMax ? metric : 'overflow', tags: OVERFLOW_TAGS };
-    key = kindKey(data.kind, seriesKey(kept.metric, kept.tags));
+    identity = {
+      metric: aggregate.series.size < seriesMax + AGGREGATE_LIMITS.overflowSeriesMax ? metric : 'overflow',
+      tags: OVERFLOW_TAGS,
+    };
+    key = kindKey(data.kind, seriesKey(identity.metric, identity.tags));
     aggregate.seriesOverflowed += 1;
   }
   const found = aggregate.series.get(key);
   if (found !== undefined) return found;
-  const created = createTotals(kept.metric, kept.tags, data.kind);
+  const created = createTotals(identity.metric, identity.tags, data.kind);
   aggregate.series.set(key, created);
   return created;
 }
@@ -256,7 +259,7 @@ function addSeries(aggregate: Aggregate, node: NodeId, window: Window, series: S
   if (isPairSeries(series)) return rankPairSeries(aggregate.worstPairs, series);
   if (isSessionRow(series)) return traceSession(aggregate.timeline, window, series);
   if (isLoadLevel(series))
-    return addPeak(aggregate.peaks, node, window.startMs, series.metric, series.tags.group ?? ALL_GROUPS, series.data.max);
+    return addPeak(aggregate.peaks, node, window.startMs, series.metric, series.tags.group ?? PEAK_OF_ALL_GROUPS, series.data.max);
   addToTotals(totalsOf(aggregate, series), node, window, series);
   addToTimeline(aggregate.timeline, window.startMs, series.metric, series.tags.group ?? '', series.data);
   if (aggregate.requests !== null) addRecent(aggregate.requests, window.startMs, series);
@@ -271,8 +274,8 @@ function addToTotals(totals: SeriesTotals, node: NodeId, window: Window, { data 
   } else if (totals.kind === 'gauge' && data.kind === 'gauge') {
     totals.min = Math.min(totals.min, data.min);
     totals.max = Math.max(totals.max, data.max);
-    const known = totals.byNode.get(node);
-    if (known === undefined || known.windowNumber < window.number) {
+    const previous = totals.byNode.get(node);
+    if (previous === undefined || previous.windowNumber < window.number) {
       totals.byNode.set(node, { windowNumber: window.number, startMs: window.startMs, last: data.last });
     }
   }
@@ -293,7 +296,7 @@ function addError(aggregate: Aggregate, window: Window, error: ErrorCount): void
 }
 
 /** A stalled node ran nothing during the stall, so its levels apply only to the rest of the window. */
-const workedMs = ({ durationMs, health }: Window): number =>
+const runningMs = ({ durationMs, health }: Window): number =>
   durationMs < STALL_MS_MIN ? durationMs : Math.max(0, durationMs - health.loopDelayMsMax);
 
 function addLoad(aggregate: Aggregate, window: Window, load: GroupLoad): void {
@@ -302,7 +305,7 @@ function addLoad(aggregate: Aggregate, window: Window, load: GroupLoad): void {
   group.finished += load.finished;
   group.failed += load.failed;
   aggregate.groups.set(load.group, group);
-  addLoadToTimeline(aggregate.timeline, window.startMs, workedMs(window), load);
+  addLoadToTimeline(aggregate.timeline, window.startMs, runningMs(window), load);
 }
 
 function addUsage(totals: NodeTotals, health: GeneratorHealth): void {
@@ -335,7 +338,7 @@ function addHealth(aggregate: Aggregate, node: NodeId, totals: NodeTotals, windo
  * The newest window is the one with the highest number, not the latest start. Until a node has contacted a coordinator,
  * its windows use its own clock, which can be days ahead.
  */
-function noteNewest(aggregate: Aggregate, totals: NodeTotals, startMs: number): void {
+function updateNewestStart(aggregate: Aggregate, totals: NodeTotals, startMs: number): void {
   const wasNewest = totals.newestStartMs === aggregate.newestStartMs;
   totals.newestStartMs = startMs;
   if (startMs >= aggregate.newestStartMs) aggregate.newestStartMs = startMs;
@@ -361,21 +364,26 @@ function addScoutWindow(aggregate: Aggregate, node: NodeId, totals: NodeTotals, 
   addToHostTracks(aggregate.hosts, window);
 }
 
-function addToRegion({ init, timeline }: Aggregate, node: NodeId, window: Window, counts: (group: string | undefined) => boolean): void {
+function addToRegion(
+  { init, timeline }: Aggregate,
+  node: NodeId,
+  window: Window,
+  isGroupCounted: (group: string | undefined) => boolean,
+): void {
   const region = init.places?.labelsOf(node).region;
   if (region === undefined) return;
   const series = window.series.filter(({ metric }) => metric === SESSION_ROW.dropped || init.places?.isKept(metric));
-  traceRegion(timeline, region, { ...window, series }, counts);
+  traceRegion(timeline, region, { ...window, series }, isGroupCounted);
 }
 
-function addByLabels(aggregate: Aggregate, node: NodeId, window: Window, counts: (group: string | undefined) => boolean): void {
+function addByLabels(aggregate: Aggregate, node: NodeId, window: Window, isGroupCounted: (group: string | undefined) => boolean): void {
   const { places } = aggregate.init;
   if (places?.selectors === undefined) return;
   for (const { selectorText, nodeLabels, metrics, tags } of places.selectors()) {
     if (!matchesTags(places.labelsOf(node), nodeLabels)) continue;
     let totals = aggregate.byLabels?.get(selectorText) ?? null;
     for (const series of window.series) {
-      if (!metrics.includes(series.metric) || !counts(series.tags.group) || !matchesTags(series.tags, tags)) continue;
+      if (!metrics.includes(series.metric) || !isGroupCounted(series.tags.group) || !matchesTags(series.tags, tags)) continue;
       totals ??= createTotals(series.metric, tags, series.data.kind);
       addToTotals(totals, node, window, series);
     }
@@ -398,38 +406,39 @@ export function addWindowToAggregate(aggregate: Aggregate, node: NodeId, window:
     addScoutWindow(aggregate, node, totals, window, isNewest);
     return 'absorbed';
   }
-  if (isNewest) noteNewest(aggregate, totals, window.startMs);
+  if (isNewest) updateNewestStart(aggregate, totals, window.startMs);
   aggregate.oldestStartMs = Math.min(aggregate.oldestStartMs, window.startMs);
 
-  const losers = new Set<string>();
+  const losingGroups = new Set<string>();
   for (const load of window.load) {
     if (hasWon(aggregate, node, load)) continue;
-    losers.add(load.group);
+    losingGroups.add(load.group);
     aggregate.discarded.started += load.started;
   }
-  if (losers.size > 0) aggregate.discarded.windows += 1;
-  if (losers.size > 0 && isMerged(window)) aggregate.discarded.merged = (aggregate.discarded.merged ?? 0) + 1;
+  if (losingGroups.size > 0) aggregate.discarded.windows += 1;
+  if (losingGroups.size > 0 && isMerged(window)) aggregate.discarded.merged = (aggregate.discarded.merged ?? 0) + 1;
 
-  const counts = (group: string | undefined): boolean => group === undefined || !losers.has(group);
+  const isGroupCounted = (group: string | undefined): boolean => group === undefined || !losingGroups.has(group);
   for (const series of window.series) {
     // The level over all groups includes the load of losing claims.
-    const isCounted = counts(series.tags.group) && (losers.size === 0 || series.tags.group !== undefined || !isLoadLevel(series));
+    const isCounted =
+      isGroupCounted(series.tags.group) && (losingGroups.size === 0 || series.tags.group !== undefined || !isLoadLevel(series));
     if (isCounted) addSeries(aggregate, node, window, series);
   }
   for (const error of window.errors) {
-    if (!counts(error.group)) continue;
+    if (!isGroupCounted(error.group)) continue;
     addError(aggregate, window, error);
     if (error.side === 'target') totals.errorsTarget += error.count;
   }
-  const load = window.load.filter(({ group }) => counts(group));
+  const load = window.load.filter(({ group }) => isGroupCounted(group));
   for (const part of load) {
     addLoad(aggregate, window, part);
     totals.started += part.started;
     totals.failed += part.failed;
   }
-  if (aggregate.init.places !== undefined) addToLocations(aggregate.places, aggregate.init.places, node, window, load, counts);
-  addToRegion(aggregate, node, window, counts);
-  addByLabels(aggregate, node, window, counts);
+  if (aggregate.init.places !== undefined) addToLocations(aggregate.places, aggregate.init.places, node, window, load, isGroupCounted);
+  addToRegion(aggregate, node, window, isGroupCounted);
+  addByLabels(aggregate, node, window, isGroupCounted);
   if (isNewest) {
     totals.health = window.health;
     totals.load = new Map(load.map(({ group, owned, active }) => [group, { startMs: window.startMs, owned, active }]));

@@ -15,8 +15,10 @@ const UNITS_PER_VALUE = 1000;
 export const SCOUT_WINDOWS_TRACK = 'scout_heard';
 
 /** These metrics are redundant or vary independently of the load. Thresholds and outputs still have them. */
-const LEFT_OUT = /^host_(cpu_core|load|memory_available|disk_read|disk_written|log_skipped)$/;
-const KEPT = new Map(HOST_METRICS.filter(({ name }) => !LEFT_OUT.test(name)).map((each) => [each.name, each]));
+const EXCLUDED_METRICS = /^host_(cpu_core|load|memory_available|disk_read|disk_written|log_skipped)$/;
+const TRACKED_METRICS = new Map(
+  HOST_METRICS.filter(({ name }) => !EXCLUDED_METRICS.test(name)).map((declaration) => [declaration.name, declaration]),
+);
 const SERVICE_TAGS: readonly string[] = ['process', 'log', 'exporter', 'metric'];
 
 export interface HostTrack extends HostMetricInfo {
@@ -39,17 +41,17 @@ export const isHostSeries = ({ metric, tags }: { readonly metric: string; readon
 
 const keyOf = (host: string, service: string, metric: string): string => `${host}\u001f${service}\u001f${metric}`;
 
-function trackOf(all: HostTracks, statistic: HostMetricInfo): HostTrack | undefined {
-  const key = keyOf(statistic.host, statistic.service, statistic.metric);
-  if (!all.tracks.has(key)) {
-    if (all.tracks.size < TRACKS_MAX) all.tracks.set(key, { ...statistic, slot: all.tracks.size * 2 });
-    else all.refused += 1;
+function trackOf(hostTracks: HostTracks, info: HostMetricInfo): HostTrack | undefined {
+  const key = keyOf(info.host, info.service, info.metric);
+  if (!hostTracks.tracks.has(key)) {
+    if (hostTracks.tracks.size < TRACKS_MAX) hostTracks.tracks.set(key, { ...info, slot: hostTracks.tracks.size * 2 });
+    else hostTracks.refused += 1;
   }
-  return all.tracks.get(key);
+  return hostTracks.tracks.get(key);
 }
 
 function hostMetricOf({ metric, tags }: Series): HostMetricInfo | null {
-  const declared = KEPT.get(metric);
+  const declared = TRACKED_METRICS.get(metric);
   if (declared === undefined) return null;
   const service = (declared.tags ?? []).flatMap((tag) => (SERVICE_TAGS.includes(tag) ? (tags[tag] ?? []) : [])).join(' ');
   return { host: tags.host ?? '', service, metric, unit: declared.unit, kind: declared.kind === 'counter' ? 'counter' : 'level' };
@@ -62,33 +64,34 @@ function addTo(points: HostTracks['points'], key: number, slot: number, value: n
   points.set(key, point);
 }
 
-function doubleStep(all: HostTracks): void {
-  const wider: HostTracks['points'] = new Map();
-  for (const [key, point] of all.points) for (const [slot, value] of point.entries()) addTo(wider, Math.floor(key / 2), slot, value);
-  all.points = wider;
-  all.stepMs *= 2;
+function doubleStep(hostTracks: HostTracks): void {
+  const coarserPoints: HostTracks['points'] = new Map();
+  for (const [key, point] of hostTracks.points)
+    for (const [slot, value] of point.entries()) addTo(coarserPoints, Math.floor(key / 2), slot, value);
+  hostTracks.points = coarserPoints;
+  hostTracks.stepMs *= 2;
 }
 
-export function addToHostTracks(all: HostTracks, { startMs, series }: Window): void {
+export function addToHostTracks(hostTracks: HostTracks, { startMs, series }: Window): void {
   const values = new Map<HostTrack, number>();
-  for (const one of series.filter(isHostSeries)) {
-    const statistic = hostMetricOf(one);
-    if (statistic === null) continue;
-    const reported = trackOf(all, { host: statistic.host, service: '', metric: SCOUT_WINDOWS_TRACK, unit: 'count', kind: 'level' });
+  for (const hostSeries of series.filter(isHostSeries)) {
+    const info = hostMetricOf(hostSeries);
+    if (info === null) continue;
+    const reported = trackOf(hostTracks, { host: info.host, service: '', metric: SCOUT_WINDOWS_TRACK, unit: 'count', kind: 'level' });
     if (reported !== undefined) values.set(reported, 1);
-    const track = trackOf(all, statistic);
-    const { data } = one;
+    const track = trackOf(hostTracks, info);
+    const { data } = hostSeries;
     if (track === undefined || !('sum' in data)) continue;
     const value = data.kind === 'trend' ? data.sum / Math.max(1, data.count) : data.sum;
-    const others = values.get(track) ?? 0;
-    values.set(track, track.unit === 'percent' || track.unit === 'ms' ? Math.max(others, value) : others + value);
+    const accumulated = values.get(track) ?? 0;
+    values.set(track, track.unit === 'percent' || track.unit === 'ms' ? Math.max(accumulated, value) : accumulated + value);
   }
-  const key = Math.floor(startMs / all.stepMs);
+  const key = Math.floor(startMs / hostTracks.stepMs);
   for (const [{ slot }, value] of values) {
-    addTo(all.points, key, slot, Math.round(value * UNITS_PER_VALUE));
-    addTo(all.points, key, slot + 1, 1);
+    addTo(hostTracks.points, key, slot, Math.round(value * UNITS_PER_VALUE));
+    addTo(hostTracks.points, key, slot + 1, 1);
   }
-  while (all.points.size > TIMELINE_LIMITS.pointsMax) doubleStep(all);
+  while (hostTracks.points.size > TIMELINE_LIMITS.pointsMax) doubleStep(hostTracks);
 }
 
 /** Sorts by host, service and metric. */
@@ -101,13 +104,13 @@ function sumAt({ points, stepMs }: HostTracks, slot: number, fromMs: number, toM
 }
 
 /** Returns the number of a host's windows in a span of swarm time. */
-export function secondsReported(all: HostTracks, host: string, fromMs: number, toMs: number): number {
-  const reported = all.tracks.get(keyOf(host, '', SCOUT_WINDOWS_TRACK));
-  return reported === undefined ? 0 : sumAt(all, reported.slot + 1, fromMs, toMs);
+export function secondsReported(hostTracks: HostTracks, host: string, fromMs: number, toMs: number): number {
+  const reported = hostTracks.tracks.get(keyOf(host, '', SCOUT_WINDOWS_TRACK));
+  return reported === undefined ? 0 : sumAt(hostTracks, reported.slot + 1, fromMs, toMs);
 }
 
 /** Returns the mean over a span of swarm time, or null if nothing was measured. A counter that a window omits counts as zero. */
-export function meanOfTrack(all: HostTracks, { host, kind, slot }: HostTrack, fromMs: number, toMs: number): number | null {
-  const samples = kind === 'counter' ? secondsReported(all, host, fromMs, toMs) : sumAt(all, slot + 1, fromMs, toMs);
-  return samples === 0 ? null : sumAt(all, slot, fromMs, toMs) / samples / UNITS_PER_VALUE;
+export function meanOfTrack(hostTracks: HostTracks, { host, kind, slot }: HostTrack, fromMs: number, toMs: number): number | null {
+  const samples = kind === 'counter' ? secondsReported(hostTracks, host, fromMs, toMs) : sumAt(hostTracks, slot + 1, fromMs, toMs);
+  return samples === 0 ? null : sumAt(hostTracks, slot, fromMs, toMs) / samples / UNITS_PER_VALUE;
 }

@@ -3,7 +3,7 @@
 
 import type { NodeId } from '../../core/messages.ts';
 import type { Window } from '../../stats/stats-types.ts';
-import { formatDuration } from '../../stats/units.ts';
+import { formatElapsed } from '../../stats/units.ts';
 import { LOST_PART } from '../schemas/lost-parts.ts';
 import type { Note } from './notes.ts';
 
@@ -24,7 +24,7 @@ export const STALL_MS_MIN = 2000;
 /** Maximum per run. Further incidents would only repeat these. */
 const INCIDENTS_MAX = 200;
 
-export const unresponsiveText = (name: string, ms: number): string => `${name} was unresponsive for ${formatDuration(ms)}`;
+export const unresponsiveText = (name: string, ms: number): string => `${name} was unresponsive for ${formatElapsed(ms)}`;
 
 export function recordIncidents(incidents: GeneratorIncident[], node: NodeId, { startMs, durationMs, health }: Window): void {
   if (incidents.length >= INCIDENTS_MAX) return;
@@ -39,11 +39,11 @@ export function incidentEvents(
 ): (Note & { readonly atSwarmMs: number })[] {
   const sorted = [...incidents].sort((left, right) => left.atMs - right.atMs);
   // One stall appears both in the node's window and in the window with the next message from its workers.
-  const single = sorted.filter(
+  const distinct = sorted.filter(
     ({ node, atMs, is, ms }, index) =>
       is !== STALL || !sorted.slice(0, index).some((other) => other.node === node && other.is === is && other.atMs > atMs - ms),
   );
-  return single.map(({ node, atMs, is, ms }) => {
+  return distinct.map(({ node, atMs, is, ms }) => {
     const name = names.get(node) ?? node;
     const event = { atSwarmMs: atMs, level: 'warning', kind: 'trouble' } as const;
     if (is === 'worker died') return { ...event, text: `a worker of ${name} died` };

@@ -86,9 +86,9 @@ export function locationLatencies(locations: LocationAggregates, metrics: readon
   return LOCATION_LABELS.flatMap((label) => {
     const aggregates = [...locations.values()].filter((aggregation) => aggregation.label === label);
     if (aggregates.length < 2) return [];
-    return aggregates.flatMap(({ value, metrics: known }) =>
+    return aggregates.flatMap(({ value, metrics: metricAggregates }) =>
       metrics.flatMap((metric) => {
-        const aggregation = known.get(metric);
+        const aggregation = metricAggregates.get(metric);
         if (aggregation?.kind !== 'trend' || aggregation.histogram.count === 0) return [];
         const p50Ms = valueAtPercentile(aggregation.histogram, 50);
         const p95Ms = valueAtPercentile(aggregation.histogram, 95);
@@ -102,12 +102,12 @@ function getOrCreateLocation(locations: LocationAggregates, label: LocationLabel
   const key = `${label} ${value}`;
   const found = locations.get(key);
   if (found !== undefined) return found;
-  const values = [...locations.values()].filter((location) => location.label === label).length;
-  if (value !== OTHER_LOCATION && values >= VALUES_MAX - 1) return getOrCreateLocation(locations, label, OTHER_LOCATION);
+  const valueCount = [...locations.values()].filter((location) => location.label === label).length;
+  if (value !== OTHER_LOCATION && valueCount >= VALUES_MAX - 1) return getOrCreateLocation(locations, label, OTHER_LOCATION);
   const counts = { started: 0, finished: 0, failed: 0, errorsTarget: 0, errorsGenerator: 0, windows: 0, windowsTainted: 0 };
-  const made: LocationAggregate = { label, value, ...counts, metrics: new Map() };
-  locations.set(key, made);
-  return made;
+  const created: LocationAggregate = { label, value, ...counts, metrics: new Map() };
+  locations.set(key, created);
+  return created;
 }
 
 function addSeries(location: LocationAggregate, { metric, data }: Series): void {

@@ -59,28 +59,28 @@ export function bandsOf(rows: readonly NoteRow[], kinds: ReadonlySet<NoteKind>):
 }
 
 /** Closes the open band with this key, or all bands of the kind for `ALL_KEYS`. Returns false if none was open. */
-function close(bands: TimeBand[], open: Map<string, OpenBand>, { kind, key }: SpanMark, toMs: number, text: string): boolean {
+function closeBands(bands: TimeBand[], open: Map<string, OpenBand>, { kind, key }: SpanMark, toMs: number, text: string): boolean {
   const ended = [...open].filter(([, band]) => band.kind === kind && (key === ALL_KEYS || band.key === key));
-  for (const [name, band] of ended) {
-    open.delete(name);
-    const all = text === '' ? band.text : `${band.text}; ${text}`;
-    bands.push({ kind, fromMs: band.fromMs, toMs: Math.max(band.fromMs, toMs), text: all });
+  for (const [bandKey, band] of ended) {
+    open.delete(bandKey);
+    const joinedText = text === '' ? band.text : `${band.text}; ${text}`;
+    bands.push({ kind, fromMs: band.fromMs, toMs: Math.max(band.fromMs, toMs), text: joinedText });
   }
   return ended.length > 0;
 }
 
-function applySpanMark(bands: TimeBand[], open: Map<string, OpenBand>, mark: SpanMark, { atMs, text, kind: ofNote }: NoteRow): void {
+function applySpanMark(bands: TimeBand[], open: Map<string, OpenBand>, mark: SpanMark, { atMs, text, kind: noteKind }: NoteRow): void {
   const { kind, key, is, agoMs = 0 } = mark;
   const momentMs = atMs - agoMs;
-  const name = `${kind} ${key}`;
+  const bandKey = `${kind} ${key}`;
   if (is === 'whole') bands.push({ kind, fromMs: Math.min(momentMs, atMs), toMs: atMs, text });
   else if (is === 'end') {
     // An end without an open band, such as the first election, is an instantaneous event. It is ignored if the note has
     // another kind, such as the end of a handover that no node loss caused.
-    const isMoment = !close(bands, open, mark, momentMs, text) && kind === ofNote;
-    if (isMoment) bands.push({ kind, fromMs: momentMs, toMs: momentMs, text });
-  } else if (is === 'begin' || !open.has(name)) {
-    close(bands, open, mark, momentMs, '');
-    open.set(name, { kind, key, fromMs: momentMs, text });
+    const isInstant = !closeBands(bands, open, mark, momentMs, text) && kind === noteKind;
+    if (isInstant) bands.push({ kind, fromMs: momentMs, toMs: momentMs, text });
+  } else if (is === 'begin' || !open.has(bandKey)) {
+    closeBands(bands, open, mark, momentMs, '');
+    open.set(bandKey, { kind, key, fromMs: momentMs, text });
   }
 }

@@ -30,7 +30,7 @@ const LOW_LOAD_RATIO = 0.2;
 /** A target that fails occasionally also fails several times in a row. A run of failures counts only if it is less probable than this. */
 const PROBABILITY_MAX = 1e-4;
 
-interface Counted {
+interface OutcomeCounts {
   readonly failed: number;
   readonly succeeded: number;
 }
@@ -45,30 +45,30 @@ export function overloadedPoints({ timeline, tainted, nodes }: Pick<Aggregate, '
     const key = Math.floor(startMs / (1000 * timeline.stepS));
     windows.set(key, (windows.get(key) ?? 0) + 1);
   }
-  const working = [...nodes.values()].filter(({ loadWindows }) => loadWindows > 0).length;
-  return new Set([...windows].filter(([, count]) => count * 2 >= working * timeline.stepS).map(([key]) => key));
+  const loadNodeCount = [...nodes.values()].filter(({ loadWindows }) => loadWindows > 0).length;
+  return new Set([...windows].filter(([, count]) => count * 2 >= loadNodeCount * timeline.stepS).map(([key]) => key));
 }
 
-interface Moment extends Counted {
+interface PointOutcomes extends OutcomeCounts {
   readonly key: number;
   /** The longest latency of the responses in this point. */
   readonly longestMs: number;
 }
 
-const longestOf = ({ open, packed }: Extract<PointCell, { kind: 'trend' }>): number =>
+const maxLatencyOf = ({ open, packed }: Extract<PointCell, { kind: 'trend' }>): number =>
   Math.max((open?.maxUnits ?? 0) / UNITS_PER_VALUE, ...packed.map(({ extremes }) => extremes.max));
 
 /** Returns the counts of a group's requests of all kinds for each point. */
-function momentsOf(points: readonly (readonly [number, TimelinePoint])[], rules: RequestRules, group: string): Moment[] {
-  const ofRollups = [...rules].map(([metric, of]) => [rollupKey(metric, group), of] as const);
+function pointOutcomesOf(points: readonly (readonly [number, TimelinePoint])[], rules: RequestRules, group: string): PointOutcomes[] {
+  const rulesByRollup = [...rules].map(([metric, metricRules]) => [rollupKey(metric, group), metricRules] as const);
   return points.map(([key, point]) => {
     const sums = { counted: 0, judged: 0, failed: 0 };
     let longestMs = 0;
-    for (const [rollup, of] of ofRollups) {
+    for (const [rollup, metricRules] of rulesByRollup) {
       const cell = point.cells.get(rollup);
       if (cell === undefined) continue;
-      for (const { part, isEachJudged } of of) {
-        if (cell.kind === 'trend') longestMs = Math.max(longestMs, part === 'latency' ? longestOf(cell) : 0);
+      for (const { part, isEachJudged } of metricRules) {
+        if (cell.kind === 'trend') longestMs = Math.max(longestMs, part === 'latency' ? maxLatencyOf(cell) : 0);
         // A retried attempt is counted, but not evaluated as a success or failure.
         else if (part !== 'count' || isEachJudged) addSums(sums, part, cell);
       }
@@ -79,20 +79,20 @@ function momentsOf(points: readonly (readonly [number, TimelinePoint])[], rules:
 }
 
 /** Returns true if this many consecutive failures are unlikely at the target's usual failure rate. */
-function isSignificant(failures: number, total: Counted): boolean {
-  const others = total.failed - failures;
-  return failures >= FAILURES_MIN && (others / Math.max(1, others + total.succeeded)) ** failures < PROBABILITY_MAX;
+function isSignificant(failures: number, total: OutcomeCounts): boolean {
+  const otherFailures = total.failed - failures;
+  return failures >= FAILURES_MIN && (otherFailures / Math.max(1, otherFailures + total.succeeded)) ** failures < PROBABILITY_MAX;
 }
 
 /** The period since the last success. */
 interface OpenPeriod {
   readonly fromMs: number;
   /** The time in which load was planned or requests failed. */
-  lastedMs: number;
+  durationMs: number;
   /** Planned endpoints multiplied by milliseconds. */
   levelMs: number;
   failures: number;
-  isDoubtful: boolean;
+  isOverloaded: boolean;
 }
 
 /** Returns the outages of each group in time order. Groups without outages are omitted. */
@@ -110,9 +110,9 @@ export function outagesOf(
   const overloaded = overloadedPoints(aggregate);
   const planned = plannedFromCurve(plannedCurve, lengthMs);
   for (const group of groups.keys()) {
-    const moments = momentsOf(points, rules, group);
+    const outcomes = pointOutcomesOf(points, rules, group);
     const levelAt = (key: number): number => planned?.(group, (key + 0.5) * pointMs - t0SwarmMs) ?? 1;
-    const outages = outagesIn(moments, { pointMs, lengthMs, t0SwarmMs, levelAt, isDoubtful: (key) => overloaded.has(key) });
+    const outages = findOutages(outcomes, { pointMs, lengthMs, t0SwarmMs, levelAt, isOverloaded: (key) => overloaded.has(key) });
     if (outages.length > 0) found.set(group, outages);
   }
   return found;
@@ -123,49 +123,49 @@ interface OutageContext {
   readonly lengthMs: number;
   readonly t0SwarmMs: number;
   readonly levelAt: (key: number) => number;
-  readonly isDoubtful: (key: number) => boolean;
+  readonly isOverloaded: (key: number) => boolean;
 }
 
-function outagesIn(moments: readonly Moment[], { pointMs, lengthMs, t0SwarmMs, levelAt, isDoubtful }: OutageContext): Outage[] {
-  const successful = moments.filter(({ succeeded }) => succeeded > 0);
+function findOutages(outcomes: readonly PointOutcomes[], { pointMs, lengthMs, t0SwarmMs, levelAt, isOverloaded }: OutageContext): Outage[] {
+  const successful = outcomes.filter(({ succeeded }) => succeeded > 0);
   const [first, last] = [successful[0], successful.at(-1)];
   // A target that never responded had no outage; it was never up.
   if (first === undefined || last === undefined) return [];
-  const sum = (count: (moment: Moment) => number): number => moments.reduce((total, moment) => total + count(moment), 0);
+  const sum = (count: (outcome: PointOutcomes) => number): number => outcomes.reduce((total, outcome) => total + count(outcome), 0);
   const total = { failed: sum(({ failed }) => failed), succeeded: sum(({ succeeded }) => succeeded) };
   const isSteady = successful.length * 2 > last.key - first.key;
-  const levelMax = Math.max(...moments.map(({ key }) => levelAt(key)));
+  const levelMax = Math.max(...outcomes.map(({ key }) => levelAt(key)));
   const outages: Outage[] = [];
-  let open: OpenPeriod = { fromMs: 0, lastedMs: 0, levelMs: 0, failures: 0, isDoubtful: false };
+  let open: OpenPeriod = { fromMs: 0, durationMs: 0, levelMs: 0, failures: 0, isOverloaded: false };
   /** `longestMs` is the latency of the first responses after the period. A period without requests made no request wait. */
   const close = (toMs: number | null, longestMs: number): void => {
-    const { fromMs, lastedMs, levelMs, failures } = open;
-    const isHang = isSteady && !open.isDoubtful && failures === 0 && longestMs >= lastedMs;
-    const isOfFew = levelMs < lastedMs * levelMax * LOW_LOAD_RATIO;
-    if (lastedMs >= OUTAGE_MS_MIN && !isOfFew && (isHang || isSignificant(failures, total))) outages.push({ fromMs, toMs, failures });
+    const { fromMs, durationMs, levelMs, failures } = open;
+    const isHang = isSteady && !open.isOverloaded && failures === 0 && longestMs >= durationMs;
+    const isLowLoad = levelMs < durationMs * levelMax * LOW_LOAD_RATIO;
+    if (durationMs >= OUTAGE_MS_MIN && !isLowLoad && (isHang || isSignificant(failures, total))) outages.push({ fromMs, toMs, failures });
   };
-  for (const { key, failed, succeeded, longestMs } of moments) {
+  for (const { key, failed, succeeded, longestMs } of outcomes) {
     const atMs = key * pointMs - t0SwarmMs;
     if (succeeded > 0) {
       close(atMs, longestMs);
       // Failures in the same point as the last successes probably happened after them.
-      const restMs = (pointMs * failed) / (failed + succeeded);
+      const remainderMs = (pointMs * failed) / (failed + succeeded);
       open = {
-        fromMs: atMs + pointMs - restMs,
-        lastedMs: restMs,
-        levelMs: restMs * levelAt(key),
+        fromMs: atMs + pointMs - remainderMs,
+        durationMs: remainderMs,
+        levelMs: remainderMs * levelAt(key),
         failures: 0,
-        isDoubtful: isDoubtful(key),
+        isOverloaded: isOverloaded(key),
       };
       continue;
     }
-    open.isDoubtful ||= isDoubtful(key);
-    if (!isDoubtful(key)) open.failures += failed;
+    open.isOverloaded ||= isOverloaded(key);
+    if (!isOverloaded(key)) open.failures += failed;
     const level = levelAt(key);
     if (level === 0 && failed === 0) continue;
-    const ofPointMs = Math.max(0, Math.min(pointMs, lengthMs - atMs, atMs + pointMs));
-    open.lastedMs += ofPointMs;
-    open.levelMs += level * ofPointMs;
+    const overlapMs = Math.max(0, Math.min(pointMs, lengthMs - atMs, atMs + pointMs));
+    open.durationMs += overlapMs;
+    open.levelMs += level * overlapMs;
   }
   close(null, 0);
   return outages;

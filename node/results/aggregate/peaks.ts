@@ -7,7 +7,7 @@ import type { NodeId } from '../../core/messages.ts';
 import { memoizeKeys } from '../../stats/series.ts';
 
 /** The key for the level of all groups together. No group has this name. */
-export const ALL_GROUPS = '';
+export const PEAK_OF_ALL_GROUPS = '';
 
 export const PEAK_LIMITS = {
   /** Number of seconds kept for each level (one day). A longer run drops the oldest, and a window that late is not added. */
@@ -28,31 +28,31 @@ const levelKey = memoizeKeys((metric: string, group) => `${metric}\u001f${group}
 /** The key strings are cached, because all nodes use the same ones and each keeps `reportsMax` of them. */
 const reportKeyOf = memoizeKeys((second: number, key) => `${key}\u001f${second}`);
 
-function entryOf<K, V>(map: Map<K, V>, key: K, make: () => V): V {
+function getOrCreate<K, V>(map: Map<K, V>, key: K, create: () => V): V {
   const found = map.get(key);
   if (found !== undefined) return found;
-  const created = make();
+  const created = create();
   map.set(key, created);
   return created;
 }
 
-function keepNewest(map: Map<unknown, unknown>, sizeMax: number): void {
+function evictOldest(map: Map<unknown, unknown>, sizeMax: number): void {
   if (map.size > sizeMax) map.delete(map.keys().next().value);
 }
 
 export function addPeak(peaks: Peaks, node: NodeId, startMs: number, metric: string, group: string, level: number): void {
   const key = levelKey(metric, group);
   const second = Math.floor(startMs / 1000);
-  const reported = entryOf(peaks.told, node, () => new Map<string, number>());
+  const reported = getOrCreate(peaks.told, node, () => new Map<string, number>());
   const reportKey = reportKeyOf(second, key);
-  const before = reported.get(reportKey) ?? 0;
-  if (level <= before) return;
+  const previous = reported.get(reportKey) ?? 0;
+  if (level <= previous) return;
   reported.set(reportKey, level);
-  keepNewest(reported, PEAK_LIMITS.reportsMax);
-  const seconds = entryOf(peaks.seconds, key, () => new Map<number, number>());
-  const sum = (seconds.get(second) ?? 0) + level - before;
+  evictOldest(reported, PEAK_LIMITS.reportsMax);
+  const seconds = getOrCreate(peaks.seconds, key, () => new Map<number, number>());
+  const sum = (seconds.get(second) ?? 0) + level - previous;
   seconds.set(second, sum);
-  keepNewest(seconds, PEAK_LIMITS.secondsMax);
+  evictOldest(seconds, PEAK_LIMITS.secondsMax);
   peaks.highest.set(key, Math.max(peaks.highest.get(key) ?? 0, sum));
 }
 

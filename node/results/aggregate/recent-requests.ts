@@ -56,18 +56,18 @@ function rowOf(recent: RecentRequests, type: string, name: string): RecentRow {
   const found = rows.get(key);
   if (found !== undefined) return found;
   if (rows.size >= ROWS_MAX && type !== '') return rowOf(recent, '', 'others');
-  const made: RecentRow = { type, name, slots: new Array<Slot | undefined>(SLOTS).fill(undefined), seen: 0 };
-  rows.set(key, made);
-  return made;
+  const created: RecentRow = { type, name, slots: new Array<Slot | undefined>(SLOTS).fill(undefined), seen: 0 };
+  rows.set(key, created);
+  return created;
 }
 
 /** Returns the tally of a second, or null if its slot already holds a later second. */
 function tallyAt(row: RecentRow, second: number): RequestTally | null {
   const found = row.slots[second % SLOTS];
   if (found === undefined) {
-    const made: Slot = { second, tally: createRequestTally() };
-    row.slots[second % SLOTS] = made;
-    return made.tally;
+    const created: Slot = { second, tally: createRequestTally() };
+    row.slots[second % SLOTS] = created;
+    return created.tally;
   }
   if (found.second > second) return null;
   if (found.second < second) {
@@ -96,7 +96,7 @@ export interface RecentInterval {
   readonly lastSecond: number;
   readonly spanS: number;
   /** Start of the load, usually within a second. Null if unknown. */
-  readonly beganS: number | null;
+  readonly loadStartS: number | null;
 }
 
 export type DashboardTotal = Omit<DashboardRequest, 'name' | 'type'>;
@@ -113,14 +113,14 @@ const ratesOf = (tally: RequestTally, count: number, seconds: number): Dashboard
  */
 export function recentRequests(
   { rows, fromSecond }: RecentRequests,
-  { lastSecond, spanS, beganS }: RecentInterval,
+  { lastSecond, spanS, loadStartS }: RecentInterval,
 ): { readonly requests: readonly DashboardRequest[]; readonly total: DashboardTotal } | null {
   const firstSecond = Math.max(lastSecond - spanS + 1, fromSecond);
-  const seconds = lastSecond + 1 - Math.max(firstSecond, beganS ?? firstSecond);
+  const seconds = lastSecond + 1 - Math.max(firstSecond, loadStartS ?? firstSecond);
   if (seconds < 1) return null;
   const requests: DashboardRequest[] = [];
-  const all = createRequestTally();
-  let allCount = 0;
+  const totalTally = createRequestTally();
+  let totalCount = 0;
   const sorted = [...rows].sort(([leftKey, left], [rightKey, right]) => right.seen - left.seen || (leftKey < rightKey ? -1 : 1));
   for (const [, { type, name, slots }] of sorted) {
     const sum = createRequestTally();
@@ -128,10 +128,12 @@ export function recentRequests(
       if (slot !== undefined && slot.second >= firstSecond && slot.second <= lastSecond) mergeRequestTally(sum, slot.tally);
     const count = requestCount(sum.latency.count, sum);
     if (count === 0) continue;
-    mergeRequestTally(all, sum);
-    allCount += count;
+    mergeRequestTally(totalTally, sum);
+    totalCount += count;
     requests.push({ name, type, ...ratesOf(sum, count, seconds) });
   }
   const shown = new Set(requests.toSorted((left, right) => Number(right.failedPerS > 0) - Number(left.failedPerS > 0)).slice(0, SHOWN_MAX));
-  return allCount === 0 ? null : { requests: requests.filter((request) => shown.has(request)), total: ratesOf(all, allCount, seconds) };
+  return totalCount === 0
+    ? null
+    : { requests: requests.filter((request) => shown.has(request)), total: ratesOf(totalTally, totalCount, seconds) };
 }

@@ -13,23 +13,23 @@ export interface RequestSeries {
 }
 
 /** One sample of the rate for each request, whether it failed or not. */
-const evaluated = (latency: string, failed: string): RequestSeries => ({ latency, attempts: failed, failed });
+const withFailureRate = (latency: string, failed: string): RequestSeries => ({ latency, attempts: failed, failed });
 
 export const REQUEST_SERIES: readonly RequestSeries[] = [
   { latency: 'http_req_duration', attempts: 'http_reqs', failed: 'http_req_failed' },
-  evaluated('hls_req_duration', 'hls_req_failed'),
+  withFailureRate('hls_req_duration', 'hls_req_failed'),
   { latency: 'hls_http_req_duration' },
-  evaluated('ws_connecting', 'ws_connect_failed'),
+  withFailureRate('ws_connecting', 'ws_connect_failed'),
   { latency: 'ws_rtt', attempts: 'ws_msgs_sent', passed: 'ws_rtt_answered' },
   { latency: 'ws_delivery', attempts: 'ws_delivery_ratio', passed: 'ws_delivery_ratio' },
   { latency: 'ws_http_req_duration' },
-  evaluated('webrtc_req_duration', 'webrtc_req_failed'),
-  evaluated('browser_step_duration', 'browser_step_failed'),
+  withFailureRate('webrtc_req_duration', 'webrtc_req_failed'),
+  withFailureRate('browser_step_duration', 'browser_step_failed'),
   ...['sip', 'h323'].flatMap((prefix) => [
     // The call counters include incoming calls, which would count a call between two endpoints twice.
     { latency: `${prefix}_call_setup`, failed: `${prefix}_call_failed` },
-    evaluated(`${prefix}_register_duration`, `${prefix}_register_failed`),
-    evaluated(`${prefix}_request_duration`, `${prefix}_request_failed`),
+    withFailureRate(`${prefix}_register_duration`, `${prefix}_register_failed`),
+    withFailureRate(`${prefix}_request_duration`, `${prefix}_request_failed`),
   ]),
   { latency: 'sip_reinvite_duration' },
   { latency: 'sipp_response_time' },

@@ -28,11 +28,11 @@ export function requestRules(types: readonly TypeMetrics[]): RequestRules {
       // first type.
       if (rules.get(metric)?.some(({ part }) => part === 'latency')) continue;
       const hasAllOutcomes = metrics.some(({ name, kind }) => name === rows.failed && kind === 'counter');
-      const all = { type, rows, isEachJudged: hasAllOutcomes };
-      add(metric, { ...all, part: 'latency' });
-      add(rows.count, { ...all, part: 'count' });
-      add(rows.failed, { ...all, part: 'failed' });
-      add(rows.passed, { ...all, part: 'passed' });
+      const base = { type, rows, isEachJudged: hasAllOutcomes };
+      add(metric, { ...base, part: 'latency' });
+      add(rows.count, { ...base, part: 'count' });
+      add(rows.failed, { ...base, part: 'failed' });
+      add(rows.passed, { ...base, part: 'passed' });
     }
   }
   return rules;

@@ -42,31 +42,31 @@ export function spendingSeries({ usdPerHour, usdPerGB, paidSinceWallMs }: Machin
   const paidMs = Math.max(BILLED_S_MIN * 1000, wallMs - paidSinceWallMs);
   const usd = (usdPerHour * paidMs) / HOUR_MS + (usdPerGB * sent.bytes) / GB_BYTES;
   const bytesPerHour = (sent.recentBytes * HOUR_MS) / Math.max(1, sent.spanMs);
-  const level = (metric: string, value: number): Series => ({
+  const gauge = (metric: string, value: number): Series => ({
     metric,
     tags: {},
     data: { kind: 'gauge', last: value, min: value, max: value },
   });
-  return [level(METRIC.cost, usd), level(METRIC.costPerHour, usdPerHour + (usdPerGB * bytesPerHour) / GB_BYTES)];
+  return [gauge(METRIC.cost, usd), gauge(METRIC.costPerHour, usdPerHour + (usdPerGB * bytesPerHour) / GB_BYTES)];
 }
 
-function readings(aggregate: Aggregate, metric: string): readonly GaugeReading[] {
+function gaugeReadingsOf(aggregate: Aggregate, metric: string): readonly GaugeReading[] {
   const aggregation = aggregate.series.get(`gauge:${seriesKey(metric, {})}`);
   return aggregation?.kind === 'gauge' ? [...aggregation.byNode.values()] : [];
 }
 
 /** Returns the cost of the swarm, or null if there is neither a price nor a limit. */
 export function spendingOf(aggregate: Aggregate, limitUsd: number | null): Spending | null {
-  const spent = readings(aggregate, METRIC.cost);
+  const spent = gaugeReadingsOf(aggregate, METRIC.cost);
   if (spent.length === 0 && limitUsd === null) return null;
-  const live = readings(aggregate, METRIC.costPerHour).filter(({ startMs }) => startMs >= aggregate.newestStartMs - STALE_MS);
-  const sum = (all: readonly GaugeReading[]): number => all.reduce((total, { last }) => total + last, 0);
+  const live = gaugeReadingsOf(aggregate, METRIC.costPerHour).filter(({ startMs }) => startMs >= aggregate.newestStartMs - STALE_MS);
+  const sum = (gaugeReadings: readonly GaugeReading[]): number => gaugeReadings.reduce((total, { last }) => total + last, 0);
   return { usd: sum(spent), usdPerHour: sum(live), limitUsd, machines: spent.length };
 }
 
-export const withProjectedCost = (spending: Spending, leftMs: number): Spending => ({
+export const withProjectedCost = (spending: Spending, remainingMs: number): Spending => ({
   ...spending,
-  usdAtEnd: spending.usd + (spending.usdPerHour * leftMs) / HOUR_MS,
+  usdAtEnd: spending.usd + (spending.usdPerHour * remainingMs) / HOUR_MS,
 });
 
 /** Returns whether the run must stop now to stay within the cost limit, given a shutdown of `windDownMs` at the current hourly cost. */

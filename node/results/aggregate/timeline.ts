@@ -5,9 +5,9 @@
 
 import {
   createHistogram,
-  type Extremes,
+  type ExactStats,
   encodeHistogram,
-  extremesOf,
+  exactStatsOf,
   type Histogram,
   mergeEncoded,
   mergeHistograms,
@@ -34,7 +34,7 @@ const OPEN_POINTS = 32;
  */
 const MERGES_PER_POINT = 4;
 
-type EncodedHistogram = { readonly bytes: Uint8Array; readonly extremes: Extremes };
+type EncodedHistogram = { readonly bytes: Uint8Array; readonly extremes: ExactStats };
 export type PointCell =
   | { readonly kind: 'trend'; open: Histogram | null; packed: readonly EncodedHistogram[] }
   | { readonly kind: 'counter'; sum: number }
@@ -103,7 +103,7 @@ function encodePoint(point: TimelinePoint): void {
   for (const cell of point.cells.values()) {
     if (cell.kind !== 'trend' || (cell.open === null && cell.packed.length < 2)) continue;
     const histogram = openHistogram(cell);
-    cell.packed = [{ bytes: encodeHistogram(histogram), extremes: extremesOf(histogram) }];
+    cell.packed = [{ bytes: encodeHistogram(histogram), extremes: exactStatsOf(histogram) }];
     cell.open = null;
     releaseHistogram(histogram);
   }
@@ -151,9 +151,9 @@ export function addCell(point: TimelinePoint, key: string, data: SeriesData): vo
 function loadCell(point: TimelinePoint, group: string): PointLoad {
   const found = point.load.get(group);
   if (found !== undefined) return found;
-  const made: PointLoad = { ownedMs: 0, activeMs: 0, started: 0, finished: 0, failed: 0 };
-  point.load.set(group, made);
-  return made;
+  const created: PointLoad = { ownedMs: 0, activeMs: 0, started: 0, finished: 0, failed: 0 };
+  point.load.set(group, created);
+  return created;
 }
 
 /** Both points must be encoded. */
@@ -188,9 +188,9 @@ function doubleStep(timeline: Timeline): void {
   compactTimeline(timeline);
   const points = new Map<number, TimelinePoint>();
   for (const [key, point] of timeline.points) {
-    const wider = Math.floor(key / 2);
-    const target = points.get(wider);
-    if (target === undefined) points.set(wider, point);
+    const coarserKey = Math.floor(key / 2);
+    const target = points.get(coarserKey);
+    if (target === undefined) points.set(coarserKey, point);
     else mergePoints(target, point);
   }
   timeline.points = points;
@@ -203,14 +203,14 @@ export function pointAt(timeline: Timeline, atMs: number): TimelinePoint {
   const key = Math.floor(atMs / (1000 * timeline.stepS));
   const found = timeline.points.get(key);
   if (found !== undefined) return found;
-  const made = createPoint();
-  timeline.points.set(key, made);
+  const created = createPoint();
+  timeline.points.set(key, created);
   for (const point of timeline.unjoined.splice(0, MERGES_PER_POINT)) encodePoint(point);
   if (key > timeline.newest) {
     timeline.newest = key;
-    for (const [other, point] of timeline.points) if (!point.isPacked && other < key - OPEN_POINTS) encodePoint(point);
+    for (const [otherKey, point] of timeline.points) if (!point.isPacked && otherKey < key - OPEN_POINTS) encodePoint(point);
   }
-  if (timeline.points.size <= timeline.pointsMax) return made;
+  if (timeline.points.size <= timeline.pointsMax) return created;
   while (timeline.points.size > timeline.pointsMax) doubleStep(timeline);
   return pointAt(timeline, atMs);
 }

@@ -16,7 +16,7 @@ const TRACES_MAX = 1000;
 export const regionScope = (region: string): string => `\u001e${region}`;
 
 /** The key for a region's errors with the cause `cut`. No metric can have this name. */
-export const CUTS = '\u001ecuts';
+export const CUT_ERRORS_KEY = '\u001ecuts';
 
 function addTrace(timeline: Timeline, startMs: number, key: string, data: SeriesData): void {
   if (timeline.traces.size < TRACES_MAX) timeline.traces.add(key);
@@ -47,16 +47,21 @@ function traceLevel(timeline: Timeline, key: string, level: number, fromMs: numb
  * Keeps only the mean of a trend, as a rate of thousandths, because histograms by region and second would be larger
  * than all other data.
  */
-export function traceRegion(timeline: Timeline, region: string, window: Window, counts: (group: string | undefined) => boolean): void {
+export function traceRegion(
+  timeline: Timeline,
+  region: string,
+  window: Window,
+  isGroupCounted: (group: string | undefined) => boolean,
+): void {
   const add = (metric: string, data: SeriesData): void => addTrace(timeline, window.startMs, rollupKey(metric, regionScope(region)), data);
-  for (const { group, active } of window.load) if (counts(group)) add(METRIC.active, { kind: 'counter', sum: active });
+  for (const { group, active } of window.load) if (isGroupCounted(group)) add(METRIC.active, { kind: 'counter', sum: active });
   for (const { group, side, cause, count } of window.errors) {
-    if (side !== 'target' || !counts(group)) continue;
+    if (side !== 'target' || !isGroupCounted(group)) continue;
     add(METRIC.errors, { kind: 'counter', sum: count });
-    if (cause === CONNECTION_CUT.cause) add(CUTS, { kind: 'counter', sum: count });
+    if (cause === CONNECTION_CUT.cause) add(CUT_ERRORS_KEY, { kind: 'counter', sum: count });
   }
   for (const { metric, tags, data } of window.series) {
-    if (!counts(tags.group)) continue;
+    if (!isGroupCounted(tags.group)) continue;
     add(metric, data.kind === 'trend' ? { kind: 'rate', pass: Math.round(data.sum * UNITS_PER_VALUE), total: data.count } : data);
   }
 }

@@ -43,30 +43,30 @@ export const createPreconditions = (): AggregatePreconditions => ({
   settledFor: null,
 });
 
-function note<T>(results: RecordedResults<T>, key: string, result: T): void {
-  const before = results.get(key);
-  if (before !== result) results.set(key, before === undefined ? result : null);
+function recordResult<T>(results: RecordedResults<T>, key: string, result: T): void {
+  const previous = results.get(key);
+  if (previous !== result) results.set(key, previous === undefined ? result : null);
 }
 
 const stillHold = <T>(results: RecordedResults<T>, lookUp: (key: string) => T): boolean =>
   results.entries().every(([key, result]) => lookUp(key) === result);
 
-const locationText = (places: LocationRules, node: string): string =>
-  JSON.stringify(LOCATION_LABELS.map((label) => places.labelsOf(node)[label]));
+const locationText = (locationRules: LocationRules, node: string): string =>
+  JSON.stringify(LOCATION_LABELS.map((label) => locationRules.labelsOf(node)[label]));
 
 export const limitsText = ({ members, possible }: AggregationFacts): string => JSON.stringify([[...members], possible]);
 
 export function recordRules(
   preconditions: AggregatePreconditions,
-  { places, isScout }: AggregateInit,
+  { places: locationRules, isScout }: AggregateInit,
   node: string,
   { load, series }: Window,
 ): void {
-  if (load.length === 0 && !series.some(isHostSeries)) note(preconditions.isScoutByNode, node, isScout?.(node) === true);
-  if (places === undefined) return;
-  note(preconditions.placeByNode, node, locationText(places, node));
+  if (load.length === 0 && !series.some(isHostSeries)) recordResult(preconditions.isScoutByNode, node, isScout?.(node) === true);
+  if (locationRules === undefined) return;
+  recordResult(preconditions.placeByNode, node, locationText(locationRules, node));
   if (preconditions.isKeptByMetric.size >= METRICS_MAX) return;
-  for (const { metric } of series) note(preconditions.isKeptByMetric, metric, places.isKept(metric));
+  for (const { metric } of series) recordResult(preconditions.isKeptByMetric, metric, locationRules.isKept(metric));
 }
 
 export function recordLoadTimes(preconditions: AggregatePreconditions, { startMs, durationMs }: Window): void {
@@ -74,9 +74,9 @@ export function recordLoadTimes(preconditions: AggregatePreconditions, { startMs
   preconditions.startMsMax = Math.max(preconditions.startMsMax, startMs);
 }
 
-function hasSameLocations({ placeByNode, isKeptByMetric }: AggregatePreconditions, places: LocationRules): boolean {
+function hasSameLocations({ placeByNode, isKeptByMetric }: AggregatePreconditions, locationRules: LocationRules): boolean {
   if (placeByNode.size === 0 || isKeptByMetric.size >= METRICS_MAX) return false;
-  return stillHold(placeByNode, (node) => locationText(places, node)) && stillHold(isKeptByMetric, places.isKept);
+  return stillHold(placeByNode, (node) => locationText(locationRules, node)) && stillHold(isKeptByMetric, locationRules.isKept);
 }
 
 /**

@@ -15,8 +15,8 @@ import { heatColumns, type PlannedAt, type TimelineRange, timelineKeys, timeline
 import type { RequestMedians } from './change-requests.ts';
 import { changesOf, markersOf } from './changes.ts';
 import { failuresOf, generatorSeriesOf, taintedPeriodsOf, type WindowDetails } from './details.ts';
-import { meetingsOf } from './meetings.ts';
-import { hasClockProblems, missingOf, type RunForAnalysis } from './missing.ts';
+import { analyzeMeetings } from './meetings.ts';
+import { hasClockProblems, missingDataOf, type RunForAnalysis } from './missing.ts';
 import { qualityOf } from './quality.ts';
 
 export interface AnalyzedRun extends RunForAnalysis {
@@ -53,7 +53,7 @@ function heatMetrics({ types, summary }: AnalyzedRun): string[] {
   return [...new Set([...latencyMetrics(types), ...setups])];
 }
 
-function spectraOf({ summary, aggregate }: RunForAnalysis): PercentileDistribution[] {
+function distributionsOf({ summary, aggregate }: RunForAnalysis): PercentileDistribution[] {
   const trends = metricsOf(summary).filter(({ kind }) => kind === 'trend');
   return trends.flatMap(({ metric, unit, groups }) =>
     [ALL_GROUPS, ...groups.map(({ group }) => group)].flatMap((group) => {
@@ -67,7 +67,7 @@ function spectraOf({ summary, aggregate }: RunForAnalysis): PercentileDistributi
         unit,
         count: histogram.count,
         percentiles,
-        values: percentiles.map((each) => valueAtPercentile(histogram, each)),
+        values: percentiles.map((percentile) => valueAtPercentile(histogram, percentile)),
       };
     }),
   );
@@ -83,8 +83,8 @@ export function analyzeRun(
   annotations: readonly Marker[] = [],
 ): Analysis {
   const { aggregate, t0SwarmMs, stretch, requests } = run;
-  const hide = createRunRedactor(run.summary, run.secrets);
-  const summary = redactStrings(withTargets(run), hide);
+  const redact = createRunRedactor(run.summary, run.secrets);
+  const summary = redactStrings(withTargets(run), redact);
   const isLoadUnknown = hasClockProblems(run.flaws) || hasGapsOnSurvivors(summary.integrity.gaps, summary.nodes);
   const timeline = timelineReport(aggregate, t0SwarmMs, stretch, run.plannedAt);
   const keys = timelineKeys(aggregate, t0SwarmMs, stretch);
@@ -96,14 +96,14 @@ export function analyzeRun(
     summary,
     timeline,
     heat: heatColumns(aggregate, heatMetrics(run), t0SwarmMs, stretch),
-    spectra: spectraOf(run),
-    changes: changesOf(summary, timeline, markers, { requests, isLoadUnknown }).map((change) => ({ ...change, what: hide(change.what) })),
+    spectra: distributionsOf(run),
+    changes: changesOf(summary, timeline, markers, { requests, isLoadUnknown }).map((change) => ({ ...change, what: redact(change.what) })),
     markers,
-    missing: missingOf(run),
+    missing: missingDataOf(run),
     sources,
     failures: failuresOf(summary, aggregate, details),
     quality: qualityOf(metricsOf(summary), aggregate.timeline, keys, t0SwarmMs),
-    meetings: meetingsOf({ summary, timeline, points: meetingBits, details, t0SwarmMs }),
+    meetings: analyzeMeetings({ summary, timeline, points: meetingBits, details, t0SwarmMs }),
     tainted: taintedPeriodsOf(summary, aggregate, t0SwarmMs),
     generator: generatorSeriesOf(details, keys, aggregate.timeline.stepS, timeline.atMs),
     reproduction: run.reproduction,

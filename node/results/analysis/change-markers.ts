@@ -11,7 +11,7 @@ const CORNERS_MAX = 40;
 /** Maximum delay between an event and its effect. */
 const LAG_MS_MAX = 30_000;
 /** Distance penalty for ramp steps. A fault or a node loss is the likelier cause, even if a ramp step is somewhat nearer. */
-const RAMP_FARTHER_MS = 10_000;
+const RAMP_PENALTY_MS = 10_000;
 
 function cornersOf(levels: readonly number[], atMs: readonly number[], tolerance: number): number[] {
   const corners = [0, levels.length - 1];
@@ -19,9 +19,11 @@ function cornersOf(levels: readonly number[], atMs: readonly number[], tolerance
     const from = corners[index]!;
     const to = corners[index + 1]!;
     const slope = (levels[to]! - levels[from]!) / (atMs[to]! - atMs[from]!);
-    const off = levels.slice(from, to).map((level, at) => Math.abs(level - levels[from]! - slope * (atMs[from + at]! - atMs[from]!)));
-    const farthest = Math.max(...off);
-    if (farthest > tolerance) corners.splice(index + 1, 0, from + off.indexOf(farthest));
+    const deviations = levels
+      .slice(from, to)
+      .map((level, offset) => Math.abs(level - levels[from]! - slope * (atMs[from + offset]! - atMs[from]!)));
+    const farthest = Math.max(...deviations);
+    if (farthest > tolerance) corners.splice(index + 1, 0, from + deviations.indexOf(farthest));
     else index += 1;
     if (corners.length > CORNERS_MAX) return [];
   }
@@ -31,9 +33,9 @@ function cornersOf(levels: readonly number[], atMs: readonly number[], tolerance
 /** A curve that changes direction often comes from random arrivals, and has the variance of a Poisson count. */
 function toleranceOf(levels: readonly number[]): number {
   const directions = levels.slice(1).flatMap((level, index) => Math.sign(level - levels[index]!) || []);
-  const turns = directions.slice(1).filter((way, index) => way !== directions[index]).length;
+  const reversals = directions.slice(1).filter((direction, index) => direction !== directions[index]).length;
   const peak = Math.max(...levels);
-  return Math.max(1, peak / 50, turns > Math.max(4, levels.length / 20) ? 3 * Math.sqrt(peak) : 0);
+  return Math.max(1, peak / 50, reversals > Math.max(4, levels.length / 20) ? 3 * Math.sqrt(peak) : 0);
 }
 
 /** Returns the steps of the load ramp in time order. */
@@ -70,9 +72,11 @@ export const eventMarkers = (events: ChangeDetectionInput['events']): Marker[] =
     .map(({ atMs, kind = 'event', text, spans }) => ({ atMs: atMs - (spans?.[0]?.agoMs ?? 0), kind, text }));
 
 /** `uncertaintyMs` is the uncertainty of `atMs`. An event after the change counts as three times as far away. */
-export function nearestMarker(markers: readonly Marker[], atMs: number, blurMs: number): Marker | null {
+export function nearestMarker(markers: readonly Marker[], atMs: number, uncertaintyMs: number): Marker | null {
   const distance = (marker: Marker): number =>
-    Math.max(atMs - marker.atMs, 3 * (marker.atMs - atMs)) + (marker.kind === 'ramp' ? RAMP_FARTHER_MS : 0);
-  const near = markers.filter((marker) => marker.atMs <= atMs + blurMs && marker.atMs >= atMs - Math.max(blurMs, LAG_MS_MAX));
-  return near.sort((left, right) => distance(left) - distance(right))[0] ?? null;
+    Math.max(atMs - marker.atMs, 3 * (marker.atMs - atMs)) + (marker.kind === 'ramp' ? RAMP_PENALTY_MS : 0);
+  const candidates = markers.filter(
+    (marker) => marker.atMs <= atMs + uncertaintyMs && marker.atMs >= atMs - Math.max(uncertaintyMs, LAG_MS_MAX),
+  );
+  return candidates.sort((left, right) => distance(left) - distance(right))[0] ?? null;
 }

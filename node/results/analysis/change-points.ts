@@ -31,14 +31,14 @@ export const estimateNoise = (values: readonly number[]): number =>
   median(values.slice(1).map((value, index) => Math.abs(value - values[index]!))) / (0.6745 * Math.SQRT2);
 
 /** A Hampel filter over five points, which preserves edges. */
-const clipped = (values: readonly number[], reach: number): number[] =>
+const clipSpikes = (values: readonly number[], deviationMax: number): number[] =>
   values.map((value, index) => {
     const from = Math.max(0, Math.min(index - 2, values.length - 5));
-    let near = 0;
-    for (let other = from; other < from + 5; other++) if (Math.abs(values[other]! - value) <= reach) near += 1;
-    if (near >= 3) return value;
-    const middle = median(values.slice(from, from + 5));
-    return Math.max(middle - reach, Math.min(middle + reach, value));
+    let closeCount = 0;
+    for (let neighbor = from; neighbor < from + 5; neighbor++) if (Math.abs(values[neighbor]! - value) <= deviationMax) closeCount += 1;
+    if (closeCount >= 3) return value;
+    const windowMedian = median(values.slice(from, from + 5));
+    return Math.max(windowMedian - deviationMax, Math.min(windowMedian + deviationMax, value));
   });
 
 /** `gain` is the sum of squares that the change point explains. */
@@ -48,15 +48,15 @@ function bestCut(sums: Float64Array, from: number, to: number, lengthMin: number
   let gain = -1;
   for (let at = from + lengthMin; at <= to - lengthMin; at++) {
     const excess = sums[at]! - sums[from]! - level * (at - from);
-    const here = (excess * excess * (to - from)) / ((at - from) * (to - at));
-    if (here <= gain) continue;
+    const candidateGain = (excess * excess * (to - from)) / ((at - from) * (to - at));
+    if (candidateGain <= gain) continue;
     best = at;
-    gain = here;
+    gain = candidateGain;
   }
   return { from, at: best, to, gain };
 }
 
-function proposedCuts(sums: Float64Array, noise: number, lengthMin: number): number[] {
+function proposeCuts(sums: Float64Array, noise: number, lengthMin: number): number[] {
   const count = sums.length - 1;
   const found = [];
   for (let half = 2 * lengthMin; half < 2 * count; half *= 2) {
@@ -92,9 +92,9 @@ function scoreOf(values: readonly number[], sums: Float64Array, { from, at, to }
     if (index !== at) products += residual * last;
     last = residual;
   }
-  const seen = squares < 1e-12 ? 0 : Math.max(0, products / squares);
+  const rawCorrelation = squares < 1e-12 ? 0 : Math.max(0, products / squares);
   // Each fitted level biases the correlation downward by (1 + 3 r) / n (Kendall 1954).
-  const correlation = Math.min(CORRELATION_MAX, seen + (2 * (1 + 3 * seen)) / (to - from));
+  const correlation = Math.min(CORRELATION_MAX, rawCorrelation + (2 * (1 + 3 * rawCorrelation)) / (to - from));
   const effectiveSize = (length: number): number => Math.max(1, (length * (1 - correlation)) / (1 + correlation));
   const variance = Math.max(noise * noise, squares / Math.max(1, to - from - 2));
   return Math.abs(after - before) / Math.sqrt(variance * (1 / effectiveSize(at - from) + 1 / effectiveSize(to - at)));
@@ -103,25 +103,25 @@ function scoreOf(values: readonly number[], sums: Float64Array, { from, at, to }
 /** Returns the shifts in order. `series` must be variance-stabilized, so that its noise does not depend on its level. */
 export function findLevelShifts(series: readonly number[], { lengthMin, noiseMin }: LevelShiftOptions): ChangePoint[] {
   const noise = Math.max(noiseMin, estimateNoise(series));
-  const values = lengthMin > 1 ? clipped(series, 3 * noise) : series;
+  const values = lengthMin > 1 ? clipSpikes(series, 3 * noise) : series;
   const sums = new Float64Array(values.length + 1);
   for (let index = 0; index < values.length; index++) sums[index + 1] = sums[index]! + values[index]!;
-  const cuts = proposedCuts(sums, noise, lengthMin);
-  const around = (at: number, index: number): ChangePoint => ({
+  const cuts = proposeCuts(sums, noise, lengthMin);
+  const changePointAt = (at: number, index: number): ChangePoint => ({
     from: Math.max(cuts[index - 1] ?? 0, at - SIDE_MAX),
     at,
     to: Math.min(cuts[index + 1] ?? values.length, at + SIDE_MAX),
   });
   while (cuts.length > 0) {
-    const scores = cuts.map((at, index) => scoreOf(values, sums, around(at, index), noise));
+    const scores = cuts.map((at, index) => scoreOf(values, sums, changePointAt(at, index), noise));
     const weakest = scores.indexOf(Math.min(...scores));
     if (scores[weakest]! >= SCORE_MIN) break;
     cuts.splice(weakest, 1);
     for (const index of [weakest - 1, weakest]) {
       if (cuts[index] === undefined) continue;
-      const { from, to } = around(cuts[index], index);
+      const { from, to } = changePointAt(cuts[index], index);
       cuts[index] = bestCut(sums, from, to, lengthMin).at;
     }
   }
-  return cuts.map(around);
+  return cuts.map(changePointAt);
 }

@@ -40,7 +40,7 @@ export const DIFFERENCE_MIN: Readonly<Record<MetricUnit, number>> = {
 };
 
 /** These metrics are measured in whole packets, so a difference of one packet time, or of a few packets per sample, is noise. */
-const COARSE = [
+const COARSE_METRICS = [
   { metrics: /rtp_first_packet$/, differenceMin: 20 },
   { metrics: /rtp_bitrate$/, differenceMin: 0.05 },
 ];
@@ -56,16 +56,16 @@ export interface WatchedMetric extends MetricSummary, Pick<WatchedSeries, 'bette
 export const watchedMetrics = ({ categories }: ChangeDetectionInput): WatchedMetric[] =>
   categories
     .flatMap(({ metrics }) => metrics)
-    .flatMap((each) => {
-      const better = betterDirectionOf(each.metric, each);
-      const isWhole = Object.keys(each.tags).length === 0;
-      return better === null || !isWhole || each.kind === 'counter' || UNWATCHED.test(each.metric) ? [] : { ...each, better };
+    .flatMap((entry) => {
+      const better = betterDirectionOf(entry.metric, entry);
+      const isUntagged = Object.keys(entry.tags).length === 0;
+      return better === null || !isUntagged || entry.kind === 'counter' || UNWATCHED.test(entry.metric) ? [] : { ...entry, better };
     });
 
 export const isThroughput = (metric: string): boolean => RESPONSES.test(metric) || RECEIVED.test(metric);
 /** The name identifies a series in `trend --json` and in the analysis, so it cannot change. */
 export const throughputName = (metric: string): string => `${metric.replace('_req_duration', ' answers')}/s`; // released wording
-export const plannedOf = ({ planned, owned }: Group): readonly number[] => planned ?? owned;
+export const plannedEndpointsOf = ({ planned, owned }: Group): readonly number[] => planned ?? owned;
 
 const sumColumns = (columns: readonly (readonly number[])[]): number[] =>
   (columns[0] ?? []).map((_, point) => columns.reduce((sum, column) => sum + (column[point] ?? 0), 0));
@@ -78,7 +78,7 @@ function levelSeries(
   { unit, better }: WatchedMetric,
   loaded: readonly number[],
 ): WatchedSeries[] {
-  const differenceMin = COARSE.find(({ metrics }) => metrics.test(metric))?.differenceMin;
+  const differenceMin = COARSE_METRICS.find(({ metrics }) => metrics.test(metric))?.differenceMin;
   const series = (aspect: WatchedSeries['aspect'], name: string, column: Column = []): WatchedSeries => {
     const points = loaded.filter((point) => typeof column[point] === 'number');
     const values = points.map((point) => column[point]!);
@@ -106,27 +106,27 @@ export function* watchedSeriesOf(
   isLoadUnknown: boolean,
 ): Generator<WatchedSeries> {
   const { groups, metrics, causes = [] } = timeline;
-  const watched = new Map(watchedMetrics(summary).map((each) => [each.metric, each]));
+  const watched = new Map(watchedMetrics(summary).map((entry) => [entry.metric, entry]));
   const loaded = loadedPoints(summary, timeline);
-  const allPlanned = sumColumns(groups.map(plannedOf));
+  const allPlanned = sumColumns(groups.map(plannedEndpointsOf));
   for (const load of groups) {
     const { group } = load;
-    const planned = plannedOf(load);
+    const planned = plannedEndpointsOf(load);
     // If windows are missing, counts fall in proportion to the load that the remaining windows cover.
     const levels = isLoadUnknown ? [planned, load.owned] : [planned];
     const count = (name: string, column: Column, points: readonly number[]) =>
       ({ what: `${name} of ${group}`, unit: 'count', isCount: true, points, values: points.map((point) => column[point] ?? 0) }) as const;
-    const errors = sumColumns(causes.filter((each) => each.side === 'target' && each.group === group).map(({ perS }) => perS));
+    const errors = sumColumns(causes.filter((entry) => entry.side === 'target' && entry.group === group).map(({ perS }) => perS));
     if (errors.length > 0) yield { ...count('errors/s', errors, loaded), aspect: 'errors', better: 'less', drivers: levels };
     // While the planned load jumps, the expected count per second is unknown.
-    const settled = loaded.filter((point) => Math.abs((planned[point + 1] ?? 0) - (planned[point - 1] ?? 0)) < planned[point]! / 2);
-    for (const column of metrics.filter((each) => each.group === group)) {
+    const steadyPoints = loaded.filter((point) => Math.abs((planned[point + 1] ?? 0) - (planned[point - 1] ?? 0)) < planned[point]! / 2);
+    for (const column of metrics.filter((entry) => entry.group === group)) {
       const metric = watched.get(column.metric);
       if (metric !== undefined) yield* levelSeries(column, metric, loaded);
       if (!isThroughput(column.metric)) continue;
       // Received data can come from any group.
       const drivers = [...levels, load.started, ...(RECEIVED.test(column.metric) ? [allPlanned] : [])];
-      yield { ...count(throughputName(column.metric), column.perS, settled), aspect: 'throughput', better: 'more', drivers };
+      yield { ...count(throughputName(column.metric), column.perS, steadyPoints), aspect: 'throughput', better: 'more', drivers };
     }
   }
 }

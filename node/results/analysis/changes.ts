@@ -26,7 +26,7 @@ const RAMP_POINTS = 10;
 const SIZE_MIN = Math.log(1.1);
 const DRIFT_SIZE_MIN = Math.log(1.5);
 /** Changes that are closer than this belong to the same incident. */
-const BLUR_MS = 5000;
+const INCIDENT_GAP_MS = 5000;
 
 /** The indexes refer to the values of the series. */
 interface Shift {
@@ -34,8 +34,8 @@ interface Shift {
   readonly before: number;
   after: number;
   /** Later shifts of the same incident. */
-  readonly sequels: number[];
-  back?: number;
+  readonly laterShifts: number[];
+  revertedAt?: number;
   readonly isGradual?: true;
 }
 
@@ -44,18 +44,18 @@ interface Shift {
  * best value, so 99 % to 90 % is tenfold.
  */
 function sizeOf({ unit, better, differenceMin }: WatchedSeries, before: number, after: number): number {
-  const least = DIFFERENCE_MIN[unit];
-  if (Math.abs(after - before) < (differenceMin ?? least)) return 0;
+  const unitDifferenceMin = DIFFERENCE_MIN[unit];
+  if (Math.abs(after - before) < (differenceMin ?? unitDifferenceMin)) return 0;
   const best = unit === 'mos' ? 5 : unit === 'percent' && better === 'more' ? 1 : null;
-  if (best === null) return Math.log((after + least) / (before + least));
-  return Math.log((Math.max(0, best - before) + least) / (Math.max(0, best - after) + least));
+  if (best === null) return Math.log((after + unitDifferenceMin) / (before + unitDifferenceMin));
+  return Math.log((Math.max(0, best - before) + unitDifferenceMin) / (Math.max(0, best - after) + unitDifferenceMin));
 }
 
 /** Applies a variance-stabilizing transformation: the square root for counts, the arcsine for rates, and the logarithm otherwise. */
-function levelShiftsIn({ aspect, unit, isCount, points, values, drivers: [planned = []] }: WatchedSeries, stepS: number): ChangePoint[] {
+function detectShifts({ aspect, unit, isCount, points, values, drivers: [planned = []] }: WatchedSeries, stepS: number): ChangePoint[] {
   if (aspect === 'throughput') {
-    const usual = mean(points.map((point) => planned[point]!));
-    const roots = values.map((value, index) => Math.sqrt((value * stepS * usual) / planned[points[index]!]!));
+    const meanPlanned = mean(points.map((point) => planned[point]!));
+    const roots = values.map((value, index) => Math.sqrt((value * stepS * meanPlanned) / planned[points[index]!]!));
     return findLevelShifts(roots, { lengthMin: 3, noiseMin: 0.25 }).map(({ from, at, to }) => {
       // On a ramp, points further from the shift belong to a different load.
       const reach = new Set(points.slice(from, to).map((point) => planned[point])).size > 1 ? RAMP_POINTS : to - from;
@@ -67,8 +67,10 @@ function levelShiftsIn({ aspect, unit, isCount, points, values, drivers: [planne
     const roots = values.map((value) => Math.sqrt(value * stepS));
     return findLevelShifts(roots, { lengthMin: 1, noiseMin: 0.5 });
   }
-  const least = DIFFERENCE_MIN[unit];
-  const scaled = values.map((value) => (unit === 'percent' ? Math.asin(Math.sqrt(Math.min(1, value))) : Math.log(value + least)));
+  const unitDifferenceMin = DIFFERENCE_MIN[unit];
+  const scaled = values.map((value) =>
+    unit === 'percent' ? Math.asin(Math.sqrt(Math.min(1, value))) : Math.log(value + unitDifferenceMin),
+  );
   return findLevelShifts(scaled, { lengthMin: 3, noiseMin: 0.01 });
 }
 
@@ -82,29 +84,29 @@ const followsPlan = ({ drivers, points }: WatchedSeries, { from, at, to }: Chang
 function shiftsOf(series: WatchedSeries, stepS: number): Shift[] {
   const levelOf = series.isCount || series.unit === 'percent' ? mean : median;
   const shifts: Shift[] = [];
-  for (const step of levelShiftsIn(series, stepS)) {
+  for (const step of detectShifts(series, stepS)) {
     const { from, at, to } = step;
     const before = levelOf(series.values.slice(from, at));
     const after = levelOf(series.values.slice(at, to));
     const size = sizeOf(series, before, after);
     if (Math.abs(size) < SIZE_MIN || followsPlan(series, step, size)) continue;
-    const last = shifts.findLast(({ back }) => back === undefined);
-    if (last === undefined || !maybeContinue(series, last, at, size, after)) shifts.push({ at, before, after, sequels: [] });
+    const last = shifts.findLast(({ revertedAt }) => revertedAt === undefined);
+    if (last === undefined || !maybeContinue(series, last, at, size, after)) shifts.push({ at, before, after, laterShifts: [] });
   }
   return shifts;
 }
 
 /** Merges a shift into an earlier change if it continues or reverses that change. */
 function maybeContinue(series: WatchedSeries, shift: Shift, at: number, size: number, after: number): boolean {
-  const whole = sizeOf(series, shift.before, shift.after);
-  const shareLeft =
-    series.unit === 'percent' ? (after - shift.before) / (shift.after - shift.before) : sizeOf(series, shift.before, after) / whole;
-  const isOnward = size * whole > 0;
+  const totalSize = sizeOf(series, shift.before, shift.after);
+  const remainingFraction =
+    series.unit === 'percent' ? (after - shift.before) / (shift.after - shift.before) : sizeOf(series, shift.before, after) / totalSize;
+  const isSameDirection = size * totalSize > 0;
   // A deterioration is reported even if the level was equally bad earlier, for example while caches were cold.
-  if (isOnward ? at - shift.at > 3 : shareLeft < -0.5 || size > 0 === (series.better === 'less')) return false;
-  shift.sequels.push(at);
-  if (isOnward) shift.after = after;
-  else if (shareLeft < 0.25) shift.back = at;
+  if (isSameDirection ? at - shift.at > 3 : remainingFraction < -0.5 || size > 0 === (series.better === 'less')) return false;
+  shift.laterShifts.push(at);
+  if (isSameDirection) shift.after = after;
+  else if (remainingFraction < 0.25) shift.revertedAt = at;
   return true;
 }
 
@@ -126,7 +128,7 @@ function driftOf(series: WatchedSeries): Shift[] {
   const noise = 1.4826 * median(first.map((value) => Math.abs(value - before)));
   const at = values.findLastIndex((value, index) => index < end - length / 2 && sign * (value - before) <= 2 * noise) + 1;
   const isClear = sign * (after - before) > 6 * noise && end - at >= Math.max(20, length);
-  return isClear && sign * sizeOf(series, before, after) >= DRIFT_SIZE_MIN ? [{ at, before, after, sequels: [], isGradual: true }] : [];
+  return isClear && sign * sizeOf(series, before, after) >= DRIFT_SIZE_MIN ? [{ at, before, after, laterShifts: [], isGradual: true }] : [];
 }
 
 interface Finding {
@@ -141,14 +143,14 @@ function findingsOf(series: WatchedSeries, { atMs, stepMs }: TimelineAxis): Find
   if (points.length < POINTS_MIN) return [];
   const timeOf = (index: number): number => atMs[points[index]!]!;
   const shifts = shiftsOf(series, stepMs / 1000);
-  return (shifts.length > 0 ? shifts : driftOf(series)).map(({ at, before, after, sequels, back, isGradual = false }) => {
+  return (shifts.length > 0 ? shifts : driftOf(series)).map(({ at, before, after, laterShifts, revertedAt, isGradual = false }) => {
     const isWorse = after > before === (better === 'less');
-    const until = back === undefined ? {} : { untilMs: timeOf(back) };
+    const until = revertedAt === undefined ? {} : { untilMs: timeOf(revertedAt) };
     return {
       change: { atMs: timeOf(at), aspect, what: isGradual ? `${what} (gradually)` : what, unit, before, after, isWorse, ...until },
       // Rejected requests are fast, so an incident is reported by what got worse instead of what improved.
       weight: Math.abs(sizeOf(series, before, after)) * (isWorse ? 1 : 0.25),
-      momentsMs: [at, ...sequels].map(timeOf),
+      momentsMs: [at, ...laterShifts].map(timeOf),
       isGradual,
     };
   });
@@ -167,27 +169,29 @@ export function changesOf(
   markers: readonly Marker[],
   { requests, isLoadUnknown = false }: ChangesOptions = {},
 ): LevelShift[] {
-  const blurMs = Math.max(BLUR_MS, 2 * timeline.stepMs);
+  const uncertaintyMs = Math.max(INCIDENT_GAP_MS, 2 * timeline.stepMs);
   const events = [...eventMarkers(summary.events), ...markers];
-  const beginnings = [...eventMarkers(summary.events.filter(({ spans }) => spans?.[0]?.is !== 'end')), ...markers];
+  const startMarkers = [...eventMarkers(summary.events.filter(({ spans }) => spans?.[0]?.is !== 'end')), ...markers];
   const nearestTo = ({ change }: Finding): Marker | null => {
     const atMs = change.atMs + timeline.stepMs / 2;
     // Media quality is scored every five seconds, so a short fault can end before its effect appears.
-    return (change.isWorse ? nearestMarker(beginnings, atMs, blurMs) : null) ?? nearestMarker(events, atMs, 2 * timeline.stepMs);
+    return (change.isWorse ? nearestMarker(startMarkers, atMs, uncertaintyMs) : null) ?? nearestMarker(events, atMs, 2 * timeline.stepMs);
   };
-  const beginsWith = (one: Finding, other: Finding): boolean => other.momentsMs.some((atMs) => Math.abs(atMs - one.change.atMs) <= blurMs);
-  const isSameIncident = (one: Finding, other: Finding): boolean => {
-    if (one.change.what === other.change.what && one.change.isWorse === other.change.isWorse) return false;
-    if (beginsWith(one, other) || beginsWith(other, one)) return true;
-    if (one.isGradual || other.isGradual) return one.change.aspect === other.change.aspect;
-    const event = nearestTo(one);
+  const beginsWith = (subject: Finding, other: Finding): boolean =>
+    other.momentsMs.some((atMs) => Math.abs(atMs - subject.change.atMs) <= uncertaintyMs);
+  const isSameIncident = (subject: Finding, other: Finding): boolean => {
+    if (subject.change.what === other.change.what && subject.change.isWorse === other.change.isWorse) return false;
+    if (beginsWith(subject, other) || beginsWith(other, subject)) return true;
+    if (subject.isGradual || other.isGradual) return subject.change.aspect === other.change.aspect;
+    const event = nearestTo(subject);
     return event?.kind === 'fault' && event.atMs === nearestTo(other)?.atMs;
   };
   const findings: Finding[] = [];
   for (const series of watchedSeriesOf(summary, timeline, isLoadUnknown)) findings.push(...findingsOf(series, timeline));
-  const ofRequests = requests === undefined ? [] : requestSeriesOf(summary, requests).flatMap((series) => findingsOf(series, requests));
+  const requestFindings =
+    requests === undefined ? [] : requestSeriesOf(summary, requests).flatMap((series) => findingsOf(series, requests));
   // A change in a whole group is not attributed to one of its requests.
-  findings.push(...ofRequests.filter((finding) => !findings.some((other) => isSameIncident(finding, other))));
+  findings.push(...requestFindings.filter((finding) => !findings.some((other) => isSameIncident(finding, other))));
   const reported: Finding[] = [];
   for (const finding of findings.sort((left, right) => right.weight - left.weight))
     if (reported.length < CHANGES_MAX && !reported.some((other) => isSameIncident(finding, other))) reported.push(finding);

@@ -56,8 +56,8 @@ function addMeetings(details: WindowDetails, node: string, startMs: number, row:
   addBits(details.poorByGroup, group, poor);
   for (const { meeting, media, score } of scoresOfRow(row)) {
     const key = lowestKey(meeting, media);
-    const known = details.lowest.get(key);
-    if (known === undefined || (score - known.score || startMs - known.startMs) < 0) details.lowest.set(key, { score, startMs });
+    const previous = details.lowest.get(key);
+    if (previous === undefined || (score - previous.score || startMs - previous.startMs) < 0) details.lowest.set(key, { score, startMs });
   }
 }
 
@@ -71,8 +71,8 @@ export function addWindowDetails(details: WindowDetails, node: string, window: W
   for (const series of window.series) if (series.metric === SESSION_ROW.meetings) addMeetings(details, node, window.startMs, series);
   if (window.load.length === 0) return;
   const second = Math.floor(window.startMs / 1000);
-  const known = health.get(second);
-  const highest = HEALTH.map(({ read }, index) => Math.max(known?.[index] ?? 0, read(window.health)));
+  const previous = health.get(second);
+  const highest = HEALTH.map(({ read }, index) => Math.max(previous?.[index] ?? 0, read(window.health)));
   health.set(second, highest);
 }
 
@@ -81,11 +81,11 @@ export function nodeNamesOf({ nodes }: Summary, ids: ReadonlySet<string>): strin
   return nodes.flatMap(({ node, name }) => (ids.has(node) ? name : [])).sort();
 }
 
-function ranked<T extends Omit<FailureRow, 'name'>>(parts: readonly T[], nameOf: (part: T) => string | undefined): FailureRow[] {
-  const rows = [...Map.groupBy(parts, (part) => nameOf(part) || 'unknown')].map(([name, same]) => ({
+function rankFailures<T extends Omit<FailureRow, 'name'>>(parts: readonly T[], nameOf: (part: T) => string | undefined): FailureRow[] {
+  const rows = [...Map.groupBy(parts, (part) => nameOf(part) || 'unknown')].map(([name, members]) => ({
     name,
-    target: same.reduce((sum, { target }) => sum + target, 0),
-    generator: same.reduce((sum, { generator }) => sum + generator, 0),
+    target: members.reduce((sum, { target }) => sum + target, 0),
+    generator: members.reduce((sum, { generator }) => sum + generator, 0),
   }));
   return rows.sort((left, right) => right.target + right.generator - left.target - left.generator || (left.name < right.name ? -1 : 1));
 }
@@ -94,10 +94,10 @@ export function failuresOf({ nodes, load }: Summary, { errors }: Aggregate, { er
   const causes = [...errors.values()].map(({ cause, group, side, count }) => ({ cause, group, target: 0, generator: 0, [side]: count }));
   const nodeErrors = [...errorsByNode].map(([id, counts]) => ({ ...counts, node: nodes.find(({ node }) => node === id) }));
   return {
-    byCause: ranked(causes, ({ cause }) => cause),
-    byType: ranked(causes, ({ group }) => load.groups.find((each) => each.group === group)?.type),
-    byRegion: nodes.some(({ labels }) => labels.region !== undefined) ? ranked(nodeErrors, ({ node }) => node?.labels.region) : [],
-    byNode: ranked(nodeErrors, ({ node }) => node?.name),
+    byCause: rankFailures(causes, ({ cause }) => cause),
+    byType: rankFailures(causes, ({ group }) => load.groups.find((entry) => entry.group === group)?.type),
+    byRegion: nodes.some(({ labels }) => labels.region !== undefined) ? rankFailures(nodeErrors, ({ node }) => node?.labels.region) : [],
+    byNode: rankFailures(nodeErrors, ({ node }) => node?.name),
   };
 }
 
@@ -110,7 +110,7 @@ export function generatorSeriesOf(
 ): ExternalSeries[] {
   const byPoint = Map.groupBy(health, ([second]) => Math.floor(second / stepS));
   return HEALTH.map(({ name, unit }, index) => {
-    const values = keys.map((key) => byPoint.get(key)?.reduce((most, [, highest]) => Math.max(most, highest[index] ?? 0), 0) ?? null);
+    const values = keys.map((key) => byPoint.get(key)?.reduce((max, [, highest]) => Math.max(max, highest[index] ?? 0), 0) ?? null);
     return { name, tags: {}, unit, atMs, values };
   });
 }
@@ -119,12 +119,12 @@ export function generatorSeriesOf(
 export function clustersOf<T>(
   items: readonly T[],
   positionOf: (item: T) => number,
-  apart: number,
+  gapMax: number,
 ): { from: number; to: number; items: T[] }[] {
   const rows: { from: number; to: number; items: T[] }[] = [];
   for (const item of items.toSorted((left, right) => positionOf(left) - positionOf(right))) {
     const [position, last] = [positionOf(item), rows.at(-1)];
-    if (last === undefined || position - last.to > apart) rows.push({ from: position, to: position, items: [item] });
+    if (last === undefined || position - last.to > gapMax) rows.push({ from: position, to: position, items: [item] });
     else {
       last.to = position;
       last.items.push(item);

@@ -16,7 +16,7 @@ type Columns = { readonly metric: string; readonly group: string } & Partial<
 
 /** Yields one row for each combination of point, metric and group that has a value. */
 export function* csvLines({ timeline, tainted }: Analysis): Generator<string> {
-  const all: Columns[] = [
+  const allColumns: Columns[] = [
     ...timeline.groups.flatMap(({ group, active, planned = [] }) => [
       { metric: METRIC.planned, group, level: planned },
       { metric: METRIC.active, group, level: active },
@@ -32,7 +32,7 @@ export function* csvLines({ timeline, tainted }: Analysis): Generator<string> {
   yield 'at_s,metric,group,per_s,p50,p95,p99,max,share,level,tainted';
   for (const [index, atMs] of timeline.atMs.entries()) {
     const isTainted = tainted.some(({ fromMs, toMs }) => fromMs < atMs + timeline.stepMs && toMs - 1000 >= atMs);
-    for (const columns of all) {
+    for (const columns of allColumns) {
       const values = STATISTICS.map((name) => columns[name]?.[index] ?? '');
       if (values.every((value) => value === '')) continue;
       yield [atMs / 1000, csvField(columns.metric), csvField(columns.group), ...values, Number(isTainted)].join(',');
@@ -42,11 +42,11 @@ export function* csvLines({ timeline, tainted }: Analysis): Generator<string> {
 
 const COMPRESSED_COOKIE = 0x1c849314;
 
-function wrapped(deflated: Uint8Array): string {
-  const head = new DataView(new ArrayBuffer(8));
-  head.setInt32(0, COMPRESSED_COOKIE);
-  head.setInt32(4, deflated.length);
-  return btoa(Array.from(joinBytes([new Uint8Array(head.buffer), deflated]), (byte) => String.fromCharCode(byte)).join(''));
+function encodeCompressed(deflated: Uint8Array): string {
+  const header = new DataView(new ArrayBuffer(8));
+  header.setInt32(0, COMPRESSED_COOKIE);
+  header.setInt32(4, deflated.length);
+  return btoa(Array.from(joinBytes([new Uint8Array(header.buffer), deflated]), (byte) => String.fromCharCode(byte)).join(''));
 }
 
 /** `deflate` must produce the zlib format (RFC 1950). */
@@ -71,7 +71,7 @@ export function* hlogLines(
       const tag = rollup.replace('\u001f', '/').replaceAll(/[\s,=%]/g, encodeURIComponent);
       const values = [(key - first) * stepS, stepS, histogram.maxUnits / UNITS_PER_VALUE].map((value) => value.toFixed(3));
       // Other tools do not support histogram layers.
-      yield [`Tag=${tag}`, ...values, wrapped(deflate(encodeHistogram({ ...histogram, layers: null })))].join(',');
+      yield [`Tag=${tag}`, ...values, encodeCompressed(deflate(encodeHistogram({ ...histogram, layers: null })))].join(',');
     }
   }
 }

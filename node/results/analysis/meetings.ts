@@ -20,17 +20,17 @@ interface MeetingFacts {
   readonly t0SwarmMs: number;
 }
 
-function* meetingsIn(bits: bigint): Generator<number> {
+function* meetingsOfBits(bits: bigint): Generator<number> {
   const digits = bits.toString(2);
   for (let at = digits.indexOf('1'); at >= 0; at = digits.indexOf('1', at + 1)) yield digits.length - 1 - at;
 }
 
-const isIn = (meeting: number, bits = 0n): boolean => (bits & (1n << BigInt(meeting))) !== 0n;
-const namesIn = (meeting: number, byName: ReadonlyMap<string, bigint>): string[] =>
-  [...byName.keys()].filter((name) => isIn(meeting, byName.get(name))).sort();
+const hasMeeting = (meeting: number, bits = 0n): boolean => (bits & (1n << BigInt(meeting))) !== 0n;
+const namesWithMeeting = (meeting: number, byName: ReadonlyMap<string, bigint>): string[] =>
+  [...byName.keys()].filter((name) => hasMeeting(meeting, byName.get(name))).sort();
 
 /** Marks `poor` at every point that a poor scoring interval covers, not only at its end. */
-function backdated({ points, timeline: { atMs } }: MeetingFacts): MeetingFacts['points'] {
+function backdatePoorMedia({ points, timeline: { atMs } }: MeetingFacts): MeetingFacts['points'] {
   return points.map((point, index) => {
     const untilMs = (atMs[index] ?? 0) + SCORING_INTERVAL_MS;
     let poor = 0n;
@@ -40,8 +40,8 @@ function backdated({ points, timeline: { atMs } }: MeetingFacts): MeetingFacts['
 }
 
 /** Returns the total duration and the periods. `items` are timeline points. */
-function timeOf(meeting: number, what: keyof MeetingBits, { points, timeline: { atMs, stepMs } }: MeetingFacts) {
-  const indexes = [...points.keys()].filter((index) => isIn(meeting, points[index]?.[what]));
+function periodsOf(meeting: number, field: keyof MeetingBits, { points, timeline: { atMs, stepMs } }: MeetingFacts) {
+  const indexes = [...points.keys()].filter((index) => hasMeeting(meeting, points[index]?.[field]));
   const rows = clustersOf(indexes, (index) => atMs[index] ?? 0, stepMs).slice(0, SPANS_MAX);
   return {
     sumMs: indexes.length * stepMs,
@@ -58,11 +58,11 @@ function lowestOf(meeting: number, { details, t0SwarmMs }: MeetingFacts): PoorMe
 
 function mediaOf(meeting: number, facts: MeetingFacts): PoorMedia {
   const { summary, details } = facts;
-  const { sumMs, spans } = timeOf(meeting, 'poor', facts);
+  const { sumMs, spans } = periodsOf(meeting, 'poor', facts);
   return {
     poorMs: sumMs,
-    groups: namesIn(meeting, details.poorByGroup),
-    nodes: nodeNamesOf(summary, new Set(namesIn(meeting, details.poorByNode))),
+    groups: namesWithMeeting(meeting, details.poorByGroup),
+    nodes: nodeNamesOf(summary, new Set(namesWithMeeting(meeting, details.poorByNode))),
     lowest: lowestOf(meeting, facts),
     spans: spans.map(({ fromMs, toMs }) => ({ fromMs, toMs })),
   };
@@ -70,17 +70,17 @@ function mediaOf(meeting: number, facts: MeetingFacts): PoorMedia {
 
 function rowOf(meeting: number, facts: MeetingFacts): MeetingRow {
   const { summary, timeline, details } = facts;
-  const groups = namesIn(meeting, details.hitByGroup);
+  const groups = namesWithMeeting(meeting, details.hitByGroup);
   const causes = (timeline.causes ?? []).filter(({ group }) => groups.includes(group));
-  const troubled = timeOf(meeting, 'hit', facts);
+  const errorPeriods = periodsOf(meeting, 'hit', facts);
   const media = mediaOf(meeting, facts);
   return {
     meeting,
-    heldMs: timeOf(meeting, 'held', facts).sumMs,
-    troubledMs: troubled.sumMs,
+    heldMs: periodsOf(meeting, 'held', facts).sumMs,
+    troubledMs: errorPeriods.sumMs,
     groups,
-    nodes: nodeNamesOf(summary, new Set(namesIn(meeting, details.hitByNode))),
-    troubles: troubled.spans.map(({ fromMs, toMs, items }) => {
+    nodes: nodeNamesOf(summary, new Set(namesWithMeeting(meeting, details.hitByNode))),
+    troubles: errorPeriods.spans.map(({ fromMs, toMs, items }) => {
       const concurrent = causes.filter(({ perS }) => items.some((index) => (perS[index] ?? 0) > 0));
       return { fromMs, toMs, causes: [...new Set(concurrent.map(({ cause }) => cause))] };
     }),
@@ -88,14 +88,15 @@ function rowOf(meeting: number, facts: MeetingFacts): MeetingRow {
   };
 }
 
-function pointsByMeeting(what: keyof MeetingBits, { points }: MeetingFacts): Map<number, number> {
+function pointsByMeeting(field: keyof MeetingBits, { points }: MeetingFacts): Map<number, number> {
   const counts = new Map<number, number>();
-  for (const point of points) for (const meeting of meetingsIn(point?.[what] ?? 0n)) counts.set(meeting, (counts.get(meeting) ?? 0) + 1);
+  for (const point of points)
+    for (const meeting of meetingsOfBits(point?.[field] ?? 0n)) counts.set(meeting, (counts.get(meeting) ?? 0) + 1);
   return counts;
 }
 
-export function meetingsOf(recorded: MeetingFacts): MeetingAnalysis {
-  const facts = { ...recorded, points: backdated(recorded) };
+export function analyzeMeetings(recorded: MeetingFacts): MeetingAnalysis {
+  const facts = { ...recorded, points: backdatePoorMedia(recorded) };
   const hit = pointsByMeeting('hit', facts);
   const poor = pointsByMeeting('poor', facts);
   const severities = new Map(hit);
@@ -103,9 +104,11 @@ export function meetingsOf(recorded: MeetingFacts): MeetingAnalysis {
     const depth = Math.max(0, ...lowestOf(meeting, facts).map(({ media, score }) => POOR_SCORE_BELOW[media] - score));
     severities.set(meeting, (hit.get(meeting) ?? 0) + count * (1 + depth));
   }
-  const worst = [...severities].sort(([left, leftHarm], [right, rightHarm]) => rightHarm - leftHarm || left - right).slice(0, WORST_MAX);
+  const worst = [...severities]
+    .sort(([left, leftSeverity], [right, rightSeverity]) => rightSeverity - leftSeverity || left - right)
+    .slice(0, WORST_MAX);
   return {
-    held: [...meetingsIn(facts.points.reduce((all, point) => all | (point?.held ?? 0n), 0n))].length,
+    held: [...meetingsOfBits(facts.points.reduce((all, point) => all | (point?.held ?? 0n), 0n))].length,
     troubled: hit.size,
     ...(poor.size > 0 && { poor: poor.size }),
     worst: worst.map(([meeting]) => rowOf(meeting, facts)),

@@ -4,7 +4,7 @@
 
 import { highestNumber } from '../../base/number-set.ts';
 import type { Window } from '../../stats/stats-types.ts';
-import { formatBytes, formatDuration, plural } from '../../stats/units.ts';
+import { formatBytes, formatElapsed, plural } from '../../stats/units.ts';
 import { type Aggregate, hasWindow } from '../aggregate/aggregate.ts';
 import type { MissingData } from '../schemas/analysis-types.ts';
 import type { IntegritySummary, Summary } from '../schemas/summary-types.ts';
@@ -25,7 +25,7 @@ export interface DataProblems {
 
 /** Regular corrections of swarm time are smaller than this. */
 export const CLOCK_SLACK_MS = 2000;
-const SENTENCES_MAX = 200;
+const ENTRIES_MAX = 200;
 
 export const createDataProblems = (): DataProblems => ({
   damagedBytes: 0,
@@ -64,7 +64,7 @@ function gapOf(
   { summary, aggregate, flaws, t0SwarmMs }: RunForAnalysis,
   { node, name, from, seconds, isPart }: IntegritySummary['gaps'][number],
 ): MissingData {
-  const length = seconds === null ? 'from its last window on' : `for ${formatDuration(seconds * 1000)}`;
+  const length = seconds === null ? 'from its last window on' : `for ${formatElapsed(seconds * 1000)}`;
   const text = `${isPart ? 'some' : 'the'} measurements of ${name} are missing ${length}`;
   const totals = aggregate.nodes.get(node);
   if (totals === undefined || summary.run.durationMs === 0) return withoutTime(text);
@@ -75,7 +75,7 @@ function gapOf(
 
 /** Returns the problems with the stored files, which the summary does not report. */
 export function describeDataProblems({ summary, flaws, factsFlaw, t0SwarmMs }: RunForAnalysis): MissingData[] {
-  const nameOf = (node: string): string => summary.nodes.find((each) => each.node === node)?.name ?? node;
+  const nameOf = (node: string): string => summary.nodes.find((entry) => entry.node === node)?.name ?? node;
   const { damagedBytes, unreadable, foreign, untimely, leaps } = flaws;
   const texts = [
     factsFlaw !== null && factsFlaw,
@@ -86,31 +86,31 @@ export function describeDataProblems({ summary, flaws, factsFlaw, t0SwarmMs }: R
       .sort()
       .map(
         ([node, count]) =>
-          `the clock of ${nameOf(node)} was wrong for ${formatDuration(count * 1000)}: that data is in the totals, but not in the charts`,
+          `the clock of ${nameOf(node)} was wrong for ${formatElapsed(count * 1000)}: that data is in the totals, but not in the charts`,
       ),
   ];
   const jumps = [...leaps].sort().map(([node, { atMs, byMs }]) => ({
-    text: `the clock of ${nameOf(node)} jumped ${byMs > 0 ? 'ahead' : 'back'} by ${formatDuration(Math.abs(byMs))}`,
+    text: `the clock of ${nameOf(node)} jumped ${byMs > 0 ? 'ahead' : 'back'} by ${formatElapsed(Math.abs(byMs))}`,
     fromMs: Math.round(atMs + Math.min(0, byMs) - t0SwarmMs),
     toMs: Math.round(atMs + Math.max(0, byMs) - t0SwarmMs),
   }));
   return [...texts.filter((text) => text !== false).map(withoutTime), ...jumps];
 }
 
-export function missingOf(run: RunForAnalysis): MissingData[] {
-  const { integrity, artifacts, run: about } = run.summary;
+export function missingDataOf(run: RunForAnalysis): MissingData[] {
+  const { integrity, artifacts, run: runInfo } = run.summary;
   const texts = [
-    about.madeAloneBy !== undefined && `these are only the measurements of ${about.madeAloneBy}`,
+    runInfo.madeAloneBy !== undefined && `these are only the measurements of ${runInfo.madeAloneBy}`,
     integrity.overflow.timeline > 0 && 'the run has more metrics and groups than the timeline keeps: some have totals only',
     integrity.windowsTainted > run.aggregate.tainted.length &&
       `only ${plural(run.aggregate.tainted.length, 'tainted window')} are shown on the timeline`,
   ];
-  const all = [
+  const entries = [
     ...texts.filter((text) => text !== false).map(withoutTime),
     ...describeDataProblems(run),
     ...integrity.gaps.map((gap) => gapOf(run, gap)),
     ...(artifacts?.gaps ?? []).map(({ name, what, detail }) => withoutTime(`artifacts of ${name}, ${what}: ${detail}`)),
   ];
-  const moreCount = all.length - SENTENCES_MAX;
-  return moreCount > 0 ? [...all.slice(0, SENTENCES_MAX), withoutTime(`and ${plural(moreCount, 'more gap')}`)] : all;
+  const moreCount = entries.length - ENTRIES_MAX;
+  return moreCount > 0 ? [...entries.slice(0, ENTRIES_MAX), withoutTime(`and ${plural(moreCount, 'more gap')}`)] : entries;
 }

@@ -14,9 +14,9 @@ export const SCORING_INTERVAL_MS = 5000;
 
 const MEDIA = /^([a-z0-9]+_rtp|webrtc|hls)_(lost|loss|unrepaired|frozen|freeze_|stall|jitter|rtt|bitrate|frame_|latency|gap)/;
 
-type Measured = Pick<MetricSummary, 'metric' | 'kind' | 'unit'>;
+type MetricInfo = Pick<MetricSummary, 'metric' | 'kind' | 'unit'>;
 
-export const isMedia = ({ metric, unit }: Measured): boolean => unit === 'mos' || MEDIA.test(metric);
+export const isMediaMetric = ({ metric, unit }: MetricInfo): boolean => unit === 'mos' || MEDIA.test(metric);
 
 /** Returns the mean of a trend, or the ratio of a rate. */
 function meanOver(points: readonly (TimelinePoint | undefined)[], rollup: string): number | null {
@@ -28,14 +28,19 @@ function meanOver(points: readonly (TimelinePoint | undefined)[], rollup: string
 }
 
 /** Returns one series for each group of each media trend and rate. `keys` are the timeline points to show, in ascending order. */
-export function qualityOf(metrics: readonly Measured[], timeline: Timeline, keys: readonly number[], t0SwarmMs: number): ExternalSeries[] {
+export function qualityOf(
+  metrics: readonly MetricInfo[],
+  timeline: Timeline,
+  keys: readonly number[],
+  t0SwarmMs: number,
+): ExternalSeries[] {
   const stepMs = timeline.stepS * 1000;
   const width = Math.ceil(SCORING_INTERVAL_MS / stepMs);
   const intervals = [...Map.groupBy(keys, (key) => Math.floor((key - keys[0]!) / width)).values()];
   const atMs = intervals.map((interval) => Math.round((interval[0]! + interval.length / 2) * stepMs - t0SwarmMs));
   const points = intervals.map((interval) => interval.map((key) => timeline.points.get(key)));
-  const shown = metrics.filter((one) => isMedia(one) && (one.kind === 'trend' || one.kind === 'rate'));
-  return shown.flatMap(({ metric, kind, unit }) => {
+  const mediaMetrics = metrics.filter((candidate) => isMediaMetric(candidate) && (candidate.kind === 'trend' || candidate.kind === 'rate'));
+  return mediaMetrics.flatMap(({ metric, kind, unit }) => {
     const prefix = rollupKey(metric, '');
     const rollups = [...timeline.rollups].filter((rollup) => rollup.startsWith(prefix)).sort();
     return rollups.map((rollup) => ({

@@ -72,21 +72,21 @@ export const isOutsideRunTime = (window: Window, { fromMs, toMs }: AnalysisPerio
 export function withoutLosingClaims(aggregate: Aggregate, node: string, window: Window): Window {
   const losers = window.load.filter((load) => !hasWon(aggregate, node, load));
   if (losers.length === 0) return window;
-  const counts = ({ group }: { readonly group?: string }): boolean => losers.every((loser) => loser.group !== group);
-  const series = window.series.filter(({ tags }) => counts(tags));
-  return { ...window, series, errors: window.errors.filter(counts), load: window.load.filter(counts) };
+  const isCounted = ({ group }: { readonly group?: string }): boolean => losers.every((loser) => loser.group !== group);
+  const series = window.series.filter(({ tags }) => isCounted(tags));
+  return { ...window, series, errors: window.errors.filter(isCounted), load: window.load.filter(isCounted) };
 }
 
 /**
  * Collects the additional data from the window that was just added to the aggregate. Returns the part of the window
  * that watchers receive.
  */
-export function collectWindowData(aggregation: RunAggregation, node: string, window: Window, possible: AnalysisPeriod): Window {
+export function collectWindowData(aggregation: RunAggregation, node: string, window: Window, loadPeriod: AnalysisPeriod): Window {
   const { aggregate, flaws, premises } = aggregation;
   const { startMs, durationMs } = window;
   aggregation.windows += 1;
   recordRules(premises, aggregate.init, node, window);
-  if (isOutsideRunTime(window, possible)) flaws.untimely.set(node, (flaws.untimely.get(node) ?? 0) + 1);
+  if (isOutsideRunTime(window, loadPeriod)) flaws.untimely.set(node, (flaws.untimely.get(node) ?? 0) + 1);
   else if (hasLoad(window)) {
     recordWindowTimes(flaws, aggregate, node, window);
     recordLoadTimes(premises, window);

@@ -39,9 +39,9 @@ export function parseStoreAddress(text: string): Result<StoreAddress> {
   return ok({ kind: 's3', bucket, prefix: prefix === '' ? '' : `${prefix}/` });
 }
 
-const badAddress = (text: string, why: string, hint: string): Problem => ({
+const badAddress = (text: string, reason: string, hint: string): Problem => ({
   code: 'QUILT_STORE_ADDRESS',
-  message: `'${text}' is not a valid artifact store: ${why}`,
+  message: `'${text}' is not a valid artifact store: ${reason}`,
   hint,
 });
 
@@ -60,10 +60,10 @@ export function validateKey(key: string): string | null {
  * =XX, so that no two paths map to the same key.
  */
 export function pathToKey(path: string): string {
-  const escaped = (text: string): string =>
+  const escapeBytes = (text: string): string =>
     [...Buffer.from(text)].map((byte) => `=${byte.toString(16).toUpperCase().padStart(2, '0')}`).join('');
   return path
     .split('/')
-    .map((segment) => segment.replaceAll(/[^A-Za-z0-9._@+-]+|^\./g, escaped))
+    .map((segment) => segment.replaceAll(/[^A-Za-z0-9._@+-]+|^\./g, escapeBytes))
     .join('/');
 }

@@ -74,7 +74,7 @@ export interface ArtifactCollector {
   finish(signal: AbortSignal): Promise<CollectorResult>;
 }
 
-const LIMITS: CollectorLimits = {
+const DEFAULT_LIMITS: CollectorLimits = {
   segmentBytes: 64 * 1024 * 1024,
   ageMsMax: 30_000,
   spoolBytesMax: 1024 * 1024 * 1024,
@@ -89,18 +89,18 @@ const LEDGER_NAME = 'ledger.jsonl';
  * Separate folders, because crash recovery differs: a partial segment of a file is rebuilt from the file, but a partial
  * segment of a sink is the only copy.
  */
-const FROM_FILES = 'files';
-const FROM_SINKS = 'sinks';
+const FILE_SEGMENTS_FOLDER = 'files';
+const SINK_SEGMENTS_FOLDER = 'sinks';
 
 /** Throws file system errors for the folder. */
 export async function startCollector(init: ArtifactCollectorInit): Promise<ArtifactCollector> {
-  const limits = { ...LIMITS, ...init.limits };
+  const limits = { ...DEFAULT_LIMITS, ...init.limits };
   const spool = join(init.folder, SPOOL_FOLDER);
   await mkdir(spool, { recursive: true, mode: 0o700 });
   const ledger = await openLedger(join(spool, LEDGER_NAME));
-  const parts = assemble(init, limits, spool, ledger);
-  await recoverSpool(parts, init, ledger.before);
-  return run(init, limits, parts);
+  const components = createComponents(init, limits, spool, ledger);
+  await recoverSpool(components, init, ledger.previousLedger);
+  return runCollector(init, limits, components);
 }
 
 interface CollectorComponents {
@@ -111,16 +111,16 @@ interface CollectorComponents {
   readonly sinks: Map<string, ArtifactSink>;
   readonly segments: Map<string, SealedSegment>;
   readonly compression: SegmentCompression;
-  readonly sealed: (segment: SealedSegment, inode: string, path: string) => Promise<void>;
+  readonly onSegmentSealed: (segment: SealedSegment, inode: string, path: string) => Promise<void>;
   readonly send: (key: string, path: string, file: HashedFile) => void;
-  readonly sinkOf: (path: string) => ArtifactSink;
+  readonly createSink: (path: string) => ArtifactSink;
 }
 
 const sinkInode = (path: string): string => `sink:${path}`;
 
-function assemble(init: ArtifactCollectorInit, limits: CollectorLimits, spool: string, ledger: LedgerFile): CollectorComponents {
+function createComponents(init: ArtifactCollectorInit, limits: CollectorLimits, spool: string, ledger: LedgerFile): CollectorComponents {
   const { store, clock, runId, node, compression = 'zstd' } = init;
-  const segments = new Map(ledger.before.segments);
+  const segments = new Map(ledger.previousLedger.segments);
   const sinks = new Map<string, ArtifactSink>();
   const prefix = nodePrefix(runId, node);
   const uploader = createUploader({
@@ -131,16 +131,16 @@ function assemble(init: ArtifactCollectorInit, limits: CollectorLimits, spool: s
     onNote: init.onNote,
     onProblem: init.onProblem,
     async onConfirmed({ key, path }) {
-      const own = key.slice(prefix.length);
-      await ledger.append({ kind: 'confirmed', key: own });
+      const nodeKey = key.slice(prefix.length);
+      await ledger.append({ kind: 'confirmed', key: nodeKey });
       await rm(path, { force: true });
-      const segment = segments.get(own);
+      const segment = segments.get(nodeKey);
       if (segment !== undefined) await follower.confirmed(segment);
     },
   });
   const send: CollectorComponents['send'] = (key, path, { sizeBytes, sha256 }) =>
     uploader.add({ key: `${prefix}${key}`, path, sizeBytes, sha256 });
-  const sealed: CollectorComponents['sealed'] = async (segment, inode, path) => {
+  const onSegmentSealed: CollectorComponents['onSegmentSealed'] = async (segment, inode, path) => {
     await ledger.append({ kind: 'sealed', inode, ...segment });
     segments.set(segment.key, segment);
     send(segment.key, path, segment);
@@ -148,21 +148,21 @@ function assemble(init: ArtifactCollectorInit, limits: CollectorLimits, spool: s
   const freeBytes = (): number => limits.spoolBytesMax - uploader.counters().waitingBytes;
   const follower = createFileFollower({
     folder: init.folder,
-    spool: join(spool, FROM_FILES),
-    before: ledger.before,
+    spool: join(spool, FILE_SEGMENTS_FOLDER),
+    previousLedger: ledger.previousLedger,
     rules: limits,
     compression,
     filesMax: limits.filesMax,
     freeBytes,
-    onSealed: sealed,
+    onSealed: onSegmentSealed,
     isWanted: init.isWanted ?? isArtifactFile,
     onNote: init.onNote,
     readPacer: createPacer(clock, limits.readBps),
   });
-  const sinkOf = (source: string): ArtifactSink => {
+  const createSink = (source: string): ArtifactSink => {
     const ends = [...segments.values()].filter((segment) => segment.source === source).map(({ toByte }) => toByte);
-    const keyFrom = (fromByte: number): string => segmentKey(source, 0, fromByte, compression);
-    const pathOf = (fromByte: number): string => join(spool, FROM_SINKS, keyFrom(fromByte));
+    const keyAt = (fromByte: number): string => segmentKey(source, 0, fromByte, compression);
+    const pathOf = (fromByte: number): string => join(spool, SINK_SEGMENTS_FOLDER, keyAt(fromByte));
     return createArtifactSink({
       rules: limits,
       compression,
@@ -171,11 +171,11 @@ function assemble(init: ArtifactCollectorInit, limits: CollectorLimits, spool: s
       fromByte: Math.max(0, ...ends),
       pathOf,
       onSealed: (file, fromByte, toByte) =>
-        sealed({ key: keyFrom(fromByte), ...file, source, generation: 0, fromByte, toByte }, sinkInode(source), pathOf(fromByte)),
+        onSegmentSealed({ key: keyAt(fromByte), ...file, source, generation: 0, fromByte, toByte }, sinkInode(source), pathOf(fromByte)),
       onProblem: (error) => init.onNote(`${source}: a segment was lost: ${(error as Error).message}`),
     });
   };
-  return { spool, ledger, uploader, follower, sinks, segments, compression, sealed, send, sinkOf };
+  return { spool, ledger, uploader, follower, sinks, segments, compression, onSegmentSealed, send, createSink };
 }
 
 /**
@@ -183,20 +183,20 @@ function assemble(init: ArtifactCollectorInit, limits: CollectorLimits, spool: s
  * can be rebuilt from their source file.
  */
 async function recoverSpool(
-  { spool, compression, sealed, send }: CollectorComponents,
+  { spool, compression, onSegmentSealed, send }: CollectorComponents,
   { onNote }: ArtifactCollectorInit,
-  before: Ledger,
+  previousLedger: Ledger,
 ): Promise<void> {
-  for (const home of [FROM_FILES, FROM_SINKS]) {
-    const folder = join(spool, home);
+  for (const subfolder of [FILE_SEGMENTS_FOLDER, SINK_SEGMENTS_FOLDER]) {
+    const folder = join(spool, subfolder);
     for (const name of await listFilesRecursively(folder)) {
       const path = join(folder, name);
-      const segment = before.segments.get(name);
-      if (segment !== undefined && !before.confirmed.has(name)) send(name, path, segment);
-      else if (segment !== undefined || home === FROM_FILES) {
-        const isStateOfUpload = name.endsWith('.upload') && before.segments.has(name.slice(0, -'.upload'.length));
-        if (!isStateOfUpload) await rm(path);
-      } else await salvage(folder, name, { compression, sealed, onNote });
+      const segment = previousLedger.segments.get(name);
+      if (segment !== undefined && !previousLedger.confirmed.has(name)) send(name, path, segment);
+      else if (segment !== undefined || subfolder === FILE_SEGMENTS_FOLDER) {
+        const isUploadStateFile = name.endsWith('.upload') && previousLedger.segments.has(name.slice(0, -'.upload'.length));
+        if (!isUploadStateFile) await rm(path);
+      } else await salvage(folder, name, { compression, onSegmentSealed, onNote });
     }
   }
 }
@@ -205,7 +205,11 @@ async function recoverSpool(
 async function salvage(
   folder: string,
   name: string,
-  { compression, sealed, onNote }: Pick<CollectorComponents, 'compression' | 'sealed'> & Pick<ArtifactCollectorInit, 'onNote'>,
+  {
+    compression,
+    onSegmentSealed,
+    onNote,
+  }: Pick<CollectorComponents, 'compression' | 'onSegmentSealed'> & Pick<ArtifactCollectorInit, 'onNote'>,
 ): Promise<void> {
   const file = basename(name);
   const key = join(dirname(name), file.startsWith('.') ? file.slice(1).replace(/\.open(\.left)?$/, '') : file);
@@ -219,13 +223,13 @@ async function salvage(
   const [, source = '', digits] = found;
   const fromByte = Number(digits);
   onNote(`${source}: recovered ${rawBytes} bytes from a truncated segment`);
-  await sealed({ key, ...hashed, source, generation: 0, fromByte, toByte: fromByte + rawBytes }, sinkInode(source), path);
+  await onSegmentSealed({ key, ...hashed, source, generation: 0, fromByte, toByte: fromByte + rawBytes }, sinkInode(source), path);
 }
 
-function run(init: ArtifactCollectorInit, limits: CollectorLimits, parts: CollectorComponents): ArtifactCollector {
+function runCollector(init: ArtifactCollectorInit, limits: CollectorLimits, components: CollectorComponents): ArtifactCollector {
   const { clock, onNote } = init;
-  const { uploader, follower, sinks, segments, spool } = parts;
-  const ending = new AbortController();
+  const { uploader, follower, sinks, segments, spool } = components;
+  const stopController = new AbortController();
   let cancelTimer: () => void = () => {};
   let scanning: Promise<void> = Promise.resolve();
   let listedMs = clock.nowMs();
@@ -243,21 +247,21 @@ function run(init: ArtifactCollectorInit, limits: CollectorLimits, parts: Collec
     if (uploader.waiting().some((file) => file.path === path)) return;
     const list: NodeFileList = { version: 1, node: init.node, isFinal, segments: [...segments.values()], lostBytes: lostBytes() };
     await writeFile(path, `${JSON.stringify(list)}\n`, { mode: 0o600, flush: true });
-    parts.send(LIST_NAME, path, await hashFile(path, signal));
+    components.send(LIST_NAME, path, await hashFile(path, signal));
   };
 
   const scanOnce = async (): Promise<void> => {
-    await follower.scan(clock.nowMs(), false, ending.signal);
+    await follower.scan(clock.nowMs(), false, stopController.signal);
     for (const sink of sinks.values()) await sink.tick();
     // Upload an interim list in case the node dies.
     if (segments.size > listedCount && clock.nowMs() - listedMs >= limits.ageMsMax) {
       listedMs = clock.nowMs();
       listedCount = segments.size;
-      await sendList(false, ending.signal).catch((error) => onNote(`artifacts: ${error.message}`));
+      await sendList(false, stopController.signal).catch((error) => onNote(`artifacts: ${error.message}`));
     }
   };
   const schedule = (): void => {
-    if (ending.signal.aborted) return;
+    if (stopController.signal.aborted) return;
     cancelTimer = clock.after(limits.scanMs, () => {
       scanning = scanOnce().finally(schedule);
     });
@@ -267,13 +271,13 @@ function run(init: ArtifactCollectorInit, limits: CollectorLimits, parts: Collec
   return {
     sink(path) {
       assert(validateKey(path) === null, `a sink name must be a valid key: ${path}`);
-      const sink = sinks.get(path) ?? parts.sinkOf(path);
+      const sink = sinks.get(path) ?? components.createSink(path);
       sinks.set(path, sink);
       return sink;
     },
     counters,
     async finish(signal) {
-      ending.abort();
+      stopController.abort();
       cancelTimer();
       await scanning;
       for (const sink of sinks.values()) await sink.close();
@@ -290,7 +294,7 @@ function run(init: ArtifactCollectorInit, limits: CollectorLimits, parts: Collec
         });
       await uploader.idle(signal);
       await uploader.stop();
-      await parts.ledger.close();
+      await components.ledger.close();
       const remaining = uploader.waiting();
       return { isComplete: isListed && remaining.length === 0 && follower.counters().troubledFiles === 0, remaining, counters: counters() };
     },

@@ -42,7 +42,7 @@ export interface FetchedRun {
 const NAMES_MAX = 5_000;
 
 /** Lists the names directly below `prefix`, with one request per name that skips the keys below it. */
-async function namesBelow(store: ArtifactStore, prefix: string, signal: AbortSignal): Promise<StoreResult<readonly string[]>> {
+async function listNamesBelow(store: ArtifactStore, prefix: string, signal: AbortSignal): Promise<StoreResult<readonly string[]>> {
   const names: string[] = [];
   for (let after = ''; names.length < NAMES_MAX; ) {
     const page = await store.list(prefix, after, signal, 1);
@@ -58,25 +58,25 @@ async function namesBelow(store: ArtifactStore, prefix: string, signal: AbortSig
 }
 
 export const listStoredRuns = (store: ArtifactStore, signal: AbortSignal): Promise<StoreResult<readonly string[]>> =>
-  namesBelow(store, '', signal);
+  listNamesBelow(store, '', signal);
 
 export async function fetchRun(request: FetchRunRequest): Promise<StoreResult<FetchedRun>> {
   const { store, runId, isWanted, signal } = request;
-  const nodes = await namesBelow(store, `${runId}/`, signal);
+  const nodes = await listNamesBelow(store, `${runId}/`, signal);
   if (!nodes.ok) return nodes;
   const lists = await fetchNodeLists({ store, runId, roster: nodes.value, signal });
   if (!lists.ok) return lists;
   const files: FetchedFile[] = [];
   for (const [node, { segments }] of lists.value) {
-    const wanted = Map.groupBy(
+    const segmentsByFile = Map.groupBy(
       segments.filter(({ source }) => isWanted(source, node)),
       ({ source, generation }) => `${source}#${String(generation).padStart(8, '0')}`,
     );
-    for (const [, ofFile] of [...wanted].sort(([one], [other]) => (one < other ? -1 : 1))) {
+    for (const [, fileSegments] of [...segmentsByFile].sort(([left], [right]) => (left < right ? -1 : 1))) {
       const path = join(request.folder, `source-${files.length}`);
-      const fetched = await fetchFile(request, node, ofFile, path);
+      const fetched = await fetchFile(request, node, fileSegments, path);
       if (!fetched.ok) return fetched;
-      const { source, generation } = ofFile[0] as SealedSegment;
+      const { source, generation } = fileSegments[0] as SealedSegment;
       files.push({ node, source, generation, path, isComplete: fetched.value });
     }
   }
@@ -90,16 +90,16 @@ async function fetchFile(
   segments: readonly SealedSegment[],
   path: string,
 ): Promise<StoreResult<boolean>> {
-  const packed = `${path}.packed`;
+  const compressedPath = `${path}.packed`;
   let end = 0;
-  for (const segment of [...segments].sort((one, other) => one.fromByte - other.fromByte)) {
+  for (const segment of [...segments].sort((left, right) => left.fromByte - right.fromByte)) {
     if (segment.fromByte !== end) return storeOk(false);
-    const got = await store.getFile(`${nodePrefix(runId, node)}${segment.key}`, packed, signal);
-    if (!got.ok && ['not-found', 'corrupt', 'invalid'].includes(got.problems[0]?.cause ?? '')) return storeOk(false);
-    if (!got.ok) return got;
-    const unpack = segment.key.endsWith('.gz') ? createGunzip() : createZstdDecompress();
-    await pipeline(createReadStream(packed), unpack, createWriteStream(path, { flags: 'a', mode: 0o600 }), { signal });
-    await rm(packed);
+    const download = await store.getFile(`${nodePrefix(runId, node)}${segment.key}`, compressedPath, signal);
+    if (!download.ok && ['not-found', 'corrupt', 'invalid'].includes(download.problems[0]?.cause ?? '')) return storeOk(false);
+    if (!download.ok) return download;
+    const decompressor = segment.key.endsWith('.gz') ? createGunzip() : createZstdDecompress();
+    await pipeline(createReadStream(compressedPath), decompressor, createWriteStream(path, { flags: 'a', mode: 0o600 }), { signal });
+    await rm(compressedPath);
     end = segment.toByte;
     if ((await stat(path)).size !== end) return storeOk(false);
   }

@@ -7,7 +7,7 @@ import { type FileHandle, open, readdir, rm } from 'node:fs/promises';
 import { join, relative, sep } from 'node:path';
 import { createGcTrigger } from '../../base/gc-trigger.ts';
 import type { Ledger, SealedSegment } from './ledger.ts';
-import type { Pacer } from './pacer.ts';
+import type { UploadPacer } from './pacer.ts';
 import { bytesDue, isRotatedFile, type RotationRules, type SegmentCompression, segmentKey } from './rotation.ts';
 import { openSegment } from './segment-writer.ts';
 import { createFollowedFiles, type FollowedFile } from './sources.ts';
@@ -15,7 +15,7 @@ import { createFollowedFiles, type FollowedFile } from './sources.ts';
 export interface FileFollowerInit {
   readonly folder: string;
   readonly spool: string;
-  readonly before: Ledger;
+  readonly previousLedger: Ledger;
   readonly rules: RotationRules;
   readonly compression: SegmentCompression;
   /** Selects files by their slash-separated path relative to the folder. */
@@ -25,7 +25,7 @@ export interface FileFollowerInit {
   /** Returns the free space in the spool, in bytes. */
   readonly freeBytes: () => number;
   /** Limits the read rate, in uncompressed bits per second, and thus the CPU cost of compression. */
-  readonly readPacer: Pacer;
+  readonly readPacer: UploadPacer;
   readonly onSealed: (segment: SealedSegment, inode: string, path: string) => Promise<void>;
   readonly onNote: (note: string) => void;
 }
@@ -46,31 +46,31 @@ const READ_BYTES = 256 * 1024;
 
 export function createFileFollower(init: FileFollowerInit): FileFollower {
   const { rules, compression } = init;
-  const sources = createFollowedFiles(init.folder, init.before);
+  const sources = createFollowedFiles(init.folder, init.previousLedger);
   let heldBackBytes = 0;
   let filesLeftOut = 0;
   let failedFiles = 0;
 
-  const take = async (source: FollowedFile, bytes: number, signal: AbortSignal): Promise<void> => {
+  const spoolRange = async (source: FollowedFile, bytes: number, signal: AbortSignal): Promise<void> => {
     const fromByte = source.takenBytes;
     const key = segmentKey(source.source, source.generation, fromByte, compression);
     const path = join(init.spool, key);
-    const from = join(init.folder, source.path ?? source.source);
-    const packed = await compressRange(from, { fromByte, bytes, path, compression }, init.readPacer, signal);
+    const sourcePath = join(init.folder, source.path ?? source.source);
+    const compressed = await compressRange(sourcePath, { fromByte, bytes, path, compression }, init.readPacer, signal);
     const { source: name, generation } = source;
     const toByte = fromByte + bytes;
     source.takenBytes = toByte;
-    await init.onSealed({ key, ...packed, source: name, generation, fromByte, toByte }, source.inode, path);
+    await init.onSealed({ key, ...compressed, source: name, generation, fromByte, toByte }, source.inode, path);
   };
 
-  const drop = async (source: FollowedFile): Promise<void> => {
+  const deleteIfUploaded = async (source: FollowedFile): Promise<void> => {
     const { path, sizeBytes, confirmedBytes } = source;
     if (path === null || sizeBytes === 0 || !isRotatedFile(path) || confirmedBytes < sizeBytes) return;
     await rm(join(init.folder, path), { force: true });
     sources.forget(source);
   };
 
-  const takeDue = async (path: string, nowMs: number, isFinal: boolean, signal: AbortSignal): Promise<void> => {
+  const spoolDue = async (path: string, nowMs: number, isFinal: boolean, signal: AbortSignal): Promise<void> => {
     const source = await sources.refresh(path, nowMs);
     if (source === null) return;
     const dueNow = (): number => bytesDue(rules, { ...source, isClosed: isFinal || isRotatedFile(path) }, nowMs);
@@ -79,9 +79,9 @@ export function createFileFollower(init: FileFollowerInit): FileFollower {
         heldBackBytes += source.sizeBytes - source.takenBytes;
         break;
       }
-      await take(source, due, signal);
+      await spoolRange(source, due, signal);
     }
-    await drop(source);
+    await deleteIfUploaded(source);
   };
 
   return {
@@ -93,7 +93,7 @@ export function createFileFollower(init: FileFollowerInit): FileFollower {
       for (const path of paths.slice(0, init.filesMax)) {
         if (signal.aborted) return;
         try {
-          await takeDue(path, nowMs, isFinal, signal);
+          await spoolDue(path, nowMs, isFinal, signal);
         } catch (error) {
           if (signal.aborted) return;
           failedFiles += 1;
@@ -105,7 +105,7 @@ export function createFileFollower(init: FileFollowerInit): FileFollower {
       const source = sources.find(name, generation);
       if (source === undefined) return;
       source.confirmedBytes += toByte - fromByte;
-      await drop(source);
+      await deleteIfUploaded(source);
     },
     counters: () => ({ heldBackBytes, filesLeftOut, troubledFiles: failedFiles }),
   };
@@ -120,28 +120,28 @@ interface Range {
 
 /** Throws if the source is shorter than the range or `signal` aborts. The partial segment is then deleted. */
 async function compressRange(
-  from: string,
+  sourcePath: string,
   { fromByte, bytes, path, compression }: Range,
-  pacer: Pacer,
+  pacer: UploadPacer,
   signal: AbortSignal,
 ): Promise<{ sizeBytes: number; sha256: string }> {
   let file: FileHandle | null = null;
   const segment = await openSegment(path, compression);
   const gcTrigger = createGcTrigger('minor', 8 * MEBIBYTE);
   try {
-    file = await open(from);
+    file = await open(sourcePath);
     // One buffer serves the whole range, because the segment has consumed it by the time `write` resolves.
     const buffer = Buffer.allocUnsafeSlow(Math.min(READ_BYTES, bytes));
-    for (let taken = 0; taken < bytes; ) {
+    for (let readBytes = 0; readBytes < bytes; ) {
       signal.throwIfAborted();
-      const { bytesRead } = await file.read(buffer, 0, Math.min(buffer.length, bytes - taken), fromByte + taken);
+      const { bytesRead } = await file.read(buffer, 0, Math.min(buffer.length, bytes - readBytes), fromByte + readBytes);
       if (bytesRead === 0) break;
       await pacer.take(bytesRead, signal);
       await segment.write(buffer.subarray(0, bytesRead));
-      taken += bytesRead;
+      readBytes += bytesRead;
       gcTrigger.addGarbage(bytesRead);
     }
-    if (segment.rawBytes() !== bytes) throw new Error(`${from} was truncated while it was being read`);
+    if (segment.rawBytes() !== bytes) throw new Error(`${sourcePath} was truncated while it was being read`);
     return await segment.seal();
   } catch (error) {
     await segment.discard();

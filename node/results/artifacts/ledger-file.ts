@@ -8,7 +8,7 @@ import { formatLedgerLine, type Ledger, type LedgerLine, readLedger } from './le
 
 export interface LedgerFile {
   /** Contents of the ledger when the file was opened. */
-  readonly before: Ledger;
+  readonly previousLedger: Ledger;
   append(line: LedgerLine): Promise<void>;
   close(): Promise<void>;
 }
@@ -29,7 +29,7 @@ export async function openLedger(path: string): Promise<LedgerFile> {
     await file.datasync();
   };
   return {
-    before: readLedger(text),
+    previousLedger: readLedger(text),
     append(line) {
       const written = writing.then(() => write(line));
       // A failed write is reported to its caller and does not block the next one.

@@ -80,7 +80,7 @@ export function isSegment(value: unknown): value is SealedSegment {
   if (typeof value !== 'object' || value === null) return false;
   const { key, sha256, source, sizeBytes, generation, fromByte, toByte } = value as Partial<Record<keyof SealedSegment, unknown>>;
   return (
-    [key, source].every((each) => typeof each === 'string' && each !== '') &&
+    [key, source].every((field) => typeof field === 'string' && field !== '') &&
     /^[0-9a-f]{64}$/.test(String(sha256)) &&
     [sizeBytes, generation, fromByte, toByte].every(isCount)
   );

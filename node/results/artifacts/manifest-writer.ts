@@ -38,12 +38,12 @@ export const auditRunArtifacts = (request: ManifestRequest): Promise<StoreResult
 
 export const writeManifest = (request: ManifestRequest): Promise<StoreResult<ArtifactManifest>> =>
   withTempFolder(async (folder) => {
-    const surveyed = await audit(request, folder);
-    if (!surveyed.ok) return surveyed;
+    const manifest = await audit(request, folder);
+    if (!manifest.ok) return manifest;
     const path = join(folder, MANIFEST_NAME);
-    await writeFile(path, serializeManifest(surveyed.value), { mode: 0o600 });
+    await writeFile(path, serializeManifest(manifest.value), { mode: 0o600 });
     const put = await request.store.putFile(`${request.runId}/${MANIFEST_NAME}`, path, { signal: request.signal });
-    return put.ok ? surveyed : put;
+    return put.ok ? manifest : put;
   });
 
 /** Returns the file list of each node in the roster. Nodes that have not uploaded a list are omitted. */
@@ -61,15 +61,15 @@ async function audit(request: ManifestRequest, folder: string): Promise<StoreRes
   if (!listed.ok) return listed;
   const lists = await readLists(request, listed.value, folder);
   if (!lists.ok) return lists;
-  const held = await hashesOf(request, listed.value, lists.value);
-  if (!held.ok) return held;
-  return storeOk(buildManifest({ runId: request.runId, roster: request.roster, lists: lists.value, held: held.value }));
+  const stored = await fetchHashes(request, listed.value, lists.value);
+  if (!stored.ok) return stored;
+  return storeOk(buildManifest({ runId: request.runId, roster: request.roster, lists: lists.value, stored: stored.value }));
 }
 
-async function withTempFolder<T>(act: (folder: string) => Promise<T>): Promise<T> {
+async function withTempFolder<T>(action: (folder: string) => Promise<T>): Promise<T> {
   const folder = await mkdtemp(join(tmpdir(), 'quilt-manifest-'));
   try {
-    return await act(folder);
+    return await action(folder);
   } finally {
     await rm(folder, { recursive: true, force: true });
   }
@@ -104,10 +104,10 @@ async function readLists(
   for (const node of roster) {
     const key = `${nodePrefix(runId, node)}${LIST_NAME}`;
     if (listed?.has(key) === false) continue;
-    const got = await store.getFile(key, path, signal);
+    const download = await store.getFile(key, path, signal);
     // The list was removed after the listing or is being replaced. The next attempt will find it.
-    if (!got.ok && ['corrupt', 'not-found'].includes(got.problems[0]?.cause ?? '')) continue;
-    if (!got.ok) return got;
+    if (!download.ok && ['corrupt', 'not-found'].includes(download.problems[0]?.cause ?? '')) continue;
+    if (!download.ok) return download;
     const list = parseNodeList(await readFile(path, 'utf8'), node);
     if (list !== null) lists.set(node, list);
   }
@@ -122,28 +122,28 @@ function parseNodeList(text: string, node: string): NodeFileList | null {
     return null;
   }
   const { version, segments, lostBytes, isFinal } = value ?? {};
-  const isWhole =
+  const isValid =
     version === 1 && value.node === node && Array.isArray(segments) && segments.length <= SEGMENTS_MAX && segments.every(isSegment);
-  if (!isWhole || typeof lostBytes !== 'object' || lostBytes === null) return null;
+  if (!isValid || typeof lostBytes !== 'object' || lostBytes === null) return null;
   return { version: 1, node, isFinal: isFinal === true, segments, lostBytes };
 }
 
-async function hashesOf(
+async function fetchHashes(
   { store, runId, signal }: ManifestRequest,
   listed: ReadonlyMap<string, ListedArtifact>,
   lists: ReadonlyMap<string, NodeFileList>,
 ): Promise<StoreResult<ReadonlyMap<string, StoredArtifact>>> {
   const expected = [...lists].flatMap(([node, { segments }]) => segments.map(({ key }) => `${nodePrefix(runId, node)}${key}`));
-  const waiting = expected.filter((key) => listed.has(key));
-  const held = new Map<string, StoredArtifact>();
-  let failed: StoreResult<never> | null = null;
+  const pendingKeys = expected.filter((key) => listed.has(key));
+  const stored = new Map<string, StoredArtifact>();
+  let failure: StoreResult<never> | null = null;
   const headNext = async (): Promise<void> => {
-    for (let key = waiting.pop(); key !== undefined && failed === null; key = waiting.pop()) {
+    for (let key = pendingKeys.pop(); key !== undefined && failure === null; key = pendingKeys.pop()) {
       const head = await store.head(key, signal);
-      if (!head.ok) failed = head;
-      else if (head.value !== null) held.set(key, head.value);
+      if (!head.ok) failure = head;
+      else if (head.value !== null) stored.set(key, head.value);
     }
   };
   await Promise.all(Array.from({ length: CONCURRENT_HEAD_REQUESTS }, headNext));
-  return failed ?? storeOk(held);
+  return failure ?? storeOk(stored);
 }

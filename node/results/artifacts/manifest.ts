@@ -60,16 +60,16 @@ export interface ManifestInput {
   readonly roster: readonly string[];
   readonly lists: ReadonlyMap<string, NodeFileList>;
   /** Stored objects by full key. */
-  readonly held: ReadonlyMap<string, StoredArtifact>;
+  readonly stored: ReadonlyMap<string, StoredArtifact>;
 }
 
-export function buildManifest(facts: ManifestInput): ArtifactManifest {
-  const gaps = facts.roster.flatMap((node) => gapsOfNode(facts, node));
-  const lists = [...facts.lists.values()];
+export function buildManifest(input: ManifestInput): ArtifactManifest {
+  const gaps = input.roster.flatMap((node) => gapsOfNode(input, node));
+  const lists = [...input.lists.values()];
   const segments = lists.flatMap((list) => list.segments);
   return {
     version: 1,
-    runId: facts.runId,
+    runId: input.runId,
     nodes: Object.fromEntries(lists.map((list) => [list.node, { isFinal: list.isFinal, segments: list.segments }])),
     fileCount: segments.length,
     totalBytes: segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
@@ -89,7 +89,7 @@ export function artifactsSummary(store: string, manifest: ArtifactManifest, name
   return { store, files: fileCount, bytes: totalBytes, gaps: shown, gapsLeftOut: gapsLeftOut + gaps.length - shown.length, problem };
 }
 
-function gapsOfNode({ runId, lists, held }: ManifestInput, node: string): ArtifactGap[] {
+function gapsOfNode({ runId, lists, stored }: ManifestInput, node: string): ArtifactGap[] {
   const list = lists.get(node);
   if (list === undefined) return [{ kind: 'no-list', node, what: node, detail: 'never uploaded its file list' }];
   const gaps: ArtifactGap[] = [];
@@ -97,7 +97,7 @@ function gapsOfNode({ runId, lists, held }: ManifestInput, node: string): Artifa
     gaps.push({ kind: 'not-final', node, what: node, detail: 'its final file list was not uploaded: later files are unknown' });
   for (const segment of list.segments) {
     const key = `${nodePrefix(runId, node)}${segment.key}`;
-    const gap = gapOf(segment, held.get(key));
+    const gap = gapOf(segment, stored.get(key));
     if (gap !== null) gaps.push({ ...gap, node, what: key });
   }
   for (const [source, bytes] of Object.entries(list.lostBytes)) {
@@ -106,22 +106,22 @@ function gapsOfNode({ runId, lists, held }: ManifestInput, node: string): Artifa
   return [...gaps, ...holesOf(list)];
 }
 
-function gapOf(segment: SealedSegment, held: StoredArtifact | undefined): Pick<ArtifactGap, 'kind' | 'detail'> | null {
-  if (held === undefined) return { kind: 'absent', detail: `${segment.sizeBytes} bytes are not in the store` };
-  if (held.sizeBytes !== segment.sizeBytes)
-    return { kind: 'wrong-size', detail: `${held.sizeBytes} bytes instead of ${segment.sizeBytes}` };
-  if (held.sha256 === segment.sha256) return null;
+function gapOf(segment: SealedSegment, stored: StoredArtifact | undefined): Pick<ArtifactGap, 'kind' | 'detail'> | null {
+  if (stored === undefined) return { kind: 'absent', detail: `${segment.sizeBytes} bytes are not in the store` };
+  if (stored.sizeBytes !== segment.sizeBytes)
+    return { kind: 'wrong-size', detail: `${stored.sizeBytes} bytes instead of ${segment.sizeBytes}` };
+  if (stored.sha256 === segment.sha256) return null;
   return {
     kind: 'wrong-hash',
-    detail: held.sha256 === null ? 'the store has no hash for it' : `hash ${held.sha256} instead of ${segment.sha256}`,
+    detail: stored.sha256 === null ? 'the store has no hash for it' : `hash ${stored.sha256} instead of ${segment.sha256}`,
   };
 }
 
 function holesOf(list: NodeFileList): ArtifactGap[] {
   const ends = new Map<string, number>();
   const gaps: ArtifactGap[] = [];
-  const inOrder = [...list.segments].sort((one, other) => one.generation - other.generation || one.fromByte - other.fromByte);
-  for (const { source, generation, fromByte, toByte } of inOrder) {
+  const sorted = [...list.segments].sort((left, right) => left.generation - right.generation || left.fromByte - right.fromByte);
+  for (const { source, generation, fromByte, toByte } of sorted) {
     const file = `${source}#${generation}`;
     const end = ends.get(file) ?? 0;
     if (fromByte > end)

@@ -5,28 +5,32 @@
 import { type ArtifactClock, abortableDelay } from './store.ts';
 import { consumeBytes, createBitRateBucket } from './token-bucket.ts';
 
-export interface Pacer {
+export interface UploadPacer {
   /** Resolves when the bytes may be sent, or when `signal` aborts. */
   take(bytes: number, signal?: AbortSignal): Promise<void>;
 }
 
 /** Bytes sent per write. Each chunk costs a timer, and larger chunks cause bursts. */
 export const PACED_CHUNK_BYTES = 64 * 1024;
-const never = new AbortController().signal;
+const neverAborted = new AbortController().signal;
 
-export function createPacer(clock: ArtifactClock, rateBps: number): Pacer {
-  let pace = createBitRateBucket(rateBps);
+export function createPacer(clock: ArtifactClock, rateBps: number): UploadPacer {
+  let bucket = createBitRateBucket(rateBps);
   return {
-    take(bytes, signal = never) {
-      const spent = consumeBytes(pace, bytes, clock.nowMs());
-      pace = spent.pace;
-      return abortableDelay(clock, spent.waitMs, signal);
+    take(bytes, signal = neverAborted) {
+      const consumed = consumeBytes(bucket, bytes, clock.nowMs());
+      bucket = consumed.bucket;
+      return abortableDelay(clock, consumed.waitMs, signal);
     },
   };
 }
 
 /** Yields `bytes` in chunks at the pacer's rate. */
-export async function* pacedChunks(bytes: Uint8Array, pacer: Pacer, signal?: AbortSignal): AsyncGenerator<Uint8Array, void, undefined> {
+export async function* pacedChunks(
+  bytes: Uint8Array,
+  pacer: UploadPacer,
+  signal?: AbortSignal,
+): AsyncGenerator<Uint8Array, void, undefined> {
   for (let offset = 0; offset < bytes.byteLength; offset += PACED_CHUNK_BYTES) {
     const chunk = bytes.subarray(offset, offset + PACED_CHUNK_BYTES);
     await pacer.take(chunk.byteLength, signal);

@@ -3,7 +3,7 @@
 // part counts as uploaded if the store lists it with the recorded ETag or with the MD5 of its bytes. The MD5 covers a
 // crash between receiving the response and recording it.
 
-export interface SentPart {
+export interface UploadedFilePart {
   /** Part number, starting at 1. */
   readonly number: number;
   /** The store's ETag, including any quotes. */
@@ -19,13 +19,13 @@ export interface UploadState {
   readonly sha256: string;
   readonly partBytes: number;
   readonly uploadId: string;
-  readonly parts: readonly SentPart[];
+  readonly parts: readonly UploadedFilePart[];
 }
 
 export type UploadRequest = Omit<UploadState, 'version' | 'uploadId' | 'parts'>;
 
 export type ListedParts =
-  | { readonly kind: 'listed'; readonly parts: readonly SentPart[] }
+  | { readonly kind: 'listed'; readonly parts: readonly UploadedFilePart[] }
   /** The upload no longer exists: it was completed, aborted or has expired. */
   | { readonly kind: 'gone' }
   /** The store does not support ListParts or rejected the request. */
@@ -33,7 +33,12 @@ export type ListedParts =
 
 export type ResumePlan =
   | { readonly kind: 'fresh'; readonly why: string; readonly abandonedUploadId: string | null }
-  | { readonly kind: 'resume'; readonly uploadId: string; readonly recorded: readonly SentPart[]; readonly listed: readonly SentPart[] };
+  | {
+      readonly kind: 'resume';
+      readonly uploadId: string;
+      readonly recorded: readonly UploadedFilePart[];
+      readonly listed: readonly UploadedFilePart[];
+    };
 
 /** S3 limit on the number of parts. */
 export const PARTS_MAX = 10_000;
@@ -45,8 +50,8 @@ const MEBIBYTE = 1024 * 1024;
  * is deterministic, because an upload can only resume with the same part size.
  */
 export function partBytesFor(sizeBytes: number, wantedBytes: number): number {
-  const leastBytes = Math.ceil(sizeBytes / PARTS_MAX);
-  return Math.max(wantedBytes, Math.ceil(leastBytes / MEBIBYTE) * MEBIBYTE);
+  const partBytesMin = Math.ceil(sizeBytes / PARTS_MAX);
+  return Math.max(wantedBytes, Math.ceil(partBytesMin / MEBIBYTE) * MEBIBYTE);
 }
 
 /** Returns why the saved state does not match the requested upload, or null if it matches. */
@@ -101,13 +106,13 @@ export function parseUploadState(text: string): UploadState | null {
   if (typeof value !== 'object' || value === null || value.version !== 1 || !Array.isArray(value.parts)) return null;
   const texts = [value.store, value.key, value.sha256, value.uploadId];
   const numbers = [value.sizeBytes, value.partBytes];
-  const isWhole =
-    texts.every((each) => typeof each === 'string' && each !== '') &&
-    numbers.every((each) => Number.isSafeInteger(each)) &&
+  const isValid =
+    texts.every((field) => typeof field === 'string' && field !== '') &&
+    numbers.every((field) => Number.isSafeInteger(field)) &&
     value.parts.length <= PARTS_MAX &&
     value.parts.every(
-      (part: Partial<SentPart>) =>
+      (part: Partial<UploadedFilePart>) =>
         Number.isSafeInteger(part?.number) && Number.isSafeInteger(part.sizeBytes) && typeof part.tag === 'string',
     );
-  return isWhole ? (value as UploadState) : null;
+  return isValid ? (value as UploadState) : null;
 }

@@ -25,10 +25,10 @@ export interface SourceState {
 
 /** Returns the size of the next segment, or 0 if none is due yet. */
 export function bytesDue(rules: RotationRules, source: SourceState, nowMs: number): number {
-  const waiting = source.sizeBytes - source.takenBytes;
-  if (waiting <= 0) return 0;
-  if (waiting >= rules.segmentBytes) return rules.segmentBytes;
-  return source.isClosed || nowMs - source.waitingSinceMs >= rules.ageMsMax ? waiting : 0;
+  const pendingBytes = source.sizeBytes - source.takenBytes;
+  if (pendingBytes <= 0) return 0;
+  if (pendingBytes >= rules.segmentBytes) return rules.segmentBytes;
+  return source.isClosed || nowMs - source.waitingSinceMs >= rules.ageMsMax ? pendingBytes : 0;
 }
 
 export type SegmentCompression = 'zstd' | 'gzip';
@@ -38,8 +38,8 @@ const OFFSET_DIGITS = 16;
 
 /** `generation` is the number of times the file was replaced by a new file with the same name. */
 export function segmentKey(path: string, generation: number, fromByte: number, compression: SegmentCompression): string {
-  const replaced = generation === 0 ? '' : `.g${generation}`;
-  return `${pathToKey(path)}${replaced}.${String(fromByte).padStart(OFFSET_DIGITS, '0')}${SUFFIX[compression]}`;
+  const generationSuffix = generation === 0 ? '' : `.g${generation}`;
+  return `${pathToKey(path)}${generationSuffix}.${String(fromByte).padStart(OFFSET_DIGITS, '0')}${SUFFIX[compression]}`;
 }
 
 /** Backoff before retrying a failed upload. */

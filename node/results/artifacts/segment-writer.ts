@@ -32,26 +32,26 @@ export interface OpenSegment {
 /** Returns the temporary path of a segment while it is being written. */
 export const openPathOf = (path: string): string => join(dirname(path), `.${basename(path)}.open`);
 
-export async function openSegment(path: string, packing: SegmentCompression): Promise<OpenSegment> {
+export async function openSegment(path: string, compression: SegmentCompression): Promise<OpenSegment> {
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
   const openPath = openPathOf(path);
-  const compressor = createCompressor(packing);
+  const compressor = createCompressor(compression);
   const hash = createHash('sha256');
   let sizeBytes = 0;
   let rawBytes = 0;
-  const hashed = async function* (source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, undefined> {
+  const hashChunks = async function* (source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, undefined> {
     for await (const chunk of source) {
       hash.update(chunk);
       sizeBytes += chunk.byteLength;
       yield chunk;
     }
   };
-  const done = pipeline(compressor, hashed, createWriteStream(openPath, { mode: 0o600, flush: true }));
+  const done = pipeline(compressor, hashChunks, createWriteStream(openPath, { mode: 0o600, flush: true }));
   // `write` and `seal` report failures. This prevents an unhandled rejection between those calls.
   done.catch(() => undefined);
-  const settled = (act: (done: (error?: Error | null) => void) => void): Promise<void> =>
+  const awaitCallback = (operation: (done: (error?: Error | null) => void) => void): Promise<void> =>
     Promise.race([
-      new Promise<void>((resolve, reject) => act((error) => (error ? reject(error) : resolve()))),
+      new Promise<void>((resolve, reject) => operation((error) => (error ? reject(error) : resolve()))),
       done.then(() => {
         throw new Error('the segment is closed');
       }),
@@ -60,9 +60,9 @@ export async function openSegment(path: string, packing: SegmentCompression): Pr
     rawBytes: () => rawBytes,
     async write(chunk) {
       rawBytes += chunk.byteLength;
-      await settled((finished) => compressor.write(chunk, finished));
+      await awaitCallback((finished) => compressor.write(chunk, finished));
     },
-    flush: () => settled((finished) => flushCompressor(compressor, packing, finished)),
+    flush: () => awaitCallback((finished) => flushCompressor(compressor, compression, finished)),
     async seal() {
       compressor.end();
       await done;
@@ -77,20 +77,20 @@ export async function openSegment(path: string, packing: SegmentCompression): Pr
   };
 }
 
-const createCompressor = (packing: SegmentCompression): Duplex =>
-  packing === 'gzip'
+const createCompressor = (compression: SegmentCompression): Duplex =>
+  compression === 'gzip'
     ? createGzip({ level: GZIP_LEVEL })
     : createZstdCompress({ params: { [constants.ZSTD_c_compressionLevel]: ZSTD_LEVEL, [constants.ZSTD_c_checksumFlag]: 1 } });
 
-function flushCompressor(compressor: Duplex, packing: SegmentCompression, finished: () => void): void {
-  const kind = packing === 'gzip' ? constants.Z_SYNC_FLUSH : constants.ZSTD_e_flush;
+function flushCompressor(compressor: Duplex, compression: SegmentCompression, finished: () => void): void {
+  const kind = compression === 'gzip' ? constants.Z_SYNC_FLUSH : constants.ZSTD_e_flush;
   (compressor as unknown as { flush(kind: number, finished: () => void): void }).flush(kind, finished);
 }
 
 /** Decompresses a file. A truncated file yields its readable part. */
-export async function* decompressFile(path: string, packing: SegmentCompression): AsyncGenerator<Uint8Array, void, undefined> {
+export async function* decompressFile(path: string, compression: SegmentCompression): AsyncGenerator<Uint8Array, void, undefined> {
   const decompressor =
-    packing === 'gzip'
+    compression === 'gzip'
       ? createGunzip({ finishFlush: constants.Z_SYNC_FLUSH })
       : createZstdDecompress({ finishFlush: constants.ZSTD_e_flush });
   const source = createReadStream(path);
@@ -101,19 +101,19 @@ export async function* decompressFile(path: string, packing: SegmentCompression)
 /** Rebuilds a valid segment from the partial file of a crashed process. Returns null if nothing was readable. */
 export async function salvageSegment(
   path: string,
-  packing: SegmentCompression,
+  compression: SegmentCompression,
 ): Promise<(HashedFile & { readonly rawBytes: number }) | null> {
-  const leftPath = `${openPathOf(path)}.left`;
-  await rename(openPathOf(path), leftPath);
-  const segment = await openSegment(path, packing);
+  const leftoverPath = `${openPathOf(path)}.left`;
+  await rename(openPathOf(path), leftoverPath);
+  const segment = await openSegment(path, compression);
   try {
-    for await (const chunk of decompressFile(leftPath, packing)) await segment.write(chunk);
+    for await (const chunk of decompressFile(leftoverPath, compression)) await segment.write(chunk);
   } catch {
     // The file ends in the middle of a block. The earlier blocks have been copied.
   }
   const rawBytes = segment.rawBytes();
   const sealed = rawBytes === 0 ? null : await segment.seal();
   if (sealed === null) await segment.discard();
-  await rm(leftPath, { force: true });
+  await rm(leftoverPath, { force: true });
   return sealed === null ? null : { ...sealed, rawBytes };
 }

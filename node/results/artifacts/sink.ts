@@ -43,8 +43,8 @@ export function createArtifactSink(init: ArtifactSinkInit): ArtifactSink {
   let work: Promise<void> = Promise.resolve();
 
   /** Serializes operations. A failure, such as a full disk, discards the current segment and is reported. */
-  const enqueue = (act: () => Promise<void>): Promise<void> => {
-    work = work.then(act).catch(async (error) => {
+  const enqueue = (operation: () => Promise<void>): Promise<void> => {
+    work = work.then(operation).catch(async (error) => {
       lostBytes += segment?.rawBytes() ?? 0;
       fromByte += segment?.rawBytes() ?? 0;
       await segment?.discard().catch(() => undefined);

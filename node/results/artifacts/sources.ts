@@ -24,21 +24,21 @@ export interface FollowedFiles {
   forget(source: FollowedFile): void;
 }
 
-export function createFollowedFiles(folder: string, before: Ledger): FollowedFiles {
+export function createFollowedFiles(folder: string, previousLedger: Ledger): FollowedFiles {
   const sources = new Map<string, FollowedFile>();
   const generations = new Map<string, number>();
-  const confirmedOf = new Map<string, number>();
-  for (const { key, source, generation, fromByte, toByte } of before.segments.values()) {
+  const confirmedBytesByFile = new Map<string, number>();
+  for (const { key, source, generation, fromByte, toByte } of previousLedger.segments.values()) {
     const file = `${source}#${generation}`;
-    if (before.confirmed.has(key)) confirmedOf.set(file, (confirmedOf.get(file) ?? 0) + toByte - fromByte);
+    if (previousLedger.confirmed.has(key)) confirmedBytesByFile.set(file, (confirmedBytesByFile.get(file) ?? 0) + toByte - fromByte);
   }
-  for (const [inode, mark] of before.sources) {
-    const confirmedBytes = confirmedOf.get(`${mark.source}#${mark.generation}`) ?? 0;
-    sources.set(inode, { ...mark, inode, path: null, sizeBytes: 0, confirmedBytes, waitingSinceMs: 0 });
-    generations.set(mark.source, Math.max(generations.get(mark.source) ?? 0, mark.generation));
+  for (const [inode, position] of previousLedger.sources) {
+    const confirmedBytes = confirmedBytesByFile.get(`${position.source}#${position.generation}`) ?? 0;
+    sources.set(inode, { ...position, inode, path: null, sizeBytes: 0, confirmedBytes, waitingSinceMs: 0 });
+    generations.set(position.source, Math.max(generations.get(position.source) ?? 0, position.generation));
   }
 
-  const begin = (inode: string, path: string, nowMs: number): FollowedFile => {
+  const startGeneration = (inode: string, path: string, nowMs: number): FollowedFile => {
     const last = generations.get(path);
     const generation = last === undefined ? 0 : last + 1;
     generations.set(path, generation);
@@ -56,8 +56,8 @@ export function createFollowedFiles(folder: string, before: Ledger): FollowedFil
     // File systems reuse inode numbers, so the birth time is part of the identity.
     const inode = `${found.ino}-${found.birthtimeMs}`;
     const sizeBytes = Number(found.size);
-    let source = sources.get(inode) ?? begin(inode, path, nowMs);
-    if (sizeBytes < source.takenBytes) source = begin(inode, source.source, nowMs);
+    let source = sources.get(inode) ?? startGeneration(inode, path, nowMs);
+    if (sizeBytes < source.takenBytes) source = startGeneration(inode, source.source, nowMs);
     if (source.sizeBytes <= source.takenBytes) source.waitingSinceMs = nowMs;
     source.sizeBytes = sizeBytes;
     source.path = path;
@@ -66,7 +66,7 @@ export function createFollowedFiles(folder: string, before: Ledger): FollowedFil
 
   return {
     refresh,
-    find: (name, generation) => [...sources.values()].find((each) => each.source === name && each.generation === generation),
+    find: (name, generation) => [...sources.values()].find((followed) => followed.source === name && followed.generation === generation),
     forget: (source) => void sources.delete(source.inode),
   };
 }

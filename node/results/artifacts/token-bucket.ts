@@ -20,8 +20,12 @@ export function createBitRateBucket(rateBps: number): BitRateBucket {
 }
 
 /** Accounts for `bytes` sent at `nowMs`. Returns the new state and the wait before the next send. */
-export function consumeBytes(pace: BitRateBucket, bytes: number, nowMs: number): { readonly pace: BitRateBucket; readonly waitMs: number } {
-  const fromMs = Math.max(pace.busyUntilMs, nowMs - BURST_MS);
-  const busyUntilMs = fromMs + (bytes * 8_000) / pace.rateBps;
-  return { pace: { ...pace, busyUntilMs }, waitMs: Math.max(0, busyUntilMs - nowMs) };
+export function consumeBytes(
+  bucket: BitRateBucket,
+  bytes: number,
+  nowMs: number,
+): { readonly bucket: BitRateBucket; readonly waitMs: number } {
+  const fromMs = Math.max(bucket.busyUntilMs, nowMs - BURST_MS);
+  const busyUntilMs = fromMs + (bytes * 8_000) / bucket.rateBps;
+  return { bucket: { ...bucket, busyUntilMs }, waitMs: Math.max(0, busyUntilMs - nowMs) };
 }

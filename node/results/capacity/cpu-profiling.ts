@@ -48,8 +48,9 @@ export function startCpuProfiling(
   load: number,
   ports: CpuProfilingPorts,
 ): CpuProfiling {
-  const types = [...Map.groupBy(groups, ({ type }) => type)].map(([type, own]) => {
-    const amountAt = (all: number): number => sum(own.map(({ share, isWhole }) => (isWhole ? Math.ceil(share * all) : share * all)));
+  const types = [...Map.groupBy(groups, ({ type }) => type)].map(([type, typeGroups]) => {
+    const amountAt = (totalLoad: number): number =>
+      sum(typeGroups.map(({ share, isWhole }) => (isWhole ? Math.ceil(share * totalLoad) : share * totalLoad)));
     return { type, raised: 1 - amountAt(load * BASELINE_FRACTION) / amountAt(load) };
   });
   const fixed = types.find(({ raised }) => raised === 0);
@@ -58,8 +59,8 @@ export function startCpuProfiling(
 }
 
 function varianceOfMean(values: readonly number[]): number {
-  const middle = mean(values);
-  return sum(values.map((value) => (value - middle) ** 2)) / (values.length - 1) / values.length;
+  const average = mean(values);
+  return sum(values.map((value) => (value - average) ** 2)) / (values.length - 1) / values.length;
 }
 
 /**
@@ -76,10 +77,10 @@ function computeCpuSplit({ types, cores, rules }: CpuProfiling): CpuSplit {
   const shares = new Map<string, Estimate>();
   for (const [index, { type }] of types.entries()) {
     const value = costs[index]! / total;
-    const slopes = types.map(({ raised }, other) => (Number(other === index) - value) / (raised * total));
-    const ofTypes = sum(slopes.map((slope, other) => slope ** 2 * varianceOf(cores[other + 1]!)));
-    const ofBase = (sum(slopes) ** 2 * (varianceOf(first) + varianceOf(last))) / 4;
-    const margin = criticalT(0.05, rules.holdS - 1) * Math.sqrt(ofTypes + ofBase);
+    const slopes = types.map(({ raised }, otherIndex) => (Number(otherIndex === index) - value) / (raised * total));
+    const typeVariance = sum(slopes.map((slope, otherIndex) => slope ** 2 * varianceOf(cores[otherIndex + 1]!)));
+    const baseVariance = (sum(slopes) ** 2 * (varianceOf(first) + varianceOf(last))) / 4;
+    const margin = criticalT(0.05, rules.holdS - 1) * Math.sqrt(typeVariance + baseVariance);
     if (!(margin <= MARGIN_MAX)) return { why: 'the CPU they add is within the measurement noise; increase --hold' };
     shares.set(type, { value, low: Math.max(0, value - margin), high: Math.min(1, value + margin) });
   }

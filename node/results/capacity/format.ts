@@ -63,11 +63,11 @@ function caveatLines({ carries, steps, unit }: Sizing): string[] {
   );
   if (carries === null) return refuted;
   const at = `At ${formatSearchLoad(carries.load, unit)}`;
-  const undersampled = carries.thresholds.filter(hasTooFewSamples).map((each) => {
-    const meaning = each.isRare
+  const undersampled = carries.thresholds.filter(hasTooFewSamples).map((entry) => {
+    const meaning = entry.isRare
       ? 'true for these samples, but they are too few to establish a rate'
       : 'too few samples to be significant. Increase --hold';
-    return `${at} ${formatEvaluatedThreshold(each)}: ${meaning}.`;
+    return `${at} ${formatEvaluatedThreshold(entry)}: ${meaning}.`;
   });
   return [...refuted, ...(carries.why === '' ? [] : [`${at} the thresholds held, but ${carries.why}.`]), ...undersampled];
 }
@@ -82,15 +82,15 @@ export function limitLines(sizing: Sizing): string[] {
 export function requiredCapacityLines({ need, carries, unit }: Sizing): string[] {
   if (need === null || carries === null) return [];
   const { times, throughputPerS, isExtrapolated } = need;
-  const wanted = formatSearchLoad(need.load, unit);
-  const needs = isStepConfirmed(carries) ? 'needs' : 'may need';
+  const requiredLoad = formatSearchLoad(need.load, unit);
+  const verb = isStepConfirmed(carries) ? 'needs' : 'may need';
   if (times.high <= 1)
-    return [`For ${wanted} the target ${needs} no additional capacity: that is ${formatPercent(times.high)} of the load that held.`];
+    return [`For ${requiredLoad} the target ${verb} no additional capacity: that is ${formatPercent(times.high)} of the load that held.`];
   const lines =
     times.low === null || times.low < 1
-      ? [`Whether the target sustains ${wanted} was not measured: that is ${formatShort(times.high)} times the load that held.`]
+      ? [`Whether the target sustains ${requiredLoad} was not measured: that is ${formatShort(times.high)} times the load that held.`]
       : [
-          `For ${wanted} the target ${needs} ${formatShort(times.low)} to ${formatShort(times.high)} times its current capacity.`,
+          `For ${requiredLoad} the target ${verb} ${formatShort(times.low)} to ${formatShort(times.high)} times its current capacity.`,
           `That is ${Math.ceil(times.high)} copies of the tested system, if they share no resources. This is an estimate: measure again after scaling.`,
         ];
   if (throughputPerS === null) return lines;
@@ -103,21 +103,24 @@ export function requiredCapacityLines({ need, carries, unit }: Sizing): string[]
 
 export function fitLines({ fit, unit }: Sizing): string[] {
   if (fit === null) return [`No fit: the model needs ${FIT_POINTS_MIN} steps with successful requests.`];
-  const off = `The steps deviate ${formatPercent(fit.misfit)} from the curve`;
-  const terms = `λ ${formatEstimate(fit.lambda)}, contention σ ${formatEstimate(fit.sigma)}, coherency κ ${formatEstimate(fit.kappa)}; 95% confidence intervals.`;
+  const deviationText = `The steps deviate ${formatPercent(fit.misfit)} from the curve`;
+  const coefficients = `λ ${formatEstimate(fit.lambda)}, contention σ ${formatEstimate(fit.sigma)}, coherency κ ${formatEstimate(fit.kappa)}; 95% confidence intervals.`;
   if (fit.misfit > MISFIT_MAX)
-    return [terms, `${off}, which is too much for a prediction. This is typical of a hard limit, such as a pool size or a rate limit.`];
+    return [
+      coefficients,
+      `${deviationText}, which is too much for a prediction. This is typical of a hard limit, such as a pool size or a rate limit.`,
+    ];
   const peak =
     fit.peakLoad === null
       ? 'They show no peak, so the model predicts no limit beyond them'
       : `Throughput peaks at ${formatEstimate(fit.peakLoad)} ${LOAD_UNIT_LABELS[unit]}`;
-  return [terms, `${off}. ${peak}.`];
+  return [coefficients, `${deviationText}. ${peak}.`];
 }
 
 export function generatorLines({ generator, carries, unit }: Sizing): string[] {
   if (generator === null || carries === null) return [];
   const { load, cores, types, whyDeclared, machines } = generator;
-  const parts = types.length > 1 ? types.map((each) => `${each.type} ${formatShort(each.cores)}`).join(', ') : types[0]?.type;
+  const parts = types.length > 1 ? types.map((entry) => `${entry.type} ${formatShort(entry.cores)}`).join(', ') : types[0]?.type;
   const shares = types.flatMap(({ type, share }) => (share === undefined ? [] : `${type} ${formatFractionEstimate(share)}`));
   const basis = `${load > carries.load ? 'extrapolated from' : 'measured'} ${formatShort(carries.cpuCores)} at ${formatNumber(carries.load)}`;
   return [

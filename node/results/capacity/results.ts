@@ -25,40 +25,42 @@ export const isStepConfirmed = ({ isConfirmation, thresholds }: SearchStep): boo
 
 export function searchResultsOf(
   steps: readonly SearchStep[],
-  wanted: number | undefined,
+  requiredLoad: number | undefined,
 ): Pick<Sizing, 'carries' | 'limit' | 'fit' | 'need'> {
   const { carries, limit } = bracketOf(steps);
   const measured = latestStepPerLoad(steps).filter(measuresTarget);
   const fitted = fitUsl(measured);
   const fit = fitted?.fit ?? null;
-  if (wanted === undefined || carries === null) return { carries, limit, fit, need: null };
+  if (requiredLoad === undefined || carries === null) return { carries, limit, fit, need: null };
   const highest = Math.max(...measured.map(({ load }) => load));
-  const broke = bracketOf(measured).limit;
+  const failingStep = bracketOf(measured).limit;
   // Steps that end just past a knee fit a curve that keeps rising, although the target's throughput does not.
-  const reach = broke !== null && fit?.peakLoad === null ? highest : EXTRAPOLATION_MAX * highest;
+  const predictableLoadMax = failingStep !== null && fit?.peakLoad === null ? highest : EXTRAPOLATION_MAX * highest;
   // The model never reaches zero throughput, so such a step is in neither the fit nor its deviation.
   const hasCollapsed = measured.some(({ outcome, throughputPerS }) => outcome === 'broke' && throughputPerS === 0);
-  const isModelValid = fitted !== null && !hasCollapsed && fitted.fit.misfit <= MISFIT_MAX && wanted >= 1 && wanted <= reach;
+  const isModelValid =
+    fitted !== null && !hasCollapsed && fitted.fit.misfit <= MISFIT_MAX && requiredLoad >= 1 && requiredLoad <= predictableLoadMax;
   const need = {
-    load: wanted,
-    times: { low: broke === null ? null : wanted / broke.load, high: wanted / carries.load },
-    throughputPerS: isModelValid ? fitted.throughputAt(wanted) : null,
-    isExtrapolated: wanted > highest,
+    load: requiredLoad,
+    times: { low: failingStep === null ? null : requiredLoad / failingStep.load, high: requiredLoad / carries.load },
+    throughputPerS: isModelValid ? fitted.throughputAt(requiredLoad) : null,
+    isExtrapolated: requiredLoad > highest,
   };
   return { carries, limit, fit, need };
 }
 
 /** Estimates the CPU cores used at a load by linear regression over the steps that held. Returns null if no step held. */
-export function generatorCores(steps: readonly SearchStep[], wanted: number): number | null {
+export function generatorCores(steps: readonly SearchStep[], requiredLoad: number): number | null {
   const { carries } = bracketOf(steps);
   if (carries === null) return null;
-  const held = steps.filter(({ outcome }) => outcome === 'held');
-  const middle = mean(held.map(({ load }) => load));
-  const slope = sum(held.map(({ load, cpuCores }) => (load - middle) * cpuCores)) / sum(held.map(({ load }) => (load - middle) ** 2));
-  const idle = mean(held.map(({ cpuCores }) => cpuCores)) - slope * middle;
+  const heldSteps = steps.filter(({ outcome }) => outcome === 'held');
+  const meanLoad = mean(heldSteps.map(({ load }) => load));
+  const slope =
+    sum(heldSteps.map(({ load, cpuCores }) => (load - meanLoad) * cpuCores)) / sum(heldSteps.map(({ load }) => (load - meanLoad) ** 2));
+  const idle = mean(heldSteps.map(({ cpuCores }) => cpuCores)) - slope * meanLoad;
   // If the load's CPU usage is small compared to idle usage, attribute all usage to the load. Too many cores are better
   // than too few.
-  return idle >= 0 && slope * carries.load > idle ? idle + slope * wanted : (carries.cpuCores * wanted) / carries.load;
+  return idle >= 0 && slope * carries.load > idle ? idle + slope * requiredLoad : (carries.cpuCores * requiredLoad) / carries.load;
 }
 
 export function sizingExitOf({ ending, carries, limit, need }: Sizing): ExitName {

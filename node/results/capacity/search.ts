@@ -50,15 +50,15 @@ export function bracketOf(steps: readonly SearchStep[]): { carries: SearchStep |
   };
 }
 
-export const roundLoad = (load: number, isWhole: boolean): number =>
-  isWhole ? Math.max(1, Math.round(load)) : Number(load.toPrecision(3));
+export const roundLoad = (load: number, isEndpointCount: boolean): number =>
+  isEndpointCount ? Math.max(1, Math.round(load)) : Number(load.toPrecision(3));
 
-function untriedLoad({ steps, rules: { from, upTo, isWhole, precision } }: SearchState): number | null {
+function untriedLoad({ steps, rules: { from, upTo, isWhole: isEndpointCount, precision } }: SearchState): number | null {
   const { carries, limit } = bracketOf(steps);
   const low = carries?.load ?? 0;
   if (limit === null) return low < upTo ? Math.min(upTo, low * 2) : null;
   if (limit.outcome === 'unjudged' || (carries === null && steps.filter(({ load }) => load < from).length >= STEPS_DOWN_MAX)) return null;
-  const middle = roundLoad((low + limit.load) / 2, isWhole);
+  const middle = roundLoad((low + limit.load) / 2, isEndpointCount);
   return limit.load - low > precision * low && middle > low && middle < limit.load ? middle : null;
 }
 
@@ -75,7 +75,7 @@ function nextLoad(search: SearchState): number | null {
 function moveTo(search: SearchState, load: number, afterRecovery: number | null, ports: SearchPorts): void {
   const { rules, steps, trial } = search;
   const { carries } = bracketOf(steps);
-  const hasHeld = search.afterRecovery === null && steps.at(-1) === carries;
+  const lastStepHeld = search.afterRecovery === null && steps.at(-1) === carries;
   search.afterRecovery = afterRecovery;
   search.trial = beginTrial({
     rules,
@@ -83,7 +83,7 @@ function moveTo(search: SearchState, load: number, afterRecovery: number | null,
     change: ports.setLoad(load),
     mustConfirm: load === carries?.load || hadLateFailure(search),
     mayBeBacklog: carries === null,
-    hasSteadyTraffic: trial.hasSteadyTraffic || (hasHeld && trial.interval.every(({ throughputPerS }) => throughputPerS > 0)),
+    hasSteadyTraffic: trial.hasSteadyTraffic || (lastStepHeld && trial.interval.every(({ throughputPerS }) => throughputPerS > 0)),
     previousThresholds: carries?.thresholds ?? [],
   });
 }
@@ -92,19 +92,19 @@ function moveTo(search: SearchState, load: number, afterRecovery: number | null,
 function recoveryLoad({ rules, steps, trial }: SearchState, { outcome, load, thresholds }: SearchStep, next: number): number | null {
   const { carries } = bracketOf(steps);
   // Users that join once and stay produce samples only when they join, so a large part of them must join again.
-  const needsNewcomers = rules.isWhole && next < 2 * load && (thresholds.some(({ isRare }) => isRare) || absentUserCount(trial) > 0);
-  if (carries === null) return needsNewcomers ? 0 : null;
-  return outcome !== 'held' || needsNewcomers ? roundLoad(carries.load / 2, rules.isWhole) : null;
+  const needsRejoin = rules.isWhole && next < 2 * load && (thresholds.some(({ isRare }) => isRare) || absentUserCount(trial) > 0);
+  if (carries === null) return needsRejoin ? 0 : null;
+  return outcome !== 'held' || needsRejoin ? roundLoad(carries.load / 2, rules.isWhole) : null;
 }
 
 function advanceRecovery(search: SearchState, next: number, untilS: number, ports: SearchPorts): void {
   const { trial, rules } = search;
   const isHealthy = !isTargetSilent(trial) && ports.evaluate(untilS - rules.holdS, untilS).every(({ state }) => state !== 'fail');
-  const isLast = untilS - trial.change.fullS >= rules.patienceS;
+  const hasTimedOut = untilS - trial.change.fullS >= rules.patienceS;
   // Users that the overload disconnected are not replaced, so all users leave and join again.
   if (trial.load > 0 && absentUserCount(trial) > 0) moveTo(search, 0, next, ports);
-  else if (trial.load === 0 || (isHealthy && (isLast || driftOf(trial.interval) === null))) moveTo(search, next, null, ports);
-  else if (isLast) search.ending = trial.interval.some(({ tainted }) => tainted.length > 0) ? 'swarm-failed' : 'not-recovered';
+  else if (trial.load === 0 || (isHealthy && (hasTimedOut || driftOf(trial.interval) === null))) moveTo(search, next, null, ports);
+  else if (hasTimedOut) search.ending = trial.interval.some(({ tainted }) => tainted.length > 0) ? 'swarm-failed' : 'not-recovered';
 }
 
 /** Processes the second `atS` after T0. Returns the step that it completes, if any. */
@@ -120,8 +120,8 @@ export function advanceSearch(search: SearchState, atS: number, second: SwarmSec
   const next = nextLoad(search);
   if (next === null) search.ending = 'done';
   else {
-    const resting = recoveryLoad(search, step, next);
-    moveTo(search, resting ?? next, resting === null ? null : next, ports);
+    const recovery = recoveryLoad(search, step, next);
+    moveTo(search, recovery ?? next, recovery === null ? null : next, ports);
   }
   return step;
 }

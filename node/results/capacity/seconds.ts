@@ -15,7 +15,7 @@ import { addSums, type RequestRules, type RequestSums, requestCount, requestName
 import { evaluateThresholds } from '../summary/threshold-eval.ts';
 import type { EvaluatedThreshold, SwarmSecond } from './types.ts';
 
-export interface NodeWindow {
+export interface DecodedNodeWindow {
   readonly node: NodeId;
   readonly window: Window;
 }
@@ -30,7 +30,7 @@ export function isCapacityThreshold({ metric, aggregation, operator, limit }: Th
   return !PLAN_METRICS.has(metric) && (!isAmount || satisfiesThreshold(operator, 0, limit));
 }
 
-function requestsIn({ series }: Window, rules: RequestRules): { good: number; answered: number; sumMs: number } {
+function countRequests({ series }: Window, rules: RequestRules): { successful: number; answered: number; sumMs: number } {
   const kinds = new Map<RequestRows, RequestSums & { answered: number }>();
   let sumMs = 0;
   for (const { metric, tags, data } of series) {
@@ -44,9 +44,9 @@ function requestsIn({ series }: Window, rules: RequestRules): { good: number; an
       } else addSums(sums, rule.part, data);
     }
   }
-  const all = [...kinds.values()];
-  const good = sum(all.map((sums) => requestCount(sums.answered, sums) - sums.failed));
-  return { good, answered: sum(all.map(({ answered }) => answered)), sumMs };
+  const kindSums = [...kinds.values()];
+  const successful = sum(kindSums.map((sums) => requestCount(sums.answered, sums) - sums.failed));
+  return { successful, answered: sum(kindSums.map(({ answered }) => answered)), sumMs };
 }
 
 export interface SecondAggregationConfig {
@@ -57,19 +57,19 @@ export interface SecondAggregationConfig {
 
 /** Aggregates the second that starts at `fromMs` (swarm time) over the nodes that generate load. */
 export function aggregateSecond(
-  windows: readonly NodeWindow[],
+  windows: readonly DecodedNodeWindow[],
   nodes: ReadonlySet<NodeId>,
   fromMs: number,
   config: SecondAggregationConfig,
 ): SwarmSecond {
   const { rules, userGroups } = config;
   const parts = windows.flatMap(({ node, window }) => {
-    const insideMs = Math.min(fromMs + 1000, window.startMs + window.durationMs) - Math.max(fromMs, window.startMs);
-    return insideMs > 0 && nodes.has(node) ? [{ ...window, ...requestsIn(window, rules), insideMs }] : [];
+    const overlapMs = Math.min(fromMs + 1000, window.startMs + window.durationMs) - Math.max(fromMs, window.startMs);
+    return overlapMs > 0 && nodes.has(node) ? [{ ...window, ...countRequests(window, rules), overlapMs }] : [];
   });
   type Read = (part: (typeof parts)[number]) => number;
-  const amount = (read: Read): number => sum(parts.map((part) => (read(part) * part.insideMs) / part.durationMs));
-  const level = (read: Read): number => sum(parts.map((part) => (read(part) * part.insideMs) / 1000));
+  const amount = (read: Read): number => sum(parts.map((part) => (read(part) * part.overlapMs) / part.durationMs));
+  const level = (read: Read): number => sum(parts.map((part) => (read(part) * part.overlapMs) / 1000));
   const answered = amount((part) => part.answered);
   const tainted = parts.flatMap(({ health, errors }) => [
     ...health.tainted,
@@ -77,7 +77,7 @@ export function aggregateSecond(
   ]);
   if (level(() => 1) < nodes.size - MISSING_FRACTION_MAX) tainted.push('measurements are missing');
   return {
-    throughputPerS: amount(({ good }) => good),
+    throughputPerS: amount(({ successful }) => successful),
     latencyMs: answered === 0 ? null : amount(({ sumMs }) => sumMs) / answered,
     active: level(({ load }) => sum(load.map(({ active }) => active))),
     started: amount(({ load }) => sum(load.map(({ started }) => started))),
@@ -126,7 +126,7 @@ function withSamples(
 
 /** Evaluates the thresholds on the windows whose midpoint lies in this range of swarm time. */
 export function evaluateInterval(
-  windows: readonly NodeWindow[],
+  windows: readonly DecodedNodeWindow[],
   criteria: CapacityCriteria,
   fromMs: number,
   untilMs: number,
@@ -137,5 +137,5 @@ export function evaluateInterval(
     if (middleMs >= fromMs && middleMs < untilMs) addWindowToAggregate(aggregate, node, window);
   }
   const results = evaluateThresholds(aggregate, criteria.thresholds, { elapsedMs: untilMs - fromMs, metrics: criteria.metrics });
-  return results.map((result, at) => withSamples(result, criteria.thresholds[at]!, aggregate, criteria));
+  return results.map((result, index) => withSamples(result, criteria.thresholds[index]!, aggregate, criteria));
 }

@@ -16,7 +16,7 @@ function directionOf(values: readonly number[], tolerance: number): 'rises' | 'f
   const half = Math.floor(values.length / 2);
   if (half < 2) return null;
   const change = mean(values.slice(-half)) - mean(values.slice(0, half));
-  const distances = values.slice(1).map((value, at) => Math.abs(value - values[at]!));
+  const distances = values.slice(1).map((value, index) => Math.abs(value - values[index]!));
   const noise = distances.sort((a, b) => a - b)[Math.floor(distances.length / 2)]! / MEDIAN_DISTANCE;
   if (Math.abs(change) <= Math.max(tolerance, STANDARD_ERRORS * noise * Math.sqrt(2 / half))) return null;
   return change > 0 ? 'rises' : 'falls';
@@ -30,11 +30,11 @@ export function driftOf(seconds: readonly SwarmSecond[]): Drift | null {
   const throughputs = seconds.map(({ throughputPerS }) => throughputPerS);
   const actives = seconds.map(({ active }) => active);
   // Departures must match arrivals, regardless of how many endpoints are already active.
-  const arrivalsOfHalf = sum(seconds.map(({ started }) => started)) / 2;
+  const arrivalsPerHalf = sum(seconds.map(({ started }) => started)) / 2;
   const signals = [
     ['latency', latencies, Math.max(LATENCY_MS_MIN, DRIFT_FRACTION * mean(latencies))],
     ['throughput', throughputs, DRIFT_FRACTION * mean(throughputs)],
-    ['the number of endpoints', actives, Math.max(1, DRIFT_FRACTION * arrivalsOfHalf)],
+    ['the number of endpoints', actives, Math.max(1, DRIFT_FRACTION * arrivalsPerHalf)],
   ] as const;
   for (const [name, values, tolerance] of signals) {
     const direction = directionOf(values, tolerance);

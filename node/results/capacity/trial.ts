@@ -59,8 +59,8 @@ export function addTrialSecond(trial: Trial, atS: number, second: SwarmSecond): 
 }
 
 export function formatEvaluatedThreshold({ selector, expression, observed, limit, unit, samples }: EvaluatedThreshold): string {
-  const of = samples === undefined ? '' : ` of ${formatNumber(samples)}`;
-  return `${selector} ${expression}, ${observed === null ? 'no samples' : `observed ${formatMeasured(observed, limit, unit)}${of}`}`;
+  const samplesText = samples === undefined ? '' : ` of ${formatNumber(samples)}`;
+  return `${selector} ${expression}, ${observed === null ? 'no samples' : `observed ${formatMeasured(observed, limit, unit)}${samplesText}`}`;
 }
 
 /**
@@ -97,9 +97,11 @@ function thresholdsOf(
   const samplesMin = rules.isWhole ? rules.holdS : 0;
   const areRare = recent.map(({ state, samples = samplesMin }) => state === 'no-samples' || samples < samplesMin);
   if (!areRare.includes(true)) return counted;
-  return evaluate(change.beginS, untilS).map((whole, at) => {
-    if (!areRare[at]) return counted[at]!;
-    return whole.state === 'no-samples' && previousThresholds[at]?.isRare ? previousThresholds[at] : { ...whole, isRare: true };
+  return evaluate(change.beginS, untilS).map((sinceChange, index) => {
+    if (!areRare[index]) return counted[index]!;
+    return sinceChange.state === 'no-samples' && previousThresholds[index]?.isRare
+      ? previousThresholds[index]
+      : { ...sinceChange, isRare: true };
   });
 }
 
@@ -108,12 +110,12 @@ const generatorVerdict = (reasons: Iterable<string>): Verdict => ['generator', [
 /** Returns the current problem with this load, whether it is transient or not. */
 function findProblem(trial: Trial, thresholds: readonly EvaluatedThreshold[], isFinal: boolean): Verdict {
   const { interval, taints, load } = trial;
-  const failed = thresholds.filter((each) => each.state === 'fail' && (isFinal || !needsMoreSamples(each)));
-  const lasting = failed.find(({ isRare }) => !isRare);
+  const failed = thresholds.filter((threshold) => threshold.state === 'fail' && (isFinal || !needsMoreSamples(threshold)));
+  const persistent = failed.find(({ isRare }) => !isRare);
   const tainted = interval.filter((second) => second.tainted.length > 0);
-  if (tainted.length > (lasting !== undefined || isTargetSilent(trial) ? 0 : TAINTED_FRACTION_MAX * interval.length))
+  if (tainted.length > (persistent !== undefined || isTargetSilent(trial) ? 0 : TAINTED_FRACTION_MAX * interval.length))
     return generatorVerdict(tainted.flatMap((second) => second.tainted));
-  if (lasting !== undefined) return ['broke', formatEvaluatedThreshold(lasting)];
+  if (persistent !== undefined) return ['broke', formatEvaluatedThreshold(persistent)];
   if (isTargetSilent(trial)) return ['broke', 'no request succeeds'];
   const absent = absentUserCount(trial);
   const lost = Math.min(absent, Math.round(trial.failedUsers));
@@ -128,9 +130,9 @@ function findProblem(trial: Trial, thresholds: readonly EvaluatedThreshold[], is
 
 function warmUp(trial: Trial, thresholds: readonly EvaluatedThreshold[], untilS: number): Verdict {
   const { interval, rules, change, mayBeBacklog } = trial;
-  const spentS = untilS - change.fullS;
+  const elapsedS = untilS - change.fullS;
   const drift = driftOf(interval);
-  const problem: Verdict = findProblem(trial, thresholds, false) ?? (drift === null ? null : ['unsettled', `${drift} after ${spentS} s`]);
+  const problem: Verdict = findProblem(trial, thresholds, false) ?? (drift === null ? null : ['unsettled', `${drift} after ${elapsedS} s`]);
   if (problem === null) {
     trial.sinceS = untilS - rules.holdS;
     return hold(trial, thresholds, untilS, rules.holdS);
@@ -138,10 +140,11 @@ function warmUp(trial: Trial, thresholds: readonly EvaluatedThreshold[], untilS:
   const [outcome, why] = problem;
   if (outcome === 'broke') trial.warmUpFailure ??= why;
   const mayRecover = mayBeBacklog || isTargetSilent(trial) || drift === 'latency falls' || drift === 'throughput rises';
-  const isSure = outcome === 'broke' ? !mayRecover : interval.filter(({ tainted }) => tainted.length > 0).length > interval.length / 2;
+  const isConclusive =
+    outcome === 'broke' ? !mayRecover : interval.filter(({ tainted }) => tainted.length > 0).length > interval.length / 2;
   // Wait two intervals. The search never goes above a load that failed, so a single glitch could otherwise halve the
   // result.
-  return spentS >= (isSure ? 2 * rules.holdS : rules.patienceS) ? problem : null;
+  return elapsedS >= (isConclusive ? 2 * rules.holdS : rules.patienceS) ? problem : null;
 }
 
 function hold(trial: Trial, thresholds: readonly EvaluatedThreshold[], untilS: number, heldS: number): Verdict {
@@ -157,15 +160,15 @@ function hold(trial: Trial, thresholds: readonly EvaluatedThreshold[], untilS: n
   if ((mustConfirm || warmUpFailure !== null) && heldS < confirmingS) return null;
   // While the load is still rising, a rate without failures needs no statistical proof, because a higher load will
   // provide it.
-  const isAwaited = (each: EvaluatedThreshold): boolean =>
-    needsMoreSamples(each) && (mustConfirm || each.state === 'fail' || !Number.isInteger(each.observed));
-  if (!isFinal && thresholds.some(isAwaited)) return null;
+  const isInconclusive = (threshold: EvaluatedThreshold): boolean =>
+    needsMoreSamples(threshold) && (mustConfirm || threshold.state === 'fail' || !Number.isInteger(threshold.observed));
+  if (!isFinal && thresholds.some(isInconclusive)) return null;
   const absent = absentUserCount(trial);
-  const despite = [
+  const caveats = [
     warmUpFailure === null ? [] : `not during warm-up: ${warmUpFailure}`,
     absent === 0 ? [] : `without ${absent} of the users`,
   ];
-  return ['held', despite.flat().join('; ')];
+  return ['held', caveats.flat().join('; ')];
 }
 
 /** Returns the finished step, or null while the trial continues. The trial must have a full interval. */

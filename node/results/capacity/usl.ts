@@ -29,10 +29,13 @@ const squaredErrorOf = (model: UslModel, points: readonly Point[]): number =>
  * the normal equations.
  */
 function weightsOf(columns: readonly (readonly number[])[]): number[] {
-  let rows = columns.map((one) => [...columns.map((other) => sum(one.map((value, at) => value * other[at]!))), sum(one)]);
+  let rows = columns.map((column) => [
+    ...columns.map((otherColumn) => sum(column.map((value, position) => value * otherColumn[position]!))),
+    sum(column),
+  ]);
   for (const pivot of columns.keys()) {
     const unit = rows[pivot]!.map((value, _, row) => value / row[pivot]!);
-    rows = rows.map((row, index) => (index === pivot ? unit : row.map((value, at) => value - row[pivot]! * unit[at]!)));
+    rows = rows.map((row, index) => (index === pivot ? unit : row.map((value, position) => value - row[pivot]! * unit[position]!)));
   }
   return rows.map((row) => row.at(-1)!);
 }
@@ -55,31 +58,31 @@ export interface FittedUsl {
 }
 
 /** Returns null if there are too few points. The model is defined for loads of 1 and above. The result is deterministic. */
-export function fitUsl(all: readonly Point[]): FittedUsl | null {
-  const points = all.filter(({ load, throughputPerS }) => load >= 1 && throughputPerS > 0);
+export function fitUsl(steps: readonly Point[]): FittedUsl | null {
+  const points = steps.filter(({ load, throughputPerS }) => load >= 1 && throughputPerS > 0);
   if (points.length < FIT_POINTS_MIN) return null;
   const model = fitModel(points);
-  const freedom = points.length - PARAMETERS;
-  const misfit = Math.sqrt(squaredErrorOf(model, points) / freedom);
+  const degreesOfFreedom = points.length - PARAMETERS;
+  const misfit = Math.sqrt(squaredErrorOf(model, points) / degreesOfFreedom);
   const rng = createRng(1);
   const normal = (): number => Math.sqrt(-2 * Math.log(1 - rng.float())) * Math.cos(2 * Math.PI * rng.float());
   const draws = Array.from({ length: DRAWS }, () => {
-    const noise = misfit * Math.sqrt(freedom / sum(Array.from({ length: freedom }, () => normal() ** 2)));
+    const noise = misfit * Math.sqrt(degreesOfFreedom / sum(Array.from({ length: degreesOfFreedom }, () => normal() ** 2)));
     return fitModel(points.map(({ load }) => ({ load, throughputPerS: throughputOf(model, load) * Math.exp(noise * normal()) })));
   });
   const estimate = (read: (model: UslModel) => number): Estimate => {
     const sorted = Float64Array.from(draws, read).sort();
     return { value: read(model), low: sorted[DRAWS * TAIL]!, high: sorted.at(-1 - DRAWS * TAIL)! };
   };
-  const throughputAt = (load: number): Estimate => estimate((each) => throughputOf(each, load));
+  const throughputAt = (load: number): Estimate => estimate((candidate) => throughputOf(candidate, load));
   const peak = estimate(({ sigma, kappa }) => Math.sqrt(Math.max(0, 1 - sigma) / kappa));
-  const reach = CURVE_EXTENT * Math.max(...points.map(({ load }) => load));
-  const loads = Array.from({ length: CURVE_POINTS + 1 }, (_, at) => 1 + ((reach - 1) * at) / CURVE_POINTS);
+  const loadMax = CURVE_EXTENT * Math.max(...points.map(({ load }) => load));
+  const loads = Array.from({ length: CURVE_POINTS + 1 }, (_, position) => 1 + ((loadMax - 1) * position) / CURVE_POINTS);
   const fit: UslFit = {
     lambda: estimate(({ lambda }) => lambda),
     sigma: estimate(({ sigma }) => sigma),
     kappa: estimate(({ kappa }) => kappa),
-    peakLoad: Number.isFinite(peak.high + peak.value) && peak.value >= 1 && peak.value <= reach ? peak : null,
+    peakLoad: Number.isFinite(peak.high + peak.value) && peak.value >= 1 && peak.value <= loadMax ? peak : null,
     misfit,
     curve: loads.map((load) => ({ load, ...throughputAt(load) })),
   };

@@ -43,6 +43,6 @@ export function standardError(influences: readonly number[], components: number)
   const coefficientOf = (component: number): number =>
     sum(influences.map((influence, block) => influence * Math.cos((Math.PI * component * (block + 0.5)) / influences.length)));
   const powers = influences.slice(1).map((_, index) => 2 * coefficientOf(index + 1) ** 2);
-  const slow = mean(powers.slice(0, components));
-  return slow === 0 ? 0 : Math.sqrt(slow * inflationFactor(powers, components));
+  const lowFrequencyPower = mean(powers.slice(0, components));
+  return lowFrequencyPower === 0 ? 0 : Math.sqrt(lowFrequencyPower * inflationFactor(powers, components));
 }

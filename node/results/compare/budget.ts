@@ -24,9 +24,9 @@ const problem = (message: string, hint: string): { ok: false; problems: readonly
   fail({ code: 'QUILT_BUDGET', message, hint });
 
 /** Matches the selector and the expression. The colon is optional, so that a threshold can be pasted from a summary. */
-const PARTS = /^\s*([A-Za-z_]\w*\s*(?:\{.*\})?)\s*(?::|\s)\s*(.*?)\s*$/s;
+const BUDGET_PATTERN = /^\s*([A-Za-z_]\w*\s*(?:\{.*\})?)\s*(?::|\s)\s*(.*?)\s*$/s;
 
-function budgetOf(selectorText: string, expressionText: string): Result<Budget> {
+function parseBudgetParts(selectorText: string, expressionText: string): Result<Budget> {
   const selector = parseSelector(selectorText);
   if (!selector.ok) return selector;
   // The threshold syntax has no plus sign.
@@ -43,10 +43,10 @@ function budgetOf(selectorText: string, expressionText: string): Result<Budget> 
 
 /** Parses `metric{tag:value}: aggregation<+change`. */
 export function parseBudget(text: string): Result<Budget> {
-  const [, selector, expression] = PARTS.exec(text) ?? [];
+  const [, selector, expression] = BUDGET_PATTERN.exec(text) ?? [];
   if (selector === undefined || expression === undefined || expression === '')
     return problem(`'${text}' is not a budget`, `write ${EXAMPLE}`);
-  return budgetOf(selector.trim(), expression);
+  return parseBudgetParts(selector.trim(), expression);
 }
 
 /** Parses a budget file. Like the `thresholds` of a scenario, it maps each metric to one or more expressions. */
@@ -60,9 +60,9 @@ export function parseBudgets(text: string, file: string): Result<readonly Budget
       message: 'the file contains no budgets',
       hint: 'write one budget per line, for example http_req_duration: p(95)<+10%',
     });
-  const read = Object.entries(values).flatMap(([selector, expressions]) =>
-    [expressions].flat().map((expression) => budgetOf(selector, String(expression))),
+  const parsed = Object.entries(values).flatMap(([selector, expressions]) =>
+    [expressions].flat().map((expression) => parseBudgetParts(selector, String(expression))),
   );
-  const problems = read.flatMap((each) => (each.ok ? [] : each.problems.map((one) => ({ ...one, file }))));
-  return problems.length > 0 ? fail(...problems) : ok(read.flatMap((each) => (each.ok ? [each.value] : [])));
+  const problems = parsed.flatMap((result) => (result.ok ? [] : result.problems.map((cause) => ({ ...cause, file }))));
+  return problems.length > 0 ? fail(...problems) : ok(parsed.flatMap((result) => (result.ok ? [result.value] : [])));
 }

@@ -15,13 +15,13 @@ interface Side {
 }
 
 /** Minimum excess of the failure rate in the faster run. An improvement is discounted sooner than a regression. */
-const FAILED_MORE = { better: 0.05, worse: 0.5 };
+const FAILURE_EXCESS_MIN = { better: 0.05, worse: 0.5 };
 const NAMES_SHOWN = 3;
 
 /** Returns null if there is no confounder. The interval must exclude zero. */
 export function confounderOf(subject: string, first: Side, second: Side, { low, high }: ConfidenceInterval): string | null {
   const [fast, slow] = low > 0 ? [first, second] : [second, first];
-  if (fast.failedShare - slow.failedShare >= FAILED_MORE[low > 0 ? 'worse' : 'better'])
+  if (fast.failedShare - slow.failedShare >= FAILURE_EXCESS_MIN[low > 0 ? 'worse' : 'better'])
     return 'more requests failed in the faster run, and failures can be fast';
   if ([first, second].every(({ profile }) => profile?.[statisticKey(subject, SINGLE_MOMENT)] !== undefined))
     return 'samples from a single moment count as one; use a ramp to spread them out';
@@ -36,6 +36,6 @@ export function confounderOf(subject: string, first: Side, second: Side, { low, 
 export const confounderNotes = (confounded: readonly { readonly name: string; readonly doubt: string }[]): string[] =>
   [...Map.groupBy(confounded, ({ doubt }) => doubt)].map(([doubt, statistics]) => {
     const names = [...new Set(statistics.map(({ name }) => name))];
-    const more = names.length > NAMES_SHOWN ? ` and ${names.length - NAMES_SHOWN} more` : '';
-    return `latencies of ${names.slice(0, NAMES_SHOWN).join(', ')}${more} differ, but ${doubt}`;
+    const suffix = names.length > NAMES_SHOWN ? ` and ${names.length - NAMES_SHOWN} more` : '';
+    return `latencies of ${names.slice(0, NAMES_SHOWN).join(', ')}${suffix} differ, but ${doubt}`;
   });

@@ -60,7 +60,7 @@ export const IGNORED_MS = 1;
 export const IGNORED_RATE = 0.001;
 
 /** Verdict reasons that do not invalidate the measurement. */
-const MEASURED: ReadonlySet<string> = new Set(['threshold-failed', 'teardown-failed']);
+const VALID_MEASUREMENT_REASONS: ReadonlySet<string> = new Set(['threshold-failed', 'teardown-failed']);
 
 interface Obstacle {
   readonly text: string;
@@ -70,16 +70,19 @@ interface Obstacle {
 /** Returns why a run is not a complete measurement, or null if it is one. */
 export function incompletenessOf({ verdict }: Summary): string | null {
   const decisive = verdict.reasons.find(({ level }) => level !== 'note');
-  return decisive === undefined || MEASURED.has(decisive.code) ? null : decisive.message;
+  return decisive === undefined || VALID_MEASUREMENT_REASONS.has(decisive.code) ? null : decisive.message;
 }
 
-function obstacleOf(summary: Summary, which: 'first' | 'second'): Obstacle[] {
+function obstacleOf(summary: Summary, position: 'first' | 'second'): Obstacle[] {
   const reason = incompletenessOf(summary);
   if (reason === null) return [];
   // A failure that the target caused in the second run is a regression. Anything else is a missing measurement.
-  const isTargets = which === 'second' && summary.verdict.exit === 'thresholdFailed';
+  const isCausedByTarget = position === 'second' && summary.verdict.exit === 'thresholdFailed';
   return [
-    { text: `the ${which} run is not a complete measurement: ${reason}`, exit: isTargets ? 'thresholdFailed' : 'generatorOverloaded' },
+    {
+      text: `the ${position} run is not a complete measurement: ${reason}`,
+      exit: isCausedByTarget ? 'thresholdFailed' : 'generatorOverloaded',
+    },
   ];
 }
 
@@ -110,17 +113,17 @@ function evaluate(
   const over = isUpperLimit ? second.value - limit : limit - second.value;
   if (over <= 0) return { ...base, limit, state: 'pass' };
   if (interval !== null) {
-    const isSure = isUpperLimit ? first.value + interval.low > limit : first.value + interval.high < limit;
-    return { ...base, limit, state: isSure ? 'fail' : 'chance' };
+    const isSignificant = isUpperLimit ? first.value + interval.low > limit : first.value + interval.high < limit;
+    return { ...base, limit, state: isSignificant ? 'fail' : 'chance' };
   }
   // The errors of the two runs are independent, so they add in quadrature.
-  const ofFirst = isUpperLimit ? limitOf(first.value + first.above) - limit : limit - limitOf(first.value - first.below);
-  const ofSecond = isUpperLimit ? second.below : second.above;
-  return { ...base, limit, state: over > Math.hypot(ofFirst, ofSecond) ? 'fail' : 'chance' };
+  const firstError = isUpperLimit ? limitOf(first.value + first.above) - limit : limit - limitOf(first.value - first.below);
+  const secondError = isUpperLimit ? second.below : second.above;
+  return { ...base, limit, state: over > Math.hypot(firstError, secondError) ? 'fail' : 'chance' };
 }
 
 /** A request with at least this count does not disappear by accident, even if endpoints choose their requests at random. */
-const GONE_MIN = 10;
+const MISSING_REQUEST_COUNT_MIN = 10;
 
 /**
  * Evaluates every request. One without any response is evaluated by its failure rate, and a new one must not fail. A
@@ -130,7 +133,7 @@ const GONE_MIN = 10;
 function evaluateRequests({ pairs, first: before, second: after, intervals }: BudgetsInit, worseMax: number): BudgetResult[] {
   const budget = `<+${Number((worseMax * 100).toPrecision(6))}%`;
   const isSameScenario = before.run.planHash === after.run.planHash;
-  const compared = ({ name, type }: RequestSummary, what: 'failed' | 'p(95)', unit: MetricUnit, ignored: number): BudgetRule => ({
+  const ruleFor = ({ name, type }: RequestSummary, what: 'failed' | 'p(95)', unit: MetricUnit, ignored: number): BudgetRule => ({
     what: `${name} ${what}`,
     budget,
     unit,
@@ -138,14 +141,14 @@ function evaluateRequests({ pairs, first: before, second: after, intervals }: Bu
     limitOf: (value) => value + Math.max(value * worseMax, ignored),
     interval: intervals?.(statisticKey(requestSubject({ name, type }), what === 'failed' ? 'share' : 'p95')) ?? null,
   });
-  const failing = (row: RequestSummary): BudgetRule => compared(row, 'failed', 'percent', IGNORED_RATE);
+  const failureRuleFor = (row: RequestSummary): BudgetRule => ruleFor(row, 'failed', 'percent', IGNORED_RATE);
   return pairs.flatMap(([first, second]) => {
     if (second === undefined) {
-      const isMissed = isSameScenario && first !== undefined && first.count >= GONE_MIN;
-      return isMissed ? [evaluate(failing(first), failureRateEstimate(first), null)] : [];
+      const isMissing = isSameScenario && first !== undefined && first.count >= MISSING_REQUEST_COUNT_MIN;
+      return isMissing ? [evaluate(failureRuleFor(first), failureRateEstimate(first), null)] : [];
     }
     if (first === undefined) {
-      const result = evaluate(failing(second), exactEstimate(0), failureRateEstimate(second) ?? exactEstimate(0));
+      const result = evaluate(failureRuleFor(second), exactEstimate(0), failureRateEstimate(second) ?? exactEstimate(0));
       return result.state === 'pass' ? [] : [result];
     }
     const evaluateBoth = (rule: BudgetRule, estimateOf: (row: RequestSummary) => StatisticEstimate | null): BudgetResult[] => {
@@ -153,8 +156,8 @@ function evaluateRequests({ pairs, first: before, second: after, intervals }: Bu
       return estimates.includes(null) ? [] : [evaluate(rule, ...estimates)];
     };
     return [
-      ...evaluateBoth(compared(first, 'p(95)', 'ms', IGNORED_MS), (row) => latencyEstimate(row, 95)),
-      ...evaluateBoth(failing(first), failureRateEstimate),
+      ...evaluateBoth(ruleFor(first, 'p(95)', 'ms', IGNORED_MS), (row) => latencyEstimate(row, 95)),
+      ...evaluateBoth(failureRuleFor(first), failureRateEstimate),
     ];
   });
 }
@@ -162,12 +165,12 @@ function evaluateRequests({ pairs, first: before, second: after, intervals }: Bu
 function evaluateBudget(budget: Budget, { first, second, types, intervals, aggregates = [] }: BudgetsInit): Result<BudgetResult> {
   const { selectorText, expressionText, isUpperLimit, change, isPercent } = budget;
   const runs = [first, second].map((summary, index) => ({ summary, aggregate: aggregates[index] }));
-  const read = budgetEstimates(budget, runs, types);
-  if (!read.ok) return read;
-  const { kind, unit, key, before, after } = read.value;
+  const estimated = budgetEstimates(budget, runs, types);
+  if (!estimated.ok) return estimated;
+  const { kind, unit, key, before, after } = estimated.value;
   const interval = key === null ? null : (intervals?.(key) ?? null);
-  const isOfFirst = isPercent && kind !== 'rate';
-  const limitOf = (value: number): number => (isOfFirst ? value * (1 + change) : value + change);
+  const isRelative = isPercent && kind !== 'rate';
+  const limitOf = (value: number): number => (isRelative ? value * (1 + change) : value + change);
   return ok(
     evaluate(
       {
@@ -205,7 +208,7 @@ export function budgetSentence({ exit, obstacles, results }: BudgetVerdict): str
   return `${over} of ${results.length} budgets exceeded, worst is ${worst.what}: ${budgetChange(worst)}`;
 }
 
-const ORDER: readonly BudgetResult['state'][] = ['fail', 'no-samples', 'chance', 'pass'];
+const STATE_ORDER: readonly BudgetResult['state'][] = ['fail', 'no-samples', 'chance', 'pass'];
 
 /** Returns the distance from the limit, relative to the limit. */
 const excess = ({ second, limit }: BudgetResult): number => Math.abs(((second ?? 0) - (limit ?? 0)) / Math.max(Math.abs(limit ?? 0), 1e-9));
@@ -213,11 +216,11 @@ const excess = ({ second, limit }: BudgetResult): number => Math.abs(((second ??
 /** Returns problems for budgets that these runs have no data for. */
 export function evaluateBudgets(init: BudgetsInit): Result<BudgetVerdict> {
   const evaluated = init.budgets.map((budget) => evaluateBudget(budget, init));
-  const problems: readonly Problem[] = evaluated.flatMap((each) => (each.ok ? [] : each.problems));
+  const problems: readonly Problem[] = evaluated.flatMap((outcome) => (outcome.ok ? [] : outcome.problems));
   if (problems.length > 0) return fail(...problems);
-  const ofRequests = init.worseMax === null ? [] : evaluateRequests(init, init.worseMax);
+  const requestResults = init.worseMax === null ? [] : evaluateRequests(init, init.worseMax);
   const hasCommon = init.pairs.some(([first, second]) => first !== undefined && second !== undefined);
-  const withoutTable = (['first', 'second'] as const).find((which) => init[which].requests === undefined);
+  const withoutTable = (['first', 'second'] as const).find((position) => init[position].requests === undefined);
   if (init.worseMax !== null && withoutTable !== undefined && init.pairs.length > 0)
     return fail({
       code: 'QUILT_BUDGET',
@@ -230,11 +233,12 @@ export function evaluateBudgets(init: BudgetsInit): Result<BudgetVerdict> {
       message: 'these runs have no request name in common, so there is nothing to compare',
       hint: "name a metric to compare: --budget 'ep_join_duration: p(95)<+10%'",
     });
-  const results = [...evaluated.flatMap((each) => (each.ok ? [each.value] : [])), ...ofRequests].sort(
-    (left, right) => ORDER.indexOf(left.state) - ORDER.indexOf(right.state) || (left.state === 'fail' ? excess(right) - excess(left) : 0),
+  const results = [...evaluated.flatMap((outcome) => (outcome.ok ? [outcome.value] : [])), ...requestResults].sort(
+    (left, right) =>
+      STATE_ORDER.indexOf(left.state) - STATE_ORDER.indexOf(right.state) || (left.state === 'fail' ? excess(right) - excess(left) : 0),
   );
   const obstacles = [...obstacleOf(init.second, 'second'), ...obstacleOf(init.first, 'first')];
-  const isOver = results.some(({ state }) => state === 'fail' || state === 'no-samples');
-  const exit = obstacles[0]?.exit ?? (isOver ? 'thresholdFailed' : 'pass');
+  const isOverBudget = results.some(({ state }) => state === 'fail' || state === 'no-samples');
+  const exit = obstacles[0]?.exit ?? (isOverBudget ? 'thresholdFailed' : 'pass');
   return ok({ exit, obstacles: obstacles.map(({ text }) => text), results });
 }

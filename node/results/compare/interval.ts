@@ -53,14 +53,14 @@ const variabilityOf = (pulls: readonly number[]): number => Math.hypot(...pulls.
  * Returns the interval of the typical change per block, or null if too few blocks have samples. The median is robust
  * against a stall. All blocks count as a single observation, which allows for their correlation.
  */
-function typicalChange(first: BlockEstimate, second: BlockEstimate, student: number, isFactor: boolean): ConfidenceInterval | null {
-  const scaled = (value: number | null = null): number => (value === null ? Number.NaN : isFactor ? Math.log(value) : value);
+function typicalChange(first: BlockEstimate, second: BlockEstimate, student: number, isRatio: boolean): ConfidenceInterval | null {
+  const scaled = (value: number | null = null): number => (value === null ? Number.NaN : isRatio ? Math.log(value) : value);
   const changes = (first.curve ?? []).map((value, block) => scaled(second.curve?.[block]) - scaled(value)).filter(Number.isFinite);
   if (changes.length < TYPICAL_BLOCKS_MIN) return null;
-  const middle = median(changes);
-  const margin = (student * median(changes.map((change) => Math.abs(change - middle)))) / MEDIAN_DEVIATION;
-  const plain = (change: number): number => (isFactor ? first.value * Math.expm1(change) : change);
-  return { low: plain(middle - margin), high: plain(middle + margin) };
+  const medianChange = median(changes);
+  const margin = (student * median(changes.map((change) => Math.abs(change - medianChange)))) / MEDIAN_DEVIATION;
+  const unscale = (change: number): number => (isRatio ? first.value * Math.expm1(change) : change);
+  return { low: unscale(medianChange - margin), high: unscale(medianChange + margin) };
 }
 
 export interface IntervalRule extends Confidence {
@@ -83,19 +83,19 @@ export function confidenceIntervalOf(
   const below = (Math.hypot(first.above, second.below) * normal) / STANDARD_ERRORS;
   const above = (Math.hypot(first.below, second.above) * normal) / STANDARD_ERRORS;
   if (first.pulls === undefined || second.pulls === undefined) return { low: change - below, high: change + above };
-  const isFactor = !isRate && first.value > 0 && second.value > 0;
-  const expected = first.pulls.map((pull) => (isFactor ? (pull * second.value) / first.value : pull));
-  const unexpected = second.pulls.map((pull, block) => pull - expected[block]!);
-  const error = standardError(unexpected, components);
+  const isRatio = !isRate && first.value > 0 && second.value > 0;
+  const expected = first.pulls.map((pull) => (isRatio ? (pull * second.value) / first.value : pull));
+  const residuals = second.pulls.map((pull, block) => pull - expected[block]!);
+  const error = standardError(residuals, components);
   // An outage in only one run is a real difference and not noise, so rates use the variability of the steadier run.
-  const measures = isGate ? [expected] : isRate ? [expected, second.pulls] : [];
-  const up = student * Math.min(error, ...measures.map((pulls) => VARIABILITY_MAX * variabilityOf(pulls)));
+  const referenceRuns = isGate ? [expected] : isRate ? [expected, second.pulls] : [];
+  const marginAbove = student * Math.min(error, ...referenceRuns.map((pulls) => VARIABILITY_MAX * variabilityOf(pulls)));
   // The interval is symmetric on a logarithmic scale: if the value could be twice as high, it could be half as high,
   // but not zero.
-  const down = isFactor ? up / (1 + up / second.value) : up;
-  const [low, high] = [change - Math.max(below, down), change + Math.max(above, up)];
-  const usual = isGate ? typicalChange(first, second, student, isFactor) : null;
-  if (usual !== null && usual.low > 0) return { low: Math.max(low, Math.min(change, usual.low)), high };
-  if (usual !== null && usual.high < 0) return { low, high: Math.min(high, Math.max(change, usual.high)) };
+  const marginBelow = isRatio ? marginAbove / (1 + marginAbove / second.value) : marginAbove;
+  const [low, high] = [change - Math.max(below, marginBelow), change + Math.max(above, marginAbove)];
+  const typical = isGate ? typicalChange(first, second, student, isRatio) : null;
+  if (typical !== null && typical.low > 0) return { low: Math.max(low, Math.min(change, typical.low)), high };
+  if (typical !== null && typical.high < 0) return { low, high: Math.min(high, Math.max(change, typical.high)) };
   return { low, high };
 }

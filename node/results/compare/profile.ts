@@ -53,17 +53,17 @@ export const statisticKey = (subject: string, statistic: string): string => `${s
 export const requestSubject = ({ type, name }: Pick<RequestSummary, 'type' | 'name'>): string => `${type}:${name}`;
 
 type Blocks = readonly (readonly Pick<TimelinePoint, 'cells'>[])[];
-type Named = readonly [statistic: string, estimate: BlockEstimate];
+type NamedEstimate = readonly [statistic: string, estimate: BlockEstimate];
 
-const short = (value: number): number => Number(value.toPrecision(4));
+const roundSignificant = (value: number): number => Number(value.toPrecision(4));
 
-function ratioEstimate(estimate: StatisticEstimate, parts: readonly number[], wholes: readonly number[]): BlockEstimate {
-  const whole = sum(wholes);
-  const mean = sum(parts) / whole;
+function ratioEstimate(estimate: StatisticEstimate, numerators: readonly number[], denominators: readonly number[]): BlockEstimate {
+  const overall = sum(denominators);
+  const mean = sum(numerators) / overall;
   return {
     ...estimate,
-    pulls: parts.map((part, block) => short((part - mean * wholes[block]!) / whole)),
-    curve: parts.map((part, block) => (wholes[block] === 0 ? null : short(part / wholes[block]!))),
+    pulls: numerators.map((part, block) => roundSignificant((part - mean * denominators[block]!) / overall)),
+    curve: numerators.map((part, block) => (denominators[block] === 0 ? null : roundSignificant(part / denominators[block]!))),
   };
 }
 
@@ -75,41 +75,52 @@ function countsOf(histogram: Histogram): Map<number, number> {
 }
 
 /** Returns the given percentiles (in ascending order) of all values except those in `without`. */
-function percentilesWithout(all: ReadonlyMap<number, number>, count: number, without: Histogram, percentiles: readonly number[]): number[] {
-  const left = countsOf(without);
+function percentilesWithout(
+  allCounts: ReadonlyMap<number, number>,
+  count: number,
+  without: Histogram,
+  percentiles: readonly number[],
+): number[] {
+  const excludedCounts = countsOf(without);
   const ranks = percentiles.map((percentile) => (percentile / 100) * (count - without.count));
   const found: number[] = [];
   let seen = 0;
-  for (const [units, times] of all) {
-    seen += times - (left.get(units) ?? 0);
+  for (const [units, occurrences] of allCounts) {
+    seen += occurrences - (excludedCounts.get(units) ?? 0);
     while (found.length < ranks.length && seen >= ranks[found.length]!) found.push(units / UNITS_PER_VALUE);
   }
   return found;
 }
 
-function trendEstimates(tallies: readonly RequestTally[], percentiles: readonly number[]): Named[] {
+function trendEstimates(tallies: readonly RequestTally[], percentiles: readonly number[]): NamedEstimate[] {
   const blocks = tallies.map(({ latency }) => latency);
   // An event that happens at only one moment, such as all endpoints joining, has no course over time.
   if (blocks.filter(({ count }) => count > 0).length < 2) return [];
-  const whole = createHistogram();
-  for (const block of blocks) mergeHistograms(whole, block);
-  const points = histogramPoints(whole);
-  const all = countsOf(whole);
-  const [full, ...others] = [createHistogram(), ...blocks].map((block) => percentilesWithout(all, whole.count, block, percentiles));
+  const overall = createHistogram();
+  for (const block of blocks) mergeHistograms(overall, block);
+  const points = histogramPoints(overall);
+  const allCounts = countsOf(overall);
+  const [full, ...leaveOneOut] = [createHistogram(), ...blocks].map((block) =>
+    percentilesWithout(allCounts, overall.count, block, percentiles),
+  );
   const sums = blocks.map(({ sumUnits }) => sumUnits / UNITS_PER_VALUE);
   const counts = blocks.map(({ count }) => count);
-  const estimates = percentiles.map((percentile, index): Named => {
-    const pulls = others.map((values, block) => short((full![index]! - values[index]!) * (1 - counts[block]! / whole.count)));
-    const curve = blocks.map((block) => (block.count === 0 ? null : short(valueAtPercentile(block, percentile))));
-    return [`p${percentile}`, { ...percentileEstimate(points, whole.count, percentile), pulls, curve }];
+  const estimates = percentiles.map((percentile, index): NamedEstimate => {
+    const pulls = leaveOneOut.map((values, block) =>
+      roundSignificant((full![index]! - values[index]!) * (1 - counts[block]! / overall.count)),
+    );
+    const curve = blocks.map((block) => (block.count === 0 ? null : roundSignificant(valueAtPercentile(block, percentile))));
+    return [`p${percentile}`, { ...percentileEstimate(points, overall.count, percentile), pulls, curve }];
   });
-  return [...estimates, ['avg', ratioEstimate(meanEstimate(points, whole.count, sum(sums) / whole.count), sums, counts)]];
+  return [...estimates, ['avg', ratioEstimate(meanEstimate(points, overall.count, sum(sums) / overall.count), sums, counts)]];
 }
 
-function proportionEstimates(tallies: readonly RequestTally[], wholes: readonly number[]): Named[] {
-  const parts = tallies.map(({ failed }) => failed);
-  const whole = sum(wholes);
-  return whole === 0 ? [] : [['share', ratioEstimate(proportionEstimate(Math.min(sum(parts), whole), whole), parts, wholes)]];
+function proportionEstimates(tallies: readonly RequestTally[], denominators: readonly number[]): NamedEstimate[] {
+  const numerators = tallies.map(({ failed }) => failed);
+  const overall = sum(denominators);
+  return overall === 0
+    ? []
+    : [['share', ratioEstimate(proportionEstimate(Math.min(sum(numerators), overall), overall), numerators, denominators)]];
 }
 
 function tallyOf(points: Blocks[number], subject: string): RequestTally {
@@ -140,25 +151,25 @@ function loadedBlocks({ points, stepS }: Timeline, t0SwarmMs: number, durationMs
 function profileOf({ run, categories, requests }: Summary, blocks: Blocks, loaded: Blocks, stepS: number): RunProfile {
   const profile: Record<string, BlockEstimate> = {};
   const seconds = loaded.map(({ length }) => length * stepS);
-  const rateEstimates = (subject: string, tallies: readonly RequestTally[], countOf: (tally: RequestTally) => number): Named[] => {
+  const rateEstimates = (subject: string, tallies: readonly RequestTally[], countOf: (tally: RequestTally) => number): NamedEstimate[] => {
     const total = sum(tallies.map(countOf));
     const counts = total === 0 ? [] : loaded.map((points) => countOf(tallyOf(points, subject)));
     return sum(counts) > 0 ? [['per s', ratioEstimate(countEstimate(total, 1000 / run.durationMs), counts, seconds)]] : [];
   };
-  const momentEstimates = (subject: string, tallies: readonly RequestTally[]): Named[] => {
+  const momentEstimates = (subject: string, tallies: readonly RequestTally[]): NamedEstimate[] => {
     const { length } = blocks.flat().filter(({ cells }) => cells.has(rollupKey(subject, 'latency')));
     const curve = tallies.map(({ latency }) => latency.count);
     return length > 0 && length <= MOMENT_POINTS ? [[SINGLE_MOMENT, { ...exactEstimate(sum(curve)), pulls: curve, curve }]] : [];
   };
-  const keep = (subject: string, estimates: readonly Named[]): void => {
+  const store = (subject: string, estimates: readonly NamedEstimate[]): void => {
     for (const [statistic, estimate] of estimates) profile[statisticKey(subject, statistic)] = estimate;
   };
   for (const { metric, tags, groups, values } of categories.flatMap(({ metrics }) => metrics)) {
-    for (const subject of [tags, ...groups.map(({ group }) => ({ group }))].map((each) => seriesLabel(metric, each))) {
+    for (const subject of [tags, ...groups.map(({ group }) => ({ group }))].map((lineTags) => seriesLabel(metric, lineTags))) {
       const tallies = blocks.map((points) => tallyOf(points, subject));
       const judged = tallies.map((tally) => tally.judged);
-      keep(subject, trendEstimates(tallies, 'low' in values ? [5, 50, 90, 95, 99] : [50, 90, 95, 99]));
-      keep(subject, [
+      store(subject, trendEstimates(tallies, 'low' in values ? [5, 50, 90, 95, 99] : [50, 90, 95, 99]));
+      store(subject, [
         ...momentEstimates(subject, tallies),
         ...rateEstimates(subject, tallies, ({ counted }) => counted),
         ...proportionEstimates(tallies, judged),
@@ -170,13 +181,13 @@ function profileOf({ run, categories, requests }: Summary, blocks: Blocks, loade
     const tallies = blocks.map((points) => tallyOf(points, subject));
     const countOf = (tally: RequestTally): number => requestCount(tally.latency.count, tally);
     const judged = row.judged === undefined ? tallies.map(countOf) : tallies.map((tally) => tally.judged);
-    keep(subject, [
+    store(subject, [
       ...trendEstimates(tallies, [50, 95, 99]),
       ...momentEstimates(subject, tallies),
       ...rateEstimates(subject, tallies, countOf),
     ]);
     // Failures that began after the rollup limit was reached are only in the summary.
-    if (sum(tallies.map(({ failed }) => failed)) === row.failed) keep(subject, proportionEstimates(tallies, judged));
+    if (sum(tallies.map(({ failed }) => failed)) === row.failed) store(subject, proportionEstimates(tallies, judged));
   }
   return profile;
 }
@@ -187,16 +198,17 @@ function levelsOf({ categories }: Summary, loaded: Blocks, stepS: number): RunPr
     loaded.map((points) =>
       points.map(({ cells }) => cells.get(rollupKey(subject, part))).flatMap((cell) => (cell?.kind === 'counter' ? cell.sum : [])),
     );
-  const keep = (key: string, subject: string, wholes: readonly number[]): void => {
+  const store = (key: string, subject: string, denominators: readonly number[]): void => {
     const areas = sumsOf(subject, PART_OF_KIND.gauge);
-    if (areas.flat().length > 0) profile[key] = ratioEstimate(exactEstimate(sum(areas.flat()) / sum(wholes)), areas.map(sum), wholes);
+    if (areas.flat().length > 0)
+      profile[key] = ratioEstimate(exactEstimate(sum(areas.flat()) / sum(denominators)), areas.map(sum), denominators);
   };
   const seconds = loaded.map(({ length }) => length * stepS);
   for (const { metric, tags } of categories.flatMap(({ metrics }) => metrics).filter(({ kind }) => kind === 'gauge')) {
     const subject = seriesLabel(metric, tags);
-    keep(statisticKey(subject, 'avg'), subject, seconds);
+    store(statisticKey(subject, 'avg'), subject, seconds);
   }
-  keep(LATENESS_KEY, LATENESS_KEY, sumsOf(LATENESS_KEY, PART_OF_KIND.counter).map(sum));
+  store(LATENESS_KEY, LATENESS_KEY, sumsOf(LATENESS_KEY, PART_OF_KIND.counter).map(sum));
   return profile;
 }
 
@@ -217,7 +229,7 @@ export function createProfiler(types: readonly TypeMetrics[], timeline = createT
     const added: SeriesData = data.kind === 'gauge' ? { kind: 'counter', sum: (data.last * durationMs) / 1000 } : data;
     const lines = LINE_TAGS.flatMap((tag) => (tags[tag] === undefined ? [] : seriesLabel(metric, { [tag]: tags[tag] })));
     for (const subject of [metric, ...lines]) addToTimeline(timeline, startMs, subject, PART_OF_KIND[data.kind], added);
-    for (const rule of rules.flatMap((ofType) => ofType.get(metric) ?? [])) {
+    for (const rule of rules.flatMap((typeRules) => typeRules.get(metric) ?? [])) {
       const name = requestName(rule, tags);
       if (name !== null) addToTimeline(timeline, startMs, requestSubject({ type: rule.type, name }), rule.part, data);
     }
@@ -230,7 +242,7 @@ export function createProfiler(types: readonly TypeMetrics[], timeline = createT
         addToTimeline(timeline, startMs, LATENESS_KEY, PART_OF_KIND.counter, { kind: 'counter', sum: 1 });
         addToTimeline(timeline, startMs, LATENESS_KEY, PART_OF_KIND.gauge, { kind: 'counter', sum: health.latenessMsP99 });
       }
-      for (const one of series) addSeries(startMs, durationMs, one);
+      for (const entry of series) addSeries(startMs, durationMs, entry);
     },
     finish(summary, t0SwarmMs) {
       if (summary.run.durationMs <= 0) return null;

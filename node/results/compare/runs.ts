@@ -45,7 +45,7 @@ interface Subject {
   readonly unit: MetricUnit;
 }
 
-export const isLeading = ({ of, statistic }: Subject): boolean => of === 'request' && statistic === 'p95';
+export const isPrimaryStatistic = ({ of, statistic }: Subject): boolean => of === 'request' && statistic === 'p95';
 
 export interface Difference extends Subject {
   /** Null if that run has no samples. */
@@ -76,10 +76,10 @@ const DURATION_MS_MIN = 10_000;
 const SAMPLES_MIN = 10;
 const GENERATOR_METRICS: readonly string[] = [METRIC.startLateness, METRIC.swarmTimeError];
 
-interface Measured extends Subject {
+interface Measurement extends Subject {
   readonly better: BetterDirection;
   readonly figure: StatisticEstimate;
-  readonly isFew: boolean;
+  readonly hasFewSamples: boolean;
   readonly subject: string;
   readonly failedShare: number;
 }
@@ -87,65 +87,74 @@ interface Measured extends Subject {
 const failedShareOf = (rows: readonly RequestSummary[]): number =>
   sum(rows.map(({ failed }) => failed)) / Math.max(1, sum(rows.map(({ count }) => count)));
 
-function ofRequest(row: RequestSummary, name: string, seconds: number): Measured[] {
+function measureRequest(row: RequestSummary, name: string, seconds: number): Measurement[] {
   const subject = requestSubject(row);
-  const all = { of: 'request', name, subject, isFew: row.count < SAMPLES_MIN, failedShare: failedShareOf([row]) } as const;
-  const one = (statistic: string, unit: MetricUnit, better: BetterDirection, figure: StatisticEstimate | null): Measured[] =>
+  const all = { of: 'request', name, subject, hasFewSamples: row.count < SAMPLES_MIN, failedShare: failedShareOf([row]) } as const;
+  const measurement = (statistic: string, unit: MetricUnit, better: BetterDirection, figure: StatisticEstimate | null): Measurement[] =>
     figure === null ? [] : [{ key: statisticKey(subject, statistic), ...all, statistic, unit, better, figure }];
   return [
-    ...[50, 95, 99].flatMap((percentile) => one(`p${percentile}`, 'ms', 'less', latencyEstimate(row, percentile))),
-    ...one('share', 'percent', 'less', failureRateEstimate(row)),
-    ...one('per s', 'count', null, countEstimate(row.count, 1 / seconds)),
+    ...[50, 95, 99].flatMap((percentile) => measurement(`p${percentile}`, 'ms', 'less', latencyEstimate(row, percentile))),
+    ...measurement('share', 'percent', 'less', failureRateEstimate(row)),
+    ...measurement('per s', 'count', null, countEstimate(row.count, 1 / seconds)),
   ];
 }
 
 /** Returns the time average of a gauge, or undefined if the windows of either run lack it. */
 type LevelOf = (name: string) => StatisticEstimate | undefined;
 
-function ofMetric({ metric, tags, kind, unit, values }: MetricSummary, seconds: number, levelOf: LevelOf, failedShare: number): Measured[] {
+function measureMetric(
+  { metric, tags, kind, unit, values }: MetricSummary,
+  seconds: number,
+  levelOf: LevelOf,
+  failedShare: number,
+): Measurement[] {
   const name = seriesLabel(metric, tags);
   const better = betterDirectionOf(metric, { kind, unit });
   const all = { of: 'metric', name, subject: name, failedShare, unit: kind === 'rate' ? 'percent' : unit, better } as const;
-  const isFew = values.kind === 'trend' && values.count < SAMPLES_MIN;
-  const one = (statistic: string, figure: StatisticEstimate): Measured => ({
+  const hasFewSamples = values.kind === 'trend' && values.count < SAMPLES_MIN;
+  const measurement = (statistic: string, figure: StatisticEstimate): Measurement => ({
     key: statisticKey(name, statistic),
     ...all,
     statistic,
     figure,
-    isFew,
+    hasFewSamples,
   });
   if (GENERATOR_METRICS.includes(metric) || metric.endsWith('_send_lateness')) return [];
   if (values.kind === 'gauge') {
     const level = levelOf(name);
-    return [level === undefined ? { ...one('max', exactEstimate(values.max)), isFew: true } : one('avg', level)];
+    return [level === undefined ? { ...measurement('max', exactEstimate(values.max)), hasFewSamples: true } : measurement('avg', level)];
   }
-  if (values.kind === 'counter') return [one('per s', countEstimate(values.sum, 1 / seconds))];
-  if (values.kind === 'rate') return [one('share', proportionEstimate(values.pass, values.total))];
+  if (values.kind === 'counter') return [measurement('per s', countEstimate(values.sum, 1 / seconds))];
+  if (values.kind === 'rate') return [measurement('share', proportionEstimate(values.pass, values.total))];
   const { low, count } = values;
   const points = percentilePointsOf(values);
-  return [50, low === undefined ? 95 : 5].map((percentile) => one(`p${percentile}`, percentileEstimate(points, count, percentile)));
+  return [50, low === undefined ? 95 : 5].map((percentile) => measurement(`p${percentile}`, percentileEstimate(points, count, percentile)));
 }
 
-function measuredIn(own: ComparedRun, other: ComparedRun): Map<string, Measured> {
-  const { run, requests, categories } = own.summary;
+function measureRun(comparedRun: ComparedRun, other: ComparedRun): Map<string, Measurement> {
+  const { run, requests, categories } = comparedRun.summary;
   const levelOf: LevelOf = (name) => {
     const key = statisticKey(name, 'avg');
-    return other.profile?.[key] === undefined || shorterMs(own, other) < DURATION_MS_MIN ? undefined : own.profile?.[key];
+    return other.profile?.[key] === undefined || shorterMs(comparedRun, other) < DURATION_MS_MIN ? undefined : comparedRun.profile?.[key];
   };
   const seconds = Math.max(run.durationMs, 1) / 1000;
   const rows = requests?.rows.filter(({ group, type }) => group === null && type !== '') ?? [];
   const nameOf = ({ name, type }: RequestSummary): string => (rows.some((other) => other.type !== type) ? `${name} (${type})` : name);
   const all = [
-    ...rows.flatMap((row) => ofRequest(row, nameOf(row), seconds)),
+    ...rows.flatMap((row) => measureRequest(row, nameOf(row), seconds)),
     ...categories.flatMap(({ category, metrics }) => {
       const failedShare = failedShareOf(rows.filter(({ type }) => type === category || category === 'endpoints'));
-      return metrics.flatMap((metric) => ofMetric(metric, seconds, levelOf, failedShare));
+      return metrics.flatMap((metric) => measureMetric(metric, seconds, levelOf, failedShare));
     }),
   ];
-  return new Map(all.map((one) => [one.key, one]));
+  return new Map(all.map((measurement) => [measurement.key, measurement]));
 }
 
-function verdictOf({ unit, statistic, better, figure }: Measured, first: number, { low, high }: ConfidenceInterval): Difference['verdict'] {
+function verdictOf(
+  { unit, statistic, better, figure }: Measurement,
+  first: number,
+  { low, high }: ConfidenceInterval,
+): Difference['verdict'] {
   const ignored = unit === 'percent' ? IGNORED_RATE : unit === 'ms' ? IGNORED_MS : 0;
   // A pass rate of 99 % is measured as a failure rate of 1 %.
   const size = statistic === 'share' ? Math.min(first, 1 - first) : Math.abs(first);
@@ -181,12 +190,12 @@ function notesOf(first: ComparedRun, second: ComparedRun): string[] {
   const notes = scenarioNotes(first, second);
   for (const { label, summary } of [first, second]) {
     const incompleteness = incompletenessOf(summary);
-    const what = summary.verdict.verdict === 'tainted' ? 'is tainted, so no conclusion is possible' : 'is not a complete measurement';
-    if (incompleteness !== null) notes.push(`${label} ${what}: ${incompleteness}`);
+    const problem = summary.verdict.verdict === 'tainted' ? 'is tainted, so no conclusion is possible' : 'is not a complete measurement';
+    if (incompleteness !== null) notes.push(`${label} ${problem}: ${incompleteness}`);
   }
-  const bare = [first, second].find(({ profile }) => profile === null);
+  const withoutProfile = [first, second].find(({ profile }) => profile === null);
   const byCounts = 'the intervals are based on counts only, assume independent samples, and may be too narrow';
-  if (bare !== undefined) notes.push(`${bare.label} has no per-window data: ${byCounts}`);
+  if (withoutProfile !== undefined) notes.push(`${withoutProfile.label} has no per-window data: ${byCounts}`);
   else if (shorterMs(first, second) < DURATION_MS_MIN)
     notes.push(`a run shorter than ${DURATION_MS_MIN / 1000} s has too few windows: ${byCounts}`);
   return notes;
@@ -194,7 +203,7 @@ function notesOf(first: ComparedRun, second: ComparedRun): string[] {
 
 /** `comparisons` is the number of runs that are compared with the first. They share the significance level. */
 export function compareRuns(first: ComparedRun, second: ComparedRun, comparisons = 1): RunComparisonResult {
-  const [before, after] = [measuredIn(first, second), measuredIn(second, first)];
+  const [before, after] = [measureRun(first, second), measureRun(second, first)];
   const all = [...new Map([...after, ...before]).values()];
   // Half of the significance level goes to the p95 of requests, so that a hundred other metrics do not weaken the most
   // important tests.
@@ -205,28 +214,33 @@ export function compareRuns(first: ComparedRun, second: ComparedRun, comparisons
       byCounts: { ...confidenceOf(alpha, 0), isRate: false, isGate: false },
     };
   };
-  const leading = all.filter(isLeading).length;
-  const [ofLeading, ofOthers] = [rulesFor(leading), rulesFor(all.length - leading)];
+  const leadingCount = all.filter(isPrimaryStatistic).length;
+  const [leadingRules, otherRules] = [rulesFor(leadingCount), rulesFor(all.length - leadingCount)];
   const isTainted = [first, second].some(({ summary }) => summary.verdict.verdict === 'tainted');
   const confounded: { name: string; doubt: string }[] = [];
   const differences = all.map(({ key, of, name, statistic, unit }): Difference => {
     const [left, right] = [before.get(key), after.get(key)];
     const base = { key, of, name, statistic, unit, first: left?.figure.value ?? null, second: right?.figure.value ?? null };
-    const { byWindows, byCounts } = isLeading(base) ? ofLeading : ofOthers;
-    const ofWindows = byWindows(key);
+    const { byWindows, byCounts } = isPrimaryStatistic(base) ? leadingRules : otherRules;
+    const windowInterval = byWindows(key);
     // Bytes arrive in bursts, so a byte count does not indicate its sampling error.
-    const isUncounted = ofWindows === null && statistic === 'per s' && unit !== 'count';
-    if (left === undefined || right === undefined || left.isFew || right.isFew || isUncounted)
+    const isUncounted = windowInterval === null && statistic === 'per s' && unit !== 'count';
+    if (left === undefined || right === undefined || left.hasFewSamples || right.hasFewSamples || isUncounted)
       return { ...base, interval: null, method: 'counts', verdict: 'cannot tell' };
-    const { low, high } = ofWindows ?? confidenceIntervalOf(left.figure, right.figure, byCounts);
+    const { low, high } = windowInterval ?? confidenceIntervalOf(left.figure, right.figure, byCounts);
     // Only a gauge can be negative.
     const lowMin = statistic === 'avg' && Math.min(left.figure.value, right.figure.value) < 0 ? low : -left.figure.value;
     const interval = { low: Math.max(low, lowMin), high: statistic === 'share' ? Math.min(high, 1 - left.figure.value) : high };
     const verdict = isTainted ? 'cannot tell' : verdictOf(right, left.figure.value, interval);
     const isLatencyChange = unit === 'ms' && (verdict === 'worse' || verdict === 'better');
-    const doubt = isLatencyChange ? confounderOf(right.subject, { ...first, ...left }, { ...second, ...right }, interval) : null;
-    if (doubt !== null) confounded.push({ name, doubt });
-    return { ...base, interval, method: ofWindows === null ? 'counts' : 'windows', verdict: doubt === null ? verdict : 'cannot tell' };
+    const confounder = isLatencyChange ? confounderOf(right.subject, { ...first, ...left }, { ...second, ...right }, interval) : null;
+    if (confounder !== null) confounded.push({ name, doubt: confounder });
+    return {
+      ...base,
+      interval,
+      method: windowInterval === null ? 'counts' : 'windows',
+      verdict: confounder === null ? verdict : 'cannot tell',
+    };
   });
   const rankOf = ({ verdict, statistic }: Difference): number =>
     verdict === 'worse' && statistic === 'share' ? -1 : VERDICTS.indexOf(verdict);

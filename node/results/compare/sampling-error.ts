@@ -19,11 +19,11 @@ export type PercentilePoints = readonly (readonly [percentile: number, value: nu
 /** The margin in standard errors. One estimate in 160 exceeds it on a given side. */
 export const STANDARD_ERRORS = 2.5;
 
-const FEW = 10;
+const SMALL_SAMPLE_COUNT = 10;
 
 export const exactEstimate = (value: number): StatisticEstimate => ({ value, below: 0, above: 0 });
 
-const around = (value: number, error: number): StatisticEstimate => ({
+const symmetricEstimate = (value: number, error: number): StatisticEstimate => ({
   value,
   below: error * STANDARD_ERRORS,
   above: error * STANDARD_ERRORS,
@@ -39,15 +39,15 @@ function valueAt(points: PercentilePoints, percentile: number): number {
 
 /** `percentile` must be one of the points. */
 export function percentileEstimate(points: PercentilePoints, count: number, percentile: number): StatisticEstimate {
-  const ranks = STANDARD_ERRORS * Math.sqrt((percentile * (100 - percentile)) / Math.max(1, count));
+  const rankMargin = STANDARD_ERRORS * Math.sqrt((percentile * (100 - percentile)) / Math.max(1, count));
   const value = valueAt(points, percentile);
-  const below = value - valueAt(points, percentile - ranks);
+  const below = value - valueAt(points, percentile - rankMargin);
   // The maximum of a small sample underestimates the tail, so the slope toward it is extrapolated.
-  const beyond = Math.max(1, ranks / Math.max(100 - percentile, 0.1));
-  const above = Math.max(below, (valueAt(points, percentile + ranks) - value) * beyond);
+  const extrapolationFactor = Math.max(1, rankMargin / Math.max(100 - percentile, 0.1));
+  const above = Math.max(below, (valueAt(points, percentile + rankMargin) - value) * extrapolationFactor);
   // The spread of a small sample is itself uncertain, as in Student's t. The factor is calibrated in
   // compare-budget.test.ts.
-  const smallSampleFactor = 1 + FEW / Math.max(1, count);
+  const smallSampleFactor = 1 + SMALL_SAMPLE_COUNT / Math.max(1, count);
   return { value, below: below * smallSampleFactor, above: above * smallSampleFactor };
 }
 
@@ -58,19 +58,19 @@ export function meanEstimate(points: PercentilePoints, count: number, mean: numb
     const [fromRank, from] = points[index - 1] ?? [0, to];
     squares += (((toRank - fromRank) / 100) * (from * from + from * to + to * to)) / 3;
   }
-  return around(mean, Math.sqrt(Math.max(0, squares - mean * mean) / Math.max(1, count)));
+  return symmetricEstimate(mean, Math.sqrt(Math.max(0, squares - mean * mean) / Math.max(1, count)));
 }
 
 /** Estimates a count of independent events (Poisson). */
-export const countEstimate = (count: number, perS = 1): StatisticEstimate => around(count * perS, Math.sqrt(count) * perS);
+export const countEstimate = (count: number, perS = 1): StatisticEstimate => symmetricEstimate(count * perS, Math.sqrt(count) * perS);
 
 /** Estimates a proportion with the Wilson score interval, which is not empty for zero events in a few trials. */
-export function proportionEstimate(part: number, whole: number): StatisticEstimate {
-  const proportion = part / whole;
-  const squared = STANDARD_ERRORS ** 2 / whole;
-  const middle = (proportion + squared / 2) / (1 + squared);
-  const half = Math.sqrt(squared * (proportion * (1 - proportion) + squared / 4)) / (1 + squared);
-  return { value: proportion, below: proportion - Math.max(0, middle - half), above: Math.min(1, middle + half) - proportion };
+export function proportionEstimate(events: number, trials: number): StatisticEstimate {
+  const proportion = events / trials;
+  const squared = STANDARD_ERRORS ** 2 / trials;
+  const center = (proportion + squared / 2) / (1 + squared);
+  const halfWidth = Math.sqrt(squared * (proportion * (1 - proportion) + squared / 4)) / (1 + squared);
+  return { value: proportion, below: proportion - Math.max(0, center - halfWidth), above: Math.min(1, center + halfWidth) - proportion };
 }
 
 export const percentilePointsOf = ({ min, p50, p90, p95, p99, max, low }: Extract<MetricValues, { kind: 'trend' }>): PercentilePoints => [

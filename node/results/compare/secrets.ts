@@ -4,7 +4,7 @@ import { createRunRedactor, redactStrings } from '../summary/secrets.ts';
 import type { ComparedRun } from './runs.ts';
 
 export function runWithoutSecrets(run: ComparedRun, secrets: readonly string[]): ComparedRun {
-  const hide = createRunRedactor(run.summary, secrets);
-  const profile = run.profile && Object.fromEntries(Object.entries(run.profile).map(([key, statistic]) => [hide(key), statistic]));
-  return { ...run, summary: redactStrings(run.summary, hide), profile };
+  const redact = createRunRedactor(run.summary, secrets);
+  const profile = run.profile && Object.fromEntries(Object.entries(run.profile).map(([key, statistic]) => [redact(key), statistic]));
+  return { ...run, summary: redactStrings(run.summary, redact), profile };
 }

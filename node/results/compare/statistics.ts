@@ -31,7 +31,7 @@ import {
   type StatisticEstimate,
 } from './sampling-error.ts';
 
-const REQUEST_POINTS = ({ p50, p95, p99, max }: RequestSummary): PercentilePoints | null =>
+const requestPointsOf = ({ p50, p95, p99, max }: RequestSummary): PercentilePoints | null =>
   p50 === null || p95 === null || p99 === null || max === null
     ? null
     : [
@@ -47,12 +47,12 @@ export function failureRateEstimate({ failed, count, judged = count }: RequestSu
 }
 
 export const latencyEstimate = (row: RequestSummary, percentile: number): StatisticEstimate | null => {
-  const points = REQUEST_POINTS(row);
+  const points = requestPointsOf(row);
   return points === null ? null : percentileEstimate(points, row.count, percentile);
 };
 
 /** The summary's data for a selector: the values of a metric, or the row of one request. */
-type Found =
+type SummaryEntry =
   | { readonly values: MetricValues; readonly subject: string }
   | { readonly row: RequestSummary; readonly part: 'latency' | 'count' | 'share' };
 
@@ -64,17 +64,17 @@ const SESSION_COUNTERS = new Map<string, 'started' | 'finished' | 'failed'>([
 
 /** Returns a counter from the load and error tables. */
 function tableCount({ load, errors }: Summary, { metric, tags }: MetricSelector): number | null | undefined {
-  const group = tags.group === undefined ? load.total : load.groups.find((each) => each.group === tags.group);
+  const group = tags.group === undefined ? load.total : load.groups.find((entry) => entry.group === tags.group);
   if (group === undefined) return null;
   const field = SESSION_COUNTERS.get(metric);
   if (field !== undefined) return group[field];
   // A summary lists only a limited number of causes, and a baseline lists none.
   if (metric !== METRIC.errors || Object.keys(tags).some((tag) => tag !== 'side')) return undefined;
-  const ofSide = (side: string, count: number): number => (matchesTags({ side }, tags) ? count : 0);
-  return ofSide('target', errors.targetTotal) + ofSide('generator', errors.generatorTotal);
+  const countForSide = (side: string, count: number): number => (matchesTags({ side }, tags) ? count : 0);
+  return countForSide('target', errors.targetTotal) + countForSide('generator', errors.generatorTotal);
 }
 
-function foundIn(summary: Summary, { metric, tags }: MetricSelector, types: readonly TypeMetrics[]): Found | null | undefined {
+function findInSummary(summary: Summary, { metric, tags }: MetricSelector, types: readonly TypeMetrics[]): SummaryEntry | null | undefined {
   const subject = seriesLabel(metric, tags);
   if (UNCATEGORIZED_METRICS.includes(metric)) {
     const sum = tableCount(summary, { metric, tags });
@@ -82,42 +82,46 @@ function foundIn(summary: Summary, { metric, tags }: MetricSelector, types: read
   }
   const names = Object.keys(tags);
   for (const { category, metrics } of summary.categories) {
-    const exact = metrics.find((one) => seriesLabel(one.metric, one.tags) === subject);
+    const exact = metrics.find((candidate) => seriesLabel(candidate.metric, candidate.tags) === subject);
     if (exact !== undefined) return { values: exact.values, subject };
-    const whole = metrics.find((one) => one.metric === metric && Object.keys(one.tags).length === 0);
-    if (whole === undefined || names.length !== 1 || tags.group === undefined) continue;
-    const group = whole.groups.find((each) => each.group === tags.group);
+    const untagged = metrics.find((candidate) => candidate.metric === metric && Object.keys(candidate.tags).length === 0);
+    if (untagged === undefined || names.length !== 1 || tags.group === undefined) continue;
+    const group = untagged.groups.find((entry) => entry.group === tags.group);
     if (group !== undefined) return { values: group.values, subject };
     // A single group is not listed separately, because it equals the total.
-    const possible = summary.load.groups.filter(({ type }) => type === category || !types.some((each) => each.type === category));
-    if (whole.groups.length === 0 && possible.length === 1 && possible[0]!.group === tags.group)
-      return { values: whole.values, subject: metric };
+    const candidateGroups = summary.load.groups.filter(({ type }) => type === category || !types.some((entry) => entry.type === category));
+    if (untagged.groups.length === 0 && candidateGroups.length === 1 && candidateGroups[0]!.group === tags.group)
+      return { values: untagged.values, subject: metric };
     // The summary does not record which of several groups it was.
-    if (whole.groups.length === 0 && summary.load.groups.some((each) => each.group === tags.group)) return undefined;
+    if (untagged.groups.length === 0 && summary.load.groups.some((entry) => entry.group === tags.group)) return undefined;
   }
-  const isRecorded = summary.categories.some(({ metrics }) => metrics.some((one) => one.metric === metric));
+  const isRecorded = summary.categories.some(({ metrics }) => metrics.some((candidate) => candidate.metric === metric));
   const isListed = names.length === 1 && (names[0] === 'group' || names[0] === 'check');
-  const request = requestIn(summary, { metric, tags }, types);
+  const request = findRequest(summary, { metric, tags }, types);
   return isRecorded && !isListed ? request : (request ?? null);
 }
 
-function requestIn({ requests }: Summary, { metric, tags }: MetricSelector, types: readonly TypeMetrics[]): Found | null | undefined {
+function findRequest(
+  { requests }: Summary,
+  { metric, tags }: MetricSelector,
+  types: readonly TypeMetrics[],
+): SummaryEntry | null | undefined {
   const { group = null, ...others } = tags;
-  const [[by, name] = [], ...more] = Object.entries(others);
+  const [[by, name] = [], ...extraTags] = Object.entries(others);
   const rules =
     requestRules(types)
       .get(metric)
       ?.filter(({ rows }) => rows.by === by) ?? [];
-  if (rules.length === 0 || more.length > 0) return undefined;
-  const named = requests?.rows.filter((each) => each.name === name) ?? [];
+  if (rules.length === 0 || extraTags.length > 0) return undefined;
+  const rowsWithName = requests?.rows.filter((entry) => entry.name === name) ?? [];
   for (const { type, part } of rules) {
-    const row = named.find((each) => each.type === type && each.group === group);
+    const row = rowsWithName.find((entry) => entry.type === type && entry.group === group);
     if (row !== undefined) return { row, part: part === 'latency' || part === 'count' ? part : 'share' };
   }
-  return named.length === 0 && requests?.leftOut === 0 ? null : undefined;
+  return rowsWithName.length === 0 && requests?.leftOut === 0 ? null : undefined;
 }
 
-function estimateOf(found: Found, aggregation: Aggregation, seconds: number): StatisticEstimate | null | undefined {
+function estimateOf(found: SummaryEntry, aggregation: Aggregation, seconds: number): StatisticEstimate | null | undefined {
   const percentile = aggregation.name === 'med' ? 50 : aggregation.name === 'p' ? aggregation.percentile : null;
   if ('row' in found) {
     const { row, part } = found;
@@ -149,7 +153,7 @@ const countOf = (sum: number, { name }: Aggregation, seconds: number): Statistic
   name === 'count' ? countEstimate(sum) : name === 'rate' ? countEstimate(sum, 1 / Math.max(seconds, 0.001)) : undefined;
 
 /** Returns the key in a profile, or null for one group's part of a request. */
-function keyOf(found: Found | null, aggregation: Aggregation, isShare: boolean): string | null {
+function keyOf(found: SummaryEntry | null, aggregation: Aggregation, isShare: boolean): string | null {
   if (found === null || ('row' in found && found.row.group !== null)) return null;
   const subject = 'row' in found ? requestSubject(found.row) : found.subject;
   if (aggregation.name === 'p') return statisticKey(subject, `p${aggregation.percentile}`);
@@ -186,9 +190,9 @@ function declarationOf({ metric, tags, aggregation }: Budget, declared: readonly
       `the ${aggregation.name} of ${metric} is a single sample, so a change cannot be distinguished from noise`,
       'use a percentile',
     );
-  const itsTags = ['group', ...(known.tags ?? [])];
-  const unknownTag = Object.keys(tags).find((tag) => DERIVED_METRICS.has(metric) && !itsTags.includes(tag));
-  return unknownTag === undefined ? ok(known) : budgetProblem(`${metric} has no tag '${unknownTag}'`, suggestion(unknownTag, itsTags));
+  const allowedTags = ['group', ...(known.tags ?? [])];
+  const unknownTag = Object.keys(tags).find((tag) => DERIVED_METRICS.has(metric) && !allowedTags.includes(tag));
+  return unknownTag === undefined ? ok(known) : budgetProblem(`${metric} has no tag '${unknownTag}'`, suggestion(unknownTag, allowedTags));
 }
 
 interface BudgetEstimates extends Pick<MetricDeclaration, 'kind' | 'unit'> {
@@ -207,28 +211,32 @@ export function budgetEstimates(
   const recorded = runs
     .flatMap(({ summary }) => summary.categories.flatMap(({ metrics }) => metrics))
     .map(({ metric: name, kind, unit, help }) => ({ name, kind, unit, help }));
-  const declaredBy = (some: readonly TypeMetrics[]) => [...recorded, ...BUILTIN_METRICS, ...some.flatMap(({ metrics }) => metrics)];
+  const declaredBy = (someTypes: readonly TypeMetrics[]) => [
+    ...recorded,
+    ...BUILTIN_METRICS,
+    ...someTypes.flatMap(({ metrics }) => metrics),
+  ];
   const known = declarationOf(budget, declaredBy(types));
   if (!known.ok) return known;
   const { kind, unit } = known.value;
   const names = [...new Set(recordedNames(metric, declaredBy(types)))];
-  const read = runs.map(({ summary, aggregate }, index) => {
+  const perRun = runs.map(({ summary, aggregate }, index) => {
     const seconds = summary.run.durationMs / 1000;
     // The summaries of two metrics, such as sip_mos and h323_mos, cannot be merged.
-    const all = names.map((name) => foundIn(summary, { metric: name, tags }, types)).filter((each) => each !== null);
-    const found = all.length === 0 ? null : all.length === 1 ? all[0] : undefined;
-    const held = found && estimateOf(found, aggregation, seconds);
-    const statistic = held === undefined && aggregate !== undefined ? fromWindows(aggregate, budget, names, seconds) : held;
+    const matches = names.map((name) => findInSummary(summary, { metric: name, tags }, types)).filter((entry) => entry !== null);
+    const found = matches.length === 0 ? null : matches.length === 1 ? matches[0] : undefined;
+    const fromSummary = found && estimateOf(found, aggregation, seconds);
+    const statistic = fromSummary === undefined && aggregate !== undefined ? fromWindows(aggregate, budget, names, seconds) : fromSummary;
     // A counter that a group could have incremented but did not is zero. This does not apply to the first run under a
     // lower limit, because such a budget would always pass.
-    const used = types.filter(({ type }) =>
-      summary.load.groups.some((each) => each.type === type && each.group === (tags.group ?? each.group)),
+    const usedTypes = types.filter(({ type }) =>
+      summary.load.groups.some((entry) => entry.type === type && entry.group === (tags.group ?? entry.group)),
     );
     const isZero =
-      kind === 'counter' && used.length > 0 && metricsNamed(metric, declaredBy(used)).length > 0 && (isUpperLimit || index > 0);
+      kind === 'counter' && usedTypes.length > 0 && metricsNamed(metric, declaredBy(usedTypes)).length > 0 && (isUpperLimit || index > 0);
     return { figure: statistic === null && isZero ? exactEstimate(0) : statistic, key: keyOf(found ?? null, aggregation, kind === 'rate') };
   });
-  const [before, after] = read;
+  const [before, after] = perRun;
   if (before?.figure === undefined || after?.figure === undefined)
     return budgetProblem(
       `the ${before?.figure === undefined ? 'first' : 'second'} run's summary has no ${expressionText.replace(/\s*[<>].*/, '')} of ${selectorText}`,

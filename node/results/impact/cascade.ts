@@ -4,7 +4,7 @@
 
 import { type HostTrack, type HostTracks, meanOfTrack, SCOUT_WINDOWS_TRACK, sortedTracks } from '../aggregate/host-tracks.ts';
 import type { CascadeStep } from '../schemas/impact-types.ts';
-import { deviationOf, findingsOf, type ObservationPeriod } from './deviations.ts';
+import { damageFindingsOf, deviationOf, type ObservationPeriod } from './deviations.ts';
 import type { NormalRangeRule } from './normal-range.ts';
 import { type ImpactSignal, type LoadedPoint, NORMAL_RANGE_RULES } from './signals.ts';
 
@@ -14,34 +14,36 @@ export type HostSignal = ImpactSignal & Pick<CascadeStep, 'host' | 'service'>;
 
 /** These metrics have no noise and are the most informative, so they are preferred among deviations that begin together. */
 const DECISIVE_RULES: Readonly<Record<string, NormalRangeRule>> = {
-  [SCOUT_WINDOWS_TRACK]: { worse: 'less', least: 0.5, leastShare: 0, far: Number.POSITIVE_INFINITY },
-  process_count: { worse: 'less', least: 0.3, leastShare: 0, far: 3 },
-  host_exporter_up: { worse: 'less', least: 0.3, leastShare: 0, far: 3 },
+  [SCOUT_WINDOWS_TRACK]: { worse: 'less', widthMin: 0.5, widthFractionMin: 0, outlierWidths: Number.POSITIVE_INFINITY },
+  process_count: { worse: 'less', widthMin: 0.3, widthFractionMin: 0, outlierWidths: 3 },
+  host_exporter_up: { worse: 'less', widthMin: 0.3, widthFractionMin: 0, outlierWidths: 3 },
   process_restarts: NORMAL_RANGE_RULES.drops,
   host_oom_kills: NORMAL_RANGE_RULES.drops,
 };
 
 /** Smaller changes are normal on a host. */
 const CHANGE_MIN: Readonly<Record<string, number>> = { percent: 0.15, bytes: 32e6, bps: 100_000, ms: 20, process_cpu: 0.1 };
-const FALLS = /^(host_(cpu|net_in|net_out|exporter_value)|process_(cpu|descriptors))$/;
+const TWO_SIDED_METRICS = /^(host_(cpu|net_in|net_out|exporter_value)|process_(cpu|descriptors))$/;
 
 function rulesOf({ metric, kind, unit }: HostTrack): NormalRangeRule[] {
   const decisive = DECISIVE_RULES[metric];
   if (decisive !== undefined) return [decisive];
   // Occasional drops and retransmissions are normal on a busy network.
-  if (/^host_(tcp|udp|net)_/.test(metric) && kind === 'counter') return [{ ...NORMAL_RANGE_RULES.errors, least: 1.5 }];
+  if (/^host_(tcp|udp|net)_/.test(metric) && kind === 'counter') return [{ ...NORMAL_RANGE_RULES.errors, widthMin: 1.5 }];
   if (kind === 'counter')
     return metric === 'host_exporter_count' ? [NORMAL_RANGE_RULES.errors, NORMAL_RANGE_RULES.throughput] : [NORMAL_RANGE_RULES.errors];
-  const rule = { least: CHANGE_MIN[metric] ?? CHANGE_MIN[unit] ?? 5, leastShare: unit === 'percent' ? 0 : 0.4, far: 10 };
-  return (FALLS.test(metric) ? (['more', 'less'] as const) : (['more'] as const)).map((worse) => ({ ...rule, worse }));
+  const rule = { widthMin: CHANGE_MIN[metric] ?? CHANGE_MIN[unit] ?? 5, widthFractionMin: unit === 'percent' ? 0 : 0.4, outlierWidths: 10 };
+  return (TWO_SIDED_METRICS.test(metric) ? (['more', 'less'] as const) : (['more'] as const)).map((worse) => ({ ...rule, worse }));
 }
 
-export function hostSignals(all: HostTracks, moments: readonly LoadedPoint[], stepMs: number): HostSignal[] {
-  const tracks = sortedTracks(all).sort((left, right) => Number(right.metric in DECISIVE_RULES) - Number(left.metric in DECISIVE_RULES));
-  const loads = moments.map(({ load }) => [load]);
+export function hostSignals(hostTracks: HostTracks, points: readonly LoadedPoint[], stepMs: number): HostSignal[] {
+  const tracks = sortedTracks(hostTracks).sort(
+    (left, right) => Number(right.metric in DECISIVE_RULES) - Number(left.metric in DECISIVE_RULES),
+  );
+  const loads = points.map(({ load }) => [load]);
   return tracks.flatMap((track) => {
     const { host, service, metric, unit, kind } = track;
-    const [figure, per] = kind === 'counter' ? [`${metric}/s`, stepMs / 1000] : [metric, 1];
+    const [figure, scale] = kind === 'counter' ? [`${metric}/s`, stepMs / 1000] : [metric, 1];
     return rulesOf(track).map((rule) => ({
       host,
       service,
@@ -51,19 +53,19 @@ export function hostSignals(all: HostTracks, moments: readonly LoadedPoint[], st
       stepMs,
       // Computed on demand, because all tracks together would have millions of samples.
       get samples() {
-        return moments.flatMap(({ atMs, load }, at) => {
-          const mean = meanOfTrack(all, track, atMs, atMs + stepMs) ?? (metric === SCOUT_WINDOWS_TRACK ? 0 : null);
-          return mean === null ? [] : [{ atMs, value: mean * per, load, sources: metric in DECISIVE_RULES ? [] : loads[at]! }];
+        return points.flatMap(({ atMs, load }, index) => {
+          const mean = meanOfTrack(hostTracks, track, atMs, atMs + stepMs) ?? (metric === SCOUT_WINDOWS_TRACK ? 0 : null);
+          return mean === null ? [] : [{ atMs, value: mean * scale, load, sources: metric in DECISIVE_RULES ? [] : loads[index]! }];
         });
       },
     }));
   });
 }
 
-export function cascadeOf(signals: readonly HostSignal[], watch: ObservationPeriod): CascadeStep[] {
-  const byService = Map.groupBy(findingsOf(signals, watch), ({ signal }) => `${signal.host}\u001f${signal.service}`);
+export function cascadeOf(signals: readonly HostSignal[], period: ObservationPeriod): CascadeStep[] {
+  const byService = Map.groupBy(damageFindingsOf(signals, period), ({ signal }) => `${signal.host}\u001f${signal.service}`);
   return [...byService.values()].slice(0, STEPS_MAX).map((findings) => {
     const first = findings[0]!;
-    return { host: first.signal.host, service: first.signal.service, ...deviationOf(first, watch) };
+    return { host: first.signal.host, service: first.signal.service, ...deviationOf(first, period) };
   });
 }

@@ -20,8 +20,8 @@ export interface ImpactPeriod {
   readonly healedMs: number;
 }
 
-const sumOf = (moments: readonly LoadedPoint[], keys: readonly string[]): number =>
-  moments.reduce((sum, { point }) => sum + countOfAll(point, keys), 0);
+const sumOf = (points: readonly LoadedPoint[], keys: readonly string[]): number =>
+  points.reduce((sum, { point }) => sum + countOfAll(point, keys), 0);
 
 export const countErrors = ({ timeline, groups, during }: ImpactPeriod): number =>
   groups.reduce((sum, group) => sum + sumOf(during, errorKeys(timeline, group)), 0);
@@ -36,13 +36,13 @@ export function sessionImpactOf(period: ImpactPeriod): { sessions: SessionImpact
     for (const cell of keysOf(SESSION_ROW.reconnect).flatMap((key) => point.cells.get(key) ?? [])) addTrendCell(reconnects, cell);
   }
   const reconnected = Math.min(dropped, reconnects.count);
-  const wereUp = before === undefined ? 0 : Math.round(countOfAll(before.point, keysOf(SESSION_ROW.up)) / (timeline.stepS * 1000));
-  const whileOn = during.filter(({ atMs }) => atMs < healedMs);
+  const upBefore = before === undefined ? 0 : Math.round(countOfAll(before.point, keysOf(SESSION_ROW.up)) / (timeline.stepS * 1000));
+  const whileActive = during.filter(({ atMs }) => atMs < healedMs);
   const failedStarts = sumOf(during, keysOf(SESSION_ROW.refused));
   const at = (percentile: number): number => valueAtPercentile(reconnects, percentile);
   const sessions = {
     // An endpoint that reconnects can be dropped again.
-    up: Math.max(dropped, wereUp + sumOf(whileOn, keysOf(SESSION_ROW.begun))),
+    up: Math.max(dropped, upBefore + sumOf(whileActive, keysOf(SESSION_ROW.begun))),
     dropped,
     attempts: failedStarts + reconnected + sumOf(during, keysOf(SESSION_ROW.begun)),
     failedStarts,
@@ -52,17 +52,17 @@ export function sessionImpactOf(period: ImpactPeriod): { sessions: SessionImpact
   return { sessions, reconnects };
 }
 
-const numbersOf = (bits: bigint): string[] => [...bits.toString(2)].reverse().flatMap((bit, at) => (bit === '1' ? String(at) : []));
+const meetingNumbersOf = (bits: bigint): string[] => [...bits.toString(2)].reverse().flatMap((bit, at) => (bit === '1' ? String(at) : []));
 
 /** `hasFailures` means that errors or drops left their normal range. Otherwise, the errors in meetings are normal ones. */
 export function meetingImpactOf({ during }: ImpactPeriod, hasFailures: boolean): Impact['meetings'] {
-  const { held, hit } = during.reduce((all, { point }) => mergeMeetingBits(point.meetings, all), { held: 0n, hit: 0n, poor: 0n });
-  const felt = numbersOf(hasFailures ? hit : 0n);
-  const spared = numbersOf(hasFailures ? held & ~hit : held);
+  const { held, hit } = during.reduce((merged, { point }) => mergeMeetingBits(point.meetings, merged), { held: 0n, hit: 0n, poor: 0n });
+  const affected = meetingNumbersOf(hasFailures ? hit : 0n);
+  const unaffected = meetingNumbersOf(hasFailures ? held & ~hit : held);
   return {
-    felt: felt.slice(0, MEETINGS_NAMED_MAX),
-    spared: spared.slice(0, MEETINGS_NAMED_MAX),
-    feltCount: felt.length,
-    sparedCount: spared.length,
+    felt: affected.slice(0, MEETINGS_NAMED_MAX),
+    spared: unaffected.slice(0, MEETINGS_NAMED_MAX),
+    feltCount: affected.length,
+    sparedCount: unaffected.length,
   };
 }

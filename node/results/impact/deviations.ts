@@ -46,21 +46,21 @@ export const isObserved = (atMs: number, stepMs: number, { fromMs, untilMs }: Ob
   !isBefore(atMs, stepMs, fromMs) && isBefore(atMs, stepMs, untilMs);
 
 /** Sorts the findings by start time, and otherwise in the order of `signals`. */
-export function findingsOf<S extends ImpactSignal>(signals: readonly S[], period: ObservationPeriod): DamageFinding<S>[] {
-  const all = signals.flatMap((signal) => {
+export function damageFindingsOf<S extends ImpactSignal>(signals: readonly S[], period: ObservationPeriod): DamageFinding<S>[] {
+  const candidates = signals.flatMap((signal) => {
     const { samples, rule, stepMs } = signal;
     const baseline = samples.filter(({ atMs }) => isBaselinePoint(atMs, stepMs, period));
-    const band = normalRangeOf(baseline, rule);
+    const range = normalRangeOf(baseline, rule);
     const observed = samples.filter(({ atMs }) => isObserved(atMs, stepMs, period));
-    return band === null ? [] : episodesOf(band, observed, stepMs).map((episode) => ({ signal, band, episode }));
+    return range === null ? [] : episodesOf(range, observed, stepMs).map((episode) => ({ signal, band: range, episode }));
   });
   const findings = new Map<S, DamageFinding<S>>();
-  let reachMs = period.toMs;
-  for (const { signal, band, episode } of all.sort((left, right) => left.episode.fromMs - right.episode.fromMs)) {
+  let damageEndMs = period.toMs;
+  for (const { signal, band: range, episode } of candidates.sort((left, right) => left.episode.fromMs - right.episode.fromMs)) {
     const isFailure = signal.rule.isCount && signal.rule.worse === 'more';
-    if (episode.fromMs > reachMs + (isFailure ? FAILURES_LATE_MS : LATE_MS)) continue;
-    reachMs = Math.max(reachMs, episode.toMs);
-    findings.set(signal, { signal, band, episodes: [...(findings.get(signal)?.episodes ?? []), episode] });
+    if (episode.fromMs > damageEndMs + (isFailure ? FAILURES_LATE_MS : LATE_MS)) continue;
+    damageEndMs = Math.max(damageEndMs, episode.toMs);
+    findings.set(signal, { signal, band: range, episodes: [...(findings.get(signal)?.episodes ?? []), episode] });
   }
   return [...findings.values()];
 }
@@ -68,11 +68,11 @@ export function findingsOf<S extends ImpactSignal>(signals: readonly S[], period
 export const endOfFinding = ({ episodes }: DamageFinding<ImpactSignal>): number => episodes.at(-1)!.toMs;
 
 export function deviationOf(finding: DamageFinding<ImpactSignal>, { fromMs }: TimeSpan): Deviation {
-  const { signal, band, episodes } = finding;
+  const { signal, band: range, episodes } = finding;
   const { figure, unit, rule, stepMs } = signal;
-  const per = rule.isCount ? stepMs / 1000 : 1;
+  const divisor = rule.isCount ? stepMs / 1000 : 1;
   const beganMs = Math.max(fromMs, episodes[0]!.fromMs);
-  const depths = episodes.map(({ worst }) => worst / per);
+  const worstValues = episodes.map(({ worst }) => worst / divisor);
   const forMs = Math.round(Math.max(stepMs, endOfFinding(finding) - beganMs));
-  return { figure, unit, before: band.usual / per, worst: worstOf(rule, depths), afterMs: Math.round(beganMs - fromMs), forMs };
+  return { figure, unit, before: range.usual / divisor, worst: worstOf(rule, worstValues), afterMs: Math.round(beganMs - fromMs), forMs };
 }

@@ -1,7 +1,7 @@
 // Formats fault injections and monitored hosts for all outputs: the table cells, and the details below each fault.
 // Names come from users and hosts, so renderers must clean or escape them.
 
-import { formatClock, formatCount, formatDuration, formatMs, formatValue, plural, truncatedList } from '../../stats/units.ts';
+import { formatClock, formatCount, formatElapsed, formatMs, formatValue, plural, truncatedList } from '../../stats/units.ts';
 import type { AffectedSet, Deviation, HostSummary, Impact, InjectionSummary, SearchFinding, SearchRound } from '../schemas/impact-types.ts';
 import type { Summary } from '../schemas/summary-types.ts';
 
@@ -18,12 +18,12 @@ export const injectionName = ({ name, round }: Pick<InjectionSummary, 'name' | '
   round === null ? name : `${name} #${round}`;
 
 /** Windows have a resolution of one second. */
-const seconds = (ms: number): string => (ms < 1000 ? '<1 s' : formatDuration(ms));
-const partOfTotal = (part: number, all: number): string => (all === 0 ? '' : `${formatCount(part)} of ${formatCount(all)}`);
+const formatSeconds = (ms: number): string => (ms < 1000 ? '<1 s' : formatElapsed(ms));
+const partOfTotal = (part: number, total: number): string => (total === 0 ? '' : `${formatCount(part)} of ${formatCount(total)}`);
 
 function recoveryText({ impact, atMs }: InjectionSummary): string {
   if (impact === null) return atMs === null ? 'not injected' : 'not applied';
-  if (impact.outcome === 'recovered') return impact.recoveryMs === 0 ? 'immediate' : seconds(impact.recoveryMs ?? 0);
+  if (impact.outcome === 'recovered') return impact.recoveryMs === 0 ? 'immediate' : formatSeconds(impact.recoveryMs ?? 0);
   return { unfelt: 'no effect', unknown: 'unknown', 'not-recovered': 'never' }[impact.outcome];
 }
 
@@ -41,16 +41,16 @@ export const IMPACT_TITLES = [
 
 export function impactCells(injection: InjectionSummary): string[] {
   const { atMs, forMs, impact } = injection;
-  const head = [
+  const leadingCells = [
     injectionName(injection),
     atMs === null ? '' : formatClock(atMs + 500),
-    forMs < 100 ? '' : seconds(Math.round(forMs / 200) * 200),
+    forMs < 100 ? '' : formatSeconds(Math.round(forMs / 200) * 200),
   ];
-  if (impact === null) return [...head, '', '', '', '', '', recoveryText(injection)];
+  if (impact === null) return [...leadingCells, '', '', '', '', '', recoveryText(injection)];
   const { up, dropped, reconnected, attempts, failedStarts } = impact.sessions;
   return [
-    ...head,
-    impact.firstEffectMs === null ? '' : seconds(impact.firstEffectMs),
+    ...leadingCells,
+    impact.firstEffectMs === null ? '' : formatSeconds(impact.firstEffectMs),
     partOfTotal(dropped, up),
     dropped === 0 ? '' : formatCount(reconnected),
     partOfTotal(failedStarts, attempts),
@@ -62,11 +62,11 @@ export function impactCells(injection: InjectionSummary): string[] {
 type Detail = readonly [label: string, texts: readonly string[]];
 
 const labeled = (label: string, texts: readonly string[]): Detail[] => (texts.length === 0 ? [] : [[label, texts]]);
-const firstOf = (texts: readonly string[], count: number): readonly string[] =>
+const truncateDetails = (texts: readonly string[], count: number): readonly string[] =>
   texts.length <= count + 1 ? texts : [...texts.slice(0, count), `… ${texts.length - count} more in summary.json`];
 
 const deviationText = ({ figure, unit, before, worst, forMs }: Deviation): string =>
-  `${figure} ${formatValue(before, unit)} → ${formatValue(worst, unit)}, for ${seconds(forMs)}`;
+  `${figure} ${formatValue(before, unit)} → ${formatValue(worst, unit)}, for ${formatSeconds(forMs)}`;
 
 function scopeText({ groups, regions, meetings }: Impact, side: keyof AffectedSet): string[] {
   const parts = [
@@ -74,10 +74,10 @@ function scopeText({ groups, regions, meetings }: Impact, side: keyof AffectedSe
     ...(regions[side].length === 0 || regions.felt.length + regions.spared.length < 2 ? [] : [`region ${formatNameList(regions[side])}`]),
   ];
   const count = side === 'felt' ? meetings.feltCount : meetings.sparedCount;
-  const all = meetings.feltCount + meetings.sparedCount;
+  const total = meetings.feltCount + meetings.sparedCount;
   // Only failures are recorded by meeting. Without any failure, no meeting can be called unaffected.
   if (meetings.feltCount > 0 && count > 0)
-    parts.push(`${formatCount(count)} of ${plural(all, 'meeting')}${count < all ? ` (${formatNameList(meetings[side], count)})` : ''}`);
+    parts.push(`${formatCount(count)} of ${plural(total, 'meeting')}${count < total ? ` (${formatNameList(meetings[side], count)})` : ''}`);
   return parts.length === 0 ? [] : [parts.join(' · ')];
 }
 
@@ -89,7 +89,7 @@ function reconnectText({ sessions: { dropped, reconnected, reconnectMs } }: Impa
 
 function impactDetails(impact: Impact): Detail[] {
   const { damages, cascade, overlaps, outcome } = impact;
-  const steps = cascade.map((step) => `+${formatDuration(step.afterMs)} ${`${step.host} ${step.service}`.trim()}: ${deviationText(step)}`);
+  const steps = cascade.map((step) => `+${formatElapsed(step.afterMs)} ${`${step.host} ${step.service}`.trim()}: ${deviationText(step)}`);
   return [
     ...labeled(
       'unknown',
@@ -99,10 +99,10 @@ function impactDetails(impact: Impact): Detail[] {
     ...labeled('unaffected', scopeText(impact, 'spared')),
     ...KINDS.flatMap((kind) => {
       const texts = damages.filter((damage) => damage.kind === kind).map((damage) => `${damage.group}: ${deviationText(damage)}`);
-      return labeled(kind, firstOf(texts, DAMAGES_SHOWN));
+      return labeled(kind, truncateDetails(texts, DAMAGES_SHOWN));
     }),
     ...labeled('reconnected', reconnectText(impact)),
-    ...labeled('cascade', firstOf(steps, STEPS_SHOWN)),
+    ...labeled('cascade', truncateDetails(steps, STEPS_SHOWN)),
     ...labeled('overlaps', overlaps.length === 0 ? [] : [`${formatNameList(overlaps)}: effects during the overlap count for each fault`]),
   ];
 }
@@ -114,22 +114,22 @@ export function injectionText({ text, hosts, isByHand }: InjectionSummary): stri
 }
 
 export function injectionDetails({ type, skipped, hosts, impact, settled }: InjectionSummary): Detail[] {
-  const remarks = hosts.filter(({ why }) => why !== '').map(({ name, state, why }) => `${name} ${state}: ${why}`);
+  const hostNotes = hosts.filter(({ why }) => why !== '').map(({ name, state, why }) => `${name} ${state}: ${why}`);
   const steady =
     settled === null
       ? []
       : [settled.isSteady ? `restored at ${formatClock(Math.round(settled.atMs / 1000) * 1000)}` : `not restored: ${settled.why}`];
   return [
     ...labeled('skipped', skipped === null ? [] : [skipped.why]),
-    ...labeled('hosts', firstOf(remarks, DAMAGES_SHOWN)),
+    ...labeled('hosts', truncateDetails(hostNotes, DAMAGES_SHOWN)),
     ...(impact === null ? [] : impactDetails(impact)),
     ...labeled('load', type === 'lose-node' && impact !== null ? ['the endpoints of the lost node are not counted as dropped'] : []),
     ...labeled('steady', steady),
   ];
 }
 
-export function searchText({ name, survived, broke }: SearchFinding): string {
-  const roundText = ({ forMs, hosts }: SearchRound): string => `${forMs === 0 ? 'it' : seconds(forMs)} on ${plural(hosts, 'host')}`;
+export function searchFindingText({ name, survived, broke }: SearchFinding): string {
+  const roundText = ({ forMs, hosts }: SearchRound): string => `${forMs === 0 ? 'it' : formatSeconds(forMs)} on ${plural(hosts, 'host')}`;
   if (survived === null)
     return `${name}: ${broke === null ? 'no round was completed' : `the service did not recover from ${roundText(broke)}`}`;
   return `${name}: the service recovered from ${roundText(survived)}, ${broke === null ? 'and no limit was found' : `but not from ${roundText(broke)}`}`;
@@ -160,16 +160,20 @@ const COUNTER_LABELS: Readonly<Record<string, string>> = {
 /** Returns one row for the host, followed by one for each of its processes and logs. */
 export function hostRows({ host, isLost, seconds: observedSeconds, figures }: HostSummary): string[][] {
   return [...new Set(figures.map(({ service }) => service))].flatMap((service) => {
-    const own = figures.filter((figure) => figure.service === service);
-    const cell = (what: string, field: 'mean' | 'max'): string => {
-      const found = own.find(({ metric }) => metric === `host_${what}` || metric === `process_${what}`);
+    const serviceMetrics = figures.filter((figure) => figure.service === service);
+    const cell = (metricSuffix: string, field: 'mean' | 'max'): string => {
+      const found = serviceMetrics.find(({ metric }) => metric === `host_${metricSuffix}` || metric === `process_${metricSuffix}`);
       if (found === undefined) return '';
       return found.metric === 'process_cpu' ? `${found[field].toFixed(2)} cores` : formatValue(found[field], found.unit);
     };
-    const counted = own.flatMap(({ metric, mean }) =>
+    const counted = serviceMetrics.flatMap(({ metric, mean }) =>
       metric in COUNTER_LABELS && mean > 0 ? plural(Math.round(mean * observedSeconds), COUNTER_LABELS[metric]!) : [],
     );
-    const cells = [cell('cpu', 'mean'), ...['cpu', 'memory', 'net_in', 'net_out'].map((what) => cell(what, 'max')), counted.join(', ')];
+    const cells = [
+      cell('cpu', 'mean'),
+      ...['cpu', 'memory', 'net_in', 'net_out'].map((metricSuffix) => cell(metricSuffix, 'max')),
+      counted.join(', '),
+    ];
     if (service === '') return [[isLost ? `${host} (lost)` : host, ...cells]];
     return cells.every((text) => text === '') ? [] : [[`${host} ${service}`, ...cells]];
   });

@@ -14,16 +14,16 @@ import { cascadeOf, hostSignals } from './cascade.ts';
 import { countErrors, meetingImpactOf, sessionImpactOf } from './counts.ts';
 import {
   type DamageFinding,
+  damageFindingsOf,
   deviationOf,
   endOfFinding,
-  findingsOf,
   isBaselinePoint,
   isObserved,
   type ObservationPeriod,
   type TimeSpan,
   WINDOW_MS,
 } from './deviations.ts';
-import { BEFORE_MIN } from './normal-range.ts';
+import { BASELINE_SAMPLES_MIN } from './normal-range.ts';
 import {
   activityKeysOf,
   countAt,
@@ -45,22 +45,22 @@ const HOSTS_BEFORE = 60;
 const HOSTS_AFTER_MS = 30_000;
 
 export interface MeasuredInjection {
-  readonly play: Injection;
+  readonly injection: Injection;
   /** From injection to healing. */
   readonly span: TimeSpan;
   readonly impact: Impact;
   readonly reconnects: Histogram;
 }
 
-interface Run {
+interface ImpactContext {
   readonly aggregate: Aggregate;
   readonly facts: SummaryFacts;
   readonly stepMs: number;
   readonly moments: readonly LoadedPoint[];
   readonly groups: readonly string[];
   readonly regions: readonly string[];
-  readonly ofGroups: readonly EndpointSignal[];
-  readonly ofRegions: readonly EndpointSignal[];
+  readonly signalsOfGroups: readonly EndpointSignal[];
+  readonly signalsOfRegions: readonly EndpointSignal[];
 }
 
 type Findings = readonly DamageFinding<EndpointSignal>[];
@@ -78,66 +78,74 @@ function spanOf({ hosts, forMs }: Injection, endMs: number): TimeSpan | null {
 }
 
 /** Errors also stop when no endpoints are left, so a group that is still planned must have received responses again. */
-function hasRecovered({ aggregate, facts, stepMs }: Run, finding: Findings[number], watched: readonly LoadedPoint[]): boolean {
+function hasRecovered({ aggregate, facts, stepMs }: ImpactContext, finding: Findings[number], watched: readonly LoadedPoint[]): boolean {
   const group = finding.signal.of;
   const after = watched.filter(({ atMs }) => atMs >= endOfFinding(finding));
   if (after.length * stepMs < Math.max(NORMAL_MS_MIN, finding.episodes.at(-1)!.gapMs)) return false;
-  const signs = activityKeysOf(aggregate.timeline, facts, group);
+  const activityKeys = activityKeysOf(aggregate.timeline, facts, group);
   // The first point can still have the level from before the last drop.
   const later = after.length > 1 ? after.slice(1) : after;
   const isPlanned = later.every(({ point }) => (point.load.get(group)?.ownedMs ?? 0) > 0);
-  const hasOthers = later.some(({ point }) => [...point.load].some(([name, { activeMs }]) => name !== group && activeMs > 0));
-  return later.some(({ point }) => countOfAll(point, signs) > 0) || (!isPlanned && hasOthers);
+  const hasOtherActiveGroups = later.some(({ point }) => [...point.load].some(([name, { activeMs }]) => name !== group && activeMs > 0));
+  return later.some(({ point }) => countOfAll(point, activityKeys) > 0) || (!isPlanned && hasOtherActiveGroups);
 }
 
 interface Observation {
-  readonly watch: ObservationPeriod;
+  readonly period: ObservationPeriod;
   readonly watched: readonly LoadedPoint[];
   readonly findings: Findings;
   readonly outcome: Impact['outcome'];
 }
 
-function observe(run: Run, watch: ObservationPeriod): Observation {
+function observe(run: ImpactContext, period: ObservationPeriod): Observation {
   const { moments, stepMs } = run;
-  const watched = moments.filter(({ atMs }) => isObserved(atMs, stepMs, watch));
-  const findings = findingsOf(run.ofGroups, watch);
+  const watched = moments.filter(({ atMs }) => isObserved(atMs, stepMs, period));
+  const findings = damageFindingsOf(run.signalsOfGroups, period);
   if (findings.length > 0) {
-    const isBack = findings.every((finding) => hasRecovered(run, finding, watched));
+    const isRecovered = findings.every((finding) => hasRecovered(run, finding, watched));
     // If the end of the load cut the fault short, normal values may only be a pause in its effect.
-    const back = watch.toMs < watch.untilMs ? 'recovered' : 'unknown';
-    return { watch, watched, findings, outcome: isBack ? back : 'not-recovered' };
+    const recoveredOutcome = period.toMs < period.untilMs ? 'recovered' : 'unknown';
+    return { period, watched, findings, outcome: isRecovered ? recoveredOutcome : 'not-recovered' };
   }
-  const signs = run.groups.flatMap((group) => activityKeysOf(run.aggregate.timeline, run.facts, group));
-  const hasActivity = ({ point }: LoadedPoint): boolean => countOfAll(point, signs) > 0;
-  const before = moments.filter((moment) => isBaselinePoint(moment.atMs, stepMs, watch) && hasActivity(moment));
-  const isKnown = before.length >= BEFORE_MIN && watched.some((moment) => moment.atMs >= watch.fromMs && hasActivity(moment));
-  return { watch, watched, findings, outcome: isKnown ? 'unfelt' : 'unknown' };
+  const activityKeys = run.groups.flatMap((group) => activityKeysOf(run.aggregate.timeline, run.facts, group));
+  const hasActivity = ({ point }: LoadedPoint): boolean => countOfAll(point, activityKeys) > 0;
+  const before = moments.filter((moment) => isBaselinePoint(moment.atMs, stepMs, period) && hasActivity(moment));
+  const isKnown = before.length >= BASELINE_SAMPLES_MIN && watched.some((moment) => moment.atMs >= period.fromMs && hasActivity(moment));
+  return { period, watched, findings, outcome: isKnown ? 'unfelt' : 'unknown' };
 }
 
-function affectedOf(all: readonly string[], findings: Findings, hadLoad: (name: string) => boolean): AffectedSet {
-  const felt = new Set(findings.map(({ signal }) => signal.of));
-  return { felt: all.filter((name) => felt.has(name)), spared: all.filter((name) => !felt.has(name) && hadLoad(name)) };
+function affectedOf(names: readonly string[], findings: Findings, hadLoad: (name: string) => boolean): AffectedSet {
+  const affected = new Set(findings.map(({ signal }) => signal.of));
+  return { felt: names.filter((name) => affected.has(name)), spared: names.filter((name) => !affected.has(name) && hadLoad(name)) };
 }
 
-function cascadeIn({ aggregate, moments, stepMs }: Run, { watch, watched }: Observation, overMs: number): Impact['cascade'] {
+function hostCascadeOf(
+  { aggregate, moments, stepMs }: ImpactContext,
+  { period, watched }: Observation,
+  recoveredMs: number,
+): Impact['cascade'] {
   if (aggregate.hosts === null) return [];
-  const baseline = moments.filter(({ atMs }) => isBaselinePoint(atMs, stepMs, watch)).slice(-HOSTS_BEFORE);
-  const near = watched.filter(({ atMs }) => atMs < overMs + HOSTS_AFTER_MS);
-  return cascadeOf(hostSignals(aggregate.hosts, [...baseline, ...near], stepMs), watch);
+  const baseline = moments.filter(({ atMs }) => isBaselinePoint(atMs, stepMs, period)).slice(-HOSTS_BEFORE);
+  const nearby = watched.filter(({ atMs }) => atMs < recoveredMs + HOSTS_AFTER_MS);
+  return cascadeOf(hostSignals(aggregate.hosts, [...baseline, ...nearby], stepMs), period);
 }
 
 /** Windows have a resolution of one second. */
 const wholeSeconds = (ms: number): number => Math.round(ms / 1000) * 1000;
 
 /** `recoveredMs` is the time at which the fault was healed and the target had recovered. */
-function impactOf(run: Run, seen: Observation, overMs: number): { impact: Omit<Impact, 'overlaps'>; reconnects: Histogram } {
-  const { watch, watched, findings, outcome } = seen;
+function impactOf(
+  run: ImpactContext,
+  observation: Observation,
+  recoveredMs: number,
+): { impact: Omit<Impact, 'overlaps'>; reconnects: Histogram } {
+  const { period, watched, findings, outcome } = observation;
   const { groups, regions, moments } = run;
-  const during = watched.filter(({ atMs }) => atMs < overMs + WINDOW_MS);
-  const before = moments.findLast(({ atMs }) => atMs < (during[0]?.atMs ?? watch.fromMs));
-  const counted = { timeline: run.aggregate.timeline, groups, before, during, watched, healedMs: watch.toMs };
+  const during = watched.filter(({ atMs }) => atMs < recoveredMs + WINDOW_MS);
+  const before = moments.findLast(({ atMs }) => atMs < (during[0]?.atMs ?? period.fromMs));
+  const counted = { timeline: run.aggregate.timeline, groups, before, during, watched, healedMs: period.toMs };
   const { sessions, reconnects } = sessionImpactOf(counted);
-  const damages = findings.map((finding) => ({ group: finding.signal.of, kind: finding.signal.kind, ...deviationOf(finding, watch) }));
+  const damages = findings.map((finding) => ({ group: finding.signal.of, kind: finding.signal.kind, ...deviationOf(finding, period) }));
   const firstEffectMs = damages[0]?.afterMs ?? null;
   const evaluated = outcome === 'unknown' ? [] : during;
   const hasFailures = damages.some(({ kind }) => kind === 'errors' || kind === 'sessions');
@@ -145,27 +153,27 @@ function impactOf(run: Run, seen: Observation, overMs: number): { impact: Omit<I
     outcome,
     firstEffectMs,
     damageMs: wholeSeconds(Math.max(0, ...damages.map(({ afterMs, forMs }) => afterMs + forMs)) - (firstEffectMs ?? 0)),
-    recoveryMs: outcome === 'recovered' || outcome === 'unfelt' ? wholeSeconds(overMs - watch.toMs) : null,
+    recoveryMs: outcome === 'recovered' || outcome === 'unfelt' ? wholeSeconds(recoveredMs - period.toMs) : null,
     sessions,
     errors: countErrors(counted),
     damages: damages.slice(0, DAMAGES_MAX),
     groups: affectedOf(groups, findings, (group) => evaluated.some(({ point }) => (point.load.get(group)?.activeMs ?? 0) > 0)),
-    regions: affectedOf(regions, findingsOf(run.ofRegions, watch), (region) =>
+    regions: affectedOf(regions, damageFindingsOf(run.signalsOfRegions, period), (region) =>
       evaluated.some(({ point }) => countAt(point, rollupKey(METRIC.active, regionScope(region))) > 0),
     ),
     meetings: meetingImpactOf(counted, hasFailures),
-    cascade: cascadeIn(run, seen, overMs),
+    cascade: hostCascadeOf(run, observation, recoveredMs),
   };
   return { impact, reconnects };
 }
 
-function runOf(aggregate: Aggregate, facts: SummaryFacts, t0Ms: number, endMs: number): Run {
+function createImpactContext(aggregate: Aggregate, facts: SummaryFacts, t0Ms: number, endMs: number): ImpactContext {
   const moments = loadedPointsOf(aggregate, t0Ms, endMs);
   const groups = [...aggregate.groups.keys()].sort();
   const regions = [...new Set(facts.nodes.flatMap(({ role, labels }) => (role === 'load' ? (labels.region ?? []) : [])))].sort();
-  const ofGroups = groups.flatMap((group) => groupSignals(aggregate, facts, moments, group));
-  const ofRegions = regions.flatMap((region) => regionSignals(aggregate, facts, moments, region));
-  return { aggregate, facts, stepMs: aggregate.timeline.stepS * 1000, moments, groups, regions, ofGroups, ofRegions };
+  const signalsOfGroups = groups.flatMap((group) => groupSignals(aggregate, facts, moments, group));
+  const signalsOfRegions = regions.flatMap((region) => regionSignals(aggregate, facts, moments, region));
+  return { aggregate, facts, stepMs: aggregate.timeline.stepS * 1000, moments, groups, regions, signalsOfGroups, signalsOfRegions };
 }
 
 /** Measures the injections that were applied, in the order in which they started. */
@@ -178,22 +186,27 @@ export function measureInjections(aggregate: Aggregate, facts: SummaryFacts): Me
   });
   if (applied.length === 0) return [];
   applied.sort((left, right) => left.span.fromMs - right.span.fromMs);
-  const run = runOf(aggregate, facts, t0SwarmMs, endSwarmMs);
+  const run = createImpactContext(aggregate, facts, t0SwarmMs, endSwarmMs);
   const earlierFaults: TimeSpan[] = [];
-  const measured = applied.map(({ play, span }) => {
+  const measured = applied.map(({ play: injection, span }) => {
     // Faults with the same `at` start moments apart. That must not end the observation of a fault without a duration.
     const soonestMs = Math.max(span.toMs, span.fromMs + NORMAL_MS_MIN);
     const starts = applied.map((other) => other.span.fromMs).filter((atMs) => atMs > soonestMs && atMs < endSwarmMs);
     const observeUntil = (untilMs: number): Observation => observe(run, { ...span, untilMs, earlierFaults });
     const observations = starts.values().take(OBSERVATIONS_MAX).map(observeUntil);
-    const seen = observations.find(({ outcome }) => outcome !== 'not-recovered') ?? observeUntil(endSwarmMs);
-    const overMs = Math.max(span.toMs, ...seen.findings.map(endOfFinding));
-    const found = { play, span, overMs, ...impactOf(run, seen, overMs) };
-    earlierFaults.push({ fromMs: span.fromMs, toMs: overMs });
+    const observation = observations.find(({ outcome }) => outcome !== 'not-recovered') ?? observeUntil(endSwarmMs);
+    const recoveredMs = Math.max(span.toMs, ...observation.findings.map(endOfFinding));
+    const found = { injection, span, overMs: recoveredMs, ...impactOf(run, observation, recoveredMs) };
+    earlierFaults.push({ fromMs: span.fromMs, toMs: recoveredMs });
     return found;
   });
-  return measured.map(({ overMs, impact, ...own }) => {
-    const others = measured.filter((other) => other.play !== own.play && other.span.fromMs <= overMs && own.span.fromMs <= other.overMs);
-    return { ...own, impact: { ...impact, overlaps: [...new Set(others.map(({ play }) => play.name))].slice(0, OVERLAPS_MAX) } };
+  return measured.map(({ overMs: recoveredMs, impact, ...current }) => {
+    const others = measured.filter(
+      (other) => other.injection !== current.injection && other.span.fromMs <= recoveredMs && current.span.fromMs <= other.overMs,
+    );
+    return {
+      ...current,
+      impact: { ...impact, overlaps: [...new Set(others.map(({ injection }) => injection.name))].slice(0, OVERLAPS_MAX) },
+    };
   });
 }

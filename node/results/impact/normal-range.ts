@@ -10,8 +10,8 @@ export const IMPACT_METHOD =
   'adjusted for the load. Three samples outside that range, or one far outside it, count as damage. ' +
   'The damage ends with the last such sample if 3 s of normal values follow.';
 
-const BEFORE_MAX = 60;
-export const BEFORE_MIN = 3;
+const BASELINE_SAMPLES_MAX = 60;
+export const BASELINE_SAMPLES_MIN = 3;
 const DEVIATIONS = 5;
 /** Converts a median absolute deviation to the standard deviation of a normal distribution. */
 const MAD_TO_SIGMA = 1.4826;
@@ -31,16 +31,16 @@ export interface SignalSample {
   /** Endpoint counts to which the value is proportional. A value that falls in proportion to them is not damage. */
   readonly sources?: readonly number[];
   /** The value is based on too few measurements to be conclusive alone. */
-  readonly isThin?: boolean;
+  readonly isSparse?: boolean;
 }
 
 export interface NormalRangeRule {
   readonly worse: 'more' | 'less';
   /** The minimum width is the greater of `widthMin` and the fraction `widthFractionMin` of the usual value. */
-  readonly least: number;
-  readonly leastShare: number;
+  readonly widthMin: number;
+  readonly widthFractionMin: number;
   /** A single sample counts as damage at this many widths from the usual value. */
-  readonly far: number;
+  readonly outlierWidths: number;
   /** The values are event counts, whose variance is at least that of a Poisson distribution. */
   readonly isCount?: true;
 }
@@ -70,9 +70,9 @@ const medianOf = (values: readonly number[]): number => ascending(values)[Math.f
 /** Returns the runs of consecutive zero samples. */
 function pausesOf(samples: readonly SignalSample[]): SignalSample[][] {
   const pauses: SignalSample[][] = [];
-  for (const [at, sample] of samples.entries()) {
+  for (const [index, sample] of samples.entries()) {
     if (sample.value !== 0) continue;
-    if (samples[at - 1]?.value !== 0) pauses.push([]);
+    if (samples[index - 1]?.value !== 0) pauses.push([]);
     pauses.at(-1)?.push(sample);
   }
   return pauses;
@@ -80,42 +80,42 @@ function pausesOf(samples: readonly SignalSample[]): SignalSample[][] {
 
 /** Returns null if there are too few samples. For failure counts, it assumes in that case that zero is normal. */
 export function normalRangeOf(baseline: readonly SignalSample[], rule: NormalRangeRule): NormalRange | null {
-  const before = baseline.slice(-BEFORE_MAX);
-  if (before.length < BEFORE_MIN && !(rule.isCount && rule.worse === 'more')) return null;
+  const before = baseline.slice(-BASELINE_SAMPLES_MAX);
+  if (before.length < BASELINE_SAMPLES_MIN && !(rule.isCount && rule.worse === 'more')) return null;
   const values = ascending(before.map(({ value }) => value));
   const trimmed = values.length < 10 ? values : values.slice(1, -1);
   const median = medianOf(values);
   // The median of rare events is zero, so the trimmed mean is used.
   const usual = rule.isCount && median < DEVIATIONS ? mean(trimmed) : median;
   // A ramp is not noise. For a signal where less is worse, the spread is estimated from successive differences.
-  const steps = before.slice(1).map(({ value }, at) => Math.abs(value - before[at]!.value) / Math.SQRT2);
+  const steps = before.slice(1).map(({ value }, index) => Math.abs(value - before[index]!.value) / Math.SQRT2);
   const spread = MAD_TO_SIGMA * medianOf(rule.worse === 'less' ? steps : values.map((value) => Math.abs(value - median)));
   const load = medianOf(before.map((sample) => sample.load));
-  const sources = (before[0]?.sources ?? []).map((_, at) => medianOf(before.map((sample) => sample.sources?.[at] ?? 0)));
-  const frame = { rule, usual, load, sources };
-  const seen = ascending(before.map((sample) => excessOf(frame, sample))).at(values.length < 10 ? -1 : -2) ?? 0;
+  const sources = (before[0]?.sources ?? []).map((_, index) => medianOf(before.map((sample) => sample.sources?.[index] ?? 0)));
+  const reference = { rule, usual, load, sources };
+  const observedExcess = ascending(before.map((sample) => excessOf(reference, sample))).at(values.length < 10 ? -1 : -2) ?? 0;
   const poisson = rule.isCount && values.some((value) => value > 0) ? 1 + 4 * Math.sqrt(usual) : 0;
-  const width = Math.max(DEVIATIONS * spread, 1.5 * seen, poisson, rule.least, rule.leastShare * usual);
-  return { ...frame, width, pause: Math.max(0, ...pausesOf(before).map(({ length }) => length)) };
+  const width = Math.max(DEVIATIONS * spread, 1.5 * observedExcess, poisson, rule.widthMin, rule.widthFractionMin * usual);
+  return { ...reference, width, pause: Math.max(0, ...pausesOf(before).map(({ length }) => length)) };
 }
 
-type Frame = Omit<NormalRange, 'width' | 'pause'>;
+type RangeReference = Omit<NormalRange, 'width' | 'pause'>;
 
 /** Returns the factor by which a sample's load scales the usual value. It only ever makes the range more lenient. */
-function factorOf({ rule, load, sources }: Frame, sample: SignalSample): number {
+function factorOf({ rule, load, sources }: RangeReference, sample: SignalSample): number {
   if (rule.worse === 'more') return load > 0 ? Math.max(1, sample.load / load) : 1;
-  return sources.reduce((factor, usual, at) => (usual > 0 ? factor * Math.min(1, (sample.sources?.[at] ?? 0) / usual) : factor), 1);
+  return sources.reduce((factor, usual, index) => (usual > 0 ? factor * Math.min(1, (sample.sources?.[index] ?? 0) / usual) : factor), 1);
 }
 
-function excessOf(frame: Frame, sample: SignalSample): number {
-  const factor = factorOf(frame, sample);
-  if (frame.rule.worse === 'less') return frame.usual * factor - sample.value;
+function excessOf(reference: RangeReference, sample: SignalSample): number {
+  const factor = factorOf(reference, sample);
+  if (reference.rule.worse === 'less') return reference.usual * factor - sample.value;
   // If nothing failed before, a higher load does not excuse a failure.
-  return frame.usual === 0 ? sample.value : sample.value / factor - frame.usual;
+  return reference.usual === 0 ? sample.value : sample.value / factor - reference.usual;
 }
 
 /** With few events, the normal range includes zero, so only the length of a gap can indicate damage. */
-function silentOf(range: NormalRange, samples: readonly SignalSample[]): ReadonlySet<SignalSample> {
+function findSilentSamples(range: NormalRange, samples: readonly SignalSample[]): ReadonlySet<SignalSample> {
   if (range.rule.worse !== 'less' || !range.rule.isCount) return new Set();
   const pauses = pausesOf(samples).map((pause) => pause.filter((sample) => factorOf(range, sample) >= 0.5));
   return new Set(pauses.filter(({ length }) => length > 2 * range.pause + 1 && length * range.usual >= SILENCE_EVENTS_MIN).flat());
@@ -124,22 +124,22 @@ function silentOf(range: NormalRange, samples: readonly SignalSample[]): Readonl
 /** Returns the episodes in time order. `samples` must be in time order. */
 export function episodesOf(range: NormalRange, samples: readonly SignalSample[], stepMs: number): DamageEpisode[] {
   const { rule, width } = range;
-  const silent = silentOf(range, samples);
+  const silent = findSilentSamples(range, samples);
   const runs: SignalSample[][] = [];
-  let inside = 0;
+  let insideCount = 0;
   for (const sample of samples) {
     if (excessOf(range, sample) <= width && !silent.has(sample)) {
-      inside += 1;
+      insideCount += 1;
       continue;
     }
     const last = runs.at(-1)?.at(-1);
-    if (last === undefined || inside >= INSIDE_TO_END || sample.atMs - last.atMs > GAP_MS_MAX + stepMs) runs.push([]);
+    if (last === undefined || insideCount >= INSIDE_TO_END || sample.atMs - last.atMs > GAP_MS_MAX + stepMs) runs.push([]);
     runs.at(-1)?.push(sample);
-    inside = 0;
+    insideCount = 0;
   }
   // A gap has at least two samples, and was already tested for significance.
   const isFar = (sample: SignalSample): boolean =>
-    silent.has(sample) || (sample.isThin !== true && excessOf(range, sample) >= rule.far * width);
+    silent.has(sample) || (sample.isSparse !== true && excessOf(range, sample) >= rule.outlierWidths * width);
   return runs
     .filter((run) => run.length >= OUTSIDE_MIN || run.some(isFar))
     .map((run) => ({
@@ -149,7 +149,7 @@ export function episodesOf(range: NormalRange, samples: readonly SignalSample[],
         rule,
         run.map(({ value }) => value),
       ),
-      gapMs: Math.max(0, ...run.slice(1).map(({ atMs }, at) => atMs - run[at]!.atMs)),
+      gapMs: Math.max(0, ...run.slice(1).map(({ atMs }, index) => atMs - run[index]!.atMs)),
     }));
 }
 

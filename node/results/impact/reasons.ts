@@ -7,7 +7,7 @@ import type { Outage } from '../aggregate/outages.ts';
 import type { SummaryFacts } from '../aggregate/summary-facts.ts';
 import type { FaultsSummary, InjectionSummary } from '../schemas/impact-types.ts';
 import { type TimeSpan, WINDOW_MS } from './deviations.ts';
-import { formatNameList, injectionName, searchText } from './format.ts';
+import { formatNameList, injectionName, searchFindingText } from './format.ts';
 
 export type FaultCode =
   | 'fault-stuck'
@@ -58,8 +58,8 @@ const sentenceFor = (parts: readonly string[], sentence: (list: string) => strin
 
 function whyNotApplied({ atMs, skipped, hosts }: InjectionSummary): string {
   if (atMs === null) return 'the run ended before it was due';
-  const refusing = hosts.find(({ why }) => why !== '');
-  return skipped?.why ?? (refusing === undefined ? 'no host confirmed it' : `${refusing.name}: ${refusing.why}`);
+  const refusingHost = hosts.find(({ why }) => why !== '');
+  return skipped?.why ?? (refusingHost === undefined ? 'no host confirmed it' : `${refusingHost.name}: ${refusingHost.why}`);
 }
 
 /** Returns undefined for a run without faults and scouts. */
@@ -67,43 +67,46 @@ export function faultReasons(facts: SummaryFacts, faults: FaultsSummary | null):
   if (faults === null && !facts.nodes.some(({ isScout }) => isScout)) return undefined;
   const { plays = [], searches = [] } = faults ?? {};
   const scouts = facts.nodes.filter(({ isScout }) => isScout);
-  const hostsIn = (among: readonly InjectionSummary[], is: (host: InjectionSummary['hosts'][number]) => boolean): string[] =>
-    among.flatMap((injection) => injection.hosts.filter(is).map(({ name }) => `${injectionName(injection)} on ${name}`));
-  const withWhy = (injection: InjectionSummary): string =>
+  const matchingHosts = (
+    injections: readonly InjectionSummary[],
+    predicate: (host: InjectionSummary['hosts'][number]) => boolean,
+  ): string[] =>
+    injections.flatMap((injection) => injection.hosts.filter(predicate).map(({ name }) => `${injectionName(injection)} on ${name}`));
+  const withReason = (injection: InjectionSummary): string =>
     `${injectionName(injection)} (${injection.impact === null ? whyNotApplied(injection) : injection.settled?.why})`;
 
   const required = plays.filter(isRequired);
-  const notBack = required.filter(({ impact, settled }) => impact !== null && settled?.isSteady === false);
+  const notRestored = required.filter(({ impact, settled }) => impact !== null && settled?.isSteady === false);
   const unsteady = required.filter(({ skipped }) => skipped?.cause === 'unsteady');
   // A run that ended early has already failed, and may not have reached its faults.
   const missed = required.filter((injection) => injection.impact === null && !unsteady.includes(injection) && facts.end === 'completed');
   const others = plays.filter((injection) => !missed.includes(injection));
-  const lasting = plays.filter((injection) => injection.impact?.outcome === 'not-recovered' && !notBack.includes(injection));
-  const stuck = hostsIn(plays, ({ state }) => state === 'stuck');
-  const refused = hostsIn(others, ({ state }) => state === 'refused');
+  const unrecovered = plays.filter((injection) => injection.impact?.outcome === 'not-recovered' && !notRestored.includes(injection));
+  const stuck = matchingHosts(plays, ({ state }) => state === 'stuck');
+  const refused = matchingHosts(others, ({ state }) => state === 'refused');
   // Only scouts count, because a fault on a load node ends with that node.
-  const isSilent = (state: string): boolean => state === 'unconfirmed' || state === 'applied' || state === 'cued';
-  const unconfirmed = hostsIn(plays, ({ name, state }) => isSilent(state) && scouts.some((scout) => scout.name === name));
+  const isUnconfirmed = (state: string): boolean => state === 'unconfirmed' || state === 'applied' || state === 'cued';
+  const unconfirmed = matchingHosts(plays, ({ name, state }) => isUnconfirmed(state) && scouts.some((scout) => scout.name === name));
   const lost = scouts.filter(({ state }) => state === 'lost').map(({ name }) => name);
   const losses = plannedLossesOf(facts).map(({ text }) => text);
   return {
     'fault-stuck': sentenceFor(stuck, (list) => `${list} could not be healed and may still affect the target`),
-    'steady-not-back': sentenceFor(notBack.map(withWhy), (list) => `the target did not return to its steady state after ${list}`),
+    'steady-not-back': sentenceFor(notRestored.map(withReason), (list) => `the target did not return to its steady state after ${list}`),
     'not-steady': sentenceFor(
-      unsteady.map(withWhy),
+      unsteady.map(withReason),
       (list) => `fault skipped because the target was not in its steady state beforehand: ${list}`,
     ),
-    'fault-not-applied': sentenceFor(missed.map(withWhy), (list) => `scheduled fault not applied: ${list}`),
+    'fault-not-applied': sentenceFor(missed.map(withReason), (list) => `scheduled fault not applied: ${list}`),
     'fault-unconfirmed': sentenceFor(
       unconfirmed,
       (list) => `healing of ${list} was not confirmed; the host's watchdog heals it, and \`quilt-swarm heal\` on that host makes sure`,
     ),
     'fault-refused': sentenceFor(refused, (list) => `fault refused: ${list}`),
     'fault-not-recovered': sentenceFor(
-      lasting.map(injectionName),
+      unrecovered.map(injectionName),
       (list) => `by the end of the load, the target had not fully recovered from ${list}`,
     ),
-    'fault-search': searches.map(searchText).join('; '),
+    'fault-search': searches.map(searchFindingText).join('; '),
     'lost-on-purpose': sentenceFor(
       losses,
       (list) => `planned node loss (${list}): the load that was missing until the takeover does not affect the verdict`,

@@ -19,11 +19,11 @@ function timesOf(impacts: readonly Impact[], field: 'recoveryMs' | 'damageMs'): 
 }
 
 /** Without any drop, the reconnect time is zero. */
-function reconnectsOf(chosen: readonly MeasuredInjection[]): FaultSamples {
-  if (chosen.some(({ impact: { sessions } }) => sessions.dropped > 0 && sessions.reconnected === 0))
+function reconnectsOf(selected: readonly MeasuredInjection[]): FaultSamples {
+  if (selected.some(({ impact: { sessions } }) => sessions.dropped > 0 && sessions.reconnected === 0))
     return { kind: 'endless', why: 'no endpoint reconnected' };
   const histogram = createHistogram();
-  for (const { reconnects } of chosen) mergeHistograms(histogram, reconnects);
+  for (const { reconnects } of selected) mergeHistograms(histogram, reconnects);
   if (histogram.count === 0) recordInHistogram(histogram, 0);
   return { kind: 'trend', histogram };
 }
@@ -31,16 +31,16 @@ function reconnectsOf(chosen: readonly MeasuredInjection[]): FaultSamples {
 /** `measured` is undefined until the run has ended. */
 export function faultSamples(measured: readonly MeasuredInjection[] | undefined, { metric, tags }: MetricSelector): FaultSamples {
   if (measured === undefined) return { kind: 'unknown', why: 'known at the end' };
-  const chosen = measured.filter(({ play }) => matchesTags({ fault: play.name }, tags));
-  if (chosen.length === 0) return { kind: 'unknown', why: 'never applied' };
-  const impacts = chosen.map(({ impact }) => impact);
+  const selected = measured.filter(({ injection }) => matchesTags({ fault: injection.name }, tags));
+  if (selected.length === 0) return { kind: 'unknown', why: 'never applied' };
+  const impacts = selected.map(({ impact }) => impact);
   if (metric === FAULT_METRIC.recovery) return timesOf(impacts, 'recoveryMs');
   if (metric === FAULT_METRIC.damage) return timesOf(impacts, 'damageMs');
   if (metric === FAULT_METRIC.errors) return { kind: 'counter', sum: impacts.reduce((sum, { errors }) => sum + errors, 0) };
   const sum = (field: 'up' | 'dropped' | 'attempts' | 'failedStarts'): number =>
     impacts.reduce((total, { sessions }) => total + sessions[field], 0);
   if (sum('up') + sum('attempts') === 0) return { kind: 'unknown', why: 'no calls or sessions' };
-  if (metric === FAULT_METRIC.reconnect) return reconnectsOf(chosen);
+  if (metric === FAULT_METRIC.reconnect) return reconnectsOf(selected);
   if (metric === FAULT_METRIC.droppedCalls) return { kind: 'rate', pass: sum('dropped'), total: sum('up') };
   return { kind: 'rate', pass: sum('failedStarts'), total: Math.max(1, sum('attempts')) };
 }

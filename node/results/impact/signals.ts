@@ -13,7 +13,7 @@ import { overloadedPoints } from '../aggregate/outages.ts';
 import type { SummaryFacts } from '../aggregate/summary-facts.ts';
 import { rollupKey, type Timeline, type TimelinePoint } from '../aggregate/timeline.ts';
 import { mergedRate, mergedTrend } from '../aggregate/timeline-merged.ts';
-import { CUTS, regionScope } from '../aggregate/traces.ts';
+import { CUT_ERRORS_KEY, regionScope } from '../aggregate/traces.ts';
 import type { EndpointDeviation } from '../schemas/impact-types.ts';
 import type { NormalRangeRule, SignalSample } from './normal-range.ts';
 
@@ -43,18 +43,18 @@ export interface LoadedPoint {
 const NEVER = Number.POSITIVE_INFINITY;
 export const NORMAL_RANGE_RULES = {
   /** If there were no drops before, a single one is damage. */
-  drops: { worse: 'more', least: 0.3, leastShare: 0.5, far: 3, isCount: true },
-  waiting: { worse: 'more', least: 0.1, leastShare: 1, far: NEVER },
+  drops: { worse: 'more', widthMin: 0.3, widthFractionMin: 0.5, outlierWidths: 3, isCount: true },
+  waiting: { worse: 'more', widthMin: 0.1, widthFractionMin: 1, outlierWidths: NEVER },
   /** If there were no errors before, three in one point are damage. */
-  errors: { worse: 'more', least: 0.9, leastShare: 0.5, far: 3, isCount: true },
-  latency: { worse: 'more', least: 20, leastShare: 0.5, far: 10 },
+  errors: { worse: 'more', widthMin: 0.9, widthFractionMin: 0.5, outlierWidths: 3, isCount: true },
+  latency: { worse: 'more', widthMin: 20, widthFractionMin: 0.5, outlierWidths: 10 },
   /** A worker's second can fall into the next window, so one empty point is not damage. */
-  throughput: { worse: 'less', least: 0, leastShare: 0.3, far: NEVER, isCount: true },
-  score: { worse: 'less', least: 0.3, leastShare: 0, far: 3 },
-  loss: { worse: 'more', least: 0.01, leastShare: 0.5, far: 4 },
+  throughput: { worse: 'less', widthMin: 0, widthFractionMin: 0.3, outlierWidths: NEVER, isCount: true },
+  score: { worse: 'less', widthMin: 0.3, widthFractionMin: 0, outlierWidths: 3 },
+  loss: { worse: 'more', widthMin: 0.01, widthFractionMin: 0.5, outlierWidths: 4 },
 } as const satisfies Record<string, NormalRangeRule>;
 
-const SAMPLES_ENOUGH = 5;
+const CONCLUSIVE_SAMPLES_MIN = 5;
 const LOSS = /_(lost|frozen|stalled)$/;
 /** Requests that continue throughout a session. Connections and calls stop being made when the ramp-up ends. */
 const RESPONSES = /^(http|hls)_req_duration$/;
@@ -77,50 +77,52 @@ export const errorKeys = ({ causes }: Timeline, group: string): string[] =>
 /** Returns the points in time order. */
 export function loadedPointsOf(aggregate: Aggregate, fromMs: number, toMs: number): LoadedPoint[] {
   const stepMs = aggregate.timeline.stepS * 1000;
-  const doubtful = overloadedPoints(aggregate);
+  const overloaded = overloadedPoints(aggregate);
   return [...aggregate.timeline.points]
     .filter(([key]) => key * stepMs >= fromMs && (key + 1) * stepMs <= toMs)
     .sort(([left], [right]) => left - right)
     .map(([key, point]) => {
       const ownedMs = [...point.load.values()].reduce((sum, load) => sum + load.ownedMs, 0);
-      return { atMs: key * stepMs, point, load: ownedMs / stepMs, isOverloaded: doubtful.has(key) };
+      return { atMs: key * stepMs, point, load: ownedMs / stepMs, isOverloaded: overloaded.has(key) };
     });
 }
 
 type Read = (point: TimelinePoint) => Omit<SignalSample, 'atMs' | 'load'> | null;
 type Source = Omit<EndpointSignal, 'of' | 'stepMs' | 'samples'> & { readonly read: Read };
 
-function signalsOf(of: string, sources: readonly Source[], moments: readonly LoadedPoint[], { stepS }: Timeline): EndpointSignal[] {
+function signalsOf(scopeName: string, sources: readonly Source[], points: readonly LoadedPoint[], { stepS }: Timeline): EndpointSignal[] {
   return sources.map(({ read, ...source }) => {
-    const isOfTiming = source.kind === 'latency' || source.kind === 'media';
-    const samples = moments.flatMap(({ atMs, point, load, isOverloaded }) => {
+    const isTimingSensitive = source.kind === 'latency' || source.kind === 'media';
+    const samples = points.flatMap(({ atMs, point, load, isOverloaded }) => {
       const found = read(point);
-      return found === null ? [] : [{ ...found, atMs, load, isThin: found.isThin === true || (isOverloaded && isOfTiming) }];
+      return found === null ? [] : [{ ...found, atMs, load, isSparse: found.isSparse === true || (isOverloaded && isTimingSensitive) }];
     });
-    return { ...source, of, stepMs: stepS * 1000, samples };
+    return { ...source, of: scopeName, stepMs: stepS * 1000, samples };
   });
 }
 
-const percentile =
-  (key: string, wanted: number, samplesMin: number): Read =>
+const percentileReader =
+  (key: string, rank: number, samplesMin: number): Read =>
   (point) => {
     const found = mergedTrend(point, [key]);
-    return found === null || found.count === 0 ? null : { value: valueAtPercentile(found, wanted), isThin: found.count < samplesMin };
+    return found === null || found.count === 0 ? null : { value: valueAtPercentile(found, rank), isSparse: found.count < samplesMin };
   };
 
-const quotient =
-  (key: string, per = 1): Read =>
+const ratioReader =
+  (key: string, divisor = 1): Read =>
   (point) => {
     const found = mergedRate(point, [key]);
-    return found === null || found.total === 0 ? null : { value: found.pass / found.total / per, isThin: found.total < SAMPLES_ENOUGH };
+    return found === null || found.total === 0
+      ? null
+      : { value: found.pass / found.total / divisor, isSparse: found.total < CONCLUSIVE_SAMPLES_MIN };
   };
 
 /** Returns the sources for drops and errors. A point without errors counts only if one of `activityKeys` shows activity. */
-function failureSources(scope: string, errors: readonly string[], signs: readonly string[]): Source[] {
+function failureSources(scope: string, errors: readonly string[], activityKeys: readonly string[]): Source[] {
   const dropped = rollupKey(SESSION_ROW.dropped, scope);
   const readErrors: Read = (point) => {
     const value = countOfAll(point, errors);
-    return value + countOfAll(point, signs) === 0 ? null : { value };
+    return value + countOfAll(point, activityKeys) === 0 ? null : { value };
   };
   return [
     {
@@ -145,10 +147,10 @@ function cutSource(scope: string, cuts: readonly string[]): Source {
 }
 
 /** Returns the latency, score and loss metrics, sorted by name and without duplicates. */
-function qualitiesOf({ types }: SummaryFacts): (MetricDeclaration & { readonly is: Pick<Source, 'kind' | 'rule'> })[] {
+function qualityMetricsOf({ types }: SummaryFacts): (MetricDeclaration & { readonly is: Pick<Source, 'kind' | 'rule'> })[] {
   const main = new Set(latencyMetrics(types));
-  const declared = new Map(types.flatMap(({ metrics }) => metrics.map((each) => [each.name, each] as const)));
-  return [...declared.keys()].sort().flatMap((name): ReturnType<typeof qualitiesOf> => {
+  const declared = new Map(types.flatMap(({ metrics }) => metrics.map((declaration) => [declaration.name, declaration] as const)));
+  return [...declared.keys()].sort().flatMap((name): ReturnType<typeof qualityMetricsOf> => {
     const metric = declared.get(name)!;
     if (metric.kind === 'rate') return LOSS.test(name) ? [{ ...metric, is: { kind: 'media', rule: NORMAL_RANGE_RULES.loss } }] : [];
     if (metric.unit === 'mos') return [{ ...metric, is: { kind: 'media', rule: NORMAL_RANGE_RULES.score } }];
@@ -162,9 +164,9 @@ const metricsOf = ({ rollups }: Timeline, group: string): string[] =>
 
 /** Returns the keys of the cells that have data when the target has responded to a group. */
 export function activityKeysOf(timeline: Timeline, facts: SummaryFacts, group: string): string[] {
-  const latencies = qualitiesOf(facts).flatMap(({ name, is }) => (is.kind === 'latency' ? name : []));
-  const own = metricsOf(timeline, group).filter((name) => latencies.includes(name) || RECEIVED.test(name));
-  return [...own, METRIC.joinDuration, SESSION_ROW.up].map((name) => rollupKey(name, group));
+  const latencies = qualityMetricsOf(facts).flatMap(({ name, is }) => (is.kind === 'latency' ? name : []));
+  const activityMetrics = metricsOf(timeline, group).filter((name) => latencies.includes(name) || RECEIVED.test(name));
+  return [...activityMetrics, METRIC.joinDuration, SESSION_ROW.up].map((name) => rollupKey(name, group));
 }
 
 function throughputSources({ timeline, groups }: Aggregate, group: string): Source[] {
@@ -186,15 +188,15 @@ function throughputSources({ timeline, groups }: Aggregate, group: string): Sour
   });
 }
 
-export function groupSignals(aggregate: Aggregate, facts: SummaryFacts, moments: readonly LoadedPoint[], group: string): EndpointSignal[] {
+export function groupSignals(aggregate: Aggregate, facts: SummaryFacts, points: readonly LoadedPoint[], group: string): EndpointSignal[] {
   const { timeline } = aggregate;
-  const qualities = qualitiesOf(facts).flatMap(({ name, kind, unit, is }): Source[] => {
+  const qualities = qualityMetricsOf(facts).flatMap(({ name, kind, unit, is }): Source[] => {
     const key = rollupKey(name, group);
     if (!timeline.rollups.has(key)) return [];
-    if (kind === 'rate') return [{ ...is, unit, figure: name, read: quotient(key) }];
+    if (kind === 'rate') return [{ ...is, unit, figure: name, read: ratioReader(key) }];
     // A score already summarizes hundreds of packets.
-    const [wanted, samplesMin] = unit === 'mos' ? [5, 1] : [95, SAMPLES_ENOUGH];
-    return [{ ...is, unit, figure: `${name} p${wanted}`, read: percentile(key, wanted, samplesMin) }];
+    const [rank, samplesMin] = unit === 'mos' ? [5, 1] : [95, CONCLUSIVE_SAMPLES_MIN];
+    return [{ ...is, unit, figure: `${name} p${rank}`, read: percentileReader(key, rank, samplesMin) }];
   });
   const waiting: Read = (point) => ({ value: Math.round(countAt(point, rollupKey(SESSION_ROW.out, group)) / (timeline.stepS * 1000)) });
   const errors = errorKeys(timeline, group);
@@ -206,25 +208,25 @@ export function groupSignals(aggregate: Aggregate, facts: SummaryFacts, moments:
     ...qualities,
     ...throughputSources(aggregate, group),
   ];
-  return signalsOf(group, sources, moments, timeline);
+  return signalsOf(group, sources, points, timeline);
 }
 
 export function regionSignals(
   { timeline }: Aggregate,
   facts: SummaryFacts,
-  moments: readonly LoadedPoint[],
+  points: readonly LoadedPoint[],
   region: string,
 ): EndpointSignal[] {
   const scope = regionScope(region);
-  const qualities = qualitiesOf(facts).flatMap(({ name, kind, unit, is }): Source[] => {
+  const qualities = qualityMetricsOf(facts).flatMap(({ name, kind, unit, is }): Source[] => {
     const key = rollupKey(name, scope);
-    return timeline.traces.has(key) ? [{ ...is, unit, figure: name, read: quotient(key, kind === 'rate' ? 1 : UNITS_PER_VALUE) }] : [];
+    return timeline.traces.has(key) ? [{ ...is, unit, figure: name, read: ratioReader(key, kind === 'rate' ? 1 : UNITS_PER_VALUE) }] : [];
   });
   const active = rollupKey(METRIC.active, scope);
   // A region that receives no responses has no latency samples, so its throughput is watched too.
-  const responseKeys = qualitiesOf(facts).flatMap(({ name }) => (RESPONSES.test(name) ? rollupKey(name, scope) : []));
+  const responseKeys = qualityMetricsOf(facts).flatMap(({ name }) => (RESPONSES.test(name) ? rollupKey(name, scope) : []));
   const read: Read = (point) => ({ value: countOfAll(point, responseKeys), sources: [countAt(point, active)] });
   const responses: Source = { kind: 'throughput', figure: 'answers/s', unit: 'count', rule: NORMAL_RANGE_RULES.throughput, read };
   const failures = failureSources(scope, [rollupKey(METRIC.errors, scope)], [active]);
-  return signalsOf(region, [...failures, cutSource(scope, [rollupKey(CUTS, scope)]), ...qualities, responses], moments, timeline);
+  return signalsOf(region, [...failures, cutSource(scope, [rollupKey(CUT_ERRORS_KEY, scope)]), ...qualities, responses], points, timeline);
 }

@@ -26,7 +26,7 @@ function injectionSummary(play: Injection, measured: MeasuredInjection | undefin
 
 function roundOf(measured: MeasuredInjection | undefined): SearchRound | null {
   if (measured === undefined) return null;
-  const { round, forMs, hosts } = measured.play;
+  const { round, forMs, hosts } = measured.injection;
   return { round: round ?? 1, forMs, hosts: hosts.filter(({ appliedSwarmMs }) => appliedSwarmMs !== null).length };
 }
 
@@ -35,11 +35,11 @@ function roundOf(measured: MeasuredInjection | undefined): SearchRound | null {
  * neither as survived nor as broken.
  */
 function searchesOf(measured: readonly MeasuredInjection[]): SearchFinding[] {
-  const searched = measured.filter(({ play }) => play.round !== null);
-  return [...Map.groupBy(searched, ({ play }) => play.name)].map(([name, rounds]) => ({
+  const searched = measured.filter(({ injection }) => injection.round !== null);
+  return [...Map.groupBy(searched, ({ injection }) => injection.name)].map(([name, rounds]) => ({
     name,
-    survived: roundOf(rounds.findLast(({ play, impact }) => play.settled?.isSteady ?? impact.recoveryMs !== null)),
-    broke: roundOf(rounds.find(({ play }) => play.settled?.isSteady === false)),
+    survived: roundOf(rounds.findLast(({ injection, impact }) => injection.settled?.isSteady ?? impact.recoveryMs !== null)),
+    broke: roundOf(rounds.find(({ injection }) => injection.settled?.isSteady === false)),
   }));
 }
 
@@ -50,7 +50,7 @@ export function faultsSummary(
   stepMs: number,
 ): FaultsSummary | null {
   if (plays.length === 0) return null;
-  const byInjection = new Map(measured.map((each) => [each.play, each]));
+  const byInjection = new Map(measured.map((entry) => [entry.injection, entry]));
   const summaries = plays.map((play) => injectionSummary(play, byInjection.get(play), t0SwarmMs ?? 0));
   return { method: IMPACT_METHOD, stepMs, plays: summaries, searches: searchesOf(measured) };
 }

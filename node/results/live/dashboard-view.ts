@@ -67,7 +67,7 @@ const perSecond = (count: number, seconds: number): number | null => (seconds < 
  * T0 on the scale of the timeline's seconds. A window is filed under the second in which it starts, so a node's samples
  * appear earlier than they were taken by the fraction of a second at which its windows start.
  */
-function loadBeganS({ nodes }: Aggregate, t0SwarmMs: number): number {
+function loadStartSecondOf({ nodes }: Aggregate, t0SwarmMs: number): number {
   const starts = [...nodes.values()].filter(({ started }) => started > 0).map(({ newestStartMs }) => newestStartMs % 1000);
   const earlyMs = mean(starts);
   return (t0SwarmMs - earlyMs) / 1000;
@@ -79,10 +79,12 @@ function loadBeganS({ nodes }: Aggregate, t0SwarmMs: number): number {
  * do not imply fast responses.
  */
 function mainLatency(aggregate: Aggregate, types: readonly TypeMetrics[], type: string, group: string): RecentValues | null {
-  const latencies = (types.find((one) => one.type === type)?.metrics ?? []).filter(({ kind, unit }) => kind === 'trend' && unit === 'ms');
-  const ofRequests = latencies.filter(({ requests }) => requests !== undefined);
+  const latencies = (types.find((candidate) => candidate.type === type)?.metrics ?? []).filter(
+    ({ kind, unit }) => kind === 'trend' && unit === 'ms',
+  );
+  const requestLatencies = latencies.filter(({ requests }) => requests !== undefined);
   let main: RecentValues | null = null;
-  for (const { name } of ofRequests.length > 0 ? ofRequests : latencies) {
+  for (const { name } of requestLatencies.length > 0 ? requestLatencies : latencies) {
     const samples = readRecent(aggregate, name, group, RECENT_S);
     if (samples.histogram.count > (main?.histogram.count ?? 0)) main = samples;
   }
@@ -91,7 +93,7 @@ function mainLatency(aggregate: Aggregate, types: readonly TypeMetrics[], type: 
 
 /** Returns the number of recent requests, including those without a response, which a latency metric does not count. */
 function requestsSent(aggregate: Aggregate, types: readonly TypeMetrics[], type: string, group: string): number {
-  const counters = (types.find((one) => one.type === type)?.metrics ?? []).flatMap(({ requests }) => requests?.count ?? []);
+  const counters = (types.find((candidate) => candidate.type === type)?.metrics ?? []).flatMap(({ requests }) => requests?.count ?? []);
   return Math.max(0, ...counters.map((name) => readRecent(aggregate, name, group, RECENT_S).count));
 }
 
@@ -106,7 +108,7 @@ function dashboardGroup(
   const { newest, stepS } = aggregate.timeline;
   const endS = (newest - Math.ceil(ARRIVING_S / stepS) + 1) * stepS;
   // In the first seconds, part of the span lies before T0, so the rate is divided by the time since T0.
-  const sinceT0S = facts.t0SwarmMs === null ? Number.POSITIVE_INFINITY : endS - loadBeganS(aggregate, facts.t0SwarmMs);
+  const sinceT0S = facts.t0SwarmMs === null ? Number.POSITIVE_INFINITY : endS - loadStartSecondOf(aggregate, facts.t0SwarmMs);
   return {
     group,
     type,
@@ -128,14 +130,14 @@ function errorProblems(aggregate: Aggregate, side: 'target' | 'generator'): Dash
   const total = sorted.reduce((sum, [, count]) => sum + count, 0);
   const causes = sorted.map(([cause, count]) => `${cause} (${formatCount(count)})`);
   const shown = truncatedList(causes, CAUSES_SHOWN, (rest) => `, ${plural(rest, 'more cause')}`);
-  const what = side === 'target' ? 'error' : 'load generator error';
-  return [{ level: 'error', text: `${plural(total, what)}: ${shown}` }];
+  const noun = side === 'target' ? 'error' : 'load generator error';
+  return [{ level: 'error', text: `${plural(total, noun)}: ${shown}` }];
 }
 
 /** Returns the alarms that endpoint types declare on their own metrics. */
 function alarmProblems(aggregate: Aggregate, { groups, types }: DashboardFacts): DashboardAlert[] {
   return groups.flatMap(({ group, type }) => {
-    const watched = types.find((one) => one.type === type)?.metrics ?? [];
+    const watched = types.find((candidate) => candidate.type === type)?.metrics ?? [];
     return watched.flatMap(({ name, alarm }): DashboardAlert[] => {
       const found = alarm === undefined ? null : selectMetric(aggregate, name, { group });
       return found?.kind === 'gauge' && found.value > 0 ? [{ level: 'error', text: `${group}: ${formatCount(found.value)} ${alarm}` }] : [];
@@ -146,13 +148,13 @@ function alarmProblems(aggregate: Aggregate, { groups, types }: DashboardFacts):
 function taintProblems(aggregate: Aggregate, names: ReadonlyMap<NodeId, string>): DashboardAlert[] {
   const tainted: string[] = [];
   for (const [node, totals] of aggregate.nodes) {
-    const isNow = totals.newestStartMs >= aggregate.newestStartMs - LEVEL_STALE_MS && (totals.health?.tainted.length ?? 0) > 0;
-    if (isNow) tainted.push(`${names.get(node) ?? node} (${totals.health!.tainted.join(', ')})`);
+    const isTaintedNow = totals.newestStartMs >= aggregate.newestStartMs - LEVEL_STALE_MS && (totals.health?.tainted.length ?? 0) > 0;
+    if (isTaintedNow) tainted.push(`${names.get(node) ?? node} (${totals.health!.tainted.join(', ')})`);
   }
   if (tainted.length === 0) return [];
   const shown = truncatedList(tainted.sort(), NODES_SHOWN, (rest) => `, ${rest} more`);
-  const where = tainted.length > NODES_SHOWN ? ` on ${plural(tainted.length, 'node')}` : '';
-  return [{ level: 'warning', text: `load generator overloaded${where}, results tainted: ${shown}` }];
+  const nodesText = tainted.length > NODES_SHOWN ? ` on ${plural(tainted.length, 'node')}` : '';
+  return [{ level: 'warning', text: `load generator overloaded${nodesText}, results tainted: ${shown}` }];
 }
 
 /** Thresholds are meaningless before the first request is sent. */
@@ -201,7 +203,7 @@ function requestsOf(aggregate: Aggregate, { types, t0SwarmMs }: DashboardFacts):
   return recentRequests(aggregate.requests, {
     lastSecond,
     spanS: RECENT_S,
-    beganS: t0SwarmMs === null ? null : loadBeganS(aggregate, t0SwarmMs),
+    loadStartS: t0SwarmMs === null ? null : loadStartSecondOf(aggregate, t0SwarmMs),
   });
 }
 

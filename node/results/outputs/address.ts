@@ -27,11 +27,11 @@ export function parseOutputHeaders(variable: string, text: string | undefined): 
   const headers: Record<string, string> = {};
   for (const part of (text ?? '').split(',')) {
     if (part.trim() === '') continue;
-    const at = part.indexOf('=');
-    const name = part.slice(0, at).trim().toLowerCase();
-    const value = decoded(part.slice(at + 1).trim());
+    const equalsIndex = part.indexOf('=');
+    const name = part.slice(0, equalsIndex).trim().toLowerCase();
+    const value = percentDecode(part.slice(equalsIndex + 1).trim());
     // The value is not shown, because it is a secret.
-    if (at < 1 || !/^[!#$%&'*+.^_`|~0-9a-z-]+$/.test(name) || value === null || /[\r\n\0]/.test(value)) {
+    if (equalsIndex < 1 || !/^[!#$%&'*+.^_`|~0-9a-z-]+$/.test(name) || value === null || /[\r\n\0]/.test(value)) {
       return problem(`${variable} contains an invalid header`, `${variable}='authorization=Bearer%20TOKEN,x-scope=team'`);
     }
     headers[name] = value;
@@ -39,7 +39,7 @@ export function parseOutputHeaders(variable: string, text: string | undefined): 
   return ok(headers);
 }
 
-function decoded(text: string): string | null {
+function percentDecode(text: string): string | null {
   try {
     return decodeURIComponent(text);
   } catch {

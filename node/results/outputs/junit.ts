@@ -12,7 +12,8 @@ import { openSummaryFile } from './summary-file.ts';
 /** XML 1.0 cannot represent most control characters, even as references. */
 const INVALID_XML_CHARACTERS = /[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/gu;
 const ENTITIES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;', '\n': '&#10;' };
-const escaped = (text: string): string => text.replace(INVALID_XML_CHARACTERS, '\ufffd').replace(/[&<>"\n]/g, (found) => ENTITIES[found]!);
+const escapeXml = (text: string): string =>
+  text.replace(INVALID_XML_CHARACTERS, '\ufffd').replace(/[&<>"\n]/g, (found) => ENTITIES[found]!);
 
 interface TestCase {
   readonly name: string;
@@ -22,20 +23,20 @@ interface TestCase {
   readonly skipped?: string | null;
 }
 
-function caseOf(suite: string, { name, failure, skipped = null }: TestCase, seconds: number): string {
-  const head = `    <testcase classname="${escaped(suite)}" name="${escaped(name)}" time="${seconds}"`;
+function testCaseXml(suite: string, { name, failure, skipped = null }: TestCase, seconds: number): string {
+  const openingTag = `    <testcase classname="${escapeXml(suite)}" name="${escapeXml(name)}" time="${seconds}"`;
   const [element, message] = failure === null ? ['skipped', skipped] : ['failure', failure];
-  return message === null ? `${head}/>` : `${head}>\n      <${element} message="${escaped(message)}"/>\n    </testcase>`;
+  return message === null ? `${openingTag}/>` : `${openingTag}>\n      <${element} message="${escapeXml(message)}"/>\n    </testcase>`;
 }
 
 function suiteText(suite: string, cases: readonly TestCase[], seconds: number): string {
   const failures = cases.filter(({ failure }) => failure !== null).length;
-  const counts = `name="${escaped(suite)}" tests="${cases.length}" failures="${failures}" time="${seconds}"`;
+  const counts = `name="${escapeXml(suite)}" tests="${cases.length}" failures="${failures}" time="${seconds}"`;
   return [
     '<?xml version="1.0" encoding="UTF-8"?>',
     `<testsuites ${counts}>`,
     `  <testsuite ${counts}>`,
-    ...cases.map((each) => caseOf(suite, each, seconds)),
+    ...cases.map((testCase) => testCaseXml(suite, testCase, seconds)),
     '  </testsuite>',
     '</testsuites>',
     '',
@@ -50,11 +51,11 @@ export function junitText(summary: Summary): string {
   const seconds = run.durationMs / 1000;
   const thresholdCases = thresholds.map((result) => ({ name: `${result.selector} ${result.expression}`, failure: failureOf(result) }));
   const reasons = verdict.reasons.filter(({ level }) => level !== 'note').map(({ message }) => message);
-  const stuck = unhealedFaults(summary).map(({ text, commands }) => ({ name: 'healed', failure: [text, ...commands].join('\n') }));
+  const unhealedCases = unhealedFaults(summary).map(({ text, commands }) => ({ name: 'healed', failure: [text, ...commands].join('\n') }));
   // Faults can fail a run for reasons that no threshold covers.
   const isExplained = faults === undefined && verdict.exit === 'thresholdFailed' && thresholdCases.some(({ failure }) => failure !== null);
   const runCase = { name: 'run', failure: verdict.verdict === 'pass' || isExplained ? null : `${verdict.verdict}: ${reasons.join('; ')}` };
-  return suiteText(run.scenario, [...stuck, runCase, ...thresholdCases], seconds);
+  return suiteText(run.scenario, [...unhealedCases, runCase, ...thresholdCases], seconds);
 }
 
 function budgetCase(result: BudgetResult): TestCase {

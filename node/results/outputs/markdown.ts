@@ -3,10 +3,10 @@
 
 import { ok } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
-import { formatDuration } from '../../stats/units.ts';
+import { formatElapsed } from '../../stats/units.ts';
 import { type BudgetVerdict, budgetSentence } from '../compare/evaluate.ts';
 import type { RunComparisonResult } from '../compare/runs.ts';
-import { injectionDetails, injectionName, injectionText, searchText, unhealedFaults } from '../impact/format.ts';
+import { injectionDetails, injectionName, injectionText, searchFindingText, unhealedFaults } from '../impact/format.ts';
 import { requestComparison } from '../render/view/comparison.ts';
 import { budgetOutcome, budgetTable, comparisonSentence, differenceTable, leadingDifferences } from '../render/view/differences.ts';
 import { hostTable, impactTable, RECOVERY_NOTE } from '../render/view/faults.ts';
@@ -22,9 +22,10 @@ import { openSummaryFile } from './summary-file.ts';
 const ROWS_MAX = 30;
 
 /** Escapes Markdown syntax, because names come from users and targets. */
-const escaped = (text: string): string => sanitizeLine(text).replace(/[\\`*_{}[\]<>|#@~$&]/g, (found) => `\\${found}`);
+const escapeMarkdown = (text: string): string => sanitizeLine(text).replace(/[\\`*_{}[\]<>|#@~$&]/g, (found) => `\\${found}`);
 const row = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;
-const cellText = ({ text, tone }: TableCell): string => (tone === 'bad' && text !== '' ? `**${escaped(text)}**` : escaped(text));
+const cellText = ({ text, tone }: TableCell): string =>
+  tone === 'bad' && text !== '' ? `**${escapeMarkdown(text)}**` : escapeMarkdown(text);
 
 function table(model: Table, rowsMax = ROWS_MAX): string[] {
   const { columns, rows } = documentTable(model);
@@ -41,20 +42,20 @@ function table(model: Table, rowsMax = ROWS_MAX): string[] {
 const unhealedFaultLines = (summary: Summary): string[] =>
   unhealedFaults(summary).flatMap(({ text, commands }) => {
     const lines = commands.flatMap((command) => command.split('\n'));
-    return [`**${escaped(text)}**`, '', ...lines.map((line) => `    ${sanitizeLine(line)}`), ''];
+    return [`**${escapeMarkdown(text)}**`, '', ...lines.map((line) => `    ${sanitizeLine(line)}`), ''];
   });
 
 function impactLines({ faults, hosts = [] }: Summary): string[] {
   const plays = faults?.plays.slice(0, ROWS_MAX) ?? [];
-  const sentences = faults === undefined ? [] : [...faults.searches.map(searchText), `${RECOVERY_NOTE} ${faults.method}`];
+  const sentences = faults === undefined ? [] : [...faults.searches.map(searchFindingText), `${RECOVERY_NOTE} ${faults.method}`];
   return [
     ...table(impactTable(plays)),
     ...plays.flatMap((injection) => [
       '',
-      `**${escaped(injectionName(injection))}**: ${escaped(injectionText(injection))}`,
-      ...injectionDetails(injection).map(([label, texts]) => `- ${label}: ${escaped(texts.join('; '))}`),
+      `**${escapeMarkdown(injectionName(injection))}**: ${escapeMarkdown(injectionText(injection))}`,
+      ...injectionDetails(injection).map(([label, texts]) => `- ${label}: ${escapeMarkdown(texts.join('; '))}`),
     ]),
-    ...sentences.flatMap((sentence) => ['', escaped(sentence)]),
+    ...sentences.flatMap((sentence) => ['', escapeMarkdown(sentence)]),
     ...table(hostTable(hosts)),
   ];
 }
@@ -64,11 +65,11 @@ export function markdownText(summary: Summary): string {
   const { text, hint } = mainReasonOf(summary);
   return [
     ...unhealedFaultLines(summary),
-    `### ${verdict.verdict.toUpperCase()}: ${escaped(run.scenario)}`,
+    `### ${verdict.verdict.toUpperCase()}: ${escapeMarkdown(run.scenario)}`,
     '',
-    `${escaped(text)}${hint === null ? '' : ` (${escaped(hint)})`}`,
+    `${escapeMarkdown(text)}${hint === null ? '' : ` (${escapeMarkdown(hint)})`}`,
     '',
-    `${formatDuration(run.durationMs)}, exit code ${verdict.exitCode}, run \`${run.runId.replace(/[^\w-]/g, '')}\``,
+    `${formatElapsed(run.durationMs)}, exit code ${verdict.exitCode}, run \`${run.runId.replace(/[^\w-]/g, '')}\``,
     ...table(thresholdTable(thresholds), Number.POSITIVE_INFINITY),
     ...impactLines(summary),
     ...table(requestTable(overallRequests(summary))),
@@ -87,17 +88,17 @@ export interface MarkdownComparisonInput {
 }
 
 const differenceLines = (comparison: RunComparisonResult): string[] => [
-  ...[comparisonSentence(comparison), ...comparison.notes].flatMap((text) => ['', escaped(text)]),
+  ...[comparisonSentence(comparison), ...comparison.notes].flatMap((text) => ['', escapeMarkdown(text)]),
   ...table(differenceTable(leadingDifferences(comparison))),
 ];
 
 export function markdownComparison({ first, second, budget, warning, comparison }: MarkdownComparisonInput): string {
-  const word = budget === null ? 'Compared' : budgetOutcome(budget).word;
+  const outcome = budget === null ? 'Compared' : budgetOutcome(budget).word;
   return [
-    `### ${word}: ${escaped(second.run.scenario)} compared with an earlier run`,
-    ...(budget === null ? [] : ['', escaped(budgetSentence(budget))]),
-    ...(budget?.obstacles ?? []).flatMap((text) => ['', escaped(text)]),
-    ...(warning === null ? [] : ['', escaped(warning)]),
+    `### ${outcome}: ${escapeMarkdown(second.run.scenario)} compared with an earlier run`,
+    ...(budget === null ? [] : ['', escapeMarkdown(budgetSentence(budget))]),
+    ...(budget?.obstacles ?? []).flatMap((text) => ['', escapeMarkdown(text)]),
+    ...(warning === null ? [] : ['', escapeMarkdown(warning)]),
     ...table(budgetTable(budget?.results ?? [])),
     ...(comparison === undefined ? [] : differenceLines(comparison)),
     ...table(requestComparison(first, second)),

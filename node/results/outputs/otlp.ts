@@ -10,7 +10,7 @@ import type { OutputType } from './output.ts';
 import { createBatchSender } from './sender.ts';
 
 const NAME = 'otlp';
-const HEADERS = 'OTEL_EXPORTER_OTLP_HEADERS';
+const HEADERS_VARIABLE = 'OTEL_EXPORTER_OTLP_HEADERS';
 const PATH = '/v1/metrics';
 
 /** OTLP/HTTP, "Retryable Response Codes". After any other error the batch is dropped, and the next one carries its cumulative totals. */
@@ -24,7 +24,7 @@ export const otlp: OutputType = {
   check(argument, { environment, random }) {
     const url = outputUrl(NAME, argument);
     if (!url.ok) return url;
-    const headers = parseOutputHeaders(HEADERS, environment(HEADERS));
+    const headers = parseOutputHeaders(HEADERS_VARIABLE, environment(HEADERS_VARIABLE));
     if (!headers.ok) return headers;
     const path = url.value.pathname.replace(/\/+$/, '');
     url.value.pathname = path.endsWith(PATH) ? path : `${path}${PATH}`;

@@ -5,7 +5,7 @@
 // of outputs, or of run outputs.
 
 import type { Result } from '../../base/errors.ts';
-import type { MetricSnapshot, MetricSource } from '../../stats/metrics/metric-snapshot.ts';
+import type { MetricOrigin, MetricSnapshot } from '../../stats/metrics/metric-snapshot.ts';
 import type { MetricDeclaration, Window } from '../../stats/stats-types.ts';
 import type { Summary } from '../schemas/summary-types.ts';
 
@@ -30,7 +30,7 @@ export interface NodeOutput {
 
 /** One window of one node, as it was merged. Each is delivered once. */
 export interface MergedWindow {
-  readonly source: MetricSource;
+  readonly source: MetricOrigin;
   readonly run: string;
   readonly window: Window;
   /** Wall-clock time at the start of the window, in milliseconds. */
@@ -65,6 +65,6 @@ export type RunOutputTypes = Readonly<Record<string, RunOutputType>>;
 
 /** `argument` is the text after the `=`. `check` reports user errors before the run starts. */
 export type OutputType =
-  | { readonly scope: 'node'; readonly about: string; check(argument: string, around: OutputEnvironment): Result<OpenNodeOutput> }
+  | { readonly scope: 'node'; readonly about: string; check(argument: string, environment: OutputEnvironment): Result<OpenNodeOutput> }
   | RunOutputType
   | { readonly scope: 'summary'; readonly about: string; check(argument: string): Result<SummaryOutput> };

@@ -8,7 +8,7 @@ import type { OutputType } from './output.ts';
 import { createBatchSender } from './sender.ts';
 
 const NAME = 'prometheus-rw';
-const HEADERS = 'QUILT_OUT_HEADERS';
+const HEADERS_VARIABLE = 'QUILT_OUT_HEADERS';
 
 export const prometheusRemoteWrite: OutputType = {
   scope: 'node',
@@ -16,7 +16,7 @@ export const prometheusRemoteWrite: OutputType = {
   check(argument, { environment, random }) {
     const url = outputUrl(NAME, argument);
     if (!url.ok) return url;
-    const headers = parseOutputHeaders(HEADERS, environment(HEADERS));
+    const headers = parseOutputHeaders(HEADERS_VARIABLE, environment(HEADERS_VARIABLE));
     if (!headers.ok) return headers;
     return ok((components) => {
       const sender = createBatchSender({

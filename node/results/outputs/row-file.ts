@@ -33,16 +33,16 @@ export function openRowFile(name: string, path: string): Result<RowFile> {
 }
 
 export function createRowWriter({ name, path, fd }: RowFile, note: OutputComponents['note']): RowWriter {
-  let waiting: string[] = [];
+  let buffered: string[] = [];
   let chars = 0;
   let hasFailed = false;
   const flush = (): void => {
     if (chars === 0) return;
-    const bytes = Buffer.from(waiting.join(''));
-    waiting = [];
+    const bytes = Buffer.from(buffered.join(''));
+    buffered = [];
     chars = 0;
     try {
-      for (let at = 0; at < bytes.length; ) at += writeSync(fd, bytes, at);
+      for (let offset = 0; offset < bytes.length; ) offset += writeSync(fd, bytes, offset);
     } catch (error) {
       hasFailed = true;
       note('warning', `--out ${name}=${path} stopped after a write error: ${(error as Error).message}`);
@@ -51,7 +51,7 @@ export function createRowWriter({ name, path, fd }: RowFile, note: OutputCompone
   return {
     add(text) {
       if (hasFailed) return;
-      waiting.push(text);
+      buffered.push(text);
       chars += text.length;
       if (chars >= BUFFER_CHARS_MAX) flush();
     },

@@ -44,25 +44,25 @@ function aggregatesOf(data: SeriesData): Readonly<Record<string, number>> & { re
 }
 
 /** Converts the window's load and error tables to the series that thresholds use for them. */
-function derived({ load, errors }: Window): Series[] {
-  const level = (value: number): SeriesData => ({ kind: 'gauge', last: value, min: value, max: value });
-  const added = (sum: number): SeriesData => ({ kind: 'counter', sum });
-  const ofLoad = load.flatMap(({ group, active, owned, started, finished, failed }) => {
+function derivedSeriesOf({ load, errors }: Window): Series[] {
+  const gauge = (value: number): SeriesData => ({ kind: 'gauge', last: value, min: value, max: value });
+  const counter = (sum: number): SeriesData => ({ kind: 'counter', sum });
+  const loadSeries = load.flatMap(({ group, active, owned, started, finished, failed }) => {
     const tags = { group };
     return [
-      { metric: METRIC.active, tags, data: level(active) },
-      { metric: METRIC.planned, tags, data: level(owned) },
-      { metric: METRIC.started, tags, data: added(started) },
-      { metric: METRIC.finished, tags, data: added(finished) },
-      { metric: METRIC.failed, tags, data: added(failed) },
+      { metric: METRIC.active, tags, data: gauge(active) },
+      { metric: METRIC.planned, tags, data: gauge(owned) },
+      { metric: METRIC.started, tags, data: counter(started) },
+      { metric: METRIC.finished, tags, data: counter(finished) },
+      { metric: METRIC.failed, tags, data: counter(failed) },
     ].filter(({ data }) => data.kind === 'gauge' || (data.kind === 'counter' && data.sum > 0));
   });
-  const ofErrors = errors.map(({ group, side, cause, count }) => ({
+  const errorSeries = errors.map(({ group, side, cause, count }) => ({
     metric: METRIC.errors,
     tags: { group, side, cause },
-    data: added(count),
+    data: counter(count),
   }));
-  return [...ofLoad, ...ofErrors];
+  return [...loadSeries, ...errorSeries];
 }
 
 const isMetric = (series: Series): boolean =>
@@ -72,13 +72,13 @@ const isMetric = (series: Series): boolean =>
 export function rowsOf({ source, window }: MergedWindow): OutputRow[] {
   const { name: node, vendor, region } = source;
   const location = { ...(vendor === '' ? {} : { vendor }), ...(region === '' ? {} : { region }) };
-  const rowOf = ({ metric, tags, data }: Series, isOfNode: boolean): OutputRow => {
+  const rowOf = ({ metric, tags, data }: Series, hasNodeTag: boolean): OutputRow => {
     const figures = aggregatesOf(data);
-    return { metric, kind: data.kind, tags: { ...tags, ...(isOfNode && { node }), ...location }, value: figures.value, figures };
+    return { metric, kind: data.kind, tags: { ...tags, ...(hasNodeTag && { node }), ...location }, value: figures.value, figures };
   };
   const isRaw = !isMerged(window);
   return [
-    ...derived(window).map((series) => rowOf(series, true)),
+    ...derivedSeriesOf(window).map((series) => rowOf(series, true)),
     ...window.series.filter(isMetric).map((series) => rowOf(series, isRaw || !isAdditive(series))),
   ];
 }

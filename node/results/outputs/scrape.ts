@@ -50,9 +50,9 @@ export async function startScrapeServer({ host, port }: ListenAddress): Promise<
   }
   // The metrics server must not keep the process alive.
   server.unref();
-  const { port: opened } = server.address() as AddressInfo;
+  const { port: boundPort } = server.address() as AddressInfo;
   return ok({
-    url: `http://${host.includes(':') ? `[${host}]` : host}:${opened}/metrics`,
+    url: `http://${host.includes(':') ? `[${host}]` : host}:${boundPort}/metrics`,
     serve(source) {
       snapshot = source;
     },

@@ -48,14 +48,14 @@ export interface BatchSender {
 const BODIES_MAX = 64;
 const BYTES_MAX = 32 * 1024 * 1024;
 const ATTEMPT_MS_MAX = 10_000;
-const backOffMs = exponentialBackoff({ firstMs: 500, maxMs: 30_000 });
+const backoffMs = exponentialBackoff({ firstMs: 500, maxMs: 30_000 });
 /** A longer Retry-After is capped, because the run might end before it expires. */
 const RETRY_AFTER_MS_MAX = 60_000;
 const RESPONSE_CHARS_MAX = 64 * 1024;
 const NOTES_MAX = 20;
 
 /** The default retryable statuses: rate limiting and server errors. */
-const isServerError = (status: number): boolean => status === 429 || status >= 500;
+const isRetryableStatus = (status: number): boolean => status === 429 || status >= 500;
 const redactedUrl = (url: string): string => {
   const { origin, pathname } = new URL(url);
   return `${origin}${pathname}`;
@@ -74,7 +74,7 @@ const postByFetch: PostBatch = async (url, headers, body, signal) => {
 };
 
 /** Parses Retry-After as seconds or a date (RFC 9110, 10.2.3). Returns 0 if it is missing or invalid. */
-export function retryAfterMs(text: string | null, wallMs: number): number {
+export function retryDelayFromHeader(text: string | null, wallMs: number): number {
   return Math.min(RETRY_AFTER_MS_MAX, parseRetryAfterMs(text, wallMs) ?? 0);
 }
 
@@ -83,7 +83,7 @@ export const createBatchSender = (init: BatchSenderInit): BatchSender => new Htt
 /** The sender's lifecycle: idle, sending, backing off, finishing, finished. */
 class HttpBatchSender implements BatchSender {
   readonly #init: BatchSenderInit;
-  readonly #over = new AbortController();
+  readonly #deadline = new AbortController();
   #queue: Uint8Array[] = [];
   #bytes = 0;
   /** The queued batch that is in flight. */
@@ -111,21 +111,21 @@ class HttpBatchSender implements BatchSender {
   async finish(bodies: readonly Uint8Array[], msMax: number): Promise<void> {
     if (this.#isFinishing) return;
     this.#isFinishing = true;
-    const waiting = this.#queue.filter((body) => body !== this.#current);
-    for (const body of waiting) this.#drop(body);
+    const queuedBodies = this.#queue.filter((body) => body !== this.#current);
+    for (const body of queuedBodies) this.#drop(body);
     for (const body of bodies) this.#add(body);
     this.#start();
-    const cancel = this.#init.clock.after(msMax, () => this.#over.abort());
+    const cancel = this.#init.clock.after(msMax, () => this.#deadline.abort());
     // Skip the current backoff, because little time is left.
     this.#wake();
     await this.#pumping;
     cancel();
     if (this.#rejected > 0) this.#notify('warning', `${redactedUrl(this.#init.url)} rejected ${this.#rejected} data points in total`, true);
     const missing = this.#dropped + this.#queue.length;
-    if (missing > 0) this.#notify('warning', `${missing} of ${this.#sent + missing} batches were not delivered${this.#totals()}`, true);
+    if (missing > 0) this.#notify('warning', `${missing} of ${this.#sent + missing} batches were not delivered${this.#totalsNote()}`, true);
   }
 
-  #totals(): string {
+  #totalsNote(): string {
     return this.#queue.length > 0 ? ', including the last one, so the reported totals are too low' : '; later batches contain their totals';
   }
 
@@ -139,7 +139,7 @@ class HttpBatchSender implements BatchSender {
     this.#queue.push(body);
     this.#bytes += body.length;
     while (this.#queue.length > BODIES_MAX || (this.#bytes > BYTES_MAX && this.#queue.length > 1)) {
-      const oldest = this.#queue.find((each) => each !== this.#current);
+      const oldest = this.#queue.find((queued) => queued !== this.#current);
       if (oldest === undefined) return;
       this.#drop(oldest);
     }
@@ -151,14 +151,14 @@ class HttpBatchSender implements BatchSender {
   }
 
   #remove(body: Uint8Array): void {
-    const at = this.#queue.indexOf(body);
-    if (at < 0) return;
-    this.#queue.splice(at, 1);
+    const index = this.#queue.indexOf(body);
+    if (index < 0) return;
+    this.#queue.splice(index, 1);
     this.#bytes -= body.length;
   }
 
   async #pump(): Promise<void> {
-    while (this.#queue.length > 0 && !this.#over.signal.aborted) {
+    while (this.#queue.length > 0 && !this.#deadline.signal.aborted) {
       const body = this.#queue[0]!;
       this.#current = body;
       const waitMs = await this.#attempt(body);
@@ -169,38 +169,38 @@ class HttpBatchSender implements BatchSender {
 
   /** Returns the wait before the next attempt. */
   async #attempt(body: Uint8Array): Promise<number> {
-    const { url, headers, clock, rejection, isRetryable = isServerError, post = postByFetch } = this.#init;
+    const { url, headers, clock, rejection, isRetryable = isRetryableStatus, post = postByFetch } = this.#init;
     const attempt = new AbortController();
     const cancel = clock.after(ATTEMPT_MS_MAX, () => attempt.abort());
     try {
-      const response = await post(url, headers, body, AbortSignal.any([attempt.signal, this.#over.signal]));
+      const response = await post(url, headers, body, AbortSignal.any([attempt.signal, this.#deadline.signal]));
       if (isRetryable(response.status))
-        return this.#failed(`returned ${response.status}`, retryAfterMs(response.retryAfter, clock.wallMs()));
+        return this.#recordFailure(`returned ${response.status}`, retryDelayFromHeader(response.retryAfter, clock.wallMs()));
       if (response.status < 200 || response.status > 299) {
         this.#drop(body);
-        this.#rejectedBatch(response);
+        this.#recordRejectedBatch(response);
         return 0;
       }
       this.#remove(body);
       this.#sent += 1;
-      this.#recovered();
-      this.#count(rejection?.(response.text) ?? null);
+      this.#recordSuccess();
+      this.#recordPartialRejection(rejection?.(response.text) ?? null);
       return 0;
     } catch (error) {
-      if (this.#over.signal.aborted) return 0;
-      return this.#failed(attempt.signal.aborted ? `did not respond within ${ATTEMPT_MS_MAX / 1000} s` : causeOf(error), 0);
+      if (this.#deadline.signal.aborted) return 0;
+      return this.#recordFailure(attempt.signal.aborted ? `did not respond within ${ATTEMPT_MS_MAX / 1000} s` : causeOf(error), 0);
     } finally {
       cancel();
     }
   }
 
-  #failed(what: string, requestedMs: number): number {
+  #recordFailure(description: string, requestedMs: number): number {
     this.#failures += 1;
-    if (this.#failures === 1) this.#notify('warning', `${redactedUrl(this.#init.url)} ${what}; retrying while the run continues`);
-    return Math.max(requestedMs, backOffMs(this.#failures, this.#init.random()));
+    if (this.#failures === 1) this.#notify('warning', `${redactedUrl(this.#init.url)} ${description}; retrying while the run continues`);
+    return Math.max(requestedMs, backoffMs(this.#failures, this.#init.random()));
   }
 
-  #rejectedBatch({ status, text }: BatchResponse): void {
+  #recordRejectedBatch({ status, text }: BatchResponse): void {
     this.#failures += 1;
     const why = text.replaceAll(/\s+/g, ' ').trim().slice(0, 200);
     const hint = status === 401 || status === 403 ? '; pass credentials in environment variables (docs/outputs.md)' : '';
@@ -211,13 +211,13 @@ class HttpBatchSender implements BatchSender {
       );
   }
 
-  #recovered(): void {
+  #recordSuccess(): void {
     if (this.#failures > 0) this.#notify('info', `${redactedUrl(this.#init.url)} is accepting batches again`);
     this.#failures = 0;
   }
 
   /** A receiver that rejects a point rejects similar ones in every batch, so only the first rejection and the total are reported. */
-  #count(rejection: PartialRejection | null): void {
+  #recordPartialRejection(rejection: PartialRejection | null): void {
     if (rejection === null) return;
     const { points, why } = rejection;
     if (this.#rejected === 0)
@@ -229,16 +229,16 @@ class HttpBatchSender implements BatchSender {
   }
 
   #wait(ms: number): Promise<void> {
-    if (this.#over.signal.aborted) return Promise.resolve();
+    if (this.#deadline.signal.aborted) return Promise.resolve();
     return new Promise((resolve) => {
       const done = (): void => {
         cancel();
-        this.#over.signal.removeEventListener('abort', done);
+        this.#deadline.signal.removeEventListener('abort', done);
         this.#wake = () => {};
         resolve();
       };
       const cancel = this.#init.clock.after(ms, done);
-      this.#over.signal.addEventListener('abort', done);
+      this.#deadline.signal.addEventListener('abort', done);
       this.#wake = done;
     });
   }

@@ -48,5 +48,5 @@ export const TAINT_CAUSE_NAMES = Object.keys(TAINT_CAUSES) as TaintCause[];
 /** `windowsByReason` counts tainted windows. Of causes with the same count, the first in the table wins. */
 export function mostFrequentTaintCause(windowsByReason: Readonly<Record<string, number>>): TaintCause | undefined {
   const countOf = (cause: TaintCause): number => windowsByReason[TAINT_CAUSES[cause].reason] ?? 0;
-  return TAINT_CAUSE_NAMES.filter((cause) => countOf(cause) > 0).sort((one, other) => countOf(other) - countOf(one))[0];
+  return TAINT_CAUSE_NAMES.filter((cause) => countOf(cause) > 0).sort((left, right) => countOf(right) - countOf(left))[0];
 }

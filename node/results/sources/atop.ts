@@ -14,7 +14,7 @@ const LABELS = 'CPU,CPL,MEM,DSK,NET';
 const RAW_MAGIC = 0xfeedbeef;
 const TEXT_MIB_MAX = 64;
 /** The sample that covers the end of a run is written up to one interval later, which is ten minutes by default. */
-const LATER_MS = 16 * 60_000;
+const TRAILING_SAMPLE_MS = 16 * 60_000;
 const SAMPLES_MIN = 3;
 
 type AtopValue = readonly [name: string, unit: MetricUnit, value: number, tags?: Tags];
@@ -26,10 +26,10 @@ function valuesOf(label: string, fields: readonly string[], seconds: number): At
     case 'CPU': {
       const [, , system = 0, user = 0, nice = 0, idle = 0, wait = 0, irq = 0, softIrq = 0, steal = 0] = numbers;
       const busy = system + user + nice + irq + softIrq;
-      const all = busy + idle + wait + steal;
+      const total = busy + idle + wait + steal;
       return [
-        ['host_cpu', 'percent', busy / all],
-        ['host_cpu_steal', 'percent', steal / all],
+        ['host_cpu', 'percent', busy / total],
+        ['host_cpu_steal', 'percent', steal / total],
       ];
     }
     case 'CPL': {
@@ -37,8 +37,8 @@ function valuesOf(label: string, fields: readonly string[], seconds: number): At
       return [['host_load', 'count', load]];
     }
     case 'MEM': {
-      const [, all = 0, free = 0, cache = 0, buffers = 0, , , reclaimable = 0, , shared = 0] = numbers;
-      return [['host_memory', 'percent', 1 - (free + cache + buffers + reclaimable - shared) / all]];
+      const [, total = 0, free = 0, cache = 0, buffers = 0, , , reclaimable = 0, , shared = 0] = numbers;
+      return [['host_memory', 'percent', 1 - (free + cache + buffers + reclaimable - shared) / total]];
     }
     case 'DSK': {
       const [, busyMs = 0] = numbers;
@@ -80,14 +80,14 @@ function readSamples(text: string, { span, findings }: PullContext): void {
 }
 
 async function isRawLog(path: string): Promise<boolean> {
-  const state = await stat(path).catch(() => null);
-  if (!state?.isFile()) throw new Error('the file does not exist');
+  const stats = await stat(path).catch(() => null);
+  if (!stats?.isFile()) throw new Error('the file does not exist');
   const file = await open(path);
   const { buffer } = await file.read(Buffer.alloc(256)).finally(() => file.close());
   if (buffer.readUInt32LE() === RAW_MAGIC) return true;
   if (!/^(RESET|SEP|\w{3} \S+ \d+ \d{4}\/)/.test(buffer.toString()))
     throw new Error('the file is neither an atop raw log nor the output of atop -P');
-  if (state.size > TEXT_MIB_MAX * 2 ** 20)
+  if (stats.size > TEXT_MIB_MAX * 2 ** 20)
     throw new Error(`the file is larger than ${TEXT_MIB_MAX} MiB: limit the time range with -b and -e`);
   return false;
 }
@@ -97,11 +97,11 @@ const minuteOf = (atMs: number): string => new Date(atMs).toISOString().replace(
 
 /** Returns the output even if atop fails, because a log that was copied while it was being written ends in a partial sample. */
 function replay(
-  { settings, variable, signal }: SourceContext,
+  { settings, env, signal }: SourceContext,
   { fromMs, toMs }: SourceTimeRange,
 ): Promise<{ text: string; failure: Error | null }> {
-  const args = ['-r', resolve(settings.from), '-P', LABELS, '-b', minuteOf(fromMs), '-e', minuteOf(toMs + LATER_MS)];
-  const options = { env: { PATH: variable('PATH'), TZ: 'UTC' }, signal, killSignal: 'SIGKILL', maxBuffer: TEXT_MIB_MAX * 2 ** 20 } as const;
+  const args = ['-r', resolve(settings.from), '-P', LABELS, '-b', minuteOf(fromMs), '-e', minuteOf(toMs + TRAILING_SAMPLE_MS)];
+  const options = { env: { PATH: env('PATH'), TZ: 'UTC' }, signal, killSignal: 'SIGKILL', maxBuffer: TEXT_MIB_MAX * 2 ** 20 } as const;
   return new Promise((done) => {
     execFile('atop', args, options, (error, text, stderr) => {
       if (error === null) return done({ text, failure: null });

@@ -15,7 +15,7 @@ export interface SourceSeriesId {
 
 /** Receives the data of a source, in any order. Times are on the source's clock, and anything outside the run is dropped. */
 export interface ReadingSink {
-  addSeries(line: SourceSeriesId): (atMs: number, value: number) => void;
+  addSeries(series: SourceSeriesId): (atMs: number, value: number) => void;
   annotate(atMs: number, kind: string, text: string): void;
   /** Reports a gap in the data. */
   reportGap(text: string, span?: SourceTimeRange): void;
@@ -57,7 +57,7 @@ export interface SourceResponse {
 
 export interface SourceContext {
   readonly settings: SourceSettings;
-  readonly variable: (name: string) => string | undefined;
+  readonly env: (name: string) => string | undefined;
   /** Sends a request to the source's API. Rejects with a user-facing message. */
   readonly request: (request: SourceRequest) => Promise<SourceResponse>;
   /** Aborts when the source's timeout expires. */
@@ -69,7 +69,7 @@ export interface PullContext extends SourceContext {
   readonly span: SourceTimeRange;
   readonly findings: ReadingSink;
   /** Runs one part of the pull. If it fails, a gap with this name is reported and the pull continues. */
-  readonly part: (name: string, work: () => Promise<void>) => Promise<void>;
+  readonly runStep: (name: string, work: () => Promise<void>) => Promise<void>;
 }
 
 /** A source that is queried after the run, if the user specifies it. */
@@ -84,7 +84,7 @@ export interface PulledSource {
   readonly secrets: readonly string[];
   readonly supportedKeys: readonly ('queries' | 'where')[];
   /** Returns the errors in the settings, without contacting the source or quoting the settings. */
-  validate(context: Pick<SourceContext, 'settings' | 'variable'>): string[];
+  validate(context: Pick<SourceContext, 'settings' | 'env'>): string[];
   /** Sends one cheap request to verify the address and credentials. Returns the source's wall-clock time, or NaN. */
   check(context: SourceContext): Promise<number>;
   pull(context: PullContext): Promise<void>;

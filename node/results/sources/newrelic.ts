@@ -25,29 +25,29 @@ const DATA = z.object({ data: z.object({ actor: z.object({ account: z.object({ n
 const BUCKET = z.looseObject({ beginTimeSeconds: z.number(), endTimeSeconds: z.number() });
 
 function agentQueries(where: string | undefined): SourceQuery[] {
-  const select = (what: string, from: string, facet: string): string =>
-    `SELECT ${what} FROM ${from}${where === undefined ? '' : ` WHERE ${where}`} FACET ${facet} LIMIT ${FACETS_MAX}`;
-  const ofHosts = (what: string): string => select(what, 'SystemSample', 'hostname');
-  const ofApps = (what: string): string => select(what, 'Transaction', 'appName');
+  const select = (expression: string, from: string, facet: string): string =>
+    `SELECT ${expression} FROM ${from}${where === undefined ? '' : ` WHERE ${where}`} FACET ${facet} LIMIT ${FACETS_MAX}`;
+  const hostQuery = (expression: string): string => select(expression, 'SystemSample', 'hostname');
+  const appQuery = (expression: string): string => select(expression, 'Transaction', 'appName');
   return [
-    { name: 'host_cpu', unit: 'percent', query: ofHosts('average(cpuPercent) / 100') },
-    { name: 'host_memory', unit: 'percent', query: ofHosts('average(memoryUsedPercent) / 100') },
-    { name: 'host_load', unit: 'count', query: ofHosts('average(loadAverageOneMinute)') },
-    { name: 'app_duration_p95', unit: 'ms', query: ofApps('percentile(duration * 1000, 95)') },
-    { name: 'app_failed', unit: 'percent', query: ofApps('filter(count(*), WHERE error IS true) / count(*)') },
+    { name: 'host_cpu', unit: 'percent', query: hostQuery('average(cpuPercent) / 100') },
+    { name: 'host_memory', unit: 'percent', query: hostQuery('average(memoryUsedPercent) / 100') },
+    { name: 'host_load', unit: 'count', query: hostQuery('average(loadAverageOneMinute)') },
+    { name: 'app_duration_p95', unit: 'ms', query: appQuery('percentile(duration * 1000, 95)') },
+    { name: 'app_failed', unit: 'percent', query: appQuery('filter(count(*), WHERE error IS true) / count(*)') },
   ];
 }
 
-const addressOf = (variable: SourceContext['variable']): string | undefined =>
-  variable('NEW_RELIC_NERDGRAPH_URL') ?? REGIONS.get(variable('NEW_RELIC_REGION')?.toLowerCase() ?? 'us');
+const addressOf = (env: SourceContext['env']): string | undefined =>
+  env('NEW_RELIC_NERDGRAPH_URL') ?? REGIONS.get(env('NEW_RELIC_REGION')?.toLowerCase() ?? 'us');
 
-async function run(
-  { settings, variable, request }: SourceContext,
+async function runNrql(
+  { settings, env, request }: SourceContext,
   nrql: string,
 ): Promise<{ rows: Record<string, unknown>[]; nowMs: number }> {
   const response = await request({
-    url: addressOf(variable)!,
-    headers: { 'content-type': 'application/json', 'api-key': variable('NEW_RELIC_API_KEY')! },
+    url: addressOf(env)!,
+    headers: { 'content-type': 'application/json', 'api-key': env('NEW_RELIC_API_KEY')! },
     body: JSON.stringify({ query: GRAPHQL, variables: { account: Number(settings.from), nrql } }),
   });
   // GraphQL reports errors with status 200.
@@ -57,7 +57,7 @@ async function run(
 }
 
 /** A column is a number, or an object of numbers as returned by `percentile`. */
-function numbersIn(columns: object): [column: string, value: number][] {
+function numericColumnsOf(columns: object): [column: string, value: number][] {
   return Object.entries(columns)
     .flatMap(([column, value]): [string, unknown][] =>
       typeof value === 'object' ? Object.entries(value ?? {}).map(([key, inner]) => [`${column} ${key}`, inner]) : [[column, value]],
@@ -70,11 +70,11 @@ async function pullQuery(context: PullContext, { name, query, unit }: SourceQuer
   const durationS = (toMs - fromMs) / 1000;
   const bucketS = Math.max(Math.min(BUCKET_S_MIN, Math.floor(durationS)), Math.ceil(durationS / BUCKETS_MAX));
   // The time range goes on a new line, in case the query ends in a comment.
-  const { rows } = await run(context, `${query}\nSINCE ${fromMs} UNTIL ${toMs} TIMESERIES ${bucketS} seconds`);
+  const { rows } = await runNrql(context, `${query}\nSINCE ${fromMs} UNTIL ${toMs} TIMESERIES ${bucketS} seconds`);
   const samples = rows.flatMap((row) => {
     const { beginTimeSeconds, endTimeSeconds, facet, inspectedCount, ...columns } = BUCKET.parse(row);
     const atMs = (Math.max(fromMs, beginTimeSeconds * 1000) + Math.min(toMs, endTimeSeconds * 1000)) / 2;
-    return numbersIn(columns).map(([column, value]) => ({ atMs, facet: [facet].flat().join(', '), column, value }));
+    return numericColumnsOf(columns).map(([column, value]) => ({ atMs, facet: [facet].flat().join(', '), column, value }));
   });
   if (samples.length === 0) throw new Error(NO_DATA_MESSAGE);
   if (new Set(samples.map(({ facet }) => facet)).size === FACETS_MAX)
@@ -88,14 +88,14 @@ async function pullQuery(context: PullContext, { name, query, unit }: SourceQuer
 }
 
 async function pullDeployments(context: PullContext): Promise<void> {
-  const { rows } = await run(context, `${DEPLOYMENTS} SINCE ${context.span.fromMs} UNTIL ${context.span.toMs}`);
+  const { rows } = await runNrql(context, `${DEPLOYMENTS} SINCE ${context.span.fromMs} UNTIL ${context.span.toMs}`);
   for (const row of rows) {
-    const what = ['deployment', row['entity.name'], row.version].filter(Boolean).join(' ');
-    context.findings.annotate(Number(row.timestamp), 'deployment', row.description ? `${what}: ${row.description}` : what);
+    const expression = ['deployment', row['entity.name'], row.version].filter(Boolean).join(' ');
+    context.findings.annotate(Number(row.timestamp), 'deployment', row.description ? `${expression}: ${row.description}` : expression);
   }
 }
 
-const setsItsTime = ({ query }: SourceQuery): boolean =>
+const hasTimeClause = ({ query }: SourceQuery): boolean =>
   /\s(SINCE|UNTIL|TIMESERIES|COMPARE\s+WITH)\b/i.test(query.replace(/'[^']*'|`[^`]*`/g, ''));
 
 export const metricSource: PulledSource = {
@@ -105,19 +105,19 @@ export const metricSource: PulledSource = {
   fromVariable: 'NEW_RELIC_ACCOUNT_ID',
   secrets: ['NEW_RELIC_API_KEY'],
   supportedKeys: ['queries', 'where'],
-  validate({ settings, variable }) {
-    const address = addressOf(variable);
+  validate({ settings, env }) {
+    const address = addressOf(env);
     const errors = address === undefined ? ['NEW_RELIC_REGION must be US or EU'] : validateSourceAddress(address);
     if (!/^\d{1,10}$/.test(settings.from)) errors.push('the account ID must be a number');
-    if (variable('NEW_RELIC_API_KEY') === undefined) errors.push('NEW_RELIC_API_KEY is not set: set it to a user key');
-    for (const { name } of settings.queries.filter(setsItsTime))
+    if (env('NEW_RELIC_API_KEY') === undefined) errors.push('NEW_RELIC_API_KEY is not set: set it to a user key');
+    for (const { name } of settings.queries.filter(hasTimeClause))
       errors.push(`query ${name}: remove SINCE, UNTIL, TIMESERIES and COMPARE WITH; the time range of the run is used`);
     return errors;
   },
-  check: async (context) => (await run(context, 'SELECT count(*) FROM SystemSample SINCE 1 minute ago')).nowMs,
+  check: async (context) => (await runNrql(context, 'SELECT count(*) FROM SystemSample SINCE 1 minute ago')).nowMs,
   async pull(context) {
-    const { settings, part } = context;
-    await part('deployments', () => pullDeployments(context));
-    for (const query of queriesOf(settings, agentQueries(settings.where))) await part(query.name, () => pullQuery(context, query));
+    const { settings, runStep } = context;
+    await runStep('deployments', () => pullDeployments(context));
+    for (const query of queriesOf(settings, agentQueries(settings.where))) await runStep(query.name, () => pullQuery(context, query));
   },
 };

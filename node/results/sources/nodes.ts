@@ -13,22 +13,22 @@ import { READING_LIMITS } from './shared/reading-builder.ts';
 const LARGE_SWARM = { nodes: 200, stepsMax: 60 } as const;
 
 /** Returns a fraction or a per-second rate, or NaN if the window lacks the row. */
-function rowOf({ series, durationMs }: Window, row: string): number {
+function machineValueOf({ series, durationMs }: Window, row: string): number {
   const data = series.findLast(({ metric }) => metric === row)?.data;
   if (data?.kind === 'rate') return data.pass / data.total;
   return data?.kind === 'counter' ? (data.sum * 1000) / durationMs : Number.NaN;
 }
 
-const NODE_METRICS: readonly { name: string; unit: MetricUnit; of: (window: Window) => number }[] = [
-  { name: 'node_cpu_cores', unit: 'count', of: ({ health }) => health.cpuCores },
-  { name: 'node_memory', unit: 'bytes', of: ({ health }) => health.memoryMb * BYTES_PER_MB },
-  { name: 'node_loop_delay', unit: 'ms', of: ({ health }) => health.loopDelayMsMax },
-  { name: 'machine_cpu', unit: 'percent', of: (window) => rowOf(window, MACHINE_ROW.busy) },
-  { name: 'machine_cpu_steal', unit: 'percent', of: (window) => rowOf(window, MACHINE_ROW.steal) },
-  { name: 'machine_memory', unit: 'percent', of: (window) => rowOf(window, MACHINE_ROW.memory) },
-  { name: 'machine_net_in', unit: 'bps', of: (window) => 8 * rowOf(window, MACHINE_ROW.in) },
-  { name: 'machine_net_out', unit: 'bps', of: (window) => 8 * rowOf(window, MACHINE_ROW.out) },
-  { name: 'machine_net_drops_per_second', unit: 'count', of: (window) => rowOf(window, MACHINE_ROW.drops) },
+const NODE_METRICS: readonly { name: string; unit: MetricUnit; read: (window: Window) => number }[] = [
+  { name: 'node_cpu_cores', unit: 'count', read: ({ health }) => health.cpuCores },
+  { name: 'node_memory', unit: 'bytes', read: ({ health }) => health.memoryMb * BYTES_PER_MB },
+  { name: 'node_loop_delay', unit: 'ms', read: ({ health }) => health.loopDelayMsMax },
+  { name: 'machine_cpu', unit: 'percent', read: (window) => machineValueOf(window, MACHINE_ROW.busy) },
+  { name: 'machine_cpu_steal', unit: 'percent', read: (window) => machineValueOf(window, MACHINE_ROW.steal) },
+  { name: 'machine_memory', unit: 'percent', read: (window) => machineValueOf(window, MACHINE_ROW.memory) },
+  { name: 'machine_net_in', unit: 'bps', read: (window) => 8 * machineValueOf(window, MACHINE_ROW.in) },
+  { name: 'machine_net_out', unit: 'bps', read: (window) => 8 * machineValueOf(window, MACHINE_ROW.out) },
+  { name: 'machine_net_drops_per_second', unit: 'count', read: (window) => machineValueOf(window, MACHINE_ROW.drops) },
 ];
 
 function addNode(byNode: Map<string, MinMaxSeries[]>, node: string): MinMaxSeries[] {
@@ -51,7 +51,7 @@ export const metricSource: WindowSource<Map<string, MinMaxSeries[]>> = {
         if (window.load.length === 0) return;
         const lines = byNode.get(node) ?? addNode(byNode, node);
         for (let index = 0; index < NODE_METRICS.length; index++) {
-          const value = NODE_METRICS[index]!.of(window);
+          const value = NODE_METRICS[index]!.read(window);
           if (Number.isFinite(value)) addSample(lines[index]!, window.startMs, value);
         }
       },

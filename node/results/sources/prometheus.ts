@@ -38,48 +38,55 @@ const usesIrate = (stepS: number): boolean => stepS <= USUAL_SCRAPE_S;
 const lookBackS = (stepS: number): number => Math.max(LOOK_BACK_S, stepS);
 
 function nodeExporterQueries(where: string | undefined, stepS: number): SourceQuery[] {
-  const of = (metric: string, matcher?: string): string => selector(metric, matcher, where);
+  const metricSelector = (metric: string, matcher?: string): string => selector(metric, matcher, where);
   const rate = (metric: string, matcher?: string): string =>
-    `${usesIrate(stepS) ? 'irate' : 'rate'}(${of(metric, matcher)}[${lookBackS(stepS)}s])`;
+    `${usesIrate(stepS) ? 'irate' : 'rate'}(${metricSelector(metric, matcher)}[${lookBackS(stepS)}s])`;
   const mode = (name: string): string => `avg by (instance) (${rate('cpu_seconds_total', `mode="${name}"`)})`;
   const bits = (direction: string): string =>
     `8 * sum by (instance) (${rate(`network_${direction}_bytes_total`, 'device!~"lo|veth.*|docker.*|br-.*"')})`;
   const queries: SourceQuery[] = [
     { name: 'host_cpu', unit: 'percent', query: `clamp_min(1 - ${mode('idle')} - ${mode('iowait')} - ${mode('steal')}, 0)` },
     { name: 'host_cpu_steal', unit: 'percent', query: mode('steal') },
-    { name: 'host_load', unit: 'count', query: of('load1') },
-    { name: 'host_memory', unit: 'percent', query: `1 - ${of('memory_MemAvailable_bytes')} / ${of('memory_MemTotal_bytes')}` },
+    { name: 'host_load', unit: 'count', query: metricSelector('load1') },
+    {
+      name: 'host_memory',
+      unit: 'percent',
+      query: `1 - ${metricSelector('memory_MemAvailable_bytes')} / ${metricSelector('memory_MemTotal_bytes')}`,
+    },
     { name: 'host_disk_busy', unit: 'percent', query: rate('disk_io_time_seconds_total') },
     { name: 'host_net_in', unit: 'bps', query: bits('receive') },
     { name: 'host_net_out', unit: 'bps', query: bits('transmit') },
     { name: 'host_tcp_retransmits_per_second', unit: 'count', query: rate('netstat_Tcp_RetransSegs') },
   ];
   // Exclude hosts that are down. A rate continues for its look-back range and would show a dead host as steady.
-  return queries.map((each) => ({ ...each, query: `max by (instance) (${each.query}) unless on (instance) max by (instance) (up) == 0` }));
+  return queries.map((entry) => ({
+    ...entry,
+    query: `max by (instance) (${entry.query}) unless on (instance) max by (instance) (up) == 0`,
+  }));
 }
 
-function headersOf({ variable }: SourceContext): Record<string, string> {
-  const token = variable('PROMETHEUS_TOKEN');
-  const login = variable('PROMETHEUS_BASIC_AUTH');
-  const tenant = variable('PROMETHEUS_TENANT');
+function headersOf({ env }: SourceContext): Record<string, string> {
+  const token = env('PROMETHEUS_TOKEN');
+  const login = env('PROMETHEUS_BASIC_AUTH');
+  const tenant = env('PROMETHEUS_TENANT');
   const headers: Record<string, string> = tenant === undefined ? {} : { 'x-scope-orgid': tenant };
   if (token !== undefined) headers.authorization = `Bearer ${token}`;
   else if (login !== undefined) headers.authorization = `Basic ${Buffer.from(login).toString('base64')}`;
   return headers;
 }
 
-async function call(context: SourceContext, route: string, form: Record<string, string>): Promise<unknown> {
+async function callApi(context: SourceContext, route: string, form: Record<string, string>): Promise<unknown> {
   const url = urlBelow(context.settings.from, `/api/v1/${route}`);
   return (await context.request({ url, headers: headersOf(context), body: new URLSearchParams(form) })).json;
 }
 
-async function nowS(context: SourceContext): Promise<number> {
-  return VECTOR.parse(await call(context, 'query', { query: 'vector(1)' })).data.result[0].value[0];
+async function fetchServerTimeS(context: SourceContext): Promise<number> {
+  return VECTOR.parse(await callApi(context, 'query', { query: 'vector(1)' })).data.result[0].value[0];
 }
 
-async function range(context: PullContext, query: string, stepS: number, endS = context.span.toMs / 1000): Promise<Matrix> {
+async function queryRange(context: PullContext, query: string, stepS: number, endS = context.span.toMs / 1000): Promise<Matrix> {
   const form = { query, start: String(context.span.fromMs / 1000), end: String(endS), step: String(stepS) };
-  return MATRIX.parse(await call(context, 'query_range', form));
+  return MATRIX.parse(await callApi(context, 'query_range', form));
 }
 
 /** Returns the scrape interval of each instance in seconds: a counter's increase between two scrapes, divided by its rate. */
@@ -87,9 +94,9 @@ async function scrapeIntervals(context: PullContext): Promise<Map<string | undef
   const { span, settings } = context;
   const counters = `${selector('cpu_seconds_total', 'cpu="0"', settings.where)}[${LOOK_BACK_S}s]`;
   const query = `max by (instance) (idelta(${counters}) / irate(${counters}) > 0)`;
-  const { data } = await range(context, query, Math.ceil((span.toMs - span.fromMs) / 1000 / INTERVAL_PROBES));
+  const { data } = await queryRange(context, query, Math.ceil((span.toMs - span.fromMs) / 1000 / INTERVAL_PROBES));
   return new Map(
-    data.result.map(({ metric, values = [] }) => [metric.instance, Math.round(median(values.map(([, each]) => Number(each))))]),
+    data.result.map(({ metric, values = [] }) => [metric.instance, Math.round(median(values.map(([, entry]) => Number(entry))))]),
   );
 }
 
@@ -100,13 +107,13 @@ async function lagOfRates(context: PullContext, stepS: number): Promise<Lag> {
   return {
     secondsOf: (instance) => (intervals === null ? lookBackS(stepS) / 2 : (intervals.get(instance) ?? 0)),
     // For future times, Prometheus repeats the last rate.
-    endS: Math.max(toS, Math.min(toS + lookBackS(stepS), await nowS(context))),
+    endS: Math.max(toS, Math.min(toS + lookBackS(stepS), await fetchServerTimeS(context))),
   };
 }
 
 async function pullQuery(context: PullContext, { name, query, unit }: SourceQuery, stepS: number, lag?: Lag): Promise<void> {
   const { findings } = context;
-  const { data, warnings } = await range(context, query, stepS, lag?.endS);
+  const { data, warnings } = await queryRange(context, query, stepS, lag?.endS);
   if (warnings.length > 0) findings.reportGap(`${name}: ${warnings.join('; ')}`);
   const hasOneName = new Set(data.result.map(({ metric }) => metric.__name__)).size === 1;
   for (const { metric, values } of data.result) {
@@ -128,17 +135,17 @@ export const metricSource: PulledSource = {
   secrets: ['PROMETHEUS_TOKEN', 'PROMETHEUS_BASIC_AUTH'],
   supportedKeys: ['queries', 'where'],
   validate: ({ settings }) => validateSourceAddress(settings.from),
-  check: async (context) => (await nowS(context)) * 1000,
+  check: async (context) => (await fetchServerTimeS(context)) * 1000,
   async pull(context) {
-    const { span, settings, part } = context;
+    const { span, settings, runStep } = context;
     const stepS = Math.max(1, Math.ceil((span.toMs - span.fromMs) / 1000 / POINTS_MAX));
-    const usual = nodeExporterQueries(settings.where, stepS);
+    const defaultQueries = nodeExporterQueries(settings.where, stepS);
     let lag: Lag | undefined;
-    for (const query of queriesOf(settings, usual)) {
-      const isOurRate = usual.includes(query) && query.query.includes('rate(');
-      await part(query.name, async () => {
-        if (isOurRate) lag ??= await lagOfRates(context, stepS);
-        await pullQuery(context, query, stepS, isOurRate ? lag : undefined);
+    for (const query of queriesOf(settings, defaultQueries)) {
+      const isDefaultRate = defaultQueries.includes(query) && query.query.includes('rate(');
+      await runStep(query.name, async () => {
+        if (isDefaultRate) lag ??= await lagOfRates(context, stepS);
+        await pullQuery(context, query, stepS, isDefaultRate ? lag : undefined);
       });
     }
   },

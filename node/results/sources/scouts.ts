@@ -15,17 +15,17 @@ import type { WindowSource } from './metric.ts';
 export const metricSource: WindowSource<HostTracks> = {
   kind: 'windows',
   name: 'scouts',
-  watch(all = createHostTracks()) {
+  watch(hostTracks = createHostTracks()) {
     return {
-      state: all,
+      state: hostTracks,
       onWindow(_node, window) {
-        if (window.load.length === 0) addToHostTracks(all, window);
+        if (window.load.length === 0) addToHostTracks(hostTracks, window);
       },
       emit(findings) {
-        const times = [...all.points.keys()].map((key) => key * all.stepMs);
-        for (const track of sortedTracks(all)) {
+        const times = [...hostTracks.points.keys()].map((key) => key * hostTracks.stepMs);
+        for (const track of sortedTracks(hostTracks)) {
           const { host, service, metric, kind, unit } = track;
-          const values = times.map((atMs) => meanOfTrack(all, track, atMs, atMs + all.stepMs));
+          const values = times.map((atMs) => meanOfTrack(hostTracks, track, atMs, atMs + hostTracks.stepMs));
           if (metric === SCOUT_WINDOWS_TRACK || !values.some(Boolean)) continue;
           const name = kind === 'counter' ? `${metric}_per_second` : metric;
           const add = findings.addSeries({ name, unit, tags: service === '' ? { host } : { host, service } });

@@ -20,9 +20,9 @@ export function audienceNotes(aggregate: Aggregate, group: string): string[] {
     return [`no received message matched \`delivery\` (${group})`];
   const error = metricValuesOf(selectMetric(aggregate, METRIC.swarmTimeError, {}), 0);
   const ms = (value: number): string => formatValue(value, 'ms');
-  const exact = error?.kind === 'trend' ? `; times between nodes are accurate to ${ms(error.max)}` : '';
+  const accuracyText = error?.kind === 'trend' ? `; times between nodes are accurate to ${ms(error.max)}` : '';
   const counts = `${received.pass.toLocaleString('en')} of ${received.total.toLocaleString('en')}`;
   return [
-    `messages reached ${formatPercent(received.pass / received.total)} of the audience (${counts}), median delay ${ms(delay.p50)}, maximum ${ms(delay.max)}; the longest silence was ${ms(silence.max)}${exact} (${group})`,
+    `messages reached ${formatPercent(received.pass / received.total)} of the audience (${counts}), median delay ${ms(delay.p50)}, maximum ${ms(delay.max)}; the longest silence was ${ms(silence.max)}${accuracyText} (${group})`,
   ];
 }

@@ -7,7 +7,7 @@ import { formatMeasured } from '../../stats/units.ts';
 import type { Note } from '../aggregate/notes.ts';
 import type { ThresholdResult } from '../schemas/summary-types.ts';
 
-const MET_MS = 5000;
+const MET_DELAY_MS = 5000;
 
 /**
  * The breached thresholds, keyed by `selector expression`. `metSinceMs` is the local time since which a threshold has
@@ -49,7 +49,7 @@ export function noteBreaches(breaches: Breaches, results: readonly ThresholdResu
     } else if (breached !== undefined) {
       breached.metSinceMs ??= nowMs;
       const agoMs = Math.round(nowMs - breached.metSinceMs);
-      if (agoMs < MET_MS) continue;
+      if (agoMs < MET_DELAY_MS) continue;
       breaches.delete(key);
       const text = `threshold met again: ${measuredOf(result)}`;
       notes.push({ kind: 'threshold', level: 'info', text, spans: [{ kind: 'threshold', key, is: 'end', agoMs }] });

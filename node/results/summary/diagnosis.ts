@@ -14,7 +14,7 @@ interface DiagnosisText {
   readonly unresponsiveHint?: string;
 }
 
-const HANGS = 'the target accepts connections but never responds; check whether it is hung';
+const HANG_HINT = 'the target accepts connections but never responds; check whether it is hung';
 const CHECK_LOG = "check the target's log";
 const RECONNECT = 'set `reconnect` to make endpoints reconnect';
 const SEE_EXCHANGE = '`quilt-swarm run --once` prints the full request and response';
@@ -27,16 +27,16 @@ const NO_CONNECTION: DiagnosisText = {
 const NO_RESPONSE_DIAGNOSES: Readonly<Record<string, DiagnosisText>> = {
   'connect-refused': { text: 'connection refused', hint: 'start the service, or correct its address or port under `targets`' },
   'connect-timeout': NO_CONNECTION,
-  timeout: { text: 'request timed out', hint: 'run fewer endpoints, or raise `timeout`', unresponsiveHint: HANGS },
+  timeout: { text: 'request timed out', hint: 'run fewer endpoints, or raise `timeout`', unresponsiveHint: HANG_HINT },
   unanswered: {
     text: 'requests were still pending when the endpoints stopped',
     hint: 'run fewer endpoints, or let them run longer',
-    unresponsiveHint: HANGS,
+    unresponsiveHint: HANG_HINT,
   },
   'never-sent': {
     text: 'scheduled requests were not sent because responses took longer than `every`',
     hint: 'spread the rate over more endpoints to keep it up while the target is slow',
-    unresponsiveHint: HANGS,
+    unresponsiveHint: HANG_HINT,
   },
   unreachable: {
     text: 'host or network unreachable',
@@ -55,7 +55,7 @@ const NO_RESPONSE_DIAGNOSES: Readonly<Record<string, DiagnosisText>> = {
 const TIMEOUTS: ReadonlySet<string> = new Set(['timeout', 'connect-timeout', 'unanswered']);
 const TIMEOUT_DIAGNOSES: Readonly<Partial<Record<NonNullable<ErrorFields['stage']>, DiagnosisText>>> = {
   connect: NO_CONNECTION,
-  upgrade: { text: 'no response to the WebSocket handshake', hint: HANGS },
+  upgrade: { text: 'no response to the WebSocket handshake', hint: HANG_HINT },
   // Over UDP a wrong port looks the same as a hung gatekeeper.
   ras: {
     text: 'no response from the gatekeeper',
@@ -157,11 +157,11 @@ function responseDiagnosis(cause: string, { stage, request }: ErrorFields): Diag
 export function diagnoseError(error: Pick<ErrorCount, 'cause' | 'example' | 'fields'>): ErrorDiagnosis {
   const cause = error.cause.replace(/^register-/, '');
   const fields = error.fields ?? legacyErrorFields(cause, error.example);
-  const silent = noResponseDiagnosis(cause, fields);
-  const { text, hint, unresponsiveHint = hint } = silent ?? responseDiagnosis(cause, fields);
+  const noResponse = noResponseDiagnosis(cause, fields);
+  const { text, hint, unresponsiveHint = hint } = noResponse ?? responseDiagnosis(cause, fields);
   // A status code proves that the address is right, and the example with the response body is more useful.
   const address = cause.startsWith('status-') ? null : (fields.address ?? null);
-  return { text, hint, unresponsiveHint, address, request: fields.request ?? null, isNoResponse: silent !== undefined };
+  return { text, hint, unresponsiveHint, address, request: fields.request ?? null, isNoResponse: noResponse !== undefined };
 }
 
 /** A rejected login explains a failure to join better than a more frequent error that other endpoints had later. */
@@ -171,7 +171,7 @@ const LOGIN_REFUSED = /^(register-)?status-(401|403|407)$/;
 export function likelyJoinError<T extends Pick<ErrorCount, 'cause' | 'count'>>(errors: readonly T[]): T | null {
   const rejections = errors.filter(({ cause }) => LOGIN_REFUSED.test(cause));
   return (rejections.length > 0 ? rejections : errors).reduce<T | null>(
-    (most, error) => (most !== null && most.count >= error.count ? most : error),
+    (mostFrequent, error) => (mostFrequent !== null && mostFrequent.count >= error.count ? mostFrequent : error),
     null,
   );
 }

@@ -101,16 +101,16 @@ export function keyMetrics(summary: Summary): KeyMetric[] {
 
 /** The same metrics during a run, over its last seconds. */
 export function liveKeyMetrics({ total, quality = [], groups }: DashboardView): KeyMetric[] {
-  const recently = `last ${RECENT_S} s`;
+  const recentLabel = `last ${RECENT_S} s`;
   if (total === undefined) {
     const p95s = groups.flatMap(({ p95Ms }) => p95Ms ?? []);
-    return [...(p95s.length === 0 ? [] : [latencyMetric(Math.max(...p95s), `slowest group, ${recently}`)]), ...qualityMetrics(quality)];
+    return [...(p95s.length === 0 ? [] : [latencyMetric(Math.max(...p95s), `slowest group, ${recentLabel}`)]), ...qualityMetrics(quality)];
   }
   const { ratePerS, failedPerS, p95Ms } = total;
   return [
-    { label: 'Requests per second', value: formatRate(ratePerS), detail: recently },
-    latencyMetric(p95Ms, recently),
-    { label: 'Failure rate', value: formatPercent(failedPerS / ratePerS), detail: recently, isBad: failedPerS > 0 },
+    { label: 'Requests per second', value: formatRate(ratePerS), detail: recentLabel },
+    latencyMetric(p95Ms, recentLabel),
+    { label: 'Failure rate', value: formatPercent(failedPerS / ratePerS), detail: recentLabel, isBad: failedPerS > 0 },
     ...qualityMetrics(quality),
   ];
 }

@@ -13,7 +13,13 @@ export interface MainReason {
 }
 
 /** Reasons whose root cause can be an unavailable target. */
-const BY_TARGET: ReadonlySet<string> = new Set(['not-in', 'threshold-failed', 'aborted-by-threshold', 'stopped-answering', 'setup-failed']);
+const TARGET_REASON_CODES: ReadonlySet<string> = new Set([
+  'not-in',
+  'threshold-failed',
+  'aborted-by-threshold',
+  'stopped-answering',
+  'setup-failed',
+]);
 
 /** After a run that passed, the first note with one of these codes is repeated in the closing sentence. */
 const REPEATED_NOTES: ReadonlySet<string> = new Set(['fault-unconfirmed', 'fault-search', 'fault-not-recovered', 'remarks']);
@@ -43,20 +49,20 @@ function diagnosesOf({ errors, requests }: Summary): CountedDiagnosis[] {
     const { side, count } = error;
     if (side !== 'target') continue;
     const diagnosis = diagnoseError(error);
-    const ofOne = diagnosis.address === null ? undefined : failures.find(({ name }) => name === diagnosis.request);
-    const isAddressOfOneRequest = ofOne !== undefined && ofOne.failed < count;
+    const failedRequest = diagnosis.address === null ? undefined : failures.find(({ name }) => name === diagnosis.request);
+    const isAddressOfOneRequest = failedRequest !== undefined && failedRequest.failed < count;
     const key = `${diagnosis.text} at ${diagnosis.address}`;
-    const known = found.get(key);
+    const previous = found.get(key);
     found.set(key, {
       ...diagnosis,
-      count: count + (known?.count ?? 0),
-      isAddressAnExample: isAddressOfOneRequest || known?.isAddressAnExample === true,
+      count: count + (previous?.count ?? 0),
+      isAddressAnExample: isAddressOfOneRequest || previous?.isAddressAnExample === true,
     });
   }
   return [...found.values()].sort((left, right) => right.count - left.count);
 }
 
-const whereOf = ({ address, isAddressAnExample }: CountedDiagnosis): string =>
+const addressTextOf = ({ address, isAddressAnExample }: CountedDiagnosis): string =>
   address === null ? '' : isAddressAnExample ? `, for example at ${address}` : ` at ${address}`;
 
 /** Excludes errors that are less than a tenth as frequent as the most frequent one. */
@@ -64,11 +70,11 @@ const isNoticeable = ({ count }: CountedDiagnosis, _index: number, [worst]: read
   count * 10 >= (worst?.count ?? 0);
 
 /** Formats the two most frequent diagnoses. */
-const listed = (diagnoses: readonly CountedDiagnosis[], total: number): string =>
+const formatDiagnoses = (diagnoses: readonly CountedDiagnosis[], total: number): string =>
   diagnoses
     .filter(isNoticeable)
     .slice(0, 2)
-    .map((diagnosis) => `${diagnosis.text}${whereOf(diagnosis)}, ${formatCount(diagnosis.count)} of ${formatCount(total)} errors`)
+    .map((diagnosis) => `${diagnosis.text}${addressTextOf(diagnosis)}, ${formatCount(diagnosis.count)} of ${formatCount(total)} errors`)
     .join('; ');
 
 /** Returns true if every request failed or, in a run without requests, every endpoint. */
@@ -80,7 +86,7 @@ function isAllFailed({ load, requests }: Summary): boolean {
 }
 
 /** Returns a diagnosis of the target if it explains more than the reason does, and null otherwise. */
-function byTarget(summary: Summary, reason: VerdictReason): MainReason | null {
+function targetDiagnosisOf(summary: Summary, reason: VerdictReason): MainReason | null {
   const { errors, requests } = summary;
   const diagnoses = diagnosesOf(summary);
   const [worst] = diagnoses;
@@ -88,23 +94,27 @@ function byTarget(summary: Summary, reason: VerdictReason): MainReason | null {
   const { text, hint, unresponsiveHint, isNoResponse, count } = worst;
   const total = errors.targetTotal;
   if (isAllFailed(summary)) {
-    const isSilent = diagnoses.every((diagnosis) => diagnosis.isNoResponse);
+    const isUnresponsive = diagnoses.every((diagnosis) => diagnosis.isNoResponse);
     const allFailed = requests?.rows.length ? 'every request failed' : 'every endpoint failed';
-    if (isSilent && diagnoses.filter(isNoticeable).length === 1 && !worst.isAddressAnExample)
+    if (isUnresponsive && diagnoses.filter(isNoticeable).length === 1 && !worst.isAddressAnExample)
       return {
         text: `no response${worst.address === null ? '' : ` from ${worst.address}`}: ${text}, ${formatCount(count)} of ${formatCount(total)} errors`,
         hint: unresponsiveHint,
       };
-    return { text: `${isSilent ? 'no response' : allFailed}: ${listed(diagnoses, total)}`, hint: isSilent ? unresponsiveHint : hint };
+    return {
+      text: `${isUnresponsive ? 'no response' : allFailed}: ${formatDiagnoses(diagnoses, total)}`,
+      hint: isUnresponsive ? unresponsiveHint : hint,
+    };
   }
-  if (reason.code === 'stopped-answering') return { text: `${reason.message}: ${listed(diagnoses, total)}`, hint: unresponsiveHint };
+  if (reason.code === 'stopped-answering')
+    return { text: `${reason.message}: ${formatDiagnoses(diagnoses, total)}`, hint: unresponsiveHint };
   if (reason.code === 'not-in') {
     const cause = likelyJoinError(errors.causes.filter(({ side }) => side === 'target'));
     return { text: reason.message, hint: cause === null ? hint : diagnoseError(cause).hint };
   }
   // Isolated failures do not explain a verdict, but failures of half of all requests do.
   const requestCount = (requests?.rows ?? []).reduce((sum, row) => sum + (row.group === null ? row.count : 0), 0);
-  return isNoResponse && requestCount > 0 && count * 2 >= requestCount ? { text: listed([worst], total), hint } : null;
+  return isNoResponse && requestCount > 0 && count * 2 >= requestCount ? { text: formatDiagnoses([worst], total), hint } : null;
 }
 
 export function mainReasonOf(summary: Summary): MainReason {
@@ -117,7 +127,7 @@ export function mainReasonOf(summary: Summary): MainReason {
     const text = thresholds.length > 0 ? met : (first?.message ?? 'the run completed as planned');
     return { text: repeatedNote === undefined || text === repeatedNote.message ? text : `${text}; ${repeatedNote.message}`, hint: null };
   }
-  const found = BY_TARGET.has(decisive.code) ? byTarget(summary, decisive) : null;
+  const found = TARGET_REASON_CODES.has(decisive.code) ? targetDiagnosisOf(summary, decisive) : null;
   return found ?? { text: decisive.message, hint: hintOf(decisive) };
 }
 

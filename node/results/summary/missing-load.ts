@@ -25,11 +25,11 @@ const UNCERTAINTY_MS = 2000;
 /** Fraction of the planned load. Less than this can be caused by the drift between the nodes' clocks in one second. */
 const MISSING_RATIO_MIN = 0.01;
 
-interface Second {
+interface LoadPoint {
   /** The planned load in the middle of the second. */
   readonly planned: number;
   /** The lowest planned load around the second, so that load which is just starting or ending is not missing. Zero means unknown. */
-  readonly least: number;
+  readonly plannedMin: number;
   readonly missing: number;
 }
 
@@ -37,7 +37,7 @@ interface Second {
 export function missingLoad(
   { timeline }: Pick<Aggregate, 'timeline'>,
   { t0SwarmMs, endSwarmMs, plannedCurve }: Pick<SummaryFacts, 't0SwarmMs' | 'endSwarmMs' | 'plannedCurve'>,
-  excused: readonly TimeSpan[] = [],
+  excludedSpans: readonly TimeSpan[] = [],
 ): ReadonlyMap<string, MissingLoad> {
   const found = new Map<string, MissingLoad>();
   const { stepMs: curveMs, groups = [] } = plannedCurve;
@@ -45,25 +45,25 @@ export function missingLoad(
   const pointMs = 1000 * timeline.stepS;
   const lengthMs = endSwarmMs - t0SwarmMs;
   for (const { name, active } of groups) {
-    const leastAbout = (fromMs: number, toMs: number): number => {
+    const plannedMinAround = (fromMs: number, toMs: number): number => {
       if (fromMs < UNCERTAINTY_MS || toMs + UNCERTAINTY_MS > lengthMs) return 0;
-      const near = active.slice(Math.floor((fromMs - UNCERTAINTY_MS) / curveMs), Math.ceil((toMs + UNCERTAINTY_MS) / curveMs) + 1);
-      return near.length === 0 ? 0 : Math.min(...near);
+      const nearby = active.slice(Math.floor((fromMs - UNCERTAINTY_MS) / curveMs), Math.ceil((toMs + UNCERTAINTY_MS) / curveMs) + 1);
+      return nearby.length === 0 ? 0 : Math.min(...nearby);
     };
-    const seconds: Second[] = [];
+    const loadPoints: LoadPoint[] = [];
     for (let key = Math.ceil(t0SwarmMs / pointMs); (key + 1) * pointMs <= endSwarmMs; key++) {
       const fromMs = key * pointMs - t0SwarmMs;
-      const least = leastAbout(fromMs, fromMs + pointMs);
+      const plannedMin = plannedMinAround(fromMs, fromMs + pointMs);
       // A node's last windows are lost with it.
-      const isExcused = excused.some((span) => (key + 1) * pointMs + UNCERTAINTY_MS > span.fromMs && key * pointMs < span.toMs);
-      const missing = isExcused ? 0 : least - (timeline.points.get(key)?.load.get(name)?.ownedMs ?? 0) / pointMs;
-      seconds.push({ planned: active[Math.round((fromMs + pointMs / 2) / curveMs)] ?? 0, least, missing });
+      const isExcluded = excludedSpans.some((span) => (key + 1) * pointMs + UNCERTAINTY_MS > span.fromMs && key * pointMs < span.toMs);
+      const missing = isExcluded ? 0 : plannedMin - (timeline.points.get(key)?.load.get(name)?.ownedMs ?? 0) / pointMs;
+      loadPoints.push({ planned: active[Math.round((fromMs + pointMs / 2) / curveMs)] ?? 0, plannedMin, missing });
     }
-    const gone = sumOf(seconds, pointMs);
-    if (gone.points === 0) continue;
-    const plannedMs = active.reduce((sum, count, at) => sum + (at * curveMs < lengthMs ? count * curveMs : 0), 0);
-    const share = Math.min(1, (gone.missing * pointMs) / plannedMs);
-    found.set(name, { share, seconds: gone.points * timeline.stepS, endpoints: Math.round(gone.endpoints) });
+    const totals = sumMissingLoad(loadPoints, pointMs);
+    if (totals.points === 0) continue;
+    const plannedMs = active.reduce((sum, count, index) => sum + (index * curveMs < lengthMs ? count * curveMs : 0), 0);
+    const share = Math.min(1, (totals.missing * pointMs) / plannedMs);
+    found.set(name, { share, seconds: totals.points * timeline.stepS, endpoints: Math.round(totals.endpoints) });
   }
   return found;
 }
@@ -88,32 +88,32 @@ export function hasDiedUnderLoad(
 }
 
 /** Less than half an endpoint is an artifact of a window boundary. */
-const isMissing = ({ least, missing }: Second): boolean => missing >= Math.max(0.5, least * MISSING_RATIO_MIN);
+const isMissing = ({ plannedMin, missing }: LoadPoint): boolean => missing >= Math.max(0.5, plannedMin * MISSING_RATIO_MIN);
 
 /** Sums the missing load. A gap that reaches the last second with a known plan is extended into the adjacent unknown seconds. */
-function sumOf(seconds: readonly Second[], pointMs: number): { missing: number; points: number; endpoints: number } {
-  const gone = { missing: 0, points: 0, endpoints: 0 };
-  const isEdge = (at: number): boolean => (seconds[at]?.least ?? 1) === 0 && (seconds[at]?.planned ?? 0) > 0;
-  const isPairAt = (at: number): boolean => at >= 0 && seconds.slice(at, at + 2).filter(isMissing).length === 2;
-  for (let from = 0; from < seconds.length; from++) {
-    if (!isMissing(seconds[from]!)) continue;
+function sumMissingLoad(loadPoints: readonly LoadPoint[], pointMs: number): { missing: number; points: number; endpoints: number } {
+  const totals = { missing: 0, points: 0, endpoints: 0 };
+  const isEdge = (index: number): boolean => (loadPoints[index]?.plannedMin ?? 1) === 0 && (loadPoints[index]?.planned ?? 0) > 0;
+  const isPairAt = (index: number): boolean => index >= 0 && loadPoints.slice(index, index + 2).filter(isMissing).length === 2;
+  for (let from = 0; from < loadPoints.length; from++) {
+    if (!isMissing(loadPoints[from]!)) continue;
     let to = from;
-    while (to < seconds.length && isMissing(seconds[to]!)) to += 1;
+    while (to < loadPoints.length && isMissing(loadPoints[to]!)) to += 1;
     // A stalled node reports the level that it had after the stall, which can fill one second of a gap. The two halves
     // are one gap.
-    const isHalf = to - from === 2 && (isPairAt(from - 3) || isPairAt(to + 1));
-    if ((to - from) * pointMs > UNCERTAINTY_MS || isHalf) {
+    const isSplitGap = to - from === 2 && (isPairAt(from - 3) || isPairAt(to + 1));
+    if ((to - from) * pointMs > UNCERTAINTY_MS || isSplitGap) {
       let [first, last] = [from, to];
       while (isEdge(first - 1)) first -= 1;
       while (isEdge(last)) last += 1;
-      for (let at = first; at < last; at++) {
-        const { planned, missing } = seconds[Math.min(Math.max(at, from), to - 1)]!;
-        gone.missing += at < from || at >= to ? Math.min(missing, seconds[at]!.planned, planned) : missing;
-        gone.endpoints = Math.max(gone.endpoints, at < from || at >= to ? 0 : missing);
+      for (let index = first; index < last; index++) {
+        const { planned, missing } = loadPoints[Math.min(Math.max(index, from), to - 1)]!;
+        totals.missing += index < from || index >= to ? Math.min(missing, loadPoints[index]!.planned, planned) : missing;
+        totals.endpoints = Math.max(totals.endpoints, index < from || index >= to ? 0 : missing);
       }
-      gone.points += last - first;
+      totals.points += last - first;
     }
     from = to;
   }
-  return gone;
+  return totals;
 }

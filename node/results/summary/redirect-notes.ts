@@ -15,9 +15,9 @@ const LOGIN =
   /(?<![a-z])(log|sign)[-_]?(in|on)(?![a-z])|(?<![a-z])(sso|oauth2?|authorize|authenticate)(?![a-z])|\/auth(?![a-z])|session\/new/i;
 export const isLoginPage = (url: string): boolean => LOGIN.test(url.replace(/[?#].*$/s, ''));
 
-export function tagValuesOf(aggregate: Aggregate, metric: string, tag: string, wanted: Readonly<Record<string, string>>): string[] {
+export function tagValuesOf(aggregate: Aggregate, metric: string, tag: string, filter: Readonly<Record<string, string>>): string[] {
   const series = [...aggregate.series.values()].filter(
-    ({ metric: own, tags }) => own === metric && Object.entries(wanted).every(([name, value]) => tags[name] === value),
+    ({ metric: seriesMetric, tags }) => seriesMetric === metric && Object.entries(filter).every(([name, value]) => tags[name] === value),
   );
   return [...new Set(series.flatMap(({ tags }) => tags[tag] ?? []))];
 }
@@ -35,16 +35,16 @@ export function redirectNotes(aggregate: Aggregate, group: string): string[] {
     const destinations = tagValuesOf(aggregate, REDIRECTED, 'to', { group, name })
       .map((to) => ({ to, count: countOf(REDIRECTED, { name, to }) }))
       .filter(({ count }) => count > FRACTION_MIN * answered)
-      .sort((one, other) => other.count - one.count);
+      .sort((left, right) => right.count - left.count);
     const login = logsIn ? undefined : destinations.find(({ to }) => isLoginPage(to));
     const destination = login ?? (names.length === 1 ? destinations[0] : undefined);
     if (destination === undefined) return [];
-    const isAll =
+    const redirectText =
       names.length === 1
         ? `${name} redirects to ${destination.to}, and the metrics describe that page`
         : `${name} redirects to ${destination.to}`;
     return [
-      `${isAll}${login === undefined ? '' : ', which looks like a login page: the endpoints were probably not logged in'} (${group})`,
+      `${redirectText}${login === undefined ? '' : ', which looks like a login page: the endpoints were probably not logged in'} (${group})`,
     ];
   });
 }

@@ -54,8 +54,8 @@ function collectRows(aggregate: Aggregate, types: readonly TypeMetrics[]): Reque
   });
 }
 
-const combineRows = (rows: readonly RequestTotals[], as: Pick<RequestTotals, 'name' | 'type' | 'group'>): RequestTotals => ({
-  ...as,
+const combineRows = (rows: readonly RequestTotals[], identity: Pick<RequestTotals, 'name' | 'type' | 'group'>): RequestTotals => ({
+  ...identity,
   count: rows.reduce((sum, { count }) => sum + count, 0),
   judged: rows.reduce((sum, { judged }) => sum + judged, 0),
   failed: rows.reduce((sum, { failed }) => sum + failed, 0),
@@ -77,7 +77,7 @@ function limitRows(rows: readonly RequestTotals[], group: string | null): Reques
 function summaryOf({ name, type, group, count, judged, failed, latencies }: RequestTotals, durationMs: number): RequestSummary {
   const histogram = createHistogram();
   for (const latency of latencies) mergeHistograms(histogram, latency);
-  const at = (percentile: number): number | null => (histogram.count === 0 ? null : valueAtPercentile(histogram, percentile));
+  const percentileOf = (percentile: number): number | null => (histogram.count === 0 ? null : valueAtPercentile(histogram, percentile));
   return {
     name,
     type,
@@ -86,29 +86,29 @@ function summaryOf({ name, type, group, count, judged, failed, latencies }: Requ
     ratePerS: count / Math.max(durationMs / 1000, 0.001),
     failed,
     ...(judged === count ? {} : { judged }),
-    p50: at(50),
-    p95: at(95),
-    p99: at(99),
+    p50: percentileOf(50),
+    p95: percentileOf(95),
+    p99: percentileOf(99),
     max: histogram.count === 0 ? null : histogram.maxUnits / UNITS_PER_VALUE,
   };
 }
 
 /** Returns null if there were no requests. */
-export function requestsOf(aggregate: Aggregate, types: readonly TypeMetrics[], durationMs: number): RequestsSummary | null {
+export function summarizeRequests(aggregate: Aggregate, types: readonly TypeMetrics[], durationMs: number): RequestsSummary | null {
   const requests = new Map<string, RequestTotals[]>();
   for (const row of collectRows(aggregate, types)) {
     if (row.count === 0) continue;
     const key = `${row.type}\u001f${row.name}`;
-    const known = requests.get(key);
-    if (known === undefined) requests.set(key, [row]);
-    else known.push(row);
+    const existing = requests.get(key);
+    if (existing === undefined) requests.set(key, [row]);
+    else existing.push(row);
   }
   if (requests.size === 0) return null;
-  const whole = [...requests.values()].map((rows) => combineRows(rows, { name: rows[0]!.name, type: rows[0]!.type, group: null }));
+  const overall = [...requests.values()].map((rows) => combineRows(rows, { name: rows[0]!.name, type: rows[0]!.type, group: null }));
   const byGroup = [...requests.values()].flatMap((rows) => (rows.length > 1 ? rows : []));
   return {
-    rows: [...limitRows(whole, null), ...limitRows(byGroup, 'others')].map((row) => summaryOf(row, durationMs)),
-    leftOut: Math.max(0, whole.length - REQUESTS_MAX),
-    total: summaryOf(combineRows(whole, { name: 'all', type: '', group: null }), durationMs),
+    rows: [...limitRows(overall, null), ...limitRows(byGroup, 'others')].map((row) => summaryOf(row, durationMs)),
+    leftOut: Math.max(0, overall.length - REQUESTS_MAX),
+    total: summaryOf(combineRows(overall, { name: 'all', type: '', group: null }), durationMs),
   };
 }

@@ -40,20 +40,20 @@ export function runNotesOf(
       const found = selectMetric(aggregate, metric, { group });
       return found?.kind === 'counter' ? found.sum : 0;
     };
-    const metrics = types.find((one) => one.type === type)?.metrics ?? [];
-    const ofType = metrics.flatMap(({ name, remark }) => {
+    const metrics = types.find((candidate) => candidate.type === type)?.metrics ?? [];
+    const typeNotes = metrics.flatMap(({ name, remark }) => {
       if (remark === undefined) return [];
       const fraction = sum(name) / Math.max(1, sum(remark.of));
       const [reason] = tagValuesOf(aggregate, name, 'reason', { group }).sort();
       const text = reason === undefined ? remark.text : `${remark.text}: ${reason}`;
       return fraction > FRACTION_MIN ? [`${formatPercent(fraction)} of the ${text} (${group})`] : [];
     });
-    const ofChecks = `${formatPercent(failedFraction)} of the checks failed, but no threshold covers them (${group})`;
+    const checksNote = `${formatPercent(failedFraction)} of the checks failed, but no threshold covers them (${group})`;
     return [
       ...redirectNotes(aggregate, group),
       ...audienceNotes(aggregate, group),
-      ...(failedFraction > 0 ? [ofChecks] : []),
-      ...ofType,
+      ...(failedFraction > 0 ? [checksNote] : []),
+      ...typeNotes,
       ...unexpectedNotes(aggregate, group),
     ];
   });

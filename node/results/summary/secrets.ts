@@ -14,15 +14,15 @@ export function createRunRedactor({ requests }: Summary, secrets: readonly strin
   const redact = (text: string): string =>
     values
       .reduce((rest, value) => rest.replaceAll(value, '...'), text)
-      .replace(/([?&][\w.-]+=)(?:\$\{[^}]*\}|[^&?\s}])+/g, (whole, name: string) => (isSecretName(name) ? `${name}...` : whole))
+      .replace(/([?&][\w.-]+=)(?:\$\{[^}]*\}|[^&?\s}])+/g, (match, name: string) => (isSecretName(name) ? `${name}...` : match))
       .replace(/:\/\/[^\s/]+@/g, '://...@');
-  const alike = [...Map.groupBy(new Set(requests?.rows.map(({ name }) => name)), redact).values()].filter(({ length }) => length > 1);
-  const numbers = new Map(alike.flatMap((same) => same.sort().map((name, index) => [name, index + 1] as const)));
+  const collisions = [...Map.groupBy(new Set(requests?.rows.map(({ name }) => name)), redact).values()].filter(({ length }) => length > 1);
+  const numbers = new Map(collisions.flatMap((colliding) => colliding.sort().map((name, index) => [name, index + 1] as const)));
   const names = longestFirst(numbers.keys());
   return (text) => {
     // A single word is a kind, a state or a metric name, even if a password happens to be the same word.
     if (!/[\s/?]/.test(text)) return text;
-    const name = names.find((each) => text.includes(each));
+    const name = names.find((candidate) => text.includes(candidate));
     return redact(name === undefined ? text : text.replace(name, () => `${name} #${numbers.get(name)}`));
   };
 }

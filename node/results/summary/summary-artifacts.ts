@@ -8,11 +8,11 @@ const CODE = 'artifacts-missing';
 
 export function withArtifacts(summary: Summary, artifacts: ArtifactsSummary): Summary {
   const others = summary.verdict.reasons.filter(({ code }) => code !== CODE);
-  const reason = missing(artifacts);
+  const reason = missingArtifactsReason(artifacts);
   return { ...summary, artifacts, verdict: { ...summary.verdict, reasons: reason === null ? others : [...others, reason] } };
 }
 
-function missing({ store, gaps, gapsLeftOut, problem }: ArtifactsSummary): VerdictReason | null {
+function missingArtifactsReason({ store, gaps, gapsLeftOut, problem }: ArtifactsSummary): VerdictReason | null {
   if (problem !== null) return { code: CODE, level: 'note', message: `the artifacts in ${store} could not be verified: ${problem}` };
   const count = gaps.length + gapsLeftOut;
   if (count === 0) return null;

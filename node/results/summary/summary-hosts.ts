@@ -9,32 +9,40 @@ const CHARTED =
 /** More chart lines than this are unreadable, and all of them are sent to the console. */
 const HOSTS_CHARTED_MAX = 24;
 
-export function hostsSummary(all: HostTracks, { t0SwarmMs, endSwarmMs, nodes }: SummaryFacts): HostSummary[] {
+export function hostsSummary(hostTracks: HostTracks, { t0SwarmMs, endSwarmMs, nodes }: SummaryFacts): HostSummary[] {
   if (t0SwarmMs === null || endSwarmMs === null) return [];
-  const starts = [...all.points.keys()].map((key) => key * all.stepMs).filter((atMs) => atMs + all.stepMs > t0SwarmMs && atMs < endSwarmMs);
-  return [...Map.groupBy(sortedTracks(all), ({ host }) => host)].map(([host, tracks]) => {
+  const starts = [...hostTracks.points.keys()]
+    .map((key) => key * hostTracks.stepMs)
+    .filter((atMs) => atMs + hostTracks.stepMs > t0SwarmMs && atMs < endSwarmMs);
+  return [...Map.groupBy(sortedTracks(hostTracks), ({ host }) => host)].map(([host, tracks]) => {
     const scouts = nodes.filter(({ isScout, labels }) => isScout === true && labels.host === host);
     const figures = tracks.flatMap((track) => {
       const { service, metric, unit, kind } = track;
-      const mean = meanOfTrack(all, track, t0SwarmMs, endSwarmMs);
+      const mean = meanOfTrack(hostTracks, track, t0SwarmMs, endSwarmMs);
       if (mean === null || metric === SCOUT_WINDOWS_TRACK) return [];
-      const max = Math.max(...starts.map((atMs) => meanOfTrack(all, track, atMs, atMs + all.stepMs) ?? 0));
+      const max = Math.max(...starts.map((atMs) => meanOfTrack(hostTracks, track, atMs, atMs + hostTracks.stepMs) ?? 0));
       return [{ service, metric, unit, kind, mean, max }];
     });
     const isLost = scouts.length > 0 && scouts.every(({ state }) => state === 'lost');
-    return { host, labels: scouts[0]?.labels ?? { host }, isLost, seconds: secondsReported(all, host, t0SwarmMs, endSwarmMs), figures };
+    return {
+      host,
+      labels: scouts[0]?.labels ?? { host },
+      isLost,
+      seconds: secondsReported(hostTracks, host, t0SwarmMs, endSwarmMs),
+      figures,
+    };
   });
 }
 
 /** Returns the host metrics at these points of the load's timeline. */
-export function hostColumns(all: HostTracks, keys: readonly number[], stepMs: number): HostColumn[] {
-  const charted = sortedTracks(all).filter(({ metric }) => CHARTED.test(metric));
+export function hostColumns(hostTracks: HostTracks, keys: readonly number[], stepMs: number): HostColumn[] {
+  const charted = sortedTracks(hostTracks).filter(({ metric }) => CHARTED.test(metric));
   const byHost = [...Map.groupBy(charted, ({ host }) => host).values()];
   return byHost
     .slice(0, HOSTS_CHARTED_MAX)
     .flat()
     .map((track) => {
       const { slot: _, ...statistic } = track;
-      return { ...statistic, values: keys.map((key) => meanOfTrack(all, track, key * stepMs, (key + 1) * stepMs)) };
+      return { ...statistic, values: keys.map((key) => meanOfTrack(hostTracks, track, key * stepMs, (key + 1) * stepMs)) };
     });
 }

@@ -7,7 +7,7 @@ import type { LocationSummary } from '../schemas/summary-types.ts';
 import { metricValuesOf } from './summary-metrics.ts';
 
 /** A label value beyond the limit is grouped under "other". */
-const valueIn = (values: ReadonlySet<string>, value: string = NO_LABEL): string => (values.has(value) ? value : OTHER_LOCATION);
+const locationValueOf = (values: ReadonlySet<string>, value: string = NO_LABEL): string => (values.has(value) ? value : OTHER_LOCATION);
 
 /** Sorted by label and value. A label with the same value on all nodes is omitted. */
 export function locationsSummary(
@@ -17,17 +17,17 @@ export function locationsSummary(
   durationMs: number,
 ): LocationSummary[] {
   const units = new Map(types.flatMap(({ metrics }) => metrics.map(({ name, unit }) => [name, unit] as const)));
-  const load = nodes.filter(({ role }) => role === 'load');
+  const loadNodes = nodes.filter(({ role }) => role === 'load');
   return LOCATION_LABELS.flatMap((label) => {
     const aggregates = [...locations.values()].filter((totals) => totals.label === label).sort((a, b) => (a.value < b.value ? -1 : 1));
     if (aggregates.length < 2) return [];
     const values = new Set(aggregates.map(({ value }) => value));
     return aggregates.map(({ metrics, ...totals }): LocationSummary => {
-      const here = load.filter(({ labels }) => valueIn(values, labels[label]) === totals.value);
+      const locationNodes = loadNodes.filter(({ labels }) => locationValueOf(values, labels[label]) === totals.value);
       return {
         ...totals,
-        nodes: here.length,
-        nodesLost: here.filter(({ state }) => state === 'lost').length,
+        nodes: locationNodes.length,
+        nodesLost: locationNodes.filter(({ state }) => state === 'lost').length,
         metrics: [...metrics].flatMap(([metric, data]) => {
           const values = metricValuesOf(data, durationMs);
           return values === null ? [] : [{ metric, unit: units.get(metric) ?? 'ms', values }];

@@ -35,19 +35,19 @@ export function metricValuesOf(selected: SelectedValues | null, durationMs: numb
     case 'trend': {
       const { histogram } = selected;
       if (histogram.count === 0) return null;
-      const at = (percentile: number): number => valueAtPercentile(histogram, percentile);
+      const percentileOf = (percentile: number): number => valueAtPercentile(histogram, percentile);
       return {
         kind: 'trend',
         count: histogram.count,
         ratePerS: histogram.count / seconds,
         avg: histogram.sumUnits / histogram.count / UNITS_PER_VALUE,
         min: histogram.minUnits / UNITS_PER_VALUE,
-        p50: at(50),
-        p90: at(90),
-        p95: at(95),
-        p99: at(99),
+        p50: percentileOf(50),
+        p90: percentileOf(90),
+        p95: percentileOf(95),
+        p99: percentileOf(99),
         max: histogram.maxUnits / UNITS_PER_VALUE,
-        ...(hasLow ? { low: { p10: at(10), p5: at(5), p1: at(1) } } : {}),
+        ...(hasLow ? { low: { p10: percentileOf(10), p5: percentileOf(5), p1: percentileOf(1) } } : {}),
       };
     }
     case 'counter':
@@ -78,8 +78,8 @@ function metricSummary(
   tags: Tags = {},
 ): MetricSummary | null {
   const hasLow = betterDirectionOf(declared.name, declared) === 'more';
-  const whole = metricValuesOf(selectMetric(aggregate, declared.name, tags), durationMs, hasLow);
-  if (whole === null) return null;
+  const overall = metricValuesOf(selectMetric(aggregate, declared.name, tags), durationMs, hasLow);
+  if (overall === null) return null;
   const byGroup =
     groups.length < 2
       ? []
@@ -87,7 +87,7 @@ function metricSummary(
           const values = metricValuesOf(selectMetric(aggregate, declared.name, { group }), durationMs, hasLow);
           return values === null ? [] : [{ group, values }];
         });
-  return { metric: declared.name, tags, kind: whole.kind, unit: declared.unit, help: declared.help, values: whole, groups: byGroup };
+  return { metric: declared.name, tags, kind: overall.kind, unit: declared.unit, help: declared.help, values: overall, groups: byGroup };
 }
 
 /**
@@ -96,8 +96,8 @@ function metricSummary(
  */
 function mediaSummaries(aggregate: Aggregate, declared: MetricDeclaration, durationMs: number): MetricSummary[] {
   if (!declared.name.startsWith('webrtc_') || declared.kind === 'counter' || !declared.tags?.includes('media')) return [];
-  const both = ['audio', 'video'].flatMap((media) => metricSummary(aggregate, declared, [], durationMs, { media }) ?? []);
-  return both.length === 2 ? both : [];
+  const byMedia = ['audio', 'video'].flatMap((media) => metricSummary(aggregate, declared, [], durationMs, { media }) ?? []);
+  return byMedia.length === 2 ? byMedia : [];
 }
 
 /** One row per check, so that a reader can find the failing ones. */
@@ -112,7 +112,7 @@ function checkSummaries(aggregate: Aggregate, durationMs: number): MetricSummary
   });
 }
 
-const undeclared = ({ metric, kind }: SeriesTotals): MetricDeclaration => ({
+const defaultDeclarationOf = ({ metric, kind }: SeriesTotals): MetricDeclaration => ({
   name: metric,
   kind,
   unit: kind === 'rate' ? 'percent' : 'count',
@@ -152,12 +152,12 @@ export function categoriesOf(aggregate: Aggregate, types: readonly TypeMetrics[]
   );
   add('checks', builtin([METRIC.checks]), checkSummaries(aggregate, durationMs));
   add('traffic', builtin([METRIC.dataSent, METRIC.dataReceived]));
-  const rest = new Map<string, MetricDeclaration>();
+  const undeclaredMetrics = new Map<string, MetricDeclaration>();
   for (const totals of aggregate.series.values())
-    if (!shown.has(totals.metric) && !isHostSeries(totals)) rest.set(totals.metric, undeclared(totals));
+    if (!shown.has(totals.metric) && !isHostSeries(totals)) undeclaredMetrics.set(totals.metric, defaultDeclarationOf(totals));
   add(
     'other',
-    [...rest.values()].sort((left, right) => (left.name < right.name ? -1 : 1)),
+    [...undeclaredMetrics.values()].sort((left, right) => (left.name < right.name ? -1 : 1)),
   );
   return categories;
 }

@@ -40,7 +40,8 @@ function statisticOf(aggregate: Aggregate, metric: string, groups: ReadonlySet<s
 
 /** Returns null if there is nothing to report. */
 export function webrtcSummary(aggregate: Aggregate, groups: readonly Pick<GroupFacts, 'group' | 'type'>[]): WebrtcSummary | null {
-  const groupsOf = (wanted: string): Set<string> => new Set(groups.filter(({ type }) => type === wanted).map(({ group }) => group));
+  const groupsOf = (endpointType: string): Set<string> =>
+    new Set(groups.filter(({ type }) => type === endpointType).map(({ group }) => group));
   const besideBrowsers = TOLERANCES.flatMap(({ metric, unit, absolute, relative }): BrowserComparison[] => {
     const browsers = statisticOf(aggregate, metric, groupsOf('browser'));
     const light = statisticOf(aggregate, metric, groupsOf('webrtc'));

@@ -27,7 +27,7 @@ import { mostFrequentTaintCause } from '../schemas/taint-causes.ts';
 import { noteMetAtEnd } from './breaches.ts';
 import { diagnosisText, generatorErrorText, likelyJoinError } from './diagnosis.ts';
 import { hasDiedUnderLoad, hasGapsOnSurvivors, missingLoad } from './missing-load.ts';
-import { requestsOf } from './request-rows.ts';
+import { summarizeRequests } from './request-rows.ts';
 import { runNotesOf } from './run-notes.ts';
 import { scaleCommandsText } from './scale-command-text.ts';
 import { hostsSummary } from './summary-hosts.ts';
@@ -112,9 +112,9 @@ function loadCurve(aggregate: Aggregate, facts: SummaryFacts): LoadSummary['curv
 
 function nodeSummary(aggregate: Aggregate, facts: NodeFacts): NodeSummary {
   const totals = aggregate.nodes.get(facts.node);
-  const { windowLast: _windowLast, lostAtSwarmMs: _lostAtSwarmMs, ...shown } = facts;
+  const { windowLast: _windowLast, lostAtSwarmMs: _lostAtSwarmMs, ...publicFacts } = facts;
   return {
-    ...shown,
+    ...publicFacts,
     windows: totals?.windows ?? 0,
     windowsTainted: totals?.taintedWindows ?? 0,
     started: totals?.started ?? null,
@@ -214,7 +214,10 @@ function groupVerdictFacts(
 }
 
 /** Counts the seconds missing from surviving nodes (a broken guarantee) and from lost nodes or workers (a reported gap). */
-function missingOf(gaps: readonly WindowGap[], lost: ReadonlySet<NodeId>): { windowsMissing: number; lostSeconds: number | null } {
+function countMissingSeconds(
+  gaps: readonly WindowGap[],
+  lost: ReadonlySet<NodeId>,
+): { windowsMissing: number; lostSeconds: number | null } {
   let windowsMissing = 0;
   let lostSeconds: number | null = 0;
   for (const { node, seconds, isPart } of gaps) {
@@ -278,7 +281,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
   const allMissing = losses.length === 0 ? missing : missingLoad(aggregate, facts);
   const outages = outagesOf(aggregate, facts);
   const lost = new Set(facts.nodes.filter(({ state }) => state === 'lost').map(({ node }) => node));
-  const lostLoad = facts.nodes.filter(
+  const lostLoadNodes = facts.nodes.filter(
     ({ node, role, state }) => role === 'load' && state === 'lost' && !losses.some((loss) => loss.node === node),
   );
   const webrtc = webrtcSummary(aggregate, facts.groups);
@@ -300,13 +303,13 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
     ),
     onNodeLoss: facts.onNodeLoss,
     nodesLoad: facts.nodes.filter(({ role }) => role === 'load').length,
-    nodesLost: lostLoad.length,
-    nodesLostUnderLoad: lostLoad.filter(({ lostAtSwarmMs: atMs }) => (atMs ?? facts.endSwarmMs ?? 0) < (facts.endSwarmMs ?? 0)).length,
-    hasNodeDied: hasDiedUnderLoad(aggregate, lostLoad, facts.endSwarmMs),
+    nodesLost: lostLoadNodes.length,
+    nodesLostUnderLoad: lostLoadNodes.filter(({ lostAtSwarmMs: atMs }) => (atMs ?? facts.endSwarmMs ?? 0) < (facts.endSwarmMs ?? 0)).length,
+    hasNodeDied: hasDiedUnderLoad(aggregate, lostLoadNodes, facts.endSwarmMs),
     windows: integrity.windows,
     taintedShare: integrity.taintedShare,
     taintCause: mostFrequentTaintCause(integrity.taintedReasons),
-    ...missingOf(gaps, lost),
+    ...countMissingSeconds(gaps, lost),
     hasInseparableClaims: aggregate.discarded.merged !== undefined || facts.hasMisjudgedClaims === true,
     isLoadUnknown: hasClockProblems || hasGapsOnSurvivors(gaps, facts.nodes),
     contractBreaks: facts.contractBreaks,
@@ -323,7 +326,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
     orders: scaleCommandsText(facts.orders ?? [], durationMs),
     remarks: [...browserNotes(webrtc), ...runNotesOf(aggregate, facts.groups, facts.types, facts.thresholds)],
   });
-  const requests = requestsOf(aggregate, facts.types, durationMs);
+  const requests = summarizeRequests(aggregate, facts.types, durationMs);
   return {
     summaryVersion: SUMMARY_VERSION,
     run: runSummary(facts),

@@ -28,7 +28,7 @@ export interface ThresholdContext {
 }
 
 /** A scenario's metric with the same name takes precedence. */
-const OTHER_METRICS = new Map([...FAULT_METRICS, ...HOST_METRICS].map((each) => [each.name, each]));
+const OTHER_METRICS = new Map([...FAULT_METRICS, ...HOST_METRICS].map((declaration) => [declaration.name, declaration]));
 
 function trendValue(selected: Extract<SelectedValues, { kind: 'trend' }>, aggregation: Aggregation): number | null {
   const { histogram } = selected;

@@ -20,16 +20,16 @@ function metricColumns(
   rollups: readonly string[],
   stepS: number,
 ): MetricColumns {
-  const first = (point: TimelinePoint | undefined): PointCell | undefined => {
+  const firstCellOf = (point: TimelinePoint | undefined): PointCell | undefined => {
     for (const rollup of rollups) if (point?.cells.has(rollup)) return point.cells.get(rollup);
     return undefined;
   };
-  const kind = first(points.find((point) => first(point) !== undefined))?.kind ?? 'counter';
+  const kind = firstCellOf(points.find((point) => firstCellOf(point) !== undefined))?.kind ?? 'counter';
   if (kind === 'trend') {
     // Decode one histogram at a time, because an hour of them takes hundreds of megabytes.
-    const statisticsOf = (one: Histogram) => {
-      const [p50, p95, p99] = [50, 95, 99].map((percentile) => valueAtPercentile(one, percentile));
-      return { perS: one.count / stepS, p50, p95, p99, max: one.maxUnits / UNITS_PER_VALUE };
+    const statisticsOf = (histogram: Histogram) => {
+      const [p50, p95, p99] = [50, 95, 99].map((percentile) => valueAtPercentile(histogram, percentile));
+      return { perS: histogram.count / stepS, p50, p95, p99, max: histogram.maxUnits / UNITS_PER_VALUE };
     };
     const rows = points.map((point) => readTrend(point, rollups, statisticsOf));
     const column = (statistic: 'perS' | 'p50' | 'p95' | 'p99' | 'max'): (number | null)[] => rows.map((row) => row?.[statistic] ?? null);
@@ -42,7 +42,7 @@ function metricColumns(
     return { ...name, kind, perS, share };
   }
   const sums = points.map((point) => {
-    const cell = first(point);
+    const cell = firstCellOf(point);
     return cell?.kind === 'counter' ? cell.sum / stepS : null;
   });
   return { ...name, kind, perS: sums };
@@ -121,16 +121,16 @@ function bucketCounts(histogram: Histogram): number[] {
     while (band < HEAT_BOUNDS_MS.length && units > (HEAT_BOUNDS_MS[band] ?? 0) * UNITS_PER_VALUE) band += 1;
     bands[band] = (bands[band] ?? 0) + count;
   });
-  const first = bands.findIndex((count) => count > 0);
-  return [first, ...bands.slice(first, bands.findLastIndex((count) => count > 0) + 1)];
+  const firstCellOf = bands.findIndex((count) => count > 0);
+  return [firstCellOf, ...bands.slice(firstCellOf, bands.findLastIndex((count) => count > 0) + 1)];
 }
 
 /** Returns the planned number of active endpoints of a group at a time relative to T0. */
 export type PlannedAt = (group: string, atMs: number) => number;
 
 /** Returns one point for each step in which a window arrived. A metric without samples in a step is null, not zero. */
-export function timelineReport(...given: Parameters<typeof timelineInSteps>): TimelineReport {
-  const steps = timelineInSteps(...given);
+export function timelineReport(...args: Parameters<typeof timelineInSteps>): TimelineReport {
+  const steps = timelineInSteps(...args);
   let step = steps.next();
   while (!step.done) step = steps.next();
   return step.value;

@@ -9,7 +9,7 @@
 import { EXIT, type ExitName } from '../../base/errors.ts';
 import type { EndReason } from '../../core/messages.ts';
 import type { NodeLossPolicy } from '../../plan/plan-types.ts';
-import { formatCount, formatDuration, formatPercent, plural, truncatedList } from '../../stats/units.ts';
+import { formatCount, formatElapsed, formatPercent, plural, truncatedList } from '../../stats/units.ts';
 import type { Outage } from '../aggregate/outages.ts';
 import type { FaultCode, FaultReasons } from '../impact/reasons.ts';
 import type { ThresholdResult, Verdict, VerdictReason } from '../schemas/summary-types.ts';
@@ -98,7 +98,7 @@ export interface VerdictFacts {
   readonly remarks: readonly string[];
 }
 
-interface Row {
+interface VerdictRule {
   readonly code: string;
   readonly when: (facts: VerdictFacts) => boolean;
   readonly level: VerdictReason['level'];
@@ -107,7 +107,7 @@ interface Row {
   readonly cause?: (facts: VerdictFacts) => TaintCause | undefined;
 }
 
-const because = (cause: TaintCause | undefined): string => (cause === undefined ? '' : `: ${TAINT_CAUSES[cause].reason}`);
+const causeSuffix = (cause: TaintCause | undefined): string => (cause === undefined ? '' : `: ${TAINT_CAUSES[cause].reason}`);
 
 const shortfallCause = ({ nodesLostUnderLoad, hasNodeDied, taintCause }: VerdictFacts): TaintCause | undefined =>
   nodesLostUnderLoad > 0 || hasNodeDied === true ? 'node-lost' : taintCause;
@@ -146,13 +146,13 @@ const startedText = (groups: readonly GroupVerdictFacts[]): string =>
   );
 
 /** Returns the groups with missing load, either above the limit or within it. */
-function missingGroups(facts: VerdictFacts, isTooMuch: boolean): readonly GroupVerdictFacts[] {
+function missingGroups(facts: VerdictFacts, isOverLimit: boolean): readonly GroupVerdictFacts[] {
   const share = toleratedFraction(facts) + VERDICT_LIMITS.missingLoadFractionMax;
-  return facts.groups.filter(({ missing }) => missing !== null && missing.share > share === isTooMuch);
+  return facts.groups.filter(({ missing }) => missing !== null && missing.share > share === isOverLimit);
 }
 
-function missingText(facts: VerdictFacts, isTooMuch: boolean): string {
-  const load = describeGroups(missingGroups(facts, isTooMuch), ({ group, missing }) => {
+function missingText(facts: VerdictFacts, isOverLimit: boolean): string {
+  const load = describeGroups(missingGroups(facts, isOverLimit), ({ group, missing }) => {
     const { share, seconds, endpoints } = missing as MissingLoad;
     return `${formatPercent(share)} of the planned load of ${group} (up to ${plural(endpoints, 'endpoint')}, ${plural(seconds, 'second')})`;
   });
@@ -187,12 +187,12 @@ const stalledGroups = ({ groups }: VerdictFacts): readonly GroupVerdictFacts[] =
       group.unanswered > Math.max(group.activePeakPlanned, group.livesStarted) * VERDICT_LIMITS.unansweredFractionMax,
   );
 
-const under = (fault: string | undefined): string => (fault === undefined ? '' : ` during the fault ${fault}`);
+const faultSuffix = (fault: string | undefined): string => (fault === undefined ? '' : ` during the fault ${fault}`);
 
 function stalledText(group: GroupVerdictFacts): string {
   const outage = lastOutage(group);
   if (outage === undefined) return `group ${group.group} (${plural(group.unanswered, 'user')} stopped while waiting for a response)`;
-  return `group ${group.group} after ${formatDuration(outage.fromMs)}${under(outage.fault)} (${formatCount(outage.failures)} failed)`;
+  return `group ${group.group} after ${formatElapsed(outage.fromMs)}${faultSuffix(outage.fault)} (${formatCount(outage.failures)} failed)`;
 }
 
 /** Returns the groups with a temporary outage. */
@@ -200,8 +200,10 @@ const interruptedGroups = ({ groups }: VerdictFacts): readonly GroupVerdictFacts
   groups.filter(({ outages }) => outages.some(({ toMs }) => toMs !== null));
 
 function interruptedText({ group, outages }: GroupVerdictFacts): string {
-  const passed = outages.filter(({ toMs }) => toMs !== null);
-  const spans = passed.map(({ fromMs, toMs, fault }) => `from ${formatDuration(fromMs)} to ${formatDuration(toMs ?? 0)}${under(fault)}`);
+  const endedOutages = outages.filter(({ toMs }) => toMs !== null);
+  const spans = endedOutages.map(
+    ({ fromMs, toMs, fault }) => `from ${formatElapsed(fromMs)} to ${formatElapsed(toMs ?? 0)}${faultSuffix(fault)}`,
+  );
   return `group ${group} ${truncatedList(spans, 3, (rest) => ` and ${rest} more times`)}`;
 }
 
@@ -220,21 +222,21 @@ function lossOutcome({ onNodeLoss: policy, nodesLostUnderLoad }: VerdictFacts): 
 }
 
 /** A run that ended early may not have produced a threshold's samples, so their absence is then not a failure. */
-function notMet({ thresholds, end }: VerdictFacts): ThresholdResult[] {
+function unmetThresholds({ thresholds, end }: VerdictFacts): ThresholdResult[] {
   return thresholds.filter(({ state }) => state === 'fail' || (state === 'no-samples' && end === 'completed'));
 }
 
 function failedThresholdsText(facts: VerdictFacts): string {
-  const failed = notMet(facts);
+  const failed = unmetThresholds(facts);
   const names = failed.map(
     ({ selector, expression, state, why = state === 'no-samples' ? 'no samples' : '' }) =>
       `${selector} ${expression}${why === '' ? '' : ` (${why})`}`,
   );
-  const more = names.length > 3 ? ', ...' : '';
-  return `${failed.length} of ${plural(facts.thresholds.length, 'threshold')} not met: ${names.slice(0, 3).join(', ')}${more}`;
+  const ellipsis = names.length > 3 ? ', ...' : '';
+  return `${failed.length} of ${plural(facts.thresholds.length, 'threshold')} not met: ${names.slice(0, 3).join(', ')}${ellipsis}`;
 }
 
-const faultRow = (code: FaultCode, exit: ExitName = 'pass'): Row => ({
+const faultRow = (code: FaultCode, exit: ExitName = 'pass'): VerdictRule => ({
   code,
   when: ({ faults }) => faults !== undefined && faults[code] !== '',
   level: exit === 'pass' ? 'note' : 'fail',
@@ -243,7 +245,7 @@ const faultRow = (code: FaultCode, exit: ExitName = 'pass'): Row => ({
 });
 
 /** Ordered by precedence: the first matching row determines the verdict and exit code. */
-export const VERDICT_TABLE: readonly Row[] = [
+export const VERDICT_TABLE: readonly VerdictRule[] = [
   faultRow('fault-stuck', 'faultNotReverted'),
   {
     code: 'internal-fault',
@@ -360,7 +362,7 @@ export const VERDICT_TABLE: readonly Row[] = [
     level: 'taint',
     exit: 'generatorOverloaded',
     message: (facts) =>
-      `the generator fell behind in ${formatPercent(facts.taintedShare)} of the seconds with load${because(facts.taintCause)}`,
+      `the generator fell behind in ${formatPercent(facts.taintedShare)} of the seconds with load${causeSuffix(facts.taintCause)}`,
     cause: ({ taintCause }) => taintCause,
   },
   {
@@ -382,7 +384,7 @@ export const VERDICT_TABLE: readonly Row[] = [
     when: (facts) => facts.end === 'completed' && shortGroups(facts).length > 0,
     level: 'taint',
     exit: 'generatorOverloaded',
-    message: (facts) => `only ${startedText(shortGroups(facts))} were started${because(shortfallCause(facts))}`,
+    message: (facts) => `only ${startedText(shortGroups(facts))} were started${causeSuffix(shortfallCause(facts))}`,
     cause: shortfallCause,
   },
   {
@@ -390,7 +392,7 @@ export const VERDICT_TABLE: readonly Row[] = [
     when: (facts) => missingGroups(facts, true).length > 0,
     level: 'taint',
     exit: 'generatorOverloaded',
-    message: (facts) => `${missingText(facts, true)}${facts.isLoadUnknown ? '' : because(shortfallCause(facts))}`,
+    message: (facts) => `${missingText(facts, true)}${facts.isLoadUnknown ? '' : causeSuffix(shortfallCause(facts))}`,
     cause: (facts) => (facts.isLoadUnknown ? undefined : shortfallCause(facts)),
   },
   {
@@ -406,7 +408,7 @@ export const VERDICT_TABLE: readonly Row[] = [
   faultRow('fault-not-applied', 'thresholdFailed'),
   {
     code: 'threshold-failed',
-    when: (facts) => notMet(facts).length > 0,
+    when: (facts) => unmetThresholds(facts).length > 0,
     level: 'fail',
     exit: 'thresholdFailed',
     message: failedThresholdsText,
@@ -496,7 +498,7 @@ export const VERDICT_TABLE: readonly Row[] = [
     when: (facts) => facts.taintedShare > 0 && facts.taintedShare <= VERDICT_LIMITS.taintedFractionMax,
     level: 'note',
     exit: 'pass',
-    message: (facts) => `${formatPercent(facts.taintedShare)} of the seconds with load are tainted${because(facts.taintCause)}`,
+    message: (facts) => `${formatPercent(facts.taintedShare)} of the seconds with load are tainted${causeSuffix(facts.taintCause)}`,
   },
 ];
 

@@ -42,14 +42,14 @@ function candidateRanges(length: number): RunRange[] {
 }
 
 /** Returns null unless the drift is significant after correcting for `tests` tests. Ties are not corrected for, which is conservative. */
-function driftIn(values: readonly number[], { from, to }: RunRange, tests: number): RunDrift | null {
+function testDrift(values: readonly number[], { from, to }: RunRange, tests: number): RunDrift | null {
   const part = values.slice(from, to + 1);
   const { length } = part;
   const slopes = new Float64Array((length * (length - 1)) / 2);
   let score = 0;
-  for (let late = 1, pair = 0; late < length; late++) {
-    for (let early = 0; early < late; early++, pair++) {
-      slopes[pair] = (part[late]! - part[early]!) / (late - early);
+  for (let later = 1, pair = 0; later < length; later++) {
+    for (let earlier = 0; earlier < later; earlier++, pair++) {
+      slopes[pair] = (part[later]! - part[earlier]!) / (later - earlier);
       score += Math.sign(slopes[pair]!);
     }
   }
@@ -57,9 +57,9 @@ function driftIn(values: readonly number[], { from, to }: RunRange, tests: numbe
   const p = twoTailedPValue(Math.max(0, Math.abs(score) - 1) / error, NORMAL_DEGREES) * tests;
   if (p > SIGNIFICANCE_LEVEL) return null;
   slopes.sort();
-  const slopeAt = (errors: number): number => slopes[Math.round((slopes.length - 1 + errors * error) / 2)]!;
+  const slopeAt = (standardErrors: number): number => slopes[Math.round((slopes.length - 1 + standardErrors * error) / 2)]!;
   const before = median(part.map((value, index) => value - slopeAt(0) * index));
-  const endAt = (errors: number): number => before + slopeAt(errors) * (to - from);
+  const endAt = (standardErrors: number): number => before + slopeAt(standardErrors) * (to - from);
   return { from, to, before, after: endAt(0), interval: [endAt(-Z_95), endAt(Z_95)], p };
 }
 
@@ -71,12 +71,12 @@ function driftOffsetAt(drift: RunDrift | null, index: number): number {
 /** Fits the steps given a drift. A lower `cost` is better. */
 function fitWithDrift(drift: RunDrift | null, values: readonly number[], test: StepTest): TrendModel & { cost: number } {
   const { length } = values;
-  const rest = values.map((value, index) => value - driftOffsetAt(drift, index));
-  const steps = stepsOverRuns(rest, test);
+  const detrended = values.map((value, index) => value - driftOffsetAt(drift, index));
+  const steps = stepsOverRuns(detrended, test);
   const residuals = [0, ...steps.map(({ at }) => at)].flatMap((from, index) => {
-    const level = rest.slice(from, steps[index]?.at);
-    const middle = median(level);
-    return level.map((value) => Math.abs(value - middle));
+    const level = detrended.slice(from, steps[index]?.at);
+    const levelMedian = median(level);
+    return level.map((value) => Math.abs(value - levelMedian));
   });
   // A drift costs as many parameters as a step, plus one per end inside the sequence, so a tie favors attributing the
   // change to a build.
@@ -94,7 +94,7 @@ function fitWithDrift(drift: RunDrift | null, values: readonly number[], test: S
 
 export function fitTrendModel(values: readonly number[], test: StepTest): TrendModel {
   const ranges = candidateRanges(values.length);
-  const drifts = ranges.flatMap((range) => driftIn(values, range, ranges.length * test.metricCount) ?? []);
+  const drifts = ranges.flatMap((range) => testDrift(values, range, ranges.length * test.metricCount) ?? []);
   return [null, ...drifts.filter(({ before, after }) => test.isRelevant(before, after))]
     .map((drift) => fitWithDrift(drift, values, test))
     .reduce((best, model) => (model.cost < best.cost ? model : best));

@@ -9,35 +9,35 @@ const STATES = { stands: '', unconfirmed: ', one run so far', undone: ', since r
 const LINES_MAX = 10;
 
 /** Rates differ in percentage points, values that were zero in their unit, and all others in percent. */
-function difference({ unit, before }: TrendChange, amount: number): string {
+function formatDifference({ unit, before }: TrendChange, amount: number): string {
   const sign = amount < 0 ? '-' : '+';
   if (unit === 'percent') return `${sign}${formatNumber(Math.abs(100 * amount))} points`;
   return sign + (before === 0 ? formatValue(Math.abs(amount), unit) : `${formatNumber(Math.abs((100 * amount) / before))} %`);
 }
 
-export const formatChangeSize = (step: TrendChange): string => difference(step, step.after - step.before);
-export const formatChangeInterval = (step: TrendChange): string => step.interval.map((end) => difference(step, end)).join(' to ');
+export const formatChangeSize = (step: TrendChange): string => formatDifference(step, step.after - step.before);
+export const formatChangeInterval = (step: TrendChange): string => step.interval.map((end) => formatDifference(step, end)).join(' to ');
 export const formatChangeState = ({ isWorse, state }: TrendStep | TrendDrift): string => `${isWorse ? 'worse' : 'better'}${STATES[state]}`;
 export const formatChangeLevels = ({ before, after, unit }: TrendChange): string =>
   `${formatValue(before, unit)} to ${formatValue(after, unit)}`;
 export const formatDriftRange = ({ runs }: Trend, { fromRun, toRun }: TrendDrift): string =>
   `from about ${runs[fromRun]!.label} to ${runs[toRun]!.label}`;
 
-const formatMore = ({ length }: readonly TrendChange[], noun: string): string =>
+const formatMoreSuffix = ({ length }: readonly TrendChange[], noun: string): string =>
   length === 0 ? '' : `, and ${plural(length, `more regressing ${noun}`)}`;
 
 function stepFinding(trend: Trend): string[] {
   const [step, ...others] = regressionsOf(trend);
   if (step === undefined) return [];
   const size = `${formatChangeSize(step)} (${formatChangeLevels(step)}${STATES[step.state]})`;
-  return [`worse since ${trend.runs[step.run]!.label}: ${step.what} ${size}${formatMore(others, 'step')}`];
+  return [`worse since ${trend.runs[step.run]!.label}: ${step.what} ${size}${formatMoreSuffix(others, 'step')}`];
 }
 
 function driftFinding(trend: Trend): string[] {
   const [drift, ...others] = regressingDriftsOf(trend);
   if (drift === undefined) return [];
   const size = `${formatChangeSize(drift)} (${formatChangeLevels(drift)})`;
-  return [`gradually worse ${formatDriftRange(trend, drift)}: ${drift.what} ${size}${formatMore(others, 'drift')}`];
+  return [`gradually worse ${formatDriftRange(trend, drift)}: ${drift.what} ${size}${formatMoreSuffix(others, 'drift')}`];
 }
 
 export function trendFinding(trend: Trend): string {
@@ -47,13 +47,13 @@ export function trendFinding(trend: Trend): string {
 }
 
 export function trendScope({ runs, leftOut, isNewestLeftOut }: Trend): string {
-  const without = leftOut.length === 0 ? '' : ` (${leftOut.length} excluded${isNewestLeftOut ? ', including the newest' : ''})`;
-  return `${plural(runs.length, 'run')}${without}`;
+  const excludedText = leftOut.length === 0 ? '' : ` (${leftOut.length} excluded${isNewestLeftOut ? ', including the newest' : ''})`;
+  return `${plural(runs.length, 'run')}${excludedText}`;
 }
 
 export const trendHeadline = (trend: Trend): string => `${trend.scenario}, ${trendScope(trend)}: ${trendFinding(trend)}`;
 
-function block(title: string, lines: readonly string[]): string[] {
+function formatBlock(title: string, lines: readonly string[]): string[] {
   const rest = lines.length > LINES_MAX ? [`and ${lines.length - LINES_MAX} more: --json lists all`] : [];
   return lines.length === 0 ? [] : ['', title, ...[...lines.slice(0, LINES_MAX), ...rest].map((line) => `  ${line}`)];
 }
@@ -64,9 +64,9 @@ const changeLine = (change: TrendStep | TrendDrift): string =>
 export function trendLines(trend: Trend): string[] {
   const { runs } = trend;
   const builds = [...Map.groupBy(trend.steps, ({ run }) => run)].flatMap(([run, steps]) =>
-    block(`${runs[run]!.label}, after ${runs[steps[0]!.runBefore]!.label} (${runs[run]!.where})`, steps.map(changeLine)),
+    formatBlock(`${runs[run]!.label}, after ${runs[steps[0]!.runBefore]!.label} (${runs[run]!.where})`, steps.map(changeLine)),
   );
   const leftOut = trend.leftOut.map(({ where, why }) => `${where}: ${why}`).reverse();
   const drifts = trend.drifts.map((drift) => `${changeLine(drift)}, ${formatDriftRange(trend, drift)}`);
-  return [trendHeadline(trend), ...builds, ...block('gradually', drifts), ...block('excluded', leftOut)];
+  return [trendHeadline(trend), ...builds, ...formatBlock('gradually', drifts), ...formatBlock('excluded', leftOut)];
 }

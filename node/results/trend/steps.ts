@@ -37,22 +37,22 @@ function bestCut(values: readonly number[], from: number, to: number): { at: num
     for (let other = first; other < end; other++) sum += Math.abs(values[index]! - values[other]!);
     return sum;
   };
-  const onward = Array.from({ length: to - from }, (_, index) => distances(from + index, from + index, to));
-  const all = mean(onward) * onward.length;
+  const forwardDistances = Array.from({ length: to - from }, (_, index) => distances(from + index, from + index, to));
+  const totalDistance = mean(forwardDistances) * forwardDistances.length;
   let best = { at: from, energy: -1 };
-  for (let at = from + 1, left = 0, right = all; at < to; at++) {
+  for (let at = from + 1, left = 0, right = totalDistance; at < to; at++) {
     left += distances(at - 1, from, at);
-    right -= onward[at - 1 - from]!;
+    right -= forwardDistances[at - 1 - from]!;
     const m = at - from;
     const n = to - at;
-    const energy = ((2 * m * n) / (m + n)) * ((all - left - right) / (m * n) - left / (m * m) - right / (n * n));
+    const energy = ((2 * m * n) / (m + n)) * ((totalDistance - left - right) / (m * n) - left / (m * m) - right / (n * n));
     if (energy > best.energy) best = { at, energy };
   }
   return best;
 }
 
 /** Returns the candidate change points, including both ends of the sequence. */
-function proposedCuts(values: readonly number[]): number[] {
+function proposeCuts(values: readonly number[]): number[] {
   const cuts = [0, values.length];
   const next = [bestCut(values, 0, values.length)];
   while (cuts.length - 2 < Math.min(CUTS_MAX, values.length / 3)) {
@@ -68,7 +68,7 @@ function proposedCuts(values: readonly number[]): number[] {
 function testedSteps(values: readonly number[], { metricCount, isRelevant }: StepTest): RunStep[] {
   // The splits are chosen to minimize the variance within levels, which alone would therefore underestimate the noise.
   const noiseMin = Math.max(NOISE_MIN, estimateNoise(values));
-  for (const cuts = proposedCuts(values); ; ) {
+  for (const cuts = proposeCuts(values); ; ) {
     const levels = cuts.slice(1).map((to, index) => values.slice(cuts[index], to));
     const means = levels.map(mean);
     const degreesOfFreedom = values.length - levels.length;
@@ -99,23 +99,23 @@ export function stepsOverRuns(values: readonly number[], test: StepTest): RunSte
   const outlierDistance = 4 * Math.max(NOISE_MIN, estimateNoise(values));
   const isOutlier = (index: number): boolean => {
     if (index === values.length - 1) return false;
-    const around = [values[index - 1] ?? values[2]!, values[index + 1]!];
-    const beyond = Math.max(values[index]! - Math.max(...around), Math.min(...around) - values[index]!);
-    return beyond > Math.max(outlierDistance, Math.max(...around) - Math.min(...around));
+    const neighbors = [values[index - 1] ?? values[2]!, values[index + 1]!];
+    const excess = Math.max(values[index]! - Math.max(...neighbors), Math.min(...neighbors) - values[index]!);
+    return excess > Math.max(outlierDistance, Math.max(...neighbors) - Math.min(...neighbors));
   };
   const kept = [...values.keys()].filter((index) => !isOutlier(index));
   // One outlier among the minimum number of runs must not hide a step.
   if (values.length < RUNS_MIN || kept.length < RUNS_MIN - 1) return [];
   const inliers = kept.map((index) => values[index]!);
   const outliers = values.filter((_, index) => isOutlier(index));
-  const isLike = (value: number, { before, after }: RunStep): boolean => (value - before) / (after - before) > 0.5;
+  const isNearNewLevel = (value: number, { before, after }: RunStep): boolean => (value - before) / (after - before) > 0.5;
   // A final run is not a step if similar outliers have occurred twice before.
-  const isRecurringOutlier = (step: RunStep): boolean => outliers.filter((value) => isLike(value, step)).length >= 2;
+  const isRecurringOutlier = (step: RunStep): boolean => outliers.filter((value) => isNearNewLevel(value, step)).length >= 2;
   return testedSteps(inliers, test)
     .filter((step) => step.at < kept.length - 1 || !isRecurringOutlier(step))
     .map((step) => {
       const at = kept[step.at]!;
       // If the metric never recovered from an outlier, the step began there, even though the next run partly reverted it.
-      return { ...step, at: isOutlier(at - 1) && isLike(values[at - 1]!, step) ? at - 1 : at };
+      return { ...step, at: isOutlier(at - 1) && isNearNewLevel(values[at - 1]!, step) ? at - 1 : at };
     });
 }

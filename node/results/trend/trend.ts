@@ -4,7 +4,7 @@
 
 import type { ExitName } from '../../base/errors.ts';
 import { sum } from '../../stats/numbers.ts';
-import { formatDuration } from '../../stats/units.ts';
+import { formatElapsed } from '../../stats/units.ts';
 import { DIFFERENCE_MIN, isThroughput, throughputName, watchedMetrics } from '../analysis/change-series.ts';
 import type { Summary } from '../schemas/summary-types.ts';
 import { fitTrendModel, Z_95 } from './drift.ts';
@@ -27,7 +27,7 @@ export interface TrendInit {
   /** The runs of one scenario, in any order. */
   readonly found: readonly FoundRun[];
   readonly unreadable: readonly UnreadRun[];
-  readonly isSamePlan: (one: Summary, other: Summary) => boolean;
+  readonly isSamePlan: (left: Summary, other: Summary) => boolean;
   /** Minimum change to report, as a fraction. */
   readonly stepMin: number;
   readonly runsMax: number;
@@ -41,9 +41,9 @@ const METHOD =
 /** Minimum samples for a percentile. With fewer, it is just one slow response. */
 const SAMPLES_MIN = { p50: 5, p95: 20 } as const;
 
-function flawOf({ run, verdict }: Summary, keepsTainted: boolean): string | null {
+function exclusionReasonOf({ run, verdict }: Summary, keepsTainted: boolean): string | null {
   if (run.startedWallMs === null) return 'it never started';
-  if (run.end !== 'completed') return `ended early: ${run.end} after ${formatDuration(run.durationMs)}`;
+  if (run.end !== 'completed') return `ended early: ${run.end} after ${formatElapsed(run.durationMs)}`;
   const taint = verdict.reasons.find(({ level }) => level === 'taint');
   return taint === undefined || keepsTainted ? null : `tainted: ${taint.message}`;
 }
@@ -87,11 +87,11 @@ export const readingsOf = (summary: Summary): MetricSample[] =>
 
 /** Uses the metrics of the newest run, because those that it no longer has are irrelevant. */
 function metricsOf(runs: readonly FoundRun[]): TrendMetric[] {
-  const all = runs.map(({ summary }) => new Map(readingsOf(summary).map((reading) => [reading.what, reading])));
-  return [...(all.at(-1)?.values() ?? [])].map(({ value: _, whole, ...statistic }) => ({
+  const readingsByRun = runs.map(({ summary }) => new Map(readingsOf(summary).map((reading) => [reading.what, reading])));
+  return [...(readingsByRun.at(-1)?.values() ?? [])].map(({ value: _, whole, ...statistic }) => ({
     ...statistic,
-    values: all.map((readings) => readings.get(statistic.what)?.value ?? null),
-    ...(whole === undefined ? {} : { wholes: all.map((readings) => readings.get(statistic.what)?.whole ?? 0) }),
+    values: readingsByRun.map((readings) => readings.get(statistic.what)?.value ?? null),
+    ...(whole === undefined ? {} : { wholes: readingsByRun.map((readings) => readings.get(statistic.what)?.whole ?? 0) }),
   }));
 }
 
@@ -115,29 +115,29 @@ function countingVariance({ unit, values, wholes }: TrendMetric, runs: readonly 
 
 const isSignificant = ({ interval: [low, high] }: TrendChange): boolean => low > 0 || high < 0;
 
-function changesIn(statistic: TrendMetric, metricCount: number, stepMin: number): Changes {
+function detectChanges(statistic: TrendMetric, metricCount: number, stepMin: number): Changes {
   const { what, unit, better, values, wholes } = statistic;
-  const most = unit === 'percent' && wholes !== undefined ? 1 : Number.POSITIVE_INFINITY;
-  const clamp = (value: number): number => Math.min(most, Math.max(0, value));
-  const least = DIFFERENCE_MIN[unit];
+  const valueMax = unit === 'percent' && wholes !== undefined ? 1 : Number.POSITIVE_INFINITY;
+  const clamp = (value: number): number => Math.min(valueMax, Math.max(0, value));
+  const differenceMin = DIFFERENCE_MIN[unit];
   // A success rate is compared by its failure fraction: checks that drop from 100% to 97% have changed by far more than 3%.
   const flip = (value: number): number =>
     unit === 'percent' && better === 'more' && Math.max(...values.map(Number)) <= 1 ? 1 - value : value;
-  const plain = (logarithm: number): number => Number((Math.exp(logarithm) - least).toFixed(9));
+  const fromLogarithm = (logarithm: number): number => Number((Math.exp(logarithm) - differenceMin).toFixed(9));
   const isRelevant = (before: number, after: number): boolean =>
-    Math.abs(plain(after) - plain(before)) >= Math.max(least, stepMin * plain(before));
+    Math.abs(fromLogarithm(after) - fromLogarithm(before)) >= Math.max(differenceMin, stepMin * fromLogarithm(before));
   const runs = [...values.keys()].filter((run) => values[run] !== null);
-  const logarithms = runs.map((run) => Math.log(flip(values[run]!) + least));
+  const logarithms = runs.map((run) => Math.log(flip(values[run]!) + differenceMin));
   const toChange = (change: Pick<TrendChange, 'before' | 'after' | 'p'>, ends: readonly number[], marginMin = 0): Sized<TrendChange> => {
-    const before = clamp(flip(plain(change.before)));
-    const after = clamp(flip(plain(change.after)));
-    const differences = [...ends.map(plain).map(flip), after - marginMin, after + marginMin].map((end) => clamp(end) - before);
+    const before = clamp(flip(fromLogarithm(change.before)));
+    const after = clamp(flip(fromLogarithm(change.after)));
+    const differences = [...ends.map(fromLogarithm).map(flip), after - marginMin, after + marginMin].map((end) => clamp(end) - before);
     const interval = [Math.min(...differences), Math.max(...differences)] as const;
     const isWorse = after > before === (better === 'less');
     return { what, unit, before, after, interval, p: change.p, isWorse, size: Math.abs(change.after - change.before) };
   };
   const { steps: found, drift } = fitTrendModel(logarithms, { metricCount, isRelevant });
-  const isBack = ({ before, after }: Pick<TrendChange, 'before' | 'after'>, level: number): boolean =>
+  const isReverted = ({ before, after }: Pick<TrendChange, 'before' | 'after'>, level: number): boolean =>
     (level - before) * (after - before) < 0 || !isRelevant(before, level);
   const steps = found.map((step, index): Sized<TrendStep> => {
     const later = [...found.slice(index + 1), ...(drift !== null && drift.from >= step.at ? [drift] : [])];
@@ -147,16 +147,16 @@ function changesIn(statistic: TrendMetric, metricCount: number, stepMin: number)
       ...toChange(step, [step.after - step.margin, step.after + step.margin], marginMin),
       run: runs[step.at]!,
       runBefore: runs[step.at - 1]!,
-      state: later.some(({ after }) => isBack(step, after)) ? 'undone' : step.at === runs.length - 1 ? 'unconfirmed' : 'stands',
+      state: later.some(({ after }) => isReverted(step, after)) ? 'undone' : step.at === runs.length - 1 ? 'unconfirmed' : 'stands',
     };
   });
   if (drift === null) return { steps, drifts: [] };
-  const stepped = sum(found.filter(({ at }) => at > drift.from).map(({ before, after }) => after - before));
-  const state = isBack(drift, drift.after + stepped) ? 'undone' : 'stands';
+  const laterStepsSum = sum(found.filter(({ at }) => at > drift.from).map(({ before, after }) => after - before));
+  const state = isReverted(drift, drift.after + laterStepsSum) ? 'undone' : 'stands';
   return { steps, drifts: [{ ...toChange(drift, drift.interval), fromRun: runs[drift.from]!, toRun: runs[drift.to]!, state }] };
 }
 
-const labeled = (runs: readonly FoundRun[]): TrendRun[] =>
+const labelRuns = (runs: readonly FoundRun[]): TrendRun[] =>
   runs.map(({ where, summary }) => {
     const { runId, startedWallMs, tags } = summary.run;
     const own = Object.entries(tags).filter(([name, value]) => runs.some((other) => other.summary.run.tags[name] !== value));
@@ -166,7 +166,7 @@ const labeled = (runs: readonly FoundRun[]): TrendRun[] =>
 const startOf = ({ summary, orderedWallMs }: FoundRun): number => summary.run.startedWallMs ?? orderedWallMs ?? 0;
 
 /** Returns the newest run, or undefined if that has no summary. A run with an unknown scenario may belong to this one. */
-function lastOf({ found, unreadable }: Pick<TrendInit, 'found' | 'unreadable'>): FoundRun | undefined {
+function newestRunOf({ found, unreadable }: Pick<TrendInit, 'found' | 'unreadable'>): FoundRun | undefined {
   const last = found.toSorted((left, right) => startOf(left) - startOf(right)).at(-1);
   if (last === undefined) return undefined;
   const own = last.summary.run.scenario;
@@ -174,28 +174,28 @@ function lastOf({ found, unreadable }: Pick<TrendInit, 'found' | 'unreadable'>):
 }
 
 export function trendOf({ found, unreadable, isSamePlan, stepMin, runsMax, keepsTainted }: TrendInit): Trend {
-  const once = new Map(found.map((run) => [run.summary.run.runId, run]));
-  const ordered = [...once.values()].sort((left, right) => startOf(left) - startOf(right)).slice(-runsMax);
-  const newest = ordered.findLast(({ summary }) => flawOf(summary, keepsTainted) === null);
+  const byRunId = new Map(found.map((run) => [run.summary.run.runId, run]));
+  const ordered = [...byRunId.values()].sort((left, right) => startOf(left) - startOf(right)).slice(-runsMax);
+  const newest = ordered.findLast(({ summary }) => exclusionReasonOf(summary, keepsTainted) === null);
   const leftOut = unreadable.map(({ where, why }) => ({ where, why }));
   const runs: FoundRun[] = [];
   for (const run of ordered) {
-    const flaw = flawOf(run.summary, keepsTainted);
-    if (flaw === null && isSamePlan(newest!.summary, run.summary)) runs.push(run);
-    else leftOut.push({ where: run.where, why: flaw ?? 'planned differently from the newest run' });
+    const exclusionReason = exclusionReasonOf(run.summary, keepsTainted);
+    if (exclusionReason === null && isSamePlan(newest!.summary, run.summary)) runs.push(run);
+    else leftOut.push({ where: run.where, why: exclusionReason ?? 'planned differently from the newest run' });
   }
   const figures = metricsOf(runs);
-  const moving = figures.filter(({ values }) => new Set(values).size > 1);
-  const changes = moving.map((statistic) => changesIn(statistic, moving.length, stepMin));
-  const steps = changes.flatMap((each) => each.steps).filter(isSignificant);
-  const drifts = changes.flatMap((each) => each.drifts);
+  const varying = figures.filter(({ values }) => new Set(values).size > 1);
+  const changes = varying.map((statistic) => detectChanges(statistic, varying.length, stepMin));
+  const steps = changes.flatMap((metricChanges) => metricChanges.steps).filter(isSignificant);
+  const drifts = changes.flatMap((metricChanges) => metricChanges.drifts);
   return {
     trendVersion: 1,
     scenario: found[0]?.summary.run.scenario ?? '',
     method: METHOD,
-    runs: labeled(runs),
+    runs: labelRuns(runs),
     leftOut,
-    isNewestLeftOut: newest === undefined || newest !== lastOf({ found: ordered, unreadable }),
+    isNewestLeftOut: newest === undefined || newest !== newestRunOf({ found: ordered, unreadable }),
     figures,
     steps: steps.sort((left, right) => right.run - left.run || right.size - left.size).map(({ size: _, ...step }) => step),
     drifts: drifts.sort((left, right) => right.size - left.size).map(({ size: _, ...drift }) => drift),
@@ -217,5 +217,5 @@ export const hasRegressed = (trend: Trend, withinRuns?: number): boolean =>
 export function gateExit(trend: Trend, history: Pick<TrendInit, 'found' | 'unreadable'>, withinRuns: number): ExitName {
   if (hasRegressed(trend, withinRuns)) return 'thresholdFailed';
   if (!trend.isNewestLeftOut) return 'pass';
-  return lastOf(history)?.summary.verdict.exit === 'thresholdFailed' ? 'thresholdFailed' : 'generatorOverloaded';
+  return newestRunOf(history)?.summary.verdict.exit === 'thresholdFailed' ? 'thresholdFailed' : 'generatorOverloaded';
 }

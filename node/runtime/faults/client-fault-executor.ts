@@ -80,13 +80,13 @@ export function createClientFaultExecutor({ clock, pool, scenario }: ClientFault
 
 /** Resolves a fault to a client fault that lists all affected groups. */
 async function resolveClientFault(fault: Fault, scenario: ValidScenario | null): Promise<Result<ClientFault>> {
-  const refuse = (message: string): Result<ClientFault> => fail({ code: 'QUILT_FAULT_REFUSED', message });
+  const reject = (message: string): Result<ClientFault> => fail({ code: 'QUILT_FAULT_REFUSED', message });
   const type = (await loadFaultTypes()).get(fault.type);
   if (type?.actor !== 'callers')
-    return refuse(`this node has no client-side fault type '${fault.type}': use the same release on all nodes`);
+    return reject(`this node has no client-side fault type '${fault.type}': use the same release on all nodes`);
   const options = type.options.safeParse(fault.options);
-  if (!options.success) return refuse(`${fault.type}: ${options.error.issues[0]?.message}`);
-  if (scenario === null) return refuse('this node has no scenario yet');
+  if (!options.success) return reject(`${fault.type}: ${options.error.issues[0]?.message}`);
+  if (scenario === null) return reject('this node has no scenario yet');
   const clientFault = type.toClientFault(options.data);
   const groups = affectedGroups(clientFault, scenario.groups);
   return groups.ok ? ok({ ...clientFault, groups: groups.value }) : groups;

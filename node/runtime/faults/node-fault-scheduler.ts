@@ -30,7 +30,7 @@ export interface NodeFaultSchedulerInit {
   readonly emit: (event: EventDraft) => void;
   readonly note: (note: Note) => void;
   /** Called after each note with the injections that a report would have to show if all nodes died now. */
-  readonly persistInjections?: (plays: readonly Injection[]) => void;
+  readonly persistInjections?: (injections: readonly Injection[]) => void;
 }
 
 export interface FaultSchedulerRun {
@@ -43,7 +43,7 @@ const NO_FAULTS: FaultSchedule = { faults: [], steady: [], steadyOverMs: 0, scou
 /** Debounce delay, because entries from hundreds of nodes arrive together. */
 const DEBOUNCE_MS = 50;
 /** A scout that is still starting may be the missing peer of another scout, or may accept the fault. */
-const REFUSED_MS_MIN = 3000;
+const REJECTION_GRACE_MS = 3000;
 
 export class NodeFaultScheduler {
   readonly #init: NodeFaultSchedulerInit;
@@ -52,11 +52,11 @@ export class NodeFaultScheduler {
   readonly #unhealed = new Set<string>();
   /** Keys of the fault reports and notes already emitted. */
   readonly #emitted = new Set<string>();
-  #direction: DispatcherContext | null = null;
+  #dispatcherContext: DispatcherContext | null = null;
   /** The latest evaluation from the statistics, while this node is the acting coordinator. */
   #evaluation: RecentEvaluations | null = null;
   #isEvaluating = false;
-  #noted: FaultState | null = null;
+  #lastNotedState: FaultState | null = null;
   #obstacle = { text: '', sinceMs: 0 };
   #isPreflighting = false;
   #dueMs = Number.POSITIVE_INFINITY;
@@ -70,7 +70,7 @@ export class NodeFaultScheduler {
   /** Call before the core receives the plan, so that it does not start without the scouts. */
   begin({ schedule = NO_FAULTS, seed, durationMs }: FaultSchedulerRun): void {
     const { state } = this.#init;
-    this.#direction = { state, faultSchedule: schedule, seed, durationMs, heldSinceMs: new Map() };
+    this.#dispatcherContext = { state, faultSchedule: schedule, seed, durationMs, heldSinceMs: new Map() };
     if (schedule !== NO_FAULTS || faultStateOf(state).injections.size > 0) this.#tick();
   }
 
@@ -105,55 +105,55 @@ export class NodeFaultScheduler {
     this.#scheduleTick(DISPATCH_INTERVAL_MS / 2);
     executor.renew(faultLeaseUntilMs(state));
     if (state.config.role === 'scout' && state.chain.manifest !== null) void this.#preflight();
-    if (this.#direction !== null) this.#direct(this.#direction);
-    for (const duty of dueFaultActions(state, this.#assignments, clock.nowMs())) {
-      if (duty.do === 'carry-out') this.#execute(duty.task);
-      else if (duty.do === 'heal') executor.heal(duty.id, duty.why);
-      else this.#reportOutcome(duty.id, duty.outcome, clock.nowMs());
+    if (this.#dispatcherContext !== null) this.#runDispatcher(this.#dispatcherContext);
+    for (const action of dueFaultActions(state, this.#assignments, clock.nowMs())) {
+      if (action.do === 'carry-out') this.#execute(action.task);
+      else if (action.do === 'heal') executor.heal(action.id, action.why);
+      else this.#reportOutcome(action.id, action.outcome, clock.nowMs());
     }
-    this.#note();
+    this.#emitNotes();
   }
 
-  #isNew(key: string): boolean {
+  #markEmitted(key: string): boolean {
     if (this.#emitted.has(key)) return false;
     this.#emitted.add(key);
     return true;
   }
 
-  #emitReport(word: FaultMessage): void {
-    this.#init.emit({ type: 'word', word });
+  #emitReport(message: FaultMessage): void {
+    this.#init.emit({ type: 'word', word: message });
   }
 
-  #direct(direction: DispatcherContext): void {
+  #runDispatcher(context: DispatcherContext): void {
     const { state, clock } = this.#init;
-    if (state.chain.t0SwarmMs === null) this.#holdStart(direction.faultSchedule);
+    if (state.chain.t0SwarmMs === null) this.#updateStartBlocker(context.faultSchedule);
     if (!isActing(state, clock.nowMs())) {
       this.#evaluation = null;
       return;
     }
     for (const { id, node } of exitedOnPurpose(state, this.#swarmNowMs()))
-      if (this.#isNew(`exited ${id} ${node}`)) this.#init.emit({ type: 'node-exited', node });
+      if (this.#markEmitted(`exited ${id} ${node}`)) this.#init.emit({ type: 'node-exited', node });
     if (state.chain.t0SwarmMs === null || state.chain.phase === 'sealed') return;
-    const interval = evaluationInterval(direction.faultSchedule, state.chain.t0SwarmMs, this.#swarmNowMs());
-    const trivial = evaluateWithoutWindows(direction.faultSchedule, interval);
+    const interval = evaluationInterval(context.faultSchedule, state.chain.t0SwarmMs, this.#swarmNowMs());
+    const staticEvaluation = evaluateWithoutWindows(context.faultSchedule, interval);
     // Busy statistics must not delay a fault, so the previous evaluation is used in the meantime.
-    if (trivial !== null || this.#isEvaluating) return this.#dispatch(direction, trivial ?? this.#evaluation);
+    if (staticEvaluation !== null || this.#isEvaluating) return this.#dispatch(context, staticEvaluation ?? this.#evaluation);
     this.#isEvaluating = true;
     this.#init.evaluateRecent(interval, (evaluations) => {
       this.#isEvaluating = false;
       if (this.#isClosed || !isActing(state, clock.nowMs())) return;
       this.#evaluation = evaluations;
-      this.#dispatch(direction, evaluations);
+      this.#dispatch(context, evaluations);
     });
   }
 
-  #dispatch(direction: DispatcherContext, evaluations: RecentEvaluations | null): void {
+  #dispatch(context: DispatcherContext, evaluations: RecentEvaluations | null): void {
     if (evaluations === null) return;
-    for (const word of scheduleFaults(direction, evaluations, this.#swarmNowMs()))
-      if (this.#isNew(`${word.say} ${word.id}`)) this.#emitReport(word);
+    for (const message of scheduleFaults(context, evaluations, this.#swarmNowMs()))
+      if (this.#markEmitted(`${message.say} ${message.id}`)) this.#emitReport(message);
   }
 
-  #holdStart(faultSchedule: FaultSchedule): void {
+  #updateStartBlocker(faultSchedule: FaultSchedule): void {
     const { state, clock, emit } = this.#init;
     const obstacle = startBlockerOf(state, faultSchedule);
     const text = truncateForLog(obstacle?.text ?? '');
@@ -161,27 +161,27 @@ export class NodeFaultScheduler {
       this.#obstacle = { text, sinceMs: clock.nowMs() };
       emit({ type: 'hold', why: obstacle === null ? null : text });
     }
-    const isFinal = obstacle?.isRejection === true && clock.nowMs() - this.#obstacle.sinceMs >= REFUSED_MS_MIN;
+    const isFinal = obstacle?.isRejection === true && clock.nowMs() - this.#obstacle.sinceMs >= REJECTION_GRACE_MS;
     if (isFinal) emit({ type: 'abort-wanted', reason: 'setup-failed', message: text });
   }
 
   /** Runs a scout's preflight check on the most severe round of each fault. Once load is running, the check is not repeated. */
   async #preflight(): Promise<void> {
     const { state, executor, addresses } = this.#init;
-    const book = faultStateOf(state);
-    if (this.#isNew('here')) this.#emitReport({ say: 'here', addresses });
-    if (this.#isPreflighting || (state.chain.phase !== 'claiming' && book.preflightReports.has(state.config.self))) return;
-    const scouts = [...book.addresses.keys()].filter((node) => node !== state.config.self).length;
-    if (!this.#isNew(`answer ${book.planned.size} ${scouts}`)) return;
+    const faultState = faultStateOf(state);
+    if (this.#markEmitted('here')) this.#emitReport({ say: 'here', addresses });
+    if (this.#isPreflighting || (state.chain.phase !== 'claiming' && faultState.preflightReports.has(state.config.self))) return;
+    const scouts = [...faultState.addresses.keys()].filter((node) => node !== state.config.self).length;
+    if (!this.#markEmitted(`answer ${faultState.planned.size} ${scouts}`)) return;
     this.#isPreflighting = true;
     const refusals: PreflightReport['refusals'][number][] = [];
-    for (const [name, rounds] of book.planned) {
+    for (const [name, rounds] of faultState.planned) {
       const fault = rounds.at(-1)?.fault;
       const why = fault !== undefined && isFaultTarget(fault, state.config) ? await executor.preflight(fault, peerContextOf(state)) : null;
       if (why !== null) refusals.push({ name, why: truncateForLog(why) });
     }
     this.#isPreflighting = false;
-    this.#emitReport({ say: 'answer', faults: book.planned.size, scouts, refusals });
+    this.#emitReport({ say: 'answer', faults: faultState.planned.size, scouts, refusals });
   }
 
   #execute(task: FaultTask): void {
@@ -191,7 +191,7 @@ export class NodeFaultScheduler {
     executor.apply(task, (outcome, atMs) => {
       this.#reportOutcome(task.id, outcome, atMs);
       if (outcome.is === 'applied') return;
-      this.#assignments.open.delete(task.id);
+      this.#assignments.activeFaults.delete(task.id);
       this.#unhealed.delete(task.id);
       emit({ type: 'breaking', hasActiveFault: this.#unhealed.size > 0 });
     });
@@ -201,14 +201,14 @@ export class NodeFaultScheduler {
     this.#emitReport({ say: 'done', id, atSwarmMs: Math.round(atMs + this.#init.state.clock.offsetMs), outcome: truncateOutcome(outcome) });
   }
 
-  #note(): void {
+  #emitNotes(): void {
     const { state, note, persistInjections } = this.#init;
-    if (this.#noted === faultStateOf(state)) return;
-    this.#noted = faultStateOf(state);
-    const fresh = injectionsOf(state).flatMap((injection) =>
-      [...injectionEventsOf(injection, this.#swarmNowMs())].filter(([key]) => this.#isNew(key)),
+    if (this.#lastNotedState === faultStateOf(state)) return;
+    this.#lastNotedState = faultStateOf(state);
+    const newEvents = injectionsOf(state).flatMap((injection) =>
+      [...injectionEventsOf(injection, this.#swarmNowMs())].filter(([key]) => this.#markEmitted(key)),
     );
-    for (const [, line] of fresh) note(line);
-    if (fresh.length > 0) persistInjections?.(injectionsOf(state, true));
+    for (const [, eventNote] of newEvents) note(eventNote);
+    if (newEvents.length > 0) persistInjections?.(injectionsOf(state, true));
   }
 }

@@ -25,8 +25,8 @@ export function createSwarmFaultExecutor({
   exitAbruptly,
   pause,
 }: SwarmFaultExecutorInit): FaultExecutor {
-  const waiting = new Map<string, (why: string) => void>();
-  const at = (atMs: number, callback: () => void): (() => void) => clock.after(Math.max(0, atMs - clock.nowMs()), callback);
+  const pendingCancels = new Map<string, (why: string) => void>();
+  const scheduleAt = (atMs: number, callback: () => void): (() => void) => clock.after(Math.max(0, atMs - clock.nowMs()), callback);
   return {
     preflight: (fault, peers) => clientExecutor.preflight(fault, peers),
     apply(task, onOutcome) {
@@ -34,23 +34,23 @@ export function createSwarmFaultExecutor({
       const isPermanent = fault.type === 'lose-node';
       if (!isPermanent && fault.actor !== 'coordinator') return clientExecutor.apply(task, onOutcome);
       if (!isSurvivable(id)) return onOutcome({ is: 'refused', why: 'the other nodes would have no majority' }, clock.nowMs());
-      const cancel = at(task.atMs - REPORT_LEAD_MS, () => {
+      const cancel = scheduleAt(task.atMs - REPORT_LEAD_MS, () => {
         const atMs = clock.nowMs() + REPORT_LEAD_MS;
-        waiting.delete(id);
+        pendingCancels.delete(id);
         onOutcome({ is: 'applied', touched: [] }, atMs);
-        at(isPermanent ? 0 : atMs + fault.forMs, () => onOutcome({ is: 'healed' }, atMs + fault.forMs));
-        at(atMs, () => (isPermanent ? exitAbruptly(fault.name) : pause(fault.forMs)));
+        scheduleAt(isPermanent ? 0 : atMs + fault.forMs, () => onOutcome({ is: 'healed' }, atMs + fault.forMs));
+        scheduleAt(atMs, () => (isPermanent ? exitAbruptly(fault.name) : pause(fault.forMs)));
       });
-      waiting.set(id, (why) => {
+      pendingCancels.set(id, (why) => {
         cancel();
-        waiting.delete(id);
+        pendingCancels.delete(id);
         onOutcome({ is: 'refused', why }, clock.nowMs());
       });
     },
-    heal: (id, why) => (waiting.has(id) ? waiting.get(id)?.(why) : clientExecutor.heal(id, why)),
+    heal: (id, why) => (pendingCancels.has(id) ? pendingCancels.get(id)?.(why) : clientExecutor.heal(id, why)),
     renew: (untilMs) => clientExecutor.renew(untilMs),
     async close() {
-      for (const cancelPending of [...waiting.values()]) cancelPending('this node is leaving');
+      for (const cancelPending of [...pendingCancels.values()]) cancelPending('this node is leaving');
       await clientExecutor.close();
     },
   };

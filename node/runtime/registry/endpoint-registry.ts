@@ -8,12 +8,12 @@ import { BUILTIN_METRICS } from '../../stats/metrics/builtin-metrics.ts';
 /** Sorted by type. */
 export type EndpointRegistry = ReadonlyMap<string, EndpointType<unknown>>;
 
-let loaded: Promise<EndpointRegistry> | null = null;
+let cachedRegistry: Promise<EndpointRegistry> | null = null;
 
 /** Scans once per process. */
 export function loadEndpointTypes(): Promise<EndpointRegistry> {
-  loaded ??= scan('endpoints').then(endpointTypesOf);
-  return loaded;
+  cachedRegistry ??= scan('endpoints').then(endpointTypesOf);
+  return cachedRegistry;
 }
 
 const typeOfFile = (file: string): string => file.replace(/(\/index)?\.ts$/, '');
@@ -63,7 +63,7 @@ export function endpointTypesOf(modules: readonly ScannedModule[]): EndpointRegi
   return new Map([...types].sort(([one], [other]) => (one < other ? -1 : 1)));
 }
 
-const REQUIRED = {
+const REQUIRED_MEMBERS = {
   type: 'string',
   summary: 'string',
   options: 'object',
@@ -75,7 +75,7 @@ const REQUIRED = {
 function validateEndpointType(type: unknown): string[] {
   if (typeof type !== 'object' || type === null) return ['must export `endpointType`'];
   const members = type as Record<string, unknown>;
-  const errors = Object.entries(REQUIRED)
+  const errors = Object.entries(REQUIRED_MEMBERS)
     .filter(([name, kind]) => typeof members[name] !== kind || members[name] === null)
     .map(([name, kind]) => `endpointType.${name} must be a ${kind}`);
   if (!Array.isArray(members.metrics)) errors.push('endpointType.metrics must be a list');
@@ -86,12 +86,12 @@ function validateEndpointType(type: unknown): string[] {
 
 /** Checks that each metric name has the same kind and unit across all types and the built-in metrics. */
 function metricConflicts(types: ReadonlyMap<string, EndpointType<unknown>>): string[] {
-  const known = new Map(BUILTIN_METRICS.map((metric) => [metric.name, { metric, by: 'every run' }]));
+  const declared = new Map(BUILTIN_METRICS.map((metric) => [metric.name, { metric, by: 'every run' }]));
   const conflicts: string[] = [];
   for (const { type, metrics } of types.values()) {
     for (const metric of metrics) {
-      const other = known.get(metric.name);
-      if (other === undefined) known.set(metric.name, { metric, by: type });
+      const other = declared.get(metric.name);
+      if (other === undefined) declared.set(metric.name, { metric, by: type });
       else if (other.metric.kind !== metric.kind || other.metric.unit !== metric.unit) {
         conflicts.push(
           `metric ${metric.name} is a ${metric.kind} in ${metric.unit} for ${type}, but a ${other.metric.kind} in ${other.metric.unit} for ${other.by}`,

@@ -4,12 +4,12 @@
 import { type ScannedModule, scan } from '../../api/registry-scan.ts';
 import type { FaultRegistry, FaultType } from '../../faults/fault.ts';
 
-let loaded: Promise<FaultRegistry> | null = null;
+let cachedRegistry: Promise<FaultRegistry> | null = null;
 
 /** Scans once per process. */
 export function loadFaultTypes(): Promise<FaultRegistry> {
-  loaded ??= scan('faults').then((modules) => new Map(modules.map(entryOf)));
-  return loaded;
+  cachedRegistry ??= scan('faults').then((modules) => new Map(modules.map(entryOf)));
+  return cachedRegistry;
 }
 
 function entryOf({ file, module }: ScannedModule): [string, FaultType] {

@@ -13,4 +13,5 @@ export async function loadMetricSources(): Promise<MetricSource[]> {
   });
 }
 
-export const loadWindowSources = async (): Promise<WindowSource[]> => (await loadMetricSources()).filter((each) => each.kind === 'windows');
+export const loadWindowSources = async (): Promise<WindowSource[]> =>
+  (await loadMetricSources()).filter((source) => source.kind === 'windows');

@@ -55,17 +55,17 @@ export function openBatchLog(path: string, replay: (batch: WindowBatch) => void)
   let sizeBytes = 0;
   let isFolderSynced = false;
 
-  const index = ({ origin }: WindowBatch, recordBytes: number): void => {
-    const known = positions.get(origin) ?? [];
-    positions.set(origin, known);
-    known.push(sizeBytes);
+  const indexBatch = ({ origin }: WindowBatch, recordBytes: number): void => {
+    const originPositions = positions.get(origin) ?? [];
+    positions.set(origin, originPositions);
+    originPositions.push(sizeBytes);
     sizeBytes += recordBytes;
   };
 
   for (let body = readRecord(fd, 0); body !== null; body = readRecord(fd, sizeBytes)) {
     const batch = decodeBatch(body);
     if (batch === null || batch.seq !== (positions.get(batch.origin)?.length ?? 0) + 1) break;
-    index(batch, HEADER_BYTES + body.byteLength);
+    indexBatch(batch, HEADER_BYTES + body.byteLength);
     replay(batch);
   }
   if (fstatSync(fd).size > 0) {
@@ -86,15 +86,15 @@ export function openBatchLog(path: string, replay: (batch: WindowBatch) => void)
       for (const batch of batches) {
         const record = recordOf(batch);
         for (let at = 0; at < record.byteLength; ) at += writeSync(fd, record, at, record.byteLength - at, sizeBytes + at);
-        index(batch, record.byteLength);
+        indexBatch(batch, record.byteLength);
       }
       if (!isFolderSynced) syncFolder();
       await syncData(fd);
     },
     read(origin, first, last) {
-      const wanted = positions.get(origin)?.slice(first - 1, last) ?? [];
-      assert(wanted.length === last - first + 1, `batches ${first} to ${last} of ${origin} are not in the log`);
-      return wanted.map((position) => {
+      const batchPositions = positions.get(origin)?.slice(first - 1, last) ?? [];
+      assert(batchPositions.length === last - first + 1, `batches ${first} to ${last} of ${origin} are not in the log`);
+      return batchPositions.map((position) => {
         const body = readRecord(fd, position);
         if (body === null) throw new Error(`${path} is damaged at byte ${position}`);
         return body;

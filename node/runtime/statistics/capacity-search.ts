@@ -16,8 +16,8 @@ import { advanceSearch, bracketOf, createSearchState, type SearchState } from '.
 import {
   aggregateSecond,
   type CapacityCriteria,
+  type DecodedNodeWindow,
   evaluateInterval,
-  type NodeWindow,
   type SecondAggregationConfig,
 } from '../../results/capacity/seconds.ts';
 import type { CpuSplit, LoadChange, SearchConfig, SearchEndReason, SearchStep, SwarmSecond } from '../../results/capacity/types.ts';
@@ -45,7 +45,7 @@ export interface SearchedSwarm {
 
 export interface SearchProgress {
   /** The scale commands issued since the previous poll. */
-  readonly orders: readonly ScaleCommand[];
+  readonly scaleCommands: readonly ScaleCommand[];
   readonly steps: readonly SearchStep[];
   /** The outcome of the search phase alone. */
   readonly searchEnding: SearchEndReason | null;
@@ -56,7 +56,7 @@ export interface SearchProgress {
 }
 
 /** Every node must receive a command before it takes effect. */
-const AHEAD_MS = 1500;
+const COMMAND_LEAD_MS = 1500;
 /**
  * Users that all start together would keep sending in lockstep, so they start in batches. The count is prime, so that
  * no round think time realigns the batches.
@@ -69,11 +69,11 @@ export const hasSeveralTypes = ({ groups }: SearchPlan): boolean =>
   new Set(groups.filter(({ share }) => share > 0).map(({ type }) => type)).size > 1;
 
 /** Translates target loads into scale commands. */
-function createLoadController({ groups: planned, rules, rampMs }: SearchPlan, submit: (scale: ScaleCommand) => void) {
+function createLoadController({ groups: plannedGroups, rules, rampMs }: SearchPlan, submit: (scale: ScaleCommand) => void) {
   let requestedLoad = rules.from;
   let count = 0;
-  const move = (groups: readonly string[], load: number, sinceT0Ms: number): LoadChange => {
-    const beginMs = sinceT0Ms + AHEAD_MS;
+  const scaleGroups = (groups: readonly string[], load: number, sinceT0Ms: number): LoadChange => {
+    const beginMs = sinceT0Ms + COMMAND_LEAD_MS;
     const batches = rules.isWhole && load > requestedLoad ? Math.min(BATCHES, Math.ceil(load - requestedLoad)) : 1;
     const timeOf = (batch: number): number => Math.round(beginMs + ((batch - 1) * rampMs) / BATCHES);
     for (let batch = 1; batch <= batches; batch++) {
@@ -83,15 +83,15 @@ function createLoadController({ groups: planned, rules, rampMs }: SearchPlan, su
     count += batches * groups.length;
     return { beginS: Math.floor(beginMs / 1000) - 1, fullS: Math.ceil(timeOf(batches) / 1000) };
   };
-  const groupsOf = (type: string): string[] => planned.filter((group) => group.type === type).map(({ name }) => name);
+  const groupsOf = (type: string): string[] => plannedGroups.filter((group) => group.type === type).map(({ name }) => name);
   return {
     count: () => count,
     order(load: number, sinceT0Ms: number): LoadChange {
-      const change = move(['*'], load, sinceT0Ms);
+      const change = scaleGroups(['*'], load, sinceT0Ms);
       requestedLoad = load;
       return change;
     },
-    raise: (type: string, load: number, sinceT0Ms: number): LoadChange => move(groupsOf(type), load, sinceT0Ms),
+    raise: (type: string, load: number, sinceT0Ms: number): LoadChange => scaleGroups(groupsOf(type), load, sinceT0Ms),
   };
 }
 
@@ -101,9 +101,9 @@ export class CapacitySearch {
   readonly #controller: ReturnType<typeof createLoadController>;
   readonly #commands: ScaleCommand[] = [];
   readonly #reachedMs = new Map<NodeId, number>();
-  #windows: NodeWindow[] = [];
+  #windows: DecodedNodeWindow[] = [];
   #hasNewWindows = false;
-  #weighing: CpuProfiling | null = null;
+  #profiling: CpuProfiling | null = null;
   #ending: SearchEndReason | null = null;
   #atS = 0;
 
@@ -140,24 +140,24 @@ export class CapacitySearch {
     const reachedMs = Math.min(nowSwarmMs, ...[...loadNodes].map((node) => this.#reachedMs.get(node) ?? 0));
     const completeMs = Math.max(nowSwarmMs - LAG_MS_MAX, reachedMs);
     for (; this.#ending === null && swarmMs(this.#atS + 1) <= completeMs; this.#atS++)
-      this.#ending = this.#take(aggregateSecond(this.#windows, loadNodes, swarmMs(this.#atS), reading), ports);
+      this.#ending = this.#processSecond(aggregateSecond(this.#windows, loadNodes, swarmMs(this.#atS), reading), ports);
     const { steps, trial, ending: searchEnding } = this.#search;
-    const keptFromMs = swarmMs((this.#weighing ?? trial).change.beginS);
+    const keptFromMs = swarmMs((this.#profiling ?? trial).change.beginS);
     this.#windows = this.#windows.filter(({ window }) => window.startMs + window.durationMs > keptFromMs);
-    const weighed = { isWeighing: this.#weighing !== null, split: this.#weighing?.split ?? null };
-    return { orders: this.#commands.splice(0), steps: [...steps], searchEnding, ...weighed, ending: this.#ending };
+    const profilingStatus = { isWeighing: this.#profiling !== null, split: this.#profiling?.split ?? null };
+    return { scaleCommands: this.#commands.splice(0), steps: [...steps], searchEnding, ...profilingStatus, ending: this.#ending };
   }
 
-  #take(second: SwarmSecond, ports: CpuProfilingPorts): SearchEndReason | null {
+  #processSecond(second: SwarmSecond, ports: CpuProfilingPorts): SearchEndReason | null {
     const { rules, groups } = this.#plan;
-    if (this.#weighing === null) {
+    if (this.#profiling === null) {
       const search = this.#search;
       advanceSearch(search, this.#atS, second, ports);
       const { carries } = bracketOf(search.steps);
       if (search.ending !== 'done' || carries === null || !hasSeveralTypes(this.#plan)) return search.ending;
-      const loaded = groups.filter(({ share }) => share > 0);
-      this.#weighing = startCpuProfiling(rules, loaded, carries.load, ports);
-    } else advanceCpuProfiling(this.#weighing, this.#atS, second, ports);
-    return this.#weighing.split === null ? null : 'done';
+      const activeGroups = groups.filter(({ share }) => share > 0);
+      this.#profiling = startCpuProfiling(rules, activeGroups, carries.load, ports);
+    } else advanceCpuProfiling(this.#profiling, this.#atS, second, ports);
+    return this.#profiling.split === null ? null : 'done';
   }
 }

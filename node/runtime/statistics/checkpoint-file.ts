@@ -46,7 +46,7 @@ export interface Checkpoint {
 }
 
 /** Hashes samples spread over the first `bytes`, including both ends. Detects a different file, but not every changed byte. */
-export function fingerprintOf(path: string, bytes: number): string {
+export function fileFingerprintOf(path: string, bytes: number): string {
   const hash = createHash('sha256');
   const sample = Buffer.alloc(Math.min(bytes, SAMPLE_BYTES));
   const fd = openSync(path, 'r');
@@ -93,7 +93,7 @@ class StateReader extends DefaultDeserializer {
   }
 }
 
-const firstLine = (program: string): Buffer => Buffer.from(`quilt-swarm checkpoint ${CHECKPOINT_VERSION} ${program}\n`);
+const headerLine = (program: string): Buffer => Buffer.from(`quilt-swarm checkpoint ${CHECKPOINT_VERSION} ${program}\n`);
 
 function uint32Bytes(value: number): Buffer {
   const bytes = Buffer.alloc(WORD_BYTES);
@@ -101,7 +101,7 @@ function uint32Bytes(value: number): Buffer {
   return bytes;
 }
 
-function sectionOf(value: unknown): Uint8Array[] {
+function encodeSection(value: unknown): Uint8Array[] {
   const writer = new StateWriter();
   writer.writeHeader();
   writer.writeValue(value);
@@ -109,15 +109,15 @@ function sectionOf(value: unknown): Uint8Array[] {
   return [uint32Bytes(state.length), state, ...writer.arrays];
 }
 
-function* partsOf(program: string, checkpoint: Checkpoint): Generator<Uint8Array> {
+function* serializeCheckpoint(program: string, checkpoint: Checkpoint): Generator<Uint8Array> {
   const { fold } = checkpoint;
   const timeline = { ...fold.aggregate.timeline, points: new Map(), unjoined: [] };
-  yield firstLine(program);
-  yield* sectionOf({ ...checkpoint, fold: { ...fold, aggregate: { ...fold.aggregate, timeline } } });
-  for (const entry of fold.aggregate.timeline.points) yield* sectionOf(entry);
+  yield headerLine(program);
+  yield* encodeSection({ ...checkpoint, fold: { ...fold, aggregate: { ...fold.aggregate, timeline } } });
+  for (const entry of fold.aggregate.timeline.points) yield* encodeSection(entry);
 }
 
-function* sectionsIn(bytes: Buffer): Generator<unknown> {
+function* readSections(bytes: Buffer): Generator<unknown> {
   for (let at = 0; at < bytes.length; ) {
     const arraysAt = at + WORD_BYTES + bytes.readUInt32BE(at);
     const reader = new StateReader(bytes.subarray(at + WORD_BYTES, arraysAt), bytes.subarray(arraysAt));
@@ -128,31 +128,31 @@ function* sectionsIn(bytes: Buffer): Generator<unknown> {
 }
 
 function* chunksOf(parts: Iterable<Uint8Array>): Generator<Uint8Array> {
-  const waiting: Uint8Array[] = [];
+  const buffered: Uint8Array[] = [];
   let bytes = 0;
   for (const part of parts) {
-    waiting.push(part);
+    buffered.push(part);
     bytes += part.length;
     if (bytes < CHUNK_BYTES) continue;
-    yield Buffer.concat(waiting.splice(0));
+    yield Buffer.concat(buffered.splice(0));
     bytes = 0;
   }
-  if (bytes > 0) yield Buffer.concat(waiting);
+  if (bytes > 0) yield Buffer.concat(buffered);
 }
 
 /** Throws before the disk fills up, because even a briefly full disk would end the run. */
-async function* contentOf(parts: Iterable<Uint8Array>, folder: string): AsyncGenerator<Uint8Array> {
+async function* checksummedChunks(parts: Iterable<Uint8Array>, folder: string): AsyncGenerator<Uint8Array> {
   const { blocks, bavail, bsize } = await statfs(folder);
-  let sum = 0;
+  let checksum = 0;
   let bytes = 0;
   for (const chunk of chunksOf(parts)) {
     bytes += chunk.length;
     // Some file systems report no size.
     if (blocks > 0 && bytes > (bavail * bsize) / 2) throw new Error('it would use more than half of the free disk space');
-    sum = crc32(chunk, sum);
+    checksum = crc32(chunk, checksum);
     yield chunk;
   }
-  yield uint32Bytes(sum);
+  yield uint32Bytes(checksum);
 }
 
 /**
@@ -160,13 +160,13 @@ async function* contentOf(parts: Iterable<Uint8Array>, folder: string): AsyncGen
  * incrementally, and must not change until the write completes.
  */
 export async function writeCheckpoint(path: string, program: string, checkpoint: Checkpoint, { isGoingOn = false } = {}): Promise<void> {
-  const parts = partsOf(program, checkpoint);
-  const draft = join(dirname(path), `.${basename(path)}.part`);
+  const parts = serializeCheckpoint(program, checkpoint);
+  const tempPath = join(dirname(path), `.${basename(path)}.part`);
   try {
-    await writeFile(draft, contentOf(isGoingOn ? [...parts] : parts, dirname(path)), { mode: 0o600 });
-    await rename(draft, path);
+    await writeFile(tempPath, checksummedChunks(isGoingOn ? [...parts] : parts, dirname(path)), { mode: 0o600 });
+    await rename(tempPath, path);
   } finally {
-    await rm(draft, { force: true });
+    await rm(tempPath, { force: true });
   }
 }
 
@@ -177,9 +177,9 @@ export function readCheckpoint(path: string, program: string): Result<Checkpoint
     const file = readFileSync(path);
     const body = file.subarray(0, -WORD_BYTES);
     if (!uint32Bytes(crc32(body)).equals(file.subarray(body.length))) return unusableCheckpoint('it is damaged');
-    const line = firstLine(program);
+    const line = headerLine(program);
     if (!line.equals(body.subarray(0, line.length))) return unusableCheckpoint('it was written by another version of the program');
-    const [checkpoint, ...points] = [...sectionsIn(body.subarray(line.length))] as [Checkpoint, ...[number, TimelinePoint][]];
+    const [checkpoint, ...points] = [...readSections(body.subarray(line.length))] as [Checkpoint, ...[number, TimelinePoint][]];
     checkpoint.fold.aggregate.timeline.points = new Map(points);
     return ok(checkpoint);
   } catch (error) {

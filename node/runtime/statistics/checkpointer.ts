@@ -20,7 +20,7 @@ import type { Window } from '../../stats/stats-types.ts';
 import type { RuntimeClock, RuntimeLog } from '../dependencies.ts';
 import { loadWindowSources } from '../registry/metric-registry.ts';
 import { RUN_FILES, type RunFolder } from '../run-folder.ts';
-import { CHECKPOINT_WINDOWS_MIN, fingerprintOf, writeCheckpoint } from './checkpoint-file.ts';
+import { CHECKPOINT_WINDOWS_MIN, fileFingerprintOf, writeCheckpoint } from './checkpoint-file.ts';
 
 export interface CheckpointerInit {
   readonly clock: Pick<RuntimeClock, 'nowMs'>;
@@ -35,7 +35,7 @@ export interface CheckpointerInit {
 }
 
 /** Windows between two checkpoints, as a multiple of the minimum: five minutes of 700 nodes. A report may have to aggregate this many. */
-const SPACING = 10;
+const CHECKPOINT_INTERVAL_FACTOR = 10;
 /**
  * Capturing the state blocks the statistics host, for longer as the run grows. Longer stalls would delay
  * acknowledgments and thresholds.
@@ -49,38 +49,38 @@ export class Checkpointer {
   readonly #windowsMin: number;
   readonly #windowsPath: string;
   /** Null if there will be no checkpoint. */
-  #fold: RunAggregation | null;
+  #aggregation: RunAggregation | null;
   #loading: Promise<void> | null = null;
   #notifyWatchers: OnWindow | null = null;
   /** Windows buffered until the watchers are loaded. */
-  #waiting: [NodeId, Window][] = [];
+  #bufferedWindows: [NodeId, Window][] = [];
   #writing: Promise<void> | null = null;
   #dueAtWindows: number;
 
   constructor(init: CheckpointerInit) {
     this.#init = init;
     this.#windowsMin = init.windowsMin ?? CHECKPOINT_WINDOWS_MIN;
-    this.#dueAtWindows = SPACING * this.#windowsMin;
+    this.#dueAtWindows = CHECKPOINT_INTERVAL_FACTOR * this.#windowsMin;
     this.#windowsPath = join(init.runFolder.path, RUN_FILES.windows);
     // Windows that an earlier process left in the file are missing from the aggregate.
-    this.#fold = this.#fileBytes() === 0 ? createRunAggregation(init.aggregate) : null;
+    this.#aggregation = this.#fileBytes() === 0 ? createRunAggregation(init.aggregate) : null;
   }
 
   /** Returns whether a burst of windows can be added. */
   isReady(): boolean {
     void this.prepare();
-    return this.#fold === null || this.#notifyWatchers !== null;
+    return this.#aggregation === null || this.#notifyWatchers !== null;
   }
 
   /** Decides whether to keep a checkpoint, once the plan is known. Await it before adding a burst of windows. */
   prepare(): Promise<void> | null {
-    const aggregation = this.#fold;
+    const aggregation = this.#aggregation;
     if (aggregation === null || this.#loading !== null) return this.#loading;
     const planned = this.#init.windowsPlanned();
     if (planned === null) return null;
     if (planned < this.#windowsMin) this.abandon();
     else
-      this.#loading = this.#watch(aggregation).catch((error) => {
+      this.#loading = this.#loadWatchers(aggregation).catch((error) => {
         this.abandon();
         this.#warn(error);
       });
@@ -90,39 +90,39 @@ export class Checkpointer {
   /** Call immediately after the aggregate has absorbed the window. */
   add(node: NodeId, window: Window): void {
     void this.prepare();
-    if (this.#fold === null) return;
-    const counted = collectWindowData(this.#fold, node, window, ANY_TIME);
+    if (this.#aggregation === null) return;
+    const counted = collectWindowData(this.#aggregation, node, window, ANY_TIME);
     if (this.#notifyWatchers !== null) this.#notifyWatchers(node, counted);
-    else if (this.#waiting.push([node, counted]) > this.#windowsMin) this.abandon();
+    else if (this.#bufferedWindows.push([node, counted]) > this.#windowsMin) this.abandon();
   }
 
   /** Returns null if checkpointing was abandoned. */
-  async fold(): Promise<RunAggregation | null> {
+  async aggregation(): Promise<RunAggregation | null> {
     await this.#loading;
-    return this.#notifyWatchers === null ? null : this.#fold;
+    return this.#notifyWatchers === null ? null : this.#aggregation;
   }
 
   addUnreadable(): void {
-    if (this.#fold !== null) this.#fold.flaws.unreadable += 1;
+    if (this.#aggregation !== null) this.#aggregation.flaws.unreadable += 1;
   }
 
   /** Abandons checkpointing. Also used when the aggregate no longer corresponds to windows.bin. */
   abandon(): void {
-    this.#fold = null;
-    this.#waiting = [];
+    this.#aggregation = null;
+    this.#bufferedWindows = [];
   }
 
   /** Every added window must already be appended to the run folder. Never rejects. */
   async writeIfDue(): Promise<void> {
-    if (this.#fold === null || this.#writing !== null || this.#fold.windows < this.#dueAtWindows) return;
+    if (this.#aggregation === null || this.#writing !== null || this.#aggregation.windows < this.#dueAtWindows) return;
     const { clock, log } = this.#init;
-    const { windows, aggregate } = this.#fold;
+    const { windows, aggregate } = this.#aggregation;
     if (aggregate.timeline.points.values().reduce((sum, { cells }) => sum + cells.size, 0) > CELLS_MAX) return;
     const beganMs = clock.nowMs();
     this.#writing = this.#write(RUN_FILES.localCheckpoint);
     const stallMs = Math.round(clock.nowMs() - beganMs);
     const isTooSlow = stallMs > STALL_MS_MAX;
-    this.#dueAtWindows = isTooSlow ? Number.POSITIVE_INFINITY : windows + SPACING * this.#windowsMin;
+    this.#dueAtWindows = isTooSlow ? Number.POSITIVE_INFINITY : windows + CHECKPOINT_INTERVAL_FACTOR * this.#windowsMin;
     log.info({ windows, stallMs }, isTooSlow ? 'checkpoint; no more until the end' : 'checkpoint');
     await this.#writing;
     this.#writing = null;
@@ -135,24 +135,24 @@ export class Checkpointer {
     await this.#write(RUN_FILES.checkpoint);
   }
 
-  async #watch(aggregation: RunAggregation): Promise<void> {
+  async #loadWatchers(aggregation: RunAggregation): Promise<void> {
     const notifyWatchers = startWatchers(aggregation, await loadWindowSources());
-    for (const [node, window] of this.#waiting.splice(0)) notifyWatchers(node, window);
+    for (const [node, window] of this.#bufferedWindows.splice(0)) notifyWatchers(node, window);
     this.#notifyWatchers = notifyWatchers;
   }
 
   async #write(name: string): Promise<void> {
-    if (this.#fold === null || this.#notifyWatchers === null || this.#fold.windows < this.#windowsMin) return;
+    if (this.#aggregation === null || this.#notifyWatchers === null || this.#aggregation.windows < this.#windowsMin) return;
     const { runFolder, version } = this.#init;
     try {
       runFolder.flush();
       const coveredBytes = this.#fileBytes();
-      const fingerprint = fingerprintOf(this.#windowsPath, coveredBytes);
+      const fingerprint = fileFingerprintOf(this.#windowsPath, coveredBytes);
       const isGoingOn = name === RUN_FILES.localCheckpoint;
       await writeCheckpoint(
         join(runFolder.path, name),
         version,
-        { fold: toStoredAggregation(this.#fold), coveredBytes, fingerprint },
+        { fold: toStoredAggregation(this.#aggregation), coveredBytes, fingerprint },
         { isGoingOn },
       );
       if (!isGoingOn) await rm(join(runFolder.path, RUN_FILES.localCheckpoint), { force: true });

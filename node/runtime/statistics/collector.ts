@@ -40,7 +40,7 @@ import { type LoadedRun, runMetricsOf } from '../load-run.ts';
 import { RUN_FILES, type RunFolder, readWindows, replaceFile } from '../run-folder.ts';
 import { Checkpointer } from './checkpointer.ts';
 import { isClaimWinner } from './claim-winner.ts';
-import { dashboardFacts, plannedOf, summaryFacts } from './run-facts.ts';
+import { createPlannedAt, dashboardFacts, summaryFacts } from './run-facts.ts';
 
 export interface AbortRequest {
   readonly type: 'abort-wanted';
@@ -76,7 +76,7 @@ export interface CollectorInit {
   readonly note: (note: Note) => void;
   readonly onAbortWanted: (abort: AbortRequest) => void;
   /** For tests. */
-  readonly refoldWindowsMax?: number;
+  readonly reaggregateWindowsMax?: number;
 }
 
 export interface RunReport {
@@ -148,10 +148,10 @@ const WINDOW_MS = 1000;
 /** Thresholds are meaningless during the first moments of load. */
 const EVALUATE_FROM_MS = 2000;
 /** Time for a new coordinator to receive the windows that were in transit to its predecessor. */
-const GATHER_MS = 5000;
+const TAKEOVER_DELAY_MS = 5000;
 /** Writing a report yields at this interval, so that the thread can serve other requests. */
 const WORK_MS_MAX = 300;
-const BREAK_MS = 50;
+const YIELD_MS = 50;
 /** Beyond this, windows are aggregated even if their node or the scenario is unknown. They are then attributed to no region. */
 const WAITING_BYTES_MAX = 64 * 1024 * 1024;
 /** Reaggregating this many windows takes a minute, while the whole swarm waits for the verdict. A larger run is tainted instead. */
@@ -170,9 +170,9 @@ export class Collector {
   #hasEvaluated = false;
   #windowsStored = 0;
   #labelSelectors: readonly LabelSelector[] | null = null;
-  #placeMetrics: ReadonlySet<string> | null = null;
+  #locationMetrics: ReadonlySet<string> | null = null;
   readonly #breaches = createBreaches();
-  #acting: { readonly term: number; readonly sinceMs: number; hasFound: boolean } | null = null;
+  #acting: { readonly term: number; readonly sinceMs: number; hasEvaluatedThresholds: boolean } | null = null;
   #cancelTimer: () => void = () => {};
 
   constructor(init: CollectorInit) {
@@ -184,7 +184,7 @@ export class Collector {
   }
 
   #createAggregate(): Aggregate {
-    return createAggregate({ isWinner: this.#isWinner, isScout: this.#isScout, places: this.#places });
+    return createAggregate({ isWinner: this.#isWinner, isScout: this.#isScout, places: this.#locationRules });
   }
 
   #windowsPlanned(): number | null {
@@ -206,12 +206,12 @@ export class Collector {
   readonly #isScout = (node: NodeId): boolean => this.#init.state.facts.hellos.get(node)?.body.role === 'scout';
 
   /** Windows wait until their node's labels and the scenario's metrics are known. */
-  readonly #places: LocationRules = {
+  readonly #locationRules: LocationRules = {
     labelsOf: (node) => this.#init.state.facts.hellos.get(node)?.body.capabilities.labels ?? {},
     isKept: (metric) => {
       const run = this.#init.run();
-      if (run !== null) this.#placeMetrics ??= new Set(locationMetrics(run.types));
-      return this.#placeMetrics?.has(metric) ?? false;
+      if (run !== null) this.#locationMetrics ??= new Set(locationMetrics(run.types));
+      return this.#locationMetrics?.has(metric) ?? false;
     },
     selectors: () => {
       const run = this.#init.run();
@@ -233,15 +233,15 @@ export class Collector {
 
   /** A group is skipped entirely if any of its windows was already counted. */
   add(groups: readonly WindowGroup[]): void {
-    const due: WindowGroup[] = [];
+    const ready: WindowGroup[] = [];
     for (const group of groups) {
-      if (this.#canAggregate(group)) due.push(group);
+      if (this.#canAggregate(group)) ready.push(group);
       else {
         this.#waiting.push(group);
         for (const { frame } of group) this.#waitingBytes += frame.payload.length;
       }
     }
-    this.#aggregateGroups(due);
+    this.#aggregateGroups(ready);
     if (this.#waitingBytes > WAITING_BYTES_MAX && !this.#isWriting) this.#aggregateGroups(this.#takeWaiting());
   }
 
@@ -268,10 +268,11 @@ export class Collector {
       const [decoded] = completeGroups(group, { onUnreadable: (window) => this.#storeUnreadable(window) });
       // A malicious node could mark an unmerged window as merged.
       if (decoded?.length !== group.length) continue;
-      for (const each of decoded) {
-        if (addWindowToAggregate(this.#aggregate, each.node, each.window) === 'absorbed') this.#checkpointer.add(each.node, each.window);
-        this.#store(each);
-        counted.push(each);
+      for (const decodedWindow of decoded) {
+        if (addWindowToAggregate(this.#aggregate, decodedWindow.node, decodedWindow.window) === 'absorbed')
+          this.#checkpointer.add(decodedWindow.node, decodedWindow.window);
+        this.#store(decodedWindow);
+        counted.push(decodedWindow);
       }
     }
     if (counted.length > 0) this.#init.onCounted(counted);
@@ -290,8 +291,8 @@ export class Collector {
 
   /** Rebuilds the aggregate when a claim turns out to have another owner (P3). Returns false if the run is too large. */
   #reaggregate(): boolean {
-    const { runFolder, refoldWindowsMax = REAGGREGATE_WINDOWS_MAX } = this.#init;
-    if (this.#windowsStored > refoldWindowsMax) return false;
+    const { runFolder, reaggregateWindowsMax = REAGGREGATE_WINDOWS_MAX } = this.#init;
+    if (this.#windowsStored > reaggregateWindowsMax) return false;
     this.#checkpointer.abandon();
     this.#aggregate = this.#createAggregate();
     runFolder.flush();
@@ -300,7 +301,7 @@ export class Collector {
     return true;
   }
 
-  #evaluation(run: LoadedRun): ThresholdContext {
+  #thresholdContext(run: LoadedRun): ThresholdContext {
     const { t0SwarmMs } = this.#init.state.chain;
     // Count time only up to the newest window. Seconds without data yet would lower every rate.
     const elapsedMs = t0SwarmMs === null ? 0 : Math.max(0, this.#aggregate.newestStartMs + WINDOW_MS - t0SwarmMs);
@@ -321,7 +322,7 @@ export class Collector {
     const term = actingTerm();
     if (term === null) return;
     if (term !== this.#acting?.term) {
-      this.#acting = { term, sinceMs: clock.nowMs() - EVALUATE_MS, hasFound: false };
+      this.#acting = { term, sinceMs: clock.nowMs() - EVALUATE_MS, hasEvaluatedThresholds: false };
       this.#breaches.clear();
     }
     this.#checkLimits(run);
@@ -336,12 +337,12 @@ export class Collector {
     }
     if (state.chain.phase !== 'running') return;
     const { thresholds } = run.scenario;
-    const facts = this.#evaluation(run);
+    const facts = this.#thresholdContext(run);
     if (facts.elapsedMs < EVALUATE_FROM_MS) return;
     this.#noteThresholds(evaluateSettled(this.#aggregate, thresholds, facts));
-    const crossed = abortingThreshold(this.#aggregate, thresholds, facts);
-    if (crossed === null) return;
-    const { selector, expression, observed, limit, unit } = crossed;
+    const breached = abortingThreshold(this.#aggregate, thresholds, facts);
+    if (breached === null) return;
+    const { selector, expression, observed, limit, unit } = breached;
     const message = `${selector} ${expression}, observed ${formatMeasured(observed ?? 0, limit, unit)}`;
     onAbortWanted({ type: 'abort-wanted', reason: 'aborted-by-threshold', message });
   }
@@ -353,10 +354,10 @@ export class Collector {
     const acting = this.#acting;
     assert(acting !== null, 'only the acting coordinator notes thresholds');
     const isSuccessor = acting.sinceMs > t0Ms + EVALUATE_MS;
-    if (isSuccessor && nowMs < acting.sinceMs + GATHER_MS) return;
-    if (isSuccessor && !acting.hasFound) for (const found of noteMetAfterTakeover(results)) note(found);
-    acting.hasFound = true;
-    for (const changed of noteBreaches(this.#breaches, results, nowMs)) note(changed);
+    if (isSuccessor && nowMs < acting.sinceMs + TAKEOVER_DELAY_MS) return;
+    if (isSuccessor && !acting.hasEvaluatedThresholds) for (const recoveryNote of noteMetAfterTakeover(results)) note(recoveryNote);
+    acting.hasEvaluatedThresholds = true;
+    for (const breachNote of noteBreaches(this.#breaches, results, nowMs)) note(breachNote);
   }
 
   /**
@@ -364,16 +365,16 @@ export class Collector {
    * resolves, because nothing waits for it. Windows that arrive meanwhile are held back, so that all files agree.
    */
   evaluateRun(request: EvaluationRequest): Promise<RunEvaluation> {
-    const written = this.#writing.then(() => this.#write(request));
-    const finished = written
+    const result = this.#writing.then(() => this.#write(request));
+    const checkpointed = result
       .then(() => this.#init.clock.turn())
       .then(() => this.#checkpointer.finish())
       .finally(() => {
         this.#isWriting = false;
         this.aggregateWaiting();
       });
-    this.#writing = Promise.allSettled([finished]);
-    return written;
+    this.#writing = Promise.allSettled([checkpointed]);
+    return result;
   }
 
   async #write({ reason, message, missing, madeAloneBy, sealedExit, notes, lostAtMs }: EvaluationRequest): Promise<RunEvaluation> {
@@ -385,10 +386,10 @@ export class Collector {
     this.#isWriting = true;
     const hasMisjudgedClaims = hasStaleClaims(this.#aggregate, this.#isWinner) && !this.#reaggregate();
     const aggregate = this.#aggregate;
-    const ended = { version, wallMs: clock.wallMs(), end: reason, endMessage: message, files: runFileList(runFolder.path) };
-    const gaps = madeAloneBy === undefined ? missing : this.#missingOfOthers();
+    const endFacts = { version, wallMs: clock.wallMs(), end: reason, endMessage: message, files: runFileList(runFolder.path) };
+    const gaps = madeAloneBy === undefined ? missing : this.#missingWindowsOfOthers();
     const facts = {
-      ...summaryFacts({ state, run, aggregate, ...ended, missing: gaps, notes, lostAtMs }),
+      ...summaryFacts({ state, run, aggregate, ...endFacts, missing: gaps, notes, lostAtMs }),
       ...(madeAloneBy !== undefined && { madeAloneBy }),
       ...(hasMisjudgedClaims && { hasMisjudgedClaims }),
     };
@@ -404,7 +405,7 @@ export class Collector {
     if (t0SwarmMs !== null) {
       // The timeline of a long run takes seconds, so it is computed only once.
       runFolder.writeTimeline(
-        analysis?.timeline ?? (await runWithYields(clock, timelineInSteps(aggregate, t0SwarmMs, {}, plannedOf(state, run)))),
+        analysis?.timeline ?? (await runWithYields(clock, timelineInSteps(aggregate, t0SwarmMs, {}, createPlannedAt(state, run)))),
       );
       runFolder.writeHeat(analysis?.heat ?? heatColumns(aggregate, latencyMetrics(run.types), t0SwarmMs));
     }
@@ -414,10 +415,16 @@ export class Collector {
   /** A failure here must not prevent the verdict. */
   async #writeAnalysis({ bundle }: LoadedRun, facts: SummaryFacts, summary: Summary): Promise<Analysis | null> {
     const { analyze, runFolder, log } = this.#init;
-    const fold = await this.#checkpointer.fold();
-    if (fold === null || analyze === undefined) return null;
+    const aggregation = await this.#checkpointer.aggregation();
+    if (aggregation === null || analyze === undefined) return null;
     try {
-      const analysis = await analyze({ fold, facts, summary, secrets: secretValuesOf(bundle.variables), folder: runFolder.path });
+      const analysis = await analyze({
+        fold: aggregation,
+        facts,
+        summary,
+        secrets: secretValuesOf(bundle.variables),
+        folder: runFolder.path,
+      });
       replaceFile(join(runFolder.path, RUN_FILES.servedAnalysis), JSON.stringify(analysis));
       return analysis;
     } catch (error) {
@@ -431,7 +438,7 @@ export class Collector {
     return nodes.every(({ node, windows }) => (this.#aggregate.nodes.get(node)?.windows ?? 0) === windows);
   }
 
-  #missingOfOthers(): MissingWindows[] {
+  #missingWindowsOfOthers(): MissingWindows[] {
     const { chain, config, facts } = this.#init.state;
     // A finished node has reported its last window, so the summary already knows exactly what is missing.
     const others = [...chain.roster.values()].filter(({ node, role }) => role === 'load' && node !== config.self && !facts.done.has(node));
@@ -442,13 +449,13 @@ export class Collector {
   }
 
   views(): LiveViews {
-    return { board: this.#dashboard(), live: this.#live() };
+    return { board: this.#dashboard(), live: this.#liveFacts() };
   }
 
   #dashboard(): DashboardView {
     const { state, clock } = this.#init;
     const run = this.#init.run();
-    const thresholds = run === null ? [] : evaluateSettled(this.#aggregate, run.scenario.thresholds, this.#evaluation(run));
+    const thresholds = run === null ? [] : evaluateSettled(this.#aggregate, run.scenario.thresholds, this.#thresholdContext(run));
     return dashboardView(
       this.#aggregate,
       dashboardFacts(state, run, this.#aggregate, thresholds, clock.nowMs()),
@@ -456,33 +463,33 @@ export class Collector {
     );
   }
 
-  #live(): LiveFacts {
+  #liveFacts(): LiveFacts {
     const run = this.#init.run();
     const { nodes, newestStartMs } = this.#aggregate;
     const health = new Map<NodeId, NodeHealth>();
-    for (const [node, fold] of nodes) {
-      if (fold.health === null) continue;
-      const { cpuCores, memoryMb, loopDelayMsMax: loopDelayMs, latenessMsP99: latenessMs, tainted } = fold.health;
-      const active = [...fold.load.values()].reduce((sum, load) => sum + load.active, 0);
-      const windowLast = highestNumber(fold.numbers);
+    for (const [node, aggregation] of nodes) {
+      if (aggregation.health === null) continue;
+      const { cpuCores, memoryMb, loopDelayMsMax: loopDelayMs, latenessMsP99: latenessMs, tainted } = aggregation.health;
+      const active = [...aggregation.load.values()].reduce((sum, load) => sum + load.active, 0);
+      const windowLast = highestNumber(aggregation.numbers);
       health.set(node, {
         active,
-        started: fold.started,
-        failed: fold.failed,
-        errors: fold.errorsTarget,
+        started: aggregation.started,
+        failed: aggregation.failed,
+        errors: aggregation.errorsTarget,
         cpuCores,
         memoryMb,
         loopDelayMs,
         latenessMs,
         tainted,
         windowLast,
-        behindMs: newestStartMs - fold.newestStartMs,
+        behindMs: newestStartMs - aggregation.newestStartMs,
       });
     }
     if (run === null) return { health, thresholds: [], latencyByPlace: [] };
     return {
       health,
-      thresholds: evaluateThresholds(this.#aggregate, run.scenario.thresholds, this.#evaluation(run)),
+      thresholds: evaluateThresholds(this.#aggregate, run.scenario.thresholds, this.#thresholdContext(run)),
       latencyByPlace: locationLatencies(this.#aggregate.places, latencyMetrics(run.types)),
     };
   }
@@ -495,7 +502,7 @@ export class Collector {
     const isRunning = this.#init.state.chain.phase === 'running';
     const interval = { fromMs, ...(isRunning ? { untilMs: completeUntilMs(this.#aggregate, t0SwarmMs) } : {}) };
     const heat = heatColumns(this.#aggregate, latencyMetrics(run.types), t0SwarmMs, interval);
-    return { timeline: timelineReport(this.#aggregate, t0SwarmMs, interval, plannedOf(this.#init.state, run)), heat };
+    return { timeline: timelineReport(this.#aggregate, t0SwarmMs, interval, createPlannedAt(this.#init.state, run)), heat };
   }
 
   /** Waits for any report that is being written. */
@@ -507,12 +514,12 @@ export class Collector {
 }
 
 async function runWithYields<T>(clock: RuntimeClock, steps: Generator<void, T>): Promise<T> {
-  for (let restedMs = clock.nowMs(); ; ) {
+  for (let lastYieldMs = clock.nowMs(); ; ) {
     const step = steps.next();
     if (step.done) return step.value;
-    if (clock.nowMs() - restedMs < WORK_MS_MAX) continue;
-    await new Promise<void>((resolve) => void clock.after(BREAK_MS, resolve));
-    restedMs = clock.nowMs();
+    if (clock.nowMs() - lastYieldMs < WORK_MS_MAX) continue;
+    await new Promise<void>((resolve) => void clock.after(YIELD_MS, resolve));
+    lastYieldMs = clock.nowMs();
   }
 }
 

@@ -52,14 +52,14 @@ export class OutputFiles {
     const run = this.#init.run();
     if (run !== null) this.#declarations ??= declarationsOf(run);
     this.#wallMinusSwarmMs ??= clock.wallMs() - (clock.nowMs() + state.clock.offsetMs);
-    const merged = {
+    const outputWindow = {
       source: sourceOf(state, node, state.facts.hellos.get(node)?.body.capabilities.labels ?? {}),
       run: run?.manifest.runId ?? '',
       window,
       startWallMs: window.startMs + this.#wallMinusSwarmMs,
       declarations: this.#declarations ?? new Map(),
     };
-    for (const { output } of this.#files) output(merged);
+    for (const { output } of this.#files) output(outputWindow);
   }
 
   /** Adds the windows that the files lack. Returns false if that exceeds COMPLETE_MS_MAX. */

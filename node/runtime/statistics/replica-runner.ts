@@ -4,7 +4,7 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { decodeDelivery, encodeBatches, encodeDelivery } from '../../core/codec/delivery-codec.ts';
-import type { DeliveryView, WindowGroup } from '../../core/delivery/messages.ts';
+import type { DeliveryView, ProvenWindowGroup } from '../../core/delivery/messages.ts';
 import { applyBatch, createReplica, type ReplicaEvent, stepReplica } from '../../core/delivery/replica.ts';
 import type { Offense, ReplicaConfig, ReplicaEffects, ReplicaState } from '../../core/delivery/replica-state.ts';
 import { createStatusTracker, takeStatus } from '../../core/delivery/status.ts';
@@ -56,7 +56,7 @@ export interface ReplicaRunnerInit extends ReplicaConfig {
   readonly folder: string;
   readonly clock: Pick<RuntimeClock, 'nowMs' | 'after'>;
   /** Receives each counted group once. After a restart, the groups from the log come first. */
-  readonly count: (groups: readonly WindowGroup[]) => void;
+  readonly count: (groups: readonly ProvenWindowGroup[]) => void;
   /** Returns whether `count` can process the whole log of an earlier incarnation without buffering it in memory. */
   readonly isReady: () => boolean;
   readonly onOffense: (offense: Offense) => void;
@@ -135,7 +135,7 @@ export class ReplicaRunner {
     this.#init.post({ type: 'failed', message: `the batch log ${this.#path} failed: ${(error as Error).message}` });
   }
 
-  #count(groups: readonly WindowGroup[]): void {
+  #count(groups: readonly ProvenWindowGroup[]): void {
     for (const group of groups) for (const { node } of group) this.#tracker.changed.add(node);
     if (groups.length > 0) this.#init.count(groups);
   }

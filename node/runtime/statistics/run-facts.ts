@@ -5,7 +5,7 @@ import { secretValuesOf } from '../../base/secrets.ts';
 import { canRun } from '../../core/assign.ts';
 import type { MissingWindows } from '../../core/events.ts';
 import { hasLeft } from '../../core/leader.ts';
-import { meetingsIn } from '../../core/meetings.ts';
+import { provisionedMeetings } from '../../core/meetings.ts';
 import type { EndReason, NodeId, Phase } from '../../core/messages.ts';
 import { type NodeState, operatorCommandsOf, swarmNow } from '../../core/state.ts';
 import { nodeName } from '../../core/view.ts';
@@ -73,10 +73,10 @@ function groupFacts(
   endMs: number,
 ): GroupFacts {
   const changes: { atMs: number; by: number }[] = [];
-  let livesDue = 0;
+  let sessionsDue = 0;
   forEachSession(scenario, group, scales, WHOLE_GROUP, (_slot, _session, startMs, stopMs) => {
     if (startMs >= endMs) return;
-    livesDue += 1;
+    sessionsDue += 1;
     changes.push({ atMs: startMs, by: 1 }, { atMs: stopMs, by: -1 });
   });
   changes.sort((a, b) => a.atMs - b.atMs || a.by - b.by);
@@ -86,28 +86,28 @@ function groupFacts(
     active += by;
     activePeakPlanned = Math.max(activePeakPlanned, active);
   }
-  let livesUnseen = 0;
+  let sessionsUnseen = 0;
   for (const shard of plan.shards) {
     if (shard.kind !== 'endpoints' || shard.groupIndex !== group.index || seen.has(shard.id)) continue;
     forEachSession(scenario, group, scales, shard, (_slot, _session, startMs) => {
-      if (startMs < endMs) livesUnseen += 1;
+      if (startMs < endMs) sessionsUnseen += 1;
     });
   }
-  return { group: group.name, type: group.type, livesDue, livesUnseen, activePeakPlanned };
+  return { group: group.name, type: group.type, livesDue: sessionsDue, livesUnseen: sessionsUnseen, activePeakPlanned };
 }
 
 function nodeFacts(state: NodeState, lostAtMs: ReadonlyMap<NodeId, number>): NodeFacts[] {
   const { chain, facts, config, coordinator, clock } = state;
   return [...chain.roster.values()].map(({ node, role, capabilities }): NodeFacts => {
     const lostMs = lostAtMs.get(node);
-    const isAway = facts.leaving.has(node) || (facts.byes.has(node) && node !== config.self && !facts.done.has(node));
+    const hasDeparted = facts.leaving.has(node) || (facts.byes.has(node) && node !== config.self && !facts.done.has(node));
     return {
       node,
       name: nodeName(state, node),
       // Version 1 of the summary has no scout role, so every node without load is a witness.
       role: role === 'load' ? role : 'witness',
       ...(role === 'scout' ? { isScout: true } : {}),
-      state: isAway ? 'left' : chain.down.has(node) ? 'lost' : 'finished',
+      state: hasDeparted ? 'left' : chain.down.has(node) ? 'lost' : 'finished',
       isCoordinator: coordinator?.node === node,
       ...(chain.voters.has(node) ? { isVoter: true } : {}),
       labels: capabilities.labels,
@@ -121,7 +121,7 @@ function nodeFacts(state: NodeState, lostAtMs: ReadonlyMap<NodeId, number>): Nod
 /** Error causes that mean a user's program violated its contract. Late built-in endpoints do not count. */
 const CONTRACT_CAUSES = /^(contract-broken|simulator-)/;
 
-function contractBreaks(aggregate: Aggregate): number {
+function countContractViolations(aggregate: Aggregate): number {
   let count = 0;
   for (const error of aggregate.errors.values()) if (error.side === 'generator' && CONTRACT_CAUSES.test(error.cause)) count += error.count;
   return count;
@@ -134,7 +134,7 @@ function startSkewMs(aggregate: Aggregate): number | null {
 }
 
 /** Returns the planned load with scale commands applied. It is 0 after the load was ended. */
-export function plannedOf(state: NodeState, { scenario }: LoadedRun): PlannedAt {
+export function createPlannedAt(state: NodeState, { scenario }: LoadedRun): PlannedAt {
   const scales = scalesOf(state);
   const { t0SwarmMs } = state.chain;
   const drainedMs = phaseAtMs(state, 'draining');
@@ -148,7 +148,7 @@ export function unplaceableCause({ chain }: NodeState, plan: Plan): SummaryFacts
   return plan.shards.every((shard) => nodes.some(({ capabilities }) => canRun(shard, capabilities))) ? 'capacity' : 'constraints';
 }
 
-const targetsShown = ({ manifest, bundle }: LoadedRun): string[] => targetAddresses(manifest.targets, secretValuesOf(bundle.variables));
+const displayedTargets = ({ manifest, bundle }: LoadedRun): string[] => targetAddresses(manifest.targets, secretValuesOf(bundle.variables));
 
 /** Without a coordinator no node decides to drain, and the load ends with the last leases. */
 export function loadEndMs(state: NodeState): number {
@@ -165,10 +165,10 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
   const endMs = isComplete ? Number.POSITIVE_INFINITY : endSwarmMs - t0SwarmMs;
   const scales = scalesOf(state);
   const seen = shardsSeen(aggregate);
-  const plays = injectionsOf(state, true);
+  const injections = injectionsOf(state, true);
   const nodes = nodeFacts(state, init.lostAtMs);
   const { claims } = state.facts;
-  const losses = plannedLossesOf({ plays }).map(({ node, fromMs, toMs }) => {
+  const losses = plannedLossesOf({ plays: injections }).map(({ node, fromMs, toMs }) => {
     const downMs = nodes.find((each) => each.node === node)?.lostAtSwarmMs ?? toMs;
     return { node, fromMs: fromMs - (t0SwarmMs ?? 0), toMs: Math.min(toMs, downMs) - (t0SwarmMs ?? 0) };
   });
@@ -178,7 +178,7 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
   return {
     runId: manifest.runId,
     scenario: scenario.name,
-    targets: targetsShown(run),
+    targets: displayedTargets(run),
     version: init.version,
     planHash: plan.hash,
     tags: { ...scenario.tags, ...run.bundle.tags },
@@ -195,17 +195,17 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
       ...(losses.length > 0 && { livesLostOnPurpose: sessionsLostOnPurpose({ scenario, plan, scales, claims, losses }, group) }),
     })),
     meetingsPlanned: plan.meetingCount,
-    meetingsProvisioned: meetingsIn(state).facts.size,
+    meetingsProvisioned: provisionedMeetings(state).facts.size,
     plannedCurve: plannedCurve(scenario, plan.durationMs, curveSamples(plan), scales),
     types: run.types,
     thresholds: scenario.thresholds,
     nodes,
     missing: init.missing,
     events: init.notes,
-    contractBreaks: contractBreaks(aggregate),
+    contractBreaks: countContractViolations(aggregate),
     teardownFailures,
-    faultsNotReverted: plays.filter(({ hosts }) => hosts.some((host) => host.state === 'stuck')).length,
-    ...(plays.length === 0 ? {} : { plays }),
+    faultsNotReverted: injections.filter(({ hosts }) => hosts.some((host) => host.state === 'stuck')).length,
+    ...(injections.length === 0 ? {} : { plays: injections }),
     startSkewMsP99: startSkewMs(aggregate),
     orders: scales,
     costUsdMax: manifest.costUsdMax ?? null,
@@ -221,7 +221,7 @@ function scaleNote(scales: readonly ScaleCommand[]): string | null {
 /** The plan is compared with the newest windows, so it is evaluated at their midpoint. Otherwise a ramp would look like a shortfall. */
 const WINDOW_AGE_MS = 500;
 /** How far the newest windows of other nodes may lag. */
-const WINDOWS_APART_MS = 2000;
+const WINDOW_LAG_MS_MAX = 2000;
 
 export function dashboardFacts(
   state: NodeState,
@@ -235,7 +235,7 @@ export function dashboardFacts(
   const swarmMs = nowMs + state.clock.offsetMs;
   const t0Ms = chain.t0SwarmMs;
   const sinceT0Ms = t0Ms === null ? -1 : swarmMs - t0Ms;
-  const shownMs = t0Ms === null || !Number.isFinite(aggregate.newestStartMs) ? -1 : aggregate.newestStartMs + WINDOW_AGE_MS - t0Ms;
+  const displayedMs = t0Ms === null || !Number.isFinite(aggregate.newestStartMs) ? -1 : aggregate.newestStartMs + WINDOW_AGE_MS - t0Ms;
   const members = [...chain.roster.values()].filter(({ role }) => role === 'load');
   const hellos = [...facts.hellos.values()].filter(({ author, body }) => body.role === 'load' && !facts.byes.has(author));
   const live = members.filter(({ node }) => !chain.down.has(node) && !facts.byes.has(node));
@@ -247,7 +247,7 @@ export function dashboardFacts(
   const isOver = chain.phase === 'draining' || chain.phase === 'sealed';
   return {
     scenario: run?.scenario.name ?? chain.manifest?.scenarioName ?? '',
-    ...(run === null ? {} : { targets: targetsShown(run) }),
+    ...(run === null ? {} : { targets: displayedTargets(run) }),
     phase: chain.phase,
     elapsedMs: t0Ms === null ? nowMs - state.bootedMs : Math.max(0, sinceT0Ms),
     t0SwarmMs: t0Ms,
@@ -261,12 +261,12 @@ export function dashboardFacts(
     groups: (run?.scenario.groups ?? []).map(({ name, type }) => {
       const plannedAt = (atMs: number): number =>
         run === null || isOver || atMs < 0 ? 0 : plannedActive(run.scenario, name, atMs, scales);
-      const planned = plannedAt(shownMs);
+      const planned = plannedAt(displayedMs);
       return {
         group: name,
         type,
         planned,
-        plannedRecentMin: Math.min(planned, plannedAt(shownMs - WINDOWS_APART_MS)),
+        plannedRecentMin: Math.min(planned, plannedAt(displayedMs - WINDOW_LAG_MS_MAX)),
         peak: peakOf(run!, name),
       };
     }),
@@ -275,15 +275,15 @@ export function dashboardFacts(
     nodeNames: new Map<NodeId, string>([...facts.hellos.keys()].map((node) => [node, nodeName(state, node)])),
     thresholds,
     note: notes.filter((note) => note !== null).join('; ') || null,
-    leftMs: run === null ? null : leftMs(chain.phase, run.plan, sinceT0Ms),
+    leftMs: run === null ? null : remainingMs(chain.phase, run.plan, sinceT0Ms),
   };
 }
 
 /** Returns the time until the instances are shut down. Pausing the load does not extend it. */
-function leftMs(phase: Phase, { durationMs, gracefulStopMs }: Plan, sinceT0Ms: number): number | null {
+function remainingMs(phase: Phase, { durationMs, gracefulStopMs }: Plan, sinceT0Ms: number): number | null {
   if (phase === 'sealed') return null;
-  const ofPlanMs = phase === 'draining' ? 0 : Math.max(0, durationMs - Math.max(0, sinceT0Ms));
-  return ofPlanMs + gracefulStopMs + WIND_DOWN_MS;
+  const planRemainingMs = phase === 'draining' ? 0 : Math.max(0, durationMs - Math.max(0, sinceT0Ms));
+  return planRemainingMs + gracefulStopMs + WIND_DOWN_MS;
 }
 
 /** Returns an upper bound on a group's planned peak: the sum of its shards' peaks. */

@@ -36,10 +36,10 @@ export interface StatisticsHostInit extends Pick<CollectorInit, 'analyze'> {
 }
 
 function createStateCopy({ config, bootedMs }: HostSetup): NodeState {
-  const refuse = (): never => {
+  const throwOnUse = (): never => {
     throw new Error('the copy of the state in the statistics thread must not be stepped');
   };
-  return createNode({ ...config, seal: refuse, verifyCommand: refuse }, bootedMs);
+  return createNode({ ...config, seal: throwOnUse, verifyCommand: throwOnUse }, bootedMs);
 }
 
 export class StatisticsHost {
@@ -129,15 +129,15 @@ export class StatisticsHost {
         Object.assign(this.state, message.snapshot);
         return this.collector.aggregateWaiting();
       case 'snapshot': {
-        const { actingTerm, ...moment } = message.snapshot;
-        Object.assign(this.state, moment);
+        const { actingTerm, ...volatileState } = message.snapshot;
+        Object.assign(this.state, volatileState);
         this.#actingTerm = actingTerm;
         return;
       }
       case 'run': {
-        const { timetable } = message.run.scenario;
+        const { timetable: faultSchedule } = message.run.scenario;
         this.#run = message.run;
-        this.#recent = timetable === undefined ? null : createRecentThresholds(timetable, runMetricsOf(message.run));
+        this.#recent = faultSchedule === undefined ? null : createRecentThresholds(faultSchedule, runMetricsOf(message.run));
         return this.collector.aggregateWaiting();
       }
       case 'add':

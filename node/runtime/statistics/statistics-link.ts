@@ -13,14 +13,14 @@ export interface StatisticsLinkInit extends Required<Omit<StatisticsHostInit, 'p
   /** Entry point of the thread. If undefined, the host runs on the main thread. */
   readonly threadPath: string | undefined;
   readonly onEvent: (event: HostEvent) => void;
-  readonly onFault: (error: Error) => void;
+  readonly onInternalError: (error: Error) => void;
 }
 
 /** V8 would let the young generation grow to 192 MB over minutes, which does not make aggregation faster. */
 const RESOURCE_LIMITS = { maxYoungGenerationSizeMb: 48 };
 
 /** How long windows are batched on their way to the thread. In a large swarm they wait a second there anyway. */
-const GATHER_MS = 25;
+const BATCH_DELAY_MS = 25;
 
 export class StatisticsLink {
   /** Null when the host runs in a thread. */
@@ -29,9 +29,9 @@ export class StatisticsLink {
   readonly #post: (message: ToHost) => void;
   readonly #init: StatisticsLinkInit;
   readonly #pending = new Map<number, Pick<PromiseWithResolvers<unknown>, 'resolve' | 'reject'>>();
-  #idLast = 0;
+  #lastCallId = 0;
   /** Why the host no longer responds. */
-  #ended: Error | null = null;
+  #endError: Error | null = null;
 
   constructor(init: StatisticsLinkInit) {
     this.#init = init;
@@ -42,18 +42,18 @@ export class StatisticsLink {
       return;
     }
     this.#worker = new Worker(init.threadPath, { name: 'statistics', workerData: init.setup, resourceLimits: RESOURCE_LIMITS });
-    this.#post = createPoster(this.#worker, (flush) => init.clock.after(isLargeSwarm(init.setup.config) ? GATHER_MS : 0, flush));
+    this.#post = createPoster(this.#worker, (flush) => init.clock.after(isLargeSwarm(init.setup.config) ? BATCH_DELAY_MS : 0, flush));
     listenTo(this.#worker, receive);
     this.#worker.on('error', (cause: Error) => this.#fail(`the statistics thread failed: ${cause.message}`, cause));
     this.#worker.on('exit', (code) => this.#fail(`the statistics thread ended with code ${code}`));
   }
 
   isAlive(): boolean {
-    return this.#ended === null;
+    return this.#endError === null;
   }
 
   send(message: ToHost): void {
-    if (this.#ended === null) this.#post(message);
+    if (this.#endError === null) this.#post(message);
   }
 
   /** Rejects with the host's exception, or if the host has ended. */
@@ -61,16 +61,16 @@ export class StatisticsLink {
     name: Name,
     ...[argument]: Parameters<HostCalls[Name]>
   ): Promise<Awaited<ReturnType<HostCalls[Name]>>> {
-    if (this.#ended !== null) return Promise.reject(this.#ended);
+    if (this.#endError !== null) return Promise.reject(this.#endError);
     const result = Promise.withResolvers<unknown>();
-    this.#idLast += 1;
-    this.#pending.set(this.#idLast, result);
-    this.send({ type: 'call', id: this.#idLast, name, argument });
+    this.#lastCallId += 1;
+    this.#pending.set(this.#lastCallId, result);
+    this.send({ type: 'call', id: this.#lastCallId, name, argument });
     return result.promise as Promise<Awaited<ReturnType<HostCalls[Name]>>>;
   }
 
   async close(): Promise<void> {
-    if (this.#ended !== null) return;
+    if (this.#endError !== null) return;
     try {
       await this.call('close');
     } finally {
@@ -88,15 +88,15 @@ export class StatisticsLink {
   }
 
   #fail(message: string, cause?: Error): void {
-    if (this.#ended !== null) return;
+    if (this.#endError !== null) return;
     const error = new Error(message);
     if (cause !== undefined) error.stack = `${message}\n${cause.stack}`;
     this.#end(error);
-    this.#init.onFault(error);
+    this.#init.onInternalError(error);
   }
 
   #end(error: Error): void {
-    this.#ended ??= error;
+    this.#endError ??= error;
     for (const { reject } of this.#pending.values()) reject(error);
     this.#pending.clear();
   }

@@ -10,7 +10,7 @@ import type { RecentEvaluations, SwarmInterval } from '../../faults/scheduler/re
 import type { Note } from '../../results/aggregate/notes.ts';
 import type { RowFile } from '../../results/outputs/row-file.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
-import type { LogFields } from '../dependencies.ts';
+import type { RuntimeLogFields } from '../dependencies.ts';
 import type { LoadedRun } from '../load-run.ts';
 import type { SearchedSwarm, SearchPlan, SearchProgress } from './capacity-search.ts';
 import type { AbortRequest, EvaluationRequest, LiveTimeline, LiveViews, RunEvaluation } from './collector.ts';
@@ -73,7 +73,7 @@ export type FromHost =
   | { readonly type: 'replica'; readonly message: FromReplica }
   | { readonly type: 'note'; readonly note: Note }
   | { readonly type: 'output-note'; readonly level: 'info' | 'warning'; readonly text: string }
-  | { readonly type: 'log-line'; readonly level: 'info' | 'warn' | 'error'; readonly fields: LogFields; readonly text: string }
+  | { readonly type: 'log-line'; readonly level: 'info' | 'warn' | 'error'; readonly fields: RuntimeLogFields; readonly text: string }
   | { readonly type: 'returned'; readonly id: number; readonly value: unknown }
   | { readonly type: 'threw'; readonly id: number; readonly error: Error };
 
@@ -83,17 +83,17 @@ export type FromHost =
  */
 export function createPoster<Message extends ToHost | FromHost>(
   port: MessagePort | Worker,
-  later: (flush: () => void) => void,
+  scheduleFlush: (flush: () => void) => void,
 ): (message: Message) => void {
-  const waiting: Message[] = [];
+  const batch: Message[] = [];
   const flush = (): void => {
     // A structured clone would copy the whole buffer behind each byte array, and payloads are often views of large ones.
-    if (waiting.length > 0) port.postMessage(serialize(waiting.splice(0)));
+    if (batch.length > 0) port.postMessage(serialize(batch.splice(0)));
   };
   return (message) => {
-    waiting.push(message);
+    batch.push(message);
     if (message.type !== 'replica') flush();
-    else if (waiting.length === 1) later(flush);
+    else if (batch.length === 1) scheduleFlush(flush);
   };
 }
 

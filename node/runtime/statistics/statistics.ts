@@ -46,19 +46,19 @@ export interface StatisticsInit
   readonly outputTypes: RunOutputTypes;
   readonly onReplica: (message: FromReplica) => void;
   readonly emit: (event: EventDraft) => void;
-  readonly onFault: (error: unknown) => void;
+  readonly onInternalError: (error: unknown) => void;
 }
 
 const TICK_MS = 250;
 /** Copying the log of 1,000 nodes takes tens of milliseconds. The next copy waits this multiple of that time. */
 const SNAPSHOT_SPACING = 20;
 /** The views are kept current for this long after they were last requested. */
-const VIEWS_WANTED_MS = 10_000;
+const VIEWS_KEEP_FRESH_MS = 10_000;
 const VIEWS_REFRESH_MS = 1000;
 /** A host that is writing a checkpoint or report does not respond for seconds. A status request then gets older views. */
 const VIEWS_WAIT_MS_MAX = 300;
 
-export class Statistics {
+export class NodeStatistics {
   readonly #init: StatisticsInit;
   #link: StatisticsLink | null = null;
   #run: LoadedRun | null = null;
@@ -125,7 +125,7 @@ export class Statistics {
   }
 
   /** If the host has ended, that was already reported. */
-  readonly #onCallFailed = (error: unknown): void => (this.#link?.isAlive() ? this.#init.onFault(error) : undefined);
+  readonly #onCallFailed = (error: unknown): void => (this.#link?.isAlive() ? this.#init.onInternalError(error) : undefined);
 
   /** Adds missing windows to the output files, after windows.bin was fetched from the coordinator. */
   async completeOutputFiles(): Promise<void> {
@@ -162,7 +162,7 @@ export class Statistics {
   }
 
   #connect(threadPath: string | undefined): StatisticsLink {
-    const { swarmId, privateKey, clock, state, renderSummary, dataFolder, runFolder, uploadMsMax, onFault } = this.#init;
+    const { swarmId, privateKey, clock, state, renderSummary, dataFolder, runFolder, uploadMsMax, onInternalError } = this.#init;
     const { seal: _seal, verifyCommand: _verifyCommand, ...config } = state.config;
     const outputFiles = this.#unclaimedFiles.splice(0);
     const setup = {
@@ -183,7 +183,7 @@ export class Statistics {
       renderSummary,
       outputTypes: this.#init.outputTypes,
       threadPath,
-      onFault,
+      onInternalError,
       onEvent: (event) => this.#onEvent(event),
     });
     this.#sendState({ isUrgent: true });
@@ -213,7 +213,8 @@ export class Statistics {
       this.#scheduleTick();
       this.#notePause(dueMs, Math.round(nowMs - dueMs));
       this.#sendState();
-      if (nowMs < this.#viewsRequestedMs + VIEWS_WANTED_MS && nowMs >= this.#viewsRefreshedMs + VIEWS_REFRESH_MS) void this.refreshViews();
+      if (nowMs < this.#viewsRequestedMs + VIEWS_KEEP_FRESH_MS && nowMs >= this.#viewsRefreshedMs + VIEWS_REFRESH_MS)
+        void this.refreshViews();
     });
   }
 
@@ -262,9 +263,9 @@ export class Statistics {
     this.#refreshing ??= link.call('views').then((views) => {
       [this.#views, this.#refreshing] = [views, null];
     }, this.#onCallFailed);
-    const waited = Promise.withResolvers<void>();
-    const cancel = clock.after(VIEWS_WAIT_MS_MAX, waited.resolve);
-    await Promise.race([this.#refreshing, waited.promise]);
+    const timeout = Promise.withResolvers<void>();
+    const cancel = clock.after(VIEWS_WAIT_MS_MAX, timeout.resolve);
+    await Promise.race([this.#refreshing, timeout.promise]);
     cancel();
   }
 
@@ -282,12 +283,12 @@ export class Statistics {
     const { notes, lostAtMs } = this.#init;
     this.#sendState({ isUrgent: true });
     // The notes are copied, because the facts are written again when the artifacts are known and must not change.
-    const written = link.call('evaluateRun', { ...input, notes: [...notes.notes], lostAtMs }).then(({ report, saved }) => {
+    const pendingReport = link.call('evaluateRun', { ...input, notes: [...notes.notes], lostAtMs }).then(({ report, saved }) => {
       [this.#report, this.#saved] = [report, saved];
       return report;
     });
-    this.#evaluating = Promise.allSettled([written]);
-    return written;
+    this.#evaluating = Promise.allSettled([pendingReport]);
+    return pendingReport;
   }
 
   /** Evaluates the run, writes the report, and passes the verdict to the core. */
@@ -309,14 +310,14 @@ export class Statistics {
    */
   async evaluateRunAlone(
     input: Pick<EvaluationInput, 'reason' | 'message' | 'sealedExit'>,
-    stored: () => Promise<readonly WindowGroup[]>,
+    loadStoredWindows: () => Promise<readonly WindowGroup[]>,
   ): Promise<void> {
     const { state } = this.#init;
     await this.#evaluating;
     if (this.#report !== null || this.#run === null) return;
     const link = this.#link ?? this.#connect(undefined);
     await link.call('closeReplica');
-    this.add(await stored());
+    this.add(await loadStoredWindows());
     await this.#write(link, { ...input, missing: [], madeAloneBy: nodeName(state, state.config.self) });
   }
 

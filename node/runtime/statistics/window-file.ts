@@ -16,7 +16,7 @@ const CHUNK_BYTES = 256 * 1024;
 /** Larger than any window. Prevents allocating for a corrupt length. */
 const RECORD_BYTES_MAX = 9 * 1024 * 1024;
 /** The first CBOR byte of every record. */
-const LIST_OF_THREE = 0x83;
+const CBOR_ARRAY_OF_THREE = 0x83;
 
 function recordOf(bytes: Uint8Array): StoredWindow | null {
   try {
@@ -42,7 +42,7 @@ export function* readWindowFile(path: string, options: ReadOptions = {}): Genera
   const fd = openSync(path, 'r');
   try {
     const size = toByte ?? fstatSync(fd).size;
-    let [chunk, chunkAt, at, goodBytes] = [Buffer.alloc(0), 0, fromByte, fromByte];
+    let [chunk, chunkAt, at, validBytes] = [Buffer.alloc(0), 0, fromByte, fromByte];
     /**
      * Ensures that the chunk holds `bytes` from `at`, and returns the offset of `at` in it. Each refill allocates a new
      * chunk, because payloads may be views of the old one.
@@ -56,17 +56,17 @@ export function* readWindowFile(path: string, options: ReadOptions = {}): Genera
       return at - chunkAt;
     };
     while (at + LENGTH_BYTES < size) {
-      const head = ensureBuffered(LENGTH_BYTES + 1);
-      const bytes = LENGTH_BYTES + chunk.readUInt32BE(head);
-      const isLikely = chunk[head + LENGTH_BYTES] === LIST_OF_THREE && bytes <= Math.min(RECORD_BYTES_MAX, size - at);
-      const from = isLikely ? ensureBuffered(bytes) : null;
+      const headerOffset = ensureBuffered(LENGTH_BYTES + 1);
+      const bytes = LENGTH_BYTES + chunk.readUInt32BE(headerOffset);
+      const looksLikeRecord = chunk[headerOffset + LENGTH_BYTES] === CBOR_ARRAY_OF_THREE && bytes <= Math.min(RECORD_BYTES_MAX, size - at);
+      const from = looksLikeRecord ? ensureBuffered(bytes) : null;
       const record = from === null ? null : recordOf(chunk.subarray(from + LENGTH_BYTES, from + bytes));
       at += record === null ? 1 : bytes;
       if (record === null) continue;
-      goodBytes += bytes;
+      validBytes += bytes;
       yield record;
     }
-    if (goodBytes < size) onDamage?.(size - goodBytes);
+    if (validBytes < size) onDamage?.(size - validBytes);
   } finally {
     closeSync(fd);
   }

@@ -34,25 +34,25 @@ export function createWindowSender(init: WindowSenderInit): WindowSender {
   let cancelTimer: () => void = () => {};
   let isStopped = false;
 
-  const transmit = async ({ to, header, ranges, isEntrusted }: Transmission, fresh: WindowFrame | undefined): Promise<void> => {
-    const frames = fresh !== undefined && ranges[0]?.first === fresh.number ? [fresh] : [];
+  const transmit = async ({ to, header, ranges, isEntrusted }: Transmission, closedFrame: WindowFrame | undefined): Promise<void> => {
+    const frames = closedFrame !== undefined && ranges[0]?.first === closedFrame.number ? [closedFrame] : [];
     if (frames.length === 0) for (const { first, last } of ranges) frames.push(...(await init.readSpool(first, last)));
     // An oversized window becomes a gap in the report, and does not block the others.
-    const fitting = frames.filter(({ payload }) => payload.byteLength <= DELIVERY_LIMITS.windowBytesMax);
-    const parts = splitFrames(fitting.map((frame) => ({ ...frame, proof: init.prove(frame, isEntrusted ? to : null) })));
+    const sendable = frames.filter(({ payload }) => payload.byteLength <= DELIVERY_LIMITS.windowBytesMax);
+    const parts = splitFrames(sendable.map((frame) => ({ ...frame, proof: init.prove(frame, isEntrusted ? to : null) })));
     // An empty retransmission would immediately trigger the same request again, forever.
     if (parts.length === 0 && ranges.length > 0 && !header.isFirstOffer) return;
-    const final = parts.pop() ?? [];
+    const lastPart = parts.pop() ?? [];
     // Only the last part carries the serial, because its acknowledgment must cover all of them.
     for (const part of parts) init.send(to, encodeDelivery({ ...header, serial: header.serial - 1, frames: part }));
-    init.send(to, encodeDelivery({ ...header, frames: final }));
+    init.send(to, encodeDelivery({ ...header, frames: lastPart }));
   };
 
-  const step = (event: SenderEvent, fresh?: WindowFrame): void => {
+  const step = (event: SenderEvent, closedFrame?: WindowFrame): void => {
     if (isStopped) return;
     for (const transmission of stepSender(state, event, clock.nowMs())) {
       sending = sending
-        .then(() => (isStopped ? undefined : transmit(transmission, fresh)))
+        .then(() => (isStopped ? undefined : transmit(transmission, closedFrame)))
         .catch((error) => init.onFailure(`the spool cannot be read: ${(error as Error).message}`));
     }
     cancelTimer();

@@ -49,15 +49,15 @@ export function createHealthMonitor(
   startMs: number,
   { watchesLoop = true, cores = 0, allowances = null }: HealthOptions = {},
 ): HealthMonitor {
-  const delays = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
-  if (watchesLoop) delays.enable();
+  const loopDelays = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
+  if (watchesLoop) loopDelays.enable();
   const workers = new Map<number, WorkerHealth>();
   let cpu = process.cpuUsage();
   let takenAtMs = startMs;
   let residentMb = 0;
   let [turnover, turnoverBefore] = [0, 0];
 
-  const ownMb = (): number => {
+  const processMemoryMb = (): number => {
     try {
       residentMb = process.memoryUsage.rss() / BYTES_PER_MB;
     } catch {
@@ -66,30 +66,30 @@ export function createHealthMonitor(
     return residentMb;
   };
 
-  const ownCores = (nowMs: number): number => {
-    const before = cpu;
+  const processCpuCores = (nowMs: number): number => {
+    const previous = cpu;
     cpu = process.cpuUsage();
     const elapsedMs = Math.max(1, nowMs - takenAtMs);
     takenAtMs = nowMs;
-    return (cpu.user - before.user + cpu.system - before.system) / US_PER_MS / elapsedMs;
+    return (cpu.user - previous.user + cpu.system - previous.system) / US_PER_MS / elapsedMs;
   };
 
   return {
     add(worker, health, load = []) {
       for (const { started, finished, failed } of load) turnover += started + finished + failed;
-      const before = workers.get(worker);
-      workers.set(worker, before === undefined ? health : worse(before, health));
+      const previous = workers.get(worker);
+      workers.set(worker, previous === undefined ? health : mergeWorst(previous, health));
     },
     take(nowMs) {
-      const each = [...workers.values()];
-      const highest = (pick: (health: WorkerHealth) => number): number => each.reduce((max, one) => Math.max(max, pick(one)), 0);
-      const sum = (pick: (health: WorkerHealth) => number): number => each.reduce((total, one) => total + pick(one), 0);
-      const ownDelayMs = Math.max(0, delays.max / NS_PER_MS - RESOLUTION_MS);
-      delays.reset();
+      const reports = [...workers.values()];
+      const highest = (pick: (health: WorkerHealth) => number): number => reports.reduce((max, report) => Math.max(max, pick(report)), 0);
+      const sum = (pick: (health: WorkerHealth) => number): number => reports.reduce((total, report) => total + pick(report), 0);
+      const processDelayMs = Math.max(0, loopDelays.max / NS_PER_MS - RESOLUTION_MS);
+      loopDelays.reset();
       const durationMs = Math.max(WORKER_PERIOD_MS, nowMs - takenAtMs);
-      const cpuCores = ownCores(nowMs) + sum((one) => one.cpuCores);
-      const tainted = taintReasonsOf(each);
-      const usage = { workers: each, durationMs, utilization: cpuCores / cores, turnover, turnoverBefore };
+      const cpuCores = processCpuCores(nowMs) + sum((report) => report.cpuCores);
+      const tainted = taintReasonsOf(reports);
+      const usage = { workers: reports, durationMs, utilization: cpuCores / cores, turnover, turnoverBefore };
       const cause = tainted.length > 0 && cores > 0 ? taintCauseOf(usage) : null;
       if (cause !== null) tainted.push(TAINT_CAUSES[cause].reason);
       const exceeded = allowances?.take() ?? [];
@@ -97,34 +97,34 @@ export function createHealthMonitor(
       [turnover, turnoverBefore] = [0, turnover];
       const health: GeneratorHealth = {
         cpuCores,
-        memoryMb: ownMb() + sum((one) => one.memoryMb),
+        memoryMb: processMemoryMb() + sum((report) => report.memoryMb),
         loopDelayMsMax: Math.max(
-          Number.isFinite(ownDelayMs) ? ownDelayMs : 0,
-          highest((one) => one.loopDelayMsMax),
+          Number.isFinite(processDelayMs) ? processDelayMs : 0,
+          highest((report) => report.loopDelayMsMax),
         ),
-        latenessMsP99: highest((one) => one.latenessMsP99),
-        socketDrops: sum((one) => one.socketDrops),
+        latenessMsP99: highest((report) => report.latenessMsP99),
+        socketDrops: sum((report) => report.socketDrops),
         tainted,
       };
       workers.clear();
       return health;
     },
     close() {
-      delays.disable();
+      loopDelays.disable();
       allowances?.close();
     },
   };
 }
 
-function worse(before: WorkerHealth, now: WorkerHealth): WorkerHealth {
+function mergeWorst(previous: WorkerHealth, latest: WorkerHealth): WorkerHealth {
   return {
-    cpuCores: Math.max(before.cpuCores, now.cpuCores),
-    cpuWaitCores: Math.max(before.cpuWaitCores ?? 0, now.cpuWaitCores ?? 0),
-    memoryMb: now.memoryMb,
-    loopDelayMsMax: Math.max(before.loopDelayMsMax, now.loopDelayMsMax),
-    latenessMsP99: Math.max(before.latenessMsP99, now.latenessMsP99),
-    socketDrops: Math.max(before.socketDrops, now.socketDrops),
-    tainted: [...before.tainted, ...now.tainted],
+    cpuCores: Math.max(previous.cpuCores, latest.cpuCores),
+    cpuWaitCores: Math.max(previous.cpuWaitCores ?? 0, latest.cpuWaitCores ?? 0),
+    memoryMb: latest.memoryMb,
+    loopDelayMsMax: Math.max(previous.loopDelayMsMax, latest.loopDelayMsMax),
+    latenessMsP99: Math.max(previous.latenessMsP99, latest.latenessMsP99),
+    socketDrops: Math.max(previous.socketDrops, latest.socketDrops),
+    tainted: [...previous.tainted, ...latest.tainted],
   };
 }
 

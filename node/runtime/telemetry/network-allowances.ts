@@ -24,12 +24,12 @@ export interface AllowanceInit {
 }
 
 /** ethtool is in an sbin folder, which is not on the PATH of ordinary users. */
-const READER = `PATH=$PATH:/usr/sbin:/sbin
+const READER_SCRIPT = `PATH=$PATH:/usr/sbin:/sbin
 while read -r _; do for name in "$@"; do "$0" -S "$name" || echo failed; done; echo end; done`;
 const COUNTER = /^\s*(\w{1,30}_allowance_exceeded): (\d+)$/;
 /** A driver reset makes one or two readings fail. The user is warned after this many windows without a successful reading. */
 const UNREAD_WINDOWS_MAX = 5;
-const UNREADABLE =
+const UNREADABLE_WARNING =
   'the EC2 network allowance counters cannot be read, so packets that EC2 drops count against the target; install ethtool and use ENA driver 2.2.10 or newer';
 
 function enaInterfaces(folder: string): string[] {
@@ -57,11 +57,11 @@ export function monitorAllowances({
 }: AllowanceInit): AllowanceMonitor | null {
   const names = enaInterfaces(interfacesFolder);
   if (names.length === 0) return null;
-  const reader = spawn('/bin/sh', ['-c', READER, ethtool, ...names], { stdio: ['pipe', 'pipe', 'ignore'] });
+  const reader = spawn('/bin/sh', ['-c', READER_SCRIPT, ethtool, ...names], { stdio: ['pipe', 'pipe', 'ignore'] });
   // A reader that has exited delivers no readings, which `take` reports.
   reader.on('error', () => {});
   reader.stdin?.on('error', () => {});
-  const grown = new Set<string>();
+  const increased = new Set<string>();
   let previous = new Map<string, number>();
   let current = new Map<string, number>();
   let hasFailed = false;
@@ -75,7 +75,7 @@ export function monitorAllowances({
   };
   const finishReading = (): void => {
     if (!hasFailed && current.size > 0) {
-      for (const [counter, value] of current) if (value > (previous.get(counter) ?? value)) grown.add(counter);
+      for (const [counter, value] of current) if (value > (previous.get(counter) ?? value)) increased.add(counter);
       previous = current;
       unreadWindows = 0;
     }
@@ -91,12 +91,12 @@ export function monitorAllowances({
   request();
   return {
     take() {
-      const counters = [...grown];
-      grown.clear();
+      const counters = [...increased];
+      increased.clear();
       unreadWindows += 1;
       if (unreadWindows > UNREAD_WINDOWS_MAX && !hasWarned) {
         hasWarned = true;
-        warn(UNREADABLE);
+        warn(UNREADABLE_WARNING);
       }
       request();
       return counters;

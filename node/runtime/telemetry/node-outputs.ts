@@ -50,7 +50,7 @@ export interface NodeOutputs {
 }
 
 /** Matches the batch deadline of Prometheus, and limits the data lost if the node is killed. */
-const PUSH_MS = 5_000;
+const PUSH_INTERVAL_MS = 5_000;
 /** Maximum time that shutdown waits for an unresponsive receiver, while the instance is still billed. */
 export const OUTPUTS_MS_MAX = 4_000;
 
@@ -72,8 +72,8 @@ class MetricsExporter implements NodeOutputs {
   readonly #config: NodeConfig;
   readonly #components: NodeOutputsComponents;
   readonly #scrape: ScrapeServer | null;
-  readonly #node: readonly NodeOutput[];
-  readonly #families = createFamilies({ declarations: () => this.#declared() });
+  readonly #outputs: readonly NodeOutput[];
+  readonly #families = createFamilies({ declarations: () => this.#metricDeclarations() });
   readonly #startWallMs: number;
   #declarations: ReadonlyMap<string, MetricDeclaration> | null = null;
   #isBegun = false;
@@ -86,7 +86,7 @@ class MetricsExporter implements NodeOutputs {
     this.#components = components;
     this.#startWallMs = clock.wallMs();
     this.#scrape = options.scrape;
-    this.#node = options.node.map((open) => open({ clock, note: components.note }));
+    this.#outputs = options.node.map((open) => open({ clock, note: components.note }));
     this.#scrape?.serve(() => this.#snapshot());
   }
 
@@ -97,11 +97,11 @@ class MetricsExporter implements NodeOutputs {
   }
 
   #schedule(): void {
-    if (this.#node.length === 0) return;
-    this.#cancelTimer = this.#clock.after(PUSH_MS, () => {
+    if (this.#outputs.length === 0) return;
+    this.#cancelTimer = this.#clock.after(PUSH_INTERVAL_MS, () => {
       this.#schedule();
       const snapshot = this.#snapshot();
-      for (const output of this.#node) output.push(snapshot);
+      for (const output of this.#outputs) output.push(snapshot);
     });
   }
 
@@ -128,7 +128,7 @@ class MetricsExporter implements NodeOutputs {
     return this.#config.role === 'scout';
   }
 
-  #declared(): ReadonlyMap<string, MetricDeclaration> {
+  #metricDeclarations(): ReadonlyMap<string, MetricDeclaration> {
     if (this.#isScout()) return HOST_DECLARATIONS;
     const run = this.#components.run();
     if (run === null) return new Map();
@@ -148,7 +148,7 @@ class MetricsExporter implements NodeOutputs {
     this.#cancelTimer();
     const snapshot = this.#snapshot();
     // A node that never received its run has nothing to export.
-    const sending = this.#isBegun ? this.#node.map((output) => output.finish(snapshot, OUTPUTS_MS_MAX)) : [];
-    await Promise.all([...sending, this.#scrape?.close()]);
+    const finalPushes = this.#isBegun ? this.#outputs.map((output) => output.finish(snapshot, OUTPUTS_MS_MAX)) : [];
+    await Promise.all([...finalPushes, this.#scrape?.close()]);
   }
 }

@@ -13,12 +13,12 @@ export interface SpendMeterInit {
 }
 
 export function createSpendMeter({ price, wallNowMs, sentBytes }: SpendMeterInit): (durationMs: number) => readonly Series[] {
-  let readBytes = sentBytes();
+  let lastReadingBytes = sentBytes();
   let bytes = 0;
   return (spanMs) => {
-    const nowBytes = sentBytes();
-    const recentBytes = Math.max(0, nowBytes - readBytes);
-    readBytes = nowBytes;
+    const readingBytes = sentBytes();
+    const recentBytes = Math.max(0, readingBytes - lastReadingBytes);
+    lastReadingBytes = readingBytes;
     bytes += recentBytes;
     return spendingSeries(price, wallNowMs(), { bytes, recentBytes, spanMs });
   };

@@ -20,21 +20,21 @@ function family(type: 'gauge' | 'counter', name: string, unit: string, help: str
     const labels: MetricLabel[] = labelsOf(tags);
     return [[JSON.stringify(labels), { labels, value, buckets: null }] as const];
   });
-  const full = `quilt_${name}`;
+  const fullName = `quilt_${name}`;
   return series.length === 0
     ? []
-    : [{ name: full, type, unit, help, scale: 1, bounds: [], boundsUnits: [], origin: full, series: new Map(series) }];
+    : [{ name: fullName, type, unit, help, scale: 1, bounds: [], boundsUnits: [], origin: fullName, series: new Map(series) }];
 }
 
 function nodeFamilies({ node, phase, isCoordinator, term, nodes, workerPids, counters }: StatusView): MetricFamily[] {
-  const own = nodes.find((one) => one.node === node);
-  const phases = PHASES.map((each) => ({ tags: { phase: each }, value: each === phase ? 1 : 0 }));
+  const localNode = nodes.find((candidate) => candidate.node === node);
+  const phases = PHASES.map((name) => ({ tags: { phase: name }, value: name === phase ? 1 : 0 }));
   const events = Object.entries(counters).map(([event, value]) => ({ tags: { event }, value }));
   return [
     ...family('gauge', 'node_phase', '', 'phase of the run as seen by this node: 1 for the current phase', phases),
     ...family('gauge', 'node_coordinator', '', '1 while this node is the coordinator', [{ value: isCoordinator ? 1 : 0 }]),
     ...family('gauge', 'node_term', '', 'term of the coordinator that this node follows', [{ value: term }]),
-    ...family('gauge', 'node_shards', '', 'shards that this node owns', [{ value: own?.shards }]),
+    ...family('gauge', 'node_shards', '', 'shards that this node owns', [{ value: localNode?.shards }]),
     ...family('gauge', 'node_workers', '', 'worker processes of this node', [{ value: workerPids.length }]),
     ...family('counter', 'node_events', '', 'bytes, messages, rejections and drops, by name', events),
   ];
@@ -42,7 +42,7 @@ function nodeFamilies({ node, phase, isCoordinator, term, nodes, workerPids, cou
 
 function runFamilies({ board, nodes, thresholds, sinceT0Ms }: StatusView): MetricFamily[] {
   const states = [...new Set(nodes.map(({ state }) => state))];
-  const countOf = (wanted: string): number => nodes.filter(({ state }) => state === wanted).length;
+  const countOf = (targetState: string): number => nodes.filter(({ state }) => state === targetState).length;
   const rows = thresholds.map(({ selector: metric, expression, observed, state }) => ({ tags: { metric, expression }, observed, state }));
   return [
     ...family('gauge', 'run_elapsed_seconds', 'seconds', 'time since T0', [{ value: sinceT0Ms === null ? null : sinceT0Ms / MS_PER_S }]),

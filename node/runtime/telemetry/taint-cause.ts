@@ -15,7 +15,7 @@ export interface WindowUsage {
 }
 
 /** Above this, the generator competes mostly with itself. It is below 1 because a window averages over idle moments too. */
-const SATURATED = 0.75;
+const SATURATED_UTILIZATION = 0.75;
 /** Fewer endpoints than this start within a few milliseconds, unless each starts a program. */
 const BURST_MIN = 100;
 const BURST_FACTOR = 4;
@@ -23,8 +23,8 @@ const BURST_FACTOR = 4;
  * The fraction of a worker's runnable time spent waiting for a core, above which it is starved. In a burst, its
  * siblings account for up to half.
  */
-const STARVED = 0.3;
-const STARVED_IN_BURST = 0.6;
+const STARVED_WAIT_FRACTION = 0.3;
+const STARVED_WAIT_FRACTION_IN_BURST = 0.6;
 
 const delayMsOf = ({ loopDelayMsMax, latenessMsP99 }: WorkerHealth): number => Math.max(loopDelayMsMax, latenessMsP99);
 
@@ -34,10 +34,10 @@ export function taintCauseOf({ workers, durationMs, utilization, turnover, turno
   if (worst === undefined) return null;
   const { cpuCores, cpuWaitCores = 0 } = worst;
   if ((cpuCores + cpuWaitCores) * durationMs < worst.loopDelayMsMax / 2) return 'paused';
-  const isSaturated = utilization >= SATURATED || workers.some((worker) => worker.cpuCores >= SATURATED);
+  const isSaturated = utilization >= SATURATED_UTILIZATION || workers.some((worker) => worker.cpuCores >= SATURATED_UTILIZATION);
   const isBurst = turnover >= Math.max(BURST_MIN, turnoverBefore * BURST_FACTOR);
   const waitFraction = cpuWaitCores / Math.max(cpuCores + cpuWaitCores, Number.EPSILON);
-  if (!isSaturated && waitFraction >= (isBurst ? STARVED_IN_BURST : STARVED)) return 'other-programs';
+  if (!isSaturated && waitFraction >= (isBurst ? STARVED_WAIT_FRACTION_IN_BURST : STARVED_WAIT_FRACTION)) return 'other-programs';
   if (isBurst) return 'burst';
   return isSaturated ? 'saturated' : null;
 }

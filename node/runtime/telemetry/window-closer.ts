@@ -24,7 +24,7 @@ export interface WindowCloserInit {
   /** Converts local time to swarm time. */
   readonly toSwarmMs: (nowMs: number) => number;
   /** Returns the node's own series, which are added to those of its workers. */
-  readonly own: (durationMs: number) => readonly Series[];
+  readonly nodeSeries: (durationMs: number) => readonly Series[];
   readonly spool: (frame: WindowFrame, window: Window) => Promise<void>;
   readonly emit: (event: EventDraft) => void;
 }
@@ -59,11 +59,11 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
    * Live workers that have reported, each with its last delta. Every window expects a delta from each. A worker that
    * misses one window keeps its last gauge values in it, and after that they are unknown.
    */
-  const reporting = new Map<number, WorkerDelta | null>();
+  const lastDeltas = new Map<number, WorkerDelta | null>();
   let errors: ErrorCount[] = [];
   /** Taint reasons for data that is permanently missing from the open window. */
   const lostParts = new Set<string>(init.numberLast > 0 ? [LOST_PART.node] : []);
-  const waiting: EventDraft[] = [];
+  const deferredEvents: EventDraft[] = [];
   let number = init.numberLast;
   let openedAtMs = 0;
   /** End of the previous window, in swarm time. */
@@ -73,7 +73,7 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
   let isClosing = false;
   let cancelTimer: () => void = () => {};
 
-  const silent = (): number[] => [...reporting.keys()].filter((worker) => !deltas.has(worker));
+  const silentWorkers = (): number[] => [...lastDeltas.keys()].filter((worker) => !deltas.has(worker));
 
   const schedule = (atMs: number): void => {
     cancelTimer();
@@ -83,26 +83,30 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
   const onTimer = (): void => {
     const lateMs = clock.nowMs() - dueAtMs;
     if (lateMs < 0) schedule(dueAtMs);
-    else if (silent().length === 0) void close();
+    else if (silentWorkers().length === 0) void close();
     // If this process was paused, the workers' messages are read in the next event loop iteration.
     else if (lateMs >= LATE_WORKER_WAIT_MS) void clock.turn().then(close);
     else schedule(dueAtMs + LATE_WORKER_WAIT_MS);
   };
 
-  const take = (closedAtMs: number): Window => {
+  const buildWindow = (closedAtMs: number): Window => {
     const span = followingSpan(endedMs, init.toSwarmMs(openedAtMs), init.toSwarmMs(closedAtMs));
     endedMs = span.startMs + span.durationMs;
-    const missed = silent();
-    const levels = missed.flatMap((worker) => reporting.get(worker) ?? []).map(levelsOf);
-    for (const worker of missed) reporting.set(worker, null);
-    const merged = mergeWorkerDeltas([...deltas.values(), ...levels, { series: init.own(closedAtMs - openedAtMs), errors, load: [] }]);
+    const missingWorkers = silentWorkers();
+    const levels = missingWorkers.flatMap((worker) => lastDeltas.get(worker) ?? []).map(levelsOf);
+    for (const worker of missingWorkers) lastDeltas.set(worker, null);
+    const merged = mergeWorkerDeltas([
+      ...deltas.values(),
+      ...levels,
+      { series: init.nodeSeries(closedAtMs - openedAtMs), errors, load: [] },
+    ]);
     deltas.clear();
     errors = [];
     openedAtMs = closedAtMs;
     number += 1;
     const health = init.health.take(closedAtMs);
     // A silent worker's samples for this second are missing from the window.
-    const tainted = [...health.tainted, ...(missed.length === 0 ? [] : ['worker silent']), ...lostParts];
+    const tainted = [...health.tainted, ...(missingWorkers.length === 0 ? [] : ['worker silent']), ...lostParts];
     lostParts.clear();
     return { number, ...span, ...merged, health: { ...health, tainted } };
   };
@@ -114,7 +118,7 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
     const nowMs = clock.nowMs();
     // Seconds missed during a pause are not made up. One longer window covers them.
     dueAtMs += WINDOW_MS * Math.max(1, Math.ceil((nowMs - LATE_WORKER_WAIT_MS - dueAtMs) / WINDOW_MS));
-    const window = take(nowMs);
+    const window = buildWindow(nowMs);
     const frame: WindowFrame = { number: window.number, payload: encodeWindow(window) };
     try {
       await init.spool(frame, window);
@@ -123,7 +127,7 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
       init.emit({ type: 'storage-failed', message: `window ${frame.number}: ${(error as Error).message}` });
     }
     isClosing = false;
-    for (const event of waiting.splice(0)) init.emit(event);
+    for (const event of deferredEvents.splice(0)) init.emit(event);
     schedule(dueAtMs);
   };
 
@@ -143,19 +147,19 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
       schedule(dueAtMs);
     },
     add(worker, delta) {
-      reporting.set(worker, delta);
+      lastDeltas.set(worker, delta);
       const before = deltas.get(worker);
       deltas.set(worker, before === undefined ? delta : joinDeltas(before, delta));
-      if (!isClosing && clock.nowMs() >= dueAtMs && silent().length === 0) void close();
+      if (!isClosing && clock.nowMs() >= dueAtMs && silentWorkers().length === 0) void close();
     },
     forget(worker) {
-      if (reporting.delete(worker)) lostParts.add(LOST_PART.worker);
+      if (lastDeltas.delete(worker)) lostParts.add(LOST_PART.worker);
     },
     addError(error) {
       if (errors.length < ERRORS_MAX) errors.push(error);
     },
     emitBetweenWindows(event) {
-      if (isClosing) waiting.push(event);
+      if (isClosing) deferredEvents.push(event);
       else init.emit(event);
     },
     stop() {

@@ -13,22 +13,22 @@ interface EarlyWorker {
  * reports a failure only if that one fails too. Workers that are never adopted exit with the node process.
  */
 export function startWorkersEarly(spawn: SpawnWorker, count: number): SpawnWorker {
-  const waiting = new Map<number, EarlyWorker>();
+  const unadopted = new Map<number, EarlyWorker>();
   for (let index = 0; index < count; index++) {
     const link = spawn(index, {
       message: (message) => worker.handlers?.message(message),
       exit(description, output) {
-        waiting.delete(index);
+        unadopted.delete(index);
         worker.handlers?.exit(description, output);
       },
     });
     const worker: EarlyWorker = { link, handlers: null };
-    waiting.set(index, worker);
+    unadopted.set(index, worker);
   }
   return (index, handlers) => {
-    const worker = waiting.get(index);
+    const worker = unadopted.get(index);
     if (worker === undefined) return spawn(index, handlers);
-    waiting.delete(index);
+    unadopted.delete(index);
     worker.handlers = handlers;
     return worker.link;
   };

@@ -47,7 +47,7 @@ export interface WorkerPool {
   scale(scale: ScaleCommand): void;
   meetings(facts: readonly MeetingFacts[]): void;
   /** Applies a client fault on all workers, including those that start before it ends. */
-  injectFault(trouble: TimedClientFault): void;
+  injectFault(fault: TimedClientFault): void;
   healFault(id: string): void;
   /** Requests an immediate delta from every worker. */
   flush(): void;
@@ -58,7 +58,7 @@ export interface WorkerPool {
 /** Time after a stop's grace period within which a worker must confirm, or be killed. Below Timing.stopMs, which covers both. */
 const STOP_SLACK_MS = 800;
 
-const WATCH_MS = 1_000;
+const WATCHDOG_INTERVAL_MS = 1_000;
 /** Longer than any garbage collection or burst of starts. It is no longer, because a hung worker generates no load meanwhile. */
 const SILENT_MS_MAX = 10_000;
 
@@ -98,7 +98,7 @@ class Pool implements WorkerPool {
         initialMessages: () => [
           ...factMessages(this.#facts),
           { type: 'grant', untilMs: this.#grantUntilMs },
-          ...this.#activeFaults().map((trouble) => ({ type: 'client-fault', trouble }) as const),
+          ...this.#activeFaults().map((fault) => ({ type: 'client-fault', fault }) as const),
         ],
         onMessage: (from, message) => this.#onMessage(from, message),
         onDeath: (from, description) => this.#onDeath(from, description),
@@ -112,8 +112,8 @@ class Pool implements WorkerPool {
     const { shardOf, connectionsOf, connectionsMax } = this.#init;
     const connections = claims.map(({ shard }) => connectionsOf(shardOf(shard)));
     // A shard cannot be split, so more workers do not help one that is too large for any.
-    const held = connections.map((count) => Math.min(count, connectionsMax));
-    this.#startUpTo(Math.min(workersToHold(held, connectionsMax), claims.length));
+    const cappedConnections = connections.map((count) => Math.min(count, connectionsMax));
+    this.#startUpTo(Math.min(workersToHold(cappedConnections, connectionsMax), claims.length));
     this.#preparing.push(claims);
     this.#emitPrepared();
   }
@@ -147,9 +147,9 @@ class Pool implements WorkerPool {
   }
 
   stop({ claims, graceMs, reason }: StopEffect): void {
-    const wanted = new Set(claims.map(claimIdOf));
+    const requested = new Set(claims.map(claimIdOf));
     for (const slot of this.#slots) {
-      const ids = [...slot.loads.keys()].filter((id) => wanted.delete(id));
+      const ids = [...slot.loads.keys()].filter((id) => requested.delete(id));
       if (ids.length === 0) continue;
       for (const id of ids) {
         const load = slot.loads.get(id);
@@ -162,8 +162,8 @@ class Pool implements WorkerPool {
         this.#onStopped(slot, ids, false);
       }
     }
-    const unknown = claims.filter((claim) => wanted.has(claimIdOf(claim)));
-    if (unknown.length > 0) this.#init.emit({ type: 'load-stopped', claims: unknown, finished: false });
+    const unknownClaims = claims.filter((claim) => requested.has(claimIdOf(claim)));
+    if (unknownClaims.length > 0) this.#init.emit({ type: 'load-stopped', claims: unknownClaims, finished: false });
   }
 
   grant(untilMs: number): void {
@@ -181,13 +181,13 @@ class Pool implements WorkerPool {
     for (const message of factMessages(added)) this.#broadcast(message);
   }
 
-  injectFault(trouble: TimedClientFault): void {
-    this.#faults = [...this.#activeFaults(), trouble];
-    this.#broadcast({ type: 'client-fault', trouble });
+  injectFault(fault: TimedClientFault): void {
+    this.#faults = [...this.#activeFaults(), fault];
+    this.#broadcast({ type: 'client-fault', fault });
   }
 
   healFault(id: string): void {
-    this.#faults = this.#faults.filter((trouble) => trouble.id !== id);
+    this.#faults = this.#faults.filter((fault) => fault.id !== id);
     this.#broadcast({ type: 'relieve', id });
   }
 
@@ -214,8 +214,8 @@ class Pool implements WorkerPool {
     for (const slot of this.#slots) if (slot.isReady()) slot.send(message);
   }
 
-  #leastLoaded(among: readonly WorkerSlot[] = this.#slots): WorkerSlot {
-    return among.reduce((best, slot) => (costOf(slot) < costOf(best) ? slot : best));
+  #leastLoaded(candidateSlots: readonly WorkerSlot[] = this.#slots): WorkerSlot {
+    return candidateSlots.reduce((best, slot) => (costOf(slot) < costOf(best) ? slot : best));
   }
 
   /**
@@ -224,13 +224,13 @@ class Pool implements WorkerPool {
    */
   #slotWithCapacity(shard: Shard): WorkerSlot {
     const { connectionsOf, connectionsMax } = this.#init;
-    const wanted = Math.min(connectionsOf(shard), connectionsMax);
-    if (wanted === 0) return this.#leastLoaded();
-    const heldBy = (slot: WorkerSlot): number =>
+    const requested = Math.min(connectionsOf(shard), connectionsMax);
+    if (requested === 0) return this.#leastLoaded();
+    const connectionsHeldBy = (slot: WorkerSlot): number =>
       [...slot.loads.values()].reduce((sum, { message }) => sum + connectionsOf(message.shard), 0);
-    const find = (): WorkerSlot[] => this.#slots.filter((slot) => heldBy(slot) + wanted <= connectionsMax);
-    if (find().length === 0) this.#startUpTo(this.#slots.length + 1);
-    const candidates = find();
+    const slotsWithRoom = (): WorkerSlot[] => this.#slots.filter((slot) => connectionsHeldBy(slot) + requested <= connectionsMax);
+    if (slotsWithRoom().length === 0) this.#startUpTo(this.#slots.length + 1);
+    const candidates = slotsWithRoom();
     return this.#leastLoaded(candidates.length === 0 ? this.#slots : candidates);
   }
 
@@ -314,11 +314,11 @@ class Pool implements WorkerPool {
   /** A worker reports every second. One that hangs no longer serves its endpoints, and is replaced as if it had died. */
   #watch(): void {
     const { clock, onNote } = this.#init;
-    const setMs = clock.nowMs();
-    this.#cancelWatch = clock.after(WATCH_MS, () => {
+    const scheduledAtMs = clock.nowMs();
+    this.#cancelWatch = clock.after(WATCHDOG_INTERVAL_MS, () => {
       const nowMs = clock.nowMs();
       // After a pause of this process, the workers' messages are still unread, so their silence does not count.
-      const hasPaused = nowMs - setMs > WATCH_MS * 2;
+      const hasPaused = nowMs - scheduledAtMs > WATCHDOG_INTERVAL_MS * 2;
       for (const slot of this.#slots) {
         if (hasPaused || !slot.isReady() || !this.#lastMessageMs.has(slot)) this.#lastMessageMs.set(slot, nowMs);
         if (nowMs - (this.#lastMessageMs.get(slot) ?? nowMs) <= SILENT_MS_MAX) continue;

@@ -62,18 +62,18 @@ export function createWorkerSpawner(init: WorkerProcessInit): SpawnWorker {
     const [command = '', ...args] = killedWithParent([init.runtimePath, ...WORKER_FLAGS, init.scriptPath]);
     const child = spawn(command, args, { stdio: ['ignore', logFd, logFd, 'ipc'], serialization: 'advanced' });
     closeSync(logFd);
-    let isGone = false;
-    const gone = (description: string): void => {
-      if (isGone) return;
-      isGone = true;
+    let hasExited = false;
+    const reportExit = (description: string): void => {
+      if (hasExited) return;
+      hasExited = true;
       handlers.exit(description, outputSince(init.logPath, logOffset));
     };
     child.on('message', (message) => handlers.message(message as Parameters<typeof handlers.message>[0]));
     child.on('error', (error) => {
       // A failed send on a closed channel arrives here too; only a process that never started has no pid.
-      if (child.pid === undefined) gone(`could not start: ${error.message}`);
+      if (child.pid === undefined) reportExit(`could not start: ${error.message}`);
     });
-    child.on('exit', (code, signal) => gone(signal === null ? `exit code ${code}` : `signal ${signal}`));
+    child.on('exit', (code, signal) => reportExit(signal === null ? `exit code ${code}` : `signal ${signal}`));
     return {
       pid: child.pid ?? -1,
       send: (message) => {

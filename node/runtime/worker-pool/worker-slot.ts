@@ -52,7 +52,7 @@ export interface WorkerSlotInit {
   readonly onReady: (slot: WorkerSlot) => void;
 }
 
-const restartMs = exponentialBackoff({ firstMs: 200, maxMs: 10_000 });
+const restartDelayMs = exponentialBackoff({ firstMs: 200, maxMs: 10_000 });
 /** Grace period between the 'exit' message and SIGKILL. */
 const EXIT_MS_MAX = 1_000;
 
@@ -62,7 +62,7 @@ export function createWorkerSlot(init: WorkerSlotInit): WorkerSlot {
   let isClosed = false;
   let hasStarted = false;
   let deaths = 0;
-  let held: ToWorker[] = [];
+  let queued: ToWorker[] = [];
   let cancelTimer: () => void = () => {};
 
   const start = (): void => {
@@ -75,8 +75,8 @@ export function createWorkerSlot(init: WorkerSlotInit): WorkerSlot {
     if (message.type === 'ready' && link !== null) {
       isReady = true;
       hasStarted = true;
-      for (const each of [...init.initialMessages(), ...held]) link.send(each);
-      held = [];
+      for (const pending of [...init.initialMessages(), ...queued]) link.send(pending);
+      queued = [];
       init.onReady(slot);
     }
     init.onMessage(slot, message);
@@ -95,10 +95,10 @@ export function createWorkerSlot(init: WorkerSlotInit): WorkerSlot {
     }
     init.onDeath(slot, description);
     // Discard queued messages: tasks have already failed, and the pool resends loads to the replacement.
-    held = [];
+    queued = [];
     slot.lastLoad = [];
     deaths += 1;
-    cancelTimer = init.clock.after(restartMs(deaths, 1), start);
+    cancelTimer = init.clock.after(restartDelayMs(deaths, 1), start);
   };
 
   const slot: WorkerSlot = {
@@ -110,7 +110,7 @@ export function createWorkerSlot(init: WorkerSlotInit): WorkerSlot {
     pid: () => link?.pid ?? -1,
     send(message) {
       if (isReady && link !== null) link.send(message);
-      else held.push(message);
+      else queued.push(message);
     },
     close() {
       isClosed = true;

@@ -51,7 +51,7 @@ export interface ClaimInit {
   /** Returns the delay for the next endpoint of the step at `startMs` (start-slices.ts). */
   readonly sliceDelayMs: (startMs: number) => number;
   readonly isMeetingKnown: (meeting: number) => boolean;
-  readonly start: (session: PlannedSession, dueMs: number, onGone: OnSessionEnd) => RunningSession;
+  readonly start: (session: PlannedSession, dueMs: number, onEnd: OnSessionEnd) => RunningSession;
   readonly gracefulStopMs: number;
   /** Called once, when all planned sessions have ended (`finished`) or stop() has completed. */
   readonly onEnd: (finished: boolean) => void;
@@ -85,7 +85,7 @@ class ClaimRunner implements ClaimLoad {
   #ownedStops = 0;
   /** Sessions waiting for their turn to restart. */
   readonly #restarting = new Set<number>();
-  #entry: TimerEntry | null = null;
+  #timer: TimerEntry | null = null;
   #isStopping = false;
   #hasEnded = false;
   #isReduced: boolean;
@@ -145,7 +145,7 @@ class ClaimRunner implements ClaimLoad {
     for (const meeting of meetings) {
       const sessions = this.#waiting.get(meeting) ?? [];
       this.#waiting.delete(meeting);
-      for (const session of sessions) this.#begin(session, this.#init.t0Ms + session.startMs);
+      for (const session of sessions) this.#startSession(session, this.#init.t0Ms + session.startMs);
     }
   }
 
@@ -155,9 +155,9 @@ class ClaimRunner implements ClaimLoad {
     const { timers, t0Ms, gracefulStopMs } = this.#init;
     this.#replannedMs = timers.nowMs();
     const atMs = this.#replannedMs - t0Ms;
-    const wanted = new Map(sessions.map((session) => [keyOf(session), session]));
+    const plannedByKey = new Map(sessions.map((session) => [keyOf(session), session]));
     for (const [key, running] of this.#active) {
-      const session = wanted.get(key);
+      const session = plannedByKey.get(key);
       if (session === undefined || session.stopMs <= atMs) running.leave('leave', gracefulStopMs);
       else running.leaveAt(t0Ms + session.stopMs);
     }
@@ -174,7 +174,7 @@ class ClaimRunner implements ClaimLoad {
   stop(reason: LeaveReason, graceMs: number): void {
     if (this.#hasEnded) return;
     this.#isStopping = true;
-    this.#sleep(null);
+    this.#setTimer(null);
     this.#waiting.clear();
     for (const running of [...this.#active.values()]) running.leave(reason, graceMs);
     this.#endWhenDone();
@@ -183,8 +183,8 @@ class ClaimRunner implements ClaimLoad {
   /** Starts the due sessions and sleeps until the next start. After each slice, the worker serves its sockets first. */
   #startDue(): void {
     const { timers, t0Ms } = this.#init;
-    const sleepUntil = (atMs: number): void => this.#sleep(timers.at(Math.max(atMs, this.#replannedMs), () => this.#startDue()));
-    this.#sleep(null);
+    const sleepUntil = (atMs: number): void => this.#setTimer(timers.at(Math.max(atMs, this.#replannedMs), () => this.#startDue()));
+    this.#setTimer(null);
     for (let started = 0; !this.#isStopping && this.#next < this.#sessions.length; this.#next++) {
       const session = this.#sessions[this.#next] as PlannedSession;
       if (t0Ms + session.startMs > timers.nowMs()) return sleepUntil(t0Ms + session.startMs);
@@ -193,7 +193,7 @@ class ClaimRunner implements ClaimLoad {
       const mustWait = dueMs > timers.nowMs() || started++ >= SLICE_SIZE;
       this.#nextDueMs = mustWait ? dueMs : null;
       if (mustWait) return sleepUntil(dueMs);
-      this.#begin(session, dueMs);
+      this.#startSession(session, dueMs);
     }
     this.#endWhenDone();
   }
@@ -217,17 +217,17 @@ class ClaimRunner implements ClaimLoad {
     this.#restarting.add(keyOf(session));
     timers.at(atMs, () => {
       this.#restarting.delete(keyOf(session));
-      if (!this.#isStopping && t0Ms + session.stopMs > atMs) this.#begin(session, atMs);
+      if (!this.#isStopping && t0Ms + session.stopMs > atMs) this.#startSession(session, atMs);
       this.#endWhenDone();
     });
   }
 
-  #begin(session: PlannedSession, dueMs: number): void {
+  #startSession(session: PlannedSession, dueMs: number): void {
     const { timers, t0Ms, shard, isMeetingKnown, start } = this.#init;
     if (this.#isStopping || t0Ms + session.stopMs <= timers.nowMs()) return this.#endWhenDone();
     if (shard.needsMeetings && session.meetingIndex >= 0 && !isMeetingKnown(session.meetingIndex)) {
-      const others = this.#waiting.get(session.meetingIndex) ?? [];
-      this.#waiting.set(session.meetingIndex, [...others, session]);
+      const waitingSessions = this.#waiting.get(session.meetingIndex) ?? [];
+      this.#waiting.set(session.meetingIndex, [...waitingSessions, session]);
       return;
     }
     this.#startedSession.set(session.endpointIndex, session.sessionIndex);
@@ -239,9 +239,9 @@ class ClaimRunner implements ClaimLoad {
     this.#endWhenDone();
   };
 
-  #sleep(entry: TimerEntry | null): void {
-    if (this.#entry !== null) this.#init.timers.cancel(this.#entry);
-    this.#entry = entry;
+  #setTimer(entry: TimerEntry | null): void {
+    if (this.#timer !== null) this.#init.timers.cancel(this.#timer);
+    this.#timer = entry;
   }
 
   #endWhenDone(): void {
@@ -249,7 +249,7 @@ class ClaimRunner implements ClaimLoad {
     if (!isDone || this.#active.size > 0 || this.#hasEnded) return;
     const { timers, t0Ms } = this.#init;
     const endMs = t0Ms + this.shard.stopMs;
-    if (this.#isReduced && !this.#isStopping && timers.nowMs() < endMs) return this.#sleep(timers.at(endMs, () => this.#endWhenDone()));
+    if (this.#isReduced && !this.#isStopping && timers.nowMs() < endMs) return this.#setTimer(timers.at(endMs, () => this.#endWhenDone()));
     this.#hasEnded = true;
     this.#init.onEnd(!this.#isStopping);
   }

@@ -31,12 +31,12 @@ interface ScheduledFault {
 }
 
 export function createClientFaults({ clock, groupNames, running }: ClientFaultsInit): ClientFaults {
-  const known = new Map<string, ScheduledFault>();
+  const scheduled = new Map<string, ScheduledFault>();
   const affectedBy = ({ affects }: ScheduledFault) => running().filter(({ planned: session }) => affects(session));
 
   function begin({ id, what, untilMs }: TimedClientFault, fault: ScheduledFault): void {
     if (what === 'cut') {
-      known.delete(id);
+      scheduled.delete(id);
       for (const session of affectedBy(fault)) session.cut();
       return;
     }
@@ -46,26 +46,26 @@ export function createClientFaults({ clock, groupNames, running }: ClientFaultsI
   }
 
   function end(id: string): void {
-    const fault = known.get(id);
+    const fault = scheduled.get(id);
     if (fault === undefined) return;
-    known.delete(id);
+    scheduled.delete(id);
     clock.cancel(fault.timer);
     if (fault.impairment !== null) for (const session of affectedBy(fault)) session.reimpair();
   }
 
   return {
-    add(timed) {
-      const { id, groups, share, seed, atMs } = timed;
+    add(timedFault) {
+      const { id, groups, share, seed, atMs } = timedFault;
       const rankByGroup = groupNames.map((name, index) => (groups.includes(name) ? endpointRanker('fault', seed, index) : null));
       const fault: ScheduledFault = {
         affects: ({ groupIndex, endpointIndex }) => (rankByGroup[groupIndex]?.(endpointIndex) ?? 1) < share,
         impairment: null,
-        timer: clock.at(atMs, () => begin(timed, fault)),
+        timer: clock.at(atMs, () => begin(timedFault, fault)),
       };
-      known.set(id, fault);
+      scheduled.set(id, fault);
     },
     end,
     impairmentsOf: (session) =>
-      [...known.values()].flatMap(({ affects, impairment }) => (impairment !== null && affects(session) ? [impairment] : [])),
+      [...scheduled.values()].flatMap(({ affects, impairment }) => (impairment !== null && affects(session) ? [impairment] : [])),
   };
 }

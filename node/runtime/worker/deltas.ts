@@ -33,10 +33,10 @@ export interface DeltaReporterInit {
 
 const PERIOD_MS = 1000;
 /** A delta is sent this long before its window closes, so that it arrives in time. */
-const AHEAD_MS = 50;
+const SEND_LEAD_MS = 50;
 
 export function createDeltaReporter({ timers, statistics, health, send, groups, claims, takeEnded }: DeltaReporterInit): DeltaReporter {
-  let entry: TimerEntry | null = null;
+  let timer: TimerEntry | null = null;
 
   const deliver = (nowMs: number, workerHealth: WorkerHealth): void => {
     const parts = groups().flatMap((group) => group.parts);
@@ -48,7 +48,7 @@ export function createDeltaReporter({ timers, statistics, health, send, groups, 
     send({ type: 'delta', series: [...series, ...levels], errors, load, health: workerHealth });
   };
   const sleepUntil = (atMs: number): void => {
-    entry = timers.at(atMs, () => {
+    timer = timers.at(atMs, () => {
       const nowMs = timers.nowMs();
       deliver(nowMs, health.take(nowMs, nowMs - atMs));
       // After a pause of several seconds, one delta covers them all.
@@ -59,13 +59,13 @@ export function createDeltaReporter({ timers, statistics, health, send, groups, 
   return {
     start(windowDueAtMs) {
       const nowMs = timers.nowMs();
-      const phaseMs = windowDueAtMs === undefined ? nowMs : windowDueAtMs - AHEAD_MS;
+      const phaseMs = windowDueAtMs === undefined ? nowMs : windowDueAtMs - SEND_LEAD_MS;
       sleepUntil(phaseMs + (Math.floor((nowMs - phaseMs) / PERIOD_MS) + 1) * PERIOD_MS);
     },
     flush: () => deliver(timers.nowMs(), health.peek()),
     close() {
-      if (entry !== null) timers.cancel(entry);
-      entry = null;
+      if (timer !== null) timers.cancel(timer);
+      timer = null;
     },
   };
 }
@@ -77,12 +77,12 @@ interface Change {
 
 /** Returns the peak level during the changes that led to the current `level`. */
 function peakBefore(level: number, changes: readonly Change[]): number {
-  let before = changes.reduce((sum, { by }) => sum - by, level);
-  let peak = before;
+  let runningLevel = changes.reduce((sum, { by }) => sum - by, level);
+  let peak = runningLevel;
   // At equal times, stops come first, so that an endpoint does not overlap the one that it replaces.
   for (const { by } of changes.toSorted((left, right) => left.atMs - right.atMs || left.by - right.by)) {
-    before += by;
-    peak = Math.max(peak, before);
+    runningLevel += by;
+    peak = Math.max(peak, runningLevel);
   }
   return peak;
 }
@@ -100,31 +100,31 @@ function loadOf(
 ): { load: GroupLoad[]; levels: Series[] } {
   const load: GroupLoad[] = [];
   const levels: Series[] = [];
-  const all: Change[] = [];
+  const allChanges: Change[] = [];
   // Otherwise load that another node continues would be counted on both nodes within the same second.
   const isHandedOver = ended.some((claim) => claim.isStopping());
   const addLevel = (metric: string, tags: Tags, last: number, peak: number): void => {
     levels.push({ metric, tags, data: { kind: 'gauge', last, min: last, max: isHandedOver ? last : peak } });
   };
   groups.forEach(({ name, load: counts }, groupIndex) => {
-    const isOwn = ({ shard }: ClaimLoad): boolean => shard.groupIndex === groupIndex;
-    const own = claims.filter(isOwn);
+    const belongsToGroup = ({ shard }: ClaimLoad): boolean => shard.groupIndex === groupIndex;
+    const groupClaims = claims.filter(belongsToGroup);
     const { active, activePeak, started, finished, failed } = counts;
     Object.assign(counts, { activePeak: active, started: 0, finished: 0, failed: 0 });
-    if (own.length === 0 && activePeak + started + finished + failed === 0) return;
+    if (groupClaims.length === 0 && activePeak + started + finished + failed === 0) return;
     const changes: Change[] = [];
-    const owned = own.reduce((sum, claim) => sum + claim.owned(nowMs, (atMs, by) => changes.push({ atMs, by })), 0);
-    const ids = new Set([...own, ...ended.filter(isOwn)].map(({ id }) => id));
+    const owned = groupClaims.reduce((sum, claim) => sum + claim.owned(nowMs, (atMs, by) => changes.push({ atMs, by })), 0);
+    const ids = new Set([...groupClaims, ...ended.filter(belongsToGroup)].map(({ id }) => id));
     load.push({ group: name, owned, active, started, finished, failed, claims: [...ids] });
     addLevel(METRIC.planned, { group: name }, owned, peakBefore(owned, changes));
     addLevel(METRIC.active, { group: name }, active, activePeak);
-    all.push(...changes);
+    allChanges.push(...changes);
   });
-  const together = groups[0]?.all;
-  if (together === undefined || load.length === 0) return { load, levels };
+  const totals = groups[0]?.workerLevels;
+  if (totals === undefined || load.length === 0) return { load, levels };
   const owned = load.reduce((sum, group) => sum + group.owned, 0);
-  addLevel(METRIC.planned, {}, owned, peakBefore(owned, all));
-  addLevel(METRIC.active, {}, together.active, together.activePeak);
-  together.activePeak = together.active;
+  addLevel(METRIC.planned, {}, owned, peakBefore(owned, allChanges));
+  addLevel(METRIC.active, {}, totals.active, totals.activePeak);
+  totals.activePeak = totals.active;
   return { load, levels };
 }

@@ -29,7 +29,7 @@ export interface RunningSession {
 export interface SessionScope {
   readonly group: WorkerGroup;
   readonly timers: Timers;
-  readonly share: EndpointPartition;
+  readonly partition: EndpointPartition;
   readonly seed: number;
   readonly runStartMs: number;
   /** Returns the impairments that faults currently apply to a session. */
@@ -59,7 +59,7 @@ class EndpointSession implements RunningSession, EndpointContext {
   #link: ImpairedLink | null = null;
   #controller: AbortController | null = null;
   /** Timer for the planned leave and, after that, for the end of the grace period. */
-  #stop: TimerEntry;
+  #leaveTimer: TimerEntry;
   #graceMs: number;
   #session: SessionState = 'none';
   #isJoined = false;
@@ -72,7 +72,7 @@ class EndpointSession implements RunningSession, EndpointContext {
     this.dueMs = dueMs;
     this.#onEnd = onEnd;
     this.#graceMs = scope.group.gracefulStopMs;
-    this.#stop = this.#planLeave(this.stopAtMs);
+    this.#leaveTimer = this.#planLeave(this.stopAtMs);
   }
 
   get endpointIndex(): number {
@@ -102,7 +102,7 @@ class EndpointSession implements RunningSession, EndpointContext {
     return this.#scope.group.partOf(this.endpointIndex);
   }
   get partition(): EndpointPartition {
-    return this.#scope.share;
+    return this.#scope.partition;
   }
   get stopAtMs(): number {
     return this.#scope.runStartMs + this.planned.stopMs;
@@ -127,13 +127,13 @@ class EndpointSession implements RunningSession, EndpointContext {
     return (cause, example, fields) => {
       this.#hasFailed = true;
       this.#scope.group.sessions.hit(this.planned.meetingIndex);
-      this.#scope.group.targetFault(cause, example, fields);
+      this.#scope.group.reportTargetError(cause, example, fields);
     };
   }
   get reportGeneratorError(): EndpointContext['reportGeneratorError'] {
     return (cause, example) => {
       this.#hasFailed = true;
-      this.#scope.group.generatorFault(cause, example);
+      this.#scope.group.reportGeneratorError(cause, example);
     };
   }
   get joined(): EndpointContext['joined'] {
@@ -163,7 +163,7 @@ class EndpointSession implements RunningSession, EndpointContext {
     const { group, timers } = this.#scope;
     group.load.started++;
     group.sessions.attend(this.planned.meetingIndex, 1);
-    for (const level of [group.load, group.all]) {
+    for (const level of [group.load, group.workerLevels]) {
       level.active++;
       level.activePeak = Math.max(level.activePeak, level.active);
     }
@@ -172,7 +172,7 @@ class EndpointSession implements RunningSession, EndpointContext {
     // this session yet.
     this.#run().then(
       () => this.#end(),
-      (error) => this.#crashed(error),
+      (error) => this.#onCrash(error),
     );
   }
 
@@ -188,18 +188,18 @@ class EndpointSession implements RunningSession, EndpointContext {
   leave(reason: LeaveReason, graceMs: number): void {
     if (this.#hasEnded || this.leaving !== null) return;
     const { timers } = this.#scope;
-    timers.cancel(this.#stop);
+    timers.cancel(this.#leaveTimer);
     this.#graceMs = graceMs;
-    this.#stop = timers.at(timers.nowMs() + graceMs + OVERSTAY_MS, () => this.#overstayed());
+    this.#leaveTimer = timers.at(timers.nowMs() + graceMs + OVERSTAY_MS, () => this.#onGraceExceeded());
     this.leaving = reason;
     this.#controller?.abort(reason);
     this.#endpoint?.leave?.();
   }
 
   leaveAt(atMs: number): void {
-    if (this.#hasEnded || this.leaving !== null || this.#stop.atMs === atMs) return;
-    this.#scope.timers.cancel(this.#stop);
-    this.#stop = this.#planLeave(atMs);
+    if (this.#hasEnded || this.leaving !== null || this.#leaveTimer.atMs === atMs) return;
+    this.#scope.timers.cancel(this.#leaveTimer);
+    this.#leaveTimer = this.#planLeave(atMs);
   }
 
   cut(): void {
@@ -219,17 +219,17 @@ class EndpointSession implements RunningSession, EndpointContext {
     return timers.at(atMs, () => this.leave('leave', group.gracefulStopMs));
   }
 
-  #overstayed(): void {
+  #onGraceExceeded(): void {
     const { group } = this.#scope;
-    group.generatorFault('overstayed', `endpoint ${this.endpointIndex} had not left ${this.#graceMs} ms after it was asked to`);
+    group.reportGeneratorError('overstayed', `endpoint ${this.endpointIndex} had not left ${this.#graceMs} ms after it was asked to`);
     this.#hasFailed = true;
     this.#end();
   }
 
-  #crashed(error: unknown): void {
+  #onCrash(error: unknown): void {
     this.#hasFailed = true;
     this.#isJoined = false;
-    this.#scope.group.generatorFault('contract-broken', `endpoint ${this.endpointIndex}: ${describe(error)}`);
+    this.#scope.group.reportGeneratorError('contract-broken', `endpoint ${this.endpointIndex}: ${describeError(error)}`);
     this.#end();
   }
 
@@ -238,10 +238,10 @@ class EndpointSession implements RunningSession, EndpointContext {
     this.session('over');
     this.#hasEnded = true;
     const { group, timers } = this.#scope;
-    timers.cancel(this.#stop);
+    timers.cancel(this.#leaveTimer);
     group.sessions.attend(this.planned.meetingIndex, -1);
     group.load.active--;
-    group.all.active--;
+    group.workerLevels.active--;
     // An endpoint that never joined or was disconnected has failed as a whole. Individual failures appear in the error
     // counts.
     if (this.#hasFailed && !this.#isJoined) group.load.failed++;
@@ -256,4 +256,4 @@ export function startSession(scope: SessionScope, planned: PlannedSession, dueMs
   return running;
 }
 
-const describe = (error: unknown): string => (error instanceof Error ? (error.stack ?? error.message) : String(error));
+const describeError = (error: unknown): string => (error instanceof Error ? (error.stack ?? error.message) : String(error));

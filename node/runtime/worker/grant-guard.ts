@@ -8,9 +8,9 @@ import type { Timers } from './timers.ts';
 export interface GrantGuard {
   readonly renew: (untilMs: number) => void;
   /** Call when load starts. From then on, a grant is required. */
-  readonly expect: () => void;
+  readonly arm: () => void;
   /** Call when no load is left. */
-  readonly forget: () => void;
+  readonly disarm: () => void;
 }
 
 const FIRST_GRANT_MS_MAX = 1_000;
@@ -23,11 +23,11 @@ export function createGrantGuard(timers: Timers, onExpiry: () => void): GrantGua
     if (entry !== null) timers.cancel(entry);
     entry = null;
   };
-  const guard = (atMs: number): void => {
+  const scheduleCheck = (atMs: number): void => {
     clear();
     entry = timers.at(atMs, () => {
       entry = null;
-      if (timers.nowMs() < untilMs) guard(untilMs);
+      if (timers.nowMs() < untilMs) scheduleCheck(untilMs);
       else onExpiry();
     });
   };
@@ -36,9 +36,9 @@ export function createGrantGuard(timers: Timers, onExpiry: () => void): GrantGua
       untilMs = Math.max(untilMs, renewedMs);
       // The timer checks the latest grant when it fires, so it does not need to be rescheduled on every renewal.
     },
-    expect() {
-      if (entry === null) guard(Math.max(untilMs, timers.nowMs() + FIRST_GRANT_MS_MAX));
+    arm() {
+      if (entry === null) scheduleCheck(Math.max(untilMs, timers.nowMs() + FIRST_GRANT_MS_MAX));
     },
-    forget: clear,
+    disarm: clear,
   };
 }

@@ -43,10 +43,10 @@ export interface WorkerGroup {
   readonly partOf: (endpointIndex: number) => GroupPart;
   readonly load: GroupCounts;
   /** Counts across all groups of the worker. */
-  readonly all: LevelCounts;
+  readonly workerLevels: LevelCounts;
   readonly sessions: SessionCounters;
-  readonly targetFault: ReportError;
-  readonly generatorFault: (cause: string, example: string) => void;
+  readonly reportTargetError: ReportError;
+  readonly reportGeneratorError: (cause: string, example: string) => void;
 }
 
 export interface GroupInit {
@@ -57,12 +57,12 @@ export interface GroupInit {
   readonly clock: Clock;
   readonly wallNowMs: () => number;
   readonly health: GeneratorHealthReporter;
-  readonly all: LevelCounts;
+  readonly workerLevels: LevelCounts;
   readonly admitTarget: TargetAllowlist;
   readonly workFolder: string;
   readonly scenarioFolder: string;
   /** Called for every error that is attributed to the generator. */
-  readonly onGeneratorFault: (cause: string) => void;
+  readonly onGeneratorError: (cause: string) => void;
 }
 
 /** Rejects if the type cannot be prepared, in which case the group cannot run on this worker. */
@@ -91,13 +91,13 @@ export async function prepareGroup(init: GroupInit): Promise<WorkerGroup> {
       return parts.at(-1) as GroupPart;
     },
     load: { active: 0, activePeak: 0, started: 0, finished: 0, failed: 0 },
-    all: init.all,
+    workerLevels: init.workerLevels,
     sessions: createSessionCounters(group.name, statistics.tagged(tagsOf(group))),
     // Only errors of earlier releases lack fields, and only their examples are parsed.
-    targetFault: (cause, example, fields = {}) => statistics.error('target', group.name, cause, example, fields),
-    generatorFault(cause, example) {
+    reportTargetError: (cause, example, fields = {}) => statistics.error('target', group.name, cause, example, fields),
+    reportGeneratorError(cause, example) {
       statistics.error('generator', group.name, cause, example);
-      init.onGeneratorFault(cause);
+      init.onGeneratorError(cause);
     },
   };
 }

@@ -48,7 +48,7 @@ export interface WorkerHost {
 type LoadMessage = Extract<ToWorker, { type: 'load' }>;
 
 /** The state after a successful setup. */
-interface Ready {
+interface ReadyState {
   readonly scenario: ValidScenario;
   readonly groups: readonly WorkerGroup[];
   readonly meetingRegistry: MeetingRegistry;
@@ -75,12 +75,12 @@ class WorkerHostImpl implements WorkerHost {
   /** Claims that ended since the last delta. The next delta holds their final samples. */
   #justEnded: ClaimLoad[] = [];
   #scales: ScaleCommand[] = [];
-  #ready: Ready | null = null;
+  #ready: ReadyState | null = null;
 
   constructor(init: WorkerHostInit) {
     this.#init = init;
     this.#health = createHealthMeter(init.nowMs());
-    this.#timers = createTimers({ nowMs: init.nowMs, onFired: this.#health.noteLateMs, onFault: (error) => this.fault(error) });
+    this.#timers = createTimers({ nowMs: init.nowMs, onFired: this.#health.noteLateMs, onError: (error) => this.fault(error) });
     this.#restarts = createRestartLimiter(init.nowMs);
     this.#grant = createGrantGuard(this.#timers, () => this.#onGrantExpired());
     this.#deltas = createDeltaReporter({
@@ -126,7 +126,7 @@ class WorkerHostImpl implements WorkerHost {
         this.#ready?.meetingRegistry.teardown(message.id, message.meetings);
         break;
       case 'client-fault':
-        this.#ready?.clientFaults.add(message.trouble);
+        this.#ready?.clientFaults.add(message.fault);
         break;
       case 'relieve':
         this.#ready?.clientFaults.end(message.id);
@@ -163,7 +163,7 @@ class WorkerHostImpl implements WorkerHost {
       clock: this.#timers,
       wallNowMs: this.#init.wallNowMs,
       health: { taint: this.#health.taint, socketDrops: this.#health.noteSocketDrops },
-      onGeneratorFault: (cause) => {
+      onGeneratorError: (cause) => {
         if (cause === 'sockets-exhausted') this.#health.taint(TAINT_CAUSES.sockets.reason);
       },
     });
@@ -205,19 +205,19 @@ class WorkerHostImpl implements WorkerHost {
       sliceDelayMs: this.#sliceDelayMs,
       isMeetingKnown: (meeting) => ready.meetingRegistry.factsOf(meeting) !== null,
       gracefulStopMs: group.gracefulStopMs,
-      start: (session, dueMs, onGone) => startSession(scope, session, dueMs, onGone),
-      onEnd: (finished) => this.#ended(message.id, finished),
+      start: (session, dueMs, onSessionEnd) => startSession(scope, session, dueMs, onSessionEnd),
+      onEnd: (finished) => this.#onClaimEnded(message.id, finished),
     });
     this.#claims.set(message.id, { message, load });
-    this.#grant.expect();
+    this.#grant.arm();
     load.begin();
   }
 
-  #scopeOf({ scenario, meetingRegistry, clientFaults }: Ready, group: WorkerGroup, { t0Ms, shard }: LoadMessage): SessionScope {
+  #scopeOf({ scenario, meetingRegistry, clientFaults }: ReadyState, group: WorkerGroup, { t0Ms, shard }: LoadMessage): SessionScope {
     return {
       group,
       timers: this.#timers,
-      share: { stripe: shard.stripe, stripes: shard.stripes, endpointsMax: shard.activeMax },
+      partition: { stripe: shard.stripe, stripes: shard.stripes, endpointsMax: shard.activeMax },
       seed: scenario.seed,
       runStartMs: t0Ms,
       impairmentsOf: clientFaults.impairmentsOf,
@@ -229,20 +229,20 @@ class WorkerHostImpl implements WorkerHost {
     for (const id of ids) {
       const claim = this.#claims.get(id);
       // The node needs a response for every claim that it stops, even one that this worker never had.
-      if (claim === undefined) this.#ended(id, false);
+      if (claim === undefined) this.#onClaimEnded(id, false);
       else claim.load.stop(reason, graceMs);
     }
   }
 
   /** Claims often end together, so their ends are reported in one message, after a delta with their final samples. */
-  #ended(id: ClaimId, finished: boolean): void {
+  #onClaimEnded(id: ClaimId, finished: boolean): void {
     const claim = this.#claims.get(id);
     if (claim !== undefined) this.#justEnded.push(claim.load);
     if (finished && claim !== undefined) this.#finishedEarly.push(claim.load);
     this.#claims.delete(id);
     if (this.#endedIds.size === 0) setImmediate(() => this.#reportEnded());
     this.#endedIds.set(id, finished);
-    if (this.#claims.size === 0) this.#grant.forget();
+    if (this.#claims.size === 0) this.#grant.disarm();
   }
 
   /** Each claim is included up to the delta that contains its planned end. */
@@ -285,8 +285,8 @@ class WorkerHostImpl implements WorkerHost {
   }
 }
 
-const isReduced = ({ scenario }: Ready, { groupIndex }: Shard, scales: readonly ScaleCommand[]): boolean =>
+const isReduced = ({ scenario }: ReadyState, { groupIndex }: Shard, scales: readonly ScaleCommand[]): boolean =>
   (scaleCommandsFor(scenario.groups[groupIndex]?.name ?? '', scales).at(-1)?.factor ?? 1) < 1;
 
-const isScaledBy = ({ scenario }: Ready, shard: Shard, scale: ScaleCommand): boolean =>
+const isScaledBy = ({ scenario }: ReadyState, shard: Shard, scale: ScaleCommand): boolean =>
   scale.group === '*' || scenario.groups[shard.groupIndex]?.name === scale.group;

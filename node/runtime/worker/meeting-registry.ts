@@ -41,24 +41,24 @@ export function createMeetingRegistry({ scenario, clock, admitTarget, send, read
   const creator = provisionerOf(scenario.meetings?.provision, true);
   const remover = provisionerOf(scenario.meetings?.teardown, false);
 
-  const make = async (id: ClaimId, meetings: readonly number[]): Promise<void> => {
+  const provisionMeetings = async (id: ClaimId, meetings: readonly number[]): Promise<void> => {
     let chunk: MeetingFacts[] = [];
     const flush = (): void => {
       if (chunk.length > 0) send({ type: 'provisioned', id, facts: chunk });
       chunk = [];
     };
-    const keep = (facts: MeetingFacts): void => {
+    const recordFacts = (facts: MeetingFacts): void => {
       known.set(facts.meeting, facts);
       chunk.push(facts);
       if (chunk.length >= FACTS_PER_MESSAGE) flush();
     };
-    if (creator === null) for (const meeting of meetings) keep({ meeting, values: {} });
-    const result = creator === null ? { message: null } : await creator.callAll(meetings, keep);
+    if (creator === null) for (const meeting of meetings) recordFacts({ meeting, values: {} });
+    const result = creator === null ? { message: null } : await creator.callAll(meetings, recordFacts);
     flush();
     if (result.message !== null) send({ type: 'provision-failed', id, message: result.message });
   };
-  const remove = async (id: ClaimId, facts: readonly MeetingFacts[]): Promise<void> => {
-    for (const each of facts) if (!known.has(each.meeting)) known.set(each.meeting, each);
+  const removeMeetings = async (id: ClaimId, facts: readonly MeetingFacts[]): Promise<void> => {
+    for (const entry of facts) if (!known.has(entry.meeting)) known.set(entry.meeting, entry);
     const removed: number[] = [];
     const meetings = facts.map(({ meeting }) => meeting);
     const result =
@@ -68,14 +68,14 @@ export function createMeetingRegistry({ scenario, clock, admitTarget, send, read
   };
   return {
     learn(facts) {
-      for (const each of facts) known.set(each.meeting, each);
+      for (const entry of facts) known.set(entry.meeting, entry);
     },
     factsOf: (meeting) => known.get(meeting) ?? null,
     provision: (id, meetings) => {
-      make(id, meetings).catch((error) => send({ type: 'provision-failed', id, message: String(error) }));
+      provisionMeetings(id, meetings).catch((error) => send({ type: 'provision-failed', id, message: String(error) }));
     },
     teardown: (id, meetings) => {
-      remove(id, meetings).catch(() => send({ type: 'torn-down', id, meetings: [], failures: meetings.length }));
+      removeMeetings(id, meetings).catch(() => send({ type: 'torn-down', id, meetings: [], failures: meetings.length }));
     },
     async close() {
       stopping.abort();

@@ -52,7 +52,7 @@ export type ToWorker =
   | { readonly type: 'stop'; readonly ids: readonly ClaimId[]; readonly graceMs: number; readonly reason: string }
   | { readonly type: 'grant'; readonly untilMs: number }
   | { readonly type: 'scale'; readonly scale: ScaleCommand }
-  | { readonly type: 'client-fault'; readonly trouble: TimedClientFault }
+  | { readonly type: 'client-fault'; readonly fault: TimedClientFault }
   /** Ends a client fault early. */
   | { readonly type: 'relieve'; readonly id: string }
   /** Requests an immediate delta. */

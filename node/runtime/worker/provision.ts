@@ -42,7 +42,7 @@ export interface Provisioner {
 
 /** Maximum concurrent calls, so that requests do not pile up at a slow API. */
 const CONCURRENT_MAX = 20;
-const TRIES_MAX = 4;
+const ATTEMPTS_MAX = 4;
 const RETRY_MS_FIRST = 250;
 
 type CallOutcome =
@@ -60,26 +60,26 @@ export function createProvisioner(init: ProvisionInit, stopsAtFailure: boolean):
   const connectionsMax = CONCURRENT_MAX;
   const shared = { connections: 'shared', connectionsMax, keepAlive: true, link: loadConnectionSettings(init.call, readFile) } as const;
   const transport = createHttpTransport({ ...shared, clock, admitTarget, timeoutMs, figures: null, trace: init.trace });
-  const made = new Map<number, MeetingFacts>();
+  const created = new Map<number, MeetingFacts>();
   let nextAtMs = 0;
 
-  const turn = async (): Promise<void> => {
+  const awaitRateSlot = async (): Promise<void> => {
     const atMs = Math.max(clock.nowMs(), nextAtMs);
     nextAtMs = atMs + 1000 / rate;
     await clock.until(atMs, signal);
   };
   const callOne = async (meeting: number): Promise<CallOutcome> => {
-    const known = made.get(meeting);
-    if (known !== undefined) return { facts: known };
+    const existing = created.get(meeting);
+    if (existing !== undefined) return { facts: existing };
     let outcome: CallOutcome = STOPPED;
-    for (let tries = 0; tries < TRIES_MAX && !signal.aborted; tries++) {
+    for (let attempt = 0; attempt < ATTEMPTS_MAX && !signal.aborted; attempt++) {
       const retryAfterMs = 'facts' in outcome ? 0 : outcome.retryAfterMs;
-      if (tries > 0) await clock.until(clock.nowMs() + Math.max(retryAfterMs, exponentialBackoffMs(RETRY_MS_FIRST, tries)), signal);
-      await turn();
+      if (attempt > 0) await clock.until(clock.nowMs() + Math.max(retryAfterMs, exponentialBackoffMs(RETRY_MS_FIRST, attempt)), signal);
+      await awaitRateSlot();
       if (signal.aborted) break;
       outcome = await callOnce(init, call, transport, meeting);
       if ('facts' in outcome) {
-        if (stopsAtFailure) made.set(meeting, outcome.facts);
+        if (stopsAtFailure) created.set(meeting, outcome.facts);
         return outcome;
       }
       if (outcome.isFinal) break;
@@ -114,23 +114,23 @@ async function callOnce(init: ProvisionInit, call: CompiledRequest, transport: H
   const { clock, signal } = init;
   const values = init.valuesOf(meeting);
   const problems: { readonly cause: string; readonly example: string }[] = [];
-  const note = (cause: string, example: string): void => void problems.push({ cause, example });
+  const recordProblem = (cause: string, example: string): void => void problems.push({ cause, example });
   // Meetings belong to different users, so no state carries over from the previous call.
-  const caller = new HttpSession(
+  const session = new HttpSession(
     transport,
-    { values, fail: note, reportGeneratorError: note, signal, rng: createRng(meeting) },
+    { values, fail: recordProblem, reportGeneratorError: recordProblem, signal, rng: createRng(meeting) },
     createCookieJar(),
   );
-  const cut = (): void => caller.leaveBy(clock.nowMs());
-  signal.addEventListener('abort', cut, { once: true });
+  const abortCall = (): void => session.leaveBy(clock.nowMs());
+  signal.addEventListener('abort', abortCall, { once: true });
   // Messages concern one meeting, so they name the actual URL.
   const name = init.call.name ?? `${call.method} ${call.url.render(values) ?? init.call.url}`;
-  const outcome = await caller.perform({ ...call, name, descriptions: new ResponseDescriptions() }, clock.nowMs());
-  signal.removeEventListener('abort', cut);
+  const outcome = await session.perform({ ...call, name, descriptions: new ResponseDescriptions() }, clock.nowMs());
+  signal.removeEventListener('abort', abortCall);
   const [problem] = problems;
-  if (problem !== undefined) return { problem: problem.example, isFinal: isFinal(problem.cause), retryAfterMs: caller.retryAfterMs };
+  if (problem !== undefined) return { problem: problem.example, isFinal: isFinal(problem.cause), retryAfterMs: session.retryAfterMs };
   if (outcome !== 'ok') return STOPPED;
-  const captured = call.captures.map(({ name: saved, key }) => [saved, caller.captured[key] ?? '']);
+  const captured = call.captures.map(({ name: captureName, key }) => [captureName, session.captured[key] ?? '']);
   return { facts: { meeting, values: Object.fromEntries(captured) } };
 }
 

@@ -12,7 +12,7 @@ export type SessionState = 'none' | 'up' | number;
 export interface SessionCounters {
   readonly step: (state: SessionState, event: SessionEvent, nowMs: number) => SessionState;
   /** Records that an endpoint joins (1) or leaves (-1) its meeting. A negative index means no meeting. */
-  readonly attend: (meeting: number, by: 1 | -1) => void;
+  readonly attend: (meeting: number, delta: 1 | -1) => void;
   readonly hit: (meeting: number) => void;
   readonly scored: (meeting: number, media: ScoredMedia, score: number) => void;
   /** Returns the meeting series since the last call. */
@@ -21,7 +21,7 @@ export interface SessionCounters {
 
 export function createSessionCounters(group: string, recorder: Recorder): SessionCounters {
   const up = recorder.gauge(SESSION_ROW.up);
-  const out = recorder.gauge(SESSION_ROW.out);
+  const reconnecting = recorder.gauge(SESSION_ROW.out);
   const begun = recorder.counter(SESSION_ROW.begun);
   const dropped = recorder.counter(SESSION_ROW.dropped);
   const refused = recorder.counter(SESSION_ROW.refused);
@@ -32,8 +32,8 @@ export function createSessionCounters(group: string, recorder: Recorder): Sessio
   const poor = new Map<string, MeetingScore>();
 
   const move = (from: SessionState, to: SessionState): SessionState => {
-    if (from !== 'none') (from === 'up' ? up : out).add(-1);
-    if (to !== 'none') (to === 'up' ? up : out).add(1);
+    if (from !== 'none') (from === 'up' ? up : reconnecting).add(-1);
+    if (to !== 'none') (to === 'up' ? up : reconnecting).add(1);
     return to;
   };
   return {
@@ -50,8 +50,8 @@ export function createSessionCounters(group: string, recorder: Recorder): Sessio
           return move(state, 'none');
       }
     },
-    attend(meeting, by) {
-      if (meeting >= 0) attending.set(meeting, (attending.get(meeting) ?? 0) + by);
+    attend(meeting, delta) {
+      if (meeting >= 0) attending.set(meeting, (attending.get(meeting) ?? 0) + delta);
     },
     hit(meeting) {
       if (attending.has(meeting)) hit.add(meeting);

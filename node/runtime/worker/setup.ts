@@ -21,7 +21,7 @@ export interface WorkerSetupDependencies {
   readonly clock: Clock;
   readonly wallNowMs: () => number;
   readonly health: GeneratorHealthReporter;
-  readonly onGeneratorFault: (cause: string) => void;
+  readonly onGeneratorError: (cause: string) => void;
 }
 
 export interface WorkerSetup {
@@ -33,20 +33,20 @@ export interface WorkerSetup {
 
 export async function setUpWorker(
   message: Extract<ToWorker, { type: 'setup' }>,
-  parts: WorkerSetupDependencies,
+  dependencies: WorkerSetupDependencies,
 ): Promise<Result<WorkerSetup>> {
   const { scenarioText, scenarioFile, scenarioFolder, variables, targets, workFolder } = message;
-  const files = filesIn(scenarioFolder);
-  const parsed = parseScenario(scenarioText, scenarioFile, { variables, endpointTypes: [...parts.types.values()], files });
+  const files = createBundleFiles(scenarioFolder);
+  const parsed = parseScenario(scenarioText, scenarioFile, { variables, endpointTypes: [...dependencies.types.values()], files });
   if (!parsed.ok) return parsed;
   const admitTarget = createAdmission(targets);
   const groups: WorkerGroup[] = [];
-  const all: LevelCounts = { active: 0, activePeak: 0 };
+  const workerLevels: LevelCounts = { active: 0, activePeak: 0 };
   for (const group of parsed.value.groups) {
-    const type = parts.types.get(group.type);
+    const type = dependencies.types.get(group.type);
     if (type === undefined) return fail({ code: 'QUILT_WORKER_TYPE', message: `this node has no endpoint type '${group.type}'` });
     try {
-      const { statistics, clock, wallNowMs, health, onGeneratorFault } = parts;
+      const { statistics, clock, wallNowMs, health, onGeneratorError } = dependencies;
       groups.push(
         await prepareGroup({
           group,
@@ -56,11 +56,11 @@ export async function setUpWorker(
           clock,
           wallNowMs,
           health,
-          all,
+          workerLevels,
           admitTarget,
           workFolder,
           scenarioFolder,
-          onGeneratorFault,
+          onGeneratorError,
         }),
       );
     } catch (error) {
@@ -72,7 +72,7 @@ export async function setUpWorker(
 }
 
 /** Gives the parser access to the bundle's files. Programs and paths were checked at submission, and are checked again when used. */
-function filesIn(folder: string) {
+function createBundleFiles(folder: string) {
   return {
     read(path: string): Result<Uint8Array> {
       try {

@@ -13,23 +13,23 @@ export class TargetRefused extends Error {
 
 export function createAdmission(patterns: readonly string[]): TargetAllowlist {
   const admitted = new Set<string>();
-  const tests = patterns.map(patternOf);
+  const matchers = patterns.map(patternOf);
   const admit = (url: string): void => {
     const hostPort = hostPortOf(url);
-    if (hostPort !== null && (admitted.has(hostPort) || tests.some((test) => test.test(hostPort)))) {
+    if (hostPort !== null && (admitted.has(hostPort) || matchers.some((matcher) => matcher.test(hostPort)))) {
       if (admitted.size < ADMITTED_MAX) admitted.add(hostPort);
       return;
     }
     throw new TargetRefused(`${hostPort ?? url} is not among the run's targets (${patterns.join(', ')})`);
   };
-  return Object.assign(admit, { patterns: tests });
+  return Object.assign(admit, { patterns: matchers });
 }
 
 const ADMITTED_MAX = 10_000;
 
 function patternOf(pattern: string): RegExp {
-  const normal = pattern.includes('*') ? pattern.toLowerCase() : (hostPortOf(pattern) ?? pattern.toLowerCase());
-  const [, host = normal, port] = /^(.*?)(?::(\d+|\*))?$/.exec(normal) ?? [];
+  const normalized = pattern.includes('*') ? pattern.toLowerCase() : (hostPortOf(pattern) ?? pattern.toLowerCase());
+  const [, host = normalized, port] = /^(.*?)(?::(\d+|\*))?$/.exec(normalized) ?? [];
   const escaped = host.replace(/[.[\]+?^${}()|\\]/g, '\\$&').replaceAll('*', '[a-z0-9.-]+');
   return new RegExp(`^${escaped}:${port === undefined || port === '*' ? '\\d+' : port}$`);
 }

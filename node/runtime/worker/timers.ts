@@ -14,7 +14,7 @@ export interface TimersInit {
   /** Receives each entry's lateness in milliseconds. */
   readonly onFired: (lateMs: number) => void;
   /** Receives exceptions from callbacks. The other timers continue. */
-  readonly onFault: (error: unknown) => void;
+  readonly onError: (error: unknown) => void;
 }
 
 /**
@@ -26,9 +26,9 @@ const BATCH_MS_MAX = 3;
 /** setTimeout overflows beyond 24.8 days, and an idle wakeup once per hour is harmless. */
 const SLEEP_MS_MAX = 3_600_000;
 
-export function createTimers({ nowMs, onFired, onFault }: TimersInit): Timers {
+export function createTimers({ nowMs, onFired, onError }: TimersInit): Timers {
   const heap: TimerEntry[] = [];
-  let orders = 0;
+  let nextSequence = 0;
   let cancelled = 0;
   let timeout: NodeJS.Timeout | null = null;
   let immediate: NodeJS.Immediate | null = null;
@@ -68,13 +68,13 @@ export function createTimers({ nowMs, onFired, onFault }: TimersInit): Timers {
       try {
         callback?.();
       } catch (error) {
-        onFault(error);
+        onError(error);
       }
     }
     arm();
   };
   const at = (atMs: number, callback: () => void): TimerEntry => {
-    const entry: TimerEntry = { atMs, order: orders++, callback };
+    const entry: TimerEntry = { atMs, order: nextSequence++, callback };
     push(heap, entry);
     arm();
     return entry;
@@ -103,7 +103,7 @@ export function createTimers({ nowMs, onFired, onFault }: TimersInit): Timers {
   };
 }
 
-type Wake = (how: 'due' | 'aborted') => void;
+type Wake = (outcome: 'due' | 'aborted') => void;
 
 /** Implements Clock.until on the heap, with one abort listener per signal, however often its endpoint waits. */
 function createUntil(nowMs: () => number, at: Timers['at'], cancel: Timers['cancel']): Clock['until'] {
@@ -126,10 +126,10 @@ function createUntil(nowMs: () => number, at: Timers['at'], cancel: Timers['canc
     if (atMs <= nowMs()) return Promise.resolve('due');
     return new Promise((resolve) => {
       const wakes = signal === undefined ? null : wakesOf(signal);
-      const wake: Wake = (how) => {
+      const wake: Wake = (outcome) => {
         wakes?.delete(wake);
         cancel(entry);
-        resolve(how);
+        resolve(outcome);
       };
       const entry = at(atMs, () => wake('due'));
       wakes?.add(wake);
@@ -137,17 +137,17 @@ function createUntil(nowMs: () => number, at: Timers['at'], cancel: Timers['canc
   };
 }
 
-const isBefore = (one: TimerEntry, other: TimerEntry): boolean =>
-  one.atMs < other.atMs || (one.atMs === other.atMs && one.order < other.order);
+const isBefore = (left: TimerEntry, right: TimerEntry): boolean =>
+  left.atMs < right.atMs || (left.atMs === right.atMs && left.order < right.order);
 
 function push(heap: TimerEntry[], entry: TimerEntry): void {
   let index = heap.length;
   heap.push(entry);
   while (index > 0) {
     const parent = (index - 1) >> 1;
-    const above = heap[parent] as TimerEntry;
-    if (!isBefore(entry, above)) break;
-    heap[index] = above;
+    const parentEntry = heap[parent] as TimerEntry;
+    if (!isBefore(entry, parentEntry)) break;
+    heap[index] = parentEntry;
     index = parent;
   }
   heap[index] = entry;

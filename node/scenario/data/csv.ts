@@ -5,11 +5,11 @@
 import { fail, ok, type Result } from '../../base/errors.ts';
 
 /** A table whose header has not been identified yet. Rows may have different widths. */
-export interface Grid {
+export interface TextGrid {
   readonly height: number;
   readonly widthOf: (row: number) => number;
   /** Returns the number of columns up to the last non-empty one, or 0 for an empty row. */
-  readonly filledOf: (row: number) => number;
+  readonly filledWidthOf: (row: number) => number;
   readonly cell: (row: number, column: number) => string;
   readonly isEmpty: (row: number, column: number) => boolean;
   /** Returns the row's 1-based line number in the file. */
@@ -30,14 +30,14 @@ const SPACE = 0x20;
 const TAB = 0x09;
 
 /** Unusual spaces and invisible marks at the edges of a text. Windows adds some around phone numbers that are copied from its contacts. */
-const ODD_EDGES =
+const INVISIBLE_EDGES =
   /^[\u00a0\u2007\u200b-\u200f\u202a-\u202f\u2060\u2066-\u2069\u3000\ufeff]+|[\u00a0\u2007\u200b-\u200f\u202a-\u202f\u2060\u2066-\u2069\u3000\ufeff]+$/g;
 const EDGES = /^[\s\u200b-\u200f\u202a-\u202e\u2060\u2066-\u2069]+|[\s\u200b-\u200f\u202a-\u202e\u2060\u2066-\u2069]+$/g;
 /** The form ="0042", which stops spreadsheets from dropping leading zeros. */
 const TEXT_FORMULA = /^="([^"]*)"$/;
 export const trimCell = (text: string): string => text.replace(EDGES, '');
 
-const DOUBLE_THEM = 'inside a quoted field, write a quote as two quotes';
+const ESCAPE_QUOTE_HINT = 'inside a quoted field, write a quote as two quotes';
 
 /** Parses one row at a time, and leaves the result in `count`, `starts` and `ends`. */
 class RowReader {
@@ -45,7 +45,7 @@ class RowReader {
   readonly #separator: Uint8Array;
   count = 0;
   /** Number of fields up to the last non-empty one. */
-  filled = 0;
+  filledWidth = 0;
   readonly starts: number[] = [];
   readonly ends: number[] = [];
   readonly isQuoted: boolean[] = [];
@@ -61,14 +61,14 @@ class RowReader {
   read(from: number): number {
     const bytes = this.#bytes;
     this.count = 0;
-    this.filled = 0;
+    this.filledWidth = 0;
     for (let at = from; ; at += this.#separator.length) {
       at = this.#readField(this.#skipBlanks(at));
       if (this.problem !== null) return bytes.length;
-      if (this.#separates(at)) continue;
+      if (this.#isSeparatorAt(at)) continue;
       const code = bytes[at];
       if (code !== undefined && code !== LF && code !== CR) {
-        this.problem = { at, message: 'unexpected text after a quoted field', hint: DOUBLE_THEM };
+        this.problem = { at, message: 'unexpected text after a quoted field', hint: ESCAPE_QUOTE_HINT };
         return bytes.length;
       }
       return at + (code === CR && bytes[at + 1] === LF ? 2 : 1);
@@ -79,9 +79,9 @@ class RowReader {
   #readField(from: number): number {
     const bytes = this.#bytes;
     if (bytes[from] === QUOTE) {
-      const close = this.#closingQuote(from + 1);
-      if (close < 0) this.problem = { at: from, message: 'a quote is not closed', hint: DOUBLE_THEM };
-      else this.#keep(from + 1, close, true);
+      const close = this.#findClosingQuote(from + 1);
+      if (close < 0) this.problem = { at: from, message: 'a quote is not closed', hint: ESCAPE_QUOTE_HINT };
+      else this.#addField(from + 1, close, true);
       return this.#skipBlanks(close + 1);
     }
     const [first] = this.#separator;
@@ -89,31 +89,31 @@ class RowReader {
     let at = from;
     for (; at < length; at++) {
       const code = bytes[at];
-      if (code === LF || code === CR || (code === first && this.#separates(at))) break;
+      if (code === LF || code === CR || (code === first && this.#isSeparatorAt(at))) break;
     }
     let end = at;
     for (let size = this.#blankBefore(end, from); size > 0; size = this.#blankBefore(end, from)) end -= size;
-    this.#keep(from, end, false);
+    this.#addField(from, end, false);
     return at;
   }
 
-  #keep(start: number, end: number, isQuoted: boolean): void {
+  #addField(start: number, end: number, isQuoted: boolean): void {
     this.starts[this.count] = start;
     this.ends[this.count] = end;
     this.isQuoted[this.count] = isQuoted;
     this.count += 1;
     if (this.count > COLUMNS_MAX)
       this.problem = { at: start, message: `has more than ${COLUMNS_MAX} fields`, hint: 'check that the file is a table with line breaks' };
-    if (end > start) this.filled = this.count;
+    if (end > start) this.filledWidth = this.count;
   }
 
-  #separates(at: number): boolean {
+  #isSeparatorAt(at: number): boolean {
     const separator = this.#separator;
     for (let index = 0; index < separator.length; index++) if (this.#bytes[at + index] !== separator[index]) return false;
     return true;
   }
 
-  #closingQuote(from: number): number {
+  #findClosingQuote(from: number): number {
     const bytes = this.#bytes;
     let at = bytes.indexOf(QUOTE, from);
     while (at >= 0 && bytes[at + 1] === QUOTE) at = bytes.indexOf(QUOTE, at + 2);
@@ -123,7 +123,7 @@ class RowReader {
   /** A tab that is the separator does not count as whitespace. */
   #skipBlanks(from: number): number {
     let at = from;
-    for (let size = this.#blankAt(at); size > 0 && !this.#separates(at); size = this.#blankAt(at)) at += size;
+    for (let size = this.#blankAt(at); size > 0 && !this.#isSeparatorAt(at); size = this.#blankAt(at)) at += size;
     return at;
   }
 
@@ -163,14 +163,14 @@ interface Extent {
 
 /** Parses the non-empty rows of a UTF-8 text. */
 export function readCsv(
-  written: Uint8Array,
+  input: Uint8Array,
   separator: string,
   { from = 0, rowsMax = Number.POSITIVE_INFINITY }: Extent = {},
-): Result<Grid> {
-  const bytes = Buffer.from(written.buffer, written.byteOffset, written.byteLength);
+): Result<TextGrid> {
+  const bytes = Buffer.from(input.buffer, input.byteOffset, input.byteLength);
   const reader = new RowReader(bytes, separator);
-  let starts = new Uint32Array(ROWS_FIRST);
-  let sizes = new Uint32Array(ROWS_FIRST);
+  let starts = new Uint32Array(INITIAL_ROW_CAPACITY);
+  let sizes = new Uint32Array(INITIAL_ROW_CAPACITY);
   let height = 0;
   for (let at = from; at < bytes.length && height < rowsMax; ) {
     const start = at;
@@ -179,22 +179,22 @@ export function readCsv(
       const { at: position, message, hint } = reader.problem;
       return fail({ code: 'QUILT_DATA', line: lineAt(bytes, position), column: 1, message, hint });
     }
-    if (reader.filled === 0) continue;
+    if (reader.filledWidth === 0) continue;
     if (height === starts.length) {
-      starts = twiceAsLong(starts);
-      sizes = twiceAsLong(sizes);
+      starts = doubleCapacity(starts);
+      sizes = doubleCapacity(sizes);
     }
     starts[height] = start;
-    sizes[height++] = reader.count * (COLUMNS_MAX + 1) + reader.filled;
+    sizes[height++] = reader.count * (COLUMNS_MAX + 1) + reader.filledWidth;
   }
   return ok(new CsvGrid({ bytes, separator, reader, starts: starts.subarray(0, height), sizes }));
 }
 
-const ROWS_FIRST = 1024;
+const INITIAL_ROW_CAPACITY = 1024;
 /** The column limit of spreadsheets. */
 export const COLUMNS_MAX = 16_384;
 
-function twiceAsLong(values: Uint32Array<ArrayBuffer>): Uint32Array<ArrayBuffer> {
+function doubleCapacity(values: Uint32Array<ArrayBuffer>): Uint32Array<ArrayBuffer> {
   const longer = new Uint32Array(2 * values.length);
   longer.set(values);
   return longer;
@@ -206,7 +206,7 @@ function lineAt(bytes: Buffer, position: number): number {
   return line;
 }
 
-const LONG_BYTES = 100;
+const BLANK_FIELD_BYTES_MAX = 100;
 
 interface CsvData {
   readonly bytes: Buffer;
@@ -225,20 +225,20 @@ interface CsvData {
 const NOT_PLAIN =
   /["\\\0-\u0008\u000b-\u001f\u00a0\u2007\u200b-\u200f\u202a-\u202f\u2060\u2066-\u2069\u3000\ufeff]|[,;|\t\n] | [,;|\t\n]|\n[,;|\t\n]/;
 
-class CsvGrid implements Grid {
+class CsvGrid implements TextGrid {
   readonly #data: CsvData;
   /** The row that the reader parsed last. */
   #row = -1;
 
-  constructor(parts: CsvData) {
-    this.#data = parts;
+  constructor(data: CsvData) {
+    this.#data = data;
   }
 
   get height(): number {
     return this.#data.starts.length;
   }
 
-  #open(row: number): RowReader {
+  #parseRow(row: number): RowReader {
     const { reader, starts } = this.#data;
     if (row !== this.#row) reader.read(starts[row]!);
     this.#row = row;
@@ -247,24 +247,24 @@ class CsvGrid implements Grid {
 
   widthOf = (row: number): number => Math.floor(this.#data.sizes[row]! / (COLUMNS_MAX + 1));
 
-  filledOf = (row: number): number => this.#data.sizes[row]! % (COLUMNS_MAX + 1);
+  filledWidthOf = (row: number): number => this.#data.sizes[row]! % (COLUMNS_MAX + 1);
 
   cell = (row: number, column: number): string => {
-    const { count, starts, ends, isQuoted } = this.#open(row);
+    const { count, starts, ends, isQuoted } = this.#parseRow(row);
     if (column >= count) return '';
     const raw = this.#data.bytes.toString('utf8', starts[column], ends[column]);
-    const text = isQuoted[column] ? raw.replaceAll('""', '"').replace(ODD_EDGES, '') : raw;
+    const text = isQuoted[column] ? raw.replaceAll('""', '"').replace(INVISIBLE_EDGES, '') : raw;
     return text.startsWith('="') ? text.replace(TEXT_FORMULA, '$1') : text;
   };
 
   isEmpty = (row: number, column: number): boolean => {
-    const { count, starts, ends } = this.#open(row);
+    const { count, starts, ends } = this.#parseRow(row);
     const length = column < count ? ends[column]! - starts[column]! : 0;
     // A longer field cannot consist only of invisible marks.
-    return length === 0 || (length < LONG_BYTES && this.cell(row, column) === '');
+    return length === 0 || (length < BLANK_FIELD_BYTES_MAX && this.cell(row, column) === '');
   };
 
-  lineOf = (row: number): number => lineAt(this.#data.bytes, this.#open(row).starts[0]!);
+  lineOf = (row: number): number => lineAt(this.#data.bytes, this.#parseRow(row).starts[0]!);
 
   /** Fast path for plain rows of equal width, where only the separators need replacing. */
   jsonOf = (first: number, end: number): string | null => {
@@ -272,8 +272,8 @@ class CsvGrid implements Grid {
     const width = this.widthOf(first);
     for (let row = first; row < end; row++) if (sizes[row] !== width * (COLUMNS_MAX + 1) + width) return null;
     const plain = bytes.toString('utf8', starts[first], starts[end]).replaceAll('\r\n', '\n').replace(/\n$/, '');
-    const isKnown = SEPARATORS.some((each) => each === separator) && (separator === '\t' || !plain.includes('\t'));
-    if (!isKnown || plain.startsWith(' ') || plain.endsWith(' ') || NOT_PLAIN.test(plain)) return null;
+    const isSupportedSeparator = SEPARATORS.some((each) => each === separator) && (separator === '\t' || !plain.includes('\t'));
+    if (!isSupportedSeparator || plain.startsWith(' ') || plain.endsWith(' ') || NOT_PLAIN.test(plain)) return null;
     return `["${plain.replaceAll(separator, '","').replaceAll('\n', '"],["')}"]`;
   };
 }
@@ -301,21 +301,21 @@ export function sniffCsv(bytes: Uint8Array): CsvFormat {
   const text = new TextDecoder().decode(head);
   const declared = SEP_LINE.exec(text);
   if (declared !== null) return { from: Buffer.byteLength(declared[0]), separator: declared[1]!, isJson: false };
-  const fits = SEPARATORS.map((separator) => ({ separator, fit: fitOf(head, separator) }));
-  const best = fits.reduce((most, each) => (each.fit > most.fit ? each : most));
+  const scores = SEPARATORS.map((separator) => ({ separator, score: scoreSeparator(head, separator) }));
+  const best = scores.reduce((leader, each) => (each.score > leader.score ? each : leader));
   const from = Buffer.byteLength(TYPE_LINE.exec(text)?.[0] ?? '');
-  const isList = best.fit < HEADER_FITS && ONE_NAME.test(text.slice(from));
-  return { from, separator: best.fit > 0 && !isList ? best.separator : ',', isJson: /^\s*[[{]/.test(text) };
+  const isSingleColumn = best.score < HEADER_MATCH_BONUS && SINGLE_COLUMN_HEADER.test(text.slice(from));
+  return { from, separator: best.score > 0 && !isSingleColumn ? best.separator : ',', isJson: /^\s*[[{]/.test(text) };
 }
 
 /** A single-column header. Separator characters in its values do not delimit fields. */
-const ONE_NAME = /^\s*"?[A-Za-z_][\w-]*"?\s*[\r\n]/;
+const SINGLE_COLUMN_HEADER = /^\s*"?[A-Za-z_][\w-]*"?\s*[\r\n]/;
 
 /** A separator that also splits the header ranks above one that occurs only in the rows below. */
-const HEADER_FITS = 1_000_000;
+const HEADER_MATCH_BONUS = 1_000_000;
 
 /** Scores a separator by the number of leading rows with the same field count, times that count. Rows with one field do not count. */
-function fitOf(head: Uint8Array, separator: string): number {
+function scoreSeparator(head: Uint8Array, separator: string): number {
   const grid = readCsv(head, separator, { rowsMax: ROWS_SNIFFED });
   if (!grid.ok || grid.value.height === 0) return 0;
   const counts = new Map<number, number>();
@@ -323,6 +323,6 @@ function fitOf(head: Uint8Array, separator: string): number {
     const width = grid.value.widthOf(row);
     if (width > 1) counts.set(width, (counts.get(width) ?? 0) + 1);
   }
-  const [width, rows] = [...counts].reduce((most, each) => (each[1] > most[1] ? each : most), [1, 0]);
-  return rows * width + (rows > 0 && grid.value.widthOf(0) === width ? HEADER_FITS : 0);
+  const [width, rows] = [...counts].reduce((leader, each) => (each[1] > leader[1] ? each : leader), [1, 0]);
+  return rows * width + (rows > 0 && grid.value.widthOf(0) === width ? HEADER_MATCH_BONUS : 0);
 }

@@ -4,7 +4,7 @@
 
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { DataRows, DataTable } from '../../plan/scenario-types.ts';
-import type { Grid } from './csv.ts';
+import type { TextGrid } from './csv.ts';
 import { findSuspiciousCells } from './suspicious-cells.ts';
 import { withoutFrame } from './table-frame.ts';
 
@@ -21,13 +21,13 @@ const METADATA_CELLS = 2;
 /** Maximum length of a column name. */
 const TITLE_MAX = 1000;
 
-export interface TableInit {
+export interface DataTableInit {
   readonly name: string;
   readonly file: string;
   readonly unique: boolean;
 }
 
-export interface ReadTable {
+export interface ParsedTable {
   readonly table: DataTable;
   /** Notes on anything that was not read literally. */
   readonly notes: readonly Omit<Problem, 'file'>[];
@@ -35,7 +35,7 @@ export interface ReadTable {
 
 interface Column {
   /** Column index in the grid. */
-  readonly at: number;
+  readonly gridIndex: number;
   readonly title: string;
   /** The name used in `${data.NAME}`. */
   readonly name: string;
@@ -44,18 +44,18 @@ interface Column {
 type Columns = readonly Column[];
 
 /** Converts `First Name` to `First_Name`, because references cannot contain spaces. */
-function nameOfColumn(title: string): string {
+function toColumnName(title: string): string {
   if (/^[\p{L}_][\p{L}\p{M}\p{N}_-]*$/u.test(title)) return title;
-  const words = title.replace(/[^\p{L}\p{M}\p{N}-]+/gu, '_').replace(/^_+|_+$/g, '');
-  return /^[\p{N}-]/u.test(words) ? `_${words}` : words;
+  const identifier = title.replace(/[^\p{L}\p{M}\p{N}-]+/gu, '_').replace(/^_+|_+$/g, '');
+  return /^[\p{N}-]/u.test(identifier) ? `_${identifier}` : identifier;
 }
 
-export function buildDataTable({ name, file, unique }: TableInit, framed: Grid): Result<ReadTable> {
-  const grid = withoutFrame(framed);
+export function buildDataTable({ name, file, unique }: DataTableInit, rawGrid: TextGrid): Result<ParsedTable> {
+  const grid = withoutFrame(rawGrid);
   const problem = (message: string, hint: string, line: number): { ok: false; problems: readonly Problem[] } =>
     fail({ code: 'QUILT_DATA', file, line, column: 1, message, hint });
-  const titled = headerOf(grid);
-  const header = titled === null ? null : skipMetadata(grid, titled);
+  const headerCandidate = findHeaderRow(grid);
+  const header = headerCandidate === null ? null : skipMetadata(grid, headerCandidate);
   if (header === null) return problem('is empty', 'the first line must name the columns', 1);
   const headerLine = grid.lineOf(header);
   for (let at = 0; at < grid.widthOf(header); at++) {
@@ -68,41 +68,46 @@ export function buildDataTable({ name, file, unique }: TableInit, framed: Grid):
       );
   }
   const columns = columnsOf(grid, header);
-  const odd = columns.find((column, index) => column.name === '' || columns.findIndex((other) => other.name === column.name) !== index);
-  if (odd !== undefined) {
-    const message = odd.title === '' ? `column ${odd.at + 1} has no name` : `'${odd.title}' is a duplicate or not a valid column name`;
+  const invalidColumn = columns.find(
+    (column, index) => column.name === '' || columns.findIndex((other) => other.name === column.name) !== index,
+  );
+  if (invalidColumn !== undefined) {
+    const message =
+      invalidColumn.title === ''
+        ? `column ${invalidColumn.gridIndex + 1} has no name`
+        : `'${invalidColumn.title}' is a duplicate or not a valid column name`;
     return problem(message, 'the first line must name the columns: user,password', headerLine);
   }
   const rows = rowsBelow(grid, header, columns);
-  const wide = rows.uneven;
-  if (wide !== null) {
-    const message = `has ${grid.widthOf(wide)} ${grid.widthOf(wide) === 1 ? 'field' : 'fields'}, but the header has ${grid.widthOf(header)}`;
-    return problem(message, 'quote fields that contain the separator', grid.lineOf(wide));
+  const unevenRow = rows.unevenRow;
+  if (unevenRow !== null) {
+    const message = `has ${grid.widthOf(unevenRow)} ${grid.widthOf(unevenRow) === 1 ? 'field' : 'fields'}, but the header has ${grid.widthOf(header)}`;
+    return problem(message, 'quote fields that contain the separator', grid.lineOf(unevenRow));
   }
-  if (rows.places.length === 0)
+  if (rows.rowIndexes.length === 0)
     return problem('has a header but no rows', 'add one row per endpoint, or one row that all endpoints use', headerLine);
-  if (rows.places.length > DATA_ROWS_MAX) return problem(`has more than ${DATA_ROWS_MAX} rows`, 'split it', 1);
-  const table = { name, file, unique, columns: columns.map((column) => column.name), rows: new GridRows(grid, rows.places, columns) };
-  const cellWarnings = findSuspiciousCells(table.columns, table.rows, (row) => grid.lineOf(rows.places[row]!));
+  if (rows.rowIndexes.length > DATA_ROWS_MAX) return problem(`has more than ${DATA_ROWS_MAX} rows`, 'split it', 1);
+  const table = { name, file, unique, columns: columns.map((column) => column.name), rows: new GridRows(grid, rows.rowIndexes, columns) };
+  const cellWarnings = findSuspiciousCells(table.columns, table.rows, (row) => grid.lineOf(rows.rowIndexes[row]!));
   return ok({ table, notes: [...notesOf(grid, header, columns), ...cellWarnings] });
 }
 
-const filled = (grid: Grid, row: number): number => {
+const filledCount = (grid: TextGrid, row: number): number => {
   let count = 0;
   for (let column = 0; column < grid.widthOf(row); column++) if (!grid.isEmpty(row, column)) count += 1;
   return count;
 };
 
 /** Finds the header row. Leading rows with a single cell are a title if the rows below them are wider. */
-function headerOf(grid: Grid): number | null {
+function findHeaderRow(grid: TextGrid): number | null {
   let first = 0;
-  while (first < grid.height && filled(grid, first) === 0) first += 1;
+  while (first < grid.height && filledCount(grid, first) === 0) first += 1;
   if (first === grid.height) return null;
   let header = first;
-  while (header < grid.height && header - first <= ROWS_ABOVE_MAX && filled(grid, header) < 2) header += 1;
+  while (header < grid.height && header - first <= ROWS_ABOVE_MAX && filledCount(grid, header) < 2) header += 1;
   let below = 0;
   for (let row = header + 1; row < Math.min(grid.height, header + ROWS_BELOW); row++) {
-    const count = filled(grid, row);
+    const count = filledCount(grid, row);
     if (count === 1) return first;
     below += count;
   }
@@ -113,11 +118,15 @@ function headerOf(grid: Grid): number | null {
  * Skips the metadata with which reports begin, such as `Total users, 2`, followed by an empty line and a wider table.
  * The empty line is required, because otherwise a stray comma would turn a data row into the header.
  */
-function skipMetadata(grid: Grid, header: number): number {
-  for (let row = header + 1; row < Math.min(grid.height - 1, header + ROWS_ABOVE_MAX) && filled(grid, header) === METADATA_CELLS; row++) {
-    const isBelowGap = filled(grid, row - 1) === 0 || grid.lineOf(row) > grid.lineOf(row - 1) + 1;
-    if (isBelowGap && filled(grid, row) > METADATA_CELLS && filled(grid, row + 1) > METADATA_CELLS) return row;
-    if (filled(grid, row) > METADATA_CELLS) break;
+function skipMetadata(grid: TextGrid, header: number): number {
+  for (
+    let row = header + 1;
+    row < Math.min(grid.height - 1, header + ROWS_ABOVE_MAX) && filledCount(grid, header) === METADATA_CELLS;
+    row++
+  ) {
+    const isBelowGap = filledCount(grid, row - 1) === 0 || grid.lineOf(row) > grid.lineOf(row - 1) + 1;
+    if (isBelowGap && filledCount(grid, row) > METADATA_CELLS && filledCount(grid, row + 1) > METADATA_CELLS) return row;
+    if (filledCount(grid, row) > METADATA_CELLS) break;
   }
   return header;
 }
@@ -126,51 +135,51 @@ function skipMetadata(grid: Grid, header: number): number {
  * Returns the columns that have a title or any content. Empty edge columns from spreadsheets and the index column from
  * pandas are dropped.
  */
-function columnsOf(grid: Grid, header: number): Column[] {
+function columnsOf(grid: TextGrid, header: number): Column[] {
   const columns: Column[] = [];
-  for (let at = 0; at < grid.widthOf(header); at++) {
-    const title = grid.cell(header, at).trim().normalize('NFC');
-    if (title === '' && (isEmptyBelow(grid, header, at) || (at === 0 && isCounting(grid, header)))) continue;
-    columns.push({ at, title, name: nameOfColumn(title) });
+  for (let gridIndex = 0; gridIndex < grid.widthOf(header); gridIndex++) {
+    const title = grid.cell(header, gridIndex).trim().normalize('NFC');
+    if (title === '' && (isEmptyBelow(grid, header, gridIndex) || (gridIndex === 0 && isIndexColumn(grid, header)))) continue;
+    columns.push({ gridIndex, title, name: toColumnName(title) });
   }
   return columns;
 }
 
-function isEmptyBelow(grid: Grid, header: number, column: number): boolean {
+function isEmptyBelow(grid: TextGrid, header: number, column: number): boolean {
   for (let row = header + 1; row < grid.height; row++) if (column < grid.widthOf(row) && !grid.isEmpty(row, column)) return false;
   return true;
 }
 
 /** Returns true if the first column counts 0, 1, 2 and so on. */
-function isCounting(grid: Grid, header: number): boolean {
+function isIndexColumn(grid: TextGrid, header: number): boolean {
   const height = Math.min(grid.height - header - 1, ROWS_BELOW);
   return Array.from({ length: height }, (_, index) => grid.cell(header + 1 + index, 0)).every((cell, index) => cell === String(index));
 }
 
 /** Returns the non-empty rows, and the first row that is wider or narrower than the header. */
-function rowsBelow(grid: Grid, header: number, columns: Columns): { places: Uint32Array; uneven: number | null } {
+function rowsBelow(grid: TextGrid, header: number, columns: Columns): { rowIndexes: Uint32Array; unevenRow: number | null } {
   const width = grid.widthOf(header);
-  const needed = (columns.at(-1)?.at ?? 0) + 1;
-  const places = new Uint32Array(grid.height - header - 1);
+  const widthMin = (columns.at(-1)?.gridIndex ?? 0) + 1;
+  const rowIndexes = new Uint32Array(grid.height - header - 1);
   let count = 0;
   for (let row = header + 1; row < grid.height; row++) {
-    const filled = grid.filledOf(row);
-    if (filled === 0) continue;
-    if (filled > width || grid.widthOf(row) < needed) return { places, uneven: row };
-    places[count++] = row;
+    const filledCount = grid.filledWidthOf(row);
+    if (filledCount === 0) continue;
+    if (filledCount > width || grid.widthOf(row) < widthMin) return { rowIndexes, unevenRow: row };
+    rowIndexes[count++] = row;
   }
-  return { places: places.subarray(0, count), uneven: null };
+  return { rowIndexes: rowIndexes.subarray(0, count), unevenRow: null };
 }
 
 /** Labels of the totals row that spreadsheets often end with. */
 const TOTAL = /^(grand )?(total|sum|summe|gesamt|somme|totale|suma)\b/i;
 
-function notesOf(grid: Grid, header: number, columns: Columns): ReadTable['notes'] {
+function notesOf(grid: TextGrid, header: number, columns: Columns): ParsedTable['notes'] {
   const notes: { code: `QUILT_${string}`; line: number; column: number; message: string }[] = [];
   const line = grid.lineOf(header);
   const code = 'QUILT_DATA_READ';
   for (let row = 0; row < header; row++) {
-    if (filled(grid, row) === 0) continue;
+    if (filledCount(grid, row) === 0) continue;
     notes.push({
       code,
       line,
@@ -180,9 +189,9 @@ function notesOf(grid: Grid, header: number, columns: Columns): ReadTable['notes
     break;
   }
   const last = grid.height - 1;
-  const below = columns.map(({ at }) => grid.cell(last, at)).filter((cell) => cell !== '');
+  const below = columns.map(({ gridIndex }) => grid.cell(last, gridIndex)).filter((cell) => cell !== '');
   // A footnote is the only cell in its row.
-  const isFootnote = below.length === 1 && columns.length > 1 && filled(grid, last - 1) > 1;
+  const isFootnote = below.length === 1 && columns.length > 1 && filledCount(grid, last - 1) > 1;
   if (last > header + 1 && (isFootnote || TOTAL.test(below[0] ?? '')))
     notes.push({ code, line: grid.lineOf(last), column: 1, message: `'${below[0]}' is read as a data row` });
   for (const { title, name } of columns)
@@ -192,13 +201,13 @@ function notesOf(grid: Grid, header: number, columns: Columns): ReadTable['notes
 
 /** The rows of a grid without its empty rows and columns. Each row is built on demand. */
 class GridRows implements DataRows {
-  readonly #grid: Grid;
+  readonly #grid: TextGrid;
   readonly #rowIndexes: Uint32Array;
   readonly #columns: Columns;
 
-  constructor(grid: Grid, places: Uint32Array, columns: Columns) {
+  constructor(grid: TextGrid, rowIndexes: Uint32Array, columns: Columns) {
     this.#grid = grid;
-    this.#rowIndexes = places;
+    this.#rowIndexes = rowIndexes;
     this.#columns = columns;
   }
 
@@ -208,7 +217,7 @@ class GridRows implements DataRows {
 
   at(index: number): readonly string[] | undefined {
     const row = this.#rowIndexes[index];
-    return row === undefined ? undefined : this.#columns.map((column) => this.#grid.cell(row, column.at));
+    return row === undefined ? undefined : this.#columns.map((column) => this.#grid.cell(row, column.gridIndex));
   }
 
   *[Symbol.iterator](): Generator<readonly string[]> {
@@ -220,10 +229,10 @@ class GridRows implements DataRows {
     for (let first = 0; first < this.length; first += ROWS_PER_BATCH) {
       const rows = this.#rowIndexes.subarray(first, first + ROWS_PER_BATCH);
       const next = rows[0]! + rows.length;
-      const isWhole = rows.at(-1) === next - 1 && this.#columns.every(({ at }, index) => at === index);
-      const isWide = this.#grid.widthOf(rows[0]!) === this.#columns.length;
+      const isContiguous = rows.at(-1) === next - 1 && this.#columns.every(({ gridIndex }, index) => gridIndex === index);
+      const hasSameWidth = this.#grid.widthOf(rows[0]!) === this.#columns.length;
       write(first === 0 ? '[' : ',');
-      const text = isWhole && isWide ? this.#grid.jsonOf?.(rows[0]!, next) : null;
+      const text = isContiguous && hasSameWidth ? this.#grid.jsonOf?.(rows[0]!, next) : null;
       write(text ?? Array.from(rows, (_, index) => JSON.stringify(this.at(first + index))).join(','));
     }
     write(']');

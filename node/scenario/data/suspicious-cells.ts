@@ -10,47 +10,47 @@ const ROWS_MAX = 10_000;
 const LENGTH_MAX = 200;
 const SHOWN_MAX = 40;
 
-interface Kind {
-  readonly isOdd: RegExp;
+interface CorruptionKind {
+  readonly pattern: RegExp;
   readonly message: (value: string) => string;
   readonly hint: string;
 }
 
-const KINDS: readonly Kind[] = [
+const KINDS: readonly CorruptionKind[] = [
   {
-    isOdd: /^[+-]?\d[.,]\d+E\+?\d+$/i,
+    pattern: /^[+-]?\d[.,]\d+E\+?\d+$/i,
     message: (value) => `${value} has lost digits: spreadsheets save long numbers as they display them`,
     hint: 'format the column as 0 or as text, and save again',
   },
   {
     // Error values in English and German, and the #### of a column that was too narrow.
-    isOdd: /^#(N\/A|NV|(REF|BEZUG|VALUE|WERT|DIV\/0|NUM|ZAHL|NULL|SPILL|CALC)!|NAME\?|#{2,})$/,
+    pattern: /^#(N\/A|NV|(REF|BEZUG|VALUE|WERT|DIV\/0|NUM|ZAHL|NULL|SPILL|CALC)!|NAME\?|#{2,})$/,
     message: (value) => `${value} is a spreadsheet error value`,
     hint: 'correct the cell, or remove the row',
   },
   {
-    isOdd: /^(\\N|NULL|\[NULL\]|<null>|nan|NaN|None|undefined)$/,
+    pattern: /^(\\N|NULL|\[NULL\]|<null>|nan|NaN|None|undefined)$/,
     message: (value) => `${value} is read as literal text`,
     hint: 'leave the field empty if it has no value',
   },
   {
-    isOdd: /^'[+=@\d-][^']*$/,
+    pattern: /^'[+=@\d-][^']*$/,
     message: (value) => `the apostrophe in ${value} is part of the value`,
     hint: 'remove it if it was only meant for a spreadsheet',
   },
   {
-    isOdd: /^\d{5,}\.0$/,
+    pattern: /^\d{5,}\.0$/,
     message: (value) => `${value} was treated as a number by the program that saved it`,
     hint: 'save the column as text to avoid the .0 and keep leading zeros',
   },
   {
     // UTF-8 that was decoded as Latin-1, or letters that an encoding could not represent.
-    isOdd: /[\u00c2-\u00c5][\u0080-\u00bf]|\u00e2\u20ac|\ufffd|^[\p{L}? -]*\p{L}\?\p{Ll}[\p{L}? -]*$/u,
+    pattern: /[\u00c2-\u00c5][\u0080-\u00bf]|\u00e2\u20ac|\ufffd|^[\p{L}? -]*\p{L}\?\p{Ll}[\p{L}? -]*$/u,
     message: (value) => `'${value}' was corrupted by an earlier encoding conversion`,
     hint: 'export it again as UTF-8',
   },
   {
-    isOdd: /[\u00ad\u200b\u200e\u200f\u202a-\u202e\u2060\u2066-\u2069\ufeff]/,
+    pattern: /[\u00ad\u200b\u200e\u200f\u202a-\u202e\u2060\u2066-\u2069\ufeff]/,
     message: (value) => `'${value}' contains invisible characters`,
     hint: 'retype the value',
   },
@@ -59,8 +59,8 @@ const KINDS: readonly Kind[] = [
 /** Reports the first cell of each kind. `lineOf` returns a row's line in the file. */
 export function findSuspiciousCells(columns: readonly string[], rows: DataRows, lineOf: (row: number) => number): Omit<Problem, 'file'>[] {
   const notes: Omit<Problem, 'file'>[] = [];
-  const missing = new Set(KINDS);
-  for (let row = 0; row < Math.min(rows.length, ROWS_MAX) && missing.size > 0; row++) {
+  const unreportedKinds = new Set(KINDS);
+  for (let row = 0; row < Math.min(rows.length, ROWS_MAX) && unreportedKinds.size > 0; row++) {
     const values = rows.at(row)!;
     if (values.length > 1 && values.every((value, column) => value === columns[column])) {
       const message = 'the header is repeated here, and is read as a data row';
@@ -70,9 +70,9 @@ export function findSuspiciousCells(columns: readonly string[], rows: DataRows, 
       ];
     }
     values.forEach((value, column) => {
-      for (const kind of missing) {
-        if (value.length > LENGTH_MAX || !kind.isOdd.test(value)) continue;
-        missing.delete(kind);
+      for (const kind of unreportedKinds) {
+        if (value.length > LENGTH_MAX || !kind.pattern.test(value)) continue;
+        unreportedKinds.delete(kind);
         const message = `${columns[column]}: ${kind.message(value.slice(0, SHOWN_MAX))}`;
         notes.push({ code: 'QUILT_DATA_ODD', line: lineOf(row), column: 1, message, hint: kind.hint });
         break;

@@ -6,7 +6,7 @@ import { unzipSync } from 'fflate';
 import { format, getFormatFromId, getFormatInfo } from 'numfmt';
 import { SaxesParser } from 'saxes';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
-import { COLUMNS_MAX, type Grid, trimCell } from './csv.ts';
+import { COLUMNS_MAX, type TextGrid, trimCell } from './csv.ts';
 
 /** Maximum uncompressed size of one workbook part, about half a million short rows. Larger tables should be CSV. */
 const PART_BYTES_MAX = 64 * 1024 * 1024;
@@ -19,7 +19,7 @@ const PARTS = /^xl\/(workbook\.xml|sharedStrings\.xml|styles\.xml|_rels\/workboo
 const MERGED_MAX = 1_000_000;
 
 export interface Workbook {
-  readonly grid: Grid;
+  readonly grid: TextGrid;
   /** Notes on cells that are read differently from how they are displayed. */
   readonly notes: readonly Omit<Problem, 'file'>[];
   /** Name of the sheet that was read, and the names of all visible sheets. */
@@ -38,7 +38,7 @@ interface Hooks {
 /** Element names are passed without their namespace prefix, because some programs write `x:row`. */
 function readXml(bytes: Uint8Array | undefined, { open, text, close }: Hooks): void {
   if (bytes === undefined) return;
-  const local = (name: string): string => name.slice(name.indexOf(':') + 1);
+  const localName = (name: string): string => name.slice(name.indexOf(':') + 1);
   const parser = new SaxesParser();
   parser.on('error', (error) => {
     throw error;
@@ -47,7 +47,7 @@ function readXml(bytes: Uint8Array | undefined, { open, text, close }: Hooks): v
   parser.on('opentag', ({ name, attributes }) => {
     depth += 1;
     if (depth > DEPTH_MAX) throw new Error('it is nested too deeply');
-    open(local(name), attributes);
+    open(localName(name), attributes);
   });
   if (text !== undefined) {
     parser.on('text', text);
@@ -55,7 +55,7 @@ function readXml(bytes: Uint8Array | undefined, { open, text, close }: Hooks): v
   }
   parser.on('closetag', ({ name }) => {
     depth -= 1;
-    close?.(local(name));
+    close?.(localName(name));
   });
   const decoder = new TextDecoder();
   for (let at = 0; at < bytes.length; at += CHUNK_BYTES)
@@ -64,7 +64,7 @@ function readXml(bytes: Uint8Array | undefined, { open, text, close }: Hooks): v
 }
 
 /** Reads the shared strings, without the phonetic readings of Japanese text. */
-function sharedTexts(bytes: Uint8Array | undefined): string[] {
+function readSharedStrings(bytes: Uint8Array | undefined): string[] {
   const texts: string[] = [];
   let text = '';
   let isText = false;
@@ -92,28 +92,28 @@ const LOCAL_DATES: ReadonlySet<number> = new Set([14, 22]);
 
 /** Returns the number format of each cell style, and the styles with locale-dependent dates. */
 function formatsOf(bytes: Uint8Array | undefined): Pick<WorkbookContext, 'formats' | 'localDates'> {
-  const own = new Map<number, string>();
+  const customFormats = new Map<number, string>();
   const formats: string[] = [];
   const localDates = new Set<number>();
-  let isOfCells = false;
+  let isInCellXfs = false;
   readXml(bytes, {
     open(name, attributes) {
-      if (name === 'numFmt') own.set(Number(attributes.numFmtId), attributes.formatCode ?? 'General');
-      if (name === 'cellXfs') isOfCells = true;
-      if (name !== 'xf' || !isOfCells) return;
+      if (name === 'numFmt') customFormats.set(Number(attributes.numFmtId), attributes.formatCode ?? 'General');
+      if (name === 'cellXfs') isInCellXfs = true;
+      if (name !== 'xf' || !isInCellXfs) return;
       const id = Number(attributes.numFmtId ?? 0);
       if (LOCAL_DATES.has(id)) localDates.add(formats.length);
-      formats.push(own.get(id) ?? getFormatFromId(id) ?? 'General');
+      formats.push(customFormats.get(id) ?? getFormatFromId(id) ?? 'General');
     },
     close(name) {
-      if (name === 'cellXfs') isOfCells = false;
+      if (name === 'cellXfs') isInCellXfs = false;
     },
   });
   return { formats, localDates };
 }
 
 /** Format types that only decorate an amount. */
-const AMOUNTS: ReadonlySet<string> = new Set(['general', 'grouped', 'currency', 'scientific']);
+const AMOUNT_FORMAT_TYPES: ReadonlySet<string> = new Set(['general', 'grouped', 'currency', 'scientific']);
 
 function numberText(written: string, pattern: string, isFrom1904: boolean): string {
   const value = Number(written);
@@ -122,10 +122,10 @@ function numberText(written: string, pattern: string, isFrom1904: boolean): stri
   const exact = Number(value.toPrecision(15));
   const plain = String(exact);
   const { type, isDate } = getFormatInfo(pattern);
-  if (AMOUNTS.has(type)) return plain;
-  const shown = String(format(pattern, isDate && isFrom1904 ? exact + 1462 : exact)).trim();
-  const isShortened = type === 'number' && !Number.isInteger(exact) && Number(shown) !== exact;
-  return isShortened ? plain : shown;
+  if (AMOUNT_FORMAT_TYPES.has(type)) return plain;
+  const displayed = String(format(pattern, isDate && isFrom1904 ? exact + 1462 : exact)).trim();
+  const isShortened = type === 'number' && !Number.isInteger(exact) && Number(displayed) !== exact;
+  return isShortened ? plain : displayed;
 }
 
 /** Returns the zero-based column of a cell reference: 1 for `B3`. */
@@ -217,7 +217,7 @@ function readSheet(
   let cell: Attributes = {};
   let value = '';
   let isValue = false;
-  const keepLine = (list: number[]): void => {
+  const recordLine = (list: number[]): void => {
     const line = lines.at(-1)!;
     if (list.at(-1) !== line) list.push(line);
   };
@@ -250,10 +250,10 @@ function readSheet(
     },
     close(name) {
       isValue = false;
-      if (name === 'row' && isHidden && row.some((text) => text !== '')) keepLine(sheet.hidden);
+      if (name === 'row' && isHidden && row.some((text) => text !== '')) recordLine(sheet.hidden);
       if (name !== 'c') return;
-      if (isFormula && value === '' && cell.t !== 'str') keepLine(sheet.uncomputed);
-      if (value !== '' && localDates.has(Number(cell.s ?? 0))) keepLine(sheet.localDates);
+      if (isFormula && value === '' && cell.t !== 'str') recordLine(sheet.uncomputed);
+      if (value !== '' && localDates.has(Number(cell.s ?? 0))) recordLine(sheet.localDates);
       const column = cell.r === undefined ? row.length : columnOf(cell.r);
       if (column >= COLUMNS_MAX) throw new Error(`it has more than ${COLUMNS_MAX} columns`);
       while (row.length < column) row.push('');
@@ -261,12 +261,12 @@ function readSheet(
     },
   });
   fillMerged(sheet);
-  const width = rows.reduce((most, each) => Math.max(most, each.length), 0);
+  const width = rows.reduce((max, each) => Math.max(max, each.length), 0);
   const cellAt = (at: number, column: number): string => trimCell(rows[at]?.[column] ?? '');
-  const grid: Grid = {
+  const grid: TextGrid = {
     height: rows.length,
     widthOf: () => width,
-    filledOf: (at) => (rows[at] ?? []).findLastIndex((cell) => trimCell(cell) !== '') + 1,
+    filledWidthOf: (at) => (rows[at] ?? []).findLastIndex((cell) => trimCell(cell) !== '') + 1,
     cell: cellAt,
     isEmpty: (at, column) => cellAt(at, column) === '',
     lineOf: (at) => lines[at] ?? 1,
@@ -302,7 +302,7 @@ function sheetsOf(parts: Readonly<Record<string, Uint8Array>>): { sheets: SheetP
 }
 
 /** `sheetName` defaults to the first visible sheet. */
-export function readWorkbook(bytes: Uint8Array, wanted?: string): Result<Workbook> {
+export function readWorkbook(bytes: Uint8Array, sheetName?: string): Result<Workbook> {
   const problem = (message: string, hint: string): ReturnType<typeof fail> => fail({ code: 'QUILT_DATA', line: 1, message, hint });
   try {
     let isTooLarge = false;
@@ -316,11 +316,11 @@ export function readWorkbook(bytes: Uint8Array, wanted?: string): Result<Workboo
     if (parts['xl/workbook.xml'] === undefined)
       return problem('is a zip archive, but not an .xlsx workbook', 'save the sheet as "CSV UTF-8"');
     const { sheets, isFrom1904 } = sheetsOf(parts);
-    const seen = sheets.filter(({ isHidden, part }) => !isHidden && parts[part] !== undefined);
-    const names = seen.map(({ name }) => name);
-    const sheet = wanted === undefined ? seen[0] : sheets.find(({ name }) => name === wanted);
-    if (sheet === undefined) return problem(`has no sheet ${wanted ?? ''}`.trim(), `its sheets are ${names.join(', ')}`);
-    const context = { texts: sharedTexts(parts['xl/sharedStrings.xml']), ...formatsOf(parts['xl/styles.xml']), isFrom1904 };
+    const visible = sheets.filter(({ isHidden, part }) => !isHidden && parts[part] !== undefined);
+    const names = visible.map(({ name }) => name);
+    const sheet = sheetName === undefined ? visible[0] : sheets.find(({ name }) => name === sheetName);
+    if (sheet === undefined) return problem(`has no sheet ${sheetName ?? ''}`.trim(), `its sheets are ${names.join(', ')}`);
+    const context = { texts: readSharedStrings(parts['xl/sharedStrings.xml']), ...formatsOf(parts['xl/styles.xml']), isFrom1904 };
     return ok({ ...readSheet(parts[sheet.part], context), sheet: sheet.name, sheets: names });
   } catch (error) {
     return problem(`cannot be read as a workbook: ${(error as Error).message}`, 'save the sheet as "CSV UTF-8"');

@@ -2,34 +2,34 @@
 // `text` otherwise.
 
 import { parseJson } from '../../base/json-path.ts';
-import type { SentBody, SentPart } from './recording.ts';
+import type { RecordedBody, RecordedPart } from './recording.ts';
 import { JSON_FILTER, type ValueCorrelator } from './value-correlator.ts';
 
 export const isJsonType = (contentType: string): boolean => /^[\w.-]+\/([\w.-]+\+)?json\s*(;|$)/i.test(contentType);
 const isFormType = (contentType: string): boolean => /^application\/x-www-form-urlencoded/i.test(contentType);
 
 /** Returns the body keys of a request. With `text`, the caller must set the content type. */
-export function bodyKeys(body: SentBody, contentType: string, values: ValueCorrelator): Readonly<Record<string, unknown>> {
+export function bodyKeys(body: RecordedBody, contentType: string, values: ValueCorrelator): Readonly<Record<string, unknown>> {
   if ('path' in body) return { file: body.path };
   if ('parts' in body) return { multipart: multipartOf(body.parts, values) };
   const { text } = body;
   if (isJsonType(contentType)) {
     const json = parseJson(text);
-    if (json !== undefined && isFaithful(text, json)) return { json: jsonOf(json, '', values) };
+    if (json !== undefined && roundTrips(text, json)) return { json: jsonOf(json, '', values) };
   }
   const form = isFormType(contentType) ? formOf(text, values) : undefined;
   return form === undefined ? { text: values.writeText(text) } : { form };
 }
 
 /** JavaScript objects do not preserve the order of integer keys, and treat __proto__ specially. */
-const isKeyOfMap = (key: string): boolean => !/^\d+$/.test(key) && key !== '__proto__';
+const isSafeKey = (key: string): boolean => !/^\d+$/.test(key) && key !== '__proto__';
 
 /** Returns true if serializing the parsed JSON reproduces the text: exact numbers and no duplicate keys. */
-function isFaithful(text: string, json: unknown): boolean {
+function roundTrips(text: string, json: unknown): boolean {
   if (text.includes('__proto__')) return false;
-  const squeezed = (json: string): string =>
+  const compact = (json: string): string =>
     json.replace(/"(?:[^"\\]|\\.)*"|\s+/g, (part) => (part[0] === '"' ? JSON.stringify(JSON.parse(part)) : ''));
-  return squeezed(text) === JSON.stringify(json);
+  return compact(text) === JSON.stringify(json);
 }
 
 const { isRawJSON } = JSON as unknown as { readonly isRawJSON: (value: unknown) => boolean };
@@ -39,8 +39,8 @@ function jsonOf(json: unknown, name: string, values: ValueCorrelator): unknown {
   if (Array.isArray(json)) return json.map((item) => jsonOf(item, name, values));
   if (typeof json === 'number' || isRawJSON(json)) {
     const text = JSON.stringify(json);
-    const written = values.write(text, { in: 'json', name }, JSON_FILTER);
-    if (written !== text) return written;
+    const converted = values.write(text, { in: 'json', name }, JSON_FILTER);
+    if (converted !== text) return converted;
     return /^-?\d+$/.test(text) ? BigInt(text) : Number(text);
   }
   if (typeof json !== 'object' || json === null) return json;
@@ -57,16 +57,16 @@ function formOf(text: string, values: ValueCorrelator): Readonly<Record<string, 
   const isInOrder = [...grouped.values()].flat().every((field, index) => field === fields[index]);
   // Rejects bytes of other encodings, and a % that does not start an escape.
   const isReadable = !/%(?![\da-f]{2})/i.test(text) && !fields.flat().some((part) => part.includes('\ufffd'));
-  if (!FORM.test(text) || !isInOrder || !isReadable || ![...grouped.keys()].every(isKeyOfMap)) return undefined;
+  if (!FORM.test(text) || !isInOrder || !isReadable || ![...grouped.keys()].every(isSafeKey)) return undefined;
   return Object.fromEntries(
-    [...grouped].map(([name, all]) => [name, oneOrMany(all.map(([, value]) => values.write(value, { in: 'form', name })))]),
+    [...grouped].map(([name, items]) => [name, oneOrMany(items.map(([, value]) => values.write(value, { in: 'form', name })))]),
   );
 }
 
-const oneOrMany = <Value>(all: Value[]): Value | Value[] => (all.length === 1 ? (all[0] as Value) : all);
+const oneOrMany = <Value>(items: Value[]): Value | Value[] => (items.length === 1 ? (items[0] as Value) : items);
 
-function multipartOf(parts: readonly SentPart[], values: ValueCorrelator): Readonly<Record<string, unknown>> {
-  const written = new Map<string, unknown[]>();
+function multipartOf(parts: readonly RecordedPart[], values: ValueCorrelator): Readonly<Record<string, unknown>> {
+  const converted = new Map<string, unknown[]>();
   for (const { name, text, file, type, path } of parts) {
     const attributes = { ...(file === undefined ? {} : { name: values.literal(file) }), ...(type === undefined ? {} : { type }) };
     const value = values.write(text, { in: 'form', name });
@@ -76,7 +76,7 @@ function multipartOf(parts: readonly SentPart[], values: ValueCorrelator): Reado
         : type === undefined && file === undefined
           ? value
           : { text: value, type: 'text/plain', ...attributes };
-    written.set(name, [...(written.get(name) ?? []), part]);
+    converted.set(name, [...(converted.get(name) ?? []), part]);
   }
-  return Object.fromEntries([...written].map(([name, all]) => [name, oneOrMany(all)]));
+  return Object.fromEntries([...converted].map(([name, items]) => [name, oneOrMany(items)]));
 }

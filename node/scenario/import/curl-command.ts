@@ -3,17 +3,17 @@
 // that only affect terminal output (-s, -o, -w) are ignored.
 
 import { fail, ok, type Result } from '../../base/errors.ts';
-import type { RecordedHeader, SentBody, SentPart, SentRequest } from './recording.ts';
+import type { RecordedBody, RecordedHeader, RecordedPart, RecordedRequest } from './recording.ts';
 
 export interface CurlCommand {
-  readonly requests: readonly SentRequest[];
+  readonly requests: readonly RecordedRequest[];
   /** Behavior keys that configure connections. */
   readonly options: Readonly<Record<string, unknown>>;
   readonly followsRedirects: boolean;
   readonly notes: readonly string[];
 }
 
-const SHORT: Readonly<Record<string, string>> = {
+const SHORT_OPTIONS: Readonly<Record<string, string>> = {
   A: 'user-agent',
   b: 'cookie',
   c: 'cookie-jar',
@@ -34,10 +34,10 @@ const SHORT: Readonly<Record<string, string>> = {
   x: 'proxy',
 };
 
-const words = (text: string): ReadonlySet<string> => new Set(text.split(/\s+/));
+const wordList = (text: string): ReadonlySet<string> => new Set(text.split(/\s+/));
 
 /** Other options that take a value, which must not be mistaken for a URL. */
-const VALUED = words(`C D h K o P Q r t w Y y z
+const IGNORED_VALUE_OPTIONS = wordList(`C D h K o P Q r t w Y y z
   abstract-unix-socket alt-svc aws-sigv4 capath cert-type ciphers config connect-timeout connect-to continue-at create-file-mode
   crlfile curves delegation dns-interface dns-ipv4-addr dns-ipv6-addr dns-servers doh-url dump-header egd-file engine etag-compare
   etag-save expect100-timeout happy-eyeballs-timeout-ms haproxy-clientip hostpubmd5 hostpubsha256 hsts interface ip-tos
@@ -50,18 +50,18 @@ const VALUED = words(`C D h K o P Q r t w Y y z
   trace-config unix-socket variable write-out`);
 /** Options that change the request or its destination, and have no equivalent in a scenario. */
 const UNSUPPORTED =
-  words(`r K z abstract-unix-socket aws-sigv4 config connect-to preproxy proxy1.0 range request-target resolve socks4 socks4a
+  wordList(`r K z abstract-unix-socket aws-sigv4 config connect-to preproxy proxy1.0 range request-target resolve socks4 socks4a
   socks5 socks5-hostname time-cond unix-socket ntlm negotiate anyauth`);
 
 /** The file name that replaces standard input. */
-const GIVEN_FILE = './body.txt';
+const STDIN_FILE = './body.txt';
 
 /** The accumulated options of one command. */
 class CurlOptions {
   readonly urls: string[] = [];
   readonly headers: RecordedHeader[] = [];
   readonly data: string[] = [];
-  readonly parts: SentPart[] = [];
+  readonly parts: RecordedPart[] = [];
   readonly options: Record<string, unknown> = {};
   readonly requestOptions: Record<string, unknown> = {};
   readonly tls: Record<string, string> = {};
@@ -82,17 +82,17 @@ class CurlOptions {
   /** Returns the scenario-relative path for a file of the user, and adds a note about it. */
   scenarioPathOf(path: string): string {
     if (path === '-') {
-      this.notes.push(`data from standard input (@-) cannot be imported: save it as ${GIVEN_FILE.slice(2)} next to the scenario`);
-      return GIVEN_FILE;
+      this.notes.push(`data from standard input (@-) cannot be imported: save it as ${STDIN_FILE.slice(2)} next to the scenario`);
+      return STDIN_FILE;
     }
-    const isFar = /^([/~]|[A-Za-z]:|[\w-]+:\/\/)/.test(path);
-    const own = isFar ? path.replace(/^.*[/\\]/s, '') : path.replace(/^\.\//, '');
-    this.notes.push(isFar ? `copy ${path} next to the scenario` : `${own} must be next to the scenario`);
-    return own.startsWith('../') ? own : `./${own}`;
+    const isOutsideFolder = /^([/~]|[A-Za-z]:|[\w-]+:\/\/)/.test(path);
+    const localPath = isOutsideFolder ? path.replace(/^.*[/\\]/s, '') : path.replace(/^\.\//, '');
+    this.notes.push(isOutsideFolder ? `copy ${path} next to the scenario` : `${localPath} must be next to the scenario`);
+    return localPath.startsWith('../') ? localPath : `./${localPath}`;
   }
 
-  hasHeader(wanted: string): boolean {
-    return this.headers.some(([name]) => name.toLowerCase() === wanted);
+  hasHeader(headerName: string): boolean {
+    return this.headers.some(([name]) => name.toLowerCase() === headerName);
   }
 }
 
@@ -108,10 +108,10 @@ function encodedData(value: string): string {
   return (name === '=' ? '' : name) + encodeURIComponent(content.toWellFormed());
 }
 
-function formPart(command: CurlOptions, written: string, isPlain: boolean): SentPart {
-  const at = written.indexOf('=');
-  const name = written.slice(0, at);
-  const value = written.slice(at + 1);
+function formPart(command: CurlOptions, rawText: string, isPlain: boolean): RecordedPart {
+  const at = rawText.indexOf('=');
+  const name = rawText.slice(0, at);
+  const value = rawText.slice(at + 1);
   if (isPlain) return { name, text: value };
   // Postman also quotes file names.
   const [, prefix, content = '', attributes = ''] =
@@ -125,15 +125,15 @@ function formPart(command: CurlOptions, written: string, isPlain: boolean): Sent
 
 function addHeader(command: CurlOptions, line: string): void {
   if (line.startsWith('@')) command.notes.push(`the headers in ${line.slice(1)} were not imported`);
-  const [, name, end, written = ''] = /^([^:;]+)([:;])([\s\S]*)$/.exec(line) ?? [];
-  const value = written.trim();
+  const [, name, end, rawText = ''] = /^([^:;]+)([:;])([\s\S]*)$/.exec(line) ?? [];
+  const value = rawText.trim();
   // `Name:` removes curl's default header, and `Name;` sends an empty one.
   if (name !== undefined && (value !== '' || end === ';')) command.headers.push([name.trim(), value]);
 }
 
 type Handler = (command: CurlOptions, value: string) => void;
 
-const valued: Readonly<Record<string, Handler>> = {
+const valueHandlers: Readonly<Record<string, Handler>> = {
   url: (command, value) => void command.urls.push(value),
   'url-query': (command, value) => void command.query.push(value.startsWith('+') ? value.slice(1) : encodedData(value)),
   request: (command, value) => {
@@ -232,58 +232,58 @@ const switches: Readonly<Record<string, (command: CurlOptions) => void>> = {
 };
 
 /** Returns the index of curl in a command, where it may follow sudo, time or variable assignments. */
-export function curlAt(words: readonly string[]): number | null {
-  const at = words.findIndex((word) => /(^|[/\\])curl(\.exe)?$/.test(word));
+export function curlAt(wordList: readonly string[]): number | null {
+  const at = wordList.findIndex((word) => /(^|[/\\])curl(\.exe)?$/.test(word));
   return at < 0 || at > 4 ? null : at;
 }
 
 /** `args` holds the arguments after `curl`. */
-export function readCurl(given: readonly string[]): Result<readonly CurlCommand[]> {
+export function readCurl(args: readonly string[]): Result<readonly CurlCommand[]> {
   const commands: CurlCommand[] = [];
   let command = new CurlOptions();
   const end = (): void => {
-    if (command.urls.length > 0) commands.push(finished(command));
+    if (command.urls.length > 0) commands.push(toCurlCommand(command));
     command = new CurlOptions();
   };
-  const take = (option: string, value: string | undefined): boolean => {
-    const name = option.length === 1 ? (SHORT[option] ?? option) : option;
-    const handler = Object.hasOwn(valued, name) ? valued[name] : undefined;
+  const applyOption = (option: string, value: string | undefined): boolean => {
+    const name = option.length === 1 ? (SHORT_OPTIONS[option] ?? option) : option;
+    const handler = Object.hasOwn(valueHandlers, name) ? valueHandlers[name] : undefined;
     if (UNSUPPORTED.has(name))
       command.notes.push(`not imported, because a scenario has no equivalent: ${option.length === 1 ? '-' : '--'}${option}`);
     if (handler !== undefined && value !== undefined) handler(command, value);
-    if (handler !== undefined || VALUED.has(name)) return true;
+    if (handler !== undefined || IGNORED_VALUE_OPTIONS.has(name)) return true;
     if (Object.hasOwn(switches, name)) switches[name]?.(command);
     return false;
   };
-  for (let at = 0; at < given.length; at++) {
-    const word = given[at] as string;
+  for (let at = 0; at < args.length; at++) {
+    const word = args[at] as string;
     if (word === '--next' || word === '-:') end();
     else if (word.startsWith('--') && word.length > 2) {
-      if (take(word.slice(2), given[at + 1])) at++;
+      if (applyOption(word.slice(2), args[at + 1])) at++;
     } else if (/^-./.test(word)) {
       // Combined short options. The last one takes its value from the rest of the argument or from the next one:
       // -sSXPOST, -sd '{}'.
       for (let index = 1; index < word.length; index++) {
         const rest = word.slice(index + 1);
-        if (!take(word[index] as string, rest === '' ? given[at + 1] : rest)) continue;
+        if (!applyOption(word[index] as string, rest === '' ? args[at + 1] : rest)) continue;
         if (rest === '') at++;
         break;
       }
     } else if (word !== '--') command.urls.push(word);
   }
   end();
-  const unknown = commands.flatMap(({ requests }) => requests).find(({ url }) => !/^https?:\/\/[^/?#$\s{]+/i.test(url));
-  if (unknown === undefined) return ok(commands);
-  const isVariable = unknown.url.includes('${vars.');
+  const unresolved = commands.flatMap(({ requests }) => requests).find(({ url }) => !/^https?:\/\/[^/?#$\s{]+/i.test(url));
+  if (unresolved === undefined) return ok(commands);
+  const isVariable = unresolved.url.includes('${vars.');
   const hint = isVariable
     ? 'define the variable on an earlier line: HOST=example.com'
-    : unknown.url.includes('{{')
+    : unresolved.url.includes('{{')
       ? 'replace {{...}} with its value, which is defined only in Postman or Insomnia'
       : 'only http and https URLs can be imported';
-  return fail({ code: 'QUILT_IMPORT', message: `cannot determine the target of this URL: ${unknown.url.slice(0, 100)}`, hint });
+  return fail({ code: 'QUILT_IMPORT', message: `cannot determine the target of this URL: ${unresolved.url.slice(0, 100)}`, hint });
 }
 
-function finished(command: CurlOptions): CurlCommand {
+function toCurlCommand(command: CurlOptions): CurlCommand {
   const { urls, method, data, isJson, isInQuery, isHead, login, options, requestOptions, tls, notes, proxyUser } = command;
   const body = isInQuery ? null : bodyOf(command);
   if (isJson) {
@@ -295,14 +295,14 @@ function finished(command: CurlOptions): CurlCommand {
     notes.push('curl expands {a,b} and [1-9] in a URL to several URLs; the scenario uses them literally');
   if (proxyUser !== null && typeof options.proxy === 'string') options.proxy = options.proxy.replace('://', `://${proxyUser}@`);
   const query = [...command.query, ...(isInQuery ? data.map(readableInUrl) : [])];
-  const usual = isHead ? 'HEAD' : command.isUpload ? 'PUT' : body === null ? 'GET' : 'POST';
-  const requests = urls.map((written): SentRequest => {
-    const whole = /^[a-z][a-z\d+.-]*:\/\//i.test(written) ? written : `http://${written}`;
-    const [, start = '', inUrl, rest = ''] = /^(\w+:\/\/)(?:([^/?#@]*)@)?([\s\S]*)$/.exec(whole.replace(/#.*$/s, '')) ?? [];
+  const defaultMethod = isHead ? 'HEAD' : command.isUpload ? 'PUT' : body === null ? 'GET' : 'POST';
+  const requests = urls.map((rawText): RecordedRequest => {
+    const absoluteUrl = /^[a-z][a-z\d+.-]*:\/\//i.test(rawText) ? rawText : `http://${rawText}`;
+    const [, start = '', inUrl, rest = ''] = /^(\w+:\/\/)(?:([^/?#@]*)@)?([\s\S]*)$/.exec(absoluteUrl.replace(/#.*$/s, '')) ?? [];
     const [, user = '', password = ''] = /^([^:]*):?([\s\S]*)$/.exec(login ?? inUrl ?? '') ?? [];
     const url = start + rest + (query.length === 0 ? '' : `${rest.includes('?') ? '&' : '?'}${query.join('&')}`);
     return {
-      method: method ?? usual,
+      method: method ?? defaultMethod,
       url,
       headers: command.headers,
       body,
@@ -312,15 +312,15 @@ function finished(command: CurlOptions): CurlCommand {
       login: (login ?? inUrl) === undefined ? undefined : { kind: command.isDigest ? 'digest' : 'basic', user, password },
     };
   });
-  const link = Object.keys(tls).length === 0 ? {} : { tls };
-  return { requests, options: { ...options, ...link }, followsRedirects: command.followsRedirects, notes };
+  const tlsOptions = Object.keys(tls).length === 0 ? {} : { tls };
+  return { requests, options: { ...options, ...tlsOptions }, followsRedirects: command.followsRedirects, notes };
 }
 
 /** Restores scenario references that were percent-encoded. */
 const readableInUrl = (text: string): string =>
   text.replace(/%24%7B((?:vars|captured)\.\w+)%7D/g, '${$1}').replaceAll('%24%24%7B', '%24%7B');
 
-function bodyOf({ file, parts, data, isJson, notes }: CurlOptions): SentBody | null {
+function bodyOf({ file, parts, data, isJson, notes }: CurlOptions): RecordedBody | null {
   if (parts.length > 0) return { parts };
   if (file !== null) {
     if (data.length > 0) notes.push('a body consists of both a file and text; only the file was imported');

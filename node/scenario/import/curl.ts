@@ -8,7 +8,7 @@ import { type CurlCommand, curlAt, readCurl } from './curl-command.ts';
 import { contentTypeOf } from './headers.ts';
 import type { ImportedScenario, Importer, ImportSource } from './importer.ts';
 import { journeyScenario } from './journey.ts';
-import type { RequestRecording, SentRequest } from './recording.ts';
+import type { RecordedRequest, RequestRecording } from './recording.ts';
 import { type ShellCapture, type ShellScript, shellCommands } from './shell-commands.ts';
 import { withComment } from './yaml-text.ts';
 
@@ -24,50 +24,51 @@ export const curl: Importer = {
 };
 
 function read({ name, text }: ImportSource): Result<ImportedScenario> {
-  const refuse = (message: string, hint: string): ReturnType<typeof fail> => fail({ code: 'QUILT_IMPORT', file: name, message, hint });
-  if (/Invoke-(WebRequest|RestMethod)/.test(text)) return refuse('is a PowerShell command', 'use "Copy as cURL" in the browser instead');
+  const importError = (message: string, hint: string): ReturnType<typeof fail> => fail({ code: 'QUILT_IMPORT', file: name, message, hint });
+  if (/Invoke-(WebRequest|RestMethod)/.test(text))
+    return importError('is a PowerShell command', 'use "Copy as cURL" in the browser instead');
   const script = scriptOf(text);
   if (!script.ok) return fail(...script.problems.map((problem) => ({ ...problem, file: name })));
   const commands: CurlCommand[] = [];
-  const keeps = new Map<SentRequest, ShellCapture>();
+  const captureByRequest = new Map<RecordedRequest, ShellCapture>();
   for (const words of script.value.commands) {
-    const at = curlAt(words);
+    const curlIndex = curlAt(words);
     // Other commands only process the responses: jq, echo, sleep.
-    if (at === null) continue;
-    const read = readCurl(words.slice(at + 1));
+    if (curlIndex === null) continue;
+    const read = readCurl(words.slice(curlIndex + 1));
     if (!read.ok) return fail(...read.problems.map((problem) => ({ ...problem, file: name })));
     commands.push(...read.value);
-    const kept = script.value.captures.get(words);
-    const answering = read.value.at(-1)?.requests.at(-1);
-    if (kept !== undefined && answering !== undefined) keeps.set(answering, kept);
+    const capture = script.value.captures.get(words);
+    const lastRequest = read.value.at(-1)?.requests.at(-1);
+    if (capture !== undefined && lastRequest !== undefined) captureByRequest.set(lastRequest, capture);
   }
   const notes = commands.flatMap((command) => command.notes);
   const sent = JSON.stringify(commands);
   const requests = commands
     .flatMap((command) => command.requests)
     .map((request) => {
-      const [name, where] = keeps.get(request) ?? [];
+      const [name, captureSpec] = captureByRequest.get(request) ?? [];
       // Many scripts store a response without sending it again.
       if (name === undefined || !sent.includes(`\${captured.${name}}`)) return request;
-      if (where === null)
+      if (captureSpec === null)
         notes.push(`${name} is the whole response of ${request.url}: specify the part that your script uses under captures`);
-      return { ...request, captures: { [name]: where ?? { text: true } } };
+      return { ...request, captures: { [name]: captureSpec ?? { text: true } } };
     });
-  if (requests.length === 0) return refuse('has no curl command with a URL', "use the form curl 'https://...'");
+  if (requests.length === 0) return importError('has no curl command with a URL', "use the form curl 'https://...'");
   const { unset } = script.value;
   if (unset.length > 0) notes.unshift(`$${unset.join(', $')} from your shell: pass -e ${unset[0]}=..., or set a value under variables`);
   const placeholders = JSON.stringify(requests.map(({ url, headers }) => [url, headers])).match(/\{\{[\w.-]+\}\}/g) ?? [];
   if (placeholders.length > 0)
     notes.unshift(`${[...new Set(placeholders)].join(', ')}: fill in the values, which are defined only in Postman or Insomnia`);
-  const shared = sharedByAll(commands);
+  const shared = sharedOptionsOf(commands);
   notes.push(...shared.notes);
   const host = /^https?:\/\/([^/:]+)/.exec(requests[0]?.url ?? '')?.[1] ?? 'curl';
   return journeyScenario({
     name: name === 'standard input' ? host : stemOf(name),
-    from: name,
+    sourceFile: name,
     ...hoistSharedOptions(requests, shared.options),
     notes: [...new Set(notes)],
-    variables: Object.fromEntries(unset.map((each) => [each, ''])),
+    variables: Object.fromEntries(unset.map((item) => [item, ''])),
   });
 }
 
@@ -75,12 +76,13 @@ function read({ name, text }: ImportSource): Result<ImportedScenario> {
 const CONNECTION_OPTIONS = { http2: '--http2', insecureTls: '-k', tls: '--cert, --cacert', proxy: '--proxy' } as const;
 
 /** All requests of a journey share the connection settings and the redirect policy. */
-function sharedByAll(commands: readonly CurlCommand[]): Pick<RequestRecording, 'options' | 'notes'> {
+function sharedOptionsOf(commands: readonly CurlCommand[]): Pick<RequestRecording, 'options' | 'notes'> {
   const options = Object.assign({}, ...commands.map((command) => command.options));
-  const differ = (of: (command: CurlCommand) => unknown): boolean => new Set(commands.map((each) => JSON.stringify(of(each)))).size > 1;
+  const differs = (select: (command: CurlCommand) => unknown): boolean =>
+    new Set(commands.map((item) => JSON.stringify(select(item)))).size > 1;
   const mixed = [
-    ...Object.entries(CONNECTION_OPTIONS).flatMap(([key, written]) => (differ((command) => command.options[key]) ? [written] : [])),
-    ...(differ(({ followsRedirects }) => followsRedirects) ? ['-L'] : []),
+    ...Object.entries(CONNECTION_OPTIONS).flatMap(([key, flagText]) => (differs((command) => command.options[key]) ? [flagText] : [])),
+    ...(differs(({ followsRedirects }) => followsRedirects) ? ['-L'] : []),
   ];
   // Without -L, curl does not follow redirects.
   if (!commands.some(({ followsRedirects }) => followsRedirects))
@@ -90,22 +92,25 @@ function sharedByAll(commands: readonly CurlCommand[]): Pick<RequestRecording, '
 
 const EXPECTED = withComment('2xx', 'a redirect, for example to a login page, counts as a failure');
 /** A form submission is usually answered with a redirect to the next page. */
-const isForm = ({ method, headers, body }: SentRequest): boolean =>
+const isForm = ({ method, headers, body }: RecordedRequest): boolean =>
   method !== 'GET' && body !== null && ('parts' in body || /^application\/x-www-form/i.test(contentTypeOf({ headers })));
 
 /** Moves options that all requests share to the behavior. */
 function hoistSharedOptions(
-  requests: readonly SentRequest[],
+  requests: readonly RecordedRequest[],
   options: RequestRecording['options'],
 ): Pick<RequestRecording, 'requests' | 'options'> {
-  const isAlike = new Set(requests.map(({ requestOptions }) => JSON.stringify(requestOptions))).size === 1;
+  const hasSameOptions = new Set(requests.map(({ requestOptions }) => JSON.stringify(requestOptions))).size === 1;
   const isFollowing = options.redirects === undefined;
   return {
     requests: requests.map((request) => ({
       ...request,
-      requestOptions: { ...(isAlike ? {} : request.requestOptions), ...(isFollowing || !isForm(request) ? {} : { expect: '2xx, 3xx' }) },
+      requestOptions: {
+        ...(hasSameOptions ? {} : request.requestOptions),
+        ...(isFollowing || !isForm(request) ? {} : { expect: '2xx, 3xx' }),
+      },
     })),
-    options: { ...options, ...(isAlike ? requests[0]?.requestOptions : {}), ...(isFollowing ? {} : { expect: EXPECTED }) },
+    options: { ...options, ...(hasSameOptions ? requests[0]?.requestOptions : {}), ...(isFollowing ? {} : { expect: EXPECTED }) },
   };
 }
 

@@ -8,18 +8,20 @@ const TRACKING_COOKIES = /^(_ga|_gid|_gat|_gcl|_fbp|_hj|_pk_|_uet|__utm|ajs_|amp
 
 /** Returns them as the value of a Cookie header, or '' if there were none. */
 export function preexistingCookies(entries: readonly HarEntry[]): string {
-  const set = new Set<string>();
-  const before = new Map<string, string>();
+  const setByResponses = new Set<string>();
+  const preexisting = new Map<string, string>();
   for (const { headers, responseHeaders } of entries) {
     for (const [name, value] of headers) {
       if (name.toLowerCase() !== 'cookie') continue;
       for (const cookie of value.split(/;\s*/)) {
-        const own = cookie.split('=', 1)[0] ?? '';
-        if (own !== '' && !set.has(own) && !before.has(own) && !TRACKING_COOKIES.test(own)) before.set(own, cookie);
+        const cookieName = cookie.split('=', 1)[0] ?? '';
+        if (cookieName !== '' && !setByResponses.has(cookieName) && !preexisting.has(cookieName) && !TRACKING_COOKIES.test(cookieName))
+          preexisting.set(cookieName, cookie);
       }
     }
     for (const [name, value] of responseHeaders)
-      if (name.toLowerCase() === 'set-cookie') for (const line of value.split('\n')) set.add(line.split('=', 1)[0]?.trim() ?? '');
+      if (name.toLowerCase() === 'set-cookie')
+        for (const line of value.split('\n')) setByResponses.add(line.split('=', 1)[0]?.trim() ?? '');
   }
-  return [...before.values()].join('; ');
+  return [...preexisting.values()].join('; ');
 }

@@ -3,7 +3,7 @@
 
 import { z } from 'zod';
 import { headerValueOf } from './headers.ts';
-import type { RecordedHeader, RecordedResponse, SentBody, SentPart } from './recording.ts';
+import type { RecordedBody, RecordedHeader, RecordedPart, RecordedResponse } from './recording.ts';
 
 /** WebSocket messages sent later than this after opening are assumed to be user actions. */
 const OPENING_S = 1;
@@ -84,7 +84,7 @@ export interface HarEntry {
   readonly isHttp2: boolean;
   readonly headers: readonly RecordedHeader[];
   readonly hasCookies: boolean;
-  readonly body: SentBody | null;
+  readonly body: RecordedBody | null;
   /** True if the request had a body, even if the recording lacks it. */
   readonly hasBody: boolean;
   /** True if a service worker responded. Its own request to the server is a separate entry. */
@@ -107,24 +107,24 @@ export interface HarEntry {
   readonly endMs: number;
 }
 
-function jsonIn(written: string): unknown {
+function parseJsonOrNull(rawText: string): unknown {
   try {
-    return JSON.parse(written);
+    return JSON.parse(rawText);
   } catch {
     return null;
   }
 }
 
 /** Returns null if the text is not a valid entry. */
-export function parseHarEntry(written: string): HarEntry | null {
-  const parsed = entrySchema.safeParse(jsonIn(written));
+export function parseHarEntry(rawText: string): HarEntry | null {
+  const parsed = entrySchema.safeParse(parseJsonOrNull(rawText));
   if (!parsed.success) return null;
   const { startedDateTime, time, _resourceType, _webSocketMessages: messages, request, response } = parsed.data;
   const headers = request.headers.map(({ name, value }): RecordedHeader => [name, value]);
   const responseHeaders = (response?.headers ?? []).map(({ name, value }): RecordedHeader => [name, value]);
   const startMs = Date.parse(startedDateTime);
   const openedAt = messages[0]?.time ?? 0;
-  const opening = OPENING_S * (openedAt > EPOCH_S_MAX ? 1000 : 1);
+  const openingWindow = OPENING_S * (openedAt > EPOCH_S_MAX ? 1000 : 1);
   const content = response?.content;
   const kind = _resourceType.toLowerCase();
   const contentType = (headerValueOf(responseHeaders, 'content-type') || content?.mimeType || '').toLowerCase();
@@ -148,7 +148,7 @@ export function parseHarEntry(written: string): HarEntry | null {
     content: { text: content?.text ?? '', encoding: content?.encoding ?? '' },
     location: headerValueOf(responseHeaders, 'location') || (response?.redirectURL ?? ''),
     openingMessages: messages
-      .filter(({ type, opcode, time: at }) => type === 'send' && opcode === 1 && at - openedAt <= opening)
+      .filter(({ type, opcode, time: at }) => type === 'send' && opcode === 1 && at - openedAt <= openingWindow)
       .map(({ data }) => data)
       .slice(0, OPENING_MESSAGES_MAX),
     startMs,
@@ -162,19 +162,21 @@ export const responseOf = ({ status, responseHeaders, content }: HarEntry): Reco
   text: plainText(content.text, content.encoding),
 });
 
-const plainText = (written: string, encoding: string): string =>
-  encoding.toLowerCase() === 'base64' ? Buffer.from(written, 'base64').toString('utf8') : written;
+const plainText = (rawText: string, encoding: string): string =>
+  encoding.toLowerCase() === 'base64' ? Buffer.from(rawText, 'base64').toString('utf8') : rawText;
 
 type PostData = NonNullable<z.output<typeof entrySchema>['request']['postData']>;
 
-function bodyOf({ mimeType, text, encoding, params }: PostData, contentType: string): SentBody | null {
+function bodyOf({ mimeType, text, encoding, params }: PostData, contentType: string): RecordedBody | null {
   const type = contentType || mimeType;
   const boundary = /^multipart\/form-data.*boundary="?([^";]+)/i.exec(type)?.[1];
-  const parts = params.map(({ name, value, fileName, contentType: own }): SentPart => ({ name, text: value, file: fileName, type: own }));
+  const parts = params.map(
+    ({ name, value, fileName, contentType: partType }): RecordedPart => ({ name, text: value, file: fileName, type: partType }),
+  );
   if (boundary !== undefined) {
-    const all = text === '' ? parts : partsOf(plainText(text, encoding), boundary);
+    const formParts = text === '' ? parts : partsOf(plainText(text, encoding), boundary);
     // Safari records nothing of a form with files.
-    return all.length === 0 ? null : { parts: all };
+    return formParts.length === 0 ? null : { parts: formParts };
   }
   if (text === '' && params.length > 0) return { text: new URLSearchParams(params.map(({ name, value }) => [name, value])).toString() };
   // Firefox puts the headers of a form before its text.
@@ -182,18 +184,18 @@ function bodyOf({ mimeType, text, encoding, params }: PostData, contentType: str
 }
 
 /** RFC 7578. */
-function partsOf(body: string, boundary: string): SentPart[] {
+function partsOf(body: string, boundary: string): RecordedPart[] {
   return body
     .split(`--${boundary}`)
     .slice(1, -1)
     .map((part) => {
       const [, head = '', text = ''] = /^\r?\n(.*?)\r?\n\r?\n(.*?)\r?\n$/s.exec(part) ?? [];
-      const matchIn = (pattern: RegExp): string | undefined => pattern.exec(head)?.[1];
+      const headerField = (pattern: RegExp): string | undefined => pattern.exec(head)?.[1];
       return {
-        name: matchIn(/[; ]name="([^"]*)"/i) ?? '',
+        name: headerField(/[; ]name="([^"]*)"/i) ?? '',
         text,
-        file: matchIn(/filename="([^"]*)"/i),
-        type: matchIn(/^content-type: *([^\r\n]+)/im),
+        file: headerField(/filename="([^"]*)"/i),
+        type: headerField(/^content-type: *([^\r\n]+)/im),
       };
     });
 }

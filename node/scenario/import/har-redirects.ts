@@ -12,41 +12,41 @@ export interface CollapsedRedirects {
   /** Whether the client follows redirects. */
   readonly follows: boolean;
   /** Origins that the followed redirects lead to. */
-  readonly ledTo: readonly string[];
+  readonly redirectOrigins: readonly string[];
 }
 
-export function collapseRedirects(entries: readonly HarEntry[], isOurs: (url: string) => boolean): CollapsedRedirects {
+export function collapseRedirects(entries: readonly HarEntry[], isUnderTest: (url: string) => boolean): CollapsedRedirects {
   const collapsed: HarEntry[] = [];
   /** Maps each pending redirect target to the request that started its chain. */
-  const open = new Map<string, number>();
+  const pendingTargets = new Map<string, number>();
   const passedValues = new Set<string>();
-  const ledTo = new Set<string>();
-  const uncollapsed = { entries, follows: false, ledTo: [] };
+  const redirectOrigins = new Set<string>();
+  const uncollapsed = { entries, follows: false, redirectOrigins: [] };
   for (const entry of entries) {
     const url = URL.parse(entry.url)?.href ?? entry.url;
-    const from = open.get(url);
-    if (from === undefined) collapsed.push(entry);
+    const chainIndex = pendingTargets.get(url);
+    if (chainIndex === undefined) collapsed.push(entry);
     else {
-      open.delete(url);
-      const first = collapsed[from] as HarEntry;
+      pendingTargets.delete(url);
+      const first = collapsed[chainIndex] as HarEntry;
       const { status, responseHeaders, content } = entry;
-      collapsed[from] = { ...first, isFollowed: true, status, responseHeaders, content, endMs: Math.max(first.endMs, entry.endMs) };
+      collapsed[chainIndex] = { ...first, isFollowed: true, status, responseHeaders, content, endMs: Math.max(first.endMs, entry.endMs) };
     }
-    if (from === undefined && [...passedValues].some((value) => isSentBy(entry, value))) return uncollapsed;
+    if (chainIndex === undefined && [...passedValues].some((value) => isSentBy(entry, value))) return uncollapsed;
     if (!isRedirect(entry)) continue;
     const target = targetOf(entry);
-    if (!isOurs(target)) return uncollapsed;
-    open.set(target, from ?? collapsed.length - 1);
-    ledTo.add(URL.parse(target)?.origin ?? '');
+    if (!isUnderTest(target)) return uncollapsed;
+    pendingTargets.set(target, chainIndex ?? collapsed.length - 1);
+    redirectOrigins.add(URL.parse(target)?.origin ?? '');
     for (const value of new URLSearchParams(URL.parse(target)?.search).values())
       if (value.length >= 8 && /\d/.test(value)) passedValues.add(value);
   }
-  return { entries: collapsed, follows: true, ledTo: [...ledTo] };
+  return { entries: collapsed, follows: true, redirectOrigins: [...redirectOrigins] };
 }
 
 function isSentBy({ url, headers, body }: HarEntry, value: string): boolean {
   const text = body !== null && 'text' in body ? body.text : '';
-  return [url, text, ...headers.filter(([name]) => !/^(referer|cookie)$/i.test(name)).map(([, written]) => written)].some((each) =>
-    each.includes(value),
+  return [url, text, ...headers.filter(([name]) => !/^(referer|cookie)$/i.test(name)).map(([, headerValue]) => headerValue)].some((part) =>
+    part.includes(value),
   );
 }

@@ -7,7 +7,7 @@ import { mainSite, siteOf } from './sites.ts';
 export interface HarSelection {
   readonly entries: readonly HarEntry[];
   /** Returns whether the URL belongs to the site under test. */
-  readonly isOurs: (url: string) => boolean;
+  readonly isUnderTest: (url: string) => boolean;
   /** WebSocket connections, one per URL. */
   readonly sockets: readonly HarEntry[];
   readonly notes: readonly string[];
@@ -16,43 +16,45 @@ export interface HarSelection {
 const hostOf = (url: string): string => URL.parse(url)?.host ?? '';
 
 /** `keep` lists `static` or additional hosts. */
-export function selectHarEntries(all: readonly HarEntry[], keep: readonly string[]): HarSelection {
-  const byServer = new Set(all.filter(({ isByWorker }) => !isByWorker).map(({ url }) => url));
-  const requested = all.filter((entry) => !isBrowserInternal(entry) && !(entry.isByWorker && byServer.has(entry.url)));
+export function selectHarEntries(items: readonly HarEntry[], keep: readonly string[]): HarSelection {
+  const serverUrls = new Set(items.filter(({ isByWorker }) => !isByWorker).map(({ url }) => url));
+  const requested = items.filter((entry) => !isBrowserInternal(entry) && !(entry.isByWorker && serverUrls.has(entry.url)));
   const site = mainSite(requested.filter((entry) => !isStaticAsset(entry)).map(({ url, isPage }) => ({ host: hostOf(url), isPage })));
-  const isOurs = (url: string): boolean => {
+  const isUnderTest = (url: string): boolean => {
     const host = hostOf(url);
     return siteOf(host) === site || keep.includes(host) || keep.includes(siteOf(host));
   };
-  const ours = requested.filter(({ url }) => isOurs(url));
-  const foreign = requested.filter(({ url }) => !isOurs(url)).map(({ url }) => hostOf(url));
-  const streams = ours.filter((entry) => isStream(entry) && !isSocket(entry)).map(({ url }) => url.replace(/\?.*/s, ''));
-  const sockets = new Map(ours.filter(isSocket).map((entry) => [entry.url.replace(/\?.*/s, ''), entry]));
-  const plain = ours.filter((entry) => !isStream(entry));
-  const wanted = keep.includes('static') ? plain : plain.filter((entry) => !isStaticAsset(entry));
+  const siteEntries = requested.filter(({ url }) => isUnderTest(url));
+  const thirdPartyHosts = requested.filter(({ url }) => !isUnderTest(url)).map(({ url }) => hostOf(url));
+  const streams = siteEntries.filter((entry) => isStream(entry) && !isSocket(entry)).map(({ url }) => url.replace(/\?.*/s, ''));
+  const sockets = new Map(siteEntries.filter(isSocket).map((entry) => [entry.url.replace(/\?.*/s, ''), entry]));
+  const nonStreams = siteEntries.filter((entry) => !isStream(entry));
+  const included = keep.includes('static') ? nonStreams : nonStreams.filter((entry) => !isStaticAsset(entry));
   // Some tools save only the requests, without responses.
-  const entries = wanted.some(({ status }) => status > 0) ? wanted.filter(({ status }) => status > 0) : wanted;
+  const entries = included.some(({ status }) => status > 0) ? included.filter(({ status }) => status > 0) : included;
   const notes = [
-    foreign.length > 0 ? `requests to ${formatShortList(foreign)}; use --keep HOST for a host that is yours` : '',
+    thirdPartyHosts.length > 0 ? `requests to ${formatShortList(thirdPartyHosts)}; use --keep HOST for a host that is yours` : '',
     streams.length > 0 ? `event streams: ${formatShortList(streams)}` : '',
-    plain.length > wanted.length
-      ? `${counted(plain.length - wanted.length, 'static file')} (images, styles, scripts); use --keep static to include them`
+    nonStreams.length > included.length
+      ? `${formatCounted(nonStreams.length - included.length, 'static file')} (images, styles, scripts); use --keep static to include them`
       : '',
-    wanted.length > entries.length ? `${counted(wanted.length - entries.length, 'request')} without a response` : '',
+    included.length > entries.length ? `${formatCounted(included.length - entries.length, 'request')} without a response` : '',
   ];
   return {
     entries,
-    isOurs,
+    isUnderTest,
     sockets: [...sockets.values()],
     notes: notes.filter((note) => note !== '').map((note) => `not imported: ${note}`),
   };
 }
 
-const counted = (count: number, what: string): string => `${count} ${what}${count === 1 ? '' : 's'}`;
+const formatCounted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
 
 const SHOWN_MAX = 3;
 
-export function formatShortList(all: readonly string[]): string {
-  const each = [...new Set(all)];
-  return each.length <= SHOWN_MAX ? each.join(', ') : `${each.slice(0, SHOWN_MAX).join(', ')} and ${each.length - SHOWN_MAX} more`;
+export function formatShortList(items: readonly string[]): string {
+  const distinct = [...new Set(items)];
+  return distinct.length <= SHOWN_MAX
+    ? distinct.join(', ')
+    : `${distinct.slice(0, SHOWN_MAX).join(', ')} and ${distinct.length - SHOWN_MAX} more`;
 }

@@ -11,27 +11,27 @@ const THINK_MS_MIN = 300;
 /** Longer pauses are capped, because the user was probably away. */
 const THINK_MS_MAX = 60_000;
 
-const rounded = (ms: number): number => (ms < 10_000 ? Math.max(500, Math.round(ms / 500) * 500) : Math.round(ms / 1000) * 1000);
+const roundThinkTime = (ms: number): number => (ms < 10_000 ? Math.max(500, Math.round(ms / 500) * 500) : Math.round(ms / 1000) * 1000);
 
 /**
  * Returns the think time after each of `entries`. `allEntries` must be sorted by start time. The last think time is the
  * mean of the others.
  */
-export function thinkTimes(entries: readonly HarEntry[], all: readonly HarEntry[]): readonly number[] {
+export function thinkTimes(entries: readonly HarEntry[], allEntries: readonly HarEntry[]): readonly number[] {
   const thinks: number[] = [];
   let busyUntilMs = Number.NEGATIVE_INFINITY;
-  let seen = 0;
+  let nextIndex = 0;
   for (const [index, { startMs }] of entries.entries()) {
-    for (; seen < all.length && (all[seen] as HarEntry).startMs < startMs; seen++) {
-      const other = all[seen] as HarEntry;
+    for (; nextIndex < allEntries.length && (allEntries[nextIndex] as HarEntry).startMs < startMs; nextIndex++) {
+      const other = allEntries[nextIndex] as HarEntry;
       const isWaitedFor = !isStream(other) && other.endMs - other.startMs <= REQUEST_MS_MAX;
       busyUntilMs = Math.max(busyUntilMs, isWaitedFor ? other.endMs : other.startMs);
     }
     const idleMs = startMs - busyUntilMs;
     // If the recording has no timestamps, this is NaN and yields no pause.
-    if (index > 0) thinks.push(idleMs >= THINK_MS_MIN ? Math.min(THINK_MS_MAX, rounded(idleMs)) : 0);
+    if (index > 0) thinks.push(idleMs >= THINK_MS_MIN ? Math.min(THINK_MS_MAX, roundThinkTime(idleMs)) : 0);
   }
   const pauses = thinks.filter((ms) => ms > 0);
   const meanMs = sum(pauses) / pauses.length;
-  return [...thinks, pauses.length === 0 ? 0 : rounded(meanMs)];
+  return [...thinks, pauses.length === 0 ? 0 : roundThinkTime(meanMs)];
 }

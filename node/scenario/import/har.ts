@@ -12,7 +12,7 @@ import { thinkTimes } from './har-times.ts';
 import type { ImportedScenario, Importer, ImportOptions, ImportSource } from './importer.ts';
 import { journeyScenario } from './journey.ts';
 import { itemsAt } from './json-list.ts';
-import type { SentRequest } from './recording.ts';
+import type { RecordedRequest } from './recording.ts';
 
 export const har: Importer = {
   about: 'a HAR file',
@@ -31,10 +31,10 @@ interface HarRecording {
 }
 
 function parseHar(text: string): Result<HarRecording> {
-  const refuse = (message: string, hint: string): ReturnType<typeof fail> => fail({ code: 'QUILT_IMPORT', message, hint });
-  const again = "save it again from the browser's network panel";
+  const importError = (message: string, hint: string): ReturnType<typeof fail> => fail({ code: 'QUILT_IMPORT', message, hint });
+  const saveAgainHint = "save it again from the browser's network panel";
   const items = itemsAt(text.replace(/^\ufeff/, ''), ['log', 'entries']);
-  if (items === null) return refuse('is not a HAR file: it has no log.entries', again);
+  if (items === null) return importError('is not a HAR file: it has no log.entries', saveAgainHint);
   const entries: HarEntry[] = [];
   let isTruncated = false;
   for (const item of items) {
@@ -43,27 +43,27 @@ function parseHar(text: string): Result<HarRecording> {
       break;
     }
     const entry = parseHarEntry(item.text);
-    if (entry === null) return refuse(`request number ${entries.length + 1} cannot be parsed`, again);
+    if (entry === null) return importError(`request number ${entries.length + 1} cannot be parsed`, saveAgainHint);
     // Drop the bodies of static assets, which make up most of a large file and are only counted.
     entries.push(isStaticAsset(entry) ? { ...entry, content: { text: '', encoding: '' } } : entry);
   }
-  if (entries.length === 0 && isTruncated) return refuse('is truncated within its first request', again);
-  if (entries.length === 0) return refuse('contains no requests', 'open the network panel first, then load the page, then save');
+  if (entries.length === 0 && isTruncated) return importError('is truncated within its first request', saveAgainHint);
+  if (entries.length === 0) return importError('contains no requests', 'open the network panel first, then load the page, then save');
   const notes = isTruncated ? [`the file is truncated after ${entries.length} complete requests`] : [];
   // Some tools write the entries in order of completion.
-  return ok({ entries: entries.toSorted((one, other) => one.startMs - other.startMs), notes });
+  return ok({ entries: entries.toSorted((left, right) => left.startMs - right.startMs), notes });
 }
 
 function scenarioOf({ name, text }: ImportSource, recording: HarRecording, { keep = [] }: ImportOptions): Result<ImportedScenario> {
-  const chosen = selectHarEntries(recording.entries, keep);
-  if (chosen.entries.length === 0) {
-    const hint = chosen.notes.length === 0 ? 'record a visit to your own service' : chosen.notes.join('; ');
+  const selection = selectHarEntries(recording.entries, keep);
+  if (selection.entries.length === 0) {
+    const hint = selection.notes.length === 0 ? 'record a visit to your own service' : selection.notes.join('; ');
     return fail({ code: 'QUILT_IMPORT', file: name, message: 'has no requests that a load test would make', hint });
   }
-  const { entries, follows, ledTo } = collapseRedirects(chosen.entries, chosen.isOurs);
-  const thinks = thinkTimes(entries, recording.entries);
-  const cookie = preexistingCookies(chosen.entries);
-  const requests = entries.map((entry, index): SentRequest => {
+  const { entries, follows, redirectOrigins } = collapseRedirects(selection.entries, selection.isUnderTest);
+  const thinkTimesMs = thinkTimes(entries, recording.entries);
+  const cookie = preexistingCookies(selection.entries);
+  const requests = entries.map((entry, index): RecordedRequest => {
     const headers = entry.headers.filter(([field]) => field.toLowerCase() !== 'cookie');
     return {
       method: entry.method,
@@ -71,11 +71,11 @@ function scenarioOf({ name, text }: ImportSource, recording: HarRecording, { kee
       headers: cookie === '' ? headers : [...headers, ['cookie', cookie]],
       body: entry.body,
       response: responseOf(entry),
-      thinkMs: thinks[index] ?? 0,
+      thinkMs: thinkTimesMs[index] ?? 0,
       isFollowed: entry.isFollowed,
     };
   });
-  const hasCookies = chosen.entries.some((entry) => entry.hasCookies);
+  const hasCookies = selection.entries.some((entry) => entry.hasCookies);
   // By default, Chromium removes cookies and credentials from an export.
   const isSanitized = !hasCookies && /"name"\s*:\s*"WebInspector"/.test(text.slice(0, 1000)) && !requests.some(hasLogin);
   const options = {
@@ -83,22 +83,22 @@ function scenarioOf({ name, text }: ImportSource, recording: HarRecording, { kee
     ...(entries.some(({ isHttp2, url }) => isHttp2 && url.startsWith('https:')) ? { http2: true } : {}),
     ...(follows ? {} : { redirects: 0 }),
   };
-  const notes = [...recording.notes, ...missingIn(entries, { cookie, isCleaned: isSanitized }), ...chosen.notes];
+  const notes = [...recording.notes, ...missingDataNotes(entries, { cookie, isSanitized: isSanitized }), ...selection.notes];
   return journeyScenario({
     name: stemOf(name),
-    from: name,
+    sourceFile: name,
     requests,
-    sockets: chosen.sockets,
-    ledTo,
+    sockets: selection.sockets,
+    redirectOrigins,
     options,
     notes,
   });
 }
 
 /** Returns notes on data that the scenario needs but the recording lacks. */
-function missingIn(entries: readonly HarEntry[], { cookie, isCleaned: isSanitized }: { cookie: string; isCleaned: boolean }): string[] {
+function missingDataNotes(entries: readonly HarEntry[], { cookie, isSanitized }: { cookie: string; isSanitized: boolean }): string[] {
   const parts = entries.flatMap(({ body }) => (body !== null && 'parts' in body ? body.parts : []));
-  const uploads = new Map(parts.flatMap(({ name, file, text }) => (file !== undefined && isLost(text) ? [[file, name]] : [])));
+  const uploads = new Map(parts.flatMap(({ name, file, text }) => (file !== undefined && isContentLost(text) ? [[file, name]] : [])));
   const [files, fields] = [[...uploads.keys()], [...uploads].map(([file, name]) => `${name}: { file: './${file}' }`)];
   const bodiless = entries.filter((entry) => entry.body === null && entry.hasBody);
   return [
@@ -119,7 +119,7 @@ function missingIn(entries: readonly HarEntry[], { cookie, isCleaned: isSanitize
   ];
 }
 
-const hasLogin = ({ headers }: SentRequest): boolean => headers.some(([name]) => name.toLowerCase() === 'authorization');
+const hasLogin = ({ headers }: RecordedRequest): boolean => headers.some(([name]) => name.toLowerCase() === 'authorization');
 
 /** Binary data does not survive in JSON text. */
-const isLost = (text: string): boolean => text === '' || text.includes('\ufffd');
+const isContentLost = (text: string): boolean => text === '' || text.includes('\ufffd');

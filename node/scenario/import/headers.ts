@@ -2,7 +2,7 @@
 // of which a load test needs only those that an application reads. Headers written by a person or a program are kept.
 
 import { isJsonType } from './body.ts';
-import type { RecordedHeader, SentRequest } from './recording.ts';
+import type { RecordedHeader, RecordedRequest } from './recording.ts';
 
 /** Hop-by-hop and framing headers, which the client generates for each request. */
 const CONNECTION_HEADERS = /^(:.*|content-length|connection|proxy-connection|keep-alive|transfer-encoding|te|trailer|expect|upgrade)$/;
@@ -14,39 +14,39 @@ export const IDEMPOTENCY_HEADER = /^(x-)?idempotency-key$/i;
 const PAGE_TYPES = /^text\/html,application\/xhtml\+xml/;
 
 /** Returns '' if the header is absent. */
-export const headerValueOf = (headers: readonly RecordedHeader[], wanted: string): string =>
-  headers.find(([name]) => name.toLowerCase() === wanted)?.[1] ?? '';
+export const headerValueOf = (headers: readonly RecordedHeader[], headerName: string): string =>
+  headers.find(([name]) => name.toLowerCase() === headerName)?.[1] ?? '';
 
-export const contentTypeOf = ({ headers }: Pick<SentRequest, 'headers'>): string => headerValueOf(headers, 'content-type');
+export const contentTypeOf = ({ headers }: Pick<RecordedRequest, 'headers'>): string => headerValueOf(headers, 'content-type');
 
 const isFromBrowser = (headers: readonly RecordedHeader[]): boolean =>
   headerValueOf(headers, 'user-agent').startsWith('Mozilla/') || headers.some(([name]) => /^sec-fetch-/i.test(name));
 
 /** `bodyKey` is the scenario key of the body, which implies a content type. */
 export function meaningfulHeaders(
-  { method, url, headers }: Pick<SentRequest, 'method' | 'url' | 'headers'>,
+  { method, url, headers }: Pick<RecordedRequest, 'method' | 'url' | 'headers'>,
   bodyKey: string | undefined,
 ): RecordedHeader[] {
-  const isOfBrowser = isFromBrowser(headers);
-  const changes = method !== 'GET' && method !== 'HEAD';
-  return headers.flatMap(([written, value]): RecordedHeader[] => {
-    const name = written.toLowerCase();
+  const isBrowserRequest = isFromBrowser(headers);
+  const changesState = method !== 'GET' && method !== 'HEAD';
+  return headers.flatMap(([rawName, value]): RecordedHeader[] => {
+    const name = rawName.toLowerCase();
     if (CONNECTION_HEADERS.test(name) || IDEMPOTENCY_HEADER.test(name) || (name === 'host' && value === URL.parse(url)?.host)) return [];
     if (name === 'accept' && value === '*/*') return [];
     if (name === 'content-type' && isImplied(value, bodyKey)) return [];
-    if (!isOfBrowser) return [[name, value]];
+    if (!isBrowserRequest) return [[name, value]];
     if (BROWSER_HEADERS.test(name)) return [];
     // CSRF protection checks Origin or Referer on requests that change state.
-    if (name === 'origin') return changes ? [[name, value]] : [];
-    if (name === 'referer') return changes && headerValueOf(headers, 'origin') === '' ? [[name, value]] : [];
+    if (name === 'origin') return changesState ? [[name, value]] : [];
+    if (name === 'referer') return changesState && headerValueOf(headers, 'origin') === '' ? [[name, value]] : [];
     return [[name, name === 'accept' && PAGE_TYPES.test(value) ? 'text/html' : value]];
   });
 }
 
 function isImplied(contentType: string, bodyKey: string | undefined): boolean {
-  const plain = contentType.toLowerCase().replace(/;\s*charset="?utf-8"?\s*$/, '');
-  if (bodyKey === 'json') return isJsonType(contentType) && plain === 'application/json';
-  if (bodyKey === 'form') return plain === 'application/x-www-form-urlencoded';
+  const bareType = contentType.toLowerCase().replace(/;\s*charset="?utf-8"?\s*$/, '');
+  if (bodyKey === 'json') return isJsonType(contentType) && bareType === 'application/json';
+  if (bodyKey === 'form') return bareType === 'application/x-www-form-urlencoded';
   // The multipart boundary is generated with the body, even if the user has yet to add that body.
-  return bodyKey === 'multipart' || (bodyKey === undefined && plain.startsWith('multipart/'));
+  return bodyKey === 'multipart' || (bodyKey === undefined && bareType.startsWith('multipart/'));
 }

@@ -15,12 +15,12 @@ const IMPORTERS: readonly Importer[] = [har, sipp, curl];
 const unsupportedToolOf = (source: ImportSource): OtherTool | null => (har.recognizes(source) ? null : detectOtherTool(source.text));
 
 export function importScenario(source: ImportSource, options: ImportOptions = {}): Result<ImportedScenario> {
-  const other = unsupportedToolOf(source);
-  const importer = other === null ? IMPORTERS.find(({ recognizes }) => recognizes(source)) : undefined;
+  const otherTool = unsupportedToolOf(source);
+  const importer = otherTool === null ? IMPORTERS.find(({ recognizes }) => recognizes(source)) : undefined;
   if (importer !== undefined) return importer.read(source, options);
-  const known = IMPORTERS.map(({ about }) => about).join(', ');
-  const message = other === null ? 'is not in a recognized format' : `is ${other.about}, which cannot be imported`;
-  return fail({ code: 'QUILT_IMPORT', file: source.name, message, hint: other?.hint ?? `supported formats: ${known}` });
+  const supported = IMPORTERS.map(({ about }) => about).join(', ');
+  const message = otherTool === null ? 'is not in a recognized format' : `is ${otherTool.about}, which cannot be imported`;
+  return fail({ code: 'QUILT_IMPORT', file: source.name, message, hint: otherTool?.hint ?? `supported formats: ${supported}` });
 }
 
 /** Any text can mention curl, so the file must begin with the command. */
@@ -35,9 +35,9 @@ export function foreignFileProblem(source: ImportSource): Problem | null {
     message: `is ${about}, not a scenario`,
     hint,
   });
-  const other = unsupportedToolOf(source);
-  if (other !== null) return problem(other.about, other.hint);
-  const importer = IMPORTERS.find((each) => each.recognizes(source) && (each !== curl || BEGINS_WITH_CURL.test(text)));
+  const otherTool = unsupportedToolOf(source);
+  if (otherTool !== null) return problem(otherTool.about, otherTool.hint);
+  const importer = IMPORTERS.find((candidate) => candidate.recognizes(source) && (candidate !== curl || BEGINS_WITH_CURL.test(text)));
   if (importer === undefined) return null;
   const about = importer === curl ? 'a file of curl commands' : importer === sipp ? 'a SIPp scenario' : importer.about;
   return problem(about, `convert it with quilt-swarm new --from ${name}`);

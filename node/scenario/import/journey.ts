@@ -11,10 +11,10 @@ import { bodyKeys } from './body.ts';
 import { contentTypeOf, IDEMPOTENCY_HEADER, meaningfulHeaders } from './headers.ts';
 import type { ImportedScenario } from './importer.ts';
 import { rpcOperationOf } from './operations.ts';
-import type { RecordedResponse, RequestRecording, SentRequest, SentSocket } from './recording.ts';
+import type { RecordedRequest, RecordedResponse, RecordedSocket, RequestRecording } from './recording.ts';
 import { socketBehavior } from './sockets.ts';
-import { type ImportedStep, listOfSteps, takeCommonHeaders } from './steps.ts';
-import { requestName, splitRecordedUrl, targetNames, urlText } from './urls.ts';
+import { compactSteps, type ImportedStep, takeCommonHeaders } from './steps.ts';
+import { importedRequestName, splitRecordedUrl, targetNames, urlText } from './urls.ts';
 import { ValueCorrelator } from './value-correlator.ts';
 import { flowNode, withComment, yamlText } from './yaml-text.ts';
 
@@ -29,14 +29,14 @@ export function journeyScenario(recording: RequestRecording): Result<ImportedSce
   for (let count = requests.length; count > 0; ) {
     const text = journeyText({ ...recording, requests: requests.slice(0, count) });
     if (text.text.length <= SCENARIO_BYTES_MAX) {
-      const cut = `only the first ${count} of ${requests.length} requests were imported: a scenario is limited to 1 MiB`;
-      return ok({ ...text, notes: [...(count < requests.length ? [cut] : []), ...text.notes], needsSource: false });
+      const truncationNote = `only the first ${count} of ${requests.length} requests were imported: a scenario is limited to 1 MiB`;
+      return ok({ ...text, notes: [...(count < requests.length ? [truncationNote] : []), ...text.notes], needsSource: false });
     }
     count = Math.floor((count * 0.9 * SCENARIO_BYTES_MAX) / text.text.length);
   }
   return fail({
     code: 'QUILT_IMPORT',
-    file: recording.from,
+    file: recording.sourceFile,
     message: 'the first request exceeds the size limit of a scenario',
     hint: 'remove that request',
   });
@@ -44,34 +44,34 @@ export function journeyScenario(recording: RequestRecording): Result<ImportedSce
 
 function journeyText({
   name,
-  from,
+  sourceFile,
   requests,
   options,
   notes,
   variables,
-  ledTo = [],
+  redirectOrigins = [],
   sockets = [],
 }: RequestRecording): Omit<ImportedScenario, 'needsSource'> {
   const origins = requests.map(({ url }) => splitRecordedUrl(url).origin);
-  const targets = targetNames([...origins, ...ledTo]);
-  const main = mostFrequent(origins);
-  const baseUrl = `\${targets.${targets.get(main)}}`;
-  const written = (values: ValueCorrelator) => {
+  const targets = targetNames([...origins, ...redirectOrigins]);
+  const mainOrigin = mostFrequent(origins);
+  const baseUrl = `\${targets.${targets.get(mainOrigin)}}`;
+  const buildSteps = (values: ValueCorrelator) => {
     const steps = requests.map((request, index) => {
-      const step = stepOf(request, { values, targets, main });
+      const step = stepOf(request, { values, targets, mainOrigin });
       if (request.response !== null) values.learn(index, request.url, request.response);
       return step;
     });
     return { values, steps, behaviors: sockets.map((socket) => socketBehavior(socket, { values, requests, steps, targets, baseUrl })) };
   };
   // Two passes: the first collects all sent values, and the second correlates them with the responses.
-  const { sent } = written(new ValueCorrelator(variables)).values;
-  const { values, steps, behaviors } = written(new ValueCorrelator(variables, sent));
+  const { sent } = buildSteps(new ValueCorrelator(variables)).values;
+  const { values, steps, behaviors } = buildSteps(new ValueCorrelator(variables, sent));
   steps.forEach((step, index) => {
     const captures = requests[index]?.captures ?? values.capturesOf(index);
     if (captures !== undefined) step.captures = captures;
     // `think` is the last key of a request, matching the order of events.
-    const { thinkMs } = requests[index] as SentRequest;
+    const { thinkMs } = requests[index] as RecordedRequest;
     if (thinkMs > 0) step.think = formatDuration(thinkMs);
   });
   const hasPauses = requests.some(({ thinkMs }) => thinkMs > 0);
@@ -84,13 +84,13 @@ function journeyText({
     ...(requests.some(({ response }) => hasStatus(response)) ? { expect: EXPECTED } : {}),
     ...(headers === undefined ? {} : { headers }),
     ...(hasPauses ? {} : { think: formatDuration(THINK_MS) }),
-    requests: listOfSteps(steps),
+    requests: compactSteps(steps),
   };
   const shape = [{ ramp: '100%', over: ramp }, { hold }].map(flowNode);
   const load = { endpoints: QUICK_USERS, shape };
   const groups = behaviors
-    .filter((each) => each !== null)
-    .map((each, index) => [`sockets${index === 0 ? '' : index + 1}`, { type: 'websocket', load, behavior: each }] as const);
+    .filter((entry) => entry !== null)
+    .map((entry, index) => [`sockets${index === 0 ? '' : index + 1}`, { type: 'websocket', load, behavior: entry }] as const);
   const tree = {
     name: slugify(name).slice(0, 60) || 'journey',
     ...(values.variables.size === 0 ? {} : { variables: Object.fromEntries(values.variables) }),
@@ -103,36 +103,36 @@ function journeyText({
       ...(groups.length === 0 ? {} : { ws_connect_failed: 'rate<1%' }),
     },
   };
-  const opening = [
-    `Imported from ${from.replace(/^.*\//s, '')}: one user's journey, repeated by ${QUICK_USERS} concurrent virtual users.`,
+  const headerComment = [
+    `Imported from ${sourceFile.replace(/^.*\//s, '')}: one user's journey, repeated by ${QUICK_USERS} concurrent virtual users.`,
     'For more users and a longer run: quilt-swarm run FILE --users 200 --for 10m',
   ];
-  const own = [...secretNotes(values, variables), ...idempotencyNotes(requests), ...socketNotes(sockets, behaviors)];
-  return { text: yamlText(tree, opening), notes: [...own, ...notes] };
+  const ownNotes = [...secretNotes(values, variables), ...idempotencyNotes(requests), ...socketNotes(sockets, behaviors)];
+  return { text: yamlText(tree, headerComment), notes: [...ownNotes, ...notes] };
 }
 
 function mostFrequent(texts: readonly string[]): string {
-  const counted = [...Map.groupBy(texts, (text) => text)].map(([text, all]) => ({ text, count: all.length }));
-  return counted.reduce((most, each) => (each.count > most.count ? each : most), { text: '', count: 0 }).text;
+  const counted = [...Map.groupBy(texts, (text) => text)].map(([text, occurrences]) => ({ text, count: occurrences.length }));
+  return counted.reduce((best, entry) => (entry.count > best.count ? entry : best), { text: '', count: 0 }).text;
 }
 
 interface StepContext {
   readonly values: ValueCorrelator;
   readonly targets: ReadonlyMap<string, string>;
-  readonly main: string;
+  readonly mainOrigin: string;
 }
 
-function stepOf(request: SentRequest, { values, targets, main }: StepContext): ImportedStep {
+function stepOf(request: RecordedRequest, { values, targets, mainOrigin }: StepContext): ImportedStep {
   const { method, url, body, response, login, requestOptions } = request;
-  const address = urlText(url, values, ({ origin }) => (origin === main ? '' : `\${targets.${targets.get(origin)}}`));
-  const inBody = body === null ? {} : bodyKeys(body, contentTypeOf(request), values);
-  const headers = meaningfulHeaders(request, Object.keys(inBody)[0]).map(([name, value]) => {
+  const address = urlText(url, values, ({ origin }) => (origin === mainOrigin ? '' : `\${targets.${targets.get(origin)}}`));
+  const bodyFields = body === null ? {} : bodyKeys(body, contentTypeOf(request), values);
+  const headers = meaningfulHeaders(request, Object.keys(bodyFields)[0]).map(([name, value]) => {
     const { origin, rest } = splitRecordedUrl(value);
     const target = name === 'origin' || name === 'referer' ? targets.get(origin) : undefined;
     return [name, target === undefined ? values.writeHeader(name, value) : `\${targets.${target}}${values.literal(rest)}`] as const;
   });
-  const operation = rpcOperationOf(inBody.json);
-  const name = requestName(method, address, url, operation?.name);
+  const operation = rpcOperationOf(bodyFields.json);
+  const name = importedRequestName(method, address, url, operation?.name);
   const expected = response === null ? undefined : expectedOf(response.status, request.isFollowed === true);
   // With an empty password, the user name is an API key.
   const user = login?.password === '' ? values.write(login.user, { in: 'form', name: 'api_key' }) : values.literal(login?.user ?? '');
@@ -144,7 +144,7 @@ function stepOf(request: SentRequest, { values, targets, main }: StepContext): I
     url: address,
     ...(login === undefined ? {} : { auth: { [login.kind]: { user, password } } }),
     ...(headers.length === 0 ? {} : { headers: Object.fromEntries(headers) }),
-    ...inBody,
+    ...bodyFields,
     ...(expected === undefined ? {} : { expect: expected }),
     ...requestOptions,
     ...(operation === undefined || hasErrors(response, operation.errors)
@@ -158,8 +158,8 @@ const hasStatus = (response: RecordedResponse | null): boolean => response !== n
 /** Returns the expected statuses, which include the recorded one. Returns undefined for a plain success. */
 function expectedOf(status: number, isFollowed: boolean): string | undefined {
   if (status >= 300 && status < 400) return status === 304 ? '2xx, 304' : '3xx';
-  const also = [...(isFollowed ? ['3xx'] : []), ...(status >= 400 ? [status] : [])];
-  return also.length === 0 ? undefined : ['2xx', ...also].join(', ');
+  const extraStatuses = [...(isFollowed ? ['3xx'] : []), ...(status >= 400 ? [status] : [])];
+  return extraStatuses.length === 0 ? undefined : ['2xx', ...extraStatuses].join(', ');
 }
 
 function hasErrors(response: RecordedResponse | null, member: string): boolean {
@@ -167,17 +167,19 @@ function hasErrors(response: RecordedResponse | null, member: string): boolean {
   return typeof json === 'object' && json !== null && Object.hasOwn(json, member);
 }
 
-function socketNotes(sockets: readonly SentSocket[], behaviors: readonly (ImportedStep | null)[]): string[] {
-  const left = sockets.filter((_, index) => behaviors[index] === null).map(({ url }) => url.replace(/\?.*/s, ''));
+function socketNotes(sockets: readonly RecordedSocket[], behaviors: readonly (ImportedStep | null)[]): string[] {
+  const skippedUrls = sockets.filter((_, index) => behaviors[index] === null).map(({ url }) => url.replace(/\?.*/s, ''));
   return [
-    ...(left.length < sockets.length
+    ...(skippedUrls.length < sockets.length
       ? ['each WebSocket is a separate group: add what it does after its opening messages (send, replies)']
       : []),
-    ...(left.length > 0 ? [`not imported: WebSocket ${left.join(', ')}; create a scenario for it with quilt-swarm new URL`] : []),
+    ...(skippedUrls.length > 0
+      ? [`not imported: WebSocket ${skippedUrls.join(', ')}; create a scenario for it with quilt-swarm new URL`]
+      : []),
   ];
 }
 
-function idempotencyNotes(requests: readonly SentRequest[]): string[] {
+function idempotencyNotes(requests: readonly RecordedRequest[]): string[] {
   const name = requests.flatMap(({ headers }) => headers).find(([name]) => IDEMPOTENCY_HEADER.test(name))?.[0];
   return name === undefined
     ? []
@@ -185,9 +187,9 @@ function idempotencyNotes(requests: readonly SentRequest[]): string[] {
 }
 
 /** `declared` holds the variables that had no value in the recording. */
-function secretNotes({ variables }: ValueCorrelator, given: RequestRecording['variables'] = {}): string[] {
-  const names = [...variables.keys()].filter((name) => !Object.hasOwn(given, name));
+function secretNotes({ variables }: ValueCorrelator, declared: RequestRecording['variables'] = {}): string[] {
+  const names = [...variables.keys()].filter((name) => !Object.hasOwn(declared, name));
   if (names.length === 0) return [];
-  const are = names.length === 1 ? 'is a variable, with its value' : 'are variables, with their values';
-  return [`${names.join(', ')} ${are} in the file: remove secrets before sharing it, and pass -e ${names[0]}=...`];
+  const phrase = names.length === 1 ? 'is a variable, with its value' : 'are variables, with their values';
+  return [`${names.join(', ')} ${phrase} in the file: remove secrets before sharing it, and pass -e ${names[0]}=...`];
 }

@@ -42,32 +42,32 @@ function endOfValue(text: string, at: number): number {
   return -1;
 }
 
-const BETWEEN = /[\s,:]*/y;
+const SEPARATORS = /[\s,:]*/y;
 
-function skipBetween(text: string, at: number): number {
-  BETWEEN.lastIndex = at;
-  BETWEEN.test(text);
-  return BETWEEN.lastIndex;
+function skipSeparators(text: string, at: number): number {
+  SEPARATORS.lastIndex = at;
+  SEPARATORS.test(text);
+  return SEPARATORS.lastIndex;
 }
 
 /** Returns the start of a member's value in the object at `at`, or -1 if there is no such member. */
 function memberAt(text: string, at: number, name: string): number {
   if (text[at] !== '{') return -1;
-  for (let key = skipBetween(text, at + 1); text[key] === '"'; ) {
+  for (let key = skipSeparators(text, at + 1); text[key] === '"'; ) {
     const end = endOfString(text, key);
     if (end < 0) return -1;
-    const value = skipBetween(text, end);
+    const value = skipSeparators(text, end);
     if (text.slice(key + 1, end - 1) === name) return value;
     const next = endOfValue(text, value);
     if (next < 0) return -1;
-    key = skipBetween(text, next);
+    key = skipSeparators(text, next);
   }
   return -1;
 }
 
 /** Returns null if there is no array at this path. */
 export function itemsAt(text: string, path: readonly string[]): Iterable<JsonItem> | null {
-  let at = skipBetween(text, 0);
+  let at = skipSeparators(text, 0);
   for (const name of path) {
     at = memberAt(text, at, name);
     if (at < 0) return null;
@@ -76,10 +76,10 @@ export function itemsAt(text: string, path: readonly string[]): Iterable<JsonIte
 }
 
 function* itemsOf(text: string, at: number): Generator<JsonItem> {
-  for (let index = skipBetween(text, at + 1); text[index] !== ']'; ) {
+  for (let index = skipSeparators(text, at + 1); text[index] !== ']'; ) {
     const end = index < text.length ? endOfValue(text, index) : -1;
     yield { at: index, text: end < 0 ? null : text.slice(index, end) };
     if (end < 0) return;
-    index = skipBetween(text, end);
+    index = skipSeparators(text, end);
   }
 }

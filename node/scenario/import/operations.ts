@@ -16,6 +16,6 @@ export function rpcOperationOf(json: unknown): RpcOperation | undefined {
   const { operationName, query, jsonrpc, method } = json as Readonly<Record<string, unknown>>;
   if (jsonrpc !== undefined && typeof method === 'string') return { name: method, errors: 'error' };
   const { name, field } = (typeof query === 'string' ? GRAPHQL.exec(query)?.groups : undefined) ?? {};
-  const known = typeof operationName === 'string' && operationName !== '' ? operationName : (name ?? field);
-  return known === undefined ? undefined : { name: known, errors: 'errors' };
+  const resolvedName = typeof operationName === 'string' && operationName !== '' ? operationName : (name ?? field);
+  return resolvedName === undefined ? undefined : { name: resolvedName, errors: 'errors' };
 }

@@ -9,7 +9,7 @@ const FROM_RECORDING = 'quilt-swarm new --from FILE converts curl commands or a 
 const GUIDE_HINT = `docs/migrating.md shows how to write it as a scenario; ${FROM_RECORDING}`;
 const STARTER_HINT = `quilt-swarm new creates a starter scenario; ${FROM_RECORDING}`;
 
-const OTHERS: readonly (readonly [about: string, signature: RegExp, hint: string])[] = [
+const OTHER_TOOLS: readonly (readonly [about: string, signature: RegExp, hint: string])[] = [
   ['a k6 script', /\bfrom\s+['"]k6(\/[\w-]+)?['"]/, GUIDE_HINT],
   ['a JMeter test plan', /<jmeterTestPlan\b/, STARTER_HINT],
   ['a Gatling simulation', /\bio\.gatling\b|from\s+['"]@gatling\.io/, STARTER_HINT],
@@ -25,6 +25,6 @@ const OTHERS: readonly (readonly [about: string, signature: RegExp, hint: string
 const LENGTH_MAX = 20_000;
 
 export function detectOtherTool(text: string): OtherTool | null {
-  const found = OTHERS.find(([, signature]) => signature.test(text.slice(0, LENGTH_MAX)));
+  const found = OTHER_TOOLS.find(([, signature]) => signature.test(text.slice(0, LENGTH_MAX)));
   return found === undefined ? null : { about: found[0], hint: found[2] };
 }

@@ -4,7 +4,7 @@
 
 export type RecordedHeader = readonly [name: string, value: string];
 
-export interface SentPart {
+export interface RecordedPart {
   readonly name: string;
   readonly text: string;
   /** For a file: its name and content type. */
@@ -14,9 +14,9 @@ export interface SentPart {
   readonly path?: string | undefined;
 }
 
-export type SentBody =
+export type RecordedBody =
   /** Interpreted according to the content type. */
-  { readonly text: string } | { readonly parts: readonly SentPart[] } | { readonly path: string };
+  { readonly text: string } | { readonly parts: readonly RecordedPart[] } | { readonly path: string };
 
 export interface RecordedResponse {
   readonly status: number;
@@ -25,12 +25,12 @@ export interface RecordedResponse {
   readonly text: string;
 }
 
-export interface SentRequest {
+export interface RecordedRequest {
   readonly method: string;
   /** An absolute http or https URL. */
   readonly url: string;
   readonly headers: readonly RecordedHeader[];
-  readonly body: SentBody | null;
+  readonly body: RecordedBody | null;
   readonly response: RecordedResponse | null;
   /** True if the response is that of a redirect's final target. */
   readonly isFollowed?: boolean | undefined;
@@ -44,7 +44,7 @@ export interface SentRequest {
 }
 
 /** A recorded WebSocket connection. */
-export interface SentSocket {
+export interface RecordedSocket {
   readonly url: string;
   readonly headers: readonly RecordedHeader[];
   /** Text messages sent right after the connection opened. */
@@ -55,11 +55,11 @@ export interface RequestRecording {
   /** Name of the scenario. Only letters, digits and dashes are kept. */
   readonly name: string;
   /** The source file, for the opening comment. */
-  readonly from: string;
-  readonly requests: readonly SentRequest[];
-  readonly sockets?: readonly SentSocket[];
+  readonly sourceFile: string;
+  readonly requests: readonly RecordedRequest[];
+  readonly sockets?: readonly RecordedSocket[];
   /** Origins that followed redirects lead to. */
-  readonly ledTo?: readonly string[];
+  readonly redirectOrigins?: readonly string[];
   /** Additional behavior keys: cookies, redirects, insecureTls. */
   readonly options: Readonly<Record<string, unknown>>;
   readonly notes: readonly string[];

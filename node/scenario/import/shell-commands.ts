@@ -26,7 +26,7 @@ export interface ShellScript {
 interface ShellState {
   readonly set: Map<string, string>;
   readonly unset: Set<string>;
-  readonly kept: Map<readonly string[], ShellCapture>;
+  readonly captures: Map<readonly string[], ShellCapture>;
 }
 
 const TOKEN = new RegExp(
@@ -45,38 +45,38 @@ const TOKEN = new RegExp(
 );
 
 export const shellCommands = (script: string): Result<ShellScript> =>
-  commandsIn(script.replaceAll('\0', ''), { set: new Map(), unset: new Set(), kept: new Map() });
+  parseCommands(script.replaceAll('\0', ''), { set: new Map(), unset: new Set(), captures: new Map() });
 
-function commandsIn(script: string, state: ShellState): Result<ShellScript> {
-  const { set, unset, kept: captures } = state;
+function parseCommands(script: string, state: ShellState): Result<ShellScript> {
+  const { set, unset, captures } = state;
   const commands: (readonly string[])[] = [];
   const substitutions: ShellSubstitution[] = [];
   const text = replaceSubstitutions(script, (found) => shellVariable(`=${substitutions.push(found) - 1}`));
   /** A substituted curl command is placed where its response is first needed. */
   const outputOf = ({ command, name }: ShellSubstitution): string => {
-    const inner = commandsIn(command, state);
+    const inner = parseCommands(command, state);
     const at = inner.ok ? inner.value.commands.findIndex((words) => curlAt(words) !== null) : -1;
-    const own = name || nameOfCommand(command);
+    const variableName = name || nameOfCommand(command);
     if (!inner.ok || at < 0) {
-      unset.add(own);
-      return `\${vars.${own}}`;
+      unset.add(variableName);
+      return `\${vars.${variableName}}`;
     }
     const all = inner.value.commands;
     commands.push(...all);
-    const unused = unusedName(own, captures);
+    const unused = unusedName(variableName, captures);
     captures.set(all[at] as readonly string[], [unused, captureOfPipeline(all.slice(at + 1))]);
     return `\${captured.${unused}}`;
   };
-  const filled = (written: string): string =>
-    written
+  const expand = (result: string): string =>
+    result
       .replaceAll('${', () => '$${')
       .replace(SHELL_VARIABLE, (_, name: string) => {
         const substitution = name.startsWith('=') ? substitutions[Number(name.slice(1))] : undefined;
         if (substitution !== undefined) return outputOf(substitution);
         const known = set.get(name);
-        const own = /^\d/.test(name) ? `argument${name}` : name;
-        if (known === undefined) unset.add(own);
-        return known ?? `\${vars.${own}}`;
+        const variableName = /^\d/.test(name) ? `argument${name}` : name;
+        if (known === undefined) unset.add(variableName);
+        return known ?? `\${vars.${variableName}}`;
       });
   let words: string[] = [];
   let word: string | null = null;
@@ -90,26 +90,26 @@ function commandsIn(script: string, state: ShellState): Result<ShellScript> {
   let input: string | null = null;
   const endWord = (): void => {
     if (word === null) return;
-    const whole = filled(word);
+    const expanded = expand(word);
     if (redirection !== '') {
-      const lines = redirection === '<<' ? hereDocument(text, next - 1, whole.replace(/^-/, '')) : null;
+      const lines = redirection === '<<' ? hereDocument(text, next - 1, expanded.replace(/^-/, '')) : null;
       if (lines !== null) {
-        input = filled(isQuoted ? lines.text : doubleText(lines.text));
+        input = expand(isQuoted ? lines.text : decodeDoubleQuoted(lines.text));
         hereDocumentEnd = lines.end;
-      } else if (redirection.startsWith('<')) input = redirection === '<' ? `@${whole}` : whole;
+      } else if (redirection.startsWith('<')) input = redirection === '<' ? `@${expanded}` : expanded;
       redirection = '';
       word = null;
       return;
     }
-    const [, name, value] = words.length === 0 || words[0] === 'export' ? (ASSIGNMENT.exec(whole) ?? []) : [];
+    const [, name, value] = words.length === 0 || words[0] === 'export' ? (ASSIGNMENT.exec(expanded) ?? []) : [];
     if (name !== undefined && value !== undefined) set.set(name, value);
-    else words.push(whole);
+    else words.push(expanded);
     word = null;
   };
   const endCommand = (end = ''): void => {
     endWord();
-    const given = input;
-    if (words.length > 0) commands.push(given === null ? words : words.map((each) => (each === '@-' ? given : each)));
+    const stdin = input;
+    if (words.length > 0) commands.push(stdin === null ? words : words.map((each) => (each === '@-' ? stdin : each)));
     input = end === '|' ? pipedOutputOf(words) : null;
     words = [];
   };
@@ -134,8 +134,8 @@ function commandsIn(script: string, state: ShellState): Result<ShellScript> {
       redirection = redirect;
       isQuoted = false;
     } else if (plain === '&' && (word === null || /^(\s|$)/.test(text.slice(at + 1, at + 2)))) endCommand();
-    else if (ansi !== undefined) word = (word ?? '') + ansiText(ansi);
-    else if (double !== undefined) word = (word ?? '') + doubleText(double);
+    else if (ansi !== undefined) word = (word ?? '') + decodeAnsiC(ansi);
+    else if (double !== undefined) word = (word ?? '') + decodeDoubleQuoted(double);
     else {
       isQuoted ||= single !== undefined;
       word = (word ?? '') + (single ?? escaped ?? plain ?? shellVariable(braced ?? name ?? ''));
@@ -153,8 +153,8 @@ const unterminatedQuote = (before: string): Problem => ({
   hint: 'copy the whole command',
 });
 
-function unusedName(name: string, kept: ShellScript['captures']): string {
-  const taken = new Set([...kept.values()].map(([each]) => each));
+function unusedName(name: string, captures: ShellScript['captures']): string {
+  const taken = new Set([...captures.values()].map(([each]) => each));
   let unused = name;
   for (let count = 2; taken.has(unused); count++) unused = `${name}${count}`;
   return unused;
@@ -164,13 +164,13 @@ function unusedName(name: string, kept: ShellScript['captures']): string {
 const nameOfCommand = (command: string): string => /([A-Za-z_]\w*)\W*$/.exec(command)?.[1] ?? 'value';
 
 /** Inside double quotes, a backslash escapes only these characters. */
-const doubleText = (text: string): string =>
+const decodeDoubleQuoted = (text: string): string =>
   text.replace(/\\(\r?\n|[$`"\\])|\$\{(\w+)[^}]*\}|\$([A-Za-z_]\w*)/g, (_, escaped, braced, name) =>
     escaped === undefined ? shellVariable(braced ?? name) : escaped.trim(),
   );
 
 const ANSI = /\\x([\da-fA-F]{1,2})|\\([0-7]{1,3})|\\u([\da-fA-F]{1,4})|\\U([\da-fA-F]{1,8})|\\([\s\S])|([^\\]+)/g;
-const LETTERS: Readonly<Record<string, string>> = {
+const ANSI_ESCAPES: Readonly<Record<string, string>> = {
   n: '\n',
   r: '\r',
   t: '\t',
@@ -182,26 +182,26 @@ const LETTERS: Readonly<Record<string, string>> = {
   v: '\v',
 };
 
-function ansiText(text: string): string {
-  let written = '';
+function decodeAnsiC(text: string): string {
+  let result = '';
   let bytes: number[] = [];
-  const endBytes = (): void => {
-    written += textOf(bytes);
+  const flushBytes = (): void => {
+    result += textOf(bytes);
     bytes = [];
   };
   for (const [, hex, octal, short, long, other, plain] of text.matchAll(ANSI)) {
     if (hex !== undefined) bytes.push(Number.parseInt(hex, 16));
     else if (octal !== undefined) bytes.push(Number.parseInt(octal, 8) & 0xff);
     else {
-      endBytes();
+      flushBytes();
       // Browsers write the two halves of a surrogate pair as separate escapes.
-      if (short !== undefined) written += String.fromCharCode(Number.parseInt(short, 16));
-      else if (long !== undefined) written += String.fromCodePoint(Math.min(0x10ffff, Number.parseInt(long, 16)));
-      else written += plain ?? LETTERS[other ?? ''] ?? other;
+      if (short !== undefined) result += String.fromCharCode(Number.parseInt(short, 16));
+      else if (long !== undefined) result += String.fromCodePoint(Math.min(0x10ffff, Number.parseInt(long, 16)));
+      else result += plain ?? ANSI_ESCAPES[other ?? ''] ?? other;
     }
   }
-  endBytes();
-  return written;
+  flushBytes();
+  return result;
 }
 
 /** Decodes bytes as UTF-8, falling back to Latin-1 because Firefox writes é as \xe9. */

@@ -75,7 +75,7 @@ export function captureOfPipeline(pipeline: readonly (readonly string[])[]): str
   const path = /(^|\/)jq$/.test(program)
     ? words.find((word) => word.startsWith('.'))?.replaceAll('.[', '[')
     : [...words.join(' ').matchAll(KEYS)]
-        .map(([, , key, index, , got]) => (index === undefined ? `["${key ?? got}"]` : `[${index}]`))
+        .map(([, , key, index, , getKey]) => (index === undefined ? `["${key ?? getKey}"]` : `[${index}]`))
         .join('');
   if (path === undefined || path === '' || path === '.') return null;
   return parseJsonPath(`$${path}`) === undefined ? null : `$${path}`;

@@ -10,7 +10,7 @@ import type { ImportedScenario, Importer, ImportSource } from './importer.ts';
 import { flowNode, withComment, yamlText } from './yaml-text.ts';
 
 /** Keywords that SIPp fills in automatically, or from flags that the endpoint type sets. */
-const OWN_KEYWORD =
+const BUILTIN_KEYWORD =
   /^(remote_(ip|host|port)|transport|local_(ip|ip_type|port)|server_ip|(auto_)?media_(ip|port|ip_type)|rtpstream_.*|crypto.*|ueaescm.*|call_(number|id)|dynamic_id|cseq|pid|service|branch|msg_index|next_url|len|peer_tag_param|last_.*|routes|tdmmap|clock_tick|users|userid|timestamp|date|sipp_version|field\d*|file|fill|authentication)$/;
 /** SIPp's own limit is 256. */
 const KEYWORD = /\[([A-Za-z_]\w{0,100})([^\]\n]{0,256})\]/g;
@@ -25,22 +25,22 @@ function read(source: ImportSource): Result<ImportedScenario> {
   const { name } = source;
   const text = source.text.replace(/<!--.*?(?:-->|$)/gs, '');
   const first = /<(send|recv|sendCmd|recvCmd)\b([^<>]*)>/.exec(text);
-  const refuse = (message: string, hint: string): ReturnType<typeof fail> => fail({ code: 'QUILT_IMPORT', file: name, message, hint });
-  if (first === null) return refuse('sends no messages', 'check that the file contains the whole scenario');
+  const reject = (message: string, hint: string): ReturnType<typeof fail> => fail({ code: 'QUILT_IMPORT', file: name, message, hint });
+  if (first === null) return reject('sends no messages', 'check that the file contains the whole scenario');
   if (first[1] === 'recv' && first[2]?.includes('request='))
-    return refuse(
+    return reject(
       'only waits for calls (UAS), so it generates no load',
       'import the calling side (UAC); for phones that answer, see the answer option of the sip endpoint',
     );
   if (/<(sendCmd|recvCmd)\b/.test(text))
-    return refuse('uses a second SIPp instance (3PCC), which is not supported', 'import a scenario that runs in a single instance');
+    return reject('uses a second SIPp instance (3PCC), which is not supported', 'import a scenario that runs in a single instance');
   const notes = ["the scenario calls 127.0.0.1:5060: set your server's address in it, or pass -e server=HOST:PORT"];
   const keywords = [...text.matchAll(KEYWORD)].map(([, keyword = '', rest = '']) => ({ keyword, rest }));
-  const inject = injectedBy(keywords, source, notes);
-  const keys = new Set(keywords.map(({ keyword }) => keyword).filter((keyword) => !OWN_KEYWORD.test(keyword)));
+  const inject = injectionFilesOf(keywords, source, notes);
+  const keys = new Set(keywords.map(({ keyword }) => keyword).filter((keyword) => !BUILTIN_KEYWORD.test(keyword)));
   if (keys.size > 0) notes.push(`${[...keys].map((key) => `[${key}]`).join(', ')}: fill in the values that you passed with -key`);
-  const asksForLogin = keywords.some(({ keyword, rest }) => keyword === 'authentication' && !rest.includes('username'));
-  if (asksForLogin) notes.push('the scenario uses authentication: fill in user and password, as passed with -au and -ap');
+  const needsCredentials = keywords.some(({ keyword, rest }) => keyword === 'authentication' && !rest.includes('username'));
+  if (needsCredentials) notes.push('the scenario uses authentication: fill in user and password, as passed with -au and -ap');
   const hasOpenPause = [...text.matchAll(/<pause\b([^<>]*)>/g)].some(
     ([, attributes = '']) => !/milliseconds|distribution|variable|min|max/.test(attributes),
   );
@@ -59,7 +59,7 @@ function read(source: ImportSource): Result<ImportedScenario> {
           scenario: pathTo(name),
           ...(inject.length === 0 ? {} : { inject: inject.map(pathTo) }),
           ...(text.includes('[service]') ? { user: withComment('service', '[service], -s') } : {}),
-          ...(asksForLogin ? { auth: { user: 'user', password: 'password' } } : {}),
+          ...(needsCredentials ? { auth: { user: 'user', password: 'password' } } : {}),
           ...(keys.size === 0 ? {} : { keys: Object.fromEntries([...keys].map((key) => [key, ''])) }),
           ...(hasOpenPause ? { calls: { length: withComment('5s', 'length of pauses that have no duration, -d') } } : {}),
         },
@@ -68,8 +68,10 @@ function read(source: ImportSource): Result<ImportedScenario> {
     // Without rtd attributes, the XML measures no response times to evaluate.
     thresholds: { sipp_calls_failed: 'count==0', ...(/\brtd=/.test(text) ? { sipp_response_time: 'p(95)<1000' } : {}) },
   };
-  const opening = [`Runs ${name} with SIPp, which must be installed on every machine. Each endpoint is one concurrent call: --users 200`];
-  return ok({ text: yamlText(tree, opening), notes, needsSource: true });
+  const headerComments = [
+    `Runs ${name} with SIPp, which must be installed on every machine. Each endpoint is one concurrent call: --users 200`,
+  ];
+  return ok({ text: yamlText(tree, headerComments), notes, needsSource: true });
 }
 
 const pathTo = (name: string): string => (/^\.{0,2}\//.test(name) ? name : `./${name}`);
@@ -80,7 +82,7 @@ interface Keyword {
 }
 
 /** Returns the injection files for [field0] and so on: those that the XML names, or the only matching file next to it. */
-function injectedBy(keywords: readonly Keyword[], { name, beside = [] }: ImportSource, notes: string[]): readonly string[] {
+function injectionFilesOf(keywords: readonly Keyword[], { name, beside = [] }: ImportSource, notes: string[]): readonly string[] {
   const fields = keywords.filter(({ keyword }) => /^field\d*$/.test(keyword));
   if (fields.length === 0) return [];
   const folder = name.slice(0, name.lastIndexOf('/') + 1);
@@ -93,13 +95,13 @@ function injectedBy(keywords: readonly Keyword[], { name, beside = [] }: ImportS
     const [order = '', row = ''] = text.replace(/^\ufeff/, '').split(/\r?\n/);
     return /^(SEQUENTIAL|RANDOM|USER)\b/.test(order) && row.split(/[;,]/).length >= count;
   });
-  const twin = tables.find((table) => table.name.replace(/\.\w+$/, '') === name.replace(/\.\w+$/, ''));
-  const table = twin ?? (tables.length === 1 ? tables[0] : undefined);
+  const sameStem = tables.find((table) => table.name.replace(/\.\w+$/, '') === name.replace(/\.\w+$/, ''));
+  const table = sameStem ?? (tables.length === 1 ? tables[0] : undefined);
   if (named.size === 0 && table !== undefined) {
     notes.unshift(`users are read from ${table.name}`);
     return [table.name];
   }
-  const wanted = named.size > 0 ? missing.join(', ') : `a CSV file with ${count} ${count === 1 ? 'column' : 'columns'}`;
-  notes.unshift(`the scenario needs users: put ${wanted} next to it, and list it under behavior: inject: [./users.csv]`);
+  const needed = named.size > 0 ? missing.join(', ') : `a CSV file with ${count} ${count === 1 ? 'column' : 'columns'}`;
+  notes.unshift(`the scenario needs users: put ${needed} next to it, and list it under behavior: inject: [./users.csv]`);
   return [];
 }

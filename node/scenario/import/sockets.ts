@@ -4,7 +4,7 @@
 
 import { bodyKeys } from './body.ts';
 import { meaningfulHeaders } from './headers.ts';
-import type { SentRequest, SentSocket } from './recording.ts';
+import type { RecordedRequest, RecordedSocket } from './recording.ts';
 import type { ImportedStep } from './steps.ts';
 import { splitRecordedUrl, urlText } from './urls.ts';
 import type { ValueCorrelator } from './value-correlator.ts';
@@ -16,7 +16,7 @@ const BEFORE_REQUESTS_MAX = 10;
 
 export interface ImportedJourney {
   readonly values: ValueCorrelator;
-  readonly requests: readonly SentRequest[];
+  readonly requests: readonly RecordedRequest[];
   /** The scenario steps of the requests, with all their keys. */
   readonly steps: readonly ImportedStep[];
   /** Target names by origin. */
@@ -26,7 +26,7 @@ export interface ImportedJourney {
 }
 
 /** Returns the behavior of a group that holds this connection, or null if it cannot be set up with a few requests. */
-export function socketBehavior(socket: SentSocket, journey: ImportedJourney): ImportedStep | null {
+export function socketBehavior(socket: RecordedSocket, journey: ImportedJourney): ImportedStep | null {
   const { values, targets } = journey;
   const protocols = (headerOf(socket, 'sec-websocket-protocol') ?? '').split(/\s*,\s*/).filter((name) => name !== '');
   const protocol = /[?&]EIO=\d/.test(socket.url) ? 'socket.io' : protocols.includes('graphql-transport-ws') ? 'graphql-ws' : undefined;
@@ -36,13 +36,13 @@ export function socketBehavior(socket: SentSocket, journey: ImportedJourney): Im
       const target = targets.get(splitRecordedUrl(value).origin);
       return [name, name === 'origin' && target !== undefined ? `\${targets.${target}}` : values.writeHeader(name, value)];
     });
-  const hello = socket.openingMessages.flatMap((text) => helloOf(text, protocol, values));
+  const openingMessages = socket.openingMessages.flatMap((text) => openingMessageOf(text, protocol, values));
   const behavior: ImportedStep = {
     url: addressOf(socket.url, protocol, values),
     ...(protocol === undefined ? {} : { protocol }),
     ...(protocols.length === 0 || protocol !== undefined ? {} : { subprotocols: protocols }),
     ...(headers.length === 0 ? {} : { headers: Object.fromEntries(headers) }),
-    ...(hello.length === 0 ? {} : { onOpen: hello }),
+    ...(openingMessages.length === 0 ? {} : { onOpen: openingMessages }),
   };
   const before = setupRequestsFor(behavior, journey);
   const isByCookie = before?.length === 0 && headerOf(socket, 'cookie') !== undefined;
@@ -50,8 +50,8 @@ export function socketBehavior(socket: SentSocket, journey: ImportedJourney): Im
   return before.length === 0 ? behavior : { before, ...behavior };
 }
 
-const headerOf = ({ headers }: SentSocket, wanted: string): string | undefined =>
-  headers.find(([name]) => name.toLowerCase() === wanted)?.[1];
+const headerOf = ({ headers }: RecordedSocket, headerName: string): string | undefined =>
+  headers.find(([name]) => name.toLowerCase() === headerName)?.[1];
 
 function addressOf(url: string, protocol: string | undefined, values: ValueCorrelator): string {
   const link = values.write(url, { in: 'path', name: '' });
@@ -62,14 +62,14 @@ function addressOf(url: string, protocol: string | undefined, values: ValueCorre
   return urlText(plain.replace(/^ws/i, 'http'), values, ({ origin }) => values.literal(origin.replace(/^http/, 'ws')));
 }
 
-function helloOf(text: string, protocol: string | undefined, values: ValueCorrelator): Readonly<Record<string, unknown>>[] {
+function openingMessageOf(text: string, protocol: string | undefined, values: ValueCorrelator): Readonly<Record<string, unknown>>[] {
   // Of the Socket.IO packets, only the connect packet with credentials (40) and events (42) belong to the application.
   if (protocol === 'socket.io' && !/^4[02][{["]/.test(text)) return [];
   const isEvent = protocol === 'socket.io' && text.startsWith('42');
   return [bodyKeys({ text: isEvent ? text.slice(2) : text }, 'application/json', values)];
 }
 
-const namesIn = (value: unknown): string[] =>
+const capturedNamesOf = (value: unknown): string[] =>
   [...JSON.stringify(value, (_, each) => (typeof each === 'bigint' ? '' : each)).matchAll(/\$\{captured\.(\w+)/g)].map(
     ([, name = '']) => name,
   );
@@ -81,27 +81,27 @@ const namesIn = (value: unknown): string[] =>
 function setupRequestsFor(behavior: ImportedStep, { values, requests, steps, baseUrl }: ImportedJourney): ImportedStep[] | null {
   const owners = new Map(requests.flatMap((_, index) => Object.keys(values.capturesOf(index) ?? {}).map((name) => [name, index] as const)));
   const needed = new Map<number, Set<string>>();
-  const open = namesIn(behavior);
-  for (let name = open.pop(); name !== undefined; name = open.pop()) {
+  const pending = capturedNamesOf(behavior);
+  for (let name = pending.pop(); name !== undefined; name = pending.pop()) {
     const owner = owners.get(name);
     if (owner === undefined) return null;
     const names = needed.get(owner);
     names?.add(name);
     if (names !== undefined) continue;
     needed.set(owner, new Set([name]));
-    open.push(...namesIn(steps[owner]));
+    pending.push(...capturedNamesOf(steps[owner]));
   }
   const order = [...needed.keys()].sort((one, other) => one - other);
   if (order.length > BEFORE_REQUESTS_MAX || order.some((index) => requests[index]?.isFollowed === true)) return null;
   return order.map((index) => {
     const { name, method = 'GET', url, headers = {}, ...step } = steps[index] as ImportedStep;
     const own = Object.entries(values.capturesOf(index) ?? {}).filter(([name]) => needed.get(index)?.has(name));
-    const whole = String(url).startsWith('/') ? baseUrl + String(url) : url;
+    const absoluteUrl = String(url).startsWith('/') ? baseUrl + String(url) : url;
     const fields = Object.entries(headers as object).filter(([field]) => !IGNORED_HEADERS.test(field));
     return {
       ...(name === undefined ? {} : { name }),
       method,
-      url: whole,
+      url: absoluteUrl,
       ...(fields.length === 0 ? {} : { headers: Object.fromEntries(fields) }),
       ...step,
       captures: Object.fromEntries(own),

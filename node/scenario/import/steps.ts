@@ -14,15 +14,15 @@ export function takeCommonHeaders(steps: readonly ImportedStep[]): Readonly<Reco
   if (first === undefined || others.length === 0) return undefined;
   const common = Object.entries(headersOf(first)).filter(([name, value]) => others.every((step) => headersOf(step)[name] === value));
   for (const step of steps) {
-    const own = Object.entries(headersOf(step)).filter(([name]) => !common.some(([other]) => other === name));
-    if (own.length === 0) delete step.headers;
-    else step.headers = Object.fromEntries(own);
+    const specific = Object.entries(headersOf(step)).filter(([name]) => !common.some(([other]) => other === name));
+    if (specific.length === 0) delete step.headers;
+    else step.headers = Object.fromEntries(specific);
   }
   return common.length === 0 ? undefined : Object.fromEntries(common);
 }
 
 /** Merges identical consecutive requests, as produced by polling. */
-function withRepeats(steps: readonly ImportedStep[]): ImportedStep[] {
+function mergeRepeats(steps: readonly ImportedStep[]): ImportedStep[] {
   const counted: { readonly step: ImportedStep; readonly text: string; count: number }[] = [];
   for (const step of steps) {
     // JSON cannot serialize a bigint, so it is compared as a string.
@@ -34,8 +34,8 @@ function withRepeats(steps: readonly ImportedStep[]): ImportedStep[] {
   return counted.map(({ step, count }) => (count === 1 ? step : { ...step, repeat: count }));
 }
 
-export function listOfSteps(steps: readonly ImportedStep[]): readonly ImportedStep[] {
-  const all = withRepeats(steps);
+export function compactSteps(steps: readonly ImportedStep[]): readonly ImportedStep[] {
+  const all = mergeRepeats(steps);
   if (all.length <= STEPS_MAX) return all;
   return Array.from({ length: Math.ceil(all.length / STEPS_MAX) }, (_, index) => ({
     requests: all.slice(index * STEPS_MAX, (index + 1) * STEPS_MAX),

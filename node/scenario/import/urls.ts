@@ -18,21 +18,21 @@ export function splitRecordedUrl(url: string): RecordedUrl {
 const LOOPBACK = /^(127(?:\.\d+){3}|\[::1\])(?=:|$)/;
 
 /** Returns the base of a target name: the first label of a host name, or `host_` and an IP address. */
-function wordOf(host: string): string {
-  const own = host.replace(LOOPBACK, 'localhost');
-  return /^[a-z][\w-]*(?=\.)/i.exec(own)?.[0] ?? (/^[\d[]/.test(own) ? `host_${own}` : own);
+function baseNameOf(host: string): string {
+  const normalized = host.replace(LOOPBACK, 'localhost');
+  return /^[a-z][\w-]*(?=\.)/i.exec(normalized)?.[0] ?? (/^[\d[]/.test(normalized) ? `host_${normalized}` : normalized);
 }
 
 /** Maps origins to target names. A single origin is named `service`; with several, each is named after the first label of its host. */
 export function targetNames(origins: readonly string[]): ReadonlyMap<string, string> {
   const names = new Map<string, string>();
-  const all = [...new Set(origins)];
-  for (const origin of all) {
+  const uniqueOrigins = [...new Set(origins)];
+  for (const origin of uniqueOrigins) {
     const host = origin.slice(origin.indexOf('//') + 2);
     const base =
-      all.length === 1
+      uniqueOrigins.length === 1
         ? 'service'
-        : wordOf(host)
+        : baseNameOf(host)
             .replace(/[^\w-]+/g, '_')
             .replace(/_$/, '')
             .replace(/^(?=[^A-Za-z_])/, '_')
@@ -45,7 +45,7 @@ export function targetNames(origins: readonly string[]): ReadonlyMap<string, str
   return names;
 }
 
-function decoded(text: string): string {
+function decodeOrKeep(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {
@@ -58,27 +58,27 @@ export function urlText(url: string, values: ValueCorrelator, prefixOf: (address
   const address = splitRecordedUrl(url);
   const rest = address.rest.startsWith('/') ? address.rest : `/${address.rest}`;
   for (const link of [url, rest]) {
-    const written = values.write(link, { in: 'path', name: '' });
-    if (written.startsWith('${captured.')) return written;
+    const rendered = values.write(link, { in: 'path', name: '' });
+    if (rendered.startsWith('${captured.')) return rendered;
   }
   /** A part keeps its original encoding unless it becomes a reference. */
   const part = (raw: string, location: ValueLocation): string => {
-    const plain = location.in === 'query' ? decoded(raw.replaceAll('+', ' ')) : decoded(raw);
-    const written = values.write(plain, location, location.in === 'path' && encodeURIComponent(plain) !== plain ? ' | url' : '');
-    return written === values.literal(plain) ? values.literal(raw) : written;
+    const plain = location.in === 'query' ? decodeOrKeep(raw.replaceAll('+', ' ')) : decodeOrKeep(raw);
+    const rendered = values.write(plain, location, location.in === 'path' && encodeURIComponent(plain) !== plain ? ' | url' : '');
+    return rendered === values.literal(plain) ? values.literal(raw) : rendered;
   };
   const [path = '', ...queries] = rest.split('?');
   const segments = path.split('/');
-  const writtenPath = segments.map((word, index) => part(word, { in: 'path', name: segments[index - 1] ?? '' })).join('/');
-  if (queries.length === 0) return prefixOf(address) + writtenPath;
+  const renderedPath = segments.map((word, index) => part(word, { in: 'path', name: segments[index - 1] ?? '' })).join('/');
+  if (queries.length === 0) return prefixOf(address) + renderedPath;
   const fields = queries.join('?').split('&');
   const query = fields.map((field) => {
     const equals = field.indexOf('=');
     if (equals < 0) return values.literal(field);
     const name = field.slice(0, equals);
-    return `${values.literal(name)}=${part(field.slice(equals + 1), { in: 'query', name: decoded(name) })}`;
+    return `${values.literal(name)}=${part(field.slice(equals + 1), { in: 'query', name: decodeOrKeep(name) })}`;
   });
-  return `${prefixOf(address)}${writtenPath}?${query.join('&')}`;
+  return `${prefixOf(address)}${renderedPath}?${query.join('&')}`;
 }
 
 const NAME_LENGTH_MAX = 80;
@@ -90,13 +90,13 @@ const PLAIN_LENGTH_MAX = 50;
  * shows IDs as {id}. `sent` is the recorded URL, used if `url` is a captured link. `operation` is the GraphQL or
  * JSON-RPC operation.
  */
-export function requestName(method: string, url: string, sent: string, operation: string | undefined): string | undefined {
+export function importedRequestName(method: string, url: string, sent: string, operation: string | undefined): string | undefined {
   const isPlain = !/[?$]/.test(url) && url.length <= PLAIN_LENGTH_MAX;
   if (isPlain && operation === undefined) return undefined;
   const path = (url.startsWith('${captured.') ? splitRecordedUrl(sent).rest : url)
     .replace(/\?.*$/s, '')
     .replace(/^\$\{targets\.[\w-]+\}/, '')
     .replace(/\$\{(?:captured|vars)\.([\w-]+)[^}]*\}/g, '{$1}');
-  const whole = `${method} ${path}${operation === undefined ? '' : ` ${operation}`}`.replace(/\$+\{/g, '{');
-  return whole.length <= NAME_LENGTH_MAX ? whole : `${whole.slice(0, NAME_LENGTH_MAX - 3)}...`;
+  const fullName = `${method} ${path}${operation === undefined ? '' : ` ${operation}`}`.replace(/\$+\{/g, '{');
+  return fullName.length <= NAME_LENGTH_MAX ? fullName : `${fullName.slice(0, NAME_LENGTH_MAX - 3)}...`;
 }

@@ -120,51 +120,51 @@ export class ValueCorrelator {
 
   /** Replaces the tokens in a text of unknown format. */
   writeText(text: string): string {
-    let written = '';
+    let output = '';
     let from = 0;
     for (const match of text.matchAll(/[\w.~+/=-]{16,}/g)) {
       const origin = this.#originOf(match[0], { in: 'text', name: '' });
       this.#sent.add(match[0]);
       // A reference after `$` would form the escape `$${`.
       if (origin === undefined || text[match.index - 1] === '$') continue;
-      written += this.literal(text.slice(from, match.index)) + this.#reference(match[0], origin, '');
+      output += this.literal(text.slice(from, match.index)) + this.#reference(match[0], origin, '');
       from = match.index + match[0].length;
     }
-    return written + this.literal(text.slice(from));
+    return output + this.literal(text.slice(from));
   }
 
   #variable(name: string, value: string | number, filter = ''): string {
     const { variables } = this;
-    const plain = name.toLowerCase() === 'authorization' ? 'token' : name;
-    const own = unusedName(plain, (taken) => variables.has(taken) && variables.get(taken) !== value);
-    variables.set(own, value);
-    return `\${vars.${own}${filter}}`;
+    const baseName = name.toLowerCase() === 'authorization' ? 'token' : name;
+    const uniqueName = unusedName(baseName, (taken) => variables.has(taken) && variables.get(taken) !== value);
+    variables.set(uniqueName, value);
+    return `\${vars.${uniqueName}${filter}}`;
   }
 
   #originOf(text: string, location: ValueLocation): Origin | undefined {
     const origins = this.#origins.get(text);
     if (origins === undefined || isToken(text)) return origins?.[0];
     // Matches a value that is sent back under the same name, such as passcode.
-    const same = text.length < SAME_LENGTH_MIN ? undefined : origins.find(({ name }) => name === location.name);
-    if (same !== undefined || (location.in !== 'path' && !ID_NAME.test(location.name))) return same;
+    const sameName = text.length < SAME_LENGTH_MIN ? undefined : origins.find(({ name }) => name === location.name);
+    if (sameName !== undefined || (location.in !== 'path' && !ID_NAME.test(location.name))) return sameName;
     const ids = origins.filter(({ name }) => ID_NAME.test(name));
     // room_id and /rooms/7 refer to IDs that came from rooms.
-    const about = singular(location.in === 'path' ? location.name : location.name.replace(/[_-]?(id|uuid|key|code|number|no)$/i, ''));
-    if (about === '') return ids.length === 1 ? ids[0] : undefined;
-    return ids.find(({ context }) => context.includes(about));
+    const subject = singular(location.in === 'path' ? location.name : location.name.replace(/[_-]?(id|uuid|key|code|number|no)$/i, ''));
+    if (subject === '') return ids.length === 1 ? ids[0] : undefined;
+    return ids.find(({ context }) => context.includes(subject));
   }
 
   #reference(text: string, { request, name, capture, isHtml }: Origin, filter: string): string {
     const captures = this.#captures[request] ?? new Map<string, unknown>();
     this.#captures[request] = captures;
     const key = `${request} ${text}`;
-    let own = this.#names.get(key);
-    if (own === undefined) {
+    let uniqueName = this.#names.get(key);
+    if (uniqueName === undefined) {
       const taken = new Set(this.#names.values());
-      own = unusedName(name, (each) => taken.has(each));
-      this.#names.set(key, own);
-      captures.set(own, capture);
+      uniqueName = unusedName(name, (each) => taken.has(each));
+      this.#names.set(key, uniqueName);
+      captures.set(uniqueName, capture);
     }
-    return `\${captured.${own}${isHtml ? ' | html' : filter}}`;
+    return `\${captured.${uniqueName}${isHtml ? ' | html' : filter}}`;
   }
 }

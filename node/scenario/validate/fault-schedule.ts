@@ -33,34 +33,34 @@ export interface FaultScheduleCheckContext {
 const EXAMPLE = 'store-gone: { at: 1m, for: 30s, dependency: redis }';
 const RECOVER_MS_DEFAULT = 60_000;
 
-export interface WrittenFault {
+export interface RawFault {
   readonly name: string;
   readonly path: KeyPath;
   readonly written: Mapping;
 }
 
 /** Returns the faults of a map keyed by name, or of a list of named entries. */
-export function writtenFaults(checking: ValidationContext, section: unknown): WrittenFault[] {
+export function readRawFaults(validation: ValidationContext, section: unknown): RawFault[] {
   if (section === undefined || section === null) return [];
   if (typeof section !== 'object')
-    return reportFaultError(checking, ['faults'], `must be a map of names, not ${kindOf(section)}`, EXAMPLE) ?? [];
+    return reportFaultError(validation, ['faults'], `must be a map of names, not ${kindOf(section)}`, EXAMPLE) ?? [];
   const entries: [string | number, unknown][] = Array.isArray(section) ? [...section.entries()] : Object.entries(section);
   if (entries.length > FAULT_LIMITS.faultsMax)
-    return reportFaultError(checking, ['faults'], `has ${entries.length} faults`, `at most ${FAULT_LIMITS.faultsMax} in one run`) ?? [];
-  const faults: WrittenFault[] = [];
+    return reportFaultError(validation, ['faults'], `has ${entries.length} faults`, `at most ${FAULT_LIMITS.faultsMax} in one run`) ?? [];
+  const faults: RawFault[] = [];
   for (const [key, value] of entries) {
     const path = ['faults', key];
     if (!isMapping(value)) {
-      reportFaultError(checking, path, `must be a map of keys, not ${kindOf(value)}`, EXAMPLE);
+      reportFaultError(validation, path, `must be a map of keys, not ${kindOf(value)}`, EXAMPLE);
       continue;
     }
-    const { name: listed, ...rest } = value;
+    const { name: listedName, ...rest } = value;
     const isListed = typeof key === 'number';
-    const name = isListed ? (typeof listed === 'string' ? listed : '') : key;
+    const name = isListed ? (typeof listedName === 'string' ? listedName : '') : key;
     const namePath = isListed ? [...path, 'name'] : path;
-    if (!isName(name)) reportFaultError(checking, namePath, 'must be a name: letters, digits, _ and -', 'e.g. store-gone');
+    if (!isName(name)) reportFaultError(validation, namePath, 'must be a name: letters, digits, _ and -', 'e.g. store-gone');
     else if (faults.some((fault) => fault.name === name))
-      reportFaultError(checking, namePath, `two faults are named ${name}`, 'rename one');
+      reportFaultError(validation, namePath, `two faults are named ${name}`, 'rename one');
     faults.push({ name, path, written: isListed ? rest : value });
   }
   return faults;
@@ -68,56 +68,56 @@ export function writtenFaults(checking: ValidationContext, section: unknown): Wr
 
 /** Returns null if the scenario has no faults, steady state or scouts. */
 export function checkFaultSchedule(
-  checking: ValidationContext,
+  validation: ValidationContext,
   tree: Mapping,
-  all: readonly WrittenFault[],
-  facts: FaultScheduleCheckContext,
+  rawFaults: readonly RawFault[],
+  context: FaultScheduleCheckContext,
 ): FaultSchedule | null {
-  const { types, metrics } = facts;
+  const { types, metrics } = context;
   const groups = metrics.isIncomplete ? null : metrics.groupMetrics.map(({ group, type }) => ({ name: group, type }));
-  const scoutsExpected = checkValue(checking, faultScheduleSections.scouts, tree.scouts, ['scouts']) ?? 0;
-  const steadyOverMs = checkValue(checking, faultScheduleSections.steadyOver, tree.steadyOver, ['steadyOver']) ?? 0;
-  const steady = checkConditions(checking, tree.steady, ['steady'], metrics);
+  const scoutsExpected = checkValue(validation, faultScheduleSections.scouts, tree.scouts, ['scouts']) ?? 0;
+  const steadyOverMs = checkValue(validation, faultScheduleSections.steadyOver, tree.steadyOver, ['steadyOver']) ?? 0;
+  const steady = checkConditions(validation, tree.steady, ['steady'], metrics);
   const hasSteady = Object.keys(mappingOf(tree.steady)).length > 0;
   const paths = new Map<PlannedFault, KeyPath>();
-  for (const one of all) {
-    const { name, path, written } = one;
-    const fault = checkFault(checking, name, written, path, { types, groups });
-    const when = timeOf(checking, one, all, metrics);
-    const search = searchOf(checking, one, fault);
-    const recoverMsMax = checkValue(checking, faultFields.recoverWithin, written.recoverWithin, [...path, 'recoverWithin']);
+  for (const rawFault of rawFaults) {
+    const { name, path, written } = rawFault;
+    const fault = checkFault(validation, name, written, path, { types, groups });
+    const when = timeOf(validation, rawFault, rawFaults, metrics);
+    const search = searchOf(validation, rawFault, fault);
+    const recoverMsMax = checkValue(validation, faultFields.recoverWithin, written.recoverWithin, [...path, 'recoverWithin']);
     for (const key of ['search', 'recoverWithin']) {
       if (written[key] !== undefined && !hasSteady)
         reportFaultError(
-          checking,
+          validation,
           [...path, key],
           'needs a steady state to detect when the service has recovered',
           'add steady: { http_req_failed: rate<0.01 }',
         );
     }
-    const ending = fault && missingPolicyFor(fault, facts.policies);
-    if (ending) reportFaultError(checking, [...path, fault.type], 'would end the run', `add policies: { ${ending} }`);
+    const missingPolicy = fault && missingPolicyFor(fault, context.policies);
+    if (missingPolicy) reportFaultError(validation, [...path, fault.type], 'would end the run', `add policies: { ${missingPolicy} }`);
     if (fault !== null && when !== null) paths.set({ ...fault, when, search, recoverMsMax: recoverMsMax ?? RECOVER_MS_DEFAULT }, path);
   }
   const faults = [...paths.keys()];
   for (const [fault, path] of paths) {
     const startMs = earliestMsOf(fault, faults);
-    if (startMs !== null && facts.loadMs !== null) checkLength(checking, fault, path, { startMs, loadMs: facts.loadMs });
-    const seenMs = (startMs ?? 0) + fault.forMs + steadyOverMs + WINDOW_LAG_MS;
-    if (hasSteady && facts.loadMs !== null && seenMs > facts.loadMs) {
+    if (startMs !== null && context.loadMs !== null) checkLength(validation, fault, path, { startMs, loadMs: context.loadMs });
+    const observedAtMs = (startMs ?? 0) + fault.forMs + steadyOverMs + WINDOW_LAG_MS;
+    if (hasSteady && context.loadMs !== null && observedAtMs > context.loadMs) {
       const message = 'ends too late to observe the return of the steady state, so the run will fail';
-      checking.warnings.push({
+      validation.warnings.push({
         path,
         part: 'key',
         code: 'QUILT_ODD_VALUE',
         message,
-        hint: `make the load last at least ${formatDuration(seenMs)}`,
+        hint: `make the load last at least ${formatDuration(observedAtMs)}`,
       });
     }
     if (hasSteady && fault.when.kind === 'at' && fault.when.atMs < steadyOverMs) {
       const message = `is too early: the steady state is evaluated over the preceding ${formatDuration(steadyOverMs)}`;
       const hint = 'start it later, or shorten steadyWindow';
-      checking.warnings.push({ path: [...path, 'at'], part: 'value', code: 'QUILT_ODD_VALUE', message, hint });
+      validation.warnings.push({ path: [...path, 'at'], part: 'value', code: 'QUILT_ODD_VALUE', message, hint });
     }
   }
   return faults.length + steady.length + scoutsExpected === 0 ? null : { faults, steady, steadyOverMs, scoutsExpected };
@@ -129,37 +129,42 @@ function missingPolicyFor({ actor, type }: Fault, policies: ValidPolicies): stri
   return type === 'lose-node' && policies.onNodeLoss.kind === 'fail' ? 'onNodeLoss: reassign' : null;
 }
 
-function timeOf(checking: ValidationContext, fault: WrittenFault, all: readonly WrittenFault[], facts: ScenarioMetrics): FaultTime | null {
+function timeOf(
+  validation: ValidationContext,
+  fault: RawFault,
+  rawFaults: readonly RawFault[],
+  context: ScenarioMetrics,
+): FaultTime | null {
   const { path, written } = fault;
-  const atMs = checkValue(checking, faultFields.at, written.at, [...path, 'at']);
-  const waitMs = checkValue(checking, faultFields.wait, written.wait, [...path, 'wait']) ?? 0;
+  const atMs = checkValue(validation, faultFields.at, written.at, [...path, 'at']);
+  const waitMs = checkValue(validation, faultFields.wait, written.wait, [...path, 'wait']) ?? 0;
   const { after } = written;
   const afterPath = [...path, 'after'];
   if (written.at !== undefined) {
-    if (after !== undefined) return reportFaultError(checking, afterPath, 'contradicts at', 'remove one of them');
+    if (after !== undefined) return reportFaultError(validation, afterPath, 'contradicts at', 'remove one of them');
     if (written.wait !== undefined)
-      return reportFaultError(checking, [...path, 'wait'], 'can only be used with after', 'add its time to at');
+      return reportFaultError(validation, [...path, 'wait'], 'can only be used with after', 'add its time to at');
     return atMs === undefined ? null : { kind: 'at', atMs };
   }
   if (after === undefined)
-    return reportFaultError(checking, path, 'has no start time', 'add at: 5m, or after: with the name of another fault');
+    return reportFaultError(validation, path, 'has no start time', 'add at: 5m, or after: with the name of another fault');
   if (Object.keys(mappingOf(after)).length > 0)
-    return { kind: 'after-thresholds', thresholds: checkConditions(checking, after, afterPath, facts), waitMs };
+    return { kind: 'after-thresholds', thresholds: checkConditions(validation, after, afterPath, context), waitMs };
   if (typeof after !== 'string')
-    return reportFaultError(checking, afterPath, 'must be the name of a fault, or thresholds', 'e.g. { host_cpu: avg>0.7 }');
-  if (!facts.faults.includes(after)) {
-    const hint = /^\d/.test(after) ? `for a time, use at: ${after}` : suggestion(after, facts.faults);
-    return reportFaultError(checking, afterPath, `there is no fault ${after}`, hint);
+    return reportFaultError(validation, afterPath, 'must be the name of a fault, or thresholds', 'e.g. { host_cpu: avg>0.7 }');
+  if (!context.faults.includes(after)) {
+    const hint = /^\d/.test(after) ? `for a time, use at: ${after}` : suggestion(after, context.faults);
+    return reportFaultError(validation, afterPath, `there is no fault ${after}`, hint);
   }
-  const cycle = cycleOf(fault, all);
-  if (cycle !== null) return reportFaultError(checking, afterPath, `waits for itself: ${cycle.join(' after ')}`, 'one of them needs at:');
+  const cycle = cycleOf(fault, rawFaults);
+  if (cycle !== null) return reportFaultError(validation, afterPath, `waits for itself: ${cycle.join(' after ')}`, 'one of them needs at:');
   return { kind: 'after-fault', fault: after, waitMs };
 }
 
-function cycleOf(first: WrittenFault, all: readonly WrittenFault[]): string[] | null {
+function cycleOf(first: RawFault, rawFaults: readonly RawFault[]): string[] | null {
   const chain = [first];
-  while (chain.length <= all.length) {
-    const next = all.find(({ name }) => name === chain.at(-1)?.written.after);
+  while (chain.length <= rawFaults.length) {
+    const next = rawFaults.find(({ name }) => name === chain.at(-1)?.written.after);
     if (next === undefined) return null;
     chain.push(next);
     if (next === first) return chain.map(({ name }) => name);
@@ -167,46 +172,46 @@ function cycleOf(first: WrittenFault, all: readonly WrittenFault[]): string[] | 
   return null;
 }
 
-function searchOf(checking: ValidationContext, { path, written }: WrittenFault, fault: Fault | null): FaultSearch | null {
+function searchOf(validation: ValidationContext, { path, written }: RawFault, fault: Fault | null): FaultSearch | null {
   const at = [...path, 'search'];
-  const limit = checkValue(checking, faultFields.search, written.search, at);
+  const limit = checkValue(validation, faultFields.search, written.search, at);
   if (limit === undefined || fault === null) return null;
   const hint = 'a search starts with the fault as written, and ends at this limit';
   if (limit.for !== undefined && limit.pick === undefined) {
     if (fault.forMs === 0)
-      return reportFaultError(checking, at, `${fault.type} is instantaneous, so its duration cannot grow`, 'search: { pick: all }');
+      return reportFaultError(validation, at, `${fault.type} is instantaneous, so its duration cannot grow`, 'search: { pick: all }');
     if (limit.for <= fault.forMs)
-      return reportFaultError(checking, [...at, 'for'], `must be longer than ${formatDuration(fault.forMs)}`, hint);
+      return reportFaultError(validation, [...at, 'for'], `must be longer than ${formatDuration(fault.forMs)}`, hint);
     return { grow: 'for', forMsMax: limit.for };
   }
   if (limit.pick === undefined || limit.for !== undefined)
     return reportFaultError(
-      checking,
+      validation,
       at,
       'must have either for or pick',
       '{ for: 2m } increases the duration each round, and { pick: all } the number of hosts',
     );
-  if (fault.actor === 'coordinator' || !mayBeMore(limit.pick, fault.pick))
-    return reportFaultError(checking, [...at, 'pick'], "must be larger than the fault's initial pick", hint);
+  if (fault.actor === 'coordinator' || !mayBeLarger(limit.pick, fault.pick))
+    return reportFaultError(validation, [...at, 'pick'], "must be larger than the fault's initial pick", hint);
   return { grow: 'hosts', pickMax: limit.pick };
 }
 
 /** A count and a fraction can be compared exactly only when the hosts are known. */
-function mayBeMore(last: HostPick, first: HostPick): boolean {
+function mayBeLarger(last: HostPick, first: HostPick): boolean {
   if ('count' in last) return 'count' in first ? last.count > first.count : last.count > 1 && first.share < 1;
   return 'count' in first || last.share > first.share;
 }
 
 function checkLength(
-  checking: ValidationContext,
+  validation: ValidationContext,
   fault: PlannedFault,
   path: KeyPath,
   { startMs, loadMs }: { startMs: number; loadMs: number },
 ): void {
   const isFixed = fault.when.kind === 'at';
-  const reportLate = (key: string, what: string, ms: number): void => {
-    const message = `${what} at ${formatDuration(ms)}${isFixed ? '' : ' or later'}, but the load ends at ${formatDuration(loadMs)}`;
-    reportFaultError(checking, [...path, key], message, 'make the load last longer, with time to observe the recovery');
+  const reportLate = (key: string, event: string, ms: number): void => {
+    const message = `${event} at ${formatDuration(ms)}${isFixed ? '' : ' or later'}, but the load ends at ${formatDuration(loadMs)}`;
+    reportFaultError(validation, [...path, key], message, 'make the load last longer, with time to observe the recovery');
   };
   if (startMs >= loadMs) reportLate(isFixed ? 'at' : 'after', 'begins', startMs);
   else if (startMs + fault.forMs > loadMs) reportLate('for', 'ends', startMs + fault.forMs);

@@ -22,14 +22,14 @@ export interface FaultCheckContext {
 const OPTIONS_DEPTH_MAX = 5;
 const OPTIONS_BYTES_MAX = 4096;
 
-const ONE: HostPick = { count: 1 };
-const ALL: HostPick = { share: 1 };
+const PICK_ONE: HostPick = { count: 1 };
+const PICK_ALL: HostPick = { share: 1 };
 
 const ACTOR_DEFAULTS: Readonly<Record<FaultType['actor'], { readonly actor: FaultActor; readonly pick: HostPick }>> = {
-  scout: { actor: 'scout', pick: ONE },
-  callers: { actor: 'load', pick: ALL },
-  node: { actor: 'load', pick: ONE },
-  coordinator: { actor: 'coordinator', pick: ONE },
+  scout: { actor: 'scout', pick: PICK_ONE },
+  callers: { actor: 'load', pick: PICK_ALL },
+  node: { actor: 'load', pick: PICK_ONE },
+  coordinator: { actor: 'coordinator', pick: PICK_ONE },
 };
 
 /** Hints for the key names that other tools use. */
@@ -47,30 +47,30 @@ export function reportFaultError({ findings }: ValidationContext, path: KeyPath,
 
 /** Returns the fault, or null after adding findings. */
 export function checkFault(
-  checking: ValidationContext,
+  validation: ValidationContext,
   name: string,
-  written: Mapping,
+  raw: Mapping,
   path: KeyPath,
-  facts: FaultCheckContext,
+  context: FaultCheckContext,
 ): Fault | null {
-  const before = checking.findings.length;
-  const forMs = checkValue(checking, faultFields.for, written.for, [...path, 'for']);
-  const where = checkValue(checking, faultFields.where, written.where, [...path, 'where']);
-  const pick = checkValue(checking, faultFields.pick, written.pick, [...path, 'pick']);
-  const type = typeOf(checking, written, path, facts.types);
-  const options = type && optionsOf(checking, type, written[type.type], [...path, type.type], facts.groups);
+  const findingCount = validation.findings.length;
+  const forMs = checkValue(validation, faultFields.for, raw.for, [...path, 'for']);
+  const where = checkValue(validation, faultFields.where, raw.where, [...path, 'where']);
+  const pick = checkValue(validation, faultFields.pick, raw.pick, [...path, 'pick']);
+  const type = typeOf(validation, raw, path, context.types);
+  const options = type && optionsOf(validation, type, raw[type.type], [...path, type.type], context.groups);
   if (type === null || options === null) return null;
   const isInstantaneous = type.isInstantaneous?.(options.output) === true;
-  if (isInstantaneous && written.for !== undefined)
-    reportFaultError(checking, [...path, 'for'], `${type.type} is instantaneous and has no duration`, 'remove it');
-  if (!isInstantaneous && written.for === undefined)
-    reportFaultError(checking, [...path, 'for'], `is missing: ${type.type} needs a duration`, 'e.g. 30s');
-  const concerned = type.actor === 'scout' ? type.where?.(options.output) : undefined;
-  if (concerned !== undefined || type.actor === 'coordinator') {
+  if (isInstantaneous && raw.for !== undefined)
+    reportFaultError(validation, [...path, 'for'], `${type.type} is instantaneous and has no duration`, 'remove it');
+  if (!isInstantaneous && raw.for === undefined)
+    reportFaultError(validation, [...path, 'for'], `is missing: ${type.type} needs a duration`, 'e.g. 30s');
+  const ownSelectors = type.actor === 'scout' ? type.where?.(options.output) : undefined;
+  if (ownSelectors !== undefined || type.actor === 'coordinator') {
     for (const key of ['where', 'pick'])
-      if (written[key] !== undefined) reportFaultError(checking, [...path, key], `${type.type} selects its own targets`, 'remove it');
+      if (raw[key] !== undefined) reportFaultError(validation, [...path, key], `${type.type} selects its own targets`, 'remove it');
   }
-  if (checking.findings.length > before) return null;
+  if (validation.findings.length > findingCount) return null;
   const defaults = ACTOR_DEFAULTS[type.actor];
   return {
     name,
@@ -78,30 +78,35 @@ export function checkFault(
     options: options.input,
     text: type.describe(options.output),
     actor: defaults.actor,
-    where: concerned ?? [where ?? {}].flat(),
-    pick: concerned === undefined ? (pick ?? defaults.pick) : ALL,
+    where: ownSelectors ?? [where ?? {}].flat(),
+    pick: ownSelectors === undefined ? (pick ?? defaults.pick) : PICK_ALL,
     forMs: forMs ?? 0,
   };
 }
 
-const listOf = (types: FaultRegistry): string => `the types are ${[...types.keys()].join(', ')}`;
+const typesHint = (types: FaultRegistry): string => `the types are ${[...types.keys()].join(', ')}`;
 
 /** Every key other than the common fault fields must be the fault's single type. */
-function typeOf(checking: ValidationContext, written: Mapping, path: KeyPath, types: FaultRegistry): FaultType | null {
+function typeOf(validation: ValidationContext, raw: Mapping, path: KeyPath, types: FaultRegistry): FaultType | null {
   const fields = Object.keys(faultFields);
-  const others = Object.keys(written).filter((key) => !fields.includes(key));
+  const others = Object.keys(raw).filter((key) => !fields.includes(key));
   const [type = null, second] = others.flatMap((key) => types.get(key) ?? []);
   for (const key of others.filter((other) => !types.has(other))) {
-    const near = nearest(key, type === null ? [...fields, ...types.keys()] : fields);
-    const otherwise =
-      type === null ? listOf(types) : `nest the options of ${type.type} under it; the keys allowed next to it are ${fields.join(', ')}`;
-    const hint = FOREIGN_KEY_HINTS.get(key) ?? (near === null ? otherwise : `did you mean ${near}?`);
-    reportFaultError(checking, [...path, key], type === null ? 'is neither a fault type nor a key of a fault' : 'is an unknown key', hint);
+    const closest = nearest(key, type === null ? [...fields, ...types.keys()] : fields);
+    const fallbackHint =
+      type === null ? typesHint(types) : `nest the options of ${type.type} under it; the keys allowed next to it are ${fields.join(', ')}`;
+    const hint = FOREIGN_KEY_HINTS.get(key) ?? (closest === null ? fallbackHint : `did you mean ${closest}?`);
+    reportFaultError(
+      validation,
+      [...path, key],
+      type === null ? 'is neither a fault type nor a key of a fault' : 'is an unknown key',
+      hint,
+    );
   }
-  if (others.length === 0) return reportFaultError(checking, path, 'has no fault type', listOf(types));
+  if (others.length === 0) return reportFaultError(validation, path, 'has no fault type', typesHint(types));
   if (type === null || second === undefined) return type;
   return reportFaultError(
-    checking,
+    validation,
     [...path, second.type],
     `this fault already has the type ${type.type}`,
     'define two faults with the same start time',
@@ -111,18 +116,18 @@ function typeOf(checking: ValidationContext, written: Mapping, path: KeyPath, ty
 const depthOf = (value: unknown): number =>
   typeof value === 'object' && value !== null ? 1 + Math.max(0, ...Object.values(value).map(depthOf)) : 0;
 
-function optionsOf(checking: ValidationContext, type: FaultType, written: unknown, path: KeyPath, groups: FaultCheckContext['groups']) {
-  const given = written ?? [{}, true].find((nothing) => type.options.safeParse(nothing).success);
-  if (given === undefined)
-    return reportFaultError(checking, path, 'needs a value', `e.g. ${JSON.stringify(withStandardKeys(type.example))}`);
-  const options = checkInput(checking, type.options, given, path);
+function optionsOf(validation: ValidationContext, type: FaultType, raw: unknown, path: KeyPath, groups: FaultCheckContext['groups']) {
+  const input = raw ?? [{}, true].find((emptyValue) => type.options.safeParse(emptyValue).success);
+  if (input === undefined)
+    return reportFaultError(validation, path, 'needs a value', `e.g. ${JSON.stringify(withStandardKeys(type.example))}`);
+  const options = checkInput(validation, type.options, input, path);
   if (options === null) return null;
-  if (Buffer.byteLength(JSON.stringify(given)) > OPTIONS_BYTES_MAX)
-    return reportFaultError(checking, path, `is larger than ${OPTIONS_BYTES_MAX} bytes`, 'split it into several faults');
-  if (depthOf(given) > OPTIONS_DEPTH_MAX)
-    return reportFaultError(checking, path, `is nested more than ${OPTIONS_DEPTH_MAX} levels deep`, 'use less nesting');
-  const touched = type.actor === 'callers' && groups !== null ? affectedGroups(type.toClientFault(options.output), groups) : null;
-  if (touched?.ok === false) checking.findings.push(...touched.problems.map((problem) => ({ ...problem, path, part: 'key' as const })));
+  if (Buffer.byteLength(JSON.stringify(input)) > OPTIONS_BYTES_MAX)
+    return reportFaultError(validation, path, `is larger than ${OPTIONS_BYTES_MAX} bytes`, 'split it into several faults');
+  if (depthOf(input) > OPTIONS_DEPTH_MAX)
+    return reportFaultError(validation, path, `is nested more than ${OPTIONS_DEPTH_MAX} levels deep`, 'use less nesting');
+  const affected = type.actor === 'callers' && groups !== null ? affectedGroups(type.toClientFault(options.output), groups) : null;
+  if (affected?.ok === false) validation.findings.push(...affected.problems.map((problem) => ({ ...problem, path, part: 'key' as const })));
   return options;
 }
 
@@ -135,10 +140,10 @@ export interface ManualFault {
   readonly pick?: unknown;
 }
 
-export function parseManualFault(name: string, given: ManualFault, facts: FaultCheckContext): Result<Fault> {
-  const checking: ValidationContext = { findings: [], warnings: [], isFromVariable: () => true };
-  const written = { for: given.for, where: given.where, pick: given.pick, [given.type]: given.options };
-  const fault = checkFault(checking, name, written, [], facts);
+export function parseManualFault(name: string, input: ManualFault, context: FaultCheckContext): Result<Fault> {
+  const validation: ValidationContext = { findings: [], warnings: [], isFromVariable: () => true };
+  const raw = { for: input.for, where: input.where, pick: input.pick, [input.type]: input.options };
+  const fault = checkFault(validation, name, raw, [], context);
   if (fault !== null) return ok(fault);
-  return fail(...checking.findings.map(({ path, part: _, ...problem }) => ({ ...problem, key: keyText(pathAsWritten(written, path)) })));
+  return fail(...validation.findings.map(({ path, part: _, ...problem }) => ({ ...problem, key: keyText(pathAsWritten(raw, path)) })));
 }

@@ -18,7 +18,7 @@ import { checkLoad } from './load.ts';
 
 export const UNKNOWN_TYPE = 'QUILT_ENDPOINT_TYPE';
 
-export type WrittenGroup = z.output<typeof groupSchema>;
+export type RawGroup = z.output<typeof groupSchema>;
 
 export interface GroupCheckContext {
   readonly kinds: readonly EndpointKind[];
@@ -48,7 +48,7 @@ export function kindOfGroup(
   if (typeof type !== 'string') return null;
   const kind = kinds.find((known) => known.type === type);
   if (kind !== undefined) return kind;
-  const known = kinds.map((one) => one.type);
+  const known = kinds.map((candidate) => candidate.type);
   findings.push({
     path: [...path, 'type'],
     part: 'value',
@@ -72,12 +72,12 @@ export function checkBehavior(
 /** Collects the type's warnings about options that are valid but probably unintended. */
 export function collectBehaviorWarnings(
   { kind, options }: ParsedBehavior,
-  written: unknown,
+  raw: unknown,
   path: readonly PropertyKey[],
   machine: ValidationEnvironment,
   warnings: ScenarioFinding[],
 ): void {
-  addProblems(kind.warnings?.(options, written, machine) ?? [], path, warnings);
+  addProblems(kind.warnings?.(options, raw, machine) ?? [], path, warnings);
 }
 
 /** Validates the files that a meeting setup or teardown request refers to. */
@@ -93,7 +93,7 @@ export function checkMeetingCall(
 function addProblems(problems: readonly Problem[], path: readonly PropertyKey[], findings: ScenarioFinding[]): void {
   for (const problem of problems) {
     findings.push({
-      path: [...path, ...stepsOf(problem)],
+      path: [...path, ...pathSegmentsOf(problem)],
       part: 'value',
       code: problem.code,
       message: problem.message,
@@ -103,7 +103,7 @@ function addProblems(problems: readonly Problem[], path: readonly PropertyKey[],
 }
 
 /** Splits a key into path steps: `requests[0].url` becomes requests, 0, url. */
-function stepsOf({ key }: Problem): (string | number)[] {
+function pathSegmentsOf({ key }: Problem): (string | number)[] {
   if (key === undefined || key === '') return [];
   return [...key.matchAll(/\[(\d+)\]|([^.[\]]+)/g)].map(([, index, name]) => (index === undefined ? (name ?? '') : Number(index)));
 }
@@ -117,36 +117,36 @@ export const metricsOfBehavior = ({ kind, options }: ParsedBehavior): readonly M
 export function checkGroup(
   name: string,
   index: number,
-  written: WrittenGroup,
+  raw: RawGroup,
   behavior: ParsedBehavior | null,
-  facts: GroupCheckContext,
+  context: GroupCheckContext,
   findings: ScenarioFinding[],
 ): ValidGroup | null {
-  const before = findings.length;
+  const findingCount = findings.length;
   const path = ['groups', name];
-  const meetings = meetingsOf(written, path, facts, findings);
-  const data = dataOf(written, path, facts, findings);
-  const bySize = written.perMeeting === undefined ? null : written.perMeeting * Math.max(1, facts.meetingCount ?? 1);
-  const stay = written.stay ?? null;
-  const pause = written.pause ?? null;
-  const load = checkLoad(written.load, { bySize, stay, pause, path }, facts.deadlineMs, findings);
-  const gracefulStopMs = written.gracefulStop ?? facts.gracefulStopMs;
-  if (behavior !== null) checkImpaired(written, path, facts, findings);
-  if (load === null || behavior === null || findings.length > before) return null;
+  const meetings = meetingsOf(raw, path, context, findings);
+  const data = dataOf(raw, path, context, findings);
+  const bySize = raw.perMeeting === undefined ? null : raw.perMeeting * Math.max(1, context.meetingCount ?? 1);
+  const stay = raw.stay ?? null;
+  const pause = raw.pause ?? null;
+  const load = checkLoad(raw.load, { bySize, stay, pause, path }, context.deadlineMs, findings);
+  const gracefulStopMs = raw.gracefulStop ?? context.gracefulStopMs;
+  if (behavior !== null) checkImpairment(raw, path, context, findings);
+  if (load === null || behavior === null || findings.length > findingCount) return null;
   return {
     name,
     index,
-    type: written.type,
-    description: written.description,
+    type: raw.type,
+    description: raw.description,
     behavior: behavior.options,
-    perMeeting: written.perMeeting ?? 0,
+    perMeeting: raw.perMeeting ?? 0,
     meetings,
     load,
     stay,
     pause,
-    constraints: written.constraints,
-    tags: { ...facts.tags, ...written.tags },
-    ...(written.impairment && { impairment: written.impairment }),
+    constraints: raw.constraints,
+    tags: { ...context.tags, ...raw.tags },
+    ...(raw.impairment && { impairment: raw.impairment }),
     data,
     dataRowFirst: 0,
     gracefulStopMs,
@@ -158,30 +158,30 @@ export function checkGroup(
 }
 
 function meetingsOf(
-  written: WrittenGroup,
+  raw: RawGroup,
   path: readonly PropertyKey[],
-  facts: GroupCheckContext,
+  context: GroupCheckContext,
   findings: ScenarioFinding[],
 ): ValidGroup['meetings'] {
   const reportError = (key: string, message: string, hint: string): null => {
     findings.push({ path: [...path, key], part: 'key', code: 'QUILT_MEETINGS', message, hint });
     return null;
   };
-  const wanted = written.meetings ?? (written.perMeeting === undefined ? 'none' : 'round-robin');
-  if (facts.meetingCount === 0 && written.perMeeting !== undefined)
+  const assignment = raw.meetings ?? (raw.perMeeting === undefined ? 'none' : 'round-robin');
+  if (context.meetingCount === 0 && raw.perMeeting !== undefined)
     return reportError('perMeeting', 'needs meetings, but the scenario has none', 'add meetings: {count: 10}, or set load.endpoints');
-  if (facts.meetingCount === 0 && wanted !== 'none')
+  if (context.meetingCount === 0 && assignment !== 'none')
     return reportError('meetings', 'needs meetings, but the scenario has none', 'add meetings: {count: 10}');
-  if (wanted === 'fill' && written.perMeeting === undefined) return reportError('meetings', 'fill needs a meeting size', 'add perMeeting:');
-  if (wanted === 'none' && written.perMeeting !== undefined)
+  if (assignment === 'fill' && raw.perMeeting === undefined) return reportError('meetings', 'fill needs a meeting size', 'add perMeeting:');
+  if (assignment === 'none' && raw.perMeeting !== undefined)
     return reportError('meetings', 'none contradicts perMeeting', 'remove one of them');
-  return wanted === 'none' ? null : wanted;
+  return assignment === 'none' ? null : assignment;
 }
 
-function checkImpaired(
-  { impairment, type, tags }: WrittenGroup,
+function checkImpairment(
+  { impairment, type, tags }: RawGroup,
   path: readonly PropertyKey[],
-  facts: GroupCheckContext,
+  context: GroupCheckContext,
   findings: ScenarioFinding[],
 ): void {
   if (impairment === undefined) return;
@@ -194,25 +194,20 @@ function checkImpaired(
       : 'use a scout to impair the server side with the faults loss, delay or bandwidth';
     reportError(`only the types ${IMPAIRED_TYPES.join(', ')} support impairment, but this group is ${type}`, hint);
   }
-  if (NETWORK_TAG in { ...facts.tags, ...tags })
+  if (NETWORK_TAG in { ...context.tags, ...tags })
     reportError(`sets the tag ${NETWORK_TAG}, which the group already has`, 'rename your own tag');
 }
 
-function dataOf(
-  written: WrittenGroup,
-  path: readonly PropertyKey[],
-  facts: GroupCheckContext,
-  findings: ScenarioFinding[],
-): DataTable | null {
-  if (written.data === undefined) return null;
-  if (!facts.tableNames.includes(written.data)) {
+function dataOf(raw: RawGroup, path: readonly PropertyKey[], context: GroupCheckContext, findings: ScenarioFinding[]): DataTable | null {
+  if (raw.data === undefined) return null;
+  if (!context.tableNames.includes(raw.data)) {
     findings.push({
       path: [...path, 'data'],
       part: 'value',
       code: 'QUILT_DATA',
-      message: `there is no data named ${written.data}`,
-      hint: suggestion(written.data, facts.tableNames),
+      message: `there is no data named ${raw.data}`,
+      hint: suggestion(raw.data, context.tableNames),
     });
   }
-  return facts.tables.get(written.data) ?? null;
+  return context.tables.get(raw.data) ?? null;
 }

@@ -24,25 +24,25 @@ export interface LoadCheckContext {
   readonly path: readonly PropertyKey[];
 }
 
-type WrittenLoad = z.output<typeof loadSchema>;
-type WrittenStage = z.output<typeof stageSchema>;
+type RawLoad = z.output<typeof loadSchema>;
+type RawStage = z.output<typeof stageSchema>;
 type ReportLoadError = (path: readonly PropertyKey[], message: string, hint: string) => void;
 
 /** Returns the load, or null after adding findings. `deadlineMs` is null if the scenario sets no deadline. */
 export function checkLoad(
-  written: WrittenLoad,
-  facts: LoadCheckContext,
+  raw: RawLoad,
+  context: LoadCheckContext,
   deadlineMs: number | null,
   findings: ScenarioFinding[],
 ): ValidLoad | null {
   const before = findings.length;
   const reportError: ReportLoadError = (path, message, hint) => {
-    findings.push({ path: [...facts.path, ...path], part: 'value', code: 'QUILT_LOAD', message, hint });
+    findings.push({ path: [...context.path, ...path], part: 'value', code: 'QUILT_LOAD', message, hint });
   };
-  const size = sizeOf(written, facts, reportError);
-  checkSessions(written, facts, reportError);
+  const size = sizeOf(raw, context, reportError);
+  checkSessions(raw, context, reportError);
   if (size === null) return null;
-  const stages = stagesOf(written, size);
+  const stages = stagesOf(raw, size);
   stages.forEach((stage, index) => {
     const lengthMs = curveEndMs(segmentsOf([stage]));
     if (deadlineMs !== null && lengthMs > deadlineMs) {
@@ -59,14 +59,14 @@ export function checkLoad(
         'low is the level at which each tooth begins',
       );
   });
-  const segments = segmentsOf(stages, levelOf(written.start, size));
-  checkCurve(written, segments, facts, reportError);
+  const segments = segmentsOf(stages, levelOf(raw.start, size));
+  checkCurve(raw, segments, context, reportError);
   if (findings.length > before) return null;
-  return { unit: written.rate === undefined ? 'endpoints' : 'rate', arrivals: written.arrivals, segments };
+  return { unit: raw.rate === undefined ? 'endpoints' : 'rate', arrivals: raw.arrivals, segments };
 }
 
-function sizeOf(written: WrittenLoad, facts: LoadCheckContext, reportError: ReportLoadError): number | null {
-  const sizeKeyCount = [written.endpoints !== undefined, written.rate !== undefined, facts.bySize !== null].filter(Boolean).length;
+function sizeOf(raw: RawLoad, context: LoadCheckContext, reportError: ReportLoadError): number | null {
+  const sizeKeyCount = [raw.endpoints !== undefined, raw.rate !== undefined, context.bySize !== null].filter(Boolean).length;
   if (sizeKeyCount === 0) {
     reportError(
       ['load'],
@@ -77,41 +77,37 @@ function sizeOf(written: WrittenLoad, facts: LoadCheckContext, reportError: Repo
   }
   if (sizeKeyCount > 1) {
     reportError(
-      ['load', written.endpoints !== undefined ? 'endpoints' : 'rate'],
+      ['load', raw.endpoints !== undefined ? 'endpoints' : 'rate'],
       'specifies the amount of load a second time',
       "set only one of endpoints, rate and the group's perMeeting",
     );
     return null;
   }
-  const size = written.endpoints ?? written.rate ?? facts.bySize ?? 0;
+  const size = raw.endpoints ?? raw.rate ?? context.bySize ?? 0;
   if (size === 0)
-    reportError(
-      ['load', written.rate === undefined ? 'endpoints' : 'rate'],
-      'is 0, so no endpoint would start',
-      'remove the group instead',
-    );
+    reportError(['load', raw.rate === undefined ? 'endpoints' : 'rate'], 'is 0, so no endpoint would start', 'remove the group instead');
   return size === 0 ? null : size;
 }
 
-function checkSessions(written: WrittenLoad, { stay, pause }: LoadCheckContext, reportError: ReportLoadError): void {
-  if (written.rate !== undefined && stay === null) reportError(['load', 'rate'], 'needs a session duration', 'add stay: 30s to the group');
-  if (written.rate !== undefined && pause !== null)
+function checkSessions(raw: RawLoad, { stay, pause }: LoadCheckContext, reportError: ReportLoadError): void {
+  if (raw.rate !== undefined && stay === null) reportError(['load', 'rate'], 'needs a session duration', 'add stay: 30s to the group');
+  if (raw.rate !== undefined && pause !== null)
     reportError(['pause'], 'has no meaning with load.rate: each arrival runs one session', 'use load.endpoints for churn');
-  if (written.rate === undefined && written.arrivals === 'poisson')
+  if (raw.rate === undefined && raw.arrivals === 'poisson')
     reportError(['load', 'arrivals'], 'poisson applies only to an arrival rate', 'set load.rate, or remove arrivals');
-  if (written.rate === undefined && pause !== null && stay === null)
+  if (raw.rate === undefined && pause !== null && stay === null)
     reportError(['pause'], 'needs a session duration', 'add stay: 30s to the group');
   if (stay !== null && meanDurationOf(stay) <= 0) reportError(['stay'], 'must be longer than 0s', 'e.g. 30s');
 }
 
-function checkCurve(written: WrittenLoad, segments: readonly LoadSegment[], facts: LoadCheckContext, reportError: ReportLoadError): void {
+function checkCurve(raw: RawLoad, segments: readonly LoadSegment[], context: LoadCheckContext, reportError: ReportLoadError): void {
   if (segments.length === 0)
     return reportError(['load', 'shape'], 'has no duration: all of its stages are instantaneous', 'add {hold: 30s}');
-  const isRate = written.rate !== undefined;
+  const isRate = raw.rate !== undefined;
   if (isRate ? cumulativeTotal(segments) <= 0 : wantedSlots(curvePeak(segments)) === 0) {
     return reportError(['load', 'shape'], 'stays at 0, so no endpoint would start', 'add a ramp or a step to 100%');
   }
-  const sessions = isRate ? cumulativeTotal(segments) : estimateSessions(segments, facts);
+  const sessions = isRate ? cumulativeTotal(segments) : estimateSessions(segments, context);
   if (sessions > GROUP_SESSIONS_MAX) {
     reportError(
       ['load'],
@@ -141,10 +137,10 @@ const levelOf = (level: number | string, size: number): number =>
   typeof level === 'number' ? level : (Number.parseFloat(level) / 100) * size;
 
 /** Resolves the levels of the stages to numbers. A sawtooth without `low` starts at the preceding level. */
-function stagesOf(written: WrittenLoad, size: number): LoadStage[] {
+function stagesOf(raw: RawLoad, size: number): LoadStage[] {
   const stages: LoadStage[] = [];
-  let before = levelOf(written.start, size);
-  for (const stage of written.shape) {
+  let before = levelOf(raw.start, size);
+  for (const stage of raw.shape) {
     const resolved = stageOf(stage, size, before);
     stages.push(resolved);
     if (resolved.kind === 'ramp' || resolved.kind === 'step') before = resolved.to;
@@ -153,7 +149,7 @@ function stagesOf(written: WrittenLoad, size: number): LoadStage[] {
   return stages;
 }
 
-function stageOf(stage: WrittenStage, size: number, before: number): LoadStage {
+function stageOf(stage: RawStage, size: number, before: number): LoadStage {
   const overMs = stage.over ?? 0;
   const forMs = stage.for ?? 0;
   if (stage.ramp !== undefined) return { kind: 'ramp', to: levelOf(stage.ramp, size), overMs };

@@ -9,16 +9,16 @@ import { type Mapping, mappingOf } from './schema.ts';
 
 export function namesAt(root: Mapping, tables: ReadonlyMap<string, DataTable>, kinds: readonly EndpointKind[]): NamesAt {
   const provision = mappingOf(mappingOf(root.meetings).provision);
-  const saved = Object.keys(mappingOf(provision.captures ?? provision.save)).map((name) => `meeting.${name}`);
-  const ofGroups = new Map<string, GroupNames>();
+  const meetingNames = Object.keys(mappingOf(provision.captures ?? provision.save)).map((name) => `meeting.${name}`);
+  const namesByGroup = new Map<string, GroupNames>();
   for (const [name, group] of Object.entries(mappingOf(root.groups)))
-    ofGroups.set(name, namesOfGroup(mappingOf(group), saved, tables, kinds));
-  return ([first, second, third, ...below]) => {
+    namesByGroup.set(name, namesOfGroup(mappingOf(group), meetingNames, tables, kinds));
+  return ([first, second, third, ...subpath]) => {
     if (first === 'meetings' && second === 'provision') return ['meeting.index'];
-    if (first === 'meetings' && second === 'teardown') return ['meeting.index', ...saved];
-    const group = first === 'groups' && (third === 'behavior' || third === 'behaviour') ? ofGroups.get(String(second)) : undefined;
+    if (first === 'meetings' && second === 'teardown') return ['meeting.index', ...meetingNames];
+    const group = first === 'groups' && (third === 'behavior' || third === 'behaviour') ? namesByGroup.get(String(second)) : undefined;
     if (group === undefined) return [];
-    return [...group.general, ...(capturedBefore(group.behavior, below) ?? [...captures(group.behavior), ...group.own])];
+    return [...group.general, ...(capturedBefore(group.behavior, subpath) ?? [...captureNames(group.behavior), ...group.typeNames])];
   };
 }
 
@@ -27,12 +27,12 @@ interface GroupNames {
   /** Names available everywhere in the behavior. */
   readonly general: readonly string[];
   /** Names that the endpoint type defines. */
-  readonly own: readonly string[];
+  readonly typeNames: readonly string[];
 }
 
 function namesOfGroup(
   group: Mapping,
-  saved: readonly string[],
+  meetingNames: readonly string[],
   tables: ReadonlyMap<string, DataTable>,
   kinds: readonly EndpointKind[],
 ): GroupNames {
@@ -44,7 +44,7 @@ function namesOfGroup(
   return {
     behavior: mappingOf(group.behavior ?? group.behaviour),
     general: [
-      ...(hasMeetings ? ['meeting.index', ...saved] : []),
+      ...(hasMeetings ? ['meeting.index', ...meetingNames] : []),
       ...columns,
       'endpoint.index',
       'endpoint.id',
@@ -52,7 +52,7 @@ function namesOfGroup(
       'group.name',
     ],
     // If the type is unknown or does not list its names, any message.* name is accepted.
-    own: kind?.names ?? ['message.'],
+    typeNames: kind?.names ?? ['message.'],
   };
 }
 
@@ -63,24 +63,28 @@ function namesOfGroup(
 function capturedBefore(behavior: Mapping, [list, index, key]: readonly PropertyKey[]): string[] | null {
   const calls = list === 'before' || list === 'after' ? behavior[list] : null;
   if (!Array.isArray(calls) || typeof index !== 'number') return null;
-  const own: unknown = calls[index];
+  const request: unknown = calls[index];
   // A request's own captures are in scope for its later captures, and when it is repeated.
-  const hasOwnCaptures = key === 'captures' || key === 'save' || mappingOf(own).repeat !== undefined;
+  const hasOwnCaptures = key === 'captures' || key === 'save' || mappingOf(request).repeat !== undefined;
   const { after: _, ...earlier } = behavior;
-  return [...(list === 'after' ? captures(earlier) : []), ...captures(calls.slice(0, index)), ...(hasOwnCaptures ? captures(own) : [])];
+  return [
+    ...(list === 'after' ? captureNames(earlier) : []),
+    ...captureNames(calls.slice(0, index)),
+    ...(hasOwnCaptures ? captureNames(request) : []),
+  ];
 }
 
 /** Other names are rejected and cannot be referenced. */
-const isNameOfCapture = (name: string): boolean => /^[A-Za-z_][\w.-]*$/.test(name);
+const isCaptureName = (name: string): boolean => /^[A-Za-z_][\w.-]*$/.test(name);
 
 /** Returns the names under every `captures:` or `save:` of a behavior, at any depth. */
-function captures(written: unknown): string[] {
-  if (Array.isArray(written)) return written.flatMap(captures);
-  return Object.entries(mappingOf(written)).flatMap(([key, value]) =>
+function captureNames(raw: unknown): string[] {
+  if (Array.isArray(raw)) return raw.flatMap(captureNames);
+  return Object.entries(mappingOf(raw)).flatMap(([key, value]) =>
     key === 'captures' || key === 'save'
       ? Object.keys(mappingOf(value))
-          .filter(isNameOfCapture)
+          .filter(isCaptureName)
           .map((name) => `captured.${name}`)
-      : captures(value),
+      : captureNames(value),
   );
 }

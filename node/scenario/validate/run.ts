@@ -22,44 +22,44 @@ export interface RunCheckContext {
 
 export function checkRun(
   groups: readonly ValidGroup[],
-  facts: RunCheckContext,
+  context: RunCheckContext,
   findings: ScenarioFinding[],
 ): { groups: ValidGroup[]; endMs: number; deadlineMs: number } {
   const endMs = Math.max(
     0,
-    ...groups.map((group) => curveEndMs(group.load.segments) + (group.load.unit === 'rate' ? longestOf(group.stay) : 0)),
+    ...groups.map((group) => curveEndMs(group.load.segments) + (group.load.unit === 'rate' ? maxDurationMs(group.stay) : 0)),
   );
-  const longest = groups.find((group) => curveEndMs(group.load.segments) > (facts.deadlineMs ?? Number.POSITIVE_INFINITY));
-  if (longest !== undefined) {
-    const lengthMs = curveEndMs(longest.load.segments);
-    const message = `is ${formatDuration(facts.deadlineMs ?? 0)}, but group ${longest.name} runs for ${formatDuration(lengthMs)}`;
+  const overlong = groups.find((group) => curveEndMs(group.load.segments) > (context.deadlineMs ?? Number.POSITIVE_INFINITY));
+  if (overlong !== undefined) {
+    const lengthMs = curveEndMs(overlong.load.segments);
+    const message = `is ${formatDuration(context.deadlineMs ?? 0)}, but group ${overlong.name} runs for ${formatDuration(lengthMs)}`;
     findings.push({
       path: ['deadline'],
       part: 'value',
       code: 'QUILT_DEADLINE',
       message,
-      hint: `at least ${formatDuration(lengthMs + facts.setupMsMax)} leaves time for setup`,
+      hint: `at least ${formatDuration(lengthMs + context.setupMsMax)} leaves time for setup`,
     });
   }
-  const gracefulStopMs = Math.max(facts.gracefulStopMs, ...groups.map((group) => group.gracefulStopMs));
+  const gracefulStopMs = Math.max(context.gracefulStopMs, ...groups.map((group) => group.gracefulStopMs));
   return {
-    groups: withRows(groups, findings),
+    groups: allocateRows(groups, findings),
     endMs,
-    deadlineMs: facts.deadlineMs ?? facts.setupMsMax + endMs + gracefulStopMs + DEADLINE_MARGIN_MS,
+    deadlineMs: context.deadlineMs ?? context.setupMsMax + endMs + gracefulStopMs + DEADLINE_MARGIN_MS,
   };
 }
 
 /** Groups that share a unique table get consecutive ranges of rows. */
-function withRows(groups: readonly ValidGroup[], findings: ScenarioFinding[]): ValidGroup[] {
+function allocateRows(groups: readonly ValidGroup[], findings: ScenarioFinding[]): ValidGroup[] {
   const used = new Map<string, number>();
   return groups.map((group) => {
     if (group.data === null || !group.data.unique) return group;
     const first = used.get(group.data.name) ?? 0;
     const needed = slotsOf(group);
     used.set(group.data.name, first + needed);
-    const left = Math.max(0, group.data.rows.length - first);
-    if (needed > left) {
-      const message = `needs ${needed} unique rows, but ${group.data.file} has ${left} left`;
+    const remaining = Math.max(0, group.data.rows.length - first);
+    if (needed > remaining) {
+      const message = `needs ${needed} unique rows, but ${group.data.file} has ${remaining} left`;
       const hint = first > 0 ? `earlier groups use ${first}` : 'add rows, lower the load, or remove unique';
       findings.push({ path: ['groups', group.name, 'data'], part: 'value', code: 'QUILT_DATA_ROWS', message, hint });
     }
@@ -79,7 +79,7 @@ function slotsOf({ load }: ValidGroup): number {
   return count;
 }
 
-function longestOf(stay: DurationDistribution | null): number {
+function maxDurationMs(stay: DurationDistribution | null): number {
   if (stay === null) return 0;
   return stay.distribution === 'fixed' ? stay.ms : stay.maxMs;
 }

@@ -24,19 +24,19 @@ export interface ValidationContext {
 export function checkInput<T>(
   validation: ValidationContext,
   schema: ZodType<T>,
-  written: unknown,
+  raw: unknown,
   path: KeyPath,
 ): { input: unknown; output: T } | null {
-  const value = withSchemaKeys(schema, written, path, validation.findings);
+  const value = withSchemaKeys(schema, raw, path, validation.findings);
   const parsed = schema.safeParse(value);
   if (parsed.success) return { input: value, output: parsed.data };
   let { issues } = parsed.error;
-  const changed = coerceAt(value, issues, (inner) => validation.isFromVariable([...path, ...inner]));
-  if (changed !== null) {
-    const again = schema.safeParse(changed);
-    if (again.success) return { input: changed, output: again.data };
+  const coerced = coerceAt(value, issues, (inner) => validation.isFromVariable([...path, ...inner]));
+  if (coerced !== null) {
+    const reparsed = schema.safeParse(coerced);
+    if (reparsed.success) return { input: coerced, output: reparsed.data };
     // Prefer the original issues, which refer to the value as written, unless coercion removed some.
-    if (again.error.issues.length < issues.length) issues = again.error.issues;
+    if (reparsed.error.issues.length < issues.length) issues = reparsed.error.issues;
   }
   validation.findings.push(...findingsOf(issues, schema, value, path));
   return null;

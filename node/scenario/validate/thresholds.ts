@@ -47,7 +47,7 @@ export interface ScenarioMetrics {
   readonly faults: readonly string[];
 }
 
-type WrittenList = z.output<typeof thresholdListSchema>;
+type RawThresholdList = z.output<typeof thresholdListSchema>;
 
 interface Section {
   readonly path: KeyPath;
@@ -55,32 +55,36 @@ interface Section {
   readonly isLive: boolean;
 }
 
-export const checkThresholds = (checking: ValidationContext, written: unknown, facts: ScenarioMetrics): Threshold[] =>
-  checkSection(checking, written, { path: ['thresholds'], isLive: false }, facts);
+export const checkThresholds = (validation: ValidationContext, raw: unknown, scenarioMetrics: ScenarioMetrics): Threshold[] =>
+  checkSection(validation, raw, { path: ['thresholds'], isLive: false }, scenarioMetrics);
 
 /** Validates the thresholds of `steady:` or of a fault's `after:`. */
-export const checkConditions = (checking: ValidationContext, written: unknown, path: KeyPath, facts: ScenarioMetrics): Threshold[] =>
-  checkSection(checking, written, { path, isLive: true }, facts);
+export const checkConditions = (
+  validation: ValidationContext,
+  raw: unknown,
+  path: KeyPath,
+  scenarioMetrics: ScenarioMetrics,
+): Threshold[] => checkSection(validation, raw, { path, isLive: true }, scenarioMetrics);
 
-function checkSection(checking: ValidationContext, written: unknown, section: Section, facts: ScenarioMetrics): Threshold[] {
+function checkSection(validation: ValidationContext, raw: unknown, section: Section, scenarioMetrics: ScenarioMetrics): Threshold[] {
   const { path, isLive } = section;
-  if (written === undefined || written === null) return [];
-  if (!isMapping(written)) {
-    checking.findings.push({ path, part: 'value', code: 'QUILT_SCENARIO_TYPE', message: 'must be a map: metric{tag:value}: p(95)<200' });
+  if (raw === undefined || raw === null) return [];
+  if (!isMapping(raw)) {
+    validation.findings.push({ path, part: 'value', code: 'QUILT_SCENARIO_TYPE', message: 'must be a map: metric{tag:value}: p(95)<200' });
     return [];
   }
-  return Object.entries(written).flatMap(([selector, value]) => {
-    const list = checkValue<WrittenList>(checking, isLive ? conditionListSchema : thresholdListSchema, value, [...path, selector]);
-    return list === undefined ? [] : checkList(checking, selector, list, section, facts);
+  return Object.entries(raw).flatMap(([selector, value]) => {
+    const list = checkValue<RawThresholdList>(validation, isLive ? conditionListSchema : thresholdListSchema, value, [...path, selector]);
+    return list === undefined ? [] : checkList(validation, selector, list, section, scenarioMetrics);
   });
 }
 
 function checkList(
   { findings, warnings }: ValidationContext,
   selectorText: string,
-  written: WrittenList,
+  raw: RawThresholdList,
   section: Section,
-  facts: ScenarioMetrics,
+  scenarioMetrics: ScenarioMetrics,
 ): Threshold[] {
   const path = [...section.path, selectorText];
   const selector = parseSelector(selectorText);
@@ -88,44 +92,44 @@ function checkList(
     for (const { code, message, hint } of selector.problems)
       findings.push({ path, part: 'key', code, message, ...(hint === undefined ? {} : { hint }) });
   }
-  const split = selector.ok ? (section.isLive ? selector.value : splitNodeLabels(selector.value, facts)) : null;
-  const declaration = split === null ? null : checkSelector(split, path, facts, findings);
+  const split = selector.ok ? (section.isLive ? selector.value : splitNodeLabels(selector.value, scenarioMetrics)) : null;
+  const declaration = split === null ? null : checkSelector(split, path, scenarioMetrics, findings);
   const thresholds: Threshold[] = [];
-  const list = Array.isArray(written) ? written : [written];
+  const list = Array.isArray(raw) ? raw : [raw];
   for (const [index, item] of list.entries()) {
-    const own = typeof item === 'string' ? { threshold: item, abortOnFail: false, delayAbortEval: 0 } : item;
-    const itemPath = [...path, ...(Array.isArray(written) ? [index] : []), ...(typeof item === 'string' ? [] : ['threshold'])];
-    const expression = parseExpression(own.threshold, selector.ok ? selector.value.metric : undefined);
-    const wrong = expression.ok
+    const entry = typeof item === 'string' ? { threshold: item, abortOnFail: false, delayAbortEval: 0 } : item;
+    const itemPath = [...path, ...(Array.isArray(raw) ? [index] : []), ...(typeof item === 'string' ? [] : ['threshold'])];
+    const expression = parseExpression(entry.threshold, selector.ok ? selector.value.metric : undefined);
+    const problem = expression.ok
       ? declaration === null || !selector.ok
         ? null
         : checkExpression(declaration, expression.value)
       : expression.problems[0];
-    if (wrong)
+    if (problem)
       findings.push({
         path: itemPath,
         part: 'value',
-        code: wrong.code,
-        message: wrong.message,
-        ...(wrong.hint === undefined ? {} : { hint: wrong.hint }),
+        code: problem.code,
+        message: problem.message,
+        ...(problem.hint === undefined ? {} : { hint: problem.hint }),
       });
     if (!expression.ok || split === null) continue;
-    const empty = declaration === null || wrong ? null : trivialThresholdWarning(declaration, expression.value);
-    if (empty !== null) {
+    const trivialWarning = declaration === null || problem ? null : trivialThresholdWarning(declaration, expression.value);
+    if (trivialWarning !== null) {
       const hint = declaration?.kind === 'rate' ? 'for one percent, write 1% or 0.01' : 'use the limit that you intend';
-      warnings.push({ path: itemPath, part: 'value', code: 'QUILT_ODD_VALUE', message: `${own.threshold}: ${empty}`, hint });
+      warnings.push({ path: itemPath, part: 'value', code: 'QUILT_ODD_VALUE', message: `${entry.threshold}: ${trivialWarning}`, hint });
     }
-    const reading = declaration === null || wrong ? null : explainLimit(declaration, expression.value);
-    if (reading !== null)
+    const explanation = declaration === null || problem ? null : explainLimit(declaration, expression.value);
+    if (explanation !== null)
       warnings.push({
         path: itemPath,
         part: 'value',
         code: 'QUILT_ODD_VALUE',
-        ...reading,
-        message: `${own.threshold}: ${reading.message}`,
+        ...explanation,
+        message: `${entry.threshold}: ${explanation.message}`,
       });
-    const abortOptions = { abortOnFail: own.abortOnFail, delayAbortEvalMs: own.delayAbortEval };
-    thresholds.push({ ...split, ...expression.value, selectorText, expressionText: own.threshold, ...abortOptions });
+    const abortOptions = { abortOnFail: entry.abortOnFail, delayAbortEvalMs: entry.delayAbortEval };
+    thresholds.push({ ...split, ...expression.value, selectorText, expressionText: entry.threshold, ...abortOptions });
   }
   if (declaration !== null && FAULT_METRICS.includes(declaration) && (section.isLive || thresholds.some((each) => each.abortOnFail))) {
     const message = `${declaration.name} is known only at the end of the run`;
@@ -156,7 +160,7 @@ function splitNodeLabels(selector: MetricSelector, { groupMetrics }: ScenarioMet
 function checkSelector(
   selector: MetricSelector,
   path: readonly PropertyKey[],
-  facts: ScenarioMetrics,
+  scenarioMetrics: ScenarioMetrics,
   findings: ScenarioFinding[],
 ): MetricDeclaration | null {
   const reportError = (message: string, hint: string): void => {
@@ -164,35 +168,46 @@ function checkSelector(
   };
   const { metric, tags } = selector;
   const builtin = BUILTIN_METRICS.find(({ name }) => name === metric);
-  const declared = facts.groupMetrics.flatMap(({ metrics }) => metrics);
-  const named = metricsNamed(metric, declared);
-  const emitters = facts.groupMetrics.filter(({ metrics }) => metrics.some(({ name }) => named.some((each) => each.name === name)));
-  const declaration = builtin ?? named[0];
+  const declared = scenarioMetrics.groupMetrics.flatMap(({ metrics }) => metrics);
+  const matches = metricsNamed(metric, declared);
+  const emitters = scenarioMetrics.groupMetrics.filter(({ metrics }) =>
+    metrics.some(({ name }) => matches.some((each) => each.name === name)),
+  );
+  const declaration = builtin ?? matches[0];
   if (declaration === undefined) {
-    const ungrouped = checkUngrouped(selector, facts.faults, reportError);
+    const ungrouped = checkUngrouped(selector, scenarioMetrics.faults, reportError);
     if (ungrouped !== null) return ungrouped;
     const known = new Set([
       ...[...declared, ...BUILTIN_METRICS].map(({ name }) => name),
       ...declared.flatMap(({ name }) => callAliasOf(name) ?? []),
     ]);
-    const near =
+    const closest =
       nearest(metric, [...known]) ??
       nearest(
         metric,
         [...HOST_METRICS, ...FAULT_METRICS].map(({ name }) => name),
       );
-    if (!facts.isIncomplete || near !== null)
-      reportError(`nothing in this scenario emits ${metric}`, near === null ? suggestion(metric, [...known]) : `did you mean ${near}?`);
+    if (!scenarioMetrics.isIncomplete || closest !== null)
+      reportError(
+        `nothing in this scenario emits ${metric}`,
+        closest === null ? suggestion(metric, [...known]) : `did you mean ${closest}?`,
+      );
     return null;
   }
   const group = tags.group;
-  if (group !== undefined && !facts.groups.includes(group)) reportError(`there is no group ${group}`, suggestion(group, facts.groups));
-  else if (group !== undefined && builtin === undefined && !facts.isIncomplete && !emitters.some((emitter) => emitter.group === group)) {
-    const type = facts.groupMetrics.find((emitter) => emitter.group === group)?.type ?? 'unknown';
+  if (group !== undefined && !scenarioMetrics.groups.includes(group))
+    reportError(`there is no group ${group}`, suggestion(group, scenarioMetrics.groups));
+  else if (
+    group !== undefined &&
+    builtin === undefined &&
+    !scenarioMetrics.isIncomplete &&
+    !emitters.some((emitter) => emitter.group === group)
+  ) {
+    const type = scenarioMetrics.groupMetrics.find((emitter) => emitter.group === group)?.type ?? 'unknown';
     reportError(`group ${group} (${type}) does not emit ${metric}`, `emitted by ${emitters.map((emitter) => emitter.group).join(', ')}`);
   }
-  const tagging = builtin === undefined ? emitters : DERIVED_METRICS.has(metric) ? [] : facts.groupMetrics;
-  checkTags(selector, declaration, tagging, reportError);
+  const taggedGroups = builtin === undefined ? emitters : DERIVED_METRICS.has(metric) ? [] : scenarioMetrics.groupMetrics;
+  checkTags(selector, declaration, taggedGroups, reportError);
   return declaration;
 }
 
@@ -205,17 +220,17 @@ function checkUngrouped(
   faults: readonly string[],
   reportError: (message: string, hint: string) => void,
 ): MetricDeclaration | null {
-  const ofHosts = HOST_METRICS.find(({ name }) => name === metric);
-  if (ofHosts !== undefined) {
+  const hostMetric = HOST_METRICS.find(({ name }) => name === metric);
+  if (hostMetric !== undefined) {
     if (tags.group !== undefined) reportError(`${metric} has no tag group`, "select by a scout's labels: {role:media}, {host:NAME}");
-    return ofHosts;
+    return hostMetric;
   }
-  const ofFaults = FAULT_METRICS.find(({ name }) => name === metric);
-  if (ofFaults === undefined) return null;
+  const faultMetric = FAULT_METRICS.find(({ name }) => name === metric);
+  if (faultMetric === undefined) return null;
   const { fault, ...others } = tags;
   for (const tag of Object.keys(others)) reportError(`${metric} has no tag ${tag}`, suggestion(tag, ['fault']));
   if (fault !== undefined && !faults.includes(fault)) reportError(`there is no fault ${fault}`, suggestion(fault, faults));
-  return ofFaults;
+  return faultMetric;
 }
 
 /** Returns null if a group's type is unknown or does not list the tag's values. */

@@ -16,17 +16,17 @@ export function unresolvedProblems(
 ): Problem[] {
   if (unresolved.size === 0) return [];
   const source = parseYamlSource(text, file);
-  const named: { path: string[]; url: string }[] = Object.entries(scenario.targets).map(([name, url]) => ({
+  const references: { path: string[]; url: string }[] = Object.entries(scenario.targets).map(([name, url]) => ({
     path: ['targets', name],
     url,
   }));
   for (const call of ['provision', 'teardown'] as const) {
     const url = scenario.meetings?.[call]?.url;
-    if (url !== undefined) named.push({ path: ['meetings', call, 'url'], url });
+    if (url !== undefined) references.push({ path: ['meetings', call, 'url'], url });
   }
-  for (const group of scenario.groups) for (const url of group.targets) named.push({ path: ['groups', group.name, 'behavior'], url });
+  for (const group of scenario.groups) for (const url of group.targets) references.push({ path: ['groups', group.name, 'behavior'], url });
   const seen = new Set<string>();
-  return named.flatMap(({ path, url }): Problem[] => {
+  return references.flatMap(({ path, url }): Problem[] => {
     const hostPort = targetPatternOf(url);
     const host = hostPort === null ? '' : hostOf(hostPort);
     const reason = unresolved.get(host);

@@ -25,11 +25,11 @@ function asGauge(series: Series): Series {
   return { metric: gauge.name, tags, data: { kind: 'gauge', last: data.sum / data.count, min: data.min, max: data.max } };
 }
 
-export function addHostWindow(all: MetricFamilies, window: Window): void {
+export function addHostWindow(registry: MetricFamilies, window: Window): void {
   for (const name of FAMILY_NAMES) {
-    const series = all.families.get(name)?.series;
-    all.seriesCount -= series?.size ?? 0;
+    const series = registry.families.get(name)?.series;
+    registry.seriesCount -= series?.size ?? 0;
     series?.clear();
   }
-  addWindowToFamilies(all, { ...window, series: window.series.map(asGauge) });
+  addWindowToFamilies(registry, { ...window, series: window.series.map(asGauge) });
 }

@@ -64,9 +64,9 @@ export interface FamiliesInit {
   readonly seriesMax?: number;
 }
 
-const BUILTIN: ReadonlyMap<string, MetricDeclaration> = new Map(BUILTIN_METRICS.map((each) => [each.name, each]));
+const BUILTIN: ReadonlyMap<string, MetricDeclaration> = new Map(BUILTIN_METRICS.map((declaration) => [declaration.name, declaration]));
 
-const OWN = {
+const NODE_METRIC = {
   overflow: 'outputs_overflow',
   windows: 'node_windows',
   tainted: 'node_windows_tainted',
@@ -78,36 +78,48 @@ const OWN = {
 } as const;
 
 /** Metrics about the node itself. */
-const OWN_METRICS: readonly MetricDeclaration[] = [
-  { name: OWN.overflow, kind: 'counter', unit: 'count', help: 'samples that got no separate series because there are too many series' },
-  { name: OWN.windows, kind: 'counter', unit: 'count', help: 'windows (seconds) that this node closed' },
-  { name: OWN.tainted, kind: 'counter', unit: 'count', help: 'windows that are tainted because the load generator was overloaded' },
-  { name: OWN.cpu, kind: 'gauge', unit: 'count', help: 'CPU cores that the node and its workers used in the last window' },
-  { name: OWN.memory, kind: 'gauge', unit: 'bytes', help: 'memory of the node and its workers' },
-  { name: OWN.loopDelay, kind: 'gauge', unit: 'ms', help: 'longest event loop delay in the last window' },
-  { name: OWN.lateness, kind: 'gauge', unit: 'ms', help: "99th percentile of the load generator's start lateness in the last window" },
-  { name: OWN.socketDrops, kind: 'counter', unit: 'count', help: 'datagrams that the kernel dropped at sockets of this node' },
+const NODE_METRICS: readonly MetricDeclaration[] = [
+  {
+    name: NODE_METRIC.overflow,
+    kind: 'counter',
+    unit: 'count',
+    help: 'samples that got no separate series because there are too many series',
+  },
+  { name: NODE_METRIC.windows, kind: 'counter', unit: 'count', help: 'windows (seconds) that this node closed' },
+  { name: NODE_METRIC.tainted, kind: 'counter', unit: 'count', help: 'windows that are tainted because the load generator was overloaded' },
+  { name: NODE_METRIC.cpu, kind: 'gauge', unit: 'count', help: 'CPU cores that the node and its workers used in the last window' },
+  { name: NODE_METRIC.memory, kind: 'gauge', unit: 'bytes', help: 'memory of the node and its workers' },
+  { name: NODE_METRIC.loopDelay, kind: 'gauge', unit: 'ms', help: 'longest event loop delay in the last window' },
+  {
+    name: NODE_METRIC.lateness,
+    kind: 'gauge',
+    unit: 'ms',
+    help: "99th percentile of the load generator's start lateness in the last window",
+  },
+  { name: NODE_METRIC.socketDrops, kind: 'counter', unit: 'count', help: 'datagrams that the kernel dropped at sockets of this node' },
 ];
-const OWN_BY_NAME: ReadonlyMap<string, MetricDeclaration> = new Map(OWN_METRICS.map((each) => [each.name, each]));
+const NODE_METRICS_BY_NAME: ReadonlyMap<string, MetricDeclaration> = new Map(
+  NODE_METRICS.map((declaration) => [declaration.name, declaration]),
+);
 
 /** Every output exports this metric for its node, so no metric of a run may have this name. */
 export const NODE_INFO = 'quilt_node_info';
 
 export function createFamilies({ declarations, seriesMax = FAMILY_LIMITS.seriesMax }: FamiliesInit): MetricFamilies {
-  const all: MetricFamilies = { families: new Map(), declarations, seriesMax, seriesCount: 0 };
+  const registry: MetricFamilies = { families: new Map(), declarations, seriesMax, seriesCount: 0 };
   // These families are created first, so that a run's metrics cannot take their slots or names.
-  for (const { name, kind } of OWN_METRICS) familyOf(all, name, kind, '');
-  return all;
+  for (const { name, kind } of NODE_METRICS) familyOf(registry, name, kind, '');
+  return registry;
 }
 
-function familyOf(all: MetricFamilies, metric: string, kind: MetricKind, part: string): MetricFamily | null {
-  const declared = OWN_BY_NAME.get(metric) ?? BUILTIN.get(metric) ?? all.declarations().get(metric);
+function familyOf(registry: MetricFamilies, metric: string, kind: MetricKind, part: string): MetricFamily | null {
+  const declared = NODE_METRICS_BY_NAME.get(metric) ?? BUILTIN.get(metric) ?? registry.declarations().get(metric);
   const unit = declared?.kind === kind ? declared.unit : 'count';
   const exported = exportedNameOf(`${metric}${part}`, kind, unit);
   const origin = `${metric} ${kind}${part}`;
-  const found = all.families.get(exported.name);
+  const found = registry.families.get(exported.name);
   if (found !== undefined) return found.origin === origin ? found : null;
-  if (all.families.size >= FAMILY_LIMITS.familiesMax || exported.name === NODE_INFO) return null;
+  if (registry.families.size >= FAMILY_LIMITS.familiesMax || exported.name === NODE_INFO) return null;
   const bounds = kind === 'trend' ? bucketBoundariesOf(unit) : [];
   const created: MetricFamily = {
     ...exported,
@@ -118,62 +130,66 @@ function familyOf(all: MetricFamilies, metric: string, kind: MetricKind, part: s
     origin,
     series: new Map(),
   };
-  all.families.set(exported.name, created);
+  registry.families.set(exported.name, created);
   return created;
 }
 
 function seriesOf(
-  all: MetricFamilies,
+  registry: MetricFamilies,
   metric: string,
   kind: MetricKind,
   tags: Tags,
   part = '',
 ): { family: MetricFamily; cell: FamilySeries } | null {
-  const family = familyOf(all, metric, kind, part);
+  const family = familyOf(registry, metric, kind, part);
   if (family === null) {
-    countOverflow(all);
+    countOverflow(registry);
     return null;
   }
-  let kept = tags;
+  let effectiveTags = tags;
   let key = seriesKey('', tags);
-  if (!family.series.has(key) && all.seriesCount >= all.seriesMax && !OWN_BY_NAME.has(metric)) {
-    countOverflow(all);
-    kept = OVERFLOW_TAGS;
+  if (!family.series.has(key) && registry.seriesCount >= registry.seriesMax && !NODE_METRICS_BY_NAME.has(metric)) {
+    countOverflow(registry);
+    effectiveTags = OVERFLOW_TAGS;
     key = seriesKey('', OVERFLOW_TAGS);
   }
   const found = family.series.get(key);
   if (found !== undefined) return { family, cell: found };
   const counts = kind === 'trend' ? new Array<number>(family.bounds.length + 1).fill(0) : null;
-  const cell: FamilySeries = { labels: labelsOf(kept), value: 0, buckets: counts === null ? null : { counts, count: 0, sumUnits: 0 } };
+  const cell: FamilySeries = {
+    labels: labelsOf(effectiveTags),
+    value: 0,
+    buckets: counts === null ? null : { counts, count: 0, sumUnits: 0 },
+  };
   family.series.set(key, cell);
-  all.seriesCount += 1;
+  registry.seriesCount += 1;
   return { family, cell };
 }
 
-const countOverflow = (all: MetricFamilies): void => addCounter(all, OWN.overflow, {}, 1);
+const countOverflow = (registry: MetricFamilies): void => addCounter(registry, NODE_METRIC.overflow, {}, 1);
 
-function addCounter(all: MetricFamilies, metric: string, tags: Tags, value: number): void {
-  const found = seriesOf(all, metric, 'counter', tags);
+function addCounter(registry: MetricFamilies, metric: string, tags: Tags, value: number): void {
+  const found = seriesOf(registry, metric, 'counter', tags);
   if (found !== null) found.cell.value += value * found.family.scale;
 }
 
-function setGauge(all: MetricFamilies, metric: string, tags: Tags, value: number): void {
-  const found = seriesOf(all, metric, 'gauge', tags);
+function setGauge(registry: MetricFamilies, metric: string, tags: Tags, value: number): void {
+  const found = seriesOf(registry, metric, 'gauge', tags);
   if (found !== null) found.cell.value = value * found.family.scale;
 }
 
-function addSeries(all: MetricFamilies, { metric, tags, data }: Series): void {
-  if (OWN_BY_NAME.has(metric)) return countOverflow(all);
-  if (data.kind === 'counter') return addCounter(all, metric, tags, data.sum);
-  if (data.kind === 'gauge') return setGauge(all, metric, tags, data.last);
+function addSeries(registry: MetricFamilies, { metric, tags, data }: Series): void {
+  if (NODE_METRICS_BY_NAME.has(metric)) return countOverflow(registry);
+  if (data.kind === 'counter') return addCounter(registry, metric, tags, data.sum);
+  if (data.kind === 'gauge') return setGauge(registry, metric, tags, data.last);
   if (data.kind === 'rate') {
-    const total = seriesOf(all, metric, 'rate', tags);
-    const passed = seriesOf(all, metric, 'rate', tags, '_pass');
+    const total = seriesOf(registry, metric, 'rate', tags);
+    const passed = seriesOf(registry, metric, 'rate', tags, '_pass');
     if (total !== null) total.cell.value += data.total;
     if (passed !== null) passed.cell.value += data.pass;
     return;
   }
-  const found = seriesOf(all, metric, 'trend', tags);
+  const found = seriesOf(registry, metric, 'trend', tags);
   const buckets = found?.cell.buckets;
   if (found == null || buckets == null) return;
   addToBuckets(data.histogram, found.family.boundsUnits, buckets.counts);
@@ -182,34 +198,34 @@ function addSeries(all: MetricFamilies, { metric, tags, data }: Series): void {
 }
 
 /** A group that this window does not mention has no active endpoints. */
-function addLoad(all: MetricFamilies, window: Window): void {
+function addLoad(registry: MetricFamilies, window: Window): void {
   for (const metric of [METRIC.active, METRIC.planned]) {
-    const family = familyOf(all, metric, 'gauge', '');
+    const family = familyOf(registry, metric, 'gauge', '');
     for (const cell of family?.series.values() ?? []) cell.value = 0;
   }
   for (const { group, active, owned, started, finished, failed } of window.load) {
-    setGauge(all, METRIC.active, { group }, active);
-    setGauge(all, METRIC.planned, { group }, owned);
-    addCounter(all, METRIC.started, { group }, started);
-    addCounter(all, METRIC.finished, { group }, finished);
-    addCounter(all, METRIC.failed, { group }, failed);
+    setGauge(registry, METRIC.active, { group }, active);
+    setGauge(registry, METRIC.planned, { group }, owned);
+    addCounter(registry, METRIC.started, { group }, started);
+    addCounter(registry, METRIC.finished, { group }, finished);
+    addCounter(registry, METRIC.failed, { group }, failed);
   }
 }
 
 /** Adds one closed window of this node. Duplicates are not detected, so each window must be added only once. */
-export function addWindowToFamilies(all: MetricFamilies, window: Window): void {
+export function addWindowToFamilies(registry: MetricFamilies, window: Window): void {
   const { health } = window;
-  addCounter(all, OWN.windows, {}, 1);
-  addCounter(all, OWN.tainted, {}, health.tainted.length > 0 ? 1 : 0);
-  setGauge(all, OWN.cpu, {}, health.cpuCores);
-  setGauge(all, OWN.memory, {}, health.memoryMb * BYTES_PER_MB);
-  setGauge(all, OWN.loopDelay, {}, health.loopDelayMsMax);
-  setGauge(all, OWN.lateness, {}, health.latenessMsP99);
-  addCounter(all, OWN.socketDrops, {}, health.socketDrops);
-  addLoad(all, window);
-  for (const { group, side, cause, count } of window.errors) addCounter(all, METRIC.errors, { group, side, cause }, count);
+  addCounter(registry, NODE_METRIC.windows, {}, 1);
+  addCounter(registry, NODE_METRIC.tainted, {}, health.tainted.length > 0 ? 1 : 0);
+  setGauge(registry, NODE_METRIC.cpu, {}, health.cpuCores);
+  setGauge(registry, NODE_METRIC.memory, {}, health.memoryMb * BYTES_PER_MB);
+  setGauge(registry, NODE_METRIC.loopDelay, {}, health.loopDelayMsMax);
+  setGauge(registry, NODE_METRIC.lateness, {}, health.latenessMsP99);
+  addCounter(registry, NODE_METRIC.socketDrops, {}, health.socketDrops);
+  addLoad(registry, window);
+  for (const { group, side, cause, count } of window.errors) addCounter(registry, METRIC.errors, { group, side, cause }, count);
   for (const series of window.series)
-    if (!isLoadLevel(series) && !isPairSeries(series) && !isSessionRow(series) && !isMachineRow(series)) addSeries(all, series);
+    if (!isLoadLevel(series) && !isPairSeries(series) && !isSessionRow(series) && !isMachineRow(series)) addSeries(registry, series);
 }
 
 /** Returns the sum of a histogram in the exported unit. */

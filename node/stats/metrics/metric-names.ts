@@ -13,28 +13,28 @@ export interface ExportedName {
   readonly scale: number;
 }
 
-const UNITS: Readonly<Record<MetricUnit, { readonly word: string; readonly scale: number }>> = {
-  ms: { word: 'seconds', scale: 0.001 },
-  bytes: { word: 'bytes', scale: 1 },
-  bps: { word: 'bits_per_second', scale: 1 },
-  percent: { word: 'percent', scale: 1 },
-  mos: { word: 'mos', scale: 1 },
-  usd: { word: 'usd', scale: 1 },
-  count: { word: '', scale: 1 },
+const UNITS: Readonly<Record<MetricUnit, { readonly suffix: string; readonly scale: number }>> = {
+  ms: { suffix: 'seconds', scale: 0.001 },
+  bytes: { suffix: 'bytes', scale: 1 },
+  bps: { suffix: 'bits_per_second', scale: 1 },
+  percent: { suffix: 'percent', scale: 1 },
+  mos: { suffix: 'mos', scale: 1 },
+  usd: { suffix: 'usd', scale: 1 },
+  count: { suffix: '', scale: 1 },
 };
 
-const clean = (text: string): string => text.replaceAll(/[^a-zA-Z0-9_]/g, '_');
+const sanitizeName = (text: string): string => text.replaceAll(/[^a-zA-Z0-9_]/g, '_');
 
 /**
  * `http_req_duration` in ms becomes `quilt_http_req_duration_seconds`. A name that already contains its unit, such as
  * `cost_usd`, gets no suffix. A rate is exported as two counters without a unit.
  */
 export function exportedNameOf(metric: string, kind: MetricKind, unit: MetricUnit): ExportedName {
-  const { word, scale } = UNITS[kind === 'rate' ? 'count' : unit];
-  const base = `quilt_${clean(unit === 'ms' ? metric.replace(/_ms$/, '') : metric)}`.replace(/_total$/, '');
-  const hasUnit = word === '' || `${base}_`.includes(`_${word}_`);
-  const name = hasUnit ? base : `${base}_${word}`;
-  return { name, unit: word !== '' && name.endsWith(`_${word}`) ? word : '', scale };
+  const { suffix, scale } = UNITS[kind === 'rate' ? 'count' : unit];
+  const base = `quilt_${sanitizeName(unit === 'ms' ? metric.replace(/_ms$/, '') : metric)}`.replace(/_total$/, '');
+  const hasUnit = suffix === '' || `${base}_`.includes(`_${suffix}_`);
+  const name = hasUnit ? base : `${base}_${suffix}`;
+  return { name, unit: suffix !== '' && name.endsWith(`_${suffix}`) ? suffix : '', scale };
 }
 
 /**
@@ -63,7 +63,7 @@ const RESERVED: ReadonlySet<string> = new Set(['le', 'quantile', 'node', 'vendor
 export function labelsOf(tags: Tags): MetricLabel[] {
   const labels = new Map<string, string>();
   for (const tag of Object.keys(tags).sort()) {
-    let name = clean(tag);
+    let name = sanitizeName(tag);
     if (RESERVED.has(name) || !/^[a-zA-Z]/.test(name)) name = `tag_${name}`;
     while (labels.has(name)) name += '_';
     labels.set(name, (tags[tag] ?? '').slice(0, LABEL_LENGTH_MAX));

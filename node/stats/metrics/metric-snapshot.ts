@@ -5,7 +5,7 @@
 import { histogramSumOf, type MetricFamily } from './metric-families.ts';
 import type { MetricLabel } from './metric-names.ts';
 
-export interface MetricSource {
+export interface MetricOrigin {
   /** The node's PeerId, which is unique. */
   readonly id: string;
   /** The display name, which two nodes can share. */
@@ -17,7 +17,7 @@ export interface MetricSource {
 
 export interface MetricSnapshot {
   readonly families: readonly MetricFamily[];
-  readonly source: MetricSource;
+  readonly source: MetricOrigin;
   /** Empty until the node has joined a run. */
   readonly run: string;
   readonly version: string;
@@ -56,11 +56,11 @@ export function* samplesOf(family: MetricFamily): Generator<MetricSample, void, 
       yield { name: family.type === 'counter' ? `${family.name}_total` : family.name, labels, value };
       continue;
     }
-    let below = 0;
+    let cumulative = 0;
     for (const [index, count] of buckets.counts.entries()) {
-      below += count;
+      cumulative += count;
       const le = numberText(family.bounds[index] ?? Number.POSITIVE_INFINITY);
-      yield { name: `${family.name}_bucket`, labels: [...labels, ['le', le]], value: below };
+      yield { name: `${family.name}_bucket`, labels: [...labels, ['le', le]], value: cumulative };
     }
     yield { name: `${family.name}_sum`, labels, value: histogramSumOf(family, buckets) };
     yield { name: `${family.name}_count`, labels, value: buckets.count };

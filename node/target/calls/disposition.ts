@@ -6,11 +6,11 @@ import type { TargetService } from '../service.ts';
 
 /** `draw` is in [0, 1). Injected faults are counted. */
 export function callDisposition(
-  { settings, isStoreGone }: TargetService,
+  { settings, isStoreDown }: TargetService,
   { injected }: CallStats,
   draw: number,
 ): 'serve' | 'silent' | 'reject' {
-  if (draw >= settings.sipSilentRate + settings.sipRejectRate) return isStoreGone ? 'reject' : 'serve';
+  if (draw >= settings.sipSilentRate + settings.sipRejectRate) return isStoreDown ? 'reject' : 'serve';
   const disposition = draw < settings.sipSilentRate ? 'silent' : 'reject';
   injected[disposition] += 1;
   return disposition;

@@ -3,16 +3,16 @@
 
 import { drawAt, RANDOM_STREAMS } from '../random.ts';
 import type { TargetService } from '../service.ts';
-import type { MediaStream } from './media-stream.ts';
+import type { TargetMediaStream } from './media-stream.ts';
 
 export interface ImpairedRtpSender {
   /** Sends an RTP packet to the stream's remote address, subject to the impairments. The caller may reuse `bytes` after the call. */
-  send(stream: MediaStream, bytes: Uint8Array): void;
+  send(stream: TargetMediaStream, bytes: Uint8Array): void;
   close(): void;
 }
 
-interface Delayed {
-  stream: MediaStream;
+interface DelayedPacket {
+  stream: TargetMediaStream;
   bytes: Uint8Array;
   dueMs: number;
 }
@@ -22,19 +22,19 @@ const DELAYED_MAX = 200_000;
 
 export function createImpairedRtpSender(service: TargetService): ImpairedRtpSender {
   const { clock, options } = service;
-  const delayed: Delayed[] = [];
+  const delayed: DelayedPacket[] = [];
   let head = 0;
   let cancelTimer = (): void => {};
   let isTimerSet = false;
-  let packets = 0;
+  let packetCount = 0;
 
-  function transmit({ pair, remote, owner }: MediaStream, bytes: Uint8Array): void {
+  function transmit({ pair, remote, owner }: TargetMediaStream, bytes: Uint8Array): void {
     if (pair === null || remote === null) return;
     owner.stats.rtp.out += 1;
     pair.rtp.send(bytes, remote.rtp);
   }
 
-  function release(): void {
+  function flushDue(): void {
     isTimerSet = false;
     const nowMs = clock.nowMs();
     // Sending up to a millisecond early is more accurate than waiting for the next timer.
@@ -50,10 +50,10 @@ export function createImpairedRtpSender(service: TargetService): ImpairedRtpSend
   function setTimer(nowMs: number): void {
     if (isTimerSet) return;
     isTimerSet = true;
-    cancelTimer = clock.after(Math.max(1, delayed[head]!.dueMs - nowMs), release);
+    cancelTimer = clock.after(Math.max(1, delayed[head]!.dueMs - nowMs), flushDue);
   }
 
-  function pass(stream: MediaStream, bytes: Uint8Array, delayMs: number): void {
+  function enqueue(stream: TargetMediaStream, bytes: Uint8Array, delayMs: number): void {
     if (delayMs === 0 && delayed.length === 0) return transmit(stream, bytes);
     if (delayed.length - head >= DELAYED_MAX) {
       stream.owner.stats.injected.rtpLoss += 1;
@@ -67,7 +67,7 @@ export function createImpairedRtpSender(service: TargetService): ImpairedRtpSend
   return {
     send(stream, bytes) {
       const { rtpLossRate, rtpDuplicateRate, rtpReorderRate, rtpDelayMs } = service.settings;
-      const draw = drawAt(options.seed, RANDOM_STREAMS.rtpFate, packets++);
+      const draw = drawAt(options.seed, RANDOM_STREAMS.rtpFate, packetCount++);
       const { injected } = stream.owner.stats;
       const { held } = stream;
       stream.held = null;
@@ -75,15 +75,15 @@ export function createImpairedRtpSender(service: TargetService): ImpairedRtpSend
         injected.rtpLoss += 1;
       } else if (draw < rtpLossRate + rtpDuplicateRate) {
         injected.rtpDuplicate += 1;
-        pass(stream, bytes, rtpDelayMs);
-        pass(stream, bytes, rtpDelayMs);
+        enqueue(stream, bytes, rtpDelayMs);
+        enqueue(stream, bytes, rtpDelayMs);
       } else if (held === null && draw < rtpLossRate + rtpDuplicateRate + rtpReorderRate) {
         injected.rtpReorder += 1;
         stream.held = Uint8Array.from(bytes);
       } else {
-        pass(stream, bytes, rtpDelayMs);
+        enqueue(stream, bytes, rtpDelayMs);
       }
-      if (held !== null) pass(stream, held, rtpDelayMs);
+      if (held !== null) enqueue(stream, held, rtpDelayMs);
     },
     close() {
       cancelTimer();

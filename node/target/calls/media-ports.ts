@@ -28,7 +28,7 @@ export interface RemotePair {
   readonly rtcp: NetAddress | null;
 }
 
-export interface MediaPorts<Stream> {
+export interface TargetMediaPorts<Stream> {
   /** Allocates a pair for a stream. Returns null if every pair already has a stream from the same address. */
   allocate(stream: Stream, remote: RemotePair | null): Promise<PortPair<Stream> | null>;
   /** Changes the remote address. Returns false if the pair already has a stream from that address. */
@@ -38,7 +38,7 @@ export interface MediaPorts<Stream> {
 }
 
 /** The neighbor of a free port is almost always free. */
-const ATTEMPTS = 20;
+const BIND_ATTEMPTS = 20;
 const BUFFER_BYTES = 262_144;
 
 async function openPair<Stream>({ network, host, onPacket }: MediaPortsInit<Stream>): Promise<PortPair<Stream>> {
@@ -66,7 +66,7 @@ async function openPair<Stream>({ network, host, onPacket }: MediaPortsInit<Stre
       return pair;
     } catch (error) {
       first.close();
-      if ((error as NodeJS.ErrnoException).code !== 'EADDRINUSE' || attempt === ATTEMPTS) throw error;
+      if ((error as NodeJS.ErrnoException).code !== 'EADDRINUSE' || attempt === BIND_ATTEMPTS) throw error;
     }
   }
 }
@@ -91,17 +91,17 @@ function closePair<Stream>(pair: PortPair<Stream>): void {
   pair.rtcp.close();
 }
 
-export function createMediaPorts<Stream>(init: MediaPortsInit<Stream>): MediaPorts<Stream> {
+export function createMediaPorts<Stream>(init: MediaPortsInit<Stream>): TargetMediaPorts<Stream> {
   /** The stream count of each open pair, least recently allocated first, so that sharing spreads the load. */
-  const users = new Map<PortPair<Stream>, number>();
+  const streamCounts = new Map<PortPair<Stream>, number>();
   const idle = new Set<PortPair<Stream>>();
   const opening = new Set<Promise<PortPair<Stream>>>();
   let isClosed = false;
 
   function claim(pair: PortPair<Stream>, stream: Stream, remote: RemotePair | null): PortPair<Stream> {
-    const streams = users.get(pair) ?? 0;
-    users.delete(pair);
-    users.set(pair, streams + 1);
+    const streams = streamCounts.get(pair) ?? 0;
+    streamCounts.delete(pair);
+    streamCounts.set(pair, streams + 1);
     idle.delete(pair);
     bind(pair, stream, remote);
     return pair;
@@ -122,16 +122,16 @@ export function createMediaPorts<Stream>(init: MediaPortsInit<Stream>): MediaPor
         if (isClosed) return null;
         const [longestIdle] = idle;
         if (longestIdle !== undefined) return claim(longestIdle, stream, remote);
-        if (users.size + opening.size < init.portsMax) return openAnother(stream, remote);
+        if (streamCounts.size + opening.size < init.portsMax) return openAnother(stream, remote);
         // A stream with an unknown address is safe only on a pair without senders. H.323 calls hold pairs that they
         // never use.
-        const unused = remote === null ? users.keys().find((pair) => pair.rtpStreams.size === 0) : undefined;
-        const shared = unused ?? users.keys().find((pair) => isFree(pair, remote));
+        const unused = remote === null ? streamCounts.keys().find((pair) => pair.rtpStreams.size === 0) : undefined;
+        const shared = unused ?? streamCounts.keys().find((pair) => isFree(pair, remote));
         if (shared !== undefined) return claim(shared, stream, remote);
-        const [soon] = opening;
-        if (soon === undefined) return null;
+        const [pendingPair] = opening;
+        if (pendingPair === undefined) return null;
         // The caller that opened the pair receives the error. Here it only means that the pair cannot be shared.
-        await soon.catch(() => undefined);
+        await pendingPair.catch(() => undefined);
       }
     },
     move(pair, stream, from, to) {
@@ -142,15 +142,15 @@ export function createMediaPorts<Stream>(init: MediaPortsInit<Stream>): MediaPor
     },
     release(pair, remote) {
       unbind(pair, remote);
-      const streams = (users.get(pair) ?? 1) - 1;
+      const streams = (streamCounts.get(pair) ?? 1) - 1;
       if (isClosed) return;
-      users.set(pair, streams);
+      streamCounts.set(pair, streams);
       if (streams === 0) idle.add(pair);
     },
     close() {
       isClosed = true;
-      for (const pair of users.keys()) closePair(pair);
-      users.clear();
+      for (const pair of streamCounts.keys()) closePair(pair);
+      streamCounts.clear();
       idle.clear();
     },
   };

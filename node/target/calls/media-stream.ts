@@ -32,10 +32,10 @@ export interface StreamOwner {
   readonly onDigit: (digit: string) => void;
 }
 
-export interface MediaStream {
+export interface TargetMediaStream {
   readonly owner: StreamOwner;
   plan: StreamPlan;
-  pair: PortPair<MediaStream> | null;
+  pair: PortPair<TargetMediaStream> | null;
   remote: RemotePair | null;
   /** Whether the stream has joined its meeting. Until then, during PIN entry, its packets are only received. */
   isJoined: boolean;
@@ -50,9 +50,9 @@ export interface MediaStream {
   tone: { readonly sinceMs: number; next: number; sent: number } | null;
 }
 
-export const formatsOutOf = ({ plan }: MediaStream): ReadonlyMap<number, StreamFormat> => plan.formatsOut ?? plan.formats;
+export const formatsOutOf = ({ plan }: TargetMediaStream): ReadonlyMap<number, StreamFormat> => plan.formatsOut ?? plan.formats;
 
-export function createStream(seed: number, index: number, plan: StreamPlan, owner: StreamOwner): MediaStream {
+export function createStream(seed: number, index: number, plan: StreamPlan, owner: StreamOwner): TargetMediaStream {
   return {
     owner,
     plan,

@@ -6,20 +6,20 @@ import type { NetAddress, UdpNetwork } from '../../protocols/media/udp/udp.ts';
 import { incrementCount } from '../counters.ts';
 import type { TargetService } from '../service.ts';
 import { createImpairedRtpSender } from './impairment.ts';
-import { createMediaPorts, type MediaPorts, type PortPair, type RemotePair } from './media-ports.ts';
-import { createStream, type MediaStream, type StreamOwner, type StreamPlan } from './media-stream.ts';
-import { createMeetingMedia, isSpeaking, leaveMeeting, type MeetingMedia, payloadTypeFor } from './meeting-media.ts';
+import { createMediaPorts, type PortPair, type RemotePair, type TargetMediaPorts } from './media-ports.ts';
+import { createStream, type StreamOwner, type StreamPlan, type TargetMediaStream } from './media-stream.ts';
+import { createMeetingMedia, leaveMeeting, type MeetingMedia, payloadTypeFor, tryAcquireSpeakerSlot } from './meeting-media.ts';
 import { recordPacket } from './reception.ts';
 import { respondToRtcp } from './rtcp-response.ts';
 import { createTonePlayer } from './tone-player.ts';
 
 export interface MediaHub {
   /** Opens a stream, or returns null if no port is available. Rejects with the system error if a socket cannot be opened. */
-  open(plan: StreamPlan, owner: StreamOwner): Promise<MediaStream | null>;
+  open(plan: StreamPlan, owner: StreamOwner): Promise<TargetMediaStream | null>;
   /** Applies a renegotiation. Returns false if another stream on the same port has the new address. */
-  change(stream: MediaStream, plan: StreamPlan): boolean;
-  join(stream: MediaStream): void;
-  close(stream: MediaStream): void;
+  change(stream: TargetMediaStream, plan: StreamPlan): boolean;
+  join(stream: TargetMediaStream): void;
+  close(stream: TargetMediaStream): void;
   /** Also closes the ports. */
   stop(): void;
 }
@@ -43,7 +43,7 @@ const uint32At = (bytes: Uint8Array, at: number): number =>
 const isRtcp = (bytes: Uint8Array): boolean => (bytes[1] ?? 0) >= 192 && (bytes[1] ?? 0) <= 223;
 
 /** Returns one digit per event, however many packets carry it (RFC 4733, 2.3). */
-function readDigit(stream: MediaStream, bytes: Uint8Array, headerBytes: number): string | undefined {
+function readDigit(stream: TargetMediaStream, bytes: Uint8Array, headerBytes: number): string | undefined {
   const timestamp = uint32At(bytes, 4);
   if (bytes.length < headerBytes + 4 || stream.eventTimestamp === timestamp) return undefined;
   stream.eventTimestamp = timestamp;
@@ -57,9 +57,9 @@ class Hub implements MediaHub {
   readonly #network: UdpNetwork;
   readonly #sender: ReturnType<typeof createImpairedRtpSender>;
   readonly #tones: ReturnType<typeof createTonePlayer>;
-  readonly #ports: MediaPorts<MediaStream>;
+  readonly #ports: TargetMediaPorts<TargetMediaStream>;
   readonly #meetings = new Map<string, MeetingMedia>();
-  #streams = 0;
+  #streamCount = 0;
 
   constructor(service: TargetService, network: UdpNetwork, host: string) {
     this.#service = service;
@@ -70,14 +70,14 @@ class Hub implements MediaHub {
     this.#ports = createMediaPorts({ network, host, portsMax: sipPortsMax, onPacket: (...packet) => this.#receive(...packet) });
   }
 
-  async open(plan: StreamPlan, owner: StreamOwner): Promise<MediaStream | null> {
-    const stream = createStream(this.#service.options.seed, this.#streams++, plan, owner);
+  async open(plan: StreamPlan, owner: StreamOwner): Promise<TargetMediaStream | null> {
+    const stream = createStream(this.#service.options.seed, this.#streamCount++, plan, owner);
     stream.remote = this.#remoteOf(plan);
     stream.pair = await this.#ports.allocate(stream, stream.remote);
     return stream.pair === null ? null : stream;
   }
 
-  change(stream: MediaStream, plan: StreamPlan): boolean {
+  change(stream: TargetMediaStream, plan: StreamPlan): boolean {
     const to = this.#remoteOf(plan);
     if (stream.pair === null || to === null || !this.#ports.move(stream.pair, stream, stream.remote, to)) return false;
     stream.plan = plan;
@@ -85,7 +85,7 @@ class Hub implements MediaHub {
     return true;
   }
 
-  join(stream: MediaStream): void {
+  join(stream: TargetMediaStream): void {
     stream.isJoined = true;
     const meeting = this.#meetings.get(stream.owner.meetingId) ?? createMeetingMedia();
     this.#meetings.set(stream.owner.meetingId, meeting);
@@ -93,7 +93,7 @@ class Hub implements MediaHub {
     this.#tones.add(stream);
   }
 
-  close(stream: MediaStream): void {
+  close(stream: TargetMediaStream): void {
     this.#tones.remove(stream);
     const meeting = this.#meetings.get(stream.owner.meetingId);
     if (meeting !== undefined) {
@@ -110,7 +110,7 @@ class Hub implements MediaHub {
     this.#ports.close();
   }
 
-  #receive(pair: PortPair<MediaStream>, isRtcpPort: boolean, bytes: Uint8Array, from: NetAddress): void {
+  #receive(pair: PortPair<TargetMediaStream>, isRtcpPort: boolean, bytes: Uint8Array, from: NetAddress): void {
     const stream = (isRtcpPort ? pair.rtcpStreams : pair.rtpStreams).get(from.index);
     // Ports are shared by SIP and H.323, so all unknown sources are counted under SIP.
     if (stream === undefined) incrementCount(this.#service.counters.sip.rtp.rejected, 'stranger');
@@ -118,7 +118,7 @@ class Hub implements MediaHub {
     else this.#receiveRtp(stream, bytes);
   }
 
-  #receiveRtp(stream: MediaStream, bytes: Uint8Array): void {
+  #receiveRtp(stream: TargetMediaStream, bytes: Uint8Array): void {
     const headerBytes = headerBytesOf(bytes);
     if (headerBytes === 0) return this.#reject(stream, 'truncated');
     if (bytes[0]! >> 6 !== 2) return this.#reject(stream, 'version');
@@ -140,28 +140,28 @@ class Hub implements MediaHub {
     const { sipMedia } = this.#service.settings;
     const isForOthers = stream.plan.kind === 'content' ? sipMedia !== 'none' : sipMedia === 'forward';
     if (isForOthers) this.#forward(stream, bytes, nowMs);
-    else if (sipMedia === 'echo') this.#pass(stream, stream, bytes);
+    else if (sipMedia === 'echo') this.#relay(stream, stream, bytes);
   }
 
-  #forward(stream: MediaStream, bytes: Uint8Array, nowMs: number): void {
+  #forward(stream: TargetMediaStream, bytes: Uint8Array, nowMs: number): void {
     const meeting = this.#meetings.get(stream.owner.meetingId);
-    if (meeting === undefined || !isSpeaking(meeting, stream, nowMs)) return;
+    if (meeting === undefined || !tryAcquireSpeakerSlot(meeting, stream, nowMs)) return;
     for (const receiver of meeting.streams) {
-      if (receiver !== stream && receiver.plan.kind === stream.plan.kind) this.#pass(stream, receiver, bytes);
+      if (receiver !== stream && receiver.plan.kind === stream.plan.kind) this.#relay(stream, receiver, bytes);
     }
   }
 
-  #pass(sender: MediaStream, receiver: MediaStream, bytes: Uint8Array): void {
+  #relay(sender: TargetMediaStream, receiver: TargetMediaStream, bytes: Uint8Array): void {
     if (!receiver.plan.sends) return;
-    const second = bytes[1]!;
-    const payloadType = payloadTypeFor(receiver, sender, second & 0x7f);
+    const markerAndType = bytes[1]!;
+    const payloadType = payloadTypeFor(receiver, sender, markerAndType & 0x7f);
     if (payloadType === undefined) return;
-    bytes[1] = (second & 0x80) | payloadType;
+    bytes[1] = (markerAndType & 0x80) | payloadType;
     this.#sender.send(receiver, bytes);
-    bytes[1] = second;
+    bytes[1] = markerAndType;
   }
 
-  #receiveRtcp(stream: MediaStream, isRtcpPort: boolean, bytes: Uint8Array): void {
+  #receiveRtcp(stream: TargetMediaStream, isRtcpPort: boolean, bytes: Uint8Array): void {
     const { pair, remote } = stream;
     if (pair === null || remote === null || isRtcpPort !== (remote.rtcp !== null)) return this.#reject(stream, 'rtcp-port');
     const answer = respondToRtcp(stream, bytes, this.#service.clock.nowMs());
@@ -178,7 +178,7 @@ class Hub implements MediaHub {
     return { rtp: this.#network.address(to, port), rtcp: rtcpPort === null ? null : this.#network.address(to, rtcpPort) };
   }
 
-  #reject(stream: MediaStream, kind: string): void {
+  #reject(stream: TargetMediaStream, kind: string): void {
     incrementCount(stream.owner.stats.rtp.rejected, kind);
   }
 }

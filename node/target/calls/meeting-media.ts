@@ -2,31 +2,31 @@
 // other participants, with only the payload type rewritten (an RTP translator, RFC 3550, section 7). A speaker keeps
 // its slot until it falls silent, so the cost of a meeting is linear in its size.
 
-import { formatsOutOf, type MediaStream, type StreamPlan } from './media-stream.ts';
+import { formatsOutOf, type StreamPlan, type TargetMediaStream } from './media-stream.ts';
 
 const SPEAKERS_MAX = 3;
 const SILENCE_MS = 400;
 
 interface Speaker {
-  stream: MediaStream;
+  stream: TargetMediaStream;
   lastAtMs: number;
 }
 
 export interface MeetingMedia {
-  readonly streams: Set<MediaStream>;
+  readonly streams: Set<TargetMediaStream>;
   readonly speakers: Record<StreamPlan['kind'], Speaker[]>;
 }
 
 export const createMeetingMedia = (): MeetingMedia => ({ streams: new Set(), speakers: { audio: [], video: [], content: [] } });
 
-export function leaveMeeting(meeting: MeetingMedia, stream: MediaStream): void {
+export function leaveMeeting(meeting: MeetingMedia, stream: TargetMediaStream): void {
   meeting.streams.delete(stream);
   const { kind } = stream.plan;
   meeting.speakers[kind] = meeting.speakers[kind].filter((speaker) => speaker.stream !== stream);
 }
 
 /** Returns whether the stream holds or acquires a speaker slot. */
-export function isSpeaking(meeting: MeetingMedia, stream: MediaStream, nowMs: number): boolean {
+export function tryAcquireSpeakerSlot(meeting: MeetingMedia, stream: TargetMediaStream, nowMs: number): boolean {
   const speakers = meeting.speakers[stream.plan.kind];
   for (const speaker of speakers) {
     if (speaker.stream !== stream) continue;
@@ -45,11 +45,11 @@ export function isSpeaking(meeting: MeetingMedia, stream: MediaStream, nowMs: nu
 }
 
 /** Returns the receiver's payload type for the sender's format, or undefined if the receiver did not negotiate it. */
-export function payloadTypeFor(receiver: MediaStream, sender: MediaStream, payloadType: number): number | undefined {
+export function payloadTypeFor(receiver: TargetMediaStream, sender: TargetMediaStream, payloadType: number): number | undefined {
   const format = sender.plan.formats.get(payloadType);
   if (format === undefined) return undefined;
-  const own = formatsOutOf(receiver).get(payloadType);
-  if (own?.name === format.name && own.clockRateHz === format.clockRateHz) return payloadType;
+  const receiverFormat = formatsOutOf(receiver).get(payloadType);
+  if (receiverFormat?.name === format.name && receiverFormat.clockRateHz === format.clockRateHz) return payloadType;
   for (const [candidate, { name, clockRateHz }] of formatsOutOf(receiver)) {
     if (name === format.name && clockRateHz === format.clockRateHz) return candidate;
   }

@@ -3,7 +3,7 @@
 // cannot share a bug.
 
 /** A report block, with values in wire units (RFC 3550, 6.4.1). */
-export interface ReportBlock {
+export interface TargetReportBlock {
   readonly ssrc: number;
   readonly fractionLost: number;
   readonly cumulativeLost: number;
@@ -30,7 +30,7 @@ export interface Reception {
 }
 
 /** A larger jump means that the source has restarted (RFC 3550, A.1). */
-const JUMP_MAX = 3000;
+const MAX_DROPOUT = 3000;
 
 function start(reception: Reception, ssrc: number, sequence: number): void {
   Object.assign(reception, { ssrc, base: sequence, highest: sequence, received: 0, expectedBefore: 0, receivedBefore: 0 });
@@ -45,9 +45,9 @@ export function createReception(): Reception {
 
 /** Records a packet. `arrivalTicks` is its arrival time in RTP timestamp units. */
 export function recordPacket(reception: Reception, ssrc: number, sequence: number, timestamp: number, arrivalTicks: number): void {
-  const ahead = ((sequence - reception.highest) << 16) >> 16;
-  if (ssrc !== reception.ssrc || Math.abs(ahead) > JUMP_MAX) start(reception, ssrc, sequence);
-  else if (ahead > 0) reception.highest += ahead;
+  const delta = ((sequence - reception.highest) << 16) >> 16;
+  if (ssrc !== reception.ssrc || Math.abs(delta) > MAX_DROPOUT) start(reception, ssrc, sequence);
+  else if (delta > 0) reception.highest += delta;
   reception.received += 1;
   // Both clocks are 32 bits wide, so the difference wraps too.
   const transit = (arrivalTicks - timestamp) | 0;
@@ -56,7 +56,7 @@ export function recordPacket(reception: Reception, ssrc: number, sequence: numbe
 }
 
 /** Returns a report block, or null before the first packet. The loss fraction covers the time since the last call. */
-export function takeReport(reception: Reception, nowMs: number): ReportBlock | null {
+export function takeReport(reception: Reception, nowMs: number): TargetReportBlock | null {
   if (reception.ssrc < 0) return null;
   const expected = reception.highest - reception.base + 1;
   const lost = expected - reception.expectedBefore - (reception.received - reception.receivedBefore);

@@ -2,14 +2,14 @@
 // the caller can measure the round-trip time (6.4.1, LSR and DLSR). It is a sender report while the tone plays.
 // Responding one for one needs no randomized timer (6.2) and cannot cause a flood.
 
-import type { MediaStream } from './media-stream.ts';
-import { type ReportBlock, takeReport } from './reception.ts';
+import type { TargetMediaStream } from './media-stream.ts';
+import { type TargetReportBlock, takeReport } from './reception.ts';
 
 const SENDER_REPORT = 200;
 const RECEIVER_REPORT = 201;
 const SOURCE_DESCRIPTION = 202;
 const BYE = 203;
-const NOTHING = new Uint8Array(0);
+const NO_RESPONSE = new Uint8Array(0);
 const TONE_BYTES = 160;
 
 interface Compound {
@@ -39,7 +39,7 @@ export function readCompound(bytes: Uint8Array): Compound | null {
   return at === bytes.length && at > 0 ? { reportTime, hasBye } : null;
 }
 
-function writeBlock(view: DataView, at: number, block: ReportBlock): void {
+function writeBlock(view: DataView, at: number, block: TargetReportBlock): void {
   view.setUint32(at, block.ssrc);
   view.setUint32(at + 4, ((block.fractionLost << 24) | (block.cumulativeLost & 0xff_ffff)) >>> 0);
   view.setUint32(at + 8, block.highestSequence);
@@ -49,13 +49,13 @@ function writeBlock(view: DataView, at: number, block: ReportBlock): void {
 }
 
 /** Writes a report and the CNAME that every compound packet must have (6.1). */
-function writeCompound(stream: MediaStream, block: ReportBlock | null, nowMs: number): Uint8Array {
+function writeCompound(stream: TargetMediaStream, block: TargetReportBlock | null, nowMs: number): Uint8Array {
   const { ssrc, tone } = stream;
   const isSender = tone !== null && tone.sent > 0;
   const cname = Buffer.from(`bridge-${ssrc.toString(16)}`);
   const reportBytes = (isSender ? 28 : 8) + (block === null ? 0 : 24);
-  const describedBytes = 8 + 4 * Math.ceil((2 + cname.length + 1) / 4);
-  const bytes = new Uint8Array(reportBytes + describedBytes);
+  const sdesBytes = 8 + 4 * Math.ceil((2 + cname.length + 1) / 4);
+  const bytes = new Uint8Array(reportBytes + sdesBytes);
   const view = new DataView(bytes.buffer);
   view.setUint8(0, 0x80 | (block === null ? 0 : 1));
   view.setUint8(1, isSender ? SENDER_REPORT : RECEIVER_REPORT);
@@ -72,7 +72,7 @@ function writeCompound(stream: MediaStream, block: ReportBlock | null, nowMs: nu
   if (block !== null) writeBlock(view, reportBytes - 24, block);
   view.setUint8(reportBytes, 0x81);
   view.setUint8(reportBytes + 1, SOURCE_DESCRIPTION);
-  view.setUint16(reportBytes + 2, describedBytes / 4 - 1);
+  view.setUint16(reportBytes + 2, sdesBytes / 4 - 1);
   view.setUint32(reportBytes + 4, ssrc);
   view.setUint8(reportBytes + 8, 1);
   view.setUint8(reportBytes + 9, cname.length);
@@ -81,10 +81,10 @@ function writeCompound(stream: MediaStream, block: ReportBlock | null, nowMs: nu
 }
 
 /** Returns the response: empty after a BYE, and null for invalid RTCP. */
-export function respondToRtcp(stream: MediaStream, bytes: Uint8Array, nowMs: number): Uint8Array | null {
+export function respondToRtcp(stream: TargetMediaStream, bytes: Uint8Array, nowMs: number): Uint8Array | null {
   const compound = readCompound(bytes);
   if (compound === null) return null;
-  if (compound.hasBye) return NOTHING;
+  if (compound.hasBye) return NO_RESPONSE;
   const { reception } = stream;
   if (compound.reportTime !== null) {
     reception.lastReport = compound.reportTime;

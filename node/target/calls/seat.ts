@@ -56,7 +56,7 @@ export class Seat {
 
   /** Called before ringing. Admits the caller if no PIN is required, and returns false if the meeting is full. */
   maybeReserve(): boolean {
-    return this.#service.settings.sipPin === 'required' || this.#enter(this.#meeting.passcode) === null;
+    return this.#service.settings.sipPin === 'required' || this.#admit(this.#meeting.passcode) === null;
   }
 
   answered(): void {
@@ -81,7 +81,7 @@ export class Seat {
     }
     this.#pin = null;
     this.#cancelPin?.();
-    const why = this.#enter(pin);
+    const why = this.#admit(pin);
     if (why === null) this.#caller.join();
     else this.#caller.hangUp(why);
   }
@@ -110,7 +110,7 @@ export class Seat {
   }
 
   /** Admits the caller, or returns the reason for the rejection. */
-  #enter(passcode: string): HangUpReason | null {
+  #admit(passcode: string): HangUpReason | null {
     const { meetings, options, counters, callers } = this.#service;
     const added = addParticipant(meetings, options, this.#meeting.id, this.#name, passcode);
     if (added.ok) {
@@ -119,7 +119,7 @@ export class Seat {
       callers.byParticipant.set(added.value.id, this.#caller);
       return null;
     }
-    if (added.refusal === 'wrong_passcode') return 'wrong-pin';
-    return added.refusal === 'too_many_participants' ? 'full' : 'meeting';
+    if (added.error === 'wrong_passcode') return 'wrong-pin';
+    return added.error === 'too_many_participants' ? 'full' : 'meeting';
   }
 }

@@ -3,12 +3,12 @@
 
 import type { TargetService } from '../service.ts';
 import type { ImpairedRtpSender } from './impairment.ts';
-import { formatsOutOf, type MediaStream } from './media-stream.ts';
+import { formatsOutOf, type TargetMediaStream } from './media-stream.ts';
 import { TONES } from './tone.ts';
 
 export interface TonePlayer {
-  add(stream: MediaStream): void;
-  remove(stream: MediaStream): void;
+  add(stream: TargetMediaStream): void;
+  remove(stream: TargetMediaStream): void;
   stop(): void;
 }
 
@@ -17,21 +17,21 @@ const PACKET_MS = 20;
 const BURST_MAX = 5;
 
 export function createTonePlayer(service: TargetService, sender: ImpairedRtpSender): TonePlayer {
-  const streams = new Set<MediaStream>();
+  const streams = new Set<TargetMediaStream>();
   const packet = Buffer.alloc(12 + 160);
 
-  function play(stream: MediaStream, nowMs: number): void {
+  function play(stream: TargetMediaStream, nowMs: number): void {
     const [payloadType, format] = formatsOutOf(stream).entries().next().value ?? [];
     const payload = format === undefined ? undefined : TONES.get(format.name);
     if (payloadType === undefined || payload === undefined) return;
     stream.tone ??= { sinceMs: nowMs, next: 0, sent: 0 };
     const { tone } = stream;
-    const due = Math.floor((nowMs - tone.sinceMs) / PACKET_MS) + 1;
-    const from = Math.max(tone.next, due - BURST_MAX);
-    tone.next = due;
+    const dueCount = Math.floor((nowMs - tone.sinceMs) / PACKET_MS) + 1;
+    const from = Math.max(tone.next, dueCount - BURST_MAX);
+    tone.next = dueCount;
     if (!stream.plan.sends) return;
     packet[0] = 0x80;
-    for (let number = from; number < due; number += 1) {
+    for (let number = from; number < dueCount; number += 1) {
       packet[1] = (tone.sent === 0 ? 0x80 : 0) | payloadType;
       packet.writeUInt16BE((stream.ssrc + tone.sent) & 0xffff, 2);
       packet.writeUInt32BE((number * payload.length) >>> 0, 4);

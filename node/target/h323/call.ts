@@ -3,7 +3,7 @@
 
 import type { H323CallEvent, H323IncomingCall, H323RejectReason } from '../../protocols/h323/types.ts';
 import type { MediaHub } from '../calls/media.ts';
-import type { MediaStream, StreamOwner } from '../calls/media-stream.ts';
+import type { StreamOwner, TargetMediaStream } from '../calls/media-stream.ts';
 import { type Caller, type HangUpReason, Seat } from '../calls/seat.ts';
 import { countEnd, countStart, type H323Stats, incrementCount } from '../counters.ts';
 import type { TargetMeeting } from '../meetings.ts';
@@ -29,7 +29,7 @@ export class H323BridgeCall implements Caller, StreamOwner {
   readonly #incoming: H323IncomingCall;
   readonly #meeting: TargetMeeting;
   readonly #seat: Seat;
-  readonly #streams: MediaStream[] = [];
+  readonly #streams: TargetMediaStream[] = [];
   #state: 'ringing' | 'answered' | 'joined' | 'ended' = 'ringing';
   /** Whether H.245 has finished opening channels. */
   #isOpened = false;
@@ -86,7 +86,7 @@ export class H323BridgeCall implements Caller, StreamOwner {
     if (this.#state === 'ended') return;
     switch (event.kind) {
       case 'channels':
-        return this.#followChannels();
+        return this.#onChannelsChanged();
       case 'opened':
         this.#isOpened = true;
         return this.#syncWithMeeting();
@@ -103,7 +103,7 @@ export class H323BridgeCall implements Caller, StreamOwner {
     }
   }
 
-  #followChannels(): void {
+  #onChannelsChanged(): void {
     const channels = this.#incoming.channels();
     for (const stream of this.#streams) {
       const plan = streamPlanOf(stream.plan.kind, channels, stream.plan.remote);
@@ -118,10 +118,10 @@ export class H323BridgeCall implements Caller, StreamOwner {
     const { media, floors } = this.#bridge;
     for (const stream of this.#streams) if (stream.remote !== null && !stream.isJoined) media.join(stream);
     if (!this.#isOpened) return;
-    const before = this.#role;
+    const previousRole = this.#role;
     this.#role = this.#streams.some(({ plan }) => plan.kind === 'content' && plan.receives) ? 'presenter' : 'viewer';
-    if (this.#role === before) return;
-    if (before === 'outside') floors.enter(this.#meeting, this.#incoming);
+    if (this.#role === previousRole) return;
+    if (previousRole === 'outside') floors.enter(this.#meeting, this.#incoming);
     if (this.#role === 'viewer') return floors.release(this.#meeting, this.#incoming);
     this.stats.presentations += 1;
     floors.take(this.#meeting, this.#incoming);

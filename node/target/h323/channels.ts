@@ -2,7 +2,7 @@
 // logical channels. The bridge decodes nothing, so it accepts every codec that the stack supports.
 
 import type { ChannelKind, H323LocalMedia, LocalStream, LogicalChannel } from '../../protocols/h323/control/types.ts';
-import type { MediaStream, StreamFormat, StreamPlan } from '../calls/media-stream.ts';
+import type { StreamFormat, StreamPlan, TargetMediaStream } from '../calls/media-stream.ts';
 
 export const BRIDGE_MEDIA_KINDS: readonly ChannelKind[] = ['audio', 'video', 'content'];
 
@@ -10,7 +10,7 @@ const AUDIO = { codecs: ['PCMU', 'PCMA', 'G722', 'G7221', 'opus'], bitsPerSecond
 const VIDEO = { codecs: ['H264', 'H263'], bitsPerSecond: 4_000_000 };
 
 /** `host` is the local address that the caller reached. */
-export function localMediaOf(streams: readonly MediaStream[], host: string): H323LocalMedia {
+export function localMediaOf(streams: readonly TargetMediaStream[], host: string): H323LocalMedia {
   const local = (kind: ChannelKind): LocalStream | null => {
     const pair = streams.find(({ plan }) => plan.kind === kind)?.pair;
     if (!pair) return null;
@@ -32,16 +32,19 @@ function formatsOf(channel: LogicalChannel | undefined): Map<number, StreamForma
 }
 
 /** A stream whose channels are closed keeps `previousRemote`, so that it keeps its port. */
-export function streamPlanOf(kind: ChannelKind, channels: readonly LogicalChannel[], before: StreamPlan['remote']): StreamPlan {
-  const sent = channels.find((channel) => channel.kind === kind && channel.direction === 'send');
-  const received = channels.find((channel) => channel.kind === kind && channel.direction === 'receive');
-  const known = sent ?? received;
+export function streamPlanOf(kind: ChannelKind, channels: readonly LogicalChannel[], previousRemote: StreamPlan['remote']): StreamPlan {
+  const sendChannel = channels.find((channel) => channel.kind === kind && channel.direction === 'send');
+  const receiveChannel = channels.find((channel) => channel.kind === kind && channel.direction === 'receive');
+  const activeChannel = sendChannel ?? receiveChannel;
   return {
     kind,
-    formats: formatsOf(received),
-    formatsOut: formatsOf(sent),
-    remote: known === undefined ? before : { ...known.rtp, rtcpPort: known.rtcp.port === known.rtp.port ? null : known.rtcp.port },
-    sends: sent !== undefined,
-    receives: received !== undefined,
+    formats: formatsOf(receiveChannel),
+    formatsOut: formatsOf(sendChannel),
+    remote:
+      activeChannel === undefined
+        ? previousRemote
+        : { ...activeChannel.rtp, rtcpPort: activeChannel.rtcp.port === activeChannel.rtp.port ? null : activeChannel.rtcp.port },
+    sends: sendChannel !== undefined,
+    receives: receiveChannel !== undefined,
   };
 }

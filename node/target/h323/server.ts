@@ -7,7 +7,7 @@ import { createTimers } from '../../runtime/worker/timers.ts';
 import { callDisposition } from '../calls/disposition.ts';
 import { createLocalHosts } from '../calls/local-host.ts';
 import { dialedMeeting, OPEN_MEETING } from '../calls/seat.ts';
-import { drain } from '../clock.ts';
+import { waitUntilDone } from '../clock.ts';
 import { incrementCount } from '../counters.ts';
 import type { CallComponents, CallServer } from '../dial-in.ts';
 import type { TargetMeeting } from '../meetings.ts';
@@ -68,7 +68,7 @@ export async function startH323({ service, network, media, host }: CallComponent
   const timers = createTimers({
     nowMs: clock.nowMs,
     onFired: () => {},
-    onFault(error) {
+    onError(error) {
       throw error;
     },
   });
@@ -87,7 +87,7 @@ export async function startH323({ service, network, media, host }: CallComponent
   async function stop(): Promise<void> {
     bridge.isStopping = true;
     for (const call of bridge.calls) call.hangUp('stopped');
-    await drain(clock, options.drainMsMax, () => stack.gauges().connections === 0 && (gatekeeper?.gauges().calls ?? 0) === 0);
+    await waitUntilDone(clock, options.drainMsMax, () => stack.gauges().connections === 0 && (gatekeeper?.gauges().calls ?? 0) === 0);
     await Promise.all([stack.close(), gatekeeper?.close()]);
     timers.close();
   }

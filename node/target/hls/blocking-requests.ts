@@ -9,8 +9,8 @@ export interface BlockingRequest {
   isAvailable(): boolean;
   /** Expected wall-clock time of availability. It may be later, or never. */
   readonly dueMs: number;
-  then(): void;
-  giveUp(): void;
+  onAvailable(): void;
+  onTimeout(): void;
 }
 
 const SEGMENTS_MAX = 3;
@@ -19,49 +19,49 @@ const RETRY_MS = 40;
 
 export class BlockingRequests {
   readonly #clock: TargetClock;
-  readonly #tally: ActivityCounter;
-  readonly #msMax: number;
+  readonly #counter: ActivityCounter;
+  readonly #timeoutMs: number;
   readonly #held = new Set<() => void>();
 
-  constructor(clock: TargetClock, tally: ActivityCounter, segmentMs: number) {
+  constructor(clock: TargetClock, counter: ActivityCounter, segmentMs: number) {
     this.#clock = clock;
-    this.#tally = tally;
-    this.#msMax = SEGMENTS_MAX * segmentMs;
+    this.#counter = counter;
+    this.#timeoutMs = SEGMENTS_MAX * segmentMs;
   }
 
   /** Fails all pending requests. */
   stop(): void {
-    for (const release of [...this.#held]) release();
+    for (const timeOut of [...this.#held]) timeOut();
   }
 
-  hold(response: ServerResponse, awaited: BlockingRequest): void {
-    if (awaited.isAvailable()) return awaited.then();
+  hold(response: ServerResponse, request: BlockingRequest): void {
+    if (request.isAvailable()) return request.onAvailable();
     const clock = this.#clock;
-    const untilMs = clock.nowMs() + this.#msMax;
+    const deadlineMs = clock.nowMs() + this.#timeoutMs;
     let cancel = (): void => {};
-    const leave = (): void => {
+    const cleanup = (): void => {
       cancel();
-      this.#held.delete(release);
-      response.off('close', leave);
-      countEnd(this.#tally);
+      this.#held.delete(timeOut);
+      response.off('close', cleanup);
+      countEnd(this.#counter);
     };
-    const release = (): void => {
-      leave();
-      awaited.giveUp();
+    const timeOut = (): void => {
+      cleanup();
+      request.onTimeout();
     };
     const poll = (): void => {
-      if (awaited.isAvailable()) {
-        leave();
-        awaited.then();
-      } else if (clock.nowMs() >= untilMs) release();
+      if (request.isAvailable()) {
+        cleanup();
+        request.onAvailable();
+      } else if (clock.nowMs() >= deadlineMs) timeOut();
       else {
-        const waitMs = awaited.dueMs - clock.epochMs - clock.nowMs();
+        const waitMs = request.dueMs - clock.epochMs - clock.nowMs();
         cancel = clock.after(waitMs > 0 ? Math.ceil(waitMs) : RETRY_MS, poll);
       }
     };
-    countStart(this.#tally);
-    this.#held.add(release);
-    response.once('close', leave);
+    countStart(this.#counter);
+    this.#held.add(timeOut);
+    response.once('close', cleanup);
     poll();
   }
 }

@@ -108,7 +108,7 @@ function fragment(sequence: number, { startTicks, frameTicks, samples, otherFlag
   return Buffer.concat([head, box('mdat', ...samples)]);
 }
 
-const sized = (...units: readonly Buffer[]): Buffer => Buffer.concat(units.flatMap((unit) => [uint32s(unit.length), unit]));
+const lengthPrefixed = (...units: readonly Buffer[]): Buffer => Buffer.concat(units.flatMap((unit) => [uint32s(unit.length), unit]));
 
 function trackOf({ video }: Rendition, first: number, end: number, parity: number): Track {
   if (video === null) {
@@ -117,19 +117,19 @@ function trackOf({ video }: Rendition, first: number, end: number, parity: numbe
     return { startTicks: start * AUDIO.frame, frameTicks: AUDIO.frame, samples, otherFlags: KEY_FLAGS };
   }
   const samples = Array.from({ length: end - first }, (_, index) =>
-    sized(index === 0 ? keyFrame(video, parity) : repeatFrame(video, index)),
+    lengthPrefixed(index === 0 ? keyFrame(video, parity) : repeatFrame(video, index)),
   );
   return { startTicks: first * VIDEO.frame, frameTicks: VIDEO.frame, samples, otherFlags: REPEAT_FLAGS };
 }
 
 /** Builds segment `number` of a stream that starts at segment 0. Parts end at the offsets given by `bytesUntil`. */
-export function fragmentSegment(rendition: Rendition, cut: Segmentation, number: number): Buffer {
-  const bytes = Buffer.alloc(bytesUntil(rendition, cut.segmentFrames));
-  const parts = partsPerSegment(cut);
+export function fragmentSegment(rendition: Rendition, segmentation: Segmentation, number: number): Buffer {
+  const bytes = Buffer.alloc(bytesUntil(rendition, segmentation.segmentFrames));
+  const parts = partsPerSegment(segmentation);
   for (let part = 0; part < parts; part += 1) {
-    const from = part * cut.partFrames;
-    const to = Math.min(from + cut.partFrames, cut.segmentFrames);
-    const first = number * cut.segmentFrames;
+    const from = part * segmentation.partFrames;
+    const to = Math.min(from + segmentation.partFrames, segmentation.segmentFrames);
+    const first = number * segmentation.segmentFrames;
     const index = number * parts + part;
     const media = fragment((index + 1) % 2 ** 32, trackOf(rendition, first + from, first + to, index & 1));
     const at = bytesUntil(rendition, from);

@@ -22,55 +22,55 @@ export function encryptionKeyOf(seed: number, group: number): Buffer {
   return key;
 }
 
-function encrypted(bytes: Buffer, seed: number, number: number): Buffer {
-  const vector = Buffer.alloc(16);
-  vector.writeUInt32BE(number, 12);
-  const cipher = createCipheriv('aes-128-cbc', encryptionKeyOf(seed, Math.floor(number / GROUP_SEGMENTS)), vector);
+function encryptSegment(bytes: Buffer, seed: number, number: number): Buffer {
+  const iv = Buffer.alloc(16);
+  iv.writeUInt32BE(number, 12);
+  const cipher = createCipheriv('aes-128-cbc', encryptionKeyOf(seed, Math.floor(number / GROUP_SEGMENTS)), iv);
   return Buffer.concat([cipher.update(bytes), cipher.final()]);
 }
 
 export class MediaStore {
-  readonly #cut: Segmentation;
+  readonly #segmentation: Segmentation;
   readonly #seed: number;
   readonly #cache = new Map<string, CachedMedia>();
   #cacheBytes = 0;
 
-  constructor(cut: Segmentation, seed: number) {
-    this.#cut = cut;
+  constructor(segmentation: Segmentation, seed: number) {
+    this.#segmentation = segmentation;
     this.#seed = seed;
   }
 
   #getOrCreate(name: string, nowMs: number, make: () => Buffer): CachedMedia {
-    const known = this.#cache.get(name);
-    if (known !== undefined) return known;
-    const made = { bytes: make(), madeAtMs: nowMs };
-    this.#cache.set(name, made);
-    this.#cacheBytes += made.bytes.length;
-    for (const [old, { bytes }] of this.#cache) {
-      if (this.#cacheBytes <= CACHE_BYTES_MAX || old === name) break;
-      this.#cache.delete(old);
+    const cached = this.#cache.get(name);
+    if (cached !== undefined) return cached;
+    const created = { bytes: make(), madeAtMs: nowMs };
+    this.#cache.set(name, created);
+    this.#cacheBytes += created.bytes.length;
+    for (const [oldestName, { bytes }] of this.#cache) {
+      if (this.#cacheBytes <= CACHE_BYTES_MAX || oldestName === name) break;
+      this.#cache.delete(oldestName);
       this.#cacheBytes -= bytes.length;
     }
-    return made;
+    return created;
   }
 
   init(rendition: Rendition, nowMs: number): CachedMedia {
     return this.#getOrCreate(`init ${rendition.name}`, nowMs, () => initSegment(rendition));
   }
 
-  segment({ container, has }: HlsStream, rendition: Rendition, number: number, nowMs: number): CachedMedia {
+  segment({ container, features }: HlsStream, rendition: Rendition, number: number, nowMs: number): CachedMedia {
     // Timestamps restart after a discontinuity, so the same segments repeat.
-    const inTime = has.has('cuts') ? number % GROUP_SEGMENTS : number;
+    const timelineNumber = features.has('cuts') ? number % GROUP_SEGMENTS : number;
     const make = container === 'ts' ? transportSegment : fragmentSegment;
-    const name = `${container} ${rendition.name} ${inTime}`;
-    const plain = (): CachedMedia => this.#getOrCreate(name, nowMs, () => make(rendition, this.#cut, inTime));
-    if (!has.has('aes')) return plain();
-    return this.#getOrCreate(`${name} ${number}`, nowMs, () => encrypted(plain().bytes, this.#seed, number));
+    const name = `${container} ${rendition.name} ${timelineNumber}`;
+    const plain = (): CachedMedia => this.#getOrCreate(name, nowMs, () => make(rendition, this.#segmentation, timelineNumber));
+    if (!features.has('aes')) return plain();
+    return this.#getOrCreate(`${name} ${number}`, nowMs, () => encryptSegment(plain().bytes, this.#seed, number));
   }
 
   part(stream: HlsStream, rendition: Rendition, number: number, part: number, nowMs: number): CachedMedia {
     const { bytes } = this.segment(stream, rendition, number, nowMs);
-    const { partFrames, segmentFrames } = this.#cut;
+    const { partFrames, segmentFrames } = this.#segmentation;
     const end = Math.min(segmentFrames, (part + 1) * partFrames);
     const slice = (): Buffer => bytes.subarray(bytesUntil(rendition, part * partFrames), bytesUntil(rendition, end));
     return this.#getOrCreate(`${stream.name} ${rendition.name} ${number}.${part}`, nowMs, slice);

@@ -15,11 +15,11 @@ export class ServedPlaylistCache {
 
   /** Returns the cached playlist, or formats it again if its version has changed. */
   get(name: string, version: string, nowMs: number, write: () => string): CachedPlaylist {
-    const known = this.#texts.get(name);
-    if (known?.version === version) return known.text;
+    const cached = this.#texts.get(name);
+    if (cached?.version === version) return cached.text;
     const bytes = Buffer.from(write());
     const text = { bytes, madeAtMs: nowMs, gzip: { bytes: gzipSync(bytes), madeAtMs: nowMs } };
-    if (known !== undefined || this.#texts.size < PLAYLISTS_MAX) this.#texts.set(name, { version, text });
+    if (cached !== undefined || this.#texts.size < PLAYLISTS_MAX) this.#texts.set(name, { version, text });
     return text;
   }
 }

@@ -49,7 +49,7 @@ function corsHeaders({ headers }: IncomingMessage): string[] {
     : ['access-control-allow-origin', origin, 'access-control-allow-credentials', 'true', 'vary', 'origin'];
 }
 
-function trickle(response: ServerResponse, bytes: Buffer, kbps: number, clock: TargetClock): void {
+function sendThrottled(response: ServerResponse, bytes: Buffer, kbps: number, clock: TargetClock): void {
   const stepBytes = Math.max(1, Math.round((kbps * STEP_MS) / 8));
   let sent = 0;
   const step = (): void => {
@@ -104,10 +104,10 @@ export class HlsSender {
 
   send(request: IncomingMessage, response: ServerResponse, content: HlsResponse, { kbps, isTruncated }: DeliveryOptions): void {
     const { cached } = content;
-    const whole = content.bytes ?? cached.bytes;
-    const range = content.isMedia === true ? rangeOf(request.headers.range, whole.length) : undefined;
+    const fullBody = content.bytes ?? cached.bytes;
+    const range = content.isMedia === true ? rangeOf(request.headers.range, fullBody.length) : undefined;
     if (range === null) return this.reject(request, response, 416, 'the range is beyond the end of the resource');
-    const bytes = range === undefined ? whole : whole.subarray(...range);
+    const bytes = range === undefined ? fullBody : fullBody.subarray(...range);
     const isMiss = !this.#seen.has(cached);
     if (isMiss) this.#seen.add(cached);
     const headers = [
@@ -117,14 +117,14 @@ export class HlsSender {
       ...corsHeaders(request),
     ];
     if (content.isMedia === true) headers.push('accept-ranges', 'bytes');
-    if (range !== undefined) headers.push('content-range', `bytes ${range[0]}-${range[1] - 1}/${whole.length}`);
+    if (range !== undefined) headers.push('content-range', `bytes ${range[0]}-${range[1] - 1}/${fullBody.length}`);
     if (content.encoding !== undefined) headers.push('content-encoding', content.encoding);
     if (content.cookie !== undefined) headers.push('set-cookie', content.cookie);
     response.writeHead(range === undefined ? 200 : 206, headers);
     if (request.method === 'HEAD') return void response.end();
     response.once('close', () => this.#count(content, response, bytes.length));
     if (isTruncated) response.write(bytes.subarray(0, bytes.length / 2), () => response.destroy());
-    else if (kbps !== null) trickle(response, bytes, kbps, this.#clock);
+    else if (kbps !== null) sendThrottled(response, bytes, kbps, this.#clock);
     else response.end(bytes);
   }
 

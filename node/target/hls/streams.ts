@@ -14,8 +14,8 @@ import { bytesUntil, FRAME_MS, partsPerSegment, RENDITIONS, type Rendition, segm
 import { type DeliveryOptions, type HlsResponse, HlsSender, rangeOf } from './sender.ts';
 import { availableAtMs, type HlsTimeline, type SegmentRange, segmentRangeAt } from './timeline.ts';
 
-const PLAYLIST = 'application/vnd.apple.mpegurl';
-const COOKIE = 'viewer';
+const PLAYLIST_CONTENT_TYPE = 'application/vnd.apple.mpegurl';
+const COOKIE_NAME = 'viewer';
 
 interface StreamRequest {
   readonly request: IncomingMessage;
@@ -39,12 +39,12 @@ export class HlsStreams {
   constructor(service: TargetService) {
     const { options, clock, counters } = service;
     this.#service = service;
-    const cut = segmentationOf(options.hlsSegmentMs, options.hlsPartMs);
+    const segmentation = segmentationOf(options.hlsSegmentMs, options.hlsPartMs);
     const lengths = { window: options.hlsWindow, event: options.hlsEventSegments, vod: options.hlsVodSegments };
-    this.#timeline = { cut, lengths, startedAtMs: clock.epochMs + clock.nowMs() };
-    this.#media = new MediaStore(cut, options.seed);
+    this.#timeline = { segmentation, lengths, startedAtMs: clock.epochMs + clock.nowMs() };
+    this.#media = new MediaStore(segmentation, options.seed);
     this.#sender = new HlsSender(clock, counters.hls);
-    this.#blocked = new BlockingRequests(clock, counters.hls.held, cut.segmentFrames * FRAME_MS);
+    this.#blocked = new BlockingRequests(clock, counters.hls.held, segmentation.segmentFrames * FRAME_MS);
   }
 
   handle(request: IncomingMessage, response: ServerResponse): void {
@@ -73,9 +73,9 @@ export class HlsStreams {
 
   #isAuthorized({ request, query, stream }: StreamRequest, resource: StreamResource): boolean {
     const { seed } = this.#service.options;
-    if (stream.has.has('token') && viewerOfToken(seed, query.get('token')) === undefined) return false;
-    if (!stream.has.has('cookie') || resource.kind === 'master') return true;
-    const cookie = new RegExp(`(?:^|; )${COOKIE}=([^;]*)`).exec(request.headers.cookie ?? '')?.[1];
+    if (stream.features.has('token') && viewerOfToken(seed, query.get('token')) === undefined) return false;
+    if (!stream.features.has('cookie') || resource.kind === 'master') return true;
+    const cookie = new RegExp(`(?:^|; )${COOKIE_NAME}=([^;]*)`).exec(request.headers.cookie ?? '')?.[1];
     return viewerOfToken(seed, cookie) !== undefined;
   }
 
@@ -85,7 +85,9 @@ export class HlsStreams {
     switch (resource.kind) {
       case 'master': {
         const viewer = this.#service.nextViewer();
-        const cookie = stream.has.has('cookie') ? `${COOKIE}=${viewerToken(options.seed, viewer)}; Path=/${stream.name}` : undefined;
+        const cookie = stream.features.has('cookie')
+          ? `${COOKIE_NAME}=${viewerToken(options.seed, viewer)}; Path=/${stream.name}`
+          : undefined;
         return this.#serveText(streamRequest, { rendition: 'all', kind: 'master', maxAgeSeconds: 60, ...(cookie && { cookie }) }, '', () =>
           masterPlaylist(stream),
         );
@@ -111,12 +113,12 @@ export class HlsStreams {
     }
   }
 
-  #serveText(streamRequest: StreamRequest, about: Omit<HlsResponse, 'type' | 'cached'>, version: string, write: () => string): void {
-    const name = `${streamRequest.stream.name} ${about.rendition} ${about.kind} ${streamRequest.query.has('_HLS_skip')}`;
+  #serveText(streamRequest: StreamRequest, metadata: Omit<HlsResponse, 'type' | 'cached'>, version: string, write: () => string): void {
+    const name = `${streamRequest.stream.name} ${metadata.rendition} ${metadata.kind} ${streamRequest.query.has('_HLS_skip')}`;
     const text = this.#playlists.get(name, version, this.#nowMs(), write);
-    const content = { ...about, type: PLAYLIST, cached: text };
+    const content = { ...metadata, type: PLAYLIST_CONTENT_TYPE, cached: text };
     const token = streamRequest.query.get('token');
-    if (streamRequest.stream.has.has('token') && token !== null) {
+    if (streamRequest.stream.features.has('token') && token !== null) {
       // Each viewer gets a different text, so compression is not worthwhile.
       const bytes = Buffer.from(text.bytes.toString().replaceAll(TOKEN_PLACEHOLDER, token));
       return this.#sender.send(streamRequest.request, streamRequest.response, { ...content, bytes }, UNTHROTTLED);
@@ -131,7 +133,7 @@ export class HlsStreams {
   }
 
   /** Returns the range of segments that playlists list: the current one, or a frozen one while stalled. */
-  #spanOf(stream: HlsStream): SegmentRange {
+  #segmentRangeOf(stream: HlsStream): SegmentRange {
     const { settings, clock } = this.#service;
     const nowMs = clock.nowMs();
     if (settings.hlsStall === 'off') this.#stalledAtMs = null;
@@ -141,31 +143,31 @@ export class HlsStreams {
 
   #servePlaylist(streamRequest: StreamRequest, rendition: Rendition): void {
     const { stream, query } = streamRequest;
-    const hasParts = stream.has.has('ll');
-    const asked = hasParts && query.has('_HLS_msn') ? Number(query.get('_HLS_msn')) : null;
+    const hasParts = stream.features.has('ll');
+    const requestedMsn = hasParts && query.has('_HLS_msn') ? Number(query.get('_HLS_msn')) : null;
     const part = query.has('_HLS_part') ? Number(query.get('_HLS_part')) : null;
     const send = (): void => {
-      const span = this.#spanOf(stream);
+      const span = this.#segmentRangeOf(stream);
       if (this.#stalledAtMs !== null && stream.kind !== 'vod') this.#service.counters.hls.injected.stalled += 1;
       const write = (): string => mediaPlaylist({ timeline: this.#timeline, stream, rendition, span }, query.get('_HLS_skip') !== null);
       const maxAgeSeconds = span.isEnded ? 3_600 : hasParts ? 0 : 1;
       const version = `${span.end}.${hasParts ? span.parts : ''}`;
       this.#serveText(streamRequest, { rendition: rendition.name, kind: 'playlist', maxAgeSeconds }, version, write);
     };
-    if (asked === null) return send();
-    const span = this.#spanOf(stream);
-    if (!(asked <= span.end + 2) || (part !== null && !(part >= 0)))
+    if (requestedMsn === null) return send();
+    const span = this.#segmentRangeOf(stream);
+    if (!(requestedMsn <= span.end + 2) || (part !== null && !(part >= 0)))
       return this.#reject(streamRequest, 400, '_HLS_msn is too far ahead, or not a number');
     const isAvailable = (): boolean => {
-      const { end: made, parts, isEnded } = this.#spanOf(stream);
-      return isEnded || made > asked || (part !== null && made === asked && parts > part);
+      const { end: currentMsn, parts, isEnded } = this.#segmentRangeOf(stream);
+      return isEnded || currentMsn > requestedMsn || (part !== null && currentMsn === requestedMsn && parts > part);
     };
-    this.#hold(streamRequest, availableAtMs(this.#timeline, stream, asked, part), isAvailable, send);
+    this.#hold(streamRequest, availableAtMs(this.#timeline, stream, requestedMsn, part), isAvailable, send);
   }
 
-  #hold(streamRequest: StreamRequest, due: number, isAvailable: () => boolean, then: () => void): void {
-    const giveUp = (): void => this.#reject(streamRequest, 503, 'the resource did not become available in time');
-    this.#blocked.hold(streamRequest.response, { isAvailable, dueMs: due, then, giveUp });
+  #hold(streamRequest: StreamRequest, dueMs: number, isAvailable: () => boolean, onAvailable: () => void): void {
+    const onTimeout = (): void => this.#reject(streamRequest, 503, 'the resource did not become available in time');
+    this.#blocked.hold(streamRequest.response, { isAvailable, dueMs: dueMs, onAvailable, onTimeout });
   }
 
   #responseOf({ stream }: StreamRequest, { name, video }: Rendition, kind: string, cached: CachedMedia): HlsResponse {
@@ -183,9 +185,9 @@ export class HlsStreams {
       const count = Math.min(GROUP_SEGMENTS, span.end - first);
       if (count <= 0 || first + GROUP_SEGMENTS <= span.oldest) return this.#reject(streamRequest, 404, 'not yet or no longer available');
       const cached = this.#media.file(stream, rendition, resource.group, count, nowMs);
-      const plain = bytesUntil(rendition, this.#timeline.cut.segmentFrames);
+      const plainBytes = bytesUntil(rendition, this.#timeline.segmentation.segmentFrames);
       const [from = 0] = rangeOf(streamRequest.request.headers.range, cached.bytes.length) ?? [];
-      const number = first + Math.floor(from / (stream.has.has('aes') ? encryptedBytes(plain) : plain));
+      const number = first + Math.floor(from / (stream.features.has('aes') ? encryptedBytes(plainBytes) : plainBytes));
       const content = this.#responseOf(streamRequest, rendition, 'segment', cached);
       // A file that is still growing must not be cached for long.
       return this.#withFaults(streamRequest, number, count < GROUP_SEGMENTS ? { ...content, maxAgeSeconds: 1 } : content);
@@ -194,20 +196,20 @@ export class HlsStreams {
     const part = resource.kind === 'part' ? resource.part : null;
     // Players request parts that playlists only hint at.
     const isNext = part !== null && !span.isEnded && number === span.end;
-    if (number < span.oldest || (number >= span.end && !isNext) || (part ?? 0) >= partsPerSegment(this.#timeline.cut)) {
+    if (number < span.oldest || (number >= span.end && !isNext) || (part ?? 0) >= partsPerSegment(this.#timeline.segmentation)) {
       return this.#reject(streamRequest, 404, 'not yet or no longer available');
     }
-    const give = (): void => {
+    const send = (): void => {
       const cached =
         part === null
           ? this.#media.segment(stream, rendition, number, this.#nowMs())
           : this.#media.part(stream, rendition, number, part, this.#nowMs());
       this.#withFaults(streamRequest, number, this.#responseOf(streamRequest, rendition, resource.kind, cached));
     };
-    if (!isNext) return give();
+    if (!isNext) return send();
     const { clock } = this.#service;
-    const due = availableAtMs(this.#timeline, stream, number, part);
-    this.#hold(streamRequest, due, () => clock.epochMs + clock.nowMs() >= due, give);
+    const dueMs = availableAtMs(this.#timeline, stream, number, part);
+    this.#hold(streamRequest, dueMs, () => clock.epochMs + clock.nowMs() >= dueMs, send);
   }
 
   #withFaults(streamRequest: StreamRequest, number: number, content: HlsResponse): void {
@@ -238,11 +240,11 @@ export class HlsStreams {
 /** Intercepts stream requests before the HTTP server passes them to Fastify. */
 export function openStreams(service: TargetService, server: Server): HlsStreams {
   const streams = new HlsStreams(service);
-  const others = server.listeners('request') as ((request: IncomingMessage, response: ServerResponse) => void)[];
+  const otherListeners = server.listeners('request') as ((request: IncomingMessage, response: ServerResponse) => void)[];
   server.removeAllListeners('request');
   server.on('request', (request, response) => {
     if (isStreamPath(request.url ?? '')) streams.handle(request, response);
-    else for (const other of others) other(request, response);
+    else for (const listener of otherListeners) listener(request, response);
   });
   return streams;
 }

@@ -28,37 +28,37 @@ export interface SegmentRange {
 }
 
 export interface HlsTimeline {
-  readonly cut: Segmentation;
+  readonly segmentation: Segmentation;
   readonly lengths: StreamLengths;
   /** The wall-clock time at which the target started. */
   readonly startedAtMs: number;
 }
 
-const segmentMs = ({ cut }: HlsTimeline): number => cut.segmentFrames * FRAME_MS;
+const segmentMs = ({ segmentation }: HlsTimeline): number => segmentation.segmentFrames * FRAME_MS;
 
 /** Returns the wall-clock start of segment 0. An event starts one playlist window before the target. */
-function beginningMs(timeline: HlsTimeline, { kind }: HlsStream): number {
+function streamStartMs(timeline: HlsTimeline, { kind }: HlsStream): number {
   if (kind !== 'event') return ORIGIN_MS;
   const length = segmentMs(timeline);
   return ORIGIN_MS + length * (Math.floor((timeline.startedAtMs - ORIGIN_MS) / length) - timeline.lengths.window);
 }
 
 export const segmentStartMs = (timeline: HlsTimeline, stream: HlsStream, number: number): number =>
-  beginningMs(timeline, stream) + number * segmentMs(timeline);
+  streamStartMs(timeline, stream) + number * segmentMs(timeline);
 
 /** Returns the time at which this part, or the whole segment, becomes available. */
 export function availableAtMs(timeline: HlsTimeline, stream: HlsStream, number: number, part: number | null): number {
-  const { segmentFrames, partFrames } = timeline.cut;
+  const { segmentFrames, partFrames } = timeline.segmentation;
   const frames = part === null ? segmentFrames : Math.min(segmentFrames, (part + 1) * partFrames);
   return segmentStartMs(timeline, stream, number) + frames * FRAME_MS;
 }
 
 export function segmentRangeAt(timeline: HlsTimeline, stream: HlsStream, wallMs: number): SegmentRange {
-  const { cut, lengths } = timeline;
+  const { segmentation, lengths } = timeline;
   if (stream.kind === 'vod') return { first: 0, end: lengths.vod, parts: 0, isEnded: true, oldest: 0 };
-  const frames = Math.max(0, Math.floor((wallMs - beginningMs(timeline, stream)) / FRAME_MS));
-  const end = Math.floor(frames / cut.segmentFrames);
-  const parts = Math.floor((frames % cut.segmentFrames) / cut.partFrames);
+  const frames = Math.max(0, Math.floor((wallMs - streamStartMs(timeline, stream)) / FRAME_MS));
+  const end = Math.floor(frames / segmentation.segmentFrames);
+  const parts = Math.floor((frames % segmentation.segmentFrames) / segmentation.partFrames);
   if (stream.kind === 'live') {
     const first = Math.max(0, end - lengths.window);
     return { first, end, parts, isEnded: false, oldest: Math.max(0, first - lengths.window) };

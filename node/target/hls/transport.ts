@@ -18,7 +18,7 @@ const AUDIO_TICKS = 1_920;
 const DELAY_TICKS = 45_000;
 
 const NULL_PACKET = Buffer.concat([Buffer.from([0x47, 0x1f, 0xff, 0x10])], TS_PACKET_BYTES).fill(0xff, 4);
-const START = Buffer.from([0, 0, 0, 1]);
+const START_CODE = Buffer.from([0, 0, 0, 1]);
 const DELIMITER = Buffer.from([0, 0, 0, 1, 0x09, 0xf0]);
 
 /** CRC-32/MPEG-2, Annex A. */
@@ -34,14 +34,14 @@ function withChecksum(section: readonly number[]): Buffer {
 
 const PAT = withChecksum([0, 0xb0, 13, 0, 1, 0xc1, 0, 0, 0, 1, 0xe0 | (PMT_PID >> 8), PMT_PID & 0xff]);
 
-function mapOf(hasVideo: boolean): Buffer {
+function programMapOf(hasVideo: boolean): Buffer {
   const stream = (type: number, pid: number): number[] => [type, 0xe0 | (pid >> 8), pid & 0xff, 0xf0, 0];
   const streams = [...(hasVideo ? stream(0x1b, VIDEO_PID) : []), ...stream(0x0f, AUDIO_PID)];
   const clock = hasVideo ? VIDEO_PID : AUDIO_PID;
   return withChecksum([2, 0xb0, 13 + streams.length, 0, 1, 0xc1, 0, 0, 0xe0 | (clock >> 8), clock & 0xff, 0xf0, 0, ...streams]);
 }
 
-const MAPS = { picture: mapOf(true), sound: mapOf(false) };
+const PROGRAM_MAPS = { picture: programMapOf(true), sound: programMapOf(false) };
 
 /** Builds a PES packet with a 33-bit presentation timestamp (section 2.4.3.6). */
 function pesPacket(streamId: number, ticks: number, payload: readonly Buffer[]): Buffer {
@@ -50,8 +50,8 @@ function pesPacket(streamId: number, ticks: number, payload: readonly Buffer[]):
   const bytes = payload.reduce((sum, { length }) => sum + length, 8);
   // The length of a video packet may be unspecified, as it is in most streams.
   const length = streamId === 0xe0 ? 0 : bytes;
-  const stamp = [0x21 | (high << 1), low >> 22, ((low >> 14) & 0xfe) | 1, (low >> 7) & 0xff, ((low << 1) & 0xfe) | 1];
-  return Buffer.concat([Buffer.from([0, 0, 1, streamId, length >> 8, length & 0xff, 0x80, 0x80, 5, ...stamp]), ...payload]);
+  const pts = [0x21 | (high << 1), low >> 22, ((low >> 14) & 0xfe) | 1, (low >> 7) & 0xff, ((low << 1) & 0xfe) | 1];
+  return Buffer.concat([Buffer.from([0, 0, 1, streamId, length >> 8, length & 0xff, 0x80, 0x80, 5, ...pts]), ...payload]);
 }
 
 /** An audio frame with an ADTS header. */
@@ -60,10 +60,10 @@ const AUDIO_FRAME = ((): Buffer => {
   return Buffer.concat([Buffer.from([0xff, 0xf1, 0x4c, 0x80, length >> 3, ((length & 7) << 5) | 0x1f, 0xfc]), SILENCE]);
 })();
 
-class Packets {
+class TsPacketWriter {
   readonly bytes: Buffer;
   readonly counters = new Map<number, number>();
-  #at = 0;
+  #offset = 0;
 
   constructor(size: number) {
     this.bytes = Buffer.alloc(size, NULL_PACKET);
@@ -71,22 +71,22 @@ class Packets {
 
   /** Skips to this position. The buffer is prefilled with null packets. */
   padTo(position: number): void {
-    this.#at = Math.max(this.#at, position);
+    this.#offset = Math.max(this.#offset, position);
   }
 
-  #open(pid: number, isStart: boolean, hasPayload: boolean): number {
+  #writeHeader(pid: number, isStart: boolean, hasPayload: boolean): number {
     const counter = this.counters.get(pid) ?? 0;
     if (hasPayload) this.counters.set(pid, (counter + 1) & 15);
-    const at = this.#at;
+    const at = this.#offset;
     this.bytes[at + 1] = (isStart ? 0x40 : 0) | (pid >> 8);
     this.bytes[at + 2] = pid & 0xff;
     this.bytes[at + 3] = hasPayload ? 0x10 | counter : 0x20 | ((counter + 15) & 15);
-    this.#at += TS_PACKET_BYTES;
+    this.#offset += TS_PACKET_BYTES;
     return at + 4;
   }
 
   /** Writes an adaptation field of `bytes` bytes in total, with a PCR if one is given. */
-  #adapt(at: number, bytes: number, clockTicks: number | null, isKey = false): void {
+  #writeAdaptationField(at: number, bytes: number, clockTicks: number | null, isKey = false): void {
     this.bytes[at - 1]! |= 0x20;
     this.bytes[at] = bytes - 1;
     if (bytes === 1) return;
@@ -99,67 +99,70 @@ class Packets {
 
   /** Writes a packet with only a PCR. */
   clock(pid: number, ticks: number): void {
-    this.#adapt(this.#open(pid, false, false), PAYLOAD_BYTES, ticks);
+    this.#writeAdaptationField(this.#writeHeader(pid, false, false), PAYLOAD_BYTES, ticks);
   }
 
   /** Splits `payload` into packets, using at least `count` of them. */
   write(pid: number, payload: Buffer, { clockTicks = null as number | null, isKey = false, count = 1 } = {}): void {
     let sent = 0;
-    for (let left = count; sent < payload.length; left -= 1) {
+    for (let remainingPackets = count; sent < payload.length; remainingPackets -= 1) {
       const isStart = sent === 0;
       const clockBytes = isStart && clockTicks !== null ? 8 : 0;
-      const taken = Math.min(PAYLOAD_BYTES - clockBytes, payload.length - sent - Math.max(0, left - 1));
-      const at = this.#open(pid, isStart, true);
-      if (taken < PAYLOAD_BYTES) this.#adapt(at, PAYLOAD_BYTES - taken, isStart ? clockTicks : null, isStart && isKey);
-      payload.copy(this.bytes, at + PAYLOAD_BYTES - taken, sent, sent + taken);
-      sent += taken;
+      const chunkBytes = Math.min(PAYLOAD_BYTES - clockBytes, payload.length - sent - Math.max(0, remainingPackets - 1));
+      const at = this.#writeHeader(pid, isStart, true);
+      if (chunkBytes < PAYLOAD_BYTES)
+        this.#writeAdaptationField(at, PAYLOAD_BYTES - chunkBytes, isStart ? clockTicks : null, isStart && isKey);
+      payload.copy(this.bytes, at + PAYLOAD_BYTES - chunkBytes, sent, sent + chunkBytes);
+      sent += chunkBytes;
     }
   }
 }
 
-function writeAudio(packets: Packets, firstFrame: number, endFrame: number): void {
+function writeAudio(packets: TsPacketWriter, firstFrame: number, endFrame: number): void {
   const first = audioFrameAt(firstFrame);
   const count = audioFrameAt(endFrame) - first;
   // The packet count must not depend on one frame more or less, or the continuity counters of later segments would be
   // wrong.
-  const mostBytes = AUDIO_FRAME.length * Math.ceil(((endFrame - firstFrame) * FRAME_TICKS) / AUDIO_TICKS) + 14;
+  const maxBytes = AUDIO_FRAME.length * Math.ceil(((endFrame - firstFrame) * FRAME_TICKS) / AUDIO_TICKS) + 14;
   const frames = new Array<Buffer>(count).fill(AUDIO_FRAME);
   const packet = pesPacket(0xc0, (first * AUDIO_TICKS + DELAY_TICKS) % 2 ** 33, frames);
-  packets.write(AUDIO_PID, packet, { count: Math.ceil(mostBytes / PAYLOAD_BYTES) });
+  packets.write(AUDIO_PID, packet, { count: Math.ceil(maxBytes / PAYLOAD_BYTES) });
 }
 
-function fill(packets: Packets, rendition: Rendition, cut: Segmentation, number: number): void {
+function writeSegment(packets: TsPacketWriter, rendition: Rendition, segmentation: Segmentation, number: number): void {
   const { video } = rendition;
   const [sequence, parameters] = video === null ? [] : parameterSets(video);
-  const first = number * cut.segmentFrames;
-  for (let frame = 0; frame < cut.segmentFrames; frame += 1) {
-    const inPart = frame % cut.partFrames;
+  const first = number * segmentation.segmentFrames;
+  for (let frame = 0; frame < segmentation.segmentFrames; frame += 1) {
+    const inPart = frame % segmentation.partFrames;
     const ticks = ((first + frame) * FRAME_TICKS) % 2 ** 33;
     if (inPart === 0) {
       packets.write(PAT_PID, PAT);
-      packets.write(PMT_PID, video === null ? MAPS.sound : MAPS.picture);
+      packets.write(PMT_PID, video === null ? PROGRAM_MAPS.sound : PROGRAM_MAPS.picture);
     }
     if (video === null) packets.clock(AUDIO_PID, ticks);
     else {
-      const parity = (number * partsPerSegment(cut) + frame / cut.partFrames) & 1;
+      const parity = (number * partsPerSegment(segmentation) + frame / segmentation.partFrames) & 1;
       const units =
-        inPart === 0 ? [START, sequence!, START, parameters!, START, keyFrame(video, parity)] : [START, repeatFrame(video, inPart)];
+        inPart === 0
+          ? [START_CODE, sequence!, START_CODE, parameters!, START_CODE, keyFrame(video, parity)]
+          : [START_CODE, repeatFrame(video, inPart)];
       const payload = pesPacket(0xe0, (ticks + DELAY_TICKS) % 2 ** 33, [DELIMITER, ...units]);
       packets.write(VIDEO_PID, payload, { clockTicks: ticks, isKey: inPart === 0 });
     }
-    if (inPart === 0) writeAudio(packets, first + frame, first + Math.min(frame + cut.partFrames, cut.segmentFrames));
+    if (inPart === 0) writeAudio(packets, first + frame, first + Math.min(frame + segmentation.partFrames, segmentation.segmentFrames));
     packets.padTo(bytesUntil(rendition, frame + 1));
   }
 }
 
 /** Builds segment `number` of a stream that starts at segment 0. Parts end at the offsets given by `bytesUntil`. */
-export function transportSegment(rendition: Rendition, cut: Segmentation, number: number): Buffer {
-  const size = bytesUntil(rendition, cut.segmentFrames);
-  const packets = new Packets(size);
+export function transportSegment(rendition: Rendition, segmentation: Segmentation, number: number): Buffer {
+  const size = bytesUntil(rendition, segmentation.segmentFrames);
+  const packets = new TsPacketWriter(size);
   // All segments have the same number of packets per PID, so the counters after one segment determine those of all others.
-  const one = new Packets(size);
-  fill(one, rendition, cut, 0);
-  for (const [pid, counter] of one.counters) packets.counters.set(pid, ((number % 16) * counter) & 15);
-  fill(packets, rendition, cut, number);
+  const firstSegment = new TsPacketWriter(size);
+  writeSegment(firstSegment, rendition, segmentation, 0);
+  for (const [pid, counter] of firstSegment.counters) packets.counters.set(pid, ((number % 16) * counter) & 15);
+  writeSegment(packets, rendition, segmentation, number);
   return packets.bytes;
 }

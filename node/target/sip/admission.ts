@@ -9,7 +9,7 @@ import type { TargetServerTransaction } from './transactions.ts';
 
 const RETRY_AFTER_S = 1;
 
-function rulesOf({ service }: SipBridge): NonceRules {
+function nonceRulesOf({ service }: SipBridge): NonceRules {
   return {
     secret: `${service.options.seed} ${service.options.sipPassword}`,
     nowMs: service.clock.nowMs(),
@@ -24,7 +24,7 @@ function isAuthorized(bridge: SipBridge, transaction: TargetServerTransaction): 
   if (settings.sipAuth === 'off' && !isLoop) return true;
   const algorithm = settings.sipAuth === 'off' ? 'md5' : settings.sipAuth;
   const { method, uri, headers } = transaction.request;
-  const rules = rulesOf(bridge);
+  const rules = nonceRulesOf(bridge);
   const verdicts = headers
     .filter(({ name }) => name === 'authorization')
     .map(({ value }) => readCredentials(value))

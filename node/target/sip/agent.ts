@@ -15,9 +15,9 @@ import type { TargetServerTransaction } from './transactions.ts';
 
 /** Dispatches an ACK for a rejected INVITE or for a call's 2xx. Other ACKs are only counted, because an ACK never gets a response. */
 function dispatchAck(bridge: SipBridge, ack: SipRequest): void {
-  const refused = bridge.transactions.inviteOf(ack);
+  const invite = bridge.transactions.inviteOf(ack);
   const call = callOf(bridge, ack);
-  if (refused !== undefined && refused.status >= 300) refused.stop();
+  if (invite !== undefined && invite.status >= 300) invite.stop();
   else if (call !== undefined) receiveAck(bridge, call, ack);
   else bridge.service.counters.sip.unknownDialogs += 1;
 }
@@ -32,7 +32,7 @@ function receiveCancel(bridge: SipBridge, transaction: TargetServerTransaction):
   cancel();
 }
 
-function dispatchOutside(bridge: SipBridge, transaction: TargetServerTransaction): void {
+function dispatchOutOfDialog(bridge: SipBridge, transaction: TargetServerTransaction): void {
   const { method } = transaction.request;
   switch (method) {
     case 'CANCEL':
@@ -69,7 +69,7 @@ export function receiveMessage(bridge: SipBridge, message: SipMessage, from: Bri
   // A CANCEL carries the tags of the INVITE that it cancels, so its To tag does not identify a dialog.
   const call = message.method === 'CANCEL' ? undefined : callOf(bridge, message);
   if (call !== undefined) return receiveInDialog(bridge, call, transaction);
-  if (message.toTag === '' || message.method === 'CANCEL') return dispatchOutside(bridge, transaction);
+  if (message.toTag === '' || message.method === 'CANCEL') return dispatchOutOfDialog(bridge, transaction);
   counters.unknownDialogs += 1;
   reply(bridge, transaction, 481);
 }

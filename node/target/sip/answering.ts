@@ -4,7 +4,7 @@
 import type { SipHeader, SipRequest } from '../../protocols/sip/codec/message.ts';
 import { capabilityHeaders, contactOf, type SipBridge } from './bridge.ts';
 import { clearTimer, hangUp, type SipBridgeCall, setTimer } from './call.ts';
-import { applyAnswer, describeCall, sessionOf } from './call-media.ts';
+import { applyCallerAnswer, describeCall, sessionOf } from './call-media.ts';
 import { retransmit, T2_MS } from './retransmit.ts';
 import { type SessionTimer, startSessionTimer } from './session-timer.ts';
 import type { TargetServerTransaction } from './transactions.ts';
@@ -32,7 +32,7 @@ export function sendOk(
   call.unacknowledged = { cseq: request.cseq, isOffer };
   const stop = retransmit({
     clock: bridge.service.clock,
-    pauseMsMax: T2_MS,
+    intervalMsMax: T2_MS,
     resend: () => flow.send(response),
     onTimeout: () => {
       call.unacknowledged = null;
@@ -61,5 +61,5 @@ export function receiveAck(bridge: SipBridge, call: SipBridgeCall, ack: SipReque
   if (call.endOnAck !== null) return hangUp(bridge, call, call.endOnAck);
   if (!unacknowledged.isOffer) return;
   const answer = sessionOf(bridge, ack);
-  if (typeof answer !== 'object' || !applyAnswer(bridge, call, answer)) hangUp(bridge, call, 'no-media');
+  if (typeof answer !== 'object' || !applyCallerAnswer(bridge, call, answer)) hangUp(bridge, call, 'no-media');
 }

@@ -4,7 +4,7 @@
 import { parseSdp, type SessionDescription, writeSdp } from '../../protocols/media/sdp/sdp.ts';
 import { parseMediaType } from '../../protocols/sip/codec/headers.ts';
 import { headerOf, type SipRequest } from '../../protocols/sip/codec/message.ts';
-import type { MediaStream, StreamPlan } from '../calls/media-stream.ts';
+import type { StreamPlan, TargetMediaStream } from '../calls/media-stream.ts';
 import { incrementCount } from '../counters.ts';
 import type { SipBridge } from './bridge.ts';
 import type { CallLine, SipBridgeCall } from './call.ts';
@@ -23,7 +23,7 @@ export function sessionOf(bridge: SipBridge, request: SipRequest): SessionDescri
 const plansOf = (call: SipBridgeCall): (StreamPlan | null)[] => call.lines.map(({ stream }) => stream?.plan ?? null);
 
 /** Returns the media lines that answer an offer, or a new offer if `offer` is null. Returns null if no line is acceptable. */
-export function linesFor(call: SipBridgeCall | null, offer: SessionDescription | null): BridgeMediaLine[] | null {
+export function bridgeMediaLines(call: SipBridgeCall | null, offer: SessionDescription | null): BridgeMediaLine[] | null {
   if (offer === null) return [bridgeOfferLine()];
   const lines = answerLines(offer, call === null ? [] : plansOf(call));
   return lines.some(({ plan }) => plan !== null) ? lines : null;
@@ -33,13 +33,13 @@ async function streamFor(
   bridge: SipBridge,
   call: SipBridgeCall,
   plan: StreamPlan,
-  before: MediaStream | null,
-): Promise<MediaStream | null> {
+  previous: TargetMediaStream | null,
+): Promise<TargetMediaStream | null> {
   const { media } = bridge;
-  if (before !== null && before.plan.kind === plan.kind && media.change(before, plan)) return before;
+  if (previous !== null && previous.plan.kind === plan.kind && media.change(previous, plan)) return previous;
   const stats = bridge.service.counters.sip;
   const stream = await media.open(plan, { meetingId: call.meetingId, stats, onDigit: (digit) => call.seat.receiveDigit(digit) });
-  if (before !== null) media.close(before);
+  if (previous !== null) media.close(previous);
   if (stream === null) return null;
   if (call.state === 'ended') {
     media.close(stream);
@@ -51,29 +51,29 @@ async function streamFor(
 
 /** Opens and updates the streams for these lines. Returns the reason for a failure, or null. Opened streams are closed with the call. */
 export async function applyLines(bridge: SipBridge, call: SipBridgeCall, lines: readonly BridgeMediaLine[]): Promise<string | null> {
-  const before = call.lines;
+  const previous = call.lines;
   const applied: CallLine[] = [];
   let problem: string | null = null;
   for (const [index, { plan, media }] of lines.entries()) {
-    const known = before[index]?.stream ?? null;
-    let stream: MediaStream | null = null;
-    if (plan === null && known !== null) bridge.media.close(known);
+    const existing = previous[index]?.stream ?? null;
+    let stream: TargetMediaStream | null = null;
+    if (plan === null && existing !== null) bridge.media.close(existing);
     else if (plan !== null) {
       try {
-        stream = await streamFor(bridge, call, plan, known);
+        stream = await streamFor(bridge, call, plan, existing);
         if (stream === null) problem = 'every media port has a stream from that address';
       } catch (error) {
         problem = (error as Error).message;
       }
     }
     applied.push({ media: { ...media, host: call.invite.from.localHost, port: stream?.pair?.rtp.local.port ?? 0 }, stream });
-    call.lines = [...applied, ...before.slice(index + 1)];
+    call.lines = [...applied, ...previous.slice(index + 1)];
   }
   return problem;
 }
 
 /** Applies the answer that an ACK carries. Returns false if no stream remains. */
-export function applyAnswer(bridge: SipBridge, call: SipBridgeCall, answer: SessionDescription): boolean {
+export function applyCallerAnswer(bridge: SipBridge, call: SipBridgeCall, answer: SessionDescription): boolean {
   if (answer.media.length !== call.lines.length) return false;
   for (const [index, line] of call.lines.entries()) {
     const { stream } = line;

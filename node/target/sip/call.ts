@@ -5,10 +5,10 @@
 import type { MediaDescription } from '../../protocols/media/sdp/sdp.ts';
 import type { SipHeader, SipRequest, SipResponse } from '../../protocols/sip/codec/message.ts';
 import { headerOf } from '../../protocols/sip/codec/message.ts';
-import { routedTarget, routeSetOf, sipUriIn } from '../../protocols/sip/codec/route.ts';
+import { extractSipUri, routedTarget, routeSetOf } from '../../protocols/sip/codec/route.ts';
 import { BRANCH_COOKIE } from '../../protocols/sip/codec/via.ts';
 import { viaText, writeRequest } from '../../protocols/sip/codec/write.ts';
-import type { MediaStream } from '../calls/media-stream.ts';
+import type { TargetMediaStream } from '../calls/media-stream.ts';
 import { Seat } from '../calls/seat.ts';
 import { countEnd, countStart, incrementCount } from '../counters.ts';
 import type { TargetMeeting } from '../meetings.ts';
@@ -38,7 +38,7 @@ export type SipHangUpReason = keyof typeof END_REASONS;
 export interface CallLine {
   /** As in the last local description. */
   media: MediaDescription;
-  stream: MediaStream | null;
+  stream: TargetMediaStream | null;
 }
 
 export interface SipBridgeCall {
@@ -129,14 +129,14 @@ export function clearTimer(call: SipBridgeCall, name: TimerName): void {
 }
 
 /** Marks a precondition as met. */
-export function meetPrecondition(call: SipBridgeCall, what: AnswerPrecondition): void {
-  if (call.state === 'ringing' && call.awaited.delete(what) && call.awaited.size === 0) call.onReady();
+export function meetPrecondition(call: SipBridgeCall, precondition: AnswerPrecondition): void {
+  if (call.state === 'ringing' && call.awaited.delete(precondition) && call.awaited.size === 0) call.onReady();
 }
 
 /** Returns the flow for in-dialog requests: the next hop's address for UDP, or the caller's connection for TCP. */
 function flowTo(bridge: SipBridge, call: SipBridgeCall, nextHop: string): BridgeFlow {
   if (call.flow.transport === 'TCP') return call.flow;
-  const uri = sipUriIn(`<${nextHop}>`);
+  const uri = extractSipUri(`<${nextHop}>`);
   // Host names are not resolved. Requests to such a caller go to the source address of its requests.
   return (uri === null ? null : bridge.flows.udpTo(uri.host, uri.port ?? 5060)) ?? call.flow;
 }

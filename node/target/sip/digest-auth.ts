@@ -70,15 +70,17 @@ export type AuthVerdict = 'ok' | 'stale' | 'wrong' | 'foreign';
 
 export function verifyCredentials(credentials: DigestParameters, context: DigestContext): AuthVerdict {
   const { algorithm, rules, method, uri, password } = context;
-  const of = (name: string): string => credentials.get(name) ?? '';
-  const named = (of('algorithm') || 'MD5').toLowerCase();
-  if (of('realm') !== REALM || named !== algorithm || of('uri') !== uri) return 'foreign';
-  const age = ageOf(of('nonce'), rules);
+  const parameter = (name: string): string => credentials.get(name) ?? '';
+  const requestedAlgorithm = (parameter('algorithm') || 'MD5').toLowerCase();
+  if (parameter('realm') !== REALM || requestedAlgorithm !== algorithm || parameter('uri') !== uri) return 'foreign';
+  const age = ageOf(parameter('nonce'), rules);
   if (age === null) return 'foreign';
-  const secret = hash(algorithm, `${of('username')}:${REALM}:${password}`);
+  const secret = hash(algorithm, `${parameter('username')}:${REALM}:${password}`);
   const request = hash(algorithm, `${method}:${uri}`);
-  const middle = of('qop') === '' ? of('nonce') : [of('nonce'), of('nc'), of('cnonce'), of('qop')].join(':');
-  if (of('qop') !== '' && (of('qop') !== 'auth' || !/^[0-9a-f]{8}$/i.test(of('nc')) || of('cnonce') === '')) return 'wrong';
-  if (hash(algorithm, `${secret}:${middle}:${request}`) !== of('response').toLowerCase()) return 'wrong';
+  const middle =
+    parameter('qop') === '' ? parameter('nonce') : [parameter('nonce'), parameter('nc'), parameter('cnonce'), parameter('qop')].join(':');
+  if (parameter('qop') !== '' && (parameter('qop') !== 'auth' || !/^[0-9a-f]{8}$/i.test(parameter('nc')) || parameter('cnonce') === ''))
+    return 'wrong';
+  if (hash(algorithm, `${secret}:${middle}:${request}`) !== parameter('response').toLowerCase()) return 'wrong';
   return age > rules.nonceMs ? 'stale' : 'ok';
 }

@@ -7,7 +7,7 @@ import { headerOf, type SipHeader, type SipRequest } from '../../protocols/sip/c
 import { sendOk, sessionHeaders } from './answering.ts';
 import { capabilityHeaders, type SipBridge, warningHeader } from './bridge.ts';
 import { clearTimer, endByCaller, meetPrecondition, type SipBridgeCall } from './call.ts';
-import { applyLines, describeCall, linesFor, sessionOf } from './call-media.ts';
+import { applyLines, bridgeMediaLines, describeCall, sessionOf } from './call-media.ts';
 import { MIN_SE_S, sessionTimerOf, startSessionTimer } from './session-timer.ts';
 import type { TargetServerTransaction } from './transactions.ts';
 
@@ -34,7 +34,7 @@ async function changeMedia(bridge: SipBridge, call: SipBridgeCall, transaction: 
   if (call.state === 'ringing' || call.isChanging || (!isInvite && call.unacknowledged?.isOffer === true)) {
     return respond(bridge, transaction, 500, [{ name: 'retry-after', value: '1' }]);
   }
-  const lines = session === 'none' ? null : linesFor(call, session);
+  const lines = session === 'none' ? null : bridgeMediaLines(call, session);
   if (session !== 'none' && lines === null) return respond(bridge, transaction, 488);
   refreshTarget(call, request);
   call.isChanging = true;

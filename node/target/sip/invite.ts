@@ -10,10 +10,10 @@ import type { TargetMeeting } from '../meetings.ts';
 import { answerCall } from './answering.ts';
 import { contactOf, reply, type SipBridge, warningHeader } from './bridge.ts';
 import { createCall, meetPrecondition, rejectCall, type SipBridgeCall, setTimer } from './call.ts';
-import { applyLines, linesFor, sessionOf } from './call-media.ts';
+import { applyLines, bridgeMediaLines, sessionOf } from './call-media.ts';
 import type { BridgeMediaLine } from './offer-answer.ts';
 import { contactHeaders, userOf } from './register.ts';
-import { contactsOf } from './registrar.ts';
+import { registeredContactsOf } from './registrar.ts';
 import { retransmit } from './retransmit.ts';
 import { MIN_SE_S, type SessionTimer, sessionTimerOf } from './session-timer.ts';
 import type { TargetServerTransaction } from './transactions.ts';
@@ -41,15 +41,15 @@ function evaluateInvite(bridge: SipBridge, { request }: TargetServerTransaction)
   const user = userOf(request.uri) ?? '';
   const meeting = dialedMeeting(service, user);
   if (meeting === undefined) {
-    const elsewhere = contactsOf(registrar, user, service.clock.nowMs());
-    return elsewhere.length > 0 ? { status: 302, headers: contactHeaders(elsewhere) } : { status: 404 };
+    const registeredContacts = registeredContactsOf(registrar, user, service.clock.nowMs());
+    return registeredContacts.length > 0 ? { status: 302, headers: contactHeaders(registeredContacts) } : { status: 404 };
   }
   const timer = sessionTimerOf(request);
   if (timer === 422) return { status: 422, headers: [{ name: 'min-se', value: String(MIN_SE_S) }] };
   const session = sessionOf(bridge, request);
   if (session === 400) return { status: 400 };
   const offer = session === 'none' ? null : session;
-  const lines = linesFor(null, offer);
+  const lines = bridgeMediaLines(null, offer);
   if (lines === null) return { status: 488, headers: [warningHeader(305, 'no media line that this bridge speaks')] };
   if (calls.size >= service.options.sipCallsMax) return { status: 503, headers: [{ name: 'retry-after', value: '1' }] };
   const isFull = meeting.participants.size >= service.options.participantsMax;
@@ -67,7 +67,7 @@ function sendRinging(bridge: SipBridge, call: SipBridgeCall, isReliable: boolean
   const response = bridge.transactions.respond(invite, { status: 180, toTag: localTag, headers });
   const stop = retransmit({
     clock: bridge.service.clock,
-    pauseMsMax: Number.POSITIVE_INFINITY,
+    intervalMsMax: Number.POSITIVE_INFINITY,
     resend: () => invite.flow.send(response),
     onTimeout: () => rejectCall(bridge, call, 504),
   });

@@ -33,10 +33,10 @@ const UNSENT_BYTES_MAX = 1_048_576;
  * A connection that is silent this long within a message is closed as half-open. RFC 3261 sets no limit, so its usual
  * timeout of 64 * T1 is used.
  */
-const HALF_MESSAGE_MS = 32_000;
+const PARTIAL_MESSAGE_TIMEOUT_MS = 32_000;
 const BIND_ATTEMPTS = 20;
 
-function refuseMalformed(service: TargetService, failure: SipParseFailure, from: BridgeFlow): void {
+function rejectMalformed(service: TargetService, failure: SipParseFailure, from: BridgeFlow): void {
   incrementCount(service.counters.sip.malformed, failure.kind);
   const { responseStatus, partial, detail } = failure;
   // An ACK gets no response, and a response to a request without From or Call-ID could not be matched.
@@ -49,12 +49,12 @@ function refuseMalformed(service: TargetService, failure: SipParseFailure, from:
 function serve({ service, onMessage }: TargetSipListenerInit, socket: Socket, port: number): void {
   const { remoteAddress, remotePort, localAddress } = socket;
   if (remoteAddress === undefined || remotePort === undefined || localAddress === undefined) return void socket.destroy();
-  const plain = (address: string): string => address.replace(/^::ffff:(?=\d+\.)/, '');
+  const unmapIpv4 = (address: string): string => address.replace(/^::ffff:(?=\d+\.)/, '');
   const flow: BridgeFlow = {
     transport: 'TCP',
-    host: plain(remoteAddress),
+    host: unmapIpv4(remoteAddress),
     port: remotePort,
-    localHost: plain(localAddress),
+    localHost: unmapIpv4(localAddress),
     localPort: port,
     send(bytes) {
       if (socket.destroyed || !socket.writable) return false;
@@ -66,13 +66,13 @@ function serve({ service, onMessage }: TargetSipListenerInit, socket: Socket, po
   const framer = createSipFramer({
     onMessage: (message) => onMessage(message, flow),
     onFailure(failure, isDead) {
-      refuseMalformed(service, failure, flow);
+      rejectMalformed(service, failure, flow);
       if (isDead) socket.end();
     },
     onPing: () => socket.write('\r\n'),
   });
   socket.setNoDelay(true);
-  socket.setTimeout(HALF_MESSAGE_MS, () => {
+  socket.setTimeout(PARTIAL_MESSAGE_TIMEOUT_MS, () => {
     if (framer.pendingBytes() > 0) socket.destroy();
   });
   socket.on('data', (bytes: Buffer) => framer.push(bytes));
@@ -86,8 +86,8 @@ function serve({ service, onMessage }: TargetSipListenerInit, socket: Socket, po
 function createUdpFlows(socket: () => UdpSocket, localHostFor: (peer: string) => string): (peer: NetAddress) => BridgeFlow {
   const flows = new WeakMap<NetAddress, BridgeFlow>();
   return (peer) => {
-    const known = flows.get(peer);
-    if (known !== undefined) return known;
+    const cached = flows.get(peer);
+    if (cached !== undefined) return cached;
     const { host, port } = peer;
     const flow: BridgeFlow = {
       transport: 'UDP',
@@ -132,7 +132,7 @@ export async function openTargetSipListener(init: TargetSipListenerInit): Promis
     if (bytes.length <= 4) return;
     const parsed = parseSip(bytes);
     if (parsed.ok) onMessage(parsed.message, flowOf(peer));
-    else refuseMalformed(service, parsed.failure, flowOf(peer));
+    else rejectMalformed(service, parsed.failure, flowOf(peer));
   }
 
   async function bind(): Promise<Server> {

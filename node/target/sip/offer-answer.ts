@@ -18,7 +18,7 @@ const CODECS: Readonly<Record<'audio' | 'video', readonly string[]>> = {
   audio: ['PCMU/8000', 'PCMA/8000', 'OPUS/48000'],
   video: ['H264/90000', 'VP8/90000'],
 };
-const EVENTS = 'TELEPHONE-EVENT';
+const TELEPHONE_EVENT = 'TELEPHONE-EVENT';
 const PROTOCOLS = ['RTP/AVP', 'RTP/AVPF'];
 const MIRRORED: Readonly<Record<Direction, Direction>> = {
   sendrecv: 'sendrecv',
@@ -34,30 +34,30 @@ const isUnspecified = (host: string): boolean => host === '0.0.0.0' || host === 
 function formatsOf(codec: SdpCodec, eventPayloadType: number | undefined): Map<number, StreamFormat> {
   const { clockRateHz } = codec;
   const formats = new Map([[codec.payloadType, { name: codec.name.toUpperCase(), clockRateHz }]]);
-  if (eventPayloadType !== undefined) formats.set(eventPayloadType, { name: EVENTS, clockRateHz });
+  if (eventPayloadType !== undefined) formats.set(eventPayloadType, { name: TELEPHONE_EVENT, clockRateHz });
   return formats;
 }
 
 function rejectedLine(media: MediaDescription): BridgeMediaLine {
   const { kind, protocol, formats, mid } = media;
-  const nothing = { codecs: [], dtmf: [], ptimeMs: null, ssrc: null, cname: null, crypto: [], rtcp: null, isMuxed: false };
-  return { plan: null, media: { kind, protocol, formats, mid, port: 0, host: '', direction: 'inactive', ...nothing } };
+  const defaults = { codecs: [], dtmf: [], ptimeMs: null, ssrc: null, cname: null, crypto: [], rtcp: null, isMuxed: false };
+  return { plan: null, media: { kind, protocol, formats, mid, port: 0, host: '', direction: 'inactive', ...defaults } };
 }
 
 /**
  * Combines the peer's line with our codec choice. `previous` is the stream's previous plan, whose address is kept for
  * an RFC 2543 hold (c=0.0.0.0).
  */
-function negotiate(kind: 'audio' | 'video', remote: MediaDescription, codec: SdpCodec, before: StreamPlan | null): StreamPlan {
+function negotiate(kind: 'audio' | 'video', remote: MediaDescription, codec: SdpCodec, previous: StreamPlan | null): StreamPlan {
   const direction = MIRRORED[remote.direction];
-  const isOldHold = isUnspecified(remote.host);
+  const isLegacyHold = isUnspecified(remote.host);
   const events = remote.dtmf.find(({ clockRateHz }) => clockRateHz === codec.clockRateHz);
   const rtcpPort = remote.isMuxed ? null : (remote.rtcp?.port ?? Math.min(remote.port + 1, 65_535));
   return {
     kind,
     formats: formatsOf(codec, events?.payloadType),
-    remote: isOldHold && before !== null ? before.remote : { host: remote.host, port: remote.port, rtcpPort },
-    sends: direction.includes('send') && !isOldHold,
+    remote: isLegacyHold && previous !== null ? previous.remote : { host: remote.host, port: remote.port, rtcpPort },
+    sends: direction.includes('send') && !isLegacyHold,
     receives: direction.includes('recv'),
   };
 }
@@ -66,15 +66,16 @@ function negotiate(kind: 'audio' | 'video', remote: MediaDescription, codec: Sdp
  * Answers an offer line by line. `previous` holds the plans of the existing streams in a re-INVITE. If all lines are
  * rejected, the caller responds with 488.
  */
-export function answerLines(offer: SessionDescription, before: readonly (StreamPlan | null)[]): BridgeMediaLine[] {
-  const taken = new Set<string>();
+export function answerLines(offer: SessionDescription, previous: readonly (StreamPlan | null)[]): BridgeMediaLine[] {
+  const acceptedKinds = new Set<string>();
   return offer.media.map((remote, index) => {
     const { kind } = remote;
-    const isTaken = remote.port === 0 || taken.has(kind) || !PROTOCOLS.includes(remote.protocol.toUpperCase()) || isIP(remote.host) === 0;
-    const codec = isTaken || !isServed(kind) ? undefined : remote.codecs.find((each) => CODECS[kind].includes(keyOf(each)));
+    const isUnusable =
+      remote.port === 0 || acceptedKinds.has(kind) || !PROTOCOLS.includes(remote.protocol.toUpperCase()) || isIP(remote.host) === 0;
+    const codec = isUnusable || !isServed(kind) ? undefined : remote.codecs.find((each) => CODECS[kind].includes(keyOf(each)));
     if (codec === undefined || !isServed(kind)) return rejectedLine(remote);
-    taken.add(kind);
-    const plan = negotiate(kind, remote, codec, before[index] ?? null);
+    acceptedKinds.add(kind);
+    const plan = negotiate(kind, remote, codec, previous[index] ?? null);
     const dtmf = remote.dtmf.filter(({ clockRateHz }) => clockRateHz === codec.clockRateHz).slice(0, 1);
     const direction: Direction = plan.sends ? (plan.receives ? 'sendrecv' : 'sendonly') : plan.receives ? 'recvonly' : 'inactive';
     const formats = [...plan.formats.keys()].join(' ');
@@ -89,9 +90,9 @@ export function bridgeOfferLine(): BridgeMediaLine {
     { payloadType: 8, name: 'PCMA', clockRateHz: 8000 },
   ];
   const dtmf = [{ payloadType: 101, clockRateHz: 8000 }];
-  const nothing = { mid: null, ptimeMs: 20, ssrc: null, cname: null, crypto: [], rtcp: null, isMuxed: false };
+  const defaults = { mid: null, ptimeMs: 20, ssrc: null, cname: null, crypto: [], rtcp: null, isMuxed: false };
   const media: MediaDescription = {
-    ...nothing,
+    ...defaults,
     kind: 'audio',
     port: 0,
     host: '',
@@ -106,11 +107,11 @@ export function bridgeOfferLine(): BridgeMediaLine {
 }
 
 /** Applies the answer to one line of our offer. Returns null if the line was declined. `previous` is the stream's previous plan. */
-export function applyAnswerToLine(offered: MediaDescription, remote: MediaDescription, before: StreamPlan | null): StreamPlan | null {
+export function applyAnswerToLine(offered: MediaDescription, remote: MediaDescription, previous: StreamPlan | null): StreamPlan | null {
   const { kind } = remote;
   if (kind !== offered.kind || !isServed(kind) || remote.port === 0 || isIP(remote.host) === 0) return null;
-  const codec = remote.codecs.find((each) => offered.codecs.some((own) => keyOf(own) === keyOf(each)));
-  return codec === undefined ? null : negotiate(kind, remote, codec, before);
+  const codec = remote.codecs.find((each) => offered.codecs.some((offeredCodec) => keyOf(offeredCodec) === keyOf(each)));
+  return codec === undefined ? null : negotiate(kind, remote, codec, previous);
 }
 
 /** Builds our session description from lines that have their ports. The caller increments the version. */

@@ -6,7 +6,14 @@ import { addressHeader, contactsOf as contactsIn, numberHeader } from '../../pro
 import type { SipHeader, SipRequest } from '../../protocols/sip/codec/message.ts';
 import { parseUri, unescaped } from '../../protocols/sip/codec/uri.ts';
 import { reply, type SipBridge } from './bridge.ts';
-import { applyRegister, type ContactChange, contactsOf, EXPIRES_S_MAX, EXPIRES_S_MIN, type RegisteredContact } from './registrar.ts';
+import {
+  applyRegister,
+  type ContactChange,
+  EXPIRES_S_MAX,
+  EXPIRES_S_MIN,
+  type RegisteredContact,
+  registeredContactsOf,
+} from './registrar.ts';
 import type { TargetServerTransaction } from './transactions.ts';
 
 const EXPIRES_S_DEFAULT = 3_600;
@@ -23,10 +30,13 @@ export const contactHeaders = (contacts: readonly RegisteredContact[]): SipHeade
 /** Returns the requested changes, null for "remove all", or the status with which to reject the request. */
 function changesOf(request: SipRequest): readonly ContactChange[] | null | 400 | 423 {
   const contacts = contactsIn(request);
-  const header = numberHeader(request, 'expires') ?? EXPIRES_S_DEFAULT;
+  const defaultExpiresS = numberHeader(request, 'expires') ?? EXPIRES_S_DEFAULT;
   if (contacts === null) return 400;
-  if (contacts === '*') return header === 0 ? null : 400;
-  const changes = contacts.map(({ uri, expiresSeconds }) => ({ uri, expiresS: Math.min(expiresSeconds ?? header, EXPIRES_S_MAX) }));
+  if (contacts === '*') return defaultExpiresS === 0 ? null : 400;
+  const changes = contacts.map(({ uri, expiresSeconds }) => ({
+    uri,
+    expiresS: Math.min(expiresSeconds ?? defaultExpiresS, EXPIRES_S_MAX),
+  }));
   return changes.some(({ expiresS }) => expiresS > 0 && expiresS < EXPIRES_S_MIN) ? 423 : changes;
 }
 
@@ -39,8 +49,8 @@ export function receiveRegister(bridge: SipBridge, transaction: TargetServerTran
   if (changes === 400) return reply(bridge, transaction, 400);
   if (changes === 423) return reply(bridge, transaction, 423, [{ name: 'min-expires', value: String(EXPIRES_S_MIN) }]);
   const { callId, cseq } = request;
-  const applied = applyRegister(bridge.registrar, { user, callId, cseq }, changes, nowMs);
-  if (applied === 'out-of-order') return reply(bridge, transaction, 500);
-  if (applied === 'full') return reply(bridge, transaction, 503, [{ name: 'retry-after', value: '60' }]);
-  reply(bridge, transaction, 200, contactHeaders(contactsOf(bridge.registrar, user, nowMs)));
+  const result = applyRegister(bridge.registrar, { user, callId, cseq }, changes, nowMs);
+  if (result === 'out-of-order') return reply(bridge, transaction, 500);
+  if (result === 'full') return reply(bridge, transaction, 503, [{ name: 'retry-after', value: '60' }]);
+  reply(bridge, transaction, 200, contactHeaders(registeredContactsOf(bridge.registrar, user, nowMs)));
 }

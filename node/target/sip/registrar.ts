@@ -13,7 +13,7 @@ interface Binding {
 
 export interface Registrar {
   readonly users: Map<string, Binding[]>;
-  readonly tally: ActivityCounter;
+  readonly counter: ActivityCounter;
   readonly bindingsMax: number;
 }
 
@@ -30,25 +30,25 @@ export const EXPIRES_S_MIN = 10;
 export const EXPIRES_S_MAX = 86_400;
 const BINDINGS_PER_USER_MAX = 20;
 
-export const createRegistrar = (tally: ActivityCounter, bindingsMax: number): Registrar => ({ users: new Map(), tally, bindingsMax });
+export const createRegistrar = (counter: ActivityCounter, bindingsMax: number): Registrar => ({ users: new Map(), counter, bindingsMax });
 
 /** Returns a user's current contacts, newest first, and removes the expired ones. */
-export function contactsOf(registrar: Registrar, user: string, nowMs: number): RegisteredContact[] {
+export function registeredContactsOf(registrar: Registrar, user: string, nowMs: number): RegisteredContact[] {
   const bindings = registrar.users.get(user) ?? [];
   const live = bindings.filter(({ expiresAtMs }) => expiresAtMs > nowMs);
-  keep(registrar, user, live, bindings.length);
+  storeBindings(registrar, user, live, bindings.length);
   return live.toReversed().map(({ uri, expiresAtMs }) => ({ uri, expiresS: Math.ceil((expiresAtMs - nowMs) / 1000) }));
 }
 
-function keep(registrar: Registrar, user: string, bindings: Binding[], before: number): void {
+function storeBindings(registrar: Registrar, user: string, bindings: Binding[], before: number): void {
   if (bindings.length === 0) registrar.users.delete(user);
   else registrar.users.set(user, bindings);
-  if (before > bindings.length) countEnd(registrar.tally, before - bindings.length);
+  if (before > bindings.length) countEnd(registrar.counter, before - bindings.length);
 }
 
 /** Removes all expired bindings, so that phones that never return use no memory. */
 export function sweepRegistrar(registrar: Registrar, nowMs: number): void {
-  for (const user of registrar.users.keys()) contactsOf(registrar, user, nowMs);
+  for (const user of registrar.users.keys()) registeredContactsOf(registrar, user, nowMs);
 }
 
 /**
@@ -61,18 +61,18 @@ export function applyRegister(
   changes: readonly ContactChange[] | null,
   nowMs: number,
 ): 'done' | 'out-of-order' | 'full' {
-  contactsOf(registrar, request.user, nowMs);
+  registeredContactsOf(registrar, request.user, nowMs);
   const { user, callId, cseq } = request;
   const before = registrar.users.get(user) ?? [];
-  const touched = (uri: string): boolean => changes === null || changes.some((change) => change.uri === uri);
-  if (before.some((each) => touched(each.uri) && each.callId === callId && each.cseq >= cseq)) return 'out-of-order';
-  const after = before.filter(({ uri }) => !touched(uri));
+  const isAffected = (uri: string): boolean => changes === null || changes.some((change) => change.uri === uri);
+  if (before.some((each) => isAffected(each.uri) && each.callId === callId && each.cseq >= cseq)) return 'out-of-order';
+  const after = before.filter(({ uri }) => !isAffected(uri));
   for (const { uri, expiresS } of changes ?? []) {
     if (expiresS > 0) after.push({ uri, expiresAtMs: nowMs + expiresS * 1000, callId, cseq });
   }
   const added = after.length - before.length;
-  if (after.length > BINDINGS_PER_USER_MAX || (added > 0 && registrar.tally.active + added > registrar.bindingsMax)) return 'full';
-  for (let index = 0; index < added; index += 1) countStart(registrar.tally);
-  keep(registrar, user, after, before.length);
+  if (after.length > BINDINGS_PER_USER_MAX || (added > 0 && registrar.counter.active + added > registrar.bindingsMax)) return 'full';
+  for (let index = 0; index < added; index += 1) countStart(registrar.counter);
+  storeBindings(registrar, user, after, before.length);
   return 'done';
 }

@@ -11,24 +11,24 @@ export const LIFETIME_MS = 64 * T1_MS;
 export interface RetransmitOptions {
   readonly clock: TargetClock;
   /** Maximum interval, or Infinity where the RFC has none. */
-  readonly pauseMsMax: number;
+  readonly intervalMsMax: number;
   readonly resend: () => void;
   /** Called after LIFETIME_MS. */
   readonly onTimeout: () => void;
 }
 
 /** Schedules the retransmissions and returns a function that stops them. The caller sends the first copy. */
-export function retransmit({ clock, pauseMsMax, resend, onTimeout }: RetransmitOptions): () => void {
+export function retransmit({ clock, intervalMsMax, resend, onTimeout }: RetransmitOptions): () => void {
   const endsAtMs = clock.nowMs() + LIFETIME_MS;
   let cancel = (): void => {};
-  const wait = (pauseMs: number): void => {
-    const leftMs = endsAtMs - clock.nowMs();
-    cancel = clock.after(Math.max(1, Math.min(pauseMs, leftMs)), () => {
-      if (leftMs <= pauseMs) return onTimeout();
+  const schedule = (intervalMs: number): void => {
+    const remainingMs = endsAtMs - clock.nowMs();
+    cancel = clock.after(Math.max(1, Math.min(intervalMs, remainingMs)), () => {
+      if (remainingMs <= intervalMs) return onTimeout();
       resend();
-      wait(Math.min(2 * pauseMs, pauseMsMax));
+      schedule(Math.min(2 * intervalMs, intervalMsMax));
     });
   };
-  wait(T1_MS);
+  schedule(T1_MS);
   return () => cancel();
 }

@@ -1,7 +1,7 @@
 // Starts and stops the SIP side of the target: its listener and its bridge. On stop, every call gets a BYE, and the
 // responses have drainMsMax to arrive.
 
-import { drain } from '../clock.ts';
+import { waitUntilDone } from '../clock.ts';
 import type { CallComponents, CallServer } from '../dial-in.ts';
 import { receiveMessage } from './agent.ts';
 import { createSipBridge } from './bridge.ts';
@@ -26,7 +26,7 @@ export async function startSip({ service, network, media, host }: CallComponents
   async function stop(): Promise<void> {
     bridge.isStopping = true;
     for (const call of bridge.calls.values()) hangUp(bridge, call, 'stopped', true);
-    await drain(clock, options.drainMsMax, () => bridge.transactions.pendingRequests() === 0);
+    await waitUntilDone(clock, options.drainMsMax, () => bridge.transactions.pendingRequests() === 0);
     stopSweeping();
     bridge.transactions.stop();
     listener.close();

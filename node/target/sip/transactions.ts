@@ -77,7 +77,7 @@ export function createTargetTransactions(service: TargetService, flows: BridgeFl
   let ended: { transaction: TargetServerTransaction; atMs: number }[] = [];
   const clients = new Map<string, ClientTransaction>();
 
-  function forgetLater(transaction: TargetServerTransaction): void {
+  function scheduleRemoval(transaction: TargetServerTransaction): void {
     const { method } = transaction.request;
     // TCP has no retransmissions, so only an INVITE must be kept, to wait for its ACK.
     if (transaction.from.transport === 'TCP' && method !== 'INVITE') servers.delete(transaction.key);
@@ -87,10 +87,10 @@ export function createTargetTransactions(service: TargetService, flows: BridgeFl
   return {
     accept(request, from) {
       const key = transactionKey(request);
-      const known = servers.get(key);
-      if (known !== undefined) {
+      const existing = servers.get(key);
+      if (existing !== undefined) {
         counters.retransmissions += 1;
-        if (known.response !== null) known.flow.send(known.response);
+        if (existing.response !== null) existing.flow.send(existing.response);
         return null;
       }
       if (servers.size >= TRANSACTIONS_MAX) {
@@ -102,7 +102,7 @@ export function createTargetTransactions(service: TargetService, flows: BridgeFl
       servers.set(key, transaction);
       return transaction;
     },
-    ignore: forgetLater,
+    ignore: scheduleRemoval,
     inviteOf: (request) => servers.get(transactionKey(request, 'INVITE')),
     respond(transaction, parts) {
       const { request, from, flow } = transaction;
@@ -112,9 +112,9 @@ export function createTargetTransactions(service: TargetService, flows: BridgeFl
       transaction.response = response;
       flow.send(response);
       if (parts.status < 200) return response;
-      forgetLater(transaction);
+      scheduleRemoval(transaction);
       if (request.method === 'INVITE' && parts.status >= 300 && flow.transport === 'UDP') {
-        transaction.stop = retransmit({ clock, pauseMsMax: T2_MS, resend: () => flow.send(response), onTimeout: () => {} });
+        transaction.stop = retransmit({ clock, intervalMsMax: T2_MS, resend: () => flow.send(response), onTimeout: () => {} });
       }
       return response;
     },
@@ -126,7 +126,7 @@ export function createTargetTransactions(service: TargetService, flows: BridgeFl
       const resend = (): void => {
         if (flow.transport === 'UDP') flow.send(bytes);
       };
-      clients.set(branch, { onEnd, stop: retransmit({ clock, pauseMsMax: T2_MS, resend, onTimeout: end }) });
+      clients.set(branch, { onEnd, stop: retransmit({ clock, intervalMsMax: T2_MS, resend, onTimeout: end }) });
       flow.send(bytes);
     },
     receiveResponse(response) {
@@ -141,8 +141,8 @@ export function createTargetTransactions(service: TargetService, flows: BridgeFl
     pendingRequests: () => clients.size,
     sweep() {
       const limitMs = clock.nowMs() - LIFETIME_MS;
-      const live = ended.findIndex(({ atMs }) => atMs > limitMs);
-      for (const { transaction } of ended.splice(0, live < 0 ? ended.length : live)) {
+      const firstLive = ended.findIndex(({ atMs }) => atMs > limitMs);
+      for (const { transaction } of ended.splice(0, firstLive < 0 ? ended.length : firstLive)) {
         transaction.stop();
         servers.delete(transaction.key);
       }

@@ -19,7 +19,8 @@ export interface ParsedFrames {
   readonly breach: 1002 | 1009 | null;
 }
 
-export const acceptOf = (key: string): string => createHash('sha1').update(`${key}258EAFA5-E914-47DA-95CA-C5AB0DC85B11`).digest('base64');
+export const acceptKeyFor = (key: string): string =>
+  createHash('sha1').update(`${key}258EAFA5-E914-47DA-95CA-C5AB0DC85B11`).digest('base64');
 
 export function frameOf(opcode: number, payload: Buffer): Buffer {
   const { length } = payload;
@@ -50,14 +51,14 @@ export function readClientFrames(bytes: Buffer, payloadBytesMax: number): Parsed
     if (bytes.length - at < 2) break;
     const first = bytes[at]!;
     const second = bytes[at + 1]!;
-    const short = second & 0x7f;
-    if ((first & 0x70) !== 0 || (second & 0x80) === 0 || ((first & 8) !== 0 && (short > 125 || first < 0x80))) {
+    const length7 = second & 0x7f;
+    if ((first & 0x70) !== 0 || (second & 0x80) === 0 || ((first & 8) !== 0 && (length7 > 125 || first < 0x80))) {
       return { frames, rest: null, breach: 1002 };
     }
-    const lengthBytes = short < 126 ? 0 : short === 126 ? 2 : 8;
+    const lengthBytes = length7 < 126 ? 0 : length7 === 126 ? 2 : 8;
     const start = at + 2 + lengthBytes + 4;
     if (bytes.length < start) break;
-    const length = lengthBytes === 0 ? short : lengthBytes === 2 ? bytes.readUInt16BE(at + 2) : Number(bytes.readBigUInt64BE(at + 2));
+    const length = lengthBytes === 0 ? length7 : lengthBytes === 2 ? bytes.readUInt16BE(at + 2) : Number(bytes.readBigUInt64BE(at + 2));
     if (length > payloadBytesMax) return { frames, rest: null, breach: 1009 };
     if (bytes.length < start + length) break;
     const payload = Buffer.from(bytes.subarray(start, start + length));

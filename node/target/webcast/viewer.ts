@@ -35,7 +35,7 @@ export class WebcastViewer {
   readonly bytesMax: number;
   isResponsive = true;
   isClosing = false;
-  refusedMessages = 0;
+  rejectedMessages = 0;
   /** ID of the last poll that the viewer answered. */
   answered = 0;
   #rest: Buffer | null = null;
@@ -49,9 +49,9 @@ export class WebcastViewer {
     this.events = events;
     this.bytesMax = bytesMax;
     (socket as ViewerSocket).viewer = this;
-    socket.on('data', received);
-    socket.on('end', ended);
-    socket.on('close', closed);
+    socket.on('data', onData);
+    socket.on('end', onEnd);
+    socket.on('close', onClose);
     socket.setNoDelay(true);
   }
 
@@ -75,29 +75,29 @@ export class WebcastViewer {
       if (this.isClosing) return;
       if (opcode === OPCODES.ping) this.socket.write(frameOf(OPCODES.pong, payload));
       else if (opcode === OPCODES.close) this.close(payload.length >= 2 ? payload.readUInt16BE() : 1000);
-      else if (opcode !== OPCODES.pong) this.#take(opcode, isFinal, payload);
+      else if (opcode !== OPCODES.pong) this.#onDataFrame(opcode, isFinal, payload);
     }
     if (breach !== null) this.close(breach);
   }
 
-  #take(opcode: number, isFinal: boolean, payload: Buffer): void {
+  #onDataFrame(opcode: number, isFinal: boolean, payload: Buffer): void {
     if (opcode > OPCODES.binary || (opcode === OPCODES.continuation) !== (this.#fragments !== null)) return this.close(1002);
-    const whole = this.#fragments === null ? payload : Buffer.concat([this.#fragments, payload]);
-    if (whole.length > this.bytesMax) return this.close(1009);
-    this.#fragments = isFinal ? null : whole;
-    if (isFinal) this.events.message(this, whole.toString());
+    const message = this.#fragments === null ? payload : Buffer.concat([this.#fragments, payload]);
+    if (message.length > this.bytesMax) return this.close(1009);
+    this.#fragments = isFinal ? null : message;
+    if (isFinal) this.events.message(this, message.toString());
   }
 }
 
-function received(this: ViewerSocket, bytes: Buffer): void {
+function onData(this: ViewerSocket, bytes: Buffer): void {
   this.viewer?.receive(bytes);
 }
 
 /** HTTP sockets allow half-open connections, so the client's FIN must be answered explicitly. */
-function ended(this: ViewerSocket): void {
+function onEnd(this: ViewerSocket): void {
   this.end();
 }
 
-function closed(this: ViewerSocket): void {
+function onClose(this: ViewerSocket): void {
   this.viewer?.events.left(this.viewer);
 }

@@ -12,13 +12,13 @@ interface Poll {
   readonly question: string;
   readonly choices: readonly string[];
   readonly answers: number[];
-  hasNews: boolean;
+  hasNewAnswers: boolean;
 }
 
 /** Viewers written to before yielding, which takes about 10 ms. */
 const BATCH_VIEWERS = 2_000;
 const BATCH_PAUSE_MS = 1;
-const QUESTION = { question: 'Can you hear us well?', choices: ['yes', 'no'] };
+const DEFAULT_POLL = { question: 'Can you hear us well?', choices: ['yes', 'no'] };
 
 export class Webcast {
   readonly id: string;
@@ -48,9 +48,15 @@ export class Webcast {
     return { id: this.id, viewers: this.viewers.size, events: this.#eventCount, poll: this.#poll && { id, question, choices, answers } };
   }
 
-  startPoll({ question = QUESTION.question, choices = QUESTION.choices }: { question?: string; choices?: readonly string[] }): number {
+  startPoll({
+    question = DEFAULT_POLL.question,
+    choices = DEFAULT_POLL.choices,
+  }: {
+    question?: string;
+    choices?: readonly string[];
+  }): number {
     this.#pollCount += 1;
-    this.#poll = { id: this.#pollCount, question, choices, answers: choices.map(() => 0), hasNews: false };
+    this.#poll = { id: this.#pollCount, question, choices, answers: choices.map(() => 0), hasNewAnswers: false };
     this.#lastMs.poll = this.#service.clock.nowMs();
     this.broadcast({ type: 'poll', poll: this.#pollCount, question, choices, sentAt: this.#wallMs() });
     return this.#pollCount;
@@ -65,7 +71,7 @@ export class Webcast {
     if (viewer.answered === poll.id) return 'answered already';
     viewer.answered = poll.id;
     poll.answers[index] += 1;
-    poll.hasNews = true;
+    poll.hasNewAnswers = true;
     return undefined;
   }
 
@@ -92,14 +98,14 @@ export class Webcast {
     if (settings.webcastPollMs !== null && nowMs - this.#lastMs.poll >= settings.webcastPollMs) this.startPoll({});
     if (nowMs - this.#lastMs.news < settings.webcastNewsMs) return;
     const hasNewViewers = this.viewers.size !== this.#announcedViewers;
-    if (!hasNewViewers && this.#poll?.hasNews !== true) return;
+    if (!hasNewViewers && this.#poll?.hasNewAnswers !== true) return;
     this.#lastMs.news = nowMs;
     if (hasNewViewers) {
       this.#announcedViewers = this.viewers.size;
       this.broadcast({ type: 'presence', viewers: this.#announcedViewers });
     }
-    if (this.#poll?.hasNews === true) {
-      this.#poll.hasNews = false;
+    if (this.#poll?.hasNewAnswers === true) {
+      this.#poll.hasNewAnswers = false;
       this.broadcast({ type: 'results', poll: this.#poll.id, answers: this.#poll.answers });
     }
   }
@@ -107,7 +113,7 @@ export class Webcast {
   broadcast(message: object): void {
     this.#stats.broadcasts += 1;
     this.#queue.push(textFrame(message));
-    if (!this.#isSending) this.#next();
+    if (!this.#isSending) this.#sendNext();
   }
 
   #wallMs(): number {
@@ -115,7 +121,7 @@ export class Webcast {
     return Math.round(clock.epochMs + clock.nowMs());
   }
 
-  #next(): void {
+  #sendNext(): void {
     const frame = this.#queue.shift();
     this.#isSending = frame !== undefined;
     if (frame !== undefined) this.#deliver(frame, this.viewers.values());
@@ -124,7 +130,7 @@ export class Webcast {
   #deliver(frame: Buffer, viewers: SetIterator<WebcastViewer>): void {
     for (let count = 0; count < BATCH_VIEWERS; count += 1) {
       const { value: viewer, done } = viewers.next();
-      if (done) return void this.#service.clock.after(BATCH_PAUSE_MS, () => this.#next());
+      if (done) return void this.#service.clock.after(BATCH_PAUSE_MS, () => this.#sendNext());
       this.sendTo(viewer, frame);
     }
     this.#service.clock.after(BATCH_PAUSE_MS, () => this.#deliver(frame, viewers));

@@ -6,7 +6,7 @@ import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { countEnd, countStart } from '../counters.ts';
 import type { TargetService } from '../service.ts';
-import { acceptOf, textFrame } from './frames.ts';
+import { acceptKeyFor, textFrame } from './frames.ts';
 import { viewerOfToken } from './tokens.ts';
 import { WebcastViewer } from './viewer.ts';
 import { Webcast } from './webcast.ts';
@@ -14,7 +14,7 @@ import { Webcast } from './webcast.ts';
 const TICK_MS = 100;
 const SLOTS = 64;
 /** Limits the error responses that one broken client can cause. */
-const REFUSED_MESSAGES_MAX = 10;
+const REJECTED_MESSAGES_MAX = 10;
 
 const CLOSE = { stopping: 1001, tooManyErrors: 1008 };
 
@@ -22,13 +22,13 @@ export class Webcasts {
   readonly #service: TargetService;
   readonly #byId = new Map<string, Webcast>();
   readonly #slots = Array.from({ length: SLOTS }, () => new Set<WebcastViewer>());
-  readonly #stops: (() => void)[];
+  readonly #stopTimers: (() => void)[];
   #slot = 0;
 
   constructor(service: TargetService) {
     this.#service = service;
     const { clock, options } = service;
-    this.#stops = [
+    this.#stopTimers = [
       clock.every(TICK_MS, () => {
         for (const webcast of this.#byId.values()) webcast.tick(clock.nowMs());
       }),
@@ -50,16 +50,16 @@ export class Webcasts {
     const webcast = this.#byId.get(id) ?? new Webcast(this.#service, id);
     this.#byId.set(id, webcast);
     const { viewers } = this.#service.counters.webcasts;
-    const seat = { webcast, slot: viewers.total % SLOTS };
-    const viewer = new WebcastViewer(viewerId, seat, socket, this, this.#service.options.messageBytesMax);
-    this.#slots[seat.slot]!.add(viewer);
+    const placement = { webcast, slot: viewers.total % SLOTS };
+    const viewer = new WebcastViewer(viewerId, placement, socket, this, this.#service.options.messageBytesMax);
+    this.#slots[placement.slot]!.add(viewer);
     countStart(viewers);
     webcast.viewers.add(viewer);
     const lines = [
       'HTTP/1.1 101 Switching Protocols',
       'upgrade: websocket',
       'connection: Upgrade',
-      `sec-websocket-accept: ${acceptOf(key)}`,
+      `sec-websocket-accept: ${acceptKeyFor(key)}`,
     ];
     const welcome = textFrame({ type: 'welcome', viewerId, viewers: webcast.viewers.size });
     socket.write(Buffer.concat([Buffer.from(`${lines.join('\r\n')}\r\n\r\n`), welcome]));
@@ -90,9 +90,9 @@ export class Webcasts {
     }
     if (error === undefined) return;
     counts.refused += 1;
-    viewer.refusedMessages += 1;
+    viewer.rejectedMessages += 1;
     webcast.sendTo(viewer, textFrame({ type: 'error', reason: error }));
-    if (viewer.refusedMessages < REFUSED_MESSAGES_MAX) return;
+    if (viewer.rejectedMessages < REJECTED_MESSAGES_MAX) return;
     this.#service.counters.webcasts.viewers.closedForErrors += 1;
     viewer.close(CLOSE.tooManyErrors, 'too many refused messages');
   }
@@ -117,7 +117,7 @@ export class Webcasts {
   }
 
   stop(): void {
-    for (const stop of this.#stops) stop();
+    for (const stop of this.#stopTimers) stop();
     for (const viewer of this.#slots.flatMap((slot) => [...slot])) viewer.close(CLOSE.stopping, 'server is stopping');
   }
 }

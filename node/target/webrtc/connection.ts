@@ -27,7 +27,7 @@ const FIRST_SSRC = 1_000;
 export interface PeerConnectionOwner {
   secured(): void;
   /** Called once, whichever side closed the connection. */
-  closed(why: string): void;
+  closed(reason: string): void;
 }
 
 export class ServerPeerConnection implements LinkListener, RtpOutput {
@@ -129,7 +129,7 @@ export class ServerPeerConnection implements LinkListener, RtpOutput {
     }
   }
 
-  close(why: string): void {
+  close(reason: string): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#stopTicks();
@@ -137,8 +137,8 @@ export class ServerPeerConnection implements LinkListener, RtpOutput {
     this.#link?.close();
     this.#gathered.resolve();
     countEnd(this.#stats.connections);
-    incrementCount(this.#stats.connections.ended, why);
-    this.#owner.closed(why);
+    incrementCount(this.#stats.connections.ended, reason);
+    this.#owner.closed(reason);
   }
 
   candidate(line: string | null): void {
@@ -176,20 +176,20 @@ export class ServerPeerConnection implements LinkListener, RtpOutput {
     this.#owner.secured();
   }
 
-  rtp(bytes: Uint8Array, start: number, stop: number, atMs: number): void {
-    const from = rtpPayloadStart(bytes, start, stop);
-    const to = from < 0 ? from : rtpPayloadEnd(bytes, start, from, stop);
+  rtp(bytes: Uint8Array, start: number, end: number, atMs: number): void {
+    const from = rtpPayloadStart(bytes, start, end);
+    const to = from < 0 ? from : rtpPayloadEnd(bytes, start, from, end);
     if (to < 0) return this.rejected('malformed');
     this.#stats.rtp.in += 1;
-    this.#congestion?.onPacket(bytes, start, from, stop, atMs);
-    for (const inbound of this.inbound) inbound.take(bytes, start, from, to, atMs);
+    this.#congestion?.onPacket(bytes, start, from, end, atMs);
+    for (const inbound of this.inbound) inbound.onPacket(bytes, start, from, to, atMs);
   }
 
-  rtcp(bytes: Uint8Array, start: number, stop: number, atMs: number): void {
-    const parsed = parseRtcp(bytes.subarray(start, stop), 'reduced');
+  rtcp(bytes: Uint8Array, start: number, end: number, atMs: number): void {
+    const parsed = parseRtcp(bytes.subarray(start, end), 'reduced');
     if (!parsed.ok) return this.rejected('rtcp');
     for (const part of parsed.packets) {
-      if (part.type === 'sr') for (const inbound of this.inbound) inbound.takeSenderReport(part, atMs);
+      if (part.type === 'sr') for (const inbound of this.inbound) inbound.onSenderReport(part, atMs);
       else if (part.type === 'unknown') readFeedback(part, this.#feedback);
     }
   }
@@ -199,7 +199,7 @@ export class ServerPeerConnection implements LinkListener, RtpOutput {
       this.#stats.nacks.in += 1;
       this.outbound.get(ssrc)?.resend(sequence);
     },
-    keyRequest: (ssrc) => {
+    keyframeRequest: (ssrc) => {
       this.#stats.keyRequests.in += 1;
       this.outbound.get(ssrc)?.wantKeyFrame();
     },

@@ -8,9 +8,9 @@ import type { TargetOptions } from '../options.ts';
 
 export const TICKS_PER_MS = { audio: 48, video: 90 } as const;
 /** The largest payload that fits in an Ethernet frame. */
-export const PAYLOAD_BYTES_MAX = 1_460;
+export const FEED_PAYLOAD_BYTES_MAX = 1_460;
 /** One second at 2 Mbit/s, which takes 0.4 MB per publisher. */
-export const PACKETS_KEPT = 256;
+export const PACKET_HISTORY_SIZE = 256;
 const BURST_PACKETS = 16;
 const KEY_GAP_MS_MIN = 300;
 
@@ -36,7 +36,7 @@ export type MediaFeeds = Partial<Record<RtcMediaKind, MediaFeed>>;
 export class MediaFeed {
   readonly subscribers = new Set<FeedSubscriber>();
   readonly #codec: TargetOptions['webrtcCodec'] | null;
-  readonly #kept: FeedPacket[] = [];
+  readonly #history: FeedPacket[] = [];
   readonly #burst: FeedPacket[] = [];
   #burstCount = 0;
   #isKeyWanted = false;
@@ -48,9 +48,17 @@ export class MediaFeed {
 
   /** Returns a packet buffer. Write the payload at offset 0 and then call `publish`. */
   claim(sequence: number, timestamp: number, hasMarker: boolean): FeedPacket {
-    const slot = this.#codec === null ? 0 : sequence % PACKETS_KEPT;
-    this.#kept[slot] ??= { sequence, timestamp, hasMarker, isEntry: false, bytes: Buffer.alloc(PAYLOAD_BYTES_MAX), start: 0, end: 0 };
-    const packet = this.#kept[slot];
+    const slot = this.#codec === null ? 0 : sequence % PACKET_HISTORY_SIZE;
+    this.#history[slot] ??= {
+      sequence,
+      timestamp,
+      hasMarker,
+      isEntry: false,
+      bytes: Buffer.alloc(FEED_PAYLOAD_BYTES_MAX),
+      start: 0,
+      end: 0,
+    };
+    const packet = this.#history[slot];
     packet.sequence = sequence;
     packet.timestamp = timestamp;
     packet.hasMarker = hasMarker;
@@ -60,7 +68,7 @@ export class MediaFeed {
   publish(packet: FeedPacket, end: number, atMs: number): void {
     packet.isEntry = this.#codec === null || VIDEO_PAYLOAD_FORMATS[this.#codec].keyHeight(packet.bytes, 0, end) >= 0;
     if (packet.isEntry) this.#isKeyWanted = false;
-    packet.start = this.#codec === 'VP8' ? Math.min(end, dropVp8Numbers(packet.bytes)) : 0;
+    packet.start = this.#codec === 'VP8' ? Math.min(end, stripVp8PictureIds(packet.bytes)) : 0;
     packet.end = end;
     this.#burst[this.#burstCount++] = packet;
     if (this.#codec !== null && !packet.hasMarker && this.#burstCount < BURST_PACKETS) return;
@@ -70,7 +78,7 @@ export class MediaFeed {
   }
 
   find(sequence: number): FeedPacket | undefined {
-    const packet = this.#kept[sequence % PACKETS_KEPT];
+    const packet = this.#history[sequence % PACKET_HISTORY_SIZE];
     return packet?.sequence === sequence ? packet : undefined;
   }
 
@@ -90,7 +98,7 @@ export class MediaFeed {
  * Truncates the VP8 payload descriptor (RFC 7741, 4.2) to its first byte, and returns that byte's new offset. The
  * picture IDs in the rest would jump when a viewer switches feeds, and a browser would discard the new frames as old.
  */
-function dropVp8Numbers(bytes: Buffer): number {
+function stripVp8PictureIds(bytes: Buffer): number {
   const first = bytes.readUInt8(0);
   if (first < 0x80) return 0;
   const present = bytes.readUInt8(1);

@@ -11,7 +11,7 @@ import { NackTracker, NOT_NEW } from '../../protocols/webrtc/nack-tracker.ts';
 import type { RtcpSender } from '../../protocols/webrtc/rtcp-sender.ts';
 import { createReception, recordPacket } from '../calls/reception.ts';
 import type { TargetService } from '../service.ts';
-import { MediaFeed, PAYLOAD_BYTES_MAX, TICKS_PER_MS } from './feed.ts';
+import { FEED_PAYLOAD_BYTES_MAX, MediaFeed, TICKS_PER_MS } from './feed.ts';
 import type { MediaLine } from './media-sections.ts';
 
 const NACK_INTERVAL_MS = 80;
@@ -23,9 +23,9 @@ export class InboundStream {
   readonly feed: MediaFeed;
   readonly line: MediaLine;
   readonly #service: TargetService;
-  readonly #gaps = new NackTracker();
+  readonly #nackTracker = new NackTracker();
   readonly #reception = createReception();
-  readonly #reports = new RtcpSession();
+  readonly #rtcpSession = new RtcpSession();
   /** Learned from the first packets. */
   readonly #ssrcs: Record<'rid' | 'repairedRid', number | null> = { rid: null, repairedRid: null };
   #loudness = 0;
@@ -37,15 +37,19 @@ export class InboundStream {
   }
 
   /** Handles any RTP packet of the connection. The packet starts at `start`, and its payload is bytes[from, to). */
-  take(bytes: Uint8Array, start: number, from: number, to: number, atMs: number): void {
+  onPacket(bytes: Uint8Array, start: number, from: number, to: number, atMs: number): void {
     const { codecs, extensions, kind } = this.line;
     const markerAndType = bytes[start + 1] as number;
     const isRepair = (markerAndType & 0x7f) === codecs[0].repairType;
     if (!isRepair && (markerAndType & 0x7f) !== codecs[0].payloadType) return;
     const payloadAt = isRepair ? from + 2 : from;
-    if (!this.#follows(bytes, start, from, isRepair ? 'repairedRid' : 'rid') || payloadAt > to || to - payloadAt > PAYLOAD_BYTES_MAX)
+    if (
+      !this.#isSelectedLayer(bytes, start, from, isRepair ? 'repairedRid' : 'rid') ||
+      payloadAt > to ||
+      to - payloadAt > FEED_PAYLOAD_BYTES_MAX
+    )
       return;
-    const sequence = this.#gaps.receive(read16(bytes, isRepair ? from : start + 2), isRepair, atMs);
+    const sequence = this.#nackTracker.receive(read16(bytes, isRepair ? from : start + 2), isRepair, atMs);
     if (sequence === NOT_NEW) return;
     const timestamp = read32(bytes, start + 4);
     if (!isRepair) recordPacket(this.#reception, read32(bytes, start + 8), sequence, timestamp, atMs * TICKS_PER_MS[kind]);
@@ -55,7 +59,7 @@ export class InboundStream {
     this.feed.publish(packet, Buffer.prototype.copy.call(bytes, packet.bytes, 0, payloadAt, to), atMs);
   }
 
-  #follows(bytes: Uint8Array, start: number, payloadAt: number, name: 'rid' | 'repairedRid'): boolean {
+  #isSelectedLayer(bytes: Uint8Array, start: number, payloadAt: number, name: 'rid' | 'repairedRid'): boolean {
     const ssrc = read32(bytes, start + 8);
     if (this.#ssrcs[name] === null) {
       const { extensions, simulcast } = this.line;
@@ -75,23 +79,23 @@ export class InboundStream {
   sendFeedback(rtcp: RtcpSender, nowMs: number): void {
     if (this.#ssrcs.rid === null) return;
     const { nacks, keyRequests } = this.#service.counters.webrtc;
-    const between = { from: rtcp.ssrc, about: this.#ssrcs.rid };
-    this.#gaps.giveUp(nowMs - REPAIR_MS);
-    const missing = this.line.codecs[0].feedback.includes('nack') ? this.#gaps.dueNacks(nowMs, NACK_INTERVAL_MS) : [];
+    const feedbackSsrcs = { from: rtcp.ssrc, about: this.#ssrcs.rid };
+    this.#nackTracker.giveUp(nowMs - REPAIR_MS);
+    const missing = this.line.codecs[0].feedback.includes('nack') ? this.#nackTracker.dueNacks(nowMs, NACK_INTERVAL_MS) : [];
     nacks.out += missing.length;
-    if (missing.length > 0) rtcp.send(writeNacks(rtcp.out, rtcp.begin(), between, missing));
+    if (missing.length > 0) rtcp.send(writeNacks(rtcp.out, rtcp.begin(), feedbackSsrcs, missing));
     if (!this.feed.takeKeyFrameRequest(nowMs)) return;
     keyRequests.out += 1;
-    rtcp.send(writePli(rtcp.out, rtcp.begin(), between));
+    rtcp.send(writePli(rtcp.out, rtcp.begin(), feedbackSsrcs));
   }
 
-  takeSenderReport(report: SenderReport, atMs: number): void {
-    if ((report.ssrc | 0) === this.#ssrcs.rid) this.#reports.onSenderReport(report, atMs);
+  onSenderReport(report: SenderReport, atMs: number): void {
+    if ((report.ssrc | 0) === this.#ssrcs.rid) this.#rtcpSession.onSenderReport(report, atMs);
   }
 
   report(nowMs: number): ReportBlock | null {
-    const { expected, received, highest: highestSequence } = this.#gaps;
+    const { expected, received, highest: highestSequence } = this.#nackTracker;
     const { ssrc, jitter: jitterTicks } = this.#reception;
-    return received === 0 ? null : this.#reports.block({ ssrc, expected, received, highestSequence, jitterTicks }, nowMs);
+    return received === 0 ? null : this.#rtcpSession.block({ ssrc, expected, received, highestSequence, jitterTicks }, nowMs);
   }
 }

@@ -29,7 +29,7 @@ function codecOf(kind: RtcMediaKind, direction: MediaLineDirection, name: RtcVid
   return { payloadType: 96, name, clockRateHz: 90_000, feedback, repairType: 97, ...(fmtp !== undefined && { fmtp }) };
 }
 
-export function offerLine(kind: RtcMediaKind, mid: string, direction: MediaLineDirection, video: RtcVideoCodec): MediaLine {
+export function offerSection(kind: RtcMediaKind, mid: string, direction: MediaLineDirection, video: RtcVideoCodec): MediaLine {
   const receives = direction === 'in';
   return {
     kind,
@@ -51,16 +51,16 @@ export function offerLine(kind: RtcMediaKind, mid: string, direction: MediaLineD
 /** Negotiates a client's m-line. Returns null if there is no common codec or direction. */
 export function negotiateLine(remote: RtcSection, direction: MediaLineDirection, video: RtcVideoCodec): MediaLine | null {
   if (!isRtcMediaKind(remote.kind) || !(direction === 'in' ? remote.sends : remote.receives)) return null;
-  const line = offerLine(remote.kind, remote.mid, direction, video);
-  const [own] = line.codecs;
+  const line = offerSection(remote.kind, remote.mid, direction, video);
+  const [localCodec] = line.codecs;
   const codec = remote.codecs.find(
-    ({ name, fmtp }) => name.toLowerCase() === own.name.toLowerCase() && !fmtp?.includes('packetization-mode=0'),
+    ({ name, fmtp }) => name.toLowerCase() === localCodec.name.toLowerCase() && !fmtp?.includes('packetization-mode=0'),
   );
   if (codec === undefined) return null;
   return {
     ...line,
     protocol: remote.protocol,
-    codecs: [{ ...codec, feedback: own.feedback.filter((each) => codec.feedback.includes(each)) }],
+    codecs: [{ ...codec, feedback: localCodec.feedback.filter((each) => codec.feedback.includes(each)) }],
     extensions: line.receives ? { ...remote.extensions, sendTime: 0, dependencies: 0 } : NO_EXTENSIONS,
     simulcast: line.receives && remote.simulcast !== null ? { direction: 'recv', rids: remote.simulcast.rids } : null,
   };

@@ -11,7 +11,7 @@ import { RTC_MEDIA_KINDS } from '../../protocols/webrtc/negotiation.ts';
 import type { RtcMediaKind } from '../../protocols/webrtc/types.ts';
 import type { TargetService } from '../service.ts';
 import { NEGOTIATION_TIMEOUT_MS, type PeerConnectionOwner, ServerPeerConnection } from './connection.ts';
-import { type MediaLine, negotiateLine, offerLine } from './media-sections.ts';
+import { type MediaLine, negotiateLine, offerSection } from './media-sections.ts';
 import type { OutboundStream } from './outbound.ts';
 
 export interface SfuClient {
@@ -51,7 +51,7 @@ export class SfuMember implements PeerConnectionOwner {
   #link: WebrtcLink | null = null;
   #answer: RtcDescription | null = null;
   /** Set while an offer is awaiting its answer. */
-  #stopWaiting: (() => void) | null = null;
+  #cancelAnswerTimeout: (() => void) | null = null;
 
   constructor(service: TargetService, links: WebrtcLinks, room: MemberRoom, client: SfuClient) {
     this.name = client.name;
@@ -65,7 +65,7 @@ export class SfuMember implements PeerConnectionOwner {
     const { socket, address } = this.#client;
     socket.on('close', () => this.connection.close('left'));
     socket.on('message', (data) => {
-      const error = this.#takeAnswer(String(data));
+      const error = this.#applyAnswer(String(data));
       if (error === null) return;
       rejectSocket(socket, error);
       this.connection.close('refused');
@@ -82,43 +82,43 @@ export class SfuMember implements PeerConnectionOwner {
 
   /** Forwards the negotiated streams, and sends a new offer if the slots have changed. */
   update(): void {
-    if (this.#link === null || this.#stopWaiting !== null) return;
+    if (this.#link === null || this.#cancelAnswerTimeout !== null) return;
     if (this.connection.isSecured) this.#forwardStreams();
     if (!this.#reassignSlots() && this.#answer !== null) return;
     const { options, clock } = this.#service;
-    const own = RTC_MEDIA_KINDS.map((kind) => offerLine(kind, kind, 'in', options.webrtcCodec));
+    const publishLines = RTC_MEDIA_KINDS.map((kind) => offerSection(kind, kind, 'in', options.webrtcCodec));
     const slots = this.#slots.flatMap((slot, index) =>
       RTC_MEDIA_KINDS.map((kind) => slot?.streams.find(({ line }) => line.kind === kind)?.line ?? this.#slotLine(index, kind, null)),
     );
-    this.#stopWaiting = clock.after(NEGOTIATION_TIMEOUT_MS, () => this.connection.close('no-answer'));
-    this.notify({ type: 'offer', sdp: this.connection.describe({ ...this.#link.local, setup: 'actpass' }, [...own, ...slots]) });
+    this.#cancelAnswerTimeout = clock.after(NEGOTIATION_TIMEOUT_MS, () => this.connection.close('no-answer'));
+    this.notify({ type: 'offer', sdp: this.connection.describe({ ...this.#link.local, setup: 'actpass' }, [...publishLines, ...slots]) });
   }
 
   secured(): void {
     this.#room.entered(this);
   }
 
-  closed(why: string): void {
-    this.#stopWaiting?.();
-    this.#stopWaiting = null;
+  closed(reason: string): void {
+    this.#cancelAnswerTimeout?.();
+    this.#cancelAnswerTimeout = null;
     this.#link = null;
-    this.#client.socket.close(CLOSE_CODES[why] ?? 1008, why);
+    this.#client.socket.close(CLOSE_CODES[reason] ?? 1008, reason);
     this.#room.left(this);
   }
 
   #slotLine(index: number, kind: RtcMediaKind, stream: string | null): MediaLine {
-    return { ...offerLine(kind, `${kind}${index}`, 'out', this.#service.options.webrtcCodec), sends: stream !== null, stream };
+    return { ...offerSection(kind, `${kind}${index}`, 'out', this.#service.options.webrtcCodec), sends: stream !== null, stream };
   }
 
   #reassignSlots(): boolean {
     const { publishers } = this.#room;
-    const waiting = [...publishers].filter((each) => each !== this && !this.#slots.some((slot) => slot?.publisher === each));
+    const unassigned = [...publishers].filter((each) => each !== this && !this.#slots.some((slot) => slot?.publisher === each));
     let hasChanged = false;
     for (let index = 0; index < this.#client.others; index++) {
       const slot = this.#slots[index];
-      if (slot ? publishers.has(slot.publisher) : waiting.length === 0) continue;
+      if (slot ? publishers.has(slot.publisher) : unassigned.length === 0) continue;
       for (const stream of slot?.streams ?? []) this.connection.stopSending(stream);
-      const publisher = waiting.shift();
+      const publisher = unassigned.shift();
       this.#slots[index] = publisher === undefined ? null : this.#fillSlot(index, publisher);
       hasChanged = true;
     }
@@ -134,16 +134,17 @@ export class SfuMember implements PeerConnectionOwner {
   }
 
   #forwardStreams(): void {
-    const taken = new Set(this.#answer?.sections.filter(({ receives }) => receives).map(({ mid }) => mid));
+    const acceptedMids = new Set(this.#answer?.sections.filter(({ receives }) => receives).map(({ mid }) => mid));
     for (const { publisher, streams } of this.#slots.filter((slot) => slot !== null))
-      for (const stream of streams) stream.follow(taken.has(stream.line.mid) ? publisher.connection.feeds[stream.line.kind] : undefined);
+      for (const stream of streams)
+        stream.follow(acceptedMids.has(stream.line.mid) ? publisher.connection.feeds[stream.line.kind] : undefined);
   }
 
   /** Returns an error message, or null. The first answer determines what the member publishes. */
-  #takeAnswer(text: string): string | null {
+  #applyAnswer(text: string): string | null {
     const { type, sdp } = Object(parseJson(text)) as Record<string, unknown>;
     if (type !== 'answer' || typeof sdp !== 'string') return 'expected {"type":"answer","sdp":"..."}';
-    if (this.#stopWaiting === null) return 'received an answer without a pending offer';
+    if (this.#cancelAnswerTimeout === null) return 'received an answer without a pending offer';
     const answer = readRtcDescription(sdp);
     if ('cause' in answer) return `invalid answer: ${answer.detail}`;
     if (this.#answer === null) {
@@ -154,8 +155,8 @@ export class SfuMember implements PeerConnectionOwner {
       this.connection.setRemote(answer);
     }
     this.#answer = answer;
-    this.#stopWaiting();
-    this.#stopWaiting = null;
+    this.#cancelAnswerTimeout();
+    this.#cancelAnswerTimeout = null;
     this.update();
     return null;
   }

@@ -5,7 +5,7 @@
 import { unwrap16, write16, write32 } from '../../base/binary/big-endian.ts';
 import type { SenderReport } from '../../protocols/media/codec/rtcp.ts';
 import { senderReport } from '../../protocols/media/rtcp-session.ts';
-import { type FeedPacket, type FeedSubscriber, type MediaFeed, PACKETS_KEPT, TICKS_PER_MS } from './feed.ts';
+import { type FeedPacket, type FeedSubscriber, type MediaFeed, PACKET_HISTORY_SIZE, TICKS_PER_MS } from './feed.ts';
 import type { MediaLine } from './media-sections.ts';
 
 export interface RtpOutput {
@@ -20,7 +20,7 @@ export class OutboundStream implements FeedSubscriber {
   readonly #output: RtpOutput;
   #feed: MediaFeed | undefined;
   /** The feed's sequence number at which forwarding started, or null before that. */
-  #entry: number | null = null;
+  #entrySequence: number | null = null;
   #sequenceOffset = 0;
   #timestampOffset = 0;
   /** Sequence number of the newest packet, as sent. */
@@ -43,7 +43,7 @@ export class OutboundStream implements FeedSubscriber {
     if (feed === this.#feed) return;
     this.#feed?.subscribers.delete(this);
     this.#feed = feed;
-    this.#entry = null;
+    this.#entrySequence = null;
     feed?.subscribers.add(this);
     feed?.wantKeyFrame();
   }
@@ -53,13 +53,13 @@ export class OutboundStream implements FeedSubscriber {
   }
 
   pass(packet: FeedPacket, atMs: number): void {
-    if (this.#entry === null || packet.sequence + this.#sequenceOffset > this.#sequence + PACKETS_KEPT) {
+    if (this.#entrySequence === null || packet.sequence + this.#sequenceOffset > this.#sequence + PACKET_HISTORY_SIZE) {
       if (!packet.isEntry) return this.wantKeyFrame();
-      this.#entry = packet.sequence;
+      this.#entrySequence = packet.sequence;
       this.#sequenceOffset = this.#sequence + 1 - packet.sequence;
       this.#timestampOffset = this.#timestampAt(Math.max(atMs, this.#sentMs + 1)) - packet.timestamp;
     }
-    if (packet.sequence < this.#entry) return;
+    if (packet.sequence < this.#entrySequence) return;
     if (packet.sequence + this.#sequenceOffset > this.#sequence) {
       this.#sequence = packet.sequence + this.#sequenceOffset;
       this.#timestamp = packet.timestamp + this.#timestampOffset;
@@ -67,20 +67,26 @@ export class OutboundStream implements FeedSubscriber {
     }
     this.#packets += 1;
     this.#octets += packet.end - packet.start;
-    this.#repairsLeft = Math.min(PACKETS_KEPT, this.#repairsLeft + 1);
+    this.#repairsLeft = Math.min(PACKET_HISTORY_SIZE, this.#repairsLeft + 1);
     this.#send(packet, null);
   }
 
   resend(low16: number): void {
     const packet = this.#feed?.find(unwrap16(low16, this.#sequence) - this.#sequenceOffset);
-    if (packet === undefined || this.#entry === null || packet.sequence < this.#entry || this.#repairsLeft === 0) return;
+    if (packet === undefined || this.#entrySequence === null || packet.sequence < this.#entrySequence || this.#repairsLeft === 0) return;
     this.#repairsLeft -= 1;
     this.#send(packet, this.line.codecs[0].repairType);
   }
 
   report(nowMs: number): SenderReport | null {
-    const facts = { ssrc: this.ssrc, nowMs, rtpTimestamp: this.#timestampAt(nowMs), packetsSent: this.#packets, octetsSent: this.#octets };
-    return this.#packets === 0 ? null : senderReport(facts, []);
+    const reportInputs = {
+      ssrc: this.ssrc,
+      nowMs,
+      rtpTimestamp: this.#timestampAt(nowMs),
+      packetsSent: this.#packets,
+      octetsSent: this.#octets,
+    };
+    return this.#packets === 0 ? null : senderReport(reportInputs, []);
   }
 
   #timestampAt(ms: number): number {

@@ -15,12 +15,12 @@ export class SfuRoom implements MemberRoom {
   readonly members = new Set<SfuMember>();
   readonly publishers = new Set<SfuMember>();
   readonly #onEmpty: () => void;
-  readonly #stopListening: () => void;
+  readonly #stopSpeakerDetection: () => void;
   #speaker: SfuMember | null = null;
 
   constructor(clock: TargetClock, onEmpty: () => void) {
     this.#onEmpty = onEmpty;
-    this.#stopListening = clock.every(SPEAKER_INTERVAL_MS, () => this.#detectSpeaker());
+    this.#stopSpeakerDetection = clock.every(SPEAKER_INTERVAL_MS, () => this.#detectSpeaker());
   }
 
   entered(member: SfuMember): void {
@@ -35,7 +35,7 @@ export class SfuRoom implements MemberRoom {
     if (this.#speaker === member) this.#speaker = null;
     if (this.publishers.delete(member)) this.#update(this.members);
     if (this.members.size > 0) return;
-    this.#stopListening();
+    this.#stopSpeakerDetection();
     this.#onEmpty();
   }
 
@@ -53,17 +53,18 @@ export class SfuRoom implements MemberRoom {
   }
 
   #detectSpeaker(): void {
-    const before = this.#speaker;
+    const previousSpeaker = this.#speaker;
     let speaker: SfuMember | null = null;
     let loudest = 0;
     for (const each of this.publishers) {
       const loudness =
-        each.connection.inbound.reduce((sum, inbound) => sum + inbound.takeLoudness(), 0) * (each === before ? SPEAKER_WEIGHT : 1);
+        each.connection.inbound.reduce((sum, inbound) => sum + inbound.takeLoudness(), 0) * (each === previousSpeaker ? SPEAKER_WEIGHT : 1);
       if (loudness <= loudest) continue;
       loudest = loudness;
       speaker = each;
     }
     this.#speaker = speaker;
-    if (speaker !== null && speaker !== before) for (const member of this.members) member.notify({ type: 'speaker', name: speaker.name });
+    if (speaker !== null && speaker !== previousSpeaker)
+      for (const member of this.members) member.notify({ type: 'speaker', name: speaker.name });
   }
 }

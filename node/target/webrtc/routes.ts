@@ -61,9 +61,12 @@ interface Route {
 }
 
 export async function webrtcRoutes(scope: FastifyInstance, { service }: { service: TargetService }): Promise<void> {
-  async function respond(reply: FastifyReply, act: (stages: WhipSessions) => WhipOutcome | Promise<WhipOutcome>): Promise<FastifyReply> {
+  async function respond(
+    reply: FastifyReply,
+    action: (sessions: WhipSessions) => WhipOutcome | Promise<WhipOutcome>,
+  ): Promise<FastifyReply> {
     const webrtc = await webrtcOf(service);
-    const outcome = webrtc === null ? STOPPING : await act(webrtc.whipSessions);
+    const outcome = webrtc === null ? STOPPING : await action(webrtc.whipSessions);
     reply.code(outcome.status);
     if ('error' in outcome) return reply.send({ error: outcome.error, message: outcome.message });
     if (outcome.status === 204) return reply.send();
@@ -81,13 +84,13 @@ export async function webrtcRoutes(scope: FastifyInstance, { service }: { servic
   for (const [protocol, direction] of Object.entries(DIRECTIONS)) {
     scope.options(`/${protocol}/:room`, (_request, reply) => reply.header('accept-post', SDP).send());
     scope.post<Route>(`/${protocol}/:room`, ({ params, ip, body = '' }, reply) =>
-      respond(reply, (stages) => stages.begin(params.room, direction, ip, body)),
+      respond(reply, (sessions) => sessions.begin(params.room, direction, ip, body)),
     );
   }
   scope.options('/webrtc/:id', (_request, reply) => reply.header('accept-patch', FRAGMENT).send());
   scope.patch<Route>('/webrtc/:id', ({ params, headers, body = '' }, reply) =>
-    respond(reply, (stages) => stages.patch(params.id, body, headers['if-match'])),
+    respond(reply, (sessions) => sessions.patch(params.id, body, headers['if-match'])),
   );
-  scope.delete<Route>('/webrtc/:id', ({ params }, reply) => respond(reply, (stages) => stages.end(params.id)));
+  scope.delete<Route>('/webrtc/:id', ({ params }, reply) => respond(reply, (sessions) => sessions.end(params.id)));
   scope.get('/watch/:room', (_request, reply) => reply.type('text/html').send(PAGE));
 }

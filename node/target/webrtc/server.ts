@@ -31,7 +31,7 @@ export function startWebrtc(service: TargetService): WebrtcServer {
   const clock = createTimers({
     nowMs,
     onFired() {},
-    onFault(error) {
+    onError(error) {
       throw error;
     },
   });

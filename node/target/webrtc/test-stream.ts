@@ -30,7 +30,7 @@ export class TestStream {
   }
 
   /** Starts the stream and returns its feeds. The caller must subscribe to them immediately. */
-  wake(): MediaFeeds {
+  ensureStarted(): MediaFeeds {
     if (!this.#isPlaying) this.#stepAt(this.#clock.nowMs());
     this.#isPlaying = true;
     return this.#feeds;

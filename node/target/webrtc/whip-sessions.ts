@@ -26,7 +26,7 @@ interface Session {
 /** The publishers and viewers of a room, in order of arrival. */
 type WhipRoom = Record<MediaLineDirection, Set<ServerPeerConnection>>;
 
-const UNKNOWN: WhipOutcome = { status: 404, error: 'unknown_session', message: 'there is no such session, or it has ended' };
+const UNKNOWN_SESSION: WhipOutcome = { status: 404, error: 'unknown_session', message: 'there is no such session, or it has ended' };
 const entityTagOf = ({ local }: WebrtcLink): string => `"${local.ufrag}"`;
 
 export class WhipSessions {
@@ -36,10 +36,10 @@ export class WhipSessions {
   readonly #rooms = new Map<string, WhipRoom>();
   readonly #sessions = new Map<string, Session>();
 
-  constructor(service: TargetService, links: WebrtcLinks, own: TestStream) {
+  constructor(service: TargetService, links: WebrtcLinks, testStream: TestStream) {
     this.#service = service;
     this.#links = links;
-    this.#testStream = own;
+    this.#testStream = testStream;
   }
 
   /** Starts a session with the first supported audio and video section of the offer. */
@@ -47,8 +47,8 @@ export class WhipSessions {
     const { webrtcCodec } = this.#service.options;
     const offer = readRtcDescription(text);
     if ('cause' in offer) return { status: 400, error: 'bad_offer', message: offer.detail };
-    const flaw = checkLinkParameters(offer.transport);
-    if (flaw !== null) return { status: 400, error: 'bad_offer', message: flaw.detail };
+    const problem = checkLinkParameters(offer.transport);
+    if (problem !== null) return { status: 400, error: 'bad_offer', message: problem.detail };
     const lines = offer.sections.map((section) => negotiateLine(section, direction, webrtcCodec));
     if (lines.every((line) => line === null)) {
       const message = `the offer ${direction === 'in' ? 'sends' : 'receives'} neither Opus nor ${webrtcCodec} (--webrtc-codec)`;
@@ -80,15 +80,15 @@ export class WhipSessions {
   /** Handles an SDP fragment (RFC 8840). Candidates are ignored, and new credentials restart ICE. */
   patch(id: string, fragment: string, ifMatch = '*'): WhipOutcome {
     const session = this.#sessions.get(id);
-    if (session === undefined) return UNKNOWN;
+    if (session === undefined) return UNKNOWN_SESSION;
     const { connection, link, bundle } = session;
     if (!['*', '"*"', entityTagOf(link)].includes(ifMatch))
       return { status: 412, error: 'stale', message: 'the entity tag is from before an ICE restart' };
     const ufrag = /^a=ice-ufrag:(.*)/m.exec(fragment)?.[1];
     if (ufrag === undefined || ufrag === session.remote.ufrag) return { status: 204 };
     const remote = { ...session.remote, ufrag, password: /^a=ice-pwd:(.*)/m.exec(fragment)?.[1] ?? '' };
-    const flaw = checkLinkParameters(remote);
-    if (flaw !== null) return { status: 400, error: 'bad_fragment', message: flaw.detail };
+    const problem = checkLinkParameters(remote);
+    if (problem !== null) return { status: 400, error: 'bad_fragment', message: problem.detail };
     session.remote = remote;
     link.setRemote(remote);
     const attributes = [`ice-ufrag:${link.local.ufrag}`, `ice-pwd:${link.local.password}`, ...connection.candidates, 'end-of-candidates'];
@@ -98,7 +98,7 @@ export class WhipSessions {
   end(id: string): WhipOutcome {
     const session = this.#sessions.get(id);
     session?.connection.close('left');
-    return session === undefined ? UNKNOWN : { status: 204 };
+    return session === undefined ? UNKNOWN_SESSION : { status: 204 };
   }
 
   stop(): void {
@@ -121,7 +121,7 @@ export class WhipSessions {
   }
 
   #connectViewers(whipRoom: WhipRoom, viewers: Iterable<ServerPeerConnection>): void {
-    const feeds = { ...this.#testStream.wake(), ...[...whipRoom.in].at(-1)?.feeds };
+    const feeds = { ...this.#testStream.ensureStarted(), ...[...whipRoom.in].at(-1)?.feeds };
     for (const viewer of viewers) for (const outbound of viewer.outbound.values()) outbound.follow(feeds[outbound.line.kind]);
   }
 }

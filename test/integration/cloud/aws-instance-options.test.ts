@@ -10,13 +10,13 @@ import { KEY_ID } from '../../support/clouds/ec2.ts';
 import { minimalEc2Client } from '../../support/clouds/ec2-client.ts';
 import { componentsOf, type Ec2Harness, LAB_REGION, LAB_TYPE, openEc2Harness } from '../../support/clouds/ec2-harness.ts';
 
-let lab: Ec2Harness;
+let harness: Ec2Harness;
 beforeEach(async () => {
-  lab = await openEc2Harness('small');
+  harness = await openEc2Harness('small');
 });
-afterEach(() => lab.close());
+afterEach(() => harness.close());
 
-const never = new AbortController().signal;
+const neverAborted = new AbortController().signal;
 const launchRequest: CloudLaunchRequest = {
   runId: 'run1',
   orderId: 'aws-0',
@@ -33,28 +33,28 @@ const launchRequest: CloudLaunchRequest = {
   wallMsMax: 600_000,
 };
 
-const openWith = (extras: AwsLaunchSettings, subnetIds: readonly string[] = []) =>
+const openWith = (settings: AwsLaunchSettings, subnetIds: readonly string[] = []) =>
   createAwsCloud({
-    ...componentsOf(lab.fake),
-    sendTo: (region) => minimalEc2Client({ url: lab.fake.url, region, keyId: KEY_ID }),
-    extras,
+    ...componentsOf(harness.fake),
+    sendTo: (region) => minimalEc2Client({ url: harness.fake.url, region, keyId: KEY_ID }),
+    settings,
     subnetIds,
   });
 const environment = (values: Readonly<Record<string, string>>) => (name: string) => values[name];
 
 it('applies the options to every instance and lists them in the plan', async () => {
   const values = { QUILT_AWS_KEY_NAME: 'mine', QUILT_AWS_INSTANCE_PROFILE: 'quilt-evidence', QUILT_AWS_LAUNCH_TEMPLATE: 'ours:3' };
-  const extras = readLaunchSettings(environment(values));
-  if ('code' in extras) throw new Error(extras.message);
-  const cloud = openWith(extras);
+  const settings = readLaunchSettings(environment(values));
+  if ('code' in settings) throw new Error(settings.message);
+  const cloud = openWith(settings);
   expect(await cloud.validate(launchRequest)).toEqual([]);
   expect(cloud.plan(launchRequest).notes).toEqual(
     expect.arrayContaining(['key pair mine', 'instance profile quilt-evidence', 'launch template ours, version 3']),
   );
-  const { instances, errors } = await cloud.launch(launchRequest, never);
+  const { instances, errors } = await cloud.launch(launchRequest, neverAborted);
   expect(errors).toEqual([]);
   expect(instances.length).toBe(2);
-  for (const { request } of lab.account.alive())
+  for (const { request } of harness.account.alive())
     expect(request).toMatchObject({
       KeyName: 'mine',
       IamInstanceProfile: { Name: 'quilt-evidence' },
@@ -72,14 +72,17 @@ it('applies custom tags to all resources and allows SSH from the given addresses
   });
   const reserved = { ...launchRequest, address: 'reserved' as const };
   expect(await cloud.validate(reserved)).toEqual([]);
-  expect((await cloud.launch(reserved, never)).errors).toEqual([]);
-  const { addresses, groups } = lab.account;
-  const resources = [...lab.account.alive(), ...addresses.values(), ...groups.values()];
+  expect((await cloud.launch(reserved, neverAborted)).errors).toEqual([]);
+  const { addresses, groups } = harness.account;
+  const resources = [...harness.account.alive(), ...addresses.values(), ...groups.values()];
   expect(resources.map(({ tags }) => `${tags.get('CostCenter')} ${tags.get('Name')} ${tags.get('quilt-run')}`)).toEqual(
     resources.map(() => '42 load run1'),
   );
-  const kinds = (lab.account.alive()[0]?.request.TagSpecification ?? []) as readonly { ResourceType: string; Tag: unknown }[];
-  expect(JSON.stringify(kinds.find(({ ResourceType }) => ResourceType === 'volume'))).toContain('CostCenter');
+  const tagSpecifications = (harness.account.alive()[0]?.request.TagSpecification ?? []) as readonly {
+    ResourceType: string;
+    Tag: unknown;
+  }[];
+  expect(JSON.stringify(tagSpecifications.find(({ ResourceType }) => ResourceType === 'volume'))).toContain('CostCenter');
   expect([...groups.values()][0]?.permissions).toContain('tcp/22-22 203.0.113.7/32');
 });
 
@@ -87,10 +90,10 @@ it.each([
   [{ KeyName: 'yours' }, 'QUILT_AWS_KEY_NAME'],
   [{ LaunchTemplate: { LaunchTemplateName: 'theirs', Version: '$Default' } }, 'QUILT_AWS_LAUNCH_TEMPLATE'],
   [{ IamInstanceProfile: { Name: 'their-role' } }, 'QUILT_AWS_INSTANCE_PROFILE'],
-])('reports a missing resource before anything is provisioned: %j', async (extras, name) => {
-  const [rejection] = await openWith(extras).validate(launchRequest);
+])('reports a missing resource before anything is provisioned: %j', async (settings, name) => {
+  const [rejection] = await openWith(settings).validate(launchRequest);
   expect(rejection).toMatchObject({ cause: expect.stringMatching(/^(not-found|invalid)$/), hint: expect.stringContaining(name) });
-  expect(lab.account.alive()).toEqual([]);
+  expect(harness.account.alive()).toEqual([]);
 });
 
 it.each([
@@ -129,9 +132,9 @@ it.each([
   [{ QUILT_AWS_SSH_FROM: '203.0.113.0/33' }, { code: 'QUILT_AWS_ORDER', message: 'invalid QUILT_AWS_SSH_FROM' }],
   [{ QUILT_AWS_KEY_NAME: '\n' }, { code: 'QUILT_AWS_ORDER', message: 'invalid QUILT_AWS_KEY_NAME' }],
 ])('parses the options from %j', (values, expected) => {
-  const extras = readLaunchSettings(environment(values));
-  if ('code' in extras) expect(extras).toMatchObject(expected);
-  else expect(extras).toEqual(expected);
+  const settings = readLaunchSettings(environment(values));
+  if ('code' in settings) expect(settings).toMatchObject(expected);
+  else expect(settings).toEqual(expected);
 });
 
 describe('the IAM role for S3 uploads', () => {
@@ -140,52 +143,55 @@ describe('the IAM role for S3 uploads', () => {
     ['is taken from the instance profile', { IamInstanceProfile: { Name: 'quilt-evidence' } }, true],
     ['is missing if the launch template has none', { LaunchTemplate: { LaunchTemplateName: 'ours', Version: '$Default' } }, false],
     ['is taken from the launch template', { LaunchTemplate: { LaunchTemplateName: 'with-role', Version: '2' } }, true],
-  ])('%s', async (_title, extras, hasRole) => {
-    const problems = await openWith(extras).checkRole?.(LAB_REGION);
+  ])('%s', async (_title, settings, hasRole) => {
+    const problems = await openWith(settings).checkRole?.(LAB_REGION);
     const missing = { code: 'QUILT_AWS_ROLE', hint: expect.stringContaining('QUILT_AWS_INSTANCE_PROFILE=') };
     expect(problems).toEqual(hasRole ? [] : [expect.objectContaining(missing)]);
   });
 
   it('is assumed to exist if the user may not read the launch template', async () => {
-    lab.fake.denied.add('ec2:DescribeLaunchTemplateVersions');
+    harness.fake.denied.add('ec2:DescribeLaunchTemplateVersions');
     expect(await openWith({ LaunchTemplate: { LaunchTemplateName: 'ours', Version: '1' } }).checkRole?.(LAB_REGION)).toEqual([]);
   });
 });
 
 describe('an account without a default VPC', () => {
-  const [ONE, TWO, OTHER] = ['subnet-0000000a', 'subnet-0000000b', 'subnet-0000000c'] as [string, string, string];
+  const [SUBNET_A, SUBNET_B, OTHER_VPC_SUBNET] = ['subnet-0000000a', 'subnet-0000000b', 'subnet-0000000c'] as [string, string, string];
   beforeEach(() => {
-    lab.account.hasDefaultVpc = false;
-    lab.account.subnets.set(ONE, { vpc: 'vpc-2', zone: `${LAB_REGION}a` });
-    lab.account.subnets.set(TWO, { vpc: 'vpc-2', zone: `${LAB_REGION}b` });
-    lab.account.subnets.set(OTHER, { vpc: 'vpc-3', zone: `${LAB_REGION}c` });
+    harness.account.hasDefaultVpc = false;
+    harness.account.subnets.set(SUBNET_A, { vpc: 'vpc-2', zone: `${LAB_REGION}a` });
+    harness.account.subnets.set(SUBNET_B, { vpc: 'vpc-2', zone: `${LAB_REGION}b` });
+    harness.account.subnets.set(OTHER_VPC_SUBNET, { vpc: 'vpc-3', zone: `${LAB_REGION}c` });
   });
 
   it('is reported with a hint before anything is provisioned', async () => {
     const hint = expect.stringContaining('QUILT_AWS_SUBNET=subnet-');
     expect(await openWith({}).validate(launchRequest)).toMatchObject([{ cause: 'invalid', hint }]);
-    const broken = (await openWith({}).check(LAB_REGION)).filter(({ isOk }) => !isOk);
-    expect(broken).toMatchObject([{ name: 'network', remedy: hint }]);
+    const failedChecks = (await openWith({}).check(LAB_REGION)).filter(({ isOk }) => !isOk);
+    expect(failedChecks).toMatchObject([{ name: 'network', remedy: hint }]);
   });
 
   it('launches in the configured subnets, with a security group in their VPC', async () => {
-    const cloud = openWith({}, [ONE, TWO]);
+    const cloud = openWith({}, [SUBNET_A, SUBNET_B]);
     expect(await cloud.validate(launchRequest)).toEqual([]);
     expect((await cloud.check(LAB_REGION)).filter(({ isOk }) => !isOk)).toEqual([]);
-    lab.account.capacity.set(`on-demand/${LAB_TYPE}/${LAB_REGION}a`, 1);
+    harness.account.capacity.set(`on-demand/${LAB_TYPE}/${LAB_REGION}a`, 1);
     // Two launch requests of one run create its security group concurrently.
-    const launched = await Promise.all([cloud.launch(launchRequest, never), cloud.launch({ ...launchRequest, orderId: 'aws-1' }, never)]);
+    const launched = await Promise.all([
+      cloud.launch(launchRequest, neverAborted),
+      cloud.launch({ ...launchRequest, orderId: 'aws-1' }, neverAborted),
+    ]);
     expect(launched.flatMap(({ errors }) => errors)).toEqual([]);
-    expect(lab.account.alive().map(({ zone }) => zone.at(-1))).toEqual(['a', 'b', 'b', 'b']);
-    expect([...lab.account.groups.values()].map(({ vpc }) => vpc)).toEqual(['vpc-2']);
+    expect(harness.account.alive().map(({ zone }) => zone.at(-1))).toEqual(['a', 'b', 'b', 'b']);
+    expect([...harness.account.groups.values()].map(({ vpc }) => vpc)).toEqual(['vpc-2']);
     for (const { instances } of launched) await cloud.terminate({ region: LAB_REGION, runId: 'run1' }, instances.map(({ id }) => id)); // biome-ignore format: one line
-    expect(lab.account.leftovers()).toEqual([]);
+    expect(harness.account.leftovers()).toEqual([]);
   });
 
   it.each<[string, readonly string[], Partial<CloudLaunchRequest>, string]>([
     ['in another region', ['subnet-0000000f'], {}, `aws ${LAB_REGION} has none of subnet-0000000f`],
-    ['in different VPCs', [ONE, OTHER], {}, 'different VPCs: vpc-2, vpc-3'],
-    ['outside the requested zones', [ONE], { zones: [`${LAB_REGION}b`] }, `names no subnet in ${LAB_REGION}b`],
+    ['in different VPCs', [SUBNET_A, OTHER_VPC_SUBNET], {}, 'different VPCs: vpc-2, vpc-3'],
+    ['outside the requested zones', [SUBNET_A], { zones: [`${LAB_REGION}b`] }, `names no subnet in ${LAB_REGION}b`],
   ])('rejects subnets %s', async (_title, subnetIds, changes, message) => {
     expect(await openWith({}, subnetIds).validate({ ...launchRequest, ...changes })).toMatchObject([
       { message: expect.stringContaining(message) },
@@ -194,7 +200,7 @@ describe('an account without a default VPC', () => {
 
   it('reads the subnets from the environment', () => {
     expect(subnetIdsFrom(environment({}))).toEqual([]);
-    expect(subnetIdsFrom(environment({ QUILT_AWS_SUBNET: `${ONE}, ${TWO},${ONE}` }))).toEqual([ONE, TWO]);
+    expect(subnetIdsFrom(environment({ QUILT_AWS_SUBNET: `${SUBNET_A}, ${SUBNET_B},${SUBNET_A}` }))).toEqual([SUBNET_A, SUBNET_B]);
     expect(subnetIdsFrom(environment({ QUILT_AWS_SUBNET: 'default' }))).toMatchObject({ code: 'QUILT_AWS_ORDER' });
   });
 });

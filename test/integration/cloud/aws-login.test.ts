@@ -12,8 +12,8 @@ import { componentsOf, hasAwsSdk, LAB_REGION } from '../../support/clouds/ec2-ha
 const filter = { region: LAB_REGION, runId: null };
 let fake: FakeEc2;
 let folder: string;
-const write = (text: string): void => writeFileSync(join(folder, 'credentials'), text);
-const keys = (id: string): string => `aws_access_key_id = ${id}\naws_secret_access_key = not-a-secret\n`;
+const writeCredentials = (text: string): void => writeFileSync(join(folder, 'credentials'), text);
+const keyLines = (id: string): string => `aws_access_key_id = ${id}\naws_secret_access_key = not-a-secret\n`;
 
 beforeEach(async () => {
   fake = await startFakeEc2();
@@ -35,31 +35,31 @@ afterEach(async () => {
 function open(profile: string, prompt?: (question: string) => Promise<string | null>) {
   vi.stubEnv('AWS_PROFILE', profile);
   const components = componentsOf(fake);
-  const ownKeys = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'];
+  const keyVariables = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'];
   const environment = (name: string) =>
-    name === 'AWS_PROFILE' ? profile : ownKeys.includes(name) ? undefined : components.environment(name);
+    name === 'AWS_PROFILE' ? profile : keyVariables.includes(name) ? undefined : components.environment(name);
   return cloudType.create({ ...components, environment, ...(prompt === undefined ? {} : { prompt }) });
 }
 
 describe.skipIf(!hasAwsSdk)('credentials in a file', () => {
   it('are reloaded when EC2 rejects the old ones', async () => {
-    write(`[renewed]\n${keys('AKIDOLD')}`);
+    writeCredentials(`[renewed]\n${keyLines('AKIDOLD')}`);
     const cloud = await open('renewed');
     if (!cloud.ok) throw new Error(JSON.stringify(cloud.problems));
     expect(await cloud.value.list(filter)).toMatchObject({ ok: false, problems: [{ cause: 'credentials' }] });
-    write(`[renewed]\n${keys(KEY_ID)}`);
+    writeCredentials(`[renewed]\n${keyLines(KEY_ID)}`);
     expect(await cloud.value.list(filter)).toEqual({ ok: true, value: [] });
   });
 
   it('prompt for the MFA code of a profile, and give a hint if there is no terminal', async () => {
     const role = 'role_arn = arn:aws:iam::123456789012:role/load\nsource_profile = me\nmfa_serial = arn:aws:iam::123456789012:mfa/phone\n';
-    write(`[me]\n${keys(KEY_ID)}[second]\n${role}`);
-    const asked: string[] = [];
+    writeCredentials(`[me]\n${keyLines(KEY_ID)}[second]\n${role}`);
+    const prompts: string[] = [];
     const opened = await open('second', async (question) => {
-      asked.push(question);
+      prompts.push(question);
       return null;
     });
-    expect(asked).toEqual(['MFA code for arn:aws:iam::123456789012:mfa/phone: ']);
+    expect(prompts).toEqual(['MFA code for arn:aws:iam::123456789012:mfa/phone: ']);
     expect(opened).toMatchObject({ ok: false, problems: [{ cause: 'credentials', hint: expect.stringContaining('in a terminal') }] });
   });
 });

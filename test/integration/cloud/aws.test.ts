@@ -16,7 +16,7 @@ import {
   openEc2Harness,
 } from '../../support/clouds/ec2-harness.ts';
 
-const never = new AbortController().signal;
+const neverAborted = new AbortController().signal;
 const ZONES = ['a', 'b', 'c'].map((letter) => LAB_REGION + letter);
 const [ZONE_A, ZONE_B] = ZONES as [string, string, string];
 const IMAGE = 'ami-0123456789abcdef0';
@@ -42,20 +42,21 @@ const launchRequestWith = (changes: Partial<CloudLaunchRequest> = {}): CloudLaun
 const clients: readonly Ec2ClientKind[] = hasAwsSdk ? ['small', 'library'] : ['small'];
 
 describe.each(clients)('EC2 through the %s client', (client) => {
-  let lab: Ec2Harness;
+  let harness: Ec2Harness;
   beforeEach(async () => {
-    lab = await openEc2Harness(client);
+    harness = await openEc2Harness(client);
   });
-  afterEach(() => lab.close());
-  const launch = (changes: Partial<CloudLaunchRequest> = {}): Promise<LaunchOutcome> => lab.cloud.launch(launchRequestWith(changes), never);
-  const allow = (market: string, type: string, zone: string, machines: number): unknown =>
-    lab.account.capacity.set(`${market}/${type}/${zone}`, machines);
-  const calls = (action: string): number => lab.fake.log.filter((each) => each === action).length;
+  afterEach(() => harness.close());
+  const launch = (changes: Partial<CloudLaunchRequest> = {}): Promise<LaunchOutcome> =>
+    harness.cloud.launch(launchRequestWith(changes), neverAborted);
+  const setCapacity = (market: string, type: string, zone: string, count: number): unknown =>
+    harness.account.capacity.set(`${market}/${type}/${zone}`, count);
+  const callCount = (action: string): number => harness.fake.log.filter((each) => each === action).length;
 
   describe('capacity fallback', () => {
     it('tries the next zone, then the next instance type, when capacity is short', async () => {
-      allow('on-demand', LAB_TYPE, ZONE_A, 1);
-      allow('on-demand', LAB_TYPE, ZONE_B, 0);
+      setCapacity('on-demand', LAB_TYPE, ZONE_A, 1);
+      setCapacity('on-demand', LAB_TYPE, ZONE_B, 0);
       const { instances, errors } = await launch({ zones: [ZONE_A, ZONE_B], machineTypes: [LAB_TYPE, 'c7i.xlarge'] });
       expect(errors).toEqual([]);
       expect(instances.map(({ machineType, zone }) => [machineType, zone])).toEqual([
@@ -66,25 +67,25 @@ describe.each(clients)('EC2 through the %s client', (client) => {
     });
 
     it('falls back from spot to on-demand and reports the market of each instance', async () => {
-      for (const zone of ZONES) allow('spot', LAB_TYPE, zone, zone === ZONE_A ? 2 : 0);
+      for (const zone of ZONES) setCapacity('spot', LAB_TYPE, zone, zone === ZONE_A ? 2 : 0);
       const { instances } = await launch({ markets: ['spot', 'on-demand'] });
       expect(instances.map(({ market }) => market).sort()).toEqual(['on-demand', 'spot', 'spot']);
     });
 
     it('tries only the zones that the operator allowed', async () => {
-      for (const zone of ZONES) allow('on-demand', LAB_TYPE, zone, 0);
+      for (const zone of ZONES) setCapacity('on-demand', LAB_TYPE, zone, 0);
       const { instances, errors } = await launch({ zones: [ZONE_A] });
       expect(instances).toEqual([]);
       expect(errors).toMatchObject([{ cause: 'capacity', code: 'QUILT_AWS_CAPACITY' }]);
-      expect(calls('RunInstances')).toBe(1);
+      expect(callCount('RunInstances')).toBe(1);
     });
 
     it('does not try other zones for an instance type that exceeds its quota', async () => {
-      lab.account.limits.cores = 2;
+      harness.account.limits.cores = 2;
       const { instances, errors } = await launch({ zones: ZONES });
       expect(instances).toEqual([]);
       expect(errors).toMatchObject([{ cause: 'quota', code: 'QUILT_AWS_QUOTA' }]);
-      expect(calls('RunInstances')).toBe(1);
+      expect(callCount('RunInstances')).toBe(1);
     });
 
     it('treats a zone that does not offer the type as having no capacity', async () => {
@@ -93,73 +94,73 @@ describe.each(clients)('EC2 through the %s client', (client) => {
     });
 
     it('stops on an error that does not depend on the zone', async () => {
-      lab.fake.denied.add('ec2:RunInstances');
+      harness.fake.denied.add('ec2:RunInstances');
       const { instances, errors } = await launch({ zones: ZONES, markets: ['spot', 'on-demand'] });
       expect(instances).toEqual([]);
       expect(errors).toMatchObject([{ cause: 'permission', hint: expect.stringContaining('policy') }]);
-      expect(calls('RunInstances')).toBe(1);
+      expect(callCount('RunInstances')).toBe(1);
     });
 
     it('terminates surplus instances when a retry uses a different zone', async () => {
-      allow('on-demand', LAB_TYPE, ZONE_A, 0);
+      setCapacity('on-demand', LAB_TYPE, ZONE_A, 0);
       const launchRequest = launchRequestWith({ zones: [ZONE_A, ZONE_B], count: 25 });
-      const first = await lab.cloud.launch(launchRequest, never);
+      const first = await harness.cloud.launch(launchRequest, neverAborted);
       expect(first.instances.length).toBe(25);
       // Two instances are terminated, so the request is incomplete, and the first zone has capacity again.
-      const [one, two] = first.instances.map(({ id }) => id) as [string, string];
-      await lab.cloud.terminate(filter, [one, two]);
-      lab.account.capacity.clear();
-      const second = await lab.cloud.launch(launchRequest, never);
+      const [firstId, secondId] = first.instances.map(({ id }) => id) as [string, string];
+      await harness.cloud.terminate(filter, [firstId, secondId]);
+      harness.account.capacity.clear();
+      const second = await harness.cloud.launch(launchRequest, neverAborted);
       expect(second.errors).toEqual([]);
-      expect(lab.account.alive().length).toBe(25);
+      expect(harness.account.alive().length).toBe(25);
     });
   });
 
   describe('many instances', () => {
     it('are requested in batches and listed with pagination', async () => {
-      lab.account.limits.page = 7;
+      harness.account.limits.page = 7;
       const { instances } = await launch({ count: 100 });
       expect(instances.length).toBe(100);
-      expect(calls('RunInstances')).toBe(5);
-      const listed = await lab.cloud.list(filter);
+      expect(callCount('RunInstances')).toBe(5);
+      const listed = await harness.cloud.list(filter);
       expect(listed.ok && new Set(listed.value.map(({ id }) => id)).size).toBe(100);
     });
 
     it('are terminated in bulk, except one that EC2 does not know, which is not reported as terminated', async () => {
       const { instances } = await launch({ count: 30 });
       // EC2 forgets one instance between the list call and the terminate call.
-      lab.atCall(2, () => lab.account.instances.delete(instances[3]?.id ?? ''));
-      const { terminated, errors } = await lab.cloud.terminate(
+      harness.atCall(2, () => harness.account.instances.delete(instances[3]?.id ?? ''));
+      const { terminated, errors } = await harness.cloud.terminate(
         filter,
         instances.map(({ id }) => id),
       );
       expect(errors).toMatchObject([{ cause: 'not-found' }]);
       expect(terminated.length).toBe(29);
-      expect(calls('TerminateInstances')).toBe(2);
-      expect((await lab.cloud.terminate(filter, terminated)).errors).toEqual([]);
-      expect(lab.account.leftovers()).toEqual([]);
+      expect(callCount('TerminateInstances')).toBe(2);
+      expect((await harness.cloud.terminate(filter, terminated)).errors).toEqual([]);
+      expect(harness.account.leftovers()).toEqual([]);
     });
   });
 
   describe('requests', () => {
     it('keeps idle TCP connections tracked for five days', async () => {
       await launch({ count: 1, machineTypes: ['c7i.large'] });
-      const [instance] = lab.account.alive();
+      const [instance] = harness.account.alive();
       expect(instance?.request.NetworkInterface).toMatchObject([{ ConnectionTrackingSpecification: { TcpEstablishedTimeout: '432000' } }]);
     });
 
     it('terminates on shutdown, requires IMDSv2 and tags every resource', async () => {
       await launch({ count: 1, markets: ['spot'], address: 'reserved' });
-      const [instance] = lab.account.alive();
+      const [instance] = harness.account.alive();
       expect(instance?.request).toMatchObject({
         InstanceInitiatedShutdownBehavior: 'terminate',
         InstanceMarketOptions: { MarketType: 'spot', SpotOptions: { SpotInstanceType: 'one-time' } },
       });
       expect(metadataOf(instance as NonNullable<typeof instance>)).toMatchObject({ HttpTokens: 'required' });
-      const kinds = (instance?.request.TagSpecification ?? []) as readonly { ResourceType: string; Tag: unknown }[];
-      expect(kinds.map(({ ResourceType }) => ResourceType)).toEqual(['instance', 'volume', 'spot-instances-request']);
-      const [group] = lab.account.groups.values();
-      const [address] = lab.account.addresses.values();
+      const tagSpecifications = (instance?.request.TagSpecification ?? []) as readonly { ResourceType: string; Tag: unknown }[];
+      expect(tagSpecifications.map(({ ResourceType }) => ResourceType)).toEqual(['instance', 'volume', 'spot-instances-request']);
+      const [group] = harness.account.groups.values();
+      const [address] = harness.account.addresses.values();
       for (const tags of [instance?.tags, group?.tags, address?.tags])
         expect([tags?.get(TAG_KEYS.run), tags?.get(TAG_KEYS.order), tags?.get(TAG_KEYS.expires)]).toEqual([
           'run1',
@@ -171,91 +172,91 @@ describe.each(clients)('EC2 through the %s client', (client) => {
 
     it('opens only the mesh port', async () => {
       await launch({ meshPort: 4242 });
-      const [group] = lab.account.groups.values();
+      const [group] = harness.account.groups.values();
       expect(group?.permissions).toEqual(['tcp/4242-4242 0.0.0.0/0', 'tcp/4242-4242 ::/0']);
     });
 
     it('gives each instance one Elastic IP address and no other public address', async () => {
       const { instances } = await launch({ address: 'reserved' });
       expect(new Set(instances.map(({ publicAddress }) => publicAddress)).size).toBe(3);
-      expect(lab.account.alive().some(({ hasPublicAddress }) => hasPublicAddress)).toBe(false);
-      await lab.cloud.terminate(filter, instances.map(({ id }) => id)); // biome-ignore format: one line
-      expect(lab.account.addresses.size).toBe(0);
+      expect(harness.account.alive().some(({ hasPublicAddress }) => hasPublicAddress)).toBe(false);
+      await harness.cloud.terminate(filter, instances.map(({ id }) => id)); // biome-ignore format: one line
+      expect(harness.account.addresses.size).toBe(0);
     });
 
     it('uses exactly the actions of the least-privilege policy', async () => {
-      lab.account.subnets.set('subnet-0000000a', { vpc: 'vpc-2', zone: ZONE_A });
-      const own = await openCloud(lab.fake, client, {
+      harness.account.subnets.set('subnet-0000000a', { vpc: 'vpc-2', zone: ZONE_A });
+      const configuredCloud = await openCloud(harness.fake, client, {
         QUILT_AWS_SUBNET: 'subnet-0000000a',
         QUILT_AWS_INSTANCE_PROFILE: 'quilt-evidence',
         QUILT_AWS_LAUNCH_TEMPLATE: 'ours',
       });
-      expect(await own.validate(launchRequestWith())).toEqual([]);
-      const template = await openCloud(lab.fake, client, { QUILT_AWS_LAUNCH_TEMPLATE: 'with-role' });
-      expect(await template.checkRole?.(LAB_REGION)).toEqual([]);
-      expect(await lab.cloud.validate(launchRequestWith({ image: IMAGE, address: 'reserved' }))).toEqual([]);
+      expect(await configuredCloud.validate(launchRequestWith())).toEqual([]);
+      const templateCloud = await openCloud(harness.fake, client, { QUILT_AWS_LAUNCH_TEMPLATE: 'with-role' });
+      expect(await templateCloud.checkRole?.(LAB_REGION)).toEqual([]);
+      expect(await harness.cloud.validate(launchRequestWith({ image: IMAGE, address: 'reserved' }))).toEqual([]);
       const { instances } = await launch({ address: 'reserved', markets: ['spot'] });
-      await lab.cloud.terminate(filter, [instances[0]?.id ?? '']);
+      await harness.cloud.terminate(filter, [instances[0]?.id ?? '']);
       // Only an address that is still associated needs to be disassociated.
-      for (const address of lab.account.addresses.values()) address.association ??= { id: 'eipassoc-1', instanceId: 'i-gone' };
+      for (const address of harness.account.addresses.values()) address.association ??= { id: 'eipassoc-1', instanceId: 'i-gone' };
       const tags = new Map([[TAG_KEYS.run, 'run1']]);
-      lab.account.volumes.set('vol-1', { id: 'vol-1', instanceId: 'i-gone', tags });
-      await lab.cloud.terminate(filter, instances.map(({ id }) => id)); // biome-ignore format: one line
-      await lab.cloud.check(LAB_REGION);
-      expect(await lab.cloud.spotPrices?.(LAB_REGION, [LAB_TYPE])).toEqual({ ok: true, value: new Map([[LAB_TYPE, 0.031]]) });
-      expect([...lab.fake.used].sort()).toEqual(permissionRows.map(({ action }) => action).sort());
+      harness.account.volumes.set('vol-1', { id: 'vol-1', instanceId: 'i-gone', tags });
+      await harness.cloud.terminate(filter, instances.map(({ id }) => id)); // biome-ignore format: one line
+      await harness.cloud.check(LAB_REGION);
+      expect(await harness.cloud.spotPrices?.(LAB_REGION, [LAB_TYPE])).toEqual({ ok: true, value: new Map([[LAB_TYPE, 0.031]]) });
+      expect([...harness.fake.used].sort()).toEqual(permissionRows.map(({ action }) => action).sort());
       const { Statement } = JSON.parse(renderPolicy()) as { Statement: readonly { Action: readonly string[] }[] };
-      expect([...new Set(Statement.flatMap(({ Action }) => Action))].sort()).toEqual([...lab.fake.used].sort());
+      expect([...new Set(Statement.flatMap(({ Action }) => Action))].sort()).toEqual([...harness.fake.used].sort());
     });
   });
 
   describe('provider errors', () => {
     it('retries after throttling', async () => {
-      lab.fake.faults.push({ action: 'RunInstances', times: 4, code: 'RequestLimitExceeded', status: 503 });
+      harness.fake.faults.push({ action: 'RunInstances', times: 4, code: 'RequestLimitExceeded', status: 503 });
       expect((await launch()).instances.length).toBe(3);
-      expect(calls('RunInstances')).toBe(5);
+      expect(callCount('RunInstances')).toBe(5);
     });
 
     it('gives up with the reason under permanent throttling', async () => {
-      lab.fake.faults.push({ action: 'RunInstances', times: 1000, code: 'RequestLimitExceeded', status: 503 });
+      harness.fake.faults.push({ action: 'RunInstances', times: 1000, code: 'RequestLimitExceeded', status: 503 });
       const { errors } = await launch();
       expect(errors).toMatchObject([{ cause: 'throttled', hint: expect.any(String) }]);
-      expect(calls('RunInstances')).toBe(8);
+      expect(callCount('RunInstances')).toBe(8);
     });
 
     it('retries after an error page from a proxy', async () => {
-      lab.fake.faults.push({ action: 'RunInstances', times: 2, code: 'page' });
+      harness.fake.faults.push({ action: 'RunInstances', times: 2, code: 'page' });
       expect((await launch()).instances.length).toBe(3);
     });
 
     it('retries until a new security group has propagated', async () => {
-      lab.fake.faults.push({ action: 'RunInstances', times: 2, code: 'InvalidSecurityGroupID.NotFound' });
+      harness.fake.faults.push({ action: 'RunInstances', times: 2, code: 'InvalidSecurityGroupID.NotFound' });
       expect((await launch()).instances.length).toBe(3);
     });
 
     it('gets the same instances with the same client token after a lost response', async () => {
-      lab.fake.faults.push({ action: 'RunInstances', times: 2, code: 'drop', when: 'after' });
+      harness.fake.faults.push({ action: 'RunInstances', times: 2, code: 'drop', when: 'after' });
       expect((await launch()).instances.length).toBe(3);
-      expect(lab.account.alive().length).toBe(3);
+      expect(harness.account.alive().length).toBe(3);
     });
 
     it('finds and uses an allocated address after a lost response', async () => {
-      lab.fake.faults.push({ action: 'AllocateAddress', times: 1, code: 'drop', when: 'after' });
+      harness.fake.faults.push({ action: 'AllocateAddress', times: 1, code: 'drop', when: 'after' });
       const { instances, errors } = await launch({ address: 'reserved' });
       expect([instances.length, errors.length]).toEqual([3, 0]);
-      expect([lab.account.addresses.size, new Set(instances.map(({ publicAddress }) => publicAddress)).size]).toEqual([3, 3]);
+      expect([harness.account.addresses.size, new Set(instances.map(({ publicAddress }) => publicAddress)).size]).toEqual([3, 3]);
     });
 
     it('measures the clock offset to the provider', async () => {
-      await lab.cloud.list(filter);
-      expect(Math.abs(lab.cloud.clockAheadMs?.(LAB_REGION) ?? Number.NaN)).toBeLessThanOrEqual(1000);
-      lab.fake.dateBy(() => lab.fake.nowMs() - 3_600_000);
-      await lab.cloud.list(filter);
-      expect(lab.cloud.clockAheadMs?.(LAB_REGION)).toBeGreaterThan(3_598_000);
+      await harness.cloud.list(filter);
+      expect(Math.abs(harness.cloud.clockAheadMs?.(LAB_REGION) ?? Number.NaN)).toBeLessThanOrEqual(1000);
+      harness.fake.dateBy(() => harness.fake.nowMs() - 3_600_000);
+      await harness.cloud.list(filter);
+      expect(harness.cloud.clockAheadMs?.(LAB_REGION)).toBeGreaterThan(3_598_000);
     });
 
     it('reports the reason when instances terminate immediately', async () => {
-      lab.account.launchFailureReason = 'Client.VolumeLimitExceeded';
+      harness.account.launchFailureReason = 'Client.VolumeLimitExceeded';
       const { instances, errors } = await launch();
       expect(instances).toEqual([]);
       expect(errors).toContainEqual(expect.objectContaining({ cause: 'quota', message: expect.stringContaining('VolumeLimitExceeded') }));
@@ -263,33 +264,33 @@ describe.each(clients)('EC2 through the %s client', (client) => {
 
     it('rejects a different request with the same client tokens', async () => {
       await launch();
-      for (const instance of lab.account.alive().slice(1)) lab.account.end(instance);
+      for (const instance of harness.account.alive().slice(1)) harness.account.end(instance);
       const { errors } = await launch({ userData: '#cloud-config\nruncmd: []\n' });
       expect(errors).toMatchObject([{ cause: 'invalid', message: expect.stringContaining('IdempotentParameterMismatch') }]);
     });
 
     it('does not relaunch a request whose instances were terminated', async () => {
       const { instances } = await launch();
-      await lab.cloud.terminate(filter, instances.map(({ id }) => id)); // biome-ignore format: one line
+      await harness.cloud.terminate(filter, instances.map(({ id }) => id)); // biome-ignore format: one line
       const { errors } = await launch();
       expect(errors).toMatchObject([{ cause: 'invalid' }]);
-      expect(lab.account.alive()).toEqual([]);
+      expect(harness.account.alive()).toEqual([]);
     });
 
     it('keeps a foreign security group with the same name', async () => {
-      lab.account.groups.set('sg-00000001', {
+      harness.account.groups.set('sg-00000001', {
         id: 'sg-00000001',
         name: 'quilt-run1',
         vpc: 'vpc-1',
         tags: new Map(),
-        madeMs: 0,
+        createdMs: 0,
         permissions: [],
       });
       const { instances, errors } = await launch();
       expect(instances).toEqual([]);
       expect(errors).toMatchObject([{ hint: expect.stringContaining('quilt-run1') }]);
-      await lab.cloud.terminate(filter, []);
-      expect(lab.account.leftovers()).toEqual(['sg-00000001']);
+      await harness.cloud.terminate(filter, []);
+      expect(harness.account.leftovers()).toEqual(['sg-00000001']);
     });
   });
 
@@ -307,19 +308,19 @@ describe.each(clients)('EC2 through the %s client', (client) => {
       ['an invalid port', { meshPort: 0 }, 'invalid', '65535'],
       ['invalid tag values', { runId: 'a b' }, 'invalid', 'letters'],
     ])('detects %s', async (_title, changes, cause, hint) => {
-      const [rejection] = await lab.cloud.validate(launchRequestWith(changes));
+      const [rejection] = await harness.cloud.validate(launchRequestWith(changes));
       expect(rejection).toMatchObject({ cause, hint: expect.stringContaining(hint) });
-      expect(lab.account.leftovers()).toEqual([]);
+      expect(harness.account.leftovers()).toEqual([]);
     });
 
     it('accepts exactly 16 KB of user data, and both CPU architectures', async () => {
-      expect(await lab.cloud.validate(launchRequestWith({ userData: '#'.repeat(16_384) }))).toEqual([]);
-      expect(await lab.cloud.validate(launchRequestWith({ machineTypes: ['c7g.large'] }))).toEqual([]);
+      expect(await harness.cloud.validate(launchRequestWith({ userData: '#'.repeat(16_384) }))).toEqual([]);
+      expect(await harness.cloud.validate(launchRequestWith({ machineTypes: ['c7g.large'] }))).toEqual([]);
     });
 
     it('detects a missing permission with a dry run', async () => {
-      lab.fake.denied.add('ec2:CreateTags');
-      expect(await lab.cloud.validate(launchRequestWith())).toMatchObject([{ cause: 'permission' }]);
+      harness.fake.denied.add('ec2:CreateTags');
+      expect(await harness.cloud.validate(launchRequestWith())).toMatchObject([{ cause: 'permission' }]);
     });
 
     it.each([
@@ -327,36 +328,38 @@ describe.each(clients)('EC2 through the %s client', (client) => {
       ['RequestExpired', 'renew'],
       ['AuthFailure', 'AWS_ACCESS_KEY_ID'],
     ])('gives a hint for %s', async (code, hint) => {
-      lab.fake.faults.push({ action: null, times: 1000, code });
-      expect(await lab.cloud.validate(launchRequestWith())).toMatchObject([{ cause: 'credentials', hint: expect.stringContaining(hint) }]);
+      harness.fake.faults.push({ action: null, times: 1000, code });
+      expect(await harness.cloud.validate(launchRequestWith())).toMatchObject([
+        { cause: 'credentials', hint: expect.stringContaining(hint) },
+      ]);
     });
 
     it('rejects an unknown access key', async () => {
-      const cloud = await openCloud(lab.fake, client, { AWS_ACCESS_KEY_ID: 'AKIDSTRANGER' });
+      const cloud = await openCloud(harness.fake, client, { AWS_ACCESS_KEY_ID: 'AKIDSTRANGER' });
       expect(await cloud.validate(launchRequestWith())).toMatchObject([{ cause: 'credentials' }]);
       expect(await cloud.check(LAB_REGION)).toMatchObject([{ name: 'credentials', isOk: false }]);
     });
 
     it('reports an unreachable provider', async () => {
-      await lab.fake.close();
-      expect(await lab.cloud.validate(launchRequestWith())).toMatchObject([{ cause: 'unreachable' }]);
-      expect(await lab.cloud.check(LAB_REGION)).toMatchObject([{ name: 'reachability', isOk: false }]);
+      await harness.fake.close();
+      expect(await harness.cloud.validate(launchRequestWith())).toMatchObject([{ cause: 'unreachable' }]);
+      expect(await harness.cloud.check(LAB_REGION)).toMatchObject([{ name: 'reachability', isOk: false }]);
     });
   });
 
   describe('doctor', () => {
     it('lists the missing permissions with the policy', async () => {
-      lab.fake.denied.add('ec2:AllocateAddress');
-      const findings = await lab.cloud.check(LAB_REGION);
+      harness.fake.denied.add('ec2:AllocateAddress');
+      const findings = await harness.cloud.check(LAB_REGION);
       const [permissions] = findings.filter(({ isOk }) => !isOk);
       expect(permissions).toMatchObject({ name: 'permissions', detail: 'not allowed: ec2:AllocateAddress' });
       expect(permissions?.remedy).toContain('"Version": "2012-10-17"');
-      expect(lab.account.leftovers()).toEqual([]);
+      expect(harness.account.leftovers()).toEqual([]);
     });
 
     it('reports a missing default VPC', async () => {
-      lab.account.hasDefaultVpc = false;
-      const findings = await lab.cloud.check(LAB_REGION);
+      harness.account.hasDefaultVpc = false;
+      const findings = await harness.cloud.check(LAB_REGION);
       expect(findings).toContainEqual(
         expect.objectContaining({ name: 'network', isOk: false, remedy: expect.stringContaining('create-default-vpc') }),
       );
@@ -364,7 +367,7 @@ describe.each(clients)('EC2 through the %s client', (client) => {
 
     it('counts the available addresses', async () => {
       await launch({ count: 2, address: 'reserved' });
-      const findings = await lab.cloud.check(LAB_REGION);
+      const findings = await harness.cloud.check(LAB_REGION);
       expect(findings.map(({ name }) => name)).toContain('quota of processors'); // released wording
       expect(findings).toContainEqual(
         expect.objectContaining({ name: 'quota of addresses', detail: '3 of 5 Elastic IP addresses are available' }),

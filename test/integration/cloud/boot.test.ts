@@ -25,9 +25,9 @@ import { BUILD_MS_MAX, builtProgram } from '../../support/shared-build.ts';
 import { until } from '../../support/until.ts';
 
 const base = process.env.QUILT_BOOT_BASE ?? '';
-const need = base === '' ? needFor('these run separately, in the step `boots`') : needsBootLab();
+const requirement = base === '' ? needFor('these run separately, in the step `boots`') : needsBootLab();
 /** A boot takes ten seconds on an idle machine and minutes on a busy one. */
-const PATIENCE_MS = 300_000;
+const TIMEOUT_MS = 300_000;
 const SUMMARY = 'report/summary.json';
 const BOOT_LOG = `${BOOT_FOLDER}/boot.log`;
 
@@ -37,10 +37,10 @@ const urlOf = (server: Server): string => {
   return `http://${address}:${port}`;
 };
 
-describe.skipIf(need.isMissing)(need.title('a booted instance'), { timeout: PATIENCE_MS * 2 }, () => {
+describe.skipIf(requirement.isMissing)(requirement.title('a booted instance'), { timeout: TIMEOUT_MS * 2 }, () => {
   let program: string;
   let folder: string;
-  let lab: BootLab;
+  let harness: BootLab;
   let ec2: BootedEc2;
   let target: Server;
   let launchers: ChildProcess[];
@@ -49,21 +49,21 @@ describe.skipIf(need.isMissing)(need.title('a booted instance'), { timeout: PATI
   }, BUILD_MS_MAX);
   beforeEach(async () => {
     folder = mkdtempSync(join(tmpdir(), 'quilt-booted-'));
-    lab = openBootLab(base);
-    ec2 = await startBootedEc2(lab);
+    harness = openBootLab(base);
+    ec2 = await startBootedEc2(harness);
     launchers = [];
     target = createServer((_request, response) => response.end('hello'));
-    await new Promise<void>((done) => target.listen(0, lab.address, done));
+    await new Promise<void>((done) => target.listen(0, harness.address, done));
   });
   afterEach(async () => {
     for (const launcher of launchers) launcher.kill('SIGKILL');
     await ec2.close();
-    await lab.close();
+    await harness.close();
     target.closeAllConnections();
     target.close();
     rmSync(folder, { recursive: true, force: true });
   });
-  afterAll(() => expect(lab?.machines.filter((machine) => machine.isOn()) ?? []).toEqual([]));
+  afterAll(() => expect(harness?.machines.filter((machine) => machine.isOn()) ?? []).toEqual([]));
 
   const scenario = (holdS: number): string => {
     const path = join(folder, 'booted.yaml');
@@ -96,12 +96,12 @@ groups:
     return { child, text, ended: new Promise<number | null>((done) => child.once('close', done)) };
   }
   const launch = (file: string, machines: number): ReturnType<typeof start> =>
-    start('launch', file, '--on', `aws:${BOOTED_REGION}:${BOOTED_TYPE}=${machines}`, '--host', lab.address, '--yes', '--json');
-  const logs = (): string => lab.machines.map((machine) => machine.read(BOOT_LOG) || machine.read('../console')).join('\n');
+    start('launch', file, '--on', `aws:${BOOTED_REGION}:${BOOTED_TYPE}=${machines}`, '--host', harness.address, '--yes', '--json');
+  const logs = (): string => harness.machines.map((machine) => machine.read(BOOT_LOG) || machine.read('../console')).join('\n');
   const isOff = (machine: LabMachine): boolean => !machine.isOn();
 
   /** Returns user data for an instance whose program download never completes. */
-  function neverStarting(killAfterS: number): string {
+  function stalledUserData(killAfterS: number): string {
     const userData = renderUserData(
       {
         ticket: 't',
@@ -123,90 +123,97 @@ groups:
     const code = await ended;
     expectPassed(code, text.out, `${text.err}\n${logs()}`);
     expect(text.err).toContain('all 2 instances have terminated');
-    for (const machine of lab.machines) expect(machine.read(BOOT_LOG)).toContain('exit code 0: powering off');
+    for (const machine of harness.machines) expect(machine.read(BOOT_LOG)).toContain('exit code 0: powering off');
     expect(ec2.account.leftovers()).toEqual([]);
   });
 
   it('joins with the user data of each provider, including Ubuntu’s unit order and a minute without network', async () => {
     const data = join(folder, 'seed');
-    const seedArgs = ['--scenario', scenario(3), '--expect-nodes', '3', '--listen', `/ip4/${lab.address}/tcp/4001`, '--data', data];
+    const seedArgs = ['--scenario', scenario(3), '--expect-nodes', '3', '--listen', `/ip4/${harness.address}/tcp/4001`, '--data', data];
     const seed = start('seed', ...seedArgs, '--join-within', '10m', '--json');
-    await until('the ticket is printed', () => seed.text.out.includes('\n'), PATIENCE_MS);
+    await until('the ticket is printed', () => seed.text.out.includes('\n'), TIMEOUT_MS);
     const ticket = seed.text.out.split('\n')[0] as string;
-    const served = await serveLabProgram(dirname(program), folder, lab.address, CLOUD_INIT_LAUNCHES.length);
-    const parts = await labLaunchRequests({ ...served, on: CLOUD_INIT_LAUNCHES, ticket, host: lab.address, lifeMs: 1_800_000 });
+    const served = await serveLabProgram(dirname(program), folder, harness.address, CLOUD_INIT_LAUNCHES.length);
+    const requests = await labLaunchRequests({ ...served, on: CLOUD_INIT_LAUNCHES, ticket, host: harness.address, lifeMs: 1_800_000 });
     const booted = new Map<string, LabMachine>();
-    for (const part of parts)
+    for (const request of requests)
       booted.set(
-        part.cloud,
-        lab.boot({ userData: await receivedUserData(part), isUbuntu: part.cloud === 'gce', isUnplugged: part.cloud === 'aws' }),
+        request.cloud,
+        harness.boot({
+          userData: await receivedUserData(request),
+          isUbuntu: request.cloud === 'gce',
+          isUnplugged: request.cloud === 'aws',
+        }),
       );
     const { aws, gce, openstack } = Object.fromEntries(booted) as Record<string, LabMachine>;
     setTimeout(() => aws?.setLink(true), 60_000);
     const code = await seed.ended;
     await served.server.close();
     // Only the coordinator has the report, and any node may have been the coordinator.
-    const reports = [readIfExists(join(data, SUMMARY)), ...lab.machines.map((machine) => machine.read(`${BOOT_FOLDER}/data/${SUMMARY}`))];
+    const reports = [
+      readIfExists(join(data, SUMMARY)),
+      ...harness.machines.map((machine) => machine.read(`${BOOT_FOLDER}/data/${SUMMARY}`)),
+    ];
     const report = reports.find((text) => text !== '') ?? '';
     expectPassed(code, report, `${seed.text.err}\n${logs()}`);
     const summary = JSON.parse(report) as Summary;
     expect(summary.nodes.flatMap(({ labels }) => labels.vendor ?? []).sort()).toEqual(['aws', 'gce', 'openstack']);
-    for (const machine of [aws, openstack]) await until('the instance is off', () => machine !== undefined && isOff(machine), PATIENCE_MS);
+    for (const machine of [aws, openstack]) await until('the instance is off', () => machine !== undefined && isOff(machine), TIMEOUT_MS);
     // On GCE the instance stays on, because the provider does not delete stopped instances.
     await until(
       'the instance waits for the provider to delete it',
       () => gce?.read(BOOT_LOG).includes('the vendor deletes this machine') === true,
-      PATIENCE_MS,
+      TIMEOUT_MS,
     );
     expect(gce?.isOn()).toBe(true);
   });
 
   it('powers off when its node crashes or its launcher dies', async () => {
     const { child, text } = launch(scenario(1800), 2);
-    await until('the run starts', () => text.err.includes('running 00:') || child.exitCode !== null, PATIENCE_MS);
+    await until('the run starts', () => text.err.includes('running 00:') || child.exitCode !== null, TIMEOUT_MS);
     expect({ code: child.exitCode, stderr: text.err, logs: logs() }).toMatchObject({ code: null });
-    const [first, second] = lab.machines as [LabMachine, LabMachine];
+    const [first, second] = harness.machines as [LabMachine, LabMachine];
     const pid = first.run('pgrep', '-o', '-f', 'quilt-swarm.mjs join').trim();
     first.run('kill', '-9', pid);
-    await until('the instance without a node is off', () => isOff(first), PATIENCE_MS);
+    await until('the instance without a node is off', () => isOff(first), TIMEOUT_MS);
     expect(first.read(BOOT_LOG)).toContain('exit code 137: powering off');
     expect(isOff(second)).toBe(false);
     child.kill('SIGKILL');
-    await until('the instance without a launcher is off', () => isOff(second), PATIENCE_MS);
+    await until('the instance without a launcher is off', () => isOff(second), TIMEOUT_MS);
     expect(second.read(BOOT_LOG)).toContain('exit code 112: powering off');
     expect(ec2.account.alive()).toEqual([]);
   });
 
   it('runs the provider’s self-termination script after a reboot', async () => {
     target.removeAllListeners('request');
-    const userData = neverStarting(1_800);
-    const machine = lab.boot({ userData: withSelfDelete(userData, `#!/bin/sh\necho ended >>${BOOT_FOLDER}/ends\n`) });
-    await until('the boot script runs', () => machine.has(BOOT_LOG), PATIENCE_MS);
+    const userData = stalledUserData(1_800);
+    const machine = harness.boot({ userData: withSelfDelete(userData, `#!/bin/sh\necho ended >>${BOOT_FOLDER}/ends\n`) });
+    await until('the boot script runs', () => machine.has(BOOT_LOG), TIMEOUT_MS);
     machine.run('systemctl', 'reboot', '--force');
-    await until('the instance is off', () => isOff(machine), PATIENCE_MS);
+    await until('the instance is off', () => isOff(machine), TIMEOUT_MS);
     expect(machine.read(`${BOOT_FOLDER}/ends`)).toBe('ended\n');
   });
 
   it('arms the kill timer early in the boot, and powers off if the program never arrives', async () => {
     target.removeAllListeners('request');
-    const machine = lab.boot({ userData: neverStarting(90) });
-    const isThere = async (unit: string): Promise<number> => {
+    const machine = harness.boot({ userData: stalledUserData(90) });
+    const waitUntilActiveUs = async (unit: string): Promise<number> => {
       let sinceUs = 0;
-      const look = ['systemctl', 'show', '--value', '--property=ActiveEnterTimestampMonotonic', unit];
+      const showCommand = ['systemctl', 'show', '--value', '--property=ActiveEnterTimestampMonotonic', unit];
       await until(
         `${unit} is active`,
         () => {
-          sinceUs = Number(machine.run(...look));
+          sinceUs = Number(machine.run(...showCommand));
           return sinceUs > 0 || !machine.isOn();
         },
-        PATIENCE_MS,
+        TIMEOUT_MS,
       );
       return sinceUs;
     };
-    const setUs = await isThere('quilt-kill-timer.timer');
-    expect(setUs).toBeGreaterThan(0);
-    expect(await isThere('sysinit.target')).toBeGreaterThan(setUs);
-    await until('the kill timer fires', () => isOff(machine), PATIENCE_MS);
+    const timerArmedUs = await waitUntilActiveUs('quilt-kill-timer.timer');
+    expect(timerArmedUs).toBeGreaterThan(0);
+    expect(await waitUntilActiveUs('sysinit.target')).toBeGreaterThan(timerArmedUs);
+    await until('the kill timer fires', () => isOff(machine), TIMEOUT_MS);
     // Only the timer can have sent SIGTERM to the script.
     expect(machine.read(BOOT_LOG)).toContain('exit code 143: powering off');
   });

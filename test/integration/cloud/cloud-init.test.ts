@@ -18,48 +18,48 @@ import { findExecutable } from '../../../node/app/doctor/checks.ts';
 import { needs } from '../../support/prerequisites.ts';
 
 let folder: string;
-const at = (...names: string[]): string => join(folder, ...names);
+const pathTo = (...names: string[]): string => join(folder, ...names);
 
 /** Creates a mock command that logs its name and arguments, one call per line, and then runs `body`. */
 function mockCommand(name: string, body = ''): void {
-  writeFileSync(at('bin', name), `#!/bin/sh\necho "${name} $*" >>"${at('calls')}"\n${body}\n`, { mode: 0o755 });
+  writeFileSync(pathTo('bin', name), `#!/bin/sh\necho "${name} $*" >>"${pathTo('calls')}"\n${body}\n`, { mode: 0o755 });
 }
 
 /** Creates the bundle that the instance downloads. Its runtime logs its arguments and exits with `exit`. */
 function makeBundle(exit: number): string {
-  mkdirSync(at('made', 'runtime'), { recursive: true });
-  mkdirSync(at('made', 'dist'), { recursive: true });
-  const runtime = `#!/bin/sh\nfor word in "$@"; do printf '<%s>' "$word" >>"${at('started')}"; done\ncat ticket >>"${at('started')}"\nexit ${exit}\n`;
-  writeFileSync(at('made', 'runtime', 'node'), runtime, { mode: 0o755 });
-  writeFileSync(at('made', 'dist', 'quilt-swarm.mjs'), '');
-  expect(spawnSync('tar', ['-czf', at('bundle'), '-C', at('made'), '.']).status).toBe(0);
+  mkdirSync(pathTo('made', 'runtime'), { recursive: true });
+  mkdirSync(pathTo('made', 'dist'), { recursive: true });
+  const runtime = `#!/bin/sh\nfor word in "$@"; do printf '<%s>' "$word" >>"${pathTo('started')}"; done\ncat ticket >>"${pathTo('started')}"\nexit ${exit}\n`;
+  writeFileSync(pathTo('made', 'runtime', 'node'), runtime, { mode: 0o755 });
+  writeFileSync(pathTo('made', 'dist', 'quilt-swarm.mjs'), '');
+  expect(spawnSync('tar', ['-czf', pathTo('bundle'), '-C', pathTo('made'), '.']).status).toBe(0);
   return createHash('sha256')
-    .update(readFileSync(at('bundle')))
+    .update(readFileSync(pathTo('bundle')))
     .digest('hex');
 }
 
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'quilt-boot-'));
-  mkdirSync(at('bin'));
+  mkdirSync(pathTo('bin'));
   for (const name of ['systemd-run', 'poweroff', 'shutdown', 'systemctl', 'sleep', 'sync', 'sysctl']) mockCommand(name);
   // Serves the file named by the last URL segment, and fails if it does not exist.
   mockCommand('curl', `for url in "$@"; do :; done; from="${folder}/\${url##*/}"; [ -f "$from" ] && cp "$from" bundle.tar.gz`);
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-const init = (changes: Partial<DownloadBoot>): DownloadBoot => ({
+const bootConfig = (changes: Partial<DownloadBoot>): DownloadBoot => ({
   ticket: 'quilt2-TICKET',
   bundleUrls: ['http://seed/bundle'],
   bundleSha256: '0'.repeat(64),
   killAfterS: 3_600,
   labels: { region: 'eu' },
   joinFlags: [],
-  folder: at('machine'),
+  folder: pathTo('machine'),
   ...changes,
 });
 const boot = (changes: Partial<DownloadBoot>): SpawnSyncReturns<string> =>
-  spawnSync('sh', ['-c', bootScript(init(changes))], { encoding: 'utf8', env: { PATH: `${at('bin')}:${process.env.PATH}` } });
-const calls = (): string[] => readFileSync(at('calls'), 'utf8').trim().split('\n');
+  spawnSync('sh', ['-c', bootScript(bootConfig(changes))], { encoding: 'utf8', env: { PATH: `${pathTo('bin')}:${process.env.PATH}` } });
+const calls = (): string[] => readFileSync(pathTo('calls'), 'utf8').trim().split('\n');
 
 describe('instance boot', () => {
   it('stays on if the provider deletes only running instances, and sets its kill timer after the provider deadline', () => {
@@ -76,10 +76,10 @@ describe('instance boot', () => {
     // With default dependencies, a timer or service waits for the boot, which waits for this command.
     expect(calls()[0]).toContain(' --timer-property=DefaultDependencies=no --property=DefaultDependencies=no ');
     expect(calls().at(-1)).toMatch(/^poweroff/);
-    expect(readFileSync(at('started'), 'utf8')).toBe(
-      `<dist/quilt-swarm.mjs><join><@ticket><--data><${at('machine', 'data')}><--label><region=eu>quilt2-TICKET\n`,
+    expect(readFileSync(pathTo('started'), 'utf8')).toBe(
+      `<dist/quilt-swarm.mjs><join><@ticket><--data><${pathTo('machine', 'data')}><--label><region=eu>quilt2-TICKET\n`,
     );
-    expect(statSync(at('machine', 'ticket')).mode & 0o077).toBe(0);
+    expect(statSync(pathTo('machine', 'ticket')).mode & 0o077).toBe(0);
   });
 
   it('announces the address that the seed reports, and nothing if the response is not an address', () => {
@@ -89,13 +89,13 @@ describe('instance boot', () => {
       `for url in "$@"; do :; done; from="${folder}/\${url##*/}"; to=bundle.tar.gz; case "$url" in */address) to=address;; esac; cp "$from" $to`,
     );
     const announce = { url: 'http://seed/address', port: 4001 };
-    writeFileSync(at('address'), '203.0.113.9');
+    writeFileSync(pathTo('address'), '203.0.113.9');
     expect(boot({ bundleSha256: makeBundle(0), announce }).status).toBe(0);
-    expect(readFileSync(at('started'), 'utf8')).toContain('<--label><region=eu><--announce></ip4/203.0.113.9/tcp/4001>quilt2-TICKET');
-    rmSync(at('started'));
-    writeFileSync(at('address'), '<html>$(reboot)');
+    expect(readFileSync(pathTo('started'), 'utf8')).toContain('<--label><region=eu><--announce></ip4/203.0.113.9/tcp/4001>quilt2-TICKET');
+    rmSync(pathTo('started'));
+    writeFileSync(pathTo('address'), '<html>$(reboot)');
     expect(boot({ bundleSha256: makeBundle(0), announce }).status).toBe(0);
-    expect(readFileSync(at('started'), 'utf8')).toContain('<--label><region=eu>quilt2-TICKET');
+    expect(readFileSync(pathTo('started'), 'utf8')).toContain('<--label><region=eu>quilt2-TICKET');
   });
 
   it('powers off when the node fails, and keeps its exit code', () => {
@@ -106,7 +106,7 @@ describe('instance boot', () => {
   it('never starts a bundle with the wrong hash, retries all sources, and powers off', () => {
     makeBundle(0);
     expect(boot({ bundleUrls: ['http://seed/bundle', 'http://store/none'] }).status).toBe(1);
-    expect(existsSync(at('started'))).toBe(false);
+    expect(existsSync(pathTo('started'))).toBe(false);
     expect(calls().filter((call) => call.startsWith('curl'))).toHaveLength(20);
     expect(calls().filter((call) => call.startsWith('sleep'))).toHaveLength(10);
     expect(calls().at(-1)).toMatch(/^poweroff/);
@@ -114,20 +114,20 @@ describe('instance boot', () => {
 
   it('falls back to the next source when the first fails', () => {
     expect(boot({ bundleSha256: makeBundle(0), bundleUrls: ['http://store/none?secret=1', 'http://seed/bundle'] }).status).toBe(0);
-    expect(readFileSync(at('machine', 'boot.log'), 'utf8')).toContain('no bundle from http://store/none (code');
-    expect(readFileSync(at('machine', 'boot.log'), 'utf8')).not.toContain('secret');
+    expect(readFileSync(pathTo('machine', 'boot.log'), 'utf8')).toContain('no bundle from http://store/none (code');
+    expect(readFileSync(pathTo('machine', 'boot.log'), 'utf8')).not.toContain('secret');
   });
 
   it('falls back to shutdown without systemd, and powers off if it cannot create its folder', () => {
     mockCommand('systemd-run', 'exit 1');
-    writeFileSync(at('file'), '');
-    expect(boot({ folder: at('file', 'below'), killAfterS: 61 }).status).toBe(1);
+    writeFileSync(pathTo('file'), '');
+    expect(boot({ folder: pathTo('file', 'below'), killAfterS: 61 }).status).toBe(1);
     expect(calls().slice(0, 2)).toEqual([expect.stringMatching(/^systemd-run/), 'shutdown -P +2 quilt-swarm: the run is over']);
     expect(calls().at(-1)).toMatch(/^poweroff/);
   });
 
   it('fails on a bundle that is not an archive', () => {
-    writeFileSync(at('bundle'), 'no archive');
+    writeFileSync(pathTo('bundle'), 'no archive');
     const bundleSha256 = createHash('sha256').update('no archive').digest('hex');
     expect(boot({ bundleSha256 }).status).toBe(1);
     expect(calls().at(-1)).toMatch(/^poweroff/);
@@ -143,9 +143,9 @@ describe.skipIf(python.isMissing)(python.title('instance boot with peer-to-peer 
   let server: BundleServer;
   let bundleSha256: string;
   beforeEach(async () => {
-    rmSync(at('bin', 'curl'));
+    rmSync(pathTo('bin', 'curl'));
     bundleSha256 = makeBundle(0);
-    const bundle = { path: at('bundle'), sha256: bundleSha256, sizeBytes: statSync(at('bundle')).size };
+    const bundle = { path: pathTo('bundle'), sha256: bundleSha256, sizeBytes: statSync(pathTo('bundle')).size };
     const served = await serveBundle({ bundle, host: '127.0.0.1', port: 0, token: TOKEN, machines: 1 });
     if (!served.ok) throw new Error('not served');
     server = served.value;
@@ -153,12 +153,12 @@ describe.skipIf(python.isMissing)(python.title('instance boot with peer-to-peer 
   afterEach(() => server.close());
 
   /** Avoids spawnSync, because the seed runs in this process. */
-  async function bootWith(changes: Partial<PeerDownloadConfig>, path = `${at('bin')}:${process.env.PATH}`): Promise<number | null> {
+  async function bootWith(changes: Partial<PeerDownloadConfig>, path = `${pathTo('bin')}:${process.env.PATH}`): Promise<number | null> {
     const { port, spread } = server;
     const url = `http://127.0.0.1:${port}${spread.path}`;
     const { scriptSha256, blocksSha256 } = spread;
     const script = bootScript(
-      init({
+      bootConfig({
         bundleSha256,
         bundleUrls: [`http://127.0.0.1:${port}${server.path}`],
         spread: { url, scriptSha256, blocksSha256, listen: '127.0.0.1:0', ...changes },
@@ -167,19 +167,19 @@ describe.skipIf(python.isMissing)(python.title('instance boot with peer-to-peer 
     const child = spawn('/bin/sh', ['-c', script], { env: { PATH: path }, stdio: 'ignore' });
     return new Promise((done) => child.on('close', done));
   }
-  const log = (): string => readFileSync(at('machine', 'boot.log'), 'utf8');
+  const log = (): string => readFileSync(pathTo('machine', 'boot.log'), 'utf8');
 
   it('downloads the bundle block by block, and joins', async () => {
     expect({ code: await bootWith({}), log: log() }).toMatchObject({ code: 0, log: expect.stringContaining('spread: all 1 blocks') });
     expect(server.counters()).toMatchObject({ served: 0, blocks: 1, refused: 0 });
-    expect(readFileSync(at('started'), 'utf8')).toContain('<join>');
-    expect(existsSync(at('machine', 'spread.py'))).toBe(false);
+    expect(readFileSync(pathTo('started'), 'utf8')).toContain('<join>');
+    expect(existsSync(pathTo('machine', 'spread.py'))).toBe(false);
   });
 
   it('downloads the whole bundle if python3 is missing', async () => {
-    mkdirSync(at('programs'));
-    for (const name of PROGRAMS) symlinkSync(findExecutable(name) as string, at('programs', name));
-    expect({ code: await bootWith({}, `${at('bin')}:${at('programs')}`), log: log() }).toMatchObject({ code: 0 });
+    mkdirSync(pathTo('programs'));
+    for (const name of PROGRAMS) symlinkSync(findExecutable(name) as string, pathTo('programs', name));
+    expect({ code: await bootWith({}, `${pathTo('bin')}:${pathTo('programs')}`), log: log() }).toMatchObject({ code: 0 });
     expect(server.counters()).toMatchObject({ served: 1, blocks: 0 });
     expect(log()).toContain('no bundle from other machines (code 1)');
   });
@@ -192,16 +192,16 @@ describe.skipIf(python.isMissing)(python.title('instance boot with peer-to-peer 
   ])('downloads the whole bundle after %s', async (_what, changes) => {
     expect({ code: await bootWith(changes), log: log() }).toMatchObject({ code: 0 });
     expect(server.counters()).toMatchObject({ served: 1, blocks: 0 });
-    expect(existsSync(at('machine', 'hit'))).toBe(false);
-    expect(readFileSync(at('started'), 'utf8')).toContain('<join>');
+    expect(existsSync(pathTo('machine', 'hit'))).toBe(false);
+    expect(readFileSync(pathTo('started'), 'utf8')).toContain('<join>');
   });
 });
 
 describe('rendered user data', () => {
   it('quotes hostile values for the shell', () => {
-    const noZero = fc.string({ unit: 'binary', maxLength: 40 }).filter((text) => !text.includes('\0') && text.isWellFormed());
+    const withoutNul = fc.string({ unit: 'binary', maxLength: 40 }).filter((text) => !text.includes('\0') && text.isWellFormed());
     fc.assert(
-      fc.property(fc.array(noZero, { minLength: 1, maxLength: 20 }), (values) => {
+      fc.property(fc.array(withoutNul, { minLength: 1, maxLength: 20 }), (values) => {
         const script = `for word in ${values.map(shellQuote).join(' ')}; do printf '%s\\0' "$word"; done`;
         expect(spawnSync('sh', ['-c', script], { encoding: 'utf8' }).stdout).toBe(values.map((value) => `${value}\0`).join(''));
       }),
@@ -210,32 +210,32 @@ describe('rendered user data', () => {
   });
 
   it('passes hostile values unchanged through YAML and the shell', () => {
-    const value = `$(touch ${at('hit')}); "'\\ ‘x’ # : {`;
+    const value = `$(touch ${pathTo('hit')}); "'\\ ‘x’ # : {`;
     const bundleSha256 = makeBundle(0);
-    const rendered = renderUserData(init({ bundleSha256, labels: { note: value } }), 16_384);
+    const rendered = renderUserData(bootConfig({ bundleSha256, labels: { note: value } }), 16_384);
     const config = parse(rendered.ok ? rendered.value : '');
     expect(Object.keys(config)).toEqual(['bootcmd', 'write_files', 'runcmd']);
-    mkdirSync(at('machine'));
+    mkdirSync(pathTo('machine'));
     // Avoid writing to the console of the test machine.
-    writeFileSync(at('console'), '');
-    writeFileSync(at('machine', 'boot.sh'), config.write_files[0].content.replaceAll('/dev/console', at('console')));
-    chmodSync(at('machine', 'boot.sh'), 0o700);
-    spawnSync('sh', [at('machine', 'boot.sh')], { env: { PATH: `${at('bin')}:${process.env.PATH}` } });
-    expect(readFileSync(at('started'), 'utf8')).toContain(`<note=${value}>`);
-    expect(existsSync(at('hit'))).toBe(false);
+    writeFileSync(pathTo('console'), '');
+    writeFileSync(pathTo('machine', 'boot.sh'), config.write_files[0].content.replaceAll('/dev/console', pathTo('console')));
+    chmodSync(pathTo('machine', 'boot.sh'), 0o700);
+    spawnSync('sh', [pathTo('machine', 'boot.sh')], { env: { PATH: `${pathTo('bin')}:${process.env.PATH}` } });
+    expect(readFileSync(pathTo('started'), 'utf8')).toContain(`<note=${value}>`);
+    expect(existsSync(pathTo('hit'))).toBe(false);
     // The log goes to the console, which can be read without logging in.
-    expect(readFileSync(at('console'), 'utf8')).toMatch(/^(quilt-swarm: \S+Z .*\n)+$/);
-    expect(readFileSync(at('console'), 'utf8')).toContain('Z exit code 0: powering off\n');
+    expect(readFileSync(pathTo('console'), 'utf8')).toMatch(/^(quilt-swarm: \S+Z .*\n)+$/);
+    expect(readFileSync(pathTo('console'), 'utf8')).toContain('Z exit code 0: powering off\n');
   });
 
   /** Runs the command that cloud-init runs first on each boot. Returns the kill timer's delay in seconds. */
   function bootcmd(instance: string, changes: Partial<DownloadBoot> = {}): string | undefined {
-    const rendered = renderUserData(init(changes), 16_384);
+    const rendered = renderUserData(bootConfig(changes), 16_384);
     const { bootcmd: commands } = parse(rendered.ok ? rendered.value : '') as { bootcmd: [string, string, string][] };
     expect(commands).toEqual([['sh', '-c', expect.any(String)]]);
-    rmSync(at('calls'), { force: true });
-    const env = { PATH: `${at('bin')}:${process.env.PATH}`, INSTANCE_ID: instance };
-    const script = (commands[0]?.[2] ?? '').replaceAll('/run/', `${at('run')}/`);
+    rmSync(pathTo('calls'), { force: true });
+    const env = { PATH: `${pathTo('bin')}:${process.env.PATH}`, INSTANCE_ID: instance };
+    const script = (commands[0]?.[2] ?? '').replaceAll('/run/', `${pathTo('run')}/`);
     expect(spawnSync('sh', ['-c', script], { env }).status).toBe(0);
     return / --on-active=(\d+) /.exec(calls()[0] ?? '')?.[1];
   }
@@ -245,9 +245,9 @@ describe('rendered user data', () => {
     // sysinit.target waits for whatever this command starts; `npm run test:boot` shows this on a real system. The
     // command must not contain a semicolon either, because systemd-run escapes it in a way that changes its meaning for
     // the shell.
-    const free = '--timer-property=DefaultDependencies=no --property=DefaultDependencies=no';
+    const noDependencyFlags = '--timer-property=DefaultDependencies=no --property=DefaultDependencies=no';
     expect(calls()).toEqual([
-      expect.stringMatching(new RegExp(`^systemd-run .*${free} sh -c [^;]* && systemctl poweroff --force$`)),
+      expect.stringMatching(new RegExp(`^systemd-run .*${noDependencyFlags} sh -c [^;]* && systemctl poweroff --force$`)),
       'sysctl -q kernel.panic=10',
       expect.stringMatching(/^sync/),
     ]);
@@ -257,31 +257,31 @@ describe('rendered user data', () => {
     ['half an hour later', -1_800, 1_800],
     ['after the deadline, with enough time for a clean shutdown', -7_200, 180],
     ['with a clock that went backward', 7_200, 3_600],
-  ])('does not extend its lifetime by rebooting: %s', (_when, clockS, leftS) => {
-    mkdirSync(at('run'));
+  ])('does not extend its lifetime by rebooting: %s', (_when, clockS, expectedS) => {
+    mkdirSync(pathTo('run'));
     bootcmd('i-1');
-    expect(existsSync(at('run', 'quilt-first-boot'))).toBe(true);
-    rmSync(at('run'), { recursive: true });
-    const [, deadlineS] = readFileSync(at('machine', 'deadline'), 'utf8').split(' ');
-    writeFileSync(at('machine', 'deadline'), `i-1 ${Number(deadlineS) + clockS}\n`);
-    const left = Number(bootcmd('i-1'));
-    expect(left).toBeLessThanOrEqual(leftS);
-    expect(left).toBeGreaterThanOrEqual(Math.min(leftS, 3_600) - 5);
-    expect(existsSync(at('run', 'quilt-first-boot'))).toBe(false);
+    expect(existsSync(pathTo('run', 'quilt-first-boot'))).toBe(true);
+    rmSync(pathTo('run'), { recursive: true });
+    const [, deadlineS] = readFileSync(pathTo('machine', 'deadline'), 'utf8').split(' ');
+    writeFileSync(pathTo('machine', 'deadline'), `i-1 ${Number(deadlineS) + clockS}\n`);
+    const timerS = Number(bootcmd('i-1'));
+    expect(timerS).toBeLessThanOrEqual(expectedS);
+    expect(timerS).toBeGreaterThanOrEqual(Math.min(expectedS, 3_600) - 5);
+    expect(existsSync(pathTo('run', 'quilt-first-boot'))).toBe(false);
   });
 
   it.each(['i-0 1700000000', 'i-1', 'i-1 17x', ''])('ignores a stored deadline that is invalid or from another instance: %j', (text) => {
-    mkdirSync(at('machine'));
-    writeFileSync(at('machine', 'deadline'), `${text}\n`);
+    mkdirSync(pathTo('machine'));
+    writeFileSync(pathTo('machine', 'deadline'), `${text}\n`);
     expect(bootcmd('i-1')).toBe('3600');
   });
 
   it('shuts down after a reboot if the provider does not delete it', () => {
-    const partsOf = (changes: Partial<DownloadBoot>) => {
-      const rendered = renderUserData(init({ ...changes, folder: BOOT_FOLDER }), 16_384);
+    const parseUserData = (changes: Partial<DownloadBoot>) => {
+      const rendered = renderUserData(bootConfig({ ...changes, folder: BOOT_FOLDER }), 16_384);
       return parse(rendered.ok ? rendered.value : '') as { write_files: Array<{ path: string; content: string }>; runcmd: string[][] };
     };
-    const { write_files: files, runcmd } = partsOf({});
+    const { write_files: files, runcmd } = parseUserData({});
     expect(files.map(({ path }) => path)).toEqual(['/opt/quilt-swarm/boot.sh', '/etc/systemd/system/quilt-again.service']);
     // The service must start only on the next boot. Otherwise the first boot would shut down too.
     expect(runcmd).toEqual([
@@ -289,11 +289,11 @@ describe('rendered user data', () => {
       ['sh', '/opt/quilt-swarm/boot.sh'],
     ]);
     expect(files[1]?.content).toContain('\nConditionPathExists=!/run/quilt-first-boot\n');
-    expect(partsOf({ isDeletedByProvider: true })).toMatchObject({ write_files: [{}], runcmd: [['sh', '/opt/quilt-swarm/boot.sh']] });
+    expect(parseUserData({ isDeletedByProvider: true })).toMatchObject({ write_files: [{}], runcmd: [['sh', '/opt/quilt-swarm/boot.sh']] });
   });
 
   it('leaves half of the smallest user data limit for labels and URLs', () => {
-    const rendered = renderUserData(init({ spread, ticket: 't'.repeat(600) }), 16_384);
+    const rendered = renderUserData(bootConfig({ spread, ticket: 't'.repeat(600) }), 16_384);
     expect(rendered.ok && rendered.value.length).toBeLessThan(8_192);
   });
 
@@ -314,8 +314,8 @@ describe('rendered user data', () => {
     [{ spread: { ...spread, url: 'seed' } }, 'QUILT_BOOT', 'not an http'],
     [{ spread: { ...spread, scriptSha256: '$(id)' } }, 'QUILT_BOOT', 'SHA-256'],
     [{ spread: { ...spread, blocksSha256: 'abc' } }, 'QUILT_BOOT', 'SHA-256'],
-  ] as const)('rejects invalid input with a message: %j', (changes, code, words) => {
-    const rendered = renderUserData(init(changes), 16_384);
-    expect(rendered).toMatchObject({ ok: false, problems: [{ code, message: expect.stringContaining(words) }] });
+  ] as const)('rejects invalid input with a message: %j', (changes, code, message) => {
+    const rendered = renderUserData(bootConfig(changes), 16_384);
+    expect(rendered).toMatchObject({ ok: false, problems: [{ code, message: expect.stringContaining(message) }] });
   });
 });

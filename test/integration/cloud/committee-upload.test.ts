@@ -8,15 +8,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { renderUserData } from '../../../bootstrap/cloud-init.ts';
-import { USER_DATA_BYTES_MAX } from '../../../bootstrap/clouds/aws/validate.ts';
+import { EC2_USER_DATA_BYTES_MAX } from '../../../bootstrap/clouds/aws/validate.ts';
 import { receiveSteps } from '../../../bootstrap/committee-boot.ts';
 import { unsealStart, uploadProgram, uploadStart } from '../../../bootstrap/committee-upload.ts';
 import { freeLoopbackPorts } from '../../../node/app/launch/ports.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { until } from '../../support/until.ts';
 
-const need = needs('python3');
-const never = new AbortController().signal;
+const requirement = needs('python3');
+const neverAborted = new AbortController().signal;
 const START = { ticket: 'quilt2-secret', nodeSeed: '00', announce: '/ip4/127.0.0.1/tcp/1', token: 't', machines: 2 };
 
 async function startReceiver(waitS: number) {
@@ -33,19 +33,19 @@ async function startReceiver(waitS: number) {
   return { folder, target, exited };
 }
 
-describe.skipIf(need.isMissing)(need.title('the receiver of a committee instance'), () => {
+describe.skipIf(requirement.isMissing)(requirement.title('the receiver of a committee instance'), () => {
   it('accepts only uploads with the right key and hash, and exits when it has both files', async () => {
     const { folder, target, exited } = await startReceiver(60);
     const bytes = randomBytes(3_000_000);
     const bundle = { path: join(folder, 'source'), sizeBytes: bytes.length, sha256: createHash('sha256').update(bytes).digest('hex') };
     writeFileSync(bundle.path, bytes);
     const otherKey = { ...target, uploadKey: '00'.repeat(32) };
-    await until('a wrong key is rejected', async () => (await uploadStart(otherKey, START, never)) === 'HTTP status 403');
-    expect(await uploadProgram(target, { ...bundle, sha256: '0'.repeat(64) }, never)).toBe('HTTP status 400');
+    await until('a wrong key is rejected', async () => (await uploadStart(otherKey, START, neverAborted)) === 'HTTP status 403');
+    expect(await uploadProgram(target, { ...bundle, sha256: '0'.repeat(64) }, neverAborted)).toBe('HTTP status 400');
     expect(['bundle.tar.gz', 'start'].filter((name) => existsSync(join(folder, name)))).toEqual([]);
 
-    expect(await uploadProgram(target, bundle, never)).toBeNull();
-    expect(await uploadStart(target, START, never)).toBeNull();
+    expect(await uploadProgram(target, bundle, neverAborted)).toBeNull();
+    expect(await uploadStart(target, START, neverAborted)).toBeNull();
     expect(await exited).toBe(0);
     expect(readFileSync(join(folder, 'bundle.tar.gz')).equals(bytes)).toBe(true);
     const sealed = readFileSync(join(folder, 'start'));
@@ -62,5 +62,5 @@ describe.skipIf(need.isMissing)(need.title('the receiver of a committee instance
 it("fits into EC2's user data with room for flags", () => {
   const committee = { uploadKey: '0'.repeat(64), host: '0.0.0.0', port: 4002, waitS: 720 };
   const boot = { committee, bundleSha256: '0'.repeat(64), killAfterS: 60, labels: {}, joinFlags: [], folder: '/opt/quilt-swarm' };
-  expect(renderUserData(boot, USER_DATA_BYTES_MAX - 4096).ok).toBe(true);
+  expect(renderUserData(boot, EC2_USER_DATA_BYTES_MAX - 4096).ok).toBe(true);
 });

@@ -25,13 +25,13 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-interface Ended {
+interface CommandResult {
   readonly code: number | null;
   readonly out: string;
   readonly err: string;
 }
 
-function doctor(flags: readonly string[], environment: Readonly<Record<string, string>> = {}): Promise<Ended> {
+function doctor(flags: readonly string[], environment: Readonly<Record<string, string>> = {}): Promise<CommandResult> {
   // Hides the credentials of the user who runs the tests.
   const env = { PATH: process.env.PATH, HOME: folder, AWS_EC2_METADATA_DISABLED: 'true', GCE_METADATA_HOST: '127.0.0.1:1', ...environment };
   return new Promise((done) => {
@@ -43,46 +43,46 @@ function doctor(flags: readonly string[], environment: Readonly<Record<string, s
 
 describe('doctor --cloud', () => {
   it('checks the local machine', async () => {
-    const ended = await doctor(['--cloud', 'local']);
-    expect(ended).toMatchObject({ code: 0, out: expect.stringContaining('ready to launch') });
+    const result = await doctor(['--cloud', 'local']);
+    expect(result).toMatchObject({ code: 0, out: expect.stringContaining('ready to launch') });
   });
 
   it.skipIf(!hasAwsSdk)('queries the provider and reports its findings for the region', async () => {
     const credentials = { AWS_ENDPOINT_URL_EC2: ec2.url, AWS_ACCESS_KEY_ID: KEY_ID, AWS_SECRET_ACCESS_KEY: 'x' };
-    const ended = await doctor(['--cloud', 'aws:eu-central-1', '--json'], credentials);
-    const [report] = JSON.parse(ended.out) as [{ cloud: string; region: string; findings: { name: string; isOk: boolean }[] }];
+    const result = await doctor(['--cloud', 'aws:eu-central-1', '--json'], credentials);
+    const [report] = JSON.parse(result.out) as [{ cloud: string; region: string; findings: { name: string; isOk: boolean }[] }];
     expect(report).toMatchObject({ cloud: 'aws', region: 'eu-central-1' });
     expect(report.findings.find(({ name }) => name === 'reachability')).toMatchObject({ isOk: true });
-    expect(ended.code).toBe(report.findings.every(({ isOk }) => isOk) ? 0 : 1);
+    expect(result.code).toBe(report.findings.every(({ isOk }) => isOk) ? 0 : 1);
   });
 
   it.skipIf(!hasAwsSdk)('uses the configured region and proxy', async () => {
-    const asked: string[] = [];
+    const proxiedHosts: string[] = [];
     // The endpoint URL is reachable only through this proxy.
     const proxy = createServer((request, response) => {
-      asked.push(new URL(request.url ?? '').host);
-      const onward = requestTo(ec2.url, { method: 'POST', headers: request.headers }, (answer) => {
-        response.writeHead(answer.statusCode ?? 500, answer.headers);
-        answer.pipe(response);
+      proxiedHosts.push(new URL(request.url ?? '').host);
+      const upstream = requestTo(ec2.url, { method: 'POST', headers: request.headers }, (upstreamResponse) => {
+        response.writeHead(upstreamResponse.statusCode ?? 500, upstreamResponse.headers);
+        upstreamResponse.pipe(response);
       });
-      request.pipe(onward);
+      request.pipe(upstream);
     });
     await new Promise<void>((done) => proxy.listen(0, '127.0.0.1', done));
     const { port } = proxy.address() as AddressInfo;
     const credentials = { AWS_ENDPOINT_URL_EC2: 'http://127.0.0.2:9', AWS_ACCESS_KEY_ID: `${KEY_ID}\n`, AWS_SECRET_ACCESS_KEY: 'x\n' };
-    const there = { HTTP_PROXY: `http://127.0.0.1:${port}`, AWS_REGION: 'eu-central-1' };
-    const ended = await doctor(['--cloud', 'aws'], { ...credentials, ...there });
-    expect(ended.out).toMatch(/^aws in eu-central-1\nok +reachability/);
-    expect(new Set(asked)).toEqual(new Set(['127.0.0.2:9']));
+    const proxyEnvironment = { HTTP_PROXY: `http://127.0.0.1:${port}`, AWS_REGION: 'eu-central-1' };
+    const result = await doctor(['--cloud', 'aws'], { ...credentials, ...proxyEnvironment });
+    expect(result.out).toMatch(/^aws in eu-central-1\nok +reachability/);
+    expect(new Set(proxiedHosts)).toEqual(new Set(['127.0.0.2:9']));
     await new Promise((done) => proxy.close(done));
   });
 
   it.each(['aws', 'gce'])('reports missing credentials for %s', async (name) => {
-    const ended = await doctor(['--cloud', name]);
-    expect(ended.code).toBe(1);
-    expect(ended.out).toMatch(/BROKEN {2}credentials/);
-    expect(ended.out).toContain('fix: ');
-    expect(ended.err).toContain(`would fail at: ${name}`);
+    const result = await doctor(['--cloud', name]);
+    expect(result.code).toBe(1);
+    expect(result.out).toMatch(/BROKEN {2}credentials/);
+    expect(result.out).toContain('fix: ');
+    expect(result.err).toContain(`would fail at: ${name}`);
   });
 
   it('prints the permissions that a launch needs, without credentials', async () => {
@@ -95,8 +95,8 @@ describe('doctor --cloud', () => {
   it.each([
     ['awz', "'awz' is not a known cloud provider"],
     ['--', 'invalid --cloud'],
-  ])('rejects %s', async (name, words) => {
-    const ended = await doctor([`--cloud=${name}`]);
-    expect(ended).toMatchObject({ code: 104, err: expect.stringContaining(words) });
+  ])('rejects %s', async (name, message) => {
+    const result = await doctor([`--cloud=${name}`]);
+    expect(result).toMatchObject({ code: 104, err: expect.stringContaining(message) });
   });
 });

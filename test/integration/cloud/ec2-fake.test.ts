@@ -28,8 +28,8 @@ describe('the fake EC2', () => {
     send = minimalEc2Client({ url: fake.url, region, keyId: KEY_ID });
   });
   afterEach(() => fake.close());
-  const codeOf = (answer: Promise<unknown>): Promise<string> =>
-    answer.then(
+  const errorCodeOf = (response: Promise<unknown>): Promise<string> =>
+    response.then(
       () => 'none',
       (error: Error) => error.name,
     );
@@ -39,20 +39,24 @@ describe('the fake EC2', () => {
     expect((await send('RunInstances', request)).Instances).toEqual(first.Instances);
     expect(first.Instances?.length).toBe(2);
     expect(fake.region(region).alive().length).toBe(2);
-    expect(await codeOf(send('RunInstances', { ...request, MaxCount: 3 }))).toBe('IdempotentParameterMismatch');
+    expect(await errorCodeOf(send('RunInstances', { ...request, MaxCount: 3 }))).toBe('IdempotentParameterMismatch');
   });
 
   it('accepts at most 16 KB of user data', async () => {
-    const of = (bytes: number) => ({ ...request, ClientToken: String(bytes), UserData: Buffer.alloc(bytes).toString('base64') });
-    expect(await codeOf(send('RunInstances', of(16_384)))).toBe('none');
-    expect(await codeOf(send('RunInstances', of(16_385)))).toBe('InvalidParameterValue');
+    const requestWithUserData = (bytes: number) => ({
+      ...request,
+      ClientToken: String(bytes),
+      UserData: Buffer.alloc(bytes).toString('base64'),
+    });
+    expect(await errorCodeOf(send('RunInstances', requestWithUserData(16_384)))).toBe('none');
+    expect(await errorCodeOf(send('RunInstances', requestWithUserData(16_385)))).toBe('InvalidParameterValue');
   });
 
   it('lists an instance after a delay, and boots and terminates it gradually', async () => {
     const { Instances = [] } = await send('RunInstances', { ...request, MaxCount: 1 });
     const InstanceIds = [Instances[0]?.InstanceId ?? ''];
     const state = async () => (await send('DescribeInstances', { InstanceIds })).Reservations?.[0]?.Instances?.[0]?.State?.Name;
-    expect(await codeOf(state())).toBe('InvalidInstanceID.NotFound');
+    expect(await errorCodeOf(state())).toBe('InvalidInstanceID.NotFound');
     fake.advance(4_000);
     expect(await state()).toBe('pending');
     fake.advance(10_000);
@@ -64,17 +68,17 @@ describe('the fake EC2', () => {
   });
 
   it('distinguishes a malformed ID from an unknown one, and terminates all instances or none', async () => {
-    expect(await codeOf(send('TerminateInstances', { InstanceIds: ['i-xyz'] }))).toBe('InvalidInstanceID.Malformed');
+    expect(await errorCodeOf(send('TerminateInstances', { InstanceIds: ['i-xyz'] }))).toBe('InvalidInstanceID.Malformed');
     const { Instances = [] } = await send('RunInstances', { ...request, MaxCount: 1 });
     fake.advance(20_000);
     const InstanceIds = [Instances[0]?.InstanceId ?? '', 'i-00000000'];
-    expect(await codeOf(send('TerminateInstances', { InstanceIds }))).toBe('InvalidInstanceID.NotFound');
+    expect(await errorCodeOf(send('TerminateInstances', { InstanceIds }))).toBe('InvalidInstanceID.NotFound');
     expect(fake.region(region).alive().length).toBe(1);
   });
 
   it('paginates with 5 to 1000 results and accepts only its own tokens', async () => {
-    expect(await codeOf(send('DescribeInstances', { MaxResults: 4 }))).toBe('InvalidParameterValue');
-    expect(await codeOf(send('DescribeInstances', { NextToken: 'x' }))).toBe('InvalidNextToken');
+    expect(await errorCodeOf(send('DescribeInstances', { MaxResults: 4 }))).toBe('InvalidParameterValue');
+    expect(await errorCodeOf(send('DescribeInstances', { NextToken: 'x' }))).toBe('InvalidNextToken');
     await send('RunInstances', { ...request, MaxCount: 12 });
     fake.advance(20_000);
     const { Reservations = [], NextToken = '' } = await send('DescribeInstances', { MaxResults: 5 });
@@ -84,21 +88,21 @@ describe('the fake EC2', () => {
 
   it('enforces the request rate limit and the vCPU quota', async () => {
     fake.region(region).limits.cores = 3;
-    expect(await codeOf(send('RunInstances', request))).toBe('VcpuLimitExceeded');
+    expect(await errorCodeOf(send('RunInstances', request))).toBe('VcpuLimitExceeded');
     const codes = new Set<string>();
-    for (let call = 0; call < 80; call++) codes.add(await codeOf(send('DescribeAvailabilityZones', {})));
+    for (let call = 0; call < 80; call++) codes.add(await errorCodeOf(send('DescribeAvailabilityZones', {})));
     expect([...codes]).toEqual(['none', 'RequestLimitExceeded']);
     fake.advance(2_000);
-    expect(await codeOf(send('DescribeAvailabilityZones', {}))).toBe('none');
+    expect(await errorCodeOf(send('DescribeAvailabilityZones', {}))).toBe('none');
   });
 
   it('rejects a misspelled parameter, an unsigned request, and an unknown key or region', async () => {
-    expect(await codeOf(send('RunInstances', { ...request, ShutdownBehaviour: 'x' } as RunInstancesInput))).toBe('UnknownParameter');
+    expect(await errorCodeOf(send('RunInstances', { ...request, ShutdownBehaviour: 'x' } as RunInstancesInput))).toBe('UnknownParameter');
     const unsigned = await fetch(fake.url, { method: 'POST', body: 'Action=DescribeAvailabilityZones&Version=2016-11-15' });
     expect([unsigned.status, await unsigned.text()]).toEqual([403, expect.stringContaining('MissingAuthenticationToken')]);
-    const ask = (changes: object): Promise<string> =>
-      codeOf(minimalEc2Client({ url: fake.url, region, keyId: KEY_ID, ...changes })('DescribeAvailabilityZones', {}));
-    expect(await ask({ keyId: 'AKIDSTRANGER' })).toBe('AuthFailure');
-    expect(await ask({ region: 'mars-north-1' })).toBe('AuthFailure');
+    const errorCodeWith = (changes: object): Promise<string> =>
+      errorCodeOf(minimalEc2Client({ url: fake.url, region, keyId: KEY_ID, ...changes })('DescribeAvailabilityZones', {}));
+    expect(await errorCodeWith({ keyId: 'AKIDSTRANGER' })).toBe('AuthFailure');
+    expect(await errorCodeWith({ region: 'mars-north-1' })).toBe('AuthFailure');
   });
 });

@@ -12,7 +12,7 @@ import { OUTPUT_PREFIX } from '../../../bootstrap/clouds/ssh/host-call.ts';
 import { createSshCloud } from '../../../bootstrap/clouds/ssh/index.ts';
 import { hasAwsSdk, LAB_REGION, LAB_TYPE, openCloud, openEc2Harness } from '../../support/clouds/ec2-harness.ts';
 import { startFakeGoogle } from '../../support/clouds/gce.ts';
-import { gceLaunchRequest, never, openGce } from '../../support/clouds/gce-harness.ts';
+import { gceLaunchRequest, neverAborted, openGce } from '../../support/clouds/gce-harness.ts';
 import { createOpenStackHarness, openStackLaunchRequest } from '../../support/clouds/openstack-harness.ts';
 
 const COMMITTEE = { orderId: 'committee-0', count: 1, bundlePort: 4002, dataGB: 96 };
@@ -24,7 +24,7 @@ const HUGE_GB = 10_000_000;
 async function launchBoth(cloud: Cloud, launchRequest: CloudLaunchRequest): Promise<() => Promise<unknown>> {
   const ids: string[] = [];
   for (const changes of [COMMITTEE, LOAD]) {
-    const { instances, errors } = await cloud.launch({ ...launchRequest, ...changes }, never);
+    const { instances, errors } = await cloud.launch({ ...launchRequest, ...changes }, neverAborted);
     expect(errors).toEqual([]);
     ids.push(...instances.map(({ id }) => id));
   }
@@ -40,14 +40,14 @@ function temporaryFolder(): string {
 describe('aws', () => {
   const client = hasAwsSdk ? 'library' : 'small';
   const launchRequest = gceLaunchRequest({ region: LAB_REGION, machineTypes: [LAB_TYPE], count: 1 });
-  const openLab = async () => {
-    const lab = await openEc2Harness(client);
-    onTestFinished(() => lab.close());
-    return lab;
+  const openHarness = async () => {
+    const harness = await openEc2Harness(client);
+    onTestFinished(() => harness.close());
+    return harness;
   };
 
   it('gives the committee its own security group and a larger root volume, and deletes both groups', async () => {
-    const { cloud, account } = await openLab();
+    const { cloud, account } = await openHarness();
     const terminate = await launchBoth(cloud, launchRequest);
     const [member, load] = account.alive();
     expect(member?.request.BlockDeviceMapping).toMatchObject([
@@ -61,14 +61,14 @@ describe('aws', () => {
   });
 
   it("enlarges an image's own root device, and never shrinks it", async () => {
-    const { cloud, account } = await openLab();
+    const { cloud, account } = await openHarness();
     for (const dataGB of [96, 10])
-      await cloud.launch({ ...launchRequest, orderId: `o${dataGB}`, image: 'ami-0123456789abcdef0', dataGB }, never);
+      await cloud.launch({ ...launchRequest, orderId: `o${dataGB}`, image: 'ami-0123456789abcdef0', dataGB }, neverAborted);
     expect(account.alive().map(({ request }) => request.BlockDeviceMapping)).toMatchObject([[{ DeviceName: '/dev/sda1' }], undefined]);
   });
 
   it('rejects a launch template whose root volume is too small', async () => {
-    const cloud = await openCloud((await openLab()).fake, client, { QUILT_AWS_LAUNCH_TEMPLATE: 'small-root' });
+    const cloud = await openCloud((await openHarness()).fake, client, { QUILT_AWS_LAUNCH_TEMPLATE: 'small-root' });
     expect(await cloud.validate({ ...launchRequest, dataGB: 12 })).toEqual([]);
     expect(await cloud.validate({ ...launchRequest, dataGB: 13 })).toMatchObject([
       { message: expect.stringContaining('a root volume of 16 GB, but this run needs 17 GB') },
@@ -99,14 +99,14 @@ it('gce gives the committee its own firewall rule and a larger disk, and deletes
 });
 
 describe('openstack', () => {
-  const openLab = async () => {
-    const lab = await createOpenStackHarness('v3');
-    onTestFinished(() => lab.close());
-    return lab;
+  const openHarness = async () => {
+    const harness = await createOpenStackHarness('v3');
+    onTestFinished(() => harness.close());
+    return harness;
   };
 
   it('gives the committee its own security group and a larger volume, and deletes both groups', async () => {
-    const { cloud, fake, until, leftovers } = await openLab();
+    const { cloud, fake, until, leftovers } = await openHarness();
     const terminate = await launchBoth(cloud, openStackLaunchRequest('v3', { machineTypes: ['gp.0.2.4'] }));
     const servers = [...fake.project.servers.values()];
     expect(servers.map(({ body }) => body.block_device_mapping_v2)).toMatchObject([[{ volume_size: 100 }], [{ volume_size: 20 }]]);
@@ -116,7 +116,7 @@ describe('openstack', () => {
   });
 
   it('rejects a flavor whose disk is too small', async () => {
-    const { cloud } = await openLab();
+    const { cloud } = await openHarness();
     expect(await cloud.validate(openStackLaunchRequest('v3', { dataGB: 16 }))).toEqual([]);
     expect(await cloud.validate(openStackLaunchRequest('v3', { dataGB: 17 }))).toMatchObject([
       { message: expect.stringContaining('m1.small has a disk of 20 GB, but this run needs 21 GB') },

@@ -17,9 +17,9 @@ import { KEY_ID } from '../../support/clouds/ec2.ts';
 import { minimalEc2Client } from '../../support/clouds/ec2-client.ts';
 import { componentsOf as awsComponents, LAB_REGION, LAB_TYPE, openEc2Harness } from '../../support/clouds/ec2-harness.ts';
 import { startFakeGoogle } from '../../support/clouds/gce.ts';
-import { gceLaunchRequest, never, openGce } from '../../support/clouds/gce-harness.ts';
+import { gceLaunchRequest, neverAborted, openGce } from '../../support/clouds/gce-harness.ts';
 import { GoogleError } from '../../support/clouds/gce-project.ts';
-import { componentsOf, createOpenStackHarness, openStackLaunchRequest, typeNamed } from '../../support/clouds/openstack-harness.ts';
+import { cloudTypeNamed, componentsOf, createOpenStackHarness, openStackLaunchRequest } from '../../support/clouds/openstack-harness.ts';
 import { until } from '../../support/until.ts';
 
 interface Mock {
@@ -29,7 +29,7 @@ interface Mock {
   advance(ms: number): void;
   running(): number;
   /** Keeps the first instance pending forever. */
-  stickOne(): void;
+  keepOnePending(): void;
   allow(instances: number): void;
   /** Powers an instance off, as after a failed boot. */
   powerOff(id: string): void;
@@ -40,7 +40,7 @@ interface Mock {
  * While `isHeld` is true, a cancelable sleep ends only when it is canceled. This keeps a launch request open regardless
  * of how fast the mock's time runs.
  */
-const holding = (components: CloudComponents, isHeld: () => boolean): CloudComponents => ({
+const withHeldSleep = (components: CloudComponents, isHeld: () => boolean): CloudComponents => ({
   ...components,
   async sleep(ms, signal) {
     if (signal?.aborted === false && isHeld()) await once(signal, 'abort');
@@ -51,15 +51,15 @@ const holding = (components: CloudComponents, isHeld: () => boolean): CloudCompo
 async function aws(): Promise<Mock> {
   const { fake, account, allow, close } = await openEc2Harness('small');
   onTestFinished(close);
-  const sendTo = (region: string, onVendorTime: (wallMs: number) => void) =>
-    minimalEc2Client({ url: fake.url, region, keyId: KEY_ID, onVendorTime });
+  const sendTo = (region: string, onProviderTime: (wallMs: number) => void) =>
+    minimalEc2Client({ url: fake.url, region, keyId: KEY_ID, onProviderTime });
   return {
     cloud: createAwsCloud({ ...awsComponents(fake), sendTo }),
     request: gceLaunchRequest({ region: LAB_REGION, machineTypes: [LAB_TYPE] }),
     nowMs: fake.nowMs,
     advance: fake.advance,
     running: () => account.alive().filter((each) => account.stateOf(each) === 'running').length,
-    stickOne() {
+    keepOnePending() {
       const stateOf = account.stateOf.bind(account);
       account.stateOf = (instance) =>
         instance === [...account.instances.values()][0] && instance.endedMs === null ? 'pending' : stateOf(instance);
@@ -78,12 +78,12 @@ async function gce(): Promise<Mock> {
   const running = (): number => [...project.machines.values()].filter(({ status }) => status === 'RUNNING').length;
   let isStuck = false;
   return {
-    cloud: await openGce({ ...google, components: holding(google.components, () => isStuck && running() === 2) }),
+    cloud: await openGce({ ...google, components: withHeldSleep(google.components, () => isStuck && running() === 2) }),
     request: gceLaunchRequest({ wallMsMax: 86_400_000 }),
     nowMs: () => project.nowMs,
     advance: (ms) => project.advance(ms),
     running,
-    stickOne() {
+    keepOnePending() {
       isStuck = true;
       project.insertMachine = (...request) => {
         const { operationMs } = project;
@@ -110,9 +110,9 @@ async function openstack(): Promise<Mock> {
   onTestFinished(close);
   const { project } = fake;
   const running = (): number =>
-    project.present().filter((each) => each.endedMs === null && project.stateOf(each).status === 'ACTIVE').length;
+    project.listedServers().filter((each) => each.endedMs === null && project.stateOf(each).status === 'ACTIVE').length;
   let isStuck = false;
-  const opened = await typeNamed('openstack').create(holding(componentsOf(fake), () => isStuck && running() === 2));
+  const opened = await cloudTypeNamed('openstack').create(withHeldSleep(componentsOf(fake), () => isStuck && running() === 2));
   if (!opened.ok) throw new Error(JSON.stringify(opened.problems));
   return {
     cloud: opened.value,
@@ -122,11 +122,11 @@ async function openstack(): Promise<Mock> {
       project.nowMs += ms;
     },
     running,
-    stickOne() {
+    keepOnePending() {
       isStuck = true;
       const stateOf = project.stateOf.bind(project);
       project.stateOf = (server) =>
-        stateOf(server === project.present()[0] && server.endedMs === null ? { ...server, createdMs: project.nowMs } : server);
+        stateOf(server === project.listedServers()[0] && server.endedMs === null ? { ...server, createdMs: project.nowMs } : server);
     },
     allow,
     powerOff: (id) => void Object.assign(project.servers.get(id) ?? {}, { isStopped: true }),
@@ -134,10 +134,10 @@ async function openstack(): Promise<Mock> {
   };
 }
 
-const launching = { signal: never, abandoned: new Promise<null>(() => {}), release() {} };
+const launchInterrupts = { signal: neverAborted, abandoned: new Promise<null>(() => {}), release() {} };
 
 /** Builds fleet components whose clock runs 100 times faster than real time. */
-function fleetOn({ cloud, nowMs, advance }: Mock) {
+function createFleetOn({ cloud, nowMs, advance }: Mock) {
   const records = new Map<string, FleetRecord>();
   const fleet: FleetComponents = {
     clouds: new Map([['mock', cloud]]),
@@ -156,21 +156,21 @@ interface Run {
 
 /** Launches three instances with --min-nodes 2. A running instance counts as a node, and `during` takes the place of the run. */
 async function launchOn(mock: Mock, during: (run: Run) => Promise<void>): Promise<void> {
-  const { fleet, records } = fleetOn(mock);
+  const { fleet, records } = createFleetOn(mock);
   const swarm = { phase: 'forming' };
   const givenUp: NodeExit[] = [];
   let hasRun = false;
   const drive = async ({ managed }: DriveRunOptions) => {
     managed?.watch?.(
       () => {},
-      (why) => givenUp.push(why),
+      (nodeExit) => givenUp.push(nodeExit),
     );
     await during({ swarm, records, givenUp });
     hasRun = true;
     await managed?.end({ phase: 'forming', interrupts: 0 });
     return 'pass';
   };
-  const plan = {
+  const context = {
     prepared: { plan: { shards: [] }, scenario: { policies: {} } },
     flags: { joinWithin: 3_600_000, onCoordinatorLoss: 'reelect' },
     clouds: { fleet, typeOf: () => ({}) },
@@ -180,8 +180,8 @@ async function launchOn(mock: Mock, during: (run: Run) => Promise<void>): Promis
     gate: async (exit: string) => exit,
   };
   const seed = { node: { status: () => ({ ...swarm, nodes: Array(mock.running()).fill({ load: true }) }) } };
-  const init = { seed, parts: [{ cloud: 'mock', request: mock.request }], launching, server: {} };
-  await runOnFleet(plan as unknown as LaunchContext, init as unknown as FleetRunOptions);
+  const init = { seed, parts: [{ cloud: 'mock', request: mock.request }], launchInterrupts, server: {} };
+  await runOnFleet(context as unknown as LaunchContext, init as unknown as FleetRunOptions);
   expect(hasRun).toBe(true);
   expect([mock.leftovers(), [...records.keys()]]).toEqual([[], []]);
 }
@@ -189,7 +189,7 @@ async function launchOn(mock: Mock, during: (run: Run) => Promise<void>): Promis
 describe.each([aws, gce, openstack].map((open) => ({ name: open.name, open })))('--min-nodes on $name', ({ open }) => {
   it('starts while an instance is pending, and only then records that the run outlives its launcher', async () => {
     const mock = await open();
-    mock.stickOne();
+    mock.keepOnePending();
     await launchOn(mock, async ({ swarm, records }) => {
       expect(records.get('run1')).toMatchObject({ places: [{ region: mock.request.region }] });
       expect(records.get('run1')?.outlivesLauncher).toBeUndefined();
@@ -220,15 +220,15 @@ it('a committee continues without a member whose launch request stays open, and 
     if (launchRequest.orderId === 'c0' && !signal.aborted) await once(signal, 'abort');
     return outcome;
   };
-  const { fleet, records } = fleetOn({ ...mock, cloud: { ...mock.cloud, launch } });
+  const { fleet, records } = createFleetOn({ ...mock, cloud: { ...mock.cloud, launch } });
   const parts = ['c0', 'c1', 'c2'].map((orderId) => ({ cloud: 'mock', request: { ...mock.request, orderId, count: 1 } }));
-  expect(await launchCommittee(fleet, parts, launching)).toMatchObject({ ok: true });
+  expect(await launchCommittee(fleet, parts, launchInterrupts)).toMatchObject({ ok: true });
   expect(records.get('run1')?.launched?.machines).toHaveLength(3);
 });
 
 describe('the requests of one launch', () => {
-  const errorsOf = async (cloud: Cloud, ...orders: CloudLaunchRequest[]): Promise<string[]> => {
-    const parts = orders.map((request) => ({ cloud: 'mock', request }));
+  const errorsOf = async (cloud: Cloud, ...requests: CloudLaunchRequest[]): Promise<string[]> => {
+    const parts = requests.map((request) => ({ cloud: 'mock', request }));
     return (await validateParts(() => cloud, parts)).map(({ message }) => message);
   };
 

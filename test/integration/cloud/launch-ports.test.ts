@@ -19,9 +19,9 @@ afterEach(async () => {
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
-async function serve(asked: RequestedPorts): Promise<{ mesh: number; bundle: number } | string> {
+async function serve(requested: RequestedPorts): Promise<{ mesh: number; bundle: number } | string> {
   const bundle = { path: join(folder, 'program'), sizeBytes: 1000, sha256: '0'.repeat(64) };
-  const served = await serveProgram({ bundle, host: '127.0.0.1', token: 'a'.repeat(32), machines: 1 }, asked);
+  const served = await serveProgram({ bundle, host: '127.0.0.1', token: 'a'.repeat(32), machines: 1 }, requested);
   if (!served.ok) return served.problems.map(({ message }) => message).join();
   servers.push(served.value.server);
   return { mesh: served.value.meshPort, bundle: served.value.server.port };
@@ -29,8 +29,8 @@ async function serve(asked: RequestedPorts): Promise<{ mesh: number; bundle: num
 
 it('concurrent launches get different port pairs', async () => {
   // Start both concurrently, as a script would.
-  const both = await Promise.all([serve({ isRemote: true }), serve({ isRemote: true })]);
-  const pairs = both.flatMap((each) => (typeof each === 'string' ? [] : [each]));
+  const results = await Promise.all([serve({ isRemote: true }), serve({ isRemote: true })]);
+  const pairs = results.flatMap((each) => (typeof each === 'string' ? [] : [each]));
   expect(pairs).toHaveLength(2);
   for (const { mesh, bundle } of pairs) expect([bundle - mesh, (mesh - MESH_PORT) % 2]).toEqual([BUNDLE_PORT - MESH_PORT, 0]);
   expect(new Set(pairs.map(({ bundle }) => bundle)).size).toBe(2);
@@ -50,6 +50,6 @@ it.each([
   [MESH_PORT, BUNDLE_PORT, {}, /join at h:4001: both must be open \(TCP\)$/],
   [4003, 4004, {}, /from h:4004 .*4001 or 4002 is already in use$/],
   [4003, 4004, { meshPort: 4003 }, /open \(TCP\)$/],
-])('prints ports %i and %i, with the reason if they are not the defaults', (mesh, bundle, asked, line) => {
-  expect(portsLine('h', mesh, bundle, asked)).toMatch(line);
+])('prints ports %i and %i, with the reason if they are not the defaults', (mesh, bundle, requested, line) => {
+  expect(portsLine('h', mesh, bundle, requested)).toMatch(line);
 });

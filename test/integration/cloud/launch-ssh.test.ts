@@ -18,11 +18,11 @@ import { builtProgram } from '../../support/shared-build.ts';
 const entry = await builtProgram();
 
 describe.skipIf(sshd.isMissing)(sshd.title('launch over ssh and local'), { timeout: 180_000 }, () => {
-  let lab: SshHarness;
+  let harness: SshHarness;
   let folder: string;
   let target: Server;
   beforeAll(async () => {
-    lab = await startSshHarness();
+    harness = await startSshHarness();
     folder = mkdtempSync(join(tmpdir(), 'quilt-launch-ssh-'));
     target = createServer((_request, response) => response.end('hello'));
     await new Promise<void>((done) => target.listen(0, '127.0.0.1', done));
@@ -30,7 +30,7 @@ describe.skipIf(sshd.isMissing)(sshd.title('launch over ssh and local'), { timeo
   afterAll(async () => {
     target.closeAllConnections();
     target.close();
-    await lab.close();
+    await harness.close();
     rmSync(folder, { recursive: true, force: true });
   });
 
@@ -38,7 +38,7 @@ describe.skipIf(sshd.isMissing)(sshd.title('launch over ssh and local'), { timeo
     const hosts = HOSTS.slice(0, 2).map((host) => ({
       host,
       user: userInfo().username,
-      port: lab.port,
+      port: harness.port,
       cores: 1,
       folder: join(folder, host),
     }));
@@ -56,13 +56,22 @@ groups:
 shards: { endpoints: 1 }
 `,
     );
-    const where = ['--on', 'ssh:lab:c1=2', '--on', 'local:here:c1=1', '--host', '127.0.0.1', '--mesh-port', String(await freePort())];
+    const placementArgs = [
+      '--on',
+      'ssh:lab:c1=2',
+      '--on',
+      'local:here:c1=1',
+      '--host',
+      '127.0.0.1',
+      '--mesh-port',
+      String(await freePort()),
+    ];
     const env = {
       QUILT_SSH_HOSTS: join(folder, 'hosts.yaml'),
-      QUILT_SSH_CONFIG: lab.configWith('config'),
+      QUILT_SSH_CONFIG: harness.configWith('config'),
       QUILT_LOCAL_MACHINES: join(folder, 'machines'),
     };
-    const child = spawn(process.execPath, [entry, 'launch', 'both.yaml', ...where, '--json'], {
+    const child = spawn(process.execPath, [entry, 'launch', 'both.yaml', ...placementArgs, '--json'], {
       cwd: folder,
       env: { ...process.env, ...env },
     });
@@ -80,6 +89,6 @@ shards: { endpoints: 1 }
     const providers = summary.places.filter(({ label }) => label === 'vendor');
     expect(providers.map(({ value, nodes }) => `${value} ${nodes}`)).toEqual(['local 1', 'ssh 2']);
     expect(providers.reduce((sum, { started }) => sum + started, 0)).toBe(summary.load.total.started);
-    for (const { folder: machines } of hosts) if (existsSync(machines)) expect(readdirSync(machines)).toEqual(['lock']);
+    for (const { folder: hostFolder } of hosts) if (existsSync(hostFolder)) expect(readdirSync(hostFolder)).toEqual(['lock']);
   });
 });

@@ -56,7 +56,7 @@ const openLocal = async (): Promise<Cloud> => {
   return opened.value;
 };
 
-async function alive(cloud: Cloud): Promise<number> {
+async function countRunning(cloud: Cloud): Promise<number> {
   let count = 0;
   for (const region of ['eu', 'us']) {
     const listed = await cloud.list({ region, runId: null });
@@ -76,21 +76,21 @@ function listeningPorts(pid: number): string[] {
     .map((fields) => fields[1] ?? '');
 }
 
-interface Ended {
+interface ProcessResult {
   readonly code: number | null;
   readonly stdout: string;
   readonly stderr: string;
 }
 
-const start = (...args: string[]): Started => startIn(folder, args);
+const start = (...args: string[]): StartedProcess => startIn(folder, args);
 
-interface Started {
+interface StartedProcess {
   readonly child: ChildProcess;
-  readonly ended: Promise<Ended>;
+  readonly ended: Promise<ProcessResult>;
   readonly output: () => string;
 }
 
-function startIn(cwd: string, args: readonly string[]): Started {
+function startIn(cwd: string, args: readonly string[]): StartedProcess {
   const child = spawn(process.execPath, [entry, ...args], {
     cwd,
     env: { ...process.env, ...environment, XDG_STATE_HOME: join(folder, 'state'), QUILT_LOCAL_MACHINES: join(folder, 'machines') },
@@ -105,7 +105,7 @@ function startIn(cwd: string, args: readonly string[]): Started {
   child.stderr.on('data', (bytes) => {
     stderr += bytes;
   });
-  const ended = new Promise<Ended>((done) => child.on('close', (code) => done({ code, stdout, stderr })));
+  const ended = new Promise<ProcessResult>((done) => child.on('close', (code) => done({ code, stdout, stderr })));
   return { child, ended, output: () => stderr };
 }
 
@@ -151,7 +151,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
     expect(summary.nodes.map(({ role, labels }) => `${role} ${labels.region ?? 'here'}`).sort()).toEqual([
       ...['load eu', 'load us', 'witness here', 'witness us'],
     ]);
-    expect(await alive(await openLocal())).toBe(0);
+    expect(await countRunning(await openLocal())).toBe(0);
     expect(readdirSync(join(folder, '.quilt', 'launches'))).toEqual([]);
     // The instances powered off because their nodes exited, without a terminate request.
     const names = readdirSync(join(folder, 'machines'));
@@ -210,12 +210,12 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
     expect(startedRows.reduce((sum, [, count]) => sum + Number(count), 0)).toBe(summary.load.total.started);
     const rebuilt = await start('report', 'runs/latest', '--json').ended;
     expect(JSON.parse(rebuilt.stdout)).toMatchObject({ verdict: { exit: 'pass' }, load: summary.load, integrity: summary.integrity });
-    expect(await alive(await openLocal())).toBe(0);
+    expect(await countRunning(await openLocal())).toBe(0);
     expect(readdirSync(join(folder, '.quilt', 'launches'))).toEqual([]);
   });
 
   /** Kills `lost` of the three committee members after the load has run for a few seconds. */
-  async function loseMembers(lost: number): Promise<Ended> {
+  async function loseMembers(lost: number): Promise<ProcessResult> {
     writeFileSync(join(folder, 'long.yaml'), scenario(600));
     const { child, output, ended } = start('launch', 'long.yaml', '--on', 'local:eu:c1=1', '--committee', '3', '--json');
     await until('the run has started', () => /running 00:(0[4-9]|[1-5])/.test(output()) || child.exitCode !== null, 90_000);
@@ -224,7 +224,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
     const result = await ended;
     expect(result.code, result.stderr).toBe(112);
     expect(result.stderr).toContain('all 4 instances have terminated');
-    expect(await alive(await openLocal())).toBe(0);
+    expect(await countRunning(await openLocal())).toBe(0);
     expect(readdirSync(join(folder, '.quilt', 'launches'))).toEqual([]);
     return result;
   }
@@ -257,29 +257,29 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
   it.skipIf(long.isMissing)(
     long.title('continues when its instances have no bucket credentials, and reports the missing artifacts'),
     async () => {
-      const lab = await openFauxqsHarness();
+      const harness = await openFauxqsHarness();
       const secret = 's3cr3t-of-the-operator';
-      environment = { AWS_ENDPOINT_URL_S3: lab.url, AWS_ACCESS_KEY_ID: 'key', AWS_SECRET_ACCESS_KEY: secret };
+      environment = { AWS_ENDPOINT_URL_S3: harness.url, AWS_ACCESS_KEY_ID: 'key', AWS_SECRET_ACCESS_KEY: secret };
       writeFileSync(join(folder, 'short.yaml'), scenario(2));
-      const address = `s3://${lab.bucket}`;
+      const address = `s3://${harness.bucket}`;
       const { code, stderr, stdout } = await start('launch', 'short.yaml', '--on', 'local:eu:c1=2', '--json', '--artifacts', address).ended;
-      await lab.close();
+      await harness.close();
       expectPassed(code, stdout, stderr);
       expect(stderr).toContain('all 2 instances have terminated');
       const summary = JSON.parse(stdout) as Summary;
       expect(summary.artifacts?.files).toBeGreaterThan(0);
       const load = summary.nodes.filter(({ role }) => role === 'load').map(({ node }) => node);
       expect(summary.artifacts?.gaps.map(({ kind, node }) => [kind, node]).sort()).toEqual(load.map((node) => ['no-list', node]).sort());
-      for (const machine of readdirSync(join(folder, 'machines'))) {
-        const output = readFileSync(join(folder, 'machines', machine, 'machine', 'boot.log'), 'utf8');
+      for (const instanceName of readdirSync(join(folder, 'machines'))) {
+        const output = readFileSync(join(folder, 'machines', instanceName, 'machine', 'boot.log'), 'utf8');
         expect(output).toContain('artifacts remain on this machine');
         expect(output).toContain('AWS_ACCESS_KEY_ID');
         expect(output).toContain('exit 0: power off');
       }
       // The instances receive the bucket URL but not the secret.
-      const holders = (text: string): string => spawnSync('grep', ['-rlF', text, join(folder, 'machines')]).stdout.toString();
-      expect(holders(address)).toContain('.sh');
-      expect(holders(secret)).toBe('');
+      const filesContaining = (text: string): string => spawnSync('grep', ['-rlF', text, join(folder, 'machines')]).stdout.toString();
+      expect(filesContaining(address)).toContain('.sh');
+      expect(filesContaining(secret)).toBe('');
     },
   );
 
@@ -289,7 +289,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
     await until('the run has started', () => output().includes('running 00:'), 60_000);
     child.kill('SIGKILL');
     const cloud = await openLocal();
-    await until('instances without a coordinator have terminated', async () => (await alive(cloud)) === 0, 60_000);
+    await until('instances without a coordinator have terminated', async () => (await countRunning(cloud)) === 0, 60_000);
     const [record] = readdirSync(join(folder, '.quilt', 'launches'));
     const runId = record?.replace('.json', '') ?? '';
     const message = `run ${runId}: nothing is left in local eu`;
@@ -307,11 +307,11 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
       [['--on', 'local:eu:c1=1', '--committee', '3', '--seed-on', 'local:eu:c1=1'], 'the committee cannot be placed'],
       [['--on', 'local:eu:c1=1', '--min-nodes', '2'], 'the swarm expects only 1 node'],
     ];
-    for (const [flags, words] of cases) {
+    for (const [flags, expectedText] of cases) {
       const { code, stderr } = await start('launch', 'short.yaml', ...flags).ended;
-      expect({ code, stderr }).toMatchObject({ code: 104, stderr: expect.stringContaining(words) });
+      expect({ code, stderr }).toMatchObject({ code: 104, stderr: expect.stringContaining(expectedText) });
     }
-    expect(await alive(await openLocal())).toBe(0);
+    expect(await countRunning(await openLocal())).toBe(0);
   });
 });
 
@@ -345,6 +345,6 @@ describe.skipIf(need.isMissing)(need.title('a local cloud instance'), { timeout:
     };
     const launched = await cloud.launch(launchRequest, new AbortController().signal);
     expect(launched).toMatchObject({ errors: [], instances: [{ state: 'running' }, { state: 'running' }] });
-    await until('the kill timers have fired', async () => (await alive(cloud)) === 0, 60_000);
+    await until('the kill timers have fired', async () => (await countRunning(cloud)) === 0, 60_000);
   });
 });

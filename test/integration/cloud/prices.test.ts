@@ -67,8 +67,8 @@ describe('prices', () => {
     [['--refresh', 'aws:eu-north-1'], 'returned status 404'],
     [['--refresh', 'gce:europe-west1'], 'gce publishes no price list that can be read without an account'],
     [['--refresh', 'nowhere'], 'no price table for nowhere'],
-  ])('cannot be refreshed with %j', async (flags, words) => {
-    expect(await quilt('prices', ...flags)).toMatchObject({ code: 104, err: expect.stringContaining(words) });
+  ])('cannot be refreshed with %j', async (flags, expectedText) => {
+    expect(await quilt('prices', ...flags)).toMatchObject({ code: 104, err: expect.stringContaining(expectedText) });
   });
 });
 

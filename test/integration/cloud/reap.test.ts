@@ -16,7 +16,7 @@ import { type Ec2Harness, hasAwsSdk, LAB_REGION, LAB_TYPE, openEc2Harness } from
 import { BUILD_MS_MAX, builtProgram } from '../../support/shared-build.ts';
 import { until } from '../../support/until.ts';
 
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 const never = new AbortController().signal;
 const launchRequest = (runId: string, expiresWallMs: number): CloudLaunchRequest => ({
   runId,
@@ -84,21 +84,21 @@ it("does not treat an account as empty if it is not the launch's account", async
 });
 
 const title = hasAwsSdk ? 'at EC2' : 'at EC2: SKIPPED, nothing tested: @aws-sdk/client-ec2 is not installed';
-describe.skipIf(!hasAwsSdk)(title, { timeout: PATIENCE_MS }, () => {
-  let lab: Ec2Harness;
+describe.skipIf(!hasAwsSdk)(title, { timeout: TIMEOUT_MS }, () => {
+  let harness: Ec2Harness;
   let ticker: NodeJS.Timeout;
   beforeEach(async () => {
-    lab = await openEc2Harness('small');
-    lab.fake.dateBy(wallNowMs);
-    environment = { ...environment, AWS_ENDPOINT_URL_EC2: lab.fake.url, AWS_ACCESS_KEY_ID: KEY_ID, AWS_SECRET_ACCESS_KEY: 'made-up' };
-    await lab.cloud.launch(launchRequest('rold', 1), never);
-    await lab.cloud.launch(launchRequest('rnew', 4e12), never);
+    harness = await openEc2Harness('small');
+    harness.fake.dateBy(wallNowMs);
+    environment = { ...environment, AWS_ENDPOINT_URL_EC2: harness.fake.url, AWS_ACCESS_KEY_ID: KEY_ID, AWS_SECRET_ACCESS_KEY: 'made-up' };
+    await harness.cloud.launch(launchRequest('rold', 1), never);
+    await harness.cloud.launch(launchRequest('rnew', 4e12), never);
     // Advances the mock's time, because instances take time to terminate.
-    ticker = setInterval(() => lab.fake.advance(5_000), 50);
+    ticker = setInterval(() => harness.fake.advance(5_000), 50);
   });
   afterEach(async () => {
     clearInterval(ticker);
-    await lab.close();
+    await harness.close();
   });
 
   it('lists all tagged resources, terminates the expired ones, and the rest with --all', async () => {
@@ -107,9 +107,9 @@ describe.skipIf(!hasAwsSdk)(title, { timeout: PATIENCE_MS }, () => {
     expect(first).toMatchObject({ code: 0, output: expect.stringContaining(`run rold: nothing is left in aws ${LAB_REGION}`) });
     expect(first.output).toContain(`run rnew has 2 machines, 2 addresses, 1 group in aws ${LAB_REGION}, until 2096-10-02`);
     expect(first.output).toContain(`(reap rnew --on aws:${LAB_REGION} terminates it now)`);
-    expect([await lab.count(), (await lab.leftovers()).length]).toEqual([2, 5]);
+    expect([await harness.count(), (await harness.leftovers()).length]).toEqual([2, 5]);
     expect(await start(...on, '--all').ended).toMatchObject({ code: 0, output: expect.stringContaining('run rnew: nothing is left') });
-    expect(await lab.leftovers()).toEqual([]);
+    expect(await harness.leftovers()).toEqual([]);
     expect(await start(...on).ended).toEqual({
       code: 0,
       output: `scanned aws ${LAB_REGION}: no resources are tagged by quilt-swarm\n`,
@@ -124,7 +124,7 @@ describe.skipIf(!hasAwsSdk)(title, { timeout: PATIENCE_MS }, () => {
   });
 });
 
-it('watches until Ctrl-C, and terminates expired runs', { timeout: PATIENCE_MS }, async () => {
+it('watches until Ctrl-C, and terminates expired runs', { timeout: TIMEOUT_MS }, async () => {
   const local = await cloudType.create({
     environment: (name) => environment[name],
     wallNowMs: () => 0,
@@ -132,11 +132,11 @@ it('watches until Ctrl-C, and terminates expired runs', { timeout: PATIENCE_MS }
     random: () => 0.5,
   });
   if (!local.ok) throw new Error(JSON.stringify(local.problems));
-  const machines = { region: 'eu', machineTypes: ['c1'], address: 'ephemeral', userData: '#!/bin/sh\nsleep 100\n' } as const;
-  await local.value.launch({ ...launchRequest('rold', 1), ...machines }, never);
-  const { instances } = await local.value.launch({ ...launchRequest('rnew', 4e12), ...machines }, never);
+  const localSettings = { region: 'eu', machineTypes: ['c1'], address: 'ephemeral', userData: '#!/bin/sh\nsleep 100\n' } as const;
+  await local.value.launch({ ...launchRequest('rold', 1), ...localSettings }, never);
+  const { instances } = await local.value.launch({ ...launchRequest('rnew', 4e12), ...localSettings }, never);
   const watching = start('--watch', '--every', '1s', '--on', 'local:eu', '--json');
-  await until('the old run has ended', async () => watching.output().includes('"event":"ended","run":"rold"'), PATIENCE_MS);
+  await until('the old run has ended', async () => watching.output().includes('"event":"ended","run":"rold"'), TIMEOUT_MS);
   watching.child.kill('SIGINT');
   const { code, output } = await watching.ended;
   expect(code, output).toBe(0);

@@ -28,9 +28,9 @@ const sha256 = createHash('sha256').update(bytes).digest('hex');
 let folder: string;
 let seed: BundleServer;
 let started: ChildProcess[];
-let fronts: Server[];
+let servers: Server[];
 
-async function startSeed(machines: number): Promise<void> {
+async function startSeed(instances: number): Promise<void> {
   const path = join(folder, 'program.tar.gz');
   writeFileSync(path, bytes);
   const served = await serveBundle({
@@ -38,13 +38,13 @@ async function startSeed(machines: number): Promise<void> {
     host: '127.0.0.1',
     port: 0,
     token: TOKEN,
-    machines,
+    machines: instances,
   });
   if (!served.ok) throw new Error('not served');
   seed = served.value;
 }
 
-interface Front {
+interface SeedProxy {
   readonly port: number;
   /** Blocks that an instance has received completely. */
   readonly given: Set<string>;
@@ -57,32 +57,32 @@ interface Front {
  * Starts a proxy to the seed. `mayServe` is checked before each block is served, and `onDelivered` is called once the
  * client has all of it.
  */
-async function startFront(mayGive: () => boolean, onGiven: (front: Front) => void): Promise<Front> {
+async function startProxy(mayServe: () => boolean, onDelivered: (proxy: SeedProxy) => void): Promise<SeedProxy> {
   const given = new Set<string>();
   const reports = new Map<string, number>();
-  const server = createServer((asked, response) => {
-    const block = asked.url?.split('/block/')[1];
-    if (asked.method === 'POST')
-      asked.once('data', (text) => {
+  const server = createServer((request, response) => {
+    const block = request.url?.split('/block/')[1];
+    if (request.method === 'POST')
+      request.once('data', (text) => {
         const { id } = JSON.parse(text);
         reports.set(id, (reports.get(id) ?? 0) + 1);
       });
-    if (block !== undefined && (given.has(block) || !mayGive())) return void response.writeHead(404).end();
-    const { url: path, method, headers } = asked;
-    const passed = httpRequest({ port: seed.port, host: '127.0.0.1', path, method, headers }, (from) => {
+    if (block !== undefined && (given.has(block) || !mayServe())) return void response.writeHead(404).end();
+    const { url: path, method, headers } = request;
+    const upstreamRequest = httpRequest({ port: seed.port, host: '127.0.0.1', path, method, headers }, (upstreamResponse) => {
       // The upstream headers describe the upstream connection, so they are not forwarded.
-      response.writeHead(from.statusCode ?? 500);
-      from.pipe(response);
+      response.writeHead(upstreamResponse.statusCode ?? 500);
+      upstreamResponse.pipe(response);
       if (block === undefined) return;
-      asked.socket.on('close', () => {
+      request.socket.on('close', () => {
         given.add(block);
-        onGiven(front);
+        onDelivered(proxy);
       });
     });
-    passed.on('error', () => response.destroy());
-    asked.pipe(passed);
+    upstreamRequest.on('error', () => response.destroy());
+    request.pipe(upstreamRequest);
   });
-  const front: Front = {
+  const proxy: SeedProxy = {
     port: await listen(server),
     given,
     reports,
@@ -91,30 +91,30 @@ async function startFront(mayGive: () => boolean, onGiven: (front: Front) => voi
       server.closeAllConnections();
     },
   };
-  return front;
+  return proxy;
 }
 
 async function listen(server: Server): Promise<number> {
-  fronts.push(server);
+  servers.push(server);
   await new Promise<void>((done) => server.listen(0, '127.0.0.1', done));
   return (server.address() as AddressInfo).port;
 }
 
-interface Ended {
+interface ProcessResult {
   readonly code: number | null;
   readonly output: string;
 }
 
-interface Machine {
+interface BootedInstance {
   readonly child: ChildProcess;
   readonly path: string;
-  readonly ended: Promise<Ended>;
+  readonly ended: Promise<ProcessResult>;
 }
 
 /** A `listen` of null means that the instance serves no peers. */
-function boot(index: number, changes: { port?: number; blocks?: string; listen?: string | null } = {}): Machine {
+function boot(index: number, changes: { port?: number; blocks?: string; listen?: string | null } = {}): BootedInstance {
   const path = join(folder, `machine-${index}`);
-  const { port = seed.port, blocks = seed.spread.blocksSha256, listen: where = `127.0.0.${index + 2}:4001` } = changes;
+  const { port = seed.port, blocks = seed.spread.blocksSha256, listen: listenAddress = `127.0.0.${index + 2}:4001` } = changes;
   const args = [
     '--seed',
     `http://127.0.0.1:${port}/${TOKEN}`,
@@ -122,7 +122,7 @@ function boot(index: number, changes: { port?: number; blocks?: string; listen?:
     blocks,
     '--out',
     path,
-    ...(where === null ? [] : ['--listen', where]),
+    ...(listenAddress === null ? [] : ['--listen', listenAddress]),
   ];
   const child = spawn('python3', ['-I', '-B', script, ...args], { stdio: ['ignore', 'pipe', 'pipe'] });
   started.push(child);
@@ -135,29 +135,29 @@ function boot(index: number, changes: { port?: number; blocks?: string; listen?:
 }
 
 /** Asserts that each instance exited successfully and has the bundle. */
-async function allHaveIt(machines: readonly Machine[]): Promise<string> {
-  const ended = await Promise.all(machines.map(({ ended }) => ended));
-  expect(ended.map(({ code, output }) => (code === 0 ? 'well' : output))).toEqual(machines.map(() => 'well'));
-  for (const { path } of machines) expect(createHash('sha256').update(readFileSync(path)).digest('hex')).toBe(sha256);
+async function expectAllHaveBundle(instances: readonly BootedInstance[]): Promise<string> {
+  const ended = await Promise.all(instances.map(({ ended }) => ended));
+  expect(ended.map(({ code, output }) => (code === 0 ? 'well' : output))).toEqual(instances.map(() => 'well'));
+  for (const { path } of instances) expect(createHash('sha256').update(readFileSync(path)).digest('hex')).toBe(sha256);
   return ended.map(({ output }) => output).join('');
 }
 
 const report = async (port: number, changes: Record<string, unknown>): Promise<TrackerResponse> => {
-  const nothing = '00'.repeat(Math.ceil(BLOCKS / 8));
-  const body = JSON.stringify({ id: 'e'.repeat(32), port: null, host: null, have: nothing, taking: [], avoid: [], ...changes });
+  const emptyBitmap = '00'.repeat(Math.ceil(BLOCKS / 8));
+  const body = JSON.stringify({ id: 'e'.repeat(32), port: null, host: null, have: emptyBitmap, taking: [], avoid: [], ...changes });
   return (await fetch(`http://127.0.0.1:${port}/${TOKEN}/peers`, { method: 'POST', body })).json() as Promise<TrackerResponse>;
 };
 /** The bitmap of all blocks, as an instance reports it. */
-const ALL = Buffer.from([0xff, (1 << (BLOCKS - 8)) - 1]).toString('hex');
+const FULL_BITMAP = Buffer.from([0xff, (1 << (BLOCKS - 8)) - 1]).toString('hex');
 
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'quilt-spread-'));
   started = [];
-  fronts = [];
+  servers = [];
 });
 afterEach(async () => {
   for (const child of started) child.kill('SIGKILL');
-  for (const server of fronts) {
+  for (const server of servers) {
     server.close();
     server.closeAllConnections();
   }
@@ -169,7 +169,7 @@ lowerTestPriority();
 describe.skipIf(python.isMissing)(python.title('peer-to-peer bundle distribution'), { timeout: 60_000 }, () => {
   it('reaches six instances while the seed sends far fewer than six copies', async () => {
     await startSeed(6);
-    await allHaveIt(Array.from({ length: 6 }, (_, index) => boot(index)));
+    await expectAllHaveBundle(Array.from({ length: 6 }, (_, index) => boot(index)));
     expect(seed.counters().served).toBe(0);
     expect(seed.counters().bytes).toBeGreaterThanOrEqual(bytes.length);
     expect(seed.counters().bytes).toBeLessThan(2 * bytes.length);
@@ -179,26 +179,26 @@ describe.skipIf(python.isMissing)(python.title('peer-to-peer bundle distribution
 
   it('reaches instances that accept no connections', async () => {
     await startSeed(3);
-    await allHaveIt([boot(0), boot(1, { listen: null }), boot(2, { listen: null })]);
+    await expectAllHaveBundle([boot(0), boot(1, { listen: null }), boot(2, { listen: null })]);
   });
 
   it('completes if the seed disappears after sending one copy', async () => {
     await startSeed(6);
     let haveAllArrived = false;
     // Serve no block until the tracker has introduced all instances to each other.
-    const front = await startFront(
+    const proxy = await startProxy(
       () => haveAllArrived,
       ({ given, close }) => {
         if (given.size === BLOCKS) close();
       },
     );
-    const machines = Array.from({ length: 6 }, (_, index) => boot(index, { port: front.port }));
+    const instances = Array.from({ length: 6 }, (_, index) => boot(index, { port: proxy.port }));
     await until('all six report', async () => (await report(seed.port, {})).peers.length === 6);
-    const before = new Map(front.reports);
+    const before = new Map(proxy.reports);
     // The response to the second-to-last report listed all other peers.
-    await until('all instances know each other', () => [...front.reports].every(([id, count]) => count >= (before.get(id) ?? 0) + 2));
+    await until('all instances know each other', () => [...proxy.reports].every(([id, count]) => count >= (before.get(id) ?? 0) + 2));
     haveAllArrived = true;
-    const output = await allHaveIt(machines);
+    const output = await expectAllHaveBundle(instances);
     expect(output).toContain('cannot reach the tracker');
     expect(seed.counters().bytes).toBe(bytes.length);
   });
@@ -207,40 +207,40 @@ describe.skipIf(python.isMissing)(python.title('peer-to-peer bundle distribution
     await startSeed(5);
     // The instance that will be killed gets only half of the blocks. The others know it as a peer, and start with its
     // blocks.
-    const half = await startFront(
-      () => half.given.size < BLOCKS / 2,
+    const halfProxy = await startProxy(
+      () => halfProxy.given.size < BLOCKS / 2,
       () => {},
     );
-    const victim = boot(5, { port: half.port });
-    await until('it has half', () => half.given.size >= BLOCKS / 2);
-    const front = await startFront(
-      () => front.reports.size === 5 && (victim.child.killed || victim.child.kill('SIGKILL')),
+    const killedInstance = boot(5, { port: halfProxy.port });
+    await until('it has half', () => halfProxy.given.size >= BLOCKS / 2);
+    const proxy = await startProxy(
+      () => proxy.reports.size === 5 && (killedInstance.child.killed || killedInstance.child.kill('SIGKILL')),
       // Lost blocks may be requested again.
-      () => front.given.clear(),
+      () => proxy.given.clear(),
     );
-    await allHaveIt(Array.from({ length: 5 }, (_, index) => boot(index, { port: front.port })));
-    expect(await victim.ended).toMatchObject({ code: null });
+    await expectAllHaveBundle(Array.from({ length: 5 }, (_, index) => boot(index, { port: proxy.port })));
+    expect(await killedInstance.ended).toMatchObject({ code: null });
     expect(seed.counters().bytes).toBeLessThan(3 * bytes.length);
   });
 
   it('yields the correct file if a peer sends corrupt data for every block', async () => {
     await startSeed(3);
-    let lies = 0;
-    const liar = createServer((_asked, response) => {
-      lies += 1;
+    let corruptResponses = 0;
+    const corruptPeer = createServer((_request, response) => {
+      corruptResponses += 1;
       response.end(Buffer.alloc(1024 * 1024, 7));
     });
-    await report(seed.port, { host: '127.0.0.1', port: await listen(liar), have: ALL });
-    const output = await allHaveIt([boot(0), boot(1), boot(2)]);
+    await report(seed.port, { host: '127.0.0.1', port: await listen(corruptPeer), have: FULL_BITMAP });
+    const output = await expectAllHaveBundle([boot(0), boot(1), boot(2)]);
     expect(output).toMatch(/127\.0\.0\.1:\d+ sent a corrupt block \d+ and is banned/);
     // Each instance makes at most two concurrent requests to a peer before banning it.
-    expect(lies).toBeLessThanOrEqual(6);
+    expect(corruptResponses).toBeLessThanOrEqual(6);
   });
 
   it('yields the correct file if a peer that advertises all blocks sends nothing or an endless response', async () => {
     await startSeed(3);
-    const silent = createServer((_asked, response) => response.destroy());
-    const endless = createServer((_asked, response) => {
+    const silent = createServer((_request, response) => response.destroy());
+    const endless = createServer((_request, response) => {
       const more = (): void => {
         while (response.write(Buffer.alloc(64 * 1024)));
         response.once('drain', more);
@@ -248,20 +248,20 @@ describe.skipIf(python.isMissing)(python.title('peer-to-peer bundle distribution
       more();
     });
     for (const [index, server] of [silent, endless].entries())
-      await report(seed.port, { id: `${index}`.repeat(32), host: '127.0.0.1', port: await listen(server), have: ALL });
-    await allHaveIt([boot(0), boot(1), boot(2)]);
+      await report(seed.port, { id: `${index}`.repeat(32), host: '127.0.0.1', port: await listen(server), have: FULL_BITMAP });
+    await expectAllHaveBundle([boot(0), boot(1), boot(2)]);
   });
 });
 
 /** Sends raw bytes and returns everything received until the server closes the connection. */
-const raw = (host: string, text: string): Promise<string> =>
+const sendRaw = (host: string, text: string): Promise<string> =>
   new Promise((done) => {
-    let got = '';
-    const line = connect(4001, host, () => line.write(text));
-    line.on('data', (part) => {
-      got += part.toString('latin1');
+    let received = '';
+    const socket = connect(4001, host, () => socket.write(text));
+    socket.on('data', (part) => {
+      received += part.toString('latin1');
     });
-    line.on('error', () => {}).on('close', () => done(got));
+    socket.on('error', () => {}).on('close', () => done(received));
   });
 
 describe.skipIf(python.isMissing)(python.title('an instance that serves blocks'), { timeout: 60_000 }, () => {
@@ -270,7 +270,7 @@ describe.skipIf(python.isMissing)(python.title('an instance that serves blocks')
     const { path, ended } = boot(0);
     await until('it has all', () => existsSync(path));
     const host = '127.0.0.2';
-    const refused = [
+    const invalidRequests = [
       `GET /${TOKEN}/../../../../etc/passwd HTTP/1.1\r\n\r\n`,
       `GET /${TOKEN}/block/../../etc/passwd HTTP/1.1\r\n\r\n`,
       `GET /${TOKEN}/block/%2e%2e/1 HTTP/1.1\r\n\r\n`,
@@ -283,15 +283,15 @@ describe.skipIf(python.isMissing)(python.title('an instance that serves blocks')
       `GET /${TOKEN}/block/0\r\n\r\n`,
       '\0\xff\r\n\r\n',
     ];
-    for (const text of refused)
-      expect({ text, answer: await raw(host, text) }).toMatchObject({ answer: expect.stringMatching(/^HTTP\/1.0 404 /) });
+    for (const text of invalidRequests)
+      expect({ text, answer: await sendRaw(host, text) }).toMatchObject({ answer: expect.stringMatching(/^HTTP\/1.0 404 /) });
     // An oversized request closes the connection without a response.
-    expect(await raw(host, `GET /${TOKEN}/block/0 HTTP/1.1\r\nx: ${'y'.repeat(100_000)}\r\n\r\n`)).not.toContain('200');
+    expect(await sendRaw(host, `GET /${TOKEN}/block/0 HTTP/1.1\r\nx: ${'y'.repeat(100_000)}\r\n\r\n`)).not.toContain('200');
     const lastBlock = await fetch(`http://${host}:4001/${TOKEN}/block/${BLOCKS - 1}`);
     expect(Buffer.from(await lastBlock.arrayBuffer())).toEqual(bytes.subarray((BLOCKS - 1) * 1024 * 1024));
-    expect(await (await fetch(`http://${host}:4001/${TOKEN}/have`)).text()).toBe(ALL);
+    expect(await (await fetch(`http://${host}:4001/${TOKEN}/have`)).text()).toBe(FULL_BITMAP);
     // Once the second instance is complete too, this one is no longer needed.
-    await report(seed.port, { have: ALL });
+    await report(seed.port, { have: FULL_BITMAP });
     expect(await ended).toMatchObject({ code: 0 });
     const next = createTcpServer();
     await new Promise<void>((done, failed) => next.once('error', failed).listen(4001, host, done));
@@ -302,10 +302,10 @@ describe.skipIf(python.isMissing)(python.title('an instance that serves blocks')
     await startSeed(2);
     const { path } = boot(0);
     await until('it has all', () => existsSync(path));
-    const held = Array.from({ length: 40 }, () => connect(4001, '127.0.0.2').on('error', () => {}));
-    const answer = await fetch(`http://127.0.0.2:4001/${TOKEN}/block/0`);
-    expect((await answer.arrayBuffer()).byteLength).toBe(1024 * 1024);
-    for (const line of held) line.destroy();
+    const idleSockets = Array.from({ length: 40 }, () => connect(4001, '127.0.0.2').on('error', () => {}));
+    const response = await fetch(`http://127.0.0.2:4001/${TOKEN}/block/0`);
+    expect((await response.arrayBuffer()).byteLength).toBe(1024 * 1024);
+    for (const socket of idleSockets) socket.destroy();
   });
 });
 
@@ -315,9 +315,9 @@ describe.skipIf(python.isMissing)(python.title('a download that cannot succeed')
     ['there is no seed', async () => ({ port: 9 }), 'Connection refused'],
     ['the block list has the wrong hash', async () => ({ blocks: '0'.repeat(64) }), 'does not have the expected hash'],
     ['the listen address is invalid', async () => ({ listen: 'nowhere' }), 'ValueError'],
-  ])('fails and leaves no file: %s', async (_what, changes, words) => {
+  ])('fails and leaves no file: %s', async (_what, changes, expectedText) => {
     await startSeed(1);
-    expect(await boot(0, await changes()).ended).toMatchObject({ code: 1, output: expect.stringContaining(words) });
+    expect(await boot(0, await changes()).ended).toMatchObject({ code: 1, output: expect.stringContaining(expectedText) });
     expect(readdirSync(folder)).toEqual(['program.tar.gz']);
   });
 

@@ -13,38 +13,38 @@ import { componentsOf, hasAwsSdk, LAB_REGION } from '../../support/clouds/ec2-ha
 import { startFakeGoogle } from '../../support/clouds/gce.ts';
 import { region as gceRegion, openGce } from '../../support/clouds/gce-harness.ts';
 import { startFakeOpenStack } from '../../support/clouds/openstack.ts';
-import { openOn, regionOf } from '../../support/clouds/openstack-harness.ts';
+import { openCloudOn, regionOf } from '../../support/clouds/openstack-harness.ts';
 
 const WAIT_MS = 100;
 
 /** Receives the diverted calls, and either hangs or responds with a proxy page. */
-let elsewhere: Server;
+let divertServer: Server;
 let page: string | null;
 let calls: number;
 beforeEach(async () => {
   calls = 0;
   page = null;
-  elsewhere = createServer((request, response) => {
+  divertServer = createServer((request, response) => {
     calls += 1;
     request.resume();
     if (page !== null) response.writeHead(502, { 'content-type': 'text/html' }).end(page);
   });
-  await new Promise<void>((done) => elsewhere.listen(0, '127.0.0.1', done));
+  await new Promise<void>((done) => divertServer.listen(0, '127.0.0.1', done));
 });
 afterEach(async () => {
   vi.restoreAllMocks();
-  elsewhere.closeAllConnections();
-  await new Promise((done) => elsewhere.close(done));
+  divertServer.closeAllConnections();
+  await new Promise((done) => divertServer.close(done));
 });
-const url = (): string => `http://127.0.0.1:${(elsewhere.address() as AddressInfo).port}`;
+const url = (): string => `http://127.0.0.1:${(divertServer.address() as AddressInfo).port}`;
 
 /** Diverts the next calls to that server and shortens their timeouts. Call it after a first call has logged in. */
 function divert(times: number): void {
   const [realFetch, realTimeout] = [globalThis.fetch, AbortSignal.timeout.bind(AbortSignal)];
-  let left = times;
+  let remaining = times;
   vi.spyOn(globalThis, 'fetch').mockImplementation((target, init) => {
-    left -= 1;
-    return realFetch(left < 0 ? target : url(), init);
+    remaining -= 1;
+    return realFetch(remaining < 0 ? target : url(), init);
   });
   if (page === null) vi.spyOn(AbortSignal, 'timeout').mockImplementation((ms) => realTimeout(Math.min(ms, WAIT_MS)));
 }
@@ -63,7 +63,7 @@ describe.each<[string, string, () => Promise<{ cloud: Cloud; close(): Promise<vo
     regionOf('v3'),
     async () => {
       const stack = await startFakeOpenStack('v3');
-      return { cloud: await openOn(stack), close: () => stack.close() };
+      return { cloud: await openCloudOn(stack), close: () => stack.close() };
     },
   ],
 ])('%s', (_name, region, open) => {
@@ -88,12 +88,12 @@ describe.each<[string, string, () => Promise<{ cloud: Cloud; close(): Promise<vo
 });
 
 it.skipIf(!hasAwsSdk)('aws times out if it never responds, even when terminating instances', async () => {
-  const library = await loadAwsSdk();
-  if (!library.ok) throw new Error('the library is installed but does not load');
+  const sdk = await loadAwsSdk();
+  if (!sdk.ok) throw new Error('the library is installed but does not load');
   const ec2 = await startFakeEc2();
   const components = componentsOf(ec2, { AWS_ENDPOINT_URL_EC2: url() });
   const { environment } = components;
-  const sendTo = (region: string) => openAwsClient(library.value, { environment, region, responseMsMax: WAIT_MS }).send;
+  const sendTo = (region: string) => openAwsClient(sdk.value, { environment, region, responseMsMax: WAIT_MS }).send;
   const cloud = createAwsCloud({ ...components, sendTo });
   const { terminated, errors } = await cloud.terminate({ region: LAB_REGION, runId: 'run1' }, ['i-00000001']);
   expect({ ended: terminated, refusals: errors }).toMatchObject({ ended: [], refusals: [{ cause: 'unreachable' }] });

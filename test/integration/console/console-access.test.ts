@@ -22,14 +22,14 @@ import { long, longOrCi, needs } from '../../support/prerequisites.ts';
 const need = needs('chromium');
 const RULES = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice'];
 /** Two phones, and a desktop at 200 % and 400 % zoom. */
-const narrow = [PHONE, { width: 414, height: 896 }, { width: 640, height: 450 }, { width: 320, height: 256 }];
+const NARROW_VIEWPORTS = [PHONE, { width: 414, height: 896 }, { width: 640, height: 450 }, { width: 320, height: 256 }];
 /** WCAG 2.2, 2.5.8 */
 const TARGET_PX_MIN = 24;
 const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 
-let kit: PageHarness;
+let harness: PageHarness;
 
-const LOOKS_MAX = 5;
+const ATTEMPTS_MAX = 5;
 /** Time limit for all views on a machine that is busy with other tests. */
 const ALL_VIEWS_MS_MAX = 180_000;
 
@@ -37,7 +37,7 @@ const ALL_VIEWS_MS_MAX = 180_000;
 async function persistentFindings(page: Page, look: (page: Page) => Promise<string[]>): Promise<string[]> {
   for (let looks = 1; ; looks++) {
     const found = await look(page);
-    if (found.length === 0 || looks === LOOKS_MAX) return found;
+    if (found.length === 0 || looks === ATTEMPTS_MAX) return found;
     await page.waitForTimeout(1000);
   }
 }
@@ -52,23 +52,23 @@ async function runAxe(page: Page): Promise<string[]> {
   return violations.flatMap(({ id, help, nodes }) => nodes.map(({ target }) => `${id}: ${help}: ${target.join(' ')}`));
 }
 
-const tooWide = async (page: Page): Promise<string[]> => {
+const findOverflow = async (page: Page): Promise<string[]> => {
   const px = await horizontalOverflow(page);
   return px === 0 ? [] : [`${px} px too wide`];
 };
 
 /** Returns the touch targets that are too small. */
-const tooSmall = (page: Page): Promise<string[]> =>
+const findSmallTargets = (page: Page): Promise<string[]> =>
   page.evaluate(`[...document.querySelectorAll('button, a, summary, input, select, [tabindex="0"]')]
     .map((element) => ({ element, box: element.getBoundingClientRect() }))
     .filter(({ element, box }) => box.width > 0 && !element.matches('.skip') && Math.min(box.width, box.height) < ${TARGET_PX_MIN})
     .map(({ element, box }) => element.outerHTML.slice(0, 80) + ' ' + box.width + 'x' + box.height)`);
 
 describe.skipIf(need.isMissing)(need.title('accessibility of the console page'), () => {
-  usePageHarness((made) => (kit = made));
+  usePageHarness((created) => (harness = created));
 
   it.skipIf(longOrCi.isMissing)(longOrCi.title('has no axe-core violations'), { timeout: ALL_VIEWS_MS_MAX }, async () => {
-    const { demo, page } = await kit.open({}, { colorScheme: 'light', viewport: DESKTOP });
+    const { demo, page } = await harness.open({}, { colorScheme: 'light', viewport: DESKTOP });
     for (const view of views) {
       await goToView(page, demo, view);
       expect.soft(await violations(page), view.name).toEqual([]);
@@ -86,7 +86,7 @@ describe.skipIf(need.isMissing)(need.title('accessibility of the console page'),
     long.title('has no violations with other colors or widths: %s'),
     { timeout: ALL_VIEWS_MS_MAX },
     async (_name, look) => {
-      const { demo, page } = await kit.open({}, look);
+      const { demo, page } = await harness.open({}, look);
       for (const view of views.filter(({ name }) => ['Scoreboard', 'Catapult, with problems', 'Report'].includes(name))) {
         await goToView(page, demo, view);
         expect.soft(await violations(page), view.name).toEqual([]);
@@ -98,12 +98,12 @@ describe.skipIf(need.isMissing)(need.title('accessibility of the console page'),
     long.title('fits and has large enough touch targets on phones and at 200 % and 400 % zoom'),
     { timeout: ALL_VIEWS_MS_MAX },
     async () => {
-      const { demo, page } = await kit.open({}, { viewport: PHONE, hasTouch: true });
+      const { demo, page } = await harness.open({}, { viewport: PHONE, hasTouch: true });
       const measure = async (name: string): Promise<void> => {
-        for (const viewport of narrow) {
+        for (const viewport of NARROW_VIEWPORTS) {
           await page.setViewportSize(viewport);
-          expect.soft(await persistentFindings(page, tooWide), `${name} ${viewport.width}`).toEqual([]);
-          expect.soft(await persistentFindings(page, tooSmall), `${name} ${viewport.width}`).toEqual([]);
+          expect.soft(await persistentFindings(page, findOverflow), `${name} ${viewport.width}`).toEqual([]);
+          expect.soft(await persistentFindings(page, findSmallTargets), `${name} ${viewport.width}`).toEqual([]);
         }
       };
       for (const view of views) {
@@ -116,7 +116,7 @@ describe.skipIf(need.isMissing)(need.title('accessibility of the console page'),
   );
 
   it('has enough contrast on hover', async () => {
-    const { demo, page } = await kit.open({ groups: 1 }, { colorScheme: 'light', viewport: DESKTOP });
+    const { demo, page } = await harness.open({ groups: 1 }, { colorScheme: 'light', viewport: DESKTOP });
     await page.goto(`${demo.url}/#/catapult`);
     const start = page.getByRole('button', { name: 'Start the run' });
     await expect.poll(() => start.isEnabled()).toBe(true);
@@ -129,7 +129,7 @@ describe.skipIf(need.isMissing)(need.title('accessibility of the console page'),
   });
 
   it('makes a table a tab stop only while it scrolls', async () => {
-    const { demo, page } = await kit.open({}, { viewport: PHONE });
+    const { demo, page } = await harness.open({}, { viewport: PHONE });
     await page.goto(`${demo.url}/#/live`);
     const groups = page.getByRole('group', { name: 'Groups, scrollable' });
     await groups.focus();
@@ -141,7 +141,7 @@ describe.skipIf(need.isMissing)(need.title('accessibility of the console page'),
   });
 
   it('supports forced colors and reduced motion', async () => {
-    const { demo, page } = await kit.open({}, { forcedColors: 'active' });
+    const { demo, page } = await harness.open({}, { forcedColors: 'active' });
     await page.goto(`${demo.url}/#/live`);
     await page.locator('.bar-fill').first().waitFor();
     const style = (selector: string, name: string): Promise<string> =>
@@ -153,7 +153,7 @@ describe.skipIf(need.isMissing)(need.title('accessibility of the console page'),
   });
 
   it('prints a report in black on white, with complete tables and no buttons', async () => {
-    const { demo, page } = await kit.open({ nodes: 20 }, { colorScheme: 'dark' });
+    const { demo, page } = await harness.open({ nodes: 20 }, { colorScheme: 'dark' });
     await page.goto(`${demo.url}/#/runs/2026-11-27T08-00-00-rush-hour`);
     await page.locator('#run-files').waitFor();
     await page.emulateMedia({ media: 'print' });

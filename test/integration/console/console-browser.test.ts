@@ -5,24 +5,30 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import type { Browser, BrowserContext, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { long, needs } from '../../support/prerequisites.ts';
-import { createSwarmHarness, nodeFolder, PATIENCE_MS, type StartedCommand, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
+import {
+  createSwarmHarness,
+  nodeFolder,
+  type StartedCommand,
+  SWARM_TIMEOUT_MS,
+  type SwarmHarness,
+} from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
 import { launchChromium } from '../../support/web/chromium.ts';
 
 const need = needs('chromium');
 
-let kit: SwarmHarness;
+let harness: SwarmHarness;
 let browser: Browser;
 const pageErrors: string[] = [];
 
-async function console_(port = '0'): Promise<{ ran: StartedCommand; links: readonly string[] }> {
-  const ran = kit.start('console', '--listen', port, '--share');
-  await until('the links are printed', () => ran.out().split('\n').length > 2, PATIENCE_MS);
+async function startConsole(port = '0'): Promise<{ ran: StartedCommand; links: readonly string[] }> {
+  const ran = harness.start('console', '--listen', port, '--share');
+  await until('the links are printed', () => ran.out().split('\n').length > 2, SWARM_TIMEOUT_MS);
   return { ran, links: ran.out().split('\n') };
 }
 
 /** Opens the link in a separate browser context with its own cookies. */
-async function visitor(link = ''): Promise<{ page: Page; context: BrowserContext }> {
+async function openVisitor(link = ''): Promise<{ page: Page; context: BrowserContext }> {
   const context = await browser.newContext({ viewport: { width: 1280, height: 1600 }, reducedMotion: 'reduce' });
   const page = await context.newPage();
   page.on('console', (message) => {
@@ -30,7 +36,7 @@ async function visitor(link = ''): Promise<{ page: Page; context: BrowserContext
   });
   page.on('pageerror', (error) => pageErrors.push(error.message));
   await page.goto(link);
-  page.setDefaultTimeout(PATIENCE_MS);
+  page.setDefaultTimeout(SWARM_TIMEOUT_MS);
   return { page, context };
 }
 
@@ -47,37 +53,37 @@ async function tabTo(page: Page, name: string): Promise<void> {
 }
 
 /** Waits until a chart has points and a heat map is shown. */
-async function chartsAreDrawn(page: Page): Promise<void> {
+async function waitForCharts(page: Page): Promise<void> {
   const chart = page.locator('.chart', { hasText: 'Virtual users' }).first();
   await chart.locator('summary').click();
-  await expect.poll(() => chart.locator('tbody tr').count(), { timeout: PATIENCE_MS }).toBeGreaterThan(2);
+  await expect.poll(() => chart.locator('tbody tr').count(), { timeout: SWARM_TIMEOUT_MS }).toBeGreaterThan(2);
   await page.locator('canvas.heat').first().waitFor();
 }
 
-async function showsEndedRun(page: Page): Promise<void> {
+async function expectEndedRun(page: Page): Promise<void> {
   await page.getByRole('heading', { name: 'Load delivered' }).waitFor();
-  await chartsAreDrawn(page);
+  await waitForCharts(page);
   expect(await page.locator('.report').getByText('pass', { exact: true }).count()).toBeGreaterThan(0);
 }
 
 describe.skipIf(need.isMissing)(need.title('the console in Chromium, with a swarm'), () => {
   beforeAll(async () => {
-    kit = await createSwarmHarness();
+    harness = await createSwarmHarness();
     browser = await launchChromium();
-  }, PATIENCE_MS);
+  }, SWARM_TIMEOUT_MS);
   afterAll(async () => {
     await browser?.close();
-    await kit.close();
+    await harness.close();
     expect(pageErrors).toEqual([]);
   });
 
   it('goes from an invalid scenario to the report by keyboard, and shows the run again after a reload', {
-    timeout: PATIENCE_MS * 2,
+    timeout: SWARM_TIMEOUT_MS * 2,
   }, async () => {
     // Long enough to tab to a node and open its log on a slow machine.
-    kit.scenario('mine', { holdS: 15 });
-    const { ran, links } = await console_();
-    const { page, context } = await visitor(links[0]);
+    harness.scenario('mine', { holdS: 15 });
+    const { ran, links } = await startConsole();
+    const { page, context } = await openVisitor(links[0]);
     await page.getByRole('heading', { name: 'Plan' }).waitFor();
     await page.locator('.cm-content').focus();
     await page.keyboard.press('Control+Home');
@@ -87,7 +93,7 @@ describe.skipIf(need.isMissing)(need.title('the console in Chromium, with a swar
     expect(await start.isDisabled()).toBe(true);
     // Undo more than was typed. The original text must remain.
     for (let presses = 0; presses < 10; presses++) await page.keyboard.press('Control+z');
-    await expect.poll(() => start.isEnabled(), { timeout: PATIENCE_MS }).toBe(true);
+    await expect.poll(() => start.isEnabled(), { timeout: SWARM_TIMEOUT_MS }).toBe(true);
     await page.locator('h1').click();
     await tabTo(page, 'Start the run');
     await page.keyboard.press('Enter');
@@ -105,34 +111,34 @@ describe.skipIf(need.isMissing)(need.title('the console in Chromium, with a swar
     await page.getByRole('heading', { name: 'Load delivered' }).waitFor();
     await page.getByRole('tab', { name: 'Runs' }).click();
     await page.getByRole('link', { name: 'mine' }).click();
-    await showsEndedRun(page);
+    await expectEndedRun(page);
     await page.getByRole('tab', { name: 'Scoreboard' }).click();
     await page.reload();
     await page.getByText('The run is over:').waitFor();
-    await chartsAreDrawn(page);
+    await waitForCharts(page);
     await context.close();
     ran.child.kill('SIGINT');
     await ran.ended;
     // A new user of a new console sees the last report first.
-    const later = await console_();
-    const { page: fresh, context: his } = await visitor(`${later.links[0]}`);
-    await showsEndedRun(fresh);
-    await his.close();
+    const later = await startConsole();
+    const { page: fresh, context: freshContext } = await openVisitor(`${later.links[0]}`);
+    await expectEndedRun(fresh);
+    await freshContext.close();
     later.ran.child.kill('SIGINT');
     await later.ran.ended;
   });
 
   it.skipIf(long.isMissing)(
     long.title('shows the loss of a node to two viewers, and reconnects to a restarted console'),
-    { timeout: PATIENCE_MS * 2 },
+    { timeout: SWARM_TIMEOUT_MS * 2 },
     async () => {
-      kit.scenario('mine', { holdS: 90 });
-      const evil = kit.scenario('evil', { holdS: 1 });
+      harness.scenario('mine', { holdS: 90 });
+      const evil = harness.scenario('evil', { holdS: 1 });
       writeFileSync(evil, readFileSync(evil, 'utf8').replace('name: evil', 'name: "<img src=x onerror=document.title=1>"'));
-      const first = await console_();
+      const first = await startConsole();
       const port = new URL(first.links[0] ?? '').port;
-      const { page } = await visitor(first.links[0]);
-      const { page: other } = await visitor(first.links[1]);
+      const { page } = await openVisitor(first.links[0]);
+      const { page: other } = await openVisitor(first.links[1]);
       await page.getByRole('tab', { name: 'Catapult' }).click();
       await page.getByText('<img src=x').first().waitFor();
       expect(await page.locator('#app img').count(), 'names are rendered as text').toBe(0);
@@ -140,12 +146,12 @@ describe.skipIf(need.isMissing)(need.title('the console in Chromium, with a swar
       await page.getByLabel('Nodes').fill('2');
       await page.getByRole('button', { name: 'Start the run' }).click();
       await expect
-        .poll(() => other.title(), { message: 'this viewer has not selected a tab', timeout: PATIENCE_MS })
+        .poll(() => other.title(), { message: 'this viewer has not selected a tab', timeout: SWARM_TIMEOUT_MS })
         .toBe('forming · quilt-swarm');
       expect(await other.getByRole('tab', { name: 'Scoreboard' }).getAttribute('aria-selected')).toBe('true');
       for (const watcher of [page, other]) await watcher.getByText('of 12 planned').waitFor();
       expect(await other.getByRole('button', { name: 'Pause' }).count(), 'a read-only session has no controls').toBe(0);
-      process.kill(kit.pidOf(nodeFolder(kit.runFolder(), 1)), 'SIGKILL');
+      process.kill(harness.pidOf(nodeFolder(harness.runFolder(), 1)), 'SIGKILL');
       for (const watcher of [page, other]) await watcher.locator('.nodes tr', { hasText: 'node-1' }).getByText('lost').waitFor();
 
       await page.evaluate('window.isSame = true');
@@ -153,9 +159,9 @@ describe.skipIf(need.isMissing)(need.title('the console in Chromium, with a swar
       await first.ran.ended;
       await page.getByRole('alert').filter({ hasText: 'lost' }).waitFor();
       expect(await page.getByRole('timer').count(), 'the last known data stays visible').toBe(1);
-      const run = kit.runFolder();
-      const second = kit.start('console', run, '--listen', port);
-      await until('it listens again', () => second.out().includes('\n'), PATIENCE_MS);
+      const run = harness.runFolder();
+      const second = harness.start('console', run, '--listen', port);
+      await until('it listens again', () => second.out().includes('\n'), SWARM_TIMEOUT_MS);
       await page.getByRole('status').filter({ hasText: 'live' }).waitFor();
       expect(await page.evaluate('window.isSame'), 'without a reload').toBe(true);
       await page.getByRole('button', { name: 'Drain and stop…' }).click();

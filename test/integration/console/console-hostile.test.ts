@@ -16,10 +16,10 @@ const HEIGHT_PX_MAX = 30_000;
 const evil = `<img src=x onerror=document.title=1>"'&lt;\u001b[31m\u0000\u0085\u202e\u2066\u200b\u{e0041}\u3164\ud800 e${'\u0301\u0302\u0303'.repeat(30)}`;
 const huge = evil + 'W'.repeat(LONG);
 /** Characters that must not appear in any text or accessible name. */
-const BAD =
+const FORBIDDEN_CHARACTERS =
   '[\\u0000-\\u0008\\u000b-\\u001f\\u007f-\\u009f\\u200b-\\u200f\\u2028-\\u202e\\u2060-\\u206f\\u3164\\u{e0000}-\\u{e0fff}]|[\\ud800-\\udbff](?![\\udc00-\\udfff])|\\p{M}{5}';
 
-let kit: PageHarness;
+let harness: PageHarness;
 
 interface Inspection {
   readonly bad: readonly string[];
@@ -32,7 +32,7 @@ interface Inspection {
 /** Inspects the page's texts and accessible names, and counts injected elements. Form fields and the editor are exempt. */
 const inspect = (page: Page): Promise<Inspection> =>
   page.evaluate(`(() => {
-    const bad = new RegExp(${JSON.stringify(BAD)}, 'u');
+    const bad = new RegExp(${JSON.stringify(FORBIDDEN_CHARACTERS)}, 'u');
     const root = document.querySelector('#app');
     const attributes = [...root.querySelectorAll('*')].flatMap((element) =>
       ['aria-label', 'title', 'aria-description', 'alt'].flatMap((name) => element.getAttribute(name) ?? []));
@@ -59,7 +59,7 @@ async function mockCatapult(page: Page, text: string): Promise<void> {
 }
 
 describe.skipIf(need.isMissing)(need.title('untrusted text on the console page'), () => {
-  usePageHarness((made) => (kit = made));
+  usePageHarness((created) => (harness = created));
 
   const shownViews = views.filter(({ hash }) => hash !== '#/catapult');
   it.for([
@@ -71,7 +71,7 @@ describe.skipIf(need.isMissing)(need.title('untrusted text on the console page')
     { timeout: 240_000 },
     async ([name, hostile, viewport], { skip }) => {
       skip(long.isMissing && name !== 'on a phone', 'npm run test:long runs it');
-      const { demo, page } = await kit.open({ hostile }, { viewport });
+      const { demo, page } = await harness.open({ hostile }, { viewport });
       await mockNodeLogs(
         page,
         hostile,
@@ -90,7 +90,7 @@ describe.skipIf(need.isMissing)(need.title('untrusted text on the console page')
   );
 
   it('is escaped in scenario problems', async () => {
-    const { demo, page } = await kit.open({}, { viewport: PHONE });
+    const { demo, page } = await harness.open({}, { viewport: PHONE });
     await mockCatapult(page, huge);
     await page.goto(`${demo.url}/#/catapult`);
     await page.locator('.problems li').waitFor();
@@ -102,7 +102,7 @@ describe.skipIf(need.isMissing)(need.title('untrusted text on the console page')
   });
 
   it('shows control characters as dots in the editor', async () => {
-    const { demo, page } = await kit.open();
+    const { demo, page } = await harness.open();
     await page.route('**/api/v1/scenario?*', (route) =>
       route.fulfill({ contentType: 'text/plain; charset=utf-8', body: '# a\u202eb\u0000c' }),
     );

@@ -6,13 +6,13 @@ import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { long, needs } from '../../support/prerequisites.ts';
-import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
+import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
 import { launchChromium } from '../../support/web/chromium.ts';
 
 const need = needs('chromium', 'curl');
 
-let kit: SwarmHarness;
+let harness: SwarmHarness;
 let browser: Browser;
 const pageErrors: string[] = [];
 
@@ -22,31 +22,31 @@ async function visit(link: string): Promise<Page> {
     if (message.type() === 'error' && /policy|refused to/i.test(message.text())) pageErrors.push(message.text());
   });
   page.on('pageerror', (error) => pageErrors.push(error.message));
-  page.setDefaultTimeout(PATIENCE_MS);
+  page.setDefaultTimeout(SWARM_TIMEOUT_MS);
   await page.goto(link);
   return page;
 }
 
 describe.skipIf(need.isMissing)(need.title('a launch from the page'), () => {
   beforeAll(async () => {
-    kit = await createSwarmHarness();
-    kit.environment.QUILT_LOCAL_MACHINES = join(kit.folder, 'machines');
+    harness = await createSwarmHarness();
+    harness.environment.QUILT_LOCAL_MACHINES = join(harness.folder, 'machines');
     browser = await launchChromium();
-  }, PATIENCE_MS);
+  }, SWARM_TIMEOUT_MS);
   afterAll(async () => {
     await browser?.close();
-    await kit.close();
+    await harness.close();
     expect(pageErrors).toEqual([]);
   });
 
   it.skipIf(long.isMissing)(
     long.title('is confirmed, shows progress, runs to its end, and is repeated and stopped'),
-    { timeout: PATIENCE_MS * 2 },
+    { timeout: SWARM_TIMEOUT_MS * 2 },
     async () => {
-      kit.scenario('mine', { holdS: 2 });
-      const console_ = kit.start('console', '--listen', '0');
-      await until('the link is printed', () => console_.out().includes('\n'), PATIENCE_MS);
-      const page = await visit(console_.out().split('\n')[0] ?? '');
+      harness.scenario('mine', { holdS: 2 });
+      const consoleProcess = harness.start('console', '--listen', '0');
+      await until('the link is printed', () => consoleProcess.out().includes('\n'), SWARM_TIMEOUT_MS);
+      const page = await visit(consoleProcess.out().split('\n')[0] ?? '');
       await page.getByRole('button', { name: 'Clouds' }).click();
       const rows = page.locator('.placement');
       await rows.first().getByLabel('Region').fill('eu');
@@ -80,9 +80,9 @@ describe.skipIf(need.isMissing)(need.title('a launch from the page'), () => {
         .click();
       await dialog.getByRole('button', { name: /^(Stop|Drain and stop)$/ }).click();
       await card.getByText(/^(stopped|over)$/).waitFor();
-      await until('no launch remains', () => readdirSync(join(kit.folder, '.quilt', 'launches')).length === 0);
-      console_.child.kill('SIGINT');
-      expect(await console_.ended).toBe(0);
+      await until('no launch remains', () => readdirSync(join(harness.folder, '.quilt', 'launches')).length === 0);
+      consoleProcess.child.kill('SIGINT');
+      expect(await consoleProcess.ended).toBe(0);
     },
   );
 });

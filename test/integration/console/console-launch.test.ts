@@ -17,75 +17,75 @@ import type {
   StartedProcessView,
 } from '../../../node/console/protocol.ts';
 import { long, needs } from '../../support/prerequisites.ts';
-import { expectPassed, summaryIn } from '../../support/results/verdicts.ts';
-import { createSwarmHarness, PATIENCE_MS, type StartedCommand, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
+import { expectPassed, readSummaryText } from '../../support/results/verdicts.ts';
+import { createSwarmHarness, type StartedCommand, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
 
 const curl = needs('curl');
-let kit: SwarmHarness;
-let console_: StartedCommand;
+let harness: SwarmHarness;
+let consoleProcess: StartedCommand;
 let origin: string;
-let operator: string;
+let operatorCookie: string;
 const messages: LiveMessage[] = [];
 let socket: WebSocket;
 
-async function request(path: string, body?: unknown, cookie = operator): Promise<{ status: number; value: unknown }> {
+async function request(path: string, body?: unknown, cookie = operatorCookie): Promise<{ status: number; value: unknown }> {
   const headers = { origin, cookie, ...(body === undefined ? {} : { 'content-type': 'application/json' }) };
   const content = body === undefined ? {} : { body: JSON.stringify(body) };
-  const answer = await fetch(`${origin}/api/v1/${path}`, { method: body === undefined ? 'GET' : 'POST', headers, ...content });
-  return { status: answer.status, value: await answer.json() };
+  const response = await fetch(`${origin}/api/v1/${path}`, { method: body === undefined ? 'GET' : 'POST', headers, ...content });
+  return { status: response.status, value: await response.json() };
 }
 const json = async <T>(path: string, body?: unknown): Promise<T> => (await request(path, body)).value as T;
 
 async function login(code: string): Promise<string> {
-  const answer = await fetch(`${origin}/api/v1/login`, {
+  const response = await fetch(`${origin}/api/v1/login`, {
     method: 'POST',
     headers: { origin, 'content-type': 'application/json' },
     body: JSON.stringify({ code }),
   });
-  return (answer.headers.get('set-cookie') ?? '').split(';')[0] ?? '';
+  return (response.headers.get('set-cookie') ?? '').split(';')[0] ?? '';
 }
 
 const started = (): StartedProcessView | undefined => messages.findLast((message) => message.type === 'started')?.started;
 const state = (): LiveState | undefined => messages.findLast((message) => message.type === 'state')?.state;
-const machines = (on: readonly string[], more: object = {}) => ({
+const instanceSpec = (on: readonly string[], overrides: object = {}) => ({
   on,
   mix: [],
   spotSharePercent: 0,
   host: null,
   maxCostUsd: null,
-  ...more,
+  ...overrides,
 });
 
 async function plan(instances: object): Promise<Extract<PlanView, { ok: true }>> {
-  const text = readFileSync(join(kit.folder, 'mine.yaml'), 'utf8');
+  const text = readFileSync(join(harness.folder, 'mine.yaml'), 'utf8');
   const view = await json<PlanView>('plan', { path: 'mine.yaml', text, variables: {}, nodes: 1, machines: instances });
   if (!view.ok) throw new Error('the scenario is invalid');
   return view;
 }
 
 beforeAll(async () => {
-  kit = await createSwarmHarness();
-  Object.assign(kit.environment, {
-    QUILT_LOCAL_MACHINES: join(kit.folder, 'machines'),
-    QUILT_SSH_HOSTS: join(kit.folder, 'no-hosts.yaml'),
+  harness = await createSwarmHarness();
+  Object.assign(harness.environment, {
+    QUILT_LOCAL_MACHINES: join(harness.folder, 'machines'),
+    QUILT_SSH_HOSTS: join(harness.folder, 'no-hosts.yaml'),
     // Fake credentials and an unreachable endpoint, so that no request can reach AWS.
     AWS_ACCESS_KEY_ID: 'nobody',
     AWS_SECRET_ACCESS_KEY: 'nothing',
     AWS_ENDPOINT_URL: 'http://127.0.0.1:9',
   });
-  kit.scenario('mine', { holdS: 3 });
-  console_ = kit.start('console', '--listen', '0');
-  await until('the link is printed', () => console_.out().includes('\n'), PATIENCE_MS);
-  const [link = ''] = console_.out().split('\n');
+  harness.scenario('mine', { holdS: 3 });
+  consoleProcess = harness.start('console', '--listen', '0');
+  await until('the link is printed', () => consoleProcess.out().includes('\n'), SWARM_TIMEOUT_MS);
+  const [link = ''] = consoleProcess.out().split('\n');
   origin = new URL(link).origin;
-  operator = await login(new URL(link).hash.slice(1));
-  socket = new WebSocket(`${origin.replace('http', 'ws')}/api/v1/live`, { headers: { cookie: operator, origin } });
+  operatorCookie = await login(new URL(link).hash.slice(1));
+  socket = new WebSocket(`${origin.replace('http', 'ws')}/api/v1/live`, { headers: { cookie: operatorCookie, origin } });
   socket.on('message', (bytes) => messages.push(JSON.parse(bytes.toString()) as LiveMessage));
-}, PATIENCE_MS);
+}, SWARM_TIMEOUT_MS);
 afterAll(async () => {
   socket?.close();
-  await kit.close();
+  await harness.close();
 });
 
 describe('before a launch', () => {
@@ -99,11 +99,11 @@ describe('before a launch', () => {
 
   it('plans like the command: load by instance and cost by provider', async () => {
     const on = ['aws:us-east-1:c7i.large=2', 'gce:us-central1:e2-standard-2=1', 'local:eu:c1=1'];
-    const view = await plan(machines(on));
-    const args = on.flatMap((word) => ['--on', word]);
+    const view = await plan(instanceSpec(on));
+    const args = on.flatMap((spec) => ['--on', spec]);
     expect(view.command).toBe(`quilt-swarm plan mine.yaml ${args.join(' ')}`);
     expect(view.start).toBe(`quilt-swarm launch mine.yaml ${args.join(' ')}`);
-    const printedPlan = JSON.parse((await kit.run('plan', 'mine.yaml', ...args, '--json')).out());
+    const printedPlan = JSON.parse((await harness.run('plan', 'mine.yaml', ...args, '--json')).out());
     const cost = view.machines?.cost;
     expect(cost).toMatchObject({ totalUsd: printedPlan.cost.totalUsd, missing: printedPlan.cost.missing });
     expect(cost?.totalUsd).toBeGreaterThan(0);
@@ -122,35 +122,35 @@ describe('before a launch', () => {
 
   it('selects the same cheapest mix as the command', async () => {
     const locations = ['aws:us-east-1', 'gce:us-central1'];
-    const view = await plan(machines([], { mix: locations }));
-    const printedPlan = (await kit.run('plan', 'mine.yaml', ...locations.flatMap((place) => ['--mix', place]))).out();
+    const view = await plan(instanceSpec([], { mix: locations }));
+    const printedPlan = (await harness.run('plan', 'mine.yaml', ...locations.flatMap((location) => ['--mix', location]))).out();
     expect(view.machines?.on.length).toBeGreaterThan(0);
-    expect(printedPlan).toContain(`instances   ${view.machines?.on.map((word) => `--on ${word}`).join(' ')}\n`);
+    expect(printedPlan).toContain(`instances   ${view.machines?.on.map((spec) => `--on ${spec}`).join(' ')}\n`);
     expect(view.start).toBe('quilt-swarm launch mine.yaml --mix aws:us-east-1 --mix gce:us-central1');
   });
 
   it.each([
-    [machines([]), 'QUILT_LAUNCH_REQUEST'],
-    [machines(['nowhere']), 'QUILT_LAUNCH_REQUEST'],
-    [machines(['loca:eu:c1=1']), 'QUILT_CLOUD_UNKNOWN'],
-    [machines(['ssh:rack:any=1']), 'QUILT_LAUNCH_HOST'],
-    [machines(['aws:us-east-1:c7i.large=100'], { maxCostUsd: 0.01 }), 'QUILT_COST_OVER'],
-    [machines(['aws:us-east-1:no-such.type=1'], { maxCostUsd: 1 }), 'QUILT_PRICE_MISSING'],
-    [machines([], { mix: ['aws:atlantis'] }), 'QUILT_MIX_NONE'],
+    [instanceSpec([]), 'QUILT_LAUNCH_REQUEST'],
+    [instanceSpec(['nowhere']), 'QUILT_LAUNCH_REQUEST'],
+    [instanceSpec(['loca:eu:c1=1']), 'QUILT_CLOUD_UNKNOWN'],
+    [instanceSpec(['ssh:rack:any=1']), 'QUILT_LAUNCH_HOST'],
+    [instanceSpec(['aws:us-east-1:c7i.large=100'], { maxCostUsd: 0.01 }), 'QUILT_COST_OVER'],
+    [instanceSpec(['aws:us-east-1:no-such.type=1'], { maxCostUsd: 1 }), 'QUILT_PRICE_MISSING'],
+    [instanceSpec([], { mix: ['aws:atlantis'] }), 'QUILT_MIX_NONE'],
   ])('reports the problem of a launch and does not start it: %j', async (instances, code) => {
     expect((await plan(instances)).machines?.problems).toContainEqual(expect.objectContaining({ code }));
-    const answer = await request('runs', { path: 'mine.yaml', variables: {}, nodes: 1, machines: instances, agreedUsd: 1e6 });
-    expect(answer).toMatchObject({ status: 409 });
+    const response = await request('runs', { path: 'mine.yaml', variables: {}, nodes: 1, machines: instances, agreedUsd: 1e6 });
+    expect(response).toMatchObject({ status: 409 });
   });
 
   it.each([
     'aws',
     { on: 'aws:us-east-1:c7i.large=1', mix: [] },
-    machines(['--yes']),
-    machines(Array(40).fill('local:eu:c1=1')),
-    machines([], { host: '-x' }),
-    machines([], { maxCostUsd: -1 }),
-    machines([], { spotSharePercent: 101 }),
+    instanceSpec(['--yes']),
+    instanceSpec(Array(40).fill('local:eu:c1=1')),
+    instanceSpec([], { host: '-x' }),
+    instanceSpec([], { maxCostUsd: -1 }),
+    instanceSpec([], { spotSharePercent: 101 }),
   ])('rejects a malformed instance specification: %j', async (instances) => {
     const body = { path: 'mine.yaml', variables: {}, nodes: 1, machines: instances };
     expect(await request('runs', body)).toMatchObject({ status: 400 });
@@ -159,13 +159,13 @@ describe('before a launch', () => {
 });
 
 describe.skipIf(curl.isMissing)(curl.title('a launch'), () => {
-  const instances = machines(['local:eu:c1=1', 'local:us:c1=1']);
+  const instances = instanceSpec(['local:eu:c1=1', 'local:us:c1=1']);
 
-  it('reports its output, is watched, is scaled by group, and ends', { timeout: PATIENCE_MS * 2 }, async () => {
-    kit.scenario('mine', { holdS: 25 });
-    const begun = await request('runs', { path: 'mine.yaml', variables: {}, nodes: 1, machines: instances, agreedUsd: 0 });
+  it('reports its output, is watched, is scaled by group, and ends', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
+    harness.scenario('mine', { holdS: 25 });
+    const startResponse = await request('runs', { path: 'mine.yaml', variables: {}, nodes: 1, machines: instances, agreedUsd: 0 });
     const command = 'quilt-swarm launch mine.yaml --on local:eu:c1=1 --on local:us:c1=1 --yes';
-    expect(begun).toEqual({ status: 200, value: { command } });
+    expect(startResponse).toEqual({ status: 200, value: { command } });
     expect(await request('runs', { path: 'mine.yaml', variables: {}, nodes: 1 })).toMatchObject({
       status: 409,
       value: { code: 'QUILT_CONSOLE_BUSY' },
@@ -173,10 +173,10 @@ describe.skipIf(curl.isMissing)(curl.title('a launch'), () => {
     await until(
       'the launch reports progress',
       () => started()?.said.some((line) => line.startsWith('launching 2 instances')) === true,
-      PATIENCE_MS,
+      SWARM_TIMEOUT_MS,
     );
     expect(started()).toMatchObject({ verb: 'launch', command, isRunning: true, exitCode: null, hasFailed: false });
-    await until('the full load is running', () => state()?.board.endpointsActive === 12, PATIENCE_MS);
+    await until('the full load is running', () => state()?.board.endpointsActive === 12, SWARM_TIMEOUT_MS);
     expect(
       state()
         ?.nodes.map(({ labels }) => labels.region)
@@ -186,9 +186,9 @@ describe.skipIf(curl.isMissing)(curl.title('a launch'), () => {
 
     const scaled = await request('orders', { order: 'scale', group: 'callers', factor: 0.5 });
     expect(scaled.value).toEqual({ command: expect.stringMatching(/^quilt-swarm scale callers 0\.5 runs\//) });
-    await until('the load is halved', () => state()?.board.endpointsActive === 6, PATIENCE_MS);
+    await until('the load is halved', () => state()?.board.endpointsActive === 6, SWARM_TIMEOUT_MS);
     await json('orders', { order: 'scale', group: 'callers', factor: 0 });
-    await until('it is paused', () => state()?.factors[0]?.factor === 0, PATIENCE_MS);
+    await until('it is paused', () => state()?.factors[0]?.factor === 0, SWARM_TIMEOUT_MS);
     expect(state()?.factors).toEqual([{ group: 'callers', factor: 0, resumeFactor: 0.5 }]);
     expect(await request('orders', { order: 'scale', group: 'nobody', factor: 1 })).toMatchObject({
       status: 409,
@@ -196,31 +196,31 @@ describe.skipIf(curl.isMissing)(curl.title('a launch'), () => {
     });
 
     await json('orders', { order: 'stop', mode: 'drain' });
-    await until('the launch has ended', () => started()?.isRunning === false, PATIENCE_MS);
+    await until('the launch has ended', () => started()?.isRunning === false, SWARM_TIMEOUT_MS);
     expect(started()).toMatchObject({ hasFailed: false, exitCode: 105, said: expect.arrayContaining(['all 2 instances have terminated']) });
     expect(messages.some((message) => message.type === 'report')).toBe(true);
   });
 
-  it('is repeated with the current scenario, and stopped before it has a run', { timeout: PATIENCE_MS }, async () => {
+  it('is repeated with the current scenario, and stopped before it has a run', { timeout: SWARM_TIMEOUT_MS }, async () => {
     const [row] = await json<RunRow[]>('runs');
     const command = 'quilt-swarm launch mine.yaml --on local:eu:c1=1 --on local:us:c1=1';
     expect(row?.isKept).toBe(true);
-    kit.scenario('mine', { holdS: 26 });
+    harness.scenario('mine', { holdS: 26 });
     const view = await json<RerunView>(`runs/${row?.id}/again`);
     expect(view).toMatchObject({ command, isChanged: true, more: [], problems: [], cost: { totalUsd: 0 } });
     expect(view.request).toEqual({ path: 'mine.yaml', variables: {}, nodes: 2, machines: instances });
     expect(await request(`runs/${row?.id}/again`, {})).toEqual({ status: 200, value: { command: `${command} --yes` } });
-    await until('the launch is running', () => started()?.isRunning === true, PATIENCE_MS);
+    await until('the launch is running', () => started()?.isRunning === true, SWARM_TIMEOUT_MS);
     const stopped = await json<{ command: string }>('orders', { order: 'stop', mode: 'drain' });
     expect(stopped.command).toMatch(/^(kill -INT \d+|quilt-swarm stop runs\/.*)$/);
-    await until('the launch has ended', () => started()?.isRunning === false, PATIENCE_MS);
+    await until('the launch has ended', () => started()?.isRunning === false, SWARM_TIMEOUT_MS);
   });
 
-  it('reports the reason when it fails', { timeout: PATIENCE_MS }, async () => {
+  it('reports the reason when it fails', { timeout: SWARM_TIMEOUT_MS }, async () => {
     // Only the provider can validate its instance types.
-    const answer = await request('runs', { path: 'mine.yaml', variables: {}, nodes: 1, machines: machines(['local:eu:m5.large=1']) });
-    expect(answer.status).toBe(200);
-    await until('it failed', () => started()?.hasFailed === true && started()?.command.includes('m5.large') === true, PATIENCE_MS);
+    const response = await request('runs', { path: 'mine.yaml', variables: {}, nodes: 1, machines: instanceSpec(['local:eu:m5.large=1']) });
+    expect(response.status).toBe(200);
+    await until('it failed', () => started()?.hasFailed === true && started()?.command.includes('m5.large') === true, SWARM_TIMEOUT_MS);
     expect(started()).toMatchObject({
       exitCode: 104,
       run: null,
@@ -232,23 +232,23 @@ describe.skipIf(curl.isMissing)(curl.title('a launch'), () => {
   it.each([
     ['half of the cost', 0.5],
     ['nothing', Number.NaN],
-  ])('is rejected if it costs more than was accepted: %s', async (_what, share) => {
-    const expensive = machines(['aws:us-east-1:c7i.large=10'], { host: '203.0.113.7' });
+  ])('is rejected if it costs more than was accepted: %s', async (_title, fraction) => {
+    const expensive = instanceSpec(['aws:us-east-1:c7i.large=10'], { host: '203.0.113.7' });
     const { cost, problems } = (await plan(expensive)).machines ?? {};
     expect(problems).toEqual([]);
-    const agreed = Number.isNaN(share) ? {} : { agreedUsd: (cost?.totalUsd ?? 0) * share };
-    const answer = await request('runs', { path: 'mine.yaml', variables: {}, nodes: 1, machines: expensive, ...agreed });
-    expect(answer).toMatchObject({ status: 409, value: { code: 'QUILT_COST_AGREE' } });
+    const agreed = Number.isNaN(fraction) ? {} : { agreedUsd: (cost?.totalUsd ?? 0) * fraction };
+    const response = await request('runs', { path: 'mine.yaml', variables: {}, nodes: 1, machines: expensive, ...agreed });
+    expect(response).toMatchObject({ status: 409, value: { code: 'QUILT_COST_AGREE' } });
   });
 });
 
 describe('a run started from a terminal', () => {
-  it('is repeated with all its arguments', { timeout: PATIENCE_MS * 2 }, async () => {
-    const text = readFileSync(kit.scenario('small', { holdS: 1 }), 'utf8');
+  it('is repeated with all its arguments', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
+    const text = readFileSync(harness.scenario('small', { holdS: 1 }), 'utf8');
     const scenario = text.replace('endpoints: 12', 'endpoints: ${vars.callers}').replace('groups:', 'variables: { callers: 12 }\ngroups:');
-    writeFileSync(join(kit.folder, 'small.yaml'), scenario);
-    const ran = await kit.run('run', './small.yaml', '-n', '1', '-e', 'callers=4', '--tag', 'team=blue', '--quiet');
-    expectPassed(ran.code, summaryIn(kit.runFolder()), ran.err());
+    writeFileSync(join(harness.folder, 'small.yaml'), scenario);
+    const result = await harness.run('run', './small.yaml', '-n', '1', '-e', 'callers=4', '--tag', 'team=blue', '--quiet');
+    expectPassed(result.code, readSummaryText(harness.runFolder()), result.err());
     const [row] = await json<RunRow[]>('runs');
     const command = 'quilt-swarm run ./small.yaml -n 1 -e callers=4 --tag team=blue';
     expect(row).toMatchObject({ scenario: 'small', isKept: true });
@@ -260,24 +260,28 @@ describe('a run started from a terminal', () => {
       problems: [],
       request: { path: 'small.yaml', variables: { callers: '4' }, nodes: 1 },
     });
-    writeFileSync(join(kit.folder, 'small.yaml'), 'name: small\n');
+    writeFileSync(join(harness.folder, 'small.yaml'), 'name: small\n');
     expect(await json<RerunView>(`runs/${row?.id}/again`)).toMatchObject({
       isChanged: true,
       problems: expect.arrayContaining([expect.objectContaining({ key: 'groups' })]),
     });
     expect(await request(`runs/${row?.id}/again`, {})).toMatchObject({ status: 409 });
-    writeFileSync(join(kit.folder, 'small.yaml'), scenario);
+    writeFileSync(join(harness.folder, 'small.yaml'), scenario);
     expect(await json(`runs/${row?.id}/again`, {})).toEqual({ command });
     const newest = async (): Promise<RunRow | undefined> => (await json<RunRow[]>('runs'))[0];
-    await until('the new run has passed', async () => (await newest())?.id !== row?.id && (await newest())?.exitCode === 0, PATIENCE_MS);
-    const [again] = await json<RunRow[]>('runs');
-    expect(again).toMatchObject({ exitCode: 0, isKept: true });
-    expect(await json(`runs/${again?.id}/summary`)).toMatchObject({
+    await until(
+      'the new run has passed',
+      async () => (await newest())?.id !== row?.id && (await newest())?.exitCode === 0,
+      SWARM_TIMEOUT_MS,
+    );
+    const [rerun] = await json<RunRow[]>('runs');
+    expect(rerun).toMatchObject({ exitCode: 0, isKept: true });
+    expect(await json(`runs/${rerun?.id}/summary`)).toMatchObject({
       run: { tags: { team: 'blue' } },
       load: { total: { activePeakPlanned: 4 } },
     });
-    writeFileSync(join(kit.folder, 'runs', again?.id ?? '', 'started.json'), '{"startedVersion":1,"verb":"rm"}');
-    expect(await request(`runs/${again?.id}/again`, {})).toMatchObject({ status: 409, value: { code: 'QUILT_NOT_KEPT' } });
+    writeFileSync(join(harness.folder, 'runs', rerun?.id ?? '', 'started.json'), '{"startedVersion":1,"verb":"rm"}');
+    expect(await request(`runs/${rerun?.id}/again`, {})).toMatchObject({ status: 409, value: { code: 'QUILT_NOT_KEPT' } });
     expect(await request('runs/..%2f..%2fetc/again', {})).toMatchObject({ status: 409 });
   });
 });
@@ -285,35 +289,39 @@ describe('a run started from a terminal', () => {
 it('creates read-only links', async () => {
   const { link, command } = await json<ShareView>('share', {});
   expect([command, new URL(link).origin]).toEqual(['quilt-swarm console --share', origin]);
-  const reader = await login(new URL(link).hash.slice(1));
-  expect((await request('session', undefined, reader)).value).toMatchObject({
+  const readerCookie = await login(new URL(link).hash.slice(1));
+  expect((await request('session', undefined, readerCookie)).value).toMatchObject({
     canSteer: false,
     canStart: false,
     canShare: false,
   } satisfies Partial<SessionView>);
-  expect(await request('share', {}, reader)).toMatchObject({ status: 403 });
+  expect(await request('share', {}, readerCookie)).toMatchObject({ status: 403 });
 });
 
 it.skipIf(long.isMissing || curl.isMissing)(
   long.title(curl.title('a launch continues when its console is killed')),
-  { timeout: PATIENCE_MS },
+  { timeout: SWARM_TIMEOUT_MS },
   async () => {
-    kit.scenario('mine', { holdS: 1 });
-    await until('no process is running', () => started()?.isRunning !== true, PATIENCE_MS);
-    const before = existsSync(join(kit.folder, 'runs')) ? kit.runFolder() : '';
-    const body = { path: 'mine.yaml', variables: {}, nodes: 1, machines: machines(['local:eu:c1=1']) };
+    harness.scenario('mine', { holdS: 1 });
+    await until('no process is running', () => started()?.isRunning !== true, SWARM_TIMEOUT_MS);
+    const previousFolder = existsSync(join(harness.folder, 'runs')) ? harness.runFolder() : '';
+    const body = { path: 'mine.yaml', variables: {}, nodes: 1, machines: instanceSpec(['local:eu:c1=1']) };
     expect(await request('runs', body)).toMatchObject({ status: 200 });
     await until(
       'instances are launching',
       () => started()?.isRunning === true && started()?.said.some((line) => line.startsWith('launching')) === true,
-      PATIENCE_MS,
+      SWARM_TIMEOUT_MS,
     );
-    console_.child.kill('SIGKILL');
-    await console_.ended;
+    consoleProcess.child.kill('SIGKILL');
+    await consoleProcess.ended;
     // The launch must survive although no process reads its output.
-    await until('the run has ended', () => kit.runFolder() !== before && existsSync(join(kit.runFolder(), 'summary.json')), PATIENCE_MS);
-    const summary = summaryIn(kit.runFolder());
+    await until(
+      'the run has ended',
+      () => harness.runFolder() !== previousFolder && existsSync(join(harness.runFolder(), 'summary.json')),
+      SWARM_TIMEOUT_MS,
+    );
+    const summary = readSummaryText(harness.runFolder());
     expectPassed(JSON.parse(summary).verdict.exitCode, summary);
-    await until('no launch remains', () => readdirSync(join(kit.folder, '.quilt', 'launches')).length === 0, PATIENCE_MS);
+    await until('no launch remains', () => readdirSync(join(harness.folder, '.quilt', 'launches')).length === 0, SWARM_TIMEOUT_MS);
   },
 );

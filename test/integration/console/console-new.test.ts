@@ -14,7 +14,7 @@ import { needs } from '../../support/prerequisites.ts';
 const sipp = needs('sipp');
 const tempFolder = realpathSync(mkdtempSync(join(tmpdir(), 'quilt-new-')));
 const folder = join(tempFolder, 'mine');
-const lab = await (async () => {
+const harness = await (async () => {
   mkdirSync(folder);
   return createConsoleHarness('operator', createCatapult(folder));
 })();
@@ -27,10 +27,10 @@ afterAll(async () => {
 });
 
 const read = (name: string): string => readFileSync(join(folder, name), 'utf8');
-const make = (address: string, path = 'a.yaml', more = {}) =>
-  lab.ask('POST', '/api/v1/scenarios', { body: { path, address, endpoints: 5, forMs: 30_000, ...more } });
-const take = (name: string, content: string | Uint8Array, more = {}) =>
-  lab.ask('POST', '/api/v1/files', { body: { name, base64: Buffer.from(content).toString('base64'), ...more } });
+const createScenario = (address: string, path = 'a.yaml', overrides = {}) =>
+  harness.ask('POST', '/api/v1/scenarios', { body: { path, address, endpoints: 5, forMs: 30_000, ...overrides } });
+const upload = (name: string, content: string | Uint8Array, overrides = {}) =>
+  harness.ask('POST', '/api/v1/files', { body: { name, base64: Buffer.from(content).toString('base64'), ...overrides } });
 
 describe('a scenario for an address', () => {
   it.each([
@@ -40,8 +40,8 @@ describe('a scenario for an address', () => {
     ['sip:100@127.0.0.1:5060', 'sip'],
     ["http://127.0.0.1/it's-${here}", 'http'],
   ])('is written and can be planned: %s', async (address, type) => {
-    expect(await make(` ${address} `)).toMatchObject({ status: 200, body: { path: 'a.yaml', files: ['a.yaml'], notes: [] } });
-    const { body } = await lab.ask('POST', '/api/v1/plan', { body: { path: 'a.yaml', text: read('a.yaml') } });
+    expect(await createScenario(` ${address} `)).toMatchObject({ status: 200, body: { path: 'a.yaml', files: ['a.yaml'], notes: [] } });
+    const { body } = await harness.ask('POST', '/api/v1/plan', { body: { path: 'a.yaml', text: read('a.yaml') } });
     expect(body).toMatchObject({ ok: true, groups: [{ type }], total: { endpoints: 5, rate: null, forMs: 30_000 } });
   });
 
@@ -54,7 +54,7 @@ describe('a scenario for an address', () => {
     ['http://a b', 'must not contain spaces', 'such as'],
     ['http://127.0.0.1:99999/', 'has no host', 'such as'],
   ])('is not created for an invalid address: %s', async (address, message, hint) => {
-    const { status, body } = await make(address);
+    const { status, body } = await createScenario(address);
     expect([status, body]).toEqual([
       400,
       expect.objectContaining({ key: 'body.address', message: expect.stringContaining(message), hint: expect.stringContaining(hint) }),
@@ -66,10 +66,10 @@ describe('a scenario for an address', () => {
     writeFileSync(join(folder, 'a.yaml'), 'theirs');
     symlinkSync(join(tempFolder, 'far.yaml'), join(folder, 'link.yaml'));
     const address = 'http://127.0.0.1/';
-    expect(await make(address)).toMatchObject({ status: 409, body: { code: 'QUILT_CONSOLE_TAKEN', key: 'body.path' } });
-    expect(await make(address, 'link.yaml')).toMatchObject({ status: 409 });
+    expect(await createScenario(address)).toMatchObject({ status: 409, body: { code: 'QUILT_CONSOLE_TAKEN', key: 'body.path' } });
+    expect(await createScenario(address, 'link.yaml')).toMatchObject({ status: 409 });
     for (const path of ['../far.yaml', 'no-folder/a.yaml', 'a.txt', '-a.yaml'])
-      expect(await make(address, path), path).toMatchObject({ status: 400, body: { key: 'body.path' } });
+      expect(await createScenario(address, path), path).toMatchObject({ status: 400, body: { key: 'body.path' } });
     expect([read('a.yaml'), readdirSync(tempFolder)]).toEqual(['theirs', ['mine']]);
   });
 });
@@ -79,16 +79,16 @@ describe('an uploaded file', () => {
 
   it('that is a scenario gets a number if its name is taken', async () => {
     writeFileSync(join(folder, 'x.yaml'), 'theirs');
-    expect(await take('x.yaml', scenario)).toMatchObject({ status: 200, body: { path: 'x-2.yaml', files: ['x-2.yaml'] } });
-    expect((await take('x.yaml', scenario)).body, 'the same again').toMatchObject({ path: 'x-2.yaml' });
+    expect(await upload('x.yaml', scenario)).toMatchObject({ status: 200, body: { path: 'x-2.yaml', files: ['x-2.yaml'] } });
+    expect((await upload('x.yaml', scenario)).body, 'the same again').toMatchObject({ path: 'x-2.yaml' });
     expect([read('x.yaml'), read('x-2.yaml'), readdirSync(folder).length]).toEqual(['theirs', scenario, 2]);
   });
 
   it('that is a table is added unchanged, with a note on how to use it', async () => {
-    const { status, body } = await take('my people.csv', 'user;First Name\nann;Änn\n');
+    const { status, body } = await upload('my people.csv', 'user;First Name\nann;Änn\n');
     expect([status, body.path, body.files]).toEqual([200, null, ['my-people.csv']]);
     expect((body.notes as string[])[0]).toContain('${data.user}, ${data.First_Name}');
-    expect(await take('empty.csv', '\n')).toMatchObject({ status: 409, body: { message: 'empty.csv is empty' } });
+    expect(await upload('empty.csv', '\n')).toMatchObject({ status: 409, body: { message: 'empty.csv is empty' } });
   });
 
   it.each([
@@ -97,17 +97,17 @@ describe('an uploaded file', () => {
     ['-rf.yaml', 'rf.yaml'],
     [`${'n'.repeat(200)}.yaml`, `${'n'.repeat(80)}.yaml`],
     ['a\n$(b).yaml', 'a-b-.yaml'],
-  ])('gets a safe name: %j', async (name, kept) => {
-    expect((await take(name, scenario)).body.files).toEqual([kept]);
-    expect([readdirSync(folder), readdirSync(tempFolder)]).toEqual([[kept], ['mine']]);
+  ])('gets a safe name: %j', async (name, savedName) => {
+    expect((await upload(name, scenario)).body.files).toEqual([savedName]);
+    expect([readdirSync(folder), readdirSync(tempFolder)]).toEqual([[savedName], ['mine']]);
   });
 
   it('of an unknown format, or binary, is rejected with a reason', async () => {
-    expect(await take('notes.txt', 'dear diary')).toMatchObject({
+    expect(await upload('notes.txt', 'dear diary')).toMatchObject({
       status: 409,
       body: { code: 'QUILT_IMPORT', hint: expect.stringContaining('supported formats') },
     });
-    expect(await take('a.png', Buffer.from('89504e470d0a1a0a', 'hex'))).toMatchObject({
+    expect(await upload('a.png', Buffer.from('89504e470d0a1a0a', 'hex'))).toMatchObject({
       status: 409,
       body: { message: 'a.png is an image, not text' },
     });
@@ -115,8 +115,8 @@ describe('an uploaded file', () => {
   });
 
   it('that is too large is rejected', async () => {
-    expect((await take('a.har', Buffer.alloc(FILE_BYTES_MAX + 100_000))).status).toBe(413);
-    expect((await take('a.har', Buffer.alloc(FILE_BYTES_MAX + 3))).status).toBe(400);
+    expect((await upload('a.har', Buffer.alloc(FILE_BYTES_MAX + 100_000))).status).toBe(413);
+    expect((await upload('a.har', Buffer.alloc(FILE_BYTES_MAX + 3))).status).toBe(400);
   });
 });
 
@@ -124,27 +124,27 @@ describe("another tool's file", () => {
   const curl = `curl 'http://127.0.0.1:8080/api' \\\n  -b 'sid=1' --data-raw '{"a":1}'`;
 
   it('becomes a scenario, with notes on what was not imported', async () => {
-    const { status, body } = await take('my visit.txt', curl);
+    const { status, body } = await upload('my visit.txt', curl);
     expect([status, body]).toMatchObject([
       200,
       { path: 'my-visit.yaml', files: ['my-visit.yaml'], command: "quilt-swarm new my-visit.yaml --from 'my visit.txt'" },
     ]);
     expect((body.notes as string[]).join()).toContain('cookie');
-    expect((await take('my visit.txt', curl.replace('sid=1', 'sid=2'))).body.path).toBe('my-visit-2.yaml');
+    expect((await upload('my visit.txt', curl.replace('sid=1', 'sid=2'))).body.path).toBe('my-visit-2.yaml');
   });
 
   it('that was pasted gets the requested name and load', async () => {
-    const more = { name: undefined, path: 'a.yaml', total: { endpoints: 7, forMs: 60_000 } };
-    expect(await take('', curl, more)).toMatchObject({ status: 200, body: { path: 'a.yaml', files: ['a.yaml'], command: null } });
-    const { body } = await lab.ask('POST', '/api/v1/plan', { body: { path: 'a.yaml', text: read('a.yaml') } });
+    const overrides = { name: undefined, path: 'a.yaml', total: { endpoints: 7, forMs: 60_000 } };
+    expect(await upload('', curl, overrides)).toMatchObject({ status: 200, body: { path: 'a.yaml', files: ['a.yaml'], command: null } });
+    const { body } = await harness.ask('POST', '/api/v1/plan', { body: { path: 'a.yaml', text: read('a.yaml') } });
     expect(body).toMatchObject({ ok: true, total: { endpoints: 7, forMs: 60_000 } });
-    expect(await take('', curl, more), 'no file is overwritten').toMatchObject({ status: 409, body: { key: 'body.path' } });
+    expect(await upload('', curl, overrides), 'no file is overwritten').toMatchObject({ status: 409, body: { key: 'body.path' } });
   });
 
   it('is stored next to the scenario that needs it', async () => {
     const call = readFileSync(new URL('../../support/sip/sipp/uac-call.xml', import.meta.url), 'utf8');
     writeFileSync(join(folder, 'uac-call.xml'), 'theirs');
-    expect((await take('uac-call.xml', call)).body).toMatchObject({ path: 'uac-call.yaml', files: ['uac-call.yaml', 'uac-call-2.xml'] });
+    expect((await upload('uac-call.xml', call)).body).toMatchObject({ path: 'uac-call.yaml', files: ['uac-call.yaml', 'uac-call-2.xml'] });
     expect([read('uac-call.xml'), read('uac-call-2.xml'), read('uac-call.yaml')]).toEqual([
       'theirs',
       call,
@@ -153,8 +153,8 @@ describe("another tool's file", () => {
   });
 
   it.skipIf(sipp.isMissing)(sipp.title('can be planned when it is a SIPp scenario'), async () => {
-    await take('uac-call.xml', readFileSync(new URL('../../support/sip/sipp/uac-call.xml', import.meta.url)));
-    const { body } = await lab.ask('POST', '/api/v1/plan', { body: { path: 'uac-call.yaml', text: read('uac-call.yaml') } });
+    await upload('uac-call.xml', readFileSync(new URL('../../support/sip/sipp/uac-call.xml', import.meta.url)));
+    const { body } = await harness.ask('POST', '/api/v1/plan', { body: { path: 'uac-call.yaml', text: read('uac-call.yaml') } });
     expect(body).toMatchObject({ ok: true });
   });
 });
@@ -162,8 +162,9 @@ describe("another tool's file", () => {
 describe('the total load override', () => {
   const text =
     'name: x\ntargets: { a: http://127.0.0.1 }\ngroups:\n  a: { type: http, load: { endpoints: 2, shape: [{ step: 100%, for: 10s }] }, behavior: { requests: [{ url: "${targets.a}" }] } }\n';
-  const plan = async (total: object, written = text) =>
-    (await lab.ask('POST', '/api/v1/plan', { body: { path: 'a.yaml', text: written, nodes: 1, total } })).body as unknown as PlanView;
+  const plan = async (total: object, scenarioText = text) =>
+    (await harness.ask('POST', '/api/v1/plan', { body: { path: 'a.yaml', text: scenarioText, nodes: 1, total } }))
+      .body as unknown as PlanView;
 
   it('changes the plan and appears in the commands', async () => {
     expect(await plan({})).toMatchObject({ ok: true, activeMax: 2, total: { endpoints: 2, rate: null, forMs: 10_000 } });

@@ -13,24 +13,24 @@ import { createDemoFeed } from '../../support/console-demo/feed.ts';
 import type { DemoServer, DemoServerInit } from '../../support/console-demo/server.ts';
 import { needs } from '../../support/prerequisites.ts';
 
-const need = needs('chromium');
-const WEIGHT_BYTES_MAX = 300_000;
+const chromium = needs('chromium');
+const BUNDLE_BYTES_MAX = 300_000;
 const HOSTILE = '<img src=x onerror=document.title=1>\u001b[31m\u202eevil';
 
-let kit: PageHarness;
+let harness: PageHarness;
 
 async function open(
   init: DemoServerInit,
   hash: string,
   viewport: { width: number; height: number } = DESKTOP,
 ): Promise<{ demo: DemoServer; page: Page }> {
-  const { demo, page } = await kit.open(init, { viewport });
+  const { demo, page } = await harness.open(init, { viewport });
   await page.goto(`${demo.url}/${hash}`);
   return { demo, page };
 }
 
-describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), () => {
-  usePageHarness((made) => (kit = made));
+describe.skipIf(chromium.isMissing)(chromium.title("the console's page in Chromium"), () => {
+  usePageHarness((created) => (harness = created));
 
   it('shows the run: phase and clock, groups, charts, nodes, thresholds, shards, events', async () => {
     const { page } = await open({}, '#/live');
@@ -57,13 +57,13 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
   });
 
   it('shows a loading message until a stored report has arrived, and downloads it as HTML', async () => {
-    const { page, demo } = await kit.open();
-    const held = Promise.withResolvers<void>();
-    await page.route('**/api/v1/runs/a/summary', (route) => held.promise.then(() => route.continue()));
+    const { page, demo } = await harness.open();
+    const gate = Promise.withResolvers<void>();
+    await page.route('**/api/v1/runs/a/summary', (route) => gate.promise.then(() => route.continue()));
     await page.route('**/api/v1/runs/a/report.html', (route) => route.fulfill({ contentType: 'text/html', body: '<h1>a</h1>' }));
     await page.goto(`${demo.url}/#/runs/a`);
     await page.getByText('Loading the report…').waitFor();
-    held.resolve();
+    gate.resolve();
     const [download] = await Promise.all([
       page.waitForEvent('download'),
       page.getByRole('button', { name: 'Download HTML report' }).click(),
@@ -97,8 +97,8 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
       'log in http5000 (0 %)–300,000–––',
     ]);
     await page.getByText('holds 3 more names').waitFor();
-    const { requests: _, ...without } = createDemoFeed({ seed: 7, nodes: 3, totalS: 60 }).report(60, 1);
-    demo.send({ type: 'report', isOneMachine: false, summary: { ...without, run: { ...without.run, runId: 'another' } } });
+    const { requests: _, ...withoutRequests } = createDemoFeed({ seed: 7, nodes: 3, totalS: 60 }).report(60, 1);
+    demo.send({ type: 'report', isOneMachine: false, summary: { ...withoutRequests, run: { ...withoutRequests.run, runId: 'another' } } });
     await expect.poll(() => table.count()).toBe(0);
   });
 
@@ -147,9 +147,9 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     ['#/runs', 'tbody tr'],
     ['#/runs/2026-11-27T08-00-00-rush-hour', '#run-files'],
     ['#/runs/a/b', '.compared'],
-  ])('fits a phone: %s', async (hash, last) => {
+  ])('fits a phone: %s', async (hash, readySelector) => {
     const { page } = await open({ hostile: 'x'.repeat(300) }, hash, { width: 360, height: 740 });
-    await page.locator(last).first().waitFor();
+    await page.locator(readySelector).first().waitFor();
     expect(await horizontalOverflow(page)).toBe(0);
   });
 
@@ -228,8 +228,8 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
       .getByRole('link', { name: /rush-hour/ })
       .first()
       .waitFor();
-    const [asked] = await Promise.all([page.waitForRequest(`${demo.url}/api/v1/runs`), demo.finish()]);
-    expect(asked.method()).toBe('GET');
+    const [listRequest] = await Promise.all([page.waitForRequest(`${demo.url}/api/v1/runs`), demo.finish()]);
+    expect(listRequest.method()).toBe('GET');
     await page
       .getByRole('link', { name: /rush-hour/ })
       .first()
@@ -249,12 +249,12 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     const { page, demo } = await open({ mode: 'watch' }, '#/live');
     await page.getByRole('timer').waitFor();
     const heardWallMs = 1_700_000_000_000;
-    const then = await page.evaluate<string>(`new Date(${heardWallMs}).toLocaleTimeString()`);
+    const lastResponseTime = await page.evaluate<string>(`new Date(${heardWallMs}).toLocaleTimeString()`);
     const away = { type: 'away', message: 'nobody answers', heardWallMs, isForming: false } as const;
     demo.send({ ...away, isOver: false });
     await page
       .getByRole('alert')
-      .filter({ hasText: `has not responded since ${then}` })
+      .filter({ hasText: `has not responded since ${lastResponseTime}` })
       .getByText('nobody answers')
       .waitFor();
     expect(await page.getByRole('region', { name: 'Run controls' }).count(), 'the swarm may become reachable again').toBe(1);
@@ -267,7 +267,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     expect(await page.getByRole('region', { name: 'Run controls' }).count()).toBe(0);
     demo.finish();
     demo.send({ ...away, isOver: true });
-    await page.getByRole('region', { name: 'End of the run' }).getByText(`the data below the report is from ${then}`).waitFor();
+    await page.getByRole('region', { name: 'End of the run' }).getByText(`the data below the report is from ${lastResponseTime}`).waitFor();
     expect(await page.getByRole('alert').count()).toBe(0);
     demo.cut();
     await page.getByRole('region', { name: 'End of the run' }).getByText('The node that served this page has exited').waitFor();
@@ -311,36 +311,36 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
   it('detects a concurrent edit and offers to reload or overwrite', async () => {
     const { page } = await open({}, '#/catapult/spike.yaml');
     await page.getByRole('heading', { name: 'Plan' }).waitFor();
-    let theirs = '"theirs"';
-    const refused = { code: 'QUILT_CONSOLE_CHANGED', message: 'spike.yaml has changed since it was read here', hint: 'look again' };
+    let serverEtag = '"theirs"';
+    const conflict = { code: 'QUILT_CONSOLE_CHANGED', message: 'spike.yaml has changed since it was read here', hint: 'look again' };
     await page.route('**/api/v1/scenario?*', (route) =>
-      route.fulfill({ body: 'name: theirs\n', contentType: 'text/plain', headers: { etag: theirs } }),
+      route.fulfill({ body: 'name: theirs\n', contentType: 'text/plain', headers: { etag: serverEtag } }),
     );
-    const isKnown = ({ version = theirs }: { version?: string }): boolean => version === theirs;
+    const isCurrentVersion = ({ version = serverEtag }: { version?: string }): boolean => version === serverEtag;
     for (const path of ['scenario', 'runs'])
       await page.route(`**/api/v1/${path}`, (route) =>
-        route.request().method() === 'GET' || isKnown(route.request().postDataJSON() as { version?: string })
-          ? route.fulfill({ json: { command: 'done' }, headers: { etag: theirs } })
-          : route.fulfill({ status: 409, json: refused }),
+        route.request().method() === 'GET' || isCurrentVersion(route.request().postDataJSON() as { version?: string })
+          ? route.fulfill({ json: { command: 'done' }, headers: { etag: serverEtag } })
+          : route.fulfill({ status: 409, json: conflict }),
       );
     await page.getByRole('button', { name: 'Start the run' }).click();
     await page.getByRole('alert').getByText('spike.yaml has changed').waitFor();
     await page.getByRole('button', { name: 'Reload' }).click();
     await page.locator('.cm-content').getByText('theirs').waitFor();
     expect(await page.getByRole('alert').count()).toBe(0);
-    theirs = '"newer"';
+    serverEtag = '"newer"';
     await page.locator('.cm-content').click();
     await page.keyboard.type('#');
     await page.getByRole('button', { name: 'Save', exact: true }).click();
     await page.getByRole('button', { name: 'Overwrite' }).click();
     await page.getByText('Saved to').waitFor();
-    expect(kit.takeErrors(), 'one for each rejected request').toHaveLength(2);
+    expect(harness.takeErrors(), 'one for each rejected request').toHaveLength(2);
   });
 
   it('gives the line numbers an opaque background for horizontal scrolling', async () => {
     const { page } = await open({}, '#/catapult');
-    const behind = page.locator('.cm-gutters').evaluate((gutters) => getComputedStyle(gutters).backgroundColor);
-    expect(await behind).toMatch(/^rgb\(/);
+    const backgroundColor = page.locator('.cm-gutters').evaluate((gutters) => getComputedStyle(gutters).backgroundColor);
+    expect(await backgroundColor).toMatch(/^rgb\(/);
   });
 
   it('shows failed thresholds and hints for a finished run, and no values for nodes without measurements', async () => {
@@ -383,11 +383,11 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
   });
 
   it('stays within the size limit and bundles the editor separately', () => {
-    const files = readdirSync(kit.folder, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
-    const weights = new Map(files.map(({ name, parentPath }) => [name, gzipSync(readFileSync(join(parentPath, name))).length]));
-    expect([...weights.values()].reduce((sum, bytes) => sum + bytes, 0)).toBeLessThan(WEIGHT_BYTES_MAX);
-    expect([...weights.keys()].filter((name) => name.startsWith('editor-'))).toHaveLength(1);
-    expect(readFileSync(join(kit.folder, 'index.html'), 'utf8')).not.toMatch(
+    const files = readdirSync(harness.folder, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
+    const gzipSizes = new Map(files.map(({ name, parentPath }) => [name, gzipSync(readFileSync(join(parentPath, name))).length]));
+    expect([...gzipSizes.values()].reduce((sum, bytes) => sum + bytes, 0)).toBeLessThan(BUNDLE_BYTES_MAX);
+    expect([...gzipSizes.keys()].filter((name) => name.startsWith('editor-'))).toHaveLength(1);
+    expect(readFileSync(join(harness.folder, 'index.html'), 'utf8')).not.toMatch(
       /<script(?![^>]*\bsrc=)|<style|\bstyle=|https?:\/\/(?!www\.w3\.org)/,
     );
   });

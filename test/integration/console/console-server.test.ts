@@ -10,24 +10,24 @@ import type { LiveMessage, LiveState, PlanView, RunRow, ScenarioRow, SessionView
 import { liveMessageSchema } from '../../../node/console/schemas/live.ts';
 import { API } from '../../../node/console/server/routes.ts';
 import type { TimelineReport } from '../../../node/results/schemas/summary-types.ts';
-import type { LogTail } from '../../../node/runtime/control-handler.ts';
+import type { NodeLogTail } from '../../../node/runtime/control-handler.ts';
 import { expectDocumentedResponse } from '../../support/console/api-responses.ts';
-import { createSwarmHarness, PATIENCE_MS, type StartedCommand, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
+import { createSwarmHarness, type StartedCommand, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
 
-let kit: SwarmHarness;
-let console_: StartedCommand;
+let harness: SwarmHarness;
+let consoleProcess: StartedCommand;
 let origin: string;
-let operator: string;
-let reader: string;
+let operatorCookie: string;
+let readerCookie: string;
 let tokens: { reader: string; operator: string };
 
-async function ask(
+async function fetchApi(
   path: string,
   init: { cookie?: string; token?: string; method?: string; body?: unknown; headers?: Record<string, string> } = {},
 ): Promise<Response> {
   const { cookie, token, method = init.body === undefined ? 'GET' : 'POST', body, headers = {} } = init;
-  const answer = await fetch(`${origin}${path}`, {
+  const response = await fetch(`${origin}${path}`, {
     method,
     redirect: 'manual',
     signal: AbortSignal.timeout(30_000),
@@ -40,63 +40,65 @@ async function ask(
     },
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
   });
-  if (path.startsWith('/api/')) expectDocumentedResponse(method, path, answer.status, await answer.clone().text());
-  return answer;
+  if (path.startsWith('/api/')) expectDocumentedResponse(method, path, response.status, await response.clone().text());
+  return response;
 }
-const json = async <T>(path: string, init?: Parameters<typeof ask>[1]): Promise<T> =>
-  (await ask(path, { cookie: operator, ...init })).json() as Promise<T>;
+const json = async <T>(path: string, init?: Parameters<typeof fetchApi>[1]): Promise<T> =>
+  (await fetchApi(path, { cookie: operatorCookie, ...init })).json() as Promise<T>;
 
 async function login(code: string): Promise<{ status: number; cookie: string }> {
-  const answer = await ask('/api/v1/login', { body: { code } });
-  return { status: answer.status, cookie: (answer.headers.get('set-cookie') ?? '').split(';')[0] ?? '' };
+  const response = await fetchApi('/api/v1/login', { body: { code } });
+  return { status: response.status, cookie: (response.headers.get('set-cookie') ?? '').split(';')[0] ?? '' };
 }
 
 beforeAll(async () => {
-  kit = await createSwarmHarness();
-  kit.scenario('mine', { holdS: 40 });
-  writeFileSync(join(kit.folder, 'notes.yaml'), 'not: a scenario\n');
-  mkdirSync(join(kit.folder, 'scenarios'));
-  symlinkSync('/etc/hostname', join(kit.folder, 'scenarios', 'link.yaml'));
-  console_ = kit.start('console', '--listen', '0', '--share', '--token', '--operator-token');
-  await until('the links and tokens are printed', () => console_.out().split('\n').length > 4, PATIENCE_MS);
-  const [link = '', share = '', readerToken = '', operatorToken = ''] = console_.out().split('\n');
+  harness = await createSwarmHarness();
+  harness.scenario('mine', { holdS: 40 });
+  writeFileSync(join(harness.folder, 'notes.yaml'), 'not: a scenario\n');
+  mkdirSync(join(harness.folder, 'scenarios'));
+  symlinkSync('/etc/hostname', join(harness.folder, 'scenarios', 'link.yaml'));
+  consoleProcess = harness.start('console', '--listen', '0', '--share', '--token', '--operator-token');
+  await until('the links and tokens are printed', () => consoleProcess.out().split('\n').length > 4, SWARM_TIMEOUT_MS);
+  const [link = '', share = '', readerToken = '', operatorToken = ''] = consoleProcess.out().split('\n');
   tokens = { reader: readerToken, operator: operatorToken };
   origin = new URL(link).origin;
   const first = await login(new URL(link).hash.slice(1));
   expect(first.status).toBe(200);
-  operator = first.cookie;
+  operatorCookie = first.cookie;
   expect((await login(new URL(link).hash.slice(1))).status, 'an operator link is valid once').toBe(401);
-  reader = (await login(new URL(share).hash.slice(1))).cookie;
+  readerCookie = (await login(new URL(share).hash.slice(1))).cookie;
   expect((await login(new URL(share).hash.slice(1))).status, 'a read-only link is reusable').toBe(200);
-}, PATIENCE_MS);
-afterAll(() => kit.close());
+}, SWARM_TIMEOUT_MS);
+afterAll(() => harness.close());
 
 describe('access control', () => {
   it('sets an HttpOnly, SameSite=Strict cookie', async () => {
-    const answer = await ask('/api/v1/login', { body: { code: new URL(console_.out().split('\n')[1] ?? '').hash.slice(1) } });
-    expect(answer.headers.get('set-cookie')).toMatch(/; HttpOnly; SameSite=Strict/);
+    const response = await fetchApi('/api/v1/login', { body: { code: new URL(consoleProcess.out().split('\n')[1] ?? '').hash.slice(1) } });
+    expect(response.headers.get('set-cookie')).toMatch(/; HttpOnly; SameSite=Strict/);
   });
 
   it.each(API.filter(({ role }) => role !== 'anonymous').map(({ method, path }) => [method.toUpperCase(), path.replace(/\{\w+\}/, 'x')]))(
     'requires a session: %s %s',
     async (method, path) => {
-      expect((await ask(path, { method, ...(method === 'GET' ? {} : { body: {} }) })).status).toBe(401);
+      expect((await fetchApi(path, { method, ...(method === 'GET' ? {} : { body: {} }) })).status).toBe(401);
     },
   );
 
   it.each(API.filter(({ role }) => role === 'operator').map(({ method, path }) => [method.toUpperCase(), path]))(
     'forbids changes in a read-only session: %s %s',
     async (method, path) => {
-      expect((await ask(path, { method, cookie: reader, ...(method === 'GET' ? {} : { body: {} }) })).status).toBe(403);
+      expect((await fetchApi(path, { method, cookie: readerCookie, ...(method === 'GET' ? {} : { body: {} }) })).status).toBe(403);
     },
   );
 
   it('rejects cross-site requests', async () => {
     const evil = { origin: 'https://evil.example' };
-    expect((await ask('/api/v1/orders', { cookie: operator, body: { order: 'stop', mode: 'now' }, headers: evil })).status).toBe(403);
-    expect((await ask('/api/v1/session', { cookie: operator, headers: evil })).status).toBe(403);
+    expect((await fetchApi('/api/v1/orders', { cookie: operatorCookie, body: { order: 'stop', mode: 'now' }, headers: evil })).status).toBe(
+      403,
+    );
+    expect((await fetchApi('/api/v1/session', { cookie: operatorCookie, headers: evil })).status).toBe(403);
     const socket = new WebSocket(`${origin.replace('http', 'ws')}/api/v1/live`, {
-      headers: { cookie: operator, origin: 'https://evil.example' },
+      headers: { cookie: operatorCookie, origin: 'https://evil.example' },
     });
     const code = await new Promise((done) => {
       socket.on('unexpected-response', (_request, response) => done(response.statusCode));
@@ -106,11 +108,11 @@ describe('access control', () => {
   });
 
   it('forbids inline scripts, and redirects anonymous users to the login page', async () => {
-    const page = await ask('/login');
+    const page = await fetchApi('/login');
     expect(page.headers.get('content-security-policy')).toContain("script-src 'self'; style-src 'self'");
     expect(await page.text()).not.toMatch(/<script>|onload=|style=/);
-    const front = await ask('/');
-    expect([302, 503]).toContain(front.status);
+    const homePage = await fetchApi('/');
+    expect([302, 503]).toContain(homePage.status);
   });
 
   it('rate-limits login attempts', async () => {
@@ -127,22 +129,22 @@ describe('scripts', () => {
     expect(await json('/api/v1/schema')).toMatchObject({ title: 'quilt-swarm scenario' });
     expect(Object.keys(paths).sort()).toEqual([...new Set(API.map(({ path }) => path))].sort());
     expect(await json<SessionView>('/api/v1/session')).toMatchObject({ protocol: 1, mode: 'catapult', canSteer: true, canStart: true });
-    expect(await json<SessionView>('/api/v1/session', { cookie: reader })).toMatchObject({ canSteer: false, canStart: false });
+    expect(await json<SessionView>('/api/v1/session', { cookie: readerCookie })).toMatchObject({ canSteer: false, canStart: false });
   });
 
   it('authenticate with a token, of which only the hash is stored', async () => {
-    const mine = await ask('/api/v1/scenarios', { token: tokens.reader });
-    expect(mine.status).toBe(200);
+    const scenarios = await fetchApi('/api/v1/scenarios', { token: tokens.reader });
+    expect(scenarios.status).toBe(200);
     const text = 'name: by-token\ngroups: {}\n';
     const save = (token: string): Promise<Response> =>
-      ask('/api/v1/scenario', { method: 'PUT', token, body: { path: 'by-token.yml', text } });
+      fetchApi('/api/v1/scenario', { method: 'PUT', token, body: { path: 'by-token.yml', text } });
     expect([(await save(tokens.reader)).status, (await save('wrong')).status, (await save(tokens.operator)).status]).toEqual([
       403, 401, 200,
     ]);
-    rmSync(join(kit.folder, 'by-token.yml'));
-    const kept = readFileSync(join(kit.folder, '.quilt', 'console-sessions.json'), 'utf8');
-    expect(kept).not.toMatch(new RegExp(Object.values(tokens).join('|')));
-    expect(kept).toContain(createHash('sha256').update(tokens.reader).digest('hex'));
+    rmSync(join(harness.folder, 'by-token.yml'));
+    const sessionFile = readFileSync(join(harness.folder, '.quilt', 'console-sessions.json'), 'utf8');
+    expect(sessionFile).not.toMatch(new RegExp(Object.values(tokens).join('|')));
+    expect(sessionFile).toContain(createHash('sha256').update(tokens.reader).digest('hex'));
     const received = await new Promise<LiveMessage>((done, failed) => {
       const headers = { authorization: `Bearer ${tokens.reader}` };
       const socket = new WebSocket(`${origin.replace('http', 'ws')}/api/v1/live`, { headers });
@@ -160,13 +162,13 @@ describe('scripts', () => {
     const rows = await json<ScenarioRow[]>('/api/v1/scenarios');
     expect(rows.map(({ path }) => path)).toEqual(['mine.yaml']);
     for (const path of ['../../etc/passwd', '/etc/hostname', 'scenarios/link.yaml', 'nothing.yaml', 'dist/worker.mjs', '..%2f.yaml'])
-      expect((await ask(`/api/v1/scenario?path=${encodeURIComponent(path)}`, { cookie: operator })).status, path).toBe(404);
-    const outside = await ask('/api/v1/scenario', { method: 'PUT', cookie: operator, body: { path: '../x.yaml', text: 'x' } });
+      expect((await fetchApi(`/api/v1/scenario?path=${encodeURIComponent(path)}`, { cookie: operatorCookie })).status, path).toBe(404);
+    const outside = await fetchApi('/api/v1/scenario', { method: 'PUT', cookie: operatorCookie, body: { path: '../x.yaml', text: 'x' } });
     expect(outside.status).toBe(404);
   });
 
   it('receive the variables of a scenario', async () => {
-    const text = (await (await ask('/api/v1/scenario?path=mine.yaml', { cookie: operator })).text()).replace(
+    const text = (await (await fetchApi('/api/v1/scenario?path=mine.yaml', { cookie: operatorCookie })).text()).replace(
       'groups:',
       'variables:\n  callers: 3\n  room: { default: blue, description: Where they meet }\ngroups:',
     );
@@ -181,16 +183,18 @@ describe('scripts', () => {
     if (view.ok) throw new Error('the invalid scenario was planned');
     expect(view.problems[0]).toMatchObject({ line: expect.any(Number), message: expect.any(String) });
     expect(view.command).toBe('quilt-swarm plan bad.yaml -n 2');
-    expect((await ask('/api/v1/scenario', { method: 'PUT', cookie: operator, body: { path: 'bad.yaml', text } })).status).toBe(200);
-    const started = await ask('/api/v1/runs', { cookie: operator, body: { path: 'bad.yaml', variables: {}, nodes: 1 } });
+    expect((await fetchApi('/api/v1/scenario', { method: 'PUT', cookie: operatorCookie, body: { path: 'bad.yaml', text } })).status).toBe(
+      200,
+    );
+    const started = await fetchApi('/api/v1/runs', { cookie: operatorCookie, body: { path: 'bad.yaml', variables: {}, nodes: 1 } });
     expect(started.status).toBe(409);
     expect(await started.json()).toMatchObject({ line: expect.any(Number) });
   });
 });
 
 describe('a run', () => {
-  it('is planned, started, watched, scaled and stopped', { timeout: PATIENCE_MS * 2 }, async () => {
-    const text = await (await ask('/api/v1/scenario?path=mine.yaml', { cookie: operator })).text();
+  it('is planned, started, watched, scaled and stopped', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
+    const text = await (await fetchApi('/api/v1/scenario?path=mine.yaml', { cookie: operatorCookie })).text();
     const plan = await json<PlanView>('/api/v1/plan', { body: { path: 'mine.yaml', text, variables: {}, nodes: 2 } });
     expect(plan).toMatchObject({
       ok: true,
@@ -201,15 +205,15 @@ describe('a run', () => {
     });
 
     const messages: LiveMessage[] = [];
-    const socket = new WebSocket(`${origin.replace('http', 'ws')}/api/v1/live`, { headers: { cookie: reader, origin } });
+    const socket = new WebSocket(`${origin.replace('http', 'ws')}/api/v1/live`, { headers: { cookie: readerCookie, origin } });
     // The schema is strict, so an undocumented field fails the test.
     socket.on('message', (bytes) => messages.push(liveMessageSchema.parse(JSON.parse(bytes.toString())) as LiveMessage));
     const states = (): LiveState[] => messages.flatMap((message) => (message.type === 'state' ? [message.state] : []));
     await until('the console reports that there is no run', () => messages.some((message) => message.type === 'away'));
 
-    const started = await ask('/api/v1/runs', { cookie: operator, body: { path: 'mine.yaml', variables: {}, nodes: 2 } });
+    const started = await fetchApi('/api/v1/runs', { cookie: operatorCookie, body: { path: 'mine.yaml', variables: {}, nodes: 2 } });
     expect(await started.json()).toEqual({ command: 'quilt-swarm run mine.yaml -n 2' });
-    await until('the full load is running', () => states().at(-1)?.board.endpointsActive === 12, PATIENCE_MS);
+    await until('the full load is running', () => states().at(-1)?.board.endpointsActive === 12, SWARM_TIMEOUT_MS);
     const state = states().at(-1);
     expect(
       state?.nodes
@@ -223,128 +227,133 @@ describe('a run', () => {
     expect(state?.shards.owners.every((owner) => owner >= 0)).toBe(true);
     expect(state?.shards.groups.length).toBe(state?.shards.owners.length);
     await until('there is a timeline', () => messages.some((message) => message.type === 'timeline' && !message.isWhole));
-    const whole = messages.find((message) => message.type === 'timeline');
-    if (whole?.type !== 'timeline') throw new Error('no timeline');
-    expect(whole.isWhole).toBe(true);
-    for (const { rows } of whole.heat) expect(rows.length).toBe(whole.timeline.atMs.length);
+    const fullTimeline = messages.find((message) => message.type === 'timeline');
+    if (fullTimeline?.type !== 'timeline') throw new Error('no timeline');
+    expect(fullTimeline.isWhole).toBe(true);
+    for (const { rows } of fullTimeline.heat) expect(rows.length).toBe(fullTimeline.timeline.atMs.length);
 
     for (const path of ['status', 'timeline', 'timeline?fromMs=1000', 'runs'])
-      expect((await ask(`/api/v1/${path}`, { cookie: reader })).status, path).toBe(200);
+      expect((await fetchApi(`/api/v1/${path}`, { cookie: readerCookie })).status, path).toBe(200);
     expect(await json('/api/v1/report.html')).toMatchObject({ code: 'QUILT_NO_SUMMARY' });
     expect(await json('/api/v1/run')).toMatchObject({ isRunning: true, run: { verdict: 'running', exitCode: null } });
 
     const remoteNode = state?.nodes.find(({ name }) => name === 'node-2')?.node ?? '';
-    const log = await json<LogTail>(`/api/v1/nodes/${remoteNode}/log`);
+    const log = await json<NodeLogTail>(`/api/v1/nodes/${remoteNode}/log`);
     expect(log.node).toBe(remoteNode);
     expect(JSON.parse(log.lines[0] ?? '')).toMatchObject({ level: 'info', node: remoteNode.slice(-6), msg: expect.any(String) });
-    expect(await (await ask('/api/v1/nodes/nobody/log', { cookie: reader })).json()).toMatchObject({ code: 'QUILT_NODE_AWAY' });
-    const printed = await kit.run('logs', 'node-2');
+    expect(await (await fetchApi('/api/v1/nodes/nobody/log', { cookie: readerCookie })).json()).toMatchObject({ code: 'QUILT_NODE_AWAY' });
+    const printed = await harness.run('logs', 'node-2');
     expect([printed.code, printed.out().split('\n').slice(0, log.lines.length)]).toEqual([0, log.lines]);
-    const misspelt = await kit.run('logs', 'node-9');
-    expect([misspelt.code, misspelt.err()]).toEqual([104, expect.stringContaining('no node of this swarm matches "node-9"')]);
+    const unknownNode = await harness.run('logs', 'node-9');
+    expect([unknownNode.code, unknownNode.err()]).toEqual([104, expect.stringContaining('no node of this swarm matches "node-9"')]);
 
-    const again = await ask('/api/v1/runs', { cookie: operator, body: { path: 'mine.yaml', variables: {}, nodes: 2 } });
-    expect(await again.json()).toMatchObject({ code: 'QUILT_CONSOLE_BUSY' });
+    const second = await fetchApi('/api/v1/runs', { cookie: operatorCookie, body: { path: 'mine.yaml', variables: {}, nodes: 2 } });
+    expect(await second.json()).toMatchObject({ code: 'QUILT_CONSOLE_BUSY' });
     const scaled = await json<{ command: string }>('/api/v1/orders', { body: { order: 'scale', group: '*', factor: 0.5 } });
     expect(scaled.command).toMatch(/^quilt-swarm scale '\*' 0\.5 runs\//);
-    await until('the load is halved', () => states().at(-1)?.board.endpointsActive === 6, PATIENCE_MS);
+    await until('the load is halved', () => states().at(-1)?.board.endpointsActive === 6, SWARM_TIMEOUT_MS);
     expect(states().at(-1)?.factor).toBe(0.5);
-    expect((await ask('/api/v1/orders', { cookie: operator, body: { order: 'scale', group: '*', factor: -1 } })).status).toBe(400);
+    expect((await fetchApi('/api/v1/orders', { cookie: operatorCookie, body: { order: 'scale', group: '*', factor: -1 } })).status).toBe(
+      400,
+    );
     await json('/api/v1/orders', { body: { order: 'stop', mode: 'drain' } });
-    await until('the run has ended', async () => (await json<RunRow[]>('/api/v1/runs'))[0]?.exitCode === 105, PATIENCE_MS);
+    await until('the run has ended', async () => (await json<RunRow[]>('/api/v1/runs'))[0]?.exitCode === 105, SWARM_TIMEOUT_MS);
     const [row] = await json<RunRow[]>('/api/v1/runs');
     const targets = [expect.stringMatching(/^127\.0\.0\.1:\d+$/)];
     expect(await json(`/api/v1/runs/${row?.id}/summary`)).toMatchObject({ run: { end: 'stopped', targets } });
     expect(state?.board.targets).toEqual(targets);
     for (const path of ['report.html', `runs/${row?.id}/report.html`]) {
-      expect((await ask(`/api/v1/${path}`)).status, path).toBe(401);
-      const report = await ask(`/api/v1/${path}`, { cookie: reader });
+      expect((await fetchApi(`/api/v1/${path}`)).status, path).toBe(401);
+      const report = await fetchApi(`/api/v1/${path}`, { cookie: readerCookie });
       expect(report.headers.get('content-disposition'), path).toBe(`attachment; filename="report-${state?.runId}.html"`);
       expect(await report.text(), path).toContain(`Target: <b>${state?.board.targets?.[0]}</b>`);
     }
-    expect((await ask('/api/v1/runs/no-such-run/report.html', { cookie: reader })).status).toBe(404);
+    expect((await fetchApi('/api/v1/runs/no-such-run/report.html', { cookie: readerCookie })).status).toBe(404);
     expect(await json('/api/v1/report')).toMatchObject({ text: expect.stringContaining('mine') });
-    await until('the process has ended', async () => !(await json<StartedRun>('/api/v1/run')).isRunning, PATIENCE_MS);
+    await until('the process has ended', async () => !(await json<StartedRun>('/api/v1/run')).isRunning, SWARM_TIMEOUT_MS);
     expect(await json('/api/v1/run')).toEqual({ isRunning: false, run: row, complaint: null }); // released wording
     const stored = await json<{ timeline: TimelineReport; heat: object[] }>(`/api/v1/runs/${row?.id}/timeline`);
-    expect(stored.timeline.atMs.length).toBeGreaterThanOrEqual(whole.timeline.atMs.length);
+    expect(stored.timeline.atMs.length).toBeGreaterThanOrEqual(fullTimeline.timeline.atMs.length);
     expect(stored.heat.length).toBeGreaterThan(0);
-    for (const what of ['summary', 'timeline'])
+    for (const resource of ['summary', 'timeline'])
       for (const id of ['..%2f..', '.git', 'nothing'])
-        expect((await ask(`/api/v1/runs/${id}/${what}`, { cookie: operator })).status, `${id} ${what}`).not.toBe(200);
+        expect((await fetchApi(`/api/v1/runs/${id}/${resource}`, { cookie: operatorCookie })).status, `${id} ${resource}`).not.toBe(200);
     socket.close();
   });
 
-  it('is replaced by a run started from a terminal as soon as that has a folder', { timeout: PATIENCE_MS }, async () => {
-    const before = await json<StartedRun>('/api/v1/run');
+  it('is replaced by a run started from a terminal as soon as that has a folder', { timeout: SWARM_TIMEOUT_MS }, async () => {
+    const previous = await json<StartedRun>('/api/v1/run');
     const messages: LiveMessage[] = [];
-    const socket = new WebSocket(`${origin.replace('http', 'ws')}/api/v1/live`, { headers: { cookie: operator, origin } });
+    const socket = new WebSocket(`${origin.replace('http', 'ws')}/api/v1/live`, { headers: { cookie: operatorCookie, origin } });
     socket.on('message', (bytes) => messages.push(liveMessageSchema.parse(JSON.parse(bytes.toString())) as LiveMessage));
-    const has = (wanted: LiveMessage['type']): boolean => messages.some(({ type }) => type === wanted);
-    await until('the last run is reported', () => has('report') && has('started'), PATIENCE_MS);
+    const has = (messageType: LiveMessage['type']): boolean => messages.some(({ type }) => type === messageType);
+    await until('the last run is reported', () => has('report') && has('started'), SWARM_TIMEOUT_MS);
     messages.length = 0;
-    const other = kit.start('run', 'mine.yaml', '-n', '1', '--quiet');
+    const other = harness.start('run', 'mine.yaml', '-n', '1', '--quiet');
     // On a busy machine, the run may have formed before the first poll.
     const isOther = (message: LiveMessage): boolean => message.type === 'state' || (message.type === 'away' && message.isForming);
-    await until('the new run forms', () => messages.some(isOther), PATIENCE_MS);
+    await until('the new run forms', () => messages.some(isOther), SWARM_TIMEOUT_MS);
     const reported = () => messages.flatMap((message) => (message.type === 'started' ? [message.started] : []));
-    await until('the new run is reported', () => reported().at(-1)?.command === 'quilt-swarm run mine.yaml -n 1', PATIENCE_MS);
+    await until('the new run is reported', () => reported().at(-1)?.command === 'quilt-swarm run mine.yaml -n 1', SWARM_TIMEOUT_MS);
     expect(reported().at(-1)).toMatchObject({ isRunning: true });
     expect(reported().filter(({ hasFailed }) => hasFailed)).toEqual([]);
-    expect(await json('/api/v1/run'), 'scripts still get the run that the console started').toEqual(before);
+    expect(await json('/api/v1/run'), 'scripts still get the run that the console started').toEqual(previous);
     other.child.kill('SIGINT');
     await other.ended;
     socket.close();
   });
 
   it("rejects commands for another run, and can switch back to the console's own run", {
-    timeout: PATIENCE_MS * 2,
+    timeout: SWARM_TIMEOUT_MS * 2,
   }, async () => {
-    const shown = async (): Promise<string | null> => {
-      const answer = await ask('/api/v1/status', { cookie: operator });
-      return answer.ok ? ((await answer.json()) as LiveState).runId : null;
+    const shownRunId = async (): Promise<string | null> => {
+      const response = await fetchApi('/api/v1/status', { cookie: operatorCookie });
+      return response.ok ? ((await response.json()) as LiveState).runId : null;
     };
-    const isIn = async (runFolder: string): Promise<boolean> => {
+    const isShown = async (runFolder: string): Promise<boolean> => {
       const manifest = join(runFolder, 'manifest.json');
-      return existsSync(manifest) && (JSON.parse(readFileSync(manifest, 'utf8')) as { runId: string }).runId === (await shown());
+      return existsSync(manifest) && (JSON.parse(readFileSync(manifest, 'utf8')) as { runId: string }).runId === (await shownRunId());
     };
-    const before = kit.runFolder();
+    const previous = harness.runFolder();
     await json('/api/v1/runs', { body: { path: 'mine.yaml', variables: {}, nodes: 1 } });
-    await until('its own run has a folder', () => kit.runFolder() !== before, PATIENCE_MS);
-    const own = kit.runFolder();
-    await until('its own run is shown', () => isIn(own), PATIENCE_MS);
-    const runId = await shown();
-    const other = kit.start('run', 'mine.yaml', '-n', '1', '--quiet');
-    await until('the other has a folder', () => kit.runFolder() !== own, PATIENCE_MS);
-    await until('the other is shown', () => isIn(kit.runFolder()), PATIENCE_MS);
+    await until('its own run has a folder', () => harness.runFolder() !== previous, SWARM_TIMEOUT_MS);
+    const ownFolder = harness.runFolder();
+    await until('its own run is shown', () => isShown(ownFolder), SWARM_TIMEOUT_MS);
+    const runId = await shownRunId();
+    const other = harness.start('run', 'mine.yaml', '-n', '1', '--quiet');
+    await until('the other has a folder', () => harness.runFolder() !== ownFolder, SWARM_TIMEOUT_MS);
+    await until('the other is shown', () => isShown(harness.runFolder()), SWARM_TIMEOUT_MS);
     const stop = { order: 'stop', mode: 'now', runId };
-    const refused = await ask('/api/v1/orders', { cookie: operator, body: stop });
-    expect([refused.status, await refused.json()]).toMatchObject([409, { code: 'QUILT_OTHER_RUN' }]);
+    const rejected = await fetchApi('/api/v1/orders', { cookie: operatorCookie, body: stop });
+    expect([rejected.status, await rejected.json()]).toMatchObject([409, { code: 'QUILT_OTHER_RUN' }]);
     expect(await json('/api/v1/run'), 'nothing was changed').toMatchObject({ isRunning: true });
     expect(await json('/api/v1/watch', { body: { run: 'own' } })).toEqual({ ok: true });
-    expect(await shown()).toBe(runId);
+    expect(await shownRunId()).toBe(runId);
     await json('/api/v1/orders', { body: stop });
-    await until('its own run has ended', async () => !(await json<StartedRun>('/api/v1/run')).isRunning, PATIENCE_MS);
+    await until('its own run has ended', async () => !(await json<StartedRun>('/api/v1/run')).isRunning, SWARM_TIMEOUT_MS);
     expect(other.child.exitCode, 'the other run continues').toBe(null);
     other.child.kill('SIGINT');
     await other.ended;
   });
 
   it('continues when the console is closed', async () => {
-    console_.child.kill('SIGINT');
-    expect(await console_.ended).toBe(0);
+    consoleProcess.child.kill('SIGINT');
+    expect(await consoleProcess.ended).toBe(0);
   });
 });
 
 describe('a restarted console', () => {
   it('keeps sessions and tokens unless --forget is given', async () => {
     const statusAfter = async (...flags: string[]): Promise<number[]> => {
-      const again = kit.start('console', '--listen', '0', ...flags);
-      await until('the link is printed', () => again.out().includes('\n'), PATIENCE_MS);
-      origin = new URL(again.out().split('\n')[0] ?? '').origin;
-      const reported = [await ask('/api/v1/session', { token: tokens.operator }), await ask('/api/v1/session', { cookie: operator })];
-      again.child.kill('SIGINT');
-      await again.ended;
+      const second = harness.start('console', '--listen', '0', ...flags);
+      await until('the link is printed', () => second.out().includes('\n'), SWARM_TIMEOUT_MS);
+      origin = new URL(second.out().split('\n')[0] ?? '').origin;
+      const reported = [
+        await fetchApi('/api/v1/session', { token: tokens.operator }),
+        await fetchApi('/api/v1/session', { cookie: operatorCookie }),
+      ];
+      second.child.kill('SIGINT');
+      await second.ended;
       return reported.map(({ status }) => status);
     };
     expect(await statusAfter()).toEqual([200, 200]);

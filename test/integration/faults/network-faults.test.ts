@@ -26,71 +26,71 @@ import { until } from '../../support/until.ts';
 
 const need = needsNetworkHarness();
 const { sip, ssh, redis, lifeline } = PORTS;
-const nothing = async (): Promise<void> => {};
+const noop = async (): Promise<void> => {};
 
 /** Counts arriving datagrams with the receiver's kernel counter for a closed port, so that no buffer can overflow. */
-async function arriving(from: Agent, to: Agent, count: number): Promise<number> {
-  const counted = (): number => Number(/^Udp: \d+ (\d+)/m.exec(readFileSync(`/proc/${to.pid}/net/snmp`, 'utf8'))?.[1]);
-  const before = counted();
+async function countArrivals(from: Agent, to: Agent, count: number): Promise<number> {
+  const readCounter = (): number => Number(/^Udp: \d+ (\d+)/m.exec(readFileSync(`/proc/${to.pid}/net/snmp`, 'utf8'))?.[1]);
+  const before = readCounter();
   await from.ask('send', to.address, 9, count, 0);
-  return counted() - before;
+  return readCounter() - before;
 }
 
 describe.skipIf(need.isMissing)(need.title('network faults'), () => {
-  let lab: NetworkHarness;
-  let here: Agent;
-  let there: Agent;
+  let harness: NetworkHarness;
+  let local: Agent;
+  let remote: Agent;
   let swarm: Agent;
   let container: Agent;
   beforeAll(async () => {
-    lab = await openNetworkHarness();
-    ({ here, there, swarm, container } = lab);
-    for (const address of [there.address, there.address6, swarm.address]) await expectReachability('open', here, 'tcp', address, sip);
-    await expectReachability('open', container, 'tcp', there.address, sip);
-    await expectReachability('open', there, 'tcp', here.address, PUBLISHED_PORT);
+    harness = await openNetworkHarness();
+    ({ here: local, there: remote, swarm, container } = harness);
+    for (const address of [remote.address, remote.address6, swarm.address]) await expectReachability('open', local, 'tcp', address, sip);
+    await expectReachability('open', container, 'tcp', remote.address, sip);
+    await expectReachability('open', remote, 'tcp', local.address, PUBLISHED_PORT);
   });
-  afterAll(() => lab.close());
+  afterAll(() => harness.close());
 
   it('a blip cuts only the other zone off, for both address families and for containers, without errors at the sender', () =>
-    lab.during(blip, { between: ['b', 'a'] }, async () => {
-      await expectReachability('silent', here, 'udp', there.address, sip);
-      await expectReachability('silent', here, 'udp', there.address6, sip);
-      await expectReachability('silent', there, 'tcp', here.address6, sip);
-      await expectReachability('silent', container, 'tcp', there.address, sip);
-      await expectReachability('open', container, 'tcp', here.address, sip);
-      await expectReachability('open', here, 'udp', swarm.address, sip);
+    harness.during(blip, { between: ['b', 'a'] }, async () => {
+      await expectReachability('silent', local, 'udp', remote.address, sip);
+      await expectReachability('silent', local, 'udp', remote.address6, sip);
+      await expectReachability('silent', remote, 'tcp', local.address6, sip);
+      await expectReachability('silent', container, 'tcp', remote.address, sip);
+      await expectReachability('open', container, 'tcp', local.address, sip);
+      await expectReachability('open', local, 'udp', swarm.address, sip);
     }));
 
   it('a partition from all leaves lifelines, ssh, neighbor discovery and host-local traffic intact', () =>
-    lab.during(partition, 'all', async () => {
-      await expectReachability('silent', here, 'tcp', swarm.address, sip);
-      await expectReachability('silent', here, 'tcp', there.address, lifeline);
-      await expectReachability('silent', there, 'tcp', here.address, PUBLISHED_PORT);
-      await expectReachability('open', here, 'tcp', swarm.address, lifeline);
-      await expectReachability('open', here, 'tcp', swarm.address6, lifeline);
-      await expectReachability('open', there, 'tcp', here.address, ssh);
-      await expectReachability('open', here, 'tcp', here.address, sip);
-      await expectReachability('open', here, 'tcp', container.address, sip);
+    harness.during(partition, 'all', async () => {
+      await expectReachability('silent', local, 'tcp', swarm.address, sip);
+      await expectReachability('silent', local, 'tcp', remote.address, lifeline);
+      await expectReachability('silent', remote, 'tcp', local.address, PUBLISHED_PORT);
+      await expectReachability('open', local, 'tcp', swarm.address, lifeline);
+      await expectReachability('open', local, 'tcp', swarm.address6, lifeline);
+      await expectReachability('open', remote, 'tcp', local.address, ssh);
+      await expectReachability('open', local, 'tcp', local.address, sip);
+      await expectReachability('open', local, 'tcp', container.address, sip);
     }));
 
   it.each(['in', 'out'])('a partition can be one-way: %s', (direction) =>
-    lab.during(partition, { from: ['10.77.0.9/24', there.address], direction, ssh: 'cut' }, async () => {
-      const [blocked, free] = direction === 'in' ? [there, here] : [here, there];
-      expect(await arriving(blocked, free, 20)).toBe(0);
-      await until('the other direction is open', async () => (await arriving(free, blocked, 20)) > 0);
-      await expectReachability('silent', there, 'tcp', here.address, ssh);
+    harness.during(partition, { from: ['10.77.0.9/24', remote.address], direction, ssh: 'cut' }, async () => {
+      const [blocked, free] = direction === 'in' ? [remote, local] : [local, remote];
+      expect(await countArrivals(blocked, free, 20)).toBe(0);
+      await until('the other direction is open', async () => (await countArrivals(free, blocked, 20)) > 0);
+      await expectReachability('silent', remote, 'tcp', local.address, ssh);
     }),
   );
 
   it('drops the requested fraction within 5 %, including forwarded packets', () =>
-    lab.during(loss, '60%', async () => {
+    harness.during(loss, '60%', async () => {
       // 5 % is six standard deviations.
       for (const [from, to] of [
-        [here, there],
-        [there, here],
-        [container, there],
+        [local, remote],
+        [remote, local],
+        [container, remote],
       ] as const) {
-        const lost = 1 - (await arriving(from, to, 10_000)) / 10_000;
+        const lost = 1 - (await countArrivals(from, to, 10_000)) / 10_000;
         expect(Math.abs(lost / 0.6 - 1)).toBeLessThan(0.05);
       }
     }));
@@ -98,66 +98,68 @@ describe.skipIf(need.isMissing)(need.title('network faults'), () => {
   it.each([
     ['silent', 'silent'],
     ['refusing', 'ECONNREFUSED'],
-  ])('a dependency is %s wherever it runs', (mode, found) =>
-    lab.during(dependency, { name: 'redis', mode }, async () => {
-      for (const address of [there.address, there.address6, '127.0.0.1', '::1'])
-        await expectReachability(found, here, 'tcp', address, redis);
-      await expectReachability(found, container, 'tcp', there.address, redis);
-      await expectReachability(found, there, 'tcp', here.address, redis);
-      await expectReachability('open', here, 'tcp', there.address, sip);
+  ])('a dependency is %s wherever it runs', (mode, expected) =>
+    harness.during(dependency, { name: 'redis', mode }, async () => {
+      for (const address of [remote.address, remote.address6, '127.0.0.1', '::1'])
+        await expectReachability(expected, local, 'tcp', address, redis);
+      await expectReachability(expected, container, 'tcp', remote.address, redis);
+      await expectReachability(expected, remote, 'tcp', local.address, redis);
+      await expectReachability('open', local, 'tcp', remote.address, sip);
     }),
   );
 
   it('a name server given by host name stops responding', () =>
-    lab.during(dns, { peers: 'localhost' }, async () => {
-      await expectReachability('silent', here, 'udp', '127.0.0.1', PORTS.dns);
-      await expectReachability('silent', here, 'tcp', '127.0.0.1', PORTS.dns);
-      await expectReachability('open', here, 'udp', there.address, PORTS.dns);
+    harness.during(dns, { peers: 'localhost' }, async () => {
+      await expectReachability('silent', local, 'udp', '127.0.0.1', PORTS.dns);
+      await expectReachability('silent', local, 'tcp', '127.0.0.1', PORTS.dns);
+      await expectReachability('open', local, 'udp', remote.address, PORTS.dns);
     }));
 
   it("closes the host's own ports, also a published one", () =>
-    lab.during(port, ['5000-5100', PUBLISHED_PORT], async () => {
-      await expectReachability('ECONNREFUSED', there, 'tcp', here.address, sip);
-      await expectReachability('ECONNREFUSED', there, 'udp', here.address6, sip);
-      await expectReachability('ECONNREFUSED', there, 'tcp', here.address, PUBLISHED_PORT);
-      await expectReachability('ECONNREFUSED', here, 'tcp', '127.0.0.1', sip);
-      await expectReachability('open', here, 'tcp', there.address, sip);
+    harness.during(port, ['5000-5100', PUBLISHED_PORT], async () => {
+      await expectReachability('ECONNREFUSED', remote, 'tcp', local.address, sip);
+      await expectReachability('ECONNREFUSED', remote, 'udp', local.address6, sip);
+      await expectReachability('ECONNREFUSED', remote, 'tcp', local.address, PUBLISHED_PORT);
+      await expectReachability('ECONNREFUSED', local, 'tcp', '127.0.0.1', sip);
+      await expectReachability('open', local, 'tcp', remote.address, sip);
     }));
 
   it('a saturated bandwidth limit delays neither the lifeline nor other peers', () =>
-    lab.during(bandwidth, { rate: '1kbit', peers: swarm.address }, async () => {
-      expect(await arriving(here, swarm, 100)).toBeLessThan(20);
-      await expectReachability('open', here, 'tcp', swarm.address, lifeline);
-      await expectReachability('open', here, 'udp', there.address, sip);
+    harness.during(bandwidth, { rate: '1kbit', peers: swarm.address }, async () => {
+      expect(await countArrivals(local, swarm, 100)).toBeLessThan(20);
+      await expectReachability('open', local, 'tcp', swarm.address, lifeline);
+      await expectReachability('open', local, 'udp', remote.address, sip);
     }));
 
   it('accepts a hundred peers and lifelines, and a duration of a week', () => {
     const addresses = Array.from({ length: 100 }, (_, index) => `10.77.0.${index + 1}`);
     const swarmListeners = addresses.map((address, index) => ({ address, port: lifeline + index }));
     const large = { peers: [{ labels: { zone: 'b' }, addresses }], swarmListeners, forMs: 7 * 86_400_000 };
-    return lab.during(partition, { from: { zone: 'b' } }, () => expectReachability('silent', here, 'tcp', there.address, sip), large);
+    return harness.during(partition, { from: { zone: 'b' } }, () => expectReachability('silent', local, 'tcp', remote.address, sip), large);
   });
 
   it('the kernel ends a fault that is never healed', () =>
-    lab.during(partition, 'all', () => expectReachability('open', here, 'tcp', there.address, sip), { forMs: 1000 - KERNEL_GRACE_MS }));
+    harness.during(partition, 'all', () => expectReachability('open', local, 'tcp', remote.address, sip), {
+      forMs: 1000 - KERNEL_GRACE_MS,
+    }));
 
   it('rejects a fault that would hit only the lifeline, no traffic at all, or a foreign qdisc', async () => {
-    await expect(lab.during(partition, { from: swarm.address, ports: lifeline }, nothing)).rejects.toThrow('own connection to the swarm');
-    await expect(lab.during(dependency, { name: 'x', ports: lifeline }, nothing)).rejects.toThrow('own connection to the swarm');
-    await expect(lab.during(partition, { from: { zone: 'c' } }, nothing)).rejects.toThrow('no other host has zone c');
-    await expect(lab.during(partition, '127.0.0.1', nothing)).rejects.toThrow('none of this traffic leaves');
-    await expect(lab.during(loss, { share: '1%', interfaces: 'eth1' }, nothing)).rejects.toThrow('no interface eth1');
-    await expect(lab.during(bandwidth, { rate: '1Mbit', interfaces: 'docker0' }, nothing)).rejects.toThrow('would be lost (pfifo 1:)');
+    await expect(harness.during(partition, { from: swarm.address, ports: lifeline }, noop)).rejects.toThrow('own connection to the swarm');
+    await expect(harness.during(dependency, { name: 'x', ports: lifeline }, noop)).rejects.toThrow('own connection to the swarm');
+    await expect(harness.during(partition, { from: { zone: 'c' } }, noop)).rejects.toThrow('no other host has zone c');
+    await expect(harness.during(partition, '127.0.0.1', noop)).rejects.toThrow('none of this traffic leaves');
+    await expect(harness.during(loss, { share: '1%', interfaces: 'eth1' }, noop)).rejects.toThrow('no interface eth1');
+    await expect(harness.during(bandwidth, { rate: '1Mbit', interfaces: 'docker0' }, noop)).rejects.toThrow('would be lost (pfifo 1:)');
   });
 
   it('reports what a host lacks', async () => {
     const options = port.options.parse(sip);
-    const powerless: HostProbe = {
-      ...lab.host,
-      query: ({ run }) => lab.host.query({ run: ['setpriv', '--bounding-set=-net_admin', ...run] }),
+    const unprivileged: HostProbe = {
+      ...harness.host,
+      query: ({ run }) => harness.host.query({ run: ['setpriv', '--bounding-set=-net_admin', ...run] }),
     };
-    expect(await port.missingPrerequisite(lab.host, options)).toBeNull();
-    expect(await port.missingPrerequisite(powerless, options)).toContain('CAP_NET_ADMIN');
+    expect(await port.missingPrerequisite(harness.host, options)).toBeNull();
+    expect(await port.missingPrerequisite(unprivileged, options)).toContain('CAP_NET_ADMIN');
   });
 });
 
@@ -176,8 +178,8 @@ describe('options of network faults', () => {
     { ports: 65_536 },
     { interfaces: 'eth0" drop' },
     { interfaces: 'eth*' },
-  ])('%j is rejected', (written) => {
-    expect(partition.options.safeParse({ from: 'all', ...written }).success).toBe(false);
+  ])('%j is rejected', (overrides) => {
+    expect(partition.options.safeParse({ from: 'all', ...overrides }).success).toBe(false);
   });
 
   it('have a description', () => {

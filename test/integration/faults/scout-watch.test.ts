@@ -14,30 +14,30 @@ import { parseScoutFile } from '../../../node/faults/scout/scout-file.ts';
 import { metricValuesOf } from '../../support/faults/host-metric-values.ts';
 import { needFor } from '../../support/prerequisites.ts';
 
-function watching(written: object) {
-  const file = parseScoutFile(JSON.stringify(written), 'scout.yaml');
+function openMeters(config: object) {
+  const file = parseScoutFile(JSON.stringify(config), 'scout.yaml');
   if (!file.ok) throw new Error(JSON.stringify(file.problems));
   const warnings: string[] = [];
-  const meters = openHostMeters({ file: file.value, labels: {}, reportError: (sentence) => warnings.push(sentence) });
+  const meters = openHostMeters({ file: file.value, labels: {}, reportError: (message) => warnings.push(message) });
   onTestFinished(meters.close);
-  const look = async () => {
+  const sample = async () => {
     const series = meters.take(1000);
     await meters.settled();
     return metricValuesOf(series);
   };
-  return { warnings, look, lookTwice: () => look().then(look) };
+  return { warnings, look: sample, lookTwice: () => sample().then(sample) };
 }
 
-function watchingLog() {
+function openLogMeter() {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-log-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const file = join(folder, 'service.log');
-  const watch = watching({ watch: { logs: { errors: { file, match: 'ERROR' } } } });
+  const watch = openMeters({ watch: { logs: { errors: { file, match: 'ERROR' } } } });
   return { ...watch, file, lines: async () => (await watch.lookTwice())['host_log_lines{log:errors}'] };
 }
 
 it('counts each new log line once, across partial lines, renaming and truncation', async () => {
-  const { file, lines } = watchingLog();
+  const { file, lines } = openLogMeter();
   writeFileSync(file, 'ERROR of yesterday\n');
   expect(await lines()).toBe(0);
   appendFileSync(file, 'ERROR one\nfine\nERR');
@@ -55,21 +55,23 @@ it('counts each new log line once, across partial lines, renaming and truncation
 });
 
 it('has no count for a missing log, and reports the bytes that it skipped in a flood', async () => {
-  const { file, lines, lookTwice, warnings } = watchingLog();
+  const { file, lines, lookTwice: sampleTwice, warnings } = openLogMeter();
   expect(await lines()).toBeUndefined();
   expect(warnings).toContain(`log errors: ${file} does not exist`);
   writeFileSync(file, `${'ERROR'.padEnd(1023)}\n`.repeat(READ_BYTES_MAX / 1024 + 2));
-  expect(await lookTwice()).toMatchObject({ 'host_log_lines{log:errors}': READ_BYTES_MAX / 1024, 'host_log_skipped{log:errors}': 2048 });
+  expect(await sampleTwice()).toMatchObject({ 'host_log_lines{log:errors}': READ_BYTES_MAX / 1024, 'host_log_skipped{log:errors}': 2048 });
 });
 
 it('follows an exporter through an outage and a restart', async () => {
   let page: string | null = 'calls{a="1"} 2\ncalls{a="2"} 3\njoins_total 100\n';
-  const server = createServer((_, answer) => answer.writeHead(page === null ? 503 : 200).end(page)).listen(0, '127.0.0.1');
+  const server = createServer((_, response) => response.writeHead(page === null ? 503 : 200).end(page)).listen(0, '127.0.0.1');
   onTestFinished(() => void server.close());
   await once(server, 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/metrics`;
-  const { lookTwice, warnings } = watching({ watch: { exporters: { mixer: { url, series: { calls: 'calls', joins: 'joins_total' } } } } });
-  const exported = async () => Object.entries(await lookTwice()).flatMap(([name, value]) => (name.includes('exporter') ? value : []));
+  const { lookTwice: sampleTwice, warnings } = openMeters({
+    watch: { exporters: { mixer: { url, series: { calls: 'calls', joins: 'joins_total' } } } },
+  });
+  const exported = async () => Object.entries(await sampleTwice()).flatMap(([name, value]) => (name.includes('exporter') ? value : []));
   expect(await exported()).toEqual([1, 5, 0]);
   page = null;
   expect(await exported()).toEqual([0]);
@@ -81,7 +83,7 @@ it('follows an exporter through an outage and a restart', async () => {
 const linux = needFor(process.platform === 'linux' ? '' : 'needs /proc');
 
 it.skipIf(linux.isMissing)(linux.title('detects that a process ends and restarts'), async () => {
-  const { look } = watching({ processes: { echo: { pattern: `^watched-${process.pid}$` } } });
+  const { look: sample } = openMeters({ processes: { echo: { pattern: `^watched-${process.pid}$` } } });
   const start = async () => {
     const child = spawn('cat', { argv0: `watched-${process.pid}` });
     onTestFinished(() => void child.kill());
@@ -90,13 +92,13 @@ it.skipIf(linux.isMissing)(linux.title('detects that a process ends and restarts
     return child;
   };
   const first = await start();
-  const values = await look();
+  const values = await sample();
   expect(values).toMatchObject({ 'process_threads{process:echo}': 1, 'process_restarts{process:echo}': 0 });
   expect(values['process_descriptors{process:echo}']).toBeGreaterThanOrEqual(3);
   first.kill();
   await once(first, 'exit');
-  expect(await look()).toMatchObject({ 'process_count{process:echo}': 0 });
+  expect(await sample()).toMatchObject({ 'process_count{process:echo}': 0 });
   await start();
-  expect(await look()).toMatchObject({ 'process_count{process:echo}': 1, 'process_restarts{process:echo}': 1 });
-  expect(await look()).toMatchObject({ 'process_restarts{process:echo}': 0 });
+  expect(await sample()).toMatchObject({ 'process_count{process:echo}': 1, 'process_restarts{process:echo}': 1 });
+  expect(await sample()).toMatchObject({ 'process_restarts{process:echo}': 0 });
 });

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { buildSync } from 'esbuild';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
-import { thisMachine } from '../../../node/app/faults/host-environment.ts';
+import { localHostRuntime } from '../../../node/app/faults/host-environment.ts';
 import { healHost, healHostLeftovers } from '../../../node/app/faults/host-faults.ts';
 import type { HostChange } from '../../../node/faults/fault.ts';
 import type { FaultExecutor } from '../../../node/faults/scheduler/fault-executor.ts';
@@ -16,8 +16,8 @@ import { bootId, FaultJournal } from '../../../node/faults/scout/journal.ts';
 import {
   type FoundProcess,
   findProcesses,
-  isRunning,
-  isStopped,
+  isProcessRunning,
+  isProcessStopped,
   processOf,
   readTextOrEmpty,
   trySignal,
@@ -30,23 +30,23 @@ import { until } from '../../support/until.ts';
 
 describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
   const root = mkdtempSync(join(tmpdir(), 'quilt-watchdog-'));
-  const machine = { ...thisMachine(), watchdogPath: join(root, 'watchdog.mjs') };
+  const runtime = { ...localHostRuntime(), watchdogPath: join(root, 'watchdog.mjs') };
   const PAUSE = faultOf('pause', 'mixer');
-  const ENDED = { pid: process.pid, startTicks: '1' };
+  const DEAD_OWNER = { pid: process.pid, startTicks: '1' };
   let folder: string;
   let journal: FaultJournal;
   let child: ChildProcess;
   let mixer: FoundProcess;
   let executor: FaultExecutor;
-  const at = (name: string): string => join(folder, name);
+  const pathOf = (name: string): string => join(folder, name);
   const sh = (script: string): string[] => ['sh', '-c', `cd "$0"; ${script}`, folder];
   const faults = () => journal.records().filter(({ kind }) => kind === 'fault');
   const signalWatchdog = (signal: NodeJS.Signals) => trySignal(faults()[0]!.owner!, signal);
   const removal = (name: string): HostChange => ({
     what: name,
-    make: [{ run: ['touch', at(name)] }],
-    undo: [{ remove: at(name) }],
-    isGone: { noFile: at(name) },
+    make: [{ run: ['touch', pathOf(name)] }],
+    undo: [{ remove: pathOf(name) }],
+    isGone: { noFile: pathOf(name) },
   });
 
   function open(): FaultExecutor {
@@ -55,19 +55,19 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
       slow: { run: sh('echo $$ > maker; exec sleep 200'), undo: sh('cat /proc/$(cat maker)/cmdline > seen; true') },
       half: { run: sh('touch half; echo no luck >&2; exit 3'), undo: sh('rm half') },
       stubborn: { run: sh('touch broken'), undo: sh('test -e key && rm broken'), healed: sh('test ! -e broken') },
-      misspelt: { run: ['true'], undo: [at('none')] },
+      misspelt: { run: ['true'], undo: [pathOf('none')] },
     };
-    const processes = { mixer: { pidFile: at('pid'), start: sh('echo >> starts; echo $$ > pid; exec sleep 200') } };
+    const processes = { mixer: { pidFile: pathOf('pid'), start: sh('echo >> starts; echo $$ > pid; exec sleep 200') } };
     const file = scoutFileOf({ processes, allow: { faults: 'all', processes: 'all', commands, atOnce: 2 } });
-    return createScoutExecutor({ file, journal, machine, loadTypes: loadFaultTypes });
+    return createScoutExecutor({ file, journal, runtime, loadTypes: loadFaultTypes });
   }
 
   // Bundle the watchdog once. Starting it from source takes five times as long.
   beforeAll(
     () =>
       void buildSync({
-        entryPoints: [thisMachine().watchdogPath],
-        outfile: machine.watchdogPath,
+        entryPoints: [localHostRuntime().watchdogPath],
+        outfile: runtime.watchdogPath,
         bundle: true,
         platform: 'node',
         format: 'esm',
@@ -75,22 +75,22 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
   );
   beforeEach(async () => {
     folder = mkdtempSync(join(root, 'host-'));
-    journal = new FaultJournal(at('journal'));
+    journal = new FaultJournal(pathOf('journal'));
     child = spawn('sleep', ['200']);
     mixer = processOf(child.pid!);
-    writeFileSync(at('pid'), String(mixer.pid));
+    writeFileSync(pathOf('pid'), String(mixer.pid));
     executor = open();
-    await until('the process runs', () => findProcesses({ pidFile: at('pid') }).length > 0);
+    await until('the process runs', () => findProcesses({ pidFile: pathOf('pid') }).length > 0);
   });
   afterEach(async () => {
     await executor.close();
-    for (const each of [mixer, ...findProcesses({ pidFile: at('pid') })]) trySignal(each, 'SIGKILL');
+    for (const each of [mixer, ...findProcesses({ pidFile: pathOf('pid') })]) trySignal(each, 'SIGKILL');
   });
   afterAll(() => rmSync(root, { recursive: true }));
 
   it('is journaled with its undo before it is applied, and ends after its duration', async () => {
     expect(await inject(executor, faultOf('command', 'copy', 10)).last).toEqual({ is: 'healed' });
-    expect(JSON.parse(readTextOrEmpty(at('copy')))).toMatchObject({ runId: 'first', changes: [{ undo: [{ run: ['true'] }] }] });
+    expect(JSON.parse(readTextOrEmpty(pathOf('copy')))).toMatchObject({ runId: 'first', changes: [{ undo: [{ run: ['true'] }] }] });
     await executor.close();
     expect(readdirSync(journal.folder)).toEqual([]);
   });
@@ -100,62 +100,62 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
     ['its watchdog is killed', () => signalWatchdog('SIGKILL'), 'watchdog died'],
     ['the scout exits while its watchdog is stopped', () => signalWatchdog('SIGSTOP') && executor.close(), 'scout is shutting down'],
     ['an operator heals the host', () => healHost(journal.folder), 'SIGTERM'],
-  ])('is healed when %s', async (_, happen, why) => {
+  ])('is healed when %s', async (_, trigger, reason) => {
     const { first, last } = inject(executor, PAUSE);
     expect(await first).toEqual({ is: 'applied', touched: [`mixer (process ${mixer.pid})`] });
-    await until('the process is paused', () => isStopped(mixer));
+    await until('the process is paused', () => isProcessStopped(mixer));
     const watchdog = faults()[0]!.owner!;
     expect(await healHostLeftovers(journal.folder)).toEqual({ ok: true, value: [] });
-    await happen();
-    expect(await last).toEqual({ is: 'healed', why: expect.stringContaining(why) });
-    expect([isStopped(mixer), isRunning(watchdog), faults()]).toEqual([false, false, []]);
+    await trigger();
+    expect(await last).toEqual({ is: 'healed', why: expect.stringContaining(reason) });
+    expect([isProcessStopped(mixer), isProcessRunning(watchdog), faults()]).toEqual([false, false, []]);
   });
 
   it("is healed when the scout's pipe closes, as on kill -9", async () => {
-    journal.write('quilt_1', ENDED, { runId: '', name: '', changes: [] });
-    const watchdogProcess = await startWatchdog('quilt_1', journal.folder, monotonicNowMs() + LONG_MS, machine);
+    journal.write('quilt_1', DEAD_OWNER, { runId: '', name: '', changes: [] });
+    const watchdogProcess = await startWatchdog('quilt_1', journal.folder, monotonicNowMs() + LONG_MS, runtime);
     watchdogProcess.send({ leaseUntilMs: monotonicNowMs() + LONG_MS });
     watchdogProcess.send({ turn: { changes: [removal('made')], atMs: 0, forMs: LONG_MS, isLast: true } });
     const seen: boolean[] = [];
-    for await (const { is } of watchdogProcess.messages) if (is === 'made' && seen.push(existsSync(at('made')))) break;
-    expect([...seen, existsSync(at('made'))]).toEqual([true, false]);
+    for await (const { is } of watchdogProcess.messages) if (is === 'made' && seen.push(existsSync(pathOf('made')))) break;
+    expect([...seen, existsSync(pathOf('made'))]).toEqual([true, false]);
   });
 
   it('has a watchdog that exits when its time to live expires', async () => {
-    const { messages } = await startWatchdog('quilt_1', journal.folder, 0, machine);
+    const { messages } = await startWatchdog('quilt_1', journal.folder, 0, runtime);
     let last: unknown;
-    for await (const word of messages) last = word;
+    for await (const message of messages) last = message;
     expect(last).toMatchObject({ ending: { why: expect.stringContaining('time to live') } });
   });
 
   it.each(['SIGTERM', 'SIGKILL'] as const)('is not undone while it is still being applied, when the watchdog gets %s', async (signal) => {
     const { last } = inject(executor, faultOf('command', 'slow'));
-    await until('the fault is being applied', () => readTextOrEmpty(at('maker')) !== '');
+    await until('the fault is being applied', () => readTextOrEmpty(pathOf('maker')) !== '');
     signalWatchdog(signal);
     expect((await last).is).toBe('refused');
-    expect([existsSync(at('seen')), readTextOrEmpty(at('seen'))]).toEqual([true, '']);
+    expect([existsSync(pathOf('seen')), readTextOrEmpty(pathOf('seen'))]).toEqual([true, '']);
   });
 
   it('is not undone if it has not started', async () => {
     const { last } = inject(executor, faultOf('restart', 'mixer'), monotonicNowMs() + LONG_MS);
     await until('the fault is journaled', () => faults().length > 0);
     signalWatchdog('SIGKILL');
-    expect([(await last).is, isRunning(mixer)]).toEqual(['refused', true]);
+    expect([(await last).is, isProcessRunning(mixer)]).toEqual(['refused', true]);
   });
 
   it('is rolled back when it fails halfway, and is not started without a working undo', async () => {
     expect(await inject(executor, faultOf('command', 'half')).last).toEqual({ is: 'refused', why: 'sh exited with code 3: no luck' });
-    expect(existsSync(at('half'))).toBe(false);
-    expect(await executor.preflight(faultOf('command', 'misspelt'), PEER_CONTEXT)).toContain(`program ${at('none')} was not found`);
+    expect(existsSync(pathOf('half'))).toBe(false);
+    expect(await executor.preflight(faultOf('command', 'misspelt'), PEER_CONTEXT)).toContain(`program ${pathOf('none')} was not found`);
   });
 
   it('reports working recovery commands when stuck, and stays in the journal until it is undone', async () => {
     const stuck = await inject(executor, faultOf('command', 'stubborn', 1)).last;
     await executor.close();
     expect(await open().preflight(PAUSE, { ...PEER_CONTEXT, runId: 'second' })).toContain('quilt-swarm heal');
-    writeFileSync(at('key'), '');
+    writeFileSync(pathOf('key'), '');
     execSync(stuck.is === 'stuck' ? stuck.commands.join('\n') : 'false');
-    expect(existsSync(at('broken'))).toBe(false);
+    expect(existsSync(pathOf('broken'))).toBe(false);
     expect(await healHost(journal.folder)).toMatchObject({ value: [{ name: 'command', outcome: { is: 'healed' } }] });
     expect(readdirSync(journal.folder)).toEqual([]);
   });
@@ -190,12 +190,12 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
     expect(await inject(executor, faultOf('crash-loop', { process: 'mixer', every: '1010ms', down: '10ms' }, 1500)).last).toEqual({
       is: 'healed',
     });
-    expect([readTextOrEmpty(at('starts')), findProcesses({ pidFile: at('pid') }).length]).toEqual(['\n\n', 1]);
+    expect([readTextOrEmpty(pathOf('starts')), findProcesses({ pidFile: pathOf('pid') }).length]).toEqual(['\n\n', 1]);
   });
 
   it('does not signal a process that only reuses the PID of the paused one', async () => {
     child.kill('SIGSTOP');
-    await until('the process is paused', () => isStopped(mixer));
+    await until('the process is paused', () => isProcessStopped(mixer));
     const former = { ...mixer, startTicks: '1' };
     const change: HostChange = {
       what: '',
@@ -207,20 +207,24 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
     journal.write('quilt_1', former, { runId: '', name: '', changes: [change] });
     journal.setBegun('quilt_1', true);
     expect(await healHost(journal.folder)).toMatchObject({ value: [{ outcome: { is: 'healed' } }] });
-    expect(isStopped(mixer)).toBe(true);
+    expect(isProcessStopped(mixer)).toBe(true);
   });
 
   it('is undone after a reboot only for changes that survive a reboot', async () => {
-    for (const name of ['lasting', 'foreign']) writeFileSync(at(name), '');
-    journal.write('quilt_1', ENDED, { runId: '', name: '', changes: [{ ...removal('lasting'), outlivesBoot: true }, removal('foreign')] });
+    for (const name of ['lasting', 'foreign']) writeFileSync(pathOf(name), '');
+    journal.write('quilt_1', DEAD_OWNER, {
+      runId: '',
+      name: '',
+      changes: [{ ...removal('lasting'), outlivesBoot: true }, removal('foreign')],
+    });
     const { path } = faults()[0]!;
     writeFileSync(path, readTextOrEmpty(path).replace(bootId(), 'an earlier boot'));
     await healHostLeftovers(journal.folder);
-    expect([existsSync(at('lasting')), existsSync(at('foreign')), faults()]).toEqual([false, true, []]);
+    expect([existsSync(pathOf('lasting')), existsSync(pathOf('foreign')), faults()]).toEqual([false, true, []]);
   });
 
   it('is not read from a journal that other users can write', async () => {
-    journal.write('quilt_1', ENDED, { runId: '', name: '', changes: [] });
+    journal.write('quilt_1', DEAD_OWNER, { runId: '', name: '', changes: [] });
     chmodSync(faults()[0]!.path, 0o666);
     expect(await healHost(journal.folder)).toMatchObject({ value: [{ outcome: { is: 'stuck' } }] });
     chmodSync(journal.folder, 0o777);

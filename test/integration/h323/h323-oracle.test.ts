@@ -115,21 +115,21 @@ const CALL_CASES: Readonly<Record<string, CallCase>> = {
   },
 };
 
-async function record(name: string, story: CallCase): Promise<RecordedH323Message[]> {
+async function record(name: string, callCase: CallCase): Promise<RecordedH323Message[]> {
   const messages: RecordedH323Message[] = [];
   // Media is off, so nothing is sent to the ports that the caller advertises.
-  const target = await startTarget({ sip: 'off', h323Port: 0, sipMedia: 'none', sipAnswerDelayMs: 0, ...story.target });
+  const target = await startTarget({ sip: 'off', h323Port: 0, sipMedia: 'none', sipAnswerDelayMs: 0, ...callCase.target });
   const sockets = { tcp: recordingTcp(new NodeTcp(HOST), name, messages), network: recordingUdp(udpNetwork(), name, messages) };
-  const { stack, terminal, close } = await openTerminal({ procedures: story.procedures }, sockets);
+  const { stack, terminal, close } = await openTerminal({ procedures: callCase.procedures }, sockets);
   try {
-    const auth = story.target?.gatekeeperAuth === 'on' ? { user: 'ann', password: 'secret' } : null;
+    const auth = callCase.target?.gatekeeperAuth === 'on' ? { user: 'ann', password: 'secret' } : null;
     const registration = target.gatekeeperPort === null ? null : register(terminal, { host: HOST, port: target.gatekeeperPort }, auth);
     await until('the terminal is registered', () => registration?.state() !== 'registering');
     const address = registration === null ? { host: HOST, port: target.h323Port! } : null;
-    const watched = dial(terminal, 'echo', address, mediaAt(5000, story.audio, story.video));
+    const watched = dial(terminal, 'echo', address, mediaAt(5000, callCase.audio, callCase.video));
     expect(await watched.event('opened')).toMatchObject({ declined: [] });
     await Promise.all([watched.channel('audio', 'receive'), watched.response('MSD')]);
-    await story.during?.(watched);
+    await callCase.during?.(watched);
     watched.call.roundTrip();
     await watched.response('round-trip');
     watched.call.hangUp();
@@ -154,48 +154,53 @@ describe.skipIf(tshark.isMissing)(tshark.title('tshark'), () => {
   let decoded: DecodedH323Message[];
 
   beforeAll(async () => {
-    const ours = await Promise.all(Object.entries(CALL_CASES).map(([name, story]) => record(name, story)));
+    const recorded = await Promise.all(Object.entries(CALL_CASES).map(([name, callCase]) => record(name, callCase)));
     const peer = { host: '127.0.0.2', port: 1721 };
-    const theirs = PEER_MESSAGES.values().map(({ layer, hex }) => ({
+    const peerMessages = PEER_MESSAGES.values().map(({ layer, hex }) => ({
       story: 'peer',
       layer,
       isSent: false,
       peer,
       bytes: Buffer.from(hex, 'hex'),
     }));
-    const cut: RecordedH323Message = {
+    const truncated: RecordedH323Message = {
       story: 'cut',
       layer: 'h245',
       isSent: false,
       peer,
       bytes: Buffer.from(PEER_MESSAGES.get('olc')!.hex.slice(0, 20), 'hex'),
     };
-    const asked = new Set(Object.values(CALL_CASES).flatMap(({ values = {} }) => Object.keys(values)));
-    decoded = decodeWithTshark([...ours.flat(), ...theirs, cut], [INFO, 'frame.protocols', ...FINDINGS, ...asked]);
+    const requestedFields = new Set(Object.values(CALL_CASES).flatMap(({ values = {} }) => Object.keys(values)));
+    decoded = decodeWithTshark(
+      [...recorded.flat(), ...peerMessages, truncated],
+      [INFO, 'frame.protocols', ...FINDINGS, ...requestedFields],
+    );
   }, 120_000);
 
   test('decodes every message as H.225.0 or H.245, and flags only the deliberately truncated one', () => {
     const isGood = ({ fields }: DecodedH323Message) =>
       /h2[24]5/.test(fields['frame.protocols']!) && FINDINGS.every((field) => fields[field] === '');
-    expect(decoded.filter((each) => !isGood(each)).map(({ story, fields }) => `${story}: ${Object.values(fields).join(' ')}`)).toEqual([
-      expect.stringMatching(/^cut: .*:h245/),
-    ]);
+    expect(
+      decoded.filter((each) => !isGood(each)).map(({ story: callCase, fields }) => `${callCase}: ${Object.values(fields).join(' ')}`),
+    ).toEqual([expect.stringMatching(/^cut: .*:h245/)]);
   });
 
-  test.each(Object.entries(CALL_CASES))('%s', (name, { orders, hasOwnH245 = false, values = {} }) => {
-    const messages = decoded.filter(({ story }) => story === name);
+  test.each(Object.entries(CALL_CASES))('%s', (name, { orders: sequences, hasOwnH245 = false, values = {} }) => {
+    const messages = decoded.filter(({ story: callCase }) => callCase === name);
     const sequence = messages.flatMap((message) => namesOf(message).map((word) => `${message.isSent ? '>' : '<'}${word} `)).join('');
-    for (const order of [...EVERY_CALL, ...orders]) expect(sequence).toMatch(new RegExp(`${order.replaceAll(' ', ' .*')} `));
+    for (const order of [...EVERY_CALL, ...sequences]) expect(sequence).toMatch(new RegExp(`${order.replaceAll(' ', ' .*')} `));
     expect(sequence).not.toMatch(/Reject|NotUnderstood|NotSupported/);
     expect(messages.some(({ layer }) => layer === 'h245')).toBe(hasOwnH245);
-    for (const [field, wanted] of Object.entries(values)) {
-      expect(messages.flatMap(({ fields }) => fields[field]!.split(','))).toEqual(expect.arrayContaining([...wanted]));
+    for (const [field, expected] of Object.entries(values)) {
+      expect(messages.flatMap(({ fields }) => fields[field]!.split(','))).toEqual(expect.arrayContaining([...expected]));
     }
   });
 
   test('the peer messages match their names', () => {
     const names = [...PEER_MESSAGES.keys()];
-    const lines = decoded.filter(({ story }) => story === 'peer').map((message, index) => `${names[index]}: ${namesOf(message).join(' ')}`);
+    const lines = decoded
+      .filter(({ story: callCase }) => callCase === 'peer')
+      .map((message, index) => `${names[index]}: ${namesOf(message).join(' ')}`);
     expect(lines.join('\n')).toMatchInlineSnapshot(`
       "setup: setup
       setup-tunnelled: setup

@@ -32,7 +32,7 @@ async function start(options: Partial<TargetOptions> = {}) {
     dial(terminal, to, { host: HOST, port: target.h323Port! }, mediaAt(rtpSocket.port, 'PCMU', video));
 
   /** Joins the meeting, and resolves once the bridge also considers the channels open. */
-  async function enter(rtpSocket = sharedSocket, video?: string) {
+  async function joinMeeting(rtpSocket = sharedSocket, video?: string) {
     const watched = ring(meeting.id, rtpSocket, video);
     const [audio] = await Promise.all([watched.channel('audio', 'send'), watched.channel('audio', 'receive')]);
     watched.call.roundTrip();
@@ -41,13 +41,13 @@ async function start(options: Partial<TargetOptions> = {}) {
       rtpSocket.socket.send(bytes, to.port, HOST);
     return { ...watched, rtpSocket, audio, send };
   }
-  return { target, api, meeting, ring, enter };
+  return { target, api, meeting, ring, enter: joinMeeting };
 }
 
 test("H.323 and SIP callers join one meeting and receive each other's media", async () => {
-  const { target, meeting, enter } = await start({ sipMedia: 'forward' });
+  const { target, meeting, enter: joinMeeting } = await start({ sipMedia: 'forward' });
   expect(meeting.h323Uri).toBe(`h323:${meeting.id}@${HOST}:${target.h323Port}`);
-  const [room, phone, rtpSocket] = await Promise.all([enter(), udpClient(target.sipPort!), openMediaSocket()]);
+  const [room, phone, rtpSocket] = await Promise.all([joinMeeting(), udpClient(target.sipPort!), openMediaSocket()]);
   onTestFinished(() => phone.close());
   const { mediaPort, toTag } = await establishSipCall(phone, meeting.sipUri, 'c1', rtpSocket.port);
   room.send(room.audio);
@@ -62,8 +62,8 @@ test("H.323 and SIP callers join one meeting and receive each other's media", as
 });
 
 test('accepts the PIN as user input or RTP events; ends calls on a wrong PIN, participant removal, meeting deletion and shutdown', async () => {
-  const { target, api, meeting, ring, enter } = await start({ sipPin: 'required', sipPinMs: 600_000 });
-  const [byInput, byEvents, wrong] = await Promise.all([enter(), enter(), enter()]);
+  const { target, api, meeting, ring, enter: joinMeeting } = await start({ sipPin: 'required', sipPinMs: 600_000 });
+  const [byInput, byEvents, wrong] = await Promise.all([joinMeeting(), joinMeeting(), joinMeeting()]);
   wrong.call.sendInput('1#');
   await wrong.event('ended');
   byInput.call.sendInput('4711#');
@@ -84,8 +84,8 @@ test('accepts the PIN as user input or RTP events; ends calls on a wrong PIN, pa
 });
 
 test('rejections and faults', async () => {
-  const { target, api, ring, enter } = await start({ participantsMax: 1 });
-  await enter();
+  const { target, api, ring, enter: joinMeeting } = await start({ participantsMax: 1 });
+  await joinMeeting();
   expect(await ring().event('failed')).toMatchObject({ cause: 'busy' });
   expect(await ring('404').event('failed')).toMatchObject({ cause: 'not-found' });
   await api('PATCH', 'settings', { sipDropAfterMs: 0 });
@@ -105,11 +105,15 @@ test('rejections and faults', async () => {
 });
 
 test('forwards content to the others, including late joiners, and a new presenter replaces the previous one', async () => {
-  const { target, enter } = await start();
-  const [first, second] = await Promise.all([enter(await openMediaSocket(), 'H264'), enter(await openMediaSocket(), 'H264'), enter()]);
+  const { target, enter: joinMeeting } = await start();
+  const [first, second] = await Promise.all([
+    joinMeeting(await openMediaSocket(), 'H264'),
+    joinMeeting(await openMediaSocket(), 'H264'),
+    joinMeeting(),
+  ]);
   first.call.setContent(true);
   const slides = await first.channel('content', 'send');
-  const late = await enter(await openMediaSocket(), 'H264');
+  const late = await joinMeeting(await openMediaSocket(), 'H264');
   await until('the others receive content', () => {
     first.send(slides);
     return second.rtpSocket.received.length > 0 && late.rtpSocket.received.length > 0;
@@ -124,9 +128,9 @@ test('forwards content to the others, including late joiners, and a new presente
 });
 
 test('calls from one port reuse ports that other calls hold but do not use, until none is left', async () => {
-  const { target, ring, enter } = await start({ sipPortsMax: 5 });
+  const { target, ring, enter: joinMeeting } = await start({ sipPortsMax: 5 });
   for (let count = 1; count <= 5; count += 1) {
-    const { send, audio, rtpSocket } = await enter();
+    const { send, audio, rtpSocket } = await joinMeeting();
     send(audio);
     await until('it is echoed', () => rtpSocket.received.length === count);
   }

@@ -12,20 +12,20 @@ const SENDER_REPORT = 200;
 const key = (byte: number): SrtpKey => ({ suite: 'AES_CM_128_HMAC_SHA1_80', keyAndSalt: new Uint8Array(30).fill(byte) });
 
 describe.each(networkKinds)('the packet engine over %s', (kind) => {
-  let lab: MediaHarness;
-  afterEach(() => lab.close());
+  let harness: MediaHarness;
+  afterEach(() => harness.close());
   const start = (): MediaHarness => {
-    lab = createMediaHarness({ kind });
-    return lab;
+    harness = createMediaHarness({ kind });
+    return harness;
   };
 
   it('carries a bidirectional call and reports its quality', async () => {
     const { engine, stream, series } = start();
     const a = await engine.openPort({ host: HOST, isMuxed: true });
     const b = await engine.openPort({ host: HOST, isMuxed: true });
-    const firsts: number[] = [];
+    const firstPacketTimes: number[] = [];
     const beganMs = monotonicNowMs();
-    const onFirstPacket = (atMs: number): void => void firsts.push(atMs);
+    const onFirstPacket = (atMs: number): void => void firstPacketTimes.push(atMs);
     const streams = [stream(a, b.rtp, { onFirstPacket }), stream(b, a.rtp, { onFirstPacket })];
     await until('both measured three intervals', () => series.values.mos.length >= 6 && series.values.roundTripMs.length >= 4);
     const totals = streams.map((each) => each.close());
@@ -37,8 +37,8 @@ describe.each(networkKinds)('the packet engine over %s', (kind) => {
       expect(each.mosMin).toBeGreaterThan(4);
       expect(each.roundTripMs).toBeLessThan(1_000);
     }
-    expect(firsts).toHaveLength(2);
-    for (const firstMs of firsts) expect(firstMs).toBeGreaterThanOrEqual(beganMs);
+    expect(firstPacketTimes).toHaveLength(2);
+    for (const firstMs of firstPacketTimes) expect(firstMs).toBeGreaterThanOrEqual(beganMs);
     expect(series.losses.lost).toBe(0);
     expect(series.losses.kept).toBeGreaterThan(20);
     expect(series.sums.packetsReceived).toBe(totals.reduce((sum, each) => sum + each.packetsReceived, 0));
@@ -252,19 +252,19 @@ describe.each(networkKinds)('the packet engine over %s', (kind) => {
   it('sends nothing after its RTCP BYE, and measures incoming packets until closed', async () => {
     const { engine, stream, network } = start();
     const a = await engine.openPort({ host: HOST, isMuxed: true });
-    const came: number[] = [];
-    const peer = await network.open({ host: HOST, port: 0, onPacket: (bytes) => void came.push(bytes[1] as number) });
+    const receivedTypes: number[] = [];
+    const peer = await network.open({ host: HOST, port: 0, onPacket: (bytes) => void receivedTypes.push(bytes[1] as number) });
     const leaving = stream(a, peer.local);
-    await until('audio flows', () => came.length > 5);
+    await until('audio flows', () => receivedTypes.length > 5);
     leaving.sendBye();
     leaving.sendBye();
     const { packetsSent } = leaving.totals();
-    await until('the report with BYE has arrived', () => came.at(-1) === SENDER_REPORT);
-    const count = came.length;
+    await until('the report with BYE has arrived', () => receivedTypes.at(-1) === SENDER_REPORT);
+    const count = receivedTypes.length;
     for (const sequence of [1, 2]) peer.send(Buffer.from([0x80, 0, 0, sequence, 0, 0, 0, 0, 0, 0, 0, 9]), a.rtp);
     await until('the rest is received', () => leaving.totals().packetsReceived === 2);
     await new Promise((resolve) => setTimeout(resolve, 150));
     expect(leaving.close().packetsSent).toBe(packetsSent);
-    expect(came.length).toBe(count);
+    expect(receivedTypes.length).toBe(count);
   });
 });

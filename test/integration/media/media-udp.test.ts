@@ -19,7 +19,7 @@ interface ReceivedPacket {
 
 describe.each(kinds)('UDP network %s', (kind) => {
   let network: PacketNetwork;
-  const make = (): PacketNetwork => {
+  const openNetwork = (): PacketNetwork => {
     network = createUdpNetwork({ nowMs: monotonicNowMs, kind });
     return network;
   };
@@ -35,7 +35,7 @@ describe.each(kinds)('UDP network %s', (kind) => {
   afterEach(() => network.close());
 
   it.each(['127.0.0.1', '::1'])('carries datagrams both ways over %s, with sender address and arrival time', async (host) => {
-    make();
+    openNetwork();
     const a = await listen(host);
     const b = await listen(host);
     const sentMs = monotonicNowMs();
@@ -51,7 +51,7 @@ describe.each(kinds)('UDP network %s', (kind) => {
   });
 
   it('sends packet trains that arrive as the original packets', async () => {
-    make().setSink({ packet() {}, unsent() {} });
+    openNetwork().setSink({ packet() {}, unsent() {} });
     const sender = await network.openPackets({ host: '127.0.0.1', port: 0, tag: 0, usesGso: true });
     const [one, other] = [await listen('127.0.0.1'), await listen('127.0.0.1')];
     const sizes = [300, 300, 299, 299, 300, 0, 300, 20, 20, ...new Array<number>(50).fill(1_452), 1_453, 1_453, 300];
@@ -63,7 +63,7 @@ describe.each(kinds)('UDP network %s', (kind) => {
   });
 
   it('copies outgoing data and preserves its order across batches', async () => {
-    make();
+    openNetwork();
     const a = await listen('127.0.0.1');
     const b = await listen('127.0.0.1');
     const bytes = Buffer.alloc(4);
@@ -78,7 +78,7 @@ describe.each(kinds)('UDP network %s', (kind) => {
   });
 
   it('carries an empty datagram and a maximum-size datagram', async () => {
-    make();
+    openNetwork();
     const a = await listen('127.0.0.1');
     const b = await listen('127.0.0.1');
     a.socket.send(new Uint8Array(0), b.socket.local);
@@ -88,7 +88,7 @@ describe.each(kinds)('UDP network %s', (kind) => {
   });
 
   it('rejects with an error code when a socket cannot be opened', async () => {
-    make();
+    openNetwork();
     const { socket } = await listen('127.0.0.1');
     const opening = async (host: string, port: number) => network.open({ host, port, onPacket() {} });
     await expect(opening('127.0.0.1', socket.local.port)).rejects.toMatchObject({ code: 'EADDRINUSE' });
@@ -97,7 +97,7 @@ describe.each(kinds)('UDP network %s', (kind) => {
   });
 
   it('counts sends that the kernel rejects', async () => {
-    make();
+    openNetwork();
     const { socket } = await listen('127.0.0.1');
     // An IPv4 socket cannot send to an IPv6 address.
     socket.send(Buffer.from('lost'), network.address('::1', 9));
@@ -107,7 +107,7 @@ describe.each(kinds)('UDP network %s', (kind) => {
   });
 
   it('interns addresses regardless of notation', () => {
-    const { address } = make();
+    const { address } = openNetwork();
     expect(address('127.0.0.1', 5060)).toBe(address('127.0.0.1', 5060));
     expect(address('::1', 5060)).toBe(address('0:0:0:0:0:0:0:1', 5060));
     expect(address('2001:DB8:0::A', 1).host).toBe('2001:db8::a');
@@ -123,7 +123,7 @@ describe.each(kinds)('UDP network %s', (kind) => {
   });
 
   it('sends a header plus a stored payload, and reports senders by index or -1 if unknown', async () => {
-    make();
+    openNetwork();
     const packets: { tag: number; bytes: string; from: number }[] = [];
     network.setSink({
       packet: (tag, offset, length, from) =>
@@ -147,13 +147,13 @@ describe.each(kinds)('UDP network %s', (kind) => {
   });
 
   it('sleeps when no socket is open, and wakes for registered turn callbacks', async () => {
-    make();
+    openNetwork();
     let turns = 0;
-    const leave = network.addTask((nowMs) => (++turns < 3 ? nowMs + 2 : Number.POSITIVE_INFINITY));
+    const removeTask = network.addTask((nowMs) => (++turns < 3 ? nowMs + 2 : Number.POSITIVE_INFINITY));
     await until('three turns have run', () => turns === 3);
     network.wake();
     await until('a fourth turn has run', () => turns === 4);
-    leave();
+    removeTask();
     network.runPass();
     expect(turns).toBe(4);
   });

@@ -24,23 +24,23 @@ async function startEcho(): Promise<number> {
 
 async function stream(port: number, behavior: object, count = 10, ms = 2500): Promise<WorkerHarness> {
   const load = { endpoints: count, shape: [{ step: count, for: `${ms}ms` }] };
-  const whole = { streams: [{ to: `127.0.0.1:${port}`, audio: 'audio-80k' }], joinedWhen: 'media', ...behavior };
-  const scenario = JSON.stringify({ name: 'streams', groups: { streams: { type: 'rtp', load, behavior: whole } } });
-  const lab = await startWorkerHarness({ scenario, targets: [`127.0.0.1:${port}`] });
-  cleanups.push(() => lab.close());
-  await lab.runAll();
-  return lab;
+  const fullBehavior = { streams: [{ to: `127.0.0.1:${port}`, audio: 'audio-80k' }], joinedWhen: 'media', ...behavior };
+  const scenario = JSON.stringify({ name: 'streams', groups: { streams: { type: 'rtp', load, behavior: fullBehavior } } });
+  const harness = await startWorkerHarness({ scenario, targets: [`127.0.0.1:${port}`] });
+  cleanups.push(() => harness.close());
+  await harness.runAll();
+  return harness;
 }
 
 describe('streams to an echo', () => {
   it.each(['shared', 'own'])('are distinguished on %s ports, without loss', async (ports) => {
-    const lab = await stream(await startEcho(), { ports });
-    expect(lab.errors()).toEqual([]);
-    expect(lab.counts()).toEqual({ started: 10, finished: 10, failed: 0 });
-    expect(trendOf(lab.metric('rtp_first_packet')).count).toBe(10);
-    expect(trendOf(lab.metric('rtp_mos')).count).toBe(10);
-    expect(counterOf(lab.metric('rtp_packets_sent'))).toBeGreaterThan(10 * 100);
-    expect(counterOf(lab.metric('rtp_duplicates'))).toBe(0);
+    const harness = await stream(await startEcho(), { ports });
+    expect(harness.errors()).toEqual([]);
+    expect(harness.counts()).toEqual({ started: 10, finished: 10, failed: 0 });
+    expect(trendOf(harness.metric('rtp_first_packet')).count).toBe(10);
+    expect(trendOf(harness.metric('rtp_mos')).count).toBe(10);
+    expect(counterOf(harness.metric('rtp_packets_sent'))).toBeGreaterThan(10 * 100);
+    expect(counterOf(harness.metric('rtp_duplicates'))).toBe(0);
   });
 
   it('that get no reply are reported as silent', async () => {
@@ -48,8 +48,8 @@ describe('streams to an echo', () => {
     socket.bind(0, '127.0.0.1');
     await once(socket, 'listening');
     cleanups.push(() => socket.close());
-    const lab = await stream(socket.address().port, { firstPacketWithin: '300ms' }, 3, 1000);
-    expect(lab.errors().map(({ side, cause, count }) => [side, cause, count])).toEqual([['target', 'media-silent', 3]]);
+    const harness = await stream(socket.address().port, { firstPacketWithin: '300ms' }, 3, 1000);
+    expect(harness.errors().map(({ side, cause, count }) => [side, cause, count])).toEqual([['target', 'media-silent', 3]]);
   });
 });
 
@@ -59,13 +59,13 @@ describe.skipIf(nft.isMissing)(nft.title('packet loss from the kernel'), () => {
     const port = await startEcho();
     const loss = dropDatagrams(port, 10);
     cleanups.push(loss.stop);
-    const lab = await stream(port, {}, 20, 3500);
+    const harness = await stream(port, {}, 20, 3500);
     const dropped = loss.dropped();
-    const { pass, total } = rateOf(lab.metric('rtp_lost'));
+    const { pass, total } = rateOf(harness.metric('rtp_lost'));
     expect(total).toBeGreaterThan(20 * 150);
     // Packets dropped before a stream's first received packet or after its last one leave no sequence gap.
     expect(Math.abs(pass - dropped)).toBeLessThanOrEqual(40);
-    const mos = trendOf(lab.metric('rtp_mos'));
+    const mos = trendOf(harness.metric('rtp_mos'));
     expect(mos.sum / mos.count).toBeLessThan(3.8);
   });
 });

@@ -52,7 +52,7 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
   });
   afterEach(() => rmSync(root, { recursive: true, force: true }));
 
-  const start = (changes: Partial<ArtifactCollectorInit> = {}): Promise<ArtifactCollector> =>
+  const start = (overrides: Partial<ArtifactCollectorInit> = {}): Promise<ArtifactCollector> =>
     startCollector({
       folder,
       store,
@@ -63,18 +63,18 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
       compression: 'zstd',
       onProblem: (problem) => problems.push(problem),
       onNote: (note) => notes.push(note),
-      ...changes,
-      limits: { segmentBytes: MEBIBYTE, scanMs: 10, ageMsMax: 600_000, readBps: 1e12, ...changes.limits },
+      ...overrides,
+      limits: { segmentBytes: MEBIBYTE, scanMs: 10, ageMsMax: 600_000, readBps: 1e12, ...overrides.limits },
     });
   const manifest = async (roster = ['n1']): Promise<ArtifactManifest> =>
     unwrapResult(await writeManifest({ store, runId: 'run', roster, signal: neverAborted }));
   /** Returns the stored content of a source, decompressed and in segment order. */
   const stored = async (source: string, generation = 0): Promise<Buffer> => {
     const segments = (await manifest()).nodes.n1?.segments ?? [];
-    const own = segments.filter((segment) => segment.source === source && segment.generation === generation);
-    own.sort((one, other) => one.fromByte - other.fromByte);
+    const matching = segments.filter((segment) => segment.source === source && segment.generation === generation);
+    matching.sort((one, other) => one.fromByte - other.fromByte);
     const parts: Buffer[] = [];
-    for (const { key } of own) {
+    for (const { key } of matching) {
       const path = join(root, 'back');
       unwrapResult(await store.getFile(`run/n1/${key}`, path, neverAborted));
       parts.push(key.endsWith('.gz') ? gunzipSync(readFileSync(path)) : zstdDecompressSync(readFileSync(path)));
@@ -87,14 +87,14 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
     expect(end.isComplete).toBe(true);
     expect(end.counters.waitingBytes).toBe(0);
   };
-  const log = (sizeBytes: number): Buffer => Buffer.from(randomBytes(sizeBytes / 2).toString('hex'));
+  const randomLog = (sizeBytes: number): Buffer => Buffer.from(randomBytes(sizeBytes / 2).toString('hex'));
 
   it.each(['zstd', 'gzip'] as const)('are uploaded while they grow, and the rest at the end (%s)', async (compression) => {
     const collector = await start({ compression });
-    const first = log(2 * MEBIBYTE + 1000);
+    const first = randomLog(2 * MEBIBYTE + 1000);
     writeFileSync(join(folder, 'node.log'), first);
     await until('the full segments are confirmed', () => collector.counters().confirmedFiles >= 2);
-    const second = log(5000);
+    const second = randomLog(5000);
     appendFileSync(join(folder, 'node.log'), second);
     mkdirSync(join(folder, 'sim output'));
     writeFileSync(join(folder, 'sim output', 'ünï.log'), 'strange name');
@@ -113,9 +113,9 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
   it('follow a rotated file, delete it after the upload, and never mix it with its successor', async () => {
     const collector = await start();
     const path = join(folder, 'out.log');
-    const first = log(MEBIBYTE + 500);
-    const second = log(700);
-    const third = log(900);
+    const first = randomLog(MEBIBYTE + 500);
+    const second = randomLog(700);
+    const third = randomLog(900);
     writeFileSync(path, first);
     await until('the first segment is confirmed', () => collector.counters().confirmedFiles >= 1);
     appendFileSync(path, second);
@@ -131,7 +131,7 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
   it('begin a new generation when a file is truncated', async () => {
     const collector = await start();
     const path = join(folder, 'out.log');
-    const first = log(MEBIBYTE);
+    const first = randomLog(MEBIBYTE);
     writeFileSync(path, first);
     await until('the first is confirmed', () => collector.counters().confirmedFiles >= 1);
     truncateSync(path);
@@ -142,11 +142,11 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
   });
 
   it('resume after a crash at any point, without duplicates or gaps', async () => {
-    const bytes = log(3 * MEBIBYTE);
+    const bytes = randomLog(3 * MEBIBYTE);
     writeFileSync(join(folder, 'node.log'), bytes);
     // The store hangs, so all segments are sealed but none is confirmed. Then the process disappears without cleanup.
-    const closed: ArtifactStore = { ...store, putFile: () => new Promise(() => {}) };
-    const dead = await start({ store: closed });
+    const unavailableStore: ArtifactStore = { ...store, putFile: () => new Promise(() => {}) };
+    const dead = await start({ store: unavailableStore });
     await until('all is sealed', () => dead.counters().waitingFiles === 3);
     const spool = join(folder, '.artifacts');
     const ledger = readFileSync(join(spool, 'ledger.jsonl'), 'utf8');
@@ -185,16 +185,16 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
   it('from a sink are never on disk uncompressed, and a segment truncated by a crash is recovered', async () => {
     const collector = await start();
     const sink = collector.sink('sim/ep1.out');
-    const bytes = log(MEBIBYTE + 40_000);
+    const bytes = randomLog(MEBIBYTE + 40_000);
     for (let offset = 0; offset < bytes.length; offset += 65_536) expect(sink.write(bytes.subarray(offset, offset + 65_536))).toBe(true);
     await finish(collector);
     expect((await stored('sim/ep1.out')).equals(bytes)).toBe(true);
 
     // Simulates a process that died with a segment flushed but not sealed.
-    const left = log(20_000);
+    const unsealed = randomLog(20_000);
     const path = join(folder, '.artifacts', 'sinks', segmentKey('sim/ep1.out', 0, bytes.length, 'zstd'));
     const half = await openSegment(path, 'zstd');
-    await half.write(left);
+    await half.write(unsealed);
     await half.flush();
     await until('the flushed bytes are in the file', () => readdirSync(join(folder, '.artifacts', 'sinks', 'sim')).length === 1);
     const next = await start();
@@ -203,7 +203,7 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
     await finish(next);
     const all = await stored('sim/ep1.out');
     expect(all.subarray(0, bytes.length).equals(bytes)).toBe(true);
-    expect(all.subarray(bytes.length).equals(Buffer.concat([left, Buffer.from('and on')]))).toBe(true);
+    expect(all.subarray(bytes.length).equals(Buffer.concat([unsealed, Buffer.from('and on')]))).toBe(true);
   });
 
   it('stay in their files when the spool is full, while a sink drops and counts its data', async () => {
@@ -215,7 +215,7 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
           ? store.putFile(...args)
           : Promise.resolve({ ok: false, problems: [{ cause: 'unreachable', code: 'QUILT_STORE_UNREACHABLE', message: 'closed' }] }),
     };
-    const bytes = log(4 * MEBIBYTE);
+    const bytes = randomLog(4 * MEBIBYTE);
     writeFileSync(join(folder, 'node.log'), bytes);
     const collector = await start({ store: gated, limits: { spoolBytesMax: MEBIBYTE + 700_000 } });
     await until('the spool is full', () => collector.counters().heldBackBytes > 0);
@@ -229,17 +229,17 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
   });
 
   it('stay on disk, and are reported, when the store does not recover in time', async () => {
-    const closed: ArtifactStore = {
+    const unavailableStore: ArtifactStore = {
       ...store,
       putFile: () => Promise.resolve({ ok: false, problems: [{ cause: 'denied', code: 'QUILT_STORE_DENIED', message: 'no' }] }),
     };
-    const bytes = log(10_000);
+    const bytes = randomLog(10_000);
     writeFileSync(join(folder, 'node.log'), bytes);
-    const collector = await start({ store: closed });
-    const enough = new AbortController();
-    const ending = collector.finish(enough.signal);
+    const collector = await start({ store: unavailableStore });
+    const deadline = new AbortController();
+    const ending = collector.finish(deadline.signal);
     await until('an upload was denied', () => problems.length > 0);
-    enough.abort();
+    deadline.abort();
     const end = await ending;
     expect(end.isComplete).toBe(false);
     expect(end.remaining.some(({ path }) => existsSync(path))).toBe(true);
@@ -249,8 +249,8 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
   });
 
   it('reach an S3 store that first fails, cuts connections and corrupts data', async () => {
-    const lab = await openFauxqsHarness();
-    const proxy = await startFaultProxy(lab.url);
+    const harness = await openFauxqsHarness();
+    const proxy = await startFaultProxy(harness.url);
     const faults = [
       { kind: 'answer', status: 503 },
       { kind: 'cut', afterBytes: 1000 },
@@ -258,8 +258,8 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
       { kind: 'lose-answer' },
     ] as const;
     proxy.choose = ({ method, count }) => (method === 'PUT' ? (faults[count - 1] ?? null) : null);
-    store = lab.openWith({ AWS_ENDPOINT_URL_S3: proxy.url });
-    const bytes = log(3 * MEBIBYTE);
+    store = harness.openWith({ AWS_ENDPOINT_URL_S3: proxy.url });
+    const bytes = randomLog(3 * MEBIBYTE);
     writeFileSync(join(folder, 'node.log'), bytes);
     const collector = await start({ limits: { segmentBytes: 2 * MEBIBYTE } });
     await finish(collector);
@@ -267,6 +267,6 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
     expect((await stored('node.log')).equals(bytes)).toBe(true);
     expect((await manifest(['n1', 'n2'])).gaps.map(({ kind, node }) => [kind, node])).toEqual([['no-list', 'n2']]);
     await proxy.close();
-    await lab.close();
+    await harness.close();
   });
 });

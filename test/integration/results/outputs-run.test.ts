@@ -12,16 +12,16 @@ import { readExposition } from '../../support/results/exposition.ts';
 import { type MetricsReceiver, startMetricsReceiver } from '../../support/results/metrics-receiver.ts';
 import { readWriteRequest } from '../../support/results/remote-write-reader.ts';
 import { expectPassed } from '../../support/results/verdicts.ts';
-import { createSwarmHarness, nodeFolder, PATIENCE_MS, type SwarmHarness, seedFolder } from '../../support/swarm/swarm-harness.ts';
+import { createSwarmHarness, nodeFolder, SWARM_TIMEOUT_MS, type SwarmHarness, seedFolder } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
 
-let kit: SwarmHarness;
+let harness: SwarmHarness;
 const receivers: MetricsReceiver[] = [];
 beforeAll(async () => {
-  kit = await createSwarmHarness();
-}, PATIENCE_MS);
+  harness = await createSwarmHarness();
+}, SWARM_TIMEOUT_MS);
 afterAll(async () => {
-  await kit.close();
+  await harness.close();
   for (const receiver of receivers) await receiver.close();
 });
 
@@ -52,7 +52,7 @@ interface Point {
   readonly asDouble?: number;
   readonly count?: string;
 }
-interface Exported {
+interface OtlpExport {
   readonly resourceMetrics: readonly [
     {
       readonly resource: object;
@@ -65,7 +65,7 @@ function exportedTotal({ received }: MetricsReceiver, name: string): number {
   const last = new Map<string, number>();
   for (const { path, body } of received) {
     if (path !== '/v1/metrics') continue;
-    const [{ resource, scopeMetrics }] = (JSON.parse(body.toString()) as Exported).resourceMetrics;
+    const [{ resource, scopeMetrics }] = (JSON.parse(body.toString()) as OtlpExport).resourceMetrics;
     const metric = scopeMetrics[0].metrics.find((each) => (each.name as unknown) === name);
     for (const point of (metric?.sum ?? metric?.histogram)?.dataPoints ?? []) {
       last.set(JSON.stringify([resource, point.attributes]), point.asDouble ?? Number(point.count));
@@ -84,11 +84,11 @@ async function closedPort(): Promise<number> {
 }
 
 describe('a run with outputs', () => {
-  it('sends everything that the summary counts, from every node', { timeout: PATIENCE_MS }, async () => {
+  it('sends everything that the summary counts, from every node', { timeout: SWARM_TIMEOUT_MS }, async () => {
     const sink = await receiver();
-    kit.environment.QUILT_OUT_HEADERS = 'x-scope-orgid=load%20team';
-    kit.environment.OTEL_EXPORTER_OTLP_HEADERS = 'authorization=Bearer%20sesame';
-    const outs = [
+    harness.environment.QUILT_OUT_HEADERS = 'x-scope-orgid=load%20team';
+    harness.environment.OTEL_EXPORTER_OTLP_HEADERS = 'authorization=Bearer%20sesame';
+    const outputFlags = [
       '--out',
       `otlp=${sink.url}`,
       '--out',
@@ -98,17 +98,17 @@ describe('a run with outputs', () => {
       '--out',
       'csv=rows.csv',
     ];
-    const scenario = kit.scenario('outputs', { holdS: 9 });
-    const ran = kit.start('run', scenario, '--nodes', '2', '--json', '--metrics-listen', '0', ...outs);
+    const scenario = harness.scenario('outputs', { holdS: 9 });
+    const command = harness.start('run', scenario, '--nodes', '2', '--json', '--metrics-listen', '0', ...outputFlags);
     // Scrape a node during the run.
     const expected = (): string | undefined => {
       try {
-        return /metrics at (\S+)/.exec(readFileSync(join(nodeFolder(kit.runFolder(), 1), 'output.log'), 'utf8'))?.[1];
+        return /metrics at (\S+)/.exec(readFileSync(join(nodeFolder(harness.runFolder(), 1), 'output.log'), 'utf8'))?.[1];
       } catch {
         return undefined;
       }
     };
-    await until('the address of a node', () => expected() !== undefined, PATIENCE_MS);
+    await until('the address of a node', () => expected() !== undefined, SWARM_TIMEOUT_MS);
     let page = '';
     await until(
       'the page has metrics',
@@ -116,16 +116,16 @@ describe('a run with outputs', () => {
         page = await fetch(expected() ?? '').then((response) => response.text());
         return page.includes('quilt_http_reqs_total');
       },
-      PATIENCE_MS,
+      SWARM_TIMEOUT_MS,
     );
     expect(readExposition(page).errors).toEqual([]);
-    const open = await fetch(expected() ?? '', { headers: { accept: 'application/openmetrics-text' } });
-    expect(open.headers.get('content-type')).toContain('application/openmetrics-text');
-    expect(readExposition(await open.text(), true).errors).toEqual([]);
+    const openMetrics = await fetch(expected() ?? '', { headers: { accept: 'application/openmetrics-text' } });
+    expect(openMetrics.headers.get('content-type')).toContain('application/openmetrics-text');
+    expect(readExposition(await openMetrics.text(), true).errors).toEqual([]);
     expect((await fetch(new URL('/other', expected()))).status).toBe(404);
 
-    expectPassed(await ran.ended, ran.out(), ran.err());
-    const summary = JSON.parse(ran.out()) as Summary;
+    expectPassed(await command.ended, command.out(), command.err());
+    const summary = JSON.parse(command.out()) as Summary;
     const requests = valuesOf(summary, 'http_reqs').sum as number;
     const sent = valuesOf(summary, 'data_sent').sum as number;
     const durations = valuesOf(summary, 'http_req_duration').count as number;
@@ -142,7 +142,7 @@ describe('a run with outputs', () => {
     expect(pushedTotal(sink, 'quilt_http_req_duration_seconds_count')).toBe(durations);
     expect(exportedTotal(sink, 'quilt_http_req_duration_seconds')).toBe(durations);
 
-    const points = readFileSync(join(kit.folder, 'rows.json'), 'utf8')
+    const points = readFileSync(join(harness.folder, 'rows.json'), 'utf8')
       .trimEnd()
       .split('\n')
       .map(
@@ -150,43 +150,49 @@ describe('a run with outputs', () => {
           JSON.parse(line) as { type: string; metric: string; data: { value: number; count: number; tags: Record<string, string> } },
       )
       .filter(({ type }) => type === 'Point');
-    const added = (metric: string, field: 'value' | 'count'): number =>
+    const totalOf = (metric: string, field: 'value' | 'count'): number =>
       points.filter((each) => each.metric === metric).reduce((sum, { data }) => sum + data[field], 0);
-    expect([added('http_reqs', 'value'), added('data_sent', 'value'), added('ep_started', 'value')]).toEqual([requests, sent, started]);
-    expect(added('http_req_duration', 'count')).toBe(durations);
+    expect([totalOf('http_reqs', 'value'), totalOf('data_sent', 'value'), totalOf('ep_started', 'value')]).toEqual([
+      requests,
+      sent,
+      started,
+    ]);
+    expect(totalOf('http_req_duration', 'count')).toBe(durations);
     expect(new Set(points.map(({ data }) => data.tags.node))).toEqual(new Set(['node-1', 'node-2']));
-    const [header, ...lines] = readFileSync(join(kit.folder, 'rows.csv'), 'utf8').trimEnd().split('\n');
+    const [header, ...lines] = readFileSync(join(harness.folder, 'rows.csv'), 'utf8').trimEnd().split('\n');
     expect(header).toMatch(/^metric_name,timestamp,metric_value,.*,tags$/);
     expect(lines).toHaveLength(points.length);
     const cells = lines.map((line) => line.split(',')).filter(([name]) => name === 'http_reqs');
     expect(cells.reduce((sum, [, , value]) => sum + Number(value), 0)).toBe(requests);
 
-    const of = (path: string) => sink.received.filter((each) => each.path === path);
+    const requestsTo = (path: string) => sink.received.filter((each) => each.path === path);
     // The seed is a node too. The first push happens after 5 s, so a run of 10 s pushes more than its final values.
-    expect(of('/v1/metrics').length).toBeGreaterThan(3);
-    expect(of('/v1/metrics').every(({ headers }) => headers.authorization === 'Bearer sesame')).toBe(true);
+    expect(requestsTo('/v1/metrics').length).toBeGreaterThan(3);
+    expect(requestsTo('/v1/metrics').every(({ headers }) => headers.authorization === 'Bearer sesame')).toBe(true);
     expect(
-      of('/api/v1/write').every(({ headers }) => headers['x-scope-orgid'] === 'load team' && headers['content-encoding'] === 'snappy'),
+      requestsTo('/api/v1/write').every(
+        ({ headers }) => headers['x-scope-orgid'] === 'load team' && headers['content-encoding'] === 'snappy',
+      ),
     ).toBe(true);
-    expect(kit.processes()).toEqual([]);
+    expect(harness.processes()).toEqual([]);
   });
 
   it.skipIf(long.isMissing)(
     long.title('is not harmed by receivers that reject, are overloaded, hang or are absent, or by a full disk'),
     {
-      timeout: PATIENCE_MS,
+      timeout: SWARM_TIMEOUT_MS,
     },
     async () => {
       const statuses = [403, 503, 0];
-      const bad = await Promise.all(statuses.map(async (status) => (await receiver(status)).url));
-      const urls = [...bad, `http://127.0.0.1:${await closedPort()}`];
-      const outs = urls.flatMap((url) => ['--out', `otlp=${url}`, '--out', `prometheus-rw=${url}/w`]);
-      const scenario = kit.scenario('harmless', { holdS: 6 });
-      const { code, out } = await kit.run('run', scenario, '--nodes', '1', '--json', ...outs, '--out', 'csv=/dev/full');
+      const failingUrls = await Promise.all(statuses.map(async (status) => (await receiver(status)).url));
+      const urls = [...failingUrls, `http://127.0.0.1:${await closedPort()}`];
+      const outputFlags = urls.flatMap((url) => ['--out', `otlp=${url}`, '--out', `prometheus-rw=${url}/w`]);
+      const scenario = harness.scenario('harmless', { holdS: 6 });
+      const { code, out } = await harness.run('run', scenario, '--nodes', '1', '--json', ...outputFlags, '--out', 'csv=/dev/full');
       expectPassed(code, out());
       const summary = JSON.parse(out()) as Summary;
       expect(summary.load.total).toMatchObject({ started: 12, finished: 12, failed: 0 });
-      const log = readFileSync(join(nodeFolder(kit.runFolder(), 1), 'node.log'), 'utf8');
+      const log = readFileSync(join(nodeFolder(harness.runFolder(), 1), 'node.log'), 'utf8');
       for (const expected of [
         'rejected a batch with status 403: no room for this',
         'returned 503',
@@ -194,9 +200,9 @@ describe('a run with outputs', () => {
         'cannot be reached: ECONNREFUSED',
       ])
         expect(log).toContain(expected);
-      const seedLog = readFileSync(join(seedFolder(kit.runFolder()), 'node.log'), 'utf8');
+      const seedLog = readFileSync(join(seedFolder(harness.runFolder()), 'node.log'), 'utf8');
       expect(seedLog).toContain('--out csv=/dev/full stopped after a write error: ENOSPC');
-      expect(kit.processes()).toEqual([]);
+      expect(harness.processes()).toEqual([]);
     },
   );
 
@@ -206,24 +212,24 @@ describe('a run with outputs', () => {
     ['a password in an address', ['--out', 'otlp=http://me:hunter2@127.0.0.1'], 'must not contain credentials'],
     ['a file that cannot be written', ['--out', 'csv=nowhere/rows.csv'], 'cannot be written'],
     ['a port on all interfaces without an explicit address', ['--metrics-listen', ':9464'], '0.0.0.0:PORT'],
-  ])('rejects %s before anything starts', { timeout: PATIENCE_MS }, async (_what, flags, expected) => {
-    const { code, err } = await kit.run('run', kit.scenario('refused', { holdS: 1 }), '--nodes', '1', ...flags);
+  ])('rejects %s before anything starts', { timeout: SWARM_TIMEOUT_MS }, async (_title, flags, expected) => {
+    const { code, err } = await harness.run('run', harness.scenario('refused', { holdS: 1 }), '--nodes', '1', ...flags);
     expect(err()).toContain(expected);
     expect(err()).not.toContain('hunter2');
     expect(code).toBe(104);
   });
 
-  it('rejects file outputs on nodes without a run folder, and a port that is in use', { timeout: PATIENCE_MS }, async () => {
+  it('rejects file outputs on nodes without a run folder, and a port that is in use', { timeout: SWARM_TIMEOUT_MS }, async () => {
     const server = createServer();
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     const { port } = server.address() as AddressInfo;
-    const taken = await kit.run('seed', '--metrics-listen', String(port), '--data', 'seed-data');
+    const portInUse = await harness.run('seed', '--metrics-listen', String(port), '--data', 'seed-data');
     server.close();
-    expect(taken.err()).toContain('EADDRINUSE');
-    expect(taken.code).toBe(104);
-    const seed = kit.start('seed', '--listen', '/ip4/127.0.0.1/tcp/0', '--data', 'seed-data-2', '--metrics-listen', '0');
-    await until('the ticket', () => seed.out().includes('\n'), PATIENCE_MS);
-    const join = await kit.run('join', seed.out().trim(), '--out', 'json=rows.json');
+    expect(portInUse.err()).toContain('EADDRINUSE');
+    expect(portInUse.code).toBe(104);
+    const seed = harness.start('seed', '--listen', '/ip4/127.0.0.1/tcp/0', '--data', 'seed-data-2', '--metrics-listen', '0');
+    await until('the ticket', () => seed.out().includes('\n'), SWARM_TIMEOUT_MS);
+    const join = await harness.run('join', seed.out().trim(), '--out', 'json=rows.json');
     expect(join.err()).toContain('--out json only works with run, seed and launch');
     expect(join.code).toBe(104);
     const page = await fetch(/metrics at (\S+)/.exec(seed.err())?.[1] ?? '').then((response) => response.text());

@@ -12,9 +12,9 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
 
-const causesOf = (lab: WorkerHarness): string[] => [...new Set(lab.errors().map(({ side, cause }) => `${side} ${cause}`))].sort();
+const causesOf = (harness: WorkerHarness): string[] => [...new Set(harness.errors().map(({ side, cause }) => `${side} ${cause}`))].sort();
 
-interface Call {
+interface CallSetup {
   readonly settings?: Partial<TargetOptions>;
   readonly behavior?: object;
   readonly load?: object;
@@ -22,12 +22,12 @@ interface Call {
 }
 
 /** Runs callers (by default six, in two meetings) until all have left. */
-async function call({
+async function runCalls({
   settings = {},
   behavior = {},
   load = { endpoints: 6, shape: [{ step: 6, for: '1500ms' }] },
   transport = 'udp',
-}: Call) {
+}: CallSetup) {
   const target = await startTarget({ serviceTimeMs: 1, serviceTimeJitterMs: 0, sipAnswerDelayMs: 5, ...settings });
   cleanups.push(() => target.stop());
   const meetings = {
@@ -52,132 +52,135 @@ async function call({
     },
   };
   const scenario = JSON.stringify({ name: 'calls', meetings, groups: { people: group } });
-  const lab = await startWorkerHarness({ scenario, targets: [new URL(target.url).host, '127.0.0.1:*'] });
-  cleanups.push(() => lab.close());
-  const provisioning = lab.shards.filter(({ kind }) => kind === 'meetings');
+  const harness = await startWorkerHarness({ scenario, targets: [new URL(target.url).host, '127.0.0.1:*'] });
+  cleanups.push(() => harness.close());
+  const provisioning = harness.shards.filter(({ kind }) => kind === 'meetings');
   for (const shard of provisioning) {
-    lab.host.handle({ type: 'provision', id: `${shard.id}.1`, shard, meetings: [0, 1] });
-    const { facts } = await lab.waitForMessage('provisioned');
-    lab.host.handle({ type: 'meetings', facts });
+    harness.host.handle({ type: 'provision', id: `${shard.id}.1`, shard, meetings: [0, 1] });
+    const { facts } = await harness.waitForMessage('provisioned');
+    harness.host.handle({ type: 'meetings', facts });
   }
-  await lab.runAll();
-  return { lab, target };
+  await harness.runAll();
+  return { lab: harness, target };
 }
 
 describe('calls into meetings', () => {
   it('carry and measure audio and video in both directions, and end gracefully', async () => {
     // Long enough for a quality sample, even if a busy machine takes seconds to set up the calls.
     const load = { endpoints: 6, shape: [{ step: 6, for: '4s' }] };
-    const { lab, target } = await call({ load, behavior: { media: { video: 'video-150k' } } });
-    expect(lab.counts()).toEqual({ started: 6, finished: 6, failed: 0 });
-    expect(causesOf(lab)).toEqual([]);
-    expect(trendOf(lab.metric('sip_call_setup')).count).toBe(6);
-    expect(trendOf(lab.metric('sip_rtp_first_packet', { media: 'audio' })).count).toBe(6);
-    expect(trendOf(lab.metric('sip_rtp_first_packet', { media: 'video' })).count).toBe(6);
-    expect(trendOf(lab.metric('sip_mos')).min).toBeGreaterThan(3);
-    expect(rateOf(lab.metric('sip_rtp_lost')).total).toBeGreaterThan(6 * 50);
+    const { lab: harness, target } = await runCalls({ load, behavior: { media: { video: 'video-150k' } } });
+    expect(harness.counts()).toEqual({ started: 6, finished: 6, failed: 0 });
+    expect(causesOf(harness)).toEqual([]);
+    expect(trendOf(harness.metric('sip_call_setup')).count).toBe(6);
+    expect(trendOf(harness.metric('sip_rtp_first_packet', { media: 'audio' })).count).toBe(6);
+    expect(trendOf(harness.metric('sip_rtp_first_packet', { media: 'video' })).count).toBe(6);
+    expect(trendOf(harness.metric('sip_mos')).min).toBeGreaterThan(3);
+    expect(rateOf(harness.metric('sip_rtp_lost')).total).toBeGreaterThan(6 * 50);
     expect(target.stats().sip.calls).toMatchObject({ active: 0, total: 6, answered: 6, ended: { caller: 6 } });
   });
 
   it.each(['tcp', 'udp'])('talk, mute, hold, send DTMF and OPTIONS, and rejoin over %s', async (transport) => {
     const steps = [{ talk: '100ms' }, { mute: '50ms' }, { hold: '50ms' }, { dtmf: '1#' }, { options: true }, { rejoin: '20ms' }];
-    const { lab, target } = await call({ transport, behavior: { do: steps, repeat: true } });
-    expect(causesOf(lab)).toEqual([]);
+    const { lab: harness, target } = await runCalls({ transport, behavior: { do: steps, repeat: true } });
+    expect(causesOf(harness)).toEqual([]);
     const { calls, digits, requests } = target.stats().sip;
     expect(calls.total).toBeGreaterThan(6);
     expect(digits.event).toBeGreaterThanOrEqual(12);
     expect(requests.OPTIONS).toBeGreaterThanOrEqual(6);
-    expect(trendOf(lab.metric('sip_reinvite_duration')).count).toBeGreaterThanOrEqual(12);
+    expect(trendOf(harness.metric('sip_reinvite_duration')).count).toBeGreaterThanOrEqual(12);
     expect(calls.active).toBe(0);
   });
 
   it.each(['md5', 'sha-256'] as const)('authenticate with %s, register first and unregister last', async (sipAuth) => {
-    const { lab, target } = await call({
+    const { lab: harness, target } = await runCalls({
       settings: { sipAuth },
       behavior: { auth: { user: '${endpoint.id}', password: 'secret' }, register: { expires: '2m' } },
     });
-    expect(causesOf(lab)).toEqual([]);
-    expect(trendOf(lab.metric('sip_register_duration')).count).toBeGreaterThanOrEqual(6);
+    expect(causesOf(harness)).toEqual([]);
+    expect(trendOf(harness.metric('sip_register_duration')).count).toBeGreaterThanOrEqual(6);
     expect(target.stats().sip.bindings).toMatchObject({ active: 0, peak: 6 });
     expect(target.stats().sip.wrongCredentials).toBe(0);
   });
 
   it('enter the PIN that the meeting requires', async () => {
-    const { lab, target } = await call({
+    const { lab: harness, target } = await runCalls({
       settings: { sipPin: 'required' },
       behavior: { pin: { digits: '${meeting.passcode}#', after: '50ms' } },
       load: { endpoints: 2, shape: [{ step: 2, for: '3s' }] },
     });
-    expect(causesOf(lab)).toEqual([]);
+    expect(causesOf(harness)).toEqual([]);
     expect(target.stats().sip.digits.event).toBe(14);
-    expect(trendOf(lab.metric('sip_rtp_first_packet')).count).toBe(2);
+    expect(trendOf(harness.metric('sip_rtp_first_packet')).count).toBe(2);
   });
 
   it('use a dedicated port pair each when configured', async () => {
-    const { lab } = await call({ behavior: { localPort: 'own', media: { ports: 'own', rtcpMux: false } } });
-    expect(causesOf(lab)).toEqual([]);
-    expect(lab.counts().finished).toBe(6);
-    expect(trendOf(lab.metric('sip_rtp_first_packet')).count).toBe(6);
+    const { lab: harness } = await runCalls({ behavior: { localPort: 'own', media: { ports: 'own', rtcpMux: false } } });
+    expect(causesOf(harness)).toEqual([]);
+    expect(harness.counts().finished).toBe(6);
+    expect(trendOf(harness.metric('sip_rtp_first_packet')).count).toBe(6);
   });
 });
 
 describe('target failures', () => {
-  const short = { endpoints: 3, shape: [{ step: 3, for: '1200ms' }] };
+  const shortLoad = { endpoints: 3, shape: [{ step: 3, for: '1200ms' }] };
 
   it('reports a 503 and honors Retry-After', async () => {
-    const { lab } = await call({
+    const { lab: harness } = await runCalls({
       settings: { sipRejectRate: 1 },
-      load: short,
+      load: shortLoad,
       behavior: { redial: { attempts: 5, wait: '1ms', factor: 1 } },
     });
-    expect(causesOf(lab)).toEqual(['target status-503']);
+    expect(causesOf(harness)).toEqual(['target status-503']);
     // The target requests a one-second wait. With only the `redial` delays, six attempts per endpoint would total 18.
-    const { pass, total } = rateOf(lab.metric('sip_call_failed'));
+    const { pass, total } = rateOf(harness.metric('sip_call_failed'));
     expect(pass).toBe(total);
     expect(total).toBeGreaterThanOrEqual(3);
     expect(total).toBeLessThanOrEqual(6);
   });
 
   it('reports no response as a timeout after 64*T1', async () => {
-    const { lab } = await call({
+    const { lab: harness } = await runCalls({
       settings: { sipSilentRate: 1 },
       load: { endpoints: 3, shape: [{ step: 3, for: '3s' }] },
       behavior: { t1: '20ms' },
     });
-    expect(causesOf(lab)).toEqual(['target timeout']);
-    expect(counterOf(lab.metric('sip_retransmissions'))).toBeGreaterThan(3);
+    expect(causesOf(harness)).toEqual(['target timeout']);
+    expect(counterOf(harness.metric('sip_retransmissions'))).toBeGreaterThan(3);
   });
 
   it('gives up on an endless challenge loop', async () => {
-    const { lab, target } = await call({
+    const { lab: harness, target } = await runCalls({
       settings: { sipAuth: 'md5', sipAuthLoop: 'on' },
-      load: short,
+      load: shortLoad,
       behavior: { auth: { user: 'x', password: 'secret' } },
     });
-    expect(causesOf(lab)).toEqual(['target auth-rejected']);
+    expect(causesOf(harness)).toEqual(['target auth-rejected']);
     expect(target.stats().sip.requests.INVITE).toBeLessThanOrEqual(9);
   });
 
   it('reports a dropped call', async () => {
-    const { lab } = await call({ settings: { sipDropAfterMs: 200 }, load: short });
-    expect(causesOf(lab)).toEqual(['target dropped']);
+    const { lab: harness } = await runCalls({ settings: { sipDropAfterMs: 200 }, load: shortLoad });
+    expect(causesOf(harness)).toEqual(['target dropped']);
   });
 
   it('detects a bridge that answers but sends no media', async () => {
-    const { lab } = await call({
+    const { lab: harness } = await runCalls({
       settings: { sipMedia: 'none' },
-      load: short,
+      load: shortLoad,
       behavior: { joinedWhen: 'answered', media: { firstPacketWithin: '300ms' } },
     });
-    expect(causesOf(lab)).toEqual(['target media-silent']);
+    expect(causesOf(harness)).toEqual(['target media-silent']);
   });
 
   it('counts lost packets and lowers the MOS', async () => {
-    const { lab } = await call({ settings: { rtpLossRate: 0.1, seed: 7 }, load: { endpoints: 6, shape: [{ step: 6, for: '2500ms' }] } });
-    const { pass, total } = rateOf(lab.metric('sip_rtp_lost'));
+    const { lab: harness } = await runCalls({
+      settings: { rtpLossRate: 0.1, seed: 7 },
+      load: { endpoints: 6, shape: [{ step: 6, for: '2500ms' }] },
+    });
+    const { pass, total } = rateOf(harness.metric('sip_rtp_lost'));
     expect(pass / total).toBeGreaterThan(0.05);
     expect(pass / total).toBeLessThan(0.15);
-    const mos = trendOf(lab.metric('sip_mos'));
+    const mos = trendOf(harness.metric('sip_mos'));
     expect(mos.sum / mos.count).toBeLessThan(3.8);
   });
 
@@ -190,10 +193,10 @@ describe('target failures', () => {
       groups: { people: { type: 'sip', load: { endpoints: 1, shape: [{ step: 1, for: '1s' }] }, behavior } },
     });
     await fetch(`${target.url}/api/meetings`, { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{"title":"m"}' });
-    const lab = await startWorkerHarness({ scenario, targets: [`127.0.0.1:${target.sipPort}`] });
-    cleanups.push(() => lab.close());
-    await lab.runAll();
-    expect(causesOf(lab)).toEqual(['target sdp-media-target-refused']);
+    const harness = await startWorkerHarness({ scenario, targets: [`127.0.0.1:${target.sipPort}`] });
+    cleanups.push(() => harness.close());
+    await harness.runAll();
+    expect(causesOf(harness)).toEqual(['target sdp-media-target-refused']);
     expect(target.stats().sip.rtp.in).toBe(0);
   });
 });

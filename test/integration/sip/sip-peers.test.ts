@@ -18,16 +18,16 @@ afterEach(async () => {
 });
 
 const xml = (name: string): string => readFileSync(fileURLToPath(new URL(`../../support/sip/sipp/${name}`, import.meta.url)), 'utf8');
-const causesOf = (lab: WorkerHarness): string[] => [...new Set(lab.errors().map(({ side, cause }) => `${side} ${cause}`))].sort();
-const forMs = (count: number, ms: number) => ({ endpoints: count, shape: [{ step: count, for: `${ms}ms` }] });
+const causesOf = (harness: WorkerHarness): string[] => [...new Set(harness.errors().map(({ side, cause }) => `${side} ${cause}`))].sort();
+const constantLoad = (count: number, ms: number) => ({ endpoints: count, shape: [{ step: count, for: `${ms}ms` }] });
 
-async function labOf(groups: object, host = '127.0.0.1'): Promise<WorkerHarness> {
-  const lab = await startWorkerHarness({ scenario: JSON.stringify({ name: 'peers', groups }), targets: [`${host}:*`] });
-  cleanups.push(() => lab.close());
-  return lab;
+async function startHarness(groups: object, host = '127.0.0.1'): Promise<WorkerHarness> {
+  const harness = await startWorkerHarness({ scenario: JSON.stringify({ name: 'peers', groups }), targets: [`${host}:*`] });
+  cleanups.push(() => harness.close());
+  return harness;
 }
 
-const callers = (port: number, behavior: object = {}, load: object = forMs(10, 1500)) => ({
+const callerGroups = (port: number, behavior: object = {}, load: object = constantLoad(10, 1500)) => ({
   people: {
     type: 'sip',
     load,
@@ -41,21 +41,21 @@ describe.skipIf(sipp.isMissing)(sipp.title('SIPp'), () => {
   it('accepts ten calls, echoes their audio and reports no error', async () => {
     const uas = await startSippUas();
     cleanups.push(uas.stop);
-    const lab = await labOf(callers(uas.port, { joinedWhen: 'media' }));
-    await lab.runAll();
-    expect(causesOf(lab)).toEqual([]);
-    expect(lab.counts()).toEqual({ started: 10, finished: 10, failed: 0 });
-    expect(trendOf(lab.metric('sip_call_setup')).count).toBe(10);
-    expect(rateOf(lab.metric('sip_rtp_lost')).pass).toBe(0);
+    const harness = await startHarness(callerGroups(uas.port, { joinedWhen: 'media' }));
+    await harness.runAll();
+    expect(causesOf(harness)).toEqual([]);
+    expect(harness.counts()).toEqual({ started: 10, finished: 10, failed: 0 });
+    expect(trendOf(harness.metric('sip_call_setup')).count).toBe(10);
+    expect(rateOf(harness.metric('sip_rtp_lost')).pass).toBe(0);
     expect(uas.output()).not.toMatch(/Unexpected|Dead call/i);
   });
 
   it('sends a ringing response after answering, and modifies the session in the call', async () => {
     const uas = await startSippUas(xml('uas-late-ringing.xml'), { calls: 3 });
     cleanups.push(uas.stop);
-    const lab = await labOf(callers(uas.port, {}, forMs(3, 1200)));
-    await lab.runAll();
-    expect(causesOf(lab)).toEqual([]);
+    const harness = await startHarness(callerGroups(uas.port, {}, constantLoad(3, 1200)));
+    await harness.runAll();
+    expect(causesOf(harness)).toEqual([]);
     const code = await uas.ended;
     expect([code, code === 0 ? '' : uas.output()]).toEqual([0, '']);
   });
@@ -63,10 +63,10 @@ describe.skipIf(sipp.isMissing)(sipp.title('SIPp'), () => {
   it('sends early media', async () => {
     const uas = await startSippUas(xml('uas-early.xml'), { calls: 1 });
     cleanups.push(uas.stop);
-    const lab = await labOf(callers(uas.port, { joinedWhen: 'media' }, forMs(1, 2500)));
-    await lab.runAll();
-    expect(causesOf(lab)).toEqual([]);
-    const [early, setup] = [trendOf(lab.metric('sip_early_media')), trendOf(lab.metric('sip_call_setup'))];
+    const harness = await startHarness(callerGroups(uas.port, { joinedWhen: 'media' }, constantLoad(1, 2500)));
+    await harness.runAll();
+    expect(causesOf(harness)).toEqual([]);
+    const [early, setup] = [trendOf(harness.metric('sip_early_media')), trendOf(harness.metric('sip_call_setup'))];
     expect([early.count, setup.count]).toEqual([1, 1]);
     expect(early.max).toBeLessThan(setup.min);
     expect(await uas.ended).toBe(0);
@@ -82,21 +82,23 @@ describe.skipIf(sipp.isMissing)(sipp.title('SIPp'), () => {
     const proxy = await startLossyProxy(uas.port, faults);
     cleanups.push(proxy.close);
     // Media would bypass the proxy, so SIPp is expected to send none.
-    const quiet = { media: { firstPacketWithin: '60s' } };
-    const lab = await labOf(callers(proxy.port, { ...quiet, t1: '100ms', call: `sip:uas@127.0.0.1:${proxy.port}` }, forMs(20, 4000)));
-    await lab.runAll();
-    expect(lab.counts().failed).toBe(0);
-    expect(trendOf(lab.metric('sip_call_setup')).count).toBe(20);
+    const noMediaExpected = { media: { firstPacketWithin: '60s' } };
+    const harness = await startHarness(
+      callerGroups(proxy.port, { ...noMediaExpected, t1: '100ms', call: `sip:uas@127.0.0.1:${proxy.port}` }, constantLoad(20, 4000)),
+    );
+    await harness.runAll();
+    expect(harness.counts().failed).toBe(0);
+    expect(trendOf(harness.metric('sip_call_setup')).count).toBe(20);
     expect(proxy.counts.lost + proxy.counts.repeated + proxy.counts.swapped).toBeGreaterThan(0);
-    if (faults.seed === 1) expect(counterOf(lab.metric('sip_retransmissions'))).toBeGreaterThan(0);
+    if (faults.seed === 1) expect(counterOf(harness.metric('sip_retransmissions'))).toBeGreaterThan(0);
   });
 });
 
-const both = needs('kamailio', 'sipp');
-describe.skipIf(both.isMissing)(both.title('Kamailio'), () => {
-  const answering = (port: number, count: number, ms: number, srtp = 'off') => ({
+const kamailioAndSipp = needs('kamailio', 'sipp');
+describe.skipIf(kamailioAndSipp.isMissing)(kamailioAndSipp.title('Kamailio'), () => {
+  const calleeGroup = (port: number, count: number, ms: number, srtp = 'off') => ({
     type: 'sip',
-    load: forMs(count, ms),
+    load: constantLoad(count, ms),
     gracefulStop: '2s',
     behavior: {
       server: `sip:127.0.0.1:${port}`,
@@ -110,8 +112,8 @@ describe.skipIf(both.isMissing)(both.title('Kamailio'), () => {
   it.each(['off', 'sdes'])('registers our endpoints with digest authentication and record-routes their calls, srtp %s', async (srtp) => {
     const kamailio = await startKamailio({ isDigest: true });
     cleanups.push(kamailio.stop);
-    const lab = await labOf({
-      called: answering(kamailio.port, 5, 4000, srtp),
+    const harness = await startHarness({
+      called: calleeGroup(kamailio.port, 5, 4000, srtp),
       calling: {
         type: 'sip',
         load: {
@@ -133,42 +135,42 @@ describe.skipIf(both.isMissing)(both.title('Kamailio'), () => {
         },
       },
     });
-    await lab.runAll();
-    expect(causesOf(lab)).toEqual([]);
-    expect(lab.counts()).toEqual({ started: 10, finished: 10, failed: 0 });
-    expect(trendOf(lab.metric('sip_register_duration')).count).toBeGreaterThanOrEqual(5);
-    expect(trendOf(lab.metric('sip_reinvite_duration')).count).toBe(10);
-    expect(trendOf(lab.metric('sip_rtp_first_packet')).count).toBe(10);
-    expect(rateOf(lab.metric('sip_rtp_lost')).pass).toBe(0);
+    await harness.runAll();
+    expect(causesOf(harness)).toEqual([]);
+    expect(harness.counts()).toEqual({ started: 10, finished: 10, failed: 0 });
+    expect(trendOf(harness.metric('sip_register_duration')).count).toBeGreaterThanOrEqual(5);
+    expect(trendOf(harness.metric('sip_reinvite_duration')).count).toBe(10);
+    expect(trendOf(harness.metric('sip_rtp_first_packet')).count).toBe(10);
+    expect(rateOf(harness.metric('sip_rtp_lost')).pass).toBe(0);
   });
 
   it('rejects an unknown callee and a wrong password', async () => {
     const kamailio = await startKamailio({ isDigest: true });
     cleanups.push(kamailio.stop);
     const behavior = { server: `sip:127.0.0.1:${kamailio.port}`, from: 'sip:c@sut.test', call: 'sip:nobody@sut.test' };
-    const lab = await labOf({
-      lost: { type: 'sip', load: forMs(1, 500), behavior: { ...behavior, auth: { user: 'c', password: 'pw' } } },
-      wrong: { type: 'sip', load: forMs(1, 500), behavior: { ...behavior, auth: { user: 'c', password: 'no' } } },
+    const harness = await startHarness({
+      lost: { type: 'sip', load: constantLoad(1, 500), behavior: { ...behavior, auth: { user: 'c', password: 'pw' } } },
+      wrong: { type: 'sip', load: constantLoad(1, 500), behavior: { ...behavior, auth: { user: 'c', password: 'no' } } },
     });
-    await lab.runAll();
-    expect(causesOf(lab)).toEqual(['target auth-rejected', 'target status-404']);
+    await harness.runAll();
+    expect(causesOf(harness)).toEqual(['target auth-rejected', 'target status-404']);
   });
 
   it('routes calls from a third-party phone to our endpoints', async () => {
     const kamailio = await startKamailio();
     cleanups.push(kamailio.stop);
-    const lab = await labOf({ called: answering(kamailio.port, 1, 4000) });
-    const running = lab.runAll();
-    await expect.poll(() => trendOf(lab.metric('sip_register_duration')).count, { timeout: 5000 }).toBe(1);
+    const harness = await startHarness({ called: calleeGroup(kamailio.port, 1, 4000) });
+    const running = harness.runAll();
+    await expect.poll(() => trendOf(harness.metric('sip_register_duration')).count, { timeout: 5000 }).toBe(1);
     const { code, output } = await runSippUac(xml('uac-call.xml'), { port: kamailio.port, user: 'a0' });
     expect([code, code === 0 ? '' : output]).toEqual([0, '']);
     await running;
-    expect(causesOf(lab)).toEqual([]);
+    expect(causesOf(harness)).toEqual([]);
   });
 });
 
-const decoder = needsRoot('tshark', 'sipp');
-describe.skipIf(decoder.isMissing)(decoder.title('tshark'), () => {
+const tshark = needsRoot('tshark', 'sipp');
+describe.skipIf(tshark.isMissing)(tshark.title('tshark'), () => {
   it('decodes a call with audio, video, DTMF and RTCP without errors', { timeout: 90_000 }, async () => {
     const { startTarget } = await import('../../../node/target/target.ts');
     // A dedicated loopback address, because other tests and benchmarks also send on loopback.
@@ -185,9 +187,9 @@ describe.skipIf(decoder.isMissing)(decoder.title('tshark'), () => {
       media: { audio: { codec: 'PCMU' }, video: { codec: 'H264', bitrate: '300k' } },
       do: [{ talk: '300ms' }, { dtmf: '42#' }, { hold: '200ms' }, { talk: '300ms' }],
     };
-    const lab = await labOf({ one: { type: 'sip', load: forMs(1, 2500), gracefulStop: '2s', behavior } }, host);
-    await lab.runAll();
-    expect(causesOf(lab)).toEqual([]);
+    const harness = await startHarness({ one: { type: 'sip', load: constantLoad(1, 2500), gracefulStop: '2s', behavior } }, host);
+    await harness.runAll();
+    expect(causesOf(harness)).toEqual([]);
     await capture.stop();
     const asSip = [`udp.port==${target.sipPort},sip`];
     const methods = capture.decode('sip.Method', ['sip.Method'], asSip);

@@ -20,72 +20,76 @@ import { until } from '../../support/until.ts';
 
 type Test = Pick<TestContext, 'onTestFinished'>;
 
-async function started<T extends { stop: () => Promise<void> }>({ onTestFinished }: Test, peer: Promise<T>): Promise<T> {
+async function stopAfterTest<T extends { stop: () => Promise<void> }>({ onTestFinished }: Test, peer: Promise<T>): Promise<T> {
   const { stop } = await peer;
   onTestFinished(stop);
   return peer;
 }
 
-async function labOf({ onTestFinished }: Test, behavior: object, ms: number): Promise<WorkerHarness> {
+async function startHarness({ onTestFinished }: Test, behavior: object, ms: number): Promise<WorkerHarness> {
   const load = { endpoints: 1, shape: [{ step: 1, for: `${ms}ms` }] };
   const groups = { people: { type: 'sip', load, gracefulStop: '2s', behavior } };
-  const lab = await startWorkerHarness({ scenario: JSON.stringify({ name: 'phones', groups }), targets: ['127.0.0.1:*'] });
-  onTestFinished(() => lab.close());
-  return lab;
+  const harness = await startWorkerHarness({ scenario: JSON.stringify({ name: 'phones', groups }), targets: ['127.0.0.1:*'] });
+  onTestFinished(() => harness.close());
+  return harness;
 }
 
-const callTo = ({ port }: Phone, more: object = {}) => ({
+const callTo = ({ port }: Phone, overrides: object = {}) => ({
   server: `sip:127.0.0.1:${port}`,
   call: `sip:bob@127.0.0.1:${port}`,
   joinedWhen: 'media',
-  ...more,
+  ...overrides,
 });
-const reachableAt = (port: number, more: object = {}) => ({
+const reachableAt = (port: number, overrides: object = {}) => ({
   server: `sip:127.0.0.1:${port}`,
   from: 'sip:ann@sut.test',
   register: { registrar: 'sip:sut.test', expires: '1m' },
-  ...more,
+  ...overrides,
 });
-const registrationsOf = (lab: WorkerHarness): number => trendOf(lab.metric('sip_register_duration')).count;
-const packetsOf = (lab: WorkerHarness, direction: 'sent' | 'received', media = 'audio'): number =>
-  counterOf(lab.metric(`sip_rtp_packets_${direction}`, { media }));
+const registrationsOf = (harness: WorkerHarness): number => trendOf(harness.metric('sip_register_duration')).count;
+const packetsOf = (harness: WorkerHarness, direction: 'sent' | 'received', media = 'audio'): number =>
+  counterOf(harness.metric(`sip_rtp_packets_${direction}`, { media }));
 
-const need = needs('baresip', 'linphone-daemon', 'kamailio');
-const capturing = needsRoot('tshark', 'nft');
-describe.skipIf(need.isMissing).concurrent(need.title('telephones'), { timeout: 60_000 }, () => {
+const softphones = needs('baresip', 'linphone-daemon', 'kamailio');
+const captureTools = needsRoot('tshark', 'nft');
+describe.skipIf(softphones.isMissing).concurrent(softphones.title('telephones'), { timeout: 60_000 }, () => {
   describe.each([
     ['baresip', () => startBaresip()],
     ['linphone', startLinphone],
   ])('%s', (_, start) => {
     it('answers a call, receives DTMF and is put on hold', async (test) => {
-      const phone = await started(test, start());
-      const lab = await labOf(test, callTo(phone, { do: [{ talk: '1s' }, { dtmf: '42#' }, { hold: '500ms' }, { talk: '1m' }] }), 8000);
-      await lab.runAll();
-      expect(lab.errors()).toEqual([]);
+      const phone = await stopAfterTest(test, start());
+      const harness = await startHarness(
+        test,
+        callTo(phone, { do: [{ talk: '1s' }, { dtmf: '42#' }, { hold: '500ms' }, { talk: '1m' }] }),
+        8000,
+      );
+      await harness.runAll();
+      expect(harness.errors()).toEqual([]);
       await until('the phone reports the digits', () => phone.digits().length >= 3, 5000);
       expect(phone.digits()).toBe('42#');
-      expect(trendOf(lab.metric('sip_reinvite_duration')).count).toBe(2);
-      expect(rateOf(lab.metric('sip_rtp_lost')).pass).toBe(0);
-      expect(packetsOf(lab, 'received')).toBeGreaterThan(250);
-      expect(trendOf(lab.metric('sip_rtp_rtt')).count).toBeGreaterThan(0);
+      expect(trendOf(harness.metric('sip_reinvite_duration')).count).toBe(2);
+      expect(rateOf(harness.metric('sip_rtp_lost')).pass).toBe(0);
+      expect(packetsOf(harness, 'received')).toBeGreaterThan(250);
+      expect(trendOf(harness.metric('sip_rtp_rtt')).count).toBeGreaterThan(0);
     });
 
     it('places a call, holds, resumes and hangs up', async (test) => {
-      const kamailio = await started(test, startKamailio());
-      const phone = await started(test, start());
-      const lab = await labOf(test, reachableAt(kamailio.port), 6000);
-      const running = lab.runAll();
-      await until('we are registered', () => registrationsOf(lab) === 1, 5000);
+      const kamailio = await stopAfterTest(test, startKamailio());
+      const phone = await stopAfterTest(test, start());
+      const harness = await startHarness(test, reachableAt(kamailio.port), 6000);
+      const running = harness.runAll();
+      await until('we are registered', () => registrationsOf(harness) === 1, 5000);
       phone.call(`sip:ann@127.0.0.1:${kamailio.port}`);
-      for (const act of [phone.hold, phone.resume, phone.hangUp]) {
+      for (const action of [phone.hold, phone.resume, phone.hangUp]) {
         await sleep(1000);
-        act();
+        action();
       }
       await running;
-      expect(lab.errors()).toEqual([]);
-      expect(rateOf(lab.metric('sip_call_failed'))).toMatchObject({ pass: 0, total: 1 });
-      expect(packetsOf(lab, 'received')).toBeGreaterThan(50);
-      expect(trendOf(lab.metric('sip_call_duration')).max).toBeLessThan(5000);
+      expect(harness.errors()).toEqual([]);
+      expect(rateOf(harness.metric('sip_call_failed'))).toMatchObject({ pass: 0, total: 1 });
+      expect(packetsOf(harness, 'received')).toBeGreaterThan(50);
+      expect(trendOf(harness.metric('sip_call_duration')).max).toBeLessThan(5000);
     });
   });
 
@@ -93,64 +97,68 @@ describe.skipIf(need.isMissing).concurrent(need.title('telephones'), { timeout: 
     const { key, cert } = selfSigned();
     const file = join(mkdtempSync(join(tmpdir(), 'quilt-baresip-')), 'both.pem');
     writeFileSync(file, key + cert);
-    const phone = await started(test, startBaresip({ account: ['mediaenc=srtp'], config: [`sip_certificate ${file}`] }));
+    const phone = await stopAfterTest(test, startBaresip({ account: ['mediaenc=srtp'], config: [`sip_certificate ${file}`] }));
     const server = `sip:127.0.0.1:${phone.port + 1};transport=tls`;
-    const lab = await labOf(test, callTo(phone, { server, insecureTls: true, media: { video: 'video-150k', srtp: 'sdes' } }), 3000);
-    await lab.runAll();
-    expect(lab.errors()).toEqual([]);
-    expect(packetsOf(lab, 'received', 'audio')).toBeGreaterThan(50);
-    expect(packetsOf(lab, 'received', 'video')).toBeGreaterThan(20);
+    const harness = await startHarness(
+      test,
+      callTo(phone, { server, insecureTls: true, media: { video: 'video-150k', srtp: 'sdes' } }),
+      3000,
+    );
+    await harness.runAll();
+    expect(harness.errors()).toEqual([]);
+    expect(packetsOf(harness, 'received', 'audio')).toBeGreaterThan(50);
+    expect(packetsOf(harness, 'received', 'video')).toBeGreaterThan(20);
     expect(phone.output()).toContain('video: SRTP is Enabled');
   });
 
   it('receive the requested packet time in the negotiated codec', async (test) => {
-    const phone = await started(test, startBaresip({ account: ['ptime=40', 'audio_codecs=G722/16000/1'] }));
-    const lab = await labOf(test, callTo(phone, { media: { audio: { codec: 'PCMU', accept: ['G722'] } } }), 3000);
-    await lab.runAll();
-    expect(lab.errors()).toEqual([]);
-    expect(packetsOf(lab, 'sent')).toBeGreaterThan(50);
-    expect(packetsOf(lab, 'sent')).toBeLessThan(80);
+    const phone = await stopAfterTest(test, startBaresip({ account: ['ptime=40', 'audio_codecs=G722/16000/1'] }));
+    const harness = await startHarness(test, callTo(phone, { media: { audio: { codec: 'PCMU', accept: ['G722'] } } }), 3000);
+    await harness.runAll();
+    expect(harness.errors()).toEqual([]);
+    expect(packetsOf(harness, 'sent')).toBeGreaterThan(50);
+    expect(packetsOf(harness, 'sent')).toBeLessThan(80);
     expect(phone.output()).toContain('Set audio decoder: G722');
   });
 
-  it.skipIf(capturing.isMissing)(capturing.title('show the same loss and jitter in tshark as in our metrics'), async (test) => {
+  it.skipIf(captureTools.isMissing)(captureTools.title('show the same loss and jitter in tshark as in our metrics'), async (test) => {
     const first = await freePort();
     const ports = `${first}-${first + 11}`;
-    const phone = await started(test, startBaresip({ config: [`rtp_ports ${first}-${first + 10}`] }));
-    const capture = await started(test, startCapture(`udp portrange ${ports}`));
+    const phone = await stopAfterTest(test, startBaresip({ config: [`rtp_ports ${first}-${first + 10}`] }));
+    const capture = await stopAfterTest(test, startCapture(`udp portrange ${ports}`));
     const loss = dropDatagrams(ports, 5, 'from');
     test.onTestFinished(loss.stop);
-    const lab = await labOf(test, callTo(phone), 8000);
-    await lab.runAll();
+    const harness = await startHarness(test, callTo(phone), 8000);
+    await harness.runAll();
     await capture.stop();
-    expect(lab.errors()).toEqual([]);
-    const seen = capture.streamFrom((port) => port >= first && port <= first + 11);
-    const { pass: lost, total } = rateOf(lab.metric('sip_rtp_lost'));
+    expect(harness.errors()).toEqual([]);
+    const capturedStream = capture.streamFrom((port) => port >= first && port <= first + 11);
+    const { pass: lost, total } = rateOf(harness.metric('sip_rtp_lost'));
     expect(lost).toBeGreaterThan(5);
     // The last packets may have arrived after we hung up.
-    expect(Math.abs((seen?.lost ?? 0) - lost)).toBeLessThanOrEqual(1);
-    expect(Math.abs((seen?.packets ?? 0) - (total - lost))).toBeLessThanOrEqual(3);
-    const jitter = trendOf(lab.metric('sip_rtp_jitter'));
-    const [least, most] = seen?.jitterMs ?? [0, 0];
-    expect(jitter.min).toBeGreaterThan(least * 0.9);
-    expect(jitter.max).toBeLessThan(most * 1.1);
+    expect(Math.abs((capturedStream?.lost ?? 0) - lost)).toBeLessThanOrEqual(1);
+    expect(Math.abs((capturedStream?.packets ?? 0) - (total - lost))).toBeLessThanOrEqual(3);
+    const jitter = trendOf(harness.metric('sip_rtp_jitter'));
+    const [jitterMinMs, jitterMaxMs] = capturedStream?.jitterMs ?? [0, 0];
+    expect(jitter.min).toBeGreaterThan(jitterMinMs * 0.9);
+    expect(jitter.max).toBeLessThan(jitterMaxMs * 1.1);
   });
 
   it('reach us again after a registrar outage', async (test) => {
     const kamailio = await startKamailio();
-    const lab = await labOf(
+    const harness = await startHarness(
       test,
       reachableAt(kamailio.port, { register: { registrar: 'sip:sut.test', expires: '5s' }, t1: '20ms' }),
       50_000,
     );
-    void lab.runAll();
-    await until('we are registered', () => registrationsOf(lab) === 1, 5000);
+    void harness.runAll();
+    await until('we are registered', () => registrationsOf(harness) === 1, 5000);
     await kamailio.stop();
-    await until('the refresh has failed', () => lab.errors().length === 1, 10_000);
-    await started(test, startKamailio({ port: kamailio.port }));
-    await until('we are registered again', () => trendOf(lab.metric('sip_register_recovery')).count === 1, 35_000);
-    const phone = await started(test, startBaresip());
+    await until('the refresh has failed', () => harness.errors().length === 1, 10_000);
+    await stopAfterTest(test, startKamailio({ port: kamailio.port }));
+    await until('we are registered again', () => trendOf(harness.metric('sip_register_recovery')).count === 1, 35_000);
+    const phone = await stopAfterTest(test, startBaresip());
     phone.call(`sip:ann@127.0.0.1:${kamailio.port}`);
-    await until('the call arrives', () => counterOf(lab.metric('sip_calls', { direction: 'in' })) === 1, 5000);
+    await until('the call arrives', () => counterOf(harness.metric('sip_calls', { direction: 'in' })) === 1, 5000);
   });
 });

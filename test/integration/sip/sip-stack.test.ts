@@ -8,7 +8,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import type { SipRegistrationEvent, SipRequestResult, SipTransportName } from '../../../node/protocols/sip/types.ts';
 import { selfSigned } from '../../../tools/self-signed.ts';
 import { closeAll, type Endpoint, HOST, startEndpoint, tcpPeer, udpPeer } from '../../support/sip/sipstack-loopback.ts';
-import { headerIn, peerRequest, replyText, SDP, tagIn } from '../../support/sip/sipstack-wire.ts';
+import { peerRequest, readHeader, readTag, replyText, SDP } from '../../support/sip/sipstack-wire.ts';
 import { until } from '../../support/until.ts';
 
 afterEach(closeAll);
@@ -24,31 +24,31 @@ describe('a call', () => {
     const tls = transport === 'tls' ? { ...selfSigned(), isVerified: true } : undefined;
     const stack = tls === undefined ? {} : { tls: { ...tls, ca: tls.cert } };
     const caller = await startEndpoint({ transport, stack });
-    const called = await startEndpoint({ transport, stack });
-    const call = caller.invite(uriOf(called, transport));
+    const callee = await startEndpoint({ transport, stack });
+    const call = caller.invite(uriOf(callee, transport));
     await caller.waitForEvent('answered 200');
-    await called.waitForEvent('answered 200');
+    await callee.waitForEvent('answered 200');
     call.options();
     await caller.waitForEvent('response OPTIONS 200');
     call.info('text/plain', 'hello');
-    await called.waitForEvent('info');
+    await callee.waitForEvent('info');
     call.reinvite(SDP);
     await caller.waitForEvent('response INVITE 200');
-    called.incoming[0]?.update(SDP);
-    await called.waitForEvent('response UPDATE 200');
-    called.incoming[0]?.hangUp();
+    callee.incoming[0]?.update(SDP);
+    await callee.waitForEvent('response UPDATE 200');
+    callee.incoming[0]?.hangUp();
     await caller.waitForEvent('ended by remote');
-    await called.waitForEvent('ended by local');
-    expect([...caller.counts.keys(), ...called.counts.keys()]).toEqual([]);
-    expect(caller.stack.gauges().calls + called.stack.gauges().calls).toBe(0);
+    await callee.waitForEvent('ended by local');
+    expect([...caller.counts.keys(), ...callee.counts.keys()]).toEqual([]);
+    expect(caller.stack.gauges().calls + callee.stack.gauges().calls).toBe(0);
     // One connection in each direction, because in-dialog requests go to the Contact.
     expect(caller.stack.gauges().connections).toBe(transport === 'udp' ? 0 : 2);
   });
 
   it('fails over TLS when the certificate is not trusted', async () => {
-    const called = await startEndpoint({ transport: 'tls', stack: { tls: { ...selfSigned(), isVerified: true } } });
+    const callee = await startEndpoint({ transport: 'tls', stack: { tls: { ...selfSigned(), isVerified: true } } });
     const caller = await startEndpoint({ transport: 'tls', stack: { tls: { isVerified: true } } });
-    caller.invite(uriOf(called, 'tls'));
+    caller.invite(uriOf(callee, 'tls'));
     await until('the call has failed', () => caller.events.length > 0);
     expect(caller.events).toEqual(['failed transport DEPTH_ZERO_SELF_SIGNED_CERT']);
     expect(caller.counts.get('connect-failed')).toBe(1);
@@ -56,11 +56,11 @@ describe('a call', () => {
   });
 
   it('succeeds over TLS without certificate verification, and responses use the same connection', async () => {
-    const called = await startEndpoint({ transport: 'tls', stack: { tls: { ...selfSigned(), isVerified: true } } });
+    const callee = await startEndpoint({ transport: 'tls', stack: { tls: { ...selfSigned(), isVerified: true } } });
     const caller = await startEndpoint({ transport: 'tls', stack: { tls: { isVerified: false } } });
-    caller.invite(uriOf(called, 'tls'));
+    caller.invite(uriOf(callee, 'tls'));
     await caller.waitForEvent('answered 200');
-    expect(called.stack.gauges().connections).toBe(1);
+    expect(callee.stack.gauges().connections).toBe(1);
   });
 
   it.each(['supported', 'required'] as const)(
@@ -74,18 +74,18 @@ describe('a call', () => {
       };
       const one = await startEndpoint({ agent, onInvite });
       const other = await startEndpoint({ agent, onInvite });
-      for (const [caller, called] of [
+      for (const [caller, callee] of [
         [one, other],
         [other, one],
       ] as const) {
-        const call = caller.invite(uriOf(called));
+        const call = caller.invite(uriOf(callee));
         await until('the call is answered', () => call.state() === 'established');
         call.hangUp();
         await until('the call has ended', () => call.state() === 'over');
         expect(caller.events.slice(0, 2)).toEqual(['ringing 183 reliable', 'answered 200']);
         caller.events.length = 0;
-        await until('the call has ended at the callee', () => called.events.some((event) => event.startsWith('ended')));
-        called.events.length = 0;
+        await until('the call has ended at the callee', () => callee.events.some((event) => event.startsWith('ended')));
+        callee.events.length = 0;
       }
       expect(one.counts.size + other.counts.size).toBe(0);
     },
@@ -120,17 +120,17 @@ describe('responses', () => {
 
   it('stops a redirect loop', async () => {
     const caller = await startEndpoint();
-    const circle: Endpoint = await startEndpoint({ onInvite: (call) => call.reject(302, 'Moved', [['Contact', `<${uriOf(circle)}>`]]) });
-    caller.invite(uriOf(circle), { redirectsMax: 3 });
+    const looping: Endpoint = await startEndpoint({ onInvite: (call) => call.reject(302, 'Moved', [['Contact', `<${uriOf(looping)}>`]]) });
+    caller.invite(uriOf(looping), { redirectsMax: 3 });
     await caller.waitForEvent('failed redirect-limit 302 Moved');
-    expect(circle.incoming).toHaveLength(4);
+    expect(looping.incoming).toHaveLength(4);
   });
 
   it('reports a 503 with its Retry-After', async () => {
-    const refusing = await startEndpoint({ onInvite: (call) => call.reject(503, undefined, [['Retry-After', '7 (later)']]) });
+    const rejecting = await startEndpoint({ onInvite: (call) => call.reject(503, undefined, [['Retry-After', '7 (later)']]) });
     const caller = await startEndpoint({ onEvent: (event) => void failures.push(event) });
     const failures: unknown[] = [];
-    caller.invite(uriOf(refusing));
+    caller.invite(uriOf(rejecting));
     await until('the call has failed', () => failures.length > 0);
     expect(failures.at(-1)).toMatchObject({ kind: 'failed', cause: 'unavailable', status: 503, retryAfterMs: 7000 });
   });
@@ -139,8 +139,8 @@ describe('responses', () => {
 const md5 = (text: string): string => createHash('md5').update(text).digest('hex');
 
 /** Returns the nonce of a request with valid credentials for a1:secret (RFC 7616, section 3.4), or null if they are missing or wrong. */
-function provenNonce(text: string): string | null {
-  const credentials = headerIn(text, 'Authorization');
+function verifiedNonce(text: string): string | null {
+  const credentials = readHeader(text, 'Authorization');
   const field = (name: string): string => new RegExp(`[ ,]${name}="?([^",]+)`).exec(credentials)?.[1] ?? '';
   const [method = '', uri = ''] = text.split(' ');
   const secret = md5(`a1:${field('realm')}:secret`);
@@ -156,11 +156,11 @@ describe('a registration', () => {
       headers: [`WWW-Authenticate: Digest realm="r", nonce="${nonce}", algorithm=MD5, qop="auth"${isStale ? ', stale=true' : ''}`],
     });
     const registrar = await udpPeer(endpoint.port, (text, peer) => {
-      const proven = provenNonce(text);
-      const expiresS = Number(headerIn(text, 'Expires'));
+      const verified = verifiedNonce(text);
+      const expiresS = Number(readHeader(text, 'Expires'));
       if (expiresS > 0 && expiresS < 600) peer.send(replyText(text, 423, { headers: ['Min-Expires: 600'] }));
-      else if (proven !== nonce) peer.send(replyText(text, 401, challenge(proven !== null)));
-      else peer.send(replyText(text, 200, { headers: [`Contact: ${headerIn(text, 'Contact').replace(/expires=\d+/, 'expires=1')}`] }));
+      else if (verified !== nonce) peer.send(replyText(text, 401, challenge(verified !== null)));
+      else peer.send(replyText(text, 200, { headers: [`Contact: ${readHeader(text, 'Contact').replace(/expires=\d+/, 'expires=1')}`] }));
     });
     const events: SipRegistrationEvent[] = [];
     const registration = endpoint.agent.register({
@@ -178,29 +178,29 @@ describe('a registration', () => {
     expect(events[1]).toMatchObject({ kind: 'registered', isRefresh: true, challenges: 0 });
     expect(events.filter((event) => event.kind === 'registered' && event.isRefresh && event.challenges === 1)).toHaveLength(1);
     expect(events.at(-1)).toMatchObject({ status: 200 });
-    expect(registrar.received.filter((text) => headerIn(text, 'Expires') === '60')).toHaveLength(1);
-    expect(new Set(registrar.received.map((text) => headerIn(text, 'Call-ID'))).size).toBe(1);
+    expect(registrar.received.filter((text) => readHeader(text, 'Expires') === '60')).toHaveLength(1);
+    expect(new Set(registrar.received.map((text) => readHeader(text, 'Call-ID'))).size).toBe(1);
   });
 
   it('fails without looping when the password is wrong', async () => {
     const endpoint = await startEndpoint({ agent: { auth: { user: 'a1', password: 'wrong' } } });
-    let asked = 0;
+    let challengeCount = 0;
     const registrar = await udpPeer(endpoint.port, (text, peer) => {
-      peer.send(replyText(text, 401, { headers: [`WWW-Authenticate: Digest realm="r", nonce="n${++asked}", qop="auth"`] }));
+      peer.send(replyText(text, 401, { headers: [`WWW-Authenticate: Digest realm="r", nonce="n${++challengeCount}", qop="auth"`] }));
     });
     const events: SipRegistrationEvent[] = [];
     endpoint.agent.register({ registrar: `sip:${HOST}:${registrar.port}`, expiresS: 60, onState: (event) => void events.push(event) });
     await until('it has failed', () => events.length > 0);
     expect(events).toMatchObject([{ kind: 'failed', cause: 'auth-rejected', status: 401 }]);
-    expect(asked).toBe(3);
+    expect(challengeCount).toBe(3);
   });
 
   it('authenticates again when nonces are single-use', async () => {
     const endpoint = await startEndpoint({ agent: { auth: { user: 'a1', password: 'secret' } } });
-    let asked = 0;
+    let challengeCount = 0;
     const registrar = await udpPeer(endpoint.port, (text, peer) => {
-      const isKnown = asked > 1 && provenNonce(text) === `n${asked}`;
-      const challenge = `WWW-Authenticate: Digest realm="r", nonce="n${isKnown ? asked : ++asked}", qop="auth"`;
+      const isKnown = challengeCount > 1 && verifiedNonce(text) === `n${challengeCount}`;
+      const challenge = `WWW-Authenticate: Digest realm="r", nonce="n${isKnown ? challengeCount : ++challengeCount}", qop="auth"`;
       peer.send(isKnown ? replyText(text, 200) : replyText(text, 401, { headers: [challenge] }));
     });
     const events: SipRegistrationEvent[] = [];
@@ -239,15 +239,15 @@ describe('a registration', () => {
 
 describe('strangers', () => {
   it('a forged BYE gets 481, is counted, and does not end the call', async () => {
-    const called = await startEndpoint();
-    const caller = await udpPeer(called.port);
-    const unknownPeer = await udpPeer(called.port);
-    const uri = uriOf(called);
+    const callee = await startEndpoint();
+    const caller = await udpPeer(callee.port);
+    const unknownPeer = await udpPeer(callee.port);
+    const uri = uriOf(callee);
     const invite = { uri, at: `${HOST}:${caller.port}` };
     caller.send(peerRequest('INVITE', { ...invite, body: SDP }));
-    const dialog = { uri, callId: 'call', fromTag: 'peer', toTag: tagIn(await caller.waitForMessage('SIP/2.0 200'), 'To') };
+    const dialog = { uri, callId: 'call', fromTag: 'peer', toTag: readTag(await caller.waitForMessage('SIP/2.0 200'), 'To') };
     caller.send(peerRequest('ACK', { ...invite, ...dialog, branch: 'z9hG4bK-ack' }));
-    await called.waitForEvent('answered 200');
+    await callee.waitForEvent('answered 200');
     const forge = (part: object): void =>
       unknownPeer.send(
         peerRequest('BYE', { at: `${HOST}:${unknownPeer.port}`, ...dialog, cseq: 9, branch: `z9hG4bK-${Object.keys(part)}`, ...part }),
@@ -256,16 +256,16 @@ describe('strangers', () => {
     forge({ callId: 'guess' });
     forge({ toTag: 'guess' });
     await unknownPeer.waitForMessage('SIP/2.0 481', 2);
-    expect(called.counts).toEqual(
+    expect(callee.counts).toEqual(
       new Map([
         ['forged', 2],
         ['stray-request', 1],
       ]),
     );
-    expect(called.stack.gauges().calls).toBe(1);
+    expect(callee.stack.gauges().calls).toBe(1);
     caller.send(peerRequest('BYE', { ...invite, ...dialog, cseq: 2 }));
-    expect(headerIn(await caller.waitForMessage('SIP/2.0 200', 1), 'CSeq')).toBe('2 BYE');
-    expect(called.events).toEqual(['answered 200', 'ended by remote']);
+    expect(readHeader(await caller.waitForMessage('SIP/2.0 200', 1), 'CSeq')).toBe('2 BYE');
+    expect(callee.events).toEqual(['answered 200', 'ended by remote']);
   });
 
   it('a response with a second Via is discarded (8.1.3.3)', async () => {
@@ -311,7 +311,7 @@ describe('TCP', () => {
     await peer.waitForMessage('SIP/2.0 200');
     peer.send([2, 3, 4].map((cseq) => requestOf(endpoint, peer.port, cseq)).join('\r\n'));
     await peer.waitForMessage('SIP/2.0 200', 3);
-    expect(peer.received.map((text) => headerIn(text, 'CSeq'))).toEqual([1, 2, 3, 4].map((cseq) => `${cseq} OPTIONS`));
+    expect(peer.received.map((text) => readHeader(text, 'CSeq'))).toEqual([1, 2, 3, 4].map((cseq) => `${cseq} OPTIONS`));
     expect(endpoint.stack.gauges()).toMatchObject({ connections: 1, transactions: 0 });
   });
 
@@ -330,12 +330,12 @@ describe('TCP', () => {
 
   it('closes a connection with a stalled partial message, but not a busy one whose segments end mid-message', async () => {
     const endpoint = await startEndpoint({ transport: 'tcp', stack: { limits: { partialMessageMs: 400 } } });
-    const dead = await tcpPeer(endpoint.port);
+    const stalled = await tcpPeer(endpoint.port);
     const busy = await tcpPeer(endpoint.port);
-    dead.send(requestOf(endpoint, dead.port, 1).slice(0, 100));
+    stalled.send(requestOf(endpoint, stalled.port, 1).slice(0, 100));
     let cseq = 0;
     let rest = '';
-    while (!dead.isClosed() || cseq < 20) {
+    while (!stalled.isClosed() || cseq < 20) {
       const next = requestOf(endpoint, busy.port, ++cseq);
       busy.send(rest + next.slice(0, 100));
       rest = next.slice(100);
@@ -353,8 +353,8 @@ describe('TCP', () => {
     endpoint.invite(uriOf(other, 'tcp'));
     await until('the call has failed', () => endpoint.events.some((event) => event.startsWith('failed transport')));
     expect(endpoint.stack.gauges().calls).toBe(0);
-    const again = await startEndpoint({ transport: 'tcp' });
-    endpoint.invite(uriOf(again, 'tcp'));
+    const replacement = await startEndpoint({ transport: 'tcp' });
+    endpoint.invite(uriOf(replacement, 'tcp'));
     await endpoint.waitForEvent('answered 200');
   });
 });
@@ -367,22 +367,29 @@ describe('close', () => {
     caller.invite(uriOf(endpoint, 'tls'));
     await caller.waitForEvent('ringing 180');
     const silent = connect(endpoint.port, HOST);
-    const gone = new Promise<void>((resolve) => silent.once('close', () => resolve()));
+    const closed = new Promise<void>((resolve) => silent.once('close', () => resolve()));
     silent.on('error', () => {});
     await new Promise<void>((resolve) => silent.once('connect', resolve));
     const events: SipRegistrationEvent[] = [];
-    const silence = await udpPeer(endpoint.port);
-    const registrar = `sip:${HOST}:${silence.port};transport=tls`;
+    const silentPeer = await udpPeer(endpoint.port);
+    const registrar = `sip:${HOST}:${silentPeer.port};transport=tls`;
     endpoint.agent.register({ registrar, expiresS: 60, onState: (event) => void events.push(event) });
     await endpoint.stack.close();
-    await gone;
+    await closed;
     expect(endpoint.stack.gauges()).toEqual({ agents: 0, calls: 0, transactions: 0, connections: 0 });
     expect(endpoint.timersWaiting()).toBe(0);
     expect(endpoint.events).toEqual([]);
     expect(events).toEqual([]);
-    await expect(endpoint.stack.createAgent({ ...late, localSocket: 'own' })).rejects.toThrow('the stack is closed');
+    await expect(endpoint.stack.createAgent({ ...lateAgentOptions, localSocket: 'own' })).rejects.toThrow('the stack is closed');
     await until('the caller lost its connection', () => caller.events.some((event) => event.startsWith('failed transport')));
   });
 });
 
-const late = { aor: 'sip:l@x', contactUser: 'l', auth: null, outboundProxy: null, localSocket: 'shared', userAgentName: 't' } as const;
+const lateAgentOptions = {
+  aor: 'sip:l@x',
+  contactUser: 'l',
+  auth: null,
+  outboundProxy: null,
+  localSocket: 'shared',
+  userAgentName: 't',
+} as const;

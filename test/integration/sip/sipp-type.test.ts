@@ -8,7 +8,7 @@ import { createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { freePort } from '../../../node/endpoints/sipp/ports.ts';
+import { findFreePort } from '../../../node/endpoints/sipp/ports.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { counterOf, startWorkerHarness, trendOf, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
 
@@ -18,18 +18,18 @@ afterEach(async () => {
 });
 
 /** Starts SIPp as the callee and returns its port once it is bound. */
-async function answering(...scenario: string[]): Promise<number> {
-  const port = await freePort('udp', '127.0.0.1');
-  const control = await freePort('udp', '127.0.0.1');
-  const where = ['-i', '127.0.0.1', '-p', String(port), '-cp', String(control), '-ci', '127.0.0.1'];
-  const child = spawn('sipp', [...(scenario.length > 0 ? scenario : ['-sn', 'uas']), ...where, '-nostdin'], { stdio: 'ignore' });
+async function startCallee(...scenario: string[]): Promise<number> {
+  const port = await findFreePort('udp', '127.0.0.1');
+  const control = await findFreePort('udp', '127.0.0.1');
+  const addressArgs = ['-i', '127.0.0.1', '-p', String(port), '-cp', String(control), '-ci', '127.0.0.1'];
+  const child = spawn('sipp', [...(scenario.length > 0 ? scenario : ['-sn', 'uas']), ...addressArgs, '-nostdin'], { stdio: 'ignore' });
   cleanups.push(() => child.kill('SIGKILL'));
   const hex = `:${port.toString(16).toUpperCase().padStart(4, '0')} `;
   await expect.poll(() => readFileSync('/proc/net/udp', 'utf8').includes(hex), { timeout: 5000 }).toBe(true);
   return port;
 }
 
-const folderWith = (files: Readonly<Record<string, string>>): string => {
+const createFolderWith = (files: Readonly<Record<string, string>>): string => {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-sipp-'));
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
   return folder;
@@ -54,31 +54,31 @@ async function start(
     behavior: { server: `127.0.0.1:${port}`, localIp: '127.0.0.1', calls: { length: '200ms' }, ...behavior },
   };
   const scenario = JSON.stringify({ name: 'sipp', groups: { calls } });
-  const lab = await startWorkerHarness({
+  const harness = await startWorkerHarness({
     scenario,
     targets: [`127.0.0.1:${port}`],
     ...(folder === undefined ? {} : { scenarioFolder: folder }),
   });
-  cleanups.push(() => lab.close());
-  return lab;
+  cleanups.push(() => harness.close());
+  return harness;
 }
 
-async function run(port: number, behavior: object, how?: Run): Promise<WorkerHarness> {
-  const lab = await start(port, behavior, how);
-  await lab.runAll();
-  return lab;
+async function run(port: number, behavior: object, runOptions?: Run): Promise<WorkerHarness> {
+  const harness = await start(port, behavior, runOptions);
+  await harness.runAll();
+  return harness;
 }
 
-const causesOf = (lab: WorkerHarness): string[] => [...new Set(lab.errors().map(({ side, cause }) => `${side} ${cause}`))].sort();
-const examplesOf = (lab: WorkerHarness): string =>
-  lab
+const causesOf = (harness: WorkerHarness): string[] => [...new Set(harness.errors().map(({ side, cause }) => `${side} ${cause}`))].sort();
+const examplesOf = (harness: WorkerHarness): string =>
+  harness
     .errors()
     .map(({ example }) => example)
     .join('\n');
-const foldersOf = (lab: WorkerHarness): string[] => readdirSync(lab.workFolder).filter((name) => name.startsWith('sipp-'));
-const sumOf = (lab: WorkerHarness, ...names: string[]): number => names.reduce((sum, name) => sum + counterOf(lab.metric(name)), 0);
-const levelOf = (lab: WorkerHarness): { last: number; max: number } => {
-  const levels = lab.sent
+const foldersOf = (harness: WorkerHarness): string[] => readdirSync(harness.workFolder).filter((name) => name.startsWith('sipp-'));
+const sumOf = (harness: WorkerHarness, ...names: string[]): number => names.reduce((sum, name) => sum + counterOf(harness.metric(name)), 0);
+const activeCallsOf = (harness: WorkerHarness): { last: number; max: number } => {
+  const levels = harness.sent
     .flatMap((message) => (message.type === 'delta' ? message.series : []))
     .flatMap(({ metric, data }) => (metric === 'sipp_calls_active' && data.kind === 'gauge' ? [data] : []));
   return { last: levels.at(-1)?.last ?? -1, max: Math.max(0, ...levels.map(({ max }) => max)) };
@@ -100,7 +100,7 @@ function processesTo(port: number): number[] {
     .map(Number);
 }
 
-const uac = (inside: string): string => `<?xml version="1.0" encoding="UTF-8"?><scenario name="own">
+const uac = (steps: string): string => `<?xml version="1.0" encoding="UTF-8"?><scenario name="own">
 <send retrans="200"><![CDATA[
 OPTIONS sip:[service]@[remote_ip]:[remote_port] SIP/2.0
 Via: SIP/2.0/[transport] [local_ip]:[local_port];branch=[branch]
@@ -112,10 +112,10 @@ Contact: <sip:[field0]@[local_ip]:[local_port]>
 Subject: [room]
 Content-Length: 0
 
-]]></send>${inside}</scenario>`;
+]]></send>${steps}</scenario>`;
 
 /** Responds to requests from ann or bob whose subject contains "blue". */
-const ANSWER = `<?xml version="1.0" encoding="UTF-8"?><scenario name="answer">
+const UAS_XML = `<?xml version="1.0" encoding="UTF-8"?><scenario name="answer">
 <recv request="OPTIONS"><action>
 <ereg regexp="sip:(ann|bob)@" search_in="hdr" header="From:" check_it="true" assign_to="1"/>
 <ereg regexp="blue" search_in="hdr" header="Subject:" check_it="true" assign_to="2"/>
@@ -131,142 +131,142 @@ Content-Length: 0
 
 ]]></send></scenario>`;
 
-const need = needs('sipp');
-describe.skipIf(need.isMissing)(need.title('calls'), () => {
+const sipp = needs('sipp');
+describe.skipIf(sipp.isMissing)(sipp.title('calls'), () => {
   it('run concurrently, one per endpoint, in one process, and are all counted', async () => {
-    const port = await answering();
+    const port = await startCallee();
     const shape = [
       { step: 2, for: '1500ms' },
       { step: 6, for: '2500ms' },
       { step: 1, for: '2s' },
     ];
-    const lab = await run(port, {}, { endpoints: 6, shape });
-    const calls = sumOf(lab, 'sipp_calls');
+    const harness = await run(port, {}, { endpoints: 6, shape });
+    const calls = sumOf(harness, 'sipp_calls');
     expect(calls).toBeGreaterThan(20);
-    expect(sumOf(lab, 'sipp_calls_succeeded')).toBe(calls);
-    expect(sumOf(lab, 'sipp_calls_cut', 'sipp_calls_failed')).toBe(0);
-    expect(trendOf(lab.metric('sipp_response_time', { timer: '1' })).count).toBe(calls);
-    expect(trendOf(lab.metric('sipp_call_length')).min).toBeGreaterThan(150);
-    expect(levelOf(lab)).toEqual({ last: 0, max: 6 });
-    expect(trendOf(lab.metric('ep_join_duration')).count).toBe(6);
-    expect(causesOf(lab)).toEqual([]);
-    expect(lab.counts()).toEqual({ started: 6, finished: 6, failed: 0 });
-    expect(foldersOf(lab)).toHaveLength(1);
+    expect(sumOf(harness, 'sipp_calls_succeeded')).toBe(calls);
+    expect(sumOf(harness, 'sipp_calls_cut', 'sipp_calls_failed')).toBe(0);
+    expect(trendOf(harness.metric('sipp_response_time', { timer: '1' })).count).toBe(calls);
+    expect(trendOf(harness.metric('sipp_call_length')).min).toBeGreaterThan(150);
+    expect(activeCallsOf(harness)).toEqual({ last: 0, max: 6 });
+    expect(trendOf(harness.metric('ep_join_duration')).count).toBe(6);
+    expect(causesOf(harness)).toEqual([]);
+    expect(harness.counts()).toEqual({ started: 6, finished: 6, failed: 0 });
+    expect(foldersOf(harness)).toHaveLength(1);
     expect(processesTo(port)).toEqual([]);
   });
 
   it('are placed at a per-endpoint rate across several processes', async () => {
-    const port = await answering();
+    const port = await startCallee();
     const behavior = { calls: { rate: 4, length: '50ms' }, endpointsPerProcess: 2 };
-    const lab = await run(port, behavior, { endpoints: 5, shape: [{ step: 5, for: '4s' }] });
-    expect(foldersOf(lab)).toHaveLength(3);
-    const calls = sumOf(lab, 'sipp_calls');
+    const harness = await run(port, behavior, { endpoints: 5, shape: [{ step: 5, for: '4s' }] });
+    expect(foldersOf(harness)).toHaveLength(3);
+    const calls = sumOf(harness, 'sipp_calls');
     expect(calls).toBeGreaterThan(30);
     expect(calls).toBeLessThanOrEqual(5 * 4 * 5);
-    expect(sumOf(lab, 'sipp_calls_succeeded')).toBe(calls);
-    expect(lab.counts()).toEqual({ started: 5, finished: 5, failed: 0 });
+    expect(sumOf(harness, 'sipp_calls_succeeded')).toBe(calls);
+    expect(harness.counts()).toEqual({ started: 5, finished: 5, failed: 0 });
   });
 
   it('follow user-supplied XML and CSV files, with keys', async () => {
-    const ask = uac('<recv response="200"/>');
-    const folder = folderWith({ 'ask.xml': ask, 'answer.xml': ANSWER, 'users.csv': 'SEQUENTIAL\nann;\nbob;\n' });
-    const port = await answering('-sf', join(folder, 'answer.xml'));
+    const uacXml = uac('<recv response="200"/>');
+    const folder = createFolderWith({ 'ask.xml': uacXml, 'answer.xml': UAS_XML, 'users.csv': 'SEQUENTIAL\nann;\nbob;\n' });
+    const port = await startCallee('-sf', join(folder, 'answer.xml'));
     const behavior = { scenario: './ask.xml', inject: ['./users.csv'], keys: { room: 'blue-${endpoint.id}' }, calls: { rate: 10 } };
-    const lab = await run(port, behavior, { endpoints: 2, folder });
+    const harness = await run(port, behavior, { endpoints: 2, folder });
     // Without a response timer in the XML, an endpoint counts as joined after a completed call.
-    expect(sumOf(lab, 'sipp_calls_succeeded')).toBeGreaterThan(10);
-    expect(trendOf(lab.metric('ep_join_duration')).count).toBe(2);
-    expect(trendOf(lab.metric('sipp_response_time')).count).toBe(0);
+    expect(sumOf(harness, 'sipp_calls_succeeded')).toBeGreaterThan(10);
+    expect(trendOf(harness.metric('ep_join_duration')).count).toBe(2);
+    expect(trendOf(harness.metric('sipp_response_time')).count).toBe(0);
     // The key differs per endpoint, so each endpoint has its own process.
-    expect(foldersOf(lab)).toHaveLength(2);
-    expect(causesOf(lab)).toEqual([]);
+    expect(foldersOf(harness)).toHaveLength(2);
+    expect(causesOf(harness)).toEqual([]);
   });
 
   it("that fail are attributed to the target, with SIPp's reason", async () => {
-    const port = await answering();
-    const folder = folderWith({ 'ask.xml': uac('<recv response="486"/>').replaceAll('[field0]', 'x') });
-    const lab = await run(port, { scenario: './ask.xml', keys: { room: 'blue' }, timeouts: { receive: '300ms' } }, { folder });
-    expect(counterOf(lab.metric('sipp_calls_failed', { cause: 'receive-timeout' }))).toBeGreaterThan(2);
-    expect(causesOf(lab)).toEqual(['target receive-timeout']);
-    expect(lab.counts()).toEqual({ started: 1, finished: 0, failed: 1 });
+    const port = await startCallee();
+    const folder = createFolderWith({ 'ask.xml': uac('<recv response="486"/>').replaceAll('[field0]', 'x') });
+    const harness = await run(port, { scenario: './ask.xml', keys: { room: 'blue' }, timeouts: { receive: '300ms' } }, { folder });
+    expect(counterOf(harness.metric('sipp_calls_failed', { cause: 'receive-timeout' }))).toBeGreaterThan(2);
+    expect(causesOf(harness)).toEqual(['target receive-timeout']);
+    expect(harness.counts()).toEqual({ started: 1, finished: 0, failed: 1 });
   });
 
   it('that are rejected report the response', async () => {
     const answer = ['SIP/2.0 503 Overloaded', '[last_Via:]', '[last_From:]', '[last_To:];tag=1', '[last_Call-ID:]', '[last_CSeq:]'];
     const send = `<send><![CDATA[\n${[...answer, 'Content-Length: 0'].join('\n')}\n\n]]></send>`;
-    const folder = folderWith({
+    const folder = createFolderWith({
       'busy.xml': `<?xml version="1.0" encoding="UTF-8"?><scenario name="busy"><recv request="INVITE"/>${send}<recv request="ACK"/></scenario>`,
     });
-    const lab = await run(await answering('-sf', join(folder, 'busy.xml')), {});
-    expect(causesOf(lab)).toEqual(['target unexpected-message']);
-    expect(examplesOf(lab)).toContain('503 Overloaded, in response to a SIPp call to 127.0.0.1');
+    const harness = await run(await startCallee('-sf', join(folder, 'busy.xml')), {});
+    expect(causesOf(harness)).toEqual(['target unexpected-message']);
+    expect(examplesOf(harness)).toContain('503 Overloaded, in response to a SIPp call to 127.0.0.1');
   });
 
   it('that outlast the graceful stop are cut', async () => {
-    const port = await answering();
-    const lab = await run(port, { calls: { length: '60s' } }, { endpoints: 3, gracefulStop: '1s' });
-    expect(sumOf(lab, 'sipp_calls_cut')).toBe(3);
-    expect(levelOf(lab)).toEqual({ last: 0, max: 3 });
-    expect(causesOf(lab)).toEqual([]);
+    const port = await startCallee();
+    const harness = await run(port, { calls: { length: '60s' } }, { endpoints: 3, gracefulStop: '1s' });
+    expect(sumOf(harness, 'sipp_calls_cut')).toBe(3);
+    expect(activeCallsOf(harness)).toEqual({ last: 0, max: 3 });
+    expect(causesOf(harness)).toEqual([]);
     expect(processesTo(port)).toEqual([]);
   });
 });
 
-describe.skipIf(need.isMissing)(need.title('a process that exits unexpectedly'), () => {
+describe.skipIf(sipp.isMissing)(sipp.title('a process that exits unexpectedly'), () => {
   it.each([
     ['invalid XML', '<scenario><bad/></scenario>', {}, /bad\.xml|bad/],
     ['an unknown SIPp argument', uac(''), { inject: ['./users.csv'], args: ['-quilt', '1'] }, /-quilt/],
-  ])('is a generator error for %s', async (_name, xml, more, example) => {
-    const lab = await run(
+  ])('is a generator error for %s', async (_name, xml, overrides, example) => {
+    const harness = await run(
       9,
-      { scenario: './bad.xml', ...more },
-      { folder: folderWith({ 'bad.xml': xml, 'users.csv': 'SEQUENTIAL\nann;one\n' }) },
+      { scenario: './bad.xml', ...overrides },
+      { folder: createFolderWith({ 'bad.xml': xml, 'users.csv': 'SEQUENTIAL\nann;one\n' }) },
     );
-    expect(causesOf(lab)).toEqual(['generator simulator-crashed']);
-    expect(examplesOf(lab)).toMatch(example);
+    expect(causesOf(harness)).toEqual(['generator simulator-crashed']);
+    expect(examplesOf(harness)).toMatch(example);
   });
 
   it('is a target error when the target refuses connections', async () => {
-    const lab = await run(await freePort('tcp', '127.0.0.1'), { transport: 't1' }, { endpoints: 2 });
-    expect(causesOf(lab)).toEqual(['target connect-refused']);
-    expect(lab.counts()).toEqual({ started: 2, finished: 0, failed: 2 });
+    const harness = await run(await findFreePort('tcp', '127.0.0.1'), { transport: 't1' }, { endpoints: 2 });
+    expect(causesOf(harness)).toEqual(['target connect-refused']);
+    expect(harness.counts()).toEqual({ started: 2, finished: 0, failed: 2 });
   });
 
   it('is a generator error when it is killed', async () => {
-    const port = await answering();
-    const lab = await start(port, {}, { shape: [{ step: 1, for: '30s' }] });
-    lab.grant(60_000);
-    lab.load(lab.shards[0] as NonNullable<(typeof lab.shards)[0]>);
-    await expect.poll(() => sumOf(lab, 'sipp_calls_succeeded'), { timeout: 10_000 }).toBeGreaterThan(0);
+    const port = await startCallee();
+    const harness = await start(port, {}, { shape: [{ step: 1, for: '30s' }] });
+    harness.grant(60_000);
+    harness.load(harness.shards[0] as NonNullable<(typeof harness.shards)[0]>);
+    await expect.poll(() => sumOf(harness, 'sipp_calls_succeeded'), { timeout: 10_000 }).toBeGreaterThan(0);
     const pids = processesTo(port).filter((pid) => readFileSync(`/proc/${pid}/comm`, 'utf8') === 'sipp\n');
     expect(pids).toHaveLength(1);
     for (const pid of pids) process.kill(pid, 'SIGSEGV');
-    await expect.poll(() => causesOf(lab), { timeout: 5000 }).toEqual(['generator simulator-crashed']);
+    await expect.poll(() => causesOf(harness), { timeout: 5000 }).toEqual(['generator simulator-crashed']);
   });
 });
 
-describe.skipIf(need.isMissing)(need.title('nothing is left behind'), () => {
+describe.skipIf(sipp.isMissing)(sipp.title('nothing is left behind'), () => {
   it('when the worker closes in the middle of calls to a silent target', async () => {
     const sockets = new Set<Socket>();
     const server = createServer((socket) => sockets.add(socket.on('error', () => {}))).listen(0, '127.0.0.1');
     await once(server, 'listening');
     cleanups.push(() => server.close());
     const { port } = server.address() as { port: number };
-    const lab = await start(port, { transport: 't1' }, { endpoints: 3, shape: [{ step: 3, for: '30s' }] });
-    lab.grant(60_000);
-    lab.load(lab.shards[0] as NonNullable<(typeof lab.shards)[0]>);
+    const harness = await start(port, { transport: 't1' }, { endpoints: 3, shape: [{ step: 3, for: '30s' }] });
+    harness.grant(60_000);
+    harness.load(harness.shards[0] as NonNullable<(typeof harness.shards)[0]>);
     await expect.poll(() => sockets.size, { timeout: 10_000 }).toBeGreaterThan(0);
     expect(processesTo(port).length).toBeGreaterThan(0);
-    await lab.close();
+    await harness.close();
     await expect.poll(() => processesTo(port), { timeout: 5000 }).toEqual([]);
   });
 
   it('when the grant expires', async () => {
-    const port = await answering();
-    const lab = await start(port, {}, { endpoints: 2, shape: [{ step: 2, for: '30s' }] });
-    lab.grant(900);
-    lab.load(lab.shards[0] as NonNullable<(typeof lab.shards)[0]>);
-    expect(await lab.waitForMessage('stopped')).toMatchObject({ finished: false });
+    const port = await startCallee();
+    const harness = await start(port, {}, { endpoints: 2, shape: [{ step: 2, for: '30s' }] });
+    harness.grant(900);
+    harness.load(harness.shards[0] as NonNullable<(typeof harness.shards)[0]>);
+    expect(await harness.waitForMessage('stopped')).toMatchObject({ finished: false });
     await expect.poll(() => processesTo(port), { timeout: 5000 }).toEqual([]);
   });
 });

@@ -44,9 +44,9 @@ async function sipp(...flags: string[]): Promise<{ code: number; output: string 
   return { code, output: output.slice(-2_000) };
 }
 
-const part = needs('sipp');
+const need = needs('sipp');
 
-describe.skipIf(part.isMissing)(part.title('SIPp calls the target'), () => {
+describe.skipIf(need.isMissing)(need.title('SIPp calls the target'), () => {
   test.each([
     ['UDP', ['-t', 'u1']],
     ['TCP, one connection', ['-t', 't1']],

@@ -9,129 +9,134 @@ import type { StatusView } from '../../../node/runtime/control-handler.ts';
 import {
   createSwarmHarness,
   nodeFolder,
-  PATIENCE_MS,
   type StartedCommand,
+  SWARM_TIMEOUT_MS,
   type SwarmHarness,
   seedFolder,
 } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
 
-let kit: SwarmHarness;
+let harness: SwarmHarness;
 beforeAll(async () => {
-  kit = await createSwarmHarness();
-}, PATIENCE_MS);
-async function endAll(): Promise<void> {
-  for (const line of kit.processes()) process.kill(Number(line.split(' ')[0]), 'SIGKILL');
-  await until('all processes have exited', () => kit.processes().length === 0);
+  harness = await createSwarmHarness();
+}, SWARM_TIMEOUT_MS);
+async function killAll(): Promise<void> {
+  for (const line of harness.processes()) process.kill(Number(line.split(' ')[0]), 'SIGKILL');
+  await until('all processes have exited', () => harness.processes().length === 0);
 }
-afterAll(() => kit.close());
+afterAll(() => harness.close());
 
 const LONG = { holdS: 110 };
 
-async function running(name: string, ...flags: string[]): Promise<{ ran: StartedCommand; folder: string }> {
-  const ran = kit.start('run', kit.scenario(name, LONG), '--nodes', '2', ...flags);
-  await until('the run folder exists', () => ran.err().includes('forming'), PATIENCE_MS);
-  const folder = kit.runFolder();
-  await kit.untilStatus(seedFolder(folder), 'the load is running', ({ board }) => board.endpointsActive === 12, true);
-  return { ran, folder };
+async function startRunningSwarm(name: string, ...flags: string[]): Promise<{ ran: StartedCommand; folder: string }> {
+  const command = harness.start('run', harness.scenario(name, LONG), '--nodes', '2', ...flags);
+  await until('the run folder exists', () => command.err().includes('forming'), SWARM_TIMEOUT_MS);
+  const folder = harness.runFolder();
+  await harness.untilStatus(seedFolder(folder), 'the load is running', ({ board }) => board.endpointsActive === 12, true);
+  return { ran: command, folder };
 }
 
 describe('an operator', () => {
-  afterEach(endAll);
+  afterEach(killAll);
 
-  it('can query the status with only the ticket, but cannot send commands with it', { timeout: PATIENCE_MS }, async () => {
-    const { folder } = await running('ticket');
+  it('can query the status with only the ticket, but cannot send commands with it', { timeout: SWARM_TIMEOUT_MS }, async () => {
+    const { folder } = await startRunningSwarm('ticket');
     const ticket = readFileSync(join(folder, 'ticket'), 'utf8').trim();
-    const asked = await kit.run('status', ticket, '--json');
-    expect(JSON.parse(asked.out())).toMatchObject({ phase: 'running' });
+    const statusResult = await harness.run('status', ticket, '--json');
+    expect(JSON.parse(statusResult.out())).toMatchObject({ phase: 'running' });
     // The run has no verdict yet.
-    expect((await kit.run('report', folder)).err()).toContain('is still active');
-    const stopped = await kit.run('stop', ticket);
+    expect((await harness.run('report', folder)).err()).toContain('is still active');
+    const stopped = await harness.run('stop', ticket);
     expect(stopped.err()).toContain('operator key');
     expect(stopped.code).toBe(104);
-    expect((await kit.run('stop', ticket, '--now', '--key', join(folder, 'operator.key'))).code).toBe(0);
-    await kit.untilStatus(seedFolder(folder), 'the run ends', ({ phase }) => phase !== 'running');
+    expect((await harness.run('stop', ticket, '--now', '--key', join(folder, 'operator.key'))).code).toBe(0);
+    await harness.untilStatus(seedFolder(folder), 'the run ends', ({ phase }) => phase !== 'running');
   });
 
-  it('interrupts once: the swarm drains and prints the summary', { timeout: PATIENCE_MS }, async () => {
-    const { ran } = await running('interrupt', '--json');
-    ran.child.kill('SIGINT');
-    expect(await ran.ended).toBe(105);
-    const summary = JSON.parse(ran.out()) as Summary;
+  it('interrupts once: the swarm drains and prints the summary', { timeout: SWARM_TIMEOUT_MS }, async () => {
+    const { ran: command } = await startRunningSwarm('interrupt', '--json');
+    command.child.kill('SIGINT');
+    expect(await command.ended).toBe(105);
+    const summary = JSON.parse(command.out()) as Summary;
     expect(summary).toMatchObject({ run: { end: 'stopped' }, verdict: { exitCode: 105 }, load: { total: { started: 12 } } });
-    expect(kit.processes()).toEqual([]);
+    expect(harness.processes()).toEqual([]);
   });
 
-  it('interrupts three times: all processes exit', { timeout: PATIENCE_MS }, async () => {
-    const { ran } = await running('impatient');
+  it('interrupts three times: all processes exit', { timeout: SWARM_TIMEOUT_MS }, async () => {
+    const { ran: command } = await startRunningSwarm('impatient');
     for (let count = 0; count < 3; count++) {
-      ran.child.kill('SIGINT');
-      await until('the signal is acknowledged', () => ran.err().includes(count === 0 ? 'draining' : 'stopping now'));
+      command.child.kill('SIGINT');
+      await until('the signal is acknowledged', () => command.err().includes(count === 0 ? 'draining' : 'stopping now'));
     }
-    expect(await ran.ended).toBe(105);
-    expect(kit.processes()).toEqual([]);
+    expect(await command.ended).toBe(105);
+    expect(harness.processes()).toEqual([]);
   });
 });
 
 // These tests share one run and depend on their order. Each leaves the run with two nodes that carry the whole load.
 describe('a run in progress', () => {
   let shared: { ran: StartedCommand; folder: string };
-  afterAll(endAll);
+  afterAll(killAll);
 
-  it('accepts a node under load, which keeps its identity after a kill and restart', { timeout: PATIENCE_MS * 2 }, async () => {
-    shared = await running('long');
+  it('accepts a node under load, which keeps its identity after a kill and restart', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
+    shared = await startRunningSwarm('long');
     const { folder } = shared;
     const ticket = readFileSync(join(folder, 'ticket'), 'utf8').trim();
-    const data = join(kit.folder, 'third');
+    const data = join(harness.folder, 'third');
     const flags = ['--data', data, '--cores', '1', '--listen', '/ip4/127.0.0.1/tcp/0', '--label', 'name=third'];
-    const first = kit.start('join', ticket, ...flags);
+    const first = harness.start('join', ticket, ...flags);
     const seesThird = (state: string) => (status: StatusView) => status.nodes.some((node) => node.name === 'third' && node.state === state);
-    await kit.untilStatus(seedFolder(folder), 'the third node has joined', seesThird('live'));
-    const before = await kit.untilStatus(data, 'the node knows the run', ({ runId }) => runId !== null);
+    await harness.untilStatus(seedFolder(folder), 'the third node has joined', seesThird('live'));
+    const before = await harness.untilStatus(data, 'the node knows the run', ({ runId }) => runId !== null);
 
-    const locked = await kit.run('join', ticket, '--data', data);
+    const locked = await harness.run('join', ticket, '--data', data);
     expect(locked.err()).toContain('another process is using the data folder');
     expect(locked.code).toBe(104);
 
     process.kill(first.pid, 'SIGKILL');
-    await kit.untilStatus(seedFolder(folder), 'the third node is lost', seesThird('lost'));
-    kit.start('join', ticket, ...flags);
-    const after = await kit.untilStatus(
+    await harness.untilStatus(seedFolder(folder), 'the third node is lost', seesThird('lost'));
+    harness.start('join', ticket, ...flags);
+    const after = await harness.untilStatus(
       data,
       'the node has rejoined and caught up',
       ({ phase, runId }) => phase === 'running' && runId === before.runId,
     );
     expect(after.node).toBe(before.node);
-    await kit.untilStatus(seedFolder(folder), 'the third node is live again', seesThird('live'));
+    await harness.untilStatus(seedFolder(folder), 'the third node is live again', seesThird('live'));
   });
 
-  it('moves the load to the other nodes immediately when a node leaves on SIGTERM', { timeout: PATIENCE_MS }, async () => {
+  it('moves the load to the other nodes immediately when a node leaves on SIGTERM', { timeout: SWARM_TIMEOUT_MS }, async () => {
     const { folder } = shared;
-    process.kill(kit.pidOf(nodeFolder(folder, 2)), 'SIGTERM');
-    const status = await kit.untilStatus(seedFolder(folder), 'the node has left', ({ nodes }) =>
+    process.kill(harness.pidOf(nodeFolder(folder, 2)), 'SIGTERM');
+    const status = await harness.untilStatus(seedFolder(folder), 'the node has left', ({ nodes }) =>
       nodes.some(({ state }) => state === 'left'),
     );
     expect(status.nodes.find(({ state }) => state === 'left')?.name).toBe('node-2');
-    await kit.untilStatus(seedFolder(folder), 'the remaining node runs the whole load', ({ board }) => board.endpointsActive === 12, true);
+    await harness.untilStatus(
+      seedFolder(folder),
+      'the remaining node runs the whole load',
+      ({ board }) => board.endpointsActive === 12,
+      true,
+    );
   });
 
-  it('supports status, scale and stop, and reports its measurements', { timeout: PATIENCE_MS * 2 }, async () => {
-    const { ran, folder } = shared;
-    const asked = await kit.run('status', '--json');
-    const status = JSON.parse(asked.out()) as StatusView;
+  it('supports status, scale and stop, and reports its measurements', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
+    const { ran: command, folder } = shared;
+    const statusResult = await harness.run('status', '--json');
+    const status = JSON.parse(statusResult.out()) as StatusView;
     expect(status).toMatchObject({ phase: 'running', shardsOwned: status.shards, board: { endpointsActive: 12, nodesLive: 2 } });
-    expect((await kit.run('status', folder)).out()).toContain('callers');
+    expect((await harness.run('status', folder)).out()).toContain('callers');
 
-    expect((await kit.run('scale', 'caller', '2')).err()).toContain('callers');
-    expect((await kit.run('scale', 'callers', '-50%')).code).toBe(0);
-    await kit.untilStatus(seedFolder(folder), 'half of the endpoints remain', ({ board }) => board.endpointsActive === 6, true);
-    expect((await kit.run('scale', '*', '1.5', '--in', '1')).code).toBe(0);
-    await kit.untilStatus(seedFolder(folder), 'more endpoints run than planned', ({ board }) => board.endpointsActive === 18, true);
+    expect((await harness.run('scale', 'caller', '2')).err()).toContain('callers');
+    expect((await harness.run('scale', 'callers', '-50%')).code).toBe(0);
+    await harness.untilStatus(seedFolder(folder), 'half of the endpoints remain', ({ board }) => board.endpointsActive === 6, true);
+    expect((await harness.run('scale', '*', '1.5', '--in', '1')).code).toBe(0);
+    await harness.untilStatus(seedFolder(folder), 'more endpoints run than planned', ({ board }) => board.endpointsActive === 18, true);
 
-    expect((await kit.run('stop')).code).toBe(0);
-    expect(await ran.ended).toBe(105);
-    expect(ran.out()).toContain('STOPPED');
-    expect(kit.processes()).toEqual([]);
-    expect((await kit.run('status')).out()).toContain('STOPPED');
+    expect((await harness.run('stop')).code).toBe(0);
+    expect(await command.ended).toBe(105);
+    expect(command.out()).toContain('STOPPED');
+    expect(harness.processes()).toEqual([]);
+    expect((await harness.run('status')).out()).toContain('STOPPED');
   });
 });

@@ -28,32 +28,32 @@ import type { StatusView } from '../../../node/runtime/control-handler.ts';
 import { readWindowFile } from '../../../node/runtime/statistics/window-file.ts';
 import { encodeWindow } from '../../../node/stats/window-codec.ts';
 import { expectPassed } from '../../support/results/verdicts.ts';
-import { createSwarmHarness, PATIENCE_MS, type SwarmHarness, seedFolder } from '../../support/swarm/swarm-harness.ts';
+import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness, seedFolder } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
 
 const GARBAGE = randomBytes(10 * 1024 * 1024);
 const SLOW_CLIENTS = 40;
 const FLOOD_MESSAGES = 5000;
 
-let kit: SwarmHarness;
+let harness: SwarmHarness;
 const cleanups: (() => unknown)[] = [];
 beforeAll(async () => {
-  kit = await createSwarmHarness();
-}, PATIENCE_MS);
+  harness = await createSwarmHarness();
+}, SWARM_TIMEOUT_MS);
 afterEach(async () => {
   await Promise.all(cleanups.splice(0).map((cleanup) => cleanup()));
 });
-afterAll(() => kit.close());
+afterAll(() => harness.close());
 
-function sendRaw(where: number | string, bytes: Uint8Array | string): Socket {
-  const socket = typeof where === 'number' ? connect(where, '127.0.0.1') : connect(where);
+function sendRaw(portOrPath: number | string, bytes: Uint8Array | string): Socket {
+  const socket = typeof portOrPath === 'number' ? connect(portOrPath, '127.0.0.1') : connect(portOrPath);
   socket.on('error', () => {});
   socket.write(bytes);
   cleanups.push(() => socket.destroy());
   return socket;
 }
 
-async function insider({ swarmKey, swarmId }: Ticket, seed: Uint8Array, addresses: readonly string[]): Promise<Libp2pHost> {
+async function startInsider({ swarmKey, swarmId }: Ticket, seed: Uint8Array, addresses: readonly string[]): Promise<Libp2pHost> {
   const topics = ['entries', 'heartbeats'].map((topic) => `quilt/2/${swarmId}/${topic}`);
   const init = { privateKey: seed, swarmKey, swarmId, listen: [], seeds: [], handlers: undefined as never };
   const host = await createHost(init, { ...DEFAULT_MESH_LIMITS, gossipBytesMax: 64 * 1024 * 1024 }, topics, {});
@@ -83,21 +83,21 @@ const framed = (bytes: Uint8Array): Uint8Array => {
 
 /** Builds the log entries that an insider might try to write. They are sealed with its own key unless noted. */
 function hostileEntries({ swarmId }: Ticket, status: StatusView): { entries: Entry[]; foreign: Entry; forged: Entry } {
-  const me = makeIdentity();
+  const insiderIdentity = makeIdentity();
   const codec = createEntryCodec(swarmId);
   const other = makeIdentity();
   const runId = status.runId ?? '';
   const signedCommand = (what: OperatorCommand) => signCommand(swarmId, what, (bytes) => other.sign(bytes));
   const entries: Entry[] = [];
-  const write = <K extends EntryKind>(kind: K, body: EntryBodies[K], over: Partial<Entry> = {}): Entry => {
+  const write = <K extends EntryKind>(kind: K, body: EntryBodies[K], overrides: Partial<Entry> = {}): Entry => {
     const last = entries.at(-1);
-    const header = { author: me.nodeId, seq: entries.length + 1, prev: last?.hash ?? '', lamport: entries.length + 1 };
-    const entry = codec.seal({ ...header, ...over, kind, body } as unknown as EntryDraft, (hash) => me.sign(hash));
+    const header = { author: insiderIdentity.nodeId, seq: entries.length + 1, prev: last?.hash ?? '', lamport: entries.length + 1 };
+    const entry = codec.seal({ ...header, ...overrides, kind, body } as unknown as EntryDraft, (hash) => insiderIdentity.sign(hash));
     return entry;
   };
   const add = <K extends EntryKind>(kind: K, body: EntryBodies[K]): void => void entries.push(write(kind, body));
   const decision = { author: status.coordinator ?? '', seq: 1 };
-  const victim = status.nodes.find(({ load }) => load)?.node ?? '';
+  const loadNode = status.nodes.find(({ load }) => load)?.node ?? '';
   const capabilities = { types: ['http'], cores: 64, memoryMb: 1, capacityMillicores: 64_000, labels: {} };
   add('hello', {
     incarnation: 1,
@@ -107,10 +107,10 @@ function hostileEntries({ swarmId }: Ticket, status: StatusView): { entries: Ent
     addresses: ['/junk'],
     version: '99',
   });
-  add('vote', { term: 999_999, candidate: me.nodeId });
+  add('vote', { term: 999_999, candidate: insiderIdentity.nodeId });
   add('lead', { term: 999_999, base: null });
   add('roster', { term: 999_999, previous: null, manifest: decision, add: [], movableFromMs: 0 });
-  add('down', { term: 999_999, previous: decision, nodes: [{ node: victim, silentMs: 0 }] });
+  add('down', { term: 999_999, previous: decision, nodes: [{ node: loadNode, silentMs: 0 }] });
   add('phase', { term: 999_999, previous: decision, phase: 'sealed', atSwarmMs: 0, reason: 'stopped', message: 'mine', exit: 'pass' });
   add('phase', { term: status.term, previous: decision, phase: 'draining', atSwarmMs: 0, reason: 'stopped', message: 'mine', exit: null });
   add('claim', { decision, claims: Array.from({ length: status.shards }, (_, shard) => ({ shard, epoch: 99 })) });
@@ -120,10 +120,17 @@ function hostileEntries({ swarmId }: Ticket, status: StatusView): { entries: Ent
   // A wrong predecessor, a gap in the chain, another author's ID, and another swarm's ID.
   entries.push(write('bye', { reason: 'x' }, { prev: '00'.repeat(32) }));
   entries.push(write('bye', { reason: 'x' }, { seq: 500, prev: '11'.repeat(32), lamport: 500 }));
-  const forged = write('bye', { reason: 'x' }, { author: victim, seq: 1, prev: '' });
-  const elsewhere = createEntryCodec('another-swarm');
-  const draft = { author: me.nodeId, seq: 1, prev: '', lamport: 1, kind: 'bye', body: { reason: 'x' } } as unknown as EntryDraft;
-  return { entries, forged, foreign: elsewhere.seal(draft, (hash) => me.sign(hash)) };
+  const forged = write('bye', { reason: 'x' }, { author: loadNode, seq: 1, prev: '' });
+  const otherSwarmCodec = createEntryCodec('another-swarm');
+  const draft = {
+    author: insiderIdentity.nodeId,
+    seq: 1,
+    prev: '',
+    lamport: 1,
+    kind: 'bye',
+    body: { reason: 'x' },
+  } as unknown as EntryDraft;
+  return { entries, forged, foreign: otherSwarmCodec.seal(draft, (hash) => insiderIdentity.sign(hash)) };
 }
 
 function hostileMessages(status: StatusView): Message[] {
@@ -170,7 +177,7 @@ async function attackLog(host: Libp2pHost, ticket: Ticket, status: StatusView): 
 
 async function attackStreams(host: Libp2pHost, { swarmId }: Ticket): Promise<void> {
   const stop = signCommand(swarmId, { order: 'stop', runId: 'x', mode: 'now', reason: 'x' }, (bytes) => makeIdentity().sign(bytes));
-  const asks = [
+  const requests = [
     'null',
     '{}',
     '[1]',
@@ -178,11 +185,11 @@ async function attackStreams(host: Libp2pHost, { swarmId }: Ticket): Promise<voi
     `{"ask":"order","order":"${Buffer.from(encode(stop)).toString('base64')}"}`,
     '{"ask":"order","order":"9g=="}',
   ];
-  for (const ask of asks) await sendToAll(host, `/quilt/2/${swarmId}/control`, [framed(Buffer.from(ask))]);
+  for (const request of requests) await sendToAll(host, `/quilt/2/${swarmId}/control`, [framed(Buffer.from(request))]);
   await sendToAll(host, `/quilt/2/${swarmId}/blob`, [framed(Buffer.from('../../operator.key'))]);
-  const ours = ['direct', 'delivery', 'control', 'blob'].map((name) => `/quilt/2/${swarmId}/${name}`);
-  const libraries = ['/meshsub/1.2.0', '/ipfs/id/1.0.0', '/libp2p/circuit/relay/0.2.0/hop'];
-  await Promise.all([...ours, ...libraries].map((protocol) => sendToAll(host, protocol, [GARBAGE])));
+  const swarmProtocols = ['direct', 'delivery', 'control', 'blob'].map((name) => `/quilt/2/${swarmId}/${name}`);
+  const libp2pProtocols = ['/meshsub/1.2.0', '/ipfs/id/1.0.0', '/libp2p/circuit/relay/0.2.0/hop'];
+  await Promise.all([...swarmProtocols, ...libp2pProtocols].map((protocol) => sendToAll(host, protocol, [GARBAGE])));
 }
 
 /**
@@ -191,37 +198,39 @@ async function attackStreams(host: Libp2pHost, { swarmId }: Ticket): Promise<voi
  */
 async function attackDelivery(
   host: Libp2pHost,
-  me: Identity,
+  insiderIdentity: Identity,
   { swarmId }: Ticket,
   status: StatusView,
-  isKnown: () => Promise<unknown>,
+  waitUntilKnown: () => Promise<unknown>,
 ): Promise<void> {
   const entryCodec = createEntryCodec(swarmId);
   const capabilities = { types: [], cores: 1, memoryMb: 1, capacityMillicores: 0, labels: {} };
   const body = { incarnation: 1, voter: false, role: 'load' as const, capabilities, addresses: [], version: '99' };
-  const hello = entryCodec.seal({ author: me.nodeId, seq: 1, prev: '', lamport: 1, kind: 'hello', body }, (hash) => me.sign(hash));
+  const hello = entryCodec.seal({ author: insiderIdentity.nodeId, seq: 1, prev: '', lamport: 1, kind: 'hello', body }, (hash) =>
+    insiderIdentity.sign(hash),
+  );
   await sendToAll(host, `/quilt/2/${swarmId}/direct`, createMessageCodec(entryCodec).encodeEntries([hello], 1e6).map(framed));
-  await isKnown();
+  await waitUntilKnown();
 
   const health = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
-  const prove = createProver(swarmId, ed25519Keys(me.seed));
+  const prove = createProver(swarmId, ed25519Keys(insiderIdentity.seed));
   const frame = (number: number, metric: string): ProvenFrame => {
     const series = [{ metric, tags: {}, data: { kind: 'counter' as const, sum: 1 } }];
     const payload = encodeWindow({ number, startMs: 0, durationMs: 1000, series, errors: [], health, load: [] });
     return { number, payload, proof: prove({ number, payload }, null) };
   };
-  const victim = status.nodes.find(({ load }) => load)?.node ?? '';
-  const groups = Array.from({ length: 30 }, (_, index) => [{ node: victim, frame: frame(index + 1, 'forged') }]);
-  const origin = `${victim}/1`;
-  const own: DeliveryMessage = { type: 'windows', serial: 1, last: 1, isFirstOffer: true, frames: [frame(1, 'repeated')] };
+  const loadNode = status.nodes.find(({ load }) => load)?.node ?? '';
+  const groups = Array.from({ length: 30 }, (_, index) => [{ node: loadNode, frame: frame(index + 1, 'forged') }]);
+  const origin = `${loadNode}/1`;
+  const ownWindow: DeliveryMessage = { type: 'windows', serial: 1, last: 1, isFirstOffer: true, frames: [frame(1, 'repeated')] };
   const messages: DeliveryMessage[] = [
     { type: 'progress', origin, have: { [origin]: 1 }, want: [], request: 1, serving: 0, sent: {}, unmergeable: [] },
     { type: 'batches', batches: [{ origin, seq: 1, groups, signature: new Uint8Array(64) }] },
     { type: 'ack', serial: 2 ** 40, upTo: 2 ** 40, missing: [], credit: 0 },
-    { ...own, isFirstOffer: false },
-    { ...own, last: 2, frames: [{ ...frame(1, 'forged'), number: 2 }] },
+    { ...ownWindow, isFirstOffer: false },
+    { ...ownWindow, last: 2, frames: [{ ...frame(1, 'forged'), number: 2 }] },
   ];
-  const flood = Buffer.concat(new Array<Uint8Array>(FLOOD_MESSAGES).fill(framed(encodeDelivery(own))));
+  const flood = Buffer.concat(new Array<Uint8Array>(FLOOD_MESSAGES).fill(framed(encodeDelivery(ownWindow))));
   await sendToAll(host, `/quilt/2/${swarmId}/delivery`, [...[...messages.map(encodeDelivery), Uint8Array.of(0, 9)].map(framed), flood]);
 }
 
@@ -235,12 +244,12 @@ function attackSockets(ports: readonly number[], controlPath: string): void {
     sendRaw(controlPath, text);
 }
 
-it('passes under attack and counts the rejections', { timeout: PATIENCE_MS * 2 }, async () => {
-  const ran = kit.start('run', kit.scenario('attacked', { holdS: 20 }), '--nodes', '2', '--json');
-  await until('the run folder exists', () => ran.err().includes('forming'), PATIENCE_MS);
-  const folder = kit.runFolder();
+it('passes under attack and counts the rejections', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
+  const command = harness.start('run', harness.scenario('attacked', { holdS: 20 }), '--nodes', '2', '--json');
+  await until('the run folder exists', () => command.err().includes('forming'), SWARM_TIMEOUT_MS);
+  const folder = harness.runFolder();
   const seed = seedFolder(folder);
-  const status = await kit.untilStatus(seed, 'the load is running', ({ board }) => board.endpointsActive === 12, true);
+  const status = await harness.untilStatus(seed, 'the load is running', ({ board }) => board.endpointsActive === 12, true);
   const ticket = decodeTicket(readFileSync(join(folder, 'ticket'), 'utf8'), wallNowMs());
   if (!ticket.ok) throw new Error('no ticket');
   const entriesFile = readFileSync(join(folder, 'entries.jsonl'), 'utf8');
@@ -251,18 +260,19 @@ it('passes under attack and counts the rejections', { timeout: PATIENCE_MS * 2 }
       ),
     ),
   ];
-  const me = makeIdentity();
-  const host = await insider(ticket.value, me.seed, addresses);
+  const insiderIdentity = makeIdentity();
+  const host = await startInsider(ticket.value, insiderIdentity.seed, addresses);
   await attackLog(host, ticket.value, status);
-  const isKnown = () => kit.untilStatus(seed, 'the member is known', ({ nodes }) => nodes.some(({ node }) => node === me.nodeId));
-  await attackDelivery(host, me, ticket.value, status, isKnown);
-  await kit.untilStatus(seed, 'the flood is rate-limited', ({ counters }) => (counters['delivery-over-limit'] ?? 0) > 0);
+  const waitUntilKnown = () =>
+    harness.untilStatus(seed, 'the member is known', ({ nodes }) => nodes.some(({ node }) => node === insiderIdentity.nodeId));
+  await attackDelivery(host, insiderIdentity, ticket.value, status, waitUntilKnown);
+  await harness.untilStatus(seed, 'the flood is rate-limited', ({ counters }) => (counters['delivery-over-limit'] ?? 0) > 0);
   await attackStreams(host, ticket.value);
   attackSockets(
     addresses.map((address) => Number(address.split('/')[4])),
     socketPathOf(seed),
   );
-  const after = await kit.untilStatus(
+  const after = await harness.untilStatus(
     seed,
     'unauthenticated connections are rejected',
     ({ counters }) => (counters.refusedConnections ?? 0) > 0,
@@ -281,14 +291,14 @@ it('passes under attack and counts the rejections', { timeout: PATIENCE_MS * 2 }
   ])
     expect(counted).toContain(what);
 
-  expectPassed(await ran.ended, ran.out(), ran.err());
-  const summary = JSON.parse(ran.out()) as Summary;
+  expectPassed(await command.ended, command.out(), command.err());
+  const summary = JSON.parse(command.out()) as Summary;
   expect(summary).toMatchObject({ run: { end: 'completed' } });
   expect(summary.load.total).toMatchObject({ livesDue: 12, started: 12, finished: 12 });
   expect(summary.nodes.map(({ state }) => state)).not.toContain('lost');
   expect(summary.integrity.gaps).toEqual([]);
   const stored = [...readWindowFile(join(folder, 'windows.bin'))];
-  expect(stored.filter(({ node }) => node === me.nodeId)).toHaveLength(1);
+  expect(stored.filter(({ node }) => node === insiderIdentity.nodeId)).toHaveLength(1);
   expect(stored.filter(({ frame }) => Buffer.from(frame.payload).includes('forged'))).toEqual([]);
-  expect(kit.processes()).toEqual([]);
+  expect(harness.processes()).toEqual([]);
 });

@@ -8,56 +8,56 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import type { StatusView } from '../../../node/runtime/control-handler.ts';
 import { long } from '../../support/prerequisites.ts';
-import { expectLoadMissing, expectPassed, summaryIn } from '../../support/results/verdicts.ts';
+import { expectLoadMissing, expectPassed, readSummaryText } from '../../support/results/verdicts.ts';
 import {
   createSwarmHarness,
   nodeFolder,
-  PATIENCE_MS,
   type StartedCommand,
+  SWARM_TIMEOUT_MS,
   type SwarmHarness,
   seedFolder,
 } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
 
-let kit: SwarmHarness;
+let harness: SwarmHarness;
 beforeAll(async () => {
-  kit = await createSwarmHarness();
-}, PATIENCE_MS);
+  harness = await createSwarmHarness();
+}, SWARM_TIMEOUT_MS);
 afterEach(async () => {
-  for (const line of kit.processes()) process.kill(Number(line.split(' ')[0]), 'SIGKILL');
-  await until('all processes have exited', () => kit.processes().length === 0);
+  for (const line of harness.processes()) process.kill(Number(line.split(' ')[0]), 'SIGKILL');
+  await until('all processes have exited', () => harness.processes().length === 0);
 });
-afterAll(() => kit.close());
+afterAll(() => harness.close());
 
 /** Starts `run`, waits until the load is running, and returns the run folder. */
-async function running(ran: () => StartedCommand): Promise<{ ran: StartedCommand; folder: string }> {
+async function startRunningSwarm(ran: () => StartedCommand): Promise<{ ran: StartedCommand; folder: string }> {
   const started = ran();
-  await until('the run folder exists', () => started.err().includes('forming'), PATIENCE_MS);
-  const folder = kit.runFolder();
+  await until('the run folder exists', () => started.err().includes('forming'), SWARM_TIMEOUT_MS);
+  const folder = harness.runFolder();
   // Use the coordinator's view, so that a node's measurements have arrived before it is killed.
-  await kit.untilStatus(seedFolder(folder), 'the load is running', ({ board }) => board.endpointsActive === 12, true);
+  await harness.untilStatus(seedFolder(folder), 'the load is running', ({ board }) => board.endpointsActive === 12, true);
   return { ran: started, folder };
 }
 
 /** Returns the folder of a load node that is not the coordinator. */
 async function ordinaryNode(folder: string): Promise<string> {
-  const status = await kit.status(seedFolder(folder));
+  const status = await harness.status(seedFolder(folder));
   const found = status?.nodes.find(({ load, node, state }) => load && state === 'live' && node !== status.coordinator);
   return join(folder, 'nodes', found?.name ?? '');
 }
 
 /** Starts a seed and two nodes as separate processes and waits for load. Returns the processes and the nodes' folders. */
-async function separate(
+async function startSeparateProcesses(
   policy: 'terminate' | 'reelect',
   name = policy as string,
 ): Promise<{ seed: StartedCommand; joined: StartedCommand[]; folders: string[] }> {
-  const scenario = kit.scenario(`coordinator-${policy}`, { holdS: 25 });
+  const scenario = harness.scenario(`coordinator-${policy}`, { holdS: 25 });
   const flags = ['--listen', '/ip4/127.0.0.1/tcp/0', '--scenario', scenario, '--on-coordinator-loss', policy];
-  const seed = kit.start('seed', '--expect-nodes', '2', '--data', join(kit.folder, `${name}-seed`), ...flags);
-  await until('the ticket is printed', () => seed.out().includes('\n'), PATIENCE_MS);
-  const folders = [1, 2].map((index) => join(kit.folder, `${name}-${index}`));
+  const seed = harness.start('seed', '--expect-nodes', '2', '--data', join(harness.folder, `${name}-seed`), ...flags);
+  await until('the ticket is printed', () => seed.out().includes('\n'), SWARM_TIMEOUT_MS);
+  const folders = [1, 2].map((index) => join(harness.folder, `${name}-${index}`));
   const joined = folders.map((folder, index) =>
-    kit.start(
+    harness.start(
       'join',
       seed.out().trim(),
       '--data',
@@ -70,23 +70,23 @@ async function separate(
       `name=n${index}`,
     ),
   );
-  await kit.untilStatus(folders[0]!, 'the load is running', ({ phase, sinceT0Ms }) => phase === 'running' && (sinceT0Ms ?? 0) > 1500);
+  await harness.untilStatus(folders[0]!, 'the load is running', ({ phase, sinceT0Ms }) => phase === 'running' && (sinceT0Ms ?? 0) > 1500);
   return { seed, joined, folders };
 }
 
 describe('kill -9', () => {
-  it('of an ordinary node moves its shards, and the run passes', { timeout: PATIENCE_MS * 2 }, async () => {
+  it('of an ordinary node moves its shards, and the run passes', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
     // A third of the load is missing for about four seconds, which must stay below a tenth of the planned load.
-    const scenario = kit.scenario('moves', { holdS: 30 });
-    const { ran, folder } = await running(() => kit.start('run', scenario, '--nodes', '3', '--json'));
-    const victim = await ordinaryNode(folder);
-    process.kill(kit.pidOf(victim), 'SIGKILL');
-    const after = await kit.untilStatus(seedFolder(folder), 'the node is declared lost', ({ nodes }) =>
+    const scenario = harness.scenario('moves', { holdS: 30 });
+    const { ran, folder } = await startRunningSwarm(() => harness.start('run', scenario, '--nodes', '3', '--json'));
+    const killedNode = await ordinaryNode(folder);
+    process.kill(harness.pidOf(killedNode), 'SIGKILL');
+    const after = await harness.untilStatus(seedFolder(folder), 'the node is declared lost', ({ nodes }) =>
       nodes.some(({ state }) => state === 'lost'),
     );
     expect(after.nodes.filter(({ state }) => state === 'lost')).toHaveLength(1);
     expect(after.shardsOwned).toBe(after.shards);
-    await kit.untilStatus(seedFolder(folder), 'all endpoints are back', ({ board }) => board.endpointsActive === 12, true);
+    await harness.untilStatus(seedFolder(folder), 'all endpoints are back', ({ board }) => board.endpointsActive === 12, true);
     expectPassed(await ran.ended, ran.out(), ran.err());
     const summary = JSON.parse(ran.out()) as Summary;
     expect(summary.nodes.filter(({ state }) => state === 'lost')).toHaveLength(1);
@@ -94,17 +94,17 @@ describe('kill -9', () => {
     expect(summary.integrity.gaps).toHaveLength(1);
     expect(summary.integrity.gaps[0]?.seconds ?? 99).toBeLessThan(10);
     expect(summary.load.total.started).toBeGreaterThan(summary.load.total.livesDue);
-    expect(kit.processes()).toEqual([]);
+    expect(harness.processes()).toEqual([]);
   });
 
-  it('of a worker starts a replacement, and counts its endpoints as generator errors', { timeout: PATIENCE_MS * 2 }, async () => {
-    const { ran, folder } = await running(() =>
-      kit.start('run', kit.scenario('worker', { holdS: 8 }), '--nodes', '1', '--workers', '1', '--json'),
+  it('of a worker starts a replacement, and counts its endpoints as generator errors', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
+    const { ran, folder } = await startRunningSwarm(() =>
+      harness.start('run', harness.scenario('worker', { holdS: 8 }), '--nodes', '1', '--workers', '1', '--json'),
     );
-    const node = await kit.status(nodeFolder(folder, 1));
+    const node = await harness.status(nodeFolder(folder, 1));
     const [worker] = node?.workerPids ?? [];
     process.kill(worker ?? -1, 'SIGKILL');
-    await kit.untilStatus(
+    await harness.untilStatus(
       nodeFolder(folder, 1),
       'a replacement worker is running',
       ({ workerPids }) => workerPids.length === 1 && workerPids[0] !== worker,
@@ -114,14 +114,14 @@ describe('kill -9', () => {
     const deaths = summary.errors.causes.filter(({ cause }) => cause === 'worker-died');
     expect(deaths).toMatchObject([{ side: 'generator', group: 'callers', count: 12 }]);
     expect(summary.load.total.started).toBe(24);
-    expect(kit.processes()).toEqual([]);
+    expect(harness.processes()).toEqual([]);
   });
 
-  it('of `run` itself terminates every node and worker', { timeout: PATIENCE_MS }, async () => {
-    const { ran } = await running(() => kit.start('run', kit.scenario('orphans', { holdS: 60 }), '--nodes', '2'));
-    expect(kit.processes().length).toBeGreaterThan(4);
+  it('of `run` itself terminates every node and worker', { timeout: SWARM_TIMEOUT_MS }, async () => {
+    const { ran } = await startRunningSwarm(() => harness.start('run', harness.scenario('orphans', { holdS: 60 }), '--nodes', '2'));
+    expect(harness.processes().length).toBeGreaterThan(4);
     process.kill(ran.pid, 'SIGKILL');
-    await until('all processes are gone', () => kit.processes().length === 0, 30_000);
+    await until('all processes are gone', () => harness.processes().length === 0, 30_000);
   });
 
   /** Kills the current coordinator and returns the survivors. */
@@ -129,43 +129,44 @@ describe('kill -9', () => {
     seed,
     joined,
     folders,
-  }: Awaited<ReturnType<typeof separate>>): Promise<{ ran: StartedCommand; folder: string }[]> {
-    const status = await kit.status(folders[0]!);
+  }: Awaited<ReturnType<typeof startSeparateProcesses>>): Promise<{ ran: StartedCommand; folder: string }[]> {
+    const status = await harness.status(folders[0]!);
     const coordinator = status?.nodes.find(({ node }) => node === status.coordinator)?.name;
     const index = coordinator === 'seed' ? -1 : Number(coordinator?.slice(1));
     process.kill(index < 0 ? seed.pid : joined[index]!.pid, 'SIGKILL');
     return joined.map((ran, at) => ({ ran, folder: folders[at]! })).filter((_, at) => at !== index);
   }
 
-  it('the run and its report survive a seed that stalls until another node is elected', { timeout: PATIENCE_MS * 2 }, async () => {
-    const { seed, joined, folders } = await separate('terminate', 'stood-still');
+  it('the run and its report survive a seed that stalls until another node is elected', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
+    const { seed, joined, folders } = await startSeparateProcesses('terminate', 'stood-still');
     const first = folders[0] as string;
-    const isElsewhere = ({ coordinator, nodes }: StatusView): boolean => nodes.some(({ node, load }) => node === coordinator && load);
-    const status = await kit.status(first);
-    if (status !== null && !isElsewhere(status)) {
+    const isLoadNodeCoordinator = ({ coordinator, nodes }: StatusView): boolean =>
+      nodes.some(({ node, load }) => node === coordinator && load);
+    const status = await harness.status(first);
+    if (status !== null && !isLoadNodeCoordinator(status)) {
       process.kill(seed.pid, 'SIGSTOP');
-      await kit.untilStatus(first, 'a load node coordinates', isElsewhere);
+      await harness.untilStatus(first, 'a load node coordinates', isLoadNodeCoordinator);
       process.kill(seed.pid, 'SIGCONT');
     }
-    const folder = join(kit.folder, 'stood-still-seed', 'report');
+    const folder = join(harness.folder, 'stood-still-seed', 'report');
     await seed.ended;
-    for (const ran of [seed, ...joined]) expectPassed(await ran.ended, summaryIn(folder), ran.err());
+    for (const ran of [seed, ...joined]) expectPassed(await ran.ended, readSummaryText(folder), ran.err());
     const summary = JSON.parse(readFileSync(join(folder, 'summary.json'), 'utf8')) as Summary;
-    const again = kit.start('report', folder, '--json');
-    await again.ended;
-    const rebuilt = JSON.parse(again.out()) as Summary;
+    const reportCommand = harness.start('report', folder, '--json');
+    await reportCommand.ended;
+    const rebuilt = JSON.parse(reportCommand.out()) as Summary;
     expect(rebuilt.verdict).toEqual(summary.verdict);
     expect(rebuilt.load).toEqual(summary.load);
     expect(existsSync(join(folder, 'timeline.json'))).toBe(true);
   });
 
-  it('of the coordinator is survived under `reelect`', { timeout: PATIENCE_MS * 2 }, async () => {
-    const swarm = await separate('reelect');
-    const before = await kit.status(swarm.folders[0]!);
+  it('of the coordinator is survived under `reelect`', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
+    const swarm = await startSeparateProcesses('reelect');
+    const before = await harness.status(swarm.folders[0]!);
     const survivors = await killCoordinator(swarm);
-    const alive = survivors[0]!.folder;
-    const after = await kit.untilStatus(
-      alive,
+    const survivorFolder = survivors[0]!.folder;
+    const after = await harness.untilStatus(
+      survivorFolder,
       'a new coordinator is elected',
       ({ coordinator }) => coordinator !== null && coordinator !== before?.coordinator,
     );
@@ -173,17 +174,19 @@ describe('kill -9', () => {
     await Promise.all(survivors.map(({ ran }) => ran.ended));
     // Only the seed or the last coordinator has the report.
     const summary =
-      [join(kit.folder, 'reelect-seed'), ...swarm.folders].map((folder) => summaryIn(join(folder, 'report'))).find(Boolean) ?? '';
+      [join(harness.folder, 'reelect-seed'), ...swarm.folders].map((folder) => readSummaryText(join(folder, 'report'))).find(Boolean) ?? '';
     const expectEnd = survivors.length === swarm.joined.length ? expectPassed : expectLoadMissing;
     for (const { ran } of survivors) expectEnd(await ran.ended, summary, ran.err());
   });
 
-  it('of a majority of the voters leaves the delivered windows in the report of the last voter', { timeout: PATIENCE_MS * 2 }, async () => {
-    const { seed, joined, folders } = await separate('terminate', 'majority');
-    const [survivor, victim] = joined as [StartedCommand, StartedCommand];
+  it('of a majority of the voters leaves the delivered windows in the report of the last voter', {
+    timeout: SWARM_TIMEOUT_MS * 2,
+  }, async () => {
+    const { seed, joined, folders } = await startSeparateProcesses('terminate', 'majority');
+    const [survivor, killedNode] = joined as [StartedCommand, StartedCommand];
     // The survivor's own view, built from the coordinator's batches.
-    await kit.untilStatus(folders[0]!, 'the survivor has the windows of both nodes', ({ board }) => board.endpointsActive === 12);
-    for (const { pid } of [seed, victim]) process.kill(pid, 'SIGKILL');
+    await harness.untilStatus(folders[0]!, 'the survivor has the windows of both nodes', ({ board }) => board.endpointsActive === 12);
+    for (const { pid } of [seed, killedNode]) process.kill(pid, 'SIGKILL');
     expect(await survivor.ended).toBe(112);
     const summary = JSON.parse(readFileSync(join(folders[0]!, 'report', 'summary.json'), 'utf8')) as Summary;
     expect(summary.load.total.started).toBe(12);
@@ -194,29 +197,29 @@ describe('kill -9', () => {
 describe('stopping a seed', () => {
   it.skipIf(long.isMissing)(
     long.title('with SIGTERM hands the run over to the other nodes, even under `terminate`'),
-    { timeout: PATIENCE_MS * 2 },
+    { timeout: SWARM_TIMEOUT_MS * 2 },
     async () => {
-      const { seed, joined, folders } = await separate('terminate', 'handed-over');
+      const { seed, joined, folders } = await startSeparateProcesses('terminate', 'handed-over');
       const first = folders[0] as string;
       process.kill(seed.pid, 'SIGTERM');
       expect(await seed.ended).toBe(105);
       expect(seed.err()).toContain('the run continues without this node');
-      await kit.untilStatus(
+      await harness.untilStatus(
         first,
         'a load node coordinates the run',
         ({ phase, coordinator, nodes }) => phase === 'running' && nodes.some(({ node, load }) => node === coordinator && load),
       );
-      const key = join(kit.folder, 'handed-over-seed', 'operator.key');
-      await kit.start('stop', first, '--key', key).ended;
+      const key = join(harness.folder, 'handed-over-seed', 'operator.key');
+      await harness.start('stop', first, '--key', key).ended;
       for (const ran of joined) expect(await ran.ended).toBe(105);
     },
   );
 
-  it('with Ctrl-C drains the run and prints its summary', { timeout: PATIENCE_MS * 2 }, async () => {
-    const { seed, joined } = await separate('reelect', 'drained');
+  it('with Ctrl-C drains the run and prints its summary', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
+    const { seed, joined } = await startSeparateProcesses('reelect', 'drained');
     process.kill(seed.pid, 'SIGINT');
     for (const ran of [seed, ...joined]) expect(await ran.ended).toBe(105);
-    const summary = JSON.parse(readFileSync(join(kit.folder, 'drained-seed', 'report', 'summary.json'), 'utf8')) as Summary;
+    const summary = JSON.parse(readFileSync(join(harness.folder, 'drained-seed', 'report', 'summary.json'), 'utf8')) as Summary;
     expect(summary).toMatchObject({ run: { end: 'stopped' }, load: { total: { started: 12 } } });
     expect(seed.out()).toContain('stopped by the operator');
   });

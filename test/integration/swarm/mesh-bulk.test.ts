@@ -11,7 +11,7 @@ it('the mesh keeps working after sending a large response', async () => {
   one.mesh.learn(other.mesh.self, other.mesh.addresses());
   expect(await one.mesh.request(other.mesh.self, 'blob', new Uint8Array(1))).toMatchObject({ ok: true, value: { length: large.length } });
   for (let round = 0; round < 300; round++) {
-    const answers = await Promise.all([1, 2, 3, 4].map((byte) => one.mesh.request(other.mesh.self, 'control', Uint8Array.of(byte))));
-    expect(answers.map((answer) => answer.ok)).toEqual([true, true, true, true]);
+    const responses = await Promise.all([1, 2, 3, 4].map((byte) => one.mesh.request(other.mesh.self, 'control', Uint8Array.of(byte))));
+    expect(responses.map((response) => response.ok)).toEqual([true, true, true, true]);
   }
 });

@@ -20,14 +20,14 @@ async function startProxy(port: number) {
   let frozen = false;
   const dead = new Set<Socket>();
   const sockets = new Set<Socket>();
-  const pass = (from: Socket, to: Socket): void => {
+  const forward = (from: Socket, to: Socket): void => {
     sockets.add(from);
     from.on('error', () => {}).on('data', (chunk) => !frozen && !dead.has(from) && to.write(chunk));
   };
-  const server: Server = createServer((near) => {
+  const server: Server = createServer((downstream) => {
     const upstream = connect(port, '127.0.0.1');
-    pass(near, upstream);
-    pass(upstream, near);
+    forward(downstream, upstream);
+    forward(upstream, downstream);
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   cleanups.push(() => {
@@ -77,21 +77,21 @@ describe('a connection', () => {
     });
   });
 
-  async function behindProxy() {
+  async function startBehindProxy() {
     const limits = { responseMsMax: 200 };
     const seed = await startMesh({ limits, relay: true });
     const proxy = await startProxy(Number(seed.mesh.addresses()[0]?.split('/')[4]));
     const seeds = [`/ip4/127.0.0.1/tcp/${proxy.port}/p2p/${seed.mesh.self}`];
     const node = await startMesh({ limits, listen: [], relayed: true, seeds });
     await until('it has a relay reservation', () => node.mesh.addresses().length > 0);
-    const send = (words: string) => node.mesh.send(seed.mesh.self, text(words));
+    const send = (message: string) => node.mesh.send(seed.mesh.self, text(message));
     await send('before');
     await until('the stream is open', () => seed.messages.length === 1);
     return { seed, node, proxy, send };
   }
 
   it('is replaced after an outage, including its messages, gossip and relay reservation', async () => {
-    const { seed, node, proxy, send } = await behindProxy();
+    const { seed, node, proxy, send } = await startBehindProxy();
     proxy.cut();
     await until('it redials repeatedly', () => {
       void send('lost');
@@ -114,7 +114,7 @@ describe('a connection', () => {
   });
 
   it('is not redialed when the peer is paused but reachable', async () => {
-    const { seed, node, proxy, send } = await behindProxy();
+    const { seed, node, proxy, send } = await startBehindProxy();
     proxy.freeze(true);
     const connections = proxy.accepted();
     await until('the path has been probed', () => {

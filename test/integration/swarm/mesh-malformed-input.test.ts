@@ -31,7 +31,7 @@ async function connectRaw(target: RecordingMesh): Promise<Socket> {
 }
 
 /** Starts a bare libp2p node with valid keys and connects it to the mesh. */
-async function insider(target: RecordingMesh): Promise<Libp2pHost> {
+async function startInsider(target: RecordingMesh): Promise<Libp2pHost> {
   const init = { privateKey: randomBytes(32), swarmKey: SWARM_KEY, swarmId: SWARM_ID, listen: [], seeds: [], handlers: undefined as never };
   const host = await createHost(init, { ...DEFAULT_MESH_LIMITS, gossipBytesMax: 64 * 1024 * 1024 }, [ENTRIES], {});
   await host.start();
@@ -64,8 +64,8 @@ async function expectHonestService(target: RecordingMesh): Promise<void> {
   expect(await honest.mesh.send(target.mesh.self, text('honest'))).toBe(true);
   await until('the honest message arrived', () => target.messages.some((message) => fromText(message.bytes) === 'honest'));
   expect(target.messages).toHaveLength(1);
-  const answer = await honest.mesh.request(target.mesh.self, 'control', text('status'));
-  expect(answer.ok && fromText(answer.value)).toBe('status');
+  const response = await honest.mesh.request(target.mesh.self, 'control', text('status'));
+  expect(response.ok && fromText(response.value)).toBe('status');
 }
 
 describe('an outsider', () => {
@@ -91,7 +91,7 @@ describe('an outsider', () => {
 describe('an insider', () => {
   it('has its direct stream reset when it sends 10 MB of garbage', async () => {
     const target = await startMesh();
-    const host = await insider(target);
+    const host = await startInsider(target);
     const stream = await sendBytes(host, target, DIRECT, [new Uint8Array([0xff, 0xff, 0xff, 0xff]), GARBAGE]);
     await until('it is rejected', () => target.mesh.counters().malformed === 1 && !stream.isOpen());
     await expectHonestService(target);
@@ -99,7 +99,7 @@ describe('an insider', () => {
 
   it('has its stream reset when a request is garbage or too large', async () => {
     const target = await startMesh({ limits: { requestBytesMax: 1000 } });
-    const host = await insider(target);
+    const host = await startInsider(target);
     await sendBytes(host, target, CONTROL, [new Uint8Array([0x7f, 0, 0, 0]), GARBAGE]);
     await sendBytes(host, target, CONTROL, [new Uint8Array([0, 0, 3, 233]), new Uint8Array(1001)]);
     await until('both are rejected', () => target.mesh.counters().malformed === 2);
@@ -108,18 +108,18 @@ describe('an insider', () => {
 
   it('has its stream reset by the sweep when it stalls mid-frame or sends nothing', async () => {
     const target = await startMesh({ limits: { sweepMs: 50 } });
-    const host = await insider(target);
+    const host = await startInsider(target);
     const stalled = await sendBytes(host, target, DIRECT, [new Uint8Array([0, 0, 1, 0]), new Uint8Array(10)]);
-    const asking = await sendBytes(host, target, CONTROL, [new Uint8Array([0, 0, 1, 0]), new Uint8Array(10)]);
+    const stalledRequest = await sendBytes(host, target, CONTROL, [new Uint8Array([0, 0, 1, 0]), new Uint8Array(10)]);
     const silent = await sendBytes(host, target, CONTROL, []);
     await until('all are rejected', () => target.mesh.counters().malformed === 3);
-    await until('all are reset', () => !stalled.isOpen() && !asking.isOpen() && !silent.isOpen());
+    await until('all are reset', () => !stalled.isOpen() && !stalledRequest.isOpen() && !silent.isOpen());
     await expectHonestService(target);
   });
 
   it('is counted when it aborts mid-frame', async () => {
     const target = await startMesh();
-    const host = await insider(target);
+    const host = await startInsider(target);
     const half = await sendBytes(host, target, DIRECT, [new Uint8Array([0, 0, 1, 0]), new Uint8Array(10)]);
     // The bytes arrive before the reset, because a connection preserves order.
     half.abort();
@@ -129,7 +129,7 @@ describe('an insider', () => {
 
   it('does no harm by sending 10 MB of garbage as gossip', async () => {
     const target = await startMesh();
-    const host = await insider(target);
+    const host = await startInsider(target);
     await sendBytes(host, target, '/meshsub/1.2.0', [GARBAGE]);
     await sendBytes(host, target, '/meshsub/1.2.0', [new Uint8Array([5, 1, 2, 3, 4, 5]), GARBAGE.subarray(0, 1000)]);
     expect(target.gossip).toEqual([]);
@@ -138,7 +138,7 @@ describe('an insider', () => {
 
   it('has oversized gossip rejected while smaller messages still pass', async () => {
     const target = await startMesh({ limits: { gossipBytesMax: 1000 } });
-    const host = await insider(target);
+    const host = await startInsider(target);
     const gossip = host.services.gossip;
     gossip.subscribe(ENTRIES);
     await until('they gossip with each other', () => gossip.getSubscribers(ENTRIES).length === 1);

@@ -14,7 +14,7 @@ import { fail, ok } from '../../../node/base/errors.ts';
 import { type RecordingMesh, SWARM_ID, SWARM_KEY, startMesh, text } from '../../support/swarm/mesh-helpers.ts';
 import { until } from '../../support/until.ts';
 
-async function bareHost() {
+async function createBareHost() {
   const init = { privateKey: randomBytes(32), swarmKey: SWARM_KEY, swarmId: SWARM_ID, listen: ['/ip4/127.0.0.1/tcp/0'], seeds: [] };
   const host = await createHost({ ...init, handlers: undefined as never }, DEFAULT_MESH_LIMITS, [], {});
   onTestFinished(() => host.stop());
@@ -81,7 +81,7 @@ describe('a peer', () => {
 
   it('does not block other peers when it is slow to open its gossip stream', async () => {
     const a = await startMesh({ limits: { dialMsMax: 600_000 } });
-    const slow = await bareHost();
+    const slow = await createBareHost();
     await slow.start();
     slow.addEventListener('peer:identify', ({ detail }) => {
       const { muxer } = detail.connection as unknown as { muxer: { onRemoteStream: () => void } };
@@ -95,7 +95,7 @@ describe('a peer', () => {
   });
 
   it('with another wire version is rejected with a message that names both versions', async () => {
-    const old = await bareHost();
+    const old = await createBareHost();
     await old.handle(`/quilt/1/${SWARM_ID}/direct`, () => {});
     await old.start();
     const { mesh } = await startMesh({ seeds: old.getMultiaddrs().map(String) });
@@ -151,22 +151,22 @@ it.runIf(process.platform === 'linux')('accepts many pending connections per eve
 });
 
 describe('a connection between members', () => {
-  async function members() {
+  async function startMembers() {
     const [a, b] = await Promise.all([startMesh(), startMesh()]);
     a.mesh.learn(b.mesh.self, b.mesh.addresses());
     b.mesh.learn(a.mesh.self, a.mesh.addresses());
     return [a, b] as const;
   }
 
-  async function untilGossipArrives(from: RecordingMesh, to: RecordingMesh, words: string): Promise<void> {
-    await until(`${words} arrived`, () => {
-      void from.mesh.publish('entries', text(words));
-      return to.gossip.some((message) => message.text === words);
+  async function untilGossipArrives(from: RecordingMesh, to: RecordingMesh, content: string): Promise<void> {
+    await until(`${content} arrived`, () => {
+      void from.mesh.publish('entries', text(content));
+      return to.gossip.some((message) => message.text === content);
     });
   }
 
   it('opens with few packets and without identify', async () => {
-    const [a, b] = await members();
+    const [a, b] = await startMembers();
     const write = vi.spyOn(Socket.prototype, 'write');
     onTestFinished(() => write.mockRestore());
     await a.mesh.send(b.mesh.self, text('question'));
@@ -178,11 +178,11 @@ describe('a connection between members', () => {
   });
 
   it('carries gossip, including after a reconnect', async () => {
-    const [a, b] = await members();
-    for (const [downs, words] of ['first', 'second'].entries()) {
+    const [a, b] = await startMembers();
+    for (const [downs, content] of ['first', 'second'].entries()) {
       await a.mesh.dial(b.mesh.self, []);
-      await untilGossipArrives(a, b, words);
-      await untilGossipArrives(b, a, words);
+      await untilGossipArrives(a, b, content);
+      await untilGossipArrives(b, a, content);
       await a.mesh.disconnect(b.mesh.self);
       await until('both saw it close', () => a.downs.length > downs && b.downs.length > downs);
     }

@@ -13,7 +13,7 @@ describe('direct messages', () => {
     const [a, b] = await Promise.all([startMesh(), startMesh()]);
     a.mesh.learn(b.mesh.self, b.mesh.addresses());
     const sent = await Promise.all(Array.from({ length: 300 }, (_, index) => a.mesh.send(b.mesh.self, text(`message ${index}`))));
-    expect(sent.every((handedOver) => handedOver)).toBe(true);
+    expect(sent.every((isSent) => isSent)).toBe(true);
     await until('all arrived', () => b.messages.length === 300);
     expect(b.messages.map((message) => fromText(message.bytes))).toEqual(Array.from({ length: 300 }, (_, index) => `message ${index}`));
     expect(b.messages.every((message) => message.from === a.mesh.self)).toBe(true);
@@ -41,10 +41,10 @@ describe('direct messages', () => {
     await until('a noticed', () => a.downs.includes(b.mesh.self));
     expect(await a.mesh.send(b.mesh.self, text('lost'))).toBe(false);
     expect(a.mesh.counters().dropped).toBe(1);
-    const again = await startMesh({ privateKey: key, listen: [address.replace(/\/p2p\/.*/, '')] });
-    expect(again.mesh.self).toBe(b.mesh.self);
+    const restarted = await startMesh({ privateKey: key, listen: [address.replace(/\/p2p\/.*/, '')] });
+    expect(restarted.mesh.self).toBe(b.mesh.self);
     expect(await a.mesh.send(b.mesh.self, text('two'))).toBe(true);
-    await until('it arrived', () => again.messages.length === 1);
+    await until('it arrived', () => restarted.messages.length === 1);
   });
 
   it('are dropped and counted when the queue is full', async () => {
@@ -52,7 +52,7 @@ describe('direct messages', () => {
     const silent = 'QmYyQSo1c1Ym7orWxLYvCrM2EmxFTANf8wXmmE7DWjhx5N';
     a.mesh.learn(silent, ['/ip4/127.0.0.1/tcp/9']);
     const sent = await Promise.all(Array.from({ length: 50 }, () => a.mesh.send(silent, text('x'))));
-    expect(sent.every((handedOver) => !handedOver)).toBe(true);
+    expect(sent.every((isSent) => !isSent)).toBe(true);
     expect(a.mesh.counters().dropped).toBe(50);
   });
 
@@ -102,8 +102,8 @@ describe('requests', () => {
     const b = await startMesh({ limits: { requestsPerPeerMax: 2 }, request: () => new Promise(() => {}) });
     const a = await startMesh({ limits: { requestMsMax: 500 } });
     a.mesh.learn(b.mesh.self, b.mesh.addresses());
-    const answers = await Promise.all([1, 2, 3, 4].map(() => a.mesh.request(b.mesh.self, 'control', text('x'))));
-    expect(answers.map(codeOf).sort()).toEqual(
+    const responses = await Promise.all([1, 2, 3, 4].map(() => a.mesh.request(b.mesh.self, 'control', text('x'))));
+    expect(responses.map(codeOf).sort()).toEqual(
       ['QUILT_REQUEST_REFUSED', 'QUILT_REQUEST_REFUSED', 'QUILT_REQUEST_TIMEOUT', 'QUILT_REQUEST_TIMEOUT'].sort(),
     );
   });
@@ -184,51 +184,51 @@ describe('an outbound-only node', () => {
   it('is reachable through a relaying seed for messages, requests and gossip', async () => {
     const seed = await startMesh({ relay: true });
     const seeds = seed.mesh.addresses();
-    const hidden = await startMesh({ listen: [], relayed: true, seeds });
-    await until('it has a relay reservation', () => hidden.mesh.addresses().some((address) => address.includes('/p2p-circuit')));
+    const natted = await startMesh({ listen: [], relayed: true, seeds });
+    await until('it has a relay reservation', () => natted.mesh.addresses().some((address) => address.includes('/p2p-circuit')));
     const other = await startMesh();
-    other.mesh.learn(hidden.mesh.self, hidden.mesh.addresses());
+    other.mesh.learn(natted.mesh.self, natted.mesh.addresses());
     // This exceeds the default circuit relay limit of 128 KiB.
-    expect(await other.mesh.send(hidden.mesh.self, new Uint8Array(500_000))).toBe(true);
-    await until('the message arrived', () => hidden.messages.length === 1);
-    const answer = await other.mesh.request(hidden.mesh.self, 'control', text('ping'));
-    expect(answer.ok && fromText(answer.value)).toBe('ping');
+    expect(await other.mesh.send(natted.mesh.self, new Uint8Array(500_000))).toBe(true);
+    await until('the message arrived', () => natted.messages.length === 1);
+    const response = await other.mesh.request(natted.mesh.self, 'control', text('ping'));
+    expect(response.ok && fromText(response.value)).toBe('ping');
     await until('gossip arrives', async () => {
       await other.mesh.publish('entries', text('through the relay'));
-      return hidden.gossip.some((item) => item.from === other.mesh.self);
+      return natted.gossip.some((item) => item.from === other.mesh.self);
     });
   });
 
   it('is reachable through another relay when its announced relay is down', async () => {
     const [first, second] = await Promise.all([startMesh({ relay: true }), startMesh({ relay: true })]);
-    const hidden = await startMesh({ listen: [], relayed: true, seeds: first.mesh.addresses() });
-    await until('it has a relay reservation', () => hidden.mesh.addresses().length > 0);
-    const announced = hidden.mesh.addresses();
-    await hidden.mesh.dial(second.mesh.self, second.mesh.addresses());
-    await until('it has a second reservation', () => hidden.mesh.addresses().some((address) => address.includes(second.mesh.self)));
+    const natted = await startMesh({ listen: [], relayed: true, seeds: first.mesh.addresses() });
+    await until('it has a relay reservation', () => natted.mesh.addresses().length > 0);
+    const announced = natted.mesh.addresses();
+    await natted.mesh.dial(second.mesh.self, second.mesh.addresses());
+    await until('it has a second reservation', () => natted.mesh.addresses().some((address) => address.includes(second.mesh.self)));
     await stopMesh(first);
     const other = await startMesh({ listen: [], seeds: second.mesh.addresses() });
     other.mesh.learn(second.mesh.self, second.mesh.addresses(), true);
     await until('the other node is connected to its seed', () => other.mesh.seedState().connected);
-    expect(codeOf(await other.mesh.dial(hidden.mesh.self, announced))).toBe('ok');
+    expect(codeOf(await other.mesh.dial(natted.mesh.self, announced))).toBe('ok');
   });
 
   it('dials back a relayed peer, and stays connected when the relay goes down', async () => {
     const seed = await startMesh({ relay: true });
-    const hidden = await startMesh({ listen: [], relayed: true, seeds: seed.mesh.addresses() });
-    await until('it has a relay reservation', () => hidden.mesh.addresses().length > 0);
+    const natted = await startMesh({ listen: [], relayed: true, seeds: seed.mesh.addresses() });
+    await until('it has a relay reservation', () => natted.mesh.addresses().length > 0);
     const other = await startMesh();
-    await other.mesh.dial(hidden.mesh.self, hidden.mesh.addresses());
-    await until('it is connected to the seed, through the seed, and directly', () => hidden.mesh.counters().connections === 3);
+    await other.mesh.dial(natted.mesh.self, natted.mesh.addresses());
+    await until('it is connected to the seed, through the seed, and directly', () => natted.mesh.counters().connections === 3);
     // Gossipsub keeps the streams that it opened first, which are those on the relayed connection.
-    await until('gossip arrives', async () => (await other.mesh.publish('entries', text('early'))) && hidden.gossip.length > 0);
+    await until('gossip arrives', async () => (await other.mesh.publish('entries', text('early'))) && natted.gossip.length > 0);
     await stopMesh(seed);
     await until('only the direct connection is left', () => other.mesh.counters().connections === 1);
     await until('messages and gossip arrive in both directions', async () => {
-      await other.mesh.send(hidden.mesh.self, text('direct'));
-      await Promise.all([other, hidden].map(({ mesh }) => mesh.publish('entries', text('news'))));
-      return hidden.messages.length > 0 && [other, hidden].every(({ gossip }) => gossip.some((each) => each.text === 'news'));
+      await other.mesh.send(natted.mesh.self, text('direct'));
+      await Promise.all([other, natted].map(({ mesh }) => mesh.publish('entries', text('news'))));
+      return natted.messages.length > 0 && [other, natted].every(({ gossip }) => gossip.some((each) => each.text === 'news'));
     });
-    expect(hidden.downs).toEqual([seed.mesh.self]);
+    expect(natted.downs).toEqual([seed.mesh.self]);
   });
 });

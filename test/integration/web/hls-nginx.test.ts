@@ -6,10 +6,10 @@ import { needs } from '../../support/prerequisites.ts';
 import { type LiveServer, startLiveServer } from '../../support/web/hls/nginx.ts';
 import { watchHls } from '../../support/web/hls/own-viewer.ts';
 
-const parts = needs('nginx', 'ffmpeg');
+const need = needs('nginx', 'ffmpeg');
 const SECONDS = 2.5;
 
-describe.skipIf(parts.isMissing)(parts.title('viewers of a stream served by nginx'), () => {
+describe.skipIf(need.isMissing)(need.title('viewers of a stream served by nginx'), () => {
   let server: LiveServer;
   beforeAll(async () => {
     server = await startLiveServer();

@@ -14,9 +14,9 @@ const FIRST_FRAME_MS = 1500;
 const STALL_MS = 2000;
 const LATENCY_MS = 2000;
 
-const parts = needs('chromium');
+const need = needs('chromium');
 
-describe.skipIf(parts.isMissing)(parts.title('a viewer matches hls.js'), () => {
+describe.skipIf(need.isMissing)(need.title('a viewer matches hls.js'), () => {
   let browser: Browser;
   let target: Target;
   beforeAll(async () => {
@@ -35,14 +35,14 @@ describe.skipIf(parts.isMissing)(parts.title('a viewer matches hls.js'), () => {
     const url = `${target.url}/live/master.m3u8`;
     const seconds = 9;
     const lines = [{ share: '100%', down: `${kbps}kbit` }];
-    const [theirs, ours] = await Promise.all([playHls(browser, url, { seconds, kbps }), watchHls({ url, lines }, seconds + 1)]);
-    expect(ours.failures).toEqual([]);
-    expect(Math.abs((ours.firstFrameMs ?? 0) - (theirs.firstFrameMs ?? 0))).toBeLessThan(FIRST_FRAME_MS);
-    expect([ours.rates.at(-1), theirs.levels.at(-1)?.height]).toEqual([bps, height]);
-    const still = theirs.stalls.reduce((sum, { lengthMs }) => sum + lengthMs, 0);
-    const stalledMs = ours.stallsMs.reduce((sum, forMs) => sum + forMs, 0);
-    expect(Math.abs(stalledMs - still)).toBeLessThan(STALL_MS);
+    const [reference, measured] = await Promise.all([playHls(browser, url, { seconds, kbps }), watchHls({ url, lines }, seconds + 1)]);
+    expect(measured.failures).toEqual([]);
+    expect(Math.abs((measured.firstFrameMs ?? 0) - (reference.firstFrameMs ?? 0))).toBeLessThan(FIRST_FRAME_MS);
+    expect([measured.rates.at(-1), reference.levels.at(-1)?.height]).toEqual([bps, height]);
+    const referenceStalledMs = reference.stalls.reduce((sum, { lengthMs }) => sum + lengthMs, 0);
+    const stalledMs = measured.stallsMs.reduce((sum, forMs) => sum + forMs, 0);
+    expect(Math.abs(stalledMs - referenceStalledMs)).toBeLessThan(STALL_MS);
     expect(stalledMs > 0).toBe(kbps === 250);
-    expect(Math.abs((ours.latencyMs ?? 0) - (theirs.latencyMs ?? 0))).toBeLessThan(LATENCY_MS);
+    expect(Math.abs((measured.latencyMs ?? 0) - (reference.latencyMs ?? 0))).toBeLessThan(LATENCY_MS);
   });
 });

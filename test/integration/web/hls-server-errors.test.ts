@@ -9,7 +9,7 @@ import { watchHls } from '../../support/web/hls/own-viewer.ts';
 
 const media = (segment: string): string => `#EXTM3U\n#EXT-X-TARGETDURATION:2\n#EXTINF:2,\n${segment}\n#EXT-X-ENDLIST\n`;
 
-const answers: Readonly<Record<string, (response: ServerResponse) => void>> = {
+const handlers: Readonly<Record<string, (response: ServerResponse) => void>> = {
   '/cut.m3u8': (response) => response.end(media('cut.ts')),
   '/cut.ts'(response) {
     response.writeHead(200, { 'content-length': 100_000 }).write(Buffer.alloc(5000));
@@ -25,9 +25,9 @@ const answers: Readonly<Record<string, (response: ServerResponse) => void>> = {
 let server: Server;
 beforeAll(async () => {
   server = createServer(({ url = '' }, response) => {
-    const answer = answers[url];
-    if (answer === undefined) response.writeHead(404).end('not here');
-    else answer(response);
+    const handler = handlers[url];
+    if (handler === undefined) response.writeHead(404).end('not here');
+    else handler(response);
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
 });

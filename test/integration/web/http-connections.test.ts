@@ -11,9 +11,9 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { selfSigned } from '../../../tools/self-signed.ts';
 import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
 
-const closing: (() => unknown)[] = [];
+const cleanups: (() => unknown)[] = [];
 afterEach(async () => {
-  for (const close of closing.splice(0)) await close();
+  for (const close of cleanups.splice(0)) await close();
 });
 
 async function listen(server: Server): Promise<number> {
@@ -21,7 +21,7 @@ async function listen(server: Server): Promise<number> {
   server.on('connection', (socket: Socket) => sockets.add(socket));
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
-  closing.push(() => {
+  cleanups.push(() => {
     for (const socket of sockets) socket.destroy();
     server.close();
   });
@@ -31,10 +31,10 @@ async function listen(server: Server): Promise<number> {
 async function run(behavior: object, port: number): Promise<WorkerHarness> {
   const load = { endpoints: 1, shape: [{ step: 1, for: '10s' }] };
   const scenario = JSON.stringify({ name: 'lab', groups: { users: { type: 'http', load, gracefulStop: '1s', behavior } } });
-  const lab = await startWorkerHarness({ scenario, targets: [`127.0.0.1:${port}`] });
-  closing.push(() => lab.close());
-  await lab.runAll();
-  return lab;
+  const harness = await startWorkerHarness({ scenario, targets: [`127.0.0.1:${port}`] });
+  cleanups.push(() => harness.close());
+  await harness.runAll();
+  return harness;
 }
 
 const OK = 'HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nok';
@@ -44,43 +44,43 @@ function respondOnce(next: { readonly answered?: (socket: Socket) => void; reado
   readonly onSocket: (socket: Socket) => void;
   readonly asked: () => number;
 } {
-  let asked = 0;
+  let requestCount = 0;
   const onSocket = (socket: Socket): void => {
     let isFirst = true;
     socket.on('error', () => {});
     socket.on('data', () => {
-      asked++;
+      requestCount++;
       if (!isFirst) return next.asked?.(socket);
       isFirst = false;
       socket.write(OK);
       next.answered?.(socket);
     });
   };
-  return { onSocket, asked: () => asked };
+  return { onSocket, asked: () => requestCount };
 }
 
 /**
  * Closes the connection after the response is read, then blocks the process until the next request is due 100 ms later.
  * Timers run before socket events, so the client sends the request before it sees the close.
  */
-async function closeUnseen(socket: Socket): Promise<void> {
+async function closeBeforeClientNotices(socket: Socket): Promise<void> {
   for (let turn = 0; turn < 3; turn++) await setImmediate();
   socket.destroy();
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 120);
 }
 
 describe.each(['http', 'https'])('%s', (scheme) => {
-  const listenTo = (onSocket: (socket: Socket) => void): Promise<number> =>
+  const listenWith = (onSocket: (socket: Socket) => void): Promise<number> =>
     listen(scheme === 'http' ? createServer(onSocket) : createTlsServer(selfSigned(), onSocket));
   const call = (port: number, method: string) => ({ url: `${scheme}://127.0.0.1:${port}/`, method, think: '100ms', repeat: 4 });
 
   it.each(['per-endpoint', 'shared'])('resends a request that races with a closing connection: %s', async (connections) => {
-    const { onSocket, asked } = respondOnce({ answered: closeUnseen });
-    const port = await listenTo(onSocket);
-    const lab = await run({ repeat: 1, insecureTls: true, connections, requests: [{ ...call(port, 'POST'), text: 'x' }] }, port);
-    expect(lab.errors()).toEqual([]);
-    expect(rateOf(lab.metric('http_req_failed'))).toMatchObject({ pass: 0, total: 4 });
-    expect([counterOf(lab.metric('http_reqs_resent')), asked()]).toEqual([3, 4]);
+    const { onSocket, asked: requestCount } = respondOnce({ answered: closeBeforeClientNotices });
+    const port = await listenWith(onSocket);
+    const harness = await run({ repeat: 1, insecureTls: true, connections, requests: [{ ...call(port, 'POST'), text: 'x' }] }, port);
+    expect(harness.errors()).toEqual([]);
+    expect(rateOf(harness.metric('http_req_failed'))).toMatchObject({ pass: 0, total: 4 });
+    expect([counterOf(harness.metric('http_reqs_resent')), requestCount()]).toEqual([3, 4]);
   });
 
   it.each([
@@ -89,14 +89,14 @@ describe.each(['http', 'https'])('%s', (scheme) => {
     ['GET', 10],
     ['GET', 50],
   ])('does not resend a request that the server received: %s, closed after %i ms', async (method, ms) => {
-    const { onSocket, asked } = respondOnce({
+    const { onSocket, asked: requestCount } = respondOnce({
       asked: (socket) => void (ms === 0 ? socket.destroy() : setTimeout(() => socket.destroy(), ms)),
     });
-    const port = await listenTo(onSocket);
+    const port = await listenWith(onSocket);
     const behavior = { repeat: 1, insecureTls: true, onFailure: 'continue', retryPause: '1ms', requests: [call(port, method)] };
-    const lab = await run(behavior, port);
-    expect(rateOf(lab.metric('http_req_failed'))).toMatchObject({ pass: 2, total: 4 });
-    expect([counterOf(lab.metric('http_reqs_resent')), asked()]).toEqual([0, 4]);
+    const harness = await run(behavior, port);
+    expect(rateOf(harness.metric('http_req_failed'))).toMatchObject({ pass: 2, total: 4 });
+    expect([counterOf(harness.metric('http_reqs_resent')), requestCount()]).toEqual([0, 4]);
   });
 });
 
@@ -114,7 +114,7 @@ it.each([
   });
   const port = await listen(createServer(onSocket));
   const url = `http://127.0.0.1:${port}/`;
-  const lab = await run(
+  const harness = await run(
     {
       repeat: 1,
       requests: [
@@ -125,13 +125,13 @@ it.each([
     },
     port,
   );
-  expect([counterOf(lab.metric('http_reqs_resent')), lab.errors().length]).toEqual([resent, 1 - resent]);
+  expect([counterOf(harness.metric('http_reqs_resent')), harness.errors().length]).toEqual([resent, 1 - resent]);
 });
 
 it('fails a request when a new connection closes without a response', async () => {
   const port = await listen(createServer((socket) => socket.on('error', () => {}).once('data', () => socket.destroy())));
-  const lab = await run({ repeat: 1, retryPause: '5ms', requests: [{ url: `http://127.0.0.1:${port}/` }] }, port);
-  expect(lab.errors().map(({ cause, count }) => `${cause} ${count}`)).toEqual(['reset 1']);
+  const harness = await run({ repeat: 1, retryPause: '5ms', requests: [{ url: `http://127.0.0.1:${port}/` }] }, port);
+  expect(harness.errors().map(({ cause, count }) => `${cause} ${count}`)).toEqual(['reset 1']);
 });
 
 it('keeps the connection open after a response without a body', async () => {
@@ -143,7 +143,7 @@ it('keeps the connection open after a response without a body', async () => {
   });
   const port = await listen(server);
   const url = `http://127.0.0.1:${port}/`;
-  const lab = await run(
+  const harness = await run(
     {
       repeat: 1,
       requests: [
@@ -153,6 +153,6 @@ it('keeps the connection open after a response without a body', async () => {
     },
     port,
   );
-  expect(trendOf(lab.metric('http_req_connecting')).count).toBe(1);
-  expect(rateOf(lab.metric('http_req_failed'))).toMatchObject({ pass: 0, total: 10 });
+  expect(trendOf(harness.metric('http_req_connecting')).count).toBe(1);
+  expect(rateOf(harness.metric('http_req_failed'))).toMatchObject({ pass: 0, total: 10 });
 });

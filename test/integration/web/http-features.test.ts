@@ -14,9 +14,9 @@ import { needs } from '../../support/prerequisites.ts';
 import { counterOf, rateOf, startWorkerHarness, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
 
 const need = needs('openssl');
-const closing: (() => unknown)[] = [];
+const cleanups: (() => unknown)[] = [];
 afterEach(async () => {
-  for (const close of closing.splice(0)) await close();
+  for (const close of cleanups.splice(0)) await close();
 });
 
 type Handler = (request: IncomingMessage, response: ServerResponse, body: Buffer) => void;
@@ -29,7 +29,7 @@ async function serve(handler: Handler, tls?: object): Promise<number> {
   };
   const server = tls === undefined ? createServer(listener) : createTlsServer(tls, listener);
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  closing.push(() => {
+  cleanups.push(() => {
     server.closeAllConnections();
     server.close();
   });
@@ -41,14 +41,14 @@ const folder = mkdtempSync(join(tmpdir(), 'quilt-http-'));
 async function run(behavior: object, ports: readonly number[], endpoints = 1, forMs = '20s'): Promise<WorkerHarness> {
   const load = { endpoints, shape: [{ step: endpoints, for: forMs }] };
   const groups = { users: { type: 'http', load, gracefulStop: '1s', behavior: { repeat: 1, ...behavior } } };
-  const lab = await startWorkerHarness({
+  const harness = await startWorkerHarness({
     scenario: JSON.stringify({ name: 'lab', seed: 7, groups }),
     targets: ports.map((port) => `127.0.0.1:${port}`),
     scenarioFolder: folder,
   });
-  closing.push(() => lab.close());
-  await lab.runAll();
-  return lab;
+  cleanups.push(() => harness.close());
+  await harness.runAll();
+  return harness;
 }
 
 it('follows conditions, loops and choices', async () => {
@@ -58,7 +58,7 @@ it('follows conditions, loops and choices', async () => {
     seen.push(request.url ?? '');
     response.end(JSON.stringify({ role: 'admin', state: request.url === '/job' && ++polls === 3 ? 'done' : 'running' }));
   });
-  const lab = await run(
+  const harness = await run(
     {
       baseUrl: `http://127.0.0.1:${port}`,
       requests: [
@@ -73,7 +73,7 @@ it('follows conditions, loops and choices', async () => {
     },
     [port],
   );
-  expect(lab.errors()).toEqual([]);
+  expect(harness.errors()).toEqual([]);
   expect(seen).toEqual(['/me', '/admin', '/job', '/job', '/job', '/a', '/b', '/b', '/a', '/b', '/b', '/end']);
 });
 
@@ -89,7 +89,7 @@ it('chooses by weight, and reports a loop that ends without meeting its conditio
     { weight: 1, requests: [] },
   ];
   const until = { value: '${captured.state}', equals: 'done' };
-  const lab = await run(
+  const harness = await run(
     {
       baseUrl: `http://127.0.0.1:${port}`,
       requests: [
@@ -106,7 +106,7 @@ it('chooses by weight, and reports a loop that ends without meeting its conditio
   expect(seldom).toBeGreaterThan(60);
   expect(often + seldom).toBeLessThan(450);
   expect(seen.get('/job')).toBe(4);
-  expect(lab.errors().map(({ cause, example }) => `${cause}: ${example}`)).toEqual([
+  expect(harness.errors().map(({ cause, example }) => `${cause}: ${example}`)).toEqual([
     'until-unmet: the loop ended without meeting its condition: ${captured.state} equals done',
   ]);
 });
@@ -114,8 +114,8 @@ it('chooses by weight, and reports a loop that ends without meeting its conditio
 it('pauses after an iteration that sends no request', async () => {
   const port = await serve((_, response) => void response.end());
   const requests = [{ if: { value: '${endpoint.index}', above: 5 }, url: `http://127.0.0.1:${port}/` }];
-  const lab = await run({ repeat: 3, retryPause: '5ms', requests }, [port]);
-  expect([counterOf(lab.metric('http_reqs')), counterOf(lab.metric('iterations'))]).toEqual([0, 3]);
+  const harness = await run({ repeat: 3, retryPause: '5ms', requests }, [port]);
+  expect([counterOf(harness.metric('http_reqs')), counterOf(harness.metric('iterations'))]).toEqual([0, 3]);
 });
 
 it('captures one item of a list', async () => {
@@ -138,7 +138,7 @@ it('captures one item of a list', async () => {
     hers: from({ where: { state: 'open', 'owner.name': 'ann' }, pick: 'last' }),
     any: from({ pick: 'random' }),
   };
-  const lab = await run(
+  const harness = await run(
     {
       baseUrl: `http://127.0.0.1:${port}`,
       requests: [
@@ -152,7 +152,7 @@ it('captures one item of a list', async () => {
     },
     [port],
   );
-  expect(lab.errors()).toEqual([]);
+  expect(harness.errors()).toEqual([]);
   expect(seen[1]).toMatch(/^\/9007199254740993\/2\/4\/(9007199254740993|2|3|4)$/);
   expect(seen[2]).toBe('/x/p/2');
 });
@@ -164,14 +164,14 @@ it('authenticates with Basic, Bearer and Digest', async () => {
     const { authorization = '' } = request.headers;
     const fields = Object.fromEntries([...authorization.matchAll(/(\w+)="?([^",]+)"?/g)].map(([, name, value]) => [name, value]));
     seen.push(`${request.url} ${authorization.split(' ')[0]} ${fields.nc ?? ''}`.trim());
-    if (!request.url?.startsWith('/digest')) return response.end(JSON.stringify({ token: 't1', got: authorization }));
+    if (!request.url?.startsWith('/digest')) return response.end(JSON.stringify({ token: 't1', received: authorization }));
     const key = md5(`ann:staff:pass`);
     const proof = md5(`${key}:${fields.nonce}:${fields.nc}:${fields.cnonce}:auth:${md5(`${request.method}:${fields.uri}`)}`);
     if (fields.uri === request.url && fields.response === proof) return response.end('in');
     const challenges = ['Basic realm="a, Digest b=c"', 'Digest realm="staff", nonce="n1", qop="auth"'];
     response.writeHead(401, { 'www-authenticate': challenges }).end();
   });
-  const lab = await run(
+  const harness = await run(
     {
       baseUrl: `http://127.0.0.1:${port}`,
       auth: { bearer: '${captured.token}' },
@@ -184,9 +184,9 @@ it('authenticates with Basic, Bearer and Digest', async () => {
     },
     [port],
   );
-  expect(lab.errors()).toEqual([]);
-  expect(rateOf(lab.metric('checks'))).toMatchObject({ pass: 1, total: 1 });
-  expect(rateOf(lab.metric('http_req_failed'))).toMatchObject({ pass: 0 });
+  expect(harness.errors()).toEqual([]);
+  expect(rateOf(harness.metric('checks'))).toMatchObject({ pass: 1, total: 1 });
+  expect(rateOf(harness.metric('http_req_failed'))).toMatchObject({ pass: 0 });
   expect(seen).toEqual([
     '/login Basic',
     '/api Bearer',
@@ -203,8 +203,8 @@ it('reports a wrong password once and does not retry indefinitely', async () => 
     requests++;
     response.writeHead(401, { 'www-authenticate': `Digest realm="staff", nonce="n${requests}", qop="auth"` }).end();
   });
-  const lab = await run({ requests: [{ url: `http://127.0.0.1:${port}/`, auth: { digest: { user: 'a', password: 'b' } } }] }, [port]);
-  expect([requests, lab.errors().map(({ cause, count }) => `${cause} ${count}`)]).toEqual([2, ['status-401 1']]);
+  const harness = await run({ requests: [{ url: `http://127.0.0.1:${port}/`, auth: { digest: { user: 'a', password: 'b' } } }] }, [port]);
+  expect([requests, harness.errors().map(({ cause, count }) => `${cause} ${count}`)]).toEqual([2, ['status-401 1']]);
 });
 
 it('uploads files and sends repeated fields', async () => {
@@ -220,7 +220,7 @@ it('uploads files and sends repeated fields', async () => {
       void new Response(new Uint8Array(body), { headers: { 'content-type': type } }).formData().then((form) => seen.push(form));
   });
   const file = './a "b".bin';
-  const lab = await run(
+  const harness = await run(
     {
       baseUrl: `http://127.0.0.1:${port}`,
       requests: [
@@ -242,7 +242,7 @@ it('uploads files and sends repeated fields', async () => {
     },
     [port],
   );
-  expect(lab.errors()).toEqual([]);
+  expect(harness.errors()).toEqual([]);
   expect(bodies).toEqual([
     'POST /form multipart/form-data ',
     `PUT /raw application/octet-stream ${bytes.toString('latin1')}`,
@@ -264,17 +264,17 @@ it('honors Retry-After when retries are enabled', async () => {
     else response.end();
   });
   const url = `http://127.0.0.1:${port}/`;
-  const lab = await run({ requests: [{ url, retries: 2 }, { url }] }, [port]);
-  expect(rateOf(lab.metric('http_req_failed'))).toMatchObject({ pass: 1, total: 2 });
-  expect(lab.errors().map(({ cause }) => cause)).toEqual(['status-503']);
+  const harness = await run({ requests: [{ url, retries: 2 }, { url }] }, [port]);
+  expect(rateOf(harness.metric('http_req_failed'))).toMatchObject({ pass: 1, total: 2 });
+  expect(harness.errors().map(({ cause }) => cause)).toEqual(['status-503']);
   expect((atMs[1] ?? 0) - (atMs[0] ?? 0)).toBeGreaterThanOrEqual(999);
 });
 
 it('fails a request that only ever receives Retry-After', async () => {
   const port = await serve((_, response) => void response.writeHead(429, { 'retry-after': '3600' }).end());
-  const lab = await run({ requests: [{ url: `http://127.0.0.1:${port}/`, retries: 5 }] }, [port], 1, '300ms');
-  expect(rateOf(lab.metric('http_req_failed'))).toMatchObject({ pass: 1, total: 1 });
-  expect(lab.errors().map(({ cause }) => cause)).toEqual(['status-429']);
+  const harness = await run({ requests: [{ url: `http://127.0.0.1:${port}/`, retries: 5 }] }, [port], 1, '300ms');
+  expect(rateOf(harness.metric('http_req_failed'))).toMatchObject({ pass: 1, total: 1 });
+  expect(harness.errors().map(({ cause }) => cause)).toEqual(['status-429']);
 });
 
 it('follows pagination links to the last page', async () => {
@@ -295,8 +295,8 @@ it('follows pagination links to the last page', async () => {
     { header: 'link', regex: '<([^<>]+)>; rel="next"', optional: true },
   ];
   for (const variant of variants) {
-    const lab = await run({ baseUrl: `http://127.0.0.1:${port}`, requests: pages(variant) }, [port]);
-    expect(lab.errors()).toEqual([]);
+    const harness = await run({ baseUrl: `http://127.0.0.1:${port}`, requests: pages(variant) }, [port]);
+    expect(harness.errors()).toEqual([]);
     expect(seen.splice(0)).toEqual(['/items', '/items?page=2', '/items?page=3', '/end']);
   }
 });
@@ -311,7 +311,7 @@ it('retries a failed login, and continues with a new token after the old one exp
     response.writeHead(headers.authorization === 'Bearer t2' && seen.length > 1 ? 401 : 200).end();
   });
   const token = { url: '/token', method: 'POST', captures: { token: '$.token' } };
-  const lab = await run(
+  const harness = await run(
     {
       baseUrl: `http://127.0.0.1:${port}`,
       auth: { bearer: '${captured.token}' },
@@ -325,9 +325,9 @@ it('retries a failed login, and continues with a new token after the old one exp
     },
     [port],
   );
-  expect(lab.errors().map(({ cause }) => cause)).toEqual(['status-502']);
+  expect(harness.errors().map(({ cause }) => cause)).toEqual(['status-502']);
   expect(seen).toEqual(['/a Bearer t2', '/a Bearer t3', '/a Bearer t3']);
-  expect(counterOf(lab.metric('iterations'))).toBe(3);
+  expect(counterOf(harness.metric('iterations'))).toBe(3);
 });
 
 /** Starts a typical forward proxy: absolute URLs for http://, CONNECT tunnels otherwise, and Basic authentication. */
@@ -348,7 +348,7 @@ async function startProxy(seen: string[]): Promise<number> {
     for (const socket of [client, server]) socket.on('error', () => {});
   });
   await new Promise<void>((resolve) => proxy.listen(0, '127.0.0.1', resolve));
-  closing.push(() => {
+  cleanups.push(() => {
     proxy.closeAllConnections();
     proxy.close();
   });
@@ -357,7 +357,7 @@ async function startProxy(seen: string[]): Promise<number> {
 
 const openssl = (...args: string[]): void => void execFileSync('openssl', args, { cwd: folder, stdio: 'ignore' });
 /** Creates a private CA, a server certificate and a client certificate. */
-function certificates(): void {
+function createCertificates(): void {
   const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes'];
   openssl('req', '-x509', ...key, '-subj', '/CN=Own CA', '-keyout', 'ca.key', '-out', 'ca.pem', '-days', '2');
   for (const [name, subject] of [
@@ -386,11 +386,11 @@ function certificates(): void {
 }
 
 it.skipIf(need.isMissing)(need.title('uses a proxy, trusts a private CA and presents a client certificate'), async () => {
-  certificates();
+  createCertificates();
   const { readFileSync } = await import('node:fs');
   const read = (name: string): Buffer => readFileSync(join(folder, name));
   const users: string[] = [];
-  const safe = await serve(
+  const tlsPort = await serve(
     (request, response) => {
       const { subject } = (request.socket as unknown as { getPeerCertificate(): { subject?: { CN?: string } } }).getPeerCertificate();
       users.push(subject?.CN ?? '');
@@ -400,18 +400,18 @@ it.skipIf(need.isMissing)(need.title('uses a proxy, trusts a private CA and pres
   );
   const seen: string[] = [];
   const port = await startProxy(seen);
-  const url = `https://127.0.0.1:${safe}/`;
+  const url = `https://127.0.0.1:${tlsPort}/`;
   const tls = { ca: './ca.pem', cert: './client.pem', key: './client.key', serverName: 'inside.example' };
   const proxy = `http://pat:secret@127.0.0.1:${port}`;
   const plain = { url: 'http://127.0.0.1:9999/x?y', checks: [{ json: '$.by', equals: 'proxy' }] };
-  const lab = await run({ tls, proxy, requests: [{ url, repeat: 2 }, plain] }, [safe, port, 9999]);
-  expect(lab.errors()).toEqual([]);
+  const harness = await run({ tls, proxy, requests: [{ url, repeat: 2 }, plain] }, [tlsPort, port, 9999]);
+  expect(harness.errors()).toEqual([]);
   expect(users).toEqual(['ann', 'ann']);
   expect(seen).toEqual(['CONNECT 127.0.0.1:PORT true', 'GET http://127.0.0.1:PORT/x?y true']);
-  const refused = await run({ tls, proxy: `http://127.0.0.1:${port}`, requests: [{ url }] }, [safe, port]);
+  const refused = await run({ tls, proxy: `http://127.0.0.1:${port}`, requests: [{ url }] }, [tlsPort, port]);
   expect(refused.errors().map(({ cause, example }) => `${cause}: ${example.replaceAll(/:\d{4,5}/g, '')}`)).toEqual([
     'proxy-refused: GET https://127.0.0.1/ at 127.0.0.1: the proxy did not connect to 127.0.0.1: HTTP/1.1 407 Who are you',
   ]);
-  const untrusted = await run({ requests: [{ url }] }, [safe]);
+  const untrusted = await run({ requests: [{ url }] }, [tlsPort]);
   expect(untrusted.errors().map(({ cause }) => cause)).toEqual(['tls']);
 });

@@ -9,7 +9,7 @@ import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } fr
 let server: Server;
 let port = 0;
 let seen: { method: string; url: string; body: string; headers: IncomingMessage['headers'] }[] = [];
-let lab: WorkerHarness | null = null;
+let harness: WorkerHarness | null = null;
 
 function respond(request: IncomingMessage, response: ServerResponse, body: string): void {
   const { pathname } = new URL(request.url ?? '/', 'http://x');
@@ -45,8 +45,8 @@ beforeAll(async () => {
   port = (server.address() as AddressInfo).port;
 });
 afterEach(async () => {
-  await lab?.close();
-  lab = null;
+  await harness?.close();
+  harness = null;
   seen = [];
 });
 afterAll(() => {
@@ -62,9 +62,9 @@ async function run(behavior: object, { endpoints = 1, forMs = '10s' } = {}): Pro
     behavior: { baseUrl: `http://127.0.0.1:${port}`, ...behavior },
   };
   const scenario = JSON.stringify({ name: 'lab', groups: { users: group } });
-  lab = await startWorkerHarness({ scenario, targets: [`127.0.0.1:${port}`] });
-  await lab.runAll();
-  return lab;
+  harness = await startWorkerHarness({ scenario, targets: [`127.0.0.1:${port}`] });
+  await harness.runAll();
+  return harness;
 }
 
 it.each([
@@ -185,9 +185,9 @@ it('measures latency from the scheduled time of a request, not from its send tim
 });
 
 it('counts only the think time that actually elapsed after a journey', async () => {
-  const left = trendOf((await run({ requests: [{ url: '/a', think: '10s' }] }, { forMs: '300ms' })).metric('iteration_duration'));
-  expect([left.count, left.max < 5000]).toEqual([1, true]);
-  await lab?.close();
+  const interrupted = trendOf((await run({ requests: [{ url: '/a', think: '10s' }] }, { forMs: '300ms' })).metric('iteration_duration'));
+  expect([interrupted.count, interrupted.max < 5000]).toEqual([1, true]);
+  await harness?.close();
   const { count, min, max } = trendOf((await run({ repeat: 2, requests: [{ url: '/a', think: '700ms' }] })).metric('iteration_duration'));
   expect([count, min < 700, max >= 699]).toEqual([2, true, true]);
 });
@@ -208,9 +208,9 @@ it('reports an overdue response while waiting, and clears the gauge afterward', 
 it.each(['shared', 'per-endpoint'])('opens the configured number of connections: %s', async (connections) => {
   const worker = await run({ repeat: 1, connections, connectionsMax: 2, requests: [{ url: '/a', repeat: 3 }] }, { endpoints: 8 });
   expect(counterOf(worker.metric('http_reqs'))).toBe(24);
-  const made = trendOf(worker.metric('http_req_connecting')).count;
-  if (connections === 'shared') expect(made).toBeLessThanOrEqual(2);
-  else expect(made).toBe(8);
+  const connectionCount = trendOf(worker.metric('http_req_connecting')).count;
+  if (connections === 'shared') expect(connectionCount).toBeLessThanOrEqual(2);
+  else expect(connectionCount).toBe(8);
 });
 
 it('reports an undefined variable as a generator error without busy-looping', async () => {

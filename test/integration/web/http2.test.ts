@@ -8,9 +8,9 @@ import { afterEach, expect, it } from 'vitest';
 import { selfSigned } from '../../../tools/self-signed.ts';
 import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
 
-const closing: (() => unknown)[] = [];
+const cleanups: (() => unknown)[] = [];
 afterEach(async () => {
-  for (const close of closing.splice(0)) await close();
+  for (const close of cleanups.splice(0)) await close();
 });
 const pair = selfSigned();
 
@@ -18,7 +18,7 @@ async function listen(server: Http2Server | ReturnType<typeof createTlsServer>):
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const sessions = new Set<ServerHttp2Session>();
   server.on('session', (session: ServerHttp2Session) => sessions.add(session));
-  closing.push(() => {
+  cleanups.push(() => {
     for (const session of sessions) session.destroy();
     server.close();
   });
@@ -29,10 +29,10 @@ async function run(behavior: object, port: number, endpoints = 1): Promise<Worke
   const load = { endpoints, shape: [{ step: endpoints, for: '10s' }] };
   const common = { repeat: 1, insecureTls: true, http2: true, ...behavior };
   const scenario = JSON.stringify({ name: 'lab', groups: { users: { type: 'http', load, gracefulStop: '1s', behavior: common } } });
-  const lab = await startWorkerHarness({ scenario, targets: [`127.0.0.1:${port}`] });
-  closing.push(() => lab.close());
-  await lab.runAll();
-  return lab;
+  const harness = await startWorkerHarness({ scenario, targets: [`127.0.0.1:${port}`] });
+  cleanups.push(() => harness.close());
+  await harness.runAll();
+  return harness;
 }
 
 it('sends the configured requests and receives the responses', async () => {
@@ -53,7 +53,7 @@ it('sends the configured requests and receives the responses', async () => {
   });
   const port = await listen(server);
   const url = `https://127.0.0.1:${port}`;
-  const lab = await run(
+  const harness = await run(
     {
       baseUrl: url,
       cookies: true,
@@ -72,7 +72,7 @@ it('sends the configured requests and receives the responses', async () => {
     },
     port,
   );
-  expect(lab.errors()).toEqual([]);
+  expect(harness.errors()).toEqual([]);
   const bytes = Buffer.from('Łukasz').toString('latin1');
   expect(seen).toEqual([
     `GET /old 127.0.0.1:${port} ${bytes}   0`,
@@ -82,8 +82,8 @@ it('sends the configured requests and receives the responses', async () => {
     `GET /again/7 127.0.0.1:${port} ${bytes} n=4  0`,
     `GET /again/7 127.0.0.1:${port} ${bytes} n=5  0`,
   ]);
-  expect(rateOf(lab.metric('checks'))).toMatchObject({ pass: 2, total: 2 });
-  expect(trendOf(lab.metric('http_req_connecting')).count).toBe(1);
+  expect(rateOf(harness.metric('checks'))).toMatchObject({ pass: 2, total: 2 });
+  expect(trendOf(harness.metric('http_req_connecting')).count).toBe(1);
 });
 
 it.each([
@@ -95,24 +95,24 @@ it.each([
     (_, response) => void setTimeout(() => response.end('ok'), 20),
   );
   const port = await listen(server);
-  const lab = await run({ connections, requests: [{ url: `https://127.0.0.1:${port}/`, repeat: 5 }] }, port, 20);
-  expect(lab.errors()).toEqual([]);
-  expect([counterOf(lab.metric('http_reqs')), trendOf(lab.metric('http_req_connecting')).count]).toEqual([100, count]);
+  const harness = await run({ connections, requests: [{ url: `https://127.0.0.1:${port}/`, repeat: 5 }] }, port, 20);
+  expect(harness.errors()).toEqual([]);
+  expect([counterOf(harness.metric('http_reqs')), trendOf(harness.metric('http_req_connecting')).count]).toEqual([100, count]);
 });
 
 it('queues requests when the server limits concurrent streams', async () => {
-  let most = 0;
-  let now = 0;
+  let peak = 0;
+  let active = 0;
   const server = createSecureServer({ ...pair, settings: { maxConcurrentStreams: 3 } }, (_, response) => {
-    most = Math.max(most, ++now);
+    peak = Math.max(peak, ++active);
     setTimeout(() => {
-      now--;
+      active--;
       response.end('ok');
     }, 5);
   });
   const port = await listen(server);
-  const lab = await run({ connections: 'shared', connectionsMax: 2, requests: [{ url: `https://127.0.0.1:${port}/` }] }, port, 30);
-  expect([lab.errors(), counterOf(lab.metric('http_reqs')), most]).toEqual([[], 30, 6]);
+  const harness = await run({ connections: 'shared', connectionsMax: 2, requests: [{ url: `https://127.0.0.1:${port}/` }] }, port, 30);
+  expect([harness.errors(), counterOf(harness.metric('http_reqs')), peak]).toEqual([[], 30, 6]);
 });
 
 it.each(['per-endpoint', 'shared'])('falls back to HTTP/1.1 when the server does not support HTTP/2: %s', async (connections) => {
@@ -122,14 +122,14 @@ it.each(['per-endpoint', 'shared'])('falls back to HTTP/1.1 when the server does
     response.end('ok');
   });
   const port = await listen(server);
-  const lab = await run({ connections, requests: [{ url: `https://127.0.0.1:${port}/`, repeat: 3 }] }, port);
-  expect([lab.errors(), versions, trendOf(lab.metric('http_req_connecting')).count]).toEqual([[], ['1.1', '1.1', '1.1'], 1]);
+  const harness = await run({ connections, requests: [{ url: `https://127.0.0.1:${port}/`, repeat: 3 }] }, port);
+  expect([harness.errors(), versions, trendOf(harness.metric('http_req_connecting')).count]).toEqual([[], ['1.1', '1.1', '1.1'], 1]);
 });
 
 it('uses cleartext HTTP/2 with prior knowledge', async () => {
   const port = await listen(createPlainServer((_, response) => void response.end('ok')));
-  const lab = await run({ http2: 'prior-knowledge', requests: [{ url: `http://127.0.0.1:${port}/`, repeat: 3 }] }, port);
-  expect([lab.errors(), counterOf(lab.metric('http_reqs'))]).toEqual([[], 3]);
+  const harness = await run({ http2: 'prior-knowledge', requests: [{ url: `http://127.0.0.1:${port}/`, repeat: 3 }] }, port);
+  expect([harness.errors(), counterOf(harness.metric('http_reqs'))]).toEqual([[], 3]);
 });
 
 it('opens a new connection after GOAWAY, and reports a canceled request', async () => {
@@ -140,14 +140,14 @@ it('opens a new connection after GOAWAY, and reports a canceled request', async 
   });
   const port = await listen(server);
   const url = `https://127.0.0.1:${port}`;
-  const lab = await run(
+  const harness = await run(
     { onFailure: 'continue', requests: [{ url: `${url}/`, repeat: 3, think: '20ms' }, { url: `${url}/cancelled` }] },
     port,
   );
-  expect(lab.errors().map(({ cause, example }) => [cause, example.replace(/:\d+/g, '')])).toEqual([
+  expect(harness.errors().map(({ cause, example }) => [cause, example.replace(/:\d+/g, '')])).toEqual([
     ['reset', 'GET https://127.0.0.1/cancelled at 127.0.0.1: the target canceled the request (cancel)'],
   ]);
-  expect(trendOf(lab.metric('http_req_connecting')).count).toBe(4);
+  expect(trendOf(harness.metric('http_req_connecting')).count).toBe(4);
 });
 
 it('retries over HTTP/1.1 after HTTP_1_1_REQUIRED', async () => {
@@ -159,46 +159,46 @@ it('retries over HTTP/1.1 after HTTP_1_1_REQUIRED', async () => {
   });
   const port = await listen(server);
   const url = `https://127.0.0.1:${port}`;
-  const lab = await run({ requests: [{ url: `${url}/` }, { url: `${url}/old` }, { url: `${url}/` }] }, port);
-  expect(lab.errors()).toEqual([]);
+  const harness = await run({ requests: [{ url: `${url}/` }, { url: `${url}/old` }, { url: `${url}/` }] }, port);
+  expect(harness.errors()).toEqual([]);
   expect(versions).toEqual(['2.0', '2.0', '1.1', '1.1']);
 });
 
 /** Starts a server that responds to the requests on each connection with the given hex-encoded frames, and counts the requests. */
-async function script(answers: readonly string[]): Promise<{ readonly port: number; readonly asked: () => number }> {
-  let asked = 0;
+async function startScriptedServer(responses: readonly string[]): Promise<{ readonly port: number; readonly asked: () => number }> {
+  let requests = 0;
   const server = createSocketServer((socket) => {
     let turn = 0;
     socket.on('data', (bytes) => {
       // A SETTINGS acknowledgment is nine bytes long.
       if (bytes.length <= 9) return;
-      asked++;
-      socket.write(Buffer.from(answers[turn++] ?? '', 'hex'));
+      requests++;
+      socket.write(Buffer.from(responses[turn++] ?? '', 'hex'));
     });
     socket.on('error', () => {});
-    closing.push(() => socket.destroy());
+    cleanups.push(() => socket.destroy());
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  closing.push(() => server.close());
-  return { port: (server.address() as AddressInfo).port, asked: () => asked };
+  cleanups.push(() => server.close());
+  return { port: (server.address() as AddressInfo).port, asked: () => requests };
 }
 const settings = '000000040000000000';
-const answered = '00000101050000000188';
+const okResponse = '00000101050000000188';
 
 it('abandons a connection that the server keeps open after GOAWAY', async () => {
   const goaway = '0000080700000000000000000100000000';
-  const { port, asked } = await script([settings + answered + goaway]);
+  const { port, asked: requests } = await startScriptedServer([settings + okResponse + goaway]);
   const request = { url: `http://127.0.0.1:${port}/`, repeat: 3, think: '20ms', timeout: '1s' };
-  const lab = await run({ http2: 'prior-knowledge', requests: [request] }, port);
-  expect([lab.errors(), counterOf(lab.metric('http_reqs')), asked()]).toEqual([[], 3, 3]);
+  const harness = await run({ http2: 'prior-knowledge', requests: [request] }, port);
+  expect([harness.errors(), counterOf(harness.metric('http_reqs')), requests()]).toEqual([[], 3, 3]);
 });
 
 it('does not resend a request when the server closes without GOAWAY', async () => {
-  const asked: string[] = [];
+  const requests: string[] = [];
   let latest: Socket | null = null;
   const server = createPlainServer((request, response) => {
-    asked.push(request.url);
-    if (asked.length === 2) latest?.destroy();
+    requests.push(request.url);
+    if (requests.length === 2) latest?.destroy();
     else response.end('ok');
   });
   server.on('connection', (socket: Socket) => {
@@ -206,24 +206,24 @@ it('does not resend a request when the server closes without GOAWAY', async () =
   });
   const port = await listen(server);
   const call = { url: `http://127.0.0.1:${port}/`, method: 'POST', repeat: 2, think: '20ms' };
-  const lab = await run({ http2: 'prior-knowledge', requests: [call] }, port);
-  expect([lab.errors().map(({ cause }) => cause), asked.length]).toEqual([['reset'], 2]);
+  const harness = await run({ http2: 'prior-knowledge', requests: [call] }, port);
+  expect([harness.errors().map(({ cause }) => cause), requests.length]).toEqual([['reset'], 2]);
 });
 
 it('does not resend a request after a malformed response', async () => {
   const dataWithoutHead = '00000100000000000378';
-  const { port, asked } = await script([settings + answered, dataWithoutHead]);
-  const lab = await run({ http2: 'prior-knowledge', requests: [{ url: `http://127.0.0.1:${port}/`, repeat: 2, think: '20ms' }] }, port);
-  expect([lab.errors().map(({ cause }) => cause), asked()]).toEqual([['garbage'], 2]);
+  const { port, asked: requests } = await startScriptedServer([settings + okResponse, dataWithoutHead]);
+  const harness = await run({ http2: 'prior-knowledge', requests: [{ url: `http://127.0.0.1:${port}/`, repeat: 2, think: '20ms' }] }, port);
+  expect([harness.errors().map(({ cause }) => cause), requests()]).toEqual([['garbage'], 2]);
 });
 
 it('reports a server that only speaks HTTP/1', async () => {
   const { createServer } = await import('node:http');
   const server = createServer((_, response) => void response.end('ok'));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  closing.push(() => server.close());
+  cleanups.push(() => server.close());
   const { port } = server.address() as AddressInfo;
-  const lab = await run({ http2: 'prior-knowledge', requests: [{ url: `http://127.0.0.1:${port}/` }] }, port);
-  expect(lab.errors().map(({ cause }) => cause)).toEqual(['garbage']);
-  expect(lab.errors()[0]?.example).toContain('is this HTTP/2?');
+  const harness = await run({ http2: 'prior-knowledge', requests: [{ url: `http://127.0.0.1:${port}/` }] }, port);
+  expect(harness.errors().map(({ cause }) => cause)).toEqual(['garbage']);
+  expect(harness.errors()[0]?.example).toContain('is this HTTP/2?');
 });

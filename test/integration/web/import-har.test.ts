@@ -13,9 +13,9 @@ import { counterOf, rateOf, startWorkerHarness } from '../../support/swarm/worke
 import { launchChromium } from '../../support/web/chromium.ts';
 
 const need = needs('chromium');
-const closing: (() => unknown)[] = [];
+const cleanups: (() => unknown)[] = [];
 afterAll(async () => {
-  for (const close of closing.splice(0).reverse()) await close();
+  for (const close of cleanups.splice(0).reverse()) await close();
 });
 
 const LOGIN = '<link rel="icon" href="data:,"><link rel="stylesheet" href="/shop.css"><form method="post" action="/login">';
@@ -34,31 +34,33 @@ const HOME = `<link rel="icon" href="data:,"><img src="/logo.png"><script>
 /** The shop issues new tokens and IDs to each visitor and rejects wrong values. */
 function shop(seen: string[]): (request: IncomingMessage, response: ServerResponse) => void {
   let visitors = 0;
-  const isOwn = (text: string | undefined, kind: string): boolean => text?.includes(`${kind}-${visitors}-x`) === true;
+  const isCurrentVisitors = (text: string | undefined, kind: string): boolean => text?.includes(`${kind}-${visitors}-x`) === true;
   return (request, response) => {
     const chunks: Buffer[] = [];
     request.on('data', (chunk: Buffer) => chunks.push(chunk));
     request.on('end', () => {
       const { url = '', method = '', headers } = request;
       const body = Buffer.concat(chunks).toString('utf8');
-      const answer = (status: number, type: string, text: string, more: Record<string, string> = {}): void => {
+      const respond = (status: number, type: string, text: string, extraHeaders: Record<string, string> = {}): void => {
         if (!/\.(css|png)$/.test(url)) seen.push(`${status} ${method} ${url} ${body}`.trim().replaceAll(/\b(csrf|item)-?\d+/g, '$1'));
-        response.writeHead(status, { 'content-type': type, ...more }).end(text);
+        response.writeHead(status, { 'content-type': type, ...extraHeaders }).end(text);
       };
-      const json = (value: object): void => answer(200, 'application/json', JSON.stringify(value));
-      if (url === '/') return answer(302, 'text/plain', '', { location: '/login' });
+      const json = (value: object): void => respond(200, 'application/json', JSON.stringify(value));
+      if (url === '/') return respond(302, 'text/plain', '', { location: '/login' });
       if (url === '/login' && method === 'GET') {
         visitors += 1;
         const fields = `<input type="hidden" name="csrf" value="csrf-${visitors}-x"><input name="user"><input name="password"><button>`;
-        return answer(200, 'text/html; charset=utf-8', LOGIN + fields, { 'set-cookie': `sid=sid-${visitors}-x; HttpOnly` });
+        return respond(200, 'text/html; charset=utf-8', LOGIN + fields, { 'set-cookie': `sid=sid-${visitors}-x; HttpOnly` });
       }
-      if (/\.(css|png)$/.test(url)) return answer(200, url.endsWith('css') ? 'text/css' : 'image/png', '');
-      if (!isOwn(headers.cookie, 'sid')) return answer(401, 'text/plain', 'no cookie');
+      if (/\.(css|png)$/.test(url)) return respond(200, url.endsWith('css') ? 'text/css' : 'image/png', '');
+      if (!isCurrentVisitors(headers.cookie, 'sid')) return respond(401, 'text/plain', 'no cookie');
       if (url === '/login')
-        return isOwn(body, 'csrf') ? answer(303, 'text/plain', '', { location: '/home' }) : answer(403, 'text/plain', 'forged');
-      if (url === '/home') return answer(200, 'text/html; charset=utf-8', HOME);
+        return isCurrentVisitors(body, 'csrf')
+          ? respond(303, 'text/plain', '', { location: '/home' })
+          : respond(403, 'text/plain', 'forged');
+      if (url === '/home') return respond(200, 'text/html; charset=utf-8', HOME);
       if (url === '/api/token') return json({ token: `token-${visitors}-x` });
-      if (!isOwn(headers.authorization, 'token')) return answer(401, 'text/plain', 'no token');
+      if (!isCurrentVisitors(headers.authorization, 'token')) return respond(401, 'text/plain', 'no token');
       return json({ items: [{ id: `item${visitors}0` }, { id: `item${visitors}1` }] });
     });
   };
@@ -68,14 +70,14 @@ it.skipIf(need.isMissing)(need.title('replays a journey that Chromium recorded')
   const seen: string[] = [];
   const server = createServer(shop(seen));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  closing.push(() => {
+  cleanups.push(() => {
     server.closeAllConnections();
     server.close();
   });
   const { port } = server.address() as AddressInfo;
   const path = join(mkdtempSync(join(tmpdir(), 'quilt-har-')), 'shop.har');
   const browser = await launchChromium();
-  closing.push(() => browser.close());
+  cleanups.push(() => browser.close());
   const context = await browser.newContext({ recordHar: { path } });
   const page = await context.newPage();
   await page.goto(`http://127.0.0.1:${port}/`);
@@ -87,21 +89,21 @@ it.skipIf(need.isMissing)(need.title('replays a journey that Chromium recorded')
   const recorded = seen.splice(0);
   expect(recorded).toHaveLength(7);
 
-  const made = importScenario({ name: 'shop.har', text: readFileSync(path, 'utf8') });
-  if (!made.ok) throw new Error(JSON.stringify(made.problems));
-  expect(made.value.notes).toEqual([
+  const imported = importScenario({ name: 'shop.har', text: readFileSync(path, 'utf8') });
+  if (!imported.ok) throw new Error(JSON.stringify(imported.problems));
+  expect(imported.value.notes).toEqual([
     expect.stringMatching(/^password is a variable/),
     'not imported: 2 static files (images, styles, scripts); use --keep static to include them',
   ]);
   // One iteration by one endpoint.
-  const scenario = made.value.text
+  const scenario = imported.value.text
     .replace(/endpoints: \d+/, 'endpoints: 1')
     .replace('over: 6s', 'over: 1ms')
     .replace(/( +)cookies: true/, '$&\n$1repeat: 1');
-  const lab = await startWorkerHarness({ scenario, targets: [`127.0.0.1:${port}`] });
-  closing.push(() => lab.close());
-  await lab.runAll();
-  expect(lab.errors()).toEqual([]);
+  const harness = await startWorkerHarness({ scenario, targets: [`127.0.0.1:${port}`] });
+  cleanups.push(() => harness.close());
+  await harness.runAll();
+  expect(harness.errors()).toEqual([]);
   expect(seen).toEqual(recorded);
-  expect([rateOf(lab.metric('http_req_failed')).pass, counterOf(lab.metric('iterations'))]).toEqual([0, 1]);
+  expect([rateOf(harness.metric('http_req_failed')).pass, counterOf(harness.metric('iterations'))]).toEqual([0, 1]);
 });

@@ -10,9 +10,9 @@ import { launchChromium } from '../../support/web/chromium.ts';
 import { playHls } from '../../support/web/hls/hls-player.ts';
 import { startLiveServer } from '../../support/web/hls/nginx.ts';
 
-const parts = needs('chromium', 'nginx', 'ffmpeg');
+const need = needs('chromium', 'nginx', 'ffmpeg');
 
-describe.skipIf(parts.isMissing)(parts.title('a browser plays'), () => {
+describe.skipIf(need.isMissing)(need.title('a browser plays'), () => {
   let browser: Browser;
   let target: Target;
   lowerTestPriority();

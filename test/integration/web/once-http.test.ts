@@ -8,15 +8,15 @@ import type { AddressInfo, Server } from 'node:net';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
+import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
 import { groupOf, runOnce, writeScenario } from '../../support/web/once-helpers.ts';
 
-let kit: SwarmHarness;
+let harness: SwarmHarness;
 beforeAll(async () => {
-  kit = await createSwarmHarness();
-}, PATIENCE_MS);
-afterAll(() => kit.close());
+  harness = await createSwarmHarness();
+}, SWARM_TIMEOUT_MS);
+afterAll(() => harness.close());
 
 async function listen(server: Server): Promise<string> {
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -41,7 +41,8 @@ async function startServer() {
     provision: { method: 'POST', url: url + provision, save: { id: '$.id' } },
     teardown: { method: 'DELETE', url: url + teardown },
   });
-  const journey = (behavior: object, more?: object) => groupOf('http', { baseUrl: url, think: '1h', start: '1h', ...behavior }, more);
+  const journey = (behavior: object, overrides?: object) =>
+    groupOf('http', { baseUrl: url, think: '1h', start: '1h', ...behavior }, overrides);
   return { url, requests, meetings, journey };
 }
 
@@ -55,7 +56,7 @@ test('runs a journey once in one meeting, without ramps, think times or threshol
     after: [{ url: '/logout' }],
   };
   const groups = { users: journey(behavior, IN_MEETING) };
-  const run = await runOnce(kit, { meetings: meetings(), groups, thresholds: { http_req_duration: 'max<0' } });
+  const run = await runOnce(harness, { meetings: meetings(), groups, thresholds: { http_req_duration: 'max<0' } });
   expect(requests).toEqual(['POST /meetings', 'GET /login', 'POST /redirect?to=/m/m1', 'GET /m/m1', 'GET /logout', 'DELETE /meetings/m1']);
   expect(run.exchange('users').slice(2, 6)).toEqual([
     `> POST ${url}/redirect?to=/m/m1`,
@@ -68,22 +69,22 @@ test('runs a journey once in one meeting, without ramps, think times or threshol
   expect(run.ofKind('check')).toMatchObject([{ passed: true, source: '$.id', found: '"m1"' }]);
   expect(run.text).toContain('thresholds of this scenario are not evaluated');
   expect(run.code).toBe(0);
-  expect(existsSync(join(kit.folder, 'runs'))).toBe(false);
+  expect(existsSync(join(harness.folder, 'runs'))).toBe(false);
 });
 
 test('accepts a URL, and prints the decoded body of a 422 response', async () => {
   const { url } = await startServer();
-  const ran = await kit.run(`${url}/invalid`, '--once');
-  expect(ran.out()).toMatch(/< HTTP\/1.1 422 Unprocessable .*total [\d.]+ ms\)\n +< content-encoding: gzip\n/);
-  expect(ran.out()).toContain('< field "sku" is required\n');
-  expect(ran.out()).toMatch(/\n✗ people +http: failed .*status-422/);
-  expect(ran.code).toBe(99);
+  const result = await harness.run(`${url}/invalid`, '--once');
+  expect(result.out()).toMatch(/< HTTP\/1.1 422 Unprocessable .*total [\d.]+ ms\)\n +< content-encoding: gzip\n/);
+  expect(result.out()).toContain('< field "sku" is required\n');
+  expect(result.out()).toMatch(/\n✗ people +http: failed .*status-422/);
+  expect(result.code).toBe(99);
 });
 
 test('gives each group its own result', async () => {
   const { requests, journey } = await startServer();
   const unlisted = await startServer();
-  const run = await runOnce(kit, {
+  const run = await runOnce(harness, {
     groups: {
       good: journey({ requests: [{ url: '/good' }] }),
       silent: journey({ timeout: '2s', requests: [{ url: '/hang' }] }),
@@ -109,7 +110,7 @@ test('gives each group its own result', async () => {
 
 test('prints HTTP/2 responses', async () => {
   const url = await listen(createHttp2Server((_, response) => response.end('over h2')));
-  const run = await runOnce(kit, { groups: { users: groupOf('http', { http2: 'prior-knowledge', requests: [{ url }] }) } });
+  const run = await runOnce(harness, { groups: { users: groupOf('http', { http2: 'prior-knowledge', requests: [{ url }] }) } });
   expect(run.ofKind('message')[1]).toMatchObject({ summary: 'HTTP/2 200 OK', body: 'over h2' });
 });
 
@@ -120,7 +121,7 @@ test('masks credentials unless --show-secrets is given', async () => {
     requests: [{ url: '/items/${captured.token}', headers: { authorization: 'Bearer short' } }],
   });
   const scenario = { variables: { password: { default: 'hunter22' } }, groups: { users } };
-  const [masked, shown] = [await runOnce(kit, scenario), await runOnce(kit, scenario, '--show-secrets')];
+  const [masked, shown] = [await runOnce(harness, scenario), await runOnce(harness, scenario, '--show-secrets')];
   const secrets = ['hunter22', 'opaque-1', 'crumb', 'Bearer short'];
   expect(secrets.filter((secret) => masked.text.includes(secret))).toEqual([]);
   expect(secrets.filter((secret) => shown.text.includes(secret))).toEqual(secrets);
@@ -129,9 +130,9 @@ test('masks credentials unless --show-secrets is given', async () => {
 test('exits with 100 if provisioning fails, and with 101 if teardown fails', async () => {
   const { requests, meetings, journey } = await startServer();
   const groups = { users: journey({ requests: [{ url: '/page' }] }, IN_MEETING) };
-  expect((await runOnce(kit, { meetings: meetings('/invalid'), groups })).code).toBe(100);
+  expect((await runOnce(harness, { meetings: meetings('/invalid'), groups })).code).toBe(100);
   expect(requests).toEqual(['POST /invalid']);
-  expect(await runOnce(kit, { meetings: meetings('/meetings', '/invalid'), groups })).toMatchObject({
+  expect(await runOnce(harness, { meetings: meetings('/meetings', '/invalid'), groups })).toMatchObject({
     code: 101,
     results: { users: 'passed' },
   });
@@ -141,31 +142,31 @@ test('warns that a meeting may remain if the target created it but a capture fai
   const { meetings, journey } = await startServer();
   const groups = { users: journey({ requests: [{ url: '/page' }] }, IN_MEETING) };
   const { provision, ...rest } = meetings();
-  const run = await runOnce(kit, { meetings: { ...rest, provision: { ...provision, save: { id: '$.absent' } } }, groups });
+  const run = await runOnce(harness, { meetings: { ...rest, provision: { ...provision, save: { id: '$.absent' } } }, groups });
   expect(run).toMatchObject({ code: 100, text: expect.stringContaining('the meeting may exist there') });
-  expect((await runOnce(kit, { meetings: meetings('/invalid'), groups })).text).not.toContain('may exist');
+  expect((await runOnce(harness, { meetings: meetings('/invalid'), groups })).text).not.toContain('may exist');
 });
 
 test('provisions no meeting that no group joins', async () => {
   const { requests, meetings, journey } = await startServer();
-  await runOnce(kit, { meetings: meetings(), groups: { users: journey({ requests: [{ url: '/page' }] }) } });
+  await runOnce(harness, { meetings: meetings(), groups: { users: journey({ requests: [{ url: '/page' }] }) } });
   expect(requests).toEqual(['GET /page']);
 });
 
 test('tears the meeting down after Ctrl-C', async () => {
   const { requests, meetings, journey } = await startServer();
   const groups = { users: journey({ timeout: '1h', requests: [{ url: '/hang' }] }, IN_MEETING) };
-  const ran = kit.start('run', writeScenario(kit, { meetings: meetings(), groups }), '--once');
-  await until('the request is printed while it hangs', () => ran.out().includes('/hang'), PATIENCE_MS);
-  ran.child.kill('SIGINT');
-  expect(await ran.ended).toBe(105);
+  const result = harness.start('run', writeScenario(harness, { meetings: meetings(), groups }), '--once');
+  await until('the request is printed while it hangs', () => result.out().includes('/hang'), SWARM_TIMEOUT_MS);
+  result.child.kill('SIGINT');
+  expect(await result.ended).toBe(105);
   expect(requests.at(-1)).toBe('DELETE /meetings/m1');
 });
 
 test('fails an endpoint that outlasts --max-run-time', async () => {
   const { journey } = await startServer();
   const users = journey({ requests: [{ url: '/poll', until: { value: 'a', equals: 'b' } }] });
-  const run = await runOnce(kit, { groups: { users } }, '--max-run-time', '1s');
+  const run = await runOnce(harness, { groups: { users } }, '--max-run-time', '1s');
   expect(run).toMatchObject({ code: 99, results: { users: expect.stringContaining('not finished after 1s') } });
 });
 
@@ -174,8 +175,8 @@ test.each([
   [['--show-secrets'], /--show-secrets requires --once/],
 ])('rejects %j before sending anything', async (flags, message) => {
   const { url, requests } = await startServer();
-  const ran = await kit.run('run', url, ...flags);
-  expect(ran.err()).toMatch(message);
-  expect(ran.code).toBe(104);
+  const result = await harness.run('run', url, ...flags);
+  expect(result.err()).toMatch(message);
+  expect(result.code).toBe(104);
   expect(requests).toEqual([]);
 });

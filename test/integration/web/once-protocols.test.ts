@@ -5,18 +5,18 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { freePort } from '../../../node/endpoints/sipp/ports.ts';
+import { findFreePort } from '../../../node/endpoints/sipp/ports.ts';
 import type { TargetOptions } from '../../../node/target/options.ts';
 import { startTarget } from '../../../node/target/target.ts';
 import { needs } from '../../support/prerequisites.ts';
-import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
+import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { groupOf, runOnce } from '../../support/web/once-helpers.ts';
 
-let kit: SwarmHarness;
+let harness: SwarmHarness;
 beforeAll(async () => {
-  kit = await createSwarmHarness();
-}, PATIENCE_MS);
-afterAll(() => kit.close());
+  harness = await createSwarmHarness();
+}, SWARM_TIMEOUT_MS);
+afterAll(() => harness.close());
 
 const IN_MEETING = { meetings: 'round-robin' };
 
@@ -32,7 +32,7 @@ async function start(options: Partial<TargetOptions> = {}) {
       save: { id: '$.id', sipUri: '$.sipUri' },
     },
   };
-  const runGroups = (groups: object, stay = '2s') => runOnce(kit, { targets: { any: '127.0.0.1:*' }, meetings, groups }, '--for', stay);
+  const runGroups = (groups: object, stay = '2s') => runOnce(harness, { targets: { any: '127.0.0.1:*' }, meetings, groups }, '--for', stay);
   return { target, runGroups, sip: `sip:127.0.0.1:${target.sipPort}` };
 }
 
@@ -45,7 +45,7 @@ test("WebSocket: a listener receives the sender's messages, and missing replies 
       captures: { room: '$.roomUrl' },
     },
   ];
-  const member = (more: object) => groupOf('websocket', { before, url: '${captured.room}', ...more }, IN_MEETING);
+  const member = (overrides: object) => groupOf('websocket', { before, url: '${captured.room}', ...overrides }, IN_MEETING);
   const sender = (reply: string) =>
     member({
       send: { rate: 0.001, json: { type: 'message', id: '${message.id}', body: 'from ${group.name}' } },
@@ -85,8 +85,8 @@ test('SIP: makes one call over UDP and TCP, with credentials masked', async () =
   expect(run.results).toEqual({ udp: 'passed', tcp: 'passed' });
   for (const transport of ['udp', 'tcp']) {
     const messages = run.ofKind('message', transport);
-    const starts = new Set(run.exchange(transport).map((line) => line.replace(/ sip:.*|SIP\/2.0 /, '')));
-    expect([...starts]).toEqual(expect.arrayContaining(['> INVITE', '< 401 Unauthorized', '< 200 OK', '> ACK', '> BYE']));
+    const startLines = new Set(run.exchange(transport).map((line) => line.replace(/ sip:.*|SIP\/2.0 /, '')));
+    expect([...startLines]).toEqual(expect.arrayContaining(['> INVITE', '< 401 Unauthorized', '< 200 OK', '> ACK', '> BYE']));
     const headers = messages.flatMap((message) => message.headers ?? []);
     expect(new Set(headers.filter(([name]) => /^call-id$/i.test(name)).map(([, value]) => value)).size).toBe(1);
     expect(headers).toContainEqual(['Authorization', 'Digest ***']);
@@ -124,19 +124,19 @@ test('SIP: a rejected BYE is a failure, unless the call no longer exists at the 
     if (bytes.readUInt8(0) >= 0x80) return peer.send(bytes, from.port, from.address);
     const [, method, user] = /^(INVITE|BYE) sip:(\d+)@/.exec(String(bytes)) ?? [];
     if (method === undefined) return;
-    const copied = String(bytes).match(/^(via|from|to|call-id|cseq):.*/gim) ?? [];
-    const headers = copied.map((line) => (method === 'INVITE' && /^to/i.test(line) ? `${line};tag=1` : line));
+    const echoedHeaders = String(bytes).match(/^(via|from|to|call-id|cseq):.*/gim) ?? [];
+    const headers = echoedHeaders.map((line) => (method === 'INVITE' && /^to/i.test(line) ? `${line};tag=1` : line));
     const accepted = ['SIP/2.0 200 OK', ...headers, `Contact: <sip:${user}@127.0.0.1:${port}>`, 'Content-Type: application/sdp', '', sdp];
     peer.send((method === 'INVITE' ? accepted : [`SIP/2.0 ${user} No`, ...headers, '', '']).join('\r\n'), from.port, from.address);
   });
   const caller = (status: number) => groupOf('sip', { server: `sip:127.0.0.1:${port}`, call: `sip:${status}@127.0.0.1:${port}` });
-  const run = await runOnce(kit, { groups: { rejected: caller(500), crossed: caller(481) } }, '--for', '2s');
+  const run = await runOnce(harness, { groups: { rejected: caller(500), crossed: caller(481) } }, '--for', '2s');
   expect(run.results).toEqual({ rejected: 'bye-status-500: BYE was rejected with 500', crossed: 'passed' });
 });
 
 test('H.323: prints RAS, Q.931 and H.245, and starts a callee before its caller', async () => {
   const { target, runGroups } = await start({ h323Port: 0, gatekeeperPort: 0 });
-  const listenPort = await freePort('tcp', '127.0.0.1');
+  const listenPort = await findFreePort('tcp', '127.0.0.1');
   const server = `h323:127.0.0.1:${target.h323Port}`;
   const direct = `h323:127.0.0.1:${listenPort}`;
   const run = await runGroups({
@@ -189,9 +189,9 @@ for await (const line of createInterface(process.stdin)) {
   const reply = replies[JSON.parse(line).type];
   if (reply) console.log(JSON.stringify(reply));
 }`;
-  writeFileSync(join(kit.folder, 'probe.mjs'), program);
-  const probe = groupOf('exec', { command: [process.execPath, './probe.mjs'], targets: [kit.target.url], settings: { apiKey: 'abc' } });
-  const run = await runOnce(kit, { groups: { probe } }, '--for', '100ms');
+  writeFileSync(join(harness.folder, 'probe.mjs'), program);
+  const probe = groupOf('exec', { command: [process.execPath, './probe.mjs'], targets: [harness.target.url], settings: { apiKey: 'abc' } });
+  const run = await runOnce(harness, { groups: { probe } }, '--for', '100ms');
   const lines = run.ofKind('message').map(({ summary, body }) => `${summary} ${body}`);
   expect(lines).toEqual(expect.arrayContaining(['stderr starting', 'stdout {"type":"ready"}', 'stdout {"type":"done","endpoint":0}']));
   expect(lines[0]).toContain('stdin {"type":"setup","group":"probe","settings":{"apiKey":"***"}');
@@ -205,8 +205,8 @@ test.skipIf(sipp.isMissing)(sipp.title('SIPp: makes one call and prints its mess
     calls: groupOf('sipp', { server: `127.0.0.1:${target.sipPort}`, user: '${meeting.id}', calls: { rate: 100 } }, IN_MEETING),
   });
   expect(run.results).toEqual({ calls: 'passed' });
-  const starts = new Set(run.exchange('calls').map((line) => line.replace(/ sip:.*|SIP\/2.0 /, '')));
-  expect([...starts]).toEqual(expect.arrayContaining(['> INVITE', '< 200 OK', '> ACK', '> BYE']));
+  const startLines = new Set(run.exchange('calls').map((line) => line.replace(/ sip:.*|SIP\/2.0 /, '')));
+  expect([...startLines]).toEqual(expect.arrayContaining(['> INVITE', '< 200 OK', '> ACK', '> BYE']));
   const callIds = run.ofKind('message', 'calls').map(({ headers }) => headers?.find(([name]) => name === 'Call-ID')?.[1]);
   expect(new Set(callIds).size).toBe(1);
 });

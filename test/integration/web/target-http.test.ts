@@ -71,9 +71,9 @@ describe('API', () => {
     expect((await call('POST', `/api/meetings/${id}/participants`, { name: 'Eve', passcode: 'no' })).status).toBe(403);
     expect((await call('POST', '/api/meetings/1/participants', { name: 'Eve', passcode })).status).toBe(404);
 
-    const looked = await call('GET', `/api/meetings/${id}`);
-    expect(looked).toMatchObject({ status: 200, json: { id, title: 'stand-up', participants: 1, connected: 0 } });
-    expect(looked.text, 'the passcode is for the creator only').not.toContain(passcode);
+    const fetched = await call('GET', `/api/meetings/${id}`);
+    expect(fetched).toMatchObject({ status: 200, json: { id, title: 'stand-up', participants: 1, connected: 0 } });
+    expect(fetched.text, 'the passcode is for the creator only').not.toContain(passcode);
     expect((await call('DELETE', `/api/meetings/${id}/participants/${participantId}`)).status).toBe(204);
     expect((await call('DELETE', `/api/meetings/${id}/participants/${participantId}`)).status).toBe(404);
     expect(await call('DELETE', `/api/meetings/${id}`)).toMatchObject({ status: 204, text: '' });
@@ -146,13 +146,13 @@ describe('API', () => {
   });
 
   test('the same seed gives the same ids, passcodes and tokens', async () => {
-    const walk = async () => {
+    const collectIds = async () => {
       const { call } = await start({ seed: 99 });
       const meeting = (await call('POST', '/api/meetings', { title: 'again' })).json;
       const { token } = (await call('POST', `/api/meetings/${meeting.id}/participants`, { name: 'x', passcode: meeting.passcode })).json;
       return [meeting.id, meeting.passcode, token];
     };
-    expect(await walk()).toEqual(await walk());
+    expect(await collectIds()).toEqual(await collectIds());
   });
 });
 
@@ -162,7 +162,7 @@ describe('faults', () => {
     const { target, call } = await start(rates);
     const checked = checkOptions(rates);
     if (!checked.ok) throw new Error('expected valid options');
-    const seen: string[] = [];
+    const outcomes: string[] = [];
     for (let index = 0; index < 200; index += 1) {
       const answer = await call('GET', '/api/meetings').catch((error: NodeJS.ErrnoException) => ({
         status: 0,
@@ -172,10 +172,10 @@ describe('faults', () => {
       if (answer.status === 503) expect(answer.json.error).toBe('injected_error');
       else if (answer.status === 0) expect(['ECONNRESET', 'UND_ERR_SOCKET']).toContain(answer.text);
       else if (answer.json === undefined) expect(answer.text).toBe(GARBAGE);
-      seen.push(answer.status === 503 ? 'error' : answer.status === 0 ? 'reset' : answer.json === undefined ? 'garbage' : 'serve');
+      outcomes.push(answer.status === 503 ? 'error' : answer.status === 0 ? 'reset' : answer.json === undefined ? 'garbage' : 'serve');
     }
-    const expected = seen.map((_, index) => faultAt(5, index, checked.value) ?? 'serve');
-    expect(seen).toEqual(expected);
+    const expected = outcomes.map((_, index) => faultAt(5, index, checked.value) ?? 'serve');
+    expect(outcomes).toEqual(expected);
     const count = (kind: string) => expected.filter((each) => each === kind).length;
     for (const kind of ['error', 'garbage', 'reset', 'serve']) expect(count(kind), kind).toBeGreaterThan(0);
     expect(target.stats().injected).toMatchObject({ error: count('error'), garbage: count('garbage'), reset: count('reset'), hang: 0 });
@@ -192,9 +192,9 @@ describe('faults', () => {
     expect((await call('GET', '/nowhere')).status).toBe(503);
     expect((await call('GET', '/health')).status).toBe(200);
     expect((await call('GET', '/api/stats')).status).toBe(200);
-    const refused = await call('PATCH', '/api/settings', { errorRate: 0, hangRate: 3, speed: 1 });
-    expect(refused.status).toBe(400);
-    expect(refused.json.message).toMatch(/hangRate.*speed/);
+    const rejectedPatch = await call('PATCH', '/api/settings', { errorRate: 0, hangRate: 3, speed: 1 });
+    expect(rejectedPatch.status).toBe(400);
+    expect(rejectedPatch.json.message).toMatch(/hangRate.*speed/);
     expect((await call('GET', '/api/settings')).json.errorRate, 'an invalid patch is not partially applied').toBe(1);
     await call('PATCH', '/api/settings', { errorRate: 0 });
     expect((await call('GET', '/api/meetings')).status).toBe(200);
@@ -214,8 +214,8 @@ describe('faults', () => {
 
   test('returns 429 with Retry-After beyond the capacity and queue, and counts each rejection', async () => {
     const { target, call } = await start({ capacityRps: 1, queueMsMax: 0 });
-    const answers = await Promise.all(Array.from({ length: 6 }, () => call('GET', '/api/meetings')));
-    const rejected = answers.filter((answer) => answer.status === 429);
+    const responses = await Promise.all(Array.from({ length: 6 }, () => call('GET', '/api/meetings')));
+    const rejected = responses.filter((answer) => answer.status === 429);
     expect(rejected.length).toBeGreaterThanOrEqual(4);
     for (const answer of rejected) {
       expect(answer.json.error).toBe('over_capacity');

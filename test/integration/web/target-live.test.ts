@@ -31,39 +31,39 @@ async function start(options: Partial<TargetOptions> = {}) {
   const get = (path: string, headers: Record<string, string> = {}) =>
     fetch(target.url + path, { headers: { connection: 'close', ...headers } });
   const text = async (path: string, headers?: Record<string, string>) => (await get(path, headers)).text();
-  const set = (settings: object) =>
+  const patchSettings = (settings: object) =>
     fetch(`${target.url}/api/settings`, {
       method: 'PATCH',
       headers: { 'content-type': 'application/json', connection: 'close' },
       body: JSON.stringify(settings),
     });
-  return { target, clock, get, text, set };
+  return { target, clock, get, text, set: patchSettings };
 }
 
 describe('playlists', () => {
   test('a live playlist slides with the wall clock', async () => {
     const { clock, text } = await start();
-    const head = '#EXTM3U\n#EXT-X-VERSION:3\n#EXT-X-TARGETDURATION:2\n';
+    const header = '#EXTM3U\n#EXT-X-VERSION:3\n#EXT-X-TARGETDURATION:2\n';
     const segment = (number: number, time: string) => `#EXT-X-PROGRAM-DATE-TIME:2026-01-${time}.000Z\n#EXTINF:2.000,\n${number}.ts\n`;
     const last = [segment(43_198, '01T23:59:56'), segment(43_199, '01T23:59:58')].join('');
-    expect(await text('/live/low/index.m3u8')).toBe(`${head}#EXT-X-MEDIA-SEQUENCE:43197\n${segment(43_197, '01T23:59:54')}${last}`);
+    expect(await text('/live/low/index.m3u8')).toBe(`${header}#EXT-X-MEDIA-SEQUENCE:43197\n${segment(43_197, '01T23:59:54')}${last}`);
     await clock.advance(1_000);
-    expect(await text('/live/low/index.m3u8')).toBe(`${head}#EXT-X-MEDIA-SEQUENCE:43198\n${last}${segment(43_200, '02T00:00:00')}`);
+    expect(await text('/live/low/index.m3u8')).toBe(`${header}#EXT-X-MEDIA-SEQUENCE:43198\n${last}${segment(43_200, '02T00:00:00')}`);
   });
 
   test('a low-latency playlist has parts, a preload hint, rendition reports and blocking reloads', async () => {
     const { target, clock, text } = await start({ hlsWindow: 9 });
     const path = '/live-ll-cmaf/low/index.m3u8';
-    const edge = (await text(path)).split('\n').slice(-6, -1);
-    expect(edge).toEqual([
+    const liveEdge = (await text(path)).split('\n').slice(-6, -1);
+    expect(liveEdge).toEqual([
       '#EXT-X-PART:DURATION=0.800,INDEPENDENT=YES,URI="43200.0.m4s"',
       '#EXT-X-PRELOAD-HINT:TYPE=PART,URI="43200.1.m4s"',
       ...['mid', 'high', 'sound'].map((name) => `#EXT-X-RENDITION-REPORT:URI="../${name}/index.m3u8",LAST-MSN=43200,LAST-PART=0`),
     ]);
-    const held = text(`${path}?_HLS_msn=43200&_HLS_part=1&_HLS_skip=YES`);
+    const blockedReload = text(`${path}?_HLS_msn=43200&_HLS_part=1&_HLS_skip=YES`);
     await expect.poll(() => target.stats().hls.held.active).toBe(1);
     await clock.advance(600);
-    const delta = await held;
+    const delta = await blockedReload;
     expect(delta).toContain('#EXT-X-SKIP:SKIPPED-SEGMENTS=3\n');
     expect(delta).toContain('URI="43200.1.m4s"\n#EXT-X-PRELOAD-HINT:TYPE=PART,URI="43200.2.m4s"');
     expect(delta).not.toContain('EXT-X-MAP');
@@ -74,8 +74,9 @@ describe('playlists', () => {
     const first = await get('/vod/low/index.m3u8', { 'accept-encoding': 'gzip' });
     await clock.advance(5_000);
     const second = await get('/vod/low/index.m3u8', { 'accept-encoding': 'gzip' });
-    const about = ({ headers }: Response) => ['content-encoding', 'cache-control', 'age', 'x-cache'].map((name) => headers.get(name));
-    expect([about(first), about(second)]).toEqual([
+    const cacheHeadersOf = ({ headers }: Response) =>
+      ['content-encoding', 'cache-control', 'age', 'x-cache'].map((name) => headers.get(name));
+    expect([cacheHeadersOf(first), cacheHeadersOf(second)]).toEqual([
       ['gzip', 'max-age=3600', '0', 'MISS'],
       ['gzip', 'max-age=3600', '5', 'HIT'],
     ]);
@@ -84,8 +85,8 @@ describe('playlists', () => {
 
   test('require a token or a cookie on protected streams', async () => {
     const { target, get, text } = await start();
-    const made = await fetch(`${target.url}/api/webcasts/any/viewers`, { method: 'POST', headers: { connection: 'close' } });
-    const { token } = (await made.json()) as { token: string };
+    const viewerResponse = await fetch(`${target.url}/api/webcasts/any/viewers`, { method: 'POST', headers: { connection: 'close' } });
+    const { token } = (await viewerResponse.json()) as { token: string };
     const statuses = async (...paths: string[]) => Promise.all(paths.map(async (path) => (await get(path)).status));
     expect(await statuses('/live-token/master.m3u8', '/live-token/master.m3u8?token=1-x')).toEqual([403, 403]);
     const master = await text(`/live-token/master.m3u8?token=${token}`);
@@ -112,16 +113,16 @@ describe('segments', () => {
   });
 
   test('have continuous packet counters across segment boundaries', () => {
-    const cut = segmentationOf(2_000, 400);
+    const segmentation = segmentationOf(2_000, 400);
     for (const rendition of RENDITIONS) {
       const counters = new Map<number, number>();
-      const stream = Buffer.concat([15_400_000, 15_400_001, 15_400_002].map((number) => transportSegment(rendition, cut, number)));
+      const stream = Buffer.concat([15_400_000, 15_400_001, 15_400_002].map((number) => transportSegment(rendition, segmentation, number)));
       for (let at = 0; at < stream.length; at += TS_PACKET_BYTES) {
         const pid = stream.readUInt16BE(at + 1) & 0x1fff;
         const hasPayload = (stream[at + 3]! & 0x10) !== 0;
         const counter = stream[at + 3]! & 15;
-        const before = counters.get(pid);
-        if (pid !== 0x1fff && before !== undefined) expect(counter).toBe((before + (hasPayload ? 1 : 0)) & 15);
+        const previousCounter = counters.get(pid);
+        if (pid !== 0x1fff && previousCounter !== undefined) expect(counter).toBe((previousCounter + (hasPayload ? 1 : 0)) & 15);
         counters.set(pid, counter);
       }
       expect(counters.size).toBe(rendition.video === null ? 4 : 5);
@@ -130,10 +131,10 @@ describe('segments', () => {
 
   test('support range requests and are not served before they exist', async () => {
     const { get } = await start();
-    const whole = Buffer.from(await (await get('/live/low/43199.ts')).arrayBuffer());
+    const segmentBytes = Buffer.from(await (await get('/live/low/43199.ts')).arrayBuffer());
     const part = await get('/live/low/43199.ts', { range: 'bytes=188-375' });
-    expect([part.status, part.headers.get('content-range')]).toEqual([206, `bytes 188-375/${whole.length}`]);
-    expect(Buffer.from(await part.arrayBuffer())).toEqual(whole.subarray(188, 376));
+    expect([part.status, part.headers.get('content-range')]).toEqual([206, `bytes 188-375/${segmentBytes.length}`]);
+    expect(Buffer.from(await part.arrayBuffer())).toEqual(segmentBytes.subarray(188, 376));
     const statuses = ['/live/low/43200.ts', '/live/low/43100.ts', '/live/none/1.ts', '/live-x/master.m3u8'].map(
       async (path) => (await get(path)).status,
     );
@@ -143,28 +144,28 @@ describe('segments', () => {
 });
 
 describe('faults', () => {
-  const fetched = (target: Target, number: number) =>
+  const fetchOutcome = (target: Target, number: number) =>
     fetch(`${target.url}/vod/low/${number}.ts`).then(
-      async (answer) => (await answer.arrayBuffer().catch(() => null)) && answer.status,
+      async (response) => (await response.arrayBuffer().catch(() => null)) && response.status,
       () => null,
     );
 
   test('a stalled playlist freezes, then catches up with the clock', async () => {
-    const { clock, text, set } = await start();
+    const { clock, text, set: patchSettings } = await start();
     const sequence = async () => /SEQUENCE:(\d+)/.exec(await text('/live/low/index.m3u8'))?.[1];
-    await set({ hlsStall: 'on' });
+    await patchSettings({ hlsStall: 'on' });
     expect(await sequence()).toBe('43197');
     await clock.advance(10_000);
     expect(await sequence()).toBe('43197');
-    await set({ hlsStall: 'off' });
+    await patchSettings({ hlsStall: 'off' });
     expect(await sequence()).toBe('43202');
   });
 
   test('a segment has the same fault for every client, and the target counts the faults', async () => {
-    const { target, set } = await start({ hlsMissingRate: 0.3, hlsShortRate: 0.3 });
+    const { target, set: patchSettings } = await start({ hlsMissingRate: 0.3, hlsShortRate: 0.3 });
     const numbers = Array.from({ length: 20 }, (_, number) => number);
-    const first = await Promise.all(numbers.map((number) => fetched(target, number)));
-    expect(await Promise.all(numbers.map((number) => fetched(target, number)))).toEqual(first);
+    const first = await Promise.all(numbers.map((number) => fetchOutcome(target, number)));
+    expect(await Promise.all(numbers.map((number) => fetchOutcome(target, number)))).toEqual(first);
     const count = (outcome: number | null) => 2 * first.filter((each) => each === outcome).length;
     expect(count(404) * count(null) * count(200)).toBeGreaterThan(0);
     const { injected, served, aborted, refused } = target.stats().hls;
@@ -174,7 +175,7 @@ describe('faults', () => {
       aborted: count(null),
       refused: { 404: count(404) },
     });
-    expect((await set({ hlsLateRate: 0.5 })).status).toBe(400);
+    expect((await patchSettings({ hlsLateRate: 0.5 })).status).toBe(400);
   });
 });
 
@@ -198,9 +199,9 @@ test('the webcast WebSocket delivers presence, events, chat and polls', async ()
       return socket;
     }),
   );
-  const [one, two] = sockets as [WebSocket, WebSocket];
+  const [firstSocket, secondSocket] = sockets as [WebSocket, WebSocket];
   /** Waits until both sockets have received `count` new messages, and returns them. */
-  const news = async (count: number) => {
+  const nextMessages = async (count: number) => {
     await expect.poll(() => clock.advance(1).then(() => received.map(({ length }) => length))).toEqual([count, count]);
     const [first, second] = received.map((messages) => messages.splice(0).map((message) => JSON.parse(message)));
     expect(second).toEqual(first);
@@ -208,28 +209,28 @@ test('the webcast WebSocket delivers presence, events, chat and polls', async ()
   };
   for (const messages of received) messages.length = 0;
   await clock.advance(2_000);
-  expect(await news(1)).toEqual([{ type: 'presence', viewers: 2 }]);
+  expect(await nextMessages(1)).toEqual([{ type: 'presence', viewers: 2 }]);
 
   expect(await post('/api/webcasts/town hall/polls', { question: 'Tea?', choices: ['yes', 'no'] })).toEqual({ poll: 1, viewers: 2 });
-  expect(await news(1)).toMatchObject([{ type: 'poll', poll: 1, question: 'Tea?', choices: ['yes', 'no'] }]);
-  one.send(JSON.stringify({ type: 'answer', poll: 1, choice: 'no' }));
-  two.send(JSON.stringify({ type: 'answer', poll: 1, choice: 1 }));
-  two.send(JSON.stringify({ type: 'chat', id: 7, text: 'hello' }), { fin: false });
-  two.send('', { fin: true });
-  two.send(JSON.stringify({ type: 'chat', id: 8, text: 'one too many' }));
+  expect(await nextMessages(1)).toMatchObject([{ type: 'poll', poll: 1, question: 'Tea?', choices: ['yes', 'no'] }]);
+  firstSocket.send(JSON.stringify({ type: 'answer', poll: 1, choice: 'no' }));
+  secondSocket.send(JSON.stringify({ type: 'answer', poll: 1, choice: 1 }));
+  secondSocket.send(JSON.stringify({ type: 'chat', id: 7, text: 'hello' }), { fin: false });
+  secondSocket.send('', { fin: true });
+  secondSocket.send(JSON.stringify({ type: 'chat', id: 8, text: 'one too many' }));
   await expect.poll(() => target.stats().webcasts.in).toEqual({ chat: 1, answers: 2, pings: 0, refused: 1 });
-  expect(await news(1)).toMatchObject([{ type: 'chat', id: 7, text: 'hello' }]);
+  expect(await nextMessages(1)).toMatchObject([{ type: 'chat', id: 7, text: 'hello' }]);
   await clock.advance(8_000);
-  expect(await news(2)).toMatchObject([
+  expect(await nextMessages(2)).toMatchObject([
     { type: 'results', poll: 1, answers: [0, 2] },
     { type: 'event', id: 1 },
   ]);
 
   const unauthorized = new WebSocket(`${target.wsUrl}/webcasts/x?token=1-none`);
   unauthorized.on('error', () => {});
-  const [, answer] = await once(unauthorized, 'unexpected-response');
-  expect(answer.statusCode).toBe(401);
-  const closed = once(one, 'close');
+  const [, response] = await once(unauthorized, 'unexpected-response');
+  expect(response.statusCode).toBe(401);
+  const closed = once(firstSocket, 'close');
   await target.stop();
   expect((await closed)[0]).toBe(1001);
 });

@@ -57,8 +57,8 @@ async function enterRoom(url: string): Promise<WebSocket> {
     return (await (await fetch(url + path, { method: 'POST', headers, body: JSON.stringify(body) })).json()) as Record<string, string>;
   };
   const meeting = await post('/api/meetings', { title: 'x' });
-  const seat = await post(`/api/meetings/${meeting.id}/participants`, { name: 'y', passcode: meeting.passcode });
-  const socket = new WebSocket(seat.roomUrl!);
+  const participant = await post(`/api/meetings/${meeting.id}/participants`, { name: 'y', passcode: meeting.passcode });
+  const socket = new WebSocket(participant.roomUrl!);
   await once(socket, 'open');
   return socket;
 }
@@ -118,11 +118,11 @@ test('an unknown flag: exits with 104 and suggests the closest one', async () =>
 });
 
 test('a port in use: exits with 104 and reports it', async () => {
-  const squatter = createServer().listen(0, '127.0.0.1');
-  await once(squatter, 'listening');
-  const { port } = squatter.address() as { port: number };
+  const blocker = createServer().listen(0, '127.0.0.1');
+  await once(blocker, 'listening');
+  const { port } = blocker.address() as { port: number };
   const { code, stderr } = await launch('--port', String(port)).exited;
-  squatter.close();
+  blocker.close();
   expect(code).toBe(104);
   expect(stderr).toMatch(/^cannot listen on 127\.0\.0\.1: .*EADDRINUSE/);
 });

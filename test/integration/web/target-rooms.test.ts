@@ -23,7 +23,7 @@ interface Listener {
   next(type: string, seen?: number): Promise<Message>;
 }
 
-interface Seat {
+interface Participant {
   participantId: string;
   token: string;
   roomUrl: string;
@@ -52,7 +52,8 @@ async function start(options: Partial<TargetOptions> = {}) {
     return (text === '' ? undefined : JSON.parse(text)) as Answer;
   }
   const meeting = await call<{ id: string; passcode: string; roomUrl: string }>('POST', '/api/meetings', { title: 'room' });
-  const seat = (name: string) => call<Seat>('POST', `/api/meetings/${meeting.id}/participants`, { name, passcode: meeting.passcode });
+  const seat = (name: string) =>
+    call<Participant>('POST', `/api/meetings/${meeting.id}/participants`, { name, passcode: meeting.passcode });
   return { target, call, meeting, seat };
 }
 
@@ -76,7 +77,7 @@ function listen(url: string, options: ClientOptions = {}): Listener {
   };
 }
 
-async function enter(seat: Seat, options: ClientOptions = {}): Promise<Listener> {
+async function enter(seat: Participant, options: ClientOptions = {}): Promise<Listener> {
   const listener = listen(seat.roomUrl, options);
   await listener.next('welcome');
   return listener;
@@ -95,27 +96,27 @@ function statusOfUpgrade(url: string): Promise<number | string> {
   });
 }
 
-async function fullRoom(count: number, options: Partial<TargetOptions> = {}) {
-  const parts = await start(options);
-  const seats: Seat[] = [];
+async function startRoomWith(count: number, options: Partial<TargetOptions> = {}) {
+  const fixture = await start(options);
+  const participantList: Participant[] = [];
   const listeners: Listener[] = [];
   for (let index = 0; index < count; index += 1) {
-    const seat = await parts.seat(`n${index}`);
-    seats.push(seat);
+    const seat = await fixture.seat(`n${index}`);
+    participantList.push(seat);
     listeners.push(await enter(seat));
   }
-  return { ...parts, seats, listeners };
+  return { ...fixture, seats: participantList, listeners };
 }
 
 describe('admission', () => {
   test('admits only a token of this meeting', async () => {
     const { target, call, meeting, seat } = await start();
     const other = await call<{ id: string; passcode: string }>('POST', '/api/meetings', { title: 'other' });
-    const stranger = await call<Seat>('POST', `/api/meetings/${other.id}/participants`, { name: 's', passcode: other.passcode });
+    const outsider = await call<Participant>('POST', `/api/meetings/${other.id}/participants`, { name: 's', passcode: other.passcode });
     const { token, roomUrl } = await seat('a');
     expect(await statusOfUpgrade(roomUrl)).toBe(101);
     expect(await statusOfUpgrade(meeting.roomUrl)).toBe(401);
-    expect(await statusOfUpgrade(`${meeting.roomUrl}?token=${stranger.token}`)).toBe(401);
+    expect(await statusOfUpgrade(`${meeting.roomUrl}?token=${outsider.token}`)).toBe(401);
     expect(await statusOfUpgrade(`${target.wsUrl}/rooms/1?token=${token}`)).toBe(404);
     expect(await statusOfUpgrade(`${target.wsUrl}/elsewhere?token=${token}`)).toBe(404);
     expect(target.stats().requests.byRoute['GET /rooms/:meetingId']).toEqual({ 101: 1, 401: 2, 404: 2 });
@@ -154,10 +155,10 @@ describe('admission', () => {
 
 describe('in the room', () => {
   test('presence notifies the others of joins, mutes and leaves', async () => {
-    const { listeners, seats, target } = await fullRoom(2);
+    const { listeners, seats: participantList, target } = await startRoomWith(2);
     const [first, second] = listeners as [Listener, Listener];
-    const secondId = seats[1]!.participantId;
-    expect(first.received[0]).toEqual({ type: 'welcome', participantId: seats[0]!.participantId, participants: 1 });
+    const secondId = participantList[1]!.participantId;
+    expect(first.received[0]).toEqual({ type: 'welcome', participantId: participantList[0]!.participantId, participants: 1 });
     expect(second.received[0]).toEqual({ type: 'welcome', participantId: secondId, participants: 2 });
     expect(await first.next('joined')).toEqual({ type: 'joined', participantId: secondId, participants: 2 });
     second.send({ type: 'mute' });
@@ -171,7 +172,7 @@ describe('in the room', () => {
   });
 
   test('every message reaches everyone once and in send order, and the server counts agree', async () => {
-    const { listeners, seats, target } = await fullRoom(5);
+    const { listeners, seats: participantList, target } = await startRoomWith(5);
     for (let index = 0; index < 20; index += 1) {
       for (const listener of listeners)
         listener.send({ type: 'message', id: index, sentAt: index + 0.5, body: { text: `héllo ${index}` } });
@@ -180,20 +181,20 @@ describe('in the room', () => {
     for (const listener of listeners) {
       const messages = listener.received.filter((message) => message.type === 'message');
       expect(messages).toHaveLength(100);
-      for (const { participantId } of seats) {
-        const ofOne = messages.filter((message) => message.from === participantId);
-        expect(ofOne.map((message) => message.id)).toEqual(Array.from({ length: 20 }, (_, index) => index));
-        expect(ofOne[3]).toEqual({ type: 'message', id: 3, from: participantId, sentAt: 3.5, body: { text: 'héllo 3' } });
+      for (const { participantId } of participantList) {
+        const fromParticipant = messages.filter((message) => message.from === participantId);
+        expect(fromParticipant.map((message) => message.id)).toEqual(Array.from({ length: 20 }, (_, index) => index));
+        expect(fromParticipant[3]).toEqual({ type: 'message', id: 3, from: participantId, sentAt: 3.5, body: { text: 'héllo 3' } });
       }
     }
     expect(target.stats().messages).toMatchObject({ in: 100, out: 500, presenceOut: 4 + 3 + 2 + 1, refused: 0 });
   });
 
   test('rooms are isolated, and a pong goes only to the sender of the ping', async () => {
-    const { call, listeners } = await fullRoom(2);
+    const { call, listeners } = await startRoomWith(2);
     const other = await call<{ id: string; passcode: string }>('POST', '/api/meetings', { title: 'other' });
     const outsider = await enter(
-      await call<Seat>('POST', `/api/meetings/${other.id}/participants`, { name: 'o', passcode: other.passcode }),
+      await call<Participant>('POST', `/api/meetings/${other.id}/participants`, { name: 'o', passcode: other.passcode }),
     );
     listeners[0]!.send({ type: 'message', id: 'm', body: 1 });
     listeners[0]!.send({ type: 'ping', id: 'p' });
@@ -206,17 +207,17 @@ describe('in the room', () => {
   });
 
   test('a second connection of one participant replaces the first, without presence', async () => {
-    const { listeners, seats, target } = await fullRoom(2);
-    const again = await enter(seats[1]!);
+    const { listeners, seats: participantList, target } = await startRoomWith(2);
+    const secondConnection = await enter(participantList[1]!);
     expect(await listeners[1]!.closed).toBe(4001);
-    again.send({ type: 'message', id: 1, body: null });
+    secondConnection.send({ type: 'message', id: 1, body: null });
     await listeners[0]!.next('message');
     expect(listeners[0]!.received.map((message) => message.type)).toEqual(['welcome', 'joined', 'message']);
     expect(target.stats().sockets).toMatchObject({ active: 2, replaced: 1, total: 3 });
   });
 
   test('lost messages and slow rooms can be injected', async () => {
-    const { call, listeners, target } = await fullRoom(2, { messageDropRate: 1 });
+    const { call, listeners, target } = await startRoomWith(2, { messageDropRate: 1 });
     listeners[0]!.send({ type: 'message', id: 'lost', body: null });
     await eventually(() => target.stats().injected.messageDrop).toBe(1);
     await call('PATCH', '/api/settings', { messageDropRate: 0, roomDelayMs: 100 });
@@ -229,7 +230,7 @@ describe('in the room', () => {
 
 describe('bounds', () => {
   test('invalid messages get an error, and the tenth closes the connection', async () => {
-    const { listeners, target } = await fullRoom(2, { messageBytesMax: 1_000 });
+    const { listeners, target } = await startRoomWith(2, { messageBytesMax: 1_000 });
     const [bad, good] = listeners as [Listener, Listener];
     bad.send('not json');
     bad.send(Buffer.from([1, 2, 3]));
@@ -246,14 +247,14 @@ describe('bounds', () => {
   });
 
   test('a frame far above the limit closes only its own connection', async () => {
-    const { listeners } = await fullRoom(2);
+    const { listeners } = await startRoomWith(2);
     listeners[0]!.send('x'.repeat(3 * 1_048_576));
     expect(await listeners[0]!.closed).toBe(1009);
     await listeners[1]!.next('left');
   });
 
   test('drops a socket that does not read, without loss for the others', async () => {
-    const { listeners, target } = await fullRoom(3, { bufferedBytesMax: 65_536 });
+    const { listeners, target } = await startRoomWith(3, { bufferedBytesMax: 65_536 });
     const [slow, sender, reader] = listeners as [Listener, Listener, Listener];
     slow.socket.pause();
     const body = 'x'.repeat(60_000);
@@ -281,7 +282,7 @@ describe('bounds', () => {
   });
 
   test('large rooms suppress presence but still deliver messages', async () => {
-    const { listeners, target } = await fullRoom(4, { presenceMembersMax: 2 });
+    const { listeners, target } = await startRoomWith(4, { presenceMembersMax: 2 });
     listeners[3]!.send({ type: 'message', id: 1, body: null });
     for (const listener of listeners) await listener.next('message');
     expect(listeners[0]!.received.map((message) => message.type)).toEqual(['welcome', 'joined', 'message']);
@@ -291,13 +292,13 @@ describe('bounds', () => {
 
 describe('endings', () => {
   test('deleting a meeting notifies and disconnects all participants, and invalidates its tokens', async () => {
-    const { call, meeting, listeners, seats, target } = await fullRoom(2);
+    const { call, meeting, listeners, seats: participantList, target } = await startRoomWith(2);
     await call('DELETE', `/api/meetings/${meeting.id}`);
     for (const listener of listeners) {
       expect(await listener.closed).toBe(1000);
       expect(listener.received.at(-1)).toEqual({ type: 'ended' });
     }
-    expect(await statusOfUpgrade(seats[0]!.roomUrl)).toBe(404);
+    expect(await statusOfUpgrade(participantList[0]!.roomUrl)).toBe(404);
     const { meetings, participants, sockets } = target.stats();
     expect([meetings.active, participants.active]).toEqual([0, 0]);
     expect(sockets).toMatchObject({ total: 2, peak: 2 });
@@ -305,15 +306,15 @@ describe('endings', () => {
   });
 
   test('removing a participant closes its socket and notifies the room', async () => {
-    const { call, meeting, listeners, seats } = await fullRoom(2);
-    await call('DELETE', `/api/meetings/${meeting.id}/participants/${seats[1]!.participantId}`);
+    const { call, meeting, listeners, seats: participantList } = await startRoomWith(2);
+    await call('DELETE', `/api/meetings/${meeting.id}/participants/${participantList[1]!.participantId}`);
     expect(await listeners[1]!.closed).toBe(1000);
-    expect(await listeners[0]!.next('left')).toMatchObject({ participantId: seats[1]!.participantId, participants: 1 });
-    expect(await statusOfUpgrade(seats[1]!.roomUrl)).toBe(401);
+    expect(await listeners[0]!.next('left')).toMatchObject({ participantId: participantList[1]!.participantId, participants: 1 });
+    expect(await statusOfUpgrade(participantList[1]!.roomUrl)).toBe(401);
   });
 
   test('stopping closes rooms gracefully, and terminates unresponsive sockets', async () => {
-    const { listeners, target } = await fullRoom(3, { drainMsMax: 200 });
+    const { listeners, target } = await startRoomWith(3, { drainMsMax: 200 });
     listeners[2]!.socket.pause();
     expect(await (target as Target).stop()).toEqual({ requestsCut: 0, socketsCut: 1 });
     expect(await listeners[0]!.closed).toBe(1001);

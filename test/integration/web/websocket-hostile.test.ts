@@ -12,14 +12,14 @@ afterEach(async () => {
 });
 
 /** Accepts every handshake, and then passes the connection to `onUpgraded`. */
-async function serve(after: (socket: Socket, path: string) => void): Promise<string> {
+async function serve(onUpgraded: (socket: Socket, path: string) => void): Promise<string> {
   const server = createServer((socket) => {
     socket.on('error', () => {});
     socket.once('data', (request) => {
       const [, path = '', key = ''] = /^GET (\S+)[\s\S]*sec-websocket-key: (\S+)/i.exec(String(request)) ?? [];
       const accept = createHash('sha1').update(`${key}258EAFA5-E914-47DA-95CA-C5AB0DC85B11`).digest('base64');
       socket.write(`HTTP/1.1 101 Yes\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: ${accept}\r\n\r\n`);
-      after(socket, path);
+      onUpgraded(socket, path);
     });
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -27,11 +27,11 @@ async function serve(after: (socket: Socket, path: string) => void): Promise<str
   return `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-const megabytes64 = Buffer.from([0x82, 127, 0, 0, 0, 0, 4, 0, 0, 0, 1, 2, 3]);
+const OVERSIZED_FRAME = Buffer.from([0x82, 127, 0, 0, 0, 0, 4, 0, 0, 0, 1, 2, 3]);
 const violations: Readonly<Record<string, (socket: Socket) => unknown>> = {
   '/mid-frame': (socket) => socket.end(Buffer.from([0x81, 100, 65, 66])),
   '/reset': (socket) => setTimeout(() => socket.resetAndDestroy(), 50),
-  '/64-megabytes': (socket) => socket.write(megabytes64),
+  '/64-megabytes': (socket) => socket.write(OVERSIZED_FRAME),
   '/rubbish': (socket) => socket.write('what are you talking about?'),
   '/no-text': (socket) => socket.write(Buffer.from([0x81, 2, 0xff, 0xfe])),
   '/no-pong': () => {},
@@ -50,20 +50,20 @@ it('reports each violation with the same cause for both clients', async () => {
       ];
     }),
   );
-  const lab = await startWorkerHarness({
+  const harness = await startWorkerHarness({
     scenario: JSON.stringify({ name: 'hostile', groups: Object.fromEntries(groups) }),
     targets: [host],
   });
-  cleanups.push(() => lab.close());
-  await lab.runAll();
-  const kindsOf = (client: string): Record<string, string[]> =>
+  cleanups.push(() => harness.close());
+  await harness.runAll();
+  const causesByPath = (client: string): Record<string, string[]> =>
     Object.fromEntries(
       Object.keys(violations).map((path) => {
-        const own = lab.errors().filter(({ group }) => group === `${client}${path.slice(1)}`);
-        return [path, [...new Set(own.map(({ side, cause }) => `${side} ${cause}`))]];
+        const groupErrors = harness.errors().filter(({ group }) => group === `${client}${path.slice(1)}`);
+        return [path, [...new Set(groupErrors.map(({ side, cause }) => `${side} ${cause}`))]];
       }),
     );
-  expect(kindsOf('thin')).toEqual({
+  expect(causesByPath('thin')).toEqual({
     '/mid-frame': ['target closed-1006'],
     '/reset': ['target closed-1006'],
     '/64-megabytes': ['target closed-1009'],
@@ -72,6 +72,6 @@ it('reports each violation with the same cause for both clients', async () => {
     '/no-pong': ['target no-pong'],
     '/goodbye': ['target closed-1001'],
   });
-  expect(kindsOf('ws')).toEqual(kindsOf('thin'));
-  expect(trendOf(lab.metric('ws_connecting')).count).toBe(14);
+  expect(causesByPath('ws')).toEqual(causesByPath('thin'));
+  expect(trendOf(harness.metric('ws_connecting')).count).toBe(14);
 });

@@ -33,24 +33,24 @@ async function listen(server: Server): Promise<string> {
 async function run(host: string, behavior: object, forMs = '2s'): Promise<WorkerHarness> {
   const load = { endpoints: 2, shape: [{ step: 2, for: forMs }] };
   const scenario = JSON.stringify({ name: 'lab', groups: { people: { type: 'websocket', load, gracefulStop: '1s', behavior } } });
-  const lab = await startWorkerHarness({ scenario, targets: [host] });
-  cleanups.push(() => lab.close());
-  await lab.runAll();
-  return lab;
+  const harness = await startWorkerHarness({ scenario, targets: [host] });
+  cleanups.push(() => harness.close());
+  await harness.runAll();
+  return harness;
 }
 
 it('stays connected to Socket.IO, and measures its events', async () => {
   const server = createServer();
   const io = new SocketIo(server, { pingInterval: 300, pingTimeout: 200 });
-  const ends: string[] = [];
+  const closeReasons: string[] = [];
   const rooms: string[] = [];
   io.on('connection', (socket) => {
     socket.on('join', (room: string) => rooms.push(room));
     socket.on('chat', (message: object) => io.emit('chat', message));
-    socket.on('disconnect', (reason) => ends.push(reason));
+    socket.on('disconnect', (reason) => closeReasons.push(reason));
   });
   const host = await listen(server);
-  const lab = await run(host, {
+  const harness = await run(host, {
     url: `ws://${host}`,
     protocol: 'socket.io',
     hello: [{ json: ['join', 'lobby'] }],
@@ -59,10 +59,10 @@ it('stays connected to Socket.IO, and measures its events', async () => {
     goodbye: [{ text: '41' }],
   });
   await io.close();
-  expect(lab.errors()).toEqual([]);
-  expect(ends).toEqual(['client namespace disconnect', 'client namespace disconnect']);
+  expect(harness.errors()).toEqual([]);
+  expect(closeReasons).toEqual(['client namespace disconnect', 'client namespace disconnect']);
   expect(rooms).toEqual(['lobby', 'lobby']);
-  const answered = rateOf(lab.metric('ws_rtt_answered'));
+  const answered = rateOf(harness.metric('ws_rtt_answered'));
   expect(answered.total).toBeGreaterThan(10);
   expect(answered.total - answered.pass).toBeLessThanOrEqual(2);
 });
@@ -71,18 +71,18 @@ it('measures Socket.IO acknowledgments, without a message id', async () => {
   const server = createServer();
   const io = new SocketIo(server);
   io.on('connection', (socket) =>
-    socket.on('chat', (_message: object, acknowledge: (answer: object) => void) => acknowledge({ ok: true })),
+    socket.on('chat', (_message: object, acknowledge: (response: object) => void) => acknowledge({ ok: true })),
   );
   const host = await listen(server);
-  const lab = await run(host, {
+  const harness = await run(host, {
     url: `ws://${host}`,
     protocol: 'socket.io',
     send: { rate: 5, text: '42${message.seq}["chat",{}]' },
     roundTrip: { when: { json: '$[0].ok' } },
   });
   await io.close();
-  expect(lab.errors()).toEqual([]);
-  const answered = rateOf(lab.metric('ws_rtt_answered'));
+  expect(harness.errors()).toEqual([]);
+  const answered = rateOf(harness.metric('ws_rtt_answered'));
   expect(answered.pass).toBeGreaterThan(10);
   expect(answered.total - answered.pass).toBeLessThanOrEqual(2);
 });
@@ -96,8 +96,8 @@ it('stays connected to graphql-ws, and receives its subscription', async () => {
   }
   const server = createServer();
   const sockets = new WebSocketServer({ server, path: '/graphql' });
-  const ends: number[] = [];
-  sockets.on('connection', (socket) => socket.on('close', (code) => ends.push(code)));
+  const closeReasons: number[] = [];
+  sockets.on('connection', (socket) => socket.on('close', (code) => closeReasons.push(code)));
   // Only the library's protocol code matters here, so no schema is used.
   const document = { kind: 'Document', definitions: [{ kind: 'OperationDefinition', operation: 'subscription' }] };
   const options = { onSubscribe: () => ({ document }), subscribe: ticks };
@@ -105,14 +105,14 @@ it('stays connected to graphql-ws, and receives its subscription', async () => {
   cleanups.push(() => served.dispose());
   const host = await listen(server);
   const subscribe = { id: '1', type: 'subscribe', payload: { query: 'subscription { tick }' } };
-  const lab = await run(host, {
+  const harness = await run(host, {
     url: `ws://${host}/graphql`,
     protocol: 'graphql-ws',
     replies: [{ when: { json: '$.type', equals: 'connection_ack' }, json: subscribe }],
   });
-  expect(lab.errors()).toEqual([]);
-  expect(counterOf(lab.metric('ws_msgs_received'))).toBeGreaterThan(20);
-  expect(ends).toEqual([1000, 1000]);
+  expect(harness.errors()).toEqual([]);
+  expect(counterOf(harness.metric('ws_msgs_received'))).toBeGreaterThan(20);
+  expect(closeReasons).toEqual([1000, 1000]);
 });
 
 interface Received {
@@ -121,7 +121,7 @@ interface Received {
 }
 
 /** Starts a plain server that passes each socket to `greet`. */
-async function plain(greet: (socket: WebSocket) => void): Promise<{ host: string; received: Received[] }> {
+async function startPlainServer(greet: (socket: WebSocket) => void): Promise<{ host: string; received: Received[] }> {
   const server = createServer((_request, response) => response.writeHead(200, { 'set-cookie': 'sid=abc; Path=/' }).end('{}'));
   const sockets = new WebSocketServer({ server, perMessageDeflate: true });
   const received: Received[] = [];
@@ -135,8 +135,8 @@ async function plain(greet: (socket: WebSocket) => void): Promise<{ host: string
 }
 
 it('replies to messages, captures values from them, and sends binary data', async () => {
-  const { host, received } = await plain((socket) => socket.send('{"type":"hello","session":"s 1"}'));
-  const lab = await run(
+  const { host, received } = await startPlainServer((socket) => socket.send('{"type":"hello","session":"s 1"}'));
+  const harness = await run(
     host,
     {
       before: [{ url: `http://${host}/login` }],
@@ -150,7 +150,7 @@ it('replies to messages, captures values from them, and sends binary data', asyn
     },
     '500ms',
   );
-  expect(lab.errors()).toEqual([]);
+  expect(harness.errors()).toEqual([]);
   expect(received.map(({ messages }) => messages)).toEqual([
     ['binary 00ff', 'in s 1'],
     ['binary 00ff', 'in s 1'],
@@ -162,11 +162,11 @@ it('replies to messages, captures values from them, and sends binary data', asyn
 });
 
 it('replies to others but not to itself, after a delay, and detects error messages', async () => {
-  const { host, received } = await plain((socket) => {
+  const { host, received } = await startPlainServer((socket) => {
     for (const from of ['people-0', 'ann']) socket.send(JSON.stringify({ from }));
     socket.send('{"type":"error","why":"no such room"}');
   });
-  const lab = await run(
+  const harness = await run(
     host,
     {
       url: `ws://${host}/`,
@@ -178,30 +178,30 @@ it('replies to others but not to itself, after a delay, and detects error messag
     '500ms',
   );
   expect(received.map(({ messages }) => messages).sort()).toEqual([['hi ann'], ['hi people-0', 'hi ann']]);
-  expect(counterOf(lab.metric('ws_msgs_sent'))).toBe(3);
-  expect(lab.errors()[0]).toMatchObject({ side: 'target', cause: 'message', example: '{"type":"error","why":"no such room"}' });
+  expect(counterOf(harness.metric('ws_msgs_sent'))).toBe(3);
+  expect(harness.errors()[0]).toMatchObject({ side: 'target', cause: 'message', example: '{"type":"error","why":"no such room"}' });
 });
 
 it('reports an endpoint that is disconnected before it has joined', async () => {
-  const { host } = await plain((socket) => socket.close(1008, 'no such room'));
-  const lab = await run(host, { url: `ws://${host}/`, joinedWhen: { contains: 'welcome' } }, '300ms');
-  expect(lab.errors()[0]).toMatchObject({ side: 'target', cause: 'closed-1008', example: expect.stringContaining('no such room') });
-  expect(lab.counts()).toMatchObject({ failed: 2 });
+  const { host } = await startPlainServer((socket) => socket.close(1008, 'no such room'));
+  const harness = await run(host, { url: `ws://${host}/`, joinedWhen: { contains: 'welcome' } }, '300ms');
+  expect(harness.errors()[0]).toMatchObject({ side: 'target', cause: 'closed-1008', example: expect.stringContaining('no such room') });
+  expect(harness.counts()).toMatchObject({ failed: 2 });
 });
 
 it.each([
   [{ peerClose: 'ok' }, []],
   [{}, ['target closed-1000']],
-])('the end of a meeting: %j', async (more, causes) => {
-  const { host } = await plain((socket) => setTimeout(() => socket.close(1000, 'over'), 50));
-  const lab = await run(host, { url: `ws://${host}/`, ...more }, '500ms');
-  expect([...new Set(lab.errors().map(({ side, cause }) => `${side} ${cause}`))]).toEqual(causes);
+])('the end of a meeting: %j', async (overrides, causes) => {
+  const { host } = await startPlainServer((socket) => setTimeout(() => socket.close(1000, 'over'), 50));
+  const harness = await run(host, { url: `ws://${host}/`, ...overrides }, '500ms');
+  expect([...new Set(harness.errors().map(({ side, cause }) => `${side} ${cause}`))]).toEqual(causes);
 });
 
 it('names the limit that a large message exceeded', async () => {
-  const { host } = await plain((socket) => socket.send('x'.repeat(2000)));
-  const lab = await run(host, { url: `ws://${host}/`, messageBytesMax: 1000 }, '300ms');
-  expect(lab.errors()[0]).toMatchObject({ cause: 'closed-1009', example: expect.stringContaining('messageBytesMax') });
+  const { host } = await startPlainServer((socket) => socket.send('x'.repeat(2000)));
+  const harness = await run(host, { url: `ws://${host}/`, messageBytesMax: 1000 }, '300ms');
+  expect(harness.errors()[0]).toMatchObject({ cause: 'closed-1009', example: expect.stringContaining('messageBytesMax') });
 });
 
 it('honors the Retry-After of a busy target', async () => {
@@ -215,8 +215,8 @@ it('honors the Retry-After of a busy target', async () => {
   await run(host, { url: `ws://${host}/`, reconnect: { wait: '10ms', attempts: 50 } }, '500ms');
   expect(upgrades).toBe(2);
   expect(retryAfterMs({ 'retry-after': '2' })).toBe(2000);
-  const later = { 'retry-after': 'Fri, 18 Dec 2026 10:00:05 GMT', date: 'Fri, 18 Dec 2026 10:00:00 GMT' };
-  expect([retryAfterMs(later), retryAfterMs({ 'retry-after': 'soon' }), retryAfterMs({})]).toEqual([5000, 0, 0]);
+  const dateHeaders = { 'retry-after': 'Fri, 18 Dec 2026 10:00:05 GMT', date: 'Fri, 18 Dec 2026 10:00:00 GMT' };
+  expect([retryAfterMs(dateHeaders), retryAfterMs({ 'retry-after': 'soon' }), retryAfterMs({})]).toEqual([5000, 0, 0]);
 });
 
 it.each([
@@ -224,4 +224,6 @@ it.each([
   { closeCode: 2000 },
   { headers: { 'Sec-WebSocket-Protocol': 'x' } },
   { hello: [{ text: 'a', base64: 'b' }] },
-])('rejects %j before anything starts', (wrong) => expect(optionsSchema.safeParse({ url: 'ws://h/', ...wrong }).success).toBe(false));
+])('rejects %j before anything starts', (invalidOptions) =>
+  expect(optionsSchema.safeParse({ url: 'ws://h/', ...invalidOptions }).success).toBe(false),
+);

@@ -16,7 +16,7 @@ afterEach(async () => {
 });
 
 const hostOf = (url: string): string => new URL(url).host;
-const causesOf = (lab: WorkerHarness): string[] => [...new Set(lab.errors().map(({ side, cause }) => `${side} ${cause}`))].sort();
+const causesOf = (harness: WorkerHarness): string[] => [...new Set(harness.errors().map(({ side, cause }) => `${side} ${cause}`))].sort();
 
 /** The behavior for the embedded target's rooms. The endpoint type has no special support for them. */
 const roomBehavior = (httpUrl: string, wsUrl: string) => ({
@@ -37,7 +37,7 @@ const roomBehavior = (httpUrl: string, wsUrl: string) => ({
   after: [{ name: 'leave', method: 'DELETE', url: `${httpUrl}/api/meetings/\${meeting.id}/participants/\${captured.participant}` }],
 });
 
-async function startRooms(extra: object = {}, load: object = { endpoints: 6, shape: [{ step: 6, for: '1500ms' }] }) {
+async function startRooms(overrides: object = {}, load: object = { endpoints: 6, shape: [{ step: 6, for: '1500ms' }] }) {
   const target = await startTarget({ serviceTimeMs: 1, serviceTimeJitterMs: 0 });
   cleanups.push(() => target.stop());
   const meetings = {
@@ -55,45 +55,45 @@ async function startRooms(extra: object = {}, load: object = { endpoints: 6, sha
     meetings: 'round-robin',
     load,
     gracefulStop: '1s',
-    behavior: { ...roomBehavior(target.url, target.wsUrl), ...extra },
+    behavior: { ...roomBehavior(target.url, target.wsUrl), ...overrides },
   };
   const scenario = JSON.stringify({ name: 'rooms', meetings, groups: { people: group } });
-  const lab = await startWorkerHarness({ scenario, targets: [hostOf(target.url)] });
-  cleanups.push(() => lab.close());
-  return { target, lab };
+  const harness = await startWorkerHarness({ scenario, targets: [hostOf(target.url)] });
+  cleanups.push(() => harness.close());
+  return { target, lab: harness };
 }
 
 describe('rooms of the embedded target', () => {
   it('provisions meetings, joins, sends on schedule, measures echo and delivery, leaves, tears down', async () => {
-    const { target, lab } = await startRooms();
-    const shard = lab.shards.find(({ kind }) => kind === 'meetings');
+    const { target, lab: harness } = await startRooms();
+    const shard = harness.shards.find(({ kind }) => kind === 'meetings');
     if (shard === undefined) throw new Error('no meeting shard');
-    lab.host.handle({ type: 'provision', id: '0.1', shard, meetings: [0, 1] });
-    const { facts } = await lab.waitForMessage('provisioned');
-    const running = lab.runAll();
+    harness.host.handle({ type: 'provision', id: '0.1', shard, meetings: [0, 1] });
+    const { facts } = await harness.waitForMessage('provisioned');
+    const running = harness.runAll();
     expect(facts.map(({ meeting }) => meeting).sort()).toEqual([0, 1]);
     expect(target.stats().meetings.active).toBe(2);
-    lab.host.handle({ type: 'meetings', facts });
+    harness.host.handle({ type: 'meetings', facts });
     await running;
-    expect(causesOf(lab)).toEqual([]);
-    const sent = counterOf(lab.metric('ws_msgs_sent'));
+    expect(causesOf(harness)).toEqual([]);
+    const sent = counterOf(harness.metric('ws_msgs_sent'));
     expect(sent).toBeGreaterThan(6 * 7);
     expect(sent).toBeLessThan(6 * 17);
-    const answered = rateOf(lab.metric('ws_rtt_answered'));
+    const answered = rateOf(harness.metric('ws_rtt_answered'));
     expect(answered.total).toBe(sent);
     expect(answered.pass).toBeGreaterThan(sent * 0.8);
     // With three in a room, each message is delivered to two others, except for those in flight when one leaves.
-    expect(trendOf(lab.metric('ws_delivery')).count).toBeGreaterThan(sent * 1.5);
-    expect(trendOf(lab.metric('ws_delivery')).max).toBeLessThan(1500);
-    expect(rateOf(lab.metric('ws_delivery_ratio'))).toMatchObject({ pass: rateOf(lab.metric('ws_delivery_ratio')).total });
-    expect(trendOf(lab.metric('ws_ping')).count).toBeGreaterThan(6);
-    expect(trendOf(lab.metric('ep_join_duration')).count).toBe(6);
-    expect(counterOf(lab.metric('ws_sessions'))).toBe(6);
-    expect(causesOf(lab)).toEqual([]);
-    expect(lab.counts()).toEqual({ started: 6, finished: 6, failed: 0 });
+    expect(trendOf(harness.metric('ws_delivery')).count).toBeGreaterThan(sent * 1.5);
+    expect(trendOf(harness.metric('ws_delivery')).max).toBeLessThan(1500);
+    expect(rateOf(harness.metric('ws_delivery_ratio'))).toMatchObject({ pass: rateOf(harness.metric('ws_delivery_ratio')).total });
+    expect(trendOf(harness.metric('ws_ping')).count).toBeGreaterThan(6);
+    expect(trendOf(harness.metric('ep_join_duration')).count).toBe(6);
+    expect(counterOf(harness.metric('ws_sessions'))).toBe(6);
+    expect(causesOf(harness)).toEqual([]);
+    expect(harness.counts()).toEqual({ started: 6, finished: 6, failed: 0 });
     expect(target.stats().participants.active).toBe(0);
-    lab.host.handle({ type: 'teardown', id: '0.1', shard, meetings: facts });
-    expect(await lab.waitForMessage('torn-down')).toMatchObject({ failures: 0, meetings: expect.arrayContaining([0, 1]) });
+    harness.host.handle({ type: 'teardown', id: '0.1', shard, meetings: facts });
+    expect(await harness.waitForMessage('torn-down')).toMatchObject({ failures: 0, meetings: expect.arrayContaining([0, 1]) });
     expect(target.stats().meetings.active).toBe(0);
   });
 
@@ -107,12 +107,12 @@ describe('rooms of the embedded target', () => {
       size: 120,
       json: { n: '${message.seq}', at: '${message.sentAtMs}', id: '${message.id}', pad: '${message.padding}' },
     };
-    const lab = await runPlain({ url, hello: [{ text: 'hello ${endpoint.id}' }], goodbye: [{ text: 'bye' }], send }, url, '300ms');
+    const harness = await runPlain({ url, hello: [{ text: 'hello ${endpoint.id}' }], goodbye: [{ text: 'bye' }], send }, url, '300ms');
     expect(received[0]).toBe('hello people-0');
     expect(received.at(-1)).toBe('bye');
     expect(Buffer.byteLength(received[1] ?? '')).toBe(120);
     expect(JSON.parse(received[1] ?? '')).toMatchObject({ n: 0, at: expect.any(Number), id: 'people-0.0.0.0' });
-    expect(causesOf(lab)).toEqual([]);
+    expect(causesOf(harness)).toEqual([]);
   });
 });
 
@@ -130,16 +130,19 @@ async function closeServer(server: WebSocketServer): Promise<void> {
 
 async function runPlain(behavior: object, url: string, forMs: string): Promise<WorkerHarness> {
   const group = { type: 'websocket', load: { endpoints: 1, shape: [{ step: 1, for: forMs }] }, gracefulStop: '500ms', behavior };
-  const lab = await startWorkerHarness({ scenario: JSON.stringify({ name: 'plain', groups: { people: group } }), targets: [hostOf(url)] });
-  cleanups.push(() => lab.close());
-  await lab.runAll();
-  return lab;
+  const harness = await startWorkerHarness({
+    scenario: JSON.stringify({ name: 'plain', groups: { people: group } }),
+    targets: [hostOf(url)],
+  });
+  cleanups.push(() => harness.close());
+  await harness.runAll();
+  return harness;
 }
 
 describe('a misbehaving target', () => {
-  async function rawServer(answer: (server: Server) => void): Promise<string> {
+  async function rawServer(configure: (server: Server) => void): Promise<string> {
     const server = createServer();
-    answer(server);
+    configure(server);
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     cleanups.push(() => server.close());
     return `ws://127.0.0.1:${(server.address() as AddressInfo).port}/`;
@@ -163,27 +166,30 @@ describe('a misbehaving target', () => {
       'target garbage',
     ],
     ['does not respond', (server: Server) => server.on('connection', (socket) => socket.on('error', () => {})), 'target connect-timeout'],
-  ])('%s', async (_name, answer, cause) => {
-    const url = await rawServer(answer);
-    const lab = await runPlain({ url, connectTimeout: '200ms' }, url, '2s');
-    expect(causesOf(lab)).toEqual([cause]);
-    expect(lab.counts()).toEqual({ started: 1, finished: 0, failed: 1 });
+  ])('%s', async (_name, configure, cause) => {
+    const url = await rawServer(configure);
+    const harness = await runPlain({ url, connectTimeout: '200ms' }, url, '2s');
+    expect(causesOf(harness)).toEqual([cause]);
+    expect(harness.counts()).toEqual({ started: 1, finished: 0, failed: 1 });
   });
 
   it('reports the stage that timed out, and the address at which a connection was lost', async () => {
-    const silent = await rawServer((server) => server.on('connection', (socket) => socket.on('error', () => {})));
+    const silentUrl = await rawServer((server) => server.on('connection', (socket) => socket.on('error', () => {})));
     const server = await startServer();
     server.on('connection', (socket: WebSocket) => socket.terminate());
     const url = `ws://127.0.0.1:${(server.address() as AddressInfo).port}/`;
-    const examples = [silent, url].map(
+    const examples = [silentUrl, url].map(
       async (each) => (await runPlain({ url: each, connectTimeout: '200ms' }, each, '2s')).errors()[0]?.example,
     );
     expect(await Promise.all(examples)).toEqual([
-      `at ${hostOf(silent)}: no response to the handshake within 200 ms`,
+      `at ${hostOf(silentUrl)}: no response to the handshake within 200 ms`,
       `at ${hostOf(url)}: connection lost without a close frame`,
     ]);
-    const [left] = (await runPlain({ url: silent }, silent, '2500ms')).errors();
-    expect(left).toMatchObject({ cause: 'unanswered', example: expect.stringMatching(/: no response to the handshake in \d+ ms, then/) });
+    const [unansweredError] = (await runPlain({ url: silentUrl }, silentUrl, '2500ms')).errors();
+    expect(unansweredError).toMatchObject({
+      cause: 'unanswered',
+      example: expect.stringMatching(/: no response to the handshake in \d+ ms, then/),
+    });
   });
 
   it('reconnects as configured after a lost connection, with message ids that differ from the previous session', async () => {
@@ -196,27 +202,27 @@ describe('a misbehaving target', () => {
       }),
     );
     const url = `ws://127.0.0.1:${(server.address() as AddressInfo).port}`;
-    const lab = await runPlain(
+    const harness = await runPlain(
       { url, send: { rate: 100, text: '${message.id}' }, reconnect: { attempts: 2, wait: '20ms', factor: 1 } },
       url,
       '3s',
     );
     expect(ids).toEqual(['people-0.0.0.0', 'people-0.0.1.0', 'people-0.0.2.0']);
-    expect(counterOf(lab.metric('ws_sessions'))).toBe(3);
-    expect(causesOf(lab)).toEqual(['target closed-1006']);
+    expect(counterOf(harness.metric('ws_sessions'))).toBe(3);
+    expect(causesOf(harness)).toEqual(['target closed-1006']);
   });
 
   it('counts unanswered messages, and a join that times out', async () => {
     const server = await startServer();
     const url = `ws://127.0.0.1:${(server.address() as AddressInfo).port}`;
     const roundTrip = { when: { contains: 'echo' }, id: '$.id', timeout: '50ms' };
-    const lab = await runPlain({ url, send: { rate: 50, text: '${message.id}' }, roundTrip }, url, '400ms');
+    const harness = await runPlain({ url, send: { rate: 50, text: '${message.id}' }, roundTrip }, url, '400ms');
     // All messages count, except those of the last 50 ms, whose timeout had not expired when the endpoint left.
-    const { pass, total } = rateOf(lab.metric('ws_rtt_answered'));
-    const sent = counterOf(lab.metric('ws_msgs_sent'));
+    const { pass, total } = rateOf(harness.metric('ws_rtt_answered'));
+    const sent = counterOf(harness.metric('ws_msgs_sent'));
     expect([pass, total > sent - 5, total <= sent]).toEqual([0, true, true]);
-    expect(trendOf(lab.metric('ws_rtt')).min).toBeGreaterThanOrEqual(50);
-    expect(causesOf(lab)).toContain('target no-answer');
+    expect(trendOf(harness.metric('ws_rtt')).min).toBeGreaterThanOrEqual(50);
+    expect(causesOf(harness)).toContain('target no-answer');
     const unjoined = await runPlain({ url, joinedWhen: { contains: 'welcome' }, joinTimeout: '100ms' }, url, '3s');
     expect(causesOf(unjoined)).toEqual(['target join-timeout']);
     expect(unjoined.counts()).toEqual({ started: 1, finished: 0, failed: 1 });

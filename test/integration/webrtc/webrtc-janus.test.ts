@@ -11,7 +11,7 @@ import { MOUNTPOINT, ROOM } from '../../../tools/lab/janus/configuration.ts';
 import { type Janus, startJanus } from '../../../tools/lab/janus/janus.ts';
 import { needsVethPair } from '../../support/faults/network-namespace.ts';
 import { long } from '../../support/prerequisites.ts';
-import { behaviorOfManual, startParticipants } from '../../support/webrtc/webrtc-participants.ts';
+import { behaviorFromManual, startParticipants } from '../../support/webrtc/webrtc-participants.ts';
 
 interface HandleInfo {
   readonly plugin_specific: { readonly id?: number };
@@ -19,12 +19,12 @@ interface HandleInfo {
 }
 
 const need = needsVethPair('janus');
-const SMALL = { audio: { dtx: false }, video: { rate: '160kbit', frameRate: 20, adaptive: false } };
+const LOW_BITRATE = { audio: { dtx: false }, video: { rate: '160kbit', frameRate: 20, adaptive: false } };
 
 describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
   let janus: Janus;
-  const at = (plugin: string, room?: number) => ({ janus: { url: janus.url, plugin, room } });
-  const medium = async (kind: string) =>
+  const janusBehavior = (plugin: string, room?: number) => ({ janus: { url: janus.url, plugin, room } });
+  const mediaOfKind = async (kind: string) =>
     Object.values((await janus.handles<HandleInfo>())[0]?.webrtc.media ?? {}).find(({ type }) => type === kind);
 
   beforeAll(async () => {
@@ -34,21 +34,21 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
   afterAll(() => janus.stop());
 
   it.skipIf(long.isMissing)(long.title('EchoTest receives every packet that is counted as sent'), async () => {
-    const participants = await startParticipants({ ...at('echotest'), publish: SMALL });
+    const participants = await startParticipants({ ...janusBehavior('echotest'), publish: LOW_BITRATE });
     await participants.waitUntil('several seconds of audio are echoed', () => participants.sum('packets_received:audio') >= 150);
     for (const kind of ['audio', 'video']) {
       const before = participants.sum(`packets_sent:${kind}`);
-      const seen = (await medium(kind))?.stats.in.packets;
+      const received = (await mediaOfKind(kind))?.stats.in.packets;
       // A packet may be in flight, and the first ones may have arrived before Janus had its keys.
-      expect(seen).toBeGreaterThanOrEqual(before - 4);
-      expect(seen).toBeLessThanOrEqual(participants.sum(`packets_sent:${kind}`));
+      expect(received).toBeGreaterThanOrEqual(before - 4);
+      expect(received).toBeLessThanOrEqual(participants.sum(`packets_sent:${kind}`));
     }
     expect(participants.sum('packets_sent:video') / participants.sum('packets_sent:audio')).toBeCloseTo(20 / 50, 1);
     await participants.leaveCleanly();
   });
 
   it.each(['VP8', 'VP9', 'H264', 'AV1'])('EchoTest echoes %s', async (codec) => {
-    const participants = await startParticipants({ ...at('echotest'), publish: { video: { codec } } });
+    const participants = await startParticipants({ ...janusBehavior('echotest'), publish: { video: { codec } } });
     await participants.waitForSamples('first_key_frame');
     await participants.leaveCleanly();
   });
@@ -57,34 +57,34 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
     ['echotest', undefined, 'data_rtt'],
     ['videoroom', ROOM, 'data_delivery'],
   ])('%s carries data channel messages alongside media', async (plugin, room, metric) => {
-    const participants = await startParticipants({ ...at(plugin, room), publish: 'audio', data: { rate: 20 } }, 2);
+    const participants = await startParticipants({ ...janusBehavior(plugin, room), publish: 'audio', data: { rate: 20 } }, 2);
     await participants.waitForSamples(metric, 10);
     await participants.waitForSamples('first_packet', 2);
     await participants.leaveCleanly();
   });
 
   it.skipIf(long.isMissing)(long.title('VideoRoom sends each viewer the layer that it requests'), async () => {
-    const room = at('videoroom', ROOM);
+    const room = janusBehavior('videoroom', ROOM);
     const camera = await startParticipants({ ...room, publish: { profile: 'camera-720p-simulcast', video: { adaptive: false } } });
     await camera.waitUntilJoined();
-    await expect.poll(async () => (await medium('video'))?.ssrc).toHaveProperty('ssrc-peer-sim-2');
-    const watching = Object.entries({ low: 180, medium: 360, high: 720 }).map(async ([layer, height]) => {
+    await expect.poll(async () => (await mediaOfKind('video'))?.ssrc).toHaveProperty('ssrc-peer-sim-2');
+    const viewerChecks = Object.entries({ low: 180, medium: 360, high: 720 }).map(async ([layer, height]) => {
       const viewer = await startParticipants({ ...room, publish: 'viewer', subscribe: { layer } }, 1, layer);
       await viewer.waitUntil(`${height}p video arrives`, () => viewer.values('frame_height').at(-1) === height);
       await viewer.leaveCleanly();
     });
-    await Promise.all(watching);
+    await Promise.all(viewerChecks);
     await camera.leaveCleanly();
   });
 
   it.skipIf(long.isMissing)(
     long.title('VideoRoom: participants that join concurrently all see each other, and a viewer switches feeds when a publisher leaves'),
     async () => {
-      const room = at('videoroom', ROOM);
+      const room = janusBehavior('videoroom', ROOM);
       const viewer = await startParticipants({ ...room, publish: 'viewer', subscribe: 1 }, 1, 'viewer');
-      const first = await startParticipants({ ...room, publish: SMALL, subscribe: 0 }, 1, 'first');
+      const first = await startParticipants({ ...room, publish: LOW_BITRATE, subscribe: 0 }, 1, 'first');
       await viewer.waitForSamples('first_key_frame');
-      const others = await startParticipants({ ...room, publish: SMALL, subscribe: 9 }, 6);
+      const others = await startParticipants({ ...room, publish: LOW_BITRATE, subscribe: 9 }, 6);
       await others.waitForSamples('first_key_frame', 6 * 6);
       expect(viewer.values('first_key_frame')).toHaveLength(1);
       await first.leaveCleanly();
@@ -98,7 +98,7 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
     long.title('%s reports the active speaker, also across ICE restarts'),
     async (plugin) => {
       const participants = await startParticipants(
-        { ...at(plugin, ROOM), publish: 'audio', turns: { every: '1s' }, ice: { restartEvery: '1500ms' } },
+        { ...janusBehavior(plugin, ROOM), publish: 'audio', turns: { every: '1s' }, ice: { restartEvery: '1500ms' } },
         2,
       );
       await participants.waitForSamples('speaker_switch', 3);
@@ -112,17 +112,17 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
   it('Streaming plays a mountpoint', async () => {
     const source = createSocket('udp4');
     const packet = Buffer.from('806f00000000000000000001f8fffe', 'hex');
-    const playing = setInterval(() => {
+    const sendTimer = setInterval(() => {
       packet.writeUInt16BE(packet.readUInt16BE(2) + 1, 2);
       packet.writeUInt32BE(packet.readUInt16BE(2) * 960, 4);
       source.send(Buffer.from(packet), MOUNTPOINT.audioPort, janus.host);
     }, 20);
     onTestFinished(() => {
-      clearInterval(playing);
+      clearInterval(sendTimer);
       source.close();
     });
     const participants = await startParticipants({
-      ...at('streaming', MOUNTPOINT.id),
+      ...janusBehavior('streaming', MOUNTPOINT.id),
       subscribe: { only: 'audio' },
       ice: { restartEvery: '1s' },
     });
@@ -132,7 +132,7 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
   });
 
   it('janus-whep-server lets viewers watch a publisher', async () => {
-    const camera = await startParticipants({ ...at('videoroom', ROOM), publish: SMALL }, 1, 'camera');
+    const camera = await startParticipants({ ...janusBehavior('videoroom', ROOM), publish: LOW_BITRATE }, 1, 'camera');
     await camera.waitUntil('the publisher is sending', () => camera.sum('packets_sent') > 20);
     const require = createRequire(createRequire(import.meta.url).resolve('janus-whep-server'));
     // Its Janus client loads a native addon for Unix sockets, which is not needed here and is not built for this Node
@@ -149,13 +149,13 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
       debug: 'err',
     });
     await whep.start();
-    const server: Server = app.listen(0, janus.ownHost);
+    const server: Server = app.listen(0, janus.localAddress);
     // Its destroy() leaves the connection open, which then reconnects forever.
     onTestFinished(() => whep.janus.connection.close().then(() => server.close()));
     await once(server, 'listening');
     const feed = (await janus.handles<HandleInfo>())[0]?.plugin_specific.id;
     const endpoint = whep.createEndpoint({ id: 'stage', plugin: 'videoroom', room: ROOM, feed, token: 'secret' });
-    const url = `http://${janus.ownHost}:${(server.address() as AddressInfo).port}/whep/endpoint/stage`;
+    const url = `http://${janus.localAddress}:${(server.address() as AddressInfo).port}/whep/endpoint/stage`;
     const viewers = await startParticipants({ whep: { url, token: 'secret' }, ice: { trickle: true } }, 2, 'viewers', [`${janus.host}:*`]);
     await viewers.waitForSamples('first_key_frame', 2);
     await viewers.leaveCleanly();
@@ -164,7 +164,7 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
   });
 
   it('reports a room that does not exist', async () => {
-    const participants = await startParticipants(at('videoroom', 99));
+    const participants = await startParticipants(janusBehavior('videoroom', 99));
     await participants.ended();
     expect(participants.failures).toEqual(['janus-426: join: No such room (99)']);
   });
@@ -173,8 +173,11 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
     const other = await startJanus({ isTrickling: true });
     onTestFinished(other.stop);
     const participantGroups = [
-      await startParticipants({ janus: { url: other.url, plugin: 'videoroom', room: ROOM }, publish: SMALL, ice: { trickle: true } }, 2),
-      await startParticipants(behaviorOfManual('janus.plugin.echotest', { rooms: other.url }), 2),
+      await startParticipants(
+        { janus: { url: other.url, plugin: 'videoroom', room: ROOM }, publish: LOW_BITRATE, ice: { trickle: true } },
+        2,
+      ),
+      await startParticipants(behaviorFromManual('janus.plugin.echotest', { rooms: other.url }), 2),
     ];
     for (const participants of participantGroups) await participants.waitForSamples('first_key_frame', 2);
     await other.stop();

@@ -33,21 +33,21 @@ import {
   signal,
 } from '../../support/webrtc/link-harness.ts';
 
-let here: LinkHarness;
-let there: LinkHarness;
+let localHarness: LinkHarness;
+let remoteHarness: LinkHarness;
 beforeEach(() => {
-  [here, there] = [new LinkHarness(), new LinkHarness()];
+  [localHarness, remoteHarness] = [new LinkHarness(), new LinkHarness()];
 });
 afterEach(() => {
-  here.close();
-  there.close();
+  localHarness.close();
+  remoteHarness.close();
 });
 
-const lineOf = (host: string, port: number): string => `candidate:1 1 udp 1 ${host} ${port} typ host`;
+const candidateLine = (host: string, port: number): string => `candidate:1 1 udp 1 ${host} ${port} typ host`;
 const portOf = (line: string | null | undefined): number => parseCandidate(line ?? '')?.port ?? 0;
 
-async function listen(take: (bytes: Buffer, from: RemoteInfo) => void, host = '127.0.0.1', port = 0): Promise<Socket> {
-  const socket = createSocket({ type: 'udp4', reuseAddr: port !== 0 }, take);
+async function listen(onMessage: (bytes: Buffer, from: RemoteInfo) => void, host = '127.0.0.1', port = 0): Promise<Socket> {
+  const socket = createSocket({ type: 'udp4', reuseAddr: port !== 0 }, onMessage);
   await new Promise<void>((resolve) => socket.bind(port, host, resolve));
   onTestFinished(() => void socket.close());
   return socket;
@@ -56,14 +56,14 @@ async function listen(take: (bytes: Buffer, from: RemoteInfo) => void, host = '1
 /** Routes all packets through a middlebox that forwards whatever `pass` returns. */
 async function throughMiddlebox(pass: (bytes: Buffer, isFromOfferer: boolean) => Buffer[]): Promise<LinkSignalingOptions> {
   let [offerer, answerer] = [0, 0];
-  const box = await listen((bytes, { port }) => {
+  const middlebox = await listen((bytes, { port }) => {
     if (port !== answerer) offerer = port;
-    for (const each of pass(bytes, port === offerer)) box.send(each, port === offerer ? answerer : offerer, '127.0.0.1');
+    for (const packet of pass(bytes, port === offerer)) middlebox.send(packet, port === offerer ? answerer : offerer, '127.0.0.1');
   });
   return {
     candidates(line) {
       answerer = portOf(line);
-      return [lineOf('127.0.0.1', box.address().port)];
+      return [candidateLine('127.0.0.1', middlebox.address().port)];
     },
   };
 }
@@ -74,17 +74,17 @@ function withSuite(suite: SrtpSuite): LinkHarness {
 }
 
 async function restart(ends: readonly [LinkEnd, LinkEnd]): Promise<void> {
-  const [one, other] = ends;
-  const count = one.reached.length;
-  one.link.restart();
-  other.link.setRemote(one.link.local);
+  const [first, second] = ends;
+  const count = first.reached.length;
+  first.link.restart();
+  second.link.setRemote(first.link.local);
   await exchange(ends);
-  one.link.setRemote(other.link.local);
+  first.link.setRemote(second.link.local);
   await until('both have a path again', () => ends.every(({ reached }) => reached.length === count + 1));
   await exchange(ends);
 }
 
-const WRONG = { fingerprints: [{ algorithm: 'SHA-256', value: new Array(32).fill('ab').join(':') }] };
+const WRONG_FINGERPRINT = { fingerprints: [{ algorithm: 'SHA-256', value: new Array(32).fill('ab').join(':') }] };
 
 describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
   it.each<[string, LinkSignalingOptions]>([
@@ -93,15 +93,15 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
     ['with an ICE role conflict', { offer: { isLite: true } }],
     ['over IPv6', { offerer: { toward: '[::1]' }, answerer: { toward: '::1' } }],
     ['when media and signaling use different addresses', { answerer: { toward: '::1' }, candidates: (line) => [line] }],
-    ['with a host name candidate', { candidates: (line) => [`a=${lineOf('localhost', portOf(line))}`] }],
+    ['with a host name candidate', { candidates: (line) => [`a=${candidateLine('localhost', portOf(line))}`] }],
     ['with a target that is listed by name', { offerer: { toward: 'localhost', admitTarget: createAdmission(['localhost:*']) } }],
-  ])('connect %s, and one detects that the other closes', async (_, how) => {
-    const ends = await connect(here, there, how);
+  ])('connect %s, and one detects that the other closes', async (_, options) => {
+    const ends = await connect(localHarness, remoteHarness, options);
     await exchange(ends);
     expect(ends[0]).toMatchObject({ reached: ['host'], rejected: [], link: { roundTripMs: expect.any(Number) } });
     ends[0].link.close();
     expect(await ends[1].failed()).toMatchObject({ side: 'target', cause: 'dtls-closed' });
-    expect([ends[0].failure, here.clock.waiting(), there.clock.waiting()]).toEqual([null, 0, 0]);
+    expect([ends[0].failure, localHarness.clock.waiting(), remoteHarness.clock.waiting()]).toEqual([null, 0, 0]);
   });
 
   it('offer the same curves as browsers, cheapest first', () => {
@@ -125,7 +125,7 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
     onTestFinished(() => client.free());
     const sent: Uint8Array[] = [];
     const server = new DtlsTransport({
-      clock: here.clock,
+      clock: localHarness.clock,
       library,
       isClient: false,
       fingerprints: [{ algorithm: 'sha-256', value: fingerprintOf(library.certificate(), 'sha-256') }],
@@ -144,12 +144,12 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
   });
 
   it('restart ICE from either side while media continues', async () => {
-    const [one, other] = await connect(here, here);
-    const before = other.link.local;
-    await restart([one, other]);
-    expect(other.link.local.password).not.toBe(before.password);
-    await restart([other, one]);
-    expect(one.candidates.filter((line) => line === null)).toHaveLength(3);
+    const [first, second] = await connect(localHarness, localHarness);
+    const before = second.link.local;
+    await restart([first, second]);
+    expect(second.link.local.password).not.toBe(before.password);
+    await restart([second, first]);
+    expect(first.candidates.filter((line) => line === null)).toHaveLength(3);
   });
 
   it('reassemble fragmented messages from a TURN server', async () => {
@@ -162,7 +162,7 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
     const received: Uint8Array[] = [];
     await new Promise((onError) => {
       const iceServer = { url: '', host: '127.0.0.1', address: '127.0.0.1', port, isRelay: true, transport: 'tcp' } as const;
-      createStreamTurnTransport(iceServer, here.clock, {
+      createStreamTurnTransport(iceServer, localHarness.clock, {
         onError,
         receive: (bytes, start, end) => received.push(bytes.subarray(start, end)),
       });
@@ -180,7 +180,9 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
     );
     responder.addMembership(MDNS_GROUP.host, '127.0.0.1');
     const offerer = { admitTarget: createAdmission(['127.0.0.1:*', '224.0.0.251:5353']) };
-    await exchange(await connect(here, there, { offerer, candidates: (line) => [lineOf('peer.local', portOf(line))] }));
+    await exchange(
+      await connect(localHarness, remoteHarness, { offerer, candidates: (line) => [candidateLine('peer.local', portOf(line))] }),
+    );
   });
 
   it('gather a server-reflexive candidate from a STUN server', async () => {
@@ -188,7 +190,7 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
       const mapped = [ATTRIBUTE.mappedAddress, { host: '127.0.0.7', port: 7 }] as const;
       server.send(encodeStun(METHOD.binding | CLASS.success, decodeStun(bytes)?.id ?? '', [mapped], null), from.port, from.address);
     });
-    const { candidates } = await here.open({ iceServers: [{ url: `stun:127.0.0.1:${server.address().port}` }] });
+    const { candidates } = await localHarness.open({ iceServers: [{ url: `stun:127.0.0.1:${server.address().port}` }] });
     expect(candidates).toEqual([expect.stringContaining('typ host'), expect.stringContaining('127.0.0.7 7 typ srflx'), null]);
   });
 
@@ -197,17 +199,18 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
     // The second pair that shares a socket finds the address in use, which turns sharing off.
     ['shared', LINKS_TO_PROVE + 3],
   ] as const)('share sockets as far as a server with %s ports allows', async (ports, sockets) => {
-    const all: [LinkEnd, LinkEnd][] = [];
-    while (all.length < LINKS_TO_PROVE + 4) all.push(await connect(here, there, { offerer: { ports: 'shared' }, answerer: { ports } }));
-    expect(new Set(all.map(([{ candidates }]) => candidates[0])).size).toBe(sockets);
-    all.splice(LINKS_TO_PROVE, 1)[0]?.[0].link.close();
-    await Promise.all(all.map(exchange));
+    const pairs: [LinkEnd, LinkEnd][] = [];
+    while (pairs.length < LINKS_TO_PROVE + 4)
+      pairs.push(await connect(localHarness, remoteHarness, { offerer: { ports: 'shared' }, answerer: { ports } }));
+    expect(new Set(pairs.map(([{ candidates }]) => candidates[0])).size).toBe(sockets);
+    pairs.splice(LINKS_TO_PROVE, 1)[0]?.[0].link.close();
+    await Promise.all(pairs.map(exchange));
   });
 
   it('resume sharing after a server has reassigned a port that a link still held', () => {
     const sharing = new SocketSharing();
     const isSafeAfter = (port: number): boolean => {
-      sharing.note(here.network.address('127.0.0.1', port), {});
+      sharing.recordAddress(localHarness.network.address('127.0.0.1', port), {});
       return sharing.isSafe;
     };
     const from = (first: number, length: number) => Array.from({ length }, (_, index) => isSafeAfter(first + index));
@@ -221,9 +224,9 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
     const server = await listen((bytes, { port }) => senders.set(usernameOf(decodeStun(bytes)!), port));
     const reported: number[] = [];
     while (reported.length < LINKS_TO_PROVE + 3) {
-      const [end] = await signal(here, there, {
+      const [end] = await signal(localHarness, remoteHarness, {
         offerer: { ports: 'shared' },
-        candidates: () => [lineOf('127.0.0.1', server.address().port)],
+        candidates: () => [candidateLine('127.0.0.1', server.address().port)],
       });
       reported.push(portOf(end.candidates[0]));
     }
@@ -233,7 +236,9 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
 
   it.each([0, 1, 2, 3])('recover from the loss of DTLS flight %i', async (lost) => {
     let count = 0;
-    await exchange(await connect(here, there, await throughMiddlebox((bytes) => (bytes[0]! >= 20 && count++ === lost ? [] : [bytes]))));
+    await exchange(
+      await connect(localHarness, remoteHarness, await throughMiddlebox((bytes) => (bytes[0]! >= 20 && count++ === lost ? [] : [bytes]))),
+    );
   });
 
   it('count forged, replayed and malformed packets, and ignore a forged alert', async () => {
@@ -246,10 +251,14 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
       bytes.subarray(0, 14),
       Buffer.alloc(3_000, 0x80),
     ];
-    const [one, other] = await connect(here, there, await throughMiddlebox((bytes) => (bytes[0] === 0x80 ? corrupt(bytes) : [bytes])));
-    one.send(rtpOf(1, 1));
-    await until('all packets have arrived', () => other.rejected.length === 4);
-    expect(other).toMatchObject({
+    const [first, second] = await connect(
+      localHarness,
+      remoteHarness,
+      await throughMiddlebox((bytes) => (bytes[0] === 0x80 ? corrupt(bytes) : [bytes])),
+    );
+    first.send(rtpOf(1, 1));
+    await until('all packets have arrived', () => second.rejected.length === 4);
+    expect(second).toMatchObject({
       reached: ['srflx'],
       rejected: ['auth', 'replayed', 'malformed', 'malformed'],
       rtp: [rtpOf(1, 1)],
@@ -262,70 +271,74 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('a link fails'), () => 
   const shortTimeout = { timeoutMs: 100 };
   it.each<[string, string, LinkSignalingOptions]>([
     ['dtls-no-fingerprint', 'no SHA-1 or SHA-2 a=fingerprint', { answer: { fingerprints: [] } }],
-    ['dtls-fingerprint', 'does not match', { answer: WRONG }],
-    ['dtls-fingerprint', 'does not match', { answer: WRONG, offerer: { channels: [] } }],
+    ['dtls-fingerprint', 'does not match', { answer: WRONG_FINGERPRINT }],
+    ['dtls-fingerprint', 'does not match', { answer: WRONG_FINGERPRINT, offerer: { channels: [] } }],
     ['ice-no-credentials', 'ice-ufrag', { answer: { ufrag: 'x'.repeat(70_000) } }],
     ['ice-no-answer', 'no response from 127.0.0.1:', { answer: { password: 'wrong' }, offerer: shortTimeout }],
     ['ice-no-candidate', 'no usable UDP candidate', { offerer: shortTimeout, candidates: (line) => [line.replace('udp', 'tcp')] }],
-    ['ice-no-candidate', 'add "224.0.0.251:5353"', { offerer: shortTimeout, candidates: () => [lineOf('peer.local', 9)] }],
+    ['ice-no-candidate', 'add "224.0.0.251:5353"', { offerer: shortTimeout, candidates: () => [candidateLine('peer.local', 9)] }],
     ['turn-no-server', 'no turn: server', { offerer: { isRelayOnly: true } }],
-  ])('with %s: %s', async (cause, words, how) => {
-    const [end] = await signal(here, there, how);
-    expect(await end.failed()).toEqual({ side: 'target', cause, detail: expect.stringContaining(words) });
+  ])('with %s: %s', async (cause, expectedDetail, options) => {
+    const [end] = await signal(localHarness, remoteHarness, options);
+    expect(await end.failed()).toEqual({ side: 'target', cause, detail: expect.stringContaining(expectedDetail) });
     expect(end.isSecured).toBe(false);
   });
 
   it('without sending to a peer or server that is not a target, and suggests what to add', async () => {
     const { port } = (await listen(() => {})).address();
     const iceServers = [{ url: `stun:127.0.0.1:${port}` }];
-    const [end] = await signal(here, there, { offerer: { iceServers, timeoutMs: 600_000, admitTarget: createAdmission([]) } });
-    await until('a check from the peer has arrived', () => here.network.counters().packetsReceived > 0);
-    await here.skip(2_000);
+    const [end] = await signal(localHarness, remoteHarness, {
+      offerer: { iceServers, timeoutMs: 600_000, admitTarget: createAdmission([]) },
+    });
+    await until('a check from the peer has arrived', () => localHarness.network.counters().packetsReceived > 0);
+    await localHarness.skip(2_000);
     expect(end.failure).toMatchObject({ side: 'generator', cause: 'ice-not-admitted' });
     expect(end.failure?.detail).toMatch(new RegExp(`add "127.0.0.1:\\*" to .targets.*add "127.0.0.1:${port}"`));
-    expect(here.network.counters().packetsSent).toBe(0);
+    expect(localHarness.network.counters().packetsSent).toBe(0);
   });
 
   it('after a limited number of checks, given 10,000 candidates', async () => {
     const received = new Set<number>();
     const sockets = await Promise.all(Array.from({ length: 40 }, (_, index) => listen(() => received.add(index))));
-    const lines = sockets.map((socket) => lineOf('127.0.0.1', socket.address().port));
-    const [end] = await signal(here, there, { candidates: () => new Array<string[]>(250).fill(lines).flat() });
-    await until('each candidate has been checked', () => here.skip(20).then(() => here.network.counters().packetsSent > 45));
-    await here.skip(20_000);
+    const lines = sockets.map((socket) => candidateLine('127.0.0.1', socket.address().port));
+    const [end] = await signal(localHarness, remoteHarness, { candidates: () => new Array<string[]>(250).fill(lines).flat() });
+    await until('each candidate has been checked', () =>
+      localHarness.skip(20).then(() => localHarness.network.counters().packetsSent > 45),
+    );
+    await localHarness.skip(20_000);
     expect(end.failure).toMatchObject({ cause: 'ice-no-answer', detail: expect.stringContaining('only its first 100') });
     expect(received.size).toBe(24);
   });
 
   it('on both sides when DTLS passes in one direction only', async () => {
     let hasAnswered = false;
-    const box = await throughMiddlebox((bytes, isFromOfferer) => {
+    const middlebox = await throughMiddlebox((bytes, isFromOfferer) => {
       if (!isFromOfferer || bytes[0]! < 20) return [bytes];
       hasAnswered = true;
       return [];
     });
-    const ends = await signal(here, here, box);
+    const ends = await signal(localHarness, localHarness, middlebox);
     await until('the ClientHello is answered', () => hasAnswered);
-    await here.skip(20_000);
+    await localHarness.skip(20_000);
     expect(ends.map(({ failure }) => failure?.cause)).toEqual(['dtls-timeout', 'dtls-no-answer']);
   });
 
   it('with a generator error when the address table is full', async () => {
-    Object.assign(here.network, { openPackets: () => Promise.reject(new RangeError('the address table is full')) });
-    expect(await here.open().catch(networkCause)).toEqual({ side: 'generator', cause: 'sockets-exhausted' });
+    Object.assign(localHarness.network, { openPackets: () => Promise.reject(new RangeError('the address table is full')) });
+    expect(await localHarness.open().catch(networkCause)).toEqual({ side: 'generator', cause: 'sockets-exhausted' });
   });
 
   it('without a common SRTP profile', async () => {
-    [here, there] = [withSuite('AEAD_AES_128_GCM'), withSuite('AES_CM_128_HMAC_SHA1_80')];
-    for (const end of await signal(here, there)) expect(await end.failed()).toMatchObject({ cause: 'dtls-no-srtp' });
+    [localHarness, remoteHarness] = [withSuite('AEAD_AES_128_GCM'), withSuite('AES_CM_128_HMAC_SHA1_80')];
+    for (const end of await signal(localHarness, remoteHarness)) expect(await end.failed()).toMatchObject({ cause: 'dtls-no-srtp' });
   });
 
   it('when the server stops mid-session', async () => {
     let isStopped = false;
-    const ends = await connect(here, there, await throughMiddlebox((bytes) => (isStopped ? [] : [bytes])));
+    const ends = await connect(localHarness, remoteHarness, await throughMiddlebox((bytes) => (isStopped ? [] : [bytes])));
     await exchange(ends);
     isStopped = true;
-    await here.skip(30_000);
+    await localHarness.skip(30_000);
     expect(await ends[0].failed()).toMatchObject({ side: 'target', cause: 'consent-expired' });
   });
 });
@@ -337,9 +350,12 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('node-datachannel'), ()
     ['AES_CM_128_HMAC_SHA1_80', 'actpass'],
     ['AES_CM_128_HMAC_SHA1_80', 'active'],
   ] as const)('replaces OpenSSL, and negotiates %s with it when offered %s', async (suite, setup) => {
-    [here, there] = [withSuite(suite), new LinkHarness({ library: 'none here', kind: 'dgram' })];
-    expect([here.links.fallback, there.links.fallback]).toEqual([null, expect.stringMatching(/^none here; .* as much CPU$/)]);
-    const ends = await connect(here, there, { offer: { setup }, candidates: (line) => [line] });
+    [localHarness, remoteHarness] = [withSuite(suite), new LinkHarness({ library: 'none here', kind: 'dgram' })];
+    expect([localHarness.links.fallback, remoteHarness.links.fallback]).toEqual([
+      null,
+      expect.stringMatching(/^none here; .* as much CPU$/),
+    ]);
+    const ends = await connect(localHarness, remoteHarness, { offer: { setup }, candidates: (line) => [line] });
     await exchange(ends);
     // The sequence number wraps, and one packet from before the wrap arrives late.
     const packets = [30_000, 60_000, 65_540, 65_000].map((sequence) => rtpOf(0xffff_fff0, sequence));
@@ -350,7 +366,7 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('node-datachannel'), ()
   });
 
   it('carries data channels alongside media across a restart', async () => {
-    const ends = await connect(here, there, { offerer: { channels: ['chat'] }, answerer: { channels: [] } });
+    const ends = await connect(localHarness, remoteHarness, { offerer: { channels: ['chat'] }, answerer: { channels: [] } });
     for (const end of ends) await expect.poll(() => end.channels.map(({ label }) => label)).toEqual(['chat']);
     const [ours, theirs] = [ends[0].channels[0]!, ends[1].channels[0]!];
     const received: unknown[] = [];
@@ -381,7 +397,7 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('node-datachannel'), ()
         setup: 'actpass',
         isLite: false,
       };
-      const end = await here.open({ offered, channels: [], ports: 'shared' });
+      const end = await localHarness.open({ offered, channels: [], ports: 'shared' });
       const { local } = end.link;
       const answer = sdp
         .replace(/(?<=ice-ufrag:).*/g, local.ufrag)
@@ -406,41 +422,44 @@ describe.skipIf(coturnNeed.isMissing)(coturnNeed.title('coturn'), () => {
     setDefaultCACertificates([coturn.certificate]);
   });
   afterAll(() => coturn.stop());
-  const by = (url: string, user = TURN_USER) => ({
+  const relayOptions = (url: string, user = TURN_USER) => ({
     isRelayOnly: true,
     iceServers: [{ url: url.replace('PORT', String(coturn.port)), ...user }],
     admitTarget: createAdmission(['localhost:*', '127.0.0.*:*']),
   });
 
   it.each(['turn:127.0.0.1:PORT', 'turn:127.0.0.1:PORT?transport=tcp', 'turns:localhost:PORT'])('relays through %s', async (url) => {
-    const givenBack = (): number => coturn.output().split('lifetime=0').length;
-    const before = givenBack();
-    const ends = await connect(here, there, { offerer: by(url) });
+    const releasedCount = (): number => coturn.output().split('lifetime=0').length;
+    const before = releasedCount();
+    const ends = await connect(localHarness, remoteHarness, { offerer: relayOptions(url) });
     expect(ends[0]).toMatchObject({ reached: ['relay'], candidates: [expect.stringContaining('typ relay'), null] });
     await restart(ends);
     for (let sequence = 0; sequence < 16; sequence++) ends[1].send(rtpOf(0, sequence, 1_350 + sequence));
     await until('the burst has arrived', () => ends[0].rtp.length === 18);
     ends[0].link.close();
-    await until('the allocation is released', () => givenBack() > before);
+    await until('the allocation is released', () => releasedCount() > before);
   });
 
   it('is bypassed when there is a direct path', async () => {
-    const iceServers = [...by('turn:127.0.0.1:PORT').iceServers, ...by('stun:127.0.0.1:PORT').iceServers];
-    const [end] = await connect(here, there, { offerer: { iceServers }, candidates: (line) => [line] });
+    const iceServers = [...relayOptions('turn:127.0.0.1:PORT').iceServers, ...relayOptions('stun:127.0.0.1:PORT').iceServers];
+    const [end] = await connect(localHarness, remoteHarness, { offerer: { iceServers }, candidates: (line) => [line] });
     expect(end).toMatchObject({ reached: ['host'], candidates: [expect.stringContaining('host'), expect.stringContaining('relay'), null] });
   });
 
   it('rejects a wrong credential, and is rejected under the wrong host name', async () => {
-    const { failure } = await here.open(by('turn:127.0.0.1:PORT', { username: 'ann', credential: 'wrong' }));
+    const { failure } = await localHarness.open(relayOptions('turn:127.0.0.1:PORT', { username: 'ann', credential: 'wrong' }));
     expect(failure).toMatchObject({ cause: 'turn-refused', detail: expect.stringMatching(/401 .*credential/) });
-    expect((await here.open(by('turns:127.0.0.1:PORT'))).failure).toMatchObject({ cause: 'turn-tls' });
+    expect((await localHarness.open(relayOptions('turns:127.0.0.1:PORT'))).failure).toMatchObject({ cause: 'turn-tls' });
   });
 
   it('rejects a denied peer', async () => {
     const { port } = (await listen(() => {}, '127.0.0.9')).address();
-    const [end] = await signal(here, there, { offerer: by('turn:127.0.0.1:PORT'), candidates: () => [lineOf('127.0.0.9', port)] });
+    const [end] = await signal(localHarness, remoteHarness, {
+      offerer: relayOptions('turn:127.0.0.1:PORT'),
+      candidates: () => [candidateLine('127.0.0.9', port)],
+    });
     await until('coturn has logged the error', () => coturn.output().includes('error 403'));
-    await until('the link times out', () => here.skip(2_000).then(() => end.failure !== null));
+    await until('the link times out', () => localHarness.skip(2_000).then(() => end.failure !== null));
     expect(end.failure).toMatchObject({
       cause: 'turn-peer-refused',
       detail: expect.stringContaining(`127.0.0.9:${port} was rejected with 403`),

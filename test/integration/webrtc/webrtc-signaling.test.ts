@@ -13,7 +13,7 @@ import { sdpAttributeValues, sdpFragmentOf } from '../../../node/endpoints/webrt
 import { PUBLISH_PROFILES } from '../../../node/protocols/webrtc/profiles.ts';
 import { until } from '../../support/until.ts';
 import { API, LivekitRoom } from '../../support/webrtc/livekit-room.ts';
-import { behaviorOfManual, startParticipants } from '../../support/webrtc/webrtc-participants.ts';
+import { behaviorFromManual, startParticipants } from '../../support/webrtc/webrtc-participants.ts';
 import { openServerPeers } from '../../support/webrtc/webrtc-server.ts';
 
 interface ReceivedRequest {
@@ -24,12 +24,12 @@ interface ReceivedRequest {
 }
 type Reply = [status: number, headers?: OutgoingHttpHeaders, body?: string | null];
 
-async function serve(reply: (asked: ReceivedRequest) => Reply | Promise<Reply>, onSocket: (socket: WebSocket) => unknown = () => {}) {
-  const asked: ReceivedRequest[] = [];
+async function serve(reply: (requests: ReceivedRequest) => Reply | Promise<Reply>, onSocket: (socket: WebSocket) => unknown = () => {}) {
+  const requests: ReceivedRequest[] = [];
   const server = createServer(async (request, response) => {
-    const each = { line: `${request.method} ${request.url}`, headers: request.headers, body: await text(request) };
-    asked.push(each);
-    const [status, headers, body] = await reply(each);
+    const entry = { line: `${request.method} ${request.url}`, headers: request.headers, body: await text(request) };
+    requests.push(entry);
+    const [status, headers, body] = await reply(entry);
     response.writeHead(status, { ...headers, connection: 'close' }).end(body);
   });
   new WebSocketServer({ server }).on('connection', onSocket);
@@ -37,7 +37,7 @@ async function serve(reply: (asked: ReceivedRequest) => Reply | Promise<Reply>, 
   const stop = (): void => server.close().closeAllConnections();
   onTestFinished(stop);
   const authority = `//127.0.0.1:${(server.address() as AddressInfo).port}`;
-  return { url: `http:${authority}`, socketUrl: `ws:${authority}`, asked, stop, lines: () => asked.map(({ line }) => line) };
+  return { url: `http:${authority}`, socketUrl: `ws:${authority}`, asked: requests, stop, lines: () => requests.map(({ line }) => line) };
 }
 
 function serverPeers() {
@@ -72,8 +72,12 @@ describe('WHIP and WHEP', () => {
       ice: { trickle: true, restartEvery: '500ms' },
       after: [{ url: `${front.url}/logout` }],
     });
-    const trickled = (tag: string) => edge.asked.some(({ headers, body }) => headers['if-match'] === tag && body.includes('a=candidate:'));
-    await participants.waitUntil('there is a second path', () => participants.sum('paths') >= 2 && trickled('"1"') && trickled('"2"'));
+    const hasTrickled = (tag: string) =>
+      edge.asked.some(({ headers, body }) => headers['if-match'] === tag && body.includes('a=candidate:'));
+    await participants.waitUntil(
+      'there is a second path',
+      () => participants.sum('paths') >= 2 && hasTrickled('"1"') && hasTrickled('"2"'),
+    );
     await participants.leaveCleanly();
     expect(offer).not.toContain('a=candidate');
     expect(front.lines()).toEqual(['POST /login', 'POST /whip', 'POST /logout']);
@@ -179,22 +183,22 @@ describe('a participant', () => {
 describe('custom', () => {
   it("answers every offer on a second connection, as in the manual's example", async () => {
     const peers = serverPeers();
-    const [taking, giving] = [peers.open(SILENT), peers.open()];
+    const [receivingPeer, sendingPeer] = [peers.open(SILENT), peers.open()];
     const received: string[] = [];
     const server = await serve(
-      async ({ body }) => [200, {}, await taking.answer(body)],
+      async ({ body }) => [200, {}, await receivingPeer.answer(body)],
       async (socket) => {
-        const offer = async () => socket.send(JSON.stringify({ offer: await giving.offer() }));
+        const offer = async () => socket.send(JSON.stringify({ offer: await sendingPeer.offer() }));
         socket.on('message', (data) => {
           const { answer } = JSON.parse(String(data));
-          if (answer !== undefined) giving.applyAnswer(answer);
+          if (answer !== undefined) sendingPeer.applyAnswer(answer);
           if (received.push(answer === undefined ? 'candidate' : 'answer') === 2) void offer();
         });
         await offer();
       },
     );
     const participants = await startParticipants({
-      ...behaviorOfManual('peer: second', { api: server.url, rooms: server.socketUrl }),
+      ...behaviorFromManual('peer: second', { api: server.url, rooms: server.socketUrl }),
       publish: 'audio',
     });
     await participants.waitUntilJoined();
@@ -262,7 +266,7 @@ it('livekit: participants with the right secret meet until the server disconnect
   await viewer.waitForSamples('first_key_frame', 2);
   await viewer.leaveCleanly();
   const requests = room.participants.get('viewer-0')?.requests;
-  expect(requests?.find((each) => each.case === 'trackSetting')?.value).toMatchObject({ quality: 1 });
+  expect(requests?.find((entry) => entry.case === 'trackSetting')?.value).toMatchObject({ quality: 1 });
   expect(requests?.at(-1)?.case).toBe('leave');
   room.participants.get('camera-0')?.send({ case: 'leave', value: { reason: DisconnectReason.ROOM_DELETED } });
   await camera.ended();

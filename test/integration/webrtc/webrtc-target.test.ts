@@ -24,18 +24,18 @@ async function start(options: Partial<TargetOptions> = {}) {
 it("viewers receive the target's stream and then a publisher's; loss is repaired, and both sides count the same", async () => {
   const { url, seen, change } = await start();
   const viewers = await startParticipants({ whep: { url: `${url}/whep/stage` }, ice: { trickle: true, restartEvery: '1s' } }, 2, 'viewers');
-  const flows = (packets: number) => {
+  const waitForPackets = (packets: number) => {
     const goal = viewers.sum('packets_received:audio') + packets;
     return viewers.waitUntil('more packets have arrived', () => viewers.sum('packets_received:audio') >= goal);
   };
   await viewers.waitForSamples('first_key_frame', 2);
   const presenter = await startParticipants({ whip: { url: `${url}/whip/stage` }, publish: 'camera-720p-simulcast' }, 1, 'presenter');
   await presenter.waitUntilJoined();
-  await flows(50);
+  await waitForPackets(50);
   await change({ rtpLossRate: 0.1 });
   await viewers.waitUntil('retransmissions were requested', () => seen().nacks.in >= 3);
   await change({ rtpLossRate: 0 });
-  await flows(60);
+  await waitForPackets(60);
   await viewers.waitUntil('ICE was restarted', () => seen().paths >= 5);
   await viewers.waitUntil('all sent packets have arrived', () => viewers.sum('packets_received') === seen().rtp.out);
   await presenter.waitUntil('all published packets have arrived', () => presenter.sum('packets_sent') === seen().rtp.in);

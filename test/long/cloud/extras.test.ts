@@ -10,19 +10,19 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { long, needs } from '../../support/prerequisites.ts';
 import { expectPassed } from '../../support/results/verdicts.ts';
-import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
+import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 
 const need = needs('git', 'curl');
 const probe = fileURLToPath(new URL('../../../node/endpoints/examples/probe.sh', import.meta.url));
-let kit: SwarmHarness;
+let harness: SwarmHarness;
 let build: string;
-const at = (...names: string[]): string => join(kit.folder, ...names);
-const git = (...words: string[]): void =>
-  void execFileSync('git', ['-C', build, '-c', 'user.name=t', '-c', 'user.email=t@localhost', ...words]);
+const pathOf = (...names: string[]): string => join(harness.folder, ...names);
+const git = (...args: string[]): void =>
+  void execFileSync('git', ['-C', build, '-c', 'user.name=t', '-c', 'user.email=t@localhost', ...args]);
 
 beforeAll(async () => {
-  kit = await createSwarmHarness();
-  build = at('build');
+  harness = await createSwarmHarness();
+  build = pathOf('build');
   mkdirSync(join(build, 'bin'), { recursive: true });
   copyFileSync(probe, join(build, 'bin', 'probe.sh'));
   chmodSync(join(build, 'bin', 'probe.sh'), 0o755);
@@ -30,39 +30,39 @@ beforeAll(async () => {
   git('add', '.');
   git('commit', '--quiet', '-m', 'first');
   writeFileSync(
-    at('probes.yaml'),
+    pathOf('probes.yaml'),
     `name: probes
 groups:
   probes:
     type: exec
     load: { endpoints: 2, shape: [{ step: 2, for: 3s }] }
     behavior:
-      command: [./extras/sim/bin/probe.sh, '${kit.target.url}/']
-      targets: ['${new URL(kit.target.url).host}']
+      command: [./extras/sim/bin/probe.sh, '${harness.target.url}/']
+      targets: ['${new URL(harness.target.url).host}']
       metrics: { probe_ms: { kind: trend, unit: ms }, probe_ok: { kind: rate, unit: percent } }
 thresholds:
   ep_failed: count==0
 `,
   );
-}, PATIENCE_MS);
-afterAll(() => kit.close());
+}, SWARM_TIMEOUT_MS);
+afterAll(() => harness.close());
 
-const passed = ({ code, out, err }: Awaited<ReturnType<SwarmHarness['run']>>): void => {
+const expectCleanRun = ({ code, out, err }: Awaited<ReturnType<SwarmHarness['run']>>): void => {
   expectPassed(code, out(), err());
   const summary = JSON.parse(out()) as Summary;
   expect(summary).toMatchObject({ load: { total: { started: 2, failed: 0 } } });
 };
 
-describe.skipIf(need.isMissing)(need.title('a build passed with --with'), { timeout: PATIENCE_MS * 2 }, () => {
+describe.skipIf(need.isMissing)(need.title('a build passed with --with'), { timeout: SWARM_TIMEOUT_MS * 2 }, () => {
   it('is used from its folder by local nodes', async () => {
-    const ran = await kit.run('run', 'probes.yaml', '-n', '2', '--with', `sim=${build}`, '--json');
-    passed(ran);
+    const result = await harness.run('run', 'probes.yaml', '-n', '2', '--with', `sim=${build}`, '--json');
+    expectCleanRun(result);
   });
 
   it.skipIf(long.isMissing)(long.title('is used from a git revision by the instances of a launch'), async () => {
     writeFileSync(join(build, 'bin', 'probe.sh'), '#!/bin/sh\nexit 1\n');
-    const ran = await kit.run('launch', 'probes.yaml', '--on', 'local:eu:c1=1', '--with', `sim=${build}#HEAD`, '--json');
-    passed(ran);
+    const result = await harness.run('launch', 'probes.yaml', '--on', 'local:eu:c1=1', '--with', `sim=${build}#HEAD`, '--json');
+    expectCleanRun(result);
     expect(readFileSync(join(build, 'bin', 'probe.sh'), 'utf8')).toContain('exit 1');
   });
 
@@ -72,8 +72,8 @@ describe.skipIf(need.isMissing)(need.title('a build passed with --with'), { time
     [['--with', 'SIM=build'], 'invalid --with SIM=build'],
     [['--with', 'sim=build', '--with', 'sim=build'], 'two extras are named sim'],
     [[], 'file ./extras/sim/bin/probe.sh does not exist'],
-  ])('with %j is rejected before anything starts', async (flags, words) => {
-    const ran = await kit.run('validate', 'probes.yaml', ...flags);
-    expect({ code: ran.code, err: ran.err() }).toMatchObject({ code: 104, err: expect.stringContaining(words) });
+  ])('with %j is rejected before anything starts', async (flags, args) => {
+    const result = await harness.run('validate', 'probes.yaml', ...flags);
+    expect({ code: result.code, err: result.err() }).toMatchObject({ code: 104, err: expect.stringContaining(args) });
   });
 });

@@ -10,7 +10,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { type InterruptionNotice, type NoticeProvider, watchInterruptionNotices } from '../../../node/adapters/interruption-notice.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { expectPassed } from '../../support/results/verdicts.ts';
-import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
+import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
 
 /** Mocks both metadata services on one port. `notice` is the response to an interruption query. */
@@ -48,23 +48,23 @@ afterEach(() => {
 const NOW = Date.UTC(2027, 0, 15, 8, 0, 0);
 function watch(provider: NoticeProvider, environment: Readonly<Record<string, string>>) {
   const notices: InterruptionNotice[] = [];
-  const turns: (() => void)[] = [];
+  const pendingPolls: (() => void)[] = [];
   const stop = watchInterruptionNotices({
     provider,
     environment: (name) => environment[name],
     wallNowMs: () => NOW,
     after(_ms, callback) {
-      turns.push(callback);
-      return () => turns.splice(turns.indexOf(callback), 1);
+      pendingPolls.push(callback);
+      return () => pendingPolls.splice(pendingPolls.indexOf(callback), 1);
     },
     onNotice: (notice) => notices.push(notice),
   });
   /** Waits until the watcher is idle, then triggers its next poll. */
-  const again = async (): Promise<void> => {
-    await until('the watcher waits for its next poll', () => turns.length > 0);
-    turns.shift()?.();
+  const pollAgain = async (): Promise<void> => {
+    await until('the watcher waits for its next poll', () => pendingPolls.length > 0);
+    pendingPolls.shift()?.();
   };
-  return { notices, again, stop, turns };
+  return { notices, again: pollAgain, stop, turns: pendingPolls };
 }
 
 describe('a notice', () => {
@@ -75,43 +75,43 @@ describe('a notice', () => {
       { reason: 'AWS is reclaiming this spot instance (terminate)', remainingMs: 110_000 },
     ],
     ['gce', 'TRUE', { reason: 'Google is reclaiming this spot instance', remainingMs: 30_000 }],
-  ])('from %s is reported once', async (vendor, text, notice) => {
-    const watched = watch(vendor, { AWS_EC2_METADATA_SERVICE_ENDPOINT: service.url, GCE_METADATA_HOST: service.host });
-    await watched.again();
-    await watched.again();
-    await until('the second poll has finished', () => watched.turns.length > 0);
-    expect(watched.notices).toEqual([]);
+  ])('from %s is reported once', async (provider, text, notice) => {
+    const watcher = watch(provider, { AWS_EC2_METADATA_SERVICE_ENDPOINT: service.url, GCE_METADATA_HOST: service.host });
+    await watcher.again();
+    await watcher.again();
+    await until('the second poll has finished', () => watcher.turns.length > 0);
+    expect(watcher.notices).toEqual([]);
     service.notice = text;
-    await watched.again();
-    await until('the notice is reported', () => watched.notices.length > 0);
-    expect(watched.notices).toEqual([notice]);
-    expect(watched.turns).toEqual([]);
+    await watcher.again();
+    await until('the notice is reported', () => watcher.notices.length > 0);
+    expect(watcher.notices).toEqual([notice]);
+    expect(watcher.turns).toEqual([]);
   });
 
-  it.each<NoticeProvider>(['aws', 'gce'])('is not reported when the %s service fails or is unreachable', async (vendor) => {
+  it.each<NoticeProvider>(['aws', 'gce'])('is not reported when the %s service fails or is unreachable', async (provider) => {
     service.isBroken = true;
-    const broken = watch(vendor, { AWS_EC2_METADATA_SERVICE_ENDPOINT: service.url, GCE_METADATA_HOST: service.host });
+    const broken = watch(provider, { AWS_EC2_METADATA_SERVICE_ENDPOINT: service.url, GCE_METADATA_HOST: service.host });
     await broken.again();
-    const away = watch(vendor, { AWS_EC2_METADATA_SERVICE_ENDPOINT: 'http://127.0.0.1:1', GCE_METADATA_HOST: '127.0.0.1:1' });
-    await away.again();
-    await until('both wait', () => broken.turns.length > 0 && away.turns.length > 0);
-    expect([...broken.notices, ...away.notices]).toEqual([]);
+    const unreachable = watch(provider, { AWS_EC2_METADATA_SERVICE_ENDPOINT: 'http://127.0.0.1:1', GCE_METADATA_HOST: '127.0.0.1:1' });
+    await unreachable.again();
+    await until('both wait', () => broken.turns.length > 0 && unreachable.turns.length > 0);
+    expect([...broken.notices, ...unreachable.notices]).toEqual([]);
     broken.stop();
-    away.stop();
+    unreachable.stop();
   });
 });
 
 describe('a run', () => {
-  let kit: SwarmHarness;
+  let harness: SwarmHarness;
   beforeAll(async () => {
-    kit = await createSwarmHarness();
-  }, PATIENCE_MS);
-  afterAll(() => kit.close());
+    harness = await createSwarmHarness();
+  }, SWARM_TIMEOUT_MS);
+  afterAll(() => harness.close());
 
-  it('continues without a reclaimed instance', { timeout: PATIENCE_MS * 2 }, async () => {
-    const file = kit.scenario('reclaimed', { holdS: 18 });
-    const data = join(kit.folder, 'seed');
-    const seed = kit.start(
+  it('continues without a reclaimed instance', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
+    const file = harness.scenario('reclaimed', { holdS: 18 });
+    const data = join(harness.folder, 'seed');
+    const seed = harness.start(
       'seed',
       '--expect-nodes',
       '3',
@@ -124,14 +124,14 @@ describe('a run', () => {
       '--json',
       '--quiet',
     );
-    await until('the ticket is printed', () => seed.out().includes('\n'), PATIENCE_MS);
+    await until('the ticket is printed', () => seed.out().includes('\n'), SWARM_TIMEOUT_MS);
     const ticket = seed.out().split('\n')[0] ?? '';
-    const joined = (name: string, ...flags: string[]): Promise<number> => {
+    const runNode = (name: string, ...flags: string[]): Promise<number> => {
       const args = [
         'join',
         ticket,
         '--data',
-        join(kit.folder, name),
+        join(harness.folder, name),
         '--label',
         `name=${name}`,
         '--cores',
@@ -141,20 +141,20 @@ describe('a run', () => {
         ...flags,
       ];
       // The harness's `start` does not accept environment variables.
-      const child = spawn(process.execPath, [join(kit.dist, 'quilt-swarm.mjs'), ...args], {
-        cwd: kit.folder,
+      const child = spawn(process.execPath, [join(harness.dist, 'quilt-swarm.mjs'), ...args], {
+        cwd: harness.folder,
         env: { ...process.env, AWS_EC2_METADATA_SERVICE_ENDPOINT: service.url },
         stdio: 'ignore',
       });
       return new Promise((done) => child.once('close', (code) => done(code ?? -1)));
     };
-    const [spot, ...others] = [joined('spot', '--watch-notice', 'aws'), joined('one'), joined('two')];
-    const before = await kit.untilStatus(data, 'the full load is running', ({ board }) => board.endpointsActive === 12, true);
+    const [spot, ...others] = [runNode('spot', '--watch-notice', 'aws'), runNode('one'), runNode('two')];
+    const before = await harness.untilStatus(data, 'the full load is running', ({ board }) => board.endpointsActive === 12, true);
     const shards = before.nodes.find(({ name }) => name === 'spot')?.shards ?? 0;
     expect(shards).toBeGreaterThan(0);
     service.notice = '{"action": "terminate", "time": "2040-01-15T08:01:50Z"}';
     expect(await spot).toBe(105);
-    await kit.untilStatus(
+    await harness.untilStatus(
       data,
       'the other nodes run the full load',
       ({ board }) => board.endpointsActive === 12 && board.nodesLive === 2,

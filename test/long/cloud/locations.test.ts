@@ -5,18 +5,18 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
-import { createSwarmHarness, PATIENCE_MS, type StartedCommand, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
+import { createSwarmHarness, type StartedCommand, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
 
-let kit: SwarmHarness;
+let harness: SwarmHarness;
 beforeAll(async () => {
-  kit = await createSwarmHarness();
-}, PATIENCE_MS);
+  harness = await createSwarmHarness();
+}, SWARM_TIMEOUT_MS);
 afterEach(async () => {
-  for (const line of kit.processes()) process.kill(Number(line.split(' ')[0]), 'SIGKILL');
-  await until('all processes have exited', () => kit.processes().length === 0);
+  for (const line of harness.processes()) process.kill(Number(line.split(' ')[0]), 'SIGKILL');
+  await until('all processes have exited', () => harness.processes().length === 0);
 });
-afterAll(() => kit.close());
+afterAll(() => harness.close());
 
 const group = (name: string, endpoints: number, constraints: string): string => `  ${name}:
     type: http
@@ -31,8 +31,8 @@ const group = (name: string, endpoints: number, constraints: string): string => 
 `;
 
 function placedScenario(name: string, groups: readonly string[]): string {
-  const path = join(kit.folder, `${name}.yaml`);
-  writeFileSync(path, `name: ${name}\ntargets: { api: "${kit.target.url}" }\ngroups:\n${groups.join('')}shards: { endpoints: 2 }\n`);
+  const path = join(harness.folder, `${name}.yaml`);
+  writeFileSync(path, `name: ${name}\ntargets: { api: "${harness.target.url}" }\ngroups:\n${groups.join('')}shards: { endpoints: 2 }\n`);
   return path;
 }
 
@@ -42,19 +42,19 @@ interface Member {
 }
 
 /** Starts a seed with the scenario and its nodes, each in a folder named after it. */
-async function swarmOf(
+async function startSwarm(
   name: string,
   scenario: string,
   members: readonly Member[],
 ): Promise<{ seed: StartedCommand; nodes: StartedCommand[] }> {
-  const data = ['--data', join(kit.folder, `${name}-seed`), '--listen', '/ip4/127.0.0.1/tcp/0'];
-  const seed = kit.start('seed', '--expect-nodes', String(members.length), '--scenario', scenario, '--json', ...data);
-  await until('the ticket is printed', () => seed.out().includes('\n'), PATIENCE_MS);
+  const data = ['--data', join(harness.folder, `${name}-seed`), '--listen', '/ip4/127.0.0.1/tcp/0'];
+  const seed = harness.start('seed', '--expect-nodes', String(members.length), '--scenario', scenario, '--json', ...data);
+  await until('the ticket is printed', () => seed.out().includes('\n'), SWARM_TIMEOUT_MS);
   const ticket = seed.out().trim();
   const nodes = members.map(({ name: node, labels }) => {
-    const own = ['--data', join(kit.folder, `${name}-${node}`), '--label', `name=${node}`, '--cores', '1'];
-    const words = [...own, ...labels.flatMap((label) => ['--label', label]), '--listen', '/ip4/127.0.0.1/tcp/0'];
-    return kit.start('join', ticket, ...words);
+    const nodeFlags = ['--data', join(harness.folder, `${name}-${node}`), '--label', `name=${node}`, '--cores', '1'];
+    const args = [...nodeFlags, ...labels.flatMap((label) => ['--label', label]), '--listen', '/ip4/127.0.0.1/tcp/0'];
+    return harness.start('join', ticket, ...args);
   });
   return { seed, nodes };
 }
@@ -62,13 +62,13 @@ async function swarmOf(
 const summaryOf = (seed: StartedCommand): Summary => JSON.parse(seed.out().trim().split('\n').at(-1) ?? '') as Summary;
 
 describe('regions and providers', () => {
-  it('constrain groups, and the results of each breakdown add up to the total', { timeout: PATIENCE_MS * 2 }, async () => {
+  it('constrain groups, and the results of each breakdown add up to the total', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
     const scenario = placedScenario('placed', [
       group('eastern', 6, 'region: eu'),
       group('googlers', 4, 'vendor: gce'),
       group('homely', 2, 'name: home'),
     ]);
-    const { seed, nodes } = await swarmOf('placed', scenario, [
+    const { seed, nodes } = await startSwarm('placed', scenario, [
       { name: 'cloud-eu', labels: ['region=eu', 'vendor=aws'] },
       { name: 'cloud-us', labels: ['region=us', 'vendor=gce'] },
       { name: 'home', labels: [] },
@@ -105,20 +105,22 @@ describe('regions and providers', () => {
       for (const name of ['ep_join_duration', 'http_req_duration']) {
         const parts = rows.flatMap((row) => row.metrics.flatMap(({ metric, values }) => (metric === name ? [values] : [])));
         const counts = parts.map((values) => (values.kind === 'trend' ? values.count : 0));
-        const whole = metrics.find(({ metric }) => metric === name)!.values;
+        const overall = metrics.find(({ metric }) => metric === name)!.values;
         expect(counts).toHaveLength(3);
-        expect(counts.reduce((total, count) => total + count, 0)).toBe(whole.kind === 'trend' && whole.count);
-        expect(Math.max(...parts.map((values) => (values.kind === 'trend' ? values.max : 0)))).toBe(whole.kind === 'trend' && whole.max);
+        expect(counts.reduce((total, count) => total + count, 0)).toBe(overall.kind === 'trend' && overall.count);
+        expect(Math.max(...parts.map((values) => (values.kind === 'trend' ? values.max : 0)))).toBe(
+          overall.kind === 'trend' && overall.max,
+        );
       }
     }
-    const folder = join(kit.folder, 'placed-seed', 'report');
-    const report = await kit.run('report', folder, '--json');
+    const folder = join(harness.folder, 'placed-seed', 'report');
+    const report = await harness.run('report', folder, '--json');
     expect((JSON.parse(report.out()) as Summary).places).toEqual(places);
-    expect((await kit.run('report', folder, '--summary-mode', 'full')).out()).toMatch(/LOCATIONS[\s\S]*vendor +gce [\s\S]*region +eu /);
+    expect((await harness.run('report', folder, '--summary-mode', 'full')).out()).toMatch(/LOCATIONS[\s\S]*vendor +gce [\s\S]*region +eu /);
   });
 
-  it('that no node has are reported before the start', { timeout: PATIENCE_MS }, async () => {
-    const { code, out } = await kit.run('run', placedScenario('nowhere', [group('far', 2, 'region: ap')]), '--nodes', '2');
+  it('that no node has are reported before the start', { timeout: SWARM_TIMEOUT_MS }, async () => {
+    const { code, out } = await harness.run('run', placedScenario('nowhere', [group('far', 2, 'region: ap')]), '--nodes', '2');
     expect(code).toBe(113);
     expect(out()).toContain('never started');
     expect(out().replace(/\s+/g, ' ')).toContain("no node that runs 'http' has the label region=ap");

@@ -15,8 +15,8 @@ import {
   type ProviderNetworks,
   type TestProvider,
 } from '../../support/clouds/provider-networks.ts';
-import { expectPassed, summaryIn } from '../../support/results/verdicts.ts';
-import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
+import { expectPassed, readSummaryText } from '../../support/results/verdicts.ts';
+import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
 
 const need = needsProviderNetworks();
@@ -32,31 +32,31 @@ interface Machine {
 }
 
 describe.skipIf(need.isMissing)(need.title('three providers'), () => {
-  let kit: SwarmHarness;
-  let lab: ProviderNetworks;
+  let harness: SwarmHarness;
+  let networks: ProviderNetworks;
   let machines: Machine[];
-  let others: ChildProcess[];
+  let otherProcesses: ChildProcess[];
   beforeAll(async () => {
-    kit = await createSwarmHarness();
-    lab = openProviderNetworks();
+    harness = await createSwarmHarness();
+    networks = openProviderNetworks();
     machines = [];
-    others = [];
-  }, PATIENCE_MS);
+    otherProcesses = [];
+  }, SWARM_TIMEOUT_MS);
   afterEach(() => {
-    for (const child of [...others, ...machines.map((machine) => machine.child)]) child.kill('SIGKILL');
+    for (const child of [...otherProcesses, ...machines.map((machine) => machine.child)]) child.kill('SIGKILL');
   });
   afterAll(async () => {
-    lab.close();
-    await kit.close();
+    networks.close();
+    await harness.close();
   });
 
   /** `ip netns exec` replaces itself with the program, so the child's PID is the program's. */
-  function start(name: string, vendor: TestProvider, ...words: string[]): Machine {
-    const folder = join(kit.folder, name);
+  function start(name: string, vendor: TestProvider, ...commandArgs: string[]): Machine {
+    const folder = join(harness.folder, name);
     mkdirSync(folder, { recursive: true });
-    const [program = '', ...before] = lab.inside(vendor);
-    const args = [...before, process.execPath, join(kit.dist, 'quilt-swarm.mjs'), ...words, '--data', folder];
-    const child = spawn(program, [...args, '--label', `vendor=${vendor}`, '--label', `name=${name}`], { cwd: kit.folder });
+    const [program = '', ...prefixArgs] = networks.inside(vendor);
+    const args = [...prefixArgs, process.execPath, join(harness.dist, 'quilt-swarm.mjs'), ...commandArgs, '--data', folder];
+    const child = spawn(program, [...args, '--label', `vendor=${vendor}`, '--label', `name=${name}`], { cwd: harness.folder });
     let text = '';
     child.stdout.on('data', (bytes) => (text += bytes));
     child.stderr.resume();
@@ -67,36 +67,41 @@ describe.skipIf(need.isMissing)(need.title('three providers'), () => {
   }
 
   const joinAt = (name: string, vendor: TestProvider, ticket: string, ...flags: string[]): Machine => {
-    const address = lab.addressOf(vendor);
-    const reach = address === null ? ['--behind-nat'] : ['--listen', `/ip4/${address}/tcp/0`];
-    return start(name, vendor, 'join', ticket, ...reach, '--cores', '1', '--workers', '1', ...flags);
+    const address = networks.addressOf(vendor);
+    const addressFlags = address === null ? ['--behind-nat'] : ['--listen', `/ip4/${address}/tcp/0`];
+    return start(name, vendor, 'join', ticket, ...addressFlags, '--cores', '1', '--workers', '1', ...flags);
   };
 
-  it('the run continues after losing one provider and its seed', { timeout: 180_000 + PATIENCE_MS * 2 }, async () => {
-    const [program = '', ...before] = onRouter();
-    const target = ['-e', `require('node:http').createServer((_, answer) => answer.end('x')).listen(8080, '${lab.routerAddress}')`];
-    others.push(spawn(program, [...before, process.execPath, ...target], { stdio: 'ignore' }));
+  it('the run continues after losing one provider and its seed', { timeout: 180_000 + SWARM_TIMEOUT_MS * 2 }, async () => {
+    const [program = '', ...prefixArgs] = onRouter();
+    const target = ['-e', `require('node:http').createServer((_, answer) => answer.end('x')).listen(8080, '${networks.routerAddress}')`];
+    otherProcesses.push(spawn(program, [...prefixArgs, process.execPath, ...target], { stdio: 'ignore' }));
     // A slow election lets the leases expire and stops all load for up to 15 s, which must stay below a tenth of the run.
-    const file = kit.scenario('vendors', { endpoints: 24, holdS: 180, url: `http://${lab.routerAddress}:8080` });
+    const file = harness.scenario('vendors', { endpoints: 24, holdS: 180, url: `http://${networks.routerAddress}:8080` });
 
-    const listen = ['--listen', `/ip4/${lab.addressOf('alder')}/tcp/${PORT}`];
+    const listen = ['--listen', `/ip4/${networks.addressOf('alder')}/tcp/${PORT}`];
     const policies = ['--on-node-loss', 'reassign', '--on-coordinator-loss', 'reelect'];
     const counts = ['--expect-nodes', String(LOAD_NODES), '--seeds', '2'];
     const seed = start('seed', 'alder', 'seed', ...counts, ...listen, ...policies, '--scenario', file, '--quiet');
-    await until('the ticket is printed', () => seed.out().includes('\n'), PATIENCE_MS);
+    await until('the ticket is printed', () => seed.out().includes('\n'), SWARM_TIMEOUT_MS);
     const ticket = seed.out().split('\n')[0] ?? '';
-    const second = joinAt('second', 'birch', ticket, '--as-seed');
+    const secondSeed = joinAt('second', 'birch', ticket, '--as-seed');
     joinAt('alder-1', 'alder', ticket);
     const birch = [joinAt('birch-1', 'birch', ticket)];
     const cedar = [joinAt('cedar-1', 'cedar', ticket), joinAt('cedar-2', 'cedar', ticket)];
 
-    const full = await kit.untilStatus(second.folder, 'the full load is running', ({ board }) => board.endpointsActive === 24, true);
+    const full = await harness.untilStatus(
+      secondSeed.folder,
+      'the full load is running',
+      ({ board }) => board.endpointsActive === 24,
+      true,
+    );
     expect(full.board).toMatchObject({ nodesLive: LOAD_NODES });
     expect(full.nodes.filter(({ labels }) => labels.vendor === 'cedar').every(({ shards }) => shards > 0)).toBe(true);
 
     for (const { vendor, child } of machines) if (vendor === 'alder') child.kill('SIGKILL');
-    const after = await kit.untilStatus(
-      second.folder,
+    const after = await harness.untilStatus(
+      secondSeed.folder,
       'the remaining nodes run the full load',
       ({ board }) => board.nodesLive === LOAD_NODES - 1 && board.endpointsActive === 24 && board.coordinator !== null,
       true,
@@ -105,8 +110,8 @@ describe.skipIf(need.isMissing)(need.title('three providers'), () => {
     expect(coordinator?.labels.vendor).not.toBe('alder');
     for (const { labels, state } of after.nodes) expect(state).toBe(labels.vendor === 'alder' ? 'lost' : 'live');
 
-    const codes = await Promise.all([second, ...birch, ...cedar].map(({ ended }) => ended));
-    const report = summaryIn(join(second.folder, 'report'));
+    const codes = await Promise.all([secondSeed, ...birch, ...cedar].map(({ ended }) => ended));
+    const report = readSummaryText(join(secondSeed.folder, 'report'));
     for (const code of codes) expectPassed(code, report);
     const summary = JSON.parse(report) as Summary;
     expect(summary).toMatchObject({ run: { end: 'completed' } });

@@ -11,62 +11,62 @@ import type { StartedRun } from '../../../node/console/protocol.ts';
 import { summarySchema as summary } from '../../../node/results/schemas/summary.ts';
 import { blocksOf } from '../../support/docs/docs.ts';
 import { needs } from '../../support/prerequisites.ts';
-import { exitCodeFor, expectPassed, summaryIn } from '../../support/results/verdicts.ts';
-import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
+import { exitCodeFor, expectPassed, readSummaryText } from '../../support/results/verdicts.ts';
+import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
 
 const page = readFileSync(fileURLToPath(new URL('../../../docs/console-api.md', import.meta.url)), 'utf8');
 const examples = (language: string): string[] => blocksOf(page).flatMap((block) => (block.language === language ? [block.text] : []));
 
-let kit: SwarmHarness;
+let harness: SwarmHarness;
 let origin: string;
 let token: string;
 beforeAll(async () => {
-  kit = await createSwarmHarness();
-  const console_ = kit.start('console', '--listen', '0', '--operator-token');
-  await until('there is a token', () => console_.out().split('\n').length > 2, PATIENCE_MS);
-  const [link = '', line = ''] = console_.out().split('\n');
+  harness = await createSwarmHarness();
+  const consoleCommand = harness.start('console', '--listen', '0', '--operator-token');
+  await until('there is a token', () => consoleCommand.out().split('\n').length > 2, SWARM_TIMEOUT_MS);
+  const [link = '', line = ''] = consoleCommand.out().split('\n');
   origin = new URL(link).origin;
   token = line;
-  writeFileSync(join(kit.folder, 'console.txt'), console_.out());
-}, PATIENCE_MS);
-afterAll(() => kit.close());
+  writeFileSync(join(harness.folder, 'console.txt'), consoleCommand.out());
+}, SWARM_TIMEOUT_MS);
+afterAll(() => harness.close());
 
-interface Ended {
+interface ProcessResult {
   readonly code: number | null;
   readonly out: string;
   readonly err: string;
 }
 
 /** Runs a program, and kills it if it does not exit in time. */
-function run(program: string, args: readonly string[]): Promise<Ended> {
+function run(program: string, args: readonly string[]): Promise<ProcessResult> {
   const child = spawn(program, args, {
-    cwd: kit.folder,
+    cwd: harness.folder,
     env: { ...process.env, TOKEN: token },
     stdio: ['ignore', 'pipe', 'pipe'],
-    timeout: PATIENCE_MS,
+    timeout: SWARM_TIMEOUT_MS,
   });
-  const said = { out: '', err: '' };
-  child.stdout.on('data', (chunk) => (said.out += chunk));
-  child.stderr.on('data', (chunk) => (said.err += chunk));
+  const output = { out: '', err: '' };
+  child.stdout.on('data', (chunk) => (output.out += chunk));
+  child.stderr.on('data', (chunk) => (output.err += chunk));
   return new Promise((resolve, reject) => {
     child.once('error', reject);
-    child.once('close', (code) => resolve({ code, ...said }));
+    child.once('close', (code) => resolve({ code, ...output }));
   });
 }
 
 const curl = needs('curl');
 describe.skipIf(curl.isMissing)(curl.title('the examples with curl'), () => {
-  it('start, steer and judge a run', { timeout: PATIENCE_MS * 2 }, async () => {
-    kit.scenario('my-service', { holdS: 8 });
+  it('start, steer and judge a run', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
+    harness.scenario('my-service', { holdS: 8 });
     const blocks = examples('bash');
     expect(blocks.length).toBe(4);
     const script = blocks.join('').replace('http://127.0.0.1:7717', origin);
     const { code, out, err } = await run('bash', ['-c', script]);
-    expectPassed(code, summaryIn(kit.folder), out + err);
+    expectPassed(code, readSummaryText(harness.folder), out + err);
     expect(out).toContain('"command":"quilt-swarm run my-service.yaml -n 2"');
     expect(out).toMatch(/"command":"quilt-swarm scale /);
-    const report = summary.parse(JSON.parse(readFileSync(join(kit.folder, 'summary.json'), 'utf8')));
+    const report = summary.parse(JSON.parse(readFileSync(join(harness.folder, 'summary.json'), 'utf8')));
     expect(report.run.scenario).toBe('my-service');
   });
 });
@@ -74,23 +74,23 @@ describe.skipIf(curl.isMissing)(curl.title('the examples with curl'), () => {
 describe('the scripts', () => {
   const [judge = '', watch = ''] = examples('js');
   const script = (name: string, text: string): string => {
-    writeFileSync(join(kit.folder, name), text);
+    writeFileSync(join(harness.folder, name), text);
     return name;
   };
 
-  it('judge a run that fails, and watch it', { timeout: PATIENCE_MS * 2 }, async () => {
+  it('judge a run that fails, and watch it', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
     expect(examples('js').length).toBe(2);
-    kit.scenario('strict', { holdS: 6, threshold: 'rate>1' });
+    harness.scenario('strict', { holdS: 6, threshold: 'rate>1' });
     const judging = run(process.execPath, [script('judge.mjs', judge), origin, 'strict.yaml']);
     const headers = { authorization: `Bearer ${token}` };
     const isRunning = async (): Promise<boolean> => {
       const last = (await (await fetch(`${origin}/api/v1/run`, { headers })).json()) as StartedRun;
       return last.isRunning;
     };
-    await until('the run was started: until then the socket tells of the one before', isRunning, PATIENCE_MS);
+    await until('the run was started: until then the socket tells of the one before', isRunning, SWARM_TIMEOUT_MS);
     const watched = run(process.execPath, [script('watch.mjs', watch), origin]);
     const judged = await judging;
-    const exitCode = exitCodeFor(summaryIn(kit.runFolder()), EXIT.thresholdFailed, ['threshold-failed'], judged.err);
+    const exitCode = exitCodeFor(readSummaryText(harness.runFolder()), EXIT.thresholdFailed, ['threshold-failed'], judged.err);
     expect([judged.code, judged.err]).toEqual([exitCode, '']);
     expect(judged.out).toMatch(/^\d+ endpoints, 7 s\nquilt-swarm run strict\.yaml -n 2\n/);
     expect(judged.out, 'the report').toContain('http_req_failed');
@@ -100,13 +100,13 @@ describe('the scripts', () => {
   });
 
   it('say what is wrong with a scenario, and with a token', async () => {
-    writeFileSync(join(kit.folder, 'wrong.yaml'), 'name: wrong\ngroups:\n  a:\n    type: htp\n');
-    const wrong = await run(process.execPath, [script('judge.mjs', judge), origin, 'wrong.yaml']);
-    expect([wrong.code, wrong.err]).toEqual([1, expect.stringContaining('line 4: ')]);
+    writeFileSync(join(harness.folder, 'wrong.yaml'), 'name: wrong\ngroups:\n  a:\n    type: htp\n');
+    const invalid = await run(process.execPath, [script('judge.mjs', judge), origin, 'wrong.yaml']);
+    expect([invalid.code, invalid.err]).toEqual([1, expect.stringContaining('line 4: ')]);
     const missing = await run(process.execPath, ['judge.mjs', origin, 'missing.yaml']);
     expect([missing.code, missing.err]).toEqual([1, expect.stringContaining('QUILT_CONSOLE_PATH')]);
     token = 'wrong';
-    const stranger = await run(process.execPath, ['judge.mjs', origin, 'wrong.yaml']);
-    expect([stranger.code, stranger.err]).toEqual([1, expect.stringContaining('QUILT_CONSOLE_LOGIN')]);
+    const unauthorized = await run(process.execPath, ['judge.mjs', origin, 'wrong.yaml']);
+    expect([unauthorized.code, unauthorized.err]).toEqual([1, expect.stringContaining('QUILT_CONSOLE_LOGIN')]);
   });
 });

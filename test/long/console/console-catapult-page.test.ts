@@ -11,27 +11,27 @@ const need = needs('chromium');
 const HOSTILE = '<img src=x onerror=document.title=1>\u001b[31m\u202eevil';
 const LAUNCHED = '2026-11-27T08-00-00-rush-hour';
 
-let kit: PageHarness;
+let harness: PageHarness;
 
 async function open(
   init: DemoServerInit,
   hash: string,
   viewport: { width: number; height: number } = DESKTOP,
 ): Promise<{ demo: DemoServer; page: Page }> {
-  const { demo, page } = await kit.open(init, { viewport });
+  const { demo, page } = await harness.open(init, { viewport });
   await page.goto(`${demo.url}/${hash}`);
   return { demo, page };
 }
 
 /** Runs `press` and returns the body of the resulting POST request to `path`. */
-const posted = async (page: Page, path: string, press: () => Promise<void>): Promise<unknown> => {
-  const isIt = (request: Request): boolean => request.method() === 'POST' && request.url().endsWith(`/api/v1/${path}`);
-  const [request] = await Promise.all([page.waitForRequest(isIt), press()]);
+const postedBody = async (page: Page, path: string, press: () => Promise<void>): Promise<unknown> => {
+  const isMatch = (request: Request): boolean => request.method() === 'POST' && request.url().endsWith(`/api/v1/${path}`);
+  const [request] = await Promise.all([page.waitForRequest(isMatch), press()]);
   return request.postDataJSON();
 };
 
 describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the page'), () => {
-  usePageHarness((made) => (kit = made));
+  usePageHarness((created) => (harness = created));
 
   it('scales a group to any factor, and resumes it to that factor after a reload', async () => {
     const { page, demo } = await open({}, '#/live');
@@ -103,7 +103,7 @@ describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the
     await page.getByRole('button', { name: 'Stop now…' }).click();
     await page.getByRole('dialog').getByRole('button', { name: 'Stop now' }).click();
     await expect.poll(() => demo.orders).toEqual([{ order: 'stop', mode: 'now', runId: 'another' }]);
-    expect(await posted(page, 'watch', () => page.getByRole('button', { name: 'Show it' }).click())).toEqual({ run: 'own' });
+    expect(await postedBody(page, 'watch', () => page.getByRole('button', { name: 'Show it' }).click())).toEqual({ run: 'own' });
   });
 
   it('keeps the stop dialog open while the run starts', async () => {
@@ -154,7 +154,7 @@ describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the
     await page.keyboard.press('Escape');
     expect(await dialog.count(), 'Escape cancels').toBe(0);
     await launch.click();
-    expect(await posted(page, 'runs', () => dialog.getByRole('button', { name: 'Launch', exact: true }).click())).toEqual({
+    expect(await postedBody(page, 'runs', () => dialog.getByRole('button', { name: 'Launch', exact: true }).click())).toEqual({
       path: 'spike.yaml',
       version: scenarioEtag(demoScenarioText('spike.yaml')),
       variables: {},
@@ -180,7 +180,7 @@ describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the
     await page.getByText('--on aws:eu-central-1:c7i.large=4').waitFor();
     await page.getByRole('button', { name: 'Launch…' }).click();
     const launch = page.getByRole('dialog').getByRole('button', { name: 'Launch', exact: true });
-    expect(await posted(page, 'runs', () => launch.click())).toMatchObject({
+    expect(await postedBody(page, 'runs', () => launch.click())).toMatchObject({
       total: { forMs: 600_000 },
       machines: { on: [], mix: ['aws:eu-central-1'], spotSharePercent: 40 },
     });
@@ -196,7 +196,7 @@ describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the
     );
     await page.locator('.cm-content').dispatchEvent('dragover', { dataTransfer });
     await page.getByText('Drop the file').waitFor();
-    const dropped = await posted(page, 'files', () => page.locator('.cm-content').dispatchEvent('drop', { dataTransfer }));
+    const dropped = await postedBody(page, 'files', () => page.locator('.cm-content').dispatchEvent('drop', { dataTransfer }));
     expect(dropped).toEqual({ name: 'visit.har', base64: 'e30=' });
     await page.getByRole('region', { name: 'Added files' }).getByText('The password was left out').waitFor();
     expect(await page.locator('#app img').count(), 'the notes are rendered as text').toBe(0);
@@ -205,7 +205,7 @@ describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the
     await page.getByRole('button', { name: 'New', exact: true }).click();
     const command = "curl 'http://127.0.0.1/x' \\\n  -H 'a: b'";
     await page.getByLabel('Address of your service').fill(command);
-    expect(await posted(page, 'files', () => page.keyboard.press('Enter'))).toEqual({
+    expect(await postedBody(page, 'files', () => page.keyboard.press('Enter'))).toEqual({
       path: '127-0-0-1.yaml',
       total: { endpoints: 10, forMs: 60_000 },
       base64: Buffer.from(command).toString('base64'),
@@ -218,25 +218,29 @@ describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the
   it('repeats a stored run, or opens it for editing first', async () => {
     const { page } = await open({ hostile: HOSTILE }, '#/runs');
     const dialog = page.getByRole('dialog');
-    const again = (id: string) => page.getByRole('button', { name: `Run ${id} again` });
-    expect(await again('2026-11-23T08-00-00-rush-hour').count(), 'a run without a start record').toBe(0);
-    await again('2026-11-26T08-00-00-rush-hour').click();
+    const runAgainButton = (id: string) => page.getByRole('button', { name: `Run ${id} again` });
+    expect(await runAgainButton('2026-11-23T08-00-00-rush-hour').count(), 'a run without a start record').toBe(0);
+    await runAgainButton('2026-11-26T08-00-00-rush-hour').click();
     await dialog.getByText('spike.yaml has changed since that run').waitFor();
     await dialog.getByText('quilt-swarm run rush-hour.yaml -n 3 -e callers=900', { exact: true }).waitFor();
     expect(
-      await posted(page, 'runs/2026-11-26T08-00-00-rush-hour/again', () => dialog.getByRole('button', { name: 'Start the run' }).click()),
+      await postedBody(page, 'runs/2026-11-26T08-00-00-rush-hour/again', () =>
+        dialog.getByRole('button', { name: 'Start the run' }).click(),
+      ),
     ).toEqual({});
     await page.getByRole('timer').waitFor();
 
     await page.getByRole('tab', { name: 'Runs' }).click();
-    await again(LAUNCHED).click();
+    await runAgainButton(LAUNCHED).click();
     await dialog.getByRole('table', { name: 'Cost by provider' }).waitFor();
-    const answer = await posted(page, `runs/${LAUNCHED}/again`, () => dialog.getByRole('button', { name: 'Launch', exact: true }).click());
+    const answer = await postedBody(page, `runs/${LAUNCHED}/again`, () =>
+      dialog.getByRole('button', { name: 'Launch', exact: true }).click(),
+    );
     expect(answer).toEqual({ agreedUsd: expect.closeTo(0.442, 2) });
     await page.getByRole('timer').waitFor();
 
     await page.getByRole('tab', { name: 'Runs' }).click();
-    await again(LAUNCHED).click();
+    await runAgainButton(LAUNCHED).click();
     await dialog.getByRole('button', { name: 'Open in Catapult' }).click();
     await page.getByText('--tag').waitFor();
     expect(await page.locator('#app img').count(), 'the arguments are rendered as text').toBe(0);

@@ -6,19 +6,19 @@ import { describe, expect, it } from 'vitest';
 import { goToView, openLogin, type PageHarness, type PageView, usePageHarness, views } from '../../support/console/page-harness.ts';
 import { needs } from '../../support/prerequisites.ts';
 
-const need = needs('chromium');
+const chromium = needs('chromium');
 const STOPS_MAX = 250;
 
-let kit: PageHarness;
+let harness: PageHarness;
 
-const view = (wanted: string): PageView => {
-  const found = views.find(({ name }) => name === wanted);
-  if (found === undefined) throw new Error(`no view is named ${wanted}`);
+const view = (viewName: string): PageView => {
+  const found = views.find(({ name }) => name === viewName);
+  if (found === undefined) throw new Error(`no view is named ${viewName}`);
   return found;
 };
 
 /** Numbers all expected tab stops in document order, and returns their markup. A tab list counts once. */
-const number = (page: Page): Promise<string[]> =>
+const numberTabStops = (page: Page): Promise<string[]> =>
   page.evaluate(`(() => {
     const found = [];
     const walk = (root) => {
@@ -35,7 +35,7 @@ const number = (page: Page): Promise<string[]> =>
   })()`);
 
 /** Returns the number of the focused element, and any problem with its focus indicator. */
-const focused = (page: Page): Promise<{ at: number | null; fault: string }> =>
+const focusState = (page: Page): Promise<{ at: number | null; fault: string }> =>
   page.evaluate(`(() => {
     let element = document.activeElement;
     while (element?.shadowRoot?.activeElement) element = element.shadowRoot.activeElement;
@@ -48,38 +48,38 @@ const focused = (page: Page): Promise<{ at: number | null; fault: string }> =>
     return { at: element.stopNumber ?? -1, fault: fault && fault + ': ' + element.outerHTML.slice(0, 90) };
   })()`);
 
-const hasFocus = (place: Locator): Promise<boolean> => place.evaluate((element) => element.matches(':focus'));
+const hasFocus = (locator: Locator): Promise<boolean> => locator.evaluate((element) => element.matches(':focus'));
 
-describe.skipIf(need.isMissing)(need.title('the console page by keyboard'), () => {
-  usePageHarness((made) => (kit = made));
+describe.skipIf(chromium.isMissing)(chromium.title('the console page by keyboard'), () => {
+  usePageHarness((created) => (harness = created));
 
   it.each(['Scoreboard', 'Scoreboard, log of a node', 'Catapult, with problems', 'Runs', 'Report'])(
     'reaches every control in order, with a visible focus and no trap: %s',
     async (name) => {
       // Use few nodes and no lost one, because reordered rows would change the tab order.
-      const { demo, page } = await kit.open({ nodes: 4, hours: 0.12 });
+      const { demo, page } = await harness.open({ nodes: 4, hours: 0.12 });
       await goToView(page, demo, view(name));
-      const stops = await number(page);
+      const stops = await numberTabStops(page);
       await page.evaluate(
         'document.activeElement.blur(); getSelection().removeAllRanges(); document.body.tabIndex = -1; document.body.focus()',
       );
       expect(stops.length).toBeGreaterThan(3);
       const visited: number[] = [];
-      const faults: string[] = [];
+      const problems: string[] = [];
       for (let presses = 0; presses < STOPS_MAX; presses++) {
         await page.keyboard.press('Tab');
-        const { at, fault } = await focused(page);
+        const { at, fault } = await focusState(page);
         if (at === null || at === visited[0]) break;
         visited.push(at);
-        if (fault !== '') faults.push(fault);
+        if (fault !== '') problems.push(fault);
       }
-      expect(faults).toEqual([]);
+      expect(problems).toEqual([]);
       expect(visited.map((at) => stops[at] ?? 'an unexpected tab stop')).toEqual(stops);
     },
   );
 
   it('skips to the content', async () => {
-    const { demo, page } = await kit.open();
+    const { demo, page } = await harness.open();
     await goToView(page, demo, view('Runs'));
     await page.keyboard.press('Tab');
     expect(await page.evaluate('document.activeElement.textContent')).toBe('Skip to content');
@@ -89,7 +89,7 @@ describe.skipIf(need.isMissing)(need.title('the console page by keyboard'), () =
   });
 
   it("focuses a node's log when it opens, and restores the focus on Escape", async () => {
-    const { demo, page } = await kit.open();
+    const { demo, page } = await harness.open();
     await goToView(page, demo, view('Scoreboard'));
     const opener = page.getByRole('button', { name: 'node-2', exact: true });
     await opener.focus();
@@ -103,7 +103,7 @@ describe.skipIf(need.isMissing)(need.title('the console page by keyboard'), () =
   });
 
   it('confirms a stop, and cancels on Escape', async () => {
-    const { demo, page } = await kit.open();
+    const { demo, page } = await harness.open();
     await goToView(page, demo, view('Scoreboard, log of a node'));
     const opener = page.getByRole('button', { name: 'Stop now…' });
     await opener.focus();
@@ -118,7 +118,7 @@ describe.skipIf(need.isMissing)(need.title('the console page by keyboard'), () =
   });
 
   it('leaves the editor with Tab, even while completions are shown', async () => {
-    const { demo, page } = await kit.open();
+    const { demo, page } = await harness.open();
     await goToView(page, demo, view('Catapult'));
     const text = page.getByRole('textbox', { name: 'Scenario, YAML' });
     await text.click();
@@ -136,7 +136,7 @@ describe.skipIf(need.isMissing)(need.title('the console page by keyboard'), () =
   });
 
   it('explains why a run cannot start, and jumps to the line', async () => {
-    const { demo, page } = await kit.open();
+    const { demo, page } = await harness.open();
     await goToView(page, demo, view('Catapult, with problems'));
     expect(await page.getByRole('button', { name: 'Start the run' }).isDisabled()).toBe(true);
     await page.getByText('Cannot start: the scenario has a problem, in line 1.').waitFor();
@@ -148,7 +148,7 @@ describe.skipIf(need.isMissing)(need.title('the console page by keyboard'), () =
   });
 
   it('logs in', async () => {
-    const { demo, page } = await kit.open();
+    const { demo, page } = await harness.open();
     await openLogin(page, demo);
     expect(await page.evaluate('document.activeElement.id')).toBe('code');
     await page.route('**/api/v1/login', (route) => route.fulfill({ status: 401, json: { message: 'this link was used already' } }));
@@ -156,6 +156,6 @@ describe.skipIf(need.isMissing)(need.title('the console page by keyboard'), () =
     await page.keyboard.press('Enter');
     await page.getByRole('status').filter({ hasText: 'this link was used already' }).waitFor();
     // The browser logs every error response.
-    expect(kit.takeErrors()).toEqual([expect.stringContaining('401')]);
+    expect(harness.takeErrors()).toEqual([expect.stringContaining('401')]);
   });
 });

@@ -9,14 +9,14 @@ import WebSocket from 'ws';
 import type { LiveMessage, LiveState, SessionView } from '../../../node/console/protocol.ts';
 import { liveMessageSchema } from '../../../node/console/schemas/live.ts';
 import { expectDocumentedResponse } from '../../support/console/api-responses.ts';
-import { createSwarmHarness, PATIENCE_MS, type StartedCommand, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
+import { createSwarmHarness, type StartedCommand, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
 
-let kit: SwarmHarness;
+let harness: SwarmHarness;
 beforeAll(async () => {
-  kit = await createSwarmHarness();
-}, PATIENCE_MS);
-afterAll(() => kit.close());
+  harness = await createSwarmHarness();
+}, SWARM_TIMEOUT_MS);
+afterAll(() => harness.close());
 
 interface Visitor {
   ask<T>(path: string, body?: object): Promise<T>;
@@ -35,9 +35,9 @@ async function visit(address: string): Promise<Visitor> {
     async ask(path, body) {
       const init =
         body === undefined ? { headers: { cookie } } : { method: 'POST', headers: { ...headers, cookie }, body: JSON.stringify(body) };
-      const answer = await fetch(`${origin}/api/v1/${path}`, init);
-      const text = await answer.text();
-      expectDocumentedResponse(body === undefined ? 'GET' : 'POST', `/api/v1/${path}`, answer.status, text);
+      const response = await fetch(`${origin}/api/v1/${path}`, init);
+      const text = await response.text();
+      expectDocumentedResponse(body === undefined ? 'GET' : 'POST', `/api/v1/${path}`, response.status, text);
       return JSON.parse(text) as never;
     },
     watch() {
@@ -49,24 +49,24 @@ async function visit(address: string): Promise<Visitor> {
   };
 }
 
-async function pageOf(node: StartedCommand, words = 'console: '): Promise<string> {
-  await until('the node prints its console link', () => node.err().includes(words), PATIENCE_MS);
-  return new RegExp(`${words}(\\S+)`).exec(node.err())?.[1] ?? '';
+async function printedValueOf(node: StartedCommand, text = 'console: '): Promise<string> {
+  await until('the node prints its console link', () => node.err().includes(text), SWARM_TIMEOUT_MS);
+  return new RegExp(`${text}(\\S+)`).exec(node.err())?.[1] ?? '';
 }
 
 async function scrape(node: StartedCommand): Promise<string> {
   const url = /metrics at (\S+)/.exec(node.err())?.[1] ?? '';
   expect((await fetch(url.replace('/metrics', '/other'))).status).toBe(404);
-  const answer = await fetch(url);
-  expect(answer.headers.get('content-type')).toContain('text/plain');
-  return answer.text();
+  const response = await fetch(url);
+  expect(response.headers.get('content-type')).toContain('text/plain');
+  return response.text();
 }
 
-it('shows the same state on every node, and controls the run only with the key', { timeout: PATIENCE_MS * 2 }, async () => {
-  const scenario = kit.scenario('both', { holdS: 60 });
-  const data = (name: string): string => join(kit.folder, name);
+it('shows the same state on every node, and controls the run only with the key', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
+  const scenario = harness.scenario('both', { holdS: 60 });
+  const data = (name: string): string => join(harness.folder, name);
   const metrics = ['--metrics-listen', '0'];
-  const seed = kit.start(
+  const seed = harness.start(
     'seed',
     '--expect-nodes',
     '1',
@@ -81,66 +81,76 @@ it('shows the same state on every node, and controls the run only with the key',
     '--quiet',
     ...metrics,
   );
-  await until('the ticket is printed', () => seed.out().includes('\n'), PATIENCE_MS);
-  const node = kit.start('join', seed.out().trim(), '--data', data('node'), '--label', 'name=far', '--console', '127.0.0.1:0', ...metrics);
-  const afar = kit.start('console', seed.out().trim(), '--listen', '0');
-  await until('the link is printed', () => afar.out().includes('\n'), PATIENCE_MS);
-  const seedVisitor = await visit(await pageOf(seed));
-  const nodeVisitor = await visit(await pageOf(node));
-  const atSeed = seedVisitor.ask;
-  const atNode = nodeVisitor.ask;
-  await kit.untilStatus(data('seed'), 'the full load is running', ({ board }) => board.endpointsActive === 12, true);
+  await until('the ticket is printed', () => seed.out().includes('\n'), SWARM_TIMEOUT_MS);
+  const node = harness.start(
+    'join',
+    seed.out().trim(),
+    '--data',
+    data('node'),
+    '--label',
+    'name=far',
+    '--console',
+    '127.0.0.1:0',
+    ...metrics,
+  );
+  const attachedConsole = harness.start('console', seed.out().trim(), '--listen', '0');
+  await until('the link is printed', () => attachedConsole.out().includes('\n'), SWARM_TIMEOUT_MS);
+  const seedVisitor = await visit(await printedValueOf(seed));
+  const nodeVisitor = await visit(await printedValueOf(node));
+  const askSeed = seedVisitor.ask;
+  const askNode = nodeVisitor.ask;
+  await harness.untilStatus(data('seed'), 'the full load is running', ({ board }) => board.endpointsActive === 12, true);
   // The planned load is reported for the time of the latest measurements, so it can lag behind the active endpoints.
-  await kit.untilStatus(data('seed'), 'the ramp is reported as over', ({ board }) => board.groups[0]?.planned === 12, true);
-  const one = await atSeed<LiveState>('status');
-  const other = await atNode<LiveState>('status');
-  const picture = ({ runId, coordinator, nodes, shards }: LiveState): object => ({
+  await harness.untilStatus(data('seed'), 'the ramp is reported as over', ({ board }) => board.groups[0]?.planned === 12, true);
+  const one = await askSeed<LiveState>('status');
+  const other = await askNode<LiveState>('status');
+  const snapshotOf = ({ runId, coordinator, nodes, shards }: LiveState): object => ({
     runId,
     coordinator,
     shards,
     nodes: nodes.map(({ node, name, role, state }) => ({ node, name, role, state })),
   });
-  expect(picture(other)).toEqual(picture(one));
+  expect(snapshotOf(other)).toEqual(snapshotOf(one));
   expect(one.nodes.map(({ name }) => name).sort()).toEqual(['far', 'seed']);
-  expect([await atSeed<SessionView>('session'), await atNode<SessionView>('session')]).toMatchObject([
+  expect([await askSeed<SessionView>('session'), await askNode<SessionView>('session')]).toMatchObject([
     { mode: 'watch', canSteer: true, canStart: false, watchesBecause: null },
     { mode: 'watch', canSteer: false, canStart: false, watchesBecause: 'key' },
   ]);
-  const reader = await visit(await pageOf(seed, 'console, read-only: '));
+  const reader = await visit(await printedValueOf(seed, 'console, read-only: '));
   expect(await reader.ask('session')).toMatchObject({ canSteer: false, watchesBecause: 'link' });
-  for (const [words, canSteer] of [
+  for (const [text, canSteer] of [
     ['console, read-only token: ', false],
     ['console, operator token: ', true],
   ] as const) {
-    const { origin } = new URL(await pageOf(seed));
-    const headers = { authorization: `Bearer ${await pageOf(seed, words)}` };
+    const { origin } = new URL(await printedValueOf(seed));
+    const headers = { authorization: `Bearer ${await printedValueOf(seed, text)}` };
     expect(await (await fetch(`${origin}/api/v1/session`, { headers })).json()).toMatchObject({ canSteer });
   }
-  const open = nodeVisitor.watch();
-  await until('a timeline has arrived', () => open.messages.some(({ type }) => type === 'timeline'), PATIENCE_MS);
+  const liveSocket = nodeVisitor.watch();
+  await until('a timeline has arrived', () => liveSocket.messages.some(({ type }) => type === 'timeline'), SWARM_TIMEOUT_MS);
   const swarmId = /swarm (\w+):/.exec(seed.err())?.[1];
-  expect(await atNode('session')).toMatchObject({ swarmId });
-  for (const path of ['timeline', `nodes/${one.nodes[0]?.node}/log`, 'openapi.json']) await atNode(path);
-  expect(await atNode('scenarios'), 'a node has no folder of scenarios').toMatchObject({ code: 'QUILT_CONSOLE_WATCHES' });
-  const ofSeed = await scrape(seed);
-  const ofNode = await scrape(node);
+  expect(await askNode('session')).toMatchObject({ swarmId });
+  for (const path of ['timeline', `nodes/${one.nodes[0]?.node}/log`, 'openapi.json']) await askNode(path);
+  expect(await askNode('scenarios'), 'a node has no folder of scenarios').toMatchObject({ code: 'QUILT_CONSOLE_WATCHES' });
+  const seedMetrics = await scrape(seed);
+  const nodeMetrics = await scrape(node);
   const isCoordinator = /^quilt_node_coordinator\{.*\} 1$/m;
-  const [ofCoordinator, ofOther] = isCoordinator.test(ofSeed) ? [ofSeed, ofNode] : [ofNode, ofSeed];
-  expect(ofCoordinator).toMatch(isCoordinator);
-  expect(ofCoordinator).toMatch(/^quilt_run_endpoints_planned\{.*group="callers".*\} 12$/m);
-  expect(ofOther).toMatch(/^quilt_node_coordinator\{.*\} 0$/m);
-  expect(ofOther, 'only the coordinator exports run metrics, so sums count nothing twice').not.toContain('quilt_run_');
-  expect(ofNode).toMatch(/^quilt_node_info\{.*node="far".*\} 1$/m);
-  expect(await atNode('report'), 'the run is in progress').toMatchObject({ code: 'QUILT_NO_REPORT' });
-  expect(await atNode('orders', { order: 'stop', mode: 'now' })).not.toHaveProperty('command');
-  expect(await atSeed('orders', { order: 'stop', mode: 'drain' })).toHaveProperty('command');
+  const [coordinatorMetrics, otherMetrics] = isCoordinator.test(seedMetrics) ? [seedMetrics, nodeMetrics] : [nodeMetrics, seedMetrics];
+  expect(coordinatorMetrics).toMatch(isCoordinator);
+  expect(coordinatorMetrics).toMatch(/^quilt_run_endpoints_planned\{.*group="callers".*\} 12$/m);
+  expect(otherMetrics).toMatch(/^quilt_node_coordinator\{.*\} 0$/m);
+  expect(otherMetrics, 'only the coordinator exports run metrics, so sums count nothing twice').not.toContain('quilt_run_');
+  expect(nodeMetrics).toMatch(/^quilt_node_info\{.*node="far".*\} 1$/m);
+  expect(await askNode('report'), 'the run is in progress').toMatchObject({ code: 'QUILT_NO_REPORT' });
+  expect(await askNode('orders', { order: 'stop', mode: 'now' })).not.toHaveProperty('command');
+  expect(await askSeed('orders', { order: 'stop', mode: 'drain' })).toHaveProperty('command');
   expect([await seed.ended, await node.ended], 'an open page does not delay the exit').toEqual([105, 105]);
-  expect(await open.closed, 'going away').toBe(1001);
-  expect(open.messages.findLast(({ type }) => type === 'report')).toMatchObject({ summary: { run: { end: 'stopped' } } });
+  expect(await liveSocket.closed, 'going away').toBe(1001);
+  expect(liveSocket.messages.findLast(({ type }) => type === 'report')).toMatchObject({ summary: { run: { end: 'stopped' } } });
 
-  const late = await visit(afar.out().trim());
-  const { messages } = late.watch();
-  await until('the console reports that the nodes have exited', () => messages.some(({ type }) => type === 'away'), PATIENCE_MS);
+  const lateVisitor = await visit(attachedConsole.out().trim());
+  const { messages } = lateVisitor.watch();
+  await until('the console reports that the nodes have exited', () => messages.some(({ type }) => type === 'away'), SWARM_TIMEOUT_MS);
   expect(messages.slice(0, 5)).toMatchObject([
     { type: 'state', state: { runId: one.runId, atWallMs: expect.any(Number) } },
     { type: 'timeline', isWhole: true },
@@ -148,19 +158,19 @@ it('shows the same state on every node, and controls the run only with the key',
     { type: 'report', summary: { run: { runId: one.runId, end: 'stopped' } } },
     { type: 'away', isOver: true, heardWallMs: expect.any(Number) },
   ]);
-  const whole = messages[1];
-  if (whole?.type !== 'timeline') throw new Error('no timeline');
-  const seconds = whole.timeline.atMs;
+  const fullTimeline = messages[1];
+  if (fullTimeline?.type !== 'timeline') throw new Error('no timeline');
+  const seconds = fullTimeline.timeline.atMs;
   expect(seconds.length).toBeGreaterThan(2);
   expect(
     [...new Set(seconds)].sort((left, right) => left - right),
     'every second once, in order',
   ).toEqual(seconds);
-  expect(whole.heat.map(({ rows }) => rows.length)).toEqual(whole.heat.map(() => seconds.length));
-  expect(await late.ask('session')).toMatchObject({ swarmId, canSteer: false });
-  expect(await late.ask('report')).toMatchObject({ summary: { run: { runId: one.runId } } });
-  afar.child.kill('SIGINT');
-  expect(await afar.ended).toBe(0);
+  expect(fullTimeline.heat.map(({ rows }) => rows.length)).toEqual(fullTimeline.heat.map(() => seconds.length));
+  expect(await lateVisitor.ask('session')).toMatchObject({ swarmId, canSteer: false });
+  expect(await lateVisitor.ask('report')).toMatchObject({ summary: { run: { runId: one.runId } } });
+  attachedConsole.child.kill('SIGINT');
+  expect(await attachedConsole.ended).toBe(0);
 });
 
 it.each([
@@ -168,13 +178,13 @@ it.each([
   [['--console', '--console-tls-cert', 'no.pem'], 'TLS needs both a certificate and a key'],
   [['--console-share'], 'add --console'],
   [['--console=elsewhere'], 'or HOST:PORT'],
-])('rejects %j before anything starts', { timeout: PATIENCE_MS }, async (flags, words) => {
-  const { code, err } = await kit.run('seed', '--data', join(kit.folder, 'never'), ...flags);
-  expect([code, err()]).toEqual([104, expect.stringContaining(words)]);
-  expect(existsSync(join(kit.folder, 'never'))).toBe(false);
+])('rejects %j before anything starts', { timeout: SWARM_TIMEOUT_MS }, async (flags, text) => {
+  const { code, err } = await harness.run('seed', '--data', join(harness.folder, 'never'), ...flags);
+  expect([code, err()]).toEqual([104, expect.stringContaining(text)]);
+  expect(existsSync(join(harness.folder, 'never'))).toBe(false);
 });
 
 it('treats the argument after a bare --console as the ticket or scenario', async () => {
-  const { code, err } = await kit.run('join', '--console', 'quilt2-broken');
+  const { code, err } = await harness.run('join', '--console', 'quilt2-broken');
   expect([code, err()]).toEqual([104, expect.stringMatching(/ticket/i)]);
 });

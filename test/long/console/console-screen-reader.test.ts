@@ -7,27 +7,27 @@ import { describe, expect, it } from 'vitest';
 import { goToView, type PageHarness, type PageView, usePageHarness, views } from '../../support/console/page-harness.ts';
 import { needs } from '../../support/prerequisites.ts';
 
-const need = needs('chromium');
+const chromium = needs('chromium');
 /** A time between the events of the demo run, so that none occurs during the test. */
 const QUIET_HOURS = 0.12;
 /** Three seconds before a fault begins in the demo's run. */
 const BEFORE_FAULT_HOURS = 363 / 3600;
 
-let kit: PageHarness;
+let harness: PageHarness;
 
-const view = (wanted: string): PageView => {
-  const found = views.find(({ name }) => name === wanted);
-  if (found === undefined) throw new Error(`no view is named ${wanted}`);
+const view = (viewName: string): PageView => {
+  const found = views.find(({ name }) => name === viewName);
+  if (found === undefined) throw new Error(`no view is named ${viewName}`);
   return found;
 };
 
-const KEPT =
+const OUTLINE_ROLES =
   /^ *- (banner|navigation|main|tabpanel|region|article|heading|status|alert|dialog|table|list|figure|group|button|combobox|searchbox|textbox|spinbutton|contentinfo|row)\b/;
 
 /** Reduces a snapshot to landmarks, headings, controls and table headers, with numbers replaced by N. */
 function outline(snapshot: string): string {
   let table = '';
-  const lines = snapshot.split('\n').filter((line) => KEPT.test(line));
+  const lines = snapshot.split('\n').filter((line) => OUTLINE_ROLES.test(line));
   const kept = lines.filter((line) => {
     const [, indent = '', role = ''] = /^( *)- '?(\w+)/.exec(line) ?? [];
     if (role === 'table') table = `${indent}    `;
@@ -36,17 +36,17 @@ function outline(snapshot: string): string {
     table = '';
     return isHead;
   });
-  const figures = kept.map((line) =>
+  const normalized = kept.map((line) =>
     line
       .replace(/^( *- )figure.*/, '$1figure')
       .replace(/(row|img|status)(.*?):$/, '$1$2')
       .replace(/(?<!level=)\d[\d.,:]*/g, 'N'),
   );
-  return figures.filter((line, at) => line !== figures[at - 1]).join('\n');
+  return normalized.filter((line, index) => line !== normalized[index - 1]).join('\n');
 }
 
 /** Starts recording the changes of live regions. */
-const listen = (page: Page): Promise<void> =>
+const recordAnnouncements = (page: Page): Promise<void> =>
   page.evaluate(`window.heard = [];
     new MutationObserver((changes) => {
       for (const { target } of changes) {
@@ -54,13 +54,13 @@ const listen = (page: Page): Promise<void> =>
         if (region && region.getAttribute('aria-live') !== 'off') window.heard.push(region.textContent);
       }
     }).observe(document.body, { childList: true, characterData: true, subtree: true })`);
-const heard = (page: Page): Promise<string[]> => page.evaluate('window.heard');
+const announcements = (page: Page): Promise<string[]> => page.evaluate('window.heard');
 
-describe.skipIf(need.isMissing)(need.title('the console page in a screen reader'), () => {
-  usePageHarness((made) => (kit = made));
+describe.skipIf(chromium.isMissing)(chromium.title('the console page in a screen reader'), () => {
+  usePageHarness((created) => (harness = created));
 
   it('Scoreboard: the state first, then problems, controls, groups and thresholds', async () => {
-    const { demo, page } = await kit.open({ hours: QUIET_HOURS });
+    const { demo, page } = await harness.open({ hours: QUIET_HOURS });
     await goToView(page, demo, view('Scoreboard'));
     expect(outline(await page.locator('body').ariaSnapshot())).toMatchInlineSnapshot(`
       "- button "Skip to content"
@@ -195,7 +195,7 @@ describe.skipIf(need.isMissing)(need.title('the console page in a screen reader'
   });
 
   it('Catapult: scenarios, editor, problems and form', async () => {
-    const { demo, page } = await kit.open();
+    const { demo, page } = await harness.open();
     await goToView(page, demo, view('Catapult, with problems'));
     expect(outline(await page.locator('main').ariaSnapshot())).toMatchInlineSnapshot(`
       "- main:
@@ -230,7 +230,7 @@ describe.skipIf(need.isMissing)(need.title('the console page in a screen reader'
   });
 
   it('announces the state of thresholds, and gives every table a unique name', async () => {
-    const { demo, page } = await kit.open({ hours: QUIET_HOURS });
+    const { demo, page } = await harness.open({ hours: QUIET_HOURS });
     await goToView(page, demo, view('Scoreboard, chart data tables open'));
     const failing = page.getByRole('region', { name: 'Thresholds' }).getByRole('listitem').filter({ hasText: 'sip_call_failed' });
     expect(await failing.ariaSnapshot()).toMatch(/not met[\s\S]*measured 0\.81\s%, limit 0\.50\s%/);
@@ -242,34 +242,34 @@ describe.skipIf(need.isMissing)(need.title('the console page in a screen reader'
   });
 
   it('announces nothing during an uneventful run', async () => {
-    const { demo, page } = await kit.open({ hours: QUIET_HOURS });
+    const { demo, page } = await harness.open({ hours: QUIET_HOURS });
     await goToView(page, demo, view('Scoreboard, log of a node'));
     await page.getByRole('status').filter({ hasText: 'live' }).waitFor();
-    await listen(page);
+    await recordAnnouncements(page);
     for (let seconds = 0; seconds < 4; seconds++) {
       const before = await page.getByRole('timer').textContent();
       await expect.poll(() => page.getByRole('timer').textContent(), { timeout: 5000 }).not.toBe(before);
     }
-    expect(await heard(page)).toEqual([]);
+    expect(await announcements(page)).toEqual([]);
   });
 
   it('announces a new fault, and the end with its verdict', async () => {
-    const { demo, page } = await kit.open({ hours: BEFORE_FAULT_HOURS });
+    const { demo, page } = await harness.open({ hours: BEFORE_FAULT_HOURS });
     await goToView(page, demo, view('Scoreboard'));
-    const news = page.getByRole('status', { name: 'Run updates' });
-    await news.filter({ hasText: 'fault loss begins: 2 % of packets' }).waitFor();
+    const updates = page.getByRole('status', { name: 'Run updates' });
+    await updates.filter({ hasText: 'fault loss begins: 2 % of packets' }).waitFor();
     demo.finish();
-    await news.filter({ hasText: 'The run has ended, verdict fail' }).waitFor();
+    await updates.filter({ hasText: 'The run has ended, verdict fail' }).waitFor();
   });
 
   it('announces a lost connection once, not on each retry', async () => {
-    const { demo, page } = await kit.open();
+    const { demo, page } = await harness.open();
     await goToView(page, demo, view('Scoreboard'));
-    await listen(page);
+    await recordAnnouncements(page);
     demo.cut();
     await page.getByRole('alert').filter({ hasText: 'lost' }).waitFor();
-    const tries = page.getByText(/retrying in [2-9] s/);
-    await tries.waitFor({ timeout: 15_000 });
-    expect((await heard(page)).filter((text) => text.includes('lost'))).toHaveLength(0);
+    const retryNotice = page.getByText(/retrying in [2-9] s/);
+    await retryNotice.waitFor({ timeout: 15_000 });
+    expect((await announcements(page)).filter((text) => text.includes('lost'))).toHaveLength(0);
   });
 });

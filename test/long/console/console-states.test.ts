@@ -8,42 +8,42 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { storedReport } from '../../../node/app/report/stored-run.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { needs } from '../../support/prerequisites.ts';
-import { createSwarmHarness, PATIENCE_MS, type SwarmHarness, seedFolder } from '../../support/swarm/swarm-harness.ts';
+import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness, seedFolder } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
 import { launchChromium } from '../../support/web/chromium.ts';
 
-const need = needs('chromium');
+const chromium = needs('chromium');
 
 /** Texts that must not appear for a run on one machine. */
 const MULTI_MACHINE_TEXTS = ['Shards', 'term ', 'epoch', 'Cost'];
 
-let kit: SwarmHarness;
+let harness: SwarmHarness;
 let browser: Browser;
 let page: Page;
 let older: Summary;
 
 /** Returns the summary in the newest run folder. */
-const summary = (): Summary | null => storedReport(kit.runFolder())?.summary ?? null;
-const runId = (): string => (JSON.parse(readFileSync(join(kit.runFolder(), 'manifest.json'), 'utf8')) as { runId: string }).runId;
+const summary = (): Summary | null => storedReport(harness.runFolder())?.summary ?? null;
+const runId = (): string => (JSON.parse(readFileSync(join(harness.runFolder(), 'manifest.json'), 'utf8')) as { runId: string }).runId;
 
 const status = (): Promise<string | null> => page.getByRole('banner').getByRole('status').textContent();
 const text = (): Promise<string> => page.evaluate('document.getElementById("app").innerText');
 
 async function start(scenario: string): Promise<void> {
-  const before = kit.runFolder();
+  const previousFolder = harness.runFolder();
   await page.getByRole('tab', { name: 'Catapult' }).click();
   await page.getByRole('button', { name: new RegExp(scenario) }).click();
   await page.getByLabel('Nodes').fill('2');
   await page.getByRole('button', { name: 'Start the run' }).click();
   await page.getByRole('status').filter({ hasText: 'forming' }).waitFor();
-  await until('the run has a folder', () => kit.runFolder() !== before, PATIENCE_MS);
+  await until('the run has a folder', () => harness.runFolder() !== previousFolder, SWARM_TIMEOUT_MS);
 }
 
 /** Checks that verdict, metrics and footer match the stored report. */
 async function expectReport(): Promise<void> {
-  const told = summary();
-  if (told === null) throw new Error('the folder has no report');
-  const { run, verdict, load } = told;
+  const stored = summary();
+  if (stored === null) throw new Error('the folder has no report');
+  const { run, verdict, load } = stored;
   const report = page.getByRole('article', { name: `Report of run ${run.runId}` });
   await report.waitFor();
   expect(await page.getByRole('article').count()).toBe(1);
@@ -54,33 +54,33 @@ async function expectReport(): Promise<void> {
   expect(await report.locator('.figure', { hasText: 'Users started' }).first().textContent()).toContain(
     `Users started${load.total.started} `,
   );
-  for (const { selector } of told.thresholds) expect(await report.textContent()).toContain(selector);
+  for (const { selector } of stored.thresholds) expect(await report.textContent()).toContain(selector);
   expect(await status()).toBe('run over');
   expect(await page.getByRole('contentinfo').textContent()).toMatch(/· (swarm|run) \w+ · run over ·/);
   const pageText = await text();
-  for (const not of ['ended without a run', ...MULTI_MACHINE_TEXTS]) expect(pageText).not.toContain(not);
+  for (const forbidden of ['ended without a run', ...MULTI_MACHINE_TEXTS]) expect(pageText).not.toContain(forbidden);
 }
 
-describe.skipIf(need.isMissing)(need.title('the page matches the run folder'), () => {
+describe.skipIf(chromium.isMissing)(chromium.title('the page matches the run folder'), () => {
   beforeAll(async () => {
-    kit = await createSwarmHarness();
-    const path = kit.scenario('older', { holdS: 1 });
-    await kit.run('run', path, '-n', '1', '--quiet');
-    const told = summary();
-    if (told === null) throw new Error('the older run has no report');
-    older = told;
-    kit.scenario('mine', { holdS: 8 });
-    kit.scenario('killed', { holdS: 60 });
-    const console_ = kit.start('console', '--listen', '127.0.0.1:0');
-    await until('the link is printed', () => console_.out().includes('\n'), PATIENCE_MS);
+    harness = await createSwarmHarness();
+    const path = harness.scenario('older', { holdS: 1 });
+    await harness.run('run', path, '-n', '1', '--quiet');
+    const stored = summary();
+    if (stored === null) throw new Error('the older run has no report');
+    older = stored;
+    harness.scenario('mine', { holdS: 8 });
+    harness.scenario('killed', { holdS: 60 });
+    const consoleProcess = harness.start('console', '--listen', '127.0.0.1:0');
+    await until('the link is printed', () => consoleProcess.out().includes('\n'), SWARM_TIMEOUT_MS);
     browser = await launchChromium();
     page = await browser.newPage({ viewport: { width: 1280, height: 1600 }, reducedMotion: 'reduce' });
-    page.setDefaultTimeout(PATIENCE_MS);
-    await page.goto(console_.out().split('\n')[0] ?? '');
-  }, PATIENCE_MS * 2);
+    page.setDefaultTimeout(SWARM_TIMEOUT_MS);
+    await page.goto(consoleProcess.out().split('\n')[0] ?? '');
+  }, SWARM_TIMEOUT_MS * 2);
   afterAll(async () => {
     await browser?.close();
-    await kit?.close();
+    await harness?.close();
   });
 
   it(
@@ -89,24 +89,24 @@ describe.skipIf(need.isMissing)(need.title('the page matches the run folder'), (
       await page.getByRole('tab', { name: 'Scoreboard' }).click();
       await expectReport();
     },
-    PATIENCE_MS,
+    SWARM_TIMEOUT_MS,
   );
 
   it(
     'forming: shows nothing of the previous run',
     async () => {
       await start('mine');
-      let looks = 0;
-      for (; (await status()) === 'forming'; looks++) {
+      let polls = 0;
+      for (; (await status()) === 'forming'; polls++) {
         const pageText = await text();
-        for (const old of ['The run is over', 'Load delivered', older.run.runId]) expect(pageText).not.toContain(old);
+        for (const staleText of ['The run is over', 'Load delivered', older.run.runId]) expect(pageText).not.toContain(staleText);
         const charts = await page.locator('.chart').count();
         if ((await status()) === 'forming') expect(charts).toBe(0);
       }
-      expect(looks).toBeGreaterThan(3);
+      expect(polls).toBeGreaterThan(3);
       expect(summary()).toBe(null);
     },
-    PATIENCE_MS,
+    SWARM_TIMEOUT_MS,
   );
 
   it(
@@ -116,25 +116,25 @@ describe.skipIf(need.isMissing)(need.title('the page matches the run folder'), (
       expect(await status()).toBe('live');
       expect(await page.locator('.overview .scenario').textContent()).toBe(`mine · run ${runId()}`);
       const nodes = await page.getByRole('table', { name: 'Nodes', exact: true }).locator('tbody th').allTextContents();
-      expect(nodes.sort()).toEqual(readdirSync(join(kit.runFolder(), 'nodes')).sort());
+      expect(nodes.sort()).toEqual(readdirSync(join(harness.runFolder(), 'nodes')).sort());
       const pageText = await text();
-      for (const not of ['The run is over', ...MULTI_MACHINE_TEXTS]) expect(pageText).not.toContain(not);
-      expect(existsSync(join(kit.runFolder(), 'summary.json'))).toBe(false);
+      for (const forbidden of ['The run is over', ...MULTI_MACHINE_TEXTS]) expect(pageText).not.toContain(forbidden);
+      expect(existsSync(join(harness.runFolder(), 'summary.json'))).toBe(false);
     },
-    PATIENCE_MS,
+    SWARM_TIMEOUT_MS,
   );
 
   it(
     'ended: shows the report, with the live view collapsed',
     async () => {
       await page.getByText('The run is over:').waitFor();
-      await until('the console has detected the end', async () => (await text()).includes('Its nodes have exited'), PATIENCE_MS);
+      await until('the console has detected the end', async () => (await text()).includes('Its nodes have exited'), SWARM_TIMEOUT_MS);
       await expectReport();
       expect(await page.getByRole('table', { name: 'Groups' }).count()).toBe(0);
       await page.getByText('Last live view').click();
       await page.getByRole('table', { name: 'Groups' }).waitFor();
     },
-    PATIENCE_MS,
+    SWARM_TIMEOUT_MS,
   );
 
   it(
@@ -143,7 +143,7 @@ describe.skipIf(need.isMissing)(need.title('the page matches the run folder'), (
       await page.reload();
       await expectReport();
     },
-    PATIENCE_MS,
+    SWARM_TIMEOUT_MS,
   );
 
   it(
@@ -151,20 +151,20 @@ describe.skipIf(need.isMissing)(need.title('the page matches the run folder'), (
     async () => {
       await start('killed');
       await page.locator('.overview .chip', { hasText: 'running' }).waitFor();
-      process.kill(kit.pidOf(seedFolder(kit.runFolder())), 'SIGKILL');
+      process.kill(harness.pidOf(seedFolder(harness.runFolder())), 'SIGKILL');
       await page.getByText('The run is over:').waitFor();
       const author = summary()?.run.madeAloneBy;
-      expect(author, basename(kit.runFolder())).toMatch(/^node-\d$/);
+      expect(author, basename(harness.runFolder())).toMatch(/^node-\d$/);
       await until(
         'the last report is shown',
         async () => (await text()).includes(`measured by ${summary()?.run.madeAloneBy} only`),
-        PATIENCE_MS,
+        SWARM_TIMEOUT_MS,
       );
       await expectReport();
       await page.reload();
       await expectReport();
     },
-    PATIENCE_MS,
+    SWARM_TIMEOUT_MS,
   );
 
   it(
@@ -172,9 +172,9 @@ describe.skipIf(need.isMissing)(need.title('the page matches the run folder'), (
     async () => {
       await start('killed');
       await page.locator('.overview .chip', { hasText: 'running' }).waitFor();
-      await until('windows were recorded', () => statSync(join(kit.runFolder(), 'windows.bin')).size > 5000, PATIENCE_MS);
-      for (const name of readdirSync(join(kit.runFolder(), 'nodes')))
-        process.kill(kit.pidOf(join(kit.runFolder(), 'nodes', name)), 'SIGKILL');
+      await until('windows were recorded', () => statSync(join(harness.runFolder(), 'windows.bin')).size > 5000, SWARM_TIMEOUT_MS);
+      for (const name of readdirSync(join(harness.runFolder(), 'nodes')))
+        process.kill(harness.pidOf(join(harness.runFolder(), 'nodes', name)), 'SIGKILL');
       const expectLoss = async (): Promise<void> => {
         const report = page.getByRole('article', { name: `Report of run ${runId()}` });
         await report.getByText('the coordinator was lost').first().waitFor();
@@ -182,11 +182,11 @@ describe.skipIf(need.isMissing)(need.title('the page matches the run folder'), (
       };
       await expectLoss();
       expect(await status()).toBe('run over');
-      const later = kit.start('console', '--listen', '127.0.0.1:0');
-      await until('the link is printed', () => later.out().includes('\n'), PATIENCE_MS);
-      await page.goto(later.out().split('\n')[0] ?? '');
+      const newConsole = harness.start('console', '--listen', '127.0.0.1:0');
+      await until('the link is printed', () => newConsole.out().includes('\n'), SWARM_TIMEOUT_MS);
+      await page.goto(newConsole.out().split('\n')[0] ?? '');
       await expectLoss();
     },
-    PATIENCE_MS,
+    SWARM_TIMEOUT_MS,
   );
 });

@@ -22,7 +22,7 @@ const need = needFor(isWritable(join(memory, '../cgroup.procs')) ? '' : 'cgroups
 describe.skipIf(need.isMissing)(need.title('in a unit'), () => {
   let folder: string;
   let shell: ChildProcessWithoutNullStreams;
-  let hands: FaultExecutor;
+  let executor: FaultExecutor;
   const members = (): number[] => readTextOrEmpty(join(cpu, 'cgroup.procs')).split('\n').filter(Boolean).map(Number);
 
   beforeAll(() => {
@@ -37,10 +37,10 @@ describe.skipIf(need.isMissing)(need.title('in a unit'), () => {
     if (existsSync(swap)) writeFileSync(swap, '0');
     writeFileSync(join(folder, 'systemctl'), '#!/bin/sh\necho $2 >> "$0.log"', { mode: 0o755 });
     vi.stubEnv('PATH', `${folder}:${process.env.PATH}`);
-    hands = openHostFaultExecutor(scoutFileOf({ processes: { mixer: { unit } }, allow: { faults: 'all', processes: 'all' } }), folder);
+    executor = openHostFaultExecutor(scoutFileOf({ processes: { mixer: { unit } }, allow: { faults: 'all', processes: 'all' } }), folder);
   });
   afterAll(async () => {
-    await hands.close();
+    await executor.close();
     for (const each of findProcesses({ unit })) trySignal(each, 'SIGKILL');
     await until('it is empty', () => members().length === 0);
     for (const cgroup of new Set([cpu, memory])) rmdirSync(cgroup);
@@ -49,34 +49,34 @@ describe.skipIf(need.isMissing)(need.title('in a unit'), () => {
   });
 
   it('a CPU hog uses CPU time', async () => {
-    const playing = inject(hands, faultOf('cpu-hog', { cores: 2, within: 'mixer' }));
-    await playing.first;
+    const injection = inject(executor, faultOf('cpu-hog', { cores: 2, within: 'mixer' }));
+    await injection.first;
     const hog = members().find((pid) => pid !== shell.pid)!;
     const before = cpuSecondsOf(hog);
     await until('it has used CPU time', () => cpuSecondsOf(hog) > before + 0.3);
-    await playing.heal();
+    await injection.heal();
     expect(members()).toEqual([shell.pid]);
   });
 
   it('a leak beyond the limit is killed, and the service is not', async () => {
-    const { last } = inject(hands, faultOf('memory-leak', { size: '80MB', over: '300ms', within: 'mixer' }));
+    const { last } = inject(executor, faultOf('memory-leak', { size: '80MB', over: '300ms', within: 'mixer' }));
     expect(await last).toEqual({ is: 'healed', why: expect.stringContaining('the OOM killer') });
     expect(members()).toEqual([shell.pid]);
   });
 
   it('a child that inherited the descriptor limit is healed too', async () => {
     const before = softFileLimitOf(shell.pid!);
-    const playing = inject(hands, faultOf('descriptors', { process: 'mixer', leave: 2 }));
-    await playing.first;
+    const injection = inject(executor, faultOf('descriptors', { process: 'mixer', leave: 2 }));
+    await injection.first;
     shell.stdin.write('sleep 200\n');
     await until('it has a child', () => members().length === 2);
     expect(members().map(softFileLimitOf)).toEqual([5, 5]);
-    await playing.heal();
+    await injection.heal();
     expect(members().map(softFileLimitOf)).toEqual([before, before]);
   });
 
   it('a restart goes through systemctl', async () => {
-    expect(await inject(hands, faultOf('restart', 'mixer', 10)).last).toEqual({ is: 'healed' });
+    expect(await inject(executor, faultOf('restart', 'mixer', 10)).last).toEqual({ is: 'healed' });
     expect(readTextOrEmpty(join(folder, 'systemctl.log'))).toBe('is-active\nshow\nstop\nreset-failed\nstart\nis-active\nis-active\n');
   });
 });

@@ -4,14 +4,14 @@ import { expect, it } from 'vitest';
 import { injectionOf, summaryOf, type TrafficSecond, traffic, UNAFFECTED_PROFILES } from '../../support/faults/fault-run.ts';
 
 const SEEDS = 200;
-const impactsOf = (at: (second: number) => TrafficSecond) =>
+const impactsOf = (trafficAt: (second: number) => TrafficSecond) =>
   Array.from(
     { length: SEEDS },
-    (_, seed) => summaryOf(traffic('east', seed, at), { plays: [injectionOf('f', 30, 45)] }).faults!.plays[0]!.impact!,
+    (_, seed) => summaryOf(traffic('east', seed, trafficAt), { plays: [injectionOf('f', 30, 45)] }).faults!.plays[0]!.impact!,
   );
 
-it.each(Object.entries(UNAFFECTED_PROFILES))('reports an impact in at most 3%% of unaffected runs: %s', (_name, at) => {
-  expect(impactsOf(at).filter(({ outcome }) => outcome !== 'unfelt').length).toBeLessThanOrEqual(SEEDS * 0.03);
+it.each(Object.entries(UNAFFECTED_PROFILES))('reports an impact in at most 3%% of unaffected runs: %s', (_name, trafficAt) => {
+  expect(impactsOf(trafficAt).filter(({ outcome }) => outcome !== 'unfelt').length).toBeLessThanOrEqual(SEEDS * 0.03);
 });
 
 it.each([{ latencyMs: 150 }, { errorRate: 0.3 }, { perS: 0 }])('detects the end of %o within 2 s in 95 of 100 runs', (effect) => {

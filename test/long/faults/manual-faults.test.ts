@@ -5,36 +5,40 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { stringify } from 'yaml';
-import { createSwarmHarness, PATIENCE_MS, type SwarmHarness, seedFolder } from '../../support/swarm/swarm-harness.ts';
+import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness, seedFolder } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
 
-let kit: SwarmHarness;
+let harness: SwarmHarness;
 beforeAll(async () => {
-  kit = await createSwarmHarness();
-  kit.environment.QUILT_JOURNAL = join(kit.folder, 'journal');
-}, PATIENCE_MS);
-afterAll(() => kit.close());
+  harness = await createSwarmHarness();
+  harness.environment.QUILT_JOURNAL = join(harness.folder, 'journal');
+}, SWARM_TIMEOUT_MS);
+afterAll(() => harness.close());
 
 async function expectCommand(line: string, code: number, expected: RegExp): Promise<void> {
-  const ran = await kit.run(...line.split(' '));
-  expect(ran.out() + ran.err(), line).toMatch(expected);
-  expect(ran.code, line).toBe(code);
+  const command = await harness.run(...line.split(' '));
+  expect(command.out() + command.err(), line).toMatch(expected);
+  expect(command.code, line).toBe(code);
 }
 
 it('injects, rejects and heals faults, and reports a stuck fault until the host itself is healed', {
-  timeout: PATIENCE_MS * 4,
+  timeout: SWARM_TIMEOUT_MS * 4,
 }, async () => {
-  const mark = join(kit.folder, 'mark');
-  const commands = { mark: { run: ['mkdir', mark], undo: ['rmdir', mark], healed: ['test', '!', '-e', mark] } };
-  writeFileSync(join(kit.folder, 'scout.yaml'), stringify({ labels: { host: 'one' }, allow: { faults: ['command'], commands } }));
-  const scenario = kit.scenario('by-hand', { holdS: 110 });
+  const markerPath = join(harness.folder, 'mark');
+  const commands = { mark: { run: ['mkdir', markerPath], undo: ['rmdir', markerPath], healed: ['test', '!', '-e', markerPath] } };
+  writeFileSync(join(harness.folder, 'scout.yaml'), stringify({ labels: { host: 'one' }, allow: { faults: ['command'], commands } }));
+  const scenario = harness.scenario('by-hand', { holdS: 110 });
   writeFileSync(scenario, 'faults: { marked: { after: { http_reqs: rate>1000000 }, for: 1m, command: mark } }', { flag: 'a' });
   await expectCommand('heal', 0, /no faults remain on this host/);
 
-  const ran = kit.start('run', scenario, '--nodes', '1', '--scout', 'scout.yaml');
-  await until('the ticket exists', () => ran.err().includes('forming') && existsSync(join(kit.runFolder(), 'ticket')), PATIENCE_MS);
-  const ticket = readFileSync(join(kit.runFolder(), 'ticket'), 'utf8').trim();
-  await kit.untilStatus(seedFolder(kit.runFolder()), 'the load is running', ({ board }) => board.endpointsActive > 0, true);
+  const command = harness.start('run', scenario, '--nodes', '1', '--scout', 'scout.yaml');
+  await until(
+    'the ticket exists',
+    () => command.err().includes('forming') && existsSync(join(harness.runFolder(), 'ticket')),
+    SWARM_TIMEOUT_MS,
+  );
+  const ticket = readFileSync(join(harness.runFolder(), 'ticket'), 'utf8').trim();
+  await harness.untilStatus(seedFolder(harness.runFolder()), 'the load is running', ({ board }) => board.endpointsActive > 0, true);
 
   await expectCommand('break', 0, /marked +waiting/);
   await expectCommand(`break marked --run ${ticket}`, 104, /operator key/);
@@ -42,18 +46,18 @@ it('injects, rejects and heals faults, and reports a stuck fault until the host 
   await expectCommand('break cut 50%', 0, /cut on node-1: done/);
   await expectCommand('break command mark --for 1s --wait', 0, /command on one: healed/);
   await expectCommand('break marked', 0, /marked on one: applied/);
-  expect(existsSync(mark)).toBe(true);
+  expect(existsSync(markerPath)).toBe(true);
   await expectCommand('heal marked', 0, /marked on one: healed/);
-  expect(existsSync(mark)).toBe(false);
+  expect(existsSync(markerPath)).toBe(false);
   await expectCommand('heal', 0, /no fault is active/);
 
   await expectCommand('break marked', 0, /applied/);
-  writeFileSync(join(mark, 'in-the-way'), '');
+  writeFileSync(join(markerPath, 'in-the-way'), '');
   await expectCommand('heal', 114, /NOT HEALED.*as root.*rmdir/s);
   await expectCommand('stop', 0, /requested to/);
-  expect(await ran.ended).toBe(114);
+  expect(await command.ended).toBe(114);
   await expectCommand('heal --here', 114, /NOT HEALED.*rmdir/s);
-  rmSync(join(mark, 'in-the-way'));
+  rmSync(join(markerPath, 'in-the-way'));
   await expectCommand('heal', 0, /healing this host/);
-  expect(existsSync(mark)).toBe(false);
+  expect(existsSync(markerPath)).toBe(false);
 });

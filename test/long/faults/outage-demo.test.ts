@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { EXIT } from '../../../node/base/errors.ts';
 import { needsNetworkHarness } from '../../support/faults/network-harness.ts';
-import { expectPassed, summaryIn } from '../../support/results/verdicts.ts';
+import { expectPassed, readSummaryText } from '../../support/results/verdicts.ts';
 import { until } from '../../support/until.ts';
 
 const need = needsNetworkHarness();
@@ -29,7 +29,7 @@ function startDemo(environment: Record<string, string> = {}) {
 }
 
 /** A lab namespace is destroyed with its last process, and every such process inherits the folder as TMPDIR. */
-function isAllGone(folder: string): boolean {
+function haveAllExited(folder: string): boolean {
   return readdirSync('/proc').every((pid) => {
     try {
       return !readFileSync(`/proc/${pid}/environ`, 'latin1').includes(`TMPDIR=${folder}`);
@@ -44,20 +44,20 @@ describe.skipIf(need.isMissing)(need.title('the outage demo'), { timeout: 300_00
     const demo = startDemo();
     const [exitCode] = await demo.ended;
     const report = readdirSync(demo.folder).find((name) => name.endsWith('-report')) ?? '';
-    expectPassed(exitCode, summaryIn(join(demo.folder, report)), demo.text);
+    expectPassed(exitCode, readSummaryText(join(demo.folder, report)), demo.text);
     expect(demo.text).toContain('no rule is left on either host');
     expect(demo.text).toMatch(/ affected .*visitors/);
     expect(demo.text.slice(-800)).toMatch(/store-gone .* 0 of 20 .*\n +zone-gone .* 10 of 20 +10 /);
-    await until('its processes have exited', () => isAllGone(demo.folder));
+    await until('its processes have exited', () => haveAllExited(demo.folder));
   });
 
   it('cleans up after Ctrl-C', async () => {
     const demo = startDemo();
     await until('the store outage causes errors', () => demo.text.includes('status-503'), 200_000);
-    expect(isAllGone(demo.folder)).toBe(false);
+    expect(haveAllExited(demo.folder)).toBe(false);
     process.kill(-demo.pid, 'SIGINT');
     await demo.ended;
-    await until('its processes have exited', () => isAllGone(demo.folder));
+    await until('its processes have exited', () => haveAllExited(demo.folder));
     expect(readdirSync(demo.folder).filter((name) => name.startsWith('quilt-bench'))).toEqual([]);
   });
 

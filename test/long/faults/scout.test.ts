@@ -9,41 +9,41 @@ import { ALL_GROUPS_KEY, TimelineStore } from '../../../node/console/page/src/st
 import { bootId } from '../../../node/faults/scout/journal.ts';
 import type { Summary, TimelineReport } from '../../../node/results/schemas/summary-types.ts';
 import { expectPassed } from '../../support/results/verdicts.ts';
-import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
+import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 
-let kit: SwarmHarness;
+let harness: SwarmHarness;
 beforeAll(async () => {
-  kit = await createSwarmHarness();
-  kit.environment.QUILT_JOURNAL = join(kit.folder, 'journal');
-  writeFileSync(join(kit.folder, 'scout.yaml'), 'labels: { host: one, role: media }');
-}, PATIENCE_MS);
-afterAll(() => kit.close());
+  harness = await createSwarmHarness();
+  harness.environment.QUILT_JOURNAL = join(harness.folder, 'journal');
+  writeFileSync(join(harness.folder, 'scout.yaml'), 'labels: { host: one, role: media }');
+}, SWARM_TIMEOUT_MS);
+afterAll(() => harness.close());
 
-it('collects metrics for thresholds and the summary, and exits with the run', { timeout: PATIENCE_MS }, async () => {
-  const scenario = kit.scenario('watched', { holdS: 3, threshold: "rate<0.01\n  'host_memory_available{role:media}': med>1MB" });
-  const { code, out, err } = await kit.run('run', scenario, '--scout', 'scout.yaml', '--json');
+it('collects metrics for thresholds and the summary, and exits with the run', { timeout: SWARM_TIMEOUT_MS }, async () => {
+  const scenario = harness.scenario('watched', { holdS: 3, threshold: "rate<0.01\n  'host_memory_available{role:media}': med>1MB" });
+  const { code, out, err } = await harness.run('run', scenario, '--scout', 'scout.yaml', '--json');
   expectPassed(code, out(), err());
   const summary = JSON.parse(out()) as Summary;
   expect(summary.hosts).toContainEqual(expect.objectContaining({ host: 'one' }));
-  const timeline = JSON.parse(readFileSync(join(kit.runFolder(), 'timeline.json'), 'utf8')) as TimelineReport;
+  const timeline = JSON.parse(readFileSync(join(harness.runFolder(), 'timeline.json'), 'utf8')) as TimelineReport;
   const history = new TimelineStore();
   history.apply({ type: 'timeline', isWhole: true, timeline, heat: [] });
   expect(hostCharts(history, ALL_GROUPS_KEY).find(({ title }) => title === 'Memory')?.lines).toMatchObject([{ label: 'one' }]);
-  expect(readFileSync(join(kit.runFolder(), 'nodes', 'scout-1', 'output.log'), 'utf8')).toContain('monitoring only');
-  expect(kit.processes()).toEqual([]);
+  expect(readFileSync(join(harness.runFolder(), 'nodes', 'scout-1', 'output.log'), 'utf8')).toContain('monitoring only');
+  expect(harness.processes()).toEqual([]);
 });
 
-it('doctor lists the collected metrics and the allowed faults', { timeout: PATIENCE_MS }, async () => {
-  const { code, out } = await kit.run('doctor', '--scout', 'scout.yaml');
+it('doctor lists the collected metrics and the allowed faults', { timeout: SWARM_TIMEOUT_MS }, async () => {
+  const { code, out } = await harness.run('doctor', '--scout', 'scout.yaml');
   expect(out()).toMatch(/^ok +processor.*^not in allow\.faults: [^\n]*\bpause\b/ms);
   expect(code).toBe(0);
 });
 
-it('does not join while a fault of an earlier run cannot be healed', { timeout: PATIENCE_MS }, async () => {
-  mkdirSync(join(kit.folder, 'journal'), { mode: 0o700, recursive: true });
-  writeFileSync(join(kit.folder, 'journal', `quilt_0123456789ab.${bootId()}.0.0.json`), 'damaged');
-  const { code, err } = await kit.run('run', kit.scenario('broken', { holdS: 3 }), '--scout', 'scout.yaml');
+it('does not join while a fault of an earlier run cannot be healed', { timeout: SWARM_TIMEOUT_MS }, async () => {
+  mkdirSync(join(harness.folder, 'journal'), { mode: 0o700, recursive: true });
+  writeFileSync(join(harness.folder, 'journal', `quilt_0123456789ab.${bootId()}.0.0.json`), 'damaged');
+  const { code, err } = await harness.run('run', harness.scenario('broken', { holdS: 3 }), '--scout', 'scout.yaml');
   expect(err()).toContain('this host has unhealed faults');
   expect(code).toBe(114);
-  expect(kit.processes()).toEqual([]);
+  expect(harness.processes()).toEqual([]);
 });

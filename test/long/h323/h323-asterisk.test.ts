@@ -8,10 +8,14 @@ import { type AsteriskInit, NUMBERS, needsAsterisk, startAsterisk } from '../../
 import { freePort, isTcpPortListening } from '../../support/peers/ports.ts';
 import { counterOf, rateOf, startWorkerHarness, trendOf } from '../../support/swarm/worker-harness.ts';
 
-const BOTH = [true, false];
-const OURS = BOTH.flatMap((fastConnect) => BOTH.flatMap((tunnelling) => BOTH.map((earlyH245) => ({ fastConnect, tunnelling, earlyH245 }))));
-const THEIRS = BOTH.flatMap((isFast) => BOTH.map((isTunnelling) => [`faststart=${isFast}`, `h245tunneling=${isTunnelling}`]));
-const PATIENTLY = { timeout: 30_000 };
+const BOOLEANS = [true, false];
+const OUR_PROCEDURES = BOOLEANS.flatMap((fastConnect) =>
+  BOOLEANS.flatMap((tunnelling) => BOOLEANS.map((earlyH245) => ({ fastConnect, tunnelling, earlyH245 }))),
+);
+const ASTERISK_SETTINGS = BOOLEANS.flatMap((isFast) =>
+  BOOLEANS.map((isTunnelling) => [`faststart=${isFast}`, `h245tunneling=${isTunnelling}`]),
+);
+const POLL_OPTIONS = { timeout: 30_000 };
 const LEAVE = { leave: true };
 
 async function serve(init?: AsteriskInit) {
@@ -24,28 +28,30 @@ async function serve(init?: AsteriskInit) {
 async function run(server: string, behaviors: readonly object[]) {
   const load = { endpoints: 1, shape: [{ step: 1, for: '30s' }] };
   const common = { server, media: { dtmf: 'h245', firstPacketWithin: '20s' }, do: [{ talk: '3s' }, LEAVE] };
-  const groups = Object.fromEntries(behaviors.map((own, index) => [`g${index}`, { type: 'h323', load, behavior: { ...common, ...own } }]));
-  const lab = await startWorkerHarness({ scenario: JSON.stringify({ name: 'asterisk', groups }), targets: ['127.0.0.1:*'] });
-  onTestFinished(() => lab.close());
+  const groups = Object.fromEntries(
+    behaviors.map((overrides, index) => [`g${index}`, { type: 'h323', load, behavior: { ...common, ...overrides } }]),
+  );
+  const harness = await startWorkerHarness({ scenario: JSON.stringify({ name: 'asterisk', groups }), targets: ['127.0.0.1:*'] });
+  onTestFinished(() => harness.close());
   // A callee stays to wait for the next call, so the run is not awaited.
-  void lab.runAll();
-  await expect.poll(() => rateOf(lab.metric('h323_call_failed')).total, PATIENTLY).toBe(behaviors.length);
+  void harness.runAll();
+  await expect.poll(() => rateOf(harness.metric('h323_call_failed')).total, POLL_OPTIONS).toBe(behaviors.length);
   return {
-    causes: lab.errors().map(({ cause }) => cause),
-    samples: (name: string, tags = {}) => trendOf(lab.metric(`h323_${name}`, tags)).count,
-    sum: (name: string) => counterOf(lab.metric(`h323_${name}`)),
+    causes: harness.errors().map(({ cause }) => cause),
+    samples: (name: string, tags = {}) => trendOf(harness.metric(`h323_${name}`, tags)).count,
+    sum: (name: string) => counterOf(harness.metric(`h323_${name}`)),
   };
 }
 
 const need = needsAsterisk();
 
 describe.skipIf(need.isMissing)(need.title('Asterisk'), { timeout: 90_000 }, () => {
-  it.each(THEIRS)('with %s and %s calls and is called under every procedure', async (...settings) => {
+  it.each(ASTERISK_SETTINGS)('with %s and %s calls and is called under every procedure', async (...settings) => {
     const ports = new Set<number>();
-    while (ports.size < OURS.length) ports.add(await freePort());
+    while (ports.size < OUR_PROCEDURES.length) ports.add(await freePort());
     const peerPorts = [...ports];
     const asterisk = await serve({ settings, peerPorts });
-    const behaviors = OURS.flatMap((procedures, index) => [
+    const behaviors = OUR_PROCEDURES.flatMap((procedures, index) => [
       { ...procedures, call: NUMBERS.pin },
       { ...procedures, listenPort: peerPorts[index], answer: { after: '200ms' } },
     ]);
@@ -55,7 +61,7 @@ describe.skipIf(need.isMissing)(need.title('Asterisk'), { timeout: 90_000 }, () 
       asterisk.server,
       behaviors.map((each, index) => ({ ...each, pin: { digits: `${pins[index]}#`, after: '1s' }, do: steps })),
     );
-    await expect.poll(() => peerPorts.every(isTcpPortListening), PATIENTLY).toBe(true);
+    await expect.poll(() => peerPorts.every(isTcpPortListening), POLL_OPTIONS).toBe(true);
     for (const port of peerPorts) await asterisk.call(port, '1', NUMBERS.pin);
     const { causes, samples, sum } = await running;
     expect(causes).toEqual([]);
@@ -99,6 +105,6 @@ describe.skipIf(need.isMissing)(need.title('Asterisk'), { timeout: 90_000 }, () 
     onTestFinished(async () => void (await target.stop()));
     const asterisk = await serve({ settings: [`dtmfmode=${mode}`], peerPorts: [h323Port] });
     await asterisk.call(h323Port, 'echo', NUMBERS.pressing);
-    await expect.poll(() => target.stats().h323?.digits, PATIENTLY).toEqual(digits);
+    await expect.poll(() => target.stats().h323?.digits, POLL_OPTIONS).toEqual(digits);
   });
 });

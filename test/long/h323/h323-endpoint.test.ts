@@ -19,14 +19,14 @@ async function serve(settings: Parameters<typeof startTarget>[0] = {}) {
 }
 
 async function run(groups: object) {
-  const lab = await startWorkerHarness({ scenario: JSON.stringify({ name: 'rooms', groups }), targets: ['127.0.0.1:*'] });
-  onTestFinished(() => lab.close());
-  await lab.runAll();
+  const harness = await startWorkerHarness({ scenario: JSON.stringify({ name: 'rooms', groups }), targets: ['127.0.0.1:*'] });
+  onTestFinished(() => harness.close());
+  await harness.runAll();
   return {
-    causes: [...new Set(lab.errors().map(({ side, cause }) => `${side} ${cause}`))],
-    samples: (name: string, tags = {}) => trendOf(lab.metric(`h323_${name}`, tags)).count,
-    trend: (name: string, tags = {}) => trendOf(lab.metric(`h323_${name}`, tags)),
-    sum: (name: string, tags = {}) => counterOf(lab.metric(`h323_${name}`, tags)),
+    causes: [...new Set(harness.errors().map(({ side, cause }) => `${side} ${cause}`))],
+    samples: (name: string, tags = {}) => trendOf(harness.metric(`h323_${name}`, tags)).count,
+    trend: (name: string, tags = {}) => trendOf(harness.metric(`h323_${name}`, tags)),
+    sum: (name: string, tags = {}) => counterOf(harness.metric(`h323_${name}`, tags)),
   };
 }
 
@@ -54,12 +54,12 @@ it.each(['direct', 'routed'] as const)(
   "rooms call each other through a gatekeeper (%s), and one receives the other's presentation",
   async (mode) => {
     const { server, register } = await serve({ gatekeeperMode: mode, gatekeeperAuth: 'on' });
-    const both = { server, register, auth: { password: 'secret' }, fastConnect: false };
+    const common = { server, register, auth: { password: 'secret' }, fastConnect: false };
     const media = (codec: string) => ({ audio: { codec, accept: ['PCMU', 'opus'] }, content: 'video-150k' });
     const steps = [{ content: '600ms' }, { content: '600ms' }, LEAVE];
     const { causes, samples } = await run({
-      answering: group({ ...both, from: '7${endpoint.index}', media: media('PCMU') }, [{ step: 2, for: '5s' }]),
-      calling: group({ ...both, call: '7${endpoint.index}', media: media('opus'), do: steps }, [
+      answering: group({ ...common, from: '7${endpoint.index}', media: media('PCMU') }, [{ step: 2, for: '5s' }]),
+      calling: group({ ...common, call: '7${endpoint.index}', media: media('opus'), do: steps }, [
         { step: 0, for: '1s' },
         { step: 2, for: '4s' },
       ]),
@@ -71,10 +71,10 @@ it.each(['direct', 'routed'] as const)(
 
 it('an endpoint held by an empty capability set records no loss', async () => {
   const { server, register } = await serve();
-  const both = { server, register, media: { video: 'video-150k' } };
+  const common = { server, register, media: { video: 'video-150k' } };
   const { causes, trend } = await run({
-    answering: group({ ...both, from: '7${endpoint.index}' }, [{ step: 2, for: '8s' }]),
-    calling: group({ ...both, call: '7${endpoint.index}', do: [{ talk: '1500ms' }, { hold: '3s' }, { talk: '500ms' }, LEAVE] }, [
+    answering: group({ ...common, from: '7${endpoint.index}' }, [{ step: 2, for: '8s' }]),
+    calling: group({ ...common, call: '7${endpoint.index}', do: [{ talk: '1500ms' }, { hold: '3s' }, { talk: '500ms' }, LEAVE] }, [
       { step: 0, for: '1s' },
       { step: 2, for: '7s' },
     ]),

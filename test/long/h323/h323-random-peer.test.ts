@@ -37,17 +37,17 @@ const CODEC_PATHS = [
 function draw<Value>(
   rng: Rng,
   type: AsnType<Value>,
-  fitting: (name: string, type: AsnType) => readonly unknown[],
+  plausibleValues: (name: string, type: AsnType) => readonly unknown[],
   path: FieldPath = [],
 ): Value {
   const given = (name: string, member: AsnType): unknown => {
-    const values = rng.below(8) === 0 ? [] : fitting(name, member);
+    const values = rng.below(8) === 0 ? [] : plausibleValues(name, member);
     return values.length > 0 ? oneOf(rng, values) : undefined;
   };
   return randomValue(type, { rng, given }, path) as Value;
 }
 
-function fitsControl(name: string, { shape }: AsnType): readonly unknown[] {
+function plausibleControlValues(name: string, { shape }: AsnType): readonly unknown[] {
   if (shape === LogicalChannelNumber.shape) return [1, 2, 101, 102, 1101, 2101];
   if (name === 'sequenceNumber' || name === 'subMessageIdentifier') return [1, 2, 3, 4, 5];
   if (name === 'messageIdentifier') return [{ standard: OIDS.h239Message }];
@@ -56,31 +56,32 @@ function fitsControl(name: string, { shape }: AsnType): readonly unknown[] {
   return name === 'mediaChannel' || name === 'mediaControlChannel' ? [1, 65_535].map((port) => writeAddress({ ...CALLEE, port })) : [];
 }
 
-function channelOf(rng: Rng): OpenLogicalChannel {
+function randomChannel(rng: Rng): OpenLogicalChannel {
   const forward = 'forwardLogicalChannelParameters';
-  const along = (...path: FieldPath) => draw(rng, OpenLogicalChannel, fitsControl, [forward, ...path]);
-  const pdu = along('multiplexParameters', 'h2250LogicalChannelParameters', oneOf(rng, ['mediaChannel', 'mediaControlChannel']));
-  const half = { ...pdu[forward], dataType: along('dataType', ...oneOf(rng, CODEC_PATHS))[forward].dataType };
-  if (rng.below(2) === 0) return { ...pdu, [forward]: half };
-  return { ...pdu, [forward]: { ...half, dataType: { nullData: null } }, reverseLogicalChannelParameters: half };
+  const drawAlong = (...path: FieldPath) => draw(rng, OpenLogicalChannel, plausibleControlValues, [forward, ...path]);
+  const pdu = drawAlong('multiplexParameters', 'h2250LogicalChannelParameters', oneOf(rng, ['mediaChannel', 'mediaControlChannel']));
+  const oneDirection = { ...pdu[forward], dataType: drawAlong('dataType', ...oneOf(rng, CODEC_PATHS))[forward].dataType };
+  if (rng.below(2) === 0) return { ...pdu, [forward]: oneDirection };
+  return { ...pdu, [forward]: { ...oneDirection, dataType: { nullData: null } }, reverseLogicalChannelParameters: oneDirection };
 }
 
-const offersOf = (rng: Rng): Uint8Array[] => Array.from({ length: rng.below(6) }, () => encodePer(OpenLogicalChannel, channelOf(rng)));
+const randomOffers = (rng: Rng): Uint8Array[] =>
+  Array.from({ length: rng.below(6) }, () => encodePer(OpenLogicalChannel, randomChannel(rng)));
 
-function controlOf(rng: Rng): Uint8Array {
+function randomControlMessage(rng: Rng): Uint8Array {
   const type = MultimediaSystemControlMessage;
-  if (rng.below(8) === 0) return encodePer(type, { request: { openLogicalChannel: channelOf(rng) } });
-  return encodePer(type, draw(rng, type, fitsControl, rng.below(2) === 0 ? [] : oneOf(rng, CONTROL_PATHS)));
+  if (rng.below(8) === 0) return encodePer(type, { request: { openLogicalChannel: randomChannel(rng) } });
+  return encodePer(type, draw(rng, type, plausibleControlValues, rng.below(2) === 0 ? [] : oneOf(rng, CONTROL_PATHS)));
 }
 
 it.each(SEEDS)('an H.245 session ends at most once, and never waits forever (seed %i)', (seed) => {
   const rng = createRng(seed);
   const init = { audio: ['G7221', 'opus', 'PCMA'], video: ['H264', 'H263'], content: ['H264', 'H263'], random: rng.float };
   const [side, other] = [new H245Side(init), new H245Side(init)];
-  side.control[oneOf(rng, ['answerFastConnect', 'applyFastConnectAnswer'] as const)](offersOf(rng));
+  side.control[oneOf(rng, ['answerFastConnect', 'applyFastConnectAnswer'] as const)](randomOffers(rng));
   deliver(side.begin(), other.begin(), rng, rng.below(20));
   for (let step = 0; step < STEPS; step++) {
-    side.control.receive(controlOf(rng));
+    side.control.receive(randomControlMessage(rng));
     if (rng.below(4) === 0) side.control[oneOf(rng, ACTIONS)](rng.below(2) === 0);
     deliver(side, other, rng, rng.below(6));
   }
@@ -92,55 +93,56 @@ it.each(SEEDS)('an H.245 session ends at most once, and never waits forever (see
 
 it.each(SEEDS)('a call reports its end last and once, and dials no unadmitted address (seed %i)', async (seed) => {
   const rng = createRng(seed);
-  const lab = new H323StackHarness();
-  const words = () => ['fast', 'tunnel', 'early'].filter(() => rng.below(3) > 0).join(' ');
-  const fitting = (name: string, { shape }: AsnType): readonly unknown[] => {
-    if (name === 'fastStart') return [offersOf(rng)];
-    if (name === 'h245Control' || name === 'parallelH245Control') return [[controlOf(rng), controlOf(rng)]];
+  const harness = new H323StackHarness();
+  const randomProcedures = () => ['fast', 'tunnel', 'early'].filter(() => rng.below(3) > 0).join(' ');
+  const plausibleValues = (name: string, { shape }: AsnType): readonly unknown[] => {
+    if (name === 'fastStart') return [randomOffers(rng)];
+    if (name === 'h245Control' || name === 'parallelH245Control') return [[randomControlMessage(rng), randomControlMessage(rng)]];
     return shape === TransportAddress.shape ? [{ ...CALLEE, port: 40_001 }, DISALLOWED_ADDRESS].map(toTransport) : [];
   };
-  lab.edit(
-    (pdu) => rng.below(4) === 0 && Object.assign(pdu, draw(rng, H323UuPdu, fitting, ['h323MessageBody', choiceName(pdu.h323MessageBody)])),
+  harness.edit(
+    (pdu) =>
+      rng.below(4) === 0 && Object.assign(pdu, draw(rng, H323UuPdu, plausibleValues, ['h323MessageBody', choiceName(pdu.h323MessageBody)])),
   );
-  await lab.callee(words(), (call) => call[oneOf(rng, ['ring', 'answer'] as const)]());
-  const sides = [await lab.call(words()), ...lab.incoming];
+  await harness.callee(randomProcedures(), (call) => call[oneOf(rng, ['ring', 'answer'] as const)]());
+  const sides = [await harness.call(randomProcedures()), ...harness.incoming];
   for (let step = 0; step < STEPS / 4; step++) {
-    lab.sendFromCallee({ type: oneOf(rng, Object.values(Q931_TYPE)), pdu: draw(rng, H323UuPdu, fitting) });
+    harness.sendFromCallee({ type: oneOf(rng, Object.values(Q931_TYPE)), pdu: draw(rng, H323UuPdu, plausibleValues) });
     oneOf(rng, sides).call[oneOf(rng, ACTIONS)](rng.below(2) === 0);
-    await lab.clock.advance(oneOf(rng, [1, 5, 4000]));
+    await harness.clock.advance(oneOf(rng, [1, 5, 4000]));
   }
   sides[0]?.call.hangUp();
-  await lab.clock.advance(6000);
-  await lab.close();
+  await harness.clock.advance(6000);
+  await harness.close();
   for (const { events } of sides) expect(events.filter(({ kind }) => kind === 'ended' || kind === 'failed')).toEqual([events.at(-1)]);
-  expect(lab.tcp.dialed).not.toContainEqual(DISALLOWED_ADDRESS);
+  expect(harness.tcp.dialed).not.toContainEqual(DISALLOWED_ADDRESS);
 });
 
 it.each(SEEDS)('a registration sends to no unadmitted address, and leaks no call (seed %i)', async (seed) => {
   const rng = createRng(seed);
-  const lab = new RasHarness();
-  const barred: Uint8Array[] = [];
-  await lab.network.open({ host: HOST, port: DISALLOWED_PORT, onPacket: (bytes) => barred.push(bytes) });
+  const harness = new RasHarness();
+  const disallowedPackets: Uint8Array[] = [];
+  await harness.network.open({ host: HOST, port: DISALLOWED_PORT, onPacket: (bytes) => disallowedPackets.push(bytes) });
   const auth = oneOf(rng, [null, { user: 'ann', password: 'secret' }]);
-  const { client, hear, call } = await lab.terminal('ann', { auth, isDiscovering: rng.below(2) === 0 });
+  const { client, hear, call } = await harness.terminal('ann', { auth, isDiscovering: rng.below(2) === 0 });
   const calls = [await call('room')];
   for (let step = 0; step < STEPS; step++) {
-    const last = lab.packets.findLast(({ message }) => /^(?!info|location).*Request$/.test(choiceName(message)))!.message;
-    const fitting = (name: string, { shape }: AsnType): readonly unknown[] => {
+    const last = harness.packets.findLast(({ message }) => /^(?!info|location).*Request$/.test(choiceName(message)))!.message;
+    const plausibleValues = (name: string, { shape }: AsnType): readonly unknown[] => {
       if (name === 'requestSeqNum') return [rasCommonFields(last).requestSeqNum];
       if (name === 'guid') return [guid(calls.length)];
       return shape === TransportAddress.shape ? [RAS_PORT, RAS_PORT, DISALLOWED_PORT].map((port) => toTransport({ host: HOST, port })) : [];
     };
-    const answers = ['Confirm', 'Confirm', 'Reject'].map((ending) => [choiceName(last).replace('Request', ending)]);
-    await hear(draw(rng, RasMessage, fitting, oneOf(rng, [...answers, [], []])));
+    const responsePaths = ['Confirm', 'Confirm', 'Reject'].map((suffix) => [choiceName(last).replace('Request', suffix)]);
+    await hear(draw(rng, RasMessage, plausibleValues, oneOf(rng, [...responsePaths, [], []])));
     const action = rng.below(8);
     if (action === 0) client.refresh();
     else if (action === 1) calls.push(await call('room', { direction: oneOf(rng, ['in', 'out'] as const) }));
     else if (action === 2) oneOf(rng, calls).admission.requestBandwidth(1e6);
-    else if (action === 3) await lab.clock.advance(2000);
+    else if (action === 3) await harness.clock.advance(2000);
   }
   for (const { admission } of calls) admission.disengage();
   client.unregister();
-  await lab.clock.advance(200_000);
-  expect([client.state(), ...client.admissions, ...barred]).toEqual(['unregistered']);
+  await harness.clock.advance(200_000);
+  expect([client.state(), ...client.admissions, ...disallowedPackets]).toEqual(['unregistered']);
 });

@@ -30,13 +30,13 @@ function dissect(dissector: string, messages: readonly Uint8Array[], ...flags: s
   const frames = messages.map((bytes, seconds) => ({ seconds, fraction: 0, bytes: concat(head, bytes) }));
   const file = join(folder, 'messages.pcap');
   writeFileSync(file, buildPcap(frames, { linkType: 252 }));
-  const answer = spawnSync('tshark', ['-n', '-r', file, ...flags], {
+  const result = spawnSync('tshark', ['-n', '-r', file, ...flags], {
     env: { ...process.env, TZ: 'UTC' },
     encoding: 'utf8',
     maxBuffer: 2 ** 29,
   });
-  expect(answer.status, answer.stderr).toBe(0);
-  return answer.stdout;
+  expect(result.status, result.stderr).toBe(0);
+  return result.stdout;
 }
 
 interface Field {
@@ -71,7 +71,7 @@ function fieldsOf(packet: string): Field[] {
   return top;
 }
 
-const plain = (name: string): string => name.replace(/^profileAndLevel|[-_]/g, '').toLowerCase();
+const normalizeName = (name: string): string => name.replace(/^profileAndLevel|[-_]/g, '').toLowerCase();
 const hexOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 
 /** Fields that tshark names differently from our tables. */
@@ -81,7 +81,7 @@ const RENAMED: Record<string, string> = {
   pictureRate: 'framesPerSecond',
 };
 /** tshark shows H.245 embedded in an octet string as a sibling field. */
-const isOwn = ({ label }: Field): boolean => label !== 'PDU Type' && label !== 'OpenLogicalChannel';
+const isDirectChild = ({ label }: Field): boolean => label !== 'PDU Type' && label !== 'OpenLogicalChannel';
 /** We cannot generate the content of an opaque field, and tshark cannot decode signed tokens, so the comparison stops at their names. */
 const END = ': the comparison ends here';
 
@@ -90,8 +90,8 @@ function difference(type: AsnType, value: unknown, field: Field): string | undef
   if (type === Signed) return END;
   if (type.shape === TimeStamp.shape) return Date.parse(field.show) === Number(value) * 1000 ? undefined : `: is read as ${field.show}`;
   const { shape } = type;
-  const children = field.children.filter(isOwn);
-  const unlessShown = (ours: string, ...theirs: string[]) => (theirs.includes(ours) ? undefined : `: ${ours} is read as ${field.show}`);
+  const children = field.children.filter(isDirectChild);
+  const mismatch = (ours: string, ...theirs: string[]) => (theirs.includes(ours) ? undefined : `: ${ours} is read as ${field.show}`);
   const shownBytes = field.show.replaceAll(':', '');
   switch (shape.kind) {
     case 'null':
@@ -103,11 +103,11 @@ function difference(type: AsnType, value: unknown, field: Field): string | undef
     case 'recursive':
       return difference(shape.resolve(), value, field);
     case 'boolean':
-      return unlessShown(String(value), String(/^(1|True)$/.test(field.show)));
+      return mismatch(String(value), String(/^(1|True)$/.test(field.show)));
     case 'octets':
-      return unlessShown(hexOf(value as Uint8Array), field.bytes, shownBytes);
+      return mismatch(hexOf(value as Uint8Array), field.bytes, shownBytes);
     case 'bits':
-      return unlessShown(hexOf((value as BitString).bytes), shownBytes);
+      return mismatch(hexOf((value as BitString).bytes), shownBytes);
     case 'list': {
       const items = value as unknown[];
       const found = children.slice(0, items.length).map((child, index) => difference(shape.item, items[index], child));
@@ -122,7 +122,7 @@ function difference(type: AsnType, value: unknown, field: Field): string | undef
       const members = membersOf(shape).filter(([name]) => name in fields && (fields[name] as BitString | null)?.bitCount !== 0);
       for (const [index, [name, member]] of members.entries()) {
         const child = children[index];
-        if (child === undefined || (plain(child.label) !== plain(name) && child.label !== RENAMED[name]))
+        if (child === undefined || (normalizeName(child.label) !== normalizeName(name) && child.label !== RENAMED[name]))
           return `.${name} is read as ${child?.label}`;
         const found = difference(member, fields[name], child);
         if (found) return `.${name}${found}`;
@@ -131,11 +131,11 @@ function difference(type: AsnType, value: unknown, field: Field): string | undef
       return extra && `: ${extra.label} was not sent`;
     }
     default:
-      return unlessShown(String(value), field.show);
+      return mismatch(String(value), field.show);
   }
 }
 
-const draw: RandomValueOptions = {
+const randomOptions: RandomValueOptions = {
   rng: createRng(691),
   allows: (name, type) => type.shape.kind !== 'opaque' && type !== Signed && name !== 'cryptoSignedToken',
   // tshark decodes these fields, although our tables treat them as plain bytes.
@@ -151,7 +151,7 @@ const draw: RandomValueOptions = {
 const VALUES_PER_PATH = 4;
 
 function differences(dissector: string, type: AsnType): string[] {
-  const values = pathsOf(type).flatMap((path) => Array.from({ length: VALUES_PER_PATH }, () => randomValue(type, draw, path)));
+  const values = pathsOf(type).flatMap((path) => Array.from({ length: VALUES_PER_PATH }, () => randomValue(type, randomOptions, path)));
   const messages = values.map((value) => encodePer(type, value));
   const packets = dissect(dissector, messages, '-T', 'pdml').split('<packet>').slice(1);
   expect(packets.length).toBe(values.length);
@@ -172,10 +172,10 @@ describe.skipIf(tshark.isMissing)(tshark.title('tshark'), { timeout: 300_000 }, 
   it('decodes our H.245 identically', () => expect(differences('h245dg', MultimediaSystemControlMessage)).toEqual([]));
 
   it('reveals a range that is off by one, although no packet is malformed', () => {
-    const wrong = sequence({ requestSeqNum: integer(0, 65_534) }, {});
+    const offByOne = sequence({ requestSeqNum: integer(0, 65_534) }, {});
     const root = membersOf(RasMessage.shape)
       .slice(0, 25)
-      .map(([name]) => [name, name === 'unknownMessageResponse' ? wrong : UNSUPPORTED]);
+      .map(([name]) => [name, name === 'unknownMessageResponse' ? offByOne : UNSUPPORTED]);
     expect(differences('h225.ras', choice(Object.fromEntries(root), {}))[0]).toMatch(/requestSeqNum: \d+ is read as \d+/);
   });
 

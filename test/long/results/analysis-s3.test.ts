@@ -26,24 +26,24 @@ describe.skipIf(curl.isMissing).each(['seed', 'launch'])(
   (command) => {
     let delayMs = 10;
     const target = createServer((_request, response) => setTimeout(() => response.end(), delayMs));
-    let lab: S3Harness;
+    let s3: S3Harness;
     let env: NodeJS.ProcessEnv;
     let store: string;
     let first: Summary;
     let second: Summary;
 
-    function quilt(words: string) {
+    function quilt(commandLine: string) {
       const { promise, resolve } = Promise.withResolvers<{ code: unknown; out: string; text: string }>();
       const { stdout } = execFile(
         process.execPath,
-        [MAIN, ...words.split(' ')],
-        { cwd: lab.folder, env, timeout: SLOW_MS },
+        [MAIN, ...commandLine.split(' ')],
+        { cwd: s3.folder, env, timeout: SLOW_MS },
         (error, out, err) => resolve({ code: error === null ? 0 : error.code, out, text: out + err }),
       );
       return Object.assign(promise, { stdout: stdout! });
     }
 
-    async function seeded(flags: string) {
+    async function runWithSeed(flags: string) {
       const common = `--listen /ip4/127.0.0.1/tcp/0 --artifacts ${store}`;
       const seed = quilt(`seed --scenario s.yaml ${common} ${flags}`);
       const [ticket] = await once(seed.stdout, 'data');
@@ -52,14 +52,14 @@ describe.skipIf(curl.isMissing).each(['seed', 'launch'])(
     }
 
     beforeAll(async () => {
-      lab = await openFauxqsHarness();
-      store = `s3://${lab.bucket}/team/shop`;
-      const { accessKeyId, secretAccessKey } = await lab.client.config.credentials();
+      s3 = await openFauxqsHarness();
+      store = `s3://${s3.bucket}/team/shop`;
+      const { accessKeyId, secretAccessKey } = await s3.client.config.credentials();
       env = {
         PATH: process.env.PATH,
         QUILT_SYSTEM_PATH: process.env.QUILT_SYSTEM_PATH,
-        HOME: lab.folder,
-        AWS_ENDPOINT_URL_S3: lab.url,
+        HOME: s3.folder,
+        AWS_ENDPOINT_URL_S3: s3.url,
         AWS_ACCESS_KEY_ID: accessKeyId,
         AWS_SECRET_ACCESS_KEY: secretAccessKey,
         AWS_REGION: 'us-east-1',
@@ -69,12 +69,12 @@ describe.skipIf(curl.isMissing).each(['seed', 'launch'])(
       await once(target.listen(0, '127.0.0.1'), 'listening');
       const { port } = target.address() as AddressInfo;
       first = JSON.parse((await quilt(`run http://127.0.0.1:${port}/ --rate 20 --for 4s --json --artifacts ${store}`)).out);
-      writeFileSync(join(lab.folder, 's.yaml'), readFileSync(join(lab.folder, 'runs/latest/scenario.yaml')));
+      writeFileSync(join(s3.folder, 's.yaml'), readFileSync(join(s3.folder, 'runs/latest/scenario.yaml')));
     }, SLOW_MS);
 
     afterAll(async () => {
       target.close();
-      await lab.close();
+      await s3.close();
     });
 
     it('stores a baseline next to the run, and reports that run as the only one', async () => {
@@ -82,14 +82,14 @@ describe.skipIf(curl.isMissing).each(['seed', 'launch'])(
       expect(await quilt('baseline list')).toMatchObject(outcome(0, first.run.runId));
       const { out } = await quilt(`report ${store} --json --out html=run.html`);
       expect(JSON.parse(out).requests).toEqual(first.requests);
-      expect(readFileSync(join(lab.folder, 'run.html'), 'utf8')).toContain(first.run.runId);
+      expect(readFileSync(join(s3.folder, 'run.html'), 'utf8')).toContain(first.run.runId);
     });
 
     it(`compares the run of ${command} with the baseline`, async () => {
       delayMs = 1500;
       const flags = '--baseline main --max-worse 10% --json';
       const { code, out, text } = await (command === 'seed'
-        ? seeded(flags)
+        ? runWithSeed(flags)
         : quilt(`launch s.yaml --on local:eu:c1=1 --artifacts ${store} ${flags}`));
       expect(text).toContain('compared with baseline main');
       expect(text).not.toContain('no per-window data');
@@ -100,23 +100,23 @@ describe.skipIf(curl.isMissing).each(['seed', 'launch'])(
     it('compares with a baseline until it is removed, and then starts nothing', async () => {
       expect(await quilt(`compare --baseline main ${store}#${second.run.runId}`)).toMatchObject(outcome(0, `run ${first.run.runId}`));
       expect(await quilt('baseline remove main')).toMatchObject(outcome(0, 'removed'));
-      const words = command === 'seed' ? 'seed --scenario s.yaml' : 'launch s.yaml --on local:eu:c1=1';
-      expect(await quilt(`${words} --baseline main`)).toMatchObject({ ...outcome(104, 'no baseline main'), out: '' });
+      const commandLine = command === 'seed' ? 'seed --scenario s.yaml' : 'launch s.yaml --on local:eu:c1=1';
+      expect(await quilt(`${commandLine} --baseline main`)).toMatchObject({ ...outcome(104, 'no baseline main'), out: '' });
     });
 
     it("has both runs in its trend, whose gate fails without the newest run's summary", async () => {
-      const words = `trend ${store} --with-tainted --fail-within 1`;
-      expect(await quilt(words)).toMatchObject(outcome(0, '2 runs: at least'));
-      const { Contents = [] } = await lab.client.send(
-        new ListObjectsV2Command({ Bucket: lab.bucket, Prefix: `team/shop/${second.run.runId}/` }),
+      const commandLine = `trend ${store} --with-tainted --fail-within 1`;
+      expect(await quilt(commandLine)).toMatchObject(outcome(0, '2 runs: at least'));
+      const { Contents = [] } = await s3.client.send(
+        new ListObjectsV2Command({ Bucket: s3.bucket, Prefix: `team/shop/${second.run.runId}/` }),
       );
       for (const { Key } of Contents)
-        if (Key?.includes('summary.json')) await lab.client.send(new DeleteObjectCommand({ Bucket: lab.bucket, Key }));
-      expect(await quilt(words)).toMatchObject(outcome(116, 'including the newest'));
+        if (Key?.includes('summary.json')) await s3.client.send(new DeleteObjectCommand({ Bucket: s3.bucket, Key }));
+      expect(await quilt(commandLine)).toMatchObject(outcome(116, 'including the newest'));
     });
 
-    it.each(['report', 'trend', 'baseline list --baselines'])('%s names a missing bucket', async (words) => {
-      expect(await quilt(`${words} s3://absent/shop`)).toMatchObject(outcome(104, 'absent'));
+    it.each(['report', 'trend', 'baseline list --baselines'])('%s names a missing bucket', async (commandLine) => {
+      expect(await quilt(`${commandLine} s3://absent/shop`)).toMatchObject(outcome(104, 'absent'));
     });
   },
 );

@@ -10,16 +10,16 @@ import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { baselineText } from '../../../node/app/history/compared-run.ts';
 import { syntheticRun } from '../../../tools/bench/results/regression-power/synthetic-run.ts';
-import { exitCodeOverBudget, summaryIn } from '../../support/results/verdicts.ts';
+import { exitCodeOverBudget, readSummaryText } from '../../support/results/verdicts.ts';
 
 const MAIN = join(import.meta.dirname, '../../../node/main.ts');
 const SLOW = { timeout: 180_000 };
 const cwd = mkdtempSync(join(tmpdir(), 'quilt-baselines-'));
 afterAll(() => rmSync(cwd, { recursive: true }));
 
-const quilt = (words: string): Promise<{ code: unknown; text: string }> =>
+const quilt = (commandLine: string): Promise<{ code: unknown; text: string }> =>
   new Promise((resolve) => {
-    execFile(process.execPath, [MAIN, ...words.split(' ')], { cwd }, (error, out, err) =>
+    execFile(process.execPath, [MAIN, ...commandLine.split(' ')], { cwd }, (error, out, err) =>
       resolve({ code: error?.code ?? 0, text: out + err }),
     );
   });
@@ -33,16 +33,16 @@ writeFileSync(join(cwd, 'short.json'), withRun({ end: 'stopped' }));
 writeFileSync(join(cwd, 'other.json'), withRun({ scenario: 'other' }));
 
 it.each(['kept', 'dir:store'])('saves, lists, compares with and removes one in %s', SLOW, async (location) => {
-  const there = (words: string) => quilt(`${words} --baselines ${location}`);
-  expect(await there('baseline save main good.json')).toEqual(outcome(0, 'saved main'));
-  expect(await there('baseline list')).toEqual(outcome(0, 'main  shop, run 1'));
-  const { code, text } = await there('compare --baseline main good.json slow.json --max-worse 10% --json --out junit=j.xml');
+  const quiltAtLocation = (commandLine: string) => quilt(`${commandLine} --baselines ${location}`);
+  expect(await quiltAtLocation('baseline save main good.json')).toEqual(outcome(0, 'saved main'));
+  expect(await quiltAtLocation('baseline list')).toEqual(outcome(0, 'main  shop, run 1'));
+  const { code, text } = await quiltAtLocation('compare --baseline main good.json slow.json --max-worse 10% --json --out junit=j.xml');
   const { budget, more } = JSON.parse(text);
   expect([code, budget.exitCode, more[0].budget.exitCode]).toEqual([99, 0, 99]);
   expect(more[0].comparison.differences[0]).toMatchObject({ name: 'buy', verdict: 'worse', method: 'windows' });
   expect(readFileSync(join(cwd, 'j.xml'), 'utf8')).toContain('slow.json: buy p(95)');
-  expect(await there('baseline remove main')).toEqual(outcome(0, 'removed'));
-  expect(await there('compare --baseline main good.json')).toEqual(outcome(104, 'no baseline main'));
+  expect(await quiltAtLocation('baseline remove main')).toEqual(outcome(0, 'removed'));
+  expect(await quiltAtLocation('compare --baseline main good.json')).toEqual(outcome(104, 'no baseline main'));
 });
 
 it("saves neither a shortened run nor over another scenario's baseline without --force", SLOW, async () => {
@@ -62,12 +62,12 @@ it('compares a run with the baseline next to its scenario', SLOW, async () => {
   writeFileSync(join(cwd, 'load/s.yaml'), readFileSync(join(cwd, 'runs/latest/scenario.yaml')));
   expect(await quilt('run load/s.yaml --baseline quick')).toEqual(outcome(104, 'no baseline quick in load/baselines'));
   await quilt('baseline save quick --force --baselines load/baselines');
-  const baseline = summaryIn(join(cwd, 'runs/latest'));
+  const baseline = readSummaryText(join(cwd, 'runs/latest'));
   delayMs = 300;
   const { code, text } = await quilt('run load/s.yaml --quiet --baseline quick --max-worse 10%');
   expect(text).toContain('compared with baseline quick');
   expect(text).not.toContain('based on counts only');
-  expect(code).toBe(exitCodeOverBudget([baseline, summaryIn(join(cwd, 'runs/latest'))], text));
+  expect(code).toBe(exitCodeOverBudget([baseline, readSummaryText(join(cwd, 'runs/latest'))], text));
   await quilt('baseline save slow --force');
   expect(existsSync(join(cwd, 'load/baselines/slow.json'))).toBe(true);
 });

@@ -12,8 +12,8 @@ import { SaxesParser } from 'saxes';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { blocksOf } from '../../support/docs/docs.ts';
-import { exitCodeOverBudget, expectPassed, summaryIn } from '../../support/results/verdicts.ts';
-import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
+import { exitCodeOverBudget, expectPassed, readSummaryText } from '../../support/results/verdicts.ts';
+import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 
 interface GitHubStep {
   readonly run?: string;
@@ -36,34 +36,34 @@ const [github, gitlab] = blocksOf(page)
   .filter(({ language, heading }) => language === 'yml' && ['GitHub Actions', 'GitLab CI'].includes(heading))
   .map((block) => parse(block.text)) as [GitHubJob, GitLabJob];
 
-let kit: SwarmHarness;
+let harness: SwarmHarness;
 beforeAll(async () => {
-  kit = await createSwarmHarness();
+  harness = await createSwarmHarness();
   const programs = {
     npm: 'test "$*" = "install --global the-program"',
-    'quilt-swarm': `exec '${process.execPath}' '${kit.dist}/quilt-swarm.mjs' "$@"`,
+    'quilt-swarm': `exec '${process.execPath}' '${harness.dist}/quilt-swarm.mjs' "$@"`,
   };
-  mkdirSync(join(kit.folder, 'bin'));
+  mkdirSync(join(harness.folder, 'bin'));
   for (const [name, line] of Object.entries(programs)) {
-    writeFileSync(join(kit.folder, 'bin', name), `#!/bin/sh\n${line}\n`);
-    chmodSync(join(kit.folder, 'bin', name), 0o755);
+    writeFileSync(join(harness.folder, 'bin', name), `#!/bin/sh\n${line}\n`);
+    chmodSync(join(harness.folder, 'bin', name), 0o755);
   }
-  kit.scenario('my-service', { endpoints: 30, holdS: 1, threshold: 'rate<0.5' });
-}, PATIENCE_MS);
-afterAll(() => kit.close());
+  harness.scenario('my-service', { endpoints: 30, holdS: 1, threshold: 'rate<0.5' });
+}, SWARM_TIMEOUT_MS);
+afterAll(() => harness.close());
 
 /** Runs a script as both servers do: the first failing line ends it. */
 async function bash(script: string, environment: Record<string, string> = {}): Promise<{ status: number | null; shown: string }> {
-  const PATH = [join(kit.folder, 'bin'), process.env.PATH].join(delimiter);
-  const env = { ...process.env, ...kit.environment, QUILT_SWARM: 'the-program', PATH, ...environment };
-  const child = spawn('bash', ['-eo', 'pipefail', '-c', script], { cwd: kit.folder, env, stdio: ['ignore', 'pipe', 'pipe'] });
+  const PATH = [join(harness.folder, 'bin'), process.env.PATH].join(delimiter);
+  const env = { ...process.env, ...harness.environment, QUILT_SWARM: 'the-program', PATH, ...environment };
+  const child = spawn('bash', ['-eo', 'pipefail', '-c', script], { cwd: harness.folder, env, stdio: ['ignore', 'pipe', 'pipe'] });
   const ended = new Promise<number | null>((resolve) => child.once('close', resolve));
   const [out, err, status] = await Promise.all([text(child.stdout), text(child.stderr), ended]);
   return { status, shown: out + err };
 }
 
 /** Returns the names of the tests that a CI server would show as failed. */
-function failedIn(path: string): { tests: number; failed: string[] } {
+function readJunitResults(path: string): { tests: number; failed: string[] } {
   const failed: string[] = [];
   let name = '';
   let tests = 0;
@@ -72,11 +72,11 @@ function failedIn(path: string): { tests: number; failed: string[] } {
     if (tag === 'testcase') [name, tests] = [attributes.name ?? '', tests + 1];
     if (tag === 'failure') failed.push(name);
   });
-  parser.write(readFileSync(join(kit.folder, path), 'utf8')).close();
+  parser.write(readFileSync(join(harness.folder, path), 'utf8')).close();
   return { tests, failed };
 }
 
-it('the GitHub job passes, and its page has the result and the comparison', { timeout: PATIENCE_MS }, async () => {
+it('the GitHub job passes, and its page has the result and the comparison', { timeout: SWARM_TIMEOUT_MS }, async () => {
   const summaries: string[] = [];
   for (const [index, { run, uses }] of github.jobs.load.steps.entries()) {
     if (run === undefined) {
@@ -84,34 +84,35 @@ it('the GitHub job passes, and its page has the result and the comparison', { ti
       continue;
     }
     // Creates the baseline as the page describes for the first run of a new job.
-    if (run.includes(' compare ')) copyFileSync(join(kit.folder, 'runs', 'latest', 'summary.json'), join(kit.folder, 'baseline.json'));
-    const summary = join(kit.folder, `step-${index}.md`);
+    if (run.includes(' compare '))
+      copyFileSync(join(harness.folder, 'runs', 'latest', 'summary.json'), join(harness.folder, 'baseline.json'));
+    const summary = join(harness.folder, `step-${index}.md`);
     const { status, shown } = await bash(run, { GITHUB_STEP_SUMMARY: summary });
-    if (run.includes('quilt-swarm ')) expectPassed(status, summaryIn(join(kit.folder, 'runs', 'latest')), `${run}: ${shown}`);
+    if (run.includes('quilt-swarm ')) expectPassed(status, readSummaryText(join(harness.folder, 'runs', 'latest')), `${run}: ${shown}`);
     else expect(status, `${run}: ${shown}`).toBe(0);
     if (existsSync(summary)) summaries.push(readFileSync(summary, 'utf8'));
   }
   expect(summaries).toHaveLength(2);
   expect(summaries[0]).toMatch(/^### (PASS|TAINTED): my-service\n[\s\S]*\| list \|/);
   expect(summaries[1]).toMatch(/^### (PASS|TAINTED): my-service compared with an earlier run\n[\s\S]*\| list p\(95\) \| \\<\+50% \|/);
-  const kept = github.jobs.load.steps.find(({ with: files }) => files !== undefined);
-  expect(kept?.if).toBe('always()');
-  expect(globSync(kept?.with?.path ?? '', { cwd: kit.folder }).map((path) => path.split('/').at(-1))).toContain('summary.json');
+  const uploadStep = github.jobs.load.steps.find(({ with: files }) => files !== undefined);
+  expect(uploadStep?.if).toBe('always()');
+  expect(globSync(uploadStep?.with?.path ?? '', { cwd: harness.folder }).map((path) => path.split('/').at(-1))).toContain('summary.json');
 });
 
-it('the GitLab job fails its budget when the service has become slow, and names the request', { timeout: PATIENCE_MS }, async () => {
+it('the GitLab job fails its budget when the service has become slow, and names the request', { timeout: SWARM_TIMEOUT_MS }, async () => {
   const settings = { method: 'PATCH', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ serviceTimeMs: 1000 }) };
-  expect((await fetch(`${kit.target.url}/api/settings`, settings)).status).toBe(200);
+  expect((await fetch(`${harness.target.url}/api/settings`, settings)).status).toBe(200);
   const { script, artifacts } = gitlab.load;
   // The comparison is started separately, because the job would end before it when a busy machine taints the run.
   const before = await bash(script.slice(0, -1).join('\n'));
-  expectPassed(before.status, summaryIn(join(kit.folder, 'runs', 'latest')), before.shown);
+  expectPassed(before.status, readSummaryText(join(harness.folder, 'runs', 'latest')), before.shown);
   const { status, shown } = await bash(script.at(-1) ?? '');
   const [run = '', compared = ''] = artifacts.reports.junit;
-  const summaries = [readFileSync(join(kit.folder, 'baseline.json'), 'utf8'), summaryIn(join(kit.folder, 'runs', 'latest'))];
+  const summaries = [readFileSync(join(harness.folder, 'baseline.json'), 'utf8'), readSummaryText(join(harness.folder, 'runs', 'latest'))];
   expect(status, shown).toBe(exitCodeOverBudget(summaries, shown));
-  expect(failedIn(run).tests).toBe(2);
-  expect(failedIn(compared).failed).toContain('list p(95) <+50%');
+  expect(readJunitResults(run).tests).toBe(2);
+  expect(readJunitResults(compared).failed).toContain('list p(95) <+50%');
   expect(shown).toMatch(/(FAIL|TAINTED) .*\n[\s\S]*✗ +list p\(95\) +<\+50%/);
-  expect(artifacts.paths.flatMap((path) => globSync(path, { cwd: kit.folder })).length).toBeGreaterThan(1);
+  expect(artifacts.paths.flatMap((path) => globSync(path, { cwd: harness.folder })).length).toBeGreaterThan(1);
 });

@@ -21,13 +21,13 @@ it('makes a late window and a departing node wait until the report is complete',
     runFolder.close();
     rmSync(runFolder.path, { recursive: true });
   });
-  const isWhole = (): boolean => existsSync(join(runFolder.path, RUN_FILES.heat));
-  const onCounted = vi.fn(isWhole);
+  const isReportComplete = (): boolean => existsSync(join(runFolder.path, RUN_FILES.heat));
+  const onCounted = vi.fn(isReportComplete);
   const summarized = Promise.withResolvers<void>();
-  let looks = 0;
+  let clockReads = 0;
   const collector = new Collector({
     // Makes every step appear long enough to yield.
-    clock: { ...createRuntimeClock(monotonicNowMs, wallNowMs), nowMs: () => 1000 * looks++ },
+    clock: { ...createRuntimeClock(monotonicNowMs, wallNowMs), nowMs: () => 1000 * clockReads++ },
     log: { info() {}, warn() {} },
     runFolder,
     state,
@@ -50,6 +50,6 @@ it('makes a late window and a departing node wait until the report is complete',
   await summarized.promise;
   add(2);
   await collector.stop();
-  expect(isWhole()).toBe(true);
+  expect(isReportComplete()).toBe(true);
   expect(onCounted.mock.results.map(({ value }) => value)).toEqual([false, true]);
 });

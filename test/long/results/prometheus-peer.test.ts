@@ -8,45 +8,45 @@ import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { type Prometheus, startPrometheus } from '../../support/peers/prometheus.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { expectPassed } from '../../support/results/verdicts.ts';
-import { createSwarmHarness, nodeFolder, PATIENCE_MS, type SwarmHarness, seedFolder } from '../../support/swarm/swarm-harness.ts';
+import { createSwarmHarness, nodeFolder, SWARM_TIMEOUT_MS, type SwarmHarness, seedFolder } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
 
 const prometheus = needs('prometheus');
 
-let kit: SwarmHarness;
+let harness: SwarmHarness;
 let peer: Prometheus;
 
 describe.skipIf(prometheus.isMissing)(prometheus.title('a real Prometheus'), () => {
   beforeAll(async () => {
-    [kit, peer] = await Promise.all([createSwarmHarness(), startPrometheus()]);
-  }, PATIENCE_MS);
+    [harness, peer] = await Promise.all([createSwarmHarness(), startPrometheus()]);
+  }, SWARM_TIMEOUT_MS);
   afterAll(async () => {
     await peer.stop();
-    await kit.close();
+    await harness.close();
   });
 
-  it('matches the summary through remote write, and scrapes the nodes', { timeout: PATIENCE_MS }, async () => {
-    const scenario = kit.scenario('peer', { holdS: 8 });
-    const ran = kit.start('run', scenario, '-n', '2', '--json', '--metrics-listen', '0', '--out', `prometheus-rw=${peer.writeUrl}`);
-    await until('the run has a folder', () => existsSync(join(kit.folder, 'runs')), PATIENCE_MS);
-    const places = (): string[] => {
-      const outputs = [1, 2].map((index) => join(nodeFolder(kit.runFolder(), index), 'output.log'));
-      const said = [ran.err(), ...outputs.map((path) => (existsSync(path) ? readFileSync(path, 'utf8') : ''))];
-      return said.flatMap((text) => /metrics at http:\/\/([^/]+)/.exec(text)?.[1] ?? []);
+  it('matches the summary through remote write, and scrapes the nodes', { timeout: SWARM_TIMEOUT_MS }, async () => {
+    const scenario = harness.scenario('peer', { holdS: 8 });
+    const command = harness.start('run', scenario, '-n', '2', '--json', '--metrics-listen', '0', '--out', `prometheus-rw=${peer.writeUrl}`);
+    await until('the run has a folder', () => existsSync(join(harness.folder, 'runs')), SWARM_TIMEOUT_MS);
+    const metricsAddresses = (): string[] => {
+      const outputs = [1, 2].map((index) => join(nodeFolder(harness.runFolder(), index), 'output.log'));
+      const printed = [command.err(), ...outputs.map((path) => (existsSync(path) ? readFileSync(path, 'utf8') : ''))];
+      return printed.flatMap((text) => /metrics at http:\/\/([^/]+)/.exec(text)?.[1] ?? []);
     };
-    await until('all three nodes print their metrics address', () => places().length === 3, PATIENCE_MS);
-    peer.scrape(places());
-    const statusOf = (): string => seedFolder(kit.runFolder());
-    await kit.untilStatus(statusOf(), 'the full load is running', ({ board }) => board.endpointsActive === 12, true);
+    await until('all three nodes print their metrics address', () => metricsAddresses().length === 3, SWARM_TIMEOUT_MS);
+    peer.scrape(metricsAddresses());
+    const seedDataFolder = (): string => seedFolder(harness.runFolder());
+    await harness.untilStatus(seedDataFolder(), 'the full load is running', ({ board }) => board.endpointsActive === 12, true);
     await until(
       'the run is scraped',
       async () => (await peer.query('quilt_run_endpoints_planned{job="scraped"}'))[0]?.value === 12,
-      PATIENCE_MS,
+      SWARM_TIMEOUT_MS,
     );
     expect(await peer.query('sum(quilt_node_coordinator{job="scraped"})')).toMatchObject([{ value: 1 }]);
-    expectPassed(await ran.ended, ran.out(), ran.err());
+    expectPassed(await command.ended, command.out(), command.err());
 
-    const summary = JSON.parse(ran.out()) as Summary;
+    const summary = JSON.parse(command.out()) as Summary;
     const values = (metric: string) => summary.categories.flatMap(({ metrics }) => metrics).find((each) => each.metric === metric)?.values;
     const pushed = async (name: string): Promise<number | undefined> =>
       (await peer.query(`sum(max_over_time(${name}{job="quilt-swarm"}[5m]))`))[0]?.value;

@@ -15,7 +15,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(cwd, { recursive: true, force: true }));
 
-const report = (...words: string[]) => spawnSync(process.execPath, [entry, 'report', ...words], { cwd, encoding: 'utf8' });
+const report = (...args: string[]) => spawnSync(process.execPath, [entry, 'report', ...args], { cwd, encoding: 'utf8' });
 const read = (name: string): string => readFileSync(join(cwd, name), 'utf8');
 
 it('writes the page into the run folder, with its annotations', () => {

@@ -7,8 +7,8 @@ import { expect, it, onTestFinished } from 'vitest';
 import { EXIT } from '../../../node/base/errors.ts';
 import type { Sizing } from '../../../node/results/capacity/types.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
-import { exitCodeFor, summaryIn } from '../../support/results/verdicts.ts';
-import { createSwarmHarness, PATIENCE_MS } from '../../support/swarm/swarm-harness.ts';
+import { exitCodeFor, readSummaryText } from '../../support/results/verdicts.ts';
+import { createSwarmHarness, SWARM_TIMEOUT_MS } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
 
 const SLOW = { timeout: 300_000 };
@@ -19,7 +19,7 @@ async function startSearch(...flags: string[]) {
   onTestFinished(() => kit.close());
   const search = '--expect-nodes 2 --from 8 --up-to 16 --hold 5s --json'.split(' ');
   const size = kit.start('size', kit.scenario('joined', { holdS: 1 }), ...search, ...LOOPBACK, ...flags);
-  await until('the ticket', () => size.out().includes('\n'), PATIENCE_MS);
+  await until('the ticket', () => size.out().includes('\n'), SWARM_TIMEOUT_MS);
   return { kit, size, line: (index: number): string => size.out().split('\n')[index] ?? '' };
 }
 
@@ -30,14 +30,14 @@ it('searches on the nodes that join, and leaves nothing behind', SLOW, async () 
   const sizing = JSON.parse(line(1)) as Sizing;
   expect(sizing.steps[0]?.load).toBe(8);
   // The search ends by stopping its run. The only other acceptable finding is an overloaded generator.
-  exitCodeFor(summaryIn(kit.runFolder()), EXIT.stoppedByOperator, ['stopped'], size.err());
+  exitCodeFor(readSummaryText(kit.runFolder()), EXIT.stoppedByOperator, ['stopped'], size.err());
   if (sizing.limit?.outcome === 'generator') expect(code, size.err()).toBe(EXIT.generatorOverloaded);
   else expect([code, sizing.carries?.load], size.err()).toEqual([EXIT.pass, 16]);
-  const written = (name: string): unknown => JSON.parse(readFileSync(join(kit.runFolder(), name), 'utf8'));
-  expect(written('size.json')).toEqual(sizing);
-  expect((written('summary.json') as Summary).nodes.filter(({ started }) => (started ?? 0) > 0)).toHaveLength(2);
+  const readRunJson = (name: string): unknown => JSON.parse(readFileSync(join(kit.runFolder(), name), 'utf8'));
+  expect(readRunJson('size.json')).toEqual(sizing);
+  expect((readRunJson('summary.json') as Summary).nodes.filter(({ started }) => (started ?? 0) > 0)).toHaveLength(2);
   for (const node of nodes) expect(await node.ended).toBe(EXIT.stoppedByOperator);
-  await until('every process to exit', () => kit.processes().length === 0, PATIENCE_MS);
+  await until('every process to exit', () => kit.processes().length === 0, SWARM_TIMEOUT_MS);
 });
 
 it('gives up when no node joins', SLOW, async () => {

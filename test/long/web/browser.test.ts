@@ -15,8 +15,8 @@ import { endpointCompliance } from '../../compliance/endpoint.ts';
 import { createEndpointHarness } from '../../compliance/endpoint-harness.ts';
 import { type MisbehavingServer, startMisbehavingServer } from '../../compliance/misbehaving-server.ts';
 import { needs } from '../../support/prerequisites.ts';
-import { expectPassed, summaryIn } from '../../support/results/verdicts.ts';
-import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
+import { expectPassed, readSummaryText } from '../../support/results/verdicts.ts';
+import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
 
 const type = endpointType as EndpointType<unknown>;
@@ -28,52 +28,52 @@ endpointCompliance(type, {
   needs: ['chromium'],
 });
 
-const pagesOf = (elsewhere: string): Record<string, string> => ({
+const pagesOf = (otherServer: string): Record<string, string> => ({
   '/form': `<h1>Room</h1><input id="who"><button onclick="fetch('/said/' + who.value).then(() => document.body.append('Welcome'))">Join</button>
     <script>onpagehide = () => navigator.sendBeacon('/said/bye')</script>`,
   '/faulty': `<img src="/missing?token=secret"><script>quiltReport({ what: 'phase', name: 'other', ms: -1 }); throw new Error('out of order')</script>`,
-  '/curious': `<iframe src="http://${elsewhere}/"></iframe><script type="module">
-    const socket = new Promise((resolve) => { new WebSocket('ws://${elsewhere}/').onclose = resolve; });
-    const source = new Blob(['fetch("http://${elsewhere}/").catch(() => {}).then(() => postMessage(0))']);
+  '/curious': `<iframe src="http://${otherServer}/"></iframe><script type="module">
+    const socket = new Promise((resolve) => { new WebSocket('ws://${otherServer}/').onclose = resolve; });
+    const source = new Blob(['fetch("http://${otherServer}/").catch(() => {}).then(() => postMessage(0))']);
     const worker = new Promise((resolve) => { new Worker(URL.createObjectURL(source)).onmessage = resolve; });
     await Promise.allSettled([fetch('/away'), socket, worker]);
     document.body.append('Done');</script>`,
 });
 
-describe.skipIf(need.isMissing)(need.title('a page'), { timeout: PATIENCE_MS }, () => {
+describe.skipIf(need.isMissing)(need.title('a page'), { timeout: SWARM_TIMEOUT_MS }, () => {
   let kit: SwarmHarness;
-  let elsewhere: MisbehavingServer;
+  let otherServer: MisbehavingServer;
   let origin: string;
-  let said: string[];
+  let beacons: string[];
   const server = createServer(({ url = '' }, response) => {
-    const page = pagesOf(`127.0.0.1:${elsewhere.port}`)[url];
-    if (url.startsWith('/said/')) said.push(url.slice('/said/'.length));
-    if (url === '/away') response.writeHead(302, { location: `http://127.0.0.1:${elsewhere.port}/` }).end();
+    const page = pagesOf(`127.0.0.1:${otherServer.port}`)[url];
+    if (url.startsWith('/said/')) beacons.push(url.slice('/said/'.length));
+    if (url === '/away') response.writeHead(302, { location: `http://127.0.0.1:${otherServer.port}/` }).end();
     else response.writeHead(url.startsWith('/missing') ? 404 : 200, { 'content-type': 'text/html' }).end(page);
   });
   beforeAll(async () => {
-    [kit, elsewhere] = await Promise.all([
+    [kit, otherServer] = await Promise.all([
       createSwarmHarness(),
       startMisbehavingServer(),
       once(server.listen(0, '127.0.0.1'), 'listening'),
     ]);
     origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  }, PATIENCE_MS);
+  }, SWARM_TIMEOUT_MS);
   beforeEach(() => {
-    said = [];
+    beacons = [];
   });
-  afterAll(() => Promise.all([kit.close(), elsewhere.close(), server.close()]));
+  afterAll(() => Promise.all([kit.close(), otherServer.close(), server.close()]));
 
   /** Runs one session until it has joined or has ended. */
-  async function visit(path: string, more: object = {}) {
-    const harness = await createEndpointHarness(type, type.options.parse({ url: origin + path, ...more }), [origin]);
+  async function visit(path: string, overrides: object = {}) {
+    const harness = await createEndpointHarness(type, type.options.parse({ url: origin + path, ...overrides }), [origin]);
     onTestFinished(harness.close);
     const running = harness.run(6_000);
     let isEnded = false;
     const ended = running.ended.then(() => {
       isEnded = true;
     });
-    await until('it has joined or ended', () => isEnded || harness.joined() > 0, PATIENCE_MS);
+    await until('it has joined or ended', () => isEnded || harness.joined() > 0, SWARM_TIMEOUT_MS);
     running.abort('leave');
     await ended;
     expect(harness.violations).toEqual([]);
@@ -90,7 +90,7 @@ describe.skipIf(need.isMissing)(need.title('a page'), { timeout: PATIENCE_MS }, 
     ];
     const { failures, broken, recorded } = await visit('/form', { steps });
     expect([...failures, ...broken]).toEqual([]);
-    expect(said).toEqual(['sample-0', 'bye']);
+    expect(beacons).toEqual(['sample-0', 'bye']);
     for (const vital of ['ttfb', 'fcp', 'lcp', 'inp', 'cls']) expect([...recorded.keys()]).toContain(`browser_web_vital_${vital}`);
   });
 
@@ -103,7 +103,7 @@ describe.skipIf(need.isMissing)(need.title('a page'), { timeout: PATIENCE_MS }, 
     const { failures, broken, recorded } = await visit('/curious', { steps: [{ wait: 'text=Done' }] });
     expect([...failures, ...broken]).toEqual([]);
     expect([...recorded.keys()]).toContain('browser_refused');
-    expect(elsewhere.accepted()).toBe(0);
+    expect(otherServer.accepted()).toBe(0);
   });
 
   it.each([
@@ -114,13 +114,13 @@ describe.skipIf(need.isMissing)(need.title('a page'), { timeout: PATIENCE_MS }, 
     ['/form', { steps: [{ click: '${data.none}' }] }, 'broken', /^cannot-render/],
     ['/form', { chromium: 'no such program' }, 'broken', /^browser-not-started: Chromium is not installed/],
     ['/form', { chromium: 'false' }, 'broken', /^browser-not-started: .*exit code 1/],
-  ] as const)('%s with %j ends the session with one cause', async (path, more, side, cause) => {
-    const harness = await visit(path, more);
+  ] as const)('%s with %j ends the session with one cause', async (path, overrides, side, cause) => {
+    const harness = await visit(path, overrides);
     expect(harness).toMatchObject({ failures: [], broken: [], [side]: [expect.stringMatching(cause)] });
     expect(harness.joined()).toBe(0);
   });
 
-  const idsOf = (pattern: RegExp): number[] =>
+  const pidsMatching = (pattern: RegExp): number[] =>
     kit
       .processes()
       .filter((line) => pattern.test(line))
@@ -132,8 +132,8 @@ describe.skipIf(need.isMissing)(need.title('a page'), { timeout: PATIENCE_MS }, 
     onTestFinished(harness.close);
     for (const count of [1, 2]) {
       const { ended } = harness.run(1_000);
-      await until('it has clicked', () => said.length === count, PATIENCE_MS);
-      process.kill(idsOf(/^\d+ \S*chrom.*--of-kit/)[0]!, 'SIGKILL');
+      await until('it has clicked', () => beacons.length === count, SWARM_TIMEOUT_MS);
+      process.kill(pidsMatching(/^\d+ \S*chrom.*--of-kit/)[0]!, 'SIGKILL');
       await ended;
     }
     expect(harness).toMatchObject({ failures: [], broken: Array(2).fill(expect.stringMatching(/^browser-crashed/)) });
@@ -157,21 +157,21 @@ describe.skipIf(need.isMissing)(need.title('a page'), { timeout: PATIENCE_MS }, 
       await fetch('/said/' + group + track.getSettings().height);
     }, values['group.name']);`;
     writeFileSync(join(kit.folder, 'join.mjs'), script);
-    const ran = startRun({ script: './join.mjs', camera: './camera.y4m' }, '10s');
-    expectPassed(await ran.ended, summaryIn(kit.runFolder()), ran.err() + ran.out());
+    const command = startRun({ script: './join.mjs', camera: './camera.y4m' }, '10s');
+    expectPassed(await command.ended, readSummaryText(kit.runFolder()), command.err() + command.out());
     const summary: Summary = JSON.parse(readFileSync(join(kit.runFolder(), 'summary.json'), 'utf8'));
     expect(summary.errors.causes).toEqual([]);
     expect(summary.requests?.rows.map(({ name }) => name).sort()).toEqual(['open', 'script']);
-    expect(said).toContain('real48');
+    expect(beacons).toContain('real48');
   });
 
   it('is gone after kill -9 of its worker, even when Chromium hangs', async () => {
     startRun({ steps: [{ click: 'button' }] }, '60s');
-    await until('the page has loaded', () => said.length > 0, PATIENCE_MS);
-    const chromiums = idsOf(/^\d+ \S*chrom/);
+    await until('the page has loaded', () => beacons.length > 0, SWARM_TIMEOUT_MS);
+    const chromiums = pidsMatching(/^\d+ \S*chrom/);
     expect(chromiums.length).toBeGreaterThan(0);
     for (const id of chromiums) process.kill(id, 'SIGSTOP');
-    for (const id of idsOf(/worker/)) if (!chromiums.includes(id)) process.kill(id, 'SIGKILL');
-    await expect.poll(() => idsOf(/chrom/).filter((id) => chromiums.includes(id))).toEqual([]);
+    for (const id of pidsMatching(/worker/)) if (!chromiums.includes(id)) process.kill(id, 'SIGKILL');
+    await expect.poll(() => pidsMatching(/chrom/).filter((id) => chromiums.includes(id))).toEqual([]);
   });
 });

@@ -12,8 +12,8 @@ const need = needsChromiumInNamespace();
 const nft = needs('nft');
 const call = (init: CallInit): Promise<CallResult> =>
   runInNetworkNamespace(new URL('../../support/peers/chromium-call.ts', import.meta.url), JSON.stringify(init));
-const between = (least: number, most = Number.POSITIVE_INFINITY): unknown =>
-  expect.toSatisfy((value) => value >= least && value <= most, `${least} to ${most}`);
+const between = (min: number, max = Number.POSITIVE_INFINITY): unknown =>
+  expect.toSatisfy((value) => value >= min && value <= max, `${min} to ${max}`);
 
 /** Chromium's initial bandwidth estimate, which does not rise without feedback. */
 const START_BPS = 300_000;

@@ -4,7 +4,7 @@
 import { fileURLToPath } from 'node:url';
 import { expect, it, onTestFinished } from 'vitest';
 import { wallNowMs } from '../../../node/adapters/clock.ts';
-import { accessToken } from '../../../node/endpoints/webrtc/signalling/livekit/token.ts';
+import { createAccessToken } from '../../../node/endpoints/webrtc/signalling/livekit/token.ts';
 import { createVethLink } from '../../../tools/lab/janus/veth-link.ts';
 import { needsVethPair } from '../../support/faults/network-namespace.ts';
 import { startDaemon, whenReady } from '../../support/peers/daemon.ts';
@@ -14,29 +14,29 @@ import { startParticipants } from '../../support/webrtc/webrtc-participants.ts';
 const need = needsVethPair();
 
 it.skipIf(need.isMissing)(need.title("interoperates with LiveKit's official client"), async () => {
-  const cable = await createVethLink();
-  const room = new LivekitRoom(cable.ownHost, cable.host);
+  const link = await createVethLink();
+  const room = new LivekitRoom(link.localAddress, link.host);
   await room.listen();
   onTestFinished(() => room.close());
-  const token = accessToken({ ...API, identity: 'real', room: 'room', canSubscribe: true }, wallNowMs());
-  const [program, ...words] = cable.inside([
+  const token = createAccessToken({ ...API, identity: 'real', room: 'room', canSubscribe: true }, wallNowMs());
+  const [program, ...args] = link.wrapCommand([
     process.execPath,
     fileURLToPath(new URL('../../support/peers/livekit-client.ts', import.meta.url)),
     room.url,
     token,
   ]);
-  const real = startDaemon(program, words);
-  onTestFinished(real.stop);
-  await whenReady(real, () => real.output().includes('publishes'), 20_000);
+  const officialClient = startDaemon(program, args);
+  onTestFinished(officialClient.stop);
+  await whenReady(officialClient, () => officialClient.output().includes('publishes'), 20_000);
 
   const crowd = await startParticipants({ livekit: { url: room.url, ...API, room: 'room' }, data: { rate: 5 }, ice: { trickle: true } });
   await crowd.waitForSamples('first_key_frame');
   await crowd.waitForSamples('data_rtt');
   await crowd.waitForSamples('req_duration:keep alive');
-  await expect.poll(real.output).toContain('sees people-0 in 720 lines');
-  await expect.poll(real.output).toContain('hears people-0');
-  const saidBy = (identity: string) => new Set(room.participants.get(identity)?.requests.map((request) => request.case));
-  expect(saidBy('people-0')).toEqual(saidBy('real'));
+  await expect.poll(officialClient.output).toContain('sees people-0 in 720 lines');
+  await expect.poll(officialClient.output).toContain('hears people-0');
+  const requestKindsOf = (identity: string) => new Set(room.participants.get(identity)?.requests.map((request) => request.case));
+  expect(requestKindsOf('people-0')).toEqual(requestKindsOf('real'));
   await crowd.leaveCleanly();
 });
 

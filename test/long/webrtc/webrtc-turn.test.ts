@@ -10,14 +10,14 @@ const need = needs('turnserver');
 
 it.skipIf(need.isMissing)(need.title('relays are refreshed, and fail when the server stops'), { timeout: 90_000 }, async () => {
   const coturn = await startCoturn('--max-allocate-lifetime=6', '--channel-lifetime=6', '--permission-lifetime=6', '--stale-nonce=4');
-  const lab = new LinkHarness();
-  onTestFinished(() => coturn.stop().then(() => lab.close()));
-  const over = (transport: string) =>
-    connect(lab, lab, {
+  const harness = new LinkHarness();
+  onTestFinished(() => coturn.stop().then(() => harness.close()));
+  const connectOver = (transport: string) =>
+    connect(harness, harness, {
       offerer: { isRelayOnly: true, iceServers: [{ url: `turn:127.0.0.1:${coturn.port}?transport=${transport}`, ...TURN_USER }] },
     });
-  const [udp, tcp] = [await over('udp'), await over('tcp')];
-  await lab.clock.until(lab.clock.nowMs() + 15_000);
+  const [udp, tcp] = [await connectOver('udp'), await connectOver('tcp')];
+  await harness.clock.until(harness.clock.nowMs() + 15_000);
   await exchange(udp);
   await exchange(tcp);
   expect(coturn.output()).toContain('error 438');

@@ -14,7 +14,7 @@ export function wireInstance(region: Region, instance: FakeInstance): Input {
   const { id, type, zone, isSpot, tags, number, reason } = instance;
   const state = region.stateOf(instance);
   const elastic = [...region.addresses.values()].find(({ association }) => association?.instanceId === id);
-  const own = instance.hasPublicAddress && state === 'running' ? `198.51.${number >> 8}.${number & 255}` : undefined;
+  const ephemeralIp = instance.hasPublicAddress && state === 'running' ? `198.51.${number >> 8}.${number & 255}` : undefined;
   return {
     instanceId: id,
     instanceType: type,
@@ -23,7 +23,7 @@ export function wireInstance(region: Region, instance: FakeInstance): Input {
     ...(isSpot ? { instanceLifecycle: 'spot' } : {}),
     ...(reason === '' ? {} : { stateReason: { code: reason, message: reason } }),
     ...(state === 'terminated' ? {} : { privateIpAddress: `10.0.${number >> 8}.${number & 255}` }),
-    ipAddress: elastic?.ip ?? own,
+    ipAddress: elastic?.ip ?? ephemeralIp,
     tagSet: wireTags(tags),
   };
 }
@@ -32,11 +32,11 @@ function describeInstances(region: Region, input: Input): Input {
   const ids = texts(input, 'InstanceId');
   if (ids.length > 0 && input.MaxResults !== undefined)
     throw new Ec2Error('InvalidParameterCombination', 'The parameter instancesSet cannot be used with the parameter maxResults');
-  const named = ids.map((id) => region.known(id));
-  const all = (ids.length > 0 ? named : [...region.instances.values()].filter((each) => region.isVisible(each))).filter(({ id, tags }) =>
-    matchesFilters(input, tags, { 'instance-id': id }),
+  const requested = ids.map((id) => region.instance(id));
+  const matching = (ids.length > 0 ? requested : [...region.instances.values()].filter((each) => region.isVisible(each))).filter(
+    ({ id, tags }) => matchesFilters(input, tags, { 'instance-id': id }),
   );
-  const { items, nextToken } = pageOf(input, all, region.limits.page);
+  const { items, nextToken } = pageOf(input, matching, region.limits.page);
   return { reservationSet: items.map((each) => ({ instancesSet: [wireInstance(region, each)] })), nextToken };
 }
 
@@ -44,9 +44,9 @@ function terminateInstances(region: Region, input: Input): Input {
   const ids = texts(input, 'InstanceId');
   if (ids.length === 0) throw new Ec2Error('MissingParameter', 'The request must contain the parameter InstanceId');
   // The action is atomic: if one ID is unknown, no instance is terminated.
-  const named = ids.map((id) => region.known(id));
-  for (const instance of named) region.end(instance);
-  return { instancesSet: named.map(({ id }) => ({ instanceId: id })) };
+  const requested = ids.map((id) => region.instance(id));
+  for (const instance of requested) region.end(instance);
+  return { instancesSet: requested.map(({ id }) => ({ instanceId: id })) };
 }
 
 function createSecurityGroup(region: Region, input: Input): Input {
@@ -63,38 +63,43 @@ function createSecurityGroup(region: Region, input: Input): Input {
     throw new Ec2Error('InvalidGroup.Duplicate', `The security group '${name}' already exists for VPC '${vpc}'`);
   const id = region.id('sg');
   const tags = tagsFor(input, 'security-group', ['security-group']);
-  region.groups.set(id, { id, name, vpc, tags, madeMs: region.clock(), permissions: [] });
+  region.groups.set(id, { id, name, vpc, tags, createdMs: region.clock(), permissions: [] });
   return { groupId: id };
 }
 
 function authorizeIngress(region: Region, input: Input): Input {
   const group = region.group(text(input, 'GroupId'));
   const rules = parts(input, 'IpPermissions').flatMap((permission) => {
-    const what = `${text(permission, 'IpProtocol')}/${text(permission, 'FromPort')}-${text(permission, 'ToPort')}`;
+    const portRange = `${text(permission, 'IpProtocol')}/${text(permission, 'FromPort')}-${text(permission, 'ToPort')}`;
     const ranges = [
       ...parts(permission, 'IpRanges').map((range) => text(range, 'CidrIp')),
       ...parts(permission, 'Ipv6Ranges').map((range) => text(range, 'CidrIpv6')),
     ];
-    return ranges.map((range) => `${what} ${range}`);
+    return ranges.map((range) => `${portRange} ${range}`);
   });
   if (rules.length === 0) throw new Ec2Error('MissingParameter', 'Either IpPermissions or CidrIp');
-  const twice = rules.find((rule) => group.permissions.includes(rule));
-  if (twice !== undefined) throw new Ec2Error('InvalidPermission.Duplicate', `the specified rule "${twice}" already exists`);
+  const duplicate = rules.find((rule) => group.permissions.includes(rule));
+  if (duplicate !== undefined) throw new Ec2Error('InvalidPermission.Duplicate', `the specified rule "${duplicate}" already exists`);
   group.permissions.push(...rules);
   return { return: 'true' };
 }
 
 function describeSecurityGroups(region: Region, input: Input): Input {
-  const seen = [...region.groups.values()].filter((group) => region.isGroupVisible(group));
-  const all = seen.filter(({ name, vpc, tags }) => matchesFilters(input, tags, { 'group-name': name, 'vpc-id': vpc }));
-  const { items, nextToken } = pageOf(input, all, region.limits.page);
+  const visible = [...region.groups.values()].filter((group) => region.isGroupVisible(group));
+  const matching = visible.filter(({ name, vpc, tags }) => matchesFilters(input, tags, { 'group-name': name, 'vpc-id': vpc }));
+  const { items, nextToken } = pageOf(input, matching, region.limits.page);
   return { securityGroupInfo: items.map(({ id, name, tags }) => ({ groupId: id, groupName: name, tagSet: wireTags(tags) })), nextToken };
 }
 
 function describeSubnets(region: Region, input: Input): Input {
-  const all = [...region.subnets].filter(([id]) => matchesFilters(input, new Map(), { 'subnet-id': id }));
+  const matching = [...region.subnets].filter(([id]) => matchesFilters(input, new Map(), { 'subnet-id': id }));
   return {
-    subnetSet: all.map(([subnetId, { vpc, zone }]) => ({ subnetId, vpcId: vpc, availabilityZone: zone, availableIpAddressCount: '251' })),
+    subnetSet: matching.map(([subnetId, { vpc, zone }]) => ({
+      subnetId,
+      vpcId: vpc,
+      availabilityZone: zone,
+      availableIpAddressCount: '251',
+    })),
   };
 }
 
@@ -112,8 +117,8 @@ function describeTemplateVersions(_region: Region, input: Input): Input {
 
 function deleteSecurityGroup(region: Region, input: Input): Input {
   const group = region.group(text(input, 'GroupId'));
-  const holds = [...region.instances.values()].some((each) => each.groups.includes(group.id) && region.stateOf(each) !== 'terminated');
-  if (holds) throw new Ec2Error('DependencyViolation', `resource ${group.id} has a dependent object`);
+  const isInUse = [...region.instances.values()].some((each) => each.groups.includes(group.id) && region.stateOf(each) !== 'terminated');
+  if (isInUse) throw new Ec2Error('DependencyViolation', `resource ${group.id} has a dependent object`);
   region.groups.delete(group.id);
   return { return: 'true' };
 }
@@ -130,7 +135,7 @@ function allocateAddress(region: Region, input: Input): Input {
 
 function associateAddress(region: Region, input: Input): Input {
   const address = region.address(text(input, 'AllocationId'));
-  const instance = region.known(text(input, 'InstanceId'));
+  const instance = region.instance(text(input, 'InstanceId'));
   if (region.stateOf(instance) !== 'running')
     throw new Ec2Error('InvalidInstanceID', `The pending instance '${instance.id}' is not in a valid state for this operation.`);
   if (address.association !== null && address.association.instanceId !== instance.id && text(input, 'AllowReassociation') === 'false')
@@ -140,9 +145,9 @@ function associateAddress(region: Region, input: Input): Input {
 }
 
 function describeAddresses(region: Region, input: Input): Input {
-  const all = [...region.addresses.values()].filter(({ tags }) => matchesFilters(input, tags));
+  const matching = [...region.addresses.values()].filter(({ tags }) => matchesFilters(input, tags));
   return {
-    addressesSet: all.map(({ id, ip, tags, association }) => ({
+    addressesSet: matching.map(({ id, ip, tags, association }) => ({
       allocationId: id,
       publicIp: ip,
       domain: 'vpc',
@@ -168,8 +173,8 @@ function releaseAddress(region: Region, input: Input): Input {
 }
 
 function describeVolumes(region: Region, input: Input): Input {
-  const all = [...region.volumes.values()].filter(({ tags }) => matchesFilters(input, tags));
-  const { items, nextToken } = pageOf(input, all, region.limits.page);
+  const matching = [...region.volumes.values()].filter(({ tags }) => matchesFilters(input, tags));
+  const { items, nextToken } = pageOf(input, matching, region.limits.page);
   return {
     volumeSet: items.map((each) => ({ volumeId: each.id, status: region.volumeState(each), tagSet: wireTags(each.tags) })),
     nextToken,
@@ -190,13 +195,13 @@ function describeOfferings(region: Region, input: Input): Input {
   const [filter] = parts(input, 'Filter');
   if (filter === undefined || text(filter, 'Name') !== 'instance-type')
     throw new Ec2Error('InvalidParameterValue', 'The filter is invalid');
-  const wanted = texts(filter, 'Value');
-  const all = Object.entries(MACHINE_TYPES).flatMap(([type, { zones }]) =>
-    wanted.includes(type)
+  const requestedTypes = texts(filter, 'Value');
+  const matching = Object.entries(MACHINE_TYPES).flatMap(([type, { zones }]) =>
+    requestedTypes.includes(type)
       ? zones.map((letter) => ({ instanceType: type, locationType: 'availability-zone', location: region.name + letter }))
       : [],
   );
-  const { items, nextToken } = pageOf(input, all, region.limits.page);
+  const { items, nextToken } = pageOf(input, matching, region.limits.page);
   return { instanceTypeOfferingSet: items, nextToken };
 }
 
@@ -240,7 +245,7 @@ function describeSpotPrices(region: Region, input: Input): Input {
 }
 
 /** The actions by name, with their handlers and the parameters allowed besides Action, Version and DryRun. */
-export const ACTIONS: Readonly<Record<string, { parameters: readonly string[]; run: Action; isMaking?: boolean }>> = {
+export const ACTIONS: Readonly<Record<string, { parameters: readonly string[]; run: Action; createsResource?: boolean }>> = {
   RunInstances: {
     parameters: [
       ...['ClientToken', 'ImageId', 'InstanceType', 'MinCount', 'MaxCount', 'UserData', 'InstanceInitiatedShutdownBehavior'],
@@ -248,14 +253,14 @@ export const ACTIONS: Readonly<Record<string, { parameters: readonly string[]; r
       ...['KeyName', 'LaunchTemplate', 'IamInstanceProfile', 'CreditSpecification', 'BlockDeviceMapping'],
     ],
     run: (region, input) => ({ instancesSet: launch(region, input, IMAGES).map((each) => wireInstance(region, each)) }),
-    isMaking: true,
+    createsResource: true,
   },
   DescribeInstances: { parameters: ['InstanceId', 'Filter', 'MaxResults', 'NextToken'], run: describeInstances },
   TerminateInstances: { parameters: ['InstanceId'], run: terminateInstances },
   CreateSecurityGroup: {
     parameters: ['GroupName', 'GroupDescription', 'VpcId', 'TagSpecification'],
     run: createSecurityGroup,
-    isMaking: true,
+    createsResource: true,
   },
   AuthorizeSecurityGroupIngress: { parameters: ['GroupId', 'IpPermissions'], run: authorizeIngress },
   DescribeSubnets: { parameters: ['Filter'], run: describeSubnets },
@@ -265,7 +270,7 @@ export const ACTIONS: Readonly<Record<string, { parameters: readonly string[]; r
   },
   DescribeSecurityGroups: { parameters: ['Filter', 'MaxResults', 'NextToken'], run: describeSecurityGroups },
   DeleteSecurityGroup: { parameters: ['GroupId'], run: deleteSecurityGroup },
-  AllocateAddress: { parameters: ['Domain', 'TagSpecification'], run: allocateAddress, isMaking: true },
+  AllocateAddress: { parameters: ['Domain', 'TagSpecification'], run: allocateAddress, createsResource: true },
   AssociateAddress: { parameters: ['AllocationId', 'InstanceId', 'AllowReassociation'], run: associateAddress },
   DescribeAddresses: { parameters: ['Filter'], run: describeAddresses },
   DisassociateAddress: { parameters: ['AssociationId'], run: disassociateAddress },

@@ -11,7 +11,7 @@ import { text } from './ec2-wire.ts';
 export const BOOTED_REGION = 'us-east-1';
 export const BOOTED_TYPE = Object.keys(MACHINE_TYPES)[1] as string;
 const TICK_MS = 200;
-const TIMES_FASTER = 4;
+const CLOCK_SPEEDUP = 4;
 
 export interface BootedEc2 {
   readonly fake: FakeEc2;
@@ -35,7 +35,7 @@ export async function startBootedEc2(harness: BootLab): Promise<BootedEc2> {
     },
     end: ({ id }: FakeInstance) => void machines.get(id)?.kill(),
   };
-  const ticking = setInterval(() => fake.advance(TICK_MS * TIMES_FASTER), TICK_MS);
+  const ticker = setInterval(() => fake.advance(TICK_MS * CLOCK_SPEEDUP), TICK_MS);
   return {
     fake,
     account,
@@ -48,7 +48,7 @@ export async function startBootedEc2(harness: BootLab): Promise<BootedEc2> {
       AWS_EC2_METADATA_DISABLED: 'true',
     },
     async close() {
-      clearInterval(ticking);
+      clearInterval(ticker);
       await fake.close();
     },
   };

@@ -8,11 +8,11 @@ export interface MinimalEc2ClientInit {
   readonly url: string;
   readonly region: string;
   readonly keyId: string;
-  readonly onVendorTime?: OnProviderTime;
+  readonly onProviderTime?: OnProviderTime;
 }
 
 /** Members whose wire names differ from their API names. */
-const SENT: Readonly<Record<string, string>> = {
+const REQUEST_WIRE_NAMES: Readonly<Record<string, string>> = {
   InstanceIds: 'InstanceId',
   Filters: 'Filter',
   Values: 'Value',
@@ -27,7 +27,7 @@ const SENT: Readonly<Record<string, string>> = {
   ProductDescriptions: 'ProductDescription',
   Description: 'GroupDescription',
 };
-const READ: Readonly<Record<string, string>> = {
+const RESPONSE_MEMBER_NAMES: Readonly<Record<string, string>> = {
   reservationSet: 'Reservations',
   instancesSet: 'Instances',
   instanceState: 'State',
@@ -48,7 +48,7 @@ const READ: Readonly<Record<string, string>> = {
   spotPriceHistorySet: 'SpotPriceHistory',
 };
 
-export function minimalEc2Client({ url, region, keyId, onVendorTime }: MinimalEc2ClientInit): SendToEc2 {
+export function minimalEc2Client({ url, region, keyId, onProviderTime }: MinimalEc2ClientInit): SendToEc2 {
   const send = async (name: string, input: object): Promise<unknown> => {
     const form = new URLSearchParams({ Action: name, Version: '2016-11-15' });
     flatten(form, '', input);
@@ -65,7 +65,7 @@ export function minimalEc2Client({ url, region, keyId, onVendorTime }: MinimalEc
       throw Object.assign(new Error(error.message), { code: error.cause?.code ?? 'ECONNRESET' });
     });
     const xml = await response.text();
-    if (response.ok) onVendorTime?.(Date.parse(response.headers.get('date') ?? ''));
+    if (response.ok) onProviderTime?.(Date.parse(response.headers.get('date') ?? ''));
     if (response.ok) return readXml(xml);
     const [, code = 'UnknownError'] = /<Code>([^<]*)<\/Code>/.exec(xml) ?? [];
     const [, message = ''] = /<Message>([^<]*)<\/Message>/.exec(xml) ?? [];
@@ -83,7 +83,8 @@ function flatten(form: URLSearchParams, prefix: string, value: unknown): void {
   }
   if (value instanceof Date) return void form.set(prefix, value.toISOString());
   if (typeof value !== 'object' || value === null) return void form.set(prefix, String(value));
-  for (const [key, each] of Object.entries(value)) flatten(form, `${prefix === '' ? '' : `${prefix}.`}${SENT[key] ?? key}`, each);
+  for (const [key, each] of Object.entries(value))
+    flatten(form, `${prefix === '' ? '' : `${prefix}.`}${REQUEST_WIRE_NAMES[key] ?? key}`, each);
 }
 
 /** Parses the children of the root element. */
@@ -93,21 +94,21 @@ function readXml(xml: string): unknown {
   const read = (): unknown => {
     const fields: Record<string, unknown> = {};
     const items: unknown[] = [];
-    let words = '';
+    let content = '';
     for (let token = tokens[at++]; token !== undefined && !token.startsWith('</'); token = tokens[at++]) {
       if (!token.startsWith('<')) {
-        words += token;
+        content += token;
         continue;
       }
       const tag = token.slice(1, -1).split(' ')[0] as string;
       const value = read();
       if (tag === 'item') items.push(value);
       // An empty list and an empty string look the same on the wire, so lists are recognized by name.
-      else fields[READ[tag] ?? tag[0]?.toUpperCase() + tag.slice(1)] = value === '' && /Set$|Info$/.test(tag) ? [] : value;
+      else fields[RESPONSE_MEMBER_NAMES[tag] ?? tag[0]?.toUpperCase() + tag.slice(1)] = value === '' && /Set$|Info$/.test(tag) ? [] : value;
     }
     if (items.length > 0) return items;
     if (Object.keys(fields).length > 0) return fields;
-    return words.replaceAll('&lt;', '<').replaceAll('&gt;', '>').replaceAll('&amp;', '&');
+    return content.replaceAll('&lt;', '<').replaceAll('&gt;', '>').replaceAll('&amp;', '&');
   };
   return read();
 }

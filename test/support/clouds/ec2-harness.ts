@@ -35,13 +35,13 @@ export interface Ec2Harness extends FaultyCloudHarness {
 type Variables = Readonly<Record<string, string>>;
 
 /** `extraVariables` are added to the environment. */
-export function componentsOf(fake: FakeEc2, more: Variables = {}): CloudComponents {
+export function componentsOf(fake: FakeEc2, extraVariables: Variables = {}): CloudComponents {
   const values: Variables = {
     AWS_ENDPOINT_URL_EC2: fake.url,
     AWS_ACCESS_KEY_ID: KEY_ID,
     AWS_SECRET_ACCESS_KEY: 'not-a-secret',
     AWS_REGION: LAB_REGION,
-    ...more,
+    ...extraVariables,
   };
   return {
     environment: (name) => values[name],
@@ -58,17 +58,17 @@ export function componentsOf(fake: FakeEc2, more: Variables = {}): CloudComponen
   };
 }
 
-export async function openCloud(fake: FakeEc2, client: Ec2ClientKind, more: Variables = {}): Promise<Cloud> {
-  const components = componentsOf(fake, more);
+export async function openCloud(fake: FakeEc2, client: Ec2ClientKind, extraVariables: Variables = {}): Promise<Cloud> {
+  const components = componentsOf(fake, extraVariables);
   const { environment } = components;
   if (client === 'small') {
-    const [extras, subnetIds] = [readLaunchSettings(environment), subnetIdsFrom(environment)];
-    if ('code' in extras || 'code' in subnetIds) throw new Error('invalid environment variables');
+    const [settings, subnetIds] = [readLaunchSettings(environment), subnetIdsFrom(environment)];
+    if ('code' in settings || 'code' in subnetIds) throw new Error('invalid environment variables');
     const keyId = environment('AWS_ACCESS_KEY_ID') ?? '';
     return createAwsCloud({
       ...components,
-      sendTo: (region, onVendorTime) => minimalEc2Client({ url: fake.url, region, keyId, onVendorTime }),
-      extras,
+      sendTo: (region, onProviderTime) => minimalEc2Client({ url: fake.url, region, keyId, onProviderTime }),
+      settings,
       subnetIds,
     });
   }
@@ -99,7 +99,7 @@ export async function openEc2Harness(client: Ec2ClientKind): Promise<Ec2Harness>
     cutAfter: (calls) => fake.cutAfter(calls),
     restore: () => fake.clearFaults(),
     calls: () => fake.log.length,
-    atCall: (call, act) => fake.atCall(fake.log.length + call, act),
+    atCall: (call, action) => fake.atCall(fake.log.length + call, action),
     leftovers: async () => account.leftovers(),
     allow(machines) {
       for (const zone of account.zones) account.capacity.set(`on-demand/${LAB_TYPE}/${zone}`, zone.endsWith('a') ? machines : 0);

@@ -6,19 +6,19 @@ import { DEFAULT_VPC, type FakeInstance, type FakeSubnet, MACHINE_TYPES, type Re
 import { Ec2Error, type Input, part, parts, text, texts } from './ec2-wire.ts';
 
 const USER_DATA_BYTES_MAX = 16_384;
-const PARAMETERS: Readonly<Record<string, string>> = {
+const SSM_IMAGE_PARAMETERS: Readonly<Record<string, string>> = {
   'resolve:ssm:/aws/service/debian/release/12/latest/amd64': 'x86_64',
   'resolve:ssm:/aws/service/debian/release/12/latest/arm64': 'arm64',
 };
-const TAGGED = ['instance', 'volume', 'network-interface', 'spot-instances-request'];
+const TAGGABLE_TYPES = ['instance', 'volume', 'network-interface', 'spot-instances-request'];
 
-const KEPT = [{ deviceName: '/dev/sdf', ebs: { volumeSize: '100', deleteOnTermination: 'false' } }];
+const RETAINED_VOLUME = [{ deviceName: '/dev/sdf', ebs: { volumeSize: '100', deleteOnTermination: 'false' } }];
 /** Launch templates by name, in wire format. */
 const TEMPLATES: Readonly<Record<string, Input>> = {
   ours: {},
   'lt-0123456789abcdef0': {},
   'with-role': { iamInstanceProfile: { name: 'quilt-evidence' } },
-  'with-disk': { blockDeviceMappingSet: KEPT },
+  'with-disk': { blockDeviceMappingSet: RETAINED_VOLUME },
   'small-root': { blockDeviceMappingSet: [{ deviceName: '/dev/xvda', ebs: { volumeSize: '16', encrypted: 'true' } }] },
   persistent: { instanceMarketOptions: { marketType: 'spot', spotOptions: { spotInstanceType: 'persistent' } } },
   protected: { disableApiTermination: 'true', disableApiStop: 'true' },
@@ -36,15 +36,15 @@ export function launch(region: Region, input: Input, images: Readonly<Record<str
   if (token.length > 64) throw new Ec2Error('InvalidParameterValue', 'The client token is longer than 64 characters');
   const { DryRun: _dry, ClientToken: _token, ...rest } = input;
   const request = JSON.stringify(rest);
-  const before = token === '' ? undefined : region.tokens.get(token);
-  if (before !== undefined && before.request !== request)
+  const earlier = token === '' ? undefined : region.tokens.get(token);
+  if (earlier !== undefined && earlier.request !== request)
     throw new Ec2Error('IdempotentParameterMismatch', 'The parameters do not match those of the token before.');
-  if (before !== undefined) return before.ids.map((id) => region.instances.get(id) as FakeInstance);
+  if (earlier !== undefined) return earlier.ids.map((id) => region.instances.get(id) as FakeInstance);
   checkRequest(region, input, images);
   if (input.DryRun === 'true') return [];
-  const made = make(region, input);
-  if (token !== '') region.tokens.set(token, { request, ids: made.map(({ id }) => id) });
-  return made;
+  const created = createInstances(region, input);
+  if (token !== '') region.tokens.set(token, { request, ids: created.map(({ id }) => id) });
+  return created;
 }
 
 function checkRequest(region: Region, input: Input, images: Readonly<Record<string, string>>): void {
@@ -54,7 +54,7 @@ function checkRequest(region: Region, input: Input, images: Readonly<Record<stri
   const offer = MACHINE_TYPES[type];
   if (offer === undefined) throw new Ec2Error('InvalidParameterValue', `Invalid value '${type}' for InstanceType.`);
   const image = text(input, 'ImageId');
-  const architecture = image.startsWith('resolve:ssm:') ? PARAMETERS[image] : images[image];
+  const architecture = image.startsWith('resolve:ssm:') ? SSM_IMAGE_PARAMETERS[image] : images[image];
   if (architecture === undefined)
     throw image.startsWith('resolve:')
       ? new Ec2Error('InvalidParameterValue', `Parameter ${image} not found`)
@@ -108,7 +108,7 @@ function subnetOf(region: Region, input: Input): FakeSubnet | null {
   return subnet;
 }
 
-function make(region: Region, input: Input): readonly FakeInstance[] {
+function createInstances(region: Region, input: Input): readonly FakeInstance[] {
   const min = Number(text(input, 'MinCount'));
   const max = Number(text(input, 'MaxCount'));
   if (!(Number.isInteger(min) && Number.isInteger(max) && min >= 1 && max >= min))
@@ -116,29 +116,36 @@ function make(region: Region, input: Input): readonly FakeInstance[] {
   const type = text(input, 'InstanceType');
   const { cores, zones } = MACHINE_TYPES[type] as (typeof MACHINE_TYPES)[string];
   const isSpot = input.InstanceMarketOptions !== undefined;
-  const used = region.alive().filter((each) => each.isSpot === isSpot);
-  const usedCores = used.reduce((sum, each) => sum + (MACHINE_TYPES[each.type]?.cores ?? 0), 0);
+  const sameMarket = region.alive().filter((each) => each.isSpot === isSpot);
+  const usedCores = sameMarket.reduce((sum, each) => sum + (MACHINE_TYPES[each.type]?.cores ?? 0), 0);
   if (usedCores + max * cores > (isSpot ? region.limits.spotCores : region.limits.cores))
     throw isSpot
       ? new Ec2Error('MaxSpotInstanceCountExceeded', 'Max spot instance count exceeded')
       : new Ec2Error('VcpuLimitExceeded', 'You have requested more vCPU capacity than your current vCPU limit allows');
-  const wanted = subnetOf(region, input)?.zone ?? text(part(input, 'Placement'), 'AvailabilityZone');
+  const requestedZone = subnetOf(region, input)?.zone ?? text(part(input, 'Placement'), 'AvailabilityZone');
   const market = isSpot ? 'spot' : 'on-demand';
-  const room = (zone: string): number => region.capacity.get(`${market}/${type}/${zone}`) ?? Number.POSITIVE_INFINITY;
+  const capacityOf = (zone: string): number => region.capacity.get(`${market}/${type}/${zone}`) ?? Number.POSITIVE_INFINITY;
   // If no zone is given, EC2 picks the one with the most capacity.
-  const zone = wanted === '' ? zones.map((letter) => region.name + letter).reduce((a, b) => (room(b) > room(a) ? b : a)) : wanted;
-  const size = Math.min(max, room(zone));
+  const zone =
+    requestedZone === ''
+      ? zones.map((letter) => region.name + letter).reduce((a, b) => (capacityOf(b) > capacityOf(a) ? b : a))
+      : requestedZone;
+  const size = Math.min(max, capacityOf(zone));
   if (size < min)
     throw new Ec2Error(
       'InsufficientInstanceCapacity',
       `We currently do not have sufficient ${type} capacity in the zone you requested (${zone}).`,
       500,
     );
-  region.capacity.set(`${market}/${type}/${zone}`, room(zone) - size);
-  return Array.from({ length: size }, () => makeOne(region, input, { type, zone, isSpot }));
+  region.capacity.set(`${market}/${type}/${zone}`, capacityOf(zone) - size);
+  return Array.from({ length: size }, () => createInstance(region, input, { type, zone, isSpot }));
 }
 
-function makeOne(region: Region, input: Input, { type, zone, isSpot }: Pick<FakeInstance, 'type' | 'zone' | 'isSpot'>): FakeInstance {
+function createInstance(
+  region: Region,
+  input: Input,
+  { type, zone, isSpot }: Pick<FakeInstance, 'type' | 'zone' | 'isSpot'>,
+): FakeInstance {
   const interfaces = parts(input, 'NetworkInterface');
   const groups = interfaces.flatMap((each) => texts(each, 'SecurityGroupId'));
   const vpc = subnetOf(region, input)?.vpc ?? DEFAULT_VPC;
@@ -152,11 +159,11 @@ function makeOne(region: Region, input: Input, { type, zone, isSpot }: Pick<Fake
     zone,
     isSpot,
     groups,
-    madeMs: region.clock(),
+    createdMs: region.clock(),
     number: region.number(),
     reason: region.launchFailureReason,
     request: input,
-    tags: tagsFor(input, 'instance', TAGGED),
+    tags: tagsFor(input, 'instance', TAGGABLE_TYPES),
     hasPublicAddress: interfaces.some((each) => each.AssociatePublicIpAddress === 'true'),
     endedMs: region.launchFailureReason === '' ? null : region.clock() + 1,
   };
@@ -164,7 +171,7 @@ function makeOne(region: Region, input: Input, { type, zone, isSpot }: Pick<Fake
   const template = text(part(input, 'LaunchTemplate'), 'LaunchTemplateName');
   if (template !== '' && templateData(template).blockDeviceMappingSet !== undefined) {
     const disk = region.id('vol');
-    region.volumes.set(disk, { id: disk, instanceId: id, tags: tagsFor(input, 'volume', TAGGED) });
+    region.volumes.set(disk, { id: disk, instanceId: id, tags: tagsFor(input, 'volume', TAGGABLE_TYPES) });
   }
   region.host?.start(instance);
   return instance;

@@ -13,7 +13,7 @@ export interface FakeInstance {
   readonly isSpot: boolean;
   readonly tags: Tags;
   readonly groups: readonly string[];
-  readonly madeMs: number;
+  readonly createdMs: number;
   readonly hasPublicAddress: boolean;
   readonly number: number;
   readonly reason: string;
@@ -30,7 +30,7 @@ export interface FakeGroup {
   readonly name: string;
   readonly vpc: string;
   readonly tags: Tags;
-  readonly madeMs: number;
+  readonly createdMs: number;
   readonly permissions: string[];
 }
 export interface FakeSubnet {
@@ -98,7 +98,7 @@ export class Region {
   visibleAfterMs = VISIBLE_AFTER_MS;
   hasDefaultVpc = true;
   host: InstanceHost | null = null;
-  #made = 0;
+  #lastNumber = 0;
 
   constructor(name: string, clock: () => number) {
     this.name = name;
@@ -110,23 +110,23 @@ export class Region {
   }
 
   number(): number {
-    this.#made += 1;
-    return this.#made;
+    this.#lastNumber += 1;
+    return this.#lastNumber;
   }
   id(prefix: string): string {
     return `${prefix}-0${this.number().toString(16).padStart(16, '0')}`;
   }
 
-  stateOf({ madeMs, endedMs }: FakeInstance): StateName {
+  stateOf({ createdMs, endedMs }: FakeInstance): StateName {
     const now = this.clock();
     if (endedMs !== null && now >= endedMs) return now - endedMs >= SHUTDOWN_MS ? 'terminated' : 'shutting-down';
-    return now - madeMs >= this.bootMs ? 'running' : 'pending';
+    return now - createdMs >= this.bootMs ? 'running' : 'pending';
   }
-  isVisible({ madeMs }: FakeInstance): boolean {
-    return this.clock() - madeMs >= this.visibleAfterMs;
+  isVisible({ createdMs }: FakeInstance): boolean {
+    return this.clock() - createdMs >= this.visibleAfterMs;
   }
-  isGroupVisible({ madeMs }: FakeGroup): boolean {
-    return this.clock() - madeMs >= GROUP_VISIBLE_AFTER_MS;
+  isGroupVisible({ createdMs }: FakeGroup): boolean {
+    return this.clock() - createdMs >= GROUP_VISIBLE_AFTER_MS;
   }
   /** Returns the instances that are neither terminating nor scheduled to terminate. */
   alive(): FakeInstance[] {
@@ -140,7 +140,7 @@ export class Region {
   }
 
   /** Returns the instance, or throws if its ID is malformed or it is not visible yet. */
-  known(id: string): FakeInstance {
+  instance(id: string): FakeInstance {
     if (!/^i-([0-9a-f]{8}|[0-9a-f]{17})$/.test(id)) throw new Ec2Error('InvalidInstanceID.Malformed', `Invalid id: "${id}"`);
     const instance = this.instances.get(id);
     if (instance === undefined || !this.isVisible(instance))
@@ -164,8 +164,16 @@ export class Region {
   addForeignInstance(): string {
     const id = this.id('i');
     const tags = new Map([['Name', 'not ours']]);
-    const plain = { type: 't3.micro', zone: `${this.name}a`, isSpot: false, groups: [], hasPublicAddress: false, reason: '', request: {} };
-    this.instances.set(id, { ...plain, id, tags, madeMs: this.clock() - BOOT_MS, number: this.number(), endedMs: null });
+    const defaults = {
+      type: 't3.micro',
+      zone: `${this.name}a`,
+      isSpot: false,
+      groups: [],
+      hasPublicAddress: false,
+      reason: '',
+      request: {},
+    };
+    this.instances.set(id, { ...defaults, id, tags, createdMs: this.clock() - BOOT_MS, number: this.number(), endedMs: null });
     return id;
   }
 
@@ -215,16 +223,16 @@ export function matchesFilters(input: Input, tags: Tags, fields: Readonly<Record
 
 /** Returns one page and the token of the next. The token encodes only an offset. */
 export function pageOf<Item>(input: Input, all: readonly Item[], pageMax: number): { items: readonly Item[]; nextToken?: string } {
-  const asked = text(input, 'MaxResults') === '' ? pageMax : Number(text(input, 'MaxResults'));
-  if (!Number.isInteger(asked) || asked < 5 || asked > 1000)
+  const requestedSize = text(input, 'MaxResults') === '' ? pageMax : Number(text(input, 'MaxResults'));
+  if (!Number.isInteger(requestedSize) || requestedSize < 5 || requestedSize > 1000)
     throw new Ec2Error(
       'InvalidParameterValue',
-      `Value ( ${asked} ) for parameter maxResults is invalid. Expecting a value between 5 and 1000.`,
+      `Value ( ${requestedSize} ) for parameter maxResults is invalid. Expecting a value between 5 and 1000.`,
     );
   const token = text(input, 'NextToken');
   const from = token === '' ? 0 : Number(/^page-(\d+)$/.exec(token)?.[1] ?? Number.NaN);
   if (Number.isNaN(from)) throw new Ec2Error('InvalidNextToken', `The token '${token}' is invalid`);
-  const to = from + Math.min(asked, pageMax);
+  const to = from + Math.min(requestedSize, pageMax);
   return { items: all.slice(from, to), ...(to < all.length ? { nextToken: `page-${to}` } : {}) };
 }
 

@@ -36,22 +36,22 @@ export function readForm(body: string): Input {
     }
     node[last] = value;
   }
-  return settle(root) as Input;
+  return toWire(root) as Input;
 }
 
-function settle(node: Node | string): Wire {
+function toWire(node: Node | string): Wire {
   if (typeof node === 'string') return node;
   const keys = Object.keys(node);
   if (keys.length > 0 && keys.every((key) => /^\d+$/.test(key)))
-    return keys.sort((a, b) => Number(a) - Number(b)).map((key) => settle(node[key] as Node | string));
-  return Object.fromEntries(keys.map((key) => [key, settle(node[key] as Node | string)]));
+    return keys.sort((a, b) => Number(a) - Number(b)).map((key) => toWire(node[key] as Node | string));
+  return Object.fromEntries(keys.map((key) => [key, toWire(node[key] as Node | string)]));
 }
 
-const escaped = (text: string): string => text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
+const escapeXml = (text: string): string => text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
 
 function xmlOf(name: string, value: Wire | undefined): string {
   if (value === undefined) return '';
-  if (typeof value === 'string') return `<${name}>${escaped(value)}</${name}>`;
+  if (typeof value === 'string') return `<${name}>${escapeXml(value)}</${name}>`;
   if (Array.isArray(value)) return `<${name}>${value.map((each) => xmlOf('item', each)).join('')}</${name}>`;
   return `<${name}>${Object.entries(value)
     .map(([key, each]) => xmlOf(key, each))

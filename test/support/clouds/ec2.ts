@@ -70,8 +70,8 @@ export async function startFakeEc2(): Promise<FakeEc2> {
     filledMs: 0,
   };
   account.filledMs = account.nowMs;
-  const regionsOf = () => new Map(REGIONS.map((name) => [name, new Region(name, () => account.nowMs)]));
-  const [regions, others] = [regionsOf(), regionsOf()];
+  const createRegions = () => new Map(REGIONS.map((name) => [name, new Region(name, () => account.nowMs)]));
+  const [regions, otherAccountRegions] = [createRegions(), createRegions()];
   const acts = new Map<number, () => void>();
   const shared = { acts, faults: [] as Fault[], used: new Set<string>(), denied: new Set<string>(), log: [] as string[] };
   const region = (name: string): Region => {
@@ -80,7 +80,7 @@ export async function startFakeEc2(): Promise<FakeEc2> {
     return found;
   };
   const server = createServer((request, response) => {
-    void handleRequest({ account, regions, others, ...shared }, request, response);
+    void handleRequest({ account, regions, otherAccountRegions, ...shared }, request, response);
   });
   await new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening));
   return {
@@ -102,11 +102,11 @@ export async function startFakeEc2(): Promise<FakeEc2> {
       account.callsLeft = Number.POSITIVE_INFINITY;
     },
     atCall: (call, act) => acts.set(call, act),
-    close: () => closed(server),
+    close: () => closeServer(server),
   };
 }
 
-const closed = (server: Server): Promise<void> =>
+const closeServer = (server: Server): Promise<void> =>
   new Promise((done) => {
     server.close(() => done());
     server.closeAllConnections();
@@ -117,7 +117,7 @@ interface Context extends Pick<FakeEc2, 'faults' | 'used' | 'denied' | 'log'> {
   readonly acts: ReadonlyMap<number, () => void>;
   readonly regions: ReadonlyMap<string, Region>;
   /** Regions of the second account. */
-  readonly others: ReadonlyMap<string, Region>;
+  readonly otherAccountRegions: ReadonlyMap<string, Region>;
 }
 
 async function handleRequest(context: Context, request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -149,8 +149,8 @@ async function handleRequest(context: Context, request: IncomingMessage, respons
     response.writeHead(200, headers).end(responseXml(action, output, requestId));
   } catch (error) {
     if (account.callsLeft === 0) return void request.socket.destroy();
-    const known = error instanceof Ec2Error ? error : new Ec2Error('InternalError', (error as Error).stack ?? '', 500);
-    response.writeHead(known.status, headers).end(errorXml(known, requestId));
+    const ec2Error = error instanceof Ec2Error ? error : new Ec2Error('InternalError', (error as Error).stack ?? '', 500);
+    response.writeHead(ec2Error.status, headers).end(errorXml(ec2Error, requestId));
   }
 }
 
@@ -160,10 +160,15 @@ function takeFault({ faults }: Context, action: string): Fault | undefined {
   return fault;
 }
 
-function execute({ account, regions, others, used, denied }: Context, action: string, input: Input, request: IncomingMessage): Input {
+function execute(
+  { account, regions, otherAccountRegions, used, denied }: Context,
+  action: string,
+  input: Input,
+  request: IncomingMessage,
+): Input {
   const { keyId, region: name } = signerOf(request);
   if (action === 'GetCallerIdentity') return { GetCallerIdentityResult: { Account: ACCOUNTS[keyId] } };
-  const region = (keyId === KEY_ID ? regions : others).get(name);
+  const region = (keyId === KEY_ID ? regions : otherAccountRegions).get(name);
   if (region === undefined) throw new Ec2Error('AuthFailure', 'Credential should be scoped to a valid region.', 401);
   takeFromBucket(account);
   const entry = ACTIONS[action];
@@ -183,14 +188,14 @@ function execute({ account, regions, others, used, denied }: Context, action: st
 }
 
 function permissionsOf(action: string, input: Input): readonly string[] {
-  const isMarking = input.TagSpecification !== undefined;
-  const isLooking = typeof input.ImageId === 'string' && input.ImageId.startsWith('resolve:ssm:');
-  const isPassing = input.IamInstanceProfile !== undefined;
+  const isTagging = input.TagSpecification !== undefined;
+  const readsSsmParameter = typeof input.ImageId === 'string' && input.ImageId.startsWith('resolve:ssm:');
+  const passesRole = input.IamInstanceProfile !== undefined;
   return [
     `ec2:${action}`,
-    ...(isMarking ? ['ec2:CreateTags'] : []),
-    ...(isLooking ? ['ssm:GetParameters'] : []),
-    ...(isPassing ? ['iam:PassRole'] : []),
+    ...(isTagging ? ['ec2:CreateTags'] : []),
+    ...(readsSsmParameter ? ['ssm:GetParameters'] : []),
+    ...(passesRole ? ['iam:PassRole'] : []),
   ];
 }
 

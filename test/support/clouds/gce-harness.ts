@@ -4,7 +4,7 @@ import type { Cloud, CloudLaunchRequest, Instance } from '../../../bootstrap/clo
 import { cloudType } from '../../../bootstrap/clouds/gce/index.ts';
 import type { FakeGoogle } from './gce.ts';
 
-export const never = new AbortController().signal;
+export const neverAborted = new AbortController().signal;
 export const region = 'us-central1';
 export const filter = { region, runId: 'run1' };
 

@@ -37,7 +37,7 @@ export interface FakeMachine {
   /** Time at which GCE deletes the instance, or null once it has been stopped. */
   endsAtMs: number | null;
   /** Number of list calls that still omit the instance. */
-  hiddenLooks: number;
+  hiddenListCalls: number;
 }
 
 export const ZONES: Readonly<Record<string, readonly string[]>> = {
@@ -71,13 +71,13 @@ const NAME = /^[a-z]([-a-z0-9]{0,61}[a-z0-9])?$/;
 const LABEL = /^[a-z0-9_-]{0,63}$/;
 const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-[1-8][0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/;
 
-const isSubnetwork = (named: string): boolean =>
+const isSubnetwork = (reference: string): boolean =>
   Object.entries(SUBNETWORKS).some(([owner, path]) =>
-    [`projects/${owner}/${path}`, ...(owner === 'lab-123456' ? [path] : [])].includes(named),
+    [`projects/${owner}/${path}`, ...(owner === 'lab-123456' ? [path] : [])].includes(reference),
   );
 const invalid = (message: string): GoogleError => new GoogleError(400, 'invalid', message);
-const taken = (name: string): GoogleError => new GoogleError(409, 'alreadyExists', `The resource '${name}' already exists`);
-export const absent = (what: string): GoogleError => new GoogleError(404, 'notFound', `The resource '${what}' was not found`);
+const alreadyExists = (name: string): GoogleError => new GoogleError(409, 'alreadyExists', `The resource '${name}' already exists`);
+export const gceNotFound = (what: string): GoogleError => new GoogleError(404, 'notFound', `The resource '${what}' was not found`);
 
 export class GoogleProject {
   nowMs = 1_800_000_000_000;
@@ -92,8 +92,8 @@ export class GoogleProject {
   /** vCPU quota across all regions. */
   coresMax = 400;
   /** Unreachable zones, whose instances are missing from lists. */
-  readonly silentZones = new Set<string>();
-  lagLooks = 0;
+  readonly unreachableZones = new Set<string>();
+  listingDelay = 0;
   /** Pages are short regardless of maxResults, to expose a client that reads only the first page. */
   pageRows = 2;
   /** The rate quota of each group of methods. It refills at the start of each minute. */
@@ -101,11 +101,11 @@ export class GoogleProject {
   readonly #callCounts = new Map<string, number>();
   operationMs = OPERATION_MS;
   /** Peak number of instances that were provisioning concurrently. */
-  startingMax = 0;
+  provisioningPeak = 0;
   /** The request and operation of each request ID, for idempotency. */
   readonly #requests = new Map<string, { what: string; operation: FakeOperation }>();
   #pending: Pending[] = [];
-  #made = 0;
+  #operationCount = 0;
 
   countCall(method: string): void {
     const group = /Operations\.|List$|Get/.exec(method)?.[0] ?? 'Write';
@@ -127,37 +127,37 @@ export class GoogleProject {
       operation.progress = 100;
       if (error !== null) Object.assign(operation, { error: { errors: [error] }, httpErrorStatusCode: 503 });
     }
-    for (const [key, { endsAtMs }] of this.machines) if (endsAtMs !== null && endsAtMs <= this.nowMs) this.#drop(key);
+    for (const [key, { endsAtMs }] of this.machines) if (endsAtMs !== null && endsAtMs <= this.nowMs) this.#removeMachine(key);
   }
 
-  #drop(key: string): void {
+  #removeMachine(key: string): void {
     this.machines.delete(key);
     for (const address of this.addresses.values())
       if (address.user === key) Object.assign(address, { user: undefined, status: 'RESERVED' });
   }
 
   /** Returns the same operation for a repeated request ID. Reusing an ID for a different request is a client error. */
-  #repeatable(requestId: string | null, what: string, make: () => FakeOperation): FakeOperation {
+  #idempotent(requestId: string | null, what: string, create: () => FakeOperation): FakeOperation {
     if (requestId === null || !UUID.test(requestId)) throw invalid(`requestId '${requestId}' is not a UUID`);
-    const before = this.#requests.get(requestId);
-    if (before !== undefined && before.what !== what) throw invalid(`requestId '${requestId}' was used for a different request`);
-    if (before !== undefined) return before.operation;
-    const operation = make();
+    const previous = this.#requests.get(requestId);
+    if (previous !== undefined && previous.what !== what) throw invalid(`requestId '${requestId}' was used for a different request`);
+    if (previous !== undefined) return previous.operation;
+    const operation = create();
     this.#requests.set(requestId, { what, operation });
     return operation;
   }
 
-  #operate(operationType: string, place: Json, finish: () => Json | null): FakeOperation {
-    this.#made += 1;
-    const name = `operation-${this.#made}`;
+  #startOperation(operationType: string, location: Json, finish: () => Json | null): FakeOperation {
+    this.#operationCount += 1;
+    const name = `operation-${this.#operationCount}`;
     const operation = {
       kind: 'compute#operation',
-      id: String(1000 + this.#made),
+      id: String(1000 + this.#operationCount),
       name,
       operationType,
       status: 'RUNNING',
       progress: 0,
-      ...place,
+      ...location,
     };
     this.operations.set(name, operation);
     this.#pending.push({ operation, doneAtMs: this.nowMs + this.operationMs, finish });
@@ -169,40 +169,43 @@ export class GoogleProject {
   }
 
   coresOf(zone: string, type: string): number {
-    if (!this.#hasType(zone, type)) throw absent(`zones/${zone}/machineTypes/${type}`);
+    if (!this.#hasType(zone, type)) throw gceNotFound(`zones/${zone}/machineTypes/${type}`);
     return CORES[type] ?? 0;
   }
 
   usage(region: string): Record<string, number> {
-    const here = [...this.machines.values()].filter(({ zone }) => ZONES[region]?.includes(zone));
+    const inRegion = [...this.machines.values()].filter(({ zone }) => ZONES[region]?.includes(zone));
     const cores = (isSpot: boolean): number =>
-      here
+      inRegion
         .filter((each) => (each.isSpot && (this.quotas.PREEMPTIBLE_CPUS ?? 0) > 0) === isSpot)
         .reduce((sum, { zone, type }) => sum + this.coresOf(zone, type), 0);
     const addresses = [...this.addresses.values()].filter((each) => each.region === region);
     return {
       CPUS: cores(false),
       PREEMPTIBLE_CPUS: cores(true),
-      INSTANCES: here.length,
+      INSTANCES: inRegion.length,
       STATIC_ADDRESSES: addresses.length,
-      IN_USE_ADDRESSES: here.length,
+      IN_USE_ADDRESSES: inRegion.length,
     };
   }
 
   insertMachine(zone: string, body: Json, requestId: string | null): FakeOperation {
-    return this.#repeatable(requestId, JSON.stringify([zone, body]), () => {
-      const machine = this.#machineFrom(zone, body);
+    return this.#idempotent(requestId, JSON.stringify([zone, body]), () => {
+      const machine = this.#parseMachine(zone, body);
       const key = `${zone}/${machine.body.name}`;
-      if (this.machines.has(key)) throw taken(key);
+      if (this.machines.has(key)) throw alreadyExists(key);
       const [networkInterface] = body.networkInterfaces as Json[];
       const [access] = (networkInterface?.accessConfigs ?? []) as Json[];
       const address = access?.natIP === undefined ? undefined : [...this.addresses.values()].find((each) => each.address === access.natIP);
       if (access?.natIP !== undefined && (address === undefined || address.status !== 'RESERVED'))
         throw invalid(`natIP ${access.natIP} is not reserved`);
       this.machines.set(key, machine);
-      this.startingMax = Math.max(this.startingMax, [...this.machines.values()].filter(({ status }) => status === 'PROVISIONING').length);
+      this.provisioningPeak = Math.max(
+        this.provisioningPeak,
+        [...this.machines.values()].filter(({ status }) => status === 'PROVISIONING').length,
+      );
       if (address !== undefined) Object.assign(address, { status: 'IN_USE', user: key });
-      return this.#operate('insert', { zone: `projects/lab-123456/zones/${zone}` }, () => this.#start(key, machine));
+      return this.#startOperation('insert', { zone: `projects/lab-123456/zones/${zone}` }, () => this.#start(key, machine));
     });
   }
 
@@ -212,21 +215,21 @@ export class GoogleProject {
     const region = Object.keys(ZONES).find((each) => ZONES[each]?.includes(zone)) ?? '';
     const metric = isSpot && (this.quotas.PREEMPTIBLE_CPUS ?? 0) > 0 ? 'PREEMPTIBLE_CPUS' : 'CPUS';
     if ([`${zone} ${type} ${market}`, `${zone} ${type}`, zone, market].some((each) => this.exhausted.has(each))) {
-      this.#drop(key);
+      this.#removeMachine(key);
       return {
         code: 'ZONE_RESOURCE_POOL_EXHAUSTED',
         message: `The zone '${zone}' does not have enough resources available to fulfill the request.`,
       };
     }
     if ((this.usage(region)[metric] ?? 0) > (this.quotas[metric] ?? 0)) {
-      this.#drop(key);
+      this.#removeMachine(key);
       return { code: 'QUOTA_EXCEEDED', message: `Quota '${metric}' exceeded. Limit: ${this.quotas[metric]} in region ${region}.` };
     }
     machine.status = 'RUNNING';
     return null;
   }
 
-  #machineFrom(zone: string, body: Json): FakeMachine {
+  #parseMachine(zone: string, body: Json): FakeMachine {
     const { name, machineType, labels, tags, disks, networkInterfaces, metadata, scheduling } = body as Record<string, Json & Json[]>;
     if (typeof name !== 'string' || !NAME.test(name)) throw invalid(`name '${name}'`);
     const type = /^zones\/([^/]+)\/machineTypes\/([^/]+)$/.exec(String(machineType));
@@ -245,8 +248,8 @@ export class GoogleProject {
     if (size < imageGb(String(image)))
       throw invalid(`Requested disk size cannot be smaller than the image size (${imageGb(String(image))} GB)`);
     const { network, subnetwork } = (networkInterfaces?.[0] ?? {}) as Record<string, string | undefined>;
-    const isThere = network === undefined ? isSubnetwork(subnetwork ?? '') : Object.values(NETWORKS).includes(network);
-    if (!isThere) throw invalid('networkInterfaces');
+    const networkExists = network === undefined ? isSubnetwork(subnetwork ?? '') : Object.values(NETWORKS).includes(network);
+    if (!networkExists) throw invalid('networkInterfaces');
     for (const { value } of (metadata?.items ?? []) as Json[])
       if (String(value).length > 262_144) throw invalid('metadata value over 256 KiB');
     return {
@@ -254,17 +257,18 @@ export class GoogleProject {
       zone,
       type: type[2] as string,
       status: 'PROVISIONING',
-      hiddenLooks: this.lagLooks,
-      ...this.#scheduled(scheduling ?? {}, type[2] as string),
+      hiddenListCalls: this.listingDelay,
+      ...this.#parseScheduling(scheduling ?? {}, type[2] as string),
     };
   }
 
-  #scheduled(
+  #parseScheduling(
     { provisioningModel, onHostMaintenance, automaticRestart, instanceTerminationAction, maxRunDuration }: Json,
     type: string,
   ): { isSpot: boolean; endsAtMs: number } {
-    const only = { 'z3-highmem-14-standardlssd': 'MIGRATE', 'z3-highmem-88-standardlssd': 'TERMINATE' }[type];
-    if (only !== undefined && only !== onHostMaintenance) throw invalid(`OnHostMaintenance must be set to ${only}.`);
+    const requiredMaintenance = { 'z3-highmem-14-standardlssd': 'MIGRATE', 'z3-highmem-88-standardlssd': 'TERMINATE' }[type];
+    if (requiredMaintenance !== undefined && requiredMaintenance !== onHostMaintenance)
+      throw invalid(`OnHostMaintenance must be set to ${requiredMaintenance}.`);
     const isSpot = provisioningModel === 'SPOT';
     if (isSpot && (onHostMaintenance !== 'TERMINATE' || automaticRestart !== false)) throw invalid('scheduling of a spot machine');
     const seconds = Number((maxRunDuration as Json | undefined)?.seconds);
@@ -275,34 +279,34 @@ export class GoogleProject {
 
   deleteMachine(key: string): FakeOperation {
     const machine = this.machines.get(key);
-    if (machine === undefined) throw absent(key);
+    if (machine === undefined) throw gceNotFound(key);
     machine.status = 'STOPPING';
-    return this.#operate('delete', { zone: `projects/lab-123456/zones/${machine.zone}` }, () => {
-      this.#drop(key);
+    return this.#startOperation('delete', { zone: `projects/lab-123456/zones/${machine.zone}` }, () => {
+      this.#removeMachine(key);
       return null;
     });
   }
 
   insertAddress(region: string, body: Json, requestId: string | null): FakeOperation {
-    return this.#repeatable(requestId, JSON.stringify([region, body]), () => {
+    return this.#idempotent(requestId, JSON.stringify([region, body]), () => {
       const { name } = body;
       if (typeof name !== 'string' || !NAME.test(name) || body.labels !== undefined) throw invalid(`address '${name}'`);
-      if (this.addresses.has(`${region}/${name}`)) throw taken(name);
+      if (this.addresses.has(`${region}/${name}`)) throw alreadyExists(name);
       const limit = this.quotas.STATIC_ADDRESSES ?? 0;
       if ((this.usage(region).STATIC_ADDRESSES ?? 0) >= limit)
         throw new GoogleError(403, 'quotaExceeded', `Quota 'STATIC_ADDRESSES' exceeded. Limit: ${limit}`);
       const address = `203.0.113.${this.addresses.size + 1}`;
       this.addresses.set(`${region}/${name}`, { ...body, name, region, address, status: 'RESERVED' });
-      return this.#operate('insert', { region: `projects/lab-123456/regions/${region}` }, () => null);
+      return this.#startOperation('insert', { region: `projects/lab-123456/regions/${region}` }, () => null);
     });
   }
 
   deleteAddress(region: string, name: string): FakeOperation {
     const address = this.addresses.get(`${region}/${name}`);
-    if (address === undefined) throw absent(name);
+    if (address === undefined) throw gceNotFound(name);
     if (address.status === 'IN_USE')
       throw new GoogleError(400, 'resourceInUseByAnotherResource', `The address '${name}' is in use by '${address.user}'`);
-    return this.#operate('delete', { region: `projects/lab-123456/regions/${region}` }, () => {
+    return this.#startOperation('delete', { region: `projects/lab-123456/regions/${region}` }, () => {
       this.addresses.delete(`${region}/${name}`);
       return null;
     });
@@ -310,17 +314,17 @@ export class GoogleProject {
 
   insertFirewall(project: string, body: Json): FakeOperation {
     const { name, network, sourceRanges, targetTags } = body;
-    const known = [NETWORKS[project], `projects/${project}/${NETWORKS[project]}`];
-    if (typeof name !== 'string' || !NAME.test(name) || !known.includes(String(network))) throw invalid(`firewall '${name}'`);
+    const validNetworks = [NETWORKS[project], `projects/${project}/${NETWORKS[project]}`];
+    if (typeof name !== 'string' || !NAME.test(name) || !validNetworks.includes(String(network))) throw invalid(`firewall '${name}'`);
     if (!Array.isArray(sourceRanges) || !Array.isArray(targetTags)) throw invalid('a rule for every machine of the project');
-    if (this.firewalls.has(name)) throw taken(name);
+    if (this.firewalls.has(name)) throw alreadyExists(name);
     this.firewalls.set(name, { ...body, name });
-    return this.#operate('insert', {}, () => null);
+    return this.#startOperation('insert', {}, () => null);
   }
 
   deleteFirewall(name: string): FakeOperation {
-    if (!this.firewalls.has(name)) throw absent(name);
-    return this.#operate('delete', {}, () => {
+    if (!this.firewalls.has(name)) throw gceNotFound(name);
+    return this.#startOperation('delete', {}, () => {
       this.firewalls.delete(name);
       return null;
     });

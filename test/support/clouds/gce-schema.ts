@@ -35,24 +35,24 @@ export function routeOf(verb: string, path: string): Route | null {
   const parts = path.split('/');
   let found: (Route & { literal: number }) | null = null;
   for (const [name, { path: template, ...method }] of Object.entries(schema.methods)) {
-    const wanted = template.split('/');
-    if (method.verb !== verb || wanted.length !== parts.length) continue;
+    const templateParts = template.split('/');
+    if (method.verb !== verb || templateParts.length !== parts.length) continue;
     const parameters: Record<string, string> = {};
-    const fits = wanted.every((each, index) => {
+    const matches = templateParts.every((each, index) => {
       const part = decodeURIComponent(parts[index] ?? '');
       const parameter = /^\{(\w+)\}$/.exec(each)?.[1];
       if (parameter !== undefined) parameters[parameter] = part;
       return parameter === undefined ? each === part : part !== '';
     });
-    const literal = wanted.length - Object.keys(parameters).length;
-    if (fits && literal > (found?.literal ?? -1)) found = { method: { name, ...method }, parameters, literal };
+    const literal = templateParts.length - Object.keys(parameters).length;
+    if (matches && literal > (found?.literal ?? -1)) found = { method: { name, ...method }, parameters, literal };
   }
   return found;
 }
 
 /** Returns the schema violations in the query parameters. */
-export function queryViolations({ name, query }: Method, given: URLSearchParams): string[] {
-  return [...given].flatMap(([key, value]) => {
+export function queryViolations({ name, query }: Method, searchParams: URLSearchParams): string[] {
+  return [...searchParams].flatMap(([key, value]) => {
     const type = query[key];
     if (type === undefined) return [`${name} has no parameter '${key}'`];
     return violations(
@@ -67,7 +67,7 @@ export function queryViolations({ name, query }: Method, given: URLSearchParams)
 export const messageViolations = (message: string, value: unknown): string[] => violations(message, value, message);
 
 const isObject = (value: unknown): value is Record<string, unknown> => typeof value === 'object' && value !== null && !Array.isArray(value);
-const isWhole = (value: unknown, bits: 32 | 64, isSigned: boolean): boolean => {
+const isInteger = (value: unknown, bits: 32 | 64, isSigned: boolean): boolean => {
   if (bits === 64) return typeof value === 'string' && (isSigned ? /^-?\d{1,19}$/ : /^\d{1,20}$/).test(value);
   return Number.isInteger(value) && (value as number) <= 2 ** 32 && (value as number) >= (isSigned ? -(2 ** 31) : 0);
 };
@@ -78,34 +78,34 @@ const scalars: Readonly<Record<string, (value: unknown) => boolean>> = {
   bool: (value) => typeof value === 'boolean',
   double: (value) => typeof value === 'number',
   float: (value) => typeof value === 'number',
-  int32: (value) => isWhole(value, 32, true),
-  uint32: (value) => isWhole(value, 32, false),
-  int64: (value) => isWhole(value, 64, true),
-  uint64: (value) => isWhole(value, 64, false),
+  int32: (value) => isInteger(value, 32, true),
+  uint32: (value) => isInteger(value, 32, false),
+  int64: (value) => isInteger(value, 64, true),
+  uint64: (value) => isInteger(value, 64, false),
 };
 
-function violations(type: string, value: unknown, at: string): string[] {
-  const shown = JSON.stringify(value)?.slice(0, 80);
+function violations(type: string, value: unknown, path: string): string[] {
+  const valueText = JSON.stringify(value)?.slice(0, 80);
   if (type.endsWith('[]')) {
-    if (!Array.isArray(value)) return [`${at} must be an array, not ${shown}`];
-    return value.flatMap((each, index) => violations(type.slice(0, -2), each, `${at}[${index}]`));
+    if (!Array.isArray(value)) return [`${path} must be an array, not ${valueText}`];
+    return value.flatMap((each, index) => violations(type.slice(0, -2), each, `${path}[${index}]`));
   }
   if (type.startsWith('map ')) {
-    if (!isObject(value)) return [`${at} must be a map, not ${shown}`];
-    return Object.entries(value).flatMap(([key, each]) => violations(type.slice(4), each, `${at}.${key}`));
+    if (!isObject(value)) return [`${path} must be a map, not ${valueText}`];
+    return Object.entries(value).flatMap(([key, each]) => violations(type.slice(4), each, `${path}.${key}`));
   }
   if (type.startsWith('enum ')) {
-    const words = schema.enums[type.slice(5)];
-    if (words === undefined) throw new Error(`the schema has no ${type}`);
-    return words.includes(value as string) ? [] : [`${at} must be one of ${words.join(', ')}, not ${shown}`];
+    const enumValues = schema.enums[type.slice(5)];
+    if (enumValues === undefined) throw new Error(`the schema has no ${type}`);
+    return enumValues.includes(value as string) ? [] : [`${path} must be one of ${enumValues.join(', ')}, not ${valueText}`];
   }
   const scalar = scalars[type];
-  if (scalar !== undefined) return scalar(value) ? [] : [`${at} must be ${type}, not ${shown}`];
+  if (scalar !== undefined) return scalar(value) ? [] : [`${path} must be ${type}, not ${valueText}`];
   const message = schema.messages[type];
   if (message === undefined) throw new Error(`the schema has no message ${type}`);
-  if (!isObject(value)) return [`${at} must be ${type}, not ${shown}`];
+  if (!isObject(value)) return [`${path} must be ${type}, not ${valueText}`];
   return Object.entries(value).flatMap(([key, each]) => {
     const field = Object.hasOwn(message, key) ? message[key] : undefined;
-    return field === undefined ? [`${at} has no field '${key}'`] : violations(field, each, `${at}.${key}`);
+    return field === undefined ? [`${path} has no field '${key}'`] : violations(field, each, `${path}.${key}`);
   });
 }

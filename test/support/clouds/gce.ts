@@ -11,10 +11,10 @@ import { join } from 'node:path';
 import { vi } from 'vitest';
 import type { CloudComponents } from '../../../bootstrap/cloud.ts';
 import {
-  absent,
   type FakeMachine,
   GoogleError,
   GoogleProject,
+  gceNotFound,
   HOST_PROJECT,
   IMAGES,
   imageGb,
@@ -61,22 +61,22 @@ export interface FakeGoogle {
   close(): Promise<void>;
 }
 
-class Fake {
+class FakeComputeApi {
   readonly project = new GoogleProject();
   readonly violations: string[] = [];
   readonly calls: string[] = [];
   readonly logins = new GoogleLogins(() => this.project.nowMs);
   readonly failures: Array<{ status: number; reason: string }> = [];
-  readonly lost: string[] = [];
-  callsNow = 0;
-  callsAtOnceMax = 0;
+  readonly responsesToDrop: string[] = [];
+  activeCalls = 0;
+  activeCallsMax = 0;
   url = '';
 
   api(request: Pick<IncomingMessage, 'method' | 'headers'>, url: URL, text: string): Json {
     const route = routeOf(request.method ?? '', url.pathname);
     if (route === null) {
       this.violations.push(`Google has no ${request.method} ${url.pathname}`);
-      throw absent(url.pathname);
+      throw gceNotFound(url.pathname);
     }
     const { method } = route;
     this.calls.push(method.name);
@@ -85,37 +85,40 @@ class Fake {
     if (failure !== undefined) throw new GoogleError(failure.status, failure.reason, 'injected by the test');
     this.project.countCall(method.name);
     const body = text === '' ? undefined : (JSON.parse(text) as Json);
-    const wrong = [...queryViolations(method, url.searchParams), ...(method.body === null ? [] : messageViolations(method.body, body))];
-    if (method.body === null && body !== undefined) wrong.push(`${method.name} takes no body`);
-    this.violations.push(...wrong);
-    if (wrong.length > 0) throw new GoogleError(400, 'badRequest', wrong.join('; '));
-    const isOfNetwork =
+    const requestViolations = [
+      ...queryViolations(method, url.searchParams),
+      ...(method.body === null ? [] : messageViolations(method.body, body)),
+    ];
+    if (method.body === null && body !== undefined) requestViolations.push(`${method.name} takes no body`);
+    this.violations.push(...requestViolations);
+    if (requestViolations.length > 0) throw new GoogleError(400, 'badRequest', requestViolations.join('; '));
+    const isHostNetworkCall =
       /^(Firewalls|Networks|Subnetworks|GlobalOperations)\./.test(method.name) && route.parameters.project === HOST_PROJECT;
-    if (route.parameters.project !== PROJECT && !method.name.startsWith('Images.') && !isOfNetwork)
+    if (route.parameters.project !== PROJECT && !method.name.startsWith('Images.') && !isHostNetworkCall)
       throw new GoogleError(403, 'forbidden', 'another project');
-    const answer = this.answer(route, url.searchParams, body ?? {});
-    this.violations.push(...messageViolations(method.response, answer).map((violation) => `answer: ${violation}`));
-    const lost = this.lost.indexOf(method.name);
-    if (lost >= 0) {
-      this.lost.splice(lost, 1);
+    const result = this.dispatch(route, url.searchParams, body ?? {});
+    this.violations.push(...messageViolations(method.response, result).map((violation) => `answer: ${violation}`));
+    const dropIndex = this.responsesToDrop.indexOf(method.name);
+    if (dropIndex >= 0) {
+      this.responsesToDrop.splice(dropIndex, 1);
       throw new GoogleError(503, 'backendError', 'the answer is lost');
     }
-    return answer;
+    return result;
   }
 
-  answer({ method, parameters }: Route, query: URLSearchParams, body: Json): Json {
+  dispatch({ method, parameters }: Route, query: URLSearchParams, body: Json): Json {
     const { project } = this;
     const { zone = '', region = '', instance = '', address = '', firewall = '', operation = '', network = '' } = parameters;
     const requestId = query.get('requestId');
-    const known = region === '' ? undefined : ZONES[region];
-    if (region !== '' && known === undefined) throw absent(`regions/${region}`);
+    const regionZones = region === '' ? undefined : ZONES[region];
+    if (region !== '' && regionZones === undefined) throw gceNotFound(`regions/${region}`);
     switch (method.name) {
       case 'Instances.Insert':
         return { ...project.insertMachine(zone, body, requestId) };
       case 'Instances.Delete':
         return { ...project.deleteMachine(`${zone}/${instance}`) };
       case 'Instances.Get':
-        return machineJson(found(project.machines.get(`${zone}/${instance}`), instance));
+        return machineJson(orNotFound(project.machines.get(`${zone}/${instance}`), instance));
       case 'Instances.AggregatedList':
         return this.aggregated(query);
       case 'Addresses.Insert':
@@ -123,15 +126,15 @@ class Fake {
       case 'Addresses.Delete':
         return { ...project.deleteAddress(region, address) };
       case 'Addresses.Get':
-        return addressJson(found(project.addresses.get(`${region}/${address}`), address));
+        return addressJson(orNotFound(project.addresses.get(`${region}/${address}`), address));
       case 'Addresses.List': {
-        const here = [...project.addresses.values()].filter((each) => each.region === region && passes(query, each));
-        const { rows, nextPageToken } = page(here, query, project.pageRows);
+        const inRegion = [...project.addresses.values()].filter((each) => each.region === region && matchesFilter(query, each));
+        const { rows, nextPageToken } = page(inRegion, query, project.pageRows);
         return { items: rows.map(addressJson), ...nextPageToken };
       }
       case 'Firewalls.List': {
         const { rows, nextPageToken } = page(
-          [...project.firewalls.values()].filter((each) => passes(query, each)),
+          [...project.firewalls.values()].filter((each) => matchesFilter(query, each)),
           query,
           project.pageRows,
         );
@@ -142,15 +145,15 @@ class Fake {
       case 'Firewalls.Delete':
         return { ...project.deleteFirewall(firewall) };
       case 'Firewalls.Get':
-        return found(project.firewalls.get(firewall), firewall);
+        return orNotFound(project.firewalls.get(firewall), firewall);
       case 'Projects.Get': {
         const usage = Object.keys(ZONES).reduce((sum, each) => sum + (project.usage(each).CPUS ?? 0), 0);
         return { name: parameters.project, quotas: [{ metric: 'CPUS_ALL_REGIONS', limit: project.coresMax, usage }] };
       }
       case 'Subnetworks.Get': {
-        const at = `regions/${region}/subnetworks/${parameters.subnetwork}`;
-        const owner = Object.keys(NETWORKS).find((each) => each === parameters.project && at === SUBNETWORKS[each]);
-        if (owner === undefined) throw absent(at);
+        const subnetworkPath = `regions/${region}/subnetworks/${parameters.subnetwork}`;
+        const owner = Object.keys(NETWORKS).find((each) => each === parameters.project && subnetworkPath === SUBNETWORKS[each]);
+        if (owner === undefined) throw gceNotFound(subnetworkPath);
         const path = NETWORKS[owner]?.replace(/^projects\/[^/]+\//, '');
         return { name: parameters.subnetwork, network: `https://www.googleapis.com/compute/v1/projects/${owner}/${path}` };
       }
@@ -160,7 +163,7 @@ class Fake {
         return {
           name: region,
           status: 'UP',
-          zones: known?.map((each) => `${this.url}/compute/v1/projects/${PROJECT}/zones/${each}`),
+          zones: regionZones?.map((each) => `${this.url}/compute/v1/projects/${PROJECT}/zones/${each}`),
           quotas,
         };
       }
@@ -169,46 +172,46 @@ class Fake {
       case 'Images.Get':
       case 'Images.GetFromFamily': {
         const path = `projects/${parameters.project}/global/images/${parameters.family === undefined ? parameters.image : `family/${parameters.family}`}`;
-        if (!IMAGES.includes(path)) throw absent(path);
+        if (!IMAGES.includes(path)) throw gceNotFound(path);
         return { name: parameters.image ?? parameters.family, status: 'READY', diskSizeGb: String(imageGb(path)) };
       }
       case 'Networks.Get':
-        if (!NETWORKS[parameters.project ?? '']?.endsWith(`/${network}`)) throw absent(network);
+        if (!NETWORKS[parameters.project ?? '']?.endsWith(`/${network}`)) throw gceNotFound(network);
         return { name: network };
       case 'ZoneOperations.Get':
       case 'RegionOperations.Get':
       case 'GlobalOperations.Get':
-        return { ...found(project.operations.get(operation), operation) };
+        return { ...orNotFound(project.operations.get(operation), operation) };
       default:
         throw new GoogleError(501, 'notImplemented', method.name);
     }
   }
 
   aggregated(query: URLSearchParams): Json {
-    const { silentZones } = this.project;
+    const { unreachableZones } = this.project;
     // Without returnPartialSuccess, one unreachable zone fails the whole request.
-    if (silentZones.size > 0 && query.get('returnPartialSuccess') !== 'true')
+    if (unreachableZones.size > 0 && query.get('returnPartialSuccess') !== 'true')
       throw new GoogleError(503, 'backendError', 'a zone is silent');
-    const shown = [...this.project.machines.values()].filter((machine) => {
-      machine.hiddenLooks -= 1;
-      return machine.hiddenLooks < 0 && !silentZones.has(machine.zone) && passes(query, machine.body);
+    const visible = [...this.project.machines.values()].filter((machine) => {
+      machine.hiddenListCalls -= 1;
+      return machine.hiddenListCalls < 0 && !unreachableZones.has(machine.zone) && matchesFilter(query, machine.body);
     });
-    const { rows, nextPageToken } = page(shown, query, this.project.pageRows);
+    const { rows, nextPageToken } = page(visible, query, this.project.pageRows);
     const items: Record<string, Json> = {};
     for (const zone of Object.values(ZONES).flat()) {
       const instances = rows.filter((each) => each.zone === zone).map(machineJson);
-      const warning = silentZones.has(zone)
+      const warning = unreachableZones.has(zone)
         ? { code: 'UNREACHABLE', message: `The scope 'zones/${zone}' is not reachable.` }
         : { code: 'NO_RESULTS_ON_PAGE', message: `There are no results for scope 'zones/${zone}' on this page.` };
       items[`zones/${zone}`] = instances.length > 0 ? { instances } : { warning };
     }
-    const unreachables = [...silentZones].map((zone) => `projects/${PROJECT}/zones/${zone}`);
+    const unreachables = [...unreachableZones].map((zone) => `projects/${PROJECT}/zones/${zone}`);
     return { items, ...nextPageToken, ...(unreachables.length === 0 ? {} : { unreachables }) };
   }
 }
 
-function found<T>(value: T | undefined, what: string): T {
-  if (value === undefined) throw absent(what);
+function orNotFound<T>(value: T | undefined, what: string): T {
+  if (value === undefined) throw gceNotFound(what);
   return value;
 }
 
@@ -219,7 +222,7 @@ function page<T>(all: readonly T[], query: URLSearchParams, rowsMax: number): { 
 }
 
 /** Evaluates the three filter forms that the client uses, and rejects all others. */
-function passes(query: URLSearchParams, resource: Json): boolean {
+function matchesFilter(query: URLSearchParams, resource: Json): boolean {
   const filter = query.get('filter') ?? '';
   if (filter === '') return true;
   const [, key = '', operator, value = ''] = /^labels\.([a-z-]+)(=|:)(.+)$/.exec(filter) ?? [];
@@ -232,10 +235,10 @@ function passes(query: URLSearchParams, resource: Json): boolean {
 
 function machineJson({ body, zone, status }: FakeMachine): Json {
   const [first, ...others] = body.networkInterfaces as Json[];
-  const last = [...body.name].reduce((sum, character) => (sum * 31 + character.charCodeAt(0)) % 250, 7) + 1;
-  const accessConfigs = (first?.accessConfigs as Json[] | undefined)?.map((each) => ({ natIP: `198.51.100.${last}`, ...each }));
+  const lastOctet = [...body.name].reduce((sum, character) => (sum * 31 + character.charCodeAt(0)) % 250, 7) + 1;
+  const accessConfigs = (first?.accessConfigs as Json[] | undefined)?.map((each) => ({ natIP: `198.51.100.${lastOctet}`, ...each }));
   const networkInterfaces = [
-    { ...first, networkIP: `10.0.0.${last}`, ...(accessConfigs === undefined ? {} : { accessConfigs }) },
+    { ...first, networkIP: `10.0.0.${lastOctet}`, ...(accessConfigs === undefined ? {} : { accessConfigs }) },
     ...others,
   ];
   return { kind: 'compute#instance', ...body, networkInterfaces, zone: `projects/${PROJECT}/zones/${zone}`, status };
@@ -254,17 +257,17 @@ async function bodyOf(request: IncomingMessage): Promise<string> {
 }
 
 export async function startFakeGoogle(): Promise<FakeGoogle> {
-  const fake = new Fake();
+  const fake = new FakeComputeApi();
   const server = createServer(async (request, response) => {
     const url = new URL(request.url ?? '/', fake.url);
-    fake.callsNow += 1;
-    fake.callsAtOnceMax = Math.max(fake.callsAtOnceMax, fake.callsNow);
+    fake.activeCalls += 1;
+    fake.activeCallsMax = Math.max(fake.activeCallsMax, fake.activeCalls);
     try {
       const text = await bodyOf(request);
       // Yields so that simultaneous calls are counted as concurrent.
       await new Promise((resolve) => setImmediate(resolve));
       response.setHeader('content-type', 'application/json');
-      response.end(fake.logins.answer(url.pathname, request, text, response) ?? JSON.stringify(fake.api(request, url, text)));
+      response.end(fake.logins.handle(url.pathname, request, text, response) ?? JSON.stringify(fake.api(request, url, text)));
     } catch (error) {
       if (!(error instanceof GoogleError)) fake.violations.push(`the mock threw: ${(error as Error).stack}`);
       const { status = 500, reason = 'backendError', message } = error as Partial<GoogleError> & Error;
@@ -278,7 +281,7 @@ export async function startFakeGoogle(): Promise<FakeGoogle> {
         ),
       );
     } finally {
-      fake.callsNow -= 1;
+      fake.activeCalls -= 1;
     }
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -303,19 +306,19 @@ export async function startFakeGoogle(): Promise<FakeGoogle> {
     calls: fake.calls,
     sleptMs,
     get concurrentCallsMax() {
-      return fake.callsAtOnceMax;
+      return fake.activeCallsMax;
     },
     get tokensIssued() {
-      return fake.logins.given;
+      return fake.logins.issuedCount;
     },
     login,
     async fetchApi(url, init) {
-      const answer = (status: number, body: Json) => ({ ok: status === 200, status, text: async () => JSON.stringify(body) });
+      const result = (status: number, body: Json) => ({ ok: status === 200, status, text: async () => JSON.stringify(body) });
       try {
-        return answer(200, fake.api(init, url, init.body ?? ''));
+        return result(200, fake.api(init, url, init.body ?? ''));
       } catch (error) {
         if (!(error instanceof GoogleError)) throw error;
-        return answer(error.status, { error: { message: error.message, errors: [{ reason: error.reason }] } });
+        return result(error.status, { error: { message: error.message, errors: [{ reason: error.reason }] } });
       }
     },
     components: {
@@ -333,11 +336,11 @@ export async function startFakeGoogle(): Promise<FakeGoogle> {
       for (let index = 0; index < count; index++) fake.failures.push({ status, reason });
     },
     dropResponses(count, method) {
-      for (let index = 0; index < count; index++) fake.lost.push(method);
+      for (let index = 0; index < count; index++) fake.responsesToDrop.push(method);
     },
     revokeTokens: () => fake.logins.revokeAll(),
     refuseTokens(error) {
-      fake.logins.refusal = error;
+      fake.logins.tokenError = error;
     },
     failTokens(count) {
       fake.logins.pendingFailures = count;

@@ -4,7 +4,7 @@
 
 import { createPublicKey, generateKeyPairSync, verify } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { absent, GoogleError, type Json } from './gce-project.ts';
+import { GoogleError, gceNotFound, type Json } from './gce-project.ts';
 
 export const PROJECT = 'lab-123456';
 const TOKEN_S = 3600;
@@ -29,7 +29,7 @@ export type LoginName =
 
 /** Returns the content of a credential file of the given kind. */
 export function loginFile(name: LoginName, url: string): Json {
-  const actingAs = `${url}/v1/projects/-/serviceAccounts/${RUNNER}:generateAccessToken`;
+  const impersonationUrl = `${url}/v1/projects/-/serviceAccounts/${RUNNER}:generateAccessToken`;
   const person = { type: 'authorized_user', ...CLIENT, quota_project_id: PROJECT, token_uri: `${url}/token` };
   const workload = {
     universe_domain: 'googleapis.com',
@@ -51,20 +51,20 @@ export function loginFile(name: LoginName, url: string): Json {
     project_id: PROJECT,
     token_uri: `${url}/token`,
   };
-  const acting = { type: 'impersonated_service_account', service_account_impersonation_url: actingAs, delegates: [] };
+  const impersonated = { type: 'impersonated_service_account', service_account_impersonation_url: impersonationUrl, delegates: [] };
   switch (name) {
     case 'service account':
       return account;
     case 'person':
       return person;
     case 'service account as a service account':
-      return { ...acting, source_credentials: account };
+      return { ...impersonated, source_credentials: account };
     case 'person as a service account':
-      return { ...acting, source_credentials: person };
+      return { ...impersonated, source_credentials: person };
     case 'workload':
       return workload;
     case 'workload as a service account':
-      return { ...workload, service_account_impersonation_url: actingAs };
+      return { ...workload, service_account_impersonation_url: impersonationUrl };
   }
 }
 
@@ -73,10 +73,10 @@ const badRequest = (error: string): GoogleError => new GoogleError(400, error, '
 export class GoogleLogins {
   readonly #tokens = new Map<string, { readonly endsMs: number; readonly scope: string }>();
   readonly #nowMs: () => number;
-  given = 0;
+  issuedCount = 0;
   /** Number of upcoming token requests that fail with 502. Applies only to those that Google's library does not retry. */
   pendingFailures = 0;
-  refusal: string | null = null;
+  tokenError: string | null = null;
 
   constructor(nowMs: () => number) {
     this.#nowMs = nowMs;
@@ -96,7 +96,7 @@ export class GoogleLogins {
   }
 
   /** Handles an authentication request. Returns null if the path is not an authentication endpoint. */
-  answer(path: string, { headers }: IncomingMessage, text: string, response: ServerResponse): string | null {
+  handle(path: string, { headers }: IncomingMessage, text: string, response: ServerResponse): string | null {
     const metadata = /^\/computeMetadata\/v1\/(.*)$/.exec(path)?.[1];
     if (metadata !== undefined) {
       response.setHeader('metadata-flavor', 'Google');
@@ -109,9 +109,9 @@ export class GoogleLogins {
       return JSON.stringify({ count: 1, value: 'identity-of-this-job' });
     }
     if (path !== `/v1/projects/-/serviceAccounts/${RUNNER}:generateAccessToken`) return null;
-    const may = this.#scopeOf(headers.authorization);
-    if (may === null) throw new GoogleError(401, 'authError', 'Invalid Credentials');
-    if (!/\/auth\/(cloud-platform|iam)$/.test(may))
+    const callerScope = this.#scopeOf(headers.authorization);
+    if (callerScope === null) throw new GoogleError(401, 'authError', 'Invalid Credentials');
+    if (!/\/auth\/(cloud-platform|iam)$/.test(callerScope))
       throw new GoogleError(403, 'forbidden', 'Request had insufficient authentication scopes.');
     this.#failIfInjected();
     const { scope, lifetime } = JSON.parse(text) as { scope?: readonly string[]; lifetime?: string };
@@ -127,18 +127,18 @@ export class GoogleLogins {
   }
 
   #issueToken(scope = 'https://www.googleapis.com/auth/cloud-platform'): Json {
-    this.given += 1;
-    const token = `token-${this.given}`;
+    this.issuedCount += 1;
+    const token = `token-${this.issuedCount}`;
     this.#tokens.set(token, { endsMs: this.#nowMs() + TOKEN_S * 1000, scope });
     return { access_token: token, expires_in: TOKEN_S, token_type: 'Bearer' };
   }
 
   #exchange(form: URLSearchParams): Json {
-    if (this.refusal !== null) throw badRequest(this.refusal);
+    if (this.tokenError !== null) throw badRequest(this.tokenError);
     const isLogin = form.get('grant_type') === 'refresh_token';
     const scope = isLogin ? undefined : this.#signedScope(form);
-    const isRight = isLogin ? Object.entries(CLIENT).every(([name, value]) => form.get(name) === value) : scope !== null;
-    if (!isRight) throw badRequest('invalid_grant');
+    const isValid = isLogin ? Object.entries(CLIENT).every(([name, value]) => form.get(name) === value) : scope !== null;
+    if (!isValid) throw badRequest('invalid_grant');
     return this.#issueToken(scope ?? undefined);
   }
 
@@ -163,21 +163,21 @@ export class GoogleLogins {
   }
 
   #federate(form: URLSearchParams): Json {
-    const wanted = {
+    const expected = {
       grant_type: 'urn:ietf:params:oauth:grant-type:token-exchange',
       audience: AUDIENCE,
       subject_token: 'identity-of-this-job',
       subject_token_type: 'urn:ietf:params:oauth:token-type:jwt',
     };
-    if (this.refusal !== null || Object.entries(wanted).some(([name, value]) => form.get(name) !== value))
-      throw badRequest(this.refusal ?? 'invalid_request');
+    if (this.tokenError !== null || Object.entries(expected).some(([name, value]) => form.get(name) !== value))
+      throw badRequest(this.tokenError ?? 'invalid_request');
     return { ...this.#issueToken(form.get('scope') ?? ''), issued_token_type: 'urn:ietf:params:oauth:token-type:access_token' };
   }
 
   #metadata(path: string, flavor: unknown): string {
     if (flavor !== 'Google') throw new GoogleError(403, 'forbidden', 'no Metadata-Flavor');
     if (path === 'project/project-id') return PROJECT;
-    if (path !== 'instance/service-accounts/default/token') throw absent(path);
+    if (path !== 'instance/service-accounts/default/token') throw gceNotFound(path);
     this.#failIfInjected();
     return JSON.stringify(this.#issueToken());
   }

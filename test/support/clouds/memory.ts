@@ -9,7 +9,7 @@ export class Killed extends Error {}
 export interface MemoryCloudInit {
   readonly capacity: number;
   /** Number of list calls that omit a new instance. */
-  readonly lagLooks?: number;
+  readonly listingDelay?: number;
   /** Kills the launcher before or after a given call, counted from 1 across all providers that share it. */
   readonly killer?: CallKiller;
   readonly invalid?: boolean;
@@ -36,18 +36,18 @@ export class CallKiller {
 }
 
 export interface MemoryCloud extends Cloud {
-  readonly machines: Map<string, Instance & { looksUntilListed: number }>;
+  readonly machines: Map<string, Instance & { listCallsUntilVisible: number }>;
   /** Simulates a new launcher, whose calls succeed again. */
   revive(): void;
 }
 
-export function memoryCloud({ capacity, lagLooks = 0, killer, invalid = false, account }: MemoryCloudInit): MemoryCloud {
+export function memoryCloud({ capacity, listingDelay = 0, killer, invalid = false, account }: MemoryCloudInit): MemoryCloud {
   const machines: MemoryCloud['machines'] = new Map();
   let guard = killer;
   const call = <T>(work: () => T): T => (guard === undefined ? work() : guard.call(work));
-  const make = (order: CloudLaunchRequest, index: number): Instance => {
-    const id = `${order.orderId}-${index}`;
-    const { runId, orderId, expiresWallMs, region } = order;
+  const createInstance = (request: CloudLaunchRequest, index: number): Instance => {
+    const id = `${request.orderId}-${index}`;
+    const { runId, orderId, expiresWallMs, region } = request;
     const machine = {
       id,
       runId,
@@ -55,12 +55,12 @@ export function memoryCloud({ capacity, lagLooks = 0, killer, invalid = false, a
       expiresWallMs,
       region,
       zone: null,
-      machineType: order.machineTypes[0] ?? '',
+      machineType: request.machineTypes[0] ?? '',
       market: 'on-demand' as const,
       state: 'running' as const,
       publicAddress: null,
       privateAddress: null,
-      looksUntilListed: lagLooks,
+      listCallsUntilVisible: listingDelay,
     };
     machines.set(id, machine);
     return machine;
@@ -74,14 +74,14 @@ export function memoryCloud({ capacity, lagLooks = 0, killer, invalid = false, a
     validate: async () =>
       invalid ? [{ code: 'QUILT_CLOUD_REGION', message: 'no such region', cause: 'not-found', hint: 'another one' }] : [],
     plan: ({ count }) => ({ batches: [count], notes: [] }),
-    async launch(order, signal) {
+    async launch(request, signal) {
       const instances: Instance[] = [];
-      for (let index = 0; index < order.count; index++) {
+      for (let index = 0; index < request.count; index++) {
         if (signal.aborted) break;
         if (machines.size >= capacity) {
           return { instances, errors: [{ code: 'QUILT_CLOUD_CAPACITY', message: 'no more machines', cause: 'capacity' }] };
         }
-        instances.push(call(() => make(order, index)));
+        instances.push(call(() => createInstance(request, index)));
       }
       return { instances, errors: [] };
     },
@@ -89,9 +89,9 @@ export function memoryCloud({ capacity, lagLooks = 0, killer, invalid = false, a
       return call(() => {
         const listed: Instance[] = [];
         for (const machine of machines.values()) {
-          machine.looksUntilListed -= 1;
+          machine.listCallsUntilVisible -= 1;
           const isWanted = machine.region === region && (runId === null || machine.runId === runId);
-          if (isWanted && machine.looksUntilListed < 0) listed.push(machine);
+          if (isWanted && machine.listCallsUntilVisible < 0) listed.push(machine);
         }
         return ok(listed);
       });

@@ -10,13 +10,13 @@ import { type FakeOpenStack, type OpenStackVariant, startFakeOpenStack } from '.
 const POLL_MS = 2_000;
 const POLLS_MAX = 300;
 
-export function typeNamed(name: string): CloudType {
+export function cloudTypeNamed(name: string): CloudType {
   const type = cloudTypes.find((each) => each.name === name);
   if (type === undefined) throw new Error(`no cloud ${name}`);
   return type;
 }
 
-export const typeOfKind = (kind: OpenStackVariant): CloudType => typeNamed(kind === 'v3' ? 'openstack' : 'rackspace');
+export const typeOfKind = (kind: OpenStackVariant): CloudType => cloudTypeNamed(kind === 'v3' ? 'openstack' : 'rackspace');
 
 export interface OpenStackHarness extends FaultyCloudHarness {
   readonly fake: FakeOpenStack;
@@ -51,7 +51,7 @@ export function componentsOf(fake: FakeOpenStack, environment = environmentOf(fa
   };
 }
 
-export async function openOn(fake: FakeOpenStack, environment = environmentOf(fake)): Promise<Cloud> {
+export async function openCloudOn(fake: FakeOpenStack, environment = environmentOf(fake)): Promise<Cloud> {
   const opened = await typeOfKind(fake.kind).create(componentsOf(fake, environment));
   if (!opened.ok) throw new Error(JSON.stringify(opened.problems));
   return opened.value;
@@ -81,14 +81,14 @@ export async function createOpenStackHarness(kind: OpenStackVariant): Promise<Op
   const { project } = fake;
   return {
     fake,
-    cloud: await openOn(fake),
+    cloud: await openCloudOn(fake),
     region: regionOf(kind),
     machineType: kind === 'classic' ? 'general1-4' : 'm1.small',
     userData: '#cloud-config\nruncmd: [[sleep, "1"]]\n',
-    reopen: () => openOn(fake),
-    count: async () => project.present().length,
+    reopen: () => openCloudOn(fake),
+    count: async () => project.listedServers().length,
     async until(predicate) {
-      for (let look = 0; look < POLLS_MAX; look++) {
+      for (let poll = 0; poll < POLLS_MAX; poll++) {
         if (await predicate()) return;
         project.nowMs += POLL_MS;
       }
@@ -101,13 +101,13 @@ export async function createOpenStackHarness(kind: OpenStackVariant): Promise<Op
       fake.callsLeft = Number.POSITIVE_INFINITY;
     },
     calls: () => fake.log.length,
-    atCall: (call, act) => void fake.callHooks.set(fake.log.length + call, act),
+    atCall: (call, hook) => void fake.callHooks.set(fake.log.length + call, hook),
     leftovers: async () => project.leftovers(),
     allow(machines) {
       project.room.set('nova', machines);
       project.room.set('az2', 0);
     },
-    addUnrelatedInstance: async () => project.addForeignServer(),
+    addUnrelatedInstance: async () => project.addUnrelatedServer(),
     close: () => fake.close(),
   };
 }

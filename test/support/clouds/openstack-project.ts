@@ -18,8 +18,8 @@ export class OpenStackError extends Error {
   }
 }
 
-export const novaError = (status: number, word: string, message: string): OpenStackError =>
-  new OpenStackError(status, { [word]: { code: status, message } });
+export const novaError = (status: number, key: string, message: string): OpenStackError =>
+  new OpenStackError(status, { [key]: { code: status, message } });
 export const neutronError = (status: number, type: string, message: string): OpenStackError =>
   new OpenStackError(status, { NeutronError: { type, message, detail: '' } });
 
@@ -110,7 +110,7 @@ export class FakeProject {
    * have been processed.
    */
   readonly burst = { now: 0, most: 0, made: 0 };
-  #made = 0;
+  #idCount = 0;
 
   constructor(isClassic: boolean) {
     this.isClassic = isClassic;
@@ -119,12 +119,12 @@ export class FakeProject {
   }
 
   newId(): string {
-    this.#made += 1;
-    return `00000000-0000-4000-8000-${String(this.#made).padStart(12, '0')}`;
+    this.#idCount += 1;
+    return `00000000-0000-4000-8000-${String(this.#idCount).padStart(12, '0')}`;
   }
 
   /** Returns the servers that Nova still lists. */
-  present(): FakeServer[] {
+  listedServers(): FakeServer[] {
     for (const [id, { endedMs, fault }] of this.servers) {
       // The API deletes a server without a host immediately.
       if (endedMs === null || this.stuck.has(id) || this.nowMs < endedMs + (fault === '' ? DELETE_MS : 0)) continue;
@@ -150,7 +150,7 @@ export class FakeProject {
     const flavor = FLAVORS.find(({ id }) => id === flavorRef);
     if (flavor === undefined) throw invalid(`Flavor ${flavorRef} could not be found.`);
     this.checkDisk(flavor.disk, imageRef, block_device_mapping_v2);
-    checkTexts(metadata as Json, String(user_data ?? ''));
+    checkMetadataAndUserData(metadata as Json, String(user_data ?? ''));
     if (this.isClassic && (security_groups !== undefined || availability_zone !== undefined)) throw invalid('not known here');
     const zone = String(availability_zone ?? 'nova');
     if (!ZONES.includes(zone)) throw invalid('The requested availability zone is not available');
@@ -160,11 +160,11 @@ export class FakeProject {
     if (used.instances + 1 > this.quota.instances || used.cores + flavor.vcpus > this.quota.cores)
       throw novaError(403, 'forbidden', `Quota exceeded for cores, instances: Requested 1, but already used ${used.instances}`);
     // Nova's conductor rechecks the quota and then fails all concurrent requests.
-    const isOver = used.instances - this.burst.made + this.burst.most > this.quota.instances;
+    const isOverQuota = used.instances - this.burst.made + this.burst.most > this.quota.instances;
     this.burst.made += 1;
     const room = this.room.get(zone) ?? Number.POSITIVE_INFINITY;
     this.room.set(zone, Math.max(0, room - 1));
-    const made: FakeServer = {
+    const created: FakeServer = {
       id: this.newId(),
       name,
       body: server,
@@ -173,14 +173,14 @@ export class FakeProject {
       groups,
       zone,
       createdMs: this.nowMs,
-      fault: isOver ? 'Quota exceeded for instances: Requested 1' : room > 0 ? '' : NO_HOST,
-      address: this.isClassic ? `198.51.100.${this.#made}` : `10.77.0.${this.#made}`,
+      fault: isOverQuota ? 'Quota exceeded for instances: Requested 1' : room > 0 ? '' : NO_HOST,
+      address: this.isClassic ? `198.51.100.${this.#idCount}` : `10.77.0.${this.#idCount}`,
       listCount: 0,
       isStopped: false,
       endedMs: null,
     };
-    this.servers.set(made.id, made);
-    return made;
+    this.servers.set(created.id, created);
+    return created;
   }
 
   /** A flavor without a disk requires a volume. */
@@ -193,34 +193,34 @@ export class FakeProject {
 
   checkNetworks(networks: readonly Json[] | undefined): void {
     if (this.isClassic) return;
-    const asked = networks?.map(({ uuid }) => uuid);
+    const requested = networks?.map(({ uuid }) => uuid);
     const known = this.networks.map(({ id }) => id);
-    if (asked === undefined && this.networks.filter((each) => each['router:external'] !== true).length > 1)
+    if (requested === undefined && this.networks.filter((each) => each['router:external'] !== true).length > 1)
       throw novaError(409, 'conflictingRequest', 'Multiple possible networks found, use a Network ID to be more specific.');
-    const strange = asked?.find((id) => !known.includes(id));
-    if (strange !== undefined) throw invalid(`Network ${strange} could not be found.`);
-    if (asked?.includes(EXTERNAL_ID) === true)
+    const unknownNetwork = requested?.find((id) => !known.includes(id));
+    if (unknownNetwork !== undefined) throw invalid(`Network ${unknownNetwork} could not be found.`);
+    if (requested?.includes(EXTERNAL_ID) === true)
       throw novaError(403, 'forbidden', `It is not allowed to create an interface on external network ${EXTERNAL_ID}`);
   }
 
-  groupFor(word: string): string {
-    const found = [...this.groups.values()].filter(({ id, name }) => id === word || name === word);
+  groupFor(key: string): string {
+    const found = [...this.groups.values()].filter(({ id, name }) => id === key || name === key);
     if (found.length > 1)
-      throw novaError(409, 'conflictingRequest', `Multiple security groups found matching '${word}'. Use an ID to be more specific.`);
+      throw novaError(409, 'conflictingRequest', `Multiple security groups found matching '${key}'. Use an ID to be more specific.`);
     const [group] = found;
-    if (group === undefined) throw invalid(`Unable to find security_group with name or id '${word}'`);
+    if (group === undefined) throw invalid(`Unable to find security_group with name or id '${key}'`);
     return group.id;
   }
 
   usage() {
-    const all = this.present();
+    const all = this.listedServers();
     const flavors = all.map(({ flavor }) => FLAVORS.find(({ id }) => id === flavor));
     const sum = (key: 'vcpus' | 'ram'): number => flavors.reduce((total, flavor) => total + (flavor?.[key] ?? 0), 0);
     return { instances: all.length, cores: sum('vcpus'), ram: sum('ram') };
   }
 
   serverOf(id: string): FakeServer {
-    const server = this.present().find((each) => each.id === id);
+    const server = this.listedServers().find((each) => each.id === id);
     if (server === undefined) throw novaError(404, 'itemNotFound', `Instance ${id} could not be found.`);
     return server;
   }
@@ -248,14 +248,14 @@ export class FakeProject {
 
   deleteGroup(id: string): void {
     if (!this.groups.has(id)) throw neutronError(404, 'SecurityGroupNotFound', `Security group ${id} does not exist`);
-    if (this.present().some(({ groups, fault }) => fault === '' && groups.includes(id)))
+    if (this.listedServers().some(({ groups, fault }) => fault === '' && groups.includes(id)))
       throw neutronError(409, 'SecurityGroupInUse', `Security Group ${id} in use.`);
     this.groups.delete(id);
   }
 
   /** A server has a port once it is built. */
   portsOf(serverId: string): Json[] {
-    const server = this.present().find(({ id }) => id === serverId);
+    const server = this.listedServers().find(({ id }) => id === serverId);
     return server === undefined || this.stateOf(server).status !== 'ACTIVE' ? [] : [{ id: portOf(serverId), device_id: serverId }];
   }
 
@@ -264,17 +264,17 @@ export class FakeProject {
       throw neutronError(404, 'NetworkNotFound', `Network ${floating_network_id} could not be found.`);
     if (this.floating.size >= this.quota.floatingip) throw neutronError(409, 'OverQuota', "Quota exceeded for resources: ['floatingip'].");
     const id = this.newId();
-    const made = { id, description: String(description), address: `203.0.113.${this.#made}`, portId: null as string | null };
-    this.floating.set(id, made);
+    const created = { id, description: String(description), address: `203.0.113.${this.#idCount}`, portId: null as string | null };
+    this.floating.set(id, created);
     this.moveFloating(id, port_id === null ? null : String(port_id));
-    return made;
+    return created;
   }
 
   moveFloating(id: string, portId: string | null): FakeFloating {
     const address = this.floating.get(id);
     if (address === undefined) throw neutronError(404, 'FloatingIPNotFound', `Floating IP ${id} could not be found`);
     if (portId !== null) {
-      if (!this.present().some((server) => portOf(server.id) === portId))
+      if (!this.listedServers().some((server) => portOf(server.id) === portId))
         throw neutronError(404, 'PortNotFound', `Port ${portId} could not be found.`);
       if ([...this.floating.values()].some((each) => each.portId === portId && each.id !== id))
         throw neutronError(409, 'FloatingIPPortAlreadyAssociated', 'Cannot associate floating IP with port: it already has one.');
@@ -295,9 +295,9 @@ export class FakeProject {
       throw new OpenStackError(409, { error: { code: 409, message: 'Duplicate entry found with name', title: 'Conflict' } });
     const rules = (access_rules as FakeCredential['access_rules']).map((rule) => ({ ...rule, id: this.newId() }));
     for (const { id } of rules) this.accessRules.add(id);
-    const made = { id: this.newId(), name: String(name), description: String(description), expiresMs, access_rules: rules };
-    this.credentials.set(made.id, made);
-    return { ...made, secret: `secret of ${made.id}`.replaceAll(' ', '-') };
+    const created = { id: this.newId(), name: String(name), description: String(description), expiresMs, access_rules: rules };
+    this.credentials.set(created.id, created);
+    return { ...created, secret: `secret of ${created.id}`.replaceAll(' ', '-') };
   }
 
   deleteCredential(id: string): void {
@@ -315,13 +315,13 @@ export class FakeProject {
   leftovers(): string[] {
     const groups = [...this.groups.values()].filter(({ name }) => name !== 'default').map(({ name }) => name);
     return [
-      ...this.present().map(({ id }) => id),
+      ...this.listedServers().map(({ id }) => id),
       ...groups,
       ...[...this.floating.values(), ...this.credentials.values()].map(({ id }) => id),
     ];
   }
 
-  addForeignServer(): string {
+  addUnrelatedServer(): string {
     const groups = this.isClassic ? [] : ['default-group'];
     const id = this.newId();
     const server = { id, name: 'quilt-run1-order-0-0', body: {}, metadata: { owner: 'other-team' }, flavor: '1', groups, zone: 'nova' };
@@ -342,9 +342,11 @@ const portOf = (serverId: string): string => `port-${serverId}`;
 
 const invalid = (message: string): OpenStackError => novaError(400, 'badRequest', message);
 
-function checkTexts(metadata: Json | undefined, userData: string): void {
-  const long = Object.entries(metadata ?? {}).find(([key, value]) => typeof value !== 'string' || value.length > 255 || key.length > 255);
-  if (long !== undefined) throw invalid(`Invalid input for field/attribute ${long[0]}.`);
+function checkMetadataAndUserData(metadata: Json | undefined, userData: string): void {
+  const invalidEntry = Object.entries(metadata ?? {}).find(
+    ([key, value]) => typeof value !== 'string' || value.length > 255 || key.length > 255,
+  );
+  if (invalidEntry !== undefined) throw invalid(`Invalid input for field/attribute ${invalidEntry[0]}.`);
   if (userData.length > 65_535) throw invalid('Invalid input for field/attribute user_data. It is too long');
   if (Buffer.from(userData, 'base64').toString('base64') !== userData) throw invalid("'user_data' is not a 'base64'");
 }

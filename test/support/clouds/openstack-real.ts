@@ -9,7 +9,7 @@ import type { Cloud, CloudComponents, Instance } from '../../../bootstrap/cloud.
 import { wallNowMs } from '../../../node/adapters/clock.ts';
 import type { CloudHarness } from '../../compliance/cloud.ts';
 import { until } from '../until.ts';
-import { typeNamed } from './openstack-harness.ts';
+import { cloudTypeNamed } from './openstack-harness.ts';
 
 export const REAL_REGION = process.env.QUILT_TEST_OPENSTACK_REGION;
 const TIMEOUT_MS = 100_000;
@@ -30,7 +30,7 @@ export const realComponents: CloudComponents = {
 };
 
 export async function openRealOpenStack(components = realComponents): Promise<Cloud> {
-  const opened = await typeNamed('openstack').create(components);
+  const opened = await cloudTypeNamed('openstack').create(components);
   if (!opened.ok) throw new Error(JSON.stringify(opened.problems));
   return opened.value;
 }
@@ -39,7 +39,7 @@ interface Access {
   readonly token: string;
   readonly urls: Readonly<Record<string, string>>;
   /** Returns the user's `application_credentials` or `access_rules`. */
-  identity(what: string): Promise<unknown>;
+  identity(collection: string): Promise<unknown>;
 }
 
 export async function realAccess(): Promise<Access> {
@@ -47,18 +47,18 @@ export async function realAccess(): Promise<Access> {
   const domain = { id: 'default' };
   const identity = { methods: ['password'], password: { user: { name: OS_USERNAME, domain, password: OS_PASSWORD } } };
   const body = JSON.stringify({ auth: { identity, scope: { project: { name: OS_PROJECT_NAME, domain } } } });
-  const answer = await fetch(`${OS_AUTH_URL}/auth/tokens`, { method: 'POST', headers: { 'content-type': 'application/json' }, body });
-  const { token } = (await answer.json()) as {
+  const reply = await fetch(`${OS_AUTH_URL}/auth/tokens`, { method: 'POST', headers: { 'content-type': 'application/json' }, body });
+  const { token } = (await reply.json()) as {
     token: { user: { id: string }; catalog: ReadonlyArray<{ type: string; endpoints: ReadonlyArray<{ interface: string; url: string }> }> };
   };
   const urls = token.catalog.map(({ type, endpoints }) => [type, endpoints.find((each) => each.interface === 'public')?.url ?? '']);
-  const id = answer.headers.get('x-subject-token') ?? '';
+  const id = reply.headers.get('x-subject-token') ?? '';
   return {
     token: id,
     urls: Object.fromEntries(urls) as Record<string, string>,
-    async identity(what) {
-      const rows = await fetch(`${OS_AUTH_URL}/users/${token.user.id}/${what}`, { headers: { 'x-auth-token': id } });
-      return ((await rows.json()) as Record<string, unknown>)[what];
+    async identity(collection) {
+      const rows = await fetch(`${OS_AUTH_URL}/users/${token.user.id}/${collection}`, { headers: { 'x-auth-token': id } });
+      return ((await rows.json()) as Record<string, unknown>)[collection];
     },
   };
 }
@@ -72,9 +72,9 @@ export async function openRealOpenStackHarness(): Promise<RealOpenStackHarness> 
     for (;;) {
       const marker = found.length === 0 ? '' : `?marker=${found.at(-1)?.id}`;
       const url = `${access.urls[service]}${service === 'network' ? '/v2.0' : ''}/${path}${marker}`;
-      const answer = await fetch(url, { headers: { 'x-auth-token': access.token } });
-      const page = ((await answer.json()) as Record<string, Rows>)[key];
-      if (page === undefined) throw new Error(`${url}: ${answer.status}`);
+      const reply = await fetch(url, { headers: { 'x-auth-token': access.token } });
+      const page = ((await reply.json()) as Record<string, Rows>)[key];
+      if (page === undefined) throw new Error(`${url}: ${reply.status}`);
       if (page.length === 0) return found;
       found.push(...page);
     }
@@ -111,8 +111,8 @@ export async function metadataFor(serverId: string, projectId: string): Promise<
   const signature = createHmac('sha256', 'sekret').update(serverId).digest('hex');
   const headers = { 'x-instance-id': serverId, 'x-tenant-id': projectId, 'x-instance-id-signature': signature };
   const server = createServer(async (request, response) => {
-    const answer = await fetch(`${process.env.QUILT_TEST_OPENSTACK_METADATA}${request.url}`, { headers });
-    response.writeHead(answer.status).end(Buffer.from(await answer.arrayBuffer()));
+    const reply = await fetch(`${process.env.QUILT_TEST_OPENSTACK_METADATA}${request.url}`, { headers });
+    response.writeHead(reply.status).end(Buffer.from(await reply.arrayBuffer()));
   });
   await new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening));
   return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, close: () => server.close() };

@@ -75,21 +75,21 @@ export class FakeOpenStack {
     const isFlex = this.kind === 'flex';
     const domain = isFlex ? { name: 'rackspace_cloud_domain' } : { id: 'default' };
     const user = { name: 'runner', domain, password: 'secret' };
-    const right = [
+    const credentialIndex = [
       { methods: ['password'], password: { user } },
       { methods: ['application_credential'], application_credential: { id: 'cred1', secret: 'credsecret' } },
     ].findIndex((each) => JSON.stringify(each) === JSON.stringify(identity));
-    const wanted = right === 1 ? undefined : { project: { name: 'loadtest', domain } };
-    if (right < 0 || JSON.stringify(scope) !== JSON.stringify(wanted)) throw unauthorized();
+    const expected = credentialIndex === 1 ? undefined : { project: { name: 'loadtest', domain } };
+    if (credentialIndex < 0 || JSON.stringify(scope) !== JSON.stringify(expected)) throw unauthorized();
     const { token, expires } = this.issueToken();
     response.setHeader('x-subject-token', token);
     const endpointsOf = (path: string) =>
       [this.regionName, 'RegionTwo'].flatMap((region) =>
-        ['public', 'internal', 'admin'].map((face) => ({
+        ['public', 'internal', 'admin'].map((interfaceName) => ({
           region,
           region_id: region,
-          interface: face,
-          url: region === 'RegionTwo' || face === 'admin' ? 'http://127.0.0.1:9/' : `${this.url}${path}`,
+          interface: interfaceName,
+          url: region === 'RegionTwo' || interfaceName === 'admin' ? 'http://127.0.0.1:9/' : `${this.url}${path}`,
         })),
       );
     const catalog = [
@@ -112,7 +112,7 @@ export class FakeOpenStack {
     return { access: { token: { id: token, expires, tenant: { id: '123456' } }, user: { id: '7' }, serviceCatalog } };
   }
 
-  answer(request: IncomingMessage, url: URL, body: Json, response: ServerResponse): Json | null {
+  handle(request: IncomingMessage, url: URL, body: Json, response: ServerResponse): Json | null {
     const call = `${request.method} ${url.pathname}`;
     if (call === 'POST /v3/auth/tokens' && this.kind !== 'classic') return this.loginV3(body, response);
     if (call === 'POST /v2.0/tokens' && this.kind === 'classic') return this.loginClassic(body);
@@ -121,17 +121,17 @@ export class FakeOpenStack {
     if (url.pathname.startsWith(`/v3/users/${USER_ID}/`))
       return this.users(`${request.method} ${url.pathname.split('/').slice(4).join('/')}`, body);
     const [, service, path] = /^\/(compute\/v2\.1|compute\/v2\/123456|network\/v2\.0|image\/v2)(\/.*)$/.exec(url.pathname) ?? [];
-    const what = `${request.method} ${path}`;
-    if (service === 'image/v2') return this.images(what, url.searchParams);
-    if (service === 'network/v2.0' && this.kind !== 'classic') return this.network(what, url.searchParams, body);
-    if (service === (this.kind === 'classic' ? 'compute/v2/123456' : 'compute/v2.1')) return this.compute(what, url, body);
+    const route = `${request.method} ${path}`;
+    if (service === 'image/v2') return this.images(route, url.searchParams);
+    if (service === 'network/v2.0' && this.kind !== 'classic') return this.network(route, url.searchParams, body);
+    if (service === (this.kind === 'classic' ? 'compute/v2/123456' : 'compute/v2.1')) return this.compute(route, url, body);
     throw new OpenStackError(404, 'no such service');
   }
 
-  users(what: string, body: Json): Json | null {
+  users(route: string, body: Json): Json | null {
     const { project } = this;
-    const id = what.split('/')[1] ?? '';
-    switch (id === '' ? what : what.replace(id, 'ID')) {
+    const id = route.split('/')[1] ?? '';
+    switch (id === '' ? route : route.replace(id, 'ID')) {
       case 'GET application_credentials':
         return { application_credentials: [...project.credentials.values()] };
       case 'POST application_credentials':
@@ -143,18 +143,18 @@ export class FakeOpenStack {
         project.deleteRule(id);
         return null;
       default:
-        throw new OpenStackError(404, { error: { code: 404, message: what, title: 'Not Found' } });
+        throw new OpenStackError(404, { error: { code: 404, message: route, title: 'Not Found' } });
     }
   }
 
-  images(what: string, query: URLSearchParams): Json {
-    const id = /^GET \/images\/(.+)$/.exec(what)?.[1];
+  images(route: string, query: URLSearchParams): Json {
+    const id = /^GET \/images\/(.+)$/.exec(route)?.[1];
     if (id !== undefined) {
       const image = IMAGES.find((each) => each.id === id);
       if (image === undefined) throw new OpenStackError(404, '<html><head><title>404 Not Found</title></head></html>');
       return image;
     }
-    if (what !== 'GET /images') throw new OpenStackError(404, '<html></html>');
+    if (route !== 'GET /images') throw new OpenStackError(404, '<html></html>');
     const name = query.get('name');
     const { rows, next } = page(
       IMAGES.filter((image) => name === null || image.name === name),
@@ -163,26 +163,26 @@ export class FakeOpenStack {
     return { images: rows, ...(next === null ? {} : { next: `/v2/images?marker=${next}` }) };
   }
 
-  compute(what: string, url: URL, body: Json): Json | null {
+  compute(route: string, url: URL, body: Json): Json | null {
     const { project } = this;
-    const id = /\/servers\/([^/]+)(\/metadata)?$/.exec(what)?.[1] ?? '';
+    const id = /\/servers\/([^/]+)(\/metadata)?$/.exec(route)?.[1] ?? '';
     const query = url.searchParams;
-    switch (id !== '' && id !== 'detail' ? what.replace(id, 'ID') : what) {
+    switch (id !== '' && id !== 'detail' ? route.replace(id, 'ID') : route) {
       case 'POST /servers': {
         this.bodies.push(body);
         return { server: { id: project.addServer(body.server as Json).id, adminPass: 'x', links: [] } };
       }
       case 'GET /servers/detail': {
-        const wanted = JSON.parse(this.project.isClassic ? '{}' : (query.get('metadata') ?? '{}')) as Json;
+        const expected = JSON.parse(this.project.isClassic ? '{}' : (query.get('metadata') ?? '{}')) as Json;
         // Later pages belong to the same listing.
-        if (!query.has('marker')) for (const server of project.present()) server.listCount += 1;
+        if (!query.has('marker')) for (const server of project.listedServers()) server.listCount += 1;
         const all = project
-          .present()
+          .listedServers()
           .filter(
             ({ metadata, listCount }) =>
-              listCount > project.listingDelay && Object.entries(wanted).every(([key, value]) => metadata[key] === value),
+              listCount > project.listingDelay && Object.entries(expected).every(([key, value]) => metadata[key] === value),
           );
-        return linked(
+        return pageWithLinks(
           'servers',
           all.map((server) => this.serverJson(server)),
           query,
@@ -192,14 +192,18 @@ export class FakeOpenStack {
         project.deleteServer(id);
         return null;
       case 'GET /flavors/detail':
-        return linked('flavors', FLAVORS, query);
+        return pageWithLinks('flavors', FLAVORS, query);
       case 'GET /os-availability-zone':
         if (project.isClassic) throw novaError(404, 'itemNotFound', 'Not found');
         return { availabilityZoneInfo: ZONES.map((zoneName) => ({ zoneName, zoneState: { available: true }, hosts: null })) };
       case 'GET /limits': {
         const { instances, cores, ram } = project.usage();
-        const most = { maxTotalInstances: project.quota.instances, maxTotalCores: project.quota.cores, maxTotalRAMSize: project.quota.ram };
-        return { limits: { rate: [], absolute: { totalInstancesUsed: instances, totalCoresUsed: cores, totalRAMUsed: ram, ...most } } };
+        const maximums = {
+          maxTotalInstances: project.quota.instances,
+          maxTotalCores: project.quota.cores,
+          maxTotalRAMSize: project.quota.ram,
+        };
+        return { limits: { rate: [], absolute: { totalInstancesUsed: instances, totalCoresUsed: cores, totalRAMUsed: ram, ...maximums } } };
       }
       case 'GET /servers/ID/metadata':
         return { metadata: project.serverOf(id).metadata };
@@ -212,7 +216,7 @@ export class FakeOpenStack {
         return { server: json.status === 'ERROR' ? { ...json, fault } : json };
       }
       default:
-        throw novaError(404, 'itemNotFound', `${what} is not here`);
+        throw novaError(404, 'itemNotFound', `${route} is not here`);
     }
   }
 
@@ -240,11 +244,11 @@ export class FakeOpenStack {
     };
   }
 
-  network(what: string, query: URLSearchParams, body: Json): Json | null {
+  network(route: string, query: URLSearchParams, body: Json): Json | null {
     const { project } = this;
-    const id = /\/(?:security-groups|floatingips)\/([^/]+)$/.exec(what)?.[1] ?? '';
+    const id = /\/(?:security-groups|floatingips)\/([^/]+)$/.exec(route)?.[1] ?? '';
     const floatingJson = ({
-      id: own,
+      id: floatingId,
       description,
       address,
       portId,
@@ -254,17 +258,17 @@ export class FakeOpenStack {
       address: string;
       portId: string | null;
     }) => ({
-      id: own,
+      id: floatingId,
       description,
       floating_ip_address: address,
       port_id: portId,
     });
-    switch (id === '' ? what : what.replace(id, 'ID')) {
+    switch (id === '' ? route : route.replace(id, 'ID')) {
       case 'GET /networks':
-        return linked('networks', project.networks, query);
+        return pageWithLinks('networks', project.networks, query);
       case 'GET /security-groups': {
         const name = query.get('name');
-        return linked(
+        return pageWithLinks(
           'security_groups',
           [...project.groups.values()].filter((group) => name === null || group.name === name),
           query,
@@ -278,9 +282,9 @@ export class FakeOpenStack {
       case 'POST /security-group-rules':
         return { security_group_rule: project.addRule(body.security_group_rule as Json) };
       case 'GET /ports':
-        return linked('ports', project.portsOf(query.get('device_id') ?? ''), query);
+        return pageWithLinks('ports', project.portsOf(query.get('device_id') ?? ''), query);
       case 'GET /floatingips':
-        return linked('floatingips', [...project.floating.values()].map(floatingJson), query);
+        return pageWithLinks('floatingips', [...project.floating.values()].map(floatingJson), query);
       case 'POST /floatingips':
         return { floatingip: floatingJson(project.addFloating(body.floatingip as Json)) };
       case 'PUT /floatingips/ID':
@@ -309,7 +313,7 @@ function page<T>(all: readonly T[], query: URLSearchParams): { rows: T[]; next: 
   return { rows, next: start + PAGE_ROWS < all.length ? idOf(rows.at(-1)) : null };
 }
 
-function linked<T>(key: string, all: readonly T[], query: URLSearchParams): Json {
+function pageWithLinks<T>(key: string, all: readonly T[], query: URLSearchParams): Json {
   const { rows, next } = page(all, query);
   return {
     [key]: rows,
@@ -328,7 +332,7 @@ async function bodyOf(request: IncomingMessage): Promise<Json> {
 }
 
 /** Delays the call so that concurrent calls overlap. */
-async function inBurst(burst: FakeProject['burst'], response: ServerResponse): Promise<void> {
+async function trackBurst(burst: FakeProject['burst'], response: ServerResponse): Promise<void> {
   burst.now += 1;
   burst.most = Math.max(burst.most, burst.now);
   response.once('close', () => {
@@ -348,23 +352,23 @@ async function serve(fake: FakeOpenStack, request: IncomingMessage, response: Se
     fake.callsLeft -= 1;
     fake.log.push(call);
     fake.callHooks.get(fake.log.length)?.();
-    if (call.endsWith('/servers') && request.method === 'POST') await inBurst(fake.project.burst, response);
+    if (call.endsWith('/servers') && request.method === 'POST') await trackBurst(fake.project.burst, response);
     const fault = fake.faults.find((each) => each.times > 0 && call.includes(each.call));
     if (fault !== undefined) fault.times -= 1;
-    if (fault?.when === 'after') fake.answer(request, url, body, response);
+    if (fault?.when === 'after') fake.handle(request, url, body, response);
     if (fault?.response === 'drop') return drop();
     if (fault !== undefined) throw fault.response;
-    const answer = fake.answer(request, url, body, response);
+    const result = fake.handle(request, url, body, response);
     if (fake.callsLeft === 0) return drop();
     response
-      .writeHead(answer === null ? 204 : 200, { 'content-type': 'application/json' })
-      .end(answer === null ? '' : JSON.stringify(answer));
+      .writeHead(result === null ? 204 : 200, { 'content-type': 'application/json' })
+      .end(result === null ? '' : JSON.stringify(result));
   } catch (error) {
     if (fake.callsLeft === 0) return drop();
-    const known =
+    const apiError =
       error instanceof OpenStackError ? error : new OpenStackError(500, { computeFault: { code: 500, message: (error as Error).stack } });
-    if (known.retryAfter !== null) response.setHeader('retry-after', known.retryAfter);
-    response.writeHead(known.status).end(typeof known.body === 'string' ? known.body : JSON.stringify(known.body));
+    if (apiError.retryAfter !== null) response.setHeader('retry-after', apiError.retryAfter);
+    response.writeHead(apiError.status).end(typeof apiError.body === 'string' ? apiError.body : JSON.stringify(apiError.body));
   }
 }
 

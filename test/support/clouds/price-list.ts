@@ -4,7 +4,7 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
-const PRICES_DAY = '2026-11-07';
+const PUBLICATION_DATE = '2026-11-07';
 
 const COLUMNS = [
   ...['SKU', 'OfferTermCode', 'RateCode', 'TermType', 'PriceDescription', 'EffectiveDate', 'StartingRange', 'EndingRange', 'Unit'],
@@ -23,7 +23,7 @@ const COLUMNS = [
 type Row = Partial<Record<(typeof COLUMNS)[number], string>>;
 
 const rate = (row: Row): Row => ({ SKU: 'AAAA', TermType: 'OnDemand', Currency: 'USD', StartingRange: '0', EndingRange: 'Inf', ...row });
-const machine = (type: string, usd: string, row: Row = {}): Row =>
+const instanceRate = (type: string, usd: string, row: Row = {}): Row =>
   rate({
     PriceDescription: `$${usd} per On Demand Linux ${type} Instance Hour, "shared"`,
     Unit: 'Hrs',
@@ -43,15 +43,15 @@ const machine = (type: string, usd: string, row: Row = {}): Row =>
 
 const FILES: Readonly<Record<string, readonly Row[]>> = {
   AmazonEC2: [
-    machine('c7i.xlarge', '0.2100000000'),
-    machine('c7i.xlarge', '0.0900000000', { TermType: 'Reserved' }),
-    machine('c7i.xlarge', '0.3940000000', { 'Operating System': 'Windows' }),
-    machine('c7i.xlarge', '0.4000000000', { 'Pre Installed S/W': 'SQL Web' }),
-    machine('c7i.xlarge', '0.5000000000', { Tenancy: 'Dedicated', usageType: 'EUC1-DedicatedUsage:c7i.xlarge' }),
-    machine('c7i.xlarge', '0.6000000000', { CapacityStatus: 'UnusedCapacityReservation', usageType: 'EUC1-UnusedBox:c7i.xlarge' }),
-    machine('c7i.xlarge', '0.7000000000', { usageType: 'EUC1-HAM1-BoxUsage:c7i.xlarge' }),
-    machine('c7i.xlarge', '0.0000000000'),
-    machine('x8odd.metal', '9.5000000000', { vCPU: '192', Memory: '1,536 GiB', 'Network Performance': 'Very High' }),
+    instanceRate('c7i.xlarge', '0.2100000000'),
+    instanceRate('c7i.xlarge', '0.0900000000', { TermType: 'Reserved' }),
+    instanceRate('c7i.xlarge', '0.3940000000', { 'Operating System': 'Windows' }),
+    instanceRate('c7i.xlarge', '0.4000000000', { 'Pre Installed S/W': 'SQL Web' }),
+    instanceRate('c7i.xlarge', '0.5000000000', { Tenancy: 'Dedicated', usageType: 'EUC1-DedicatedUsage:c7i.xlarge' }),
+    instanceRate('c7i.xlarge', '0.6000000000', { CapacityStatus: 'UnusedCapacityReservation', usageType: 'EUC1-UnusedBox:c7i.xlarge' }),
+    instanceRate('c7i.xlarge', '0.7000000000', { usageType: 'EUC1-HAM1-BoxUsage:c7i.xlarge' }),
+    instanceRate('c7i.xlarge', '0.0000000000'),
+    instanceRate('x8odd.metal', '9.5000000000', { vCPU: '192', Memory: '1,536 GiB', 'Network Performance': 'Very High' }),
     rate({ Unit: 'GB-Mo', PricePerUnit: '0.0960000000', 'Product Family': 'Storage', usageType: 'EUC1-EBS:VolumeUsage.gp3' }),
     rate({ Unit: 'GB-Mo', PricePerUnit: '0.1190000000', 'Product Family': 'Storage', usageType: 'EUC1-EBS:VolumeUsage.gp2' }),
   ],
@@ -66,14 +66,14 @@ const FILES: Readonly<Record<string, readonly Row[]>> = {
 const quoted = (text: string): string => `"${text.replaceAll('"', '""')}"`;
 
 function fileOf(service: string, rows: readonly Row[]): string {
-  const about = [
+  const metadata = [
     ['FormatVersion', 'v1.0'],
     ['Disclaimer', 'This pricing list is made up, and for a test'],
-    ['Publication Date', `${PRICES_DAY}T00:28:52Z`],
+    ['Publication Date', `${PUBLICATION_DATE}T00:28:52Z`],
     ['Version', '20261107002852'],
     ['OfferCode', service],
   ];
-  const lines = [...about, COLUMNS, ...rows.map((row) => COLUMNS.map((column) => row[column] ?? ''))];
+  const lines = [...metadata, COLUMNS, ...rows.map((row) => COLUMNS.map((column) => row[column] ?? ''))];
   return lines.map((fields) => `${fields.map(quoted).join(',')}\n`).join('');
 }
 
@@ -91,7 +91,7 @@ export async function startPriceList(services: readonly string[] = Object.keys(F
     const [, service = ''] = /^\/offers\/v1\.0\/aws\/(\w+)\/current\/eu-central-1\/index\.csv$/.exec(url) ?? [];
     const rows = services.includes(service) ? FILES[service] : undefined;
     if (rows === undefined) return void response.writeHead(404).end('no such list');
-    for (const piece of fileOf(service, rows).match(/[\s\S]{1,701}/g) ?? []) response.write(piece);
+    for (const chunk of fileOf(service, rows).match(/[\s\S]{1,701}/g) ?? []) response.write(chunk);
     response.end();
   });
   await new Promise<void>((done) => server.listen(0, '127.0.0.1', done));

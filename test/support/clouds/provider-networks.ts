@@ -23,23 +23,23 @@ export const needsProviderNetworks = (): Prerequisite => needsNetworkNamespace('
 
 const PREFIX = `q${process.pid}`;
 const ROUTER = '10.91.0.1';
-const nameOf = (what: string): string => `${PREFIX}${what}`;
+const nameOf = (suffix: string): string => `${PREFIX}${suffix}`;
 
-function ip(...words: string[]): void {
-  execFileSync('ip', words, { stdio: ['ignore', 'ignore', 'pipe'] });
+function ip(...args: string[]): void {
+  execFileSync('ip', args, { stdio: ['ignore', 'ignore', 'pipe'] });
 }
 
 /** Connects two namespaces with a veth pair. In the /24 `subnet`, `from` gets .1 and `to` gets .2. */
 function connect(from: string, to: string, subnet: string): void {
-  const here = `${PREFIX.slice(-6)}${subnet.split('.')[2]}a`;
-  const there = `${PREFIX.slice(-6)}${subnet.split('.')[2]}b`;
-  ip('link', 'add', here, 'netns', from, 'type', 'veth', 'peer', 'name', there, 'netns', to);
-  for (const [space, link, address] of [
-    [from, here, `${subnet}.1/24`],
-    [to, there, `${subnet}.2/24`],
+  const fromLink = `${PREFIX.slice(-6)}${subnet.split('.')[2]}a`;
+  const toLink = `${PREFIX.slice(-6)}${subnet.split('.')[2]}b`;
+  ip('link', 'add', fromLink, 'netns', from, 'type', 'veth', 'peer', 'name', toLink, 'netns', to);
+  for (const [namespace, link, address] of [
+    [from, fromLink, `${subnet}.1/24`],
+    [to, toLink, `${subnet}.2/24`],
   ] as const) {
-    ip('-n', space, 'addr', 'add', address, 'dev', link);
-    ip('-n', space, 'link', 'set', link, 'up');
+    ip('-n', namespace, 'addr', 'add', address, 'dev', link);
+    ip('-n', namespace, 'link', 'set', link, 'up');
   }
   ip('-n', to, 'route', 'add', 'default', 'via', `${subnet}.1`);
 }
@@ -47,27 +47,28 @@ function connect(from: string, to: string, subnet: string): void {
 export function openProviderNetworks(): ProviderNetworks {
   const router = nameOf('r');
   const nat = nameOf('n');
-  const spaces = [router, nat, ...TEST_PROVIDERS.map(nameOf)];
+  const namespaces = [router, nat, ...TEST_PROVIDERS.map(nameOf)];
   const close = (): void => {
-    for (const space of spaces) {
+    for (const namespace of namespaces) {
       try {
-        ip('netns', 'delete', space);
+        ip('netns', 'delete', namespace);
       } catch {
         // The namespace was never created.
       }
     }
   };
   try {
-    for (const space of spaces) {
-      ip('netns', 'add', space);
-      ip('-n', space, 'link', 'set', 'lo', 'up');
+    for (const namespace of namespaces) {
+      ip('netns', 'add', namespace);
+      ip('-n', namespace, 'link', 'set', 'lo', 'up');
     }
     ip('-n', router, 'addr', 'add', `${ROUTER}/32`, 'dev', 'lo');
     connect(router, nameOf('alder'), '10.91.1');
     connect(router, nameOf('birch'), '10.91.2');
     connect(router, nat, '10.91.3');
     connect(nat, nameOf('cedar'), '10.91.4');
-    for (const space of [router, nat]) execFileSync('ip', ['netns', 'exec', space, 'sh', '-c', 'echo 1 > /proc/sys/net/ipv4/ip_forward']);
+    for (const namespace of [router, nat])
+      execFileSync('ip', ['netns', 'exec', namespace, 'sh', '-c', 'echo 1 > /proc/sys/net/ipv4/ip_forward']);
     // The instances behind the NAT share its address, and unsolicited packets are dropped. The router has no route to them.
     const rules = `table ip lab {
   chain out { type nat hook postrouting priority srcnat; ip saddr 10.91.4.0/24 masquerade; }

@@ -12,13 +12,13 @@ import { until } from '../until.ts';
 
 /** The hosts download the bundle with curl. */
 export const sshd = needsCapability(() => (process.platform === 'linux' ? '' : 'needs Linux'), 'sshd', 'ssh', 'ssh-keygen', 'curl');
-export const HOSTS = [1, 2, 3, 4].map((last) => `127.0.0.${last}`);
+export const HOSTS = [1, 2, 3, 4].map((lastOctet) => `127.0.0.${lastOctet}`);
 
 export interface SshHarness {
   readonly folder: string;
   readonly port: number;
   /** Writes a client configuration with the given key and known hosts file, and returns its path. */
-  configWith(name: string, key?: string, known?: string): string;
+  configWith(name: string, key?: string, knownHostsFile?: string): string;
   close(): Promise<void>;
 }
 
@@ -57,9 +57,14 @@ export async function startSshHarness(): Promise<SshHarness> {
     if (server.exitCode !== null) throw new Error(`sshd exited: ${stderr}`);
     return stderr.includes(`Server listening on ${HOSTS[3]}`) || stderr.split('Server listening').length > HOSTS.length;
   });
-  const configWith = (name: string, key = 'user', known = 'known'): string => {
+  const configWith = (name: string, key = 'user', knownHostsFile = 'known'): string => {
     const path = join(folder, name);
-    const lines = [`IdentityFile ${folder}/${key}`, 'IdentitiesOnly yes', 'IdentityAgent none', `UserKnownHostsFile ${folder}/${known}`];
+    const lines = [
+      `IdentityFile ${folder}/${key}`,
+      'IdentitiesOnly yes',
+      'IdentityAgent none',
+      `UserKnownHostsFile ${folder}/${knownHostsFile}`,
+    ];
     writeFileSync(path, `${[...lines, 'GlobalKnownHostsFile none', 'StrictHostKeyChecking yes'].join('\n')}\n`);
     chmodSync(path, 0o600);
     return path;

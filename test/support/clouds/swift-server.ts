@@ -112,14 +112,15 @@ export async function startSwift(): Promise<SwiftServer> {
   start('swift-proxy-server', join(folder, 'proxy.conf'));
   const url = `http://127.0.0.1:${proxyPort}`;
   const close = async (): Promise<void> => {
-    const ends = started.map((child) => (child.exitCode === null ? new Promise((resolve) => child.once('exit', resolve)) : null));
+    const exits = started.map((child) => (child.exitCode === null ? new Promise((resolve) => child.once('exit', resolve)) : null));
     for (const child of started) child.kill('SIGKILL');
-    await Promise.all(ends);
+    await Promise.all(exits);
     rmSync(folder, { recursive: true, force: true });
   };
-  const answers = async (): Promise<boolean> => {
-    const died = started.find((child) => child.exitCode !== null);
-    if (died !== undefined) throw new Error(`${died.spawnargs.join(' ')} ended: ${readFileSync(join(folder, 'log'), 'utf8').slice(-2000)}`);
+  const isResponding = async (): Promise<boolean> => {
+    const exitedServer = started.find((child) => child.exitCode !== null);
+    if (exitedServer !== undefined)
+      throw new Error(`${exitedServer.spawnargs.join(' ')} ended: ${readFileSync(join(folder, 'log'), 'utf8').slice(-2000)}`);
     const headers = { 'x-auth-user': 'test:tester', 'x-auth-key': 'testing' };
     const auth = await fetch(`${url}/auth/v1.0`, { headers }).catch(() => null);
     const token = auth?.headers.get('x-auth-token') ?? null;
@@ -127,13 +128,13 @@ export async function startSwift(): Promise<SwiftServer> {
     // Storing an object exercises all four servers.
     for (const path of ['', '/ready', '/ready/object']) {
       const method = path === '' ? 'GET' : 'PUT';
-      const answer = await fetch(`${url}/v1/AUTH_test${path}`, { method, headers: { 'x-auth-token': token } }).catch(() => null);
-      if (answer?.ok !== true) return false;
+      const response = await fetch(`${url}/v1/AUTH_test${path}`, { method, headers: { 'x-auth-token': token } }).catch(() => null);
+      if (response?.ok !== true) return false;
     }
     return true;
   };
   try {
-    await until('Swift responds', answers, 100_000);
+    await until('Swift responds', isResponding, 100_000);
   } catch (error) {
     await close();
     throw error;

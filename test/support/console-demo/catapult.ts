@@ -17,14 +17,21 @@ import type {
   RunRow,
   ScenarioRow,
 } from '../../../node/console/protocol.ts';
-import type { Catapult, PlanInput } from '../../../node/console/server/catapult.ts';
+import type { CatapultService, PlanInput } from '../../../node/console/server/catapult.ts';
 import { createDemoFeed } from './feed.ts';
 
 const DAY_MS = 86_400_000;
 const DEMO_LAUNCH =
   'quilt-swarm launch spike.yaml --on aws:eu-central-1:c7i.large=6 --on gce:europe-west3:e2-standard-4=3 --host 203.0.113.7';
 
-const credentials = (message: string, hint: string) => ({ code: 'QUILT_CREDENTIALS', message, hint, line: null, column: null, key: null });
+const credentialsProblem = (message: string, hint: string) => ({
+  code: 'QUILT_CREDENTIALS',
+  message,
+  hint,
+  line: null,
+  column: null,
+  key: null,
+});
 
 const clouds = (hostile: string): readonly CloudRow[] => [
   { name: 'local', summary: 'process groups on this computer, for trying a launch at no cost', hasSpot: false, regions: [], problem: null },
@@ -43,7 +50,7 @@ const clouds = (hostile: string): readonly CloudRow[] => [
     summary: 'Google Compute Engine',
     hasSpot: true,
     regions: [{ region: 'europe-west3', machineTypes: ['e2-standard-4', 'n2-standard-8'] }],
-    problem: credentials(
+    problem: credentialsProblem(
       `no key file, and no metadata server${hostile}`,
       'set GOOGLE_APPLICATION_CREDENTIALS to the key file of a service account',
     ),
@@ -53,7 +60,7 @@ const clouds = (hostile: string): readonly CloudRow[] => [
 const HOURLY_USD: Readonly<Record<string, number>> = { aws: 0.107, gce: 0.151, local: 0 };
 
 function costOf(on: readonly string[]): CostView {
-  const rows = on.map((word) => ({ cloud: word.split(':')[0] ?? '', machines: Number(/=(\d+)/.exec(word)?.[1] ?? 1) }));
+  const rows = on.map((onValue) => ({ cloud: onValue.split(':')[0] ?? '', machines: Number(/=(\d+)/.exec(onValue)?.[1] ?? 1) }));
   const known = rows.filter(({ cloud }) => HOURLY_USD[cloud] !== undefined);
   const vendors = known.map(({ cloud, machines }) => {
     const machinesUsd = machines * (HOURLY_USD[cloud] ?? 0) * 0.19;
@@ -74,14 +81,19 @@ function costOf(on: readonly string[]): CostView {
   };
 }
 
-function demoMachines({ on, mix, host }: InstancesRequest): InstancesPlan {
-  const words = mix.length > 0 ? mix.map((place) => `${place}:c7i.large=4`) : on;
-  const isRemote = words.some((word) => !word.startsWith('local:'));
+function demoInstancesPlan({ on, mix, host }: InstancesRequest): InstancesPlan {
+  const onValues = mix.length > 0 ? mix.map((region) => `${region}:c7i.large=4`) : on;
+  const isRemote = onValues.some((onValue) => !onValue.startsWith('local:'));
   const problems =
     isRemote && host === null
-      ? [credentials('cloud instances need an address at which they can reach this machine', '--host with the public address or name')]
+      ? [
+          credentialsProblem(
+            'cloud instances need an address at which they can reach this machine',
+            '--host with the public address or name',
+          ),
+        ]
       : [];
-  return { on: words, cost: costOf(words), problems };
+  return { on: onValues, cost: costOf(onValues), problems };
 }
 
 /** Returns how a stored run was started. The run of the 27th was a cloud launch. */
@@ -121,7 +133,7 @@ const runs = (nowWallMs: number, hostile: string): RunRow[] =>
   }));
 
 /** Every import or new scenario yields the same existing file. */
-const added = (hostile: string): AddedFilesView => ({
+const addedFiles = (hostile: string): AddedFilesView => ({
   path: 'spike.yaml',
   files: ['spike.yaml'],
   notes: [
@@ -133,9 +145,9 @@ const added = (hostile: string): AddedFilesView => ({
 
 /** Returns a fixed plan, or a problem at the position of the word `broken` in the text. */
 function plan({ text, nodes, variables, machines: launchRequest, total = {} }: PlanInput): PlanView {
-  const machines = launchRequest === undefined ? null : demoMachines(launchRequest);
-  const where = launchRequest === undefined ? `-n ${nodes}` : launchRequest.on.map((word) => `--on ${word}`).join(' ');
-  const command = `quilt-swarm plan scenario.yaml ${where}`;
+  const machines = launchRequest === undefined ? null : demoInstancesPlan(launchRequest);
+  const placementArgs = launchRequest === undefined ? `-n ${nodes}` : launchRequest.on.map((onValue) => `--on ${onValue}`).join(' ');
+  const command = `quilt-swarm plan scenario.yaml ${placementArgs}`;
   const lines = text.split('\n');
   const line = lines.findIndex((one) => one.includes('broken'));
   if (line >= 0) {
@@ -151,7 +163,7 @@ function plan({ text, nodes, variables, machines: launchRequest, total = {} }: P
   return {
     ok: true,
     command,
-    start: `quilt-swarm ${launchRequest === undefined ? 'run' : 'launch'} scenario.yaml ${where}`,
+    start: `quilt-swarm ${launchRequest === undefined ? 'run' : 'launch'} scenario.yaml ${placementArgs}`,
     machines,
     descriptions: { bridge: 'Address of the bridge', callers: 'Concurrent phones' },
     variables: { bridge: '127.0.0.1', port: '5060', callers: '1200', ...variables },
@@ -184,15 +196,15 @@ function plan({ text, nodes, variables, machines: launchRequest, total = {} }: P
 export const demoScenarioText = (path: string): string =>
   readFileSync(new URL(`../../../scenarios/${basename(path)}`, import.meta.url), 'utf8');
 
-export function createDemoCatapult(nodes: number, hostile: string): Catapult {
+export function createDemoCatapult(nodes: number, hostile: string): CatapultService {
   const storedRun = (id: string) => createDemoFeed({ seed: id.charCodeAt(9), nodes, totalS: 600, hostile });
   const noFolder = () => fail({ code: 'QUILT_NO_RUN', message: 'the demo has no folder' });
   return {
     scenarios: () => scenarios,
     read: (path) => ok(demoScenarioText(path)),
     save: () => ok({ command: '' }),
-    createScenario: async () => ok(added(hostile)),
-    addFile: () => ok(added(hostile)),
+    createScenario: async () => ok(addedFiles(hostile)),
+    addFile: () => ok(addedFiles(hostile)),
     plan: async (request) => plan(request),
     clouds: async () => clouds(hostile),
     start: async (request) => ok({ command: `quilt-swarm run ${request.path} -n ${request.nodes}` }),
@@ -207,7 +219,7 @@ export function createDemoCatapult(nodes: number, hostile: string): Catapult {
     watch: () => ok({ ok: true }),
     source: noFolder,
     folder: noFolder,
-    inside: () => null,
+    resolveInside: () => null,
     started: () => null,
     startedHere: () => null,
     runFolder: () => null,

@@ -3,7 +3,7 @@
 import type { FaultRow } from '../../../node/console/protocol.ts';
 
 export function demoFaults(hostile: string): FaultRow[] {
-  const row = (type: string, text: string, state: FaultRow['state'], more: Partial<FaultRow>): FaultRow => ({
+  const row = (type: string, text: string, state: FaultRow['state'], overrides: Partial<FaultRow>): FaultRow => ({
     id: type,
     name: `${type}${hostile}`,
     type,
@@ -19,19 +19,19 @@ export function demoFaults(hostile: string): FaultRow[] {
     why: '',
     hosts: [],
     hostsLeftOut: 0,
-    ...more,
+    ...overrides,
   });
-  const on = (state: FaultRow['hosts'][number]['state'], text: string, ...commands: string[]) => [
+  const hostsWith = (state: FaultRow['hosts'][number]['state'], text: string, ...commands: string[]) => [
     { name: `media-1${hostile}`, state, text: `${text}${hostile}`, commands },
   ];
   return [
-    row('delay', 'packets are 80 ms late', 'healed', { atMs: 60_000, when: 'at 1m', isSteady: true, hosts: on('healed', 'healed') }),
+    row('delay', 'packets are 80 ms late', 'healed', { atMs: 60_000, when: 'at 1m', isSteady: true, hosts: hostsWith('healed', 'healed') }),
     row('kill', 'mixer is killed', 'skipped', { atMs: 120_000, forMs: 0, why: `http_req_failed rate<0.01 does not hold${hostile}` }),
     row('loss', '2% of the packets are lost', 'stuck', {
       atMs: 180_000,
-      hosts: on('stuck', 'NOT HEALED: nft is gone', 'nft delete table inet quilt_3f2a'),
+      hosts: hostsWith('stuck', 'NOT HEALED: nft is gone', 'nft delete table inet quilt_3f2a'),
     }),
-    row('pause', 'mixer is paused', 'applied', { atMs: 240_000, isByHand: true, hosts: on('applied', 'applied: process 4711') }),
+    row('pause', 'mixer is paused', 'applied', { atMs: 240_000, isByHand: true, hosts: hostsWith('applied', 'applied: process 4711') }),
     row('dependency', 'zookeeper (TCP 2181) does not answer', 'waiting', {}),
   ];
 }

@@ -31,9 +31,9 @@ const loadFraction = (second: number, totalS: number): number => {
 
 export function createDemoFeed(init: DemoInit): DemoFeed {
   const { seed, totalS, hostile = '' } = init;
-  const all = demoGroups(init);
+  const allGroups = demoGroups(init);
   const nameOf = (group: string): string => (group === 'viewers' ? group + hostile : group);
-  const planned = (group: number, second: number): number => Math.round((all[group]?.peak ?? 0) * loadFraction(second, totalS));
+  const planned = (group: number, second: number): number => Math.round((allGroups[group]?.peak ?? 0) * loadFraction(second, totalS));
   const active = (group: number, second: number): number =>
     Math.round(planned(group, second) * (slowness(second, totalS) > 2 ? 0.93 : 0.995 + 0.005 * noise(seed, group, second)));
   const failed = (group: number, second: number): number =>
@@ -56,7 +56,7 @@ export function createDemoFeed(init: DemoInit): DemoFeed {
           timelineVersion: 1,
           stepMs: 1000,
           atMs: seconds.map((second) => second * 1000),
-          groups: all.map(({ group }, index) => ({
+          groups: allGroups.map(({ group }, index) => ({
             group: nameOf(group),
             planned: seconds.map((second) => planned(index, second)),
             owned: seconds.map((second) => planned(index, second)),
@@ -87,16 +87,17 @@ function stateAt(
   curves: Curves,
 ): LiveState {
   const { second, atWallMs, factor } = now;
-  const factorIn = (group: string): GroupFactor => now.factors.get(group) ?? { group, factor, resumeFactor: factor === 0 ? 1 : factor };
+  const groupFactorOf = (group: string): GroupFactor =>
+    now.factors.get(group) ?? { group, factor, resumeFactor: factor === 0 ? 1 : factor };
   const { planned, active, failed, nameOf } = curves;
-  const all = demoGroups(count === undefined ? {} : { groups: count });
-  const sum = (of: Curves['planned']): number => all.reduce((total, _, index) => total + of(index, second), 0);
-  const groups = all.map(({ group, type, peak }, index) => ({
+  const allGroups = demoGroups(count === undefined ? {} : { groups: count });
+  const sum = (of: Curves['planned']): number => allGroups.reduce((total, _, index) => total + of(index, second), 0);
+  const groups = allGroups.map(({ group, type, peak }, index) => ({
     group: nameOf(group),
     type,
     peak,
-    active: Math.round(active(index, second) * factorIn(nameOf(group)).factor),
-    planned: Math.round(planned(index, second) * factorIn(nameOf(group)).factor),
+    active: Math.round(active(index, second) * groupFactorOf(nameOf(group)).factor),
+    planned: Math.round(planned(index, second) * groupFactorOf(nameOf(group)).factor),
     ratePerS: active(index, second) / 4,
     p95Ms: latencyOf[type].baseMs * 2.4 * slowness(second, totalS),
     errorsPerS: failed(index, second) / 3,
@@ -115,7 +116,7 @@ function stateAt(
     coordinator: 'node-1',
     term: 3,
     factor,
-    factors: all.map(({ group }) => factorIn(nameOf(group))),
+    factors: allGroups.map(({ group }) => groupFactorOf(nameOf(group))),
     board: {
       boardVersion: 1,
       scenario: `rush-hour${hostile}`,
@@ -151,7 +152,7 @@ function stateAt(
     shards: {
       owners: Array.from({ length: shardCount }, (_, shard) => ownerOf(shard, nodes, seed)),
       epochs: Array.from({ length: shardCount }, (_, shard) => (noise(seed, 41, shard) > 0.97 ? 2 : 1)),
-      groups: Array.from({ length: shardCount }, (_, shard) => (shard < 4 ? -1 : shard % all.length)),
+      groups: Array.from({ length: shardCount }, (_, shard) => (shard < 4 ? -1 : shard % allGroups.length)),
       // Each minute the shards of another node move.
       moved: Array.from({ length: SHARDS_PER_NODE }, (_, index) => ({
         shard: (Math.floor(second / 60) * SHARDS_PER_NODE + index) % shardCount,
@@ -212,11 +213,11 @@ const ownerOf = (shard: number, nodes: number, seed: number): number =>
 /** Rounds to three significant digits, as the console server does. */
 const roundSignificant = (value: number): number => Number(value.toPrecision(3));
 
-function nodeRow({ seed, nodes, totalS, hostile }: DemoInit, index: number, second: number, activeAll: number): NodeRow {
+function nodeRow({ seed, nodes, totalS, hostile }: DemoInit, index: number, second: number, activeTotal: number): NodeRow {
   const isLost = nodes > 5 && index % 97 === 11 && second > totalS * 0.3;
   const isWitness = nodes > 5 && index % 50 === 3;
   const busy = 0.3 + 0.45 * noise(seed, 51, index, Math.floor(second / 5)) + 0.05 * (slowness(second, totalS) - 1);
-  const place = index % vendors.length;
+  const providerIndex = index % vendors.length;
   return {
     node: `12D3KooW${noise(seed, 52, index).toString(36).slice(2)}`,
     name: index === 4 ? `node-5${hostile ?? ''}` : `node-${index + 1}`,
@@ -225,12 +226,12 @@ function nodeRow({ seed, nodes, totalS, hostile }: DemoInit, index: number, seco
     isCoordinator: index === 0,
     ...(index === 0 || (isWitness && index < 200) ? { isVoter: true } : {}),
     cores: 4,
-    labels: { vendor: vendors[place] ?? '', region: regions[place] ?? '' },
+    labels: { vendor: vendors[providerIndex] ?? '', region: regions[providerIndex] ?? '' },
     shards: isWitness ? 0 : SHARDS_PER_NODE,
     started: isWitness ? 0 : second * 3,
     failed: isWitness ? 0 : Math.floor(second * 0.002 * noise(seed, 57, index)),
     errors: isWitness ? 0 : Math.floor(second * 0.004 * noise(seed, 58, index)),
-    active: isWitness || isLost ? 0 : Math.round((activeAll / nodes) * (0.9 + 0.2 * noise(seed, 53, index))),
+    active: isWitness || isLost ? 0 : Math.round((activeTotal / nodes) * (0.9 + 0.2 * noise(seed, 53, index))),
     cpuCores: isLost ? null : roundSignificant(busy * 4),
     memoryMb: isLost ? null : roundSignificant(280 + 200 * noise(seed, 54, index)),
     loopDelayMs: isLost ? null : roundSignificant(1 + 4 * noise(seed, 55, index, second)),

@@ -17,7 +17,7 @@ const trend = (count: number, baseMs: number): MetricValues => ({
 });
 
 export function demoReport({ seed, nodes, totalS, groups: count, hostile = '' }: DemoInit, second: number, startedWallMs: number): Summary {
-  const better = 1 - 0.2 * noise(seed, 61);
+  const improvement = 1 - 0.2 * noise(seed, 61);
   const groups = demoGroups(count === undefined ? {} : { groups: count }).map(
     ({ group, type, peak }): GroupSummary => ({
       group: group + (group === 'viewers' ? hostile : ''),
@@ -25,7 +25,7 @@ export function demoReport({ seed, nodes, totalS, groups: count, hostile = '' }:
       livesDue: peak * 6,
       started: peak * 6 - 14,
       finished: peak * 6 - 80,
-      failed: Math.round(66 * better),
+      failed: Math.round(66 * improvement),
       activePeakPlanned: peak,
       ownedPeak: peak,
       activePeak: Math.round(peak * 0.998),
@@ -62,7 +62,7 @@ export function demoReport({ seed, nodes, totalS, groups: count, hostile = '' }:
         selector: 'http_req_duration',
         expression: 'p(95)<200',
         unit: 'ms',
-        observed: 101 * better,
+        observed: 101 * improvement,
         limit: 200,
         state: 'pass',
         abortOnFail: false,
@@ -98,9 +98,9 @@ export function demoReport({ seed, nodes, totalS, groups: count, hostile = '' }:
       meetingsPlanned: 400,
       meetingsProvisioned: 400,
     },
-    categories: categories(better),
+    categories: categories(improvement),
     errors: {
-      targetTotal: Math.round(612 * better),
+      targetTotal: Math.round(612 * improvement),
       generatorTotal: 3,
       causes: [
         { side: 'target', group: 'callers', cause: '503 Service Unavailable', count: 580, example: `INVITE sip:8000@10.0.0.20 ${hostile}` },
@@ -122,16 +122,16 @@ export function demoReport({ seed, nodes, totalS, groups: count, hostile = '' }:
       overflow: { series: 0, errors: 0, outOfRange: 0, timeline: 0 },
       startSkewMsP99: 3.8,
     },
-    spending: { usd: 12.4 * better, usdPerHour: 4.1, limitUsd: 50, machines: nodes },
+    spending: { usd: 12.4 * improvement, usdPerHour: 4.1, limitUsd: 50, machines: nodes },
     files: [
       { what: 'summary', path: 'summary.json' },
       { what: 'timeline', path: 'timeline.json' },
     ],
-    requests: { rows: demoRequests(better, hostile), leftOut: 3 },
+    requests: { rows: demoRequests(improvement, hostile), leftOut: 3 },
   };
 }
 
-const demoRequests = (better: number, hostile: string): NonNullable<Summary['requests']>['rows'] => [
+const demoRequests = (improvement: number, hostile: string): NonNullable<Summary['requests']>['rows'] => [
   {
     name: `list meetings${hostile}`,
     type: 'http',
@@ -139,9 +139,9 @@ const demoRequests = (better: number, hostile: string): NonNullable<Summary['req
     count: 3_900_000,
     ratePerS: 6500,
     failed: 15_600,
-    p50: 41 * better,
-    p95: 97 * better,
-    p99: 160 * better,
+    p50: 41 * improvement,
+    p95: 97 * improvement,
+    p99: 160 * improvement,
     max: 2100,
   },
   {
@@ -158,7 +158,7 @@ const demoRequests = (better: number, hostile: string): NonNullable<Summary['req
   },
 ];
 
-const categories = (better: number): Summary['categories'] => [
+const categories = (improvement: number): Summary['categories'] => [
   {
     category: 'http',
     metrics: [
@@ -168,7 +168,7 @@ const categories = (better: number): Summary['categories'] => [
         kind: 'trend',
         unit: 'ms',
         help: 'Time from the scheduled start to the last byte',
-        values: trend(4_200_000, 42 * better),
+        values: trend(4_200_000, 42 * improvement),
         groups: [],
       },
       {
@@ -191,7 +191,7 @@ const categories = (better: number): Summary['categories'] => [
         kind: 'trend',
         unit: 'ms',
         help: 'From INVITE to 200',
-        values: trend(72_000, 310 * better),
+        values: trend(72_000, 310 * improvement),
         groups: [],
       },
       {

@@ -28,8 +28,8 @@ const round = (value: number): number => Math.round(value * 1000) / 1000;
 /** Later groups are slower, so that the overall latency differs from that of every group. */
 const baseOf = ({ type }: DemoGroup, index: number): number => latencyOf[type].baseMs * (1 + 0.15 * index);
 
-function latencyColumns({ seed, totalS }: DemoInit, seconds: readonly number[], all: readonly DemoGroup[], curves: Curves): Columns {
-  return all.map((group, index) => {
+function latencyColumns({ seed, totalS }: DemoInit, seconds: readonly number[], allGroups: readonly DemoGroup[], curves: Curves): Columns {
+  return allGroups.map((group, index) => {
     const at = (second: number, factor: number, spread: number): number =>
       round(baseOf(group, index) * factor * slowness(second, totalS) * (1 + spread * noise(seed, index, second, factor * 10)));
     return {
@@ -83,8 +83,8 @@ function overallColumns(columns: Columns): Columns {
         ? {}
         : { [of]: first.perS.map((_, at) => round(parts.reduce((sum, part) => sum + (part[of]?.[at] ?? 0), 0) / parts.length)) };
     const perS = first.perS.map((_, at) => parts.reduce((sum, part) => sum + (part.perS[at] ?? 0), 0));
-    const figures = { ...mean('p50'), ...mean('p95'), ...mean('p99'), ...mean('max'), ...mean('share') };
-    return [{ metric, group: '*', kind: first.kind, perS, ...figures }];
+    const statistics = { ...mean('p50'), ...mean('p95'), ...mean('p99'), ...mean('max'), ...mean('share') };
+    return [{ metric, group: '*', kind: first.kind, perS, ...statistics }];
   });
 }
 
@@ -94,8 +94,12 @@ const causesOf: Readonly<Record<DemoGroup['type'], readonly string[]>> = {
   websocket: ['reset'],
 };
 
-function causeColumns(seconds: readonly number[], all: readonly DemoGroup[], { failed, nameOf }: Curves): NonNullable<Timeline['causes']> {
-  return all.flatMap(({ group, type }, index) =>
+function causeColumns(
+  seconds: readonly number[],
+  allGroups: readonly DemoGroup[],
+  { failed, nameOf }: Curves,
+): NonNullable<Timeline['causes']> {
+  return allGroups.flatMap(({ group, type }, index) =>
     causesOf[type].flatMap((cause, part) => {
       const perS = seconds.map((second) => Math.floor(failed(index, second) / (part + 1)));
       return perS.every((count) => count === 0) ? [] : [{ side: 'target' as const, group: nameOf(group), cause, perS }];
@@ -104,10 +108,10 @@ function causeColumns(seconds: readonly number[], all: readonly DemoGroup[], { f
 }
 
 export function metricsOf(init: DemoInit, seconds: readonly number[], curves: Curves): Pick<Timeline, 'metrics' | 'overall' | 'causes'> {
-  const all = demoGroups(init);
-  const media = all.filter(({ type }) => type === 'sip').flatMap(({ group }) => mediaColumns(init, seconds, curves.nameOf(group)));
-  const metrics = [...latencyColumns(init, seconds, all, curves), ...media];
-  return { metrics, overall: overallColumns(metrics), causes: causeColumns(seconds, all, curves) };
+  const allGroups = demoGroups(init);
+  const media = allGroups.filter(({ type }) => type === 'sip').flatMap(({ group }) => mediaColumns(init, seconds, curves.nameOf(group)));
+  const metrics = [...latencyColumns(init, seconds, allGroups, curves), ...media];
+  return { metrics, overall: overallColumns(metrics), causes: causeColumns(seconds, allGroups, curves) };
 }
 
 /** Returns heat maps with most samples near the median and a tail of slow responses. */
@@ -120,8 +124,8 @@ export function heatOf(init: DemoInit, seconds: readonly number[], nameOf: Curve
     rows: seconds.map((second) => {
       const middle = Math.log(baseOf(group, index) * slowness(second, totalS));
       const counts = [...HEAT_BOUNDS_MS, 45_000].map((bound, band) => {
-        const away = Math.log(bound) - middle;
-        const weight = Math.exp(-(away ** 2) / (away > 0 ? 0.9 : 0.25));
+        const logDistance = Math.log(bound) - middle;
+        const weight = Math.exp(-(logDistance ** 2) / (logDistance > 0 ? 0.9 : 0.25));
         return Math.floor(4000 * weight * (0.7 + 0.6 * noise(seed, 31, index, second, band)));
       });
       const first = counts.findIndex((count) => count > 0);

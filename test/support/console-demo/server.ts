@@ -12,7 +12,7 @@ import { shellJoin } from '../../../node/base/shell-quote.ts';
 import { factorsAfterCommand } from '../../../node/console/page/src/scoreboard/scaling.ts';
 import type { CommandRequest, GroupFactor, LiveMessage, SessionView } from '../../../node/console/protocol.ts';
 import { createConsole } from '../../../node/console/server/app.ts';
-import type { Watcher } from '../../../node/console/server/event-feed.ts';
+import type { EventFeedClient } from '../../../node/console/server/event-feed.ts';
 import type { FeedSource } from '../../../node/console/server/live-feed.ts';
 import { createSessions } from '../../../node/console/server/sessions.ts';
 import { breakArgv } from '../../../node/plan/fault-format.ts';
@@ -64,7 +64,7 @@ const DEFAULTS: Required<DemoServerInit> = {
 /** Windows can arrive this late, so the last seconds of the timeline are sent again. */
 const LATE_S = 5;
 /** A swarm keeps at most this many points (TIMELINE_LIMITS), so longer timelines are sent in several messages. */
-const WHOLE_S_MAX = 3600;
+const TIMELINE_MESSAGE_S_MAX = 3600;
 const RETRY_MS = 50;
 
 const LOG_LINES = [
@@ -111,7 +111,7 @@ function simulateRun({ nodes, groups, hours, hostile, started }: Required<DemoSe
     stop,
     stopWith,
     finish,
-    watch(watcher: Watcher): () => void {
+    watch(watcher: EventFeedClient): () => void {
       // The server drops messages for a page that lags behind, but tests depend on each one, so they are queued and retried.
       const queue: string[] = [];
       const flush = (): void => {
@@ -124,8 +124,8 @@ function simulateRun({ nodes, groups, hours, hostile, started }: Required<DemoSe
       };
       if (started) send(demoStarted(started, hostile));
       send({ type: 'state', state: state() });
-      for (let from = 0; from <= second; from += WHOLE_S_MAX)
-        send(feed.timeline(from, Math.min(second + 1, from + WHOLE_S_MAX), from === 0));
+      for (let from = 0; from <= second; from += TIMELINE_MESSAGE_S_MAX)
+        send(feed.timeline(from, Math.min(second + 1, from + TIMELINE_MESSAGE_S_MAX), from === 0));
       send({ type: 'events', isWhole: true, events: feed.events(second) });
       watchers.add(send);
       return () => {
@@ -165,7 +165,7 @@ export async function startDemo(init: DemoServerInit = {}): Promise<DemoServer> 
     feed: run,
     source: () => source,
     catapult: createDemoCatapult(nodes, hostile),
-    async order(order) {
+    async sendCommand(order) {
       orders.push(order);
       return ok({ command: run.execute(order) });
     },

@@ -12,10 +12,10 @@ import { API } from '../../../node/console/server/routes.ts';
 type Json = { [key: string]: unknown };
 
 export function findApiRoute(method: string, path: string): ApiRoute | undefined {
-  const [plain = ''] = path.split('?');
+  const [pathname = ''] = path.split('?');
   return API.find((row) => {
     const pattern = new RegExp(`^${row.path.replaceAll(/\{\w+\}/g, '[^/]+')}$`);
-    return row.method === method.toLowerCase() && pattern.test(plain);
+    return row.method === method.toLowerCase() && pattern.test(pathname);
   });
 }
 
@@ -32,8 +32,8 @@ function zodErrors(schema: z.ZodType, value: unknown): string {
 function openApiErrors(row: ApiRoute, status: number, response: unknown): string {
   const path = row.path.replaceAll('/', '~1').replaceAll('{', '%7B').replaceAll('}', '%7D');
   const media = status === 200 ? (row.media ?? 'application/json') : 'application/json';
-  const at = `#/paths/${path}/${row.method}/responses/${status}/content/${media.replace('/', '~1')}/schema`;
-  const validate = ajv.getSchema(`api${at}`) ?? ajv.compile({ $ref: `api${at}` });
+  const pointer = `#/paths/${path}/${row.method}/responses/${status}/content/${media.replace('/', '~1')}/schema`;
+  const validate = ajv.getSchema(`api${pointer}`) ?? ajv.compile({ $ref: `api${pointer}` });
   return validate(response) ? '' : ajv.errorsText(validate.errors);
 }
 
@@ -48,7 +48,10 @@ export function expectDocumentedResponse(method: string, path: string, status: n
   if (status >= 400) {
     assertValid(label, zodErrors(apiErrorSchema, JSON.parse(text)));
     if (row === undefined) return;
-    assertValid(label, errorStatusesOf(row).some((told) => told === status) ? '' : `the description of this route has no ${status}`);
+    assertValid(
+      label,
+      errorStatusesOf(row).some((documented) => documented === status) ? '' : `the description of this route has no ${status}`,
+    );
     assertValid(label, openApiErrors(row, status, JSON.parse(text)));
   } else if (row !== undefined) {
     const response: unknown = row.media === undefined ? JSON.parse(text) : text;

@@ -4,21 +4,21 @@
 import { join } from 'node:path';
 import { fail, ok } from '../../../node/base/errors.ts';
 import { type ConsoleServer, createConsole } from '../../../node/console/server/app.ts';
-import type { Catapult } from '../../../node/console/server/catapult.ts';
+import type { CatapultService } from '../../../node/console/server/catapult.ts';
 import { type ConsoleRole, type ConsoleSessions, createSessions } from '../../../node/console/server/sessions.ts';
 import { expectDocumentedResponse } from './api-responses.ts';
 
 const opened: ConsoleServer[] = [];
 export async function closeConsoles(): Promise<void> {
-  for (const console_ of opened.splice(0)) await console_.close();
+  for (const consoleServer of opened.splice(0)) await consoleServer.close();
 }
 
 /** The fake wall clock of all test consoles. */
 export const now = { ms: 1_000_000 };
 
-async function openConsole(catapult: Catapult | null): Promise<{ console_: ConsoleServer; sessions: ConsoleSessions }> {
+async function openConsole(catapult: CatapultService | null): Promise<{ console_: ConsoleServer; sessions: ConsoleSessions }> {
   const sessions = createSessions({ wallNowMs: () => now.ms });
-  const console_ = await createConsole({
+  const consoleServer = await createConsole({
     version: '0.0.1',
     pageFolder: join('no', 'page'),
     sessions,
@@ -35,11 +35,11 @@ async function openConsole(catapult: Catapult | null): Promise<{ console_: Conso
     watchedArgs: () => [],
     newLinkHint: 'Ask for another one.',
     after: () => () => {},
-    order: async ({ order }) =>
+    sendCommand: async ({ order }) =>
       order === 'stop' ? ok({ command: 'quilt-swarm stop' }) : fail({ code: 'QUILT_NOT_RUNNING', message: 'no' }),
   });
-  opened.push(console_);
-  return { console_, sessions };
+  opened.push(consoleServer);
+  return { console_: consoleServer, sessions };
 }
 
 export interface ApiResponse {
@@ -59,8 +59,8 @@ export interface ApiRequestOptions {
  * Returns a console, optionally backed by `catapult`, and a client with a token of the given role. Every response is
  * validated against the OpenAPI document.
  */
-export async function createConsoleHarness(role: ConsoleRole = 'operator', catapult: Catapult | null = null) {
-  const { console_, sessions } = await openConsole(catapult);
+export async function createConsoleHarness(role: ConsoleRole = 'operator', catapult: CatapultService | null = null) {
+  const { console_: consoleServer, sessions } = await openConsole(catapult);
   const token = sessions.token(role);
   const bearer = (secret = token): Record<string, string> => ({ authorization: `Bearer ${secret}` });
   const ask = async (
@@ -70,7 +70,7 @@ export async function createConsoleHarness(role: ConsoleRole = 'operator', catap
   ): Promise<ApiResponse> => {
     const payload = text ?? (body === undefined ? undefined : JSON.stringify(body));
     const type = payload === undefined ? {} : { 'content-type': 'application/json' };
-    const response = await console_.app.inject({
+    const response = await consoleServer.app.inject({
       method,
       url,
       headers: { host: '127.0.0.1', ...type, ...headers },
@@ -83,5 +83,5 @@ export async function createConsoleHarness(role: ConsoleRole = 'operator', catap
       headers: response.headers,
     };
   };
-  return { sessions, token, bearer, ask, app: console_.app };
+  return { sessions, token, bearer, ask, app: consoleServer.app };
 }

@@ -14,7 +14,7 @@ import { launchChromium } from '../web/chromium.ts';
 export interface PageHarness {
   /** Folder of the built page. */
   readonly folder: string;
-  open(init?: DemoServerInit, look?: BrowserContextOptions): Promise<{ demo: DemoServer; page: Page }>;
+  open(init?: DemoServerInit, contextOptions?: BrowserContextOptions): Promise<{ demo: DemoServer; page: Page }>;
   /** Returns and clears the browser errors recorded so far. */
   takeErrors(): string[];
   /** Closes all pages and demo servers, but not the browser. */
@@ -129,7 +129,7 @@ export const views: readonly PageView[] = [
 ];
 
 /** The only Catapult view without a plan. */
-const NEW = '#/catapult/new';
+const NEW_SCENARIO_HASH = '#/catapult/new';
 
 /** Navigates to a view with a full page load, so that no state of the previous view remains. */
 export async function goToView(page: Page, demo: DemoServer, { hash, readySelector, navigate }: PageView): Promise<void> {
@@ -137,18 +137,18 @@ export async function goToView(page: Page, demo: DemoServer, { hash, readySelect
   await page.goto('about:blank');
   await page.goto(`${demo.url}/${hash}`);
   if (hash === '#/live') await page.getByRole('timer').waitFor();
-  if (hash.startsWith('#/catapult') && hash !== NEW) await page.locator('.curve svg').waitFor();
+  if (hash.startsWith('#/catapult') && hash !== NEW_SCENARIO_HASH) await page.locator('.curve svg').waitFor();
   await navigate?.(page, demo);
   await page.locator(readySelector).first().waitFor();
 }
 
 /** Registers the hooks for a `describe` block whose tests share a browser. A test fails if it leaves a browser error unchecked. */
-export function usePageHarness(take: (harness: PageHarness) => void): void {
+export function usePageHarness(onCreated: (harness: PageHarness) => void): void {
   let harness: PageHarness | undefined;
   lowerTestPriority();
   beforeAll(async () => {
     harness = await createPageHarness();
-    take(harness);
+    onCreated(harness);
   }, BUILD_MS_MAX);
   afterEach(async () => {
     await harness?.closePages();
@@ -168,10 +168,10 @@ async function createPageHarness(): Promise<PageHarness> {
   let errors: string[] = [];
   return {
     folder: pageFolder,
-    async open(init = {}, look = {}) {
+    async open(init = {}, contextOptions = {}) {
       const demo = await startDemo({ nodes: 12, hours: 0.05, pageFolder, ...init });
       demos.push(demo);
-      const page = await browser.newPage({ viewport: DESKTOP, reducedMotion: 'reduce', ...look });
+      const page = await browser.newPage({ viewport: DESKTOP, reducedMotion: 'reduce', ...contextOptions });
       // Browser tests run at low priority, so they need a long timeout.
       page.setDefaultTimeout(90_000);
       page.on('console', (message) => {
@@ -181,9 +181,9 @@ async function createPageHarness(): Promise<PageHarness> {
       return { demo, page };
     },
     takeErrors() {
-      const told = errors;
+      const recorded = errors;
       errors = [];
-      return told;
+      return recorded;
     },
     async closePages() {
       for (const context of browser.contexts()) await context.close();

@@ -13,8 +13,8 @@ import { proseOf } from './docs.ts';
 export type Mode = 'whole' | 'mentioned';
 
 /** Standard programs, whose flags are not checked. */
-const ORDINARY = new Set(['cat', 'cd', 'curl', 'git', 'jq', 'kill', 'ls', 'tail']);
-const NPM_OWN = new Set(['link', 'ci', 'install', 'test']);
+const STANDARD_PROGRAMS = new Set(['cat', 'cd', 'curl', 'git', 'jq', 'kill', 'ls', 'tail']);
+const NPM_BUILTINS = new Set(['link', 'ci', 'install', 'test']);
 
 export async function commandLineErrors(root: string, words: readonly string[], mode: Mode): Promise<string[]> {
   const line = words.join(' ');
@@ -27,14 +27,14 @@ export async function commandLineErrors(root: string, words: readonly string[], 
   if (program === 'node' && /(quilt-swarm\.mjs|node\/main\.ts)$/.test(first)) return cliErrors(root, rest, mode);
   if (program === 'node' && first === 'tools/target/main.ts') return cliErrors(root, ['target', ...rest], mode);
   if (program === 'node' || program === 'npx') {
-    const gone = words.filter((word) => /^(\w+\/)+[\w.-]+\.ts$/.test(word) && !existsSync(join(root, word)));
-    return gone.flatMap((path) => toError(`${path} does not exist`));
+    const missingPaths = words.filter((word) => /^(\w+\/)+[\w.-]+\.ts$/.test(word) && !existsSync(join(root, word)));
+    return missingPaths.flatMap((path) => toError(`${path} does not exist`));
   }
-  return ORDINARY.has(program) ? [] : toError('unknown program');
+  return STANDARD_PROGRAMS.has(program) ? [] : toError('unknown program');
 }
 
 function npmErrors(root: string, first: string, rest: readonly string[]): string[] {
-  if (NPM_OWN.has(first)) return [];
+  if (NPM_BUILTINS.has(first)) return [];
   const { scripts } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { scripts: Record<string, string> };
   const name = rest[0] ?? '';
   const script = scripts[name];
@@ -48,13 +48,14 @@ function npmErrors(root: string, first: string, rest: readonly string[]): string
 }
 
 async function cliErrors(root: string, words: readonly string[], mode: Mode): Promise<string[]> {
-  const [verb = '', ...argv] = words;
+  const [commandName = '', ...argv] = words;
   const line = `quilt-swarm ${words.join(' ')}`;
-  if (verb === '--help' || verb === '--version') return [];
-  if (isAddress(verb)) return cliErrors(root, ['run', ...words], mode);
+  if (commandName === '--help' || commandName === '--version') return [];
+  if (isAddress(commandName)) return cliErrors(root, ['run', ...words], mode);
   // Each command is defined in a file with its name, which test/smoke/completion.test.ts verifies.
-  if (!/^[a-z]+$/.test(verb) || !existsSync(join(root, `node/cli/commands/${verb}.ts`))) return [`${line}: unknown command ${verb}`];
-  const { command: define } = (await import(`../../../node/cli/commands/${verb}.ts`)) as CommandModule;
+  if (!/^[a-z]+$/.test(commandName) || !existsSync(join(root, `node/cli/commands/${commandName}.ts`)))
+    return [`${line}: unknown command ${commandName}`];
+  const { command: define } = (await import(`../../../node/cli/commands/${commandName}.ts`)) as CommandModule;
   const command = define();
   command.exitOverride().configureOutput({ writeErr: () => {}, writeOut: () => {} });
   command.action(() => {});
@@ -62,8 +63,8 @@ async function cliErrors(root: string, words: readonly string[], mode: Mode): Pr
     await command.parseAsync(argv, { from: 'user' });
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
-    const isFine = error.exitCode === 0 || (mode === 'mentioned' && /missingArgument|optionMissingArgument/.test(error.code));
-    return isFine ? [] : [`${line}: ${error.message}`];
+    const isAcceptable = error.exitCode === 0 || (mode === 'mentioned' && /missingArgument|optionMissingArgument/.test(error.code));
+    return isAcceptable ? [] : [`${line}: ${error.message}`];
   }
   return [];
 }

@@ -29,21 +29,21 @@ function completeGroup(part: Mapping, heading: string, length = '10s'): Mapping 
 }
 
 /** Returns `fragment` itself if it is already a complete scenario. */
-export function completeScenario(given: Mapping, heading: string): Mapping {
-  if (given.name !== undefined && given.groups !== undefined) return given;
+export function completeScenario(fragment: Mapping, heading: string): Mapping {
+  if (fragment.name !== undefined && fragment.groups !== undefined) return fragment;
   const sections = Object.keys(keysOf(scenarioSchema) ?? {});
-  const hasSections = Object.keys(given).every((key) => sections.includes(key) && (key !== 'data' || isMapping(given.data)));
-  const around = {
+  const hasSections = Object.keys(fragment).every((key) => sections.includes(key) && (key !== 'data' || isMapping(fragment.data)));
+  const baseScenario = {
     name: 'part',
     targets: { api: 'http://127.0.0.1:1', rooms: 'ws://127.0.0.1:1', events: 'ws://127.0.0.1:1' },
     meetings: { count: 3, provision: { url: 'http://127.0.0.1:1/', save: { id: '$.id', passcode: '$.passcode' } } },
   };
-  if (!hasSections) return { ...around, groups: { visitors: completeGroup({ meetings: 'round-robin', ...given }, heading) } };
-  const hasFaults = given.faults !== undefined;
-  const groups = isMapping(given.groups) ? given.groups : { visitors: {}, ...(hasFaults ? { callers: { type: 'sip' } } : {}) };
-  const whole = Object.entries(groups).map(([name, part]) => [
+  if (!hasSections) return { ...baseScenario, groups: { visitors: completeGroup({ meetings: 'round-robin', ...fragment }, heading) } };
+  const hasFaults = fragment.faults !== undefined;
+  const groups = isMapping(fragment.groups) ? fragment.groups : { visitors: {}, ...(hasFaults ? { callers: { type: 'sip' } } : {}) };
+  const completedGroups = Object.entries(groups).map(([name, part]) => [
     name,
     completeGroup(isMapping(part) ? part : {}, heading, hasFaults ? '1h' : undefined),
   ]);
-  return { ...around, ...given, groups: Object.fromEntries(whole) };
+  return { ...baseScenario, ...fragment, groups: Object.fromEntries(completedGroups) };
 }

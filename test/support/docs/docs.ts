@@ -94,7 +94,7 @@ export function markedTables(markdown: string): Table[] {
 }
 
 /** Returns the content of a cell that is a code span, or null. */
-export const codeIn = (cell: string): string | null => /^`(.*)`$/.exec(cell)?.[1] ?? null;
+export const codeSpanOf = (cell: string): string | null => /^`(.*)`$/.exec(cell)?.[1] ?? null;
 
 interface Definition {
   readonly type: string;
@@ -129,7 +129,7 @@ export function keysAt(path: string, roots: Readonly<Record<string, ZodType>>): 
   return keys;
 }
 
-export interface TypeFacts {
+export interface EndpointTypeInfo {
   readonly type: string;
   readonly metrics: readonly MetricDeclaration[];
 }
@@ -139,14 +139,14 @@ const metricCells = ({ kind, unit, tags, help }: MetricDeclaration): string =>
   `${kind} | ${unit} | ${(tags ?? []).map((tag) => `\`${tag}\``).join(' ')} | ${help}`;
 
 /** Returns the table rows of the built-in metrics, each with the endpoint types that record it. */
-export const builtinMetricRows = (types: readonly TypeFacts[]): string[] =>
+export const builtinMetricRows = (types: readonly EndpointTypeInfo[]): string[] =>
   BUILTIN_METRICS.map((metric) => {
     const emitters = types.filter(({ metrics }) => metrics.some(({ name }) => name === metric.name)).map(({ type }) => type);
     return `| \`${metric.name}\` | ${emitters.length === 0 ? 'every run' : emitters.join(', ')} | ${metricCells(metric)} |`;
   });
 
 /** Returns the table rows of the metrics that these types declare in addition to the built-in ones. */
-export const metricRows = (types: readonly TypeFacts[]): string[] =>
+export const metricRows = (types: readonly EndpointTypeInfo[]): string[] =>
   types
     .flatMap(({ metrics }) => metrics)
     .filter(({ name }) => !BUILTIN_NAMES.has(name))

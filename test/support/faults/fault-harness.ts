@@ -16,8 +16,8 @@ export const PEER_CONTEXT: PeerContext = {
   swarmListeners: [],
 };
 
-export function scoutFileOf(written: unknown): ScoutFile {
-  const file = parseScoutFile(JSON.stringify(written), 'scout.yaml');
+export function scoutFileOf(config: unknown): ScoutFile {
+  const file = parseScoutFile(JSON.stringify(config), 'scout.yaml');
   if (!file.ok) throw new Error(JSON.stringify(file.problems));
   return file.value;
 }
@@ -41,12 +41,12 @@ export interface RunningInjection {
 
 let injectionCount = 0;
 
-export function inject(hands: FaultExecutor, fault: Fault, atMs = monotonicNowMs()): RunningInjection {
+export function inject(executor: FaultExecutor, fault: Fault, atMs = monotonicNowMs()): RunningInjection {
   const id = `play-${injectionCount++}`;
   const first = Promise.withResolvers<FaultOutcome>();
   const last = Promise.withResolvers<FaultOutcome>();
-  hands.renew(monotonicNowMs() + LONG_MS);
-  hands.apply({ id, fault, atMs, seed: 1, peerContext: PEER_CONTEXT }, (outcome) => {
+  executor.renew(monotonicNowMs() + LONG_MS);
+  executor.apply({ id, fault, atMs, seed: 1, peerContext: PEER_CONTEXT }, (outcome) => {
     first.resolve(outcome);
     if (outcome.is !== 'applied') last.resolve(outcome);
   });
@@ -54,7 +54,7 @@ export function inject(hands: FaultExecutor, fault: Fault, atMs = monotonicNowMs
     first: first.promise,
     last: last.promise,
     heal() {
-      hands.heal(id, 'asked');
+      executor.heal(id, 'asked');
       return last.promise;
     },
   };

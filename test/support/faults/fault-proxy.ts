@@ -37,13 +37,13 @@ export async function startFaultProxy(targetUrl: string): Promise<FaultProxy> {
     const { method = '', url = '' } = incoming;
     const count = (counts.get(method) ?? 0) + 1;
     counts.set(method, count);
-    const one = { method, url, count };
-    seen.push(one);
-    act(choose(one), incoming, response);
+    const seenRequest = { method, url, count };
+    seen.push(seenRequest);
+    applyFault(choose(seenRequest), incoming, response);
   });
 
-  function act(fault: ProxyFault | null, incoming: IncomingMessage, response: ServerResponse): void {
-    if (fault === null || fault.kind === 'alter' || fault.kind === 'lose-answer') return pass(incoming, response, fault);
+  function applyFault(fault: ProxyFault | null, incoming: IncomingMessage, response: ServerResponse): void {
+    if (fault === null || fault.kind === 'alter' || fault.kind === 'lose-answer') return forward(incoming, response, fault);
     if (fault.kind === 'silence') return void incoming.resume();
     if (fault.kind === 'answer') {
       incoming.resume();
@@ -57,7 +57,7 @@ export async function startFaultProxy(targetUrl: string): Promise<FaultProxy> {
     });
   }
 
-  function pass(incoming: IncomingMessage, response: ServerResponse, fault: ProxyFault | null): void {
+  function forward(incoming: IncomingMessage, response: ServerResponse, fault: ProxyFault | null): void {
     const { method, url: path, headers } = incoming;
     const outgoing = request({ host: target.hostname, port: target.port, method, path, headers, agent: false }, (upstreamResponse) => {
       if (fault?.kind === 'lose-answer') {

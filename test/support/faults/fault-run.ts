@@ -70,7 +70,7 @@ export function injectionOf(
   name: string,
   fromS: number,
   toS: number,
-  changes: Partial<Injection> = {},
+  overrides: Partial<Injection> = {},
   host: Partial<InjectionHost> = {},
 ): Injection {
   const times = { appliedSwarmMs: T0_MS + fromS * 1000, healedSwarmMs: T0_MS + toS * 1000 };
@@ -86,7 +86,7 @@ export function injectionOf(
     skipped: null,
     hosts: [{ node: 'db', name: 'db', labels: { host: 'db' }, state: 'healed', ...times, touched: [], why: '', commands: [], ...host }],
     settled: null,
-    ...changes,
+    ...overrides,
   };
 }
 
@@ -107,13 +107,13 @@ const TYPES: TypeMetrics[] = [
 ];
 
 export function nodeOf(node: string, state: NodeFacts['state'] = 'finished'): NodeFacts {
-  const all = { node, name: node, state, isCoordinator: false, cores: 1, windowLast: 0 };
+  const common = { node, name: node, state, isCoordinator: false, cores: 1, windowLast: 0 };
   return node === 'db'
-    ? { ...all, role: 'witness', isScout: true, labels: { host: node } }
-    : { ...all, role: 'load', labels: { region: node } };
+    ? { ...common, role: 'witness', isScout: true, labels: { host: node } }
+    : { ...common, role: 'load', labels: { region: node } };
 }
 
-export const factsOf = (changes: Partial<SummaryFacts>): SummaryFacts =>
+export const factsOf = (overrides: Partial<SummaryFacts>): SummaryFacts =>
   sampleFacts({
     t0SwarmMs: T0_MS,
     endSwarmMs: T0_MS + SECONDS * 1000,
@@ -123,14 +123,14 @@ export const factsOf = (changes: Partial<SummaryFacts>): SummaryFacts =>
     nodes: ['east', 'west', 'db'].map((node) => nodeOf(node)),
     missing: [],
     events: [],
-    ...changes,
+    ...overrides,
   });
 
-export function summaryOf(windows: readonly ReportedWindow[], changes: Partial<SummaryFacts>, pointsMax = 3600): Summary {
-  const places = { labelsOf: (node: string) => nodeOf(node).labels, isKept: (metric: string) => /^(http|sip)_/.test(metric) };
-  const aggregate = createAggregate({ isWinner: () => true, places, pointsMax });
+export function summaryOf(windows: readonly ReportedWindow[], overrides: Partial<SummaryFacts>, pointsMax = 3600): Summary {
+  const locations = { labelsOf: (node: string) => nodeOf(node).labels, isKept: (metric: string) => /^(http|sip)_/.test(metric) };
+  const aggregate = createAggregate({ isWinner: () => true, places: locations, pointsMax });
   for (const { node, window } of windows) addWindowToAggregate(aggregate, node, window);
-  return summarize(aggregate, factsOf(changes));
+  return summarize(aggregate, factsOf(overrides));
 }
 
 /** Traffic profiles in which no fault affects the target. */

@@ -8,7 +8,7 @@ import { execSync, spawn } from 'node:child_process';
 import { existsSync, globSync, mkdirSync, readdirSync, rmdirSync, writeFileSync } from 'node:fs';
 import { openHostFaultExecutor } from '../../../node/app/faults/host-faults.ts';
 import type { FaultOutcome } from '../../../node/core/fault-injection.ts';
-import { allPids, findProcesses, isStopped, readTextOrEmpty, trySignal } from '../../../node/faults/scout/processes.ts';
+import { allPids, findProcesses, isProcessStopped, readTextOrEmpty, trySignal } from '../../../node/faults/scout/processes.ts';
 import { loadFaultTypes } from '../../../node/runtime/registry/fault-registry.ts';
 import { until } from '../until.ts';
 import { faultOf, inject, LONG_MS, scoutFileOf } from './fault-harness.ts';
@@ -33,9 +33,9 @@ sh(`mount -t tmpfs -o size=32m stage /srv; cd /srv; mkdir recordings; truncate -
 const isUnified = existsSync('/sys/fs/cgroup/cgroup.controllers');
 const folders = (isUnified ? [''] : ['/cpu', '/memory', '/blkio']).map((controller) => `/sys/fs/cgroup${controller}${cgroup}`);
 const inCgroups = (pattern: string): string[] => folders.flatMap((folder) => globSync(`${folder}/${pattern}`).sort().map(readTextOrEmpty));
-const faked = `env LD_PRELOAD=${globSync('/usr/lib/*/faketime/libfaketime.so.1')[0]} FAKETIME_TIMESTAMP_FILE=/srv/clock FAKETIME_NO_CACHE=1`;
+const fakeTimePrefix = `env LD_PRELOAD=${globSync('/usr/lib/*/faketime/libfaketime.so.1')[0]} FAKETIME_TIMESTAMP_FILE=/srv/clock FAKETIME_NO_CACHE=1`;
 sh('mount -t tmpfs stage /dev/shm');
-writeFileSync('/srv/start', `${folders.map((folder) => `echo $$ > ${folder}/cgroup.procs`).join('\n')}\nexec ${faked} sleep 600`);
+writeFileSync('/srv/start', `${folders.map((folder) => `echo $$ > ${folder}/cgroup.procs`).join('\n')}\nexec ${fakeTimePrefix} sleep 600`);
 const mixer = { cgroup, start: ['sh', '/srv/start'], clockFile: '/srv/clock' };
 const commands = { 'switch-off': { run: ['touch', '/srv/recordings/off'], undo: ['rm', '-f', '/srv/recordings/off'] } };
 const allow = { faults: 'all', processes: 'all', ports: 'all', peers: 'all', paths: ['/srv'], commands };
@@ -47,11 +47,11 @@ const state = () => ({
   files: readdirSync('/srv/recordings'),
   isFull: sh('stat -f -c %a /srv/recordings') === '0\n',
   offset: readTextOrEmpty('/srv/clock'),
-  hoursAhead: Math.abs(Math.round(Number(sh(`echo $(($(${faked} date +%s) - $(date +%s)))`)) / 3600)),
+  hoursAhead: Math.abs(Math.round(Number(sh(`echo $(($(${fakeTimePrefix} date +%s) - $(date +%s)))`)) / 3600)),
   throttles: inCgroups('{io.max,blkio.throttle.*_device}'),
   members: inCgroups('cgroup.procs').map((pids) => pids.split('\n').length - 1),
   mixers: findProcesses(mixer).map((each) => [
-    isStopped(each),
+    isProcessStopped(each),
     readTextOrEmpty(`/proc/${each.pid}/limits`),
     readTextOrEmpty(`/proc/${each.pid}/oom_score_adj`),
   ]),

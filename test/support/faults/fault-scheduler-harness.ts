@@ -30,7 +30,7 @@ export const failedThreshold = (operator: Threshold['operator']): Threshold => (
   delayAbortEvalMs: 0,
 });
 
-export const faultOf = (name: string, over: Partial<PlannedFault> = {}): PlannedFault => ({
+export const faultOf = (name: string, overrides: Partial<PlannedFault> = {}): PlannedFault => ({
   name,
   type: 'pause',
   options: 'mixer',
@@ -42,7 +42,7 @@ export const faultOf = (name: string, over: Partial<PlannedFault> = {}): Planned
   when: { kind: 'at', atMs: 10_000 },
   search: null,
   recoverMsMax: 5000,
-  ...over,
+  ...overrides,
 });
 
 /** A recorded fault injection. Times are relative to T0. */
@@ -80,7 +80,7 @@ export function createFaultSchedulerHarness(init: FaultSchedulerHarnessInit) {
   const story = createStory(2, planOf([shardOf(0, { needsMeetings: false, stopMs: durationMs })], durationMs));
   const timers = new Set<{ readonly node: NodeId; readonly atMs: number; readonly callback: () => void }>();
   const schedulers = new Map<NodeId, NodeFaultScheduler>();
-  const recents = new Map<NodeId, RecentThresholds>();
+  const recentByNode = new Map<NodeId, RecentThresholds>();
   const injections: RecordedInjection[] = [];
   const notes: NoteRow[] = [];
   const view = story.nodes.get('n0') as NodeState;
@@ -101,7 +101,7 @@ export function createFaultSchedulerHarness(init: FaultSchedulerHarnessInit) {
     const ends = new Map<string, () => void>();
     return {
       preflight: async () => (init.rejectingNodes?.includes(node) ? 'its file does not allow pause' : null),
-      apply({ id, fault, atMs }, tell) {
+      apply({ id, fault, atMs }, report) {
         const injection: RecordedInjection = { node, name: fault.name, fromMs: fromT0(atMs), toMs: null };
         const end = (endMs: number): void => {
           for (const cancel of cancels) cancel();
@@ -109,11 +109,11 @@ export function createFaultSchedulerHarness(init: FaultSchedulerHarnessInit) {
           const outcome: FaultOutcome = injections.includes(injection)
             ? (init.healOutcome ?? { is: 'healed' })
             : { is: 'refused', why: 'called off' };
-          after(init.healMs ?? 0, () => tell(outcome, endMs));
+          after(init.healMs ?? 0, () => report(outcome, endMs));
         };
         const apply = (): void => {
           injections.push(injection);
-          tell({ is: 'applied', touched: [] }, atMs);
+          report({ is: 'applied', touched: [] }, atMs);
         };
         const cancels = [after(atMs - nowMs(), apply), after(atMs + fault.forMs - nowMs(), () => end(atMs + fault.forMs))];
         ends.set(id, () => end(nowMs()));
@@ -128,14 +128,14 @@ export function createFaultSchedulerHarness(init: FaultSchedulerHarnessInit) {
     const state = story.nodes.get(node) as NodeState;
     const clock = clockOf(node);
     const recent = createRecentThresholds(schedule, [{ name: 'failed', kind: 'rate', unit: 'percent', help: '' }]);
-    recents.set(node, recent);
+    recentByNode.set(node, recent);
     const scheduler = new NodeFaultScheduler({
       clock,
       state,
       executor: executorOf(node, clock),
       addresses: [`10.0.0.${schedulers.size}`],
-      evaluateRecent: (stretch, answer) => queueMicrotask(() => answer(recent.evaluate(stretch))),
-      emit: (event) => story.give(node, event),
+      evaluateRecent: (range, respond) => queueMicrotask(() => respond(recent.evaluate(range))),
+      emit: (event) => story.dispatch(node, event),
       note: (note) => void (state === view && notes.push({ ...note, atMs: fromT0(story.nowMs()) })),
     });
     schedulers.set(node, scheduler);
@@ -148,8 +148,8 @@ export function createFaultSchedulerHarness(init: FaultSchedulerHarnessInit) {
     startScheduler(node);
   }
 
-  const order = (fault: FaultCommand): void =>
-    story.give('seed', { type: 'order', order: signedForTests({ order: 'fault', runId: 'run', fault }) });
+  const sendCommand = (fault: FaultCommand): void =>
+    story.dispatch('seed', { type: 'order', order: signedForTests({ order: 'fault', runId: 'run', fault }) });
 
   async function stepWhile(condition: () => boolean): Promise<void> {
     while (story.alive.size > 0 && condition()) {
@@ -159,22 +159,22 @@ export function createFaultSchedulerHarness(init: FaultSchedulerHarnessInit) {
       await Promise.resolve();
       if (nowMs % 1000 !== 0) continue;
       const window = windowOf(nowMs - 1000, init.isFailing?.(fromT0(nowMs - 1000), injections) ?? false);
-      for (const recent of recents.values()) recent.add('n0', window, nowMs);
+      for (const recent of recentByNode.values()) recent.add('n0', window, nowMs);
     }
   }
 
   for (const node of story.nodes.keys()) startScheduler(node);
   for (const [index, zone] of [...zones].entries()) scout(`scout${index}`, zone);
-  for (const fault of faults) order(permitCommandOf(fault));
+  for (const fault of faults) sendCommand(permitCommandOf(fault));
   const manifest = manifestOf({ onCoordinatorLoss: 'reelect', wallMsMax: durationMs + 60_000 });
-  story.give('seed', { type: 'order', order: signedForTests({ order: 'manifest', manifest }) });
+  story.dispatch('seed', { type: 'order', order: signedForTests({ order: 'manifest', manifest }) });
   return {
     story,
     view,
     deeds: injections,
     notes,
     scout,
-    order,
+    order: sendCommand,
     stepWhile,
     /** Runs until `ms` after T0, or by default until all nodes have exited. */
     until: (ms = Number.POSITIVE_INFINITY): Promise<void> => stepWhile(() => fromT0(story.nowMs()) < ms),

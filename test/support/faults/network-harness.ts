@@ -27,7 +27,7 @@ export function needsNetworkHarness(): Prerequisite {
 export interface Agent extends LabHost {
   /** Runs an action on the agent. Calls must not overlap. */
   ask<Deed extends keyof AgentActions>(
-    deed: Deed,
+    action: Deed,
     ...args: Parameters<AgentActions[Deed]>
   ): Promise<Awaited<ReturnType<AgentActions[Deed]>>>;
 }
@@ -41,9 +41,9 @@ async function withAgent(host: LabHost, children: ChildProcess[]): Promise<Agent
   await once(child, 'message');
   return {
     ...host,
-    ask(...words) {
-      child.send(words);
-      return once(child, 'message').then(([[answer]]) => answer);
+    ask(...args) {
+      child.send(args);
+      return once(child, 'message').then(([[result]]) => result);
     },
   };
 }
@@ -89,19 +89,19 @@ export async function openNetworkHarness() {
   /** Runs `check` while the fault is injected. Throws the error messages if the fault is rejected. */
   async function during<Options>(
     type: HostFaultType<Options>,
-    written: unknown,
-    look: () => Promise<void>,
-    other: Partial<HostFaultContext> = {},
+    options: unknown,
+    check: () => Promise<void>,
+    overrides: Partial<HostFaultContext> = {},
   ) {
     const before = state();
-    const changes = await type.changes(type.options.parse(written), { ...context, ...other });
+    const changes = await type.changes(type.options.parse(options), { ...context, ...overrides });
     if (!changes.ok) throw new Error(changes.problems.map(({ message }) => message).join('; '));
     const gone = () =>
       changes.value.map(({ isGone }) => isGone !== null && 'lacks' in isGone && !perform(isGone).includes(isGone.lacks ?? ''));
     try {
       changes.value.flatMap(({ make }) => make).forEach(perform);
       expect(gone()).not.toContain(true);
-      await look();
+      await check();
     } finally {
       changes.value
         .toReversed()
@@ -127,6 +127,6 @@ export async function expectReachability(
   address: string,
   port: number,
 ): Promise<void> {
-  const found = await from.ask('reach', protocol, address, port, expected === 'silent' ? 50 : 20_000);
-  expect(found, `${protocol} from ${from.address} to ${address} port ${port}`).toBe(expected);
+  const actual = await from.ask('reach', protocol, address, port, expected === 'silent' ? 50 : 20_000);
+  expect(actual, `${protocol} from ${from.address} to ${address} port ${port}`).toBe(expected);
 }

@@ -23,15 +23,15 @@ const SET_UP = [
 ].join(' && ');
 const UNSHARE = ['--net', 'sh', '-c', SET_UP, 'sh'];
 
-export function needsNetworkNamespace(...parts: SystemProgram[]): Prerequisite {
+export function needsNetworkNamespace(...programs: SystemProgram[]): Prerequisite {
   const probe = (): string =>
     spawnSync('unshare', [...UNSHARE, 'true']).status === 0 ? '' : 'cannot create a network namespace on this machine';
-  return needsCapability(probe, 'unshare', 'ip', ...parts);
+  return needsCapability(probe, 'unshare', 'ip', ...programs);
 }
 
 /** For tests with a server at the other end of a veth pair (tools/lab/janus/veth-link.ts). */
-export const needsVethPair = (...parts: SystemProgram[]): Prerequisite =>
-  needsCapability(missingForVethLink, 'ip', 'setpriv', 'unshare', 'nsenter', ...parts);
+export const needsVethPair = (...programs: SystemProgram[]): Prerequisite =>
+  needsCapability(missingForVethLink, 'ip', 'setpriv', 'unshare', 'nsenter', ...programs);
 
 export const needsChromiumInNamespace = (): Prerequisite => needsNetworkNamespace('chromium');
 

@@ -103,10 +103,10 @@ export class H245Side implements H245SessionOwner {
 }
 
 /** Exchanges packets until both outboxes are empty or `packetsMax` packets have been delivered. */
-export function deliver(one: H245Side, other: H245Side, rng: Rng = createRng(1), packetsMax = 1000): void {
-  for (let count = 0; count < packetsMax && one.outbox.length + other.outbox.length > 0; count++) {
-    const isFromOne = other.outbox.length === 0 || (one.outbox.length > 0 && rng.below(2) === 0);
-    const [from, to] = isFromOne ? [one, other] : [other, one];
+export function deliver(one: H245Side, second: H245Side, rng: Rng = createRng(1), packetsMax = 1000): void {
+  for (let count = 0; count < packetsMax && one.outbox.length + second.outbox.length > 0; count++) {
+    const isFromFirst = second.outbox.length === 0 || (one.outbox.length > 0 && rng.below(2) === 0);
+    const [from, to] = isFromFirst ? [one, second] : [second, one];
     to.control.receive(Buffer.concat(from.outbox.splice(0, 1 + rng.below(2))));
   }
 }

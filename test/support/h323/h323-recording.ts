@@ -28,12 +28,14 @@ const Q931_DISCRIMINATOR = 8;
 const PCAP_HEADER = Buffer.from('a1b2c3d40002000400000000000000000000ffff00000065', 'hex');
 
 /** Wraps `tcp` to record outgoing connections. */
-export function recordingTcp(tcp: Tcp, story: string, into: RecordedH323Message[]): Tcp {
+export function recordingTcp(tcp: Tcp, story: string, messages: RecordedH323Message[]): Tcp {
   return {
     listen: (port, onPipe) => tcp.listen(port, onPipe),
     connect(peer, reader) {
       const recorder = (isSent: boolean) =>
-        createTpktReader((bytes) => into.push({ story, layer: bytes[0] === Q931_DISCRIMINATOR ? 'q931' : 'h245', isSent, peer, bytes }));
+        createTpktReader((bytes) =>
+          messages.push({ story, layer: bytes[0] === Q931_DISCRIMINATOR ? 'q931' : 'h245', isSent, peer, bytes }),
+        );
       const [sent, received] = [recorder(true), recorder(false)];
       const pipe = tcp.connect(peer, {
         onOpen: () => reader.onOpen(),
@@ -53,9 +55,9 @@ export function recordingTcp(tcp: Tcp, story: string, into: RecordedH323Message[
   };
 }
 
-export function recordingUdp(network: UdpNetwork, story: string, into: RecordedH323Message[]): UdpNetwork {
+export function recordingUdp(network: UdpNetwork, story: string, messages: RecordedH323Message[]): UdpNetwork {
   const record = (isSent: boolean, peer: H323Address, bytes: Uint8Array) =>
-    into.push({ story, layer: 'ras', isSent, peer, bytes: Buffer.from(bytes) });
+    messages.push({ story, layer: 'ras', isSent, peer, bytes: Buffer.from(bytes) });
   return {
     kind: network.kind,
     address: (host, port) => network.address(host, port),
@@ -85,9 +87,9 @@ export function recordingUdp(network: UdpNetwork, story: string, into: RecordedH
 const uint16 = (value: number): number[] => [value >> 8, value & 0xff];
 
 /** Builds a pcap record. Checksums and sequence numbers are omitted because tshark runs with TCP analysis disabled. */
-function packetOf({ layer, isSent, peer, bytes }: RecordedH323Message, ownPort: number): Buffer {
+function packetOf({ layer, isSent, peer, bytes }: RecordedH323Message, localPort: number): Buffer {
   const ends = [
-    { host: '127.0.0.1', port: ownPort },
+    { host: '127.0.0.1', port: localPort },
     { host: peer.host, port: { q931: 1720, ras: 1719, h245: peer.port }[layer] },
   ];
   if (!isSent) ends.reverse();

@@ -33,10 +33,10 @@ export const CALLEE: H323Address = { host: '192.0.2.2', port: 1720 };
 export const DISALLOWED_ADDRESS: H323Address = { host: '198.51.100.1', port: 1720 };
 
 /** Parses a list of the keywords fast, tunnel and early. */
-const proceduresOf = (words: string): H323Procedures => ({
-  isFastConnect: words.includes('fast'),
-  isTunnelling: words.includes('tunnel'),
-  isEarlyH245: words.includes('early'),
+const proceduresOf = (keywords: string): H323Procedures => ({
+  isFastConnect: keywords.includes('fast'),
+  isTunnelling: keywords.includes('tunnel'),
+  isEarlyH245: keywords.includes('early'),
 });
 
 export function mediaAt(host: string, hasVideo = true, audio = 'PCMA'): H323LocalMedia {
@@ -105,7 +105,7 @@ export class H323StackHarness {
   init: Partial<H323StackInit> = {};
   readonly #rng = createRng(21);
 
-  terminal(host: string, words: string, init: Partial<H323TerminalInit> = {}): Promise<H323Terminal> {
+  terminal(host: string, keywords: string, init: Partial<H323TerminalInit> = {}): Promise<H323Terminal> {
     const stack = createH323Stack({
       clock: this.clock,
       wallMs: this.clock.nowMs,
@@ -120,19 +120,19 @@ export class H323StackHarness {
     });
     this.stacks.push(stack);
     const aliases = [{ kind: 'name', text: 'Ann' }] as const;
-    return stack.createTerminal({ role: 'terminal', aliases, displayName: 'Ann', procedures: proceduresOf(words), ...init });
+    return stack.createTerminal({ role: 'terminal', aliases, displayName: 'Ann', procedures: proceduresOf(keywords), ...init });
   }
 
   /** Creates a callee with the number 42. */
-  callee(words: string, act = (call: H323IncomingCall) => call.answer(), { host, port } = CALLEE): Promise<H323Terminal> {
+  callee(keywords: string, onIncoming = (call: H323IncomingCall) => call.answer(), { host, port } = CALLEE): Promise<H323Terminal> {
     const onCall = (call: H323IncomingCall): void => {
       const events: H323CallEvent[] = [];
       this.incoming.push({ call, events });
       call.listen((event) => events.push(event));
       call.accept(mediaAt(call.localHost, this.hasVideo));
-      act(call);
+      onIncoming(call);
     };
-    return this.terminal(host, words, { listenPort: port, aliases: [{ kind: 'digits', text: '42' }], onCall });
+    return this.terminal(host, keywords, { listenPort: port, aliases: [{ kind: 'digits', text: '42' }], onCall });
   }
 
   place(terminal: H323Terminal, address: H323Address | null = CALLEE): ObservedCall {
@@ -146,10 +146,10 @@ export class H323StackHarness {
   }
 
   /** Places a call and returns once the immediate message exchange has finished. */
-  async call(words: string): Promise<ObservedCall> {
-    const watched = this.place(await this.terminal(CALLER, words));
+  async call(keywords: string): Promise<ObservedCall> {
+    const observed = this.place(await this.terminal(CALLER, keywords));
     await this.clock.advance(100);
-    return watched;
+    return observed;
   }
 
   /** Rewrites every call signaling message in transit. */
@@ -163,7 +163,7 @@ export class H323StackHarness {
   }
 
   /** Starts a callee that responds to each Setup with exactly these messages. */
-  async script(answer: Uint8Array | readonly (Partial<DecodedQ931Message> & Pick<DecodedQ931Message, 'type'>)[]): Promise<void> {
+  async script(response: Uint8Array | readonly (Partial<DecodedQ931Message> & Pick<DecodedQ931Message, 'type'>)[]): Promise<void> {
     await this.tcp.at(CALLEE.host).listen(CALLEE.port, (pipe) => ({
       onOpen() {},
       onEnd: () => pipe.destroy(),
@@ -171,7 +171,9 @@ export class H323StackHarness {
         const [first] = messagesOf(bytes);
         if (first?.type !== Q931_TYPE.setup) return;
         const { callReference } = first;
-        pipe.write(answer instanceof Uint8Array ? answer : bytesOf(answer.map((each) => ({ callReference, isFromCallee: true, ...each }))));
+        pipe.write(
+          response instanceof Uint8Array ? response : bytesOf(response.map((each) => ({ callReference, isFromCallee: true, ...each }))),
+        );
       },
     }));
   }
@@ -206,10 +208,10 @@ export class H323StackHarness {
     for (const { call } of this.incoming) call.hangUp();
     await this.clock.advance(2000);
     const gauges = this.stacks.map((stack) => stack.gauges());
-    const left = [...this.tcp.pipes, ...[...this.tcp.listeners.keys()].filter((key) => !key.endsWith(` ${CALLEE.port}`))];
+    const leaked = [...this.tcp.pipes, ...[...this.tcp.listeners.keys()].filter((key) => !key.endsWith(` ${CALLEE.port}`))];
     await Promise.all(this.stacks.map((stack) => stack.close()));
     this.network.close();
     expect(gauges.filter(({ calls, connections }) => calls !== 0 || connections !== 0)).toEqual([]);
-    expect(left).toEqual([]);
+    expect(leaked).toEqual([]);
   }
 }

@@ -27,8 +27,8 @@ export class MemoryTcp {
   at(host: string): Tcp {
     return {
       connect: (to, reader) => this.#connect(host, to, reader),
-      listen: async (wanted, onPipe) => {
-        const port = wanted || ++this.#lastPort;
+      listen: async (requestedPort, onPipe) => {
+        const port = requestedPort || ++this.#lastPort;
         this.listeners.set(`${host} ${port}`, onPipe);
         return { port, close: () => void this.listeners.delete(`${host} ${port}`) };
       },
@@ -57,14 +57,14 @@ export class MemoryTcp {
     const pipe: TcpStream = {
       localHost: () => host,
       queuedBytes: () => this.queuedBytes,
-      write: (written) => {
-        const bytes = this.rewrite(written, port);
+      write: (original) => {
+        const bytes = this.rewrite(original, port);
         this.writes.push({ host, port, bytes });
         this.#later(() => {
           for (let at = 0; at < bytes.length; at += this.chunkBytes) {
-            const piece = Buffer.from(bytes.subarray(at, at + this.chunkBytes));
-            peer()?.onBytes(piece);
-            piece.fill(0xee);
+            const chunk = Buffer.from(bytes.subarray(at, at + this.chunkBytes));
+            peer()?.onBytes(chunk);
+            chunk.fill(0xee);
           }
         });
       },

@@ -50,8 +50,8 @@ const randomSize = (rng: Rng, { min, max }: AsnRange): number => Math.min(min + 
 export function randomValue(type: AsnType, draw: RandomValueOptions, path: FieldPath = [], depth = 0): unknown {
   const { shape } = type;
   const { rng, allows, given } = draw;
-  const mayHave = ([name, member]: [string, AsnType]): boolean => isPossible(member) && (allows?.(name, member) ?? true);
-  const filled = (members: [string, AsnType][]): unknown =>
+  const isAllowed = ([name, member]: [string, AsnType]): boolean => isPossible(member) && (allows?.(name, member) ?? true);
+  const fillMembers = (members: [string, AsnType][]): unknown =>
     Object.fromEntries(
       members.map(([name, member]) => [
         name,
@@ -87,13 +87,13 @@ export function randomValue(type: AsnType, draw: RandomValueOptions, path: Field
     case 'sequence': {
       const isNeeded = ([name, member]: [string, AsnType]): boolean =>
         name === path[0] || (name in shape.root && !('isOptional' in member));
-      return filled(membersOf(shape).filter((member) => isNeeded(member) || (rng.below(3) === 0 && mayHave(member))));
+      return fillMembers(membersOf(shape).filter((member) => isNeeded(member) || (rng.below(3) === 0 && isAllowed(member))));
     }
     case 'choice':
-      return filled([
+      return fillMembers([
         oneOf(
           rng,
-          membersOf(shape).filter((member) => (path.length > 0 ? member[0] === path[0] : mayHave(member))),
+          membersOf(shape).filter((member) => (path.length > 0 ? member[0] === path[0] : isAllowed(member))),
         ),
       ]);
     case 'open':

@@ -111,21 +111,27 @@ export class RasHarness {
     );
     await this.settle();
     const hear = (message: RasMessage, signer: H235Signer | null = null, fromPort = RAS_PORT): Promise<void> => {
-      this.deliver(encodeRas(message, signer), fromPort, client.link.port);
+      this.deliver(encodeRas(message, signer), fromPort, client.channel.port);
       return this.settle();
     };
-    return { client, events, address, hear, call: (to: string, more: Partial<AdmissionInit> = {}) => this.#call(client, to, more) };
+    return {
+      client,
+      events,
+      address,
+      hear,
+      call: (to: string, overrides: Partial<AdmissionInit> = {}) => this.#call(client, to, overrides),
+    };
   }
 
   /** Calls are numbered from 1. The number is used as the call reference and as every byte of the identifiers. */
-  async #call(client: RasClient, text: string, more: Partial<AdmissionInit>) {
+  async #call(client: RasClient, text: string, overrides: Partial<AdmissionInit>) {
     const outcomes: unknown[] = [];
-    const recordOutcome = (what: unknown): void => void outcomes.push(what);
+    const recordOutcome = (outcome: unknown): void => void outcomes.push(outcome);
     const callReference = ++this.#calls;
     const names = { callReference, callId: guid(callReference), conferenceId: guid(callReference) };
     const admission = client.admit(
-      { ...names, direction: 'out', peerAliases: [{ kind: 'name', text }], peerAddress: null, bitsPerSecond: 384_000, ...more },
-      { onAdmitted: recordOutcome, onRefused: recordOutcome, onBandwidth: recordOutcome, onDropped: recordOutcome },
+      { ...names, direction: 'out', peerAliases: [{ kind: 'name', text }], peerAddress: null, bitsPerSecond: 384_000, ...overrides },
+      { onAdmitted: recordOutcome, onRejected: recordOutcome, onBandwidth: recordOutcome, onDropped: recordOutcome },
     );
     await this.settle();
     return { admission, outcomes };

@@ -30,30 +30,30 @@ let draws = 0;
 
 const nowMs = (): number => performance.now();
 /** Long timers, so that a slow machine causes no timeouts or retransmissions. */
-const PATIENT = { connectMs: 60_000, setupMs: 60_000, controlMs: 60_000, rasMs: 60_000 };
+const LONG_TIMERS = { connectMs: 60_000, setupMs: 60_000, controlMs: 60_000, rasMs: 60_000 };
 
-function onFault(error: unknown): never {
+function onError(error: unknown): never {
   throw error;
 }
 
-export const realTimers = () => createTimers({ nowMs, onFired() {}, onFault });
+export const realTimers = () => createTimers({ nowMs, onFired() {}, onError });
 export const udpNetwork = () => createUdpNetwork({ nowMs, kind: 'dgram' });
 
 /** Puts all media kinds on the same port, as a worker does. */
 export function mediaAt(port: number, audio = 'PCMU', video?: string): H323LocalMedia {
-  const place = { rtp: { host: HOST, port }, rtcp: { host: HOST, port: port + 1 } };
-  const picture = video === undefined ? null : { ...place, codecs: [video], bitsPerSecond: 384_000 };
+  const addresses = { rtp: { host: HOST, port }, rtcp: { host: HOST, port: port + 1 } };
+  const videoStream = video === undefined ? null : { ...addresses, codecs: [video], bitsPerSecond: 384_000 };
   return {
-    audio: { ...place, codecs: [audio], bitsPerSecond: 64_000, ptimeMs: 20 },
-    video: picture,
-    content: picture,
+    audio: { ...addresses, codecs: [audio], bitsPerSecond: 64_000, ptimeMs: 20 },
+    video: videoStream,
+    content: videoStream,
     hasTelephoneEvents: true,
   };
 }
 
-export async function openTerminal(init: Partial<H323TerminalInit>, parts: Partial<H323StackInit> = {}) {
+export async function openTerminal(init: Partial<H323TerminalInit>, overrides: Partial<H323StackInit> = {}) {
   const clock = realTimers();
-  const network = parts.network ?? udpNetwork();
+  const network = overrides.network ?? udpNetwork();
   const stack = createH323Stack({
     clock,
     wallMs: wallNowMs,
@@ -61,9 +61,9 @@ export async function openTerminal(init: Partial<H323TerminalInit>, parts: Parti
     network,
     host: HOST,
     product: 'test',
-    timers: PATIENT,
+    timers: LONG_TIMERS,
     onCount() {},
-    ...parts,
+    ...overrides,
   });
   const terminal = await stack.createTerminal({
     role: 'terminal',
@@ -89,10 +89,10 @@ export function watch(call: H323Call, events: readonly H323CallEvent[]) {
   const find = (kind: H323CallEvent['kind']) => events.find((event) => event.kind === kind);
   const channelNow = (kind: ChannelKind, direction: string) =>
     call.channels().find((each) => each.kind === kind && each.direction === direction);
-  async function waitFor<Found>(what: string, look: () => Found | undefined): Promise<Found> {
-    await until(what, () => (look() ?? find('failed') ?? find('ended')) !== undefined);
-    const found = look();
-    if (found === undefined) throw new Error(`expected ${what}, but got ${JSON.stringify(events)}`);
+  async function waitFor<Found>(description: string, lookup: () => Found | undefined): Promise<Found> {
+    await until(description, () => (lookup() ?? find('failed') ?? find('ended')) !== undefined);
+    const found = lookup();
+    if (found === undefined) throw new Error(`expected ${description}, but got ${JSON.stringify(events)}`);
     return found;
   }
   return {

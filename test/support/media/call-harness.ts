@@ -23,11 +23,11 @@ const optionsSchema = z.strictObject({
 });
 
 /** Adapts a manual clock to the worker's clock interface. */
-export function clockOf(hand: ManualRuntimeClock): Clock {
+export function clockOf(manualClock: ManualRuntimeClock): Clock {
   let order = 0;
   const at: Clock['at'] = (atMs, callback) => {
     const entry = { atMs, order: order++, callback: callback as (() => void) | null };
-    hand.after(Math.max(0, atMs - hand.nowMs()), () => {
+    manualClock.after(Math.max(0, atMs - manualClock.nowMs()), () => {
       const due = entry.callback;
       entry.callback = null;
       due?.();
@@ -35,7 +35,7 @@ export function clockOf(hand: ManualRuntimeClock): Clock {
     return entry;
   };
   return {
-    nowMs: hand.nowMs,
+    nowMs: manualClock.nowMs,
     at,
     cancel(entry) {
       entry.callback = null;
@@ -94,11 +94,11 @@ const UNREGISTER_MS = 50;
 
 export async function startCallHarness(init: CallHarnessInit = {}): Promise<CallHarness> {
   const { behavior = {}, isCalling = true, registrar, keysInMedia = true, openError, graceMs = 10_000 } = init;
-  const hand = createManualRuntimeClock();
-  const startMs = hand.nowMs();
-  const clock = clockOf(hand);
+  const manualClock = createManualRuntimeClock();
+  const startMs = manualClock.nowMs();
+  const clock = clockOf(manualClock);
   const transcript: string[] = [];
-  const note = (what: string): void => void transcript.push(`${Math.round(hand.nowMs() - startMs)} ${what}`);
+  const note = (text: string): void => void transcript.push(`${Math.round(manualClock.nowMs() - startMs)} ${text}`);
   const samples = new Map<string, number[]>();
   const series =
     (metric: string, tags: object = {}) =>
@@ -116,13 +116,13 @@ export async function startCallHarness(init: CallHarnessInit = {}): Promise<Call
   const calls: MockCall[] = [];
   const makeCall = (direction: 'out' | 'in'): MockCall => {
     const name = `call ${calls.length + 1}`;
-    const noteCall = (what: string): void => note(`${name}: ${what}`);
+    const noteCall = (text: string): void => note(`${name}: ${text}`);
     let listener: CallListener | null = null;
-    let waiting: () => void = () => {};
+    let pendingDone: () => void = () => {};
     let onFirstPacket: (atMs: number) => void = () => {};
-    const ask = (what: string, done: () => void): void => {
-      noteCall(what);
-      waiting = done;
+    const ask = (text: string, done: () => void): void => {
+      noteCall(text);
+      pendingDone = done;
     };
     const call: MockCall = {
       direction,
@@ -137,7 +137,7 @@ export async function startCallHarness(init: CallHarnessInit = {}): Promise<Call
         sendDtmf(digits) {
           if (!keysInMedia) return null;
           noteCall(`press ${digits}`);
-          return hand.nowMs() + KEY_MS * digits.length;
+          return manualClock.nowMs() + KEY_MS * digits.length;
         },
         markLost: () => {},
         expectsPackets: () => call.isExpecting,
@@ -146,8 +146,8 @@ export async function startCallHarness(init: CallHarnessInit = {}): Promise<Call
         leave: () => noteCall('media leave'),
         close: () => noteCall('media close'),
       },
-      listen(given) {
-        listener = given;
+      listen(handler) {
+        listener = handler;
       },
       get callListener() {
         if (listener === null) throw new Error(`${name} has no listener`);
@@ -159,14 +159,14 @@ export async function startCallHarness(init: CallHarnessInit = {}): Promise<Call
       hangUp: () => noteCall('hang up'),
       ring: () => noteCall('ring'),
       answer: () => noteCall('answer'),
-      firstPacket: () => onFirstPacket(hand.nowMs()),
-      completeRequest: () => waiting(),
+      firstPacket: () => onFirstPacket(manualClock.nowMs()),
+      completeRequest: () => pendingDone(),
     };
     calls.push(call);
     return call;
   };
 
-  let taker: IncomingCallHandler<MockCall> | null = null;
+  let incomingHandler: IncomingCallHandler<MockCall> | null = null;
   const signalling: CallSignaling<MockCall> = {
     registration:
       registrar === undefined
@@ -178,12 +178,12 @@ export async function startCallHarness(init: CallHarnessInit = {}): Promise<Call
             },
             unregister() {
               note('unregister');
-              return new Promise((resolve) => void (registrar === 'polite' && hand.after(UNREGISTER_MS, resolve)));
+              return new Promise((resolve) => void (registrar === 'polite' && manualClock.after(UNREGISTER_MS, resolve)));
             },
           },
-    async open(given) {
+    async open(handler) {
       if (openError !== undefined) throw openError;
-      taker = given;
+      incomingHandler = handler;
       return true;
     },
     dial(dueMs) {
@@ -226,7 +226,7 @@ export async function startCallHarness(init: CallHarnessInit = {}): Promise<Call
     clock,
   };
   void new CallParticipant(group, context, signalling).run().then(() => note('gone'));
-  await hand.advance(0);
+  await manualClock.advance(0);
   return {
     transcript,
     sessions,
@@ -234,16 +234,16 @@ export async function startCallHarness(init: CallHarnessInit = {}): Promise<Call
     calls,
     ring() {
       const call = makeCall('in');
-      if (taker?.isBusy() !== false) call.hangUp();
-      else taker.take(call);
+      if (incomingHandler?.isBusy() !== false) call.hangUp();
+      else incomingHandler.take(call);
       return call;
     },
     call: () => calls.at(-1) as MockCall,
-    nowMs: hand.nowMs,
-    advance: (ms) => hand.advance(ms),
+    nowMs: manualClock.nowMs,
+    advance: (ms) => manualClock.advance(ms),
     async leave(reason = 'leave') {
       leaving.abort(reason);
-      await hand.advance(0);
+      await manualClock.advance(0);
     },
   };
 }

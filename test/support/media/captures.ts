@@ -44,8 +44,8 @@ export interface Frame {
 }
 export function buildPcap(frames: readonly Frame[], { magic = 0xa1b2c3d4, isLittle = true, linkType = 1, cut = 0 } = {}): Uint8Array {
   const word = (value: number): Uint8Array => (isLittle ? u32(value).reverse() : u32(value));
-  const half = (value: number): Uint8Array => (isLittle ? u16(value).reverse() : u16(value));
-  const header = concat(word(magic), half(2), half(4), new Uint8Array(8), word(65_535), word(linkType));
+  const halfWord = (value: number): Uint8Array => (isLittle ? u16(value).reverse() : u16(value));
+  const header = concat(word(magic), halfWord(2), halfWord(4), new Uint8Array(8), word(65_535), word(linkType));
   return concat(
     header,
     ...frames.map(({ seconds, fraction, bytes }) =>
@@ -55,17 +55,28 @@ export function buildPcap(frames: readonly Frame[], { magic = 0xa1b2c3d4, isLitt
 }
 export function buildPcapng(frames: readonly Frame[], { isLittle = true, resolution = 6 } = {}): Uint8Array {
   const word = (value: number): Uint8Array => (isLittle ? u32(value).reverse() : u32(value));
-  const half = (value: number): Uint8Array => (isLittle ? u16(value).reverse() : u16(value));
+  const halfWord = (value: number): Uint8Array => (isLittle ? u16(value).reverse() : u16(value));
   const block = (type: number, body: Uint8Array): Uint8Array => {
     const padded = concat(body, new Uint8Array(-body.length & 3));
     return concat(word(type), word(12 + padded.length), padded, word(12 + padded.length));
   };
   const ticks = (seconds: number, fraction: number): bigint => BigInt(seconds) * 10n ** BigInt(resolution) + BigInt(fraction);
   return concat(
-    block(0x0a0d0d0a, concat(word(0x1a2b3c4d), half(1), half(0), word(0xffff_ffff), word(0xffff_ffff))),
+    block(0x0a0d0d0a, concat(word(0x1a2b3c4d), halfWord(1), halfWord(0), word(0xffff_ffff), word(0xffff_ffff))),
     block(
       1,
-      concat(half(1), half(0), word(0), half(2), half(3), hex('61626300'), half(9), half(1), Uint8Array.of(resolution, 0, 0, 0), word(0)),
+      concat(
+        halfWord(1),
+        halfWord(0),
+        word(0),
+        halfWord(2),
+        halfWord(3),
+        hex('61626300'),
+        halfWord(9),
+        halfWord(1),
+        Uint8Array.of(resolution, 0, 0, 0),
+        word(0),
+      ),
     ),
     block(5, new Uint8Array(12)),
     ...frames.map(({ seconds, fraction, bytes }) => {
@@ -77,5 +88,8 @@ export function buildPcapng(frames: readonly Frame[], { isLittle = true, resolut
 }
 
 /** Returns one frame per sequence number, 20 ms apart, starting at 1,000 s. */
-export const call = (sequences: readonly number[], wrap = (packet: Uint8Array) => ethernet(ipv4(udp(packet))), unit = 1000): Frame[] =>
-  sequences.map((sequence, index) => ({ seconds: 1000, fraction: index * 20 * unit, bytes: wrap(rtp({ sequence })) }));
+export const callFrames = (
+  sequences: readonly number[],
+  wrap = (packet: Uint8Array) => ethernet(ipv4(udp(packet))),
+  unit = 1000,
+): Frame[] => sequences.map((sequence, index) => ({ seconds: 1000, fraction: index * 20 * unit, bytes: wrap(rtp({ sequence })) }));

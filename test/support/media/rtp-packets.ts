@@ -1,7 +1,7 @@
 // RTP packets as objects (RFC 3550, section 5), for tests that act as a peer or inspect sent packets. Payload
 // boundaries and validation come from the product's parser (node/protocols/media/codec/rtp.ts).
 
-import { RTP_HEADER_BYTES, RTP_VERSION, rtpPayloadEnd, rtpPayloadStart } from '../../../node/protocols/media/codec/rtp.ts';
+import { RTP_BAD_VERSION, RTP_HEADER_BYTES, rtpPayloadEnd, rtpPayloadStart } from '../../../node/protocols/media/codec/rtp.ts';
 
 const EXTENSION_BIT = 0x10;
 const PADDING_BIT = 0x20;
@@ -28,7 +28,7 @@ export type RtpFailure = 'truncated' | 'version' | 'padding';
 /** Parses a packet or returns the failure reason. The byte fields are views into `bytes`. */
 export function parseRtp(bytes: Uint8Array): RtpPacket | RtpFailure {
   const payloadStart = rtpPayloadStart(bytes, 0, bytes.length);
-  if (payloadStart < 0) return payloadStart === RTP_VERSION ? 'version' : 'truncated';
+  if (payloadStart < 0) return payloadStart === RTP_BAD_VERSION ? 'version' : 'truncated';
   const payloadEnd = rtpPayloadEnd(bytes, 0, payloadStart, bytes.length);
   if (payloadEnd < 0) return 'padding';
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);

@@ -62,8 +62,13 @@ export function needsAsterisk(): Prerequisite {
   }
 }
 
-function filesOf(root: string, folder: string, port: number, { settings = [], peerPorts = [] }: AsteriskInit): Record<string, string[]> {
-  const ofAll = ['context=default', 'disallow=all', 'allow=ulaw,alaw', 'faxdetect=no', ...settings];
+function configFilesOf(
+  root: string,
+  folder: string,
+  port: number,
+  { settings = [], peerPorts = [] }: AsteriskInit,
+): Record<string, string[]> {
+  const commonSettings = ['context=default', 'disallow=all', 'allow=ulaw,alaw', 'faxdetect=no', ...settings];
   return {
     asterisk: [
       '[directories]',
@@ -81,8 +86,8 @@ function filesOf(root: string, folder: string, port: number, { settings = [], pe
       // Without an h323id, Asterisk crashes when it calls an alias.
       ['[general]', 'h323id=asterisk', 'bindaddr=127.0.0.1', `port=${port}`, 'gatekeeper=DISABLE', `logfile=${folder}/h323`],
       ['[callers]', 'type=user', 'ip=127.0.0.1'],
-      ...peerPorts.map((each) => [`[peer${each}]`, 'type=peer', 'ip=127.0.0.1', `port=${each}`]),
-    ].flatMap((section) => [...section, ...ofAll]),
+      ...peerPorts.map((peerPort) => [`[peer${peerPort}]`, 'type=peer', 'ip=127.0.0.1', `port=${peerPort}`]),
+    ].flatMap((section) => [...section, ...commonSettings]),
   };
 }
 
@@ -90,13 +95,13 @@ export async function startAsterisk(init: AsteriskInit = {}): Promise<Asterisk> 
   const root = debianFolder(DEBIAN);
   const folder = mkdtempSync(join(tmpdir(), 'quilt-asterisk-'));
   const port = await freePort();
-  for (const [name, lines] of Object.entries(filesOf(root, folder, port, init)))
+  for (const [name, lines] of Object.entries(configFilesOf(root, folder, port, init)))
     writeFileSync(join(folder, `${name}.conf`), `${lines.join('\n')}\n`);
   const libraries = `${root}/usr/lib/x86_64-linux-gnu`;
   const loader = [`${libraries}/ld-linux-x86-64.so.2`, '--library-path', `${libraries}:${root}/usr/lib`];
   // Asterisk writes a history file to the home folder.
-  const words = [`HOME=${folder}`, ...loader, `${root}/usr/sbin/asterisk`, '-C', join(folder, 'asterisk.conf')];
-  const daemon = startDaemon('env', [...words, '-fnv']);
+  const args = [`HOME=${folder}`, ...loader, `${root}/usr/sbin/asterisk`, '-C', join(folder, 'asterisk.conf')];
+  const daemon = startDaemon('env', [...args, '-fnv']);
   const stop = (): Promise<void> => daemon.stop().then(() => rmSync(folder, { recursive: true, force: true }));
   await whenReady(daemon, () => daemon.output().includes('Asterisk Ready'), 30_000).catch((error) =>
     stop().then(() => Promise.reject(error)),
@@ -104,7 +109,7 @@ export async function startAsterisk(init: AsteriskInit = {}): Promise<Asterisk> 
   return {
     server: `h323:127.0.0.1:${port}`,
     call: (to, alias, number) =>
-      promisify(execFile)('env', [...words, '-rx', `channel originate OOH323/${alias}@peer${to} extension ${number}@default`]),
+      promisify(execFile)('env', [...args, '-rx', `channel originate OOH323/${alias}@peer${to} extension ${number}@default`]),
     pins: () => daemon.output().match(/(?<=pin=)[\d*]*(?=\.)/g) ?? [],
     stop,
   };

@@ -21,7 +21,7 @@ export const startBaresip = (options: BaresipOptions = {}): Promise<Phone> => re
 
 async function startOnce({ account = [], config = [] }: BaresipOptions): Promise<Phone> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-baresip-'));
-  const [port, control] = [await freePort(), await freePort()];
+  const [port, controlPort] = [await freePort(), await freePort()];
   const lines = [
     `sip_listen 127.0.0.1:${port}`,
     'net_interface 127.0.0.1',
@@ -37,7 +37,7 @@ async function startOnce({ account = [], config = [] }: BaresipOptions): Promise
     'module_tmp account.so',
     'module_app menu.so',
     'module_app ctrl_tcp.so',
-    `ctrl_tcp_listen 127.0.0.1:${control}`,
+    `ctrl_tcp_listen 127.0.0.1:${controlPort}`,
     ...config,
   ];
   const parameters = ['regint=0', 'answermode=auto', ...account].join(';');
@@ -46,7 +46,7 @@ async function startOnce({ account = [], config = [] }: BaresipOptions): Promise
   writeFileSync(join(folder, 'contacts'), '');
   const daemon = startDaemon('baresip', ['-f', folder]);
   await whenReady(daemon, () => daemon.output().includes('baresip is ready') && isUdpPortTaken(port));
-  const { socket, digits } = await listen(control);
+  const { socket, digits } = await connectControl(controlPort);
   const sendCommand = (command: string, params = ''): void => {
     const text = JSON.stringify({ command, params });
     socket.write(`${text.length}:${text},`);
@@ -67,7 +67,7 @@ async function startOnce({ account = [], config = [] }: BaresipOptions): Promise
 }
 
 /** Each message is `LENGTH:JSON,`. */
-async function listen(port: number): Promise<{ socket: Socket; digits: string[] }> {
+async function connectControl(port: number): Promise<{ socket: Socket; digits: string[] }> {
   const socket = connect(port, '127.0.0.1');
   const digits: string[] = [];
   let text = '';

@@ -87,13 +87,13 @@ if (call.dropsEvery !== undefined) {
 }
 
 const troubles: string[] = [];
-const trouble = (cause: string, detail: string): void => void troubles.push(`${cause}: ${detail}`);
-const nothing = (): void => {};
-const clock = createTimers({ nowMs: monotonicNowMs, onFired: nothing, onFault: (error) => trouble('fault', String(error)) });
-const health = { taint: nothing, socketDrops: nothing };
-const ours = createStatistics();
-const theirs = createStatistics();
-const peers = openPeers({ clock, health, recorder: ours, admitTarget: createAdmission([`${NAMESPACE_ADDRESS}:*`]) });
+const reportProblem = (cause: string, detail: string): void => void troubles.push(`${cause}: ${detail}`);
+const noop = (): void => {};
+const clock = createTimers({ nowMs: monotonicNowMs, onFired: noop, onError: (error) => reportProblem('fault', String(error)) });
+const health = { taint: noop, socketDrops: noop };
+const ourStatistics = createStatistics();
+const browserStatistics = createStatistics();
+const peers = openPeers({ clock, health, recorder: ourStatistics, admitTarget: createAdmission([`${NAMESPACE_ADDRESS}:*`]) });
 const { audio, video } = PUBLISH_PROFILES['camera-360p'];
 const peer = peers.open({
   name: 'light',
@@ -107,9 +107,9 @@ const peer = peers.open({
   ports: 'own',
   channels: null,
   timeoutMs: 60_000,
-  onConnected: nothing,
-  onProblem: trouble,
-  onFailed: ({ cause, detail }) => trouble(cause, detail),
+  onConnected: noop,
+  onProblem: reportProblem,
+  onFailed: ({ cause, detail }) => reportProblem(cause, detail),
 });
 
 let stats: CallResult['stats'] | undefined;
@@ -133,7 +133,7 @@ const folder = mkdtempSync(join(tmpdir(), 'quilt-call-'));
 const factory = await endpointType.prepare({
   group: 'real',
   options: endpointType.options.parse({ url: 'http://127.0.0.1:8080/', timeout: call.isUnlisted ? '5s' : '30s' }),
-  recorder: theirs,
+  recorder: browserStatistics,
   wallNowMs,
   clock,
   health,
@@ -146,28 +146,28 @@ const context: Partial<EndpointContext> = {
   dueMs: clock.nowMs(),
   graceMs: 6_000,
   leaving: null,
-  fail: trouble,
-  reportGeneratorError: trouble,
-  joined: nothing,
-  disconnected: nothing,
+  fail: reportProblem,
+  reportGeneratorError: reportProblem,
+  joined: noop,
+  disconnected: noop,
 };
-const visit = factory.create(context as EndpointContext);
-const visited = visit.run();
+const endpoint = factory.create(context as EndpointContext);
+const endpointDone = endpoint.run();
 await until('the call is over', () => stats !== undefined || troubles.length > 0, 80_000);
-const troublesOfCall = [...troubles];
-visit.leave?.();
-await visited;
+const callProblems = [...troubles];
+endpoint.leave?.();
+await endpointDone;
 peers.close();
 await factory.close();
-for (const each of [server, stun, clock]) each.close();
+for (const resource of [server, stun, clock]) resource.close();
 rmSync(folder, { recursive: true });
 
 const publishers = (factory.takeSeries?.() ?? []).map(({ tags }) => `${tags.publisher} ${tags.media}`).sort();
 const result: CallResult = {
-  ours: metricValuesOf(ours),
-  browser: metricValuesOf(theirs),
+  ours: metricValuesOf(ourStatistics),
+  browser: metricValuesOf(browserStatistics),
   stats: stats ?? {},
-  troubles: troublesOfCall,
+  troubles: callProblems,
   publishers,
   strayCount,
 };

@@ -19,7 +19,7 @@ export interface Coturn {
   readonly stop: () => Promise<void>;
 }
 
-const accepts = (port: number): Promise<boolean> =>
+const acceptsConnections = (port: number): Promise<boolean> =>
   new Promise((resolve) => {
     const socket = connect(port, '127.0.0.1', () => socket.destroy());
     socket.on('error', () => {}).on('close', (hadError) => resolve(!hadError));
@@ -38,6 +38,8 @@ export async function startCoturn(...flags: string[]): Promise<Coturn> {
   ];
   const daemon = startDaemon('turnserver', [...settings.join(' ').split(' '), ...flags], folder);
   const stop = (): Promise<void> => daemon.stop().then(() => rmSync(folder, { recursive: true, force: true }));
-  await whenReady(daemon, () => isUdpPortTaken(port) && accepts(port), 30_000).catch((error) => stop().then(() => Promise.reject(error)));
+  await whenReady(daemon, () => isUdpPortTaken(port) && acceptsConnections(port), 30_000).catch((error) =>
+    stop().then(() => Promise.reject(error)),
+  );
   return { port, certificate: readFileSync(join(folder, 'cert.pem'), 'utf8'), output: daemon.output, stop };
 }

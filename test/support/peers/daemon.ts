@@ -32,9 +32,9 @@ export function startDaemon(command: string, args: readonly string[], cwd?: stri
     async stop() {
       if (child.exitCode !== null || child.signalCode !== null) return;
       child.kill('SIGTERM');
-      const killing = setTimeout(() => child.kill('SIGKILL'), KILL_AFTER_MS);
+      const killTimer = setTimeout(() => child.kill('SIGKILL'), KILL_AFTER_MS);
       await ended;
-      clearTimeout(killing);
+      clearTimeout(killTimer);
     },
   };
 }
@@ -45,9 +45,9 @@ export async function whenReady(daemon: Daemon, isReady: () => boolean | Promise
   void daemon.ended.then(() => {
     isEnded = true;
   });
-  const untilMs = performance.now() + withinMs;
+  const deadlineMs = performance.now() + withinMs;
   while (!(await isReady())) {
-    if (isEnded || performance.now() > untilMs) throw new Error(`a peer did not become ready: ${daemon.output().slice(-2000)}`);
+    if (isEnded || performance.now() > deadlineMs) throw new Error(`a peer did not become ready: ${daemon.output().slice(-2000)}`);
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
 }

@@ -47,19 +47,19 @@ enabled=0
 
 /** Returns the audio to play in a call: ten seconds of 440 Hz at 8 kHz, 16 bits. */
 function tone(): Buffer {
-  const samples = Int16Array.from({ length: 80_000 }, (_, at) => 8_000 * Math.sin((2 * Math.PI * 440 * at) / 8_000));
-  const head = Buffer.from(`RIFF....WAVEfmt ${'.'.repeat(20)}data....`, 'latin1');
-  head.writeUInt32LE(36 + samples.byteLength, 4);
-  head.writeUInt32LE(16, 16);
-  for (const [at, value] of [
+  const samples = Int16Array.from({ length: 80_000 }, (_, offset) => 8_000 * Math.sin((2 * Math.PI * 440 * offset) / 8_000));
+  const header = Buffer.from(`RIFF....WAVEfmt ${'.'.repeat(20)}data....`, 'latin1');
+  header.writeUInt32LE(36 + samples.byteLength, 4);
+  header.writeUInt32LE(16, 16);
+  for (const [offset, value] of [
     [20, 1],
     [22, 1],
     [32, 2],
     [34, 16],
   ] as const)
-    head.writeUInt16LE(value, at);
-  head.writeUInt32LE(8_000, 24);
-  head.writeUInt32LE(16_000, 28);
-  head.writeUInt32LE(samples.byteLength, 40);
-  return Buffer.concat([head, Buffer.from(samples.buffer)]);
+    header.writeUInt16LE(value, offset);
+  header.writeUInt32LE(8_000, 24);
+  header.writeUInt32LE(16_000, 28);
+  header.writeUInt32LE(samples.byteLength, 40);
+  return Buffer.concat([header, Buffer.from(samples.buffer)]);
 }

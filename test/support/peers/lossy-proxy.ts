@@ -20,7 +20,7 @@ export interface LossyProxyFaults {
   readonly swap?: number;
 }
 
-const HELD_MS_MAX = 30;
+const HOLD_MS_MAX = 30;
 
 export async function startLossyProxy(serverPort: number, { seed, loss = 0, repeat = 0, swap = 0 }: LossyProxyFaults): Promise<LossyProxy> {
   const rng = createRng(seed);
@@ -28,9 +28,9 @@ export async function startLossyProxy(serverPort: number, { seed, loss = 0, repe
   const front = createSocket('udp4');
   front.bind(0, '127.0.0.1');
   await once(front, 'listening');
-  const backs = new Map<number, Socket>();
+  const upstreamSockets = new Map<number, Socket>();
   const held = new Map<string, () => void>();
-  const pass = (direction: string, send: () => void): void => {
+  const forward = (direction: string, send: () => void): void => {
     if (rng.float() < loss) {
       counts.lost++;
       return;
@@ -44,7 +44,7 @@ export async function startLossyProxy(serverPort: number, { seed, loss = 0, repe
           held.delete(direction);
           send();
         }
-      }, HELD_MS_MAX);
+      }, HOLD_MS_MAX);
       return;
     }
     counts.passed++;
@@ -57,21 +57,21 @@ export async function startLossyProxy(serverPort: number, { seed, loss = 0, repe
     waiting?.();
   };
   front.on('message', (bytes, from) => {
-    let back = backs.get(from.port);
-    if (back === undefined) {
-      back = createSocket('udp4');
-      back.bind(0, '127.0.0.1');
-      back.on('message', (answer) => pass(`in ${from.port}`, () => front.send(answer, from.port, '127.0.0.1', () => {})));
-      backs.set(from.port, back);
+    let upstream = upstreamSockets.get(from.port);
+    if (upstream === undefined) {
+      upstream = createSocket('udp4');
+      upstream.bind(0, '127.0.0.1');
+      upstream.on('message', (response) => forward(`in ${from.port}`, () => front.send(response, from.port, '127.0.0.1', () => {})));
+      upstreamSockets.set(from.port, upstream);
     }
-    const to = back;
-    pass(`out ${from.port}`, () => to.send(bytes, serverPort, '127.0.0.1', () => {}));
+    const to = upstream;
+    forward(`out ${from.port}`, () => to.send(bytes, serverPort, '127.0.0.1', () => {}));
   });
   return {
     port: front.address().port,
     counts,
     async close() {
-      for (const socket of [front, ...backs.values()]) await new Promise<void>((resolve) => socket.close(() => resolve()));
+      for (const socket of [front, ...upstreamSockets.values()]) await new Promise<void>((resolve) => socket.close(() => resolve()));
     },
   };
 }

@@ -7,13 +7,13 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 
-const FIRST = 20_000;
-const LAST = 32_000;
+const FIRST_PORT = 20_000;
+const LAST_PORT = 32_000;
 
 /** Returns an even port on 127.0.0.1 that was just free for both UDP and TCP. The following ports are usually free too. */
 export async function freePort(): Promise<number> {
   for (;;) {
-    const port = randomInt(FIRST / 2, LAST / 2) * 2;
+    const port = randomInt(FIRST_PORT / 2, LAST_PORT / 2) * 2;
     const socket = createSocket('udp4');
     const server = createServer();
     try {

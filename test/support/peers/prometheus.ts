@@ -50,8 +50,8 @@ export async function startPrometheus(): Promise<Prometheus> {
       renameSync(`${targetsFile}.new`, targetsFile);
     },
     async query(expression) {
-      const answer = await fetch(`${url}/api/v1/query?query=${encodeURIComponent(expression)}`);
-      const { data } = (await answer.json()) as { data: { result: { metric: Record<string, string>; value: [number, string] }[] } };
+      const response = await fetch(`${url}/api/v1/query?query=${encodeURIComponent(expression)}`);
+      const { data } = (await response.json()) as { data: { result: { metric: Record<string, string>; value: [number, string] }[] } };
       return data.result.map(({ metric, value }) => ({ metric, value: Number(value[1]) }));
     },
   };

@@ -16,7 +16,7 @@ export interface UasOptions {
   readonly calls?: number;
 }
 
-const COMMON = ['-nostdin', '-i', '127.0.0.1', '-mi', '127.0.0.1', '-buff_size', '4000000'];
+const COMMON_FLAGS = ['-nostdin', '-i', '127.0.0.1', '-mi', '127.0.0.1', '-buff_size', '4000000'];
 
 /** `scenario` is the name of an embedded scenario, such as 'uas', or XML text. */
 function scenarioFlags(scenario: string): string[] {
@@ -33,7 +33,7 @@ export const startSippUas = (scenario = 'uas', options: UasOptions = {}): Promis
 async function startOnce(scenario: string, { isEchoing = true, calls = 0 }: UasOptions): Promise<SippUas> {
   const port = await freePort();
   const mediaPort = await freePort();
-  const flags = [...scenarioFlags(scenario), ...COMMON, '-p', String(port), '-mp', String(mediaPort)];
+  const flags = [...scenarioFlags(scenario), ...COMMON_FLAGS, '-p', String(port), '-mp', String(mediaPort)];
   if (isEchoing) flags.push('-rtp_echo');
   if (calls > 0) flags.push('-m', String(calls));
   const daemon = startDaemon('sipp', flags);
@@ -52,7 +52,7 @@ export async function runSippUac(
     extra = [],
   }: { port: number; user: string; calls?: number; rate?: number; extra?: readonly string[] },
 ): Promise<{ code: number | null; output: string }> {
-  const flags = [...scenarioFlags(scenario), ...COMMON, '-p', String(await freePort()), '-mp', String(await freePort())];
+  const flags = [...scenarioFlags(scenario), ...COMMON_FLAGS, '-p', String(await freePort()), '-mp', String(await freePort())];
   const daemon = startDaemon('sipp', [
     ...flags,
     '-s',

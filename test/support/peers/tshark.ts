@@ -30,18 +30,18 @@ export async function startCapture(filter: string): Promise<Capture> {
   // tshark prints this message shortly before its socket is open.
   await new Promise((resolve) => setTimeout(resolve, 700));
   const read = (...flags: string[]): string[] => {
-    const answer = spawnSync('tshark', ['-r', file, '-o', 'rtp.heuristic_rtp:TRUE', ...flags], { encoding: 'utf8' });
-    if (answer.status !== 0) throw new Error(`tshark: ${answer.stderr}`);
-    return answer.stdout.split('\n').filter((line) => line !== '');
+    const result = spawnSync('tshark', ['-r', file, '-o', 'rtp.heuristic_rtp:TRUE', ...flags], { encoding: 'utf8' });
+    if (result.status !== 0) throw new Error(`tshark: ${result.stderr}`);
+    return result.stdout.split('\n').filter((line) => line !== '');
   };
   return {
     async stop() {
       await new Promise((resolve) => setTimeout(resolve, 500));
       await daemon.stop();
     },
-    decode(display, fields, decodeAs) {
-      const asked = ['-Y', display, '-T', 'fields', ...fields.flatMap((field) => ['-e', field])];
-      return read(...asked, ...decodeAs.flatMap((rule) => ['-d', rule]));
+    decode(displayFilter, fields, decodeAs) {
+      const queryFlags = ['-Y', displayFilter, '-T', 'fields', ...fields.flatMap((field) => ['-e', field])];
+      return read(...queryFlags, ...decodeAs.flatMap((rule) => ['-d', rule]));
     },
     streamFrom(isPort) {
       // Columns: start, end, source, port, destination, port, SSRC, codec, packets, lost (ratio), three packet deltas,

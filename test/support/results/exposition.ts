@@ -38,7 +38,7 @@ const numberOf = (text: string): number =>
   text === '+Inf' ? Number.POSITIVE_INFINITY : text === '-Inf' ? Number.NEGATIVE_INFINITY : Number(text);
 
 /** Whether a sample name belongs to the family, based on its suffix. */
-function belongs(name: string, family: string, type: string, isOpenMetrics: boolean): boolean {
+function belongsToFamily(name: string, family: string, type: string, isOpenMetrics: boolean): boolean {
   if (type === 'histogram') return [`${family}_bucket`, `${family}_sum`, `${family}_count`].includes(name);
   if (type === 'counter' && isOpenMetrics) return name === `${family}_total`;
   return name === family;
@@ -75,7 +75,7 @@ export function readExposition(page: string, isOpenMetrics = false): ParsedExpos
     }
     const [, name = '', labelText = '', value = ''] = match;
     const type = types.get(family) ?? '';
-    if (!belongs(name, family, type, isOpenMetrics)) reportError(`does not belong to ${family}`);
+    if (!belongsToFamily(name, family, type, isOpenMetrics)) reportError(`does not belong to ${family}`);
     const labels = readLabels(labelText, reportError);
     const key = `${name}${JSON.stringify(Object.entries(labels).sort())}`;
     if (seen.has(key)) reportError('a series twice');
@@ -97,11 +97,11 @@ function histogramErrors(samples: readonly ParsedSample[], types: ReadonlyMap<st
     const last = new Map<string, ParsedSample>();
     for (const sample of samples.filter(({ name }) => name === `${family}_bucket`)) {
       const key = keyOf(sample.labels);
-      const before = last.get(key);
+      const previous = last.get(key);
       if (sample.labels.le === undefined) violations.push(`${family}: a bucket without le`);
-      if (before !== undefined && !(numberOf(sample.labels.le ?? '') > numberOf(before.labels.le ?? '')))
+      if (previous !== undefined && !(numberOf(sample.labels.le ?? '') > numberOf(previous.labels.le ?? '')))
         violations.push(`${family}: le falls`);
-      if (before !== undefined && sample.value < before.value) violations.push(`${family}: a bucket holds less than the one below`);
+      if (previous !== undefined && sample.value < previous.value) violations.push(`${family}: a bucket holds less than the one below`);
       last.set(key, sample);
     }
     for (const [key, sample] of last) {

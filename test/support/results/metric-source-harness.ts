@@ -29,7 +29,7 @@ export interface RecordedSourceRequest {
 }
 
 /** Returns the response body, or null for a request that violates the documentation. `atS` is the time of the sample. */
-type Api = (asked: RecordedSourceRequest, atS: number, nowS: number) => unknown;
+type Api = (recorded: RecordedSourceRequest, atS: number, nowS: number) => unknown;
 
 export const nerdGraphRows = (results: unknown[]): unknown => ({ data: { actor: { account: { nrql: { results } } } } });
 
@@ -92,18 +92,18 @@ export function scratchFolder(): string {
 export interface SourceHarnessInit {
   readonly aheadMs?: number;
   /** Intercepts a request. The mock responds only if this returns false. `count` starts at 1. */
-  readonly instead?: (response: ServerResponse, count: number, asked: RecordedSourceRequest) => unknown;
+  readonly instead?: (response: ServerResponse, count: number, recorded: RecordedSourceRequest) => unknown;
 }
 
 /** Starts a mock source. Retry delays elapse immediately, and the deadline expires when `endTime` is called. */
 export async function openSourceHarness(name: string, { aheadMs = 0, instead = () => false }: SourceHarnessInit = {}) {
   const atS = (T0_MS + SAMPLE_MS + aheadMs) / 1000;
-  const asked: RecordedSourceRequest[] = [];
+  const recorded: RecordedSourceRequest[] = [];
   const server = createServer(async (request, response) => {
-    const one = { url: new URL(request.url!, origin), headers: request.headers, body: await text(request) };
+    const incoming = { url: new URL(request.url!, origin), headers: request.headers, body: await text(request) };
     response.setHeader('date', new Date(NOW_MS + aheadMs).toUTCString());
-    if (instead(response, asked.push(one), one) !== false) return;
-    const json = APIS[name]!(one, atS, (NOW_MS + aheadMs) / 1000);
+    if (instead(response, recorded.push(incoming), incoming) !== false) return;
+    const json = APIS[name]!(incoming, atS, (NOW_MS + aheadMs) / 1000);
     response.writeHead(json === null ? 400 : 200).end(JSON.stringify(json));
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -121,7 +121,7 @@ export async function openSourceHarness(name: string, { aheadMs = 0, instead = (
   const waitsMs: number[] = [];
   let deadline = (): void => {};
   const components: PullComponents = {
-    variable: (variable) => variables[variable],
+    env: (variable) => variables[variable],
     wallNowMs: () => NOW_MS,
     after(ms, callback) {
       if (ms >= 60_000) deadline = callback;
@@ -133,9 +133,9 @@ export async function openSourceHarness(name: string, { aheadMs = 0, instead = (
     },
   };
   const pull = (entry: Partial<SourceEntry> = {}, run = RUN) => {
-    const chosen = chooseSources([{ source: name, from, ...entry }], pulledSources, components.variable);
+    const chosen = chooseSources([{ source: name, from, ...entry }], pulledSources, components.env);
     if (!chosen.ok) throw new Error(chosen.problems[0]?.message);
     return pullSource(chosen.value[0]!, run, components);
   };
-  return { from, asked, waitsMs, pull, endTime: () => deadline() };
+  return { from, asked: recorded, waitsMs, pull, endTime: () => deadline() };
 }

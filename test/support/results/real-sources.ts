@@ -19,9 +19,9 @@ const from = `http://${PROMETHEUS}`;
 /** An empty ATOPACCT prevents atop from enabling kernel process accounting. */
 const start = (program: string, ...args: string[]) => spawn(program, args, { stdio: 'ignore', env: { ...process.env, ATOPACCT: '' } });
 
-async function holds(query: string): Promise<boolean> {
-  const answer = await fetch(`${from}/api/v1/query?${new URLSearchParams({ query })}`).catch(() => null);
-  return (await answer?.text())?.includes('"value"') === true;
+async function hasResults(query: string): Promise<boolean> {
+  const response = await fetch(`${from}/api/v1/query?${new URLSearchParams({ query })}`).catch(() => null);
+  return (await response?.text())?.includes('"value"') === true;
 }
 
 async function pull(flags: SourceFlags, run: RunSummary): Promise<MetricSourceData[]> {
@@ -44,11 +44,11 @@ const collectors = ['disable-defaults', 'cpu', 'loadavg', 'meminfo', 'diskstats'
 const exporter = start('prometheus-node-exporter', `--web.listen-address=${EXPORTER}`, ...collectors);
 const prometheus = start('prometheus', `--web.listen-address=${PROMETHEUS}`, '--config.file=prometheus.yml', '--storage.tsdb.path=data');
 try {
-  await until('two scrapes have completed', () => holds('sum_over_time(up[1m]) >= 2'), 40_000);
+  await until('two scrapes have completed', () => hasResults('sum_over_time(up[1m]) >= 2'), 40_000);
   const startedWallMs = wallNowMs();
   await once(start('atop', '-w', 'whole.raw', '1', '8'), 'exit');
   exporter.kill('SIGKILL');
-  await until('Prometheus reports the exporter as down', () => holds('max_over_time(up[6s]) == 0'));
+  await until('Prometheus reports the exporter as down', () => hasResults('max_over_time(up[6s]) == 0'));
   const run = { runId: 'real', startedWallMs, durationMs: wallNowMs() - startedWallMs } as RunSummary;
   writeFileSync('cut.raw', readFileSync('whole.raw').subarray(0, -100));
   const first = await pull({ sources: 'sources.yaml', source: ['atop=whole.raw', 'atop=cut.raw'] }, run);

@@ -12,7 +12,7 @@ import { parseExpression, parseSelector, type Threshold } from '../../../node/st
 
 const T0_MS = 1_764_000_000_000;
 const SECONDS = 30;
-const LOST = 'node-3';
+const LOST_NODE = 'node-3';
 const LOST_AT_S = 15;
 const GROUPS = [
   { group: 'viewers', type: 'http', peak: 120 },
@@ -48,21 +48,22 @@ export const SAMPLE_TYPES: readonly TypeMetrics[] = [
 ];
 
 /** Returns a group's planned active endpoints at second `at`: an 8 s ramp-up, a hold, and a 4 s ramp-down. */
-const plannedAt = (peak: number, at: number): number => Math.round(peak * Math.min(1, (at + 1) / 8, Math.max(0, (SECONDS - at) / 4)));
+const plannedAt = (peak: number, second: number): number =>
+  Math.round(peak * Math.min(1, (second + 1) / 8, Math.max(0, (SECONDS - second) / 4)));
 
 /** Returns a node's fraction of the load at second `at`. The survivors take over the lost node's load after six seconds. */
-function loadFractionOf(node: string, at: number): number {
-  if (node === LOST) return at < LOST_AT_S ? 1 / 4 : 0;
-  return at < LOST_AT_S + 6 ? 1 / 4 : 1 / 3;
+function loadFractionOf(node: string, second: number): number {
+  if (node === LOST_NODE) return second < LOST_AT_S ? 1 / 4 : 0;
+  return second < LOST_AT_S + 6 ? 1 / 4 : 1 / 3;
 }
 
-function sampleWindow(node: string, at: number): Window {
-  const rng = keyedRng(7, NODES.indexOf(node), at);
+function sampleWindow(node: string, second: number): Window {
+  const rng = keyedRng(7, NODES.indexOf(node), second);
   const statistics = createStatistics();
   const latency = (typicalMs: number): number => typicalMs * Math.exp((rng.float() + rng.float() + rng.float() - 1.5) * 1.1);
   const load = GROUPS.map(({ group, type, peak }) => {
-    const active = Math.round(plannedAt(peak, at) * loadFractionOf(node, at));
-    const before = at === 0 ? 0 : Math.round(plannedAt(peak, at - 1) * loadFractionOf(node, at - 1));
+    const active = Math.round(plannedAt(peak, second) * loadFractionOf(node, second));
+    const before = second === 0 ? 0 : Math.round(plannedAt(peak, second - 1) * loadFractionOf(node, second - 1));
     const recorder = statistics.tagged({ group });
     for (let sample = 0; sample < active * 2; sample++) {
       if (type === 'websocket') {
@@ -70,17 +71,17 @@ function sampleWindow(node: string, at: number): Window {
         recorder.counter('ws_messages').add(1);
         continue;
       }
-      const isRefused = rng.float() < 0.004;
-      const durationMs = latency(isRefused ? 180 : 21);
+      const isRejected = rng.float() < 0.004;
+      const durationMs = latency(isRejected ? 180 : 21);
       const name = sample % 4 === 0 ? 'join' : 'roster';
-      recorder.counter('http_reqs', { name, status: isRefused ? '503' : '200' }).add(1);
-      recorder.trend('http_req_duration', { name, status: isRefused ? '503' : '200' }).record(durationMs);
+      recorder.counter('http_reqs', { name, status: isRejected ? '503' : '200' }).add(1);
+      recorder.trend('http_req_duration', { name, status: isRejected ? '503' : '200' }).record(durationMs);
       recorder.trend('http_req_waiting').record(durationMs * 0.8);
-      recorder.rate('http_req_failed', { name }).add(isRefused);
-      recorder.rate('checks', { check: 'status is 200' }).add(!isRefused);
+      recorder.rate('http_req_failed', { name }).add(isRejected);
+      recorder.rate('checks', { check: 'status is 200' }).add(!isRejected);
       recorder.rate('checks', { check: 'meeting has a room' }).add(true);
       recorder.counter('data_received').add(1830);
-      if (isRefused)
+      if (isRejected)
         statistics.error('target', group, 'status-503', 'GET http://127.0.0.1:8080/meetings/12/roster: 503 Service Unavailable');
     }
     const started = Math.max(0, active - before);
@@ -89,7 +90,7 @@ function sampleWindow(node: string, at: number): Window {
       recorder.trend('ep_start_lateness').record(latency(0.8));
       if (type === 'websocket') recorder.trend('ws_connecting').record(latency(9));
     }
-    if (type === 'http' && at === 20 && node === 'node-4')
+    if (type === 'http' && second === 20 && node === 'node-4')
       statistics.error('target', group, 'timeout', 'POST /meetings/3/join: no answer within 5000 ms');
     return {
       group,
@@ -101,10 +102,10 @@ function sampleWindow(node: string, at: number): Window {
       claims: [`${NODES.indexOf(node)}.0`],
     };
   });
-  const isLate = node === 'node-2' && at === 21;
+  const isLate = node === 'node-2' && second === 21;
   return {
-    number: at + 1,
-    startMs: T0_MS + at * 1000 + NODES.indexOf(node) * 37,
+    number: second + 1,
+    startMs: T0_MS + second * 1000 + NODES.indexOf(node) * 37,
     durationMs: 1000,
     ...statistics.snapshot(),
     health: {
@@ -121,8 +122,9 @@ function sampleWindow(node: string, at: number): Window {
 
 export function sampleAggregate(untilS = SECONDS): Aggregate {
   const aggregate = createAggregate({ isWinner: () => true });
-  for (let at = 0; at < untilS; at++) {
-    for (const node of NODES) if (node !== LOST || at < LOST_AT_S - 1) addWindowToAggregate(aggregate, node, sampleWindow(node, at));
+  for (let second = 0; second < untilS; second++) {
+    for (const node of NODES)
+      if (node !== LOST_NODE || second < LOST_AT_S - 1) addWindowToAggregate(aggregate, node, sampleWindow(node, second));
   }
   return aggregate;
 }
@@ -143,12 +145,12 @@ const nodeFacts = (node: string, seconds: number): NodeFacts => ({
   node,
   name: node,
   role: node === 'seed' ? 'witness' : 'load',
-  state: node === LOST ? 'lost' : 'finished',
+  state: node === LOST_NODE ? 'lost' : 'finished',
   isCoordinator: node === 'seed',
   labels: {},
   cores: 1,
-  windowLast: node === LOST || node === 'seed' ? 0 : seconds,
-  lostAtSwarmMs: node === LOST ? T0_MS + 21_300 : null,
+  windowLast: node === LOST_NODE || node === 'seed' ? 0 : seconds,
+  lostAtSwarmMs: node === LOST_NODE ? T0_MS + 21_300 : null,
 });
 
 export function sampleFacts(changes: Partial<SummaryFacts> & { readonly limitMs?: number; readonly seconds?: number } = {}): SummaryFacts {
@@ -176,7 +178,7 @@ export function sampleFacts(changes: Partial<SummaryFacts> & { readonly limitMs?
     types: SAMPLE_TYPES,
     thresholds: thresholdsOf(limitMs),
     nodes: ['seed', ...NODES].map((node) => nodeFacts(node, seconds)),
-    missing: [{ node: LOST, from: LOST_AT_S, to: null }],
+    missing: [{ node: LOST_NODE, from: LOST_AT_S, to: null }],
     events: [
       { atSwarmMs: T0_MS - 2400, level: 'info', text: 'seed coordinates, term 1' },
       { atSwarmMs: T0_MS, level: 'info', text: 'load starts on 4 nodes' },

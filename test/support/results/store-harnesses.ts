@@ -65,14 +65,14 @@ async function openS3Harness(server: Server, canListParts: boolean): Promise<S3H
   const client = new S3Client({ endpoint: url, region: 'us-east-1', forcePathStyle: true, credentials: { accessKeyId, secretAccessKey } });
   await client.send(new CreateBucketCommand({ Bucket: bucket }));
   const stores: ArtifactStore[] = [];
-  const good = {
+  const defaults = {
     AWS_ENDPOINT_URL_S3: url,
     AWS_ACCESS_KEY_ID: accessKeyId,
     AWS_SECRET_ACCESS_KEY: secretAccessKey,
     AWS_REGION: 'us-east-1',
   };
-  const openWith: S3Harness['openWith'] = (changed, changes = {}) => {
-    const environment: Readonly<Record<string, string>> = { ...good, ...changed };
+  const openWith: S3Harness['openWith'] = (environmentOverrides, changes = {}) => {
+    const environment: Readonly<Record<string, string>> = { ...defaults, ...environmentOverrides };
     const store = createS3Store({
       bucket,
       prefix: 'some/prefix/',
@@ -113,7 +113,7 @@ export async function openSwiftHarness(): Promise<S3Harness> {
 }
 
 export async function closeSwift(): Promise<void> {
-  const kit = await swift;
+  const server = await swift;
   swift = null;
-  await kit?.close();
+  await server?.close();
 }

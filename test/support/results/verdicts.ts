@@ -12,7 +12,7 @@ import type { Summary, Verdict } from '../../../node/results/schemas/summary-typ
 const BUSY = 'tainted';
 
 /** The text of summary.json in a run folder; empty when the run wrote none. */
-export function summaryIn(runFolder: string): string {
+export function readSummaryText(runFolder: string): string {
   const path = join(runFolder, 'summary.json');
   return existsSync(path) ? readFileSync(path, 'utf8') : '';
 }

@@ -56,9 +56,9 @@ const randomBytes = (rng: Rng, length: number): Buffer => Buffer.from(Array.from
 const randomOffset = (bytes: Buffer, rng: Rng): number => rng.below(bytes.length + 1);
 
 /** Picks a random range of at most `lengthMax` bytes. */
-function part(bytes: Buffer, rng: Rng, most: number): readonly [number, number] {
+function randomRange(bytes: Buffer, rng: Rng, lengthMax: number): readonly [number, number] {
   const from = randomOffset(bytes, rng);
-  return [from, Math.min(bytes.length, from + rng.below(most + 1))];
+  return [from, Math.min(bytes.length, from + rng.below(lengthMax + 1))];
 }
 
 const pick = (corpus: readonly Buffer[], rng: Rng): Buffer => corpus[rng.below(corpus.length)] as Buffer;
@@ -66,34 +66,34 @@ const pick = (corpus: readonly Buffer[], rng: Rng): Buffer => corpus[rng.below(c
 const mutations: readonly Mutation[] = [
   function flip(bytes, rng) {
     const flipped = Buffer.from(bytes);
-    for (let turn = rng.below(4); turn >= 0 && flipped.length > 0; turn--) {
-      const at = rng.below(flipped.length);
-      flipped[at] = (flipped[at] as number) ^ (1 << rng.below(8));
+    for (let round = rng.below(4); round >= 0 && flipped.length > 0; round--) {
+      const offset = rng.below(flipped.length);
+      flipped[offset] = (flipped[offset] as number) ^ (1 << rng.below(8));
     }
     return flipped;
   },
   (bytes, rng) => bytes.subarray(0, randomOffset(bytes, rng)),
   function cut(bytes, rng) {
-    const [from, to] = part(bytes, rng, 40);
+    const [from, to] = randomRange(bytes, rng, 40);
     return spliced(bytes, from, to, Buffer.alloc(0));
   },
   function double(bytes, rng) {
-    const [from, to] = part(bytes, rng, 200);
+    const [from, to] = randomRange(bytes, rng, 200);
     return spliced(bytes, from, from, bytes.subarray(from, to));
   },
   function stumble(bytes, rng) {
-    const [from, to] = part(bytes, rng, 2);
+    const [from, to] = randomRange(bytes, rng, 2);
     return spliced(bytes, from, to, pick(trickyTokens, rng));
   },
   function borrow(bytes, rng, corpus) {
     const other = pick(corpus, rng);
-    const [from, to] = part(bytes, rng, 60);
-    const [otherFrom, otherTo] = part(other, rng, 200);
+    const [from, to] = randomRange(bytes, rng, 60);
+    const [otherFrom, otherTo] = randomRange(other, rng, 200);
     return spliced(bytes, from, to, other.subarray(otherFrom, otherTo));
   },
   (bytes, rng, corpus) => Buffer.concat([bytes, pick(corpus, rng)]),
   function noise(bytes, rng) {
-    const [from, to] = part(bytes, rng, 20);
+    const [from, to] = randomRange(bytes, rng, 20);
     return spliced(bytes, from, to, randomBytes(rng, rng.below(20)));
   },
 ];
@@ -102,6 +102,6 @@ const mutations: readonly Mutation[] = [
 export function mutated(rng: Rng, corpus: readonly Buffer[]): Buffer {
   if (rng.below(50) === 0) return randomBytes(rng, rng.below(300));
   let bytes = pick(corpus, rng);
-  for (let turn = rng.below(3); turn >= 0; turn--) bytes = (mutations[rng.below(mutations.length)] as Mutation)(bytes, rng, corpus);
+  for (let round = rng.below(3); round >= 0; round--) bytes = (mutations[rng.below(mutations.length)] as Mutation)(bytes, rng, corpus);
   return bytes.length > BYTES_MAX ? bytes.subarray(0, BYTES_MAX) : bytes;
 }

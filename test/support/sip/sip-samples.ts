@@ -23,10 +23,10 @@ const callVia = 'Via: SIP/2.0/UDP 192.0.2.40:5070;branch=z9hG4bK-call-1;rport';
 const answeredVia = 'Via: SIP/2.0/UDP 192.0.2.40:5070;branch=z9hG4bK-call-1;received=192.0.2.40;rport=5070';
 const caller = 'From: "Nora Finch" <sip:nora@quilt.example>;tag=n1';
 const callee = 'To: <sip:room-12@bridge.example>';
-const answered = `${callee};tag=b7`;
+const taggedCallee = `${callee};tag=b7`;
 const callId = 'Call-ID: 5d0e-call@192.0.2.40';
-const record = 'Record-Route: <sip:edge.example;lr>';
-const bridge = 'Contact: <sip:room-12@198.51.100.9:5060>';
+const recordRoute = 'Record-Route: <sip:edge.example;lr>';
+const bridgeContact = 'Contact: <sip:room-12@198.51.100.9:5060>';
 
 export const invite = sipText(
   [
@@ -50,12 +50,12 @@ export const sessionProgress = sipText(
   [
     'SIP/2.0 183 Session Progress',
     answeredVia,
-    record,
+    recordRoute,
     caller,
-    answered,
+    taggedCallee,
     callId,
     'CSeq: 1 INVITE',
-    bridge,
+    bridgeContact,
     'Require: 100rel',
     'RSeq: 9021',
   ],
@@ -63,7 +63,17 @@ export const sessionProgress = sipText(
 );
 
 export const inviteOk = sipText(
-  ['SIP/2.0 200 OK', answeredVia, record, caller, answered, callId, 'CSeq: 1 INVITE', bridge, 'Content-Type: application/sdp'],
+  [
+    'SIP/2.0 200 OK',
+    answeredVia,
+    recordRoute,
+    caller,
+    taggedCallee,
+    callId,
+    'CSeq: 1 INVITE',
+    bridgeContact,
+    'Content-Type: application/sdp',
+  ],
   sdp,
 );
 
@@ -73,7 +83,7 @@ export const bye = sipText([
   'Route: <sip:edge.example;lr>',
   'Max-Forwards: 70',
   caller,
-  answered,
+  taggedCallee,
   callId,
   'CSeq: 3 BYE',
   'Reason: Q.850;cause=16;text="Terminated"',

@@ -42,7 +42,7 @@ export interface CallSimulationInit {
   readonly runMs: number;
 }
 
-const PATIENCE_MS = 60_000;
+const RING_TIMEOUT_MS = 60_000;
 
 /** Returns the violations in the event sequence of one side. */
 function problemsOf({ events, role }: Side): string[] {
@@ -59,21 +59,21 @@ function problemsOf({ events, role }: Side): string[] {
 
 export async function simulateCalls(init: CallSimulationInit) {
   const { clock, network, host, rng } = createSipHarness(init.seed);
-  const fate = lossy(rng, { loss: init.loss, duplicate: 0.1, delayMsMax: 200 });
+  const lossyPolicy = lossy(rng, { loss: init.loss, duplicate: 0.1, delayMsMax: 200 });
   const [cutAtMs, healedAtMs] = init.cut ?? [0, 0];
-  network.deliveryPolicy = (...datagram) => (clock.nowMs() >= cutAtMs && clock.nowMs() < healedAtMs ? [] : fate(...datagram));
-  const here = await host('10.0.0.1', init.stack);
-  const there = await host('10.0.0.2', init.stack);
+  network.deliveryPolicy = (...datagram) => (clock.nowMs() >= cutAtMs && clock.nowMs() < healedAtMs ? [] : lossyPolicy(...datagram));
+  const callerHost = await host('10.0.0.1', init.stack);
+  const calleeHost = await host('10.0.0.2', init.stack);
   const callers: Side[] = [];
-  const called: Side[] = [];
+  const callees: Side[] = [];
   const later = (ms: number, action: () => void): void => void clock.at(clock.nowMs() + ms, action);
 
-  await there.stack.createAgent(
+  await calleeHost.stack.createAgent(
     agentInit('b', '10.0.0.2', {
       onInvite(call) {
         const role = (call.request.headers.find(({ name }) => name === 'x-role')?.value ?? 'talk') as Role;
         const side: Side = { role, startedAtMs: clock.nowMs(), events: [], endedAtMs: null };
-        called.push(side);
+        callees.push(side);
         call.listen((event) => {
           recordEvent(side, event, clock);
           if (event.kind === 'answered' && role === 'busy-talk') {
@@ -81,12 +81,12 @@ export async function simulateCalls(init: CallSimulationInit) {
             later(20_000 + rng.below(5000), () => call.hangUp());
           }
         });
-        behave(call, role, rng, later);
+        playCallee(call, role, rng, later);
       },
       ...init.agent,
     }),
   );
-  const caller = await here.stack.createAgent(agentInit('a', '10.0.0.1', init.agent));
+  const caller = await callerHost.stack.createAgent(agentInit('a', '10.0.0.1', init.agent));
 
   // The stack does not limit the ringing time, so both sides time out themselves.
   const start = (role: Role): void => {
@@ -106,7 +106,7 @@ export async function simulateCalls(init: CallSimulationInit) {
         } else later(rng.below(20_000), () => call.hangUp());
       },
     });
-    later(PATIENCE_MS, () => call.state() === 'early' && call.hangUp());
+    later(RING_TIMEOUT_MS, () => call.state() === 'early' && call.hangUp());
     if (role === 'give-up') later(rng.below(8000), () => call.hangUp());
     if (role === 'race') later(2000 + rng.below(400), () => call.hangUp());
   };
@@ -114,17 +114,17 @@ export async function simulateCalls(init: CallSimulationInit) {
     clock.at(rng.below(init.startWithinMs), () => start(roles[index % roles.length] as Role));
   }
   clock.runTo(init.runMs);
-  const gauges = [here.stack.gauges(), there.stack.gauges()].map(({ calls, transactions }) => ({ calls, transactions }));
+  const gauges = [callerHost.stack.gauges(), calleeHost.stack.gauges()].map(({ calls, transactions }) => ({ calls, transactions }));
   const timersWaiting = clock.waiting();
-  await here.stack.close();
-  await there.stack.close();
+  await callerHost.stack.close();
+  await calleeHost.stack.close();
   return {
     callers,
-    called,
-    problems: [...callers, ...called].flatMap(problemsOf),
+    called: callees,
+    problems: [...callers, ...callees].flatMap(problemsOf),
     gauges,
     timersWaiting,
-    count: (kind: string) => (here.counts.get(kind) ?? 0) + (there.counts.get(kind) ?? 0),
+    count: (kind: string) => (callerHost.counts.get(kind) ?? 0) + (calleeHost.counts.get(kind) ?? 0),
     openSockets: network.openSockets(),
   };
 }
@@ -135,8 +135,8 @@ function recordEvent(side: Side, event: SipCallEvent, clock: SimClock): void {
   if (event.kind === 'offer') event.offer.answer(SDP);
 }
 
-function behave(call: SipIncomingCall, role: Role, rng: Rng, later: (ms: number, action: () => void) => void): void {
-  later(PATIENCE_MS, () => call.reject(480));
+function playCallee(call: SipIncomingCall, role: Role, rng: Rng, later: (ms: number, action: () => void) => void): void {
+  later(RING_TIMEOUT_MS, () => call.reject(480));
   later(rng.below(300), () => call.ring(180, { isReliable: true }));
   if (role === 'refuse') later(rng.below(3000), () => call.reject(486));
   else if (role === 'race') later(2000 + rng.below(400), () => call.answer(SDP));

@@ -13,7 +13,7 @@ import type {
 } from '../../../node/protocols/sip/types.ts';
 import { agentInit, createSipHarness } from './sipstack-harness.ts';
 import type { Story } from './sipstack-stories.ts';
-import { brief, peerRequest, type ReplyParts, type RequestParts, replyText, SDP, tagIn } from './sipstack-wire.ts';
+import { peerRequest, type ReplyParts, type RequestParts, readTag, replyText, SDP, summarize } from './sipstack-wire.ts';
 
 export interface Scene {
   readonly lines: string[];
@@ -21,15 +21,15 @@ export interface Scene {
   /** Returns the most recent incoming call. */
   incoming(): SipIncomingCall;
   note(text: string): void;
-  to(atMs: number): void;
+  advanceTo(atMs: number): void;
   nowMs(): number;
-  invite(over?: Partial<InviteInit>): SipCall;
+  invite(overrides?: Partial<InviteInit>): SipCall;
   /** Sends a message as the peer, or from another address if `source` is 'stranger'. */
   send(text: string, source?: 'peer' | 'stranger'): void;
   request(method: string, parts?: RequestParts): string;
   reply(request: string, status: number, parts?: ReplyParts): void;
   /** Returns the stack's most recent message whose summary starts with `prefix`, such as 'INVITE' or '200 INVITE'. */
-  lastSent(start: string): string;
+  lastSent(prefix: string): string;
   /** Called with each message that the stack sends, so that the peer can respond automatically. */
   onSent: (text: string) => void;
   end(): Promise<readonly string[]>;
@@ -63,7 +63,7 @@ export interface SceneInit {
   readonly onEvent?: (event: SipCallEvent, call: SipCall) => void;
 }
 
-export async function createScene({ agent: agentOver, stack, onInvite, onEvent }: SceneInit = {}): Promise<Scene> {
+export async function createScene({ agent: agentOverrides, stack, onInvite, onEvent }: SceneInit = {}): Promise<Scene> {
   const { clock, network, host } = createSipHarness();
   const lines: string[] = [];
   const note = (text: string): void => {
@@ -76,14 +76,14 @@ export async function createScene({ agent: agentOver, stack, onInvite, onEvent }
       port: 5060,
       onPacket(bytes) {
         const text = Buffer.from(bytes).toString();
-        note(`> ${brief(text)}`);
+        note(`> ${summarize(text)}`);
         sentMessages.push(text);
         scene.onSent(text);
       },
     });
-  const { stack: ours } = await host('10.0.0.1', { onCount: (kind) => note(`  counts ${kind}`), ...stack });
+  const { stack: stackUnderTest } = await host('10.0.0.1', { onCount: (kind) => note(`  counts ${kind}`), ...stack });
   const peer = await open('10.0.0.2');
-  const stranger = await open('10.0.0.3');
+  const thirdParty = await open('10.0.0.3');
   const to: NetAddress = network.address('10.0.0.1', 5060);
   const listen = (event: SipCallEvent, call: SipCall): void => {
     note(`  emits ${describeEvent(event)}`);
@@ -91,7 +91,7 @@ export async function createScene({ agent: agentOver, stack, onInvite, onEvent }
     else if (event.kind === 'offer') event.offer.answer(SDP);
   };
   let incoming: SipIncomingCall | null = null;
-  const agent = await ours.createAgent(
+  const agent = await stackUnderTest.createAgent(
     agentInit('a', '10.0.0.1', {
       onInvite(call) {
         incoming = call;
@@ -100,7 +100,7 @@ export async function createScene({ agent: agentOver, stack, onInvite, onEvent }
         if (onInvite !== undefined) onInvite(call);
         else call.ring();
       },
-      ...agentOver,
+      ...agentOverrides,
     }),
   );
   const scene: Scene = {
@@ -111,12 +111,12 @@ export async function createScene({ agent: agentOver, stack, onInvite, onEvent }
       if (incoming === null) throw new Error('no incoming call');
       return incoming;
     },
-    to: (atMs) => clock.runTo(atMs),
+    advanceTo: (atMs) => clock.runTo(atMs),
     nowMs: clock.nowMs,
-    invite: (over = {}) => agent.invite({ target: 'sip:peer@10.0.0.2', sdp: SDP, onEvent: listen, ...over }),
+    invite: (overrides = {}) => agent.invite({ target: 'sip:peer@10.0.0.2', sdp: SDP, onEvent: listen, ...overrides }),
     send(text, source = 'peer') {
-      note(`< ${brief(text)}${source === 'peer' ? '' : ' from another address'}`);
-      (source === 'peer' ? peer : stranger).send(Buffer.from(text), to);
+      note(`< ${summarize(text)}${source === 'peer' ? '' : ' from another address'}`);
+      (source === 'peer' ? peer : thirdParty).send(Buffer.from(text), to);
     },
     request(method, parts) {
       const text = peerRequest(method, parts);
@@ -124,16 +124,16 @@ export async function createScene({ agent: agentOver, stack, onInvite, onEvent }
       return text;
     },
     reply: (request, status, parts) => scene.send(replyText(request, status, parts)),
-    lastSent(start) {
-      const text = sentMessages.findLast((each) => brief(each).startsWith(start));
-      if (text === undefined) throw new Error(`the stack never sent: ${start}`);
+    lastSent(prefix) {
+      const text = sentMessages.findLast((each) => summarize(each).startsWith(prefix));
+      if (text === undefined) throw new Error(`the stack never sent: ${prefix}`);
       return text;
     },
     onSent: () => {},
     async end() {
-      const { calls, transactions } = ours.gauges();
+      const { calls, transactions } = stackUnderTest.gauges();
       lines.push(`remaining: ${calls} calls, ${transactions} transactions`);
-      await ours.close();
+      await stackUnderTest.close();
       if (clock.waiting() > 0) lines.push(`${clock.waiting()} timers left behind`);
       return lines;
     },
@@ -145,26 +145,26 @@ export async function createScene({ agent: agentOver, stack, onInvite, onEvent }
 export const answering =
   (scene: Scene, answers: Readonly<Record<string, readonly number[]>>, parts: ReplyParts = {}) =>
   (text: string): void => {
-    const statuses = Object.entries(answers).find(([start]) => brief(text).startsWith(start))?.[1] ?? [];
+    const statuses = Object.entries(answers).find(([prefix]) => summarize(text).startsWith(prefix))?.[1] ?? [];
     for (const status of statuses) {
-      const isAnswer = status >= 200 && status < 300 && brief(text).startsWith('INVITE');
+      const isAnswer = status >= 200 && status < 300 && summarize(text).startsWith('INVITE');
       scene.reply(text, status, isAnswer ? { headers: ['Contact: <sip:peer@10.0.0.2>'], body: SDP, ...parts } : parts);
     }
   };
 
 /** Returns the fields of a peer request within the dialog of the most recent incoming call. */
-export const within = (scene: Scene, cseq: number, answer = '200 INVITE'): RequestParts => ({
+export const inDialog = (scene: Scene, cseq: number, answer = '200 INVITE'): RequestParts => ({
   cseq,
-  toTag: tagIn(scene.lastSent(answer), 'To'),
+  toTag: readTag(scene.lastSent(answer), 'To'),
 });
 
 /** Wraps a script so that it runs on a fresh scene. */
 export const scene =
   (script: (scene: Scene) => void, init: SceneInit = {}): Story =>
   async () => {
-    const made = await createScene(init);
-    script(made);
-    return made.end();
+    const created = await createScene(init);
+    script(created);
+    return created.end();
   };
 
 /** The headers and body of a 200 that answers a call. */

@@ -18,12 +18,12 @@ export interface SimClock {
 
 export function createSimClock(): SimClock {
   let nowMs = 0;
-  let orders = 0;
+  let sequence = 0;
   const entries: TimerEntry[] = [];
   return {
     nowMs: () => nowMs,
     at(atMs, callback) {
-      const entry: TimerEntry = { atMs, order: orders++, callback };
+      const entry: TimerEntry = { atMs, order: sequence++, callback };
       let index = entries.length;
       while (index > 0 && (entries[index - 1] as TimerEntry).atMs > atMs) index--;
       entries.splice(index, 0, entry);
@@ -59,7 +59,7 @@ export interface SimNetwork extends UdpNetwork {
 export function createSimNetwork(clock: SimClock): SimNetwork {
   const addresses = new Map<string, NetAddress>();
   const sockets = new Map<NetAddress, UdpSocketInit>();
-  let ports = 40_000;
+  let nextPort = 40_000;
   const address = (host: string, port: number): NetAddress => {
     const key = `${host} ${port}`;
     const known = addresses.get(key) ?? { host, port, family: 4 as const, index: addresses.size };
@@ -72,7 +72,7 @@ export function createSimNetwork(clock: SimClock): SimNetwork {
     onSent: () => {},
     deliveryPolicy: () => [1],
     open(init) {
-      const local = address(init.host, init.port === 0 ? ports++ : init.port);
+      const local = address(init.host, init.port === 0 ? nextPort++ : init.port);
       sockets.set(local, init);
       return {
         local,
@@ -113,7 +113,7 @@ export interface SipHarness {
   readonly clock: SimClock;
   readonly network: SimNetwork;
   readonly rng: Rng;
-  host(ip: string, over?: Partial<SipStackInit>): Promise<Host>;
+  host(ip: string, overrides?: Partial<SipStackInit>): Promise<Host>;
 }
 
 export function createSipHarness(seed = 1): SipHarness {
@@ -124,7 +124,7 @@ export function createSipHarness(seed = 1): SipHarness {
     clock,
     network,
     rng,
-    async host(ip, over = {}) {
+    async host(ip, overrides = {}) {
       const counts = new Map<string, number>();
       const stack = await createSipStack({
         clock,
@@ -133,19 +133,19 @@ export function createSipHarness(seed = 1): SipHarness {
         local: { host: ip, port: 5060, transport: 'udp' },
         lookup: (host) => Promise.reject(new Error(`no such name: ${host}`)),
         onCount: (kind, count) => counts.set(kind, (counts.get(kind) ?? 0) + count),
-        ...over,
+        ...overrides,
       });
       return { stack, counts };
     },
   };
 }
 
-export const agentInit = (user: string, ip: string, over: Partial<SipAgentInit> = {}): SipAgentInit => ({
+export const agentInit = (user: string, ip: string, overrides: Partial<SipAgentInit> = {}): SipAgentInit => ({
   aor: `sip:${user}@${ip}`,
   contactUser: user,
   auth: null,
   outboundProxy: null,
   localSocket: 'shared',
   userAgentName: 'lab',
-  ...over,
+  ...overrides,
 });

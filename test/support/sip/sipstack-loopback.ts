@@ -33,7 +33,7 @@ export interface Endpoint {
   readonly incoming: SipIncomingCall[];
   readonly timersWaiting: () => number;
   readonly port: number;
-  invite(target: string, over?: Partial<InviteInit>): SipCall;
+  invite(target: string, overrides?: Partial<InviteInit>): SipCall;
   waitForEvent(event: string): Promise<void>;
   waitForCount(kind: string): Promise<void>;
 }
@@ -53,9 +53,9 @@ export async function closeAll(): Promise<void> {
 }
 
 export async function startEndpoint({
-  stack: over,
+  stack: overrides,
   transport = 'udp',
-  agent: agentOver,
+  agent: agentOverrides,
   onInvite,
   onEvent,
 }: EndpointInit = {}): Promise<Endpoint> {
@@ -66,7 +66,7 @@ export async function startEndpoint({
   const timers = createTimers({
     nowMs: monotonicNowMs,
     onFired() {},
-    onFault(error) {
+    onError(error) {
       throw error;
     },
   });
@@ -77,7 +77,7 @@ export async function startEndpoint({
     local: { host: HOST, transport },
     lookup: (host) => Promise.reject(new Error(`no such name: ${host}`)),
     onCount: (kind, count) => void counts.set(kind, (counts.get(kind) ?? 0) + count),
-    ...over,
+    ...overrides,
   });
   closers.push(async () => {
     await stack.close();
@@ -102,7 +102,7 @@ export async function startEndpoint({
       if (onInvite === undefined) call.answer(SDP);
       else onInvite(call);
     },
-    ...agentOver,
+    ...agentOverrides,
   });
   return {
     stack,
@@ -124,14 +124,14 @@ export interface Peer {
   readonly received: string[];
   send(text: string | Uint8Array): void;
   /** Waits for the `index`-th received message with this prefix. */
-  waitForMessage(start: string, index?: number): Promise<string>;
+  waitForMessage(prefix: string, index?: number): Promise<string>;
 }
 
 const messageWaiter =
   (received: readonly string[]) =>
-  async (start: string, index = 0): Promise<string> => {
-    const found = (): string | undefined => received.filter((text) => text.startsWith(start))[index];
-    await until(`${start} is received (so far: ${received.map((text) => text.split('\r\n')[0]).join(', ')})`, () => found() !== undefined);
+  async (prefix: string, index = 0): Promise<string> => {
+    const found = (): string | undefined => received.filter((text) => text.startsWith(prefix))[index];
+    await until(`${prefix} is received (so far: ${received.map((text) => text.split('\r\n')[0]).join(', ')})`, () => found() !== undefined);
     return found() as string;
   };
 

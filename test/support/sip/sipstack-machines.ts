@@ -8,7 +8,7 @@ import { type ClientTransactionOwner, ClientTransactions } from '../../../node/p
 import { defaultTimers } from '../../../node/protocols/sip/transaction/machine.ts';
 import { type ServerTransactionOwner, ServerTransactions } from '../../../node/protocols/sip/transaction/server-transactions.ts';
 import { createSimClock } from './sipstack-harness.ts';
-import { brief, parsedRequest, parsedResponse, peerRequest, replyText } from './sipstack-wire.ts';
+import { parsedRequest, parsedResponse, peerRequest, replyText, summarize } from './sipstack-wire.ts';
 
 const STEP_MS = 5;
 
@@ -32,27 +32,27 @@ function createScene({ isReliable = false, isSendable = true }: MachineInit) {
     port: {} as SipPort,
     isOpen: isSendable,
     send(message) {
-      note(`sends ${brief(message.toString())}`);
+      note(`sends ${summarize(message.toString())}`);
       return isSendable;
     },
   };
   let size = 0;
-  const watch = (sizeNow: number): void => {
-    if (sizeNow < size) note('transaction removed');
-    size = sizeNow;
+  const noteRemoval = (currentSize: number): void => {
+    if (currentSize < size) note('transaction removed');
+    size = currentSize;
   };
-  const to = (atMs: number, sizeNow: () => number): void => {
+  const to = (atMs: number, currentSize: () => number): void => {
     while (clock.nowMs() < atMs) {
       clock.runTo(Math.min(atMs, clock.nowMs() + STEP_MS));
-      watch(sizeNow());
+      noteRemoval(currentSize());
     }
   };
   const init = { clock, timers: defaultTimers, countMax: 10, count: (kind: string) => note(`counts ${kind}`) };
-  return { clock, lines, note, path, watch, to, init };
+  return { clock, lines, note, path, watch: noteRemoval, to, init };
 }
 
-export function clientMachine(method: string, over: MachineInit = {}) {
-  const { clock, lines, note, path, watch, to, init } = createScene(over);
+export function clientMachine(method: string, overrides: MachineInit = {}) {
+  const { clock, lines, note, path, watch: noteRemoval, to, init } = createScene(overrides);
   const clients = new ClientTransactions(init);
   const owner: ClientTransactionOwner = {
     onResponse: (_request, response) => note(`emits ${response.status}`),
@@ -60,31 +60,31 @@ export function clientMachine(method: string, over: MachineInit = {}) {
   };
   const text = peerRequest(method, { branch: 'z9hG4bK-1' });
   const transaction = clients.start('z9hG4bK-1', text, path, owner, newRequest(method, 1, '', '', '', clock.nowMs()));
-  watch(clients.size);
+  noteRemoval(clients.size);
   return {
     lines,
     to: (atMs: number) => to(atMs, () => clients.size),
     receive(status: number): void {
       note(`receives ${status}`);
       if (!clients.receive(parsedResponse(replyText(text, status)), clock.nowMs())) note('matches no transaction');
-      watch(clients.size);
+      noteRemoval(clients.size);
     },
     breakPath(): void {
       note('connection breaks');
       clients.pathLost(path, 'ECONNRESET');
-      watch(clients.size);
+      noteRemoval(clients.size);
     },
     abandon(): void {
       note('transaction abandoned');
       if (transaction !== null) clients.abandon(transaction);
-      watch(clients.size);
+      noteRemoval(clients.size);
     },
     size: () => clients.size,
   };
 }
 
-export function serverMachine(method: string, over: MachineInit = {}) {
-  const { clock, lines, note, path, watch, to, init } = createScene(over);
+export function serverMachine(method: string, overrides: MachineInit = {}) {
+  const { clock, lines, note, path, watch: noteRemoval, to, init } = createScene(overrides);
   const servers = new ServerTransactions(init);
   const request = parsedRequest(peerRequest(method, { branch: 'z9hG4bK-1' }));
   note(`receives ${method}`);
@@ -92,12 +92,12 @@ export function serverMachine(method: string, over: MachineInit = {}) {
   if (transaction === null) throw new Error('no room');
   const owner: ServerTransactionOwner = { onAck: () => note('emits ACK'), onNoAck: () => note('emits no ACK') };
   transaction.owner = owner;
-  watch(servers.size);
-  const receive = (what: string): void => {
-    note(`receives ${what}`);
-    const known = servers.absorb(parsedRequest(peerRequest(what, { branch: 'z9hG4bK-1' })), clock.nowMs());
-    if (!known) note('matches no transaction');
-    watch(servers.size);
+  noteRemoval(servers.size);
+  const receive = (requestMethod: string): void => {
+    note(`receives ${requestMethod}`);
+    const isAbsorbed = servers.absorb(parsedRequest(peerRequest(requestMethod, { branch: 'z9hG4bK-1' })), clock.nowMs());
+    if (!isAbsorbed) note('matches no transaction');
+    noteRemoval(servers.size);
   };
   return {
     lines,
@@ -107,7 +107,7 @@ export function serverMachine(method: string, over: MachineInit = {}) {
     respond(status: number): void {
       note(`responds ${status}`);
       servers.respond(transaction, { status, toTag: 'us' });
-      watch(servers.size);
+      noteRemoval(servers.size);
     },
     repeat(): void {
       note('retransmits');

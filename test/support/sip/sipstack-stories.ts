@@ -10,18 +10,18 @@ type Client = ReturnType<typeof clientMachine>;
 type Server = ReturnType<typeof serverMachine>;
 
 const client =
-  (method: string, tell: (machine: Client) => void, over = {}): Story =>
+  (method: string, script: (machine: Client) => void, overrides = {}): Story =>
   () => {
-    const machine = clientMachine(method, over);
-    tell(machine);
+    const machine = clientMachine(method, overrides);
+    script(machine);
     return [...machine.lines, `remaining: ${machine.size()} transactions`];
   };
 
 const server =
-  (method: string, tell: (machine: Server) => void, over = {}): Story =>
+  (method: string, script: (machine: Server) => void, overrides = {}): Story =>
   () => {
-    const machine = serverMachine(method, over);
-    tell(machine);
+    const machine = serverMachine(method, overrides);
+    script(machine);
     return [...machine.lines, `remaining: ${machine.size()} transactions`];
   };
 

@@ -7,13 +7,13 @@ import { parseSip } from '../../../node/protocols/sip/codec/parse.ts';
 export const SDP = 'v=0\r\no=- 1 1 IN IP4 10.0.0.1\r\ns=-\r\nc=IN IP4 10.0.0.1\r\nt=0 0\r\nm=audio 4000 RTP/AVP 0\r\n';
 
 /** Returns the value of the first header with this name, or an empty string. */
-export const headerIn = (text: string, name: string): string => new RegExp(`^${name}: (.*)\r$`, 'm').exec(text)?.[1] ?? '';
+export const readHeader = (text: string, name: string): string => new RegExp(`^${name}: (.*)\r$`, 'm').exec(text)?.[1] ?? '';
 
-export const tagIn = (text: string, name: 'From' | 'To'): string => /;tag=([^;]+)/.exec(headerIn(text, name))?.[1] ?? '';
+export const readTag = (text: string, name: 'From' | 'To'): string => /;tag=([^;]+)/.exec(readHeader(text, name))?.[1] ?? '';
 
 /** Summarizes a message as 'INVITE 1' or '180 INVITE 1'. */
-export function brief(text: string): string {
-  const [number, method] = headerIn(text, 'CSeq').split(' ');
+export function summarize(text: string): string {
+  const [number, method] = readHeader(text, 'CSeq').split(' ');
   const status = /^SIP\/2\.0 (\d+)/.exec(text)?.[1];
   return status === undefined ? `${text.slice(0, text.indexOf(' '))} ${number}` : `${status} ${method} ${number}`;
 }
@@ -29,14 +29,14 @@ export interface ReplyParts {
 const sdpLines = (body: string): string[] => (body === '' ? [] : ['Content-Type: application/sdp']);
 
 export function replyText(request: string, status: number, { tag = 'peer', headers = [], body = '' }: ReplyParts = {}): string {
-  const to = headerIn(request, 'To');
+  const to = readHeader(request, 'To');
   const lines = [
     `SIP/2.0 ${status} Because`,
     ...[...request.matchAll(/^(?:Via|Record-Route): .*(?=\r$)/gm)].map(([line]) => line),
-    `From: ${headerIn(request, 'From')}`,
+    `From: ${readHeader(request, 'From')}`,
     `To: ${to.includes(';tag=') || tag === '' ? to : `${to};tag=${tag}`}`,
-    `Call-ID: ${headerIn(request, 'Call-ID')}`,
-    `CSeq: ${headerIn(request, 'CSeq')}`,
+    `Call-ID: ${readHeader(request, 'Call-ID')}`,
+    `CSeq: ${readHeader(request, 'CSeq')}`,
     ...headers,
     ...sdpLines(body),
     `Content-Length: ${body.length}`,

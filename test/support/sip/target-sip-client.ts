@@ -15,16 +15,16 @@ export interface SipClient {
   send(bytes: string | Uint8Array): void;
   request(method: string, parts: SipRequestParts): void;
   /** Waits for the first matching message. */
-  next(what: string, matches: (message: ReceivedSipMessage) => boolean): Promise<ReceivedSipMessage>;
+  next(description: string, matches: (message: ReceivedSipMessage) => boolean): Promise<ReceivedSipMessage>;
   status(status: number, method: string, callId: string): Promise<ReceivedSipMessage>;
   isClosed(): boolean;
   close(): void;
 }
 
-const stateOf = (transport: 'UDP' | 'TCP', local: string, send: SipClient['send']) => {
+const createClientState = (transport: 'UDP' | 'TCP', local: string, send: SipClient['send']) => {
   const received: ReceivedSipMessage[] = [];
-  async function next(what: string, matches: (message: ReceivedSipMessage) => boolean): Promise<ReceivedSipMessage> {
-    await until(`${what} arrives`, () => received.some(matches));
+  async function next(description: string, matches: (message: ReceivedSipMessage) => boolean): Promise<ReceivedSipMessage> {
+    await until(`${description} arrives`, () => received.some(matches));
     return received.find(matches)!;
   }
   return {
@@ -50,7 +50,7 @@ export async function udpClient(sipPort: number): Promise<SipClient> {
   socket.on('close', () => {
     isClosed = true;
   });
-  const state = stateOf('UDP', `127.0.0.1:${socket.address().port}`, (bytes) => socket.send(bytes, sipPort, '127.0.0.1'));
+  const state = createClientState('UDP', `127.0.0.1:${socket.address().port}`, (bytes) => socket.send(bytes, sipPort, '127.0.0.1'));
   socket.on('message', (bytes) => state.received.push(readMessage(bytes.toString('utf8'))));
   return { ...state, isClosed: () => isClosed, close: () => socket.close() };
 }
@@ -63,7 +63,7 @@ export async function tcpClient(sipPort: number): Promise<SipClient> {
     isClosed = true;
   });
   socket.on('error', () => {});
-  const state = stateOf('TCP', `127.0.0.1:${socket.localPort}`, (bytes) => void socket.write(bytes));
+  const state = createClientState('TCP', `127.0.0.1:${socket.localPort}`, (bytes) => void socket.write(bytes));
   let text = '';
   socket.on('data', (chunk) => {
     text += chunk.toString('latin1');

@@ -52,7 +52,7 @@ export function createTargetTestClock(): TargetTestClock {
       wait();
       return () => cancel();
     },
-    within: (_boundMs, work) => work.then(() => true),
+    within: (_limitMs, work) => work.then(() => true),
     async advance(ms) {
       const endMs = nowMs + ms;
       await settle();
@@ -91,9 +91,9 @@ export function createTargetTestNetwork(): TargetTestNetwork {
   let nextPort = FIRST_PORT;
   const address = (host: string, port: number): NetAddress => {
     const known = addresses.find((each) => each.host === host && each.port === port);
-    const made = known ?? { host, port, family: 4, index: addresses.length };
-    if (known === undefined) addresses.push(made);
-    return made;
+    const entry = known ?? { host, port, family: 4, index: addresses.length };
+    if (known === undefined) addresses.push(entry);
+    return entry;
   };
   return {
     kind: 'dgram',
@@ -149,7 +149,7 @@ export function createTargetSipHarness(options: Partial<TargetOptions> = {}, tra
   const bridge = createSipBridge({ service, flows: { udpTo: () => flow }, media });
   service.ports.sip = 5070;
   const created = createMeeting(service.meetings, service.options, 'lab');
-  if (!created.ok) throw new Error(created.refusal);
+  if (!created.ok) throw new Error(created.error);
   const uri = meetingUri(service, 'sip', created.value.id, '192.0.2.1')!;
   const receive = async (text: string): Promise<void> => {
     const parsed = parseSip(Buffer.from(text, 'utf8'));

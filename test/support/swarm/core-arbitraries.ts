@@ -104,13 +104,13 @@ const content: fc.Arbitrary<EntryContent> = fc.oneof(
   fc.record({ decision: reference }).map((body): EntryContent => ({ kind: 'ready', body: { ...body, problem: null } })),
   fc.record({ windowLast: fc.nat(9), teardownFailures: fc.nat(2) }).map((body): EntryContent => ({ kind: 'done', body })),
   fc.constant<EntryContent>({ kind: 'bye', body: { reason: 'leaves' } }),
-  fc.record({ runId: fc.constantFrom('run', 'other'), isSigned }).map(({ runId, isSigned: holds }): EntryContent => {
-    const order = signedForTests({ order: 'manifest', manifest: manifestOf({ runId }) });
-    return { kind: 'manifest', body: holds ? order : { ...order, signature: new Uint8Array([0]) } };
+  fc.record({ runId: fc.constantFrom('run', 'other'), isSigned }).map(({ runId, isSigned: hasValidSignature }): EntryContent => {
+    const command = signedForTests({ order: 'manifest', manifest: manifestOf({ runId }) });
+    return { kind: 'manifest', body: hasValidSignature ? command : { ...command, signature: new Uint8Array([0]) } };
   }),
-  isSigned.map((holds): EntryContent => {
-    const order = signedForTests({ order: 'stop', runId: 'run', mode: 'drain', reason: 'enough' });
-    return { kind: 'stop', body: holds ? order : { ...order, signature: new Uint8Array([0]) } };
+  isSigned.map((hasValidSignature): EntryContent => {
+    const command = signedForTests({ order: 'stop', runId: 'run', mode: 'drain', reason: 'enough' });
+    return { kind: 'stop', body: hasValidSignature ? command : { ...command, signature: new Uint8Array([0]) } };
   }),
 );
 
@@ -141,8 +141,8 @@ export function interleave(logs: readonly (readonly Entry[])[], draws: readonly 
   const rest = logs.map((log) => [...log]);
   const result: Entry[] = [];
   for (let turn = 0; rest.some((log) => log.length > 0); turn++) {
-    const open = rest.filter((log) => log.length > 0);
-    const next = open[(draws[turn % Math.max(1, draws.length)] ?? 0) % open.length]?.shift();
+    const nonEmptyLogs = rest.filter((log) => log.length > 0);
+    const next = nonEmptyLogs[(draws[turn % Math.max(1, draws.length)] ?? 0) % nonEmptyLogs.length]?.shift();
     if (next !== undefined) result.push(next);
   }
   return result;

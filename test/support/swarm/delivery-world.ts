@@ -12,9 +12,9 @@ import {
   type DeliveryView,
   EMPTY_VIEW,
   type ProvenFrame,
+  type ProvenWindowGroup,
   splitFrames,
   type WindowBatch,
-  type WindowGroup,
 } from '../../../node/core/delivery/messages.ts';
 import { applyBatch, createReplica, type ReplicaEvent, stepReplica } from '../../../node/core/delivery/replica.ts';
 import type { Offense, ReplicaState } from '../../../node/core/delivery/replica-state.ts';
@@ -61,8 +61,8 @@ export interface Member {
 }
 
 export class DeliveryWorld {
-  readonly agenda = createEventQueue();
-  readonly chance: SimRandom;
+  readonly events = createEventQueue();
+  readonly random: SimRandom;
   readonly members = new Map<NodeId, Member>();
   readonly refused = new Map<string, number>();
   readonly link = { loss: 0, delayMs: 20, bytesPerMs: 100_000 };
@@ -75,7 +75,7 @@ export class DeliveryWorld {
   readonly #freeAtMs = new Map<string, number>();
 
   constructor(seed: number, ids: readonly NodeId[]) {
-    this.chance = createSimRandom(seed, 1);
+    this.random = createSimRandom(seed, 1);
     for (const id of ids)
       this.members.set(id, { id, spooled: 0, log: [], incarnation: 0, view: EMPTY_VIEW, backlog: [] } as unknown as Member);
     for (const id of ids) this.start(id);
@@ -86,15 +86,15 @@ export class DeliveryWorld {
   }
 
   runFor(ms: number): void {
-    const untilMs = this.agenda.nowMs + ms;
-    this.agenda.at(untilMs, () => {});
-    while (this.agenda.runNext(untilMs));
+    const untilMs = this.events.nowMs + ms;
+    this.events.at(untilMs, () => {});
+    while (this.events.runNext(untilMs));
   }
 
   /** Starts a new process with what is on the member's disk. */
   start(id: NodeId): void {
     const member = this.member(id);
-    const { nowMs } = this.agenda;
+    const { nowMs } = this.events;
     member.incarnation += 1;
     member.backlog.length = 0;
     Object.assign(member, { isUp: true, stalledUntilMs: 0, gate: new Map(), samples: new Map(), timerAtMs: Number.POSITIVE_INFINITY });
@@ -109,7 +109,7 @@ export class DeliveryWorld {
 
   stall(id: NodeId, forMs: number): void {
     const member = this.member(id);
-    member.stalledUntilMs = Math.max(member.stalledUntilMs, this.agenda.nowMs + forMs);
+    member.stalledUntilMs = Math.max(member.stalledUntilMs, this.events.nowMs + forMs);
     this.#after(member, forMs + 0.001, () => {});
   }
 
@@ -124,7 +124,7 @@ export class DeliveryWorld {
 
   closeWindow(id: NodeId): void {
     const member = this.member(id);
-    if (!member.isUp || this.agenda.nowMs < member.stalledUntilMs) return;
+    if (!member.isUp || this.events.nowMs < member.stalledUntilMs) return;
     member.spooled += 1;
     this.#stepSender(member, { type: 'window-closed', number: member.spooled });
   }
@@ -136,36 +136,36 @@ export class DeliveryWorld {
 
   send(from: NodeId, to: NodeId, message: DeliveryMessage): void {
     const pair = `${from}>${to}`;
-    if (from !== to && (this.cut.has(pair) || this.chance.bernoulli(this.link.loss))) return;
+    if (from !== to && (this.cut.has(pair) || this.random.bernoulli(this.link.loss))) return;
     const bytes = encodeDelivery(message);
     if (message.type === 'batches') this.totals.batchBytes += bytes.byteLength;
-    const sentMs = Math.max(this.agenda.nowMs, this.#freeAtMs.get(pair) ?? 0) + bytes.byteLength / this.link.bytesPerMs;
+    const sentMs = Math.max(this.events.nowMs, this.#freeAtMs.get(pair) ?? 0) + bytes.byteLength / this.link.bytesPerMs;
     this.#freeAtMs.set(pair, sentMs);
     const member = this.member(to);
-    this.#after(member, sentMs - this.agenda.nowMs + this.link.delayMs, () => this.#receive(member, from, bytes));
+    this.#after(member, sentMs - this.events.nowMs + this.link.delayMs, () => this.#receive(member, from, bytes));
   }
 
   #receive(member: Member, from: NodeId, bytes: Uint8Array): void {
     const arrival = { from, role: 'load' as const, type: deliveryTypeOf(bytes), bytes: bytes.byteLength };
-    const refusal = checkArrival(member.gate, member.view, arrival, this.agenda.nowMs);
-    if (refusal !== null) return this.#refuse(refusal);
+    const rejection = checkArrival(member.gate, member.view, arrival, this.events.nowMs);
+    if (rejection !== null) return this.#countRejection(rejection);
     const message = decodeDelivery(bytes);
     if (message === null) throw new Error(`${from} sent a message that does not decode`);
     if (message.type === 'ack') this.#stepSender(member, { type: 'ack', from, ack: message });
     else this.#stepReplica(member, { type: 'message', from, message });
   }
 
-  #refuse(reason: string): void {
+  #countRejection(reason: string): void {
     this.refused.set(reason, (this.refused.get(reason) ?? 0) + 1);
   }
 
   /** Calls `run` in the member's current process, after any callbacks that a stall has delayed. */
   #after(member: Member, delayMs: number, run: () => void): void {
     const { incarnation } = member;
-    this.agenda.after(delayMs, () => {
+    this.events.after(delayMs, () => {
       if (!member.isUp || member.incarnation !== incarnation) return;
       member.backlog.push(run);
-      if (this.agenda.nowMs >= member.stalledUntilMs) for (const waiting of member.backlog.splice(0)) waiting();
+      if (this.events.nowMs >= member.stalledUntilMs) for (const callback of member.backlog.splice(0)) callback();
     });
   }
 
@@ -173,7 +173,7 @@ export class DeliveryWorld {
     const atMs = Math.min(member.sender.wakeAtMs, member.replica.wakeAtMs);
     if (atMs >= member.timerAtMs) return;
     member.timerAtMs = atMs;
-    this.#after(member, Math.max(0, atMs - this.agenda.nowMs) + 0.01, () => {
+    this.#after(member, Math.max(0, atMs - this.events.nowMs) + 0.01, () => {
       if (member.timerAtMs !== atMs) return;
       this.#stepSender(member, { type: 'tick' });
       member.timerAtMs = Number.POSITIVE_INFINITY;
@@ -182,26 +182,26 @@ export class DeliveryWorld {
   }
 
   #stepSender(member: Member, event: SenderEvent): void {
-    for (const { to, header, ranges, isEntrusted } of stepSender(member.sender, event, this.agenda.nowMs)) {
+    for (const { to, header, ranges, isEntrusted } of stepSender(member.sender, event, this.events.nowMs)) {
       const numbers = ranges.flatMap(({ first, last }) => Array.from({ length: last - first + 1 }, (_, index) => first + index));
       if (!header.isFirstOffer) this.totals.retransmitted += numbers.length;
       const parts = splitFrames(numbers.map((number) => this.frameOf(member.id, number, isEntrusted ? to : null)));
-      const final = parts.pop() ?? [];
+      const lastPart = parts.pop() ?? [];
       for (const frames of parts) this.send(member.id, to, { ...header, serial: header.serial - 1, frames });
-      this.send(member.id, to, { ...header, frames: final });
+      this.send(member.id, to, { ...header, frames: lastPart });
     }
     this.#schedule(member);
   }
 
   #stepReplica(member: Member, event: ReplicaEvent): void {
-    const effects = stepReplica(member.replica, event, this.agenda.nowMs);
+    const effects = stepReplica(member.replica, event, this.events.nowMs);
     if (effects.write.length > 0) {
       this.totals.syncs += 1;
       // A crash before the sync may leave any prefix of the write on disk.
-      const early = this.chance.integer(0, effects.write.length);
-      member.log.push(...effects.write.slice(0, early));
+      const persistedCount = this.random.integer(0, effects.write.length);
+      member.log.push(...effects.write.slice(0, persistedCount));
       this.#after(member, 5, () => {
-        member.log.push(...effects.write.slice(early));
+        member.log.push(...effects.write.slice(persistedCount));
         this.#stepReplica(member, { type: 'written' });
       });
     }
@@ -210,13 +210,13 @@ export class DeliveryWorld {
       this.send(member.id, to, { type: 'batches', batches });
     }
     for (const { to, message } of effects.send) this.send(member.id, to, message);
-    for (const reason of effects.refused) this.#refuse(reason);
+    for (const reason of effects.refused) this.#countRejection(reason);
     for (const offense of effects.offenses) this.offenses.push({ ...offense, at: member.id });
     this.#count(member, effects.count);
     this.#schedule(member);
   }
 
-  #count(member: Member, groups: readonly WindowGroup[]): void {
+  #count(member: Member, groups: readonly ProvenWindowGroup[]): void {
     for (const { frame } of groups.flat()) for (const key of samplesOf(frame)) member.samples.set(key, (member.samples.get(key) ?? 0) + 1);
   }
 }

@@ -13,7 +13,7 @@ import { parseScenario } from '../../../node/scenario/parse.ts';
 
 export interface RecordedSession {
   readonly endpointIndex: number;
-  readonly lifeIndex: number;
+  readonly sessionIndex: number;
   readonly startedMs: number;
   readonly dueMs: number;
   stoppedMs: number | null;
@@ -63,7 +63,7 @@ export async function startFakeWorker(scenario: object, behave: EndpointBehavior
           const { endpointIndex, sessionIndex, dueMs, values } = context;
           const session: RecordedSession = {
             endpointIndex,
-            lifeIndex: sessionIndex,
+            sessionIndex: sessionIndex,
             startedMs: nowMs(),
             dueMs,
             stoppedMs: null,

@@ -21,7 +21,7 @@ export function createManualNetwork(): ManualNetwork {
   const addresses = createAddressTable();
   const received = new Uint8Array(OFFSET + PACKET_BYTES_MAX);
   const tags = new Map<number, number>();
-  const parts = new Set<NetworkTask>();
+  const tasks = new Set<NetworkTask>();
   let sink: PacketSink | null = null;
   let nextPort = 10_000;
   let sentCount = 0;
@@ -35,8 +35,8 @@ export function createManualNetwork(): ManualNetwork {
     addressAt: addresses.at,
     senderAt: () => null,
     counters: () => ({ packetsSent: sentCount, packetsReceived: 0, sendFailures: new Map(), receiveDrops: 0 }),
-    setSink(given) {
-      sink = given;
+    setSink(newSink) {
+      sink = newSink;
     },
     open() {
       throw new Error('only the engine uses this network');
@@ -53,9 +53,9 @@ export function createManualNetwork(): ManualNetwork {
       for (const [index, payload] of payloads.entries()) bytes.set(payload, offsets[index]);
       return { bytes, offsets, addressLow: new Int32Array(payloads.length), addressHigh: new Int32Array(payloads.length) };
     },
-    addTask(part) {
-      parts.add(part);
-      return () => void parts.delete(part);
+    addTask(task) {
+      tasks.add(task);
+      return () => void tasks.delete(task);
     },
     wake() {},
     runPass() {},
@@ -66,7 +66,7 @@ export function createManualNetwork(): ManualNetwork {
       sink?.packet(tags.get(localPort) as number, OFFSET, fits ? bytes.length : -PACKET_BYTES_MAX, from.index, atMs);
     },
     pass(nowMs) {
-      for (const part of parts) part(nowMs);
+      for (const task of tasks) task(nowMs);
     },
     sentCount: () => sentCount,
   };

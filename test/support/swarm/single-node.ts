@@ -8,13 +8,13 @@ import { createNode, step } from '../../../node/core/node.ts';
 import type { NodeState } from '../../../node/core/state.ts';
 import { configOf } from './story.ts';
 
-type Local<E = NodeEvent> = E extends NodeEvent ? Omit<E, 'nowMs'> : never;
+type EventDraft<E = NodeEvent> = E extends NodeEvent ? Omit<E, 'nowMs'> : never;
 
 export interface SingleNode {
   readonly state: NodeState;
   /** Advances the clock without sending the node a tick. */
   at(ms: number): void;
-  dispatch(event: Local): Effects;
+  dispatch(event: EventDraft): Effects;
   tick(ms: number): Effects;
   receive(from: NodeId, message: Message): Effects;
   receiveEntries(entries: readonly Entry[]): Effects;
@@ -23,10 +23,10 @@ export interface SingleNode {
 /** Five load nodes, of which `a` is the founder. In a committee of these five, three are a majority. */
 export const VOTERS: readonly NodeId[] = ['a', 'b', 'c', 'd', 'e'];
 
-export function createSingleNode(self: NodeId, over: Partial<NodeConfig> = {}, restored?: RestoredState): SingleNode {
-  const state = createNode(configOf(self, 5, { expectWitnesses: 0, founder: 'a', ...over }), 0, restored);
+export function createSingleNode(self: NodeId, overrides: Partial<NodeConfig> = {}, restored?: RestoredState): SingleNode {
+  const state = createNode(configOf(self, 5, { expectWitnesses: 0, founder: 'a', ...overrides }), 0, restored);
   let nowMs = 0;
-  const dispatch = (event: Local): Effects => step(state, { ...event, nowMs } as NodeEvent);
+  const dispatch = (event: EventDraft): Effects => step(state, { ...event, nowMs } as NodeEvent);
   return {
     state,
     at: (ms) => {
@@ -42,7 +42,7 @@ export function createSingleNode(self: NodeId, over: Partial<NodeConfig> = {}, r
   };
 }
 
-export const written = <K extends EntryKind>(effects: Effects, kind: K): EntryOf<K>[] =>
+export const writtenEntries = <K extends EntryKind>(effects: Effects, kind: K): EntryOf<K>[] =>
   effects.persist.filter((entry): entry is EntryOf<K> => entry.kind === kind);
 
 export const sentTo = <T extends Message['type']>(effects: Effects, to: NodeId, type: T): Extract<Message, { type: T }>[] =>

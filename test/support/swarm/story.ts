@@ -10,7 +10,7 @@ import { createNode, step } from '../../../node/core/node.ts';
 import type { NodeState } from '../../../node/core/state.ts';
 import type { Plan, Shard } from '../../../node/plan/plan-types.ts';
 
-type Local<E = NodeEvent> = E extends NodeEvent ? Omit<E, 'nowMs'> : never;
+type EventDraft<E = NodeEvent> = E extends NodeEvent ? Omit<E, 'nowMs'> : never;
 
 const DELAY_MS = { gossip: 5, direct: 2, worker: 50, stop: 100 } as const;
 
@@ -19,7 +19,7 @@ export function sealForTests(draft: EntryDraft): Entry {
   return { ...draft, hash, sig: new Uint8Array() } as Entry;
 }
 
-export function shardOf(id: number, over: Partial<Shard> = {}): Shard {
+export function shardOf(id: number, overrides: Partial<Shard> = {}): Shard {
   const base = {
     type: 'http',
     groupIndex: 0,
@@ -31,7 +31,7 @@ export function shardOf(id: number, over: Partial<Shard> = {}): Shard {
     activeMax: 50,
     costMillicores: 20,
   };
-  return { id, kind: 'endpoints', ...base, startMs: 0, stopMs: 20_000, needsMeetings: true, constraints: {}, ...over };
+  return { id, kind: 'endpoints', ...base, startMs: 0, stopMs: 20_000, needsMeetings: true, constraints: {}, ...overrides };
 }
 
 export function planOf(shards: readonly Shard[], durationMs = 20_000): Plan {
@@ -53,7 +53,7 @@ export const STORY_PLAN = planOf(
   Array.from({ length: 8 }, (_, id) => shardOf(id, id === 0 ? { kind: 'meetings', groupIndex: -1, meetingCount: 5, count: 5 } : {})),
 );
 
-export const manifestOf = (over: Partial<Manifest> = {}): Manifest => ({
+export const manifestOf = (overrides: Partial<Manifest> = {}): Manifest => ({
   runId: 'run',
   scenarioName: 'story',
   bundleHash: 'bundle',
@@ -64,7 +64,7 @@ export const manifestOf = (over: Partial<Manifest> = {}): Manifest => ({
   wallMsMax: 100_000,
   setupMsMax: 20_000,
   submittedWallMs: 0,
-  ...over,
+  ...overrides,
 });
 
 export const signedForTests = (order: SignedCommand['order']): SignedCommand => ({ order, signature: new Uint8Array([1]) });
@@ -76,14 +76,14 @@ export interface Story {
   nowMs(): number;
   /** Runs the swarm until this time. */
   until(ms: number): void;
-  give(node: NodeId, event: Local): void;
+  dispatch(node: NodeId, event: EventDraft): void;
   kill(node: NodeId): void;
-  join(node: NodeId, over?: Partial<NodeConfig>): void;
+  join(node: NodeId, overrides?: Partial<NodeConfig>): void;
   /** Cuts or restores the link between two nodes, in both directions. */
   cut(a: NodeId, b: NodeId, cut: boolean): void;
 }
 
-export function configOf(self: NodeId, loadNodes: number, over: Partial<NodeConfig> = {}): NodeConfig {
+export function configOf(self: NodeId, loadNodes: number, overrides: Partial<NodeConfig> = {}): NodeConfig {
   const role: NodeRole = self === 'seed' ? 'witness' : self.startsWith('scout') ? 'scout' : 'load';
   const capabilities = { types: ['http'], cores: 2, memoryMb: 1000, capacityMillicores: role === 'load' ? 2000 : 0, labels: {} };
   const identity = {
@@ -97,7 +97,7 @@ export function configOf(self: NodeId, loadNodes: number, over: Partial<NodeConf
     randomSeed: self.length * 31 + self.charCodeAt(1),
   };
   const swarm = { expectNodes: loadNodes, expectWitnesses: 1, timing: DEFAULT_TIMING, incarnation: 1 };
-  return { ...identity, ...swarm, seal: sealForTests, verifyCommand: (order) => order.signature[0] === 1, ...over };
+  return { ...identity, ...swarm, seal: sealForTests, verifyCommand: (order) => order.signature[0] === 1, ...overrides };
 }
 
 /** Formats a value as compact JSON without quotes. */
@@ -106,15 +106,15 @@ const compactJson = (value: unknown): string => JSON.stringify(value).replaceAll
 function describeStart(start: StartEffect): string | null {
   if (start.what === 'grant') return null;
   const claim = 'claim' in start ? ` ${start.claim.shard}.${start.claim.epoch}` : '';
-  const claims = start.what === 'prepare' ? ` ${start.claims.map((one) => `${one.shard}.${one.epoch}`).join(' ')}` : '';
-  const judge = start.what === 'evaluate' ? ` ${start.reason} missing ${compactJson(start.missing)}` : '';
+  const claims = start.what === 'prepare' ? ` ${start.claims.map((item) => `${item.shard}.${item.epoch}`).join(' ')}` : '';
+  const evaluation = start.what === 'evaluate' ? ` ${start.reason} missing ${compactJson(start.missing)}` : '';
   const load = start.what === 'load' ? ` from ${Math.round(start.fromMs)}` : '';
-  return `${start.what}${claim}${claims}${load}${judge}`;
+  return `${start.what}${claim}${claims}${load}${evaluation}`;
 }
 
 /** `unanswered` lists the requests to which the workers never respond. */
 export function createStory(loadNodes: number, plan: Plan = STORY_PLAN, unanswered: readonly StartEffect['what'][] = []): Story {
-  const queue: { atMs: number; order: number; to: NodeId; event: Local }[] = [];
+  const queue: { atMs: number; order: number; to: NodeId; event: EventDraft }[] = [];
   const nodes = new Map<NodeId, NodeState>();
   const alive = new Set<NodeId>();
   const cuts = new Set<string>();
@@ -122,11 +122,11 @@ export function createStory(loadNodes: number, plan: Plan = STORY_PLAN, unanswer
   const windows = new Map<NodeId, number>();
   let nowMs = 0;
   let order = 0;
-  const post = (delayMs: number, to: NodeId, event: Local): void => {
+  const post = (delayMs: number, to: NodeId, event: EventDraft): void => {
     order += 1;
     queue.push({ atMs: nowMs + delayMs, order, to, event });
   };
-  const wire = (delayMs: number, from: NodeId, to: NodeId, event: Local): void => {
+  const transmit = (delayMs: number, from: NodeId, to: NodeId, event: EventDraft): void => {
     if (!cuts.has(`${from} ${to}`)) post(delayMs, to, structuredClone(event));
   };
   /** Replaces node/core/delivery: every reachable voter immediately holds all of the node's windows. */
@@ -135,18 +135,18 @@ export function createStory(loadNodes: number, plan: Plan = STORY_PLAN, unanswer
     const coordinator = state?.coordinator?.node ?? null;
     const held = new Map([[id, { intervals: [{ first: 1, last: number }] }]]);
     for (const voter of state?.chain.voters ?? []) {
-      wire(DELAY_MS.direct, id, voter, { type: 'windows-held', held, isCaughtUp: true, handedOverTo: coordinator });
+      transmit(DELAY_MS.direct, id, voter, { type: 'windows-held', held, isCaughtUp: true, handedOverTo: coordinator });
       if (voter === coordinator && alive.has(voter))
-        wire(2 * DELAY_MS.direct, voter, id, { type: 'windows-confirmed', by: voter, upTo: number });
+        transmit(2 * DELAY_MS.direct, voter, id, { type: 'windows-confirmed', by: voter, upTo: number });
     }
   };
-  const nextWindow = (id: NodeId): Local => {
+  const nextWindow = (id: NodeId): EventDraft => {
     const number = (windows.get(id) ?? 0) + 1;
     windows.set(id, number);
     deliver(id, number);
     return { type: 'window-closed', window: { number, payload: new Uint8Array() } };
   };
-  const answer = (id: NodeId, start: StartEffect): void => {
+  const respond = (id: NodeId, start: StartEffect): void => {
     if (unanswered.includes(start.what)) return;
     if (start.what === 'load-plan') post(10, id, { type: 'plan-loaded', plan });
     if (start.what === 'prepare') post(DELAY_MS.worker, id, { type: 'prepared', claims: start.claims, problem: null });
@@ -167,17 +167,17 @@ export function createStory(loadNodes: number, plan: Plan = STORY_PLAN, unanswer
     const writeLine = (text: string): void => void lines.push(`${String(nowMs).padStart(6)} ${id.padEnd(4)} ${text}`);
     for (const entry of effects.persist) writeLine(`writes ${entry.kind}`);
     for (const gossip of effects.publish)
-      for (const other of alive) if (other !== id) wire(DELAY_MS.gossip, id, other, { type: 'gossip', from: id, gossip });
+      for (const other of alive) if (other !== id) transmit(DELAY_MS.gossip, id, other, { type: 'gossip', from: id, gossip });
     for (const { peer, connect } of effects.dial) {
       if (!connect) continue;
       post(1, peer, { type: 'peer-up', peer: id });
       post(1, id, { type: 'peer-up', peer });
     }
-    for (const { to, message } of effects.send) wire(DELAY_MS.direct, id, to, { type: 'message', from: id, message });
+    for (const { to, message } of effects.send) transmit(DELAY_MS.direct, id, to, { type: 'message', from: id, message });
     for (const start of effects.start) {
       const text = describeStart(start);
       if (text !== null) writeLine(`starts ${text}`);
-      answer(id, start);
+      respond(id, start);
     }
     for (const stop of effects.stop) {
       writeLine(`stops ${stop.claims.map((claim) => `${claim.shard}.${claim.epoch}`).join(' ')}: ${stop.reason}`);
@@ -188,28 +188,28 @@ export function createStory(loadNodes: number, plan: Plan = STORY_PLAN, unanswer
     writeLine(`exits ${effects.exit.exit}: ${effects.exit.message}`);
     alive.delete(id);
   };
-  const give = (id: NodeId, event: Local): void => {
+  const dispatch = (id: NodeId, event: EventDraft): void => {
     const state = nodes.get(id);
     if (state !== undefined && alive.has(id)) perform(id, step(state, { ...event, nowMs } as NodeEvent));
   };
-  const join = (id: NodeId, over: Partial<NodeConfig> = {}): void => {
-    nodes.set(id, createNode(configOf(id, loadNodes, over), nowMs));
+  const join = (id: NodeId, overrides: Partial<NodeConfig> = {}): void => {
+    nodes.set(id, createNode(configOf(id, loadNodes, overrides), nowMs));
     alive.add(id);
     if (id === 'seed') return;
     post(1, 'seed', { type: 'peer-up', peer: id });
     post(1, id, { type: 'peer-up', peer: 'seed' });
   };
   const tickAll = (): void => {
-    for (const [id, state] of nodes) if (alive.has(id) && state.wakeAtMs <= nowMs) give(id, { type: 'tick' });
+    for (const [id, state] of nodes) if (alive.has(id) && state.wakeAtMs <= nowMs) dispatch(id, { type: 'tick' });
     if (nowMs % 1000 !== 500) return;
-    for (const id of [...alive]) if (id !== 'seed') give(id, nextWindow(id));
+    for (const id of [...alive]) if (id !== 'seed') dispatch(id, nextWindow(id));
   };
   const until = (ms: number): void => {
     while (nowMs < ms && alive.size > 0) {
       nowMs += 1;
-      const due = queue.filter((one) => one.atMs <= nowMs).sort((a, b) => a.atMs - b.atMs || a.order - b.order);
-      for (const one of due) queue.splice(queue.indexOf(one), 1);
-      for (const one of due) give(one.to, one.event);
+      const due = queue.filter((item) => item.atMs <= nowMs).sort((a, b) => a.atMs - b.atMs || a.order - b.order);
+      for (const item of due) queue.splice(queue.indexOf(item), 1);
+      for (const item of due) dispatch(item.to, item.event);
       tickAll();
     }
   };
@@ -222,5 +222,5 @@ export function createStory(loadNodes: number, plan: Plan = STORY_PLAN, unanswer
     alive.delete(id);
     lines.push(`${String(nowMs).padStart(6)} ${id.padEnd(4)} IS KILLED`);
   };
-  return { lines, nodes, alive, nowMs: () => nowMs, until, give, kill, join, cut };
+  return { lines, nodes, alive, nowMs: () => nowMs, until, dispatch, kill, join, cut };
 }

@@ -12,7 +12,7 @@ import { builtProgram, linkProgram } from '../shared-build.ts';
 import { until } from '../until.ts';
 
 /** Timeout for operations that take seconds on an idle machine. */
-export const PATIENCE_MS = 90_000;
+export const SWARM_TIMEOUT_MS = 90_000;
 
 export interface StartedCommand {
   readonly child: ChildProcess;
@@ -34,7 +34,7 @@ export interface SwarmHarness {
   /** Starts a command and waits for it to exit. */
   run(...args: string[]): Promise<StartedCommand & { readonly code: number }>;
   /** Writes a scenario that ramps up for `rampS` and holds for `holdS`, and returns its path. */
-  scenario(name: string, parts: ScenarioParts): string;
+  scenario(name: string, options: ScenarioOptions): string;
   /** Returns the newest run folder. */
   runFolder(): string;
   /**
@@ -42,14 +42,14 @@ export interface SwarmHarness {
    * returns the coordinator's view.
    */
   status(dataFolder: string, merged?: boolean): Promise<StatusView | null>;
-  untilStatus(dataFolder: string, what: string, holds: (status: StatusView) => boolean, merged?: boolean): Promise<StatusView>;
+  untilStatus(dataFolder: string, description: string, predicate: (status: StatusView) => boolean, merged?: boolean): Promise<StatusView>;
   pidOf(dataFolder: string): number;
   /** Returns the command lines of the processes that belong to this harness. */
   processes(): string[];
   close(): Promise<void>;
 }
 
-export interface ScenarioParts {
+export interface ScenarioOptions {
   readonly endpoints?: number;
   readonly rampS?: number;
   readonly holdS: number;
@@ -61,7 +61,7 @@ export interface ScenarioParts {
 export const seedFolder = (runFolder: string): string => join(runFolder, 'nodes', 'seed');
 export const nodeFolder = (runFolder: string, index: number): string => join(runFolder, 'nodes', `node-${index}`);
 
-function scenarioText(name: string, url: string, { endpoints = 12, rampS = 1, holdS, threshold = 'rate<0.01' }: ScenarioParts): string {
+function scenarioText(name: string, url: string, { endpoints = 12, rampS = 1, holdS, threshold = 'rate<0.01' }: ScenarioOptions): string {
   return `name: ${name}
 targets:
   api: ${url}
@@ -88,10 +88,10 @@ deadline: ${holdS < 120 ? 2 : 5}m
 }
 
 /** Environment variable set for every started process, so that it can be found regardless of its name. */
-const KIT_VARIABLE = 'QUILT_TEST_KIT';
+const HARNESS_VARIABLE = 'QUILT_TEST_KIT';
 
 /** Returns the processes started by the harness with this folder, or with the folder in their command line. */
-function processesWith(mark: string): string[] {
+function processesWith(harnessFolder: string): string[] {
   const found: string[] = [];
   for (const name of readdirSync('/proc')) {
     if (!/^\d+$/.test(name) || Number(name) === process.pid) continue;
@@ -100,7 +100,8 @@ function processesWith(mark: string): string[] {
         .replaceAll('\0', ' ')
         .trim();
       const isOurs =
-        commandLine.includes(mark) || readFileSync(join('/proc', name, 'environ'), 'utf8').includes(`${KIT_VARIABLE}=${mark}\0`);
+        commandLine.includes(harnessFolder) ||
+        readFileSync(join('/proc', name, 'environ'), 'utf8').includes(`${HARNESS_VARIABLE}=${harnessFolder}\0`);
       if (isOurs && commandLine !== '') found.push(`${name} ${commandLine}`);
     } catch {
       // The process has exited.
@@ -121,7 +122,7 @@ export async function createSwarmHarness({ hasOwnProgram = false } = {}): Promis
     folder,
     dist,
     target,
-    environment: { [KIT_VARIABLE]: folder },
+    environment: { [HARNESS_VARIABLE]: folder },
     start(...args) {
       const env = { ...process.env, ...harness.environment };
       const child = spawn(process.execPath, [bundle, ...args], { cwd: folder, env, stdio: ['ignore', 'pipe', 'pipe'] });
@@ -133,12 +134,12 @@ export async function createSwarmHarness({ hasOwnProgram = false } = {}): Promis
       return { child, pid: child.pid ?? -1, out: () => text.out, err: () => text.err, ended };
     },
     async run(...args) {
-      const ran = harness.start(...args);
-      return { ...ran, code: await ran.ended };
+      const command = harness.start(...args);
+      return { ...command, code: await command.ended };
     },
-    scenario(name, parts) {
+    scenario(name, options) {
       const path = join(folder, `${name}.yaml`);
-      writeFileSync(path, scenarioText(name, parts.url ?? target.url, parts));
+      writeFileSync(path, scenarioText(name, options.url ?? target.url, options));
       return path;
     },
     runFolder() {
@@ -146,18 +147,18 @@ export async function createSwarmHarness({ hasOwnProgram = false } = {}): Promis
       return join(folder, 'runs', names.sort().at(-1) ?? '');
     },
     async status(dataFolder, merged = false) {
-      const answer = await sendControlRequest(socketPathOf(dataFolder), { ask: 'status', direct: !merged });
-      return answer.ok && answer.value.ok ? (answer.value.value as StatusView) : null;
+      const response = await sendControlRequest(socketPathOf(dataFolder), { ask: 'status', direct: !merged });
+      return response.ok && response.value.ok ? (response.value.value as StatusView) : null;
     },
-    async untilStatus(dataFolder, what, holds, merged) {
+    async untilStatus(dataFolder, description, predicate, merged) {
       let last: StatusView | null = null;
       await until(
-        what,
+        description,
         async () => {
           last = await harness.status(dataFolder, merged);
-          return last !== null && holds(last);
+          return last !== null && predicate(last);
         },
-        PATIENCE_MS,
+        SWARM_TIMEOUT_MS,
       ).catch((error) => {
         throw new Error(`${error.message}; the last status was ${JSON.stringify(last)}`);
       });

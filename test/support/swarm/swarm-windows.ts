@@ -16,12 +16,12 @@ export const framed = (node: string, window: Window): NodeWindow => ({
 });
 
 /** `variant` selects the values of the rows that `spec` cannot describe. */
-export function fullWindow(sketch: WindowSpec, variant: number): Window {
-  const window = makeWindow(sketch);
+export function fullWindow(spec: WindowSpec, variant: number): Window {
+  const window = makeWindow(spec);
   const tags = { group: 'viewers' };
   const level = { kind: 'gauge', last: variant, min: 0, max: variant + 1 } as const;
   const meeting = variant % 7;
-  const poor = variant % 5 === 0 ? [{ meeting, media: 'audio' as const, score: 2 + variant / 100 }] : [];
+  const poorScores = variant % 5 === 0 ? [{ meeting, media: 'audio' as const, score: 2 + variant / 100 }] : [];
   const rows: Series[] = [
     { metric: 'ep_active', tags, data: level },
     { metric: SESSION_ROW.up, tags, data: level },
@@ -29,7 +29,7 @@ export function fullWindow(sketch: WindowSpec, variant: number): Window {
     { metric: MACHINE_ROW.busy, tags: {}, data: { kind: 'rate', pass: variant % 100, total: 100 } },
     { metric: MACHINE_ROW.out, tags: {}, data: { kind: 'counter', sum: variant } },
     seriesOfPair({ ...tags, publisher: `p${variant % 4}`, subscriber: `s${variant % 9}`, media: 'video', score: 1 + variant / 50 }),
-    ...meetingRows('viewers', [meeting, 1024 + variant], variant % 4 === 0 ? [meeting] : [], poor),
+    ...meetingRows('viewers', [meeting, 1024 + variant], variant % 4 === 0 ? [meeting] : [], poorScores),
   ];
   return { ...window, series: [...window.series, ...rows] };
 }

@@ -18,7 +18,7 @@ export interface SyncNet {
   /** Number of entries and version vector elements that each node sent or received. */
   readonly carried: Map<NodeId, number>;
   readonly counts: { messages: number; entries: number };
-  run(ms: number, lose?: (from: NodeId, to: NodeId) => boolean): void;
+  run(ms: number, isLost?: (from: NodeId, to: NodeId) => boolean): void;
 }
 
 function elementsOf(message: Message): number {
@@ -27,40 +27,43 @@ function elementsOf(message: Message): number {
 }
 
 /** `initialPeersOf` returns the initial peers of a node. Further connections result from its own dialing. */
-export function createSyncNet(logs: Readonly<Record<NodeId, readonly Entry[]>>, reach: (node: NodeId) => readonly NodeId[]): SyncNet {
+export function createSyncNet(
+  logs: Readonly<Record<NodeId, readonly Entry[]>>,
+  initialPeersOf: (node: NodeId) => readonly NodeId[],
+): SyncNet {
   const states = new Map<NodeId, NodeState>();
   const sent = new Map<NodeId, number>();
   const carried = new Map<NodeId, number>();
   const counts = { messages: 0, entries: 0 };
-  let mail: { from: NodeId; to: NodeId; message: Message }[] = [];
+  let inFlight: { from: NodeId; to: NodeId; message: Message }[] = [];
   let nowMs = 0;
   const perform = (from: NodeId, effects: ReturnType<typeof noEffects>): void => {
-    for (const { peer, connect } of effects.dial) if (connect) meet(from, peer);
+    for (const { peer, connect } of effects.dial) if (connect) connectPair(from, peer);
     for (const { to, message } of effects.send) {
-      mail.push({ from, to, message });
+      inFlight.push({ from, to, message });
       sent.set(from, (sent.get(from) ?? 0) + 1);
       counts.messages += 1;
       for (const node of [from, to]) carried.set(node, (carried.get(node) ?? 0) + elementsOf(message));
       if (message.type === 'entries') counts.entries += message.entries.length;
     }
   };
-  const act = (node: NodeId, what: (state: NodeState, effects: ReturnType<typeof noEffects>) => void): void => {
+  const stepNode = (node: NodeId, action: (state: NodeState, effects: ReturnType<typeof noEffects>) => void): void => {
     const state = states.get(node);
     if (state === undefined) return;
     const effects = noEffects();
     state.nowMs = nowMs;
-    what(state, effects);
+    action(state, effects);
     perform(node, effects);
   };
-  const meet = (a: NodeId, b: NodeId): void => {
+  const connectPair = (a: NodeId, b: NodeId): void => {
     for (const [self, other] of [
       [a, b],
       [b, a],
     ] as const)
-      if (states.get(self)?.sync.connected.has(other) === false) act(self, (state, effects) => peerUp(state, effects, other));
+      if (states.get(self)?.sync.connected.has(other) === false) stepNode(self, (state, effects) => peerUp(state, effects, other));
   };
   const deliver = (from: NodeId, to: NodeId, message: Message): void =>
-    act(to, (state, effects) => {
+    stepNode(to, (state, effects) => {
       if (message.type === 'have' || message.type === 'want') return onSyncMessage(state, effects, from, message);
       if (message.type !== 'entries') return;
       requestMore(state, effects, from, receiveEntries(state, effects, message.entries, from), message.entries.length);
@@ -70,13 +73,13 @@ export function createSyncNet(logs: Readonly<Record<NodeId, readonly Entry[]>>, 
     receiveEntries(state, noEffects(), entries, null);
     states.set(node, state);
   }
-  for (const node of states.keys()) for (const other of reach(node)) meet(node, other);
-  const run = (ms: number, lose: (from: NodeId, to: NodeId) => boolean = () => false): void => {
+  for (const node of states.keys()) for (const other of initialPeersOf(node)) connectPair(node, other);
+  const run = (ms: number, isLost: (from: NodeId, to: NodeId) => boolean = () => false): void => {
     for (const endMs = nowMs + ms; nowMs < endMs; nowMs += STEP_MS) {
-      const due = mail;
-      mail = [];
-      for (const { from, to, message } of due) if (!lose(from, to)) deliver(from, to, structuredClone(message));
-      for (const node of states.keys()) act(node, (state, effects) => void syncTick(state, effects));
+      const due = inFlight;
+      inFlight = [];
+      for (const { from, to, message } of due) if (!isLost(from, to)) deliver(from, to, structuredClone(message));
+      for (const node of states.keys()) stepNode(node, (state, effects) => void syncTick(state, effects));
     }
   };
   return { states, sent, carried, counts, run };

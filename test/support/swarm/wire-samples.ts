@@ -29,9 +29,9 @@ const capabilities: Capabilities = {
   labels: { region: 'eu-1' },
 };
 const decision = { author: author.nodeId, seq: 7 };
-const signed = (order: OperatorCommand) => signCommand(SWARM, order, operator.sign);
+const signed = (command: OperatorCommand) => signCommand(SWARM, command, operator.sign);
 
-export const sampleOrders: { readonly [K in OperatorCommand['order']]: Extract<OperatorCommand, { order: K }> } = {
+export const sampleCommands: { readonly [K in OperatorCommand['order']]: Extract<OperatorCommand, { order: K }> } = {
   manifest: {
     order: 'manifest',
     manifest: {
@@ -70,10 +70,10 @@ export const sampleBodies: { readonly [K in EntryKind]: EntryBodies[K] } = {
     add: [{ node: author.nodeId, voter: true, role: 'load', capabilities }],
     movableFromMs: -1,
   },
-  manifest: signed(sampleOrders.manifest),
-  stop: signed(sampleOrders.stop),
-  scale: signed(sampleOrders.scale),
-  fault: signed(sampleOrders.fault),
+  manifest: signed(sampleCommands.manifest),
+  stop: signed(sampleCommands.stop),
+  scale: signed(sampleCommands.scale),
+  fault: signed(sampleCommands.fault),
   claim: {
     decision,
     claims: [

@@ -23,7 +23,7 @@ export interface WorkerHarness {
   /** Waits until the worker has sent a message that satisfies `predicate`, and returns it. */
   readonly waitForMessage: <T extends FromWorker['type']>(
     type: T,
-    is?: (message: Extract<FromWorker, { type: T }>) => boolean,
+    predicate?: (message: Extract<FromWorker, { type: T }>) => boolean,
   ) => Promise<Extract<FromWorker, { type: T }>>;
   /** Loads every endpoint shard with T0 = now and waits until all have stopped. */
   readonly runAll: (options?: { fromMs?: number; restartRatePerS?: number }) => Promise<void>;
@@ -72,16 +72,16 @@ export async function startWorkerHarness({
     loadTypes: loadEndpointTypes,
     onExit: () => {},
   });
-  const waitForMessage: WorkerHarness['waitForMessage'] = (type, is = () => true) =>
+  const waitForMessage: WorkerHarness['waitForMessage'] = (type, predicate = () => true) =>
     new Promise((resolve) => {
-      const look = (): void => {
-        const found = sent.find((message) => message.type === type && is(message as never));
+      const check = (): void => {
+        const found = sent.find((message) => message.type === type && predicate(message as never));
         if (found === undefined) return;
-        listeners.delete(look);
+        listeners.delete(check);
         resolve(found as never);
       };
-      listeners.add(look);
-      look();
+      listeners.add(check);
+      check();
     });
   const send = (message: ToWorker): void => host.handle(structuredClone(message));
   const grant = (ms: number): void => send({ type: 'grant', untilMs: monotonicNowMs() + ms });
@@ -130,10 +130,10 @@ export async function startWorkerHarness({
 
 /** Merges all series of a metric that have the given tags. */
 function sumOf(all: readonly Series[], name: string, tags: Record<string, string>): SeriesData | undefined {
-  const fitting = all.filter(
+  const matching = all.filter(
     ({ metric, tags: own }) => metric === name && Object.entries(tags).every(([tag, value]) => own[tag] === value),
   );
-  return fitting
+  return matching
     .map(({ data }) => data)
     .reduce<SeriesData | undefined>((sum, data) => (sum === undefined ? data : (mergeData(sum, data) ?? sum)), undefined);
 }

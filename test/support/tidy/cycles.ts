@@ -7,14 +7,14 @@ import { importsOf, maskSource } from './source.ts';
 
 /** Returns the sorted paths of each component that has more than one file. */
 export function importCycles(files: readonly SourceFile[]): string[][] {
-  const importedBy = new Map(
+  const importsByFile = new Map(
     files.map(({ path, text }) => {
       const specifiers = importsOf(text, maskSource(text)).map(({ specifier }) => specifier);
       return [path, specifiers.filter((each) => each.startsWith('.')).map((each) => posix.join(posix.dirname(path), each))];
     }),
   );
   const indexOf = new Map<string, number>();
-  const lowest = new Map<string, number>();
+  const lowLinks = new Map<string, number>();
   const stack: string[] = [];
   const found: string[][] = [];
   const visit = (path: string): number => {
@@ -22,18 +22,18 @@ export function importCycles(files: readonly SourceFile[]): string[][] {
     indexOf.set(path, index);
     stack.push(path);
     let low = index;
-    for (const next of importedBy.get(path) ?? []) {
-      if (!importedBy.has(next)) continue;
+    for (const next of importsByFile.get(path) ?? []) {
+      if (!importsByFile.has(next)) continue;
       if (!indexOf.has(next)) low = Math.min(low, visit(next));
-      else if (stack.includes(next)) low = Math.min(low, lowest.get(next) ?? indexOf.get(next) ?? low);
+      else if (stack.includes(next)) low = Math.min(low, lowLinks.get(next) ?? indexOf.get(next) ?? low);
     }
-    lowest.set(path, low);
+    lowLinks.set(path, low);
     if (low === index) {
-      const group = stack.splice(stack.indexOf(path));
-      if (group.length > 1) found.push(group.sort());
+      const component = stack.splice(stack.indexOf(path));
+      if (component.length > 1) found.push(component.sort());
     }
     return low;
   };
-  for (const path of importedBy.keys()) if (!indexOf.has(path)) visit(path);
+  for (const path of importsByFile.keys()) if (!indexOf.has(path)) visit(path);
   return found.sort((a, b) => b.length - a.length);
 }

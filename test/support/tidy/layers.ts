@@ -67,7 +67,7 @@ export const isPure = (path: string): boolean => longestMatch(path, PURE) > long
  * `adapters/mesh/dial.ts` are one plug-in.
  */
 function plugInOf(path: string): string | undefined {
-  const folder = PLUG_IN_FOLDERS.find((each) => isWithin(path, each));
+  const folder = PLUG_IN_FOLDERS.find((candidate) => isWithin(path, candidate));
   return folder && `${folder}/${path.slice(folder.length + 1).split(/[/.-]/)[0]}`;
 }
 

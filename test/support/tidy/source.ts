@@ -134,5 +134,5 @@ export function importsOf(text: string, masked: string): Import[] {
       });
     }
   }
-  return found.sort((one, other) => one.offset - other.offset).map(({ offset: _, ...rest }) => rest);
+  return found.sort((a, b) => a.offset - b.offset).map(({ offset: _, ...rest }) => rest);
 }

@@ -21,7 +21,7 @@ export interface HarExchange {
   readonly sentMessages?: readonly string[];
 }
 
-const listed = (fields: readonly (readonly [string, string])[]): object[] => fields.map(([name, value]) => ({ name, value }));
+const toNameValuePairs = (fields: readonly (readonly [string, string])[]): object[] => fields.map(([name, value]) => ({ name, value }));
 
 export function harOf(exchanges: readonly HarExchange[], creator = 'Firefox'): string {
   let nowMs = Date.UTC(2026, 0, 1);
@@ -44,7 +44,7 @@ export function harOf(exchanges: readonly HarExchange[], creator = 'Firefox'): s
         method: exchange.method ?? (post === undefined ? 'GET' : 'POST'),
         url,
         httpVersion: 'HTTP/1.1',
-        headers: listed(Object.entries(sent)),
+        headers: toNameValuePairs(Object.entries(sent)),
         cookies: [],
         queryString: [],
         headersSize: -1,
@@ -55,7 +55,7 @@ export function harOf(exchanges: readonly HarExchange[], creator = 'Firefox'): s
         status,
         statusText: '',
         httpVersion: 'HTTP/1.1',
-        headers: listed([...responseHeaders, ['content-type', type]]),
+        headers: toNameValuePairs([...responseHeaders, ['content-type', type]]),
         cookies: [],
         content: { size: 0, mimeType: type, text: typeof response === 'string' ? response : JSON.stringify(response) },
         redirectURL: '',

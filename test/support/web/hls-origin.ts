@@ -28,25 +28,25 @@ const MEDIA = Buffer.alloc(100_000, 0x47);
 const optionsSchema = z.strictObject(streamFields);
 export type MockViewerOptions = Partial<z.input<typeof optionsSchema>>;
 
-export async function watch(origin: MockHlsOrigin, seconds: number, written: MockViewerOptions = {}) {
+export async function watch(origin: MockHlsOrigin, seconds: number, overrides: MockViewerOptions = {}) {
   const clock = new ManualClock(0);
-  const asked: (HttpRequest & { readonly atS: number })[] = [];
+  const requests: (HttpRequest & { readonly atS: number })[] = [];
   const failures: string[] = [];
   /** Recorded values by metric. For a rate, the values are the matching counts. */
   const values: Record<string, number[]> = {};
   const series = (name: string) => {
     const list = values[name] ?? [];
     values[name] = list;
-    const note = (value: number | boolean, times = 1): void => void list.push(Number(value) * times);
-    return { record: note, add: note, set: note };
+    const record = (value: number | boolean, times = 1): void => void list.push(Number(value) * times);
+    return { record: record, add: record, set: record };
   };
   const recorder = { trend: series, counter: series, rate: series, gauge: series };
-  const options = optionsSchema.parse({ url: 'http://origin.test/m.m3u8', ...written });
+  const options = optionsSchema.parse({ url: 'http://origin.test/m.m3u8', ...overrides });
   const link = loadConnectionSettings(options, () => Buffer.alloc(0));
-  const audience = new HlsViewerGroup({ options, series: createHlsSeries(recorder), recorder, clock, admitTarget: () => {}, link });
+  const viewerGroup = new HlsViewerGroup({ options, series: createHlsSeries(recorder), recorder, clock, admitTarget: () => {}, link });
   const dispatch: RequestDispatcher['dispatch'] = (request, exchange) => {
     const atS = clock.nowMs() / 1000;
-    asked.push({ ...request, atS });
+    requests.push({ ...request, atS });
     const result = origin(request.path, atS) ?? {};
     const response: OriginResponse =
       typeof result === 'string' ? { body: result } : typeof result === 'number' ? { status: result, body: '' } : result;
@@ -58,29 +58,29 @@ export async function watch(origin: MockHlsOrigin, seconds: number, written: Moc
       exchange.end();
     });
   };
-  vi.spyOn(audience.transport.connections, 'dispatcherOf').mockReturnValue({ dispatch });
+  vi.spyOn(viewerGroup.transport.connections, 'dispatcherOf').mockReturnValue({ dispatch });
   // The deadline sweep uses its own interval timer.
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
   const fail = (cause: string, example: string): void => void failures.push(`${cause}: ${example}`);
   const context = { values: {}, rng: createRng(1), fail, reportGeneratorError: fail, leaving: null as string | null };
-  const watching = new PlaybackSession(audience, { context: context as unknown as EndpointContext, captured: {}, cookies: null });
-  const running = watching.run(0, () => {});
+  const session = new PlaybackSession(viewerGroup, { context: context as unknown as EndpointContext, captured: {}, cookies: null });
+  const running = session.run(0, () => {});
   for (let second = 0; second < seconds; second++) {
     await clock.advance(1000);
     vi.advanceTimersToNextTimer();
-    audience.recordMetrics();
+    viewerGroup.recordMetrics();
   }
   context.leaving = 'leave';
-  watching.leave();
+  session.leave();
   const end = await running;
-  await audience.transport.close();
+  await viewerGroup.transport.close();
   vi.useRealTimers();
   return {
     end,
-    asked,
+    asked: requests,
     failures,
     causes: [...new Set(failures.map((failure) => failure.split(':')[0]))],
-    paths: (pattern: RegExp) => asked.map(({ path }) => path).filter((path) => pattern.test(path)),
+    paths: (pattern: RegExp) => requests.map(({ path }) => path).filter((path) => pattern.test(path)),
     secondsOf: (metric: string) => (values[metric] ?? []).map((ms) => Math.round(ms / 1000)),
     stoodS: Math.round((values.hls_stalled ?? []).reduce((sum, ms) => sum + ms, 0) / 1000),
   };

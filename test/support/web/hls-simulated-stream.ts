@@ -29,42 +29,42 @@ export class SimulatedHlsStream {
   readonly #clock: ManualClock;
   readonly link: SimulatedStreamLink;
 
-  constructor(init: SimulatedStreamInit, clock: ManualClock, line: Partial<SimulatedStreamLink> = {}) {
+  constructor(init: SimulatedStreamInit, clock: ManualClock, linkOverrides: Partial<SimulatedStreamLink> = {}) {
     this.#init = init;
     this.#clock = clock;
-    this.link = { bps: 10e6, firstByteMs: 20, respond: () => undefined, ...line };
+    this.link = { bps: 10e6, firstByteMs: 20, respond: () => undefined, ...linkOverrides };
   }
 
   readonly openChannel = (): HlsLoader => {
-    let cut: (() => void) | null = null;
+    let abortCurrent: (() => void) | null = null;
     let startedMs = 0;
-    const bytesBy = (nowMs: number, all: number): number => {
+    const bytesReceivedAt = (nowMs: number, totalBytes: number): number => {
       const { bps, firstByteMs } = this.link;
-      return Math.max(0, Math.min(all, ((nowMs - startedMs - firstByteMs) * bps) / 8000));
+      return Math.max(0, Math.min(totalBytes, ((nowMs - startedMs - firstByteMs) * bps) / 8000));
     };
-    let all = 0;
+    let totalBytes = 0;
     return {
       get: (request) =>
         new Promise((resolve) => {
           startedMs = this.#clock.nowMs();
           this.requests.push({ path: request.url.path, atMs: startedMs });
           const { text, status, bytes, heldMs } = this.#respond(request);
-          all = bytes;
+          totalBytes = bytes;
           const totalMs = this.link.firstByteMs + heldMs + (8000 * bytes) / this.link.bps;
           const end = (ended: LoadResult['ended']): void => {
-            cut = null;
+            abortCurrent = null;
             this.#clock.cancel(entry);
             const endMs = this.#clock.nowMs();
-            const received = ended === 'cut' ? bytesBy(endMs, bytes) : bytes;
+            const received = ended === 'cut' ? bytesReceivedAt(endMs, bytes) : bytes;
             const times = { firstByteMs: this.link.firstByteMs + heldMs, totalMs: endMs - startedMs, endMs };
             const content = (): Uint8Array => new Uint8Array();
             resolve({ ended, status, bytes: received, ...times, url: request.url, ageS: 0, text, content });
           };
-          cut = () => end('cut');
+          abortCurrent = () => end('cut');
           const entry = this.#clock.at(startedMs + totalMs, () => end(status < 300 ? 'ok' : 'failed'));
         }),
-      progress: () => ({ bytes: bytesBy(this.#clock.nowMs(), all), firstByteMs: this.link.firstByteMs }),
-      abort: () => cut?.(),
+      progress: () => ({ bytes: bytesReceivedAt(this.#clock.nowMs(), totalBytes), firstByteMs: this.link.firstByteMs }),
+      abort: () => abortCurrent?.(),
     };
   };
 
@@ -106,21 +106,21 @@ export class SimulatedHlsStream {
   /** Builds a media playlist. The stream starts at clock time 0. */
   #media(name: string, atMs: number): string {
     const { segmentS, window, isLive, parts } = this.#init;
-    const made = isLive ? Math.floor(atMs / 1000 / segmentS + 1e-6) : window;
-    const first = Math.max(0, made - window);
+    const segmentCount = isLive ? Math.floor(atMs / 1000 / segmentS + 1e-6) : window;
+    const first = Math.max(0, segmentCount - window);
     const lines = ['#EXTM3U', `#EXT-X-TARGETDURATION:${Math.ceil(segmentS)}`, `#EXT-X-MEDIA-SEQUENCE:${first}`];
     const partS = segmentS / parts;
     if (parts > 0) {
       lines.push(`#EXT-X-SERVER-CONTROL:CAN-BLOCK-RELOAD=YES,PART-HOLD-BACK=${3 * partS}`, `#EXT-X-PART-INF:PART-TARGET=${partS}`);
     }
-    const partsOf = (number: number, count: number): void => {
+    const appendParts = (number: number, count: number): void => {
       for (let part = 0; part < count; part++) lines.push(`#EXT-X-PART:DURATION=${partS},URI="${name}/${number}.${part}.ts"`);
     };
-    for (let number = first; number < made; number++) {
-      if (number >= made - 2) partsOf(number, parts);
+    for (let number = first; number < segmentCount; number++) {
+      if (number >= segmentCount - 2) appendParts(number, parts);
       lines.push(`#EXTINF:${segmentS},`, `${name}/${number}.ts`);
     }
-    if (parts > 0) partsOf(made, Math.floor((atMs / 1000 - made * segmentS) / partS + 1e-6));
+    if (parts > 0) appendParts(segmentCount, Math.floor((atMs / 1000 - segmentCount * segmentS) / partS + 1e-6));
     if (!isLive) lines.push('#EXT-X-ENDLIST');
     return `${lines.join('\n')}\n`;
   }

@@ -5,7 +5,7 @@ import { ok } from '../../../node/base/errors.ts';
 import { renderProblems } from '../../../node/base/yaml/problems.ts';
 import { compileJourney } from '../../../node/endpoints/http/compile.ts';
 import type { HttpOptions } from '../../../node/endpoints/http/options.ts';
-import { callsIn } from '../../../node/endpoints/http/program.ts';
+import { listCompiledRequests } from '../../../node/endpoints/http/program.ts';
 import type { ValidScenario } from '../../../node/plan/scenario-types.ts';
 import { valuesFor } from '../../../node/plan/substitute.ts';
 import { renderRequest } from '../../../node/protocols/http/render.ts';
@@ -24,17 +24,17 @@ export interface ParsedImport extends ImportedScenario {
 }
 
 export function imported(text: string, { name = 'source.txt', ...rest }: Partial<ImportSource> & ImportOptions = {}): ParsedImport {
-  const made = importScenario({ name, text, ...rest }, rest);
-  if (!made.ok) throw new Error(renderProblems(made.problems));
+  const result = importScenario({ name, text, ...rest }, rest);
+  if (!result.ok) throw new Error(renderProblems(result.problems));
   // Every file and command exists. Files other than CSV contain the source text.
   const files = {
     read: (path: string) => ok(Buffer.from(path.endsWith('.csv') ? 'SEQUENTIAL\nann;one\n' : text)),
     fileExists: () => true,
     commandExists: () => true,
   };
-  const parsed = parseScenario(made.value.text, 'imported.yaml', { endpointTypes, files });
-  if (!parsed.ok) throw new Error(`${renderProblems(parsed.problems)}\n${made.value.text}`);
-  return { ...made.value, scenario: parsed.value, options: parsed.value.groups[0]?.behavior as HttpOptions };
+  const parsed = parseScenario(result.value.text, 'imported.yaml', { endpointTypes, files });
+  if (!parsed.ok) throw new Error(`${renderProblems(parsed.problems)}\n${result.value.text}`);
+  return { ...result.value, scenario: parsed.value, options: parsed.value.groups[0]?.behavior as HttpOptions };
 }
 
 export interface RenderedImportRequest extends Omit<HttpRequest, 'headers' | 'body'> {
@@ -51,11 +51,12 @@ export function requestsOf(
   const session = { groupIndex: 0, endpointIndex: 0, sessionIndex: 0, meetingIndex: -1, dataRow: -1 };
   const values = valuesFor(session as never, scenario, null);
   const named = Object.fromEntries(Object.entries(captured).map(([name, value]) => [`captured.${name}`, value]));
-  return callsIn(journeys.program).map((call) => {
+  return listCompiledRequests(journeys.program).map((call) => {
     const request = renderRequest(call, values, named);
     if (typeof request === 'string') throw new Error(request);
     const headers: Record<string, string> = {};
-    for (let at = 0; at < request.headers.length; at += 2) headers[request.headers[at] as string] = request.headers[at + 1] as string;
+    for (let index = 0; index < request.headers.length; index += 2)
+      headers[request.headers[index] as string] = request.headers[index + 1] as string;
     const { body } = request;
     return { ...request, headers, body: body === undefined ? undefined : [body].flat().join('') };
   });

@@ -8,26 +8,26 @@ import type { SwarmHarness } from '../swarm/swarm-harness.ts';
 /** Over an hour of load, which --once must not wait for. */
 const LOAD = { endpoints: 100, shape: [{ ramp: '100%', over: '10m' }, { hold: '1h' }] };
 
-export const groupOf = (type: string, behavior: object, more: object = {}): object => ({ type, load: LOAD, behavior, ...more });
+export const groupOf = (type: string, behavior: object, overrides: object = {}): object => ({ type, load: LOAD, behavior, ...overrides });
 
 let count = 0;
 
-export function writeScenario(kit: SwarmHarness, scenario: object): string {
-  const path = join(kit.folder, `once-${count++}.yaml`);
+export function writeScenario(harness: SwarmHarness, scenario: object): string {
+  const path = join(harness.folder, `once-${count++}.yaml`);
   writeFileSync(path, JSON.stringify({ name: 'once', ...scenario }));
   return path;
 }
 
-export async function runOnce(kit: SwarmHarness, scenario: object, ...flags: string[]) {
-  const ran = await kit.run('run', writeScenario(kit, scenario), '--once', '--json', ...flags);
-  if (ran.out() === '') throw new Error(`exit code ${ran.code}: ${ran.err()}`);
-  const lines = ran.out().trimEnd().split('\n');
+export async function runOnce(harness: SwarmHarness, scenario: object, ...flags: string[]) {
+  const result = await harness.run('run', writeScenario(harness, scenario), '--once', '--json', ...flags);
+  if (result.out() === '') throw new Error(`exit code ${result.code}: ${result.err()}`);
+  const lines = result.out().trimEnd().split('\n');
   const events = lines.map((line) => JSON.parse(line) as PrintedEvent);
   const ofKind = <Kind extends PrintedEvent['kind']>(kind: Kind, group?: string) =>
     events.filter((event): event is Extract<PrintedEvent, { kind: Kind }> => event.kind === kind && (group ?? event.group) === event.group);
   return {
-    code: ran.code,
-    text: ran.out(),
+    code: result.code,
+    text: result.out(),
     events,
     ofKind,
     /** The start lines of a group's messages, such as `> GET http://...`. */

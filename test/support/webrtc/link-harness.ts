@@ -18,8 +18,8 @@ import { createTimers } from '../../../node/runtime/worker/timers.ts';
 import { needFor } from '../prerequisites.ts';
 import { until } from '../until.ts';
 
-const found = openSsl();
-export const openSslNeed = needFor(typeof found === 'string' ? found : '');
+const openSslOrReason = openSsl();
+export const openSslNeed = needFor(typeof openSslOrReason === 'string' ? openSslOrReason : '');
 
 export class LinkEnd {
   link!: WebrtcLink;
@@ -54,7 +54,7 @@ export class LinkHarness {
   readonly clock = createTimers({
     nowMs: () => monotonicNowMs() + this.#aheadMs,
     onFired() {},
-    onFault(error) {
+    onError(error) {
       throw error;
     },
   });
@@ -126,18 +126,26 @@ export interface LinkSignalingOptions {
   readonly candidates?: (line: string) => string[];
 }
 
-export async function signal(here: LinkHarness, there: LinkHarness, options: LinkSignalingOptions = {}): Promise<[LinkEnd, LinkEnd]> {
-  const offerer = await here.open(options.offerer);
-  const answerer = await there.open({ offered: { ...offerer.link.local, ...options.offer }, ...options.answerer });
+export async function signal(
+  localHarness: LinkHarness,
+  remoteHarness: LinkHarness,
+  options: LinkSignalingOptions = {},
+): Promise<[LinkEnd, LinkEnd]> {
+  const offerer = await localHarness.open(options.offerer);
+  const answerer = await remoteHarness.open({ offered: { ...offerer.link.local, ...options.offer }, ...options.answerer });
   if (options.candidates === undefined) for (const line of offerer.candidates) answerer.link.addCandidate(line);
   offerer.link.setRemote({ ...answerer.link.local, ...options.answer });
-  for (const line of answerer.candidates.flatMap((each) => (each === null ? [null] : (options.candidates?.(each) ?? [each]))))
+  for (const line of answerer.candidates.flatMap((item) => (item === null ? [null] : (options.candidates?.(item) ?? [item]))))
     offerer.link.addCandidate(line);
   return [offerer, answerer];
 }
 
-export async function connect(here: LinkHarness, there: LinkHarness, options: LinkSignalingOptions = {}): Promise<[LinkEnd, LinkEnd]> {
-  const ends = await signal(here, there, options);
+export async function connect(
+  localHarness: LinkHarness,
+  remoteHarness: LinkHarness,
+  options: LinkSignalingOptions = {},
+): Promise<[LinkEnd, LinkEnd]> {
+  const ends = await signal(localHarness, remoteHarness, options);
   await until('both are secured', () => {
     for (const { failure } of ends) if (failure !== null) throw new Error(`${failure.cause}: ${failure.detail}`);
     return ends.every(({ isSecured }) => isSecured);
@@ -153,19 +161,19 @@ export function rtpOf(ssrc: number, sequence: number, bytes = 100): Buffer {
   return packet;
 }
 
-let ssrcs = 0;
+let lastSsrc = 0;
 
 /** Sends RTP and RTCP with a new SSRC in both directions and waits until they arrive unchanged. */
-export async function exchange([one, other]: readonly [LinkEnd, LinkEnd]): Promise<void> {
+export async function exchange([first, second]: readonly [LinkEnd, LinkEnd]): Promise<void> {
   for (const [from, to] of [
-    [one, other],
-    [other, one],
+    [first, second],
+    [second, first],
   ] as const) {
-    const rtp = rtpOf(++ssrcs, 1, 1_201);
+    const rtp = rtpOf(++lastSsrc, 1, 1_201);
     const rtcp = Buffer.from('81ce000200000000cafebabe', 'hex');
-    rtcp.writeUInt32BE(ssrcs, 4);
+    rtcp.writeUInt32BE(lastSsrc, 4);
     from.send(rtp);
     from.send(rtcp, 'sendRtcp');
-    await until('both packets have arrived', () => to.rtp.some((each) => each.equals(rtp)) && to.rtcp.some((each) => each.equals(rtcp)));
+    await until('both packets have arrived', () => to.rtp.some((item) => item.equals(rtp)) && to.rtcp.some((item) => item.equals(rtcp)));
   }
 }

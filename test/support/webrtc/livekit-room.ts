@@ -50,7 +50,7 @@ interface Track {
 const PARTY = { name: 'room', sends: PUBLISH_PROFILES.viewer, ssrc: 1, hasChannels: true };
 const isForwarded = ({ name }: { name: string }): boolean => /^(opus|vp8)$/i.test(name);
 const [AUDIO, VIDEO, DATA] = offerSections(PARTY, { audio: 1, video: 1 }) as [RtcSection, RtcSection, RtcSection];
-const ignore = (): void => {};
+const noop = (): void => {};
 
 function identityOf({ url = '', headers }: IncomingMessage): string | null {
   const token = headers.authorization?.replace('Bearer ', '') ?? new URL(url, 'ws://room').searchParams.get('access_token') ?? '';
@@ -61,7 +61,7 @@ function identityOf({ url = '', headers }: IncomingMessage): string | null {
 }
 
 export class LivekitRoom {
-  readonly lab = new LinkHarness();
+  readonly harness = new LinkHarness();
   /** Participants by identity, including those that have left. */
   readonly participants = new Map<string, MockParticipant>();
   readonly hosts: readonly string[];
@@ -95,7 +95,7 @@ export class LivekitRoom {
   close(): void {
     for (const socket of this.#sockets.clients) socket.terminate();
     this.#server.close();
-    this.lab.close();
+    this.harness.close();
   }
 }
 
@@ -106,7 +106,7 @@ class MockParticipant {
   readonly #room: LivekitRoom;
   readonly #socket: WebSocket;
   readonly #links = new Map<SignalTarget, WebrtcLink>();
-  readonly #early: string[] = [];
+  readonly #earlyCandidates: string[] = [];
   readonly #tracks: Track[] = [];
   /** Subscribed tracks. The 1-based index of a track is its mid and its SSRC. */
   readonly #subscriptions: { readonly track: Track; quality: number }[] = [];
@@ -133,9 +133,9 @@ class MockParticipant {
         pingTimeout: 30,
       },
     });
-    let turn = this.#open(SignalTarget.SUBSCRIBER, null, ['_reliable', '_lossy']).then(() => this.#offer());
+    let queue = this.#open(SignalTarget.SUBSCRIBER, null, ['_reliable', '_lossy']).then(() => this.#offer());
     socket.on('message', (data: Buffer) => {
-      turn = turn.then(() => this.#handleRequest(SignalRequest.fromBinary(data).message));
+      queue = queue.then(() => this.#handleRequest(SignalRequest.fromBinary(data).message));
     });
     socket.on('close', () => {
       for (const link of this.#links.values()) link.close();
@@ -151,7 +151,7 @@ class MockParticipant {
     this.info.state = state;
     this.info.version++;
     if (state === ParticipantInfo_State.JOINED) return;
-    for (const guest of this.#room.participants.values()) guest.send({ case: 'update', value: { participants: [this.info] } });
+    for (const participant of this.#room.participants.values()) participant.send({ case: 'update', value: { participants: [this.info] } });
   }
 
   async #handleRequest(request: SignalRequest['message']): Promise<void> {
@@ -166,17 +166,20 @@ class MockParticipant {
     } else if (kind === 'trickle') {
       const { candidate } = JSON.parse(value.candidateInit);
       if (this.#links.has(value.target)) this.#links.get(value.target)?.addCandidate(candidate);
-      else this.#early.push(candidate);
+      else this.#earlyCandidates.push(candidate);
     } else if (kind === 'addTrack') {
       const { cid, type, name, source, width, height, layers } = value;
       const info = new TrackInfo({ sid: `TR_${this.info.sid}_${type}`, type, name, source, width, height, layers });
       this.#tracks.push({ owner: this, info, cid, layers: new Map() });
       this.send({ case: 'trackPublished', value: { cid, track: info } });
     } else if (kind === 'subscription') {
-      const tracks = this.#room.active.flatMap((guest) => guest.#tracks).filter(({ info }) => value.trackSids.includes(info.sid));
+      const tracks = this.#room.active
+        .flatMap((participant) => participant.#tracks)
+        .filter(({ info }) => value.trackSids.includes(info.sid));
       this.#subscriptions.push(...tracks.map((track) => ({ track, quality: VideoQuality.HIGH })));
     } else if (kind === 'trackSetting') {
-      for (const taken of this.#subscriptions) if (value.trackSids.includes(taken.track.info.sid)) taken.quality = value.quality;
+      for (const subscription of this.#subscriptions)
+        if (value.trackSids.includes(subscription.track.info.sid)) subscription.quality = value.quality;
     }
     if (this.#answered === this.#offered && this.#offered < this.#subscriptions.length) this.#offer();
   }
@@ -206,7 +209,7 @@ class MockParticipant {
     const offer = readRtcDescription(sdp) as RtcDescription;
     if (!this.#links.has(SignalTarget.PUBLISHER))
       await this.#open(SignalTarget.PUBLISHER, offer.transport, sdp.includes('m=application') ? [] : null);
-    this.#apply(SignalTarget.PUBLISHER, { ...offer, candidates: [...offer.candidates, ...this.#early.splice(0)] });
+    this.#apply(SignalTarget.PUBLISHER, { ...offer, candidates: [...offer.candidates, ...this.#earlyCandidates.splice(0)] });
     const sections = answerSections(PARTY, offer.sections).map((section, index): RtcSection => {
       const rids = offer.sections[index]?.simulcast?.rids;
       const codecs = section.codecs
@@ -235,8 +238,8 @@ class MockParticipant {
   }
 
   async #open(target: SignalTarget, offered: LinkInit['offered'], channels: LinkInit['channels']): Promise<void> {
-    const { lab, hosts } = this.#room;
-    const link = await lab.links.open({
+    const { harness, hosts } = this.#room;
+    const link = await harness.links.open({
       offered,
       channels,
       toward: hosts[0] as string,
@@ -258,10 +261,10 @@ class MockParticipant {
           if (target === SignalTarget.PUBLISHER) channel.onMessage = (message) => this.#relay(message as Uint8Array);
           else if (this.#channels.push(channel) === 2) this.#announce(ParticipantInfo_State.ACTIVE);
         },
-        reached: ignore,
-        secured: ignore,
-        rejected: ignore,
-        failed: ignore,
+        reached: noop,
+        secured: noop,
+        rejected: noop,
+        failed: noop,
       },
     });
     this.#links.set(target, link);
@@ -270,13 +273,13 @@ class MockParticipant {
   #relay(message: Uint8Array): void {
     const packet = DataPacket.fromBinary(message);
     packet.participantIdentity = this.info.identity;
-    for (const guest of this.#room.active) if (guest !== this) guest.#channels[0]?.send(packet.toBinary());
+    for (const participant of this.#room.active) if (participant !== this) participant.#channels[0]?.send(packet.toBinary());
   }
 
   #requestKeyFrames(): void {
     for (const { track } of this.#subscriptions) {
       for (const ssrc of track.layers.keys()) {
-        this.#room.lab.links.out.set(Buffer.from(`81ce000200000001${ssrc.toString(16).padStart(8, '0')}`, 'hex'));
+        this.#room.harness.links.out.set(Buffer.from(`81ce000200000001${ssrc.toString(16).padStart(8, '0')}`, 'hex'));
         track.owner.#links.get(SignalTarget.PUBLISHER)?.sendRtcp(12);
       }
     }
@@ -293,16 +296,16 @@ class MockParticipant {
       this.info.tracks.push(info);
       this.#announce();
     }
-    const bare = Buffer.concat([packet.subarray(0, 12), packet.subarray(payloadAt)]);
-    bare[0] = packet.readUInt8(0) & 0xe0;
-    bare[1] = (packet.readUInt8(1) & 128) | ((info.type === TrackType.AUDIO ? AUDIO : VIDEO).codecs[0]?.payloadType ?? 0);
+    const stripped = Buffer.concat([packet.subarray(0, 12), packet.subarray(payloadAt)]);
+    stripped[0] = packet.readUInt8(0) & 0xe0;
+    stripped[1] = (packet.readUInt8(1) & 128) | ((info.type === TrackType.AUDIO ? AUDIO : VIDEO).codecs[0]?.payloadType ?? 0);
     const isOfLayer = (quality: number): boolean => section.simulcast === null || layers.get(ssrc) === quality;
-    for (const guest of this.#room.active) {
-      const index = guest.#subscriptions.findIndex((taken) => taken.track === track && isOfLayer(taken.quality));
-      if (index < 0 || index >= guest.#answered) continue;
-      bare.writeUInt32BE(index + 1, 8);
-      this.#room.lab.links.out.set(bare);
-      guest.#links.get(SignalTarget.SUBSCRIBER)?.sendRtp(bare.length);
+    for (const participant of this.#room.active) {
+      const index = participant.#subscriptions.findIndex((subscription) => subscription.track === track && isOfLayer(subscription.quality));
+      if (index < 0 || index >= participant.#answered) continue;
+      stripped.writeUInt32BE(index + 1, 8);
+      this.#room.harness.links.out.set(stripped);
+      participant.#links.get(SignalTarget.SUBSCRIBER)?.sendRtp(stripped.length);
     }
   }
 }

@@ -6,22 +6,22 @@ import type { RtcVideoCodec, VideoFrameInfo } from '../../../node/protocols/medi
 export const CODECS = Object.keys(VIDEO_PAYLOAD_FORMATS) as RtcVideoCodec[];
 export const HEIGHTS = [180, 360, 720, 1080] as const;
 
-export const frameOf = (changes: Partial<VideoFrameInfo>): VideoFrameInfo => ({
+export const frameOf = (overrides: Partial<VideoFrameInfo>): VideoFrameInfo => ({
   height: 180,
   bytes: 0,
   number: 0,
   sinceKey: 0,
   isLayered: false,
   baseNumber: 0,
-  ...changes,
+  ...overrides,
 });
 
 /** Writes each payload into the middle of a buffer that is filled with `filler`. */
 export function payloadsOf(codec: RtcVideoCodec, frame: VideoFrameInfo, filler = 0xa5): Buffer[] {
   const format = VIDEO_PAYLOAD_FORMATS[codec];
   return Array.from({ length: format.packetCount(frame) }, (_, index) => {
-    const into = Buffer.alloc(1_500, filler);
-    return into.subarray(20, format.write(frame, index, into, 20));
+    const buffer = Buffer.alloc(1_500, filler);
+    return buffer.subarray(20, format.write(frame, index, buffer, 20));
   });
 }
 

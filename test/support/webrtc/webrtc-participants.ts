@@ -32,8 +32,8 @@ export async function startParticipants(behavior: object, count = 1, name = 'peo
   };
   const errors = (): string[] => [...harness.failures, ...harness.broken, ...harness.violations];
   /** Waits for a condition, and fails on the first error. */
-  const waitUntil = async (what: string, isReached: () => boolean | Promise<boolean>): Promise<void> => {
-    await until(what, () => errors().length > 0 || isReached());
+  const waitUntil = async (description: string, isReached: () => boolean | Promise<boolean>): Promise<void> => {
+    await until(description, () => errors().length > 0 || isReached());
     expect(errors()).toEqual([]);
   };
   onTestFinished(async () => {
@@ -59,7 +59,7 @@ export async function startParticipants(behavior: object, count = 1, name = 'peo
 }
 
 /** Returns the behavior of the manual's example that contains `text`, with the given targets filled in. */
-export function behaviorOfManual(text: string, targets: Readonly<Record<string, string>>): object {
+export function behaviorFromManual(text: string, targets: Readonly<Record<string, string>>): object {
   const manual = readFileSync(new URL('../../../docs/endpoints/webrtc.md', import.meta.url), 'utf8');
   const block = blocksOf(manual).find((each) => each.text.includes(text))?.text ?? '';
   return parse(block.replace(/\$\{targets\.(\w+)\}/g, (_, name) => targets[name] ?? '')).behavior;

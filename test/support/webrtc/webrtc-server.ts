@@ -14,19 +14,19 @@ export interface ServerPeers {
   close(): void;
 }
 
-const ignore = (): void => {};
-const noopSeries = () => ({ record: ignore, add: ignore, set: ignore });
+const noop = (): void => {};
+const noopSeries = () => ({ record: noop, add: noop, set: noop });
 
 export function openServerPeers(host = '127.0.0.1'): ServerPeers {
   const clock = createTimers({
     nowMs: monotonicNowMs,
-    onFired: ignore,
-    onFault(error) {
+    onFired: noop,
+    onError(error) {
       throw error;
     },
   });
   const recorder = { trend: noopSeries, counter: noopSeries, rate: noopSeries, gauge: noopSeries };
-  const peers = openPeers({ clock, recorder, health: { taint: ignore, socketDrops: ignore }, admitTarget: createAdmission([`${host}:*`]) });
+  const peers = openPeers({ clock, recorder, health: { taint: noop, socketDrops: noop }, admitTarget: createAdmission([`${host}:*`]) });
   const rng = createRng(4711);
   return {
     open: (init) =>
@@ -42,9 +42,9 @@ export function openServerPeers(host = '127.0.0.1'): ServerPeers {
         ports: 'own',
         channels: null,
         timeoutMs: 20_000,
-        onConnected: ignore,
-        onProblem: ignore,
-        onFailed: ignore,
+        onConnected: noop,
+        onProblem: noop,
+        onFailed: noop,
         ...init,
       }),
     close() {

@@ -17,19 +17,19 @@ const QUEUE_MS_MAX = 300;
 
 function createMetricLog() {
   const values = new Map<string, number[]>();
-  const of = (metric: string, tags: Tags = {}): number[] => {
+  const valuesOf = (metric: string, tags: Tags = {}): number[] => {
     const key = [metric.replace('webrtc_', ''), ...Object.values(tags)].join(' ');
     if (!values.has(key)) values.set(key, []);
     return values.get(key) as number[];
   };
-  const sum = (key: string): number => of(key).reduce((all, value) => all + value, 0);
+  const sum = (key: string): number => valuesOf(key).reduce((all, value) => all + value, 0);
   const recorder: Recorder = {
-    trend: (metric, tags) => ({ record: (value) => void of(metric, tags).push(value) }),
-    counter: (metric, tags) => ({ add: (value) => void of(metric, tags).push(value) }),
-    rate: (metric, tags) => ({ add: (pass, count = 1) => void of(pass ? metric : `not ${metric}`, tags).push(count) }),
+    trend: (metric, tags) => ({ record: (value) => void valuesOf(metric, tags).push(value) }),
+    counter: (metric, tags) => ({ add: (value) => void valuesOf(metric, tags).push(value) }),
+    rate: (metric, tags) => ({ add: (pass, count = 1) => void valuesOf(pass ? metric : `not ${metric}`, tags).push(count) }),
     gauge: () => ({ set() {}, add() {} }),
   };
-  return { recorder, values, of, sum, share: (key: string) => sum(key) / (sum(key) + sum(`not ${key}`)) };
+  return { recorder, values, of: valuesOf, sum, share: (key: string) => sum(key) / (sum(key) + sum(`not ${key}`)) };
 }
 
 export function createSimulatedLink(sends: PublishProfile) {
@@ -43,7 +43,7 @@ export function createSimulatedLink(sends: PublishProfile) {
   const shape = { rateBps: Number.POSITIVE_INFINITY, extraMs: (_packet: Buffer): number => 0, drops: 0 };
   const sent = { rtp: [] as Buffer[], rtcp: [] as Buffer[] };
 
-  function carry(kind: 'rtp' | 'rtcp', length: number, to: LinkListener): void {
+  function transmit(kind: 'rtp' | 'rtcp', length: number, to: LinkListener): void {
     if (length > out.length) throw new RangeError(`${length} bytes of ${kind}`);
     const packet = Buffer.from(out.subarray(0, length));
     sent[kind].push(packet);
@@ -78,8 +78,8 @@ export function createSimulatedLink(sends: PublishProfile) {
           setRemote() {},
           addCandidate: (line) => void reported.candidates.push(line),
           restart() {},
-          sendRtp: (length) => carry('rtp', length, other()),
-          sendRtcp: (length) => carry('rtcp', length, other()),
+          sendRtp: (length) => transmit('rtp', length, other()),
+          sendRtcp: (length) => transmit('rtcp', length, other()),
           drops: () => shape.drops,
           close() {},
         };

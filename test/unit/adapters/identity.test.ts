@@ -29,10 +29,10 @@ afterEach(() => rmSync(folder, { recursive: true, force: true }));
 describe('a key file', () => {
   it('is created once, readable only by its owner, and loads as the same node', () => {
     const path = join(folder, 'deep', 'node.key');
-    const made = loadOrMakeIdentity(path);
+    const created = loadOrMakeIdentity(path);
     const loaded = loadOrMakeIdentity(path);
-    expect(made.ok && loaded.ok && made.value.nodeId === loaded.value.nodeId).toBe(true);
-    expect(made.ok && loaded.ok && Buffer.compare(made.value.seed, loaded.value.seed)).toBe(0);
+    expect(created.ok && loaded.ok && created.value.nodeId === loaded.value.nodeId).toBe(true);
+    expect(created.ok && loaded.ok && Buffer.compare(created.value.seed, loaded.value.seed)).toBe(0);
     expect(statSync(path).mode & 0o777).toBe(0o600);
     expect(readdirSync(join(folder, 'deep'))).toEqual(['node.key']);
   });

@@ -24,9 +24,9 @@ describe('the log', () => {
     const log = createLogger({ path, fields: { node: 'abc' } });
     log.info({ term: 3 }, 'became coordinator');
     log.debug({}, 'not at this level');
-    const [line, ...more] = linesOf(path);
+    const [line, ...rest] = linesOf(path);
     expect(line).toMatchObject({ level: 'info', node: 'abc', term: 3, msg: 'became coordinator', pid: process.pid });
-    expect(more).toEqual([]);
+    expect(rest).toEqual([]);
     expect(statSync(path).mode & 0o777).toBe(0o600);
     log.flush();
   });

@@ -10,7 +10,7 @@ import type { Entry } from '../../../node/core/messages.ts';
 import { author, entryCodec, sampleEntries } from '../../support/swarm/wire-samples.ts';
 
 let folder = '';
-const open = new Set<Store>();
+const openStores = new Set<Store>();
 const mounts: string[] = [];
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'quilt-store-'));
@@ -21,26 +21,26 @@ afterEach(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-const openAt = (at: string) =>
-  openStore({ folder: at, codec: entryCodec, verifyEntry: (entry) => entryCodec.isSigned(entry, verifyByNode) });
+const openAt = (path: string) =>
+  openStore({ folder: path, codec: entryCodec, verifyEntry: (entry) => entryCodec.isSigned(entry, verifyByNode) });
 
-async function opened(at = folder): Promise<Store> {
-  const result = await openAt(at);
+async function openOrThrow(path = folder): Promise<Store> {
+  const result = await openAt(path);
   if (!result.ok) throw new Error(result.problems[0]?.message);
-  open.add(result.value);
+  openStores.add(result.value);
   return result.value;
 }
 
 async function closeAll(): Promise<void> {
-  await Promise.all([...open].map((store) => store.close()));
-  open.clear();
+  await Promise.all([...openStores].map((store) => store.close()));
+  openStores.clear();
 }
 
 const codeOf = (result: { ok: boolean; problems?: readonly { code: string }[] }): string =>
   result.ok ? 'ok' : (result.problems?.[0]?.code ?? '');
 const frames = (...numbers: number[]) => numbers.map((number) => ({ number, payload: new Uint8Array([number, number]) }));
 const other = identityFromSeed(new Uint8Array(32).fill(8));
-const byOther = (seq: number): Entry =>
+const otherNodeEntry = (seq: number): Entry =>
   entryCodec.seal(
     { author: other.nodeId, seq, prev: seq === 1 ? '' : 'ab'.repeat(32), lamport: seq, kind: 'bye', body: { reason: 'x' } },
     other.sign,
@@ -48,19 +48,19 @@ const byOther = (seq: number): Entry =>
 
 describe('entries', () => {
   it('of this and other nodes are restored unchanged after reopening', async () => {
-    const store = await opened();
-    const own = sampleEntries();
-    await store.appendOwn(own);
-    await store.appendReplicated([byOther(10), byOther(9)]);
+    const store = await openOrThrow();
+    const ownEntries = sampleEntries();
+    await store.appendOwn(ownEntries);
+    await store.appendReplicated([otherNodeEntry(10), otherNodeEntry(9)]);
     await store.appendOwn([]);
     await closeAll();
-    const { entries } = await (await opened()).restore(author.nodeId);
-    expect(entries.filter((entry) => entry.author === author.nodeId)).toEqual(own);
-    expect(entries.filter((entry) => entry.author === other.nodeId)).toEqual([byOther(9), byOther(10)]);
+    const { entries } = await (await openOrThrow()).restore(author.nodeId);
+    expect(entries.filter((entry) => entry.author === author.nodeId)).toEqual(ownEntries);
+    expect(entries.filter((entry) => entry.author === other.nodeId)).toEqual([otherNodeEntry(9), otherNodeEntry(10)]);
   });
 
   it('that fail verification are omitted', async () => {
-    const store = await opened();
+    const store = await openOrThrow();
     const [first, second] = sampleEntries();
     if (first === undefined || second === undefined) throw new Error('no samples');
     await store.appendOwn([first, { ...second, sig: new Uint8Array(64) }]);
@@ -68,26 +68,26 @@ describe('entries', () => {
   });
 
   it('with an invalid node ID or number are a programming error', async () => {
-    const store = await opened();
-    expect(() => store.appendReplicated([{ ...byOther(1), author: 'a/b' }])).toThrow(/node ID/);
-    expect(() => store.appendReplicated([{ ...byOther(1), seq: 1.5 }])).toThrow(/number/);
+    const store = await openOrThrow();
+    expect(() => store.appendReplicated([{ ...otherNodeEntry(1), author: 'a/b' }])).toThrow(/node ID/);
+    expect(() => store.appendReplicated([{ ...otherNodeEntry(1), seq: 1.5 }])).toThrow(/number/);
   });
 });
 
 describe('windows', () => {
   it('are stored by node and number, and the last number is restored after a restart', async () => {
-    const store = await opened();
+    const store = await openOrThrow();
     await store.putWindows(author.nodeId, frames(1, 2, 4));
     await store.putWindows('ant', frames(1, 2, 3, 5, 12));
     await store.putWindows('ant2', frames(2));
     expect(await store.windows('ant', 2, 11)).toEqual(frames(2, 3, 5));
     expect(await store.windows('nobody', 1, 9)).toEqual([]);
     await closeAll();
-    expect(await (await opened()).restore(author.nodeId)).toEqual({ entries: [], windowLast: 4 });
+    expect(await (await openOrThrow()).restore(author.nodeId)).toEqual({ entries: [], windowLast: 4 });
   });
 
   it('are deduplicated', async () => {
-    const store = await opened();
+    const store = await openOrThrow();
     await store.putWindows('ant', frames(1, 2));
     await store.putWindows('ant', frames(2));
     expect(await store.windows('ant', 0, Number.MAX_SAFE_INTEGER)).toEqual(frames(1, 2));
@@ -96,7 +96,7 @@ describe('windows', () => {
 
 describe('an unusable folder', () => {
   it('is reported as locked when another store has it open', async () => {
-    await opened();
+    await openOrThrow();
     expect(codeOf(await openAt(folder))).toBe('QUILT_STORE_LOCKED');
   });
 
@@ -108,7 +108,7 @@ describe('an unusable folder', () => {
   });
 
   it('is reported as corrupt when its database is damaged', async () => {
-    const store = await opened();
+    const store = await openOrThrow();
     await store.putWindows('ant', frames(1));
     await closeAll();
     const manifest = readdirSync(join(folder, 'level')).find((name) => name.startsWith('MANIFEST')) ?? '';
@@ -117,14 +117,14 @@ describe('an unusable folder', () => {
   });
 
   it('is reported as read-only on a read-only mount', async (context) => {
-    const at = mountTmpfs('size=4m', context);
-    execFileSync('mount', ['-o', 'remount,ro', at]);
-    expect(codeOf(await openAt(at))).toBe('QUILT_STORE_READONLY');
+    const path = mountTmpfs('size=4m', context);
+    execFileSync('mount', ['-o', 'remount,ro', path]);
+    expect(codeOf(await openAt(path))).toBe('QUILT_STORE_READONLY');
   });
 
   it('is reported as full, both on open and on write', async (context) => {
-    const at = mountTmpfs('size=3m', context);
-    const store = await opened(at);
+    const path = mountTmpfs('size=3m', context);
+    const store = await openOrThrow(path);
     const fill = async (): Promise<void> => {
       // Use random data, because LevelDB compresses.
       for (let number = 1; number <= 200; number++) await store.putWindows('ant', [{ number, payload: randomBytes(64 * 1024) }]);
@@ -139,13 +139,13 @@ describe('an unusable folder', () => {
 
 /** Mounts a small dedicated file system, which requires root. */
 function mountTmpfs(options: string, context: { skip: (reason: string) => never }): string {
-  const at = join(folder, `disk-${mounts.length}`);
-  mkdirSync(at);
+  const path = join(folder, `disk-${mounts.length}`);
+  mkdirSync(path);
   try {
-    execFileSync('mount', ['-t', 'tmpfs', '-o', options, 'tmpfs', at], { stdio: 'pipe' });
+    execFileSync('mount', ['-t', 'tmpfs', '-o', options, 'tmpfs', path], { stdio: 'pipe' });
   } catch {
     context.skip('mounting a small file system needs root');
   }
-  mounts.push(at);
-  return at;
+  mounts.push(path);
+  return path;
 }

@@ -33,8 +33,8 @@ describe('a load', () => {
     ['{ endpoints: 1k, shape: [{ step: 1_000, for: 3s }] }', 1000],
     ["{ endpoints: '${vars.people}', shape: [{ step: 100%, for: 3s }] }", 3],
   ])('%s', (load, level) => {
-    const people = parsed(scenario(load), {}, filesOf({}));
-    expect(people.groups[0]?.load.segments[0]?.toLevel).toBe(level);
+    const parsedScenario = parsed(scenario(load), {}, filesOf({}));
+    expect(parsedScenario.groups[0]?.load.segments[0]?.toLevel).toBe(level);
   });
 
   it('rejects an ambiguous number', () => {

@@ -29,8 +29,8 @@ describe('a possibly abandoned run', () => {
     ['tagged with an expiry beyond the clock skew allowance', { taggedEndMs: NOW - CLOCK_SKEW_ALLOWANCE_MS }, 'over'],
     ['without an expiry', {}, 'unmarked'],
   ];
-  it.each(cases)('%s', (_title, facts, judgement) => {
-    expect(classifyRun({ recordedEndMs: null, taggedEndMs: null, launcher: 'unknown', ...facts }, NOW)).toBe(judgement);
+  it.each(cases)('%s', (_title, overrides, expectedState) => {
+    expect(classifyRun({ recordedEndMs: null, taggedEndMs: null, launcher: 'unknown', ...overrides }, NOW)).toBe(expectedState);
   });
 });
 
@@ -48,14 +48,14 @@ it('uses the latest expiry tag of any resource, and ignores terminated instances
     publicAddress: null,
     privateAddress: null,
   });
-  const around: readonly NetworkResource[] = [
+  const networkResources: readonly NetworkResource[] = [
     { kind: 'address', id: 'a-1', runId: 'r1', expiresWallMs: 7 },
     { kind: 'group', id: 'g-1', runId: 'r2', expiresWallMs: null },
     { kind: 'disk', id: 'd-1', runId: 'r2', expiresWallMs: null },
   ];
   const place = { cloud: 'aws', region: 'here' };
   const instances = [instance('r1', 'running', 5), instance('r1', 'stopping', null), instance('r1', 'gone', 9), instance('r3', 'gone', 9)];
-  expect(groupTaggedResources(place, instances, around)).toEqual([
+  expect(groupTaggedResources(place, instances, networkResources)).toEqual([
     { runId: 'r1', place, expiresWallMs: 7, machines: 2, addresses: 1, groups: 0, disks: 0 },
     { runId: 'r2', place, expiresWallMs: null, machines: 0, addresses: 0, groups: 1, disks: 1 },
   ]);
@@ -63,9 +63,9 @@ it('uses the latest expiry tag of any resource, and ignores terminated instances
 
 it("rejects a local clock that is far from the provider's", () => {
   const place = { cloud: 'aws', region: 'here' };
-  const clockOf = (aheadMs: number | null) => checkClockSkew(place, { ...memoryCloud({ capacity: 1 }), clockAheadMs: () => aheadMs });
-  expect([clockOf(null), clockOf(CLOCK_SKEW_MS_MAX), clockOf(-CLOCK_SKEW_MS_MAX)]).toEqual([null, null, null]);
-  expect(clockOf(-3_600_000)?.message).toContain("this computer's clock is 3600 s behind that of aws here");
+  const skewProblemOf = (aheadMs: number | null) => checkClockSkew(place, { ...memoryCloud({ capacity: 1 }), clockAheadMs: () => aheadMs });
+  expect([skewProblemOf(null), skewProblemOf(CLOCK_SKEW_MS_MAX), skewProblemOf(-CLOCK_SKEW_MS_MAX)]).toEqual([null, null, null]);
+  expect(skewProblemOf(-3_600_000)?.message).toContain("this computer's clock is 3600 s behind that of aws here");
   expect(2 * CLOCK_SKEW_MS_MAX).toBeLessThan(CLOCK_SKEW_ALLOWANCE_MS);
 });
 
@@ -74,7 +74,7 @@ it.each([
   [{ recordedEndMs: NOW + 1 }, 'its instances may run until 2030-03-17T17:46:40.001Z'],
   [{ taggedEndMs: NOW }, 'it expired at 2030-03-17T17:46:40.000Z, but has 5m of grace'],
   [{}, 'it has no known expiry'],
-] as const)('explains why a run with %j is skipped', (facts, words) => {
+] as const)('explains why a run with %j is skipped', (overrides, expectedText) => {
   const run = {
     runId: 'r1',
     places: [],
@@ -83,9 +83,9 @@ it.each([
     recordedEndMs: null,
     taggedEndMs: null,
     launcher: 'unknown',
-    ...facts,
+    ...overrides,
   } as const;
-  expect(formatReapEvent(skippedEvent(run, NOW))).toContain(`run r1 is skipped: ${words}`);
+  expect(formatReapEvent(skippedEvent(run, NOW))).toContain(`run r1 is skipped: ${expectedText}`);
 });
 
 describe('a launcher', () => {

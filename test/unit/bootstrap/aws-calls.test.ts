@@ -24,7 +24,7 @@ function createFixture(responseMs: number, fail: () => Error) {
     environment: () => undefined,
     wallNowMs: () => nowMs,
     random: () => 0.5,
-    onProgress: (sentence: string) => void printed.push(sentence),
+    onProgress: (message: string) => void printed.push(message),
     async sleep(ms: number, signal?: AbortSignal) {
       signal?.throwIfAborted();
       // A sleep that runs alongside a call does not advance the clock; the call does.
@@ -50,8 +50,8 @@ describe('a provider that does not respond', () => {
       $metadata: { httpStatusCode: 503 },
     });
     const { call, printed, calls } = createFixture(0, () => error);
-    const answer = await call('DescribeAddresses', {});
-    expect(answer).toMatchObject({
+    const result = await call('DescribeAddresses', {});
+    expect(result).toMatchObject({
       error: { message: 'aws DescribeAddresses: HTTP 503: the response is not from EC2', hint: expect.stringContaining('proxy') },
     });
     expect([calls(), printed.length <= 2]).toEqual([8, true]);
@@ -77,13 +77,13 @@ describe('renewed credentials', () => {
   });
 
   it('fall back to the old ones if they are missing, because that rejection is more informative', async () => {
-    let isThere = true;
+    let hasCredentials = true;
     const login = createLogin(() => async () => {
-      if (!isThere) throw failure('CredentialsProviderError');
+      if (!hasCredentials) throw failure('CredentialsProviderError');
       return keysOf('old');
     });
     const old = await login.keys();
-    isThere = false;
+    hasCredentials = false;
     expect(await login.renew(old)).toBe(false);
   });
 });

@@ -7,12 +7,12 @@ import { expect, it } from 'vitest';
 import { readPriceList } from '../../../bootstrap/clouds/aws/price-list.ts';
 import { startPriceList } from '../../support/clouds/price-list.ts';
 
-const from = (url: string, region = 'eu-central-1') =>
+const readFrom = (url: string, region = 'eu-central-1') =>
   readPriceList({ region, environment: (name) => (name === 'AWS_ENDPOINT_URL_PRICING' ? url : undefined) });
 
 it('returns the on-demand price of a shared Linux instance, and the prices of its disk, address and traffic', async () => {
   const list = await startPriceList();
-  const found = await from(list.url);
+  const found = await readFrom(list.url);
   await list.close();
   const region = 'eu-central-1';
   expect(found).toEqual({
@@ -32,7 +32,7 @@ it('returns the on-demand price of a shared Linux instance, and the prices of it
 
 it('omits the prices from a list that cannot be read', async () => {
   const list = await startPriceList(['AmazonEC2']);
-  const found = await from(list.url);
+  const found = await readFrom(list.url);
   await list.close();
   expect(found.ok && Object.keys(found.value).sort()).toEqual(['asOf', 'diskUsdPerGBMonth', 'machines']);
 });
@@ -42,17 +42,17 @@ it.each([
   ['an HTML page', 200, '<html>\n'.repeat(30), 'not a price list'],
   ['an unterminated line', 200, 'x'.repeat(200_000), 'not a price list'],
   ['nothing', 200, '', 'not a price list'],
-])('rejects %s as a price list', async (_title, status, body, words) => {
+])('rejects %s as a price list', async (_title, status, body, expectedText) => {
   const server = createServer((_request, response) => void response.writeHead(status).end(body));
   await new Promise<void>((done) => server.listen(0, '127.0.0.1', done));
-  const found = await from(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+  const found = await readFrom(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
   server.close();
-  expect(found).toMatchObject({ ok: false, problems: [{ code: 'QUILT_PRICE_LIST', message: expect.stringContaining(words) }] });
+  expect(found).toMatchObject({ ok: false, problems: [{ code: 'QUILT_PRICE_LIST', message: expect.stringContaining(expectedText) }] });
 });
 
 it('makes no request for an invalid region', async () => {
   const list = await startPriceList();
-  expect(await from(list.url, '../mars-1')).toMatchObject({ ok: false, problems: [{ code: 'QUILT_PRICE_LIST' }] });
+  expect(await readFrom(list.url, '../mars-1')).toMatchObject({ ok: false, problems: [{ code: 'QUILT_PRICE_LIST' }] });
   await list.close();
   expect(list.requestedUrls).toEqual([]);
 });

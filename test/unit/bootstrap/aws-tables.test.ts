@@ -10,9 +10,9 @@ import { placementsExcludedBy } from '../../../bootstrap/clouds/aws/launch.ts';
 import { stateOf } from '../../../bootstrap/clouds/aws/listing.ts';
 import { isRegion } from '../../../bootstrap/clouds/aws/partitions.ts';
 import { permissionRows, renderPolicy } from '../../../bootstrap/clouds/aws/permissions.ts';
-import { architectureOf, batchesOf, clientTokenOf, ec2PlacementsOf, imageOf } from '../../../bootstrap/clouds/aws/run-instances.ts';
+import { batchesOf, clientTokenOf, ec2ArchitectureOf, ec2ImageOf, ec2PlacementsOf } from '../../../bootstrap/clouds/aws/run-instances.ts';
 
-const order: CloudLaunchRequest = {
+const request: CloudLaunchRequest = {
   runId: 'run1',
   orderId: 'aws-0',
   expiresWallMs: 0,
@@ -51,10 +51,10 @@ describe('refusals', () => {
     ['SomethingNew', 'vendor'],
   ])('%s is %s', (name, cause) => {
     const $metadata = { httpStatusCode: cause === 'capacity' ? 500 : 400 };
-    const refusal = toEc2Error('RunInstances', Object.assign(new Error('why'), { name, $metadata }), 0);
-    expect(refusal).toMatchObject({ cause, providerCode: name, message: `aws RunInstances: ${name}: why` });
-    expect(refusal.code).toMatch(/^QUILT_AWS_[A-Z_]+$/);
-    expect(refusal.hint).not.toBe('');
+    const ec2Error = toEc2Error('RunInstances', Object.assign(new Error('why'), { name, $metadata }), 0);
+    expect(ec2Error).toMatchObject({ cause, providerCode: name, message: `aws RunInstances: ${name}: why` });
+    expect(ec2Error.code).toMatch(/^QUILT_AWS_[A-Z_]+$/);
+    expect(ec2Error.hint).not.toBe('');
   });
 
   it.each([
@@ -131,13 +131,13 @@ it.each([
   ['eusc-de-east-1', true],
   ['europe', false],
   ['us-east-1a', false],
-])('%s has the format of a region: %s', (text, isOne) => {
-  expect(isRegion(text)).toBe(isOne);
+])('%s has the format of a region: %s', (text, expected) => {
+  expect(isRegion(text)).toBe(expected);
 });
 
 describe('waits', () => {
   it('grow exponentially up to a limit, with 50% jitter', () => {
-    expect([1, 2, 3, 8, 50].map((tries) => [ec2BackoffMs(tries, 0), ec2BackoffMs(tries, 1)])).toEqual([
+    expect([1, 2, 3, 8, 50].map((attempt) => [ec2BackoffMs(attempt, 0), ec2BackoffMs(attempt, 1)])).toEqual([
       [250, 500],
       [500, 1000],
       [1000, 2000],
@@ -152,14 +152,14 @@ describe('concurrent calls', () => {
     let running = 0;
     let runningMax = 0;
     const items = Array.from({ length: 30 }, (_, index) => index);
-    const answers = await mapEc2Calls(items, async (item) => {
+    const results = await mapEc2Calls(items, async (item) => {
       running += 1;
       runningMax = Math.max(runningMax, running);
       for (let turn = 0; turn <= item % 3; turn++) await Promise.resolve();
       running -= 1;
       return item * 2;
     });
-    expect(answers).toEqual(items.map((item) => item * 2));
+    expect(results).toEqual(items.map((item) => item * 2));
     expect(runningMax).toBe(4);
   });
 });
@@ -171,34 +171,36 @@ describe('orders', () => {
   });
 
   it('are tried by market, then type, then zone', () => {
-    const places = ec2PlacementsOf(order);
-    expect(places.length).toBe(8);
-    expect(places.slice(0, 3)).toEqual([
+    const placements = ec2PlacementsOf(request);
+    expect(placements.length).toBe(8);
+    expect(placements.slice(0, 3)).toEqual([
       { market: 'spot', machineType: 'c7i.large', zone: 'us-east-1a' },
       { market: 'spot', machineType: 'c7i.large', zone: 'us-east-1b' },
       { market: 'spot', machineType: 'm7i.large', zone: 'us-east-1a' },
     ]);
-    expect(ec2PlacementsOf({ ...order, zones: [] }).every(({ zone }) => zone === null)).toBe(true);
+    expect(ec2PlacementsOf({ ...request, zones: [] }).every(({ zone }) => zone === null)).toBe(true);
   });
 
   it('exclude one placement after a capacity error, all its zones after a quota error, and none otherwise', () => {
-    const places = ec2PlacementsOf(order);
-    const [place] = places as [(typeof places)[0]];
-    const closed = (cause: 'capacity' | 'quota' | 'invalid') =>
-      placementsExcludedBy({ code: 'QUILT_X', message: '', cause }, place, places).length;
-    expect([closed('capacity'), closed('quota'), closed('invalid')]).toEqual([1, 2, 0]);
+    const placements = ec2PlacementsOf(request);
+    const [placement] = placements as [(typeof placements)[0]];
+    const excludedCount = (cause: 'capacity' | 'quota' | 'invalid') =>
+      placementsExcludedBy({ code: 'QUILT_X', message: '', cause }, placement, placements).length;
+    expect([excludedCount('capacity'), excludedCount('quota'), excludedCount('invalid')]).toEqual([1, 2, 0]);
   });
 
   it('have a unique, deterministic client token per attempt', () => {
-    const places = ec2PlacementsOf(order);
-    const tokens = places.flatMap((place) => [0, 1, 2].flatMap((batch) => [1, 20].map((size) => clientTokenOf(order, batch, place, size))));
+    const placements = ec2PlacementsOf(request);
+    const tokens = placements.flatMap((placement) =>
+      [0, 1, 2].flatMap((batch) => [1, 20].map((size) => clientTokenOf(request, batch, placement, size))),
+    );
     const others = [
-      { ...order, runId: 'run2' },
-      { ...order, orderId: 'aws-1' },
-      { ...order, region: 'us-east-2' },
-    ].map((each) => clientTokenOf(each, 0, places[0] as (typeof places)[0], 20));
+      { ...request, runId: 'run2' },
+      { ...request, orderId: 'aws-1' },
+      { ...request, region: 'us-east-2' },
+    ].map((each) => clientTokenOf(each, 0, placements[0] as (typeof placements)[0], 20));
     expect(new Set([...tokens, ...others]).size).toBe(tokens.length + 3);
-    expect(tokens[0]).toBe(clientTokenOf({ ...order }, 0, { ...(places[0] as (typeof places)[0]) }, 1));
+    expect(tokens[0]).toBe(clientTokenOf({ ...request }, 0, { ...(placements[0] as (typeof placements)[0]) }, 1));
     for (const token of tokens) expect(token).toMatch(/^[0-9a-f]{64}$/);
   });
 
@@ -215,8 +217,8 @@ describe('orders', () => {
     ['c6gn.large', 'arm64'],
     ['u-6tb1.metal', 'amd64'],
   ])('%s is %s', (type, architecture) => {
-    expect(architectureOf(type)).toBe(architecture);
-    expect(imageOf(null, type)).toBe(`resolve:ssm:/aws/service/debian/release/12/latest/${architecture}`);
+    expect(ec2ArchitectureOf(type)).toBe(architecture);
+    expect(ec2ImageOf(null, type)).toBe(`resolve:ssm:/aws/service/debian/release/12/latest/${architecture}`);
   });
 
   it('count a stopped instance as running, because it keeps its disk and can be restarted', () => {

@@ -9,37 +9,38 @@ import { BLOCKS_MAX, blockBytesFor, blockRange, encodeBlockList } from '../../..
 import { createTracker, type PeerReport, parseReport, type Tracker, type TrackerResponse } from '../../../bootstrap/bundle/tracker.ts';
 
 const BLOCKS = 16;
-const idOf = (machine: number): string => machine.toString(16).padStart(32, '0');
-const bits = (...blocks: number[]): string => {
+const idOf = (instance: number): string => instance.toString(16).padStart(32, '0');
+const encodeBlocks = (...blocks: number[]): string => {
   const bytes = Buffer.alloc(BLOCKS / 8);
   for (const block of blocks) bytes[block >> 3] = (bytes[block >> 3] as number) | (1 << (block & 7));
   return bytes.toString('hex');
 };
 const ALL = Array.from({ length: BLOCKS }, (_, block) => block);
-const blocksIn = (have: string): number[] => ALL.filter((block) => ((Buffer.from(have, 'hex')[block >> 3] as number) >> (block & 7)) & 1);
+const decodeBlocks = (have: string): number[] =>
+  ALL.filter((block) => ((Buffer.from(have, 'hex')[block >> 3] as number) >> (block & 7)) & 1);
 
-interface Lab {
+interface TrackerHarness {
   sendReport(
-    machine: number,
+    instance: number,
     nowMs: number,
     changes?: Partial<Omit<PeerReport, 'have' | 'taking'>> & { have?: readonly number[]; taking?: readonly number[] },
   ): TrackerResponse;
 }
 
-function lab(expected = 4): Lab {
+function createTrackerHarness(expected = 4): TrackerHarness {
   const tracker: Tracker = createTracker({ blockCount: BLOCKS, expected, random: () => 0.5 });
   return {
-    sendReport(machine, nowMs, { have = [], taking = [], ...changes } = {}) {
+    sendReport(instance, nowMs, { have = [], taking = [], ...changes } = {}) {
       const report: PeerReport = {
-        id: idOf(machine),
+        id: idOf(instance),
         port: 4001,
         host: null,
-        have: bits(...have),
+        have: encodeBlocks(...have),
         taking: [...taking],
         avoid: [],
         ...changes,
       };
-      const response = tracker.report(report, `::ffff:10.0.0.${machine}`, nowMs);
+      const response = tracker.report(report, `::ffff:10.0.0.${instance}`, nowMs);
       if (response === null) throw new Error('refused');
       return response;
     },
@@ -48,7 +49,7 @@ function lab(expected = 4): Lab {
 
 describe('the tracker', () => {
   it('assigns a few blocks at a time, and never the same block to two instances', () => {
-    const { sendReport } = lab();
+    const { sendReport } = createTrackerHarness();
     const one = sendReport(1, 0).take;
     const two = sendReport(2, 0).take;
     expect(one).toHaveLength(4);
@@ -60,22 +61,22 @@ describe('the tracker', () => {
   });
 
   it('serves each block from the seed once, while peers exchange the rest', () => {
-    const { sendReport } = lab(8);
-    const given: number[] = [];
+    const { sendReport } = createTrackerHarness(8);
+    const assigned: number[] = [];
     const have = new Map<number, number[]>();
     for (let round = 0; round < 20; round++)
-      for (let machine = 1; machine <= 8; machine++) {
-        const response = sendReport(machine, round * 300, { have: have.get(machine) ?? [] });
-        given.push(...response.take);
-        const fromPeers = ALL.filter((block) => response.peers.some((peer) => blocksIn(peer.have).includes(block)));
-        have.set(machine, [...new Set([...(have.get(machine) ?? []), ...response.take, ...fromPeers])]);
+      for (let instance = 1; instance <= 8; instance++) {
+        const response = sendReport(instance, round * 300, { have: have.get(instance) ?? [] });
+        assigned.push(...response.take);
+        const fromPeers = ALL.filter((block) => response.peers.some((peer) => decodeBlocks(peer.have).includes(block)));
+        have.set(instance, [...new Set([...(have.get(instance) ?? []), ...response.take, ...fromPeers])]);
       }
-    expect(given.toSorted((one, other) => one - other)).toEqual(ALL);
+    expect(assigned.toSorted((one, other) => one - other)).toEqual(ALL);
     expect([...have.values()].map((each) => each.length)).toEqual(Array(8).fill(BLOCKS));
   });
 
   it('lets a stalled instance fetch one block from the seed although peers have it', () => {
-    const { sendReport } = lab();
+    const { sendReport } = createTrackerHarness();
     sendReport(1, 0, { have: ALL });
     expect(sendReport(2, 0).take).toEqual([]);
     sendReport(1, 2_900, { have: ALL });
@@ -84,7 +85,7 @@ describe('the tracker', () => {
   });
 
   it('reassigns a block when its instance gives up or stops reporting', () => {
-    const { sendReport } = lab(1);
+    const { sendReport } = createTrackerHarness(1);
     const first = sendReport(1, 0).take;
     expect(sendReport(1, 300, { taking: first }).take).toEqual([]);
     expect(sendReport(1, 600, { taking: [] }).take).toEqual(first);
@@ -93,7 +94,7 @@ describe('the tracker', () => {
   });
 
   it('expires a block assignment', () => {
-    const { sendReport } = lab();
+    const { sendReport } = createTrackerHarness();
     const first = sendReport(1, 0).take;
     for (let nowMs = 5_000; nowMs <= 30_000; nowMs += 5_000) expect(sendReport(1, nowMs, { taking: first }).take).toEqual([]);
     // The expired blocks can be assigned to any instance, including this one.
@@ -101,7 +102,7 @@ describe('the tracker', () => {
   });
 
   it('does not rely on a peer that is unreachable or that the requester avoids', () => {
-    const { sendReport } = lab();
+    const { sendReport } = createTrackerHarness();
     sendReport(1, 0, { have: ALL, port: null });
     expect(sendReport(2, 0)).toMatchObject({ peers: [], take: [0, 1, 2, 3] });
     sendReport(3, 0, { have: ALL });
@@ -112,16 +113,16 @@ describe('the tracker', () => {
   });
 
   it('lists a limited number of peers by observed or advertised address, useful ones first', () => {
-    const { sendReport } = lab(100);
-    for (let machine = 2; machine < 40; machine++) sendReport(machine, 0, machine === 39 ? { have: [7], host: 'other.example' } : {});
+    const { sendReport } = createTrackerHarness(100);
+    for (let instance = 2; instance < 40; instance++) sendReport(instance, 0, instance === 39 ? { have: [7], host: 'other.example' } : {});
     const { peers } = sendReport(1, 0);
     expect(peers).toHaveLength(16);
-    expect(peers[0]).toEqual({ host: 'other.example', port: 4001, have: bits(7) });
+    expect(peers[0]).toEqual({ host: 'other.example', port: 4001, have: encodeBlocks(7) });
     expect(peers.slice(1).every(({ host }) => /^10\.0\.0\.\d+$/.test(host))).toBe(true);
   });
 
   it('counts completed instances, even after they leave', () => {
-    const { sendReport } = lab(3);
+    const { sendReport } = createTrackerHarness(3);
     expect(sendReport(1, 0, { have: ALL })).toMatchObject({ complete: 1, expected: 3 });
     expect(sendReport(1, 300, { have: ALL })).toMatchObject({ complete: 1 });
     // An instance that has all blocks needs no peers.
@@ -131,24 +132,24 @@ describe('the tracker', () => {
   });
 
   it('increases the report interval when there are many instances', () => {
-    const { sendReport } = lab(4096);
+    const { sendReport } = createTrackerHarness(4096);
     expect(sendReport(0, 0).pauseS).toBe(0.3);
-    for (let machine = 1; machine < 600; machine++) sendReport(machine, 0);
+    for (let instance = 1; instance < 600; instance++) sendReport(instance, 0);
     expect(sendReport(0, 0).pauseS).toBe(2);
   });
 
   it('limits the number of instances', () => {
     const tracker = createTracker({ blockCount: BLOCKS, expected: 1, random: () => 0.5 });
-    const report = (machine: number) =>
-      tracker.report({ id: idOf(machine), port: null, host: null, have: bits(...ALL), taking: [], avoid: [] }, '10.0.0.1', 0);
-    for (let machine = 0; machine < 4096; machine++) expect(report(machine)).not.toBeNull();
+    const report = (instance: number) =>
+      tracker.report({ id: idOf(instance), port: null, host: null, have: encodeBlocks(...ALL), taking: [], avoid: [] }, '10.0.0.1', 0);
+    for (let instance = 0; instance < 4096; instance++) expect(report(instance)).not.toBeNull();
     expect(report(4096)).toBeNull();
     expect(report(7)).not.toBeNull();
   });
 });
 
 describe('a report', () => {
-  const valid = { id: idOf(1), port: 4001, host: null, have: bits(3), taking: [2], avoid: ['10.0.0.2:4001'] };
+  const valid = { id: idOf(1), port: 4001, host: null, have: encodeBlocks(3), taking: [2], avoid: ['10.0.0.2:4001'] };
 
   it('is parsed', () => {
     expect(parseReport(JSON.stringify(valid), BLOCKS)).toEqual(valid);
@@ -165,7 +166,7 @@ describe('a report', () => {
     ['too many bits', JSON.stringify({ ...valid, have: '00'.repeat(10_000) })],
     ['too many avoided peers', JSON.stringify({ ...valid, avoid: Array(65).fill('x') })],
     ['an unknown field', JSON.stringify({ ...valid, admin: true })],
-  ])('is rejected: %s', (_what, text) => {
+  ])('is rejected: %s', (_title, text) => {
     expect(parseReport(text, BLOCKS)).toBeNull();
   });
 });

@@ -7,7 +7,7 @@ import { startFakeGoogle } from '../../support/clouds/gce.ts';
 import { gceLaunchRequest, openGce } from '../../support/clouds/gce-harness.ts';
 import { createOpenStackHarness, openStackLaunchRequest } from '../../support/clouds/openstack-harness.ts';
 
-const never = new AbortController().signal;
+const neverAborted = new AbortController().signal;
 
 interface ProviderHarness {
   readonly cloud: Cloud;
@@ -25,10 +25,10 @@ const harnesses: Readonly<Record<string, () => Promise<ProviderHarness>>> = {
 };
 
 it.each(Object.keys(harnesses))('%s reports the account, and the instances that it did not wait for', async (name) => {
-  const { cloud, order, close } = await (harnesses[name] as () => Promise<ProviderHarness>)();
-  const { region, runId } = order;
+  const { cloud, order: request, close } = await (harnesses[name] as () => Promise<ProviderHarness>)();
+  const { region, runId } = request;
   expect(await cloud.account?.(region)).toEqual({ ok: true, value: expect.stringMatching(/./) });
-  const ids = (await cloud.launch(order, never)).instances.map(({ id }) => id);
+  const ids = (await cloud.launch(request, neverAborted)).instances.map(({ id }) => id);
   expect(ids).toHaveLength(3);
   expect((await cloud.terminate({ region, runId }, ids, 0)).errors.length).toBeGreaterThan(0);
   expect((await cloud.terminate({ region, runId }, ids)).errors).toEqual([]);

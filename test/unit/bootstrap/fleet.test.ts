@@ -10,7 +10,7 @@ import { awaitSelfTermination, LIST_DELAY_MS_MAX, TEARDOWN_MS_MAX, terminateFlee
 import { parseLaunchRequest, parseLaunchRequests } from '../../../bootstrap/launch-request.ts';
 import { CallKiller, Killed, type MemoryCloud, type MemoryCloudInit, memoryCloud } from '../../support/clouds/memory.ts';
 
-const order = (orderId: string, count: number): CloudLaunchRequest => ({
+const launchRequest = (orderId: string, count: number): CloudLaunchRequest => ({
   runId: 'r1',
   orderId,
   expiresWallMs: 1_000_000,
@@ -26,10 +26,10 @@ const order = (orderId: string, count: number): CloudLaunchRequest => ({
   wallMsMax: 60_000,
 });
 const parts: readonly FleetPart[] = [
-  { cloud: 'one', request: order('one-0', 3) },
-  { cloud: 'two', request: order('two-0', 2) },
+  { cloud: 'one', request: launchRequest('one-0', 3) },
+  { cloud: 'two', request: launchRequest('two-0', 2) },
 ];
-const forever = new AbortController().signal;
+const neverAborted = new AbortController().signal;
 
 interface FleetHarness extends FleetComponents {
   readonly printed: string[];
@@ -71,7 +71,7 @@ function createHarness(init: Partial<MemoryCloudInit> = {}, second: Partial<Memo
 describe('a fleet', () => {
   it('is launched on all providers and journaled', async () => {
     const { one, two, records, ...components } = createHarness();
-    const launched = await launchFleet(components, parts, 5, forever);
+    const launched = await launchFleet(components, parts, 5, neverAborted);
     expect(launched).toMatchObject({ ok: true, value: { errors: [] } });
     expect([one.machines.size, two.machines.size]).toEqual([3, 2]);
     expect(records.get('r1')?.places).toEqual([
@@ -82,46 +82,46 @@ describe('a fleet', () => {
 
   it('launches nothing if one part is invalid', async () => {
     const { one, two, records, ...components } = createHarness({}, { invalid: true });
-    const launched = await launchFleet(components, parts, 5, forever);
+    const launched = await launchFleet(components, parts, 5, neverAborted);
     expect(launched).toMatchObject({ ok: false, problems: [{ code: 'QUILT_CLOUD_REGION' }] });
     expect([one.machines.size, two.machines.size, records.size]).toEqual([0, 0, 0]);
   });
 
   it('rejects a run ID that already has instances', async () => {
     const { one, two: _two, records: _records, ...components } = createHarness();
-    await launchFleet(components, parts, 5, forever);
-    const again = await launchFleet(components, parts, 5, forever);
-    expect(again).toMatchObject({ ok: false, problems: [{ code: 'QUILT_RUN_LAUNCHED' }, { code: 'QUILT_RUN_LAUNCHED' }] });
+    await launchFleet(components, parts, 5, neverAborted);
+    const second = await launchFleet(components, parts, 5, neverAborted);
+    expect(second).toMatchObject({ ok: false, problems: [{ code: 'QUILT_RUN_LAUNCHED' }, { code: 'QUILT_RUN_LAUNCHED' }] });
     expect(one.machines.size).toBe(3);
   });
 
   it('is rolled back if it is too small, including instances that are listed late', async () => {
-    const { one, two, records, ...components } = createHarness({ lagLooks: 2 }, { capacity: 1, lagLooks: 2 });
-    const launched = await launchFleet(components, parts, 5, forever);
+    const { one, two, records, ...components } = createHarness({ listingDelay: 2 }, { capacity: 1, listingDelay: 2 });
+    const launched = await launchFleet(components, parts, 5, neverAborted);
     expect(launched).toMatchObject({ ok: false, problems: [{ code: 'QUILT_LAUNCH_SHORT' }, { code: 'QUILT_CLOUD_CAPACITY' }] });
     expect([one.machines.size, two.machines.size, records.size]).toEqual([0, 0, 0]);
   });
 
   it('continues with fewer instances if allowed, and reports why', async () => {
     const { two, ...components } = createHarness({}, { capacity: 1 });
-    const launched = await launchFleet(components, parts, 4, forever);
+    const launched = await launchFleet(components, parts, 4, neverAborted);
     expect(launched).toMatchObject({ ok: true, value: { errors: [{ cause: 'capacity' }] } });
     expect(two.machines.size).toBe(1);
   });
 
   it('is launched in two stages with one record, which lists no instances during the second stage', async () => {
     const { one, two, records, ...components } = createHarness();
-    await launchFleet(components, parts.slice(0, 1), 3, forever);
+    await launchFleet(components, parts.slice(0, 1), 3, neverAborted);
     const earlier = records.get('r1') as FleetRecord;
-    const written: FleetRecord[] = [];
-    const journal = { ...components.journal, write: (record: FleetRecord) => void written.push(record) };
-    const second = [{ cloud: 'one', request: order('one-1', 1) }, ...parts.slice(1)];
-    expect(await launchFleet({ ...components, journal }, second, 3, forever, { earlier })).toMatchObject({ ok: true });
-    expect(written.map(({ places, launched }) => [places.length, launched?.machines.length])).toEqual([
+    const writtenRecords: FleetRecord[] = [];
+    const journal = { ...components.journal, write: (record: FleetRecord) => void writtenRecords.push(record) };
+    const second = [{ cloud: 'one', request: launchRequest('one-1', 1) }, ...parts.slice(1)];
+    expect(await launchFleet({ ...components, journal }, second, 3, neverAborted, { earlier })).toMatchObject({ ok: true });
+    expect(writtenRecords.map(({ places, launched }) => [places.length, launched?.machines.length])).toEqual([
       [2, undefined],
       [2, 6],
     ]);
-    expect(await terminateFleet(components, written[0] as FleetRecord)).toEqual([]);
+    expect(await terminateFleet(components, writtenRecords[0] as FleetRecord)).toEqual([]);
     expect([one.machines.size, two.machines.size]).toEqual([0, 0]);
   });
 
@@ -129,11 +129,11 @@ describe('a fleet', () => {
     ['is invalid', { invalid: true }, {}, 'no such region'],
     ['is too small', { capacity: 0 }, {}, 'got 0 instances but needs 1'],
     ['cannot generate the load', {}, { unsuitableReason: () => 'they do not suffice' }, 'got 2 instances but they do not suffice'],
-  ])('also terminates the first stage if the second %s', async (_name, init, options, words) => {
+  ])('also terminates the first stage if the second %s', async (_name, init, options, expectedText) => {
     const { one, two, records, ...components } = createHarness({}, init);
-    await launchFleet(components, parts.slice(0, 1), 3, forever);
-    const launched = await launchFleet(components, parts.slice(1), 1, forever, { ...options, earlier: records.get('r1') });
-    expect(launched.ok || launched.problems[0]?.message).toContain(words);
+    await launchFleet(components, parts.slice(0, 1), 3, neverAborted);
+    const launched = await launchFleet(components, parts.slice(1), 1, neverAborted, { ...options, earlier: records.get('r1') });
+    expect(launched.ok || launched.problems[0]?.message).toContain(expectedText);
     expect([one.machines.size, two.machines.size, records.size]).toEqual([0, 0, 0]);
   });
 
@@ -145,41 +145,49 @@ describe('a fleet', () => {
       },
       remove: () => {},
     };
-    await expect(launchFleet({ ...components, journal }, parts, 5, forever)).rejects.toThrow('disk full');
+    await expect(launchFleet({ ...components, journal }, parts, 5, neverAborted)).rejects.toThrow('disk full');
     expect([one.machines.size, two.machines.size]).toEqual([0, 0]);
   });
 
   it('waits for instances to terminate themselves, and reports if they do not', async () => {
     const { one, two, records, ...components } = createHarness();
-    await launchFleet(components, parts, 5, forever);
+    await launchFleet(components, parts, 5, neverAborted);
     const record = records.get('r1') as FleetRecord;
     expect(await awaitSelfTermination(components, record, 3)).toBe(false);
-    let looks = 0;
+    let polls = 0;
     const sleep = async (): Promise<void> => {
-      looks += 1;
+      polls += 1;
       one.machines.clear();
-      if (looks === 2) two.machines.clear();
+      if (polls === 2) two.machines.clear();
     };
     expect(await awaitSelfTermination({ ...components, sleep }, record, 9)).toBe(true);
-    expect(looks).toBe(2);
+    expect(polls).toBe(2);
   });
 
   it('is terminated by the launched IDs even if listing lags by more than three polls', async () => {
-    const { one, two, records, ...components } = createHarness({ lagLooks: 9 }, { capacity: 1, lagLooks: 9 });
-    expect(await launchFleet(components, parts, 5, forever)).toMatchObject({ ok: false, problems: [{ code: 'QUILT_LAUNCH_SHORT' }, {}] });
+    const { one, two, records, ...components } = createHarness({ listingDelay: 9 }, { capacity: 1, listingDelay: 9 });
+    expect(await launchFleet(components, parts, 5, neverAborted)).toMatchObject({
+      ok: false,
+      problems: [{ code: 'QUILT_LAUNCH_SHORT' }, {}],
+    });
     expect([one.machines.size, two.machines.size, records.size]).toEqual([0, 0, 0]);
   });
 
   it('is polled for the maximum listing delay if the launch response was lost', async () => {
-    const { one, two, records, ...components } = createHarness({ lagLooks: 12 });
-    const lost = {
+    const { one, two, records, ...components } = createHarness({ listingDelay: 12 });
+    const responseLost = {
       ...one,
-      launch: async (order: CloudLaunchRequest) => {
-        await one.launch(order, forever);
+      launch: async (launchRequest: CloudLaunchRequest) => {
+        await one.launch(launchRequest, neverAborted);
         return { instances: [], errors: [{ code: 'QUILT_CLOUD_GONE' as const, message: 'no answer', cause: 'unreachable' as const }] };
       },
     };
-    const launched = await launchFleet({ ...components, clouds: new Map([...components.clouds, ['one', lost]]) }, parts, 5, forever);
+    const launched = await launchFleet(
+      { ...components, clouds: new Map([...components.clouds, ['one', responseLost]]) },
+      parts,
+      5,
+      neverAborted,
+    );
     expect(launched).toMatchObject({ ok: false });
     expect([one.machines.size, two.machines.size, records.size]).toEqual([0, 0, 0]);
     expect(components.wallNowMs()).toBeGreaterThanOrEqual(LIST_DELAY_MS_MAX);
@@ -189,9 +197,9 @@ describe('a fleet', () => {
   it.each([
     ['credentials', 30_000, 0],
     ['vendor', TEARDOWN_MS_MAX + 10_000, 15],
-  ] as const)('that cannot be terminated (cause %s) is abandoned in time, with progress messages', async (cause, msMax, wordsMin) => {
+  ] as const)('that cannot be terminated (cause %s) is abandoned in time, with progress messages', async (cause, msMax, messagesMin) => {
     const { one, records, ...components } = createHarness();
-    await launchFleet(components, parts, 5, forever);
+    await launchFleet(components, parts, 5, neverAborted);
     const stuck: MemoryCloud = {
       ...one,
       async terminate(_filter, _ids, untilWallMs = Number.POSITIVE_INFINITY) {
@@ -200,19 +208,19 @@ describe('a fleet', () => {
         return { terminated: [], errors: [{ code: 'QUILT_CLOUD_STUCK', message: 'it stays', cause }] };
       },
     };
-    const left = await terminateFleet(
+    const leftovers = await terminateFleet(
       { ...components, clouds: new Map([...components.clouds, ['one', stuck]]) },
       records.get('r1') as FleetRecord,
     );
-    expect(left.map(({ code }) => code)).toEqual(['QUILT_FLEET_LEFT', 'QUILT_CLOUD_STUCK']);
+    expect(leftovers.map(({ code }) => code)).toEqual(['QUILT_FLEET_LEFT', 'QUILT_CLOUD_STUCK']);
     expect(records.has('r1')).toBe(true);
     expect(components.wallNowMs()).toBeLessThanOrEqual(msMax);
-    expect(components.printed.length).toBeGreaterThanOrEqual(wordsMin);
+    expect(components.printed.length).toBeGreaterThanOrEqual(messagesMin);
   });
 
   it('is recorded with its accounts and instances', async () => {
     const { records, ...components } = createHarness({ account: '111' }, {});
-    await launchFleet(components, parts, 5, forever);
+    await launchFleet(components, parts, 5, neverAborted);
     expect(records.get('r1')).toMatchObject({
       places: [
         { cloud: 'one', region: 'here', account: '111' },
@@ -224,11 +232,14 @@ describe('a fleet', () => {
 
   it('keeps its record while a provider does not respond', async () => {
     const { one, records, ...components } = createHarness();
-    await launchFleet(components, parts, 5, forever);
-    const deaf: MemoryCloud = { ...one, list: async () => ({ ok: false, problems: [{ code: 'QUILT_CLOUD_DOWN', message: 'no answer' }] }) };
-    const clouds = new Map([...components.clouds, ['one', deaf]]);
-    const left = await terminateFleet({ ...components, clouds }, records.get('r1') as FleetRecord);
-    expect(left.map(({ code }) => code)).toEqual(['QUILT_FLEET_LEFT', 'QUILT_CLOUD_DOWN']);
+    await launchFleet(components, parts, 5, neverAborted);
+    const unresponsive: MemoryCloud = {
+      ...one,
+      list: async () => ({ ok: false, problems: [{ code: 'QUILT_CLOUD_DOWN', message: 'no answer' }] }),
+    };
+    const clouds = new Map([...components.clouds, ['one', unresponsive]]);
+    const leftovers = await terminateFleet({ ...components, clouds }, records.get('r1') as FleetRecord);
+    expect(leftovers.map(({ code }) => code)).toEqual(['QUILT_FLEET_LEFT', 'QUILT_CLOUD_DOWN']);
     expect(records.has('r1')).toBe(true);
   });
 });
@@ -236,11 +247,11 @@ describe('a fleet', () => {
 /** Runs a launcher that is killed at call `at`, then reaps its fleet. Returns the number of calls made and what is left. */
 async function launchAndReap(at: number, when: 'before' | 'after'): Promise<{ calls: number; left: number; isForgotten: boolean }> {
   const killer = new CallKiller(at, when);
-  const { one, two, records, ...components } = createHarness({ killer, lagLooks: 5 });
-  const life = launchFleet(components, parts, 5, forever).then((launched) =>
+  const { one, two, records, ...components } = createHarness({ killer, listingDelay: 5 });
+  const launchAndTerminate = launchFleet(components, parts, 5, neverAborted).then((launched) =>
     launched.ok ? terminateFleet(components, launched.value.record) : [],
   );
-  await life.catch((error: unknown) => {
+  await launchAndTerminate.catch((error: unknown) => {
     if (!(error instanceof Killed)) throw error;
   });
   // A new process starts with only the journal.
@@ -252,8 +263,8 @@ async function launchAndReap(at: number, when: 'before' | 'after'): Promise<{ ca
 
 describe('a launcher that dies', () => {
   it('at any call leaves nothing that cannot be found from its record', async () => {
-    const { calls, left } = await launchAndReap(Number.POSITIVE_INFINITY, 'before');
-    expect(left).toBe(0);
+    const { calls, left: leftovers } = await launchAndReap(Number.POSITIVE_INFINITY, 'before');
+    expect(leftovers).toBe(0);
     expect(calls).toBeGreaterThan(12);
     for (let at = 1; at <= calls; at++) {
       for (const when of ['before', 'after'] as const) {

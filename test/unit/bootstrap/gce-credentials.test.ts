@@ -6,12 +6,12 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { cloudType } from '../../../bootstrap/clouds/gce/index.ts';
 import { type FakeGoogle, startFakeGoogle } from '../../support/clouds/gce.ts';
-import { filter, gceLaunchRequest, listGce as list, never, openGce, region } from '../../support/clouds/gce-harness.ts';
+import { filter, gceLaunchRequest, listGce as list, neverAborted, openGce, region } from '../../support/clouds/gce-harness.ts';
 import { type LoginName, PROJECT } from '../../support/clouds/google-logins.ts';
 
 let google: FakeGoogle;
 const open = () => openGce(google);
-const launch = async (changes = {}) => (await open()).launch(gceLaunchRequest(changes), never);
+const launch = async (changes = {}) => (await open()).launch(gceLaunchRequest(changes), neverAborted);
 
 beforeEach(async () => {
   google = await startFakeGoogle();
@@ -44,7 +44,7 @@ describe('credentials', () => {
     await list(cloud);
     expect(google.tokensIssued).toBe(tokensIssued);
     google.revokeTokens();
-    expect((await cloud.launch(gceLaunchRequest(), never)).instances.length).toBe(3);
+    expect((await cloud.launch(gceLaunchRequest(), neverAborted)).instances.length).toBe(3);
   });
 
   it('are found in the application default credentials of gcloud, which name the project', async () => {
@@ -91,7 +91,7 @@ describe('credentials', () => {
       const cloud = await open();
       google.environment.GCE_METADATA_HOST = undefined;
       google.failTokens(2);
-      expect((await cloud.launch(gceLaunchRequest(), never)).instances.length).toBe(3);
+      expect((await cloud.launch(gceLaunchRequest(), neverAborted)).instances.length).toBe(3);
     },
   );
 

@@ -4,7 +4,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Cloud, CloudLaunchRequest } from '../../../bootstrap/cloud.ts';
 import { type FakeGoogle, startFakeGoogle } from '../../support/clouds/gce.ts';
-import { filter, gceLaunchRequest, never, openGce, region } from '../../support/clouds/gce-harness.ts';
+import { filter, gceLaunchRequest, neverAborted, openGce, region } from '../../support/clouds/gce-harness.ts';
 
 let google: FakeGoogle;
 const callsOf = (name: string): number => google.calls.filter((call) => call === name).length;
@@ -56,7 +56,7 @@ describe('700 instances', () => {
     project.quotas.CPUS = 1400;
     project.advance(row.secondOfMinute * 1000);
     const { cloud, run } = await openInVirtualTime();
-    const { instances, errors } = await run(cloud.launch(gceLaunchRequest({ count: 700, wallMsMax: 3_600_000 }), never));
+    const { instances, errors } = await run(cloud.launch(gceLaunchRequest({ count: 700, wallMsMax: 3_600_000 }), neverAborted));
     expect(errors).toEqual([]);
     expect(instances.filter(({ state }) => state === 'running')).toHaveLength(700);
     expect(project.machines.size).toBe(700);
@@ -78,7 +78,7 @@ describe('a poll that fails', () => {
       return google.components.sleep(ms, signal);
     };
     const cloud = await openGce({ ...google, components: { ...google.components, sleep } });
-    return cloud.launch(gceLaunchRequest({ wallMsMax: 3_600_000 }), never);
+    return cloud.launch(gceLaunchRequest({ wallMsMax: 3_600_000 }), neverAborted);
   }
 
   it.each([
@@ -98,9 +98,9 @@ describe('a poll that fails', () => {
 
 describe('the quotas of a region', () => {
   const messagesOf = async (changes: Partial<CloudLaunchRequest>, earlier: readonly CloudLaunchRequest[] = []): Promise<string[]> => {
-    const refusals = await (await openGce(google)).validate(gceLaunchRequest(changes), earlier);
+    const errors = await (await openGce(google)).validate(gceLaunchRequest(changes), earlier);
     expect(google.project.operations.size).toBe(0);
-    return refusals.map(({ message }) => message);
+    return errors.map(({ message }) => message);
   };
 
   it('include SSD_TOTAL_GB for the boot disks, which doctor shows', async () => {

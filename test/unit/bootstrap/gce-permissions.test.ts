@@ -5,21 +5,21 @@ import { expect, it } from 'vitest';
 import { cloudType } from '../../../bootstrap/clouds/gce/index.ts';
 import { methodPermissions } from '../../../bootstrap/clouds/gce/permissions.ts';
 import { startFakeGoogle } from '../../support/clouds/gce.ts';
-import { filter, gceLaunchRequest, listGce, never, openGce, region } from '../../support/clouds/gce-harness.ts';
+import { filter, gceLaunchRequest, listGce, neverAborted, openGce, region } from '../../support/clouds/gce-harness.ts';
 
 it('lists exactly the methods that are called', async () => {
   const google = await startFakeGoogle();
   try {
     const cloud = await openGce(google);
-    const order = gceLaunchRequest({ address: 'reserved', count: 1 });
-    expect(await cloud.validate(order)).toEqual([]);
-    expect(await cloud.validate({ ...order, image: 'projects/lab-123456/global/images/own' })).toEqual([]);
+    const request = gceLaunchRequest({ address: 'reserved', count: 1 });
+    expect(await cloud.validate(request)).toEqual([]);
+    expect(await cloud.validate({ ...request, image: 'projects/lab-123456/global/images/own' })).toEqual([]);
     // An instance that is not listed yet is tracked through its operation, and then read individually.
-    google.project.lagLooks = 3;
+    google.project.listingDelay = 3;
     // On the second launch, all resources already exist and are only read.
-    await cloud.launch(order, never);
-    await cloud.launch(order, never);
-    for (let looks = 0; looks < 3; looks++)
+    await cloud.launch(request, neverAborted);
+    await cloud.launch(request, neverAborted);
+    for (let polls = 0; polls < 3; polls++)
       await cloud.terminate(
         filter,
         (await listGce(cloud)).map(({ id }) => id),
@@ -27,7 +27,7 @@ it('lists exactly the methods that are called', async () => {
     await cloud.listNetworkResources?.(region);
     await cloud.check(region);
     google.environment.QUILT_GCE_SUBNETWORK = 'default';
-    expect(await (await openGce(google)).validate(order)).toEqual([]);
+    expect(await (await openGce(google)).validate(request)).toEqual([]);
     expect([...new Set(google.calls)].sort()).toEqual(methodPermissions.map(({ method }) => method).sort());
   } finally {
     await google.close();

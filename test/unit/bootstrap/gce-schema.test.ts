@@ -7,19 +7,19 @@ import { filter, openGce } from '../../support/clouds/gce-harness.ts';
 import { messageViolations, queryViolations, routeOf } from '../../support/clouds/gce-schema.ts';
 
 describe("Google's API schema", () => {
-  const good = { name: 'x', disks: [{ boot: true }], scheduling: { provisioningModel: 'SPOT', maxRunDuration: { seconds: '60' } } };
+  const valid = { name: 'x', disks: [{ boot: true }], scheduling: { provisioningModel: 'SPOT', maxRunDuration: { seconds: '60' } } };
   it('accepts a valid instance', () => {
-    expect(messageViolations('Instance', good)).toEqual([]);
+    expect(messageViolations('Instance', valid)).toEqual([]);
   });
 
   it.each([
-    ['an unknown field', { ...good, machineTyp: 'x' }],
-    ['an unknown nested field', { ...good, scheduling: { maxRunDurationS: 60 } }],
-    ['an unknown enum value', { ...good, scheduling: { provisioningModel: 'spot' } }],
-    ['an object instead of an array', { ...good, disks: { boot: true } }],
-    ['a number instead of a 64-bit integer string', { ...good, scheduling: { maxRunDuration: { seconds: 60 } } }],
-    ['a number in labels', { ...good, labels: { a: 1 } }],
-    ['a field named like an Object.prototype member', { ...good, toString: 'x' }],
+    ['an unknown field', { ...valid, machineTyp: 'x' }],
+    ['an unknown nested field', { ...valid, scheduling: { maxRunDurationS: 60 } }],
+    ['an unknown enum value', { ...valid, scheduling: { provisioningModel: 'spot' } }],
+    ['an object instead of an array', { ...valid, disks: { boot: true } }],
+    ['a number instead of a 64-bit integer string', { ...valid, scheduling: { maxRunDuration: { seconds: 60 } } }],
+    ['a number in labels', { ...valid, labels: { a: 1 } }],
+    ['a field named like an Object.prototype member', { ...valid, toString: 'x' }],
     ['a value that is not an object', null],
   ])('detects %s', (_title, value) => {
     expect(messageViolations('Instance', value)).not.toEqual([]);
@@ -44,8 +44,8 @@ describe("Google's API schema", () => {
       const token = (await (await fetch(metadata, { headers: { 'Metadata-Flavor': 'Google' } })).json()) as { access_token: string };
       const url = `${google.url}/compute/v1/projects/lab-123456/zones/us-central1-a/instances?requestId=x`;
       const headers = { authorization: `Bearer ${token.access_token}` };
-      const answer = await fetch(url, { method: 'POST', headers, body: JSON.stringify({ name: 'x', netwrok: 1 }) });
-      expect(answer.status).toBe(400);
+      const response = await fetch(url, { method: 'POST', headers, body: JSON.stringify({ name: 'x', netwrok: 1 }) });
+      expect(response.status).toBe(400);
       expect(google.violations).toEqual(["Instance has no field 'netwrok'"]);
     } finally {
       await google.close();

@@ -6,14 +6,14 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { type Cloud, type CloudLaunchRequest, TAG_KEYS } from '../../../bootstrap/cloud.ts';
 import {
   firewallRuleName,
+  gceImageOf,
   gceInstanceName,
-  imageOf,
   insertBody,
-  instanceFrom,
+  instanceFromGce,
   requestIdOf,
 } from '../../../bootstrap/clouds/gce/instance.ts';
 import { type FakeGoogle, startFakeGoogle } from '../../support/clouds/gce.ts';
-import { filter, gceLaunchRequest, listGce, never, openGce, region } from '../../support/clouds/gce-harness.ts';
+import { filter, gceLaunchRequest, listGce, neverAborted, openGce, region } from '../../support/clouds/gce-harness.ts';
 import { HOST_PROJECT, type Json } from '../../support/clouds/gce-project.ts';
 
 const callsOf = (name: string): number => google.calls.filter((call) => call === name).length;
@@ -25,10 +25,10 @@ const NEEDS = { address: null, imageGb: 0, isMaintenanceFlipped: false };
 let google: FakeGoogle;
 const open = (): Promise<Cloud> => openGce(google);
 const launch = async (changes: Partial<CloudLaunchRequest> = {}, cloud?: Cloud) =>
-  (cloud ?? (await open())).launch(gceLaunchRequest(changes), never);
-const order = gceLaunchRequest;
+  (cloud ?? (await open())).launch(gceLaunchRequest(changes), neverAborted);
+const launchRequest = gceLaunchRequest;
 const list = listGce;
-const endAll = async (cloud: Cloud) =>
+const terminateAll = async (cloud: Cloud) =>
   cloud.terminate(
     filter,
     (await list(cloud)).map(({ id }) => id),
@@ -52,10 +52,10 @@ describe('an instance', () => {
     ['n4d-standard-4', 'hyperdisk-balanced', 'amd64'],
     ['c4a-standard-4', 'hyperdisk-balanced', 'arm64'],
   ])('of type %s gets a compatible disk and image', (machineType, disk, architecture) => {
-    const place = { zone: 'europe-west1-b', machineType, market: 'spot' as const };
-    const body = insertBody({ ...gceLaunchRequest(), image: null }, 0, place, SETTINGS, NEEDS);
+    const placement = { zone: 'europe-west1-b', machineType, market: 'spot' as const };
+    const body = insertBody({ ...gceLaunchRequest(), image: null }, 0, placement, SETTINGS, NEEDS);
     expect(JSON.stringify(body.disks)).toContain(`zones/europe-west1-b/diskTypes/${disk}"`);
-    expect(imageOf(null, machineType)).toMatch(new RegExp(`-${architecture}$`));
+    expect(gceImageOf(null, machineType)).toMatch(new RegExp(`-${architecture}$`));
   });
 
   it('has the tags, its user data and a maximum run duration, and no service account', async () => {
@@ -84,8 +84,8 @@ describe('an instance', () => {
     ['g2-standard-4', 'TERMINATE'],
     ['c3-highcpu-192-metal', 'TERMINATE'],
   ])('of type %s gets a supported host maintenance policy', (machineType, policy) => {
-    const place = { zone: 'europe-west1-b', machineType, market: 'on-demand' as const };
-    expect(insertBody(gceLaunchRequest(), 0, place, SETTINGS, NEEDS)).toMatchObject({ scheduling: { onHostMaintenance: policy } });
+    const placement = { zone: 'europe-west1-b', machineType, market: 'on-demand' as const };
+    expect(insertBody(gceLaunchRequest(), 0, placement, SETTINGS, NEEDS)).toMatchObject({ scheduling: { onHostMaintenance: policy } });
   });
 
   it.each([
@@ -102,12 +102,14 @@ describe('an instance', () => {
   });
 
   it('of a type without spot instances falls back to on-demand if the request allows it', async () => {
-    const of = { machineTypes: ['z3-highmem-14-standardlssd'], count: 1 };
-    expect(await launch({ ...of, markets: ['spot'] })).toMatchObject({
+    const overrides = { machineTypes: ['z3-highmem-14-standardlssd'], count: 1 };
+    expect(await launch({ ...overrides, markets: ['spot'] })).toMatchObject({
       instances: [],
       errors: [{ hint: expect.stringContaining('@spot+') }, {}, {}],
     });
-    expect(await launch({ ...of, runId: 'run2', markets: ['spot', 'on-demand'] })).toMatchObject({ instances: [{ market: 'on-demand' }] });
+    expect(await launch({ ...overrides, runId: 'run2', markets: ['spot', 'on-demand'] })).toMatchObject({
+      instances: [{ market: 'on-demand' }],
+    });
   });
 
   it('has a disk large enough for its image', async () => {
@@ -128,7 +130,7 @@ describe('an instance', () => {
     expect((await launch({ count: 1 }, cloud)).errors).toEqual([]);
     expect(bodies()[0]?.networkInterfaces).toMatchObject([{ subnetwork: expect.stringMatching(new RegExp(`${subnetwork}$`)) }]);
     expect([...google.project.firewalls.values()][0]?.network).toMatch(new RegExp(`${network}$`));
-    expect((await endAll(cloud)).errors).toEqual([]);
+    expect((await terminateAll(cloud)).errors).toEqual([]);
     expect(google.project.firewalls.size).toBe(0);
   });
 
@@ -138,7 +140,7 @@ describe('an instance', () => {
     expect(await cloud.validate(gceLaunchRequest())).toEqual([]);
     expect((await launch({ count: 1 }, cloud)).instances.length).toBe(1);
     expect(google.project.firewalls.size).toBe(1);
-    expect((await endAll(cloud)).errors).toEqual([]);
+    expect((await terminateAll(cloud)).errors).toEqual([]);
     expect(google.project.firewalls.size).toBe(0);
   });
 
@@ -185,8 +187,8 @@ describe('an instance', () => {
   });
 
   it('is not recognized as ours unless it has all tags', () => {
-    expect(instanceFrom({ name: 'x', zone: 'zones/us-central1-a', labels: { [TAG_KEYS.run]: 'run1' } })).toBeNull();
-    expect(instanceFrom({ name: 'x', zone: 'zones/us-central1-a' })).toBeNull();
+    expect(instanceFromGce({ name: 'x', zone: 'zones/us-central1-a', labels: { [TAG_KEYS.run]: 'run1' } })).toBeNull();
+    expect(instanceFromGce({ name: 'x', zone: 'zones/us-central1-a' })).toBeNull();
   });
 });
 
@@ -199,7 +201,7 @@ describe('a launch', () => {
     expect(google.concurrentCallsMax).toBeGreaterThan(4);
     expect(google.concurrentCallsMax).toBeLessThanOrEqual(16);
     // Only the calls are limited: more instances are starting than there are concurrent calls.
-    expect(google.project.startingMax).toBeGreaterThan(32);
+    expect(google.project.provisioningPeak).toBeGreaterThan(32);
     expect(new Set(instances.map(({ zone }) => zone)).size).toBe(3);
     expect((await list(cloud)).length).toBe(60);
   });
@@ -230,12 +232,12 @@ describe('a launch', () => {
     const cloud = await open();
     await launch({ address: 'reserved' }, cloud);
     for (const method of ['Instances.Delete', 'Addresses.Delete', 'Firewalls.Delete']) google.dropResponses(2, method);
-    expect((await endAll(cloud)).errors).toEqual([]);
+    expect((await terminateAll(cloud)).errors).toEqual([]);
     expect([google.project.machines.size, google.project.addresses.size, google.project.firewalls.size]).toEqual([0, 0, 0]);
   });
 
   it('returns the same instances when repeated before they are listed', async () => {
-    google.project.lagLooks = 3;
+    google.project.listingDelay = 3;
     const cloud = await open();
     const first = await launch({}, cloud);
     const again = await launch({}, cloud);
@@ -274,10 +276,10 @@ describe('an AI zone', () => {
     const cloud = await open();
     expect(await cloud.validate(gceLaunchRequest({ zones: ['us-central1-ai1a'] }))).toEqual([]);
     expect((await launch({ zones: ['us-central1-ai1a'] }, cloud)).instances.length).toBe(3);
-    expect((await list(cloud)).map(({ region: where, zone }) => `${where} ${zone}`)).toEqual(
+    expect((await list(cloud)).map(({ region: regionName, zone }) => `${regionName} ${zone}`)).toEqual(
       Array.from({ length: 3 }, () => 'us-central1 us-central1-ai1a'),
     );
-    expect((await endAll(cloud)).errors).toEqual([]);
+    expect((await terminateAll(cloud)).errors).toEqual([]);
     expect(google.project.machines.size).toBe(0);
   });
 
@@ -289,22 +291,22 @@ describe('an AI zone', () => {
 
 describe('an unreachable zone', () => {
   it('in another region has no effect', async () => {
-    google.project.silentZones.add('europe-west1-b');
+    google.project.unreachableZones.add('europe-west1-b');
     const cloud = await open();
     expect((await launch({}, cloud)).instances.length).toBe(3);
-    expect((await endAll(cloud)).errors).toEqual([]);
+    expect((await terminateAll(cloud)).errors).toEqual([]);
     expect(google.project.machines.size).toBe(0);
   });
 
   it('does not block termination in other zones, and the run is not complete until it responds', async () => {
     const cloud = await open();
     await launch({}, cloud);
-    google.project.silentZones.add('us-central1-b');
-    const seen = await list(cloud);
-    expect(seen.map(({ zone }) => zone).sort()).toEqual(['us-central1-a', 'us-central1-c']);
+    google.project.unreachableZones.add('us-central1-b');
+    const visible = await list(cloud);
+    expect(visible.map(({ zone }) => zone).sort()).toEqual(['us-central1-a', 'us-central1-c']);
     const ended = await cloud.terminate(
       filter,
-      seen.map(({ id }) => id),
+      visible.map(({ id }) => id),
     );
     expect(ended).toMatchObject({
       terminated: [{}, {}],
@@ -315,8 +317,8 @@ describe('an unreachable zone', () => {
     for (const runId of ['run1', null]) expect(await cloud.list({ region, runId })).toMatchObject({ ok: false });
     expect((await launch({}, cloud)).errors).toMatchObject([{ cause: 'unreachable' }]);
     expect((await cloud.check(region)).find(({ name }) => name === 'machines')).toMatchObject({ isOk: false });
-    google.project.silentZones.clear();
-    expect((await endAll(cloud)).errors).toEqual([]);
+    google.project.unreachableZones.clear();
+    expect((await terminateAll(cloud)).errors).toEqual([]);
     expect([google.project.machines.size, google.project.firewalls.size]).toEqual([0, 0]);
   });
 });
@@ -400,7 +402,7 @@ describe('reserved addresses', () => {
     await launch({ address: 'reserved', count: 1, runId: 'run2' }, cloud);
     // Including an address that is not attached to an instance.
     for (const address of google.project.addresses.values()) if (address.name.includes('run2')) address.status = 'RESERVED';
-    expect((await endAll(cloud)).errors).toEqual([]);
+    expect((await terminateAll(cloud)).errors).toEqual([]);
     expect([...google.project.addresses.keys()]).toEqual(['us-central1/quilt-run2-gce-0-0']);
     expect([...google.project.firewalls.keys()]).toEqual(['quilt-run2-us-central1']);
   });
@@ -461,25 +463,25 @@ describe('a launch request', () => {
     ['type that is a path', { machineTypes: ['../../global'] }, 'QUILT_GCE_ORDER'],
   ])('with an invalid %s is rejected before anything is created', async (_title, changes, code) => {
     const cloud = await open();
-    expect(await cloud.validate(order(changes))).toMatchObject([{ code, hint: expect.stringMatching(/./) }]);
+    expect(await cloud.validate(launchRequest(changes))).toMatchObject([{ code, hint: expect.stringMatching(/./) }]);
     expect(google.project.operations.size).toBe(0);
   });
 
   it('is rejected if the network does not exist, and accepts short network names as gcloud does', async () => {
     google.environment.QUILT_GCE_NETWORK = 'other';
-    expect(await (await open()).validate(order())).toMatchObject([
+    expect(await (await open()).validate(launchRequest())).toMatchObject([
       { code: 'QUILT_GCE_NOT_FOUND', hint: expect.stringContaining('QUILT_GCE_NETWORK') },
     ]);
     google.environment.QUILT_GCE_NETWORK = 'default';
-    expect(await (await open()).validate(order())).toEqual([]);
+    expect(await (await open()).validate(launchRequest())).toEqual([]);
   });
 
   it("may specify an image from the user's project", async () => {
-    expect(await (await open()).validate(order({ image: 'projects/lab-123456/global/images/own' }))).toEqual([]);
+    expect(await (await open()).validate(launchRequest({ image: 'projects/lab-123456/global/images/own' }))).toEqual([]);
   });
 
   it('is described in a plan before it is sent', async () => {
-    const { notes } = (await open()).plan(order({ address: 'reserved', markets: ['spot'] }));
+    const { notes } = (await open()).plan(launchRequest({ address: 'reserved', markets: ['spot'] }));
     expect(notes.join('\n')).toMatch(
       /3 instances in project lab-123456[\s\S]*quilt-run1-us-central1[\s\S]*3 static IP addresses[\s\S]*preempted/,
     );
@@ -492,8 +494,8 @@ it('a check shows the quotas and flags an exhausted one', async () => {
   expect(findings.map(({ name }) => name)).toContain('rights to launch'); // released wording
   expect(findings.find(({ name }) => name === 'quota CPUS')).toMatchObject({ isOk: true, detail: '0 of 200 are in use' });
   expect(findings.find(({ name }) => name === 'quota INSTANCES')).toMatchObject({ isOk: false, remedy: expect.stringContaining('Quotas') });
-  const whole = { name: 'quota CPUS_ALL_REGIONS', isOk: true, detail: '0 of 400 are in use' };
-  expect(findings).toContainEqual(whole);
+  const globalQuota = { name: 'quota CPUS_ALL_REGIONS', isOk: true, detail: '0 of 400 are in use' };
+  expect(findings).toContainEqual(globalQuota);
   google.project.coresMax = 0;
-  expect(await (await open()).check(region)).toContainEqual(expect.objectContaining({ name: whole.name, isOk: false }));
+  expect(await (await open()).check(region)).toContainEqual(expect.objectContaining({ name: globalQuota.name, isOk: false }));
 });

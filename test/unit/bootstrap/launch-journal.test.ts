@@ -58,9 +58,9 @@ describe('the launch journal', () => {
 });
 
 describe('the user and project journals', () => {
-  const warned: string[] = [];
-  const warn = ({ message }: { readonly message: string }): void => void warned.push(message);
-  beforeEach(() => void warned.splice(0));
+  const warnings: string[] = [];
+  const warn = ({ message }: { readonly message: string }): void => void warnings.push(message);
+  beforeEach(() => void warnings.splice(0));
 
   it('both record a launch, and both drop it when it is ended from another folder', () => {
     const project = join(parent, 'project');
@@ -70,18 +70,18 @@ describe('the user and project journals', () => {
     const elsewhere = combineJournals([folder, join(parent, 'elsewhere')], warn);
     expect(elsewhere.read()).toEqual({ records: [launched], problems: [] });
     elsewhere.remove('ra');
-    expect([...readdirSync(folder), ...readdirSync(join(project, LAUNCHES_FOLDER)), ...warned]).toEqual([]);
+    expect([...readdirSync(folder), ...readdirSync(join(project, LAUNCHES_FOLDER)), ...warnings]).toEqual([]);
   });
 
   it('tolerate one unwritable folder, and reject the launch if none is writable', () => {
     writeFileSync(join(parent, 'file'), '');
-    const closed = join(parent, 'file', 'launches');
-    combineJournals([closed, folder], warn).write(record('ra'));
-    expect(warned).toEqual([expect.stringContaining(`the launch of run ra is not recorded in ${closed}`)]);
+    const unwritable = join(parent, 'file', 'launches');
+    combineJournals([unwritable, folder], warn).write(record('ra'));
+    expect(warnings).toEqual([expect.stringContaining(`the launch of run ra is not recorded in ${unwritable}`)]);
     expect(createLaunchJournal(folder).read().records).toEqual([record('ra')]);
     // launch.ts would print a stack trace for any other error type.
-    expect(() => combineJournals([closed], warn).write(record('ra'))).toThrow(NotRecorded);
-    expect(() => combineJournals([closed], warn).write(record('ra'))).toThrow(/^nothing was launched, .*ENOTDIR.*file/);
+    expect(() => combineJournals([unwritable], warn).write(record('ra'))).toThrow(NotRecorded);
+    expect(() => combineJournals([unwritable], warn).write(record('ra'))).toThrow(/^nothing was launched, .*ENOTDIR.*file/);
   });
 
   it('report an unreadable folder and ignore malformed optional fields', () => {

@@ -20,7 +20,7 @@ import { needs } from '../../support/prerequisites.ts';
 const python = needs('python3');
 it.skipIf(python.isMissing)(python.title("a provider's private CA is trusted when OS_CACERT specifies it"), async () => {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-authority-'));
-  const before = getCACertificates('default');
+  const originalCertificates = getCACertificates('default');
   const [key, ca] = [join(folder, 'key.pem'), join(folder, 'ca.pem')];
   const pair = selfSigned();
   writeFileSync(key, pair.key);
@@ -65,7 +65,7 @@ it.skipIf(python.isMissing)(python.title("a provider's private CA is trusted whe
     const login = ['GET /openstack/latest/meta_data.json', 'POST /end/auth/tokens'];
     expect(requested.slice(-5)).toEqual([...login, ...login, 'DELETE /compute/servers/m1']);
   } finally {
-    setDefaultCACertificates([...before]);
+    setDefaultCACertificates([...originalCertificates]);
     server.close();
     server.closeAllConnections();
     rmSync(folder, { recursive: true });

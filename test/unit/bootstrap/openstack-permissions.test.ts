@@ -3,9 +3,9 @@
 
 import { expect, it } from 'vitest';
 import { accessRules, renderAccessRules } from '../../../bootstrap/clouds/openstack/permissions.ts';
-import { createOpenStackHarness, openOn, openStackLaunchRequest } from '../../support/clouds/openstack-harness.ts';
+import { createOpenStackHarness, openCloudOn, openStackLaunchRequest } from '../../support/clouds/openstack-harness.ts';
 
-const never = new AbortController().signal;
+const neverAborted = new AbortController().signal;
 
 interface Rule {
   readonly service: string;
@@ -15,7 +15,7 @@ interface Rule {
 
 /** Matches as keystonemiddleware does: {name} is one path segment, and `**` is any number of them. */
 const allows = ({ service, method, path }: Rule, call: string): boolean => {
-  const pattern = path.replace(/\{[^}]*\}|\*\*/g, (word) => (word === '**' ? '.*' : '[^/]+'));
+  const pattern = path.replace(/\{[^}]*\}|\*\*/g, (token) => (token === '**' ? '.*' : '[^/]+'));
   return new RegExp(`^${method} ${pattern}$`).test(call) && (call.split('/')[1] ?? '') === service;
 };
 
@@ -28,11 +28,11 @@ it('allows every call that a restricted credential makes, and no other', async (
       OS_APPLICATION_CREDENTIAL_ID: 'cred1',
       OS_APPLICATION_CREDENTIAL_SECRET: 'credsecret',
     };
-    const cloud = await openOn(harness.fake, environment);
-    const order = openStackLaunchRequest('v3', { address: 'reserved', count: 1 });
-    expect(await cloud.validate(order)).toEqual([]);
-    await cloud.launch(order, never);
-    for (let looks = 0; looks < 3; looks++) {
+    const cloud = await openCloudOn(harness.fake, environment);
+    const request = openStackLaunchRequest('v3', { address: 'reserved', count: 1 });
+    expect(await cloud.validate(request)).toEqual([]);
+    await cloud.launch(request, neverAborted);
+    for (let polls = 0; polls < 3; polls++) {
       const listed = await cloud.list({ region: harness.region, runId: 'run1' });
       await cloud.terminate({ region: harness.region, runId: 'run1' }, listed.ok ? listed.value.map(({ id }) => id) : []);
       await harness.until(async () => true);
@@ -56,6 +56,6 @@ it('allows every call that a restricted credential makes, and no other', async (
 
 it.each(['/v2.1', '/compute/v2.1', '/v2.1/0123456789abcdef'])('matches a provider whose compute API is under %s', (path) => {
   const rules = JSON.parse(renderAccessRules()) as readonly Rule[];
-  const fits = (call: string): boolean => rules.some((rule) => allows({ ...rule, service: path.split('/')[1] ?? '' }, call));
-  expect([`POST ${path}/servers`, `DELETE ${path}/servers/7`, `POST ${path}/servers/7/action`].map(fits)).toEqual([true, true, false]);
+  const isAllowed = (call: string): boolean => rules.some((rule) => allows({ ...rule, service: path.split('/')[1] ?? '' }, call));
+  expect([`POST ${path}/servers`, `DELETE ${path}/servers/7`, `POST ${path}/servers/7/action`].map(isAllowed)).toEqual([true, true, false]);
 });

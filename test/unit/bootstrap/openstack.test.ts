@@ -5,40 +5,40 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { type Cloud, type CloudLaunchRequest, TAG_KEYS } from '../../../bootstrap/cloud.ts';
 import { selfDeleteScript, withSelfDelete } from '../../../bootstrap/clouds/openstack/self-delete.ts';
-import { instanceFrom, SELF_DELETE_BYTES_MAX } from '../../../bootstrap/clouds/openstack/server.ts';
+import { instanceFromNova, SELF_DELETE_BYTES_MAX } from '../../../bootstrap/clouds/openstack/server.ts';
 import { type FakeOpenStack, type OpenStackVariant, startFakeOpenStack } from '../../support/clouds/openstack.ts';
 import {
   componentsOf,
   environmentOf,
-  openOn,
+  openCloudOn,
   openStackLaunchRequest,
   regionOf,
   typeOfKind,
 } from '../../support/clouds/openstack-harness.ts';
 import { IMAGE_ID, type Json, novaError, OpenStackError } from '../../support/clouds/openstack-project.ts';
 
-const never = new AbortController().signal;
+const neverAborted = new AbortController().signal;
 let fake: FakeOpenStack;
 let cloud: Cloud;
 const start = async (kind: OpenStackVariant) => {
   fake = await startFakeOpenStack(kind);
-  cloud = await openOn(fake);
+  cloud = await openCloudOn(fake);
 };
-const launch = async (changes: Partial<CloudLaunchRequest> = {}, by = cloud) =>
-  by.launch(openStackLaunchRequest(fake.kind, changes), never);
+const launch = async (changes: Partial<CloudLaunchRequest> = {}, provider = cloud) =>
+  provider.launch(openStackLaunchRequest(fake.kind, changes), neverAborted);
 const filter = () => ({ region: regionOf(fake.kind), runId: 'run1' });
 const list = async () => {
   const listed = await cloud.list(filter());
   if (!listed.ok) throw new Error(JSON.stringify(listed.problems));
   return listed.value;
 };
-const endAll = async () =>
+const terminateAll = async () =>
   cloud.terminate(
     filter(),
     (await list()).map(({ id }) => id),
   );
-const posted = (index = 0): Json => fake.bodies[index]?.server as Json;
-const callsOf = (call: string): number => fake.log.filter((each) => each.startsWith(call)).length;
+const postedServer = (index = 0): Json => fake.bodies[index]?.server as Json;
+const callCount = (call: string): number => fake.log.filter((each) => each.startsWith(call)).length;
 
 beforeEach(() => start('v3'));
 afterEach(() => fake.close());
@@ -48,7 +48,7 @@ describe('an instance', () => {
     const { errors } = await launch({ count: 1, zones: ['nova'] });
     expect(errors).toEqual([]);
     const [group] = [...fake.project.groups.values()].filter(({ name }) => name === 'quilt-run1');
-    expect(posted()).toMatchObject({
+    expect(postedServer()).toMatchObject({
       name: 'quilt-run1-os-0-0',
       flavorRef: '2',
       imageRef: IMAGE_ID,
@@ -64,13 +64,13 @@ describe('an instance', () => {
     const { instances, errors } = await launch({ count: 1, machineTypes: ['gp.0.2.4'] });
     expect(errors).toEqual([]);
     expect(instances.length).toBe(1);
-    expect(posted()).toMatchObject({ block_device_mapping_v2: [{ uuid: IMAGE_ID, delete_on_termination: true, volume_size: 20 }] });
-    expect(posted()).not.toHaveProperty('imageRef');
+    expect(postedServer()).toMatchObject({ block_device_mapping_v2: [{ uuid: IMAGE_ID, delete_on_termination: true, volume_size: 20 }] });
+    expect(postedServer()).not.toHaveProperty('imageRef');
   });
 
   it('boots from a volume large enough for its image, even if the image has no minimum disk size', async () => {
     expect((await launch({ count: 1, machineTypes: ['gp.0.2.4'], image: 'large' })).errors).toEqual([]);
-    expect(posted()).toMatchObject({ block_device_mapping_v2: [{ volume_size: 41 }] });
+    expect(postedServer()).toMatchObject({ block_device_mapping_v2: [{ volume_size: 41 }] });
   });
 
   it('that powered itself off is not running, and is deleted at teardown', async () => {
@@ -84,10 +84,10 @@ describe('an instance', () => {
   it('whose deletion fails is reported, keeps its network resources, and is retried', async () => {
     const { instances } = await launch({ count: 2, address: 'reserved' });
     fake.project.stuck.add(instances[0]?.id ?? '');
-    expect(await endAll()).toMatchObject({ errors: [{ message: expect.stringContaining('its status is ERROR') }] });
+    expect(await terminateAll()).toMatchObject({ errors: [{ message: expect.stringContaining('its status is ERROR') }] });
     expect(fake.project.floating.size).toBe(2);
     fake.project.stuck.clear();
-    expect(await endAll()).toMatchObject({ errors: [] });
+    expect(await terminateAll()).toMatchObject({ errors: [] });
     expect(fake.project.leftovers()).toEqual([]);
   });
 
@@ -98,7 +98,7 @@ describe('an instance', () => {
     ['a soft deletion', 'SOFT_DELETED', null, 'gone'],
   ])('with %s is listed in the right state', (_title, status, task, state) => {
     const server = { id: 'a', status, metadata: { [TAG_KEYS.run]: 'r', [TAG_KEYS.order]: 'o' }, 'OS-EXT-STS:task_state': task };
-    expect(instanceFrom(server, 'R')).toMatchObject({ state, expiresWallMs: null });
+    expect(instanceFromNova(server, 'R')).toMatchObject({ state, expiresWallMs: null });
   });
 
   it.each([
@@ -131,7 +131,7 @@ describe('an instance', () => {
     ],
   ])('reports %s', (_title, net, publicAddress, privateAddress) => {
     const server = { id: 'a', status: 'ACTIVE', metadata: { [TAG_KEYS.run]: 'r', [TAG_KEYS.order]: 'o' }, addresses: { net } };
-    expect(instanceFrom(server, 'R')).toMatchObject({ publicAddress, privateAddress });
+    expect(instanceFromNova(server, 'R')).toMatchObject({ publicAddress, privateAddress });
   });
 });
 
@@ -150,9 +150,9 @@ describe('a login', () => {
 
   it('may be an application credential, in which case instances get no credential', async () => {
     const environment = { OS_AUTH_URL: fake.url, OS_APPLICATION_CREDENTIAL_ID: 'cred1', OS_APPLICATION_CREDENTIAL_SECRET: 'credsecret' };
-    const other = await openOn(fake, environment);
+    const other = await openCloudOn(fake, environment);
     expect((await launch({ count: 1 }, other)).errors).toEqual([]);
-    expect(Buffer.from(String(posted().user_data), 'base64').toString()).toBe('#cloud-config\n');
+    expect(Buffer.from(String(postedServer().user_data), 'base64').toString()).toBe('#cloud-config\n');
     expect(other.plan(openStackLaunchRequest('v3')).notes.join()).toContain('still billed');
   });
 
@@ -184,22 +184,22 @@ describe('a login', () => {
 
 describe('trouble', () => {
   it('with throttling waits for Retry-After', async () => {
-    const slow = new OpenStackError(429, { overLimit: { code: 429, message: 'This request was rate-limited.' } }, '30');
-    fake.faults.push({ call: 'POST /compute/v2.1/servers', times: 1, response: slow });
+    const throttled = new OpenStackError(429, { overLimit: { code: 429, message: 'This request was rate-limited.' } }, '30');
+    fake.faults.push({ call: 'POST /compute/v2.1/servers', times: 1, response: throttled });
     const before = fake.project.nowMs;
     expect(await launch({ count: 1 })).toMatchObject({ instances: [{ state: 'running' }], errors: [] });
     expect(fake.project.nowMs - before).toBeGreaterThanOrEqual(30_000);
   });
 
   it('with throttling for more than 90 seconds is reported', async () => {
-    const slow = new OpenStackError(413, { overLimit: { code: 413, message: 'Rate limit', retryAfter: 3600 } });
-    fake.faults.push({ call: 'POST /compute/v2.1/servers', times: 9, response: slow });
+    const throttled = new OpenStackError(413, { overLimit: { code: 413, message: 'Rate limit', retryAfter: 3600 } });
+    fake.faults.push({ call: 'POST /compute/v2.1/servers', times: 9, response: throttled });
     expect(await launch({ count: 1 })).toMatchObject({ instances: [], errors: [{ cause: 'throttled' }] });
   });
 
   it('with throttling and no Retry-After is retried for more than a minute', async () => {
-    const slow = new OpenStackError(429, { overLimit: { code: 429, message: 'This request was rate-limited.' } });
-    fake.faults.push({ call: 'POST /compute/v2.1/servers', times: 20, response: slow });
+    const throttled = new OpenStackError(429, { overLimit: { code: 429, message: 'This request was rate-limited.' } });
+    fake.faults.push({ call: 'POST /compute/v2.1/servers', times: 20, response: throttled });
     expect(await launch({ count: 1 })).toMatchObject({ instances: [{ state: 'running' }], errors: [] });
   });
 
@@ -230,10 +230,10 @@ describe('trouble', () => {
     expect(fake.faults.map(({ times }) => times)).toEqual([0, 0, 0, 0, 0]);
     const { servers, groups, floating, credentials } = fake.project;
     // The secret of a credential whose response was lost is unknown, so the instance gets a new credential.
-    const held = [...servers.values()].map(({ metadata }) => metadata['quilt-end']?.split(' ')[0]);
-    expect(held.sort()).toEqual([...credentials.keys()].sort());
+    const credentialIds = [...servers.values()].map(({ metadata }) => metadata['quilt-end']?.split(' ')[0]);
+    expect(credentialIds.sort()).toEqual([...credentials.keys()].sort());
     expect([servers.size, groups.size, floating.size, credentials.size]).toEqual([3, 2, 3, 3]);
-    expect(await endAll()).toMatchObject({ errors: [] });
+    expect(await terminateAll()).toMatchObject({ errors: [] });
     expect(fake.project.leftovers()).toEqual([]);
   });
 
@@ -250,10 +250,10 @@ describe('trouble', () => {
   it('with a duplicate instance is corrected', async () => {
     fake.faults.push({ call: 'POST /compute/v2.1/servers', times: 1, response: new OpenStackError(504, 'gateway'), when: 'before' });
     const { instances } = await launch({ count: 1 });
-    const twin = fake.project.addServer(posted());
+    const duplicate = fake.project.addServer(postedServer());
     expect((await launch({ count: 1 })).instances.length).toBe(1);
     expect([...fake.project.servers.values()].filter(({ endedMs }) => endedMs === null).length).toBe(1);
-    expect([instances[0]?.id, twin.id]).toContain((await list()).find(({ state }) => state === 'running')?.id);
+    expect([instances[0]?.id, duplicate.id]).toContain((await list()).find(({ state }) => state === 'running')?.id);
   });
 
   it('with a full zone or type falls back to the next one', async () => {
@@ -269,7 +269,7 @@ describe('trouble', () => {
     const { instances, errors } = await launch({ count: 7 });
     expect(instances.length).toBe(5);
     expect(errors).toMatchObject([{ cause: 'quota' }]);
-    expect(fake.project.present().length).toBe(5);
+    expect(fake.project.listedServers().length).toBe(5);
   });
 
   it('with floating IPs terminates the instances that have none', async () => {
@@ -277,7 +277,7 @@ describe('trouble', () => {
     const { instances, errors } = await launch({ address: 'reserved' });
     expect(instances.length).toBe(2);
     expect(errors).toMatchObject([{ cause: 'quota', message: expect.stringContaining('floatingip') }]);
-    await endAll();
+    await terminateAll();
     expect(fake.project.leftovers()).toEqual([]);
   });
 
@@ -294,9 +294,9 @@ describe('network resource handling', () => {
   it('moves a floating IP to the replacement instance', async () => {
     await launch({ count: 1, address: 'reserved' });
     const [address] = [...fake.project.floating.values()];
-    for (const { id } of fake.project.present()) fake.project.deleteServer(id);
+    for (const { id } of fake.project.listedServers()) fake.project.deleteServer(id);
     fake.project.nowMs += 60_000;
-    fake.project.present();
+    fake.project.listedServers();
     expect(address?.portId).toBe(null);
     const { instances, errors } = await launch({ count: 1, address: 'reserved' });
     expect(errors).toEqual([]);
@@ -307,8 +307,8 @@ describe('network resource handling', () => {
   it('neither uses nor deletes a foreign security group of the same name', async () => {
     const other = fake.project.addGroup({ name: 'quilt-run1', description: 'mine' });
     expect((await launch()).errors).toEqual([]);
-    expect(posted().security_groups).not.toEqual([{ name: other.id }]);
-    await endAll();
+    expect(postedServer().security_groups).not.toEqual([{ name: other.id }]);
+    await terminateAll();
     expect(fake.project.leftovers()).toEqual(['quilt-run1']);
   });
 
@@ -322,7 +322,7 @@ describe('network resource handling', () => {
     const { project } = fake;
     project.networks = [...project.networks, { ...project.networks[0], id: 'other', name: 'second' }];
     expect(await cloud.validate(openStackLaunchRequest('v3'))).toMatchObject([{ cause: 'invalid', hint: 'set QUILT_OS_NETWORK' }]);
-    const other = await openOn(fake, { ...environmentOf(fake), QUILT_OS_NETWORK: 'second' });
+    const other = await openCloudOn(fake, { ...environmentOf(fake), QUILT_OS_NETWORK: 'second' });
     expect(await other.validate(openStackLaunchRequest('v3'))).toEqual([]);
   });
 });
@@ -336,9 +336,9 @@ describe('an invalid launch request', () => {
     ['oversized user data', { userData: `#cloud-config\n#${'ö'.repeat(22_000)}\n` }, /too large after encoding/],
     ['another region', { region: 'Nowhere' }, /no compute service in region 'Nowhere'/],
   ])('with %s is rejected', async (_title, changes, message) => {
-    const refusals = await cloud.validate(openStackLaunchRequest('v3', changes));
-    expect(refusals).toMatchObject([{ message: expect.stringMatching(message) }]);
-    expect(callsOf('POST /compute')).toBe(0);
+    const rejections = await cloud.validate(openStackLaunchRequest('v3', changes));
+    expect(rejections).toMatchObject([{ message: expect.stringMatching(message) }]);
+    expect(callCount('POST /compute')).toBe(0);
   });
 
   it('is not caused by user data of the maximum size', async () => {
@@ -356,13 +356,13 @@ describe('an invalid launch request', () => {
 describe('an instance that deletes itself', () => {
   it('gets a credential for its own deletion, which outlives its timer and is deleted with the run', async () => {
     await launch({ count: 1 });
-    const [server] = fake.project.present();
+    const [server] = fake.project.listedServers();
     const [credential] = [...fake.project.credentials.values()];
     // The timer starts at boot, and instances boot minutes after they are requested.
     expect(credential?.expiresMs).toBeGreaterThanOrEqual((server?.createdMs ?? 0) + 600_000 + 3_600_000);
     expect(credential?.access_rules).toMatchObject([{ service: 'compute', method: 'DELETE', path: `/**/servers/${server?.id}` }]);
     expect(server?.metadata['quilt-end']).toMatch(new RegExp(`^${credential?.id} \\S+$`));
-    await endAll();
+    await terminateAll();
     expect(fake.project.accessRules.size).toBe(0);
     expect(fake.project.leftovers()).toEqual([]);
   });
@@ -398,8 +398,8 @@ describe('Rackspace', () => {
       privateAddress: '10.180.0.9',
       zone: null,
     });
-    expect((posted().networks as Json[]).map(({ uuid }) => String(uuid).slice(0, 8))).toEqual(['00000000', '11111111']);
-    expect(posted()).not.toHaveProperty('security_groups');
+    expect((postedServer().networks as Json[]).map(({ uuid }) => String(uuid).slice(0, 8))).toEqual(['00000000', '11111111']);
+    expect(postedServer()).not.toHaveProperty('security_groups');
     expect(cloud.plan(openStackLaunchRequest('classic')).notes.join()).toMatch(/still billed.*no firewall/);
     expect(await cloud.validate(openStackLaunchRequest('classic', { zones: ['a'] }))).toMatchObject([
       { message: expect.stringContaining('zones') },
@@ -419,7 +419,7 @@ describe('Rackspace', () => {
 
   it('needs the project for OpenStack Flex only', async () => {
     await restart('flex');
-    const other = await openOn(fake, { ...environmentOf(fake), RACKSPACE_PROJECT_NAME: undefined, OS_PROJECT_NAME: undefined });
+    const other = await openCloudOn(fake, { ...environmentOf(fake), RACKSPACE_PROJECT_NAME: undefined, OS_PROJECT_NAME: undefined });
     expect(await other.validate(openStackLaunchRequest('flex'))).toMatchObject([{ message: 'RACKSPACE_PROJECT_NAME is not set' }]);
     expect(await cloud.validate(openStackLaunchRequest('flex'))).toEqual([]);
     const opened = await typeOfKind('flex').create(componentsOf(fake, { ...environmentOf(fake), RACKSPACE_API_KEY: undefined }));

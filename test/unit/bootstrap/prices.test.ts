@@ -21,14 +21,14 @@ const parsed = parsePriceTable(table);
 if (!parsed.ok) throw new Error('invalid test price table');
 const tables = new Map([['nimbus', parsed.value]]);
 
-const question = (order: Partial<CostInput['request']> = {}, changes: Partial<CostInput> = {}): CostInput => ({
+const costInput = (requestChanges: Partial<CostInput['request']> = {}, changes: Partial<CostInput> = {}): CostInput => ({
   cloud: 'nimbus',
   runS: 1800,
   endpoints: 0,
-  request: { region: 'here', machineTypes: ['small'], count: 10, markets: ['on-demand'], address: 'none', ...order },
+  request: { region: 'here', machineTypes: ['small'], count: 10, markets: ['on-demand'], address: 'none', ...requestChanges },
   ...changes,
 });
-const line = (asked: CostInput) => estimateCost(tables, [asked]).lines[0];
+const firstLineOf = (input: CostInput) => estimateCost(tables, [input]).lines[0];
 
 describe('the bundled tables', () => {
   it('parse, are named after their provider, and state their date and source', () => {
@@ -66,8 +66,8 @@ describe('the bundled tables', () => {
       );
       for (const [family, members] of families) {
         const perCore = members.map(({ onDemandUsdPerHour, vcpus, isShared }) => (isShared ? null : onDemandUsdPerHour / vcpus));
-        const known = perCore.filter((each) => each !== null);
-        if (known.length > 1) expect([family, Math.max(...known) / Math.min(...known) < 1.01]).toEqual([family, true]);
+        const prices = perCore.filter((each) => each !== null);
+        if (prices.length > 1) expect([family, Math.max(...prices) / Math.min(...prices) < 1.01]).toEqual([family, true]);
       }
     }
   });
@@ -89,62 +89,62 @@ describe('a price table', () => {
 
 describe('an estimate', () => {
   it('bills instances by the second', () => {
-    expect(line(question())).toMatchObject({ machinesUsd: 1.8, addressesUsd: 0, egressUsd: 0, asOf: '2026-01-31' });
-    expect(line(question({}, { runS: 1 }))?.machinesUsd).toBeCloseTo((10 * 0.36 * 60) / 3600, 12);
+    expect(firstLineOf(costInput())).toMatchObject({ machinesUsd: 1.8, addressesUsd: 0, egressUsd: 0, asOf: '2026-01-31' });
+    expect(firstLineOf(costInput({}, { runS: 1 }))?.machinesUsd).toBeCloseTo((10 * 0.36 * 60) / 3600, 12);
   });
 
   it('bills addresses per started hour', () => {
-    expect(line(question({ address: 'ephemeral' }, { runS: 3601 }))?.addressesUsd).toBeCloseTo(0.2, 12);
+    expect(firstLineOf(costInput({ address: 'ephemeral' }, { runS: 3601 }))?.addressesUsd).toBeCloseTo(0.2, 12);
   });
 
   it('bills egress: a thousand calls at 230 kbit/s for half an hour are 51.75 GB', () => {
-    expect(line(question({}, { endpoints: 1000 }))?.egressUsd).toBeCloseTo(5.175, 12);
-    expect(line(question({}, { endpoints: 1000, sendS: 900, egressBps: 115_000 }))?.egressUsd).toBeCloseTo(5.175 / 4, 12);
+    expect(firstLineOf(costInput({}, { endpoints: 1000 }))?.egressUsd).toBeCloseTo(5.175, 12);
+    expect(firstLineOf(costInput({}, { endpoints: 1000, sendS: 900, egressBps: 115_000 }))?.egressUsd).toBeCloseTo(5.175 / 4, 12);
   });
 
   it('uses the most expensive fallback type and market', () => {
-    expect(line(question({ machineTypes: ['small', 'large'] }))).toMatchObject({ machineType: 'large', machinesUsd: 3.6 });
-    expect(line(question({ markets: ['spot'] }))?.machinesUsd).toBeCloseTo(0.5, 12);
+    expect(firstLineOf(costInput({ machineTypes: ['small', 'large'] }))).toMatchObject({ machineType: 'large', machinesUsd: 3.6 });
+    expect(firstLineOf(costInput({ markets: ['spot'] }))?.machinesUsd).toBeCloseTo(0.5, 12);
     // The spot price can rise to the on-demand price.
-    expect(line(question({ markets: ['spot'] }))?.worstUsd).toBeCloseTo(1.8, 12);
-    expect(line(question({ markets: ['spot', 'on-demand'] }))?.machinesUsd).toBeCloseTo(1.8, 12);
+    expect(firstLineOf(costInput({ markets: ['spot'] }))?.worstUsd).toBeCloseTo(1.8, 12);
+    expect(firstLineOf(costInput({ markets: ['spot', 'on-demand'] }))?.machinesUsd).toBeCloseTo(1.8, 12);
   });
 
   it('notes that spot instances without a price are estimated at the on-demand price', () => {
-    const { notes, lines } = estimateCost(tables, [question({ machineTypes: ['large'], markets: ['spot'] })]);
+    const { notes, lines } = estimateCost(tables, [costInput({ machineTypes: ['large'], markets: ['spot'] })]);
     expect(lines[0]?.machinesUsd).toBeCloseTo(3.6, 12);
     expect(notes.join()).toContain('nimbus spot instances');
   });
 
   it('sums the launch requests, and charges nothing for local instances', () => {
-    const both = estimateCost(new Map([...tables, ...bundledPriceTables()]), [question(), question(), question({}, { cloud: 'local' })]);
+    const both = estimateCost(new Map([...tables, ...bundledPriceTables()]), [costInput(), costInput(), costInput({}, { cloud: 'local' })]);
     expect(both).toMatchObject({ totalUsd: 3.6, missing: [] });
   });
 
   it.each([
-    ['vendor', question({}, { cloud: 'stratus' }), 'no price table for stratus'],
-    ['type', question({ machineTypes: ['small', 'huge'] }), 'no price for nimbus here huge'],
-    ['region', question({ region: 'there' }), 'no price for nimbus there small'],
-  ])('reports a %s without a price', (_title, asked, words) => {
-    const estimate = estimateCost(tables, [question(), asked]);
-    expect(estimate.missing).toContain(words);
+    ['vendor', costInput({}, { cloud: 'stratus' }), 'no price table for stratus'],
+    ['type', costInput({ machineTypes: ['small', 'huge'] }), 'no price for nimbus here huge'],
+    ['region', costInput({ region: 'there' }), 'no price for nimbus there small'],
+  ])('reports a %s without a price', (_title, input, message) => {
+    const estimate = estimateCost(tables, [costInput(), input]);
+    expect(estimate.missing).toContain(message);
     expect(estimate).toMatchObject({ totalUsd: 1.8, expectedUsd: null, worstUsd: null, lines: [{ count: 10 }] });
     expect(checkCostLimit(estimate, 1000)).toMatchObject([
-      { code: 'QUILT_PRICE_MISSING', message: words },
+      { code: 'QUILT_PRICE_MISSING', message: message },
       ...estimate.missing.slice(1).map(() => ({})),
     ]);
   });
 
   it('is rejected above the limit and accepted up to it', () => {
-    const estimate = estimateCost(tables, [question()]);
+    const estimate = estimateCost(tables, [costInput()]);
     expect(checkCostLimit(estimate, 1.8)).toEqual([]);
     expect(checkCostLimit(estimate, 1.79)).toMatchObject([{ code: 'QUILT_COST_OVER', hint: expect.stringContaining('--max-cost') }]);
     for (const limit of [0, -1, Number.NaN]) expect(checkCostLimit(estimate, limit)).toMatchObject([{ code: 'QUILT_COST_OVER' }]);
   });
 
   it('includes a worst case in which every instance runs until its expiry, with the planned traffic', () => {
-    const asked = question({ address: 'ephemeral' }, { endpoints: 1000, lateS: 2400, lifeS: 7200 });
-    expect(estimateCost(tables, [asked])).toMatchObject({
+    const input = costInput({ address: 'ephemeral' }, { endpoints: 1000, lateS: 2400, lifetimeS: 7200 });
+    expect(estimateCost(tables, [input])).toMatchObject({
       expectedUsd: 1.8 + 0.1 + 5.175,
       lateUsd: 2.4 + 0.1 + 5.175,
       worstUsd: 7.2 + 0.2 + 5.175,
@@ -155,9 +155,9 @@ describe('an estimate', () => {
     const [region] = parsed.value.regions;
     if (region === undefined) throw new Error('no region');
     const withDisks = { ...parsed.value, diskGB: 73, regions: [{ ...region, diskUsdPerGBMonth: 0.1 }] };
-    expect(estimateCost(new Map([['nimbus', withDisks]]), [question()])).toMatchObject({ excluded: [], lines: [{ disksUsd: 0.05 }] });
-    expect(estimateCost(tables, [question()])).toMatchObject({ excluded: ['disks of nimbus here'], lines: [{ disksUsd: 0 }] });
-    const withoutPrice = estimateCost(new Map([['nimbus', { ...withDisks, regions: [region] }]]), [question()]);
+    expect(estimateCost(new Map([['nimbus', withDisks]]), [costInput()])).toMatchObject({ excluded: [], lines: [{ disksUsd: 0.05 }] });
+    expect(estimateCost(tables, [costInput()])).toMatchObject({ excluded: ['disks of nimbus here'], lines: [{ disksUsd: 0 }] });
+    const withoutPrice = estimateCost(new Map([['nimbus', { ...withDisks, regions: [region] }]]), [costInput()]);
     expect(withoutPrice).toMatchObject({ expectedUsd: 1.8, unpriced: ['disks of nimbus here'] });
     expect(checkCostLimit(withoutPrice, 1000)).toMatchObject([
       { code: 'QUILT_PRICE_MISSING', message: 'no price for disks of nimbus here' },
@@ -172,17 +172,17 @@ describe('an estimate', () => {
       markets: ['on-demand'] as const,
       address: 'none' as const,
     };
-    const asked: CostInput = { cloud: 'aws', request, runS: 3600, endpoints: 0 };
+    const input: CostInput = { cloud: 'aws', request, runS: 3600, endpoints: 0 };
     const aws = bundledPriceTables().get('aws');
     const listed = aws?.machines.find(({ region, machineType }) => region === request.region && machineType === 't3.medium');
-    const { lines, notes } = estimateCost(bundledPriceTables(), [asked]);
+    const { lines, notes } = estimateCost(bundledPriceTables(), [input]);
     expect(lines[0]?.machinesUsd).toBeCloseTo((listed?.onDemandUsdPerHour ?? Number.NaN) + 2 * 0.05, 6);
     expect(notes.join()).toContain('includes the maximum CPU credit charge for t3.medium: 0.10 USD');
-    expect(instanceRate(bundledPriceTables(), asked)?.usdPerHour).toBeGreaterThan((listed?.onDemandUsdPerHour ?? Number.NaN) + 0.1);
+    expect(instanceRate(bundledPriceTables(), input)?.usdPerHour).toBeGreaterThan((listed?.onDemandUsdPerHour ?? Number.NaN) + 0.1);
   });
 
   it('reports the age of its prices', () => {
-    const noteOn = (day: string): string | undefined => estimateCost(tables, [question()], Date.parse(day)).notes[0];
+    const noteOn = (day: string): string | undefined => estimateCost(tables, [costInput()], Date.parse(day)).notes[0];
     expect(noteOn('2026-02-10')).toBe('prices of nimbus here as of 2026-01-31');
     expect(noteOn('2026-03-15')).toBe('prices of nimbus here as of 2026-01-31, 1 month old');
     expect(noteOn('2027-12-24')).toBe('prices of nimbus here as of 2026-01-31, 22 months old');
@@ -190,7 +190,7 @@ describe('an estimate', () => {
 });
 
 describe('a limit', () => {
-  const late = question({}, { lateS: 3600 });
+  const late = costInput({}, { lateS: 3600 });
 
   it('must cover a run that starts as late as allowed', () => {
     const estimate = estimateCost(tables, [late]);
@@ -199,19 +199,19 @@ describe('a limit', () => {
   });
 
   it('must cover spot instances at the on-demand price', () => {
-    const spot = question({ markets: ['spot'] });
+    const spot = costInput({ markets: ['spot'] });
     expect(checkCostLimit(estimateCost(tables, [spot]), 1.7)).toMatchObject([
       { message: expect.stringContaining('spot instances cost the on-demand price') },
     ]);
-    expect(lifetimeWithinBudgetS(tables, [spot], { usdMax: 1.8, lifeSMax: 7200 })).toBe(1800);
+    expect(lifetimeWithinBudgetS(tables, [spot], { usdMax: 1.8, lifetimeSMax: 7200 })).toBe(1800);
   });
 
   it('caps the instance lifetime, so that the worst case stays within it', () => {
-    const lifeS = lifetimeWithinBudgetS(tables, [late], { usdMax: 4, lifeSMax: 7200 });
-    expect(lifeS).toBe(4000);
-    expect(estimateCost(tables, [{ ...late, lifeS }]).worstUsd).toBeLessThanOrEqual(4);
-    expect(lifetimeWithinBudgetS(tables, [late], { usdMax: 100, lifeSMax: 7200 })).toBe(7200);
-    expect(lifetimeWithinBudgetS(tables, [question({}, { endpoints: 1000 })], { usdMax: 5, lifeSMax: 7200 })).toBe(0);
+    const lifetimeS = lifetimeWithinBudgetS(tables, [late], { usdMax: 4, lifetimeSMax: 7200 });
+    expect(lifetimeS).toBe(4000);
+    expect(estimateCost(tables, [{ ...late, lifetimeS }]).worstUsd).toBeLessThanOrEqual(4);
+    expect(lifetimeWithinBudgetS(tables, [late], { usdMax: 100, lifetimeSMax: 7200 })).toBe(7200);
+    expect(lifetimeWithinBudgetS(tables, [costInput({}, { endpoints: 1000 })], { usdMax: 5, lifetimeSMax: 7200 })).toBe(0);
   });
 });
 
@@ -234,19 +234,19 @@ describe("a provider's public price list", () => {
       { ...machine, machineType: 'odd', isNamedOnly: true },
       { ...machine, machineType: 'small', networkGbitS: 1 },
     ]);
-    const again = withPublicPrices(merged, 'there', listed).machines.filter(({ region }) => region === 'there');
-    expect(again.map(({ machineType, isNamedOnly }) => [machineType, isNamedOnly])).toEqual([
+    const newRegionMachines = withPublicPrices(merged, 'there', listed).machines.filter(({ region }) => region === 'there');
+    expect(newRegionMachines.map(({ machineType, isNamedOnly }) => [machineType, isNamedOnly])).toEqual([
       ['odd', true],
       ['small', undefined],
     ]);
   });
 
   it('adds prices for a new region, but only together with traffic prices', () => {
-    const there = withPublicPrices(parsed.value, 'there', listed);
-    expect(estimateCost(new Map([['nimbus', there]]), [question({ region: 'there' })]).expectedUsd).toBeCloseTo(2.5, 12);
+    const withNewRegion = withPublicPrices(parsed.value, 'there', listed);
+    expect(estimateCost(new Map([['nimbus', withNewRegion]]), [costInput({ region: 'there' })]).expectedUsd).toBeCloseTo(2.5, 12);
     const { egressUsdPerGB: _none, ...rest } = listed;
-    const without = withPublicPrices(parsed.value, 'there', rest);
-    expect(estimateCost(new Map([['nimbus', without]]), [question({ region: 'there' })]).missing).toEqual([
+    const withoutEgress = withPublicPrices(parsed.value, 'there', rest);
+    expect(estimateCost(new Map([['nimbus', withoutEgress]]), [costInput({ region: 'there' })]).missing).toEqual([
       'no price for traffic and addresses of nimbus there',
     ]);
   });

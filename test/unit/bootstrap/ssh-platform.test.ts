@@ -13,7 +13,7 @@ const cloud = createSshCloud(new Map([['lab', hosts]]), async ({ name }, program
   return { lines: program.includes('answer started') ? ['started'] : [], error: null };
 });
 
-const order = (count: number): CloudLaunchRequest => ({
+const launchRequest = (count: number): CloudLaunchRequest => ({
   runId: 'run1',
   orderId: 'order-0',
   expiresWallMs: 1_900_000_000_000,
@@ -31,15 +31,15 @@ const order = (count: number): CloudLaunchRequest => ({
 
 describe('ssh hosts that cannot run the program', () => {
   it('are rejected by name when too few others remain', async () => {
-    expect(await cloud.validate(order(2))).toMatchObject([
+    expect(await cloud.validate(launchRequest(2))).toMatchObject([
       { code: 'QUILT_SSH_PLATFORM', message: expect.stringContaining('mac is Darwin') },
       { code: 'QUILT_SSH_PLATFORM', message: expect.stringContaining('mainframe is Linux s390x') },
     ]);
   });
 
   it('are skipped when enough others remain', async () => {
-    expect(await cloud.validate(order(1))).toEqual([]);
-    const { instances } = await cloud.launch(order(1), new AbortController().signal);
+    expect(await cloud.validate(launchRequest(1))).toEqual([]);
+    const { instances } = await cloud.launch(launchRequest(1), new AbortController().signal);
     expect(instances.map(({ publicAddress }) => publicAddress)).toEqual(['same']);
   });
 

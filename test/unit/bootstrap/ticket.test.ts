@@ -51,8 +51,8 @@ describe('a ticket', () => {
   });
 
   it('tolerates line breaks and surrounding spaces', () => {
-    const broken = `  ${encoded.slice(0, 70)}\r\n${encoded.slice(70, 150)}\n  ${encoded.slice(150)}\n`;
-    expect(decodeTicket(broken, NOW)).toEqual({ ok: true, value: ticket });
+    const wrapped = `  ${encoded.slice(0, 70)}\r\n${encoded.slice(70, 150)}\n  ${encoded.slice(150)}\n`;
+    expect(decodeTicket(wrapped, NOW)).toEqual({ ok: true, value: ticket });
   });
 
   it.each([
@@ -61,8 +61,8 @@ describe('a ticket', () => {
     ['a quoted email reply', (text: string) => `> ${text.slice(0, 70)}\n> ${text.slice(70)}\n> Best regards`],
     ['a sentence', (text: string) => `Take ${text}.`],
     ['invisible characters', (text: string) => `\ufeff${text}\u200b`],
-  ])('is found in %s', (_, around) => {
-    expect(decodeTicket(around(encoded), NOW)).toEqual({ ok: true, value: ticket });
+  ])('is found in %s', (_, embed) => {
+    expect(decodeTicket(embed(encoded), NOW)).toEqual({ ok: true, value: ticket });
   });
 
   it('that is truncated at any point is reported as damaged, not forged', () => {
@@ -103,8 +103,8 @@ describe('a ticket', () => {
         ),
       ),
     ).toBe('ok');
-    const byAnother = encodeTicket(ticket, makeIdentity().sign);
-    expect(byAnother.ok && codeOf(decodeTicket(byAnother.value, NOW))).toBe('QUILT_TICKET_FORGED');
+    const signedByOtherKey = encodeTicket(ticket, makeIdentity().sign);
+    expect(signedByOtherKey.ok && codeOf(decodeTicket(signedByOtherKey.value, NOW))).toBe('QUILT_TICKET_FORGED');
   });
 
   it('is valid until it expires, and reports the expiry time', () => {

@@ -44,16 +44,16 @@ function helpProse(command: Command): string {
   return text.replace(/--[\w-]+/g, '').replace(/\s+/g, ' ');
 }
 
-const nonstandardIn = (text: string): string[] =>
+const findNonstandardTerms = (text: string): string[] =>
   NONSTANDARD.flatMap(([pattern, term]) => (pattern.exec(text) ?? []).slice(0, 1).map((word) => `"${word}": write ${term}`));
 
 describe('help text uses standard terms', () => {
   it.each(commands.map((command) => [command.name(), command] as const))('in %s --help', (_name, command) => {
-    expect(nonstandardIn(helpProse(command))).toEqual([]);
+    expect(findNonstandardTerms(helpProse(command))).toEqual([]);
   });
 
   it('in the list of commands', () => {
-    expect(Object.values(commandTable).flatMap(({ about }) => nonstandardIn(about))).toEqual([]);
+    expect(Object.values(commandTable).flatMap(({ about }) => findNonstandardTerms(about))).toEqual([]);
   });
 });
 

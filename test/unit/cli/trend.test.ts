@@ -16,7 +16,7 @@ const STABLE = [100, 102, 99, 101, 98, 100, 101, 99];
 const SLOW = [130, 132, 128];
 const DRIFTING = [...STABLE, ...STABLE, ...STABLE].map((p95, build) => p95 + build);
 
-function history(p95s: readonly number[], changes: Record<number, (summary: Summary) => unknown> = {}): string {
+function writeHistory(p95s: readonly number[], changes: Record<number, (summary: Summary) => unknown> = {}): string {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-trend-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   for (const [build, p95] of p95s.entries()) {
@@ -52,8 +52,8 @@ it.each([
   [4.303, 2],
   [2.571, 5],
   [2.042, 30],
-])('t = %f with %i degrees of freedom matches the tabulated p = 0.05', (t, freedom) => {
-  expect(twoTailedPValue(t, freedom)).toBeCloseTo(0.05, 3);
+])('t = %f with %i degrees of freedom matches the tabulated p = 0.05', (t, degreesOfFreedom) => {
+  expect(twoTailedPValue(t, degreesOfFreedom)).toBeCloseTo(0.05, 3);
 });
 
 it.each([
@@ -74,12 +74,12 @@ it.each([
   [[...DRIFTING, ...[...STABLE, ...STABLE].map((p95) => p95 + 23)], 0, 'gradually worse'],
   [[...STABLE, ...STABLE, ...[...STABLE, ...STABLE].map((p95) => p95 + 20)], 0, 'runs: worse since build=16'],
   [[100, 100, 900], 0, 'comparable runs are needed'],
-])('%j exits %i: %s', async (p95s, code, words) => {
-  expect(await trend(history(p95s), '--line', '--fail-within', '3')).toEqual({ code, text: expect.stringContaining(words) });
+])('%j exits %i: %s', async (p95s, code, message) => {
+  expect(await trend(writeHistory(p95s), '--line', '--fail-within', '3')).toEqual({ code, text: expect.stringContaining(message) });
 });
 
 it('fails only on request, and escapes names in its page', async () => {
-  const folder = history([...STABLE, ...SLOW]);
+  const folder = writeHistory([...STABLE, ...SLOW]);
   const page = join(folder, 'trend.html');
   expect(await trend(folder, '--out', `html=${page}`)).toEqual({ code: 0, text: expect.stringContaining('build=8, after build=7') });
   expect(readFileSync(page, 'utf8')).toMatch(/GET \/&[#\w]+;cart/);
@@ -87,7 +87,7 @@ it('fails only on request, and escapes names in its page', async () => {
 });
 
 it('excludes and lists runs that cannot be compared', async () => {
-  const folder = history([900, ...STABLE, 900, 900, 900], {
+  const folder = writeHistory([900, ...STABLE, 900, 900, 900], {
     0: (summary) => ({ ...summary, load: { ...summary.load, groups: [] } }),
     9: (summary) => ({ ...summary, categories: [{}] }),
     10: (summary) => ({ ...summary, run: { ...summary.run, end: 'stopped' } }),
@@ -103,21 +103,21 @@ it.each([
   [1, 0, 'no step found'],
   [8, 99, '+25 points (+10.2 points to +39.8 points)'],
   [32, 99, 'to +100 points)'],
-])('%i failures out of 32, after runs with none, exits %i', async (failed, code, words) => {
-  const folder = history(STABLE, {
+])('%i failures out of 32, after runs with none, exits %i', async (failed, code, message) => {
+  const folder = writeHistory(STABLE, {
     7: (summary) => ({ ...summary, requests: { rows: [{ ...summary.requests?.rows[0], count: 32, failed }] } }),
   });
-  expect(await trend(folder, '--fail-within', '3')).toEqual({ code, text: expect.stringContaining(words) });
+  expect(await trend(folder, '--fail-within', '3')).toEqual({ code, text: expect.stringContaining(message) });
 });
 
 it('excludes a capacity search from the series', async () => {
-  const folder = history(STABLE, { 7: (summary) => ({ ...summary, run: { ...summary.run, end: 'stopped' } }) });
+  const folder = writeHistory(STABLE, { 7: (summary) => ({ ...summary, run: { ...summary.run, end: 'stopped' } }) });
   writeFileSync(join(folder, '7', 'size.json'), '{}');
   expect(await trend(folder, '--fail-within', '1')).toEqual({ code: 0, text: expect.stringContaining('a capacity search') });
 });
 
 it('requires --scenario when there are several', async () => {
-  const folder = history(STABLE, { 7: (summary) => ({ ...summary, run: { ...summary.run, scenario: 'chat' } }) });
+  const folder = writeHistory(STABLE, { 7: (summary) => ({ ...summary, run: { ...summary.run, scenario: 'chat' } }) });
   expect(await trend(folder)).toEqual({ code: 104, text: expect.stringContaining('--scenario: shop, chat') });
   expect((await trend(folder, '--scenario', 'shop', '--tag', 'branch=main')).text).toBe('shop, 7 runs: no step found');
 });
@@ -126,14 +126,14 @@ it.each([
   ['thresholdFailed', 99],
   ['stoppedByOperator', 116],
 ])('does not pass when the newest run ended early as %s', async (exit, code) => {
-  const folder = history([...STABLE, 900], {
+  const folder = writeHistory([...STABLE, 900], {
     8: (summary) => ({ ...summary, run: { ...summary.run, end: 'stopped' }, verdict: { ...summary.verdict, exit } }),
   });
   expect(await trend(folder, '--fail-within', '1')).toEqual({ code, text: expect.stringContaining('including the newest') });
 });
 
 it('attributes a drift to no single build, in JSON and on the page', async () => {
-  const folder = history(DRIFTING);
+  const folder = writeHistory(DRIFTING);
   const page = join(folder, 'trend.html');
   const { steps, drifts }: Trend = JSON.parse((await trend(folder, '--json', '--out', `html=${page}`)).text);
   expect({ steps, drifts }).toMatchObject({ steps: [], drifts: [{ fromRun: 0, toRun: 23, isWorse: true, state: 'stands' }] });
@@ -148,7 +148,7 @@ it.each([
   ['started.json', {}, 116],
   ['summary.json', {}, 116],
 ])('a run that left only %s with %j makes the gate exit %i', async (file, content, code) => {
-  const folder = history(STABLE);
+  const folder = writeHistory(STABLE);
   const killed = join(folder, '2026-03-01T14-05-09-shop');
   mkdirSync(killed);
   writeFileSync(join(killed, file), JSON.stringify(content));

@@ -11,15 +11,15 @@ describe('the clock', () => {
   });
 
   it('assumes a symmetric round trip, so the error is at most half of it', () => {
-    for (const [there, back] of [
+    for (const [outboundMs, returnMs] of [
       [5, 5],
       [1, 19],
       [19, 1],
     ] as const) {
       const clock = createClockState();
       const trueOffsetMs = 70_000;
-      addClockSample(clock, 1, 1000, 1000 + there + back, 1000 + there + trueOffsetMs);
-      expect(clock.errorMs).toBe((there + back) / 2);
+      addClockSample(clock, 1, 1000, 1000 + outboundMs + returnMs, 1000 + outboundMs + trueOffsetMs);
+      expect(clock.errorMs).toBe((outboundMs + returnMs) / 2);
       expect(Math.abs(clock.offsetMs - trueOffsetMs)).toBeLessThanOrEqual(clock.errorMs);
     }
   });
@@ -37,7 +37,7 @@ describe('the clock', () => {
 
   it('keeps a limited number of samples', () => {
     const clock = createClockState();
-    for (let turn = 0; turn < 100; turn++) addClockSample(clock, 1, turn * 100, turn * 100 + 50, turn * 100 + 25);
+    for (let index = 0; index < 100; index++) addClockSample(clock, 1, index * 100, index * 100 + 50, index * 100 + 25);
     expect(clock.samples).toHaveLength(32);
   });
 

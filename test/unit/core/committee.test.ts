@@ -16,16 +16,22 @@ function swarmOf(nodes: Record<NodeId, Partial<NodeConfig>>, shared: Partial<Nod
   const story = createStory(0, LONG_PLAN);
   const roleOf = (node: NodeId) => nodes[node]?.role ?? configOf(node, 0).role;
   const count = (role: string): number => Object.keys(nodes).filter((node) => roleOf(node) === role).length;
-  for (const [node, own] of Object.entries(nodes))
-    story.join(node, { expectNodes: count('load'), expectWitnesses: count('witness'), addresses: [`/ip4/${node}`], ...shared, ...own });
+  for (const [node, overrides] of Object.entries(nodes))
+    story.join(node, {
+      expectNodes: count('load'),
+      expectWitnesses: count('witness'),
+      addresses: [`/ip4/${node}`],
+      ...shared,
+      ...overrides,
+    });
   story.until(100);
-  story.give('seed', { type: 'order', order: signedForTests({ order: 'manifest', manifest: manifestOf(manifest) }) });
+  story.dispatch('seed', { type: 'order', order: signedForTests({ order: 'manifest', manifest: manifestOf(manifest) }) });
   return story;
 }
 
-const plain = (count: number): Record<NodeId, Partial<NodeConfig>> =>
+const plainNodes = (count: number): Record<NodeId, Partial<NodeConfig>> =>
   Object.fromEntries([['seed', {}], ...Array.from({ length: count }, (_, index) => [`n${index}`, {}])]);
-const placed = (vendor: string, region: string): Partial<NodeConfig> => ({
+const locatedIn = (vendor: string, region: string): Partial<NodeConfig> => ({
   capabilities: { ...configOf('n0', 0).capabilities, labels: { vendor, region } },
 });
 const chainOf = (story: Story, node: NodeId) => story.nodes.get(node)!.chain;
@@ -55,7 +61,7 @@ describe('the committee', () => {
     [4, 5],
     [9, 5],
   ])('of a seed and %i load nodes has %i voters, the seed first', (nodes, size) => {
-    const voters = votersAfter(swarmOf(plain(nodes)));
+    const voters = votersAfter(swarmOf(plainNodes(nodes)));
     expect(voters).toHaveLength(size);
     expect(voters[0]).toBe('seed');
   });
@@ -63,21 +69,21 @@ describe('the committee', () => {
   it('is spread over regions and providers, without spot instances and with relayed nodes last', () => {
     const story = swarmOf({
       seed: {},
-      n0: { ...placed('gce', 'asia'), voter: false },
-      n1: { ...placed('gce', 'africa'), addresses: ['/ip4/seed/p2p-circuit'] },
-      n2: placed('aws', 'us'),
-      n3: placed('aws', 'us'),
-      n4: placed('aws', 'us'),
-      n5: placed('aws', 'eu'),
-      n6: placed('gce', 'us'),
-      n7: placed('rackspace', 'lon'),
+      n0: { ...locatedIn('gce', 'asia'), voter: false },
+      n1: { ...locatedIn('gce', 'africa'), addresses: ['/ip4/seed/p2p-circuit'] },
+      n2: locatedIn('aws', 'us'),
+      n3: locatedIn('aws', 'us'),
+      n4: locatedIn('aws', 'us'),
+      n5: locatedIn('aws', 'eu'),
+      n6: locatedIn('gce', 'us'),
+      n7: locatedIn('rackspace', 'lon'),
     });
     expect(votersAfter(story).sort()).toEqual(['n2', 'n5', 'n6', 'n7', 'seed']);
   });
 
   it('takes over from an observer before the roster is fixed, so the observer may be away past the end of the run', () => {
     const witness = { role: 'witness' } as const;
-    const story = swarmOf({ ...plain(4), seed: { voter: false }, w0: witness, w1: witness, w2: witness });
+    const story = swarmOf({ ...plainNodes(4), seed: { voter: false }, w0: witness, w1: witness, w2: witness });
     expect(votersAfter(story, 5000)).toEqual(['w0', 'w1', 'w2']);
     expect(chainOf(story, 'n0').phase).toBe('running');
     expect(linesWith(story, 'coordinator-silent')).toEqual([]);
@@ -89,7 +95,7 @@ describe('the committee', () => {
 
   it('keeps the seat of a seed that has joined but is not responding yet', () => {
     const witness = { role: 'witness' } as const;
-    const story = swarmOf({ ...plain(1), seed: { voter: false }, w1: witness, w2: witness }, { expectWitnesses: 4 });
+    const story = swarmOf({ ...plainNodes(1), seed: { voter: false }, w1: witness, w2: witness }, { expectWitnesses: 4 });
     story.join('w0', { ...witness, expectNodes: 1, expectWitnesses: 4, addresses: ['/ip4/w0'] });
     while (!story.nodes.get('seed')!.facts.hellos.has('w0')) story.until(story.nowMs() + 1);
     cutOff(story, 'w0', story.nowMs(), 8000);
@@ -97,7 +103,7 @@ describe('the committee', () => {
   });
 
   it('measures coordinator silence and the end of the load from the loss of quorum', () => {
-    const story = swarmOf(plain(2), {}, { onCoordinatorLoss: 'reelect' });
+    const story = swarmOf(plainNodes(2), {}, { onCoordinatorLoss: 'reelect' });
     story.until(30_000);
     for (const voter of ['n0', 'n1']) story.kill(voter);
     story.until(40_000);
@@ -108,7 +114,7 @@ describe('the committee', () => {
   });
 
   it('lets a run survive the loss of every original node, one after another', () => {
-    const story = swarmOf(plain(2), {}, { onCoordinatorLoss: 'reelect' });
+    const story = swarmOf(plainNodes(2), {}, { onCoordinatorLoss: 'reelect' });
     for (const [index, lost] of ['n0', 'n1', 'seed'].entries()) {
       story.until(2000 + index * 25_000);
       story.join(`x${index}`);
@@ -121,22 +127,22 @@ describe('the committee', () => {
   });
 
   it('gives no seat to nodes that join during the run while its voters are alive', () => {
-    const story = swarmOf(plain(2));
+    const story = swarmOf(plainNodes(2));
     const before = votersAfter(story);
     for (const node of ['w0', 'w1', 'w2', 'w3']) story.join(node, { role: 'witness' });
     expect(votersAfter(story, 9000)).toEqual(before);
   });
 
   it('survives when a majority is asked to leave concurrently', () => {
-    const story = swarmOf({ ...plain(4), w0: { role: 'witness' }, w1: { role: 'witness' } });
+    const story = swarmOf({ ...plainNodes(4), w0: { role: 'witness' }, w1: { role: 'witness' } });
     expect(votersAfter(story)).toEqual(['seed', 'w0', 'w1']);
-    for (const node of ['seed', 'w0']) story.give(node, { type: 'signal', mode: 'leave' });
+    for (const node of ['seed', 'w0']) story.dispatch(node, { type: 'signal', mode: 'leave' });
     story.until(100_000);
     expect(linesWith(story, 'exits pass')).toHaveLength(5);
   });
 
   it('with a single voter continues when that voter restarts', () => {
-    const story = swarmOf(plain(1));
+    const story = swarmOf(plainNodes(1));
     story.until(3000);
     const { config, log } = story.nodes.get('seed')!;
     story.kill('seed');
@@ -150,7 +156,7 @@ describe('the committee', () => {
   });
 
   it('ends the run on every node within the grace period when it loses quorum', () => {
-    const story = swarmOf(plain(8), {}, { onCoordinatorLoss: 'reelect' });
+    const story = swarmOf(plainNodes(8), {}, { onCoordinatorLoss: 'reelect' });
     for (const voter of votersAfter(story).slice(2)) story.kill(voter);
     story.until(2000 + 2 * DEFAULT_TIMING.leaseMs + DEFAULT_TIMING.graceMs);
     expect(linesWith(story, 'exits quorumLost')).toHaveLength(6);
@@ -165,7 +171,7 @@ describe('an unreachable coordinator', () => {
     ['one of three voters', 3, 30_000],
   ])('as %s with %i nodes and a timeout of %i ms, interrupts neither the run nor the load', (_, nodes, coordinatorTimeoutMs) => {
     for (const fromMs of [3000, 3350, 3700]) {
-      const story = swarmOf(plain(nodes), { timing: timingFor({ expectNodes: nodes, coordinatorTimeoutMs }) });
+      const story = swarmOf(plainNodes(nodes), { timing: timingFor({ expectNodes: nodes, coordinatorTimeoutMs }) });
       cutOff(story, 'seed', fromMs, fromMs + coordinatorTimeoutMs);
       story.until(60_000);
       expect(linesWith(story, ' stops ')).toEqual([]);
@@ -174,7 +180,7 @@ describe('an unreachable coordinator', () => {
   });
 
   it('just before T0 does not delay the load', () => {
-    const story = swarmOf(plain(3));
+    const story = swarmOf(plainNodes(3));
     for (let ms = 101; chainOf(story, 'seed').phase !== 'running'; ms++) story.until(ms);
     cutOff(story, 'seed', story.nowMs() + 10, 9000);
     expect(Math.max(...linesWith(story, 'starts load ').map(timeOf))).toBeLessThan(1000);
@@ -184,14 +190,14 @@ describe('an unreachable coordinator', () => {
     [5000, 'completed'],
     [60_000, 'coordinator-lost'],
   ])('from just before the end, for %i ms, ends the run as %s', (awayMs, endReason) => {
-    const story = swarmOf(plain(3));
+    const story = swarmOf(plainNodes(3));
     cutOff(story, 'seed', 86_000, 86_000 + awayMs);
     story.until(150_000);
     expect(chainOf(story, 'n0')).toMatchObject({ phase: 'sealed', endReason });
   });
 
   it('as the only voter, for longer than the timeout, ends the run when it resumes', () => {
-    const story = swarmOf(plain(1));
+    const story = swarmOf(plainNodes(1));
     story.until(3000);
     story.alive.delete('seed');
     story.until(17_000);
@@ -202,7 +208,7 @@ describe('an unreachable coordinator', () => {
 
   it('that never returns ends the run at the same time regardless of further elections', () => {
     const endMs = (hasSecondElection: boolean): number => {
-      const story = swarmOf(plain(4));
+      const story = swarmOf(plainNodes(4));
       story.until(3000);
       story.kill('seed');
       if (hasSecondElection) cutOff(story, 'n0', 8000, 14_000);
@@ -216,10 +222,11 @@ describe('an unreachable coordinator', () => {
 });
 
 describe('a run with a minimum node count', () => {
-  const partial = (minNodes: number, own: Partial<NodeConfig> = {}): Story => swarmOf(plain(3), { expectNodes: 5, minNodes, ...own });
+  const partialSwarm = (minNodes: number, overrides: Partial<NodeConfig> = {}): Story =>
+    swarmOf(plainNodes(3), { expectNodes: 5, minNodes, ...overrides });
 
   it('starts once joins have paused, and admits a late node', () => {
-    const story = partial(3);
+    const story = partialSwarm(3);
     story.until(4900);
     expect(chainOf(story, 'seed').phase).toBe('forming');
     story.until(6000);
@@ -233,17 +240,17 @@ describe('a run with a minimum node count', () => {
     [4, 2000, '3 of 5 expected nodes joined, and the minimum is 4'],
     [3, 30, expect.stringMatching(/^3 of 5 expected nodes joined, and the load does not fit on them: needs 20 millicores/)],
   ])('of %i does not start on three nodes of %i millicores', (minNodes, capacityMillicores, endMessage) => {
-    const story = partial(minNodes, { capabilities: { ...configOf('n0', 0).capabilities, capacityMillicores } });
+    const story = partialSwarm(minNodes, { capabilities: { ...configOf('n0', 0).capabilities, capacityMillicores } });
     story.until(DEFAULT_TIMING.formMsMax + 1000);
     expect(chainOf(story, 'seed')).toMatchObject({ exit: 'capacityNeverReached', endMessage });
   });
 });
 
 it('the shards of an exited node are reassigned without waiting for its lease to expire', () => {
-  const story = swarmOf(plain(3));
+  const story = swarmOf(plainNodes(3));
   story.until(3000);
   story.kill('n2');
-  story.give('seed', { type: 'node-exited', node: 'n2' });
+  story.dispatch('seed', { type: 'node-exited', node: 'n2' });
   story.until(6000);
   const movedMs = timeOf(linesWith(story, 'writes down')[0]) - 3000;
   expect(movedMs).toBeGreaterThan(DEFAULT_TIMING.stopMs);

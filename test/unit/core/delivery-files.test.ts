@@ -56,7 +56,7 @@ describe('the batch log', () => {
 
   async function append(path: string, batches: readonly WindowBatch[]): Promise<WindowBatch[]> {
     const replayed: WindowBatch[] = [];
-    const log = openBatchLog(path, (one) => replayed.push(one));
+    const log = openBatchLog(path, (stored) => replayed.push(stored));
     await log.append(batches);
     log.close();
     return replayed;

@@ -56,12 +56,13 @@ it('in a small swarm every node sends to the coordinator, and witnesses keep a c
 });
 
 it("a node's missing windows are its gaps, plus an open-ended range until it has finished", () => {
-  const one = createSingleNode('a');
+  const subject = createSingleNode('a');
   const intervals = [
     { first: 1, last: 3 },
     { first: 6, last: 7 },
   ];
-  one.dispatch({ type: 'windows-held', held: new Map([['b', { intervals }]]), isCaughtUp: true, handedOverTo: null });
-  const missing = (last: number | null): string[] => missingWindowsOf(one.state, 'b', last).map(({ from, to }) => `${from}-${to ?? ''}`);
+  subject.dispatch({ type: 'windows-held', held: new Map([['b', { intervals }]]), isCaughtUp: true, handedOverTo: null });
+  const missing = (last: number | null): string[] =>
+    missingWindowsOf(subject.state, 'b', last).map(({ from, to }) => `${from}-${to ?? ''}`);
   expect([missing(3), missing(9), missing(null)]).toEqual([[], ['4-5', '8-9'], ['4-5', '8-']]);
 });

@@ -6,7 +6,7 @@ import { createEntryCodec, ENTRY_BYTES_MAX } from '../../../node/core/codec/entr
 import { createMessageCodec } from '../../../node/core/codec/message-codec.ts';
 import { wireBodyOf } from '../../../node/core/codec/node-role.ts';
 import type { EntryDraft } from '../../../node/core/messages.ts';
-import { author, entryCodec, operator, SWARM, sampleBodies, sampleEntries, sampleOrders } from '../../support/swarm/wire-samples.ts';
+import { author, entryCodec, operator, SWARM, sampleBodies, sampleCommands, sampleEntries } from '../../support/swarm/wire-samples.ts';
 
 const codeOf = (result: { ok: boolean; problems?: readonly { code: string }[] }): string =>
   result.ok ? 'ok' : (result.problems?.[0]?.code ?? '');
@@ -41,16 +41,16 @@ describe('an entry', () => {
   it('encodes the hello of a scout so that nodes without the scout role can read it', () => {
     const { capabilities } = sampleBodies.hello;
     const body = { ...sampleBodies.hello, voter: false, role: 'scout', capabilities: { ...capabilities, types: [] } } as const;
-    const { role, ...unroled } = body;
+    const { role, ...withoutRole } = body;
     const sealed = entryCodec.seal({ author: author.nodeId, seq: 1, prev: '', lamport: 1, kind: 'hello', body }, author.sign);
-    expect(wireBodyOf(sealed)).toEqual({ ...unroled, load: false, capabilities: { ...capabilities, types: ['scout'] } });
+    expect(wireBodyOf(sealed)).toEqual({ ...withoutRole, load: false, capabilities: { ...capabilities, types: ['scout'] } });
     expect(entryCodec.decode(entryCodec.encode(sealed))).toEqual({ ok: true, value: sealed });
   });
 
   it('from another swarm has a different hash, so its signature does not verify', () => {
-    const elsewhere = createEntryCodec('another-swarm').decode(entryCodec.encode(first));
-    expect(elsewhere.ok && elsewhere.value.hash).not.toBe(first.hash);
-    expect(elsewhere.ok && entryCodec.isSigned(elsewhere.value, verifyByNode)).toBe(false);
+    const foreign = createEntryCodec('another-swarm').decode(entryCodec.encode(first));
+    expect(foreign.ok && foreign.value.hash).not.toBe(first.hash);
+    expect(foreign.ok && entryCodec.isSigned(foreign.value, verifyByNode)).toBe(false);
   });
 
   it.each([
@@ -72,7 +72,7 @@ describe('an entry', () => {
     ['a long author', (parts: unknown[]) => parts.with(0, 'x'.repeat(129)), 'QUILT_ENTRY_MALFORMED'],
     ['one part too many', (parts: unknown[]) => [...parts, 1], 'QUILT_ENTRY_MALFORMED'],
     ['a map as the content', () => ({ author: 'x' }), 'QUILT_ENTRY_MALFORMED'],
-  ])('with %s is rejected', (_what, change, code) => {
+  ])('with %s is rejected', (_title, change, code) => {
     expect(codeOf(entryCodec.decode(forged(change)))).toBe(code);
   });
 
@@ -115,7 +115,7 @@ describe('an entry', () => {
     const facts = forged((parts) => parts.with(4, 'meeting').with(5, { facts: [{ meeting: 1, values: withKey('"x"') }], torndown: [] }));
     expect(codeOf(entryCodec.decode(facts))).toBe('QUILT_ENTRY_MALFORMED');
     const fault = forged((parts) =>
-      parts.with(4, 'fault').with(5, { order: { ...sampleOrders.fault, fault: withKey('{"x": 1}') }, signature: new Uint8Array(64) }),
+      parts.with(4, 'fault').with(5, { order: { ...sampleCommands.fault, fault: withKey('{"x": 1}') }, signature: new Uint8Array(64) }),
     );
     expect(codeOf(entryCodec.decode(fault))).toBe('QUILT_ENTRY_MALFORMED');
     expect(({} as Record<string, unknown>).x).toBeUndefined();
@@ -143,7 +143,7 @@ describe('messages', () => {
     ['a type of wire version 1', { v: 2, type: 'beat', term: 1, beat: 1, swarmMs: 1 }, 'QUILT_MESSAGE_MALFORMED'],
     ['a list', [1], 'QUILT_MESSAGE_MALFORMED'],
     ['nothing', null, 'QUILT_MESSAGE_MALFORMED'],
-  ])('with %s are rejected', (_what, message, code) => {
+  ])('with %s are rejected', (_title, message, code) => {
     expect(codeOf(messageCodec.decodeMessage(encodeCbor(message)))).toBe(code);
   });
 
@@ -152,11 +152,11 @@ describe('messages', () => {
     const parts = messageCodec.encodeEntries(entries, 1500);
     expect(parts.length).toBeGreaterThan(2);
     expect(parts.every((part) => part.byteLength <= 1500)).toBe(true);
-    const back = parts.flatMap((part) => {
+    const decodedEntries = parts.flatMap((part) => {
       const decoded = messageCodec.decodeGossip(part);
       return decoded.ok && decoded.value.message.type === 'entries' ? decoded.value.message.entries : [];
     });
-    expect(back).toEqual(entries);
+    expect(decodedEntries).toEqual(entries);
     expect(messageCodec.encodeEntries([], 1500)).toEqual([]);
     expect(messageCodec.encodeEntries(entries, 1).length).toBe(entries.length);
   });
@@ -165,12 +165,12 @@ describe('messages', () => {
 describe('operator commands', () => {
   const verify = (bytes: Uint8Array, signature: Uint8Array): boolean => verifyByKey(operator.publicKey, bytes, signature);
 
-  it.each(Object.values(sampleOrders))('of kind $order are valid only if signed by the operator of this swarm', (order) => {
-    const signed = signCommand(SWARM, order, operator.sign);
+  it.each(Object.values(sampleCommands))('of kind $order are valid only if signed by the operator of this swarm', (command) => {
+    const signed = signCommand(SWARM, command, operator.sign);
     expect(isSignedCommand(SWARM, signed, verify)).toBe(true);
     expect(isSignedCommand('another-swarm', signed, verify)).toBe(false);
-    expect(isSignedCommand(SWARM, { ...signed, order: { ...order, runId: 'run-2' } as never }, verify)).toBe(false);
-    expect(isSignedCommand(SWARM, signCommand(SWARM, order, author.sign), verify)).toBe(false);
+    expect(isSignedCommand(SWARM, { ...signed, order: { ...command, runId: 'run-2' } as never }, verify)).toBe(false);
+    expect(isSignedCommand(SWARM, signCommand(SWARM, command, author.sign), verify)).toBe(false);
     expect(isSignedCommand(SWARM, { order: undefined as never, signature: signed.signature }, verify)).toBe(false);
   });
 });

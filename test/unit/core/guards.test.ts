@@ -13,8 +13,8 @@ const STEP_MS = 50;
 const drainMsMax = STORY_PLAN.gracefulStopMs + stopMs + flushMs + graceMs;
 
 interface World {
-  readonly scribe: LogBuilder;
-  readonly one: SingleNode;
+  readonly builder: LogBuilder;
+  readonly subject: SingleNode;
   readonly roster: Entry;
 }
 
@@ -22,35 +22,35 @@ interface World {
  * Returns node b in a swarm of five with a sealed roster. Node a is the coordinator, and the test controls how long it
  * sends heartbeats.
  */
-function member(over: Partial<Manifest> = {}): World {
-  const scribe = createLogBuilder();
-  const one = createSingleNode('b');
-  const hello = one.tick(0).persist;
-  for (const node of VOTERS) if (node !== 'b') scribe.hello(node);
-  one.receiveEntries(hello);
-  const manifest = scribe.manifest('a', over);
-  const roster = scribe.roster('a', 1, scribe.found('a', VOTERS), manifest, VOTERS);
-  one.receiveEntries(scribe.entries);
-  one.dispatch({ type: 'plan-loaded', plan: STORY_PLAN });
-  return { scribe, one, roster };
+function member(overrides: Partial<Manifest> = {}): World {
+  const builder = createLogBuilder();
+  const subject = createSingleNode('b');
+  const hello = subject.tick(0).persist;
+  for (const node of VOTERS) if (node !== 'b') builder.hello(node);
+  subject.receiveEntries(hello);
+  const manifest = builder.manifest('a', overrides);
+  const roster = builder.roster('a', 1, builder.found('a', VOTERS), manifest, VOTERS);
+  subject.receiveEntries(builder.entries);
+  subject.dispatch({ type: 'plan-loaded', plan: STORY_PLAN });
+  return { builder, subject, roster };
 }
 
 /** Runs until the node exits. The coordinator's heartbeats arrive until `heartbeatsUntilMs`. */
-function exitOf(one: SingleNode, heartbeatsUntilMs: number, untilMs = 400_000): { atMs: number; exit: string; message: string } {
+function exitOf(subject: SingleNode, heartbeatsUntilMs: number, untilMs = 400_000): { atMs: number; exit: string; message: string } {
   for (let ms = STEP_MS; ms <= untilMs; ms += STEP_MS) {
-    one.at(ms);
+    subject.at(ms);
     const heartbeat = { type: 'heartbeat', term: 1, heartbeat: ms, swarmMs: ms } as const;
     const heartbeatEffects =
-      ms <= heartbeatsUntilMs && ms % 1000 === 0 ? one.dispatch({ type: 'gossip', from: 'a', gossip: heartbeat }).exit : null;
-    const exit = heartbeatEffects ?? one.tick(ms).exit;
+      ms <= heartbeatsUntilMs && ms % 1000 === 0 ? subject.dispatch({ type: 'gossip', from: 'a', gossip: heartbeat }).exit : null;
+    const exit = heartbeatEffects ?? subject.tick(ms).exit;
     if (exit !== null) return { atMs: ms, ...exit };
   }
   throw new Error('the node never exited');
 }
 
-const phase = ({ scribe, one, roster }: World, over: Parameters<LogBuilder['phase']>[3]): Entry => {
-  const entry = scribe.phase('a', 1, roster, over);
-  one.receiveEntries([entry]);
+const phase = ({ builder, subject, roster }: World, overrides: Parameters<LogBuilder['phase']>[3]): Entry => {
+  const entry = builder.phase('a', 1, roster, overrides);
+  subject.receiveEntries([entry]);
   return entry;
 };
 
@@ -58,7 +58,7 @@ describe('a node exits on its own', () => {
   it('when it has received no coordinator heartbeat for the grace period', () => {
     const world = member();
     phase(world, { phase: 'running' });
-    const { atMs, exit } = exitOf(world.one, 20_000);
+    const { atMs, exit } = exitOf(world.subject, 20_000);
     expect(exit).toBe('quorumLost');
     expect(atMs).toBeGreaterThan(20_000 + graceMs);
     expect(atMs).toBeLessThanOrEqual(20_000 + leaseMs + graceMs + STEP_MS);
@@ -67,15 +67,15 @@ describe('a node exits on its own', () => {
   it('with the end reason when the coordinator is lost while draining', () => {
     const world = member();
     phase(world, { phase: 'draining', reason: 'wall-limit' });
-    expect(exitOf(world.one, 2000).exit).toBe('budgetReached');
+    expect(exitOf(world.subject, 2000).exit).toBe('budgetReached');
     const completed = member();
     phase(completed, { phase: 'draining', reason: 'completed' });
-    expect(exitOf(completed.one, 2000).exit, 'the run has no verdict').toBe('quorumLost');
+    expect(exitOf(completed.subject, 2000).exit, 'the run has no verdict').toBe('quorumLost');
   });
 
   it('when the swarm never formed', () => {
-    const one = createSingleNode('b');
-    const { atMs, exit } = exitOf(one, 0);
+    const subject = createSingleNode('b');
+    const { atMs, exit } = exitOf(subject, 0);
     expect(exit).toBe('capacityNeverReached');
     expect(atMs).toBe(Math.ceil((formMsMax + graceMs + 1) / STEP_MS) * STEP_MS);
   });
@@ -83,27 +83,27 @@ describe('a node exits on its own', () => {
   it('when the time limit of the run has passed, although the coordinator keeps running', () => {
     const world = member({ wallMsMax: 30_000 });
     phase(world, { phase: 'running' });
-    const { atMs, exit } = exitOf(world.one, 400_000);
+    const { atMs, exit } = exitOf(world.subject, 400_000);
     expect(exit).toBe('budgetReached');
     expect(atMs).toBeLessThanOrEqual(30_000 + drainMsMax + STEP_MS);
   });
 
   it('at a limit that a restart does not reset: it had recorded 20 s', () => {
-    const { scribe } = member({ wallMsMax: 30_000 });
-    const one = createSingleNode('b', { incarnation: 2 }, { entries: scribe.entries, windowLast: 20 });
-    one.dispatch({ type: 'plan-loaded', plan: STORY_PLAN });
-    const { atMs, exit } = exitOf(one, 400_000);
+    const { builder } = member({ wallMsMax: 30_000 });
+    const subject = createSingleNode('b', { incarnation: 2 }, { entries: builder.entries, windowLast: 20 });
+    subject.dispatch({ type: 'plan-loaded', plan: STORY_PLAN });
+    const { atMs, exit } = exitOf(subject, 400_000);
     expect(exit).toBe('budgetReached');
     expect(atMs).toBeLessThanOrEqual(10_000 + drainMsMax + STEP_MS);
   });
 
   it('at a limit that a restart does not reset: it has no spool, and most nodes in its batch log had recorded 20 s', () => {
-    const { scribe } = member({ wallMsMax: 30_000 });
-    const one = createSingleNode('b', { incarnation: 2 }, { entries: scribe.entries, windowLast: 0 });
-    one.dispatch({ type: 'plan-loaded', plan: STORY_PLAN });
+    const { builder } = member({ wallMsMax: 30_000 });
+    const subject = createSingleNode('b', { incarnation: 2 }, { entries: builder.entries, windowLast: 0 });
+    subject.dispatch({ type: 'plan-loaded', plan: STORY_PLAN });
     const held = new Map([20, 20, 9000].map((last, index) => [`n${index}`, { intervals: [{ first: 1, last }] }]));
-    one.dispatch({ type: 'windows-held', held, isCaughtUp: true, handedOverTo: null });
-    const { atMs, exit } = exitOf(one, 400_000);
+    subject.dispatch({ type: 'windows-held', held, isCaughtUp: true, handedOverTo: null });
+    const { atMs, exit } = exitOf(subject, 400_000);
     expect(exit).toBe('budgetReached');
     expect(atMs).toBeGreaterThan(10_000);
     expect(atMs).toBeLessThanOrEqual(10_000 + drainMsMax + STEP_MS);
@@ -112,7 +112,7 @@ describe('a node exits on its own', () => {
   it('when a drain is never sealed, although the coordinator keeps running', () => {
     const world = member({ wallMsMax: 300_000 });
     phase(world, { phase: 'draining', reason: 'stopped' });
-    const { atMs, exit } = exitOf(world.one, 400_000);
+    const { atMs, exit } = exitOf(world.subject, 400_000);
     expect(exit).toBe('stoppedByOperator');
     expect(atMs).toBeLessThanOrEqual(drainMsMax + 2 * STEP_MS);
   });
@@ -120,9 +120,9 @@ describe('a node exits on its own', () => {
   it("when the run is sealed, with the seal's exit status, after sending its bye entry", () => {
     const world = member();
     const draining = phase(world, { phase: 'draining', reason: 'completed' });
-    const sealed = world.scribe.phase('a', 1, draining, { phase: 'sealed', exit: 'thresholdFailed', message: 'p95' });
-    expect(world.one.receiveEntries([sealed]).persist.map(({ kind }) => kind)).toContain('bye');
-    const { atMs, exit } = exitOf(world.one, 0, 1500);
+    const sealed = world.builder.phase('a', 1, draining, { phase: 'sealed', exit: 'thresholdFailed', message: 'p95' });
+    expect(world.subject.receiveEntries([sealed]).persist.map(({ kind }) => kind)).toContain('bye');
+    const { atMs, exit } = exitOf(world.subject, 0, 1500);
     expect(exit).toBe('thresholdFailed');
     expect(atMs).toBeGreaterThan(STEP_MS);
   });
@@ -132,18 +132,18 @@ describe('a node exits on its own', () => {
     ['the death of its parent process', { type: 'signal', mode: 'orphaned' }, 'quorumLost'],
     ['a disk failure', { type: 'storage-failed', message: 'no space' }, 'internalFault'],
   ])('immediately on %s', (_, event, exit) => {
-    const { one } = member();
-    one.at(100);
-    expect(one.dispatch(event).exit).toMatchObject({ exit });
-    expect(one.tick(200).exit, 'once').toBeNull();
+    const { subject } = member();
+    subject.at(100);
+    expect(subject.dispatch(event).exit).toMatchObject({ exit });
+    expect(subject.tick(200).exit, 'once').toBeNull();
   });
 
   it('after a signal to leave, even if no node accepts its last windows', () => {
     const world = member();
     phase(world, { phase: 'running' });
-    world.one.at(10);
-    world.one.dispatch({ type: 'signal', mode: 'leave' });
-    const { atMs, exit } = exitOf(world.one, 60_000, 60_000);
+    world.subject.at(10);
+    world.subject.dispatch({ type: 'signal', mode: 'leave' });
+    const { atMs, exit } = exitOf(world.subject, 60_000, 60_000);
     expect(exit).toBe('stoppedByOperator');
     expect(atMs).toBeLessThanOrEqual(flushMs + 3 * STEP_MS);
   });
@@ -153,12 +153,12 @@ describe('the coordinator', () => {
   it('exits after all nodes that still respond, and within half a grace period', () => {
     const story = createStory(3);
     story.until(100);
-    story.give('seed', { type: 'order', order: signedForTests({ order: 'manifest', manifest: manifestOf() }) });
+    story.dispatch('seed', { type: 'order', order: signedForTests({ order: 'manifest', manifest: manifestOf() }) });
     for (let ms = 200; story.nodes.get('n0')?.chain.phase !== 'draining'; ms++) story.until(ms);
     story.cut('n0', 'seed', true);
     story.until(60_000);
-    const left = story.lines.filter((line) => / exits /.test(line)).map((line) => line.trim().split(/ +/));
-    expect(left.map(([, node]) => node)).toEqual(['n1', 'n2', 'seed', 'n0']);
+    const exitLines = story.lines.filter((line) => / exits /.test(line)).map((line) => line.trim().split(/ +/));
+    expect(exitLines.map(([, node]) => node)).toEqual(['n1', 'n2', 'seed', 'n0']);
     expect(story.alive.size).toBe(0);
   });
 });

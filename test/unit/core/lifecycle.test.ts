@@ -17,19 +17,19 @@ import {
   signedForTests,
 } from '../../support/swarm/story.ts';
 
-function submit(story: Story, over: Partial<Manifest> = {}): void {
+function submit(story: Story, overrides: Partial<Manifest> = {}): void {
   story.until(100);
-  story.give('seed', { type: 'order', order: signedForTests({ order: 'manifest', manifest: manifestOf(over) }) });
+  story.dispatch('seed', { type: 'order', order: signedForTests({ order: 'manifest', manifest: manifestOf(overrides) }) });
 }
 
-function started(over: Partial<Manifest> = {}, nodes = 3, plan: Plan = STORY_PLAN): Story {
+function started(overrides: Partial<Manifest> = {}, nodes = 3, plan: Plan = STORY_PLAN): Story {
   const story = createStory(nodes, plan);
-  submit(story, over);
+  submit(story, overrides);
   story.until(5000);
   return story;
 }
 
-const chainIn = (story: Story, node: NodeId) => story.nodes.get(node)?.chain;
+const chainOf = (story: Story, node: NodeId) => story.nodes.get(node)?.chain;
 const exits = (story: Story): Record<string, string> =>
   Object.fromEntries(
     story.lines.flatMap((line) => {
@@ -38,7 +38,7 @@ const exits = (story: Story): Record<string, string> =>
     }),
   );
 const phasesOf = (story: Story, node: NodeId): EntryOf<'phase'>[] =>
-  (chainIn(story, node)?.decisions ?? []).filter((entry): entry is EntryOf<'phase'> => entry.kind === 'phase');
+  (chainOf(story, node)?.decisions ?? []).filter((entry): entry is EntryOf<'phase'> => entry.kind === 'phase');
 
 /** Returns the decision that ended the run. Later decisions only repeat its reason. */
 function endingOf(story: Story): { reason: EndReason | null; message: string } {
@@ -109,7 +109,7 @@ describe('a run ends', () => {
     expect(endOf(story)).toMatchObject({ reason: 'completed', exits: ['pass'] });
   });
 
-  it.each<[string, Parameters<Story['give']>[1], string]>([
+  it.each<[string, Parameters<Story['dispatch']>[1], string]>([
     ['a plan that cannot be loaded', { type: 'plan-failed', message: 'no such bundle' }, 'no such bundle'],
     ['a meeting that cannot be created', { type: 'provision-failed', claim: { shard: 0, epoch: 1 }, message: 'HTTP 503' }, 'HTTP 503'],
     ['workers that cannot run it', { type: 'prepared', claims: [], problem: 'no sipp here' }, 'no sipp here'],
@@ -117,7 +117,7 @@ describe('a run ends', () => {
     const story = createStory(3, STORY_PLAN, ['prepare', 'provision']);
     submit(story);
     story.until(2000);
-    story.give('n1', event);
+    story.dispatch('n1', event);
     story.until(4000);
     expect(endingOf(story)).toEqual({ reason: 'setup-failed', message });
   });
@@ -130,21 +130,21 @@ describe('a run ends', () => {
 
   it('when a threshold or the scenario aborts it', () => {
     const story = started();
-    story.give('seed', { type: 'abort-wanted', reason: 'aborted-by-threshold', message: 'p95 over 1 s' });
+    story.dispatch('seed', { type: 'abort-wanted', reason: 'aborted-by-threshold', message: 'p95 over 1 s' });
     expect(endOf(story)).toMatchObject({ reason: 'aborted-by-threshold', message: 'p95 over 1 s' });
   });
 
   it.each(['drain', 'now'] as const)('when the operator stops it: %s', (mode) => {
     const story = started();
-    story.give('n1', { type: 'order', order: signedForTests({ order: 'stop', runId: 'run', mode, reason: 'enough' }) });
+    story.dispatch('n1', { type: 'order', order: signedForTests({ order: 'stop', runId: 'run', mode, reason: 'enough' }) });
     expect(endOf(story)).toMatchObject({ reason: 'stopped' });
   });
 
   it('normally despite a stop command for another run or with an invalid signature', () => {
     const story = started();
-    story.give('n1', { type: 'order', order: signedForTests({ order: 'stop', runId: 'other', mode: 'now', reason: 'enough' }) });
+    story.dispatch('n1', { type: 'order', order: signedForTests({ order: 'stop', runId: 'other', mode: 'now', reason: 'enough' }) });
     const forged = { ...signedForTests({ order: 'stop', runId: 'run', mode: 'now', reason: 'enough' }), signature: new Uint8Array([0]) };
-    story.give('n1', { type: 'order', order: forged });
+    story.dispatch('n1', { type: 'order', order: forged });
     expect(story.nodes.get('n1')?.refused.get('order-without-operator-signature')).toBe(1);
     expect(endOf(story)).toMatchObject({ reason: 'completed' });
   });
@@ -163,17 +163,19 @@ it('a scout joins the run without a shard or a vote', () => {
 });
 
 describe('a node whose instance is reclaimed', () => {
-  const why = { reason: 'the vendor takes the machine back', graceMsMax: 1000 };
+  const reclaimNotice = { reason: 'the vendor takes the machine back', graceMsMax: 1000 };
 
   it.each<Partial<Manifest>>([{}, { onNodeLoss: { kind: 'fail' } }, { onNodeLoss: { kind: 'tolerate', percent: 1 } }])(
     'hands over its shards under any policy, and the run continues: %j',
-    (over) => {
-      const story = started(over);
-      const own = (story.nodes.get('n1')?.assignment?.owners ?? []).filter((owner) => owner === 'n1').length;
-      expect(own).toBeGreaterThan(0);
-      story.give('n1', { type: 'signal', mode: 'leave', why });
+    (overrides) => {
+      const story = started(overrides);
+      const ownedShards = (story.nodes.get('n1')?.assignment?.owners ?? []).filter((owner) => owner === 'n1').length;
+      expect(ownedShards).toBeGreaterThan(0);
+      story.dispatch('n1', { type: 'signal', mode: 'leave', why: reclaimNotice });
       story.until(15_000);
-      expect(story.lines.some((line) => line.includes(`{event:left,node:n1,claims:${own},reason:${why.reason}}`))).toBe(true);
+      expect(story.lines.some((line) => line.includes(`{event:left,node:n1,claims:${ownedShards},reason:${reclaimNotice.reason}}`))).toBe(
+        true,
+      );
       // The handover did not wait for a timeout, and every shard has an owner.
       expect(story.lines.some((line) => line.includes('event:down,node:n1'))).toBe(false);
       expect(story.nodes.get('n0')?.assignment?.owners.every((owner) => owner !== null && owner !== 'n1')).toBe(true);
@@ -185,14 +187,14 @@ describe('a node whose instance is reclaimed', () => {
 
   it('does not count as lost after it says hello again, before it is readmitted', () => {
     const story = started({ onNodeLoss: { kind: 'fail' } });
-    story.give('n1', { type: 'signal', mode: 'leave', why });
+    story.dispatch('n1', { type: 'signal', mode: 'leave', why: reclaimNotice });
     // The node is marked down within one heartbeat and then exits.
     story.until(15_000);
     const { log, config } = story.nodes.get('n1')!;
     const { voter, role, capabilities, addresses, version } = config;
     const body = { incarnation: 2, voter, role, capabilities, addresses, version };
     const hello = sealForTests({ ...nextHeader(log, 'n1'), kind: 'hello', body });
-    story.give('seed', { type: 'message', from: 'n1', message: { type: 'entries', entries: [hello] } });
+    story.dispatch('seed', { type: 'message', from: 'n1', message: { type: 'entries', entries: [hello] } });
     expect(story.nodes.get('seed')?.facts.leaving.has('n1')).toBe(false);
     story.until(150_000);
     expect(endingOf(story).reason).toBe('completed');
@@ -200,7 +202,7 @@ describe('a node whose instance is reclaimed', () => {
 
   it('ends the run if it was the only load node', () => {
     const story = started({}, 1);
-    story.give('n0', { type: 'signal', mode: 'leave', why });
+    story.dispatch('n0', { type: 'signal', mode: 'leave', why: reclaimNotice });
     story.until(150_000);
     expect(endingOf(story)).toMatchObject({ reason: 'node-lost', message: 'every load node was lost' });
   });
@@ -215,7 +217,7 @@ it('a joiner admitted only by a deposed coordinator is reported as missing', () 
   const decision = { author: 'n2', seq: 99 };
   const claims = [{ shard: 1, epoch: 2 }];
   const claim = sealForTests({ author: 'x0', seq: 2, prev: hello.hash, lamport: 2, kind: 'claim', body: { decision, claims } });
-  story.give(coordinator!.node, { type: 'message', from: 'x0', message: { type: 'entries', entries: [hello, claim] } });
+  story.dispatch(coordinator!.node, { type: 'message', from: 'x0', message: { type: 'entries', entries: [hello, claim] } });
   expect(endOf(story).reason).toBe('completed');
   expect(story.lines.filter((line) => line.includes('starts evaluate'))).toEqual([expect.stringContaining('node:x0,from:1,to:null')]);
 });
@@ -226,12 +228,12 @@ describe('a lost node', () => {
     ['ends the run', { onNodeLoss: { kind: 'fail' } }, 'node-lost'],
     ['is tolerated up to a percentage of the load', { onNodeLoss: { kind: 'tolerate', percent: 90 } }, 'completed'],
     ['is not tolerated beyond that percentage', { onNodeLoss: { kind: 'tolerate', percent: 1 } }, 'node-lost'],
-  ])('depending on the policy, %s', (_, over, reason) => {
-    const story = started(over);
+  ])('depending on the policy, %s', (_, overrides, reason) => {
+    const story = started(overrides);
     story.kill('n1');
     expect(endOf(story)).toMatchObject({ reason });
     const moved = story.lines.some((line) => /starts load \d+\.2 /.test(line));
-    expect(moved).toBe(over.onNodeLoss === undefined);
+    expect(moved).toBe(overrides.onNodeLoss === undefined);
   });
 
   it('whose shards fit nowhere else is reported once, by the coordinator', () => {
@@ -248,7 +250,7 @@ describe('a lost node', () => {
     // A seed and two nodes keep quorum for only one loss, so the second node leaves gracefully.
     story.kill('n0');
     story.until(25_000);
-    story.give('n1', { type: 'signal', mode: 'leave' });
+    story.dispatch('n1', { type: 'signal', mode: 'leave' });
     story.until(30_000);
     expect(endingOf(story)).toEqual({ reason: 'node-lost', message: 'every load node was lost' });
   });

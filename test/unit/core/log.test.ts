@@ -6,10 +6,10 @@ import { appendOwn, createLog, heldSeq, ingest, nextHeader } from '../../../node
 import type { Entry, EntryDraft } from '../../../node/core/messages.ts';
 import { sealForTests } from '../../support/swarm/story.ts';
 
-const bye = (over: Partial<EntryDraft> = {}): Entry =>
-  sealForTests({ author: 'ann', seq: 1, prev: '', lamport: 1, kind: 'bye', body: { reason: '' }, ...over } as EntryDraft);
-const after = (entry: Entry, over: Partial<EntryDraft> = {}): Entry =>
-  bye({ author: entry.author, seq: entry.seq + 1, prev: entry.hash, lamport: entry.lamport + 1, ...over });
+const bye = (overrides: Partial<EntryDraft> = {}): Entry =>
+  sealForTests({ author: 'ann', seq: 1, prev: '', lamport: 1, kind: 'bye', body: { reason: '' }, ...overrides } as EntryDraft);
+const after = (entry: Entry, overrides: Partial<EntryDraft> = {}): Entry =>
+  bye({ author: entry.author, seq: entry.seq + 1, prev: entry.hash, lamport: entry.lamport + 1, ...overrides });
 
 describe('the log', () => {
   it.each<[string, Partial<EntryDraft>, string | null]>([
@@ -19,21 +19,21 @@ describe('the log', () => {
     ['an out-of-range Lamport clock', { lamport: Number.MAX_SAFE_INTEGER }, 'bad-lamport'],
     ['a conflicting version of a stored entry', { seq: 1, prev: '', lamport: 2 }, 'fork'],
     ['more entries than an author may write', { seq: CORE_LIMITS.entriesPerAuthorMax + 1 }, 'too-many-entries'],
-  ])('evaluates %s', (_, over, refusal) => {
+  ])('evaluates %s', (_, overrides, rejection) => {
     const log = createLog();
     const first = bye();
     ingest(log, first, []);
-    expect(ingest(log, after(first, over), [])).toBe(refusal);
-    expect(log.size).toBe(refusal === null ? 2 : 1);
+    expect(ingest(log, after(first, overrides), [])).toBe(rejection);
+    expect(log.size).toBe(rejection === null ? 2 : 1);
   });
 
   it('limits pending entries and still accepts in-order ones', () => {
     const log = createLog();
-    let refusals = 0;
+    let rejections = 0;
     for (let seq = 2; seq < CORE_LIMITS.pendingEntriesMax + 12; seq++) {
-      if (ingest(log, bye({ author: `author-${seq}`, seq: 2, prev: 'x' }), []) === 'pending-full') refusals += 1;
+      if (ingest(log, bye({ author: `author-${seq}`, seq: 2, prev: 'x' }), []) === 'pending-full') rejections += 1;
     }
-    expect([log.pendingCount, refusals]).toEqual([CORE_LIMITS.pendingEntriesMax, 10]);
+    expect([log.pendingCount, rejections]).toEqual([CORE_LIMITS.pendingEntriesMax, 10]);
     expect(ingest(log, bye(), [])).toBeNull();
     expect(heldSeq(log, 'ann')).toBe(1);
   });
@@ -48,9 +48,9 @@ describe('the log', () => {
     const log = createLog();
     expect(ingest(log, bye({ author: 'wild', lamport: Math.floor(Number.MAX_SAFE_INTEGER / 2) }), [])).toBeNull();
     for (let turn = 0; turn < 3; turn++) {
-      const own = sealForTests({ ...nextHeader(log, 'me'), kind: 'bye', body: { reason: '' } });
-      appendOwn(log, own);
-      expect(ingest(createLog(), bye({ author: 'me', lamport: own.lamport }), [])).toBeNull();
+      const localEntry = sealForTests({ ...nextHeader(log, 'me'), kind: 'bye', body: { reason: '' } });
+      appendOwn(log, localEntry);
+      expect(ingest(createLog(), bye({ author: 'me', lamport: localEntry.lamport }), [])).toBeNull();
     }
     expect(heldSeq(log, 'me')).toBe(3);
   });

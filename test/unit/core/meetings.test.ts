@@ -1,25 +1,25 @@
 // Tests that only meeting records written by nodes in the roster count, whenever the roster arrives.
 
 import { describe, expect, it } from 'vitest';
-import { meetingsIn } from '../../../node/core/meetings.ts';
+import { provisionedMeetings } from '../../../node/core/meetings.ts';
 import { createNode, step } from '../../../node/core/node.ts';
 import type { NodeState } from '../../../node/core/state.ts';
 import { createLogBuilder } from '../../support/log-builder.ts';
 import { configOf } from '../../support/swarm/story.ts';
 
-const fact = (meeting: number, id: string) => ({ meeting, values: { id } });
+const meetingRecord = (meeting: number, id: string) => ({ meeting, values: { id } });
 
 /** Returns the log of a three-node swarm with a sealed roster, with meeting records from members and from an outsider. */
 function history() {
-  const scribe = createLogBuilder();
-  for (const node of ['n0', 'n1', 'n2', 'stranger']) scribe.hello(node);
-  const manifest = scribe.manifest('n0');
-  scribe.elect(1, 'seed', ['seed']);
-  scribe.roster('seed', 1, null, manifest, ['n0', 'n1', 'n2']);
-  scribe.write('n1', 'meeting', { facts: [fact(0, 'first'), fact(1, 'one')], torndown: [] });
-  scribe.write('n2', 'meeting', { facts: [fact(0, 'again')], torndown: [] });
-  scribe.write('stranger', 'meeting', { facts: [fact(0, 'stolen'), fact(7, 'invented')], torndown: [1] });
-  return scribe.entries;
+  const builder = createLogBuilder();
+  for (const node of ['n0', 'n1', 'n2', 'stranger']) builder.hello(node);
+  const manifest = builder.manifest('n0');
+  builder.elect(1, 'seed', ['seed']);
+  builder.roster('seed', 1, null, manifest, ['n0', 'n1', 'n2']);
+  builder.write('n1', 'meeting', { facts: [meetingRecord(0, 'first'), meetingRecord(1, 'one')], torndown: [] });
+  builder.write('n2', 'meeting', { facts: [meetingRecord(0, 'again')], torndown: [] });
+  builder.write('stranger', 'meeting', { facts: [meetingRecord(0, 'stolen'), meetingRecord(7, 'invented')], torndown: [1] });
+  return builder.entries;
 }
 
 function nodeWith(entries: readonly unknown[]): NodeState {
@@ -31,7 +31,7 @@ function nodeWith(entries: readonly unknown[]): NodeState {
 
 describe('meetings', () => {
   it('are the latest records written by nodes in the roster', () => {
-    const { facts, torndown } = meetingsIn(nodeWith(history()));
+    const { facts, torndown } = provisionedMeetings(nodeWith(history()));
     expect([...facts].map(([meeting, { facts: one, author }]) => [meeting, one.values.id, author])).toEqual([
       [0, 'again', 'n2'],
       [1, 'one', 'n1'],
@@ -47,8 +47,8 @@ describe('meetings', () => {
         ({ kind, author, seq }) => !(author === 'n0' && entries.some((one) => isLate(one.kind) && one.seq <= seq)) && !isLate(kind),
       ),
     );
-    expect(meetingsIn(state).facts.size).toBe(0);
+    expect(provisionedMeetings(state).facts.size).toBe(0);
     for (const entry of entries) step(state, { type: 'message', nowMs: 2, from: 'n0', message: { type: 'entries', entries: [entry] } });
-    expect(meetingsIn(state).facts.size).toBe(2);
+    expect(provisionedMeetings(state).facts.size).toBe(2);
   });
 });

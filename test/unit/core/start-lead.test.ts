@@ -7,12 +7,12 @@ import { createStory, manifestOf, STORY_PLAN, type Story, signedForTests } from 
 
 function submitted(plan = STORY_PLAN): Story {
   const story = createStory(3, plan);
-  story.give('seed', { type: 'order', order: signedForTests({ order: 'manifest', manifest: manifestOf() }) });
+  story.dispatch('seed', { type: 'order', order: signedForTests({ order: 'manifest', manifest: manifestOf() }) });
   return story;
 }
 
 /** Advances the simulation until the condition holds, and returns that time. */
-function playUntil(story: Story, condition: () => boolean): number {
+function runUntil(story: Story, condition: () => boolean): number {
   let ms = story.nodes.get('seed')?.nowMs ?? 0;
   while (!condition() && ms < 60_000) story.until(++ms);
   return ms;
@@ -21,7 +21,7 @@ function playUntil(story: Story, condition: () => boolean): number {
 const seedOf = (story: Story) => story.nodes.get('seed')!;
 
 function leadMsOf(story: Story): number {
-  const decidedMs = playUntil(story, () => seedOf(story).chain.phase === 'running');
+  const decidedMs = runUntil(story, () => seedOf(story).chain.phase === 'running');
   return seedOf(story).chain.t0SwarmMs! - decidedMs;
 }
 
@@ -34,7 +34,7 @@ describe('the start of a run', () => {
 
   it('uses the full lead time when a node does not echo the heartbeat', () => {
     const story = submitted();
-    playUntil(story, () => seedOf(story).leader?.probe?.round === 1);
+    runUntil(story, () => seedOf(story).leader?.probe?.round === 1);
     story.cut('n1', 'seed', true);
     expect(leadMsOf(story)).toBe(DEFAULT_TIMING.startLeadMs);
   });
@@ -48,7 +48,7 @@ describe('the start of a run', () => {
 describe('the end of a run', () => {
   it('is sealed without waiting for the next window or heartbeat', () => {
     const story = submitted();
-    const sealedMs = playUntil(story, () => seedOf(story).chain.phase === 'sealed');
+    const sealedMs = runUntil(story, () => seedOf(story).chain.phase === 'sealed');
     expect(sealedMs - (seedOf(story).chain.t0SwarmMs! + STORY_PLAN.durationMs)).toBeLessThan(250);
   });
 });

@@ -11,12 +11,12 @@ import { areValidShardCounts, shardForNodes } from '../../../node/plan/shard-for
 import { scenarioOf } from '../../support/scenarios.ts';
 import { memberOf } from '../../support/swarm/core-arbitraries.ts';
 
-function plannedOf(groups: readonly [endpoints: number, more?: Partial<ValidGroup>][], more: Partial<ValidScenario> = {}) {
+function planOf(groups: readonly [endpoints: number, more?: Partial<ValidGroup>][], overrides: Partial<ValidScenario> = {}) {
   const all = groups.flatMap(([toLevel, group], index) => {
     const load = { unit: 'endpoints', arrivals: 'even', segments: [{ fromMs: 0, toMs: 60_000, fromLevel: 0, toLevel }] } as const;
     return scenarioOf({ name: `group-${index}`, index, load, costMillicores: 10, ...group }).groups;
   });
-  const scenario = scenarioOf(all[0]!, { groups: all, shardEndpoints: null, ...more });
+  const scenario = scenarioOf(all[0]!, { groups: all, shardEndpoints: null, ...overrides });
   return { scenario, plan: makePlan(scenario) };
 }
 
@@ -33,36 +33,36 @@ function endpointRange(plan: Plan, { owners, unplaceable }: Assignment, nodes: r
 }
 
 describe('resharding a plan for a number of nodes', () => {
-  const { scenario, plan: uncut } = plannedOf([[1000, { meetings: 'fill', perMeeting: 8 }], [300]], {
+  const { scenario, plan: original } = planOf([[1000, { meetings: 'fill', perMeeting: 8 }], [300]], {
     meetings: { count: 125, provision: null, teardown: null },
   });
-  const { plan } = shardForNodes({ scenario, plan: uncut }, 100);
+  const { plan } = shardForNodes({ scenario, plan: original }, 100);
 
   it('preserves the hash and every endpoint with its times and meeting', () => {
-    const livesOf = ({ shards }: Plan) =>
+    const sessionsOf = ({ shards }: Plan) =>
       shards
         .flatMap((shard) => [...expandShard(scenario, shard)])
         .sort((a, b) => a.groupIndex - b.groupIndex || a.endpointIndex - b.endpointIndex);
     expect(stripeCounts(plan)).toEqual([400, 300]);
-    expect(livesOf(plan)).toEqual(livesOf(uncut));
-    expect({ ...plan, shards: [] }).toEqual({ ...uncut, shards: [] });
+    expect(sessionsOf(plan)).toEqual(sessionsOf(original));
+    expect({ ...plan, shards: [] }).toEqual({ ...original, shards: [] });
   });
 
   it('is reproducible from the shard counts alone', () => {
     expect(withStripes(scenario, makePlan(scenario), stripeCounts(plan))).toEqual(plan);
-    expect(areValidShardCounts(uncut, stripeCounts(plan))).toBe(true);
-    expect([[400], [400, 0], [SHARDS_MAX, 1]].map((counts) => areValidShardCounts(uncut, counts))).toEqual([false, false, false]);
+    expect(areValidShardCounts(original, stripeCounts(plan))).toBe(true);
+    expect([[400], [400, 0], [SHARDS_MAX, 1]].map((counts) => areValidShardCounts(original, counts))).toEqual([false, false, false]);
   });
 
   it('never makes shards larger, and respects shards.endpoints', () => {
     expect(shardForNodes({ scenario, plan }, 90).plan).toBe(plan);
-    const explicit = plannedOf([[1000]], { shardEndpoints: 50 });
+    const explicit = planOf([[1000]], { shardEndpoints: 50 });
     expect(shardForNodes(explicit, 100).plan).toBe(explicit.plan);
   });
 });
 
 describe('20,000 endpoints on 700 expected nodes', () => {
-  const { plan } = shardForNodes(plannedOf([[20_000]]), 700);
+  const { plan } = shardForNodes(planOf([[20_000]]), 700);
   const nodes = nodesOf(700);
 
   it('gives every node an equal share', () => {
@@ -96,13 +96,13 @@ describe('20,000 endpoints on 700 expected nodes', () => {
 
 it('gives every node load when a cheap group is constrained to the region with the most nodes', () => {
   const inRegion = (region: string, costMillicores: number) => ({ constraints: { region }, costMillicores });
-  const { plan } = shardForNodes(plannedOf([[5000, inRegion('eu', 0.1)], [20_000, inRegion('us', 10)], [10_000]]), 1000);
+  const { plan } = shardForNodes(planOf([[5000, inRegion('eu', 0.1)], [20_000, inRegion('us', 10)], [10_000]]), 1000);
   const [eu, us] = [nodesOf(900), nodesOf(100, 4000, 'us')];
   const assignment = assign(plan, [...eu, ...us]);
   expect(plan.shards).toHaveLength(SHARDS_MAX);
   expect(endpointRange(plan, assignment, eu)[0]).toBeGreaterThan(0);
   // The unconstrained group avoids the nodes that the constrained group fills.
-  const [least, most] = endpointRange(plan, assignment, us);
-  expect(least).toBeGreaterThan(190);
-  expect(most).toBeLessThan(210);
+  const [endpointsMin, endpointsMax] = endpointRange(plan, assignment, us);
+  expect(endpointsMin).toBeGreaterThan(190);
+  expect(endpointsMax).toBeLessThan(210);
 });

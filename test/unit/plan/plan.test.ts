@@ -119,7 +119,7 @@ describe('hash', () => {
 
 describe('slots', () => {
   const data = { name: 'd', file: 'd.csv', unique: false, columns: ['a'], rows: [['0'], ['1'], ['2']] };
-  const group = (more: Partial<ValidGroup>): ValidGroup => scenarioOf({ load: flat(4), ...more }).groups[0]!;
+  const group = (overrides: Partial<ValidGroup>): ValidGroup => scenarioOf({ load: flat(4), ...overrides }).groups[0]!;
   const three = scenarioOf({ load: flat(1) }, withMeetings(3));
 
   it.each([
@@ -130,7 +130,7 @@ describe('slots', () => {
     expect([0, 1, 2, 3, 4, 5, 6].map((slot) => meetingOf(three, group({ meetings, perMeeting: 2 }), slot))).toEqual(expected);
   });
   it('share non-unique data rows, and get exclusive unique ones', () => {
-    const rowsOf = (more: Partial<ValidGroup>): number[] => [0, 1, 2, 3].map((slot) => dataRowOf(group(more), slot));
+    const rowsOf = (overrides: Partial<ValidGroup>): number[] => [0, 1, 2, 3].map((slot) => dataRowOf(group(overrides), slot));
     expect(rowsOf({ data })).toEqual([0, 1, 2, 0]);
     expect(rowsOf({ data: { ...data, unique: true }, dataRowFirst: 1 })).toEqual([1, 2, -1, -1]);
     expect(rowsOf({})).toEqual([-1, -1, -1, -1]);

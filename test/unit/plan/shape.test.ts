@@ -133,13 +133,13 @@ describe('scale commands', () => {
     expect([curveEndMs(scaled), levelAt(scaled, 3999.999), levelAt(scaled, 4000), levelAt(scaled, 8000)]).toEqual([10 * S, 3.999999, 2, 4]);
   });
   it('apply to a group by name or *, ordered by time and then by submission', () => {
-    const orders = [
+    const commands = [
       { group: 'a', factor: 3, atMs: 5 },
       { group: 'b', factor: 9, atMs: 1 },
       { group: '*', factor: 2, atMs: 1 },
       { group: 'a', factor: 4, atMs: 5 },
     ];
-    expect(scaleCommandsFor('a', orders).map(({ factor }) => factor)).toEqual([2, 3, 4]);
+    expect(scaleCommandsFor('a', commands).map(({ factor }) => factor)).toEqual([2, 3, 4]);
   });
 });
 

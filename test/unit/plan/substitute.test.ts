@@ -26,8 +26,8 @@ describe('putIn', () => {
     expect(substituteKnown(text, known)).toBe(expected);
   });
   it('escapes references inside a value, so that it renders literally', () => {
-    const put = String(substituteKnown('x ${vars.odd}', known));
-    expect(compileTemplate(put).render({ 'meeting.id': 'secret' })).toBe('x ${meeting.id}');
+    const substituted = String(substituteKnown('x ${vars.odd}', known));
+    expect(compileTemplate(substituted).render({ 'meeting.id': 'secret' })).toBe('x ${meeting.id}');
   });
 });
 

@@ -9,7 +9,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { fail, ok } from '../../../node/base/errors.ts';
 import type { Manifest } from '../../../node/core/messages.ts';
 import { BLOB_CHUNK_BYTES, type BlobStore, createBlobStore } from '../../../node/runtime/blobs.ts';
-import { type Bundle, decodeBundle, encodeBundle, hashOf, packBundle, unpackBundle } from '../../../node/runtime/bundle.ts';
+import { type Bundle, decodeBundle, encodeBundle, packBundle, sha256Hex, unpackBundle } from '../../../node/runtime/bundle.ts';
 import { fetchBundle } from '../../../node/runtime/load-run.ts';
 import { createManualRuntimeClock } from '../../support/manual-runtime-clock.ts';
 
@@ -29,17 +29,17 @@ describe('a bundle', () => {
     const decoded = decodeBundle(bytes);
     if (!decoded.ok) throw new Error('not decoded');
     expect(decoded.value).toEqual(packed.value);
-    const unpacked = unpackBundle(decoded.value, hashOf(bytes), join(folder, 'bundles'));
+    const unpacked = unpackBundle(decoded.value, sha256Hex(bytes), join(folder, 'bundles'));
     expect(readFileSync(join(unpacked, 'data', 'rows.csv'), 'utf8')).toBe('a,b\n1,2\n');
     expect(statSync(join(unpacked, 'run.sh')).mode & 0o100).toBe(0o100);
-    expect(unpackBundle(decoded.value, hashOf(bytes), join(folder, 'bundles'))).toBe(unpacked);
+    expect(unpackBundle(decoded.value, sha256Hex(bytes), join(folder, 'bundles'))).toBe(unpacked);
   });
 
   it('has the same bytes regardless of file order', () => {
     const one = pack('run.sh', 'data/rows.csv');
     const other = pack('data/rows.csv', 'run.sh');
     if (!one.ok || !other.ok) throw new Error('not packed');
-    expect(hashOf(encodeBundle(one.value))).toBe(hashOf(encodeBundle(other.value)));
+    expect(sha256Hex(encodeBundle(one.value))).toBe(sha256Hex(encodeBundle(other.value)));
   });
 
   it('reports every file that it cannot include', () => {
@@ -82,7 +82,7 @@ describe('blobs', () => {
       },
       () => 0,
     );
-    const hash = hashOf(bytes);
+    const hash = sha256Hex(bytes);
     expect(await blobs.fetch(hash, ['away', 'liar'])).toMatchObject({
       ok: false,
       problems: [{ code: 'QUILT_BLOB_MISSING' }, {}, { code: 'QUILT_BLOB_MISMATCH' }],
@@ -105,18 +105,18 @@ describe('blobs', () => {
 
   it.each([1, BLOB_CHUNK_BYTES, 2 * BLOB_CHUNK_BYTES + 3])('of %i bytes are fetched in chunks', async (size) => {
     const bytes = Uint8Array.from({ length: size }, (_, index) => index % 251);
-    const has = createBlobStore(
+    const source = createBlobStore(
       join(folder, `has-${size}`),
       () => Promise.reject(new Error('unexpected request')),
       () => 0,
     );
-    const hash = has.put(bytes);
+    const hash = source.put(bytes);
     const requested: string[] = [];
-    const served = peerWith((request) => {
+    const requestBlob = peerWith((request) => {
       requested.push(new TextDecoder().decode(request).slice(65));
-      return has.serve('peer', request);
+      return source.serve('peer', request);
     });
-    const fetched = await createBlobStore(join(folder, `new-${size}`), served, () => 0).fetch(hash, ['peer']);
+    const fetched = await createBlobStore(join(folder, `new-${size}`), requestBlob, () => 0).fetch(hash, ['peer']);
     expect(fetched.ok && Buffer.compare(fetched.value, bytes)).toBe(0);
     expect(requested).toEqual(
       Array.from({ length: Math.floor(size / BLOB_CHUNK_BYTES) + 1 }, (_, index) => String(index * BLOB_CHUNK_BYTES)),
@@ -129,10 +129,10 @@ describe('blobs', () => {
     const nodes = new Map<string, BlobStore>();
     let seedUploads = 0;
     for (let index = 0; index < 100; index++) {
-      const request = async (peer: string, words: Uint8Array) => {
-        const answer = await peerWith((requested) => nodes.get(peer)!.serve(String(index), requested))(peer, words);
-        if (peer === '0' && answer.ok && answer.value.byteLength > 0) seedUploads += 1;
-        return answer;
+      const request = async (peer: string, requestBytes: Uint8Array) => {
+        const response = await peerWith((requested) => nodes.get(peer)!.serve(String(index), requested))(peer, requestBytes);
+        if (peer === '0' && response.ok && response.value.byteLength > 0) seedUploads += 1;
+        return response;
       };
       nodes.set(String(index), createBlobStore(join(folder, `spread-${index}`), request, clock.nowMs));
     }

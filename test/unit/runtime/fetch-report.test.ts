@@ -11,36 +11,36 @@ import { RUN_FILES } from '../../../node/runtime/run-folder.ts';
 import { createManualRuntimeClock } from '../../support/manual-runtime-clock.ts';
 
 let root: string;
-const lent = (name = ''): string => join(root, 'coordinator', name);
-const own = (name = ''): string => join(root, 'witness', name);
+const coordinatorPath = (name = ''): string => join(root, 'coordinator', name);
+const witnessPath = (name = ''): string => join(root, 'witness', name);
 const WINDOWS = randomBytes(8 * PART_BYTES + 7);
 
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'quilt-fetch-'));
-  for (const folder of [lent(), own()]) mkdirSync(folder);
-  writeFileSync(lent(RUN_FILES.facts), '"facts"');
-  writeFileSync(lent(RUN_FILES.timeline), '"timeline"');
-  writeFileSync(lent(RUN_FILES.heat), '"heat"');
-  writeFileSync(lent(RUN_FILES.servedAnalysis), JSON.stringify({ timeline: 'analyzed timeline', heat: 'analyzed heat' }));
-  writeFileSync(lent(RUN_FILES.windows), WINDOWS);
-  writeFileSync(own(RUN_FILES.windows), 'own');
+  for (const folder of [coordinatorPath(), witnessPath()]) mkdirSync(folder);
+  writeFileSync(coordinatorPath(RUN_FILES.facts), '"facts"');
+  writeFileSync(coordinatorPath(RUN_FILES.timeline), '"timeline"');
+  writeFileSync(coordinatorPath(RUN_FILES.heat), '"heat"');
+  writeFileSync(coordinatorPath(RUN_FILES.servedAnalysis), JSON.stringify({ timeline: 'analyzed timeline', heat: 'analyzed heat' }));
+  writeFileSync(coordinatorPath(RUN_FILES.windows), WINDOWS);
+  writeFileSync(witnessPath(RUN_FILES.windows), 'own');
 });
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 
-const serve: FetchInit['request'] = (request) => encodeFilePart(lent(), request);
+const serve: FetchInit['request'] = (request) => encodeFilePart(coordinatorPath(), request);
 const fetchWith = (init: Partial<FetchInit>): Promise<boolean> =>
   fetchReportFiles({
-    folder: own(),
+    folder: witnessPath(),
     clock: createManualRuntimeClock(),
     request: serve,
     hasWindows: false,
     hasArtifactStore: true,
     ...init,
   });
-const textOf = (name: string): string => readFileSync(own(name), 'utf8');
+const textOf = (name: string): string => readFileSync(witnessPath(name), 'utf8');
 
 it('compresses a part with a zstd window sized to its content', async () => {
-  const part = await encodeFilePart(lent(), { file: RUN_FILES.facts, offset: 0 });
+  const part = await encodeFilePart(coordinatorPath(), { file: RUN_FILES.facts, offset: 0 });
   // This flag follows the file size and the zstd magic number, and means that the window size equals the content size
   // (RFC 8878).
   const SINGLE_SEGMENT = 0x20;
@@ -50,20 +50,20 @@ it('compresses a part with a zstd window sized to its content', async () => {
 describe('a witness', () => {
   it('fetches the report first, then the windows with several parts in flight', async () => {
     const files = new Set<string>();
-    let [inFlight, inFlightMost] = [0, 0];
+    let [inFlight, inFlightPeak] = [0, 0];
     const request: FetchInit['request'] = async (request) => {
       files.add(request.file);
       inFlight += request.file === RUN_FILES.windows ? 1 : 0;
-      inFlightMost = Math.max(inFlightMost, inFlight);
+      inFlightPeak = Math.max(inFlightPeak, inFlight);
       const part = await serve(request);
       inFlight -= request.file === RUN_FILES.windows ? 1 : 0;
       return part;
     };
     expect(await fetchWith({ request })).toBe(true);
     expect([...files].slice(2)).toEqual([RUN_FILES.windows, RUN_FILES.checkpoint]);
-    expect(inFlightMost).toBeGreaterThanOrEqual(4);
-    expect(readFileSync(own(RUN_FILES.windows)).equals(WINDOWS)).toBe(true);
-    expect(readdirSync(own()).sort()).toEqual([RUN_FILES.facts, RUN_FILES.heat, RUN_FILES.timeline, RUN_FILES.windows]);
+    expect(inFlightPeak).toBeGreaterThanOrEqual(4);
+    expect(readFileSync(witnessPath(RUN_FILES.windows)).equals(WINDOWS)).toBe(true);
+    expect(readdirSync(witnessPath()).sort()).toEqual([RUN_FILES.facts, RUN_FILES.heat, RUN_FILES.timeline, RUN_FILES.windows]);
   });
 
   it('abandons a stalled download of the windows after a few seconds and keeps the analysis', async () => {
@@ -79,7 +79,7 @@ describe('a witness', () => {
     await clock.advance(3000);
     expect(await fetched).toBe(false);
     expect([RUN_FILES.windows, RUN_FILES.timeline, RUN_FILES.heat].map(textOf)).toEqual(['own', '"analyzed timeline"', '"analyzed heat"']);
-    expect(readdirSync(own()).filter((name) => /analysis|part/.test(name))).toEqual([RUN_FILES.fetchedAnalysis]);
+    expect(readdirSync(witnessPath()).filter((name) => /analysis|part/.test(name))).toEqual([RUN_FILES.fetchedAnalysis]);
   });
 
   it('requests a lost part again', async () => {
@@ -109,16 +109,16 @@ describe('a coordinator', () => {
 
   it('stays while a connected witness sends requests, and exits when it disconnects', async () => {
     const clock = createManualRuntimeClock();
-    const lender = new ReportServer(clock);
+    const server = new ReportServer(clock);
     let peers = ['witness'];
-    const left = vi.fn();
-    void lender.waitUntilIdle(['witness', 'absent'], () => peers).then(left);
+    const onIdle = vi.fn();
+    void server.waitUntilIdle(['witness', 'absent'], () => peers).then(onIdle);
     await clock.advance(15_000);
-    lender.recordRequest('witness');
+    server.recordRequest('witness');
     await clock.advance(15_000);
-    expect(left).not.toHaveBeenCalled();
+    expect(onIdle).not.toHaveBeenCalled();
     peers = [];
     await clock.advance(100);
-    expect(left).toHaveBeenCalled();
+    expect(onIdle).toHaveBeenCalled();
   });
 });

@@ -20,7 +20,7 @@ function setUp(
 ) {
   const clock = createManualRuntimeClock();
   const events: NodeEvent[] = [];
-  const faults: unknown[] = [];
+  const errors: unknown[] = [];
   const record = (event: NodeEvent): Effects => {
     events.push(event);
     return noEffects();
@@ -32,9 +32,9 @@ function setUp(
     perform,
     isRelaxed,
     isVoter: (peer) => peer === 'voter',
-    onFault: (error) => faults.push(error),
+    onInternalError: (error) => errors.push(error),
   });
-  return { clock, events, faults, loop, typesSeen: () => events.map(({ type }) => type) };
+  return { clock, events, faults: errors, loop, typesSeen: () => events.map(({ type }) => type) };
 }
 
 describe('the loop', () => {
@@ -135,8 +135,8 @@ describe('the loop', () => {
   });
 
   it('timestamps events when they are processed, and ticks between slow events', async () => {
-    const parts = setUp(async () => parts.clock.jump(30));
-    const { loop, events } = parts;
+    const harness = setUp(async () => harness.clock.jump(30));
+    const { loop, events } = harness;
     for (let count = 0; count < 6; count++) loop.push(heartbeat);
     await new Promise(setImmediate);
     const times = events.map(({ nowMs }) => nowMs);
@@ -165,12 +165,16 @@ describe('the loop', () => {
   });
 
   it('stops permanently on an exception', async () => {
-    const { clock, loop, faults } = setUp(undefined, () => {
+    const {
+      clock,
+      loop,
+      faults: errors,
+    } = setUp(undefined, () => {
       throw new Error('broken invariant');
     });
     loop.push(heartbeat);
     await clock.advance(500);
-    expect(faults).toMatchObject([{ message: 'broken invariant' }]);
+    expect(errors).toMatchObject([{ message: 'broken invariant' }]);
     expect(loop.push(heartbeat)).toBe(false);
   });
 });
@@ -178,7 +182,7 @@ describe('the loop', () => {
 const entry = (seq: number): Entry => ({ author: 'a', seq, kind: 'bye', body: { reason: '' } }) as unknown as Entry;
 const bytes = new Uint8Array([1]);
 
-function performer(appendOwn: () => Promise<void>): { perform: (effects: Effects) => Promise<void>; calls: string[] } {
+function createTestPerformer(appendOwn: () => Promise<void>): { perform: (effects: Effects) => Promise<void>; calls: string[] } {
   const calls: string[] = [];
   const call = (name: string) => (): void => void calls.push(name);
   const init = {
@@ -207,7 +211,7 @@ function performer(appendOwn: () => Promise<void>): { perform: (effects: Effects
   return { perform: createPerformer(init as unknown as PerformInit), calls };
 }
 
-function everything(): Effects {
+function allEffects(): Effects {
   return {
     ...noEffects(),
     persist: [entry(1)],
@@ -223,14 +227,14 @@ function everything(): Effects {
 
 describe('performing effects', () => {
   it('keeps the order that the core relies on', async () => {
-    const { perform, calls } = performer(async () => {});
-    await perform(everything());
+    const { perform, calls } = createTestPerformer(async () => {});
+    await perform(allEffects());
     expect(calls).toEqual(['persist', 'entries', 'publish', 'learn', 'send', 'start', 'stop', 'report', 'exit']);
   });
 
   it('performs no further effects if an entry cannot be persisted', async () => {
-    const { perform, calls } = performer(() => Promise.reject(new Error('disk full')));
-    await perform(everything());
+    const { perform, calls } = createTestPerformer(() => Promise.reject(new Error('disk full')));
+    await perform(allEffects());
     expect(calls).toEqual(['failed: disk full']);
   });
 });

@@ -36,8 +36,8 @@ function nodeOf(self: string): NodeArtifacts {
   const dataFolder = join(root, 'run', 'nodes', self);
   mkdirSync(dataFolder, { recursive: true });
   writeFileSync(join(dataFolder, 'node.log'), `log of ${self}\n`);
-  const choice = { store, everyMs: 3_600_000, random: () => 0.5 };
-  const init = { artifacts: choice, config: { self }, dataFolder, runFolder: { path: join(root, 'run') }, clock, log };
+  const options = { store, everyMs: 3_600_000, random: () => 0.5 };
+  const init = { artifacts: options, config: { self }, dataFolder, runFolder: { path: join(root, 'run') }, clock, log };
   const node = createNodeArtifacts(init, (_level, text) => notes.push(text));
   if (node === null) throw new Error('expected an artifact store');
   node.start('run');
@@ -62,10 +62,10 @@ async function within<T>(promise: Promise<T>, msMax: number): Promise<T> {
 }
 
 const summaryWith = (...nodes: [name: string, state: 'finished' | 'lost'][]): Summary => {
-  const whole = summarize(sampleAggregate(), sampleFacts());
-  const [sample] = whole.nodes;
+  const complete = summarize(sampleAggregate(), sampleFacts());
+  const [sample] = complete.nodes;
   if (sample === undefined) throw new Error('the sample has nodes');
-  return { ...whole, nodes: nodes.map(([name, state]) => ({ ...sample, node: name, name: `${name}-name`, state })) };
+  return { ...complete, nodes: nodes.map(([name, state]) => ({ ...sample, node: name, name: `${name}-name`, state })) };
 };
 const gapsOf = (artifacts: ArtifactsSummary | null): string[] => (artifacts?.gaps ?? []).map(({ kind, name }) => `${kind} ${name}`);
 
@@ -76,17 +76,17 @@ describe('a node at shutdown', { timeout: 30_000 }, () => {
       putFile: (key, _path, { signal }) =>
         new Promise((resolve) => signal.addEventListener('abort', () => resolve(storeFailure('aborted', key, '')))),
     };
-    const patient = nodeOf('patient');
-    expect(patient.waitingFor()).toBeNull();
-    const finishing = patient.finish();
-    await until('it reports the pending file', () => patient.waitingFor()?.includes('1 file(s)') === true);
+    const unhurried = nodeOf('patient');
+    expect(unhurried.waitingFor()).toBeNull();
+    const finishing = unhurried.finish();
+    await until('it reports the pending file', () => unhurried.waitingFor()?.includes('1 file(s)') === true);
     await within(finishing, UPLOAD_MS_MAX + 60_000);
     expect(notes.join()).toContain('could not be uploaded');
-    const hasty = nodeOf('hasty');
-    expect(hasty.msMax()).toBeGreaterThan(UPLOAD_MS_MAX);
-    hasty.hurry();
-    expect(hasty.msMax()).toBeLessThan(10_000);
-    await within(hasty.finish(), 5_000);
+    const hurried = nodeOf('hasty');
+    expect(hurried.msMax()).toBeGreaterThan(UPLOAD_MS_MAX);
+    hurried.hurry();
+    expect(hurried.msMax()).toBeLessThan(10_000);
+    await within(hurried.finish(), 5_000);
   });
 
   it('does not wait for a store that denies access', async () => {
@@ -98,14 +98,14 @@ describe('a node at shutdown', { timeout: 30_000 }, () => {
   it('uploads only its own artifacts, and no possible secrets', async () => {
     const data = join(root, 'run', 'nodes', 'seed');
     const files = ['run/facts.json', 'run/ticket', 'run/operator.key', 'run/nodes/other/node.log', 'run/dist/package.json'];
-    const inData = ['work/sim.log', 'store/000003.log', 'bundles/x/rows.csv', 'node.key'];
-    for (const path of [...files.map((file) => join(root, file)), ...inData.map((file) => join(data, file))]) {
+    const dataFiles = ['work/sim.log', 'store/000003.log', 'bundles/x/rows.csv', 'node.key'];
+    for (const path of [...files.map((file) => join(root, file)), ...dataFiles.map((file) => join(data, file))]) {
       mkdirSync(join(path, '..'), { recursive: true });
       writeFileSync(path, 'x');
     }
     await within(nodeOf('seed').finish(), 5_000);
-    const kept = readdirSync(join(root, 'store', 'run', 'seed'), { recursive: true }).map(String);
-    const sources = kept.filter((name) => name.endsWith('.zst')).map((name) => name.replace(/\.\d+\.zst$/, ''));
+    const storedNames = readdirSync(join(root, 'store', 'run', 'seed'), { recursive: true }).map(String);
+    const sources = storedNames.filter((name) => name.endsWith('.zst')).map((name) => name.replace(/\.\d+\.zst$/, ''));
     expect(sources.sort()).toEqual(['facts.json', 'nodes/seed/node.log', 'nodes/seed/work/sim.log']);
   });
 });
@@ -114,7 +114,7 @@ describe('the survey', { timeout: 30_000 }, () => {
   it('waits for nodes that are still uploading, but not for lost or disconnected ones', async () => {
     const seed = nodeOf('seed');
     const slow = nodeOf('slow');
-    const dumb = nodeOf('dumb');
+    const disconnected = nodeOf('dumb');
     await within(seed.finish(), 5_000);
     const summary = summaryWith(['seed', 'finished'], ['slow', 'finished'], ['dumb', 'finished'], ['lost', 'lost']);
     let isOver = false;
@@ -131,7 +131,7 @@ describe('the survey', { timeout: 30_000 }, () => {
     const artifacts = await within(surveyed, 60_000);
     expect(gapsOf(artifacts)).toEqual(['no-list dumb-name', 'no-list lost-name']);
     expect(readdirSync(join(root, 'store', 'run'))).toContain('artifacts.json');
-    await within(dumb.finish(), 5_000);
+    await within(disconnected.finish(), 5_000);
     expect(readdirSync(join(root, 'store', 'run', 'dumb'))).toContain(LIST_NAME);
   });
 
@@ -152,29 +152,29 @@ describe('the survey', { timeout: 30_000 }, () => {
 });
 
 describe('a summary with artifacts', () => {
-  const whole: ArtifactsSummary = { store: 'dir:/x', files: 3, bytes: 1500, gaps: [], gapsLeftOut: 0, problem: null };
+  const complete: ArtifactsSummary = { store: 'dir:/x', files: 3, bytes: 1500, gaps: [], gapsLeftOut: 0, problem: null };
   const gap = (name: string) => ({ node: name, name, kind: 'absent', what: `run/${name}/a`, detail: '5 bytes are not in the store' });
   const summary = summaryWith(['seed', 'finished']);
-  const shown = (artifacts: ArtifactsSummary): string =>
+  const rendered = (artifacts: ArtifactsSummary): string =>
     renderSummary(withArtifacts(summary, artifacts), { color: false, columns: 120 }).join('\n');
 
   it('has one line when nothing is missing, and no reason', () => {
-    expect(shown(whole)).toMatch(/ARTIFACTS +3 files, 1\.50 kB · nothing is missing\n {4}dir:\/x\n\n/);
-    expect(withArtifacts(summary, whole).verdict).toEqual(summary.verdict);
+    expect(rendered(complete)).toMatch(/ARTIFACTS +3 files, 1\.50 kB · nothing is missing\n {4}dir:\/x\n\n/);
+    expect(withArtifacts(summary, complete).verdict).toEqual(summary.verdict);
   });
 
   it('lists missing artifacts once, and keeps the verdict', () => {
     const gaps = Array.from({ length: 8 }, (_, index) => gap(`n${index}`));
-    const twice = withArtifacts(withArtifacts(summary, whole), { ...whole, gaps, gapsLeftOut: 2 });
-    const again = withArtifacts(twice, { ...whole, gaps, gapsLeftOut: 2 });
+    const twice = withArtifacts(withArtifacts(summary, complete), { ...complete, gaps, gapsLeftOut: 2 });
+    const again = withArtifacts(twice, { ...complete, gaps, gapsLeftOut: 2 });
     expect(again.verdict.reasons.filter(({ code }) => code === 'artifacts-missing')).toEqual([
       { code: 'artifacts-missing', level: 'note', message: 'artifacts are missing in dir:/x: 10 gaps from n0, n1, n2 and 5 more nodes' },
     ]);
     expect(again.verdict.exit).toBe(summary.verdict.exit);
-    expect(shown({ ...whole, gaps, gapsLeftOut: 2 })).toContain("… 4 more in the store's artifacts.json");
+    expect(rendered({ ...complete, gaps, gapsLeftOut: 2 })).toContain("… 4 more in the store's artifacts.json");
   });
 
   it('reports that the artifacts are unverified if the store could not be listed', () => {
-    expect(shown({ ...whole, problem: 'no entry' })).toContain('the artifacts in dir:/x could not be verified: no entry');
+    expect(rendered({ ...complete, problem: 'no entry' })).toContain('the artifacts in dir:/x could not be verified: no entry');
   });
 });

@@ -49,10 +49,10 @@ describe('a hand-written command', () => {
     ['HOST=http://h\ncurl "$HOST/a" -d \'a${b}\'', 'POST http://h/a', FORM, 'a${b}'],
     ['curl -T ./a.bin http://h/a', 'PUT http://h/a', 'content-type: application/octet-stream', 'a file'],
     ['curl http://h/ --data-binary @a.json', 'POST http://h/', FORM, 'a file'],
-  ])('%s', (command, ...wanted) => {
+  ])('%s', (command, ...expected) => {
     const [request, ...others] = requestsOf(imported(command));
     expect(others).toEqual([]);
-    expect(describeRequest(request as RenderedImportRequest)).toEqual(wanted);
+    expect(describeRequest(request as RenderedImportRequest)).toEqual(expected);
   });
 
   it('sends forms with files', () => {
@@ -106,7 +106,7 @@ it('without -L, a redirect counts as a failure, except after a form submission',
     [300, 399],
   ];
   expect(options).toMatchObject({ redirects: 0, expect: [[200, 299]] });
-  expect(options.requests.map(({ expect: wanted }) => wanted)).toEqual([undefined, form, undefined]);
+  expect(options.requests.map(({ expect: expected }) => expected)).toEqual([undefined, form, undefined]);
 });
 
 it('keys in a URL become variables, but parameters that only have such a name do not', () => {
@@ -161,10 +161,10 @@ describe('a value that a script extracts from a response', () => {
     ['Python', `TOKEN=\`${token} | python3 -c "import sys, json; print(json.load(sys.stdin)['a']['t'])"\``, '$["a"]["t"]'],
     ['nothing', `TOKEN=$(${token} | tr -d '"')`, { text: true }],
     ['sed', `TOKEN=$(${token} | sed 's/x//')`, { text: true }],
-  ])('%s', (program, line, where) => {
+  ])('%s', (program, line, capture) => {
     const { options, notes } = imported(`BASE=http://h\n${line}\ncurl -H "Authorization: Bearer $TOKEN" $BASE/me`);
     expect(options.requests).toMatchObject([
-      { method: 'POST', url: '/token', form: { a: 'b' }, captures: { TOKEN: where } },
+      { method: 'POST', url: '/token', form: { a: 'b' }, captures: { TOKEN: capture } },
       { url: '/me', headers: { authorization: 'Bearer ${captured.TOKEN}' } },
     ]);
     expect(notes).toEqual(program === 'sed' ? [expect.stringMatching(/^TOKEN is the whole response of http:\/\/h\/token/)] : []);
@@ -221,20 +221,20 @@ describe('a command copied from a browser', () => {
       `curl 'https://h/a?b=%20&c=d' \\\n-X 'GET' \\\n-H 'Accept: application/json' \\\n-H 'User-Agent: Mozilla/5.0' \\\n-H $'X-A: "\\u00e9" !'`,
       page,
     ],
-  ])('%s', (_, command, wanted) => {
+  ])('%s', (_, command, expected) => {
     const [request] = requestsOf(imported(command));
-    expect(describeRequest(request as RenderedImportRequest)).toEqual(wanted);
+    expect(describeRequest(request as RenderedImportRequest)).toEqual(expected);
   });
 
   it('a JSON body for Windows, with newlines and backslashes', () => {
     const body = '{"a":"\\\\ \\n \\"","b":"^&|<>%PATH%"}';
     // Escapes the body as Chromium does.
-    const written = body
+    const escaped = body
       .replace(/\\/g, '\\\\')
       .replace(/"/g, '\\"')
       .replace(/[^a-zA-Z0-9\s_\-:=+~'/.',?;()*`]/g, '^$&')
       .replace(/%(?=[a-zA-Z0-9_])/g, '%^');
-    const [request] = requestsOf(imported(`curl ^"http://h/^" ^\n  -H ^"content-type: application/json^" ^\n  --data-raw ^"${written}^"`));
+    const [request] = requestsOf(imported(`curl ^"http://h/^" ^\n  -H ^"content-type: application/json^" ^\n  --data-raw ^"${escaped}^"`));
     expect(request?.body).toBe(body);
   });
 

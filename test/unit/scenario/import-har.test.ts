@@ -7,9 +7,10 @@ import { type HarExchange, harOf } from '../../support/web/har.ts';
 import { imported, requestsOf } from '../../support/web/imported.ts';
 
 const SITE = 'https://shop.example.com';
-const from = (exchanges: readonly HarExchange[], keep: readonly string[] = []) => imported(harOf(exchanges), { name: 'visit.har', keep });
-const sent = (exchanges: readonly HarExchange[], captured: Record<string, string> = {}): string[] =>
-  requestsOf(from(exchanges), captured).map(({ method, origin, path, body = '' }) =>
+const importHar = (exchanges: readonly HarExchange[], keep: readonly string[] = []) =>
+  imported(harOf(exchanges), { name: 'visit.har', keep });
+const sentRequests = (exchanges: readonly HarExchange[], captured: Record<string, string> = {}): string[] =>
+  requestsOf(importHar(exchanges), captured).map(({ method, origin, path, body = '' }) =>
     `${method} ${origin.replace(SITE, '')}${path} ${body}`.trim(),
   );
 
@@ -27,7 +28,7 @@ describe('a recorded visit', () => {
     { url: `${SITE}/cancelled`, status: 0 },
   ];
   it('keeps the requests that a load test would make, and notes the rest', () => {
-    const { options, notes, scenario } = from(visit);
+    const { options, notes, scenario } = importHar(visit);
     expect(options.requests.map(({ url, expect: statuses }) => [url, statuses])).toEqual([
       ['/', undefined],
       ['https://api.example.com/cart', undefined],
@@ -48,7 +49,7 @@ describe('a recorded visit', () => {
     ]);
   });
   it('keeps what --keep selects', () => {
-    const { options } = from(visit, ['static', 'counter.example.net']);
+    const { options } = importHar(visit, ['static', 'counter.example.net']);
     expect(options.requests.map(({ url }) => url)).toEqual([
       '/',
       '/app.js',
@@ -69,7 +70,7 @@ it('keeps the headers that matter to an application, and writes shared ones once
     host: 'shop.example.com',
     ':path': '/',
   };
-  const { options } = from([
+  const { options } = importHar([
     { url: `${SITE}/`, headers: { ...browser, accept: 'text/html,application/xhtml+xml,application/xml;q=0.9', referer: `${SITE}/x` } },
     { url: `${SITE}/a`, headers: { ...browser, 'x-requested-with': 'XMLHttpRequest', origin: SITE }, post: { a: 1 } },
     { url: `${SITE}/b`, headers: { ...browser, 'content-type': 'text/plain;charset=UTF-8', referer: `${SITE}/x` }, post: 'a b' },
@@ -101,7 +102,7 @@ describe('a WebSocket', () => {
     sentMessages,
     headers,
   });
-  const behaviorOf = (exchanges: readonly HarExchange[]) => from(exchanges).scenario.groups[1]?.behavior;
+  const behaviorOf = (exchanges: readonly HarExchange[]) => importHar(exchanges).scenario.groups[1]?.behavior;
 
   it('becomes a group that logs in and sends the opening messages', () => {
     const socket = open(room, ['{"type":"hello","key":"key-99-key"}', 'hi', 'later'], { origin: SITE, 'sec-websocket-protocol': 'a, b' });
@@ -130,7 +131,7 @@ describe('a WebSocket', () => {
     });
   });
   it('that authenticates with a cookie is omitted with a note', () => {
-    const { scenario, notes } = from([...join, open(room.replace(/\?.*/, ''), [], { cookie: 'sid=1' })]);
+    const { scenario, notes } = importHar([...join, open(room.replace(/\?.*/, ''), [], { cookie: 'sid=1' })]);
     expect(scenario.groups.length).toBe(1);
     expect(notes.join()).toContain(
       'not imported: WebSocket wss://shop.example.com/rooms/r1; create a scenario for it with quilt-swarm new URL',
@@ -140,12 +141,12 @@ describe('a WebSocket', () => {
 
 it('identical consecutive requests become one request with repeat', () => {
   const poll: HarExchange = { url: `${SITE}/news`, afterMs: 1000 };
-  const { options } = from([{ url: `${SITE}/` }, poll, poll, poll, { url: `${SITE}/end`, afterMs: 1000 }]);
+  const { options } = importHar([{ url: `${SITE}/` }, poll, poll, poll, { url: `${SITE}/end`, afterMs: 1000 }]);
   expect(options.requests.map(({ url, repeat }) => `${url} ${repeat}`)).toEqual(['/ 1', '/news 3', '/end 1']);
 });
 
 it("keeps the user's think times, but not the page's own delays", () => {
-  const { options } = from([
+  const { options } = importHar([
     { url: `${SITE}/` },
     { url: `${SITE}/late.css`, durationMs: 900 },
     { url: `${SITE}/live`, kind: 'websocket', status: 101, overlaps: true, durationMs: 9000 },
@@ -161,23 +162,23 @@ it("keeps the user's think times, but not the page's own delays", () => {
 });
 
 describe('redirects', () => {
-  const to = (location: string): Pick<HarExchange, 'status' | 'responseHeaders'> => ({
+  const redirectTo = (location: string): Pick<HarExchange, 'status' | 'responseHeaders'> => ({
     status: 302,
     responseHeaders: [['location', location]],
   });
   it('are followed by the client, and not requested twice', () => {
     const exchanges = [
-      { url: `${SITE}/login`, post: 'a=b', ...to('/home') },
-      { url: `${SITE}/home`, ...to(`${SITE}/home/`) },
+      { url: `${SITE}/login`, post: 'a=b', ...redirectTo('/home') },
+      { url: `${SITE}/home`, ...redirectTo(`${SITE}/home/`) },
       { url: `${SITE}/home/` },
       { url: `${SITE}/home/` },
     ];
-    expect(sent(exchanges)).toEqual(['POST /login a=b', 'GET /home/']);
-    expect(from(exchanges).options.redirects).toBe(10);
+    expect(sentRequests(exchanges)).toEqual(['POST /login a=b', 'GET /home/']);
+    expect(importHar(exchanges).options.redirects).toBe(10);
   });
   it('may lead to another first-party host, which becomes a target', () => {
-    const { scenario, options } = from([
-      { url: 'http://example.com/', ...to(`${SITE}/`) },
+    const { scenario, options } = importHar([
+      { url: 'http://example.com/', ...redirectTo(`${SITE}/`) },
       { url: `${SITE}/` },
       { url: `${SITE}/a` },
       { url: `${SITE}/b` },
@@ -188,63 +189,68 @@ describe('redirects', () => {
   it('become separate requests if a value in them is needed later, or if they lead to a third party', () => {
     const code = 'c0de-4711-abcd';
     const exchanges = [
-      { url: `${SITE}/authorize`, ...to(`/callback?code=${code}`) },
+      { url: `${SITE}/authorize`, ...redirectTo(`/callback?code=${code}`) },
       { url: `${SITE}/callback?code=${code}` },
       { url: `${SITE}/token`, post: { code } },
     ];
-    const { options } = from(exchanges);
+    const { options } = importHar(exchanges);
     expect(options.redirects).toBe(0);
     expect(options.requests.map(({ url, json }) => json ?? url)).toEqual([
       '/authorize',
       '${captured.location}',
       { code: '${captured.code}' },
     ]);
-    const away = from([
-      { url: `${SITE}/out`, ...to('https://other.example.org/') },
+    const thirdParty = importHar([
+      { url: `${SITE}/out`, ...redirectTo('https://other.example.org/') },
       { url: 'https://other.example.org/' },
       { url: `${SITE}/` },
     ]);
-    expect([away.options.redirects, away.options.requests.length]).toEqual([0, 2]);
+    expect([thirdParty.options.redirects, thirdParty.options.requests.length]).toEqual([0, 2]);
   });
 });
 
 describe('the expected status', () => {
-  const to = (location: string): Pick<HarExchange, 'status' | 'responseHeaders'> => ({
+  const redirectTo = (location: string): Pick<HarExchange, 'status' | 'responseHeaders'> => ({
     status: 302,
     responseHeaders: [['location', location]],
   });
   const expectations = (exchanges: readonly HarExchange[]): unknown[] => {
-    const { options } = from(exchanges);
+    const { options } = importHar(exchanges);
     return [options.expect, ...options.requests.map(({ expect: statuses }) => statuses)];
   };
   const OK = [200, 299];
-  const ELSEWHERE = [300, 399];
+  const REDIRECT = [300, 399];
 
   it('treats a redirect to a login page as a failure, although that page returns 200', () => {
-    const login = [{ url: `${SITE}/login`, post: 'user=ann', ...to('/home') }, { url: `${SITE}/home` }, { url: `${SITE}/api/me` }];
-    expect(expectations(login)).toEqual([[OK], [OK, ELSEWHERE], undefined]);
+    const login = [{ url: `${SITE}/login`, post: 'user=ann', ...redirectTo('/home') }, { url: `${SITE}/home` }, { url: `${SITE}/api/me` }];
+    expect(expectations(login)).toEqual([[OK], [OK, REDIRECT], undefined]);
   });
   it('allows a redirect if the recording has only that, and allows a 304', () => {
-    const away = [
-      { url: `${SITE}/out`, ...to('https://other.example.org/') },
+    const thirdParty = [
+      { url: `${SITE}/out`, ...redirectTo('https://other.example.org/') },
       { url: `${SITE}/a`, status: 304 },
     ];
-    expect(expectations(away)).toEqual([[OK], [ELSEWHERE], [OK, [304, 304]]]);
+    expect(expectations(thirdParty)).toEqual([[OK], [REDIRECT], [OK, [304, 304]]]);
   });
   it('is the default for recordings without responses', () => {
     expect(expectations([{ url: `${SITE}/`, status: 0 }])).toEqual([[[200, 399]], undefined]);
   });
 
-  const ask = (post: object, response: object = { data: {} }): HarExchange => ({ url: `${SITE}/graphql`, post, response });
+  const graphqlExchange = (post: object, response: object = { data: {} }): HarExchange => ({ url: `${SITE}/graphql`, post, response });
   it.each<[string, HarExchange, string, string?]>([
-    ['GraphQL with an operation name', ask({ query: 'query Cart($id: ID!) { cart(id: $id) { id } }' }), 'POST /graphql Cart', '$.errors'],
-    ['GraphQL without a name', ask({ query: '# all\n{ users { id } }' }), 'POST /graphql users', '$.errors'],
-    ['a persisted GraphQL query', ask({ operationName: 'Cart', extensions: {} }), 'POST /graphql Cart', '$.errors'],
-    ['GraphQL that failed', ask({ query: 'mutation Pay { pay }' }, { errors: [{}] }), 'POST /graphql Pay'],
-    ['JSON-RPC', ask({ jsonrpc: '2.0', id: 1, method: 'eth_call' }), 'POST /graphql eth_call', '$.error'],
-    ['a query that is not GraphQL', ask({ query: 'shoes' }), ''],
+    [
+      'GraphQL with an operation name',
+      graphqlExchange({ query: 'query Cart($id: ID!) { cart(id: $id) { id } }' }),
+      'POST /graphql Cart',
+      '$.errors',
+    ],
+    ['GraphQL without a name', graphqlExchange({ query: '# all\n{ users { id } }' }), 'POST /graphql users', '$.errors'],
+    ['a persisted GraphQL query', graphqlExchange({ operationName: 'Cart', extensions: {} }), 'POST /graphql Cart', '$.errors'],
+    ['GraphQL that failed', graphqlExchange({ query: 'mutation Pay { pay }' }, { errors: [{}] }), 'POST /graphql Pay'],
+    ['JSON-RPC', graphqlExchange({ jsonrpc: '2.0', id: 1, method: 'eth_call' }), 'POST /graphql eth_call', '$.error'],
+    ['a query that is not GraphQL', graphqlExchange({ query: 'shoes' }), ''],
   ])('%s gets a name from its operation, and a check for errors', (_, exchange, name, errors) => {
-    const { options, scenario } = from([exchange]);
+    const { options, scenario } = importHar([exchange]);
     const [request] = options.requests;
     expect(request?.name ?? '').toBe(name);
     expect(request?.checks).toMatchObject(errors === undefined ? [] : [{ name: 'no errors', json: errors, exists: false }]);
@@ -255,7 +261,8 @@ describe('the expected status', () => {
 describe('values from a response', () => {
   const TOKEN = 'eyJhbGciOi.J9.4711';
   const use = (headers: Record<string, string> = { authorization: `Bearer ${TOKEN}` }): HarExchange => ({ url: `${SITE}/me`, headers });
-  const capturesOf = (exchanges: readonly HarExchange[]): unknown[] => from(exchanges).options.requests.map(({ captures }) => captures);
+  const capturesOf = (exchanges: readonly HarExchange[]): unknown[] =>
+    importHar(exchanges).options.requests.map(({ captures }) => captures);
 
   it.each<[string, HarExchange, object]>([
     ['JSON', { url: `${SITE}/login`, response: { data: [{ 'access token': TOKEN }] } }, { access_token: '$.data[0]["access token"]' }],
@@ -298,7 +305,7 @@ describe('values from a response', () => {
       { url: `${SITE}/old`, post: `item_id=8&key=${item.key}&n=8` },
       { url: `${SITE}/log`, post: `seen k-1234-xyz, and k-1234-xyz-4711`, headers: { 'content-type': 'text/plain' } },
     ];
-    expect(sent(exchanges, { id: '9', key: 'new' })).toEqual([
+    expect(sentRequests(exchanges, { id: '9', key: 'new' })).toEqual([
       'GET /api/items',
       'GET /api/items/9?key=new&page=8',
       'POST /api/orders {"item_id":9,"page":8,"note":"new"}',
@@ -317,7 +324,7 @@ describe('values from a response', () => {
 });
 
 it('passwords and keys become variables', () => {
-  const { scenario, options, notes } = from([
+  const { scenario, options, notes } = importHar([
     { url: `${SITE}/login`, post: { user: 'ann', password: 'pass word', pin: 4711 } },
     { url: `${SITE}/a`, headers: { 'x-api-key': 'abc' }, post: 'new_password=p%24{x}' },
   ]);
@@ -330,7 +337,9 @@ it('passwords and keys become variables', () => {
 });
 
 it('an idempotency key is omitted with a note', () => {
-  const { options, notes } = from([{ url: `${SITE}/charges`, post: { amount: 1 }, headers: { 'Idempotency-Key': 'KG5LxwFBepaKHyUD' } }]);
+  const { options, notes } = importHar([
+    { url: `${SITE}/charges`, post: { amount: 1 }, headers: { 'Idempotency-Key': 'KG5LxwFBepaKHyUD' } },
+  ]);
   expect([options.headers, options.requests[0]?.headers]).toEqual([{}, {}]);
   expect(notes).toEqual([expect.stringContaining('not imported: Idempotency-Key')]);
 });
@@ -341,19 +350,19 @@ it('enables cookies if the recording has some, and sends preexisting ones unchan
     headers: { cookie: value },
     responseHeaders: [['set-cookie', 'own=1']],
   });
-  const { options, scenario, notes } = from([cookie('sid=abc; _ga=1'), cookie('sid=abc; own=1')]);
+  const { options, scenario, notes } = importHar([cookie('sid=abc; _ga=1'), cookie('sid=abc; own=1')]);
   expect([options.cookies, options.headers, scenario.variables]).toEqual([true, { cookie: 'sid=abc' }, { cookie: 'sid=abc' }]);
   expect(notes[1]).toContain('starts logged in');
-  expect(from([{ url: `${SITE}/` }]).options.cookies).toBe(false);
+  expect(importHar([{ url: `${SITE}/` }]).options.cookies).toBe(false);
 });
 
 it('a long journey is split into lists, and truncated if it exceeds the scenario size limit', () => {
-  const many = (count: number, post?: object): HarExchange[] =>
+  const manyExchanges = (count: number, post?: object): HarExchange[] =>
     Array.from({ length: count }, (_, at) => ({ url: `${SITE}/p/a${at}`, ...(post && { post }) }));
-  const { options } = from(many(450));
+  const { options } = importHar(manyExchanges(450));
   expect(options.requests.map(({ requests }) => requests?.length)).toEqual([200, 200, 50]);
-  const cut = from(many(30, { text: 'x'.repeat(50_000) }));
-  expect(cut.notes[0]).toMatch(/^only the first 1\d of 30 requests/);
+  const truncated = importHar(manyExchanges(30, { text: 'x'.repeat(50_000) }));
+  expect(truncated.notes[0]).toMatch(/^only the first 1\d of 30 requests/);
 });
 
 it('notes the uploaded files that the recording lacks with their fields, and a form without a body', () => {
@@ -511,11 +520,11 @@ describe('HAR output of each tool', () => {
 });
 
 describe('Playwright', () => {
-  const entry = (request: object, more: object = {}): object => ({
+  const entry = (request: object, overrides: object = {}): object => ({
     startedDateTime: '2026-03-01T10:00:00Z',
     request: { method: 'POST', url: `${SITE}/up`, headers: [], bodySize: 0, ...request },
     response: { status: 200 },
-    ...more,
+    ...overrides,
   });
   const read = (...entries: object[]) => imported(JSON.stringify({ log: { entries } }), { name: 'x.har' });
 
@@ -527,8 +536,13 @@ describe('Playwright', () => {
   });
   it('records message times in milliseconds', () => {
     const startMs = 1_798_002_599_771.9;
-    const said = ['hello', 'here I am', 'and now I type'].map((data, at) => ({ type: 'send', time: startMs + at * 700, opcode: 1, data }));
-    const socket = entry({ method: 'GET', url: 'wss://shop.example.com/' }, { _resourceType: 'websocket', _webSocketMessages: said });
+    const messages = ['hello', 'here I am', 'and now I type'].map((data, at) => ({
+      type: 'send',
+      time: startMs + at * 700,
+      opcode: 1,
+      data,
+    }));
+    const socket = entry({ method: 'GET', url: 'wss://shop.example.com/' }, { _resourceType: 'websocket', _webSocketMessages: messages });
     const { scenario } = read(entry({ method: 'GET' }), socket);
     expect(scenario.groups[1]?.behavior).toMatchObject({ hello: [{ text: 'hello' }, { text: 'here I am' }] });
   });
@@ -537,8 +551,8 @@ describe('Playwright', () => {
 describe('files', () => {
   const good = harOf([{ url: `${SITE}/a` }, { url: `${SITE}/b` }]);
   const problemOf = (text: string, name = 'x.har'): unknown => {
-    const made = importScenario({ name, text });
-    return made.ok ? made.value.notes : made.problems.map(({ message }) => message);
+    const result = importScenario({ name, text });
+    return result.ok ? result.value.notes : result.problems.map(({ message }) => message);
   };
   it('are accepted with a byte order mark, without contents, and with Base64 responses', () => {
     expect(imported(`\ufeff${good}`).options.requests.length).toBe(2);
@@ -553,7 +567,7 @@ describe('files', () => {
   });
   it('are read despite extremely long words, tags and quotes', () => {
     const pages = ['a'.repeat(1e6), '<input'.repeat(1e5), 'token="'.repeat(1e5), '<input name=a value=1>'.repeat(1e5)];
-    expect(from(pages.map((response) => ({ url: `${SITE}/`, response }))).options.requests).toMatchObject([{ repeat: 4 }]);
+    expect(importHar(pages.map((response) => ({ url: `${SITE}/`, response }))).options.requests).toMatchObject([{ repeat: 4 }]);
   });
   it('are rejected if they are not HAR or are empty', () => {
     expect(problemOf('<html>')).toEqual(['is not a HAR file: it has no log.entries']);

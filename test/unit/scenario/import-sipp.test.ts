@@ -52,8 +52,8 @@ describe('users', () => {
     ['among several candidates', [table('calls/a.csv', 'USER\na;b'), table('calls/b.csv', 'USER\na;b')]],
     ['with too few columns', [table('calls/a.csv', 'SEQUENTIAL\nann')]],
   ])('are not chosen %s, which both the import and validation report', (_, beside) => {
-    const made = importScenario({ name: 'calls/my-call.xml', text: fields, beside });
-    expect(made.ok && made.value.notes[0]).toContain('a CSV file with 2 columns');
+    const result = importScenario({ name: 'calls/my-call.xml', text: fields, beside });
+    expect(result.ok && result.value.notes[0]).toContain('a CSV file with 2 columns');
     expect(() => read(fields, beside)).toThrow('uses [field1], but there is no injection file');
   });
   it('come from the file that the XML names', () => {

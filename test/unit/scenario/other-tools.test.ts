@@ -19,12 +19,12 @@ it.each([
   ['locustfile.py', 'import time\nfrom locust import HttpUser', 'a Locust file'],
   ['load.yml', 'config:\n  target: http://h\nscenarios:\n  - flow: []', 'an Artillery script'],
   ['shop.json', '{"info": {"_postman_id": "1", "name": "curl shop"}}', 'a Postman collection'],
-])('%s is recognized, and the hint suggests an alternative', (name, text, about) => {
+])('%s is recognized, and the hint suggests an alternative', (name, text, toolFile) => {
   const hint = expect.stringContaining('quilt-swarm new --from');
-  expect(foreignFileProblem({ name, text })).toMatchObject({ message: `is ${about}, not a scenario`, hint });
+  expect(foreignFileProblem({ name, text })).toMatchObject({ message: `is ${toolFile}, not a scenario`, hint });
   expect(importScenario({ name, text })).toMatchObject({
     ok: false,
-    problems: [{ message: `is ${about}, which cannot be imported`, hint }],
+    problems: [{ message: `is ${toolFile}, which cannot be imported`, hint }],
   });
 });
 

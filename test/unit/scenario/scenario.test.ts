@@ -26,7 +26,7 @@ thresholds:
 `;
 
 /** Returns the base scenario with one string replaced. */
-const changed = (from: string, to: string): string => {
+const baseWith = (from: string, to: string): string => {
   expect(base).toContain(from);
   return base.replace(from, () => to);
 };
@@ -79,11 +79,11 @@ describe('a valid scenario', () => {
   });
 
   it('converts a variable to a string where a string is expected', () => {
-    expect(parsed(changed("'${targets.api}/x'", "'${vars.size}'")).groups[0]?.behavior).toEqual({ url: '10' });
+    expect(parsed(baseWith("'${targets.api}/x'", "'${vars.size}'")).groups[0]?.behavior).toEqual({ url: '10' });
   });
 
   it('sizes groups by their meetings', () => {
-    const scenario = parsed(changed('    load:\n      endpoints: ${vars.size}', '    perMeeting: 3\n    load:'));
+    const scenario = parsed(baseWith('    load:\n      endpoints: ${vars.size}', '    perMeeting: 3\n    load:'));
     expect(scenario.groups[0]).toMatchObject({ perMeeting: 3, meetings: 'round-robin' });
     expect(scenario.groups[0]?.load.segments[0]?.toLevel).toBe(12);
   });
@@ -303,18 +303,18 @@ describe('one mistake', () => {
     ['tags given as a list', 'name: base', 'name: base\ntags: [a]', 'scenario.yaml:2:7  tags  must be a map of names, not a list'],
   ];
   it.each(rows.filter(([, , , line]) => line.startsWith('scenario.yaml')))('%s', (_name, from, to, line) => {
-    expect(problemLines(changed(from, to))).toEqual([line]);
+    expect(problemLines(baseWith(from, to))).toEqual([line]);
   });
 
   it('more sessions than can be planned', () => {
-    const text = changed('endpoints: ${vars.size}', 'endpoints: 1000000').replace('    behavior', '    stay: 100ms\n    behavior');
+    const text = baseWith('endpoints: ${vars.size}', 'endpoints: 1000000').replace('    behavior', '    stay: 100ms\n    behavior');
     expect(problemLines(text)[0]).toMatch(
       /^scenario.yaml:11:5 {2}groups.viewers.load {2}creates about [\d,]+ endpoint sessions, more than the limit of 5,000,000/,
     );
   });
 
   it('perMeeting without meetings', () => {
-    const text = changed(base.slice(base.indexOf('meetings:'), base.indexOf('groups:')), '').replace(
+    const text = baseWith(base.slice(base.indexOf('meetings:'), base.indexOf('groups:')), '').replace(
       '    load:\n      endpoints: ${vars.size}',
       '    perMeeting: 3\n    load:',
     );
@@ -324,20 +324,20 @@ describe('one mistake', () => {
   });
 
   it('undeclared and missing variables, without follow-on errors', () => {
-    expect(problemLines(changed('size: 10', 'size: { type: number }'), { sise: '1' })).toEqual([
+    expect(problemLines(baseWith('size: 10', 'size: { type: number }'), { sise: '1' })).toEqual([
       '-e sise  is not a variable of this scenario  (did you mean size?)',
       'scenario.yaml:3:3  variables.size  has no value  (pass -e size=VALUE, or give it a default)',
     ]);
   });
 
   it('references in before and after requests that cannot have a value yet', () => {
-    const call = (url: string, more = ''): string => `{ url: 'http://a/${url}'${more} }`;
+    const call = (url: string, extraYaml = ''): string => `{ url: 'http://a/${url}'${extraYaml} }`;
     const behavior = [
       `before: [${call('${captured.later}')}, ${call('${captured.own}', ', captures: { own: $.a }')}, ${call('${captured.own}${message.id}')}]`,
       `requests: [${call('${captured.own}', ', captures: { later: $.b }')}]`,
       `after: [${call('${captured.later}')}, ${call('${captured.last}', ', captures: { last: $.c }')}]`,
     ].join(', ');
-    const unknown = problemLines(changed("{ url: '${targets.api}/x' }", `{ ${behavior} }`)).filter((line) => line.includes('${'));
+    const unknown = problemLines(baseWith("{ url: '${targets.api}/x' }", `{ ${behavior} }`)).filter((line) => line.includes('${'));
     expect(unknown.map((line) => /behavior\.(.*?)\.url {2}(.*?) is/.exec(line)?.slice(1))).toEqual([
       ['before[0]', '${captured.later}'],
       ['before[1]', '${captured.own}'],
@@ -348,7 +348,7 @@ describe('one mistake', () => {
   });
 
   it('an error from the check of the endpoint type, reported at its key', () => {
-    const text = changed('type: http', 'type: exec')
+    const text = baseWith('type: http', 'type: exec')
       .replace("{ url: '${targets.api}/x' }", '{ program: run.py }')
       .replace("http_req_duration{group:viewers}: ['p(95)<200']", 'calls: value<5');
     expect(problemLines(text)).toEqual(['scenario.yaml:16:26  groups.viewers.behavior.program  there is no run.py  (paths are relative)']);
@@ -357,8 +357,8 @@ describe('one mistake', () => {
 });
 
 describe('data rows', () => {
-  const withData = (more: string): string =>
-    changed('meetings:', `data: { users: { file: users.csv${more} } }\nmeetings:`)
+  const withData = (extraYaml: string): string =>
+    baseWith('meetings:', `data: { users: { file: users.csv${extraYaml} } }\nmeetings:`)
       .replace('    behavior', '    data: users\n    behavior')
       .replace('/x', '/${data.user}');
   const rows = (count: number): string => `user\n${Array.from({ length: count }, (_, index) => `u${index}`).join('\n')}\n`;
@@ -410,9 +410,9 @@ describe('malformed input', () => {
     ],
     [`# ${'x'.repeat(1024 * 1024)}`, 'larger than 1 MiB'],
     ['__proto__: { polluted: 1 }\nname: x\ngroups: { a: { type: constructor } }', '__proto__  is an unknown key'],
-  ])('%.30s', (text, words) => {
+  ])('%.30s', (text, expectedText) => {
     const lines = problemLines(text);
-    expect(lines.join('\n')).toContain(words);
+    expect(lines.join('\n')).toContain(expectedText);
     expect(lines.length).toBeLessThan(25);
     expect(({} as Record<string, unknown>).polluted).toBeUndefined();
   });

@@ -31,8 +31,8 @@ describe.each([
   });
   it('is valid with its suggestions enabled', () => {
     // Prose comments end in a period or a colon and stay commented out.
-    const all = text.replace(/^( {6} *)# (.*[^.:])$/gm, '$1$2');
-    expect(all).not.toBe(text);
-    scenarioOf(all);
+    const uncommented = text.replace(/^( {6} *)# (.*[^.:])$/gm, '$1$2');
+    expect(uncommented).not.toBe(text);
+    scenarioOf(uncommented);
   });
 });

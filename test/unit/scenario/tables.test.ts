@@ -6,14 +6,14 @@ import { canonicalJson } from '../../../node/base/canonical-json.ts';
 import { readTable, type TableFile } from '../../../node/scenario/data/read-table.ts';
 import { filesOf } from '../../support/scenarios.ts';
 
-const read = (written: string | Uint8Array, more: Partial<TableFile> = {}) =>
-  readTable({ name: 't', file: 't.csv', unique: false, ...more }, filesOf({ 't.csv': written }));
+const read = (content: string | Uint8Array, overrides: Partial<TableFile> = {}) =>
+  readTable({ name: 't', file: 't.csv', unique: false, ...overrides }, filesOf({ 't.csv': content }));
 
 function tableOf(
-  written: string | Uint8Array,
-  more: Partial<TableFile> = {},
+  content: string | Uint8Array,
+  overrides: Partial<TableFile> = {},
 ): { columns: readonly string[]; rows: string[][]; notes: string[] } {
-  const result = read(written, more);
+  const result = read(content, overrides);
   if (!result.ok) throw new Error(result.problems.map(({ line, message }) => `${line}: ${message}`).join('\n'));
   const { table, notes } = result.value;
   return { columns: table.columns, rows: [...table.rows].map((row) => [...row]), notes: notes.map(({ message }) => message) };
@@ -107,10 +107,10 @@ describe('values', () => {
       'Łukasz',
       "windows-1250: 'Łukasz'",
     ],
-  ])('in %s are decoded, with a note on the detected encoding', (_, bytes, name, told) => {
+  ])('in %s are decoded, with a note on the detected encoding', (_, bytes, name, expectedNote) => {
     const { rows, notes } = tableOf(bytes);
     expect(rows.at(-1)?.[0]).toBe(name);
-    expect(notes).toEqual([`is not UTF-8, and was read as ${told}`]);
+    expect(notes).toEqual([`is not UTF-8, and was read as ${expectedNote}`]);
   });
 
   it.each([
@@ -128,8 +128,11 @@ describe('values', () => {
   it.each([
     ['Japanese', '\u008eR\u0093c,\u0093\u008c\u008b\u009e', 'encoding could not be detected', 2],
     ['UTF-8 with one line in another encoding', 'J\u00c3\u00bcrgen,1\nJ\u00fcrgen,2', 'is UTF-8, but this line contains invalid bytes', 3],
-  ])('in %s are rejected rather than guessed', (_, text, words, line) => {
-    expect(read(latin1(`user,x\n${text}\n`))).toMatchObject({ ok: false, problems: [{ line, message: expect.stringContaining(words) }] });
+  ])('in %s are rejected rather than guessed', (_, text, expectedText, line) => {
+    expect(read(latin1(`user,x\n${text}\n`))).toMatchObject({
+      ok: false,
+      problems: [{ line, message: expect.stringContaining(expectedText) }],
+    });
   });
 
   it('are decoded with an explicit encoding', () => {
@@ -156,10 +159,10 @@ it.each([
   ['J?rgen', 'corrupted by an earlier encoding'],
   ['J\ufffdrgen', 'corrupted by an earlier encoding'],
   ['bob@x\u200b.test', 'invisible characters'],
-])('%j is kept unchanged, with a note', (value, words) => {
+])('%j is kept unchanged, with a note', (value, expectedText) => {
   const { rows, notes } = tableOf(`user;phone\nann;1\nbob;${value}\ncyd;${value}\n`);
   expect(rows[1]).toEqual(['bob', value]);
-  expect(notes).toEqual([expect.stringMatching(new RegExp(`^phone: .*${words}`))]);
+  expect(notes).toEqual([expect.stringMatching(new RegExp(`^phone: .*${expectedText}`))]);
 });
 
 it.each(['1e3', '12E4', '+49171', '0.5', "rock'n'roll", "'quoted'", 'Zoë', 'why?', 'a?b=c', 'none', '#1', 'نام', '👩\u200d💻'])(
@@ -202,10 +205,10 @@ it.each([
   ['[{"user": "ann"}]', 1, 'is JSON'],
   ['%PDF-1.7', undefined, 'is a PDF file'],
   ['\u001f\u008b\u0008', undefined, 'is a gzip file'],
-])('rejects %j', (text, line, words) => {
+])('rejects %j', (text, line, expectedText) => {
   const result = read(text.startsWith('\u001f') ? latin1(text) : text);
   expect(result.ok ? [] : result.problems).toMatchObject([
-    { message: expect.stringContaining(words), ...(line === undefined ? {} : { line }) },
+    { message: expect.stringContaining(expectedText), ...(line === undefined ? {} : { line }) },
   ]);
 });
 

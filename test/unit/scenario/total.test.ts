@@ -12,47 +12,47 @@ import { type LoadTotal, writeTotal } from '../../../node/scenario/total.ts';
 
 const endpointTypes = [...(await loadEndpointTypes()).values()];
 const parse = (text: string) => parseScenario(text, 'x.yaml', { endpointTypes, files: NO_FILES });
-const valid = (text: string) => {
+const parseValid = (text: string) => {
   const parsed = parse(text);
   if (!parsed.ok) throw new Error(renderProblems(parsed.problems));
   return parsed.value;
 };
 
 const group = (load: string): string => `{ type: http, load: ${load}, behavior: { requests: [{ url: 'http://a/' }] } }`;
-const two = `name: two # of them
+const twoGroups = `name: two # of them
 groups:
   few: ${group('{ endpoints: 10, shape: [{ ramp: 100%, over: 10s }, { hold: 10s }] }')}
   many: ${group('{ endpoints: 23, shape: [{ step: 100%, for: 40s }] }')}
 `;
 const peaks = (total: LoadTotal): number[] =>
-  valid(writeTotal(two, total)).groups.map(({ load }) => Math.round(curvePeak(load.segments) * 1e6) / 1e6);
+  parseValid(writeTotal(twoGroups, total)).groups.map(({ load }) => Math.round(curvePeak(load.segments) * 1e6) / 1e6);
 
 describe('a total', () => {
   it('is split into whole endpoints in proportion to the groups', () => {
     expect(peaks({ endpoints: 330 })).toEqual([100, 230]);
     expect(peaks({ endpoints: 10 })).toEqual([3, 7]);
-    expect(makePlan(valid(writeTotal(two, { endpoints: 330 }))).activeMax).toBe(330);
+    expect(makePlan(parseValid(writeTotal(twoGroups, { endpoints: 330 }))).activeMax).toBe(330);
   });
 
   it('keeps at least one endpoint in a small group, such as the speaker of a large audience', () => {
-    const { groups } = valid(writeTotal(two.replace('endpoints: 23', 'endpoints: 2000'), { endpoints: 20 }));
+    const { groups } = parseValid(writeTotal(twoGroups.replace('endpoints: 23', 'endpoints: 2000'), { endpoints: 20 }));
     expect(groups.map(({ load }) => Math.round(curvePeak(load.segments)))).toEqual([1, 19]);
   });
 
   it('scales all durations proportionally', () => {
-    const { groups } = valid(writeTotal(two, { for: 80_000 }));
+    const { groups } = parseValid(writeTotal(twoGroups, { for: 80_000 }));
     expect(groups.map(({ load }) => load.segments.at(-1)?.toMs)).toEqual([40_000, 80_000]);
   });
 
   it('preserves existing lines, and replaces an existing total', () => {
-    const once = writeTotal(two, { endpoints: 5, for: 9000 });
-    expect(once.startsWith(two)).toBe(true);
-    expect(valid(writeTotal(once, { endpoints: 330 })).groups.map(({ load }) => load.segments.at(-1)?.toMs)).toEqual([4500, 9000]);
-    expect(writeTotal(two, {})).toBe(two);
+    const once = writeTotal(twoGroups, { endpoints: 5, for: 9000 });
+    expect(once.startsWith(twoGroups)).toBe(true);
+    expect(parseValid(writeTotal(once, { endpoints: 330 })).groups.map(({ load }) => load.segments.at(-1)?.toMs)).toEqual([4500, 9000]);
+    expect(writeTotal(twoGroups, {})).toBe(twoGroups);
   });
 
   it('reports a kind of load that the scenario does not have', () => {
-    expect(parse(writeTotal(two, { rate: 5 }))).toMatchObject({
+    expect(parse(writeTotal(twoGroups, { rate: 5 }))).toMatchObject({
       ok: false,
       problems: [{ key: 'total.rate', hint: 'set endpoints (--users) instead' }],
     });
@@ -68,7 +68,7 @@ describe('a URL as a scenario', () => {
     'http://h:81/a@b',
   ])('%s runs unchanged, but the scenario text omits the password', (address) => {
     const { text, variables } = quickRun(address, {});
-    const { groups, targets } = valid(quickScenario(address, {}));
+    const { groups, targets } = parseValid(quickScenario(address, {}));
     expect(text).not.toContain('hunter2');
     expect(parseScenario(text, 'x.yaml', { variables, endpointTypes, files: NO_FILES })).toMatchObject({ value: { groups, targets } });
   });
@@ -78,7 +78,7 @@ describe('a URL as a scenario', () => {
     (address) => {
       expect(isAddress(address)).toBe(true);
       for (const load of [{ endpoints: 50, for: 60_000 }, { rate: 5 }]) {
-        const scenario = valid(quickScenario(address, load));
+        const scenario = parseValid(quickScenario(address, load));
         expect(scenario.thresholds.length).toBeGreaterThan(1);
         expect(makePlan(scenario).endpointCount).toBeGreaterThan(0);
       }
@@ -90,14 +90,14 @@ describe('a URL as a scenario', () => {
     ['ws://h/live?EIO=4&transport=websocket', true],
     ['ws://h/chat', false],
   ])('%s: Socket.IO is used only when the URL indicates it', (address, isSocketIo) => {
-    const [behavior] = valid(quickScenario(address, {})).groups.map((each) => each.behavior);
+    const [behavior] = parseValid(quickScenario(address, {})).groups.map((each) => each.behavior);
     expect(Object.entries(behavior as object).some(([key, value]) => key === 'protocol' && value === 'socket.io')).toBe(isSocketIo);
   });
 
   it.each(['https://cdn.test/live/master.m3u8?token=a', 'http://h/a.M3U8', 'http://h/a.mpd', 'http://h/a.ism/manifest(format=m3u8-aapl)'])(
     '%s is an HLS stream',
     (address) => {
-      expect(valid(quickScenario(address, {})).groups.map(({ type }) => type)).toEqual(['hls']);
+      expect(parseValid(quickScenario(address, {})).groups.map(({ type }) => type)).toEqual(['hls']);
     },
   );
 

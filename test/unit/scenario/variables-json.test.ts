@@ -5,8 +5,8 @@ import { resolveVariables, substituteTree } from '../../../node/scenario/variabl
 
 const REFERENCE = '${vars.value}';
 
-function filled(behavior: object, given: string, byDefault: unknown = 1.5): unknown {
-  const resolved = resolveVariables({ value: byDefault }, { value: given });
+function substituted(behavior: object, given: string, defaultValue: unknown = 1.5): unknown {
+  const resolved = resolveVariables({ value: defaultValue }, { value: given });
   const { value } = substituteTree({ groups: { json: { behavior } } }, resolved, () => []);
   return (value as { groups: { json: { behavior: unknown } } }).groups.json.behavior;
 }
@@ -22,16 +22,24 @@ describe('a number variable', () => {
     ['+49171', '+49171'],
     ['2733382000000000049', '2733382000000000049'],
   ])('given as %s is %j in a body, a JSON check and the settings of a program', (given, expected) => {
-    const places = (value: unknown) => ({ json: { items: [{ value }] }, settings: { value }, checks: [{ json: '$.a', equals: value }] });
-    expect(filled(places(REFERENCE), given)).toEqual(places(expected));
+    const behaviorWith = (value: unknown) => ({
+      json: { items: [{ value }] },
+      settings: { value },
+      checks: [{ json: '$.a', equals: value }],
+    });
+    expect(substituted(behaviorWith(REFERENCE), given)).toEqual(behaviorWith(expected));
   });
 
   it('keeps its spelling in text, even in a group that is named json', () => {
-    const places = (value: string) => ({ headers: { value }, json: { label: `EUR ${value}` }, checks: [{ header: 'a', equals: value }] });
-    expect(filled(places(REFERENCE), '9.90')).toEqual(places('9.90'));
+    const behaviorWith = (value: string) => ({
+      headers: { value },
+      json: { label: `EUR ${value}` },
+      checks: [{ header: 'a', equals: value }],
+    });
+    expect(substituted(behaviorWith(REFERENCE), '9.90')).toEqual(behaviorWith('9.90'));
   });
 });
 
 it('a text variable stays text in JSON', () => {
-  expect(filled({ json: { release: REFERENCE } }, '1.10', '1.0')).toEqual({ json: { release: '1.10' } });
+  expect(substituted({ json: { release: REFERENCE } }, '1.10', '1.0')).toEqual({ json: { release: '1.10' } });
 });

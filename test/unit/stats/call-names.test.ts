@@ -42,6 +42,6 @@ it('suggests an alias for a misspelled name', () => {
 });
 
 it('prefers a custom metric with the same name as an alias', () => {
-  const own = { name: 'calls', kind: 'gauge', unit: 'count', help: '' } as const;
-  expect(metricsNamed('calls', [...metrics, own])).toEqual([own]);
+  const custom = { name: 'calls', kind: 'gauge', unit: 'count', help: '' } as const;
+  expect(metricsNamed('calls', [...metrics, custom])).toEqual([custom]);
 });

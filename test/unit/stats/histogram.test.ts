@@ -6,12 +6,12 @@ import {
   createHistogram,
   encodedCount,
   encodeHistogram,
-  extremesOf,
+  exactStatsOf,
   type Histogram,
   joinBytes,
   mergeEncoded,
   mergeHistograms,
-  recordFinely,
+  recordHighPrecision,
   recordInHistogram,
   releaseHistogram,
   resetHistogram,
@@ -19,7 +19,7 @@ import {
   valueAtPercentile,
 } from '../../../node/stats/histogram.ts';
 
-function filled(seed: number, count: number): { histogram: Histogram; values: number[] } {
+function randomHistogram(seed: number, count: number): { histogram: Histogram; values: number[] } {
   const rng = createRng(seed);
   const histogram = createHistogram();
   const values = Array.from({ length: count }, () => Math.round(10 ** (rng.float() * 6.5) * 1000) / 1000 / 1000);
@@ -28,7 +28,7 @@ function filled(seed: number, count: number): { histogram: Histogram; values: nu
 }
 
 /** The hdr-histogram-js typings omit the decoder that its own log reader uses. */
-const readByLibrary = (bytes: Uint8Array) =>
+const decodeWithLibrary = (bytes: Uint8Array) =>
   (
     JsHistogram as unknown as {
       decode(bytes: Uint8Array, bits: number): { totalCount: number; getValueAtPercentile(percentile: number): number };
@@ -37,7 +37,7 @@ const readByLibrary = (bytes: Uint8Array) =>
 
 describe('percentiles', () => {
   it('are within 1/2048 of the exact value at that rank', () => {
-    const { histogram, values } = filled(1, 5000);
+    const { histogram, values } = randomHistogram(1, 5000);
     const sorted = [...values].sort((left, right) => left - right);
     for (const percentile of [1, 10, 50, 90, 95, 99, 99.9, 100]) {
       // Use tenths of a percent, so that the rank has no rounding error.
@@ -87,18 +87,18 @@ describe('values out of range', () => {
 describe('sizes and ratios', () => {
   const filledFinely = (values: readonly number[]): Histogram => {
     const histogram = createHistogram();
-    for (const value of values) expect(recordFinely(histogram, value)).toBe(true);
+    for (const value of values) expect(recordHighPrecision(histogram, value)).toBe(true);
     return histogram;
   };
   const spread = Array.from({ length: 211 }, (_, index) => 1.0471 * 10 ** (index / 10 - 6));
 
   it('are as precise as durations from 1e-6 to 1e15, including after merging and decoding', () => {
-    const all = filledFinely(spread);
+    const combined = filledFinely(spread);
     const [even, odd] = [0, 1].map((rest) => filledFinely(spread.filter((_, index) => index % 2 === rest))) as [Histogram, Histogram];
     const fromBytes = createHistogram();
-    for (const part of [odd, even]) mergeEncoded(fromBytes, encodeHistogram(part), extremesOf(part));
+    for (const part of [odd, even]) mergeEncoded(fromBytes, encodeHistogram(part), exactStatsOf(part));
     mergeHistograms(even, odd);
-    for (const histogram of [all, even, fromBytes]) {
+    for (const histogram of [combined, even, fromBytes]) {
       expect(encodedCount(encodeHistogram(histogram))).toBe(spread.length);
       expect([histogram.minUnits, histogram.maxUnits].map((units) => units / 1000)).toEqual([expect.closeTo(spread[0]!, 9), spread.at(-1)]);
       spread.forEach((exact, index) => {
@@ -124,13 +124,13 @@ describe('sizes and ratios', () => {
 
 describe('the encoding', () => {
   it.each([1, 2, 3, 300, 20_000])('is decoded by hdr-histogram-js with the same percentiles: %i values', (count) => {
-    const { histogram } = filled(count, count);
-    const theirs = readByLibrary(encodeHistogram(histogram));
-    expect(theirs.totalCount).toBe(count);
+    const { histogram } = randomHistogram(count, count);
+    const decoded = decodeWithLibrary(encodeHistogram(histogram));
+    expect(decoded.totalCount).toBe(count);
     for (const percentile of [0.1, 25, 50, 75, 95, 99]) {
       // The library returns the upper edge of a bucket, and we return its midpoint.
       const ours = valueAtPercentile(histogram, percentile) * 1000;
-      const upper = theirs.getValueAtPercentile(percentile);
+      const upper = decoded.getValueAtPercentile(percentile);
       expect(ours).toBeLessThanOrEqual(upper + 1e-6);
       expect(ours).toBeGreaterThanOrEqual(upper * (1 - 1 / 1024) - 1);
     }
@@ -145,18 +145,18 @@ describe('the encoding', () => {
       mergeHistograms(histogram, copy);
     }
     expect(encodedCount(encodeHistogram(histogram))).toBe(2 ** 40);
-    expect(readByLibrary(encodeHistogram(histogram)).totalCount).toBe(2 ** 40);
+    expect(decodeWithLibrary(encodeHistogram(histogram)).totalCount).toBe(2 ** 40);
   });
 
   it('merges from bytes exactly as from histograms', () => {
-    const left = filled(4, 700).histogram;
-    const right = filled(5, 900).histogram;
+    const left = randomHistogram(4, 700).histogram;
+    const right = randomHistogram(5, 900).histogram;
     const fromBytes = createHistogram();
-    mergeEncoded(fromBytes, encodeHistogram(left), extremesOf(left));
-    mergeEncoded(fromBytes, encodeHistogram(right), extremesOf(right));
+    mergeEncoded(fromBytes, encodeHistogram(left), exactStatsOf(left));
+    mergeEncoded(fromBytes, encodeHistogram(right), exactStatsOf(right));
     mergeHistograms(left, right);
     expect(encodeHistogram(fromBytes)).toEqual(encodeHistogram(left));
-    expect(extremesOf(fromBytes)).toEqual(extremesOf(left));
+    expect(exactStatsOf(fromBytes)).toEqual(exactStatsOf(left));
   });
 
   it('recycles its pages empty on release, and shares none afterward', () => {
@@ -171,25 +171,25 @@ describe('the encoding', () => {
   });
 
   it('is empty after a reset', () => {
-    const { histogram } = filled(6, 100);
+    const { histogram } = randomHistogram(6, 100);
     resetHistogram(histogram);
     expect(encodeHistogram(histogram)).toEqual(encodeHistogram(createHistogram()));
     expect(histogram.count).toBe(0);
   });
 
-  const good = encodeHistogram(filled(7, 50).histogram);
-  const changed = (at: number, value: number): Uint8Array => good.map((byte, index) => (index === at ? value : byte));
+  const valid = encodeHistogram(randomHistogram(7, 50).histogram);
+  const withByte = (offset: number, value: number): Uint8Array => valid.map((byte, index) => (index === offset ? value : byte));
   it.each([
     { what: 'nothing', bytes: new Uint8Array() },
-    { what: 'a header without its payload', bytes: good.slice(0, 40) },
-    { what: 'a truncated payload', bytes: good.slice(0, -1) },
-    { what: 'a wrong cookie', bytes: changed(3, 0x14) },
-    { what: 'a wrong precision', bytes: changed(15, 2) },
-    { what: 'a wrong range', bytes: changed(31, 1) },
-    { what: 'an unterminated counter', bytes: Uint8Array.from([...changed(7, 12).slice(0, 40), ...new Array<number>(12).fill(0xff)]) },
+    { what: 'a header without its payload', bytes: valid.slice(0, 40) },
+    { what: 'a truncated payload', bytes: valid.slice(0, -1) },
+    { what: 'a wrong cookie', bytes: withByte(3, 0x14) },
+    { what: 'a wrong precision', bytes: withByte(15, 2) },
+    { what: 'a wrong range', bytes: withByte(31, 1) },
+    { what: 'an unterminated counter', bytes: Uint8Array.from([...withByte(7, 12).slice(0, 40), ...new Array<number>(12).fill(0xff)]) },
     {
       what: 'more zeros than there are counters',
-      bytes: Uint8Array.from([...changed(7, 5).slice(0, 6), 0, 5, ...good.slice(8, 40), 0xff, 0xff, 0xff, 0x7f, 0x02]),
+      bytes: Uint8Array.from([...withByte(7, 5).slice(0, 6), 0, 5, ...valid.slice(8, 40), 0xff, 0xff, 0xff, 0x7f, 0x02]),
     },
   ])('$what is rejected', ({ bytes }) => {
     expect(encodedCount(bytes)).toBe(-1);

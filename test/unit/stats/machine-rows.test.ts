@@ -12,13 +12,13 @@ import type { Series, Window } from '../../../node/stats/stats-types.ts';
 import { decodeWindow, encodeWindow } from '../../../node/stats/window-codec.ts';
 import { makeWindow } from '../../support/results/windows.ts';
 
-const procAt = (at: number): Record<string, string> => ({
-  '/proc/stat': `cpu  ${50 * at} 0 ${10 * at} ${30 * at} 0 0 0 ${10 * at} 0 0\ncpu0 1 0 0 0 0 0 0 0 0 0\n`,
+const procAt = (tick: number): Record<string, string> => ({
+  '/proc/stat': `cpu  ${50 * tick} 0 ${10 * tick} ${30 * tick} 0 0 0 ${10 * tick} 0 0\ncpu0 1 0 0 0 0 0 0 0 0 0\n`,
   '/proc/meminfo': 'MemTotal: 4096000 kB\nMemAvailable: 1024000 kB\n',
   '/proc/net/dev': [
     'titles\ntitles',
-    `lo: ${9e6 * at} 0 0 0 0 0 0 0 ${9e6 * at} 0 0 0`,
-    ...['bond0', 'eth0'].map((name) => `${name}: ${1000 * at} 0 0 ${3 * at} 0 0 0 0 ${500 * at} 0 0 0`),
+    `lo: ${9e6 * tick} 0 0 0 0 0 0 0 ${9e6 * tick} 0 0 0`,
+    ...['bond0', 'eth0'].map((name) => `${name}: ${1000 * tick} 0 0 ${3 * tick} 0 0 0 0 ${500 * tick} 0 0 0`),
   ].join('\n'),
 });
 
@@ -63,11 +63,11 @@ it('reports nothing without /proc or for counters that were reset', () => {
 });
 
 it('finds the one bad second among 700 nodes, in any order', () => {
-  const usual = { ...EMPTY, series: rowsBetween(1, 2) };
+  const normal = { ...EMPTY, series: rowsBetween(1, 2) };
   const bad: Series[] = [{ metric: MACHINE_ROW.steal, tags: {}, data: { kind: 'rate', pass: 9, total: 10 } }];
   const windows = [
-    ...Array.from({ length: 300 }, (_, atS) => ['worst', { ...usual, startMs: atS * 1000, ...(atS === 77 && { series: bad }) }] as const),
-    ...Array.from({ length: 699 }, (_, index) => [`node-${index}`, usual] as const),
+    ...Array.from({ length: 300 }, (_, atS) => ['worst', { ...normal, startMs: atS * 1000, ...(atS === 77 && { series: bad }) }] as const),
+    ...Array.from({ length: 699 }, (_, index) => [`node-${index}`, normal] as const),
   ];
   const reading = readingOf(windows);
   const [worst] = reading.series.filter(({ tags }) => tags.node === 'worst');

@@ -23,7 +23,7 @@ const DECLARED: readonly MetricDeclaration[] = [
 ];
 
 function snapshotOf(windows: readonly Window[], seriesMax?: number): MetricSnapshot {
-  const declarations = new Map(DECLARED.map((each) => [each.name, each]));
+  const declarations = new Map(DECLARED.map((item) => [item.name, item]));
   const families = createFamilies({ declarations: () => declarations, ...(seriesMax === undefined ? {} : { seriesMax }) });
   for (const window of windows) addWindowToFamilies(families, window);
   const source = { id: '12D3KooWx', name: 'node-1', vendor: 'aws', region: 'eu-central-1' };
@@ -37,7 +37,7 @@ function snapshotOf(windows: readonly Window[], seriesMax?: number): MetricSnaps
   };
 }
 
-const bare = (series: readonly Series[]): Window => ({ ...makeWindow({ number: 1 }), series });
+const windowWith = (series: readonly Series[]): Window => ({ ...makeWindow({ number: 1 }), series });
 const counter = (metric: string, sum: number, tags: Record<string, string> = {}): Series => ({
   metric,
   tags,
@@ -90,11 +90,11 @@ describe('names', () => {
 });
 
 describe('the exposition format', () => {
-  it.each([false, true])('is valid and contains the values of the windows (OpenMetrics: %s)', (isOpen) => {
-    const { samples, errors } = readExposition(prometheusText(snapshotOf(WINDOWS), isOpen), isOpen);
+  it.each([false, true])('is valid and contains the values of the windows (OpenMetrics: %s)', (isOpenMetrics) => {
+    const { samples, errors } = readExposition(prometheusText(snapshotOf(WINDOWS), isOpenMetrics), isOpenMetrics);
     expect(errors).toEqual([]);
     const find = (name: string, labels: Record<string, string> = {}): number | undefined =>
-      samples.find((each) => each.name === name && Object.entries(labels).every(([key, value]) => each.labels[key] === value))?.value;
+      samples.find((item) => item.name === name && Object.entries(labels).every(([key, value]) => item.labels[key] === value))?.value;
     expect(samples.every(({ labels }) => labels.node === 'node-1' && labels.vendor === 'aws' && labels.region === 'eu-central-1')).toBe(
       true,
     );
@@ -123,19 +123,21 @@ describe('the exposition format', () => {
 
   it('stays bounded, loses no counts, and does not merge metrics whose exported names collide', () => {
     const many = Array.from({ length: 50 }, (_, index) => counter('x', 2, { index: String(index) }));
-    const { samples } = readExposition(prometheusText(snapshotOf([bare(many)], 20), false));
+    const { samples } = readExposition(prometheusText(snapshotOf([windowWith(many)], 20), false));
     const found = samples.filter(({ name }) => name === 'quilt_x_total');
     expect(found.length).toBeLessThanOrEqual(21);
     expect(found.reduce((sum, { value }) => sum + value, 0)).toBe(100);
     expect(found.some(({ labels }) => labels.overflow === 'true')).toBe(true);
-    const clash = [counter('a.b', 1), counter('a_b', 2), counter('node_info', 9), counter('node_windows', 9)];
-    const second = readExposition(prometheusText(snapshotOf([bare(clash)]), false));
+    const colliding = [counter('a.b', 1), counter('a_b', 2), counter('node_info', 9), counter('node_windows', 9)];
+    const second = readExposition(prometheusText(snapshotOf([windowWith(colliding)]), false));
     expect(second.errors).toEqual([]);
     expect(second.samples.find(({ name }) => name === 'quilt_a_b_total')?.value).toBe(1);
     expect(second.samples.find(({ name }) => name === 'quilt_outputs_overflow_total')?.value).toBe(3);
     expect(second.samples.find(({ name }) => name === 'quilt_node_windows_total')?.value).toBe(1);
     const names = Array.from({ length: FAMILY_LIMITS.familiesMax + 100 }, (_, index) => counter(`m${index}`, 1));
-    expect(readExposition(prometheusText(snapshotOf([bare(names)]), false)).types.size).toBeLessThanOrEqual(FAMILY_LIMITS.familiesMax + 1);
+    expect(readExposition(prometheusText(snapshotOf([windowWith(names)]), false)).types.size).toBeLessThanOrEqual(
+      FAMILY_LIMITS.familiesMax + 1,
+    );
   });
 
   it('puts every value into the correct bucket', () => {
@@ -144,13 +146,13 @@ describe('the exposition format', () => {
         const histogram = createHistogram();
         for (const value of values) recordInHistogram(histogram, value);
         const data = { kind: 'trend', histogram: encodeHistogram(histogram), count: values.length, sum: 0, min: 0, max: 0 } as const;
-        const page = prometheusText(snapshotOf([bare([{ metric: 'http_req_duration', tags: {}, data }])]), false);
+        const page = prometheusText(snapshotOf([windowWith([{ metric: 'http_req_duration', tags: {}, data }])]), false);
         const { samples, errors } = readExposition(page);
         expect(errors).toEqual([]);
         for (const { labels, value } of samples.filter(({ name }) => name.endsWith('_bucket'))) {
           const le = labels.le === '+Inf' ? Number.POSITIVE_INFINITY : Number(labels.le) * 1000;
-          expect(value).toBeGreaterThanOrEqual(values.filter((each) => each <= le).length);
-          expect(value).toBeLessThanOrEqual(values.filter((each) => each <= le * (1 + 1 / 1024)).length);
+          expect(value).toBeGreaterThanOrEqual(values.filter((item) => item <= le).length);
+          expect(value).toBeLessThanOrEqual(values.filter((item) => item <= le * (1 + 1 / 1024)).length);
         }
       }),
     );
@@ -168,9 +170,9 @@ describe('remote write', () => {
   });
 
   it('reads a reference Snappy block, and writes readable blocks', () => {
-    const words = 'Wikipedia is a free, web-based, collaborative, multilingual encyclo';
-    const known = Uint8Array.from([0x49, 0xf0, 0x42, ...Buffer.from(words), 0x09, 0x3f]);
-    expect(new TextDecoder().decode(readSnappy(known))).toBe(`${words}pedia `);
+    const literal = 'Wikipedia is a free, web-based, collaborative, multilingual encyclo';
+    const known = Uint8Array.from([0x49, 0xf0, 0x42, ...Buffer.from(literal), 0x09, 0x3f]);
+    expect(new TextDecoder().decode(readSnappy(known))).toBe(`${literal}pedia `);
     expect([...snappyBlock(Uint8Array.of())]).toEqual([0]);
     expect([...snappyBlock(Uint8Array.of(0x61))]).toEqual([1, 0, 0x61]);
     expect([...snappyBlock(Buffer.from('abcdabcdabcd'))]).toEqual([12, 12, 97, 98, 99, 100, 30, 4, 0]);
@@ -208,7 +210,7 @@ describe('remote write', () => {
   it('sends many series in several requests', () => {
     const many = Array.from({ length: 1_900 }, (_, index) => counter('x', 1, { index: String(index) }));
     const more = Array.from({ length: 190 }, (_, index) => counter('y', 1, { index: String(index) }));
-    const bodies = remoteWriteBodies(snapshotOf([bare([...many, ...more])]), false).map(readWriteRequest);
+    const bodies = remoteWriteBodies(snapshotOf([windowWith([...many, ...more])]), false).map(readWriteRequest);
     expect(bodies.length).toBe(2);
     expect(Math.max(...bodies.map(({ length }) => length))).toBeLessThanOrEqual(2_000);
   });
@@ -224,7 +226,7 @@ describe('OTLP', () => {
     const [{ resource, scopeMetrics }] = request.resourceMetrics;
     expect(resource.attributes).toContainEqual({ key: 'service.instance.id', value: { stringValue: '12D3KooWx' } });
     expect(resource.attributes).toContainEqual({ key: 'cloud.region', value: { stringValue: 'eu-central-1' } });
-    const metric = (name: string) => scopeMetrics[0].metrics.find((each) => each.name === name);
+    const metric = (name: string) => scopeMetrics[0].metrics.find((item) => item.name === name);
     const times = { startTimeUnixNano: '1700000000000000000', timeUnixNano: '1700000005250000000' };
     expect(metric('quilt_data_sent_bytes')).toMatchObject({
       unit: 'By',
@@ -239,11 +241,11 @@ describe('OTLP', () => {
     const point = histogram.dataPoints[0]!;
     expect(point).toMatchObject({ ...times, count: '5' });
     expect(point.bucketCounts).toHaveLength(point.explicitBounds.length + 1);
-    expect(point.bucketCounts.reduce((sum, each) => sum + Number(each), 0)).toBe(5);
+    expect(point.bucketCounts.reduce((sum, item) => sum + Number(item), 0)).toBe(5);
   });
 
   it('detects data points that the receiver rejected', () => {
     expect(otlpRejection('{"partialSuccess":{"rejectedDataPoints":"3","errorMessage":"too old"}}')).toEqual({ points: 3, why: 'too old' });
-    for (const answer of ['', '{}', 'null', '<html>', '{"partialSuccess":{}}']) expect(otlpRejection(answer)).toBeNull();
+    for (const body of ['', '{}', 'null', '<html>', '{"partialSuccess":{}}']) expect(otlpRejection(body)).toBeNull();
   });
 });

@@ -5,7 +5,8 @@ import { createStatistics } from '../../../node/stats/stats.ts';
 import type { Series } from '../../../node/stats/stats-types.ts';
 import { mergeWorkerDeltas } from '../../../node/stats/worker-deltas.ts';
 
-const find = (series: readonly Series[], metric: string): Series['data'] | undefined => series.find((one) => one.metric === metric)?.data;
+const find = (series: readonly Series[], metric: string): Series['data'] | undefined =>
+  series.find((entry) => entry.metric === metric)?.data;
 
 describe('a snapshot', () => {
   it('contains the samples since the previous one, and gauges keep their value', () => {

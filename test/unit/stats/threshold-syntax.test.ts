@@ -114,9 +114,9 @@ describe('limits that always pass', () => {
     ['rate>0', 'rate', null],
     ['count>=0', 'counter', 'this threshold always passes'],
     ['value<=1', 'gauge', null],
-  ] as const)('%s of a %s', (text, kind, said) => {
+  ] as const)('%s of a %s', (text, kind, warning) => {
     const expression = parseExpression(text);
-    expect(expression.ok && trivialThresholdWarning({ kind }, expression.value)).toBe(said);
+    expect(expression.ok && trivialThresholdWarning({ kind }, expression.value)).toBe(warning);
   });
 });
 

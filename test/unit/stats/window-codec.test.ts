@@ -26,7 +26,7 @@ const withField = (index: number, value: unknown): Uint8Array => {
 };
 const firstSeries = (dagCbor.decode(encodeWindow(WINDOW)) as unknown[][])[4]![0] as unknown[];
 const withSeriesField = (index: number, value: unknown): Uint8Array =>
-  withField(4, [firstSeries.map((field, at) => (at === index ? value : field))]);
+  withField(4, [firstSeries.map((field, position) => (position === index ? value : field))]);
 
 describe('a window', () => {
   it('round-trips', () => {
@@ -59,19 +59,19 @@ describe('a window', () => {
 
   it('is always encodable and decodable: long strings are truncated, and NaN becomes 0', () => {
     const long = 'x'.repeat(2000);
-    const odd = {
+    const unusual = {
       ...WINDOW,
       series: WINDOW.series.map((series) => ({ ...series, metric: long, tags: { [long]: long } })),
       errors: [{ ...WINDOW.errors[0]!, cause: long, example: long }],
       health: { ...WINDOW.health, cpuCores: Number.NaN, latenessMsP99: Number.POSITIVE_INFINITY, tainted: [long] },
     };
-    const decoded = decodeWindow(encodeWindow(odd));
+    const decoded = decodeWindow(encodeWindow(unusual));
     expect(decoded.ok && decoded.value.series.length).toBe(WINDOW.series.length);
     expect(decoded.ok && decoded.value.health.cpuCores).toBe(0);
   });
 
   it('keeps tags named like Object.prototype properties', () => {
-    const odd = {
+    const unusual = {
       ...WINDOW,
       series: [
         {
@@ -83,7 +83,7 @@ describe('a window', () => {
         },
       ],
     };
-    const decoded = decodeWindow(encodeWindow(odd));
+    const decoded = decodeWindow(encodeWindow(unusual));
     expect(decoded.ok && Object.entries(decoded.value.series[0]!.tags)).toEqual([
       ['__proto__', 'x'],
       ['constructor', 'y'],

@@ -16,32 +16,32 @@ import {
 } from '../../support/sip/target-sip-harness.ts';
 import { header, rtp, sdpText, senderReport, withSdp } from '../../support/sip/target-sip-messages.ts';
 
-const labs: TargetSipHarness[] = [];
+const openHarnesses: TargetSipHarness[] = [];
 
 afterEach(() => {
-  for (const harness of labs.splice(0)) harness.close();
+  for (const harness of openHarnesses.splice(0)) harness.close();
 });
 
 function harness(...init: Parameters<typeof createTargetSipHarness>): TargetSipHarness {
-  const made = createTargetSipHarness(...init);
-  labs.push(made);
-  return made;
+  const created = createTargetSipHarness(...init);
+  openHarnesses.push(created);
+  return created;
 }
 
 /** Sets up a call from this port. `send` delivers packets to the bridge's port. */
-async function call(a: TargetSipHarness, port: number, sdp: Parameters<typeof sdpText>[0] = {}) {
-  const toTag = await establishCall(a, `c${port}`, withSdp(sdpText({ port, ...sdp })));
-  const ok = a.sent.findLast(
+async function call(target: TargetSipHarness, port: number, sdp: Parameters<typeof sdpText>[0] = {}) {
+  const toTag = await establishCall(target, `c${port}`, withSdp(sdpText({ port, ...sdp })));
+  const ok = target.sent.findLast(
     ({ status, method, headers }) => status === 200 && method === 'INVITE' && headers.get('call-id')?.[0] === `c${port}`,
   )!;
   const bridgePort = Number(/m=audio (\d+)/.exec(ok.body)?.[1]);
-  const from = a.network.address('127.0.0.1', port);
+  const from = target.network.address('127.0.0.1', port);
   return {
     toTag,
     bridgePort,
     send: (bytes: Uint8Array, fromPort = port, toPort = bridgePort) =>
-      a.network.deliver(bytes, a.network.address('127.0.0.1', fromPort), toPort),
-    heard: () => a.network.sent.filter(({ to }) => to === from).map(({ bytes }) => Buffer.from(bytes)),
+      target.network.deliver(bytes, target.network.address('127.0.0.1', fromPort), toPort),
+    events: () => target.network.sent.filter(({ to }) => to === from).map(({ bytes }) => Buffer.from(bytes)),
   };
 }
 
@@ -50,29 +50,29 @@ const sequenceOf = (packet: Buffer): number => packet.readUInt16BE(2);
 
 describe('echo', () => {
   test('a packet is echoed unchanged', async () => {
-    const a = harness();
-    const one = await call(a, 40_000);
+    const target = harness();
+    const caller = await call(target, 40_000);
     const packet = rtp({ sequence: 7, payload: Uint8Array.of(1, 2, 3) });
-    one.send(packet);
-    expect(one.heard()).toEqual([packet]);
-    expect(a.network.sent[0]!.fromPort).toBe(one.bridgePort);
-    expect(media(a)).toMatchObject({ in: 1, out: 1, rejected: {} });
+    caller.send(packet);
+    expect(caller.events()).toEqual([packet]);
+    expect(target.network.sent[0]!.fromPort).toBe(caller.bridgePort);
+    expect(media(target)).toMatchObject({ in: 1, out: 1, rejected: {} });
   });
 
   test('rejected packets are counted by kind: unknown source, truncated, wrong version, wrong payload type, on hold, unexpected RTCP', async () => {
-    const a = harness();
-    const one = await call(a, 40_000);
-    one.send(rtp({ sequence: 1 }), 40_002);
-    one.send(rtp({ sequence: 1 }).subarray(0, 11));
-    one.send(Buffer.alloc(0));
-    one.send(Buffer.from([0x8f, 0, ...new Uint8Array(40)]));
-    one.send(Buffer.from([0x90, 0, ...new Uint8Array(12), 0xff, 0xff]));
-    one.send(Buffer.from([0x40, 0, ...new Uint8Array(20)]));
-    one.send(rtp({ sequence: 1, payloadType: 96 }));
-    one.send(senderReport(1, 1, 1));
-    await a.request('INVITE', { callId: 'c40000', toTag: one.toTag, cseq: 2, ...withSdp(sdpText({ audio: ['a=inactive'] })) });
-    one.send(rtp({ sequence: 1 }));
-    expect(media(a).rejected).toEqual({
+    const target = harness();
+    const caller = await call(target, 40_000);
+    caller.send(rtp({ sequence: 1 }), 40_002);
+    caller.send(rtp({ sequence: 1 }).subarray(0, 11));
+    caller.send(Buffer.alloc(0));
+    caller.send(Buffer.from([0x8f, 0, ...new Uint8Array(40)]));
+    caller.send(Buffer.from([0x90, 0, ...new Uint8Array(12), 0xff, 0xff]));
+    caller.send(Buffer.from([0x40, 0, ...new Uint8Array(20)]));
+    caller.send(rtp({ sequence: 1, payloadType: 96 }));
+    caller.send(senderReport(1, 1, 1));
+    await target.request('INVITE', { callId: 'c40000', toTag: caller.toTag, cseq: 2, ...withSdp(sdpText({ audio: ['a=inactive'] })) });
+    caller.send(rtp({ sequence: 1 }));
+    expect(media(target).rejected).toEqual({
       stranger: 1,
       truncated: 4,
       version: 1,
@@ -80,28 +80,28 @@ describe('echo', () => {
       'rtcp-port': 1,
       'on-hold': 1,
     });
-    expect(media(a)).toMatchObject({ in: 0, out: 0 });
+    expect(media(target)).toMatchObject({ in: 0, out: 0 });
   });
 
   test('nothing is sent on hold, after the call, or with sipMedia none', async () => {
-    const a = harness();
-    const one = await call(a, 40_000);
-    await a.request('INVITE', { callId: 'c40000', toTag: one.toTag, cseq: 2, ...withSdp(sdpText({ audio: ['a=sendonly'] })) });
-    await a.request('ACK', { callId: 'c40000', toTag: one.toTag, cseq: 2 });
-    one.send(rtp({ sequence: 1 }));
-    a.service.settings.sipMedia = 'none';
-    one.send(rtp({ sequence: 2 }));
-    await a.request('BYE', { callId: 'c40000', toTag: one.toTag, cseq: 3 });
-    one.send(rtp({ sequence: 3 }));
-    expect(one.heard()).toEqual([]);
-    expect(media(a)).toMatchObject({ in: 2, rejected: { stranger: 1 } });
+    const target = harness();
+    const caller = await call(target, 40_000);
+    await target.request('INVITE', { callId: 'c40000', toTag: caller.toTag, cseq: 2, ...withSdp(sdpText({ audio: ['a=sendonly'] })) });
+    await target.request('ACK', { callId: 'c40000', toTag: caller.toTag, cseq: 2 });
+    caller.send(rtp({ sequence: 1 }));
+    target.service.settings.sipMedia = 'none';
+    caller.send(rtp({ sequence: 2 }));
+    await target.request('BYE', { callId: 'c40000', toTag: caller.toTag, cseq: 3 });
+    caller.send(rtp({ sequence: 3 }));
+    expect(caller.events()).toEqual([]);
+    expect(media(target)).toMatchObject({ in: 2, rejected: { stranger: 1 } });
   });
 });
 
 describe('impairments', () => {
   test('loss, duplication and reordering: the seed determines the outcome of the nth packet', async () => {
-    const a = harness({ rtpLossRate: 0.2, rtpDuplicateRate: 0.2, rtpReorderRate: 0.2, seed: 3 });
-    const one = await call(a, 40_000);
+    const target = harness({ rtpLossRate: 0.2, rtpDuplicateRate: 0.2, rtpReorderRate: 0.2, seed: 3 });
+    const caller = await call(target, 40_000);
     const expected: number[] = [];
     const fates = { rtpLoss: 0, rtpDuplicate: 0, rtpReorder: 0 };
     let held: number | null = null;
@@ -118,25 +118,25 @@ describe('impairments', () => {
         held = sequence;
       } else expected.push(sequence);
       if (before !== null) expected.push(before);
-      one.send(rtp({ sequence }));
+      caller.send(rtp({ sequence }));
     }
-    expect(one.heard().map(sequenceOf)).toEqual(expected);
-    expect(a.service.counters.sip.injected).toMatchObject(fates);
+    expect(caller.events().map(sequenceOf)).toEqual(expected);
+    expect(target.service.counters.sip.injected).toMatchObject(fates);
     for (const count of Object.values(fates)) expect(count).toBeGreaterThan(10);
   });
 
   test('delay: packets arrive late, in order and with their original contents', async () => {
-    const a = harness({ rtpDelayMs: 40 });
-    const one = await call(a, 40_000);
+    const target = harness({ rtpDelayMs: 40 });
+    const caller = await call(target, 40_000);
     for (let sequence = 0; sequence < 3; sequence += 1) {
-      one.send(rtp({ sequence, payload: Uint8Array.of(sequence) }));
-      await a.clock.advance(10);
+      caller.send(rtp({ sequence, payload: Uint8Array.of(sequence) }));
+      await target.clock.advance(10);
     }
-    expect(one.heard()).toEqual([]);
-    await a.clock.advance(10);
-    expect(one.heard().map(sequenceOf)).toEqual([0]);
-    await a.clock.advance(100);
-    expect(one.heard().map((packet) => [sequenceOf(packet), packet[12]])).toEqual([
+    expect(caller.events()).toEqual([]);
+    await target.clock.advance(10);
+    expect(caller.events().map(sequenceOf)).toEqual([0]);
+    await target.clock.advance(100);
+    expect(caller.events().map((packet) => [sequenceOf(packet), packet[12]])).toEqual([
       [0, 0],
       [1, 1],
       [2, 2],
@@ -146,20 +146,20 @@ describe('impairments', () => {
 
 describe('forwarding', () => {
   test('reaches all other participants with the same SSRC and their payload type, except those on hold or without the codec', async () => {
-    const a = harness({ sipMedia: 'forward' });
-    const one = await call(a, 40_000, { formats: '111', audio: ['a=rtpmap:111 opus/48000/2'] });
-    const two = await call(a, 40_100, { formats: '96', audio: ['a=rtpmap:96 opus/48000/2'] });
-    const held = await call(a, 40_200, { formats: '111', audio: ['a=rtpmap:111 opus/48000/2', 'a=sendonly'] });
-    const other = await call(a, 40_300, { formats: '0' });
-    one.send(rtp({ sequence: 5, ssrc: 77, payloadType: 111, marker: true }));
-    expect(two.heard()).toEqual([rtp({ sequence: 5, ssrc: 77, payloadType: 96, marker: true })]);
-    expect([one, held, other].map(({ heard }) => heard())).toEqual([[], [], []]);
+    const target = harness({ sipMedia: 'forward' });
+    const caller = await call(target, 40_000, { formats: '111', audio: ['a=rtpmap:111 opus/48000/2'] });
+    const secondCaller = await call(target, 40_100, { formats: '96', audio: ['a=rtpmap:96 opus/48000/2'] });
+    const held = await call(target, 40_200, { formats: '111', audio: ['a=rtpmap:111 opus/48000/2', 'a=sendonly'] });
+    const other = await call(target, 40_300, { formats: '0' });
+    caller.send(rtp({ sequence: 5, ssrc: 77, payloadType: 111, marker: true }));
+    expect(secondCaller.events()).toEqual([rtp({ sequence: 5, ssrc: 77, payloadType: 96, marker: true })]);
+    expect([caller, held, other].map(({ events }) => events())).toEqual([[], [], []]);
   });
 
   test('allows three concurrent speakers; a slot is freed by silence or when its holder leaves', async () => {
-    const a = harness({ sipMedia: 'forward' });
+    const target = harness({ sipMedia: 'forward' });
     const talkers = [];
-    for (let index = 0; index < 5; index += 1) talkers.push(await call(a, 40_000 + 10 * index));
+    for (let index = 0; index < 5; index += 1) talkers.push(await call(target, 40_000 + 10 * index));
     const [first, second, third, fourth, listener] = talkers as [
       (typeof talkers)[0],
       (typeof talkers)[0],
@@ -167,19 +167,19 @@ describe('forwarding', () => {
       (typeof talkers)[0],
       (typeof talkers)[0],
     ];
-    const talk = (who: typeof first, ssrc: number): void => who!.send(rtp({ sequence: 1, ssrc }));
-    for (const [index, who] of [first, second, third, fourth].entries()) talk(who, index + 1);
-    const heard = () => listener!.heard().map((packet) => packet.readUInt32BE(8));
+    const talk = (talker: typeof first, ssrc: number): void => talker!.send(rtp({ sequence: 1, ssrc }));
+    for (const [index, talker] of [first, second, third, fourth].entries()) talk(talker, index + 1);
+    const heard = () => listener!.events().map((packet) => packet.readUInt32BE(8));
     expect(heard()).toEqual([1, 2, 3]);
-    await a.clock.advance(300);
+    await target.clock.advance(300);
     talk(first, 1);
     talk(second, 2);
-    await a.clock.advance(200);
+    await target.clock.advance(200);
     talk(fourth, 4);
     expect(heard()).toEqual([1, 2, 3, 1, 2, 4]);
     talk(third, 3);
     expect(heard()).toHaveLength(6);
-    await a.request('BYE', { callId: 'c40000', toTag: first!.toTag, cseq: 2 });
+    await target.request('BYE', { callId: 'c40000', toTag: first!.toTag, cseq: 2 });
     talk(third, 3);
     expect(heard()).toEqual([1, 2, 3, 1, 2, 4, 3]);
   });
@@ -187,10 +187,10 @@ describe('forwarding', () => {
 
 describe('tone', () => {
   test('50 G.711 packets per second with advancing sequence numbers and timestamps, from the answer to the end', async () => {
-    const a = harness({ sipMedia: 'tone' });
-    const one = await call(a, 40_000, { formats: '8' });
-    await a.clock.advance(1_010);
-    const heard = one.heard();
+    const target = harness({ sipMedia: 'tone' });
+    const caller = await call(target, 40_000, { formats: '8' });
+    await target.clock.advance(1_010);
+    const heard = caller.events();
     expect(heard).toHaveLength(50);
     const first = heard[0]!;
     expect([first[0], first[1], heard[1]![1]]).toEqual([0x80, 0x88, 0x08]);
@@ -200,19 +200,19 @@ describe('tone', () => {
       expect(packet.readUInt32BE(8)).toBe(first.readUInt32BE(8));
       expect(packet.subarray(12)).toEqual(Buffer.from(TONES.get('PCMA')!));
     }
-    await a.request('BYE', { callId: 'c40000', toTag: one.toTag, cseq: 2 });
-    await a.clock.advance(1_000);
-    expect(one.heard()).toHaveLength(50);
+    await target.request('BYE', { callId: 'c40000', toTag: caller.toTag, cseq: 2 });
+    await target.clock.advance(1_000);
+    expect(caller.events()).toHaveLength(50);
   });
 });
 
 describe('RTCP', () => {
   test('a sender report gets an immediate reception report, with LSR for the round-trip time', async () => {
-    const a = harness();
-    const one = await call(a, 40_000);
-    for (const sequence of [65_534, 65_535, 1, 2]) one.send(rtp({ sequence, ssrc: 0xcafe }));
-    one.send(senderReport(0xcafe, 0x11112222, 0x33334444), 40_001, one.bridgePort + 1);
-    const [answer] = a.network.sent.filter(({ to }) => to.port === 40_001).map(({ bytes }) => Buffer.from(bytes));
+    const target = harness();
+    const caller = await call(target, 40_000);
+    for (const sequence of [65_534, 65_535, 1, 2]) caller.send(rtp({ sequence, ssrc: 0xcafe }));
+    caller.send(senderReport(0xcafe, 0x11112222, 0x33334444), 40_001, caller.bridgePort + 1);
+    const [answer] = target.network.sent.filter(({ to }) => to.port === 40_001).map(({ bytes }) => Buffer.from(bytes));
     expect(readCompound(answer!)).toEqual({ reportTime: null, hasBye: false });
     expect([answer![0], answer![1]]).toEqual([0x81, 201]);
     expect(answer!.readUInt32BE(8)).toBe(0xcafe);
@@ -221,24 +221,24 @@ describe('RTCP', () => {
     expect(answer!.readUInt32BE(16)).toBe(65_536 + 2);
     expect(answer!.readUInt32BE(24)).toBe(0x22223333);
     expect(answer!.readUInt32BE(28)).toBe(0);
-    expect(media(a)).toMatchObject({ rtcpIn: 1, rtcpOut: 1 });
+    expect(media(target)).toMatchObject({ rtcpIn: 1, rtcpOut: 1 });
   });
 
   test('is multiplexed on the RTP port if offered; a BYE gets no response, and invalid packets are counted', async () => {
-    const a = harness();
-    const one = await call(a, 40_000, { audio: ['a=rtcp-mux'] });
-    one.send(senderReport(1, 2, 3));
-    expect(one.heard().map((packet) => packet[1])).toEqual([201]);
-    one.send(Buffer.concat([senderReport(1, 2, 3), Buffer.from([0x81, 203, 0, 1, 0, 0, 0, 1])]));
-    const rubbish = [
+    const target = harness();
+    const caller = await call(target, 40_000, { audio: ['a=rtcp-mux'] });
+    caller.send(senderReport(1, 2, 3));
+    expect(caller.events().map((packet) => packet[1])).toEqual([201]);
+    caller.send(Buffer.concat([senderReport(1, 2, 3), Buffer.from([0x81, 203, 0, 1, 0, 0, 0, 1])]));
+    const invalidPackets = [
       senderReport(1, 2, 3).subarray(0, 20),
       Buffer.from([0x80, 202, 0, 0]),
       Buffer.from([0x80, 200, 0, 0]),
       Buffer.from([0x00, 200, 0, 0]),
     ];
-    for (const bytes of rubbish) one.send(bytes);
-    expect(one.heard()).toHaveLength(1);
-    expect(media(a)).toMatchObject({ rtcpIn: 2, rtcpOut: 1, rejected: { rtcp: 4 } });
+    for (const bytes of invalidPackets) caller.send(bytes);
+    expect(caller.events()).toHaveLength(1);
+    expect(media(target)).toMatchObject({ rtcpIn: 2, rtcpOut: 1, rejected: { rtcp: 4 } });
   });
 
   test('jitter and loss follow RFC 3550; a sequence jump resets them', () => {
@@ -269,30 +269,32 @@ describe('the advertised address when the target listens on all interfaces', () 
 
 describe('ports', () => {
   test('are dedicated and reused; above sipPortsMax, streams from different addresses share them', async () => {
-    const a = harness({ sipPortsMax: 2 });
-    const one = await call(a, 40_000);
-    const two = await call(a, 40_100);
-    expect([one.bridgePort % 2, two.bridgePort - one.bridgePort]).toEqual([0, 2]);
-    const three = await call(a, 40_200);
-    const four = await call(a, 40_300);
-    expect(a.network.openPorts()).toHaveLength(4);
-    expect(new Set([three.bridgePort, four.bridgePort])).toEqual(new Set([one.bridgePort, two.bridgePort]));
-    for (const each of [one, two, three, four]) each.send(rtp({ sequence: each.bridgePort }));
-    for (const each of [one, two, three, four]) expect(each.heard().map(sequenceOf)).toEqual([each.bridgePort]);
-    await a.request('BYE', { callId: 'c40000', toTag: one.toTag, cseq: 2 });
-    one.send(rtp({ sequence: 1 }));
-    expect(media(a).rejected).toEqual({ stranger: 1 });
-    three.send(rtp({ sequence: 2 }));
-    expect(three.heard()).toHaveLength(2);
+    const target = harness({ sipPortsMax: 2 });
+    const caller = await call(target, 40_000);
+    const secondCaller = await call(target, 40_100);
+    expect([caller.bridgePort % 2, secondCaller.bridgePort - caller.bridgePort]).toEqual([0, 2]);
+    const thirdCaller = await call(target, 40_200);
+    const fourthCaller = await call(target, 40_300);
+    expect(target.network.openPorts()).toHaveLength(4);
+    expect(new Set([thirdCaller.bridgePort, fourthCaller.bridgePort])).toEqual(new Set([caller.bridgePort, secondCaller.bridgePort]));
+    for (const participant of [caller, secondCaller, thirdCaller, fourthCaller])
+      participant.send(rtp({ sequence: participant.bridgePort }));
+    for (const participant of [caller, secondCaller, thirdCaller, fourthCaller])
+      expect(participant.events().map(sequenceOf)).toEqual([participant.bridgePort]);
+    await target.request('BYE', { callId: 'c40000', toTag: caller.toTag, cseq: 2 });
+    caller.send(rtp({ sequence: 1 }));
+    expect(media(target).rejected).toEqual({ stranger: 1 });
+    thirdCaller.send(rtp({ sequence: 2 }));
+    expect(thirdCaller.events()).toHaveLength(2);
   });
 
   test('a shared port takes one stream per address, so a third call from it gets 503', async () => {
-    const a = harness({ sipPortsMax: 2 });
-    for (const callId of ['c1', 'c2', 'c3']) await a.request('INVITE', { callId, ...withSdp(sdpText()) });
-    const finals = a.sent.filter(({ status }) => status >= 200);
+    const target = harness({ sipPortsMax: 2 });
+    for (const callId of ['c1', 'c2', 'c3']) await target.request('INVITE', { callId, ...withSdp(sdpText()) });
+    const finals = target.sent.filter(({ status }) => status >= 200);
     expect(finals.map(({ status }) => status)).toEqual([200, 200, 503]);
     expect(header(finals[2]!, 'warning')).toContain('every media port');
-    expect(a.service.counters.participants.active).toBe(2);
+    expect(target.service.counters.participants.active).toBe(2);
   });
 
   test('another pair is tried if the adjacent port is taken, and none stays open after closing', async () => {

@@ -8,30 +8,31 @@ import { dismissParticipant, endMeeting } from '../../../node/target/service.ts'
 import { createTargetSipHarness, establishCall, type TargetSipHarness } from '../../support/sip/target-sip-harness.ts';
 import { dtmfPackets, header, requestText, sdpText, tagOf, withSdp } from '../../support/sip/target-sip-messages.ts';
 
-const labs: TargetSipHarness[] = [];
+const harnesses: TargetSipHarness[] = [];
 
 afterEach(() => {
-  for (const harness of labs.splice(0)) harness.close();
+  for (const harness of harnesses.splice(0)) harness.close();
 });
 
 function harness(...init: Parameters<typeof createTargetSipHarness>): TargetSipHarness {
-  const made = createTargetSipHarness(...init);
-  labs.push(made);
-  return made;
+  const created = createTargetSipHarness(...init);
+  harnesses.push(created);
+  return created;
 }
 
 const offer = withSdp(sdpText());
-const starts = ({ sent }: TargetSipHarness): string[] => sent.map(({ status, method }) => `${status === 0 ? 'request' : status} ${method}`);
-const sip = ({ service }: TargetSipHarness) => service.counters.sip;
+const sentSummaries = ({ sent }: TargetSipHarness): string[] =>
+  sent.map(({ status, method }) => `${status === 0 ? 'request' : status} ${method}`);
+const sipCounters = ({ service }: TargetSipHarness) => service.counters.sip;
 
 describe('a call', () => {
   test('rings, is answered, is confirmed, and ends with the BYE of the caller', async () => {
     const a = harness({ sipAnswerDelayMs: 100 });
     await a.request('INVITE', { callId: 'c1', ...offer });
-    expect(starts(a)).toEqual(['180 INVITE']);
+    expect(sentSummaries(a)).toEqual(['180 INVITE']);
     expect(a.service.counters.participants.active).toBe(1);
     await a.clock.advance(100);
-    expect(starts(a)).toEqual(['180 INVITE', '200 INVITE']);
+    expect(sentSummaries(a)).toEqual(['180 INVITE', '200 INVITE']);
     const ok = a.last();
     expect(header(ok, 'via')).toMatch(/;received=192\.0\.2\.9|rport=5060/);
     expect(header(ok, 'contact')).toBe('<sip:bridge@192.0.2.1:5070>');
@@ -42,10 +43,10 @@ describe('a call', () => {
     await a.request('ACK', { callId: 'c1', toTag });
     await a.clock.advance(60_000);
     await a.request('BYE', { callId: 'c1', toTag, cseq: 2 });
-    expect(starts(a)).toEqual(['180 INVITE', '200 INVITE', '200 BYE']);
-    expect(sip(a).calls).toMatchObject({ active: 0, total: 1, answered: 1, ended: { caller: 1 }, rejected: {} });
+    expect(sentSummaries(a)).toEqual(['180 INVITE', '200 INVITE', '200 BYE']);
+    expect(sipCounters(a).calls).toMatchObject({ active: 0, total: 1, answered: 1, ended: { caller: 1 }, rejected: {} });
     expect(a.service.counters.participants).toEqual({ active: 0, peak: 1, total: 1 });
-    expect(sip(a).requests).toEqual({ INVITE: 1, ACK: 1, BYE: 1 });
+    expect(sipCounters(a).requests).toEqual({ INVITE: 1, ACK: 1, BYE: 1 });
     expect(a.bridge.calls.size).toBe(0);
   });
 
@@ -72,7 +73,7 @@ describe('a call', () => {
     const bye = a.last();
     expect(bye).toMatchObject({ status: 0, method: 'BYE' });
     expect(header(bye, 'reason')).toBe('SIP;cause=408;text="no ACK in time"');
-    expect(sip(a).calls).toMatchObject({ active: 0, ended: { 'no-ack': 1 } });
+    expect(sipCounters(a).calls).toMatchObject({ active: 0, ended: { 'no-ack': 1 } });
     await a.clock.advance(1_500);
     expect(a.sent.filter(({ text }) => text === bye.text)).toHaveLength(3);
     await a.receive(`SIP/2.0 200 OK\r\n${bye.text.split('\r\n').slice(1).join('\r\n')}`);
@@ -84,36 +85,36 @@ describe('a call', () => {
   test('a retransmitted request gets the previous response and is not processed again', async () => {
     const a = harness();
     for (let count = 0; count < 3; count += 1) await a.request('INVITE', { callId: 'c1', ...offer });
-    expect(starts(a)).toEqual(['180 INVITE', '200 INVITE', '200 INVITE', '200 INVITE']);
+    expect(sentSummaries(a)).toEqual(['180 INVITE', '200 INVITE', '200 INVITE', '200 INVITE']);
     expect(new Set(a.sent.slice(1).map(({ text }) => text)).size).toBe(1);
-    expect(sip(a)).toMatchObject({ retransmissions: 2, requests: { INVITE: 1 }, calls: { total: 1 } });
+    expect(sipCounters(a)).toMatchObject({ retransmissions: 2, requests: { INVITE: 1 }, calls: { total: 1 } });
     // After 64*T1 and a sweep the transaction is gone, so the same identifiers start a new call.
     await a.clock.advance(33_000);
     a.bridge.transactions.sweep();
     await a.request('INVITE', { callId: 'c1', ...offer });
-    expect(sip(a).calls.total).toBe(2);
+    expect(sipCounters(a).calls.total).toBe(2);
   });
 
   test('CANCEL gets 200 and the INVITE 487, retransmitted until its ACK; a late or unmatched CANCEL changes nothing', async () => {
     const a = harness({ sipAnswerDelayMs: 5_000 });
     await a.request('INVITE', { callId: 'c1', ...offer });
     await a.request('CANCEL', { callId: 'c1' });
-    expect(starts(a)).toEqual(['180 INVITE', '200 CANCEL', '487 INVITE']);
+    expect(sentSummaries(a)).toEqual(['180 INVITE', '200 CANCEL', '487 INVITE']);
     await a.clock.advance(500);
-    expect(starts(a).at(-1)).toBe('487 INVITE');
+    expect(sentSummaries(a).at(-1)).toBe('487 INVITE');
     expect(a.sent).toHaveLength(4);
     await a.request('ACK', { callId: 'c1', branch: 'z9hG4bK-c1-1-INVITE', toTag: tagOf(a.last(), 'to') });
     await a.clock.advance(60_000);
     expect(a.sent).toHaveLength(4);
-    expect(sip(a).calls).toMatchObject({ active: 0, answered: 0, cancelled: 1, rejected: { 487: 1 } });
+    expect(sipCounters(a).calls).toMatchObject({ active: 0, answered: 0, cancelled: 1, rejected: { 487: 1 } });
     expect(a.service.counters.participants.active).toBe(0);
     await a.request('CANCEL', { callId: 'never' });
-    expect(starts(a).at(-1)).toBe('481 CANCEL');
+    expect(sentSummaries(a).at(-1)).toBe('481 CANCEL');
     const b = harness();
     await establishCall(b, 'c2', offer);
     await b.request('CANCEL', { callId: 'c2' });
-    expect(starts(b).slice(-1)).toEqual(['200 CANCEL']);
-    expect(sip(b).calls.active).toBe(1);
+    expect(sentSummaries(b).slice(-1)).toEqual(['200 CANCEL']);
+    expect(sipCounters(b).calls.active).toBe(1);
   });
 
   test('wrong tags get 481, an old CSeq 500, and stray responses are counted; the call continues', async () => {
@@ -124,10 +125,10 @@ describe('a call', () => {
     await a.request('BYE', { callId: 'other', toTag, cseq: 2 });
     await a.request('BYE', { callId: 'c1', cseq: 2, branch: 'z9hG4bK-untagged' });
     await a.request('BYE', { callId: 'c1', toTag, cseq: 1, branch: 'z9hG4bK-old' });
-    expect(starts(a).slice(-5)).toEqual(['481 BYE', '481 BYE', '481 BYE', '481 BYE', '500 BYE']);
+    expect(sentSummaries(a).slice(-5)).toEqual(['481 BYE', '481 BYE', '481 BYE', '481 BYE', '500 BYE']);
     await a.request('ACK', { callId: 'c1', toTag: 'guess', cseq: 9 });
     await a.receive(`SIP/2.0 200 OK\r\n${requestText('BYE', { uri: a.uri, callId: 'x' }).split('\r\n').slice(1).join('\r\n')}`);
-    expect(sip(a)).toMatchObject({ unknownDialogs: 5, strayResponses: 1, calls: { active: 1 } });
+    expect(sipCounters(a)).toMatchObject({ unknownDialogs: 5, strayResponses: 1, calls: { active: 1 } });
   });
 
   test('an INVITE without an offer gets one, and the ACK carries the answer; without an answer the call ends', async () => {
@@ -141,7 +142,7 @@ describe('a call', () => {
     await a.request('INVITE', { callId: 'c2', headers: ['Contact: <sip:caller@192.0.2.9>'] });
     await a.request('ACK', { callId: 'c2', toTag: tagOf(a.last(), 'to') });
     expect(a.last()).toMatchObject({ status: 0, method: 'BYE' });
-    expect(sip(a).calls.ended).toEqual({ 'no-media': 1 });
+    expect(sipCounters(a).calls.ended).toEqual({ 'no-media': 1 });
   });
 
   test('the BYE follows the route set to the remote target', async () => {
@@ -160,7 +161,7 @@ function endCalls({ bridge, service, meeting }: TargetSipHarness): void {
 }
 
 describe('rejections of an INVITE', () => {
-  const sdp = (parts: Parameters<typeof sdpText>[0]) => withSdp(sdpText(parts));
+  const sdp = (overrides: Parameters<typeof sdpText>[0]) => withSdp(sdpText(overrides));
   const cases: [name: string, status: number, parts: Partial<Parameters<TargetSipHarness['request']>[1]>, expected?: RegExp][] = [
     ['unknown meeting', 404, { uri: 'sip:nobody@192.0.2.1', ...offer }],
     ['a telephone number', 416, { uri: 'tel:+49301234', ...offer }],
@@ -179,13 +180,13 @@ describe('rejections of an INVITE', () => {
     ['unknown extension', 420, withSdp(sdpText(), 'Require: time-travel'), /^Unsupported: time-travel\r$/m],
     ['a session interval below 90 s', 422, withSdp(sdpText(), 'Supported: timer', 'Session-Expires: 60'), /^Min-SE: 90\r$/m],
   ];
-  test.each(cases)('%s: %i', async (_name, status, parts, expected = /^CSeq: 1 INVITE/m) => {
+  test.each(cases)('%s: %i', async (_name, status, overrides, expected = /^CSeq: 1 INVITE/m) => {
     const a = harness();
-    await a.request('INVITE', { callId: 'c1', ...parts });
-    expect(starts(a)).toEqual([`${status} INVITE`]);
+    await a.request('INVITE', { callId: 'c1', ...overrides });
+    expect(sentSummaries(a)).toEqual([`${status} INVITE`]);
     expect(a.last().text).toMatch(expected);
     expect(tagOf(a.last(), 'to')).not.toBe('');
-    expect(sip(a).calls).toMatchObject({ total: 0, active: 0, rejected: { [status]: 1 } });
+    expect(sipCounters(a).calls).toMatchObject({ total: 0, active: 0, rejected: { [status]: 1 } });
     expect(a.network.openPorts()).toEqual([]);
   });
 
@@ -204,10 +205,10 @@ describe('rejections of an INVITE', () => {
   test('unsupported methods get 405 and unknown ones 501; OPTIONS lists the capabilities', async () => {
     const a = harness();
     for (const method of ['SUBSCRIBE', 'REFER', 'PUBLISH', 'DANCE', 'OPTIONS']) await a.request(method, { callId: method });
-    expect(starts(a)).toEqual(['405 SUBSCRIBE', '405 REFER', '405 PUBLISH', '501 DANCE', '200 OPTIONS']);
+    expect(sentSummaries(a)).toEqual(['405 SUBSCRIBE', '405 REFER', '405 PUBLISH', '501 DANCE', '200 OPTIONS']);
     for (const message of a.sent) expect(header(message, 'allow')).toContain('UPDATE');
     expect(header(a.last(), 'accept')).toContain('application/sdp');
-    expect(sip(a).requests).toEqual({ other: 4, OPTIONS: 1 });
+    expect(sipCounters(a).requests).toEqual({ other: 4, OPTIONS: 1 });
   });
 
   test('sipRejectRate and sipSilentRate: the seed determines the outcome of the nth request', async () => {
@@ -221,18 +222,18 @@ describe('rejections of an INVITE', () => {
       // A retransmission makes no new draw, so ignored requests stay ignored.
       await a.request('OPTIONS', { callId: `o${index}` });
     }
-    const once = starts(a).filter((_, index) => index % 2 === 0);
-    expect(once).toEqual(expected);
-    expect(sip(a).injected).toMatchObject({
+    const firstResponses = sentSummaries(a).filter((_, index) => index % 2 === 0);
+    expect(firstResponses).toEqual(expected);
+    expect(sipCounters(a).injected).toMatchObject({
       reject: expected.filter((each) => each.startsWith('503')).length,
       silent: 60 - expected.length,
     });
-    expect(sip(a).retransmissions).toBe(60);
+    expect(sipCounters(a).retransmissions).toBe(60);
   });
 });
 
 describe('a PIN', () => {
-  const info = async (a: TargetSipHarness, toTag: string, digits: string): Promise<void> => {
+  const sendDigits = async (a: TargetSipHarness, toTag: string, digits: string): Promise<void> => {
     for (const [index, digit] of [...digits].entries()) {
       const headers = ['Content-Type: application/dtmf-relay'];
       await a.request('INFO', { callId: 'c1', toTag, cseq: 2 + index, headers, body: `Signal=${digit}\r\nDuration=160\r\n` });
@@ -243,10 +244,10 @@ describe('a PIN', () => {
     const a = harness({ sipPin: 'required' });
     const toTag = await establishCall(a, 'c1', offer);
     expect(a.meeting.participants.size).toBe(0);
-    await info(a, toTag, `${a.meeting.passcode}#`);
+    await sendDigits(a, toTag, `${a.meeting.passcode}#`);
     expect(a.meeting.participants.size).toBe(1);
     await a.clock.advance(60_000);
-    expect(sip(a)).toMatchObject({ calls: { active: 1 }, digits: { info: 7, event: 0 } });
+    expect(sipCounters(a)).toMatchObject({ calls: { active: 1 }, digits: { info: 7, event: 0 } });
   });
 
   test('by telephone events: each key counts once, however many packets carry it', async () => {
@@ -257,17 +258,17 @@ describe('a PIN', () => {
       for (const packet of dtmfPackets(digit, index * 3, index * 4_000)) a.network.deliver(packet, from, 20_000);
     }
     expect(a.meeting.participants.size).toBe(1);
-    expect(sip(a).digits).toEqual({ event: 7, info: 0 });
+    expect(sipCounters(a).digits).toEqual({ event: 7, info: 0 });
   });
 
   test('that is wrong or missing ends the call with a BYE that gives the reason', async () => {
     const a = harness({ sipPin: 'required', sipPinMs: 5_000 });
-    await info(a, await establishCall(a, 'c1', offer), '12#');
+    await sendDigits(a, await establishCall(a, 'c1', offer), '12#');
     expect(header(a.last(), 'reason')).toBe('SIP;cause=403;text="wrong PIN"');
     await establishCall(a, 'c2', offer);
     await a.clock.advance(5_000);
     expect(header(a.last(), 'reason')).toBe('SIP;cause=408;text="no PIN in time"');
-    expect(sip(a).calls).toMatchObject({ active: 0, ended: { 'wrong-pin': 1, 'no-pin': 1 } });
+    expect(sipCounters(a).calls).toMatchObject({ active: 0, ended: { 'wrong-pin': 1, 'no-pin': 1 } });
     expect(a.service.counters.participants.total).toBe(0);
   });
 
@@ -281,7 +282,7 @@ describe('a PIN', () => {
     await send(4, 'text/plain', 'five');
     await send(5, '', '');
     expect(a.sent.slice(-4).map(({ status }) => status)).toEqual([200, 400, 415, 200]);
-    expect(sip(a).digits.info).toBe(1);
+    expect(sipCounters(a).digits.info).toBe(1);
   });
 });
 
@@ -290,9 +291,9 @@ describe('calls that the target ends', () => {
     const a = harness({ sipDropAfterMs: 3_000 });
     await establishCall(a, 'c1', offer);
     await a.clock.advance(2_999);
-    expect(sip(a).calls.active).toBe(1);
+    expect(sipCounters(a).calls.active).toBe(1);
     await a.clock.advance(1);
-    expect(sip(a)).toMatchObject({ calls: { active: 0, ended: { dropped: 1 } }, injected: { drop: 1 } });
+    expect(sipCounters(a)).toMatchObject({ calls: { active: 0, ended: { dropped: 1 } }, injected: { drop: 1 } });
     expect(a.last().method).toBe('BYE');
   });
 
@@ -300,9 +301,9 @@ describe('calls that the target ends', () => {
     const a = harness({ sipDropAfterMs: 10 });
     const toTag = await establishCall(a, 'c1', offer, false);
     await a.clock.advance(100);
-    expect(starts(a)).not.toContain('request BYE');
+    expect(sentSummaries(a)).not.toContain('request BYE');
     await a.request('ACK', { callId: 'c1', toTag });
-    expect(starts(a).at(-1)).toBe('request BYE');
+    expect(sentSummaries(a).at(-1)).toBe('request BYE');
   });
 
   test('the participant is removed with the meeting, and only once', async () => {

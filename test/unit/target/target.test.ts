@@ -1,7 +1,7 @@
 // Tests the pure parts of the target: seeded randomness, the gate, options, meeting state and the room protocol.
 
 import { describe, expect, test } from 'vitest';
-import { isLoopback } from '../../../node/target/control.ts';
+import { isLoopbackClient } from '../../../node/target/control.ts';
 import { beginRequest, createCounters, endRequest, statsOf } from '../../../node/target/counters.ts';
 import { admitRequest, createGate, faultAt } from '../../../node/target/gate.ts';
 import {
@@ -15,11 +15,11 @@ import {
   removeParticipant,
   userOfLoginToken,
 } from '../../../node/target/meetings.ts';
-import { checkOptions, checkSettings, DEFAULT_OPTIONS, settingsOf } from '../../../node/target/options.ts';
+import { checkOptions, checkSettings, DEFAULT_OPTIONS, targetSettingsOf } from '../../../node/target/options.ts';
 import { drawAt, RANDOM_STREAMS } from '../../../node/target/random.ts';
 import { parseClientMessage } from '../../../node/target/room-protocol.ts';
 
-const SETTINGS = settingsOf(DEFAULT_OPTIONS);
+const SETTINGS = targetSettingsOf(DEFAULT_OPTIONS);
 
 describe('random draws', () => {
   test('draws are uniform over each tenth of [0, 1), for many seeds and streams', () => {
@@ -112,18 +112,18 @@ describe('meetings', () => {
     const first = createMeeting(state, options, 'a', '1');
     const second = createMeeting(state, options, 'b', '2');
     if (!first.ok || !second.ok) throw new Error('expected two meetings');
-    expect(createMeeting(state, options, 'c')).toEqual({ ok: false, refusal: 'too_many_meetings' });
+    expect(createMeeting(state, options, 'c')).toEqual({ ok: false, error: 'too_many_meetings' });
     const add = (id: string, passcode: string) => addParticipant(state, options, id, 'someone', passcode);
-    expect(add(first.value.id, 'wrong')).toEqual({ ok: false, refusal: 'wrong_passcode' });
-    expect(add('0', '1')).toEqual({ ok: false, refusal: 'unknown_meeting' });
+    expect(add(first.value.id, 'wrong')).toEqual({ ok: false, error: 'wrong_passcode' });
+    expect(add('0', '1')).toEqual({ ok: false, error: 'unknown_meeting' });
     const one = add(first.value.id, '1');
     expect(add(first.value.id, '1').ok).toBe(true);
-    expect(add(first.value.id, '1')).toEqual({ ok: false, refusal: 'too_many_participants' });
+    expect(add(first.value.id, '1')).toEqual({ ok: false, error: 'too_many_participants' });
     expect(add(second.value.id, '2').ok).toBe(true);
-    expect(add(second.value.id, '2')).toEqual({ ok: false, refusal: 'too_many_participants' });
+    expect(add(second.value.id, '2')).toEqual({ ok: false, error: 'too_many_participants' });
     if (!one.ok) throw new Error('expected a participant');
     expect(removeParticipant(state, first.value.id, one.value.id).ok).toBe(true);
-    expect(removeParticipant(state, first.value.id, one.value.id)).toEqual({ ok: false, refusal: 'unknown_participant' });
+    expect(removeParticipant(state, first.value.id, one.value.id)).toEqual({ ok: false, error: 'unknown_participant' });
     expect(add(second.value.id, '2').ok).toBe(true);
     expect(deleteMeeting(state, second.value.id).ok).toBe(true);
     expect(state.participantsTotal).toBe(1);
@@ -209,5 +209,5 @@ test.each([
   ['128.127.0.0.1', false],
   [undefined, false],
 ])('isLoopback(%s) is %s', (address, expected) => {
-  expect(isLoopback(address)).toBe(expected);
+  expect(isLoopbackClient(address)).toBe(expected);
 });

@@ -88,7 +88,7 @@ describe('the programs a node starts', () => {
 
 describe('a benchmark', () => {
   const result: BenchResult = { figure: 12.34567, unit: 'ms', baseline: 10, reach: 15, better: 'lower' };
-  const judged = (changes: Partial<BenchResult>) => JSON.parse(resultLine('x', { ...result, ...changes }));
+  const resultWith = (changes: Partial<BenchResult>) => JSON.parse(resultLine('x', { ...result, ...changes }));
 
   it('ends with one line of JSON', () => {
     expect(resultLine('mesh-200', result)).toBe(
@@ -106,7 +106,7 @@ describe('a benchmark', () => {
     [{ reachIs: 'ratio', reach: 1, baseline: null }, false],
     [{ reachIs: 'ratio', reach: 1, baseline: 0 }, false],
   ] as ReadonlyArray<readonly [Partial<BenchResult>, boolean]>)('evaluates %j as %j', (changes, isReached) => {
-    expect(judged(changes).ok).toBe(isReached);
+    expect(resultWith(changes).ok).toBe(isReached);
   });
 
   it('that measured NaN throws', () => {
@@ -119,8 +119,8 @@ describe('a benchmark', () => {
     [[3, 1, 2], 1, 3],
     [[4, 3, 2, 1], 0.5, 2],
     [[7], 0.99, 7],
-  ])('quantile of %j at %d is %d', (values, share, expected) => {
-    expect(quantile(values, share)).toBe(expected);
+  ])('quantile of %j at %d is %d', (values, fraction, expected) => {
+    expect(quantile(values, fraction)).toBe(expected);
   });
 });
 

@@ -10,4 +10,4 @@ testTranscripts('client-invite', clientInvite);
 testTranscripts('client-other', clientOther);
 testTranscripts('server-invite', serverInvite);
 testTranscripts('server-other', serverOther);
-for (const [file, stories] of Object.entries({ ...callStories, ...dialogStories })) testTranscripts(file, stories);
+for (const [file, transcripts] of Object.entries({ ...callStories, ...dialogStories })) testTranscripts(file, transcripts);

@@ -9,7 +9,7 @@ import { existsSync, globSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { out } from '../../../node/adapters/terminal.ts';
 import { createRng } from '../../../node/base/rng.ts';
-import { findProcesses, isStopped, readTextOrEmpty, softFileLimitOf } from '../../../node/faults/scout/processes.ts';
+import { findProcesses, isProcessStopped, readTextOrEmpty, softFileLimitOf } from '../../../node/faults/scout/processes.ts';
 import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
 import { type LabHost, openNetwork } from '../../lab/network.ts';
 import { startScoutedSwarm } from '../../lab/scouted-swarm.ts';
@@ -37,24 +37,27 @@ faults:
   switched: { at: 4200ms, for: 2s, pick: all, command: switch-off }
 `;
 
-async function killOne(kit: SwarmHarness, host: LabHost, name: string, ticket: string, afterMs: number) {
-  const at = (what: string): string => join(kit.folder, `${name}-${what}`);
+async function killOne(harness: SwarmHarness, host: LabHost, name: string, ticket: string, afterMs: number) {
+  const pathOf = (suffix: string): string => join(harness.folder, `${name}-${suffix}`);
   // Their command lines contain the harness's folder, so they are killed with the harness.
-  const service = (what: string) => ({ pattern: `^tail -F ${at(what).replace(/\W/g, '\\$&')}$`, start: ['tail', '-F', at(what)] });
+  const service = (suffix: string) => ({
+    pattern: `^tail -F ${pathOf(suffix).replace(/\W/g, '\\$&')}$`,
+    start: ['tail', '-F', pathOf(suffix)],
+  });
   const processes = { mixer: service('mixer'), store: service('store') };
-  const commands = { 'switch-off': { run: ['sh', '-c', 'sleep 0.5; touch "$0"', at('off')], undo: ['rm', '-f', at('off')] } };
+  const commands = { 'switch-off': { run: ['sh', '-c', 'sleep 0.5; touch "$0"', pathOf('off')], undo: ['rm', '-f', pathOf('off')] } };
   const allow = { faults: 'all', processes: 'all', ports: 'all', peers: 'all', commands, atOnce: 5 };
-  writeFileSync(at('scout.yaml'), JSON.stringify({ labels: { host: name }, processes, allow }));
-  for (const what of Object.keys(processes)) spawn('tail', ['-F', at(what)], { stdio: 'ignore' }).unref();
+  writeFileSync(pathOf('scout.yaml'), JSON.stringify({ labels: { host: name }, processes, allow }));
+  for (const suffix of Object.keys(processes)) spawn('tail', ['-F', pathOf(suffix)], { stdio: 'ignore' }).unref();
   host.run(['nft', 'add table inet theirs']);
   const state = (): string =>
     JSON.stringify([
       host.run(['nft', '-a', 'list', 'ruleset']),
-      Object.values(processes).map((each) => findProcesses(each).map((found) => [isStopped(found), softFileLimitOf(found.pid)])),
-      existsSync(at('off')),
+      Object.values(processes).map((each) => findProcesses(each).map((found) => [isProcessStopped(found), softFileLimitOf(found.pid)])),
+      existsSync(pathOf('off')),
     ]);
-  const flags = ['--allow', at('scout.yaml'), '--data', at('data'), '--journal', at('journal')];
-  const scout = kit.start(['scout', ...flags], { ticket, inside: host.inside });
+  const flags = ['--allow', pathOf('scout.yaml'), '--data', pathOf('data'), '--journal', pathOf('journal')];
+  const scout = harness.start(['scout', ...flags], { ticket, inside: host.inside });
   await until(`${name} receives a fault`, () => scout.text().includes('injecting ') || null, [scout], 60_000);
   const before = state();
   await sleep(afterMs);
@@ -62,21 +65,21 @@ async function killOne(kit: SwarmHarness, host: LabHost, name: string, ticket: s
   kill(scout.pid);
   await sleep(HEAL_MS_MAX);
   if (scout.text().includes('refused')) throw new Error(`not all faults were injected:\n${scout.text()}`);
-  const watchdogs = kit.pids().filter((pid) => readTextOrEmpty(`/proc/${pid}/cmdline`).includes(at('journal')));
-  const left = [...[state()].filter((after) => after !== before), ...watchdogs, ...globSync(join(at('journal'), 'quilt_*'))];
-  if (left.length > 0) out(`killed after ${afterMs} ms; residue: ${left.join(' ')}`);
-  return { wasBroken, isLeft: left.length > 0 };
+  const watchdogs = harness.pids().filter((pid) => readTextOrEmpty(`/proc/${pid}/cmdline`).includes(pathOf('journal')));
+  const residue = [...[state()].filter((after) => after !== before), ...watchdogs, ...globSync(join(pathOf('journal'), 'quilt_*'))];
+  if (residue.length > 0) out(`killed after ${afterMs} ms; residue: ${residue.join(' ')}`);
+  return { wasBroken, isLeft: residue.length > 0 };
 }
 
-async function killSwarm(kit: SwarmHarness, moments: readonly number[]) {
+async function killSwarm(harness: SwarmHarness, killDelaysMs: readonly number[]) {
   const network = await openNetwork();
   try {
     const hosts = new Map<LabHost, number>();
-    for (const afterMs of moments) hosts.set(await network.addHost(), afterMs);
-    const target = kit.start(['target', '--port', '8080', '--sip', 'off'], network.hub);
+    for (const afterMs of killDelaysMs) hosts.set(await network.addHost(), afterMs);
+    const target = harness.start(['target', '--port', '8080', '--sip', 'off'], network.hub);
     await until('the target listens', () => target.text().includes('"ready"') || null, [target]);
-    const { ticket } = await startScoutedSwarm(kit, network.hub, [], ['--scenario', kit.writeScenario(SCENARIO), '--quiet']);
-    return await Promise.all([...hosts].map(([host, afterMs]) => killOne(kit, host, `host-${host.pid}`, ticket, afterMs)));
+    const { ticket } = await startScoutedSwarm(harness, network.hub, [], ['--scenario', harness.writeScenario(SCENARIO), '--quiet']);
+    return await Promise.all([...hosts].map(([host, afterMs]) => killOne(harness, host, `host-${host.pid}`, ticket, afterMs)));
   } finally {
     network.close();
   }
@@ -85,11 +88,11 @@ async function killSwarm(kit: SwarmHarness, moments: readonly number[]) {
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const rng = createRng(1);
   const kills: { wasBroken: boolean; isLeft: boolean }[] = [];
-  await withSwarmHarness(async (kit) => {
+  await withSwarmHarness(async (harness) => {
     while (kills.length < (quick ? HOSTS : 50)) {
-      const moments = Array.from({ length: HOSTS }, () => KILL_MS.from + rng.below(KILL_MS.to - KILL_MS.from));
-      kills.push(...(await killSwarm({ ...kit, folder: mkdtempSync(join(kit.folder, 'swarm-')) }, moments)));
-      for (const pid of kit.pids()) kill(pid);
+      const killDelaysMs = Array.from({ length: HOSTS }, () => KILL_MS.from + rng.below(KILL_MS.to - KILL_MS.from));
+      kills.push(...(await killSwarm({ ...harness, folder: mkdtempSync(join(harness.folder, 'swarm-')) }, killDelaysMs)));
+      for (const pid of harness.pids()) kill(pid);
     }
   });
   const baseline = kills.filter(({ wasBroken }) => wasBroken).length;

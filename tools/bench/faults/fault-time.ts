@@ -33,21 +33,25 @@ faults:
 ${Array.from({ length: rounds }, (_, round) => `  blip-${round}: { at: ${FIRST_MS + round * STEP_MS}ms, for: 1s, blip: { between: [a, b] } }`).join('\n')}
 `;
 
-async function measureOffsets(kit: SwarmHarness, hub: LabHost, hosts: readonly LabHost[], rounds: number): Promise<number[]> {
-  const target = kit.start(['target', '--port', '8080', '--sip', 'off'], hub);
+async function measureOffsets(harness: SwarmHarness, hub: LabHost, hosts: readonly LabHost[], rounds: number): Promise<number[]> {
+  const target = harness.start(['target', '--port', '8080', '--sip', 'off'], hub);
   await until('the target listens', () => target.text().includes('"ready"') || null, [target]);
   const scouts = hosts.map((on, index) => ({ on, labels: { host: `host-${index}`, zone: index % 2 === 0 ? 'a' : 'b' } }));
-  const { seed, runFolder } = await startScoutedSwarm(kit, hub, scouts, ['--scenario', kit.writeScenario(scenario(rounds)), '--quiet']);
+  const { seed, runFolder } = await startScoutedSwarm(harness, hub, scouts, [
+    '--scenario',
+    harness.writeScenario(scenario(rounds)),
+    '--quiet',
+  ]);
   await seed.ended;
   const injections = JSON.parse(readFileSync(join(runFolder, RUN_FILES.plays), 'utf8')) as Injection[];
-  const found = injections.flatMap(({ dueSwarmMs, hosts: parts }) =>
+  const offsets = injections.flatMap(({ dueSwarmMs, hosts: parts }) =>
     parts.flatMap(({ appliedSwarmMs }) => (appliedSwarmMs === null || dueSwarmMs === null ? [] : [Math.abs(appliedSwarmMs - dueSwarmMs)])),
   );
-  if (found.length !== rounds * HOSTS) throw new Error(`${found.length} of ${rounds * HOSTS} faults were applied:\n${seed.text()}`);
-  return found;
+  if (offsets.length !== rounds * HOSTS) throw new Error(`${offsets.length} of ${rounds * HOSTS} faults were applied:\n${seed.text()}`);
+  return offsets;
 }
 
-async function bareTimes(hosts: readonly LabHost[], rounds: number): Promise<number[]> {
+async function measureBareNft(hosts: readonly LabHost[], rounds: number): Promise<number[]> {
   const times: number[] = [];
   for (let round = 0; round < rounds; round++) {
     const startMs = performance.now();
@@ -66,12 +70,12 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   try {
     const hosts: LabHost[] = [];
     while (hosts.length < HOSTS) hosts.push(await network.addHost());
-    const applied = await withSwarmHarness((kit) => measureOffsets(kit, network.hub, hosts, rounds));
+    const applied = await withSwarmHarness((harness) => measureOffsets(harness, network.hub, hosts, rounds));
     out(`${rounds} faults on ${HOSTS} hosts: p50 ${quantile(applied, 0.5).toFixed(0)} ms, worst ${Math.max(...applied).toFixed(0)} ms`);
     return {
       figure: quantile(applied, 0.99),
       unit: 'ms',
-      baseline: quantile(await bareTimes(hosts, rounds), 0.99),
+      baseline: quantile(await measureBareNft(hosts, rounds), 0.99),
       reach: 100,
       better: 'lower',
     };

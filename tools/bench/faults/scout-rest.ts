@@ -50,17 +50,17 @@ async function costOf(pid: number, seconds: number): Promise<Cost> {
   return { percent, residentMb: highestMb('VmRSS:'), ownMb: highestMb('RssAnon:') };
 }
 
-async function measure(kit: SwarmHarness, url: string, seconds: number): Promise<[scout: Cost, node: Cost]> {
-  const runFolder = join(kit.folder, 'runs', 'latest');
+async function measure(harness: SwarmHarness, url: string, seconds: number): Promise<[scout: Cost, node: Cost]> {
+  const runFolder = join(harness.folder, 'runs', 'latest');
   const dataOf = (name: string): string => join(runFolder, 'nodes', name);
   const host = {
     labels: { role: 'media', zone: 'a' },
-    processes: { worker: { pattern: join(kit.folder, 'dist', 'worker') } },
+    processes: { worker: { pattern: join(harness.folder, 'dist', 'worker') } },
     watch: { logs: { errors: { file: join(dataOf('seed'), 'node.log'), match: 'error' } } },
   };
-  writeFileSync(join(kit.folder, 'scout.yaml'), JSON.stringify(host));
-  const inside = ['env', `QUILT_JOURNAL=${join(kit.folder, 'journal')}`];
-  const run = kit.start(['run', kit.writeScenario(scenarioFor(url)), '--scout', 'scout.yaml', '--quiet'], { inside });
+  writeFileSync(join(harness.folder, 'scout.yaml'), JSON.stringify(host));
+  const inside = ['env', `QUILT_JOURNAL=${join(harness.folder, 'journal')}`];
+  const run = harness.start(['run', harness.writeScenario(scenarioFor(url)), '--scout', 'scout.yaml', '--quiet'], { inside });
   await until('the load is running', async () => (existsSync(runFolder) && (await statusOf(dataOf('seed')))?.phase === 'running') || null, [
     run,
   ]);
@@ -75,7 +75,7 @@ async function measure(kit: SwarmHarness, url: string, seconds: number): Promise
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const target = await startTarget({});
-  const [scout, node] = await withSwarmHarness((kit) => measure(kit, target.url, quick ? 20 : 60)).finally(() => target.stop());
+  const [scout, node] = await withSwarmHarness((harness) => measure(harness, target.url, quick ? 20 : 60)).finally(() => target.stop());
   for (const [name, { percent, residentMb, ownMb }] of Object.entries({ scout, node }))
     out(
       `${name.padEnd(6)} ${percent.toFixed(2)} % of a core; ${residentMb.toFixed(1)} MB resident, of which ${ownMb.toFixed(1)} MB anonymous`,

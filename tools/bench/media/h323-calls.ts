@@ -25,21 +25,21 @@ const VARIANTS: Readonly<Record<string, Signalling>> = {
 /** A new port for each round, because the previous round's connections are still in TIME_WAIT. */
 let nextPort = 11_720;
 
-function contender(lab: BenchHarness, name: string, signalling: Signalling, seconds: number): Contender {
+function contender(harness: BenchHarness, name: string, signalling: Signalling, seconds: number): Contender {
   const rate = { ratePerS: RATE_PER_S, warmUpCalls: RATE_PER_S * seconds, calls: RATE_PER_S * seconds, holdMs: HOLD_MS };
   return {
     name,
     async run() {
       const port = nextPort++;
-      const callee = await startParty(lab, { signalling, port, rate: null });
-      const caller = await startParty(lab, { signalling, port, rate });
+      const callee = await startParty(harness, { signalling, port, rate: null });
+      const caller = await startParty(harness, { signalling, port, rate });
       const calleeBefore = callee.cpuSeconds();
       const { completed, failed, cpuSeconds } = await resultOf(caller);
       const calleeSeconds = callee.cpuSeconds() - calleeBefore;
       for (const each of [caller, callee]) await each.stop('SIGKILL');
-      const [ofCaller, ofCallee] = [cpuSeconds, calleeSeconds].map((each) => Math.round((each * 1e6) / completed));
-      const words = `caller ${ofCaller} and callee ${ofCallee} µs per call; ${completed} calls, failed ${JSON.stringify(failed)}`;
-      return { figure: completed / (cpuSeconds + calleeSeconds), words };
+      const [callerUs, calleeUs] = [cpuSeconds, calleeSeconds].map((each) => Math.round((each * 1e6) / completed));
+      const details = `caller ${callerUs} and callee ${calleeUs} µs per call; ${completed} calls, failed ${JSON.stringify(failed)}`;
+      return { figure: completed / (cpuSeconds + calleeSeconds), words: details };
     },
   };
 }
@@ -47,8 +47,8 @@ function contender(lab: BenchHarness, name: string, signalling: Signalling, seco
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const [rounds, seconds, variantCount] = quick ? [1, 5, 2] : [3, 8, 4];
   out(`${RATE_PER_S} calls per second, each held for ${HOLD_MS} ms; ${describeCores()}`);
-  return withBenchHarness(async (lab) => {
-    const contenders = Object.entries(VARIANTS).map(([name, signalling]) => contender(lab, name, signalling, seconds));
+  return withBenchHarness(async (harness) => {
+    const contenders = Object.entries(VARIANTS).map(([name, signalling]) => contender(harness, name, signalling, seconds));
     const [figure, baseline] = (await alternate(contenders.slice(0, variantCount), rounds, 'calls/core-second')) as [number, number];
     out(`a call uses ${(baseline / figure).toFixed(2)} times the CPU of a SIP call; the goal is at most 2`);
     return { figure, unit: 'calls/core-second', baseline, reach: GOAL, better: 'higher' };

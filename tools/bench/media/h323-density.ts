@@ -14,12 +14,12 @@ const CALLS = 800;
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const [rounds, seconds] = quick ? [1, 4] : [5, 6];
   out(describeCores());
-  return withBenchHarness(async (lab) => {
+  return withBenchHarness(async (harness) => {
     const contenders = CALL_TYPES.map(
       (type): Contender => ({
         name: type,
         async run() {
-          const { cores, words } = await holdCalls(lab, { type, calls: CALLS, video: 'video-150k', seconds });
+          const { cores, words } = await holdCalls(harness, { type, calls: CALLS, video: 'video-150k', seconds });
           return { figure: CALLS / cores, words };
         },
       }),

@@ -16,13 +16,13 @@ const GOAL_KB = 40;
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const [rounds, seconds, calls] = quick ? [1, 1, 700] : [3, 6, 1_700];
   out(describeCores());
-  return withBenchHarness(async (lab) => {
+  return withBenchHarness(async (harness) => {
     const contenders = CALL_TYPES.map(
       (type): Contender => ({
         name: type,
         async run() {
-          const few = await holdCalls(lab, { type, calls: FEW, video: false, seconds });
-          const many = await holdCalls(lab, { type, calls, video: false, seconds });
+          const few = await holdCalls(harness, { type, calls: FEW, video: false, seconds });
+          const many = await holdCalls(harness, { type, calls, video: false, seconds });
           return { figure: (many.residentBytes - few.residentBytes) / (calls - FEW) / 1000, words: many.words };
         },
       }),

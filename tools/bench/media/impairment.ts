@@ -29,8 +29,8 @@ const ERROR_MAX = 0.05;
 const TICKS_PER_MS = 8;
 
 /** Returns the packets per CPU-second against the echo server. */
-async function rateOf(lab: BenchHarness, seconds: number, impairment?: Impairment): Promise<number> {
-  const { program } = await startEngineLoad(lab, {
+async function rateOf(harness: BenchHarness, seconds: number, impairment?: Impairment): Promise<number> {
+  const { program } = await startEngineLoad(harness, {
     ...SENDING,
     endpoints: ENDPOINTS,
     profiles: ['audio-80k', 'video-150k'],
@@ -47,10 +47,10 @@ async function rateOf(lab: BenchHarness, seconds: number, impairment?: Impairmen
   return (2 * echoed) / cpuSeconds;
 }
 
-async function measureAtReceiver(lab: BenchHarness, seconds: number): Promise<typeof CONFIGURED> {
+async function measureAtReceiver(harness: BenchHarness, seconds: number): Promise<typeof CONFIGURED> {
   const socket = createSocket({ type: 'udp4', recvBufferSize: 4_000_000 }).bind(0, HOST);
   await once(socket, 'listening');
-  const { program } = await startEngineLoad(lab, {
+  const { program } = await startEngineLoad(harness, {
     ...SENDING,
     endpoints: 200,
     profiles: ['audio-80k'],
@@ -60,14 +60,14 @@ async function measureAtReceiver(lab: BenchHarness, seconds: number): Promise<ty
     impairment: impairmentOf(CONFIGURED),
   });
   await sleep(WARM_UP_MS);
-  const lastOf = new Map<number, { sequence: number; transitMs: number }>();
+  const lastBySsrc = new Map<number, { sequence: number; transitMs: number }>();
   const sums = { expected: 0, received: 0, transitMs: 0, differenceMs: 0 };
   socket.on('message', (packet) => {
     if ((packet.readUint8(1) & 0x7f) !== 0) return;
     const sequence = packet.readUint16BE(2);
     const transitMs = ((Math.round(monotonicNowMs() * TICKS_PER_MS) - packet.readUint32BE(4)) | 0) / TICKS_PER_MS;
-    const last = lastOf.get(packet.readUint32BE(8));
-    lastOf.set(packet.readUint32BE(8), { sequence, transitMs });
+    const last = lastBySsrc.get(packet.readUint32BE(8));
+    lastBySsrc.set(packet.readUint32BE(8), { sequence, transitMs });
     if (last === undefined) return;
     sums.expected += (sequence - last.sequence) & 0xffff;
     sums.received += 1;
@@ -85,26 +85,31 @@ async function measureAtReceiver(lab: BenchHarness, seconds: number): Promise<ty
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const [rounds, seconds] = quick ? [1, 3] : [2, 6];
   out(`${ENDPOINTS} endpoints of 230 kbit/s each way; ${describeCores()}`);
-  return withBenchHarness(async (lab) => {
-    const echo = lab.baseline('echo', 'peer', [HOST, PORT, PORTS]);
+  return withBenchHarness(async (harness) => {
+    const echo = harness.baseline('echo', 'peer', [HOST, PORT, PORTS]);
     await echo.line();
     let figure = 0;
     let baseline = 0;
     for (let round = 0; round < rounds; round++) {
-      const [none, impaired] = await Promise.all([rateOf(lab, seconds), rateOf(lab, seconds, impairmentOf({ preset: 'bad-wifi' }))]);
-      out(`  none ${none.toFixed(0)}, all on bad-wifi ${impaired.toFixed(0)} packets/CPU-second: ${(impaired / none).toFixed(2)} times`);
-      baseline += none / rounds;
+      const [unimpaired, impaired] = await Promise.all([
+        rateOf(harness, seconds),
+        rateOf(harness, seconds, impairmentOf({ preset: 'bad-wifi' })),
+      ]);
+      out(
+        `  none ${unimpaired.toFixed(0)}, all on bad-wifi ${impaired.toFixed(0)} packets/CPU-second: ${(impaired / unimpaired).toFixed(2)} times`,
+      );
+      baseline += unimpaired / rounds;
       figure += impaired / rounds;
     }
     await echo.stop('SIGKILL');
-    const seen = await measureAtReceiver(lab, 6);
-    const wrong: string[] = [];
+    const measured = await measureAtReceiver(harness, 6);
+    const mismatches: string[] = [];
     for (const key of ['loss', 'delay', 'jitter'] as const) {
-      const ratio = seen[key] / CONFIGURED[key];
-      out(`  ${key}: configured ${CONFIGURED[key]}, measured ${seen[key].toPrecision(4)}: ${ratio.toFixed(3)} times`);
-      if (!(Math.abs(ratio - 1) <= ERROR_MAX)) wrong.push(key);
+      const ratio = measured[key] / CONFIGURED[key];
+      out(`  ${key}: configured ${CONFIGURED[key]}, measured ${measured[key].toPrecision(4)}: ${ratio.toFixed(3)} times`);
+      if (!(Math.abs(ratio - 1) <= ERROR_MAX)) mismatches.push(key);
     }
-    if (wrong.length > 0) throw new Error(`measurements differ from the configured values: ${wrong.join(', ')}`);
+    if (mismatches.length > 0) throw new Error(`measurements differ from the configured values: ${mismatches.join(', ')}`);
     return { figure, unit: 'packets/CPU-second', baseline, reach: 0.9, reachIs: 'ratio', better: 'higher' };
   });
 }

@@ -41,10 +41,10 @@ interface Peer {
   readonly readCounters: () => Promise<Record<'packets' | 'latenessMsP50' | 'latenessMsP99' | 'dropsEver', number>>;
 }
 
-async function startPeer(lab: BenchHarness): Promise<Peer> {
-  const echo = lab.baseline('echo', 'peer', [HOST, ECHO_PORT, 1]);
+async function startPeer(harness: BenchHarness): Promise<Peer> {
+  const echo = harness.baseline('echo', 'peer', [HOST, ECHO_PORT, 1]);
   await echo.line();
-  const uas = await startUas(lab, UAS_PORT, ECHO_PORT);
+  const uas = await startUas(harness, UAS_PORT, ECHO_PORT);
   return {
     uas,
     echo,
@@ -61,14 +61,14 @@ const describeEcho = (
 ): string =>
   `echo saw ${(packets / seconds).toFixed(0)} packets/s, behind their grid p50 ${latenessMsP50} p99 ${latenessMsP99} ms, ${dropsEver} dropped`;
 
-async function ours(
-  lab: BenchHarness,
+async function measureWorker(
+  harness: BenchHarness,
   calls: number,
   seconds: number,
   localPorts: 'shared' | 'own',
 ): Promise<SteadyResult & { latenessMsP99: number }> {
-  const peer = await startPeer(lab);
-  const program = await startSipWorker(lab, {
+  const peer = await startPeer(harness);
+  const program = await startSipWorker(harness, {
     calls,
     uasPort: UAS_PORT,
     mediaPorts: [ECHO_PORT],
@@ -86,16 +86,16 @@ async function ours(
   const cores = (span.cpuSeconds * 1000) / elapsedMs;
   const latenessMsP99 = tally.percentile(METRICS.sendLateness, 99);
   const lost = tally.rate(METRICS.lost);
-  const words =
+  const details =
     `${calls} calls at ${cores.toFixed(3)} core, late p99 ${latenessMsP99.toFixed(2)} ms, received ${tally.sum(METRICS.packetsReceived)} lost ${lost.pass}, ` +
     `tainted ${span.deltasTainted}/${span.deltas}, ${(span.residentBytes / 1e6).toFixed(0)} MB; ${describeEcho(echoed, elapsedMs / 1000)}`;
-  return { cores, words, latenessMsP99 };
+  return { cores, words: details, latenessMsP99 };
 }
 
-async function sipp(lab: BenchHarness, calls: number, seconds: number): Promise<SteadyResult> {
-  const peer = await startPeer(lab);
+async function measureSipp(harness: BenchHarness, calls: number, seconds: number): Promise<SteadyResult> {
+  const peer = await startPeer(harness);
   const holdMs = RAMP_S * 1000 + SETTLE_MS + seconds * 1000 + 30_000;
-  const uac = startUacWithAudio(lab, { uasPort: UAS_PORT, port: UAC_PORT, rate: calls / RAMP_S, calls, holdMs });
+  const uac = startUacWithAudio(harness, { uasPort: UAS_PORT, port: UAC_PORT, rate: calls / RAMP_S, calls, holdMs });
   await sleep(RAMP_S * 1000 + SETTLE_MS);
   await peer.readCounters();
   const startMs = performance.now();
@@ -113,18 +113,18 @@ function contender(name: string, calls: number, measure: () => Promise<SteadyRes
   return {
     name,
     async run() {
-      const { cores, words } = await measure();
-      return { figure: calls / cores, words };
+      const { cores, words: details } = await measure();
+      return { figure: calls / cores, words: details };
     },
   };
 }
 
 /** Runs decreasing fractions of the extrapolated count until p99 lateness is within the limit. */
-async function verifyExtrapolation(lab: BenchHarness, extrapolated: number, seconds: number): Promise<void> {
+async function verifyExtrapolation(harness: BenchHarness, extrapolated: number, seconds: number): Promise<void> {
   for (const fraction of [0.95, 0.9, 0.8, 0.7, 0.6]) {
     const calls = Math.floor((extrapolated * fraction) / 50) * 50;
-    const { words, latenessMsP99 } = await ours(lab, calls, seconds, 'shared');
-    out(`  at ${(fraction * 100).toFixed(0)} % of the extrapolation: ${words}`);
+    const { words: details, latenessMsP99 } = await measureWorker(harness, calls, seconds, 'shared');
+    out(`  at ${(fraction * 100).toFixed(0)} % of the extrapolation: ${details}`);
     if (latenessMsP99 <= LATENESS_MS_MAX) return;
   }
 }
@@ -133,23 +133,24 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   requireSipp();
   const [rounds, seconds] = quick ? [1, 4] : [3, 8];
   out(`${describeCores()}; a ${RAMP_S} s ramp, then measured; both call SIPp's uas, media to echo.c`);
-  return withBenchHarness(async (lab) => {
+  return withBenchHarness(async (harness) => {
     const results: [number, number][] = [];
     // One port per call costs more. Loads above its own extrapolation are skipped, because calls that go silent measure
     // nothing.
-    let ownPortsFigure = quick ? 0 : Number.POSITIVE_INFINITY;
+    let ownPortsCallsPerCore = quick ? 0 : Number.POSITIVE_INFINITY;
     for (const calls of quick ? LOADS_QUICK : LOADS) {
-      const contenders = [contender('quilt sip', calls, () => ours(lab, calls, seconds, 'shared'))];
-      contenders.push(contender('SIPp', calls, () => sipp(lab, calls, seconds)));
-      const isOwnRun = ownPortsFigure > calls;
-      if (isOwnRun) contenders.push(contender('quilt sip, own ports', calls, () => ours(lab, calls, seconds, 'own')));
-      else if (!quick) out(`  quilt sip, own ports      not run with ${calls} calls: it sustains ${ownPortsFigure.toFixed(0)} per core`);
-      const [figure, baseline, own] = (await alternate(contenders, rounds, 'calls/core')) as [number, number, number?];
-      ownPortsFigure = own ?? ownPortsFigure;
+      const contenders = [contender('quilt sip', calls, () => measureWorker(harness, calls, seconds, 'shared'))];
+      contenders.push(contender('SIPp', calls, () => measureSipp(harness, calls, seconds)));
+      const isOwnRun = ownPortsCallsPerCore > calls;
+      if (isOwnRun) contenders.push(contender('quilt sip, own ports', calls, () => measureWorker(harness, calls, seconds, 'own')));
+      else if (!quick)
+        out(`  quilt sip, own ports      not run with ${calls} calls: it sustains ${ownPortsCallsPerCore.toFixed(0)} per core`);
+      const [figure, baseline, ownPortsResult] = (await alternate(contenders, rounds, 'calls/core')) as [number, number, number?];
+      ownPortsCallsPerCore = ownPortsResult ?? ownPortsCallsPerCore;
       results.push([figure, baseline]);
     }
     const [figure, baseline] = results.at(-1)!;
-    if (!quick) await verifyExtrapolation(lab, figure, seconds);
+    if (!quick) await verifyExtrapolation(harness, figure, seconds);
     return { figure, unit: 'calls/core', baseline, reach: 1.5, reachIs: 'ratio', better: 'higher' };
   });
 }

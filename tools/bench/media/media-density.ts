@@ -20,16 +20,16 @@ const STEPS_QUICK = [750, 1_500];
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const seconds = quick ? 4 : 8;
   out(`${describeCores()}; media both ways against echo.c, one shared local port`);
-  const steps = await withBenchHarness(async (lab) => {
-    const done: LadderStep[] = [];
+  const steps = await withBenchHarness(async (harness) => {
+    const results: LadderStep[] = [];
     out(ladderTitle());
     for (const endpoints of quick ? STEPS_QUICK : STEPS) {
-      const step = await runStep(lab, endpoints, seconds);
-      done.push(step);
+      const step = await runStep(harness, endpoints, seconds);
+      results.push(step);
       out(ladderRow(step));
       if (isSaturated(step)) break;
     }
-    return done;
+    return results;
   });
   const sustained = steps.filter(isSustained).at(-1);
   if (sustained === undefined) out('not even the first step was sustained');

@@ -19,9 +19,9 @@ const REFERENCE = 500;
 /** Up to 10% more CPU per endpoint than at 500 still counts as linear on a shared machine. */
 const GOAL_RATIO = 1.1;
 
-const cpuEach = ({ cores, endpoints }: LadderStep): number => cores / endpoints;
+const cpuPerEndpoint = ({ cores, endpoints }: LadderStep): number => cores / endpoints;
 
-function describeLine(sustained: readonly LadderStep[]): void {
+function printLinearFit(sustained: readonly LadderStep[]): void {
   if (sustained.length < 2) return;
   const cpu = fitLine(sustained.map(({ endpoints, cores }) => [endpoints, cores]));
   const memory = fitLine(sustained.map(({ endpoints, span }) => [endpoints, span.residentBytes]));
@@ -34,18 +34,18 @@ function describeLine(sustained: readonly LadderStep[]): void {
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const seconds = quick ? 3 : 10;
   out(`${describeCores()}; media both ways against echo.c, one shared local port`);
-  const steps = await withBenchHarness(async (lab) => {
-    const done: LadderStep[] = [];
+  const steps = await withBenchHarness(async (harness) => {
+    const results: LadderStep[] = [];
     out(ladderTitle());
     for (const endpoints of quick ? STEPS_QUICK : STEPS) {
-      const step = await runStep(lab, endpoints, seconds);
-      done.push(step);
+      const step = await runStep(harness, endpoints, seconds);
+      results.push(step);
       out(ladderRow(step));
     }
-    return done;
+    return results;
   });
   const sustained = steps.filter(isSustained);
-  describeLine(sustained);
+  printLinearFit(sustained);
   const untainted = steps.filter((step) => isSaturated(step) && step.span.deltasTainted === 0);
   if (untainted.length > 0)
     throw new Error(`saturated without a tainted window at ${untainted.map(({ endpoints }) => endpoints).join(', ')} endpoints`);
@@ -54,7 +54,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   if (reference === undefined || largest === undefined) throw new Error(`${REFERENCE} endpoints were too many for this core`);
   out(`largest sustained count: ${largest.endpoints}`);
   return {
-    figure: cpuEach(largest) / cpuEach(reference),
+    figure: cpuPerEndpoint(largest) / cpuPerEndpoint(reference),
     unit: 'CPU/endpoint to that at 500',
     baseline: 1,
     reach: GOAL_RATIO,

@@ -29,11 +29,11 @@ const WARM_UP_MS = 1_500;
 
 const rateName = (rate: number): string => (rate === 0 ? 'flat out' : `${rate / 1000}k/s`);
 
-function engine(lab: BenchHarness, seconds: number, rate: number): Contender {
+function engine(harness: BenchHarness, seconds: number, rate: number): Contender {
   return {
     name: `quilt engine, ${rateName(rate)}`,
     async run() {
-      const { program, network } = await startEngineLoad(lab, {
+      const { program, network } = await startEngineLoad(harness, {
         endpoints: STREAMS,
         profiles: ['audio-80k'],
         isSending: false,
@@ -44,31 +44,31 @@ function engine(lab: BenchHarness, seconds: number, rate: number): Contender {
         localPort: PORT,
         remoteSsrc: 1,
       });
-      const sender = lab.baseline('send', 'peer', [HOST, SOURCE_PORT, PORT, 1, STREAMS, seconds + 60, rate]);
+      const sender = harness.baseline('send', 'peer', [HOST, SOURCE_PORT, PORT, 1, STREAMS, seconds + 60, rate]);
       await sleep(WARM_UP_MS);
       const { cpuSeconds, elapsedMs, tally } = await measureDeltas(program, seconds);
       await sender.stop();
       await program.stop('SIGKILL');
       const received = tally.sum(METRICS.packetsReceived);
       const drops = tally.health.reduce((sum, { socketDrops }) => sum + socketDrops, 0);
-      const words = `${network}, ${((received * 1000) / elapsedMs).toFixed(0)} per second at ${((cpuSeconds * 1000) / elapsedMs).toFixed(2)} core, ${drops} dropped`;
-      return { figure: received / cpuSeconds, words };
+      const details = `${network}, ${((received * 1000) / elapsedMs).toFixed(0)} per second at ${((cpuSeconds * 1000) / elapsedMs).toFixed(2)} core, ${drops} dropped`;
+      return { figure: received / cpuSeconds, words: details };
     },
   };
 }
 
-function baseline(lab: BenchHarness, seconds: number, rate: number, gatherUs: number): Contender {
+function baseline(harness: BenchHarness, seconds: number, rate: number, gatherUs: number): Contender {
   return {
     name: `C${gatherUs > 0 ? ', batching' : ''}, ${rateName(rate)}`,
     async run() {
-      const receiver = lab.baseline('receive', 'generator', [HOST, PORT, 1, IDLE_S, gatherUs]);
+      const receiver = harness.baseline('receive', 'generator', [HOST, PORT, 1, IDLE_S, gatherUs]);
       await receiver.line();
-      const sender = lab.baseline('send', 'peer', [HOST, SOURCE_PORT, PORT, 1, STREAMS, seconds, rate]);
+      const sender = harness.baseline('send', 'peer', [HOST, SOURCE_PORT, PORT, 1, STREAMS, seconds, rate]);
       await sender.line((seconds + 10) * 1000);
       await receiver.stop();
       const { packets, cpuSeconds, drops } = parseNumbers(await receiver.line(), ['packets', 'cpuSeconds', 'drops']);
-      const words = `${(packets / seconds).toFixed(0)} per second at ${(cpuSeconds / seconds).toFixed(2)} core, ${drops} dropped`;
-      return { figure: packets / cpuSeconds, words };
+      const details = `${(packets / seconds).toFixed(0)} per second at ${(cpuSeconds / seconds).toFixed(2)} core, ${drops} dropped`;
+      return { figure: packets / cpuSeconds, words: details };
     },
   };
 }
@@ -76,11 +76,11 @@ function baseline(lab: BenchHarness, seconds: number, rate: number, gatherUs: nu
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const [rounds, seconds] = quick ? [1, 2] : [5, 6];
   out(`${STREAMS} streams to one port; ${describeCores()}`);
-  const pairs = await withBenchHarness(async (lab) => {
+  const pairs = await withBenchHarness(async (harness) => {
     const contenders = RATES.flatMap((rate) => [
-      engine(lab, seconds, rate),
-      baseline(lab, seconds, rate, 0),
-      baseline(lab, seconds, rate, GATHER_US),
+      engine(harness, seconds, rate),
+      baseline(harness, seconds, rate, 0),
+      baseline(harness, seconds, rate, GATHER_US),
     ]);
     const medians = await alternate(contenders, rounds, 'packets/CPU-second');
     return RATES.map((_, index) => {

@@ -21,8 +21,8 @@ const PORTS = 4;
 const IDLE_S = 30;
 const WARM_UP_MS = 2_000;
 
-async function startSink(lab: BenchHarness): Promise<BenchProcess> {
-  const sink = lab.baseline('receive', 'peer', [HOST, PORT, PORTS, IDLE_S, 0]);
+async function startSink(harness: BenchHarness): Promise<BenchProcess> {
+  const sink = harness.baseline('receive', 'peer', [HOST, PORT, PORTS, IDLE_S, 0]);
   await sink.line();
   return sink;
 }
@@ -34,12 +34,12 @@ async function describeSink(sink: BenchProcess): Promise<string> {
   return `${((100 * packets) / (packets + drops)).toFixed(1)} % drained`;
 }
 
-function engine(lab: BenchHarness, seconds: number): Contender {
+function engine(harness: BenchHarness, seconds: number): Contender {
   return {
     name: 'quilt engine',
     async run() {
-      const sink = await startSink(lab);
-      const { program, network } = await startEngineLoad(lab, {
+      const sink = await startSink(harness);
+      const { program, network } = await startEngineLoad(harness, {
         endpoints: STREAMS,
         profiles: ['audio-80k'],
         isSending: true,
@@ -55,21 +55,21 @@ function engine(lab: BenchHarness, seconds: number): Contender {
       await program.stop('SIGKILL');
       const sent = tally.sum(METRICS.packetsSent);
       const lateMs = tally.percentile(METRICS.sendLateness, 99);
-      const words = `${network}, ${((sent * 1000) / elapsedMs).toFixed(0)} per second at ${((cpuSeconds * 1000) / elapsedMs).toFixed(2)} core, lateness p99 ${lateMs.toFixed(1)} ms, ${await describeSink(sink)}`;
-      return { figure: sent / cpuSeconds, words };
+      const details = `${network}, ${((sent * 1000) / elapsedMs).toFixed(0)} per second at ${((cpuSeconds * 1000) / elapsedMs).toFixed(2)} core, lateness p99 ${lateMs.toFixed(1)} ms, ${await describeSink(sink)}`;
+      return { figure: sent / cpuSeconds, words: details };
     },
   };
 }
 
-function baseline(lab: BenchHarness, seconds: number, name: string, rate: number): Contender {
+function baseline(harness: BenchHarness, seconds: number, name: string, rate: number): Contender {
   return {
     name,
     async run() {
-      const sink = await startSink(lab);
-      const sender = lab.baseline('send', 'generator', [HOST, 0, PORT, PORTS, STREAMS, seconds, rate]);
+      const sink = await startSink(harness);
+      const sender = harness.baseline('send', 'generator', [HOST, 0, PORT, PORTS, STREAMS, seconds, rate]);
       const counters = parseNumbers(await sender.line(), ['packets', 'cpuSeconds', 'seconds']);
-      const words = `${(counters.packets / counters.seconds).toFixed(0)} per second at ${(counters.cpuSeconds / counters.seconds).toFixed(2)} core, ${await describeSink(sink)}`;
-      return { figure: counters.packets / counters.cpuSeconds, words };
+      const details = `${(counters.packets / counters.seconds).toFixed(0)} per second at ${(counters.cpuSeconds / counters.seconds).toFixed(2)} core, ${await describeSink(sink)}`;
+      return { figure: counters.packets / counters.cpuSeconds, words: details };
     },
   };
 }
@@ -77,11 +77,11 @@ function baseline(lab: BenchHarness, seconds: number, name: string, rate: number
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const [rounds, seconds] = quick ? [1, 4] : [5, 6];
   out(`${STREAMS} streams of 50 packets of 172 bytes per second to ${PORTS} ports of a reader; ${describeCores()}`);
-  return withBenchHarness(async (lab) => {
+  return withBenchHarness(async (harness) => {
     const contenders = [
-      engine(lab, seconds),
-      baseline(lab, seconds, 'C, flat out', 0),
-      baseline(lab, seconds, 'C, same pace', STREAMS * 50),
+      engine(harness, seconds),
+      baseline(harness, seconds, 'C, flat out', 0),
+      baseline(harness, seconds, 'C, same pace', STREAMS * 50),
     ];
     const [figure, best] = (await alternate(contenders, rounds, 'packets/CPU-second')) as [number, number, number];
     return { figure, unit: 'packets/CPU-second', baseline: best, reach: 0.85, reachIs: 'ratio', better: 'higher' };

@@ -20,31 +20,37 @@ const HOLD_MS = 100;
 const WARM_UP_S = 2;
 const LIMIT_S = 30;
 
-function stack(lab: BenchHarness, seconds: number): Contender {
+function stack(harness: BenchHarness, seconds: number): Contender {
   return {
     name: 'quilt sip stack',
     async run() {
-      const uas = await startUas(lab, UAS_PORT);
+      const uas = await startUas(harness, UAS_PORT);
       const rate = { ratePerS: RATE_PER_S, warmUpCalls: RATE_PER_S * WARM_UP_S, calls: RATE_PER_S * seconds, holdMs: HOLD_MS };
-      const caller = await startParty(lab, { signalling: { sip: 'udp' }, port: UAS_PORT, rate });
+      const caller = await startParty(harness, { signalling: { sip: 'udp' }, port: UAS_PORT, rate });
       const { completed, failed, cpuSeconds, elapsedMs, retransmissions } = await resultOf(caller);
       for (const each of [caller, uas]) await each.stop('SIGKILL');
-      const words = `${completed} calls at ${((cpuSeconds * 1000) / elapsedMs).toFixed(2)} core, failed ${JSON.stringify(failed)}, ${retransmissions} retransmissions`;
-      return { figure: completed / cpuSeconds, words };
+      const details = `${completed} calls at ${((cpuSeconds * 1000) / elapsedMs).toFixed(2)} core, failed ${JSON.stringify(failed)}, ${retransmissions} retransmissions`;
+      return { figure: completed / cpuSeconds, words: details };
     },
   };
 }
 
-function sipp(lab: BenchHarness, seconds: number): Contender {
+function sipp(harness: BenchHarness, seconds: number): Contender {
   const calls = RATE_PER_S * seconds;
   return {
     name: 'SIPp uac',
     async run() {
-      const uas = await startUas(lab, UAS_PORT);
+      const uas = await startUas(harness, UAS_PORT);
       const { command, args } = uacCommand({ uasPort: UAS_PORT, port: UAC_PORT, rate: RATE_PER_S, calls, holdMs: HOLD_MS });
       // The shell's `times` reports the CPU time of its child, which /proc no longer has after it exits. Exit code 0
       // means that every call succeeded.
-      const shell = lab.start('generator', '/bin/bash', ['-c', '"$@" >/dev/null 2>&1; echo "exit $?"; times', 'bash', command, ...args]);
+      const shell = harness.start('generator', '/bin/bash', [
+        '-c',
+        '"$@" >/dev/null 2>&1; echo "exit $?"; times',
+        'bash',
+        command,
+        ...args,
+      ]);
       const exit = await shell.line((seconds + LIMIT_S) * 1000);
       await shell.line();
       const cpuSeconds = shellTimesOf(await shell.line());
@@ -59,8 +65,11 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   requireSipp();
   const [rounds, seconds] = quick ? [1, 5] : [5, 8];
   out(`${RATE_PER_S} calls per second, each held for ${HOLD_MS} ms, against SIPp's uas; ${describeCores()}`);
-  return withBenchHarness(async (lab) => {
-    const [figure, baseline] = (await alternate([stack(lab, seconds), sipp(lab, seconds)], rounds, 'calls/CPU-second')) as [number, number];
+  return withBenchHarness(async (harness) => {
+    const [figure, baseline] = (await alternate([stack(harness, seconds), sipp(harness, seconds)], rounds, 'calls/CPU-second')) as [
+      number,
+      number,
+    ];
     return { figure, unit: 'calls/CPU-second', baseline, reach: 0.7, reachIs: 'ratio', better: 'higher' };
   });
 }

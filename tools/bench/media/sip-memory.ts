@@ -22,18 +22,18 @@ const COLLECT_MS = 1_000;
 const BYTES_PER_KB = 1_000;
 
 async function residentBytes(
-  lab: BenchHarness,
+  harness: BenchHarness,
   calls: number,
   rampS: number,
   holdMs: number,
   localPorts: 'shared' | 'own',
 ): Promise<number> {
-  const echo = lab.baseline('echo', 'peer', [HOST, ECHO_PORT, 1]);
+  const echo = harness.baseline('echo', 'peer', [HOST, ECHO_PORT, 1]);
   await echo.line();
-  const uas = await startUas(lab, UAS_PORT, ECHO_PORT);
+  const uas = await startUas(harness, UAS_PORT, ECHO_PORT);
   const nodeFlags = ['--expose-gc', '--import', `${root}tools/bench/media/harness/collect-garbage.ts`];
   const init = { calls, uasPort: UAS_PORT, mediaPorts: [ECHO_PORT], rampS, audio: 'audio-80k', localPorts, nodeFlags } as const;
-  const program = await startSipWorker(lab, init);
+  const program = await startSipWorker(harness, init);
   await sleep(rampS * 1000 + holdMs);
   const { tally } = await measureDeltas(program, 1);
   process.kill(program.pid, 'SIGUSR2');
@@ -51,11 +51,11 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   requireSipp();
   out(describeCores());
   const [rampS, holdMs] = quick ? [5, 1_000] : [10, 10_000];
-  const results = await withBenchHarness(async (lab) => {
+  const results = await withBenchHarness(async (harness) => {
     const kilobytes: number[] = [];
     for (const localPorts of quick ? (['shared'] as const) : (['shared', 'own'] as const)) {
-      const few = await residentBytes(lab, FEW, rampS, holdMs, localPorts);
-      const many = await residentBytes(lab, MANY, rampS, holdMs, localPorts);
+      const few = await residentBytes(harness, FEW, rampS, holdMs, localPorts);
+      const many = await residentBytes(harness, MANY, rampS, holdMs, localPorts);
       kilobytes.push((many - few) / (MANY - FEW) / BYTES_PER_KB);
     }
     return kilobytes;

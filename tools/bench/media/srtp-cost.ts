@@ -21,11 +21,11 @@ const PACKETS_PER_S = 50;
 const RAMP_S = 4;
 const SETTLE_MS = 1_500;
 
-async function measure(lab: BenchHarness, srtp: 'off' | 'sdes', seconds: number): ReturnType<Contender['run']> {
-  const echo = lab.baseline('echo', 'peer', [HOST, ECHO_PORT, 1]);
+async function measure(harness: BenchHarness, srtp: 'off' | 'sdes', seconds: number): ReturnType<Contender['run']> {
+  const echo = harness.baseline('echo', 'peer', [HOST, ECHO_PORT, 1]);
   await echo.line();
-  const uas = await startUas(lab, UAS_PORT, ECHO_PORT, srtp);
-  const worker = await startSipWorker(lab, {
+  const uas = await startUas(harness, UAS_PORT, ECHO_PORT, srtp);
+  const worker = await startSipWorker(harness, {
     calls: CALLS,
     uasPort: UAS_PORT,
     mediaPorts: [ECHO_PORT],
@@ -48,8 +48,8 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   requireSipp();
   const [rounds, seconds] = quick ? [1, 4] : [3, 8];
   out(`${describeCores()}; a ${RAMP_S} s ramp, then measured`);
-  return withBenchHarness(async (lab) => {
-    const contenders = (['off', 'sdes'] as const).map((srtp) => ({ name: `srtp: ${srtp}`, run: () => measure(lab, srtp, seconds) }));
+  return withBenchHarness(async (harness) => {
+    const contenders = (['off', 'sdes'] as const).map((srtp) => ({ name: `srtp: ${srtp}`, run: () => measure(harness, srtp, seconds) }));
     const [baseline, figure] = (await alternate(contenders, rounds, 'calls/core')) as [number, number];
     return { figure, unit: 'calls/core', baseline, reach: 0.85, reachIs: 'ratio', better: 'higher' };
   });

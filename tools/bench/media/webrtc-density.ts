@@ -14,33 +14,38 @@ import { groupOf, STEADY, startParticipants, withJanus } from './webrtc/janus-pa
 
 export const about = 'WebRTC participants per core at Janus, against node-datachannel';
 
-const ECHOED = { count: 200, packetsPerS: 70 };
+const ECHO_LOAD = { count: 200, packetsPerS: 70 };
 const LIBRARY_COUNT = 100;
-const WATCHING = { count: 80, packetsPerS: 180 };
+const SUBSCRIBER_LOAD = { count: 80, packetsPerS: 180 };
 const RAMP_S = 4;
 /** With fewer packets received, the measured load would not be the stated one. */
 const RECEIVED_FRACTION_MIN = 0.95;
 
-function perCore(what: string, count: number, cores: number, receivedFraction: number): number {
+function perCore(label: string, count: number, cores: number, receivedFraction: number): number {
   out(
-    `${what}: ${count} use ${cores.toFixed(3)} cores, ${Math.round(count / cores)} per core; ${(100 * receivedFraction).toFixed(1)} % of the packets arrived`,
+    `${label}: ${count} use ${cores.toFixed(3)} cores, ${Math.round(count / cores)} per core; ${(100 * receivedFraction).toFixed(1)} % of the packets arrived`,
   );
   if (receivedFraction < RECEIVED_FRACTION_MIN) throw new Error('this machine cannot run both Janus and this many participants');
   return count / cores;
 }
 
-const ours = (what: string, { count, packetsPerS }: typeof ECHOED, seconds: number, groupsAt: (url: string) => object): Promise<number> =>
-  withJanus(async (lab, janus) => {
-    const worker = await startParticipants(lab, janus, groupsAt(janus.url));
+const measureEndpoints = (
+  label: string,
+  { count, packetsPerS }: typeof ECHO_LOAD,
+  seconds: number,
+  groupsAt: (url: string) => object,
+): Promise<number> =>
+  withJanus(async (harness, janus) => {
+    const worker = await startParticipants(harness, janus, groupsAt(janus.url));
     await sleep((RAMP_S + 2 + seconds / 2) * 1000);
     const { cpuSeconds, elapsedMs, tally, taints } = await measureDeltas(worker, seconds);
     for (const line of [...taints, ...new Set(tally.errors.map(({ cause }) => cause))]) out(`  ${line}`);
-    return perCore(what, count, (1000 * cpuSeconds) / elapsedMs, tally.sum('webrtc_packets_received') / (count * packetsPerS * seconds));
+    return perCore(label, count, (1000 * cpuSeconds) / elapsedMs, tally.sum('webrtc_packets_received') / (count * packetsPerS * seconds));
   });
 
-const library = (seconds: number): Promise<number> =>
-  withJanus(async (lab, { url }) => {
-    const program = lab.start('generator', process.execPath, [`${root}tools/bench/media/webrtc/library-echo.ts`, url, LIBRARY_COUNT]);
+const measureLibrary = (seconds: number): Promise<number> =>
+  withJanus(async (harness, { url }) => {
+    const program = harness.start('generator', process.execPath, [`${root}tools/bench/media/webrtc/library-echo.ts`, url, LIBRARY_COUNT]);
     const sample = async () => {
       program.child.stdin?.write('\n');
       return { received: Number(await program.line()), cpuSeconds: program.cpuSeconds(), atS: performance.now() / 1000 };
@@ -51,22 +56,22 @@ const library = (seconds: number): Promise<number> =>
     await sleep(seconds * 1000);
     const after = await sample();
     const perS = (key: keyof typeof after): number => (after[key] - before[key]) / (after.atS - before.atS);
-    return perCore('node-datachannel', LIBRARY_COUNT, perS('cpuSeconds'), perS('received') / (LIBRARY_COUNT * ECHOED.packetsPerS));
+    return perCore('node-datachannel', LIBRARY_COUNT, perS('cpuSeconds'), perS('received') / (LIBRARY_COUNT * ECHO_LOAD.packetsPerS));
   });
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   out(describeCores());
   const seconds = quick ? 5 : 15;
-  const figure = await ours('participants', ECHOED, seconds, (url) => ({
-    people: groupOf(ECHOED.count, RAMP_S, { janus: { url, plugin: 'echotest' }, publish: STEADY }),
+  const figure = await measureEndpoints('participants', ECHO_LOAD, seconds, (url) => ({
+    people: groupOf(ECHO_LOAD.count, RAMP_S, { janus: { url, plugin: 'echotest' }, publish: STEADY }),
   }));
-  const baseline = await library(seconds);
+  const baseline = await measureLibrary(seconds);
   if (!quick)
-    await ours('subscribers to 1.4 Mbit/s (goal 150)', WATCHING, seconds, (url) => {
+    await measureEndpoints('subscribers to 1.4 Mbit/s (goal 150)', SUBSCRIBER_LOAD, seconds, (url) => {
       const janus = { url, plugin: 'videoroom', room: ROOM };
       return {
         speaker: groupOf(1, 1, { janus, publish: { profile: 'camera-720p', audio: false, video: { adaptive: false } }, subscribe: 0 }),
-        audience: groupOf(WATCHING.count, RAMP_S, { janus, publish: 'viewer', subscribe: 1 }),
+        audience: groupOf(SUBSCRIBER_LOAD.count, RAMP_S, { janus, publish: 'viewer', subscribe: 1 }),
       };
     });
   return { figure, unit: 'participants/core', baseline, reach: 600, better: 'higher' };

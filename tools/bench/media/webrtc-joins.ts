@@ -18,9 +18,11 @@ const publish = { audio: false, video: { height: 180, rate: '10kbit', frameRate:
 const behaviorAt = (url: string): object => ({ janus: { url, plugin: 'echotest' }, publish });
 
 const joinsPerCoreSecond = (seconds: number): Promise<number> =>
-  withJanus(async (lab, janus) => {
+  withJanus(async (harness, janus) => {
     const load = { rate: PER_S, shape: [{ ramp: '100%', over: '3s' }, { hold: '2m' }] };
-    const worker = await startParticipants(lab, janus, { people: { type: 'webrtc', load, stay: '1s', behavior: behaviorAt(janus.url) } });
+    const worker = await startParticipants(harness, janus, {
+      people: { type: 'webrtc', load, stay: '1s', behavior: behaviorAt(janus.url) },
+    });
     await sleep(seconds * 1000);
     const { cpuSeconds, tally } = await measureDeltas(worker, seconds);
     if (tally.errors.length > 0) throw new Error(`some participants failed to connect: ${JSON.stringify(tally.errors.slice(0, 3))}`);
@@ -32,9 +34,9 @@ const joinsPerCoreSecond = (seconds: number): Promise<number> =>
   });
 
 const residentBytes = (count: number): Promise<number> =>
-  withJanus(async (lab, janus) => {
+  withJanus(async (harness, janus) => {
     const flags = ['--expose-gc', '--import', `${root}tools/bench/media/harness/collect-garbage.ts`];
-    const worker = await startParticipants(lab, janus, { people: groupOf(count, count / PER_S, behaviorAt(janus.url)) }, flags);
+    const worker = await startParticipants(harness, janus, { people: groupOf(count, count / PER_S, behaviorAt(janus.url)) }, flags);
     const connected = (await measureDeltas(worker, count / PER_S + 4)).tally.count('webrtc_join');
     if (connected !== count) throw new Error(`${connected} of ${count} have connected`);
     process.kill(worker.pid, 'SIGUSR2');

@@ -18,11 +18,11 @@ const CAPACITY_RPS = 73;
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const target = await startTarget({ port: 0, sip: 'off', capacityRps: CAPACITY_RPS, serviceTimeMs: 20 });
   try {
-    const { carries, limit } = await withSwarmHarness(async (kit): Promise<Sizing> => {
-      const runs = join(kit.folder, 'runs');
-      const scenario = kit.writeScenario(quickScenario(`${target.url}/api/meetings`, { rate: 1 }));
+    const { carries, limit } = await withSwarmHarness(async (harness): Promise<Sizing> => {
+      const runs = join(harness.folder, 'runs');
+      const scenario = harness.writeScenario(quickScenario(`${target.url}/api/meetings`, { rate: 1 }));
       const pace = quick ? ['--from', '45', '--hold', '4s', '--precision', '10'] : [];
-      const search = kit.start(['size', scenario, '--up-to', '320', ...pace, '--nodes', '1', '--run-folder', runs]);
+      const search = harness.start(['size', scenario, '--up-to', '320', ...pace, '--nodes', '1', '--run-folder', runs]);
       await search.ended;
       for (const line of search.text().split('\n')) out(line);
       return JSON.parse(readFileSync(join(runs, 'latest/size.json'), 'utf8'));

@@ -8,7 +8,7 @@ import { out } from '../../../node/adapters/terminal.ts';
 import { createRng, type Rng } from '../../../node/base/rng.ts';
 import { fitTrendModel, type TrendModel } from '../../../node/results/trend/drift.ts';
 import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
-import { changesIn, type GroupColumns, noiseOf } from '../shared/planted-steps.ts';
+import { detectSyntheticChanges, type GroupColumns, noiseOf } from '../shared/planted-steps.ts';
 
 export const about = 'injected steps of 20 % that are detected within 5 s in autocorrelated noise, and false alarms';
 
@@ -31,21 +31,21 @@ function stationaryColumns(rng: Rng, length: number, noise: Noise): GroupColumns
 const stepped = (values: readonly number[], at: number, factor: number): number[] =>
   values.map((value, index) => (index < at ? value : value * factor));
 
-function isFound(rng: Rng, noise: Noise): boolean {
+function isDetected(rng: Rng, noise: Noise): boolean {
   const columns = stationaryColumns(rng, SECONDS, noise);
   const name = (['perS', 'p50', 'p95'] as const)[rng.below(3)]!;
   const at = 30 + rng.below(SECONDS - 60);
-  const [first] = changesIn([{ ...columns, [name]: stepped(columns[name], at, rng.below(2) === 0 ? 1.2 : 0.8) }]);
+  const [first] = detectSyntheticChanges([{ ...columns, [name]: stepped(columns[name], at, rng.below(2) === 0 ? 1.2 : 0.8) }]);
   return first?.aspect === (name === 'perS' ? 'throughput' : 'latency') && Math.abs(first.atMs - at * 1000) <= 5000;
 }
 
-function courseOf(rng: Rng, factorAt: (run: number) => number): TrendModel {
+function fitTrend(rng: Rng, factorAt: (run: number) => number): TrendModel {
   const values = noiseOf(rng, RUNS, 0.03, 0).map((value, run) => Math.log(value * factorAt(run)));
   return fitTrendModel(values, { metricCount: METRICS, isRelevant: (before, after) => Math.abs(after - before) >= 0.05 });
 }
 
-const buildsFound = (rng: Rng, at: number, factor: number): number[] =>
-  courseOf(rng, (run) => (run < at ? 1 : factor)).steps.map((step) => step.at);
+const detectedSteps = (rng: Rng, at: number, factor: number): number[] =>
+  fitTrend(rng, (run) => (run < at ? 1 : factor)).steps.map((step) => step.at);
 
 const hasFinding = ({ steps, drift }: TrendModel): boolean => steps.length > 0 || drift !== null;
 
@@ -53,15 +53,15 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const rng = createRng(1);
   const trials = quick ? 100 : 500;
   const percent = (trial: () => boolean): number => (100 * Array.from({ length: trials }, trial).filter(Boolean).length) / trials;
-  const [figure = 0] = NOISES.map((noise) => {
-    const found = percent(() => isFound(rng, noise));
-    const alarms = percent(() => changesIn([stationaryColumns(rng, SECONDS, noise)]).length > 0);
+  const [detectionRate = 0] = NOISES.map((noise) => {
+    const found = percent(() => isDetected(rng, noise));
+    const alarms = percent(() => detectSyntheticChanges([stationaryColumns(rng, SECONDS, noise)]).length > 0);
     out(`noise ${100 * noise[0]} %, correlation ${noise[1]}: found ${found} %, false alarms in ${alarms} % of ${trials} runs`);
     return found;
   });
   const wide = Array.from({ length: 400 }, () => stationaryColumns(rng, 3600, NOISES[0]!));
   const before = process.cpuUsage();
-  const falseAlarms = changesIn(wide).length;
+  const falseAlarms = detectSyntheticChanges(wide).length;
   out(`3,600 points of 400 metrics: ${(process.cpuUsage(before).user / 1e6).toFixed(1)} core-seconds, ${falseAlarms} false alarms`);
   for (const [at, factor] of [
     [20, 1.1],
@@ -69,14 +69,14 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     [RUNS - 1, 1.2],
   ] as const)
     out(
-      `trend: step of ${factor}x at run ${at + 1} of ${RUNS}: that run identified in ${percent(() => buildsFound(rng, at, factor).includes(at))} %`,
+      `trend: step of ${factor}x at run ${at + 1} of ${RUNS}: that run identified in ${percent(() => detectedSteps(rng, at, factor).includes(at))} %`,
     );
   for (const factor of [1.1, 1.2, 1.5]) {
-    const found = percent(() => courseOf(rng, (run) => factor ** (run / (RUNS - 1))).drift !== null);
+    const found = percent(() => fitTrend(rng, (run) => factor ** (run / (RUNS - 1))).drift !== null);
     out(`trend: gradual change of ${factor}x over ${RUNS} runs: reported as a drift in ${found} %`);
   }
   out(
-    `trend: false alarms in ${percent(() => Array.from({ length: METRICS }, () => courseOf(rng, () => 1)).some(hasFinding))} % of histories`,
+    `trend: false alarms in ${percent(() => Array.from({ length: METRICS }, () => fitTrend(rng, () => 1)).some(hasFinding))} % of histories`,
   );
-  return { figure, unit: '% found', baseline: null, reach: 90, better: 'higher' };
+  return { figure: detectionRate, unit: '% found', baseline: null, reach: 90, better: 'higher' };
 }

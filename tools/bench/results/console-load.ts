@@ -17,7 +17,7 @@ import { type BenchOptions, type BenchResult, cpuSecondsOf } from '../../bench-h
 
 export const about = 'CPU cost of five console viewers to the coordinator, in cores, compared with none';
 
-const WATCHERS = 5;
+const VIEWERS = 5;
 const LINK_MS_MAX = 60_000;
 const entry = fileURLToPath(new URL('../../../node/quilt-swarm.mjs', import.meta.url));
 const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
@@ -29,7 +29,7 @@ async function coresOver(pid: number, seconds: number): Promise<number> {
   return ((cpuSecondsOf(pid) - before) * 1000) / (monotonicNowMs() - fromMs);
 }
 
-async function linkOf(child: ChildProcess): Promise<URL> {
+async function readConsoleLink(child: ChildProcess): Promise<URL> {
   let output = '';
   child.stderr?.on('data', (bytes: Buffer) => (output += bytes.toString()));
   child.stdout?.on('data', (bytes: Buffer) => (output += bytes.toString()));
@@ -40,13 +40,13 @@ async function linkOf(child: ChildProcess): Promise<URL> {
   throw new Error(`no link: ${output}`);
 }
 
-async function watch(link: URL): Promise<{ close(): void; bytes(): number }> {
+async function connectViewers(link: URL): Promise<{ close(): void; bytes(): number }> {
   const headers = { origin: link.origin, 'content-type': 'application/json' };
   const body = JSON.stringify({ code: link.hash.slice(1) });
   const response = await fetch(`${link.origin}/api/v1/login`, { method: 'POST', headers, body });
   const cookie = (response.headers.get('set-cookie') ?? '').split(';')[0] ?? '';
   let bytes = 0;
-  const sockets = Array.from({ length: WATCHERS }, () => {
+  const sockets = Array.from({ length: VIEWERS }, () => {
     const socket = new WebSocket(`${link.origin.replace('http', 'ws')}/api/v1/live`, { headers: { cookie, origin: link.origin } });
     socket.on('message', (data: Buffer) => (bytes += data.length));
     return socket;
@@ -68,18 +68,18 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   try {
-    const link = await linkOf(child);
+    const link = await readConsoleLink(child);
     await wait(clock, 6000);
     const pid = child.pid ?? -1;
-    const alone = await coresOver(pid, seconds);
-    const watchers = await watch(link);
+    const idleCores = await coresOver(pid, seconds);
+    const viewers = await connectViewers(link);
     await wait(clock, 2000);
-    const watched = await coresOver(pid, seconds);
+    const viewedCores = await coresOver(pid, seconds);
     out(
-      `${WATCHERS} viewers received ${(watchers.bytes() / 1e6).toFixed(2)} MB; the coordinator used ${alone.toFixed(4)} cores without them and ${watched.toFixed(4)} with them`,
+      `${VIEWERS} viewers received ${(viewers.bytes() / 1e6).toFixed(2)} MB; the coordinator used ${idleCores.toFixed(4)} cores without them and ${viewedCores.toFixed(4)} with them`,
     );
-    watchers.close();
-    return { figure: Math.max(0, watched - alone), unit: 'cores', baseline: alone, reach: 0.03, better: 'lower' };
+    viewers.close();
+    return { figure: Math.max(0, viewedCores - idleCores), unit: 'cores', baseline: idleCores, reach: 0.03, better: 'lower' };
   } finally {
     child.kill('SIGKILL');
     target.closeAllConnections();

@@ -26,7 +26,7 @@ const TARGET_FPS = 50;
 const VIEW = { width: 1400, height: 1000 } as const;
 
 /** A script that counts frames until `isOver` is set. */
-const COUNT = `window.counted = { frames: 0, worstMs: 0, fromMs: performance.now(), lastMs: performance.now() };
+const FRAME_COUNTER_SCRIPT = `window.counted = { frames: 0, worstMs: 0, fromMs: performance.now(), lastMs: performance.now() };
 (function next(nowMs) {
   if (nowMs !== undefined) { const c = window.counted; c.frames += 1; c.worstMs = Math.max(c.worstMs, nowMs - c.lastMs); c.lastMs = nowMs; }
   if (!window.counted.isOver) requestAnimationFrame(next);
@@ -37,9 +37,9 @@ interface Frames {
   readonly worstMs: number;
 }
 
-async function framesWhile(page: Page, act: () => Promise<void>): Promise<Frames> {
-  await page.evaluate(COUNT);
-  await act();
+async function framesWhile(page: Page, action: () => Promise<void>): Promise<Frames> {
+  await page.evaluate(FRAME_COUNTER_SCRIPT);
+  await action();
   return page.evaluate(
     '(() => { const c = window.counted; c.isOver = true; return { perS: (c.frames * 1000) / (performance.now() - c.fromMs), worstMs: c.worstMs }; })()',
   );
@@ -86,19 +86,19 @@ function privateMb(pid: number): number {
 /** Returns the private memory, in MB, of the largest renderer process of the browser with this profile. */
 function rendererMb(profile: string): number {
   const all = processes();
-  const isBelow = (pid: number): boolean => {
+  const isDescendant = (pid: number): boolean => {
     const found = all.find((one) => one.pid === pid);
-    return found !== undefined && (found.command.includes(`--user-data-dir=${profile}`) || isBelow(found.parent));
+    return found !== undefined && (found.command.includes(`--user-data-dir=${profile}`) || isDescendant(found.parent));
   };
-  const renderers = all.filter(({ pid, command }) => command.includes('--type=renderer') && isBelow(pid));
+  const renderers = all.filter(({ pid, command }) => command.includes('--type=renderer') && isDescendant(pid));
   return Math.max(...renderers.map(({ pid }) => privateMb(pid)));
 }
 
 function bundleSize(folder: string): { all: number; first: number } {
   const files = readdirSync(folder, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
-  const weights = files.map(({ name, parentPath }) => ({ name, bytes: gzipSync(readFileSync(join(parentPath, name))).length }));
-  const sum = (of: typeof weights): number => of.reduce((bytes, file) => bytes + file.bytes, 0);
-  return { all: sum(weights), first: sum(weights.filter(({ name }) => !name.startsWith('editor-'))) };
+  const sizes = files.map(({ name, parentPath }) => ({ name, bytes: gzipSync(readFileSync(join(parentPath, name))).length }));
+  const sum = (entries: typeof sizes): number => entries.reduce((bytes, file) => bytes + file.bytes, 0);
+  return { all: sum(sizes), first: sum(sizes.filter(({ name }) => !name.startsWith('editor-'))) };
 }
 
 /** Starts the demo console in a child process, because tools do not import test support. */

@@ -26,25 +26,25 @@ const COVERAGES_MIN = [
 type Pair = readonly [ComparedRun, ComparedRun];
 
 const isAlarm = (pair: Pair): boolean => compareRuns(...pair).differences.some(isDifferent);
-const isFound = (pair: Pair): boolean =>
+const isDetected = (pair: Pair): boolean =>
   compareRuns(...pair).differences.some(({ key, verdict }) => key === 'http:buy p95' && verdict === 'worse');
 
-function rateOf(what: string, pairs: readonly Pair[], holds: (pair: Pair) => boolean): number {
-  const { length } = pairs.filter(holds);
-  const bare = pairs.filter(([first, second]) => holds([{ ...first, profile: null }, second]));
-  out(`${what}: ${length} of ${pairs.length}; from summaries alone ${bare.length}`);
+function rateOf(label: string, pairs: readonly Pair[], predicate: (pair: Pair) => boolean): number {
+  const { length } = pairs.filter(predicate);
+  const fromSummaries = pairs.filter(([first, second]) => predicate([{ ...first, profile: null }, second]));
+  out(`${label}: ${length} of ${pairs.length}; from summaries alone ${fromSummaries.length}`);
   return length / pairs.length;
 }
 
 function checkCoverage(quick: boolean): void {
   const pairs = quick ? 100 : 1000;
-  for (const { seconds, least } of COVERAGES_MIN) {
+  for (const { seconds, least: minCoverage } of COVERAGES_MIN) {
     const coverages = CORRELATIONS.map((correlation) => coverageOf(pairs, seconds, correlation));
-    const held = coverages.map((coverage) => (100 * coverage).toFixed(1)).join(', ');
+    const percentages = coverages.map((coverage) => (100 * coverage).toFixed(1)).join(', ');
     out(
-      `${seconds} s, correlation ${CORRELATIONS.join(', ')}: a 95% confidence interval contained the true value in ${held} % of ${pairs} pairs`,
+      `${seconds} s, correlation ${CORRELATIONS.join(', ')}: a 95% confidence interval contained the true value in ${percentages} % of ${pairs} pairs`,
     );
-    if (!quick && Math.min(...coverages) < least) throw new Error(`the confidence intervals for runs of ${seconds} s are too narrow`);
+    if (!quick && Math.min(...coverages) < minCoverage) throw new Error(`the confidence intervals for runs of ${seconds} s are too narrow`);
   }
 }
 
@@ -55,7 +55,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const same = firsts.map((first, index): Pair => [first, syntheticRun({ seed: 2000 + index, seconds: 300 })]);
   const noisyRun = (seed: number): ComparedRun => syntheticRun({ seed, seconds: 60, wander: 0.1 });
   const noisy = firsts.map((_, index): Pair => [noisyRun(3000 + index), noisyRun(4000 + index)]);
-  const found = rateOf('5% slower, detected', slower, isFound);
+  const found = rateOf('5% slower, detected', slower, isDetected);
   const alarms = [
     rateOf('same build, false alarms', same, isAlarm),
     rateOf('same build, short and noisy runs, false alarms', noisy, isAlarm),

@@ -53,8 +53,8 @@ async function runAndReport(folder: string, seconds: number, beforeVerdict?: () 
 }
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
-  const partSeconds = quick ? 32 : SECONDS / 100;
-  const neededBytes = NODES * (quick ? partSeconds : SECONDS) * WINDOW_BYTES;
+  const shortSeconds = quick ? 32 : SECONDS / 100;
+  const neededBytes = NODES * (quick ? shortSeconds : SECONDS) * WINDOW_BYTES;
   const { bavail, bsize } = statfsSync(tmpdir());
   if (bavail * bsize < neededBytes) throw new Error(`${tmpdir()} needs ${formatBytes(neededBytes)} free: set TMPDIR to another folder`);
   const root = mkdtempSync(join(tmpdir(), 'quilt-report-long-'));
@@ -65,12 +65,12 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
       throw new Error(`ended by ${signal}`);
     });
   }
-  const [partFolder, wholeFolder] = [join(root, 'part'), join(root, 'whole')];
-  const part = await runAndReport(partFolder, partSeconds);
-  const raw = report('report --raw', partFolder, '--raw');
-  if (!raw.page.equals(part.page)) throw new Error('checkpoint and raw windows give different pages');
+  const [shortFolder, fullFolder] = [join(root, 'part'), join(root, 'whole')];
+  const short = await runAndReport(shortFolder, shortSeconds);
+  const raw = report('report --raw', shortFolder, '--raw');
+  if (!raw.page.equals(short.page)) throw new Error('checkpoint and raw windows give different pages');
   const goal = { unit: 's', reach: 60, better: 'lower' } as const;
-  if (quick) return { ...goal, figure: part.wallS, baseline: raw.wallS };
-  const whole = await runAndReport(wholeFolder, SECONDS, () => report('report after a coordinator crash', wholeFolder));
-  return { ...goal, figure: whole.wallS, baseline: (raw.wallS * SECONDS) / partSeconds };
+  if (quick) return { ...goal, figure: short.wallS, baseline: raw.wallS };
+  const full = await runAndReport(fullFolder, SECONDS, () => report('report after a coordinator crash', fullFolder));
+  return { ...goal, figure: full.wallS, baseline: (raw.wallS * SECONDS) / shortSeconds };
 }

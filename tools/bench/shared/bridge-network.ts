@@ -26,15 +26,15 @@ const ip = (...args: string[]): void => run('ip', args);
 
 /** Creates the hub, which has the bridge, and machines 1 to `count`. */
 export function openBridgeNetwork(count: number): BridgeNetwork {
-  const spaceOf = (machine: number): string => `${PREFIX}-${machine}`;
-  const inside = (machine: number): string[] => ['ip', 'netns', 'exec', spaceOf(machine)];
+  const namespaceOf = (machine: number): string => `${PREFIX}-${machine}`;
+  const inside = (machine: number): string[] => ['ip', 'netns', 'exec', namespaceOf(machine)];
   const addressOf = (machine: number): string => `${NETWORK}.${machine + 1}`;
   const machines = Array.from({ length: count }, (_, index) => index + 1);
-  const nft = (machine: number, rules: string): void => run('ip', ['netns', 'exec', spaceOf(machine), 'nft', '-f', '-'], rules);
+  const nft = (machine: number, rules: string): void => run('ip', ['netns', 'exec', namespaceOf(machine), 'nft', '-f', '-'], rules);
   const close = (): void => {
     for (const machine of [HUB, ...machines]) {
       try {
-        ip('netns', 'delete', spaceOf(machine));
+        ip('netns', 'delete', namespaceOf(machine));
       } catch {
         // The namespace was never created.
       }
@@ -42,17 +42,17 @@ export function openBridgeNetwork(count: number): BridgeNetwork {
   };
   try {
     for (const machine of [HUB, ...machines]) {
-      ip('netns', 'add', spaceOf(machine));
-      ip('-n', spaceOf(machine), 'link', 'set', 'lo', 'up');
+      ip('netns', 'add', namespaceOf(machine));
+      ip('-n', namespaceOf(machine), 'link', 'set', 'lo', 'up');
     }
-    ip('-n', spaceOf(HUB), 'link', 'add', 'hub', 'type', 'bridge');
-    ip('-n', spaceOf(HUB), 'addr', 'add', `${addressOf(HUB)}/24`, 'dev', 'hub');
-    ip('-n', spaceOf(HUB), 'link', 'set', 'hub', 'up');
+    ip('-n', namespaceOf(HUB), 'link', 'add', 'hub', 'type', 'bridge');
+    ip('-n', namespaceOf(HUB), 'addr', 'add', `${addressOf(HUB)}/24`, 'dev', 'hub');
+    ip('-n', namespaceOf(HUB), 'link', 'set', 'hub', 'up');
     for (const machine of machines) {
-      ip('link', 'add', `port${machine}`, 'netns', spaceOf(HUB), 'type', 'veth', 'peer', 'name', 'net', 'netns', spaceOf(machine));
-      ip('-n', spaceOf(HUB), 'link', 'set', `port${machine}`, 'master', 'hub', 'up');
-      ip('-n', spaceOf(machine), 'addr', 'add', `${addressOf(machine)}/24`, 'dev', 'net');
-      ip('-n', spaceOf(machine), 'link', 'set', 'net', 'up');
+      ip('link', 'add', `port${machine}`, 'netns', namespaceOf(HUB), 'type', 'veth', 'peer', 'name', 'net', 'netns', namespaceOf(machine));
+      ip('-n', namespaceOf(HUB), 'link', 'set', `port${machine}`, 'master', 'hub', 'up');
+      ip('-n', namespaceOf(machine), 'addr', 'add', `${addressOf(machine)}/24`, 'dev', 'net');
+      ip('-n', namespaceOf(machine), 'link', 'set', 'net', 'up');
     }
   } catch (error) {
     close();

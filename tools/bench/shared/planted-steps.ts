@@ -29,15 +29,15 @@ const DURATION: MetricSummary = {
 };
 
 /** Returns the detected changes for per-second request data of groups g0, g1 and so on. */
-export function changesIn(columns: readonly GroupColumns[], events: readonly EventSummary[] = []): LevelShift[] {
+export function detectSyntheticChanges(columns: readonly GroupColumns[], events: readonly EventSummary[] = []): LevelShift[] {
   const atMs = columns[0]!.planned.map((_, second) => second * 1000);
-  const none = atMs.map(() => 0);
+  const zeros = atMs.map(() => 0);
   const groups = columns.map((each, index) => ({ ...each, group: `g${index}` }));
   const timeline: TimelineReport = {
     timelineVersion: 1,
     stepMs: 1000,
     atMs,
-    groups: groups.map(({ group, planned }) => ({ group, planned, owned: planned, active: planned, started: none, failed: none })),
+    groups: groups.map(({ group, planned }) => ({ group, planned, owned: planned, active: planned, started: zeros, failed: zeros })),
     metrics: groups.map(({ group, perS, p50, p95 }) => ({ metric: DURATION.metric, group, kind: 'trend', perS, p50, p95 })),
     causes: groups.map(({ group, errors }) => ({ side: 'target', group, cause: 'reset', perS: errors })),
   };

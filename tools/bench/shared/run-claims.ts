@@ -34,7 +34,7 @@ interface PlanFile {
   readonly shards: readonly { readonly id: number; readonly stripe: number; readonly stripes: number }[];
 }
 
-function claimantsIn(folder: string): Map<string, NodeId> {
+function readClaimants(folder: string): Map<string, NodeId> {
   const claimants = new Map<string, NodeId>();
   for (const line of readFileSync(join(folder, RUN_FILES.entries), 'utf8').trim().split('\n')) {
     const entry = JSON.parse(line) as EntryLine;
@@ -44,7 +44,7 @@ function claimantsIn(folder: string): Map<string, NodeId> {
   return claimants;
 }
 
-function spansIn(folder: string): ClaimSpan[] {
+function readSpans(folder: string): ClaimSpan[] {
   const spans = new Map<string, ClaimSpan>();
   for (const { node, frame } of readWindows(folder)) {
     const window = decodeWindow(frame.payload);
@@ -54,9 +54,9 @@ function spansIn(folder: string): ClaimSpan[] {
       if (active === 0 && started === 0) continue;
       for (const claim of claims) {
         const key = `${claim} ${node}`;
-        const known = spans.get(key);
-        const fromMs = Math.min(known?.fromMs ?? startMs, startMs);
-        spans.set(key, { claim, node, fromMs, toMs: Math.max(known?.toMs ?? 0, startMs + durationMs) });
+        const existing = spans.get(key);
+        const fromMs = Math.min(existing?.fromMs ?? startMs, startMs);
+        spans.set(key, { claim, node, fromMs, toMs: Math.max(existing?.toMs ?? 0, startMs + durationMs) });
       }
     }
   }
@@ -69,8 +69,8 @@ export function readRunClaims(folder: string): RunClaims {
   if (shards.some((shard) => shard.stripes !== stripes)) throw new Error('only scenarios with one group are supported');
   const byStripe = new Map(shards.map(({ stripe, id }) => [stripe, id]));
   return {
-    claimants: claimantsIn(folder),
-    spans: spansIn(folder),
+    claimants: readClaimants(folder),
+    spans: readSpans(folder),
     shardOf: (endpoint) => byStripe.get(endpoint % stripes) ?? -1,
   };
 }

@@ -6,8 +6,8 @@ import { out } from '../../../node/adapters/terminal.ts';
 
 const app = buildApp({ logger: false });
 const url = await app.listen({ host: '127.0.0.1', port: 0 });
-const made = await fetch(`${url}/artifacts`, { method: 'PUT' });
-if (!made.ok) throw new Error(`cannot create the bucket: ${made.status}`);
+const response = await fetch(`${url}/artifacts`, { method: 'PUT' });
+if (!response.ok) throw new Error(`cannot create the bucket: ${response.status}`);
 out(url);
 process.stdin.resume();
 process.stdin.on('end', () => app.close());

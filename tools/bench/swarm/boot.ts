@@ -14,7 +14,7 @@ import type { BootTimes } from './boot/boots.ts';
 export const about = 'time from launch until the node has joined, for an instance booted in a container, compared with the boot alone';
 
 const BOOTS = 5;
-const REACH_S = 15;
+const GOAL_S = 15;
 const script = fileURLToPath(new URL('boot/boots.ts', import.meta.url));
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
@@ -22,7 +22,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   if (missing !== '') throw new Error(missing);
   const [program, ...args] = inIsolatedNetwork([process.execPath, script, baseDebian(), String(quick ? 1 : BOOTS)]);
   const times = JSON.parse(execFileSync(program, args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] })) as BootTimes;
-  const shown = (all: readonly number[]): string => all.map((each) => each.toFixed(1)).join(', ');
-  out(`until the node has joined: ${shown(times.joinedS)} s; until user data is reached: ${shown(times.reachedS)} s`);
-  return { figure: quantile(times.joinedS, 0.5), unit: 's', baseline: quantile(times.reachedS, 0.5), reach: REACH_S, better: 'lower' };
+  const formatSeconds = (all: readonly number[]): string => all.map((each) => each.toFixed(1)).join(', ');
+  out(`until the node has joined: ${formatSeconds(times.joinedS)} s; until user data is reached: ${formatSeconds(times.reachedS)} s`);
+  return { figure: quantile(times.joinedS, 0.5), unit: 's', baseline: quantile(times.reachedS, 0.5), reach: GOAL_S, better: 'lower' };
 }

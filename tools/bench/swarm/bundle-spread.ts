@@ -44,11 +44,11 @@ async function startLimitedLink(seedPort: number): Promise<LimitedLink> {
   const turn = (bytes: Buffer, to: Socket): Promise<void> => {
     const nowMs = monotonicNowMs();
     freeMs = Math.max(freeMs, nowMs) + (bytes.length / BYTES_PER_S) * 1000;
-    return new Promise((done) => {
+    return new Promise((resolve) => {
       const pass = (): void => {
         sent += bytes.length;
-        if (to.destroyed || to.write(bytes)) return done();
-        to.once('drain', done).once('close', done);
+        if (to.destroyed || to.write(bytes)) return resolve();
+        to.once('drain', resolve).once('close', resolve);
       };
       setTimeout(pass, freeMs - nowMs);
     });
@@ -64,7 +64,7 @@ async function startLimitedLink(seedPort: number): Promise<LimitedLink> {
     machine.on('close', () => seed.destroy()).pipe(seed);
     relay(seed, machine).catch(() => machine.destroy());
   });
-  await new Promise<void>((done) => server.listen(0, '127.0.0.1', done));
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   return {
     port: (server.address() as AddressInfo).port,
     sentBytes: () => sent,
@@ -77,30 +77,30 @@ async function startLimitedLink(seedPort: number): Promise<LimitedLink> {
 
 interface Seed {
   readonly server: BundleServer;
-  readonly line: LimitedLink;
+  readonly link: LimitedLink;
 }
 
 async function startSeed(bundle: ProgramBundle, machines: number): Promise<Seed> {
   const server = await serveBundle({ bundle, host: '127.0.0.1', port: 0, token: TOKEN, machines });
   if (!server.ok) throw new Error(JSON.stringify(server.problems));
-  return { server: server.value, line: await startLimitedLink(server.value.port) };
+  return { server: server.value, link: await startLimitedLink(server.value.port) };
 }
 
 /** Resolves to the time at which the machine had the whole file, and rejects if it failed. */
-function machine({ server, line }: Seed, index: number, path: string, started: ChildProcess[]): Promise<number> {
-  const url = `http://127.0.0.1:${line.port}${server.spread.path}`;
+function machine({ server, link }: Seed, index: number, path: string, started: ChildProcess[]): Promise<number> {
+  const url = `http://127.0.0.1:${link.port}${server.spread.path}`;
   const args = ['--seed', url, '--blocks', server.spread.blocksSha256, '--out', path, '--listen', `127.0.0.${index + 2}:4001`];
   const child = spawn('python3', ['-I', '-B', SCRIPT, ...args], { stdio: ['ignore', 'pipe', 'inherit'] });
   started.push(child);
-  return new Promise((done, failed) => {
+  return new Promise((resolve, reject) => {
     let output = '';
     let completeMs = Number.NaN;
     child.stdout.on('data', (bytes) => {
       output += bytes;
       if (Number.isNaN(completeMs) && output.includes('spread: all')) completeMs = monotonicNowMs();
     });
-    child.on('error', failed);
-    child.on('close', (code) => (code === 0 ? done(completeMs) : failed(new Error(`machine ${index} ended with ${code}: ${output}`))));
+    child.on('error', reject);
+    child.on('close', (code) => (code === 0 ? resolve(completeMs) : reject(new Error(`machine ${index} ended with ${code}: ${output}`))));
   });
 }
 
@@ -115,7 +115,7 @@ async function measure(bundle: ProgramBundle, machines: number, folder: string):
       if (createHash('sha256').update(readFileSync(path)).digest('hex') !== bundle.sha256)
         throw new Error(`${path} does not match the bundle`);
     const s = times.map((ms) => (ms - beganMs) / 1000).sort((one, other) => one - other);
-    const copies = (seed.line.sentBytes() / bundle.sizeBytes).toFixed(2);
+    const copies = (seed.link.sentBytes() / bundle.sizeBytes).toFixed(2);
     const { blocks } = seed.server.counters();
     out(
       `${machines} machines: first ${s[0]?.toFixed(2)} s, last ${s.at(-1)?.toFixed(2)} s; the seed sent ${copies} copies, ${blocks} blocks`,
@@ -123,7 +123,7 @@ async function measure(bundle: ProgramBundle, machines: number, folder: string):
     return s.at(-1) as number;
   } finally {
     for (const child of started) child.kill('SIGKILL');
-    seed.line.close();
+    seed.link.close();
     await seed.server.close();
   }
 }
@@ -135,9 +135,9 @@ export async function bench(_options: BenchOptions): Promise<BenchResult> {
     const path = join(folder, 'program.tar.gz');
     writeFileSync(path, bytes);
     const bundle = { path, sizeBytes: bytes.length, sha256: createHash('sha256').update(bytes).digest('hex') };
-    const alone = await measure(bundle, 1, folder);
-    const all = await measure(bundle, MACHINES, folder);
-    return { figure: all, unit: 's', baseline: alone, reach: 2.5, reachIs: 'ratio', better: 'lower' };
+    const singleS = await measure(bundle, 1, folder);
+    const fleetS = await measure(bundle, MACHINES, folder);
+    return { figure: fleetS, unit: 's', baseline: singleS, reach: 2.5, reachIs: 'ratio', better: 'lower' };
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }

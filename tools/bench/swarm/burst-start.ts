@@ -31,14 +31,14 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   // The nginx of the HLS benchmark; its playlist serves as a small static file.
   const nginx = await startLiveStream(8);
   try {
-    return await withSwarmHarness(async (kit) => {
+    return await withSwarmHarness(async (harness) => {
       const runs = quick ? 3 : 10;
-      const file = kit.writeScenario(scenario(nginx.httpPort, quick ? 3 : 15));
+      const file = harness.writeScenario(scenario(nginx.httpPort, quick ? 3 : 15));
       let passed = 0;
       for (let index = 0; index < runs; index++) {
-        const run = kit.start(['run', file, '--quiet']);
+        const run = harness.start(['run', file, '--quiet']);
         await run.ended;
-        const { verdict, nodes } = JSON.parse(readFileSync(join(kit.folder, 'runs', 'latest', 'summary.json'), 'utf8')) as Summary;
+        const { verdict, nodes } = JSON.parse(readFileSync(join(harness.folder, 'runs', 'latest', 'summary.json'), 'utf8')) as Summary;
         const worst = (key: 'latenessMsP99Max' | 'loopDelayMsMax'): string => Math.max(...nodes.map((node) => node[key] ?? 0)).toFixed(0);
         out(`${verdict.verdict}: lateness p99 ${worst('latenessMsP99Max')} ms, longest stall ${worst('loopDelayMsMax')} ms`);
         if (run.exitCode() === 0) passed++;

@@ -36,12 +36,14 @@ const BUSY = `while (process.ppid === ${process.pid});`;
 const startBusy = (): ChildProcess[] =>
   Array.from({ length: availableParallelism() * BUSY_PER_CORE }, () => spawn(process.execPath, ['-e', BUSY], { stdio: 'ignore' }));
 
-const startRun = (kit: SwarmHarness, path: string, name: string): Promise<HarnessProcess> =>
-  Promise.resolve(kit.start(['run', path, '--nodes', String(NODES), '--workers', '1', '--run-folder', join(kit.folder, name), '--quiet']));
+const startRun = (harness: SwarmHarness, path: string, name: string): Promise<HarnessProcess> =>
+  Promise.resolve(
+    harness.start(['run', path, '--nodes', String(NODES), '--workers', '1', '--run-folder', join(harness.folder, name), '--quiet']),
+  );
 
-async function startJoined(kit: SwarmHarness, path: string, name: string): Promise<HarnessProcess> {
-  const folder = join(kit.folder, name);
-  const seed = kit.start([
+async function startJoined(harness: SwarmHarness, path: string, name: string): Promise<HarnessProcess> {
+  const folder = join(harness.folder, name);
+  const seed = harness.start([
     'seed',
     '--expect-nodes',
     String(NODES),
@@ -54,12 +56,12 @@ async function startJoined(kit: SwarmHarness, path: string, name: string): Promi
   ]);
   const ticket = await ticketOf(seed);
   for (let index = 1; index <= NODES; index++)
-    kit.start(['join', '--data', join(folder, `node-${index}`), '--workers', '1', '--cores', '0.5', ...LISTEN], { ticket });
+    harness.start(['join', '--data', join(folder, `node-${index}`), '--workers', '1', '--cores', '0.5', ...LISTEN], { ticket });
   return seed;
 }
 
 /** Returns the exit code that the summary shows. */
-async function endOf(started: HarnessProcess): Promise<number> {
+async function exitCodeOf(started: HarnessProcess): Promise<number> {
   await started.ended;
   const exit = /exit (\d+)/.exec(started.text())?.[1];
   if (exit === undefined) throw new Error(`a run ended without a summary:\n${started.text().slice(-2000)}`);
@@ -70,26 +72,26 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const target = await startRecordingTarget();
   const lost = { run: 0, joined: 0 };
   try {
-    await withSwarmHarness(async (kit) => {
-      const path = kit.writeScenario(scenario(target.url));
+    await withSwarmHarness(async (harness) => {
+      const path = harness.writeScenario(scenario(target.url));
       const busy = startBusy();
       try {
-        const roundsOf = async (title: string, start: typeof startRun): Promise<number> => {
+        const countLostRuns = async (title: string, start: typeof startRun): Promise<number> => {
           let lostRuns = 0;
           for (let first = 0; first < RUNS; first += CONCURRENCY) {
             const names = Array.from({ length: CONCURRENCY }, (_, index) => `${title}-${first + index}`);
-            const ends = await Promise.all(names.map(async (name) => endOf(await start(kit, path, name))));
-            out(`  ${title}, ${first + 1} to ${first + CONCURRENCY}: exit codes ${ends.join(', ')}`);
-            lostRuns += ends.filter((end) => end === QUORUM_LOST).length;
+            const exitCodes = await Promise.all(names.map(async (name) => exitCodeOf(await start(harness, path, name))));
+            out(`  ${title}, ${first + 1} to ${first + CONCURRENCY}: exit codes ${exitCodes.join(', ')}`);
+            lostRuns += exitCodes.filter((end) => end === QUORUM_LOST).length;
           }
           return lostRuns;
         };
         if (quick) {
-          lost.run = (await endOf(await startRun(kit, path, 'run'))) === QUORUM_LOST ? 1 : 0;
+          lost.run = (await exitCodeOf(await startRun(harness, path, 'run'))) === QUORUM_LOST ? 1 : 0;
           return;
         }
-        lost.run = await roundsOf('run', startRun);
-        lost.joined = await roundsOf('joined', startJoined);
+        lost.run = await countLostRuns('run', startRun);
+        lost.joined = await countLostRuns('joined', startJoined);
       } finally {
         for (const child of busy) child.kill('SIGKILL');
       }

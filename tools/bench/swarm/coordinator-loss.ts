@@ -31,7 +31,7 @@ export const about =
 const NODES = 3;
 const KILL_AT_MS = 1_500;
 const POLL_MS = 20;
-const GONE_MS_MAX = 60_000;
+const WAIT_TIMEOUT_MS = 60_000;
 /** With `terminate`, the successor first waits for the coordinator to return, and finally holds the verdict for the seed. */
 const GOAL_S = { terminate: 15 + (DEFAULT_TIMING.coordinatorTimeoutMs + WITNESS_WAIT_MS) / 1000, reelect: 5 } as const;
 
@@ -78,45 +78,45 @@ async function untilLoaded(folder: string, started: readonly HarnessProcess[]): 
   );
 }
 
-async function startRun(kit: SwarmHarness, scenarioPath: string, policy: Policy, name: string): Promise<Swarm> {
-  const runs = join(kit.folder, name);
+async function startRun(harness: SwarmHarness, scenarioPath: string, policy: Policy, name: string): Promise<Swarm> {
+  const runs = join(harness.folder, name);
   const flags = ['--nodes', String(NODES), '--workers', '1', '--run-folder', runs, '--on-coordinator-loss', policy, '--quiet'];
-  return untilLoaded(join(runs, 'latest', 'nodes'), [kit.start(['run', scenarioPath, ...flags])]);
+  return untilLoaded(join(runs, 'latest', 'nodes'), [harness.start(['run', scenarioPath, ...flags])]);
 }
 
-async function startJoined(kit: SwarmHarness, scenarioPath: string, policy: Policy, name: string): Promise<Swarm> {
-  const folder = join(kit.folder, name);
+async function startJoined(harness: SwarmHarness, scenarioPath: string, policy: Policy, name: string): Promise<Swarm> {
+  const folder = join(harness.folder, name);
   const listen = ['--listen', '/ip4/127.0.0.1/tcp/0'];
   const policies = ['--on-coordinator-loss', policy, '--quiet'];
   const flags = ['--expect-nodes', String(NODES), '--data', join(folder, 'seed'), '--scenario', scenarioPath];
-  const seed = kit.start(['seed', ...flags, ...listen, ...policies]);
+  const seed = harness.start(['seed', ...flags, ...listen, ...policies]);
   const ticket = await ticketOf(seed);
-  const share = ['--workers', '1', '--cores', '0.5'];
+  const resourceFlags = ['--workers', '1', '--cores', '0.5'];
   const joined = NODE_NAMES.map((node) =>
-    kit.start(['join', '--data', join(folder, node), '--label', `name=${node}`, ...share, ...listen], { ticket }),
+    harness.start(['join', '--data', join(folder, node), '--label', `name=${node}`, ...resourceFlags, ...listen], { ticket }),
   );
   return untilLoaded(folder, [seed, ...joined]);
 }
 
 const coordinatorName = ({ nodes, node }: StatusView): string => nodes.find((each) => each.node === node)?.name ?? node;
 
-interface Measured {
+interface Measurement {
   readonly terminate?: number;
   readonly reelect?: number;
   readonly noMajority?: number;
 }
 
 /** Returns the time from the kill until the last process has exited. */
-async function measureGone(kit: SwarmHarness, { coordinator, coordinatorPid, started }: Swarm): Promise<number> {
-  const before = kit.pids().length;
+async function measureAllExited(harness: SwarmHarness, { coordinator, coordinatorPid, started }: Swarm): Promise<number> {
+  const processCount = harness.pids().length;
   const atMs = monotonicNowMs();
   kill(coordinatorPid);
-  await until('every process is gone', () => (kit.pids().length === 0 ? true : null), [], GONE_MS_MAX, POLL_MS);
-  const goneMs = monotonicNowMs() - atMs;
+  await until('every process is gone', () => (harness.pids().length === 0 ? true : null), [], WAIT_TIMEOUT_MS, POLL_MS);
+  const exitedMs = monotonicNowMs() - atMs;
   const messages = new Set(started.flatMap(({ text }) => /^left the swarm: .*$/m.exec(text())?.[0] ?? []));
   const suffix = messages.size === 0 ? '' : `; the others printed "${[...messages].join('", "')}"`;
-  out(`  kill -9 ${coordinatorName(coordinator)}: ${before} processes gone after ${(goneMs / 1000).toFixed(2)} s${suffix}`);
-  return goneMs;
+  out(`  kill -9 ${coordinatorName(coordinator)}: ${processCount} processes gone after ${(exitedMs / 1000).toFixed(2)} s${suffix}`);
+  return exitedMs;
 }
 
 /** Measures the time from the kill until a survivor receives another node's heartbeat in a later term. */
@@ -133,7 +133,7 @@ async function untilReelected({ coordinator, coordinatorPid, survivors, started 
       return null;
     },
     [],
-    GONE_MS_MAX,
+    WAIT_TIMEOUT_MS,
     POLL_MS,
   );
   const elapsedMs = monotonicNowMs() - atMs;
@@ -144,7 +144,7 @@ async function untilReelected({ coordinator, coordinatorPid, survivors, started 
     'the successor responds',
     async () => dataFolderOf(survivors, successorStatus.coordinator),
     [],
-    GONE_MS_MAX,
+    WAIT_TIMEOUT_MS,
     POLL_MS,
   );
   const next = {
@@ -166,21 +166,23 @@ interface Case {
   readonly title: string;
   readonly policy: Policy;
   readonly start: typeof startRun;
-  readonly measure: (kit: SwarmHarness, swarm: Swarm) => Promise<Measured>;
+  readonly measure: (harness: SwarmHarness, swarm: Swarm) => Promise<Measurement>;
 }
 
-const measureTerminated = async (kit: SwarmHarness, swarm: Swarm): Promise<Measured> => ({ terminate: await measureGone(kit, swarm) });
+const measureTerminated = async (harness: SwarmHarness, swarm: Swarm): Promise<Measurement> => ({
+  terminate: await measureAllExited(harness, swarm),
+});
 
-async function measureReelected(kit: SwarmHarness, swarm: Swarm): Promise<Measured> {
+async function measureReelected(harness: SwarmHarness, swarm: Swarm): Promise<Measurement> {
   const { reelect } = await untilReelected(swarm);
-  for (const pid of kit.pids()) kill(pid);
-  await until('the rest is gone', () => (kit.pids().length === 0 ? true : null), [], GONE_MS_MAX, POLL_MS);
+  for (const pid of harness.pids()) kill(pid);
+  await until('the rest is gone', () => (harness.pids().length === 0 ? true : null), [], WAIT_TIMEOUT_MS, POLL_MS);
   return { reelect };
 }
 
-async function measureReelectedTwice(kit: SwarmHarness, swarm: Swarm): Promise<Measured> {
+async function measureReelectedTwice(harness: SwarmHarness, swarm: Swarm): Promise<Measurement> {
   const { reelect, next } = await untilReelected(swarm);
-  return { reelect, noMajority: await measureGone(kit, next) };
+  return { reelect, noMajority: await measureAllExited(harness, next) };
 }
 
 const QUICK_CASES: readonly Case[] = [
@@ -194,39 +196,40 @@ const CASES: readonly Case[] = [
   { title: 'reelect, seed and join; then no majority', policy: 'reelect', start: startJoined, measure: measureReelectedTwice },
 ];
 
-async function measureAll(kit: SwarmHarness, target: RecordingTarget, quick: boolean): Promise<Measured[]> {
-  const measured: Measured[] = [];
-  const scenarioPath = kit.writeScenario(scenario(target.url));
+async function measureAll(harness: SwarmHarness, target: RecordingTarget, quick: boolean): Promise<Measurement[]> {
+  const measurements: Measurement[] = [];
+  const scenarioPath = harness.writeScenario(scenario(target.url));
   for (const [index, { title, policy, start, measure }] of (quick ? QUICK_CASES : CASES).entries()) {
     out(`${title}:`);
     for (let round = 0; round < (quick ? 1 : 3); round++) {
-      const swarm = await start(kit, scenarioPath, policy, `case-${index}-${round}`);
-      measured.push(await measure(kit, swarm));
+      const swarm = await start(harness, scenarioPath, policy, `case-${index}-${round}`);
+      measurements.push(await measure(harness, swarm));
     }
   }
-  return measured;
+  return measurements;
 }
 
 /** Prints the worst and the median time next to the limit, and returns the worst in seconds. */
-function worstOf(what: string, each: readonly (number | undefined)[], limitS: number): number {
+function worstOf(label: string, each: readonly (number | undefined)[], limitS: number): number {
   const values = each.filter((value) => value !== undefined);
   const worstS = Math.max(...values) / 1000;
-  out(`${what}: worst ${worstS.toFixed(2)} s, median ${(quantile(values, 0.5) / 1000).toFixed(2)} s, limit ${limitS} s`);
+  out(`${label}: worst ${worstS.toFixed(2)} s, median ${(quantile(values, 0.5) / 1000).toFixed(2)} s, limit ${limitS} s`);
   return worstS;
 }
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const target = await startRecordingTarget();
   try {
-    const measured = await withSwarmHarness((kit) => measureAll(kit, target, quick));
+    const measurements = await withSwarmHarness((harness) => measureAll(harness, target, quick));
     const { leaseMs, graceMs } = DEFAULT_TIMING;
     const limits: Policy[] = ['terminate', 'reelect'];
     const worst = limits.map((policy) => {
-      const each = measured.map((one) => one[policy]);
+      const each = measurements.map((one) => one[policy]);
       return { policy, figure: worstOf(policy, each, GOAL_S[policy]), reach: GOAL_S[policy] };
     });
-    const alone = measured.map(({ noMajority }) => noMajority);
-    if (alone.some((value) => value !== undefined)) worstOf('no majority, all processes gone', alone, (leaseMs + graceMs) / 1000);
+    const noMajorityMs = measurements.map(({ noMajority }) => noMajority);
+    if (noMajorityMs.some((value) => value !== undefined))
+      worstOf('no majority, all processes gone', noMajorityMs, (leaseMs + graceMs) / 1000);
     const closest = worst.reduce((one, other) => (other.figure / other.reach > one.figure / one.reach ? other : one));
     out(`the result is for ${closest.policy}; its baseline is the lease`);
     return { figure: closest.figure, unit: 's', baseline: leaseMs / 1000, reach: closest.reach, better: 'lower' };

@@ -71,10 +71,10 @@ export const bench = ({ quick }: BenchOptions): Promise<BenchResult> =>
     cpSync(join(rootPath, 'node', 'quilt-swarm.mjs'), entry);
     const timeSwarm = (nodes: number) => (): Promise<Timing> =>
       timeOnce(folder, (url) => [process.execPath, entry, url, '--users', `${nodes}`, '--for', `${LOAD_MS}ms`, '--nodes', `${nodes}`]);
-    const figure = await measure('1 node', runs, timeSwarm(1));
+    const medianMs = await measure('1 node', runs, timeSwarm(1));
     await measure('4 nodes', runs, timeSwarm(4));
     const k6 = findExecutable('k6');
     if (k6 === undefined) out('k6 is not on the PATH, so there is no baseline (conda-forge has it)');
     const baseline = k6 === undefined ? null : await measure('k6', runs, () => timeOnce(folder, (url) => k6Command(k6, folder, url)));
-    return { figure, unit: 'ms', baseline, reach: FIRST_REQUEST_MS_MAX, better: 'lower' };
+    return { figure: medianMs, unit: 'ms', baseline, reach: FIRST_REQUEST_MS_MAX, better: 'lower' };
   });

@@ -73,25 +73,25 @@ function sizeOf(quick: boolean): Size {
   throw new Error('INGEST_NODES must be at least 51, INGEST_SECONDS at least 10, and INGEST_VOTERS 3 or 5');
 }
 
-async function startVoters(kit: SwarmHarness, { nodes, seconds, voters }: Size): Promise<{ ticket: string; started: Voter[] }> {
-  const shim = join(kit.folder, 'slow-sync.so');
+async function startVoters(harness: SwarmHarness, { nodes, seconds, voters }: Size): Promise<{ ticket: string; started: Voter[] }> {
+  const shim = join(harness.folder, 'slow-sync.so');
   execFileSync('cc', ['-O2', '-shared', '-fPIC', `-DSYNC_MS=${SYNC_MS}`, '-o', shim, join(rootPath, 'tools/bench/c/slow-sync.c')]);
   const inside = ['env', `LD_PRELOAD=${shim}`, `NODE_OPTIONS=--import=${new URL('ingest-1000/probe.ts', import.meta.url).href}`];
   const start = (index: number, args: readonly string[], ticket?: string): Voter => {
     const name = `voter-${index}`;
     const labels = ['--label', `name=${name}`, '--label', `region=region-${index % REGIONS}`];
-    const flags = ['--data', join(kit.folder, name), '--listen', '/ip4/127.0.0.1/tcp/0', ...labels];
-    return { name, ...kit.start([...args, ...flags], ticket === undefined ? { inside } : { inside, ticket }) };
+    const flags = ['--data', join(harness.folder, name), '--listen', '/ip4/127.0.0.1/tcp/0', ...labels];
+    return { name, ...harness.start([...args, ...flags], ticket === undefined ? { inside } : { inside, ticket }) };
   };
-  const scenario = kit.writeScenario(replayedScenario(nodes, seconds));
-  const extent = ['--expect-nodes', String(nodes), '--seeds', String(voters), '--join-within', `${FORMING_MS_MAX / 1000}s`];
-  const seed = start(0, ['seed', '--scenario', scenario, ...extent]);
+  const scenario = harness.writeScenario(replayedScenario(nodes, seconds));
+  const sizeFlags = ['--expect-nodes', String(nodes), '--seeds', String(voters), '--join-within', `${FORMING_MS_MAX / 1000}s`];
+  const seed = start(0, ['seed', '--scenario', scenario, ...sizeFlags]);
   const ticket = await ticketOf(seed);
   return { ticket, started: [seed, ...Array.from({ length: voters - 1 }, (_, index) => start(index + 1, ['join', '--as-seed'], ticket))] };
 }
 
-function samplesOf(kit: SwarmHarness, { pid }: Voter, fromMs: number, toMs: number): VoterSample[] {
-  const lines = readFileSync(join(kit.folder, `samples-${pid}.jsonl`), 'utf8')
+function samplesOf(harness: SwarmHarness, { pid }: Voter, fromMs: number, toMs: number): VoterSample[] {
+  const lines = readFileSync(join(harness.folder, `samples-${pid}.jsonl`), 'utf8')
     .trim()
     .split('\n');
   return lines.map((line) => JSON.parse(line) as VoterSample).filter(({ wallMs }) => wallMs >= fromMs && wallMs <= toMs);
@@ -181,8 +181,9 @@ function deliveryGoals(summary: Summary | null, { state, totals }: SenderFleet, 
   ];
 }
 
-async function formSwarm(kit: SwarmHarness, fleet: SenderFleet, voters: readonly Voter[]): Promise<void> {
-  const wait = (what: string, isMet: () => boolean): Promise<true> => until(what, () => isMet() || null, voters, FORMING_MS_MAX);
+async function formSwarm(harness: SwarmHarness, fleet: SenderFleet, voters: readonly Voter[]): Promise<void> {
+  const wait = (description: string, isMet: () => boolean): Promise<true> =>
+    until(description, () => isMet() || null, voters, FORMING_MS_MAX);
   const { state } = fleet;
   await fleet.watch();
   const isComplete = (): boolean => state.chain.voters.size === voters.length && !isJoint(state.chain.committee);
@@ -190,7 +191,7 @@ async function formSwarm(kit: SwarmHarness, fleet: SenderFleet, voters: readonly
   await fleet.join();
   await wait('the roster is sealed', () => state.chain.phase !== 'forming');
   const assigned = async () => {
-    const status = await statusOf(join(kit.folder, voters[0]!.name));
+    const status = await statusOf(join(harness.folder, voters[0]!.name));
     return status !== null && status.shardsOwned > 0 ? status : null;
   };
   await fleet.claim(await until('the shards are assigned', assigned, voters, FORMING_MS_MAX, 500));
@@ -198,20 +199,20 @@ async function formSwarm(kit: SwarmHarness, fleet: SenderFleet, voters: readonly
   if (state.chain.down.size > 0) throw new Error('nodes were declared down before the start: the machine is too busy for this size');
 }
 
-async function measure(kit: SwarmHarness, fleet: SenderFleet, voters: readonly Voter[], { nodes, seconds }: Size): Promise<number> {
+async function measure(harness: SwarmHarness, fleet: SenderFleet, voters: readonly Voter[], { nodes, seconds }: Size): Promise<number> {
   const { state } = fleet;
   const [fromMs, term, cpuBefore] = [wallNowMs(), state.coordinator!.term, process.cpuUsage()];
   const name = state.facts.hellos.get(state.coordinator!.node)?.body.capabilities.labels.name;
   const coordinator = voters.find((voter) => voter.name === name)!;
   // The seed is never killed, because it receives the report.
-  const victim = voters.findLast((voter) => voter !== coordinator)!;
+  const killedVoter = voters.findLast((voter) => voter !== coordinator)!;
   await sleep(seconds * 500);
-  kill(victim.pid);
+  kill(killedVoter.pid);
   await sleep(seconds * 500);
   const toMs = wallNowMs();
   const { user, system } = process.cpuUsage(cpuBefore);
-  const survivors = voters.filter((voter) => voter !== victim);
-  const path = join(kit.folder, voters[0]!.name, 'report', RUN_FILES.summary);
+  const survivors = voters.filter((voter) => voter !== killedVoter);
+  const path = join(harness.folder, voters[0]!.name, 'report', RUN_FILES.summary);
   const isSealed = (): true | null => (state.chain.phase === 'sealed' && existsSync(path)) || null;
   await until('the run is sealed', isSealed, survivors, 120_000).catch((error: Error) => console.log(error.message));
   const reportMs = wallNowMs() - toMs;
@@ -219,9 +220,11 @@ async function measure(kit: SwarmHarness, fleet: SenderFleet, voters: readonly V
   await sleep(1500);
 
   const costsOfVoter = (voter: Voter): Costs => {
-    const ofRun = costsOf(samplesOf(kit, voter, fromMs, toMs), nodes);
-    const later = samplesOf(kit, voter, toMs, Number.POSITIVE_INFINITY).map(({ residentBytes }) => residentBytes / 1e6 - ofRun.residentMb);
-    return { ...ofRun, reportMb: Math.max(0, ...later) };
+    const runCosts = costsOf(samplesOf(harness, voter, fromMs, toMs), nodes);
+    const later = samplesOf(harness, voter, toMs, Number.POSITIVE_INFINITY).map(
+      ({ residentBytes }) => residentBytes / 1e6 - runCosts.residentMb,
+    );
+    return { ...runCosts, reportMb: Math.max(0, ...later) };
   };
   const costs = new Map(survivors.map((voter) => [voter, costsOfVoter(voter)]));
   printCosts(costs, coordinator);
@@ -241,18 +244,18 @@ async function measure(kit: SwarmHarness, fleet: SenderFleet, voters: readonly V
 
 export function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const size = sizeOf(quick);
-  return withSwarmHarness(async (kit) => {
-    const recording = await recordWindows(kit, quick ? 6 : 35);
+  return withSwarmHarness(async (harness) => {
+    const recording = await recordWindows(harness, quick ? 6 : 35);
     const bytes = `${(recording.meanBytes / 1000).toFixed(1)} kB`;
     console.log(`${size.voters} voters, ${size.nodes} senders, ${size.seconds} s, windows of ${bytes}, syncs of at least ${SYNC_MS} ms`);
-    const { ticket, started } = await startVoters(kit, size);
+    const { ticket, started } = await startVoters(harness, size);
     const decoded = decodeTicket(ticket, wallNowMs());
     if (!decoded.ok) throw new Error(decoded.problems[0]?.message);
     const fleet = new SenderFleet(decoded.value, recording);
     try {
-      await formSwarm(kit, fleet, started);
-      const figure = await measure(kit, fleet, started, size);
-      return { figure, unit: `% of a core at ${size.nodes} nodes`, baseline: null, reach: LOOP_PERCENT_MAX, better: 'lower' };
+      await formSwarm(harness, fleet, started);
+      const loopPercent = await measure(harness, fleet, started, size);
+      return { figure: loopPercent, unit: `% of a core at ${size.nodes} nodes`, baseline: null, reach: LOOP_PERCENT_MAX, better: 'lower' };
     } finally {
       await fleet.stop();
     }

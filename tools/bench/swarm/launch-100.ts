@@ -35,25 +35,25 @@ const UP_MS_MAX = 60_000;
 
 const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
 
-interface Watched {
+interface InstrumentedCloud {
   readonly cloud: Cloud;
   inFlightMax(): number;
 }
 
 /** Counts the concurrent launch calls. */
-function watched(cloud: Cloud): Watched {
+function instrument(cloud: Cloud): InstrumentedCloud {
   let inFlight = 0;
-  let most = 0;
+  let peak = 0;
   const launch: Cloud['launch'] = async (request, signal) => {
     inFlight += 1;
-    most = Math.max(most, inFlight);
+    peak = Math.max(peak, inFlight);
     try {
       return await cloud.launch(request, signal);
     } finally {
       inFlight -= 1;
     }
   };
-  return { cloud: { ...cloud, launch }, inFlightMax: () => most };
+  return { cloud: { ...cloud, launch }, inFlightMax: () => peak };
 }
 
 async function openLocal(folder: string): Promise<Cloud> {
@@ -111,14 +111,14 @@ async function untilUp(folders: readonly string[]): Promise<{ beganMs: number; u
 }
 
 async function terminateAll(components: FleetComponents, { record }: Fleet, folder: string): Promise<void> {
-  const left = await terminateFleet(components, record);
-  if (left.length > 0) throw new Error(`instances remain in ${folder}: ${JSON.stringify(left)}`);
+  const remaining = await terminateFleet(components, record);
+  if (remaining.length > 0) throw new Error(`instances remain in ${folder}: ${JSON.stringify(remaining)}`);
   rmSync(folder, { recursive: true, force: true });
 }
 
 export async function bench(_options: BenchOptions): Promise<BenchResult> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-launch-'));
-  const { cloud, inFlightMax } = watched(await openLocal(folder));
+  const { cloud, inFlightMax } = instrument(await openLocal(folder));
   const journal = { write: () => {}, remove: () => {} };
   const components: FleetComponents = { clouds: new Map([['local', cloud]]), journal, sleep: (ms) => wait(clock, ms), wallNowMs };
   const calledMs = wallNowMs();

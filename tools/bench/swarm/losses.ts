@@ -34,9 +34,9 @@ const NODES = 4;
 const SEED = NODES + 1;
 const TARGET_PORT = 8080;
 /** The target sees a request before its response is counted, so one at the edge of a gap may fall on either side. */
-const BORDER_MS = 60;
+const EDGE_TOLERANCE_MS = 60;
 /** Windows last about a second and are contiguous to the millisecond, so a larger distance is a gap. */
-const HOLE_MS = 500;
+const GAP_MS_MIN = 500;
 /** A worker delivers its samples once per second, so the last window before a loss may lack its final second. */
 const HAND_OVER_MS = 1000;
 
@@ -50,9 +50,9 @@ groups:
 shards: { endpoints: 6 }
 `;
 
-interface Stage {
-  readonly kit: SwarmHarness;
-  readonly lab: BridgeNetwork;
+interface LossContext {
+  readonly harness: SwarmHarness;
+  readonly network: BridgeNetwork;
   readonly folderOf: (machine: number) => string;
   /** Restarts this machine's node with the same data folder. */
   readonly restart: (machine: number) => void;
@@ -61,14 +61,14 @@ interface Stage {
 interface Loss {
   readonly title: string;
   /** Injects the loss. Called after the load has run for a few seconds. */
-  readonly inject: (stage: Stage) => Promise<void>;
+  readonly inject: (context: LossContext) => Promise<void>;
 }
 
 const childrenOf = (pid: number): number[] =>
   readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').trim().split(' ').filter(Boolean).map(Number);
 
 /** Waits for a load node to become coordinator after the seed is gone. */
-async function loadCoordinator({ folderOf }: Stage): Promise<number> {
+async function awaitLoadCoordinator({ folderOf }: LossContext): Promise<number> {
   return until('a load node coordinates', async () => {
     for (let machine = 1; machine <= NODES; machine++) if ((await statusOf(folderOf(machine)))?.isCoordinator) return machine;
     return null;
@@ -90,22 +90,22 @@ const LOSSES: readonly Loss[] = [
   { title: 'the coordinator, by kill -9', inject: async ({ folderOf }) => kill(pidOf(folderOf(SEED))) },
   {
     title: 'the coordinator, and then its successor, which has load',
-    async inject(stage) {
-      kill(pidOf(stage.folderOf(SEED)));
-      const successor = await loadCoordinator(stage);
+    async inject(context) {
+      kill(pidOf(context.folderOf(SEED)));
+      const successor = await awaitLoadCoordinator(context);
       await sleep(6_000);
-      kill(pidOf(stage.folderOf(successor)));
+      kill(pidOf(context.folderOf(successor)));
     },
   },
   {
     title: 'the link of a node, for 6 s',
-    async inject({ lab }) {
-      lab.cut(2, TARGET_PORT);
+    async inject({ network }) {
+      network.cut(2, TARGET_PORT);
       await sleep(6_000);
-      lab.heal(2);
+      network.heal(2);
     },
   },
-  { title: 'the link of a node, permanently', inject: async ({ lab }) => lab.cut(2, TARGET_PORT) },
+  { title: 'the link of a node, permanently', inject: async ({ network }) => network.cut(2, TARGET_PORT) },
 ];
 
 interface Span {
@@ -128,17 +128,17 @@ interface Account {
 }
 
 /** Merges contiguous windows into spans. */
-function joined(windows: readonly Span[]): Span[] {
+function mergeSpans(windows: readonly Span[]): Span[] {
   const spans: Span[] = [];
   for (const next of windows.toSorted((a, b) => a.fromMs - b.fromMs)) {
     const last = spans.at(-1);
-    if (last !== undefined && next.fromMs - last.toMs < HOLE_MS) spans[spans.length - 1] = { fromMs: last.fromMs, toMs: next.toMs };
+    if (last !== undefined && next.fromMs - last.toMs < GAP_MS_MIN) spans[spans.length - 1] = { fromMs: last.fromMs, toMs: next.toMs };
     else spans.push(next);
   }
   return spans;
 }
 
-const countIn = (servedMs: readonly number[], spans: readonly Span[]): number =>
+const countWithin = (servedMs: readonly number[], spans: readonly Span[]): number =>
   servedMs.filter((atMs) => spans.some(({ fromMs, toMs }) => atMs >= fromMs && atMs < toMs)).length;
 
 /**
@@ -149,16 +149,19 @@ function unexplainedOf(servedMs: readonly number[], { windows, reported }: NodeA
   if (gaps.length === 0) return Math.abs(servedMs.length - reported);
   const isNamed = (number: number): boolean => gaps.some(({ from, to }) => number >= from && number <= (to ?? from));
   const isLost = gaps.some(({ to }) => to === null);
-  const whole = joined(windows.filter(({ number }) => !isNamed(number)));
-  const surely = whole.map(({ fromMs, toMs }, index) => ({
-    fromMs: fromMs + BORDER_MS,
-    toMs: toMs - (index === whole.length - 1 && !isLost ? 0 : HAND_OVER_MS + BORDER_MS),
+  const completeSpans = mergeSpans(windows.filter(({ number }) => !isNamed(number)));
+  const innerSpans = completeSpans.map(({ fromMs, toMs }, index) => ({
+    fromMs: fromMs + EDGE_TOLERANCE_MS,
+    toMs: toMs - (index === completeSpans.length - 1 && !isLost ? 0 : HAND_OVER_MS + EDGE_TOLERANCE_MS),
   }));
-  const possibly = joined(windows).map(({ fromMs, toMs }) => ({ fromMs: fromMs - BORDER_MS, toMs: toMs + BORDER_MS }));
-  return Math.max(0, countIn(servedMs, surely) - reported, reported - countIn(servedMs, possibly));
+  const outerSpans = mergeSpans(windows).map(({ fromMs, toMs }) => ({
+    fromMs: fromMs - EDGE_TOLERANCE_MS,
+    toMs: toMs + EDGE_TOLERANCE_MS,
+  }));
+  return Math.max(0, countWithin(servedMs, innerSpans) - reported, reported - countWithin(servedMs, outerSpans));
 }
 
-function accountFor(folder: string, stage: Stage, servedLines: string): Account {
+function accountFor(folder: string, context: LossContext, servedLines: string): Account {
   const read = <T>(name: string): T => JSON.parse(readFileSync(join(folder, name), 'utf8')) as T;
   const summary = read<Summary>(RUN_FILES.summary);
   const { facts } = read<SavedFacts>(RUN_FILES.facts);
@@ -174,42 +177,42 @@ function accountFor(folder: string, stage: Stage, servedLines: string): Account 
   for (const { node, frame } of readWindows(folder)) {
     const window = decodeWindow(frame.payload);
     if (!window.ok) throw new Error(`window ${frame.number} of ${node} cannot be read`);
-    const known = byNode.get(node) ?? { windows: [], seen: new Set(), reported: 0 };
-    byNode.set(node, known);
-    if (known.seen.has(frame.number)) continue;
-    known.seen.add(frame.number);
+    const nodeAccount = byNode.get(node) ?? { windows: [], seen: new Set(), reported: 0 };
+    byNode.set(node, nodeAccount);
+    if (nodeAccount.seen.has(frame.number)) continue;
+    nodeAccount.seen.add(frame.number);
     const { startMs, durationMs, series } = window.value;
-    known.windows.push({ number: frame.number, fromMs: startMs + toWallMs, toMs: startMs + durationMs + toWallMs });
-    for (const { metric, data } of series) if (metric === 'http_reqs' && data.kind === 'counter') known.reported += data.sum;
+    nodeAccount.windows.push({ number: frame.number, fromMs: startMs + toWallMs, toMs: startMs + durationMs + toWallMs });
+    for (const { metric, data } of series) if (metric === 'http_reqs' && data.kind === 'counter') nodeAccount.reported += data.sum;
   }
-  let [all, reported, unexplained] = [0, 0, 0];
+  let [servedTotal, reported, unexplained] = [0, 0, 0];
   for (const { node, labels, role } of summary.nodes) {
     if (role !== 'load') continue;
-    const servedMs = (served.get(stage.lab.addressOf(Number(labels.machine))) ?? []).map(([atMs]) => Number(atMs));
-    const own = byNode.get(node) ?? { windows: [], seen: new Set(), reported: 0 };
+    const servedMs = (served.get(context.network.addressOf(Number(labels.machine))) ?? []).map(([atMs]) => Number(atMs));
+    const nodeAccount = byNode.get(node) ?? { windows: [], seen: new Set(), reported: 0 };
     const gaps = summary.integrity.gaps.filter((gap) => gap.node === node);
-    const rest = unexplainedOf(servedMs, own, gaps);
+    const nodeUnexplained = unexplainedOf(servedMs, nodeAccount, gaps);
     const gapsText = gaps
       .map(({ from, to, seconds, isPart }) => `${isPart ? 'a part of ' : ''}windows ${from} to ${to ?? 'its end'}, ${seconds ?? '?'} s`)
       .join('; ');
-    if (servedMs.length !== own.reported || gaps.length > 0)
+    if (servedMs.length !== nodeAccount.reported || gaps.length > 0)
       out(
-        `    machine ${labels.machine}: served ${servedMs.length}, reported ${own.reported}, missing: ${gapsText || 'nothing'}; unexplained ${rest}`,
+        `    machine ${labels.machine}: served ${servedMs.length}, reported ${nodeAccount.reported}, missing: ${gapsText || 'nothing'}; unexplained ${nodeUnexplained}`,
       );
-    all += servedMs.length;
-    reported += own.reported;
-    unexplained += rest;
+    servedTotal += servedMs.length;
+    reported += nodeAccount.reported;
+    unexplained += nodeUnexplained;
   }
   const total = summary.requests?.rows.find(({ name }) => name === 'list')?.count ?? 0;
   out(
     `  ${summary.verdict.verdict}, exit ${summary.verdict.exitCode}: ${summary.verdict.reasons.map(({ message }) => message).join('; ')}`,
   );
   if (total !== reported) out(`    the summary has ${total} requests, but its windows have ${reported}`);
-  return { served: all, reported, unexplained: unexplained + Math.abs(total - reported) };
+  return { served: servedTotal, reported, unexplained: unexplained + Math.abs(total - reported) };
 }
 
 /** Returns the folder of the report that covers the whole swarm. */
-async function reportFolder({ folderOf }: Stage): Promise<string> {
+async function reportFolder({ folderOf }: LossContext): Promise<string> {
   for (const machine of [SEED, ...Array.from({ length: NODES }, (_, index) => index + 1)]) {
     const folder = join(folderOf(machine), 'report');
     try {
@@ -222,51 +225,52 @@ async function reportFolder({ folderOf }: Stage): Promise<string> {
   throw new Error('no node has a report of the whole swarm');
 }
 
-async function runLoss(kit: SwarmHarness, lab: BridgeNetwork, { title, inject }: Loss, index: number): Promise<Account> {
+async function runLoss(harness: SwarmHarness, network: BridgeNetwork, { title, inject }: Loss, index: number): Promise<Account> {
   out(`${title}:`);
-  const folder = join(kit.folder, `loss-${index}`);
+  const folder = join(harness.folder, `loss-${index}`);
   const folderOf = (machine: number): string => join(folder, `machine-${machine}`);
-  const servedFile = join(kit.folder, `served-${index}`);
-  const target = kit.start([lab.hubAddress, String(TARGET_PORT), servedFile], {
+  const servedFile = join(harness.folder, `served-${index}`);
+  const target = harness.start([network.hubAddress, String(TARGET_PORT), servedFile], {
     entry: join(rootPath, 'tools/bench/shared/counting-target.ts'),
-    inside: lab.inside(0),
+    inside: network.inside(0),
   });
-  const scenarioPath = kit.writeScenario(scenario(`http://${lab.hubAddress}:${TARGET_PORT}`));
-  const common = (machine: number): string[] => ['--data', folderOf(machine), '--listen', `/ip4/${lab.addressOf(machine)}/tcp/0`];
+  const scenarioPath = harness.writeScenario(scenario(`http://${network.hubAddress}:${TARGET_PORT}`));
+  const common = (machine: number): string[] => ['--data', folderOf(machine), '--listen', `/ip4/${network.addressOf(machine)}/tcp/0`];
   const policies = ['--on-node-loss', 'reassign', '--on-coordinator-loss', 'reelect'];
-  const seed = kit.start(['seed', '--expect-nodes', String(NODES), '--scenario', scenarioPath, ...policies, ...common(SEED)], {
-    inside: lab.inside(SEED),
+  const seed = harness.start(['seed', '--expect-nodes', String(NODES), '--scenario', scenarioPath, ...policies, ...common(SEED)], {
+    inside: network.inside(SEED),
   });
   const ticket = await ticketOf(seed);
   const started: HarnessProcess[] = [seed];
   const joinAs = (machine: number): void => {
     const args = ['join', '--label', `machine=${machine}`, '--workers', '2', '--cores', '0.5', ...common(machine)];
-    started.push(kit.start(args, { ticket, inside: lab.inside(machine) }));
+    started.push(harness.start(args, { ticket, inside: network.inside(machine) }));
   };
   for (let machine = 1; machine <= NODES; machine++) joinAs(machine);
-  const stage: Stage = { kit, lab, folderOf, restart: joinAs };
+  const context: LossContext = { harness, network, folderOf, restart: joinAs };
   await until('the load is running', async () => (((await statusOf(folderOf(SEED)))?.sinceT0Ms ?? 0) > 8_000 ? true : null), started);
-  await inject(stage);
+  await inject(context);
   await Promise.all(started.map(({ ended }) => ended));
   kill(target.pid, 'SIGTERM');
   await target.ended;
-  const account = accountFor(await reportFolder(stage), stage, readFileSync(servedFile, 'utf8'));
+  const account = accountFor(await reportFolder(context), context, readFileSync(servedFile, 'utf8'));
   const { served, reported, unexplained } = account;
   out(`  served ${served}, reported ${reported}, unexplained ${unexplained}`);
   return account;
 }
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
-  const lab = openBridgeNetwork(SEED);
+  const network = openBridgeNetwork(SEED);
   try {
     const accounts: Account[] = [];
-    await withSwarmHarness(async (kit) => {
-      for (const [index, loss] of (quick ? LOSSES.slice(1, 2) : LOSSES).entries()) accounts.push(await runLoss(kit, lab, loss, index));
+    await withSwarmHarness(async (harness) => {
+      for (const [index, loss] of (quick ? LOSSES.slice(1, 2) : LOSSES).entries())
+        accounts.push(await runLoss(harness, network, loss, index));
     });
-    const figure = accounts.reduce((sum, { unexplained }) => sum + unexplained, 0);
+    const unexplainedTotal = accounts.reduce((sum, { unexplained }) => sum + unexplained, 0);
     const baseline = accounts.reduce((sum, { served, reported }) => sum + Math.abs(served - reported), 0);
-    return { figure, unit: 'requests unexplained', baseline, reach: 0, better: 'lower' };
+    return { figure: unexplainedTotal, unit: 'requests unexplained', baseline, reach: 0, better: 'lower' };
   } finally {
-    lab.close();
+    network.close();
   }
 }

@@ -32,9 +32,9 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   for (const nodes of quick ? SIZES_QUICK : SIZES) {
     const run = await runSwarm({ nodes, threads, idleMs: quick ? IDLE_QUICK_MS : IDLE_MS, limitMs: LIMIT_MS });
     runs.push(run);
-    describeTimes(run);
+    printTimes(run);
   }
-  describeCosts(runs);
+  printCosts(runs);
   const largest = runs.at(-1)!;
   const smallest = runs[0]!;
   // Every node must receive and verify every other node's entries, so on one machine the total work is at least
@@ -43,18 +43,18 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   print(
     `baseline: the time of ${smallest.nodes} nodes times (${largest.nodes}/${smallest.nodes})^2 = ${seconds(squaredMs)} s, as for all-to-all communication`,
   );
-  const reach = (GOAL_S * largest.nodes) / SIZES.at(-1)!;
-  if (quick) print(`quick: ${largest.nodes} nodes instead of 200, so the goal is ${reach} s instead of ${GOAL_S}`);
+  const goal = (GOAL_S * largest.nodes) / SIZES.at(-1)!;
+  if (quick) print(`quick: ${largest.nodes} nodes instead of 200, so the goal is ${goal} s instead of ${GOAL_S}`);
   return {
     figure: largest.convergedMs / 1000,
     unit: `s at ${largest.nodes} nodes`,
     baseline: squaredMs / 1000,
-    reach,
+    reach: goal,
     better: 'lower',
   };
 }
 
-function describeTimes(run: SwarmRun): void {
+function printTimes(run: SwarmRun): void {
   const steps = Object.entries(run.milestones).map(([name, ms]) => `${name} ${seconds(ms)}`);
   const load = loadavg()[0]?.toFixed(1);
   print(
@@ -67,7 +67,7 @@ function describeTimes(run: SwarmRun): void {
 const kilobytes = (bytes: number): string => (bytes / 1000).toFixed(0);
 
 /** Returns the mean over the ordinary nodes. The first node is the coordinator. */
-function ordinary(counters: readonly MeshCounters[], value: (each: MeshCounters) => number): number {
+function meanOverOrdinaryNodes(counters: readonly MeshCounters[], value: (each: MeshCounters) => number): number {
   const others = counters.slice(1);
   return others.reduce((sum, each) => sum + value(each), 0) / others.length;
 }
@@ -78,11 +78,11 @@ const bytes = (each: MeshCounters): number => each.gossipInBytes + each.gossipOu
 const wireBytes = (each: MeshCounters): number => each.wireInBytes + each.wireOutBytes;
 
 /** Message counts are those of the node itself. Messages that gossipsub relays appear only in the wire bytes. */
-function describeCosts(runs: readonly SwarmRun[]): void {
+function printCosts(runs: readonly SwarmRun[]): void {
   print('traffic of an ordinary node, sent and received, from its start until the logs converge:');
   print('  nodes  connections  gossip msgs  direct msgs  msgs/entry     kB  kB/log kB  wire kB/log kB');
   for (const { nodes, forming, entries, logBytes } of runs) {
-    const mean = (value: (each: MeshCounters) => number): number => ordinary(forming, value);
+    const mean = (value: (each: MeshCounters) => number): number => meanOverOrdinaryNodes(forming, value);
     const columns = [
       nodes,
       mean((each) => each.connections),
@@ -92,24 +92,24 @@ function describeCosts(runs: readonly SwarmRun[]): void {
     ];
     const widths = [7, 13, 13, 13, 12];
     const perLog = [mean(bytes) / 1000, mean(bytes) / logBytes, mean(wireBytes) / logBytes];
-    print(table([...columns, ...perLog], [...widths, 7, 11, 16], [0, 1, 0, 0, 2, 0, 2, 2]));
+    print(formatRow([...columns, ...perLog], [...widths, 7, 11, 16], [0, 1, 0, 0, 2, 0, 2, 2]));
   }
   print('traffic per second in the formed swarm (heartbeats, status reports, windows, digests):');
   print('  nodes  node: gossip msgs  direct msgs   bytes  wire bytes   coordinator: direct msgs   bytes');
   for (const { nodes, idlePerS } of runs) {
-    const mean = (value: (each: MeshCounters) => number): number => ordinary(idlePerS, value);
+    const mean = (value: (each: MeshCounters) => number): number => meanOverOrdinaryNodes(idlePerS, value);
     const [coordinator] = idlePerS as [MeshCounters];
     const columns = [nodes, mean(gossip), mean(direct), mean(bytes), mean(wireBytes), direct(coordinator), bytes(coordinator)];
-    print(table(columns, [7, 19, 13, 8, 12, 27, 8], [0, 2, 2, 0, 0, 0, 0]));
+    print(formatRow(columns, [7, 19, 13, 8, 12, 27, 8], [0, 2, 2, 0, 0, 0, 0]));
   }
   print('traffic of the coordinator until the logs converge:');
   print('  nodes  direct msgs/node  kB/node');
   for (const { nodes, forming } of runs) {
     const [coordinator] = forming as [MeshCounters];
-    print(table([nodes, direct(coordinator) / (nodes - 1), bytes(coordinator) / (nodes - 1) / 1000], [7, 18, 9], [0, 0, 0]));
+    print(formatRow([nodes, direct(coordinator) / (nodes - 1), bytes(coordinator) / (nodes - 1) / 1000], [7, 18, 9], [0, 0, 0]));
   }
 }
 
-function table(values: readonly number[], widths: readonly number[], digits: readonly number[]): string {
+function formatRow(values: readonly number[], widths: readonly number[], digits: readonly number[]): string {
   return values.map((value, at) => value.toFixed(digits[at]).padStart(widths[at] ?? 0)).join('');
 }

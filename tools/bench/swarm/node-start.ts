@@ -17,7 +17,7 @@ const MEMORY_MB_GOAL = 110;
 const POLL_MS = 5;
 const BYTES_PER_MB = 1e6;
 
-interface Measured {
+interface Measurement {
   readonly startS: number;
   readonly residentMb: number;
   readonly shareMb: number;
@@ -31,16 +31,17 @@ function megabytes(pid: number, file: string, field: string): number {
 
 /** Starts one node, lets it join and idle for `idleMs`, and kills it. */
 async function measure(
-  kit: SwarmHarness,
+  harness: SwarmHarness,
   seedFolder: string,
   ticket: string,
   name: string,
   idleMs: number,
   entry?: string,
-): Promise<Measured> {
-  const flags = ['--data', join(kit.folder, name), '--label', `name=${name}`, '--listen', '/ip4/127.0.0.1/tcp/0'];
-  const node = kit.start(['join', ...flags], entry === undefined ? { ticket } : { ticket, entry });
-  const isKnown = async (): Promise<true | null> => ((await statusOf(seedFolder))?.nodes.some((each) => each.name === name) ? true : null);
+): Promise<Measurement> {
+  const flags = ['--data', join(harness.folder, name), '--label', `name=${name}`, '--listen', '/ip4/127.0.0.1/tcp/0'];
+  const node = harness.start(['join', ...flags], entry === undefined ? { ticket } : { ticket, entry });
+  const isKnown = async (): Promise<true | null> =>
+    (await statusOf(seedFolder))?.nodes.some((samples) => samples.name === name) ? true : null;
   await until(`the seed lists ${name}`, isKnown, [node], 20_000, POLL_MS);
   const startS = (monotonicNowMs() - node.startedAtMs) / 1000;
   await sleep(idleMs);
@@ -51,30 +52,34 @@ async function measure(
   return { startS, residentMb, shareMb };
 }
 
-const worst = (each: readonly Measured[], key: keyof Measured): number => Math.max(...each.map((one) => one[key]));
-const median = (each: readonly Measured[], key: keyof Measured): number =>
+const worst = (samples: readonly Measurement[], key: keyof Measurement): number => Math.max(...samples.map((sample) => sample[key]));
+const median = (samples: readonly Measurement[], key: keyof Measurement): number =>
   quantile(
-    each.map((one) => one[key]),
+    samples.map((sample) => sample[key]),
     0.5,
   );
 
-function show(title: string, each: readonly Measured[]): void {
-  const start = `start median ${median(each, 'startS').toFixed(2)} s, worst ${worst(each, 'startS').toFixed(2)} s`;
-  const memory = `resident median ${median(each, 'residentMb').toFixed(1)} MB, worst ${worst(each, 'residentMb').toFixed(1)} MB`;
-  out(`${title.padEnd(8)} ${start}; ${memory}; PSS ${median(each, 'shareMb').toFixed(1)} MB; ${each.length} starts`);
+function printStats(title: string, samples: readonly Measurement[]): void {
+  const start = `start median ${median(samples, 'startS').toFixed(2)} s, worst ${worst(samples, 'startS').toFixed(2)} s`;
+  const memory = `resident median ${median(samples, 'residentMb').toFixed(1)} MB, worst ${worst(samples, 'residentMb').toFixed(1)} MB`;
+  out(`${title.padEnd(8)} ${start}; ${memory}; PSS ${median(samples, 'shareMb').toFixed(1)} MB; ${samples.length} starts`);
 }
 
-async function measureBoth(kit: SwarmHarness, rounds: number, idleMs: number): Promise<{ bundle: Measured[]; sources: Measured[] }> {
-  const bundle: Measured[] = [];
-  const sources: Measured[] = [];
+async function measureBoth(
+  harness: SwarmHarness,
+  rounds: number,
+  idleMs: number,
+): Promise<{ bundle: Measurement[]; sources: Measurement[] }> {
+  const bundle: Measurement[] = [];
+  const sources: Measurement[] = [];
   for (let round = 0; round < rounds; round++) {
     // Each round needs a new seed, because a seed stops waiting for nodes after a minute.
-    const seedFolder = join(kit.folder, `seed-${round}`);
-    const seed = kit.start(['seed', '--expect-nodes', '50', '--data', seedFolder, '--listen', '/ip4/127.0.0.1/tcp/0', '--quiet']);
+    const seedFolder = join(harness.folder, `seed-${round}`);
+    const seed = harness.start(['seed', '--expect-nodes', '50', '--data', seedFolder, '--listen', '/ip4/127.0.0.1/tcp/0', '--quiet']);
     const ticket = await ticketOf(seed);
     await until('the seed responds', () => statusOf(seedFolder), [seed]);
-    bundle.push(await measure(kit, seedFolder, ticket, `bundle-${round}`, idleMs));
-    sources.push(await measure(kit, seedFolder, ticket, `sources-${round}`, idleMs, sourceEntry));
+    bundle.push(await measure(harness, seedFolder, ticket, `bundle-${round}`, idleMs));
+    sources.push(await measure(harness, seedFolder, ticket, `sources-${round}`, idleMs, sourceEntry));
     kill(seed.pid);
     await seed.ended;
   }
@@ -82,9 +87,9 @@ async function measureBoth(kit: SwarmHarness, rounds: number, idleMs: number): P
 }
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
-  const { bundle, sources } = await withSwarmHarness((kit) => measureBoth(kit, quick ? 2 : 5, quick ? 3_000 : 10_000));
-  show('bundle', bundle);
-  show('sources', sources);
+  const { bundle, sources } = await withSwarmHarness((harness) => measureBoth(harness, quick ? 2 : 5, quick ? 3_000 : 10_000));
+  printStats('bundle', bundle);
+  printStats('sources', sources);
   const start = worst(bundle, 'startS');
   const memory = worst(bundle, 'residentMb');
   if (start / START_S_GOAL > memory / MEMORY_MB_GOAL) {

@@ -44,23 +44,23 @@ gracefulStop: 1s
 deadline: 5m
 `;
 
-interface Killed {
+interface KilledNode {
   readonly name: string;
   readonly node: string;
   readonly atMs: number;
 }
 
-async function killOne(nodesFolder: string, run: HarnessProcess): Promise<Killed> {
-  const victim = await until<StatusNode>('the load is up', async () => {
+async function killOne(nodesFolder: string, run: HarnessProcess): Promise<KilledNode> {
+  const targetNode = await until<StatusNode>('the load is up', async () => {
     const status = await statusOf(join(nodesFolder, 'seed'));
     if (status === null || (status.sinceT0Ms ?? 0) < KILL_AT_MS) return null;
     const ordinary = status.nodes.filter(({ load, state, node }) => load && state === 'live' && node !== status.coordinator);
     return ordinary.sort((one, other) => other.shards - one.shards)[0] ?? null;
   }, [run]);
-  const pid = pidOf(join(nodesFolder, victim.name));
+  const pid = pidOf(join(nodesFolder, targetNode.name));
   const atMs = monotonicNowMs();
   kill(pid);
-  return { name: victim.name, node: victim.node, atMs };
+  return { name: targetNode.name, node: targetNode.node, atMs };
 }
 
 /** Returns true if every endpoint, including those of the dead node, has sent a request recently. */
@@ -89,7 +89,7 @@ interface Rehomed {
   readonly lastOfDeadMs: number;
 }
 
-function analyze(folder: string, { arrivals }: RecordingTarget, { node, atMs }: Killed): Rehomed {
+function analyze(folder: string, { arrivals }: RecordingTarget, { node, atMs }: KilledNode): Rehomed {
   const { claimants, spans, shardOf } = readRunClaims(folder);
   const overlap = overlapOf(spans);
   if (overlap !== null) throw new Error(`windows show load from two claims at the same time: ${overlap}`);
@@ -115,11 +115,11 @@ function analyze(folder: string, { arrivals }: RecordingTarget, { node, atMs }: 
   return { shardMs: [...firstByShard.values()], endpointsMs: Math.max(...firstByEndpoint.values()), lastOfDeadMs };
 }
 
-async function measure(kit: SwarmHarness, target: RecordingTarget, round: number): Promise<number> {
+async function measure(harness: SwarmHarness, target: RecordingTarget, round: number): Promise<number> {
   target.clear();
-  const runs = join(kit.folder, `runs-${round}`);
+  const runs = join(harness.folder, `runs-${round}`);
   const flags = ['--nodes', String(NODES), '--workers', '1', '--run-folder', runs, '--quiet', '--no-color'];
-  const run = kit.start(['run', kit.writeScenario(scenario(target.url)), ...flags]);
+  const run = harness.start(['run', harness.writeScenario(scenario(target.url)), ...flags]);
   const folder = join(runs, 'latest');
   const killed = await killOne(join(folder, 'nodes'), run);
   await until(
@@ -145,10 +145,10 @@ async function measure(kit: SwarmHarness, target: RecordingTarget, round: number
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const target = await startRecordingTarget();
   try {
-    const results = await withSwarmHarness(async (kit) => {
-      const each: number[] = [];
-      for (let round = 0; round < (quick ? 1 : 3); round++) each.push(await measure(kit, target, round));
-      return each;
+    const results = await withSwarmHarness(async (harness) => {
+      const durations: number[] = [];
+      for (let round = 0; round < (quick ? 1 : 3); round++) durations.push(await measure(harness, target, round));
+      return durations;
     });
     const { stopMs, downMarginMs } = DEFAULT_TIMING;
     out(`median ${(quantile(results, 0.5) / 1000).toFixed(2)} s; the result is the worst round; the baseline is stop + margin`);

@@ -44,7 +44,7 @@ interface Start {
   readonly atMs: number;
 }
 
-function startsIn(folder: string, target: RecordingTarget): Start[] {
+function readStarts(folder: string, target: RecordingTarget): Start[] {
   const { claimants, shardOf } = readRunClaims(folder);
   const seen = new Set<number>();
   return target.arrivals.flatMap(({ endpoint, atMs }) => {
@@ -57,7 +57,7 @@ function startsIn(folder: string, target: RecordingTarget): Start[] {
 }
 
 /** Returns the delay of each start after the first of its set, excluding that first one. */
-function distances(starts: readonly Start[], setOf: (start: Start) => string | number): number[] {
+function skewsOf(starts: readonly Start[], setOf: (start: Start) => string | number): number[] {
   return [...Map.groupBy(starts, setOf).values()].flatMap((set) => {
     const [first = 0, ...rest] = set.map(({ atMs }) => atMs).sort((one, other) => one - other);
     return rest.map((atMs) => atMs - first);
@@ -65,7 +65,7 @@ function distances(starts: readonly Start[], setOf: (start: Start) => string | n
 }
 
 /** Prints each node's median offset, which reflects its swarm time estimate and not its timers. */
-function showBias(starts: readonly Start[]): void {
+function printBias(starts: readonly Start[]): void {
   const firsts = new Map(
     [...Map.groupBy(starts, ({ step }) => step)].map(([step, set]) => [step, Math.min(...set.map(({ atMs }) => atMs))]),
   );
@@ -78,16 +78,16 @@ function showBias(starts: readonly Start[]): void {
   out(`median distance from the first of the step, by node: ${medians.map((ms) => ms.toFixed(2)).join(', ')} ms`);
 }
 
-async function runOnce(kit: SwarmHarness, target: RecordingTarget, steps: number): Promise<Start[]> {
-  const runs = join(kit.folder, 'runs');
+async function runOnce(harness: SwarmHarness, target: RecordingTarget, steps: number): Promise<Start[]> {
+  const runs = join(harness.folder, 'runs');
   const flags = ['--nodes', String(NODES), '--workers', '1', '--run-folder', runs, '--quiet', '--no-color'];
-  const run = kit.start(['run', kit.writeScenario(scenario(target.url, steps)), ...flags]);
+  const run = harness.start(['run', harness.writeScenario(scenario(target.url, steps)), ...flags]);
   const folder = join(runs, 'latest');
   const sinceT0 = async (): Promise<number> => (await statusOf(join(folder, 'nodes/seed')))?.sinceT0Ms ?? -1;
   await until('all steps are done', async () => ((await sinceT0()) > (steps + 4) * STEP_MS ? true : null), [run], 120_000, 500);
   kill(run.pid, 'SIGINT');
   await run.ended;
-  const starts = startsIn(folder, target);
+  const starts = readStarts(folder, target);
   if (starts.length !== steps * PER_STEP) throw new Error(`${starts.length} of ${steps * PER_STEP} endpoints started:\n${run.text()}`);
   return starts;
 }
@@ -95,21 +95,21 @@ async function runOnce(kit: SwarmHarness, target: RecordingTarget, steps: number
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const target = await startRecordingTarget();
   try {
-    const starts = await withSwarmHarness((kit) => runOnce(kit, target, quick ? 30 : 120));
-    const between = distances(starts, ({ step }) => step);
-    const within = distances(starts, ({ step, node }) => `${step} ${node}`);
-    const figure = quantile(between, 0.99);
+    const starts = await withSwarmHarness((harness) => runOnce(harness, target, quick ? 30 : 120));
+    const between = skewsOf(starts, ({ step }) => step);
+    const within = skewsOf(starts, ({ step, node }) => `${step} ${node}`);
+    const skewP99 = quantile(between, 0.99);
     const baseline = quantile(within, 0.99);
     const nodes = new Set(starts.map(({ node }) => node)).size;
     out(`${starts.length} starts on ${nodes} nodes, ${PER_STEP} at the same moment`);
-    showBias(starts);
+    printBias(starts);
     out(
-      `between nodes: p50 ${quantile(between, 0.5).toFixed(2)} ms, p99 ${figure.toFixed(2)} ms, worst ${Math.max(...between).toFixed(2)} ms`,
+      `between nodes: p50 ${quantile(between, 0.5).toFixed(2)} ms, p99 ${skewP99.toFixed(2)} ms, worst ${Math.max(...between).toFixed(2)} ms`,
     );
     out(
       `within a node: p50 ${quantile(within, 0.5).toFixed(2)} ms, p99 ${baseline.toFixed(2)} ms, worst ${Math.max(...within).toFixed(2)} ms`,
     );
-    return { figure, unit: 'ms', baseline, reach: 20, better: 'lower' };
+    return { figure: skewP99, unit: 'ms', baseline, reach: 20, better: 'lower' };
   } finally {
     await target.stop();
   }

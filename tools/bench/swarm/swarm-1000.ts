@@ -22,7 +22,7 @@ const FULL = { nodes: SWARM_1000.loadNodes, seeds: 20 };
 /** Each swarm takes a few gigabytes of memory. */
 const THREADS_MAX = 2;
 
-function setting(name: string, fallback: number, min: number): number {
+function integerFromEnv(name: string, fallback: number, min: number): number {
   const text = environmentVariable(name) ?? String(fallback);
   if (!/^\d+$/.test(text) || Number(text) < min) throw new Error(`${name} must be a whole number of at least ${min}, not '${text}'`);
   return Number(text);
@@ -47,9 +47,9 @@ function describeRanges(results: readonly SwarmResult[]): string {
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const size = quick ? QUICK : FULL;
-  const loadNodes = setting('SWARM_NODES', size.nodes, 12);
-  const dedicatedVoters = setting('SWARM_VOTERS', SWARM_1000.dedicatedVoters, 0);
-  const seeds = Array.from({ length: setting('SWARM_SEEDS', size.seeds, 1) }, (_, index) => index + 1);
+  const loadNodes = integerFromEnv('SWARM_NODES', size.nodes, 12);
+  const dedicatedVoters = integerFromEnv('SWARM_VOTERS', SWARM_1000.dedicatedVoters, 0);
+  const seeds = Array.from({ length: integerFromEnv('SWARM_SEEDS', size.seeds, 1) }, (_, index) => index + 1);
   const results: SwarmResult[] = [];
   const runSeeds = async (): Promise<void> => {
     for (let seed = seeds.shift(); seed !== undefined; seed = seeds.shift()) {
@@ -61,6 +61,6 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   };
   await Promise.all(Array.from({ length: Math.min(THREADS_MAX, availableParallelism()) }, runSeeds));
   out(`${results.length} seeds of ${loadNodes} load nodes and ${dedicatedVoters} dedicated voters\n${describeRanges(results)}`);
-  const figure = results.filter((result) => missedGoals(result).length > 0).length;
-  return { figure, unit: 'seeds', baseline: null, reach: 0, better: 'lower' };
+  const failedSeeds = results.filter((result) => missedGoals(result).length > 0).length;
+  return { figure: failedSeeds, unit: 'seeds', baseline: null, reach: 0, better: 'lower' };
 }

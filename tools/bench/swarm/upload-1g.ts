@@ -84,7 +84,7 @@ async function writeLogs(folder: string, { bytes, seconds }: { bytes: number; se
 }
 
 /** Returns the CPU seconds of gzip and cp for all files, as bash's `times` reports them. */
-function systemTools(folder: string, copyFolder: string): number {
+function measureSystemTools(folder: string, copyFolder: string): number {
   const script = 'for f in "$1"/*.log; do gzip -1 -c "$f" >"$f.packed" && cp "$f.packed" "$2"/ || exit 1; done; times';
   const { stdout, status } = spawnSync('bash', ['-c', script, 'bash', folder, copyFolder], { encoding: 'utf8' });
   const children = /(\d+)m([\d.]+)s (\d+)m([\d.]+)s\s*$/.exec(stdout);
@@ -108,7 +108,7 @@ async function measure(
     const written = await writeLogs(folder, size);
     node.process.stdin?.write('finish\n');
     const cost: UploadCost = JSON.parse(await node.line());
-    return { cost, written, toolsS: systemTools(folder, copyFolder) };
+    return { cost, written, toolsS: measureSystemTools(folder, copyFolder) };
   } finally {
     await Promise.all([node.end(), server.end()]);
   }

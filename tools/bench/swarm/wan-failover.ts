@@ -38,7 +38,7 @@ function sizeOf(name: string, fallback: number, min = 1): number {
 const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 
 /** Prints the result of the run with its measurements, and adds those to `times`. */
-async function passes(
+async function runAndReport(
   init: SwarmInit,
   times: Map<string, number[]>,
   run: (swarm: WanSwarm, record: RecordMs) => Promise<void>,
@@ -46,9 +46,9 @@ async function passes(
   const name = `repetition ${(init.number >> 1) + 1} (${init.policy})`;
   const startMs = monotonicNowMs();
   const lines: string[] = [];
-  const record: RecordMs = (what, ms) => {
-    times.set(what, [...(times.get(what) ?? []), ms]);
-    lines.push(`  ${what}: ${seconds(ms)}`);
+  const record: RecordMs = (label, ms) => {
+    times.set(label, [...(times.get(label) ?? []), ms]);
+    lines.push(`  ${label}: ${seconds(ms)}`);
   };
   const printResult = (result: string): void =>
     out([`${name} ${result} after ${seconds(monotonicNowMs() - startMs)}`, ...lines].join('\n'));
@@ -65,18 +65,18 @@ async function passes(
   });
 }
 
-function describeTimes(times: ReadonlyMap<string, readonly number[]>): void {
+function printTimes(times: ReadonlyMap<string, readonly number[]>): void {
   out(`${'seconds'.padEnd(60)} median  longest  count`);
-  for (const [what, values] of times) {
+  for (const [label, values] of times) {
     const [median, longest] = [0.5, 1].map((fraction) => (quantile(values, fraction) / 1000).toFixed(1).padStart(7));
-    out(`${what.padEnd(60)}${median}  ${longest}  ${String(values.length).padStart(5)}`);
+    out(`${label.padEnd(60)}${median}  ${longest}  ${String(values.length).padStart(5)}`);
   }
 }
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   if (missingForNetwork() !== '') throw new Error(`this benchmark needs ${missingForNetwork()}`);
   const repetitions = sizeOf('QUILT_WAN_REPETITIONS', quick ? 1 : 20);
-  const sideBySide = Math.min(2 * repetitions, sizeOf('QUILT_WAN_SIDE_BY_SIDE', 5));
+  const concurrency = Math.min(2 * repetitions, sizeOf('QUILT_WAN_SIDE_BY_SIDE', 5));
   const [voters, loadNodes] = [sizeOf('QUILT_WAN_VOTERS', 3), sizeOf('QUILT_WAN_LOAD_NODES', 2)];
   const largeRepetitions = Math.min(repetitions, sizeOf('QUILT_WAN_LARGE_REPETITIONS', 0, 0));
   const windowSizeOf = (repetition: number): WindowSize => (repetition < repetitions - largeRepetitions ? 'small' : 'large');
@@ -84,25 +84,25 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const failed = new Set<number>();
   let endedRuns = 0;
   out(`an operator, ${voters} voters and ${loadNodes} load nodes`);
-  await withSwarmHarness(async (kit) => {
+  await withSwarmHarness(async (harness) => {
     const histories = new Map<WindowSize, History>();
     for (let repetition = 0; repetition < repetitions; repetition++) {
       const size = windowSizeOf(repetition);
       if (histories.has(size)) continue;
-      const history = await makeHistory(kit, loadNodes, quick ? HISTORY_WINDOWS.quick : HISTORY_WINDOWS.full, size);
+      const history = await makeHistory(harness, loadNodes, quick ? HISTORY_WINDOWS.quick : HISTORY_WINDOWS.full, size);
       histories.set(size, history);
       out(`from repetition ${repetition + 1}: ${history.windowsPerNode} windows of ${history.windowBytes} bytes on each load node`);
     }
     const runOne = (number: number): Promise<boolean> => {
-      const init = { kit, number, voters, loadNodes };
-      if (number % 2 === 1) return passes({ ...init, policy: 'reelect' }, times, runWithReelect);
+      const init = { kit: harness, number, voters, loadNodes };
+      if (number % 2 === 1) return runAndReport({ ...init, policy: 'reelect' }, times, runWithReelect);
       const history = histories.get(windowSizeOf(number >> 1))!;
-      return passes({ ...init, policy: 'terminate', historyFolders: history.folders }, times, (swarm, record) =>
+      return runAndReport({ ...init, policy: 'terminate', historyFolders: history.folders }, times, (swarm, record) =>
         runWithTerminate(swarm, record, history, !quick),
       );
     };
     const numbers = Array.from({ length: 2 * repetitions }, (_, number) => number).values();
-    const lanes = Array.from({ length: sideBySide }, async (_, lane) => {
+    const lanes = Array.from({ length: concurrency }, async (_, lane) => {
       await sleep(lane * STAGGER_MS);
       for (const number of numbers) {
         if (!(await runOne(number))) failed.add(number >> 1);
@@ -111,7 +111,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     });
     await Promise.all(lanes);
   });
-  describeTimes(times);
+  printTimes(times);
   return {
     figure: repetitions - failed.size,
     unit: `of ${repetitions} repetitions pass`,

@@ -30,7 +30,7 @@ async function coresOf(pid: number, forMs: number): Promise<number> {
   return (1000 * (cpuSecondsOf(pid) - before)) / (monotonicNowMs() - startMs);
 }
 
-async function players(port: number, scheme: string, viewers: number, forMs: number, http2 = false): Promise<number> {
+async function measurePlayers(port: number, scheme: string, viewers: number, forMs: number, http2 = false): Promise<number> {
   const load = { endpoints: viewers, shape: [{ ramp: '100%', over: `${RAMP_S}s` }, { hold: '10m' }] };
   const behavior = { url: `${scheme}://127.0.0.1:${port}/live.m3u8`, insecureTls: true, http2 };
   const worker = await startStandaloneWorker({ name: 'hls', groups: { viewers: { type: 'hls', load, behavior } } }, [`127.0.0.1:${port}`]);
@@ -57,7 +57,7 @@ async function players(port: number, scheme: string, viewers: number, forMs: num
   }
 }
 
-async function bodies(port: number, viewers: number, forMs: number): Promise<number> {
+async function measureBaseline(port: number, viewers: number, forMs: number): Promise<number> {
   const child = spawn(process.execPath, [bodiesPath, String(viewers), `http://127.0.0.1:${port}`, String(SEGMENT_S * 1000)], {
     stdio: 'ignore',
   });
@@ -77,9 +77,9 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const stream: LiveStream = await startLiveStream(BPS);
   const forMs = quick ? 5000 : 20_000;
   try {
-    const perCore = await players(stream.httpPort, 'http', quick ? 1000 : 3000, forMs);
-    if (!quick) for (const http2 of [false, true]) await players(stream.httpsPort, 'https', SECURE_VIEWERS, forMs, http2);
-    const baseline = await bodies(stream.httpPort, 500, forMs);
+    const perCore = await measurePlayers(stream.httpPort, 'http', quick ? 1000 : 3000, forMs);
+    if (!quick) for (const http2 of [false, true]) await measurePlayers(stream.httpsPort, 'https', SECURE_VIEWERS, forMs, http2);
+    const baseline = await measureBaseline(stream.httpPort, 500, forMs);
     return { figure: perCore, unit: 'viewers/core', baseline, reach: 5000, better: 'higher' };
   } finally {
     await stream.close();

@@ -63,11 +63,11 @@ function peakMb(pid: number): number {
   return (Number(found?.[1] ?? Number.NaN) * 1024) / BYTES_PER_MB;
 }
 
-async function measure(kit: SwarmHarness, url: string, count: number): Promise<Measured> {
-  await writeRows(join(kit.folder, 'people.csv'), count);
-  const runs = join(kit.folder, `runs-${count}`);
+async function measure(swarm: SwarmHarness, url: string, count: number): Promise<Measured> {
+  await writeRows(join(swarm.folder, 'people.csv'), count);
+  const runs = join(swarm.folder, `runs-${count}`);
   const flags = ['--nodes', String(NODES), '--workers', '1', '--run-folder', runs, '--quiet', '--no-color'];
-  const run = kit.start(['run', kit.writeScenario(scenario(url)), ...flags]);
+  const run = swarm.start(['run', swarm.writeScenario(scenario(url)), ...flags]);
   const folderOf = (name: string): string => join(runs, 'latest', 'nodes', name);
   const hasBegun = async (): Promise<true | null> => (((await statusOf(folderOf('seed')))?.sinceT0Ms ?? -1) >= 0 ? true : null);
   await until('the load begins', hasBegun, [run], 120_000);
@@ -76,9 +76,9 @@ async function measure(kit: SwarmHarness, url: string, count: number): Promise<M
   for (let index = 1; index <= NODES; index++) {
     const folder = folderOf(`node-${index}`);
     const workers = (await statusOf(folder))?.workerPids ?? [];
-    const [own = Number.NaN, ...others] = [pidOf(folder), ...workers].map(peakMb);
-    out(`  node ${index}: ${own.toFixed(0)} MB, its worker ${others.map((mb) => mb.toFixed(0)).join(', ')} MB`);
-    nodes.push(others.reduce((sum, mb) => sum + mb, own));
+    const [nodeProcessMb = Number.NaN, ...workerMbs] = [pidOf(folder), ...workers].map(peakMb);
+    out(`  node ${index}: ${nodeProcessMb.toFixed(0)} MB, its worker ${workerMbs.map((mb) => mb.toFixed(0)).join(', ')} MB`);
+    nodes.push(workerMbs.reduce((sum, mb) => sum + mb, nodeProcessMb));
   }
   const seedMb = peakMb(pidOf(folderOf('seed')));
   const nodeMb = Math.max(...nodes);
@@ -94,7 +94,7 @@ export async function bench(_options: BenchOptions): Promise<BenchResult> {
   const url = `http://127.0.0.1:${(target.address() as AddressInfo).port}`;
   try {
     const [few, many] = await withSwarmHarness(
-      async (kit) => [await measure(kit, url, ROWS_BASELINE), await measure(kit, url, ROWS)] as const,
+      async (swarm) => [await measure(swarm, url, ROWS_BASELINE), await measure(swarm, url, ROWS)] as const,
     );
     const memory = Math.max(many.seedMb, many.nodeMb);
     if (many.formedS / FORMED_S_GOAL > memory / MEMORY_MB_GOAL)

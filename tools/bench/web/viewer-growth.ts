@@ -32,14 +32,14 @@ const residentBytesOfWorkers = (nodes: readonly StatusView[]): number =>
 /** Counts only sent bytes, because every byte sent is also received. */
 const sentBytes = (nodes: readonly StatusView[]): number => nodes.reduce((sum, { counters }) => sum + (counters.wireOutBytes ?? 0), 0);
 
-async function measure(lab: BenchHarness, kit: SwarmHarness, viewers: number, watchS: number): Promise<Step> {
-  const server = await startRelayWebcast(lab, viewers);
+async function measure(harness: BenchHarness, swarm: SwarmHarness, viewers: number, watchS: number): Promise<Step> {
+  const server = await startRelayWebcast(harness, viewers);
   const joinS = Math.ceil(viewers / JOIN_PER_S);
-  const scenario = kit.writeScenario(webcastOf('viewer-growth', { viewers, joinS, holdS: 2 * watchS + 20 }));
-  const run = kit.start(['run', scenario, '--nodes', String(NODES.length), '--quiet', '--run-folder', kit.folder]);
+  const scenario = swarm.writeScenario(webcastOf('viewer-growth', { viewers, joinS, holdS: 2 * watchS + 20 }));
+  const run = swarm.start(['run', scenario, '--nodes', String(NODES.length), '--quiet', '--run-folder', swarm.folder]);
   const fetchStatuses = async (): Promise<StatusView[]> => {
-    const statuses = await Promise.all(NODES.map((name) => statusOf(join(kit.folder, 'latest', 'nodes', name))));
-    return statuses.filter((answer) => answer !== null);
+    const statuses = await Promise.all(NODES.map((name) => statusOf(join(swarm.folder, 'latest', 'nodes', name))));
+    return statuses.filter((status) => status !== null);
   };
   const isLoaded = ({ workerPids, phase }: StatusView): boolean => phase === 'running' && workerPids.length > 0;
   const started = await until('the run has begun', async () => {
@@ -71,11 +71,11 @@ async function measure(lab: BenchHarness, kit: SwarmHarness, viewers: number, wa
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const steps: Step[] = [];
   for (const viewers of quick ? [1_000, 5_000] : [1_000, 10_000, 100_000]) {
-    steps.push(await withBenchHarness((lab) => withSwarmHarness((kit) => measure(lab, kit, viewers, quick ? 5 : 20))));
+    steps.push(await withBenchHarness((harness) => withSwarmHarness((swarm) => measure(harness, swarm, viewers, quick ? 5 : 20))));
   }
   const [first, last] = [steps[0] as Step, steps.at(-1) as Step];
-  const unheld = steps.filter(({ viewers, held }) => held < viewers);
-  if (unheld.length > 0) out(`not all viewers stayed connected at these sizes: ${unheld.map(({ viewers }) => viewers).join(', ')}`);
+  const incomplete = steps.filter(({ viewers, held }) => held < viewers);
+  if (incomplete.length > 0) out(`not all viewers stayed connected at these sizes: ${incomplete.map(({ viewers }) => viewers).join(', ')}`);
   // Compare memory with the previous size, because 1,000 viewers use less than an idle worker's memory varies.
   const figure = Math.max(last.bytesEach / (steps.at(-2) as Step).bytesEach, last.controlBytesPerS / first.controlBytesPerS);
   return { figure, unit: 'times that of fewer viewers, memory or traffic', baseline: 1, reach: GOAL_RATIO, better: 'lower' };

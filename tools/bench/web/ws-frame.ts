@@ -12,21 +12,21 @@ export const about = 'CPU time per frame that a viewer receives, against a bare 
 const GOAL_RATIO = 0.7;
 const INIT = { viewers: 4_000, everyMs: 2_000, joinPerS: 1_000 };
 
-const usOf = ({ cpuSeconds, received }: Audience): number => (cpuSeconds * 1e6) / received;
+const microsecondsPerFrame = ({ cpuSeconds, received }: Audience): number => (cpuSeconds * 1e6) / received;
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const [rounds, seconds] = quick ? [1, 5] : [3, 10];
   out(`${describeCores()}; ${INIT.viewers} connections, a message every ${INIT.everyMs / 1000} s each`);
-  return withBenchHarness(async (lab) => {
+  return withBenchHarness(async (harness) => {
     const init = { ...INIT, settleS: quick ? 0 : 10 };
-    const ours: number[] = [];
-    const theirs: number[] = [];
+    const workerUs: number[] = [];
+    const baselineUs: number[] = [];
     for (let round = 0; round < rounds; round++) {
-      ours.push(usOf(await holdByWorker(lab, init, seconds)));
-      theirs.push(usOf(await holdByWs(lab, init, seconds)));
-      out(`  worker ${ours.at(-1)?.toFixed(1)} µs per frame, bare ws ${theirs.at(-1)?.toFixed(1)}`);
+      workerUs.push(microsecondsPerFrame(await holdByWorker(harness, init, seconds)));
+      baselineUs.push(microsecondsPerFrame(await holdByWs(harness, init, seconds)));
+      out(`  worker ${workerUs.at(-1)?.toFixed(1)} µs per frame, bare ws ${baselineUs.at(-1)?.toFixed(1)}`);
     }
-    const [figure, baseline] = [quantile(ours, 0.5), quantile(theirs, 0.5)];
+    const [figure, baseline] = [quantile(workerUs, 0.5), quantile(baselineUs, 0.5)];
     return { figure, unit: 'us/frame', baseline, reach: GOAL_RATIO, reachIs: 'ratio', better: 'lower' };
   });
 }

@@ -17,7 +17,7 @@ export const about = 'webcast viewers that one machine keeps connected, each on 
 export const minutesMax = 30;
 
 /** Collects the server's per-second counts until it is stopped. */
-function watch(server: BenchProcess): { readonly seconds: WebcastCounts[] } {
+function collectCounts(server: BenchProcess): { readonly seconds: WebcastCounts[] } {
   const seconds: WebcastCounts[] = [];
   const next = (): unknown =>
     countsOf(server).then(
@@ -30,21 +30,27 @@ function watch(server: BenchProcess): { readonly seconds: WebcastCounts[] } {
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const size = quick ? { viewers: 10_000, joinS: 6, holdS: 8 } : { viewers: 100_000, joinS: 60, holdS: 60 };
-  return withBenchHarness((lab) =>
-    withSwarmHarness(async (kit) => {
-      const server = await startRelayWebcast(lab, size.viewers);
-      const { seconds } = watch(server);
-      const run = kit.start(['run', kit.writeScenario(webcastOf('ws-hold', size)), '--quiet', '--run-folder', kit.folder]);
+  return withBenchHarness((harness) =>
+    withSwarmHarness(async (swarm) => {
+      const server = await startRelayWebcast(harness, size.viewers);
+      const { seconds } = collectCounts(server);
+      const run = swarm.start(['run', swarm.writeScenario(webcastOf('ws-hold', size)), '--quiet', '--run-folder', swarm.folder]);
       await run.ended;
-      const summary = JSON.parse(readFileSync(join(kit.folder, 'latest', 'summary.json'), 'utf8')) as Summary;
+      const summary = JSON.parse(readFileSync(join(swarm.folder, 'latest', 'summary.json'), 'utf8')) as Summary;
       for (const line of run.text().trim().split('\n')) out(`  ${line}`);
-      const most = seconds.reduce((peak, each) => (each.open > peak.open ? each : peak));
+      const peakCounts = seconds.reduce((peak, sample) => (sample.open > peak.open ? sample : peak));
       const last = seconds.at(-1) as WebcastCounts;
-      const joins = Math.max(...seconds.map((each, index) => each.accepted - (seconds[index - 1]?.accepted ?? 0)));
-      out(`server: ${JSON.stringify(last)}; ${most.open} concurrent, ${joins} joined in the busiest second`);
+      const joins = Math.max(...seconds.map((sample, index) => sample.accepted - (seconds[index - 1]?.accepted ?? 0)));
+      out(`server: ${JSON.stringify(last)}; ${peakCounts.open} concurrent, ${joins} joined in the busiest second`);
       for (const { message } of summary.verdict.reasons) out(message);
       // Subtract lost viewers, because they reconnected and would be counted twice.
-      return { figure: Math.max(0, most.open - 1 - last.lost), unit: 'viewers', baseline: null, reach: size.viewers, better: 'higher' };
+      return {
+        figure: Math.max(0, peakCounts.open - 1 - last.lost),
+        unit: 'viewers',
+        baseline: null,
+        reach: size.viewers,
+        better: 'higher',
+      };
     }),
   );
 }

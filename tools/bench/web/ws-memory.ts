@@ -15,25 +15,26 @@ const GOAL_KB = 6;
 const JOIN_PER_S = 1_000;
 const EVERY_MS = 10_000;
 
-type Held = Pick<Audience, 'residentBytes'>;
-const growthKb = (few: Held, many: Held, by: number): number => (many.residentBytes - few.residentBytes) / by / 1000;
+type MemoryUsage = Pick<Audience, 'residentBytes'>;
+const growthKb = (few: MemoryUsage, many: MemoryUsage, addedViewers: number): number =>
+  (many.residentBytes - few.residentBytes) / addedViewers / 1000;
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const [few, many, manyWs] = quick ? [1_000, 8_000, 4_000] : [1_000, 16_000, 5_000];
   out(describeCores());
-  return withBenchHarness(async (lab) => {
-    const of = (viewers: number): { viewers: number; everyMs: number; joinPerS: number } => ({
+  return withBenchHarness(async (harness) => {
+    const audienceOf = (viewers: number): { viewers: number; everyMs: number; joinPerS: number } => ({
       viewers,
       everyMs: EVERY_MS,
       joinPerS: JOIN_PER_S,
     });
-    const figure = growthKb(await holdByWorker(lab, of(few), 1), await holdByWorker(lab, of(many), 1), many - few);
+    const figure = growthKb(await holdByWorker(harness, audienceOf(few), 1), await holdByWorker(harness, audienceOf(many), 1), many - few);
     out(`  a worker, ${few} to ${many} viewers: ${figure.toFixed(2)} kB each`);
-    const baseline = growthKb(await holdByWs(lab, of(few), 1), await holdByWs(lab, of(manyWs), 1), manyWs - few);
+    const baseline = growthKb(await holdByWs(harness, audienceOf(few), 1), await holdByWs(harness, audienceOf(manyWs), 1), manyWs - few);
     out(`  bare ws, ${few} to ${manyWs} connections: ${baseline.toFixed(2)} kB each`);
     if (quick || findExecutable('tsung') === undefined) out('  tsung: measured only in a full run, if it is installed');
     else {
-      const tsung = growthKb(await holdByTsung(lab, of(few)), await holdByTsung(lab, of(manyWs)), manyWs - few);
+      const tsung = growthKb(await holdByTsung(harness, audienceOf(few)), await holdByTsung(harness, audienceOf(manyWs)), manyWs - few);
       out(`  tsung, ${few} to ${manyWs} users: ${tsung.toFixed(2)} kB each`);
     }
     return { figure, unit: 'kB/viewer', baseline, reach: GOAL_KB, better: 'lower' };

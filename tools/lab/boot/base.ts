@@ -9,7 +9,7 @@ import { cachedDebian } from './debian.ts';
 export const SUITES = ['bookworm', 'trixie'] as const;
 export type Suite = (typeof SUITES)[number];
 
-const FINISH = fileURLToPath(new URL('base.sh', import.meta.url));
+const FINISH_SCRIPT = fileURLToPath(new URL('base.sh', import.meta.url));
 const PACKAGES = ['systemd-sysv', 'dbus', 'udev', 'cloud-init', 'python3', 'curl', 'ca-certificates', 'iproute2'];
 const PROGRAMS = ['debootstrap', 'systemd-nspawn', 'unshare', 'nsenter', 'setpriv', 'ip'];
 
@@ -24,4 +24,5 @@ export function missingForBoots(): string {
 }
 
 /** Returns the folder of the base image, and builds it if necessary. */
-export const baseDebian = (suite: Suite = 'bookworm'): string => cachedDebian({ name: 'boot', suite, packages: PACKAGES, finish: FINISH });
+export const baseDebian = (suite: Suite = 'bookworm'): string =>
+  cachedDebian({ name: 'boot', suite, packages: PACKAGES, finish: FINISH_SCRIPT });

@@ -18,7 +18,7 @@ export interface DebianRecipe {
   readonly finish?: string;
 }
 
-const UNPACK = fileURLToPath(new URL('debian.sh', import.meta.url));
+const UNPACK_SCRIPT = fileURLToPath(new URL('debian.sh', import.meta.url));
 const MIRROR = 'http://deb.debian.org/debian/';
 
 /** Returns the mirror that this computer's apt uses if it is a Debian system, or else the default. */
@@ -32,7 +32,7 @@ function mirror(): string {
 /** Returns the cache folder for a recipe, whether or not it exists. */
 export function debianFolder({ name, suite, packages, finish }: DebianRecipe): string {
   const cache = join(environmentVariable('XDG_CACHE_HOME') ?? join(homedir(), '.cache'), 'quilt-swarm');
-  const hash = createHash('sha256').update(packages.join()).update(readFileSync(UNPACK));
+  const hash = createHash('sha256').update(packages.join()).update(readFileSync(UNPACK_SCRIPT));
   if (finish !== undefined) hash.update(readFileSync(finish));
   return join(cache, `${name}-${suite}-${hash.digest('hex').slice(0, 12)}`);
 }
@@ -41,15 +41,15 @@ export function debianFolder({ name, suite, packages, finish }: DebianRecipe): s
 export function cachedDebian(recipe: DebianRecipe): string {
   const folder = debianFolder(recipe);
   if (existsSync(folder)) return folder;
-  const part = `${folder}.part`;
+  const partialFolder = `${folder}.part`;
   const run = (script: string, ...args: string[]): void => {
-    const { status, stdout, stderr } = spawnSync('sh', [script, part, ...args], { encoding: 'utf8' });
+    const { status, stdout, stderr } = spawnSync('sh', [script, partialFolder, ...args], { encoding: 'utf8' });
     if (status !== 0) throw new Error(`cannot build the Debian image for ${recipe.name}:\n${`${stdout}${stderr}`.slice(-2000)}`);
   };
-  rmSync(part, { recursive: true, force: true });
-  mkdirSync(part, { recursive: true });
-  run(UNPACK, recipe.suite, mirror(), recipe.packages.join());
+  rmSync(partialFolder, { recursive: true, force: true });
+  mkdirSync(partialFolder, { recursive: true });
+  run(UNPACK_SCRIPT, recipe.suite, mirror(), recipe.packages.join());
   if (recipe.finish !== undefined) run(recipe.finish);
-  renameSync(part, folder);
+  renameSync(partialFolder, folder);
   return folder;
 }

@@ -40,11 +40,25 @@ export async function serveLabProgram(distFolder: string, folder: string, host: 
   return { bundle, server: unwrap(await serveBundle({ bundle, host, port: 0, token, machines })) };
 }
 
-export async function labLaunchRequests({ on, ticket, host, lifeMs, bundle, server }: LabRequestsInit): Promise<readonly FleetPart[]> {
+export async function labLaunchRequests({
+  on,
+  ticket,
+  host,
+  lifeMs: lifetimeMs,
+  bundle,
+  server,
+}: LabRequestsInit): Promise<readonly FleetPart[]> {
   const requests = unwrap(parseLaunchRequests(on)).map((request) => ({ ...request, isSeed: false }));
   const types = new Map<string, CloudType>();
   for (const { cloud } of requests) types.set(cloud, unwrap(await loadCloudType(cloud)));
   const typeOf = (name: string): CloudType => types.get(name) as CloudType;
-  const context = { clouds: { typeOf }, runId: makeRunId(), flags: { meshPort: 4001 }, lifeMs, sha256: bundle.sha256, extraJoinArgs: [] };
+  const context = {
+    clouds: { typeOf },
+    runId: makeRunId(),
+    flags: { meshPort: 4001 },
+    lifeMs: lifetimeMs,
+    sha256: bundle.sha256,
+    extraJoinArgs: [],
+  };
   return unwrap(fleetPartsOf({ ...context, requests, ticket, paths: server, originsOf: () => [`http://${host}:${server.port}`] }));
 }

@@ -94,7 +94,7 @@ function boot(
     mkdirSync(join(disk, path, '..'), { recursive: true });
     writeFileSync(join(disk, path), text);
   };
-  for (const each of ['work', 'root']) mkdirSync(join(folder, each), { recursive: true });
+  for (const subfolder of ['work', 'root']) mkdirSync(join(folder, subfolder), { recursive: true });
   write('var/lib/cloud/seed/nocloud/meta-data', `instance-id: ${name}\nlocal-hostname: ${name}\n`);
   write('var/lib/cloud/seed/nocloud/user-data', userData);
   write('etc/systemd/network/10-line.network', `[Match]\nName=host0\n[Network]\nAddress=${address}/24\nLinkLocalAddressing=no\n`);
@@ -105,8 +105,8 @@ function boot(
         readFileSync(join(base, 'usr', unit), 'utf8').replace(/^After=systemd-networkd-wait-online.*\n/m, ''),
       );
   // The kernel kills a namespace's first process when its parent dies, and all others with it.
-  const guard = ['--pdeathsig', 'KILL', 'unshare', '--mount', '--pid', '--fork', '--kill-child=KILL', '--mount-proc'];
-  const child = spawn('setpriv', [...guard, 'sh', SCRIPT, base, folder, `--machine=${name}`, `--network-bridge=${BRIDGE}`], {
+  const isolationArgs = ['--pdeathsig', 'KILL', 'unshare', '--mount', '--pid', '--fork', '--kill-child=KILL', '--mount-proc'];
+  const child = spawn('setpriv', [...isolationArgs, 'sh', SCRIPT, base, folder, `--machine=${name}`, `--network-bridge=${BRIDGE}`], {
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   let output = '';

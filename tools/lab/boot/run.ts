@@ -23,7 +23,7 @@ function main(): number {
     },
     allowPositionals: true,
   });
-  const suite = SUITES.find((each) => each === values.suite);
+  const suite = SUITES.find((name) => name === values.suite);
   if (suite === undefined) {
     err(`invalid --suite ${values.suite}: use one of ${SUITES.join(', ')}`);
     return EXIT.badConfiguration;

@@ -10,7 +10,7 @@ export const ROOM = 1234;
 export const MOUNTPOINT = { id: 1, audioPort: 5002, videoPort: 5004 } as const;
 
 const libraries = (names: string): string => names.replace(/\w+/g, 'libjanus_$&.so');
-const TALKING = 'audiolevel_event = true; audio_active_packets = 10; audio_level_average = 50';
+const AUDIO_LEVEL_SETTINGS = 'audiolevel_event = true; audio_active_packets = 10; audio_level_average = 50';
 
 /** Returns the files by name. With `isTrickling`, Janus sends its ICE candidates after its session descriptions. */
 export const janusConfigFiles = (folder: string, isTrickling: boolean): Record<string, string> => ({
@@ -28,8 +28,8 @@ admin: { admin_base_path = "/admin"; admin_http = true; admin_port = ${ADMIN_POR
 `,
   'janus.transport.websockets.jcfg': `general: { json = "compact"; ws = true; ws_port = ${SOCKET_PORT} }\n`,
   'janus.plugin.echotest.jcfg': 'general: { }\n',
-  'janus.plugin.videoroom.jcfg': `room-${ROOM}: { publishers = 1000; videocodec = "vp8,h264,vp9,av1"; opus_dtx = true; ${TALKING} }\n`,
-  'janus.plugin.audiobridge.jcfg': `room-${ROOM}: { sampling_rate = 16000; ${TALKING} }\n`,
+  'janus.plugin.videoroom.jcfg': `room-${ROOM}: { publishers = 1000; videocodec = "vp8,h264,vp9,av1"; opus_dtx = true; ${AUDIO_LEVEL_SETTINGS} }\n`,
+  'janus.plugin.audiobridge.jcfg': `room-${ROOM}: { sampling_rate = 16000; ${AUDIO_LEVEL_SETTINGS} }\n`,
   'janus.plugin.streaming.jcfg': `
 lab: { type = "rtp"; id = ${MOUNTPOINT.id}; media = (
   { type = "audio"; mid = "a"; port = ${MOUNTPOINT.audioPort}; pt = 111; codec = "opus" },

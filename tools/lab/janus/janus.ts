@@ -13,7 +13,7 @@ export interface Janus {
   readonly pid: number;
   readonly host: string;
   /** Address of the caller's end of the veth link. */
-  readonly ownHost: string;
+  readonly localAddress: string;
   /** URL of the WebSocket API. */
   readonly url: string;
   readonly adminUrl: string;
@@ -36,16 +36,16 @@ export const missingForJanus = (): string => missingForVethLink('janus');
 export async function startJanus({ isTrickling = false } = {}): Promise<Janus> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-janus-'));
   for (const [name, text] of Object.entries(janusConfigFiles(folder, isTrickling))) writeFileSync(join(folder, name), text);
-  const { host, ownHost, inside } = await createVethLink();
-  const [program, ...args] = inside(['janus', '-o', '-F', folder]);
+  const { host, localAddress, wrapCommand } = await createVethLink();
+  const [program, ...args] = wrapCommand(['janus', '-o', '-F', folder]);
   const child = spawn(program, args);
-  const ended = once(child, 'exit');
+  const exited = once(child, 'exit');
   let log = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (data) => (log = `${log}${data}`.slice(-LOG_CHARACTERS)));
   const janus: Janus = {
     pid: child.pid as number,
     host,
-    ownHost,
+    localAddress,
     url: `ws://${host}:${SOCKET_PORT}`,
     adminUrl: `http://${host}:${ADMIN_PORT}/admin`,
     async admin<Answer>(request: object, path = '') {
@@ -56,7 +56,7 @@ export async function startJanus({ isTrickling = false } = {}): Promise<Janus> {
     output: () => log,
     async stop() {
       child.kill('SIGKILL');
-      await ended;
+      await exited;
       rmSync(folder, { recursive: true, force: true });
     },
   };

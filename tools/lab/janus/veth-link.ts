@@ -10,9 +10,9 @@ import { inIsolatedNetwork } from '../boot/isolated-network.ts';
 export interface VethLink {
   /** Address of the end in the namespace, whose device is named `cable`. */
   readonly host: string;
-  readonly ownHost: string;
+  readonly localAddress: string;
   /** Wraps a command to run in the namespace. The command dies with the caller. */
-  readonly inside: (command: readonly string[]) => [string, ...string[]];
+  readonly wrapCommand: (command: readonly string[]) => [string, ...string[]];
 }
 
 const POLL_MS = 100;
@@ -35,18 +35,18 @@ export async function createVethLink(): Promise<VethLink> {
   await once(holder.stdout.resume(), 'end');
   holder.unref();
   const pid = holder.pid as number;
-  const enter = `--net=/proc/${pid}/ns/net`;
-  const [ownHost, host] = [addressOf(pid, 1), addressOf(pid, 2)];
-  const up = (device: string, address: string): string => `addr add ${address}/30 dev ${device}\nlink set ${device} up\n`;
+  const netnsFlag = `--net=/proc/${pid}/ns/net`;
+  const [localAddress, host] = [addressOf(pid, 1), addressOf(pid, 2)];
+  const configureCommands = (device: string, address: string): string => `addr add ${address}/30 dev ${device}\nlink set ${device} up\n`;
   execFileSync('ip', ['-batch', '-'], {
-    input: `link add cable${pid} type veth peer name cable netns ${pid}\n${up(`cable${pid}`, ownHost)}`,
+    input: `link add cable${pid} type veth peer name cable netns ${pid}\n${configureCommands(`cable${pid}`, localAddress)}`,
   });
-  execFileSync('nsenter', [enter, 'ip', '-batch', '-'], { input: up('cable', host) });
+  execFileSync('nsenter', [netnsFlag, 'ip', '-batch', '-'], { input: configureCommands('cable', host) });
   // The kernel takes up to a second to report the link as up, and no ICE candidate is gathered on it until then.
-  const isRunning = (): boolean => String(execFileSync('nsenter', [enter, 'ip', 'link', 'show', 'cable'])).includes('state UP');
+  const isRunning = (): boolean => String(execFileSync('nsenter', [netnsFlag, 'ip', 'link', 'show', 'cable'])).includes('state UP');
   for (let polls = 0; !isRunning(); polls++) {
     if (polls === POLLS_MAX) throw new Error('the veth link to the namespace did not come up');
     await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
-  return { host, ownHost, inside: (command) => ['setpriv', '--pdeathsig', 'KILL', 'nsenter', enter, ...command] };
+  return { host, localAddress, wrapCommand: (command) => ['setpriv', '--pdeathsig', 'KILL', 'nsenter', netnsFlag, ...command] };
 }

@@ -21,7 +21,7 @@ async function adminToken(): Promise<string> {
   return response.headers.get('x-subject-token') ?? '';
 }
 
-function caller(token: string) {
+function createApiClient(token: string) {
   return async (method: string, url: string, body?: Json | Buffer): Promise<Json> => {
     const isBytes = Buffer.isBuffer(body);
     const headers = { 'x-auth-token': token, 'content-type': isBytes ? 'application/octet-stream' : 'application/json' };
@@ -36,7 +36,7 @@ function caller(token: string) {
   };
 }
 
-type Call = ReturnType<typeof caller>;
+type Call = ReturnType<typeof createApiClient>;
 
 const create = async (call: Call, url: string, key: string, body: Json): Promise<string> =>
   ((await call('POST', url, { [key]: body })) as Created)[key]?.id ?? '';
@@ -90,11 +90,11 @@ async function fillResources(call: Call): Promise<void> {
   for (const flavor of flavors) await create(call, `${COMPUTE}/flavors`, 'flavor', flavor);
 }
 
-const [what] = process.argv.slice(2);
+const [step] = process.argv.slice(2);
 try {
-  const call = caller(await adminToken());
-  if (what === 'accounts') await fillAccounts(call);
-  else if (what === 'things') await fillResources(call);
+  const call = createApiClient(await adminToken());
+  if (step === 'accounts') await fillAccounts(call);
+  else if (step === 'things') await fillResources(call);
   else throw new Error('usage: fill.ts accounts | things');
 } catch (error) {
   err((error as Error).message);

@@ -41,7 +41,7 @@ function missingPrerequisites(): readonly string[] {
 }
 
 /** Resolves to whether OpenStack became ready. */
-function readiness(child: ChildProcess): Promise<boolean> {
+function waitUntilReady(child: ChildProcess): Promise<boolean> {
   return new Promise((resolve) => {
     child.stdout?.on('data', (chunk: Buffer) => {
       if (chunk.toString().includes('ready')) resolve(true);
@@ -66,11 +66,11 @@ async function main(): Promise<number> {
     detached: true,
     env: childEnvironment({ NODE: process.execPath }),
   });
-  const gone = new Promise((resolve) => child.once('exit', resolve));
+  const exited = new Promise((resolve) => child.once('exit', resolve));
   // The script detects the exit of this process through its stdin, even after a kill.
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => child.stdin?.end());
   try {
-    if (!(await readiness(child))) {
+    if (!(await waitUntilReady(child))) {
       errLines(`OpenStack did not start:\n${readFileSync(join(folder, 'log/setup.out'), 'utf8').slice(-3000)}`);
       return 1;
     }
@@ -89,7 +89,7 @@ async function main(): Promise<number> {
     return status ?? 1;
   } finally {
     child.stdin?.end();
-    await gone;
+    await exited;
     if (args.includes('--keep')) out(`logs are in ${folder}/log`);
     else rmSync(folder, { recursive: true, force: true });
   }

@@ -18,31 +18,31 @@ const IMPACT_TABLE = /\n.*IMPACT.*(\n.+)+/;
 const siblingPath = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
 const log = (text: string): void => err(`demo: ${text}`);
 
-async function startTarget(kit: SwarmHarness, on: LabHost, store: LabHost): Promise<void> {
-  const own = ['--host', on.address, '--port', '8080', '--sip-port', '5060'];
-  const target = kit.start(['target', ...own, '--store-host', store.address, '--store-port', STORE_PORT], on);
+async function startTarget(harness: SwarmHarness, host: LabHost, store: LabHost): Promise<void> {
+  const listenFlags = ['--host', host.address, '--port', '8080', '--sip-port', '5060'];
+  const target = harness.start(['target', ...listenFlags, '--store-host', store.address, '--store-port', STORE_PORT], host);
   await until('the target listens', () => target.text().includes('"ready"') || null, [target]);
 }
 
 /** Prints the seed's output until it exits, with the run folder's final path substituted. */
-async function show({ seed, ticket, runFolder }: ScoutedSwarm, keptFolder: string): Promise<void> {
+async function relayOutput({ seed, ticket, runFolder }: ScoutedSwarm, reportFolder: string): Promise<void> {
   let shownCount = 0;
   for (let isOver = false; !isOver; ) {
     isOver = await Promise.race([seed.ended.then(() => true), sleep(POLL_MS).then(() => false)]);
     const lines = seed.text().split('\n').slice(shownCount, -1);
     shownCount += lines.length;
-    for (const line of lines) if (line !== ticket) out(line.replace(runFolder, keptFolder));
+    for (const line of lines) if (line !== ticket) out(line.replace(runFolder, reportFolder));
   }
 }
 
-async function runDemo(kit: SwarmHarness, network: LabNetwork): Promise<number> {
+async function runDemo(harness: SwarmHarness, network: LabNetwork): Promise<number> {
   const a = await network.addHost();
   const b = await network.addHost();
-  const store = kit.start([a.address, STORE_PORT], { entry: siblingPath('store.ts'), inside: a.inside });
+  const store = harness.start([a.address, STORE_PORT], { entry: siblingPath('store.ts'), inside: a.inside });
   try {
-    await Promise.all([startTarget(kit, a, a), startTarget(kit, b, a)]);
+    await Promise.all([startTarget(harness, a, a), startTarget(harness, b, a)]);
     log(`zone a (${a.address}) has a server and the store, zone b (${b.address}) a server; about a minute of calls`);
-    const scouts = Object.entries({ a, b }).map(([zone, on]) => ({ on, labels: { host: `server-${zone}`, zone } }));
+    const scouts = Object.entries({ a, b }).map(([zone, host]) => ({ on: host, labels: { host: `server-${zone}`, zone } }));
     const flags = [
       '--scenario',
       siblingPath('outage.yaml'),
@@ -54,17 +54,17 @@ async function runDemo(kit: SwarmHarness, network: LabNetwork): Promise<number> 
       'full',
       ...process.argv.slice(2),
     ];
-    const swarm = await startScoutedSwarm(kit, network.hub, scouts, flags);
-    const keptFolder = `${kit.folder}-report`;
-    await show(swarm, keptFolder);
+    const swarm = await startScoutedSwarm(harness, network.hub, scouts, flags);
+    const reportFolder = `${harness.folder}-report`;
+    await relayOutput(swarm, reportFolder);
     const exitCode = swarm.seed.exitCode();
     if (exitCode === null) return EXIT.stoppedByOperator;
-    if (existsSync(swarm.runFolder)) renameSync(swarm.runFolder, keptFolder);
-    const left = [a, b].map((host) => host.run(['nft', 'list', 'tables'])).join('');
-    log(left === '' ? `no rule is left on either host; exit ${exitCode}` : `left behind: ${left}`);
+    if (existsSync(swarm.runFolder)) renameSync(swarm.runFolder, reportFolder);
+    const leftoverRules = [a, b].map((host) => host.run(['nft', 'list', 'tables'])).join('');
+    log(leftoverRules === '' ? `no rule is left on either host; exit ${exitCode}` : `left behind: ${leftoverRules}`);
     // Repeat the impact table, because the rest of the summary has scrolled it off the screen.
     out(IMPACT_TABLE.exec(swarm.seed.text())?.[0] ?? '');
-    return left === '' ? exitCode : EXIT.internalFault;
+    return leftoverRules === '' ? exitCode : EXIT.internalFault;
   } finally {
     kill(store.pid);
   }
@@ -78,7 +78,7 @@ async function demo(): Promise<number> {
   }
   const network = await openNetwork();
   try {
-    return await withSwarmHarness((kit) => runDemo(kit, network));
+    return await withSwarmHarness((harness) => runDemo(harness, network));
   } catch (error) {
     log((error as Error).message);
     return EXIT.internalFault;

@@ -11,7 +11,7 @@ import { type Checker, failGuarantee } from './checker.ts';
 const RETURN_MS = 15_000;
 
 export function checkAvailability({ spec, runs, nodes }: SimWorld): Checker {
-  let endedWith: EndReason | null = null;
+  let endReason: EndReason | null = null;
   const faults = (): string => spec.faults.map(({ kind }) => kind).join(', ') || 'nothing';
   /** The nodes that decided a start, in order. */
   const starters: SimNode[] = [];
@@ -26,7 +26,7 @@ export function checkAvailability({ spec, runs, nodes }: SimWorld): Checker {
         failGuarantee('P4', `shard ${shard} stopped early on ${node.id}, and all that happened was ${faults()}`);
     },
     judges(_node, { reason }) {
-      endedWith = reason;
+      endReason = reason;
     },
     atEnd() {
       const observer = nodes[observerOf(spec)?.index ?? -1];
@@ -34,8 +34,8 @@ export function checkAvailability({ spec, runs, nodes }: SimWorld): Checker {
       const isBackInTime = spec.healMs + RETURN_MS < sealedMs + spec.timing.observerWaitMs;
       if (spec.isHarmless && observer !== undefined && isBackInTime && observer.exit !== 'pass')
         failGuarantee('P4', `the observer left with ${observer.exit}, although it was back in time for the verdict`);
-      if (spec.mustComplete === true && endedWith !== 'completed')
-        failGuarantee('P4', `the run ended with ${endedWith ?? 'no verdict'}, although every lost node had been replaced`);
+      if (spec.mustComplete === true && endReason !== 'completed')
+        failGuarantee('P4', `the run ended with ${endReason ?? 'no verdict'}, although every lost node had been replaced`);
     },
   };
 }

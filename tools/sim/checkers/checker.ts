@@ -11,15 +11,15 @@ export type GuaranteeName = 'P1' | 'P2' | 'P3' | 'P4' | 'P5' | 'P6' | 'P7';
 /** A violated guarantee. An exception from the core is reported separately as `crash`, and violates all of them. */
 export class SimAlarm extends Error {
   override readonly name = 'SimAlarm';
-  readonly promise: GuaranteeName;
-  constructor(promise: GuaranteeName, message: string) {
-    super(`${promise}: ${message}`);
-    this.promise = promise;
+  readonly guarantee: GuaranteeName;
+  constructor(guarantee: GuaranteeName, message: string) {
+    super(`${guarantee}: ${message}`);
+    this.guarantee = guarantee;
   }
 }
 
-export function failGuarantee(promise: GuaranteeName, message: string): never {
-  throw new SimAlarm(promise, message);
+export function failGuarantee(guarantee: GuaranteeName, message: string): never {
+  throw new SimAlarm(guarantee, message);
 }
 
 export type EvaluateEffect = Extract<StartEffect, { what: 'evaluate' }>;
@@ -33,7 +33,7 @@ export interface Checkers {
   runEnds(node: SimNode, claim: Claim, isFinished: boolean): void;
   /** Called before `node` acknowledges to `to` that it has stored its windows up to `upTo`. */
   acknowledges(node: SimNode, to: NodeId, upTo: number): void;
-  judges(node: SimNode, judge: EvaluateEffect): void;
+  judges(node: SimNode, evaluation: EvaluateEffect): void;
   /** Called once per second of true time. */
   audit(): void;
   /** Called when all nodes have exited. */
@@ -43,16 +43,16 @@ export type Checker = Partial<Checkers>;
 
 /** Combines checkers into one that calls each implemented hook in the given order. */
 export function combineCheckers(checkers: readonly Checker[]): Checkers {
-  const having = <K extends keyof Checkers>(hook: K): Checkers[K][] =>
+  const hooksOf = <K extends keyof Checkers>(hook: K): Checkers[K][] =>
     checkers.flatMap((checker) => (checker[hook] === undefined ? [] : [checker[hook] as Checkers[K]]));
-  const afterStep = having('afterStep');
-  const restarted = having('restarted');
-  const runBegins = having('runBegins');
-  const runEnds = having('runEnds');
-  const acknowledges = having('acknowledges');
-  const judges = having('judges');
-  const audit = having('audit');
-  const atEnd = having('atEnd');
+  const afterStep = hooksOf('afterStep');
+  const restarted = hooksOf('restarted');
+  const runBegins = hooksOf('runBegins');
+  const runEnds = hooksOf('runEnds');
+  const acknowledges = hooksOf('acknowledges');
+  const judges = hooksOf('judges');
+  const audit = hooksOf('audit');
+  const atEnd = hooksOf('atEnd');
   return {
     afterStep: (node, event, effects) => {
       for (const hook of afterStep) hook(node, event, effects);
@@ -69,8 +69,8 @@ export function combineCheckers(checkers: readonly Checker[]): Checkers {
     acknowledges: (node, to, upTo) => {
       for (const hook of acknowledges) hook(node, to, upTo);
     },
-    judges: (node, judge) => {
-      for (const hook of judges) hook(node, judge);
+    judges: (node, evaluation) => {
+      for (const hook of judges) hook(node, evaluation);
     },
     audit: () => {
       for (const hook of audit) hook();

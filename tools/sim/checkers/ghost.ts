@@ -60,7 +60,7 @@ function recordContact(world: SimWorld, node: SimNode, event: NodeEvent): void {
   if (sentTrueMs <= nowMs + 1) ghost.grantBaseMs = Math.max(ghost.grantBaseMs, sentTrueMs);
 }
 
-function count(world: SimWorld, node: SimNode, nowMs: number, effects: Effects): void {
+function countEffects(world: SimWorld, node: SimNode, nowMs: number, effects: Effects): void {
   for (const report of effects.report) {
     if (report.event === 'down') node.ghost.lostAtMs.set(report.node, nowMs);
     if (report.event === 'became-coordinator') world.counts.elections += 1;
@@ -80,7 +80,7 @@ export function watchGhosts(world: SimWorld): Checker {
         for (const entry of effects.persist) recordEntry(node, entry, world.eventQueue.nowMs, world.nodeById.has(entry.author));
       if (effects.keep.length > 0)
         for (const entry of effects.keep) recordEntry(node, entry, world.eventQueue.nowMs, world.nodeById.has(entry.author));
-      if (effects.report.length > 0 || effects.persist.length > 0) count(world, node, event.nowMs, effects);
+      if (effects.report.length > 0 || effects.persist.length > 0) countEffects(world, node, event.nowMs, effects);
     },
     restarted: (node) => rebuildFromDisk(world, node),
   };

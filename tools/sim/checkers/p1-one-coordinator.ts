@@ -10,7 +10,7 @@ import { isUp, type SimNode, type SimWorld } from '../world.ts';
 import { type Checker, failGuarantee } from './checker.ts';
 
 /** One node's activity in its latest term. */
-interface Term {
+interface TermActivity {
   term: number;
   /** True time at which the campaign for this term was first sent. */
   campaignMs: number;
@@ -22,7 +22,7 @@ interface Term {
 
 const DECISIONS: ReadonlySet<string> = new Set(['roster', 'down', 'committee', 'phase']);
 
-function newTerm(size: number, term: number): Term {
+function newTerm(size: number, term: number): TermActivity {
   return {
     term,
     campaignMs: Number.NEGATIVE_INFINITY,
@@ -34,13 +34,13 @@ function newTerm(size: number, term: number): Term {
 export function checkOneCoordinator(world: SimWorld): Checker {
   const { spec, eventQueue, nodes, core } = world;
   const leaseMs = spec.timing.leaseMs * (1 + 2 * DRIFT_MAX) + 5;
-  const terms: Term[] = nodes.map(() => newTerm(nodes.length, 0));
+  const terms: TermActivity[] = nodes.map(() => newTerm(nodes.length, 0));
   const isActingNow = new Uint8Array(nodes.length);
   const actorOfTerm = new Map<number, NodeId>();
 
-  const termOf = (node: SimNode, term: number): Term => {
-    const known = terms[node.index]!;
-    if (known.term >= term) return known;
+  const termOf = (node: SimNode, term: number): TermActivity => {
+    const existing = terms[node.index]!;
+    if (existing.term >= term) return existing;
     const fresh = newTerm(nodes.length, term);
     terms[node.index] = fresh;
     return fresh;
@@ -51,31 +51,32 @@ export function checkOneCoordinator(world: SimWorld): Checker {
     const { ackedMs } = terms[node.index]!;
     if (atMs > ackedMs[peer.index]!) ackedMs[peer.index] = atMs;
   };
-  const sent = (node: SimNode, effects: Effects): void => {
+  const recordSends = (node: SimNode, effects: Effects): void => {
     for (const gossip of effects.publish) {
       if (gossip.type === 'heartbeat') termOf(node, gossip.term).heartbeatMs.set(gossip.heartbeat, eventQueue.nowMs);
     }
-    for (const { message } of effects.send) if (message.type === 'vote-request' && !message.pre) campaigned(node, message.term);
+    for (const { message } of effects.send) if (message.type === 'vote-request' && !message.pre) recordCampaign(node, message.term);
   };
-  const campaigned = (node: SimNode, term: number): void => {
-    const mine = termOf(node, term);
-    if (mine.campaignMs === Number.NEGATIVE_INFINITY) mine.campaignMs = eventQueue.nowMs;
+  const recordCampaign = (node: SimNode, term: number): void => {
+    const activity = termOf(node, term);
+    if (activity.campaignMs === Number.NEGATIVE_INFINITY) activity.campaignMs = eventQueue.nowMs;
   };
-  const acknowledged = (node: SimNode, event: NodeEvent, effects: Effects): void => {
-    const mine = terms[node.index]!;
+  const recordAcks = (node: SimNode, event: NodeEvent, effects: Effects): void => {
+    const activity = terms[node.index]!;
     if (event.type === 'message') {
       const { message, from } = event;
-      if (message.type === 'status-report' && message.term === mine.term) recordAck(node, from, mine.heartbeatMs.get(message.heartbeat));
-      if (message.type === 'vote-response' && message.granted && !message.pre && message.term === mine.term)
-        recordAck(node, from, mine.campaignMs);
+      if (message.type === 'status-report' && message.term === activity.term)
+        recordAck(node, from, activity.heartbeatMs.get(message.heartbeat));
+      if (message.type === 'vote-response' && message.granted && !message.pre && message.term === activity.term)
+        recordAck(node, from, activity.campaignMs);
     }
     for (const entry of effects.keep) {
-      if (entry.kind === 'vote' && entry.body.candidate === node.id && entry.body.term === mine.term)
-        recordAck(node, entry.author, mine.campaignMs);
+      if (entry.kind === 'vote' && entry.body.candidate === node.id && entry.body.term === activity.term)
+        recordAck(node, entry.author, activity.campaignMs);
     }
   };
   /** Only the committee in force is read from the node. If it were wrong, two nodes would act concurrently, which is also checked. */
-  const mustHaveMajority = (node: SimNode, doing: string): void => {
+  const assertMajority = (node: SimNode, action: string): void => {
     const { ackedMs } = terms[node.index]!;
     const { voters, outgoing } = node.state!.chain.committee;
     for (const half of outgoing.length === 0 ? [voters] : [voters, outgoing]) {
@@ -83,10 +84,10 @@ export function checkOneCoordinator(world: SimWorld): Checker {
       for (const voter of half)
         if (voter === node.id || eventQueue.nowMs - ackedMs[world.nodeById.get(voter)!.index]! <= leaseMs) count += 1;
       if (count * 2 <= half.length)
-        failGuarantee('P1', `${node.id} ${doing} with ${count} of ${half.length} acknowledgements within the lease`);
+        failGuarantee('P1', `${node.id} ${action} with ${count} of ${half.length} acknowledgements within the lease`);
     }
   };
-  const beginsActing = (node: SimNode): void => {
+  const onBeginActing = (node: SimNode): void => {
     const claimed = core.coordinatorOf(node.state!);
     if (claimed === null || claimed.node !== node.id)
       failGuarantee('P1', `${node.id} acts but names ${claimed?.node ?? 'nobody'} as coordinator`);
@@ -102,17 +103,17 @@ export function checkOneCoordinator(world: SimWorld): Checker {
   };
   return {
     afterStep(node, event, effects) {
-      sent(node, effects);
-      acknowledged(node, event, effects);
+      recordSends(node, effects);
+      recordAcks(node, event, effects);
       const isActing = core.isActing(node.state!, event.nowMs);
       if (isActing) {
-        mustHaveMajority(node, 'acts');
+        assertMajority(node, 'acts');
         node.ghost.contactMs = eventQueue.nowMs;
         node.ghost.grantBaseMs = eventQueue.nowMs;
-        if (isActingNow[node.index] === 0) beginsActing(node);
+        if (isActingNow[node.index] === 0) onBeginActing(node);
       }
       isActingNow[node.index] = isActing ? 1 : 0;
-      for (const entry of effects.persist) if (DECISIONS.has(entry.kind)) mustHaveMajority(node, `writes ${entry.kind}`);
+      for (const entry of effects.persist) if (DECISIONS.has(entry.kind)) assertMajority(node, `writes ${entry.kind}`);
     },
     restarted(node) {
       isActingNow[node.index] = 0;

@@ -19,13 +19,13 @@ function compareViews(world: SimWorld, nodes: readonly SimNode[]): void {
   const bySet = new Map<string, SimNode[]>();
   for (const node of nodes) {
     const set = world.core.entrySetDigest(node.state!);
-    const same = bySet.get(set);
-    if (same === undefined) bySet.set(set, [node]);
-    else if (same.length < COMPARED_MAX) same.push(node);
+    const group = bySet.get(set);
+    if (group === undefined) bySet.set(set, [node]);
+    else if (group.length < COMPARED_MAX) group.push(node);
   }
-  for (const same of bySet.values()) {
-    if (same.length < 2) continue;
-    const [first, ...others] = same;
+  for (const group of bySet.values()) {
+    if (group.length < 2) continue;
+    const [first, ...others] = group;
     const expected = world.core.viewDigest(first!.state!);
     for (const other of others) {
       world.counts.viewsCompared += 1;
@@ -39,15 +39,15 @@ interface Snapshot {
   readonly atMs: number;
   /** The highest seq by author that each live node held. */
   readonly held: readonly { readonly node: SimNode; readonly life: number; readonly seqs: ReadonlyMap<NodeId, number> }[];
-  readonly islandOf: ReturnType<typeof islandsOf>;
+  readonly componentOf: ReturnType<typeof componentsOf>;
 }
 
-const isListening = (node: SimNode): boolean => node.status === 'live' && node.state !== null;
+const isLive = (node: SimNode): boolean => node.status === 'live' && node.state !== null;
 
 function takeSnapshot(world: SimWorld): Snapshot {
-  const live = world.nodes.filter(isListening);
+  const live = world.nodes.filter(isLive);
   const held = live.map((node) => ({ node, life: node.incarnation, seqs: new Map(node.ghost.held) }));
-  return { atMs: world.eventQueue.nowMs, held, islandOf: islandsOf(world) };
+  return { atMs: world.eventQueue.nowMs, held, componentOf: componentsOf(world) };
 }
 
 /** A node whose run is over and whose peers have all gone. It exits within the grace period (P5). */
@@ -56,18 +56,18 @@ const isOrphaned = (world: SimWorld, node: SimNode): boolean =>
 
 /** Checks that remaining nodes that were connected then and are now hold every entry that any of them held at the snapshot. */
 function checkSnapshot(world: SimWorld, snapshot: Snapshot): void {
-  const remaining = snapshot.held.filter(({ node, life }) => isListening(node) && node.incarnation === life && !isOrphaned(world, node));
+  const remaining = snapshot.held.filter(({ node, life }) => isLive(node) && node.incarnation === life && !isOrphaned(world, node));
   const unions = new Map<string, Map<NodeId, number>>();
-  const nowOf = islandsOf(world);
-  const islandOf = ({ index }: SimNode): string => `${snapshot.islandOf[index]} ${nowOf[index]}`;
+  const currentComponents = componentsOf(world);
+  const componentOf = ({ index }: SimNode): string => `${snapshot.componentOf[index]} ${currentComponents[index]}`;
   for (const { node, seqs } of remaining) {
-    const island = islandOf(node);
-    const union = unions.get(island) ?? new Map<NodeId, number>();
-    unions.set(island, union);
+    const component = componentOf(node);
+    const union = unions.get(component) ?? new Map<NodeId, number>();
+    unions.set(component, union);
     for (const [author, seq] of seqs) if (seq > (union.get(author) ?? 0)) union.set(author, seq);
   }
   for (const { node } of remaining) {
-    for (const [author, seq] of unions.get(islandOf(node))!) {
+    for (const [author, seq] of unions.get(componentOf(node))!) {
       const held = node.ghost.held.get(author) ?? 0;
       if (held < seq)
         failGuarantee(
@@ -80,24 +80,24 @@ function checkSnapshot(world: SimWorld, snapshot: Snapshot): void {
 }
 
 /** Returns each node's connected component, as its lowest node index. Once the seeds have exited, late joiners cannot find each other. */
-function islandsOf(world: SimWorld): number[] {
+function componentsOf(world: SimWorld): number[] {
   const { network, nodes } = world;
   const { links, opening, size } = network;
-  const island = nodes.map(() => -1);
+  const component = nodes.map(() => -1);
   for (let first = 0; first < size; first++) {
-    if (island[first] !== -1) continue;
-    island[first] = first;
+    if (component[first] !== -1) continue;
+    component[first] = first;
     const reached = [first];
     for (const a of reached) {
       for (let b = 0; b < size; b++) {
         // Nothing is delivered while a handshake is queued.
-        if (links[a * size + b] === 0 || island[b] !== -1 || opening.has(pairKey(world, nodes[a]!, nodes[b]!))) continue;
-        island[b] = first;
+        if (links[a * size + b] === 0 || component[b] !== -1 || opening.has(pairKey(world, nodes[a]!, nodes[b]!))) continue;
+        component[b] = first;
         reached.push(b);
       }
     }
   }
-  return island;
+  return component;
 }
 
 export function checkConvergence(world: SimWorld): Checker {
@@ -121,7 +121,7 @@ export function checkConvergence(world: SimWorld): Checker {
     },
     audit() {
       audits += 1;
-      if (audits % COMPARE_EVERY_S === 0) compareViews(world, world.nodes.filter(isListening));
+      if (audits % COMPARE_EVERY_S === 0) compareViews(world, world.nodes.filter(isLive));
       if (!world.isHealed) return;
       if (snapshot === null) snapshot = takeSnapshot(world);
       else if (world.eventQueue.nowMs - snapshot.atMs >= settleMs(world)) {

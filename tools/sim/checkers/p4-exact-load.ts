@@ -11,7 +11,7 @@ const START_ERROR_RATIO = 0.012;
 export function checkExactLoad(world: SimWorld): Checker {
   const { plan } = world.spec;
   let t0TrueMs = -1;
-  let endedWith: string | null = null;
+  let endReason: string | null = null;
 
   const checkStart = (shardId: number): void => {
     const shard = plan.shards[shardId]!;
@@ -31,18 +31,18 @@ export function checkExactLoad(world: SimWorld): Checker {
         if (entry.body.phase === 'running') {
           t0TrueMs = (entry.body.atSwarmMs - node.clock.offsetMs) / node.clock.rate;
           const owned = world.core.ownersOf(node.state!).size;
-          const mayLack = world.spec.manifest.onNodeLoss.kind === 'tolerate' && world.counts.downs > 0;
-          if (owned !== plan.shards.length && !mayLack)
+          const allowsUnowned = world.spec.manifest.onNodeLoss.kind === 'tolerate' && world.counts.downs > 0;
+          if (owned !== plan.shards.length && !allowsUnowned)
             failGuarantee('P4', `${node.id} starts the run with ${owned} of ${plan.shards.length} shards owned`);
         }
       }
     },
-    judges(_node, judge) {
-      endedWith = judge.reason;
+    judges(_node, evaluation) {
+      endReason = evaluation.reason;
     },
     atEnd() {
       if (!world.spec.isFaultFree) return;
-      if (endedWith !== 'completed') failGuarantee('P4', `a run without faults ended with ${endedWith ?? 'nothing'}`);
+      if (endReason !== 'completed') failGuarantee('P4', `a run without faults ended with ${endReason ?? 'nothing'}`);
       for (const shard of plan.shards) if (shard.kind === 'endpoints') checkStart(shard.id);
     },
   };

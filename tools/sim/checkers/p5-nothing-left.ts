@@ -13,16 +13,16 @@ import { type Checker, failGuarantee } from './checker.ts';
 
 /** Allowance for ticks, disk syncs and draining, on top of the timers. */
 const SLACK_MS = 4000;
-const WORKERS_DIE_MS = 150;
+const WORKER_EXIT_MS = 150;
 /** Time after healing for an election, and for the leases of earlier terms to expire. */
-const REUNITED_MS = 15_000;
+const RECOVERY_MS = 15_000;
 
 interface Bounds {
   readonly loadMs: number;
-  readonly lonelyMs: number;
+  readonly isolatedMs: number;
   readonly sealedMs: number;
   /** For the node that wrote the verdict, which waits for witnesses to fetch it. */
-  readonly judgeMs: number;
+  readonly evaluatorMs: number;
   readonly wallMs: number;
   readonly formMs: number;
   readonly endMs: number;
@@ -36,16 +36,16 @@ function boundsOf(world: SimWorld): Bounds {
   return {
     // P3 checks leases exactly. Here it only matters that load ends even if no node is left to stop it.
     loadMs: (timing.ownerLeaseMs + timing.stopMs) * drift + SLACK_MS,
-    lonelyMs: (timing.graceMs + windDownMs) * drift + SLACK_MS,
+    isolatedMs: (timing.graceMs + windDownMs) * drift + SLACK_MS,
     sealedMs: windDownMs * drift + SLACK_MS,
-    judgeMs: (windDownMs + Math.max(timing.graceMs * 2, observerWaitMs)) * drift + SLACK_MS,
+    evaluatorMs: (windDownMs + Math.max(timing.graceMs * 2, observerWaitMs)) * drift + SLACK_MS,
     wallMs: (manifest.wallMsMax + windDownMs + timing.graceMs) * drift + SLACK_MS,
     formMs: (timing.formMsMax + timing.graceMs) * drift + SLACK_MS,
     endMs: endDeadlineMs(world.spec),
   };
 }
 
-const ago = (ms: number): string => `${Math.round(ms)} ms`;
+const formatMs = (ms: number): string => `${Math.round(ms)} ms`;
 
 export function checkNothingLeft(world: SimWorld): Checker {
   const bounds = boundsOf(world);
@@ -58,7 +58,7 @@ export function checkNothingLeft(world: SimWorld): Checker {
   const lastOpenMs = new Map<SimNode, number>();
 
   const isolatedMsOf = ({ spec }: SimNode): number =>
-    bounds.lonelyMs + (spec.role === 'witness' ? witnessAloneMs(world.spec) - world.spec.timing.graceMs : 0);
+    bounds.isolatedMs + (spec.role === 'witness' ? witnessAloneMs(world.spec) - world.spec.timing.graceMs : 0);
   const checkUp = (node: SimNode): void => {
     const { ghost } = node;
     const nowMs = eventQueue.nowMs;
@@ -76,52 +76,52 @@ export function checkNothingLeft(world: SimWorld): Checker {
     // The bound of a sealed run applies to both.
     const isHandingOver = phase === 'sealed' && (evaluators.has(node) || node.spec === observer);
     if (phase !== 'forming' && !isHandingOver && nowMs - aloneSinceMs > isolatedMsOf(node)) {
-      failGuarantee('P5', `${node.id} is still running ${ago(nowMs - aloneSinceMs)} after its last contact with a coordinator`);
+      failGuarantee('P5', `${node.id} is still running ${formatMs(nowMs - aloneSinceMs)} after its last contact with a coordinator`);
     }
-    if (phase === 'forming' && nowMs - node.bornMs > bounds.formMs && nowMs - ghost.contactMs > bounds.lonelyMs)
-      failGuarantee('P5', `${node.id} is still running ${ago(nowMs - node.bornMs)} after its start, without a roster`);
+    if (phase === 'forming' && nowMs - node.bornMs > bounds.formMs && nowMs - ghost.contactMs > bounds.isolatedMs)
+      failGuarantee('P5', `${node.id} is still running ${formatMs(nowMs - node.bornMs)} after its start, without a roster`);
     const sealedMs = Math.max(ghost.sealedMs, node.bornMs, lastOpenMs.get(node) ?? 0);
-    if (phase === 'sealed' && nowMs - sealedMs > (evaluators.has(node) ? bounds.judgeMs : bounds.sealedMs))
-      failGuarantee('P5', `${node.id} is still running ${ago(nowMs - sealedMs)} after the run was sealed`);
+    if (phase === 'sealed' && nowMs - sealedMs > (evaluators.has(node) ? bounds.evaluatorMs : bounds.sealedMs))
+      failGuarantee('P5', `${node.id} is still running ${formatMs(nowMs - sealedMs)} after the run was sealed`);
     // A swarm that is sealed while forming has had no run, even if it saw a void roster. Only the two bounds above apply.
     const hasRun = phase !== 'forming' && lastFormingMs.get(node) !== (lastOpenMs.get(node) ?? -1);
     if (
       hasRun &&
       ghost.rosterMs >= 0 &&
-      nowMs - ghost.manifestMs > bounds.wallMs + (evaluators.has(node) ? bounds.judgeMs - bounds.sealedMs : 0)
+      nowMs - ghost.manifestMs > bounds.wallMs + (evaluators.has(node) ? bounds.evaluatorMs - bounds.sealedMs : 0)
     )
-      failGuarantee('P5', `${node.id} is still running ${ago(nowMs - ghost.manifestMs)} after the manifest`);
+      failGuarantee('P5', `${node.id} is still running ${formatMs(nowMs - ghost.manifestMs)} after the manifest`);
   };
   const checkLoad = (node: SimNode): void => {
     if (node.incarnation === 0 || runningCount(node.workers) === 0) return;
     const nowMs = eventQueue.nowMs;
-    if (node.status === 'exited' && nowMs - node.exitMs > WORKERS_DIE_MS)
-      failGuarantee('P5', `load of ${node.id} runs ${ago(nowMs - node.exitMs)} after its node left`);
+    if (node.status === 'exited' && nowMs - node.exitMs > WORKER_EXIT_MS)
+      failGuarantee('P5', `load of ${node.id} runs ${formatMs(nowMs - node.exitMs)} after its node left`);
     if (node.status === 'crashed') {
-      if (nowMs - node.crashedMs > WORKERS_DIE_MS)
-        failGuarantee('P5', `load of ${node.id} runs ${ago(nowMs - node.crashedMs)} after its node died`);
+      if (nowMs - node.crashedMs > WORKER_EXIT_MS)
+        failGuarantee('P5', `load of ${node.id} runs ${formatMs(nowMs - node.crashedMs)} after its node died`);
       return;
     }
     if (nowMs - node.ghost.grantBaseMs > bounds.loadMs)
-      failGuarantee('P5', `load of ${node.id} runs ${ago(nowMs - node.ghost.grantBaseMs)} after its last acknowledged status report`);
+      failGuarantee('P5', `load of ${node.id} runs ${formatMs(nowMs - node.ghost.grantBaseMs)} after its last acknowledged status report`);
   };
   /** Once a majority is connected again, the run must reach a verdict. */
   let mustSeal: boolean | null = null;
   /** Each node counts the time limit from when it first saw the manifest, so one that was isolated earlier exits first. */
-  let hasRunOut = false;
+  let hasHitTimeLimit = false;
   let isSealed = false;
   const checkMajority = (): void => {
-    if (mustSeal !== null || eventQueue.nowMs < world.spec.healMs + REUNITED_MS) return;
-    const inTouch = world.nodes.filter(
+    if (mustSeal !== null || eventQueue.nowMs < world.spec.healMs + RECOVERY_MS) return;
+    const inContact = world.nodes.filter(
       (node) => node.status === 'live' && node.ghost.rosterMs >= 0 && eventQueue.nowMs - node.ghost.contactMs < world.spec.timing.leaseMs,
     );
-    const isInTouch = (voter: string): boolean => inTouch.some(({ id }) => id === voter);
-    mustSeal = inTouch.some(({ state }) => hasQuorum(state!.chain.committee, isInTouch));
+    const isInContact = (voter: string): boolean => inContact.some(({ id }) => id === voter);
+    mustSeal = inContact.some(({ state }) => hasQuorum(state!.chain.committee, isInContact));
   };
   return {
     afterStep(_node, _event, effects) {
       for (const entry of effects.persist) if (entry.kind === 'phase' && entry.body.phase === 'sealed') isSealed = true;
-      if (effects.exit?.message === WALL_LIMIT_MESSAGE) hasRunOut = true;
+      if (effects.exit?.message === WALL_LIMIT_MESSAGE) hasHitTimeLimit = true;
     },
     judges(node) {
       evaluators.add(node);
@@ -133,12 +133,12 @@ export function checkNothingLeft(world: SimWorld): Checker {
         checkLoad(node);
       }
       if (eventQueue.nowMs <= bounds.endMs) return;
-      const left = world.nodes.filter(isUp).map((node) => node.id);
-      if (left.length > 0)
-        failGuarantee('P5', `${left.join(', ')} still running ${ago(eventQueue.nowMs - world.spec.healMs)} after the heal`);
+      const stillUp = world.nodes.filter(isUp).map((node) => node.id);
+      if (stillUp.length > 0)
+        failGuarantee('P5', `${stillUp.join(', ')} still running ${formatMs(eventQueue.nowMs - world.spec.healMs)} after the heal`);
     },
     atEnd() {
-      if (mustSeal === true && !isSealed && !hasRunOut)
+      if (mustSeal === true && !isSealed && !hasHitTimeLimit)
         failGuarantee('P5', 'a majority was connected after the heal, but the run ended without a verdict');
       for (const node of world.nodes)
         if (node.incarnation > 0 && runningCount(node.workers) > 0) failGuarantee('P5', `load of ${node.id} runs after all nodes are gone`);

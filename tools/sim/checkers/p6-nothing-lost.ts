@@ -25,10 +25,10 @@ export function checkNothingLost(world: SimWorld): Checker {
   const claimers = new Set<NodeId>();
 
   /** A window that was merged with one already counted by another path. Only its author could supply it again. */
-  const isInRefusedGroup = (evaluator: SimNode, node: SimNode, number: number): boolean =>
+  const isInRejectedGroup = (evaluator: SimNode, node: SimNode, number: number): boolean =>
     isMerging(world.spec) && hasNumber(numbersOf(evaluator.disk.stored, node.id), number);
   /** Returns whether the window is held by another voter that has been up and reachable for long enough. */
-  const isElsewhere = (evaluator: SimNode, node: SimNode, number: number): boolean => {
+  const isHeldElsewhere = (evaluator: SimNode, node: SimNode, number: number): boolean => {
     if (!world.isHealed || eventQueue.nowMs - world.spec.healMs < HANDOVER_MS) return false;
     return world.nodes.some(
       (peer) =>
@@ -52,25 +52,25 @@ export function checkNothingLost(world: SimWorld): Checker {
     return world.runs.some((runs) => runs.some((run) => run.nodeIndex === node.index && run.endMs > openedMs));
   };
   const checkNode = (evaluator: SimNode, node: SimNode, gaps: readonly MissingWindows[]): void => {
-    const merged = numbersOf(evaluator.disk.counted, node.id);
+    const counted = numbersOf(evaluator.disk.counted, node.id);
     const isDone = (evaluator.ghost.held.get(node.id) ?? 0) > 0 && node.ghost.doneMs >= 0 && isUp(node) && world.isHealed;
     // Windows after `done` contain no load.
     const last = node.ghost.doneMs >= 0 ? node.ghost.doneWindowLast : node.disk.windowLast;
     // A window that is counted after the core requested the evaluation is in the report, which lists only the remaining
     // gaps.
     for (const { from, to } of evaluator.delivery?.reportsWaiting === 0 ? gaps : []) {
-      const both = merged.intervals.find(({ first, last }) => last >= from && first <= (to ?? last));
-      if (both !== undefined)
-        failGuarantee('P6', `window ${Math.max(both.first, from)} of ${node.id} is in the report and listed as missing`);
+      const overlap = counted.intervals.find(({ first, last }) => last >= from && first <= (to ?? last));
+      if (overlap !== undefined)
+        failGuarantee('P6', `window ${Math.max(overlap.first, from)} of ${node.id} is in the report and listed as missing`);
     }
-    for (const number of holesUpTo(merged, last).flatMap(numbersIn)) {
+    for (const number of holesUpTo(counted, last).flatMap(numbersIn)) {
       const isListed = covers(gaps, number);
       if (!isListed && hasLoad(node, number))
         failGuarantee('P6', `window ${number} of ${node.id} is neither in the report of ${evaluator.id} nor listed as missing`);
       world.counts.windowsOfLostNodes += 1;
       if ((isDone && eventQueue.nowMs - world.spec.healMs > HANDOVER_MS) || isSurvivor(node))
         failGuarantee('P6', `window ${number} of surviving ${node.id} is missing in the report of ${evaluator.id}`);
-      if (isElsewhere(evaluator, node, number) && !isInRefusedGroup(evaluator, node, number))
+      if (isHeldElsewhere(evaluator, node, number) && !isInRejectedGroup(evaluator, node, number))
         failGuarantee('P6', `window ${number} of lost ${node.id} is still held, but missing in the report of ${evaluator.id}`);
     }
   };

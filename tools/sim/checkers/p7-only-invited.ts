@@ -30,11 +30,11 @@ export function checkOnlyInvited(world: SimWorld): Checker {
       for (const entry of effects.keep)
         if (!world.sealed.has(entry)) failGuarantee('P7', `${node.id} keeps ${entry.author}#${entry.seq}, which its author never sealed`);
     },
-    judges(_node, judge) {
-      if (world.spec.isHarmless && judge.reason !== 'completed')
+    judges(_node, evaluation) {
+      if (world.spec.isHarmless && evaluation.reason !== 'completed')
         failGuarantee(
           'P7',
-          `the run ended with ${judge.reason}, and all that happened was ${world.spec.faults.map((fault) => fault.kind).join(', ')}`,
+          `the run ended with ${evaluation.reason}, and all that happened was ${world.spec.faults.map((fault) => fault.kind).join(', ')}`,
         );
     },
     atEnd() {

@@ -16,17 +16,17 @@ import { type Checker, type EvaluateEffect, failGuarantee } from './checker.ts';
  */
 const SILENT_MS = 4000;
 /** Each node reports levels once per second at a different phase, and the report tolerates two seconds around a change. */
-const BLUR_MS = 3500;
+const EDGE_TOLERANCE_MS = 3500;
 /** The fraction of a group's endpoints that may fail to start without being reported. */
 const UNSTARTED_FRACTION_MAX = 0.05;
 /** A shard that begins later than this did not run as planned. */
 const LATE_MS = 1000;
 /** A level applies to the second that ends with it, and the seconds of different nodes are not aligned. */
-const WINDOW_BLUR_MS = 2000;
+const WINDOW_TOLERANCE_MS = 2000;
 /** Reason codes for load that did not run. */
 const MISSING_CODES: ReadonlySet<string> = new Set(['load-missing', 'some-load-missing', 'load-short', 'some-load-short']);
 /** Reason codes that are allowed in a run that delivered everything. */
-const PLAIN_CODES: ReadonlySet<string> = new Set(['no-thresholds', 'teardown-failed', 'some-load-missing']);
+const BENIGN_CODES: ReadonlySet<string> = new Set(['no-thresholds', 'teardown-failed', 'some-load-missing']);
 /** Reason codes whose message must match MISSING_TEXT. */
 const MISSING_TEXT_CODES: ReadonlySet<string> = new Set(['load-missing', 'some-load-missing']);
 const MISSING_TEXT = /([\d.]+) % of the planned load of (\S+) \(up to [\d,]+ endpoints?, ([\d,]+) seconds?\)/g;
@@ -40,26 +40,26 @@ const steps = (ms: number): number => Math.ceil(ms / STEP_MS);
 
 /** Returns the longest time during which planned endpoints did not run, ignoring the edges of the group's schedule. */
 function longestAbsenceMs({ plannedLevels, ran }: GroupGroundTruth): number {
-  const edge = steps(BLUR_MS);
+  const edge = steps(EDGE_TOLERANCE_MS);
   let longest = 0;
-  let now = 0;
+  let streak = 0;
   for (let at = edge; at + edge < plannedLevels.length; at++) {
     const isInside = plannedLevels[at]! > 0 && plannedLevels[at - edge]! > 0 && plannedLevels[at + edge]! > 0;
-    now = isInside && ran[at]! < plannedLevels[at]! ? now + 1 : 0;
-    longest = Math.max(longest, now);
+    streak = isInside && ran[at]! < plannedLevels[at]! ? streak + 1 : 0;
+    longest = Math.max(longest, streak);
   }
   return longest * STEP_MS;
 }
 
 /** Returns the time for which the report cannot know that everything ran. */
-function doubtfulMs({ plannedLevels, known }: GroupGroundTruth): number {
-  const blur = steps(WINDOW_BLUR_MS);
+function uncertainMs({ plannedLevels, known }: GroupGroundTruth): number {
+  const tolerance = steps(WINDOW_TOLERANCE_MS);
   let until = -1;
   let count = 0;
   for (let at = 0; at < plannedLevels.length; at++) {
     if (known[at]! >= plannedLevels[at]!) continue;
-    const from = Math.max(until, at - blur);
-    until = at + blur;
+    const from = Math.max(until, at - tolerance);
+    until = at + tolerance;
     count += until - from;
   }
   return count * STEP_MS;
@@ -84,20 +84,17 @@ function checkMissing({ run, verdict }: Summary, { groups }: GroundTruth): void 
   const isCompleted = run.end === 'completed';
   const reported = verdict.reasons.filter(({ code }) => MISSING_CODES.has(code)).map(({ message }) => message);
   const isReported = (group: string): boolean => reported.some((text) => text.includes(group) || text.includes(' more group'));
-  for (const account of groups) {
-    const { group } = account;
-    const ms = longestAbsenceMs(account);
+  for (const truth of groups) {
+    const { group } = truth;
+    const ms = longestAbsenceMs(truth);
     if (ms > SILENT_MS && !isReported(group)) failGuarantee('P4', `load of ${group} was absent for ${ms} ms, and no reason names it`);
-    if (isCompleted && account.everRan < account.planned * (1 - UNSTARTED_FRACTION_MAX) && !isReported(group))
-      failGuarantee(
-        'P4',
-        `${account.planned - account.everRan} of ${account.planned} endpoints of ${group} never ran, and no reason names it`,
-      );
+    if (isCompleted && truth.everRan < truth.planned * (1 - UNSTARTED_FRACTION_MAX) && !isReported(group))
+      failGuarantee('P4', `${truth.planned - truth.everRan} of ${truth.planned} endpoints of ${group} never ran, and no reason names it`);
   }
   for (const { group, seconds } of reportedMissing(verdict)) {
-    const ms = doubtfulMs(groups.find((one) => one.group === group)!);
+    const ms = uncertainMs(groups.find((entry) => entry.group === group)!);
     // The report extrapolates load that is missing near the start or end of the run to those edges.
-    if (1000 * seconds > ms + 1000 + 2 * WINDOW_BLUR_MS)
+    if (1000 * seconds > ms + 1000 + 2 * WINDOW_TOLERANCE_MS)
       failGuarantee('P4', `the report shows missing load of ${group} for ${seconds} s, but it was absent for only ${ms} ms`);
   }
 }
@@ -105,7 +102,7 @@ function checkMissing({ run, verdict }: Summary, { groups }: GroundTruth): void 
 function checkTotals({ load, integrity }: Summary, { groups }: GroundTruth): void {
   let discarded = integrity.discardedStarted;
   for (const { group, startsKnown } of groups) {
-    const started = load.groups.find((one) => one.group === group)?.started ?? 0;
+    const started = load.groups.find((entry) => entry.group === group)?.started ?? 0;
     if (started > startsKnown) failGuarantee('P4', `the report has ${started} endpoints of ${group} started, and ${startsKnown} were`);
     discarded -= startsKnown - started;
   }
@@ -129,7 +126,7 @@ function checkGaps({ integrity }: Summary, evaluator: SimNode, { unknown }: Grou
 }
 
 /** Endpoints that were lost with their worker must be reported as generator errors, however briefly they were absent. */
-function checkDeaths({ verdict, integrity }: Summary, { lostWithWorker }: GroundTruth): void {
+function checkWorkerLosses({ verdict, integrity }: Summary, { lostWithWorker }: GroundTruth): void {
   const isReported = verdict.reasons.some(({ code }) => code === 'generator-errors');
   if (lostWithWorker > 0 && !isReported && integrity.discardedWindows === 0)
     failGuarantee('P4', `${lostWithWorker} endpoints were lost with their worker, and no reason reports it`);
@@ -138,31 +135,31 @@ function checkDeaths({ verdict, integrity }: Summary, { lostWithWorker }: Ground
 /** Returns whether each shard ran exactly once, from its start to its stop. */
 const isAllDelivered = ({ spec, runs }: SimWorld, t0Ms: number): boolean =>
   spec.plan.shards.every(({ id, kind, startMs }) => {
-    const [run, ...more] = runs[id]!;
+    const [run, ...extraRuns] = runs[id]!;
     return (
       kind !== 'endpoints' ||
-      (run?.isFinished === true && !run.isLostWithWorker && more.length === 0 && run.beginMs - t0Ms - startMs < LATE_MS)
+      (run?.isFinished === true && !run.isLostWithWorker && extraRuns.length === 0 && run.beginMs - t0Ms - startMs < LATE_MS)
     );
   });
 
-function check(world: SimWorld, evaluator: SimNode, start: EvaluateEffect): void {
-  const summary = finalReport(world, evaluator, start);
+function check(world: SimWorld, evaluator: SimNode, evaluation: EvaluateEffect): void {
+  const summary = finalReport(world, evaluator, evaluation);
   const span = loadSpan(evaluator);
   if (span === null) return;
-  const account = groundTruthOf(world, evaluator, span);
-  checkTotals(summary, account);
-  checkGaps(summary, evaluator, account);
+  const truth = groundTruthOf(world, evaluator, span);
+  checkTotals(summary, truth);
+  checkGaps(summary, evaluator, truth);
   // The simulated workers do not apply scale commands.
   if (world.commands.scales > 0) return;
-  checkMissing(summary, account);
-  checkDeaths(summary, account);
-  if (start.reason !== 'completed' || account.hasPause || world.counts.downs > 0) return;
+  checkMissing(summary, truth);
+  checkWorkerLosses(summary, truth);
+  if (evaluation.reason !== 'completed' || truth.hasPause || world.counts.downs > 0) return;
   // A node that was isolated or killed in the last seconds may be missing a window. The P6 checker decides whether that
   // is allowed.
-  if (start.missing.length > 0 && !world.spec.isHarmless) return;
+  if (evaluation.missing.length > 0 && !world.spec.isHarmless) return;
   // A killed node delivers nothing of its open window.
-  if (!isAllDelivered(world, span.t0Ms) || account.groups.some(({ startsKnown, everRan }) => startsKnown < everRan)) return;
-  const unexpected = summary.verdict.reasons.filter(({ code }) => !PLAIN_CODES.has(code));
+  if (!isAllDelivered(world, span.t0Ms) || truth.groups.some(({ startsKnown, everRan }) => startsKnown < everRan)) return;
+  const unexpected = summary.verdict.reasons.filter(({ code }) => !BENIGN_CODES.has(code));
   if (unexpected.length > 0 || reportedMissing(summary.verdict).length > 0)
     failGuarantee(
       'P4',
@@ -171,5 +168,5 @@ function check(world: SimWorld, evaluator: SimNode, start: EvaluateEffect): void
 }
 
 export function checkReport(world: SimWorld): Checker {
-  return { judges: (evaluator, start) => check(world, evaluator, start) };
+  return { judges: (evaluator, evaluation) => check(world, evaluator, evaluation) };
 }

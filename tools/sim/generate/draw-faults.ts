@@ -43,13 +43,13 @@ export const ALL_FAULTS: readonly FaultProfile[] = PROFILES;
 export const HARMLESS_FAULTS: readonly FaultProfile[] = PROFILES.filter((profile) => HARMLESS_KINDS.has(profile.kind));
 
 function drawProfile(random: SimRandom, profiles: readonly FaultProfile[]): FaultProfile {
-  let left = random.between(
+  let remaining = random.between(
     0,
     profiles.reduce((sum, profile) => sum + profile.weight, 0),
   );
   for (const profile of profiles) {
-    left -= profile.weight;
-    if (left < 0) return profile;
+    remaining -= profile.weight;
+    if (remaining < 0) return profile;
   }
   return profiles[0]!;
 }

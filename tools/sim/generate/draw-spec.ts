@@ -12,14 +12,14 @@ import { ALL_FAULTS, drawFaults, HARMLESS_FAULTS } from './draw-faults.ts';
 import { drawPlan } from './draw-plan.ts';
 import { withVariants } from './draw-variants.ts';
 
-interface Sizes {
+interface ClusterSizes {
   readonly loadNodes: number;
   readonly witnesses: number;
   readonly late: number;
   readonly hasAbsentee: boolean;
 }
 
-function drawSizes(random: SimRandom, isFaultFree: boolean): Sizes {
+function drawSizes(random: SimRandom, isFaultFree: boolean): ClusterSizes {
   const loadNodes = random.bernoulli(0.12) ? random.integer(2, 4) : Math.round(random.skewedLow(5, 30));
   const witnesses = random.pick([0, 0, 1, 1, 1, 2]);
   const late = isFaultFree || random.bernoulli(0.5) ? 0 : random.integer(1, 3);
@@ -58,7 +58,7 @@ function drawNode(random: SimRandom, index: number, id: string, role: Role, born
 }
 
 /** Witnesses get later indexes, so that load nodes 0 and 1, which can run any shard, always exist. */
-function drawNodes(random: SimRandom, plan: Plan, sizes: Sizes, isFaultFree: boolean): NodeSpec[] {
+function drawNodes(random: SimRandom, plan: Plan, sizes: ClusterSizes, isFaultFree: boolean): NodeSpec[] {
   const capacity =
     isFaultFree || !random.bernoulli(0.03) ? drawCapacity(random, plan, sizes.loadNodes) * (sizes.loadNodes < 5 ? 3 : 1) : 10;
   const nodes: NodeSpec[] = [];
@@ -116,7 +116,7 @@ export const drawSpec = (seed: number): SimSpec => withVariants(drawPlainSpec(se
 export function drawPlainSpec(seed: number): SimSpec {
   const random = createSimRandom(seed, RANDOM_STREAM.draw);
   const isFaultFree = random.bernoulli(0.2);
-  const isUnharmed = isFaultFree && random.bernoulli(0.4);
+  const hasHarmlessFaults = isFaultFree && random.bernoulli(0.4);
   const plan = drawPlan(seed);
   const sizes = drawSizes(random, isFaultFree);
   const nodes = drawNodes(random, plan, sizes, isFaultFree);
@@ -139,9 +139,10 @@ export function drawPlainSpec(seed: number): SimSpec {
       loadPlanFails: failureRate(0.05),
       teardownFails: failureRate(0.3),
     },
-    faults: isFaultFree && !isUnharmed ? [] : drawFaults(seed, nodes.length, healMs, isUnharmed ? HARMLESS_FAULTS : ALL_FAULTS),
+    faults:
+      isFaultFree && !hasHarmlessFaults ? [] : drawFaults(seed, nodes.length, healMs, hasHarmlessFaults ? HARMLESS_FAULTS : ALL_FAULTS),
     healMs,
-    isFaultFree: isFaultFree && !isUnharmed,
+    isFaultFree: isFaultFree && !hasHarmlessFaults,
     isHarmless: isFaultFree,
   };
 }

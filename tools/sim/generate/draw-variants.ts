@@ -23,17 +23,17 @@ const fault = (kind: FaultKind, atMs: number, target: SimFaultTarget, durationMs
 });
 
 function withTiming(random: SimRandom, spec: SimSpec): SimSpec {
-  const { min, default: usual } = COORDINATOR_TIMEOUT_MS;
+  const { min, default: defaultMs } = COORDINATOR_TIMEOUT_MS;
   // Short timeouts let leases expire during the faults of a short run.
-  const coordinatorTimeoutMs = random.bernoulli(0.5) ? usual : Math.round(random.skewedLow(min, 1.5 * usual));
+  const coordinatorTimeoutMs = random.bernoulli(0.5) ? defaultMs : Math.round(random.skewedLow(min, 1.5 * defaultMs));
   const timing = { ...timingFor({ expectNodes: spec.expectNodes, coordinatorTimeoutMs }), observerWaitMs: OBSERVER_WAIT_MS };
   return { ...spec, timing };
 }
 
 function withMinNodes(random: SimRandom, spec: SimSpec): SimSpec {
-  const present = spec.nodes.filter(({ role, bornMs }) => role === 'load' && bornMs < 5000).length;
+  const earlyNodeCount = spec.nodes.filter(({ role, bornMs }) => role === 'load' && bornMs < 5000).length;
   const expectNodes = random.bernoulli(0.6) ? LARGE_EXPECT_NODES : spec.expectNodes + random.integer(0, 3);
-  return { ...spec, expectNodes, minNodes: random.integer(1, Math.max(1, Math.min(present, spec.expectNodes))) };
+  return { ...spec, expectNodes, minNodes: random.integer(1, Math.max(1, Math.min(earlyNodeCount, spec.expectNodes))) };
 }
 
 function withSpares(random: SimRandom, spec: SimSpec): SimSpec {
@@ -55,8 +55,13 @@ function withObserver(random: SimRandom, spec: SimSpec): SimSpec {
   nodes[observer.index] = { ...observer, voter: false };
   const observed = { ...spec, nodes, expectWitnesses };
   if (!spec.isHarmless) return { ...observed, faults: drawFaults(spec.seed, nodes.length, spec.healMs, ALL_FAULTS) };
-  const away = fault(random.pick(['sigstop', 'isolate']), random.between(FORMED_MS, 30_000), observer.index, random.between(1000, 60_000));
-  return { ...observed, faults: [away], healMs: away.atMs + away.durationMs, isFaultFree: false };
+  const absence = fault(
+    random.pick(['sigstop', 'isolate']),
+    random.between(FORMED_MS, 30_000),
+    observer.index,
+    random.between(1000, 60_000),
+  );
+  return { ...observed, faults: [absence], healMs: absence.atMs + absence.durationMs, isFaultFree: false };
 }
 
 /** The coordinator is paused or isolated for at most the coordinator timeout, which must have no effect on the run. */

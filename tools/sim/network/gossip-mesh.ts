@@ -41,7 +41,7 @@ export function removePeer(node: SimNode, peer: SimNode): void {
 }
 
 /** Picks up to `count` connected peers outside the mesh, starting at a random position. */
-function pickOutside(world: SimWorld, node: SimNode, count: number, isWanted: (peer: SimNode) => boolean): SimNode[] {
+function pickNonMeshPeers(world: SimWorld, node: SimNode, count: number, isWanted: (peer: SimNode) => boolean): SimNode[] {
   const { connected, mesh } = node.peers;
   const picked: SimNode[] = [];
   if (count <= 0 || connected.length === mesh.length) return picked;
@@ -60,7 +60,7 @@ export function maintainMeshes(world: SimWorld): void {
     const { mesh } = node.peers;
     if (node.status !== 'live' || mesh.length >= D_LOW) continue;
     const hasRoom = ({ peers }: SimNode): boolean => peers.mesh.length < D_HIGH && peers.connected.includes(node);
-    for (const peer of pickOutside(world, node, D - mesh.length, hasRoom)) {
+    for (const peer of pickNonMeshPeers(world, node, D - mesh.length, hasRoom)) {
       mesh.push(peer);
       if (!peer.peers.mesh.includes(node)) peer.peers.mesh.push(node);
     }
@@ -109,7 +109,7 @@ function announce(world: SimWorld, flood: Flood): void {
     if (announcer === undefined || flood.isLost(node, announcer)) continue;
     sendCopy(world, flood, announcer, node, 2 * oneWayMs(flood.costs, announcer.index, node.index));
   }
-  if (!announcementsLeft.some((left) => left > 0)) return;
+  if (!announcementsLeft.some((remaining) => remaining > 0)) return;
   for (const { index } of world.nodes) if (announcementsLeft[index]! > 0) announcementsLeft[index]! -= 1;
   world.eventQueue.after(HEARTBEAT_MS, () => announce(world, flood));
 }
@@ -122,6 +122,6 @@ export function floodMesh(world: SimWorld, costs: CostSpec, author: SimNode, gos
   arrivalMs[author.index] = world.eventQueue.nowMs;
   announcementsLeft[author.index] = ANNOUNCED_HEARTBEATS;
   const { mesh } = author.peers;
-  for (const peer of [...mesh, ...pickOutside(world, author, D - mesh.length, () => true)]) sendCopy(world, flood, author, peer, 0);
+  for (const peer of [...mesh, ...pickNonMeshPeers(world, author, D - mesh.length, () => true)]) sendCopy(world, flood, author, peer, 0);
   world.eventQueue.after(world.random.network.between(0, HEARTBEAT_MS), () => announce(world, flood));
 }

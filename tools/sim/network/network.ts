@@ -119,7 +119,7 @@ export function transmit(
   from: SimNode,
   to: NodeId,
   bytes: number,
-  arrive: (target: SimNode) => void,
+  onArrival: (target: SimNode) => void,
   isLowPriority = false,
 ): void {
   const target = world.nodeById.get(to);
@@ -133,7 +133,7 @@ export function transmit(
     openMs = 2 * delayMs(world);
   }
   const waiting = network.opening.size === 0 ? undefined : network.opening.get(pairKey(world, from, target));
-  if (waiting !== undefined) return void waiting.push(() => transmit(world, from, to, bytes, arrive, isLowPriority));
+  if (waiting !== undefined) return void waiting.push(() => transmit(world, from, to, bytes, onArrival, isLowPriority));
   const loss = world.isHealed ? 0 : world.spec.network.loss + world.extraLoss;
   if (isBlocked(network, from.index, target.index) || random.bernoulli(loss)) {
     counts.lostMessages += 1;
@@ -145,7 +145,7 @@ export function transmit(
   if (!world.isHealed && random.bernoulli(world.spec.network.overtaking)) counts.overtakings += 1;
   else if (arrivalMs <= network.lastArrivalMs[pair]!) arrivalMs = network.lastArrivalMs[pair]! + 0.001;
   if (arrivalMs > network.lastArrivalMs[pair]!) network.lastArrivalMs[pair] = arrivalMs;
-  const job: SimWork = { type: 'job', costMs: costs === undefined ? 0 : receiveCostMs(bytes), run: () => arrive(target), isLowPriority };
+  const job: SimWork = { type: 'job', costMs: costs === undefined ? 0 : receiveCostMs(bytes), run: () => onArrival(target), isLowPriority };
   deliverAfter(world, target, arrivalMs - eventQueue.nowMs, job);
   if (world.isHealed || !random.bernoulli(world.spec.network.duplicates)) return;
   counts.duplicates += 1;
@@ -155,8 +155,8 @@ export function transmit(
 /** Returns the nodes that gossip from `source` can reach over unblocked links. A paused node does not forward gossip. */
 function reachOf(world: SimWorld, source: SimNode): readonly number[] {
   const { network, nodes } = world;
-  const known = network.reach[source.index];
-  if (known) return known;
+  const cached = network.reach[source.index];
+  if (cached) return cached;
   const seen = new Uint8Array(network.size);
   seen[source.index] = 1;
   const reached: number[] = [source.index];

@@ -71,14 +71,14 @@ export function simulateHandshake(
       admitHandshakes(handshakes);
     });
   };
-  const takeTurn = (): void => {
+  const startHandshake = (): void => {
     if (!isOpening() || b.incarnation !== incarnation) return;
     handshakes.running += 1;
     deliverAfter(world, b, 0, { type: 'job', costMs: COST_MS.handshake, run: accept });
   };
   deliverAfter(world, a, halfMs, { type: 'job', costMs: COST_MS.handshake, run: finishEnd });
   eventQueue.after(halfMs, () => {
-    handshakes.waiting.push(takeTurn);
+    handshakes.waiting.push(startHandshake);
     admitHandshakes(handshakes);
   });
   eventQueue.after(DEFAULT_MESH_LIMITS.dialMsMax, () => {

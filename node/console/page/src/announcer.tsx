@@ -12,46 +12,46 @@ const BATCH_MAX = 3;
 const LENGTH_MAX = 160;
 
 /** Joins the first pending announcements and counts the rest. */
-export function formatAnnouncement(waiting: readonly string[]): string {
-  const announcement = waiting.slice(0, BATCH_MAX).map((text) => displayText(truncateText(text, LENGTH_MAX) ?? text));
-  const more = waiting.length - announcement.length;
-  return [...announcement, ...(more > 0 ? [`and ${more} more events`] : [])].join('. ');
+export function formatAnnouncement(pending: readonly string[]): string {
+  const announcement = pending.slice(0, BATCH_MAX).map((text) => displayText(truncateText(text, LENGTH_MAX) ?? text));
+  const remainingCount = pending.length - announcement.length;
+  return [...announcement, ...(remainingCount > 0 ? [`and ${remainingCount} more events`] : [])].join('. ');
 }
 
 export function Announcer() {
   const { live, events, report } = useModel();
   const [announcement, setAnnouncement] = useState('');
-  const waiting = useRef<string[]>([]);
-  const isQuiet = useRef(false);
-  const known = useRef<{ runId: string | null; phase: string; newestMs: number; outcome: string } | null>(null);
-  const speak = (): void => {
-    if (isQuiet.current || waiting.current.length === 0) return;
-    setAnnouncement(formatAnnouncement(waiting.current.splice(0)));
-    isQuiet.current = true;
+  const pending = useRef<string[]>([]);
+  const isThrottled = useRef(false);
+  const lastSeen = useRef<{ runId: string | null; phase: string; newestMs: number; outcome: string } | null>(null);
+  const announceNext = (): void => {
+    if (isThrottled.current || pending.current.length === 0) return;
+    setAnnouncement(formatAnnouncement(pending.current.splice(0)));
+    isThrottled.current = true;
     after(INTERVAL_MS, () => {
-      isQuiet.current = false;
-      speak();
+      isThrottled.current = false;
+      announceNext();
     });
   };
   useEffect(() => {
     if (live === null) return;
     const { runId, board } = live;
-    const now = {
+    const current = {
       runId,
       phase: board.phase,
       newestMs: events.at(-1)?.atMs ?? -Infinity,
       outcome: report === null ? '' : outcomeOf(report.verdict),
     };
-    const old = known.current;
-    known.current = now;
+    const previous = lastSeen.current;
+    lastSeen.current = current;
     // Do not announce the state that existed when the page was opened.
-    if (old === null || old.runId !== runId) return;
-    if (old.phase !== now.phase) waiting.current.push(`The run is ${now.phase}`);
+    if (previous === null || previous.runId !== runId) return;
+    if (previous.phase !== current.phase) pending.current.push(`The run is ${current.phase}`);
     // The first events received predate the page, too.
-    const isNews = old.newestMs !== -Infinity;
-    for (const { atMs, level, text } of events) if (isNews && atMs > old.newestMs && level !== 'info') waiting.current.push(text);
-    if (now.outcome !== '' && old.outcome === '') waiting.current.push(`The run has ended, verdict ${now.outcome}`);
-    speak();
+    const hasBaseline = previous.newestMs !== -Infinity;
+    for (const { atMs, level, text } of events) if (hasBaseline && atMs > previous.newestMs && level !== 'info') pending.current.push(text);
+    if (current.outcome !== '' && previous.outcome === '') pending.current.push(`The run has ended, verdict ${current.outcome}`);
+    announceNext();
   }, [live, events, report]);
   return (
     <p class="hidden announcer" role="status" aria-label="Run updates">

@@ -21,16 +21,16 @@ const themes: ReadonlyArray<readonly [Theme, string]> = [
 ];
 
 function ThemeSwitch() {
-  const [theme, setShown] = useState(currentTheme());
+  const [theme, setSelectedTheme] = useState(currentTheme());
   return (
     <label class="choice theme">
       <span class="hidden">Theme</span>
       <select
         value={theme}
         onChange={(event) => {
-          const chosen = event.currentTarget.value as Theme;
-          setTheme(chosen);
-          setShown(chosen);
+          const selected = event.currentTarget.value as Theme;
+          setTheme(selected);
+          setSelectedTheme(selected);
         }}
       >
         {themes.map(([id, name]) => (
@@ -58,23 +58,23 @@ export function App() {
   const model = useModel();
   const { session, live, connection } = model;
   const status = runStatusOf(model);
-  const [first, ...rest] = useRoute();
+  const [routeTab, ...rest] = useRoute();
   const hasCatapult = session !== null && (session.mode === 'catapult' || session.canStart);
   const tabs: Tab[] = [{ id: 'live', name: 'Scoreboard' }];
   if (hasCatapult) tabs.push({ id: 'catapult', name: 'Catapult' }, { id: 'runs', name: 'Runs' });
   // Choose the default tab once, so that a run started elsewhere does not take the user away from a scenario or report.
-  const landing = useRef<ReturnType<typeof initialViewOf>>(null);
-  landing.current ??= initialViewOf(model);
-  const defaultTab = hasCatapult && landing.current === 'catapult' ? 'catapult' : 'live';
-  const chosen = tabs.find(({ id }) => id === first)?.id ?? defaultTab;
+  const initialView = useRef<ReturnType<typeof initialViewOf>>(null);
+  initialView.current ??= initialViewOf(model);
+  const defaultTab = hasCatapult && initialView.current === 'catapult' ? 'catapult' : 'live';
+  const selected = tabs.find(({ id }) => id === routeTab)?.id ?? defaultTab;
   const title = titleOf(model);
   // Until the session's permissions are known, showing a different tab than requested would only cause a flash.
-  const isUnknown = session === null && first !== undefined && first !== 'live';
+  const isAwaitingSession = session === null && routeTab !== undefined && routeTab !== 'live';
   useEffect(() => {
     document.title = title;
   }, [title]);
   // Scroll to the top when the tab changes.
-  useEffect(() => scrollTo(0, 0), [chosen]);
+  useEffect(() => scrollTo(0, 0), [selected]);
   useEffect(refreshSession, [live === null, live?.runId, connection.is === 'lost']);
   return (
     <>
@@ -87,7 +87,7 @@ export function App() {
           quilt-swarm
         </h1>
         <nav aria-label="Console sections">
-          <Tabs label="Console sections" tabs={tabs} chosen={chosen} onChoose={(id) => goTo(id)} />
+          <Tabs label="Console sections" tabs={tabs} chosen={selected} onChoose={(id) => goTo(id)} />
         </nav>
         <span class={`line ${statusClass[status]}`} role="status">
           {RUN_STATUS_LABELS[status]}
@@ -97,10 +97,10 @@ export function App() {
       </header>
       <Banner {...model} />
       <main>
-        <div id="page" class="page" role="tabpanel" aria-labelledby={`tab-${chosen}`} tabIndex={-1}>
-          {chosen === 'live' && (isUnknown ? <Loading what="the console" /> : <Scoreboard />)}
-          {chosen === 'catapult' && <Catapult path={rest} />}
-          {chosen === 'runs' && <RunsTab path={rest} />}
+        <div id="page" class="page" role="tabpanel" aria-labelledby={`tab-${selected}`} tabIndex={-1}>
+          {selected === 'live' && (isAwaitingSession ? <Loading what="the console" /> : <Scoreboard />)}
+          {selected === 'catapult' && <Catapult path={rest} />}
+          {selected === 'runs' && <RunsTab path={rest} />}
         </div>
       </main>
       <footer class="bottom dim">

@@ -23,20 +23,20 @@ interface RerunDialogProps {
 export function RerunDialog({ id, onStart, onClose }: RerunDialogProps) {
   const [view, setView] = useState<RerunView | null>(null);
   const [error, setError] = useState<unknown>(null);
-  useEffect(() => void api.again(id).then(setView, setError), [id]);
+  useEffect(() => void api.rerunView(id).then(setView, setError), [id]);
   // The form cannot open a scenario from another folder.
   const isInFolder = view?.problems.every(({ code }) => code !== 'QUILT_CONSOLE_PATH') === true;
   return (
     <ConfirmDialog
       title="Repeat this run?"
-      yes={view?.cost == null ? 'Start the run' : 'Launch'}
-      no="Cancel"
+      confirmLabel={view?.cost == null ? 'Start the run' : 'Launch'}
+      cancelLabel="Cancel"
       tone="primary"
       command={view === null ? null : `${view.command}${view.cost === null ? '' : ' --yes'}`}
-      isPossible={view !== null && view.problems.length === 0}
-      onYes={() => onStart(view?.cost?.totalUsd ?? null)}
+      canConfirm={view !== null && view.problems.length === 0}
+      onConfirm={() => onStart(view?.cost?.totalUsd ?? null)}
       onClose={onClose}
-      more={
+      extraButtons={
         view !== null &&
         isInFolder && (
           <button type="button" onClick={() => openInCatapult(view.request.path, id)}>

@@ -6,7 +6,7 @@ import { shellJoin } from '../../../base/shell-quote.ts';
 import { outcomeOf } from '../../../results/render/view/outcome.ts';
 import { olderFirst } from '../../../results/render/view/run-pairs.ts';
 import type { Summary } from '../../../results/schemas/summary-types.ts';
-import { formatDuration } from '../../../stats/units.ts';
+import { formatElapsed } from '../../../stats/units.ts';
 import type { RunRow } from '../../protocol.ts';
 import { Card, Chip, CommandLine, ErrorNotice, Loading, UntrustedText } from './components/components.tsx';
 import { EndedRun } from './report/ended-run.tsx';
@@ -27,53 +27,54 @@ interface Loaded<T> {
 }
 
 /** Loads a value. A change of `key` clears and reloads it; a change of `refreshKey` reloads it while the old value stays visible. */
-function useLoaded<T>(key: string, load: () => Promise<T>, fresh = ''): Loaded<T> {
+function useLoaded<T>(key: string, load: () => Promise<T>, refreshKey = ''): Loaded<T> {
   const [loaded, setLoaded] = useState<Loaded<T>>({ value: null, error: null });
   // The key identifies the requested value.
   useEffect(() => {
     setLoaded({ value: null, error: null });
   }, [key]);
   useEffect(() => {
-    let isWanted = true;
+    let isCurrent = true;
     load().then(
-      (value) => isWanted && setLoaded({ value, error: null }),
-      (error: unknown) => isWanted && setLoaded(({ value }) => ({ value, error })),
+      (value) => isCurrent && setLoaded({ value, error: null }),
+      (error: unknown) => isCurrent && setLoaded(({ value }) => ({ value, error })),
     );
     return () => {
-      isWanted = false;
+      isCurrent = false;
     };
-  }, [key, fresh]);
+  }, [key, refreshKey]);
   return loaded;
 }
 
 export function RunsTab({ path }: { path: readonly string[] }) {
   const [first, second] = path;
   if (first !== undefined && second !== undefined) return <Comparison left={first} right={second} />;
-  if (first !== undefined) return <OneRun id={first} />;
+  if (first !== undefined) return <StoredRun id={first} />;
   return <RunList />;
 }
 
 function RunList() {
   const { value: runs, error } = useLoaded('runs', api.runs, useRefreshKey());
   const { session } = useModel();
-  const [chosen, setChosen] = useState<readonly string[]>([]);
-  const [again, setAgain] = useState<string | null>(null);
-  const [problem, setProblem] = useState<unknown>(null);
+  const [selected, setSelected] = useState<readonly string[]>([]);
+  const [rerunId, setRerunId] = useState<string | null>(null);
+  const [startError, setStartError] = useState<unknown>(null);
   const start = (id: string, agreedUsd: number | null): void => {
-    setProblem(null);
-    api.startAgain(id, agreedUsd).then(() => goTo('live'), setProblem);
+    setStartError(null);
+    api.rerun(id, agreedUsd).then(() => goTo('live'), setStartError);
   };
-  const toggle = (id: string): void => setChosen(chosen.includes(id) ? chosen.filter((one) => one !== id) : [...chosen, id].slice(-2));
+  const toggle = (id: string): void =>
+    setSelected(selected.includes(id) ? selected.filter((selectedId) => selectedId !== id) : [...selected, id].slice(-2));
   const aside = (
-    <button type="button" disabled={chosen.length !== 2} onClick={() => goTo('runs', ...chosen)}>
-      {chosen.length === 2 ? 'Compare selected' : `Choose ${2 - chosen.length} to compare`}
+    <button type="button" disabled={selected.length !== 2} onClick={() => goTo('runs', ...selected)}>
+      {selected.length === 2 ? 'Compare selected' : `Choose ${2 - selected.length} to compare`}
     </button>
   );
   return (
     <Card title="Runs" aside={aside}>
       {runs === null && error === null && <Loading what="runs" />}
       {error !== null && <ErrorNotice error={error} />}
-      {problem !== null && <ErrorNotice error={problem} />}
+      {startError !== null && <ErrorNotice error={startError} />}
       {runs?.length === 0 && <p class="dim">No runs yet.</p>}
       {runs !== null && runs.length > 0 && (
         <div class="scroll">
@@ -100,32 +101,32 @@ function RunList() {
                 <Run
                   key={run.id}
                   run={run}
-                  isChosen={chosen.includes(run.id)}
+                  isSelected={selected.includes(run.id)}
                   onToggle={() => toggle(run.id)}
-                  onAgain={session?.canStart === true ? () => setAgain(run.id) : null}
+                  onRerun={session?.canStart === true ? () => setRerunId(run.id) : null}
                 />
               ))}
             </tbody>
           </table>
         </div>
       )}
-      {again !== null && <RerunDialog id={again} onStart={(agreedUsd) => start(again, agreedUsd)} onClose={() => setAgain(null)} />}
+      {rerunId !== null && <RerunDialog id={rerunId} onStart={(agreedUsd) => start(rerunId, agreedUsd)} onClose={() => setRerunId(null)} />}
     </Card>
   );
 }
 
 interface RunProps {
   readonly run: RunRow;
-  readonly isChosen: boolean;
+  readonly isSelected: boolean;
   readonly onToggle: () => void;
   /** Null if the session may not start runs. */
-  readonly onAgain: (() => void) | null;
+  readonly onRerun: (() => void) | null;
 }
 
 /** A short format leaves room for the verdict on narrow screens. */
 const START_STYLE = { dateStyle: 'short', timeStyle: 'short' } as const;
 
-function Run({ run, isChosen, onToggle, onAgain }: RunProps) {
+function Run({ run, isSelected, onToggle, onRerun }: RunProps) {
   const { isKept } = run;
   const { id, scenario, startedWallMs, durationMs, verdict, exitCode, reason } = run;
   const outcome = outcomeOf(run);
@@ -133,7 +134,7 @@ function Run({ run, isChosen, onToggle, onAgain }: RunProps) {
   return (
     <tr>
       <td>
-        <input type="checkbox" checked={isChosen} disabled={!hasReport} aria-label={`Compare ${displayText(id)}`} onChange={onToggle} />
+        <input type="checkbox" checked={isSelected} disabled={!hasReport} aria-label={`Compare ${displayText(id)}`} onChange={onToggle} />
       </td>
       <td class="verdict">
         <Chip tone={outcomeTone[outcome]}>{outcome}</Chip>
@@ -149,13 +150,13 @@ function Run({ run, isChosen, onToggle, onAgain }: RunProps) {
         )}
       </th>
       <td class="when nowrap">{startedWallMs === null ? NONE : new Date(startedWallMs).toLocaleString([], START_STYLE)}</td>
-      <td class="length number">{durationMs === 0 ? NONE : formatDuration(durationMs)}</td>
+      <td class="length number">{durationMs === 0 ? NONE : formatElapsed(durationMs)}</td>
       <td class="reason">
         <UntrustedText text={reason} max={100} />
       </td>
       <td class="again">
-        {isKept && onAgain !== null && (
-          <button type="button" class="small" aria-label={`Run ${displayText(id)} again`} onClick={onAgain}>
+        {isKept && onRerun !== null && (
+          <button type="button" class="small" aria-label={`Run ${displayText(id)} again`} onClick={onRerun}>
             Again…
           </button>
         )}
@@ -172,24 +173,24 @@ const Back = () => (
 
 /** Loads a stored run. It has no timeline if it never started or was coordinated on another machine. */
 async function loadStoredRun(id: string): Promise<{ summary: Summary; run: ChartedRun | null }> {
-  const [summary, timeline] = await Promise.all([api.summary(id), api.runTimeline(id).catch(noTimeline)]);
+  const [summary, timeline] = await Promise.all([api.summary(id), api.runTimeline(id).catch(ignoreMissingTimeline)]);
   return { summary, run: timeline === null ? null : createStoredChartedRun(timeline, summary) };
 }
 
-function noTimeline(error: unknown): null {
+function ignoreMissingTimeline(error: unknown): null {
   if (error instanceof ApiError && error.code === 'QUILT_NO_TIMELINE') return null;
   throw error;
 }
 
 /** Makes the browser tab's title describe the open view instead of the watched run. */
-function useViewingLabel(what: string): void {
+function useViewingLabel(label: string): void {
   useEffect(() => {
-    updateModel({ viewingLabel: what });
+    updateModel({ viewingLabel: label });
     return () => updateModel({ viewingLabel: null });
-  }, [what]);
+  }, [label]);
 }
 
-function OneRun({ id }: { id: string }) {
+function StoredRun({ id }: { id: string }) {
   const { value, error } = useLoaded(id, () => loadStoredRun(id));
   useViewingLabel(value === null ? 'report' : outcomeOf(value.summary.verdict));
   return (

@@ -8,14 +8,14 @@ import { api } from './state/api.ts';
 import { after } from './state/browser.ts';
 
 export function ShareButton() {
-  const [made, setMade] = useState<ShareView | null>(null);
+  const [shareView, setShareView] = useState<ShareView | null>(null);
   const [error, setError] = useState<unknown>(null);
   const [isOpen, setOpen] = useState(false);
   const open = (): void => {
-    setMade(null);
+    setShareView(null);
     setError(null);
     setOpen(true);
-    api.share().then(setMade, setError);
+    api.share().then(setShareView, setError);
   };
   return (
     <>
@@ -25,17 +25,17 @@ export function ShareButton() {
       {isOpen && (
         <ConfirmDialog
           title="Read-only link"
-          yes="Copy the link"
-          no="Close"
+          confirmLabel="Copy the link"
+          cancelLabel="Close"
           tone="primary"
-          command={made?.command ?? null}
-          isPossible={made !== null}
-          onYes={() => made !== null && void navigator.clipboard.writeText(made.link)}
+          command={shareView?.command ?? null}
+          canConfirm={shareView !== null}
+          onConfirm={() => shareView !== null && void navigator.clipboard.writeText(shareView.link)}
           onClose={() => setOpen(false)}
         >
           <p>Anyone with this link can view runs, plans and reports, but cannot change anything. It can be used repeatedly for one week.</p>
           {error !== null && <ErrorNotice error={error} />}
-          {made !== null && <LinkField link={made.link} />}
+          {shareView !== null && <LinkField link={shareView.link} />}
           <p class="dim">In a terminal:</p>
         </ConfirmDialog>
       )}

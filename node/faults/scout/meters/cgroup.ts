@@ -4,7 +4,7 @@
 
 import { dirname, join, relative } from 'node:path';
 import { clampedRatio, type KernelReader, type Meter } from './meter.ts';
-import { mountsIn, numberAfter } from './proc-text.ts';
+import { numberAfter, parseMounts } from './proc-text.ts';
 
 interface Cgroup {
   readonly isVersion2: boolean;
@@ -14,62 +14,72 @@ interface Cgroup {
 /** cgroup v1 represents "no limit" as its largest number. */
 const LIMIT_MAX = 2 ** 62;
 
-const numberIn = (cgroup: Cgroup, file: string): number => Number.parseFloat(cgroup.read(file));
+const readNumber = (cgroup: Cgroup, file: string): number => Number.parseFloat(cgroup.read(file));
 
 /** Returns the scout's cgroup and its visible ancestors. */
 function enclosingCgroups(kernel: KernelReader, controller: string): Cgroup[] {
-  const mounts = mountsIn(kernel.read('/proc/self/mountinfo'));
-  const old = mounts.findLast(({ type, options }) => type === 'cgroup' && options.includes(controller));
-  const mount = old ?? mounts.findLast(({ type }) => type === 'cgroup2');
-  const isVersion2 = old === undefined;
+  const mounts = parseMounts(kernel.read('/proc/self/mountinfo'));
+  const v1Mount = mounts.findLast(({ type, options }) => type === 'cgroup' && options.includes(controller));
+  const mount = v1Mount ?? mounts.findLast(({ type }) => type === 'cgroup2');
+  const isVersion2 = v1Mount === undefined;
   const memberships = [...kernel.read('/proc/self/cgroup').matchAll(/^\d+:([^:]*):(.*)$/gm)];
-  const own = memberships.find(([, controllers = '']) => controllers.split(',').includes(isVersion2 ? '' : controller))?.[2];
-  if (mount === undefined || own === undefined) return [];
+  const ownPath = memberships.find(([, controllers = '']) => controllers.split(',').includes(isVersion2 ? '' : controller))?.[2];
+  if (mount === undefined || ownPath === undefined) return [];
   const folders: string[] = [];
-  for (let below = relative(mount.root, own) || '.'; below !== '.' && !below.startsWith('..'); below = dirname(below))
-    folders.push(join(mount.path, below));
+  for (
+    let relativePath = relative(mount.root, ownPath) || '.';
+    relativePath !== '.' && !relativePath.startsWith('..');
+    relativePath = dirname(relativePath)
+  )
+    folders.push(join(mount.path, relativePath));
   return [...folders, mount.path].map((folder) => ({ isVersion2, read: (file) => kernel.read(`${folder}/${file}`) }));
 }
 
 const isLimit = (value: number): boolean => value > 0 && value < LIMIT_MAX;
 
 function coresMax(cgroup: Cgroup): number {
-  if (!cgroup.isVersion2) return numberIn(cgroup, 'cpu.cfs_quota_us') / numberIn(cgroup, 'cpu.cfs_period_us');
+  if (!cgroup.isVersion2) return readNumber(cgroup, 'cpu.cfs_quota_us') / readNumber(cgroup, 'cpu.cfs_period_us');
   const [quota, period] = cgroup.read('cpu.max').split(' ');
   return Number(quota) / Number(period);
 }
 
-function cpuLimit(kernel: KernelReader): Meter | null {
+function cpuLimitMeter(kernel: KernelReader): Meter | null {
   const enclosing = enclosingCgroups(kernel, 'cpu');
   const index = enclosing.findIndex((each) => isLimit(coresMax(each)));
   const cgroup = enclosing[index];
   if (cgroup === undefined) return null;
   // In cgroup v1, usage and limits are in different controllers.
-  const account = enclosingCgroups(kernel, 'cpuacct')[index] ?? cgroup;
-  return ({ level, delta: grown, elapsedMs }) => {
+  const accountingCgroup = enclosingCgroups(kernel, 'cpuacct')[index] ?? cgroup;
+  return ({ level, delta: counterDelta, elapsedMs }) => {
     const counts = cgroup.read('cpu.stat');
-    const delta = (name: string): number => grown(name, numberAfter(counts, `${name} `));
-    const usedMs = cgroup.isVersion2 ? delta('usage_usec') / 1e3 : grown('cpuacct', numberIn(account, 'cpuacct.usage')) / 1e6;
+    const delta = (name: string): number => counterDelta(name, numberAfter(counts, `${name} `));
+    const usedMs = cgroup.isVersion2
+      ? delta('usage_usec') / 1e3
+      : counterDelta('cpuacct', readNumber(accountingCgroup, 'cpuacct.usage')) / 1e6;
     level('host_cgroup_cpu', clampedRatio(usedMs, elapsedMs * coresMax(cgroup)));
     level('host_cgroup_throttled', clampedRatio(delta('nr_throttled'), Math.max(1, delta('nr_periods'))));
   };
 }
 
-function memoryLimit(kernel: KernelReader): Meter | null {
-  const bytesMax = (each: Cgroup): number => numberIn(each, each.isVersion2 ? 'memory.max' : 'memory.limit_in_bytes');
+function memoryLimitMeter(kernel: KernelReader): Meter | null {
+  const bytesMax = (each: Cgroup): number => readNumber(each, each.isVersion2 ? 'memory.max' : 'memory.limit_in_bytes');
   const cgroup = enclosingCgroups(kernel, 'memory').find((each) => isLimit(bytesMax(each)));
   if (cgroup === undefined) return null;
   // The working set, as reported by Docker and Kubernetes.
-  const used = cgroup.isVersion2 ? 'memory.current' : 'memory.usage_in_bytes';
-  const idle = cgroup.isVersion2 ? 'inactive_file ' : 'total_inactive_file ';
+  const usageFile = cgroup.isVersion2 ? 'memory.current' : 'memory.usage_in_bytes';
+  const inactiveKey = cgroup.isVersion2 ? 'inactive_file ' : 'total_inactive_file ';
   return ({ level }) =>
-    level('host_cgroup_memory', clampedRatio(numberIn(cgroup, used) - numberAfter(cgroup.read('memory.stat'), idle), bytesMax(cgroup)));
+    level(
+      'host_cgroup_memory',
+      clampedRatio(readNumber(cgroup, usageFile) - numberAfter(cgroup.read('memory.stat'), inactiveKey), bytesMax(cgroup)),
+    );
 }
 
-function taskLimit(kernel: KernelReader): Meter | null {
-  const cgroup = enclosingCgroups(kernel, 'pids').find((each) => isLimit(numberIn(each, 'pids.max')));
+function taskLimitMeter(kernel: KernelReader): Meter | null {
+  const cgroup = enclosingCgroups(kernel, 'pids').find((each) => isLimit(readNumber(each, 'pids.max')));
   if (cgroup === undefined) return null;
-  return ({ level }) => level('host_cgroup_tasks', clampedRatio(numberIn(cgroup, 'pids.current'), numberIn(cgroup, 'pids.max')));
+  return ({ level }) => level('host_cgroup_tasks', clampedRatio(readNumber(cgroup, 'pids.current'), readNumber(cgroup, 'pids.max')));
 }
 
-export const cgroupMeters = (kernel: KernelReader): Meter[] => [cpuLimit, memoryLimit, taskLimit].flatMap((open) => open(kernel) ?? []);
+export const cgroupMeters = (kernel: KernelReader): Meter[] =>
+  [cpuLimitMeter, memoryLimitMeter, taskLimitMeter].flatMap((open) => open(kernel) ?? []);

@@ -3,7 +3,7 @@
 // whose server is down would block the scout.
 
 import { clampedRatio, createSeriesLimiter, type KernelReader, type Meter, type ReportMeterError } from './meter.ts';
-import { disksIn, type Mount, mountsIn } from './proc-text.ts';
+import { type Mount, parseDiskStats, parseMounts } from './proc-text.ts';
 
 const DISKS_MAX = 8;
 const MOUNTS_MAX = 12;
@@ -15,10 +15,10 @@ const SYSTEM_MOUNT = /^\/(dev$|(proc|sys|run|var\/lib\/(docker|containers|kubele
 
 export function diskMeter(kernel: KernelReader, reportError: ReportMeterError): Meter {
   const isTracked = createSeriesLimiter('disks', DISKS_MAX, reportError);
-  return ({ level, count, delta: grown, elapsedMs }) => {
-    for (const { disk, ...counts } of disksIn(kernel.read('/proc/diskstats'))) {
+  return ({ level, count, delta: counterDelta, elapsedMs }) => {
+    for (const { disk, ...counts } of parseDiskStats(kernel.read('/proc/diskstats'))) {
       if (NOT_WHOLE_DISK.test(disk) || !isTracked(disk)) continue;
-      const delta = (name: keyof typeof counts): number => grown(`${name} ${disk}`, counts[name]);
+      const delta = (name: keyof typeof counts): number => counterDelta(`${name} ${disk}`, counts[name]);
       level('host_disk_busy', clampedRatio(delta('busyMs'), elapsedMs), { disk });
       level('host_disk_wait', (delta('readMs') + delta('writeMs')) / delta('requests'), { disk });
       count('host_disk_read', delta('readSectors') * SECTOR_BYTES, { disk });
@@ -32,12 +32,12 @@ const canFill = ({ path, type, isReadOnly }: Mount): boolean =>
 
 /** Measures each file system that is mounted when the scout starts, once per device. */
 export function diskUsageMeter(kernel: KernelReader, reportError: ReportMeterError): Meter {
-  const uppermost = new Map(mountsIn(kernel.read('/proc/self/mountinfo')).map((mount) => [mount.path, mount]));
-  const byDevice = Map.groupBy([...uppermost.values()].filter(canFill), ({ device }) => device);
+  const topmostByPath = new Map(parseMounts(kernel.read('/proc/self/mountinfo')).map((mount) => [mount.path, mount]));
+  const byDevice = Map.groupBy([...topmostByPath.values()].filter(canFill), ({ device }) => device);
   const mounts = [...byDevice.values()]
     .flatMap(([first]) => first?.path ?? [])
     .filter(createSeriesLimiter('file systems', MOUNTS_MAX, reportError));
   return ({ level }) => {
-    for (const mount of mounts) level('host_disk_used', kernel.fullness(mount), { mount });
+    for (const mount of mounts) level('host_disk_used', kernel.usedFraction(mount), { mount });
   };
 }

@@ -23,15 +23,15 @@ const PAGE_MB_MAX = 8;
  * Avoids `fetch` and a static import, which would load a second HTTP client into a process that must stay small.
  * Redirects are not followed.
  */
-async function pageAt(url: URL): Promise<string> {
+async function fetchPage(url: URL): Promise<string> {
   const { get } = url.protocol === 'https:' ? process.getBuiltinModule('node:https') : process.getBuiltinModule('node:http');
   const signal = AbortSignal.timeout(SCRAPE_MS_MAX);
   try {
     const headers = { accept: 'text/plain;version=0.0.4' };
     const response = await new Promise<IncomingMessage>((resolve, reject) => get(url, { signal, headers }, resolve).on('error', reject));
     let page = '';
-    for await (const part of response.setEncoding('utf8')) {
-      page += part;
+    for await (const chunk of response.setEncoding('utf8')) {
+      page += chunk;
       if (page.length > PAGE_MB_MAX * 1e6) throw new Error(`the response is larger than ${PAGE_MB_MAX} MB`);
     }
     if (response.statusCode !== 200) throw new Error(`returned status ${response.statusCode}`);
@@ -49,22 +49,22 @@ export function exporterMeter(exporter: string, { url, series, every }: WatchedE
   let isScraping = false;
   let sampleCount = 0;
 
-  const take = (page: string): void => {
+  const processPage = (page: string): void => {
     for (const [metric, selector] of Object.entries(series)) {
-      const before = selections.get(metric);
-      const now = selectSamples(page, selector);
-      if (now.samples.size === 0) reportError(`exporter ${exporter}: no samples match ${metric}`);
+      const previous = selections.get(metric);
+      const current = selectSamples(page, selector);
+      if (current.samples.size === 0) reportError(`exporter ${exporter}: no samples match ${metric}`);
       // A counter that is missing from one scrape has not been reset.
-      if (now.samples.size === 0 && before?.isCounter === true) continue;
-      if (now.isCounter && before !== undefined) increases.set(metric, increaseOf(before, now));
-      selections.set(metric, now);
+      if (current.samples.size === 0 && previous?.isCounter === true) continue;
+      if (current.isCounter && previous !== undefined) increases.set(metric, increaseOf(previous, current));
+      selections.set(metric, current);
     }
   };
 
   const scrape = async (): Promise<void> => {
     isScraping = true;
     try {
-      take(await pageAt(new URL(url)));
+      processPage(await fetchPage(new URL(url)));
       up = 1;
     } catch (error) {
       const { message, code } = error as NodeJS.ErrnoException;

@@ -16,17 +16,17 @@ export interface PrometheusSelection {
 const MATCHER = /(\w+) *(!?=) *"((?:[^"\\]|\\.)*)"/g;
 const SELECTOR = new RegExp(`^([a-zA-Z_:][\\w:]*)(?:\\{ *(?:${MATCHER.source}[ ,]*)*\\})?$`);
 
-const matchersIn = (text: string): PrometheusSelector['matchers'] =>
+const parseMatchers = (text: string): PrometheusSelector['matchers'] =>
   [...text.matchAll(MATCHER)].map(([, label = '', operator, value = '']) => ({ label, isEqual: operator === '=', value }));
 
 /** Returns null if the text is not a valid selector. */
 export function parsePrometheusSelector(text: string): PrometheusSelector | null {
   const name = SELECTOR.exec(text)?.[1];
-  return name === undefined ? null : { name, matchers: matchersIn(text) };
+  return name === undefined ? null : { name, matchers: parseMatchers(text) };
 }
 
 function isSelected(labels: string, { matchers }: PrometheusSelector): boolean {
-  const values = new Map(matchers.length === 0 ? [] : matchersIn(labels).map(({ label, value }) => [label, value]));
+  const values = new Map(matchers.length === 0 ? [] : parseMatchers(labels).map(({ label, value }) => [label, value]));
   return matchers.every(({ label, isEqual, value }) => ((values.get(label) ?? '') === value) === isEqual);
 }
 
@@ -37,18 +37,18 @@ function isCounter(page: string, name: string): boolean {
 }
 
 export function selectSamples(page: string, selector: PrometheusSelector): PrometheusSelection {
-  const sample = new RegExp(String.raw`^${selector.name}(\{(?:[^"}\n]|"(?:[^"\\\n]|\\.)*")*\})?[ \t]+(\S+)`, 'gm');
+  const samplePattern = new RegExp(String.raw`^${selector.name}(\{(?:[^"}\n]|"(?:[^"\\\n]|\\.)*")*\})?[ \t]+(\S+)`, 'gm');
   const samples = new Map<string, number>();
-  for (const [, labels = '', value] of page.matchAll(sample))
+  for (const [, labels = '', value] of page.matchAll(samplePattern))
     if (Number.isFinite(Number(value)) && isSelected(labels, selector)) samples.set(labels, Number(value));
   return { isCounter: isCounter(page, selector.name), samples };
 }
 
 /** As in Prometheus, a counter that decreased is assumed to have restarted from zero, and so is a new one. */
-export function increaseOf(before: PrometheusSelection, now: PrometheusSelection): number {
+export function increaseOf(previous: PrometheusSelection, current: PrometheusSelection): number {
   let increase = 0;
-  for (const [labels, value] of now.samples) {
-    const last = before.samples.get(labels) ?? 0;
+  for (const [labels, value] of current.samples) {
+    const last = previous.samples.get(labels) ?? 0;
     increase += value >= last ? value - last : value;
   }
   return increase;

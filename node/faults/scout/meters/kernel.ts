@@ -4,15 +4,15 @@
 import { readdirSync, readFileSync, statfsSync, statSync } from 'node:fs';
 import { clampedRatio, type KernelReader } from './meter.ts';
 
-function tryOr<T>(otherwise: T, attempt: () => T): T {
+function tryOr<T>(fallback: T, attempt: () => T): T {
   try {
     return attempt();
   } catch {
-    return otherwise;
+    return fallback;
   }
 }
 
-function fullness(mount: string): number {
+function usedFraction(mount: string): number {
   const { blocks, bfree, bavail } = statfsSync(mount);
   // Blocks reserved for root are not available to a service.
   return clampedRatio(blocks - bfree, blocks - bfree + bavail);
@@ -20,7 +20,7 @@ function fullness(mount: string): number {
 
 export const localKernel: KernelReader = {
   read: (path) => tryOr('', () => readFileSync(path, 'utf8')),
-  fullness: (mount) => tryOr(Number.NaN, () => fullness(mount)),
+  usedFraction: (mount) => tryOr(Number.NaN, () => usedFraction(mount)),
   // Since Linux 6.2, the size of the folder is the number of descriptors.
   descriptorCount: (pid) => tryOr(Number.NaN, () => statSync(`/proc/${pid}/fd`).size || readdirSync(`/proc/${pid}/fd`).length),
 };

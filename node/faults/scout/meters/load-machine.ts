@@ -5,7 +5,7 @@ import { MACHINE_ROW } from '../../../stats/machine-rows.ts';
 import type { Series } from '../../../stats/stats-types.ts';
 import { localKernel } from './kernel.ts';
 import { counterIncrease, type KernelReader, type MeterReadings } from './meter.ts';
-import { coresIn, interfacesIn, numberAfter } from './proc-text.ts';
+import { numberAfter, parseCoreTicks, parseInterfaceStats } from './proc-text.ts';
 
 const KIB_PER_MIB = 1024;
 
@@ -14,12 +14,12 @@ const rateRow = (metric: string, pass: number, total: number): Series[] =>
   pass >= 0 && pass <= total && total > 0 ? [{ metric, tags: {}, data: { kind: 'rate', pass, total } }] : [];
 
 function cpuRows(text: string, delta: MeterReadings['delta']): Series[] {
-  const [ticks] = coresIn(text.slice(0, text.indexOf('\n')));
+  const [ticks] = parseCoreTicks(text.slice(0, text.indexOf('\n')));
   if (ticks === undefined) return [];
   const busy = delta('busy', ticks.busy);
   const steal = delta('steal', ticks.steal);
-  const all = busy + (steal || 0) + delta('idle', ticks.idle);
-  return [...rateRow(MACHINE_ROW.busy, busy, all), ...rateRow(MACHINE_ROW.steal, steal, all)];
+  const totalTicks = busy + (steal || 0) + delta('idle', ticks.idle);
+  return [...rateRow(MACHINE_ROW.busy, busy, totalTicks), ...rateRow(MACHINE_ROW.steal, steal, totalTicks)];
 }
 
 function memoryRows(text: string): Series[] {
@@ -29,23 +29,23 @@ function memoryRows(text: string): Series[] {
 
 /** Each row uses the interface with the highest value, because a sum would count traffic through a bond, bridge or tunnel twice. */
 function networkRows(text: string, delta: MeterReadings['delta']): Series[] {
-  const interfaces = interfacesIn(text).filter(({ name }) => name !== 'lo');
-  const most = (metric: string, field: 'inBytes' | 'outBytes' | 'drops'): Series[] => {
+  const interfaces = parseInterfaceStats(text).filter(({ name }) => name !== 'lo');
+  const maxRow = (metric: string, field: 'inBytes' | 'outBytes' | 'drops'): Series[] => {
     const amounts = interfaces.map((counts) => delta(`${field} ${counts.name}`, counts[field])).filter(Number.isFinite);
     return amounts.length === 0 ? [] : [{ metric, tags: {}, data: { kind: 'counter', sum: Math.max(...amounts) } }];
   };
-  return [...most(MACHINE_ROW.in, 'inBytes'), ...most(MACHINE_ROW.out, 'outBytes'), ...most(MACHINE_ROW.drops, 'drops')];
+  return [...maxRow(MACHINE_ROW.in, 'inBytes'), ...maxRow(MACHINE_ROW.out, 'outBytes'), ...maxRow(MACHINE_ROW.drops, 'drops')];
 }
 
 /** Each call of the returned function covers the time since the previous call. */
 export function createMachineMeter({ read }: Pick<KernelReader, 'read'> = localKernel): () => Series[] {
   let counters = new Map<string, number>();
   return () => {
-    const before = counters;
+    const previous = counters;
     counters = new Map();
     const delta = (key: string, value: number): number => {
       counters.set(key, value);
-      return counterIncrease(before.get(key) ?? Number.NaN, value);
+      return counterIncrease(previous.get(key) ?? Number.NaN, value);
     };
     return [...cpuRows(read('/proc/stat'), delta), ...memoryRows(read('/proc/meminfo')), ...networkRows(read('/proc/net/dev'), delta)];
   };

@@ -13,7 +13,7 @@ export interface TailListener {
 
 /** Maximum bytes per file and read, so that the scout adds little load to a host whose service floods its log. */
 export const READ_BYTES_MAX = 4 * 1024 * 1024;
-const PART_BYTES = 64 * 1024;
+const CHUNK_BYTES = 64 * 1024;
 /** Longer lines are truncated. */
 const LINE_LENGTH_MAX = 4096;
 /** The last bytes read must still be at their position. Otherwise the file was truncated and has grown again. */
@@ -48,20 +48,20 @@ class OpenLog {
       this.#listener.skipped(size - this.#position - READ_BYTES_MAX);
       await this.jumpTo(size - READ_BYTES_MAX);
     }
-    const part = Buffer.allocUnsafe(Math.min(PART_BYTES, size - this.#position));
+    const chunk = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, size - this.#position));
     while (this.#position < size) {
-      const { bytesRead } = await this.file.read(part, 0, part.length, this.#position);
+      const { bytesRead } = await this.file.read(chunk, 0, chunk.length, this.#position);
       if (bytesRead === 0) break;
-      this.#take(part.subarray(0, bytesRead));
+      this.#consume(chunk.subarray(0, bytesRead));
     }
   }
 
-  #take(bytes: Buffer): void {
+  #consume(bytes: Buffer): void {
     this.#position += bytes.length;
     this.#fingerprint = Buffer.concat([this.#fingerprint, bytes.subarray(-FINGERPRINT_BYTES)]).subarray(-FINGERPRINT_BYTES);
-    const [rest = '', ...further] = this.#decoder.write(bytes).split('\n');
-    if (this.#partialLine !== null) this.#partialLine = (this.#partialLine + rest).slice(0, LINE_LENGTH_MAX);
-    for (const next of further) {
+    const [continuation = '', ...laterLines] = this.#decoder.write(bytes).split('\n');
+    if (this.#partialLine !== null) this.#partialLine = (this.#partialLine + continuation).slice(0, LINE_LENGTH_MAX);
+    for (const next of laterLines) {
       if (this.#partialLine !== null) this.#listener.line(this.#partialLine);
       this.#partialLine = next.slice(0, LINE_LENGTH_MAX);
     }
@@ -83,7 +83,7 @@ const RENAMED_READS = 5;
 export class LogTail {
   readonly #path: string;
   readonly #listener: TailListener;
-  #current: { readonly log: OpenLog; readonly inode: bigint; readonly changedNs: bigint; readonly size: bigint } | null = null;
+  #current: { readonly log: OpenLog; readonly inode: bigint; readonly modifiedNs: bigint; readonly size: bigint } | null = null;
   #renamed: { readonly log: OpenLog; readsLeft: number } | null = null;
   /** True if a file opened now was created after the first read, so that all its lines are new. */
   #isNextNew = false;
@@ -95,26 +95,26 @@ export class LogTail {
 
   /** Reports the lines added since the last call. Calls must not overlap. Rejects while the file cannot be read. */
   async read(): Promise<void> {
-    const named = await stat(this.#path, { bigint: true }).catch((error: NodeJS.ErrnoException) => {
+    const stats = await stat(this.#path, { bigint: true }).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== 'ENOENT') throw error;
       return null;
     });
-    if (this.#current !== null && this.#current.inode !== named?.ino) {
+    if (this.#current !== null && this.#current.inode !== stats?.ino) {
       await this.#closeRenamed();
       this.#renamed = { log: this.#current.log, readsLeft: RENAMED_READS };
       this.#current = null;
     }
     if (this.#renamed !== null && this.#renamed.readsLeft-- === 0) await this.#closeRenamed();
     await this.#renamed?.log.readNew();
-    if (named === null) {
+    if (stats === null) {
       this.#isNextNew = true;
       if (this.#renamed === null) throw new Error(`${this.#path} does not exist`);
       return;
     }
-    if (!named.isFile()) throw new Error(`${this.#path} is not a file`);
-    if (this.#current?.size === named.size && this.#current.changedNs === named.mtimeNs) return;
-    const log = this.#current?.log ?? (await this.#open(Number(named.size)));
-    this.#current = { log, inode: named.ino, changedNs: named.mtimeNs, size: named.size };
+    if (!stats.isFile()) throw new Error(`${this.#path} is not a file`);
+    if (this.#current?.size === stats.size && this.#current.modifiedNs === stats.mtimeNs) return;
+    const log = this.#current?.log ?? (await this.#open(Number(stats.size)));
+    this.#current = { log, inode: stats.ino, modifiedNs: stats.mtimeNs, size: stats.size };
     await log.readNew();
   }
 

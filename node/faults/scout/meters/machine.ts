@@ -2,7 +2,7 @@
 // host's values, as in top; the container's own limits are measured in cgroup.ts.
 
 import { clampedRatio, createSeriesLimiter, type KernelReader, type Meter, type ReportMeterError } from './meter.ts';
-import { coresIn, numberAfter, stalledUsIn } from './proc-text.ts';
+import { numberAfter, parseCoreTicks, parseStalledUs } from './proc-text.ts';
 
 /**
  * Maximum per-core series, because the series of all scouts and the load count against one limit on the coordinator.
@@ -15,16 +15,16 @@ export function cpuMeter(kernel: KernelReader, reportError: ReportMeterError): M
   const isTracked = createSeriesLimiter('cores', CORES_MAX, reportError);
   return ({ level, delta }) => {
     const utilizations: number[] = [];
-    for (const ticks of coresIn(kernel.read('/proc/stat'))) {
+    for (const ticks of parseCoreTicks(kernel.read('/proc/stat'))) {
       const { core } = ticks;
       const busy = delta(`busy ${core}`, ticks.busy);
       const steal = delta(`steal ${core}`, ticks.steal) || 0;
-      const all = busy + steal + delta(`idle ${core}`, ticks.idle);
-      const utilization = clampedRatio(busy, all);
+      const totalTicks = busy + steal + delta(`idle ${core}`, ticks.idle);
+      const utilization = clampedRatio(busy, totalTicks);
       if (core === '') {
         level('host_cpu', utilization);
-        level('host_cpu_steal', clampedRatio(steal, all));
-        level('host_cpu_iowait', clampedRatio(delta('iowait', ticks.iowait) || 0, all));
+        level('host_cpu_steal', clampedRatio(steal, totalTicks));
+        level('host_cpu_iowait', clampedRatio(delta('iowait', ticks.iowait) || 0, totalTicks));
       } else if (!Number.isNaN(utilization)) {
         utilizations.push(utilization);
         if (isTracked(core)) level('host_cpu_core', utilization, { core });
@@ -37,21 +37,21 @@ export function cpuMeter(kernel: KernelReader, reportError: ReportMeterError): M
 
 export function memoryMeter(kernel: KernelReader): Meter {
   return ({ level, count, delta }) => {
-    const sizes = kernel.read('/proc/meminfo');
-    const bytes = (name: string): number => numberAfter(sizes, `${name}:`) * KIB;
+    const meminfo = kernel.read('/proc/meminfo');
+    const bytes = (name: string): number => numberAfter(meminfo, `${name}:`) * KIB;
     level('host_memory', 1 - clampedRatio(bytes('MemAvailable'), bytes('MemTotal')));
     level('host_memory_available', bytes('MemAvailable'));
     level('host_swap', bytes('SwapTotal') - bytes('SwapFree'));
-    const events = kernel.read('/proc/vmstat');
-    const happened = (name: string): number => delta(name, numberAfter(events, `${name} `));
-    count('host_swapped_pages', happened('pswpin') + happened('pswpout'));
-    count('host_oom_kills', happened('oom_kill'));
+    const vmstat = kernel.read('/proc/vmstat');
+    const eventDelta = (name: string): number => delta(name, numberAfter(vmstat, `${name} `));
+    count('host_swapped_pages', eventDelta('pswpin') + eventDelta('pswpout'));
+    count('host_oom_kills', eventDelta('oom_kill'));
   };
 }
 
 /** Computed from the totals, because the kernel's own averages span at least ten seconds and would blur the start of a fault. */
 export function pressureMeter(kernel: KernelReader): Meter {
-  const stalledUs = (resource: string): number => stalledUsIn(kernel.read(`/proc/pressure/${resource}`));
+  const stalledUs = (resource: string): number => parseStalledUs(kernel.read(`/proc/pressure/${resource}`));
   const resources = ['cpu', 'memory', 'io'].filter((resource) => stalledUs(resource) >= 0);
   return ({ level, delta, elapsedMs }) => {
     for (const resource of resources)

@@ -26,7 +26,7 @@ export interface KernelReader {
   /** Returns '' if the file cannot be read. */
   read(path: string): string;
   /** Returns the used fraction of a local file system. */
-  fullness(mount: string): number;
+  usedFraction(mount: string): number;
   descriptorCount(pid: number): number;
 }
 
@@ -38,24 +38,24 @@ const WRAPPED_GROWTH_MAX = 2 ** 28;
  * Returns the increase of a counter. Some counters still have 32 bits and wrap around. Any other decrease is a reset
  * from an unknown value, and yields NaN.
  */
-export function counterIncrease(before: number, now: number): number {
-  if (now >= before) return now - before;
-  const wrapped = now + WRAP - before;
-  return before < WRAP && wrapped <= WRAPPED_GROWTH_MAX ? wrapped : Number.NaN;
+export function counterIncrease(previous: number, current: number): number {
+  if (current >= previous) return current - previous;
+  const wrapped = current + WRAP - previous;
+  return previous < WRAP && wrapped <= WRAPPED_GROWTH_MAX ? wrapped : Number.NaN;
 }
 
 /** Clamped to [0, 1], because the kernel's clock and ours are not read at the same instant. */
-export const clampedRatio = (part: number, whole: number): number => (whole > 0 ? Math.min(1, Math.max(0, part / whole)) : Number.NaN);
+export const clampedRatio = (part: number, total: number): number => (total > 0 ? Math.min(1, Math.max(0, part / total)) : Number.NaN);
 
 /**
  * Limits series cardinality: the first `countMax` names get series permanently. On a container host, interfaces are
  * created and removed constantly.
  */
-export function createSeriesLimiter(what: string, countMax: number, reportError: ReportMeterError): (name: string) => boolean {
+export function createSeriesLimiter(noun: string, countMax: number, reportError: ReportMeterError): (name: string) => boolean {
   const tracked = new Set<string>();
   return (name) => {
     if (tracked.size < countMax) tracked.add(name);
-    if (!tracked.has(name)) reportError(`this host has more than ${countMax} ${what}: the rest get no separate series`);
+    if (!tracked.has(name)) reportError(`this host has more than ${countMax} ${noun}: the rest get no separate series`);
     return tracked.has(name);
   };
 }

@@ -2,7 +2,7 @@
 // requested, so the time that a scout waits for its run is not included. The first window has levels but no rates.
 
 import type { Labels } from '../../../plan/fault-types.ts';
-import { createHistogram, encodeHistogram, extremesOf, recordFinely } from '../../../stats/histogram.ts';
+import { createHistogram, encodeHistogram, exactStatsOf, recordHighPrecision } from '../../../stats/histogram.ts';
 import type { Series, SeriesData } from '../../../stats/stats-types.ts';
 import { findProcesses } from '../processes.ts';
 import type { ScoutFile } from '../scout-file.ts';
@@ -35,15 +35,15 @@ const ERRORS_MAX = 200;
 const HOST_METERS = [cpuMeter, memoryMeter, pressureMeter, diskMeter, diskUsageMeter, interfaceMeter, protocolMeter];
 
 /** Rounded to three decimals: the kernel counts in hundredths of a second, and more precision would only add rows to the window. */
-const rounded = (value: number): number => Math.round(value * 1000) / 1000;
+const roundLevel = (value: number): number => Math.round(value * 1000) / 1000;
 
-function oneSample(value: number): SeriesData {
+function singleSampleTrend(value: number): SeriesData {
   const histogram = createHistogram();
-  recordFinely(histogram, value);
-  return { kind: 'trend', histogram: encodeHistogram(histogram), ...extremesOf(histogram) };
+  recordHighPrecision(histogram, value);
+  return { kind: 'trend', histogram: encodeHistogram(histogram), ...exactStatsOf(histogram) };
 }
 
-function eachOnce(reportError: ReportMeterError): ReportMeterError {
+function deduplicate(reportError: ReportMeterError): ReportMeterError {
   const reported = new Set<string>();
   return (message) => {
     if (reported.has(message) || reported.size >= ERRORS_MAX) return;
@@ -54,7 +54,7 @@ function eachOnce(reportError: ReportMeterError): ReportMeterError {
 
 export function openHostMeters(init: HostMetersInit): HostMeters {
   const { file, labels, kernel = localKernel } = init;
-  const reportError = eachOnce(init.reportError);
+  const reportError = deduplicate(init.reportError);
   if (kernel.read('/proc/stat') === '') reportError('this host has no Linux /proc: only exporters and logs are measured');
   const logs = Object.entries(file.watch.logs).map(([name, log]) => openLogMeter(name, log, reportError));
   const meters: Meter[] = [
@@ -75,15 +75,15 @@ export function openHostMeters(init: HostMetersInit): HostMeters {
   return {
     take(elapsedMs) {
       const series: Series[] = [];
-      const before = { counters, samples };
+      const previous = { counters, samples };
       counters = new Map();
       samples = new Map();
       const readings: MeterReadings = {
         elapsedMs,
         level(metric, value, tags) {
           if (!Number.isFinite(value)) return;
-          const sample = metric === 'host_exporter_value' ? value : rounded(value);
-          const data = before.samples.get(sample) ?? oneSample(sample);
+          const sample = metric === 'host_exporter_value' ? value : roundLevel(value);
+          const data = previous.samples.get(sample) ?? singleSampleTrend(sample);
           samples.set(sample, data);
           series.push({ metric, tags: { ...labels, ...tags }, data });
         },
@@ -92,7 +92,7 @@ export function openHostMeters(init: HostMetersInit): HostMeters {
         },
         delta(key, value) {
           counters.set(key, value);
-          return counterIncrease(before.counters.get(key) ?? Number.NaN, value);
+          return counterIncrease(previous.counters.get(key) ?? Number.NaN, value);
         },
         runInBackground(work) {
           pending.add(work);

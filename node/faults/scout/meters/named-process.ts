@@ -5,7 +5,7 @@
 import { sum } from '../../../stats/numbers.ts';
 import type { FoundProcess } from '../processes.ts';
 import type { KernelReader, Meter, ReportMeterError } from './meter.ts';
-import { numberAfter, type ProcessCounts, processIn } from './proc-text.ts';
+import { numberAfter, type ProcessCounts, parseProcessStat } from './proc-text.ts';
 
 export interface ProcessMeterInit {
   readonly name: string;
@@ -28,7 +28,7 @@ const MS_PER_TICK = 10;
 
 function stillRunning(kernel: KernelReader, processes: readonly FoundProcess[]): RunningProcess[] {
   return processes.flatMap(({ pid, startTicks }) => {
-    const counts = processIn(kernel.read(`/proc/${pid}/stat`));
+    const counts = parseProcessStat(kernel.read(`/proc/${pid}/stat`));
     return counts?.startTicks === Number(startTicks) ? { pid, startTicks, id: `${pid} ${startTicks}`, counts } : [];
   });
 }
@@ -47,18 +47,18 @@ export function processMeter({ name, find, kernel, reportError }: ProcessMeterIn
   };
 
   return ({ level, count, delta, elapsedMs }) => {
-    const before = running;
-    running = stillRunning(kernel, before);
-    const isMissed = running.length < before.length || (wasSeen && running.length === 0);
-    if (sampleCount++ % SEARCH_EVERY_SAMPLES === 0 || isMissed) running = search();
+    const previous = running;
+    running = stillRunning(kernel, previous);
+    const isAnyMissing = running.length < previous.length || (wasSeen && running.length === 0);
+    if (sampleCount++ % SEARCH_EVERY_SAMPLES === 0 || isAnyMissing) running = search();
     const [oldest] = running;
     level('process_count', running.length, tags);
-    count('process_restarts', wasSeen && oldest !== undefined && before.every(({ id }) => id !== oldest.id) ? 1 : 0, tags);
+    count('process_restarts', wasSeen && oldest !== undefined && previous.every(({ id }) => id !== oldest.id) ? 1 : 0, tags);
     if (oldest === undefined) return;
     wasSeen = true;
 
     /** Sums the known values only, because a process may be new or exiting. */
-    const total = (read: (one: RunningProcess) => number): number => {
+    const total = (read: (runningProcess: RunningProcess) => number): number => {
       const known = running.map(read).filter(Number.isFinite);
       return known.length === 0 ? Number.NaN : sum(known);
     };

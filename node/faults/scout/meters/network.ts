@@ -2,14 +2,14 @@
 // come from the kernel's totals, because the per-socket tables take seconds to read on a busy server.
 
 import { createSeriesLimiter, type KernelReader, type Meter, type ReportMeterError } from './meter.ts';
-import { interfacesIn, numberAfter, protocolCount } from './proc-text.ts';
+import { numberAfter, parseInterfaceStats, protocolCount } from './proc-text.ts';
 
 const INTERFACES_MAX = 8;
 
 export function interfaceMeter(kernel: KernelReader, reportError: ReportMeterError): Meter {
   const isTracked = createSeriesLimiter('interfaces in use', INTERFACES_MAX, reportError);
   return ({ level, count, delta, elapsedMs }) => {
-    const busiestFirst = interfacesIn(kernel.read('/proc/net/dev')).sort((a, b) => b.inBytes + b.outBytes - a.inBytes - a.outBytes);
+    const busiestFirst = parseInterfaceStats(kernel.read('/proc/net/dev')).sort((a, b) => b.inBytes + b.outBytes - a.inBytes - a.outBytes);
     for (const { name, inBytes, outBytes, drops } of busiestFirst) {
       if (inBytes + outBytes === 0 || !isTracked(name)) continue;
       const tags = { interface: name };

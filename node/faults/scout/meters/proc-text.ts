@@ -8,9 +8,9 @@ const linesOf = (text: string): string[] => text.split('\n').filter((line) => li
 const sumAt = (row: readonly string[], ...columns: number[]): number => sum(columns.map((column) => Number(row[column])));
 
 /** Returns the number after `prefix` in the line that begins with it, such as 'MemTotal:' or 'pswpin '. */
-export function numberAfter(text: string, start: string): number {
-  const at = text.startsWith(start) ? 0 : text.indexOf(`\n${start}`) + 1;
-  return text.startsWith(start, at) ? Number.parseFloat(text.slice(at + start.length)) : Number.NaN;
+export function numberAfter(text: string, prefix: string): number {
+  const offset = text.startsWith(prefix) ? 0 : text.indexOf(`\n${prefix}`) + 1;
+  return text.startsWith(prefix, offset) ? Number.parseFloat(text.slice(offset + prefix.length)) : Number.NaN;
 }
 
 export interface CoreTicks {
@@ -24,7 +24,7 @@ export interface CoreTicks {
 }
 
 /** Parses /proc/stat. Guest time is already included in the first two columns. */
-export const coresIn = (text: string): CoreTicks[] =>
+export const parseCoreTicks = (text: string): CoreTicks[] =>
   (text.match(/^cpu.*/gm) ?? []).map(columnsOf).map((row) => ({
     core: (row[0] ?? '').slice('cpu'.length),
     busy: sumAt(row, 1, 2, 3, 6, 7),
@@ -34,7 +34,7 @@ export const coresIn = (text: string): CoreTicks[] =>
   }));
 
 /** Parses a file in /proc/pressure. */
-export const stalledUsIn = (text: string): number => Number(/^some .*total=(\d+)/.exec(text)?.[1]);
+export const parseStalledUs = (text: string): number => Number(/^some .*total=(\d+)/.exec(text)?.[1]);
 
 export interface DiskCounts {
   readonly disk: string;
@@ -47,7 +47,7 @@ export interface DiskCounts {
 }
 
 /** Parses /proc/diskstats, omitting devices that were never used. */
-export const disksIn = (text: string): DiskCounts[] =>
+export const parseDiskStats = (text: string): DiskCounts[] =>
   linesOf(text)
     .filter((line) => !/^ *\d+ +\d+ \S+ 0 0 0 0 0 /.test(line))
     .map(columnsOf)
@@ -69,7 +69,7 @@ export interface InterfaceCounts {
 }
 
 /** Parses /proc/net/dev. */
-export const interfacesIn = (text: string): InterfaceCounts[] =>
+export const parseInterfaceStats = (text: string): InterfaceCounts[] =>
   linesOf(text)
     .slice(2)
     .map((line) => columnsOf(line.replace(':', ' ')))
@@ -93,15 +93,22 @@ export interface Mount {
   readonly options: readonly string[];
 }
 
-const unescaped = (path: string): string => path.replace(/\\([0-7]{3})/g, (_, octal) => String.fromCharCode(Number.parseInt(octal, 8)));
+const unescapePath = (path: string): string => path.replace(/\\([0-7]{3})/g, (_, octal) => String.fromCharCode(Number.parseInt(octal, 8)));
 
 /** Parses /proc/self/mountinfo. */
-export const mountsIn = (text: string): Mount[] =>
+export const parseMounts = (text: string): Mount[] =>
   linesOf(text).map((line) => {
     const row = line.split(' ');
     const [, , device = '', root = '', path = '', access = ''] = row;
     const [type = '', , options = ''] = row.slice(row.indexOf('-') + 1);
-    return { device, root: unescaped(root), path: unescaped(path), type, isReadOnly: /^ro\b/.test(access), options: options.split(',') };
+    return {
+      device,
+      root: unescapePath(root),
+      path: unescapePath(path),
+      type,
+      isReadOnly: /^ro\b/.test(access),
+      options: options.split(','),
+    };
   });
 
 export interface ProcessCounts {
@@ -112,7 +119,7 @@ export interface ProcessCounts {
 }
 
 /** Parses /proc/PID/stat, where the name may contain spaces and parentheses. Returns null for a process that has exited. */
-export function processIn(text: string): ProcessCounts | null {
+export function parseProcessStat(text: string): ProcessCounts | null {
   const row = text.slice(text.lastIndexOf(')') + 2).split(' ', 20);
   if (row.length < 20 || row[0] === 'Z' || row[0] === 'X') return null;
   return { busyTicks: sumAt(row, 11, 12), threads: Number(row[17]), startTicks: Number(row[19]) };

@@ -5,65 +5,67 @@
 
 import { ok, type Result } from '../../../base/errors.ts';
 import type { HostChange, HostFaultContext, HostProbe } from '../../fault.ts';
-import { type NftMatches, namesSet, ownPortMatches, pathMatches, serviceMatches } from './matches.ts';
-import { handleOf, missingForNft, type NftTable, nftBlock, tableChange, tryChain } from './nft-table.ts';
+import { type NftMatches, nftNameSet, ownPortMatches, pathMatches, serviceMatches } from './matches.ts';
+import { handleOf, missingNftPrerequisite, type NftTable, nftBlock, tableChange, tryChain } from './nft-table.ts';
 import type { DropMode, TrafficSelection } from './options.ts';
 import { type ResolvedTraffic, resolveTraffic } from './resolve-traffic.ts';
 
 type Changes = Promise<Result<readonly HostChange[]>>;
 type DropRules = Pick<NftTable, 'rules' | 'extraChains'>;
 
-const DRAWS = 1_000_000;
-const RESET = 'meta l4proto tcp reject with tcp reset';
-const REJECT_RULES: DropRules = { rules: [RESET, 'reject'] };
+const RANDOM_RANGE = 1_000_000;
+const RESET_RULE = 'meta l4proto tcp reject with tcp reset';
+const REJECT_RULES: DropRules = { rules: [RESET_RULE, 'reject'] };
 
-const randomAcceptRule = (fraction: number): string => `numgen random mod ${DRAWS} >= ${Math.round(fraction * DRAWS)} accept`;
-const egressOf = (name: string): string => `type filter hook egress device "${name}" priority 0;`;
+const randomAcceptRule = (fraction: number): string => `numgen random mod ${RANDOM_RANGE} >= ${Math.round(fraction * RANDOM_RANGE)} accept`;
+const egressHookOf = (name: string): string => `type filter hook egress device "${name}" priority 0;`;
 
 async function silentDropRules({ interfaces }: ResolvedTraffic, { host, tag }: HostFaultContext): Promise<DropRules> {
-  if ((await tryChain(host, 'netdev', egressOf('lo'))).code !== 0) return { rules: ['drop'] };
+  if ((await tryChain(host, 'netdev', egressHookOf('lo'))).code !== 0) return { rules: ['drop'] };
   const mark = `${handleOf(tag)}:dead`;
-  const exits = [...new Set(['lo', ...interfaces])];
+  const egressInterfaces = [...new Set(['lo', ...interfaces])];
   return {
     rules: [`meta iif 0 meta l4proto udp meta priority set ${mark} accept`, 'drop'],
     extraChains: {
       inet: nftBlock('chain other_exits', [
         'type filter hook postrouting priority 0;',
-        `meta priority ${mark} oifname != ${namesSet(exits)} drop`,
+        `meta priority ${mark} oifname != ${nftNameSet(egressInterfaces)} drop`,
       ]),
-      netdev: exits.flatMap((name, index) => nftBlock(`chain exit_${index}`, [egressOf(name), `meta priority ${mark} drop`])),
+      netdev: egressInterfaces.flatMap((name, index) =>
+        nftBlock(`chain exit_${index}`, [egressHookOf(name), `meta priority ${mark} drop`]),
+      ),
     },
   };
 }
 
 async function dropChanges(
   traffic: TrafficSelection,
-  matchesOf: (site: ResolvedTraffic) => Result<NftMatches>,
+  matchesOf: (resolved: ResolvedTraffic) => Result<NftMatches>,
   mode: DropMode,
   context: HostFaultContext,
   fraction = 1,
 ): Changes {
-  const site = await resolveTraffic(traffic, context);
-  if (!site.ok) return site;
-  const matches = matchesOf(site.value);
+  const resolved = await resolveTraffic(traffic, context);
+  if (!resolved.ok) return resolved;
+  const matches = matchesOf(resolved.value);
   if (!matches.ok) return matches;
-  const dropRules = mode === 'silent' ? await silentDropRules(site.value, context) : REJECT_RULES;
+  const dropRules = mode === 'silent' ? await silentDropRules(resolved.value, context) : REJECT_RULES;
   const rules = fraction < 1 ? [randomAcceptRule(fraction), ...dropRules.rules] : dropRules.rules;
-  return ok([tableChange({ ...dropRules, traffic, site: site.value, matches: matches.value, rules }, context)]);
+  return ok([tableChange({ ...dropRules, traffic, resolved: resolved.value, matches: matches.value, rules }, context)]);
 }
 
 /** `fraction` is the drop probability of each packet in each direction. */
 export const dropOnPath = (traffic: TrafficSelection, context: HostFaultContext, fraction = 1): Changes =>
-  dropChanges(traffic, (site) => pathMatches(traffic, site), 'silent', context, fraction);
+  dropChanges(traffic, (resolved) => pathMatches(traffic, resolved), 'silent', context, fraction);
 
 export const blockService = (traffic: TrafficSelection, mode: DropMode, context: HostFaultContext): Changes =>
-  dropChanges(traffic, (site) => serviceMatches(traffic, mode, site), mode, context);
+  dropChanges(traffic, (resolved) => serviceMatches(traffic, mode, resolved), mode, context);
 
-export const closeOwnPorts = (traffic: TrafficSelection, mode: DropMode, context: HostFaultContext): Changes =>
-  dropChanges(traffic, (site) => ownPortMatches(traffic, mode, site), mode, context);
+export const blockLocalPorts = (traffic: TrafficSelection, mode: DropMode, context: HostFaultContext): Changes =>
+  dropChanges(traffic, (resolved) => ownPortMatches(traffic, mode, resolved), mode, context);
 
-export const missingForDrops = (host: HostProbe, fraction = 1): Promise<string | null> =>
-  missingForNft(host, fraction < 1 ? randomAcceptRule(fraction) : 'drop');
+export const missingDropPrerequisite = (host: HostProbe, fraction = 1): Promise<string | null> =>
+  missingNftPrerequisite(host, fraction < 1 ? randomAcceptRule(fraction) : 'drop');
 
-export const missingForMode = (host: HostProbe, { mode }: { readonly mode: DropMode }): Promise<string | null> =>
-  missingForNft(host, mode === 'silent' ? 'drop' : RESET);
+export const missingModePrerequisite = (host: HostProbe, { mode }: { readonly mode: DropMode }): Promise<string | null> =>
+  missingNftPrerequisite(host, mode === 'silent' ? 'drop' : RESET_RULE);

@@ -12,9 +12,9 @@ export type NftHook = 'prerouting' | 'input' | 'forward' | 'output';
 /** A packet is selected if any match of its hook applies. */
 export type NftMatches = Partial<Record<NftHook, readonly string[]>>;
 
-export const namesSet = (names: readonly string[]): string => `{ ${names.map((name) => `"${name}"`).join(', ')} }`;
+export const nftNameSet = (names: readonly string[]): string => `{ ${names.map((name) => `"${name}"`).join(', ')} }`;
 
-export const headerOf = (address: string): string => (familyOf(address) === 4 ? 'ip' : 'ip6');
+export const nftFamilyOf = (address: string): string => (familyOf(address) === 4 ? 'ip' : 'ip6');
 
 /** Returns the Cartesian product of two lists of matches. */
 const product = (firsts: readonly string[], seconds: readonly string[]): string[] =>
@@ -22,7 +22,7 @@ const product = (firsts: readonly string[], seconds: readonly string[]): string[
 
 function byAddress(field: 'saddr' | 'daddr', peers: ResolvedTraffic['peers']): string[] {
   if (peers === 'all') return [''];
-  return [...Map.groupBy(new Set(peers), headerOf)].map(([header, addresses]) => `${header} ${field} { ${addresses.join(', ')} }`);
+  return [...Map.groupBy(new Set(peers), nftFamilyOf)].map(([header, addresses]) => `${header} ${field} { ${addresses.join(', ')} }`);
 }
 
 function byPort(fields: readonly ('sport' | 'dport')[], { ports, protocol }: TrafficSelection): string[] {
@@ -32,13 +32,13 @@ function byPort(fields: readonly ('sport' | 'dport')[], { ports, protocol }: Tra
 
 function isOnlySwarmTraffic(
   { ports, protocol }: TrafficSelection,
-  at: ResolvedTraffic['peers'],
+  peers: ResolvedTraffic['peers'],
   { swarmListeners }: ResolvedTraffic,
 ): boolean {
   const isSwarmListener = (port: number, address?: string): boolean =>
-    swarmListeners.some((line) => line.port === port && line.address === (address ?? line.address));
+    swarmListeners.some((listener) => listener.port === port && listener.address === (address ?? listener.address));
   if (ports === undefined || protocol === 'udp') return false;
-  return ports.every((port) => (at === 'all' ? isSwarmListener(port) : at.every((address) => isSwarmListener(port, address))));
+  return ports.every((port) => (peers === 'all' ? isSwarmListener(port) : peers.every((address) => isSwarmListener(port, address))));
 }
 
 const rejectSwarmTraffic = (traffic: TrafficSelection) =>
@@ -48,41 +48,45 @@ const rejectSwarmTraffic = (traffic: TrafficSelection) =>
   );
 
 /** Matches traffic between this host, or its containers, and the peers. Loopback is included only if it is named. */
-export function pathMatches(traffic: TrafficSelection, site: ResolvedTraffic): Result<NftMatches> {
+export function pathMatches(traffic: TrafficSelection, resolved: ResolvedTraffic): Result<NftMatches> {
   const { direction = 'both' } = traffic;
-  const { peers, interfaces, ownAddresses } = site;
-  if (isOnlySwarmTraffic(traffic, peers, site)) return rejectSwarmTraffic(traffic);
-  const isWithin = peers !== 'all' && peers.every((peer) => ownAddresses.includes(peer) || peer.startsWith('127.'));
-  if (interfaces.length === 0 || (isWithin && !interfaces.includes('lo')))
+  const { peers, interfaces, ownAddresses } = resolved;
+  if (isOnlySwarmTraffic(traffic, peers, resolved)) return rejectSwarmTraffic(traffic);
+  const isHostLocal = peers !== 'all' && peers.every((peer) => ownAddresses.includes(peer) || peer.startsWith('127.'));
+  if (interfaces.length === 0 || (isHostLocal && !interfaces.includes('lo')))
     return networkFaultError(
       'none of this traffic leaves the host',
       'add `interfaces: lo` to affect traffic between programs on this host',
     );
 
-  const through = peers === 'all' || traffic.interfaces !== undefined ? namesSet(interfaces) : '!= "lo"';
+  const interfaceMatch = peers === 'all' || traffic.interfaces !== undefined ? nftNameSet(interfaces) : '!= "lo"';
   const service = byPort(['sport', 'dport'], traffic);
-  const arriving = direction === 'out' ? [] : product(product([`iifname ${through}`], byAddress('saddr', peers)), service);
-  const leaving = direction === 'in' ? [] : product(product([`oifname ${through}`], byAddress('daddr', peers)), service);
+  const inbound = direction === 'out' ? [] : product(product([`iifname ${interfaceMatch}`], byAddress('saddr', peers)), service);
+  const outbound = direction === 'in' ? [] : product(product([`oifname ${interfaceMatch}`], byAddress('daddr', peers)), service);
   // On loopback a packet passes both output and input, but must be affected only once.
-  const isTwice = direction === 'both' && interfaces.includes('lo');
-  return ok({ input: isTwice ? product(['iifname != "lo"'], arriving) : arriving, forward: [...arriving, ...leaving], output: leaving });
+  const passesBothHooks = direction === 'both' && interfaces.includes('lo');
+  return ok({
+    input: passesBothHooks ? product(['iifname != "lo"'], inbound) : inbound,
+    forward: [...inbound, ...outbound],
+    output: outbound,
+  });
 }
 
 /**
  * Matches a service wherever it runs: on another host, on this host or in a container. In refusing mode, responses
  * pass, because the resets are responses too.
  */
-export function serviceMatches(traffic: TrafficSelection, mode: DropMode, site: ResolvedTraffic): Result<NftMatches> {
-  if (isOnlySwarmTraffic(traffic, site.peers, site)) return rejectSwarmTraffic(traffic);
-  const requests = product(byAddress('daddr', site.peers), byPort(['dport'], traffic));
-  const responses = mode === 'silent' ? product(byAddress('saddr', site.peers), byPort(['sport'], traffic)) : [];
+export function serviceMatches(traffic: TrafficSelection, mode: DropMode, resolved: ResolvedTraffic): Result<NftMatches> {
+  if (isOnlySwarmTraffic(traffic, resolved.peers, resolved)) return rejectSwarmTraffic(traffic);
+  const requests = product(byAddress('daddr', resolved.peers), byPort(['dport'], traffic));
+  const responses = mode === 'silent' ? product(byAddress('saddr', resolved.peers), byPort(['sport'], traffic)) : [];
   const all = [...requests, ...responses];
   return ok({ prerouting: requests, input: all, forward: all, output: all });
 }
 
 /** Matches ports of this host, including those published for containers. */
-export function ownPortMatches(traffic: TrafficSelection, mode: DropMode, site: ResolvedTraffic): Result<NftMatches> {
-  if (site.ownAddresses.some((address) => isOnlySwarmTraffic(traffic, [address], site))) return rejectSwarmTraffic(traffic);
+export function ownPortMatches(traffic: TrafficSelection, mode: DropMode, resolved: ResolvedTraffic): Result<NftMatches> {
+  if (resolved.ownAddresses.some((address) => isOnlySwarmTraffic(traffic, [address], resolved))) return rejectSwarmTraffic(traffic);
   const requests = product(['fib daddr type local'], byPort(['dport'], traffic));
   const responses = mode === 'silent' ? byPort(['sport'], traffic) : [];
   return ok({ prerouting: requests, output: [...requests, ...responses] });

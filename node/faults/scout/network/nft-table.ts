@@ -4,7 +4,7 @@
 // and the watchdog have died.
 
 import type { HostChange, HostFaultContext, HostProbe } from '../../fault.ts';
-import { headerOf, type NftHook, type NftMatches } from './matches.ts';
+import { type NftHook, type NftMatches, nftFamilyOf } from './matches.ts';
 import type { TrafficSelection } from './options.ts';
 import type { ResolvedTraffic } from './resolve-traffic.ts';
 
@@ -28,7 +28,7 @@ const NETWORK_CONTROL_TRAFFIC = [
 
 export interface NftTable {
   readonly traffic: TrafficSelection;
-  readonly site: ResolvedTraffic;
+  readonly resolved: ResolvedTraffic;
   readonly matches: NftMatches;
   /** Rules for a selected packet that is not exempt. A packet passes them once. */
   readonly rules: readonly string[];
@@ -49,23 +49,28 @@ export const handleOf = (tag: string): string =>
 
 function exemptMatches({ ssh, ports }: TrafficSelection, { swarmListeners }: ResolvedTraffic): string[] {
   const isSshSelected = ssh === 'cut' || ports?.every((port) => port === SSH_PORT);
-  const ofSwarm = [...Map.groupBy(swarmListeners, ({ address, port }) => `${headerOf(address)} ${port}`).values()].flatMap((lines) => {
-    const { address, port } = lines[0]!;
-    const addresses = `{ ${[...new Set(lines.map((line) => line.address))].join(', ')} }`;
-    return [`tcp dport ${port} ${headerOf(address)} daddr ${addresses}`, `tcp sport ${port} ${headerOf(address)} saddr ${addresses}`];
-  });
-  return [...ofSwarm, ...NETWORK_CONTROL_TRAFFIC, ...(isSshSelected ? [] : [`tcp dport ${SSH_PORT}`, `tcp sport ${SSH_PORT}`])];
+  const swarmMatches = [...Map.groupBy(swarmListeners, ({ address, port }) => `${nftFamilyOf(address)} ${port}`).values()].flatMap(
+    (lines) => {
+      const { address, port } = lines[0]!;
+      const addresses = `{ ${[...new Set(lines.map((line) => line.address))].join(', ')} }`;
+      return [
+        `tcp dport ${port} ${nftFamilyOf(address)} daddr ${addresses}`,
+        `tcp sport ${port} ${nftFamilyOf(address)} saddr ${addresses}`,
+      ];
+    },
+  );
+  return [...swarmMatches, ...NETWORK_CONTROL_TRAFFIC, ...(isSshSelected ? [] : [`tcp dport ${SSH_PORT}`, `tcp sport ${SSH_PORT}`])];
 }
 
 export function tableChange(
-  { traffic, site, matches, rules, isEarly, extraChains }: NftTable,
+  { traffic, resolved, matches, rules, isEarly, extraChains }: NftTable,
   { tag, forMs }: HostFaultContext,
 ): HostChange {
   const timeout = `timeout ${Math.ceil((forMs + KERNEL_GRACE_MS) / 1000)}s`;
-  const hooks = Object.entries(matches).flatMap(([hook, ofHook]) =>
+  const hooks = Object.entries(matches).flatMap(([hook, hookMatches]) =>
     nftBlock(`chain ${hook}`, [
       `type filter hook ${hook} priority ${PRIORITIES[hook as NftHook] - (isEarly ? 1 : 0)};`,
-      ...ofHook.map((match) => `${match} goto meant`),
+      ...hookMatches.map((match) => `${match} goto meant`),
     ]),
   );
   const script = [
@@ -73,7 +78,7 @@ export function tableChange(
       ...nftBlock('set lasting', ['type nf_proto', 'flags timeout', `elements = { ipv4 ${timeout}, ipv6 ${timeout} }`]),
       ...nftBlock('chain meant', [
         'meta nfproto != @lasting accept',
-        ...exemptMatches(traffic, site).map((match) => `${match} accept`),
+        ...exemptMatches(traffic, resolved).map((match) => `${match} accept`),
         ...rules,
       ]),
       ...hooks,
@@ -100,7 +105,7 @@ export const tryChain = (host: HostProbe, family: string, chain: string): Return
   host.query({ run: ['nft', '--check', `add table ${family} quilt_0; add chain ${family} quilt_0 trial { ${chain} }`] });
 
 /** Returns what the host lacks for a table with this rule, or null. */
-export async function missingForNft(host: HostProbe, rule = 'drop'): Promise<string | null> {
+export async function missingNftPrerequisite(host: HostProbe, rule = 'drop'): Promise<string | null> {
   const [nft, ip] = await Promise.all([
     tryChain(host, 'inet', `type filter hook prerouting priority 0; ${rule};`),
     host.query({ run: ['ip', '-V'] }),

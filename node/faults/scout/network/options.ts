@@ -45,19 +45,19 @@ export const peersSchema = listOf<string | Labels>(z.union([peerAddressSchema, l
 
 const PORT_MAX = 65_535;
 
-function portsIn(written: number | string): number[] {
-  const [, from, to = from] = /^(\d{1,5})(?:-(\d{1,5}))?$/.exec(String(written)) ?? [];
+function parsePorts(input: number | string): number[] {
+  const [, from, to = from] = /^(\d{1,5})(?:-(\d{1,5}))?$/.exec(String(input)) ?? [];
   const [first, last] = [Number(from), Number(to)];
   return first >= 1 && last <= PORT_MAX ? Array.from({ length: last - first + 1 }, (_, index) => first + index) : [];
 }
 
 export const portSchema = z
   .union([z.number(), z.string()])
-  .refine((written) => portsIn(written).length > 0, `expected a port from 1 to ${PORT_MAX}, or a range such as 10000-20000`);
+  .refine((input) => parsePorts(input).length > 0, `expected a port from 1 to ${PORT_MAX}, or a range such as 10000-20000`);
 
 /** Parses to a list of unique ports in ascending order. */
 export const portsSchema = listOf(portSchema)
-  .transform((written) => [...new Set(written.flatMap(portsIn))].sort((one, other) => one - other))
+  .transform((input) => [...new Set(input.flatMap(parsePorts))].sort((one, other) => one - other))
   .meta({ description: 'Ports and ranges: 5060, 10000-20000.' });
 
 export const protocolSchema = z.enum(['tcp', 'udp']);
@@ -90,15 +90,15 @@ export const trafficScopeOf = ({ peers = 'all', ports }: TrafficSelection): Faul
 
 /** Formats ports as '80, 8000-8010', for messages and for nft. */
 export function portsText(ascending: readonly number[]): string {
-  const firsts = ascending.filter((port, index) => ascending[index - 1] !== port - 1);
-  const lasts = ascending.filter((port, index) => ascending[index + 1] !== port + 1);
-  return firsts.map((first, index) => (first === lasts[index] ? first : `${first}-${lasts[index]}`)).join(', ');
+  const rangeStarts = ascending.filter((port, index) => ascending[index - 1] !== port - 1);
+  const rangeEnds = ascending.filter((port, index) => ascending[index + 1] !== port + 1);
+  return rangeStarts.map((first, index) => (first === rangeEnds[index] ? first : `${first}-${rangeEnds[index]}`)).join(', ');
 }
 
-export const labelsText = (labels: Labels): string => Object.entries(labels).flat().join(' ');
+export const peerLabelsText = (labels: Labels): string => Object.entries(labels).flat().join(' ');
 
 export const peersText = (peers: PeerSelection): string =>
-  peers === 'all' ? 'everybody' : peers.map((peer) => (typeof peer === 'string' ? peer : labelsText(peer))).join(', '); // released wording
+  peers === 'all' ? 'everybody' : peers.map((peer) => (typeof peer === 'string' ? peer : peerLabelsText(peer))).join(', '); // released wording
 
 /** Returns text such as 'TCP 2181', 'port 53' or 'UDP', or ''. */
 export function serviceText({ ports, protocol }: TrafficSelection): string {

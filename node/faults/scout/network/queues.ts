@@ -7,7 +7,7 @@ import { z } from 'zod';
 import { ok, type Result } from '../../../base/errors.ts';
 import type { HostChange, HostFaultContext, HostProbe } from '../../fault.ts';
 import { pathMatches } from './matches.ts';
-import { handleOf, missingForNft, tableChange } from './nft-table.ts';
+import { handleOf, missingNftPrerequisite, tableChange } from './nft-table.ts';
 import type { TrafficSelection } from './options.ts';
 import { networkFaultError, queryRows, resolveTraffic } from './resolve-traffic.ts';
 
@@ -23,7 +23,7 @@ export const FRAME_BYTES = 1514;
 /** Queue length for packets that are not selected. The default is the interface's txqueuelen, which can be 0. */
 const DIRECT_PACKETS = 10_000;
 
-export const bytesIn = (ms: number, rateBps: number): number => Math.round((rateBps / 8) * (ms / 1000));
+export const bytesForDuration = (ms: number, rateBps: number): number => Math.round((rateBps / 8) * (ms / 1000));
 
 const qdiscSchema = z.object({ kind: z.string(), handle: z.string(), dev: z.string() });
 type Qdisc = z.output<typeof qdiscSchema>;
@@ -35,7 +35,7 @@ function wouldBeLost({ kind, handle }: Qdisc, defaultKind: string): boolean {
 }
 
 function queueChange(name: string, handle: string, { rateBps, qdisc }: FaultQueue): HostChange {
-  const burst = Math.max(FRAME_BYTES, bytesIn(BURST_MS, rateBps));
+  const burst = Math.max(FRAME_BYTES, bytesForDuration(BURST_MS, rateBps));
   const rate = `rate ${Math.round(rateBps)}bit burst ${burst} cburst ${burst} quantum ${FRAME_BYTES}`;
   // If another qdisc was installed in the meantime, both `add` and `del` with a handle fail and leave it intact.
   const batch = [
@@ -57,27 +57,30 @@ export async function queueChanges(
   queue: FaultQueue,
   context: HostFaultContext,
 ): Promise<Result<readonly HostChange[]>> {
-  const [site, qdiscs, defaultKind] = await Promise.all([
+  const [resolved, qdiscs, defaultKind] = await Promise.all([
     resolveTraffic(traffic, context),
     queryRows(context.host, ['tc', '-j', 'qdisc', 'show'], qdiscSchema),
     context.host.query({ run: ['cat', '/proc/sys/net/core/default_qdisc'] }),
   ]);
-  if (!site.ok) return site;
+  if (!resolved.ok) return resolved;
   if (!qdiscs.ok) return qdiscs;
-  const matches = pathMatches({ ...traffic, direction: 'out' }, site.value);
+  const matches = pathMatches({ ...traffic, direction: 'out' }, resolved.value);
   if (!matches.ok) return matches;
-  const interfaces = new Set(site.value.interfaces);
-  const foreign = qdiscs.value.find((qdisc) => interfaces.has(qdisc.dev) && wouldBeLost(qdisc, defaultKind.out.trim()));
-  if (foreign !== undefined) {
+  const interfaces = new Set(resolved.value.interfaces);
+  const customQdisc = qdiscs.value.find((qdisc) => interfaces.has(qdisc.dev) && wouldBeLost(qdisc, defaultKind.out.trim()));
+  if (customQdisc !== undefined) {
     return networkFaultError(
-      `${foreign.dev} has a qdisc that would be lost (${foreign.kind} ${foreign.handle})`,
+      `${customQdisc.dev} has a qdisc that would be lost (${customQdisc.kind} ${customQdisc.handle})`,
       'choose other `interfaces`, or apply the fault to the hosts at the other end; an interface supports one delay or bandwidth fault at a time',
     );
   }
   const handle = handleOf(context.tag);
   return ok([
     ...[...interfaces].map((name) => queueChange(name, handle, queue)),
-    tableChange({ traffic, site: site.value, matches: matches.value, rules: [`meta priority set ${handle}:1`], isEarly: true }, context),
+    tableChange(
+      { traffic, resolved: resolved.value, matches: matches.value, rules: [`meta priority set ${handle}:1`], isEarly: true },
+      context,
+    ),
   ]);
 }
 
@@ -85,15 +88,16 @@ export async function queueChanges(
  * The only way to test for a qdisc is to create one, so this uses a temporary network namespace. If that is not
  * possible, the fault itself reports the error.
  */
-async function isUnknown(host: HostProbe, kind: string): Promise<boolean> {
+async function isQdiscUnsupported(host: HostProbe, kind: string): Promise<boolean> {
   const { err } = await host.query({ run: ['unshare', '--net', 'tc', 'qdisc', 'add', 'dev', 'lo', 'root', kind] });
   return /qdisc (kind is unknown|not found)|RTNETLINK answers: No such file/.test(err);
 }
 
-export async function missingForQueues(host: HostProbe, ...kinds: string[]): Promise<string | null> {
+export async function missingQueuePrerequisite(host: HostProbe, ...kinds: string[]): Promise<string | null> {
   if ((await host.query({ run: ['tc', '-V'] })).code !== 0) return 'tc is missing: install iproute2 (iproute-tc on Red Hat)';
   for (const kind of [...kinds, 'htb']) {
-    if (await isUnknown(host, kind)) return `this kernel has no ${kind}: install its module sch_${kind} (kernel-modules-extra on Red Hat)`;
+    if (await isQdiscUnsupported(host, kind))
+      return `this kernel has no ${kind}: install its module sch_${kind} (kernel-modules-extra on Red Hat)`;
   }
-  return missingForNft(host);
+  return missingNftPrerequisite(host);
 }

@@ -6,7 +6,7 @@ import { fail, ok, type Result } from '../../../base/errors.ts';
 import { suggestion } from '../../../base/suggest.ts';
 import { hasLabels, type Labels } from '../../../plan/fault-types.ts';
 import type { HostFaultContext, HostProbe } from '../../fault.ts';
-import { familyOf, INTERFACE_NAME, labelsText, type TrafficSelection } from './options.ts';
+import { familyOf, INTERFACE_NAME, peerLabelsText, type TrafficSelection } from './options.ts';
 
 export interface ResolvedTraffic {
   /** Addresses and networks. */
@@ -50,16 +50,16 @@ async function resolvePeer(host: HostProbe, peer: string): Promise<Result<string
 }
 
 /** Excludes addresses that this host also has. For example, every host with Docker has 172.17.0.1. */
-function addressesOfNodes(wanted: Labels, { peers }: HostFaultContext, own: readonly string[]): Result<string[]> {
+function addressesOfNodes(selector: Labels, { peers }: HostFaultContext, ownAddresses: readonly string[]): Result<string[]> {
   const found = peers
-    .filter(({ labels }) => hasLabels(labels, wanted))
-    .flatMap(({ addresses }) => addresses.filter((address) => familyOf(address) !== 0 && !own.includes(address)));
+    .filter(({ labels }) => hasLabels(labels, selector))
+    .flatMap(({ addresses }) => addresses.filter((address) => familyOf(address) !== 0 && !ownAddresses.includes(address)));
   return found.length > 0
     ? ok(found)
-    : networkFaultError(`no other host has ${labelsText(wanted)}`, 'start a scout with this label on that host');
+    : networkFaultError(`no other host has ${peerLabelsText(selector)}`, 'start a scout with this label on that host');
 }
 
-async function gather<Item>(parts: readonly (Result<Item[]> | Promise<Result<Item[]>>)[]): Promise<Result<Item[]>> {
+async function collectResults<Item>(parts: readonly (Result<Item[]> | Promise<Result<Item[]>>)[]): Promise<Result<Item[]>> {
   const results = await Promise.all(parts);
   const problems = results.flatMap((result) => (result.ok ? [] : result.problems));
   return problems.length > 0 ? fail(...problems) : ok(results.flatMap((result) => (result.ok ? result.value : [])));
@@ -69,9 +69,9 @@ function externalInterfacesOf(links: readonly Link[]): string[] {
   const names = links
     .filter((link) => link.ifname !== 'lo' && INTERFACE_NAME.test(link.ifname) && link.addr_info.some(({ scope }) => scope === 'global'))
     .map(({ ifname }) => ifname);
-  const outward = names.filter((name) => !INTERNAL_INTERFACE.test(name));
+  const external = names.filter((name) => !INTERNAL_INTERFACE.test(name));
   // Inside a container, a veth may be the external interface.
-  return outward.length > 0 ? outward : names;
+  return external.length > 0 ? external : names;
 }
 
 export async function resolveTraffic(
@@ -88,20 +88,20 @@ export async function resolveTraffic(
   const ownAddresses = links.value.flatMap((link) => link.addr_info.map(({ local }) => local));
   const addressesOf = (peer: string | Labels) =>
     typeof peer === 'string' ? resolvePeer(host, peer) : addressesOfNodes(peer, context, ownAddresses);
-  const found = peers === 'all' ? ok(peers) : await gather(peers.map(addressesOf));
+  const found = peers === 'all' ? ok(peers) : await collectResults(peers.map(addressesOf));
   if (!found.ok) return found;
 
   // If the name of a swarm listener cannot be resolved, the resolver may have failed since the scout connected, so that
   // port is kept open to all addresses.
-  const lifelines = await Promise.all(
+  const listeners = await Promise.all(
     context.swarmListeners.map(async ({ address, port }) => {
       const addresses = await resolvePeer(host, address);
-      return (addresses.ok ? addresses.value : ['0.0.0.0/0', '::/0']).map((one) => ({ address: one, port }));
+      return (addresses.ok ? addresses.value : ['0.0.0.0/0', '::/0']).map((resolvedAddress) => ({ address: resolvedAddress, port }));
     }),
   );
   return ok({
     peers: found.value,
-    swarmListeners: lifelines.flat(),
+    swarmListeners: listeners.flat(),
     ownAddresses,
     interfaces: interfaces ?? externalInterfacesOf(links.value),
   });

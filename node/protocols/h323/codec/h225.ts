@@ -28,9 +28,13 @@ const security = { tokens: listOf(ClearToken), cryptoTokens: listOf(CryptoH323To
 const securityInRoot = { tokens: optional(security.tokens), cryptoTokens: optional(security.cryptoTokens) };
 const connectionUse = each(BOOLEAN, 'multipleCalls', 'maintainConnection');
 const presentation = each(OPAQUE, 'presentationIndicator', 'screeningIndicator');
-const answerRoot = { protocolIdentifier: OID, destinationInfo: EndpointType, h245Address: address };
-const answerAdditions = { callIdentifier: CallIdentifier, h245SecurityMode: OPAQUE, ...security, fastStart: Encodings, ...connectionUse };
-const answerEnd = { ...presentation, fastConnectRefused: NULL, ...each(OPAQUE, 'serviceControl', 'capacity', 'featureSet', 'displayName') };
+const responseRoot = { protocolIdentifier: OID, destinationInfo: EndpointType, h245Address: address };
+const responseAdditions = { callIdentifier: CallIdentifier, h245SecurityMode: OPAQUE, ...security, fastStart: Encodings, ...connectionUse };
+const responseTrailingAdditions = {
+  ...presentation,
+  fastConnectRefused: NULL,
+  ...each(OPAQUE, 'serviceControl', 'capacity', 'featureSet', 'displayName'),
+};
 
 const Setup = sequence(
   {
@@ -72,12 +76,12 @@ const Setup = sequence(
 );
 export type Setup = ValueOf<typeof Setup>;
 
-const CallProceeding = sequence(answerRoot, { ...answerAdditions, fastConnectRefused: NULL, featureSet: OPAQUE });
-const Alerting = sequence(answerRoot, { ...answerAdditions, alertingAddress: OPAQUE, ...answerEnd });
+const CallProceeding = sequence(responseRoot, { ...responseAdditions, fastConnectRefused: NULL, featureSet: OPAQUE });
+const Alerting = sequence(responseRoot, { ...responseAdditions, alertingAddress: OPAQUE, ...responseTrailingAdditions });
 
 const Connect = sequence(
   { protocolIdentifier: OID, h245Address: address, destinationInfo: EndpointType, conferenceID: ConferenceIdentifier },
-  { ...answerAdditions, language: OPAQUE, connectedAddress: OPAQUE, ...answerEnd },
+  { ...responseAdditions, language: OPAQUE, connectedAddress: OPAQUE, ...responseTrailingAdditions },
 );
 
 const Information = sequence(
@@ -133,7 +137,7 @@ const H245Security = choice({ nonStandard: NonStandardParameter, noSecurity: NUL
 
 const Progress = sequence(
   {
-    ...answerRoot,
+    ...responseRoot,
     callIdentifier: CallIdentifier,
     h245SecurityMode: optional(H245Security),
     ...securityInRoot,
@@ -143,7 +147,7 @@ const Progress = sequence(
 );
 
 /** The root of the messages that only identify their call. */
-const Bare = sequence({ protocolIdentifier: OID, callIdentifier: CallIdentifier, ...securityInRoot }, {});
+const CallIdentifierOnly = sequence({ protocolIdentifier: OID, callIdentifier: CallIdentifier, ...securityInRoot }, {});
 
 export const H323MessageBody = choice(
   {
@@ -155,7 +159,7 @@ export const H323MessageBody = choice(
     releaseComplete: ReleaseComplete,
     facility: Facility,
   },
-  { progress: Progress, empty: NULL, ...each(Bare, 'status', 'statusInquiry', 'setupAcknowledge', 'notify') },
+  { progress: Progress, empty: NULL, ...each(CallIdentifierOnly, 'status', 'statusInquiry', 'setupAcknowledge', 'notify') },
 );
 export type H323MessageBody = ValueOf<typeof H323MessageBody>;
 

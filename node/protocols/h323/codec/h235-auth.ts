@@ -7,17 +7,17 @@ import type { CryptoH323Token } from './h225-common.ts';
 import type { ClearToken } from './h235.ts';
 
 /** The standard's OIDs "A", "T" and "U". The second-to-last arc is the version, and any version is accepted. */
-const WHOLE_MESSAGE = '0.0.8.235.0.2.1';
-const CLEAR_PART = '0.0.8.235.0.2.5';
+const WHOLE_MESSAGE_OID = '0.0.8.235.0.2.1';
+const CLEAR_TOKEN_OID = '0.0.8.235.0.2.5';
 export const HMAC_SHA1_96 = '0.0.8.235.0.2.6';
-const ANY_WHOLE_MESSAGE = /^0\.0\.8\.235\.0\.\d+\.1$/;
-const ANY_HMAC_SHA1_96 = /^0\.0\.8\.235\.0\.\d+\.6$/;
+const WHOLE_MESSAGE_OID_PATTERN = /^0\.0\.8\.235\.0\.\d+\.1$/;
+const HMAC_SHA1_96_OID_PATTERN = /^0\.0\.8\.235\.0\.\d+\.6$/;
 
 const HASH_BYTES = 12;
 const ZEROS = new Uint8Array(HASH_BYTES);
 /** A placeholder for the hash, which locates it in the encoded message. It is not valid UTF-8 or UTF-16, so it cannot occur in text. */
 const HASH_PLACEHOLDER = Buffer.from('dcdfdeddff9107c3a85e36f1', 'hex');
-const UNSEALED = { algorithmOID: HMAC_SHA1_96, paramS: {}, hash: { bytes: HASH_PLACEHOLDER, bitCount: HASH_BYTES * 8 } };
+const PLACEHOLDER_TOKEN = { algorithmOID: HMAC_SHA1_96, paramS: {}, hash: { bytes: HASH_PLACEHOLDER, bitCount: HASH_BYTES * 8 } };
 /** Peers store the counter as a signed 32-bit integer. */
 const COUNT_MAX = 0x7fff_ffff;
 
@@ -42,20 +42,20 @@ export class H235Signer {
   }
 
   /** Returns the tokens for one transmission. Reusing a token counts as a replay. */
-  tokens(): CryptoH323Token[] {
+  nextTokens(): CryptoH323Token[] {
     this.#count = (this.#count % COUNT_MAX) + 1;
     const hashedVals = {
-      tokenOID: CLEAR_PART,
+      tokenOID: CLEAR_TOKEN_OID,
       timeStamp: Math.max(1, Math.floor(this.#wallMs() / 1000)),
       random: this.#count,
       generalID: this.receiverId,
       sendersID: this.senderId,
     };
-    return [{ nestedcryptoToken: { cryptoHashedToken: { tokenOID: WHOLE_MESSAGE, hashedVals, token: UNSEALED } } }];
+    return [{ nestedcryptoToken: { cryptoHashedToken: { tokenOID: WHOLE_MESSAGE_OID, hashedVals, token: PLACEHOLDER_TOKEN } } }];
   }
 
   /** Writes the hash into an encoded message. A message without the tokens of `nextTokens()` is left unchanged. */
-  seal(message: Uint8Array): void {
+  sign(message: Uint8Array): void {
     const offset = offsetOf(message, HASH_PLACEHOLDER);
     if (offset >= 0) message.set(this.#hash(message, offset), offset);
   }
@@ -64,7 +64,12 @@ export class H235Signer {
   verify(message: Uint8Array, tokens: readonly CryptoH323Token[] = []): ClearToken | 'unsigned' | 'forged' {
     for (const { nestedcryptoToken } of tokens) {
       const hashed = nestedcryptoToken?.cryptoHashedToken;
-      if (hashed === undefined || !ANY_WHOLE_MESSAGE.test(hashed.tokenOID) || !ANY_HMAC_SHA1_96.test(hashed.token.algorithmOID)) continue;
+      if (
+        hashed === undefined ||
+        !WHOLE_MESSAGE_OID_PATTERN.test(hashed.tokenOID) ||
+        !HMAC_SHA1_96_OID_PATTERN.test(hashed.token.algorithmOID)
+      )
+        continue;
       const { bytes, bitCount } = hashed.token.hash;
       const offset = bitCount === HASH_BYTES * 8 ? offsetOf(message, bytes) : -1;
       return offset >= 0 && timingSafeEqual(bytes, this.#hash(message, offset)) ? hashed.hashedVals : 'forged';

@@ -69,7 +69,7 @@ export function genericParameter(standard: number, parameterValue: GenericParame
  * present yields 1.
  */
 export function genericParameterValue(parameters: readonly GenericParameter[] | undefined, standard: number): number | undefined {
-  const value = parameters?.find((one) => one.parameterIdentifier.standard === standard)?.parameterValue;
+  const value = parameters?.find((parameter) => parameter.parameterIdentifier.standard === standard)?.parameterValue;
   if (value === undefined) return undefined;
   if (value.logical === null) return 1;
   return value.booleanArray ?? value.unsignedMin ?? value.unsignedMax ?? value.unsigned32Min ?? value.unsigned32Max;

@@ -22,7 +22,7 @@ const sequenceNumber = UINT8;
 const logicalChannelNumber = LogicalChannelNumber;
 const scope = choice({ logicalChannelNumber, resourceID: UINT16, wholeMultiplex: NULL });
 const Empty = sequence({}, {});
-const Numbered = sequence({ sequenceNumber }, {});
+const SequenceNumberOnly = sequence({ sequenceNumber }, {});
 const Loop = choice({ systemLoop: NULL, ...each(LogicalChannelNumber, 'mediaLoop', 'logicalChannelLoop') }, {});
 
 const RequestMessage = choice({
@@ -31,7 +31,7 @@ const RequestMessage = choice({
   terminalCapabilitySet: TerminalCapabilitySet,
   openLogicalChannel: OpenLogicalChannel, closeLogicalChannel: CloseLogicalChannel, requestChannelClose: RequestChannelClose,
   ...each(UNSUPPORTED, 'multiplexEntrySend', 'requestMultiplexEntry'),
-  requestMode: RequestMode, roundTripDelayRequest: Numbered, maintenanceLoopRequest: sequence({ type: Loop }, {}),
+  requestMode: RequestMode, roundTripDelayRequest: SequenceNumberOnly, maintenanceLoopRequest: sequence({ type: Loop }, {}),
 }, {
   communicationModeRequest: OPAQUE,
   conferenceRequest: choice({
@@ -56,7 +56,7 @@ const ResponseMessage = choice({
   nonStandard,
   masterSlaveDeterminationAck: sequence({ decision: choice(each(NULL, 'master', 'slave')) }, {}),
   masterSlaveDeterminationReject: sequence({ cause: choice({ identicalNumbers: NULL }, {}) }, {}),
-  terminalCapabilitySetAck: Numbered,
+  terminalCapabilitySetAck: SequenceNumberOnly,
   terminalCapabilitySetReject: sequence({
     sequenceNumber,
     cause: choice({
@@ -73,7 +73,7 @@ const ResponseMessage = choice({
   requestModeReject: sequence({
     sequenceNumber, cause: choice(each(NULL, 'modeUnavailable', 'multipointConstraint', 'requestDenied'), {}),
   }, {}),
-  roundTripDelayResponse: Numbered, maintenanceLoopAck: sequence({ type: Loop }, {}),
+  roundTripDelayResponse: SequenceNumberOnly, maintenanceLoopAck: sequence({ type: Loop }, {}),
   maintenanceLoopReject: sequence({ type: Loop, cause: choice({ canNotPerformLoop: NULL }, {}) }, {}),
 }, {
   communicationModeResponse: OPAQUE, conferenceResponse: ConferenceResponse,

@@ -47,14 +47,14 @@ export interface Q931Failure {
 export type Q931Result = { readonly ok: true; readonly value: Q931Message } | { readonly ok: false; readonly failure: Q931Failure };
 
 /** The protocol discriminator, and the length of the call reference. */
-const START = 0x0802;
+const HEADER_PREFIX = 0x0802;
 const HEADER_BYTES = 5;
 const FROM_CALLEE = 0x8000;
 const SINGLE_OCTET = 0x80;
 const SHIFT = 0x90;
 const NON_LOCKING = 0x08;
 /** Limits memory, because one byte can be an element and each kept element costs two objects. */
-const OTHERS_MAX = 64;
+const RAW_ELEMENTS_MAX = 64;
 
 const decodeFailure = (kind: Q931Failure['kind'], detail: string): Q931Result => ({ ok: false, failure: { kind, detail } });
 
@@ -66,7 +66,7 @@ function lengthBytesOf(codeset: number, id: number): number {
 /** `bytes` is the payload of one TPKT packet. */
 export function decodeQ931(bytes: Uint8Array): Q931Result {
   if (bytes.length < HEADER_BYTES) return decodeFailure('truncated', 'shorter than a Q.931 header');
-  if (read16(bytes, 0) !== START) return decodeFailure('not-q931', 'not a Q.931 message with a two-byte call reference');
+  if (read16(bytes, 0) !== HEADER_PREFIX) return decodeFailure('not-q931', 'not a Q.931 message with a two-byte call reference');
   const reference = read16(bytes, 2);
   const message: Q931Message = {
     type: bytes[4] as number,
@@ -83,12 +83,13 @@ export function decodeQ931(bytes: Uint8Array): Q931Result {
       continue;
     }
     let length = 0;
-    for (let left = lengthBytesOf(codeset, id); left > 0; left--) length = (length << 8) | (bytes[at++] ?? 0);
+    for (let remaining = lengthBytesOf(codeset, id); remaining > 0; remaining--) length = (length << 8) | (bytes[at++] ?? 0);
     if (at + length > bytes.length) return decodeFailure('truncated', `Q.931 element 0x${id.toString(16)} is truncated`);
     const contents = bytes.subarray(at, at + length);
-    if (codeset !== 0 || !tryReadKnown(id, contents, message)) {
+    if (codeset !== 0 || !tryReadKnownElement(id, contents, message)) {
       message.others ??= [];
-      if (message.others.length === OTHERS_MAX) return decodeFailure('too-large', `more than ${OTHERS_MAX} unknown Q.931 elements`);
+      if (message.others.length === RAW_ELEMENTS_MAX)
+        return decodeFailure('too-large', `more than ${RAW_ELEMENTS_MAX} unknown Q.931 elements`);
       message.others.push({ codeset, id, contents: new Uint8Array(contents) });
     }
     at += length;
@@ -97,11 +98,11 @@ export function decodeQ931(bytes: Uint8Array): Q931Result {
   return { ok: true, value: message };
 }
 
-function tryReadKnown(id: number, contents: Uint8Array, into: { [Name in keyof Q931Elements]: unknown }): boolean {
+function tryReadKnownElement(id: number, contents: Uint8Array, target: { [Name in keyof Q931Elements]: unknown }): boolean {
   const known = KNOWN_ELEMENTS.find((each) => each.id === id);
-  if (known === undefined || into[known.name] !== undefined) return false;
-  into[known.name] = known.format.read(contents);
-  return into[known.name] !== undefined;
+  if (known === undefined || target[known.name] !== undefined) return false;
+  target[known.name] = known.format.read(contents);
+  return target[known.name] !== undefined;
 }
 
 function elementsOf(message: Q931Message): RawElement<ArrayLike<number>>[] {
@@ -119,7 +120,7 @@ export function encodeQ931(message: Q931Message): Uint8Array {
   let byteCount = HEADER_BYTES;
   for (const { codeset, id, contents } of elements) byteCount += (codeset === 0 ? 1 : 2) + lengthBytesOf(codeset, id) + contents.length;
   const bytes = Buffer.allocUnsafe(byteCount);
-  let at = write16(bytes, 0, START);
+  let at = write16(bytes, 0, HEADER_PREFIX);
   at = write16(bytes, at, message.callReference | (message.isFromCallee ? FROM_CALLEE : 0));
   bytes[at++] = message.type;
   for (const { codeset, id, contents } of elements) {

@@ -35,8 +35,8 @@ export const bitsEachWay = (units: number): number => units * UNIT_BITS_EACH_WAY
 
 export function encodeRas(message: RasMessage, signer: H235Signer | null): Uint8Array {
   if (signer === null) return encodePer(RasMessage, message);
-  const bytes = encodePer(RasMessage, { [choiceName(message)]: { ...rasCommonFields(message), cryptoTokens: signer.tokens() } });
-  signer.seal(bytes);
+  const bytes = encodePer(RasMessage, { [choiceName(message)]: { ...rasCommonFields(message), cryptoTokens: signer.nextTokens() } });
+  signer.sign(bytes);
   return bytes;
 }
 

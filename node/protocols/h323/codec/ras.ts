@@ -20,13 +20,13 @@ const gatekeeperIdentifier = optional(GatekeeperIdentifier);
 const bandWidth = integer(0, 0xffff_ffff);
 const timeToLive = integer(1, 0xffff_ffff);
 const cryptoTokens = optional(listOf(CryptoH323Token));
-const opening = { requestSeqNum, protocolIdentifier: OID, nonStandardData };
-const ofCall = {
+const leadingFields = { requestSeqNum, protocolIdentifier: OID, nonStandardData };
+const callFields = {
   requestSeqNum, endpointIdentifier: EndpointIdentifier, conferenceID: ConferenceIdentifier, callReferenceValue: CallReferenceValue,
 };
 const security = { tokens: OPAQUE, cryptoTokens, integrityCheckValue: OPAQUE };
-const ofReject = { altGKInfo: OPAQUE, tokens: OPAQUE, cryptoTokens };
-const laterOfCall = { callIdentifier: CallIdentifier, gatekeeperIdentifier, ...security, answeredCall: BOOLEAN };
+const rejectAdditions = { altGKInfo: OPAQUE, tokens: OPAQUE, cryptoTokens };
+const callAdditions = { callIdentifier: CallIdentifier, gatekeeperIdentifier, ...security, answeredCall: BOOLEAN };
 
 const Aliases = listOf(AliasAddress);
 const Addresses = listOf(TransportAddress);
@@ -42,28 +42,28 @@ const SecurityErrors = choice({
     'securityCertificateNotReadable', 'securityCertificateSignatureInvalid', 'securityCertificateMissing', 'securityCertificateIncomplete',
     'securityUnsupportedCertificateAlgOID', 'securityUnknownCA'),
 }, {});
-const denials = { securityDenial: NULL, securityError: SecurityErrors2 };
+const securityReasons = { securityDenial: NULL, securityError: SecurityErrors2 };
 
 const gatekeeperRequest = sequence({
-  ...opening, rasAddress: TransportAddress, endpointType: EndpointType, gatekeeperIdentifier, callServices: optional(QseriesOptions),
+  ...leadingFields, rasAddress: TransportAddress, endpointType: EndpointType, gatekeeperIdentifier, callServices: optional(QseriesOptions),
   endpointAlias: optional(Aliases),
 }, {
   alternateEndpoints: OPAQUE, tokens: OPAQUE, cryptoTokens, authenticationCapability: listOf(AuthenticationMechanism),
   algorithmOIDs: listOf(OID), ...each(OPAQUE, 'integrity', 'integrityCheckValue', 'supportsAltGK', 'featureSet', 'genericData'),
   supportsAssignedGK: BOOLEAN,
 });
-const gatekeeperConfirm = sequence({ ...opening, gatekeeperIdentifier, rasAddress: TransportAddress }, {
+const gatekeeperConfirm = sequence({ ...leadingFields, gatekeeperIdentifier, rasAddress: TransportAddress }, {
   alternateGatekeeper: OPAQUE, authenticationMode: AuthenticationMechanism, tokens: OPAQUE, cryptoTokens, algorithmOID: OID,
 });
 const gatekeeperReject = sequence({
-  ...opening, gatekeeperIdentifier,
+  ...leadingFields, gatekeeperIdentifier,
   rejectReason: choice(each(NULL, 'resourceUnavailable', 'terminalExcluded', 'invalidRevision', 'undefinedReason'), {
     ...each(NULL, 'securityDenial', 'genericDataReason', 'neededFeatureNotSupported'), securityError: SecurityErrors,
   }),
-}, ofReject);
+}, rejectAdditions);
 
 const registrationRequest = sequence({
-  ...opening, discoveryComplete: BOOLEAN, callSignalAddress: Addresses, rasAddress: Addresses, terminalType: EndpointType,
+  ...leadingFields, discoveryComplete: BOOLEAN, callSignalAddress: Addresses, rasAddress: Addresses, terminalType: EndpointType,
   terminalAlias: optional(Aliases), gatekeeperIdentifier, endpointVendor: VendorIdentifier,
 }, {
   alternateEndpoints: OPAQUE, timeToLive, ...security, keepAlive: BOOLEAN, endpointIdentifier: EndpointIdentifier,
@@ -74,7 +74,7 @@ const registrationRequest = sequence({
   supportsAssignedGK: BOOLEAN,
 });
 const registrationConfirm = sequence({
-  ...opening, callSignalAddress: Addresses, terminalAlias: optional(Aliases), gatekeeperIdentifier, endpointIdentifier: EndpointIdentifier,
+  ...leadingFields, callSignalAddress: Addresses, terminalAlias: optional(Aliases), gatekeeperIdentifier, endpointIdentifier: EndpointIdentifier,
 }, {
   alternateGatekeeper: OPAQUE, timeToLive, ...security, willRespondToIRR: BOOLEAN,
   preGrantedARQ: sequence(each(BOOLEAN, 'makeCall', 'useGKCallSignalAddressToMakeCall', 'answerCall', 'useGKCallSignalAddressToAnswer'), {
@@ -83,7 +83,7 @@ const registrationConfirm = sequence({
   maintainConnection: BOOLEAN,
 });
 const registrationReject = sequence({
-  ...opening,
+  ...leadingFields,
   rejectReason: choice({
     ...each(NULL, 'discoveryRequired', 'invalidRevision', 'invalidCallSignalAddress', 'invalidRASAddress'), duplicateAlias: Aliases,
     ...each(NULL, 'invalidTerminalType', 'undefinedReason', 'transportNotSupported'),
@@ -94,7 +94,7 @@ const registrationReject = sequence({
     registerWithAssignedGK: NULL,
   }),
   gatekeeperIdentifier,
-}, ofReject);
+}, rejectAdditions);
 
 const unregistrationRequest = sequence({
   requestSeqNum, callSignalAddress: Addresses, endpointAlias: optional(Aliases), nonStandardData,
@@ -107,9 +107,9 @@ const unregistrationRequest = sequence({
 });
 const unregistrationReject = sequence({
   requestSeqNum,
-  rejectReason: choice(each(NULL, 'notCurrentlyRegistered', 'callInProgress', 'undefinedReason'), { permissionDenied: NULL, ...denials }),
+  rejectReason: choice(each(NULL, 'notCurrentlyRegistered', 'callInProgress', 'undefinedReason'), { permissionDenied: NULL, ...securityReasons }),
   nonStandardData,
-}, ofReject);
+}, rejectAdditions);
 
 const admissionRequest = sequence({
   requestSeqNum, callType: CallType, callModel: optional(CallModel), endpointIdentifier: EndpointIdentifier,
@@ -142,23 +142,23 @@ const admissionReject = sequence({
     ...each(NULL, 'securityDHmismatch', 'noRouteToDestination', 'unallocatedNumber', 'registerWithAssignedGK'),
   }),
   nonStandardData,
-}, ofReject);
+}, rejectAdditions);
 
-const bandwidthRequest = sequence({ ...ofCall, callType: optional(CallType), bandWidth, nonStandardData }, laterOfCall);
+const bandwidthRequest = sequence({ ...callFields, callType: optional(CallType), bandWidth, nonStandardData }, callAdditions);
 const bandwidthConfirm = sequence({ requestSeqNum, bandWidth, nonStandardData }, security);
 const bandwidthReject = sequence({
   requestSeqNum,
   rejectReason: choice(each(NULL, 'notBound', 'invalidConferenceID', 'invalidPermission', 'insufficientResources', 'invalidRevision',
-    'undefinedReason'), denials),
+    'undefinedReason'), securityReasons),
   allowedBandWidth: bandWidth, nonStandardData,
-}, ofReject);
+}, rejectAdditions);
 
 const disengageRequest = sequence({
-  ...ofCall, disengageReason: choice(each(NULL, 'forcedDrop', 'normalDrop', 'undefinedReason'), {}), nonStandardData,
-}, laterOfCall);
+  ...callFields, disengageReason: choice(each(NULL, 'forcedDrop', 'normalDrop', 'undefinedReason'), {}), nonStandardData,
+}, callAdditions);
 const disengageReject = sequence({
-  requestSeqNum, rejectReason: choice(each(NULL, 'notRegistered', 'requestToDropOther'), denials), nonStandardData,
-}, ofReject);
+  requestSeqNum, rejectReason: choice(each(NULL, 'notRegistered', 'requestToDropOther'), securityReasons), nonStandardData,
+}, rejectAdditions);
 
 const locationRequest = sequence({
   requestSeqNum, endpointIdentifier: optional(EndpointIdentifier), destinationInfo: Aliases, nonStandardData,

@@ -34,11 +34,11 @@ export function encodeTpkt(payloads: readonly Uint8Array[]): Uint8Array {
   return bytes;
 }
 
-const nothing = new Uint8Array(0);
+const EMPTY_BYTES = new Uint8Array(0);
 
 export class TpktFramer {
   readonly #receiver: TpktReceiver;
-  #store = nothing;
+  #buffer = EMPTY_BYTES;
   #pendingBytes = 0;
   #failure: TpktFailure | null = null;
 
@@ -59,15 +59,15 @@ export class TpktFramer {
     if (this.#failure) return this.#failure;
     const isContinued = this.#pendingBytes > 0;
     const bytes = isContinued ? this.#append(chunk) : chunk;
-    const takenBytes = this.#take(bytes);
-    if (isContinued && takenBytes === 0) return null;
-    this.#store = takenBytes === bytes.length ? nothing : new Uint8Array(bytes.subarray(takenBytes));
-    this.#pendingBytes = this.#store.length;
+    const consumedBytes = this.#deliverPackets(bytes);
+    if (isContinued && consumedBytes === 0) return null;
+    this.#buffer = consumedBytes === bytes.length ? EMPTY_BYTES : new Uint8Array(bytes.subarray(consumedBytes));
+    this.#pendingBytes = this.#buffer.length;
     return this.#failure;
   }
 
   /** Returns the offset of the incomplete packet. */
-  #take(bytes: Uint8Array): number {
+  #deliverPackets(bytes: Uint8Array): number {
     let at = 0;
     while (at + HEADER_BYTES <= bytes.length) {
       const length = read16(bytes, at + 2);
@@ -84,13 +84,13 @@ export class TpktFramer {
   /** The capacity doubles, so that a packet received byte by byte still takes linear time. */
   #append(chunk: Uint8Array): Uint8Array {
     const length = this.#pendingBytes + chunk.length;
-    if (length > this.#store.length) {
-      const larger = new Uint8Array(Math.max(length, this.#store.length * 2));
-      larger.set(this.#store);
-      this.#store = larger;
+    if (length > this.#buffer.length) {
+      const larger = new Uint8Array(Math.max(length, this.#buffer.length * 2));
+      larger.set(this.#buffer);
+      this.#buffer = larger;
     }
-    this.#store.set(chunk, this.#pendingBytes);
+    this.#buffer.set(chunk, this.#pendingBytes);
     this.#pendingBytes = length;
-    return this.#store.subarray(0, length);
+    return this.#buffer.subarray(0, length);
   }
 }

@@ -12,61 +12,61 @@ export class CapabilityExchange {
   isHolding = false;
   /** The peer has paused the local side. */
   isPaused = false;
-  readonly #link: H245Context;
+  readonly #context: H245Context;
   #sequenceNumber = 0;
 
-  constructor(link: H245Context) {
-    this.#link = link;
+  constructor(context: H245Context) {
+    this.#context = context;
   }
 
   /** Starts the exchange, or restarts it if the first set was ignored. */
   begin(): void {
-    this.#link.cancelWait('TCS');
+    this.#context.cancelWait('TCS');
     this.send();
   }
 
   send(): void {
-    const link = this.#link;
+    const context = this.#context;
     const number = (this.#sequenceNumber + 1) % 256;
     this.#sequenceNumber = number;
-    if (!link.isExpecting('hold')) link.expect('TCS');
-    if (this.isHolding) link.send(emptyCapabilitySet(number));
-    else link.send(number === 1 ? link.localCapabilities.pdu : link.localCapabilities.pdu.with(SEQUENCE_NUMBER_OFFSET, number));
+    if (!context.isExpecting('hold')) context.expect('TCS');
+    if (this.isHolding) context.send(emptyCapabilitySet(number));
+    else context.send(number === 1 ? context.localCapabilities.pdu : context.localCapabilities.pdu.with(SEQUENCE_NUMBER_OFFSET, number));
   }
 
   /** `rejection` is the peer's cause, or null for an acknowledgment. */
   onResponse(sequenceNumber: number, rejection: string | null): void {
     if (sequenceNumber !== this.#sequenceNumber) return;
     if (rejection !== null) return this.onFailure('rejected', `the peer rejected our capabilities: ${rejection}`);
-    this.#link.settle('TCS');
-    this.#link.settle('hold');
+    this.#context.settle('TCS');
+    this.#context.settle('hold');
   }
 
   /** A failed hold leaves the call running. A failed exchange ends it, because the peer does not know what to send. */
   onFailure(rejection: 'rejected' | 'timeout', detail: string): void {
-    const link = this.#link;
-    const isFatal = link.isExpecting('TCS');
-    if (rejection === 'timeout') link.send({ indication: { terminalCapabilitySetRelease: {} } });
+    const context = this.#context;
+    const isFatal = context.isExpecting('TCS');
+    if (rejection === 'timeout') context.send({ indication: { terminalCapabilitySetRelease: {} } });
     this.isHolding = false;
-    link.settle('TCS', rejection);
-    link.settle('hold', rejection);
-    if (isFatal) link.endWith(`tcs-${rejection}`, detail);
+    context.settle('TCS', rejection);
+    context.settle('hold', rejection);
+    if (isFatal) context.endWith(`tcs-${rejection}`, detail);
   }
 
   /** `change` is null if the set was too large. */
   onSet(sequenceNumber: number, change: PeerCapabilities | null): 'refused' | 'changed' | 'resumed' {
     const peer = change && mergeCapabilities(this.peer, change);
     if (peer === null) {
-      this.#link.send({ response: { terminalCapabilitySetReject: { sequenceNumber, cause: { descriptorCapacityExceeded: null } } } });
+      this.#context.send({ response: { terminalCapabilitySetReject: { sequenceNumber, cause: { descriptorCapacityExceeded: null } } } });
       return 'refused';
     }
-    this.#link.send({ response: { terminalCapabilitySetAck: { sequenceNumber } } });
+    this.#context.send({ response: { terminalCapabilitySetAck: { sequenceNumber } } });
     const wasPaused = this.isPaused;
     this.isPaused = isEmptyCapabilitySet(peer);
-    if (this.isPaused !== wasPaused) this.#link.emitChannels();
+    if (this.isPaused !== wasPaused) this.#context.emitChannels();
     this.peer = this.isPaused ? null : peer;
     if (this.isPaused) return 'changed';
-    this.#link.cancelWait('peer-TCS');
+    this.#context.cancelWait('peer-TCS');
     return wasPaused ? 'resumed' : 'changed';
   }
 }

@@ -17,19 +17,19 @@ const offersByMedia = new WeakMap<H323LocalMedia, readonly Uint8Array[]>();
 
 const encode = (proposal: ChannelProposal): Uint8Array => encodePer(OpenLogicalChannel, writeProposal(proposal));
 
-function decodeAll(link: H245Context, items: readonly Uint8Array[]): ChannelProposal[] {
+function decodeAll(context: H245Context, items: readonly Uint8Array[]): ChannelProposal[] {
   const proposals: ChannelProposal[] = [];
   for (const item of items.slice(0, PROPOSALS_MAX)) {
     const decoded = decodePer(OpenLogicalChannel, item);
-    if (!decoded.ok) link.owner.count('h245-malformed');
-    const proposal = decoded.ok ? readProposal(decoded.value, link.localCapabilities.formats) : null;
+    if (!decoded.ok) context.owner.count('h245-malformed');
+    const proposal = decoded.ok ? readProposal(decoded.value, context.localCapabilities.formats) : null;
     if (proposal !== null && proposal.format.kind !== 'content') proposals.push(proposal);
   }
   return proposals;
 }
 
-const sendable = (link: H245Context, theirs: H245Format): H245Format =>
-  commonFormat(link.localCapabilities.formats.find((ours) => isSameCodec(ours, theirs))!, theirs);
+const toSendFormat = (context: H245Context, theirs: H245Format): H245Format =>
+  commonFormat(context.localCapabilities.formats.find((ours) => isSameCodec(ours, theirs))!, theirs);
 
 /** Some peers signal their RTCP port in only one direction. */
 const rtcpOf = (inbound: ChannelProposal | undefined, outbound: ChannelProposal | undefined) =>
@@ -41,10 +41,16 @@ export function offerFastConnect({ init: { media }, localCapabilities }: H245Con
     offers = localCapabilities.formats.flatMap((format, index) => {
       if (format.kind === 'content') return [];
       const { rtp, rtcp } = media[format.kind]!;
-      const both = { format, sessionId: SESSION_IDS[format.kind], payloadType: payloadTypeOf(format.codec), isNonInterleaved: true, rtcp };
+      const commonFields = {
+        format,
+        sessionId: SESSION_IDS[format.kind],
+        payloadType: payloadTypeOf(format.codec),
+        isNonInterleaved: true,
+        rtcp,
+      };
       return [
-        encode({ number: 2 * index + 1, isReverse: true, rtp, ...both }),
-        encode({ number: 2 * index + 2, isReverse: false, rtp: null, ...both }),
+        encode({ number: 2 * index + 1, isReverse: true, rtp, ...commonFields }),
+        encode({ number: 2 * index + 2, isReverse: false, rtp: null, ...commonFields }),
       ];
     });
     offersByMedia.set(media, offers);
@@ -53,22 +59,22 @@ export function offerFastConnect({ init: { media }, localCapabilities }: H245Con
 }
 
 export function answerFastConnect(
-  link: H245Context,
+  context: H245Context,
   senders: readonly OutgoingChannel[],
   receivers: IncomingChannels,
   items: readonly Uint8Array[],
 ): Uint8Array[] {
-  const offers = decodeAll(link, items);
+  const offers = decodeAll(context, items);
   const answers: Uint8Array[] = [];
   for (const sender of senders) {
-    const local = link.init.media[sender.kind]!;
+    const local = context.init.media[sender.kind]!;
     const inbounds = offers.filter(({ format, isReverse }) => format.kind === sender.kind && !isReverse);
     const outbounds = offers.filter(({ format, isReverse, rtp }) => format.kind === sender.kind && isReverse && rtp !== null);
-    const outbound = outbounds.find((one) => inbounds.some(({ format }) => format.codec === one.format.codec)) ?? outbounds[0];
+    const outbound = outbounds.find((offer) => inbounds.some(({ format }) => format.codec === offer.format.codec)) ?? outbounds[0];
     const inbound = inbounds.find(({ format }) => format.codec === outbound?.format.codec) ?? inbounds[0];
     const rtcp = rtcpOf(inbound, outbound);
     if (outbound?.rtp) {
-      const proposal = { ...outbound, number: sender.nextNumber(), format: sendable(link, outbound.format), rtp: outbound.rtp };
+      const proposal = { ...outbound, number: sender.nextNumber(), format: toSendFormat(context, outbound.format), rtp: outbound.rtp };
       sender.adopt(proposal);
       answers.push(encode({ ...proposal, rtp: null, rtcp: local.rtcp }));
     }
@@ -81,18 +87,18 @@ export function answerFastConnect(
 }
 
 export function applyFastConnectAnswer(
-  link: H245Context,
+  context: H245Context,
   senders: readonly OutgoingChannel[],
   receivers: IncomingChannels,
   items: readonly Uint8Array[],
 ): void {
-  const answers = decodeAll(link, items);
+  const answers = decodeAll(context, items);
   for (const sender of senders) {
     const outbound = answers.find(({ format, isReverse }) => format.kind === sender.kind && !isReverse);
     const inbound = answers.find(({ format, isReverse }) => format.kind === sender.kind && isReverse);
     const rtcp = rtcpOf(inbound, outbound);
     if (outbound?.rtp && sender.proposal === null)
-      sender.adopt({ ...outbound, format: sendable(link, outbound.format), rtp: outbound.rtp });
-    if (inbound && rtcp && receivers.of(sender.kind) === undefined) receivers.add(inbound, rtcp);
+      sender.adopt({ ...outbound, format: toSendFormat(context, outbound.format), rtp: outbound.rtp });
+    if (inbound && rtcp && receivers.newestOf(sender.kind) === undefined) receivers.add(inbound, rtcp);
   }
 }

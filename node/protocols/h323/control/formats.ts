@@ -55,18 +55,24 @@ const UNSIGNED_MAX = 65535;
 /** Unlike other generic capabilities, G.722.1 gives its rate in bit/s. Some peers use units of 100 bit/s anyway. */
 const G7221_RATE = 32_000;
 const H263_RATE_MAX = 19_240_000;
-const PICTURES = ['sqcifMPI', 'qcifMPI', 'cifMPI', 'cif4MPI'] as const;
+const PICTURE_FORMATS = ['sqcifMPI', 'qcifMPI', 'cifMPI', 'cif4MPI'] as const;
 
 /** Codecs without an H.323 capability are omitted. */
-export function formatsOf(kind: ChannelKind, { codecs, bitsPerSecond, ptimeMs = FRAME_MS }: LocalStream): H245Format[] {
-  const known: H245Format[] =
+export function h245FormatsOf(kind: ChannelKind, { codecs, bitsPerSecond, ptimeMs = FRAME_MS }: LocalStream): H245Format[] {
+  const supported: H245Format[] =
     kind === 'audio'
       ? [PCMU, PCMA, G722, G7221, OPUS].map((codec) => ({ kind, codec, size: Math.min(256, Math.ceil(ptimeMs) || 1) }))
       : [
           { kind, codec: H264, size: LEVEL_3_1, bitsPerSecond },
-          { kind, codec: H263, size: PICTURES.length - 1, bitsPerSecond: Math.min(bitsPerSecond, H263_RATE_MAX), intervals: [1, 1, 1, 1] },
+          {
+            kind,
+            codec: H263,
+            size: PICTURE_FORMATS.length - 1,
+            bitsPerSecond: Math.min(bitsPerSecond, H263_RATE_MAX),
+            intervals: [1, 1, 1, 1],
+          },
         ];
-  return codecs.flatMap((name) => known.filter(({ codec }) => codec.name === name));
+  return codecs.flatMap((name) => supported.filter(({ codec }) => codec.name === name));
 }
 
 export const isSameCodec = (one: H245Format, other: H245Format): boolean => one.kind === other.kind && one.codec === other.codec;
@@ -135,7 +141,7 @@ function readAudio(audio: AudioCapability): H245Format[] {
 
 function readVideo(kind: ChannelKind, { h263VideoCapability: h263, genericVideoCapability: generic }: VideoCapability): H245Format[] {
   if (h263) {
-    const intervals = PICTURES.map((picture) => h263[picture]);
+    const intervals = PICTURE_FORMATS.map((picture) => h263[picture]);
     const size = intervals.findLastIndex((interval) => interval !== undefined);
     return size < 0 ? [] : [{ kind, codec: H263, size, bitsPerSecond: h263.maxBitRate * 100, intervals }];
   }
@@ -147,7 +153,7 @@ function readVideo(kind: ChannelKind, { h263VideoCapability: h263, genericVideoC
 }
 
 /** Returns the supported formats of a data type. Only content can have several. */
-export function readFormats({ audioData, videoData }: DataType): H245Format[] {
+export function readH245Formats({ audioData, videoData }: DataType): H245Format[] {
   if (audioData) return readAudio(audioData);
   const extended = videoData?.extendedVideoCapability;
   if (!extended) return videoData ? readVideo('video', videoData) : [];

@@ -15,21 +15,21 @@ interface IncomingChannel {
 }
 
 /** Three media kinds with a replacement each, plus two spare. */
-const OPEN_MAX = 8;
+const OPEN_CHANNELS_MAX = 8;
 /** Maximum number of consecutive rejections. */
-const REJECTED_MAX = 64;
+const REJECTIONS_MAX = 64;
 
 export class IncomingChannels {
-  readonly #link: H245Context;
-  #open: readonly IncomingChannel[] = [];
+  readonly #context: H245Context;
+  #openChannels: readonly IncomingChannel[] = [];
   #rejectedCount = 0;
 
-  constructor(link: H245Context) {
-    this.#link = link;
+  constructor(context: H245Context) {
+    this.#context = context;
   }
 
-  of(kind: ChannelKind): IncomingChannel | undefined {
-    return this.#open.findLast(({ channel }) => channel.kind === kind);
+  newestOf(kind: ChannelKind): IncomingChannel | undefined {
+    return this.#openChannels.findLast(({ channel }) => channel.kind === kind);
   }
 
   /** Adds a channel and returns its session ID. */
@@ -48,36 +48,37 @@ export class IncomingChannels {
       rtcp,
     };
     const sessionId = requestedId || SESSION_IDS[kind];
-    this.#open = this.#open.filter((one) => one.number !== number).concat({ number, sessionId, channel });
-    if (this.#open.length > OPEN_MAX) this.#link.endWith('too-many-channels', `the peer opened more than ${OPEN_MAX} channels`);
-    this.#link.emitChannels();
+    this.#openChannels = this.#openChannels.filter((entry) => entry.number !== number).concat({ number, sessionId, channel });
+    if (this.#openChannels.length > OPEN_CHANNELS_MAX)
+      this.#context.endWith('too-many-channels', `the peer opened more than ${OPEN_CHANNELS_MAX} channels`);
+    this.#context.emitChannels();
     return sessionId;
   }
 
   onOpen(pdu: OpenLogicalChannel): void {
     const { forwardLogicalChannelNumber } = pdu;
-    const proposal = readProposal(pdu, this.#link.localCapabilities.formats);
+    const proposal = readProposal(pdu, this.#context.localCapabilities.formats);
     if (proposal === null || proposal.isReverse) return this.#reject(forwardLogicalChannelNumber, { dataTypeNotSupported: null });
     if (proposal.rtcp === null) return this.#reject(forwardLogicalChannelNumber, { unspecified: null });
     this.#rejectedCount = 0;
-    const { rtp, rtcp } = this.#link.init.media[proposal.format.kind]!;
+    const { rtp, rtcp } = this.#context.init.media[proposal.format.kind]!;
     const sessionID = this.add(proposal, proposal.rtcp);
     const parameters = { sessionID, mediaChannel: writeAddress(rtp), mediaControlChannel: writeAddress(rtcp), flowControlToZero: false };
     const forwardMultiplexAckParameters = { h2250LogicalChannelAckParameters: parameters };
-    this.#link.send({ response: { openLogicalChannelAck: { forwardLogicalChannelNumber, forwardMultiplexAckParameters } } });
+    this.#context.send({ response: { openLogicalChannelAck: { forwardLogicalChannelNumber, forwardMultiplexAckParameters } } });
   }
 
   onClose(number: number): void {
-    const rest = this.#open.filter((one) => one.number !== number);
-    if (rest.length < this.#open.length) this.#link.emitChannels();
-    this.#open = rest;
-    this.#link.send({ response: { closeLogicalChannelAck: { forwardLogicalChannelNumber: number } } });
+    const remaining = this.#openChannels.filter((entry) => entry.number !== number);
+    if (remaining.length < this.#openChannels.length) this.#context.emitChannels();
+    this.#openChannels = remaining;
+    this.#context.send({ response: { closeLogicalChannelAck: { forwardLogicalChannelNumber: number } } });
   }
 
   #reject(forwardLogicalChannelNumber: number, cause: OpenLogicalChannelReject['cause']): void {
-    this.#link.send({ response: { openLogicalChannelReject: { forwardLogicalChannelNumber, cause } } });
-    if (++this.#rejectedCount === REJECTED_MAX) {
-      this.#link.endWith('too-many-channels', `the peer tried to open ${REJECTED_MAX} consecutive channels that were not offered`);
+    this.#context.send({ response: { openLogicalChannelReject: { forwardLogicalChannelNumber, cause } } });
+    if (++this.#rejectedCount === REJECTIONS_MAX) {
+      this.#context.endWith('too-many-channels', `the peer tried to open ${REJECTIONS_MAX} consecutive channels that were not offered`);
     }
   }
 }

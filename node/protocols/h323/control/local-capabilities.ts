@@ -4,7 +4,7 @@
 import { type ControlMessage, MultimediaSystemControlMessage } from '../codec/h245.ts';
 import type { Capability, TerminalCapabilitySet } from '../codec/h245-capabilities.ts';
 import { encodePer } from '../codec/per/codec.ts';
-import { dataTypeOf, EVENTS_PAYLOAD_TYPE, formatsOf, type H245Format, H264, OIDS } from './formats.ts';
+import { dataTypeOf, EVENTS_PAYLOAD_TYPE, type H245Format, H264, h245FormatsOf, OIDS } from './formats.ts';
 import type { H245SessionInit } from './types.ts';
 
 export interface LocalCapabilities {
@@ -20,10 +20,10 @@ export const SEQUENCE_NUMBER_OFFSET = 2;
 
 const PROTOCOL = '0.0.8.245.0.15';
 /** Advertised generously, because some peers treat a codec as unsupported instead of shortening their packets. */
-const RECEIVED_PTIME_MS = 60;
+const RECEIVE_PTIME_MS = 60;
 /** Cache size. A worker needs about one set per group. */
-const SETS_MAX = 64;
-const sets = new Map<string, LocalCapabilities>();
+const CACHE_SIZE_MAX = 64;
+const cache = new Map<string, LocalCapabilities>();
 
 export const encodeControl = (message: ControlMessage): Uint8Array => encodePer(MultimediaSystemControlMessage, message);
 
@@ -52,13 +52,13 @@ function multiplexOf(isMcu: boolean, hasH264: boolean): TerminalCapabilitySet['m
 
 function capabilityOf(format: H245Format): Capability {
   if (format.kind !== 'audio') return { receiveVideoCapability: dataTypeOf(format).videoData };
-  return { receiveAudioCapability: dataTypeOf({ ...format, size: Math.max(format.size, RECEIVED_PTIME_MS) }).audioData };
+  return { receiveAudioCapability: dataTypeOf({ ...format, size: Math.max(format.size, RECEIVE_PTIME_MS) }).audioData };
 }
 
-function build({ media, role }: H245SessionInit): LocalCapabilities {
+function buildCapabilities({ media, role }: H245SessionInit): LocalCapabilities {
   const formats = CHANNEL_KINDS.flatMap((kind) => {
     const stream = media[kind];
-    return stream === null ? [] : formatsOf(kind, stream);
+    return stream === null ? [] : h245FormatsOf(kind, stream);
   });
   const alternatives = CHANNEL_KINDS.map((kind) => formats.filter((format) => format.kind === kind).map(capabilityOf));
   if (media.content !== null) alternatives.push([{ genericControlCapability: { capabilityIdentifier: { standard: OIDS.h239Control } } }]);
@@ -68,7 +68,9 @@ function build({ media, role }: H245SessionInit): LocalCapabilities {
     alternatives.push([{ receiveRTPAudioTelephonyEventCapability: events }]);
   }
   const table = alternatives.flat();
-  const simultaneousCapabilities = alternatives.filter((set) => set.length > 0).map((set) => set.map((one) => table.indexOf(one) + 1));
+  const simultaneousCapabilities = alternatives
+    .filter((set) => set.length > 0)
+    .map((set) => set.map((capability) => table.indexOf(capability) + 1));
   const hasH264 = formats.some(({ codec }) => codec === H264);
   const terminalCapabilitySet = {
     sequenceNumber: 1,
@@ -86,11 +88,11 @@ export function localCapabilities(init: H245SessionInit): LocalCapabilities {
     const stream = init.media[kind];
     if (stream !== null) key += ` ${kind} ${stream.codecs} ${stream.bitsPerSecond} ${stream.ptimeMs}`;
   }
-  let set = sets.get(key);
+  let set = cache.get(key);
   if (set === undefined) {
-    if (sets.size === SETS_MAX) sets.clear();
-    set = build(init);
-    sets.set(key, set);
+    if (cache.size === CACHE_SIZE_MAX) cache.clear();
+    set = buildCapabilities(init);
+    cache.set(key, set);
   }
   return set;
 }

@@ -8,7 +8,7 @@ import { constantPdu, type H245Context } from './session-context.ts';
 const TERMINAL_TYPES = { terminal: 50, mcu: 190 } as const;
 /** N100. */
 const TIES_MAX = 3;
-const NUMBERS = 2 ** 24;
+const NUMBER_RANGE = 2 ** 24;
 
 // The decision describes the receiver of the message.
 const youAreMaster = constantPdu({ response: { masterSlaveDeterminationAck: { decision: { master: null } } } });
@@ -17,14 +17,14 @@ const youAreSlave = constantPdu({ response: { masterSlaveDeterminationAck: { dec
 export class MasterSlaveDetermination {
   /** Null until determined. */
   isMaster: boolean | null = null;
-  readonly #link: H245Context;
+  readonly #context: H245Context;
   #state: 'idle' | 'outgoing' | 'incoming' = 'idle';
   #number: number;
   #tieCount = 0;
 
-  constructor(link: H245Context) {
-    this.#link = link;
-    this.#number = this.#draw();
+  constructor(context: H245Context) {
+    this.#context = context;
+    this.#number = this.#drawNumber();
   }
 
   isSettled(): boolean {
@@ -42,20 +42,20 @@ export class MasterSlaveDetermination {
   /** Resends the request if the peer has not responded. */
   repeat(): void {
     if (this.#state !== 'outgoing') return;
-    this.#link.cancelWait('MSD');
+    this.#context.cancelWait('MSD');
     this.#sendRequest();
   }
 
   onRequest(terminalType: number, number: number): void {
-    const lead = TERMINAL_TYPES[this.#link.init.role] - terminalType;
-    const distance = (number - this.#number + NUMBERS) % NUMBERS;
-    if (lead === 0 && distance % (NUMBERS / 2) === 0) {
+    const typeDifference = TERMINAL_TYPES[this.#context.init.role] - terminalType;
+    const distance = (number - this.#number + NUMBER_RANGE) % NUMBER_RANGE;
+    if (typeDifference === 0 && distance % (NUMBER_RANGE / 2) === 0) {
       if (this.#state === 'outgoing') return this.onTie();
-      return this.#link.send({ response: { masterSlaveDeterminationReject: { cause: { identicalNumbers: null } } } });
+      return this.#context.send({ response: { masterSlaveDeterminationReject: { cause: { identicalNumbers: null } } } });
     }
     this.#state = 'incoming';
-    this.#link.expect('MSD');
-    this.#decide(lead === 0 ? distance < NUMBERS / 2 : lead > 0);
+    this.#context.expect('MSD');
+    this.#decide(typeDifference === 0 ? distance < NUMBER_RANGE / 2 : typeDifference > 0);
   }
 
   onAck(isMaster: boolean): void {
@@ -63,38 +63,38 @@ export class MasterSlaveDetermination {
     if (this.#state === 'outgoing') this.#decide(isMaster);
     if (isMaster !== this.isMaster) return this.#fail('conflict', 'the peer reached the opposite result in master-slave determination');
     this.#state = 'idle';
-    this.#link.settle('MSD');
+    this.#context.settle('MSD');
   }
 
   onTie(): void {
     if (this.#state !== 'outgoing') return;
     if (++this.#tieCount === TIES_MAX) return this.#fail('tie', `master-slave determination was a tie ${TIES_MAX} times`);
-    this.#number = this.#draw();
+    this.#number = this.#drawNumber();
     this.#sendRequest();
   }
 
   onTimeout(): void {
-    this.#link.send({ indication: { masterSlaveDeterminationRelease: {} } });
-    this.#fail('timeout', `no response to master-slave determination within ${this.#link.init.timeoutMs} ms`);
+    this.#context.send({ indication: { masterSlaveDeterminationRelease: {} } });
+    this.#fail('timeout', `no response to master-slave determination within ${this.#context.init.timeoutMs} ms`);
   }
 
-  #draw(): number {
-    return Math.floor(this.#link.owner.random() * NUMBERS);
+  #drawNumber(): number {
+    return Math.floor(this.#context.owner.random() * NUMBER_RANGE);
   }
 
   #sendRequest(): void {
-    const terminalType = TERMINAL_TYPES[this.#link.init.role];
-    this.#link.expect('MSD');
-    this.#link.send({ request: { masterSlaveDetermination: { terminalType, statusDeterminationNumber: this.#number } } });
+    const terminalType = TERMINAL_TYPES[this.#context.init.role];
+    this.#context.expect('MSD');
+    this.#context.send({ request: { masterSlaveDetermination: { terminalType, statusDeterminationNumber: this.#number } } });
   }
 
   #decide(isMaster: boolean): void {
     this.isMaster = isMaster;
-    this.#link.send(isMaster ? youAreSlave() : youAreMaster());
+    this.#context.send(isMaster ? youAreSlave() : youAreMaster());
   }
 
   #fail(rejection: string, detail: string): void {
-    this.#link.settle('MSD', rejection);
-    this.#link.endWith(`msd-${rejection}`, detail);
+    this.#context.settle('MSD', rejection);
+    this.#context.endWith(`msd-${rejection}`, detail);
   }
 }

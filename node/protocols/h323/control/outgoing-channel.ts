@@ -22,18 +22,18 @@ export class OutgoingChannel {
   /** The channel that is open or requested. It has the peer's addresses once it is open. */
   proposal: ChannelProposal | null = null;
   /** Why no channel can be opened. Cleared when the peer sends new capabilities. */
-  failure: { readonly refusal: string; readonly detail: string } | null = null;
+  failure: { readonly rejection: string; readonly detail: string } | null = null;
   /** Number of the last closed channel, until the close is acknowledged. */
   closingNumber: number | null = null;
-  readonly #link: H245Context;
+  readonly #context: H245Context;
   #openedCount = 0;
   #sessionId = 0;
   #rejected: readonly { readonly codec: H245Codec; readonly cause: string }[] = [];
   #requestedCodec: H245Codec | null = null;
   #flowBitsPerSecond = Infinity;
 
-  constructor(link: H245Context, kind: ChannelKind) {
-    this.#link = link;
+  constructor(context: H245Context, kind: ChannelKind) {
+    this.#context = context;
     this.kind = kind;
   }
 
@@ -49,7 +49,7 @@ export class OutgoingChannel {
     if (!this.proposal?.rtp) return null;
     const { format, payloadType, rtp, rtcp } = this.proposal;
     const { kind, codec, size, bitsPerSecond = Infinity } = format;
-    const { media } = this.#link.init;
+    const { media } = this.#context.init;
     const limit = Math.min(this.#flowBitsPerSecond, bitsPerSecond < media[kind]!.bitsPerSecond ? bitsPerSecond : Infinity);
     // Without telephone events, DTMF uses H.245. Fast Connect may have chosen the same payload type before the peer
     // signaled its type for events.
@@ -70,7 +70,7 @@ export class OutgoingChannel {
   /** Returns the formats not tried yet, best first. */
   candidates(peer: PeerCapabilities, isMaster: boolean): H245Format[] {
     const pairs: { readonly format: H245Format; readonly peerRank: number }[] = [];
-    for (const ours of this.#link.localCapabilities.formats) {
+    for (const ours of this.#context.localCapabilities.formats) {
       if (ours.kind !== this.kind || this.#rejected.some(({ codec }) => codec === ours.codec)) continue;
       const peerRank = peer.formats.findIndex((theirs) => isSameCodec(ours, theirs));
       if (peerRank >= 0) pairs.push({ format: commonFormat(ours, peer.formats[peerRank]!), peerRank });
@@ -83,7 +83,7 @@ export class OutgoingChannel {
   open(peer: PeerCapabilities, isMaster: boolean, receivers: IncomingChannels): void {
     if (this.proposal !== null || this.failure !== null) return;
     const { kind } = this;
-    const opposite = receivers.of(kind);
+    const opposite = receivers.newestOf(kind);
     const candidates = this.candidates(peer, isMaster);
     const preferred = this.#requestedCodec ?? opposite?.channel.codec;
     const format = candidates.find(({ codec }) => codec === preferred) ?? candidates[0];
@@ -97,18 +97,18 @@ export class OutgoingChannel {
       payloadType: kind === 'audio' && defaultType === peer.eventsPayloadType ? defaultType + 1 : defaultType,
       isNonInterleaved: peer.hasNonInterleaved === true,
       rtp: null,
-      rtcp: this.#link.init.media[kind]!.rtcp,
+      rtcp: this.#context.init.media[kind]!.rtcp,
     };
     this.#openedCount++;
-    this.#link.expect(kind);
-    this.#link.send({ request: { openLogicalChannel: writeProposal(this.proposal) } });
+    this.#context.expect(kind);
+    this.#context.send({ request: { openLogicalChannel: writeProposal(this.proposal) } });
   }
 
   /** Takes over a channel that Fast Connect opened. */
   adopt(proposal: ChannelProposal & { readonly rtp: H323Address }): void {
     this.proposal = proposal;
     this.#openedCount++;
-    this.#link.emitChannels();
+    this.#context.emitChannels();
   }
 
   onAck(ack: OpenLogicalChannelAck): void {
@@ -120,8 +120,8 @@ export class OutgoingChannel {
     this.proposal = { ...this.proposal, payloadType, rtp, rtcp: readAddress(parameters.mediaControlChannel) };
     this.#sessionId = parameters.sessionID ?? this.proposal.sessionId;
     if (parameters.flowControlToZero) this.#flowBitsPerSecond = 0;
-    this.#link.settle(this.kind);
-    this.#link.emitChannels();
+    this.#context.settle(this.kind);
+    this.#context.emitChannels();
   }
 
   /** The request stays pending for the next codec, because a resolved conflict is not a failure. */
@@ -140,7 +140,7 @@ export class OutgoingChannel {
       this.#requestedCodec = null;
       this.close();
     } else if (format && !isFirst && !peer.formats.some((theirs) => isSameCodec(theirs, format))) this.close();
-    else if (this.kind === 'audio' && this.isOpen()) this.#link.emitChannels();
+    else if (this.kind === 'audio' && this.isOpen()) this.#context.emitChannels();
   }
 
   retry(): void {
@@ -155,27 +155,27 @@ export class OutgoingChannel {
   }
 
   limit(bitsPerSecond: number): void {
-    if (this.isOpen() && bitsPerSecond !== this.#flowBitsPerSecond) this.#link.emitChannels();
+    if (this.isOpen() && bitsPerSecond !== this.#flowBitsPerSecond) this.#context.emitChannels();
     this.#flowBitsPerSecond = bitsPerSecond;
   }
 
   fail(rejection: string, detail: string): void {
-    this.failure = { refusal: rejection, detail: `${this.kind}: ${detail}` };
-    this.#link.settle(this.kind, rejection);
+    this.failure = { rejection: rejection, detail: `${this.kind}: ${detail}` };
+    this.#context.settle(this.kind, rejection);
     this.close(rejection === 'timeout' ? 'lcse' : 'user');
   }
 
   close(source: 'user' | 'lcse' = 'user'): void {
-    this.#link.cancelWait(this.kind);
+    this.#context.cancelWait(this.kind);
     if (this.proposal === null) return;
     this.closingNumber = this.proposal.number;
     const closeLogicalChannel = { forwardLogicalChannelNumber: this.closingNumber, source: { [source]: null }, reason: { unknown: null } };
-    this.#link.send({ request: { closeLogicalChannel } });
+    this.#context.send({ request: { closeLogicalChannel } });
     this.#drop();
   }
 
   #drop(): void {
-    if (this.isOpen()) this.#link.emitChannels();
+    if (this.isOpen()) this.#context.emitChannels();
     this.proposal = null;
     this.#flowBitsPerSecond = Infinity;
   }
@@ -184,7 +184,7 @@ export class OutgoingChannel {
     const rejections = this.#rejected.map(({ codec, cause }) => `${codec.name} (${cause})`);
     if (rejections.length > 0) return this.fail('rejected', `the peer rejected ${rejections.join(', ')}`);
     const theirs = new Set(peer.formats.filter(({ kind }) => kind === this.kind).map(({ codec }) => codec.name));
-    const ours = this.#link.init.media[this.kind]!.codecs;
+    const ours = this.#context.init.media[this.kind]!.codecs;
     this.fail('no-common-codec', `offered ${ours.join(', ')}, but the peer accepts ${[...theirs].join(', ') || 'no supported codec'}`);
   }
 }

@@ -3,7 +3,7 @@
 // combination rejects the channel. A bridge sends the same set in every call, so results are cached by PDU.
 
 import type { Capability, TerminalCapabilitySet } from '../codec/h245-capabilities.ts';
-import { type H245Format, OIDS, readFormats } from './formats.ts';
+import { type H245Format, OIDS, readH245Formats } from './formats.ts';
 import { SEQUENCE_NUMBER_OFFSET } from './local-capabilities.ts';
 
 interface Entry {
@@ -34,7 +34,7 @@ const cache: { readonly pdu: Buffer; readonly capabilities: PeerCapabilities }[]
 
 function entryOf(capability: Capability): Entry {
   return {
-    formats: readFormats({
+    formats: readH245Formats({
       audioData: capability.receiveAudioCapability ?? capability.receiveAndTransmitAudioCapability,
       videoData: capability.receiveVideoCapability ?? capability.receiveAndTransmitVideoCapability,
     }),
@@ -48,12 +48,12 @@ function summarize(tables: Tables): PeerCapabilities | null {
   const listed = descriptors.size > 0 ? [...descriptors.values()].flat() : [...entries.keys()];
   if (listed.length + entries.size > ITEMS_MAX) return null;
   // Gateways omit non-codec capabilities from their descriptors.
-  const all = [...entries.values()];
+  const allEntries = [...entries.values()];
   return {
     ...tables,
     formats: [...new Set(listed)].flatMap((number) => entries.get(number)?.formats ?? []),
-    eventsPayloadType: all.find((entry) => entry?.eventsPayloadType)?.eventsPayloadType,
-    hasSignal: all.some((entry) => entry?.hasSignal),
+    eventsPayloadType: allEntries.find((entry) => entry?.eventsPayloadType)?.eventsPayloadType,
+    hasSignal: allEntries.some((entry) => entry?.hasSignal),
   };
 }
 
@@ -61,9 +61,11 @@ function summarize(tables: Tables): PeerCapabilities | null {
 export function parsePeerCapabilities(set: TerminalCapabilitySet, pdu: Uint8Array): PeerCapabilities | null {
   const packetization = set.multiplexCapability?.h2250Capability?.mediaPacketizationCapability;
   const capabilities = summarize({
-    entries: new Map(set.capabilityTable?.map((one) => [one.capabilityTableEntryNumber, one.capability ? entryOf(one.capability) : null])),
+    entries: new Map(
+      set.capabilityTable?.map((item) => [item.capabilityTableEntryNumber, item.capability ? entryOf(item.capability) : null]),
+    ),
     descriptors: new Map(
-      set.capabilityDescriptors?.map((one) => [one.capabilityDescriptorNumber, one.simultaneousCapabilities?.flat() ?? []]),
+      set.capabilityDescriptors?.map((item) => [item.capabilityDescriptorNumber, item.simultaneousCapabilities?.flat() ?? []]),
     ),
     hasNonInterleaved: packetization?.rtpPayloadType?.some(({ payloadDescriptor }) => payloadDescriptor.oid === OIDS.nonInterleaved),
   });
@@ -84,11 +86,11 @@ export function findCachedCapabilities(bytes: Uint8Array): (typeof cache)[number
 export const isEmptyCapabilitySet = ({ entries, descriptors }: PeerCapabilities): boolean => entries.size + descriptors.size === 0;
 
 /** Merges a later set into the previous one. Returns null if the result is too large. */
-export function mergeCapabilities(old: PeerCapabilities | null, change: PeerCapabilities): PeerCapabilities | null {
-  if (old === null || old === change || isEmptyCapabilitySet(change)) return change;
+export function mergeCapabilities(previous: PeerCapabilities | null, change: PeerCapabilities): PeerCapabilities | null {
+  if (previous === null || previous === change || isEmptyCapabilitySet(change)) return change;
   return summarize({
-    entries: new Map([...old.entries, ...change.entries]),
-    descriptors: new Map([...old.descriptors, ...change.descriptors]),
-    hasNonInterleaved: change.hasNonInterleaved ?? old.hasNonInterleaved,
+    entries: new Map([...previous.entries, ...change.entries]),
+    descriptors: new Map([...previous.descriptors, ...change.descriptors]),
+    hasNonInterleaved: change.hasNonInterleaved ?? previous.hasNonInterleaved,
   });
 }

@@ -14,7 +14,7 @@ const PARAMETER = { channelId: 42, symmetryBreaking: 43, terminalLabel: 44, ackn
 const SYMMETRY_MAX = 127;
 
 /** Parameters keep the given order, which H.239 prescribes. A null value is a logical parameter. */
-function messageOf(name: keyof typeof MESSAGE, values: Partial<Record<keyof typeof PARAMETER, number | null>>): GenericMessage {
+function buildH239Message(name: keyof typeof MESSAGE, values: Partial<Record<keyof typeof PARAMETER, number | null>>): GenericMessage {
   const messageContent = Object.entries(values).map(([key, value]) =>
     genericParameter(PARAMETER[key as keyof typeof PARAMETER], value === null ? { logical: null } : { unsignedMin: value & 0xffff }),
   );
@@ -24,15 +24,15 @@ function messageOf(name: keyof typeof MESSAGE, values: Partial<Record<keyof type
 export class H239Presentation {
   /** Assigned by an MCU: 256 times the MCU number, plus the terminal number. */
   terminalLabel = 0;
-  readonly #link: H245Context;
+  readonly #context: H245Context;
   readonly #sender: OutgoingChannel;
   #isWanted = false;
   #token: 'none' | 'asked' | 'owned' | 'announced' = 'none';
   #symmetryBreaking = 0;
   #channelId = 0;
 
-  constructor(link: H245Context, sender: OutgoingChannel) {
-    this.#link = link;
+  constructor(context: H245Context, sender: OutgoingChannel) {
+    this.#context = context;
     this.#sender = sender;
   }
 
@@ -46,17 +46,17 @@ export class H239Presentation {
   advance(peer: PeerCapabilities | null, isMaster: boolean, receivers: IncomingChannels): void {
     const sender = this.#sender;
     if (!this.#isWanted) {
-      if (sender.closingNumber === null) this.#link.settle('presentation');
+      if (sender.closingNumber === null) this.#context.settle('presentation');
       return;
     }
     if (peer === null || this.#token === 'asked') return;
     if (this.#token === 'none')
       return sender.candidates(peer, isMaster).length > 0 ? this.#requestToken() : this.#giveUp('no-common-codec');
     sender.open(peer, isMaster, receivers);
-    if (sender.failure !== null) return this.#giveUp(sender.failure.refusal);
+    if (sender.failure !== null) return this.#giveUp(sender.failure.rejection);
     if (!sender.isOpen()) return;
     if (this.#token === 'owned') this.#announce(sender.proposal!.number);
-    this.#link.settle('presentation');
+    this.#context.settle('presentation');
   }
 
   /** Closes the channel and releases the token. If content is still wanted, both are acquired again when possible. */
@@ -64,7 +64,7 @@ export class H239Presentation {
     this.#sender.close();
     if (this.#token === 'none' || this.#token === 'asked') return;
     this.#token = 'none';
-    this.#link.send({ command: { genericCommand: messageOf('release', this.#identifiers()) } });
+    this.#context.send({ command: { genericCommand: buildH239Message('release', this.#identifiers()) } });
   }
 
   onTimeout(): void {
@@ -81,7 +81,7 @@ export class H239Presentation {
     if (subMessageIdentifier === MESSAGE.request) this.#onRequest(read('terminalLabel'), channelId, read('symmetryBreaking'));
     else if (subMessageIdentifier === MESSAGE.response) this.#onResponse(read('acknowledge') !== 0);
     else if (subMessageIdentifier === MESSAGE.flowReleaseRequest) {
-      this.#link.send({ response: { genericResponse: messageOf('flowReleaseResponse', { acknowledge: null, channelId }) } });
+      this.#context.send({ response: { genericResponse: buildH239Message('flowReleaseResponse', { acknowledge: null, channelId }) } });
     } else return subMessageIdentifier === MESSAGE.release;
     return true;
   }
@@ -89,13 +89,13 @@ export class H239Presentation {
   #onRequest(terminalLabel: number, channelId: number, symmetryBreaking: number): void {
     const isContested = this.#token === 'asked';
     if (isContested && symmetryBreaking === this.#symmetryBreaking) return this.#requestToken();
-    const verdict = isContested && symmetryBreaking < this.#symmetryBreaking ? 'reject' : 'acknowledge';
+    const decision = isContested && symmetryBreaking < this.#symmetryBreaking ? 'reject' : 'acknowledge';
     // The loser of a simultaneous request finds out from the response to its own request.
     if (this.#token === 'owned' || this.#token === 'announced') {
       this.#token = 'none';
       this.#giveUp('rejected');
     }
-    this.#link.send({ response: { genericResponse: messageOf('response', { [verdict]: null, terminalLabel, channelId }) } });
+    this.#context.send({ response: { genericResponse: buildH239Message('response', { [decision]: null, terminalLabel, channelId }) } });
   }
 
   #onResponse(isGranted: boolean): void {
@@ -112,21 +112,21 @@ export class H239Presentation {
   #requestToken(): void {
     this.#token = 'asked';
     this.#channelId = this.#sender.nextNumber();
-    this.#symmetryBreaking = 1 + Math.floor(this.#link.owner.random() * SYMMETRY_MAX);
-    this.#link.send({
-      request: { genericRequest: messageOf('request', { ...this.#identifiers(), symmetryBreaking: this.#symmetryBreaking }) },
+    this.#symmetryBreaking = 1 + Math.floor(this.#context.owner.random() * SYMMETRY_MAX);
+    this.#context.send({
+      request: { genericRequest: buildH239Message('request', { ...this.#identifiers(), symmetryBreaking: this.#symmetryBreaking }) },
     });
   }
 
   #announce(logicalChannelNumber: number): void {
     this.#token = 'announced';
     this.#channelId = logicalChannelNumber;
-    this.#link.send({ indication: { miscellaneousIndication: { logicalChannelNumber, type: { logicalChannelActive: null } } } });
-    this.#link.send({ indication: { genericIndication: messageOf('indicateOwner', this.#identifiers()) } });
+    this.#context.send({ indication: { miscellaneousIndication: { logicalChannelNumber, type: { logicalChannelActive: null } } } });
+    this.#context.send({ indication: { genericIndication: buildH239Message('indicateOwner', this.#identifiers()) } });
   }
 
   #giveUp(rejection: string): void {
     this.setWanted(false);
-    this.#link.settle('presentation', rejection);
+    this.#context.settle('presentation', rejection);
   }
 }

@@ -4,7 +4,7 @@
 import { fromTransport, type H323Address, ipBytesOf } from '../addresses.ts';
 import type { H2250LogicalChannelParameters, OpenLogicalChannel } from '../codec/h245-channels.ts';
 import type { TransportAddress } from '../codec/h245-common.ts';
-import { dataTypeOf, type H245Format, H264, isSameCodec, OIDS, payloadTypeOf, readFormats } from './formats.ts';
+import { dataTypeOf, type H245Format, H264, isSameCodec, OIDS, payloadTypeOf, readH245Formats } from './formats.ts';
 
 export interface ChannelProposal {
   readonly number: number;
@@ -49,22 +49,22 @@ export function writeProposal(proposal: ChannelProposal): OpenLogicalChannel {
     dynamicRTPPayloadType: payloadType >= DYNAMIC_PAYLOAD_TYPE_MIN ? payloadType : undefined,
     mediaPacketization: format.codec === H264 ? { rtpPayloadType: { payloadDescriptor: { oid }, payloadType } } : undefined,
   };
-  const half = { dataType: dataTypeOf(format), multiplexParameters: { h2250LogicalChannelParameters } };
+  const channelParameters = { dataType: dataTypeOf(format), multiplexParameters: { h2250LogicalChannelParameters } };
   return {
     forwardLogicalChannelNumber: number,
-    forwardLogicalChannelParameters: proposal.isReverse ? NO_FORWARD : half,
-    reverseLogicalChannelParameters: proposal.isReverse ? half : undefined,
+    forwardLogicalChannelParameters: proposal.isReverse ? NO_FORWARD : channelParameters,
+    reverseLogicalChannelParameters: proposal.isReverse ? channelParameters : undefined,
   };
 }
 
 /** Returns null unless the PDU describes one RTP direction with a codec in `localFormats`. */
-export function readProposal(pdu: OpenLogicalChannel, ours: readonly H245Format[]): ChannelProposal | null {
+export function readProposal(pdu: OpenLogicalChannel, localFormats: readonly H245Format[]): ChannelProposal | null {
   const { forwardLogicalChannelParameters: forward, reverseLogicalChannelParameters: reverse } = pdu;
   if (reverse && forward.dataType.nullData === undefined) return null;
   const { dataType, multiplexParameters } = reverse ?? forward;
   const parameters = multiplexParameters?.h2250LogicalChannelParameters;
-  const format = readFormats(dataType)[0];
-  if (!parameters || !format || !ours.some((own) => isSameCodec(own, format))) return null;
+  const format = readH245Formats(dataType)[0];
+  if (!parameters || !format || !localFormats.some((localFormat) => isSameCodec(localFormat, format))) return null;
   const packetization = parameters.mediaPacketization?.rtpPayloadType;
   return {
     number: pdu.forwardLogicalChannelNumber,

@@ -6,7 +6,7 @@ import { encodeControl, type LocalCapabilities, localCapabilities } from './loca
 import type { H245Event, H245Request, H245SessionInit, H245SessionOwner } from './types.ts';
 
 /** The responses that can be pending, at most one of each, and the request name under which each result is reported. */
-const WAITS = {
+const REQUEST_BY_WAIT = {
   MSD: 'MSD',
   TCS: 'TCS',
   'peer-TCS': null,
@@ -17,9 +17,9 @@ const WAITS = {
   hold: 'hold',
   'round-trip': 'round-trip',
 } as const satisfies Record<string, H245Request | null>;
-export type H245Wait = keyof typeof WAITS;
+export type H245Wait = keyof typeof REQUEST_BY_WAIT;
 
-const CHANNELS: H245Event = { kind: 'channels' };
+const CHANNELS_EVENT: H245Event = { kind: 'channels' };
 
 /** A constant PDU, encoded on first use. */
 export function constantPdu(message: ControlMessage): () => Uint8Array {
@@ -35,7 +35,7 @@ export class H245Context {
   /** Oldest first. */
   readonly #waits: { readonly wait: H245Wait; readonly sinceMs: number }[] = [];
   readonly #events: H245Event[] = [];
-  #timedFromMs = Infinity;
+  #timersStartMs = Infinity;
   #pendingEnd: { readonly cause: string; readonly detail: string } | null = null;
 
   constructor(owner: H245SessionOwner, init: H245SessionInit) {
@@ -54,30 +54,30 @@ export class H245Context {
   }
 
   isExpecting(wait: H245Wait): boolean {
-    return this.#waits.some((one) => one.wait === wait);
+    return this.#waits.some((pending) => pending.wait === wait);
   }
 
   /** Cancels a wait without reporting it, and returns its start time. */
   cancelWait(wait: H245Wait): number | undefined {
-    const index = this.#waits.findIndex((one) => one.wait === wait);
+    const index = this.#waits.findIndex((pending) => pending.wait === wait);
     return index < 0 ? undefined : this.#waits.splice(index, 1)[0]!.sinceMs;
   }
 
   /** Completes a wait and reports the result. Does nothing unless it is pending. */
   settle(wait: H245Wait, rejection: string | null = null): void {
     const sinceMs = this.cancelWait(wait);
-    const request = WAITS[wait];
+    const request = REQUEST_BY_WAIT[wait];
     if (sinceMs !== undefined && request !== null)
       this.emit({ kind: 'response', request, responseMs: this.owner.nowMs() - sinceMs, refusal: rejection });
   }
 
   startTimers(): void {
-    this.#timedFromMs = Math.min(this.#timedFromMs, this.owner.nowMs());
+    this.#timersStartMs = Math.min(this.#timersStartMs, this.owner.nowMs());
   }
 
   dueMs(): number {
     const oldest = this.#waits[0];
-    return oldest === undefined || this.isOver ? Infinity : Math.max(oldest.sinceMs, this.#timedFromMs) + this.init.timeoutMs;
+    return oldest === undefined || this.isOver ? Infinity : Math.max(oldest.sinceMs, this.#timersStartMs) + this.init.timeoutMs;
   }
 
   overdue(): H245Wait | undefined {
@@ -89,7 +89,7 @@ export class H245Context {
   }
 
   emitChannels(): void {
-    if (!this.#events.includes(CHANNELS)) this.emit(CHANNELS);
+    if (!this.#events.includes(CHANNELS_EVENT)) this.emit(CHANNELS_EVENT);
   }
 
   endWith(cause: string, detail: string): void {

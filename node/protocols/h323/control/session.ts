@@ -23,7 +23,7 @@ import { OutgoingChannel } from './outgoing-channel.ts';
 import { findCachedCapabilities, type PeerCapabilities, parsePeerCapabilities } from './peer-capabilities.ts';
 import { H239Presentation } from './presentation.ts';
 import { constantPdu, H245Context, type H245Wait } from './session-context.ts';
-import { statelessResponse, type TerminalLabel } from './stateless-responses.ts';
+import { type ConferenceTerminalId, statelessResponse } from './stateless-responses.ts';
 import type { H245Session, H245SessionInit, H245SessionOwner, LogicalChannel } from './types.ts';
 
 /** Maximum number of PDUs per packet. Two bytes are enough to request the whole capability set. */
@@ -36,14 +36,14 @@ const DIGITS_MAX = 256;
 const SIGNAL_MS = 100;
 /** The first three bits of an indication. */
 const INDICATION_BITS = 0b011;
-const NO_LABEL: TerminalLabel = { mcuNumber: 0, terminalNumber: 0 };
+const NO_LABEL: ConferenceTerminalId = { mcuNumber: 0, terminalNumber: 0 };
 
 const endSession = constantPdu({ command: { endSessionCommand: { disconnect: null } } });
 
 export const createH245Session = (owner: H245SessionOwner, init: H245SessionInit): H245Session => new H245SessionImpl(owner, init);
 
 class H245SessionImpl implements H245Session {
-  readonly #link: H245Context;
+  readonly #context: H245Context;
   readonly #masterSlave: MasterSlaveDetermination;
   readonly #exchange: CapabilityExchange;
   readonly #receivers: IncomingChannels;
@@ -52,52 +52,52 @@ class H245SessionImpl implements H245Session {
   /** 'answering' means that the peer sent the first PDU and `start` has not been called yet. */
   #phase: 'new' | 'answering' | 'started' | 'ended' = 'new';
   /** 'again' means reopening after a pause. */
-  #opening: 'not-yet' | 'wanted' | 'reported' | 'again' = 'not-yet';
-  #label = NO_LABEL;
+  #openingState: 'not-yet' | 'wanted' | 'reported' | 'again' = 'not-yet';
+  #terminalLabel = NO_LABEL;
   #roundTripNumber = 0;
   #malformedCount = 0;
   #queuedDigits = '';
 
   constructor(owner: H245SessionOwner, init: H245SessionInit) {
-    const link = new H245Context(owner, init);
-    this.#link = link;
-    this.#masterSlave = new MasterSlaveDetermination(link);
-    this.#exchange = new CapabilityExchange(link);
-    this.#receivers = new IncomingChannels(link);
-    this.#senders = CHANNEL_KINDS.filter((kind) => init.media[kind] !== null).map((kind) => new OutgoingChannel(link, kind));
+    const context = new H245Context(owner, init);
+    this.#context = context;
+    this.#masterSlave = new MasterSlaveDetermination(context);
+    this.#exchange = new CapabilityExchange(context);
+    this.#receivers = new IncomingChannels(context);
+    this.#senders = CHANNEL_KINDS.filter((kind) => init.media[kind] !== null).map((kind) => new OutgoingChannel(context, kind));
     const content = this.#senders.find(({ kind }) => kind === 'content');
-    this.#presentation = content ? new H239Presentation(link, content) : null;
+    this.#presentation = content ? new H239Presentation(context, content) : null;
   }
 
   offerFastConnect(): Uint8Array[] {
-    return offerFastConnect(this.#link);
+    return offerFastConnect(this.#context);
   }
 
   answerFastConnect(offers: readonly Uint8Array[]): Uint8Array[] {
-    const answers = answerFastConnect(this.#link, this.#senders, this.#receivers, offers);
+    const answers = answerFastConnect(this.#context, this.#senders, this.#receivers, offers);
     this.#advance();
     return answers;
   }
 
   applyFastConnectAnswer(accepted: readonly Uint8Array[]): void {
-    applyFastConnectAnswer(this.#link, this.#senders, this.#receivers, accepted);
+    applyFastConnectAnswer(this.#context, this.#senders, this.#receivers, accepted);
     this.#advance();
   }
 
   start(): void {
     const phase = this.#phase;
-    if (this.#link.isOver) return;
+    if (this.#context.isOver) return;
     this.#phase = 'started';
     if (phase === 'new') this.#begin();
     if (phase !== 'started') return;
-    if (this.#link.isExpecting('TCS')) this.#exchange.begin();
+    if (this.#context.isExpecting('TCS')) this.#exchange.begin();
     this.#masterSlave.repeat();
-    if (this.#link.cancelWait('peer-TCS') !== undefined) this.#link.expect('peer-TCS');
+    if (this.#context.cancelWait('peer-TCS') !== undefined) this.#context.expect('peer-TCS');
   }
 
   openChannels(): void {
-    if (this.#opening === 'not-yet') this.#opening = 'wanted';
-    this.#link.startTimers();
+    if (this.#openingState === 'not-yet') this.#openingState = 'wanted';
+    this.#context.startTimers();
     this.#advance();
   }
 
@@ -106,19 +106,19 @@ class H245SessionImpl implements H245Session {
       this.#phase = 'answering';
       this.#begin();
     }
-    for (let at = 0, count = 0; at < bytes.length && !this.#link.isOver; count++) {
-      if (count === PDUS_MAX) this.#link.endWith('protocol', `more than ${PDUS_MAX} H.245 messages in one packet`);
+    for (let at = 0, count = 0; at < bytes.length && !this.#context.isOver; count++) {
+      if (count === PDUS_MAX) this.#context.endWith('protocol', `more than ${PDUS_MAX} H.245 messages in one packet`);
       else at += this.#handleFirstPdu(at === 0 ? bytes : bytes.subarray(at));
     }
     this.#advance();
   }
 
   dueMs(): number {
-    return this.#link.dueMs();
+    return this.#context.dueMs();
   }
 
   expire(): void {
-    for (let wait = this.#link.overdue(); wait !== undefined; wait = this.#link.overdue()) this.#onTimeout(wait);
+    for (let wait = this.#context.overdue(); wait !== undefined; wait = this.#context.overdue()) this.#onTimeout(wait);
     this.#advance();
   }
 
@@ -126,7 +126,7 @@ class H245SessionImpl implements H245Session {
     const channels: LogicalChannel[] = [];
     for (const sender of this.#senders) {
       const sent = sender.channel(this.#exchange.peer);
-      const received = this.#receivers.of(sender.kind);
+      const received = this.#receivers.newestOf(sender.kind);
       if (sent) channels.push(sent);
       if (received) channels.push(received.channel);
     }
@@ -144,7 +144,7 @@ class H245SessionImpl implements H245Session {
     }
     for (const key of digits.replace(/[^ -~]/g, '')) {
       const isSignal = this.#exchange.peer?.hasSignal && SIGNAL_TYPES.includes(key);
-      this.#link.send({
+      this.#context.send({
         indication: { userInput: isSignal ? { signal: { signalType: key, duration: SIGNAL_MS } } : { alphanumeric: key } },
       });
     }
@@ -153,7 +153,7 @@ class H245SessionImpl implements H245Session {
   setContent(isPresenting: boolean): void {
     this.#restartWait('presentation');
     if (this.#presentation) this.#presentation.setWanted(isPresenting);
-    else this.#link.settle('presentation', isPresenting ? 'no-common-codec' : null);
+    else this.#context.settle('presentation', isPresenting ? 'no-common-codec' : null);
     this.#advance();
   }
 
@@ -161,88 +161,89 @@ class H245SessionImpl implements H245Session {
     this.#restartWait('hold');
     this.#exchange.isHolding = isHeld;
     if (this.#phase !== 'new') this.#exchange.send();
-    this.#link.flush();
+    this.#context.flush();
   }
 
   roundTrip(): void {
     this.#restartWait('round-trip');
     if (this.#phase !== 'new') this.#sendRoundTrip();
-    this.#link.flush();
+    this.#context.flush();
   }
 
   end(): void {
     const isRunning = this.#phase === 'started' || this.#phase === 'answering';
     this.#phase = 'ended';
-    this.#link.close();
-    if (isRunning) this.#link.owner.sendControl(endSession());
+    this.#context.close();
+    if (isRunning) this.#context.owner.sendControl(endSession());
   }
 
   #begin(): void {
     this.#exchange.begin();
     this.#masterSlave.begin();
-    this.#link.expect('peer-TCS');
-    if (this.#link.isExpecting('round-trip')) this.#sendRoundTrip();
+    this.#context.expect('peer-TCS');
+    if (this.#context.isExpecting('round-trip')) this.#sendRoundTrip();
     if (this.#queuedDigits !== '') this.sendInput(this.#queuedDigits);
   }
 
   #restartWait(wait: H245Wait): void {
-    this.#link.settle(wait, 'cancelled');
-    this.#link.expect(wait);
+    this.#context.settle(wait, 'cancelled');
+    this.#context.expect(wait);
   }
 
   #sendRoundTrip(): void {
     this.#roundTripNumber = (this.#roundTripNumber + 1) % 256;
-    this.#link.send({ request: { roundTripDelayRequest: { sequenceNumber: this.#roundTripNumber } } });
+    this.#context.send({ request: { roundTripDelayRequest: { sequenceNumber: this.#roundTripNumber } } });
   }
 
   #advance(): void {
-    const isReady = this.#opening !== 'not-yet' && this.#masterSlave.isSettled() && !this.#link.isExpecting('TCS');
+    const isReady = this.#openingState !== 'not-yet' && this.#masterSlave.isSettled() && !this.#context.isExpecting('TCS');
     const peer = isReady ? this.#exchange.peer : null;
     const isMaster = this.#masterSlave.isMaster === true;
     for (const sender of this.#senders) if (peer && sender.kind !== 'content') sender.open(peer, isMaster, this.#receivers);
     this.#presentation?.advance(peer, isMaster, this.#receivers);
-    if (this.#opening === 'wanted' || this.#opening === 'again') this.#evaluateOpening();
-    this.#link.flush();
+    if (this.#openingState === 'wanted' || this.#openingState === 'again') this.#evaluateOpening();
+    this.#context.flush();
   }
 
   #evaluateOpening(): void {
     const wanted = this.#senders.filter(({ kind }) => kind !== 'content');
     const missing = wanted.filter((sender) => !sender.isOpen());
-    const hasSome = missing.length < wanted.length;
+    const hasOpenChannel = missing.length < wanted.length;
     // After Fast Connect, H.245 may never start.
-    if (missing.some(({ failure }) => failure === null) && !(hasSome && this.#phase === 'new')) return;
-    const isFirst = this.#opening === 'wanted';
-    this.#opening = 'reported';
-    const rejection = hasSome ? undefined : missing[0]?.failure?.refusal;
+    if (missing.some(({ failure }) => failure === null) && !(hasOpenChannel && this.#phase === 'new')) return;
+    const isFirst = this.#openingState === 'wanted';
+    this.#openingState = 'reported';
+    const rejection = hasOpenChannel ? undefined : missing[0]?.failure?.rejection;
     if (rejection !== undefined) {
       const detail = missing.map(({ failure }) => failure?.detail).join('; ');
-      this.#link.endWith(rejection === 'no-common-codec' ? rejection : `olc-${rejection}`, detail);
-    } else if (isFirst) this.#link.emit({ kind: 'opened', declined: missing.map(({ kind }) => kind) });
+      this.#context.endWith(rejection === 'no-common-codec' ? rejection : `olc-${rejection}`, detail);
+    } else if (isFirst) this.#context.emit({ kind: 'opened', declined: missing.map(({ kind }) => kind) });
   }
 
   #onTimeout(wait: H245Wait): void {
-    const inTime = `within ${this.#link.init.timeoutMs} ms`;
+    const withinTimeout = `within ${this.#context.init.timeoutMs} ms`;
     if (wait === 'MSD') this.#masterSlave.onTimeout();
-    else if (wait === 'peer-TCS') this.#link.endWith('tcs-timeout', `the peer sent no capability set ${inTime}`);
+    else if (wait === 'peer-TCS') this.#context.endWith('tcs-timeout', `the peer sent no capability set ${withinTimeout}`);
     else if (wait === 'presentation') this.#presentation?.onTimeout();
     else if (wait === 'hold' && this.#phase === 'new') this.#exchange.isHolding = false;
-    else if (wait === 'TCS' || wait === 'hold') this.#exchange.onFailure('timeout', `no response to terminalCapabilitySet ${inTime}`);
-    else this.#senders.find(({ kind }) => kind === wait)?.fail('timeout', `no response to openLogicalChannel ${inTime}`);
-    this.#link.settle(wait, 'timeout');
+    else if (wait === 'TCS' || wait === 'hold')
+      this.#exchange.onFailure('timeout', `no response to terminalCapabilitySet ${withinTimeout}`);
+    else this.#senders.find(({ kind }) => kind === wait)?.fail('timeout', `no response to openLogicalChannel ${withinTimeout}`);
+    this.#context.settle(wait, 'timeout');
   }
 
   /** Handles the first PDU in `bytes` and returns its length. */
   #handleFirstPdu(bytes: Uint8Array): number {
-    const known = findCachedCapabilities(bytes);
-    if (known) {
-      this.#onCapabilities(bytes[SEQUENCE_NUMBER_OFFSET]!, known.capabilities);
-      return known.pdu.length;
+    const cached = findCachedCapabilities(bytes);
+    if (cached) {
+      this.#onCapabilities(bytes[SEQUENCE_NUMBER_OFFSET]!, cached.capabilities);
+      return cached.pdu.length;
     }
     const decoded = decodePer(MultimediaSystemControlMessage, bytes);
     if (!decoded.ok) {
-      this.#link.owner.count('h245-malformed');
+      this.#context.owner.count('h245-malformed');
       if (bytes[0]! >> 5 !== INDICATION_BITS) this.#sendNotSupported(bytes, 'syntaxError');
-      if (++this.#malformedCount === MALFORMED_MAX) this.#link.endWith('protocol', `cannot decode H.245: ${decoded.failure.detail}`);
+      if (++this.#malformedCount === MALFORMED_MAX) this.#context.endWith('protocol', `cannot decode H.245: ${decoded.failure.detail}`);
       return bytes.length;
     }
     this.#malformedCount = 0;
@@ -250,7 +251,7 @@ class H245SessionImpl implements H245Session {
     const set = value.request?.terminalCapabilitySet;
     if (set) this.#onCapabilities(set.sequenceNumber, parsePeerCapabilities(set, bytes.subarray(0, byteLength)));
     else if (!this.#tryHandle(value)) {
-      this.#link.owner.count('h245-unsupported');
+      this.#context.owner.count('h245-unsupported');
       this.#sendNotSupported(bytes.subarray(0, byteLength), 'unknownFunction');
     }
     return byteLength;
@@ -258,7 +259,7 @@ class H245SessionImpl implements H245Session {
 
   #sendNotSupported(pdu: Uint8Array, cause: 'syntaxError' | 'unknownFunction'): void {
     const returnedFunction = pdu.length <= RETURNED_BYTES_MAX ? pdu : undefined;
-    this.#link.send({ indication: { functionNotSupported: { cause: { [cause]: null }, returnedFunction } } });
+    this.#context.send({ indication: { functionNotSupported: { cause: { [cause]: null }, returnedFunction } } });
   }
 
   #senderOf(number: number): OutgoingChannel | undefined {
@@ -266,14 +267,14 @@ class H245SessionImpl implements H245Session {
   }
 
   #onCapabilities(sequenceNumber: number, change: PeerCapabilities | null): void {
-    const isFirst = this.#link.isExpecting('peer-TCS');
+    const isFirst = this.#context.isExpecting('peer-TCS');
     const outcome = this.#exchange.onSet(sequenceNumber, change);
     if (outcome === 'refused') return;
     const { peer } = this.#exchange;
     for (const sender of this.#senders) sender.onCapabilities(peer, isFirst);
     if (peer === null) this.#presentation?.release();
     if (outcome !== 'resumed') return;
-    if (this.#opening === 'reported') this.#opening = 'again';
+    if (this.#openingState === 'reported') this.#openingState = 'again';
     // After a pause the peer may be a different endpoint, so both procedures start over.
     this.#exchange.send();
     this.#masterSlave.begin();
@@ -296,41 +297,41 @@ class H245SessionImpl implements H245Session {
     else if (request.requestMode) this.#onModeRequest(request.requestMode);
     else if (request.genericRequest) return this.#presentation?.tryHandle(request.genericRequest) ?? false;
     else {
-      const response = statelessResponse(request, this.#label, this.#link.init.name);
+      const response = statelessResponse(request, this.#terminalLabel, this.#context.init.name);
       if (response === null) return false;
-      this.#link.send({ response });
+      this.#context.send({ response });
     }
     return true;
   }
 
   /** A peer that opens a channel this way has finished Fast Connect, and may wait for the local channels before it connects. */
   #onOpenRequest(pdu: OpenLogicalChannel): void {
-    if (this.#opening === 'not-yet') this.#opening = 'wanted';
+    if (this.#openingState === 'not-yet') this.#openingState = 'wanted';
     this.#receivers.onOpen(pdu);
   }
 
-  #onCloseRequest(forwardLogicalChannelNumber: number, isToReopen: boolean): void {
+  #onCloseRequest(forwardLogicalChannelNumber: number, shouldReopen: boolean): void {
     const sender = this.#senderOf(forwardLogicalChannelNumber);
-    this.#link.send({ response: { requestChannelCloseAck: { forwardLogicalChannelNumber } } });
-    if (isToReopen) sender?.close();
+    this.#context.send({ response: { requestChannelCloseAck: { forwardLogicalChannelNumber } } });
+    if (shouldReopen) sender?.close();
     else sender?.fail('rejected', 'the peer requested that the channel be closed');
   }
 
   /** Only the codecs of a requested mode are honored. */
   #onModeRequest({ sequenceNumber, requestedModes }: RequestMode): void {
     const { peer } = this.#exchange;
-    const possible = this.#senders.flatMap((sender) =>
+    const candidates = this.#senders.flatMap((sender) =>
       peer && sender.kind !== 'content' ? sender.candidates(peer, true).map(({ codec }) => ({ sender, codec })) : [],
     );
     for (const [index, mode] of requestedModes.entries()) {
-      const choices = mode.map(codecOfMode).flatMap((requested) => possible.find(({ codec }) => codec === requested) ?? []);
+      const choices = mode.map(codecOfMode).flatMap((requested) => candidates.find(({ codec }) => codec === requested) ?? []);
       if (choices.length < mode.length) continue;
       const response = index === 0 ? { willTransmitMostPreferredMode: null } : { willTransmitLessPreferredMode: null };
-      this.#link.send({ response: { requestModeAck: { sequenceNumber, response } } });
+      this.#context.send({ response: { requestModeAck: { sequenceNumber, response } } });
       for (const { sender, codec } of choices) sender.switchTo(codec);
       return;
     }
-    this.#link.send({ response: { requestModeReject: { sequenceNumber, cause: { modeUnavailable: null } } } });
+    this.#context.send({ response: { requestModeReject: { sequenceNumber, cause: { modeUnavailable: null } } } });
   }
 
   #tryHandleResponse(response: ResponseMessage): boolean {
@@ -341,7 +342,7 @@ class H245SessionImpl implements H245Session {
     else if (response.masterSlaveDeterminationReject) this.#masterSlave.onTie();
     else if (ack) this.#senderOf(ack.forwardLogicalChannelNumber)?.onAck(ack);
     else if (reject) this.#senderOf(reject.forwardLogicalChannelNumber)?.onReject(choiceName(reject.cause));
-    else if (response.roundTripDelayResponse?.sequenceNumber === this.#roundTripNumber) this.#link.settle('round-trip');
+    else if (response.roundTripDelayResponse?.sequenceNumber === this.#roundTripNumber) this.#context.settle('round-trip');
     else if (response.genericResponse) return this.#presentation?.tryHandle(response.genericResponse) ?? false;
     else if (response.closeLogicalChannelAck) {
       const number = response.closeLogicalChannelAck.forwardLogicalChannelNumber;
@@ -351,7 +352,7 @@ class H245SessionImpl implements H245Session {
   }
 
   #tryHandleCommand(command: CommandMessage): boolean {
-    if (command.endSessionCommand) this.#link.endWith('remote', 'the peer ended the H.245 session');
+    if (command.endSessionCommand) this.#context.endWith('remote', 'the peer ended the H.245 session');
     else if (command.sendTerminalCapabilitySet) this.#exchange.send();
     else if (command.genericCommand) return this.#presentation?.tryHandle(command.genericCommand) ?? false;
     else if (command.flowControlCommand) {
@@ -365,17 +366,17 @@ class H245SessionImpl implements H245Session {
       // The other commands concern picture content, which is not decoded.
       const { logicalChannelNumber, type } = command.miscellaneousCommand;
       const of = this.#senderOf(logicalChannelNumber)?.kind;
-      if (of && of !== 'audio' && choiceName(type).startsWith('videoFastUpdate')) this.#link.emit({ kind: 'fast-update', of });
+      if (of && of !== 'audio' && choiceName(type).startsWith('videoFastUpdate')) this.#context.emit({ kind: 'fast-update', of });
     } else return Boolean(command.maintenanceLoopOffCommand ?? command.conferenceCommand ?? command.communicationModeCommand);
     return true;
   }
 
   #onIndication({ userInput, conferenceIndication }: IndicationMessage): void {
     const digits = userInput?.alphanumeric ?? userInput?.signal?.signalType ?? userInput?.extendedAlphanumeric?.alphanumeric;
-    if (digits) this.#link.emit({ kind: 'input', digits: digits.slice(0, DIGITS_MAX) });
+    if (digits) this.#context.emit({ kind: 'input', digits: digits.slice(0, DIGITS_MAX) });
     if (!conferenceIndication?.terminalNumberAssign) return;
     const { mcuNumber, terminalNumber } = conferenceIndication.terminalNumberAssign;
-    this.#label = { mcuNumber, terminalNumber };
+    this.#terminalLabel = { mcuNumber, terminalNumber };
     if (this.#presentation) this.#presentation.terminalLabel = mcuNumber * 256 + terminalNumber;
   }
 }

@@ -3,7 +3,7 @@
 
 import type { RequestMessage, ResponseMessage } from '../codec/h245.ts';
 
-export interface TerminalLabel {
+export interface ConferenceTerminalId {
   readonly mcuNumber: number;
   readonly terminalNumber: number;
 }
@@ -11,7 +11,11 @@ export interface TerminalLabel {
 const TERMINAL_ID_BYTES_MAX = 128;
 
 /** Returns null if the request is not supported. */
-export function statelessResponse(request: RequestMessage, terminalLabel: TerminalLabel, name: string | undefined): ResponseMessage | null {
+export function statelessResponse(
+  request: RequestMessage,
+  terminalLabel: ConferenceTerminalId,
+  name: string | undefined,
+): ResponseMessage | null {
   const { roundTripDelayRequest: roundTrip, maintenanceLoopRequest: loop, logicalChannelRateRequest: rate, conferenceRequest } = request;
   if (roundTrip) return { roundTripDelayResponse: { sequenceNumber: roundTrip.sequenceNumber } };
   if (loop && !loop.type.unknownExtension) return { maintenanceLoopReject: { type: loop.type, cause: { canNotPerformLoop: null } } };

@@ -30,7 +30,7 @@ export interface RasBinding {
 export interface AdmissionOwner {
   readonly components: RasComponents;
   readonly terminal: RasTerminal;
-  readonly link: RasChannel;
+  readonly channel: RasChannel;
   readonly admissions: Set<CallAdmission>;
   /** Starts or rejects the admission, immediately or after the pending registration completes. */
   submit(admission: CallAdmission): void;
@@ -62,7 +62,7 @@ export class CallAdmission implements Admission {
   #bitsPerSecond: number;
   #isRouted = false;
   #isSecondAttempt = false;
-  #bandwidthRequest = 0;
+  #bandwidthRequestNumber = 0;
   #reportTimer: TimerEntry | null = null;
 
   constructor(owner: AdmissionOwner, init: AdmissionInit, listener: AdmissionListener) {
@@ -88,12 +88,12 @@ export class CallAdmission implements Admission {
 
   request(binding: RasBinding): void {
     this.#state = 'asking';
-    const granted = preGrantedAdmission(binding, this.#init);
-    if (granted !== null) {
-      this.#preGrantedUnitsMax = granted.units;
-      return this.#soon(() => this.#grant(binding, granted));
+    const grant = preGrantedAdmission(binding, this.#init);
+    if (grant !== null) {
+      this.#preGrantedUnitsMax = grant.units;
+      return this.#defer(() => this.#grant(binding, grant));
     }
-    const { terminal, link } = this.#owner;
+    const { terminal, channel } = this.#owner;
     const { direction, peerAliases, peerAddress } = this.#init;
     const peer = { aliases: peerAliases.slice(0, ALIASES_MAX), address: peerAddress };
     const [caller, callee] = direction === 'out' ? [terminal, peer] : [peer, terminal];
@@ -111,28 +111,30 @@ export class CallAdmission implements Admission {
       willSupplyUUIEs: false,
       canMapSrcAlias: false,
     };
-    link.request('ARQ', request, (outcome) => this.#onResponse(binding, outcome));
+    channel.request('ARQ', request, (outcome) => this.#onResponse(binding, outcome));
   }
 
-  refuseSoon(failure: RasFailure): void {
+  rejectSoon(failure: RasFailure): void {
     this.#state = 'asking';
-    this.#soon(() => this.#refuse(failure));
+    this.#defer(() => this.#reject(failure));
   }
 
   requestBandwidth(bitsPerSecond: number): void {
     if (!this.isAdmitted) return;
-    if (this.#admittedBinding === null) return this.#soon(() => this.allow(Math.min(bitsPerSecond, bitsEachWay(this.#preGrantedUnitsMax))));
-    const { link } = this.#owner;
+    if (this.#admittedBinding === null)
+      return this.#defer(() => this.applyBandwidth(Math.min(bitsPerSecond, bitsEachWay(this.#preGrantedUnitsMax))));
+    const { channel } = this.#owner;
     const answeredCall = this.#init.direction === 'in';
     const request = { ...this.#identifiers(this.#admittedBinding), bandWidth: bandwidthUnits(bitsPerSecond), answeredCall };
-    link.abandon(this.#bandwidthRequest);
-    this.#bandwidthRequest = link.request('BRQ', request, (outcome) => {
-      this.#bandwidthRequest = 0;
-      if (this.isAdmitted) this.allow(outcome.ok ? Math.min(bitsPerSecond, bitsEachWay(outcome.confirm.bandWidth)) : this.#bitsPerSecond);
+    channel.abandon(this.#bandwidthRequestNumber);
+    this.#bandwidthRequestNumber = channel.request('BRQ', request, (outcome) => {
+      this.#bandwidthRequestNumber = 0;
+      if (this.isAdmitted)
+        this.applyBandwidth(outcome.ok ? Math.min(bitsPerSecond, bitsEachWay(outcome.confirm.bandWidth)) : this.#bitsPerSecond);
     });
   }
 
-  allow(bitsPerSecond: number): void {
+  applyBandwidth(bitsPerSecond: number): void {
     this.#bitsPerSecond = bitsPerSecond;
     this.#listener.onBandwidth(bitsPerSecond);
   }
@@ -146,7 +148,7 @@ export class CallAdmission implements Admission {
       disengageReason: { normalDrop: null },
       answeredCall: this.#init.direction === 'in',
     };
-    this.#owner.link.request('DRQ', request, ignore);
+    this.#owner.channel.request('DRQ', request, noop);
   }
 
   drop(detail: string): void {
@@ -196,10 +198,10 @@ export class CallAdmission implements Admission {
     if (this.#state === 'over') return this.disengage();
     if (!outcome.ok) return this.#onFailure(binding, outcome.failure);
     const { confirm } = outcome;
-    const rewritten = fromAliases(confirm.destinationInfo).slice(0, ALIASES_MAX);
+    const rewrittenAliases = fromAliases(confirm.destinationInfo).slice(0, ALIASES_MAX);
     this.#grant(binding, {
       address: fromTransport(confirm.destCallSignalAddress),
-      peerAliases: this.#init.direction === 'out' && rewritten.length > 0 ? rewritten : this.#init.peerAliases,
+      peerAliases: this.#init.direction === 'out' && rewrittenAliases.length > 0 ? rewrittenAliases : this.#init.peerAliases,
       units: confirm.bandWidth,
       isRouted: confirm.callModel.gatekeeperRouted !== undefined,
       reportEveryS: confirm.irrFrequency,
@@ -208,36 +210,36 @@ export class CallAdmission implements Admission {
   }
 
   #onFailure(binding: RasBinding, failure: RasFailure): void {
-    const isForgotten = failure.reason === 'callerNotRegistered' || failure.reason === 'invalidEndpointIdentifier';
-    if (!isForgotten || this.#isSecondAttempt) return this.#refuse(failure);
+    const isRegistrationLost = failure.reason === 'callerNotRegistered' || failure.reason === 'invalidEndpointIdentifier';
+    if (!isRegistrationLost || this.#isSecondAttempt) return this.#reject(failure);
     this.#isSecondAttempt = true;
     this.#state = 'waiting';
     this.#owner.onBindingLost(binding);
     this.#owner.submit(this);
   }
 
-  #grant({ endpointId }: RasBinding, granted: AdmissionGrant): void {
-    const { link, terminal } = this.#owner;
-    const address = this.#init.direction === 'in' ? terminal.address : link.checkAddress(granted.address);
-    if ('cause' in address) return this.#refuse(address);
-    if (granted.units === 0 && this.#bitsPerSecond > 0)
-      return this.#refuse(rasTargetFailure('rejected', 'the gatekeeper granted no bandwidth'));
+  #grant({ endpointId }: RasBinding, grant: AdmissionGrant): void {
+    const { channel, terminal } = this.#owner;
+    const address = this.#init.direction === 'in' ? terminal.address : channel.checkAddress(grant.address);
+    if ('cause' in address) return this.#reject(address);
+    if (grant.units === 0 && this.#bitsPerSecond > 0)
+      return this.#reject(rasTargetFailure('rejected', 'the gatekeeper granted no bandwidth'));
     this.#state = 'admitted';
-    this.#isRouted = granted.isRouted;
-    this.#bitsPerSecond = Math.min(this.#bitsPerSecond, bitsEachWay(granted.units));
-    if (granted.reportEveryS !== undefined) this.#reportEvery(granted.reportEveryS * 1000);
+    this.#isRouted = grant.isRouted;
+    this.#bitsPerSecond = Math.min(this.#bitsPerSecond, bitsEachWay(grant.units));
+    if (grant.reportEveryS !== undefined) this.#reportEvery(grant.reportEveryS * 1000);
     this.#listener.onAdmitted({
       address,
-      peerAliases: granted.peerAliases,
+      peerAliases: grant.peerAliases,
       bitsPerSecond: this.#bitsPerSecond,
-      endpointId: granted.isRouted ? endpointId : null,
-      tokens: granted.tokens,
+      endpointId: grant.isRouted ? endpointId : null,
+      tokens: grant.tokens,
     });
   }
 
-  #refuse({ side, cause, detail }: RasFailure): void {
+  #reject({ side, cause, detail }: RasFailure): void {
     this.disengage();
-    this.#listener.onRefused({ side, cause, detail });
+    this.#listener.onRejected({ side, cause, detail });
   }
 
   #reportEvery(intervalMs: number): void {
@@ -248,7 +250,7 @@ export class CallAdmission implements Admission {
     });
   }
 
-  #soon(step: () => void): void {
+  #defer(step: () => void): void {
     const { clock } = this.#owner.components;
     clock.at(clock.nowMs(), () => {
       if (this.#state !== 'over') step();
@@ -256,7 +258,7 @@ export class CallAdmission implements Admission {
   }
 }
 
-function ignore(): void {}
+function noop(): void {}
 
 /** Returns null if the call needs an ARQ. */
 function preGrantedAdmission(

@@ -18,11 +18,11 @@ import type { RasComponents } from './types.ts';
 const TRANSMISSIONS_MAX = 3;
 /** Total wait for a response, however many RequestInProgress messages arrive. */
 const PROGRESS_MS_MAX = 120_000;
-const NUMBER_MAX = 65_535;
+const SEQUENCE_NUMBER_MAX = 65_535;
 /** Limits the kernel memory that a flood can occupy in each of thousands of sockets. */
 const BUFFER_BYTES = 65_536;
 
-const STEMS = {
+const MESSAGE_PREFIXES = {
   GRQ: 'gatekeeper',
   RRQ: 'registration',
   URQ: 'unregistration',
@@ -31,9 +31,12 @@ const STEMS = {
   DRQ: 'disengage',
 } as const;
 
-export type RasRequestName = keyof typeof STEMS;
-export type RequestOf<Name extends RasRequestName> = Omit<NonNullable<RasMessage[`${(typeof STEMS)[Name]}Request`]>, 'requestSeqNum'>;
-export type ConfirmOf<Name extends RasRequestName> = NonNullable<RasMessage[`${(typeof STEMS)[Name]}Confirm`]>;
+export type RasRequestName = keyof typeof MESSAGE_PREFIXES;
+export type RequestOf<Name extends RasRequestName> = Omit<
+  NonNullable<RasMessage[`${(typeof MESSAGE_PREFIXES)[Name]}Request`]>,
+  'requestSeqNum'
+>;
+export type ConfirmOf<Name extends RasRequestName> = NonNullable<RasMessage[`${(typeof MESSAGE_PREFIXES)[Name]}Confirm`]>;
 export type RasOutcome<Name extends RasRequestName> =
   | { readonly ok: true; readonly confirm: ConfirmOf<Name>; readonly atMs: number }
   | { readonly ok: false; readonly failure: RasFailure };
@@ -44,7 +47,7 @@ export interface RasChannelListener {
   onResponse(request: RasRequestName, responseMs: number | null): void;
 }
 
-interface Pending {
+interface PendingRasRequest {
   readonly name: RasRequestName;
   readonly number: number;
   readonly message: RasMessage;
@@ -60,10 +63,10 @@ export class RasChannel {
   readonly #components: RasComponents;
   readonly #signer: H235Signer | null;
   readonly #listener: RasChannelListener;
-  readonly #pending = new Map<number, Pending>();
+  readonly #pending = new Map<number, PendingRasRequest>();
   #socket: UdpSocket | null = null;
   #gatekeeper: NetAddress | null = null;
-  #number: number;
+  #sequenceNumber: number;
   #isClosed = false;
   #onIdle: (() => void) | null = null;
 
@@ -71,7 +74,7 @@ export class RasChannel {
     this.#components = components;
     this.#signer = signer;
     this.#listener = listener;
-    this.#number = Math.floor(components.random() * NUMBER_MAX);
+    this.#sequenceNumber = Math.floor(components.random() * SEQUENCE_NUMBER_MAX);
   }
 
   /** 0 until the socket is open. */
@@ -107,24 +110,33 @@ export class RasChannel {
 
   /** Sets the gatekeeper's address. */
   setGatekeeper(address: H323Address | null): RasFailure | null {
-    const reached = this.checkAddress(address);
-    if ('cause' in reached) return reached;
-    this.#gatekeeper = reached;
+    const checked = this.checkAddress(address);
+    if ('cause' in checked) return checked;
+    this.#gatekeeper = checked;
     return null;
   }
 
-  nextNumber(): number {
-    do this.#number = (this.#number % NUMBER_MAX) + 1;
-    while (this.#pending.has(this.#number) && this.#pending.size < NUMBER_MAX);
-    return this.#number;
+  nextSequenceNumber(): number {
+    do this.#sequenceNumber = (this.#sequenceNumber % SEQUENCE_NUMBER_MAX) + 1;
+    while (this.#pending.has(this.#sequenceNumber) && this.#pending.size < SEQUENCE_NUMBER_MAX);
+    return this.#sequenceNumber;
   }
 
   /** Sends a request and returns its sequence number, for `abandon`. */
   request<Name extends RasRequestName>(name: Name, body: RequestOf<Name>, onOutcome: (outcome: RasOutcome<Name>) => void): number {
-    const number = this.nextNumber();
-    const message = { [`${STEMS[name]}Request`]: { ...body, requestSeqNum: number } };
+    const number = this.nextSequenceNumber();
+    const message = { [`${MESSAGE_PREFIXES[name]}Request`]: { ...body, requestSeqNum: number } };
     const startedMs = this.#components.clock.nowMs();
-    const pending = { name, number, message, startedMs, transmissions: 0, timer: null, ignoredResponse: null, onOutcome } as Pending;
+    const pending = {
+      name,
+      number,
+      message,
+      startedMs,
+      transmissions: 0,
+      timer: null,
+      ignoredResponse: null,
+      onOutcome,
+    } as PendingRasRequest;
     if (this.#isClosed) return number;
     this.#pending.set(number, pending);
     this.#transmit(pending);
@@ -148,7 +160,7 @@ export class RasChannel {
   }
 
   /** Returns the requests that have been pending for at least `ms`. */
-  waitingFor(ms: number): RasRequestName[] {
+  requestsOlderThan(ms: number): RasRequestName[] {
     const sinceMs = this.#components.clock.nowMs() - ms;
     return [...this.#pending.values()].filter(({ startedMs }) => startedMs <= sinceMs).map(({ name }) => name);
   }
@@ -171,7 +183,7 @@ export class RasChannel {
     this.#socket = null;
   }
 
-  #transmit(pending: Pending): void {
+  #transmit(pending: PendingRasRequest): void {
     const { clock, rasMs, onCount } = this.#components;
     if (pending.transmissions === TRANSMISSIONS_MAX) {
       const address = this.#gatekeeper === null ? null : addressText(this.#gatekeeper);
@@ -184,16 +196,16 @@ export class RasChannel {
     if (pending.transmissions > 0) onCount('retransmission-sent', 1);
     pending.transmissions += 1;
     this.send(pending.message);
-    this.#wait(pending, clock.nowMs() + rasMs);
+    this.#scheduleRetransmit(pending, clock.nowMs() + rasMs);
   }
 
-  #wait(pending: Pending, untilMs: number): void {
+  #scheduleRetransmit(pending: PendingRasRequest, untilMs: number): void {
     const { clock } = this.#components;
     if (pending.timer !== null) clock.cancel(pending.timer);
     pending.timer = clock.at(untilMs, () => this.#transmit(pending));
   }
 
-  #finish(pending: Pending, outcome: RasOutcome<RasRequestName>): void {
+  #finish(pending: PendingRasRequest, outcome: RasOutcome<RasRequestName>): void {
     this.#listener.onResponse(pending.name, outcome.ok ? Math.max(0, outcome.atMs - pending.startedMs) : null);
     // The listener may have closed the channel.
     if (!this.#pending.has(pending.number)) return;
@@ -225,21 +237,21 @@ export class RasChannel {
     else if (!this.#listener.onRequest(message)) this.send(unknownMessageResponseFor(message, bytes));
   }
 
-  #ignore(kind: string, pending: Pending | undefined, ignoredResponse: RasFailure): void {
+  #ignore(kind: string, pending: PendingRasRequest | undefined, ignoredResponse: RasFailure): void {
     this.#components.onCount(kind, 1);
     if (pending !== undefined) pending.ignoredResponse = ignoredResponse;
   }
 
-  #onResponse(pending: Pending, message: RasMessage, atMs: number): void {
+  #onResponse(pending: PendingRasRequest, message: RasMessage, atMs: number): void {
     const { name } = pending;
-    const confirm = message[`${STEMS[name]}Confirm`];
+    const confirm = message[`${MESSAGE_PREFIXES[name]}Confirm`];
     if (confirm !== undefined) return this.#finish(pending, { ok: true, confirm, atMs });
-    const reject = message[`${STEMS[name]}Reject`];
+    const reject = message[`${MESSAGE_PREFIXES[name]}Reject`];
     if (reject !== undefined) return this.#finish(pending, { ok: false, failure: rasRejection(name, reasonName(reject.rejectReason)) });
     if (message.unknownMessageResponse !== undefined) {
       return this.#finish(pending, { ok: false, failure: rasTargetFailure('protocol', `the gatekeeper did not understand the ${name}`) });
     }
     if (message.requestInProgress === undefined) return this.#components.onCount('stray-response', 1);
-    this.#wait(pending, Math.min(atMs + message.requestInProgress.delay, pending.startedMs + PROGRESS_MS_MAX));
+    this.#scheduleRetransmit(pending, Math.min(atMs + message.requestInProgress.delay, pending.startedMs + PROGRESS_MS_MAX));
   }
 }

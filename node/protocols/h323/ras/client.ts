@@ -30,7 +30,7 @@ export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
   readonly components: RasComponents;
   readonly terminal: RasTerminal;
   readonly signer: H235Signer | null;
-  readonly link: RasChannel;
+  readonly channel: RasChannel;
   readonly admissions = new Set<CallAdmission>();
   readonly #init: H323RegisterInit;
   #state: ReturnType<Ras['state']> = 'registering';
@@ -45,7 +45,7 @@ export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
   /** Incremented whenever an attempt is abandoned. It guards the one step that cannot be canceled, opening the socket. */
   #attempt = 0;
   /** Sequence number of the pending GRQ, RRQ or URQ, or 0. */
-  #request = 0;
+  #requestNumber = 0;
   #timer: TimerEntry | null = null;
 
   constructor(components: RasComponents, terminal: RasTerminal, init: H323RegisterInit) {
@@ -53,7 +53,7 @@ export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
     this.components = components;
     this.terminal = terminal;
     this.signer = auth === null ? null : new H235Signer({ password: auth.password, senderId: auth.user, wallMs: components.wallMs });
-    this.link = new RasChannel(components, this.signer, this);
+    this.channel = new RasChannel(components, this.signer, this);
     this.#init = init;
     this.#isDiscovering = init.isDiscovering;
     this.#dueMs = init.dueMs;
@@ -67,18 +67,18 @@ export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
   refresh(): void {
     const nowMs = this.components.clock.nowMs();
     if (this.#state === 'failed') this.#start(nowMs);
-    else if (this.#state === 'registered' && this.#request === 0) this.#renew(nowMs);
+    else if (this.#state === 'registered' && this.#requestNumber === 0) this.#renew(nowMs);
   }
 
   unregister(): void {
     if (this.#isLeaving) return;
     // An unanswered RRQ may have reached the gatekeeper.
-    const mayBeKnown = this.#state !== 'failed' && this.link.port !== 0;
+    const mayBeRegistered = this.#state !== 'failed' && this.channel.port !== 0;
     const { clock } = this.components;
     // The last call's DRQ may still be pending.
-    const onAnswer = (): void => this.link.whenIdle(() => this.#onUnregistered());
+    const onResponse = (): void => this.channel.whenIdle(() => this.#onUnregistered());
     this.#enter('unregistering');
-    if (mayBeKnown) this.#request = this.link.request('URQ', unregistrationRequest(this.#identity()), onAnswer);
+    if (mayBeRegistered) this.#requestNumber = this.channel.request('URQ', unregistrationRequest(this.#identity()), onResponse);
     else this.#timer = clock.at(clock.nowMs(), () => this.#onUnregistered());
     this.#submitWaiting();
   }
@@ -93,21 +93,21 @@ export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
   cut(): void {
     for (const admission of this.admissions) admission.discard();
     if (this.#isLeaving) return;
-    this.link.abandonAll();
+    this.channel.abandonAll();
     this.#start(this.components.clock.nowMs());
   }
 
   close(): void {
-    const overdue = this.#state === 'unregistering' ? this.link.waitingFor(TEARDOWN_MS_MAX) : [];
+    const overdue = this.#state === 'unregistering' ? this.channel.requestsOlderThan(TEARDOWN_MS_MAX) : [];
     this.#enter('unregistered');
     for (const admission of this.admissions) admission.discard();
-    this.link.close();
+    this.channel.close();
     for (const request of overdue) this.onResponse(request, null);
   }
 
   submit(admission: CallAdmission, failure = NOT_REGISTERED): void {
     if (this.#state === 'registered' && this.#binding !== null) admission.request(this.#binding);
-    else if (this.#state !== 'registering') admission.refuseSoon(failure);
+    else if (this.#state !== 'registering') admission.rejectSoon(failure);
   }
 
   onBindingLost(binding: RasBinding, dueMs = this.components.clock.nowMs()): void {
@@ -119,7 +119,7 @@ export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
   report(call: PerCallInfo): void {
     if (this.#binding === null) return;
     const report = infoReport(this.#identity(), this.#binding.endpointId, [call]);
-    this.link.send({ infoRequestResponse: { ...report, requestSeqNum: this.link.nextNumber(), unsolicited: true } });
+    this.channel.send({ infoRequestResponse: { ...report, requestSeqNum: this.channel.nextSequenceNumber(), unsolicited: true } });
   }
 
   onResponse(request: RasRequestName, responseMs: number | null): void {
@@ -140,22 +140,22 @@ export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
   }
 
   #identity(): RasIdentity {
-    const { terminal, components, link } = this;
+    const { terminal, components, channel } = this;
     const endpointId = this.#binding?.endpointId;
-    return { terminal, product: components.product, rasPort: link.port, gatekeeperId: this.#gatekeeperId, endpointId };
+    return { terminal, product: components.product, rasPort: channel.port, gatekeeperId: this.#gatekeeperId, endpointId };
   }
 
   /** Enters a state and abandons the previous state's request and timer. */
   #enter(state: ReturnType<Ras['state']>): void {
-    this.link.abandon(this.#request);
+    this.channel.abandon(this.#requestNumber);
     if (this.#timer !== null) this.components.clock.cancel(this.#timer);
     this.#state = state;
     this.#attempt += 1;
-    this.#request = 0;
+    this.#requestNumber = 0;
     this.#timer = null;
   }
 
-  #identify(gatekeeperId: string | undefined, binding: RasBinding | null): void {
+  #setIdentity(gatekeeperId: string | undefined, binding: RasBinding | null): void {
     this.#gatekeeperId = gatekeeperId;
     this.#binding = binding;
     if (this.signer === null || this.#init.auth === null) return;
@@ -165,7 +165,7 @@ export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
 
   #start(dueMs: number): void {
     this.#enter('registering');
-    this.#identify(this.#init.gatekeeperId ?? undefined, null);
+    this.#setIdentity(this.#init.gatekeeperId ?? undefined, null);
     this.#dueMs = dueMs;
     this.#startedMs = dueMs;
     const attempt = this.#attempt;
@@ -175,8 +175,8 @@ export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
       else if (this.#isDiscovering) this.#discover();
       else this.#register();
     };
-    this.link.open().then(
-      () => onOpened(this.link.setGatekeeper(this.#init.gatekeeper)),
+    this.channel.open().then(
+      () => onOpened(this.channel.setGatekeeper(this.#init.gatekeeper)),
       (error: Error) =>
         onOpened({ side: 'generator', cause: networkCause(error).cause, detail: `cannot open a RAS socket: ${error.message}` }),
     );
@@ -184,12 +184,12 @@ export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
 
   #discover(): void {
     this.#isDiscovering = true;
-    this.#request = this.link.request('GRQ', discoveryRequest(this.#identity(), this.signer !== null), (outcome) => {
+    this.#requestNumber = this.channel.request('GRQ', discoveryRequest(this.#identity(), this.signer !== null), (outcome) => {
       if (!outcome.ok) return this.#fail(outcome.failure);
       const { rasAddress, gatekeeperIdentifier } = outcome.confirm;
-      const failure = this.link.setGatekeeper(fromTransport(rasAddress) ?? this.#init.gatekeeper);
+      const failure = this.channel.setGatekeeper(fromTransport(rasAddress) ?? this.#init.gatekeeper);
       if (failure !== null) return this.#fail(failure);
-      this.#identify(gatekeeperIdentifier ?? this.#gatekeeperId, null);
+      this.#setIdentity(gatekeeperIdentifier ?? this.#gatekeeperId, null);
       this.#register();
     });
   }
@@ -202,7 +202,7 @@ export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
 
   #register(): void {
     const request = registrationRequest(this.#identity(), this.#init.timeToLiveS, this.#isDiscovering);
-    this.#request = this.link.request('RRQ', request, (outcome) => {
+    this.#requestNumber = this.channel.request('RRQ', request, (outcome) => {
       if (outcome.ok) return this.#onRegistered(outcome.confirm, outcome.atMs);
       const { reason } = outcome.failure;
       // Gatekeepers report a lost registration with many different reasons. Only resourceUnavailable means that the
@@ -222,7 +222,7 @@ export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
     if (this.#binding?.endpointId !== confirm.endpointIdentifier) {
       const gatekeeperId = confirm.gatekeeperIdentifier ?? this.#gatekeeperId;
       const signalAddress = fromTransport(confirm.callSignalAddress[0]);
-      this.#identify(gatekeeperId, {
+      this.#setIdentity(gatekeeperId, {
         endpointId: confirm.endpointIdentifier,
         gatekeeperId,
         signalAddress,
@@ -268,49 +268,49 @@ export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
   }
 
   /** Returns the admitted calls that match `callId`, or all of them if it is omitted. */
-  #calls(name?: RasCallId): CallAdmission[] {
-    return [...this.admissions].filter((call) => call.isAdmitted && (name === undefined || call.matches(name)));
+  #admittedCalls(callId?: RasCallId): CallAdmission[] {
+    return [...this.admissions].filter((call) => call.isAdmitted && (callId === undefined || call.matches(callId)));
   }
 
   #onInfoRequest(request: RasBody<'infoRequest'>): void {
     if (this.#binding === null) return;
     const replyAddress = fromTransport(request.replyAddress);
-    const to = replyAddress === null ? undefined : this.link.checkAddress(replyAddress);
+    const to = replyAddress === null ? undefined : this.channel.checkAddress(replyAddress);
     if (to !== undefined && 'cause' in to) return this.components.onCount(to.cause, 1);
     const isForAll = request.callReferenceValue === 0;
-    const calls = this.#calls(isForAll ? undefined : request);
+    const calls = this.#admittedCalls(isForAll ? undefined : request);
     const infos = calls.slice(0, REPORTED_CALLS_MAX).map((call) => call.info());
-    const extent = infos.length < calls.length ? { incomplete: null } : { complete: null };
-    const irrStatus = isForAll || calls.length > 0 ? extent : { invalidCall: null };
+    const completeness = infos.length < calls.length ? { incomplete: null } : { complete: null };
+    const irrStatus = isForAll || calls.length > 0 ? completeness : { invalidCall: null };
     const report = infoReport(this.#identity(), this.#binding.endpointId, infos);
-    this.link.send({ infoRequestResponse: { ...report, requestSeqNum: request.requestSeqNum, irrStatus, unsolicited: false } }, to);
+    this.channel.send({ infoRequestResponse: { ...report, requestSeqNum: request.requestSeqNum, irrStatus, unsolicited: false } }, to);
   }
 
   #onBandwidthRequest(request: RasBody<'bandwidthRequest'>): void {
     const { requestSeqNum, bandWidth } = request;
-    const [call] = this.#calls(request);
+    const [call] = this.#admittedCalls(request);
     if (call === undefined) {
-      return this.link.send({ bandwidthReject: { requestSeqNum, rejectReason: { invalidConferenceID: null }, allowedBandWidth: 0 } });
+      return this.channel.send({ bandwidthReject: { requestSeqNum, rejectReason: { invalidConferenceID: null }, allowedBandWidth: 0 } });
     }
-    this.link.send({ bandwidthConfirm: { requestSeqNum, bandWidth } });
-    call.allow(bitsEachWay(bandWidth));
+    this.channel.send({ bandwidthConfirm: { requestSeqNum, bandWidth } });
+    call.applyBandwidth(bitsEachWay(bandWidth));
   }
 
   /** Confirms even if the call is gone, because the first confirmation may have been lost. */
   #onDisengageRequest(request: RasBody<'disengageRequest'>): void {
-    this.link.send({ disengageConfirm: { requestSeqNum: request.requestSeqNum } });
-    this.#calls(request)[0]?.drop('the gatekeeper ended the call (DRQ)');
+    this.channel.send({ disengageConfirm: { requestSeqNum: request.requestSeqNum } });
+    this.#admittedCalls(request)[0]?.drop('the gatekeeper ended the call (DRQ)');
   }
 
   #onUnregistrationRequest({ requestSeqNum, endpointIdentifier, reason }: RasBody<'unregistrationRequest'>): void {
-    this.link.send({ unregistrationConfirm: { requestSeqNum } });
-    const isForEarlier = endpointIdentifier !== undefined && endpointIdentifier !== this.#binding?.endpointId;
-    if (this.#state !== 'registered' || this.#binding === null || isForEarlier) return;
+    this.channel.send({ unregistrationConfirm: { requestSeqNum } });
+    const isForEarlierRegistration = endpointIdentifier !== undefined && endpointIdentifier !== this.#binding?.endpointId;
+    if (this.#state !== 'registered' || this.#binding === null || isForEarlierRegistration) return;
     const detail = `the gatekeeper ended the registration: ${reason === undefined ? 'no reason given' : reasonName(reason)}`;
     const nowMs = this.components.clock.nowMs();
-    const isInvited = reason?.reregistrationRequired === null;
+    const isReregistrationRequired = reason?.reregistrationRequired === null;
     this.#dueMs = nowMs;
-    if (isInvited && nowMs - this.#startedMs >= REGISTERED_MS_MIN) this.onBindingLost(this.#binding);
+    if (isReregistrationRequired && nowMs - this.#startedMs >= REGISTERED_MS_MIN) this.onBindingLost(this.#binding);
     else this.#fail(rasTargetFailure('unavailable', detail));
     for (const call of this.admissions) if (call.isAdmitted) call.drop(detail);
   }

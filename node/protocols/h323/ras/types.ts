@@ -58,7 +58,7 @@ export interface Grant {
 /** The first event is `onAdmitted` or `onRejected`. No event follows `onRejected`, `onDropped` or `disengage`. */
 export interface AdmissionListener {
   onAdmitted(grant: Grant): void;
-  onRefused(failure: H323Failure): void;
+  onRejected(failure: H323Failure): void;
   /** Reports the permitted rate, after `requestBandwidth` (the previous rate if rejected) or a BRQ from the gatekeeper. */
   onBandwidth(bitsPerSecond: number): void;
   /** The gatekeeper has ended the call. */

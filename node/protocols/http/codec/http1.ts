@@ -54,7 +54,7 @@ function parseHead(head: string): Head | string {
   const connection = CONNECTION.exec(head)?.[1]?.toLowerCase() ?? '';
   const isReusable = statusLine[1] === '1' ? !connection.includes('close') : connection.includes('keep-alive');
   const idle = IDLE_TIMEOUT.exec(head);
-  const fields = { all: () => fieldsOf(head), idleMsMax: idle === null ? Number.POSITIVE_INFINITY : Number(idle[1]) * 1000 };
+  const fields = { all: () => parseFields(head), idleMsMax: idle === null ? Number.POSITIVE_INFINITY : Number(idle[1]) * 1000 };
   return { status, framing, isReusable, fields };
 }
 
@@ -71,16 +71,16 @@ function framingOf(head: string): Framing | string {
   return { kind: 'length', bytes: Number(length) };
 }
 
-function fieldsOf(head: string): Record<string, string | string[]> {
+function parseFields(head: string): Record<string, string | string[]> {
   const fields: Record<string, string | string[]> = {};
   for (const line of head.split('\r\n').slice(1)) {
     const colon = line.indexOf(':');
     if (colon <= 0) continue;
     const name = line.slice(0, colon).toLowerCase();
     const value = decodeFieldValue(line.slice(colon + 1).trim());
-    const before = Object.hasOwn(fields, name) ? fields[name] : undefined;
-    if (name === 'set-cookie') fields[name] = Array.isArray(before) ? [...before, value] : [value];
-    else fields[name] = before === undefined ? value : `${before}, ${value}`;
+    const existing = Object.hasOwn(fields, name) ? fields[name] : undefined;
+    if (name === 'set-cookie') fields[name] = Array.isArray(existing) ? [...existing, value] : [value];
+    else fields[name] = existing === undefined ? value : `${existing}, ${value}`;
   }
   return fields;
 }
@@ -103,26 +103,26 @@ export interface UpgradeResponse {
 /** Parses an upgrade response. Returns null while it is incomplete, and an error message if it is invalid. */
 export function parseUpgradeResponse(bytes: Buffer): UpgradeResponse | string | null {
   const end = bytes.indexOf(HEAD_END);
-  if (end === -1) return unfinishedHead(bytes);
+  if (end === -1) return checkPartialHead(bytes);
   const head = parseHead(bytes.toString('latin1', 0, end + 2));
   return typeof head === 'string' ? head : { status: head.status, fields: head.fields, length: end + HEAD_END.length };
 }
 
 /** Rejects bytes that cannot become a valid head, so that a target that sends garbage and then waits is not reported as a timeout. */
-function unfinishedHead(bytes: Buffer): string | null {
+function checkPartialHead(bytes: Buffer): string | null {
   if (bytes.length > HEAD_BYTES_MAX) return `response head larger than ${HEAD_BYTES_MAX} bytes`;
   if ('HTTP/1.'.startsWith(bytes.toString('latin1', 0, 7))) return null;
   return `not an HTTP/1 response: ${JSON.stringify(bytes.toString('latin1', 0, 60))}`;
 }
 
-interface BareHead {
+interface BareLfHead {
   readonly length: number;
   /** The head with CRLF line endings. */
   readonly text: string;
 }
 
 /** Finds a head with bare LF line endings (RFC 9112, 2.2). Returns undefined if it uses CRLF or is incomplete. */
-function bareHead(bytes: Buffer): BareHead | undefined {
+function findBareLfHead(bytes: Buffer): BareLfHead | undefined {
   const lineEnd = bytes.indexOf(0x0a);
   if (lineEnd <= 0 || bytes[lineEnd - 1] === 0x0d) return undefined;
   const text = bytes.toString('latin1', 0, HEAD_BYTES_MAX);
@@ -143,8 +143,8 @@ export class ResponseParser {
   /** The start of an incomplete head or line. */
   #partial: Buffer | null = null;
   /** Cache of the last head. Services repeat the same head until their Date field changes. */
-  #knownText = '';
-  #known: Head | null = null;
+  #cachedHeadText = '';
+  #cachedHead: Head | null = null;
 
   constructor(sink: ResponseSink) {
     this.#sink = sink;
@@ -182,48 +182,49 @@ export class ResponseParser {
       case 'idle':
         return 'unexpected bytes after the response';
       case 'head':
-        return this.#takeHead(bytes);
+        return this.#readHead(bytes);
       case 'until-close':
         this.#sink.onData(bytes);
         return null;
       case 'length':
       case 'chunk-data':
-        return this.#takeBody(bytes);
+        return this.#readBody(bytes);
       case 'chunk-line':
       case 'chunk-end':
       case 'trailer':
-        return this.#takeLine(bytes);
+        return this.#readLine(bytes);
     }
   }
 
-  #takeHead(bytes: Buffer): Buffer | string | null {
-    const all = this.#partial === null ? bytes : Buffer.concat([this.#partial, bytes]);
-    const end = all.indexOf(HEAD_END);
-    const text = end === -1 ? '' : all.toString('latin1', 0, end + 2);
-    if (text !== '' && text === this.#knownText) return this.#taken(this.#known as Head, all.subarray(end + HEAD_END.length));
-    const bare = bareHead(all);
+  #readHead(bytes: Buffer): Buffer | string | null {
+    const buffered = this.#partial === null ? bytes : Buffer.concat([this.#partial, bytes]);
+    const end = buffered.indexOf(HEAD_END);
+    const text = end === -1 ? '' : buffered.toString('latin1', 0, end + 2);
+    if (text !== '' && text === this.#cachedHeadText)
+      return this.#onHeadParsed(this.#cachedHead as Head, buffered.subarray(end + HEAD_END.length));
+    const bare = findBareLfHead(buffered);
     if (end === -1 && bare === undefined) {
-      const problem = unfinishedHead(all);
+      const problem = checkPartialHead(buffered);
       if (problem !== null) return problem;
-      this.#partial = Buffer.from(all);
+      this.#partial = Buffer.from(buffered);
       return null;
     }
     const head = parseHead(bare?.text ?? text);
     if (typeof head === 'string') return head;
-    this.#knownText = bare === undefined ? text : '';
-    this.#known = head;
-    return this.#taken(head, all.subarray(bare?.length ?? end + HEAD_END.length));
+    this.#cachedHeadText = bare === undefined ? text : '';
+    this.#cachedHead = head;
+    return this.#onHeadParsed(head, buffered.subarray(bare?.length ?? end + HEAD_END.length));
   }
 
-  #taken(head: Head, rest: Buffer): Buffer | string {
+  #onHeadParsed(head: Head, rest: Buffer): Buffer | string {
     this.#partial = null;
     if (head.status === 101) return 'an upgrade that was not requested';
     // 1xx responses precede the final response and have no body.
-    if (head.status >= 200) this.#begin(head);
+    if (head.status >= 200) this.#beginBody(head);
     return rest;
   }
 
-  #begin(head: Head): void {
+  #beginBody(head: Head): void {
     this.#head = head;
     this.#sink.onHead(head.status, head.fields);
     const { framing } = head;
@@ -237,18 +238,18 @@ export class ResponseParser {
     }
   }
 
-  #takeBody(bytes: Buffer): Buffer | null {
-    const taken = bytes.length <= this.#bytesLeft ? bytes : bytes.subarray(0, this.#bytesLeft);
-    this.#bytesLeft -= taken.length;
-    this.#sink.onData(taken);
-    const rest = taken.length === bytes.length ? null : bytes.subarray(taken.length);
+  #readBody(bytes: Buffer): Buffer | null {
+    const bodyPart = bytes.length <= this.#bytesLeft ? bytes : bytes.subarray(0, this.#bytesLeft);
+    this.#bytesLeft -= bodyPart.length;
+    this.#sink.onData(bodyPart);
+    const rest = bodyPart.length === bytes.length ? null : bytes.subarray(bodyPart.length);
     if (this.#bytesLeft > 0) return rest;
     if (this.#state === 'length') this.#end();
     else this.#state = 'chunk-end';
     return rest;
   }
 
-  #takeLine(bytes: Buffer): Buffer | string | null {
+  #readLine(bytes: Buffer): Buffer | string | null {
     const end = bytes.indexOf(0x0a);
     const part = end === -1 ? bytes : bytes.subarray(0, end);
     const line = this.#partial === null ? part : Buffer.concat([this.#partial, part]);
@@ -287,11 +288,11 @@ export class ResponseParser {
 }
 
 /** Line endings would allow header injection through a captured value. */
-const UNSENDABLE = /[\x00-\x08\x0a-\x1f\x7f]/;
+const CONTROL_CHARACTERS = /[\x00-\x08\x0a-\x1f\x7f]/;
 
 /** Returns the name of the first field whose value cannot be sent, or undefined. */
 export function unsendableField(fields: readonly string[]): string | undefined {
-  for (let index = 0; index < fields.length; index += 2) if (UNSENDABLE.test(fields[index + 1] as string)) return fields[index];
+  for (let index = 0; index < fields.length; index += 2) if (CONTROL_CHARACTERS.test(fields[index + 1] as string)) return fields[index];
   return undefined;
 }
 
@@ -311,7 +312,7 @@ export interface RequestHead {
   readonly bodyBytes: number | null;
 }
 
-const NEEDS_LENGTH: ReadonlySet<string> = new Set(['POST', 'PUT', 'PATCH']);
+const METHODS_WITH_BODY: ReadonlySet<string> = new Set(['POST', 'PUT', 'PATCH']);
 
 /** Serializes a request head, one character per byte. Returns null if a value cannot be sent. */
 export function requestHead({ method, path, host, fields, bodyBytes }: RequestHead): string | null {
@@ -320,13 +321,13 @@ export function requestHead({ method, path, host, fields, bodyBytes }: RequestHe
   for (let index = 0; index < fields.length; index += 2) {
     const name = fields[index] as string;
     const value = fields[index + 1] as string;
-    if (UNSENDABLE.test(value)) return null;
+    if (CONTROL_CHARACTERS.test(value)) return null;
     isHostGiven ||= name === 'host';
     // Content-Length is always computed from the actual body.
     if (name !== 'content-length') head += `${name}: ${encodeFieldValue(value)}\r\n`;
   }
   if (!isHostGiven) head += `host: ${host}\r\n`;
   if (bodyBytes !== null) head += `content-length: ${bodyBytes}\r\n`;
-  else if (NEEDS_LENGTH.has(method)) head += 'content-length: 0\r\n';
-  return UNSENDABLE.test(path) || path.includes(' ') ? null : `${head}\r\n`;
+  else if (METHODS_WITH_BODY.has(method)) head += 'content-length: 0\r\n';
+  return CONTROL_CHARACTERS.test(path) || path.includes(' ') ? null : `${head}\r\n`;
 }

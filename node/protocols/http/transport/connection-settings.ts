@@ -34,7 +34,7 @@ export function loadConnectionSettings(
     isVerified: !insecureTls,
     secureContext: createSecureContext(secureOptions(tls, readFile)),
     serverName: tls?.serverName,
-    proxy: proxy === undefined ? null : proxyOf(proxy),
+    proxy: proxy === undefined ? null : parseProxy(proxy),
     http2,
   };
 }
@@ -44,27 +44,27 @@ function secureOptions(tls: LinkOptions['tls'], readFile: FileReader): SecureCon
   const { ca, cert, key, pfx, passphrase } = tls;
   return {
     // Passing `ca` replaces the system's certificates, so both are combined: the targets may need either.
-    ...(ca === undefined ? {} : { ca: [...getCACertificates('default'), certificatesIn(pemOf(readFile(ca)))] }),
-    ...(cert === undefined || key === undefined ? {} : { cert: pemOf(readFile(cert)), key: pemOf(readFile(key)) }),
+    ...(ca === undefined ? {} : { ca: [...getCACertificates('default'), requireCertificates(normalizePem(readFile(ca)))] }),
+    ...(cert === undefined || key === undefined ? {} : { cert: normalizePem(readFile(cert)), key: normalizePem(readFile(key)) }),
     ...(pfx === undefined ? {} : { pfx: readFile(pfx) }),
     ...(passphrase === undefined ? {} : { passphrase }),
   };
 }
 
 /** Normalizes the encoding and line endings of a PEM file. Binary content is returned unchanged. */
-function pemOf(bytes: Buffer): string | Buffer {
+function normalizePem(bytes: Buffer): string | Buffer {
   const decoded = decodeText(bytes);
   return decoded.ok ? withLineFeeds(decoded.value.text) : bytes;
 }
 
 /** Node silently accepts a file without certificates, after which every connection fails. */
-function certificatesIn(pem: string | Buffer): string | Buffer {
+function requireCertificates(pem: string | Buffer): string | Buffer {
   if (!pem.includes('-----BEGIN')) throw new Error('the ca file contains no certificate');
   return pem;
 }
 
-function proxyOf(written: string): ForwardProxy {
-  const { protocol, origin, hostname, port, username, password } = new URL(written);
+function parseProxy(url: string): ForwardProxy {
+  const { protocol, origin, hostname, port, username, password } = new URL(url);
   const isSecure = protocol === 'https:';
   const login = `${decodeURIComponent(username)}:${decodeURIComponent(password)}`;
   return {
@@ -77,20 +77,20 @@ function proxyOf(written: string): ForwardProxy {
 }
 
 /** Reports TLS files that are missing or invalid. `keyPrefix` locates the options in messages. */
-export function connectionSettingsProblems({ tls }: LinkOptions, facts: ScenarioFileAccess, at = ''): Problem[] {
+export function connectionSettingsProblems({ tls }: LinkOptions, fileAccess: ScenarioFileAccess, keyPrefix = ''): Problem[] {
   if (tls === undefined) return [];
   const files = (['ca', 'cert', 'key', 'pfx'] as const).flatMap((name) => {
     const path = tls[name];
-    return path === undefined ? [] : [{ key: `${at}tls.${name}`, path }];
+    return path === undefined ? [] : [{ key: `${keyPrefix}tls.${name}`, path }];
   });
-  const missing = missingFiles(files, facts);
+  const missing = missingFiles(files, fileAccess);
   if (missing.length > 0 || tls.pfx !== undefined) return missing;
   try {
-    createSecureContext(secureOptions(tls, (path) => bytesOf(facts, path)));
+    createSecureContext(secureOptions(tls, (path) => readOrEmpty(fileAccess, path)));
     return [];
   } catch (error) {
     const hint = 'certificates and keys must be PEM files; an encrypted key needs its passphrase';
-    return [{ code: 'QUILT_TLS_FILES', message: `cannot be used: ${(error as Error).message}`, hint, key: `${at}tls` }];
+    return [{ code: 'QUILT_TLS_FILES', message: `cannot be used: ${(error as Error).message}`, hint, key: `${keyPrefix}tls` }];
   }
 }
 
@@ -99,17 +99,17 @@ export interface ScenarioFileAccess {
   readonly read: (path: string) => Result<Uint8Array>;
 }
 
-function bytesOf(facts: ScenarioFileAccess, path: string): Buffer {
-  const bytes = facts.read(path);
+function readOrEmpty(fileAccess: ScenarioFileAccess, path: string): Buffer {
+  const bytes = fileAccess.read(path);
   return Buffer.from(bytes.ok ? bytes.value : []);
 }
 
 export const missingFiles = (
   files: readonly { readonly key: string; readonly path: string }[],
-  facts: Pick<ScenarioFileAccess, 'fileExists'>,
+  fileAccess: Pick<ScenarioFileAccess, 'fileExists'>,
 ): Problem[] =>
   files
-    .filter(({ path }) => !facts.fileExists(path))
+    .filter(({ path }) => !fileAccess.fileExists(path))
     .map(({ key, path }) => ({
       code: 'QUILT_FILE',
       message: `file ${path} does not exist`,

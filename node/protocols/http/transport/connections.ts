@@ -19,10 +19,10 @@ export interface HttpConnectionsOptions {
 
 export interface HttpConnections {
   /** Returns an endpoint's dispatcher for an origin. `endpoint` holds that endpoint's connections. */
-  readonly dispatcherOf: (own: EndpointConnections, origin: string) => RequestDispatcher;
+  readonly dispatcherOf: (endpoint: EndpointConnections, origin: string) => RequestDispatcher;
   /** Closes an endpoint's connection to an origin immediately. A shared pool is not affected. */
-  readonly discard: (own: EndpointConnections, origin: string) => void;
-  readonly release: (own: EndpointConnections) => void;
+  readonly discard: (endpoint: EndpointConnections, origin: string) => void;
+  readonly release: (endpoint: EndpointConnections) => void;
   readonly close: () => Promise<void>;
 }
 
@@ -32,7 +32,7 @@ interface Connection extends RequestDispatcher {
 
 interface AdoptsSocket {
   /** Adopts an established connection that has not been used yet. */
-  take(socket: Socket, reading: SocketReader): void;
+  adoptSocket(socket: Socket, reader: SocketReader): void;
 }
 
 /** The connections of one endpoint, by origin. They are created on first use, because many endpoints are idle. */
@@ -44,8 +44,8 @@ export interface EndpointConnections {
   others: Map<string, Connection> | null;
 }
 
-export const emptyEndpointConnections = (line: ReadThrottle | null): EndpointConnections => ({
-  line,
+export const emptyEndpointConnections = (throttle: ReadThrottle | null): EndpointConnections => ({
+  line: throttle,
   origin: '',
   client: null,
   others: null,
@@ -64,35 +64,35 @@ export function createHttpConnections(options: HttpConnectionsOptions, sockets: 
     const { http2 } = sockets.link;
     const isOffered = http2 === 'prior-knowledge' || (http2 && origin.startsWith('https:'));
     if (!isOffered || !keepAlive) return create(origin);
-    const fallBack = (socket: Socket, reading: SocketReader): Connection => {
+    const fallBack = (socket: Socket, reader: SocketReader): Connection => {
       const client = create(origin);
-      client.take(socket, reading);
+      client.adoptSocket(socket, reader);
       return client;
     };
     return new Http2Dispatcher({ origin, sockets, nowMs, connectionsMax, fallBack });
   };
-  const createClient = (origin: string, line: ReadThrottle | null): Connection => {
-    const create = (): Http1Client => new Http1Client({ origin, sockets, nowMs, keepAlive, line });
-    const client = line === null ? withHttp2(origin, 1, create) : create();
+  const createClient = (origin: string, throttle: ReadThrottle | null): Connection => {
+    const create = (): Http1Client => new Http1Client({ origin, sockets, nowMs, keepAlive, line: throttle });
+    const client = throttle === null ? withHttp2(origin, 1, create) : create();
     clients.add(client);
     return client;
   };
   const perEndpoint: HttpConnections = {
-    dispatcherOf: (own, origin) => clientOf(own, origin, createClient),
-    discard(own, origin) {
-      if (own.origin === origin) {
-        drop(own.client);
-        own.client = null;
+    dispatcherOf: (endpoint, origin) => clientOf(endpoint, origin, createClient),
+    discard(endpoint, origin) {
+      if (endpoint.origin === origin) {
+        drop(endpoint.client);
+        endpoint.client = null;
       } else {
-        drop(own.others?.get(origin));
-        own.others?.delete(origin);
+        drop(endpoint.others?.get(origin));
+        endpoint.others?.delete(origin);
       }
     },
-    release(own) {
-      drop(own.client);
-      own.client = null;
-      for (const client of own.others?.values() ?? []) drop(client);
-      own.others = null;
+    release(endpoint) {
+      drop(endpoint.client);
+      endpoint.client = null;
+      for (const client of endpoint.others?.values() ?? []) drop(client);
+      endpoint.others = null;
     },
     close: () => closeAll(clients),
   };
@@ -102,18 +102,22 @@ export function createHttpConnections(options: HttpConnectionsOptions, sockets: 
   return options.connections === 'per-endpoint' ? perEndpoint : sharedConnections(createPool);
 }
 
-function clientOf(own: EndpointConnections, origin: string, create: (origin: string, line: ReadThrottle | null) => Connection): Connection {
-  if (own.origin === origin && own.client !== null) return own.client;
-  if (own.client === null) {
-    own.origin = origin;
-    own.client = create(origin, own.line);
-    return own.client;
+function clientOf(
+  endpoint: EndpointConnections,
+  origin: string,
+  create: (origin: string, throttle: ReadThrottle | null) => Connection,
+): Connection {
+  if (endpoint.origin === origin && endpoint.client !== null) return endpoint.client;
+  if (endpoint.client === null) {
+    endpoint.origin = origin;
+    endpoint.client = create(origin, endpoint.line);
+    return endpoint.client;
   }
-  own.others ??= new Map();
-  let client = own.others.get(origin);
+  endpoint.others ??= new Map();
+  let client = endpoint.others.get(origin);
   if (client === undefined) {
-    client = create(origin, own.line);
-    own.others.set(origin, client);
+    client = create(origin, endpoint.line);
+    endpoint.others.set(origin, client);
   }
   return client;
 }
@@ -121,7 +125,7 @@ function clientOf(own: EndpointConnections, origin: string, create: (origin: str
 function sharedConnections(create: (origin: string) => Connection): HttpConnections {
   const pools = new Map<string, Connection>();
   return {
-    dispatcherOf(_own, origin) {
+    dispatcherOf(_endpoint, origin) {
       let pool = pools.get(origin);
       if (pool === undefined) {
         pool = create(origin);

@@ -29,62 +29,62 @@ class DialError extends Error {
   }
 }
 
-export function dial({ link, origin, protocols, session, timeoutMs, reading }: DialInit, callback: DialCallback): void {
+export function dial({ link: settings, origin, protocols, session, timeoutMs, reading: reader }: DialInit, callback: DialCallback): void {
   const { hostname, port, protocol } = new URL(origin);
   const isSecure = protocol === 'https:';
   const host = hostname.replace(/^\[|\]$/g, '');
   const address = { host, port: Number(port || (isSecure ? 443 : 80)) };
-  let latest: Socket | null = null;
-  const timer = setTimeout(() => latest?.destroy(new DialError('ETIMEDOUT', `no connection within ${timeoutMs} ms`)), timeoutMs);
+  let currentSocket: Socket | null = null;
+  const timer = setTimeout(() => currentSocket?.destroy(new DialError('ETIMEDOUT', `no connection within ${timeoutMs} ms`)), timeoutMs);
   const finish: DialCallback = (error, socket) => {
     clearTimeout(timer);
     callback(error, socket);
   };
-  const secure = (socket: Socket | null): void => {
+  const startTls = (socket: Socket | null): void => {
     const options = {
       ...(socket === null ? address : { socket, host }),
-      ...tlsOptionsFor(link, host),
+      ...tlsOptionsFor(settings, host),
       ALPNProtocols: [...protocols],
       ...(session === undefined ? {} : { session }),
       // Node supports `onread` here, but its types do not. It has no effect when an existing socket is passed.
-      ...(reading === undefined || socket !== null ? {} : { onread: reading.options() }),
+      ...(reader === undefined || socket !== null ? {} : { onread: reader.options() }),
     };
     const tlsSocket = connectSafely(options);
-    latest = tlsSocket;
+    currentSocket = tlsSocket;
     whenReady(tlsSocket, 'secureConnect', finish);
   };
-  if (link.proxy !== null) {
-    latest = openTunnel(link.proxy, link, `${hostname}:${address.port}`, (error, socket) => {
+  if (settings.proxy !== null) {
+    currentSocket = openTunnel(settings.proxy, settings, `${hostname}:${address.port}`, (error, socket) => {
       if (error !== null || socket === null || !isSecure) finish(error, socket);
-      else secure(socket);
+      else startTls(socket);
     });
-  } else if (isSecure) secure(null);
+  } else if (isSecure) startTls(null);
   else {
-    latest = connectPlainly(address);
-    whenReady(latest, 'connect', finish);
+    currentSocket = connectPlainly(address);
+    whenReady(currentSocket, 'connect', finish);
   }
 }
 
 /** Returns the TLS options for connecting to a target. */
-export const tlsOptionsFor = (link: Pick<ConnectionSettings, 'isVerified' | 'secureContext' | 'serverName'>, host: string) => ({
-  servername: link.serverName ?? (isIP(host) === 0 ? host : ''),
-  secureContext: link.secureContext,
-  rejectUnauthorized: link.isVerified,
+export const tlsOptionsFor = (settings: Pick<ConnectionSettings, 'isVerified' | 'secureContext' | 'serverName'>, host: string) => ({
+  servername: settings.serverName ?? (isIP(host) === 0 ? host : ''),
+  secureContext: settings.secureContext,
+  rejectUnauthorized: settings.isVerified,
 });
 
 function whenReady(socket: Socket, event: 'connect' | 'secureConnect', callback: DialCallback): void {
-  const failed = (error: Error): void => callback(error, null);
-  const closed = (): void => failed(new DialError('ECONNRESET', 'closed while connecting'));
-  socket.once('error', failed);
-  socket.once('close', closed);
+  const onError = (error: Error): void => callback(error, null);
+  const onClose = (): void => onError(new DialError('ECONNRESET', 'closed while connecting'));
+  socket.once('error', onError);
+  socket.once('close', onClose);
   socket.once(event, () => {
-    socket.off('error', failed);
-    socket.off('close', closed);
+    socket.off('error', onError);
+    socket.off('close', onClose);
     socket.setNoDelay(true);
     callback(null, socket);
   });
   // An error is followed by 'close', which must not trigger a second callback.
-  socket.once('error', () => socket.off('close', closed));
+  socket.once('error', () => socket.off('close', onClose));
 }
 
 const HEAD_BYTES_MAX = 16 * 1024;
@@ -92,7 +92,7 @@ const HEAD_BYTES_MAX = 16 * 1024;
 /** `target` is host:port. Destroy the returned socket to abort. */
 export function openTunnel(
   proxy: ForwardProxy,
-  link: Pick<ConnectionSettings, 'isVerified' | 'secureContext'>,
+  settings: Pick<ConnectionSettings, 'isVerified' | 'secureContext'>,
   target: string,
   callback: DialCallback,
 ): Socket {
@@ -102,8 +102,8 @@ export function openTunnel(
         host,
         port,
         servername: isIP(host) === 0 ? host : '',
-        secureContext: link.secureContext,
-        rejectUnauthorized: link.isVerified,
+        secureContext: settings.secureContext,
+        rejectUnauthorized: settings.isVerified,
       })
     : connectPlainly({ host, port });
   whenReady(socket, isSecure ? 'secureConnect' : 'connect', (error) => {
@@ -111,8 +111,8 @@ export function openTunnel(
       error.message = `the proxy ${host}:${port}: ${error.message}`;
       return callback(error, null);
     }
-    const login = authorization === undefined ? '' : `proxy-authorization: ${authorization}\r\n`;
-    socket.write(`CONNECT ${target} HTTP/1.1\r\nhost: ${target}\r\n${login}\r\n`);
+    const authorizationLine = authorization === undefined ? '' : `proxy-authorization: ${authorization}\r\n`;
+    socket.write(`CONNECT ${target} HTTP/1.1\r\nhost: ${target}\r\n${authorizationLine}\r\n`);
     readTunnelResponse(socket, target, callback);
   });
   return socket;
@@ -121,24 +121,24 @@ export function openTunnel(
 function readTunnelResponse(socket: Socket, target: string, callback: DialCallback): void {
   let head = Buffer.alloc(0);
   const end = (error: Error | null): void => {
-    socket.off('data', take);
+    socket.off('data', onData);
     socket.off('error', end);
-    socket.off('close', closed);
+    socket.off('close', onClose);
     if (error !== null) socket.destroy();
     callback(error, error === null ? socket : null);
   };
-  const refused = (what: string): void => end(new DialError('QUILT_PROXY', `the proxy did not connect to ${target}: ${what}`));
-  const closed = (): void => refused('it closed the connection');
-  const take = (bytes: Buffer): void => {
+  const failTunnel = (reason: string): void => end(new DialError('QUILT_PROXY', `the proxy did not connect to ${target}: ${reason}`));
+  const onClose = (): void => failTunnel('it closed the connection');
+  const onData = (bytes: Buffer): void => {
     head = Buffer.concat([head, bytes]);
     const at = head.indexOf('\r\n\r\n');
-    if (at < 0) return head.length > HEAD_BYTES_MAX ? refused('its response header is too long') : undefined;
+    if (at < 0) return head.length > HEAD_BYTES_MAX ? failTunnel('its response header is too long') : undefined;
     const line = head.toString('latin1', 0, head.indexOf('\r\n'));
-    if (!/^HTTP\/1\.[01] 2\d\d\b/.test(line)) return refused(line.slice(0, 100));
+    if (!/^HTTP\/1\.[01] 2\d\d\b/.test(line)) return failTunnel(line.slice(0, 100));
     // No data follows the header, because the client sends first in TLS, HTTP and WebSocket.
     end(null);
   };
-  socket.on('data', take);
+  socket.on('data', onData);
   socket.once('error', end);
-  socket.once('close', closed);
+  socket.once('close', onClose);
 }

@@ -17,7 +17,7 @@ import type { HttpSockets } from './sockets.ts';
 const IDLE_MS_MAX = 60_000;
 const IDLE_MARGIN_MS = 1_000;
 /** Allowance, on top of two round trips, for the server's host to signal that a connection was closed. */
-const LATE_MS_MAX = 10;
+const CLOSE_RACE_MARGIN_MS = 10;
 /** Idempotent methods (RFC 9110, 9.2.2). */
 const IDEMPOTENT: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'PUT', 'DELETE']);
 /** An empty line, which servers ignore before a request (RFC 9112, 2.2). */
@@ -42,7 +42,7 @@ export class HttpClientError extends Error {
   }
 }
 
-interface KnownHead {
+interface CachedHead {
   readonly method: string;
   readonly path: string;
   readonly fields: readonly string[];
@@ -61,17 +61,17 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer {
   #request: HttpRequest | null = null;
   #head = '';
   /** True if the connection has completed a response before. */
-  #isUsed = false;
+  #hasCompletedResponse = false;
   /** True once any bytes have been received for this request. */
   #hasReceived = false;
-  #known: KnownHead | null = null;
+  #cachedHead: CachedHead | null = null;
   #idleSinceMs = 0;
   #readMs = 0;
   #idleMsMax = IDLE_MS_MAX;
   /** Connect time, used as an estimate of the round-trip time. */
   #connectMs = 0;
   /** TLS session, for resumption. */
-  #session: Buffer | undefined;
+  #tlsSession: Buffer | undefined;
 
   constructor(init: Http1ClientInit) {
     this.#init = init;
@@ -84,7 +84,7 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer {
       },
       // The bytes are in the shared read buffer, so the exchange copies what it keeps.
       onData: (bytes) => this.#exchange?.take(bytes),
-      onEnd: (isKept) => this.#ended(isKept),
+      onEnd: (isReusable) => this.#onResponseEnd(isReusable),
     });
   }
 
@@ -104,7 +104,7 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer {
     this.#request = request;
     this.#head = head;
     const isStale = this.#socket !== null && this.#init.nowMs() - this.#idleSinceMs > this.#idleMsMax;
-    if (isStale) this.#drop();
+    if (isStale) this.#closeSocket();
     if (this.#socket !== null) this.#send(this.#socket);
     else this.#connect();
   }
@@ -117,24 +117,24 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer {
   destroy(): void {
     const wasBusy = this.#exchange !== null;
     this.#exchange = null;
-    this.#drop();
+    this.#closeSocket();
     if (wasBusy) this.#init.onFree?.(this);
   }
 
   /** A constant request passes the same header list each time, so its head is serialized only once. */
   #headOf({ method, path, headers: fields, body }: HttpRequest): string | null {
-    const known = this.#known;
-    if (body === undefined && known !== null && known.fields === fields && known.path === path && known.method === method)
-      return known.head;
-    const login = this.#proxy?.authorization;
+    const cached = this.#cachedHead;
+    if (body === undefined && cached !== null && cached.fields === fields && cached.path === path && cached.method === method)
+      return cached.head;
+    const authorization = this.#proxy?.authorization;
     const head = requestHead({
       method,
       path: this.#prefix + path,
       host: this.#host,
-      fields: login === undefined ? fields : [...fields, 'proxy-authorization', login],
+      fields: authorization === undefined ? fields : [...fields, 'proxy-authorization', authorization],
       bodyBytes: body === undefined ? null : bodyBytes(body),
     });
-    if (body === undefined && head !== null) this.#known = { method, path, fields, head };
+    if (body === undefined && head !== null) this.#cachedHead = { method, path, fields, head };
     return head;
   }
 
@@ -160,17 +160,17 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer {
   }
 
   #connect(): void {
-    this.#isUsed = false;
+    this.#hasCompletedResponse = false;
     const { origin, sockets } = this.#init;
     if (origin.startsWith('https:') || sockets.link.proxy?.isSecure === true) this.#dial();
-    else this.#connectPlainly(this.#proxy ?? addressOf(origin));
+    else this.#connectTcp(this.#proxy ?? addressOf(origin));
   }
 
-  #connectPlainly({ hostname: host, port }: Pick<ForwardProxy, 'hostname' | 'port'>): void {
+  #connectTcp({ hostname: host, port }: Pick<ForwardProxy, 'hostname' | 'port'>): void {
     const startedMs = this.#init.nowMs();
-    const reading = this.#reading();
-    const socket = connect({ host, port, noDelay: true, onread: reading.options() });
-    this.#listen(socket, reading);
+    const reader = this.#createReader();
+    const socket = connect({ host, port, noDelay: true, onread: reader.options() });
+    this.#listen(socket, reader);
     this.#attach(socket);
     socket.once('connect', () => {
       this.#connectMs = this.#init.nowMs() - startedMs;
@@ -182,36 +182,36 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer {
   #dial(): void {
     const exchange = this.#exchange;
     const startedMs = this.#init.nowMs();
-    const reading = this.#reading();
-    const target = { origin: this.#init.origin, protocols: ['http/1.1'], session: this.#session, reading };
+    const reader = this.#createReader();
+    const target = { origin: this.#init.origin, protocols: ['http/1.1'], session: this.#tlsSession, reading: reader };
     this.#init.sockets.dial(target, (error, socket) => {
       // The request was abandoned in the meantime, and another connection may already be opening.
       if (this.#exchange !== exchange || this.#socket !== null) return void socket?.destroy();
       if (error !== null || socket === null) return this.#fail(error ?? new HttpClientError('ECONNRESET', 'no connection'));
       this.#connectMs = this.#init.nowMs() - startedMs;
-      this.take(socket, reading);
+      this.adoptSocket(socket, reader);
       this.#send(socket);
     });
   }
 
   /** Adopts an established connection that has not been used yet. */
-  take(socket: Socket, reading: SocketReader): void {
+  adoptSocket(socket: Socket, reader: SocketReader): void {
     this.#attach(socket);
-    this.#isUsed = false;
+    this.#hasCompletedResponse = false;
     this.#idleSinceMs = this.#init.nowMs();
     socket.on('session', (session: Buffer) => {
-      this.#session = session;
+      this.#tlsSession = session;
     });
-    this.#listen(socket, reading);
+    this.#listen(socket, reader);
   }
 
   /** A throttled link uses smaller reads, so that data does not arrive in bursts. */
-  #reading(): SocketReader {
+  #createReader(): SocketReader {
     return new SocketReader(this.#init.line === null ? undefined : THROTTLED_READ_BYTES);
   }
 
-  #listen(socket: Socket, reading: SocketReader): void {
-    reading.listen(socket, (bytes) => {
+  #listen(socket: Socket, reader: SocketReader): void {
+    reader.listen(socket, (bytes) => {
       if (this.#socket === socket) this.#read(bytes);
       this.#init.line?.consume(socket, bytes.length);
     });
@@ -221,9 +221,9 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer {
     this.#socket = socket;
     // Keep the socket writable after the server's FIN, so that it can be probed.
     socket.allowHalfOpen = true;
-    socket.on('error', (error) => this.#lost(socket, error));
-    socket.on('end', () => this.#closed(socket));
-    socket.on('close', () => this.#closed(socket));
+    socket.on('error', (error) => this.#onSocketLost(socket, error));
+    socket.on('end', () => this.#onSocketClosed(socket));
+    socket.on('close', () => this.#onSocketClosed(socket));
   }
 
   #read(bytes: Buffer): void {
@@ -233,13 +233,14 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer {
     if (problem !== null) this.#fail(new HttpClientError('HPE_GARBAGE', problem));
   }
 
-  #closed(socket: Socket): void {
+  #onSocketClosed(socket: Socket): void {
     if (this.#socket !== socket) return;
     const exchange = this.#exchange;
     const problem = exchange === null ? null : this.#parser.finish();
-    if (exchange === null || problem === null) return this.#lost(socket, null);
+    if (exchange === null || problem === null) return this.#onSocketLost(socket, null);
     const error = new HttpClientError('ECONNRESET', problem);
-    if (this.#isUsed && !this.#hasReceived && !this.#wasIdleClose(exchange, error.code)) this.#probeAfterClose(socket, exchange, error);
+    if (this.#hasCompletedResponse && !this.#hasReceived && !this.#wasIdleClose(exchange, error.code))
+      this.#probeAfterClose(socket, exchange, error);
     else this.#fail(error);
   }
 
@@ -249,25 +250,25 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer {
    */
   #probeAfterClose(socket: Socket, { sentMs }: HttpExchange, error: HttpClientError): void {
     const probe = (): void => {
-      if (this.#socket === socket) socket.write(PROBE, (reset) => this.#lost(socket, reset ?? error));
+      if (this.#socket === socket) socket.write(PROBE, (reset) => this.#onSocketLost(socket, reset ?? error));
     };
     const waitMs = sentMs + this.#closeRaceMsMax - this.#init.nowMs();
     if (waitMs > 0) setTimeout(probe, waitMs);
     else probe();
   }
 
-  #lost(socket: Socket, error: Error | null): void {
+  #onSocketLost(socket: Socket, error: Error | null): void {
     if (this.#socket !== socket) return;
     const { origin, sockets, nowMs } = this.#init;
-    if (this.#exchange === null && this.#isUsed) sockets.idleTimeouts.recordIdleClose(origin, nowMs() - this.#idleSinceMs);
+    if (this.#exchange === null && this.#hasCompletedResponse) sockets.idleTimeouts.recordIdleClose(origin, nowMs() - this.#idleSinceMs);
     if (error !== null) this.#fail(error);
-    else this.#drop();
+    else this.#closeSocket();
   }
 
   #fail(error: Error & { readonly code?: string }): void {
     const exchange = this.#exchange;
     const wasIdleClose = exchange !== null && this.#wasIdleClose(exchange, error.code);
-    this.#drop();
+    this.#closeSocket();
     if (wasIdleClose) {
       this.#init.sockets.countResent();
       return this.#connect();
@@ -279,7 +280,7 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer {
 
   /** Returns true if the server closed the connection before it could have received the whole request. */
   #wasIdleClose({ sentMs, request }: HttpExchange, code: string | undefined): boolean {
-    if (!this.#isUsed || this.#hasReceived) return false;
+    if (!this.#hasCompletedResponse || this.#hasReceived) return false;
     const { origin, sockets, nowMs } = this.#init;
     const idleMs = sentMs - this.#idleSinceMs;
     if (code === 'EPIPE') {
@@ -293,21 +294,21 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer {
   }
 
   get #closeRaceMsMax(): number {
-    return 2 * this.#connectMs + LATE_MS_MAX;
+    return 2 * this.#connectMs + CLOSE_RACE_MARGIN_MS;
   }
 
-  #ended(isKept: boolean): void {
+  #onResponseEnd(isReusable: boolean): void {
     const exchange = this.#exchange;
     this.#exchange = null;
-    this.#isUsed = true;
-    if (!isKept || !this.#init.keepAlive) this.#drop();
+    this.#hasCompletedResponse = true;
+    if (!isReusable || !this.#init.keepAlive) this.#closeSocket();
     this.#idleSinceMs = this.#readMs;
     // A body that is delimited by connection close ends at the close, not at its last bytes.
-    exchange?.end(isKept ? this.#readMs : this.#init.nowMs());
+    exchange?.end(isReusable ? this.#readMs : this.#init.nowMs());
     this.#init.onFree?.(this);
   }
 
-  #drop(): void {
+  #closeSocket(): void {
     const socket = this.#socket;
     this.#socket = null;
     socket?.destroy();
@@ -316,10 +317,10 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer {
 
 export function unsendableRequestError({ method, path, headers }: HttpRequest): HttpClientError {
   const field = unsendableField(headers);
-  const why = field === undefined ? 'its path' : `its header ${field}`;
+  const invalidPart = field === undefined ? 'its path' : `its header ${field}`;
   return new HttpClientError(
     'UND_ERR_INVALID_ARG',
-    `${method} ${path} cannot be sent: ${why} contains a line break or another control character`,
+    `${method} ${path} cannot be sent: ${invalidPart} contains a line break or another control character`,
   );
 }
 

@@ -15,11 +15,11 @@ interface QueuedRequest {
 export class Http1Pool implements RequestDispatcher {
   readonly #init: Omit<Http1ClientInit, 'onFree'>;
   readonly #connectionsMax: number;
-  readonly #all: Http1Client[] = [];
+  readonly #clients: Http1Client[] = [];
   readonly #free: Http1Client[] = [];
   /** FIFO queue. The entries before `#queueHead` have been served. */
-  #waiting: QueuedRequest[] = [];
-  #first = 0;
+  #queue: QueuedRequest[] = [];
+  #queueHead = 0;
 
   constructor(init: Omit<Http1ClientInit, 'onFree'>, connectionsMax: number) {
     this.#init = init;
@@ -28,37 +28,37 @@ export class Http1Pool implements RequestDispatcher {
 
   dispatch(request: HttpRequest, exchange: HttpExchange): void {
     const client = this.#free.pop() ?? this.#createClient();
-    if (client === undefined) this.#waiting.push({ request, exchange });
+    if (client === undefined) this.#queue.push({ request, exchange });
     else client.dispatch(request, exchange);
   }
 
   /** Adopts an established connection that has not been used yet. */
-  take(socket: Socket, reading: SocketReader): void {
+  adoptSocket(socket: Socket, reader: SocketReader): void {
     const client = this.#createClient();
     if (client === undefined) return void socket.destroy();
-    client.take(socket, reading);
+    client.adoptSocket(socket, reader);
     this.#free.push(client);
   }
 
   destroy(): void {
-    this.#waiting = [];
-    this.#first = 0;
-    for (const client of this.#all) client.destroy();
+    this.#queue = [];
+    this.#queueHead = 0;
+    for (const client of this.#clients) client.destroy();
   }
 
   #createClient(): Http1Client | undefined {
-    if (this.#all.length >= this.#connectionsMax) return undefined;
-    const client = new Http1Client({ ...this.#init, onFree: (free) => this.#next(free) });
-    this.#all.push(client);
+    if (this.#clients.length >= this.#connectionsMax) return undefined;
+    const client = new Http1Client({ ...this.#init, onFree: (free) => this.#dispatchNext(free) });
+    this.#clients.push(client);
     return client;
   }
 
-  #next(client: Http1Client): void {
-    while (this.#first < this.#waiting.length) {
-      const { request, exchange } = this.#waiting[this.#first++] as QueuedRequest;
-      if (this.#first * 2 > this.#waiting.length) {
-        this.#waiting = this.#waiting.slice(this.#first);
-        this.#first = 0;
+  #dispatchNext(client: Http1Client): void {
+    while (this.#queueHead < this.#queue.length) {
+      const { request, exchange } = this.#queue[this.#queueHead++] as QueuedRequest;
+      if (this.#queueHead * 2 > this.#queue.length) {
+        this.#queue = this.#queue.slice(this.#queueHead);
+        this.#queueHead = 0;
       }
       // Skip requests that timed out or were interrupted while queued.
       if (!exchange.isAbandoned) return client.dispatch(request, exchange);

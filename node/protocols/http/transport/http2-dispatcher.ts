@@ -21,7 +21,7 @@ export interface Http2DispatcherInit {
   readonly nowMs: () => number;
   readonly connectionsMax: number;
   /** Creates the client for a connection that negotiated HTTP/1.1. */
-  readonly fallBack: (socket: Socket, reading: SocketReader) => RequestDispatcher & { destroy(): unknown };
+  readonly fallBack: (socket: Socket, reader: SocketReader) => RequestDispatcher & { destroy(): unknown };
 }
 
 interface QueuedRequest {
@@ -37,12 +37,12 @@ const RESENDS_MAX = 3;
 export class Http2Dispatcher implements RequestDispatcher {
   readonly #init: Http2DispatcherInit;
   readonly #connections = new Set<Http2ClientConnection>();
-  #waiting: QueuedRequest[] = [];
+  #queue: QueuedRequest[] = [];
   #connecting = 0;
   #http1Fallback: ReturnType<Http2DispatcherInit['fallBack']> | null = null;
   /** True once the server has answered HTTP_1_1_REQUIRED. All later requests use HTTP/1.1. */
-  #isHttp1Wanted = false;
-  #session: Buffer | undefined;
+  #requiresHttp1 = false;
+  #tlsSession: Buffer | undefined;
   #isDestroyed = false;
 
   constructor(init: Http2DispatcherInit) {
@@ -53,55 +53,55 @@ export class Http2Dispatcher implements RequestDispatcher {
     this.#assign({ request, exchange, resends: 0 });
   }
 
-  #assign(waiting: QueuedRequest): void {
-    if (this.#http1Fallback !== null) return void this.#http1Fallback.dispatch(waiting.request, waiting.exchange);
-    const link = this.#free();
-    if (link !== undefined) return link.send(waiting);
-    this.#waiting.push(waiting);
-    this.#grow();
+  #assign(queued: QueuedRequest): void {
+    if (this.#http1Fallback !== null) return void this.#http1Fallback.dispatch(queued.request, queued.exchange);
+    const connection = this.#findAvailableConnection();
+    if (connection !== undefined) return connection.send(queued);
+    this.#queue.push(queued);
+    this.#maybeConnect();
   }
 
   /** Opens one connection at a time, because the first reveals the stream limit and whether the server supports HTTP/2. */
-  #grow(): void {
-    if (this.#connecting === 0 && (this.#isHttp1Wanted || this.#connections.size < this.#init.connectionsMax)) this.#connect();
+  #maybeConnect(): void {
+    if (this.#connecting === 0 && (this.#requiresHttp1 || this.#connections.size < this.#init.connectionsMax)) this.#connect();
   }
 
   destroy(): void {
     this.#isDestroyed = true;
-    this.#waiting = [];
+    this.#queue = [];
     this.#http1Fallback?.destroy();
-    for (const link of this.#connections) link.destroy();
+    for (const connection of this.#connections) connection.destroy();
   }
 
   #connect(): void {
     const { origin, sockets } = this.#init;
-    const isKnown = sockets.link.http2 === 'prior-knowledge';
+    const hasPriorKnowledge = sockets.link.http2 === 'prior-knowledge';
     this.#connecting++;
-    const protocols = isKnown ? ['h2'] : this.#isHttp1Wanted ? ['http/1.1'] : ['h2', 'http/1.1'];
-    const reading = new SocketReader();
-    sockets.dial({ origin, protocols, session: this.#session, reading }, (error, socket) => {
+    const protocols = hasPriorKnowledge ? ['h2'] : this.#requiresHttp1 ? ['http/1.1'] : ['h2', 'http/1.1'];
+    const reader = new SocketReader();
+    sockets.dial({ origin, protocols, session: this.#tlsSession, reading: reader }, (error, socket) => {
       this.#connecting--;
       if (this.#isDestroyed) return void socket?.destroy();
       if (error !== null || socket === null) {
-        const failed = this.#waiting.splice(0);
+        const failed = this.#queue.splice(0);
         for (const { exchange } of failed) exchange.fail(error ?? new HttpClientError('ECONNRESET', 'no connection'));
         return;
       }
-      if (isKnown || (socket as TLSSocket).alpnProtocol === 'h2') this.#begin(socket, reading);
-      else this.#http1Fallback = this.#init.fallBack(socket, reading);
-      this.#next();
+      if (hasPriorKnowledge || (socket as TLSSocket).alpnProtocol === 'h2') this.#addConnection(socket, reader);
+      else this.#http1Fallback = this.#init.fallBack(socket, reader);
+      this.#drainQueue();
     });
   }
 
-  #begin(socket: Socket, reading: SocketReader): void {
+  #addConnection(socket: Socket, reader: SocketReader): void {
     socket.on('session', (session: Buffer) => {
-      this.#session = session;
+      this.#tlsSession = session;
     });
     const { sockets } = this.#init;
-    const link = new Http2ClientConnection(socket, reading, {
+    const connection = new Http2ClientConnection(socket, reader, {
       ...this.#init,
-      onCapacity: () => this.#next(),
-      onGone: () => this.#connections.delete(link),
+      onCapacity: () => this.#drainQueue(),
+      onClosed: () => this.#connections.delete(connection),
       onUnprocessed: (unprocessed) => {
         sockets.countResent();
         this.#assign({ ...unprocessed, resends: unprocessed.resends + 1 });
@@ -109,34 +109,34 @@ export class Http2Dispatcher implements RequestDispatcher {
       onHttp1: (unprocessed) => {
         if (sockets.link.http2 === 'prior-knowledge')
           return unprocessed.exchange.fail(new HttpClientError('ECONNRESET', 'the target requires HTTP/1.1'));
-        this.#isHttp1Wanted = true;
+        this.#requiresHttp1 = true;
         sockets.countResent();
         this.#assign(unprocessed);
       },
     });
-    this.#connections.add(link);
+    this.#connections.add(connection);
   }
 
-  #next(): void {
+  #drainQueue(): void {
     // Stop at the first request that finds no free stream: thousands may be queued, and this runs after every response.
-    for (let first = this.#waiting[0]; first !== undefined; first = this.#waiting[0]) {
+    for (let first = this.#queue[0]; first !== undefined; first = this.#queue[0]) {
       // The request timed out or was interrupted while it was queued.
-      const isGone = first.exchange.isAbandoned;
-      if (!isGone && this.#http1Fallback === null && this.#free() === undefined) return this.#grow();
-      this.#waiting.shift();
-      if (!isGone) this.#assign(first);
+      const isAbandoned = first.exchange.isAbandoned;
+      if (!isAbandoned && this.#http1Fallback === null && this.#findAvailableConnection() === undefined) return this.#maybeConnect();
+      this.#queue.shift();
+      if (!isAbandoned) this.#assign(first);
     }
   }
 
-  #free(): Http2ClientConnection | undefined {
-    if (!this.#isHttp1Wanted) for (const link of this.#connections) if (link.room > 0) return link;
+  #findAvailableConnection(): Http2ClientConnection | undefined {
+    if (!this.#requiresHttp1) for (const connection of this.#connections) if (connection.availableStreams > 0) return connection;
     return undefined;
   }
 }
 
 interface ConnectionInit extends Pick<Http2DispatcherInit, 'origin' | 'nowMs'> {
   readonly onCapacity: () => void;
-  readonly onGone: () => void;
+  readonly onClosed: () => void;
   readonly onUnprocessed: (unprocessed: QueuedRequest) => void;
   readonly onHttp1: (unprocessed: QueuedRequest) => void;
 }
@@ -155,7 +155,7 @@ class Http2ClientConnection {
   /** The error that closed the connection. Null while it is open, or if the client closed it. */
   error: Error | null = null;
 
-  constructor(socket: Socket, reading: SocketReader, init: ConnectionInit) {
+  constructor(socket: Socket, reader: SocketReader, init: ConnectionInit) {
     this.#init = init;
     this.#socket = socket;
     const at = init.origin.indexOf('://');
@@ -168,18 +168,18 @@ class Http2ClientConnection {
     socket.on('error', (error) => this.#close(error));
     socket.on('close', () => this.#close(new HttpClientError('ECONNRESET', 'closed before the response was complete')));
     socket.on('end', () => this.#close(new HttpClientError('ECONNRESET', 'closed before the response was complete')));
-    reading.listen(socket, (bytes) => this.#read(bytes));
+    reader.listen(socket, (bytes) => this.#read(bytes));
   }
 
-  get room(): number {
+  get availableStreams(): number {
     return this.#isOpen ? this.#client.availableStreams : 0;
   }
 
-  send(waiting: QueuedRequest): void {
-    const { request, exchange } = waiting;
+  send(queued: QueuedRequest): void {
+    const { request, exchange } = queued;
     const { method, path, headers: fields, body } = request;
     if (unsendableField(fields) !== undefined || /[\x00-\x20\x7f]/.test(path)) return exchange.fail(unsendableRequestError(request));
-    const stream = new Stream(waiting, this);
+    const stream = new Stream(queued, this);
     exchange.sent(stream);
     // The endpoint has already abandoned the request.
     if (exchange.isAbandoned) return;
@@ -199,19 +199,19 @@ class Http2ClientConnection {
   }
 
   /** Handles a request that got no response: retries it if the server did not process it, and otherwise fails it. */
-  lost(waiting: QueuedRequest, error: Error, isUnprocessed: boolean): void {
-    const { exchange, resends } = waiting;
-    if (isUnprocessed && resends < RESENDS_MAX && !exchange.isAbandoned) this.#init.onUnprocessed(waiting);
+  retryOrFail(queued: QueuedRequest, error: Error, isUnprocessed: boolean): void {
+    const { exchange, resends } = queued;
+    if (isUnprocessed && resends < RESENDS_MAX && !exchange.isAbandoned) this.#init.onUnprocessed(queued);
     else exchange.fail(error);
   }
 
-  http1(waiting: QueuedRequest): void {
-    if (!waiting.exchange.isAbandoned) this.#init.onHttp1(waiting);
+  retryOverHttp1(queued: QueuedRequest): void {
+    if (!queued.exchange.isAbandoned) this.#init.onHttp1(queued);
   }
 
   destroy(): void {
     this.#isOpen = false;
-    this.#init.onGone();
+    this.#init.onClosed();
     this.#socket.destroy();
   }
 
@@ -249,34 +249,34 @@ class Http2ClientConnection {
 
 /** The stream of one request. */
 class Stream implements Http2StreamSink, AbortableTransfer {
-  readonly waiting: QueuedRequest;
-  readonly #link: Http2ClientConnection;
+  readonly queued: QueuedRequest;
+  readonly #connection: Http2ClientConnection;
   id = 0;
 
-  constructor(waiting: QueuedRequest, link: Http2ClientConnection) {
-    this.waiting = waiting;
-    this.#link = link;
+  constructor(queued: QueuedRequest, connection: Http2ClientConnection) {
+    this.queued = queued;
+    this.#connection = connection;
   }
 
   abort(): void {
-    this.#link.cancel(this.id);
+    this.#connection.cancel(this.id);
   }
   onHead(status: number, fields: readonly HeaderField[]): void {
-    this.waiting.exchange.httpVersion = '2';
-    this.waiting.exchange.begin(status, () => headersOf(fields), this.#link.readMs);
+    this.queued.exchange.httpVersion = '2';
+    this.queued.exchange.begin(status, () => headersOf(fields), this.#connection.readMs);
   }
   onData(bytes: Buffer): void {
-    this.waiting.exchange.take(bytes);
+    this.queued.exchange.take(bytes);
   }
   onEnd(): void {
-    this.waiting.exchange.end(this.#link.readMs);
-    this.#link.releaseCapacity();
+    this.queued.exchange.end(this.#connection.readMs);
+    this.#connection.releaseCapacity();
   }
   onHttp1Required(): void {
-    this.#link.http1(this.waiting);
+    this.#connection.retryOverHttp1(this.queued);
   }
-  onReset(why: string, isUnprocessed: boolean): void {
-    this.#link.lost(this.waiting, this.#link.error ?? new HttpClientError('ECONNRESET', why), isUnprocessed);
+  onReset(reason: string, isUnprocessed: boolean): void {
+    this.#connection.retryOrFail(this.queued, this.#connection.error ?? new HttpClientError('ECONNRESET', reason), isUnprocessed);
   }
 }
 
@@ -285,9 +285,9 @@ function headersOf(fields: readonly HeaderField[]): IncomingHttpHeaders {
   for (const [name, bytes] of fields) {
     if (name.startsWith(':')) continue;
     const value = decodeFieldValue(bytes);
-    const before = Object.hasOwn(headers, name) ? headers[name] : undefined;
-    if (name === 'set-cookie') headers[name] = [...[before ?? []].flat(), value];
-    else headers[name] = before === undefined ? value : `${before}${name === 'cookie' ? '; ' : ', '}${value}`;
+    const existing = Object.hasOwn(headers, name) ? headers[name] : undefined;
+    if (name === 'set-cookie') headers[name] = [...[existing ?? []].flat(), value];
+    else headers[name] = existing === undefined ? value : `${existing}${name === 'cookie' ? '; ' : ', '}${value}`;
   }
   return headers;
 }

@@ -10,7 +10,7 @@ export const THROTTLED_READ_BYTES = 8 * 1024;
 export class ReadThrottle {
   readonly #clock: Clock;
   readonly #bps: number;
-  #freeMs = 0;
+  #busyUntilMs = 0;
 
   constructor(clock: Clock, bps: number) {
     this.#clock = clock;
@@ -20,9 +20,9 @@ export class ReadThrottle {
   /** Accounts for bytes that were read, and pauses the socket until the link would have delivered them. */
   consume(socket: Socket, bytes: number): void {
     const nowMs = this.#clock.nowMs();
-    this.#freeMs = Math.max(nowMs, this.#freeMs) + (8000 * bytes) / this.#bps;
-    if (this.#freeMs - nowMs < 1) return;
+    this.#busyUntilMs = Math.max(nowMs, this.#busyUntilMs) + (8000 * bytes) / this.#bps;
+    if (this.#busyUntilMs - nowMs < 1) return;
     socket.pause();
-    this.#clock.at(this.#freeMs, () => void (!socket.destroyed && socket.resume()));
+    this.#clock.at(this.#busyUntilMs, () => void (!socket.destroyed && socket.resume()));
   }
 }

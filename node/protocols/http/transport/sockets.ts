@@ -14,7 +14,7 @@ export interface HttpSockets {
   /** Opens a connection. Plain HTTP/1.1 connections use a cheaper path in the HTTP/1.1 client instead. */
   readonly dial: (target: Pick<DialInit, 'origin' | 'protocols' | 'session' | 'reading'>, callback: DialCallback) => void;
   /** Starts tracking a connection that was opened elsewhere, and records its connect time. */
-  readonly adopt: (socket: Socket, tookMs: number) => void;
+  readonly adopt: (socket: Socket, connectMs: number) => void;
   /** Counts a request that was retried because its connection had already been closed. */
   readonly countResent: () => void;
   readonly idleTimeouts: IdleTimeouts;
@@ -38,48 +38,48 @@ export interface HttpSocketsInit {
   readonly link: ConnectionSettings;
 }
 
-interface Counted {
+interface TrackedSocket {
   readonly socket: Socket;
   sent: number;
   received: number;
 }
 
-export function createHttpSockets({ figures, clock, connectTimeoutMs: timeoutMs, link }: HttpSocketsInit): HttpSockets {
-  const open = new Set<Counted>();
+export function createHttpSockets({ figures: metrics, clock, connectTimeoutMs: timeoutMs, link }: HttpSocketsInit): HttpSockets {
+  const openSockets = new Set<TrackedSocket>();
 
-  const count = (counted: Counted): void => {
-    const { bytesWritten, bytesRead } = counted.socket;
-    figures?.bytesSent.add(bytesWritten - counted.sent);
-    figures?.bytesReceived.add(bytesRead - counted.received);
-    counted.sent = bytesWritten;
-    counted.received = bytesRead;
+  const count = (tracked: TrackedSocket): void => {
+    const { bytesWritten, bytesRead } = tracked.socket;
+    metrics?.bytesSent.add(bytesWritten - tracked.sent);
+    metrics?.bytesReceived.add(bytesRead - tracked.received);
+    tracked.sent = bytesWritten;
+    tracked.received = bytesRead;
   };
-  const adopt = (socket: Socket, tookMs: number): void => {
-    figures?.connecting.record(tookMs);
-    const counted = { socket, sent: 0, received: 0 };
-    open.add(counted);
+  const adopt = (socket: Socket, connectMs: number): void => {
+    metrics?.connecting.record(connectMs);
+    const tracked = { socket, sent: 0, received: 0 };
+    openSockets.add(tracked);
     socket.once('close', () => {
-      count(counted);
-      open.delete(counted);
+      count(tracked);
+      openSockets.delete(tracked);
     });
   };
   return {
     link,
     adopt,
-    countResent: () => figures?.resent.add(1),
+    countResent: () => metrics?.resent.add(1),
     idleTimeouts: new IdleTimeouts(),
-    dial({ origin, protocols, session, reading }, callback) {
+    dial({ origin, protocols, session, reading: reader }, callback) {
       const startedMs = clock.nowMs();
-      dial({ link, timeoutMs, origin, protocols, session, reading }, (error, socket) => {
+      dial({ link, timeoutMs, origin, protocols, session, reading: reader }, (error, socket) => {
         if (socket !== null) adopt(socket, clock.nowMs() - startedMs);
         callback(error, socket);
       });
     },
     countBytes() {
-      for (const counted of open) count(counted);
+      for (const tracked of openSockets) count(tracked);
     },
     destroyAll() {
-      for (const { socket } of open) socket.destroy();
+      for (const { socket } of openSockets) socket.destroy();
     },
   };
 }

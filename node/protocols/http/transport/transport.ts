@@ -37,9 +37,9 @@ const CONNECT_TIMEOUT_MS_MAX = 60_000;
 const ORIGINS_MAX = 1000;
 
 export function createHttpTransport(init: HttpTransportInit): HttpTransport {
-  const { clock, admitTarget, timeoutMs, link, figures } = init;
+  const { clock, admitTarget, timeoutMs, link, figures: metrics } = init;
   const sockets = createHttpSockets({
-    figures,
+    figures: metrics,
     clock,
     connectTimeoutMs: Math.min(CONNECT_TIMEOUT_MS_MAX, timeoutMs),
     link,
@@ -61,12 +61,12 @@ export function createHttpTransport(init: HttpTransportInit): HttpTransport {
     sweeper,
     trace: init.trace,
     isAdmitted(origin) {
-      let known = admitted.get(origin);
-      if (known === undefined) {
-        known = isListed(origin);
-        if (admitted.size < ORIGINS_MAX) admitted.set(origin, known);
+      let isAllowed = admitted.get(origin);
+      if (isAllowed === undefined) {
+        isAllowed = isListed(origin);
+        if (admitted.size < ORIGINS_MAX) admitted.set(origin, isAllowed);
       }
-      return known;
+      return isAllowed;
     },
     countBytes: sockets.countBytes,
     async close() {

@@ -53,13 +53,13 @@ function eventPackets(event: number, startMs: number, { clockRateHz, durationMs,
   const packets: DtmfPacket[] = [];
   /** Start of the current segment within the event. */
   let segmentTicks = 0;
-  const add = (offsetMs: number, ticks: number, isEnd: boolean, times: number): void => {
+  const add = (offsetMs: number, ticks: number, isEnd: boolean, repeatCount: number): void => {
     const timestampOffset = ticksOf(startMs) + segmentTicks;
     const payload = Uint8Array.of(event, (isEnd ? 0x80 : 0) | VOLUME, ticks >> 8, ticks & 0xff);
     // The final packet is repeated at the packet interval. A segment's last packet is repeated immediately, because the
     // next segment follows.
-    for (let time = 0; time < times; time++) {
-      packets.push({ offsetMs: offsetMs + (isEnd ? time * ptimeMs : 0), timestampOffset, marker: packets.length === 0, payload });
+    for (let repeat = 0; repeat < repeatCount; repeat++) {
+      packets.push({ offsetMs: offsetMs + (isEnd ? repeat * ptimeMs : 0), timestampOffset, marker: packets.length === 0, payload });
     }
   };
   for (let index = 0; index < count; index++) {
@@ -117,8 +117,8 @@ export function createDtmfDetector(clockRateHz: number, onDigit: (digit: string,
 
   /** Begins a new event, or the next segment of the current one. */
   function begin(event: DtmfEvent, at: number): void {
-    const isSegment = !isReported && event.digit === digit && (at - timestamp) >>> 0 === SEGMENT_TICKS;
-    if (isSegment) ticksBefore += SEGMENT_TICKS;
+    const isNextSegment = !isReported && event.digit === digit && (at - timestamp) >>> 0 === SEGMENT_TICKS;
+    if (isNextSegment) ticksBefore += SEGMENT_TICKS;
     else {
       flush();
       ticksBefore = 0;
@@ -133,9 +133,9 @@ export function createDtmfDetector(clockRateHz: number, onDigit: (digit: string,
     packet(payload, at) {
       const event = parseDtmf(payload);
       if (event === null) return false;
-      const ahead = (at - timestamp) | 0;
-      if (digit !== null && ahead < 0 && ahead > -STALE_SECONDS_MAX * clockRateHz) return true;
-      if (digit === null || ahead !== 0) begin(event, at);
+      const timestampDelta = (at - timestamp) | 0;
+      if (digit !== null && timestampDelta < 0 && timestampDelta > -STALE_SECONDS_MAX * clockRateHz) return true;
+      if (digit === null || timestampDelta !== 0) begin(event, at);
       ticks = Math.max(ticks, event.ticks);
       if (event.isEnd) flush();
       return true;

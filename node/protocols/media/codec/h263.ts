@@ -20,14 +20,22 @@ export interface H263Frame {
 export function h263Payloads({ isKeyframe, frameNumber, bytes }: H263Frame, packetBytesMax: number): Uint8Array[] {
   const count = Math.max(1, Math.ceil(bytes / (packetBytesMax - MODE_A_BYTES)));
   const inter = isKeyframe ? 0 : 1;
-  const reference = frameNumber & 0xff;
+  const temporalReference = frameNumber & 0xff;
   // H.263, 5.1: start code, temporal reference, type, quantizer.
-  const picture = [0, 0, 0x80 | (reference >> 6), ((reference << 2) & 0xff) | 2, (CIF << 2) | (inter << 1), QUANTIZER, FILLER >> 2];
+  const pictureHeader = [
+    0,
+    0,
+    0x80 | (temporalReference >> 6),
+    ((temporalReference << 2) & 0xff) | 2,
+    (CIF << 2) | (inter << 1),
+    QUANTIZER,
+    FILLER >> 2,
+  ];
   return Array.from({ length: count }, (_, index) => {
     const payload = new Uint8Array(MODE_A_BYTES + Math.max(HEADER_BYTES, Math.floor((bytes + index) / count))).fill(FILLER);
     // H.263, 5.2: start code, group number, frame ID, quantizer.
-    const group = [0, 0, 0x80 | (Math.min(index, CIF_GROUPS - 1) << 2) | inter, QUANTIZER << 3];
-    payload.set([0, (CIF << 5) | (inter << 4), 0, 0, ...(index === 0 ? picture : group)]);
+    const gobHeader = [0, 0, 0x80 | (Math.min(index, CIF_GROUPS - 1) << 2) | inter, QUANTIZER << 3];
+    payload.set([0, (CIF << 5) | (inter << 4), 0, 0, ...(index === 0 ? pictureHeader : gobHeader)]);
     return payload;
   });
 }

@@ -23,15 +23,15 @@ const H264_FRAME_BYTES_MIN = SPS.length + PPS.length + IDR_SLICE.length + 1;
  * which has parameter sets and an IDR slice.
  */
 export function h264Frame({ isKeyframe, frameNumber, bytes }: { isKeyframe: boolean; frameNumber: number; bytes: number }): Uint8Array[] {
-  const wanted = Math.max(bytes, H264_FRAME_BYTES_MIN);
-  if (isKeyframe) return [SPS, PPS, slice(IDR_SLICE, wanted - SPS.length - PPS.length)];
+  const targetBytes = Math.max(bytes, H264_FRAME_BYTES_MIN);
+  if (isKeyframe) return [SPS, PPS, buildSlice(IDR_SLICE, targetBytes - SPS.length - PPS.length)];
   // Macroblock 0, P slice, PPS 0, four bits of frame_num, no overrides, QP as in the PPS.
   const number = frameNumber & 0x0f;
-  return [slice(Uint8Array.of(0x41, 0x9a | (number >> 3), ((number & 7) << 5) | 0x03), wanted)];
+  return [buildSlice(Uint8Array.of(0x41, 0x9a | (number >> 3), ((number & 7) << 5) | 0x03), targetBytes)];
 }
 
 /** The filler never has two consecutive zero bytes, so it needs no emulation prevention. */
-function slice(header: Uint8Array, bytes: number): Uint8Array {
+function buildSlice(header: Uint8Array, bytes: number): Uint8Array {
   const nal = new Uint8Array(bytes);
   for (let index = 0; index < bytes; index++) nal[index] = header[index] ?? 1 + ((index * 73) % 255);
   return nal;
@@ -41,12 +41,12 @@ function slice(header: Uint8Array, bytes: number): Uint8Array {
 export function h264Payloads(nals: readonly Uint8Array[], payloadBytesMax: number): Uint8Array[] {
   const payloads: Uint8Array[] = [];
   for (let index = 0; index < nals.length; ) {
-    const together = aggregated(nals, index, payloadBytesMax);
+    const unitCount = countAggregatable(nals, index, payloadBytesMax);
     const nal = nals[index] as Uint8Array;
-    if (together > 1) payloads.push(stapA(nals.slice(index, index + together)));
+    if (unitCount > 1) payloads.push(stapA(nals.slice(index, index + unitCount)));
     else if (nal.length <= payloadBytesMax) payloads.push(nal);
-    else payloads.push(...fragments(nal, payloadBytesMax));
-    index += together;
+    else payloads.push(...fuAFragments(nal, payloadBytesMax));
+    index += unitCount;
   }
   return payloads;
 }
@@ -54,7 +54,7 @@ export function h264Payloads(nals: readonly Uint8Array[], payloadBytesMax: numbe
 const isParameterSet = (nal: Uint8Array): boolean => ((nal[0] as number) & 0x1f) === 7 || ((nal[0] as number) & 0x1f) === 8;
 
 /** Returns how many units from `from` go into one packet: as many parameter sets as fit in a STAP-A, otherwise 1. */
-function aggregated(nals: readonly Uint8Array[], from: number, payloadBytesMax: number): number {
+function countAggregatable(nals: readonly Uint8Array[], from: number, payloadBytesMax: number): number {
   let bytes = NAL_HEADER_BYTES;
   let until = from;
   for (let nal = nals[until]; nal !== undefined && isParameterSet(nal); nal = nals[++until]) {
@@ -79,7 +79,7 @@ function stapA(nals: readonly Uint8Array[]): Uint8Array {
 }
 
 /** RFC 6184, 5.8: the NAL header goes into the FU indicator and FU header, and the rest is split into nearly equal parts. */
-function fragments(nal: Uint8Array, payloadBytesMax: number): Uint8Array[] {
+function fuAFragments(nal: Uint8Array, payloadBytesMax: number): Uint8Array[] {
   const header = nal[0] as number;
   const rest = nal.length - NAL_HEADER_BYTES;
   const count = Math.ceil(rest / (payloadBytesMax - FU_HEADER_BYTES));

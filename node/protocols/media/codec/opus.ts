@@ -14,14 +14,14 @@ export function writeOpus(packet: Uint8Array, bytes: number, into: Uint8Array, s
     into.set(packet, start);
     return start + packet.length;
   }
-  const spare = bytes - packet.length - 2;
-  const lastLengthAt = start + 2 + Math.floor(spare / 255);
+  const paddingBytes = bytes - packet.length - 2;
+  const lastLengthAt = start + 2 + Math.floor(paddingBytes / 255);
   // The packet's TOC byte is copied along, and then overwritten by the last padding length byte.
   into.set(packet, lastLengthAt);
   into[start] = (packet[0] as number) | 3;
   into[start + 1] = 0x41;
   for (let at = start + 2; at < lastLengthAt; at++) into[at] = 255;
-  into[lastLengthAt] = spare % 255;
+  into[lastLengthAt] = paddingBytes % 255;
   into.fill(0, lastLengthAt + packet.length, start + bytes);
   return start + bytes;
 }

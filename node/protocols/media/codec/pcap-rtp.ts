@@ -50,27 +50,27 @@ interface RtpPacket extends CapturedDatagram {
 const fail = (kind: CaptureFailureKind, detail: string): StreamResult => ({ ok: false, failure: { kind, detail } });
 
 /** Returns the largest stream in a capture file that matches `filter`. Never throws. */
-export function readRtpStream(bytes: Uint8Array, choice: RtpStreamFilter = {}): StreamResult {
+export function readRtpStream(bytes: Uint8Array, filter: RtpStreamFilter = {}): StreamResult {
   const capture = readPcap(bytes);
   if (!capture.ok) return capture;
   const datagrams = capture.frames.map(datagramOf).filter((datagram) => datagram !== null);
   if (datagrams.length === 0) {
-    const strange = capture.frames.find(({ linkType }) => !isKnownLinkType(linkType));
-    if (strange !== undefined)
-      return fail('link-type', `link type ${strange.linkType}; only Ethernet, Linux cooked, loopback and raw IP are supported`);
+    const unsupportedFrame = capture.frames.find(({ linkType }) => !isKnownLinkType(linkType));
+    if (unsupportedFrame !== undefined)
+      return fail('link-type', `link type ${unsupportedFrame.linkType}; only Ethernet, Linux cooked, loopback and raw IP are supported`);
     return fail('no-udp', `no UDP in ${capture.frames.length} packets`);
   }
   const streams = new Map<string, RtpPacket[]>();
   for (const datagram of datagrams) {
-    const packet = rtpOf(datagram);
-    if (packet === null || !fits(packet, choice)) continue;
+    const packet = parseRtp(datagram);
+    if (packet === null || !matchesFilter(packet, filter)) continue;
     const key = `${packet.ssrc} ${packet.payloadType} ${packet.sourcePort} ${packet.destinationPort}`;
     const packets = streams.get(key) ?? [];
     streams.set(key, packets);
     packets.push(packet);
   }
   const sizeOf = (packets: readonly RtpPacket[]): number =>
-    choice.isVideo === true ? packets.reduce((sum, { media }) => sum + media.length, 0) : packets.length;
+    filter.isVideo === true ? packets.reduce((sum, { media }) => sum + media.length, 0) : packets.length;
   const largest = [...streams.values()].sort((a, b) => sizeOf(b) - sizeOf(a))[0];
   // A single packet has no rate, and stray datagrams often look like RTP.
   if (largest === undefined || largest.length < 2) return fail('no-rtp', `no matching RTP stream in ${datagrams.length} datagrams`);
@@ -79,18 +79,18 @@ export function readRtpStream(bytes: Uint8Array, choice: RtpStreamFilter = {}): 
   return { ok: true, stream: streamOf(largest) };
 }
 
-function fits({ ssrc, payloadType, sourcePort, destinationPort }: RtpPacket, choice: RtpStreamFilter): boolean {
-  if (choice.ssrc !== undefined && choice.ssrc !== ssrc) return false;
-  if (choice.payloadType !== undefined && choice.payloadType !== payloadType) return false;
-  if (choice.isVideo === true && payloadType < VIDEO_TYPE_FIRST) return false;
-  return choice.port === undefined || choice.port === sourcePort || choice.port === destinationPort;
+function matchesFilter({ ssrc, payloadType, sourcePort, destinationPort }: RtpPacket, filter: RtpStreamFilter): boolean {
+  if (filter.ssrc !== undefined && filter.ssrc !== ssrc) return false;
+  if (filter.payloadType !== undefined && filter.payloadType !== payloadType) return false;
+  if (filter.isVideo === true && payloadType < VIDEO_TYPE_FIRST) return false;
+  return filter.port === undefined || filter.port === sourcePort || filter.port === destinationPort;
 }
 
 /**
  * Parses an RTP packet (RFC 3550, 5.1) and strips CSRCs, extension and padding. Returns null for RTCP (RFC 5761, 4) and
  * other non-RTP data.
  */
-function rtpOf(datagram: CapturedDatagram): RtpPacket | null {
+function parseRtp(datagram: CapturedDatagram): RtpPacket | null {
   const { payload } = datagram;
   if (payload.length < 12) return null;
   const view = new DataView(payload.buffer, payload.byteOffset, payload.length);
@@ -125,14 +125,14 @@ function streamOf(captured: readonly RtpPacket[]): CapturedStream {
     if (!byIndex.has(index)) byIndex.set(index, packet);
   }
   const inOrder = [...byIndex].sort(([a], [b]) => a - b).map(([, packet]) => packet);
-  const begin = inOrder[0] as RtpPacket;
+  const firstInOrder = inOrder[0] as RtpPacket;
   let atMs = 0;
   let ticks = 0;
-  let before = begin.timestamp;
+  let previousTimestamp = firstInOrder.timestamp;
   const packets = inOrder.map((packet): CapturedRtp => {
-    atMs = Math.max(atMs, packet.atMs - begin.atMs);
-    ticks += (packet.timestamp - before) | 0;
-    before = packet.timestamp;
+    atMs = Math.max(atMs, packet.atMs - firstInOrder.atMs);
+    ticks += (packet.timestamp - previousTimestamp) | 0;
+    previousTimestamp = packet.timestamp;
     return { atMs, ticks, marker: packet.marker, payload: packet.media };
   });
   return { ssrc: first.ssrc, payloadType: first.payloadType, packets };

@@ -51,17 +51,17 @@ export function datagramOf({ atMs, linkType, bytes, isTruncated }: CapturedFrame
     for (; VLAN_TAGS.has(etherType); start += 4) etherType = uint16(bytes, start + 2);
     if (etherType !== ETHER_IPV4 && etherType !== ETHER_IPV6) return null;
   }
-  const udp = udpOf(bytes.subarray(start));
+  const udp = extractUdp(bytes.subarray(start));
   if (udp === null || udp.length < UDP_HEADER_BYTES) return null;
   const length = uint16(udp, 4);
-  const isWhole = length <= udp.length;
-  if (length < UDP_HEADER_BYTES || !(isWhole || isTruncated)) return null;
+  const isComplete = length <= udp.length;
+  if (length < UDP_HEADER_BYTES || !(isComplete || isTruncated)) return null;
   const datagram = { atMs, sourcePort: uint16(udp, 0), destinationPort: uint16(udp, 2), payload: udp.subarray(UDP_HEADER_BYTES, length) };
-  return isWhole ? datagram : { ...datagram, isTruncated: true };
+  return isComplete ? datagram : { ...datagram, isTruncated: true };
 }
 
 /** Returns the IP payload if it is unfragmented UDP. */
-function udpOf(ip: Uint8Array): Uint8Array | null {
+function extractUdp(ip: Uint8Array): Uint8Array | null {
   const first = ip[0] ?? 0;
   if (first >> 4 === 4) {
     const headerBytes = (first & 0x0f) * 4;

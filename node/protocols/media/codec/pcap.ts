@@ -77,25 +77,25 @@ function readFrames(bytes: Uint8Array): CapturedFrame[] {
 
 const bytesAt = (view: DataView, at: number, length: number): Uint8Array => new Uint8Array(view.buffer, view.byteOffset + at, length);
 
-function add(frames: CapturedFrame[], frame: Omit<CapturedFrame, 'isTruncated'>, wireBytes: number): void {
+function addFrame(frames: CapturedFrame[], frame: Omit<CapturedFrame, 'isTruncated'>, wireBytes: number): void {
   if (frames.length === FRAME_COUNT_MAX) throw new PcapError('too-many', `more than ${FRAME_COUNT_MAX} packets`);
   frames.push(frame.bytes.length < wireBytes ? { ...frame, isTruncated: true } : frame);
 }
 
 /** `fractionMs` is the unit of the fractional time field, in milliseconds. */
-function readClassic(view: DataView, isLittle: boolean, fractionMs: number): CapturedFrame[] {
-  const version = view.getUint16(4, isLittle);
+function readClassic(view: DataView, isLittleEndian: boolean, fractionMs: number): CapturedFrame[] {
+  const version = view.getUint16(4, isLittleEndian);
   if (version !== 2) throw new PcapError('version', `pcap version ${version}`);
   // The upper bits hold the length of the frame check sequence.
-  const linkType = view.getUint32(20, isLittle) & 0x0fff_ffff;
+  const linkType = view.getUint32(20, isLittleEndian) & 0x0fff_ffff;
   const frames: CapturedFrame[] = [];
   for (let at = 24; at + 16 <= view.byteLength; ) {
-    const length = view.getUint32(at + 8, isLittle);
+    const length = view.getUint32(at + 8, isLittleEndian);
     if (length > FRAME_BYTES_MAX) throw new PcapError('garbage', `packet ${frames.length + 1} of ${length} bytes`);
     const start = at + 16;
     if (start + length > view.byteLength) break;
-    const atMs = view.getUint32(at, isLittle) * 1000 + view.getUint32(at + 4, isLittle) * fractionMs;
-    add(frames, { atMs, linkType, bytes: bytesAt(view, start, length) }, view.getUint32(at + 12, isLittle));
+    const atMs = view.getUint32(at, isLittleEndian) * 1000 + view.getUint32(at + 4, isLittleEndian) * fractionMs;
+    addFrame(frames, { atMs, linkType, bytes: bytesAt(view, start, length) }, view.getUint32(at + 12, isLittleEndian));
     at = start + length;
   }
   return frames;
@@ -116,29 +116,29 @@ interface CaptureInterface {
 function readPcapng(view: DataView): CapturedFrame[] {
   const frames: CapturedFrame[] = [];
   let interfaces: CaptureInterface[] = [];
-  let isLittle = true;
+  let isLittleEndian = true;
   for (let at = 0; at + 12 <= view.byteLength; ) {
-    const type = view.getUint32(at, isLittle);
+    const type = view.getUint32(at, isLittleEndian);
     if (type === SECTION_HEADER) {
-      isLittle = view.getUint32(at + 8, true) === BYTE_ORDER_MAGIC;
+      isLittleEndian = view.getUint32(at + 8, true) === BYTE_ORDER_MAGIC;
       interfaces = [];
     }
-    const length = view.getUint32(at + 4, isLittle);
+    const length = view.getUint32(at + 4, isLittleEndian);
     if (length < 12 || length % 4 !== 0) throw new PcapError('garbage', `a block of ${length} bytes`);
     if (at + length > view.byteLength) break;
     const body = new DataView(view.buffer, view.byteOffset + at + 8, length - 12);
-    if (type === INTERFACE_DESCRIPTION && body.byteLength >= 8) interfaces.push(readInterface(body, isLittle));
-    if (type === ENHANCED_PACKET) readEnhancedPacket(body, isLittle, interfaces, frames);
+    if (type === INTERFACE_DESCRIPTION && body.byteLength >= 8) interfaces.push(readInterface(body, isLittleEndian));
+    if (type === ENHANCED_PACKET) readEnhancedPacket(body, isLittleEndian, interfaces, frames);
     at += length;
   }
   return frames;
 }
 
-function readInterface(body: DataView, isLittle: boolean): CaptureInterface {
+function readInterface(body: DataView, isLittleEndian: boolean): CaptureInterface {
   let unitMs = 1e-3;
   for (let at = 8; at + 4 <= body.byteLength; ) {
-    const code = body.getUint16(at, isLittle);
-    const length = body.getUint16(at + 2, isLittle);
+    const code = body.getUint16(at, isLittleEndian);
+    const length = body.getUint16(at + 2, isLittleEndian);
     if (code === OPTION_TIME_RESOLUTION && length >= 1 && at + 4 < body.byteLength) {
       // The top bit chooses between powers of two and of ten.
       const resolution = body.getUint8(at + 4);
@@ -146,14 +146,19 @@ function readInterface(body: DataView, isLittle: boolean): CaptureInterface {
     }
     at += 4 + Math.ceil(length / 4) * 4;
   }
-  return { linkType: body.getUint16(0, isLittle), unitMs };
+  return { linkType: body.getUint16(0, isLittleEndian), unitMs };
 }
 
-function readEnhancedPacket(body: DataView, isLittle: boolean, interfaces: readonly CaptureInterface[], frames: CapturedFrame[]): void {
-  const description = body.byteLength < 20 ? undefined : interfaces[body.getUint32(0, isLittle)];
+function readEnhancedPacket(
+  body: DataView,
+  isLittleEndian: boolean,
+  interfaces: readonly CaptureInterface[],
+  frames: CapturedFrame[],
+): void {
+  const description = body.byteLength < 20 ? undefined : interfaces[body.getUint32(0, isLittleEndian)];
   if (description === undefined) throw new PcapError('garbage', 'a packet of an unknown interface');
-  const length = body.getUint32(12, isLittle);
+  const length = body.getUint32(12, isLittleEndian);
   if (length > body.byteLength - 20) throw new PcapError('garbage', `a packet of ${length} bytes in a smaller block`);
-  const atMs = (body.getUint32(4, isLittle) * 0x1_0000_0000 + body.getUint32(8, isLittle)) * description.unitMs;
-  add(frames, { atMs, linkType: description.linkType, bytes: bytesAt(body, 20, length) }, body.getUint32(16, isLittle));
+  const atMs = (body.getUint32(4, isLittleEndian) * 0x1_0000_0000 + body.getUint32(8, isLittleEndian)) * description.unitMs;
+  addFrame(frames, { atMs, linkType: description.linkType, bytes: bytesAt(body, 20, length) }, body.getUint32(16, isLittleEndian));
 }

@@ -6,10 +6,10 @@
 import { read16, read24, read32, write16, write24, write32 } from '../../../base/binary/big-endian.ts';
 import type { RtcpPacket } from './rtcp.ts';
 
-const TRANSPORT = 205;
-const PAYLOAD = 206;
+const RTPFB = 205;
+const PSFB = 206;
 const NACK = 1;
-const ARRIVALS = 15;
+const TRANSPORT_CC = 15;
 const PLI = 1;
 const FIR = 4;
 const APPLICATION = 15;
@@ -21,7 +21,7 @@ const STATUSES_MAX = 4_096;
 
 export interface FeedbackListener {
   nack(ssrc: number, sequence: number): void;
-  keyRequest(ssrc: number): void;
+  keyframeRequest(ssrc: number): void;
   rateLimit(rateBps: number): void;
   /** `atMs` is on the peer's clock, or NaN if the packet did not arrive. */
   arrival(sequence: number, atMs: number): void;
@@ -31,11 +31,11 @@ export interface FeedbackListener {
 export function readFeedback({ packetType, count, body }: Extract<RtcpPacket, { type: 'unknown' }>, listener: FeedbackListener): void {
   if (body.length < 8) return;
   const ssrc = read32(body, 4) >>> 0;
-  if (packetType === TRANSPORT && count === ARRIVALS) readTransportFeedback(body, listener);
-  else if (packetType === TRANSPORT && count === NACK) readNacks(body, ssrc, listener);
-  else if (packetType !== PAYLOAD) return;
-  else if (count === PLI) listener.keyRequest(ssrc);
-  else if (count === FIR) for (let at = 8; at + 8 <= body.length; at += 8) listener.keyRequest(read32(body, at) >>> 0);
+  if (packetType === RTPFB && count === TRANSPORT_CC) readTransportFeedback(body, listener);
+  else if (packetType === RTPFB && count === NACK) readNacks(body, ssrc, listener);
+  else if (packetType !== PSFB) return;
+  else if (count === PLI) listener.keyframeRequest(ssrc);
+  else if (count === FIR) for (let at = 8; at + 8 <= body.length; at += 8) listener.keyframeRequest(read32(body, at) >>> 0);
   else if (count === APPLICATION && body.length >= 16 && read32(body, 8) === REMB) {
     const rate = read24(body, 13);
     listener.rateLimit((rate & 0x3ffff) * 2 ** (rate >> 18));
@@ -81,9 +81,16 @@ export interface FeedbackSsrcs {
   readonly about: number;
 }
 
-const BODY_AT = 12;
+const BODY_OFFSET = 12;
 
-function finish(into: Uint8Array, at: number, end: number, packetType: number, format: number, { from, about }: FeedbackSsrcs): number {
+function finishPacket(
+  into: Uint8Array,
+  at: number,
+  end: number,
+  packetType: number,
+  format: number,
+  { from, about }: FeedbackSsrcs,
+): number {
   const padding = (at - end) & 3;
   for (let index = 1; index <= padding; index++) into[end + index - 1] = index === padding ? padding : 0;
   into[at] = (padding > 0 ? 0xa0 : 0x80) | format;
@@ -94,7 +101,7 @@ function finish(into: Uint8Array, at: number, end: number, packetType: number, f
 
 /** `sequences` must be increasing, extended beyond 16 bits where they wrap. Needs at most four bytes for each. */
 export function writeNacks(into: Uint8Array, at: number, feedbackSsrcs: FeedbackSsrcs, sequences: readonly number[]): number {
-  let end = at + BODY_AT;
+  let end = at + BODY_OFFSET;
   let first = Number.NEGATIVE_INFINITY;
   for (const sequence of sequences) {
     if (sequence - first <= 16) write16(into, end - 2, read16(into, end - 2) | (1 << (sequence - first - 1)));
@@ -103,23 +110,23 @@ export function writeNacks(into: Uint8Array, at: number, feedbackSsrcs: Feedback
       end = write32(into, end, sequence << 16);
     }
   }
-  return finish(into, at, end, TRANSPORT, NACK, feedbackSsrcs);
+  return finishPacket(into, at, end, RTPFB, NACK, feedbackSsrcs);
 }
 
 export const writePli = (into: Uint8Array, at: number, feedbackSsrcs: FeedbackSsrcs): number =>
-  finish(into, at, at + BODY_AT, PAYLOAD, PLI, feedbackSsrcs);
+  finishPacket(into, at, at + BODY_OFFSET, PSFB, PLI, feedbackSsrcs);
 
 /** `number` is the sequence number of the request. */
 export function writeFir(into: Uint8Array, at: number, { from, about }: FeedbackSsrcs, number: number): number {
-  return finish(into, at, write32(into, write32(into, at + BODY_AT, about), number << 24), PAYLOAD, FIR, { from, about: 0 });
+  return finishPacket(into, at, write32(into, write32(into, at + BODY_OFFSET, about), number << 24), PSFB, FIR, { from, about: 0 });
 }
 
 /** At most 255 streams, and less than 2 Gbit/s. */
 export function writeRemb(into: Uint8Array, at: number, from: number, ssrcs: readonly number[], rateBps: number): number {
   const exponent = Math.max(0, 14 - Math.clz32(rateBps));
-  let end = write32(into, write32(into, at + BODY_AT, REMB), (ssrcs.length << 24) | (exponent << 18) | (rateBps >> exponent));
+  let end = write32(into, write32(into, at + BODY_OFFSET, REMB), (ssrcs.length << 24) | (exponent << 18) | (rateBps >> exponent));
   for (const ssrc of ssrcs) end = write32(into, end, ssrc);
-  return finish(into, at, end, PAYLOAD, APPLICATION, { from, about: 0 });
+  return finishPacket(into, at, end, PSFB, APPLICATION, { from, about: 0 });
 }
 
 export interface TransportFeedback {
@@ -141,7 +148,7 @@ export function writeTransportFeedback(
   let earliest = 0;
   while (Number.isNaN(timesMs[earliest])) earliest++;
   const reference = Math.floor((timesMs[earliest] as number) / REFERENCE_MS);
-  let chunkAt = write24(into, write16(into, write16(into, at + BODY_AT, first), count), reference);
+  let chunkAt = write24(into, write16(into, write16(into, at + BODY_OFFSET, first), count), reference);
   into[chunkAt++] = number;
   let end = chunkAt + 2 * Math.ceil(count / 7);
   let last = reference * REFERENCE_MS * DELTAS_PER_MS;
@@ -158,5 +165,5 @@ export function writeTransportFeedback(
     }
     chunkAt = write16(into, chunkAt, chunk);
   }
-  return finish(into, at, end, TRANSPORT, ARRIVALS, feedbackSsrcs);
+  return finishPacket(into, at, end, RTPFB, TRANSPORT_CC, feedbackSsrcs);
 }

@@ -61,7 +61,7 @@ const SDES = 202;
 const BYE = 203;
 const APP = 204;
 
-const utf8 = new TextDecoder();
+const utf8Decoder = new TextDecoder();
 
 /**
  * Returns the packets of a compound, or the reason why it is invalid. Byte fields are views of `bytes`. In the
@@ -89,7 +89,7 @@ export function parseRtcp(bytes: Uint8Array, form: 'compound' | 'reduced' = 'com
       bodyEnd -= padding;
     }
     const body = new DataView(bytes.buffer, bytes.byteOffset + at + HEADER_BYTES, bodyEnd - at - HEADER_BYTES);
-    const packet = parseOne(packetType, first & 0x1f, body);
+    const packet = parsePacket(packetType, first & 0x1f, body);
     if (typeof packet === 'string') return reject(packet);
     packets.push(packet);
     at = end;
@@ -97,7 +97,7 @@ export function parseRtcp(bytes: Uint8Array, form: 'compound' | 'reduced' = 'com
   return { ok: true, packets };
 }
 
-function parseOne(packetType: number, count: number, body: DataView): RtcpPacket | RtcpFailure {
+function parsePacket(packetType: number, count: number, body: DataView): RtcpPacket | RtcpFailure {
   switch (packetType) {
     case SR: {
       const reports = parseReports(body, 24, count);
@@ -136,7 +136,7 @@ function parseOne(packetType: number, count: number, body: DataView): RtcpPacket
 }
 
 const bytesAt = (view: DataView, at: number, length: number): Uint8Array => new Uint8Array(view.buffer, view.byteOffset + at, length);
-const textAt = (view: DataView, at: number, length: number): string => utf8.decode(bytesAt(view, at, length));
+const textAt = (view: DataView, at: number, length: number): string => utf8Decoder.decode(bytesAt(view, at, length));
 
 /** Data after the blocks is a profile-specific extension (6.4.3) and is skipped. */
 function parseReports(body: DataView, start: number, count: number): ReportBlock[] | null {
@@ -189,28 +189,30 @@ function parseBye(body: DataView, count: number): RtcpPacket | 'bye' {
   return { type: 'bye', ssrcs, reason: textAt(body, reasonAt + 1, length) };
 }
 
-const utf8Bytes = new TextEncoder();
+const utf8Encoder = new TextEncoder();
 
 /** Serializes a compound packet without padding. The first packet should be a report. Numbers are truncated to their field width. */
 export function writeRtcp(packets: readonly RtcpPacket[]): Uint8Array {
   const bodies = packets.map(bodyOf);
-  const bytes = new Uint8Array(bodies.reduce((sum, { words, tail }) => sum + HEADER_BYTES + 4 * words.length + wholeWords(tail.length), 0));
+  const bytes = new Uint8Array(
+    bodies.reduce((sum, { words, tail }) => sum + HEADER_BYTES + 4 * words.length + alignToWord(tail.length), 0),
+  );
   const view = new DataView(bytes.buffer);
   let at = 0;
   for (const { packetType, count, words, tail } of bodies) {
     view.setUint8(at, 0x80 | count);
     view.setUint8(at + 1, packetType);
-    view.setUint16(at + 2, words.length + wholeWords(tail.length) / 4);
+    view.setUint16(at + 2, words.length + alignToWord(tail.length) / 4);
     at += HEADER_BYTES;
     for (let index = 0; index < words.length; index++) view.setUint32(at + 4 * index, words[index] as number);
     at += 4 * words.length;
     bytes.set(tail, at);
-    at += wholeWords(tail.length);
+    at += alignToWord(tail.length);
   }
   return bytes;
 }
 
-const wholeWords = (length: number): number => (length + 3) & ~3;
+const alignToWord = (length: number): number => (length + 3) & ~3;
 
 /** A packet's content after the header: words, then bytes that are zero-padded to a word boundary. */
 interface Body {
@@ -220,19 +222,19 @@ interface Body {
   readonly tail: Uint8Array;
 }
 
-const NOTHING = new Uint8Array(0);
+const EMPTY_BYTES = new Uint8Array(0);
 
 function bodyOf(packet: RtcpPacket): Body {
   switch (packet.type) {
     case 'sr': {
       const words = [packet.ssrc, packet.ntpSeconds, packet.ntpFraction, packet.rtpTimestamp, packet.packetCount, packet.octetCount];
       for (const report of packet.reports) pushReport(words, report);
-      return { packetType: SR, count: packet.reports.length, words, tail: NOTHING };
+      return { packetType: SR, count: packet.reports.length, words, tail: EMPTY_BYTES };
     }
     case 'rr': {
       const words = [packet.ssrc];
       for (const report of packet.reports) pushReport(words, report);
-      return { packetType: RR, count: packet.reports.length, words, tail: NOTHING };
+      return { packetType: RR, count: packet.reports.length, words, tail: EMPTY_BYTES };
     }
     case 'sdes':
       return { packetType: SDES, count: packet.chunks.length, words: [], tail: chunkBytes(packet.chunks) };
@@ -241,11 +243,11 @@ function bodyOf(packet: RtcpPacket): Body {
         packetType: BYE,
         count: packet.ssrcs.length,
         words: packet.ssrcs,
-        tail: packet.reason === null ? NOTHING : reasonBytes(packet.reason),
+        tail: packet.reason === null ? EMPTY_BYTES : reasonBytes(packet.reason),
       };
     case 'app': {
       const tail = new Uint8Array(4 + packet.data.length);
-      utf8Bytes.encodeInto(packet.name, tail.subarray(0, 4));
+      utf8Encoder.encodeInto(packet.name, tail.subarray(0, 4));
       tail.set(packet.data, 4);
       return { packetType: APP, count: packet.subtype, words: [packet.ssrc], tail };
     }
@@ -267,17 +269,17 @@ function pushReport(words: number[], report: ReportBlock): void {
 
 /** Encodes length-prefixed text. */
 function reasonBytes(reason: string): Uint8Array {
-  const bytes = utf8Bytes.encode(reason);
-  const counted = new Uint8Array(1 + bytes.length);
-  counted[0] = bytes.length;
-  counted.set(bytes, 1);
-  return counted;
+  const bytes = utf8Encoder.encode(reason);
+  const prefixed = new Uint8Array(1 + bytes.length);
+  prefixed[0] = bytes.length;
+  prefixed.set(bytes, 1);
+  return prefixed;
 }
 
 /** Each chunk ends with at least one zero byte, at a word boundary. */
 function chunkBytes(chunks: readonly { readonly ssrc: number; readonly items: readonly SdesItem[] }[]): Uint8Array {
-  const texts = chunks.map(({ items }) => items.map(({ text }) => utf8Bytes.encode(text)));
-  const lengths = texts.map((items) => 4 + wholeWords(1 + items.reduce((sum, { length }) => sum + 2 + length, 0)));
+  const texts = chunks.map(({ items }) => items.map(({ text }) => utf8Encoder.encode(text)));
+  const lengths = texts.map((items) => 4 + alignToWord(1 + items.reduce((sum, { length }) => sum + 2 + length, 0)));
   const bytes = new Uint8Array(lengths.reduce((sum, length) => sum + length, 0));
   const view = new DataView(bytes.buffer);
   let start = 0;

@@ -34,14 +34,14 @@ export function extensionAt(bytes: Uint8Array, start: number, payloadStart: numb
   let at = profileAt(bytes, start);
   if (id === 0 || at >= payloadStart) return -1;
   const profile = read16(bytes, at);
-  const isShort = profile === ONE_BYTE_PROFILE;
-  if (!isShort && (profile & 0xfff0) !== TWO_BYTE_PROFILE) return -1;
+  const isOneByteHeader = profile === ONE_BYTE_PROFILE;
+  if (!isOneByteHeader && (profile & 0xfff0) !== TWO_BYTE_PROFILE) return -1;
   for (at += 4; at + 1 < payloadStart; ) {
     const first = bytes[at++] as number;
     if (first === 0) continue;
-    const length = isShort ? (first & 0x0f) + 1 : (bytes[at++] as number);
-    if (at + length > payloadStart || (isShort && first >> 4 === 15)) return -1;
-    if ((isShort ? first >> 4 : first) === id) return length >= bytesMin ? at : -1;
+    const length = isOneByteHeader ? (first & 0x0f) + 1 : (bytes[at++] as number);
+    if (at + length > payloadStart || (isOneByteHeader && first >> 4 === 15)) return -1;
+    if ((isOneByteHeader ? first >> 4 : first) === id) return length >= bytesMin ? at : -1;
     at += length;
   }
   return -1;
@@ -51,7 +51,7 @@ export function extensionAt(bytes: Uint8Array, start: number, payloadStart: numb
 export function extensionText(bytes: Uint8Array, start: number, payloadStart: number, id: number): string | null {
   const at = extensionAt(bytes, start, payloadStart, id, 1);
   if (at < 0) return null;
-  const before = bytes[at - 1] as number;
-  const length = read16(bytes, profileAt(bytes, start)) === ONE_BYTE_PROFILE ? (before & 0x0f) + 1 : before;
+  const lengthByte = bytes[at - 1] as number;
+  const length = read16(bytes, profileAt(bytes, start)) === ONE_BYTE_PROFILE ? (lengthByte & 0x0f) + 1 : lengthByte;
   return String.fromCharCode(...bytes.subarray(at, at + length)).replaceAll('\0', '');
 }

@@ -8,8 +8,8 @@ const PADDING_BIT = 0x20;
 
 /** Error results of `rtpPayloadStart` and `rtpPayloadEnd`. */
 export const RTP_TRUNCATED = -1;
-export const RTP_VERSION = -2;
-export const RTP_PADDING = -3;
+export const RTP_BAD_VERSION = -2;
+export const RTP_BAD_PADDING = -3;
 
 /** Returns whether a packet on a multiplexed port is RTCP. Payload types 64 to 95 must not be used there (RFC 5761, section 4). */
 export const isRtcp = (secondByte: number): boolean => secondByte >= 192 && secondByte <= 223;
@@ -18,7 +18,7 @@ export const isRtcp = (secondByte: number): boolean => secondByte >= 192 && seco
 export function rtpPayloadStart(bytes: Uint8Array, start: number, end: number): number {
   const first = bytes[start] as number;
   if (end - start < RTP_HEADER_BYTES) return RTP_TRUNCATED;
-  if (first >> 6 !== 2) return RTP_VERSION;
+  if (first >> 6 !== 2) return RTP_BAD_VERSION;
   let at = start + RTP_HEADER_BYTES + 4 * (first & 0x0f);
   if ((first & EXTENSION_BIT) !== 0) {
     if (at + 4 > end) return RTP_TRUNCATED;
@@ -31,5 +31,5 @@ export function rtpPayloadStart(bytes: Uint8Array, start: number, end: number): 
 export function rtpPayloadEnd(bytes: Uint8Array, start: number, payloadStart: number, end: number): number {
   if (((bytes[start] as number) & PADDING_BIT) === 0) return end;
   const padding = end > payloadStart ? (bytes[end - 1] as number) : 0;
-  return padding === 0 || padding > end - payloadStart ? RTP_PADDING : end - padding;
+  return padding === 0 || padding > end - payloadStart ? RTP_BAD_PADDING : end - padding;
 }

@@ -20,7 +20,7 @@ const state = new Int32Array(5);
 /** The final partial block, followed by the suffix, padding and length. At most two blocks. */
 const tail = new Uint8Array(2 * BLOCK_BYTES);
 const outerMessage = new Uint8Array(BLOCK_BYTES);
-const INITIAL = Int32Array.of(0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476, 0xc3d2e1f0);
+const SHA1_INITIAL_STATE = Int32Array.of(0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476, 0xc3d2e1f0);
 
 function expand(bytes: Uint8Array, start: number): void {
   const w = schedule;
@@ -90,21 +90,21 @@ function putUint32(bytes: Uint8Array, at: number, value: number): void {
 }
 
 /** Returns the chaining value after the key block, which is the key XORed with `pad`. */
-function keyed(key: Uint8Array, pad: number): Int32Array {
+function hashKeyBlock(key: Uint8Array, pad: number): Int32Array {
   const block = new Uint8Array(BLOCK_BYTES).fill(pad);
   for (const [index, byte] of key.entries()) block[index] = byte ^ pad;
-  state.set(INITIAL);
+  state.set(SHA1_INITIAL_STATE);
   compress(block, 0);
   return Int32Array.from(state);
 }
 
 /** Returns the five words of the inner hash state, followed by the five of the outer. */
-export const keyedStates = (key: Uint8Array): Int32Array => Int32Array.of(...keyed(key, 0x36), ...keyed(key, 0x5c));
+export const keyedStates = (key: Uint8Array): Int32Array => Int32Array.of(...hashKeyBlock(key, 0x36), ...hashKeyBlock(key, 0x5c));
 
 /** `key` must be at most 64 bytes. SRTP's has 20. */
 export function createAuthenticator(key: Uint8Array): Authenticator {
-  const inner = keyed(key, 0x36);
-  const outer = keyed(key, 0x5c);
+  const inner = hashKeyBlock(key, 0x36);
+  const outer = hashKeyBlock(key, 0x5c);
 
   /** Leaves the tag's words in `state`. */
   function hash(bytes: Uint8Array, start: number, end: number, suffix: number): void {

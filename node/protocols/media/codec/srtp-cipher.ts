@@ -62,8 +62,12 @@ export function deriveKeys(keyAndSalt: Uint8Array): { readonly rtp: SessionKeys;
     blocks[at + 15] = index & 1;
   }
   const stream = ecb(keyAndSalt.subarray(0, MASTER_KEY_BYTES)).update(blocks);
-  const take = (label: number, bytes: number): Uint8Array => new Uint8Array(stream.subarray(label * 32, label * 32 + bytes));
-  const keys = (label: number): SessionKeys => ({ cipher: take(label, 16), auth: take(label + 1, 20), salt: take(label + 2, SALT_BYTES) });
+  const keyFor = (label: number, bytes: number): Uint8Array => new Uint8Array(stream.subarray(label * 32, label * 32 + bytes));
+  const keys = (label: number): SessionKeys => ({
+    cipher: keyFor(label, 16),
+    auth: keyFor(label + 1, 20),
+    salt: keyFor(label + 2, SALT_BYTES),
+  });
   return { rtp: keys(0), rtcp: keys(3) };
 }
 
@@ -71,7 +75,7 @@ export function deriveKeys(keyAndSalt: Uint8Array): { readonly rtp: SessionKeys;
 export type Keystream = (bytes: Uint8Array, start: number, end: number, ssrc: number, index: number) => void;
 
 /** Size of the precomputed keystream: twelve G.711 packets. More costs memory per stream, and less costs more calls. */
-const STORE_BYTES = 2048;
+const PRECOMPUTED_BYTES = 2048;
 /** Holds the counter blocks of the largest packet, or of all precomputed smaller ones. */
 const counters = new Uint8Array(65_536);
 const counterWords = new DataView(counters.buffer);
@@ -79,8 +83,8 @@ const counterWords = new DataView(counters.buffer);
 export function createKeystream({ cipher: key, salt }: Pick<SessionKeys, 'cipher' | 'salt'>): Keystream {
   const cipher = ecb(key);
   const saltWords = new DataView(salt.buffer, salt.byteOffset, SALT_BYTES);
-  let store: Uint8Array = new Uint8Array(0);
-  let storeSsrc = 0;
+  let precomputed: Uint8Array = new Uint8Array(0);
+  let precomputedSsrc = 0;
   let firstIndex = 0;
   /** The number of precomputed packets, and the keystream bytes for each. */
   let packets = 0;
@@ -102,19 +106,19 @@ export function createKeystream({ cipher: key, salt }: Pick<SessionKeys, 'cipher
 
   function fill(ssrc: number, index: number, bytes: number): void {
     packetBytes = Math.ceil(bytes / BLOCK_BYTES) * BLOCK_BYTES;
-    packets = Math.max(1, Math.floor(STORE_BYTES / packetBytes));
-    storeSsrc = ssrc;
+    packets = Math.max(1, Math.floor(PRECOMPUTED_BYTES / packetBytes));
+    precomputedSsrc = ssrc;
     firstIndex = index;
     for (let packet = 0; packet < packets; packet++) writeCounters(packet * packetBytes, ssrc, index + packet);
-    store = cipher.update(counters.subarray(0, packets * packetBytes));
+    precomputed = cipher.update(counters.subarray(0, packets * packetBytes));
   }
 
   return (bytes, start, end, ssrc, index) => {
     if (end === start) return;
-    const isStored = ssrc === storeSsrc && index >= firstIndex && index < firstIndex + packets && end - start <= packetBytes;
-    if (!isStored) fill(ssrc, index, end - start);
+    const isPrecomputed = ssrc === precomputedSsrc && index >= firstIndex && index < firstIndex + packets && end - start <= packetBytes;
+    if (!isPrecomputed) fill(ssrc, index, end - start);
     for (let at = start, from = (index - firstIndex) * packetBytes; at < end; at++, from++) {
-      bytes[at] = (bytes[at] as number) ^ (store[from] as number);
+      bytes[at] = (bytes[at] as number) ^ (precomputed[from] as number);
     }
   };
 }

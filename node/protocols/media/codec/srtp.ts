@@ -50,7 +50,7 @@ export const REPLAY_WINDOW = 1_024;
 const rolloversOf = (index: number): number => Math.floor(index / 0x1_0000);
 
 /** Returns the 48-bit index for a sequence number that is nearest to the highest known index (RFC 3711, 3.3.1 and appendix A). */
-function indexOf(highest: number, sequence: number): number {
+function estimateIndex(highest: number, sequence: number): number {
   const index = unwrap16(sequence, highest);
   return index < 0 ? index + 0x1_0000 : index;
 }
@@ -65,7 +65,7 @@ interface Source {
   readonly first: number;
 }
 
-function mark(seen: Uint8Array, index: number, bit: 0 | 1): void {
+function setSeenBit(seen: Uint8Array, index: number, bit: 0 | 1): void {
   const at = (index % REPLAY_WINDOW) >> 3;
   seen[at] = ((seen[at] as number) & ~(1 << (index & 7))) | (bit << (index & 7));
 }
@@ -77,15 +77,17 @@ function isReplay(source: Source | undefined, index: number): boolean {
   return (((source.seen[(index % REPLAY_WINDOW) >> 3] as number) >> (index & 7)) & 1) === 1;
 }
 
-function noteSeen(source: Source, index: number): void {
+function recordReceived(source: Source, index: number): void {
   const { first, highest } = source;
   if (source.seen === null) {
     if (index === highest + 1) return;
     source.seen = new Uint8Array(REPLAY_WINDOW / 8);
-    for (let came = Math.max(first, highest - REPLAY_WINDOW); came <= highest; came++) mark(source.seen, came, 1);
+    for (let receivedIndex = Math.max(first, highest - REPLAY_WINDOW); receivedIndex <= highest; receivedIndex++)
+      setSeenBit(source.seen, receivedIndex, 1);
   }
-  for (let missed = Math.max(highest + 1, index - REPLAY_WINDOW); missed < index; missed++) mark(source.seen, missed, 0);
-  mark(source.seen, index, 1);
+  for (let missedIndex = Math.max(highest + 1, index - REPLAY_WINDOW); missedIndex < index; missedIndex++)
+    setSeenBit(source.seen, missedIndex, 0);
+  setSeenBit(source.seen, index, 1);
 }
 
 /** The state for RTP or RTCP in one direction. */
@@ -93,19 +95,19 @@ class Flow {
   readonly #sources = new Map<number, Source>();
   /** The highest index of each evicted SSRC, oldest first. */
   evicted: Map<number, number> | null = null;
-  readonly #make: () => PacketCipher;
+  readonly #createCipher: () => PacketCipher;
   #cipher: PacketCipher | null = null;
   #uses = 0;
   /** Most flows have one source, and with thousands of flows a map lookup is a cache miss. */
   #newest: Source | undefined;
 
   constructor(createCipher: CipherFactory, suite: SrtpSuite, keys: SessionKeys, isRtcp: boolean) {
-    this.#make = () => createCipher(suite, keys, isRtcp);
+    this.#createCipher = () => createCipher(suite, keys, isRtcp);
   }
 
   /** Created on first use, because many flows never carry a packet. */
   get cipher(): PacketCipher {
-    this.#cipher ??= this.#make();
+    this.#cipher ??= this.#createCipher();
     return this.#cipher;
   }
 
@@ -123,10 +125,10 @@ class Flow {
     const sources = this.#sources;
     this.evicted?.delete(ssrc);
     if (sources.size === SSRC_COUNT_MAX) {
-      const [stalest, { highest }] = sources.entries().reduce((one, other) => (one[1].lastUse < other[1].lastUse ? one : other));
-      sources.delete(stalest);
+      const [leastRecentSsrc, { highest }] = sources.entries().reduce((one, other) => (one[1].lastUse < other[1].lastUse ? one : other));
+      sources.delete(leastRecentSsrc);
       this.evicted ??= new Map();
-      if (highest >= 0x8000) this.evicted.set(stalest, highest);
+      if (highest >= 0x8000) this.evicted.set(leastRecentSsrc, highest);
       if (this.evicted.size > EVICTED_MAX) this.evicted.delete(this.evicted.keys().next().value as number);
     }
     this.#newest = { ssrc, highest: index, lastUse: this.#uses++, seen: null, first: index };
@@ -161,7 +163,7 @@ export class SrtpSender {
     const ssrc = read32(bytes, start + 8);
     const sequence = read16(bytes, start + 2);
     const source = this.#rtp.sourceOf(ssrc);
-    const index = indexOf(source?.highest ?? this.#rtp.evicted?.get(ssrc) ?? sequence, sequence);
+    const index = estimateIndex(source?.highest ?? this.#rtp.evicted?.get(ssrc) ?? sequence, sequence);
     this.#rtp.advance(ssrc, source, index);
     this.#rtp.cipher.seal(bytes, start, payload, end, ssrc, index, rolloversOf(index), end);
     return length + tagBytes;
@@ -203,10 +205,10 @@ export class SrtpReceiver {
     const ssrc = read32(bytes, start + 8);
     const sequence = read16(bytes, start + 2);
     const source = this.#rtp.sourceOf(ssrc);
-    const index = indexOf(source?.highest ?? this.#rtp.evicted?.get(ssrc) ?? sequence, sequence);
+    const index = estimateIndex(source?.highest ?? this.#rtp.evicted?.get(ssrc) ?? sequence, sequence);
     if (isReplay(source, index)) return SRTP_REPLAYED;
     if (!this.#rtp.cipher.open(bytes, start, payload, end, ssrc, index, rolloversOf(index), end)) return SRTP_NOT_AUTHENTIC;
-    if (source !== undefined) noteSeen(source, index);
+    if (source !== undefined) recordReceived(source, index);
     this.#rtp.advance(ssrc, source, index);
     return end - start;
   }
@@ -222,7 +224,7 @@ export class SrtpReceiver {
     if (isReplay(source, index)) return SRTP_REPLAYED;
     const payload = (word & ENCRYPTED) === 0 ? end : start + RTCP_CLEAR_BYTES;
     if (!this.#rtcp.cipher.open(bytes, start, payload, end, ssrc, index, word, end + rtcpTagAt)) return SRTP_NOT_AUTHENTIC;
-    if (source !== undefined) noteSeen(source, index);
+    if (source !== undefined) recordReceived(source, index);
     this.#rtcp.advance(ssrc, source, index);
     return end - start;
   }

@@ -5,7 +5,7 @@
 const KEYFRAME_HEADER_BYTES = 10;
 const FRAME_BYTES_MIN = KEYFRAME_HEADER_BYTES + 1;
 /** Frame tag bits for version 0 and show_frame. Bit 0 marks an interframe, and the first partition's size starts at bit 5. */
-const SHOWN = 0x10;
+const SHOW_FRAME = 0x10;
 const WIDTH = 640;
 const HEIGHT = 480;
 /** 19 bits. */
@@ -16,7 +16,7 @@ export function vp8Frame({ isKeyframe, bytes }: { isKeyframe: boolean; bytes: nu
   const frame = new Uint8Array(Math.max(bytes, FRAME_BYTES_MIN));
   const headerBytes = isKeyframe ? KEYFRAME_HEADER_BYTES : 3;
   const partitionBytes = Math.min(frame.length - headerBytes, FIRST_PARTITION_BYTES_MAX);
-  const tag = (partitionBytes << 5) | SHOWN | (isKeyframe ? 0 : 1);
+  const tag = (partitionBytes << 5) | SHOW_FRAME | (isKeyframe ? 0 : 1);
   const header = [tag & 0xff, (tag >> 8) & 0xff, tag >> 16, 0x9d, 0x01, 0x2a, WIDTH & 0xff, WIDTH >> 8, HEIGHT & 0xff, HEIGHT >> 8];
   for (let index = 0; index < frame.length; index++) {
     frame[index] = index < headerBytes ? (header[index] as number) : 1 + ((index * 73) % 255);

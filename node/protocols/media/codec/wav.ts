@@ -16,7 +16,7 @@ export const SPEECH_RATE_HZ = 8000;
 /** Limited because a media script keeps every packet in memory: 90,000 packets of 20 ms. */
 const SECONDS_MAX = 1800;
 const RATE_HZ_MAX = 192_000;
-const HOW_TO_CONVERT = 'convert it: ffmpeg -i in.wav -ar 8000 -ac 1 -c:a pcm_s16le out.wav';
+const CONVERSION_HINT = 'convert it: ffmpeg -i in.wav -ar 8000 -ac 1 -c:a pcm_s16le out.wav';
 
 const FORMAT_PCM = 1;
 const FORMAT_FLOAT = 3;
@@ -39,27 +39,27 @@ const tagAt = (bytes: Uint8Array, at: number): string => String.fromCharCode(...
 /** Reads a WAV file as 8 kHz mono. Never throws. */
 export function readWav(bytes: Uint8Array): WavResult {
   if (bytes.length < 12 || tagAt(bytes, 0) !== 'RIFF' || tagAt(bytes, 8) !== 'WAVE')
-    return fail('not-wav', `does not begin with RIFF and WAVE; ${HOW_TO_CONVERT}`);
+    return fail('not-wav', `does not begin with RIFF and WAVE; ${CONVERSION_HINT}`);
   const { format, data } = findChunks(bytes);
   if (format === null) return fail('truncated', 'no fmt chunk before the end');
   if (data === null) return fail('truncated', 'no data chunk before the end');
   const { code, channels, rateHz, bits } = format;
   if (channels !== 1 && channels !== 2)
-    return fail('channels', `${channels} channels; only mono and stereo are supported; ${HOW_TO_CONVERT}`);
+    return fail('channels', `${channels} channels; only mono and stereo are supported; ${CONVERSION_HINT}`);
   if (rateHz < SPEECH_RATE_HZ || rateHz > RATE_HZ_MAX)
-    return fail('rate', `${rateHz} Hz; only ${SPEECH_RATE_HZ} to ${RATE_HZ_MAX} Hz are supported; ${HOW_TO_CONVERT}`);
+    return fail('rate', `${rateHz} Hz; only ${SPEECH_RATE_HZ} to ${RATE_HZ_MAX} Hz are supported; ${CONVERSION_HINT}`);
   const decode = decoderOf(code, bits);
   if (decode === null)
-    return fail('encoding', `format ${code} with ${bits} bits; only PCM, floats, mu-law and A-law are supported; ${HOW_TO_CONVERT}`);
+    return fail('encoding', `format ${code} with ${bits} bits; only PCM, floats, mu-law and A-law are supported; ${CONVERSION_HINT}`);
   const seconds = data.length / ((bits / 8) * channels * rateHz);
   if (seconds > SECONDS_MAX) return fail('too-long', `${Math.round(seconds)} s; at most ${SECONDS_MAX} s are supported`);
   const samples = decode(data);
-  const mono = channels === 1 ? samples : averaged(samples);
+  const mono = channels === 1 ? samples : downmixToMono(samples);
   if (mono.length === 0) return fail('empty', 'no samples');
   return { ok: true, samples: rateHz === SPEECH_RATE_HZ ? mono : resample(mono, rateHz), sourceRateHz: rateHz };
 }
 
-function averaged(stereo: Int16Array): Int16Array {
+function downmixToMono(stereo: Int16Array): Int16Array {
   const mono = new Int16Array(stereo.length >> 1);
   for (let n = 0; n < mono.length; n++) mono[n] = ((stereo[2 * n] as number) + (stereo[2 * n + 1] as number)) >> 1;
   return mono;
@@ -126,14 +126,14 @@ const FILTER_SAMPLES = 16;
  * 80 for 44.1 kHz), so each phase's filter is computed once.
  */
 function resample(source: Int16Array, rateHz: number): Int16Array {
-  const reach = Math.ceil((FILTER_SAMPLES * rateHz) / SPEECH_RATE_HZ);
+  const halfWidth = Math.ceil((FILTER_SAMPLES * rateHz) / SPEECH_RATE_HZ);
   const filters = new Map<number, Float64Array>();
   const result = new Int16Array(Math.floor((source.length * SPEECH_RATE_HZ) / rateHz));
   for (let n = 0; n < result.length; n++) {
     const phase = (n * rateHz) % SPEECH_RATE_HZ;
-    const filter = filters.get(phase) ?? lowPass(reach, phase / SPEECH_RATE_HZ, rateHz);
+    const filter = filters.get(phase) ?? lowPass(halfWidth, phase / SPEECH_RATE_HZ, rateHz);
     filters.set(phase, filter);
-    const first = (n * rateHz - phase) / SPEECH_RATE_HZ - reach;
+    const first = (n * rateHz - phase) / SPEECH_RATE_HZ - halfWidth;
     let sum = 0;
     for (let tap = Math.max(0, -first); tap < filter.length && first + tap < source.length; tap++) {
       sum += (source[first + tap] as number) * (filter[tap] as number);
@@ -144,12 +144,12 @@ function resample(source: Int16Array, rateHz: number): Int16Array {
 }
 
 /** Returns the weights of the source samples within `halfWidth` of a point that lies `offset` samples after the middle one. */
-function lowPass(reach: number, offset: number, rateHz: number): Float64Array {
+function lowPass(halfWidth: number, offset: number, rateHz: number): Float64Array {
   const bandwidth = (2 * CUTOFF_HZ) / rateHz;
-  return Float64Array.from({ length: 2 * reach + 1 }, (_, tap) => {
-    const distance = tap - reach - offset;
-    if (Math.abs(distance) >= reach) return 0;
+  return Float64Array.from({ length: 2 * halfWidth + 1 }, (_, tap) => {
+    const distance = tap - halfWidth - offset;
+    if (Math.abs(distance) >= halfWidth) return 0;
     const x = Math.PI * bandwidth * distance;
-    return bandwidth * (x === 0 ? 1 : Math.sin(x) / x) * (0.5 + 0.5 * Math.cos((Math.PI * distance) / reach));
+    return bandwidth * (x === 0 ? 1 : Math.sin(x) / x) * (0.5 + 0.5 * Math.cos((Math.PI * distance) / halfWidth));
   });
 }

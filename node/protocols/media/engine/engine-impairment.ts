@@ -36,7 +36,7 @@ export class StreamImpairment implements DelayedPacketSink {
   down: ImpairedDirection | null = null;
   readonly batch: number;
   readonly #id: number;
-  readonly #parts: StreamImpairmentContext;
+  readonly #context: StreamImpairmentContext;
   readonly #socket: PacketSocket;
   /** Null when nothing is sent any more. */
   #store: PayloadStore | null;
@@ -47,11 +47,11 @@ export class StreamImpairment implements DelayedPacketSink {
   /** The packet's note is the sender's NetAddress.index. */
   readonly rtcpIn: ImpairedPath;
 
-  constructor({ id, port, store, sendRtp, sendRtcp }: StreamImpairmentInit, parts: StreamImpairmentContext) {
-    const { line, rtpArrived, rtcpArrived } = parts;
+  constructor({ id, port, store, sendRtp, sendRtcp }: StreamImpairmentInit, context: StreamImpairmentContext) {
+    const { line, rtpArrived, rtcpArrived } = context;
     this.batch = port.id;
     this.#id = id;
-    this.#parts = parts;
+    this.#context = context;
     this.#socket = port.rtpSocket;
     this.#store = store;
     this.rtpOut = new ImpairedPath(line, 'up', port.id, sendRtp);
@@ -64,18 +64,25 @@ export class StreamImpairment implements DelayedPacketSink {
 
   /** Sends a script packet. `length` includes the header. */
   sendStored(markerAndType: number, sequence: number, timestamp: number, payload: number, length: number, atMs: number): void {
-    this.#carry(this.up as ImpairedDirection, (markerAndType << 16) | (sequence & 0xffff), timestamp, payload, length, atMs);
+    this.#transmit(this.up as ImpairedDirection, (markerAndType << 16) | (sequence & 0xffff), timestamp, payload, length, atMs);
   }
 
   /** Receives a packet of which only the first two words and the length matter. */
   receiveHeader(firstWord: number, timestamp: number, length: number, atMs: number): void {
-    this.#carry(this.down as ImpairedDirection, firstWord, timestamp, length, length, atMs);
+    this.#transmit(this.down as ImpairedDirection, firstWord, timestamp, length, length, atMs);
   }
 
-  #carry(lane: ImpairedDirection, firstWord: number, timestamp: number, payloadOrLength: number, length: number, atMs: number): void {
-    for (let copies = lane.pass(atMs, length); copies > 0; copies--) {
-      if (!lane.mustWait) this.deliver(firstWord, timestamp, payloadOrLength, lane);
-      else this.#parts.line.tryEnqueue(this, firstWord, timestamp, payloadOrLength, lane);
+  #transmit(
+    direction: ImpairedDirection,
+    firstWord: number,
+    timestamp: number,
+    payloadOrLength: number,
+    length: number,
+    atMs: number,
+  ): void {
+    for (let copies = direction.pass(atMs, length); copies > 0; copies--) {
+      if (!direction.mustWait) this.deliver(firstWord, timestamp, payloadOrLength, direction);
+      else this.#context.line.tryEnqueue(this, firstWord, timestamp, payloadOrLength, direction);
     }
   }
 
@@ -85,7 +92,7 @@ export class StreamImpairment implements DelayedPacketSink {
    */
   deliver(firstWord: number, timestamp: number, payloadOrLength: number, due: DueTime): void {
     const id = this.#id;
-    const { rows, rtpArrived } = this.#parts;
+    const { rows, rtpArrived } = this.#context;
     if (firstWord < 0) {
       header.view.setInt32(0, firstWord);
       header.view.setInt32(4, timestamp);

@@ -34,7 +34,7 @@ export async function openEnginePort(
   onClose: (port: EnginePort) => void,
 ): Promise<EnginePort> {
   const [rtpSocket, rtcpSocket] = isMuxed ? await openOne(network, id, host, port) : await openPair(network, id, host, port);
-  const opened: EnginePort = {
+  const enginePort: EnginePort = {
     id,
     isMuxed,
     rtpSocket,
@@ -44,21 +44,21 @@ export async function openEnginePort(
     counts: null,
     unknownSenderIndex: null,
     describeUnknownSender() {
-      if (opened.unknownSenderIndex === null) return null;
-      if (opened.unknownSenderIndex < 0) return 'RTP arrived from an address or port that was not signaled';
-      const { host, port: from } = network.addressAt(opened.unknownSenderIndex);
+      if (enginePort.unknownSenderIndex === null) return null;
+      if (enginePort.unknownSenderIndex < 0) return 'RTP arrived from an address or port that was not signaled';
+      const { host, port: from } = network.addressAt(enginePort.unknownSenderIndex);
       return `RTP arrived from ${host}:${from}, which was not signaled`;
     },
     isOpen: true,
     close() {
-      if (!opened.isOpen) return;
-      onClose(opened);
-      opened.isOpen = false;
+      if (!enginePort.isOpen) return;
+      onClose(enginePort);
+      enginePort.isOpen = false;
       rtpSocket.close();
       if (!isMuxed) rtcpSocket.close();
     },
   };
-  return opened;
+  return enginePort;
 }
 
 async function openOne(network: PacketNetwork, id: number, host: string, port: number): Promise<[PacketSocket, PacketSocket]> {

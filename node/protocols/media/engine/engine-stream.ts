@@ -40,7 +40,7 @@ import type { IndexedTimerWheel } from './wheel.ts';
 
 const PACKET_BYTES_MAX = 2_048;
 /** Minimum trailing silence that counts as a gap when a stream closes. The peer may stop shortly before the hang-up arrives. */
-const LAST_SILENCE_MS = 1000;
+const TRAILING_SILENCE_MS_MIN = 1000;
 
 /** Receive outcomes that count as rejected packets, with their `kind` tag. */
 const REJECTION_KINDS: ReadonlyMap<number, string> = new Map([
@@ -96,11 +96,11 @@ export class EngineStream implements MediaStream {
   readonly #digits = new DigitQueue();
   #isOpen = true;
   #hasSentBye = false;
-  #hasFirst = false;
+  #hasReceivedFirst = false;
   #isSending = true;
   /** No reports are expected while this side sends nothing, because a peer on hold may send none. */
   readonly #peerReports = new PeerReports();
-  #lastTotals: MediaTotals | null = null;
+  #finalTotals: MediaTotals | null = null;
 
   /** `countsIndex` is the index of `counts` in the engine's list. */
   constructor(
@@ -109,14 +109,14 @@ export class EngineStream implements MediaStream {
     counts: SeriesCounts,
     countsIndex: number,
     compiled: CompiledScript<PayloadStore> | null,
-    parts: EngineShared,
+    shared: EngineShared,
   ) {
     const { port, receive, srtp, remote } = init;
     this.id = id;
     this.init = init;
     this.port = port as EnginePort;
     this.counts = counts;
-    this.#shared = parts;
+    this.#shared = shared;
     this.#store = compiled?.source ?? null;
     this.sendPayloadType = init.sendPayloadType;
     this.ssrc = init.ssrc;
@@ -125,8 +125,8 @@ export class EngineStream implements MediaStream {
     this.srtpReceiver = srtp === null ? null : new SrtpReceiver(srtp.receive, fastestCipher());
     const { onDtmf } = init;
     this.#dtmfReceiver = onDtmf === undefined ? null : createDtmfDetector(this.#clockRateHz(), onDtmf);
-    this.remote = parts.network.address(remote.host, remote.port);
-    this.#remoteRtcp = parts.network.address(remote.host, remote.rtcpPort ?? remote.port);
+    this.remote = shared.network.address(remote.host, remote.port);
+    this.#remoteRtcp = shared.network.address(remote.host, remote.rtcpPort ?? remote.port);
     this.demuxStream = {
       id,
       port: this.port.id,
@@ -269,12 +269,12 @@ export class EngineStream implements MediaStream {
     counts.packetsReceived += packets;
     counts.bytesReceived += packets * wireBytes;
     this.#shared.rows.add(this.id, BYTES_RECEIVED, packets * wireBytes);
-    if (outcome === VALIDATED) this.#noteFirst(this.#shared.table.firstMs, atMs);
+    if (outcome === VALIDATED) this.#recordFirstPacket(this.#shared.table.firstMs, atMs);
   }
 
-  #noteFirst(firstMs: number, atMs: number): void {
-    if (this.#hasFirst) return;
-    this.#hasFirst = true;
+  #recordFirstPacket(firstMs: number, atMs: number): void {
+    if (this.#hasReceivedFirst) return;
+    this.#hasReceivedFirst = true;
     this.counts.series.firstPacketMs.record(Math.max(0, firstMs - this.init.startAtMs));
     this.init.onFirstPacket?.(Math.min(firstMs, atMs));
   }
@@ -284,8 +284,8 @@ export class EngineStream implements MediaStream {
   }
 
   /** `isKnownSender` means that the sender's SSRC is that of this stream's incoming RTP. */
-  receiveRtcp(packet: RtcpPacket, from: number, isProven: boolean, atMs: number): void {
-    if (!isProven && from !== this.#remoteRtcp.index && from !== this.remote.index) return this.counts.reject('rtcp-stranger');
+  receiveRtcp(packet: RtcpPacket, from: number, isKnownSender: boolean, atMs: number): void {
+    if (!isKnownSender && from !== this.#remoteRtcp.index && from !== this.remote.index) return this.counts.reject('rtcp-stranger');
     if (packet.type === 'bye') this.#peerReports.reset();
     else if (this.#isSending && (packet.type === 'sr' || packet.type === 'rr')) this.#peerReports.record(atMs);
     let roundTripMs: number | null = null;
@@ -311,8 +311,8 @@ export class EngineStream implements MediaStream {
   #scheduleInterval(nowMs: number): void {
     const { tasks, intervalMs } = this.#shared;
     const { startAtMs } = this.init;
-    const passed = Math.floor((nowMs - startAtMs) / intervalMs + 1e-6);
-    tasks.insert(this.id * 2, startAtMs + (passed + 1) * intervalMs);
+    const elapsedIntervals = Math.floor((nowMs - startAtMs) / intervalMs + 1e-6);
+    tasks.insert(this.id * 2, startAtMs + (elapsedIntervals + 1) * intervalMs);
   }
 
   #intervalInputs(atMs: number): IntervalInputs {
@@ -408,8 +408,8 @@ export class EngineStream implements MediaStream {
     const { demuxStream } = this;
     const remote = network.address(host, port);
     const remoteRtcp = network.address(host, rtcpPort ?? port);
-    const isSame = remote === this.remote && remoteRtcp === this.#remoteRtcp && ssrc === demuxStream.signaledSsrc;
-    if (isSame) return;
+    const isUnchanged = remote === this.remote && remoteRtcp === this.#remoteRtcp && ssrc === demuxStream.signaledSsrc;
+    if (isUnchanged) return;
     demux.remove(demuxStream);
     this.remote = remote;
     rows.set(this.id, REMOTE, remote.index);
@@ -422,15 +422,15 @@ export class EngineStream implements MediaStream {
   }
 
   setReceiveFormat(receive: NonNullable<MediaStreamInit['receive']>, dtmfPayloadType: number | null): void {
-    const before = this.init.receive;
-    if (!this.#isOpen || before === null) return;
+    const previous = this.init.receive;
+    if (!this.#isOpen || previous === null) return;
     const { rows, table } = this.#shared;
     // The previous DTMF payload type is kept, because digits may still be queued.
     this.init = { ...this.init, receive, dtmfPayloadType: dtmfPayloadType ?? this.init.dtmfPayloadType };
     this.demuxStream.payloadTypes = payloadTypesOf(this.init);
     rows.set(this.id, RECEIVE_TYPE, receive.payloadTypes[0] ?? -1);
     rows.set(this.id, DTMF_TYPE, this.init.dtmfPayloadType ?? -1);
-    if (receive.codec === before.codec && receive.clockRateHz === before.clockRateHz) return;
+    if (receive.codec === previous.codec && receive.clockRateHz === previous.clockRateHz) return;
     const wasReceiving = this.#isReceiving();
     this.setReceiving(false);
     table.open(this.id, receive.clockRateHz);
@@ -446,7 +446,7 @@ export class EngineStream implements MediaStream {
     if (!this.#isOpen || this.#hasSentBye) return;
     const { pacer, tasks, nowMs, table } = this.#shared;
     const silentMs = this.#isReceiving() ? table.silentMs(this.id, nowMs()) : 0;
-    if (silentMs >= LAST_SILENCE_MS) this.counts.series.gapMs.record(silentMs);
+    if (silentMs >= TRAILING_SILENCE_MS_MIN) this.counts.series.gapMs.record(silentMs);
     pacer.close(this.id);
     tasks.remove(this.id * 2 + 1);
     this.#hasSentBye = true;
@@ -477,16 +477,16 @@ export class EngineStream implements MediaStream {
   }
 
   close(): MediaTotals {
-    if (this.#lastTotals !== null) return this.#lastTotals;
+    if (this.#finalTotals !== null) return this.#finalTotals;
     const nowMs = this.#shared.nowMs();
     this.#dtmfReceiver?.flush();
     if (this.#isReceiving()) this.#quality?.endEarly(this.#intervalInputs(nowMs));
     this.sendBye();
-    this.#lastTotals = this.totals();
+    this.#finalTotals = this.totals();
     this.#isOpen = false;
     this.init.impairedLink?.unwatch(this);
     this.#impairment?.close();
     this.#shared.removeStream(this);
-    return this.#lastTotals;
+    return this.#finalTotals;
   }
 }

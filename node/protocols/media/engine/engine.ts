@@ -7,7 +7,7 @@
 
 import { type ImpairedDirection, IP_UDP_BYTES } from '../../../api/impaired-direction.ts';
 import { parseRtcp } from '../codec/rtcp.ts';
-import { isRtcp, RTP_HEADER_BYTES, RTP_VERSION, rtpPayloadEnd, rtpPayloadStart } from '../codec/rtp.ts';
+import { isRtcp, RTP_BAD_VERSION, RTP_HEADER_BYTES, rtpPayloadEnd, rtpPayloadStart } from '../codec/rtp.ts';
 import { DelayLine } from '../delay-line.ts';
 import { Demux, type DemuxStream } from '../demux.ts';
 import { type CompiledScript, compileScript, Pacer, SKIPPED_MEDIA_TAINT } from '../pacer.ts';
@@ -65,7 +65,7 @@ class Engine implements MediaEngine, PacketSink {
   readonly #lateness = new LatenessMeter();
   readonly #rows = new StreamRows();
   /** Index of each series in `#counts`. */
-  readonly #countsOf = new Map<MediaSeries, number>();
+  readonly #countsIndexes = new Map<MediaSeries, number>();
   readonly #counts: SeriesCounts[] = [];
   /** Weakly keyed by script, which all streams of a group share, so an entry is freed with its group. */
   readonly #scripts = new WeakMap<PacketScript, CompiledScript<PayloadStore>>();
@@ -74,7 +74,7 @@ class Engine implements MediaEngine, PacketSink {
   readonly #freeStreams: number[] = [];
   readonly #ports: (EnginePort | undefined)[] = [];
   readonly #freePorts: number[] = [];
-  readonly #leaveTurns: () => void;
+  readonly #removeTask: () => void;
   #streamCount = 0;
   #skipped = 0;
   #socketDrops: number;
@@ -117,7 +117,7 @@ class Engine implements MediaEngine, PacketSink {
       removeStream: (stream) => this.#removeStream(stream),
     };
     network.setSink(this);
-    this.#leaveTurns = network.addTask((turnMs) => this.#pace(turnMs));
+    this.#removeTask = network.addTask((passMs) => this.#pace(passMs));
   }
 
   async openPort(init: MediaPortInit): Promise<MediaPort> {
@@ -142,14 +142,14 @@ class Engine implements MediaEngine, PacketSink {
     const { script, series } = init;
     const port = init.port as EnginePort;
     if (!port.isOpen) throw new Error('the media port is closed');
-    let countsIndex = this.#countsOf.get(series);
+    let countsIndex = this.#countsIndexes.get(series);
     if (countsIndex === undefined) {
       countsIndex = this.#counts.push(new SeriesCounts(series)) - 1;
-      this.#countsOf.set(series, countsIndex);
+      this.#countsIndexes.set(series, countsIndex);
     }
     const counts = this.#counts[countsIndex] as SeriesCounts;
     port.counts = counts;
-    const compiled = script === null ? null : this.#compiled(script);
+    const compiled = script === null ? null : this.#getOrCompile(script);
     const id = this.#freeStreams.pop() ?? this.#streams.push(undefined) - 1;
     const stream = new EngineStream(id, init, counts, countsIndex, compiled, this.#shared);
     this.#streams[id] = stream;
@@ -158,7 +158,7 @@ class Engine implements MediaEngine, PacketSink {
     return stream;
   }
 
-  #compiled(script: PacketScript): CompiledScript<PayloadStore> {
+  #getOrCompile(script: PacketScript): CompiledScript<PayloadStore> {
     let compiled = this.#scripts.get(script);
     if (compiled === undefined) {
       compiled = compileScript(script, this.network.storePayloads(script.packets.map(({ payload }) => payload)));
@@ -267,21 +267,21 @@ class Engine implements MediaEngine, PacketSink {
     let payloadEnd = offset + length;
     if (bytes[offset] !== 0x80) {
       payloadStart = rtpPayloadStart(bytes, offset, payloadEnd);
-      if (payloadStart < 0) return counts.reject(payloadStart === RTP_VERSION ? 'version' : 'truncated');
+      if (payloadStart < 0) return counts.reject(payloadStart === RTP_BAD_VERSION ? 'version' : 'truncated');
       payloadEnd = rtpPayloadEnd(bytes, offset, payloadStart, payloadEnd);
       if (payloadEnd < 0) return counts.reject('padding');
     }
     const payloadType = (bytes[offset + 1] as number) & 0x7f;
     const isDigit = payloadType === row[at + DTMF_TYPE];
     const timestamp = view.getInt32(offset + 4);
-    const isOther = payloadType !== row[at + RECEIVE_TYPE] && this.#streams[id]?.acceptsPayloadType(payloadType) !== true;
-    if (isOther) {
+    const isUnexpectedType = payloadType !== row[at + RECEIVE_TYPE] && this.#streams[id]?.acceptsPayloadType(payloadType) !== true;
+    if (isUnexpectedType) {
       const isValid = this.#table.isValid(id);
       if (!isValid || payloadType !== COMFORT_NOISE) counts.reject('payload-type');
       // It still uses a sequence number, so it must not count as lost (RFC 3550, A.3).
       if (!isValid) return;
     }
-    const outcome = this.#table.receive(id, view.getUint16(offset + 2), timestamp, atMs, !isDigit && !isOther);
+    const outcome = this.#table.receive(id, view.getUint16(offset + 2), timestamp, atMs, !isDigit && !isUnexpectedType);
     const wireBytes = wireLength + IP_UDP_BYTES;
     if (outcome === ACCEPTED) {
       counts.packetsReceived += 1;
@@ -313,14 +313,14 @@ class Engine implements MediaEngine, PacketSink {
   #routeRtcp(port: EnginePort, offset: number, length: number, from: number, atMs: number): void {
     if (length < 8) return port.counts?.reject('rtcp');
     const stream =
-      this.#demux.findByRtcpSender(port.id, from, this.#view.getUint32(offset + 4)) ?? this.#firstReportedOn(port, offset, length);
+      this.#demux.findByRtcpSender(port.id, from, this.#view.getUint32(offset + 4)) ?? this.#findByReportBlock(port, offset, length);
     const impairment = stream === undefined ? null : this.#impairments[stream.id];
     if (impairment?.down) impairment.rtcpIn.carry(impairment.down, this.#received, offset, offset + length, atMs, from);
     else this.#receiveRtcp(port, this.#received.slice(offset, offset + length), from, atMs);
   }
 
   /** A peer that sends no RTP can be identified only by the SSRC in its receiver report. */
-  #firstReportedOn(port: EnginePort, offset: number, length: number): DemuxStream | undefined {
+  #findByReportBlock(port: EnginePort, offset: number, length: number): DemuxStream | undefined {
     return length < 12 ? undefined : this.#demux.byOwnSsrc(port.id, this.#view.getUint32(offset + 8));
   }
 
@@ -329,25 +329,25 @@ class Engine implements MediaEngine, PacketSink {
     let bytes = copy;
     const sender = new DataView(copy.buffer, copy.byteOffset).getUint32(4);
     const reporter = this.#demux.findByRtcpSender(port.id, from, sender);
-    const reporting = reporter === undefined ? undefined : this.#streams[reporter.id];
-    if (reporting?.srtpReceiver) {
-      const opened = reporting.srtpReceiver.unprotectRtcp(bytes, 0, bytes.length);
-      if (opened < 0) return reporting.counts.reject('auth');
-      bytes = bytes.subarray(0, opened);
+    const reporterStream = reporter === undefined ? undefined : this.#streams[reporter.id];
+    if (reporterStream?.srtpReceiver) {
+      const plainLength = reporterStream.srtpReceiver.unprotectRtcp(bytes, 0, bytes.length);
+      if (plainLength < 0) return reporterStream.counts.reject('auth');
+      bytes = bytes.subarray(0, plainLength);
     }
     const parsed = parseRtcp(bytes);
-    const counts = reporting?.counts ?? port.counts;
+    const counts = reporterStream?.counts ?? port.counts;
     if (!parsed.ok) return counts?.reject('rtcp');
-    const concerned = new Set<DemuxStream>(reporter === undefined ? [] : [reporter]);
+    const affectedStreams = new Set<DemuxStream>(reporter === undefined ? [] : [reporter]);
     for (const packet of parsed.packets) {
       if (packet.type !== 'sr' && packet.type !== 'rr') continue;
       for (const { ssrc } of packet.reports) {
-        const own = this.#demux.byOwnSsrc(port.id, ssrc);
-        if (own !== undefined) concerned.add(own);
+        const reported = this.#demux.byOwnSsrc(port.id, ssrc);
+        if (reported !== undefined) affectedStreams.add(reported);
       }
     }
-    if (concerned.size === 0) return counts?.reject('rtcp-stranger');
-    for (const { id, remoteSsrc } of concerned)
+    if (affectedStreams.size === 0) return counts?.reject('rtcp-stranger');
+    for (const { id, remoteSsrc } of affectedStreams)
       for (const packet of parsed.packets) this.#streams[id]?.receiveRtcp(packet, from, remoteSsrc === sender, atMs);
   }
 
@@ -373,7 +373,7 @@ class Engine implements MediaEngine, PacketSink {
     this.flush();
     for (const port of this.#ports) port?.close();
     this.#shared.line.close();
-    this.#leaveTurns();
+    this.#removeTask();
   }
 }
 

@@ -2,14 +2,14 @@
 // costs one lookup and no allocation. It holds only flows that protocols/media/demux.ts has validated.
 
 /** Slots per entry, which keeps probe sequences short. */
-const SPACE = 4;
-const WORDS = 4;
-const START = 256;
+const SLOTS_PER_ENTRY = 4;
+const SLOT_WORDS = 4;
+const INITIAL_SLOTS = 256;
 
 export class FlowTable {
   /** Each slot holds port, address, SSRC and stream + 1 (0 means empty). */
-  #slots = new Int32Array(START * WORDS);
-  #mask = START - 1;
+  #slots = new Int32Array(INITIAL_SLOTS * SLOT_WORDS);
+  #mask = INITIAL_SLOTS - 1;
   #size = 0;
 
   /** Returns the flow's stream, or -1. */
@@ -18,7 +18,7 @@ export class FlowTable {
   }
 
   set(port: number, address: number, ssrc: number, stream: number): void {
-    if ((this.#size + 1) * SPACE > this.#mask + 1) this.#grow();
+    if ((this.#size + 1) * SLOTS_PER_ENTRY > this.#mask + 1) this.#grow();
     const at = this.#slotOf(port, address, ssrc | 0);
     if (this.#slots[at + 3] === 0) this.#size += 1;
     this.#slots.set([port, address, ssrc, stream + 1], at);
@@ -27,25 +27,25 @@ export class FlowTable {
   delete(port: number, address: number, ssrc: number): void {
     const slots = this.#slots;
     const mask = this.#mask;
-    let hole = this.#slotOf(port, address, ssrc | 0) / WORDS;
-    if (slots[hole * WORDS + 3] === 0) return;
+    let hole = this.#slotOf(port, address, ssrc | 0) / SLOT_WORDS;
+    if (slots[hole * SLOT_WORDS + 3] === 0) return;
     this.#size -= 1;
     // Backward-shift deletion: entries that probed past the hole move into it, so that no lookup stops early.
-    for (let slot = (hole + 1) & mask; slots[slot * WORDS + 3] !== 0; slot = (slot + 1) & mask) {
-      const at = slot * WORDS;
-      const home = hashOf(slots[at] as number, slots[at + 1] as number, slots[at + 2] as number) & mask;
-      if (((slot - home) & mask) < ((slot - hole) & mask)) continue;
-      slots.copyWithin(hole * WORDS, at, at + WORDS);
+    for (let slot = (hole + 1) & mask; slots[slot * SLOT_WORDS + 3] !== 0; slot = (slot + 1) & mask) {
+      const at = slot * SLOT_WORDS;
+      const idealSlot = hashOf(slots[at] as number, slots[at + 1] as number, slots[at + 2] as number) & mask;
+      if (((slot - idealSlot) & mask) < ((slot - hole) & mask)) continue;
+      slots.copyWithin(hole * SLOT_WORDS, at, at + SLOT_WORDS);
       hole = slot;
     }
-    slots.fill(0, hole * WORDS, (hole + 1) * WORDS);
+    slots.fill(0, hole * SLOT_WORDS, (hole + 1) * SLOT_WORDS);
   }
 
   #slotOf(port: number, address: number, ssrc: number): number {
     const slots = this.#slots;
     const mask = this.#mask;
     for (let slot = hashOf(port, address, ssrc) & mask; ; slot = (slot + 1) & mask) {
-      const at = slot * WORDS;
+      const at = slot * SLOT_WORDS;
       if (slots[at + 3] === 0 || (slots[at + 2] === ssrc && slots[at + 1] === address && slots[at] === port)) return at;
     }
   }
@@ -54,8 +54,8 @@ export class FlowTable {
     const old = this.#slots;
     this.#mask = this.#mask * 2 + 1;
     this.#slots = new Int32Array(old.length * 2);
-    for (let at = 0; at < old.length; at += WORDS) {
-      const entry = old.subarray(at, at + WORDS);
+    for (let at = 0; at < old.length; at += SLOT_WORDS) {
+      const entry = old.subarray(at, at + SLOT_WORDS);
       if (entry[3] !== 0) this.#slots.set(entry, this.#slotOf(entry[0] as number, entry[1] as number, entry[2] as number));
     }
   }

@@ -6,12 +6,12 @@ import { createUdpNetwork } from '../udp/network.ts';
 import { createMediaEngine } from './engine.ts';
 import type { MediaEngine, MediaEngineInit } from './engine-types.ts';
 
-interface Shared {
+interface SharedEngine {
   readonly engine: Promise<MediaEngine>;
   users: number;
 }
 
-const engines = new WeakMap<object, Shared>();
+const engines = new WeakMap<object, SharedEngine>();
 
 /** Call `release` once, when the group is closed. */
 export async function acquireEngine(
@@ -25,16 +25,16 @@ export async function acquireEngine(
   }
   const { engine } = shared;
   shared.users++;
-  const mine = shared;
-  const made = await engine;
+  const entry = shared;
+  const readyEngine = await engine;
   return {
-    engine: made,
+    engine: readyEngine,
     release() {
-      mine.users--;
-      if (mine.users > 0) return;
+      entry.users--;
+      if (entry.users > 0) return;
       engines.delete(key);
-      made.close();
-      made.network.close();
+      readyEngine.close();
+      readyEngine.network.close();
     },
   };
 }

@@ -30,11 +30,11 @@ export class IndexedTimerWheel {
   #firing = new Int32Array(0);
   readonly #heads = new Int32Array(SLOTS).fill(NONE);
   /** The last slot processed, as an unmasked number. */
-  #done: number;
+  #processedSlot: number;
   #size = 0;
 
   constructor(nowMs: number) {
-    this.#done = Math.floor(nowMs * SLOTS_PER_MS);
+    this.#processedSlot = Math.floor(nowMs * SLOTS_PER_MS);
   }
 
   get size(): number {
@@ -51,7 +51,7 @@ export class IndexedTimerWheel {
     const ints = this.#ints;
     const at = entry * INTS;
     if (ints[at + SLOT] !== NONE) this.remove(entry);
-    const slot = Math.max(this.#done + 1, Math.ceil(dueMs * SLOTS_PER_MS)) & MASK;
+    const slot = Math.max(this.#processedSlot + 1, Math.ceil(dueMs * SLOTS_PER_MS)) & MASK;
     const head = this.#heads[slot] as number;
     this.#heads[slot] = entry;
     ints[at + NEXT] = head;
@@ -81,12 +81,12 @@ export class IndexedTimerWheel {
   advance(nowMs: number, fire: (entry: number, dueMs: number) => void): void {
     const until = Math.floor(nowMs * SLOTS_PER_MS);
     // After a stall of more than one revolution, each slot is visited once.
-    for (let at = Math.max(this.#done, until - SLOTS) + 1; at <= until; at++) {
+    for (let at = Math.max(this.#processedSlot, until - SLOTS) + 1; at <= until; at++) {
       // A reinserted entry goes to a later slot, and fires in this same advance if it is already due.
-      this.#done = at;
+      this.#processedSlot = at;
       if (this.#heads[at & MASK] !== NONE) this.#fireSlot(at & MASK, nowMs, fire);
     }
-    this.#done = Math.max(this.#done, until);
+    this.#processedSlot = Math.max(this.#processedSlot, until);
   }
 
   /** Removes the due entries first and then fires them, because a callback may insert or remove any entry. */
@@ -115,8 +115,8 @@ export class IndexedTimerWheel {
    */
   quietUntilMs(horizonMs: number): number {
     if (this.#size === 0) return Number.POSITIVE_INFINITY;
-    const until = this.#done + Math.min(SLOTS, horizonMs * SLOTS_PER_MS);
-    for (let at = this.#done + 1; at < until; at++) if (this.#heads[at & MASK] !== NONE) return at / SLOTS_PER_MS;
+    const until = this.#processedSlot + Math.min(SLOTS, horizonMs * SLOTS_PER_MS);
+    for (let at = this.#processedSlot + 1; at < until; at++) if (this.#heads[at & MASK] !== NONE) return at / SLOTS_PER_MS;
     return until / SLOTS_PER_MS;
   }
 

@@ -66,11 +66,11 @@ export type SdpRejection = MediaRejectReason | 'media-count' | 'media-kind';
 
 export type SdpAnswerResult =
   | { readonly ok: true; readonly answer: SessionDescription; readonly agreed: readonly SdpMediaOutcome[] }
-  | { readonly ok: false; readonly refusal: SdpRejection };
+  | { readonly ok: false; readonly rejection: SdpRejection };
 
 export type ApplyAnswerResult =
   | { readonly ok: true; readonly agreed: readonly SdpMediaOutcome[] }
-  | { readonly ok: false; readonly refusal: SdpRejection };
+  | { readonly ok: false; readonly rejection: SdpRejection };
 
 const SUITE = 'AES_CM_128_HMAC_SHA1_80';
 const SUITE_KEY_BYTES = 30;
@@ -97,28 +97,28 @@ function ourDirection(wanted: Direction, other: MediaDescription): Direction {
  */
 export function answerOffer(offer: SessionDescription, local: LocalSession, previous?: SessionDescription): SdpAnswerResult {
   const lines: MediaDescription[] = [];
-  const agreed: SdpMediaOutcome[] = [];
-  const free = new Set(local.media.keys());
+  const outcomes: SdpMediaOutcome[] = [];
+  const unassigned = new Set(local.media.keys());
   for (const [index, offered] of offer.media.entries()) {
-    const matched = offered.port === 0 ? 'unused' : match(offered, local, free);
+    const matched = offered.port === 0 ? 'unused' : matchOffer(offered, local, unassigned);
     if (typeof matched === 'string') {
       lines.push(rejectedLine(offered));
-      agreed.push({ isRejected: true, kind: offered.kind, index, reason: matched });
+      outcomes.push({ isRejected: true, kind: offered.kind, index, reason: matched });
       continue;
     }
-    free.delete(matched.localIndex);
+    unassigned.delete(matched.localIndex);
     const line = answerLine(offered, matched, local.host);
     lines.push(line);
-    agreed.push(accepted(index, matched, line, offered));
+    outcomes.push(toAcceptedMedia(index, matched, line, offered));
   }
-  const refusal = rejectionOf(agreed);
-  return refusal === null ? { ok: true, answer: buildDescription(local, lines, previous), agreed } : { ok: false, refusal };
+  const rejection = rejectionOf(outcomes);
+  return rejection === null ? { ok: true, answer: buildDescription(local, lines, previous), agreed: outcomes } : { ok: false, rejection };
 }
 
 /** Returns null if any line was accepted or none was requested. */
-function rejectionOf(agreed: readonly SdpMediaOutcome[]): MediaRejectReason | null {
-  if (agreed.some(({ isRejected }) => !isRejected)) return null;
-  for (const media of agreed) if (media.isRejected && media.reason !== 'unused') return media.reason;
+function rejectionOf(outcomes: readonly SdpMediaOutcome[]): MediaRejectReason | null {
+  if (outcomes.some(({ isRejected }) => !isRejected)) return null;
+  for (const media of outcomes) if (media.isRejected && media.reason !== 'unused') return media.reason;
   return null;
 }
 
@@ -130,20 +130,20 @@ interface Match {
   readonly sdes: SdpCrypto | null;
 }
 
-function match(offered: MediaDescription, local: LocalSession, free: ReadonlySet<number>): Match | MediaRejectReason {
-  const localIndex = [...free].find((index) => local.media[index]?.kind === offered.kind);
+function matchOffer(offered: MediaDescription, local: LocalSession, unassigned: ReadonlySet<number>): Match | MediaRejectReason {
+  const localIndex = [...unassigned].find((index) => local.media[index]?.kind === offered.kind);
   if (localIndex === undefined) return 'kind';
   const media = local.media[localIndex] as LocalMedia;
   const protocol = PROTOCOLS.get(offered.protocol);
   if (protocol === undefined) return 'protocol';
-  const sdes = protocol.isSecure ? (offered.crypto.find(isUsable) ?? null) : null;
+  const sdes = protocol.isSecure ? (offered.crypto.find(isSupportedCrypto) ?? null) : null;
   if (protocol.isSecure ? media.srtp === null || sdes === null : media.srtp !== null && media.isSrtpOptional !== true) return 'security';
   const codec = media.codecs.map((ours) => offered.codecs.find((theirs) => isSameCodec(ours, theirs))).find((found) => found !== undefined);
   return codec === undefined ? 'codec' : { localIndex, media, codec, sdes };
 }
 
 /** MKIs and session parameters change the packet format, and are not supported. */
-const isUsable = ({ suite, keyAndSalt, mki, sessionParameters }: SdpCrypto): boolean =>
+const isSupportedCrypto = ({ suite, keyAndSalt, mki, sessionParameters }: SdpCrypto): boolean =>
   suite === SUITE && keyAndSalt.length === SUITE_KEY_BYTES && mki === null && sessionParameters === null;
 
 /** H.264 must also match in packetization-mode (RFC 6184, 8.2.2). Profile and level are ignored, because the frames are never decoded. */
@@ -180,7 +180,7 @@ const dtmfFor = (codec: SdpCodec, dtmf: readonly DtmfFormat[]): DtmfFormat | und
   dtmf.find(({ clockRateHz }) => clockRateHz === codec.clockRateHz) ?? dtmf.find(({ clockRateHz }) => clockRateHz === 8000);
 
 /** `ours` is the m-line that was sent, and `theirs` the one that was received. */
-function accepted(
+function toAcceptedMedia(
   index: number,
   { localIndex, media, codec, sdes }: Match,
   ours: MediaDescription,
@@ -199,7 +199,7 @@ function accepted(
     codec,
     sendPayloadType: codec.payloadType,
     receivePayloadTypes: ours.codecs
-      .filter((mine) => mine.clockRateHz === codec.clockRateHz && theirs.codecs.some((other) => isSameCodec(mine, other)))
+      .filter((ourCodec) => ourCodec.clockRateHz === codec.clockRateHz && theirs.codecs.some((other) => isSameCodec(ourCodec, other)))
       .map(({ payloadType }) => payloadType),
     dtmfPayloadType: receive === undefined ? null : (send?.payloadType ?? null),
     dtmfReceivePayloadType: receive?.payloadType ?? null,
@@ -216,29 +216,29 @@ function accepted(
  * accepted.
  */
 export function applyAnswer(offer: SessionDescription, answer: SessionDescription, local: LocalSession): ApplyAnswerResult {
-  if (answer.media.length !== offer.media.length) return { ok: false, refusal: 'media-count' };
-  const agreed: SdpMediaOutcome[] = [];
-  const free = new Set(local.media.keys());
+  if (answer.media.length !== offer.media.length) return { ok: false, rejection: 'media-count' };
+  const outcomes: SdpMediaOutcome[] = [];
+  const unassigned = new Set(local.media.keys());
   for (const [index, ours] of offer.media.entries()) {
     const theirs = answer.media[index] as MediaDescription;
-    if (theirs.kind !== ours.kind) return { ok: false, refusal: 'media-kind' };
-    const localIndex = [...free].find((at) => ours.port !== 0 && local.media[at]?.kind === ours.kind);
-    if (localIndex !== undefined) free.delete(localIndex);
+    if (theirs.kind !== ours.kind) return { ok: false, rejection: 'media-kind' };
+    const localIndex = [...unassigned].find((at) => ours.port !== 0 && local.media[at]?.kind === ours.kind);
+    if (localIndex !== undefined) unassigned.delete(localIndex);
     const matched = localIndex === undefined ? 'unused' : matchAnswer(ours, theirs, localIndex, local);
-    if (typeof matched === 'string') agreed.push({ isRejected: true, kind: ours.kind, index, reason: matched });
-    else agreed.push(accepted(index, matched, ours, theirs));
+    if (typeof matched === 'string') outcomes.push({ isRejected: true, kind: ours.kind, index, reason: matched });
+    else outcomes.push(toAcceptedMedia(index, matched, ours, theirs));
   }
-  const refusal = rejectionOf(agreed);
-  return refusal === null ? { ok: true, agreed } : { ok: false, refusal };
+  const rejection = rejectionOf(outcomes);
+  return rejection === null ? { ok: true, agreed: outcomes } : { ok: false, rejection };
 }
 
 function matchAnswer(ours: MediaDescription, theirs: MediaDescription, localIndex: number, local: LocalSession): Match | MediaRejectReason {
   if (theirs.port === 0) return 'declined';
   const isSecure = PROTOCOLS.get(ours.protocol)?.isSecure ?? false;
   if (PROTOCOLS.get(theirs.protocol)?.isSecure !== isSecure) return 'protocol';
-  const sdes = theirs.crypto.find((line) => isUsable(line) && ours.crypto.some(({ tag }) => tag === line.tag)) ?? null;
+  const sdes = theirs.crypto.find((line) => isSupportedCrypto(line) && ours.crypto.some(({ tag }) => tag === line.tag)) ?? null;
   if (isSecure && sdes === null) return 'security';
-  const codec = theirs.codecs.find((other) => ours.codecs.some((mine) => isSameCodec(mine, other)));
+  const codec = theirs.codecs.find((other) => ours.codecs.some((ourCodec) => isSameCodec(ourCodec, other)));
   if (codec === undefined) return 'codec';
   return { localIndex, media: local.media[localIndex] as LocalMedia, codec, sdes: isSecure ? sdes : null };
 }

@@ -85,9 +85,9 @@ export function buildDescription(local: LocalSession, media: MediaDescription[],
   const { originUser = '-', sessionId, host } = local;
   const description = { originUser, sessionId, sessionVersion: '1', host, media };
   if (previous === undefined) return description;
-  const same = { ...description, sessionId: previous.sessionId, sessionVersion: previous.sessionVersion };
-  if (writeSdp(same) === writeSdp(previous)) return same;
-  return { ...same, sessionVersion: String(BigInt(previous.sessionVersion) + 1n) };
+  const sameVersion = { ...description, sessionId: previous.sessionId, sessionVersion: previous.sessionVersion };
+  if (writeSdp(sameVersion) === writeSdp(previous)) return sameVersion;
+  return { ...sameVersion, sessionVersion: String(BigInt(previous.sessionVersion) + 1n) };
 }
 
 /** Returns the m-line that offers all local capabilities. */
@@ -121,12 +121,12 @@ export const formatsOf = (codecs: readonly SdpCodec[], dtmf: readonly DtmfFormat
 
 /** Uses the conventional payload type 101 for the lowest clock rate, and the next free ones for the others. */
 function dtmfFormats(codecs: readonly SdpCodec[]): DtmfFormat[] {
-  const taken = new Set(codecs.map(({ payloadType }) => payloadType));
+  const usedTypes = new Set(codecs.map(({ payloadType }) => payloadType));
   let payloadType = 100;
   const rates = [...new Set(codecs.map(({ clockRateHz }) => clockRateHz))].sort((a, b) => a - b);
   return rates.map((clockRateHz) => {
     do payloadType++;
-    while (taken.has(payloadType));
+    while (usedTypes.has(payloadType));
     return { payloadType, clockRateHz };
   });
 }

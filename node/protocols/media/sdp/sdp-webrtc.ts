@@ -76,7 +76,7 @@ const FINGERPRINTS_MAX = 8;
 /** The library tries sixty patterns per line, so it is given only the lines that are needed. */
 const RELEVANT_LINE =
   /^(?:[mb]=|a=(?:rtpmap|fmtp|rtcp-fb|rtcp-rsize|extmap:|setup|mid|msid:|send|recv|inactive|ice-|ssrc|rid|simulcast|bundle-only))/;
-const NAMES = new Map(Object.entries(EXTENSIONS).map(([name, uri]) => [uri as string, name as ExtensionName]));
+const EXTENSION_NAMES = new Map(Object.entries(EXTENSIONS).map(([name, uri]) => [uri as string, name as ExtensionName]));
 
 export function readRtcDescription(text: string): RtcDescription | RtcSdpRejection {
   if (text.length > CHARACTERS_MAX) return { cause: 'sdp-too-large', detail: `${text.length} characters` };
@@ -88,8 +88,8 @@ export function readRtcDescription(text: string): RtcDescription | RtcSdpRejecti
   if (media.length > SECTIONS_MAX) return { cause: 'sdp-too-large', detail: `${media.length} m-lines, more than ${SECTIONS_MAX}` };
   if (media.length === 0 || media.some(({ type }) => typeof type !== 'string'))
     return { cause: 'sdp-garbage', detail: 'no m-line, or one that is not "media port protocol formats"' };
-  const used = media.filter((each) => !isRejected(each));
-  const first = used.find(({ iceUfrag }) => iceUfrag !== undefined) ?? used[0];
+  const activeMedia = media.filter((each) => !isRejected(each));
+  const first = activeMedia.find(({ iceUfrag }) => iceUfrag !== undefined) ?? activeMedia[0];
   if (first === undefined) return { cause: 'sdp-refused', detail: 'every m-line is rejected: does the server support these codecs?' };
   const ufrag = String(first.iceUfrag ?? session.iceUfrag ?? '');
   const password = String(first.icePwd ?? session.icePwd ?? '');
@@ -100,7 +100,7 @@ export function readRtcDescription(text: string): RtcDescription | RtcSdpRejecti
     return algorithm === undefined || value === undefined ? [] : [{ algorithm: algorithm.toLowerCase(), value }];
   });
   if (fingerprints.length === 0) return { cause: 'sdp-no-fingerprint', detail: 'no a=fingerprint: the peer cannot be authenticated' };
-  if (used.length > 1 && distinct('a=group:BUNDLE', 1).length === 0)
+  if (activeMedia.length > 1 && distinct('a=group:BUNDLE', 1).length === 0)
     return { cause: 'sdp-no-bundle', detail: 'no a=group:BUNDLE: all media must share one transport' };
   // The default role is active (RFC 4145, 4).
   const setup = (['actpass', 'passive'] as const).find((each) => each === (first.setup ?? session.setup)) ?? 'active';
@@ -111,11 +111,11 @@ export function readRtcDescription(text: string): RtcDescription | RtcSdpRejecti
       fingerprints,
       setup,
       isLite: lines.includes('a=ice-lite'),
-      hasChannels: used.some(({ type }) => type === 'application'),
+      hasChannels: activeMedia.some(({ type }) => type === 'application'),
     },
     candidates: distinct('a=candidate:', CANDIDATES_MAX).map((line) => line.slice(2)),
     hasAllCandidates: lines.includes('a=end-of-candidates'),
-    hasReducedRtcp: used.some(({ rtcpRsize }) => rtcpRsize !== undefined),
+    hasReducedRtcp: activeMedia.some(({ rtcpRsize }) => rtcpRsize !== undefined),
     sections: media.map((each, index) => readSection(each, index, session)),
   };
 }
@@ -126,7 +126,7 @@ function readSection(lines: SplitMedia, index: number, session: ReturnType<typeo
   const direction = isRejected(lines) ? 'inactive' : (lines.direction ?? session.direction ?? 'sendrecv');
   const extensions = { ...NO_EXTENSIONS };
   for (const extension of [...(session.ext ?? []).slice(0, 255), ...(lines.ext ?? [])]) {
-    const name = NAMES.get(extension.uri);
+    const name = EXTENSION_NAMES.get(extension.uri);
     if (name !== undefined && extension['encrypt-uri'] === undefined) extensions[name] = parseSdpInteger(extension.value, 255) ?? 0;
   }
   const limitOf = (wanted: string): number => parseSdpInteger(lines.bandwidth?.find(({ type }) => type === wanted)?.limit, 2 ** 32) ?? 0;
@@ -177,22 +177,22 @@ function readSource({ ssrcs, ssrcGroups }: SplitMedia): RtcSource | null {
 /** Repeats the transport on every m-line, as browsers do. The first one carries the candidates. */
 export function writeRtcDescription(description: RtcDescription, sessionId: number, version: number): string {
   const { transport, candidates, sections } = description;
-  const used = sections.filter((section) => !section.isRejected);
-  let shared = `a=ice-ufrag:${transport.ufrag}\r\na=ice-pwd:${transport.password}\r\na=ice-options:trickle\r\n`;
-  for (const { algorithm, value } of transport.fingerprints) shared += `a=fingerprint:${algorithm} ${value}\r\n`;
-  shared += `a=setup:${transport.setup}\r\n`;
+  const activeMedia = sections.filter((section) => !section.isRejected);
+  let transportLines = `a=ice-ufrag:${transport.ufrag}\r\na=ice-pwd:${transport.password}\r\na=ice-options:trickle\r\n`;
+  for (const { algorithm, value } of transport.fingerprints) transportLines += `a=fingerprint:${algorithm} ${value}\r\n`;
+  transportLines += `a=setup:${transport.setup}\r\n`;
   let text = `v=0\r\no=- ${sessionId} ${version} IN IP4 127.0.0.1\r\ns=-\r\nt=0 0\r\n${transport.isLite ? 'a=ice-lite\r\n' : ''}`;
-  text += `a=group:BUNDLE ${used.map(({ mid }) => mid).join(' ')}\r\na=extmap-allow-mixed\r\na=msid-semantic: WMS *\r\n`;
+  text += `a=group:BUNDLE ${activeMedia.map(({ mid }) => mid).join(' ')}\r\na=extmap-allow-mixed\r\na=msid-semantic: WMS *\r\n`;
   for (const section of sections) {
     const { kind, mid, protocol, formats, codecs } = section;
     const types = codecs.flatMap(({ payloadType, repairType }) => (repairType === null ? [payloadType] : [payloadType, repairType]));
     text += `m=${kind} ${section.isRejected ? 0 : 9} ${protocol} ${types.join(' ') || formats}\r\nc=IN IP4 0.0.0.0\r\n`;
     if (section.rateBpsMax !== null) text += `b=TIAS:${section.rateBpsMax}\r\n`;
-    text += `a=mid:${mid}\r\n${shared}`;
+    text += `a=mid:${mid}\r\n${transportLines}`;
     if (section.isRejected) text += 'a=inactive\r\n';
     else if (kind === 'application') text += 'a=sctp-port:5000\r\na=max-message-size:262144\r\n';
     else text += `a=rtcp-mux\r\n${description.hasReducedRtcp ? 'a=rtcp-rsize\r\n' : ''}${writeMedia(section)}`;
-    if (section !== used[0]) continue;
+    if (section !== activeMedia[0]) continue;
     for (const line of candidates) text += `a=${line}\r\n`;
     if (description.hasAllCandidates) text += 'a=end-of-candidates\r\n';
   }
@@ -201,7 +201,7 @@ export function writeRtcDescription(description: RtcDescription, sessionId: numb
 
 function writeMedia({ kind, sends, receives, codecs, extensions, source, stream, simulcast }: RtcSection): string {
   let text = `a=${sends ? (receives ? 'sendrecv' : 'sendonly') : receives ? 'recvonly' : 'inactive'}\r\n`;
-  for (const [uri, name] of NAMES) if (extensions[name] !== 0) text += `a=extmap:${extensions[name]} ${uri}\r\n`;
+  for (const [uri, name] of EXTENSION_NAMES) if (extensions[name] !== 0) text += `a=extmap:${extensions[name]} ${uri}\r\n`;
   for (const codec of codecs) {
     const { payloadType, repairType, clockRateHz } = codec;
     text += writeCodec(codec);
@@ -217,6 +217,6 @@ function writeMedia({ kind, sends, receives, codecs, extensions, source, stream,
   }
   if (simulcast === null) return text;
   for (const rid of simulcast.rids) text += `a=rid:${rid} ${simulcast.direction}\r\n`;
-  const marked = simulcast.rids.map((rid) => (simulcast.paused?.includes(rid) ? `~${rid}` : rid));
-  return `${text}a=simulcast:${simulcast.direction} ${marked.join(';')}\r\n`;
+  const ridList = simulcast.rids.map((rid) => (simulcast.paused?.includes(rid) ? `~${rid}` : rid));
+  return `${text}a=simulcast:${simulcast.direction} ${ridList.join(';')}\r\n`;
 }

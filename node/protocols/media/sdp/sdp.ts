@@ -212,17 +212,17 @@ export function readFormats(lines: SplitMedia): Pick<MediaDescription, 'codecs' 
   const codecs: SdpCodec[] = [];
   const dtmf: DtmfFormat[] = [];
   const seen = new Set<number>();
-  for (const word of String(lines.payloads).split(' ')) {
-    const payloadType = parseSdpInteger(word, 127);
+  for (const token of String(lines.payloads).split(' ')) {
+    const payloadType = parseSdpInteger(token, 127);
     if (payloadType === null || seen.has(payloadType)) continue;
     seen.add(payloadType);
-    const map = lines.rtp.find(({ payload }) => payload === payloadType);
-    const name = map === undefined ? STATIC_FORMATS.get(payloadType)?.name : String(map.codec);
-    const clockRateHz = map === undefined ? STATIC_FORMATS.get(payloadType)?.clockRateHz : parseSdpInteger(map.rate, 1_000_000);
+    const rtpmap = lines.rtp.find(({ payload }) => payload === payloadType);
+    const name = rtpmap === undefined ? STATIC_FORMATS.get(payloadType)?.name : String(rtpmap.codec);
+    const clockRateHz = rtpmap === undefined ? STATIC_FORMATS.get(payloadType)?.clockRateHz : parseSdpInteger(rtpmap.rate, 1_000_000);
     if (!name || !clockRateHz) continue;
     if (name.toLowerCase() === 'telephone-event') dtmf.push({ payloadType, clockRateHz });
     else {
-      const channels = parseSdpInteger(map?.encoding, 255) ?? 1;
+      const channels = parseSdpInteger(rtpmap?.encoding, 255) ?? 1;
       const fmtp = lines.fmtp.find(({ payload }) => payload === payloadType)?.config;
       codecs.push({
         payloadType,
@@ -285,8 +285,8 @@ function writeMedia(media: MediaDescription, sessionHost: string): string {
 }
 
 export function writeCodec({ payloadType, name, clockRateHz, channels, fmtp }: SdpCodec): string {
-  const map = `a=rtpmap:${payloadType} ${name}/${clockRateHz}${channels === undefined ? '' : `/${channels}`}\r\n`;
-  return fmtp === undefined ? map : `${map}a=fmtp:${payloadType} ${fmtp}\r\n`;
+  const rtpmap = `a=rtpmap:${payloadType} ${name}/${clockRateHz}${channels === undefined ? '' : `/${channels}`}\r\n`;
+  return fmtp === undefined ? rtpmap : `${rtpmap}a=fmtp:${payloadType} ${fmtp}\r\n`;
 }
 
 function writeCrypto({ tag, suite, keyAndSalt, lifetimePackets, mki, sessionParameters }: SdpCrypto): string {

@@ -38,7 +38,7 @@ export function createAddressTable({ addressesMax = ADDRESSES_MAX, lastingMax: p
   const indexes = createIndexes(addressesMax);
   const permanent: NetAddress[] = [];
   const transient = new Map<number, WeakRef<NetAddress>>();
-  const collected = new FinalizationRegistry(free);
+  const finalizer = new FinalizationRegistry(free);
 
   function slotOf(key: number, word0: number, word1: number, word2: number, word3: number): number {
     const mask = slots.length - 1;
@@ -82,9 +82,9 @@ export function createAddressTable({ addressesMax = ADDRESSES_MAX, lastingMax: p
     const larger = new Int32Array(entries.length * 2);
     larger.set(entries);
     entries = larger;
-    const before = slots;
+    const oldSlots = slots;
     slots = new Int32Array(slots.length * 2).fill(-1);
-    for (const index of before) if (index >= 0) slots[slotOfEntry(index)] = index;
+    for (const index of oldSlots) if (index >= 0) slots[slotOfEntry(index)] = index;
   }
 
   const find: AddressTable['find'] = (family, port, word0, word1, word2, word3) =>
@@ -93,8 +93,8 @@ export function createAddressTable({ addressesMax = ADDRESSES_MAX, lastingMax: p
   const add: AddressTable['find'] = (family, port, word0, word1, word2, word3) => {
     const key = keyOf(family, port);
     const slot = slotOf(key, word0 | 0, word1 | 0, word2 | 0, word3 | 0);
-    const known = slots[slot] as number;
-    if (known >= 0) return known;
+    const existing = slots[slot] as number;
+    if (existing >= 0) return existing;
     const index = indexes.take();
     if (index < 0) return -1;
     entries.set([key, word0, word1, word2, word3], index * WORDS);
@@ -116,7 +116,7 @@ export function createAddressTable({ addressesMax = ADDRESSES_MAX, lastingMax: p
     if (index < permanentMax) permanent[index] = address;
     else {
       transient.set(index, new WeakRef(address));
-      collected.register(address, index);
+      finalizer.register(address, index);
     }
     return address;
   }
@@ -127,11 +127,11 @@ export function createAddressTable({ addressesMax = ADDRESSES_MAX, lastingMax: p
     at,
     words,
     onReuse: indexes.onReuse,
-    lookUp: (host, port) => (isIP(host) === 0 ? -1 : byText(find, host, port)),
+    lookUp: (host, port) => (isIP(host) === 0 ? -1 : resolveText(find, host, port)),
     intern(host, port) {
       if (isIP(host) === 0 || host.includes('%')) throw new TypeError(`not an IP literal: ${host}`);
       if (!Number.isInteger(port) || port < 0 || port > 65_535) throw new TypeError(`invalid port: ${port}`);
-      const index = byText(add, host, port);
+      const index = resolveText(add, host, port);
       if (index < 0) throw new RangeError(`more than ${addressesMax} addresses`);
       return at(index);
     },
@@ -140,7 +140,7 @@ export function createAddressTable({ addressesMax = ADDRESSES_MAX, lastingMax: p
 
 const keyOf = (family: 4 | 6, port: number): number => (family << 16) | port;
 
-const byText = (lookup: AddressTable['find'], host: string, port: number): number =>
+const resolveText = (lookup: AddressTable['find'], host: string, port: number): number =>
   isIP(host) === 4 ? lookup(4, port, parseIpv4(host), 0, 0, 0) : lookup(6, port, ...parseIpv6(host));
 
 function addressOf(index: number, key: number, words: ReturnType<AddressTable['words']>): NetAddress {
@@ -155,13 +155,13 @@ function createIndexes(countMax: number) {
   const freed: number[] = [];
   let reusable: number[] = [];
   const listeners: ((index: number) => void)[] = [];
-  const tidier = createGcTrigger('major', RESERVE / 2);
+  const gcTrigger = createGcTrigger('major', RESERVE / 2);
   return {
     onReuse: (listener: (index: number) => void): void => void listeners.push(listener),
     free: (index: number): void => void freed.push(index),
     /** Returns -1 if no index is free. */
     take(): number {
-      if (countMax - count + freed.length + reusable.length < RESERVE) tidier.addGarbage(1);
+      if (countMax - count + freed.length + reusable.length < RESERVE) gcTrigger.addGarbage(1);
       if (count < countMax) return count++;
       if (reusable.length === 0) reusable = freed.splice(0).reverse();
       const index = reusable.pop() ?? -1;

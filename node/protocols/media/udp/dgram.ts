@@ -18,7 +18,7 @@ interface DgramInit {
   readonly port: number;
   readonly receiveBufferBytes?: number;
   readonly sendBufferBytes?: number;
-  readonly take: (bytes: Uint8Array, host: string, port: number) => void;
+  readonly onDatagram: (bytes: Uint8Array, host: string, port: number) => void;
 }
 
 export class DgramNetwork implements PacketNetwork {
@@ -27,7 +27,7 @@ export class DgramNetwork implements PacketNetwork {
   readonly #nowMs: () => number;
   readonly #addresses: AddressTable = createAddressTable();
   readonly #failures = new Map<string, number>();
-  readonly #open = new Set<Socket>();
+  readonly #openSockets = new Set<Socket>();
   readonly #loop: NetworkLoop;
   #sink: PacketSink | null = null;
   #senderHost = '';
@@ -61,8 +61,8 @@ export class DgramNetwork implements PacketNetwork {
     return { bytes, offsets, addressLow: new Int32Array(payloads.length), addressHigh: new Int32Array(payloads.length) };
   }
 
-  addTask(part: NetworkTask): () => void {
-    return this.#loop.addTask(part);
+  addTask(task: NetworkTask): () => void {
+    return this.#loop.addTask(task);
   }
 
   setSink(sink: PacketSink): void {
@@ -74,9 +74,9 @@ export class DgramNetwork implements PacketNetwork {
   }
 
   async open(init: UdpSocketInit): Promise<UdpSocket> {
-    const take = (bytes: Uint8Array, host: string, port: number): void =>
+    const onDatagram = (bytes: Uint8Array, host: string, port: number): void =>
       init.onPacket(bytes, this.#addresses.intern(host, port), this.#nowMs());
-    const socket = await this.#bind({ ...init, take });
+    const socket = await this.#bind({ ...init, onDatagram });
     return {
       local: this.#localOf(socket, init),
       send: (bytes, to) => this.#send(socket, Uint8Array.from(bytes), to, -1),
@@ -86,14 +86,14 @@ export class DgramNetwork implements PacketNetwork {
   }
 
   async openPackets(init: PacketSocketInit): Promise<PacketSocket> {
-    const take = (bytes: Uint8Array, host: string, port: number): void => {
+    const onDatagram = (bytes: Uint8Array, host: string, port: number): void => {
       this.received.set(bytes.subarray(0, PACKET_BYTES_MAX));
       const length = bytes.length > PACKET_BYTES_MAX ? -PACKET_BYTES_MAX : bytes.length;
       this.#senderHost = host;
       this.#senderPort = port;
       this.#sink?.packet(init.tag, 0, length, this.#addresses.lookUp(host, port), this.#nowMs());
     };
-    const socket = await this.#bind({ ...init, take });
+    const socket = await this.#bind({ ...init, onDatagram });
     return {
       local: this.#localOf(socket, init),
       push: (markerAndType, sequence, timestamp, ssrc, store, payload, to, packetTag) => {
@@ -107,7 +107,7 @@ export class DgramNetwork implements PacketNetwork {
   }
 
   close(): void {
-    for (const socket of this.#open) this.#close(socket);
+    for (const socket of this.#openSockets) this.#close(socket);
   }
 
   async #bind(init: DgramInit): Promise<Socket> {
@@ -116,17 +116,17 @@ export class DgramNetwork implements PacketNetwork {
     const lookup = (host: string, _options: unknown, callback: (error: null, host: string, family: number) => void): void =>
       callback(null, host, family);
     const socket = createSocket(family === 4 ? { type: 'udp4', lookup } : { type: 'udp6', ipv6Only: true, lookup });
-    await bound(socket, init);
+    await bindSocket(socket, init);
     setLargestBuffer((bytes) => socket.setRecvBufferSize(bytes), init.receiveBufferBytes ?? BUFFER_BYTES);
     setLargestBuffer((bytes) => socket.setSendBufferSize(bytes), init.sendBufferBytes ?? BUFFER_BYTES);
-    socket.on('error', (error: NodeJS.ErrnoException) => this.#failed(-1, error.code));
+    socket.on('error', (error: NodeJS.ErrnoException) => this.#recordFailure(-1, error.code));
     socket.on('message', (bytes, { address, port }) => {
-      if (!this.#open.has(socket)) return;
+      if (!this.#openSockets.has(socket)) return;
       this.#packetsReceived += 1;
-      init.take(bytes, address, port);
+      init.onDatagram(bytes, address, port);
     });
-    this.#open.add(socket);
-    this.#loop.setOpen(this.#open.size);
+    this.#openSockets.add(socket);
+    this.#loop.setOpen(this.#openSockets.size);
     return socket;
   }
 
@@ -135,27 +135,27 @@ export class DgramNetwork implements PacketNetwork {
   }
 
   #send(socket: Socket, bytes: Uint8Array, to: NetAddress, packetTag: number): void {
-    if (!this.#open.has(socket)) throw new Error('the socket is closed');
-    if (socket.getSendQueueCount() >= QUEUE_MAX) return this.#failed(packetTag, 'ENOBUFS');
+    if (!this.#openSockets.has(socket)) throw new Error('the socket is closed');
+    if (socket.getSendQueueCount() >= QUEUE_MAX) return this.#recordFailure(packetTag, 'ENOBUFS');
     socket.send(bytes, to.port, to.host, (error: NodeJS.ErrnoException | null) => {
       if (error === null) this.#packetsSent += 1;
-      else this.#failed(packetTag, error.code);
+      else this.#recordFailure(packetTag, error.code);
     });
   }
 
-  #failed(packetTag: number, code = 'unknown'): void {
+  #recordFailure(packetTag: number, code = 'unknown'): void {
     this.#failures.set(code, (this.#failures.get(code) ?? 0) + 1);
     if (packetTag >= 0) this.#sink?.unsent(packetTag, code);
   }
 
   #close(socket: Socket): void {
-    if (!this.#open.delete(socket)) return;
-    this.#loop.setOpen(this.#open.size);
+    if (!this.#openSockets.delete(socket)) return;
+    this.#loop.setOpen(this.#openSockets.size);
     closeWhenSent(socket);
   }
 }
 
-function bound(socket: Socket, { host, port }: DgramInit): Promise<void> {
+function bindSocket(socket: Socket, { host, port }: DgramInit): Promise<void> {
   return new Promise((resolve, reject) => {
     socket.once('error', (error) => {
       socket.close();

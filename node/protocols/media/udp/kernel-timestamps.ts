@@ -9,7 +9,7 @@ import { CLOCK_REALTIME, CMSG_DATA, CMSG_LEVEL, CMSG_TYPE, SO_TIMESTAMPNS, SOL_S
 /** An offset change above this is a clock step. Slewing moves the clock by at most 0.5 ms per second. */
 const STEP_MS = 2;
 /** A packet stamped before a step waits longer than this only if the generator has stalled. */
-const MISTRUST_MS = 1_000;
+const UNRELIABLE_MS = 1_000;
 
 export interface KernelTimestamps {
   /** Must be called after reading a batch and before requesting its timestamps. */
@@ -23,19 +23,19 @@ export function createKernelTimestamps(calls: LinuxCalls, nowMs: () => number): 
   const timeAddress = time.addressOf(0);
   let batchMs = 0;
   let offsetMs = Number.NaN;
-  let mistrustUntilMs = 0;
+  let unreliableUntilMs = 0;
   const timespecMs = (words: Int32Array, at: number): number => ((words[at] as number) >>> 0) * 1000 + (words[at + 2] as number) / 1e6;
   return {
     begin() {
       calls.clockGettime(CLOCK_REALTIME, timeAddress);
       batchMs = nowMs();
       const measured = batchMs - timespecMs(time.words, 0);
-      if (Math.abs(measured - offsetMs) > STEP_MS) mistrustUntilMs = batchMs + MISTRUST_MS;
+      if (Math.abs(measured - offsetMs) > STEP_MS) unreliableUntilMs = batchMs + UNRELIABLE_MS;
       offsetMs = measured;
     },
     receivedAtMs(words, at) {
       const isStamped = words[at + CMSG_LEVEL] === SOL_SOCKET && words[at + CMSG_TYPE] === SO_TIMESTAMPNS;
-      if (!isStamped || batchMs < mistrustUntilMs) return batchMs;
+      if (!isStamped || batchMs < unreliableUntilMs) return batchMs;
       return Math.min(batchMs, timespecMs(words, at + CMSG_DATA) + offsetMs);
     },
   };

@@ -42,12 +42,12 @@ export interface LinuxCalls {
 }
 
 const architectures = new Set(['x64', 'arm64', 'riscv64', 'loong64']);
-let known: LinuxCalls | null | undefined;
+let cachedCalls: LinuxCalls | null | undefined;
 
 /** Returns null if koffi has no addon for this machine, or if the platform's layouts are unknown. */
 export function linuxCalls(): LinuxCalls | null {
-  if (known === undefined) known = load();
-  return known;
+  if (cachedCalls === undefined) cachedCalls = load();
+  return cachedCalls;
 }
 
 const isKnownLayout = (): boolean => process.platform === 'linux' && architectures.has(process.arch) && endianness() === 'LE';
@@ -68,7 +68,7 @@ function load(): LinuxCalls | null {
   const koffi = loadKoffi();
   if (koffi === null) return null;
   const libc = koffi.load(null);
-  const names = new Map(Object.entries(constants.errno).map(([name, number]) => [number as number, name]));
+  const errnoNames = new Map(Object.entries(constants.errno).map(([name, number]) => [number as number, name]));
   return {
     socket: libc.func('socket', 'int', ['int', 'int', 'int']),
     bind: libc.func('bind', 'int', ['int', 'int64', 'uint32']),
@@ -86,7 +86,7 @@ function load(): LinuxCalls | null {
     epollCtl: libc.func('epoll_ctl', 'int', ['int', 'int', 'int', 'int64']),
     epollWait: libc.func('epoll_wait', 'int', ['int', 'int64', 'int', 'int']),
     clockGettime: libc.func('clock_gettime', 'int', ['int', 'int64']),
-    errnoName: () => names.get(koffi.errno()) ?? `errno ${koffi.errno()}`,
+    errnoName: () => errnoNames.get(koffi.errno()) ?? `errno ${koffi.errno()}`,
     addressOf: (buffer) => Number(koffi.address(buffer)),
     poll: (fd, callback) => koffi.node.poll(fd, { readable: true }, callback),
   };

@@ -67,10 +67,10 @@ export function createBatchReceiver({ calls, addresses, nowMs, slots, slotBytes,
   const arena = createArena(calls, bytesAt + slots * slotBytes);
   const { words } = arena;
   const base = arena.addressOf(0);
-  const stamps = createKernelTimestamps(calls, nowMs);
+  const timestamps = createKernelTimestamps(calls, nowMs);
   const lookup = unknownSenders === 'add' ? addresses.add : addresses.find;
   /** Number of slots whose length fields the kernel has overwritten. */
-  let used = slots;
+  let usedSlots = slots;
 
   for (let slot = 0; slot < slots; slot++) {
     const header = slot * MMSGHDR_WORDS;
@@ -86,14 +86,14 @@ export function createBatchReceiver({ calls, addresses, nowMs, slots, slotBytes,
   return {
     bytes: arena.bytes,
     receive(fd) {
-      for (let slot = 0; slot < used; slot++) {
+      for (let slot = 0; slot < usedSlots; slot++) {
         words[slot * MMSGHDR_WORDS + MSG_NAMELEN] = SOCKADDR_IN6_BYTES;
         words[slot * MMSGHDR_WORDS + MSG_CONTROLLEN] = CONTROL_BYTES;
       }
       // A read error (a pending ICMP error) counts as no packets. The next call continues after it.
-      used = Math.max(0, calls.recvmmsg(fd, base, slots, MSG_DONTWAIT, 0));
-      if (used > 0) stamps.begin();
-      return used;
+      usedSlots = Math.max(0, calls.recvmmsg(fd, base, slots, MSG_DONTWAIT, 0));
+      if (usedSlots > 0) timestamps.begin();
+      return usedSlots;
     },
     offsetAt: (slot) => bytesAt + slot * slotBytes,
     lengthAt(slot) {
@@ -103,7 +103,7 @@ export function createBatchReceiver({ calls, addresses, nowMs, slots, slotBytes,
     },
     fromAt: (slot) => readSockaddr(arena, namesAt + slot * SOCKADDR_BYTES, lookup),
     addSender: (offset) => readSockaddr(arena, namesAt + ((offset - bytesAt) / slotBytes) * SOCKADDR_BYTES, addresses.add),
-    receivedAtMs: (slot) => stamps.receivedAtMs(words, (controlsAt + slot * CONTROL_BYTES) / 4 + TIMESTAMP_CMSG_WORD),
+    receivedAtMs: (slot) => timestamps.receivedAtMs(words, (controlsAt + slot * CONTROL_BYTES) / 4 + TIMESTAMP_CMSG_WORD),
     dropsAt(slot) {
       const length = words[slot * MMSGHDR_WORDS + MSG_CONTROLLEN] as number;
       const at = (controlsAt + slot * CONTROL_BYTES) / 4 + DROPS_CMSG_WORD;

@@ -66,8 +66,8 @@ export interface RtpBatch {
 
 /** Callbacks for the results of messages, by index in the batch. */
 interface SendResults {
-  readonly taken: (first: number, end: number) => void;
-  readonly refused: (index: number, code: string) => void;
+  readonly onSent: (first: number, end: number) => void;
+  readonly onFailed: (index: number, code: string) => void;
 }
 
 /**
@@ -77,20 +77,20 @@ interface SendResults {
 function sendAll(calls: LinuxCalls, fd: number, base: number, first: number, count: number, results: SendResults): void {
   let at = first;
   while (at < count) {
-    const taken = calls.sendmmsg(fd, base + at * MMSGHDR_BYTES, count - at, MSG_DONTWAIT);
-    if (taken > 0) {
-      results.taken(at, at + taken);
-      at += taken;
+    const sentCount = calls.sendmmsg(fd, base + at * MMSGHDR_BYTES, count - at, MSG_DONTWAIT);
+    if (sentCount > 0) {
+      results.onSent(at, at + sentCount);
+      at += sentCount;
       continue;
     }
     const code = calls.errnoName();
     if (code === 'EINTR') continue;
     const end = code === 'EAGAIN' || code === 'ENOBUFS' ? count : at + 1;
-    for (; at < end; at++) results.refused(at, code);
+    for (; at < end; at++) results.onFailed(at, code);
   }
 }
 
-export function createRtpBatch(calls: LinuxCalls, names: SockaddrTable, report: SendReport): RtpBatch {
+export function createRtpBatch(calls: LinuxCalls, sockaddrs: SockaddrTable, report: SendReport): RtpBatch {
   const iovsAt = BATCH_PACKETS * MMSGHDR_BYTES;
   const headersAt = iovsAt + BATCH_PACKETS * 2 * IOVEC_BYTES;
   const arena = createArena(calls, headersAt + BATCH_PACKETS * 16);
@@ -100,8 +100,8 @@ export function createRtpBatch(calls: LinuxCalls, names: SockaddrTable, report: 
   /** Keeps the payload memory alive at least until the kernel has read it. */
   const stores = new Array<PayloadStore | null>(BATCH_PACKETS).fill(null);
   const results: SendResults = {
-    taken: (first, end) => report.sent(end - first),
-    refused: (index, code) => report.failed(tags[index] as number, code),
+    onSent: (first, end) => report.sent(end - first),
+    onFailed: (index, code) => report.failed(tags[index] as number, code),
   };
   let fd = -1;
   let count = 0;
@@ -122,22 +122,22 @@ export function createRtpBatch(calls: LinuxCalls, names: SockaddrTable, report: 
 
   return {
     flush,
-    push(onFd, markerAndType, sequence, timestamp, ssrc, from, payload, to, packetTag) {
-      if (count === BATCH_PACKETS || onFd !== fd) {
+    push(socketFd, markerAndType, sequence, timestamp, ssrc, payloadStore, payload, to, packetTag) {
+      if (count === BATCH_PACKETS || socketFd !== fd) {
         flush();
-        fd = onFd;
+        fd = socketFd;
       }
       const index = count++;
-      stores[index] = from;
+      stores[index] = payloadStore;
       const header = headersAt + index * 16;
       view.setInt32(header, (0x80 << 24) | ((markerAndType & 0xff) << 16) | (sequence & 0xffff));
       view.setInt32(header + 4, timestamp);
       view.setInt32(header + 8, ssrc);
-      names.writeName(words, index * MMSGHDR_WORDS, to);
+      sockaddrs.writeName(words, index * MMSGHDR_WORDS, to);
       const iov = iovsAt / 4 + index * 8 + 4;
-      words[iov] = from.addressLow[payload] as number;
-      words[iov + 1] = from.addressHigh[payload] as number;
-      words[iov + IOV_LEN] = (from.offsets[payload + 1] as number) - (from.offsets[payload] as number);
+      words[iov] = payloadStore.addressLow[payload] as number;
+      words[iov + 1] = payloadStore.addressHigh[payload] as number;
+      words[iov + IOV_LEN] = (payloadStore.offsets[payload + 1] as number) - (payloadStore.offsets[payload] as number);
       tags[index] = packetTag;
     },
   };
@@ -154,7 +154,7 @@ const COPIES_AT = 4 * controlWord(BATCH_PACKETS);
  */
 export class CopyBatch {
   readonly #calls: LinuxCalls;
-  readonly #names: SockaddrTable;
+  readonly #sockaddrs: SockaddrTable;
   readonly #report: SendReport;
   readonly #arena: Arena;
   /** For each message, its offset in the arena and its packet count. */
@@ -168,9 +168,9 @@ export class CopyBatch {
   #gsoSegmentBytes = 0;
   #isGsoUnsupported = false;
 
-  constructor(calls: LinuxCalls, names: SockaddrTable, report: SendReport) {
+  constructor(calls: LinuxCalls, sockaddrs: SockaddrTable, report: SendReport) {
     this.#calls = calls;
-    this.#names = names;
+    this.#sockaddrs = sockaddrs;
     this.#report = report;
     this.#arena = createArena(calls, COPIES_AT + COPY_BYTES);
     const { words, addressOf } = this.#arena;
@@ -197,7 +197,7 @@ export class CopyBatch {
     this.#end += length;
     if (to === this.#gsoTo && length > 0 && length <= this.#gsoSegmentBytes) return this.#appendSegment(this.#count - 1, length);
     const index = this.#count++;
-    this.#names.writeName(this.#arena.words, index * MMSGHDR_WORDS, to);
+    this.#sockaddrs.writeName(this.#arena.words, index * MMSGHDR_WORDS, to);
     this.#setPacket(index, start, length);
     const startsGso = usesGso && !this.#isGsoUnsupported && length >= GSO_SEGMENT_BYTES_MIN && length <= GSO_SEGMENT_BYTES_MAX;
     this.#gsoTo = startsGso ? to : -1;
@@ -213,10 +213,10 @@ export class CopyBatch {
   }
 
   readonly #results: SendResults = {
-    taken: (first, end) => {
+    onSent: (first, end) => {
       for (let index = first; index < end; index++) this.#report.sent(this.#packets[index] as number);
     },
-    refused: (index, code) => {
+    onFailed: (index, code) => {
       const packets = this.#packets[index] as number;
       if (packets > 1 && GSO_UNSUPPORTED_CODES.has(code)) return this.#sendSeparately(index);
       for (let packet = 0; packet < packets; packet++) this.#report.failed(-1, code);

@@ -26,9 +26,9 @@ export function createSockaddrTable(calls: LinuxCalls, addresses: AddressTable):
     while (chunks.length <= chunkIndex) chunks.push(createArena(calls, CHUNK_ADDRESSES * SOCKADDR_BYTES));
     if (index >= length.length) {
       const size = chunks.length * CHUNK_ADDRESSES * 2;
-      low = grown(low, new Int32Array(size));
-      high = grown(high, new Int32Array(size));
-      length = grown(length, new Uint8Array(size));
+      low = copyInto(low, new Int32Array(size));
+      high = copyInto(high, new Int32Array(size));
+      length = copyInto(length, new Uint8Array(size));
     }
     const chunk = chunks[chunkIndex] as Arena;
     const at = (index % CHUNK_ADDRESSES) * SOCKADDR_BYTES;
@@ -48,7 +48,7 @@ export function createSockaddrTable(calls: LinuxCalls, addresses: AddressTable):
   };
 }
 
-function grown<T extends Int32Array | Uint8Array>(from: T, to: T): T {
+function copyInto<T extends Int32Array | Uint8Array>(from: T, to: T): T {
   to.set(from);
   return to;
 }

@@ -50,8 +50,8 @@ export interface UdpDescriptor {
 /** Throws an error with a `code` such as EADDRINUSE, EADDRNOTAVAIL, EACCES or EMFILE. */
 export function openUdpDescriptor(calls: LinuxCalls, addresses: AddressTable, init: UdpDescriptorInit): UdpDescriptor {
   const { host, port } = init;
-  const wanted = addresses.intern(host, port);
-  const fd = calls.socket(wanted.family === 4 ? AF_INET : AF_INET6, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  const requested = addresses.intern(host, port);
+  const fd = calls.socket(requested.family === 4 ? AF_INET : AF_INET6, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (fd < 0) throw socketError(calls, 'socket', host, port);
   const arena = createArena(calls, SOCKADDR_BYTES + 8);
   const valueAt = SOCKADDR_BYTES;
@@ -60,7 +60,7 @@ export function openUdpDescriptor(calls: LinuxCalls, addresses: AddressTable, in
     return calls.setsockopt(fd, level, option, arena.addressOf(valueAt), 4) === 0;
   };
   try {
-    if (wanted.family === 6) setOption(IPPROTO_IPV6, IPV6_V6ONLY, 1);
+    if (requested.family === 6) setOption(IPPROTO_IPV6, IPV6_V6ONLY, 1);
     // Root may exceed the system limit. Other users get at most that limit.
     const receiveBytes = init.receiveBufferBytes ?? BUFFER_BYTES;
     const sendBytes = init.sendBufferBytes ?? BUFFER_BYTES;
@@ -68,7 +68,7 @@ export function openUdpDescriptor(calls: LinuxCalls, addresses: AddressTable, in
     if (!setOption(SOL_SOCKET, SO_SNDBUFFORCE, sendBytes)) setOption(SOL_SOCKET, SO_SNDBUF, sendBytes);
     setOption(SOL_SOCKET, SO_TIMESTAMPNS, 1);
     setOption(SOL_SOCKET, SO_RXQ_OVFL, 1);
-    const length = writeSockaddr(arena, 0, addresses, wanted.index);
+    const length = writeSockaddr(arena, 0, addresses, requested.index);
     if (calls.bind(fd, arena.addressOf(0), length) < 0) throw socketError(calls, 'bind', host, port);
     arena.view.setUint32(valueAt, SOCKADDR_BYTES, true);
     if (calls.getsockname(fd, arena.addressOf(0), arena.addressOf(valueAt)) < 0) throw socketError(calls, 'getsockname', host, port);

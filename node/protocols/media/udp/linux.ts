@@ -17,7 +17,7 @@ import { openUdpDescriptor, type UdpDescriptor, type UdpDescriptorInit } from '.
 import type { NetAddress, UdpCounters, UdpSocket, UdpSocketInit } from './udp.ts';
 
 /** Maximum number of sockets handled per pass. */
-const EVENTS = 256;
+const EVENTS_MAX = 256;
 /** Maximum number of packets received per pass before sending resumes. This is 1 to 2 ms of work. */
 const PACKETS_PER_PASS = 1_024;
 const MEDIA_SLOTS = 64;
@@ -42,11 +42,11 @@ export class LinuxNetwork implements PacketNetwork {
   readonly #nowMs: () => number;
   readonly #addresses: AddressTable = createAddressTable();
   readonly #failures = new Map<string, number>();
-  readonly #rtp: RtpBatch;
-  readonly #copies: CopyBatch;
-  readonly #media: BatchReceiver;
+  readonly #rtpBatch: RtpBatch;
+  readonly #copyBatch: CopyBatch;
+  readonly #mediaReceiver: BatchReceiver;
   /** Created with the first plain socket. */
-  #plain: BatchReceiver | null = null;
+  #plainReceiver: BatchReceiver | null = null;
   readonly #events: Arena;
   readonly #loop: NetworkLoop;
   readonly #sockets: (OpenSocket | undefined)[] = [];
@@ -63,7 +63,7 @@ export class LinuxNetwork implements PacketNetwork {
   constructor(calls: LinuxCalls, nowMs: () => number) {
     this.#calls = calls;
     this.#nowMs = nowMs;
-    const names = createSockaddrTable(calls, this.#addresses);
+    const sockaddrs = createSockaddrTable(calls, this.#addresses);
     const report = {
       sent: (count: number): void => {
         this.#packetsSent += count;
@@ -73,11 +73,11 @@ export class LinuxNetwork implements PacketNetwork {
         if (packetTag >= 0) this.#sink?.unsent(packetTag, code);
       },
     };
-    this.#rtp = createRtpBatch(calls, names, report);
-    this.#copies = new CopyBatch(calls, names, report);
-    this.#media = this.#createReceiver(MEDIA_SLOTS, MEDIA_SLOT_BYTES, 'leave');
-    this.received = this.#media.bytes;
-    this.#events = createArena(calls, EVENTS * EPOLL_EVENT_BYTES);
+    this.#rtpBatch = createRtpBatch(calls, sockaddrs, report);
+    this.#copyBatch = new CopyBatch(calls, sockaddrs, report);
+    this.#mediaReceiver = this.#createReceiver(MEDIA_SLOTS, MEDIA_SLOT_BYTES, 'leave');
+    this.received = this.#mediaReceiver.bytes;
+    this.#events = createArena(calls, EVENTS_MAX * EPOLL_EVENT_BYTES);
     this.#loop = createNetworkLoop({
       nowMs,
       work: () => this.#work(),
@@ -92,7 +92,7 @@ export class LinuxNetwork implements PacketNetwork {
   readonly runPass = (): void => this.#loop.runPass();
 
   senderAt(offset: number): NetAddress | null {
-    const index = this.#media.addSender(offset);
+    const index = this.#mediaReceiver.addSender(offset);
     return index < 0 ? null : this.#addresses.at(index);
   }
 
@@ -118,7 +118,7 @@ export class LinuxNetwork implements PacketNetwork {
   }
 
   open(init: UdpSocketInit): UdpSocket {
-    this.#plain ??= this.#createReceiver(PLAIN_SLOTS, PLAIN_SLOT_BYTES, 'add');
+    this.#plainReceiver ??= this.#createReceiver(PLAIN_SLOTS, PLAIN_SLOT_BYTES, 'add');
     const socket = this.#open(init, -1, init.onPacket);
     return {
       local: socket.local,
@@ -131,7 +131,7 @@ export class LinuxNetwork implements PacketNetwork {
   async openPackets(init: PacketSocketInit): Promise<PacketSocket> {
     const socket = this.#open(init, init.tag, null);
     const { fd } = socket;
-    const rtp = this.#rtp;
+    const rtp = this.#rtpBatch;
     return {
       local: socket.local,
       push: (markerAndType, sequence, timestamp, ssrc, store, payload, to, packetTag) =>
@@ -187,7 +187,7 @@ export class LinuxNetwork implements PacketNetwork {
 
   #send(socket: OpenSocket, bytes: Uint8Array, to: NetAddress): void {
     if (!socket.isOpen) throw new Error('the socket is closed');
-    this.#copies.push(socket.fd, bytes, to.index, socket.usesGso);
+    this.#copyBatch.push(socket.fd, bytes, to.index, socket.usesGso);
     if (this.#isFlushScheduled) return;
     this.#isFlushScheduled = true;
     setImmediate(() => this.#flush());
@@ -195,8 +195,8 @@ export class LinuxNetwork implements PacketNetwork {
 
   #flush(): void {
     this.#isFlushScheduled = false;
-    this.#rtp.flush();
-    this.#copies.flush();
+    this.#rtpBatch.flush();
+    this.#copyBatch.flush();
   }
 
   #watch(isWatching: boolean): void {
@@ -216,7 +216,7 @@ export class LinuxNetwork implements PacketNetwork {
   #receive(): boolean {
     if (this.#epollFd < 0) return false;
     const { view } = this.#events;
-    const ready = this.#calls.epollWait(this.#epollFd, this.#events.addressOf(0), EVENTS, 0);
+    const ready = this.#calls.epollWait(this.#epollFd, this.#events.addressOf(0), EVENTS_MAX, 0);
     let total = 0;
     for (let event = 0; event < ready && total < PACKETS_PER_PASS; event++) {
       const socket = this.#sockets[view.getInt32(event * EPOLL_EVENT_BYTES + EPOLL_DATA_BYTE, true)];
@@ -224,17 +224,17 @@ export class LinuxNetwork implements PacketNetwork {
       total += socket.onPacket === null ? this.#receiveMedia(socket) : this.#receivePlain(socket, socket.onPacket);
     }
     this.#packetsReceived += total;
-    return total >= PACKETS_PER_PASS || ready === EVENTS;
+    return total >= PACKETS_PER_PASS || ready === EVENTS_MAX;
   }
 
   #receiveMedia(socket: OpenSocket): number {
     const { fd, tag } = socket;
-    const media = this.#media;
+    const media = this.#mediaReceiver;
     const sink = this.#sink as PacketSink;
     let total = 0;
     for (let count = MEDIA_SLOTS; count === MEDIA_SLOTS && total < PACKETS_PER_PASS && socket.isOpen; total += count) {
       count = media.receive(fd);
-      if (count > 0) this.#noteDrops(socket, media.dropsAt(count - 1));
+      if (count > 0) this.#recordDrops(socket, media.dropsAt(count - 1));
       for (let slot = 0; slot < count; slot++)
         sink.packet(tag, media.offsetAt(slot), media.lengthAt(slot), media.fromAt(slot), media.receivedAtMs(slot));
     }
@@ -242,11 +242,11 @@ export class LinuxNetwork implements PacketNetwork {
   }
 
   #receivePlain(socket: OpenSocket, onPacket: UdpSocketInit['onPacket']): number {
-    const plain = this.#plain as BatchReceiver;
+    const plain = this.#plainReceiver as BatchReceiver;
     let total = 0;
     for (let count = PLAIN_SLOTS; count === PLAIN_SLOTS && total < PACKETS_PER_PASS && socket.isOpen; total += count) {
       count = plain.receive(socket.fd);
-      if (count > 0) this.#noteDrops(socket, plain.dropsAt(count - 1));
+      if (count > 0) this.#recordDrops(socket, plain.dropsAt(count - 1));
       for (let slot = 0; slot < count && socket.isOpen; slot++) {
         const from = plain.fromAt(slot);
         const offset = plain.offsetAt(slot);
@@ -257,7 +257,7 @@ export class LinuxNetwork implements PacketNetwork {
     return total;
   }
 
-  #noteDrops(socket: OpenSocket, drops: number): void {
+  #recordDrops(socket: OpenSocket, drops: number): void {
     if (drops < 0) return;
     this.#receiveDrops += (drops - socket.drops) >>> 0;
     socket.drops = drops;

@@ -1,7 +1,17 @@
 // Parses and formats name-addr and addr-spec (RFC 3261, 20.10 and 25.1): the display name, URI and parameters of From,
 // To, Contact, Route and Refer-To. The URI is only delimited here; uri.ts parses it.
 
-import { formatParameters, parametersFrom, quoted, quotedEnd, type SipParameters, skipSpace, tokenEnd, trimmed, unquoted } from './text.ts';
+import {
+  formatParameters,
+  parametersFrom,
+  quoted,
+  quotedEnd,
+  type SipParameters,
+  skipSpace,
+  sliceTrimmed,
+  tokenEnd,
+  unquoted,
+} from './text.ts';
 
 export interface SipAddress {
   /** Without quotes and escapes. Empty if there is none. */
@@ -13,20 +23,20 @@ export interface SipAddress {
 
 const QUOTE = 0x22;
 const SEMICOLON = 0x3b;
-const LESS = 0x3c;
+const LESS_THAN = 0x3c;
 
 /**
  * Returns the index of the `<`, or the text's length if there is none. Returns -1 if a quoted name is unterminated or
  * has no address after it.
  */
-function openingIndex(text: string): number {
+function openBracketIndex(text: string): number {
   if (text.charCodeAt(0) !== QUOTE) {
-    const less = text.indexOf('<');
-    return less < 0 ? text.length : less;
+    const openBracket = text.indexOf('<');
+    return openBracket < 0 ? text.length : openBracket;
   }
   const end = quotedEnd(text, 0);
-  const less = end < 0 ? -1 : skipSpace(text, end);
-  return text.charCodeAt(less) === LESS ? less : -1;
+  const openBracket = end < 0 ? -1 : skipSpace(text, end);
+  return text.charCodeAt(openBracket) === LESS_THAN ? openBracket : -1;
 }
 
 /**
@@ -34,15 +44,15 @@ function openingIndex(text: string): number {
  * an unclosed quote or bracket, or for trailing text.
  */
 export function addressEnd(text: string): number {
-  const less = openingIndex(text);
-  if (less < 0) return -1;
-  if (less === text.length) {
+  const openBracket = openBracketIndex(text);
+  if (openBracket < 0) return -1;
+  if (openBracket === text.length) {
     const semicolon = text.indexOf(';');
     return semicolon < 0 ? text.length : semicolon;
   }
-  const greater = text.indexOf('>', less);
-  if (greater < 0) return -1;
-  const end = skipSpace(text, greater + 1);
+  const closeBracket = text.indexOf('>', openBracket);
+  if (closeBracket < 0) return -1;
+  const end = skipSpace(text, closeBracket + 1);
   return end === text.length || text.charCodeAt(end) === SEMICOLON ? end : -1;
 }
 
@@ -52,16 +62,16 @@ export function addressEnd(text: string): number {
  * mark (RFC 3261, 20).
  */
 export function parseAddress(text: string): SipAddress | null {
-  const less = openingIndex(text);
+  const openBracket = openBracketIndex(text);
   const end = addressEnd(text);
   if (end < 0) return null;
-  const isBare = less === text.length;
-  const uri = isBare ? trimmed(text, 0, end) : text.slice(less + 1, text.lastIndexOf('>', end));
+  const isBare = openBracket === text.length;
+  const uri = isBare ? sliceTrimmed(text, 0, end) : text.slice(openBracket + 1, text.lastIndexOf('>', end));
   if (!isUri(uri) || (isBare && /[?,]/.test(uri))) return null;
   const parameters = parametersFrom(text, end);
   if (parameters === null) return null;
   if (isBare) return { displayName: '', uri, parameters };
-  const name = trimmed(text, 0, less);
+  const name = sliceTrimmed(text, 0, openBracket);
   if (name.charCodeAt(0) !== QUOTE && !isTokens(name)) return null;
   return { displayName: unquoted(name), uri, parameters };
 }

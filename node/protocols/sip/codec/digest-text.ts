@@ -60,7 +60,7 @@ const COMMA = 0x2c;
  * Parses `name=value, name="value"` starting at `from`. Names are lower-cased, quotes are removed, and the first of
  * duplicate names wins. Returns null if the text is malformed.
  */
-function authParameters(text: string, from: number): ReadonlyMap<string, string> | null {
+function parseAuthParameters(text: string, from: number): ReadonlyMap<string, string> | null {
   const parameters = new Map<string, string>();
   let at = from;
   for (;;) {
@@ -83,21 +83,21 @@ function authParameters(text: string, from: number): ReadonlyMap<string, string>
 }
 
 /** Returns the parameters after the `Digest` scheme, or null for another scheme or malformed text. */
-function digestParameters(text: string): ReadonlyMap<string, string> | null {
+function parseDigestParameters(text: string): ReadonlyMap<string, string> | null {
   const schemeTo = tokenEnd(text, 0);
   if (text.slice(0, schemeTo).toLowerCase() !== 'digest' || skipSpace(text, schemeTo) === schemeTo) return null;
-  return authParameters(text, schemeTo);
+  return parseAuthParameters(text, schemeTo);
 }
 
-const lowerAlgorithms = new Map(digestAlgorithms.map((algorithm) => [algorithm.toLowerCase(), algorithm]));
-const algorithmOf = (name = 'MD5'): DigestAlgorithm | undefined => lowerAlgorithms.get(name.toLowerCase());
+const algorithmsByLowerName = new Map(digestAlgorithms.map((algorithm) => [algorithm.toLowerCase(), algorithm]));
+const algorithmOf = (name = 'MD5'): DigestAlgorithm | undefined => algorithmsByLowerName.get(name.toLowerCase());
 
 /**
  * Returns null for an unusable challenge: another scheme, an unknown algorithm, only unknown qop values, no realm or
  * nonce, or malformed text.
  */
 export function parseChallenge(text: string): DigestChallenge | null {
-  const parameters = digestParameters(text);
+  const parameters = parseDigestParameters(text);
   const realm = parameters?.get('realm');
   const nonce = parameters?.get('nonce');
   const algorithm = algorithmOf(parameters?.get('algorithm'));
@@ -114,7 +114,7 @@ export function parseChallenge(text: string): DigestChallenge | null {
 
 /** Returns null for malformed text, and for another scheme, which counts as no credentials (RFC 4475, 3.3.7). */
 export function parseCredentials(text: string): DigestCredentials | null {
-  const parameters = digestParameters(text);
+  const parameters = parseDigestParameters(text);
   if (parameters === null) return null;
   const [username, realm, nonce, uri, response] = ['username', 'realm', 'nonce', 'uri', 'response'].map((name) => parameters.get(name));
   const algorithm = algorithmOf(parameters.get('algorithm'));
@@ -130,7 +130,7 @@ export function parseCredentials(text: string): DigestCredentials | null {
 }
 
 export function parseAuthenticationInfo(text: string): AuthenticationInfo | null {
-  const parameters = authParameters(text, 0);
+  const parameters = parseAuthParameters(text, 0);
   if (parameters === null) return null;
   return { nextNonce: parameters.get('nextnonce') ?? null, responseAuth: parameters.get('rspauth')?.toLowerCase() ?? null };
 }
@@ -138,14 +138,14 @@ export function parseAuthenticationInfo(text: string): AuthenticationInfo | null
 /** Escapes text for use in a quoted value. */
 export const escapeQuoted = (text: string): string => text.replace(/["\\]/g, '\\$&');
 
-function inQuotes(text: string): string {
+function wrapInQuotes(text: string): string {
   assert(quotedEnd(`"${text}"`, 0) === text.length + 2, 'quotes in quoted text must be escaped');
   return `"${text}"`;
 }
 
 export function formatChallenge({ realm, nonce, opaque, algorithm, qop, isStale }: DigestChallenge): string {
-  const parts = [`realm=${inQuotes(realm)}`, `nonce=${inQuotes(nonce)}`];
-  if (opaque !== null) parts.push(`opaque=${inQuotes(opaque)}`);
+  const parts = [`realm=${wrapInQuotes(realm)}`, `nonce=${wrapInQuotes(nonce)}`];
+  if (opaque !== null) parts.push(`opaque=${wrapInQuotes(opaque)}`);
   if (isStale) parts.push('stale=true');
   parts.push(`algorithm=${algorithm}`);
   if (qop.length > 0) parts.push(`qop="${qop.join(',')}"`);
@@ -154,10 +154,10 @@ export function formatChallenge({ realm, nonce, opaque, algorithm, qop, isStale 
 
 export function formatCredentials(credentials: DigestCredentials): string {
   const { username, realm, nonce, uri, response, algorithm, opaque, qop, nc, cnonce } = credentials;
-  let text = `Digest username=${inQuotes(username)}, realm=${inQuotes(realm)}, nonce=${inQuotes(nonce)}, uri=${inQuotes(uri)}`;
+  let text = `Digest username=${wrapInQuotes(username)}, realm=${wrapInQuotes(realm)}, nonce=${wrapInQuotes(nonce)}, uri=${wrapInQuotes(uri)}`;
   text += `, response="${response}", algorithm=${algorithm}`;
-  if (opaque !== null) text += `, opaque=${inQuotes(opaque)}`;
-  if (cnonce !== '') text += `, cnonce=${inQuotes(cnonce)}`;
+  if (opaque !== null) text += `, opaque=${wrapInQuotes(opaque)}`;
+  if (cnonce !== '') text += `, cnonce=${wrapInQuotes(cnonce)}`;
   if (qop !== null) text += `, qop=${qop}, nc=${ncText(nc)}`;
   return text;
 }

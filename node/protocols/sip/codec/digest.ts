@@ -18,15 +18,15 @@ import type { SipMessage } from './message.ts';
 
 const hashNames = { 'SHA-512-256': 'sha512-256', 'SHA-256': 'sha256', MD5: 'md5' } as const;
 
-const baseOf = (algorithm: DigestAlgorithm): keyof typeof hashNames => algorithm.replace('-sess', '') as keyof typeof hashNames;
+const baseAlgorithmOf = (algorithm: DigestAlgorithm): keyof typeof hashNames => algorithm.replace('-sess', '') as keyof typeof hashNames;
 
-function hashed(algorithm: DigestAlgorithm, data: string | Uint8Array): string {
-  return createHash(hashNames[baseOf(algorithm)]).update(data).digest('hex');
+function hashHex(algorithm: DigestAlgorithm, data: string | Uint8Array): string {
+  return createHash(hashNames[baseAlgorithmOf(algorithm)]).update(data).digest('hex');
 }
 
 /** Computes H(username:realm:password), which a server may store instead of the password and a client computes once. */
 export function passwordHash(algorithm: DigestAlgorithm, username: string, realm: string, password: string): string {
-  return hashed(algorithm, `${username}:${realm}:${password}`);
+  return hashHex(algorithm, `${username}:${realm}:${password}`);
 }
 
 type ResponseParts = Pick<DigestCredentials, 'algorithm' | 'nonce' | 'uri' | 'qop' | 'nc' | 'cnonce'> & {
@@ -39,14 +39,14 @@ type ResponseParts = Pick<DigestCredentials, 'algorithm' | 'nonce' | 'uri' | 'qo
 
 /** RFC 7616, 3.4.1 and 3.4.3. */
 function digestResponse({ algorithm, key, nonce, uri, qop, nc, cnonce, method, body }: ResponseParts): string {
-  const content = qop === 'auth-int' ? `:${hashed(algorithm, body)}` : '';
-  const request = hashed(algorithm, `${method}:${uri}${content}`);
-  const freshness = qop === null ? nonce : `${nonce}:${ncText(nc)}:${cnonce}:${qop}`;
-  return hashed(algorithm, `${key}:${freshness}:${request}`);
+  const content = qop === 'auth-int' ? `:${hashHex(algorithm, body)}` : '';
+  const request = hashHex(algorithm, `${method}:${uri}${content}`);
+  const nonceFields = qop === null ? nonce : `${nonce}:${ncText(nc)}:${cnonce}:${qop}`;
+  return hashHex(algorithm, `${key}:${nonceFields}:${request}`);
 }
 
 function sessionKey(algorithm: DigestAlgorithm, key: string, nonce: string, cnonce: string): string {
-  return algorithm.endsWith('-sess') ? hashed(algorithm, `${key}:${nonce}:${cnonce}`) : key;
+  return algorithm.endsWith('-sess') ? hashHex(algorithm, `${key}:${nonce}:${cnonce}`) : key;
 }
 
 /** Returns the strongest supported challenge of a 401 or 407 (the first if several are equal), or null. */

@@ -1,7 +1,7 @@
 // The header fields of one message (RFC 3261, 7.3), stored as offsets into its head. Most fields are never read, so
 // parsing records three entries per field and extracts values only on demand. head.ts validates the fields.
 
-import { trimmed } from './text.ts';
+import { sliceTrimmed } from './text.ts';
 
 export interface SipHeader {
   /** Lower case, long form: 'via', 'call-id', 'content-length'. */
@@ -34,7 +34,7 @@ export class HeaderFields {
 
   valueAt(index: number): string {
     const at = index * SPAN_ENTRIES;
-    return valueIn(this.#text, this.#spans[at + 1] as number, this.#spans[at + 2] as number, this.#hasFolds);
+    return extractFieldValue(this.#text, this.#spans[at + 1] as number, this.#spans[at + 2] as number, this.#hasFolds);
   }
 
   /** Returns the index of the first field with this name at or after `from`, or -1. */
@@ -52,9 +52,9 @@ export class HeaderFields {
 }
 
 /** Returns the value at `text[from, to)`, a range that is already trimmed. A line fold counts as whitespace (RFC 3261, 7.3.1). */
-export function valueIn(text: string, from: number, to: number, isFolded: boolean): string {
+export function extractFieldValue(text: string, from: number, to: number, isFolded: boolean): string {
   const value = text.slice(from, to);
   if (!isFolded) return value;
   const line = value.replace(/[ \t]*\r\n[ \t]+/g, ' ');
-  return trimmed(line, 0, line.length);
+  return sliceTrimmed(line, 0, line.length);
 }

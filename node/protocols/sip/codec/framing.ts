@@ -3,7 +3,7 @@
 // cannot be located; the caller should then respond if possible and close the connection. Memory is limited by
 // `bytesMax`, and an idle stream uses none.
 
-import { noteProblem, readSipHead, SIP_HEAD_BYTES_MAX, type SipHead } from './head.ts';
+import { readSipHead, recordHeadProblem, SIP_HEAD_BYTES_MAX, type SipHead } from './head.ts';
 import type { SipMessage, SipParseFailure } from './message.ts';
 import { asBuffer, finishMessage, HEAD_END } from './parse.ts';
 
@@ -27,17 +27,17 @@ export interface SipFramer {
 
 const CR = 0x0d;
 const LF = 0x0a;
-const nothing = Buffer.alloc(0);
+const EMPTY_BUFFER = Buffer.alloc(0);
 
 export function createSipFramer({ onMessage, onFailure, onPing, bytesMax = 256 * 1024 }: SipFramerInit): SipFramer {
   const headBytesMax = Math.min(SIP_HEAD_BYTES_MAX, bytesMax);
-  const pending = createPending();
+  const pending = createPendingBuffer();
   /**
    * State of the incomplete message: the bytes searched for the end of its head, and then the head, the head's length
    * and the total length.
    */
   let searchedBytes = 0;
-  let unfinished: SipHead | null = null;
+  let pendingHead: SipHead | null = null;
   let headBytes = 0;
   let messageBytes = 0;
   let lineEnds = 0;
@@ -70,16 +70,16 @@ export function createSipFramer({ onMessage, onFailure, onPing, bytesMax = 256 *
     const head = readSipHead(chunk.toString('utf8', at, found));
     headBytes = found + HEAD_END.length - at;
     messageBytes = headBytes + (head.contentLength ?? 0);
-    if (head.contentLength === -1) noteProblem(head, 'content-length', 'required on a stream transport, but missing');
-    else if (messageBytes > bytesMax) noteProblem(head, 'too-large', `more than ${bytesMax} bytes`, 413);
+    if (head.contentLength === -1) recordHeadProblem(head, 'content-length', 'required on a stream transport, but missing');
+    else if (messageBytes > bytesMax) recordHeadProblem(head, 'too-large', `more than ${bytesMax} bytes`, 413);
     isFatal = head.contentLength === null || head.contentLength < 0 || messageBytes > bytesMax || head.problem?.kind === 'garbage';
     if (!isFatal) return head;
-    deliver(head, nothing);
+    deliver(head, EMPTY_BUFFER);
     return null;
   }
 
-  function deliver(complete: SipHead, body: Uint8Array): void {
-    const result = finishMessage(complete, body);
+  function deliver(completeHead: SipHead, body: Uint8Array): void {
+    const result = finishMessage(completeHead, body);
     if (result.ok) onMessage(result.message);
     else onFailure(result.failure, isFatal);
   }
@@ -88,12 +88,12 @@ export function createSipFramer({ onMessage, onFailure, onPing, bytesMax = 256 *
   function consume(chunk: Buffer): number {
     let at = 0;
     while (!isFatal) {
-      if (unfinished === null) at = skipLineEnds(chunk, at);
-      const head = unfinished ?? tryReadHead(chunk, at);
-      unfinished = head;
+      if (pendingHead === null) at = skipLineEnds(chunk, at);
+      const head = pendingHead ?? tryReadHead(chunk, at);
+      pendingHead = head;
       const end = at + messageBytes;
       if (head === null || end > chunk.length) break;
-      unfinished = null;
+      pendingHead = null;
       const body = chunk.subarray(at + headBytes, end);
       at = end;
       deliver(head, body);
@@ -105,33 +105,33 @@ export function createSipFramer({ onMessage, onFailure, onPing, bytesMax = 256 *
     if (isFatal) return;
     const chunk = pending.length() > 0 ? pending.append(bytes) : asBuffer(bytes);
     const keepFrom = consume(chunk);
-    pending.keep(isFatal ? nothing : chunk.subarray(keepFrom));
+    pending.keep(isFatal ? EMPTY_BUFFER : chunk.subarray(keepFrom));
   }
 
   return { push, pendingBytes: pending.length };
 }
 
 /** A buffer for incomplete input. Its capacity doubles, so that a message received byte by byte still takes linear time. */
-function createPending(): { length: () => number; append: (bytes: Uint8Array) => Buffer; keep: (rest: Buffer) => void } {
-  let store = nothing;
+function createPendingBuffer(): { length: () => number; append: (bytes: Uint8Array) => Buffer; keep: (rest: Buffer) => void } {
+  let buffer = EMPTY_BUFFER;
   let length = 0;
 
   function append(bytes: Uint8Array): Buffer {
-    if (length + bytes.length > store.length) {
-      const larger = Buffer.allocUnsafe(Math.max(length + bytes.length, store.length * 2));
-      store.copy(larger, 0, 0, length);
-      store = larger;
+    if (length + bytes.length > buffer.length) {
+      const larger = Buffer.allocUnsafe(Math.max(length + bytes.length, buffer.length * 2));
+      buffer.copy(larger, 0, 0, length);
+      buffer = larger;
     }
-    store.set(bytes, length);
+    buffer.set(bytes, length);
     length += bytes.length;
-    return store.subarray(0, length);
+    return buffer.subarray(0, length);
   }
 
   /** `rest` may be a suffix of the buffer that `append` returned. */
   function keep(rest: Buffer): void {
-    if (rest.length === 0) store = nothing;
-    else if (length === 0) store = Buffer.from(rest);
-    else if (rest.length < length) store.set(rest, 0);
+    if (rest.length === 0) buffer = EMPTY_BUFFER;
+    else if (length === 0) buffer = Buffer.from(rest);
+    else if (rest.length < length) buffer.set(rest, 0);
     length = rest.length;
   }
 

@@ -2,7 +2,7 @@
 // mandatory fields. It continues after the first error, so that an invalid request can still get a response. parse.ts
 // and framing.ts handle the field values and the body.
 
-import { HeaderFields, SPAN_ENTRIES, valueIn } from './fields.ts';
+import { extractFieldValue, HeaderFields, SPAN_ENTRIES } from './fields.ts';
 import type { SipParseFailure } from './message.ts';
 import { nameAt } from './names.ts';
 import { isSpace, isToken, parseSipNumber, readNumber } from './text.ts';
@@ -37,7 +37,7 @@ export interface SipHead {
 }
 
 /** Records an error with the status that a server should send. A response never gets one. */
-export function noteProblem(
+export function recordHeadProblem(
   head: SipHead,
   kind: SipHeadProblem['kind'],
   detail: string,
@@ -47,7 +47,7 @@ export function noteProblem(
 }
 
 /** Truncates untrusted text for error details, which reports retain. */
-export const excerpt = (text: string): string => JSON.stringify(text.length > 60 ? `${text.slice(0, 60)}...` : text);
+export const quotedExcerpt = (text: string): string => JSON.stringify(text.length > 60 ? `${text.slice(0, 60)}...` : text);
 
 const noFields = new HeaderFields('', [], false);
 
@@ -84,10 +84,10 @@ function readStatusLine(head: SipHead, line: string): void {
   head.status = status >= 100 ? status : 699;
   head.reason = line.slice(12);
   if (!line.startsWith('SIP/2.0') && !isVersion2(line.slice(0, 7))) {
-    const isOther = /^sip\/\d+\.\d+ /i.test(line);
-    noteProblem(head, isOther ? 'version' : 'garbage', excerpt(line));
-  } else if (status < 100 || (line.length > 11 && line.charCodeAt(11) !== 0x20)) noteProblem(head, 'start-line', excerpt(line));
-  if (hasBareLineEnd(line)) noteProblem(head, 'start-line', excerpt(line));
+    const isOtherVersion = /^sip\/\d+\.\d+ /i.test(line);
+    recordHeadProblem(head, isOtherVersion ? 'version' : 'garbage', quotedExcerpt(line));
+  } else if (status < 100 || (line.length > 11 && line.charCodeAt(11) !== 0x20)) recordHeadProblem(head, 'start-line', quotedExcerpt(line));
+  if (hasBareLineEnd(line)) recordHeadProblem(head, 'start-line', quotedExcerpt(line));
 }
 
 /** Request-Line = Method SP Request-URI SP SIP-Version, with single spaces. */
@@ -98,9 +98,9 @@ function readRequestLine(head: SipHead, line: string): void {
   head.uri = line.slice(uriFrom, Math.max(uriTo, uriFrom));
   const version = line.slice(uriTo + 1);
   if (isVersion2(version) && isToken(head.method) && isUriText(head.uri)) return;
-  if (!/ sip\/\d+\.\d+[ \t]*$/i.test(line) || !isToken(head.method)) noteProblem(head, 'garbage', excerpt(line), null);
-  else if (/ sip\/2\.0[ \t]*$/i.test(line)) noteProblem(head, isVersion2(version) ? 'uri' : 'start-line', excerpt(line));
-  else noteProblem(head, 'version', excerpt(version), 505);
+  if (!/ sip\/\d+\.\d+[ \t]*$/i.test(line) || !isToken(head.method)) recordHeadProblem(head, 'garbage', quotedExcerpt(line), null);
+  else if (/ sip\/2\.0[ \t]*$/i.test(line)) recordHeadProblem(head, isVersion2(version) ? 'uri' : 'start-line', quotedExcerpt(line));
+  else recordHeadProblem(head, 'version', quotedExcerpt(version), 505);
 }
 
 /** Rejects characters that no URI can contain: spaces, controls, angle brackets and quotes. uri.ts checks the scheme's grammar later. */
@@ -119,15 +119,15 @@ const hasBareLineEnd = (text: string): boolean => text.includes('\n') || text.in
 const spans: (string | number)[] = [];
 
 function readHeaders(head: SipHead, text: string, from: number): void {
-  let used = 0;
+  let spanCount = 0;
   let hasFolds = false;
   let at = from;
   while (at < text.length) {
     const lineFeed = text.indexOf('\n', at);
     let end = text.indexOf('\r', at);
     // After a bare CR or LF, the line continues to the next CRLF, and `hasBareLineEnd` rejects it.
-    const isWhole = end < 0 ? lineFeed < 0 : lineFeed === end + 1;
-    if (!isWhole) end = text.indexOf('\r\n', at);
+    const isCleanLine = end < 0 ? lineFeed < 0 : lineFeed === end + 1;
+    if (!isCleanLine) end = text.indexOf('\r\n', at);
     if (end < 0) end = text.length;
     let next = end + 2;
     let isFolded = false;
@@ -137,88 +137,96 @@ function readHeaders(head: SipHead, text: string, from: number): void {
       if (end < 0) end = text.length;
       next = end + 2;
     }
-    if (used === HEADERS_MAX * SPAN_ENTRIES) {
-      noteProblem(head, 'too-large', `more than ${HEADERS_MAX} headers`, 413);
+    if (spanCount === HEADERS_MAX * SPAN_ENTRIES) {
+      recordHeadProblem(head, 'too-large', `more than ${HEADERS_MAX} headers`, 413);
       break;
     }
-    if (readHeader(head, text, at, end, used, isFolded, isWhole)) {
-      used += SPAN_ENTRIES;
+    if (readHeader(head, text, at, end, spanCount, isFolded, isCleanLine)) {
+      spanCount += SPAN_ENTRIES;
       hasFolds ||= isFolded;
     }
     at = next;
   }
-  head.fields = new HeaderFields(text, spans.slice(0, used), hasFolds);
+  head.fields = new HeaderFields(text, spans.slice(0, spanCount), hasFolds);
 }
 
 /**
  * Records the field `text[from, to)` at `spans[spanCount]`. Returns false if it is invalid. `isCleanLine` means that
  * its first line has no bare CR or LF.
  */
-function readHeader(head: SipHead, text: string, from: number, to: number, used: number, isFolded: boolean, isWhole: boolean): boolean {
+function readHeader(
+  head: SipHead,
+  text: string,
+  from: number,
+  to: number,
+  spanCount: number,
+  isFolded: boolean,
+  isCleanLine: boolean,
+): boolean {
   const colon = text.indexOf(':', from);
   let nameTo = colon;
   while (nameTo > from && isSpace(text.charCodeAt(nameTo - 1))) nameTo--;
   const name = colon < 0 || colon > to ? null : nameAt(text, from, nameTo);
   if (name === null) {
-    noteProblem(head, 'header', excerpt(text.slice(from, Math.min(to, from + 100))));
+    recordHeadProblem(head, 'header', quotedExcerpt(text.slice(from, Math.min(to, from + 100))));
     return false;
   }
   let valueFrom = colon + 1;
   let valueTo = to;
   while (valueFrom < valueTo && isSpace(text.charCodeAt(valueFrom))) valueFrom++;
   while (valueTo > valueFrom && isSpace(text.charCodeAt(valueTo - 1))) valueTo--;
-  if (isFolded || !isWhole) {
-    const value = valueIn(text, valueFrom, valueTo, isFolded);
+  if (isFolded || !isCleanLine) {
+    const value = extractFieldValue(text, valueFrom, valueTo, isFolded);
     if (hasBareLineEnd(value)) {
-      noteProblem(head, 'header', `line break in ${name}: ${excerpt(value)}`);
+      recordHeadProblem(head, 'header', `line break in ${name}: ${quotedExcerpt(value)}`);
       return false;
     }
   }
-  noteField(head, name, text, valueFrom, valueTo, used, isFolded);
-  spans[used] = name;
-  spans[used + 1] = valueFrom;
-  spans[used + 2] = valueTo;
+  recordField(head, name, text, valueFrom, valueTo, spanCount, isFolded);
+  spans[spanCount] = name;
+  spans[spanCount + 1] = valueFrom;
+  spans[spanCount + 2] = valueTo;
   return true;
 }
 
 /** Records mandatory fields and detects duplicates of single-valued ones. The earlier fields are in `spans[0, spanCount)`. */
-function noteField(head: SipHead, name: string, text: string, from: number, to: number, used: number, isFolded: boolean): void {
+function recordField(head: SipHead, name: string, text: string, from: number, to: number, spanCount: number, isFolded: boolean): void {
   switch (name) {
     case 'via':
-      head.via ??= valueIn(text, from, to, isFolded);
+      head.via ??= extractFieldValue(text, from, to, isFolded);
       break;
     case 'from':
-      if (head.from !== null) noteDuplicate(head, name);
-      else head.from = valueIn(text, from, to, isFolded);
+      if (head.from !== null) recordDuplicate(head, name);
+      else head.from = extractFieldValue(text, from, to, isFolded);
       break;
     case 'to':
-      if (head.to !== null) noteDuplicate(head, name);
-      else head.to = valueIn(text, from, to, isFolded);
+      if (head.to !== null) recordDuplicate(head, name);
+      else head.to = extractFieldValue(text, from, to, isFolded);
       break;
     case 'call-id':
-      if (head.callId !== null) noteDuplicate(head, name);
-      else head.callId = valueIn(text, from, to, isFolded);
+      if (head.callId !== null) recordDuplicate(head, name);
+      else head.callId = extractFieldValue(text, from, to, isFolded);
       break;
     case 'cseq':
-      if (head.cseq !== null) noteDuplicate(head, name);
-      else head.cseq = valueIn(text, from, to, isFolded);
+      if (head.cseq !== null) recordDuplicate(head, name);
+      else head.cseq = extractFieldValue(text, from, to, isFolded);
       break;
     case 'content-length':
-      noteContentLength(head, valueIn(text, from, to, isFolded));
+      recordContentLength(head, extractFieldValue(text, from, to, isFolded));
       break;
     case 'content-type':
     case 'max-forwards':
-      for (let at = 0; at < used; at += SPAN_ENTRIES) if (spans[at] === name) noteDuplicate(head, name);
+      for (let at = 0; at < spanCount; at += SPAN_ENTRIES) if (spans[at] === name) recordDuplicate(head, name);
       break;
   }
 }
 
-const noteDuplicate = (head: SipHead, name: string): void => noteProblem(head, 'duplicate-header', name);
+const recordDuplicate = (head: SipHead, name: string): void => recordHeadProblem(head, 'duplicate-header', name);
 
-function noteContentLength(head: SipHead, value: string): void {
-  const isSecond = head.contentLength !== -1;
+function recordContentLength(head: SipHead, value: string): void {
+  const isDuplicate = head.contentLength !== -1;
   const length = parseSipNumber(value, CONTENT_LENGTH_MAX);
-  head.contentLength = isSecond || length < 0 ? null : length;
-  if (isSecond) noteDuplicate(head, 'content-length');
-  else if (length < 0) noteProblem(head, 'content-length', excerpt(value));
+  head.contentLength = isDuplicate || length < 0 ? null : length;
+  if (isDuplicate) recordDuplicate(head, 'content-length');
+  else if (length < 0) recordHeadProblem(head, 'content-length', quotedExcerpt(value));
 }

@@ -4,7 +4,7 @@
 
 import { parseAddress, type SipAddress } from './address.ts';
 import { headerOf, type SipMessage } from './message.ts';
-import { parametersFrom, parseSipNumber, type SipParameters, splitList, tokenEnd, trimmed } from './text.ts';
+import { parametersFrom, parseSipNumber, type SipParameters, sliceTrimmed, splitList, tokenEnd } from './text.ts';
 
 /** Seconds in Expires, Min-SE and similar headers are 32-bit (RFC 3261, 20.19). */
 const SECONDS_MAX = 2 ** 32 - 1;
@@ -131,7 +131,7 @@ export function parseSipRetryAfter(text: string): { readonly seconds: number; re
 export function parseMediaType(value: string): { readonly type: string; readonly parameters: SipParameters } | null {
   const semicolon = value.indexOf(';');
   const end = semicolon < 0 ? value.length : semicolon;
-  const type = trimmed(value, 0, end)
+  const type = sliceTrimmed(value, 0, end)
     .replace(/[ \t]*\/[ \t]*/, '/')
     .toLowerCase();
   const slash = type.indexOf('/');

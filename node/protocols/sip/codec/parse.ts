@@ -4,7 +4,7 @@
 // framing.ts.
 
 import { addressEnd } from './address.ts';
-import { excerpt, noteProblem, readSipHead, SIP_HEAD_BYTES_MAX, type SipHead } from './head.ts';
+import { quotedExcerpt, readSipHead, recordHeadProblem, SIP_HEAD_BYTES_MAX, type SipHead } from './head.ts';
 import type { SipParseResult, Via } from './message.ts';
 import { ParsedRequest, ParsedResponse } from './parsed.ts';
 import { isToken, type ParameterSlot, readNumber, readParameter, skipSpace, tokenEnd } from './text.ts';
@@ -42,12 +42,12 @@ export function parseSip(bytes: Uint8Array, from = 0, to = bytes.length): SipPar
   const headTo = hasEnd ? found : end;
   if (headTo - start > SIP_HEAD_BYTES_MAX) return failure('too-large', `the headers exceed ${SIP_HEAD_BYTES_MAX} bytes`);
   const head = readSipHead(buffer.toString('utf8', start, headTo));
-  if (!hasEnd) noteProblem(head, 'header', 'no empty line after the headers');
+  if (!hasEnd) recordHeadProblem(head, 'header', 'no empty line after the headers');
   const bodyFrom = hasEnd ? headTo + HEAD_END.length : end;
   let bodyTo = end;
   if (head.contentLength !== null && head.contentLength >= 0) {
     bodyTo = bodyFrom + head.contentLength;
-    if (bodyTo > end) noteProblem(head, 'content-length', `${head.contentLength} declared, but only ${end - bodyFrom} bytes present`);
+    if (bodyTo > end) recordHeadProblem(head, 'content-length', `${head.contentLength} declared, but only ${end - bodyFrom} bytes present`);
   }
   return finishMessage(head, bodyTo === bodyFrom ? noBody : buffer.subarray(bodyFrom, Math.min(bodyTo, end)));
 }
@@ -55,7 +55,7 @@ export function parseSip(bytes: Uint8Array, from = 0, to = bytes.length): SipPar
 /** Parses the mandatory fields and builds the message or the failure. */
 export function finishMessage(head: SipHead, body: Uint8Array): SipParseResult {
   if (head.problem?.kind === 'garbage') return { ok: false, failure: { ...head.problem, partial: null } };
-  noteMissing(head);
+  checkMandatoryFields(head);
   const message = head.status === 0 ? new ParsedRequest(head, body) : new ParsedResponse(head, body);
   const via = head.via === null ? null : readVia(head, head.via);
   if (via !== null) message.via = via;
@@ -70,7 +70,7 @@ export function finishMessage(head: SipHead, body: Uint8Array): SipParseResult {
 
 function readVia(head: SipHead, value: string): Via | null {
   const via = parseVia(value);
-  if (via === null) noteProblem(head, 'via', excerpt(value));
+  if (via === null) recordHeadProblem(head, 'via', quotedExcerpt(value));
   return via ?? parseSentBy(value);
 }
 
@@ -78,12 +78,12 @@ function readVia(head: SipHead, value: string): Via | null {
  * Checks the mandatory fields (RFC 3261, 8.1.1). Max-Forwards is not required, because RFC 2543 did not require it (RFC
  * 4475, 3.4.1). An empty Call-ID counts as missing.
  */
-function noteMissing(head: SipHead): void {
-  if (head.via === null) noteProblem(head, 'missing-header', 'via');
-  if (head.from === null) noteProblem(head, 'missing-header', 'from');
-  if (head.to === null) noteProblem(head, 'missing-header', 'to');
-  if (!head.callId) noteProblem(head, 'missing-header', 'call-id');
-  if (head.cseq === null) noteProblem(head, 'missing-header', 'cseq');
+function checkMandatoryFields(head: SipHead): void {
+  if (head.via === null) recordHeadProblem(head, 'missing-header', 'via');
+  if (head.from === null) recordHeadProblem(head, 'missing-header', 'from');
+  if (head.to === null) recordHeadProblem(head, 'missing-header', 'to');
+  if (!head.callId) recordHeadProblem(head, 'missing-header', 'call-id');
+  if (head.cseq === null) recordHeadProblem(head, 'missing-header', 'cseq');
 }
 
 /** CSeq = 1*DIGIT LWS Method. The number must fit in 32 bits (20.16), and the method must match the request's (8.1.1.5). */
@@ -92,10 +92,10 @@ function readCSeq(head: SipHead, text: string, message: { cseq: number; cseqMeth
   const methodFrom = skipSpace(text, numberTo);
   const cseq = readNumber(text, 0, numberTo, CSEQ_MAX);
   message.cseqMethod = text.slice(methodFrom);
-  if (cseq < 0 || methodFrom === numberTo || !isToken(message.cseqMethod)) noteProblem(head, 'cseq', excerpt(text));
+  if (cseq < 0 || methodFrom === numberTo || !isToken(message.cseqMethod)) recordHeadProblem(head, 'cseq', quotedExcerpt(text));
   else message.cseq = cseq;
   if (head.status === 0 && message.cseqMethod !== head.method)
-    noteProblem(head, 'cseq', `CSeq ${excerpt(text)} in ${excerpt(head.method)}`);
+    recordHeadProblem(head, 'cseq', `CSeq ${quotedExcerpt(text)} in ${quotedExcerpt(head.method)}`);
 }
 
 /** Returns the tag of a From or To. The address is only scanned to find its end. */
@@ -108,7 +108,7 @@ function tagOf(head: SipHead, name: string, value: string): string {
       at = -1;
     }
   }
-  if (at < 0) noteProblem(head, 'address', `${name}: ${excerpt(value)}`);
+  if (at < 0) recordHeadProblem(head, 'address', `${name}: ${quotedExcerpt(value)}`);
   return '';
 }
 

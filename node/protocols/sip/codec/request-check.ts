@@ -41,7 +41,7 @@ const problem = (status: RequestProblem['status'], headers: readonly SipHeader[]
 });
 
 /** The reason phrase names the problem (RFC 3261, 21.4.1). */
-const badRequest = (what: string): RequestProblem => ({ status: 400, reason: `Bad ${what}`, headers: [] });
+const badRequest = (fieldName: string): RequestProblem => ({ status: 400, reason: `Bad ${fieldName}`, headers: [] });
 
 /** Returns null for an acceptable request, and always for an ACK, which never gets a response. */
 export function requestProblem(request: SipRequest, capabilities: ServerCapabilities): RequestProblem | null {
@@ -63,9 +63,9 @@ function syntaxProblem(request: SipRequest): RequestProblem | null {
   const uri = parseUri(request.uri);
   // A Request-URI must not contain headers (RFC 3261, 19.1.1, Table 1). Honoring them would allow header injection.
   if (uri === null || (uri.kind === 'sip' && uri.headers.length > 0)) return badRequest('Request-URI');
-  for (const [name, shown] of addressed) {
+  for (const [name, displayName] of ADDRESS_HEADERS) {
     const value = headerOf(request, name);
-    if (value !== undefined && !isAddress(value)) return badRequest(shown);
+    if (value !== undefined && !isAddress(value)) return badRequest(displayName);
   }
   const contacts = contactsOf(request);
   if (contacts === null || (contacts === '*' && request.method !== 'REGISTER')) return badRequest('Contact');
@@ -73,7 +73,7 @@ function syntaxProblem(request: SipRequest): RequestProblem | null {
   return null;
 }
 
-const addressed = [
+const ADDRESS_HEADERS = [
   ['from', 'From'],
   ['to', 'To'],
 ] as const;

@@ -16,7 +16,7 @@ export function routeSetOf(message: SipMessage, side: 'client' | 'server'): read
 }
 
 /** Returns the sip or sips URI in a Route or Contact value, or null. */
-export function sipUriIn(value: string): SipUri | null {
+export function extractSipUri(value: string): SipUri | null {
   const address = parseAddress(value);
   const uri = address === null ? null : parseUri(address.uri);
   return uri?.kind === 'sip' ? uri : null;
@@ -35,7 +35,7 @@ export interface RoutedTarget {
  * without becomes the Request-URI, and the target is appended to the routes.
  */
 export function routedTarget(target: string, routeSet: readonly string[]): RoutedTarget {
-  const first = routeSet[0] === undefined ? null : sipUriIn(routeSet[0]);
+  const first = routeSet[0] === undefined ? null : extractSipUri(routeSet[0]);
   if (first === null) return { requestUri: target, routes: routeSet, nextHop: target };
   const hop = formatUri(first);
   if (first.parameters.has('lr')) return { requestUri: target, routes: routeSet, nextHop: hop };

@@ -14,8 +14,8 @@ const BACKSLASH = 0x5c;
 const COMMA = 0x2c;
 const SEMICOLON = 0x3b;
 const EQUALS = 0x3d;
-const LESS = 0x3c;
-const GREATER = 0x3e;
+const LESS_THAN = 0x3c;
+const GREATER_THAN = 0x3e;
 
 /** Returns a lookup table with 1 for each ASCII character in `text`. */
 export function characterTable(text: string): Uint8Array {
@@ -31,7 +31,7 @@ const tokenTable = characterTable(`${ALPHANUMERIC}-.!%*_+\`'~`);
 const hostTable = characterTable(`${ALPHANUMERIC}-._`);
 const ip6Table = characterTable('0123456789abcdefABCDEF:.');
 /** Characters that end an unquoted parameter value. Values are more lenient than tokens, because tags may be base64 with `=`. */
-const valueEnd = characterTable('\0\t ";,<>\\');
+const valueTerminators = characterTable('\0\t ";,<>\\');
 
 /** Returns the end of the run of `table` characters that starts at `at`. */
 export function runEnd(text: string, at: number, table: Uint8Array): number {
@@ -54,7 +54,7 @@ export function skipSpace(text: string, at: number): number {
 }
 
 /** Returns `text[from, to)` without surrounding whitespace. */
-export function trimmed(text: string, from: number, to: number): string {
+export function sliceTrimmed(text: string, from: number, to: number): string {
   let first = from;
   let end = to;
   while (first < end && isSpace(text.charCodeAt(first))) first++;
@@ -146,7 +146,7 @@ export function readParameter(text: string, at: number, slot: ParameterSlot): nu
 
 function unquotedEnd(text: string, at: number): number {
   let end = at;
-  while (end < text.length && valueEnd[text.charCodeAt(end)] !== 1) end++;
+  while (end < text.length && valueTerminators[text.charCodeAt(end)] !== 1) end++;
   return end;
 }
 
@@ -188,10 +188,10 @@ export function splitList(text: string): string[] {
       const end = quotedEnd(text, at);
       // An unterminated quote consumes the rest of the text, and the value's parser then rejects it.
       at = end < 0 ? text.length - 1 : end - 1;
-    } else if (code === LESS) isInBrackets = true;
-    else if (code === GREATER) isInBrackets = false;
+    } else if (code === LESS_THAN) isInBrackets = true;
+    else if (code === GREATER_THAN) isInBrackets = false;
     else if (code === COMMA && (!isInBrackets || at === text.length)) {
-      const value = trimmed(text, from, at);
+      const value = sliceTrimmed(text, from, at);
       if (value !== '') values.push(value);
       from = at + 1;
     }

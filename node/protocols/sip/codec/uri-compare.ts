@@ -6,7 +6,7 @@ import { type SipUri, type TelUri, type Uri, withoutNeedlessEscapes } from './ur
 /** Parameters that must be in both URIs or in neither. Others are compared only if both have them. */
 const significantParameters = ['transport', 'user', 'ttl', 'method', 'maddr'];
 
-const caseless = (text: string | null): string | null => (text === null ? null : withoutNeedlessEscapes(text).toLowerCase());
+const foldCase = (text: string | null): string | null => (text === null ? null : withoutNeedlessEscapes(text).toLowerCase());
 const isSameText = (one: string | null, other: string | null): boolean =>
   one === other || (one !== null && other !== null && withoutNeedlessEscapes(one) === withoutNeedlessEscapes(other));
 
@@ -14,15 +14,15 @@ function isSameParameters(one: SipParameters, other: SipParameters): boolean {
   for (const name of significantParameters) if (one.has(name) !== other.has(name)) return false;
   for (const [name, value] of one) {
     const counterpart: ParameterValue | undefined = other.get(name);
-    if (counterpart !== undefined && caseless(counterpart) !== caseless(value)) return false;
+    if (counterpart !== undefined && foldCase(counterpart) !== foldCase(value)) return false;
   }
   return true;
 }
 
 /** Headers match in any order. */
 function headerKey(uri: SipUri): string {
-  const written = uri.headers.map(([name, value]) => `${caseless(name)}=${withoutNeedlessEscapes(value)}`);
-  return written.sort().join('&');
+  const pairs = uri.headers.map(([name, value]) => `${foldCase(name)}=${withoutNeedlessEscapes(value)}`);
+  return pairs.sort().join('&');
 }
 
 function isSameSip(one: SipUri, other: SipUri): boolean {
@@ -39,7 +39,7 @@ function isSameSip(one: SipUri, other: SipUri): boolean {
 
 /** Visual separators are ignored, and all parameters are significant (RFC 3966, 4). */
 function telKey(uri: TelUri): string {
-  const parameters = [...uri.parameters].map(([name, value]) => `${name}=${caseless(value)}`);
+  const parameters = [...uri.parameters].map(([name, value]) => `${name}=${foldCase(value)}`);
   return `${uri.number.replace(/[-.()]/g, '').toLowerCase()};${parameters.sort().join(';')}`;
 }
 

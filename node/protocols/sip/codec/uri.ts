@@ -98,9 +98,9 @@ function parseSipUri(text: string, from: number, scheme: 'sip' | 'sips'): SipUri
     if (port <= 0) return null;
     next = end;
   }
-  const question = text.indexOf('?', next);
-  const parameters = parseParameters(text, next, question < 0 ? text.length : question);
-  const headers = question < 0 ? [] : parseHeaders(text.slice(question + 1));
+  const queryStart = text.indexOf('?', next);
+  const parameters = parseParameters(text, next, queryStart < 0 ? text.length : queryStart);
+  const headers = queryStart < 0 ? [] : parseHeaders(text.slice(queryStart + 1));
   if (parameters === null || headers === null) return null;
   return { kind: 'sip', scheme, user, password, host, port, parameters, headers };
 }
@@ -156,9 +156,9 @@ export function formatUri(uri: Uri): string {
 /** Unescapes unreserved characters and upper-cases the remaining escapes (RFC 3261, 19.1.4). */
 export function withoutNeedlessEscapes(text: string): string {
   if (!text.includes('%')) return text;
-  return text.replace(/%([0-9a-f]{2})/gi, (written, hex: string) => {
+  return text.replace(/%([0-9a-f]{2})/gi, (escapeSequence, hex: string) => {
     const code = Number.parseInt(hex, 16);
-    return unreservedTable[code] === 1 ? String.fromCharCode(code) : written.toUpperCase();
+    return unreservedTable[code] === 1 ? String.fromCharCode(code) : escapeSequence.toUpperCase();
   });
 }
 
@@ -183,7 +183,7 @@ export function escapedUser(text: string): string {
 }
 
 /** Matches a formatted phone number, with spaces, parentheses or slashes. Hyphens and dots alone could belong to a name. */
-const PRINTED_NUMBER = /^(?=.*[\s\p{Cf}()/])(?=(?:\D*\d){3})[\s\p{Cf}]*\+?[\d\s\p{Cf}()/.\u2010-\u2013-]+$/u;
+const FORMATTED_PHONE_NUMBER = /^(?=.*[\s\p{Cf}()/])(?=(?:\D*\d){3})[\s\p{Cf}]*\+?[\d\s\p{Cf}()/.\u2010-\u2013-]+$/u;
 /** In `+49 (0)171`, the 0 is a trunk prefix that only domestic callers dial. */
 const TRUNK_ZERO = /^(\D*(?:\+|00)[^(]*)\(0\)/;
 
@@ -192,7 +192,7 @@ const TRUNK_ZERO = /^(\D*(?:\+|00)[^(]*)\(0\)/;
  * other text is escaped. Existing escapes are kept.
  */
 export function toUserPart(text: string): string {
-  if (PRINTED_NUMBER.test(text)) return text.replace(TRUNK_ZERO, '$1').replace(/[^+\d]/g, '');
+  if (FORMATTED_PHONE_NUMBER.test(text)) return text.replace(TRUNK_ZERO, '$1').replace(/[^+\d]/g, '');
   return text
     .split(/(%[\da-f]{2})/i)
     .map((part, index) => (index % 2 === 1 ? part : escapedUser(part)))

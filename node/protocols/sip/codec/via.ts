@@ -12,8 +12,8 @@ import {
   readParameter,
   type SipParameters,
   skipSpace,
+  sliceTrimmed,
   tokenEnd,
-  trimmed,
   unbracketed,
 } from './text.ts';
 
@@ -32,7 +32,7 @@ export function isUniqueBranch(branch: string): boolean {
 }
 
 /** Returns the index of the transport name, or -1 if the value does not start with a prefix like `SIP / 2.0 /`. */
-function transportFrom(value: string): number {
+function transportIndex(value: string): number {
   if (value.startsWith('SIP/2.0/')) return skipSpace(value, 8);
   let at = 0;
   for (let part = 0; part < 2; part++) {
@@ -54,7 +54,7 @@ type WritableVia = { -readonly [Key in keyof Via]: Via[Key] };
 
 /** Parses only the part before the parameters, which is enough to respond even if they are malformed. `text` ends where they start. */
 export function parseSentBy(value: string): WritableVia | null {
-  const nameFrom = transportFrom(value);
+  const nameFrom = transportIndex(value);
   if (nameFrom < 0) return null;
   const nameTo = tokenEnd(value, nameFrom);
   const hostFrom = skipSpace(value, nameTo);
@@ -96,7 +96,7 @@ function readParameters(value: string, via: WritableVia): boolean {
       if (via.rport === -1) return false;
     }
   }
-  via.text = trimmed(value, 0, at);
+  via.text = sliceTrimmed(value, 0, at);
   return true;
 }
 

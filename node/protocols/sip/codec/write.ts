@@ -50,16 +50,16 @@ const noHeaders: readonly SipHeader[] = [];
  */
 const dialogMethods: ReadonlySet<string> = new Set(['INVITE', 'SUBSCRIBE', 'REFER', 'NOTIFY']);
 
-function header(name: string, value: string): string {
+function formatHeader(name: string, value: string): string {
   assert(!value.includes('\n') && !value.includes('\r'), `line break in the value of ${name}`);
   return `${wirePrefix(name)}${value}\r\n`;
 }
 
-function moreHeaders(headers: readonly SipHeader[]): string {
+function formatExtraHeaders(headers: readonly SipHeader[]): string {
   let text = '';
   for (const { name, value } of headers) {
     assert(isToken(name) && name.toLowerCase() !== 'content-length', `invalid additional header: ${JSON.stringify(name)}`);
-    text += header(name, value);
+    text += formatHeader(name, value);
   }
   return text;
 }
@@ -75,12 +75,12 @@ export function writeRequest(parts: RequestParts): Buffer {
   const { method, uri } = parts;
   assert(isToken(method) && /^[^\0- "<>\x7f]+$/.test(uri), `invalid request line: ${JSON.stringify([method, uri])}`);
   let head = `${method} ${uri} SIP/2.0\r\n`;
-  if (typeof parts.via === 'string') head += header('via', parts.via);
-  else for (const via of parts.via) head += header('via', via);
+  if (typeof parts.via === 'string') head += formatHeader('via', parts.via);
+  else for (const via of parts.via) head += formatHeader('via', via);
   head += `Max-Forwards: ${parts.maxForwards ?? 70}\r\n`;
-  head += header('from', parts.from) + header('to', parts.to) + header('call-id', parts.callId);
+  head += formatHeader('from', parts.from) + formatHeader('to', parts.to) + formatHeader('call-id', parts.callId);
   head += `CSeq: ${parts.cseq} ${method}\r\n`;
-  return withBody(head + moreHeaders(parts.headers ?? noHeaders), parts.body);
+  return withBody(head + formatExtraHeaders(parts.headers ?? noHeaders), parts.body);
 }
 
 /** Serializes a response. `request` may be the `partial` of a failed parse, whose missing headers are omitted. */
@@ -94,40 +94,40 @@ export function writeResponse(request: SipRequest, parts: ResponseParts): Buffer
   for (const { name, value } of request.headers) {
     switch (name) {
       case 'via':
-        head += header(name, isTopVia ? responseVia(request.via, value, parts) : value);
+        head += formatHeader(name, isTopVia ? responseVia(request.via, value, parts) : value);
         isTopVia = false;
         break;
       case 'to':
-        if (!seen.to) head += header(name, toTag === undefined || request.toTag !== '' ? value : `${value};tag=${toTag}`);
+        if (!seen.to) head += formatHeader(name, toTag === undefined || request.toTag !== '' ? value : `${value};tag=${toTag}`);
         seen.to = true;
         break;
       case 'from':
       case 'call-id':
       case 'cseq':
-        if (!seen[name]) head += header(name, value);
+        if (!seen[name]) head += formatHeader(name, value);
         seen[name] = true;
         break;
       case 'record-route':
-        if (isDialogForming) head += header(name, value);
+        if (isDialogForming) head += formatHeader(name, value);
         break;
       case 'timestamp':
         // A 100 echoes the Timestamp, so that the client can measure the round-trip time (RFC 3261, 8.2.6.1).
-        if (status === 100) head += header(name, value);
+        if (status === 100) head += formatHeader(name, value);
         break;
     }
   }
-  return withBody(head + moreHeaders(parts.headers ?? noHeaders), parts.body);
+  return withBody(head + formatExtraHeaders(parts.headers ?? noHeaders), parts.body);
 }
 
 /** Returns the top Via for the response. `value` is the whole field, which may have further values. */
 function responseVia(via: Via, value: string, { receivedHost, rport }: ResponseParts): string {
   if (receivedHost === undefined || (via.rport === undefined && via.received === null && via.host === receivedHost)) return value;
   const rportParameter = via.rport !== undefined && rport !== undefined ? `;rport=${rport}` : '';
-  return `${withoutSource(via.text)}${rportParameter};received=${receivedHost}${value.slice(via.text.length)}`;
+  return `${stripSourceParameters(via.text)}${rportParameter};received=${receivedHost}${value.slice(via.text.length)}`;
 }
 
 /** Removes any existing `rport` and `received` parameters. */
-function withoutSource(text: string): string {
+function stripSourceParameters(text: string): string {
   const slot: ParameterSlot = { name: '', value: null };
   let at = text.indexOf(';');
   if (at < 0) return text;

@@ -7,7 +7,7 @@ import {
   linger,
   type MachineEvent,
   NEVER,
-  PASS,
+  PASS_TO_USER,
   SEND,
   scheduleRetransmit,
   TIMEOUT,
@@ -35,19 +35,19 @@ export function stepInviteClient(machine: TransactionMachine, event: MachineEven
     if (event === 'provisional') {
       // Timers A and B stop. The transaction user decides how long the call may ring.
       linger(machine, 'proceeding', NEVER);
-      return PASS;
+      return PASS_TO_USER;
     }
     if (event === 'success') {
       linger(machine, 'accepted', nowMs + transactionTimeoutMs(timers));
-      return PASS;
+      return PASS_TO_USER;
     }
-    if (machine.isReliable) return ACK | PASS | terminate(machine);
+    if (machine.isReliable) return ACK | PASS_TO_USER | terminate(machine);
     linger(machine, 'completed', nowMs + timerDMs(timers));
-    return ACK | PASS;
+    return ACK | PASS_TO_USER;
   }
   // A provisional response that arrives after the final one is ignored.
   if (state === 'completed') return event === 'failure' ? ACK : 0;
-  if (state === 'accepted') return event === 'success' ? PASS : 0;
+  if (state === 'accepted') return event === 'success' ? PASS_TO_USER : 0;
   return 0;
 }
 
@@ -73,9 +73,9 @@ export function stepNonInviteClient(machine: TransactionMachine, event: MachineE
   if (event === 'transport-error') return terminate(machine) | TRANSPORT;
   if (event === 'provisional') {
     machine.state = 'proceeding';
-    return PASS;
+    return PASS_TO_USER;
   }
-  if (machine.isReliable) return PASS | terminate(machine);
+  if (machine.isReliable) return PASS_TO_USER | terminate(machine);
   linger(machine, 'completed', nowMs + timers.t4Ms);
-  return PASS;
+  return PASS_TO_USER;
 }

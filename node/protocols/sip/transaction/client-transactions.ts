@@ -11,12 +11,12 @@ import type { NoResponseCause, SipCountKind, SipTimers } from '../types.ts';
 import { startClient, stepInviteClient, stepNonInviteClient } from './client-machines.ts';
 import {
   ACK,
-  GONE,
   type MachineEvent,
   type MachineState,
   NEVER,
-  PASS,
+  PASS_TO_USER,
   SEND,
+  TERMINATED,
   TIMEOUT,
   TRANSPORT,
   type TransactionMachine,
@@ -120,7 +120,7 @@ export class ClientTransactions {
     owner: ClientTransactionOwner | null,
     request: SipOutgoingRequest,
   ): ClientTransaction | null {
-    if (this.#byKey.size >= this.#init.countMax && !this.#makeRoom()) return null;
+    if (this.#byKey.size >= this.#init.countMax && !this.#evictOldest()) return null;
     const transaction = new ClientTransaction(branch, text, path, owner, request);
     request.transaction = transaction;
     this.#byKey.set(transaction.key, transaction);
@@ -129,7 +129,7 @@ export class ClientTransactions {
     if (!path.send(text)) {
       transaction.sendError = 'could not be sent';
       transaction.endAtMs = nowMs;
-    } else if (path.isReliable) this.#watch(transaction);
+    } else if (path.isReliable) this.#trackByStream(transaction);
     this.#wheel.schedule(transaction, wakeAtMs(transaction));
     return transaction;
   }
@@ -152,7 +152,7 @@ export class ClientTransactions {
   /** Stops waiting, for a canceled INVITE that gets no final response (RFC 3261, 9.1). */
   abandon(transaction: ClientTransaction): void {
     terminate(transaction);
-    this.#forget(transaction);
+    this.#remove(transaction);
   }
 
   /** Passes any further responses to a new owner. A transaction that could ring forever is limited to 64 * T1. */
@@ -188,15 +188,15 @@ export class ClientTransactions {
       count('retransmission-sent', 1);
     }
     if ((effects & ACK) !== 0 && response !== null) this.#acknowledge(transaction, response, wasFinal);
-    if ((effects & GONE) !== 0) this.#byKey.delete(transaction.key);
+    if ((effects & TERMINATED) !== 0) this.#byKey.delete(transaction.key);
     if (wasFinal && response !== null) {
       if (event === 'provisional') count('late-response', 1);
-      else if ((effects & PASS) === 0) count('retransmission-received', 1);
+      else if ((effects & PASS_TO_USER) === 0) count('retransmission-received', 1);
     }
     const { owner, request } = transaction;
     if (!wasFinal && (isLingering(transaction) || transaction.state === 'terminated')) this.#settle(transaction);
     if (owner === null || request === null) return;
-    if ((effects & PASS) !== 0 && response !== null) owner.onResponse(request, response, atMs);
+    if ((effects & PASS_TO_USER) !== 0 && response !== null) owner.onResponse(request, response, atMs);
     if ((effects & TIMEOUT) !== 0) owner.onNoResponse(request, 'timeout', 'no response', atMs);
     if ((effects & TRANSPORT) !== 0) owner.onNoResponse(request, 'transport', detail, atMs);
   }
@@ -211,33 +211,33 @@ export class ClientTransactions {
     this.#byStream.get(transaction.path)?.delete(transaction);
     if (transaction.state === 'accepted') transaction.text = '';
     else if (transaction.machine === 'other-client' || transaction.state === 'terminated') this.#release(transaction);
-    else this.#disown(transaction);
+    else this.#detachOwner(transaction);
   }
 
-  #disown(transaction: ClientTransaction): void {
+  #detachOwner(transaction: ClientTransaction): void {
     transaction.owner = null;
     transaction.request = null;
   }
 
   #release(transaction: ClientTransaction): void {
     transaction.text = '';
-    this.#disown(transaction);
+    this.#detachOwner(transaction);
   }
 
-  #forget(transaction: ClientTransaction): void {
+  #remove(transaction: ClientTransaction): void {
     this.#byKey.delete(transaction.key);
     this.#byStream.get(transaction.path)?.delete(transaction);
     this.#release(transaction);
   }
 
-  #watch(transaction: ClientTransaction): void {
-    const users = this.#byStream.get(transaction.path);
-    if (users !== undefined) users.add(transaction);
+  #trackByStream(transaction: ClientTransaction): void {
+    const transactions = this.#byStream.get(transaction.path);
+    if (transactions !== undefined) transactions.add(transaction);
     else this.#byStream.set(transaction.path, new Set([transaction]));
   }
 
   /** Evicts the oldest transaction that is only waiting for retransmissions. */
-  #makeRoom(): boolean {
+  #evictOldest(): boolean {
     this.#init.count('overload', 1);
     const oldest = findOldestEvictable(this.#byKey, isLingering);
     if (oldest !== null) this.abandon(oldest);
@@ -250,10 +250,10 @@ const EVICTION_SCAN_MAX = 16;
 
 /** Returns the oldest evictable entry. Others are moved to the back, so that a long-lived entry does not block eviction. */
 export function findOldestEvictable<T>(byKey: Map<string, T>, isEvictable: (each: T) => boolean): T | null {
-  let looked = 0;
+  let scannedCount = 0;
   for (const [key, each] of byKey) {
     if (isEvictable(each)) return each;
-    if (++looked > EVICTION_SCAN_MAX) return null;
+    if (++scannedCount > EVICTION_SCAN_MAX) return null;
     byKey.delete(key);
     byKey.set(key, each);
   }

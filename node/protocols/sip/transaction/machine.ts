@@ -25,12 +25,12 @@ export const SEND = 1;
 /** Send the ACK for a failure response. */
 export const ACK = 2;
 /** Pass the message to the transaction user. */
-export const PASS = 4;
+export const PASS_TO_USER = 4;
 /** Timer B, F or H fired. Report the timeout to the transaction user. */
 export const TIMEOUT = 8;
 export const TRANSPORT = 16;
 /** Remove the transaction. */
-export const GONE = 32;
+export const TERMINATED = 32;
 /** Send 100 Trying, because the transaction user took longer than 200 ms (17.2.1). */
 export const TRYING = 64;
 
@@ -58,11 +58,11 @@ export const timerDMs = (timers: SipTimers): number => Math.min(32_000, 64 * tim
 
 export const wakeAtMs = (machine: TransactionMachine): number => Math.min(machine.retransmitAtMs, machine.endAtMs);
 
-export function terminate(machine: TransactionMachine): typeof GONE {
+export function terminate(machine: TransactionMachine): typeof TERMINATED {
   machine.state = 'terminated';
   machine.retransmitAtMs = NEVER;
   machine.endAtMs = NEVER;
-  return GONE;
+  return TERMINATED;
 }
 
 /** Enters a state that only waits for its timer to expire. */

@@ -7,7 +7,7 @@ import {
   linger,
   type MachineEvent,
   NEVER,
-  PASS,
+  PASS_TO_USER,
   SEND,
   scheduleRetransmit,
   TIMEOUT,
@@ -52,7 +52,7 @@ export function stepInviteServer(
       scheduleRetransmit(machine, nowMs, timers.t2Ms);
       return SEND;
     case 'accepted':
-      if (event === 'ack') return PASS;
+      if (event === 'ack') return PASS_TO_USER;
       if (event === 'success') return SEND;
       return event === 'timer' && machine.endAtMs <= nowMs ? terminate(machine) : 0;
     case 'confirmed':

@@ -9,12 +9,12 @@ import { type ResponseParts, writeResponse } from '../codec/write.ts';
 import type { SipPath } from '../path.ts';
 import { findOldestEvictable, type TransactionsInit } from './client-transactions.ts';
 import {
-  GONE,
   type MachineEvent,
   type MachineState,
   NEVER,
-  PASS,
+  PASS_TO_USER,
   SEND,
+  TERMINATED,
   TIMEOUT,
   TRYING,
   type TransactionMachine,
@@ -103,7 +103,7 @@ export class ServerTransactions {
    * `path` is for the responses.
    */
   serve(request: SipRequest, from: SipPath, path: SipPath): ServerTransaction | null {
-    if (this.#byKey.size >= this.#init.countMax && !this.#makeRoom()) return null;
+    if (this.#byKey.size >= this.#init.countMax && !this.#evictOldest()) return null;
     const transaction = new ServerTransaction(serverKey(request, request.method), request, from, path);
     this.#byKey.set(transaction.key, transaction);
     startServer(transaction, this.#init.clock.nowMs());
@@ -132,7 +132,7 @@ export class ServerTransactions {
   abandon(transaction: ServerTransaction): void {
     if (transaction.request === null || transaction.state === 'terminated') return;
     terminate(transaction);
-    this.#forget(transaction);
+    this.#remove(transaction);
   }
 
   close(): void {
@@ -154,24 +154,24 @@ export class ServerTransactions {
     }
     if ((effects & TRYING) !== 0) this.respond(transaction, { status: 100 });
     const { owner } = transaction;
-    if ((effects & GONE) !== 0) this.#forget(transaction);
-    if ((effects & PASS) !== 0 && request !== null) owner?.onAck(request, atMs);
+    if ((effects & TERMINATED) !== 0) this.#remove(transaction);
+    if ((effects & PASS_TO_USER) !== 0 && request !== null) owner?.onAck(request, atMs);
     if ((effects & TIMEOUT) !== 0) owner?.onNoAck(atMs);
   }
 
-  #forget(transaction: ServerTransaction): void {
+  #remove(transaction: ServerTransaction): void {
     this.#byKey.delete(transaction.key);
     transaction.owner = null;
     transaction.lastResponse = null;
     transaction.request = null;
   }
 
-  #makeRoom(): boolean {
+  #evictOldest(): boolean {
     this.#init.count('overload', 1);
     const oldest = findOldestEvictable(this.#byKey, ({ request }) => request === null);
     if (oldest === null) return false;
     terminate(oldest);
-    this.#forget(oldest);
+    this.#remove(oldest);
     return true;
   }
 }

@@ -22,16 +22,16 @@ export interface SipConnectionPoolInit {
   readonly count: (kind: SipCountKind, count: number) => void;
 }
 
-type Stream = 'tcp' | 'tls';
+type StreamTransport = 'tcp' | 'tls';
 
 export class SipConnectionPool {
   readonly #init: SipConnectionPoolInit;
   readonly #byAddress = new Map<string, SipConnection>();
-  readonly #all = new Map<SipConnection, { readonly key: string; deadline: TimerEntry | null }>();
+  readonly #connections = new Map<SipConnection, { readonly key: string; deadline: TimerEntry | null }>();
   /** The raw sockets of incoming TLS connections, from accept to close. */
   readonly #handshakes = new Set<Socket>();
   #server: Server | null = null;
-  #sweep: TimerEntry | null = null;
+  #sweepTimer: TimerEntry | null = null;
   #isClosed = false;
   /** The advertised port cannot be reused yet, as for a minute after a locally closed connection (TIME_WAIT). */
   #isPortBusy = false;
@@ -46,14 +46,14 @@ export class SipConnectionPool {
   }
 
   connectionCount(): number {
-    return this.#all.size;
+    return this.#connections.size;
   }
 
   /**
    * Resolves to the listening port, or rejects with the socket error. `owner` is a function, because the port object is
    * created afterwards.
    */
-  listen(transport: Stream, port: number, owner: () => SipPort): Promise<number> {
+  listen(transport: StreamTransport, port: number, owner: () => SipPort): Promise<number> {
     const { tls, host, limits } = this.#init;
     const accept = (socket: Socket): void => this.#accept(socket, transport, owner());
     const server =
@@ -77,25 +77,25 @@ export class SipConnectionPool {
   pathTo(transport: SipTransportName, host: string, port: number, owner: SipPort): SipPath {
     if (transport === 'udp') throw new Error('this port has no UDP socket');
     const key = keyOf(transport, host, port);
-    const known = this.#byAddress.get(key);
-    if (known !== undefined) return known;
+    const existing = this.#byAddress.get(key);
+    if (existing !== undefined) return existing;
     if (this.#isClosed || this.#isFull()) throw new Error('too many connections');
     const { tls, limits, clock } = this.#init;
-    const isFromPort = transport === 'tls' && tls?.cert === undefined && !this.#isPortBusy;
-    const local = { host, port, localAddress: this.#init.host, ...(isFromPort ? { localPort: owner.local.port } : {}) };
+    const usesAdvertisedPort = transport === 'tls' && tls?.cert === undefined && !this.#isPortBusy;
+    const options = { host, port, localAddress: this.#init.host, ...(usesAdvertisedPort ? { localPort: owner.local.port } : {}) };
     const socket =
       transport === 'tcp'
-        ? connect(local)
-        : connectTls({ ...local, ca: tls?.ca, rejectUnauthorized: tls?.isVerified ?? true, servername: tls?.serverName ?? '' });
+        ? connect(options)
+        : connectTls({ ...options, ca: tls?.ca, rejectUnauthorized: tls?.isVerified ?? true, servername: tls?.serverName ?? '' });
     socket.once('error', ({ code }: Error & { code?: string }) => {
       this.#isPortBusy = code === 'EADDRINUSE' || code === 'EADDRNOTAVAIL';
     });
     const connection = this.#add(socket, transport, { host, port }, owner, key);
-    const use = this.#all.get(connection);
-    if (use !== undefined) use.deadline = clock.at(clock.nowMs() + limits.connectTimeoutMs, () => connection.end('connect timeout'));
+    const entry = this.#connections.get(connection);
+    if (entry !== undefined) entry.deadline = clock.at(clock.nowMs() + limits.connectTimeoutMs, () => connection.end('connect timeout'));
     socket.once(transport === 'tcp' ? 'connect' : 'secureConnect', () => {
       connection.isEstablished = true;
-      if (use?.deadline) clock.cancel(use.deadline);
+      if (entry?.deadline) clock.cancel(entry.deadline);
     });
     return connection;
   }
@@ -111,7 +111,7 @@ export class SipConnectionPool {
     socket.once('close', () => this.#handshakes.delete(socket));
   }
 
-  #accept(socket: Socket, transport: Stream, owner: SipPort): void {
+  #accept(socket: Socket, transport: StreamTransport, owner: SipPort): void {
     const { remoteAddress: host, remotePort: port } = socket;
     if (this.#isClosed || host === undefined || port === undefined || this.#isFull()) {
       socket.on('error', () => {});
@@ -123,12 +123,12 @@ export class SipConnectionPool {
   }
 
   #isFull(): boolean {
-    if (this.#all.size < this.#init.limits.connections) return false;
+    if (this.#connections.size < this.#init.limits.connections) return false;
     this.#init.count('overload', 1);
     return true;
   }
 
-  #add(socket: Socket, transport: Stream, remote: { host: string; port: number }, port: SipPort, key: string): SipConnection {
+  #add(socket: Socket, transport: StreamTransport, remote: { host: string; port: number }, port: SipPort, key: string): SipConnection {
     const { clock, limits, events, count } = this.#init;
     const connection = new SipConnection({
       socket,
@@ -145,17 +145,17 @@ export class SipConnectionPool {
       onEnd: (ended, detail) => this.#onEnd(ended, detail),
     });
     this.#byAddress.set(key, connection);
-    this.#all.set(connection, { key, deadline: null });
+    this.#connections.set(connection, { key, deadline: null });
     this.#armSweep();
     return connection;
   }
 
   #onEnd(connection: SipConnection, detail: string | null): void {
-    const use = this.#all.get(connection);
-    if (use === undefined) return;
-    this.#all.delete(connection);
-    if (this.#byAddress.get(use.key) === connection) this.#byAddress.delete(use.key);
-    if (use.deadline !== null) this.#init.clock.cancel(use.deadline);
+    const entry = this.#connections.get(connection);
+    if (entry === undefined) return;
+    this.#connections.delete(connection);
+    if (this.#byAddress.get(entry.key) === connection) this.#byAddress.delete(entry.key);
+    if (entry.deadline !== null) this.#init.clock.cancel(entry.deadline);
     if (this.#isClosed) return;
     if (!connection.isEstablished) this.#init.count('connect-failed', 1);
     else if (detail !== null) this.#init.count('connection-lost', 1);
@@ -164,18 +164,18 @@ export class SipConnectionPool {
 
   #armSweep(): void {
     const { clock, limits, keepAliveMs } = this.#init;
-    if (this.#sweep !== null) return;
-    const gapMs = Math.min(limits.partialMessageMs, keepAliveMs === 0 ? Number.POSITIVE_INFINITY : keepAliveMs) / 2;
-    this.#sweep = clock.at(clock.nowMs() + gapMs, () => {
-      this.#sweep = null;
-      this.#clean(clock.nowMs());
-      if (this.#all.size > 0) this.#armSweep();
+    if (this.#sweepTimer !== null) return;
+    const intervalMs = Math.min(limits.partialMessageMs, keepAliveMs === 0 ? Number.POSITIVE_INFINITY : keepAliveMs) / 2;
+    this.#sweepTimer = clock.at(clock.nowMs() + intervalMs, () => {
+      this.#sweepTimer = null;
+      this.#sweepConnections(clock.nowMs());
+      if (this.#connections.size > 0) this.#armSweep();
     });
   }
 
-  #clean(nowMs: number): void {
+  #sweepConnections(nowMs: number): void {
     const { limits, keepAliveMs, count } = this.#init;
-    for (const connection of [...this.#all.keys()]) {
+    for (const connection of [...this.#connections.keys()]) {
       const { partialSinceMs } = connection;
       if (partialSinceMs !== null && nowMs - partialSinceMs >= limits.partialMessageMs) {
         count('half-open', 1);
@@ -185,18 +185,18 @@ export class SipConnectionPool {
   }
 
   cut(): void {
-    for (const connection of [...this.#all.keys()]) connection.end(CONNECTION_CUT.example);
+    for (const connection of [...this.#connections.keys()]) connection.end(CONNECTION_CUT.example);
   }
 
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    if (this.#sweep !== null) this.#init.clock.cancel(this.#sweep);
-    for (const connection of [...this.#all.keys()]) connection.end(null);
+    if (this.#sweepTimer !== null) this.#init.clock.cancel(this.#sweepTimer);
+    for (const connection of [...this.#connections.keys()]) connection.end(null);
     for (const socket of this.#handshakes) socket.destroy();
     const server = this.#server;
     if (server !== null) await new Promise<void>((resolve) => server.close(() => resolve()));
   }
 }
 
-const keyOf = (transport: Stream, host: string, port: number): string => `${transport} ${host} ${port}`;
+const keyOf = (transport: StreamTransport, host: string, port: number): string => `${transport} ${host} ${port}`;

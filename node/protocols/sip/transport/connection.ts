@@ -43,7 +43,7 @@ export class SipConnection implements SipPath {
   partialSinceMs: number | null = null;
   readonly #init: SipConnectionInit;
   readonly #framer: SipFramer;
-  #messages = 0;
+  #messageCount = 0;
 
   constructor(init: SipConnectionInit) {
     const { socket, transport, port, nowMs } = init;
@@ -56,11 +56,11 @@ export class SipConnection implements SipPath {
     this.#framer = createSipFramer({
       bytesMax: init.messageBytes,
       onMessage: (message) => {
-        this.#messages++;
+        this.#messageCount++;
         if (init.trace !== undefined) traceSipMessage(init.trace, message, this);
         init.onMessage(message, this);
       },
-      onFailure: (failure, isDead) => this.#onFailure(failure, isDead),
+      onFailure: (failure, isFatal) => this.#onFailure(failure, isFatal),
       onPing: () => {
         init.count('keep-alive', 1);
         this.send(PONG);
@@ -77,17 +77,17 @@ export class SipConnection implements SipPath {
     if (!this.isOpen) return;
     const nowMs = this.#init.nowMs();
     this.activeAtMs = nowMs;
-    const before = this.#messages;
+    const previousCount = this.#messageCount;
     this.#framer.push(bytes);
     if (this.#framer.pendingBytes() === 0) this.partialSinceMs = null;
     // The timeout restarts with each new message, because on a busy connection every chunk may end mid-message.
-    else if (this.#messages > before || this.partialSinceMs === null) this.partialSinceMs = nowMs;
+    else if (this.#messageCount > previousCount || this.partialSinceMs === null) this.partialSinceMs = nowMs;
   }
 
-  #onFailure(failure: SipParseFailure, isDead: boolean): void {
+  #onFailure(failure: SipParseFailure, isFatal: boolean): void {
     this.#init.trace?.({ kind: 'state', protocol: 'sip', text: `received a malformed message (${failure.kind}): ${failure.detail}` });
     this.#init.onMalformed(failure, this);
-    if (!isDead) return;
+    if (!isFatal) return;
     if (failure.kind === 'too-large') this.#init.count('oversized', 1);
     // Lets the error response be sent first.
     this.#init.socket.end();

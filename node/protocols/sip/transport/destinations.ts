@@ -26,45 +26,45 @@ export interface DestinationResolver {
 const CACHE_SIZE_MAX = 10_000;
 
 export function createDestinationResolver(lookup: (host: string) => Promise<string>, fallback: SipTransportName): DestinationResolver {
-  const known = new Map<string, SipDestination>();
+  const cache = new Map<string, SipDestination>();
   const addresses = new Map<string, string>();
   const waiting = new Map<string, Array<(address: string | null, detail: string) => void>>();
 
-  const addressOf = (host: string, done: (address: string | null, detail: string) => void): void => {
+  const resolveHost = (host: string, done: (address: string | null, detail: string) => void): void => {
     const address = isIP(host) !== 0 ? host : addresses.get(host);
     if (address !== undefined) return done(address, '');
-    const others = waiting.get(host);
-    if (others !== undefined) {
-      others.push(done);
+    const existingWaiters = waiting.get(host);
+    if (existingWaiters !== undefined) {
+      existingWaiters.push(done);
       return;
     }
     const waiters = [done];
     waiting.set(host, waiters);
-    const answer = (found: string | null, detail: string): void => {
+    const notifyWaiters = (found: string | null, detail: string): void => {
       waiting.delete(host);
       if (found !== null) addresses.set(host, found);
       for (const waiter of waiters) waiter(found, detail);
     };
     lookup(host).then(
-      (found) => (isIP(found) === 0 ? answer(null, `${host}: resolved to an invalid address: ${found}`) : answer(found, '')),
-      (error: unknown) => answer(null, `${host}: ${error instanceof Error ? error.message : String(error)}`),
+      (found) => (isIP(found) === 0 ? notifyWaiters(null, `${host}: resolved to an invalid address: ${found}`) : notifyWaiters(found, '')),
+      (error: unknown) => notifyWaiters(null, `${host}: ${error instanceof Error ? error.message : String(error)}`),
     );
   };
 
   return {
     resolve(text, done) {
-      const found = known.get(text);
+      const found = cache.get(text);
       if (found !== undefined) return done(found, '');
       const uri = parseUri(text);
       if (uri?.kind !== 'sip') return done(null, `not a SIP URI: ${text.slice(0, 80)}`);
       const transport = transportOf(uri, fallback);
       if (transport === null) return done(null, `unsupported transport: ${uri.parameters.get('transport')}`);
       const port = uri.port ?? (transport === 'tls' ? 5061 : 5060);
-      addressOf(unbracketed(uri.parameters.get('maddr') ?? uri.host), (host, detail) => {
+      resolveHost(unbracketed(uri.parameters.get('maddr') ?? uri.host), (host, detail) => {
         if (host === null) return done(null, detail);
         const destination = { transport, host, port };
-        if (known.size >= CACHE_SIZE_MAX) known.clear();
-        known.set(text, destination);
+        if (cache.size >= CACHE_SIZE_MAX) cache.clear();
+        cache.set(text, destination);
         done(destination, '');
       });
     },
@@ -72,8 +72,8 @@ export function createDestinationResolver(lookup: (host: string) => Promise<stri
 }
 
 function transportOf(uri: SipUri, fallback: SipTransportName): SipTransportName | null {
-  const named = uri.parameters.get('transport')?.toLowerCase();
-  if (uri.scheme === 'sips') return named === undefined || named === 'tcp' || named === 'tls' ? 'tls' : null;
-  if (named === undefined) return fallback;
-  return named === 'udp' || named === 'tcp' || named === 'tls' ? named : null;
+  const explicit = uri.parameters.get('transport')?.toLowerCase();
+  if (uri.scheme === 'sips') return explicit === undefined || explicit === 'tcp' || explicit === 'tls' ? 'tls' : null;
+  if (explicit === undefined) return fallback;
+  return explicit === 'udp' || explicit === 'tcp' || explicit === 'tls' ? explicit : null;
 }

@@ -8,7 +8,7 @@ import type { SipTransportName } from '../types.ts';
 import type { SipConnectionPool } from './connection-pool.ts';
 
 /** Finds a source port that is free now and that the kernel will not reassign soon. */
-function freePort(host: string): Promise<number> {
+function findFreePort(host: string): Promise<number> {
   return new Promise((resolve, reject) => {
     const server = createServer().once('error', reject);
     server.listen(0, host, () => {
@@ -34,10 +34,11 @@ export class StreamPort implements SipPort {
     port: number | null,
     streams: SipConnectionPool,
   ): Promise<StreamPort> {
-    let opened: StreamPort | null = null;
-    const listening = port === null ? await freePort(streams.host) : await streams.listen(transport, port, () => opened as StreamPort);
-    opened = new StreamPort(advertisedHost, listening, streams);
-    return opened;
+    let streamPort: StreamPort | null = null;
+    const localPort =
+      port === null ? await findFreePort(streams.host) : await streams.listen(transport, port, () => streamPort as StreamPort);
+    streamPort = new StreamPort(advertisedHost, localPort, streams);
+    return streamPort;
   }
 
   pathTo(transport: SipTransportName, host: string, port: number): SipPath {

@@ -43,12 +43,12 @@ export interface AdmittedServer extends IceServer, IceServerAddress {
 export const linkTargetFailure = (cause: string, detail: string): LinkFailure => ({ side: 'target', cause, detail });
 
 /** Converts a system error that occurred while contacting `address`. */
-export function linkFailureOfError(phase: 'ice' | 'turn', where: string, thrown: unknown): LinkFailure {
+export function linkFailureOfError(phase: 'ice' | 'turn', address: string, thrown: unknown): LinkFailure {
   const error = thrown as NodeJS.ErrnoException;
   const { side, cause } = networkCause(error);
-  const detail = `${where}: ${error.code ?? error.message}${error.code?.includes('CERT') ? ' (use NODE_EXTRA_CA_CERTS to trust a private CA)' : ''}`;
+  const detail = `${address}: ${error.code ?? error.message}${error.code?.includes('CERT') ? ' (use NODE_EXTRA_CA_CERTS to trust a private CA)' : ''}`;
   // A machine without IPv6 returns this error, which does not mean that its sockets are exhausted.
-  if (error.code === 'EADDRNOTAVAIL' && where.includes('[')) return linkTargetFailure(`${phase}-unreachable`, detail);
+  if (error.code === 'EADDRNOTAVAIL' && address.includes('[')) return linkTargetFailure(`${phase}-unreachable`, detail);
   if (error instanceof RangeError) return { side: 'generator', cause: 'sockets-exhausted', detail };
   return { side, cause: side === 'generator' ? cause : `${phase}-${cause}`, detail };
 }
@@ -62,9 +62,9 @@ const notAdmitted = (cause: string, subject: string, patterns: readonly string[]
 export class AddressGate {
   readonly #init: AddressGateInit;
   /** Rejected addresses, as patterns for `targets`. */
-  readonly #refused: string[] = [];
+  readonly #rejectedPatterns: string[] = [];
   readonly #notes: LinkFailure[] = [];
-  #closing: AbortController | null = null;
+  #abortController: AbortController | null = null;
   #isClosed = false;
   #lineCount = 0;
   #candidateCount = 0;
@@ -79,22 +79,22 @@ export class AddressGate {
   }
 
   get hasRefused(): boolean {
-    return this.#refused.length > 0;
+    return this.#rejectedPatterns.length > 0;
   }
 
   /** Aborted when the link closes. Created on demand, because most links never wait for a server or a name. */
   get signal(): AbortSignal {
     if (this.#isClosed) return AbortSignal.abort();
-    this.#closing ??= new AbortController();
-    setMaxListeners(0, this.#closing.signal);
-    return this.#closing.signal;
+    this.#abortController ??= new AbortController();
+    setMaxListeners(0, this.#abortController.signal);
+    return this.#abortController.signal;
   }
 
   /** Checks an address of the peer. `name` is the hostname that it was resolved from. */
   admits(remoteAddress: IceAddress, name = remoteAddress.host): boolean {
     if (this.#isListed(remoteAddress, name)) return true;
     const pattern = formatIceAddress({ host: remoteAddress.host, port: '*' });
-    if (this.#refused.length < NOTES_MAX && !this.#refused.includes(pattern)) this.#refused.push(pattern);
+    if (this.#rejectedPatterns.length < NOTES_MAX && !this.#rejectedPatterns.includes(pattern)) this.#rejectedPatterns.push(pattern);
     return false;
   }
 
@@ -110,7 +110,7 @@ export class AddressGate {
 
   /** Resolves to the ICE servers that may be contacted. Never rejects. */
   async servers(servers: readonly IceServer[]): Promise<AdmittedServer[]> {
-    const found = await Promise.all(servers.slice(0, SERVERS_MAX).map((server) => this.#server(server)));
+    const found = await Promise.all(servers.slice(0, SERVERS_MAX).map((server) => this.#admitServer(server)));
     return found.filter((server) => server !== undefined);
   }
 
@@ -119,26 +119,26 @@ export class AddressGate {
   }
 
   /** Explains why a relay-only link has no relay. */
-  whyNoRelay(): LinkFailure {
+  noRelayFailure(): LinkFailure {
     const first = this.#notes.find(({ cause }) => !cause.startsWith('ice-'));
     return first ?? linkTargetFailure('turn-no-server', 'only relayed paths are allowed, but no turn: server is configured');
   }
 
   /** Explains why no path works. `rejection` is the peer's error response to the connectivity checks. */
-  whyNoPath(tried: readonly IceAddress[], rejection: string | null, waitedMs: number): LinkFailure {
+  noPathFailure(tried: readonly IceAddress[], rejection: string | null, waitedMs: number): LinkFailure {
     const addresses = [...new Set(tried.map(formatIceAddress))].slice(0, NOTES_MAX).join(', ');
     const reasons = this.#notes.filter(({ cause }) => cause === 'sockets-exhausted' || cause === 'turn-peer-refused');
     if (rejection !== null)
       reasons.push(linkTargetFailure('ice-refused', `${addresses} rejected the connectivity checks with ${rejection}`));
     else if (tried.length > 0) {
-      const advice = 'check that UDP is open and that the server advertises an address reachable from here';
-      reasons.push(linkTargetFailure('ice-no-answer', `no response from ${addresses} within ${waitedMs} ms (${advice})`));
+      const hint = 'check that UDP is open and that the server advertises an address reachable from here';
+      reasons.push(linkTargetFailure('ice-no-answer', `no response from ${addresses} within ${waitedMs} ms (${hint})`));
     }
-    if (this.hasRefused) reasons.push(notAdmitted('ice-not-admitted', "the peer's media address", this.#refused));
-    const given = this.#lineCount === 0 ? 'no candidate' : `no usable UDP candidate (out of ${this.#lineCount})`;
+    if (this.hasRefused) reasons.push(notAdmitted('ice-not-admitted', "the peer's media address", this.#rejectedPatterns));
+    const provided = this.#lineCount === 0 ? 'no candidate' : `no usable UDP candidate (out of ${this.#lineCount})`;
     const first =
       reasons[0] ??
-      linkTargetFailure('ice-no-candidate', `the peer provided ${given}, and sent no connectivity check within ${waitedMs} ms`);
+      linkTargetFailure('ice-no-candidate', `the peer provided ${provided}, and sent no connectivity check within ${waitedMs} ms`);
     return { ...first, detail: [...new Set([first, ...reasons, ...this.#notes])].map(({ detail }) => detail).join('; ') };
   }
 
@@ -151,7 +151,7 @@ export class AddressGate {
 
   close(): void {
     this.#isClosed = true;
-    this.#closing?.abort();
+    this.#abortController?.abort();
   }
 
   #noteUnusable(detail: string): null {
@@ -187,7 +187,7 @@ export class AddressGate {
     }
   }
 
-  async #server(server: IceServer): Promise<AdmittedServer | undefined> {
+  async #admitServer(server: IceServer): Promise<AdmittedServer | undefined> {
     const remoteAddress = (server.username ?? '').length <= USERNAME_LENGTH_MAX ? parseIceServerUrl(server.url) : null;
     if (remoteAddress === null)
       return this.note(linkTargetFailure('turn-no-server', `${JSON.stringify(server.url.slice(0, 100))} is not a usable ICE server`));

@@ -21,10 +21,10 @@ export interface IceServerAddress extends IceAddress {
 }
 
 /** RFC 8445, 5.1.2.2. */
-const PREFERENCES = { host: 126, prflx: 110, srflx: 100, relay: 0 } as const;
+const TYPE_PREFERENCES = { host: 126, prflx: 110, srflx: 100, relay: 0 } as const;
 const CANDIDATE = /^(?:a=)?(?:candidate:)?\S{1,64} 1 udp (\d{1,10}) (\S{1,253}) (\d{1,5}) typ \w/i;
-const SERVER = /^(stun|turns?):(?:\[([\da-f:.]+)\]|([\w.-]+))(?::(\d{1,5}))?(?:\?transport=(udp|tcp))?$/i;
-const NAME = /^(?:[\w-]{1,63}\.)*[a-z][\w-]{0,62}$/i;
+const SERVER_URL = /^(stun|turns?):(?:\[([\da-f:.]+)\]|([\w.-]+))(?::(\d{1,5}))?(?:\?transport=(udp|tcp))?$/i;
+const HOSTNAME = /^(?:[\w-]{1,63}\.)*[a-z][\w-]{0,62}$/i;
 /** Unspecified, multicast and broadcast addresses. For IPv6 also IPv4-mapped ones, and link-local ones, which need a zone. */
 const UNUSABLE_ADDRESS = /^(?:(?:0|22[4-9]|23\d|255)\.|::$|::ffff:|ff\w\w:|fe[89ab]\w:)/;
 
@@ -34,13 +34,13 @@ export const formatIceAddress = ({ host, port }: { readonly host: string; readon
   host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 
 /** `rank` orders candidates of the same type, starting at 0 for the best. */
-export const candidatePriority = (type: keyof typeof PREFERENCES, rank = 0): number =>
-  (PREFERENCES[type] << 24) | ((65_535 - rank) << 8) | 255;
+export const candidatePriority = (type: keyof typeof TYPE_PREFERENCES, rank = 0): number =>
+  (TYPE_PREFERENCES[type] << 24) | ((65_535 - rank) << 8) | 255;
 
 /** Returns the host in canonical form, or null if it cannot be a destination. */
 export function usableHost(text: string): string | null {
   const family = text.includes('%') ? 0 : isIP(text);
-  if (family === 0) return NAME.test(text) ? text.toLowerCase() : null;
+  if (family === 0) return HOSTNAME.test(text) ? text.toLowerCase() : null;
   const host = family === 6 ? formatIpv6(parseIpv6(text)) : text;
   return UNUSABLE_ADDRESS.test(host) ? null : host;
 }
@@ -59,7 +59,7 @@ export function formatCandidate(type: 'host' | 'srflx' | 'relay', { host, port, 
 
 /** Returns null for an invalid URL, for STUN over TCP and for TURN over DTLS. */
 export function parseIceServerUrl(url: string): IceServerAddress | null {
-  const [, scheme, literal, name, portText, transport] = SERVER.exec(url.toLowerCase()) ?? [];
+  const [, scheme, literal, name, portText, transport] = SERVER_URL.exec(url.toLowerCase()) ?? [];
   const host = usableHost(literal ?? name ?? '');
   const port = Number(portText ?? (scheme === 'turns' ? 5349 : 3478));
   if (host === null || !isPort(port) || (scheme === 'stun' && transport === 'tcp') || (scheme === 'turns' && transport === 'udp'))

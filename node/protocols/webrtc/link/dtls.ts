@@ -24,7 +24,7 @@ export interface DtlsInit {
   readonly onKeys: (ours: MasterKey, theirs: MasterKey) => void;
 }
 
-const OFFERED: readonly SrtpSuite[] = ['AEAD_AES_128_GCM', 'AES_CM_128_HMAC_SHA1_80'];
+const OFFERED_SUITES: readonly SrtpSuite[] = ['AEAD_AES_128_GCM', 'AES_CM_128_HMAC_SHA1_80'];
 const HASHES = ['sha-512', 'sha-384', 'sha-256', 'sha-224', 'sha-1'];
 /** Interval for checking OpenSSL's retransmission timer. */
 const POLL_MS = 130;
@@ -46,11 +46,11 @@ export const fingerprintOf = (certificate: Uint8Array, algorithm: string): strin
 
 /** Returns the well-formed fingerprints of the strongest supported hash (RFC 8122, 5.1), in canonical form. */
 export function usableFingerprints(fingerprints: Fingerprints): Fingerprints {
-  const all = fingerprints
+  const wellFormed = fingerprints
     .map(({ algorithm, value }) => ({ algorithm: algorithm.toLowerCase(), value: value.toUpperCase() }))
     .filter(({ value }) => /^[\dA-F]{2}(:[\dA-F]{2}){19,63}$/.test(value));
-  const strongest = HASHES.find((name) => all.some(({ algorithm }) => algorithm === name));
-  return all.filter(({ algorithm }) => algorithm === strongest);
+  const strongest = HASHES.find((name) => wellFormed.some(({ algorithm }) => algorithm === name));
+  return wellFormed.filter(({ algorithm }) => algorithm === strongest);
 }
 
 /** Yields the complete records. */
@@ -98,14 +98,14 @@ export class DtlsTransport {
   readonly #init: DtlsInit;
   #handshake: DtlsHandshake | null;
   /** `lastFlight` is empty for a client, because the server sends the final flight. */
-  #kept: (Pick<DtlsSession, 'secrets' | 'closeNotify'> & { readonly lastFlight: Uint8Array }) | null = null;
+  #session: (Pick<DtlsSession, 'secrets' | 'closeNotify'> & { readonly lastFlight: Uint8Array }) | null = null;
   #timer: TimerEntry | null = null;
   #hasReceived = false;
   #retransmits = 0;
 
   constructor(init: DtlsInit) {
     this.#init = init;
-    this.#handshake = init.library.handshake(init.isClient, OFFERED);
+    this.#handshake = init.library.handshake(init.isClient, OFFERED_SUITES);
   }
 
   start(): void {
@@ -115,13 +115,13 @@ export class DtlsTransport {
   receive(datagram: Uint8Array): void {
     this.#hasReceived = true;
     if (this.#handshake !== null) return this.#step(datagram);
-    const kept = this.#kept;
+    const session = this.#session;
     const record = recordsOf(datagram).find(([type, , , , epoch]) => epoch === 1 && (type === HANDSHAKE || type === ALERT));
-    if (kept === null || record === undefined) return;
+    if (session === null || record === undefined) return;
     if (record[0] === HANDSHAKE) {
-      if (this.#retransmits++ < RETRANSMITS_MAX) this.#send(kept.lastFlight);
+      if (this.#retransmits++ < RETRANSMITS_MAX) this.#send(session.lastFlight);
     } else if (record.length === ALERT_BYTES) {
-      const [level, description] = openAlert(record, kept.secrets, !this.#init.isClient) ?? [];
+      const [level, description] = openAlert(record, session.secrets, !this.#init.isClient) ?? [];
       if (description === CLOSE_NOTIFY) this.#end('dtls-closed', 'closed the connection (DTLS close_notify)');
       else if (level === FATAL) this.#end('dtls-alert', `ended the connection with DTLS alert ${description}`);
     }
@@ -130,8 +130,8 @@ export class DtlsTransport {
   /** Sends close_notify if the handshake has completed. */
   close(): void {
     this.#endHandshake();
-    if (this.#kept !== null) this.#send(this.#kept.closeNotify);
-    this.#kept = null;
+    if (this.#session !== null) this.#send(this.#session.closeNotify);
+    this.#session = null;
   }
 
   #poll(untilMs: number): void {
@@ -152,12 +152,12 @@ export class DtlsTransport {
   #finish({ suite, keyingMaterial, peerCertificate, secrets, closeNotify }: DtlsSession, records: Uint8Array): void {
     const { isClient, onKeys } = this.#init;
     this.#endHandshake();
-    this.#kept = { secrets, closeNotify, lastFlight: isClient ? new Uint8Array() : lastFlightOf(records) };
-    this.#send(this.#kept.lastFlight);
+    this.#session = { secrets, closeNotify, lastFlight: isClient ? new Uint8Array() : lastFlightOf(records) };
+    this.#send(this.#session.lastFlight);
     const expected = usableFingerprints(this.#init.fingerprints);
     const presented = fingerprintOf(peerCertificate, expected[0]?.algorithm ?? 'sha-256');
     if (!expected.some(({ value }) => value === presented)) return this.#end(...fingerprintMismatch(presented));
-    if (suite === null) return this.#end('dtls-no-srtp', `supports neither of the SRTP profiles ${OFFERED.join(' and ')}`);
+    if (suite === null) return this.#end('dtls-no-srtp', `supports neither of the SRTP profiles ${OFFERED_SUITES.join(' and ')}`);
     const { saltBytes } = SRTP_SUITES[suite];
     const part = (at: number, bytes: number): Uint8Array => keyingMaterial.subarray(at, at + bytes);
     const keyOf = (side: number): MasterKey => ({
@@ -191,8 +191,8 @@ export class DtlsTransport {
     this.#timer = null;
   }
 
-  #end(cause: string, what: string): void {
+  #end(cause: string, description: string): void {
     this.close();
-    this.#init.carrier.ended(cause, what);
+    this.#init.carrier.ended(cause, description);
   }
 }

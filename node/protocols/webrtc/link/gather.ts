@@ -9,7 +9,7 @@ import type { LinkPaths, LinkPathsInit } from './paths.ts';
 import { ATTRIBUTE, METHOD, stunAddressOf } from './stun.ts';
 import { sendStunRequest } from './stun-transaction.ts';
 import { TurnRelay, type TurnRelayInit } from './turn.ts';
-import { createStreamTurnTransport, createUdpTurnTransport, type TurnTransportUser } from './turn-transport.ts';
+import { createStreamTurnTransport, createUdpTurnTransport, type TurnTransportListener } from './turn-transport.ts';
 import type { LinkInit } from './types.ts';
 
 export interface GatherContext
@@ -22,7 +22,7 @@ export interface GatherContext
 /** Timeout for a server that the link can do without. Without trickle ICE, the description waits this long. */
 const OPTIONAL_WAIT_MS = 3_000;
 /** RFC 8656, 7.4. */
-const PORTS_TRIED = 3;
+const ALLOCATE_ATTEMPTS_MAX = 3;
 
 /** Resolves after the last candidate. Never rejects. */
 export async function gatherServerCandidates({ iceServers, isRelayOnly, timeoutMs }: LinkInit, context: GatherContext): Promise<void> {
@@ -32,7 +32,7 @@ export async function gatherServerCandidates({ iceServers, isRelayOnly, timeoutM
   const servers = (await gate.servers(iceServers)).filter(({ isRelay }) => isRelay || !isRelayOnly);
   const gatherFrom = async (server: AdmittedServer, rank: number): Promise<void> => {
     const type = server.isRelay ? 'relay' : 'srflx';
-    const gathered = await (server.isRelay ? relayed : reflexive)(server, waitMs, context).catch((error) => {
+    const gathered = await (server.isRelay ? gatherRelayed : gatherReflexive)(server, waitMs, context).catch((error) => {
       gate.note(linkFailureOfError(server.isRelay ? 'turn' : 'ice', server.url, error));
       return null;
     });
@@ -43,7 +43,7 @@ export async function gatherServerCandidates({ iceServers, isRelayOnly, timeoutM
   await Promise.all(servers.map(gatherFrom));
 }
 
-async function reflexive(server: AdmittedServer, timeoutMs: number, context: GatherContext): Promise<IceAddress | null> {
+async function gatherReflexive(server: AdmittedServer, timeoutMs: number, context: GatherContext): Promise<IceAddress | null> {
   const { clock, network, ports, routes, gate, paths } = context;
   const socket = await paths.socketAt(await routes.sourceToward(server.address));
   const to = network.address(server.address, server.port);
@@ -60,12 +60,12 @@ async function reflexive(server: AdmittedServer, timeoutMs: number, context: Gat
   return isHostCandidate ? null : mapped;
 }
 
-async function relayed(server: AdmittedServer, timeoutMs: number, context: GatherContext): Promise<IceAddress | null> {
+async function gatherRelayed(server: AdmittedServer, timeoutMs: number, context: GatherContext): Promise<IceAddress | null> {
   const { clock, network, ports, routes, gate, paths, onCheck, onFailure } = context;
   const to = network.address(server.address, server.port);
-  for (let tries = 0; tries < PORTS_TRIED && !gate.signal.aborted; tries++) {
+  for (let attempt = 0; attempt < ALLOCATE_ATTEMPTS_MAX && !gate.signal.aborted; attempt++) {
     const socket = server.transport === 'udp' ? await ports.acquire(await routes.sourceToward(server.address), false) : null;
-    const openTransport = (user: TurnTransportUser) =>
+    const openTransport = (user: TurnTransportListener) =>
       socket === null ? createStreamTurnTransport(server, clock, user) : createUdpTurnTransport(socket, to, user);
     const relay = new TurnRelay({ clock, network, transactions: ports.transactions, server, openTransport, onCheck, onFailure });
     paths.adopt(relay);

@@ -41,7 +41,7 @@ export interface IceInit<Path extends IcePath> {
   /** Called again if the peer nominates another path. `mapped` is the local address as the peer sees it. */
   readonly onSelected: (path: Path, mapped: IceAddress | null, atMs: number) => void;
   /** Called once, after the agent has closed itself. */
-  readonly onConsentLost: (path: Path, how: 'expired' | 'revoked') => void;
+  readonly onConsentLost: (path: Path, reason: 'expired' | 'revoked') => void;
 }
 
 interface Check {
@@ -75,7 +75,7 @@ const RETRANSMIT_MS_FIRST = 100;
 const RETRANSMIT_MS_MAX = 1_600;
 /** Head start for direct paths, so that a relay does not win because of one lost packet. */
 const RELAY_WAIT_MS = 400;
-const CHECKS_KEPT = 8;
+const PENDING_CHECKS_MAX = 8;
 const FORBIDDEN = 403;
 const ROLE_CONFLICT = 487;
 const NEVER = Number.POSITIVE_INFINITY;
@@ -115,7 +115,7 @@ export class IceAgent<Path extends IcePath> {
   }
 
   add(path: Path): void {
-    this.#pairOf(path);
+    this.#getOrAddPair(path);
     this.#schedule();
   }
 
@@ -136,10 +136,10 @@ export class IceAgent<Path extends IcePath> {
       this.#setRole(shouldControl);
     }
     respond(CLASS.success, [ATTRIBUTE.mappedAddress, path.remote]);
-    const pair = this.#pairOf(path);
+    const pair = this.#getOrAddPair(path);
     if (!this.isControlling && request.attributes.has(ATTRIBUTE.useCandidate)) pair.isNominated = true;
     if (pair.answeredMs !== null) this.#maybeSelect(pair, atMs);
-    else if (this.#isTriggered(pair)) this.#check(pair);
+    else if (this.#shouldTriggerCheck(pair)) this.#sendCheck(pair);
     this.#schedule();
   }
 
@@ -181,9 +181,9 @@ export class IceAgent<Path extends IcePath> {
     if (selected !== null) selected.dueMs = Math.min(selected.dueMs, this.#init.clock.nowMs() + RETRANSMIT_MS_FIRST);
   }
 
-  #pairOf(path: Path): Pair<Path> {
-    const known = this.#pairs.find((each) => each.path === path);
-    if (known !== undefined) return known;
+  #getOrAddPair(path: Path): Pair<Path> {
+    const existing = this.#pairs.find((each) => each.path === path);
+    if (existing !== undefined) return existing;
     const pair = { path, checks: [], dueMs: this.#firstDueMs(path), answeredMs: null, mapped: null, isNominated: false };
     this.#pairs.push(pair);
     this.#pairs.sort((one, other) => rankOf(other) - rankOf(one));
@@ -206,12 +206,12 @@ export class IceAgent<Path extends IcePath> {
    * Triggered checks (7.3.1.4) are limited, because two agents that reject each other's responses would trigger each
    * other in a tight loop.
    */
-  #isTriggered(pair: Pair<Path>): boolean {
-    return pair.checks.length < CHECKS_KEPT && this.#isWanted(pair) && (pair.isNominated || !this.#isDeferredRelay(pair.path));
+  #shouldTriggerCheck(pair: Pair<Path>): boolean {
+    return pair.checks.length < PENDING_CHECKS_MAX && this.#shouldCheck(pair) && (pair.isNominated || !this.#isDeferredRelay(pair.path));
   }
 
   /** Once a path is selected, another is checked only if the peer nominates it. */
-  #isWanted(pair: Pair<Path>): boolean {
+  #shouldCheck(pair: Pair<Path>): boolean {
     return this.#selected === null || pair === this.#selected || (pair.isNominated && pair.answeredMs === null);
   }
 
@@ -220,15 +220,15 @@ export class IceAgent<Path extends IcePath> {
   }
 
   #maybeSelect(pair: Pair<Path>, atMs: number): void {
-    const before = this.#selected;
-    if (before !== null && !(pair.isNominated && (!before.isNominated || rankOf(pair) > rankOf(before)))) return;
+    const previous = this.#selected;
+    if (previous !== null && !(pair.isNominated && (!previous.isNominated || rankOf(pair) > rankOf(previous)))) return;
     this.#selected = pair;
     pair.answeredMs = atMs;
-    if (this.#wantsNomination(pair)) this.#check(pair);
+    if (this.#wantsNomination(pair)) this.#sendCheck(pair);
     this.#init.onSelected(pair.path, pair.mapped, atMs);
   }
 
-  #check(pair: Pair<Path>): void {
+  #sendCheck(pair: Pair<Path>): void {
     if (this.remote === null) return;
     const sentMs = this.#init.clock.nowMs();
     const id = this.#init.randomBytes(STUN_ID_BYTES).toString('hex');
@@ -240,9 +240,9 @@ export class IceAgent<Path extends IcePath> {
       [ATTRIBUTE.priority, candidatePriority(pair.path.isRelayed ? 'relay' : 'prflx')],
     ];
     if (nominates) attributes.push([ATTRIBUTE.useCandidate, '']);
-    const isForConsent = pair.answeredMs !== null && !this.#wantsNomination(pair);
-    pair.dueMs = sentMs + (isForConsent ? RETRANSMIT_MS_MAX : Math.min(RETRANSMIT_MS_MAX, RETRANSMIT_MS_FIRST << pair.checks.length));
-    pair.checks = [...pair.checks.slice(1 - CHECKS_KEPT), { id, sentMs, wasControlling: this.isControlling, nominates }];
+    const isConsentCheck = pair.answeredMs !== null && !this.#wantsNomination(pair);
+    pair.dueMs = sentMs + (isConsentCheck ? RETRANSMIT_MS_MAX : Math.min(RETRANSMIT_MS_MAX, RETRANSMIT_MS_FIRST << pair.checks.length));
+    pair.checks = [...pair.checks.slice(1 - PENDING_CHECKS_MAX), { id, sentMs, wasControlling: this.isControlling, nominates }];
     pair.path.send(encodeStun(METHOD.binding | CLASS.request, id, attributes, this.remote.password));
   }
 
@@ -252,7 +252,7 @@ export class IceAgent<Path extends IcePath> {
 
   #schedule(): void {
     const { clock } = this.#init;
-    const checkMs = Math.min(...this.#pairs.filter((pair) => this.#isWanted(pair)).map(({ dueMs }) => dueMs));
+    const checkMs = Math.min(...this.#pairs.filter((pair) => this.#shouldCheck(pair)).map(({ dueMs }) => dueMs));
     const atMs = this.#isClosed || this.remote === null ? NEVER : Math.min(this.#expiryMs(), Math.max(checkMs, this.#pacedUntilMs));
     if (this.#timer?.atMs === atMs) return;
     if (this.#timer !== null) clock.cancel(this.#timer);
@@ -263,15 +263,15 @@ export class IceAgent<Path extends IcePath> {
     const nowMs = this.#init.clock.nowMs();
     this.#timer = null;
     if (this.#selected !== null && nowMs >= this.#expiryMs()) return this.#loseConsent(this.#selected, 'expired');
-    const due = this.#pairs.filter((pair) => this.#isWanted(pair) && pair.dueMs <= nowMs);
+    const due = this.#pairs.filter((pair) => this.#shouldCheck(pair) && pair.dueMs <= nowMs);
     const next = due.find(({ checks }) => checks.length === 0) ?? due[0];
-    if (next !== undefined) this.#check(next);
+    if (next !== undefined) this.#sendCheck(next);
     this.#pacedUntilMs = nowMs + PACE_MS;
     this.#schedule();
   }
 
-  #loseConsent({ path }: Pair<Path>, how: 'expired' | 'revoked'): void {
+  #loseConsent({ path }: Pair<Path>, reason: 'expired' | 'revoked'): void {
     this.close();
-    this.#init.onConsentLost(path, how);
+    this.#init.onConsentLost(path, reason);
   }
 }

@@ -17,8 +17,8 @@ import {
   EARLY_DATAGRAMS_MAX,
   fingerprintMismatch,
   isDtls,
-  isMedia,
-  isRtcp,
+  isMediaPacket,
+  isRtcpPacket,
   type LinkSecurity,
   type LinkSecurityInit,
 } from './security.ts';
@@ -36,17 +36,17 @@ const CHANNELS_MAX = 256;
 /** Maximum size of a message, and of a channel's send buffer. */
 const MESSAGE_BYTES_MAX = 256 * 1024;
 
-let known: Library | string | undefined;
+let loaded: Library | string | undefined;
 
 /** Loads the library, or returns a message that explains why it is unavailable. */
 export function dataChannelLibrary(): Library | string {
   try {
     // Uses require, so that a bundle finds the package next to itself.
-    known ??= createRequire(import.meta.url)('node-datachannel') as Library;
+    loaded ??= createRequire(import.meta.url)('node-datachannel') as Library;
   } catch {
-    known = `node-datachannel cannot be loaded on ${process.platform}-${process.arch}: install quilt-swarm with its optional dependencies`;
+    loaded = `node-datachannel cannot be loaded on ${process.platform}-${process.arch}: install quilt-swarm with its optional dependencies`;
   }
-  return known;
+  return loaded;
 }
 
 /** Rejects if no socket can be opened, or with the code QUILT_NO_LIBRARY. */
@@ -69,7 +69,7 @@ export async function openLibrarySecurity(init: LinkSecurityInit, ports: LinkSoc
 }
 
 /** The library throws for objects that its threads have just closed. */
-function succeeds(call: () => void): boolean {
+function tryCall(call: () => void): boolean {
   try {
     call();
     return true;
@@ -95,7 +95,7 @@ class LibrarySecurity implements LinkSecurity {
   readonly #dataMid: string | undefined;
   readonly #ufrag: string;
   readonly #password = randomText(32);
-  readonly #early: Uint8Array[] = [];
+  readonly #earlyDatagrams: Uint8Array[] = [];
   /** The library's address, known once its first check arrives. */
   #libraryAddress: NetAddress | null = null;
   #carrier: DatagramCarrier | null = null;
@@ -109,7 +109,7 @@ class LibrarySecurity implements LinkSecurity {
     this.#init = init;
     this.#components = components;
     // A placeholder channel that the peer never sees. Without any channel, the library would not offer SCTP.
-    if (labels?.length === 0) this.#hold(connection.createDataChannel('', { negotiated: true, id: UNUSED_STREAM }));
+    if (labels?.length === 0) this.#retainChannel(connection.createDataChannel('', { negotiated: true, id: UNUSED_STREAM }));
     const channels = (labels ?? []).map((label) => connection.createDataChannel(label));
     // The library always offers, so that it can take either DTLS role.
     connection.setLocalDescription('offer');
@@ -126,7 +126,7 @@ class LibrarySecurity implements LinkSecurity {
     track.onClosed(() => track.close());
     track.onOpen(() => this.#maybeSecure());
     track.onMessage((packet) => {
-      if (this.#maybeSecure()) init.listener[isRtcp(packet, 0) ? 'rtcp' : 'rtp'](packet, 0, packet.length, init.clock.nowMs());
+      if (this.#maybeSecure()) init.listener[isRtcpPacket(packet, 0) ? 'rtcp' : 'rtp'](packet, 0, packet.length, init.clock.nowMs());
     });
   }
 
@@ -140,14 +140,14 @@ class LibrarySecurity implements LinkSecurity {
       carrier.ended(...dtlsTimeoutFailure(timeoutMs, this.#hasReceived, isClient)),
     );
     this.#expectedFingerprint = expected?.value;
-    const answer = this.#answerOf(isClient, `${expected?.algorithm} ${expected?.value}`, remote.hasChannels ?? true);
-    if (!succeeds(() => connection.setRemoteDescription(answer, 'answer')))
+    const answer = this.#buildAnswer(isClient, `${expected?.algorithm} ${expected?.value}`, remote.hasChannels ?? true);
+    if (!tryCall(() => connection.setRemoteDescription(answer, 'answer')))
       carrier.ended('dtls-no-fingerprint', 'has an a=fingerprint of the wrong length');
   }
 
   sendRtp(length: number): void {
     // The addon accepts any byte view as a Buffer.
-    if (this.#state === 'secured') succeeds(() => this.#components.track.sendMessageBinary(this.#init.out.head(length) as Buffer));
+    if (this.#state === 'secured') tryCall(() => this.#components.track.sendMessageBinary(this.#init.out.head(length) as Buffer));
   }
 
   sendRtcp(length: number): void {
@@ -157,7 +157,7 @@ class LibrarySecurity implements LinkSecurity {
   receive(bytes: Uint8Array, start: number, end: number): void {
     this.#hasReceived = true;
     if (this.#libraryAddress !== null) this.#components.bridge.send(bytes.subarray(start, end), this.#libraryAddress);
-    else if (this.#early.length < EARLY_DATAGRAMS_MAX) this.#early.push(new Uint8Array(bytes.subarray(start, end)));
+    else if (this.#earlyDatagrams.length < EARLY_DATAGRAMS_MAX) this.#earlyDatagrams.push(new Uint8Array(bytes.subarray(start, end)));
   }
 
   close(): boolean {
@@ -188,7 +188,7 @@ class LibrarySecurity implements LinkSecurity {
     else carrier.ended('dtls-handshake', 'failed the DTLS handshake');
   }
 
-  #answerOf(isClient: boolean, fingerprint: string, hasChannels: boolean): string {
+  #buildAnswer(isClient: boolean, fingerprint: string, hasChannels: boolean): string {
     const { host, port } = this.#components.bridge.local;
     const lines = [
       'v=0',
@@ -211,16 +211,19 @@ class LibrarySecurity implements LinkSecurity {
   }
 
   readonly #onCheck: CheckHandler = (request, base, sender) => {
-    const inner = base === this.#components.bridge && isAuthentic(request, this.#password) ? sender() : null;
-    if (inner === null || (this.#libraryAddress === null && !base.claim(inner, { receive: this.#forward }))) return;
-    this.#libraryAddress ??= inner;
-    base.send(encodeStun(METHOD.binding | CLASS.success, request.id, [[ATTRIBUTE.mappedAddress, inner]], this.#password), inner);
-    for (const datagram of this.#early.splice(0)) base.send(datagram, inner);
+    const librarySide = base === this.#components.bridge && isAuthentic(request, this.#password) ? sender() : null;
+    if (librarySide === null || (this.#libraryAddress === null && !base.claim(librarySide, { receive: this.#forward }))) return;
+    this.#libraryAddress ??= librarySide;
+    base.send(
+      encodeStun(METHOD.binding | CLASS.success, request.id, [[ATTRIBUTE.mappedAddress, librarySide]], this.#password),
+      librarySide,
+    );
+    for (const datagram of this.#earlyDatagrams.splice(0)) base.send(datagram, librarySide);
   };
 
   readonly #forward = (bytes: Uint8Array, start: number, end: number): void => {
     const first = bytes[start] as number;
-    if (isMedia(first) || isDtls(first)) this.#carrier?.send(bytes.subarray(start, end));
+    if (isMediaPacket(first) || isDtls(first)) this.#carrier?.send(bytes.subarray(start, end));
   };
 
   /**
@@ -237,21 +240,21 @@ class LibrarySecurity implements LinkSecurity {
     return this.#state === 'secured';
   }
 
-  #hold(inner: NodeDataChannel.DataChannel): void {
-    this.#channels.add(inner);
-    inner.onClosed(() => this.#channels.delete(inner));
+  #retainChannel(librarySide: NodeDataChannel.DataChannel): void {
+    this.#channels.add(librarySide);
+    librarySide.onClosed(() => this.#channels.delete(librarySide));
   }
 
-  #adopt(inner: NodeDataChannel.DataChannel): void {
-    this.#hold(inner);
-    if (this.#state === 'closed' || this.#channels.size > CHANNELS_MAX) return inner.close();
+  #adopt(librarySide: NodeDataChannel.DataChannel): void {
+    this.#retainChannel(librarySide);
+    if (this.#state === 'closed' || this.#channels.size > CHANNELS_MAX) return librarySide.close();
     const channel: DataChannel = {
-      label: inner.getLabel(),
+      label: librarySide.getLabel(),
       onMessage: null,
       send: (message) =>
-        inner.isOpen() &&
-        inner.bufferedAmount() < MESSAGE_BYTES_MAX &&
-        succeeds(() => (typeof message === 'string' ? inner.sendMessage(message) : inner.sendMessageBinary(message))),
+        librarySide.isOpen() &&
+        librarySide.bufferedAmount() < MESSAGE_BYTES_MAX &&
+        tryCall(() => (typeof message === 'string' ? librarySide.sendMessage(message) : librarySide.sendMessageBinary(message))),
     };
     let isAnnounced = false;
     const announceOnce = (): boolean => {
@@ -259,8 +262,10 @@ class LibrarySecurity implements LinkSecurity {
       isAnnounced = true;
       return this.#state === 'secured';
     };
-    inner.onOpen(announceOnce);
-    inner.onMessage((message) => announceOnce() && channel.onMessage?.(message instanceof ArrayBuffer ? new Uint8Array(message) : message));
-    if (inner.isOpen()) announceOnce();
+    librarySide.onOpen(announceOnce);
+    librarySide.onMessage(
+      (message) => announceOnce() && channel.onMessage?.(message instanceof ArrayBuffer ? new Uint8Array(message) : message),
+    );
+    if (librarySide.isOpen()) announceOnce();
   }
 }

@@ -10,7 +10,7 @@ import { CONSENT_TIMEOUT_MS, IceAgent } from './ice.ts';
 import { areSameCredentials, checkLinkParameters, localDtlsSetup } from './parameters.ts';
 import { type LinkPath, type LinkPathOwner, LinkPaths, type LinkPathsInit } from './paths.ts';
 import { type CheckHandler, randomText } from './ports.ts';
-import { type DatagramCarrier, isDtls, isMedia, type LinkSecurity } from './security.ts';
+import { type DatagramCarrier, isDtls, isMediaPacket, type LinkSecurity } from './security.ts';
 import { randomBytes } from './small-crypto.ts';
 import { ATTRIBUTE, decodeStun, isResponse, stunNumberOf } from './stun.ts';
 import type { LinkFailure, LinkInit, LinkListener, LinkParameters, WebrtcLink } from './types.ts';
@@ -24,14 +24,14 @@ export interface IceLinkComponents extends Omit<LinkPathsInit, 'isRelayOnly' | '
 /** How long the path is kept for a security layer that cannot close immediately. */
 const LINGER_MS = 2_000;
 /** If all of the peer's candidates were disallowed, it has this long to send a check from an allowed address. */
-const REFUSED_WAIT_MS = 2_000;
+const REJECTED_CANDIDATES_WAIT_MS = 2_000;
 
 export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
   readonly #init: LinkInit;
   readonly #components: IceLinkComponents;
   readonly #listener: LinkListener;
   readonly #security: LinkSecurity;
-  readonly #name: string;
+  readonly #ufragPrefix: string;
   readonly #paths: LinkPaths;
   /** The local candidates so far. `#emittedCount` is the number that the listener has received since ICE last started. */
   readonly #candidates: (string | null)[] = [];
@@ -52,7 +52,7 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
     this.#listener = init.listener;
     this.#security = components.security;
     this.#remote = init.offered;
-    this.#name = ports.register(this.#onCheck);
+    this.#ufragPrefix = ports.register(this.#onCheck);
     this.#paths = new LinkPaths({
       network,
       ports,
@@ -87,15 +87,15 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
   }
 
   setRemote(remote: LinkParameters): void {
-    const known = this.#ice.remote;
-    if (this.#isClosed || (known !== null && areSameCredentials(known, remote))) return;
+    const currentCredentials = this.#ice.remote;
+    if (this.#isClosed || (currentCredentials !== null && areSameCredentials(currentCredentials, remote))) return;
     this.#remote ??= remote;
     const problem = checkLinkParameters({ ...remote, fingerprints: this.#remote.fingerprints });
     if (problem !== null) return void this.#after(0, () => this.#fail(problem));
-    if (known !== null) this.restart();
+    if (currentCredentials !== null) this.restart();
     if (remote.isLite) this.#ice.isControlling = true;
     this.#ice.start(remote);
-    this.#deadline = this.#after(this.#init.timeoutMs, () => this.#giveUp());
+    this.#deadline = this.#after(this.#init.timeoutMs, () => this.#failWithNoPath());
   }
 
   addCandidate(line: string | null): void {
@@ -103,7 +103,7 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
     if (this.#isClosed) return;
     if (line !== null) void gate.candidate(line).then((candidate) => candidate && this.#paths.add(candidate));
     else if (this.#init.offered === null && !this.#init.isRelayOnly && gate.hasRefused)
-      this.#after(REFUSED_WAIT_MS, () => this.#paths.all.length === 0 && this.#giveUp());
+      this.#after(REJECTED_CANDIDATES_WAIT_MS, () => this.#paths.all.length === 0 && this.#failWithNoPath());
   }
 
   restart(): void {
@@ -138,7 +138,7 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
     this.#ice.close();
     this.#selectedAgent?.close();
     gate.close();
-    ports.unregister(this.#name);
+    ports.unregister(this.#ufragPrefix);
     if (this.#init.impairedLink?.isCut) this.#path = null;
     if (this.#security.close()) this.free();
     else this.#deadline = clock.at(clock.nowMs() + LINGER_MS, () => this.free());
@@ -159,8 +159,8 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
     else this.#path?.send(datagram);
   }
 
-  ended(cause: string, what: string): void {
-    if (this.#path !== null) this.#fail(linkTargetFailure(cause, `${formatIceAddress(this.#path.remote)} ${what}`));
+  ended(cause: string, description: string): void {
+    if (this.#path !== null) this.#fail(linkTargetFailure(cause, `${formatIceAddress(this.#path.remote)} ${description}`));
   }
 
   onPathAdded(path: LinkPath): void {
@@ -169,7 +169,7 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
 
   receive(path: LinkPath, bytes: Uint8Array, start: number, end: number, atMs: number): void {
     const first = end > start ? (bytes[start] as number) : 0;
-    if (isMedia(first) || isDtls(first)) return this.#security.receive(bytes, start, end, atMs);
+    if (isMediaPacket(first) || isDtls(first)) return this.#security.receive(bytes, start, end, atMs);
     if (this.#isClosed) return;
     const message = decodeStun(bytes.subarray(start, end));
     if (message === null) this.#listener.rejected('malformed');
@@ -202,12 +202,12 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
         else gate.note(failure);
       },
     });
-    if (this.#candidates.length === 0) this.#fail(gate.whyNoRelay());
+    if (this.#candidates.length === 0) this.#fail(gate.noRelayFailure());
     else this.#emitCandidates(null);
   }
 
-  #emitCandidates(...more: (string | null)[]): void {
-    this.#candidates.push(...more);
+  #emitCandidates(...newCandidates: (string | null)[]): void {
+    this.#candidates.push(...newCandidates);
     while (!this.#isClosed && this.#emittedCount < this.#candidates.length)
       this.#listener.candidate(this.#candidates[this.#emittedCount++] ?? null);
   }
@@ -216,15 +216,18 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
     const agent: IceAgent<LinkPath> = new IceAgent({
       clock: this.#components.clock,
       randomBytes,
-      local: { ufrag: this.#name + randomText(8), password: randomText(32) },
+      local: { ufrag: this.#ufragPrefix + randomText(8), password: randomText(32) },
       isControlling,
       onSelected: (path, mapped, atMs) => this.#select(agent, path, mapped, atMs),
-      onConsentLost: ({ remote }, how) => {
+      onConsentLost: ({ remote }, reason) => {
         // Without consent, not even a close_notify may be sent.
         this.#path = null;
-        const silence = `has not responded to consent checks for ${CONSENT_TIMEOUT_MS / 1000} s: it has stopped or dropped this connection, or the network path is down`;
+        const expiredText = `has not responded to consent checks for ${CONSENT_TIMEOUT_MS / 1000} s: it has stopped or dropped this connection, or the network path is down`;
         this.#fail(
-          linkTargetFailure(`consent-${how}`, `${formatIceAddress(remote)} ${how === 'expired' ? silence : 'revoked consent (STUN 403)'}`),
+          linkTargetFailure(
+            `consent-${reason}`,
+            `${formatIceAddress(remote)} ${reason === 'expired' ? expiredText : 'revoked consent (STUN 403)'}`,
+          ),
         );
       },
     });
@@ -238,8 +241,8 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
     this.#selectedAgent?.close();
     this.#selectedAgent = agent;
     this.#clearDeadline();
-    const direct = mapped === null || formatIceAddress(mapped) === formatIceAddress(path.base.local) ? 'host' : 'srflx';
-    this.#listener.reached(atMs, path.isRelayed ? 'relay' : direct);
+    const directType = mapped === null || formatIceAddress(mapped) === formatIceAddress(path.base.local) ? 'host' : 'srflx';
+    this.#listener.reached(atMs, path.isRelayed ? 'relay' : directType);
     if (isFirst && !this.#isClosed) this.#security.start(this.#remote as LinkParameters, this);
   }
 
@@ -253,9 +256,9 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
     this.#deadline = null;
   }
 
-  #giveUp(): void {
+  #failWithNoPath(): void {
     const tried = this.#paths.all.map(({ remote }) => remote);
-    this.#fail(this.#components.gate.whyNoPath(tried, this.#ice.lastRejection, this.#init.timeoutMs));
+    this.#fail(this.#components.gate.noPathFailure(tried, this.#ice.lastRejection, this.#init.timeoutMs));
   }
 
   #fail(failure: LinkFailure): void {

@@ -17,7 +17,7 @@ import type { LinkInit, LinksInit, WebrtcLinks } from './types.ts';
 /** The largest received packet, which a server may forward, plus the SRTP overhead. */
 const OUT_BYTES = 2_100;
 /** Links to hosts beyond this number get dedicated sockets. */
-const SHARINGS_MAX = 1_024;
+const SHARED_HOSTS_MAX = 1_024;
 
 /** `library` is OpenSSL, or the reason it is unavailable. */
 export function createLinks({ clock, network }: LinksInit, library: OpenSsl | string = openSsl()): WebrtcLinks {
@@ -25,14 +25,14 @@ export function createLinks({ clock, network }: LinksInit, library: OpenSsl | st
   const ports = new LinkSockets(network);
   const line = new DelayLine(network, clock.nowMs);
   const routes = createRouteCache(clock);
-  const sharings = new Map<string, SocketSharing>();
+  const sharingByHost = new Map<string, SocketSharing>();
   const links = new Set<IceLink>();
   const onFreed = (link: IceLink): void => void links.delete(link);
   const algorithm = 'sha-256';
   const fingerprints = typeof library === 'string' ? [] : [{ algorithm, value: fingerprintOf(library.certificate(), algorithm) }];
   let isClosed = false;
 
-  function securityOf({ listener, timeoutMs, channels }: LinkInit): LinkSecurity | Promise<LinkSecurity> {
+  function createSecurity({ listener, timeoutMs, channels }: LinkInit): LinkSecurity | Promise<LinkSecurity> {
     const init = { clock, out, listener, timeoutMs };
     return typeof library === 'string' || channels !== null
       ? openLibrarySecurity(init, ports, channels)
@@ -40,8 +40,8 @@ export function createLinks({ clock, network }: LinksInit, library: OpenSsl | st
   }
 
   function sharingOf(toward: string): SocketSharing | null {
-    if (!sharings.has(toward) && sharings.size < SHARINGS_MAX) sharings.set(toward, new SocketSharing());
-    return sharings.get(toward) ?? null;
+    if (!sharingByHost.has(toward) && sharingByHost.size < SHARED_HOSTS_MAX) sharingByHost.set(toward, new SocketSharing());
+    return sharingByHost.get(toward) ?? null;
   }
 
   return {
@@ -54,7 +54,7 @@ export function createLinks({ clock, network }: LinksInit, library: OpenSsl | st
       const source = await routes.sourceToward(towardAddresses[0] as string);
       const gate = new AddressGate({ clock, routes, toward, towardAddresses, source, admitTarget: init.admitTarget });
       const sharing = init.ports === 'shared' ? sharingOf(toward) : null;
-      const link = new IceLink(init, { clock, network, ports, routes, gate, sharing, line, onFreed, security: await securityOf(init) });
+      const link = new IceLink(init, { clock, network, ports, routes, gate, sharing, line, onFreed, security: await createSecurity(init) });
       links.add(link);
       try {
         if (isClosed) throw Object.assign(new Error('the links are closed'), { code: 'ECANCELED' });

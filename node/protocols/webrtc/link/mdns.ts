@@ -11,13 +11,13 @@ export const MDNS_GROUP: IceAddress = { host: '224.0.0.251', port: 5353 };
 const HEADER_BYTES = 12;
 const A = 1;
 const AAAA = 28;
-const INTERNET = 1;
-const TRIES = 3;
+const CLASS_IN = 1;
+const ATTEMPTS_MAX = 3;
 const RETRY_MS = 1_000;
 
-function queryOf(id: Buffer, name: string, type: number): Buffer {
+function buildQuery(id: Buffer, name: string, type: number): Buffer {
   const labels = name.split('.').flatMap((label) => [label.length, ...Buffer.from(label)]);
-  return Buffer.from([...id, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, ...labels, 0, 0, type, 0, INTERNET]);
+  return Buffer.from([...id, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, ...labels, 0, 0, type, 0, CLASS_IN]);
 }
 
 /** Skips a name, which ends with an empty label or a pointer. Pointers are not followed. */
@@ -30,19 +30,19 @@ function skipName(bytes: Buffer, start: number): number {
 }
 
 /** Returns the first address in a response's records. Accepts any input. */
-export function mdnsAddressIn(bytes: Buffer): string | null {
+export function parseMdnsAddress(bytes: Buffer): string | null {
   if (bytes.length < HEADER_BYTES) return null;
   let at = HEADER_BYTES;
   for (let questions = bytes.readUInt16BE(4); questions > 0 && at < bytes.length; questions--) at = skipName(bytes, at) + 4;
   for (;;) {
     // Type, class, TTL and length precede the data.
-    const data = skipName(bytes, at) + 10;
-    if (data > bytes.length) return null;
-    const type = bytes.readUInt16BE(data - 10);
-    at = data + bytes.readUInt16BE(data - 2);
+    const dataAt = skipName(bytes, at) + 10;
+    if (dataAt > bytes.length) return null;
+    const type = bytes.readUInt16BE(dataAt - 10);
+    at = dataAt + bytes.readUInt16BE(dataAt - 2);
     if (at > bytes.length) return null;
-    if (type === A && at - data === 4) return formatIpv4(bytes.readInt32BE(data));
-    if (type === AAAA && at - data === 16) return formatIpv6([0, 4, 8, 12].map((word) => bytes.readInt32BE(data + word)));
+    if (type === A && at - dataAt === 4) return formatIpv4(bytes.readInt32BE(dataAt));
+    if (type === AAAA && at - dataAt === 16) return formatIpv6([0, 4, 8, 12].map((word) => bytes.readInt32BE(dataAt + word)));
   }
 }
 
@@ -51,18 +51,18 @@ export async function queryMdns(name: string, source: string, clock: Clock, sign
   const socket = createSocket('udp4');
   const id = randomBytes(2);
   const answered = new AbortController();
-  const over = AbortSignal.any([signal, answered.signal]);
+  const stopSignal = AbortSignal.any([signal, answered.signal]);
   let address: string | null = null;
   socket.on('message', (bytes) => {
-    address ??= mdnsAddressIn(bytes);
+    address ??= parseMdnsAddress(bytes);
     if (address !== null) answered.abort();
   });
   try {
     await new Promise<void>((resolve, reject) => socket.on('error', reject).bind(0, source, resolve));
     socket.setMulticastInterface(source);
-    for (let tries = 0; tries < TRIES && !over.aborted; tries++) {
-      for (const type of [A, AAAA]) socket.send(queryOf(id, name, type), MDNS_GROUP.port, MDNS_GROUP.host);
-      await clock.until(clock.nowMs() + RETRY_MS, over);
+    for (let attempt = 0; attempt < ATTEMPTS_MAX && !stopSignal.aborted; attempt++) {
+      for (const type of [A, AAAA]) socket.send(buildQuery(id, name, type), MDNS_GROUP.port, MDNS_GROUP.host);
+      await clock.until(clock.nowMs() + RETRY_MS, stopSignal);
     }
     return address;
   } finally {

@@ -5,14 +5,14 @@ import { SRTP_NOT_AUTHENTIC, SRTP_REPLAYED, SrtpReceiver, SrtpSender } from '../
 import type { OpenSsl } from '../../media/openssl.ts';
 import { DtlsTransport } from './dtls.ts';
 import { localDtlsSetup } from './parameters.ts';
-import { type DatagramCarrier, EARLY_DATAGRAMS_MAX, isDtls, isRtcp, type LinkSecurity, type LinkSecurityInit } from './security.ts';
+import { type DatagramCarrier, EARLY_DATAGRAMS_MAX, isDtls, isRtcpPacket, type LinkSecurity, type LinkSecurityInit } from './security.ts';
 import type { LinkParameters } from './types.ts';
 
 export class OpenSslSecurity implements LinkSecurity {
   readonly fingerprints: LinkSecurity['fingerprints'];
   readonly #init: LinkSecurityInit;
   readonly #library: OpenSsl;
-  readonly #early: Uint8Array[] = [];
+  readonly #earlyDatagrams: Uint8Array[] = [];
   #carrier: DatagramCarrier | null = null;
   #dtls: DtlsTransport | null = null;
   #sender: SrtpSender | null = null;
@@ -42,7 +42,7 @@ export class OpenSslSecurity implements LinkSecurity {
       },
     });
     this.#dtls.start();
-    for (const datagram of this.#early.splice(0)) this.#dtls.receive(datagram);
+    for (const datagram of this.#earlyDatagrams.splice(0)) this.#dtls.receive(datagram);
   }
 
   sendRtp(length: number): void {
@@ -60,7 +60,7 @@ export class OpenSslSecurity implements LinkSecurity {
     // Media may arrive before the last DTLS flight.
     if (this.#receiver === null) return;
     const { listener } = this.#init;
-    const isReport = isRtcp(bytes, start);
+    const isReport = isRtcpPacket(bytes, start);
     const length = isReport ? this.#receiver.unprotectRtcp(bytes, start, end - start) : this.#receiver.unprotect(bytes, start, end - start);
     if (length === SRTP_NOT_AUTHENTIC) listener.rejected('auth');
     else if (length < 0) listener.rejected(length === SRTP_REPLAYED ? 'replayed' : 'malformed');
@@ -80,6 +80,6 @@ export class OpenSslSecurity implements LinkSecurity {
 
   #receiveDtls(datagram: Uint8Array): void {
     if (this.#dtls !== null) this.#dtls.receive(datagram);
-    else if (this.#early.length < EARLY_DATAGRAMS_MAX) this.#early.push(new Uint8Array(datagram));
+    else if (this.#earlyDatagrams.length < EARLY_DATAGRAMS_MAX) this.#earlyDatagrams.push(new Uint8Array(datagram));
   }
 }

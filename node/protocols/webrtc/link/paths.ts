@@ -157,7 +157,7 @@ export class LinkPaths {
 
   /** Paths survive one restart, because a peer need not repeat its candidates, and may send new ones early. */
   restart(inUse: LinkPath | null): void {
-    this.#keep((path) => path.isFresh || path === inUse);
+    this.#retainPaths((path) => path.isFresh || path === inUse);
     for (const path of this.all) path.isFresh = false;
     this.#candidates.clear();
   }
@@ -168,31 +168,31 @@ export class LinkPaths {
 
   close(): void {
     this.#isClosed = true;
-    this.#keep(() => false);
+    this.#retainPaths(() => false);
     for (const base of this.#bases) base.close();
   }
 
-  #keep(isKept: (path: LinkPath) => boolean): void {
+  #retainPaths(isKept: (path: LinkPath) => boolean): void {
     for (const path of this.all.filter((each) => !isKept(each))) {
       const { base, remote } = path;
       path.close();
       base.release(remote);
-      this.#init.sharing?.forget(remote, this);
+      this.#init.sharing?.removeAddress(remote, this);
     }
     this.all = this.all.filter(isKept);
   }
 
   #pair(base: IceBase, remote: NetAddress, priority: number): LinkPath | null {
     const { owner, sharing } = this.#init;
-    const known = this.all.find((path) => path.base === base && path.remote === remote);
-    if (known !== undefined) {
-      known.isFresh = true;
-      return known;
+    const existing = this.all.find((path) => path.base === base && path.remote === remote);
+    if (existing !== undefined) {
+      existing.isFresh = true;
+      return existing;
     }
     if (this.#isClosed || this.all.length >= PATHS_MAX || isIP(base.local.host) !== remote.family) return null;
     const path = new LinkPath(base, remote, priority, this.#init);
     if (!base.claim(remote, path)) return null;
-    sharing?.note(remote, this);
+    sharing?.recordAddress(remote, this);
     this.all = [...this.all, path];
     owner.onPathAdded(path);
     return path;

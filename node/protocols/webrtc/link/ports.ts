@@ -31,7 +31,7 @@ export interface IceBase {
 export type CheckHandler = (request: StunMessage, base: IceBase, sender: () => NetAddress | null, atMs: number) => void;
 
 /** Length of the prefix shared by all ufrags of one link. */
-const LINK_NAME_LENGTH = 8;
+const UFRAG_PREFIX_LENGTH = 8;
 /** More links per socket give larger batches, but fill the socket's buffer sooner. */
 const LINKS_PER_SOCKET = 512;
 /** Number of concurrent links with distinct peer addresses required before sockets are shared. */
@@ -59,7 +59,7 @@ export class SocketSharing {
     return this.#isSafe;
   }
 
-  note(remote: NetAddress, link: object): void {
+  recordAddress(remote: NetAddress, link: object): void {
     const owner = this.#owners.get(remote);
     if (owner === undefined) {
       this.#owners.set(remote, link);
@@ -70,7 +70,7 @@ export class SocketSharing {
     }
   }
 
-  forget(remote: NetAddress, link: object): void {
+  removeAddress(remote: NetAddress, link: object): void {
     if (this.#owners.get(remote) === link) this.#owners.delete(remote);
   }
 }
@@ -83,11 +83,11 @@ class SocketBase implements IceBase {
   readonly drops: IceBase['drops'];
   readonly close: IceBase['close'];
 
-  constructor(socket: PacketSocket, leave: () => void) {
+  constructor(socket: PacketSocket, onClose: () => void) {
     this.local = socket.local;
     this.send = socket.send;
     this.drops = socket.drops;
-    this.close = leave;
+    this.close = onClose;
   }
 
   claim({ index }: NetAddress, receiver: DatagramReceiver): boolean {
@@ -101,7 +101,7 @@ class SocketBase implements IceBase {
   }
 }
 
-interface SocketUse {
+interface SocketEntry {
   readonly host: string;
   readonly port: Promise<SocketBase>;
   users: number;
@@ -113,8 +113,8 @@ export class LinkSockets implements PacketSink {
   readonly #network: PacketNetwork;
   readonly #checkHandlers = new Map<string, CheckHandler>();
   readonly #byTag = new Map<number, SocketBase>();
-  readonly #shared = new Set<SocketUse>();
-  #tags = 0;
+  readonly #shared = new Set<SocketEntry>();
+  #nextTag = 0;
 
   constructor(network: PacketNetwork) {
     this.#network = network;
@@ -123,7 +123,7 @@ export class LinkSockets implements PacketSink {
 
   /** Registers a handler and returns a ufrag prefix. Checks for ufrags with that prefix go to the handler. */
   register(handler: CheckHandler): string {
-    const name = randomText(LINK_NAME_LENGTH);
+    const name = randomText(UFRAG_PREFIX_LENGTH);
     if (this.#checkHandlers.has(name)) return this.register(handler);
     this.#checkHandlers.set(name, handler);
     return name;
@@ -136,10 +136,10 @@ export class LinkSockets implements PacketSink {
   /** Acquires a socket at a local address. Rejects with a socket error. */
   acquire(host: string, isShared: boolean): Promise<IceBase> {
     const available = isShared ? this.#shared.values().find((each) => each.host === host && each.users < LINKS_PER_SOCKET) : undefined;
-    const use = available ?? this.#open(host);
-    if (isShared) this.#shared.add(use);
-    use.users++;
-    return use.port;
+    const entry = available ?? this.#open(host);
+    if (isShared) this.#shared.add(entry);
+    entry.users++;
+    return entry.port;
   }
 
   packet(socketTag: number, offset: number, length: number, from: number, atMs: number): void {
@@ -160,7 +160,12 @@ export class LinkSockets implements PacketSink {
     const message = isRequest || this.transactions.size > 0 ? decodeStun(bytes.subarray(start, end)) : null;
     if (message === null) return false;
     if (isRequest) {
-      this.#checkHandlers.get(usernameOf(message).slice(0, LINK_NAME_LENGTH))?.(message, port, () => this.#network.senderAt(start), atMs);
+      this.#checkHandlers.get(usernameOf(message).slice(0, UFRAG_PREFIX_LENGTH))?.(
+        message,
+        port,
+        () => this.#network.senderAt(start),
+        atMs,
+      );
       return true;
     }
     const onResponse = this.transactions.get(message.id);
@@ -168,25 +173,25 @@ export class LinkSockets implements PacketSink {
     return onResponse !== undefined;
   }
 
-  #open(host: string): SocketUse {
-    const tag = this.#tags++;
-    const opened = (socket: PacketSocket): SocketBase => {
+  #open(host: string): SocketEntry {
+    const tag = this.#nextTag++;
+    const onOpened = (socket: PacketSocket): SocketBase => {
       const port = new SocketBase(socket, () => {
-        if (--use.users > 0) return;
-        this.#shared.delete(use);
+        if (--entry.users > 0) return;
+        this.#shared.delete(entry);
         this.#byTag.delete(tag);
         socket.close();
       });
       this.#byTag.set(tag, port);
       return port;
     };
-    const refused = (error: unknown): never => {
-      this.#shared.delete(use);
+    const onOpenFailed = (error: unknown): never => {
+      this.#shared.delete(entry);
       // The address table is full. Without a code, the error would count against the target.
       throw error instanceof RangeError ? Object.assign(error, { code: 'ENOBUFS' }) : error;
     };
     const socket = this.#network.openPackets({ host, port: 0, tag, usesGso: true });
-    const use: SocketUse = { host, users: 0, port: socket.then(opened, refused) };
-    return use;
+    const entry: SocketEntry = { host, users: 0, port: socket.then(onOpened, onOpenFailed) };
+    return entry;
   }
 }

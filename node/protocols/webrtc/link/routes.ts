@@ -17,20 +17,20 @@ export interface RouteCache {
   readonly sourceToward: (address: string) => Promise<string>;
 }
 
-function cached<T>(clock: Clock, load: (key: string) => Promise<T>): (key: string) => Promise<T> {
-  const answers = new Map<string, { readonly answer: Promise<T>; readonly untilMs: number }>();
+function withCache<T>(clock: Clock, load: (key: string) => Promise<T>): (key: string) => Promise<T> {
+  const entries = new Map<string, { readonly answer: Promise<T>; readonly untilMs: number }>();
   return (key) => {
-    const kept = answers.get(key);
-    if (kept !== undefined && clock.nowMs() < kept.untilMs) return kept.answer;
-    if (answers.size >= CACHE_SIZE_MAX) answers.clear();
+    const entry = entries.get(key);
+    if (entry !== undefined && clock.nowMs() < entry.untilMs) return entry.answer;
+    if (entries.size >= CACHE_SIZE_MAX) entries.clear();
     const answer = load(key);
-    answers.set(key, { answer, untilMs: clock.nowMs() + CACHE_MS });
-    answer.catch(() => answers.delete(key));
+    entries.set(key, { answer, untilMs: clock.nowMs() + CACHE_MS });
+    answer.catch(() => entries.delete(key));
     return answer;
   };
 }
 
 export const createRouteCache = (clock: Clock): RouteCache => ({
-  addressesOf: cached(clock, async (host) => (await lookup(host, { all: true, order: 'ipv4first' })).map(({ address }) => address)),
-  sourceToward: cached(clock, (address) => localAddressToward(address, ANY_PORT)),
+  addressesOf: withCache(clock, async (host) => (await lookup(host, { all: true, order: 'ipv4first' })).map(({ address }) => address)),
+  sourceToward: withCache(clock, (address) => localAddressToward(address, ANY_PORT)),
 });

@@ -16,7 +16,7 @@ export interface LinkSecurityInit extends Pick<LinkInit, 'listener' | 'timeoutMs
 export interface DatagramCarrier {
   send(datagram: Uint8Array): void;
   /** `description` completes a sentence whose subject is the peer. */
-  ended(cause: string, what: string): void;
+  ended(cause: string, description: string): void;
 }
 
 /** Receives DTLS and SRTP packets, even before `start`. */
@@ -34,22 +34,22 @@ export const EARLY_DATAGRAMS_MAX = 4;
 
 // RFC 7983, 7, and RFC 5761, 4.
 export const isDtls = (first: number): boolean => first >= 20 && first < 64;
-export const isMedia = (first: number): boolean => first >> 6 === 2;
-export const isRtcp = (bytes: Uint8Array, start: number): boolean => (bytes[start + 1] as number) >> 5 === 6;
+export const isMediaPacket = (first: number): boolean => first >> 6 === 2;
+export const isRtcpPacket = (bytes: Uint8Array, start: number): boolean => (bytes[start + 1] as number) >> 5 === 6;
 
-type Ending = readonly [cause: string, what: string];
+type DtlsFailure = readonly [cause: string, what: string];
 
-export const fingerprintMismatch = (presented: string): Ending => [
+export const fingerprintMismatch = (presented: string): DtlsFailure => [
   'dtls-fingerprint',
   `presented a certificate that does not match its a=fingerprint: ${presented}`,
 ];
 
-export function dtlsTimeoutFailure(timeoutMs: number, hasReceived: boolean, isClient: boolean): Ending {
+export function dtlsTimeoutFailure(timeoutMs: number, hasReceived: boolean, isClient: boolean): DtlsFailure {
   if (hasReceived)
     return [
       'dtls-timeout',
       `started DTLS but did not finish within ${timeoutMs} ms: it is overloaded, or large packets are being lost (MTU)`,
     ];
-  const missed = isClient ? 'did not respond to the ClientHello' : 'sent no ClientHello, although its a=setup makes it the DTLS client';
-  return ['dtls-no-answer', `completed ICE, but within ${timeoutMs} ms ${missed}`];
+  const symptom = isClient ? 'did not respond to the ClientHello' : 'sent no ClientHello, although its a=setup makes it the DTLS client';
+  return ['dtls-no-answer', `completed ICE, but within ${timeoutMs} ms ${symptom}`];
 }

@@ -55,7 +55,7 @@ export interface StunMessage {
   readonly bytes: Buffer;
 }
 
-export const padded = (length: number): number => (length + 3) & ~3;
+export const alignToWord = (length: number): number => (length + 3) & ~3;
 
 /** Adds MESSAGE-INTEGRITY if there is a key, and always FINGERPRINT. `type` combines a method and a class. */
 export function encodeStun(type: number, id: string, attributes: readonly StunAttribute[], key: StunKey | null): Buffer {
@@ -65,7 +65,7 @@ export function encodeStun(type: number, id: string, attributes: readonly StunAt
   header.write(id, 8, 'hex');
   const values = attributes.map(([name, value]) => [name, bytesOf(value, header)] as const);
   const trailerBytes = (key === null ? 0 : INTEGRITY_BYTES) + FINGERPRINT_BYTES;
-  const bodyBytes = values.reduce((sum, [, value]) => sum + 4 + padded(value.length), trailerBytes);
+  const bodyBytes = values.reduce((sum, [, value]) => sum + 4 + alignToWord(value.length), trailerBytes);
   header.writeUInt16BE(bodyBytes, 2);
   const bytes = Buffer.concat([header], STUN_HEADER_BYTES + bodyBytes);
   let at = STUN_HEADER_BYTES;
@@ -73,7 +73,7 @@ export function encodeStun(type: number, id: string, attributes: readonly StunAt
     bytes.writeUInt16BE(name, at);
     bytes.writeUInt16BE(value.length, at + 2);
     bytes.set(value, at + 4);
-    at += 4 + padded(value.length);
+    at += 4 + alignToWord(value.length);
   };
   for (const [name, value] of values) put(name, value);
   if (key !== null) put(ATTRIBUTE.integrity, digestOf(bytes, at, key));
@@ -118,7 +118,7 @@ export function decodeStun(datagram: Uint8Array): StunMessage | null {
     if (at + 4 + length > bytes.length) return null;
     if (name === ATTRIBUTE.fingerprint && (length !== 4 || bytes.readInt32BE(at + 4) !== fingerprintOf(bytes, at))) return null;
     if (!attributes.has(name) && !attributes.has(ATTRIBUTE.integrity)) attributes.set(name, bytes.subarray(at + 4, at + 4 + length));
-    at += 4 + padded(length);
+    at += 4 + alignToWord(length);
   }
   return { method: type & ~CLASS_BITS, class: type & CLASS_BITS, id: bytes.toString('hex', 8, STUN_HEADER_BYTES), attributes, bytes };
 }

@@ -14,12 +14,12 @@ import { formatIceAddress, type IceAddress } from './candidate.ts';
 import { type CheckHandler, type DatagramReceiver, type IceBase, isBindingRequest } from './ports.ts';
 import {
   ATTRIBUTE,
+  alignToWord,
   CLASS,
   decodeStun,
   encodeStun,
   isResponse,
   METHOD,
-  padded,
   type StunAttribute,
   type StunMessage,
   stunAddressOf,
@@ -27,13 +27,13 @@ import {
   stunNumberOf,
 } from './stun.ts';
 import { type StunTransactionContext, sendStunRequest, transactionId } from './stun-transaction.ts';
-import { CHANNEL_HEADER_BYTES, isChannelData, type TurnTransport, type TurnTransportUser } from './turn-transport.ts';
+import { CHANNEL_HEADER_BYTES, isChannelData, type TurnTransport, type TurnTransportListener } from './turn-transport.ts';
 import type { LinkFailure } from './types.ts';
 
 export interface TurnRelayInit extends Pick<StunTransactionContext, 'clock' | 'transactions'> {
   readonly network: PacketNetwork;
   readonly server: AdmittedServer;
-  readonly openTransport: (user: TurnTransportUser) => TurnTransport;
+  readonly openTransport: (listener: TurnTransportListener) => TurnTransport;
   readonly onCheck: CheckHandler;
   /** Reports that `remote` can no longer be reached, or that no peer can if it is null. */
   readonly onFailure: (failure: LinkFailure, relay: IceBase, remote: NetAddress | null) => void;
@@ -67,23 +67,23 @@ const HINTS: Readonly<Record<number, string>> = {
 
 const scratch = new PacketScratch(2_200);
 
-export class TurnRelay implements IceBase, TurnTransportUser {
+export class TurnRelay implements IceBase, TurnTransportListener {
   readonly isRelay = true;
   /** The relayed address, known after allocation. */
   local: IceAddress = { host: '', port: 0 };
   readonly #init: TurnRelayInit;
   readonly #transport: TurnTransport;
-  readonly #closing = new AbortController();
+  readonly #abortController = new AbortController();
   /** Indexed by channel. */
   readonly #peers: RelayPeer[] = [];
   #key: Uint8Array | null = null;
-  #identity: readonly StunAttribute[] = [];
+  #authAttributes: readonly StunAttribute[] = [];
   #timer: TimerEntry | null = null;
 
   constructor(init: TurnRelayInit) {
     this.#init = init;
     this.#transport = init.openTransport(this);
-    setMaxListeners(0, this.#closing.signal);
+    setMaxListeners(0, this.#abortController.signal);
   }
 
   /** 'mismatch' means that the server still has an allocation for an earlier user of this port, so another port should be tried. */
@@ -124,7 +124,7 @@ export class TurnRelay implements IceBase, TurnTransportUser {
     scratch.view.setUint16(2, bytes.length);
     scratch.bytes.set(bytes, CHANNEL_HEADER_BYTES);
     scratch.view.setInt32(end, 0);
-    this.#transport.send(scratch.head(padded(end)));
+    this.#transport.send(scratch.head(alignToWord(end)));
   }
 
   drops(): number {
@@ -133,9 +133,9 @@ export class TurnRelay implements IceBase, TurnTransportUser {
 
   close(): void {
     if (this.#isClosed) return;
-    this.#closing.abort();
+    this.#abortController.abort();
     if (this.#timer !== null) this.#init.clock.cancel(this.#timer);
-    this.#transport.send(encodeStun(METHOD.refresh, transactionId(), [[ATTRIBUTE.lifetime, 0], ...this.#identity], this.#key));
+    this.#transport.send(encodeStun(METHOD.refresh, transactionId(), [[ATTRIBUTE.lifetime, 0], ...this.#authAttributes], this.#key));
     this.#transport.close();
   }
 
@@ -155,7 +155,7 @@ export class TurnRelay implements IceBase, TurnTransportUser {
   }
 
   get #isClosed(): boolean {
-    return this.#closing.signal.aborted;
+    return this.#abortController.signal.aborted;
   }
 
   #peerAt({ host, port }: IceAddress): RelayPeer | undefined {
@@ -196,20 +196,20 @@ export class TurnRelay implements IceBase, TurnTransportUser {
       clock,
       transactions,
       timeoutMs,
-      signal: this.#closing.signal,
+      signal: this.#abortController.signal,
       isReliable: server.transport !== 'udp',
       send: this.#transport.send,
     };
-    for (let tries = 1; ; tries++) {
-      const response = await sendStunRequest(context, method, [...attributes, ...this.#identity], this.#key);
+    for (let attempt = 1; ; attempt++) {
+      const response = await sendStunRequest(context, method, [...attributes, ...this.#authAttributes], this.#key);
       if (response === null || this.#isClosed) return null;
       const { code } = stunErrorOf(response);
       const realm = response.attributes.get(ATTRIBUTE.realm);
       const nonce = response.attributes.get(ATTRIBUTE.nonce);
       const isChallenge = code === STALE_NONCE || (code === UNAUTHENTICATED && this.#key === null);
-      if (!isChallenge || realm === undefined || nonce === undefined || tries === 3) return response;
+      if (!isChallenge || realm === undefined || nonce === undefined || attempt === 3) return response;
       this.#key = hash('md5', `${username}:${realm}:${credential}`, 'buffer');
-      this.#identity = [
+      this.#authAttributes = [
         [ATTRIBUTE.username, username],
         [ATTRIBUTE.realm, new Uint8Array(realm)],
         [ATTRIBUTE.nonce, new Uint8Array(nonce)],
@@ -227,10 +227,10 @@ export class TurnRelay implements IceBase, TurnTransportUser {
     this.#init.onFailure(this.#failureOf(cause, `a channel to ${formatIceAddress(remote)}`, response), this, remote);
   }
 
-  #scheduleRefresh(granted: StunMessage): void {
+  #scheduleRefresh(response: StunMessage): void {
     const { clock } = this.#init;
-    const halfMs = (stunNumberOf(granted, ATTRIBUTE.lifetime) ?? LIFETIME_S) * 500;
-    this.#timer = clock.at(clock.nowMs() + Math.max(REFRESH_MS_MIN, Math.min(REFRESH_MS_MAX, halfMs)), () => void this.#refresh());
+    const halfLifetimeMs = (stunNumberOf(response, ATTRIBUTE.lifetime) ?? LIFETIME_S) * 500;
+    this.#timer = clock.at(clock.nowMs() + Math.max(REFRESH_MS_MIN, Math.min(REFRESH_MS_MAX, halfLifetimeMs)), () => void this.#refresh());
   }
 
   async #refresh(): Promise<void> {
@@ -242,8 +242,8 @@ export class TurnRelay implements IceBase, TurnTransportUser {
 
   #failureOf(cause: string, subject: string, response: StunMessage | null): LinkFailure {
     const error = response === null ? null : stunErrorOf(response);
-    const answer = error === null ? 'got no response' : `was rejected with ${error.text}${HINTS[error.code] ?? ''}`;
-    return linkTargetFailure(cause, `${this.#init.server.url}: the request for ${subject} ${answer}`);
+    const outcome = error === null ? 'got no response' : `was rejected with ${error.text}${HINTS[error.code] ?? ''}`;
+    return linkTargetFailure(cause, `${this.#init.server.url}: the request for ${subject} ${outcome}`);
   }
 
   #fail(failure: LinkFailure): void {

@@ -8,7 +8,7 @@ export const OPCODE = { continuation: 0, text: 1, binary: 2, close: 8, ping: 9, 
 /** RFC 6455, 7.4.1. */
 export const CLOSE = { noStatus: 1005, abnormal: 1006, protocol: 1002, notText: 1007, tooLarge: 1009 } as const;
 
-export interface FrameSink {
+export interface WebSocketFrameSink {
   /** The buffer is valid only during the call, as in all these callbacks. */
   readonly onMessage: (data: Buffer) => void;
   readonly onPing: (data: Buffer) => void;
@@ -33,14 +33,14 @@ export interface ReassemblyBudget {
   bytes: number;
 }
 
-const NOTHING = Buffer.alloc(0);
+const EMPTY_BUFFER = Buffer.alloc(0);
 const HEAD_BYTES_MAX = 10;
 const CONTROL_BYTES_MAX = 125;
 
 /** The parser state of a connection whose last chunk ended within a frame or message. */
 export class FrameParserState {
   /** The start of an incomplete frame header. */
-  head: Buffer = NOTHING;
+  head: Buffer = EMPTY_BUFFER;
   /** A frame with a complete header: its first byte, its payload buffer, and how much of the payload has arrived. */
   first = 0;
   payload: Buffer | null = null;
@@ -48,18 +48,18 @@ export class FrameParserState {
   /** The opcode of the fragmented message in progress, or 0 if there is none. */
   opcode = 0;
   /** Fragments are concatenated in one buffer. With one object each, empty fragments could use unlimited memory. */
-  fragments: Buffer = NOTHING;
+  fragments: Buffer = EMPTY_BUFFER;
   fragmentBytes = 0;
   /** Bytes reserved from the budget. */
   bytes = 0;
   readonly #budget: ReassemblyBudget;
 
-  constructor(room: ReassemblyBudget) {
-    this.#budget = room;
+  constructor(budget: ReassemblyBudget) {
+    this.#budget = budget;
   }
 
   /** Reserves bytes from the budget. Returns false if it is exhausted. */
-  take(bytes: number): boolean {
+  reserve(bytes: number): boolean {
     if (this.#budget.bytes + bytes > this.#budget.bytesMax) return false;
     this.#budget.bytes += bytes;
     this.bytes += bytes;
@@ -77,7 +77,7 @@ export class FrameParserState {
     const bytes = this.fragmentBytes + payload.length;
     if (bytes > this.fragments.length) {
       const size = Math.max(bytes, Math.min(messageBytesMax, 2 * this.fragments.length));
-      if (!this.take(size - this.fragments.length)) return false;
+      if (!this.reserve(size - this.fragments.length)) return false;
       this.fragments = Buffer.concat([this.fragments], size);
     }
     this.fragmentBytes += payload.copy(this.fragments, this.fragmentBytes);
@@ -90,7 +90,7 @@ export class FrameParserState {
 }
 
 export interface FrameParserOptions {
-  readonly sink: FrameSink;
+  readonly sink: WebSocketFrameSink;
   /** Maximum size of a reassembled message. */
   readonly messageBytesMax: number;
   readonly budget: ReassemblyBudget;
@@ -102,60 +102,60 @@ export const isFrameViolation = (state: FrameParserState | FrameViolation | null
 /** Parses a chunk. `previous` is the result of the previous call. After a violation, the connection cannot be used. */
 export function readFrames(
   chunk: Buffer,
-  before: FrameParserState | null,
-  reading: FrameParserOptions,
+  previous: FrameParserState | null,
+  options: FrameParserOptions,
 ): FrameParserState | FrameViolation | null {
-  const { sink } = reading;
-  let unfinished = before;
-  const over = (violation: FrameViolation): FrameViolation => {
-    unfinished?.release();
+  const { sink } = options;
+  let partial = previous;
+  const fail = (violation: FrameViolation): FrameViolation => {
+    partial?.release();
     return violation;
   };
   let bytes = chunk;
   let at = 0;
-  if (unfinished !== null && unfinished.payload !== null) {
-    at = chunk.copy(unfinished.payload, unfinished.filled);
-    unfinished.filled += at;
-    if (unfinished.filled < unfinished.payload.length) return unfinished;
-    const { first, payload } = unfinished;
-    unfinished.payload = null;
-    unfinished.release(payload.length);
-    const taken = takeFrame(first, payload, unfinished, reading);
-    if (isFrameViolation(taken)) return over(taken);
-    unfinished = taken;
-  } else if (unfinished !== null && unfinished.head.length > 0) {
-    bytes = Buffer.concat([unfinished.head, chunk]);
-    unfinished.head = NOTHING;
+  if (partial !== null && partial.payload !== null) {
+    at = chunk.copy(partial.payload, partial.filled);
+    partial.filled += at;
+    if (partial.filled < partial.payload.length) return partial;
+    const { first, payload } = partial;
+    partial.payload = null;
+    partial.release(payload.length);
+    const result = processFrame(first, payload, partial, options);
+    if (isFrameViolation(result)) return fail(result);
+    partial = result;
+  } else if (partial !== null && partial.head.length > 0) {
+    bytes = Buffer.concat([partial.head, chunk]);
+    partial.head = EMPTY_BUFFER;
   }
   while (at < bytes.length && !sink.isClosed) {
     const first = bytes[at] as number;
     const headBytes = headBytesOf(bytes, at);
     if (headBytes < 0 || at + headBytes > bytes.length) {
       const violation = headBytes < 0 ? null : violationOf(first, bytes[at + 1] as number, 0);
-      if (violation !== null) return over(violation);
-      unfinished ??= new FrameParserState(reading.budget);
-      unfinished.head = Buffer.from(bytes.subarray(at));
+      if (violation !== null) return fail(violation);
+      partial ??= new FrameParserState(options.budget);
+      partial.head = Buffer.from(bytes.subarray(at));
       break;
     }
     const length = payloadBytes(bytes, at);
-    const violation = violationOf(first, bytes[at + 1] as number, length) ?? tooLarge(first, length, unfinished, reading);
-    if (violation !== null) return over(violation);
+    const violation = violationOf(first, bytes[at + 1] as number, length) ?? checkMessageSize(first, length, partial, options);
+    if (violation !== null) return fail(violation);
     const start = at + headBytes;
     at = start + length;
     if (at > bytes.length) {
-      unfinished ??= new FrameParserState(reading.budget);
-      if (!unfinished.take(length)) return over(budgetExceeded(reading.budget));
-      unfinished.first = first;
-      unfinished.payload = Buffer.allocUnsafeSlow(length);
-      unfinished.filled = bytes.copy(unfinished.payload, 0, start);
+      partial ??= new FrameParserState(options.budget);
+      if (!partial.reserve(length)) return fail(budgetExceeded(options.budget));
+      partial.first = first;
+      partial.payload = Buffer.allocUnsafeSlow(length);
+      partial.filled = bytes.copy(partial.payload, 0, start);
       break;
     }
     // Nearly all messages are a single frame that arrived in one chunk.
-    const taken = takeFrame(first, bytes.subarray(start, at), unfinished, reading);
-    if (isFrameViolation(taken)) return over(taken);
-    unfinished = taken;
+    const result = processFrame(first, bytes.subarray(start, at), partial, options);
+    if (isFrameViolation(result)) return fail(result);
+    partial = result;
   }
-  return unfinished?.isIdle ? null : unfinished;
+  return partial?.isIdle ? null : partial;
 }
 
 /** Returns the header length, or -1 until the second byte has arrived. */
@@ -185,14 +185,14 @@ function violationOf(first: number, second: number, length: number): FrameViolat
   return null;
 }
 
-function tooLarge(
+function checkMessageSize(
   first: number,
   length: number,
-  unfinished: FrameParserState | null,
+  partial: FrameParserState | null,
   { messageBytesMax }: FrameParserOptions,
 ): FrameViolation | null {
-  const before = (first & 15) === OPCODE.continuation ? (unfinished?.fragmentBytes ?? 0) : 0;
-  return before + length > messageBytesMax ? { code: CLOSE.tooLarge, message: `a message of ${before + length} bytes` } : null;
+  const previous = (first & 15) === OPCODE.continuation ? (partial?.fragmentBytes ?? 0) : 0;
+  return previous + length > messageBytesMax ? { code: CLOSE.tooLarge, message: `a message of ${previous + length} bytes` } : null;
 }
 
 const budgetExceeded = ({ bytesMax }: ReassemblyBudget): FrameViolation => ({
@@ -202,53 +202,53 @@ const budgetExceeded = ({ bytesMax }: ReassemblyBudget): FrameViolation => ({
 });
 
 /** Processes a complete frame. Returns the new parser state, or a violation. */
-function takeFrame(
+function processFrame(
   first: number,
   payload: Buffer,
-  before: FrameParserState | null,
-  reading: FrameParserOptions,
+  previous: FrameParserState | null,
+  options: FrameParserOptions,
 ): FrameParserState | FrameViolation | null {
-  const { sink } = reading;
+  const { sink } = options;
   const opcode = first & 15;
   const isFinal = (first & 0x80) !== 0;
   if (opcode === OPCODE.ping) sink.onPing(payload);
   else if (opcode === OPCODE.pong) sink.onPong(payload);
-  else if (opcode === OPCODE.close) return takeClose(payload, sink) ?? before;
-  else return takeData(opcode, isFinal, payload, before, reading);
-  return before;
+  else if (opcode === OPCODE.close) return processClose(payload, sink) ?? previous;
+  else return processData(opcode, isFinal, payload, previous, options);
+  return previous;
 }
 
-function takeData(
+function processData(
   opcode: number,
   isFinal: boolean,
   payload: Buffer,
-  before: FrameParserState | null,
+  previous: FrameParserState | null,
   { sink, budget, messageBytesMax }: FrameParserOptions,
 ): FrameParserState | FrameViolation | null {
-  const isWithin = before !== null && before.opcode !== 0;
-  if (isWithin !== (opcode === OPCODE.continuation))
-    return protocolViolation(isWithin ? 'a new message began inside a fragmented message' : 'a continuation frame without a message');
-  if (!isWithin && isFinal) return deliver(opcode, payload, sink) ?? before;
-  const unfinished = before ?? new FrameParserState(budget);
-  if (!unfinished.maybeAddFragment(payload, messageBytesMax)) return budgetExceeded(budget);
-  if (!isWithin) unfinished.opcode = opcode;
-  if (!isFinal) return unfinished;
-  const whole = unfinished.fragments.subarray(0, unfinished.fragmentBytes);
-  const kind = unfinished.opcode;
-  unfinished.opcode = 0;
-  unfinished.release(unfinished.fragments.length);
-  unfinished.fragments = NOTHING;
-  unfinished.fragmentBytes = 0;
-  return deliver(kind, whole, sink) ?? unfinished;
+  const isFragmented = previous !== null && previous.opcode !== 0;
+  if (isFragmented !== (opcode === OPCODE.continuation))
+    return protocolViolation(isFragmented ? 'a new message began inside a fragmented message' : 'a continuation frame without a message');
+  if (!isFragmented && isFinal) return deliver(opcode, payload, sink) ?? previous;
+  const partial = previous ?? new FrameParserState(budget);
+  if (!partial.maybeAddFragment(payload, messageBytesMax)) return budgetExceeded(budget);
+  if (!isFragmented) partial.opcode = opcode;
+  if (!isFinal) return partial;
+  const message = partial.fragments.subarray(0, partial.fragmentBytes);
+  const kind = partial.opcode;
+  partial.opcode = 0;
+  partial.release(partial.fragments.length);
+  partial.fragments = EMPTY_BUFFER;
+  partial.fragmentBytes = 0;
+  return deliver(kind, message, sink) ?? partial;
 }
 
-function deliver(opcode: number, data: Buffer, sink: FrameSink): FrameViolation | null {
+function deliver(opcode: number, data: Buffer, sink: WebSocketFrameSink): FrameViolation | null {
   if (opcode === OPCODE.text && !isUtf8(data)) return { code: CLOSE.notText, message: 'a text message is not valid UTF-8' };
   sink.onMessage(data);
   return null;
 }
 
-function takeClose(payload: Buffer, sink: FrameSink): FrameViolation | null {
+function processClose(payload: Buffer, sink: WebSocketFrameSink): FrameViolation | null {
   if (payload.length === 1) return protocolViolation('a truncated close code');
   const code = payload.length === 0 ? CLOSE.noStatus : payload.readUInt16BE(0);
   if (payload.length > 0 && !isCloseCode(code)) return protocolViolation(`invalid close code: ${code}`);
@@ -279,7 +279,7 @@ export function clientFrame(opcode: number, payload: Buffer, mask: number): Buff
 
 /** Builds the payload of a close frame. */
 export function closePayload(code: number): Buffer {
-  if (code === CLOSE.noStatus) return NOTHING;
+  if (code === CLOSE.noStatus) return EMPTY_BUFFER;
   const payload = Buffer.allocUnsafe(2);
   payload.writeUInt16BE(code, 0);
   return payload;

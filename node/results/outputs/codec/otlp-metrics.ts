@@ -9,7 +9,7 @@ import type { MetricSnapshot } from '../../../stats/metrics/metric-snapshot.ts';
 
 const CUMULATIVE = 2;
 /** OpenTelemetry requires UCUM units. */
-const UNIT_OF: Readonly<Record<string, string>> = { seconds: 's', bytes: 'By', bits_per_second: 'bit/s', percent: '%', usd: 'USD' };
+const UCUM_UNITS: Readonly<Record<string, string>> = { seconds: 's', bytes: 'By', bits_per_second: 'bit/s', percent: '%', usd: 'USD' };
 
 interface Attribute {
   readonly key: string;
@@ -19,7 +19,7 @@ interface Attribute {
 const attributesOf = (labels: readonly MetricLabel[]): Attribute[] =>
   labels.map(([key, value]) => ({ key, value: { stringValue: value } }));
 /** Written as a string, because it has more digits than a float can hold. */
-const nanos = (wallMs: number): string => `${Math.floor(wallMs)}000000`;
+const toNanosText = (wallMs: number): string => `${Math.floor(wallMs)}000000`;
 
 /** Returns the resource attributes: OpenTelemetry's standard ones, plus `quilt.*`. */
 function resourceOf({ source, run, version }: MetricSnapshot): Attribute[] {
@@ -44,11 +44,12 @@ function pointOf(cell: FamilySeries, base: readonly MetricLabel[], times: object
 }
 
 function metricOf(family: MetricFamily, base: readonly MetricLabel[], times: object): object {
-  const head = { name: family.name, description: family.help, unit: UNIT_OF[family.unit] ?? '1' };
+  const descriptor = { name: family.name, description: family.help, unit: UCUM_UNITS[family.unit] ?? '1' };
   const cells = [...family.series.values()];
   const numbers = (): object[] => cells.map((cell) => ({ ...pointOf(cell, base, times), asDouble: cell.value }));
-  if (family.type === 'gauge') return { ...head, gauge: { dataPoints: numbers() } };
-  if (family.type === 'counter') return { ...head, sum: { aggregationTemporality: CUMULATIVE, isMonotonic: true, dataPoints: numbers() } };
+  if (family.type === 'gauge') return { ...descriptor, gauge: { dataPoints: numbers() } };
+  if (family.type === 'counter')
+    return { ...descriptor, sum: { aggregationTemporality: CUMULATIVE, isMonotonic: true, dataPoints: numbers() } };
   const dataPoints = cells.flatMap((cell) => {
     const { buckets } = cell;
     if (buckets === null) return [];
@@ -56,11 +57,11 @@ function metricOf(family: MetricFamily, base: readonly MetricLabel[], times: obj
     const stats = { count: String(buckets.count), sum: histogramSumOf(family, buckets), bucketCounts, explicitBounds: family.bounds };
     return [{ ...pointOf(cell, base, times), ...stats }];
   });
-  return { ...head, histogram: { aggregationTemporality: CUMULATIVE, dataPoints } };
+  return { ...descriptor, histogram: { aggregationTemporality: CUMULATIVE, dataPoints } };
 }
 
 export function otlpMetrics(snapshot: MetricSnapshot): object {
-  const times = { startTimeUnixNano: nanos(snapshot.startWallMs), timeUnixNano: nanos(snapshot.wallMs) };
+  const times = { startTimeUnixNano: toNanosText(snapshot.startWallMs), timeUnixNano: toNanosText(snapshot.wallMs) };
   const { source } = snapshot;
   const base = (
     [

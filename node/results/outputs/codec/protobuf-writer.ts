@@ -33,30 +33,30 @@ export function varintBytes(value: number): number[] {
 
 export function createProtobufWriter(): ProtobufWriter {
   let buffer = new Uint8Array(256);
-  let at = 0;
+  let offset = 0;
   const reserve = (count: number): void => {
-    if (at + count <= buffer.length) return;
-    const grown = new Uint8Array(Math.max(buffer.length * 2, at + count));
+    if (offset + count <= buffer.length) return;
+    const grown = new Uint8Array(Math.max(buffer.length * 2, offset + count));
     grown.set(buffer);
     buffer = grown;
   };
   const putVarint = (value: number): void => {
     reserve(VARINT_BYTES_MAX);
-    for (const byte of varintBytes(value)) buffer[at++] = byte;
+    for (const byte of varintBytes(value)) buffer[offset++] = byte;
   };
   const putTag = (field: number, wire: number): void => putVarint(field * 8 + wire);
   const putView = (field: number): DataView => {
     putTag(field, WIRE_FIXED64);
     reserve(8);
-    at += 8;
-    return new DataView(buffer.buffer, at - 8, 8);
+    offset += 8;
+    return new DataView(buffer.buffer, offset - 8, 8);
   };
   const bytes = (field: number, value: Uint8Array): void => {
     putTag(field, WIRE_BYTES);
     putVarint(value.length);
     reserve(value.length);
-    buffer.set(value, at);
-    at += value.length;
+    buffer.set(value, offset);
+    offset += value.length;
   };
   return {
     varint(field, value) {
@@ -67,6 +67,6 @@ export function createProtobufWriter(): ProtobufWriter {
     fixed64: (field, value) => putView(field).setBigUint64(0, value, true),
     text: (field, value) => bytes(field, encoder.encode(value)),
     bytes,
-    finish: () => buffer.slice(0, at),
+    finish: () => buffer.slice(0, offset),
   };
 }

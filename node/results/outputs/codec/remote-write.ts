@@ -62,7 +62,7 @@ export function remoteWriteBodies(snapshot: MetricSnapshot, isLast: boolean): Ui
   const bodies: Uint8Array[] = [];
   let writer = createProtobufWriter();
   let count = 0;
-  const close = (): void => {
+  const flushBatch = (): void => {
     bodies.push(snappyBlock(writer.finish()));
     writer = createProtobufWriter();
     count = 0;
@@ -70,8 +70,8 @@ export function remoteWriteBodies(snapshot: MetricSnapshot, isLast: boolean): Ui
   for (const sample of allSamples(snapshot)) {
     writer.bytes(WRITE_REQUEST.timeseries, seriesBytes(sample, base, wallMs, isLast));
     count += 1;
-    if (count >= SERIES_PER_REQUEST_MAX) close();
+    if (count >= SERIES_PER_REQUEST_MAX) flushBatch();
   }
-  if (count > 0) close();
+  if (count > 0) flushBatch();
   return bodies;
 }

@@ -15,65 +15,66 @@ const LITERAL_INLINE_MAX = 60;
 
 interface Output {
   readonly bytes: Uint8Array;
-  at: number;
+  position: number;
 }
 
 function putLiteral(output: Output, input: Uint8Array, from: number, to: number): void {
   if (to === from) return;
-  const less = to - from - 1;
-  if (less < LITERAL_INLINE_MAX) output.bytes[output.at++] = less << 2;
-  else if (less < 256) {
-    output.bytes[output.at++] = 60 << 2;
-    output.bytes[output.at++] = less;
+  const lengthMinusOne = to - from - 1;
+  if (lengthMinusOne < LITERAL_INLINE_MAX) output.bytes[output.position++] = lengthMinusOne << 2;
+  else if (lengthMinusOne < 256) {
+    output.bytes[output.position++] = 60 << 2;
+    output.bytes[output.position++] = lengthMinusOne;
   } else {
-    output.bytes[output.at++] = 61 << 2;
-    output.bytes[output.at++] = less & 0xff;
-    output.bytes[output.at++] = less >> 8;
+    output.bytes[output.position++] = 61 << 2;
+    output.bytes[output.position++] = lengthMinusOne & 0xff;
+    output.bytes[output.position++] = lengthMinusOne >> 8;
   }
-  output.bytes.set(input.subarray(from, to), output.at);
-  output.at += to - from;
+  output.bytes.set(input.subarray(from, to), output.position);
+  output.position += to - from;
 }
 
 function putCopy(output: Output, offset: number, lengthBytes: number): void {
   for (let rest = lengthBytes; rest > 0; ) {
     const part = Math.min(rest, COPY_BYTES_MAX);
-    output.bytes[output.at++] = ((part - 1) << 2) | TAG_COPY_2;
-    output.bytes[output.at++] = offset & 0xff;
-    output.bytes[output.at++] = offset >> 8;
+    output.bytes[output.position++] = ((part - 1) << 2) | TAG_COPY_2;
+    output.bytes[output.position++] = offset & 0xff;
+    output.bytes[output.position++] = offset >> 8;
     rest -= part;
   }
 }
 
 function compressBlock(output: Output, input: Uint8Array, start: number, end: number, table: Int32Array): void {
   table.fill(-1);
-  const wordAt = (at: number): number => (input[at]! | (input[at + 1]! << 8) | (input[at + 2]! << 16) | (input[at + 3]! << 24)) >>> 0;
+  const wordAt = (position: number): number =>
+    (input[position]! | (input[position + 1]! << 8) | (input[position + 2]! << 16) | (input[position + 3]! << 24)) >>> 0;
   let literalFrom = start;
-  for (let at = start; at + MATCH_BYTES_MIN <= end; ) {
-    const word = wordAt(at);
+  for (let position = start; position + MATCH_BYTES_MIN <= end; ) {
+    const word = wordAt(position);
     const slot = Math.imul(word, 0x1e35a7bd) >>> (32 - HASH_BITS);
-    const seen = table[slot]!;
-    table[slot] = at;
-    if (seen < 0 || wordAt(seen) !== word) {
-      at += 1;
+    const candidate = table[slot]!;
+    table[slot] = position;
+    if (candidate < 0 || wordAt(candidate) !== word) {
+      position += 1;
       continue;
     }
     let length = MATCH_BYTES_MIN;
-    while (at + length < end && input[seen + length] === input[at + length]) length += 1;
-    putLiteral(output, input, literalFrom, at);
-    putCopy(output, at - seen, length);
-    at += length;
-    literalFrom = at;
+    while (position + length < end && input[candidate + length] === input[position + length]) length += 1;
+    putLiteral(output, input, literalFrom, position);
+    putCopy(output, position - candidate, length);
+    position += length;
+    literalFrom = position;
   }
   putLiteral(output, input, literalFrom, end);
 }
 
 export function snappyBlock(input: Uint8Array): Uint8Array {
   // The reference implementation's size bound for incompressible input.
-  const output: Output = { bytes: new Uint8Array(32 + input.length + Math.ceil(input.length / 6)), at: 0 };
-  for (const byte of varintBytes(input.length)) output.bytes[output.at++] = byte;
+  const output: Output = { bytes: new Uint8Array(32 + input.length + Math.ceil(input.length / 6)), position: 0 };
+  for (const byte of varintBytes(input.length)) output.bytes[output.position++] = byte;
   const table = new Int32Array(1 << HASH_BITS);
   for (let start = 0; start < input.length; start += BLOCK_BYTES) {
     compressBlock(output, input, start, Math.min(start + BLOCK_BYTES, input.length), table);
   }
-  return output.bytes.slice(0, output.at);
+  return output.bytes.slice(0, output.position);
 }

@@ -41,8 +41,8 @@ function roundStep(span: number): number {
 /** Creates an axis of milliseconds since T0. */
 export function timeAxis(toMs: number): Axis {
   const max = Math.max(1000, toMs);
-  const leastS = max / 1000 / STEPS_MAX;
-  const stepS = CLOCK_STEPS_S.find((seconds) => seconds >= leastS) ?? Math.ceil(leastS / HOUR_S) * HOUR_S;
+  const stepSMin = max / 1000 / STEPS_MAX;
+  const stepS = CLOCK_STEPS_S.find((seconds) => seconds >= stepSMin) ?? Math.ceil(stepSMin / HOUR_S) * HOUR_S;
   return { format: formatClock, min: 0, max, ticks: multiples(stepS * 1000, 0, max) };
 }
 
@@ -65,15 +65,15 @@ function logScale({ label, format }: Axis, values: readonly number[]): Scale | n
 
 /** Creates a scale that covers the given values. */
 export function scaleOf(axis: Axis, values: readonly (number | null)[]): Scale {
-  const known = values.filter((value): value is number => Number.isFinite(value));
-  const logarithmic = axis.mayBeLogarithmic ? logScale(axis, known) : null;
+  const finite = values.filter((value): value is number => Number.isFinite(value));
+  const logarithmic = axis.mayBeLogarithmic ? logScale(axis, finite) : null;
   if (logarithmic !== null) return logarithmic;
-  const least = axis.min ?? known.reduce((left, right) => Math.min(left, right), known[0] ?? 0);
-  const greatest = axis.max ?? known.reduce((left, right) => Math.max(left, right), least);
-  const span = greatest > least ? greatest - least : 1;
+  const lowest = axis.min ?? finite.reduce((left, right) => Math.min(left, right), finite[0] ?? 0);
+  const greatest = axis.max ?? finite.reduce((left, right) => Math.max(left, right), lowest);
+  const span = greatest > lowest ? greatest - lowest : 1;
   const step = roundStep(span);
-  const min = axis.min ?? Math.floor(least / step) * step;
-  const max = axis.max === undefined ? Math.ceil((least + span) / step) * step : least + span;
+  const min = axis.min ?? Math.floor(lowest / step) * step;
+  const max = axis.max === undefined ? Math.ceil((lowest + span) / step) * step : lowest + span;
   const positionOf = (value: number): number => (value - min) / (max - min);
   const ticks = (axis.ticks ?? multiples(step, min, max)).filter((value) => value >= min && value <= max);
   return { label: axis.label, positionOf, ticks: ticks.map((value) => ({ share: positionOf(value), text: axis.format(value) })) };

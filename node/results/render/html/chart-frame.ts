@@ -41,12 +41,12 @@ const LABEL_LENGTH_MAX = 80;
 export const toSvgX = (position: number): number => Math.round(Math.max(0, Math.min(1, position)) * VIEW_BOX_SIZE);
 export const toSvgY = (position: number): number => VIEW_BOX_SIZE - toSvgX(position);
 
-const short = (text: string): string => (text.length > LABEL_LENGTH_MAX ? `${text.slice(0, LABEL_LENGTH_MAX)}…` : text);
+const truncateLabel = (text: string): string => (text.length > LABEL_LENGTH_MAX ? `${text.slice(0, LABEL_LENGTH_MAX)}…` : text);
 
-export const legendKey = (className: string, text: string): Html => html`<span><i class="${className}"></i>${short(text)}</span>`;
+export const legendKey = (className: string, text: string): Html => html`<span><i class="${className}"></i>${truncateLabel(text)}</span>`;
 
-function namesOf(all: readonly { readonly text: string }[]): string {
-  const texts = [...new Set(all.map(({ text }) => text))];
+function namesOf(items: readonly { readonly text: string }[]): string {
+  const texts = [...new Set(items.map(({ text }) => text))];
   return texts.length > NAMED_MAX ? `${texts[0]} and ${texts.length - 1} more` : texts.join(', ');
 }
 
@@ -56,7 +56,7 @@ function namesOf(all: readonly { readonly text: string }[]): string {
  */
 function bandsPath(bands: readonly ChartBand[], x: Scale): string {
   const spans: { left: number; right: number }[] = [];
-  for (const { from, to } of bands.toSorted((one, other) => one.from - other.from)) {
+  for (const { from, to } of bands.toSorted((leftBand, rightBand) => leftBand.from - rightBand.from)) {
     const left = toSvgX(x.positionOf(from));
     const right = Math.max(left + BAND_WIDTH_MIN, toSvgX(x.positionOf(to)));
     const last = spans.at(-1);
@@ -77,9 +77,9 @@ export function chartFrame({ title, x, y, drawing, legend, bands = [], annotatio
 <div class="plot" style="margin-left:${gutter}ch"><div class="y">${ticks(y, 'bottom')}</div><div class="x">${ticks(x, 'left')}</div>
 <svg viewBox="0 0 ${VIEW_BOX_SIZE} ${VIEW_BOX_SIZE}" preserveAspectRatio="none" role="img" aria-label="${title}">
 <path class="rule" d="${y.ticks.map(({ share: position }) => `M0 ${toSvgY(position)}H${VIEW_BOX_SIZE}`)}"/>
-${byTone.map(([tone, all]) => html`<path class="band ${tone}" d="${bandsPath(all, x)}"/>`)}${drawing}
-${drawn.map(({ at, text }) => html`<path class="mark" d="M${toSvgX(x.positionOf(at))} 0V${VIEW_BOX_SIZE}"><title>${short(text)}</title></path>`)}
+${byTone.map(([tone, items]) => html`<path class="band ${tone}" d="${bandsPath(items, x)}"/>`)}${drawing}
+${drawn.map(({ at, text }) => html`<path class="mark" d="M${toSvgX(x.positionOf(at))} 0V${VIEW_BOX_SIZE}"><title>${truncateLabel(text)}</title></path>`)}
 </svg></div><div>${x.label !== undefined && html`<p class="axis">${x.label}</p>`}
-<p class="legend">${legend}${byTone.map(([tone, all]) => legendKey(`band ${tone}`, namesOf(all)))}
+<p class="legend">${legend}${byTone.map(([tone, items]) => legendKey(`band ${tone}`, namesOf(items)))}
 ${annotations.length > 0 && legendKey('mark', drawn.length > 0 ? namesOf(drawn) : `${annotations.length} events, too many to draw`)}</p></div></figure>`;
 }

@@ -44,28 +44,28 @@ function drawLine(line: ChartLine, x: Scale, y: Scale): Html {
     column.map((value, index) =>
       value === null || !Number.isFinite(value) ? null : { x: x.positionOf(line.x[index] ?? 0), y: y.positionOf(value) },
     );
-  const spots = (dots: readonly ChartPoint[]): string[] => dots.map((dot) => `M${coordinates(dot)}h.1`);
+  const dotPaths = (dots: readonly ChartPoint[]): string[] => dots.map((dot) => `M${coordinates(dot)}h.1`);
   const segments = downsampleLine(pointsOf(line.y));
   const lows = pointsOf(line.low);
   const highs = pointsOf(line.high);
   if (line.style === 'points') {
     const whiskers = lows.flatMap((low, index) => (low && highs[index] ? [polyline([low, highs[index]])] : []));
-    return html`${path('line', whiskers)}${path('points', spots(segments.flat()))}`;
+    return html`${path('line', whiskers)}${path('points', dotPaths(segments.flat()))}`;
   }
   const lowerEdges = downsampleLine(lows.map((low, index) => (highs[index] ? low : null)));
   const upperEdges = downsampleLine(highs.map((high, index) => (lows[index] ? high : null)));
-  const areas = upperEdges.map((roof, index) => `${polyline([...roof, ...(lowerEdges[index] ?? []).toReversed()])}z`);
+  const areas = upperEdges.map((upperEdge, index) => `${polyline([...upperEdge, ...(lowerEdges[index] ?? []).toReversed()])}z`);
   const strokes = segments.filter(({ length }) => length > 1).map(polyline);
-  const alone = segments.filter(({ length }) => length === 1).flat();
-  return html`${path('area', areas)}${path(line.style ?? 'line', strokes)}${path('alone', spots(alone))}`;
+  const isolated = segments.filter(({ length }) => length === 1).flat();
+  return html`${path('area', areas)}${path(line.style ?? 'line', strokes)}${path('alone', dotPaths(isolated))}`;
 }
 
 export function chart({ lines, levels = [], ...init }: ChartInit): Html {
-  const joined = (columns: readonly ChartValues[]): ChartValues => ([] as ChartValues).concat(...columns);
-  const x = scaleOf(init.x, joined([...new Set(lines.map((line) => line.x))]));
+  const concatColumns = (columns: readonly ChartValues[]): ChartValues => ([] as ChartValues).concat(...columns);
+  const x = scaleOf(init.x, concatColumns([...new Set(lines.map((line) => line.x))]));
   const y = scaleOf(
     init.y,
-    joined([[0], levels.map(({ at }) => at), ...lines.flatMap((line) => [line.y, line.low ?? [], line.high ?? []])]),
+    concatColumns([[0], levels.map(({ at }) => at), ...lines.flatMap((line) => [line.y, line.low ?? [], line.high ?? []])]),
   );
   const colorOf = (line: ChartLine, index: number): string => `c${(line.color ?? index) % CHART_COLOR_COUNT}`;
   const drawing = [

@@ -1,9 +1,9 @@
 // Renders a comparison of runs as an HTML page: the verdict of each run, overlaid charts, and every statistic with its
 // confidence interval. The results come from runs.ts and evaluate.ts.
 
-import { formatDuration } from '../../../stats/units.ts';
+import { formatElapsed } from '../../../stats/units.ts';
 import { type BudgetVerdict, budgetSentence } from '../../compare/evaluate.ts';
-import { type ComparedRun, type Difference, isLeading, type RunComparisonResult } from '../../compare/runs.ts';
+import { type ComparedRun, type Difference, isPrimaryStatistic, type RunComparisonResult } from '../../compare/runs.ts';
 import { budgetOutcome, budgetTable, comparisonSentence, differenceName, differenceTable, isDifferent } from '../view/differences.ts';
 import { outcomeOf } from '../view/outcome.ts';
 import { timeAxis, unitAxis } from './axis.ts';
@@ -47,11 +47,11 @@ function overlays(runs: readonly ComparedRun[], differences: readonly Difference
     // Blocks shorter than a window are periodically empty, which is not a gap in the data.
     const drawn = [...values.entries()].filter(([, value]) => value !== null || stepMs >= 1000);
     const style = index === 0 ? ('dashed' as const) : ('line' as const);
-    return { name: runs[index]!.label, style, x: drawn.map(([at]) => (at + 0.5) * stepMs), y: drawn.map(([, value]) => value) };
+    return { name: runs[index]!.label, style, x: drawn.map(([block]) => (block + 0.5) * stepMs), y: drawn.map(([, value]) => value) };
   };
-  const ofRequests = differences.filter(({ of }) => of === 'request');
-  const others = ofRequests.length > 0 ? ofRequests : differences;
-  const relevant = [...differences.filter(isDifferent), ...ofRequests.filter(isLeading), ...others].filter(
+  const requestDifferences = differences.filter(({ of }) => of === 'request');
+  const others = requestDifferences.length > 0 ? requestDifferences : differences;
+  const relevant = [...differences.filter(isDifferent), ...requestDifferences.filter(isPrimaryStatistic), ...others].filter(
     ({ interval }) => interval !== null,
   );
   const charts = [...new Map(relevant.map((each) => [each.key, each])).values()]
@@ -80,7 +80,7 @@ export function comparePage(first: ComparedRun, others: readonly EvaluatedRun[])
     run.scenario,
     run.runId,
     outcomeOf(verdict),
-    formatDuration(run.durationMs),
+    formatElapsed(run.durationMs),
   ]);
   const differences = others.flatMap(({ comparison }) => comparison.differences);
   return htmlDocument({

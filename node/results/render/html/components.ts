@@ -26,21 +26,23 @@ export const banner = (tone: HtmlTone, headline: HtmlContent, body?: HtmlContent
 export const collapsible = (label: HtmlContent, body: HtmlContent): HtmlContent =>
   hasContent(body) && html`<details><summary>${label}</summary>${body}</details>`;
 
-export const omittedNote = (count: number, what: string): HtmlContent =>
-  count > 0 && note(`${what} that are not shown here: ${formatCount(count)}. They are included in the JSON output.`);
+export const omittedNote = (count: number, noun: string): HtmlContent =>
+  count > 0 && note(`${noun} that are not shown here: ${formatCount(count)}. They are included in the JSON output.`);
 
 export const list = (items: readonly HtmlContent[]): HtmlContent =>
   items.length > 0 &&
   html`<ul>${items.slice(0, ROWS_MAX).map((item) => html`<li>${item}</li>`)}</ul>${omittedNote(items.length - ROWS_MAX, 'Lines')}`;
 
-function definitionList(className: string, all: readonly LabeledValue[]): HtmlContent {
-  const items = all.filter(([, value]) => hasContent(value)).map(([label, value]) => html`<div><dt>${label}</dt><dd>${value}</dd></div>`);
+function definitionList(className: string, values: readonly LabeledValue[]): HtmlContent {
+  const items = values
+    .filter(([, value]) => hasContent(value))
+    .map(([label, value]) => html`<div><dt>${label}</dt><dd>${value}</dd></div>`);
   return items.length > 0 && html`<dl class="${className}">${items}</dl>`;
 }
 
-export const labeledValues = (all: readonly LabeledValue[]): HtmlContent => definitionList('facts', all);
-export const tiles = (all: readonly LabeledValue[], className?: 'key'): HtmlContent =>
-  definitionList(className === undefined ? 'tiles' : `tiles ${className}`, all);
+export const labeledValues = (values: readonly LabeledValue[]): HtmlContent => definitionList('facts', values);
+export const tiles = (values: readonly LabeledValue[], className?: 'key'): HtmlContent =>
+  definitionList(className === undefined ? 'tiles' : `tiles ${className}`, values);
 
 /** A header that begins with `>` marks a numeric, right-aligned column. */
 export function table(headers: readonly string[], rows: Rows): HtmlContent {

@@ -42,7 +42,7 @@ export function heatMap(view: ReportContext, metric: string): Html | null {
   const floorsMs = [0, ...(groups[0]?.boundsMs ?? [])];
   const min = Math.min(...cells.map(({ band }) => band));
   const max = Math.max(...cells.map(({ band }) => band)) + 1;
-  const most = Math.max(...cells.map(({ count }) => count));
+  const countMax = Math.max(...cells.map(({ count }) => count));
   const ticks = [...floorsMs.keys()].filter((band) => (band - min) % Math.ceil((max - min) / TICKS_MAX) === 0);
   const x = scaleOf(view.time.x, []);
   const y = scaleOf({ min, max, ticks, format: (band) => unitAxis('ms').format(floorsMs[band] ?? 0) }, []);
@@ -50,13 +50,15 @@ export function heatMap(view: ReportContext, metric: string): Html | null {
     const left = toSvgX(x.positionOf(fromMs));
     return `M${left} ${toSvgY(y.positionOf(band))}H${toSvgX(x.positionOf(toMs))}V${toSvgY(y.positionOf(band + 1))}H${left}z`;
   };
-  const byShade = Map.groupBy(cells, ({ count }) => Math.ceil((Math.log1p(count) / Math.log1p(most)) * SHADES));
-  const drawing = [...byShade].map(([shade, all]) => html`<path class="heat" opacity="${shade / SHADES}" d="${all.map(box)}"/>`);
+  const byShade = Map.groupBy(cells, ({ count }) => Math.ceil((Math.log1p(count) / Math.log1p(countMax)) * SHADES));
+  const drawing = [...byShade].map(
+    ([shade, shadeCells]) => html`<path class="heat" opacity="${shade / SHADES}" d="${shadeCells.map(box)}"/>`,
+  );
   return chartFrame({
     title: 'Heat map',
     x,
     y,
     drawing,
-    legend: legendKey('heat', `up to ${plural(most, 'sample')} per cell, logarithmic`),
+    legend: legendKey('heat', `up to ${plural(countMax, 'sample')} per cell, logarithmic`),
   });
 }

@@ -79,19 +79,19 @@ export const sumColumns = (columns: readonly ChartValues[]): number[] =>
   (columns[0] ?? []).map((_, index) => columns.reduce((sum, column) => sum + (column[index] ?? 0), 0));
 
 function rangeOf({ y }: ChartLine): number {
-  const known = y.filter((value) => value !== null);
-  return known.reduce((left, right) => Math.max(left, right)) - known.reduce((left, right) => Math.min(left, right));
+  const withData = y.filter((value) => value !== null);
+  return withData.reduce((left, right) => Math.max(left, right)) - withData.reduce((left, right) => Math.min(left, right));
 }
 
 /** With more lines than colors, shows those with the widest range, because a drop matters as much as a spike. */
-export function timeChart(view: ReportContext, title: string, unit: MetricUnit, all: readonly ChartLine[], label = ''): Html | null {
-  const known = all.filter(({ y }) => y.some((value) => value !== null));
-  if (known.length === 0) return null;
+export function timeChart(view: ReportContext, title: string, unit: MetricUnit, allLines: readonly ChartLine[], label = ''): Html | null {
+  const withData = allLines.filter(({ y }) => y.some((value) => value !== null));
+  if (withData.length === 0) return null;
   const y = { ...unitAxis(unit), label, mayBeLogarithmic: unit === 'ms', ...(unit === 'mos' ? { min: 1, max: 5 } : {}) };
-  if (known.length <= CHART_COLOR_COUNT) return chart({ ...view.time, title, y, lines: known });
-  const ranked = known.map((line) => ({ line, swing: rangeOf(line) })).sort((left, right) => right.swing - left.swing);
+  if (withData.length <= CHART_COLOR_COUNT) return chart({ ...view.time, title, y, lines: withData });
+  const ranked = withData.map((line) => ({ line, swing: rangeOf(line) })).sort((left, right) => right.swing - left.swing);
   const lines = ranked.slice(0, CHART_COLOR_COUNT).map(({ line }) => line);
-  return chart({ ...view.time, title, y: { ...y, label: `the ${CHART_COLOR_COUNT} of ${known.length} that varied most` }, lines });
+  return chart({ ...view.time, title, y: { ...y, label: `the ${CHART_COLOR_COUNT} of ${withData.length} that varied most` }, lines });
 }
 
 /** Shows the first charts and collapses the others. */

@@ -2,7 +2,7 @@
 // important sections first. Sections that do not apply to the run, such as media, meetings, faults or cost, are left
 // out.
 
-import { formatDuration, plural } from '../../../stats/units.ts';
+import { formatElapsed, plural } from '../../../stats/units.ts';
 import type { Analysis } from '../../schemas/analysis-types.ts';
 import { targetsText } from '../../summary/target-addresses.ts';
 import { locationTable } from '../view/nodes.ts';
@@ -31,10 +31,10 @@ function locationsSection({ summary }: Analysis): HtmlContent {
 function timelineSection({ summary, markers }: Analysis): HtmlContent {
   const events = [...summary.events, ...markers.map((marker) => ({ ...marker, level: 'info' as const }))];
   events.sort((left, right) => left.atMs - right.atMs);
-  const before = events.filter(({ atMs }) => atMs < 0).length;
+  const preLoadCount = events.filter(({ atMs }) => atMs < 0).length;
   return [
-    collapsible(`${plural(before, 'event')} before the load began`, modelTable(eventTable(events.slice(0, before)))),
-    modelTable(eventTable(events.slice(before)), 30),
+    collapsible(`${plural(preLoadCount, 'event')} before the load began`, modelTable(eventTable(events.slice(0, preLoadCount)))),
+    modelTable(eventTable(events.slice(preLoadCount)), 30),
   ];
 }
 
@@ -43,19 +43,19 @@ function reproductionSection({
   reproduction: { command, seed, bundleHash },
   timeline,
 }: Analysis): HtmlContent {
-  const kept = (text: string | null): HtmlContent => (text === null ? 'not stored with this copy of the run' : code(text));
+  const storedValue = (text: string | null): HtmlContent => (text === null ? 'not stored with this copy of the run' : code(text));
   return [
     command !== null && html`<pre>${command}</pre>`,
     labeledValues([
-      ['Command', command === null && kept(command)],
+      ['Command', command === null && storedValue(command)],
       ['Version', code(run.version)],
-      ['Random seed', kept(seed)],
+      ['Random seed', storedValue(seed)],
       ['Plan hash', code(run.planHash)],
-      ['Bundle hash', kept(bundleHash)],
+      ['Bundle hash', storedValue(bundleHash)],
       ['Artifact store', artifacts !== undefined && code(artifacts.store)],
     ]),
     note(
-      `Times are relative to the start of the load, in steps of ${formatDuration(timeline.stepMs)}. Percentiles come from merged histograms. ` +
+      `Times are relative to the start of the load, in steps of ${formatElapsed(timeline.stepMs)}. Percentiles come from merged histograms. ` +
         'Long series keep the lowest and highest value of each column (min/max downsampling). A gap in a line means that nothing was measured.',
     ),
   ];
@@ -64,13 +64,13 @@ function reproductionSection({
 export function reportPage(analysis: Analysis): string {
   const view = reportContextOf(analysis);
   const { run, nodes } = analysis.summary;
-  const began =
+  const startText =
     run.startedWallMs === null ? 'never started' : `${new Date(run.startedWallMs).toISOString().slice(0, 19).replace('T', ' ')} UTC`;
   const tags = Object.entries(run.tags).map(([name, value]) => `${name}=${value}`);
   return htmlDocument({
     title: run.scenario,
     target: run.targets?.length ? targetsText(run.targets) : undefined,
-    subtitle: [`Run ${run.runId}`, began, plural(nodes.filter(({ role }) => role === 'load').length, 'node'), ...tags].join(' · '),
+    subtitle: [`Run ${run.runId}`, startText, plural(nodes.filter(({ role }) => role === 'load').length, 'node'), ...tags].join(' · '),
     sections: [
       { title: 'Verdict', body: verdictSection(view) },
       { title: 'Requests', body: requestsSection(view) },

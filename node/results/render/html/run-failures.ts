@@ -2,7 +2,7 @@
 // media by meeting. Errors of the target and of the load generator are never added together.
 
 import { POOR_SCORE_BELOW } from '../../../stats/session-rows.ts';
-import { formatCount, formatDuration, formatOffset, plural } from '../../../stats/units.ts';
+import { formatCount, formatElapsed, formatOffset, plural } from '../../../stats/units.ts';
 import { formatNameList } from '../../impact/format.ts';
 import type { FailureRow, MeetingRow, PoorMedia } from '../../schemas/analysis-types.ts';
 import { errorTable } from '../view/run.ts';
@@ -10,9 +10,11 @@ import { collapsible, grid, type LabeledValue, labeledValues, longTable, modelTa
 import { type HtmlContent, html } from './html.ts';
 import { formatPeriod, type ReportContext, sumColumns, timeChart } from './report-context.ts';
 
-function breakdown(what: string, all: readonly FailureRow[]): HtmlContent {
-  const rows = all.map(({ name, target, generator }) => [name, formatCount(target), formatCount(generator)]);
-  return rows.length > 0 && html`<div>${titled(`By ${what}`, longTable([what, '>target errors', '>generator errors'], rows, 8))}</div>`;
+function breakdown(dimension: string, failureRows: readonly FailureRow[]): HtmlContent {
+  const rows = failureRows.map(({ name, target, generator }) => [name, formatCount(target), formatCount(generator)]);
+  return (
+    rows.length > 0 && html`<div>${titled(`By ${dimension}`, longTable([dimension, '>target errors', '>generator errors'], rows, 8))}</div>`
+  );
 }
 
 export function failuresSection(view: ReportContext): HtmlContent {
@@ -29,7 +31,7 @@ export function failuresSection(view: ReportContext): HtmlContent {
   ];
 }
 
-const SCORE = { audio: 'MOS', video: 'video score' } as const;
+const SCORE_LABELS = { audio: 'MOS', video: 'video score' } as const;
 
 function errorsPart({ groups, nodes, troubles }: MeetingRow): HtmlContent {
   const rows = troubles.map(({ fromMs, toMs, causes }) => [formatPeriod(fromMs, toMs), causes.join(', ')]);
@@ -45,7 +47,9 @@ function errorsPart({ groups, nodes, troubles }: MeetingRow): HtmlContent {
 const mediaPart = ({ groups, nodes, lowest, spans }: PoorMedia): HtmlContent =>
   labeledValues([
     ['Poor media', spans.map(({ fromMs, toMs }) => formatPeriod(fromMs, toMs)).join(', ')],
-    ...lowest.map(({ media, score, atMs }): LabeledValue => [`Lowest ${SCORE[media]}`, `${score.toFixed(2)} at ${formatOffset(atMs)}`]),
+    ...lowest.map(
+      ({ media, score, atMs }): LabeledValue => [`Lowest ${SCORE_LABELS[media]}`, `${score.toFixed(2)} at ${formatOffset(atMs)}`],
+    ),
     ['Received by', formatNameList(groups)],
     ['On nodes', formatNameList(nodes)],
   ]);
@@ -53,11 +57,11 @@ const mediaPart = ({ groups, nodes, lowest, spans }: PoorMedia): HtmlContent =>
 function meetingDetails(row: MeetingRow): HtmlContent {
   const { meeting, heldMs, troubledMs, media } = row;
   const times = [
-    ...(troubledMs > 0 ? [`errors for ${formatDuration(troubledMs)}`] : []),
-    ...(media === undefined ? [] : [`poor media for ${formatDuration(media.poorMs)}`]),
+    ...(troubledMs > 0 ? [`errors for ${formatElapsed(troubledMs)}`] : []),
+    ...(media === undefined ? [] : [`poor media for ${formatElapsed(media.poorMs)}`]),
   ];
-  const scores = (media?.lowest ?? []).map((lowest) => `, ${SCORE[lowest.media]} down to ${lowest.score.toFixed(2)}`);
-  return collapsible(`Meeting ${meeting}: ${times.join(' and ')} of ${formatDuration(heldMs)}${scores.join('')}`, [
+  const scores = (media?.lowest ?? []).map((lowest) => `, ${SCORE_LABELS[lowest.media]} down to ${lowest.score.toFixed(2)}`);
+  return collapsible(`Meeting ${meeting}: ${times.join(' and ')} of ${formatElapsed(heldMs)}${scores.join('')}`, [
     media !== undefined && mediaPart(media),
     troubledMs > 0 && errorsPart(row),
   ]);
@@ -65,9 +69,9 @@ function meetingDetails(row: MeetingRow): HtmlContent {
 
 export function meetingsSection({ meetings: { held, troubled, poor = 0, worst } }: ReportContext): HtmlContent {
   if (held === 0) return null;
-  const withPoor = poor > 0 && `, ${formatCount(poor)} with poor media`;
+  const poorMediaText = poor > 0 && `, ${formatCount(poor)} with poor media`;
   return [
-    html`<p>${plural(held, 'meeting')} held, ${troubled === 0 ? 'none' : formatCount(troubled)} with errors${withPoor}.</p>`,
+    html`<p>${plural(held, 'meeting')} held, ${troubled === 0 ? 'none' : formatCount(troubled)} with errors${poorMediaText}.</p>`,
     titled('Worst meetings', worst.map(meetingDetails)),
     poor > 0 &&
       note(

@@ -3,7 +3,7 @@
 // width. All other metrics follow as tables.
 
 import { ALL_GROUPS } from '../../aggregate/timeline-merged.ts';
-import { isMedia } from '../../analysis/quality.ts';
+import { isMediaMetric } from '../../analysis/quality.ts';
 import type { MetricSummary } from '../../schemas/summary-types.ts';
 import { unitAxis } from './axis.ts';
 import { CHART_COLOR_COUNT, chart } from './chart.ts';
@@ -13,7 +13,7 @@ import type { Html, HtmlContent } from './html.ts';
 import { gallery, type ReportContext, timeChart } from './report-context.ts';
 import { metricsContent } from './run-metrics.ts';
 
-const OPEN_MAX = 1;
+const EXPANDED_MAX = 1;
 /** The charts of one metric take up to 150 kB. */
 const DETAILED_MAX = 12;
 
@@ -21,19 +21,21 @@ const samplesOf = ({ values }: MetricSummary): number => (values.kind === 'trend
 
 /** Returns the latency metrics that have a heat map, sorted by sample count in descending order. */
 export const mainLatencies = ({ metrics, heat }: ReportContext): MetricSummary[] =>
-  metrics.filter((one) => heat.some(({ metric }) => metric === one.metric)).sort((left, right) => samplesOf(right) - samplesOf(left));
+  metrics.filter((entry) => heat.some(({ metric }) => metric === entry.metric)).sort((left, right) => samplesOf(right) - samplesOf(left));
 
 function spectrumChart(view: ReportContext, { metric, unit }: MetricSummary): HtmlContent {
-  const spectra = view.spectra.filter((one) => one.metric === metric && one.count > 0).sort((left, right) => right.count - left.count);
-  const [whole] = spectra;
-  if (whole === undefined) return null;
+  const spectra = view.spectra
+    .filter((entry) => entry.metric === metric && entry.count > 0)
+    .sort((left, right) => right.count - left.count);
+  const [combined] = spectra;
+  if (combined === undefined) return null;
   const lines = spectra.slice(0, CHART_COLOR_COUNT).map(({ group, count, percentiles, values }) => ({
     name: group === ALL_GROUPS ? 'all groups' : group,
     // The largest of n samples is placed at the quantile 1 - 1/n, because the samples cannot resolve higher ones.
     x: percentiles.map((percentile) => Math.log10(Math.min(count, 100 / (100 - percentile)))),
     y: values,
   }));
-  const max = Math.max(1, Math.ceil(Math.log10(whole.count)));
+  const max = Math.max(1, Math.ceil(Math.log10(combined.count)));
   const ticks = Array.from({ length: max + 1 }, (_, nines) => nines).filter((nines) => nines % Math.ceil(max / 4) === 0);
   const format = (nines: number): string => (nines === 0 ? 'min' : `p${(100 - 100 / 10 ** nines).toFixed(Math.max(0, nines - 2))}`);
   const y = {
@@ -43,38 +45,38 @@ function spectrumChart(view: ReportContext, { metric, unit }: MetricSummary): Ht
   return chart({ title: 'Percentile spectrum', x: { min: 0, max, ticks, format }, y, lines });
 }
 
-function detailCharts(view: ReportContext, one: MetricSummary): HtmlContent {
+function detailCharts(view: ReportContext, entry: MetricSummary): HtmlContent {
   const { overall = [], metrics } = view.timeline;
-  const whole = [...overall, ...metrics].find(({ metric }) => metric === one.metric);
-  const lines = (['p50', 'p95', 'p99'] as const).map((name) => view.line(name, whole?.[name] ?? []));
+  const combined = [...overall, ...metrics].find(({ metric }) => metric === entry.metric);
+  const lines = (['p50', 'p95', 'p99'] as const).map((name) => view.line(name, combined?.[name] ?? []));
   return [
-    note(one.help),
+    note(entry.help),
     grid([
-      timeChart(view, 'Percentiles', one.unit, lines),
-      heatMap(view, one.metric),
-      timeChart(view, 'Slowest sample', one.unit, [{ ...view.line('max', whole?.max ?? []), color: 3 }]),
-      spectrumChart(view, one),
+      timeChart(view, 'Percentiles', entry.unit, lines),
+      heatMap(view, entry.metric),
+      timeChart(view, 'Slowest sample', entry.unit, [{ ...view.line('max', combined?.max ?? []), color: 3 }]),
+      spectrumChart(view, entry),
     ]),
   ];
 }
 
 function groupsChart(view: ReportContext, { metric, unit, help }: MetricSummary): Html | null {
-  const lines = view.timeline.metrics.filter((one) => one.metric === metric).map(({ group, p95 }) => view.line(group, p95 ?? []));
+  const lines = view.timeline.metrics.filter((entry) => entry.metric === metric).map(({ group, p95 }) => view.line(group, p95 ?? []));
   return timeChart(view, `${metric}, p95`, unit, lines, help);
 }
 
 export function latencySection(view: ReportContext): HtmlContent {
   const main = mainLatencies(view);
-  const times = view.metrics.filter((one) => one.kind === 'trend' && one.unit === 'ms' && !isMedia(one));
-  const byGroup = gallery([...new Set([...main, ...times])], (one) => groupsChart(view, one), times.length);
-  const all = view.summary.categories.map(({ category, metrics }) => titled(category, metricsContent(metrics)));
+  const latencyMetrics = view.metrics.filter((entry) => entry.kind === 'trend' && entry.unit === 'ms' && !isMediaMetric(entry));
+  const byGroup = gallery([...new Set([...main, ...latencyMetrics])], (entry) => groupsChart(view, entry), latencyMetrics.length);
+  const allMetrics = view.summary.categories.map(({ category, metrics }) => titled(category, metricsContent(metrics)));
   return [
     metricsContent(main),
     main
       .slice(0, DETAILED_MAX)
-      .map((one, index) => (index < OPEN_MAX ? titled : collapsible)(`${one.metric} in detail`, detailCharts(view, one))),
+      .map((entry, index) => (index < EXPANDED_MAX ? titled : collapsible)(`${entry.metric} in detail`, detailCharts(view, entry))),
     omittedNote(main.length - DETAILED_MAX, 'Heat maps'),
     collapsible('All latencies over time, by group', byGroup),
-    collapsible('All metrics', all),
+    collapsible('All metrics', allMetrics),
   ];
 }

@@ -25,20 +25,20 @@ function seriesChart(view: ReportContext, title: string, series: readonly Extern
   return timeChart(view, title, series[0]?.unit ?? 'count', lines);
 }
 
-function readingCharts(view: ReportContext, { series, missing }: MetricSourceData, chartsMax: number): HtmlContent {
-  const named = [...Map.groupBy(series, ({ name }) => name)];
-  const charts = gallery(named.slice(0, chartsMax), ([name, all]) => seriesChart(view, name, all));
-  return [missingList(missing), charts, omittedNote(named.length - chartsMax, 'Charts')];
+function sourceCharts(view: ReportContext, { series, missing }: MetricSourceData, chartsMax: number): HtmlContent {
+  const byName = [...Map.groupBy(series, ({ name }) => name)];
+  const charts = gallery(byName.slice(0, chartsMax), ([name, members]) => seriesChart(view, name, members));
+  return [missingList(missing), charts, omittedNote(byName.length - chartsMax, 'Charts')];
 }
 
 export function generatorSection(view: ReportContext): HtmlContent {
   const { nodes, integrity } = view.summary;
-  const machines = view.sources.find(({ source }) => source === 'nodes');
-  const periods = view.tainted.map((one) => [
-    formatPeriod(one.fromMs, one.toMs),
-    formatNameList(one.nodes),
-    one.reasons.join(', '),
-    formatCount(one.windows),
+  const nodeSource = view.sources.find(({ source }) => source === 'nodes');
+  const periods = view.tainted.map((period) => [
+    formatPeriod(period.fromMs, period.toMs),
+    formatNameList(period.nodes),
+    period.reasons.join(', '),
+    formatCount(period.windows),
   ]);
   const charts = view.generator.map(({ name, unit, values }) => timeChart(view, name, unit, [view.line('worst load node', values)]));
   return [
@@ -47,7 +47,7 @@ export function generatorSection(view: ReportContext): HtmlContent {
         `${plural(integrity.windowsTainted, 'window')}, ${formatPercent(integrity.taintedShare)} of those with load.`,
     ),
     grid(charts),
-    machines !== undefined && collapsible('By node', readingCharts(view, machines, NODE_CHARTS_MAX)),
+    nodeSource !== undefined && collapsible('By node', sourceCharts(view, nodeSource, NODE_CHARTS_MAX)),
     titled('Tainted periods', longTable(['when', 'nodes', 'reason', '>windows'], periods, 6)),
     titled('Nodes', modelTable(nodeTable(nodes.toSorted(byImportance)), 12)),
   ];
@@ -61,19 +61,19 @@ function scoutCharts(view: ReportContext): HtmlContent {
     ordered,
     ({ metric, service, kind }) => `${metric.startsWith('host_exporter') ? service : metric}${kind === 'counter' ? ' per second' : ''}`,
   );
-  const nonZero = [...byTitle].filter(([, all]) => all.some(({ values }) => values.some(Boolean)));
-  return gallery(nonZero, ([title, all]) => {
-    const lines = all.map(({ host, service, values }) => view.line(`${host} ${service}`, values));
-    return timeChart(view, title, all[0]?.unit ?? 'count', lines, HOST_METRICS.find(({ name }) => name === all[0]?.metric)?.help);
+  const nonZero = [...byTitle].filter(([, members]) => members.some(({ values }) => values.some(Boolean)));
+  return gallery(nonZero, ([title, members]) => {
+    const lines = members.map(({ host, service, values }) => view.line(`${host} ${service}`, values));
+    return timeChart(view, title, members[0]?.unit ?? 'count', lines, HOST_METRICS.find(({ name }) => name === members[0]?.metric)?.help);
   });
 }
 
 export function hostsSection(view: ReportContext): HtmlContent {
-  const outside = view.sources.filter(isExternalSource);
-  const chartsMax = Math.ceil(SOURCE_CHARTS_MAX / Math.max(2, outside.length));
+  const externalSources = view.sources.filter(isExternalSource);
+  const chartsMax = Math.ceil(SOURCE_CHARTS_MAX / Math.max(2, externalSources.length));
   return [
     titled('Measured by scouts', [modelTable(hostTable(view.summary.hosts ?? []), 12), scoutCharts(view)]),
-    outside.map((reading) => titled(`Source: ${reading.source}`, readingCharts(view, reading, chartsMax))),
+    externalSources.map((sourceData) => titled(`Source: ${sourceData.source}`, sourceCharts(view, sourceData, chartsMax))),
   ];
 }
 

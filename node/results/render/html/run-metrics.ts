@@ -1,6 +1,6 @@
 // The metric tables and the media quality section of the report.
 
-import { isMedia } from '../../analysis/quality.ts';
+import { isMediaMetric } from '../../analysis/quality.ts';
 import type { MetricSummary } from '../../schemas/summary-types.ts';
 import { browserTable, metricTables, worstStreamTable } from '../view/metrics.ts';
 import { collapsible, modelTable, titled } from './components.ts';
@@ -21,10 +21,10 @@ function qualityChart(view: ReportContext, { metric, kind, unit, help }: MetricS
 
 export function mediaSection(view: ReportContext): HtmlContent {
   const rank = ({ unit, kind }: MetricSummary): number => (unit === 'mos' ? 0 : kind === 'rate' ? 1 : 2);
-  const media = view.metrics.filter(isMedia).sort((left, right) => rank(left) - rank(right));
+  const media = view.metrics.filter(isMediaMetric).sort((left, right) => rank(left) - rank(right));
   const [streams, browsers] = [worstStreamTable(view.summary), browserTable(view.summary)];
   return [
-    gallery(media, (one) => qualityChart(view, one)),
+    gallery(media, (metricSummary) => qualityChart(view, metricSummary)),
     metricsContent(media),
     collapsible(`${streams.title}: ${streams.note}`, modelTable(streams)),
     titled(`${browsers.title}: ${browsers.note}`, modelTable(browsers)),

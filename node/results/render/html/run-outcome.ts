@@ -2,7 +2,7 @@
 // and the impact of faults. The verdict and its reasons are taken unchanged from the summary.
 
 import { formatCount, formatOffset, formatValue } from '../../../stats/units.ts';
-import { injectionDetails, injectionName, injectionText, searchText, unhealedFaults } from '../../impact/format.ts';
+import { injectionDetails, injectionName, injectionText, searchFindingText, unhealedFaults } from '../../impact/format.ts';
 import type { LevelShift, MissingData } from '../../schemas/analysis-types.ts';
 import { type KeyMetric, keyMetrics } from '../../summary/key-metrics.ts';
 import { impactTable, RECOVERY_NOTE } from '../view/faults.ts';
@@ -19,7 +19,7 @@ const VERDICT_BANNERS = {
   fail: { tone: 'bad', word: 'Failed' },
   tainted: { tone: 'warn', word: 'Tainted: not a measurement of the target' },
 } as const;
-const MISSING_OPEN = 5;
+const MISSING_EXPANDED_MAX = 5;
 /** Metrics that are recorded throughout a session. Join metrics are excluded because they end with the ramp-up. */
 const RESPONSE_METRICS = /^([a-z0-9]+_(req(uest)?_duration|call_setup)|ws_rtt)$/;
 
@@ -29,8 +29,8 @@ export function missingList(missing: readonly MissingData[]): HtmlContent {
     fromMs !== null && html` <small>(${toMs === null ? `from ${formatOffset(fromMs)}` : formatPeriod(fromMs, toMs)})</small>`,
   ]);
   return [
-    list(items.slice(0, MISSING_OPEN)),
-    collapsible(`${formatCount(items.length - MISSING_OPEN)} more`, list(items.slice(MISSING_OPEN))),
+    list(items.slice(0, MISSING_EXPANDED_MAX)),
+    collapsible(`${formatCount(items.length - MISSING_EXPANDED_MAX)} more`, list(items.slice(MISSING_EXPANDED_MAX))),
   ];
 }
 
@@ -43,15 +43,15 @@ export function verdictSection({ summary, missing, sources }: ReportContext): Ht
   const { verdict, run } = summary;
   const { tone, word } = VERDICT_BANNERS[verdict.verdict];
   const reasons = verdict.reasons.map(({ level, message }) => (level === 'note' ? message : html`<b>${message}</b>`));
-  const ofSources = sources
+  const missingFromSources = sources
     .filter(isExternalSource)
-    .flatMap((reading) => reading.missing.map((one) => ({ ...one, text: `${reading.source}: ${one.text}` })));
+    .flatMap((sourceData) => sourceData.missing.map((entry) => ({ ...entry, text: `${sourceData.source}: ${entry.text}` })));
   return [
     banner(tone, word, [list(reasons), note(`Exit code ${verdict.exitCode}. End of the run: ${run.endMessage || run.end}`)]),
     unhealedFaults(summary).map(({ text, commands }) => banner('bad', 'Still broken', html`${text}<pre>${commands.join('\n')}</pre>`)),
     tiles(keyMetrics(summary).map(keyTile), 'key'),
     run.startedWallMs !== null && tiles([['Duration', runDurationText(run)], ...secondaryMetrics(summary).map(keyTile)]),
-    titled('Missing data', missingList([...missing, ...ofSources])),
+    titled('Missing data', missingList([...missing, ...missingFromSources])),
   ];
 }
 
@@ -73,7 +73,7 @@ export function loadSection(view: ReportContext): HtmlContent {
     view.line(metric, sumColumns(view.timeline.metrics.filter((column) => column.metric === metric).map(({ perS }) => perS))),
   );
   const byGroup = view.summary.load.groups.length > 1 ? view.timeline.groups : [];
-  const groupCharts = gallery(byGroup, (one) => timeChart(view, one.group, 'count', loadLines(view, [one])), byGroup.length);
+  const groupCharts = gallery(byGroup, (entry) => timeChart(view, entry.group, 'count', loadLines(view, [entry])), byGroup.length);
   return [
     grid([
       timeChart(view, 'Virtual users', 'count', loadLines(view, view.timeline.groups)),
@@ -92,8 +92,8 @@ export function thresholdsSection({ summary: { thresholds } }: ReportContext): H
 function changeCard({ atMs, untilMs, aspect, what, unit, before, after, isWorse, nearest }: LevelShift): HtmlContent {
   // Throughput follows the load, so a change is neither good nor bad in itself.
   const rating = badge(isWorse ? 'bad' : 'good', `${aspect} ${isWorse ? 'worse' : 'better'}`);
-  const sign = aspect === 'throughput' ? badge('calm', `throughput ${after > before ? 'up' : 'down'}`) : rating;
-  return html`<div>${sign} <small>at ${formatOffset(atMs)}${untilMs !== undefined && `, back at ${formatOffset(untilMs)}`}</small><p>${what}</p>
+  const changeBadge = aspect === 'throughput' ? badge('calm', `throughput ${after > before ? 'up' : 'down'}`) : rating;
+  return html`<div>${changeBadge} <small>at ${formatOffset(atMs)}${untilMs !== undefined && `, back at ${formatOffset(untilMs)}`}</small><p>${what}</p>
 <strong>${formatValue(before, unit)} → ${formatValue(after, unit)}</strong>
 ${note(nearest === null ? 'No event nearby.' : `Nearest event, at ${formatOffset(nearest.atMs)}: ${nearest.text}`)}</div>`;
 }
@@ -114,7 +114,7 @@ export function faultsSection({ summary: { faults } }: ReportContext): HtmlConte
   });
   return [
     modelTable(impactTable(faults.plays), 30),
-    list(faults.searches.map(searchText)),
+    list(faults.searches.map(searchFindingText)),
     details,
     note(`${RECOVERY_NOTE} ${faults.method}`),
   ];

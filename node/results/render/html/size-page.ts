@@ -30,10 +30,10 @@ const TONES: Readonly<Record<SearchStepOutcome, HtmlTone>> = {
 
 function pointsOf(steps: readonly SearchStep[], read: (step: SearchStep) => number | null): ChartLine[] {
   const sorted = steps.filter(measuresTarget).sort((a, b) => a.load - b.load);
-  return [...Map.groupBy(sorted, ({ outcome }) => outcome)].map(([name, own]) => ({
+  return [...Map.groupBy(sorted, ({ outcome }) => outcome)].map(([name, outcomeSteps]) => ({
     name,
-    x: own.map(({ load }) => load),
-    y: own.map(read),
+    x: outcomeSteps.map(({ load }) => load),
+    y: outcomeSteps.map(read),
     style: 'points',
     color: name === 'held' ? 1 : 3,
   }));
@@ -44,7 +44,7 @@ function plots({ steps, fit, carries, unit }: Sizing): HtmlContent {
   const curve = fit?.curve ?? [];
   const x = { format: formatNumber, label: LOAD_UNIT_LABELS[unit], min: 0, max: Math.max(...[...steps, ...curve].map(({ load }) => load)) };
   const annotations = carries === null ? [] : [{ at: carries.load, text: `capacity ${formatSearchLoad(carries.load, unit)}` }];
-  const law: ChartLine = {
+  const uslCurve: ChartLine = {
     name: 'Universal Scalability Law, 95 % interval',
     x: curve.map(({ load }) => load),
     y: curve.map(({ value }) => value),
@@ -53,7 +53,7 @@ function plots({ steps, fit, carries, unit }: Sizing): HtmlContent {
     style: 'dashed',
     color: 0,
   };
-  const lines = [...(fit === null ? [] : [law]), ...pointsOf(steps, ({ throughputPerS }) => throughputPerS)];
+  const lines = [...(fit === null ? [] : [uslCurve]), ...pointsOf(steps, ({ throughputPerS }) => throughputPerS)];
   return grid([
     chart({ title: 'Successful requests per second', x, y: { format: formatNumber }, lines, annotations }),
     chart({ title: 'Mean latency', x, y: unitAxis('ms'), lines: pointsOf(steps, ({ latencyMs }) => latencyMs), annotations }),
@@ -72,7 +72,7 @@ const rowOf = (step: SearchStep): HtmlContent[] => [
 export function sizePage(sizing: Sizing): string {
   const { scenario, steps, unit, upTo, ending, notes } = sizing;
   const tone = ending === 'done' && sizingExitOf(sizing) === 'pass' ? 'good' : 'warn';
-  const heads = [`>${LOAD_UNIT_LABELS[unit]}`, 'outcome', '>successful requests/s', '>mean latency', 'measured during', 'reason'];
+  const headers = [`>${LOAD_UNIT_LABELS[unit]}`, 'outcome', '>successful requests/s', '>mean latency', 'measured during', 'reason'];
   return htmlDocument({
     title: `Capacity of ${scenario}`,
     subtitle: `searched up to ${formatSearchLoad(upTo, unit)}`,
@@ -80,7 +80,7 @@ export function sizePage(sizing: Sizing): string {
       { title: 'Capacity', body: banner(tone, sizingHeadline(sizing), list(limitLines(sizing))) },
       { title: 'Requirements', body: list(requiredCapacityLines(sizing)) },
       { title: 'Scalability', body: [plots(sizing), list(fitLines(sizing))] },
-      { title: 'Steps', body: table(heads, steps.map(rowOf)) },
+      { title: 'Steps', body: table(headers, steps.map(rowOf)) },
       { title: 'Load generator', body: list(generatorLines(sizing)) },
       { title: 'Notes', body: list(notes) },
     ],

@@ -21,8 +21,8 @@ import type { HtmlContent } from './html.ts';
 /** Maximum number of charts in one section. */
 const CHARTS_MAX = 24;
 
-function metricChart({ runs, steps: all, drifts }: Trend, { what, unit, values }: TrendMetric): HtmlContent {
-  const steps = all.filter((step) => step.what === what).reverse();
+function metricChart({ runs, steps: allSteps, drifts }: Trend, { what, unit, values }: TrendMetric): HtmlContent {
+  const steps = allSteps.filter((step) => step.what === what).reverse();
   const numbers = runs.map((_, index) => index + 1);
   const level = {
     name: 'level',
@@ -60,13 +60,13 @@ export function trendPage(trend: Trend): string {
     omittedNote(shown.length - CHARTS_MAX, 'Charts'),
   ];
   const changed = new Set([...steps, ...drifts].flatMap((change) => figures.filter(({ what }) => what === change.what)));
-  const others = figures.filter((statistic) => !changed.has(statistic) && statistic.values.some(Boolean));
+  const unchanged = figures.filter((statistic) => !changed.has(statistic) && statistic.values.some(Boolean));
   const tone = hasRegressed(trend) ? 'bad' : runs.length < RUNS_MIN || trend.isNewestLeftOut ? 'warn' : 'good';
   const stepRows = steps.map((step) => [runs[step.run]!.label, ...changeCells(step), runs[step.runBefore]!.label]);
   const driftRows = drifts.map((drift) => [formatDriftRange(trend, drift), ...changeCells(drift)]);
   const timeOf = (wallMs: number): string => new Date(wallMs).toISOString().slice(0, 16).replace('T', ' ');
   const runRows = runs.map(({ label, startedWallMs, where }, index) => [index + 1, label, timeOf(startedWallMs), where]).reverse();
-  const leftRows = trend.leftOut.map(({ where, why }) => [where, why]).reverse();
+  const excludedRows = trend.leftOut.map(({ where, why }) => [where, why]).reverse();
   return htmlDocument({
     title: `Trend of ${trend.scenario}`,
     sections: [
@@ -80,8 +80,8 @@ export function trendPage(trend: Trend): string {
           charts([...changed]),
         ],
       },
-      { title: 'Excluded runs', body: longTable(['Run', 'Reason'], leftRows) },
-      { title: 'Unchanged metrics', body: charts(others) },
+      { title: 'Excluded runs', body: longTable(['Run', 'Reason'], excludedRows) },
+      { title: 'Unchanged metrics', body: charts(unchanged) },
       { title: 'Runs', body: longTable(['>Run', 'Build', 'Started (UTC)', 'Location'], runRows) },
     ],
   });

@@ -35,8 +35,8 @@ export const heading = (title: string, note: string, { width, style }: TerminalP
   justify(`  ${style.bold(title)}`, `${style.dim(note)}  `, width).trimEnd();
 
 /** Returns the line that counts the items omitted from a list, or nothing if there are none. */
-export const omittedLines = (count: number, what: string, { style }: TerminalPage): string[] =>
-  count <= 0 ? [] : [style.dim(`    … ${plural(count, `more ${what}`)} in summary.json`)];
+export const omittedLines = (count: number, noun: string, { style }: TerminalPage): string[] =>
+  count <= 0 ? [] : [style.dim(`    … ${plural(count, `more ${noun}`)} in summary.json`)];
 
 /** Puts an empty line before each section that has content. */
 export const joinSections = (sections: readonly (readonly string[])[]): string[] =>

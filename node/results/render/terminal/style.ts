@@ -13,22 +13,23 @@ export interface Style {
   readonly badge: (text: string, meaning: 'good' | 'warn' | 'bad' | 'plain') => string;
 }
 
-const code =
+const ansiWrapper =
   (open: number, close: number) =>
   (text: string): string =>
     text === '' ? '' : `\u001b[${open}m${text}\u001b[${close}m`;
-const same = (text: string): string => text;
+const identity = (text: string): string => text;
 const backgrounds = { good: 42, warn: 43, bad: 41, plain: 46 } as const;
 
 export function createStyle(hasColor: boolean): Style {
-  if (!hasColor) return { bold: same, dim: same, good: same, warn: same, bad: same, name: same, badge: (text) => ` ${text} ` };
+  if (!hasColor)
+    return { bold: identity, dim: identity, good: identity, warn: identity, bad: identity, name: identity, badge: (text) => ` ${text} ` };
   return {
-    bold: code(1, 22),
-    dim: code(2, 22),
-    good: code(32, 39),
-    warn: code(33, 39),
-    bad: code(31, 39),
-    name: code(36, 39),
+    bold: ansiWrapper(1, 22),
+    dim: ansiWrapper(2, 22),
+    good: ansiWrapper(32, 39),
+    warn: ansiWrapper(33, 39),
+    bad: ansiWrapper(31, 39),
+    name: ansiWrapper(36, 39),
     badge: (text, meaning) => `\u001b[${backgrounds[meaning]};30;1m ${text} \u001b[0m`,
   };
 }

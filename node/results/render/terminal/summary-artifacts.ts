@@ -16,11 +16,11 @@ export function artifactWarnings(
 ): string[] {
   const warn = (text: string): string => `    ${style.warn('!')} ${truncate(sanitizeLine(text), truncateAt - 8)}`;
   const shown = gaps.slice(0, gapsMax);
-  const more = gaps.length + gapsLeftOut - shown.length;
+  const omittedCount = gaps.length + gapsLeftOut - shown.length;
   return [
     ...(problem === null ? [] : [warn(problem)]),
     ...shown.map(({ node, name, what, detail }) => warn(`${name}: ${what === node ? '' : `${what}: `}${detail}`)),
-    ...(more > 0 ? [style.dim(`    … ${formatCount(more)} more in the store's artifacts.json`)] : []),
+    ...(omittedCount > 0 ? [style.dim(`    … ${formatCount(omittedCount)} more in the store's artifacts.json`)] : []),
   ];
 }
 

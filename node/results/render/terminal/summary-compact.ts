@@ -46,12 +46,12 @@ function mediaLines({ categories }: Summary, page: TerminalPage): string[] {
 }
 
 function programMetricLines(summary: Summary, page: TerminalPage): string[] {
-  const all = summary.categories.filter(({ category }) => PROGRAM_CATEGORIES.includes(category)).flatMap(({ metrics }) => metrics);
-  if (all.length === 0) return [];
-  const metrics = all.slice(0, PROGRAM_METRICS_SHOWN).map((metric) => ({ ...metric, groups: [] }));
+  const allMetrics = summary.categories.filter(({ category }) => PROGRAM_CATEGORIES.includes(category)).flatMap(({ metrics }) => metrics);
+  if (allMetrics.length === 0) return [];
+  const metrics = allMetrics.slice(0, PROGRAM_METRICS_SHOWN).map((metric) => ({ ...metric, groups: [] }));
   return [
     ...categoryLines({ categories: [{ category: 'metrics', metrics }] }, page).flat(),
-    ...omittedLines(all.length - metrics.length, 'metric', page),
+    ...omittedLines(allMetrics.length - metrics.length, 'metric', page),
   ];
 }
 

@@ -2,7 +2,7 @@
 // fault, and the hosts that scouts monitored.
 
 import { sanitizeLine } from '../../../base/sanitize-text.ts';
-import { formatDuration } from '../../../stats/units.ts';
+import { formatElapsed } from '../../../stats/units.ts';
 import { injectionDetails, injectionName, injectionText, unhealedFaults } from '../../impact/format.ts';
 import type { FaultsSummary, InjectionSummary } from '../../schemas/impact-types.ts';
 import type { Summary } from '../../schemas/summary-types.ts';
@@ -20,14 +20,14 @@ const LABEL_WIDTH = 13;
 export const unhealedFaultLines = (summary: Summary, { style, truncateAt }: TerminalPage): string[] =>
   unhealedFaults(summary).flatMap(({ text, commands }) => [
     ...wrap(sanitizeLine(text), truncateAt - 4).map((line) => `  ${style.bold(style.bad(line))}`),
-    ...commands.flatMap((command) => command.split('\n').map((line, at) => `${at === 0 ? '      ' : ''}${sanitizeLine(line)}`)),
+    ...commands.flatMap((command) => command.split('\n').map((line, index) => `${index === 0 ? '      ' : ''}${sanitizeLine(line)}`)),
   ]);
 
 function injectionLines(injection: InjectionSummary, { style, truncateAt }: TerminalPage): string[] {
   const details = injectionDetails(injection).flatMap(([label, texts]) =>
     texts
       .flatMap((text) => wrap(sanitizeLine(text), truncateAt - LABEL_WIDTH - 8))
-      .map((line, at) => `      ${padRight(style.dim(at === 0 ? label : ''), LABEL_WIDTH)}${line}`),
+      .map((line, index) => `      ${padRight(style.dim(index === 0 ? label : ''), LABEL_WIDTH)}${line}`),
   );
   const title = wrap(sanitizeLine(`${injectionName(injection)}: ${injectionText(injection)}`), truncateAt - 6).map(
     (line) => `    ${style.name(line)}`,
@@ -36,7 +36,7 @@ function injectionLines(injection: InjectionSummary, { style, truncateAt }: Term
 }
 
 const impactTableLines = ({ stepMs, plays }: FaultsSummary, shown: readonly InjectionSummary[], page: TerminalPage): string[] => [
-  ...sectionLines({ ...impactTable(shown), note: `recovery is timed from the end of the fault · ±${formatDuration(stepMs + 1000)}` }, page),
+  ...sectionLines({ ...impactTable(shown), note: `recovery is timed from the end of the fault · ±${formatElapsed(stepMs + 1000)}` }, page),
   ...omittedLines(plays.length - shown.length, 'fault', page),
 ];
 

@@ -49,11 +49,11 @@ export function compactErrorLines({ errors, load }: Summary, page: TerminalPage)
     const name = truncate(sanitizeLine(cause), room);
     const inGroups =
       load.groups.length > 1 ? ` in ${truncatedList(groups, GROUPS_SHOWN, (rest) => ` and ${plural(rest, 'more group')}`)}` : '';
-    const where = truncate(sanitizeLine(`${side === 'generator' ? ' (load generator)' : ''}${inGroups}`), room - displayWidth(name));
+    const locations = truncate(sanitizeLine(`${side === 'generator' ? ' (load generator)' : ''}${inGroups}`), room - displayWidth(name));
     const [first = '', ...rest] = wrap(sanitizeLine(example), room);
     const exampleLines = [first, truncate(rest.join(' '), room)].filter((line) => line !== '');
     return [
-      `    ${style.bold(formatCount(count).padStart(countWidth))}  ${style.bad(name)}${where}`,
+      `    ${style.bold(formatCount(count).padStart(countWidth))}  ${style.bad(name)}${locations}`,
       ...exampleLines.map((line) => `    ${' '.repeat(countWidth)}  ${style.dim(line)}`),
     ];
   });
@@ -88,8 +88,8 @@ function chooseNodes(nodes: readonly NodeSummary[]): readonly NodeSummary[] {
     .sort((left, right) => right.windowsTainted - left.windowsTainted || right.latenessMsP99Max - left.latenessMsP99Max);
   const rows = Math.max(NODES_SHOWN - committee.length, NODES_SHOWN / 2);
   const survivors = others.filter(({ state }) => state !== 'lost');
-  const keptFree = Math.min(Math.floor(rows / 2), survivors.filter(({ windowsTainted }) => windowsTainted > 0).length);
-  const lost = others.filter(({ state }) => state === 'lost').slice(0, rows - keptFree);
+  const reservedRows = Math.min(Math.floor(rows / 2), survivors.filter(({ windowsTainted }) => windowsTainted > 0).length);
+  const lost = others.filter(({ state }) => state === 'lost').slice(0, rows - reservedRows);
   return [...committee, ...lost, ...survivors.slice(0, rows - lost.length)];
 }
 
@@ -107,13 +107,13 @@ const byRoleAndName = (left: NodeSummary, right: NodeSummary): number =>
 
 function integrityNotes({ integrity }: Summary, { style, truncateAt }: TerminalPage): string[] {
   const notes: string[] = [];
-  const where = integrity.gaps.slice(0, 4).map(({ name, from, to, seconds }) => {
+  const locations = integrity.gaps.slice(0, 4).map(({ name, from, to, seconds }) => {
     const length = seconds === null ? 'unknown length' : `${to === null ? 'at most ' : ''}${formatCount(seconds)} s`;
     return `${name} ${to === null ? `from ${from} on` : from === to ? from : `${from} to ${to}`} (${length})`;
   });
-  if (where.length > 0)
+  if (locations.length > 0)
     notes.push(
-      `windows missing: ${where.join(', ')}${integrity.gaps.length > 4 ? `, ${plural(integrity.gaps.length - 4, 'more gap')}` : ''}`,
+      `windows missing: ${locations.join(', ')}${integrity.gaps.length > 4 ? `, ${plural(integrity.gaps.length - 4, 'more gap')}` : ''}`,
     );
   const reasons = Object.entries(integrity.taintedReasons);
   if (reasons.length > 0)

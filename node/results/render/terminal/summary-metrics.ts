@@ -28,9 +28,9 @@ export function thresholdLines({ thresholds, verdict }: Summary, page: TerminalP
 /** Returns one section for each category. The columns are aligned across all sections. */
 export function categoryLines({ categories }: Pick<Summary, 'categories'>, page: TerminalPage): string[][] {
   const tables = categories.map(({ metrics }) => metricTables(metrics, GROUPS_SHOWN));
-  const byKind = (['trends', 'scores', 'scalars'] as const).map((kind) => tables.map((each) => each[kind]));
+  const byKind = (['trends', 'scores', 'scalars'] as const).map((kind) => tables.map((categoryTables) => categoryTables[kind]));
   const flexibleWidthMin = firstColumnWidth(byKind.flat());
-  const drawn = byKind.map((ofKind) => alignedTables(ofKind, page, { flexibleWidthMin }));
+  const drawn = byKind.map((tablesOfKind) => alignedTables(tablesOfKind, page, { flexibleWidthMin }));
   return categories.map(({ category }, index) => [
     sectionHeading({ title: category }, page),
     ...drawn.flatMap((lines) => lines[index] ?? []),

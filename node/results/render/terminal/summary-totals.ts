@@ -32,9 +32,9 @@ function checkText({ categories }: Summary): string | null {
   const checks = (categories.find(({ category }) => category === 'checks')?.metrics ?? []).flatMap(({ tags, values }) =>
     values.kind === 'rate' ? [{ name: tags.check, failed: values.total - values.pass, total: values.total }] : [],
   );
-  const all = checks.find(({ name }) => name === undefined);
-  if (all === undefined) return null;
-  const passed = `${formatPercent((all.total - all.failed) / all.total)} of ${formatCount(all.total)} passed`;
+  const overall = checks.find(({ name }) => name === undefined);
+  if (overall === undefined) return null;
+  const passed = `${formatPercent((overall.total - overall.failed) / overall.total)} of ${formatCount(overall.total)} passed`;
   const failing = checks
     .filter(({ name, failed }) => name !== undefined && failed > 0)
     .sort((left, right) => right.failed - left.failed)
@@ -56,13 +56,13 @@ function loadItems({ run, load: { total }, nodes }: Summary): string[] {
 
 export function totalLines(summary: Summary, page: TerminalPage): string[] {
   const room = page.truncateAt - LABEL_WIDTH - 6;
-  const sentence = (text: string | null): string[] => (text === null ? [] : wrap(text, room));
+  const wrapSentence = (text: string | null): string[] => (text === null ? [] : wrap(text, room));
   const { artifacts } = summary;
   return [
     ...labeled('requests', wrapItems(requestItems(summary), room).map(page.style.bold), page),
-    ...labeled('checks', sentence(checkText(summary)), page),
+    ...labeled('checks', wrapSentence(checkText(summary)), page),
     ...labeled('users', wrapItems(loadItems(summary), room), page),
-    ...labeled('cost', sentence(costText(summary)), page),
+    ...labeled('cost', wrapSentence(costText(summary)), page),
     ...(artifacts === undefined
       ? []
       : [

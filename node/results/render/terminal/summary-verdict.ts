@@ -14,10 +14,10 @@ const NAME_WIDTH_MAX = 40;
 export function headline({ verdict, run }: Summary, { style, width, isExitPending }: TerminalPage): string {
   const outcome = outcomeOf(verdict);
   const badge = style.badge(outcome.toUpperCase(), OUTCOME_TONES[outcome]);
-  const ran =
+  const durationText =
     run.madeAloneBy === undefined ? runDurationText(run) : `measured by ${sanitizeLine(run.madeAloneBy)} only · ${runDurationText(run)}`;
   const exit = isExitPending === true && verdict.exitCode === 0 ? 'budget below' : `exit ${verdict.exitCode}`;
-  const facts = `${style.dim(`${ran} · run ${sanitizeLine(run.runId)} · ${exit}`)}  `;
+  const facts = `${style.dim(`${durationText} · run ${sanitizeLine(run.runId)} · ${exit}`)}  `;
   // A long name is shortened so that the duration and the exit code stay on the line.
   const room = width - displayWidth(badge) - displayWidth(facts) - 4;
   const name = truncate(sanitizeLine(run.scenario), room < NAME_WIDTH_MIN ? NAME_WIDTH_MAX : Math.min(room, NAME_WIDTH_MAX));

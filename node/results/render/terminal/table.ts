@@ -55,18 +55,18 @@ function layout({ columns, width, indent, hasTitles, flexibleWidthMin = 0 }: Tab
   }
   const excess = Math.max(0, total() - width);
   return kept.map((index) => {
-    const isCut = columns[index]!.isFlexible === true;
-    return { index, width: isCut ? Math.max(FLEXIBLE_MIN, natural[index]! - excess) : natural[index]! };
+    const isShrinkable = columns[index]!.isFlexible === true;
+    return { index, width: isShrinkable ? Math.max(FLEXIBLE_MIN, natural[index]! - excess) : natural[index]! };
   });
 }
 
 function renderRow(init: TableInit, columnLayout: ColumnLayout, cellAt: (index: number) => TerminalCell): string {
   const parts = columnLayout.map(({ index, width }, position) => {
-    const { text, paint = (same: string) => same } = cellAt(index);
-    const cut = truncate(text, width);
+    const { text, paint = (plain: string) => plain } = cellAt(index);
+    const truncated = truncate(text, width);
     // Color codes do not count toward the width. The last column needs no padding.
-    if (init.columns[index]!.align === 'right') return padLeft(paint(cut), width);
-    return position === columnLayout.length - 1 ? paint(cut) : padRight(paint(cut), width);
+    if (init.columns[index]!.align === 'right') return padLeft(paint(truncated), width);
+    return position === columnLayout.length - 1 ? paint(truncated) : padRight(paint(truncated), width);
   });
   return (' '.repeat(init.indent) + parts.join(' '.repeat(GAP))).trimEnd();
 }

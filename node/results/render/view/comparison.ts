@@ -5,7 +5,7 @@ import { type BetterDirection, betterDirectionOf } from '../../../stats/directio
 import {
   formatChangePercent,
   formatCount,
-  formatDuration,
+  formatElapsed,
   formatMs,
   formatPercent,
   formatRate,
@@ -18,7 +18,7 @@ import { formatPerSecond, metricNameCell } from './metrics.ts';
 import { outcomeOf } from './outcome.ts';
 import { failureRate } from './requests.ts';
 import { type RequestPair, requestPairs } from './run-pairs.ts';
-import { buildTable, NONE, type TableCell, type TableSection } from './table.ts';
+import { buildTable, EMPTY_CELL, type TableCell, type TableSection } from './table.ts';
 
 /** Smallest relative change that is highlighted. */
 const HIGHLIGHT_MIN = 0.1;
@@ -36,10 +36,10 @@ interface Statistic {
 }
 
 function statistic(name: string, value: number | null, format: Format, better: BetterDirection = null): Statistic {
-  return { name, value, better, text: value === null ? NONE : format(value) };
+  return { name, value, better, text: value === null ? EMPTY_CELL : format(value) };
 }
 
-const detail = (row: Statistic): Statistic => ({ ...row, isDetail: true });
+const asDetail = (row: Statistic): Statistic => ({ ...row, isDetail: true });
 
 function changeCell(first: number | null, second: number | null, better: BetterDirection): TableCell {
   if (first === null || second === null || first === second) return { text: '' };
@@ -77,9 +77,15 @@ const sideBySide = (title: string, rows: readonly ComparedRow[]): TableSection =
 function comparedRows(label: TableCell, before: readonly Statistic[], after: readonly Statistic[], withDetails: boolean): ComparedRow[] {
   const names = new Set([...before, ...after].filter(({ isDetail }) => withDetails || !isDetail).map(({ name }) => name));
   return [...names].map((name, index) => {
-    const [first, second] = [before, after].map((statistics) => statistics.find((each) => each.name === name));
+    const [first, second] = [before, after].map((statistics) => statistics.find((candidate) => candidate.name === name));
     const change = changeCell(first?.value ?? null, second?.value ?? null, second?.better ?? null);
-    return { label: index === 0 ? label : { ...label, short: '' }, name, first: first?.text ?? NONE, second: second?.text ?? NONE, change };
+    return {
+      label: index === 0 ? label : { ...label, short: '' },
+      name,
+      first: first?.text ?? EMPTY_CELL,
+      second: second?.text ?? EMPTY_CELL,
+      change,
+    };
   });
 }
 
@@ -89,42 +95,42 @@ function metricStatistics({ metric, kind, unit, values }: MetricSummary, isTaint
   switch (values.kind) {
     case 'trend':
       return [
-        detail(statistic('count', values.count, formatCount)),
+        asDetail(statistic('count', values.count, formatCount)),
         statistic('per s', values.ratePerS, formatRate),
         ...(['p50', 'p95', 'p99', 'max'] as const).map((name) => statistic(name, values[name], format, better)),
       ];
     case 'counter':
       return [
-        detail(statistic('total', values.sum, format)),
+        asDetail(statistic('total', values.sum, format)),
         statistic('per s', values.ratePerS, (perS) => formatPerSecond(perS, unit), better),
       ];
     case 'rate':
       return [statistic('rate', values.total === 0 ? null : values.pass / values.total, formatPercent, better)];
     case 'gauge':
-      return [detail(statistic('value', values.value, format)), statistic('peak', values.max, format)];
+      return [asDetail(statistic('value', values.value, format)), statistic('peak', values.max, format)];
   }
 }
 
 /** Shows a count, but compares it relative to `total`, because a run that was stopped early has less of everything. */
-const failures = (name: string, count: number, whole: number): Statistic => ({
+const failureStatistic = (name: string, count: number, total: number): Statistic => ({
   ...statistic(name, count, formatCount, 'less'),
-  value: Number((count / Math.max(1, whole)).toPrecision(3)),
+  value: Number((count / Math.max(1, total)).toPrecision(3)),
 });
 
 const LOAD_STATISTICS: Readonly<Record<string, (summary: Summary) => Statistic[]>> = {
   endpoints: ({ load: { total } }) => [
     statistic('started', total.started, formatCount),
-    detail(statistic('finished', total.finished, formatCount)),
+    asDetail(statistic('finished', total.finished, formatCount)),
     statistic('peak', total.activePeak, formatCount, 'more'),
-    failures('failed', total.failed, total.started),
+    failureStatistic('failed', total.failed, total.started),
   ],
   errors: ({ errors, run }) => [
-    failures('target', errors.targetTotal, run.durationMs),
-    failures('generator', errors.generatorTotal, run.durationMs),
+    failureStatistic('target', errors.targetTotal, run.durationMs),
+    failureStatistic('generator', errors.generatorTotal, run.durationMs),
   ],
   generator: ({ integrity }) => [
-    detail(statistic('tainted windows', integrity.taintedShare, formatPercent, 'less')),
-    detail(statistic('start skew p99', integrity.startSkewMsP99, formatMs, 'less')),
+    asDetail(statistic('tainted windows', integrity.taintedShare, formatPercent, 'less')),
+    asDetail(statistic('start skew p99', integrity.startSkewMsP99, formatMs, 'less')),
   ],
 };
 
@@ -165,10 +171,10 @@ export function runComparison(first: Summary, second: Summary): TableSection {
       text: tone === undefined ? '' : tone === 'good' ? 'better' : 'worse',
       tone,
     }),
-    ...textRow('reason', (summary) => (summary.verdict.reasons.length === 0 ? NONE : mainReasonOf(summary).text)),
+    ...textRow('reason', (summary) => (summary.verdict.reasons.length === 0 ? EMPTY_CELL : mainReasonOf(summary).text)),
     ...textRow('scenario', ({ run }) => run.scenario),
-    ...textRow('plan', ({ run }) => run.planHash.slice(0, 12) || NONE),
-    ...numberRow('duration', ({ run }) => run.durationMs, formatDuration),
+    ...textRow('plan', ({ run }) => run.planHash.slice(0, 12) || EMPTY_CELL),
+    ...numberRow('duration', ({ run }) => run.durationMs, formatElapsed),
     ...numberRow('nodes', ({ nodes }) => nodes.length, formatCount),
     ...numberRow('cost', ({ spending }) => spending?.usd ?? null, formatUsd, 'less'),
   ]);
@@ -177,31 +183,31 @@ export function runComparison(first: Summary, second: Summary): TableSection {
 /** Has one row for each request that either run made. A cell shows the first run's value, then the second's. */
 export function requestComparison(first: Summary, second: Summary): TableSection {
   type Read = (request: RequestSummary) => number | null;
-  const less = hasTaintedRun(first, second) ? null : 'less';
+  const lowerIsBetter = hasTaintedRun(first, second) ? null : 'less';
   const valuesOf = ([before, after]: RequestPair, read: Read) => [before ? read(before) : null, after ? read(after) : null] as const;
-  const both =
+  const pairCell =
     (read: Read, format: Format, better: BetterDirection = null) =>
     (pair: RequestPair): TableCell | string => {
       const values = valuesOf(pair, read);
-      const text = values.map((value) => (value === null ? NONE : format(value))).join(' → ');
+      const text = values.map((value) => (value === null ? EMPTY_CELL : format(value))).join(' → ');
       const { tone } = changeCell(...values, better);
       return tone === 'good' || tone === 'bad' ? { text, tone } : text;
     };
-  const either = ([before, after]: RequestPair): RequestSummary => (after ?? before)!;
+  const requestOf = ([before, after]: RequestPair): RequestSummary => (after ?? before)!;
   return {
     title: 'Requests',
     note: 'first → second',
     leading: ['request', 'failure rate', 'p95', 'p95 change'],
     ...buildTable(requestPairs(first, second), [
-      { title: 'request', short: '', kind: 'text', isFlexible: true, tone: 'name', cell: (pair) => either(pair).name },
-      { title: 'type', kind: 'text', isNote: true, optional: 4, tone: 'dim', cell: (pair) => either(pair).type },
-      { title: 'per second', short: 'per s', optional: 2, tone: 'dim', cell: both(({ ratePerS }) => ratePerS, formatRate) },
-      { title: 'failed', only: 'document', cell: both(({ failed }) => failed, formatCount) },
-      { title: 'failure rate', short: 'failed', tone: 'dim', cell: both(failureRate, formatPercent, less) },
-      { title: 'p50', optional: 1, cell: both(({ p50 }) => p50, formatMs, less) },
-      { title: 'p95', cell: both(({ p95 }) => p95, formatMs, less) },
-      { title: 'p95 change', short: 'change', cell: (pair) => changeCell(...valuesOf(pair, ({ p95 }) => p95), less) },
-      { title: 'p99', optional: 3, tone: 'dim', cell: both(({ p99 }) => p99, formatMs, less) },
+      { title: 'request', short: '', kind: 'text', isFlexible: true, tone: 'name', cell: (pair) => requestOf(pair).name },
+      { title: 'type', kind: 'text', isNote: true, optional: 4, tone: 'dim', cell: (pair) => requestOf(pair).type },
+      { title: 'per second', short: 'per s', optional: 2, tone: 'dim', cell: pairCell(({ ratePerS }) => ratePerS, formatRate) },
+      { title: 'failed', only: 'document', cell: pairCell(({ failed }) => failed, formatCount) },
+      { title: 'failure rate', short: 'failed', tone: 'dim', cell: pairCell(failureRate, formatPercent, lowerIsBetter) },
+      { title: 'p50', optional: 1, cell: pairCell(({ p50 }) => p50, formatMs, lowerIsBetter) },
+      { title: 'p95', cell: pairCell(({ p95 }) => p95, formatMs, lowerIsBetter) },
+      { title: 'p95 change', short: 'change', cell: (pair) => changeCell(...valuesOf(pair, ({ p95 }) => p95), lowerIsBetter) },
+      { title: 'p99', optional: 3, tone: 'dim', cell: pairCell(({ p99 }) => p99, formatMs, lowerIsBetter) },
     ]),
   };
 }

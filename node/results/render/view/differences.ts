@@ -2,9 +2,9 @@
 
 import { formatChangePercent, formatMeasured, formatValue } from '../../../stats/units.ts';
 import { type BudgetResult, type BudgetVerdict, budgetChange } from '../../compare/evaluate.ts';
-import { type Difference, isLeading, type RunComparisonResult, VERDICTS } from '../../compare/runs.ts';
+import { type Difference, isPrimaryStatistic, type RunComparisonResult, VERDICTS } from '../../compare/runs.ts';
 import { formatPerSecond } from './metrics.ts';
-import { buildTable, NONE, type Table, type TableCell } from './table.ts';
+import { buildTable, EMPTY_CELL, type Table, type TableCell } from './table.ts';
 
 const VERDICT_TONES = { worse: 'bad', better: 'good', changed: 'warn', 'cannot tell': 'dim', same: 'dim' } as const;
 
@@ -12,7 +12,7 @@ export const differenceName = ({ of, name, statistic }: Difference): string =>
   `${name} ${statistic !== 'share' ? statistic : of === 'request' ? 'failed' : 'rate'}`;
 
 function valueText({ unit, statistic }: Difference, value: number | null): string {
-  if (value === null) return NONE;
+  if (value === null) return EMPTY_CELL;
   return statistic === 'per s' ? formatPerSecond(value, unit) : formatValue(value, unit);
 }
 
@@ -66,7 +66,7 @@ export const isDifferent = ({ verdict }: Difference): boolean => verdict !== 'sa
 
 /** Selects the rows for a short table: all significant differences, and the p95 of every request. */
 export const leadingDifferences = ({ differences }: RunComparisonResult): Difference[] =>
-  differences.filter((difference) => isDifferent(difference) || isLeading(difference));
+  differences.filter((difference) => isDifferent(difference) || isPrimaryStatistic(difference));
 
 const BUDGET_STATES = {
   pass: { text: 'met', short: '✓', tone: 'good' },
@@ -81,19 +81,19 @@ export function budgetOutcome({ exit }: BudgetVerdict): { readonly word: string;
 }
 
 export function budgetTable(results: readonly BudgetResult[], titles = RUN_TITLES): Table {
-  const toned = ({ state }: BudgetResult, text: string): TableCell => ({ text, tone: BUDGET_STATES[state].tone });
+  const tonedCell = ({ state }: BudgetResult, text: string): TableCell => ({ text, tone: BUDGET_STATES[state].tone });
   const measured = ({ second, limit, unit }: BudgetResult): string =>
-    second === null ? NONE : formatMeasured(second, limit ?? second, unit);
+    second === null ? EMPTY_CELL : formatMeasured(second, limit ?? second, unit);
   // The terminal shows the state as a symbol, and only two of the symbols need an explanation.
   const explanation = ({ state }: BudgetResult): string => (state === 'pass' || state === 'fail' ? '' : BUDGET_STATES[state].text);
   return buildTable(results, [
     { title: 'result', short: '', kind: 'status', cell: ({ state }) => BUDGET_STATES[state] },
     { title: 'statistic', short: '', kind: 'text', isFlexible: true, cell: ({ what }) => what },
     { title: 'budget', tone: 'dim', cell: ({ budget }) => budget },
-    { title: titles[0], cell: ({ first, unit }) => (first === null ? NONE : formatValue(first, unit)) },
-    { title: titles[1], cell: (result) => toned(result, measured(result)) },
-    { title: 'change', cell: (result) => toned(result, budgetChange(result)) },
-    { title: 'limit', optional: 1, tone: 'dim', cell: ({ limit, unit }) => (limit === null ? NONE : formatValue(limit, unit)) },
-    { title: '', kind: 'text', only: 'terminal', cell: (result) => toned(result, explanation(result)) },
+    { title: titles[0], cell: ({ first, unit }) => (first === null ? EMPTY_CELL : formatValue(first, unit)) },
+    { title: titles[1], cell: (result) => tonedCell(result, measured(result)) },
+    { title: 'change', cell: (result) => tonedCell(result, budgetChange(result)) },
+    { title: 'limit', optional: 1, tone: 'dim', cell: ({ limit, unit }) => (limit === null ? EMPTY_CELL : formatValue(limit, unit)) },
+    { title: '', kind: 'text', only: 'terminal', cell: (result) => tonedCell(result, explanation(result)) },
   ]);
 }

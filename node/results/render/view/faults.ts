@@ -5,12 +5,25 @@ import type { HostSummary, InjectionSummary } from '../../schemas/impact-types.t
 import type { TableCell, TableColumn, TableSection } from './table.ts';
 
 /** A narrow terminal drops these columns, starting with the last. */
-const OPTIONAL: readonly string[] = ['failed starts', 'first effect', 'for', 'errors', 'reconnected', 'counted', 'in max', 'out max'];
+const OPTIONAL_COLUMNS: readonly string[] = [
+  'failed starts',
+  'first effect',
+  'for',
+  'errors',
+  'reconnected',
+  'counted',
+  'in max',
+  'out max',
+];
 const RECOVERY_TONES = { unfelt: 'good', recovered: 'good', unknown: 'warn', 'not-recovered': 'bad' } as const;
 
 function columnOf(title: string, index: number): TableColumn {
   if (index === 0) return { title, short: '', kind: 'text', isFlexible: true };
-  return { title, kind: title === 'counted' ? 'text' : 'number', optional: OPTIONAL.includes(title) ? OPTIONAL.indexOf(title) : undefined };
+  return {
+    title,
+    kind: title === 'counted' ? 'text' : 'number',
+    optional: OPTIONAL_COLUMNS.includes(title) ? OPTIONAL_COLUMNS.indexOf(title) : undefined,
+  };
 }
 
 const cellOf = (text: string, index: number): TableCell => ({ text, tone: index === 0 ? 'name' : undefined });

@@ -4,7 +4,7 @@
 import { seriesLabel } from '../../../stats/series.ts';
 import { formatCount, formatPercent, formatRate, formatValue } from '../../../stats/units.ts';
 import type { MetricSummary, MetricValues, Summary } from '../../schemas/summary-types.ts';
-import { buildTable, type ColumnDefinition, NONE, type Table, type TableCell, type TableSection } from './table.ts';
+import { buildTable, type ColumnDefinition, EMPTY_CELL, type Table, type TableCell, type TableSection } from './table.ts';
 
 type Trend = Extract<MetricValues, { kind: 'trend' }>;
 
@@ -26,17 +26,17 @@ export const formatPerSecond = (perS: number, unit: MetricSummary['unit']): stri
 function metricRows(metric: MetricSummary, groupsMax: number): MetricRow[] {
   const groups = metric.groups.slice(0, groupsMax);
   const omitted = groupsMax === 0 ? 0 : metric.groups.length - groups.length;
-  const more: TableCell = { text: `  … ${formatCount(omitted)} more in summary.json`, tone: 'dim' };
+  const omittedCell: TableCell = { text: `  … ${formatCount(omitted)} more in summary.json`, tone: 'dim' };
   return [
     { ...metric, name: metricNameCell(metric) },
     ...groups.map(({ group, values }): MetricRow => ({ ...metric, name: { text: `  ${group}`, tone: 'name' }, values })),
-    ...(omitted === 0 ? [] : [{ ...metric, name: more, values: null }]),
+    ...(omitted === 0 ? [] : [{ ...metric, name: omittedCell, values: null }]),
   ];
 }
 
-const NAME: ColumnDefinition<MetricRow> = { title: 'metric', short: '', kind: 'text', isFlexible: true, cell: ({ name }) => name };
+const NAME_COLUMN: ColumnDefinition<MetricRow> = { title: 'metric', short: '', kind: 'text', isFlexible: true, cell: ({ name }) => name };
 
-function statistic(title: string, read: (trend: Trend) => number | undefined): ColumnDefinition<MetricRow> {
+function trendColumn(title: string, read: (trend: Trend) => number | undefined): ColumnDefinition<MetricRow> {
   const cell = ({ values, unit }: MetricRow): string => {
     const value = values?.kind === 'trend' ? read(values) : undefined;
     return value === undefined ? '' : formatValue(value, unit);
@@ -44,36 +44,36 @@ function statistic(title: string, read: (trend: Trend) => number | undefined): C
   return { title, cell };
 }
 
-const plain = (key: 'avg' | 'min' | 'p50' | 'p90' | 'p95' | 'p99' | 'max') => statistic(key, (trend) => trend[key]);
-const low = (key: 'p10' | 'p5' | 'p1') => statistic(key, (trend) => trend.low?.[key]);
+const statisticColumn = (key: 'avg' | 'min' | 'p50' | 'p90' | 'p95' | 'p99' | 'max') => trendColumn(key, (trend) => trend[key]);
+const lowPercentileColumn = (key: 'p10' | 'p5' | 'p1') => trendColumn(key, (trend) => trend.low?.[key]);
 
 const COMMON_COLUMNS: readonly ColumnDefinition<MetricRow>[] = [
   { title: 'count', optional: 2, tone: 'dim', cell: ({ values }) => (values?.kind === 'trend' ? formatCount(values.count) : '') },
   { title: 'per s', optional: 4, tone: 'dim', cell: ({ values }) => (values?.kind === 'trend' ? formatRate(values.ratePerS) : '') },
-  { ...plain('avg'), optional: 5, tone: 'dim' },
+  { ...statisticColumn('avg'), optional: 5, tone: 'dim' },
 ];
 
 const TREND_COLUMNS: readonly ColumnDefinition<MetricRow>[] = [
-  NAME,
+  NAME_COLUMN,
   ...COMMON_COLUMNS,
-  { ...plain('min'), only: 'document' },
-  plain('p50'),
-  { ...plain('p90'), optional: 6, tone: 'dim' },
-  { ...plain('p95'), isBold: true },
-  plain('p99'),
-  { ...plain('max'), tone: 'dim' },
+  { ...statisticColumn('min'), only: 'document' },
+  statisticColumn('p50'),
+  { ...statisticColumn('p90'), optional: 6, tone: 'dim' },
+  { ...statisticColumn('p95'), isBold: true },
+  statisticColumn('p99'),
+  { ...statisticColumn('max'), tone: 'dim' },
 ];
 
 /** For scores and bit rates, the low percentiles describe the worst experience. */
 const SCORE_COLUMNS: readonly ColumnDefinition<MetricRow>[] = [
-  { ...NAME, title: 'metric (higher is better)' },
+  { ...NAME_COLUMN, title: 'metric (higher is better)' },
   ...COMMON_COLUMNS,
-  plain('p50'),
-  { ...low('p10'), optional: 6, tone: 'dim' },
-  { ...low('p5'), isBold: true },
-  low('p1'),
-  { ...plain('min'), tone: 'dim' },
-  ...(['p90', 'p95', 'p99', 'max'] as const).map((key) => ({ ...plain(key), only: 'document' as const })),
+  statisticColumn('p50'),
+  { ...lowPercentileColumn('p10'), optional: 6, tone: 'dim' },
+  { ...lowPercentileColumn('p5'), isBold: true },
+  lowPercentileColumn('p1'),
+  { ...statisticColumn('min'), tone: 'dim' },
+  ...(['p90', 'p95', 'p99', 'max'] as const).map((key) => ({ ...statisticColumn(key), only: 'document' as const })),
 ];
 
 function valueAndDetail({ metric, unit, values }: MetricRow): readonly [TableCell | string, TableCell | string] {
@@ -83,7 +83,7 @@ function valueAndDetail({ metric, unit, values }: MetricRow): readonly [TableCel
     case 'rate': {
       const { pass, total } = values;
       const tone = metric === 'checks' && pass < total ? 'bad' : undefined;
-      return [{ text: total === 0 ? NONE : formatPercent(pass / total), tone }, `${formatCount(pass)} of ${formatCount(total)}`];
+      return [{ text: total === 0 ? EMPTY_CELL : formatPercent(pass / total), tone }, `${formatCount(pass)} of ${formatCount(total)}`];
     }
     case 'gauge': {
       const peak = `${formatValue(values.max, unit)} in one group on one node`;
@@ -95,7 +95,7 @@ function valueAndDetail({ metric, unit, values }: MetricRow): readonly [TableCel
 }
 
 const SCALAR_COLUMNS: readonly ColumnDefinition<MetricRow>[] = [
-  NAME,
+  NAME_COLUMN,
   { title: 'value', short: '', cell: (row) => valueAndDetail(row)[0] },
   { title: 'detail', short: '', kind: 'text', tone: 'dim', cell: (row) => valueAndDetail(row)[1] },
   { title: 'description', kind: 'prose', only: 'document', cell: ({ help }) => help },

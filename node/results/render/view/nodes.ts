@@ -2,9 +2,9 @@
 
 import { formatCount, formatMs, formatPercent, formatValue, plural } from '../../../stats/units.ts';
 import type { LocationSummary, NodeSummary, Summary } from '../../schemas/summary-types.ts';
-import { buildTable, type CellTone, type ColumnDefinition, NONE, type TableCell, type TableSection } from './table.ts';
+import { buildTable, type CellTone, type ColumnDefinition, EMPTY_CELL, type TableCell, type TableSection } from './table.ts';
 
-const MISSING: TableCell = { text: NONE, short: '' };
+const MISSING: TableCell = { text: EMPTY_CELL, short: '' };
 
 const committeeRank = ({ isCoordinator, isVoter }: NodeSummary): number => (isCoordinator ? 0 : isVoter ? 1 : 2);
 
@@ -27,7 +27,7 @@ function roleCell(node: NodeSummary): TableCell {
 }
 
 /** A node without load records no windows. Its values are unknown, not zero. */
-const measured =
+const ifMeasured =
   (cell: (node: NodeSummary) => TableCell | string) =>
   (node: NodeSummary): TableCell | string =>
     node.windows === 0 ? MISSING : cell(node);
@@ -51,13 +51,13 @@ const NODE_COLUMNS: readonly ColumnDefinition<NodeSummary>[] = [
   { title: 'role', short: '', kind: 'text', cell: roleCell },
   { title: 'state', kind: 'text', only: 'document', cell: (node) => ({ text: node.state, tone: toneOf(node) }) },
   { title: 'started', cell: ({ started, role }) => (started === null || role === 'witness' ? MISSING : formatCount(started)) },
-  { title: 'cores avg/max', optional: 1, cell: measured((node) => `${node.cpuCoresMean.toFixed(2)}/${node.cpuCoresMax.toFixed(2)}`) },
+  { title: 'cores avg/max', optional: 1, cell: ifMeasured((node) => `${node.cpuCoresMean.toFixed(2)}/${node.cpuCoresMax.toFixed(2)}`) },
   { title: 'cores', kind: 'text', isNote: true, only: 'document', cell: ({ windows, cores }) => (windows === 0 ? '' : `of ${cores}`) },
-  { title: 'memory', optional: 3, tone: 'dim', cell: measured(({ memoryMbMax }) => `${formatCount(memoryMbMax)} MB`) },
-  { title: 'loop delay', optional: 2, cell: measured(({ loopDelayMsMax }) => formatMs(loopDelayMsMax)) },
-  { title: 'lateness p99', optional: 0, cell: measured(({ latenessMsP99Max }) => formatMs(latenessMsP99Max)) },
-  { title: 'UDP drops', cell: measured(({ socketDrops }) => problemCell(socketDrops, 'warn')) },
-  { title: 'tainted windows', short: 'tainted', cell: measured(taintedCell) },
+  { title: 'memory', optional: 3, tone: 'dim', cell: ifMeasured(({ memoryMbMax }) => `${formatCount(memoryMbMax)} MB`) },
+  { title: 'loop delay', optional: 2, cell: ifMeasured(({ loopDelayMsMax }) => formatMs(loopDelayMsMax)) },
+  { title: 'lateness p99', optional: 0, cell: ifMeasured(({ latenessMsP99Max }) => formatMs(latenessMsP99Max)) },
+  { title: 'UDP drops', cell: ifMeasured(({ socketDrops }) => problemCell(socketDrops, 'warn')) },
+  { title: 'tainted windows', short: 'tainted', cell: ifMeasured(taintedCell) },
 ];
 
 export const nodeTable = (nodes: readonly NodeSummary[]): TableSection => ({ title: 'Nodes', ...buildTable(nodes, NODE_COLUMNS) });

@@ -2,7 +2,7 @@
 // code, but is shown as `stopped` because nothing in it failed.
 
 import { EXIT } from '../../../base/errors.ts';
-import { formatDuration } from '../../../stats/units.ts';
+import { formatElapsed } from '../../../stats/units.ts';
 import type { Summary } from '../../schemas/summary-types.ts';
 
 /** The verdict type is generic because a list of runs also contains runs without a verdict. */
@@ -15,5 +15,5 @@ export const isCutShort = ({ end, plannedDurationMs }: Summary['run']): boolean 
 /** Returns `12 s of 40 s`, or `40 s` if the run lasted as long as planned. */
 export function runDurationText(run: Summary['run']): string {
   if (run.startedWallMs === null) return 'never started';
-  return isCutShort(run) ? `${formatDuration(run.durationMs)} of ${formatDuration(run.plannedDurationMs)}` : formatDuration(run.durationMs);
+  return isCutShort(run) ? `${formatElapsed(run.durationMs)} of ${formatElapsed(run.plannedDurationMs)}` : formatElapsed(run.durationMs);
 }

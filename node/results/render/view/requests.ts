@@ -2,7 +2,7 @@
 
 import { formatCount, formatMs, formatPercent, formatRate } from '../../../stats/units.ts';
 import type { RequestSummary, Summary } from '../../schemas/summary-types.ts';
-import { buildTable, type ColumnDefinition, NONE, type TableCell, type TableSection } from './table.ts';
+import { buildTable, type ColumnDefinition, EMPTY_CELL, type TableCell, type TableSection } from './table.ts';
 
 /** Returns null if the endpoint type does not report whether these requests failed. */
 export const failureRate = ({ failed, count, judged = count }: Pick<RequestSummary, 'failed' | 'count' | 'judged'>): number | null =>
@@ -12,7 +12,7 @@ export const failureRate = ({ failed, count, judged = count }: Pick<RequestSumma
 export const overallRequests = ({ requests }: Pick<Summary, 'requests'>): RequestSummary[] =>
   (requests?.rows ?? []).filter(({ group }) => group === null);
 
-export const latencyText = (ms: number | null): string => (ms === null ? NONE : formatMs(ms));
+export const latencyText = (ms: number | null): string => (ms === null ? EMPTY_CELL : formatMs(ms));
 
 function failureCell(request: RequestSummary, format: (rate: number) => string, unknown: string): TableCell {
   const rate = failureRate(request);
@@ -30,7 +30,7 @@ const COLUMNS: readonly ColumnDefinition<RequestSummary>[] = [
   { title: 'type', kind: 'text', isNote: true, optional: 5, tone: 'dim', cell: typeCell },
   { title: 'count', cell: ({ count }) => formatCount(count) },
   { title: 'per second', short: 'per s', optional: 3, tone: 'dim', cell: ({ ratePerS }) => formatRate(ratePerS) },
-  { title: 'failed', cell: (request) => failureCell(request, () => formatCount(request.failed), NONE) },
+  { title: 'failed', cell: (request) => failureCell(request, () => formatCount(request.failed), EMPTY_CELL) },
   { title: 'failure rate', isNote: true, optional: 4, cell: (request) => failureCell(request, formatPercent, '') },
   { title: 'p50', cell: ({ p50 }) => latencyText(p50) },
   { title: 'p95', isBold: true, cell: ({ p95 }) => latencyText(p95) },

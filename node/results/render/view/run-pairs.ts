@@ -1,7 +1,7 @@
 // Helpers for comparing two runs: they pair the requests, check whether both runs applied the same load, and order the
 // runs.
 
-import { formatDuration } from '../../../stats/units.ts';
+import { formatElapsed } from '../../../stats/units.ts';
 import type { RequestSummary, Summary } from '../../schemas/summary-types.ts';
 
 /** The same request in both runs. An element is undefined if that run did not make the request. */
@@ -29,19 +29,19 @@ const DURATION_RATIO_MIN = 0.95;
  * thresholds and descriptions, but not operator commands.
  */
 function hadSamePlan(first: Summary, second: Summary): boolean {
-  const one = first.load.curve;
+  const current = first.load.curve;
   const other = second.load.curve;
-  if (one.planned.length === 0 || other.planned.length === 0) return first.run.planHash === second.run.planHash;
+  if (current.planned.length === 0 || other.planned.length === 0) return first.run.planHash === second.run.planHash;
   const kindsOf = ({ load }: Summary): string => load.groups.map(({ group, type }) => `${group} ${type}`).join('\u001f');
-  const tolerance = Math.max(1, ...one.planned) / 100;
+  const tolerance = Math.max(1, ...current.planned) / 100;
   // Releases record the same plan at different resolutions, of which the coarsest for a short run is one second.
-  const reach = first.run.planHash === second.run.planHash ? Math.max(1, Math.ceil(1000 / other.stepMs)) : 1;
+  const radius = first.run.planHash === second.run.planHash ? Math.max(1, Math.ceil(1000 / other.stepMs)) : 1;
   return (
     kindsOf(first) === kindsOf(second) &&
-    one.planned.every((level, sample) => {
-      const at = Math.floor(((sample + 0.5) * one.stepMs) / other.stepMs);
-      const near = Array.from({ length: 2 * reach + 1 }, (_, offset) => other.planned[at - reach + offset] ?? 0);
-      return level >= Math.min(...near) - tolerance && level <= Math.max(...near) + tolerance;
+    current.planned.every((level, sample) => {
+      const index = Math.floor(((sample + 0.5) * current.stepMs) / other.stepMs);
+      const neighbors = Array.from({ length: 2 * radius + 1 }, (_, offset) => other.planned[index - radius + offset] ?? 0);
+      return level >= Math.min(...neighbors) - tolerance && level <= Math.max(...neighbors) + tolerance;
     })
   );
 }
@@ -60,7 +60,7 @@ export function planWarning(first: Summary, second: Summary): string | null {
   if (!hadSamePlan(first, second) || (isSameLength && !hadSameGroups(first, second)))
     return 'the plans differ: these runs did not apply the same load';
   if (isSameLength) return null;
-  return `the load lasted ${lengths.map(formatDuration).join(' in one run and ')} in the other: compare percentages and rates, not counts`;
+  return `the load lasted ${lengths.map(formatElapsed).join(' in one run and ')} in the other: compare percentages and rates, not counts`;
 }
 
 export interface StoredSummary {
@@ -70,8 +70,8 @@ export interface StoredSummary {
 }
 
 /** Orders two runs by start time, or by folder name if one of them never started. */
-export function olderFirst(one: StoredSummary, other: StoredSummary): readonly [StoredSummary, StoredSummary] {
-  const [left, right] = [one, other].map(({ summary }) => summary.run.startedWallMs);
-  const isNewer = left == null || right == null || left === right ? one.id > other.id : left > right;
-  return isNewer ? [other, one] : [one, other];
+export function olderFirst(current: StoredSummary, other: StoredSummary): readonly [StoredSummary, StoredSummary] {
+  const [left, right] = [current, other].map(({ summary }) => summary.run.startedWallMs);
+  const isNewer = left == null || right == null || left === right ? current.id > other.id : left > right;
+  return isNewer ? [other, current] : [current, other];
 }

@@ -18,11 +18,11 @@ export const observedText = ({ observed, limit, unit, why = 'no samples' }: Thre
   observed === null ? why : formatMeasured(observed, limit, unit);
 
 /** A threshold without samples fails a finished run. During a run it is only undecided, which `noSamplesTone` can show. */
-export function thresholdTable(all: readonly ThresholdResult[], shown = all, noSamplesTone: CellTone = 'bad'): TableSection {
+export function thresholdTable(thresholds: readonly ThresholdResult[], shown = thresholds, noSamplesTone: CellTone = 'bad'): TableSection {
   const toneOf = ({ state }: ThresholdResult): CellTone => (({ pass: 'good', fail: 'bad', 'no-samples': noSamplesTone }) as const)[state];
   return {
     title: 'Thresholds',
-    note: `${all.filter(isMet).length} of ${all.length} met`,
+    note: `${thresholds.filter(isMet).length} of ${thresholds.length} met`,
     ...buildTable(shown, [
       { title: 'result', short: '', kind: 'status', cell: (result) => ({ ...THRESHOLD_STATES[result.state], tone: toneOf(result) }) },
       { title: 'threshold', short: '', kind: 'text', isFlexible: true, cell: ({ selector }) => selector },

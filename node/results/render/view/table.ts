@@ -3,7 +3,7 @@
 // come from users and targets, so each renderer must clean or escape them.
 
 /** The text of a value that was not measured. */
-export const NONE = '-';
+export const EMPTY_CELL = '-';
 
 /** `name` marks the name of a group, node or request; `dim` marks secondary information. */
 export type CellTone = 'good' | 'warn' | 'bad' | 'dim' | 'name';
@@ -87,7 +87,7 @@ export function webTable(table: Table): { readonly columns: readonly TableColumn
     const cell = row[index] ?? { text: '' };
     const next = columns[index + 1];
     const note = next?.isNote ? (row[index + 1]?.text ?? '') : '';
-    return { ...cell, text: cell.text === NONE ? '–' : cell.text, note: note !== '' && next && isNumeric(next) ? `(${note})` : note };
+    return { ...cell, text: cell.text === EMPTY_CELL ? '–' : cell.text, note: note !== '' && next && isNumeric(next) ? `(${note})` : note };
   };
   return { columns: shown.map(([, column]) => column), rows: rows.map((row) => shown.map(([index]) => cellAt(row, index))) };
 }

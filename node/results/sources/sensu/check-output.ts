@@ -13,7 +13,7 @@ export interface CheckMetric {
   readonly value: number;
 }
 
-const pairsIn = (text: string): [string, string][] =>
+const parsePairs = (text: string): [string, string][] =>
   [...text.matchAll(/(?:'([^']+)'|([^\s,;={]+))=(?:"([^"]*)"|([^\s,;]*))/g)].map(([, quotedKey, key, quoted, value]) => [
     quotedKey ?? key ?? '',
     quoted ?? value ?? '',
@@ -23,10 +23,10 @@ const pairsIn = (text: string): [string, string][] =>
 const checkMetric = (name = '', value = '', tags = ''): CheckMetric => ({
   name,
   value: Number.parseFloat(value),
-  tags: Object.fromEntries(pairsIn(tags)),
+  tags: Object.fromEntries(parsePairs(tags)),
 });
 
-function metricsInLine(format: string, line: string): CheckMetric[] {
+function parseLine(format: string, line: string): CheckMetric[] {
   const tokens = line.trim().split(/\s+/);
   switch (format) {
     case 'graphite_plaintext': {
@@ -39,10 +39,10 @@ function metricsInLine(format: string, line: string): CheckMetric[] {
     }
     case 'influxdb_line': {
       const [series = '', fields = ''] = tokens;
-      return pairsIn(fields).map(([field, value]) => checkMetric(`${series.split(',')[0]}.${field}`, value, series));
+      return parsePairs(fields).map(([field, value]) => checkMetric(`${series.split(',')[0]}.${field}`, value, series));
     }
     case 'nagios_perfdata':
-      return pairsIn(line.split('|')[1] ?? '').map(([name, value]) => checkMetric(name, value));
+      return parsePairs(line.split('|')[1] ?? '').map(([name, value]) => checkMetric(name, value));
     case 'prometheus_text': {
       const [, name, labels, value] = /^([\w:]+)(\{.*\})?\s+(\S+)/.exec(line) ?? [];
       return [checkMetric(name, value, labels)];
@@ -55,5 +55,5 @@ function metricsInLine(format: string, line: string): CheckMetric[] {
 export const parseCheckOutput = (format: string, output: string): CheckMetric[] =>
   output
     .split('\n')
-    .flatMap((line) => (line.length > LINE_LENGTH_MAX ? [] : metricsInLine(format, line)))
+    .flatMap((line) => (line.length > LINE_LENGTH_MAX ? [] : parseLine(format, line)))
     .filter(({ value }) => Number.isFinite(value));

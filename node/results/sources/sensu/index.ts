@@ -34,20 +34,20 @@ const EVENT = z.object({
 const EVENTS = z.array(EVENT);
 type SensuEvent = z.infer<typeof EVENT>;
 
-function requestPage({ settings: { from, where }, variable, request }: SourceContext, limit: number, token = ''): Promise<SourceResponse> {
-  const namespace = new URL(from).hash.slice(1) || variable('SENSU_NAMESPACE') || 'default';
+function requestPage({ settings: { from, where }, env, request }: SourceContext, limit: number, token = ''): Promise<SourceResponse> {
+  const namespace = new URL(from).hash.slice(1) || env('SENSU_NAMESPACE') || 'default';
   const search = [`limit=${limit}`];
   if (token !== '') search.push(`continue=${encodeURIComponent(token)}`);
   if (where !== undefined) search.push(`fieldSelector=${encodeURIComponent(where)}`);
   const url = urlBelow(from, `/api/core/v2/namespaces/${encodeURIComponent(namespace)}/events?${search.join('&')}`);
-  return request({ url, headers: { authorization: `Key ${variable('SENSU_API_KEY')}` } });
+  return request({ url, headers: { authorization: `Key ${env('SENSU_API_KEY')}` } });
 }
 
 /** Timestamps use whichever unit the check printed, from seconds to nanoseconds. */
-function stampMs(stamp: number): number {
-  if (stamp < 1e11) return stamp * 1000;
-  if (stamp < 1e14) return stamp;
-  return stamp / (stamp < 1e17 ? 1e3 : 1e6);
+function timestampToMs(timestamp: number): number {
+  if (timestamp < 1e11) return timestamp * 1000;
+  if (timestamp < 1e14) return timestamp;
+  return timestamp / (timestamp < 1e17 ? 1e3 : 1e6);
 }
 
 function readHistory({ entity, check }: SensuEvent, { findings, span }: PullContext): void {
@@ -71,11 +71,11 @@ function readHistory({ entity, check }: SensuEvent, { findings, span }: PullCont
 function pointsOf({ check, metrics }: SensuEvent): (CheckMetric & { atMs: number })[] {
   const points = metrics?.points ?? [];
   if (points.length === 0 && check)
-    return parseCheckOutput(check.output_metric_format, check.output).map((one) => ({ ...one, atMs: check.executed * 1000 }));
+    return parseCheckOutput(check.output_metric_format, check.output).map((point) => ({ ...point, atMs: check.executed * 1000 }));
   return points.map(({ name, value, timestamp, tags }) => ({
     name,
     value,
-    atMs: stampMs(timestamp),
+    atMs: timestampToMs(timestamp),
     tags: Object.fromEntries((tags ?? []).map((tag) => [tag.name, tag.value])),
   }));
 }
@@ -95,10 +95,7 @@ export const metricSource: PulledSource = {
   fromVariable: 'SENSU_API_URL',
   secrets: ['SENSU_API_KEY'],
   supportedKeys: ['where'],
-  validate: ({ settings, variable }) => [
-    ...validateSourceAddress(settings.from),
-    ...(variable('SENSU_API_KEY') ? [] : ['SENSU_API_KEY is not set']),
-  ],
+  validate: ({ settings, env }) => [...validateSourceAddress(settings.from), ...(env('SENSU_API_KEY') ? [] : ['SENSU_API_KEY is not set'])],
   async check(context) {
     const response = await requestPage(context, 1);
     EVENTS.parse(response.json);

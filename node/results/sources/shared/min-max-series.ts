@@ -11,7 +11,7 @@ const MIN_AT = 0;
 const MIN = 1;
 const MAX_AT = 2;
 const MAX = 3;
-const ROW = 4;
+const ROW_LENGTH = 4;
 
 export type TimedValue = readonly [atMs: number, value: number];
 
@@ -24,27 +24,27 @@ export interface MinMaxSeries {
 export const createMinMaxSeries = (stepsMax = STEPS_MAX): MinMaxSeries => ({
   stepMs: 250,
   cellsUsed: 0,
-  cells: new Float64Array((stepsMax + 1) * ROW),
+  cells: new Float64Array((stepsMax + 1) * ROW_LENGTH),
 });
 
 /** Returns the row for this time, creating it if needed. Searches from the end, where nearly all samples belong. */
-function rowOf(extremes: MinMaxSeries, atMs: number): number {
-  const { cells, cellsUsed, stepMs } = extremes;
+function rowOf(series: MinMaxSeries, atMs: number): number {
+  const { cells, cellsUsed, stepMs } = series;
   const fromMs = Math.floor(atMs / stepMs) * stepMs;
   let row = cellsUsed;
-  while (row > 0 && cells[row - ROW + MIN_AT]! >= fromMs + stepMs) row -= ROW;
-  if (row > 0 && cells[row - ROW + MIN_AT]! >= fromMs) return row - ROW;
-  if (row < cellsUsed) cells.copyWithin(row + ROW, row, cellsUsed);
+  while (row > 0 && cells[row - ROW_LENGTH + MIN_AT]! >= fromMs + stepMs) row -= ROW_LENGTH;
+  if (row > 0 && cells[row - ROW_LENGTH + MIN_AT]! >= fromMs) return row - ROW_LENGTH;
+  if (row < cellsUsed) cells.copyWithin(row + ROW_LENGTH, row, cellsUsed);
   cells[row + MIN] = Number.POSITIVE_INFINITY;
   cells[row + MAX] = Number.NEGATIVE_INFINITY;
-  extremes.cellsUsed += ROW;
+  series.cellsUsed += ROW_LENGTH;
   return row;
 }
 
 /** Among equal values, the first is the minimum and the last is the maximum, so that a flat line keeps both ends. */
-function put(extremes: MinMaxSeries, atMs: number, value: number): void {
-  const { cells } = extremes;
-  const row = rowOf(extremes, atMs);
+function put(series: MinMaxSeries, atMs: number, value: number): void {
+  const { cells } = series;
+  const row = rowOf(series, atMs);
   if ((value - cells[row + MIN]! || atMs - cells[row + MIN_AT]!) < 0) {
     cells[row + MIN_AT] = atMs;
     cells[row + MIN] = value;
@@ -56,34 +56,34 @@ function put(extremes: MinMaxSeries, atMs: number, value: number): void {
 }
 
 /** Both numbers must be finite. */
-export function addSample(extremes: MinMaxSeries, atMs: number, value: number): void {
-  put(extremes, atMs, value);
-  while (extremes.cellsUsed === extremes.cells.length) {
-    const points = pointsOf(extremes);
-    extremes.cellsUsed = 0;
-    extremes.stepMs *= 2;
-    for (const [keptAtMs, kept] of points) put(extremes, keptAtMs, kept);
+export function addSample(series: MinMaxSeries, atMs: number, value: number): void {
+  put(series, atMs, value);
+  while (series.cellsUsed === series.cells.length) {
+    const points = pointsOf(series);
+    series.cellsUsed = 0;
+    series.stepMs *= 2;
+    for (const [keptAtMs, keptValue] of points) put(series, keptAtMs, keptValue);
   }
 }
 
 /** Returns the points in time order. */
 export function pointsOf({ cells, cellsUsed }: MinMaxSeries): TimedValue[] {
   const points: TimedValue[] = [];
-  for (let row = 0; row < cellsUsed; row += ROW) {
-    const leastAtMs = cells[row + MIN_AT]!;
-    const greatestAtMs = cells[row + MAX_AT]!;
-    if (leastAtMs < greatestAtMs) points.push([leastAtMs, cells[row + MIN]!]);
-    points.push([greatestAtMs, cells[row + MAX]!]);
-    if (leastAtMs > greatestAtMs) points.push([leastAtMs, cells[row + MIN]!]);
+  for (let row = 0; row < cellsUsed; row += ROW_LENGTH) {
+    const minAtMs = cells[row + MIN_AT]!;
+    const maxAtMs = cells[row + MAX_AT]!;
+    if (minAtMs < maxAtMs) points.push([minAtMs, cells[row + MIN]!]);
+    points.push([maxAtMs, cells[row + MAX]!]);
+    if (minAtMs > maxAtMs) points.push([minAtMs, cells[row + MIN]!]);
   }
   return points;
 }
 
 /** Returns a copy that is downsampled to fewer steps. */
-export function withFewerSteps(extremes: MinMaxSeries, stepsMax: number): MinMaxSeries {
-  const narrow = { ...createMinMaxSeries(stepsMax), stepMs: extremes.stepMs };
-  for (const [atMs, value] of pointsOf(extremes)) addSample(narrow, atMs, value);
-  return narrow;
+export function withFewerSteps(series: MinMaxSeries, stepsMax: number): MinMaxSeries {
+  const downsampled = { ...createMinMaxSeries(stepsMax), stepMs: series.stepMs };
+  for (const [atMs, value] of pointsOf(series)) addSample(downsampled, atMs, value);
+  return downsampled;
 }
 
-export const peakOf = (extremes: MinMaxSeries): number => Math.max(...pointsOf(extremes).map(([, value]) => value));
+export const peakOf = (series: MinMaxSeries): number => Math.max(...pointsOf(series).map(([, value]) => value));

@@ -22,7 +22,7 @@ export interface ChosenSource {
 }
 
 export interface PullComponents {
-  readonly variable: (name: string) => string | undefined;
+  readonly env: (name: string) => string | undefined;
   readonly wallNowMs: () => number;
   /** Starts a timer and returns a function that cancels it. */
   readonly after: (ms: number, callback: () => void) => () => void;
@@ -39,15 +39,13 @@ interface Session {
   reasonOf(error: unknown): string;
 }
 
-async function inSession<T>(chosen: ChosenSource, { variable, after }: PullComponents, work: (session: Session) => Promise<T>): Promise<T> {
+async function withSession<T>(chosen: ChosenSource, { env, after }: PullComponents, work: (session: Session) => Promise<T>): Promise<T> {
   const deadline = new AbortController();
   const { signal } = deadline;
-  const timeUp = new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve()));
+  const timedOut = new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve()));
   const timers = [after(chosen.timeoutMs, () => deadline.abort())];
-  const wait = (ms: number): Promise<void> => Promise.race([timeUp, new Promise<void>((resolve) => timers.push(after(ms, resolve)))]);
-  const secrets = chosen.source.secrets
-    .flatMap((name) => variable(name) ?? [])
-    .flatMap((text) => [text, Buffer.from(text).toString('base64')]);
+  const wait = (ms: number): Promise<void> => Promise.race([timedOut, new Promise<void>((resolve) => timers.push(after(ms, resolve)))]);
+  const secrets = chosen.source.secrets.flatMap((name) => env(name) ?? []).flatMap((text) => [text, Buffer.from(text).toString('base64')]);
   const reasonOf = (error: unknown): string => {
     if (signal.aborted) return `too slow: did not finish within ${formatDuration(chosen.timeoutMs)} (timeout)`;
     return error instanceof ZodError
@@ -56,7 +54,7 @@ async function inSession<T>(chosen: ChosenSource, { variable, after }: PullCompo
   };
   try {
     return await work({
-      context: { settings: chosen.settings, variable, signal, request: (question) => requestSource(question, { signal, wait }) },
+      context: { settings: chosen.settings, env, signal, request: (sourceRequest) => requestSource(sourceRequest, { signal, wait }) },
       secrets,
       reasonOf,
     });
@@ -79,11 +77,11 @@ async function probe(source: PulledSource, { context, reasonOf }: Session, wallN
 
 /** Returns how far the source's clock is ahead (0 if within the measurement error), or why the source does not work. */
 export const checkSource = (chosen: ChosenSource, components: PullComponents): Promise<Result<number>> =>
-  inSession(chosen, components, (session) => probe(chosen.source, session, components.wallNowMs));
+  withSession(chosen, components, (session) => probe(chosen.source, session, components.wallNowMs));
 
 /** `run` is in Unix time, by the coordinator's clock. */
 export function pullSource(chosen: ChosenSource, run: SourceTimeRange, components: PullComponents): Promise<MetricSourceData> {
-  return inSession(chosen, components, async (session) => {
+  return withSession(chosen, components, async (session) => {
     const { context, secrets, reasonOf } = session;
     const probed = await probe(chosen.source, session, components.wallNowMs);
     if (!probed.ok)
@@ -94,15 +92,15 @@ export function pullSource(chosen: ChosenSource, run: SourceTimeRange, component
     if (chosen.clockAheadMs === null && aheadMs !== 0)
       findings.reportGap(`${formatClockOffset(aheadMs)}: its timestamps were corrected by that offset (clockAhead)`);
     const failures = new Map<string, string[]>();
-    const part = (name: string, work: () => Promise<void>): Promise<void> =>
+    const runStep = (name: string, work: () => Promise<void>): Promise<void> =>
       work().catch((error) => {
         const reason = reasonOf(error);
         failures.set(reason, [...(failures.get(reason) ?? []), name]);
       });
-    await part('the remaining data', () => chosen.source.pull({ ...context, span, findings, part }));
+    await runStep('the remaining data', () => chosen.source.pull({ ...context, span, findings, runStep }));
     for (const [reason, names] of failures) {
-      const all = names.join(', ');
-      findings.reportGap(reason === NO_DATA_MESSAGE ? `no samples of ${all} during the run` : `${reason}; missing: ${all}`);
+      const nameList = names.join(', ');
+      findings.reportGap(reason === NO_DATA_MESSAGE ? `no samples of ${nameList} during the run` : `${reason}; missing: ${nameList}`);
     }
     const reading = findings.end();
     if (failures.size > 0 || reading.series.length + reading.markers.length > 0) return reading;

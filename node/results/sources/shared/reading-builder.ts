@@ -10,7 +10,7 @@ import { addSample, createMinMaxSeries, type MinMaxSeries, peakOf, pointsOf, typ
 
 export const READING_LIMITS = { linesHeld: 5000, charts: 40, linesInChart: 12, markers: 200, gaps: 30, tags: 12, textLength: 300 } as const;
 /** An interval longer than this multiple of the median sample interval is a gap. */
-const HOLE_DISTANCES = 3;
+const HOLE_INTERVALS_MIN = 3;
 
 interface BufferedSeries extends SourceSeriesId {
   readonly extremes: MinMaxSeries;
@@ -24,30 +24,30 @@ export const NO_DATA_MESSAGE = 'no data for the time range of the run';
 
 export const gapOf = (text: string): MissingData => ({ text, fromMs: null, toMs: null });
 
-function holesIn(points: readonly TimedValue[], stepMs: number, durationMs: number): SourceTimeRange[] {
+function findHoles(points: readonly TimedValue[], stepMs: number, durationMs: number): SourceTimeRange[] {
   if (points.length < 3) return [];
   const times = [0, ...points.map(([atMs]) => atMs), durationMs];
   const spans = times.slice(1).map((toMs, index) => ({ fromMs: times[index]!, toMs }));
-  const distances = spans.slice(1, -1).map(({ fromMs, toMs }) => toMs - fromMs);
-  const usualMs = Math.max(stepMs, distances.sort((left, right) => left - right)[distances.length >> 1]!);
-  return spans.filter(({ fromMs, toMs }) => toMs - fromMs > HOLE_DISTANCES * usualMs);
+  const intervals = spans.slice(1, -1).map(({ fromMs, toMs }) => toMs - fromMs);
+  const medianMs = Math.max(stepMs, intervals.sort((left, right) => left - right)[intervals.length >> 1]!);
+  return spans.filter(({ fromMs, toMs }) => toMs - fromMs > HOLE_INTERVALS_MIN * medianMs);
 }
 
-function draw({ extremes, ...line }: BufferedSeries, durationMs: number): { series: ExternalSeries; holes: SourceTimeRange[] } {
+function toSeries({ extremes, ...line }: BufferedSeries, durationMs: number): { series: ExternalSeries; holes: SourceTimeRange[] } {
   const points = pointsOf(extremes);
-  const holes = holesIn(points, extremes.stepMs, durationMs);
+  const holes = findHoles(points, extremes.stepMs, durationMs);
   const breaks = holes.map(({ fromMs, toMs }) => [Math.round((fromMs + toMs) / 2), null] as const);
-  const all = [...points, ...breaks].sort(([left], [right]) => left - right);
-  const values = all.map(([, value]) => (value === null || Number.isInteger(value) ? value : Number(value.toPrecision(6))));
-  return { series: { ...line, atMs: all.map(([atMs]) => atMs), values }, holes };
+  const merged = [...points, ...breaks].sort(([left], [right]) => left - right);
+  const values = merged.map(([, value]) => (value === null || Number.isInteger(value) ? value : Number(value.toPrecision(6))));
+  return { series: { ...line, atMs: merged.map(([atMs]) => atMs), values }, holes };
 }
 
 /** Selects the series with the highest peaks, which are the ones of interest among hundreds of hosts. */
-function choose(held: ReadonlyMap<string, BufferedSeries>, gaps: MissingData[]): BufferedSeries[] {
+function selectSeries(buffered: ReadonlyMap<string, BufferedSeries>, gaps: MissingData[]): BufferedSeries[] {
   const { charts: chartsMax, linesInChart } = READING_LIMITS;
   const charts = new Map<string, { line: BufferedSeries; peak: number }[]>();
-  for (const key of [...held.keys()].sort()) {
-    const line = held.get(key)!;
+  for (const key of [...buffered.keys()].sort()) {
+    const line = buffered.get(key)!;
     if (!charts.has(line.name)) charts.set(line.name, []);
     charts.get(line.name)!.push({ line, peak: peakOf(line.extremes) });
   }
@@ -62,13 +62,13 @@ function choose(held: ReadonlyMap<string, BufferedSeries>, gaps: MissingData[]):
 }
 
 /** Merges identical gaps, so that a silent host is reported once rather than for each of its series. */
-function sampleGaps(drawn: readonly ReturnType<typeof draw>[]): MissingData[] {
+function sampleGaps(converted: readonly ReturnType<typeof toSeries>[]): MissingData[] {
   const bySpan = new Map<string, { hole: SourceTimeRange; first: string; count: number }>();
-  for (const { series, holes } of drawn) {
+  for (const { series, holes } of converted) {
     for (const hole of holes) {
       const key = `${hole.fromMs} ${hole.toMs}`;
-      const same = bySpan.get(key) ?? { hole, first: seriesLabel(series.name, series.tags), count: 0 };
-      bySpan.set(key, { ...same, count: same.count + 1 });
+      const entry = bySpan.get(key) ?? { hole, first: seriesLabel(series.name, series.tags), count: 0 };
+      bySpan.set(key, { ...entry, count: entry.count + 1 });
     }
   }
   return [...bySpan.values()].map(({ hole, first, count }) => ({
@@ -84,7 +84,7 @@ export function beginReading(
   secrets: readonly string[] = [],
 ): ReadingSink & { end(): MetricSourceData } {
   const durationMs = Math.round(span.toMs - span.fromMs);
-  const held = new Map<string, BufferedSeries>();
+  const buffered = new Map<string, BufferedSeries>();
   const markers: Marker[] = [];
   const gaps: MissingData[] = [];
   const dropped = { samples: 0, markers: 0 };
@@ -96,16 +96,16 @@ export function beginReading(
       const key = seriesKey(name, tags);
       return (atMs, value) => {
         if (!isInside(atMs) || !Number.isFinite(value)) return;
-        if (!held.has(key) && held.size < READING_LIMITS.linesHeld) {
+        if (!buffered.has(key) && buffered.size < READING_LIMITS.linesHeld) {
           const pairs = Object.entries(tags).slice(0, READING_LIMITS.tags);
-          held.set(key, {
+          buffered.set(key, {
             name: safe(name),
             tags: Object.fromEntries(pairs.map((pair) => pair.map(safe))),
             unit,
             extremes: createMinMaxSeries(),
           });
         }
-        const line = held.get(key);
+        const line = buffered.get(key);
         if (line === undefined) dropped.samples += 1;
         else addSample(line.extremes, runMs(atMs), value);
       };
@@ -115,18 +115,23 @@ export function beginReading(
       if (markers.length < READING_LIMITS.markers) markers.push({ atMs: runMs(atMs), kind, text: safe(text) });
       else dropped.markers += 1;
     },
-    reportGap(text, when) {
-      gaps.push(when === undefined ? gapOf(safe(text)) : { text: safe(text), fromMs: runMs(when.fromMs), toMs: runMs(when.toMs) });
+    reportGap(text, range) {
+      gaps.push(range === undefined ? gapOf(safe(text)) : { text: safe(text), fromMs: runMs(range.fromMs), toMs: runMs(range.toMs) });
     },
     end() {
       if (dropped.samples > 0)
         gaps.push(gapOf(`${dropped.samples} samples were dropped at the limit of ${READING_LIMITS.linesHeld} series`));
       if (dropped.markers > 0) gaps.push(gapOf(`${dropped.markers} events were dropped at the limit of ${READING_LIMITS.markers}`));
-      const drawn = choose(held, gaps).map((line) => draw(line, durationMs));
-      const all = [...gaps, ...sampleGaps(drawn)];
-      const missing = all.slice(0, READING_LIMITS.gaps);
-      if (all.length > missing.length) missing.push(gapOf(`and ${all.length - missing.length} more gaps`));
-      return { source, series: drawn.map(({ series }) => series), markers: markers.sort((left, right) => left.atMs - right.atMs), missing };
+      const converted = selectSeries(buffered, gaps).map((line) => toSeries(line, durationMs));
+      const merged = [...gaps, ...sampleGaps(converted)];
+      const missing = merged.slice(0, READING_LIMITS.gaps);
+      if (merged.length > missing.length) missing.push(gapOf(`and ${merged.length - missing.length} more gaps`));
+      return {
+        source,
+        series: converted.map(({ series }) => series),
+        markers: markers.sort((left, right) => left.atMs - right.atMs),
+        missing,
+      };
     },
   };
 }

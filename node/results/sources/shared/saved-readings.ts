@@ -9,7 +9,7 @@ import { z } from 'zod';
 import type { MetricSourceData } from '../../schemas/analysis-types.ts';
 import type { ChosenSource } from './pull.ts';
 import { gapOf } from './reading-builder.ts';
-import { metricUnitSchema } from './source-config.ts';
+import { queryUnitSchema } from './source-config.ts';
 
 export const SAVED_READINGS_FILE = 'sources.json';
 
@@ -26,7 +26,7 @@ const READING = z.object({
     z.object({
       name: z.string(),
       tags: z.record(z.string(), z.string()),
-      unit: metricUnitSchema,
+      unit: queryUnitSchema,
       atMs: z.array(z.number()),
       values: z.array(maybeNumber),
     }),
@@ -60,26 +60,26 @@ function readSaved(path: string, runId: string): PulledReading[] | null {
 /** Merges the saved readings with the fresh ones, saves the better of each, and returns the readings to show. */
 export function mergeWithSaved(folder: string, runId: string, fresh: readonly PulledReading[]): MetricSourceData[] {
   const path = join(folder, SAVED_READINGS_FILE);
-  const before = readSaved(path, runId);
-  const warnings = before === null ? ['the file is corrupt or belongs to another run, and was ignored'] : [];
-  const saved = new Map(before?.map((each) => [each.reading.source, each]));
-  const shown = new Map(before?.map(({ reading }) => [reading.source, reading]));
-  for (const now of fresh) {
-    const { source, missing } = now.reading;
-    const old = saved.get(source);
-    if (old !== undefined && sizeOf(now) < (old.question === now.question ? sizeOf(old) : 1)) {
+  const previous = readSaved(path, runId);
+  const warnings = previous === null ? ['the file is corrupt or belongs to another run, and was ignored'] : [];
+  const saved = new Map(previous?.map((entry) => [entry.reading.source, entry]));
+  const shown = new Map(previous?.map(({ reading }) => [reading.source, reading]));
+  for (const pulled of fresh) {
+    const { source, missing } = pulled.reading;
+    const earlier = saved.get(source);
+    if (earlier !== undefined && sizeOf(pulled) < (earlier.question === pulled.question ? sizeOf(earlier) : 1)) {
       const note = gapOf(`showing data from an earlier pull; latest pull: ${missing[0]?.text ?? 'less data'}`);
-      shown.set(source, { ...old.reading, missing: [note, ...old.reading.missing] });
+      shown.set(source, { ...earlier.reading, missing: [note, ...earlier.reading.missing] });
       continue;
     }
-    shown.set(source, now.reading);
-    if (sizeOf(now) > 0) saved.set(source, now);
+    shown.set(source, pulled.reading);
+    if (sizeOf(pulled) > 0) saved.set(source, pulled);
   }
-  if (fresh.some((now) => saved.get(now.reading.source) === now)) {
+  if (fresh.some((pulled) => saved.get(pulled.reading.source) === pulled)) {
     try {
-      const draft = `${path}.${process.pid}`;
-      writeFileSync(draft, JSON.stringify({ sourcesVersion: 1, runId, pulled: [...saved.values()] }));
-      renameSync(draft, path);
+      const tempPath = `${path}.${process.pid}`;
+      writeFileSync(tempPath, JSON.stringify({ sourcesVersion: 1, runId, pulled: [...saved.values()] }));
+      renameSync(tempPath, path);
     } catch (error) {
       warnings.push(`the pulled data could not be saved: ${(error as NodeJS.ErrnoException).code}`);
     }

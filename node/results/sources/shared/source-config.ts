@@ -14,14 +14,14 @@ const SOURCES_MAX = 20;
 const QUERIES_MAX = 30;
 const TIMEOUT_MS = 60_000;
 
-export const metricUnitSchema = z.enum(['ms', 'bytes', 'count', 'percent', 'bps', 'mos', 'usd']);
+export const queryUnitSchema = z.enum(['ms', 'bytes', 'count', 'percent', 'bps', 'mos', 'usd']);
 
-const NO_DURATION = 'must be a duration such as 90s';
+const DURATION_MESSAGE = 'must be a duration such as 90s';
 const DURATION = z
-  .string(NO_DURATION)
+  .string(DURATION_MESSAGE)
   .transform((text) => (parseDuration(text.replace(/^-/, '')) ?? Number.NaN) * (text.startsWith('-') ? -1 : 1))
-  .pipe(z.number(NO_DURATION));
-const QUERY = z.strictObject({ name: z.string().min(1), query: z.string().min(1), unit: metricUnitSchema.default('count') });
+  .pipe(z.number(DURATION_MESSAGE));
+const QUERY = z.strictObject({ name: z.string().min(1), query: z.string().min(1), unit: queryUnitSchema.default('count') });
 const ENTRY = z.strictObject({
   source: z.string(),
   from: z.union([z.string(), z.number().transform(String)]).optional(),
@@ -59,17 +59,17 @@ export function entriesOfFile(text: string, path: string): Result<SourceEntry[]>
   }
 }
 
-function chooseOne(entry: SourceEntry, known: readonly PulledSource[], variable: SourceContext['variable']): Result<ChosenSource> {
+function resolveSource(entry: SourceEntry, known: readonly PulledSource[], env: SourceContext['env']): Result<ChosenSource> {
   const source = known.find(({ name }) => name === entry.source);
   if (source === undefined) {
-    const word = entry.source.replace(/[^\w-].*/s, '');
+    const sourceName = entry.source.replace(/[^\w-].*/s, '');
     const names = known.map(({ name }) => name);
-    return fail(problem(`unknown metric source "${word}"`, `use NAME=FROM; ${suggestion(word, names)}`));
+    return fail(problem(`unknown metric source "${sourceName}"`, `use NAME=FROM; ${suggestion(sourceName, names)}`));
   }
   const { name, fromVariable, example, supportedKeys, secrets } = source;
-  const from = entry.from || (fromVariable === undefined ? '' : (variable(fromVariable) ?? ''));
+  const from = entry.from || (fromVariable === undefined ? '' : (env(fromVariable) ?? ''));
   const settings = { from, queries: entry.queries ?? [], defaults: entry.defaults ?? true, where: entry.where };
-  const errors = from === '' ? ['no address is given'] : source.validate({ settings, variable });
+  const errors = from === '' ? ['no address is given'] : source.validate({ settings, env });
   for (const key of ['queries', 'where'] as const)
     if (entry[key] !== undefined && !supportedKeys.includes(key)) errors.push(`this source does not support ${key}`);
   if (!settings.defaults && settings.queries.length === 0) errors.push('nothing to query: defaults is false and there are no queries');
@@ -82,14 +82,14 @@ function chooseOne(entry: SourceEntry, known: readonly PulledSource[], variable:
 export function chooseSources(
   entries: readonly SourceEntry[],
   known: readonly PulledSource[],
-  variable: SourceContext['variable'],
+  env: SourceContext['env'],
 ): Result<ChosenSource[]> {
   if (entries.length > SOURCES_MAX)
     return fail(problem(`${entries.length} metric sources are specified`, `specify at most ${SOURCES_MAX}`));
-  const results = entries.map((entry) => chooseOne(entry, known, variable));
+  const results = entries.map((entry) => resolveSource(entry, known, env));
   const chosen = results.flatMap((result) => (result.ok ? result.value : []));
   const problems = results.flatMap((result) => (result.ok ? [] : result.problems));
-  const duplicates = chosen.map(sourceTitleOf).filter((title, index, all) => all.indexOf(title) < index);
+  const duplicates = chosen.map(sourceTitleOf).filter((title, index, titles) => titles.indexOf(title) < index);
   problems.push(...duplicates.map((title) => problem(`source ${title} is specified twice`, 'specify it once, with all its queries')));
   return problems.length > 0 ? fail(...problems) : ok(chosen);
 }

@@ -9,7 +9,7 @@ import type { SourceRequest, SourceResponse } from '../metric.ts';
 
 /** The parsed response takes several times as much memory. */
 export const RESPONSE_MIB_MAX = 16;
-const TRIES_MAX = 3;
+const ATTEMPTS_MAX = 3;
 const WAIT_MS_MAX = 20_000;
 const RETRYABLE_STATUSES: readonly number[] = [429, 502, 503, 504];
 const STATUS_MESSAGES: Readonly<Record<number, string>> = {
@@ -18,7 +18,7 @@ const STATUS_MESSAGES: Readonly<Record<number, string>> = {
   404: 'the API was not found at this address',
   429: 'rate-limited',
 };
-const backOffMs = exponentialBackoff({ firstMs: 500, maxMs: WAIT_MS_MAX });
+const backoffMs = exponentialBackoff({ firstMs: 500, maxMs: WAIT_MS_MAX });
 
 export interface SourceRequestComponents {
   readonly signal: AbortSignal;
@@ -66,11 +66,11 @@ function statusError(status: number, json: unknown): Error {
 }
 
 export async function requestSource(request: SourceRequest, { signal, wait }: SourceRequestComponents): Promise<SourceResponse> {
-  for (let tries = 1; ; tries++) {
+  for (let attempt = 1; ; attempt++) {
     const { status, headers, json } = await requestOnce(request, signal);
     if (status === 200) return { json, headers };
-    const waitMs = parseRetryAfterMs(headers.get('retry-after')) ?? backOffMs(tries, 1);
-    if (!RETRYABLE_STATUSES.includes(status) || tries === TRIES_MAX || waitMs > WAIT_MS_MAX) throw statusError(status, json);
+    const waitMs = parseRetryAfterMs(headers.get('retry-after')) ?? backoffMs(attempt, 1);
+    if (!RETRYABLE_STATUSES.includes(status) || attempt === ATTEMPTS_MAX || waitMs > WAIT_MS_MAX) throw statusError(status, json);
     await wait(waitMs);
   }
 }

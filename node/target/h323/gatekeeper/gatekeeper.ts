@@ -21,9 +21,9 @@ import { GatekeeperZone } from './zone.ts';
 /** Each sweep visits all registrations. */
 const SWEEP_MS = 1_000;
 const UNIT_BITS = 100;
-const NUMBER_MAX = 65_535;
+const SEQUENCE_NUMBER_MAX = 65_535;
 
-const SERVED: Readonly<Record<string, string>> = {
+const REQUEST_ABBREVIATIONS: Readonly<Record<string, string>> = {
   gatekeeperRequest: 'GRQ',
   registrationRequest: 'RRQ',
   unregistrationRequest: 'URQ',
@@ -82,7 +82,7 @@ function receive(server: Server, bytes: Uint8Array, from: NetAddress): void {
   const decoded = decodePer(RasMessage, bytes);
   if (!decoded.ok) return init.onCount('malformed');
   const message = decoded.value;
-  const name = SERVED[choiceName(message)];
+  const name = REQUEST_ABBREVIATIONS[choiceName(message)];
   if (name === undefined) {
     if (!isRasResponse(message)) socket.send(encodeRas(unknownMessageResponseFor(message, bytes), null), from);
     return;
@@ -110,7 +110,7 @@ function expire(server: Server): void {
   const { init, zone, socket, passwords } = server;
   for (const { id, signalAddress, rasAddress } of zone.expire(init.clock.nowMs())) {
     init.onCount('expired');
-    server.requestSeqNum = (server.requestSeqNum % NUMBER_MAX) + 1;
+    server.requestSeqNum = (server.requestSeqNum % SEQUENCE_NUMBER_MAX) + 1;
     const unregistrationRequest = {
       requestSeqNum: server.requestSeqNum,
       callSignalAddress: [toTransport(signalAddress)],

@@ -18,9 +18,9 @@ export const GATEKEEPER_ID = 'quilt-target';
 const COMMON_FIELDS = { protocolIdentifier: H225_PROTOCOL, gatekeeperIdentifier: GATEKEEPER_ID };
 const TIME_TO_LIVE_S_MAX = 600;
 const ALIASES_MAX = 16;
-const REPORT_EVERY_S = 120;
+const REPORT_INTERVAL_S = 120;
 /** Tolerates the loss of two consecutive reports. */
-const CALL_TTL_MS = 3.5 * REPORT_EVERY_S * 1000;
+const CALL_TTL_MS = 3.5 * REPORT_INTERVAL_S * 1000;
 /** A call may get less bandwidth than requested, as long as G.711 fits. */
 const UNITS_MIN = bandwidthUnits(64_000);
 const PARTIES_MAX = 2;
@@ -49,10 +49,10 @@ export interface GatekeeperContext {
   readonly nextId: () => string;
 }
 
-type CallName = Pick<RasBody<'admissionRequest'>, 'callIdentifier' | 'conferenceID'>;
+type CallIdFields = Pick<RasBody<'admissionRequest'>, 'callIdentifier' | 'conferenceID'>;
 
 /** Version 1 has no call identifier. */
-export const callIdOf = ({ callIdentifier, conferenceID }: CallName): string => hexOf(callIdentifier?.guid ?? conferenceID);
+export const callIdOf = ({ callIdentifier, conferenceID }: CallIdFields): string => hexOf(callIdentifier?.guid ?? conferenceID);
 
 /** A socket on :: reports IPv4 peers as IPv4-mapped IPv6 addresses. */
 const hostOf = (from: NetAddress): string => from.host.replace(/^::ffff:(?=\d+\.)/, '');
@@ -69,14 +69,14 @@ export function handleRasMessage(context: GatekeeperContext, message: RasMessage
   if (message.admissionRequest !== undefined) return admit(context, message.admissionRequest, from);
   if (message.bandwidthRequest !== undefined) return changeBandwidth(context, message.bandwidthRequest, from);
   if (message.disengageRequest !== undefined) return disengage(context, message.disengageRequest, from);
-  if (message.infoRequestResponse !== undefined) noteReport(context, message.infoRequestResponse, from);
+  if (message.infoRequestResponse !== undefined) onInfoResponse(context, message.infoRequestResponse, from);
   return null;
 }
 
-export function denialOf(message: RasMessage, requestSeqNum: number, objection: RasSecurityError): RasMessage | null {
+export function denialOf(message: RasMessage, requestSeqNum: number, securityError: RasSecurityError): RasMessage | null {
   // The network may have duplicated the request, and a reject would then race the confirm.
-  if (objection === 'securityReplay') return null;
-  const rejectReason = objection === 'securityDenial' ? { securityDenial: null } : { securityError: { [objection]: null } };
+  if (securityError === 'securityReplay') return null;
+  const rejectReason = securityError === 'securityDenial' ? { securityDenial: null } : { securityError: { [securityError]: null } };
   const reject = { requestSeqNum, rejectReason };
   if (message.registrationRequest !== undefined) return { registrationReject: { ...COMMON_FIELDS, ...reject } };
   if (message.unregistrationRequest !== undefined) return { unregistrationReject: reject };
@@ -95,16 +95,16 @@ function discover(context: GatekeeperContext, request: RasBody<'gatekeeperReques
 
 function register(context: GatekeeperContext, request: RasBody<'registrationRequest'>, from: NetAddress): RasMessage {
   const common = { ...COMMON_FIELDS, requestSeqNum: request.requestSeqNum };
-  const entered = enter(context, request, from);
-  if (!('id' in entered)) return { registrationReject: { ...common, rejectReason: entered } };
+  const result = findOrRegister(context, request, from);
+  if (!('id' in result)) return { registrationReject: { ...common, rejectReason: result } };
   const timeToLive = Math.min(request.timeToLive ?? Infinity, TIME_TO_LIVE_S_MAX);
-  entered.expiresMs = context.init.clock.nowMs() + timeToLive * 1000;
+  result.expiresMs = context.init.clock.nowMs() + timeToLive * 1000;
   return {
     registrationConfirm: {
       ...common,
       callSignalAddress: context.relayPort === null ? [] : [toTransport(localAddress(context, from, context.relayPort))],
-      terminalAlias: toAliases(entered.aliases),
-      endpointIdentifier: entered.id,
+      terminalAlias: toAliases(result.aliases),
+      endpointIdentifier: result.id,
       timeToLive,
       willRespondToIRR: false,
       maintainConnection: false,
@@ -112,7 +112,7 @@ function register(context: GatekeeperContext, request: RasBody<'registrationRequ
   };
 }
 
-function enter(
+function findOrRegister(
   context: GatekeeperContext,
   request: RasBody<'registrationRequest'>,
   from: NetAddress,
@@ -125,13 +125,13 @@ function enter(
   const aliases = fromAliases(request.terminalAlias);
   if (aliases.length > ALIASES_MAX) return { invalidAlias: null };
   // A full registration from the same address means that the terminal has restarted and its calls are gone.
-  const earlier = zone.memberAt(signalAddress);
-  const taken = aliases.filter((alias) => (zone.memberNamed(alias) ?? earlier) !== earlier);
-  if (taken.length > 0) return { duplicateAlias: toAliases(taken) };
-  if (earlier !== undefined) zone.remove(earlier);
+  const previous = zone.memberAt(signalAddress);
+  const duplicates = aliases.filter((alias) => (zone.memberNamed(alias) ?? previous) !== previous);
+  if (duplicates.length > 0) return { duplicateAlias: toAliases(duplicates) };
+  if (previous !== undefined) zone.remove(previous);
   if (zone.counts().registrations >= init.registrationsMax) return { resourceUnavailable: null };
   const member: ZoneMember = {
-    id: earlier?.id ?? context.nextId(),
+    id: previous?.id ?? context.nextId(),
     rasAddress: from,
     signalAddress,
     aliases,
@@ -159,19 +159,19 @@ function admit(context: GatekeeperContext, request: RasBody<'admissionRequest'>,
   const destination = request.answerCall ? member.signalAddress : destinationOf(context, request, from);
   if (destination === null) return reject({ calledPartyNotRegistered: null });
   const id = callIdOf(request);
-  const known = zone.call(id);
-  if (known === undefined && zone.counts().calls >= init.callsMax) return reject({ resourceUnavailable: null });
-  if (known?.allocations.size === PARTIES_MAX && !known.allocations.has(member)) return reject({ invalidPermission: null });
-  const bandWidth = Math.min(request.bandWidth, zone.unitsFor(known));
+  const existing = zone.call(id);
+  if (existing === undefined && zone.counts().calls >= init.callsMax) return reject({ resourceUnavailable: null });
+  if (existing?.allocations.size === PARTIES_MAX && !existing.allocations.has(member)) return reject({ invalidPermission: null });
+  const bandWidth = Math.min(request.bandWidth, zone.unitsFor(existing));
   if (bandWidth < Math.min(request.bandWidth, UNITS_MIN)) return reject({ requestDenied: null });
-  zone.hold(known ?? { id, destination, allocations: new Map(), expiresMs: init.clock.nowMs() + CALL_TTL_MS }, member, bandWidth);
+  zone.hold(existing ?? { id, destination, allocations: new Map(), expiresMs: init.clock.nowMs() + CALL_TTL_MS }, member, bandWidth);
   return {
     admissionConfirm: {
       requestSeqNum,
       bandWidth,
       callModel: relayPort === null ? { direct: null } : { gatekeeperRouted: null },
       destCallSignalAddress: toTransport(relayPort === null ? destination : localAddress(context, from, relayPort)),
-      irrFrequency: REPORT_EVERY_S,
+      irrFrequency: REPORT_INTERVAL_S,
       willRespondToIRR: false,
       uuiesRequested: NO_UUIES,
     },
@@ -211,7 +211,7 @@ function disengage({ zone }: GatekeeperContext, request: RasBody<'disengageReque
   return { disengageConfirm: { requestSeqNum } };
 }
 
-function noteReport({ zone, init }: GatekeeperContext, report: RasBody<'infoRequestResponse'>, from: NetAddress): void {
+function onInfoResponse({ zone, init }: GatekeeperContext, report: RasBody<'infoRequestResponse'>, from: NetAddress): void {
   const member = zone.member(report.endpointIdentifier, from);
   for (const info of report.perCallInfo ?? []) {
     const call = zone.call(callIdOf(info));

@@ -15,7 +15,7 @@ import type { GatekeeperInit } from './types.ts';
 import type { GatekeeperZone, ZoneCall } from './zone.ts';
 
 /** Time limit from the caller's connection until the connection to the callee is established. */
-const JOIN_MS = 10_000;
+const CONNECT_TIMEOUT_MS = 10_000;
 /** Maximum number of bytes buffered until the caller's Setup is complete. */
 const OPENING_BYTES_MAX = 65_536;
 const BACKLOG = 4_096;
@@ -36,7 +36,7 @@ interface RelayContext {
   readonly relayed: WeakSet<ZoneCall>;
 }
 
-interface Arrival {
+interface IncomingSetup {
   readonly callReference: number;
   readonly setup: Setup;
 }
@@ -66,7 +66,7 @@ function track({ sockets }: RelayContext, socket: Socket): Socket {
 
 function awaitSetup(context: RelayContext, caller: Socket): void {
   const { clock, onCount } = context.init;
-  const timer = clock.at(clock.nowMs() + JOIN_MS, () => caller.destroy());
+  const timer = clock.at(clock.nowMs() + CONNECT_TIMEOUT_MS, () => caller.destroy());
   const stopTimer = (): void => clock.cancel(timer);
   const chunks: Buffer[] = [];
   let first: Uint8Array | undefined;
@@ -81,36 +81,36 @@ function awaitSetup(context: RelayContext, caller: Socket): void {
     if (first === undefined && failure === null && caller.bytesRead <= OPENING_BYTES_MAX) return;
     caller.off('data', onData).pause();
     caller.unshift(Buffer.concat(chunks.splice(0)));
-    const arrival = first && arrivalOf(first);
-    if (first !== undefined && arrival !== undefined) return join(context, caller, first, arrival, stopTimer);
+    const incoming = first && parseIncomingSetup(first);
+    if (first !== undefined && incoming !== undefined) return relayCall(context, caller, first, incoming, stopTimer);
     onCount('malformed');
     caller.destroy();
   };
   track(context, caller).on('data', onData).on('close', stopTimer);
 }
 
-function join(context: RelayContext, caller: Socket, message: Uint8Array, arrival: Arrival, onJoined: () => void): void {
+function relayCall(context: RelayContext, caller: Socket, message: Uint8Array, incoming: IncomingSetup, onConnected: () => void): void {
   const { init, zone, passwords, relayed } = context;
   const reject = (reason: Reason): void => {
     init.onCount(reason);
-    caller.resume().end(releaseOf(arrival, reason));
+    caller.resume().end(releaseOf(incoming, reason));
   };
-  const call = zone.call(callIdOf(arrival.setup));
+  const call = zone.call(callIdOf(incoming.setup));
   if (call === undefined || relayed.has(call)) return reject('noPermission');
-  if (passwords?.verify(message, arrival.setup.cryptoTokens) != null) return reject('securityDenied');
+  if (passwords?.verify(message, incoming.setup.cryptoTokens) != null) return reject('securityDenied');
   relayed.add(call);
   const callee = track(context, connect({ ...call.destination, noDelay: true }));
   const onUnreachable = (): void => reject('unreachableDestination');
   caller.on('close', () => (callee.connecting ? callee.destroy() : callee.destroySoon()));
   callee.once('error', onUnreachable).once('connect', () => {
     init.onCount('relayed');
-    onJoined();
+    onConnected();
     callee.off('error', onUnreachable).on('close', () => caller.destroySoon());
     caller.pipe(callee).pipe(caller);
   });
 }
 
-function arrivalOf(bytes: Uint8Array): Arrival | undefined {
+function parseIncomingSetup(bytes: Uint8Array): IncomingSetup | undefined {
   const message = decodeQ931(bytes);
   if (!message.ok || message.value.type !== Q931_TYPE.setup || message.value.userUser === undefined) return undefined;
   const information = decodePer(H323UserInformation, message.value.userUser);
@@ -118,7 +118,7 @@ function arrivalOf(bytes: Uint8Array): Arrival | undefined {
   return setup && { callReference: message.value.callReference, setup };
 }
 
-function releaseOf({ callReference, setup }: Arrival, reason: Reason): Uint8Array {
+function releaseOf({ callReference, setup }: IncomingSetup, reason: Reason): Uint8Array {
   const releaseComplete = { protocolIdentifier: H225_PROTOCOL, reason: { [reason]: null }, callIdentifier: setup.callIdentifier };
   const userUser = encodePer(H323UserInformation, { h323UuPdu: { h323MessageBody: { releaseComplete }, h245Tunnelling: false } });
   return encodeTpkt([encodeQ931({ type: Q931_TYPE.releaseComplete, callReference, isFromCallee: true, userUser })]);

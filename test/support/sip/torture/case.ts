@@ -3,7 +3,7 @@
 
 import type { SipParseFailure } from '../../../../node/protocols/sip/codec/message.ts';
 
-export type Treatment =
+export type ExpectedOutcome =
   /** The message parses, and an endpoint accepts it. */
   | { readonly kind: 'accepted' }
   /** Parsing fails. The message gets this response status, or is dropped if it is null. */
@@ -16,12 +16,12 @@ export interface TortureCase {
   readonly label: string;
   readonly exercises: string;
   readonly bytes: Buffer;
-  readonly treatment: Treatment;
+  readonly treatment: ExpectedOutcome;
 }
 
-export const accepted: Treatment = { kind: 'accepted' };
-export const failed = (as: SipParseFailure['kind'], answer: number | null): Treatment => ({ kind: 'failed', as, answer });
-export const refused = (status: number, by: 'endpoint' | 'registrar' = 'endpoint'): Treatment => ({ kind: 'refused', by, status });
+export const accepted: ExpectedOutcome = { kind: 'accepted' };
+export const failed = (as: SipParseFailure['kind'], status: number | null): ExpectedOutcome => ({ kind: 'failed', as, answer: status });
+export const refused = (status: number, by: 'endpoint' | 'registrar' = 'endpoint'): ExpectedOutcome => ({ kind: 'refused', by, status });
 
 /** Joins the lines with CRLF, then appends an empty line and the unmodified body. */
 export const wire = (lines: readonly string[], body = ''): Buffer => Buffer.from(`${lines.join('\r\n')}\r\n\r\n${body}`, 'utf8');

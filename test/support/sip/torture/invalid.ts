@@ -4,7 +4,7 @@
 import { accepted, failed, offer, offerLength, refused, type TortureCase, wire } from './case.ts';
 
 /** Overrides for the lines of a well-formed OPTIONS request, for example `{ to: 'To: ...' }`. */
-interface Lines {
+interface RequestLines {
   start: string;
   via: string;
   maxForwards: string;
@@ -16,8 +16,8 @@ interface Lines {
   more: readonly string[];
 }
 
-function options(label: string, { more = [], ...changed }: Partial<Lines>): Buffer {
-  const { start, ...fields }: Omit<Lines, 'more'> = {
+function optionsRequest(label: string, { more = [], ...overrides }: Partial<RequestLines>): Buffer {
+  const { start, ...fields }: Omit<RequestLines, 'more'> = {
     start: 'OPTIONS sip:kiln@pottery.example.org SIP/2.0',
     via: `Via: SIP/2.0/UDP wheel.example.net:5080;branch=z9hG4bK${label}`,
     maxForwards: 'Max-Forwards: 70',
@@ -26,7 +26,7 @@ function options(label: string, { more = [], ...changed }: Partial<Lines>): Buff
     callId: `Call-ID: ${label}.66@wheel.example.net`,
     cseq: 'CSeq: 301 OPTIONS',
     length: 'Content-Length: 0',
-    ...changed,
+    ...overrides,
   };
   return wire([start, ...Object.values(fields), ...more]);
 }
@@ -52,7 +52,7 @@ function invite(label: string, start: string, more: readonly string[] = [], leng
 
 const kiln = 'sip:kiln@pottery.example.org';
 
-const badinv01 = options('badinv01', {
+const badinv01 = optionsRequest('badinv01', {
   via: 'Via: SIP/2.0/UDP wheel.example.net;;,,;,',
   more: ['Contact: "Ida" <sip:ida@example.net>;;;;'],
 });
@@ -84,11 +84,11 @@ const scalarlg = wire([
   'l: 0',
 ]);
 
-const quotbal = options('quotbal', { to: 'To: "Open mouth <sip:kiln@pottery.example.org>' });
+const quotbal = optionsRequest('quotbal', { to: 'To: "Open mouth <sip:kiln@pottery.example.org>' });
 const ltgtruri = invite('ltgtruri', `INVITE <${kiln}> SIP/2.0`);
 const lwsruri = invite('lwsruri', `INVITE ${kiln}; lr SIP/2.0`);
 const lwsstart = invite('lwsstart', `INVITE  ${kiln}  SIP/2.0`);
-const trws = options('trws', { start: `OPTIONS ${kiln} SIP/2.0  ` });
+const trws = optionsRequest('trws', { start: `OPTIONS ${kiln} SIP/2.0  ` });
 const escruri = invite('escruri', `INVITE ${kiln}?Route=%3Csip:thief.example.com%3E SIP/2.0`);
 const baddate = invite('baddate', `INVITE ${kiln} SIP/2.0`, ['Date: Tue, 14 Mar 2023 09:26:53 CET']);
 
@@ -104,11 +104,11 @@ const regbadct = wire([
   'l: 0',
 ]);
 
-const badaspec = options('badaspec', { to: 'To: "Clay, Ida" < sip:ida@example.net >' });
-const baddn = options('baddn', { from: 'From: Clay, Ida <sip:ida@example.net>;tag=5' });
-const badvers = options('badvers', { start: `OPTIONS ${kiln} SIP/3.1` });
-const mismatch01 = options('mismatch01', { cseq: 'CSeq: 304 PUBLISH' });
-const mismatch02 = options('mismatch02', { start: `GLAZE ${kiln} SIP/2.0`, cseq: 'CSeq: 305 OPTIONS' });
+const badaspec = optionsRequest('badaspec', { to: 'To: "Clay, Ida" < sip:ida@example.net >' });
+const baddn = optionsRequest('baddn', { from: 'From: Clay, Ida <sip:ida@example.net>;tag=5' });
+const badvers = optionsRequest('badvers', { start: `OPTIONS ${kiln} SIP/3.1` });
+const mismatch01 = optionsRequest('mismatch01', { cseq: 'CSeq: 304 PUBLISH' });
+const mismatch02 = optionsRequest('mismatch02', { start: `GLAZE ${kiln} SIP/2.0`, cseq: 'CSeq: 305 OPTIONS' });
 
 const bigcode = wire([
   'SIP/2.0 8589934792 A very good answer',

@@ -12,10 +12,10 @@ const dialog = (label: string): readonly string[] => [
   `Call-ID: ${label}.900@ladder.example.com`,
 ];
 
-const request = (label: string, method: string, uri: string, ...more: string[]): Buffer =>
-  wire([`${method} ${uri} SIP/2.0`, via(label), ...dialog(label), `CSeq: 500 ${method}`, ...more, 'Content-Length: 0']);
+const request = (label: string, method: string, uri: string, ...extraLines: string[]): Buffer =>
+  wire([`${method} ${uri} SIP/2.0`, via(label), ...dialog(label), `CSeq: 500 ${method}`, ...extraLines, 'Content-Length: 0']);
 
-const register = (label: string, ...more: string[]): Buffer => request(label, 'REGISTER', `sip:${host}`, ...more);
+const register = (label: string, ...extraLines: string[]): Buffer => request(label, 'REGISTER', `sip:${host}`, ...extraLines);
 const basket = `sip:basket@${host}`;
 
 const badbranch = wire([

@@ -104,18 +104,18 @@ const lwsdisp = wire([
   'l: 0',
 ]);
 
-const long = (word: string, times: number): string => word.repeat(times);
+const repeated = (word: string, times: number): string => word.repeat(times);
 const longreq = wire(
   [
     'INVITE sip:wren@nest.example.org SIP/2.0',
-    `To: "A name ${long('far ', 60)}too long" <sip:wren@nest.example.org>;some=${long('val', 40)};${long('flag', 30)}`,
-    `F: sip:${long('robin', 60)}@example.com;tag=${long('0123456789', 20)};${long('name', 25)}=${long('value', 25)};${long('bare', 20)}`,
-    `Call-ID: ${long('identity', 30)}`,
+    `To: "A name ${repeated('far ', 60)}too long" <sip:wren@nest.example.org>;some=${repeated('val', 40)};${repeated('flag', 30)}`,
+    `F: sip:${repeated('robin', 60)}@example.com;tag=${repeated('0123456789', 20)};${repeated('name', 25)}=${repeated('value', 25)};${repeated('bare', 20)}`,
+    `Call-ID: ${repeated('identity', 30)}`,
     'CSeq: 12345 INVITE',
-    `Unknown-${long('long', 20)}-Name: ${long('unknown-value', 20)};${long('parameter', 20)}=${long('thing', 20)}`,
-    ...Array.from({ length: 34 }, (_, hop) => `Via: SIP/2.0/TCP hop${hop}.example.net;branch=z9hG4bK${long(`${hop}-`, 30)}`),
+    `Unknown-${repeated('long', 20)}-Name: ${repeated('unknown-value', 20)};${repeated('parameter', 20)}=${repeated('thing', 20)}`,
+    ...Array.from({ length: 34 }, (_, hop) => `Via: SIP/2.0/TCP hop${hop}.example.net;branch=z9hG4bK${repeated(`${hop}-`, 30)}`),
     'Max-Forwards: 70',
-    `Contact: <sip:${long('nest', 70)}@twig.example.org>`,
+    `Contact: <sip:${repeated('nest', 70)}@twig.example.org>`,
     'Content-Type: application/sdp',
     `l: ${offerLength}`,
   ],

@@ -25,10 +25,10 @@ const streams = ['-var_stream_map', `v:0,a:0,name:${CLIP_RENDITIONS[0]} v:1,a:1,
 
 async function encode(folder: string): Promise<void> {
   const [ts, cmaf] = CONTAINERS.map((container) => join(folder, container)) as [string, string];
-  for (const each of [ts, cmaf]) mkdirSync(each);
+  for (const subfolder of [ts, cmaf]) mkdirSync(subfolder);
   const inputs = [`testsrc2=size=320x180:rate=${FRAMES_PER_SECOND}`, 'sine=frequency=440:sample_rate=44100'];
-  const pictures = ['-filter_complex', '[0:v]split[high][whole];[whole]scale=160:90[low]'];
-  const keys = ['-g', String(FRAMES_PER_SECOND), '-keyint_min', String(FRAMES_PER_SECOND), '-sc_threshold', '0'];
+  const videoFilter = ['-filter_complex', '[0:v]split[high][whole];[whole]scale=160:90[low]'];
+  const keyFrameFlags = ['-g', String(FRAMES_PER_SECOND), '-keyint_min', String(FRAMES_PER_SECOND), '-sc_threshold', '0'];
   const codecs = [
     '-c:v',
     'libx264',
@@ -38,7 +38,7 @@ async function encode(folder: string): Promise<void> {
     'zerolatency',
     '-threads',
     '1',
-    ...keys,
+    ...keyFrameFlags,
     '-c:a',
     'aac',
     '-b:a',
@@ -48,12 +48,24 @@ async function encode(folder: string): Promise<void> {
   const maps = ['[high]', '1:a', '[low]', '1:a'].flatMap((stream) => ['-map', stream]);
   const sources = inputs.flatMap((input) => ['-f', 'lavfi', '-i', input]);
   const quiet = ['-v', 'error', '-nostdin'];
-  const names = (kind: string): string[] => ['-hls_segment_filename', `%v-%d.${kind}`, '%v.m3u8'];
-  await run('ffmpeg', [...quiet, ...sources, ...pictures, ...maps, ...codecs, ...rates, ...hls, ...streams, ...names('ts')], { cwd: ts });
-  const both = CLIP_RENDITIONS.flatMap((name) => ['-i', join(ts, `${name}.m3u8`)]);
-  const again = ['0:v', '0:a', '1:v', '1:a'].flatMap((stream) => ['-map', stream]);
-  const packed = ['-c', 'copy', '-bsf:a', 'aac_adtstoasc', ...hls, '-hls_segment_type', 'fmp4', '-hls_fmp4_init_filename', '%v-init.mp4'];
-  await run('ffmpeg', [...quiet, ...both, ...again, ...packed, ...streams, ...names('m4s')], { cwd: cmaf });
+  const outputFlags = (kind: string): string[] => ['-hls_segment_filename', `%v-%d.${kind}`, '%v.m3u8'];
+  await run('ffmpeg', [...quiet, ...sources, ...videoFilter, ...maps, ...codecs, ...rates, ...hls, ...streams, ...outputFlags('ts')], {
+    cwd: ts,
+  });
+  const remuxInputs = CLIP_RENDITIONS.flatMap((name) => ['-i', join(ts, `${name}.m3u8`)]);
+  const remuxMaps = ['0:v', '0:a', '1:v', '1:a'].flatMap((stream) => ['-map', stream]);
+  const cmafFlags = [
+    '-c',
+    'copy',
+    '-bsf:a',
+    'aac_adtstoasc',
+    ...hls,
+    '-hls_segment_type',
+    'fmp4',
+    '-hls_fmp4_init_filename',
+    '%v-init.mp4',
+  ];
+  await run('ffmpeg', [...quiet, ...remuxInputs, ...remuxMaps, ...cmafFlags, ...streams, ...outputFlags('m4s')], { cwd: cmaf });
   // When it only remuxes, ffmpeg has no bit rates and writes an empty master playlist.
   copyFileSync(join(ts, 'master.m3u8'), join(cmaf, 'master.m3u8'));
 }

@@ -109,10 +109,10 @@ export async function playHls(browser: Browser, url: string, options: BrowserPla
     }
     await page.evaluate(`play(${JSON.stringify(url)}, ${JSON.stringify(options.config ?? {})})`);
     await page.waitForFunction('hasBegun()', undefined, { timeout: FIRST_FRAME_MS_MAX }).catch(() => {});
-    const half = 500 * options.seconds;
-    await page.waitForTimeout(half);
+    const halfDurationMs = 500 * options.seconds;
+    await page.waitForTimeout(halfDurationMs);
     await options.during?.();
-    await page.waitForFunction('hasEnded()', undefined, { timeout: half }).catch(() => {});
+    await page.waitForFunction('hasEnded()', undefined, { timeout: halfDurationMs }).catch(() => {});
     return (await page.evaluate('report()')) as BrowserPlayback;
   } finally {
     await context.close();

@@ -43,7 +43,7 @@ function livePlaylist({ map, segments }: ReturnType<typeof clipSegments>, first:
 }
 
 /** Writes the playlists of all renditions to `folder` once per second. */
-function goLive(clip: string, folder: string): { stall: (isStalled: boolean) => void; stop: () => void } {
+function startPlaylistWriter(clip: string, folder: string): { stall: (isStalled: boolean) => void; stop: () => void } {
   const startedMs = wallNowMs();
   const renditions = CONTAINERS.flatMap((container) =>
     CLIP_RENDITIONS.map((name) => ({ container, name, all: clipSegments(clip, container, name) })),
@@ -52,9 +52,9 @@ function goLive(clip: string, folder: string): { stall: (isStalled: boolean) => 
   const write = (): void => {
     if (isFrozen) return;
     const first = Math.floor((wallNowMs() - startedMs) / SEGMENT_MS);
-    for (const { container, name, all } of renditions) {
+    for (const { container, name, all: playlist } of renditions) {
       const file = join(folder, container, `${name}.m3u8`);
-      writeFileSync(`${file}.new`, livePlaylist(all, first, startedMs + (first - WINDOW) * SEGMENT_MS));
+      writeFileSync(`${file}.new`, livePlaylist(playlist, first, startedMs + (first - WINDOW) * SEGMENT_MS));
       renameSync(`${file}.new`, file);
     }
   };
@@ -118,11 +118,11 @@ async function start(clip: string): Promise<LiveServer> {
     mkdirSync(join(folder, container));
     writeFileSync(join(folder, container, 'master.m3u8'), readFileSync(join(clip, container, 'master.m3u8')));
   }
-  const live = goLive(clip, folder);
+  const live = startPlaylistWriter(clip, folder);
   const daemon = startDaemon('nginx', ['-c', file, '-p', folder, '-e', 'stderr']);
-  const isAt = (kbps: number | null) => () =>
+  const hasRateLimit = (kbps: number | null) => () =>
     fetch(`${url}/kbps`, { headers: { connection: 'close' } }).then(
-      async (answer) => (await answer.text()) === String(kbps),
+      async (response) => (await response.text()) === String(kbps),
       () => false,
     );
   const stop = async (): Promise<void> => {
@@ -130,7 +130,7 @@ async function start(clip: string): Promise<LiveServer> {
     await daemon.stop();
     rmSync(folder, { recursive: true });
   };
-  await whenReady(daemon, isAt(null)).catch(async (error: unknown) => {
+  await whenReady(daemon, hasRateLimit(null)).catch(async (error: unknown) => {
     await stop();
     throw error;
   });
@@ -140,7 +140,7 @@ async function start(clip: string): Promise<LiveServer> {
     async throttle(kbps) {
       writeFileSync(file, configuration(layout, kbps));
       process.kill(daemon.pid, 'SIGHUP');
-      await whenReady(daemon, isAt(kbps));
+      await whenReady(daemon, hasRateLimit(kbps));
     },
     stall: live.stall,
     requests: () =>

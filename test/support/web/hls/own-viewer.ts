@@ -29,43 +29,50 @@ export async function watchHls(
   seconds: number,
   isEnough = (_: ViewerPlayback): boolean => false,
 ): Promise<ViewerPlayback> {
-  const clock = createTimers({ nowMs: monotonicNowMs, onFired: () => {}, onFault: (error) => void seen.failures.push(String(error)) });
-  const seen: ViewerPlayback = { firstFrameMs: null, stallsMs: [], rates: [], latencyMs: null, failures: [] };
+  const clock = createTimers({ nowMs: monotonicNowMs, onFired: () => {}, onError: (error) => void playback.failures.push(String(error)) });
+  const playback: ViewerPlayback = { firstFrameMs: null, stallsMs: [], rates: [], latencyMs: null, failures: [] };
   const series = (name: string, tags?: Tags) => {
-    const note = (value: number | boolean): void => {
-      if (name === 'hls_first_frame') seen.firstFrameMs = Number(value);
-      if (name === 'hls_stall_duration') seen.stallsMs.push(Number(value));
-      if (name === 'hls_bitrate') seen.rates.push(Number(value));
-      if (name === 'hls_latency') seen.latencyMs = Number(value);
-      if (name === 'hls_errors') seen.failures.push(String(tags?.cause));
+    const record = (value: number | boolean): void => {
+      if (name === 'hls_first_frame') playback.firstFrameMs = Number(value);
+      if (name === 'hls_stall_duration') playback.stallsMs.push(Number(value));
+      if (name === 'hls_bitrate') playback.rates.push(Number(value));
+      if (name === 'hls_latency') playback.latencyMs = Number(value);
+      if (name === 'hls_errors') playback.failures.push(String(tags?.cause));
     };
-    return { record: note, add: note, set: note };
+    return { record: record, add: record, set: record };
   };
   const recorder: Recorder = { trend: series, counter: series, rate: series, gauge: series };
   const parsed = optionsSchema.parse(options);
   const link = loadConnectionSettings(parsed, () => Buffer.alloc(0));
-  const audience = new HlsViewerGroup({ options: parsed, series: createHlsSeries(recorder), recorder, clock, admitTarget: () => {}, link });
+  const viewerGroup = new HlsViewerGroup({
+    options: parsed,
+    series: createHlsSeries(recorder),
+    recorder,
+    clock,
+    admitTarget: () => {},
+    link,
+  });
   const controller = new AbortController();
-  const fail = (cause: string, example: string): void => void seen.failures.push(`${cause}: ${example}`);
+  const fail = (cause: string, example: string): void => void playback.failures.push(`${cause}: ${example}`);
   const { signal } = controller;
   let reason: string | null = null;
   const base = { values: {}, rng: createRng(1), signal, fail, reportGeneratorError: fail };
   const context = Object.defineProperty(base, 'leaving', { get: () => reason }) as unknown as EndpointContext;
-  const watching = new PlaybackSession(audience, { context, captured: {}, cookies: null });
+  const session = new PlaybackSession(viewerGroup, { context, captured: {}, cookies: null });
   const leave = (): void => {
     reason = 'leave';
     controller.abort('leave');
-    watching.leave();
+    session.leave();
   };
-  const sampleTimer = setInterval(() => (isEnough(seen) ? leave() : audience.recordMetrics()), 200);
-  const leaving = setTimeout(leave, seconds * 1000);
+  const sampleTimer = setInterval(() => (isEnough(playback) ? leave() : viewerGroup.recordMetrics()), 200);
+  const leaveTimer = setTimeout(leave, seconds * 1000);
   try {
-    await watching.run(clock.nowMs(), () => {});
+    await session.run(clock.nowMs(), () => {});
   } finally {
     clearInterval(sampleTimer);
-    clearTimeout(leaving);
-    await audience.transport.close();
+    clearTimeout(leaveTimer);
+    await viewerGroup.transport.close();
     clock.close();
   }
-  return seen;
+  return playback;
 }

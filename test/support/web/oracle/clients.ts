@@ -69,18 +69,18 @@ export const curlClient: JourneyClient = async (steps, recorder) => {
   const args = steps.flatMap((step, index) => {
     const { method = 'GET', files, text } = step;
     const url = recorder.urlOf(step.to);
-    const own = ['-s', '-L', '-b', '', '--compressed', '-o', '/dev/null'];
-    if (method === 'HEAD') own.push('-I');
-    if (method === 'DELETE') own.push('-X', 'DELETE');
-    if (method === 'GET' && step.form !== undefined) own.push('-G');
-    if (text !== undefined) own.push('-H', 'content-type: text/plain', '--data-binary', text);
-    if (text !== undefined && method !== 'POST') own.push('-X', method);
-    if (files === undefined) for (const [name, value] of fieldsOf(step)) own.push('--data-urlencode', `${name}=${value}`);
+    const stepArgs = ['-s', '-L', '-b', '', '--compressed', '-o', '/dev/null'];
+    if (method === 'HEAD') stepArgs.push('-I');
+    if (method === 'DELETE') stepArgs.push('-X', 'DELETE');
+    if (method === 'GET' && step.form !== undefined) stepArgs.push('-G');
+    if (text !== undefined) stepArgs.push('-H', 'content-type: text/plain', '--data-binary', text);
+    if (text !== undefined && method !== 'POST') stepArgs.push('-X', method);
+    if (files === undefined) for (const [name, value] of fieldsOf(step)) stepArgs.push('--data-urlencode', `${name}=${value}`);
     else {
-      for (const [name, value] of fieldsOf(step)) own.push('--form-string', `${name}=${value}`);
-      for (const [name, path] of Object.entries(files)) own.push('-F', `${name}=@"${path.replaceAll('"', '\\"')}"`);
+      for (const [name, value] of fieldsOf(step)) stepArgs.push('--form-string', `${name}=${value}`);
+      for (const [name, path] of Object.entries(files)) stepArgs.push('-F', `${name}=@"${path.replaceAll('"', '\\"')}"`);
     }
-    return [...(index === 0 ? [] : ['--next']), ...own, url];
+    return [...(index === 0 ? [] : ['--next']), ...stepArgs, url];
   });
   await promisify(execFile)('curl', args).catch(() => {});
 };
@@ -88,9 +88,9 @@ export const curlClient: JourneyClient = async (steps, recorder) => {
 /** Browsers and curl resolve names under localhost to loopback without DNS (RFC 6761, 6.3), so this client must too. */
 function withLocalNames<T>(work: () => Promise<T>): Promise<T> {
   const { lookup } = dns;
-  const near = (host: string, ...others: unknown[]): void =>
-    Reflect.apply(lookup, dns, [host.endsWith('.localhost') ? '127.0.0.1' : host, ...others]);
-  dns.lookup = near as unknown as typeof lookup;
+  const localLookup = (host: string, ...rest: unknown[]): void =>
+    Reflect.apply(lookup, dns, [host.endsWith('.localhost') ? '127.0.0.1' : host, ...rest]);
+  dns.lookup = localLookup as unknown as typeof lookup;
   return work().finally(() => {
     dns.lookup = lookup;
   });

@@ -95,11 +95,11 @@ const responses: Readonly<Record<string, readonly [status: number, fields: Reado
 const codings: Readonly<Record<string, (text: string) => Buffer>> = { gzip: gzipSync, br: brotliCompressSync, deflate: deflateSync };
 
 export async function startRecordingServer(): Promise<RecordingServer> {
-  let seen: RecordedWebRequest[] = [];
+  let recorded: RecordedWebRequest[] = [];
   const connections = new Map<Socket, number>();
   let ports: number[] = [];
   const hostOf = ([host, port]: readonly [string, 0 | 1]): string => `${host}:${ports[port]}`;
-  const fill = (text: string): string =>
+  const expandOrigins = (text: string): string =>
     text.replace(
       /\{(\w+)(-host)?\}/g,
       (_, name: string, isHost?: string) => `${isHost ? '' : 'http://'}${hostOf(origins[name] ?? ['', 0])}`,
@@ -110,7 +110,8 @@ export async function startRecordingServer(): Promise<RecordingServer> {
     const { url = '' } = request;
     const path = url.replace(/\?.*$/, '');
     const [status, fields] = responses[url] ?? responses[path] ?? [200, {}];
-    for (const [name, value] of Object.entries(fields)) response.setHeader(name, typeof value === 'string' ? fill(value) : [...value]);
+    for (const [name, value] of Object.entries(fields))
+      response.setHeader(name, typeof value === 'string' ? expandOrigins(value) : [...value]);
     const coding = codings[path.slice(1)];
     const page = `<!doctype html><title>${path}</title><p id=text>${path} says grüße</p>`;
     response.setHeader('content-type', 'text/html; charset=utf-8');
@@ -128,7 +129,7 @@ export async function startRecordingServer(): Promise<RecordingServer> {
         if (!connections.has(request.socket)) connections.set(request.socket, connections.size + 1);
         const connection = connections.get(request.socket) ?? 0;
         const body = await bodyText(Buffer.concat(chunks), type);
-        seen.push({ request: `${request.method} ${nameOf(host)}${request.url}`, cookie, body, connection });
+        recorded.push({ request: `${request.method} ${nameOf(host)}${request.url}`, cookie, body, connection });
       }
       respond(request, response);
     });
@@ -143,8 +144,8 @@ export async function startRecordingServer(): Promise<RecordingServer> {
       return `http://${hostOf(origins[name] ?? ['', 0])}${location.slice(name.length)}`;
     },
     take() {
-      const taken = seen;
-      seen = [];
+      const taken = recorded;
+      recorded = [];
       connections.clear();
       return taken;
     },

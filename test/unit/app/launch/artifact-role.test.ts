@@ -19,13 +19,13 @@ const clouds: Readonly<Record<string, { boot: CloudType['boot']; checkRole?: Clo
   ssh: { boot: 'script' },
 };
 const open = { typeOf: (name: string) => clouds[name] as CloudType, cloudOf: (name: string) => clouds[name] as unknown as Cloud };
-const places = ['aws:us-east-1', 'aws:us-east-1', 'aws:eu-central-1', 'gce:europe-west1', 'gce:us-east1', 'ssh:here'].map((place) => {
-  const [cloud = '', region = ''] = place.split(':');
+const locations = ['aws:us-east-1', 'aws:us-east-1', 'aws:eu-central-1', 'gce:europe-west1', 'gce:us-east1', 'ssh:here'].map((location) => {
+  const [cloud = '', region = ''] = location.split(':');
   return { cloud, region };
 });
 
 it('rejects instances without a role, and notes providers that do not support roles', async () => {
-  const { problems, notes } = await missingRoles(open, places, { artifacts: 's3://bucket/runs' });
+  const { problems, notes } = await missingRoles(open, locations, { artifacts: 's3://bucket/runs' });
   expect(problems).toEqual([NO_ROLE]);
   expect(requested).toEqual(['us-east-1', 'eu-central-1']);
   expect(notes).toEqual([expect.stringMatching(/^gce: .*s3:\/\/bucket\/runs/)]);
@@ -34,6 +34,6 @@ it('rejects instances without a role, and notes providers that do not support ro
 it.each([[{}], [{ artifacts: 'dir:evidence' }], [{ artifacts: 's3://bucket', image: 'ami-with-credentials' }]])(
   'skips the check with %j',
   async (flags) => {
-    expect(await missingRoles(open, places, flags)).toEqual({ problems: [], notes: [] });
+    expect(await missingRoles(open, locations, flags)).toEqual({ problems: [], notes: [] });
   },
 );

@@ -10,10 +10,10 @@ it.each([
   ['arm64', ['aws:us-east-1:c7g.large=1', 'aws:us-east-1:c7i.large=1'], ['aws c7i.large has amd64 CPUs']],
   // The architecture cannot be derived from these type names.
   ['arm64', ['local:eu:c1=1', 'ssh:lab:c1=1'], []],
-])('from a computer with %s: %s', async (arch, on, told) => {
+])('from a computer with %s: %s', async (arch, on, expected) => {
   const requests = parseLaunchRequests(on);
   const problems = await checkInstancePlatforms(requests.ok ? requests.value : [], { platform: 'linux', arch });
-  expect(problems.map(({ message }) => message)).toEqual(told.map((words) => expect.stringContaining(words)));
+  expect(problems.map(({ message }) => message)).toEqual(expected.map((text) => expect.stringContaining(text)));
 });
 
 it('accepts the local cloud on any system', async () => {

@@ -28,8 +28,8 @@ interface Fixture {
 async function setUp({ isTwoSilent = false } = {}): Promise<Fixture> {
   const clock = createManualRuntimeClock();
   const one = memoryCloud({ capacity: 9 });
-  const order = { runId: 'r1', orderId: 'o', region: 'here', count: 2, machineTypes: ['t'] } as unknown as Parameters<Cloud['launch']>[0];
-  await one.launch(order, new AbortController().signal);
+  const request = { runId: 'r1', orderId: 'o', region: 'here', count: 2, machineTypes: ['t'] } as unknown as Parameters<Cloud['launch']>[0];
+  await one.launch(request, new AbortController().signal);
   const silent: Cloud = { ...memoryCloud({ capacity: 9 }), list: () => new Promise(() => {}) };
   const clouds = new Map<string, Cloud>([
     ['one', one],
@@ -37,18 +37,18 @@ async function setUp({ isTwoSilent = false } = {}): Promise<Fixture> {
   ]);
   const journal = { write() {}, remove() {} };
   const fleet: FleetComponents = { clouds, journal, sleep: (ms) => wait(clock, ms), wallNowMs: () => clock.nowMs() };
-  const machines = createLaunchTeardown(fleet, record);
+  const teardown = createLaunchTeardown(fleet, record);
   const printed: string[] = [];
-  const end = (): void => void machines.end(true).then((left) => printed.push(left.map(({ code }) => code).join() || 'all gone'));
-  return { clock, one, machines, printed, end };
+  const end = (): void => void teardown.end(true).then((problems) => printed.push(problems.map(({ code }) => code).join() || 'all gone'));
+  return { clock, one, machines: teardown, printed, end };
 }
 
 it('waits for instances to shut down, and terminates them immediately on a forced stop', async () => {
-  const { clock, one, machines, printed, end } = await setUp();
+  const { clock, one, machines: teardown, printed, end } = await setUp();
   end();
   await clock.advance(20_000);
   expect(one.machines.size).toBe(2);
-  machines.terminateNow();
+  teardown.terminateNow();
   await clock.advance(0);
   expect(one.machines.size).toBe(0);
   await clock.advance(10_000);
@@ -56,8 +56,8 @@ it('waits for instances to shut down, and terminates them immediately on a force
 });
 
 it('can start terminating before the run has ended, because a canceled job has only seconds', async () => {
-  const { clock, one, machines, printed, end } = await setUp();
-  machines.terminateNow();
+  const { clock, one, machines: teardown, printed, end } = await setUp();
+  teardown.terminateNow();
   await clock.advance(0);
   expect(one.machines.size).toBe(0);
   end();
@@ -66,21 +66,21 @@ it('can start terminating before the run has ended, because a canceled job has o
 });
 
 it('terminates the instances of one provider while another is unresponsive, and can be abandoned', async () => {
-  const { clock, one, machines, printed, end } = await setUp({ isTwoSilent: true });
+  const { clock, one, machines: teardown, printed, end } = await setUp({ isTwoSilent: true });
   end();
   await clock.advance(30_000);
   expect([one.machines.size, printed]).toEqual([0, []]);
   await clock.advance(3_600_000);
   expect(printed).toEqual([]);
-  machines.giveUp();
+  teardown.giveUp();
   await clock.advance(0);
   expect(printed).toEqual(['QUILT_FLEET_LEFT']);
 });
 
 it('sends the termination requests before it is abandoned', async () => {
-  const { clock, machines, printed, end } = await setUp({ isTwoSilent: true });
-  machines.terminateNow();
-  machines.giveUp();
+  const { clock, machines: teardown, printed, end } = await setUp({ isTwoSilent: true });
+  teardown.terminateNow();
+  teardown.giveUp();
   end();
   await clock.advance(4_000);
   expect(printed).toEqual([]);
@@ -89,8 +89,8 @@ it('sends the termination requests before it is abandoned', async () => {
 });
 
 it('turns a pass into a failure if instances may remain, and keeps any other failure', () => {
-  const left = unconfirmedTeardown(record);
-  expect([exitAfterTeardown('pass', []), exitAfterTeardown('pass', left), exitAfterTeardown('thresholdFailed', left)]).toEqual([
+  const problems = unconfirmedTeardown(record);
+  expect([exitAfterTeardown('pass', []), exitAfterTeardown('pass', problems), exitAfterTeardown('thresholdFailed', problems)]).toEqual([
     'pass',
     'teardownFailed',
     'thresholdFailed',

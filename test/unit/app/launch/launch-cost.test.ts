@@ -62,19 +62,19 @@ describe('the cost of a launch', () => {
   });
 
   it('never exceeds the cost limit, because the shutdown timers fire first', () => {
-    const free = costOf(EIGHT);
-    const limit = ((free.estimate.lateUsd ?? 0) + (free.estimate.worstUsd ?? 0)) / 2;
-    const bound = costOf(EIGHT, { maxCostUsd: limit });
-    expect(checkCostLimit(bound.estimate, limit)).toEqual([]);
-    expect(bound.estimate.worstUsd).toBeLessThanOrEqual(limit);
-    expect(bound.estimate.worstUsd).toBeGreaterThan(limit * 0.98);
-    expect(bound.lifeMs).toBeLessThan(free.lifeMs);
-    expect(checkCostLimit(bound.estimate, free.estimate.totalUsd)).toMatchObject([{ code: 'QUILT_COST_OVER' }]);
+    const unlimited = costOf(EIGHT);
+    const limit = ((unlimited.estimate.lateUsd ?? 0) + (unlimited.estimate.worstUsd ?? 0)) / 2;
+    const limited = costOf(EIGHT, { maxCostUsd: limit });
+    expect(checkCostLimit(limited.estimate, limit)).toEqual([]);
+    expect(limited.estimate.worstUsd).toBeLessThanOrEqual(limit);
+    expect(limited.estimate.worstUsd).toBeGreaterThan(limit * 0.98);
+    expect(limited.lifeMs).toBeLessThan(unlimited.lifeMs);
+    expect(checkCostLimit(limited.estimate, unlimited.estimate.totalUsd)).toMatchObject([{ code: 'QUILT_COST_OVER' }]);
   });
 
   it('decreases with shorter run and join time limits', () => {
-    const [free, short] = [costOf(EIGHT), costOf(EIGHT, { joinWithinMs: 60_000, wallMsMax: 120_000 })];
-    expect(short.estimate.totalUsd).toBeLessThan(free.estimate.totalUsd);
+    const [unlimited, short] = [costOf(EIGHT), costOf(EIGHT, { joinWithinMs: 60_000, wallMsMax: 120_000 })];
+    expect(short.estimate.totalUsd).toBeLessThan(unlimited.estimate.totalUsd);
     expect(short.lifeMs).toBe(60_000 + 120_000 + 10 * 60_000);
   });
 });

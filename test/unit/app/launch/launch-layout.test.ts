@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { parseLaunchRequests } from '../../../../bootstrap/launch-request.ts';
 import { capacityShortfall, minEqualNodesProblem } from '../../../../node/app/launch/capacity.ts';
 import { costLines, costOfLaunch, type LaunchedPlan } from '../../../../node/app/launch/cost.ts';
-import { membersOf } from '../../../../node/app/launch/instance-mix.ts';
+import { plannedMembersOf } from '../../../../node/app/launch/instance-mix.ts';
 import { committeeOf, type LayoutFlags, layoutLines, planLayout } from '../../../../node/app/launch/layout.ts';
 import { placeWithMinNodes } from '../../../../node/app/plan/placed-plan.ts';
 import { readScenario } from '../../../../node/app/plan/read-scenario.ts';
@@ -42,7 +42,7 @@ const requestsOf = (on: string) => unwrap(parseLaunchRequests(on.split(' ')));
 const layoutOf = (on: string, flags: LayoutFlags = {}, planned = short) => planLayout(planned, requestsOf(on), flags);
 const committeeFor = (on: string, flags?: LayoutFlags): string[] =>
   committeeOf(unwrap(layoutOf(on, flags)).requests).map((each) => `${each.count} ${each.region} ${each.machineTypes} ${each.markets}`);
-const rejection = (code: string, words: string) => ({ ok: false, problems: [{ code, message: expect.stringContaining(words) }] });
+const rejection = (code: string, text: string) => ({ ok: false, problems: [{ code, message: expect.stringContaining(text) }] });
 
 describe('the committee', () => {
   it('has five members above 50 load instances, and none otherwise', () => {
@@ -70,9 +70,9 @@ describe('the committee', () => {
       [3, 2],
       'aws us-east-1 holds 3 of the 5 members: the run ends if that region fails',
     ],
-  ])('is spread over %s', (on, seats, warning) => {
+  ])('is spread over %s', (on, memberCounts, warning) => {
     const layout = unwrap(layoutOf(on));
-    expect(committeeOf(layout.requests).map(({ count }) => count)).toEqual(seats);
+    expect(committeeOf(layout.requests).map(({ count }) => count)).toEqual(memberCounts);
     expect(layoutLines(layout).slice(1)).toEqual(warning === null ? [] : [expect.stringContaining(warning)]);
   });
 
@@ -98,8 +98,8 @@ describe('the committee', () => {
     ['aws:us-east-1:c7i.large=4', ['aws:us-east-1:c7i.large=3@spot+'], 'spot instances'],
     ['aws:us-east-1:c7i.large=4', ['local:eu:c1=3'], 'cannot reach a local one'],
     ['aws:us-east-1:c7i.large=4093', [], 'at most 4096 nodes'],
-  ])('is rejected for %s with seeds %s', (on, seedOn, words) => {
-    expect(layoutOf(on, { committee: 3, seedOn })).toMatchObject(rejection('QUILT_COMMITTEE', words));
+  ])('is rejected for %s with seeds %s', (on, seedOn, text) => {
+    expect(layoutOf(on, { committee: 3, seedOn })).toMatchObject(rejection('QUILT_COMMITTEE', text));
   });
 
   it('is priced without traffic, and at worst with its early start and its wait for the launcher', () => {
@@ -178,7 +178,7 @@ describe('--min-nodes', () => {
     const unpriced = 'aws:ap-southeast-1:c7i.xlarge=20';
     const planned = await planFor('1m', [{ cores: 44 }]);
     expect(layoutOf(unpriced, { minNodes: { count: 5 } }, planned)).toMatchObject(rejection('QUILT_MIN_NODES', 'at least 11 are required'));
-    const members = membersOf(requestsOf(`${unpriced} local:eu:c3=1 openstack:one:m1=1`), [], 99);
+    const members = plannedMembersOf(requestsOf(`${unpriced} local:eu:c3=1 openstack:one:m1=1`), [], 99);
     expect(members.slice(-3).map(({ capabilities }) => capabilities.cores)).toEqual([4, 3, 99]);
   });
 

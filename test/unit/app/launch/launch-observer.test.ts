@@ -22,7 +22,7 @@ const HOUR_MS = 3_600_000;
 const MEMBERS = ['c0', 'c1', 'c2'];
 const TIMED_OUT: NodeExit = { exit: 'budgetReached', message: 'the time limit of the run was reached' };
 
-function observing(more: Partial<ObserveInit> = {}) {
+function createObserver(overrides: Partial<ObserveInit> = {}) {
   const clock = createManualRuntimeClock();
   const world = { isOnline: true, state: 'running', phase: 'running', members: MEMBERS };
   const list: Cloud['list'] = async () =>
@@ -41,7 +41,7 @@ function observing(more: Partial<ObserveInit> = {}) {
     committee: MEMBERS.map((id) => ({ cloud: 'aws', region: 'us-east-1', id })),
     flags: {},
     runFolder: 'no-such-folder',
-    ...more,
+    ...overrides,
   });
   const givenUp: NodeExit[] = [];
   const warnings: string[] = [];
@@ -56,7 +56,7 @@ function observing(more: Partial<ObserveInit> = {}) {
 
 describe('a disconnected observer', () => {
   it('waits while the providers are unreachable, and gives up when all instances are gone', async () => {
-    const { clock, world, givenUp } = observing();
+    const { clock, world, givenUp } = createObserver();
     await clock.advance(10 * 60_000);
     Object.assign(world, { isOnline: false, state: 'gone' });
     await clock.advance(HOUR_MS);
@@ -67,14 +67,14 @@ describe('a disconnected observer', () => {
   });
 
   it('warns once and lets the run continue while only the providers respond and the committee is up', async () => {
-    const { clock, warnings, givenUp } = observing();
+    const { clock, warnings, givenUp } = createObserver();
     await clock.advance(50 * 60_000);
     expect(warnings).toEqual([expect.stringContaining('the run may still be active')]);
     expect(givenUp).toEqual([]);
   });
 
   it('gives up after 2 minutes if a majority of the committee is gone while load instances keep running', async () => {
-    const { clock, world, givenUp } = observing();
+    const { clock, world, givenUp } = createObserver();
     world.members = ['c0', 'c1'];
     await clock.advance(60_000);
     world.members = ['c0'];
@@ -85,7 +85,7 @@ describe('a disconnected observer', () => {
   });
 
   it("does not end the run when its own node leaves while offline, until the instances' timers have expired", async () => {
-    const { clock, world, resolved, leave } = observing();
+    const { clock, world, resolved, leave } = createObserver();
     world.isOnline = false;
     leave(TIMED_OUT);
     await clock.advance(HOUR_MS);
@@ -101,7 +101,7 @@ describe('a disconnected observer', () => {
     const store = fileURLToPath(new URL('../../../golden/released/2615698b/evidence', import.meta.url));
     cpSync(store, join(folder, 'store'), { recursive: true });
     const record = { runId: 'r4acdf59803e8', expiresWallMs: 0, places: [] };
-    const { clock, observer } = observing({ record, runFolder: folder, flags: { artifacts: `dir:${join(folder, 'store')}` } });
+    const { clock, observer } = createObserver({ record, runFolder: folder, flags: { artifacts: `dir:${join(folder, 'store')}` } });
     const resolving = observer.resolveEnd(TIMED_OUT);
     await clock.advance(15_000);
     const { exit, summary } = await resolving;
@@ -110,7 +110,7 @@ describe('a disconnected observer', () => {
   });
 
   it('stops waiting at Ctrl-C', async () => {
-    const { clock, observer, resolved, leave } = observing();
+    const { clock, observer, resolved, leave } = createObserver();
     leave(TIMED_OUT);
     observer.cancel();
     await clock.advance(0);
@@ -118,7 +118,7 @@ describe('a disconnected observer', () => {
   });
 
   it('accepts the result of a run whose end it observed', async () => {
-    const { clock, world, resolved, leave } = observing();
+    const { clock, world, resolved, leave } = createObserver();
     world.phase = 'sealed';
     leave({ exit: 'pass', message: 'done' });
     await clock.advance(0);
@@ -136,7 +136,7 @@ describe('a committee of three', () => {
   /** Running instances accept the upload; the others have terminated. */
   async function upload(states: readonly Instance['state'][]) {
     const server = createServer((request, response) => request.resume().on('end', () => response.writeHead(204).end()));
-    await new Promise<void>((done) => server.listen(0, '127.0.0.1', done));
+    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     onTestFinished(() => void server.close());
     const { port: bundlePort } = server.address() as AddressInfo;
     const instances = states.map(
@@ -152,7 +152,7 @@ describe('a committee of three', () => {
     const printed: string[] = [];
     const fleet = {
       clouds: new Map([['local', { ...memoryCloud({ capacity: 0 }), list: async () => ok(instances) }]]),
-      sleep: () => new Promise<void>((done) => setImmediate(done)),
+      sleep: () => new Promise<void>((resolve) => setImmediate(resolve)),
       wallNowMs: () => 0,
       onProgress: (line: string) => void printed.push(line),
     };

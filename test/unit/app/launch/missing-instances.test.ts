@@ -13,7 +13,7 @@ import {
 import type { NodeProcess } from '../../../../node/runtime/node-contract.ts';
 
 const bundle = { served: 0, blocks: 0, bytes: 0, refused: 0, asked: 0, fetched: 0 };
-const arrivals: JoinProgress = { wanted: 3, joined: 0, bundle, host: 'load.example.org', bundlePort: 4002, meshPort: 4001 };
+const progress: JoinProgress = { wanted: 3, joined: 0, bundle, host: 'load.example.org', bundlePort: 4002, meshPort: 4001 };
 
 it.each<[string, Partial<JoinProgress>, string | null]>([
   [
@@ -34,10 +34,10 @@ it.each<[string, Partial<JoinProgress>, string | null]>([
   ],
   ['some joined', { joined: 1, bundle: { ...bundle, asked: 90, fetched: 5 } }, '1 of 3 instances joined, and 3 downloaded the program'],
   ['all joined', { joined: 3 }, null],
-])('%s', (_title, changes, question) => {
-  const asked = diagnoseMissingInstances({ ...arrivals, ...changes });
-  if (question === null) expect(asked).toBeNull();
-  else expect(asked).toContain(question);
+])('%s', (_title, overrides, expected) => {
+  const diagnosis = diagnoseMissingInstances({ ...progress, ...overrides });
+  if (expected === null) expect(diagnosis).toBeNull();
+  else expect(diagnosis).toContain(expected);
 });
 
 it("suggests one instance per provider, with the provider's own tool", () => {
@@ -62,7 +62,7 @@ afterEach(() => vi.useRealTimers());
 it('reports while the instances still exist and again at the end, but not after an early abort', () => {
   vi.useFakeTimers();
   const status = { phase: 'forming', node: 'seed', nodes: [{ node: 'seed', state: 'candidate' }] };
-  const watched = () =>
+  const createWatcher = () =>
     watchInstanceJoins({
       node: { status: () => status } as unknown as NodeProcess,
       server: { port: 4002, counters: () => bundle } as unknown as BundleServer,
@@ -73,17 +73,17 @@ it('reports while the instances still exist and again at the end, but not after 
     });
   const lines = ['none of 1 instance has downloaded the program: check that TCP port 4002 is open at h', '  openstack console log show 7f'];
   const printed: string[] = [];
-  const patient = watched();
-  patient.watch((text) => printed.push(text));
+  const completed = createWatcher();
+  completed.watch((text) => printed.push(text));
   vi.advanceTimersByTime(200_000);
   expect(printed).toEqual([]);
   vi.advanceTimersByTime(100_000);
   expect(printed).toEqual(lines);
-  patient.end('forming', 1);
-  expect(patient.lines()).toEqual(lines);
-  const hasty = watched();
-  hasty.watch((text) => printed.push(text));
-  hasty.end('forming', 1);
+  completed.end('forming', 1);
+  expect(completed.lines()).toEqual(lines);
+  const aborted = createWatcher();
+  aborted.watch((text) => printed.push(text));
+  aborted.end('forming', 1);
   vi.advanceTimersByTime(600_000);
-  expect([hasty.lines(), printed.length]).toEqual([[], 2]);
+  expect([aborted.lines(), printed.length]).toEqual([[], 2]);
 });

@@ -32,7 +32,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-const order = (runId: string, expiresWallMs: number): CloudLaunchRequest => ({
+const launchRequest = (runId: string, expiresWallMs: number): CloudLaunchRequest => ({
   runId,
   orderId: `${runId}-0`,
   expiresWallMs,
@@ -49,7 +49,7 @@ const order = (runId: string, expiresWallMs: number): CloudLaunchRequest => ({
 });
 
 /** Runs `scans` scans, `EVERY_MS` apart, and calls `before` with the zero-based index of each. Returns the messages of each scan. */
-async function watched(clouds: Readonly<Record<string, MemoryCloud>>, scans: number, before = (_look: number): void => {}) {
+async function runScans(clouds: Readonly<Record<string, MemoryCloud>>, scans: number, before = (_scan: number): void => {}) {
   const messages: ReapEvent[][] = [[]];
   const stop = new AbortController();
   const open: CloudOpener = async (names) => {
@@ -83,32 +83,32 @@ async function watched(clouds: Readonly<Record<string, MemoryCloud>>, scans: num
   return messages.map((events) => events.map(formatReapEvent));
 }
 
-const runsIn = ({ machines }: MemoryCloud): string[] => [...new Set([...machines.values()].map(({ runId }) => runId))];
+const runIdsOf = ({ machines }: MemoryCloud): string[] => [...new Set([...machines.values()].map(({ runId }) => runId))];
 
 it('terminates expired runs on each scan, and no others', async () => {
   const clouds = { one: memoryCloud({ capacity: 9 }), two: memoryCloud({ capacity: 9 }) };
-  await clouds.one.launch(order('rold', START - CLOCK_SKEW_ALLOWANCE_MS), never);
-  await clouds.one.launch(order('rsoon', START), never);
-  await clouds.two.launch(order('rlong', START + 10 * EVERY_MS), never);
+  await clouds.one.launch(launchRequest('rold', START - CLOCK_SKEW_ALLOWANCE_MS), never);
+  await clouds.one.launch(launchRequest('rsoon', START), never);
+  await clouds.two.launch(launchRequest('rlong', START + 10 * EVERY_MS), never);
   const seen: string[][] = [];
-  const messages = await watched(clouds, 3, () => seen.push([...runsIn(clouds.one), ...runsIn(clouds.two)]));
+  const messages = await runScans(clouds, 3, () => seen.push([...runIdsOf(clouds.one), ...runIdsOf(clouds.two)]));
   expect(seen).toEqual([['rold', 'rsoon', 'rlong'], ['rsoon', 'rlong'], ['rlong']]);
   expect(messages[0]).toContain('run rold: nothing is left in one here');
   expect(messages[1]).toContain('run rsoon: nothing is left in one here');
-  expect(messages.flat().filter((sentence) => sentence.startsWith('run rlong is skipped'))).toHaveLength(3);
+  expect(messages.flat().filter((line) => line.startsWith('run rlong is skipped'))).toHaveLength(3);
 });
 
 it('terminates recorded runs in regions that were not specified, then removes their records', async () => {
   const clouds = { one: memoryCloud({ capacity: 9 }), two: memoryCloud({ capacity: 9 }), three: memoryCloud({ capacity: 9 }) };
-  await clouds.three.launch(order('r3', START), never);
+  await clouds.three.launch(launchRequest('r3', START), never);
   journals.write({ runId: 'r3', expiresWallMs: START, places: [{ cloud: 'three', region: 'here' }] });
-  await watched(clouds, 1);
-  expect([runsIn(clouds.three), journals.read().records]).toEqual([[], []]);
+  await runScans(clouds, 1);
+  expect([runIdsOf(clouds.three), journals.read().records]).toEqual([[], []]);
 });
 
 it('does not treat an empty list from another account as a terminated run, and terminates it with the right account', async () => {
   const account111 = memoryCloud({ capacity: 9, account: '111' });
-  await account111.launch(order('r3', START), never);
+  await account111.launch(launchRequest('r3', START), never);
   const record = { runId: 'r3', expiresWallMs: START, places: [{ cloud: 'three', region: 'here', account: '111' }] };
   journals.write(record);
   const clouds = {
@@ -116,21 +116,21 @@ it('does not treat an empty list from another account as a terminated run, and t
     two: memoryCloud({ capacity: 9 }),
     three: memoryCloud({ capacity: 9, account: '222' }),
   };
-  const [messages] = await watched(clouds, 1);
+  const [messages] = await runScans(clouds, 1);
   const message = 'three here: the run was launched in account 111, but these credentials belong to 222';
   expect(messages).toContain(`${message} (use the credentials of 111; only they can find its instances)`);
   expect(journals.read().records).toEqual([record]);
-  await watched({ ...clouds, three: account111 }, 1);
-  expect([runsIn(account111), journals.read().records]).toEqual([[], []]);
+  await runScans({ ...clouds, three: account111 }, 1);
+  expect([runIdsOf(account111), journals.read().records]).toEqual([[], []]);
 });
 
 it('reports a provider error, terminates instances elsewhere, and retries on the next scan', async () => {
   const one = memoryCloud({ capacity: 9 });
   const two = memoryCloud({ capacity: 9 });
-  await one.launch(order('r1', 0), never);
-  await two.launch(order('r2', 0), never);
+  await one.launch(launchRequest('r1', 0), never);
+  await two.launch(launchRequest('r2', 0), never);
   const clouds: Record<string, MemoryCloud> = { two };
-  const messages = await watched(clouds, 3, (scan) => {
+  const messages = await runScans(clouds, 3, (scan) => {
     if (scan === 1) clouds.one = { ...one, list: async () => Promise.reject(new Error('the cloud broke')) };
     if (scan === 2) clouds.one = one;
   });
@@ -138,5 +138,5 @@ it('reports a provider error, terminates instances elsewhere, and retries on the
   expect(messages[0]).toContain('run r2: nothing is left in two here');
   expect(messages[1]).toEqual(['one here: the cloud broke', 'scanned two here: no resources are tagged by quilt-swarm']);
   expect(messages[2]).toContain('run r1: nothing is left in one here');
-  expect([runsIn(one), runsIn(two)]).toEqual([[], []]);
+  expect([runIdsOf(one), runIdsOf(two)]).toEqual([[], []]);
 });

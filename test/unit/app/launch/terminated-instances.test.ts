@@ -11,9 +11,9 @@ import { wait } from '../../../../node/runtime/runtime-clock.ts';
 import { memoryCloud } from '../../../support/clouds/memory.ts';
 import { createManualRuntimeClock } from '../../../support/manual-runtime-clock.ts';
 
-const DISK = 'Client.InternalError: Client error on launch';
+const DISK_ERROR = 'Client.InternalError: Client error on launch';
 
-function startWatch(more: Partial<TerminationWatchOptions> = {}) {
+function startWatch(overrides: Partial<TerminationWatchOptions> = {}) {
   const clock = createManualRuntimeClock();
   const states = new Map<string, InstanceState>([
     ['i-1', 'running'],
@@ -24,7 +24,7 @@ function startWatch(more: Partial<TerminationWatchOptions> = {}) {
   const aws: Cloud = {
     ...memoryCloud({ capacity: 0 }),
     list: async () => ok(instances()),
-    terminationReasons: async (_region, ids) => ok(new Map(ids.map((id) => [id, DISK]))),
+    terminationReasons: async (_region, ids) => ok(new Map(ids.map((id) => [id, DISK_ERROR]))),
   };
   let isForming = true;
   const found: (string | null)[] = [];
@@ -34,12 +34,12 @@ function startWatch(more: Partial<TerminationWatchOptions> = {}) {
     instances: instances().filter(({ id }) => id !== 'i-seed'),
     sleep: (ms) => wait(clock, ms),
     isForming: () => isForming,
-    ...more,
-  }).then((sentence) => found.push(sentence));
-  const begin = (): void => {
+    ...overrides,
+  }).then((message) => found.push(message));
+  const startRun = (): void => {
     isForming = false;
   };
-  return { clock, states, found, begin };
+  return { clock, states, found, begin: startRun };
 }
 
 it('reports a terminated instance, but not one that the run does not need', async () => {
@@ -48,7 +48,7 @@ it('reports a terminated instance, but not one that the run does not need', asyn
   expect(found).toEqual([]);
   states.set('i-2', 'stopping');
   await clock.advance(15_000);
-  expect(found).toEqual([`aws us-east-1: instance i-2 terminated before the run started: ${DISK}`]);
+  expect(found).toEqual([`aws us-east-1: instance i-2 terminated before the run started: ${DISK_ERROR}`]);
 });
 
 it('keeps waiting while enough instances remain', async () => {
@@ -69,8 +69,8 @@ it('reports nothing unless the coordinator confirms that the run has not started
 });
 
 it('stops polling once the run has started', async () => {
-  const { clock, states, found, begin } = startWatch();
-  begin();
+  const { clock, states, found, begin: startRun } = startWatch();
+  startRun();
   states.set('i-1', 'gone');
   await clock.advance(15_000);
   expect(found).toEqual([null]);
@@ -78,10 +78,14 @@ it('stops polling once the run has started', async () => {
 
 it("includes EC2's state reason and an explanation", async () => {
   const reason = (InstanceId: string, Code: string, Message: string) => ({ InstanceId, StateReason: { Code, Message } });
-  const instances = [reason('i-1', 'Client.InternalError', DISK), reason('i-2', 'Server.InternalError', 'it broke'), { InstanceId: 'i-3' }];
+  const instances = [
+    reason('i-1', 'Client.InternalError', DISK_ERROR),
+    reason('i-2', 'Server.InternalError', 'it broke'),
+    { InstanceId: 'i-3' },
+  ];
   const call = (async () => ok({ Reservations: [{ Instances: instances }] })) as unknown as CallEc2;
-  const answer = await terminationReasons(call, ['i-1', 'i-2', 'i-3']);
-  expect(answer.ok && [...answer.value]).toEqual([
+  const result = await terminationReasons(call, ['i-1', 'i-2', 'i-3']);
+  expect(result.ok && [...result.value]).toEqual([
     ['i-1', expect.stringMatching(/^Client\.InternalError: Client error on launch \(usually the volume .* KMS key policy\)$/)],
     ['i-2', 'Server.InternalError: it broke'],
   ]);

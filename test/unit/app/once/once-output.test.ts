@@ -1,7 +1,7 @@
 // Tests how `run --once` masks, limits and formats what it prints.
 
 import { describe, expect, test } from 'vitest';
-import { createEventLog } from '../../../../node/app/once/event-log.ts';
+import { createOnceEventLog } from '../../../../node/app/once/event-log.ts';
 import type { PrintedEvent, PrintedMessage } from '../../../../node/app/once/events.ts';
 import { createMasker, NO_MASKING } from '../../../../node/app/once/masking.ts';
 import { createRenderer } from '../../../../node/app/once/render.ts';
@@ -10,14 +10,14 @@ import type { TraceMessage } from '../../../../node/base/trace.ts';
 import { createStyle } from '../../../../node/results/render/terminal/style.ts';
 import { createTimers } from '../../../../node/runtime/worker/timers.ts';
 
-const message = (parts: Partial<TraceMessage>): TraceMessage => ({
+const message = (overrides: Partial<TraceMessage>): TraceMessage => ({
   kind: 'message',
   protocol: 'http',
   direction: 'received',
   summary: 'HTTP/1.1 200 OK',
-  ...parts,
+  ...overrides,
 });
-const printed = (parts: Partial<TraceMessage>): PrintedMessage => sanitize(message(parts), createMasker()) as PrintedMessage;
+const printed = (overrides: Partial<TraceMessage>): PrintedMessage => sanitize(message(overrides), createMasker()) as PrintedMessage;
 
 describe('masking', () => {
   test.each([
@@ -64,9 +64,9 @@ describe('masking', () => {
     { body: '{"password":"hunter 22"}' },
     { body: Buffer.from('password=hunter+22') },
     { summary: 'GET http://host/login?password=hunter%2022' },
-  ])('masks a credential that a response repeats from the request %j', (parts) => {
+  ])('masks a credential that a response repeats from the request %j', (overrides) => {
     const masker = createMasker();
-    masker.learnRequest(message(parts));
+    masker.learnRequest(message(overrides));
     expect(masker.text('wrong login bob:hunter 22')).toBe('wrong login bob:***');
   });
 
@@ -107,9 +107,9 @@ describe('untrusted text', () => {
   });
 
   test('cannot flood the output', () => {
-    const timers = createTimers({ nowMs: () => 0, onFired: () => {}, onFault: () => {} });
+    const timers = createTimers({ nowMs: () => 0, onFired: () => {}, onError: () => {} });
     const events: PrintedEvent[] = [];
-    const log = createEventLog(timers, NO_MASKING, (event) => events.push(event));
+    const log = createOnceEventLog(timers, NO_MASKING, (event) => events.push(event));
     for (let count = 0; count < 3000; count++) log.add('g', message({}));
     log.add('g', { kind: 'endpoint', state: 'ended' });
     log.flush();

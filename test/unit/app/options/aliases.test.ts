@@ -104,10 +104,10 @@ describe('keys', () => {
   });
 
   it('are not renamed in user-defined maps', () => {
-    const own = { onOpen: 'a', hello: 'b', percentage: 'c' };
-    const map = JSON.stringify(own);
+    const userMap = { onOpen: 'a', hello: 'b', percentage: 'c' };
+    const map = JSON.stringify(userMap);
     const { groups, tags, variables } = valid(`${socket(`headers: ${map}, onOpen: [{ json: ${map} }]`)}tags: ${map}\nvariables: ${map}`);
-    expect([tags, variables]).toEqual([own, own]);
+    expect([tags, variables]).toEqual([userMap, userMap]);
     expect(JSON.stringify(groups)).toContain(`"json":${map}`);
     expect(JSON.stringify(groups)).toContain(`"headers":${map}`);
   });
@@ -135,10 +135,10 @@ describe.each([
   ['doctor', '--permissions', []],
   ['launch', '--spot-percent', ['30%']],
   ['target', '--webcast-update-ms', ['500']],
-])('%s %s', (verb, standard, value) => {
+])('%s %s', (commandName, standard, value) => {
   const older = OLDER_FLAGS.get(standard) ?? '';
   async function parsed(...argv: string[]) {
-    const command = (await commandTable[verb]!.load()).command();
+    const command = (await commandTable[commandName]!.load()).command();
     addOlderFlags(command);
     command.exitOverride().configureOutput({ writeErr: () => {} });
     expect(command.parseOptions(argv).unknown).toEqual([]);

@@ -12,6 +12,6 @@ it.each<[string, () => Command]>([
   ['seed', seed],
   ['launch', launch],
 ])('%s accepts every run flag', (_, command) => {
-  const taken = command().options.map((option) => [option.attributeName(), option.flags]);
-  for (const [name, { option }] of Object.entries(runFlags())) expect(taken).toContainEqual([name, option.flags]);
+  const accepted = command().options.map((option) => [option.attributeName(), option.flags]);
+  for (const [name, { option }] of Object.entries(runFlags())) expect(accepted).toContainEqual([name, option.flags]);
 });

@@ -27,18 +27,18 @@ const STEADY = 'steady: { http_req_failed: rate<0.01 }\n';
 const parse = (text: string) => parseScenario(HEAD + text, 's.yaml', { endpointTypes: mockEndpointKinds, faultTypes });
 const problemsOf = (result: Result<unknown>): string[] => (result.ok ? [] : result.problems.map((problem) => renderProblem(problem)));
 
-function taken<T>(result: Result<T>): T {
+function unwrap<T>(result: Result<T>): T {
   if (!result.ok) throw new Error(renderProblems(result.problems));
   return result.value;
 }
 
 describe('the fault schedule', () => {
   it('is omitted, and so does not affect the plan hash, when no faults are configured', () => {
-    expect(taken(parse('faults:\nthresholds: { "host_cpu{any:label}": max<0.8 }'))).not.toHaveProperty('timetable');
+    expect(unwrap(parse('faults:\nthresholds: { "host_cpu{any:label}": max<0.8 }'))).not.toHaveProperty('timetable');
   });
 
   it('contains the times, hosts, searches and unmodified options', () => {
-    const { timetable } = taken(
+    const { timetable } = unwrap(
       parse(`${STEADY}scouts: 2
 faults:
   store: { at: 1m, for: 30s, dependency: redis, where: { rack: 7 }, recoverWithin: 10s, search: { pick: 50% } }
@@ -58,7 +58,7 @@ thresholds: { 'fault_recovery{fault:store}': max<120s }`),
   });
 
   it('is the same for a list as for a map', () => {
-    expect(taken(parse('faults: [{ name: a, at: 1m, cut: 1% }]'))).toEqual(taken(parse('faults: { a: { at: 1m, cut: 1% } }')));
+    expect(unwrap(parse('faults: [{ name: a, at: 1m, cut: 1% }]'))).toEqual(unwrap(parse('faults: { a: { at: 1m, cut: 1% } }')));
   });
 
   it.each([
@@ -105,12 +105,12 @@ thresholds: { 'fault_recovery{fault:store}': max<120s }`),
 });
 
 describe('scout files', () => {
-  const host = (path: string, text: string): KnownHost => ({ path, file: taken(parseScoutFile(text, path)) });
+  const host = (path: string, text: string): KnownHost => ({ path, file: unwrap(parseScoutFile(text, path)) });
   const api = readFileSync(fileURLToPath(new URL('../../../../scenarios/scouts/api.yaml', import.meta.url)), 'utf8');
   const hosts = [host('api.yaml', api), host('watching.yaml', 'labels: { role: media, host: m1 }')];
   const planOf = (...faults: string[]) => {
     const text = `${STEADY}faults:\n${faults.map((fault, index) => `  f${index}: { at: 1m, for: 30s, dependency: redis, ${fault} }\n`).join('')}`;
-    return planFaults(taken(parse(text)).timetable!, hosts, { text: HEAD + text, file: 's.yaml' });
+    return planFaults(unwrap(parse(text)).timetable!, hosts, { text: HEAD + text, file: 's.yaml' });
   };
 
   it('are listed with their decisions, and one that allows a single-host fault is enough', async () => {
@@ -139,17 +139,21 @@ describe('manual faults', () => {
     nodes: ['scout', 'load'].map((role) => ({ role, state: 'live', labels: { zone: 'a' } })),
     plays: ['store-gone', 'cut'].map((name) => ({ name, type: 'cut', isByHand: false })),
   } as unknown as StatusView;
-  const order = (request: BreakRequest, now = status) => buildBreakCommand(now, 'h1', request, faultTypes);
+  const buildCommand = (request: BreakRequest, currentStatus = status) => buildBreakCommand(currentStatus, 'h1', request, faultTypes);
 
   it.each([...faultTypes.values()])('the listed example of $type is a valid command', (type) => {
-    const given = taken(order({ fault: type.type, options: exampleText(type), for: typeRowOf(type).isMoment ? undefined : '30s' }));
-    expect(given).toMatchObject({ fault: { fault: { type: type.type, options: type.example } } });
-    expect(given.order === 'fault' && isFaultCommand(given.fault)).toBe(true);
+    const command = unwrap(
+      buildCommand({ fault: type.type, options: exampleText(type), for: typeRowOf(type).isMoment ? undefined : '30s' }),
+    );
+    expect(command).toMatchObject({ fault: { fault: { type: type.type, options: type.example } } });
+    expect(command.order === 'fault' && isFaultCommand(command.fault)).toBe(true);
   });
 
   it('distinguishes a new fault from a scenario fault with the same name', () => {
-    expect(taken(order({ fault: 'cut' }))).toMatchObject({ fault: { fault: 'cut' } });
-    expect(taken(order({ fault: 'cut', pick: '2' }))).toMatchObject({ fault: { fault: { name: 'cut-by-hand', pick: { count: 2 } } } });
+    expect(unwrap(buildCommand({ fault: 'cut' }))).toMatchObject({ fault: { fault: 'cut' } });
+    expect(unwrap(buildCommand({ fault: 'cut', pick: '2' }))).toMatchObject({
+      fault: { fault: { name: 'cut-by-hand', pick: { count: 2 } } },
+    });
   });
 
   it.each([
@@ -159,15 +163,15 @@ describe('manual faults', () => {
     [{ fault: 'dependency', options: '{ name: ', for: '1s' }, 'the options of dependency'],
     [{ fault: 'dependency', options: 'redis', for: '1s', where: { zone: 'b' } }, 'no scout with zone=b'],
   ])('rejects %j', (request, expected) => {
-    expect(problemsOf(order(request))).toEqual([expect.stringContaining(expected)]);
+    expect(problemsOf(buildCommand(request))).toEqual([expect.stringContaining(expected)]);
   });
 
   it.each([{ phase: 'draining' as const }, { silentMs: 4000 }])('allows healing but not injecting with %j', (change) => {
-    const now = { ...status, ...change };
-    expect([order({ fault: 'cut' }, now).ok, buildHealCommand(now, 'h2', null).ok, buildHealCommand(now, 'h3', 'other').ok]).toEqual([
-      false,
-      true,
-      false,
-    ]);
+    const currentStatus = { ...status, ...change };
+    expect([
+      buildCommand({ fault: 'cut' }, currentStatus).ok,
+      buildHealCommand(currentStatus, 'h2', null).ok,
+      buildHealCommand(currentStatus, 'h3', 'other').ok,
+    ]).toEqual([false, true, false]);
   });
 });

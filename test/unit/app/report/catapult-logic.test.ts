@@ -32,14 +32,14 @@ import type { CostView, GroupFactor } from '../../../../node/console/protocol.ts
 import { factorsOf } from '../../../../node/console/server/factors.ts';
 import { checkAcceptedCost } from '../../../../node/console/server/launches.ts';
 
-const record = (verb: StartRecord['verb'], all: readonly string[], nodes = 3): StartRecord => {
+const record = (verb: StartRecord['verb'], args: readonly string[], nodes = 3): StartRecord => {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-started-'));
-  writeStartRecord(folder, verb, 'mine.yaml', all, { nodes: verb === 'run' ? nodes : 0, variables: { key: 'secret' } });
-  const kept = readStartRecord(folder);
+  writeStartRecord(folder, verb, 'mine.yaml', args, { nodes: verb === 'run' ? nodes : 0, variables: { key: 'secret' } });
+  const stored = readStartRecord(folder);
   expect(statSync(join(folder, 'started.json')).mode & 0o077, 'variables may contain secrets').toBe(0);
   rmSync(folder, { recursive: true });
-  if (kept === null) throw new Error('the start record was not written');
-  return kept;
+  if (stored === null) throw new Error('the start record was not written');
+  return stored;
 };
 
 describe('a rerun', () => {
@@ -67,10 +67,10 @@ describe('a rerun', () => {
       ['launch', 'mine.yaml', '--on=local:eu:c1=1', '--max-cost', '5', '--max-run-time', '1h'],
       ['--max-run-time', '1h'],
     ],
-  ])('%s %j', (verb, given, again, beyond) => {
-    const kept = record(verb, given);
-    expect(rerunArgs(kept)).toEqual(again);
-    expect(argsBeyondForm(kept)).toEqual(beyond);
+  ])('%s %j', (verb, args, expectedRerunArgs, expectedExtraArgs) => {
+    const stored = record(verb, args);
+    expect(rerunArgs(stored)).toEqual(expectedRerunArgs);
+    expect(argsBeyondForm(stored)).toEqual(expectedExtraArgs);
   });
 
   it('is shown as a correctly quoted shell command', () => {
@@ -111,8 +111,8 @@ describe('factors', () => {
       true,
       0,
     ]);
-    const orders = scaleCommands(paused, ALL_GROUPS_CHOICE, ({ resumeFactor }) => resumeFactor);
-    expect(orders.map(({ group, factor }) => [group, factor])).toEqual([
+    const commands = scaleCommands(paused, ALL_GROUPS_CHOICE, ({ resumeFactor }) => resumeFactor);
+    expect(commands.map(({ group, factor }) => [group, factor])).toEqual([
       ['a', 3],
       ['b', 0.5],
     ]);
@@ -147,8 +147,8 @@ describe('instances in the form', () => {
       maxCostUsd: fc.option(fc.integer({ min: 1, max: 1000 })),
     });
     fc.assert(
-      fc.property(request, (asked) => {
-        expect(toInstancesRequest(toInstancesForm(asked))).toEqual(asked);
+      fc.property(request, (original) => {
+        expect(toInstancesRequest(toInstancesForm(original))).toEqual(original);
       }),
     );
     const mix = { on: [], mix: ['aws:us-east-1', 'gce:us-central1'], spotSharePercent: 30, host: 'h', maxCostUsd: null };
@@ -157,13 +157,13 @@ describe('instances in the form', () => {
   });
 
   it('that are incomplete are omitted', () => {
-    const half = {
+    const incompleteForm = {
       ...localOnly,
       where: 'on' as const,
       on: [{ ...parsePlacementRow('aws:us-east-1:c7i.large=1'), region: ' ' }],
       maxCostUsd: 'much',
     };
-    expect(toInstancesRequest(half)).toEqual({ on: [], mix: [], spotSharePercent: 0, host: null, maxCostUsd: null });
+    expect(toInstancesRequest(incompleteForm)).toEqual({ on: [], mix: [], spotSharePercent: 0, host: null, maxCostUsd: null });
   });
 });
 
@@ -175,7 +175,7 @@ it.each<[number, readonly string[], number | undefined, boolean]>([
   [5, [], 4.99, false],
   [5, [], 5, true],
   [5, [], 6, true],
-])('a launch of %d USD, with unknown costs %j and %s confirmed', (totalUsd, missing, agreedUsd, isAgreed) => {
+])('a launch of %d USD, with unknown costs %j and %s confirmed', (totalUsd, missing, agreedUsd, isAccepted) => {
   const cost: CostView = { vendors: [], totalUsd, worstUsd: totalUsd, usdPerHour: 0, runMs: 0, missing, notes: [], lines: [] };
-  expect(checkAcceptedCost(cost, agreedUsd)?.code ?? null).toBe(isAgreed ? null : 'QUILT_COST_AGREE');
+  expect(checkAcceptedCost(cost, agreedUsd)?.code ?? null).toBe(isAccepted ? null : 'QUILT_COST_AGREE');
 });

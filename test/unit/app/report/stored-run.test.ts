@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { hasRun, isRunning, storedReport, storedReportFolder, storedTimeline } from '../../../../node/app/report/stored-run.ts';
+import { hasRun, isRunInProgress, storedReport, storedReportFolder, storedTimeline } from '../../../../node/app/report/stored-run.ts';
 
 let folder: string;
 beforeEach(() => {
@@ -14,10 +14,10 @@ afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
 const timeline = { timelineVersion: 1, stepMs: 1000, atMs: [0], groups: [], metrics: [] };
 
-function write(place: string, files: Readonly<Record<string, unknown>>): void {
-  mkdirSync(join(folder, place), { recursive: true });
+function write(subfolder: string, files: Readonly<Record<string, unknown>>): void {
+  mkdirSync(join(folder, subfolder), { recursive: true });
   for (const [name, content] of Object.entries(files))
-    writeFileSync(join(folder, place, name), typeof content === 'string' ? content : JSON.stringify(content));
+    writeFileSync(join(folder, subfolder, name), typeof content === 'string' ? content : JSON.stringify(content));
 }
 const report = (scenario: string, run: object = {}, nodes: readonly object[] = []) => ({
   'summary.json': { run: { scenario, ...run }, verdict: { reasons: [] }, nodes },
@@ -77,8 +77,8 @@ it('reports unreadable files', () => {
 
 it('does not treat a run as active when its killed node left a socket behind', () => {
   write('nodes/seed', { 'control.sock': '', pid: `${process.pid}\n` });
-  expect(isRunning(folder)).toBe(true);
+  expect(isRunInProgress(folder)).toBe(true);
   // No process can have this PID, because the maximum is 2^22.
   write('nodes/seed', { pid: `${2 ** 22 + 1}\n` });
-  expect(isRunning(folder)).toBe(false);
+  expect(isRunInProgress(folder)).toBe(false);
 });

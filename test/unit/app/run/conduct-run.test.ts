@@ -11,13 +11,13 @@ import { openNodeConsole } from '../../../../node/console/node-console.ts';
 import { exitOfSignal } from '../../../../node/core/node.ts';
 import type { NodeExit } from '../../../../node/runtime/node-contract.ts';
 
-const NAMES = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+const SIGNAL_NAMES = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 let stderrText: string;
 let before: Map<string, readonly unknown[]>;
 beforeEach(() => {
   vi.useFakeTimers();
   stderrText = '';
-  before = new Map(NAMES.map((name) => [name, process.listeners(name)]));
+  before = new Map(SIGNAL_NAMES.map((name) => [name, process.listeners(name)]));
   vi.spyOn(process.stderr, 'write').mockImplementation((text) => {
     stderrText += text;
     return true;
@@ -26,38 +26,38 @@ beforeEach(() => {
 afterEach(() => {
   vi.restoreAllMocks();
   vi.useRealTimers();
-  for (const name of NAMES) for (const listener of added(name)) process.removeListener(name, listener);
+  for (const name of SIGNAL_NAMES) for (const listener of addedListeners(name)) process.removeListener(name, listener);
 });
-const added = (name: (typeof NAMES)[number]) => process.listeners(name).filter((each) => !before.get(name)?.includes(each));
+const addedListeners = (name: (typeof SIGNAL_NAMES)[number]) => process.listeners(name).filter((each) => !before.get(name)?.includes(each));
 /** Delivers a signal only to the listeners that the run installed. */
-const signal = (name: (typeof NAMES)[number]): void => {
-  for (const listener of added(name)) listener(name);
+const signal = (name: (typeof SIGNAL_NAMES)[number]): void => {
+  for (const listener of addedListeners(name)) listener(name);
 };
 
 const policies = { onNodeLoss: 'continue', onCoordinatorLoss: 'terminate' };
 const scenario = { name: 'x', targets: {}, groups: [], meetings: null, policies, deadlineMs: 1, setupMsMax: 1 };
 const prepared = { scenario, plan: { hash: 'h', shards: [] }, takeBundle: () => new Uint8Array() } as unknown as PreparedRun;
 
-function startRun(made: Partial<ManagedNodes>) {
+function startRun(overrides: Partial<ManagedNodes>) {
   const exited = Promise.withResolvers<NodeExit>();
   const node = {
     putBundle: () => 'h',
     submitCommand() {},
-    signal: (...[mode, why]: Parameters<typeof exitOfSignal>) => exited.resolve(exitOfSignal(mode, why)),
+    signal: (...[mode, reason]: Parameters<typeof exitOfSignal>) => exited.resolve(exitOfSignal(mode, reason)),
     status: () => ({ phase: 'running' }),
     report: () => null,
   };
   const interrupts: string[] = [];
   const ended = Promise.withResolvers<void>();
   const seed = { node, exited: exited.promise, swarm: makeSwarm() } as unknown as Seed;
-  const all: ManagedNodes = {
+  const managedNodes: ManagedNodes = {
     stopMsMax: 20_000,
     interrupted: (count, hasLeft) => interrupts.push(`${count}${hasLeft ? ' after it left' : ''}`),
     end: () => ended.promise,
-    ...made,
+    ...overrides,
   };
   const run = driveRun(
-    { seed, prepared, folder: '/nonexistent', flags: { quiet: true } as unknown as RunFlags, managed: all },
+    { seed, prepared, folder: '/nonexistent', flags: { quiet: true } as unknown as RunFlags, managed: managedNodes },
     openNodeConsole,
   );
   return { run, exited, ended, interrupts };
@@ -76,7 +76,7 @@ it('prints the result while instances are still terminating', async () => {
 });
 
 it('aborts a hopeless wait with the given reason', async () => {
-  const { run, ended } = startRun({ watch: (_say, giveUp) => giveUp({ exit: 'capacityNeverReached', message: 'a machine ended' }) });
+  const { run, ended } = startRun({ watch: (_print, giveUp) => giveUp({ exit: 'capacityNeverReached', message: 'a machine ended' }) });
   ended.resolve();
   expect(await run).toBe('capacityNeverReached');
   expect(stderrText).toContain('no report: a machine ended');

@@ -47,14 +47,14 @@ describe('the total load', () => {
     [[null, '2.5', '1h30m'], { rate: 2.5, forMs: 5_400_000 }],
     [['', ' ', '2'], { forMs: 120_000 }],
   ])('round-trips between form, request and arguments: %j', ([endpoints = null, rate = null, length = null], total) => {
-    expect(parseLoadForm({ endpoints, rate, length })).toEqual({ total, wrong: [] });
-    expect(parseLoadForm(toLoadForm(total))).toEqual({ total, wrong: [] });
+    expect(parseLoadForm({ endpoints, rate, length })).toEqual({ total, invalidFields: [] });
+    expect(parseLoadForm(toLoadForm(total))).toEqual({ total, invalidFields: [] });
     expect(parseTotalLoadArgs(['a.yaml', ...totalLoadArgs(total)])).toEqual(total);
   });
 
   it('overrides nothing if the form is empty, and reports invalid values', () => {
-    expect(parseLoadForm(toLoadForm())).toEqual({ wrong: [] });
-    expect(parseLoadForm({ endpoints: '0', rate: 'x', length: '-1' })).toEqual({ wrong: ['endpoints', 'rate', 'length'] });
+    expect(parseLoadForm(toLoadForm())).toEqual({ invalidFields: [] });
+    expect(parseLoadForm({ endpoints: '0', rate: 'x', length: '-1' })).toEqual({ invalidFields: ['endpoints', 'rate', 'length'] });
     expect(parseTotalLoadArgs(['a.yaml', '--users=7'])).toEqual({ endpoints: 7 });
     expect(parseTotalLoadArgs(['a.yaml', '-n', '2'])).toBeUndefined();
   });

@@ -14,12 +14,12 @@ import { type CompletionSchema, completionsAt } from '../../../../node/console/p
 import { ALL_GROUPS_KEY, causeKey, loadKey, metricKey, TimelineStore } from '../../../../node/console/page/src/state/history.ts';
 import {
   breakableSegments,
+  displayCount,
+  displayMs,
+  displayOffset,
+  displayPercent,
   displayText,
-  formatClock,
-  formatCount,
-  formatMs,
-  formatShare,
-  formatUsd,
+  displayUsd,
   nameLengthOf,
   truncateText,
 } from '../../../../node/console/page/src/state/text.ts';
@@ -177,12 +177,12 @@ describe('the heat map', () => {
   counts[50 * 3 + 2] = 1;
 
   it('shows one slow response among thousands, only in its own column', () => {
-    const { strength, bandCount, columns } = computeHeatGrid({ times, stepMs: 1000, counts, bands: 3 }, 0, 100_000, 20);
+    const { intensity, bandCount, columns } = computeHeatGrid({ times, stepMs: 1000, counts, bands: 3 }, 0, 100_000, 20);
     expect(columns).toHaveLength(20);
-    const slow = columns.map((_, column) => strength[column * bandCount + 2] as number);
+    const slow = columns.map((_, column) => intensity[column * bandCount + 2] as number);
     expect(slow.filter((value) => value > 0)).toHaveLength(1);
     expect(slow[10]).toBeGreaterThan(0.05);
-    expect(Math.max(...strength)).toBe(1);
+    expect(Math.max(...intensity)).toBe(1);
   });
 
   it('keeps column boundaries fixed while the view scrolls', () => {
@@ -199,22 +199,22 @@ describe('the heat map', () => {
 
 describe('texts', () => {
   it.each([
-    [formatCount(0), '0'],
-    [formatCount(9999), '9999'],
-    [formatCount(12_345), '12.3 k'],
-    [formatCount(1_000_000), '1 M'],
-    [formatCount(Number.NaN), '–'],
-    [formatMs(0.126), '0.126 ms'],
-    [formatMs(1234), '1.23 s'],
-    [formatMs(61_000), '1 m 01 s'],
-    [formatClock(3_723_000), '1:02:03'],
-    [formatClock(-4200), '−00:04'],
-    [formatShare(0.00001), '<0.01 %'],
-    [formatShare(0.99996), '>99.99 %'],
-    [formatShare(1), '100 %'],
-    [formatUsd(0.0123), '0.0123 USD'],
-    [formatUsd(12.4), '12.40 USD'],
-  ])('%s', (made, expected) => expect(made).toBe(expected));
+    [displayCount(0), '0'],
+    [displayCount(9999), '9999'],
+    [displayCount(12_345), '12.3 k'],
+    [displayCount(1_000_000), '1 M'],
+    [displayCount(Number.NaN), '–'],
+    [displayMs(0.126), '0.126 ms'],
+    [displayMs(1234), '1.23 s'],
+    [displayMs(61_000), '1 m 01 s'],
+    [displayOffset(3_723_000), '1:02:03'],
+    [displayOffset(-4200), '−00:04'],
+    [displayPercent(0.00001), '<0.01 %'],
+    [displayPercent(0.99996), '>99.99 %'],
+    [displayPercent(1), '100 %'],
+    [displayUsd(0.0123), '0.0123 USD'],
+    [displayUsd(12.4), '12.40 USD'],
+  ])('%s', (actual, expected) => expect(actual).toBe(expected));
 
   it('make invisible characters visible, and truncate at character boundaries', () => {
     expect(displayText('a\u001b[31m\r\n\u202eb\u007f\u0085')).toBe('a␛[31m␍␊⟨202e⟩b␡⟨85⟩');
@@ -241,8 +241,8 @@ describe('texts', () => {
   it('split into short segments without losing anything', () => {
     fc.assert(
       fc.property(fc.string({ unit: 'grapheme', maxLength: 400 }), (text) => {
-        const made = breakableSegments(text);
-        return made.join('') === text && made.every((piece) => !/\S{21}/u.test(piece));
+        const actual = breakableSegments(text);
+        return actual.join('') === text && actual.every((piece) => !/\S{21}/u.test(piece));
       }),
     );
   });
@@ -255,11 +255,11 @@ describe('texts', () => {
 
 it('names in a table stay distinguishable when truncated', () => {
   const long = `/api/v1/${'organisations/'.repeat(8)}`;
-  const shownAs = (...names: string[]): Set<string> => {
+  const truncatedNames = (...names: string[]): Set<string> => {
     const length = nameLengthOf(names.map((name) => ({ name })));
     return new Set(names.map((name) => name.slice(0, length)));
   };
-  expect(shownAs(`${long}members`, `${long}messages`, long, '/short').size).toBe(4);
+  expect(truncatedNames(`${long}members`, `${long}messages`, long, '/short').size).toBe(4);
   expect(nameLengthOf([{ name: 'x'.repeat(5000) }, { name: 'y' }])).toBeLessThan(100);
   expect(nameLengthOf([{ name: `${'x'.repeat(5000)}1` }, { name: `${'x'.repeat(5000)}2` }]), 'the length is limited').toBeLessThan(1000);
 });
@@ -283,18 +283,18 @@ describe('annotations', () => {
   });
 
   it('end for a threshold that is met again, even if the run ended before the event was recorded', () => {
-    const broken = { atMs: 1000, level: 'warning', kind: 'threshold', text: 'x' } as const;
-    const rows: EventRow[] = [{ ...broken, spans: [{ kind: 'threshold', key: 'http_reqs count>30', is: 'begin' }] }];
-    const lastsTo = (state: 'pass' | 'fail', atMs: number): unknown =>
+    const breach = { atMs: 1000, level: 'warning', kind: 'threshold', text: 'x' } as const;
+    const rows: EventRow[] = [{ ...breach, spans: [{ kind: 'threshold', key: 'http_reqs count>30', is: 'begin' }] }];
+    const endMsOf = (state: 'pass' | 'fail', atMs: number): unknown =>
       annotationsOf(rows, { thresholds: [{ selector: 'http_reqs', expression: 'count>30', state }], atMs })[0]?.toMs;
-    expect([lastsTo('fail', 9000), lastsTo('pass', 4000), lastsTo('pass', 8000)]).toEqual([null, 1000, 3000]);
+    expect([endMsOf('fail', 9000), endMsOf('pass', 4000), endMsOf('pass', 8000)]).toEqual([null, 1000, 3000]);
   });
 
   it('are found by time, and report their duration', () => {
-    const marks = annotationsOf(events);
-    const at = (ms: number): string[] => annotationsAt(marks, ms, 100).map(({ kind }) => kind);
+    const annotations = annotationsOf(events);
+    const at = (ms: number): string[] => annotationsAt(annotations, ms, 100).map(({ kind }) => kind);
     expect([at(950), at(1200), at(3000), at(4001), at(9000)]).toEqual([['leave'], [], ['fault'], [], ['threshold']]);
-    expect(marks.map((mark) => formatAnnotationLength(mark, 10_000))).toEqual(['', '2.00 s', '4.00 s, ongoing']);
+    expect(annotations.map((annotation) => formatAnnotationLength(annotation, 10_000))).toEqual(['', '2.00 s', '4.00 s, ongoing']);
   });
 });
 
@@ -337,7 +337,7 @@ describe('schema completion', () => {
   };
   const labels = (text: string): string[] => {
     const lines = text.split('\n');
-    return completionsAt(schema, text, lines.length - 1, lines.at(-1)?.length ?? 0).words.map(({ label }) => label);
+    return completionsAt(schema, text, lines.length - 1, lines.at(-1)?.length ?? 0).items.map(({ label }) => label);
   };
   it.each([
     ['', ['name', 'groups', 'steps']],
@@ -353,11 +353,11 @@ describe('schema completion', () => {
 describe('the time range of the charts', () => {
   it('follows the run, stays where the user panned, and follows again at the end', () => {
     const window = new ChartWindow();
-    window.extend(0, 600_000);
+    window.setDataRange(0, 600_000);
     window.show(120_000);
     expect(window.range).toEqual({ fromMs: 480_000, toMs: 600_000 });
     window.pan(-60_000);
-    window.extend(0, 610_000);
+    window.setDataRange(0, 610_000);
     expect(window.range).toEqual({ fromMs: 420_000, toMs: 540_000 });
     window.pan(1e9);
     expect(window.isFollowing).toBe(true);
@@ -401,19 +401,19 @@ it('two runs: the older one is the baseline, whichever was selected first', () =
     const summary = createDemoFeed({ seed: 7, nodes: 3, totalS: 60 }).report(60, 0);
     return { id, summary: { ...summary, run: { ...summary.run, startedWallMs } } };
   };
-  const [older, newer, never] = [stored('z', 1000), stored('b', 2000), stored('a', null)] as const;
+  const [older, newer, neverStarted] = [stored('z', 1000), stored('b', 2000), stored('a', null)] as const;
   const ids = (pair: ReturnType<typeof olderFirst>): string => pair.map(({ id }) => id).join();
   expect([ids(olderFirst(newer, older)), ids(olderFirst(older, newer))]).toEqual(['z,b', 'z,b']);
-  expect([ids(olderFirst(newer, never)), ids(olderFirst(never, newer))], 'a run that never started is ordered by its folder name').toEqual([
-    'a,b',
-    'a,b',
-  ]);
+  expect(
+    [ids(olderFirst(newer, neverStarted)), ids(olderFirst(neverStarted, newer))],
+    'a run that never started is ordered by its folder name',
+  ).toEqual(['a,b', 'a,b']);
 });
 
 it('two runs: a change from zero and a changed verdict are marked as worse or better', () => {
   const good = createDemoFeed({ seed: 7, nodes: 3, totalS: 60 }).report(60, 0);
   const request = { name: 'log in', type: 'http', group: null, count: 10, ratePerS: 1, failed: 0, p50: 1, p95: 1, p99: 1, max: 1 };
-  const side = (isBroken: boolean): typeof good => ({
+  const summaryWith = (isBroken: boolean): typeof good => ({
     ...good,
     verdict: { ...good.verdict, verdict: isBroken ? 'fail' : 'pass' },
     load: { ...good.load, total: { ...good.load.total, failed: isBroken ? 7 : 0 } },
@@ -423,11 +423,11 @@ it('two runs: a change from zero and a changed verdict are marked as worse or be
   const tones = (one: Summary, other: Summary) => {
     const all = changeTones(one, other);
     const { columns, rows } = requestComparison(one, other);
-    const ofRequest = ['failure rate', 'p95'].map((name) => rows[0]?.[columns.findIndex(({ title }) => title === name)]?.tone);
-    return [all.verdict, all['endpoints failed'], all['errors target'], ...ofRequest];
+    const requestTones = ['failure rate', 'p95'].map((name) => rows[0]?.[columns.findIndex(({ title }) => title === name)]?.tone);
+    return [all.verdict, all['endpoints failed'], all['errors target'], ...requestTones];
   };
-  expect(tones(side(false), side(true))).toEqual(['bad', 'bad', 'bad', 'bad', undefined]);
-  expect(tones(side(true), side(false))).toEqual(['good', 'good', 'good', 'good', undefined]);
+  expect(tones(summaryWith(false), summaryWith(true))).toEqual(['bad', 'bad', 'bad', 'bad', undefined]);
+  expect(tones(summaryWith(true), summaryWith(false))).toEqual(['good', 'good', 'good', 'good', undefined]);
 });
 
 it.each([

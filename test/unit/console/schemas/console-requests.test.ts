@@ -31,10 +31,15 @@ describe('an invalid request', () => {
     ['GET', '/api/v1/timeline?fromMs=soon', undefined, 'query.fromMs', /must be/],
     ['GET', '/api/v1/timeline?from=1', undefined, 'query.from', /is an unknown key/],
     ['GET', '/api/v1/scenario', undefined, 'query.path', /is missing/],
-  ] as const)('%s %s %j is rejected with the field and the allowed values', async (method, url, body, key, words) => {
+  ] as const)('%s %s %j is rejected with the field and the allowed values', async (method, url, body, key, pattern) => {
     const { ask } = await createConsoleHarness();
     const { status, body: response } = await ask(method, url, { body });
-    expect(response).toMatchObject({ code: 'QUILT_CONSOLE_REQUEST', key, message: expect.stringMatching(words), hint: expect.any(String) });
+    expect(response).toMatchObject({
+      code: 'QUILT_CONSOLE_REQUEST',
+      key,
+      message: expect.stringMatching(pattern),
+      hint: expect.any(String),
+    });
     expect(status).toBe(400);
   });
 
@@ -54,19 +59,19 @@ describe('all errors have the same format', () => {
     ['a console without a folder', 409, 'GET', '/api/v1/runs', {}],
     ['a command that fails', 409, 'POST', '/api/v1/orders', { body: { order: 'scale', group: 'a', factor: 1 } }],
     ['an unknown Host', 403, 'GET', '/api/v1/session', { headers: { host: 'evil.example' } }],
-  ] as const)('%s: %i', async (_name, status, method, url, given: ApiRequestOptions) => {
+  ] as const)('%s: %i', async (_name, status, method, url, options: ApiRequestOptions) => {
     const { ask, bearer } = await createConsoleHarness();
-    const response = await ask(method, url, { ...given, headers: { ...bearer(), ...given.headers } });
+    const response = await ask(method, url, { ...options, headers: { ...bearer(), ...options.headers } });
     expect([response.status, response.body]).toEqual([status, expect.objectContaining({ code: expect.stringMatching(/^QUILT_/) })]);
   });
 
   it('too many login attempts: 429', async () => {
     const { ask } = await createConsoleHarness();
-    const tried: ApiResponse[] = [];
+    const responses: ApiResponse[] = [];
     for (let tries = 0; tries < 11; tries++)
-      tried.push(await ask('POST', '/api/v1/login', { headers: { origin: 'http://127.0.0.1' }, body: { code: 'x' } }));
-    expect(tried.map(({ status }) => status)).toEqual([...Array.from({ length: 10 }, () => 401), 429]);
-    expect(Number(tried.at(-1)?.headers['retry-after'])).toBeGreaterThan(0);
+      responses.push(await ask('POST', '/api/v1/login', { headers: { origin: 'http://127.0.0.1' }, body: { code: 'x' } }));
+    expect(responses.map(({ status }) => status)).toEqual([...Array.from({ length: 10 }, () => 401), 429]);
+    expect(Number(responses.at(-1)?.headers['retry-after'])).toBeGreaterThan(0);
   });
 });
 
@@ -87,18 +92,18 @@ describe('the live socket', () => {
       });
     const cookie = `quilt_session=${sessions.login(sessions.code('reader'))}`;
     const origin = url.replace('ws', 'http');
-    const refused = [
+    const rejected = [
       await connect(bearer('wrong')),
       await connect({ cookie }),
       await connect({ ...bearer(), origin: 'https://evil.example' }),
     ];
-    expect(refused.map(({ status }) => status)).toEqual([403, 403, 403]);
+    expect(rejected.map(({ status }) => status)).toEqual([403, 403, 403]);
     expect((await connect({ cookie, origin })).status).toBe(101);
     const others = await Promise.all(Array.from({ length: 63 }, () => connect(bearer())));
     expect(new Set(others.map(({ status }) => status))).toEqual(new Set([101]));
-    const full = await connect(bearer());
-    expect(full.status).toBe(503);
-    for (const { body } of [...refused, full]) expect(apiErrorSchema.safeParse(JSON.parse(body)).error).toBeUndefined();
+    const overLimit = await connect(bearer());
+    expect(overLimit.status).toBe(503);
+    for (const { body } of [...rejected, overLimit]) expect(apiErrorSchema.safeParse(JSON.parse(body)).error).toBeUndefined();
   });
 });
 

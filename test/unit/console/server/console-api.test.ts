@@ -20,7 +20,7 @@ import { markedTables } from '../../../support/docs/docs.ts';
 afterAll(closeConsoles);
 
 type Json = { [key: string]: unknown };
-const described = describeApi(API, '0.0.1') as {
+const openApi = describeApi(API, '0.0.1') as {
   info: Json;
   paths: Record<string, Record<string, Json>>;
   components: { schemas: Record<string, Json> };
@@ -39,45 +39,45 @@ describe('the OpenAPI document', () => {
       return methods === '' ? [] : methods.split(', ').map((method) => `${method} ${path}`);
     });
     const inApi = registered.filter((name) => name.includes(' /api/') && !name.startsWith('HEAD '));
-    const inDescription = Object.entries(described.paths).flatMap(([path, methods]) =>
+    const inDocument = Object.entries(openApi.paths).flatMap(([path, methods]) =>
       Object.keys(methods).map((method) => `${method.toUpperCase()} ${path}`),
     );
-    expect(inApi.sort()).toEqual(inDescription.sort());
-    expect(inDescription.sort()).toEqual(API.map(({ method, path }) => `${method.toUpperCase()} ${path}`).sort());
+    expect(inApi.sort()).toEqual(inDocument.sort());
+    expect(inDocument.sort()).toEqual(API.map(({ method, path }) => `${method.toUpperCase()} ${path}`).sort());
     expect(inApi.length).toBeGreaterThan(15);
   });
 
   it('is an OpenAPI 3.1 document', async () => {
     const validator = new Validator();
-    expect(await validator.validate(structuredClone(described))).toEqual({ valid: true });
+    expect(await validator.validate(structuredClone(openApi))).toEqual({ valid: true });
     expect(validator.version).toBe('3.1');
-    const broken = structuredClone(described) as Json & { info: Json };
+    const broken = structuredClone(openApi) as Json & { info: Json };
     delete broken.info.version;
     expect((await new Validator().validate(broken)).valid, 'the check can fail').toBe(false);
   });
 
   it('has no dangling references and no unused schemas', () => {
-    const used = [...JSON.stringify(described).matchAll(/"\$ref":"([^"]+)"/g)].map(([, to]) => to);
-    const there = Object.keys(described.components.schemas).map((id) => `#/components/schemas/${id}`);
-    expect(new Set(used)).toEqual(new Set(there));
+    const used = [...JSON.stringify(openApi).matchAll(/"\$ref":"([^"]+)"/g)].map(([, to]) => to);
+    const defined = Object.keys(openApi.components.schemas).map((id) => `#/components/schemas/${id}`);
+    expect(new Set(used)).toEqual(new Set(defined));
   });
 
   it('describes every field', () => {
     const undocumented: string[] = [];
-    const look = (at: string, schema: unknown): void => {
+    const visit = (location: string, schema: unknown): void => {
       if (typeof schema !== 'object' || schema === null) return;
       for (const [name, field] of Object.entries(((schema as Json).properties ?? {}) as Record<string, Json>)) {
         const isPlain = ['string', 'number', 'integer', 'boolean'].includes(field.type as string) && field.const === undefined;
-        if (isPlain && field.description === undefined) undocumented.push(`${at}.${name}`);
+        if (isPlain && field.description === undefined) undocumented.push(`${location}.${name}`);
       }
-      for (const [key, inner] of Object.entries(schema)) look(`${at}.${key}`, inner);
+      for (const [key, inner] of Object.entries(schema)) visit(`${location}.${key}`, inner);
     };
-    look('', described.components.schemas);
+    visit('', openApi.components.schemas);
     expect(undocumented).toEqual([]);
   });
 
   it('allows additional fields in responses, but not in requests', () => {
-    const { SessionView, StartRequest } = described.components.schemas;
+    const { SessionView, StartRequest } = openApi.components.schemas;
     expect([SessionView?.additionalProperties, StartRequest?.additionalProperties]).toEqual([undefined, false]);
     expect(StartRequest?.required).toEqual(['path']);
   });
@@ -95,27 +95,30 @@ describe('the OpenAPI document', () => {
 
   it('stays compatible with version 1', async () => {
     const refOf = (holder: unknown): string => /"\$ref":"#\/components\/schemas\/(\w+)"/.exec(JSON.stringify(holder ?? null))?.[1] ?? '-';
-    const lines = Object.entries(described.paths).flatMap(([path, methods]) =>
+    const lines = Object.entries(openApi.paths).flatMap(([path, methods]) =>
       Object.entries(methods).map(([method, { security, parameters = [], requestBody, responses }]) => {
         const given = (parameters as Json[]).map(({ name, required }) => `${String(name)}${required === true ? '' : '?'}`).join(',');
         const answers = refOf((responses as Json)[200]);
         return `${method} ${path} (${given}) ${refOf(requestBody)} -> ${answers}${security === undefined ? '' : ', no authentication'}`;
       }),
     );
-    const fields = (at: string, schema: unknown): string[] => {
+    const fields = (location: string, schema: unknown): string[] => {
       if (typeof schema !== 'object' || schema === null) return [];
       const { properties = {}, required = [], ...rest } = schema as { properties?: Record<string, Json>; required?: string[] } & Json;
-      const own = Object.entries(properties).flatMap(([name, field]) => {
-        const what = field.$ref ?? field.const ?? field.enum ?? field.type ?? (field.anyOf === undefined ? '?' : 'anyOf');
-        return [`${at}.${name}${required.includes(name) ? '' : '?'} ${JSON.stringify(what)}`, ...fields(`${at}.${name}`, field)];
+      const ownFields = Object.entries(properties).flatMap(([name, field]) => {
+        const typeOfField = field.$ref ?? field.const ?? field.enum ?? field.type ?? (field.anyOf === undefined ? '?' : 'anyOf');
+        return [
+          `${location}.${name}${required.includes(name) ? '' : '?'} ${JSON.stringify(typeOfField)}`,
+          ...fields(`${location}.${name}`, field),
+        ];
       });
       return [
-        ...own,
-        ...Object.values(rest).flatMap((inner) => (Array.isArray(inner) ? inner : [inner]).flatMap((one) => fields(at, one))),
+        ...ownFields,
+        ...Object.values(rest).flatMap((inner) => (Array.isArray(inner) ? inner : [inner]).flatMap((item) => fields(location, item))),
       ];
     };
-    const all = [...lines, ...Object.entries(described.components.schemas).flatMap(([id, schema]) => fields(id, schema))];
-    await expect(`${all.sort().join('\n')}\n`).toMatchFileSnapshot('../../../golden/console-api-v1.txt');
+    const signature = [...lines, ...Object.entries(openApi.components.schemas).flatMap(([id, schema]) => fields(id, schema))];
+    await expect(`${signature.sort().join('\n')}\n`).toMatchFileSnapshot('../../../golden/console-api-v1.txt');
   });
 });
 
@@ -134,15 +137,15 @@ describe('the API manual', () => {
 });
 
 it('response validation detects mismatches', () => {
-  const more = { canShare: true, watchesBecause: null };
-  const answer = { protocol: 1, version: '1', mode: 'watch', swarmId: null, canSteer: true, canStart: false, ...more };
+  const extraFields = { canShare: true, watchesBecause: null };
+  const reply = { protocol: 1, version: '1', mode: 'watch', swarmId: null, canSteer: true, canStart: false, ...extraFields };
   const check =
-    (told: object, status = 200) =>
+    (responseBody: object, status = 200) =>
     () =>
-      expectDocumentedResponse('GET', '/api/v1/session', status, JSON.stringify(told));
-  expect(check(answer)).not.toThrow();
-  expect(check({ ...answer, isNew: true }), 'an unknown field').toThrow('isNew');
-  expect(check({ ...answer, swarmId: undefined }), 'a missing field').toThrow('swarmId');
+      expectDocumentedResponse('GET', '/api/v1/session', status, JSON.stringify(responseBody));
+  expect(check(reply)).not.toThrow();
+  expect(check({ ...reply, isNew: true }), 'an unknown field').toThrow('isNew');
+  expect(check({ ...reply, swarmId: undefined }), 'a missing field').toThrow('swarmId');
   expect(check({ message: 'no' }, 401), 'a malformed error response').toThrow('code');
   expect(check({ code: 'QUILT_X', message: '', hint: null, line: null, column: null, key: null, more: 0 }, 409)).toThrow('has no 409');
 });
@@ -159,8 +162,8 @@ describe('the demo server', () => {
         'runs',
         'runs/2026-11-28T08-00-00-rush-hour/summary',
       ]) {
-        const answer = await fetch(`${demo.url}/api/v1/${path}`);
-        expectDocumentedResponse('GET', `/api/v1/${path}`, answer.status, await answer.text());
+        const reply = await fetch(`${demo.url}/api/v1/${path}`);
+        expectDocumentedResponse('GET', `/api/v1/${path}`, reply.status, await reply.text());
       }
       const feed = createDemoFeed({ seed: 1, nodes: 5, totalS: 100, hostile: '<b>' });
       const messages = [

@@ -10,20 +10,20 @@ const DAY_MS = 24 * 60 * MINUTE_MS;
 const folder = mkdtempSync(join(tmpdir(), 'quilt-sessions-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-function setUp(keeper?: ReturnType<typeof createPersistedText>) {
+function setUp(store?: ReturnType<typeof createPersistedText>) {
   const now = { ms: 1_000_000 };
-  return { now, sessions: createSessions({ wallNowMs: () => now.ms, ...(keeper === undefined ? {} : { keeper }) }) };
+  return { now, sessions: createSessions({ wallNowMs: () => now.ms, ...(store === undefined ? {} : { store }) }) };
 }
 
 describe('links and sessions', () => {
   it('an operator code is valid once, for ten minutes', () => {
     const { now, sessions } = setUp();
     const used = sessions.code('operator');
-    const old = sessions.code('operator');
+    const expired = sessions.code('operator');
     expect(sessions.roleOf(sessions.login(used) ?? undefined)).toBe('operator');
     expect(sessions.login(used)).toBeNull();
     now.ms += 10 * MINUTE_MS;
-    expect(sessions.login(old)).toBeNull();
+    expect(sessions.login(expired)).toBeNull();
   });
 
   it('a read-only code is reusable for a week', () => {
@@ -54,12 +54,16 @@ describe('links and sessions', () => {
     const { sessions } = setUp(keeper);
     const share = sessions.code('reader');
     const token = sessions.login(sessions.code('operator')) ?? '';
-    const left = sessions.login(share) ?? '';
-    sessions.logout(left);
-    expect(keeper.load()).not.toMatch(new RegExp([token, left, share].join('|')));
+    const loggedOut = sessions.login(share) ?? '';
+    sessions.logout(loggedOut);
+    expect(keeper.load()).not.toMatch(new RegExp([token, loggedOut, share].join('|')));
     expect(statSync(path).mode & 0o777).toBe(0o600);
-    const { sessions: later } = setUp(keeper);
-    expect([later.roleOf(token), later.roleOf(left), later.roleOf(later.login(share) ?? '')]).toEqual(['operator', null, 'reader']);
+    const { sessions: restarted } = setUp(keeper);
+    expect([restarted.roleOf(token), restarted.roleOf(loggedOut), restarted.roleOf(restarted.login(share) ?? '')]).toEqual([
+      'operator',
+      null,
+      'reader',
+    ]);
   });
 
   it.each([

@@ -18,7 +18,7 @@ const health: NodeHealth = {
   windowLast: 9,
   behindMs: 1234.5,
 };
-const nodeIn = (state: StatusNode['state']): StatusNode => ({
+const nodeWithState = (state: StatusNode['state']): StatusNode => ({
   node: state,
   name: state,
   load: true,
@@ -39,7 +39,7 @@ it('a lost or departed node keeps its totals and has no active load', () => {
     thresholds: [],
     nowSwarmMs: 1,
     sinceT0Ms: 1,
-    nodes: (['live', 'lost', 'left'] as const).map(nodeIn),
+    nodes: (['live', 'lost', 'left'] as const).map(nodeWithState),
     board: { scenario: 'x', groups: [] },
   } as unknown as StatusView;
   const rows = liveStateOf(status, 0, false).nodes;

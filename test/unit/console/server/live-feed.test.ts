@@ -9,11 +9,11 @@ import type { StatusView } from '../../../../node/runtime/control-handler.ts';
 import type { EventNote } from '../../../../node/runtime/event-notes.ts';
 import type { RunReport, TimelineResponse } from '../../../../node/runtime/statistics/collector.ts';
 
-const gone = fail({ code: 'QUILT_RUN_OVER', message: 'nobody answers' });
+const unreachable = fail({ code: 'QUILT_RUN_OVER', message: 'nobody answers' });
 
 type Swarm = { -readonly [name in keyof FeedSource]: FeedSource[name] };
 
-const begun: StartedProcessView = {
+const STARTED_PROCESS: StartedProcessView = {
   command: 'quilt-swarm launch',
   verb: 'launch',
   isRunning: true,
@@ -23,29 +23,29 @@ const begun: StartedProcessView = {
   hasFailed: false,
 };
 
-function createHarness(parts: Partial<Swarm> = {}, started: () => StartedProcessView | null = () => null) {
+function createHarness(overrides: Partial<Swarm> = {}, started: () => StartedProcessView | null = () => null) {
   const due: { ms: number; callback: () => void }[] = [];
   const swarm: Swarm = {
     id: 'here',
     isRemote: false,
     isOneMachine: false,
-    status: async () => gone,
-    timeline: async () => gone,
-    report: async () => gone,
-    log: async () => gone,
-    ...parts,
+    status: async () => unreachable,
+    timeline: async () => unreachable,
+    report: async () => unreachable,
+    log: async () => unreachable,
+    ...overrides,
   };
   let wallMs = 0;
   const place = { isAvailable: true };
   const feed = createLiveFeed({
     source: () => (place.isAvailable ? swarm : null),
-    waiting: () => 'nothing runs',
+    waitingMessage: () => 'nothing runs',
     started,
     wallNowMs: () => ++wallMs,
     after: (ms, callback) => {
-      const one = { ms, callback };
-      due.push(one);
-      return () => void (due.includes(one) && due.splice(due.indexOf(one), 1));
+      const timer = { ms, callback };
+      due.push(timer);
+      return () => void (due.includes(timer) && due.splice(due.indexOf(timer), 1));
     },
   });
   const settle = (): Promise<void> => new Promise((done) => setImmediate(done));
@@ -72,8 +72,8 @@ function createHarness(parts: Partial<Swarm> = {}, started: () => StartedProcess
 }
 
 const summary = { verdict: { verdict: 'pass' }, run: { runId: 'r1' }, events: [] } as unknown as RunReport['summary'];
-const written = ok({ summary, text: '' });
-const statusIn = (phase: StatusView['phase'], runId = 'r1'): Result<StatusView> =>
+const writtenReport = ok({ summary, text: '' });
+const statusOf = (phase: StatusView['phase'], runId = 'r1'): Result<StatusView> =>
   ok({
     swarmId: 's1',
     runId,
@@ -99,7 +99,7 @@ it('sends the report once when the nodes are already gone, and also to late clie
   const { news } = watcher();
   await turn();
   expect(new Set(typesOf(news()))).toEqual(new Set(['away']));
-  swarm.report = async () => written;
+  swarm.report = async () => writtenReport;
   swarm.timeline = async () => ok(timelineOf(0, 1000));
   await turn();
   expect(news()).toMatchObject([
@@ -125,18 +125,18 @@ it('does not poll without clients', async () => {
 it('polls a remote swarm without clients until it ends, and keeps the result for late clients', async () => {
   const { swarm, turn, due, watcher } = createHarness({
     isRemote: true,
-    status: async () => statusIn('running'),
+    status: async () => statusOf('running'),
     timeline: async (fromMs) => ok(fromMs === undefined ? timelineOf(0, 1000, 2000) : timelineOf(2000, 3000)),
   });
   expect(await turn()).toBe(1000);
-  swarm.status = async () => statusIn('draining');
+  swarm.status = async () => statusOf('draining');
   expect(await turn()).toBe(1000);
   expect(await turn(), 'the report is available for only half a second, so polling speeds up').toBe(100);
-  swarm.report = async () => written;
+  swarm.report = async () => writtenReport;
   await turn();
-  swarm.status = async () => gone;
-  swarm.report = async () => gone;
-  swarm.timeline = async () => gone;
+  swarm.status = async () => unreachable;
+  swarm.report = async () => unreachable;
+  swarm.timeline = async () => unreachable;
   await turn();
   await turn();
   expect(due, 'polling stops once the result is known').toEqual([]);
@@ -147,27 +147,27 @@ it('polls a remote swarm without clients until it ends, and keeps the result for
 });
 
 it('reports when a swarm last responded, and whether it was ending', async () => {
-  const { swarm, turn, watcher } = createHarness({ isRemote: true, status: async () => statusIn('running') });
+  const { swarm, turn, watcher } = createHarness({ isRemote: true, status: async () => statusOf('running') });
   const { news } = watcher();
   await turn();
-  swarm.status = async () => gone;
+  swarm.status = async () => unreachable;
   await turn();
   expect(news().at(-1)).toMatchObject({ type: 'away', isOver: false, heardWallMs: expect.any(Number) });
-  swarm.status = async () => statusIn('draining');
+  swarm.status = async () => statusOf('draining');
   await turn();
-  swarm.status = async () => gone;
-  for (let looks = 0; looks < 11; looks++) await turn();
+  swarm.status = async () => unreachable;
+  for (let polls = 0; polls < 11; polls++) await turn();
   expect(news().at(-1)).toMatchObject({ type: 'away', isOver: true });
 });
 
 it('discards a run when another one responds, and sends the new run in full', async () => {
-  const { swarm, turn, watcher } = createHarness({ status: async () => statusIn('sealed'), report: async () => written });
+  const { swarm, turn, watcher } = createHarness({ status: async () => statusOf('sealed'), report: async () => writtenReport });
   swarm.timeline = async () => ok(timelineOf(0, 1000));
   const { news } = watcher();
   await turn();
   news();
-  swarm.status = async () => statusIn('running', 'r2');
-  swarm.report = async () => gone;
+  swarm.status = async () => statusOf('running', 'r2');
+  swarm.report = async () => unreachable;
   await turn();
   expect(news()).toMatchObject([
     { type: 'state', state: { runId: 'r2' } },
@@ -179,10 +179,10 @@ it('discards a run when another one responds, and sends the new run in full', as
 it('keeps the better of two reports of a run, regardless of order', async () => {
   const reportOf = (windows: number, run: object): Result<RunReport> =>
     ok({ text: '', summary: { ...summary, run: { runId: 'r1', ...run }, integrity: { windows } } as unknown as RunReport['summary'] });
-  const { swarm, watcher, turn } = createHarness({ status: async () => statusIn('running') });
+  const { swarm, watcher, turn } = createHarness({ status: async () => statusOf('running') });
   const { news } = watcher();
   await turn();
-  swarm.status = async () => gone;
+  swarm.status = async () => unreachable;
   const published = async (report: Result<RunReport>): Promise<unknown[]> => {
     news();
     swarm.report = async () => report;
@@ -197,7 +197,7 @@ it('keeps the better of two reports of a run, regardless of order', async () => 
 });
 
 it('announces a started run immediately, before it has any data', async () => {
-  const { feed, place, watcher, turn } = createHarness({ report: async () => written }, () => begun);
+  const { feed, place, watcher, turn } = createHarness({ report: async () => writtenReport }, () => STARTED_PROCESS);
   const { news } = watcher();
   await turn();
   expect(news().at(-1)).toMatchObject({ type: 'away', isOver: true, isForming: false });
@@ -209,14 +209,14 @@ it('announces a started run immediately, before it has any data', async () => {
 
 it('sends new clients nothing of the previous run once another has started', async () => {
   let started: StartedProcessView | null = null;
-  const { swarm, watcher, turn } = createHarness({ report: async () => written }, () => started);
+  const { swarm, watcher, turn } = createHarness({ report: async () => writtenReport }, () => started);
   const { stop } = watcher();
   await turn();
   expect(typesOf(watcher().news())).toContain('report');
   stop();
-  started = begun;
+  started = STARTED_PROCESS;
   swarm.id = 'another folder';
-  swarm.report = async () => gone;
+  swarm.report = async () => unreachable;
   const { news } = watcher();
   await turn();
   expect(new Set(typesOf(news()))).toEqual(new Set(['started', 'away']));
@@ -233,24 +233,24 @@ it('sends new clients nothing of the previous run once another has started', asy
 
 it('ignores a late response about the previous run after another has started', async () => {
   const late = Promise.withResolvers<Result<RunReport>>();
-  const { feed, place, watcher, turn } = createHarness({ report: () => late.promise }, () => begun);
+  const { feed, place, watcher, turn } = createHarness({ report: () => late.promise }, () => STARTED_PROCESS);
   const { news } = watcher();
   await turn();
   place.isAvailable = false;
   feed.restart();
-  late.resolve(written);
+  late.resolve(writtenReport);
   await turn();
   await turn();
   expect(new Set(typesOf(news()))).toEqual(new Set(['started', 'away']));
 });
 
 it('polls once more before its node exits', async () => {
-  const { feed, swarm, turn, watcher } = createHarness({ status: async () => statusIn('running') });
+  const { feed, swarm, turn, watcher } = createHarness({ status: async () => statusOf('running') });
   const { news } = watcher();
   await turn();
   news();
-  swarm.status = async () => gone;
-  swarm.report = async () => written;
+  swarm.status = async () => unreachable;
+  swarm.report = async () => writtenReport;
   await feed.finish();
   expect(typesOf(news())).toEqual(['report', 'away']);
 });
@@ -264,24 +264,24 @@ it('sends changes of the started command to operators, including late ones', asy
     return news().flatMap((message) => (message.type === 'started' ? [message.started] : []));
   };
   expect(await published()).toEqual([]);
-  started = begun;
-  expect(await published()).toEqual([begun]);
+  started = STARTED_PROCESS;
+  expect(await published()).toEqual([STARTED_PROCESS]);
   expect(await published(), 'nothing new').toEqual([]);
-  started = { ...begun, said: ['launching 2 machines'] };
+  started = { ...STARTED_PROCESS, said: ['launching 2 machines'] };
   expect(await published()).toEqual([started]);
   expect(watcher().news()).toContainEqual({ type: 'started', started });
   const reader = watcher(false);
-  started = { ...begun, said: ['2 machines are starting'] };
+  started = { ...STARTED_PROCESS, said: ['2 machines are starting'] };
   expect(await published()).toEqual([started]);
   expect(typesOf(reader.news()), 'a read-only client').not.toContain('started');
 });
 
 const note = (number: number, text: string): EventNote => ({ number, atSwarmMs: number * 10_000, level: 'info', kind: 'join', text });
 const statusWith = (notes: readonly EventNote[], sinceT0Ms: number | null, node = 'a'): Result<StatusView> => {
-  const status = statusIn('running');
+  const status = statusOf('running');
   return status.ok ? ok({ ...status.value, node, notes, sinceT0Ms, nowSwarmMs: 100_000 }) : status;
 };
-const eventsIn = (messages: readonly LiveMessage[]): unknown[] =>
+const eventsOf = (messages: readonly LiveMessage[]): unknown[] =>
   messages.flatMap((message) =>
     message.type === 'events' ? [[message.isWhole, ...message.events.map(({ atMs, text }) => `${text} ${atMs}`)]] : [],
   );
@@ -290,48 +290,48 @@ it('sends all events once, then only new ones, and all again when T0 is known', 
   const { swarm, turn, watcher } = createHarness({ status: async () => statusWith([note(1, 'a')], null) });
   const { news } = watcher();
   await turn();
-  expect(eventsIn(news())).toEqual([[true, 'a -90000']]);
+  expect(eventsOf(news())).toEqual([[true, 'a -90000']]);
   swarm.status = async () => statusWith([note(1, 'a'), note(2, 'b')], 50_000);
   await turn();
-  expect(eventsIn(news())).toEqual([[true, 'a -40000', 'b -30000']]);
+  expect(eventsOf(news())).toEqual([[true, 'a -40000', 'b -30000']]);
   swarm.status = async () => statusWith([note(2, 'b'), note(3, 'c')], 50_000);
   await turn();
   await turn();
-  expect(eventsIn(news()), 'once').toEqual([[false, 'c -20000']]);
+  expect(eventsOf(news()), 'once').toEqual([[false, 'c -20000']]);
   swarm.status = async () => statusWith([note(1, 'c'), note(4, 'd')], 50_000, 'successor');
   await turn();
-  expect(eventsIn(news()), 'only newer events from a successor').toEqual([[false, 'd -10000']]);
-  swarm.status = async () => gone;
+  expect(eventsOf(news()), 'only newer events from a successor').toEqual([[false, 'd -10000']]);
+  swarm.status = async () => unreachable;
   await turn();
-  expect(eventsIn(watcher().news()), 'even after the swarm is gone').toEqual([[true, 'a -40000', 'b -30000', 'c -20000', 'd -10000']]);
+  expect(eventsOf(watcher().news()), 'even after the swarm is gone').toEqual([[true, 'a -40000', 'b -30000', 'c -20000', 'd -10000']]);
 });
 
 it('requests the full timeline from a successor again after it has caught up', async () => {
   const requestedFromMs: (number | undefined)[] = [];
-  const answerOf = (node: string) => async (fromMs: number | undefined) => {
+  const timelineFrom = (node: string) => async (fromMs: number | undefined) => {
     requestedFromMs.push(fromMs);
     return ok({ ...timelineOf(8000, 9000), node, notes: [] });
   };
-  const { swarm, turn, watcher } = createHarness({ status: async () => statusIn('running'), timeline: answerOf('a') });
+  const { swarm, turn, watcher } = createHarness({ status: async () => statusOf('running'), timeline: timelineFrom('a') });
   watcher();
-  for (let look = 0; look < 40; look++) await turn();
+  for (let poll = 0; poll < 40; poll++) await turn();
   expect(requestedFromMs.map((fromMs) => fromMs === undefined).lastIndexOf(true), 'only at first').toBe(0);
   requestedFromMs.length = 0;
-  swarm.timeline = answerOf('b');
-  for (let look = 0; look < 40; look++) await turn();
-  expect(requestedFromMs.flatMap((fromMs, look) => (fromMs === undefined ? [look] : []))).toEqual([5, 15, 30]);
+  swarm.timeline = timelineFrom('b');
+  for (let poll = 0; poll < 40; poll++) await turn();
+  expect(requestedFromMs.flatMap((fromMs, poll) => (fromMs === undefined ? [poll] : []))).toEqual([5, 15, 30]);
 });
 
 it('loads the stored final seconds once when the swarm stops responding', async () => {
   const { swarm, turn, watcher } = createHarness({
-    status: async () => statusIn('running'),
+    status: async () => statusOf('running'),
     timeline: async () => ok(timelineOf(0, 1000)),
   });
   const { news } = watcher();
   await turn();
-  swarm.status = async () => gone;
-  swarm.report = async () => written;
-  swarm.timeline = async (fromMs) => (fromMs === undefined ? ok(timelineOf(0, 1000, 2000, 3000)) : gone);
+  swarm.status = async () => unreachable;
+  swarm.report = async () => writtenReport;
+  swarm.timeline = async (fromMs) => (fromMs === undefined ? ok(timelineOf(0, 1000, 2000, 3000)) : unreachable);
   news();
   await turn();
   expect(news()).toMatchObject([

@@ -8,14 +8,14 @@ import type { LiveTimeline } from '../../../../node/runtime/statistics/collector
 /** Returns the points of a run of `length` seconds from `from` on. Its series and heat map start at `seriesFrom`. */
 function partOf(length: number, from: number, seriesFrom: number): LiveTimeline {
   const seconds = Array.from({ length: length - from }, (_, index) => from + index);
-  const has = length > seriesFrom;
+  const hasSeries = length > seriesFrom;
   return {
     timeline: {
       timelineVersion: 1,
       stepMs: 1000,
       atMs: seconds.map((second) => second * 1000),
       groups: [{ group: 'a', owned: [...seconds], active: [...seconds], started: seconds.map(() => 1), failed: seconds.map(() => 0) }],
-      metrics: has
+      metrics: hasSeries
         ? [
             {
               metric: 'm',
@@ -26,12 +26,14 @@ function partOf(length: number, from: number, seriesFrom: number): LiveTimeline 
             },
           ]
         : [],
-      overall: has ? [{ metric: 'm', group: '*', kind: 'trend', perS: seconds.map(() => 1) }] : [],
-      causes: has
+      overall: hasSeries ? [{ metric: 'm', group: '*', kind: 'trend', perS: seconds.map(() => 1) }] : [],
+      causes: hasSeries
         ? [{ side: 'target', group: 'a', cause: 'timeout', perS: seconds.map((second) => (second < seriesFrom ? 0 : second)) }]
         : [],
     },
-    heat: has ? [{ metric: 'm', group: 'a', boundsMs: [1], rows: seconds.map((second) => (second < seriesFrom ? [] : [second, 1])) }] : [],
+    heat: hasSeries
+      ? [{ metric: 'm', group: 'a', boundsMs: [1], rows: seconds.map((second) => (second < seriesFrom ? [] : [second, 1])) }]
+      : [],
   };
 }
 
@@ -41,29 +43,29 @@ it('yields the full timeline for any split', () => {
       fc.integer({ min: 1, max: 30 }),
       fc.integer({ min: 0, max: 30 }),
       fc.integer({ min: 0, max: 6 }),
-      (step, seriesFrom, late) => {
-        const whole = partOf(step, 0, seriesFrom);
+      (step, seriesFrom, overlap) => {
+        const merged = partOf(step, 0, seriesFrom);
         for (let length = step; length < 60; length += step)
-          mergeTimeline(whole, partOf(length + step, Math.max(0, length - late), seriesFrom));
-        const length = whole.timeline.atMs.length;
+          mergeTimeline(merged, partOf(length + step, Math.max(0, length - overlap), seriesFrom));
+        const length = merged.timeline.atMs.length;
         const expected = partOf(length, 0, seriesFrom);
-        expect(whole.timeline.atMs).toEqual(expected.timeline.atMs);
-        expect(whole.timeline.groups).toEqual(expected.timeline.groups);
-        expect(whole.timeline.metrics.map(({ p95 }) => p95)).toEqual(expected.timeline.metrics.map(({ p95 }) => p95));
-        expect(whole.heat).toEqual(expected.heat);
-        expect(whole.timeline.causes).toEqual(expected.timeline.causes);
-        expect(whole.timeline.overall?.map(({ perS }) => perS.length)).toEqual(expected.timeline.overall?.map(({ perS }) => perS.length));
+        expect(merged.timeline.atMs).toEqual(expected.timeline.atMs);
+        expect(merged.timeline.groups).toEqual(expected.timeline.groups);
+        expect(merged.timeline.metrics.map(({ p95 }) => p95)).toEqual(expected.timeline.metrics.map(({ p95 }) => p95));
+        expect(merged.heat).toEqual(expected.heat);
+        expect(merged.timeline.causes).toEqual(expected.timeline.causes);
+        expect(merged.timeline.overall?.map(({ perS }) => perS.length)).toEqual(expected.timeline.overall?.map(({ perS }) => perS.length));
       },
     ),
   );
 });
 
 it('keeps series that stop, with empty values, and adds new columns', () => {
-  const whole = partOf(3, 0, 0);
+  const merged = partOf(3, 0, 0);
   const part = partOf(5, 2, 9);
   const [group] = part.timeline.groups;
-  mergeTimeline(whole, { heat: [], timeline: { ...part.timeline, groups: [{ ...group, planned: [7, 8, 9] } as never] } });
-  expect(whole.timeline.metrics[0]).toMatchObject({ p95: [0, 1, null, null, null] });
-  expect(whole.timeline.groups[0]).toMatchObject({ planned: [0, 0, 7, 8, 9], owned: [0, 1, 2, 3, 4] });
-  expect(whole.heat[0]?.rows).toEqual([[0, 1], [1, 1], [], [], []]);
+  mergeTimeline(merged, { heat: [], timeline: { ...part.timeline, groups: [{ ...group, planned: [7, 8, 9] } as never] } });
+  expect(merged.timeline.metrics[0]).toMatchObject({ p95: [0, 1, null, null, null] });
+  expect(merged.timeline.groups[0]).toMatchObject({ planned: [0, 0, 7, 8, 9], owned: [0, 1, 2, 3, 4] });
+  expect(merged.heat[0]?.rows).toEqual([[0, 1], [1, 1], [], [], []]);
 });

@@ -22,7 +22,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 
-function measured(pid: number): void {
+function writeRunFolder(pid: number): void {
   const folder = join(root, 'runs', ID);
   const run = openRunFolder(folder);
   const windows = [1, 2, 3].map((number) => makeWindow({ number, durations: { viewers: [5, 7] }, load: [{ active: 2, started: 1 }] }));
@@ -38,7 +38,7 @@ function measured(pid: number): void {
 }
 
 it('lists a run whose processes were all killed with the outcome of its report and a timeline relative to T0', async () => {
-  measured(UNUSED_PID);
+  writeRunFolder(UNUSED_PID);
   const [row] = list.runs();
   expect(row).toMatchObject({ verdict: 'fail', exitCode: 112, startedWallMs: Date.UTC(2026, 10, 28, 10) });
   const summary = await list.summary(ID);
@@ -48,7 +48,7 @@ it('lists a run whose processes were all killed with the outcome of its report a
 });
 
 it('reports an unknown verdict while one node is still running', async () => {
-  measured(process.pid);
+  writeRunFolder(process.pid);
   expect(list.runs()).toMatchObject([{ verdict: 'unknown', exitCode: null }]);
   expect(await list.summary(ID)).toMatchObject({ ok: false });
 });

@@ -13,8 +13,8 @@ it.each([
   [{ steps: [{ fill: '#name' }] }, 'must be used together'],
   [{ camera: './clip.mp4' }, 'ffmpeg -i'],
   [{ timeout: '0s' }, 'more than'],
-])('rejects %j', (more, words) => {
-  expect(endpointType.options.safeParse({ url: 'http://meet.test/', ...more }).error?.message).toContain(words);
+])('rejects %j', (overrides, expected) => {
+  expect(endpointType.options.safeParse({ url: 'http://meet.test/', ...overrides }).error?.message).toContain(expected);
 });
 
 it('reports a missing file, a non-HTTP URL and a missing Chromium before the run', () => {
@@ -45,9 +45,9 @@ it('counts a freeze while it lasts, and not again when the browser reports its e
 });
 
 it('reports loss before and after repair, and ignores invalid values', () => {
-  const sound = { kind: 'audio', codec: 'opus' };
-  const lossy = { ...sound, packetsReceived: 198, retransmittedPacketsReceived: 8, packetsLost: 10 };
-  expect(measured({ ...sound, packetsReceived: 100, packetsLost: -1, jitter: 'much' }, lossy)).toMatchObject({
+  const audio = { kind: 'audio', codec: 'opus' };
+  const lossy = { ...audio, packetsReceived: 198, retransmittedPacketsReceived: 8, packetsLost: 10 };
+  expect(measured({ ...audio, packetsReceived: 100, packetsLost: -1, jitter: 'much' }, lossy)).toMatchObject({
     scores: [expect.closeTo(4.41), expect.closeTo(4.2, 1)],
     webrtc_lost: { pass: 10, total: 200 },
     webrtc_unrepaired: { pass: 2, total: 200 },

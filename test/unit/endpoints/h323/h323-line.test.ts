@@ -26,11 +26,11 @@ function connected() {
   const media = { applyNegotiated: vi.fn<CallStreams['applyNegotiated']>(() => null), start: vi.fn() };
   const call = { direction: 'out', channels: vi.fn(), isPaused: vi.fn() };
   let emit!: StackListener;
-  const line = new H323CallAdapter(group as unknown as H323CallGroup, media as unknown as CallStreams, 0, null, (onEvent) => {
+  const adapter = new H323CallAdapter(group as unknown as H323CallGroup, media as unknown as CallStreams, 0, null, (onEvent) => {
     emit = onEvent;
     return call as unknown as H323Call;
   });
-  line.listen({ answered: vi.fn(), opened: vi.fn(), ended: vi.fn() } as unknown as CallListener);
+  adapter.listen({ answered: vi.fn(), opened: vi.fn(), ended: vi.fn() } as unknown as CallListener);
   emit({ kind: 'connected' }, 0);
   const setChannels = (channels: readonly LogicalChannel[], isPaused = false): void => {
     call.channels.mockReturnValue(channels);

@@ -14,7 +14,7 @@ import { createScriptSelector } from '../../../../node/protocols/media/stream-sc
 import { NO_FILES } from '../../../../node/scenario/endpoint-kind.ts';
 import { needs } from '../../../support/prerequisites.ts';
 
-const optionsOf = (over: object = {}) => optionsSchema.parse({ server: 'h323:127.0.0.1', call: '1', ...over });
+const optionsOf = (overrides: object = {}) => optionsSchema.parse({ server: 'h323:127.0.0.1', call: '1', ...overrides });
 
 it.each([
   ['8000', 'digits 8000', null],
@@ -45,8 +45,8 @@ it.each([
   ['do', { do: [{ content: '1s' }] }],
   ['bandwidth', { bandwidth: 768 }],
   ['media.audio.packetTime', { media: { audio: { codec: 'G7221', packetTime: '30ms' } } }],
-])('reports an invalid %s before the run', (key, over) => {
-  expect(endpointType.check?.(optionsOf(over), {} as ValidationEnvironment)).toMatchObject([{ key }]);
+])('reports an invalid %s before the run', (key, overrides) => {
+  expect(endpointType.check?.(optionsOf(overrides), {} as ValidationEnvironment)).toMatchObject([{ key }]);
 });
 
 it.each([
@@ -54,8 +54,8 @@ it.each([
   [{ server: 'h323:a:1720', register: {} }, ['a:1720', 'a:1719']],
   [{ server: 'h323:a:1730', register: { gatekeeper: 'b' } }, ['a:1730', 'b:1719']],
   [{ server: '[0:0:0:0:0:0:0:1]', call: '1@10.0.0.2' }, ['[::1]:1720', '10.0.0.2:1720']],
-])('%j has the targets %j', (over, places) => {
-  expect(endpointType.targets(optionsOf(over)).filter((place) => !place.endsWith('*'))).toEqual(places);
+])('%j has the targets %j', (overrides, expected) => {
+  expect(endpointType.targets(optionsOf(overrides)).filter((target) => !target.endsWith('*'))).toEqual(expected);
 });
 
 it('reports its socket count to the planner, and warns that bandwidth does not limit media', () => {
@@ -83,26 +83,28 @@ const channel = (
 
 it('a stream follows its two channels, and only a content stream closes with them', () => {
   const options = optionsOf();
-  const ours = channel('audio', 'send', 'PCMA', 8);
-  const theirs = channel('audio', 'receive', 'G722', 9);
-  const first = streamsForChannels([ours], [], options);
+  const sendChannel = channel('audio', 'send', 'PCMA', 8);
+  const receiveChannel = channel('audio', 'receive', 'G722', 9);
+  const first = streamsForChannels([sendChannel], [], options);
   expect(first).toMatchObject([{ isSending: true, isReceiving: true, ptimeMs: null }]);
-  const all = streamsForChannels([ours, theirs, channel('content', 'send', 'H264', 97)], first, options);
+  const all = streamsForChannels([sendChannel, receiveChannel, channel('content', 'send', 'H264', 97)], first, options);
   expect(all).toMatchObject([
     { sendPayloadType: 8, receivePayloadTypes: [9], incoming: { codec: { name: 'G722' } } },
     { kind: 'content', isSending: true, isReceiving: false },
   ]);
-  expect(streamsForChannels([theirs], all, options)).toMatchObject([{ sendPayloadType: 8, isSending: false, isReceiving: true }]);
+  expect(streamsForChannels([receiveChannel], all, options)).toMatchObject([{ sendPayloadType: 8, isSending: false, isReceiving: true }]);
   expect(streamsForChannels([], all, options)).toMatchObject([{ kind: 'audio', isSending: false, isReceiving: true }]);
 });
 
 it("a receive-only stream follows a sender's new address, but not a guessed port", () => {
   const options = optionsOf();
   const at = (port: number) => ({ host: '127.0.0.1', port });
-  const theirs = channel('audio', 'receive', 'PCMA', 8);
-  const both = streamsForChannels([{ ...theirs, direction: 'send', rtp: at(3000) }, theirs], [], options);
-  expect(streamsForChannels([theirs], both, options)).toMatchObject([{ remote: { port: 3000, rtcpPort: 4001 } }]);
-  expect(streamsForChannels([{ ...theirs, rtp: at(5000), rtcp: at(5001) }], both, options)).toMatchObject([{ remote: { port: 5000 } }]);
+  const receiveChannel = channel('audio', 'receive', 'PCMA', 8);
+  const both = streamsForChannels([{ ...receiveChannel, direction: 'send', rtp: at(3000) }, receiveChannel], [], options);
+  expect(streamsForChannels([receiveChannel], both, options)).toMatchObject([{ remote: { port: 3000, rtcpPort: 4001 } }]);
+  expect(streamsForChannels([{ ...receiveChannel, rtp: at(5000), rtcp: at(5001) }], both, options)).toMatchObject([
+    { remote: { port: 5000 } },
+  ]);
 });
 
 it('G.722.1 and H.263 packets match their bitrate', () => {
@@ -116,14 +118,14 @@ it('G.722.1 and H.263 packets match their bitrate', () => {
 
 const h264Of = (video: unknown) =>
   createScriptSelector(h323StreamsOf(optionsOf({ media: { video } })).video || 'video-150k', () => new Uint8Array())('H264', null)!;
-const pictures = [
+const videoSettings = [
   { bitrate: 150_000, framesPerSecond: 15, keyframeEvery: '2s' },
   { bitrate: 250_000, framesPerSecond: 1, keyframeEvery: '2s' },
   { bitrate: 384_000, framesPerSecond: 10, keyframeEvery: '300ms' },
   { bitrate: 2_000_000, framesPerSecond: 30, keyframeEvery: '100ms' },
 ];
 
-it.each(pictures)('H.264 with %j matches its bitrate and uses single NAL units', (video) => {
+it.each(videoSettings)('H.264 with %j matches its bitrate and uses single NAL units', (video) => {
   const script = h264Of(video);
   expect(scriptBitsPerSecond(script) / video.bitrate).toBeCloseTo(1, 2);
   expect(script.packets.filter(({ payload }) => (payload[0]! & 0x1f) > 23 || payload.length > 1200)).toEqual([]);
@@ -132,7 +134,7 @@ it.each(pictures)('H.264 with %j matches its bitrate and uses single NAL units',
 const ffmpeg = needs('ffmpeg');
 
 it.skipIf(ffmpeg.isMissing)(ffmpeg.title('ffmpeg decodes the H.264 into distinct frames'), () => {
-  const packets = pictures.flatMap((video) => h264Of(video).packets);
+  const packets = videoSettings.flatMap((video) => h264Of(video).packets);
   const input = Buffer.concat(packets.flatMap(({ payload }) => [Buffer.of(0, 0, 0, 1), payload]));
   const command = '-v error -err_detect explode -threads 1 -f h264 -i - -fps_mode passthrough -f framemd5 -';
   const { stdout, stderr } = spawnSync('ffmpeg', command.split(' '), { input, encoding: 'utf8' });

@@ -32,9 +32,9 @@ it('normalizes users, phone numbers, PINs and header values', () => {
 });
 
 it('uses a complete URI from a data file unchanged', () => {
-  const whole = (call: string): string | undefined =>
+  const renderUri = (call: string): string | undefined =>
     compileSip({ ...options, call }).call?.render({ 'data.uri': 'sip:a b@h', 'data.rest': 'ann@h;x=1', 'data.phone': '+49 171 1' });
-  expect(whole('${data.uri}')).toBe('sip:a b@h');
-  expect(whole('sip:${data.rest}')).toBe('sip:ann@h;x=1');
-  expect(whole('tel:${data.phone}')).toBe('tel:+491711');
+  expect(renderUri('${data.uri}')).toBe('sip:a b@h');
+  expect(renderUri('sip:${data.rest}')).toBe('sip:ann@h;x=1');
+  expect(renderUri('tel:${data.phone}')).toBe('tel:+491711');
 });

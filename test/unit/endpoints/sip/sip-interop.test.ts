@@ -6,7 +6,7 @@ import type { EndpointContext } from '../../../../node/api/endpoint.ts';
 import { createRng } from '../../../../node/base/rng.ts';
 import type { SipGroup } from '../../../../node/endpoints/sip/group.ts';
 import { SipPhone } from '../../../../node/endpoints/sip/phone.ts';
-import { hostNameIn, withAddress } from '../../../../node/endpoints/sip/sdp-hostnames.ts';
+import { findSdpHostName, replaceSdpHostName } from '../../../../node/endpoints/sip/sdp-hostnames.ts';
 import { compileTemplate } from '../../../../node/plan/template.ts';
 import { Demux, type DemuxStream, UNBOUND } from '../../../../node/protocols/media/demux.ts';
 import { parseSdp } from '../../../../node/protocols/media/sdp/sdp.ts';
@@ -41,8 +41,8 @@ const sdp = (host: string, port: string): string =>
 describe('a session description', () => {
   it('may contain host names, which are resolved', () => {
     const description = sdp('media.example.com', '4000');
-    expect([hostNameIn(description), hostNameIn(sdp('10.0.0.1', '4000'))]).toEqual(['media.example.com', null]);
-    expect(withAddress(description, 'media.example.com', '10.0.0.9')).toBe(sdp('10.0.0.9', '4000'));
+    expect([findSdpHostName(description), findSdpHostName(sdp('10.0.0.1', '4000'))]).toEqual(['media.example.com', null]);
+    expect(replaceSdpHostName(description, 'media.example.com', '10.0.0.9')).toBe(sdp('10.0.0.9', '4000'));
   });
 
   it('may specify a port count of one', () => {
@@ -91,24 +91,24 @@ describe('media from an unsignaled address', () => {
     candidate: null,
     silentMs: 200,
   });
-  const STRANGER = 77;
+  const UNSIGNALED_ADDRESS = 77;
 
   it('is assigned to the only stream that awaits its source, until that source sends', () => {
     const demux = new Demux(() => 0);
     demux.add(stream(3, 10), true);
-    expect(demux.learn(1, STRANGER, 5, 0, 0)).toBe(3);
+    expect(demux.learn(1, UNSIGNALED_ADDRESS, 5, 0, 0)).toBe(3);
     expect(demux.learn(1, 10, 6, 0, 0)).toBe(3);
-    expect([demux.learn(1, STRANGER, 8, 0, 0), demux.dropReason]).toEqual([-1, 'stranger']);
+    expect([demux.learn(1, UNSIGNALED_ADDRESS, 8, 0, 0), demux.dropReason]).toEqual([-1, 'stranger']);
   });
 
   it('is rejected if two streams are waiting', () => {
     const demux = new Demux(() => 0);
     demux.add(stream(3, 10), true);
     demux.add(stream(4, 11), true);
-    expect([demux.learn(1, STRANGER, 5, 0, 0), demux.dropReason]).toEqual([-1, 'stranger']);
+    expect([demux.learn(1, UNSIGNALED_ADDRESS, 5, 0, 0), demux.dropReason]).toEqual([-1, 'stranger']);
     // The other stream now has its source, so the assignment is unambiguous.
     demux.learn(1, 10, 6, 0, 0);
-    expect(demux.learn(1, STRANGER, 5, 0, 0)).toBe(4);
+    expect(demux.learn(1, UNSIGNALED_ADDRESS, 5, 0, 0)).toBe(4);
   });
 });
 

@@ -4,13 +4,13 @@ import { expect, it } from 'vitest';
 import { buildSippCommand, compileDestination, controlCommands, reservedFlagReason } from '../../../../node/endpoints/sipp/command.ts';
 import { endpointType } from '../../../../node/endpoints/sipp/index.ts';
 import { optionsSchema, type SippOptions } from '../../../../node/endpoints/sipp/options.ts';
-import { classifySippExit, firstErrorIn } from '../../../../node/endpoints/sipp/outcome.ts';
+import { classifySippExit, findFirstError } from '../../../../node/endpoints/sipp/outcome.ts';
 import { NO_FILES } from '../../../../node/scenario/endpoint-kind.ts';
 import { filesOf } from '../../../support/scenarios.ts';
 
-const optionsOf = (written: object = {}): SippOptions => optionsSchema.parse({ server: '127.0.0.1', ...written });
-const text = (written: object, slots = 4, scenarioFolder = '/run'): string => {
-  const options = optionsOf(written);
+const optionsOf = (overrides: object = {}): SippOptions => optionsSchema.parse({ server: '127.0.0.1', ...overrides });
+const text = (overrides: object, slots = 4, scenarioFolder = '/run'): string => {
+  const options = optionsOf(overrides);
   const destination = compileDestination(options)({ 'endpoint.id': 'e7' });
   if (typeof destination === 'string') throw new Error(destination);
   return buildSippCommand(options, {
@@ -31,14 +31,14 @@ it('sets one user per endpoint, or a call rate with a limit', () => {
 });
 
 it('resolves files relative to the scenario, renders templates, and ends with the server', () => {
-  const written = {
+  const overrides = {
     server: '10.0.0.1',
     scenario: './a.xml',
     inject: ['./u.csv'],
     user: '${endpoint.id}',
     keys: { room: 'r-${endpoint.id}' },
   };
-  const line = text({ ...written, auth: { user: 'u', password: 'p' }, args: ['-trace_logs', '10.9.9.9'] });
+  const line = text({ ...overrides, auth: { user: 'u', password: 'p' }, args: ['-trace_logs', '10.9.9.9'] });
   expect(line).toContain('-sf /run/a.xml -inf /own/u.csv ');
   expect(line).toContain('-s e7 -au u -ap p -key room r-e7 ');
   expect(line).toMatch(/-trace_logs 10\.9\.9\.9 10\.0\.0\.1:5060$/);
@@ -69,9 +69,9 @@ it.each([
   [{ server: 'sip:x@y' }, true, true, ['QUILT_SIPP_SERVER']],
   [{ server: '${targets.sip}' }, true, true, []],
   [{ args: ['-rsa', '10.9.9.9'] }, true, true, ['QUILT_SIPP_ARGUMENT']],
-])('check() of %j, sipp installed: %s, files exist: %s', (written, isThere, hasFiles, codes) => {
-  const facts = { ...NO_FILES, commandExists: () => isThere, fileExists: () => hasFiles };
-  const problems = endpointType.check?.(optionsOf(written), facts) ?? [];
+])('check() of %j, sipp installed: %s, files exist: %s', (overrides, isInstalled, hasFiles, codes) => {
+  const environment = { ...NO_FILES, commandExists: () => isInstalled, fileExists: () => hasFiles };
+  const problems = endpointType.check?.(optionsOf(overrides), environment) ?? [];
   expect(problems.map(({ code }) => code)).toEqual(codes);
   for (const { hint } of problems) expect(hint).toMatch(/./);
 });
@@ -81,10 +81,10 @@ it.each([
   ['<send>INVITE sip:[field0]@h</send>', [], 'uses [field0], but there is no injection file'],
   ['<send>INVITE sip:[field2]@h</send>', ['./users.csv'], 'uses [field2], but the last field of ./users.csv is [field1]'],
   ['<send>INVITE sip:[field1]@h</send><recv request="BYE"/>', ['./users.csv'], null],
-])('check() reads the XML: %s', (messages, inject, said) => {
+])('check() reads the XML: %s', (messages, inject, expected) => {
   const files = filesOf({ './call.xml': `<scenario>${messages}</scenario>`, './users.csv': 'SEQUENTIAL\nann;one\nbob;two\n' });
   const problems = endpointType.check?.(optionsOf({ scenario: './call.xml', inject }), { ...files, commandExists: () => true }) ?? [];
-  expect(problems.map(({ message }) => message)).toEqual(said === null ? [] : [expect.stringContaining(said)]);
+  expect(problems.map(({ message }) => message)).toEqual(expected === null ? [] : [expect.stringContaining(expected)]);
 });
 
 it('costs more with more calls', () => {
@@ -117,10 +117,10 @@ it.each([
 });
 
 it("finds the first error after SIPp's startup output", () => {
-  const line = (of: string): string => `2026-11-25\t13:42:52.860668\t1795614172.860668: ${of}\n`;
-  expect(firstErrorIn(`Resolving remote host 'nohost.invalid'... ${line("Unknown remote host 'nohost.invalid'.")}Use 'sipp -h'\n`)).toBe(
+  const line = (message: string): string => `2026-11-25\t13:42:52.860668\t1795614172.860668: ${message}\n`;
+  expect(findFirstError(`Resolving remote host 'nohost.invalid'... ${line("Unknown remote host 'nohost.invalid'.")}Use 'sipp -h'\n`)).toBe(
     "Unknown remote host 'nohost.invalid'.",
   );
-  expect(firstErrorIn(line('one') + line('two'))).toBe('one');
-  expect(firstErrorIn("Resolving remote host '127.0.0.1'... Done.\n")).toBe('');
+  expect(findFirstError(line('one') + line('two'))).toBe('one');
+  expect(findFirstError("Resolving remote host '127.0.0.1'... Done.\n")).toBe('');
 });

@@ -4,15 +4,15 @@ import { describe, expect, it } from 'vitest';
 import { normalizeSippXml, sippRequirementsOf } from '../../../../node/base/programs/sipp-scenario.ts';
 import { fieldCountOf, type InjectionFile, readInjection, renderInjectionPartition } from '../../../../node/endpoints/sipp/injection.ts';
 
-function injectionIn(text: string): InjectionFile {
-  const read = readInjection(Buffer.from(text));
-  if (!read.ok) throw new Error(read.problems[0]?.message);
-  return read.value;
+function parseInjection(text: string): InjectionFile {
+  const parsed = readInjection(Buffer.from(text));
+  if (!parsed.ok) throw new Error(parsed.problems[0]?.message);
+  return parsed.value;
 }
-const rowsOf = (text: string): readonly string[] => injectionIn(text).rows;
+const rowsOf = (text: string): readonly string[] => parseInjection(text).rows;
 
 describe('injection files', () => {
-  const users = injectionIn(`SEQUENTIAL\n${Array.from({ length: 10 }, (_, index) => `u${index};p${index}`).join('\n')}\n`);
+  const users = parseInjection(`SEQUENTIAL\n${Array.from({ length: 10 }, (_, index) => `u${index};p${index}`).join('\n')}\n`);
   const usersOf = (part: number, parts: number, used = 0): string[] =>
     renderInjectionPartition(users, part, parts, used).trim().split('\n').slice(1);
 
@@ -44,7 +44,7 @@ describe('injection files', () => {
   it('are unquoted if a spreadsheet quoted them, and otherwise read as SIPp does', () => {
     expect(rowsOf('SEQUENTIAL;;\r\n"1001";"say ""hi""";0049\r\n1002;b;0050\r\n')).toEqual(['1001;say "hi";0049', '1002;b;0050']);
     expect(rowsOf('SEQUENTIAL\n"Ann Lee";1001\n')).toEqual(['"Ann Lee";1001']);
-    expect(fieldCountOf(injectionIn('SEQUENTIAL\nann;one\nbob;two;\n'))).toBe(3);
+    expect(fieldCountOf(parseInjection('SEQUENTIAL\nann;one\nbob;two;\n'))).toBe(3);
   });
 
   it.each([
@@ -57,8 +57,8 @@ describe('injection files', () => {
   });
 
   it('are not partitioned if they use PRINTF', () => {
-    const printed = injectionIn('SEQUENTIAL,PRINTF=1000\nu%06d;\n');
-    expect(renderInjectionPartition(printed, 3, 4, 0)).toBe('SEQUENTIAL,PRINTF=1000\nu%06d;\n');
+    const printfFile = parseInjection('SEQUENTIAL,PRINTF=1000\nu%06d;\n');
+    expect(renderInjectionPartition(printfFile, 3, 4, 0)).toBe('SEQUENTIAL,PRINTF=1000\nu%06d;\n');
   });
 });
 
@@ -73,10 +73,12 @@ describe('a scenario', () => {
   });
 
   it('reports whether it places calls, and how many injection fields it uses', () => {
-    const needs = (text: string): unknown => sippRequirementsOf(Buffer.from(`<scenario><nop/>${text}</scenario>`));
+    const requirementsOf = (text: string): unknown => sippRequirementsOf(Buffer.from(`<scenario><nop/>${text}</scenario>`));
     const calling = '<!-- <recv request="BYE"/> --><send>INVITE sip:[field0]@h [field2] [field7 file="b.csv"]</send><recv request="BYE"/>';
-    expect(needs(calling)).toMatchObject({ value: { isServer: false, fields: 3 } });
-    expect(needs('<recv crlf="true" request="INVITE"></recv><send>200</send>')).toMatchObject({ value: { isServer: true, fields: 0 } });
+    expect(requirementsOf(calling)).toMatchObject({ value: { isServer: false, fields: 3 } });
+    expect(requirementsOf('<recv crlf="true" request="INVITE"></recv><send>200</send>')).toMatchObject({
+      value: { isServer: true, fields: 0 },
+    });
   });
 
   it('may contain a bare ampersand and comments; other files are rejected', () => {

@@ -38,9 +38,9 @@ const rowOf = (...cells: (number | string)[]): string => `${cells.join(';')};`;
 
 it('records the increments of counters, and sums gauges', () => {
   const { sums, samples, statistics } = createFixture();
-  expect(statistics.row(rowOf(...COLUMNS))).toBe(false);
-  expect(statistics.row(rowOf(3, 10, 4, 6, 0, 0, 0, 0, 2, '00:00:01:008000'))).toBe(true);
-  expect(statistics.row(rowOf(3, 25, 2, 20, 3, 1, 1, 2, 7, '00:00:00:500000'))).toBe(true);
+  expect(statistics.parseRow(rowOf(...COLUMNS))).toBe(false);
+  expect(statistics.parseRow(rowOf(3, 10, 4, 6, 0, 0, 0, 0, 2, '00:00:01:008000'))).toBe(true);
+  expect(statistics.parseRow(rowOf(3, 25, 2, 20, 3, 1, 1, 2, 7, '00:00:00:500000'))).toBe(true);
   expect(sums).toMatchObject({
     sipp_calls: 25,
     sipp_calls_succeeded: 20,
@@ -54,7 +54,7 @@ it('records the increments of counters, and sums gauges', () => {
 
 it('reports the causes of failed calls, and counts those that SIPp does not explain', () => {
   const { sums, failed, statistics } = createFixture();
-  for (const line of [rowOf(...COLUMNS), rowOf(3, 5, 0, 0, 4, 2, 1, 0, 0, '00:00:00:000000')]) statistics.row(line);
+  for (const line of [rowOf(...COLUMNS), rowOf(3, 5, 0, 0, 4, 2, 1, 0, 0, '00:00:00:000000')]) statistics.parseRow(line);
   expect(failed.sort()).toEqual(['other', 'timeout', 'timeout', 'unexpected-message']);
   expect(sums['sipp_calls_failed timeout']).toBe(2);
   expect(statistics.failed()).toBe(4);
@@ -62,7 +62,7 @@ it('reports the causes of failed calls, and counts those that SIPp does not expl
 
 it('counts calls in progress at exit as cut, and removes them from the gauge', () => {
   const { sums, failed, statistics } = createFixture();
-  for (const line of [rowOf(...COLUMNS), rowOf(3, 5, 5, 0, 0, 0, 0, 0, 0, '00:00:00:000000')]) statistics.row(line);
+  for (const line of [rowOf(...COLUMNS), rowOf(3, 5, 5, 0, 0, 0, 0, 0, 0, '00:00:00:000000')]) statistics.parseRow(line);
   statistics.close();
   expect(sums).toMatchObject({ sipp_calls_cut: 5, sipp_calls_active: 0 });
   expect(failed).toEqual([]);
@@ -70,20 +70,20 @@ it('counts calls in progress at exit as cut, and removes them from the gauge', (
 
 it('ignores partial rows and decreasing counters', () => {
   const { sums, statistics } = createFixture();
-  statistics.row(rowOf(...COLUMNS));
-  statistics.row(rowOf(3, 9, 0, 9, 0, 0, 0, 0, 0, ''));
-  expect(statistics.row('3;12')).toBe(false);
-  statistics.row(rowOf(3, 4, 0, 4, 0, 0, 0, 0, 0, ''));
+  statistics.parseRow(rowOf(...COLUMNS));
+  statistics.parseRow(rowOf(3, 9, 0, 9, 0, 0, 0, 0, 0, ''));
+  expect(statistics.parseRow('3;12')).toBe(false);
+  statistics.parseRow(rowOf(3, 4, 0, 4, 0, 0, 0, 0, 0, ''));
   expect(sums.sipp_calls).toBe(9);
 });
 
 it('records response times by timer, and takes the highest timer count as the answered calls', () => {
   const { samples, statistics } = createFixture();
   const lines = ['Date_ms;response_time_ms;rtd_no', '4.001;4;1', '5.0;12.5;1', '5.2;700;invite', '6;x;1', '6;-1;1', '6'];
-  for (const line of lines) statistics.responseTime(line);
+  for (const line of lines) statistics.parseResponseTime(line);
   expect(samples).toEqual({ 'sipp_response_time 1': [4, 12.5], 'sipp_response_time invite': [700] });
   expect(statistics.answered()).toBe(2);
-  for (let index = 0; index < 50; index++) statistics.responseTime(`1;1;name${index}`);
+  for (let index = 0; index < 50; index++) statistics.parseResponseTime(`1;1;name${index}`);
   expect(Object.keys(samples).length).toBeLessThan(25);
   expect(samples['sipp_response_time other']?.length).toBe(32);
 });

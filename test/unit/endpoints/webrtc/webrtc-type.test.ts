@@ -5,19 +5,19 @@ import { expect, it } from 'vitest';
 import type { EndpointType } from '../../../../node/api/endpoint.ts';
 import { createRng } from '../../../../node/base/rng.ts';
 import { renderProblems } from '../../../../node/base/yaml/problems.ts';
-import { iceServersIn } from '../../../../node/endpoints/webrtc/http-fields.ts';
+import { parseIceServerLinks } from '../../../../node/endpoints/webrtc/http-fields.ts';
 import { endpointType } from '../../../../node/endpoints/webrtc/index.ts';
 import { RoomRoster } from '../../../../node/endpoints/webrtc/roster.ts';
 import { isTurnOf } from '../../../../node/endpoints/webrtc/speaker-turns.ts';
 import { parseScenario } from '../../../../node/scenario/parse.ts';
 import { quickScenario } from '../../../../node/scenario/quick.ts';
 
-const read = (text: string) => parseScenario(text, 'a.yaml', { endpointTypes: [endpointType as EndpointType<unknown>] });
+const parse = (text: string) => parseScenario(text, 'a.yaml', { endpointTypes: [endpointType as EndpointType<unknown>] });
 const scenarioOf = (behavior: string): string =>
   `name: a\ngroups:\n  a:\n    type: webrtc\n    load: { endpoints: 1, shape: [{ step: 100%, for: 1s }] }\n    behavior: { ${behavior} }`;
 
 function groupOf(text: string) {
-  const result = read(text);
+  const result = parse(text);
   if (!result.ok) throw new Error(renderProblems(result.problems));
   return result.value.groups[0];
 }
@@ -43,9 +43,9 @@ it.each([
   ['custom: { steps: [{ url: http://a/ }] }', 'no step sends a description'],
   ['custom: { steps: [{ text: hello }] }', 'messages need a WebSocket'],
   ["custom: { steps: [{ url: http://a/, text: '${sdp.offer}' }] }", 'no step captures the answer'],
-])('rejects %s', (behavior, words) => {
-  const result = read(scenarioOf(behavior));
-  expect(result.ok ? '' : result.problems.map(({ message, hint, key }) => `${key} ${message} ${hint}`).join()).toContain(words);
+])('rejects %s', (behavior, expectedText) => {
+  const result = parse(scenarioOf(behavior));
+  expect(result.ok ? '' : result.problems.map(({ message, hint, key }) => `${key} ${message} ${hint}`).join()).toContain(expectedText);
 });
 
 it('derives its cost from the packet rate in both directions', () => {
@@ -74,7 +74,7 @@ it('parses ICE servers from Link headers', () => {
     '<stun:a>; rel=ice-server, <https://b>; rel="next"',
     '<turn:c?transport=udp>; rel="ice-server"; username="<u>, v"; credential="p;\\""',
   ];
-  expect(iceServersIn(fields)).toEqual([{ url: 'stun:a' }, { url: 'turn:c?transport=udp', username: '<u>, v', credential: 'p;"' }]);
+  expect(parseIceServerLinks(fields)).toEqual([{ url: 'stun:a' }, { url: 'turn:c?transport=udp', username: '<u>, v', credential: 'p;"' }]);
 });
 
 it('gives each turn to one participant, and every participant a turn', () => {
@@ -86,7 +86,7 @@ it('keeps its chosen publishers, and replaces one that leaves', () => {
   const roster = new RoomRoster<string>();
   for (const id of 'abcd') roster.set(id, id);
   const choose = () => roster.choose(2, (id) => id !== 'd', createRng(1));
-  const [gone = '', kept] = choose();
-  roster.delete(gone);
-  expect(choose()).toEqual([kept, [...'abc'].find((id) => id !== gone && id !== kept)]);
+  const [departed = '', kept] = choose();
+  roster.delete(departed);
+  expect(choose()).toEqual([kept, [...'abc'].find((id) => id !== departed && id !== kept)]);
 });

@@ -18,7 +18,7 @@ import {
 
 const steady = [failedThreshold('<')];
 const ALL = { share: 1 };
-const lengthOf = ({ fromMs, toMs }: RecordedInjection): number => (toMs ?? Number.POSITIVE_INFINITY) - fromMs;
+const durationOf = ({ fromMs, toMs }: RecordedInjection): number => (toMs ?? Number.POSITIVE_INFINITY) - fromMs;
 
 async function runToEnd(init: FaultSchedulerHarnessInit): Promise<ReturnType<typeof createFaultSchedulerHarness>> {
   const swarm = createFaultSchedulerHarness(init);
@@ -28,8 +28,15 @@ async function runToEnd(init: FaultSchedulerHarnessInit): Promise<ReturnType<typ
 
 describe('a scheduled fault', () => {
   it('is injected on all matching hosts at its scheduled time, and is annotated as a band', async () => {
-    const { deeds, notes, view } = await runToEnd({ zones: 'abb', faults: [faultOf('zone', { where: [{ zone: 'b' }], pick: ALL })] });
-    expect(deeds.map(({ node, fromMs, toMs }) => `${node} ${fromMs} ${toMs}`).sort()).toEqual(['scout1 10000 12000', 'scout2 10000 12000']);
+    const {
+      deeds: injected,
+      notes,
+      view,
+    } = await runToEnd({ zones: 'abb', faults: [faultOf('zone', { where: [{ zone: 'b' }], pick: ALL })] });
+    expect(injected.map(({ node, fromMs, toMs }) => `${node} ${fromMs} ${toMs}`).sort()).toEqual([
+      'scout1 10000 12000',
+      'scout2 10000 12000',
+    ]);
     expect(bandsOf(notes, new Set(['fault']))).toMatchObject([{ fromMs: 10_000, toMs: 12_000 }]);
     expect(peerContextOf(view).peers).toContainEqual({ labels: { host: 'scout0', zone: 'a' }, addresses: ['10.0.0.3'] });
     expect([...view.facts.done.keys()]).toContain('scout0');
@@ -52,22 +59,22 @@ describe('a scheduled fault', () => {
   });
 
   it('is skipped if the target is not in its steady state', async () => {
-    const { deeds, plays } = await runToEnd({ steady, faults: [faultOf('one')], isFailing: () => true });
-    expect(deeds).toEqual([]);
+    const { deeds: injected, plays } = await runToEnd({ steady, faults: [faultOf('one')], isFailing: () => true });
+    expect(injected).toEqual([]);
     expect(plays()[0]?.skipped).toEqual({ cause: 'unsteady', why: expect.stringContaining('failed rate<0.01, observed 50') });
   });
 
   it('follows another fault once the steady state is restored', async () => {
     const faults = [faultOf('one'), faultOf('two', { when: { kind: 'after-fault', fault: 'one', waitMs: 8000 } })];
-    const { deeds } = await runToEnd({ steady, faults, isFailing: (atMs) => atMs >= 10_000 && atMs < 15_000 });
-    expect(Math.abs((deeds[1]?.fromMs ?? 0) - 23_000)).toBeLessThanOrEqual(1000);
+    const { deeds: injected } = await runToEnd({ steady, faults, isFailing: (atMs) => atMs >= 10_000 && atMs < 15_000 });
+    expect(Math.abs((injected[1]?.fromMs ?? 0) - 23_000)).toBeLessThanOrEqual(1000);
   });
 
   it('waits for its threshold', async () => {
     const faults = [faultOf('one', { when: { kind: 'after-thresholds', thresholds: [failedThreshold('>')], waitMs: 0 } })];
-    const { deeds } = await runToEnd({ faults, isFailing: (atMs) => atMs >= 12_000 });
-    expect(deeds[0]?.fromMs).toBeGreaterThan(12_000);
-    expect(deeds[0]?.fromMs).toBeLessThan(18_100);
+    const { deeds: injected } = await runToEnd({ faults, isFailing: (atMs) => atMs >= 12_000 });
+    expect(injected[0]?.fromMs).toBeGreaterThan(12_000);
+    expect(injected[0]?.fromMs).toBeLessThan(18_100);
     expect((await runToEnd({ faults })).plays()).toMatchObject([{ dueSwarmMs: null }]);
   });
 
@@ -129,16 +136,17 @@ describe('a scheduled fault', () => {
     await swarm.until(5000 + createRng(seed).below(15_000));
     swarm.story.kill('seed');
     await swarm.until();
-    expect(swarm.deeds.map((deed) => `${deed.name} ${lengthOf(deed)}`)).toEqual(['one 2000', 'two 2000']);
+    expect(swarm.deeds.map((injection) => `${injection.name} ${durationOf(injection)}`)).toEqual(['one 2000', 'two 2000']);
   });
 });
 
 describe('a search', () => {
   it('doubles the duration until the target does not recover', async () => {
     const faults = [faultOf('longer', { search: { grow: 'for', forMsMax: 60_000 } })];
-    const isFailing = (_atMs: number, deeds: readonly RecordedInjection[]): boolean => deeds.some((deed) => lengthOf(deed) > 5000);
-    const { deeds, plays } = await runToEnd({ steady, faults, isFailing, durationMs: 90_000 });
-    expect(deeds.map(lengthOf)).toEqual([2000, 4000, 8000]);
+    const isFailing = (_atMs: number, injected: readonly RecordedInjection[]): boolean =>
+      injected.some((injection) => durationOf(injection) > 5000);
+    const { deeds: injected, plays } = await runToEnd({ steady, faults, isFailing, durationMs: 90_000 });
+    expect(injected.map(durationOf)).toEqual([2000, 4000, 8000]);
     expect(plays().map(({ settled }) => settled?.isSteady)).toEqual([true, true, false]);
   });
 
@@ -153,7 +161,7 @@ describe('a search', () => {
     await swarm.until(10_500);
     swarm.order({ do: 'heal', id: 'h', name: null });
     await swarm.until();
-    expect(swarm.deeds.map((deed) => lengthOf(deed) < 1500)).toEqual([true]);
+    expect(swarm.deeds.map((injection) => durationOf(injection) < 1500)).toEqual([true]);
   });
 });
 
@@ -177,16 +185,16 @@ describe('the load', () => {
   });
 
   it.each(['scout0', 'scout1'])('starts when %s rejects a fault that another scout allows', async (node) => {
-    const { deeds } = await runToEnd({ rejectingNodes: [node], faults: [faultOf('one')] });
-    expect(deeds.map((deed) => deed.node !== node)).toEqual([true]);
+    const { deeds: injected } = await runToEnd({ rejectingNodes: [node], faults: [faultOf('one')] });
+    expect(injected.map((injection) => injection.node !== node)).toEqual([true]);
   });
 });
 
 describe('authority', () => {
-  const far = faultOf('far', { where: [{ zone: 'a' }], when: { kind: 'at', atMs: 99_000 } });
+  const farFault = faultOf('far', { where: [{ zone: 'a' }], when: { kind: 'at', atMs: 99_000 } });
 
   it('lets the operator inject a fault, once per command', async () => {
-    const swarm = createFaultSchedulerHarness({ faults: [far] });
+    const swarm = createFaultSchedulerHarness({ faults: [farFault] });
     for (const atMs of [1000, 10_000]) {
       await swarm.until(atMs);
       swarm.order({ do: 'break', id: 'b', fault: 'far' });
@@ -196,18 +204,18 @@ describe('authority', () => {
   });
 
   it('ignores members, and limits the coordinator to the hosts that the operator selected', async () => {
-    const swarm = createFaultSchedulerHarness({ faults: [far] });
+    const swarm = createFaultSchedulerHarness({ faults: [farFault] });
     await swarm.until(1000);
-    const cue = { say: 'cue', term: 1, id: swarm.plays()[0]?.id, atSwarmMs: swarm.story.nowMs() + 2000, seed: 0, skipped: null };
-    swarm.story.give('n1', { type: 'word', word: { ...cue, nodes: ['scout0'] } });
-    swarm.story.give('seed', { type: 'word', word: { do: 'break', id: 'b', fault: 'far' } });
-    swarm.story.give('seed', { type: 'word', word: { ...cue, nodes: ['scout1'] } });
+    const dispatch = { say: 'cue', term: 1, id: swarm.plays()[0]?.id, atSwarmMs: swarm.story.nowMs() + 2000, seed: 0, skipped: null };
+    swarm.story.dispatch('n1', { type: 'word', word: { ...dispatch, nodes: ['scout0'] } });
+    swarm.story.dispatch('seed', { type: 'word', word: { do: 'break', id: 'b', fault: 'far' } });
+    swarm.story.dispatch('seed', { type: 'word', word: { ...dispatch, nodes: ['scout1'] } });
     await swarm.until();
     expect(swarm.deeds).toEqual([]);
     expect(swarm.plays()).toMatchObject([{ hosts: [{ node: 'scout1', why: "this node does not match the fault's host selection" }] }]);
   });
 
   it('needs only wire version 1', () => {
-    expect(bodyShapes.fault(wrapFaultReport('run', permitCommandOf(far)))).toBe(true);
+    expect(bodyShapes.fault(wrapFaultReport('run', permitCommandOf(farFault)))).toBe(true);
   });
 });

@@ -8,19 +8,19 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { inspectHost } from '../../../../node/app/faults/host-faults.ts';
 import type { FaultScope } from '../../../../node/faults/fault.ts';
-import { cgroupIn } from '../../../../node/faults/scout/cgroups.ts';
+import { parseCgroup } from '../../../../node/faults/scout/cgroups.ts';
 import { policyViolationOf } from '../../../../node/faults/scout/fault-policy.ts';
 import { realFolderOf, targetProcessesOf } from '../../../../node/faults/scout/fault-targets.ts';
 import { findProcesses } from '../../../../node/faults/scout/processes.ts';
 import { MONITOR_ONLY, parseScoutFile, readScoutFile } from '../../../../node/faults/scout/scout-file.ts';
 import { faultType as pause } from '../../../../node/faults/types/pause.ts';
-import { throttlesOf } from '../../../../node/faults/types/slow-disk.ts';
+import { throttleChanges } from '../../../../node/faults/types/slow-disk.ts';
 import { faultOf, PEER_CONTEXT, scoutFileOf } from '../../../support/faults/fault-harness.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'quilt-scout-file-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-function saved(name: string, content: string | Buffer): string {
+function saveFile(name: string, content: string | Buffer): string {
   writeFileSync(join(folder, name), content);
   return join(folder, name);
 }
@@ -29,9 +29,9 @@ describe('reading', () => {
   it("parses the manual's example, also as UTF-16 with CRLF", () => {
     const manual = readFileSync(new URL('../../../../docs/faults.md', import.meta.url), 'utf8');
     const text = /^# scout\.yaml\n[^`]*/m.exec(manual)?.[0] ?? '';
-    const read = readScoutFile(saved('windows.yaml', Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`, 'utf16le')));
-    expect(read).toMatchObject({ value: { allow: { atOnce: 2, longest: 120_000 } } });
-    expect(read).toEqual(parseScoutFile(text, 'scout.yaml'));
+    const parsed = readScoutFile(saveFile('windows.yaml', Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`, 'utf16le')));
+    expect(parsed).toMatchObject({ value: { allow: { atOnce: 2, longest: 120_000 } } });
+    expect(parsed).toEqual(parseScoutFile(text, 'scout.yaml'));
   });
 
   it.each(['', 'allow:\n  # faults: all\n'])('allows nothing with %j', (text) => {
@@ -48,10 +48,10 @@ describe('reading', () => {
     ['processes: { a: { comm: a, unit: a } }', /exactly one/],
     ['processes: { a: { cgroup: / } }', /other than the root/],
     ['processes: { a: { unit: "*" } }', /one unit/],
-  ])('rejects %s', (text, said) => {
-    const read = parseScoutFile(`\n${text}`, 'scout.yaml', ['pause']);
-    expect(read).toMatchObject({ problems: [{ line: 2 }] });
-    expect(JSON.stringify(read)).toMatch(said);
+  ])('rejects %s', (text, expectedMessage) => {
+    const parsed = parseScoutFile(`\n${text}`, 'scout.yaml', ['pause']);
+    expect(parsed).toMatchObject({ problems: [{ line: 2 }] });
+    expect(JSON.stringify(parsed)).toMatch(expectedMessage);
   });
 });
 
@@ -66,13 +66,13 @@ describe('permissions', () => {
       paths: ['/srv/a'],
     },
   });
-  const refusal = (reach: FaultScope, forMs?: number) =>
-    policyViolationOf(file, faultOf('pause', 'mixer', forMs), { ...pause, scope: () => reach });
+  const violationOf = (scope: FaultScope, forMs?: number) =>
+    policyViolationOf(file, faultOf('pause', 'mixer', forMs), { ...pause, scope: () => scope });
 
   it('allows a fault within the permitted scope and duration', () => {
     const peers = ['10.1.2.0/24', '10.1.0.1', 'DB.example', { zone: 'b', role: 'media' }];
-    expect(refusal({ processes: ['mixer'], ports: [10, 20], peers, paths: ['/srv/a', '/srv/a/b/'] })).toBeNull();
-    expect(refusal({}, 300_001)).toContain('allow.maxDuration');
+    expect(violationOf({ processes: ['mixer'], ports: [10, 20], peers, paths: ['/srv/a', '/srv/a/b/'] })).toBeNull();
+    expect(violationOf({}, 300_001)).toContain('allow.maxDuration');
   });
 
   it.each<FaultScope>([
@@ -87,16 +87,16 @@ describe('permissions', () => {
     { paths: ['/srv/ab'] },
     { paths: ['/srv/a/../b'] },
     { commands: ['toString'] },
-  ])('denies %j', (reach) => {
-    expect(refusal(reach)).toContain(`allow.${Object.keys(reach)[0]}`);
+  ])('denies %j', (scope) => {
+    expect(violationOf(scope)).toContain(`allow.${Object.keys(scope)[0]}`);
   });
 });
 
 describe.skipIf(process.platform !== 'linux')('fault targets', () => {
-  const contextOf = (written: unknown) => ({
+  const contextOf = (input: unknown) => ({
     ...PEER_CONTEXT,
     host: inspectHost(),
-    file: scoutFileOf(written),
+    file: scoutFileOf(input),
     tag: '',
     forMs: 0,
     seed: 0,
@@ -104,11 +104,11 @@ describe.skipIf(process.platform !== 'linux')('fault targets', () => {
 
   it('are never the scout or its ancestors', () => {
     for (const pid of [1, process.ppid, process.pid])
-      expect(targetProcessesOf('a', contextOf({ processes: { a: { pidFile: saved('pid', `${pid}\n`) } } })).ok).toBe(false);
+      expect(targetProcessesOf('a', contextOf({ processes: { a: { pidFile: saveFile('pid', `${pid}\n`) } } })).ok).toBe(false);
   });
 
   it('are not taken from a stale pid file', () => {
-    const pidFile = saved('pid', `${process.ppid}\n`);
+    const pidFile = saveFile('pid', `${process.ppid}\n`);
     expect(findProcesses({ pidFile })).toHaveLength(1);
     utimesSync(pidFile, 1, 1);
     expect(findProcesses({ pidFile })).toEqual([]);
@@ -119,7 +119,7 @@ describe.skipIf(process.platform !== 'linux')('fault targets', () => {
     const master = spawn('sh', ['-c', script]);
     try {
       const worker = Number(String(await once(master.stdout, 'data')));
-      expect(findProcesses({ pidFile: saved('pid', `${master.pid}\n`) }).map(({ pid }) => pid)).toEqual([master.pid, worker]);
+      expect(findProcesses({ pidFile: saveFile('pid', `${master.pid}\n`) }).map(({ pid }) => pid)).toEqual([master.pid, worker]);
     } finally {
       master.stdin.end();
     }
@@ -135,17 +135,17 @@ describe.skipIf(process.platform !== 'linux')('fault targets', () => {
 describe('cgroups', () => {
   it('are found in v1 and v2, including the subtree mounted in a container', () => {
     const mounts = '30 24 0:26 / /cg/two rw shared:4 - cgroup2 cgroup2 rw\n31 24 0:27 /box /cg/cpu rw - cgroup cgroup rw,cpu,cpuacct\n';
-    expect(cgroupIn('3:cpu,cpuacct:/box/a\n0::/b\n', mounts, 'cpu')).toEqual({ version: 1, path: '/box/a', folder: '/cg/cpu/a' });
-    expect(cgroupIn('3:cpu,cpuacct:/box/a\n0::/b\n', mounts, 'memory')).toEqual({ version: 2, path: '/b', folder: '/cg/two/b' });
-    expect(cgroupIn('3:cpu,cpuacct:/other\n', mounts, 'cpu')).toBeNull();
-    expect(cgroupIn('0::/../other\n', mounts, 'cpu')).toBeNull();
+    expect(parseCgroup('3:cpu,cpuacct:/box/a\n0::/b\n', mounts, 'cpu')).toEqual({ version: 1, path: '/box/a', folder: '/cg/cpu/a' });
+    expect(parseCgroup('3:cpu,cpuacct:/box/a\n0::/b\n', mounts, 'memory')).toEqual({ version: 2, path: '/b', folder: '/cg/two/b' });
+    expect(parseCgroup('3:cpu,cpuacct:/other\n', mounts, 'cpu')).toBeNull();
+    expect(parseCgroup('0::/../other\n', mounts, 'cpu')).toBeNull();
   });
 
   it('v2 keep an existing lower disk limit, and restore their limits on undo', () => {
-    const before = '8:0 rbps=500 wbps=max riops=9000 wiops=max';
-    saved('io.max', `18:0 rbps=1 wbps=1 riops=1 wiops=1\n${before}\n`);
-    expect(throttlesOf({ version: 2, path: '/a', folder }, '8:0', 1000)).toMatchObject([
-      { make: [{ text: '8:0 rbps=500 wbps=1000 riops=9000 wiops=max' }], undo: [{ text: before }] },
+    const original = '8:0 rbps=500 wbps=max riops=9000 wiops=max';
+    saveFile('io.max', `18:0 rbps=1 wbps=1 riops=1 wiops=1\n${original}\n`);
+    expect(throttleChanges({ version: 2, path: '/a', folder }, '8:0', 1000)).toMatchObject([
+      { make: [{ text: '8:0 rbps=500 wbps=1000 riops=9000 wiops=max' }], undo: [{ text: original }] },
     ]);
   });
 });

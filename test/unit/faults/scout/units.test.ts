@@ -20,9 +20,9 @@ it.each([
   ['BoundBy=app.service', 'SIGKILL', 'would stop app.service'],
   ['Transient=yes', 'SIGKILL', 'transient'],
   ['CanStart=no', 'SIGTERM', 'refuse to start'],
-] as const)('a unit with %s, by %s: %s', async (out, signal, why) => {
+] as const)('a unit with %s, by %s: %s', async (out, signal, expectedReason) => {
   const host: HostProbe = { query: async ({ run }) => ({ code: run.includes('idle.service') ? 3 : 0, out, err: '' }) };
-  expect(await unitStopBlocker('db.service', signal, host)).toEqual(why && expect.stringContaining(why));
+  expect(await unitStopBlocker('db.service', signal, host)).toEqual(expectedReason && expect.stringContaining(expectedReason));
 });
 
 it.each([
@@ -30,8 +30,8 @@ it.each([
   ['/box/system.slice/db.service', '/box/init.scope', true],
   ['/machine.slice/box.scope/system.slice/db.service', '/init.scope', false],
   ['/user.slice/user@1000.service/app.slice/db.service', '/init.scope', false],
-])('%s is a unit of the systemd in %s: %s', (path, ofInit, is) => {
-  expect(isInUnit(`0::${path}\n`, 'db.service', `0::${ofInit}\n`)).toBe(is);
+])('%s is a unit of the systemd in %s: %s', (path, initCgroup, expected) => {
+  expect(isInUnit(`0::${path}\n`, 'db.service', `0::${initCgroup}\n`)).toBe(expected);
 });
 
 it('a unit that recovers only briefly is reported as stuck', async () => {
@@ -41,8 +41,8 @@ it('a unit that recovers only briefly is reported as stuck', async () => {
     nowMs = atMs;
     writeFileSync(noFile, '');
   };
-  const machine = { clock: { nowMs: () => nowMs, at: () => () => {}, until }, environment: {}, watchdogPath: '' };
-  expect((await undoAll([{ what: 'db', make: [], undo: [], isGone: { noFile }, lookAgainMs: 500 }], machine)).is).toBe('stuck');
+  const runtime = { clock: { nowMs: () => nowMs, at: () => () => {}, until }, environment: {}, watchdogPath: '' };
+  expect((await undoAll([{ what: 'db', make: [], undo: [], isGone: { noFile }, lookAgainMs: 500 }], runtime)).is).toBe('stuck');
 });
 
 it.skipIf(process.geteuid?.() !== 0)("a user's symlink to root's pid file matches no process (needs root)", () => {

@@ -23,18 +23,18 @@ describe.skipIf(process.platform !== 'linux')('disk-full, on Linux', () => {
   });
 
   it('finds its fill file after the folder was rotated', async () => {
-    const machine = {} as HostRuntime;
+    const runtime = {} as HostRuntime;
     const [today, old] = [join(path, 'today'), join(path, 'old')];
     const file = join(today, 'quilt_1.fill');
     mkdirSync(today);
-    await performAction({ fill: file, leaveBytes: ALL_BYTES }, machine);
+    await performAction({ fill: file, leaveBytes: ALL_BYTES }, runtime);
     renameSync(today, old);
     mkdirSync(today);
-    expect(await isCheckMet({ noFile: file }, machine)).toBe(false);
+    expect(await isCheckMet({ noFile: file }, runtime)).toBe(false);
     expect(shellCommandsOf({ remove: file })).toEqual([expect.stringContaining(old)]);
-    await performAction({ remove: file }, machine);
+    await performAction({ remove: file }, runtime);
     expect(readdirSync(old)).toEqual([]);
     rmSync(old, { recursive: true });
-    expect(await isCheckMet({ noFile: file }, machine)).toBe(true);
+    expect(await isCheckMet({ noFile: file }, runtime)).toBe(true);
   });
 });

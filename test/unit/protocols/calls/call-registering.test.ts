@@ -8,10 +8,10 @@ import { createCallSeries, createRequestSeries } from '../../../../node/protocol
 import { RegistrationManager } from '../../../../node/protocols/calls/registration-manager.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';
 
-const ANSWER = { atMs: 5, responseMs: 5 };
-const AWAY = { side: 'target', cause: 'timeout', detail: '', retryAfterMs: null } as const;
+const RESPONSE = { atMs: 5, responseMs: 5 };
+const TIMEOUT = { side: 'target', cause: 'timeout', detail: '', retryAfterMs: null } as const;
 
-function begin() {
+function startRegistration() {
   const recorder = createStatistics();
   const series = { ...createCallSeries(recorder, 'made'), ...createRequestSeries(recorder, 'made') };
   const clock = { nowMs: () => 0, at: vi.fn() } as unknown as Clock;
@@ -19,11 +19,11 @@ function begin() {
   const context = { signal: session.signal, dueMs: 0, rng: createRng(1), fail: vi.fn() } as unknown as EndpointContext;
   const binding = { state: () => 'registering' as const, refresh: vi.fn(), unregister: vi.fn() };
   const registering = new RegistrationManager({ series, clock }, context, { bind: () => binding });
-  return { registering, binding, life: session, first: registering.register() };
+  return { registering, binding, session: session, first: registering.register() };
 }
 
 it('unregisters when the participant leaves before the response', async () => {
-  const { registering, binding, life: session, first } = begin();
+  const { registering, binding, session, first } = startRegistration();
   session.abort();
   expect(await first).toBe(false);
   await registering.unregister();
@@ -31,14 +31,14 @@ it('unregisters when the participant leaves before the response', async () => {
 });
 
 it('can be awaited after a failure, until it recovers or the session ends', async () => {
-  const { registering, life: session } = begin();
-  registering.registered(ANSWER);
+  const { registering, session } = startRegistration();
+  registering.registered(RESPONSE);
   expect(registering.recovery()).toBeNull();
-  registering.failed(AWAY, true, ANSWER);
-  const back = registering.recovery();
-  registering.registered(ANSWER);
-  registering.failed(AWAY, true, ANSWER);
-  const over = registering.recovery();
+  registering.failed(TIMEOUT, true, RESPONSE);
+  const recovered = registering.recovery();
+  registering.registered(RESPONSE);
+  registering.failed(TIMEOUT, true, RESPONSE);
+  const aborted = registering.recovery();
   session.abort();
-  expect([await back, await over]).toEqual([true, false]);
+  expect([await recovered, await aborted]).toEqual([true, false]);
 });

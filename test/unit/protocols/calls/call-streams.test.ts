@@ -9,7 +9,7 @@ import type { MediaPort, MediaStream, MediaStreamInit, MediaTotals } from '../..
 
 const totals = { packetsReceived: 3 } as MediaTotals;
 
-function createLab() {
+function createHarness() {
   const transcript: string[] = [];
   const startsMs: number[] = [];
   const openStream = ({ remote, series, startAtMs }: MediaStreamInit): MediaStream => {
@@ -47,10 +47,10 @@ function createLab() {
   const port = {} as MediaPort;
   const ports: MediaPorts = { audio: port, video: port, content: port, close: () => {} };
   const streams = new CallStreams(group, ports, { rng: createRng(1) });
-  return { streams, startsMs, told: () => transcript.splice(0) };
+  return { streams, startsMs, takeTranscript: () => transcript.splice(0) };
 }
 
-const agreed = (kind: NegotiatedStream['kind'], port: number, over: Partial<NegotiatedStream> = {}): NegotiatedStream => ({
+const negotiated = (kind: NegotiatedStream['kind'], port: number, overrides: Partial<NegotiatedStream> = {}): NegotiatedStream => ({
   kind,
   isSending: true,
   isReceiving: true,
@@ -61,109 +61,115 @@ const agreed = (kind: NegotiatedStream['kind'], port: number, over: Partial<Nego
   remote: { host: '127.0.0.1', port, rtcpPort: null, ssrc: null },
   ptimeMs: null,
   srtp: null,
-  ...over,
+  ...overrides,
 });
 
 it('open with the call, and move or close on renegotiation', () => {
-  const { streams, told } = createLab();
+  const { streams, takeTranscript } = createHarness();
   expect(streams.expectsPackets()).toBe(true);
-  expect(streams.applyNegotiated([agreed('audio', 1), agreed('video', 2)])).toBeNull();
-  expect(told()).toEqual([]);
+  expect(streams.applyNegotiated([negotiated('audio', 1), negotiated('video', 2)])).toBeNull();
+  expect(takeTranscript()).toEqual([]);
   streams.start(0, () => {});
-  expect(told()).toEqual(['audio to 1', 'video to 2', 'audio sends', 'audio hears', 'video sends', 'video hears']);
+  expect(takeTranscript()).toEqual(['audio to 1', 'video to 2', 'audio sends', 'audio hears', 'video sends', 'video hears']);
   // Only audio packets are counted.
   expect(streams.packetsReceived()).toBe(3);
-  streams.applyNegotiated([agreed('audio', 3, { isReceiving: false })]);
-  expect(told()).toEqual(['video closes', 'audio moves to 3', 'audio sends', 'audio is deaf']);
+  streams.applyNegotiated([negotiated('audio', 3, { isReceiving: false })]);
+  expect(takeTranscript()).toEqual(['video closes', 'audio moves to 3', 'audio sends', 'audio is deaf']);
   expect(streams.expectsPackets()).toBe(false);
   streams.leave();
   streams.close();
-  expect(told()).toEqual(['audio says goodbye', 'audio closes']);
+  expect(takeTranscript()).toEqual(['audio says goodbye', 'audio closes']);
 });
 
 it('that do not send are retargeted and monitored only when the incoming direction is negotiated separately', () => {
-  const { streams, told } = createLab();
-  streams.applyNegotiated([agreed('audio', 1)]);
+  const { streams, takeTranscript } = createHarness();
+  streams.applyNegotiated([negotiated('audio', 1)]);
   streams.start(0, () => {});
-  streams.applyNegotiated([agreed('audio', 2, { isSending: false })]);
+  streams.applyNegotiated([negotiated('audio', 2, { isSending: false })]);
   streams.applyNegotiated([
-    agreed('audio', 3, { isSending: false, incoming: { codec: { name: 'PCMU', clockRateHz: 8000 }, scoredAs: 'PCMU' } }),
+    negotiated('audio', 3, { isSending: false, incoming: { codec: { name: 'PCMU', clockRateHz: 8000 }, scoredAs: 'PCMU' } }),
   ]);
-  expect(told().filter((line) => line.includes('moves'))).toEqual(['audio moves to 3']);
+  expect(takeTranscript().filter((line) => line.includes('moves'))).toEqual(['audio moves to 3']);
   expect(streams.expectsPackets()).toBe(true);
 });
 
 it('count early media toward the answer, and reopen when the codec changes', () => {
-  const { streams, told } = createLab();
+  const { streams, takeTranscript } = createHarness();
   const received: string[] = [];
-  streams.applyNegotiated([agreed('audio', 1)]);
+  streams.applyNegotiated([negotiated('audio', 1)]);
   streams.start(5, () => received.push('early'));
-  told();
-  streams.applyNegotiated([agreed('audio', 1, { sendPayloadType: 8, codec: { name: 'PCMA', clockRateHz: 8000 } })]);
+  takeTranscript();
+  streams.applyNegotiated([negotiated('audio', 1, { sendPayloadType: 8, codec: { name: 'PCMA', clockRateHz: 8000 } })]);
   streams.start(9, (atMs) => received.push(`answered ${atMs}`));
   expect(received).toEqual(['answered 9']);
-  expect(told()).toEqual(['audio closes', 'audio to 1', 'audio sends', 'audio hears']);
+  expect(takeTranscript()).toEqual(['audio closes', 'audio to 1', 'audio sends', 'audio hears']);
 });
 
 it('stop sending when muted or held, and stop receiving when held', () => {
-  const { streams, told } = createLab();
-  streams.applyNegotiated([agreed('audio', 1)]);
+  const { streams, takeTranscript } = createHarness();
+  streams.applyNegotiated([negotiated('audio', 1)]);
   streams.start(0, () => {});
-  told();
+  takeTranscript();
   streams.setMuted(true);
-  expect([...told(), streams.expectsPackets()]).toEqual(['audio is silent', 'audio hears', true]);
+  expect([...takeTranscript(), streams.expectsPackets()]).toEqual(['audio is silent', 'audio hears', true]);
   streams.setHeld(true);
-  expect([...told(), streams.expectsPackets()]).toEqual(['audio is silent', 'audio is deaf', false]);
+  expect([...takeTranscript(), streams.expectsPackets()]).toEqual(['audio is silent', 'audio is deaf', false]);
   streams.setMuted(false);
   streams.setHeld(false);
-  expect(told()).toEqual(['audio is silent', 'audio is deaf', 'audio sends', 'audio hears']);
+  expect(takeTranscript()).toEqual(['audio is silent', 'audio is deaf', 'audio sends', 'audio hears']);
 });
 
 it('send DTMF only if negotiated, and send media only to allowed targets', () => {
-  const { streams, told } = createLab();
-  streams.applyNegotiated([agreed('audio', 1)]);
+  const { streams, takeTranscript } = createHarness();
+  streams.applyNegotiated([negotiated('audio', 1)]);
   streams.start(0, () => {});
   expect(streams.sendDtmf('12')).toBeNull();
-  streams.applyNegotiated([agreed('audio', 1, { dtmfPayloadType: 101 })]);
+  streams.applyNegotiated([negotiated('audio', 1, { dtmfPayloadType: 101 })]);
   expect(streams.sendDtmf('12')).toBe(200);
-  expect(told()).toContain('audio takes PCMU and keys as 101');
+  expect(takeTranscript()).toContain('audio takes PCMU and keys as 101');
   const elsewhere = { host: '10.0.0.1', port: 9, rtcpPort: null, ssrc: null };
-  expect(streams.applyNegotiated([agreed('audio', 9, { remote: elsewhere })])).toBe('not invited');
+  expect(streams.applyNegotiated([negotiated('audio', 9, { remote: elsewhere })])).toBe('not invited');
   // A stream that does not send needs no target check.
-  expect(streams.applyNegotiated([agreed('audio', 9, { remote: elsewhere, isSending: false, dtmfPayloadType: 101 })])).toBeNull();
-  expect(told()).toEqual(['audio is silent', 'audio hears']);
+  expect(streams.applyNegotiated([negotiated('audio', 9, { remote: elsewhere, isSending: false, dtmfPayloadType: 101 })])).toBeNull();
+  expect(takeTranscript()).toEqual(['audio is silent', 'audio hears']);
 });
 
 it('expect no packets from a peer that holds the call, but monitor a send-only peer', () => {
-  const { streams, told } = createLab();
-  streams.applyNegotiated([agreed('audio', 1)]);
+  const { streams, takeTranscript } = createHarness();
+  streams.applyNegotiated([negotiated('audio', 1)]);
   streams.start(0, () => {});
-  streams.applyNegotiated([agreed('audio', 1, { isSending: false })]);
+  streams.applyNegotiated([negotiated('audio', 1, { isSending: false })]);
   expect(streams.expectsPackets()).toBe(false);
-  told();
-  streams.applyNegotiated([agreed('audio', 1)]);
-  expect([...told(), streams.expectsPackets()]).toEqual(['audio moves to 1', 'audio is deaf', 'audio sends', 'audio hears', true]);
-  const webcast = createLab().streams;
-  webcast.applyNegotiated([agreed('audio', 1, { isSending: false })]);
+  takeTranscript();
+  streams.applyNegotiated([negotiated('audio', 1)]);
+  expect([...takeTranscript(), streams.expectsPackets()]).toEqual([
+    'audio moves to 1',
+    'audio is deaf',
+    'audio sends',
+    'audio hears',
+    true,
+  ]);
+  const webcast = createHarness().streams;
+  webcast.applyNegotiated([negotiated('audio', 1, { isSending: false })]);
   expect(webcast.expectsPackets()).toBe(true);
 });
 
 it('switch the incoming codec without interrupting sending, and never expect content packets', () => {
-  const { streams, told } = createLab();
-  streams.applyNegotiated([agreed('audio', 1)]);
+  const { streams, takeTranscript } = createHarness();
+  streams.applyNegotiated([negotiated('audio', 1)]);
   streams.start(0, () => {});
-  told();
-  streams.applyNegotiated([agreed('audio', 1, { incoming: { codec: { name: 'opus', clockRateHz: 48_000 }, scoredAs: 'opus' } })]);
-  expect(told()).toEqual(['audio moves to 1', 'audio takes opus', 'audio sends', 'audio hears']);
-  streams.applyNegotiated([agreed('content', 2)]);
+  takeTranscript();
+  streams.applyNegotiated([negotiated('audio', 1, { incoming: { codec: { name: 'opus', clockRateHz: 48_000 }, scoredAs: 'opus' } })]);
+  expect(takeTranscript()).toEqual(['audio moves to 1', 'audio takes opus', 'audio sends', 'audio hears']);
+  streams.applyNegotiated([negotiated('content', 2)]);
   streams.sendKeyframe('content');
-  expect([told().at(-1), streams.expectsPackets(), streams.packetsReceived()]).toEqual(['content sends a keyframe', false, 0]);
+  expect([takeTranscript().at(-1), streams.expectsPackets(), streams.packetsReceived()]).toEqual(['content sends a keyframe', false, 0]);
 });
 
 it('added to a running call start at that time, not at the start of the call', () => {
-  const { streams, startsMs } = createLab();
-  streams.applyNegotiated([agreed('audio', 1)]);
+  const { streams, startsMs } = createHarness();
+  streams.applyNegotiated([negotiated('audio', 1)]);
   streams.start(5, () => {});
-  streams.applyNegotiated([agreed('audio', 1), agreed('video', 2)]);
+  streams.applyNegotiated([negotiated('audio', 1), negotiated('video', 2)]);
   expect(startsMs).toEqual([5, 60_000]);
 });

@@ -231,12 +231,12 @@ describe('media', () => {
 });
 
 describe('a call that fails', () => {
-  const refusal = { side: 'target', cause: 'busy', detail: 'Busy Here' } as const;
+  const busyFailure = { side: 'target', cause: 'busy', detail: 'Busy Here' } as const;
 
   it('ends the session, or is retried with backoff and not before Retry-After', async () => {
     const harness = await startCallHarness({ behavior: { redial: { attempts: 2, wait: '1s', factor: 3 } } });
     for (const retryAfterMs of [null, 7000, null]) {
-      harness.call().callListener.failed({ ...refusal, retryAfterMs });
+      harness.call().callListener.failed({ ...busyFailure, retryAfterMs });
       await harness.advance(8000);
     }
     expect(harness.transcript.filter((line) => /dial|failed|gone/.test(line))).toEqual([
@@ -253,7 +253,7 @@ describe('a call that fails', () => {
   it('gets all its attempts back after a successful call', async () => {
     const harness = await startCallHarness({ behavior: { redial: { attempts: 1, wait: '1s' }, do: [{ rejoin: '1s' }] } });
     for (let round = 0; round < 2; round++) {
-      harness.call().callListener.failed({ ...refusal, retryAfterMs: null });
+      harness.call().callListener.failed({ ...busyFailure, retryAfterMs: null });
       await harness.advance(1000);
       answer(harness);
       harness.call().callListener.ended('local', '');
@@ -280,7 +280,7 @@ describe('a call that fails', () => {
     const harness = await startCallHarness({ behavior: { answerTimeout: '9s' } });
     harness.call().callListener.ringing(40);
     await harness.advance(9000);
-    harness.call().callListener.failed({ ...refusal, cause: 'cancelled', retryAfterMs: null });
+    harness.call().callListener.failed({ ...busyFailure, cause: 'cancelled', retryAfterMs: null });
     await harness.advance(0);
     expect(harness.transcript.slice(1)).toEqual([
       '9000 failed no-answer: no final response within 9000 ms',
@@ -296,10 +296,10 @@ describe('a call that fails', () => {
     ['remote', undefined, 'failed dropped: bye'],
     ['remote', 'normal', 'call 1: media close'],
     ['timeout', 'normal', 'failed ended-timeout: bye'],
-  ])('ended by %s, peerHangUp %s: %s', async (by, peerHangUp, told) => {
+  ])('ended by %s, peerHangUp %s: %s', async (by, peerHangUp, expectedLine) => {
     const harness = await inCall({ behavior: { peerHangUp } });
     harness.call().callListener.ended(by, 'bye');
-    expect(harness.transcript[3]).toBe(`200 ${told}`);
+    expect(harness.transcript[3]).toBe(`200 ${expectedLine}`);
   });
 
   it('is never placed when the signaling cannot be opened', async () => {

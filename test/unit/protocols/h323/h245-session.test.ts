@@ -6,12 +6,12 @@ import { createRng } from '../../../../node/base/rng.ts';
 import type { CommandMessage, ControlMessage, RequestMessage } from '../../../../node/protocols/h323/codec/h245.ts';
 import type { AudioCapability, Capability } from '../../../../node/protocols/h323/codec/h245-capabilities.ts';
 import { genericParameter, genericParameterValue } from '../../../../node/protocols/h323/codec/h245-common.ts';
-import { formatsOf } from '../../../../node/protocols/h323/control/formats.ts';
+import { h245FormatsOf } from '../../../../node/protocols/h323/control/formats.ts';
 import { writeAddress } from '../../../../node/protocols/h323/control/proposal.ts';
 import { deliver, H245Side, type H245SideInit, namesOf, TIMEOUT_MS } from '../../../support/h323/h245-side.ts';
 
 const SEEDS = 40;
-const room = { video: ['H264', 'H263'], content: ['H264'] };
+const VIDEO_CODECS = { video: ['H264', 'H263'], content: ['H264'] };
 
 function connect(one: H245Side, other: H245Side, isFast = false): [H245Side, H245Side] {
   if (isFast) one.control.applyFastConnectAnswer(other.control.answerFastConnect(one.control.offerFastConnect()));
@@ -19,7 +19,7 @@ function connect(one: H245Side, other: H245Side, isFast = false): [H245Side, H24
 }
 
 /** Returns the given values first, then seeded random ones. */
-function draws(seed: number, ...first: number[]): () => number {
+function scriptedRandom(seed: number, ...first: number[]): () => number {
   const rng = createRng(seed);
   return () => first.shift() ?? rng.float();
 }
@@ -29,8 +29,8 @@ describe('two sessions', () => {
     for (let seed = 1; seed <= SEEDS; seed++) {
       const rng = createRng(seed);
       const sides = connect(
-        new H245Side({ ...room, audio: ['opus', 'G722', 'PCMA'], random: rng.float }),
-        new H245Side({ ...room, audio: ['PCMA', 'G7221', 'G722'], video: ['H263', 'H264'], random: rng.float }),
+        new H245Side({ ...VIDEO_CODECS, audio: ['opus', 'G722', 'PCMA'], random: rng.float }),
+        new H245Side({ ...VIDEO_CODECS, audio: ['PCMA', 'G7221', 'G722'], video: ['H263', 'H264'], random: rng.float }),
         seed % 2 === 0,
       );
       const [one, other] = sides;
@@ -74,7 +74,7 @@ describe('two sessions', () => {
     for (const isFast of [false, true]) {
       const host = '2001:db8::2';
       const [one, other] = connect(
-        new H245Side({ audio: [name], ...room }),
+        new H245Side({ audio: [name], ...VIDEO_CODECS }),
         new H245Side({ audio: ['PCMU', name], host, role: 'mcu' }),
         isFast,
       );
@@ -87,17 +87,17 @@ describe('two sessions', () => {
   });
 
   it('need no H.245 after fast connect, nor without media', () => {
-    const [one, silent] = [new H245Side(room), new H245Side({ audio: [] })];
+    const [one, noMediaSide] = [new H245Side(VIDEO_CODECS), new H245Side({ audio: [] })];
     one.control.applyFastConnectAnswer(new H245Side().control.answerFastConnect([Uint8Array.of(255), ...one.control.offerFastConnect()]));
-    for (const side of [one, silent]) side.control.openChannels();
-    expect([one.events.at(-1), ...silent.events]).toEqual([
+    for (const side of [one, noMediaSide]) side.control.openChannels();
+    expect([one.events.at(-1), ...noMediaSide.events]).toEqual([
       { kind: 'opened', declined: ['video'] },
       { kind: 'opened', declined: [] },
     ]);
   });
 
   it.each<[string, H245SideInit, H245SideInit, string[]]>([
-    ['retry after a master/slave tie', { random: draws(1, 0.25) }, { random: draws(2, 0.75) }, []],
+    ['retry after a master/slave tie', { random: scriptedRandom(1, 0.25) }, { random: scriptedRandom(2, 0.75) }, []],
     ['give up after repeated ties', { random: () => 0.5 }, { random: () => 0.5 }, ['msd-tie']],
     ['end without a common codec', { audio: ['opus'] }, { role: 'mcu' }, ['no-common-codec']],
   ])('%s', (_, oneInit, otherInit, ends) => {
@@ -108,8 +108,8 @@ describe('two sessions', () => {
 
   it('break a tie for the token, and release it on request', () => {
     const [one, other] = connect(
-      new H245Side({ ...room, random: draws(1, 0.1, 0.5, 0.9) }),
-      new H245Side({ ...room, random: draws(2, 0.2, 0.5, 0.1) }),
+      new H245Side({ ...VIDEO_CODECS, random: scriptedRandom(1, 0.1, 0.5, 0.9) }),
+      new H245Side({ ...VIDEO_CODECS, random: scriptedRandom(2, 0.2, 0.5, 0.1) }),
     );
     deliver(one, other);
     for (const side of [one, other]) side.control.setContent(true);
@@ -162,21 +162,21 @@ const bridge: Capability[] = [
   { receiveAndTransmitDataApplicationCapability: { application: { h224: { hdlcFrameTunnelling: null } }, maxBitRate: 48 } },
 ];
 
-function setOf(capabilities: (Capability | undefined)[], first = 1, sequenceNumber = 7): ControlMessage {
+function capabilitySet(capabilities: (Capability | undefined)[], first = 1, sequenceNumber = 7): ControlMessage {
   const table = capabilities.map((capability, index) => ({ capabilityTableEntryNumber: first + index, capability }));
   const capabilityTable = table.length > 0 ? table : undefined;
   return { request: { terminalCapabilitySet: { sequenceNumber, protocolIdentifier: '0.0.8.245.0.13', capabilityTable } } };
 }
-const setAck = (sequenceNumber = 1): ControlMessage => ({ response: { terminalCapabilitySetAck: { sequenceNumber } } });
-const slave: ControlMessage = { response: { masterSlaveDeterminationAck: { decision: { slave: null } } } };
+const capabilitySetAck = (sequenceNumber = 1): ControlMessage => ({ response: { terminalCapabilitySetAck: { sequenceNumber } } });
+const slaveAck: ControlMessage = { response: { masterSlaveDeterminationAck: { decision: { slave: null } } } };
 
 function open(forwardLogicalChannelNumber: number, audioData: AudioCapability, sessionID = 1): ControlMessage {
   const multiplexParameters = { h2250LogicalChannelParameters: { sessionID, mediaControlChannel: mediaChannel } };
   const forwardLogicalChannelParameters = { dataType: { audioData }, multiplexParameters };
   return { request: { openLogicalChannel: { forwardLogicalChannelNumber, forwardLogicalChannelParameters } } };
 }
-function ack(forwardLogicalChannelNumber: number, more = {}): ControlMessage {
-  const forwardMultiplexAckParameters = { h2250LogicalChannelAckParameters: { mediaChannel, ...more } };
+function ack(forwardLogicalChannelNumber: number, overrides = {}): ControlMessage {
+  const forwardMultiplexAckParameters = { h2250LogicalChannelAckParameters: { mediaChannel, ...overrides } };
   return { response: { openLogicalChannelAck: { forwardLogicalChannelNumber, forwardMultiplexAckParameters } } };
 }
 const reject = (forwardLogicalChannelNumber: number): ControlMessage => ({
@@ -184,22 +184,22 @@ const reject = (forwardLogicalChannelNumber: number): ControlMessage => ({
 });
 const lastOpened = (sentMessages: ControlMessage[]) => sentMessages.at(-1)?.request?.openLogicalChannel?.forwardLogicalChannelParameters;
 
-function inCall(): H245Side {
-  const side = new H245Side(room).begin();
-  side.receive(setOf(bridge), setAck(), slave);
+function startCall(): H245Side {
+  const side = new H245Side(VIDEO_CODECS).begin();
+  side.receive(capabilitySet(bridge), capabilitySetAck(), slaveAck);
   side.receive(ack(101), ack(1101, { dynamicRTPPayloadType: 109 }));
   return side;
 }
 
 describe('a scripted peer', () => {
-  const ready = [setOf(g711), setAck(), slave];
+  const ready = [capabilitySet(g711), capabilitySetAck(), slaveAck];
 
   it.each<[string, ControlMessage[]]>([
     ['tcs-timeout', []],
-    ['tcs-timeout', [setAck(), slave]],
+    ['tcs-timeout', [capabilitySetAck(), slaveAck]],
     ['tcs-rejected', [{ response: { terminalCapabilitySetReject: { sequenceNumber: 1, cause: { unspecified: null } } } }]],
-    ['msd-timeout', [setOf(g711), setAck()]],
-    ['msd-conflict', [{ request: { masterSlaveDetermination: { terminalType: 1, statusDeterminationNumber: 1 } } }, slave]],
+    ['msd-timeout', [capabilitySet(g711), capabilitySetAck()]],
+    ['msd-conflict', [{ request: { masterSlaveDetermination: { terminalType: 1, statusDeterminationNumber: 1 } } }, slaveAck]],
     ['olc-timeout', ready],
     ['olc-rejected', [...ready, reject(101), reject(102)]],
     ['olc-no-address', [...ready, ack(101, { mediaChannel: undefined })]],
@@ -207,10 +207,10 @@ describe('a scripted peer', () => {
     ['too-many-channels', Array.from({ length: 1000 }, (_, index) => open(index + 1, { g729: 2 }))],
   ])('ends the session with %s (%#)', (cause, script) => {
     const side = new H245Side().begin();
-    const answers = script.flatMap((message) => side.receive(message));
+    const responses = script.flatMap((message) => side.receive(message));
     side.wait();
     expect([side.ends, side.control.dueMs()]).toEqual([[cause], Infinity]);
-    expect(answers.length).toBeLessThanOrEqual(64);
+    expect(responses.length).toBeLessThanOrEqual(64);
   });
 
   it('may ring for a long time, and ignore the H.245 messages in the Setup', () => {
@@ -219,13 +219,13 @@ describe('a scripted peer', () => {
     side.wait(10 * TIMEOUT_MS);
     expect(namesOf(side.begin().takeSent())).toEqual(['terminalCapabilitySet', 'masterSlaveDetermination']);
     side.wait(TIMEOUT_MS - 1);
-    expect(namesOf(side.receive(setOf(g711), setAck(2), slave))).toContain('openLogicalChannel');
+    expect(namesOf(side.receive(capabilitySet(g711), capabilitySetAck(2), slaveAck))).toContain('openLogicalChannel');
   });
 
   it('receives no more than it offered, and as master chooses the codec and payload type', () => {
-    const video = lastOpened(new H245Side(room).begin().receive(setOf(bridge), setAck(), slave));
+    const video = lastOpened(new H245Side(VIDEO_CODECS).begin().receive(capabilitySet(bridge), capabilitySetAck(), slaveAck));
     expect(video?.dataType.videoData).toEqual(h264(64, 43));
-    expect(inCall().control.channels()).toMatchObject([
+    expect(startCall().control.channels()).toMatchObject([
       { codec: { name: 'PCMA' }, ptimeMs: 10, dtmfPayloadType: null, rtcp: { port: 6001 } },
       { payloadType: 109, bitsPerSecondMax: 128_000 },
     ]);
@@ -233,7 +233,7 @@ describe('a scripted peer', () => {
 
   it('receives its own codec after a conflict, and a session ID if it specifies none', () => {
     const side = new H245Side({ audio: ['PCMA', 'PCMU', 'G722'] }).begin();
-    side.receive(setOf([...g711, { receiveAudioCapability: { g722_64k: 20 } }]), setAck(), slave);
+    side.receive(capabilitySet([...g711, { receiveAudioCapability: { g722_64k: 20 } }]), capabilitySetAck(), slaveAck);
     const sentMessages = side.receive(open(1, { g722_64k: 20 }, 0), reject(101));
     expect(
       sentMessages[0]?.response?.openLogicalChannelAck?.forwardMultiplexAckParameters?.h2250LogicalChannelAckParameters?.sessionID,
@@ -249,66 +249,74 @@ describe('a scripted peer', () => {
     expect(stopped.control.channels()[0]?.dtmfPayloadType).toBeNull();
     const side = new H245Side({ audio: ['opus'] });
     side.control.answerFastConnect(new H245Side({ audio: ['opus'] }).control.offerFastConnect());
-    side.receive(setOf([{ receiveRTPAudioTelephonyEventCapability: { dynamicRTPPayloadType: 111, audioTelephoneEvent: '0-15' } }]));
+    side.receive(capabilitySet([{ receiveRTPAudioTelephonyEventCapability: { dynamicRTPPayloadType: 111, audioTelephoneEvent: '0-15' } }]));
     expect(side.control.channels()[0]).toMatchObject({ payloadType: 111, dtmfPayloadType: null });
   });
 
   it("is offered packet sizes that H.245 can encode, regardless of a capture's packet time", () => {
-    const place = { host: '192.0.2.1', port: 5000 };
+    const address = { host: '192.0.2.1', port: 5000 };
     const sizes = [0, 1000].flatMap((ptimeMs) =>
-      formatsOf('audio', { codecs: ['PCMA'], bitsPerSecond: 1, ptimeMs, rtp: place, rtcp: place }),
+      h245FormatsOf('audio', { codecs: ['PCMA'], bitsPerSecond: 1, ptimeMs, rtp: address, rtcp: address }),
     );
     expect(sizes).toMatchObject([{ size: 1 }, { size: 256 }]);
   });
 
   it('pauses us, and then restarts the negotiation', () => {
-    const side = inCall();
-    expect(namesOf(side.receive(setOf([])))).toEqual(['terminalCapabilitySetAck', 'closeLogicalChannel', 'closeLogicalChannel']);
+    const side = startCall();
+    expect(namesOf(side.receive(capabilitySet([])))).toEqual(['terminalCapabilitySetAck', 'closeLogicalChannel', 'closeLogicalChannel']);
     expect(side.control.dueMs()).toBe(Infinity);
-    const sentMessages = side.receive(setOf(bridge, 1, 9));
-    expect([sentMessages[0], ...namesOf(sentMessages.slice(1))]).toEqual([setAck(9), 'terminalCapabilitySet', 'masterSlaveDetermination']);
-    expect(namesOf(side.receive(setAck(2), slave))).toEqual(['masterSlaveDeterminationAck', 'openLogicalChannel', 'openLogicalChannel']);
+    const sentMessages = side.receive(capabilitySet(bridge, 1, 9));
+    expect([sentMessages[0], ...namesOf(sentMessages.slice(1))]).toEqual([
+      capabilitySetAck(9),
+      'terminalCapabilitySet',
+      'masterSlaveDetermination',
+    ]);
+    expect(namesOf(side.receive(capabilitySetAck(2), slaveAck))).toEqual([
+      'masterSlaveDeterminationAck',
+      'openLogicalChannel',
+      'openLogicalChannel',
+    ]);
   });
 
   it('ends the call if it accepts none of our channels after a pause', () => {
-    const side = inCall();
-    side.receive(setOf([]));
+    const side = startCall();
+    side.receive(capabilitySet([]));
     expect(side.control.isPaused()).toBe(true);
-    side.receive(setOf(bridge, 1, 9), setAck(2), slave);
+    side.receive(capabilitySet(bridge, 1, 9), capabilitySetAck(2), slaveAck);
     side.wait();
     expect([side.control.isPaused(), side.ends]).toEqual([false, ['olc-timeout']]);
   });
 
   it('withdraws a capability, but cannot add an unlimited number', () => {
-    const side = inCall();
-    side.receive(setOf([undefined]));
+    const side = startCall();
+    side.receive(capabilitySet([undefined]));
     side.receive(ack(102));
     expect(side.flows('send')).toEqual(['audio PCMU 0', 'video H264 109']);
-    const answers = [1, 2, 3, 4].flatMap((round) => side.receive(setOf(Array(256).fill(g711[0]), round * 256)));
-    expect(namesOf(answers).slice(2)).toEqual(['terminalCapabilitySetAck', 'terminalCapabilitySetReject']);
+    const responses = [1, 2, 3, 4].flatMap((round) => side.receive(capabilitySet(Array(256).fill(g711[0]), round * 256)));
+    expect(namesOf(responses).slice(2)).toEqual(['terminalCapabilitySetAck', 'terminalCapabilitySetReject']);
   });
 
   it('as an MCU assigns our terminal label, grants the token and assigns the content session', () => {
-    const side = inCall();
+    const side = startCall();
     const messageContent = [genericParameter(126, { logical: null })];
     const granted = {
       response: { genericResponse: { messageIdentifier: { standard: '0.0.8.239.2' }, subMessageIdentifier: 4, messageContent } },
     };
-    const sessionAsked = () => lastOpened(side.receive(granted))?.multiplexParameters.h2250LogicalChannelParameters?.sessionID;
+    const requestedSessionId = () => lastOpened(side.receive(granted))?.multiplexParameters.h2250LogicalChannelParameters?.sessionID;
     side.receive({ indication: { conferenceIndication: { terminalNumberAssign: { mcuNumber: 1, terminalNumber: 3 } } } });
     side.control.setContent(true);
     expect(genericParameterValue(side.takeSent()[0]?.request?.genericRequest?.messageContent, 44)).toBe(259);
-    expect(sessionAsked()).toBe(0);
+    expect(requestedSessionId()).toBe(0);
     expect(namesOf(side.receive(ack(2101, { sessionID: 5 })))).toEqual(['miscellaneousIndication', 'genericIndication']);
     side.control.setContent(false);
     expect(namesOf(side.takeSent())).toEqual(['closeLogicalChannel', 'genericCommand']);
     expect(namesOf(side.receive(granted))).toEqual(['genericCommand']);
     side.control.setContent(true);
-    expect(sessionAsked()).toBe(5);
+    expect(requestedSessionId()).toBe(5);
   });
 
   it('keeps the call when it ignores token, hold and round-trip requests', () => {
-    const side = inCall();
+    const side = startCall();
     side.control.setContent(true);
     side.control.setHeld(true);
     side.control.roundTrip();
@@ -319,7 +327,7 @@ describe('a scripted peer', () => {
   });
 
   it('requests a keyframe, and stops and resumes the video', () => {
-    const side = inCall();
+    const side = startCall();
     const limitAfter = (restriction: NonNullable<CommandMessage['flowControlCommand']>['restriction']) => {
       side.receive({ command: { flowControlCommand: { scope: { logicalChannelNumber: 1101 }, restriction } } });
       return side.control.channels()[1]?.bitsPerSecondMax;
@@ -342,12 +350,12 @@ describe('a scripted peer', () => {
     ['logicalChannelRateReject', { logicalChannelRateRequest: { sequenceNumber: 1, logicalChannelNumber: 1, maximumBitRate: 1 } }],
     ['conferenceResponse', { conferenceRequest: { enterH243TerminalID: null } }],
     ['functionNotSupported', { unknownExtension: { index: 20, bytes: Uint8Array.of(1) } }],
-  ])('receives the response %s', (answers, request) => {
-    expect(namesOf(inCall().receive({ request })).join(' ')).toBe(answers);
+  ])('receives the response %s', (responses, request) => {
+    expect(namesOf(startCall().receive({ request })).join(' ')).toBe(responses);
   });
 
   it('receives an error for undecodable messages other than indications, up to a limit', () => {
-    const side = inCall();
+    const side = startCall();
     expect(side.receive(Uint8Array.of(0x6d))).toEqual([]);
     expect(side.receive(Uint8Array.of(0x03))[0]?.indication?.functionNotSupported?.cause).toEqual({ syntaxError: null });
     for (let count = 0; count < 20; count++) side.receive(Uint8Array.of(0x03));

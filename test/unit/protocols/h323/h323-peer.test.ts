@@ -39,18 +39,18 @@ const PEER = '127.0.0.2';
 const MEDIA = mediaAt(6000, 'PCMA');
 const hex16 = (value: number): string => value.toString(16).padStart(4, '0');
 
-function must<Value>(result: { ok: true; value: Value } | { ok: false; failure: unknown }): Value {
+function unwrap<Value>(result: { ok: true; value: Value } | { ok: false; failure: unknown }): Value {
   if (!result.ok) throw new Error(JSON.stringify(result.failure));
   return result.value;
 }
 
-class Player {
+class ScriptedPeer {
   readonly tcp = new MemoryTcp(realTimers());
   readonly network = createTargetTestNetwork();
   readonly #pipes: { q931?: TcpStream; h245?: TcpStream } = {};
   readonly #received = new Set<string>();
   /** Values for the placeholders in the file. */
-  readonly #ours = new Map<string, string>();
+  readonly #placeholders = new Map<string, string>();
   #rasPort = 0;
 
   async listen(layer: 'q931' | 'h245', port: number): Promise<void> {
@@ -65,16 +65,16 @@ class Player {
   }
 
   async play(script: string): Promise<void> {
-    for (const word of script.split(' ')) {
-      if (word.startsWith('?')) await until(word, () => this.#hasReceived(word.slice(1)));
-      else this.#send(word);
+    for (const step of script.split(' ')) {
+      if (step.startsWith('?')) await until(step, () => this.#hasReceived(step.slice(1)));
+      else this.#send(step);
     }
   }
 
   #send(name: string): void {
     const { layer, hex } = PEER_MESSAGES.get(name)!;
     const bytes = Buffer.from(
-      hex.replace(/^0802[19]234|(1d){16}|(cf){16}|abcd|218001/g, (found) => this.#ours.get(found.slice(0, 4)) ?? found),
+      hex.replace(/^0802[19]234|(1d){16}|(cf){16}|abcd|218001/g, (found) => this.#placeholders.get(found.slice(0, 4)) ?? found),
       'hex',
     );
     if (layer === 'ras') this.network.deliver(bytes, this.network.address(PEER, 1719), this.#rasPort);
@@ -83,10 +83,10 @@ class Player {
 
   #hasReceived(name: string): boolean {
     for (const { bytes, fromPort } of this.network.sent.splice(0)) {
-      const request = must(decodePer(RasMessage, bytes));
+      const request = unwrap(decodePer(RasMessage, bytes));
       this.#rasPort = fromPort;
-      this.#note(request);
-      this.#answerTo((request.gatekeeperRequest ?? request.registrationRequest ?? request.admissionRequest)?.requestSeqNum);
+      this.#recordReceived(request);
+      this.#rememberRequestNumber((request.gatekeeperRequest ?? request.registrationRequest ?? request.admissionRequest)?.requestSeqNum);
     }
     return this.#received.has(name);
   }
@@ -100,70 +100,70 @@ class Player {
   }
 
   #onSignal(bytes: Uint8Array): void {
-    const { userUser, callReference } = must(decodeQ931(bytes));
-    const { h323MessageBody: body, h245Control = [] } = must(decodePer(H323UserInformation, userUser!)).h323UuPdu;
-    this.#note(body);
+    const { userUser, callReference } = unwrap(decodeQ931(bytes));
+    const { h323MessageBody: body, h245Control = [] } = unwrap(decodePer(H323UserInformation, userUser!)).h323UuPdu;
+    this.#recordReceived(body);
     for (const pdu of h245Control) this.#onControl(pdu);
     if (body.connect?.h245Address !== undefined) this.connect('h245', fromTransport(body.connect.h245Address)!);
     if (body.setup === undefined) return;
     const { callIdentifier, conferenceID, fastStart = [] } = body.setup;
-    this.#ours.set('0802', `0802${hex16(0x8000 | callReference)}`);
-    this.#ours.set('1d1d', hexOf(callIdentifier!.guid)).set('cfcf', hexOf(conferenceID));
-    const offers = fastStart.map((offer) => must(decodePer(OpenLogicalChannel, offer)));
-    this.#answerTo(offers.find((offer) => offer.reverseLogicalChannelParameters === undefined)?.forwardLogicalChannelNumber);
+    this.#placeholders.set('0802', `0802${hex16(0x8000 | callReference)}`);
+    this.#placeholders.set('1d1d', hexOf(callIdentifier!.guid)).set('cfcf', hexOf(conferenceID));
+    const offers = fastStart.map((offer) => unwrap(decodePer(OpenLogicalChannel, offer)));
+    this.#rememberRequestNumber(offers.find((offer) => offer.reverseLogicalChannelParameters === undefined)?.forwardLogicalChannelNumber);
   }
 
   #onControl(bytes: Uint8Array): void {
-    const { request, response, command } = must(decodePer(MultimediaSystemControlMessage, bytes));
-    this.#note({ ...request, ...response, ...command });
+    const { request, response, command } = unwrap(decodePer(MultimediaSystemControlMessage, bytes));
+    this.#recordReceived({ ...request, ...response, ...command });
     const sequence = request?.terminalCapabilitySet?.sequenceNumber;
-    if (sequence !== undefined) this.#ours.set('2180', `2180${hexOf(Uint8Array.of(sequence))}`);
-    this.#answerTo(request?.openLogicalChannel?.forwardLogicalChannelNumber);
+    if (sequence !== undefined) this.#placeholders.set('2180', `2180${hexOf(Uint8Array.of(sequence))}`);
+    this.#rememberRequestNumber(request?.openLogicalChannel?.forwardLogicalChannelNumber);
   }
 
-  #note(choice: object): void {
+  #recordReceived(choice: object): void {
     for (const name of Object.keys(choice)) this.#received.add(name);
   }
 
   /** These numbers start at 1, which PER encodes as 0. */
-  #answerTo(number: number | undefined): void {
-    if (number !== undefined) this.#ours.set('abcd', hex16(number - 1));
+  #rememberRequestNumber(number: number | undefined): void {
+    if (number !== undefined) this.#placeholders.set('abcd', hex16(number - 1));
   }
 }
 
-async function meet(init: Partial<H323TerminalInit>) {
-  const player = new Player();
-  const counted: string[] = [];
+async function setUpPeer(init: Partial<H323TerminalInit>) {
+  const peer = new ScriptedPeer();
+  const counts: string[] = [];
   // This number makes us the master against the peer's number.
   const random = (): number => 0.25;
   const { terminal, close } = await openTerminal(init, {
-    tcp: player.tcp.at(HOST),
-    network: player.network,
+    tcp: peer.tcp.at(HOST),
+    network: peer.network,
     random,
-    onCount: (kind) => counted.push(kind),
+    onCount: (kind) => counts.push(kind),
   });
   onTestFinished(close);
-  await Promise.all([player.listen('q931', 1720), player.listen('h245', 1721)]);
+  await Promise.all([peer.listen('q931', 1720), peer.listen('h245', 1721)]);
 
   async function expectCall({ event, channelNow }: Watched, teardown: string): Promise<void> {
     expect(await event('opened')).toMatchObject({ declined: [] });
     const audio = { codec: { name: 'PCMA' }, payloadType: 8, dtmfPayloadType: 101, rtp: { host: PEER, port: 5000 }, rtcp: { port: 5001 } };
     expect([channelNow('audio', 'send'), channelNow('audio', 'receive')]).toMatchObject([audio, audio]);
-    await player.play(teardown);
+    await peer.play(teardown);
     expect(await event('ended')).toMatchObject({ by: 'remote' });
-    expect(counted).toEqual([]);
+    expect(counts).toEqual([]);
   }
-  return { player, terminal, expectCall };
+  return { player: peer, terminal, expectCall };
 }
 
 const ACKED = '?terminalCapabilitySet ?terminalCapabilitySetAck ?masterSlaveDeterminationAck';
-const SEPARATE = `?masterSlaveDetermination tcs msd ${ACKED} tcs-ack msd-ack olc ?openLogicalChannel olc-ack ?openLogicalChannelAck`;
+const SEPARATE_H245 = `?masterSlaveDetermination tcs msd ${ACKED} tcs-ack msd-ack olc ?openLogicalChannel olc-ack ?openLogicalChannelAck`;
 const IN_TUNNEL = `${ACKED} facility-acks facility-olc ?openLogicalChannel facility-olc-ack ?openLogicalChannelAck`;
 const ROUND_TRIP = 'facility-round-trip ?roundTripDelayResponse';
 
 test.each([
-  ['slow start', SLOW, `proceeding connect ${SEPARATE}`, 'end-session release'],
-  ['all our offers rejected', FAST, `proceeding connect ${SEPARATE}`, 'release'],
+  ['slow start', SLOW, `proceeding connect ${SEPARATE_H245}`, 'end-session release'],
+  ['all our offers rejected', FAST, `proceeding connect ${SEPARATE_H245}`, 'release'],
   ['tunnelled', TUNNELLED, `proceeding-tunnelled connect-tunnelled ${IN_TUNNEL}`, 'release-tunnelled'],
   [
     'fast connect',
@@ -172,30 +172,34 @@ test.each([
     'release-tunnelled',
   ],
 ])('outgoing call: %s', async (_name, procedures, script, teardown) => {
-  const { player, terminal, expectCall } = await meet({ procedures });
+  const { player: peer, terminal, expectCall } = await setUpPeer({ procedures });
   const watched = dial(terminal, 'room', { host: PEER, port: 1720 }, MEDIA);
-  await player.play(`?setup ${script}`);
+  await peer.play(`?setup ${script}`);
   await expectCall(watched, teardown);
 });
 
 test("outgoing call: through the peer's gatekeeper", async () => {
-  const { player, terminal, expectCall } = await meet({ procedures: SLOW });
+  const { player: peer, terminal, expectCall } = await setUpPeer({ procedures: SLOW });
   const registration = register(terminal, { host: PEER, port: 1719 });
-  await player.play('?gatekeeperRequest gcf ?registrationRequest rcf');
+  await peer.play('?gatekeeperRequest gcf ?registrationRequest rcf');
   await until('we are registered', () => registration.state() === 'registered');
   const watched = dial(terminal, 'room', null, MEDIA);
-  await player.play(`?admissionRequest acf ?setup proceeding connect ${SEPARATE}`);
+  await peer.play(`?admissionRequest acf ?setup proceeding connect ${SEPARATE_H245}`);
   await expectCall(watched, 'end-session release ?disengageRequest');
 });
 
 test.each([
-  ['slow start', `setup ?connect ${SEPARATE}`, 'end-session ?endSessionCommand ?releaseComplete'],
+  ['slow start', `setup ?connect ${SEPARATE_H245}`, 'end-session ?endSessionCommand ?releaseComplete'],
   ['tunnelled', `setup-tunnelled ?connect facility-tcs-msd ${IN_TUNNEL}`, 'release-tunnelled'],
   ['fast connect', `setup-fast ?connect ${ACKED} facility-acks ${ROUND_TRIP}`, 'release-tunnelled'],
 ])('incoming call: %s', async (_name, script, teardown) => {
   const events: H323CallEvent[] = [];
   const incoming = Promise.withResolvers<H323IncomingCall>();
-  const { player, terminal, expectCall } = await meet({
+  const {
+    player: peer,
+    terminal,
+    expectCall,
+  } = await setUpPeer({
     onCall(call) {
       call.listen((event) => events.push(event));
       call.accept(MEDIA);
@@ -203,8 +207,8 @@ test.each([
       incoming.resolve(call);
     },
   });
-  player.connect('q931', terminal.address!);
-  await player.play(script);
+  peer.connect('q931', terminal.address!);
+  await peer.play(script);
   const call = await incoming.promise;
   expect([call.from, call.id]).toEqual([[{ kind: 'name', text: 'room' }], '1d'.repeat(16)]);
   await expectCall(watch(call, events), teardown);

@@ -23,18 +23,18 @@ beforeEach(() => {
 });
 
 const auth = { user: 'ann', password: 'sésame' };
-const at = (port: number) => toTransport({ host: HOST, port });
+const transportAt = (port: number) => toTransport({ host: HOST, port });
 const withDetail = (text: string) => ({ detail: expect.stringContaining(text) });
-const opening = () => ({ requestSeqNum: harness.last('registrationRequest').requestSeqNum, protocolIdentifier });
-const confirm = (more: Partial<RasBody<'registrationConfirm'>> = {}) => ({
-  registrationConfirm: { ...opening(), callSignalAddress: [], endpointIdentifier: 'e', ...more },
+const responseHeader = () => ({ requestSeqNum: harness.last('registrationRequest').requestSeqNum, protocolIdentifier });
+const confirm = (overrides: Partial<RasBody<'registrationConfirm'>> = {}) => ({
+  registrationConfirm: { ...responseHeader(), callSignalAddress: [], endpointIdentifier: 'e', ...overrides },
 });
 
 describe('a registration', () => {
   it('uses the granted time to live, regardless of the requested one', async () => {
     const { hear } = await harness.terminal('ann', { timeToLiveS: 2 ** 32 });
-    for (const terms of [{ timeToLive: 4 }, {}]) {
-      await hear(confirm(terms));
+    for (const fields of [{ timeToLive: 4 }, {}]) {
+      await hear(confirm(fields));
       await harness.clock.advance(3_000);
     }
     expect(harness.all('registrationRequest')).toHaveLength(3);
@@ -69,13 +69,15 @@ describe('a registration', () => {
 
   it('is repeated immediately when the gatekeeper requests it, but not in a loop', async () => {
     const { client, hear } = await harness.terminal('ann');
-    const again = { unregistrationRequest: { requestSeqNum: 1, callSignalAddress: [], reason: { reregistrationRequired: null } } };
+    const reregistrationRequest = {
+      unregistrationRequest: { requestSeqNum: 1, callSignalAddress: [], reason: { reregistrationRequired: null } },
+    };
     await hear(confirm());
     await harness.clock.advance(5_000);
-    await hear(again);
+    await hear(reregistrationRequest);
     await hear(confirm());
     expect([client.state(), harness.counts]).toEqual(['registered', ['registration-lost']]);
-    await hear(again);
+    await hear(reregistrationRequest);
     expect([client.state(), harness.all('registrationRequest').length]).toEqual(['failed', 2]);
   });
 
@@ -86,7 +88,8 @@ describe('a registration', () => {
     const { client, events, hear } = await harness.terminal('ann');
     await hear(confirm());
     client.refresh();
-    for (let count = 0; count < times; count++) await hear({ registrationReject: { ...opening(), rejectReason: { [reason]: null } } });
+    for (let count = 0; count < times; count++)
+      await hear({ registrationReject: { ...responseHeader(), rejectReason: { [reason]: null } } });
     expect(events.at(-1)).toMatchObject({ kind: 'failed', isTransient: true, ...withDetail(reason) });
   });
 
@@ -120,7 +123,7 @@ describe('a registration', () => {
     const { client, hear } = await harness.terminal('ann');
     const seen = [];
     for (let round = 0; round < 3; round++) {
-      await hear({ requestInProgress: { requestSeqNum: opening().requestSeqNum, delay: 60_000 } });
+      await hear({ requestInProgress: { requestSeqNum: responseHeader().requestSeqNum, delay: 60_000 } });
       await harness.clock.advance(50_000);
       seen.push(`${client.state()} ${harness.all('registrationRequest').length}`);
     }
@@ -129,9 +132,9 @@ describe('a registration', () => {
 
   it('ignores and counts unrelated messages', async () => {
     const { client, events, hear } = await harness.terminal('ann');
-    harness.deliver(Uint8Array.of(0x10), RAS_PORT, client.link.port);
+    harness.deliver(Uint8Array.of(0x10), RAS_PORT, client.channel.port);
     await hear(confirm({ requestSeqNum: 7 }));
-    await hear({ disengageConfirm: { requestSeqNum: opening().requestSeqNum } });
+    await hear({ disengageConfirm: { requestSeqNum: responseHeader().requestSeqNum } });
     await hear(confirm(), null, 1718);
     expect(harness.counts).toEqual(['malformed', 'stray-response', 'stray-response', 'wrong-sender']);
     await harness.clock.advance(3_000);
@@ -140,9 +143,9 @@ describe('a registration', () => {
 
   it('runs discovery when required, and rejects an address outside the targets', async () => {
     const { events, hear } = await harness.terminal('ann');
-    await hear({ registrationReject: { ...opening(), rejectReason: { discoveryRequired: null } } });
+    await hear({ registrationReject: { ...responseHeader(), rejectReason: { discoveryRequired: null } } });
     const { requestSeqNum } = harness.last('gatekeeperRequest');
-    await hear({ gatekeeperConfirm: { requestSeqNum, protocolIdentifier, rasAddress: at(DISALLOWED_PORT) } });
+    await hear({ gatekeeperConfirm: { requestSeqNum, protocolIdentifier, rasAddress: transportAt(DISALLOWED_PORT) } });
     expect(events.at(-1)).toMatchObject({ cause: 'redirect-refused', isTransient: false });
   });
 
@@ -185,14 +188,14 @@ describe('an admission', () => {
   it('resolves to a registered terminal, counts once for both sides, and is released by a DRQ or a cut', async () => {
     const gatekeeper = await harness.gatekeeper({ callsMax: 1 });
     const [ann, bob] = [await harness.terminal('ann'), await harness.terminal('bob')];
-    const out = await ann.call('bob');
+    const outgoing = await ann.call('bob');
     const answered = await bob.call('ann', { direction: 'in', callId: guid(1) });
-    expect([...out.outcomes, ...answered.outcomes]).toMatchObject([{ address: bob.address }, { bitsPerSecond: 384_000 }]);
+    expect([...outgoing.outcomes, ...answered.outcomes]).toMatchObject([{ address: bob.address }, { bitsPerSecond: 384_000 }]);
     expect(gatekeeper.gauges()).toMatchObject({ calls: 1, bitsPerSecond: 768_000 });
     expect((await ann.call('nobody')).outcomes).toMatchObject([{ cause: 'not-found' }]);
     expect((await ann.call('room')).outcomes).toMatchObject([{ cause: 'unavailable' }]);
-    out.admission.disengage();
-    out.admission.disengage();
+    outgoing.admission.disengage();
+    outgoing.admission.disengage();
     bob.client.cut();
     await harness.settle();
     expect(harness.all('disengageRequest')).toHaveLength(1);
@@ -229,8 +232,8 @@ describe('an admission', () => {
     await hear(confirm());
     const { outcomes } = await call('', { peerAliases: Array(100).fill({ kind: 'name', text: 'room' }) });
     const { requestSeqNum, bandWidth, destinationInfo } = harness.last('admissionRequest');
-    const terms = { requestSeqNum, bandWidth, callModel: { direct: null }, destCallSignalAddress: at(1720) };
-    await hear({ admissionConfirm: { ...terms, destinationInfo: Array(100).fill({ dialledDigits: '7' }) } });
+    const fields = { requestSeqNum, bandWidth, callModel: { direct: null }, destCallSignalAddress: transportAt(1720) };
+    await hear({ admissionConfirm: { ...fields, destinationInfo: Array(100).fill({ dialledDigits: '7' }) } });
     expect(destinationInfo).toHaveLength(16);
     expect(outcomes).toMatchObject([{ peerAliases: Array(16).fill({ kind: 'digits', text: '7' }) }]);
   });
@@ -248,7 +251,7 @@ describe('an admission', () => {
   it('needs no ARQ when it is pre-granted', async () => {
     const { call, hear } = await harness.terminal('ann');
     const grants = { makeCall: true, useGKCallSignalAddressToMakeCall: true, answerCall: false, useGKCallSignalAddressToAnswer: false };
-    await hear(confirm({ callSignalAddress: [at(1721)], preGrantedARQ: { ...grants, totalBandwidthRestriction: 2_560 } }));
+    await hear(confirm({ callSignalAddress: [transportAt(1721)], preGrantedARQ: { ...grants, totalBandwidthRestriction: 2_560 } }));
     const { admission, outcomes } = await call('room');
     admission.disengage();
     expect(outcomes).toMatchObject([{ address: { port: 1721 }, bitsPerSecond: 128_000, endpointId: 'e' }]);
@@ -262,7 +265,7 @@ describe('an admission', () => {
     const { outcomes } = await call('room');
     await hear({ infoRequest: { requestSeqNum: 1, callReferenceValue: 0, callIdentifier: { guid: guid(0) } } });
     await hear({ infoRequest: { requestSeqNum: 2, callReferenceValue: 77 } });
-    await hear({ infoRequest: { requestSeqNum: 3, callReferenceValue: 0, replyAddress: at(DISALLOWED_PORT) } });
+    await hear({ infoRequest: { requestSeqNum: 3, callReferenceValue: 0, replyAddress: transportAt(DISALLOWED_PORT) } });
     expect(harness.all('infoRequestResponse')).toMatchObject([
       { perCallInfo: [{ bandWidth: 7_680 }] },
       { irrStatus: { invalidCall: null } },
@@ -271,10 +274,10 @@ describe('an admission', () => {
     await hear({ bandwidthRequest: { ...names, bandWidth: 1_280 } });
     await hear({ disengageRequest: { ...names, disengageReason: { forcedDrop: null } } });
     await hear({ bandwidthRequest: { ...names, bandWidth: 1_280 } });
-    await hear({ locationRequest: { requestSeqNum: 5, destinationInfo: [], replyAddress: at(RAS_PORT) } });
+    await hear({ locationRequest: { requestSeqNum: 5, destinationInfo: [], replyAddress: transportAt(RAS_PORT) } });
     expect(outcomes.slice(1)).toEqual([64_000, expect.stringContaining('DRQ')]);
-    const answers = harness.names().filter((name) => !name.endsWith('Request'));
-    expect(answers.slice(-4)).toEqual(['bandwidthConfirm', 'disengageConfirm', 'bandwidthReject', 'unknownMessageResponse']);
+    const responses = harness.names().filter((name) => !name.endsWith('Request'));
+    expect(responses.slice(-4)).toEqual(['bandwidthConfirm', 'disengageConfirm', 'bandwidthReject', 'unknownMessageResponse']);
   });
 });
 
@@ -284,8 +287,8 @@ describe('a password', () => {
     await (await harness.terminal('ann', { auth, isDiscovering: true })).call('room');
     const bodies = [harness.last('registrationRequest'), harness.last('admissionRequest'), harness.last('admissionConfirm')];
     const tokens = bodies.map(({ cryptoTokens }) => cryptoTokens?.[0]?.nestedcryptoToken?.cryptoHashedToken);
-    const ways = tokens.map((token) => `${token?.hashedVals.sendersID} > ${token?.hashedVals.generalID}`);
-    expect(ways).toEqual(['ann > quilt-target', 'terminal-1 > quilt-target', 'quilt-target > terminal-1']);
+    const directions = tokens.map((token) => `${token?.hashedVals.sendersID} > ${token?.hashedVals.generalID}`);
+    expect(directions).toEqual(['ann > quilt-target', 'terminal-1 > quilt-target', 'quilt-target > terminal-1']);
     const hash = Buffer.from(tokens[0]?.token.hash.bytes ?? []);
     const message = Buffer.from(harness.packets[2]?.bytes ?? []);
     message.fill(0, message.indexOf(hash), message.indexOf(hash) + 12);
@@ -309,7 +312,7 @@ describe('a password', () => {
     await harness.gatekeeper(auth);
     harness.isLost = () => harness.packets.length === 2;
     const { client } = await harness.terminal('ann', { auth });
-    harness.deliver(harness.packets[0]?.bytes as Uint8Array, client.link.port, RAS_PORT);
+    harness.deliver(harness.packets[0]?.bytes as Uint8Array, client.channel.port, RAS_PORT);
     await harness.clock.advance(1_000);
     expect([...harness.gatekeeperCounts, client.state()]).toEqual(['RRQ', 'RRQ', 'securityReplay', 'RRQ', 'registered']);
   });
@@ -330,11 +333,11 @@ function setupOf(call: number, signer: H235Signer | null): Uint8Array {
     conferenceID: guid(call),
     conferenceGoal: { create: null },
     callType: { pointToPoint: null },
-    cryptoTokens: signer?.tokens(),
+    cryptoTokens: signer?.nextTokens(),
   };
   const userUser = encodePer(H323UserInformation, { h323UuPdu: { h323MessageBody: { setup } } });
   const message = encodeQ931({ type: Q931_TYPE.setup, callReference: call, isFromCallee: false, userUser });
-  signer?.seal(message);
+  signer?.sign(message);
   return encodeTpkt([message]);
 }
 
@@ -349,16 +352,16 @@ it('a routed call is relayed once, if it is admitted and signed', async () => {
   onTestFinished(() => gatekeeper.close().then(() => void bridge.close()));
   const { client, call } = await harness.terminal('ann', { auth });
   await call('room');
-  const answerTo = (bytes: Uint8Array): Promise<Buffer> => {
+  const responseTo = (bytes: Uint8Array): Promise<Buffer> => {
     const socket = connect(harness.last('admissionConfirm').destCallSignalAddress.ipAddress?.port as number, HOST);
     socket.write(bytes);
     return buffer(socket);
   };
-  const signalFor = async (bytes: Uint8Array) => readSignal((await answerTo(bytes)).subarray(4));
+  const signalFor = async (bytes: Uint8Array) => readSignal((await responseTo(bytes)).subarray(4));
   expect(await signalFor(setupOf(2, client.signer))).toMatchObject({ reason: 'noPermission' });
   expect(await signalFor(setupOf(1, null))).toMatchObject({ reason: 'securityDenied' });
   const setup = setupOf(1, client.signer);
-  expect(await answerTo(setup)).toEqual(setup);
+  expect(await responseTo(setup)).toEqual(setup);
   expect(await signalFor(setupOf(1, client.signer))).toMatchObject({ reason: 'noPermission' });
-  expect(await answerTo(Buffer.from('no TPKT'))).toHaveLength(0);
+  expect(await responseTo(Buffer.from('no TPKT'))).toHaveLength(0);
 });

@@ -26,7 +26,7 @@ beforeEach(() => {
 });
 afterEach(() => harness.close());
 
-const taken = () => harness.incoming[0] as ObservedCall<H323IncomingCall>;
+const incomingCall = () => harness.incoming[0] as ObservedCall<H323IncomingCall>;
 const eventKindsOf = ({ events }: ObservedCall) =>
   events.map(({ kind }) => kind).filter((kind) => kind !== 'channels' && kind !== 'response');
 const channelsOf = ({ call }: ObservedCall) =>
@@ -34,7 +34,7 @@ const channelsOf = ({ call }: ObservedCall) =>
     .channels()
     .map(({ kind, direction }) => `${kind} ${direction}`)
     .sort();
-const answered = (request: string, refusal: string | null = null) => expect.objectContaining({ request, refusal });
+const responseEvent = (request: string, refusal: string | null = null) => expect.objectContaining({ request, refusal });
 const hex = (text: string) => Buffer.from(text, 'hex');
 const messageOf = (type: number, h323MessageBody: H323MessageBody) => ({ type, pdu: { h323MessageBody } });
 const facility = (fields: Omit<Facility, 'protocolIdentifier'>) =>
@@ -43,14 +43,14 @@ const forwardTo = (to: typeof CALLEE) => facility({ reason: { callForwarded: nul
 const ALL_CHANNELS = ['audio receive', 'audio send', 'video receive', 'video send'];
 
 /** Asserts that both sides have their channels, H.245 works, and no pending timer ends the call. */
-async function expectWorking(out: ObservedCall): Promise<void> {
+async function expectWorking(outgoing: ObservedCall): Promise<void> {
   await harness.clock.advance(200_000);
-  for (const side of [out, taken()]) side.call.roundTrip();
+  for (const side of [outgoing, incomingCall()]) side.call.roundTrip();
   await harness.clock.advance(100);
-  for (const side of [out, taken()]) {
+  for (const side of [outgoing, incomingCall()]) {
     expect(eventKindsOf(side).slice(-2)).toEqual(['connected', 'opened']);
     expect(channelsOf(side)).toEqual(ALL_CHANNELS);
-    expect(side.events).toContainEqual(answered('round-trip'));
+    expect(side.events).toContainEqual(responseEvent('round-trip'));
   }
 }
 
@@ -61,15 +61,15 @@ describe('procedures', () => {
     '%s calls %s, which rings for a long time',
     async (caller, callee) => {
       await harness.callee(callee, (call) => call.ring());
-      const out = await harness.call(caller);
+      const outgoing = await harness.call(caller);
       await harness.clock.advance(60_000);
-      taken().call.answer();
-      await expectWorking(out);
-      out.call.sendInput('1');
-      out.call.hangUp();
+      incomingCall().call.answer();
+      await expectWorking(outgoing);
+      outgoing.call.sendInput('1');
+      outgoing.call.hangUp();
       await harness.clock.advance(10);
-      expect(eventKindsOf(out)).toEqual(['proceeding', 'alerting', 'connected', 'opened', 'ended']);
-      expect(taken().events.slice(-2)).toMatchObject([{ digits: '1' }, { kind: 'ended', by: 'remote' }]);
+      expect(eventKindsOf(outgoing)).toEqual(['proceeding', 'alerting', 'connected', 'opened', 'ended']);
+      expect(incomingCall().events.slice(-2)).toMatchObject([{ digits: '1' }, { kind: 'ended', by: 'remote' }]);
       expect(harness.tcp.dialed).toHaveLength(caller.includes('tunnel') && callee.includes('tunnel') ? 1 : 2);
       expect([...harness.counts, ...harness.tcp.pipes]).toEqual([]);
     },
@@ -123,10 +123,10 @@ describe('procedures', () => {
 
   it.each(['busy', 'not-found', 'declined', 'unavailable'] as const)('report the rejection %s even if H.245 ends first', async (cause) => {
     await harness.callee('early', (call) => call.ring());
-    const out = await harness.call('early');
-    taken().call.reject(cause);
+    const outgoing = await harness.call('early');
+    incomingCall().call.reject(cause);
     await harness.clock.advance(10);
-    expect(out.events.at(-1)).toMatchObject({ kind: 'failed', cause, side: 'target' });
+    expect(outgoing.events.at(-1)).toMatchObject({ kind: 'failed', cause, side: 'target' });
   });
 
   it('end a call without a common codec', async () => {
@@ -140,31 +140,31 @@ describe('procedures', () => {
 
   it.each([0, 1, 2, 3, 4, 5])('let a caller hang up after %i steps, and report it once, asynchronously', async (steps) => {
     await harness.callee('slow');
-    const out = harness.place(await harness.terminal(CALLER, 'early'));
+    const outgoing = harness.place(await harness.terminal(CALLER, 'early'));
     await harness.clock.advance(steps);
-    const toldCount = out.events.length;
-    out.call.hangUp();
-    out.call.hangUp();
-    expect(out.events).toHaveLength(toldCount);
+    const eventCount = outgoing.events.length;
+    outgoing.call.hangUp();
+    outgoing.call.hangUp();
+    expect(outgoing.events).toHaveLength(eventCount);
     await harness.clock.advance(10);
-    expect(out.events.slice(toldCount)).toMatchObject([steps < 3 ? { cause: 'cancelled' } : { by: 'local' }]);
+    expect(outgoing.events.slice(eventCount)).toMatchObject([steps < 3 ? { cause: 'cancelled' } : { by: 'local' }]);
   });
 
   it.each([
     ['cut', [{ by: 'cut' }]],
     ['close', []],
-  ] as const)('send nothing on %s', async (verb, told) => {
+  ] as const)('send nothing on %s', async (method, expectedEvents) => {
     await harness.callee('slow');
     const terminal = await harness.terminal(CALLER, 'slow');
-    const out = harness.place(terminal);
+    const outgoing = harness.place(terminal);
     await harness.clock.advance(100);
-    out.events.length = 0;
+    outgoing.events.length = 0;
     harness.tcp.writes.length = 0;
-    terminal[verb]();
+    terminal[method]();
     await harness.clock.advance(10);
-    expect(out.events).toMatchObject(told);
+    expect(outgoing.events).toMatchObject(expectedEvents);
     expect(harness.tcp.writes).toEqual([]);
-    expect(taken().events.at(-1)).toMatchObject({ by: 'transport' });
+    expect(incomingCall().events.at(-1)).toMatchObject({ by: 'transport' });
   });
 });
 
@@ -174,7 +174,7 @@ describe('a peer that behaves differently', () => {
     harness.edit((pdu) => delete pdu.h323MessageBody.setup?.destinationAddress);
     await harness.callee('fast');
     await expectWorking(await harness.call('fast early'));
-    expect([taken().call.from, taken().call.to]).toEqual([[parseAlias('Ann')], [parseAlias('42')]]);
+    expect([incomingCall().call.from, incomingCall().call.to]).toEqual([[parseAlias('Ann')], [parseAlias('42')]]);
   });
 
   it.each([
@@ -183,9 +183,9 @@ describe('a peer that behaves differently', () => {
   ] as const)('ignores H.245 in %s', async (kind, caller, callee) => {
     harness.edit((pdu) => pdu.h323MessageBody[kind] && delete pdu.h245Control);
     await harness.callee(callee, (call) => call.ring());
-    const out = await harness.call(caller);
-    taken().call.answer();
-    await expectWorking(out);
+    const outgoing = await harness.call(caller);
+    incomingCall().call.answer();
+    await expectWorking(outgoing);
   });
 
   it('ignores parallel H.245', async () => {
@@ -198,10 +198,10 @@ describe('a peer that behaves differently', () => {
     [Q931_TYPE.progress, { provisionalRespToH245Tunnelling: null }],
     [Q931_TYPE.callProceeding, {}],
     [Q931_TYPE.facility, { h323MessageBody: { empty: null } }],
-  ])('responds on behalf of the callee with type %i, and leaves tunneling undecided', async (type, more) => {
+  ])('responds on behalf of the callee with type %i, and leaves tunneling undecided', async (type, overrides) => {
     harness.edit(
       (pdu, message) =>
-        pdu.h323MessageBody.callProceeding && Object.assign(message, { type, pdu: { ...pdu, h245Tunnelling: false, ...more } }),
+        pdu.h323MessageBody.callProceeding && Object.assign(message, { type, pdu: { ...pdu, h245Tunnelling: false, ...overrides } }),
     );
     await harness.callee('tunnel');
     await expectWorking(await harness.call('tunnel'));
@@ -219,8 +219,8 @@ describe('a peer that behaves differently', () => {
       message.type = Q931_TYPE[kind];
     });
     await harness.callee('fast tunnel early', (call) => call.ring());
-    const out = await harness.call('fast tunnel');
-    expect([eventKindsOf(out), channelsOf(out)]).toEqual([['proceeding'], ALL_CHANNELS]);
+    const outgoing = await harness.call('fast tunnel');
+    expect([eventKindsOf(outgoing), channelsOf(outgoing)]).toEqual([['proceeding'], ALL_CHANNELS]);
   });
 
   it('expects digits before it answers, without having started H.245', async () => {
@@ -228,16 +228,16 @@ describe('a peer that behaves differently', () => {
     await harness.callee('fast tunnel early', (call) => call.ring());
     (await harness.call('fast tunnel')).call.sendInput('7');
     await harness.clock.advance(10);
-    expect(taken().events).toContainEqual({ kind: 'input', digits: '7' });
+    expect(incomingCall().events).toContainEqual({ kind: 'input', digits: '7' });
   });
 
   it('ignores fast connect, opens its channels while ringing, and waits for ours', async () => {
     harness.edit((pdu) => delete pdu.h323MessageBody.setup?.fastStart);
     await harness.callee('early', (call) => call.ring());
-    const out = await harness.call('fast tunnel');
-    expect(channelsOf(out)).toEqual(ALL_CHANNELS);
-    taken().call.answer();
-    await expectWorking(out);
+    const outgoing = await harness.call('fast tunnel');
+    expect(channelsOf(outgoing)).toEqual(ALL_CHANNELS);
+    incomingCall().call.answer();
+    await expectWorking(outgoing);
   });
 
   it('is a Cisco device that reads one tunneled PDU per message', async () => {
@@ -308,9 +308,9 @@ describe('a peer that behaves differently', () => {
     harness.edit(({ h323MessageBody: body }) => delete (body.connect ?? body.facility)?.h245Address);
     await harness.callee(words);
     await harness.call(words);
-    taken().call.roundTrip();
+    incomingCall().call.roundTrip();
     await harness.clock.advance(60_000);
-    expect(taken().events.at(-1)).toMatchObject(last);
+    expect(incomingCall().events.at(-1)).toMatchObject(last);
   });
 
   it.each(['callForwarded', 'routeCallToMC', 'routeCallToGatekeeper'])('redirects the call with %s', async (reason) => {
@@ -332,31 +332,31 @@ describe('a peer that behaves differently', () => {
     ['192.0.2.9', 2],
   ])('requests H.245 from %s at the same time as we do: the lower address connects', async (host, dialCount) => {
     await harness.script([messageOf(Q931_TYPE.connect, { empty: null })]);
-    const out = await harness.call('slow');
+    const outgoing = await harness.call('slow');
     harness.sendFromCallee(facility({ reason: { startH245: null }, h245Address: toTransport({ host, port: 1 }) }));
     await harness.clock.advance(10);
     expect(harness.tcp.dialed).toHaveLength(dialCount);
-    out.call.hangUp();
+    outgoing.call.hangUp();
   });
 
   it('stops tunneling in the middle of a call', async () => {
     await harness.callee('tunnel');
-    const out = await harness.call('tunnel');
+    const outgoing = await harness.call('tunnel');
     harness.sendFromCallee(facility({ reason: { startH245: null } }));
-    await expectWorking(out);
+    await expectWorking(outgoing);
     expect(harness.tcp.dialed).toHaveLength(2);
   });
 
   it('tunnels more requests than one response message can hold', async () => {
     await harness.script([]);
-    const out = await harness.call('tunnel');
+    const outgoing = await harness.call('tunnel');
     // sendTerminalCapabilitySet, 200 times in a row.
     const h245Control = new Array(6).fill(hex('4480'.repeat(200)));
     harness.sendFromCallee({ type: Q931_TYPE.facility, pdu: { h323MessageBody: { empty: null }, h245Tunnelling: true, h245Control } });
     await harness.clock.advance(10);
     expect(harness.sentByCaller().length).toBeGreaterThan(3);
     expect(harness.sentByCaller().flatMap(({ pdu }) => pdu?.h245Control ?? [])).toHaveLength(1024);
-    out.call.hangUp();
+    outgoing.call.hangUp();
   });
 
   it('sends a status inquiry, a notification, digits and an unknown message', async () => {
@@ -368,12 +368,12 @@ describe('a peer that behaves differently', () => {
       { type: information, keypad: '5' },
       { type: 0x33 },
     ]);
-    const out = await harness.call('slow');
-    expect(out.events).toEqual([{ kind: 'alerting' }, { kind: 'input', digits: '5' }]);
+    const outgoing = await harness.call('slow');
+    expect(outgoing.events).toEqual([{ kind: 'alerting' }, { kind: 'input', digits: '5' }]);
     expect(harness.sentByCaller().slice(1)).toMatchObject(
       [30, 97].map((value) => ({ type: Q931_TYPE.status, callState: 4, cause: { value } })),
     );
-    out.call.hangUp();
+    outgoing.call.hangUp();
   });
 });
 
@@ -417,11 +417,11 @@ describe('a misbehaving peer', () => {
       [facility({ reason: { startH245: null }, h245Address: toTransport(DISALLOWED_ADDRESS) })],
       'redirect-refused',
     ],
-  ] as const)('responds with %s', async (_, answer, cause) => {
-    await harness.script(answer);
-    const out = await harness.call('fast tunnel');
+  ] as const)('responds with %s', async (_, script, cause) => {
+    await harness.script(script);
+    const outgoing = await harness.call('fast tunnel');
     await harness.clock.advance(200_000);
-    expect(out.events.at(-1)).toMatchObject({ kind: 'failed', cause, side: 'target' });
+    expect(outgoing.events.at(-1)).toMatchObject({ kind: 'failed', cause, side: 'target' });
     expect(harness.tcp.dialed).not.toContainEqual(DISALLOWED_ADDRESS);
   });
 
@@ -461,7 +461,7 @@ describe('a misbehaving peer', () => {
     await harness.callee('tunnel');
     await harness.call('tunnel');
     await harness.clock.advance(60_000);
-    expect(taken().events.at(-1)).toMatchObject({ kind: 'ended', by: expect.stringMatching(/-timeout$/) });
+    expect(incomingCall().events.at(-1)).toMatchObject({ kind: 'ended', by: expect.stringMatching(/-timeout$/) });
   });
 
   it('queues too much H.245 before the call is accepted', async () => {
@@ -474,9 +474,9 @@ describe('a misbehaving peer', () => {
     harness.init = { limits: { calls: 1, unidentifiedConnections: 2 } };
     const callee = await harness.callee('tunnel');
     await harness.call('tunnel');
-    const own = harness.place(callee);
+    const calleeOwnCall = harness.place(callee);
     expect((await harness.call('tunnel')).events).toMatchObject([{ cause: 'unavailable', side: 'target' }]);
-    expect(own.events).toMatchObject([{ cause: 'overload', side: 'generator' }]);
+    expect(calleeOwnCall.events).toMatchObject([{ cause: 'overload', side: 'generator' }]);
     for (let count = 0; count < 5; count++) harness.sendRaw(hex('03'));
     await harness.clock.advance(10);
     expect(harness.stacks[0]?.gauges()).toEqual({ terminals: 1, calls: 1, connections: 3 });
@@ -503,31 +503,47 @@ describe('on real sockets', () => {
     'a $words call requests admission and content bandwidth from its gatekeeper, and releases both',
     async ({ words, refusal, ...policy }) => {
       const { clock, network } = harness;
-      const place = { clock, network, wallMs: clock.nowMs, host, port: 0, localHost: () => host, bridgePort: 0, isRoom: () => false };
-      const keeper = await startGatekeeper({ ...place, ...policy, password: 'secret', registrationsMax: 2, callsMax: 2, onCount() {} });
-      onTestFinished(() => keeper.close());
+      const gatekeeperOptions = {
+        clock,
+        network,
+        wallMs: clock.nowMs,
+        host,
+        port: 0,
+        localHost: () => host,
+        bridgePort: 0,
+        isRoom: () => false,
+      };
+      const gatekeeper = await startGatekeeper({
+        ...gatekeeperOptions,
+        ...policy,
+        password: 'secret',
+        registrationsMax: 2,
+        callsMax: 2,
+        onCount() {},
+      });
+      onTestFinished(() => gatekeeper.close());
       harness.init = { tcp: undefined };
       const caller = await harness.terminal(host, words, { listenPort: 0 });
-      const terms = {
-        gatekeeper: { host, port: keeper.port },
+      const registration = {
+        gatekeeper: { host, port: gatekeeper.port },
         gatekeeperId: null,
         isDiscovering: true,
         timeToLiveS: 60,
         dueMs: 0,
         onEvent() {},
       };
-      caller.register({ ...terms, auth: { user: 'Ann', password: 'secret' } });
+      caller.register({ ...registration, auth: { user: 'Ann', password: 'secret' } });
       const early = harness.place(caller, null);
       await until(() => expect(early.events).toMatchObject([{ cause: 'not-found' }]));
-      (await harness.callee(words, undefined, { host, port: 0 })).register({ ...terms, auth: { user: '42', password: 'secret' } });
-      await until(() => expect(keeper.gauges().registrations).toBe(2));
-      const out = harness.place(caller, null);
-      await until(() => expect(channelsOf(out)).toEqual(ALL_CHANNELS));
-      out.call.setContent(true);
-      await until(() => expect(out.events).toContainEqual(answered('content', refusal)));
-      out.call.hangUp();
-      await until(() => expect(keeper.gauges()).toMatchObject({ calls: 0, bitsPerSecond: 0 }));
-      await until(() => expect(taken().events.at(-1)).toMatchObject({ kind: 'ended', by: 'remote' }));
+      (await harness.callee(words, undefined, { host, port: 0 })).register({ ...registration, auth: { user: '42', password: 'secret' } });
+      await until(() => expect(gatekeeper.gauges().registrations).toBe(2));
+      const outgoing = harness.place(caller, null);
+      await until(() => expect(channelsOf(outgoing)).toEqual(ALL_CHANNELS));
+      outgoing.call.setContent(true);
+      await until(() => expect(outgoing.events).toContainEqual(responseEvent('content', refusal)));
+      outgoing.call.hangUp();
+      await until(() => expect(gatekeeper.gauges()).toMatchObject({ calls: 0, bitsPerSecond: 0 }));
+      await until(() => expect(incomingCall().events.at(-1)).toMatchObject({ kind: 'ended', by: 'remote' }));
     },
   );
 });

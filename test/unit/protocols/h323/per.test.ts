@@ -93,8 +93,8 @@ it.each<[number, string]>([
   const value = new Uint8Array(length).fill(0xaa);
   expect(hexOf(encodePer(octets(), value)).replace(/a+/g, (run) => `(${run.length / 2})`)).toBe(expected);
   const Wrapped = sequence({ value: open(octets()), after: integer() });
-  const back = decoded(Wrapped, encodePer(Wrapped, { value, after: 7 }));
-  expect([Buffer.compare(back.value, value), back.after]).toEqual([0, 7]);
+  const roundTripped = decoded(Wrapped, encodePer(Wrapped, { value, after: 7 }));
+  expect([Buffer.compare(roundTripped.value, value), roundTripped.after]).toEqual([0, 7]);
 });
 
 describe('versions', () => {
@@ -127,8 +127,8 @@ it('encodes a constant once per starting bit offset', () => {
   const part = constantPer(Part, { a: true, b: 7, c: false });
   for (let length = 0; length < 16; length++) {
     if (length === 8) part.b = 9;
-    const around = { before: Array.from({ length }, (_, at) => length < 8 || at % 2 === 0), after: length < 8 };
-    expect(encodePer(Whole, { ...around, part })).toEqual(encodePer(Whole, { ...around, part: { ...part, b: 7 } }));
+    const otherFields = { before: Array.from({ length }, (_, at) => length < 8 || at % 2 === 0), after: length < 8 };
+    expect(encodePer(Whole, { ...otherFields, part })).toEqual(encodePer(Whole, { ...otherFields, part: { ...part, b: 7 } }));
   }
 });
 

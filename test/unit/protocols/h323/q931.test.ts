@@ -52,7 +52,7 @@ describe('Q.931', () => {
 });
 
 describe('TPKT', () => {
-  function listening(): { framer: TpktFramer; packets: Uint8Array[] } {
+  function createFramer(): { framer: TpktFramer; packets: Uint8Array[] } {
     const packets: Uint8Array[] = [];
     return { framer: new TpktFramer({ onPacket: (payload) => packets.push(concat(payload)) }), packets };
   }
@@ -61,11 +61,11 @@ describe('TPKT', () => {
     const stream = hex('03000006 0102 03000004 03000005 03');
     expect(concat(encodeTpkt([hex('0102'), hex(''), hex('03')]))).toEqual(stream);
     for (let size = 1; size <= stream.length; size++) {
-      const { framer, packets } = listening();
+      const { framer, packets } = createFramer();
       for (let at = 0; at < stream.length; at += size) {
-        const piece = Buffer.from(stream.subarray(at, at + size));
-        expect(framer.push(piece)).toBeNull();
-        piece.fill(0xff);
+        const chunk = Buffer.from(stream.subarray(at, at + size));
+        expect(framer.push(chunk)).toBeNull();
+        chunk.fill(0xff);
       }
       expect([packets, framer.pendingBytes]).toEqual([[hex('0102'), hex('03')], 0]);
     }
@@ -75,7 +75,7 @@ describe('TPKT', () => {
     ['48545450', 'not-tpkt'],
     ['03000000', 'invalid'],
   ])('fails permanently after the header %s', (header, kind) => {
-    const { framer, packets } = listening();
+    const { framer, packets } = createFramer();
     expect(framer.push(hex(`03000005 01 ${header}`))?.kind).toBe(kind);
     expect(framer.push(hex('03000005 02'))?.kind).toBe(kind);
     expect([packets, framer.pendingBytes]).toEqual([[hex('01')], 0]);

@@ -9,14 +9,14 @@ import type { HlsFragment } from '../../../../node/protocols/hls/timeline.ts';
 /** Returns a 188-byte TS packet that starts a video frame with the given timestamp. */
 function frame(seconds: number): Buffer {
   const ticks = Math.round(seconds * 90_000) % 2 ** 33;
-  const stamp = [
+  const timestampBytes = [
     0x21 | (Math.floor(ticks / 2 ** 30) << 1),
     (ticks >>> 22) & 0xff,
     ((ticks >>> 14) & 0xfe) | 1,
     (ticks >>> 7) & 0xff,
     ((ticks << 1) & 0xfe) | 1,
   ];
-  return Buffer.concat([Buffer.from([0x47, 0x41, 0, 0x10, 0, 0, 1, 0xe0, 0, 0, 0x80, 0x80, 5, ...stamp])], 188);
+  return Buffer.concat([Buffer.from([0x47, 0x41, 0, 0x10, 0, 0, 1, 0xe0, 0, 0, 0x80, 0x80, 5, ...timestampBytes])], 188);
 }
 
 const frames = (fromS: number, count: number): Buffer =>
@@ -34,7 +34,7 @@ const words = (...values: readonly number[]): Buffer => {
   for (const [index, value] of values.entries()) bytes.writeUInt32BE(value, index * 4);
   return bytes;
 };
-const section = box('moov', box('trak', box('tkhd', words(0, 0, 0, 7, 0, 0)), box('mdia', box('mdhd', words(0, 0, 0, 1000, 0, 0)))));
+const initSection = box('moov', box('trak', box('tkhd', words(0, 0, 0, 7, 0, 0)), box('mdia', box('mdhd', words(0, 0, 0, 1000, 0, 0)))));
 const fragment = (from: number): Buffer =>
   box('moof', box('traf', box('tfhd', words(8, 7, 40)), box('tfdt', words(0, from)), box('trun', words(0, 50))));
 
@@ -49,13 +49,13 @@ describe('the times of a segment', () => {
   });
 
   it('come from MP4 fragments, in the timescale of the initialization section', () => {
-    expect(mediaTimes(fragment(4000), parseTimescales(section))).toEqual({ fromS: 4, toS: 6 });
+    expect(mediaTimes(fragment(4000), parseTimescales(initSection))).toEqual({ fromS: 4, toS: 6 });
     expect(mediaTimes(fragment(4000), new Map())).toMatch(/^neither/);
   });
 
   it('can be computed for arbitrary bytes without throwing', () => {
-    const whole = [frames(1, 3), section, fragment(0)];
-    const corrupted = fc.tuple(fc.constantFrom(...whole), fc.nat(), fc.nat(255), fc.nat()).map(([bytes, at, value, length]) => {
+    const samples = [frames(1, 3), initSection, fragment(0)];
+    const corrupted = fc.tuple(fc.constantFrom(...samples), fc.nat(), fc.nat(255), fc.nat()).map(([bytes, at, value, length]) => {
       const copy = Buffer.from(bytes);
       copy[at % copy.length] = value;
       return copy.subarray(0, length % (copy.length + 1));
@@ -63,7 +63,7 @@ describe('the times of a segment', () => {
     fc.assert(
       fc.property(fc.oneof(corrupted, fc.uint8Array({ maxLength: 400 })), (bytes) => {
         mediaTimes(bytes, parseTimescales(bytes));
-        mediaTimes(bytes, parseTimescales(section));
+        mediaTimes(bytes, parseTimescales(initSection));
       }),
       { seed: 17, numRuns: 2000 },
     );
@@ -74,13 +74,13 @@ it('the inspector checks segments against their playlist', () => {
   const failed: string[] = [];
   const checks: string[] = [];
   const recorder = {
-    rate: (_: string, tags?: { check?: string }) => ({ add: (holds: boolean) => void checks.push(`${tags?.check}: ${holds}`) }),
+    rate: (_: string, tags?: { check?: string }) => ({ add: (passed: boolean) => void checks.push(`${tags?.check}: ${passed}`) }),
   };
   const inspector = new SegmentVerifier({
     recorder: recorder as never,
     fail: (cause, example) => void failed.push(`${cause} | ${example}`),
   });
-  const piece = (number: number, more: Partial<HlsFragment> = {}): HlsFragment => ({
+  const fragmentOf = (number: number, overrides: Partial<HlsFragment> = {}): HlsFragment => ({
     uri: `${number}.ts`,
     range: null,
     segment: number,
@@ -93,15 +93,15 @@ it('the inspector checks segments against their playlist', () => {
     isEncrypted: false,
     isDiscontinuity: false,
     isGap: false,
-    ...more,
+    ...overrides,
   });
-  inspector.verifyFragment(piece(0), frames(10, 50));
-  inspector.verifyFragment(piece(1), frames(12, 50));
-  inspector.verifyFragment(piece(2), frames(17, 20));
-  inspector.verifyFragment(piece(3, { isDiscontinuity: true }), frames(0, 50));
-  inspector.verifyFragment(piece(4, { isEncrypted: true }), Buffer.from('encrypted'));
-  inspector.verifyFragment(piece(5), Buffer.from('<html>'));
-  inspector.verifyFragment(piece(6), Buffer.from('ID3 and sound'));
+  inspector.verifyFragment(fragmentOf(0), frames(10, 50));
+  inspector.verifyFragment(fragmentOf(1), frames(12, 50));
+  inspector.verifyFragment(fragmentOf(2), frames(17, 20));
+  inspector.verifyFragment(fragmentOf(3, { isDiscontinuity: true }), frames(0, 50));
+  inspector.verifyFragment(fragmentOf(4, { isEncrypted: true }), Buffer.from('encrypted'));
+  inspector.verifyFragment(fragmentOf(5), Buffer.from('<html>'));
+  inspector.verifyFragment(fragmentOf(6), Buffer.from('ID3 and sound'));
   expect(checks.filter((check) => check.endsWith('true'))).toHaveLength(9);
   expect(failed).toEqual([
     'check-failed:segment length | 2.ts lasts 0.80 s, but its playlist declares 2',

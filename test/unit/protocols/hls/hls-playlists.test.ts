@@ -7,7 +7,7 @@ import type { MediaPlaylist, MultivariantPlaylist } from '../../../../node/proto
 import { RenditionTimeline } from '../../../../node/protocols/hls/timeline.ts';
 import { playlist } from '../../../support/web/hls-origin.ts';
 
-const head = (first: number): string => `#EXTM3U\n#EXT-X-TARGETDURATION:4\n#EXT-X-MEDIA-SEQUENCE:${first}\n`;
+const header = (first: number): string => `#EXTM3U\n#EXT-X-TARGETDURATION:4\n#EXT-X-MEDIA-SEQUENCE:${first}\n`;
 const segments = (first: number, count: number): string =>
   Array.from({ length: count }, (_, index) => `#EXTINF:4,\n${first + index}.ts\n`).join('');
 const media = (text: string): MediaPlaylist => parsePlaylist(text) as MediaPlaylist;
@@ -26,8 +26,8 @@ describe('a playlist', () => {
     ['#EXTM3U\n#EXT-X-TARGETDURATION:0\n#EXTINF:0,\na.ts\n', 'segments without a valid duration'],
     [`#EXTM3U\n${'#'.repeat(9 << 20)}`, 'a playlist larger than 8 MiB'],
     ['#EXTM3U\n#EXT-X-STREAM-INF:BANDWIDTH=1\n', 'a playlist without any rendition'],
-  ])('that is invalid returns the reason (%#)', (text, why) => {
-    expect(parsePlaylist(text)).toBe(why);
+  ])('that is invalid returns the reason (%#)', (text, reason) => {
+    expect(parsePlaylist(text)).toBe(reason);
   });
 
   it.each([
@@ -46,7 +46,7 @@ describe('a playlist', () => {
   });
 
   it('supports byte ranges, keys, initialization sections and gaps', () => {
-    const text = `${head(7)}#EXT-X-MAP:URI="init.mp4",BYTERANGE="700@0"
+    const text = `${header(7)}#EXT-X-MAP:URI="init.mp4",BYTERANGE="700@0"
 #EXT-X-KEY:METHOD=AES-128,URI="https://keys.test/1"
 #EXTINF:4,
 #EXT-X-BYTERANGE:100@700
@@ -92,40 +92,40 @@ sound.m3u8
 });
 
 describe('the timeline of a live stream', () => {
-  const begun = (): RenditionTimeline => new RenditionTimeline(media(head(10) + segments(10, 5)), 0, null);
+  const createTimeline = (): RenditionTimeline => new RenditionTimeline(media(header(10) + segments(10, 5)), 0, null);
 
   it('keeps segment positions when the window slides', () => {
-    const timeline = begun();
+    const timeline = createTimeline();
     expect(timeline.startOf(13)).toBe(12);
-    expect(timeline.update(media(head(12) + segments(12, 5)), 4000)).toBe('new');
+    expect(timeline.update(media(header(12) + segments(12, 5)), 4000)).toBe('new');
     expect([timeline.startOf(13), timeline.beginS, timeline.edgeS]).toEqual([12, 8, 28]);
     expect(timeline.fragmentAt(12, true)).toMatchObject({ uri: '13.ts', startS: 12, part: null });
     expect(timeline.fragmentAt(28, true)).toBeNull();
   });
 
   it('falls back to the clock when playlists do not overlap or the sequence numbers restart', () => {
-    const [slept, restarted] = [begun(), begun()];
-    slept.update(media(head(40) + segments(40, 5)), 120_000);
-    expect(restarted.update(media(head(0) + segments(0, 2)), 12_000)).toBe('stale');
-    expect(restarted.update(media(head(0) + segments(0, 3)), 16_000)).toBe('reset');
-    expect([slept.beginS, slept.edgeS]).toEqual([120, 140]);
+    const [resumed, restarted] = [createTimeline(), createTimeline()];
+    resumed.update(media(header(40) + segments(40, 5)), 120_000);
+    expect(restarted.update(media(header(0) + segments(0, 2)), 12_000)).toBe('stale');
+    expect(restarted.update(media(header(0) + segments(0, 3)), 16_000)).toBe('reset');
+    expect([resumed.beginS, resumed.edgeS]).toEqual([120, 140]);
     expect([restarted.beginS, restarted.edgeS]).toEqual([24, 36]);
   });
 
   it('merges a delta update, and reports when it cannot', () => {
-    const delta = `${head(12)}#EXT-X-SERVER-CONTROL:CAN-SKIP-UNTIL=24\n#EXT-X-SKIP:SKIPPED-SEGMENTS=3\n${segments(15, 2)}`;
-    const timeline = begun();
+    const delta = `${header(12)}#EXT-X-SERVER-CONTROL:CAN-SKIP-UNTIL=24\n#EXT-X-SKIP:SKIPPED-SEGMENTS=3\n${segments(15, 2)}`;
+    const timeline = createTimeline();
     expect(timeline.update(media(delta), 4000)).toBe('new');
     expect(timeline.playlist.segments.map(({ number }) => number)).toEqual([12, 13, 14, 15, 16]);
     expect(timeline.edgeS).toBe(28);
-    const other = new RenditionTimeline(media(head(14) + segments(14, 2)), 0, null);
+    const other = new RenditionTimeline(media(header(14) + segments(14, 2)), 0, null);
     expect(other.update(media(delta), 4000)).toBe('torn');
     expect(other.directives('torn', true)).toBe('');
   });
 
   it('is reloaded after one segment, or half a target duration if nothing changed', () => {
-    const timeline = begun();
-    expect(timeline.update(media(head(10) + segments(10, 5)), 4000)).toBe('stale');
+    const timeline = createTimeline();
+    expect(timeline.update(media(header(10) + segments(10, 5)), 4000)).toBe('stale');
     expect([timeline.reloadMs(0, 'new'), timeline.reloadMs(0, 'stale')]).toEqual([4000, 2000]);
   });
 });

@@ -17,22 +17,22 @@ function live(path: string, atS: number, shift = 0): string | undefined {
 const recording = (path: string, head = '', lengthS = 2): string | undefined =>
   nameOf(path) && playlist(`~TARGETDURATION:2|${head}|${times(3, (index) => `#EXTINF:${lengthS},|${nameOf(path)}${index}.ts|`)}~ENDLIST`);
 
-const main =
+const withMultivariant =
   (text: string, rest: MockHlsOrigin = live): MockHlsOrigin =>
   (path, atS) =>
     nameOf(path) === 'm' ? playlist(text) : rest(path, atS);
-const variant = (name: string, bps: number, more = ''): string => `~STREAM-INF:BANDWIDTH=${bps}${more}|${name}.m3u8|`;
-const sound = (name: string): string => `~MEDIA:TYPE=AUDIO,GROUP-ID="${name}",NAME="Director's",URI="${name}.m3u8"|`;
-const TWO = variant('lo', 1e5) + variant('hi', 1e6);
-const WITH_SOUND = sound('a') + variant('v', 1e5, ',AUDIO="a"');
+const variant = (name: string, bps: number, attributes = ''): string => `~STREAM-INF:BANDWIDTH=${bps}${attributes}|${name}.m3u8|`;
+const audioTrack = (name: string): string => `~MEDIA:TYPE=AUDIO,GROUP-ID="${name}",NAME="Director's",URI="${name}.m3u8"|`;
+const TWO_VARIANTS = variant('lo', 1e5) + variant('hi', 1e6);
+const WITH_AUDIO = audioTrack('a') + variant('v', 1e5, ',AUDIO="a"');
 
 describe('an origin that fails', () => {
   it.each([
     ['permanently', 99, 32],
     ['temporarily', 18, 13],
-  ])('%s counts as one stall, even across player restarts', async (_, untilS, stoodS) => {
-    const seen = await watch((path, atS) => (atS > 3 && atS < untilS ? 503 : live(path, atS)), 40);
-    expect([seen.stoodS, seen.secondsOf('hls_stall_duration')]).toEqual([stoodS, [stoodS]]);
+  ])('%s counts as one stall, even across player restarts', async (_, untilS, stalledS) => {
+    const result = await watch((path, atS) => (atS > 3 && atS < untilS ? 503 : live(path, atS)), 40);
+    expect([result.stoodS, result.secondsOf('hls_stall_duration')]).toEqual([stalledS, [stalledS]]);
   });
 
   it.each<[string, MockHlsOrigin, string[], number]>([
@@ -43,10 +43,15 @@ describe('an origin that fails', () => {
     ['a briefly empty playlist', (path, atS) => (atS > 3 && atS < 5 ? playlist('') : live(path, atS)), ['playlist-malformed'], 0],
     ['one lost segment', (path, atS) => (path === '/m104.ts' ? 404 : live(path, atS)), ['status-404'], 0],
     ['one unanswered request', (path, atS) => (path === '/m106.ts' && atS < 3 ? { afterMs: 1e9 } : live(path, atS)), ['timeout'], 8],
-    ['a missing rendition', main(TWO, (path, atS) => (nameOf(path) === 'hi' ? 404 : live(path, atS))), ['status-404'], 0],
+    [
+      'a missing rendition',
+      withMultivariant(TWO_VARIANTS, (path, atS) => (nameOf(path) === 'hi' ? 404 : live(path, atS))),
+      ['status-404'],
+      0,
+    ],
     ['ranges that are ignored', (path) => recording(path, '~BYTERANGE:10@0'), ['range-ignored'], 0],
-  ])('with %s', async (_, origin, causes, stoodS) => {
-    expect(await watch(origin, 20)).toMatchObject({ causes, stoodS });
+  ])('with %s', async (_, origin, causes, stalledS) => {
+    expect(await watch(origin, 20)).toMatchObject({ causes, stoodS: stalledS });
   });
 
   it.each<[string, MockHlsOrigin, string]>([
@@ -62,53 +67,55 @@ describe('an origin that fails', () => {
   });
 
   it('is retried on the hls.js schedule, regardless of playlist reloads', async () => {
-    const { asked } = await watch((path, atS) => live(path, atS) ?? 503, 33);
-    expect(asked.filter(({ path }) => path.endsWith('.ts')).map(({ atS }) => Math.round(atS))).toEqual([0, 1, 3, 7, 15, 23, 31]);
+    const { asked: requests } = await watch((path, atS) => live(path, atS) ?? 503, 33);
+    expect(requests.filter(({ path }) => path.endsWith('.ts')).map(({ atS }) => Math.round(atS))).toEqual([0, 1, 3, 7, 15, 23, 31]);
   });
 
   it('only for subtitles does not stop playback', async () => {
     const text = `~MEDIA:TYPE=SUBTITLES,GROUP-ID="s",NAME="en",URI="s.m3u8"|${variant('v', 1e5, ',SUBTITLES="s"')}`;
-    const seen = await watch(
-      main(text, (path, atS) => (path.startsWith('/s') ? 404 : live(path, atS))),
+    const result = await watch(
+      withMultivariant(text, (path, atS) => (path.startsWith('/s') ? 404 : live(path, atS))),
       20,
       { subtitles: 'en' },
     );
-    expect(seen).toMatchObject({ causes: ['status-404', 'playlist-gone'], stoodS: 0 });
+    expect(result).toMatchObject({ causes: ['status-404', 'playlist-gone'], stoodS: 0 });
   });
 });
 
 describe('the loaded media', () => {
   const sections = '~MAP:URI="init.ts"';
   it.each<[string, MockHlsOrigin, string]>([
-    ['a non-default audio track', main(WITH_SOUND), 'a103 a104 a105 v103 v104 v105'],
+    ['a non-default audio track', withMultivariant(WITH_AUDIO), 'a103 a104 a105 v103 v104 v105'],
     [
       'audio with different sequence numbers',
-      main(WITH_SOUND, (path) => live(path, 0, nameOf(path) === 'a' ? -2 : 0)),
+      withMultivariant(WITH_AUDIO, (path) => live(path, 0, nameOf(path) === 'a' ? -2 : 0)),
       'a103 a104 a105 v103 v104 v105',
     ],
     [
       'the same in a recording',
-      main(WITH_SOUND, (path) => recording(path, nameOf(path) === 'v' ? '~MEDIA-SEQUENCE:1' : '')),
+      withMultivariant(WITH_AUDIO, (path) => recording(path, nameOf(path) === 'v' ? '~MEDIA-SEQUENCE:1' : '')),
       'a0 a1 a2 v0 v1 v2',
     ],
-    ['audio that is the variant itself', main(sound('a') + variant('a', 1e5, ',AUDIO="a"')), 'a103 a104 a105'],
+    ['audio that is the variant itself', withMultivariant(audioTrack('a') + variant('a', 1e5, ',AUDIO="a"')), 'a103 a104 a105'],
     [
       'renditions with slightly different segment boundaries',
-      main(TWO, (path) => recording(path, '', nameOf(path) === 'hi' ? 2.005 : 2)),
+      withMultivariant(TWO_VARIANTS, (path) => recording(path, '', nameOf(path) === 'hi' ? 2.005 : 2)),
       'hi1 hi2 lo0',
     ],
     [
       'initialization sections with the same name',
-      main(variant('l/p', 1e5) + variant('h/p', 1e6), (path) => recording(path, sections)),
+      withMultivariant(variant('l/p', 1e5) + variant('h/p', 1e6), (path) => recording(path, sections)),
       'h/init h/p1 h/p2 l/init l/p0',
     ],
-    ['two codecs', main(variant('v', 1e5, ',CODECS="avc1.6"') + variant('w', 1e6, ',CODECS="hvc1.2"')), 'v103 v104 v105'],
+    ['two codecs', withMultivariant(variant('v', 1e5, ',CODECS="avc1.6"') + variant('w', 1e6, ',CODECS="hvc1.2"')), 'v103 v104 v105'],
     [
       'high peak bitrates',
-      main(variant('v', 1e5) + variant('w', 1e12, ',AVERAGE-BANDWIDTH=1000000'), (path) => recording(path)?.replace(':2,', ':5,')),
+      withMultivariant(variant('v', 1e5) + variant('w', 1e12, ',AVERAGE-BANDWIDTH=1000000'), (path) =>
+        recording(path)?.replace(':2,', ':5,'),
+      ),
       'v0 w1 w2',
     ],
-    ['a start beyond the end', main(`~START:TIME-OFFSET=99|${TWO}`, (path) => recording(path)), 'lo2'],
+    ['a start beyond the end', withMultivariant(`~START:TIME-OFFSET=99|${TWO_VARIANTS}`, (path) => recording(path)), 'lo2'],
     ['a large Age header', (path) => ({ body: live(path, 0) ?? 'G', headers: { age: '300' } }), 'm104 m105'],
     ['compressed playlists', (path) => ({ body: gzipSync(recording(path) ?? 'G'), headers: { 'content-encoding': 'gzip' } }), 'm0 m1 m2'],
   ])('of a stream with %s', async (_, origin, expected) => {
@@ -120,39 +127,39 @@ describe('the loaded media', () => {
   it.each([
     ['a better variant', 1e6, 99],
     ['the backup, when the primary fails', 1e5, 3],
-  ])('includes the audio of %s', async (_, bps, failsS) => {
-    const text = sound('b') + WITH_SOUND + variant('w', bps, ',AUDIO="b"');
-    const { paths, stoodS } = await watch(
-      main(text, (path, atS) => (atS > failsS && path.startsWith('/a') ? 404 : live(path, atS))),
+  ])('includes the audio of %s', async (_, bps, failAfterS) => {
+    const text = audioTrack('b') + WITH_AUDIO + variant('w', bps, ',AUDIO="b"');
+    const { paths, stoodS: stalledS } = await watch(
+      withMultivariant(text, (path, atS) => (atS > failAfterS && path.startsWith('/a') ? 404 : live(path, atS))),
       11,
     );
-    expect([paths(/110/).sort(), stoodS]).toEqual([['/b110.ts', '/w110.ts'], 0]);
+    expect([paths(/110/).sort(), stalledS]).toEqual([['/b110.ts', '/w110.ts'], 0]);
   });
 
   it('is reported when the requested audio track does not exist', async () => {
-    const { failures } = await watch(main(WITH_SOUND), 1, { audio: 'fr' });
+    const { failures } = await watch(withMultivariant(WITH_AUDIO), 1, { audio: 'fr' });
     expect(failures).toEqual(["track-unknown: audio: fr was requested, but the stream offers Director's"]);
   });
 
   it('has variables substituted, and the token only once', async () => {
     const media = playlist('~DEFINE:IMPORT="t"|~DEFINE:NAME="n",VALUE="x"|#EXTINF:2,|{$n}.ts?t={$t}|~ENDLIST');
-    const origin = main(`~DEFINE:QUERYPARAM="t"|${variant('{$t}/v', 1)}`, (path) => nameOf(path) && media);
+    const origin = withMultivariant(`~DEFINE:QUERYPARAM="t"|${variant('{$t}/v', 1)}`, (path) => nameOf(path) && media);
     const { paths } = await watch(origin, 1, { url: 'http://origin.test/m.m3u8?t=1&u=2', keepQuery: true });
     expect(paths(/./)).toEqual(['/m.m3u8?t=1&u=2', '/1/v.m3u8?t=1&u=2', '/1/x.ts?t=1&u=2']);
   });
 
   it("is requested with the scenario's user agent, and with URL credentials only on the same host", async () => {
     const options = { url: 'http://u:p@origin.test/m.m3u8', headers: { 'User-Agent': 'mine' } };
-    const { asked } = await watch(main(variant('http://other.test/v', 1)), 1, options);
-    expect(asked.slice(0, 2).map(({ headers }) => headers.join(' '))).toEqual([
+    const { asked: requests } = await watch(withMultivariant(variant('http://other.test/v', 1)), 1, options);
+    expect(requests.slice(0, 2).map(({ headers }) => headers.join(' '))).toEqual([
       'user-agent mine authorization Basic dTpw accept-encoding gzip',
       'user-agent mine accept-encoding gzip',
     ]);
   });
 
   it('is loaded again with `repeat`, unless it was live', async () => {
-    const again = await watch((path) => recording(path), 15, { repeat: true });
-    expect([again.paths(/m0/).length, again.end, again.stoodS]).toEqual([3, 'left', 0]);
+    const repeated = await watch((path) => recording(path), 15, { repeat: true });
+    expect([repeated.paths(/m0/).length, repeated.end, repeated.stoodS]).toEqual([3, 'left', 0]);
     const ended = await watch((path, atS) => live(path, atS)?.concat(atS > 1 ? '#EXT-X-ENDLIST' : ''), 15, { repeat: true });
     expect(ended).toMatchObject({ end: 'over', causes: ['stream-ended'] });
   });
@@ -161,12 +168,12 @@ describe('the loaded media', () => {
     const parts = (segment: number, count: number): string =>
       times(count, (part) => `~PART:DURATION=0.5,URI="${segment}.${part}.ts"${part % 2 === 0 ? ',INDEPENDENT=YES' : ''}|`);
     const origin: MockHlsOrigin = (path, atS) => {
-      const made = 10 + Math.floor(atS * 2);
-      const hint = `${made >> 2}.${made % 4}.ts`;
+      const partCount = 10 + Math.floor(atS * 2);
+      const hint = `${partCount >> 2}.${partCount % 4}.ts`;
       if (nameOf(path) === undefined) return path === `/${hint}` ? 404 : undefined;
       const head = '~TARGETDURATION:2|~SERVER-CONTROL:PART-HOLD-BACK=1.5|~PART-INF:PART-TARGET=0.5|';
-      const whole = times(made >> 2, (segment) => `${parts(segment, 4)}#EXTINF:2.005,|${segment}.ts|`);
-      return playlist(`${head}${whole}${parts(made >> 2, made % 4)}~PRELOAD-HINT:TYPE=PART,URI="${hint}"`);
+      const completeSegments = times(partCount >> 2, (segment) => `${parts(segment, 4)}#EXTINF:2.005,|${segment}.ts|`);
+      return playlist(`${head}${completeSegments}${parts(partCount >> 2, partCount % 4)}~PRELOAD-HINT:TYPE=PART,URI="${hint}"`);
     };
     const { paths, failures } = await watch(origin, 3);
     expect(paths(/\.ts/).join('').replaceAll('.ts', '')).toBe('/1.2/1.3/2.0/2.1/2.2/2.2/2.3/3.0/3.1');

@@ -19,8 +19,8 @@ it.each([
   ['http://h/${x}?y', 'a/b', 'http://h/a/b?y'],
   ['http://h/${x | url}?y', 'a/b c', 'http://h/a%2Fb%20c?y'],
   ['http://h/s?${x}', 'a=1&b=2', 'http://h/s?a=1&b=2'],
-])('interpolates values into %s', (written, x, url) => {
-  expect(compileTemplate(written, urlEscape).render({ x })).toBe(url);
+])('interpolates values into %s', (source, x, url) => {
+  expect(compileTemplate(source, urlEscape).render({ x })).toBe(url);
 });
 
 it('applies the filter after the pipe to a value', () => {
@@ -33,7 +33,7 @@ it('applies the filter after the pipe to a value', () => {
 });
 
 describe('a cookie jar', () => {
-  const at = (url: string) => splitUrl(url) as SplitUrl;
+  const urlOf = (url: string) => splitUrl(url) as SplitUrl;
   const date = 'Fri, 18 Dec 2026 10:00:00 GMT';
   /** Each row lists the Set-Cookie responses, the next URL, and the Cookie header that a browser would send to it. */
   it.each<[string, [string, string][], string, string | undefined]>([
@@ -78,24 +78,24 @@ describe('a cookie jar', () => {
     ['sends a Secure cookie only over secure connections', [['https://a/', 's=1; Secure']], 'http://a/', undefined],
     ['treats loopback as secure', [['http://127.0.0.1:1/', 's=1; Secure']], 'http://127.0.0.1:2/', 's=1'],
     ['ignores an empty cookie', [['http://a/', ' ; Path=/']], 'http://a/', undefined],
-  ])('%s', (_name, answers, to, expected) => {
+  ])('%s', (_name, responses, to, expected) => {
     const jar = createCookieJar();
-    for (const [from, cookie] of answers) jar.store(at(from), { 'set-cookie': [cookie], date }, 0);
-    expect(jar.headerFor(at(to), 0)).toBe(expected);
+    for (const [from, cookie] of responses) jar.store(urlOf(from), { 'set-cookie': [cookie], date }, 0);
+    expect(jar.headerFor(urlOf(to), 0)).toBe(expected);
   });
 
   it('expires cookies on time, and limits their number', () => {
     const jar = createCookieJar();
-    jar.store(at('http://a/'), { 'set-cookie': 's=1; Expires=Fri, 18 Dec 2026 10:00:05 GMT', date }, 1000);
-    expect([jar.headerFor(at('http://a/'), 5999), jar.headerFor(at('http://a/'), 6000)]).toEqual(['s=1', undefined]);
-    for (let index = 0; index < 300; index++) jar.store(at('http://b/'), { 'set-cookie': `n${index}=1` }, 0);
-    expect(jar.headerFor(at('http://b/'), 0)?.split('; ').length).toBeLessThan(200);
+    jar.store(urlOf('http://a/'), { 'set-cookie': 's=1; Expires=Fri, 18 Dec 2026 10:00:05 GMT', date }, 1000);
+    expect([jar.headerFor(urlOf('http://a/'), 5999), jar.headerFor(urlOf('http://a/'), 6000)]).toEqual(['s=1', undefined]);
+    for (let index = 0; index < 300; index++) jar.store(urlOf('http://b/'), { 'set-cookie': `n${index}=1` }, 0);
+    expect(jar.headerFor(urlOf('http://b/'), 0)?.split('; ').length).toBeLessThan(200);
   });
 
   it('merges its cookies into an existing Cookie header, which takes precedence', () => {
     const jar = createCookieJar();
-    jar.store(at('http://a/'), { 'set-cookie': ['s=1', 't=2'] }, 0);
-    expect(withCookies(['x', 'y', 'cookie', 's=own'], at('http://a/'), jar, 0)).toEqual(['x', 'y', 'cookie', 's=own; t=2']);
+    jar.store(urlOf('http://a/'), { 'set-cookie': ['s=1', 't=2'] }, 0);
+    expect(withCookies(['x', 'y', 'cookie', 's=own'], urlOf('http://a/'), jar, 0)).toEqual(['x', 'y', 'cookie', 's=own; t=2']);
   });
 });
 

@@ -2,12 +2,12 @@ import { expect, it } from 'vitest';
 import { RecentMaxLatency } from '../../../../node/protocols/http/recent-max-latency.ts';
 
 it('forgets a slow start after many fast responses, but keeps the maximum of a slow target', () => {
-  const longest = new RecentMaxLatency();
-  longest.record(8_000, 8_000);
-  for (let atMs = 8_010; atMs <= 9_000; atMs += 10) longest.record(5, atMs);
-  expect(longest.ms).toBe(8_000);
-  for (let atMs = 9_000; atMs <= 13_000; atMs += 10) longest.record(5, atMs);
-  expect(longest.ms).toBe(5);
+  const tracker = new RecentMaxLatency();
+  tracker.record(8_000, 8_000);
+  for (let atMs = 8_010; atMs <= 9_000; atMs += 10) tracker.record(5, atMs);
+  expect(tracker.ms).toBe(8_000);
+  for (let atMs = 9_000; atMs <= 13_000; atMs += 10) tracker.record(5, atMs);
+  expect(tracker.ms).toBe(5);
   const slow = new RecentMaxLatency();
   for (let number = 1; number <= 20; number++) slow.record(number === 1 ? 4_000 : 3_000, number * 5_000);
   expect(slow.ms).toBe(4_000);

@@ -79,9 +79,10 @@ describe('detection', () => {
           .sort((a, b) => a.at - b.at)
           .map(({ packet }) => packet);
         // A digit that first arrives after its successor has started is too late to be reported in order.
-        const begun = new Set<number>();
-        for (const { timestampOffset } of arrived) if (timestampOffset >= Math.max(0, ...begun)) begun.add(timestampOffset);
-        const expected = [...digits].filter((_, index) => begun.has(index * 1280));
+        const startedOffsets = new Set<number>();
+        for (const { timestampOffset } of arrived)
+          if (timestampOffset >= Math.max(0, ...startedOffsets)) startedOffsets.add(timestampOffset);
+        const expected = [...digits].filter((_, index) => startedOffsets.has(index * 1280));
         expect(detect(arrived).map(([digit]) => digit)).toEqual(expected);
       }),
       { seed: 1, numRuns: 500 },

@@ -44,8 +44,8 @@ describe('ratings', () => {
     ['no loss', { ie: 11, bpl: 19 }, 0, 1, 11],
     ['G.729A, 2 %', { ie: 11, bpl: 19 }, 0.02, 1, 11 + (84 * 2) / 21],
     ['in bursts twice as long', { ie: 0, bpl: 25.1 }, 0.05, 2, (95 * 5) / 27.6],
-  ])('matches the loss formula: %s', (_, impairment, lossShare, burstRatio, expected) => {
-    expect(lossImpairment(impairment, lossShare, burstRatio)).toBeCloseTo(expected, 9);
+  ])('matches the loss formula: %s', (_, impairment, lossRatio, burstRatio, expected) => {
+    expect(lossImpairment(impairment, lossRatio, burstRatio)).toBeCloseTo(expected, 9);
   });
 
   it.each([
@@ -83,18 +83,18 @@ describe('jitter', () => {
 });
 
 it('never improves with more loss, burstiness, delay or jitter, and stays within the scale', () => {
-  const share = fc.double({ min: 0, max: 1, noNaN: true });
+  const ratio = fc.double({ min: 0, max: 1, noNaN: true });
   const ms = fc.double({ min: 0, max: 3000, noNaN: true });
   const input = fc.record({
     codec: fc.constantFrom('PCMU', 'PCMA', 'opus', 'G729'),
-    lossRatio: share,
+    lossRatio: ratio,
     burstRatio: fc.double({ min: 1, max: 10, noNaN: true }),
     oneWayDelayMs: ms,
     jitterMs: ms,
   });
   fc.assert(
-    fc.property(input, fc.constantFrom('lossShare', 'burstRatio', 'oneWayDelayMs', 'jitterMs'), share, (better, key, more) => {
-      const worse = { ...better, [key]: key === 'lossShare' ? Math.min(1, better.lossRatio + more) : better[key] + more * 1000 };
+    fc.property(input, fc.constantFrom('lossShare', 'burstRatio', 'oneWayDelayMs', 'jitterMs'), ratio, (better, key, increase) => {
+      const worse = { ...better, [key]: key === 'lossShare' ? Math.min(1, better.lossRatio + increase) : better[key] + increase * 1000 };
       const a = mosOf(better) as number;
       const b = mosOf(worse) as number;
       // In the Recommendation, Idte dips to -0.2 around 1 ms compared with 0 at no delay, which is 0.002 MOS.

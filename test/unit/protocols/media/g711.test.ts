@@ -41,8 +41,8 @@ describe('tables', () => {
 
 describe.each(['PCMU', 'PCMA'] as const)('%s', (law) => {
   it('round-trips every code except the negative zero of mu-law', () => {
-    const again = encodeG711(law, decodeG711(law, allBytes));
-    expect([...again].filter((byte, index) => byte !== index)).toEqual(law === 'PCMU' ? [0xff] : []);
+    const roundTripped = encodeG711(law, decodeG711(law, allBytes));
+    expect([...roundTripped].filter((byte, index) => byte !== index)).toEqual(law === 'PCMU' ? [0xff] : []);
   });
 
   it('is monotonic and accurate to half a step for every unclipped sample', () => {
@@ -51,8 +51,8 @@ describe.each(['PCMU', 'PCMA'] as const)('%s', (law) => {
     const decoded = decodeG711(law, encodeG711(law, samples));
     const isWrong = (sample: number, index: number): boolean => {
       const value = decoded[index] as number;
-      const place = values.indexOf(value);
-      const stepMax = Math.max(value - (values[place - 1] ?? value), (values[place + 1] ?? value) - value);
+      const position = values.indexOf(value);
+      const stepMax = Math.max(value - (values[position - 1] ?? value), (values[position + 1] ?? value) - value);
       return Math.abs(value - sample) > stepMax / 2 || value < (decoded[index - 1] ?? value);
     };
     expect(samples.filter(isWrong)).toEqual(new Int16Array(0));

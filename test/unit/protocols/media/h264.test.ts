@@ -10,23 +10,23 @@ const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 /** RFC 6184, sections 5.6 to 5.8. Rejects anything that packetization mode 1 does not allow. */
 function depacketize(payloads: readonly Uint8Array[]): Uint8Array[] {
   const nals: Uint8Array[] = [];
-  let open: number[] | null = null;
+  let fragment: number[] | null = null;
   for (const payload of payloads) {
     const type = (payload[0] as number) & 0x1f;
     if (type === 28) {
       const fu = payload[1] as number;
       const isStart = (fu & 0x80) !== 0;
-      expect(isStart).toBe(open === null);
+      expect(isStart).toBe(fragment === null);
       expect((fu & 0xc0) === 0xc0).toBe(false);
-      open ??= [((payload[0] as number) & 0xe0) | (fu & 0x1f)];
-      open.push(...payload.subarray(2));
+      fragment ??= [((payload[0] as number) & 0xe0) | (fu & 0x1f)];
+      fragment.push(...payload.subarray(2));
       if ((fu & 0x40) !== 0) {
-        nals.push(Uint8Array.from(open));
-        open = null;
+        nals.push(Uint8Array.from(fragment));
+        fragment = null;
       }
       continue;
     }
-    expect(open).toBeNull();
+    expect(fragment).toBeNull();
     if (type !== 24) {
       expect(type).toBeLessThan(24);
       nals.push(payload);
@@ -38,7 +38,7 @@ function depacketize(payloads: readonly Uint8Array[]): Uint8Array[] {
       at += 2 + length;
     }
   }
-  expect(open).toBeNull();
+  expect(fragment).toBeNull();
   return nals;
 }
 

@@ -15,11 +15,12 @@ import { createRecordingSeries } from '../../../support/media/media-series.ts';
 import { createManualNetwork } from '../../../support/swarm/manual-network.ts';
 
 const LOST = -1;
-const laneOf = (written: unknown, seed = 1): ImpairedDirection => new ImpairedDirection(impairmentMixSchema.parse(written)[0]!.up!, seed);
-const fatesOf = (lane: ImpairedDirection, count: number, everyMs = 20): number[] =>
-  Array.from({ length: count }, (_, at) => (lane.pass(at * everyMs, 172) === 0 ? LOST : lane.dueMs));
+const directionOf = (input: unknown, seed = 1): ImpairedDirection => new ImpairedDirection(impairmentMixSchema.parse(input)[0]!.up!, seed);
+const dueTimesOf = (model: ImpairedDirection, count: number, everyMs = 20): number[] =>
+  Array.from({ length: count }, (_, at) => (model.pass(at * everyMs, 172) === 0 ? LOST : model.dueMs));
 const mean = (values: readonly number[]): number => values.reduce((sum, value) => sum + value, 0) / values.length;
-const expectNear = (value: number, asked: number, off = 0.05): void => expect(Math.abs(value / asked - 1), `${value}`).toBeLessThan(off);
+const expectNear = (value: number, expected: number, tolerance = 0.05): void =>
+  expect(Math.abs(value / expected - 1), `${value}`).toBeLessThan(tolerance);
 
 describe('the configuration', () => {
   it('lets explicit values override the preset, and per-direction values override both', () => {
@@ -33,7 +34,7 @@ describe('the configuration', () => {
     [{ delay: '10ms', jitter: '20ms' }, 'needs at least as much delay'],
     [[{ preset: '3g' }, { preset: '4g', share: '5%' }], 'add up to 105%'],
     [{ name: 'clean', loss: '1%' }, 'is already in use'],
-  ])('rejects %j', (written, words) => expect(impairmentMixSchema.safeParse(written).error?.message).toContain(words));
+  ])('rejects %j', (input, message) => expect(impairmentMixSchema.safeParse(input).error?.message).toContain(message));
 
   it('matches a percentage closely with few endpoints, and a fault hits its percentage of each network', () => {
     for (let seed = 0; seed < 20; seed++) {
@@ -48,18 +49,20 @@ describe('the configuration', () => {
 
 describe('a lane', () => {
   it('is deterministic for a seed', () => {
-    expect(fatesOf(laneOf('bad-wifi'), 500)).toEqual(fatesOf(laneOf('bad-wifi'), 500));
-    expect(fatesOf(laneOf('bad-wifi', 2), 500)).not.toEqual(fatesOf(laneOf('bad-wifi'), 500));
+    expect(dueTimesOf(directionOf('bad-wifi'), 500)).toEqual(dueTimesOf(directionOf('bad-wifi'), 500));
+    expect(dueTimesOf(directionOf('bad-wifi', 2), 500)).not.toEqual(dueTimesOf(directionOf('bad-wifi'), 500));
   });
 
   it('drops bursts of the configured length and frequency, without delaying packets', () => {
-    const fates = fatesOf(laneOf({ bursts: { every: '1s', length: '200ms' } }), 300_000, 10);
-    expectNear(fates.filter((fate) => fate === LOST).length, 60_000);
-    expectNear(fates.filter((fate, at) => fate === LOST && fates[at - 1] === (at - 1) * 10).length, 3000, 0.08);
+    const dueTimes = dueTimesOf(directionOf({ bursts: { every: '1s', length: '200ms' } }), 300_000, 10);
+    expectNear(dueTimes.filter((dueMs) => dueMs === LOST).length, 60_000);
+    expectNear(dueTimes.filter((dueMs, at) => dueMs === LOST && dueTimes[at - 1] === (at - 1) * 10).length, 3000, 0.08);
   });
 
   it('passes its bandwidth through a bounded queue', () => {
-    const waitsMs = fatesOf(laneOf({ bandwidth: '40kbit' }), 1000).flatMap((fate, at) => (fate === LOST ? [] : [fate - at * 20]));
+    const waitsMs = dueTimesOf(directionOf({ bandwidth: '40kbit' }), 1000).flatMap((dueMs, at) =>
+      dueMs === LOST ? [] : [dueMs - at * 20],
+    );
     expectNear(waitsMs.length, 500);
     expect(Math.max(...waitsMs)).toBe(200 + 40);
   });
@@ -70,13 +73,13 @@ describe('the delay line', () => {
     const network = createManualNetwork();
     let nowMs = 0;
     const arrived: string[] = [];
-    const way = new ImpairedPath(new DelayLine(network, () => nowMs), 'down', 0, (packet, length) =>
+    const path = new ImpairedPath(new DelayLine(network, () => nowMs), 'down', 0, (packet, length) =>
       arrived.push(Buffer.from(packet.head(length)).toString()),
     );
-    const lane = laneOf({ delay: '50ms', jitter: '50ms' });
+    const model = directionOf({ delay: '50ms', jitter: '50ms' });
     const sent = Array.from({ length: 2000 }, (_, at) => ''.padEnd((at * 37) % 2000, String(at)));
     for (const text of sent) {
-      way.carry(lane, new TextEncoder().encode(`x${text}`), 1, text.length + 1, nowMs);
+      path.carry(model, new TextEncoder().encode(`x${text}`), 1, text.length + 1, nowMs);
       nowMs += 0.125;
       network.pass(nowMs);
     }
@@ -86,23 +89,23 @@ describe('the delay line', () => {
 
   it('has a size limit, and taints the run on overflow', () => {
     const line = new DelayLine(createManualNetwork(), () => 0);
-    const taker = { batch: 0, deliver() {} };
-    let held = 0;
-    while (line.tryEnqueue(taker, 0, 0, 0, { dueMs: 100 })) held++;
-    expect([held, line.takeTaint(), line.takeTaint()]).toEqual([2 ** 20, expect.stringContaining('impaired'), null]);
+    const receiver = { batch: 0, deliver() {} };
+    let queuedCount = 0;
+    while (line.tryEnqueue(receiver, 0, 0, 0, { dueMs: 100 })) queuedCount++;
+    expect([queuedCount, line.takeTaint(), line.takeTaint()]).toEqual([2 ** 20, expect.stringContaining('impaired'), null]);
   });
 });
 
 /** Sets up one stream against a zero-latency echo. */
 async function echoedCall(isSecure = false) {
-  const still = createManualNetwork();
+  const manualNetwork = createManualNetwork();
   let nowMs = 0;
   const timers: { atMs: number; callback: () => void }[] = [];
   const wire: Uint8Array[] = [];
   const network: PacketNetwork = {
-    ...still,
+    ...manualNetwork,
     openPackets: async (init) => ({
-      ...(await still.openPackets(init)),
+      ...(await manualNetwork.openPackets(init)),
       send: (bytes) => wire.push(bytes.slice()),
       push(markerAndType, sequence, timestamp, ssrc) {
         const packet = Buffer.alloc(172);
@@ -141,8 +144,8 @@ async function echoedCall(isSecure = false) {
     for (const untilMs = nowMs + ms; nowMs < untilMs; ) {
       nowMs += 2;
       while (timers[0] !== undefined && timers[0].atMs <= nowMs) timers.shift()?.callback();
-      still.pass(nowMs);
-      for (const packet of wire.splice(0)) still.receive(port.rtp.port, packet, still.address('127.0.0.1', 4000), nowMs);
+      manualNetwork.pass(nowMs);
+      for (const packet of wire.splice(0)) manualNetwork.receive(port.rtp.port, packet, manualNetwork.address('127.0.0.1', 4000), nowMs);
     }
     engine.flush();
   };

@@ -23,7 +23,7 @@ it.each<[string, Step[], number[], string?]>([
   ['no silence that precedes a hold', [SILENT, 'held', 'given up'], []],
   ['no interval in which the local socket dropped packets', [{ socketDrops: 9 }, 'given up'], []],
   ['no codec without a MOS model', [GOOD, SILENT, 'given up'], [], 'G722'],
-])('scores %s', (_what, steps, wanted, codec = 'PCMU') => {
+])('scores %s', (_what, steps, expectedScores, codec = 'PCMU') => {
   const scores: number[] = [];
   let [expected, received] = [0, 0];
   const meter = new QualityMeter({
@@ -34,19 +34,19 @@ it.each<[string, Step[], number[], string?]>([
     expectedBitsPerSecond: null,
     onMos: (mos) => scores.push(Number(mos.toFixed(1))),
   });
-  const facts = { atMs: 0, bytes: 0, socketDrops: 0, roundTripMs: null, rtcpOverdueMs: 0 };
+  const inputs = { atMs: 0, bytes: 0, socketDrops: 0, roundTripMs: null, rtcpOverdueMs: 0 };
   for (const step of steps) {
     if (step === 'given up') meter.markLost(10_000);
-    else if (step === 'held') meter.begin(facts);
+    else if (step === 'held') meter.begin(inputs);
     else {
-      const { came = 0, lost = 0, ...others } = step;
+      const { came = 0, lost = 0, ...overrides } = step;
       received += came;
       expected += came + lost;
-      facts.atMs += 5000;
-      meter.end({ ...facts, ...others });
+      inputs.atMs += 5000;
+      meter.end({ ...inputs, ...overrides });
     }
   }
-  expect(scores).toEqual(wanted);
+  expect(scores).toEqual(expectedScores);
 });
 
 it.each([
@@ -55,18 +55,18 @@ it.each([
   { packetMs: 60, packets: 100, share: 1 },
   { packetMs: 60, packets: 50, share: 0.5 },
 ])('$packets packets of $packetMs ms are $share of six seconds of G.711', ({ packetMs, packets, share }) => {
-  const shares: number[] = [];
+  const ratios: number[] = [];
   const meter = new QualityMeter({
     table: { expected: () => packets, received: () => packets, jitterMs: () => 0 } as unknown as ReceiveTable,
     row: 0,
-    series: { ...createMediaSeries(createStatistics(), 'sip', 'audio'), bitrateShare: { record: (value) => void shares.push(value) } },
+    series: { ...createMediaSeries(createStatistics(), 'sip', 'audio'), bitrateShare: { record: (value) => void ratios.push(value) } },
     codec: 'PCMU',
     expectedBitsPerSecond: 80_000,
     expectedPacketsPerSecond: 50,
     onMos: undefined,
   });
   meter.end({ atMs: 6000, bytes: packets * (packetMs * 8 + 40), socketDrops: 0, roundTripMs: null, rtcpOverdueMs: 0 });
-  expect(shares).toEqual([share]);
+  expect(ratios).toEqual([share]);
 });
 
 it.each([

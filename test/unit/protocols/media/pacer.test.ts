@@ -21,13 +21,13 @@ interface Sent {
 
 function createHarness(startMs: number) {
   const sent: Sent[] = [];
-  const woken: number[] = [];
+  const wokenStreams: number[] = [];
   let nowMs = startMs;
   let skipped = 0;
   const pacer = new Pacer<null>(startMs, {
     packet: (stream, _compiled, packet, sequence, timestamp, lateMs) =>
       void sent.push({ stream, packet, sequence, timestamp, lateMs, atMs: nowMs }),
-    wake: (stream) => void woken.push(stream),
+    wake: (stream) => void wokenStreams.push(stream),
     skipped: (count) => {
       skipped += count;
     },
@@ -39,7 +39,7 @@ function createHarness(startMs: number) {
   return {
     pacer,
     sent,
-    woken,
+    woken: wokenStreams,
     advance,
     skipped: () => skipped,
     /** Advances in steps of one millisecond, as a worker does. */
@@ -73,14 +73,14 @@ describe('due times', () => {
       packet(_stream, _compiled, packet, sequence, timestamp, lateMs) {
         const cycle = Math.floor(count / script.packets.length);
         const { dueMs, timestamp: ticks } = script.packets[packet]!;
-        const isRight =
+        const isExpected =
           packet === count % script.packets.length &&
           sequence === (65_530 + count) % 65_536 &&
           timestamp === ((-500 + cycle * script.cycleTicks + ticks) | 0) &&
           Math.abs(nowMs - lateMs - (startMs + cycle * script.cycleMs + dueMs)) < 1e-6 &&
           lateMs >= 0 &&
           lateMs <= 1.5 + SLOT_MS;
-        if (!isRight) throw new Error(`packet ${count}: ${JSON.stringify({ packet, sequence, timestamp, lateMs, nowMs })}`);
+        if (!isExpected) throw new Error(`packet ${count}: ${JSON.stringify({ packet, sequence, timestamp, lateMs, nowMs })}`);
         count += 1;
       },
       wake() {},

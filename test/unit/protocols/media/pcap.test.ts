@@ -10,7 +10,7 @@ import { datagramOf } from '../../../../node/protocols/media/codec/pcap-udp.ts';
 import {
   buildPcap,
   buildPcapng,
-  call,
+  callFrames,
   concat,
   ethernet,
   type Frame,
@@ -23,26 +23,26 @@ import {
   udp,
 } from '../../../support/media/captures.ts';
 
-function stream(bytes: Uint8Array, choice?: RtpStreamFilter) {
-  const result = readRtpStream(bytes, choice);
+function stream(bytes: Uint8Array, filter?: RtpStreamFilter) {
+  const result = readRtpStream(bytes, filter);
   if (!result.ok) throw new Error(`${result.failure.kind}: ${result.failure.detail}`);
   return result.stream;
 }
-const failureOf = (bytes: Uint8Array, choice?: RtpStreamFilter): string => {
-  const result = readRtpStream(bytes, choice);
+const failureOf = (bytes: Uint8Array, filter?: RtpStreamFilter): string => {
+  const result = readRtpStream(bytes, filter);
   return result.ok ? 'read' : result.failure.kind;
 };
 
 describe('containers', () => {
   it.each([
-    ['pcap, little-endian, us', buildPcap(call([1, 2, 3]))],
-    ['pcap, big-endian, us', buildPcap(call([1, 2, 3]), { isLittle: false })],
-    ['pcap, little-endian, ns', buildPcap(call([1, 2, 3], undefined, 1_000_000), { magic: 0xa1b23c4d })],
-    ['pcap, big-endian, ns', buildPcap(call([1, 2, 3], undefined, 1_000_000), { magic: 0xa1b23c4d, isLittle: false })],
-    ['pcap, gzipped', gzipSync(buildPcap(call([1, 2, 3])))],
-    ['pcap with a snap length that cut no media', buildPcap(call([1, 2, 3]), { cut: 9 })],
-    ['pcapng, little-endian, us', buildPcapng(call([1, 2, 3]))],
-    ['pcapng, big-endian, ns', buildPcapng(call([1, 2, 3], undefined, 1_000_000), { isLittle: false, resolution: 9 })],
+    ['pcap, little-endian, us', buildPcap(callFrames([1, 2, 3]))],
+    ['pcap, big-endian, us', buildPcap(callFrames([1, 2, 3]), { isLittle: false })],
+    ['pcap, little-endian, ns', buildPcap(callFrames([1, 2, 3], undefined, 1_000_000), { magic: 0xa1b23c4d })],
+    ['pcap, big-endian, ns', buildPcap(callFrames([1, 2, 3], undefined, 1_000_000), { magic: 0xa1b23c4d, isLittle: false })],
+    ['pcap, gzipped', gzipSync(buildPcap(callFrames([1, 2, 3])))],
+    ['pcap with a snap length that cut no media', buildPcap(callFrames([1, 2, 3]), { cut: 9 })],
+    ['pcapng, little-endian, us', buildPcapng(callFrames([1, 2, 3]))],
+    ['pcapng, big-endian, ns', buildPcapng(callFrames([1, 2, 3], undefined, 1_000_000), { isLittle: false, resolution: 9 })],
   ])('%s', (_, bytes) => {
     const { packets } = stream(bytes);
     expect(packets.map(({ atMs, ticks, payload }) => [Math.round(atMs * 1000) / 1000, ticks, ...payload])).toEqual([
@@ -52,9 +52,12 @@ describe('containers', () => {
     ]);
   });
 
-  it.each([buildPcap(call([1, 2, 3])), buildPcapng(call([1, 2, 3]))])('returns the packets before the end of a truncated file', (bytes) => {
-    expect(stream(bytes.subarray(0, bytes.length - 5)).packets).toHaveLength(2);
-  });
+  it.each([buildPcap(callFrames([1, 2, 3])), buildPcapng(callFrames([1, 2, 3]))])(
+    'returns the packets before the end of a truncated file',
+    (bytes) => {
+      expect(stream(bytes.subarray(0, bytes.length - 5)).packets).toHaveLength(2);
+    },
+  );
 
   it.each([
     ['not-pcap', new Uint8Array(0)],
@@ -63,7 +66,7 @@ describe('containers', () => {
     [
       'snapped',
       buildPcap(
-        call([1, 2], (packet) => ethernet(ipv4(udp(packet))).subarray(0, -1)),
+        callFrames([1, 2], (packet) => ethernet(ipv4(udp(packet))).subarray(0, -1)),
         { cut: 1 },
       ),
     ],
@@ -71,10 +74,10 @@ describe('containers', () => {
     ['garbage', concat(buildPcapng([]), hex('06000000 01000000 00000000'))],
     ['garbage', concat(buildPcapng([]).subarray(0, 28), hex('06000000 0c000000 0c000000'))],
     ['no-udp', buildPcap([])],
-    ['no-udp', buildPcap(call([1, 2], (packet) => ethernet(ipv4(udp(packet), { protocol: 6 }))))],
-    ['link-type', buildPcap(call([1, 2]), { linkType: 105 })],
-    ['no-rtp', buildPcap(call([1]))],
-    ['no-rtp', buildPcap(call([1, 2], () => ethernet(ipv4(udp(new Uint8Array(50))))))],
+    ['no-udp', buildPcap(callFrames([1, 2], (packet) => ethernet(ipv4(udp(packet), { protocol: 6 }))))],
+    ['link-type', buildPcap(callFrames([1, 2]), { linkType: 105 })],
+    ['no-rtp', buildPcap(callFrames([1]))],
+    ['no-rtp', buildPcap(callFrames([1, 2], () => ethernet(ipv4(udp(new Uint8Array(50))))))],
   ])('fails with %s', (kind, bytes) => {
     expect(failureOf(bytes)).toBe(kind);
   });
@@ -137,10 +140,10 @@ describe('the stream', () => {
   });
 
   it('has payloads without CSRCs, extension and padding, and no RTCP', () => {
-    const dressed = (sequence: number) =>
+    const withExtras = (sequence: number) =>
       concat(hex('b1e0'), u16(sequence), u32(0), u32(7), u32(99), hex('bede0001 11223344'), hex('aabb 00 02'));
     const report = concat(hex('80c80006'), new Uint8Array(24));
-    const { packets, payloadType } = stream(buildPcap(frames([report, dressed(1), report, dressed(2), report])));
+    const { packets, payloadType } = stream(buildPcap(frames([report, withExtras(1), report, withExtras(2), report])));
     expect([payloadType, packets.map(({ payload, marker }) => [Buffer.from(payload).toString('hex'), marker])]).toEqual([
       96,
       [
@@ -160,6 +163,9 @@ describe('the stream', () => {
   });
 
   it('is also available as the raw frames of the container', () => {
-    expect(readPcap(buildPcap(call([1, 2])))).toMatchObject({ ok: true, frames: [{ linkType: 1, atMs: 1_000_000 }, { atMs: 1_000_020 }] });
+    expect(readPcap(buildPcap(callFrames([1, 2])))).toMatchObject({
+      ok: true,
+      frames: [{ linkType: 1, atMs: 1_000_000 }, { atMs: 1_000_020 }],
+    });
   });
 });

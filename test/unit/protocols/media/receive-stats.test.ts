@@ -22,7 +22,7 @@ import { profileScript } from '../../../../node/protocols/media/sources.ts';
 
 const ROW = 3;
 const A = ACCEPTED;
-const names: Readonly<Record<string, number>> = { V: VALIDATED, p: ON_PROBATION, '.': A, D: DUPLICATE, R: REORDERED };
+const OUTCOME_BY_LETTER: Readonly<Record<string, number>> = { V: VALIDATED, p: ON_PROBATION, '.': A, D: DUPLICATE, R: REORDERED };
 let table: ReceiveTable;
 let index = 0;
 beforeEach(() => {
@@ -58,7 +58,7 @@ describe('sequence validation (A.1)', () => {
     ['duplicates, of the newest and of older ones', [1, 2, 2, 3, 1, 3], 'pVD.DD', { expected: 3, received: 3, duplicates: 3 }],
     ['a duplicate of one that was reordered', [1, 2, 4, 3, 3], 'pV.RD', { expected: 4, received: 4, reordered: 1, duplicates: 1 }],
   ])('%s', (_name, sequences, outcomes, expected) => {
-    expect(receiveAll(sequences)).toEqual([...outcomes].map((letter) => names[letter]));
+    expect(receiveAll(sequences)).toEqual([...outcomes].map((letter) => OUTCOME_BY_LETTER[letter]));
     expect(counts()).toMatchObject({ reordered: 0, duplicates: 0, ...expected });
   });
 

@@ -16,7 +16,7 @@ const CODECS = {
 } as const satisfies Record<string, SdpCodec>;
 
 const key = (byte: number): SrtpKey => ({ suite: 'AES_CM_128_HMAC_SHA1_80', keyAndSalt: new Uint8Array(30).fill(byte) });
-const audio = (change: Partial<LocalMedia> = {}): LocalMedia => ({
+const audio = (overrides: Partial<LocalMedia> = {}): LocalMedia => ({
   kind: 'audio',
   codecs: [CODECS.PCMU, CODECS.PCMA],
   port: 4000,
@@ -26,19 +26,19 @@ const audio = (change: Partial<LocalMedia> = {}): LocalMedia => ({
   ssrc: null,
   srtp: null,
   dtmf: true,
-  ...change,
+  ...overrides,
 });
-const video = (change: Partial<LocalMedia> = {}): LocalMedia =>
-  audio({ kind: 'video', codecs: [CODECS.H264], port: 4002, dtmf: false, ...change });
+const video = (overrides: Partial<LocalMedia> = {}): LocalMedia =>
+  audio({ kind: 'video', codecs: [CODECS.H264], port: 4002, dtmf: false, ...overrides });
 const local = (...media: readonly LocalMedia[]): LocalSession => ({ sessionId: '77', host: '127.0.0.1', media });
 
 /** Serializes and parses a description, as if it had been sent. */
-function sent(description: SessionDescription): SessionDescription {
+function roundTrip(description: SessionDescription): SessionDescription {
   const result = parseSdp(writeSdp(description));
   if (!result.ok) throw new Error(result.failure.detail);
   return result.description;
 }
-const read = (...lines: readonly string[]): SessionDescription => {
+const parseLines = (...lines: readonly string[]): SessionDescription => {
   const result = parseSdp(['v=0', 'o=- 1 1 IN IP4 10.0.0.9', 's=-', 'c=IN IP4 10.0.0.9', 't=0 0', ...lines].join('\r\n'));
   if (!result.ok) throw new Error(result.failure.detail);
   return result.description;
@@ -52,19 +52,19 @@ interface Exchange {
 }
 function exchange(caller: LocalSession, callee: LocalSession): Exchange {
   const offer = makeOffer(caller);
-  const answered = answerOffer(sent(offer), callee);
-  if (!answered.ok) throw new Error(answered.refusal);
-  const applied = applyAnswer(offer, sent(answered.answer), caller);
-  if (!applied.ok) throw new Error(applied.refusal);
+  const answered = answerOffer(roundTrip(offer), callee);
+  if (!answered.ok) throw new Error(answered.rejection);
+  const applied = applyAnswer(offer, roundTrip(answered.answer), caller);
+  if (!applied.ok) throw new Error(applied.rejection);
   return { offer, answer: answered.answer, caller: applied.agreed, callee: answered.agreed };
 }
 function accepted(media: SdpMediaOutcome | undefined): AcceptedMedia {
   if (media === undefined || media.isRejected) throw new Error(`not accepted: ${JSON.stringify(media)}`);
   return media;
 }
-const refusalOf = (offer: SessionDescription, session: LocalSession): string => {
+const rejectionOf = (offer: SessionDescription, session: LocalSession): string => {
   const result = answerOffer(offer, session);
-  return result.ok ? 'answered' : result.refusal;
+  return result.ok ? 'answered' : result.rejection;
 };
 
 describe('codecs', () => {
@@ -83,7 +83,7 @@ describe('codecs', () => {
   it('can be several in an answer, with different payload types: we send theirs and receive ours', () => {
     const caller = local(audio({ codecs: [CODECS.PCMU, CODECS.PCMA, CODECS.opus] }));
     const offer = makeOffer(caller);
-    const answer = read('m=audio 6000 RTP/AVP 8 120 0 121', 'a=rtpmap:120 opus/48000/2', 'a=rtpmap:121 telephone-event/8000');
+    const answer = parseLines('m=audio 6000 RTP/AVP 8 120 0 121', 'a=rtpmap:120 opus/48000/2', 'a=rtpmap:121 telephone-event/8000');
     const applied = applyAnswer(offer, answer, caller);
     expect(applied.ok && applied.agreed[0]).toMatchObject({
       codec: { name: 'PCMA' },
@@ -101,11 +101,11 @@ describe('codecs', () => {
     ['case only', { name: 'pcmu', clockRateHz: 8000 }, true],
   ])('that differ in %s', (_, codec, isSame) => {
     const offer = makeOffer(local(audio({ codecs: [{ payloadType: 96, ...codec }] })));
-    expect(refusalOf(sent(offer), local(audio()))).toBe(isSame ? 'answered' : 'codec');
+    expect(rejectionOf(roundTrip(offer), local(audio()))).toBe(isSame ? 'answered' : 'codec');
   });
 
   it('of H.264 match on packetization-mode, regardless of level', () => {
-    const offer = read(
+    const offer = parseLines(
       'm=video 6000 RTP/AVP 96 97',
       'a=rtpmap:96 H264/90000',
       'a=fmtp:96 profile-level-id=42801e',
@@ -120,7 +120,7 @@ describe('codecs', () => {
 
 describe('m-lines', () => {
   it('that are unsupported are rejected in place, with the formats of the offer', () => {
-    const offer = read(
+    const offer = parseLines(
       'm=image 7000 udptl t38',
       'm=audio 7002 RTP/AVP 0',
       'a=mid:x',
@@ -130,8 +130,8 @@ describe('m-lines', () => {
       'm=audio 0 RTP/AVP 8',
     );
     const answered = answerOffer(offer, local(video(), audio()));
-    if (!answered.ok) throw new Error(answered.refusal);
-    expect(sent(answered.answer).media.map(({ kind, port, protocol, formats, mid }) => [kind, port, protocol, formats, mid])).toEqual([
+    if (!answered.ok) throw new Error(answered.rejection);
+    expect(roundTrip(answered.answer).media.map(({ kind, port, protocol, formats, mid }) => [kind, port, protocol, formats, mid])).toEqual([
       ['image', 0, 'udptl', 't38', null],
       ['audio', 4000, 'RTP/AVP', '0', 'x'],
       ['audio', 0, 'RTP/AVP', '0', null],
@@ -152,12 +152,12 @@ describe('m-lines', () => {
     ['codec', 'm=audio 7000 RTP/AVP 18'],
     ['protocol', 'm=audio 7000 TCP/RTP/AVP 0'],
     ['security', 'm=audio 7000 RTP/SAVP 0'],
-  ])('cause the whole offer to be rejected with %s if none is acceptable', (refusal, line) => {
-    expect(refusalOf(read(line), local(audio()))).toBe(refusal);
+  ])('cause the whole offer to be rejected with %s if none is acceptable', (rejection, line) => {
+    expect(rejectionOf(parseLines(line), local(audio()))).toBe(rejection);
   });
 
   it('that are all disabled do not cause a rejection', () => {
-    const answered = answerOffer(read('m=audio 0 RTP/AVP 0'), local(audio()));
+    const answered = answerOffer(parseLines('m=audio 0 RTP/AVP 0'), local(audio()));
     expect(answered.ok && answered.agreed).toEqual([{ isRejected: true, kind: 'audio', index: 0, reason: 'unused' }]);
   });
 
@@ -167,9 +167,9 @@ describe('m-lines', () => {
     ['declined', ['m=audio 0 RTP/AVP 0', 'm=video 0 RTP/AVP 96']],
     ['codec', ['m=audio 6000 RTP/AVP 18', 'm=video 0 RTP/AVP 96']],
     ['protocol', ['m=audio 6000 RTP/SAVP 0', 'm=video 0 RTP/AVP 96']],
-  ])('of a mismatched answer are rejected with %s', (refusal, lines) => {
+  ])('of a mismatched answer are rejected with %s', (rejection, lines) => {
     const caller = local(audio(), video());
-    expect(applyAnswer(makeOffer(caller), read(...lines), caller)).toEqual({ ok: false, refusal });
+    expect(applyAnswer(makeOffer(caller), parseLines(...lines), caller)).toEqual({ ok: false, rejection });
   });
 
   it('can be declined in the answer', () => {
@@ -179,21 +179,24 @@ describe('m-lines', () => {
 });
 
 describe('directions', () => {
-  const all: readonly Direction[] = ['sendrecv', 'sendonly', 'recvonly', 'inactive'];
+  const directions: readonly Direction[] = ['sendrecv', 'sendonly', 'recvonly', 'inactive'];
   const sending = (direction: Direction): boolean => direction === 'sendrecv' || direction === 'sendonly';
   const receiving = (direction: Direction): boolean => direction === 'sendrecv' || direction === 'recvonly';
 
-  it.each(all.flatMap((a) => all.map((b) => [a, b] as const)))('%s against %s: each sends what the other receives', (a, b) => {
-    const { caller, callee } = exchange(local(audio({ direction: a })), local(audio({ direction: b })));
-    const mine = accepted(caller[0]).direction;
-    const theirs = accepted(callee[0]).direction;
-    expect([sending(mine), receiving(mine)]).toEqual([receiving(theirs), sending(theirs)]);
-    expect(sending(mine)).toBe(sending(a) && receiving(b));
-    expect(receiving(mine)).toBe(receiving(a) && sending(b));
-  });
+  it.each(directions.flatMap((a) => directions.map((b) => [a, b] as const)))(
+    '%s against %s: each sends what the other receives',
+    (a, b) => {
+      const { caller, callee } = exchange(local(audio({ direction: a })), local(audio({ direction: b })));
+      const callerDirection = accepted(caller[0]).direction;
+      const calleeDirection = accepted(callee[0]).direction;
+      expect([sending(callerDirection), receiving(callerDirection)]).toEqual([receiving(calleeDirection), sending(calleeDirection)]);
+      expect(sending(callerDirection)).toBe(sending(a) && receiving(b));
+      expect(receiving(callerDirection)).toBe(receiving(a) && sending(b));
+    },
+  );
 
   it('treat 0.0.0.0 as the legacy form of hold', () => {
-    const answered = answerOffer(read('m=audio 6000 RTP/AVP 0', 'c=IN IP4 0.0.0.0'), local(audio()));
+    const answered = answerOffer(parseLines('m=audio 6000 RTP/AVP 0', 'c=IN IP4 0.0.0.0'), local(audio()));
     expect(answered.ok && accepted(answered.agreed[0]).direction).toBe('recvonly');
     expect(answered.ok && answered.answer.media[0]?.direction).toBe('recvonly');
   });
@@ -231,7 +234,7 @@ describe('re-offers', () => {
       [5000, '0 101', 'sendonly'],
       [0, '96', 'inactive'],
     ]);
-    const answered = answerOffer(sent(hold), caller, makeOffer(caller));
+    const answered = answerOffer(roundTrip(hold), caller, makeOffer(caller));
     expect(answered.ok && answered.answer.sessionVersion).toBe('2');
     expect(answered.ok && accepted(answered.agreed[0])).toMatchObject({ direction: 'recvonly', srtp: { send: key(1), receive: key(3) } });
   });
@@ -269,7 +272,7 @@ describe('RTCP', () => {
   });
 
   it('uses the RTP port if there is no next port', () => {
-    const answered = answerOffer(read('m=audio 65535 RTP/AVP 0'), local(audio()));
+    const answered = answerOffer(parseLines('m=audio 65535 RTP/AVP 0'), local(audio()));
     expect(answered.ok && accepted(answered.agreed[0]).remote.rtcpPort).toBeNull();
   });
 });
@@ -282,7 +285,7 @@ describe('security', () => {
   });
 
   const inline = Buffer.alloc(30, 9).toString('base64');
-  const secure = (...crypto: readonly string[]) => read('m=audio 6000 RTP/SAVP 0', ...crypto);
+  const secure = (...crypto: readonly string[]) => parseLines('m=audio 6000 RTP/SAVP 0', ...crypto);
   it.each([
     ['no key', []],
     ['an unknown suite', [`a=crypto:1 AES_256_CM_HMAC_SHA1_80 inline:${inline}`]],
@@ -290,7 +293,7 @@ describe('security', () => {
     ['a key identifier', [`a=crypto:1 AES_CM_128_HMAC_SHA1_80 inline:${inline}|2^31|1:4`]],
     ['session parameters', [`a=crypto:1 AES_CM_128_HMAC_SHA1_80 inline:${inline} UNENCRYPTED_SRTP`]],
   ])('is rejected with %s', (_, crypto) => {
-    expect(refusalOf(secure(...crypto), local(audio({ srtp: key(1) })))).toBe('security');
+    expect(rejectionOf(secure(...crypto), local(audio({ srtp: key(1) })))).toBe('security');
   });
 
   it('selects the first supported crypto line and answers with its tag', () => {
@@ -300,8 +303,8 @@ describe('security', () => {
   });
 
   it('rejects an unencrypted offer unless SRTP is optional', () => {
-    const plain = read('m=audio 6000 RTP/AVP 0');
-    expect(refusalOf(plain, local(audio({ srtp: key(1) })))).toBe('security');
+    const plain = parseLines('m=audio 6000 RTP/AVP 0');
+    expect(rejectionOf(plain, local(audio({ srtp: key(1) })))).toBe('security');
     const answered = answerOffer(plain, local(audio({ srtp: key(1), isSrtpOptional: true })));
     expect(answered.ok && [accepted(answered.agreed[0]).srtp, answered.answer.media[0]?.crypto]).toEqual([null, []]);
   });
@@ -309,7 +312,7 @@ describe('security', () => {
   it('rejects an answer with a different tag or without a key', () => {
     const caller = local(audio({ srtp: key(1) }));
     for (const crypto of [[], [`a=crypto:2 AES_CM_128_HMAC_SHA1_80 inline:${inline}`]]) {
-      expect(applyAnswer(makeOffer(caller), secure(...crypto), caller)).toEqual({ ok: false, refusal: 'security' });
+      expect(applyAnswer(makeOffer(caller), secure(...crypto), caller)).toEqual({ ok: false, rejection: 'security' });
     }
   });
 });

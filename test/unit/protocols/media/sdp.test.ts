@@ -9,15 +9,15 @@ import {
   writeSdp,
 } from '../../../../node/protocols/media/sdp/sdp.ts';
 
-const head = ['v=0', 'o=alice 2890844526 2890844527 IN IP4 host.example.com', 's=-', 'c=IN IP4 192.0.2.1', 't=0 0'];
-const text = (...lines: readonly string[]): string => `${[...head, ...lines].join('\r\n')}\r\n`;
+const sessionLines = ['v=0', 'o=alice 2890844526 2890844527 IN IP4 host.example.com', 's=-', 'c=IN IP4 192.0.2.1', 't=0 0'];
+const text = (...lines: readonly string[]): string => `${[...sessionLines, ...lines].join('\r\n')}\r\n`;
 
 function description(sdp: string): SessionDescription {
   const result = parseSdp(sdp);
   if (!result.ok) throw new Error(`${result.failure.kind}: ${result.failure.detail}`);
   return result.description;
 }
-const line = (...lines: readonly string[]): MediaDescription => description(text(...lines)).media[0] as MediaDescription;
+const firstMedia = (...lines: readonly string[]): MediaDescription => description(text(...lines)).media[0] as MediaDescription;
 const failureOf = (sdp: string): string => {
   const result = parseSdp(sdp);
   return result.ok ? 'read' : result.failure.kind;
@@ -69,7 +69,7 @@ describe('reading', () => {
   });
 
   it('recognizes static formats without rtpmap, and skips unmapped, invalid and duplicate payload types', () => {
-    const { codecs, formats } = line('m=audio 9000 RTP/AVP 8 9 0 96 200 x 8 18', 'a=rtpmap:97 PCMU/8000');
+    const { codecs, formats } = firstMedia('m=audio 9000 RTP/AVP 8 9 0 96 200 x 8 18', 'a=rtpmap:97 PCMU/8000');
     expect(codecs.map(({ name }) => name)).toEqual(['PCMA', 'G722', 'PCMU', 'G729']);
     expect(formats).toBe('8 9 0 96 200 x 8 18');
   });
@@ -98,13 +98,13 @@ describe('reading', () => {
     ['a legacy hold', ['m=audio 9000 RTP/AVP 0', 'c=IN IP4 0.0.0.0'], '0.0.0.0'],
     ['a host name', ['m=audio 9000 RTP/AVP 0', 'c=IN IP4 media.example.com'], 'media.example.com'],
   ])('takes the address from %s', (_, lines, host) => {
-    expect(line(...lines).host).toBe(host);
+    expect(firstMedia(...lines).host).toBe(host);
   });
 
   it('uses the session direction if an m-line has none', () => {
     const { media } = description(text('a=inactive', 'm=audio 9000 RTP/AVP 0', 'm=audio 9002 RTP/AVP 0', 'a=recvonly'));
     expect(media.map(({ direction }) => direction)).toEqual(['inactive', 'recvonly']);
-    expect(line('m=audio 9000 RTP/AVP 0').direction).toBe('sendrecv');
+    expect(firstMedia('m=audio 9000 RTP/AVP 0').direction).toBe('sendrecv');
   });
 
   it('accepts bare LF line endings and 64-bit numbers, and skips unknown lines', () => {
@@ -120,14 +120,16 @@ describe('reading', () => {
     ['inline:PS1uQCVeeCFCanVmcjkpPywjNWhcYD0mXXtxaVBR|1:4', { lifetimePackets: null, mki: { value: 1, bytes: 4 } }],
     ['inline:PS1uQCVeeCFCanVmcjkpPywjNWhcYD0mXXtxaVBR UNENCRYPTED_SRTCP', { sessionParameters: 'UNENCRYPTED_SRTCP' }],
   ])('reads the key %s (RFC 4568)', (key, expected) => {
-    const [crypto] = line('m=audio 9000 RTP/SAVP 0', `a=crypto:7 AES_CM_128_HMAC_SHA1_80 ${key}`).crypto;
+    const [crypto] = firstMedia('m=audio 9000 RTP/SAVP 0', `a=crypto:7 AES_CM_128_HMAC_SHA1_80 ${key}`).crypto;
     expect(crypto).toMatchObject({ tag: 7, suite: 'AES_CM_128_HMAC_SHA1_80', ...expected });
     expect(Buffer.from(crypto?.keyAndSalt ?? []).toString('base64')).toBe('PS1uQCVeeCFCanVmcjkpPywjNWhcYD0mXXtxaVBR');
   });
 
   it('skips malformed keys', () => {
     const keys = ['uri:https://x', 'inline:', 'inline:!!!!', 'inline:abcd;inline:efgh', 'inline:abcd|2^', 'inline:abcd|x:y'];
-    expect(line('m=audio 9000 RTP/SAVP 0', ...keys.map((key, tag) => `a=crypto:${tag} AES_CM_128_HMAC_SHA1_80 ${key}`)).crypto).toEqual([]);
+    expect(
+      firstMedia('m=audio 9000 RTP/SAVP 0', ...keys.map((key, tag) => `a=crypto:${tag} AES_CM_128_HMAC_SHA1_80 ${key}`)).crypto,
+    ).toEqual([]);
   });
 });
 
@@ -166,7 +168,7 @@ describe('rejected', () => {
 
 describe('writing', () => {
   it('writes the lines in the order of RFC 8866', () => {
-    const audio = line('m=audio 4000 RTP/SAVP 8 101', 'a=rtpmap:101 telephone-event/8000', 'c=IN IP6 ::1');
+    const audio = firstMedia('m=audio 4000 RTP/SAVP 8 101', 'a=rtpmap:101 telephone-event/8000', 'c=IN IP6 ::1');
     const media: MediaDescription = {
       ...audio,
       ptimeMs: 20,

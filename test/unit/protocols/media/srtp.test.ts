@@ -41,32 +41,32 @@ describe('vectors', () => {
   });
 });
 
-describe.each(ciphers.filter(({ key }) => key.suite === 'AEAD_AES_128_GCM'))('$name', ({ key, maker }) => {
+describe.each(ciphers.filter(({ key }) => key.suite === 'AEAD_AES_128_GCM'))('$name', ({ key, maker: cipherFactory }) => {
   it('protects and unprotects the RTCP packets of RFC 7714, 17', () => {
     const keys = { cipher: hex('000102030405060708090a0b0c0d0e0f'), salt: Buffer.from('Quid pro quo'), auth: hex('') };
-    const given: CipherFactory = (suite, _, isRtcp) => maker(suite, keys, isRtcp);
+    const fixedKeyFactory: CipherFactory = (suite, _, isRtcp) => cipherFactory(suite, keys, isRtcp);
     const plain = `81c8000d4d6172734e5450314e545032525450200000042a0000e9304c756e61${'deadbeef'.repeat(5)}`;
     const secret = '63e94885dcdab67ca727d7662f6b7e997ff5c0f76c06f32dc676a5f1730d6fda4ce09b4686303ded0bb9275b';
     const sealed = `81c8000d4d617273${secret}c84aa45896cf4d2fc5abf87245d9eade800005d4`;
-    const sender = createSrtpSender(key, given);
+    const sender = createSrtpSender(key, fixedKeyFactory);
     for (let index = 0; index < 0x5d4; index++) sender.protectRtcp(hex(plain));
     expect(toHex(sender.protectRtcp(hex(plain)))).toBe(sealed);
     for (const packet of [sealed, `${plain}841dd9683dd78ec92ae58790125f62b3000005d4`])
-      expect(createSrtpReceiver(key, given).unprotectRtcp(hex(packet))?.toString('hex')).toBe(plain);
+      expect(createSrtpReceiver(key, fixedKeyFactory).unprotectRtcp(hex(packet))?.toString('hex')).toBe(plain);
   });
 });
 
-describe.each(ciphers.filter(({ key }) => key.suite === 'AES_CM_128_HMAC_SHA1_80'))('$name', ({ key, maker }) => {
+describe.each(ciphers.filter(({ key }) => key.suite === 'AES_CM_128_HMAC_SHA1_80'))('$name', ({ key, maker: cipherFactory }) => {
   it('accepts unencrypted RTCP', () => {
     const plain = hex('80c90001 cafebabe 81ca0002 cafebabe 01026162');
-    const receiver = createSrtpReceiver(key, maker);
+    const receiver = createSrtpReceiver(key, cipherFactory);
     const open = Buffer.concat([plain, hex('00000007'), new Uint8Array(10)]);
     createAuthenticator(deriveKeys(keyAndSalt).rtcp.auth).sign(open, 0, plain.length, 7, plain.length + 4);
     expect(toHex(receiver.unprotectRtcp(open) ?? new Uint8Array())).toBe(toHex(plain));
   });
 
   it('counts rollovers like the portable cipher', () => {
-    const [sender, receiver] = [createSrtpSender(key, maker), createSrtpReceiver(key, portableCipher)];
+    const [sender, receiver] = [createSrtpSender(key, cipherFactory), createSrtpReceiver(key, portableCipher)];
     for (let index = 0; index < 300_000; index += 30_000)
       expect(receiver.unprotect(sender.protect(rtp(index, hex('0102'))))).toEqual(Buffer.from(rtp(index, hex('0102'))));
   });
@@ -74,15 +74,15 @@ describe.each(ciphers.filter(({ key }) => key.suite === 'AES_CM_128_HMAC_SHA1_80
   it("protects and unprotects libsrtp's RTP packet", () => {
     const plain = hex('800f1234decafbadcafebabe abababababababababababababababab');
     const protectedHex = '800f1234decafbadcafebabe4e55dc4ce79978d88ca4d215949d2402b78d6acc99ea179b8dbb';
-    expect(toHex(createSrtpSender(key, maker).protect(plain))).toBe(protectedHex);
-    expect(createSrtpReceiver(key, maker).unprotect(hex(protectedHex))).toEqual(Buffer.from(plain));
+    expect(toHex(createSrtpSender(key, cipherFactory).protect(plain))).toBe(protectedHex);
+    expect(createSrtpReceiver(key, cipherFactory).unprotect(hex(protectedHex))).toEqual(Buffer.from(plain));
   });
 
   it("unprotects libsrtp's RTCP packet with index 1, and reproduces it as a sender's second packet", () => {
     const plain = hex('81c8000bcafebabe abababababababababababababababab');
     const protectedHex = '81c8000bcafebabe7128035be487b9bdbef89041f977a5a880000001993e08cd54d6c1230798';
-    expect(createSrtpReceiver(key, maker).unprotectRtcp(hex(protectedHex))).toEqual(Buffer.from(plain));
-    const sender = createSrtpSender(key, maker);
+    expect(createSrtpReceiver(key, cipherFactory).unprotectRtcp(hex(protectedHex))).toEqual(Buffer.from(plain));
+    const sender = createSrtpSender(key, cipherFactory);
     sender.protectRtcp(plain);
     expect(toHex(sender.protectRtcp(plain))).toBe(protectedHex);
   });
@@ -109,7 +109,7 @@ describe('primitives', () => {
     const rng = createRng(8);
     const { rtp: keys } = deriveKeys(keyAndSalt);
     const keystream = createKeystream(keys);
-    for (let turn = 0; turn < 500; turn++) {
+    for (let iteration = 0; iteration < 500; iteration++) {
       const ssrc = 0x80000001 + rng.below(2);
       const index = rng.below(3) * 0xffff_ffff_f + rng.below(20);
       const bytes = new Uint8Array(rng.below(5) === 0 ? 1400 : rng.below(200));
@@ -122,11 +122,11 @@ describe('primitives', () => {
   });
 });
 
-describe.each(ciphers)('a stream with $name', ({ key, maker }) => {
+describe.each(ciphers)('a stream with $name', ({ key, maker: cipherFactory }) => {
   it('round-trips across sequence number wraparound, with loss and reordering', () => {
     const rng = createRng(9);
-    const sender = createSrtpSender(key, maker);
-    const receiver = createSrtpReceiver(key, maker);
+    const sender = createSrtpSender(key, cipherFactory);
+    const receiver = createSrtpReceiver(key, cipherFactory);
     let opened = 0;
     for (let sequence = 65_000; sequence < 67_000; sequence += 40) {
       const block = Array.from({ length: 40 }, (_, offset) => {
@@ -144,23 +144,23 @@ describe.each(ciphers)('a stream with $name', ({ key, maker }) => {
 
   it('leaves the header, CSRCs and extension unencrypted', () => {
     const plain = hex('b100 0001 00000000 cafebabe 01020304 bede0001 51ab0000 ffffffff');
-    const sealed = createSrtpSender(key, maker).protect(plain);
+    const sealed = createSrtpSender(key, cipherFactory).protect(plain);
     expect(toHex(sealed.subarray(0, 24))).toBe(toHex(plain.subarray(0, 24)));
     expect(toHex(sealed.subarray(24, 28))).not.toBe('ffffffff');
-    expect(toHex(createSrtpReceiver(key, maker).unprotect(sealed) ?? new Uint8Array())).toBe(toHex(plain));
+    expect(toHex(createSrtpReceiver(key, cipherFactory).unprotect(sealed) ?? new Uint8Array())).toBe(toHex(plain));
   });
 
   it('rejects replays inside and behind the window as replays', () => {
-    const sender = createSrtpSender(key, maker);
-    const receiver = createSrtpReceiver(key, maker);
+    const sender = createSrtpSender(key, cipherFactory);
+    const receiver = createSrtpReceiver(key, cipherFactory);
     const sealed = Array.from({ length: 100 }, (_, sequence) => sender.protect(rtp(sequence, hex('00'))));
     for (const packet of sealed) expect(receiver.unprotect(packet)).not.toBeNull();
     for (const packet of sealed) expect(receiver.unprotectInPlace(packet, 0, packet.length)).toBe(SRTP_REPLAYED);
   });
 
   it('rejects every packet with one flipped bit', () => {
-    const sealed = createSrtpSender(key, maker).protect(rtp(1, hex('0011223344')));
-    const receiver = createSrtpReceiver(key, maker);
+    const sealed = createSrtpSender(key, cipherFactory).protect(rtp(1, hex('0011223344')));
+    const receiver = createSrtpReceiver(key, cipherFactory);
     for (let bit = 0; bit < sealed.length * 8; bit++) {
       const forged = Uint8Array.from(sealed);
       forged[bit >> 3] = (forged[bit >> 3] as number) ^ (1 << (bit & 7));
@@ -171,46 +171,52 @@ describe.each(ciphers)('a stream with $name', ({ key, maker }) => {
 
   it('accepts each packet once, however late it is retransmitted within the window', () => {
     const rng = createRng(4);
-    const [sender, receiver] = [createSrtpSender(key, maker), createSrtpReceiver(key, maker)];
+    const [sender, receiver] = [createSrtpSender(key, cipherFactory), createSrtpReceiver(key, cipherFactory)];
     const seen = new Set<number>();
-    const wrong: number[] = [];
-    for (let turn = 0, highest = 60_000; turn < 3_000; turn++) {
+    const mismatches: number[] = [];
+    for (let iteration = 0, highest = 60_000; iteration < 3_000; iteration++) {
       const step = rng.below(50) === 0 ? rng.below(1_500) : 1;
-      const index = turn < 20 ? highest + 1 : highest + (rng.below(2) === 0 ? step : -rng.below(1 + rng.below(1_500)));
+      const index = iteration < 20 ? highest + 1 : highest + (rng.below(2) === 0 ? step : -rng.below(1 + rng.below(1_500)));
       const isNew = !seen.has(index) && index > highest - REPLAY_WINDOW;
-      if ((receiver.unprotect(sender.protect(rtp(index, hex('00')))) !== null) !== isNew) wrong.push(index);
+      if ((receiver.unprotect(sender.protect(rtp(index, hex('00')))) !== null) !== isNew) mismatches.push(index);
       seen.add(index);
       highest = Math.max(highest, index);
     }
-    expect(wrong).toEqual([]);
+    expect(mismatches).toEqual([]);
   });
 
   it('tracks SSRCs separately and evicts the least recently used', () => {
-    const [sender, receiver] = [createSrtpSender(key, maker), createSrtpReceiver(key, maker)];
-    const passes = (ssrc: number, sequence = 5) => receiver.unprotect(sender.protect(rtp(sequence, hex('00'), ssrc))) !== null;
-    expect(Array.from({ length: SSRC_COUNT_MAX }, (_, ssrc) => passes(ssrc))).not.toContain(false);
-    expect([passes(0, 6), passes(SSRC_COUNT_MAX), passes(0), passes(2), passes(1)]).toEqual([true, true, false, false, true]);
+    const [sender, receiver] = [createSrtpSender(key, cipherFactory), createSrtpReceiver(key, cipherFactory)];
+    const isAccepted = (ssrc: number, sequence = 5) => receiver.unprotect(sender.protect(rtp(sequence, hex('00'), ssrc))) !== null;
+    expect(Array.from({ length: SSRC_COUNT_MAX }, (_, ssrc) => isAccepted(ssrc))).not.toContain(false);
+    expect([isAccepted(0, 6), isAccepted(SSRC_COUNT_MAX), isAccepted(0), isAccepted(2), isAccepted(1)]).toEqual([
+      true,
+      true,
+      false,
+      false,
+      true,
+    ]);
   });
 
-  it.each(['sender', 'receiver'])('keeps its rollover counter after a pause in which the %s saw many other SSRCs', (who) => {
-    const [sender, receiver] = [createSrtpSender(key, maker), createSrtpReceiver(key, maker)];
-    const passes = (index: number) => receiver.unprotect(sender.protect(rtp(index, hex('00')))) !== null;
-    expect([65_535, 65_536].map(passes)).toEqual([true, true]);
-    const crowd = who === 'sender' ? sender : createSrtpSender(key, maker);
+  it.each(['sender', 'receiver'])('keeps its rollover counter after a pause in which the %s saw many other SSRCs', (side) => {
+    const [sender, receiver] = [createSrtpSender(key, cipherFactory), createSrtpReceiver(key, cipherFactory)];
+    const isAccepted = (index: number) => receiver.unprotect(sender.protect(rtp(index, hex('00')))) !== null;
+    expect([65_535, 65_536].map(isAccepted)).toEqual([true, true]);
+    const busySender = side === 'sender' ? sender : createSrtpSender(key, cipherFactory);
     for (let ssrc = 0; ssrc < SSRC_COUNT_MAX; ssrc++) {
-      const sealed = crowd.protect(rtp(1, hex('00'), ssrc));
-      if (who === 'receiver') receiver.unprotect(sealed);
+      const sealed = busySender.protect(rtp(1, hex('00'), ssrc));
+      if (side === 'receiver') receiver.unprotect(sealed);
     }
-    expect([65_537, 65_538].map(passes)).toEqual([true, true]);
+    expect([65_537, 65_538].map(isAccepted)).toEqual([true, true]);
   });
 
   it.each([0, 1, 11, 12, 21])('rejects %i bytes as malformed', (length) => {
-    expect(createSrtpReceiver(key, maker).unprotectInPlace(new Uint8Array(length).fill(0x80), 0, length)).toBe(SRTP_MALFORMED);
+    expect(createSrtpReceiver(key, cipherFactory).unprotectInPlace(new Uint8Array(length).fill(0x80), 0, length)).toBe(SRTP_MALFORMED);
   });
 
   it('accepts each RTCP packet once and rejects forgeries', () => {
-    const sender = createSrtpSender(key, maker);
-    const receiver = createSrtpReceiver(key, maker);
+    const sender = createSrtpSender(key, cipherFactory);
+    const receiver = createSrtpReceiver(key, cipherFactory);
     const plain = hex('80c90001 cafebabe 81ca0002 cafebabe 01026162');
     const sealed = sender.protectRtcp(plain);
     const forged = Uint8Array.from(sealed);

@@ -6,20 +6,20 @@ import { ok } from '../../../../node/base/errors.ts';
 import { scriptBitsPerSecond } from '../../../../node/protocols/media/packet-script.ts';
 import { audioSchema, type StreamOptions, videoSchema } from '../../../../node/protocols/media/stream-options.ts';
 import {
-  checkStreamFiles,
+  checkStream,
   codecsOf,
   createScriptSelector,
   scriptsOf,
   streamPacketsPerSecond,
 } from '../../../../node/protocols/media/stream-scripts.ts';
 
-type Written = Exclude<StreamOptions, false>;
-const audio = (options: object): Written => audioSchema.parse(options) as Written;
-const video = (options: object): Written => videoSchema.parse(options) as Written;
+type EnabledStreamOptions = Exclude<StreamOptions, false>;
+const audio = (options: object): EnabledStreamOptions => audioSchema.parse(options) as EnabledStreamOptions;
+const video = (options: object): EnabledStreamOptions => videoSchema.parse(options) as EnabledStreamOptions;
 const noFiles = (path: string): Uint8Array => {
   throw new Error(`unexpected file ${path}`);
 };
-const everything = { fileExists: () => true, read: () => ok(wavOf(800)) };
+const allFilesExist = { fileExists: () => true, read: () => ok(wavOf(800)) };
 
 /** 8 kHz, mono, 16 bits. */
 function wavOf(samples: number): Uint8Array {
@@ -48,8 +48,8 @@ describe('codecs', () => {
         ['PCMU', 0, 8000],
       ],
     ],
-  ] as const)('of %j', (written, expected) => {
-    expect(codecsOf(written).map(({ name, payloadType, clockRateHz }) => [name, payloadType, clockRateHz])).toEqual(expected);
+  ] as const)('of %j', (streamOptions, expected) => {
+    expect(codecsOf(streamOptions).map(({ name, payloadType, clockRateHz }) => [name, payloadType, clockRateHz])).toEqual(expected);
   });
 
   it('include the parameters that receivers need', () => {
@@ -105,8 +105,8 @@ describe('scripts', () => {
   });
 
   it("use the peer's requested packet time where possible", () => {
-    const packetOf = (written: Written, codec: string, askedMs: number | null) => {
-      const script = createScriptSelector(written, () => wavOf(800))(codec, askedMs);
+    const packetOf = (streamOptions: EnabledStreamOptions, codec: string, requestedMs: number | null) => {
+      const script = createScriptSelector(streamOptions, () => wavOf(800))(codec, requestedMs);
       return [script?.codec, script && script.cycleMs / script.packets.length, script?.packets[0]?.payload.length];
     };
     expect(packetOf('audio-80k', 'pcmu', null)).toEqual(['PCMU', 20, 160]);
@@ -127,19 +127,19 @@ it.each([
   ['audio-80k', 50],
   [audio({ packetTime: '10ms' }), 100],
   [audio({ pcap: 'call.pcap' }), 50],
-] as const)('%j is %d packets per second', (written, expected) => {
-  expect(streamPacketsPerSecond(written)).toBe(expected);
+] as const)('%j is %d packets per second', (streamOptions, expected) => {
+  expect(streamPacketsPerSecond(streamOptions)).toBe(expected);
 });
 
 it('counts video packets from the script', () => {
-  const written = video({ bitrate: '1M' });
-  const [script] = scriptsOf(written, noFiles).values();
-  expect(streamPacketsPerSecond(written)).toBe((script?.packets.length ?? Number.NaN) / 2);
+  const streamOptions = video({ bitrate: '1M' });
+  const [script] = scriptsOf(streamOptions, noFiles).values();
+  expect(streamPacketsPerSecond(streamOptions)).toBe((script?.packets.length ?? Number.NaN) / 2);
 });
 
 describe('validation problems', () => {
   it('name the missing file and its key', () => {
-    expect(checkStreamFiles(audio({ file: 'a.wav' }), 'media.audio', { ...everything, fileExists: (path) => path !== 'a.wav' })).toEqual([
+    expect(checkStream(audio({ file: 'a.wav' }), 'media.audio', { ...allFilesExist, fileExists: (path) => path !== 'a.wav' })).toEqual([
       {
         code: 'QUILT_MEDIA_FILE',
         message: 'file not found: a.wav',
@@ -147,7 +147,7 @@ describe('validation problems', () => {
         hint: 'paths are relative to the scenario file',
       },
     ]);
-    expect(checkStreamFiles(video({ pcap: 'v.pcap' }), 'media.video', { ...everything, fileExists: () => false })).toMatchObject([
+    expect(checkStream(video({ pcap: 'v.pcap' }), 'media.video', { ...allFilesExist, fileExists: () => false })).toMatchObject([
       { key: 'media.video.pcap' },
     ]);
   });
@@ -164,8 +164,8 @@ describe('validation problems', () => {
     ['packetTime', audio({ packetTime: '0ms' })],
     ['bitrate', audio({ codec: 'opus', bitrate: '600k' })],
     ['bitrate', video({ bitrate: '20k', framesPerSecond: 120 })],
-  ])('report %s for %j', (name, written) => {
-    expect(checkStreamFiles(written, 'k', everything).map(({ key }) => key)).toEqual([`k.${name}`]);
+  ])('report %s for %j', (name, streamOptions) => {
+    expect(checkStream(streamOptions, 'k', allFilesExist).map(({ key }) => key)).toEqual([`k.${name}`]);
   });
 
   it.each([
@@ -176,17 +176,13 @@ describe('validation problems', () => {
     audio({ codec: 'opus', packetTime: '120ms' }),
     audio({ file: 'a.wav', accept: ['PCMA'] }),
     video({ codec: 'H264', bitrate: '20k' }),
-  ] as StreamOptions[])('report nothing for %j', (written) => {
-    expect(checkStreamFiles(written, 'k', everything)).toEqual([]);
+  ] as StreamOptions[])('report nothing for %j', (streamOptions) => {
+    expect(checkStream(streamOptions, 'k', allFilesExist)).toEqual([]);
   });
 
   it('report unplayable files before the run', () => {
-    const facts = { ...everything, read: () => ok(Buffer.from('ID3 song')) };
-    expect(checkStreamFiles(audio({ file: 'a.wav' }), 'k', facts)).toMatchObject([
-      { key: 'k.file', message: expect.stringContaining('a.wav') },
-    ]);
-    expect(checkStreamFiles(video({ pcap: 'v.pcap', bitrate: '20k', framesPerSecond: 120 }), 'k', facts)).toMatchObject([
-      { key: 'k.pcap' },
-    ]);
+    const facts = { ...allFilesExist, read: () => ok(Buffer.from('ID3 song')) };
+    expect(checkStream(audio({ file: 'a.wav' }), 'k', facts)).toMatchObject([{ key: 'k.file', message: expect.stringContaining('a.wav') }]);
+    expect(checkStream(video({ pcap: 'v.pcap', bitrate: '20k', framesPerSecond: 120 }), 'k', facts)).toMatchObject([{ key: 'k.pcap' }]);
   });
 });

@@ -21,7 +21,7 @@ it('a full table reuses the slots of unreferenced addresses', async () => {
   });
   expect(held.filter((address) => table.intern(address.host, address.port) !== address)).toEqual([]);
   const later = ports.map((port) => table.intern('::1', port));
-  expect(later).toEqual(ports.map((port, at) => ({ host: '::1', port, family: 6, index: reused[at] })));
+  expect(later).toEqual(ports.map((port, position) => ({ host: '::1', port, family: 6, index: reused[position] })));
   expect(new Set([...held, ...later].map(({ index }) => index)).size).toBe(1_000);
   expect(() => table.intern('::2', 1)).toThrow(RangeError);
 });

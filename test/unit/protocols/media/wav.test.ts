@@ -62,7 +62,7 @@ describe('resampling', () => {
     wav({ rateHz, data: pcm16(Array.from({ length: rateHz }, (_, n) => 10_000 * Math.sin((2 * Math.PI * hz * n) / rateHz))) });
 
   /** RMS of the middle section, away from the filter's edge effects. */
-  const level = (samples: readonly number[]): number => {
+  const rms = (samples: readonly number[]): number => {
     const middle = samples.slice(1000, 7000);
     return Math.sqrt(middle.reduce((sum, sample) => sum + sample * sample, 0) / middle.length);
   };
@@ -75,7 +75,7 @@ describe('resampling', () => {
   });
 
   it.each([16_000, 44_100, 48_000])('from %i Hz attenuates 5 kHz to less than a hundredth', (rateHz) => {
-    expect(level(samplesOf(toneAt(5000, rateHz)))).toBeLessThan(10_000 / Math.SQRT2 / 100);
+    expect(rms(samplesOf(toneAt(5000, rateHz)))).toBeLessThan(10_000 / Math.SQRT2 / 100);
   });
 
   it('is skipped at 8 kHz, so G.711 round-trips exactly', () => {

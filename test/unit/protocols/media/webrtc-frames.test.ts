@@ -16,14 +16,14 @@ function annexB(payload: Buffer): Buffer[] {
     return [...(second & 0x80 ? [START_CODE, Buffer.of((first & 0x60) | (second & 0x1f))] : []), payload.subarray(2)];
   if ((first & 0x1f) !== 24) return [START_CODE, payload];
   const parts = [];
-  for (let at = 1; at < payload.length; at += 2 + payload.readUInt16BE(at))
-    parts.push(START_CODE, payload.subarray(at + 2, at + 2 + payload.readUInt16BE(at)));
+  for (let offset = 1; offset < payload.length; offset += 2 + payload.readUInt16BE(offset))
+    parts.push(START_CODE, payload.subarray(offset + 2, offset + 2 + payload.readUInt16BE(offset)));
   return parts;
 }
 
 function temporalUnit(payloads: Buffer[]): Buffer[] {
-  const all = Buffer.concat(payloads.map((payload) => payload.subarray(1)));
-  const units = payloads[0]![0]! & 0x20 ? [all.subarray(1, 1 + all[0]!), all.subarray(1 + all[0]!)] : [all];
+  const joined = Buffer.concat(payloads.map((payload) => payload.subarray(1)));
+  const units = payloads[0]![0]! & 0x20 ? [joined.subarray(1, 1 + joined[0]!), joined.subarray(1 + joined[0]!)] : [joined];
   return [Buffer.of(0x10), ...units].flatMap((unit) => [
     Buffer.of(unit[0]! | 2, 0x80 | (unit.length - 1), (unit.length - 1) >> 7),
     unit.subarray(1),
@@ -41,10 +41,10 @@ const readers: Record<RtcVideoCodec, { tag: string; decoder: string; frameOf: (p
   AV1: { tag: 'AV01', decoder: 'libdav1d', frameOf: temporalUnit },
 };
 
-function ivfOf(codec: RtcVideoCodec, pictures: readonly VideoFrameInfo[]): Buffer {
+function ivfOf(codec: RtcVideoCodec, frameInfos: readonly VideoFrameInfo[]): Buffer {
   const header = Buffer.alloc(32);
   header.write(`DKIF\0\0\x20\0${readers[codec].tag}\x40\x01\xb4\0\x1e\0\0\0\x01`, 'latin1');
-  const frames = pictures.flatMap((picture, number) => {
+  const frames = frameInfos.flatMap((picture, number) => {
     const frame = Buffer.concat(readers[codec].frameOf(payloadsOf(codec, { ...picture, number })));
     return [Buffer.from(Uint32Array.of(frame.length, number, 0).buffer), frame];
   });
@@ -54,17 +54,24 @@ function ivfOf(codec: RtcVideoCodec, pictures: readonly VideoFrameInfo[]): Buffe
 const ffmpeg = needs('ffmpeg');
 
 describe.skipIf(ffmpeg.isMissing)(ffmpeg.title('ffmpeg decodes'), () => {
-  const run = (length: number, step: number, isLayered: boolean): VideoFrameInfo[] =>
+  const frameSequence = (length: number, step: number, isLayered: boolean): VideoFrameInfo[] =>
     Array.from({ length }, (_, index) => frameOf({ sinceKey: index * step, isLayered, bytes: 3_000 - 150 * index }));
   const sizes = HEIGHTS.flatMap((height) => [0, 1, 2].map((sinceKey) => frameOf({ height, sinceKey, bytes: sinceKey * 900 })));
-  const pictures = [...run(1, 1, false), ...run(18, 1, false), ...run(9, 1, true), ...run(5, 2, true), ...run(18, 4, true), ...sizes];
+  const frameInfos = [
+    ...frameSequence(1, 1, false),
+    ...frameSequence(18, 1, false),
+    ...frameSequence(9, 1, true),
+    ...frameSequence(5, 2, true),
+    ...frameSequence(18, 4, true),
+    ...sizes,
+  ];
 
   it.each(CODECS)('%s to gray at every size, with and without padding, and with three, two and one temporal layers', (codec) => {
-    const reading = `-v warning -err_detect explode -threads 1 -c:v ${readers[codec].decoder} -f ivf -i -`;
-    const lastCorner = '-vf crop=2:2:iw-2:ih-2 -fps_mode passthrough -f rawvideo -';
-    const { stdout, stderr } = spawnSync('ffmpeg', `${reading} ${lastCorner}`.split(' '), { input: ivfOf(codec, pictures) });
+    const inputFlags = `-v warning -err_detect explode -threads 1 -c:v ${readers[codec].decoder} -f ivf -i -`;
+    const outputFlags = '-vf crop=2:2:iw-2:ih-2 -fps_mode passthrough -f rawvideo -';
+    const { stdout, stderr } = spawnSync('ffmpeg', `${inputFlags} ${outputFlags}`.split(' '), { input: ivfOf(codec, frameInfos) });
     expect(String(stderr)).toBe('');
-    expect(stdout.length).toBe(6 * pictures.length);
+    expect(stdout.length).toBe(6 * frameInfos.length);
     expect([...stdout].filter((value) => Math.abs(value - 128) > 2)).toEqual([]);
   });
 });
@@ -73,8 +80,8 @@ it.each([
   ['VP8', ['90e092340720', 'b0e0923407a0', '90e092340760', 'b0e092340780']],
   ['VP9', ['af9234100718', 'ed9234500787', 'ed9234300787', 'ed9234500787']],
 ] as const)('%s descriptors carry the picture ID, the layer and TL0PICIDX', (codec, descriptors) => {
-  const pictures = descriptors.map((_, sinceKey) => frameOf({ sinceKey, isLayered: true, number: 0x19234, baseNumber: 0x107 }));
-  expect(pictures.map((picture) => payloadsOf(codec, picture)[0]!.toString('hex', 0, 6))).toEqual(descriptors);
+  const frameInfos = descriptors.map((_, sinceKey) => frameOf({ sinceKey, isLayered: true, number: 0x19234, baseNumber: 0x107 }));
+  expect(frameInfos.map((picture) => payloadsOf(codec, picture)[0]!.toString('hex', 0, 6))).toEqual(descriptors);
 });
 
 it.each([
@@ -85,8 +92,10 @@ it.each([
   [3, 0, '840102'],
   [4, 0, '810102'],
 ])('L1T3 dependency descriptor of frame %i, packet %i of two', (sinceKey, index, hex) => {
-  const into = Buffer.alloc(20);
-  expect(into.toString('hex', 1, writeDependencies(frameOf({ sinceKey, isLayered: true, number: 0x10102 }), index, 2, into, 1))).toBe(hex);
+  const buffer = Buffer.alloc(20);
+  expect(buffer.toString('hex', 1, writeDependencies(frameOf({ sinceKey, isLayered: true, number: 0x10102 }), index, 2, buffer, 1))).toBe(
+    hex,
+  );
 });
 
 it.each([

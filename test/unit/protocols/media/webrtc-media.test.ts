@@ -15,9 +15,9 @@ const camera = (video: Partial<VideoProfile> = {}): PublishProfile => ({
   video: { ...PUBLISH_PROFILES['camera-360p'].video, ...video },
 });
 const typeOf = (packet: Buffer): number => packet[1]! & 0x7f;
-const without = (words: string) => (sdp: string) => sdp.replace(new RegExp(`^.*(${words}).*\r\n`, 'gm'), '');
+const without = (pattern: string) => (sdp: string) => sdp.replace(new RegExp(`^.*(${pattern}).*\r\n`, 'gm'), '');
 const near = (value: number, tolerance: number) =>
-  expect.toSatisfy((seen: number) => Math.abs(seen - value) <= value * tolerance, `about ${value}`);
+  expect.toSatisfy((actual: number) => Math.abs(actual - value) <= value * tolerance, `about ${value}`);
 
 async function connected(profile: PublishProfile, edit?: (sdp: string) => string) {
   const link = createSimulatedLink(profile);
@@ -50,11 +50,11 @@ describe('a clean link', () => {
   it('carries silence as one packet per 400 ms with its audio level, without reporting loss', async () => {
     const { viewer, publisher, play, sent } = await connected(PUBLISH_PROFILES.talker);
     play(1_000);
-    const talked = sent.rtp.splice(0);
+    const speechPackets = sent.rtp.splice(0);
     publisher.peer.setTalking(false);
     play(4_000);
     const levelOf = (packet: Buffer) => packet[extensionAt(packet, 0, rtpPayloadStart(packet, 0, packet.length), 1, 1)];
-    expect(levelOf(talked[0]!)).toBe(0x80 | 20);
+    expect(levelOf(speechPackets[0]!)).toBe(0x80 | 20);
     expect(sent.rtp.map(levelOf)).toEqual(new Array(10).fill(127));
     expect([viewer.share('lost audio'), viewer.troubles]).toEqual([0, []]);
   });
@@ -106,8 +106,8 @@ describe('loss', () => {
   it.each([
     ['PLI', 'nack$'],
     ['FIR', 'nack'],
-  ])('without repair freezes the video until %s triggers a key frame', async (_, words) => {
-    const { viewer, publisher, play, shape } = await connected(camera(), without(words));
+  ])('without repair freezes the video until %s triggers a key frame', async (_, pattern) => {
+    const { viewer, publisher, play, shape } = await connected(camera(), without(pattern));
     play(1_000);
     let count = 0;
     shape.extraMs = (packet) => (typeOf(packet) === 96 && count++ === 0 ? LOST : 0);
@@ -123,8 +123,8 @@ describe('loss', () => {
     play(3_000);
     shape.extraMs = () => 0;
     play(9_000);
-    const [freezeMs = 0, ...more] = viewer.of('freeze_duration');
-    expect([freezeMs, more, viewer.sum('frozen')]).toEqual([near(3_600, 0.17), [], near(freezeMs, 0.01)]);
+    const [freezeMs = 0, ...otherFreezes] = viewer.of('freeze_duration');
+    expect([freezeMs, otherFreezes, viewer.sum('frozen')]).toEqual([near(3_600, 0.17), [], near(freezeMs, 0.01)]);
   });
 
   it('at the local socket is not attributed to the target', async () => {
@@ -177,9 +177,9 @@ describe('simulcast', () => {
       return [...new Set(sent.rtp.flatMap(ridOf))].join('');
     };
     expect(rids()).toBe('qhf');
-    for (const [list, flowing] of Object.entries({ 'q;~h;f': 'qf', '~q;~h;~f': '', 'q;h;f': 'qhf' })) {
+    for (const [list, activeRids] of Object.entries({ 'q;~h;f': 'qf', '~q;~h;~f': '', 'q;h;f': 'qhf' })) {
       peer.applyAnswer((await peer.offer())!.replaceAll('send', 'recv').replace('q;h;f', list));
-      expect(rids()).toBe(flowing);
+      expect(rids()).toBe(activeRids);
     }
     const remb = new Uint8Array(24);
     peer.rtcp(remb, 0, writeRemb(remb, 0, 1, [1], 800_000), nowMs());
@@ -349,16 +349,16 @@ describe('server and network quirks', () => {
   it.each([
     ["LiveKit's blank frames", 8, 360],
     ['a late switch of layers', 720, 720],
-  ])('the score of an interval is not determined by %s', async (_, height, toldHeight) => {
+  ])('the score of an interval is not determined by %s', async (_, height, reportedHeight) => {
     const { viewer, play, shape } = await connected(camera({ keyEveryMs: 4_800 }));
     play(1_000);
     shape.extraMs = (packet) => {
-      const at = packet.indexOf(Buffer.of(0x9d, 0x01, 0x2a));
-      if (at > 0) packet.writeUInt16LE(height, at + 5);
+      const offset = packet.indexOf(Buffer.of(0x9d, 0x01, 0x2a));
+      if (offset > 0) packet.writeUInt16LE(height, offset + 5);
       return 0;
     };
     play(4_000);
-    expect([viewer.of('video_score')[0]?.toFixed(1), viewer.of('frame_height')]).toEqual(['4.4', [toldHeight]]);
+    expect([viewer.of('video_score')[0]?.toFixed(1), viewer.of('frame_height')]).toEqual(['4.4', [reportedHeight]]);
   });
 
   it('reordering across two feedback packets does not lower the rate', async () => {

@@ -65,7 +65,7 @@ describe('challenges', () => {
       if (!result.ok) throw new Error(result.failure.detail);
       return strongestChallenge(result.message, 'www-authenticate');
     };
-    const digest = (nonce: string, more = '') => `Digest realm="r", nonce="${nonce}"${more}`;
+    const digest = (nonce: string, extraParameters = '') => `Digest realm="r", nonce="${nonce}"${extraParameters}`;
     expect(choose(digest('a'), digest('b', ',algorithm=sha-256'), digest('c', ',algorithm=SHA-256'))?.nonce).toBe('b');
     expect(choose(digest('a'), digest('b', ',algorithm=SHA-512-256'), digest('c', ',algorithm=SHA-256-sess'))?.nonce).toBe('b');
     expect(choose(digest('a', ',algorithm=SHA-1'), 'Basic realm="r"', digest('d', ',algorithm=MD5-sess'))?.nonce).toBe('d');
@@ -116,9 +116,9 @@ describe('client and server', () => {
     const received = challengeOf(formatChallenge(sent));
     expect(received).toEqual(sent);
     const client = createDigestClient({ challenge: received, username: 'no "ra"', password, cnonce: 'c0' });
-    const asked = client.authorize('INVITE', 'sip:x', body);
-    const credentials = parseCredentials(formatCredentials(asked));
-    expect(credentials).toEqual(asked);
+    const authorization = client.authorize('INVITE', 'sip:x', body);
+    const credentials = parseCredentials(formatCredentials(authorization));
+    expect(credentials).toEqual(authorization);
     if (credentials === null) return;
     const key = passwordHash(credentials.algorithm, credentials.username, credentials.realm, password);
     expect(isAuthorized(credentials, key, 'INVITE', body)).toBe(true);
@@ -129,23 +129,25 @@ describe('client and server', () => {
     expect(isAuthorized(credentials, passwordHash(algorithm, credentials.username, credentials.realm, 'x'), 'INVITE', body)).toBe(false);
     const info = parseAuthenticationInfo(authenticationInfo(credentials, key, body, 'n9'));
     expect(info?.nextNonce).toBe('n9');
-    expect(info !== null && client.isServerAuthenticated(info, asked, body)).toBe(true);
-    expect(info !== null && client.isServerAuthenticated({ ...info, responseAuth: 'ff' }, asked, body)).toBe(false);
+    expect(info !== null && client.isServerAuthenticated(info, authorization, body)).toBe(true);
+    expect(info !== null && client.isServerAuthenticated({ ...info, responseAuth: 'ff' }, authorization, body)).toBe(false);
   });
 
   it('increment the nonce count for each request, and reset it for a new nonce', () => {
     const client = createDigestClient({ challenge: challenge('SHA-256', ['auth']), username: 'u', password, cnonce: 'c' });
-    const seen = [client.authorize('A', 'sip:x'), client.authorize('A', 'sip:x')];
+    const authorizations = [client.authorize('A', 'sip:x'), client.authorize('A', 'sip:x')];
     client.renew('n1');
-    seen.push(client.authorize('A', 'sip:x'));
-    expect(seen.map(({ nonce, nc }) => [nonce, nc])).toEqual([
+    authorizations.push(client.authorize('A', 'sip:x'));
+    expect(authorizations.map(({ nonce, nc }) => [nonce, nc])).toEqual([
       ['n0', 1],
       ['n0', 2],
       ['n1', 1],
     ]);
-    expect(new Set(seen.map(({ response }) => response)).size).toBe(3);
-    expect(seen.map(formatCredentials)[1]).toMatch(/, cnonce="c", qop=auth, nc=00000002$/);
-    expect(client.isServerAuthenticated({ nextNonce: null, responseAuth: null }, seen[0] ?? client.authorize('A', 'sip:x'))).toBeNull();
+    expect(new Set(authorizations.map(({ response }) => response)).size).toBe(3);
+    expect(authorizations.map(formatCredentials)[1]).toMatch(/, cnonce="c", qop=auth, nc=00000002$/);
+    expect(
+      client.isServerAuthenticated({ nextNonce: null, responseAuth: null }, authorizations[0] ?? client.authorize('A', 'sip:x')),
+    ).toBeNull();
   });
 
   it('prefer auth to auth-int', () => {
@@ -160,27 +162,27 @@ describe('client and server', () => {
 });
 
 describe('credentials', () => {
-  const good = 'Digest username="u", realm="r", nonce="n", uri="sip:x", response="0123456789abcdef0123456789ABCDEF"';
+  const valid = 'Digest username="u", realm="r", nonce="n", uri="sip:x", response="0123456789abcdef0123456789ABCDEF"';
 
   it('are parsed', () => {
-    expect(parseCredentials(good)).toMatchObject({
+    expect(parseCredentials(valid)).toMatchObject({
       username: 'u',
       response: '0123456789abcdef0123456789abcdef',
       algorithm: 'MD5',
       qop: null,
       nc: 0,
     });
-    expect(parseCredentials(`${good}, qop="auth", nc=0000001F, cnonce="c"`)).toMatchObject({ qop: 'auth', nc: 31, cnonce: 'c' });
+    expect(parseCredentials(`${valid}, qop="auth", nc=0000001F, cnonce="c"`)).toMatchObject({ qop: 'auth', nc: 31, cnonce: 'c' });
   });
 
   it.each([
-    ['another scheme', good.replace('Digest', 'Bearer')],
-    ['no user name', good.replace('username', 'user')],
-    ['an invalid response', good.replace('0123', 'xyz!')],
-    ['a seven-digit nonce count', `${good}, qop=auth, nc=0000001, cnonce="c"`],
-    ['no cnonce', `${good}, qop=auth, nc=00000001`],
-    ['an unknown qop', `${good}, qop=auth-x, nc=00000001, cnonce="c"`],
-    ['an unknown algorithm', `${good}, algorithm=MD9`],
+    ['another scheme', valid.replace('Digest', 'Bearer')],
+    ['no user name', valid.replace('username', 'user')],
+    ['an invalid response', valid.replace('0123', 'xyz!')],
+    ['a seven-digit nonce count', `${valid}, qop=auth, nc=0000001, cnonce="c"`],
+    ['no cnonce', `${valid}, qop=auth, nc=00000001`],
+    ['an unknown qop', `${valid}, qop=auth-x, nc=00000001, cnonce="c"`],
+    ['an unknown algorithm', `${valid}, algorithm=MD9`],
   ])('are rejected: %s', (_what, text) => {
     expect(parseCredentials(text)).toBeNull();
   });

@@ -7,7 +7,11 @@ import { SIP_HEAD_BYTES_MAX } from '../../../../node/protocols/sip/codec/head.ts
 import { bye, invite, inviteOk, register, sipSamples } from '../../../support/sip/sip-samples.ts';
 
 /** Creates a framer whose events are recorded as text, in order. */
-function listen(init: Partial<SipFramerInit> = {}): { framer: SipFramer; heard: string[]; push: (text: string, size?: number) => void } {
+function createRecordingFramer(init: Partial<SipFramerInit> = {}): {
+  framer: SipFramer;
+  events: string[];
+  push: (text: string, size?: number) => void;
+} {
   const events: string[] = [];
   const framer = createSipFramer({
     onMessage: ({ cseqMethod, kind, body }) => events.push(`${kind} ${cseqMethod} ${body.length}`),
@@ -18,13 +22,13 @@ function listen(init: Partial<SipFramerInit> = {}): { framer: SipFramer; heard: 
   function push(text: string, size = Number.MAX_SAFE_INTEGER): void {
     const bytes = Buffer.from(text);
     for (let at = 0; at < bytes.length; at += size) {
-      const piece = Buffer.from(bytes.subarray(at, at + size));
-      framer.push(piece);
+      const chunk = Buffer.from(bytes.subarray(at, at + size));
+      framer.push(chunk);
       // Overwrite the chunk, because a socket reuses its buffer.
-      piece.fill(0x2e);
+      chunk.fill(0x2e);
     }
   }
-  return { framer, heard: events, push };
+  return { framer, events: events, push };
 }
 
 const bodyBytes = Buffer.byteLength(invite.slice(invite.indexOf('v=0')));
@@ -33,14 +37,14 @@ const expectedEvents = [`request INVITE ${bodyBytes}`, 'ping', `response INVITE 
 
 describe('messages', () => {
   it.each([1, 2, 3, 7, 100, 1000, 1_000_000])('in chunks of %d bytes', (size) => {
-    const { heard: events, push, framer } = listen();
+    const { events, push, framer } = createRecordingFramer();
     push(streamText, size);
     expect(events).toEqual(expectedEvents);
     expect(framer.pendingBytes()).toBe(0);
   });
 
   it('are buffered until their headers and body are complete', () => {
-    const { heard: events, push, framer } = listen();
+    const { events, push, framer } = createRecordingFramer();
     push(invite.slice(0, 200));
     expect(framer.pendingBytes()).toBe(200);
     push(invite.slice(200, -1));
@@ -50,7 +54,7 @@ describe('messages', () => {
   });
 
   it('are parsed regardless of the CRLFs between them', () => {
-    const { heard: events, push } = listen({ onPing: () => {} });
+    const { events, push } = createRecordingFramer({ onPing: () => {} });
     push(sipSamples.join('\r\n\r\n\r\n\r\n\r\n'), 11);
     expect(events).toHaveLength(sipSamples.length);
   });
@@ -58,7 +62,7 @@ describe('messages', () => {
 
 describe('keep-alives', () => {
   it('are reported for each double CRLF, for any chunk size', () => {
-    const { heard: events, push, framer } = listen();
+    const { events, push, framer } = createRecordingFramer();
     push('\r\n');
     expect(events).toEqual([]);
     push('\r\n\r\n\r\n', 1);
@@ -66,7 +70,7 @@ describe('keep-alives', () => {
   });
 
   it('are not formed from CRLFs on both sides of a message', () => {
-    const { heard: events, push } = listen();
+    const { events, push } = createRecordingFramer();
     push(`\r\n${bye}\r\n${bye}\r\n`);
     expect(events).toEqual(['request BYE 0', 'request BYE 0']);
   });
@@ -76,7 +80,7 @@ describe('faults', () => {
   const faulty = invite.replace('CSeq: 1', 'CSeq: x');
 
   it('in a message of known length are skipped', () => {
-    const { heard: events, push } = listen();
+    const { events, push } = createRecordingFramer();
     push(`${faulty}${bye}`, 50);
     expect(events).toEqual(['cseq 400', 'request BYE 0']);
   });
@@ -89,23 +93,23 @@ describe('faults', () => {
     ['garbage', 'EHLO me\r\n\r\n', 'garbage null dead'],
     ['unterminated headers', `INVITE sip:a SIP/2.0\r\n${'X: y\r\n'.repeat(11_000)}`, 'too-large null dead'],
     ['headers over the limit', bye.replace('Reason', `X: ${'y'.repeat(SIP_HEAD_BYTES_MAX)}\r\nReason`), 'too-large null dead'],
-  ])('in a message of unknown length are fatal: %s', (_what, text, last) => {
+  ])('in a message of unknown length are fatal: %s', (_title, text, lastEvent) => {
     for (const size of [64, 1_000_000]) {
-      const { heard: events, push, framer } = listen();
+      const { events, push, framer } = createRecordingFramer();
       push(`${bye}${text}${bye}`, size);
-      expect(events).toEqual(['request BYE 0', last]);
+      expect(events).toEqual(['request BYE 0', lastEvent]);
       expect(framer.pendingBytes()).toBe(0);
     }
   });
 
   it('buffer at most the limit plus one chunk', () => {
-    const { push, framer } = listen({ bytesMax: 2000 });
+    const { push, framer } = createRecordingFramer({ bytesMax: 2000 });
     push(invite.replace(/Content-Length: \d+/, 'Content-Length: 1200'));
-    let most = 0;
+    let pendingBytesMax = 0;
     for (let turn = 0; turn < 100; turn++) {
       push('x'.repeat(50));
-      most = Math.max(most, framer.pendingBytes());
+      pendingBytesMax = Math.max(pendingBytesMax, framer.pendingBytes());
     }
-    expect(most).toBeLessThanOrEqual(2050);
+    expect(pendingBytesMax).toBeLessThanOrEqual(2050);
   });
 });

@@ -122,8 +122,8 @@ describe('request validation', () => {
     contentTypes: ['application/sdp'],
     schemes: ['sip'],
   };
-  const problem = (lines: readonly string[], options = {}, more: Partial<ServerCapabilities> = {}) =>
-    requestProblem(request(lines, options), { ...capabilities, ...more });
+  const problem = (lines: readonly string[], options = {}, overrides: Partial<ServerCapabilities> = {}) =>
+    requestProblem(request(lines, options), { ...capabilities, ...overrides });
   const sdp = { method: 'INVITE', body: 'v=0\r\n' };
   const type = 'Content-Type: application/sdp';
 
@@ -151,7 +151,7 @@ describe('request validation', () => {
     ['rejects an empty Accept', ['Accept:', type], sdp, 406],
     ['accepts a wildcard Accept', ['Accept: text/plain, */*', type], sdp, undefined],
     ['ignores Accept in OPTIONS', ['Accept: text/plain'], {}, undefined],
-  ] as const)('%s', (_what, lines, options, status) => {
+  ] as const)('%s', (_title, lines, options, status) => {
     expect(problem(lines, options)?.status).toBe(status);
   });
 

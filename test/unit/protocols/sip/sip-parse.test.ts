@@ -78,7 +78,7 @@ describe('messages', () => {
     ['a host name with an underscore', edit('192.0.2.40:5070;branch', 'sip_proxy:5070;branch')],
     ['a status line without reason and space', edit('200 OK', '200', inviteOk)],
     ['a Base64 tag', edit(';tag=n1', ';tag=bjE=')],
-  ])('may have %s', (_what, text) => {
+  ])('may have %s', (_title, text) => {
     expect(parse(text)).toMatchObject({ ok: true, message: { callId: '5d0e-call@192.0.2.40', cseq: 1, cseqMethod: 'INVITE' } });
   });
 });
@@ -119,7 +119,7 @@ describe('failures', () => {
     ['a tag without value', edit(';tag=n1', ';tag;tag=n1'), 'address', 400],
     ['an open angle bracket', edit('bridge.example>', 'bridge.example'), 'address', 400],
     ['a missing field of a response', edit(/Via.*\r\n/, '', inviteOk), 'missing-header', null],
-  ])('%s', (_what, text, kind, responseStatus) => {
+  ])('%s', (_title, text, kind, responseStatus) => {
     expect(failureOf(text)).toMatchObject({ kind, responseStatus });
   });
 
@@ -131,10 +131,10 @@ describe('failures', () => {
   });
 
   it('limit the header size, the header count and the length of the detail', () => {
-    const many = (count: number) => edit('Max-Forwards', `${'X-Y: z\r\n'.repeat(count)}Max-Forwards`);
+    const withExtraHeaders = (count: number) => edit('Max-Forwards', `${'X-Y: z\r\n'.repeat(count)}Max-Forwards`);
     // The INVITE already has 12 headers.
-    expect(parse(many(HEADERS_MAX - 12))).toMatchObject({ ok: true });
-    expect(failureOf(many(HEADERS_MAX - 11))).toMatchObject({ kind: 'too-large', responseStatus: 413 });
+    expect(parse(withExtraHeaders(HEADERS_MAX - 12))).toMatchObject({ ok: true });
+    expect(failureOf(withExtraHeaders(HEADERS_MAX - 11))).toMatchObject({ kind: 'too-large', responseStatus: 413 });
     expect(failureOf(edit('Nora', 'N'.repeat(SIP_HEAD_BYTES_MAX)))).toMatchObject({ kind: 'too-large', responseStatus: null });
     expect(failureOf(edit('CSeq: 1', `CSeq: ${'9'.repeat(60_000)}`)).detail.length).toBeLessThan(100);
   });
@@ -222,7 +222,7 @@ describe('written requests', () => {
     ['header value', { headers: [{ name: 'x', value: 'a\r\n\r\nbody' }] }],
     ['header name', { headers: [{ name: 'x: y\r\nz', value: '' }] }],
     ['a second length', { headers: [{ name: 'Content-length', value: '1' }] }],
-  ] as const)('reject injection: %s', (_what, change) => {
+  ] as const)('reject injection: %s', (_title, change) => {
     expect(() => writeRequest({ ...parts, ...change })).toThrow(
       /AssertionFailure|line break|invalid additional header|invalid request line/,
     );
@@ -266,8 +266,8 @@ describe('written responses', () => {
     ['SIP/2.0/UDP 198.51.100.7;rport;branch=b', 'SIP/2.0/UDP 198.51.100.7;branch=b;rport=61000;received=198.51.100.7'],
     ['SIP/2.0/UDP a.example;received=6.6.6.6;rport=6;x=";rport"', 'SIP/2.0/UDP a.example;x=";rport";rport=61000;received=198.51.100.7'],
     ['SIP/2.0/UDP a.example;branch=b, SIP/2.0/TCP c;rport', 'SIP/2.0/UDP a.example;branch=b;received=198.51.100.7, SIP/2.0/TCP c;rport'],
-  ])('put the source into the top Via: %s', (asked, answered) => {
-    expect(via(asked)).toBe(`Via: ${answered}`);
+  ])('put the source into the top Via: %s', (requestVia, responseVia) => {
+    expect(via(requestVia)).toBe(`Via: ${responseVia}`);
   });
 
   it('keep an existing To tag, and leave the Via unchanged if the source is unknown', () => {

@@ -29,14 +29,14 @@ const endpoint: ServerCapabilities = {
 const registrar: ServerCapabilities = { ...endpoint, role: 'registrar' };
 const proxy: ServerCapabilities = { ...endpoint, role: 'proxy', extensions: [] };
 
-const named = (label: string): TortureCase => {
+const caseByLabel = (label: string): TortureCase => {
   const found = cases.find((one) => one.label === label);
   if (found === undefined) throw new Error(`no case ${label}`);
   return found;
 };
 
 function messageOf(label: string): SipMessage {
-  const result = parseSip(named(label).bytes);
+  const result = parseSip(caseByLabel(label).bytes);
   if (!result.ok) throw new Error(`${label}: ${result.failure.kind} ${result.failure.detail}`);
   return result.message;
 }
@@ -48,7 +48,7 @@ function requestOf(label: string): SipRequest {
 }
 
 function failureOf(label: string): SipParseFailure {
-  const result = parseSip(named(label).bytes);
+  const result = parseSip(caseByLabel(label).bytes);
   if (result.ok) throw new Error(`${label} is a message`);
   return result.failure;
 }
@@ -190,7 +190,7 @@ describe('3.1.1, valid', () => {
 
   it('dblreq: one request in a datagram, two on a stream', () => {
     expect(messageOf('dblreq')).toMatchObject({ method: 'REGISTER', body: new Uint8Array(0) });
-    expect(stream(named('dblreq').bytes)).toEqual({ methods: ['REGISTER', 'INVITE'], failures: [], isDead: false, pendingBytes: 0 });
+    expect(stream(caseByLabel('dblreq').bytes)).toEqual({ methods: ['REGISTER', 'INVITE'], failures: [], isDead: false, pendingBytes: 0 });
   });
 
   it('semiuri: the semicolon belongs to the user', () => {
@@ -207,7 +207,7 @@ describe('3.1.1, valid', () => {
 
   it('mpart01: the binary body is intact', () => {
     expect(Buffer.from(messageOf('mpart01').body).equals(binaryBody)).toBe(true);
-    expect(stream(Buffer.concat([named('mpart01').bytes, named('lwsdisp').bytes])).methods).toEqual(['MESSAGE', 'OPTIONS']);
+    expect(stream(Buffer.concat([caseByLabel('mpart01').bytes, caseByLabel('lwsdisp').bytes])).methods).toEqual(['MESSAGE', 'OPTIONS']);
   });
 
   it('unreason, noreason: the reason phrase has no effect', () => {
@@ -218,14 +218,14 @@ describe('3.1.1, valid', () => {
 
 describe('3.1.2, invalid', () => {
   it('clerr, ncl, mcl01: a stream waits for the rest, or fails', () => {
-    expect(stream(named('clerr').bytes)).toMatchObject({
+    expect(stream(caseByLabel('clerr').bytes)).toMatchObject({
       methods: [],
       failures: [],
       isDead: false,
-      pendingBytes: named('clerr').bytes.length,
+      pendingBytes: caseByLabel('clerr').bytes.length,
     });
-    expect(stream(named('ncl').bytes)).toMatchObject({ failures: ['content-length'], isDead: true, pendingBytes: 0 });
-    expect(stream(named('mcl01').bytes)).toMatchObject({ failures: ['duplicate-header'], isDead: true });
+    expect(stream(caseByLabel('ncl').bytes)).toMatchObject({ failures: ['content-length'], isDead: true, pendingBytes: 0 });
+    expect(stream(caseByLabel('mcl01').bytes)).toMatchObject({ failures: ['duplicate-header'], isDead: true });
   });
 
   it('scalar02: an oversized expiry or Max-Forwards is treated as absent', () => {
@@ -281,8 +281,8 @@ describe('3.2 to 3.4, semantics', () => {
   it('bext01: each role lists its own unsupported extensions', () => {
     expect(requestProblem(requestOf('bext01'), endpoint)?.headers).toEqual([{ name: 'unsupported', value: 'pruning, grafting' }]);
     expect(requestProblem(requestOf('bext01'), proxy)?.headers).toEqual([{ name: 'unsupported', value: 'hedge, fence' }]);
-    const able = { ...endpoint, extensions: ['pruning', 'grafting'] };
-    expect(requestProblem(requestOf('bext01'), able)).toBeNull();
+    const withExtensions = { ...endpoint, extensions: ['pruning', 'grafting'] };
+    expect(requestProblem(requestOf('bext01'), withExtensions)).toBeNull();
   });
 
   it('invut: the rejection lists the accepted types', () => {
@@ -295,10 +295,10 @@ describe('3.2 to 3.4, semantics', () => {
   });
 
   it('bcast: a client discards a response with a second Via', () => {
-    const foreign = messageOf('bcast');
-    const own = messageOf('noreason');
-    expect(foreign.kind === 'response' && isMisrouted(foreign)).toBe(true);
-    expect(own.kind === 'response' && isMisrouted(own)).toBe(false);
+    const misrouted = messageOf('bcast');
+    const wellRouted = messageOf('noreason');
+    expect(misrouted.kind === 'response' && isMisrouted(misrouted)).toBe(true);
+    expect(wellRouted.kind === 'response' && isMisrouted(wellRouted)).toBe(false);
   });
 
   it('zeromf: a proxy responds with Too Many Hops', () => {
@@ -322,6 +322,6 @@ describe('3.2 to 3.4, semantics', () => {
     const message = requestOf('inv2543');
     expect([message.fromTag, message.via.branch]).toEqual(['', '']);
     expect(Buffer.from(message.body).toString()).toMatch(/^v=0\r\n[\s\S]*H264\/90000\r\n$/);
-    expect(stream(named('inv2543').bytes)).toMatchObject({ failures: ['content-length'], isDead: true });
+    expect(stream(caseByLabel('inv2543').bytes)).toMatchObject({ failures: ['content-length'], isDead: true });
   });
 });

@@ -7,43 +7,43 @@ import { describeEvent } from '../../../support/sip/sipstack-calls.ts';
 import { agentInit, createSipHarness } from '../../../support/sip/sipstack-harness.ts';
 import { SDP } from '../../../support/sip/sipstack-wire.ts';
 
-async function pair(
+async function createPair(
   limits: { calls?: number; transactions?: number } = {},
   onInvite: (call: SipIncomingCall) => void = (call) => call.ring(),
 ) {
   const harness = createSipHarness();
-  const here = await harness.host('10.0.0.1');
-  const there = await harness.host('10.0.0.2', { limits });
-  const caller = await here.stack.createAgent(agentInit('a', '10.0.0.1'));
-  const called = await there.stack.createAgent(agentInit('b', '10.0.0.2', { onInvite }));
+  const callerHost = await harness.host('10.0.0.1');
+  const calleeHost = await harness.host('10.0.0.2', { limits });
+  const caller = await callerHost.stack.createAgent(agentInit('a', '10.0.0.1'));
+  const callee = await calleeHost.stack.createAgent(agentInit('b', '10.0.0.2', { onInvite }));
   const events: string[] = [];
   const invite = (agent = caller, ip = '10.0.0.2', user = 'b'): SipCall =>
     agent.invite({ target: `sip:${user}@${ip}`, sdp: SDP, onEvent: (event: SipCallEvent) => void events.push(describeEvent(event)) });
-  return { ...harness, here, there, caller, called, events, invite };
+  return { ...harness, here: callerHost, there: calleeHost, caller, called: callee, events, invite };
 }
 
 describe('limits', () => {
   it('an incoming call over the limit is rejected with 503, and counted', async () => {
-    const { clock, there, events, invite } = await pair({ calls: 1 });
+    const { clock, there: calleeHost, events, invite } = await createPair({ calls: 1 });
     invite();
     invite();
     clock.runTo(1000);
     expect(events).toEqual(['ringing 180', 'failed unavailable 503 Service Unavailable']);
-    expect(there.counts.get('overload')).toBe(1);
+    expect(calleeHost.counts.get('overload')).toBe(1);
   });
 
   it('an outgoing call over the limit fails asynchronously', async () => {
-    const { clock, there, called, events, invite } = await pair({ calls: 1 });
-    invite(called, '10.0.0.1', 'a');
-    invite(called, '10.0.0.1', 'a');
+    const { clock, there: calleeHost, called: callee, events, invite } = await createPair({ calls: 1 });
+    invite(callee, '10.0.0.1', 'a');
+    invite(callee, '10.0.0.1', 'a');
     expect(events).toEqual([]);
     clock.runTo(1);
     expect(events).toEqual(['failed overload too many calls']);
-    expect(there.counts.get('overload')).toBe(1);
+    expect(calleeHost.counts.get('overload')).toBe(1);
   });
 
   it('evicts transactions that only absorb retransmissions, even behind one that is still ringing', async () => {
-    const { clock, there, caller, events, invite } = await pair({ transactions: 3 });
+    const { clock, there: calleeHost, caller, events, invite } = await createPair({ transactions: 3 });
     invite();
     const statuses: (number | null)[] = [];
     for (let round = 1; round <= 10; round++) {
@@ -52,12 +52,12 @@ describe('limits', () => {
     }
     expect(statuses).toEqual(Array(10).fill(200));
     expect(events).toEqual(['ringing 180']);
-    expect(there.stack.gauges().transactions).toBe(3);
-    expect(there.counts.get('overload')).toBe(8);
+    expect(calleeHost.stack.gauges().transactions).toBe(3);
+    expect(calleeHost.counts.get('overload')).toBe(8);
   });
 
   it('rejects requests with 503 if no transaction can be evicted', async () => {
-    const { clock, events, invite } = await pair({ transactions: 2 });
+    const { clock, events, invite } = await createPair({ transactions: 2 });
     for (let call = 0; call < 3; call++) invite();
     clock.runTo(100);
     expect(events.filter((event) => event.startsWith('ringing'))).toHaveLength(2);
@@ -67,21 +67,27 @@ describe('limits', () => {
 
 describe('an agent that closes', () => {
   it('during an incoming call retains no state, and ignores later retransmissions', async () => {
-    const { clock, here, there, called, events, invite } = await pair();
+    const { clock, here: callerHost, there: calleeHost, called: callee, events, invite } = await createPair();
     const call = invite();
     clock.runTo(100);
-    called.close();
-    expect(there.stack.gauges()).toMatchObject({ agents: 0, calls: 0, transactions: 0 });
+    callee.close();
+    expect(calleeHost.stack.gauges()).toMatchObject({ agents: 0, calls: 0, transactions: 0 });
     call.hangUp();
     clock.runTo(40_000);
     expect(events).toEqual(['ringing 180', 'failed cancelled no final response']);
-    expect(here.stack.gauges()).toMatchObject({ calls: 0, transactions: 0 });
+    expect(callerHost.stack.gauges()).toMatchObject({ calls: 0, transactions: 0 });
     expect(clock.waiting()).toBe(0);
   });
 
   it('during an outgoing call keeps the INVITE for 64 * T1, and hangs up if it is answered in that time', async () => {
     const calls: SipIncomingCall[] = [];
-    const { clock, here, there, caller, invite } = await pair({}, (call) => {
+    const {
+      clock,
+      here: callerHost,
+      there: calleeHost,
+      caller,
+      invite,
+    } = await createPair({}, (call) => {
       calls.push(call);
       call.listen(() => {});
       call.ring();
@@ -93,13 +99,13 @@ describe('an agent that closes', () => {
     clock.runTo(20_000);
     calls[0]?.answer(SDP);
     clock.runTo(20_100);
-    expect(here.counts.get('forked-answer')).toBe(1);
+    expect(callerHost.counts.get('forked-answer')).toBe(1);
     expect(calls[0]?.state()).toBe('over');
     clock.runTo(60_000);
-    expect(here.stack.gauges()).toMatchObject({ agents: 0, calls: 0, transactions: 0 });
+    expect(callerHost.stack.gauges()).toMatchObject({ agents: 0, calls: 0, transactions: 0 });
     calls[1]?.reject(480);
     clock.runTo(120_000);
-    expect(there.stack.gauges()).toMatchObject({ calls: 0, transactions: 0 });
+    expect(calleeHost.stack.gauges()).toMatchObject({ calls: 0, transactions: 0 });
     expect(clock.waiting()).toBe(0);
   });
 });
@@ -112,25 +118,27 @@ describe('a stack with a target allowlist', () => {
     const admit = (host: string): void => {
       if (host !== '10.0.0.2') throw new Error(`${host} is no target`);
     };
-    const here = await harness.host('10.0.0.1', { admit });
-    const there = await harness.host('10.0.0.2', { local: { host: '10.0.0.2', port: 5060, transport: 'udp', advertisedHost: '10.0.0.8' } });
-    const caller = await here.stack.createAgent(agentInit('a', '10.0.0.1'));
-    await there.stack.createAgent(
+    const callerHost = await harness.host('10.0.0.1', { admit });
+    const calleeHost = await harness.host('10.0.0.2', {
+      local: { host: '10.0.0.2', port: 5060, transport: 'udp', advertisedHost: '10.0.0.8' },
+    });
+    const caller = await callerHost.stack.createAgent(agentInit('a', '10.0.0.1'));
+    await calleeHost.stack.createAgent(
       agentInit('moved', '10.0.0.2', { onInvite: (call) => call.reject(302, '', [['Contact', '<sip:x@10.0.0.7>']]) }),
     );
-    await there.stack.createAgent(agentInit('elsewhere', '10.0.0.2', { onInvite: (call) => call.answer(SDP) }));
+    await calleeHost.stack.createAgent(agentInit('elsewhere', '10.0.0.2', { onInvite: (call) => call.answer(SDP) }));
     const events: string[] = [];
     const call = (target: string) => caller.invite({ target, sdp: SDP, onEvent: (event) => void events.push(describeEvent(event)) });
     call('sip:b@10.0.0.9');
     call('sip:moved@10.0.0.2');
     harness.clock.runTo(100);
     expect(events).toEqual(['failed not-admitted 10.0.0.9 is no target', 'failed not-admitted 10.0.0.7 is no target']);
-    const standing = call('sip:elsewhere@10.0.0.2');
+    const established = call('sip:elsewhere@10.0.0.2');
     harness.clock.runTo(200);
-    standing.hangUp();
+    established.hangUp();
     harness.clock.runTo(300);
     expect(events.slice(2)).toEqual(['answered 200', 'ended by local']);
-    expect(here.counts.get('send-failed')).toBe(1);
+    expect(callerHost.counts.get('send-failed')).toBe(1);
     expect([...sentTo]).toEqual(['10.0.0.2']);
   });
 });

@@ -8,9 +8,14 @@ const CALLS = 300;
 const TRANSACTION_TIMEOUT_MS = 32_000;
 /** The longest scripted duration of a role: it answers within 3 s and hangs up within 25 s. */
 const ROLE_MS_MAX = 28_000;
-const nothing = { calls: 0, transactions: 0 };
+const NO_STATE = { calls: 0, transactions: 0 };
 
-const orderly = { talk: ['ended by local'], 'busy-talk': ['ended by remote'], refuse: ['failed busy'], 'give-up': ['failed cancelled'] };
+const EXPECTED_ENDINGS = {
+  talk: ['ended by local'],
+  'busy-talk': ['ended by remote'],
+  refuse: ['failed busy'],
+  'give-up': ['failed cancelled'],
+};
 
 describe('calls over an unreliable network', () => {
   it.each([1, 2, 3, 4, 5, 6])('end as their roles prescribe with 20% datagram loss: seed %i', async (seed) => {
@@ -24,7 +29,7 @@ describe('calls over an unreliable network', () => {
       agent: { reliableProvisionals },
     });
     expect(run.problems).toEqual([]);
-    expect(finalEventsOf(run.callers)).toMatchObject(orderly);
+    expect(finalEventsOf(run.callers)).toMatchObject(EXPECTED_ENDINGS);
     expect(finalEventsOf(run.callers).race).toEqual(['ended by local', 'failed cancelled']);
     expect(run.called).toHaveLength(CALLS);
     const talkers = run.callers.filter(({ role }) => role === 'busy-talk');
@@ -37,7 +42,7 @@ describe('calls over an unreliable network', () => {
     expect(run.count('retransmission-received')).toBeGreaterThan(CALLS / 2);
     const longest = Math.max(...[...run.callers, ...run.called].map(({ startedAtMs, endedAtMs }) => (endedAtMs ?? Infinity) - startedAtMs));
     expect(longest).toBeLessThan(ROLE_MS_MAX + TRANSACTION_TIMEOUT_MS);
-    expect(run.gauges).toEqual([nothing, nothing]);
+    expect(run.gauges).toEqual([NO_STATE, NO_STATE]);
     expect(run.timersWaiting).toBe(0);
     expect(run.openSockets).toBe(0);
   });
@@ -60,7 +65,7 @@ describe('calls over an unreliable network', () => {
     // In the worst case, a session expires without a refresh and then its BYE times out.
     const longest = Math.max(...[...run.callers, ...run.called].map(({ startedAtMs, endedAtMs }) => (endedAtMs ?? Infinity) - startedAtMs));
     expect(longest).toBeLessThan(ROLE_MS_MAX + 90_000 + TRANSACTION_TIMEOUT_MS);
-    expect(run.gauges).toEqual([nothing, nothing]);
+    expect(run.gauges).toEqual([NO_STATE, NO_STATE]);
     expect(run.timersWaiting).toBe(0);
   });
 
@@ -75,7 +80,7 @@ describe('calls over an unreliable network', () => {
       'give-up': ['failed cancelled'],
       race: ['failed cancelled'],
     });
-    expect(run.gauges).toEqual([nothing, nothing]);
+    expect(run.gauges).toEqual([NO_STATE, NO_STATE]);
     expect(run.timersWaiting).toBe(0);
   });
 

@@ -15,7 +15,7 @@ import {
 } from '../../../../node/protocols/webrtc/link/stun.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
-function lab(roles: readonly [boolean, boolean], seed = 1) {
+function createHarness(roles: readonly [boolean, boolean], seed = 1) {
   const clock = new ManualClock(0);
   const rng = createRng(seed);
   const sideOf = (name: string, isControlling: boolean) => {
@@ -28,7 +28,7 @@ function lab(roles: readonly [boolean, boolean], seed = 1) {
       onSelected(path) {
         observed.wire = path.remote.port;
       },
-      onConsentLost: (_, how) => observed.lost.push(how),
+      onConsentLost: (_, reason) => observed.lost.push(reason),
     });
     return Object.assign(observed, { agent });
   };
@@ -48,10 +48,10 @@ function lab(roles: readonly [boolean, boolean], seed = 1) {
         });
       },
     });
-    const forth: IcePath = pathOf(one, other, () => back);
-    const back: IcePath = pathOf(other, one, () => forth);
-    const wire = { loss, forth };
-    one.agent.add(forth);
+    const forward: IcePath = pathOf(one, other, () => back);
+    const back: IcePath = pathOf(other, one, () => forward);
+    const wire = { loss, forth: forward };
+    one.agent.add(forward);
     other.agent.add(back);
     return wire;
   }
@@ -68,7 +68,7 @@ it.each([
   [false, false],
 ])('agents with controlling roles (%s, %s) agree on roles and one path under loss', async (first, second) => {
   for (let seed = 0; seed < 15; seed++) {
-    const { clock, rng, one, other, addWire, start } = lab([first, second], seed);
+    const { clock, rng, one, other, addWire, start } = createHarness([first, second], seed);
     for (const port of [1, 2, 3]) addWire(port, rng.below(150), 0.2);
     addWire(4, 1, 1);
     start();
@@ -79,7 +79,7 @@ it.each([
 });
 
 it('has a path to a lite peer after one round trip, and nominates it', async () => {
-  const { clock, one, other, addWire } = lab([true, false]);
+  const { clock, one, other, addWire } = createHarness([true, false]);
   addWire(1, 15);
   one.agent.start(other.agent.local);
   await clock.advance(30);
@@ -92,7 +92,7 @@ it.each([
   [0, 1],
   [1, 2],
 ])('with loss %i on the direct path and a faster relay, selects path %i', async (loss, wire) => {
-  const { clock, one, addWire, start } = lab([true, false]);
+  const { clock, one, addWire, start } = createHarness([true, false]);
   addWire(1, 80, loss);
   addWire(2, 1, 0, true);
   start();
@@ -101,7 +101,7 @@ it.each([
 });
 
 it('checks consent about every five seconds, and stops sending 30 seconds after the last response', async () => {
-  const { clock, one, addWire, start } = lab([true, false]);
+  const { clock, one, addWire, start } = createHarness([true, false]);
   const wire = addWire(1, 5);
   start();
   await clock.advance(1_000);
@@ -119,7 +119,7 @@ it('checks consent about every five seconds, and stops sending 30 seconds after 
 });
 
 it('keeps consent for half an hour on a path that loses a quarter each way', async () => {
-  const { clock, one, other, addWire, start } = lab([true, false]);
+  const { clock, one, other, addWire, start } = createHarness([true, false]);
   addWire(1, 5, 0.25);
   start();
   await clock.advance(1_800_000);
@@ -127,7 +127,7 @@ it('keeps consent for half an hour on a path that loses a quarter each way', asy
 });
 
 it('accepts a consent revocation only if it is authenticated', async () => {
-  const { clock, one, other, addWire, start } = lab([true, false]);
+  const { clock, one, other, addWire, start } = createHarness([true, false]);
   const wire = addWire(1, 5);
   start();
   await clock.advance(1_000);
@@ -137,8 +137,8 @@ it('accepts a consent revocation only if it is authenticated', async () => {
     ['a guess', []],
     [other.agent.local.password, ['revoked']],
   ] as const) {
-    const refusal = encodeStun(METHOD.binding | CLASS.error, one.requests.at(-1)!.id, [errorAttribute(403, 'Forbidden\x1b')], key);
-    one.agent.handleBindingResponse(decodeStun(refusal)!, wire.forth, clock.nowMs());
+    const rejection = encodeStun(METHOD.binding | CLASS.error, one.requests.at(-1)!.id, [errorAttribute(403, 'Forbidden\x1b')], key);
+    one.agent.handleBindingResponse(decodeStun(rejection)!, wire.forth, clock.nowMs());
     expect([one.lost, one.agent.lastRejection]).toEqual([lost, '403 Forbidden']);
   }
 });

@@ -15,8 +15,8 @@ import { scenarioOf } from '../../../support/scenarios.ts';
 
 it('backs off exponentially up to a maximum, with jitter', () => {
   const wait = { distribution: 'fixed', ms: 1000 } as const;
-  const waits = (more: object, random = 0.5): number[] =>
-    [0, 1, 2, 3, 4].map((lost) => reconnectWaitMs({ attempts: 9, wait, factor: 2, ...more }, lost, () => random));
+  const waits = (overrides: object, random = 0.5): number[] =>
+    [0, 1, 2, 3, 4].map((attempt) => reconnectWaitMs({ attempts: 9, wait, factor: 2, ...overrides }, attempt, () => random));
   expect(waits({})).toEqual([1000, 2000, 4000, 8000, 16_000]);
   expect(waits({ max: 5000 })).toEqual([1000, 2000, 4000, 5000, 5000]);
   expect(waits({ max: 5000, jitter: 0.5 }, 0)).toEqual([500, 1000, 2000, 2500, 2500]);
@@ -26,7 +26,7 @@ it('backs off exponentially up to a maximum, with jitter', () => {
 it('uses one source address for few connections, and skips addresses without free ports', () => {
   const sources = new SourceAddresses();
   sources.add(['10.0.0.2', '10.0.0.3']);
-  const taken = (count: number): Record<string, number> => {
+  const takeAddresses = (count: number): Record<string, number> => {
     const counts: Record<string, number> = {};
     for (let index = 0; index < count; index++) {
       const address = sources.at(sources.take()) ?? 'usual';
@@ -34,10 +34,10 @@ it('uses one source address for few connections, and skips addresses without fre
     }
     return counts;
   };
-  expect(taken(2_000)).toEqual({ usual: 2_000 });
-  expect(taken(4_001)).toEqual({ '10.0.0.2': 2_000, '10.0.0.3': 2_000, usual: 1 });
+  expect(takeAddresses(2_000)).toEqual({ usual: 2_000 });
+  expect(takeAddresses(4_001)).toEqual({ '10.0.0.2': 2_000, '10.0.0.3': 2_000, usual: 1 });
   sources.markExhausted(0);
-  expect(taken(10)).toEqual({ '10.0.0.2': 10 });
+  expect(takeAddresses(10)).toEqual({ '10.0.0.2': 10 });
   sources.markExhausted(1);
   sources.markExhausted(2);
   expect(sources.take()).toBe(-1);
@@ -69,26 +69,26 @@ it('reports the requirements of 100,000 held connections before the run', async 
   };
   const plan = makePlan(scenarioOf({ load, type: 'websocket', connections: { each: 1, areSpread: true }, costMillicores: 0.005 }));
   const owners = plan.shards.map(({ id }) => (id % 2 === 0 ? 'node-1' : null));
-  const held = async (url: string, openFilesMax: number, isLocal = true, connections = { each: 1, areSpread: true }) => {
+  const planLinesFor = async (url: string, openFilesMax: number, isLocal = true, connections = { each: 1, areSpread: true }) => {
     const scenario = scenarioOf({ load, type: 'websocket', connections, costMillicores: 0.005, targets: [url] });
     const found = await planConnections({ scenario, plan, owners, isLocal, openFilesMax });
     return found === null ? [] : connectionsPlanLines(found);
   };
-  expect(await held('ws://127.0.0.1:80/', 20_000)).toEqual([
+  expect(await planLinesFor('ws://127.0.0.1:80/', 20_000)).toEqual([
     'connections 100,000 in total at the peak, on 6 workers per node; the limit is 19,600 per worker (ulimit -n 20000)',
     'ports       100,000 needed to 127.0.0.1:80, as many as needed',
   ]);
-  expect((await held('ws://[::1]/', 20_000))[1]).toContain('NOT ENOUGH');
+  expect((await planLinesFor('ws://[::1]/', 20_000))[1]).toContain('NOT ENOUGH');
   const viewers = async (url: string) => {
     const options = viewer.options.parse({ stream: { url: 'https://cdn.test/a.m3u8' }, socket: { url } });
-    return (await held(url, 20_000, false, viewer.connections?.(options))).slice(1);
+    return (await planLinesFor(url, 20_000, false, viewer.connections?.(options))).slice(1);
   };
   expect(await viewers('wss://events.test/')).toEqual([
     expect.stringMatching(/200,000 needed to cdn.test:443.*widen/),
     expect.stringMatching(/100,000 needed to events.test:443.*add addresses/),
   ]);
   expect((await viewers('wss://cdn.test/'))[1]).toContain('300,000 needed with the listeners');
-  expect((await held('wss://192.0.2.1/', 700, false)).map((line) => line.replace(/[\d,]+ on one/, 'some on one'))).toEqual([
+  expect((await planLinesFor('wss://192.0.2.1/', 700, false)).map((line) => line.replace(/[\d,]+ on one/, 'some on one'))).toEqual([
     'connections 100,000 in total at the peak, on 256 workers per node; the limit is 300 per worker (ulimit -n 700): NOT ENOUGH, raise ulimit -n or use more nodes',
     'ports       100,000 needed to 192.0.2.1:443, some on one address: NOT ENOUGH, add addresses to the interface or use more machines',
   ]);

@@ -15,7 +15,7 @@ import { ManualClock } from '../../../support/manual-clock.ts';
 interface MockConnection {
   readonly listener: WebSocketListener;
   readonly headers: readonly string[];
-  readonly got: unknown[];
+  readonly received: unknown[];
 }
 
 function createFixture(behavior: object) {
@@ -30,11 +30,11 @@ function createFixture(behavior: object) {
     gauge: (name) => ({ set: note(name), add: note(name) }),
     rate: (name) => ({ add: (pass, count = 1) => note(`${name} ${pass}`)(count) }),
   };
-  const lines: MockConnection[] = [];
+  const connections: MockConnection[] = [];
   const connect: WebSocketConnector = ({ headers }, listener) => {
-    const got: unknown[] = [];
-    const send = (data?: unknown): void => void got.push(data);
-    lines.push({ listener, headers, got });
+    const received: unknown[] = [];
+    const send = (data?: unknown): void => void received.push(data);
+    connections.push({ listener, headers, received });
     clock.at(clock.nowMs(), () => listener.onOpen(clock.nowMs(), { 'set-cookie': 'server=7' }));
     return {
       pending: { stage: 'upgrade', address: '' } as const,
@@ -62,18 +62,19 @@ function createFixture(behavior: object) {
     reportGeneratorError: fail,
     joined() {},
   };
-  const people: ReconnectingSocket[] = [];
-  const deliver = (line: number, text: string): void => lines[line]?.listener.onMessage(Buffer.from(text), clock.nowMs());
+  const sockets: ReconnectingSocket[] = [];
+  const deliver = (connectionIndex: number, text: string): void =>
+    connections[connectionIndex]?.listener.onMessage(Buffer.from(text), clock.nowMs());
   return {
     clock,
     samples,
-    lines,
+    lines: connections,
     causes,
-    people,
+    sockets,
     deliver,
-    async come(count = 1) {
+    async connectListeners(count = 1) {
       for (let index = 0; index < count; index++) {
-        const prefix = `p${people.length}.`;
+        const prefix = `p${sockets.length}.`;
         const init = {
           context: context as unknown as WebSocketSessionContext,
           captured: {},
@@ -81,17 +82,17 @@ function createFixture(behavior: object) {
           idPrefix: () => prefix,
           onOver() {},
         };
-        people.push(new ReconnectingSocket(group, init));
-        people.at(-1)?.connectAt(clock.nowMs());
+        sockets.push(new ReconnectingSocket(group, init));
+        sockets.at(-1)?.connectAt(clock.nowMs());
       }
       await clock.advance(0);
     },
-    cast(to: readonly number[], id: string, at: unknown = clock.nowMs()) {
-      for (const line of to) deliver(line, JSON.stringify({ id, at }));
+    broadcast(to: readonly number[], id: string, at: unknown = clock.nowMs()) {
+      for (const connectionIndex of to) deliver(connectionIndex, JSON.stringify({ id, at }));
     },
-    lose: (line: number) => lines[line]?.listener.onClosed({ code: 1006, example: '' }),
+    disconnect: (connectionIndex: number) => connections[connectionIndex]?.listener.onClosed({ code: 1006, example: '' }),
     /** Returns the received and missed counts after the delivery timeout. */
-    async judged(): Promise<number[]> {
+    async deliveryCounts(): Promise<number[]> {
       await clock.advance(11_000);
       group.deliveries?.evaluateExpired(clock.nowMs());
       return [true, false].map((pass) => (samples[`ws_audience ${pass}`] ?? []).reduce((sum, each) => sum + each, 0));
@@ -101,85 +102,102 @@ function createFixture(behavior: object) {
 
 const delivery = { when: { json: '$.id' }, id: '$.id', sentAt: '$.at', toAll: true };
 
-it.each<[string, (on: ReturnType<typeof createFixture>) => unknown, number[]]>([
-  ['a duplicate does not compensate for another listener', (on) => on.cast([0, 0, 1], 'a.1'), [2, 1]],
-  ['a message that no listener received is missed by all', (on) => ['a.1', 'a.4'].map((id) => on.cast([0, 1, 2], id)), [6, 6]],
-  ['reordered messages count as received', (on) => ['a.1', 'a.3', 'a.2'].map((id) => on.cast([0, 1, 2], id)), [9, 0]],
-  ['IDs may end in a timestamp', (on) => ['a.1', 'a.1700000000000'].map((id) => on.cast([0, 1, 2], id)), [6, 0]],
-  ['a disconnected listener misses the message', (on) => [on.lose(0), on.cast([1, 2], 'a.1')], [2, 1]],
+it.each<[string, (fixture: ReturnType<typeof createFixture>) => unknown, number[]]>([
+  ['a duplicate does not compensate for another listener', (fixture) => fixture.broadcast([0, 0, 1], 'a.1'), [2, 1]],
+  [
+    'a message that no listener received is missed by all',
+    (fixture) => ['a.1', 'a.4'].map((id) => fixture.broadcast([0, 1, 2], id)),
+    [6, 6],
+  ],
+  ['reordered messages count as received', (fixture) => ['a.1', 'a.3', 'a.2'].map((id) => fixture.broadcast([0, 1, 2], id)), [9, 0]],
+  ['IDs may end in a timestamp', (fixture) => ['a.1', 'a.1700000000000'].map((id) => fixture.broadcast([0, 1, 2], id)), [6, 0]],
+  ['a disconnected listener misses the message', (fixture) => [fixture.disconnect(0), fixture.broadcast([1, 2], 'a.1')], [2, 1]],
   [
     'a message replayed after a reconnect counts as received',
-    async (on) => [on.lose(0), on.cast([1, 2], 'a.1'), await on.clock.advance(2000), on.cast([3], 'a.1', 0)],
+    async (fixture) => [
+      fixture.disconnect(0),
+      fixture.broadcast([1, 2], 'a.1'),
+      await fixture.clock.advance(2000),
+      fixture.broadcast([3], 'a.1', 0),
+    ],
     [3, 0],
   ],
-  ['a listener that leaves at that moment misses nothing', (on) => [on.cast([1, 2], 'a.1'), on.people[0]?.leave()], [2, 0]],
+  [
+    'a listener that leaves at that moment misses nothing',
+    (fixture) => [fixture.broadcast([1, 2], 'a.1'), fixture.sockets[0]?.leave()],
+    [2, 0],
+  ],
   [
     'a listener that leaves later has missed the message',
-    async (on) => [on.cast([1, 2], 'a.1'), await on.clock.advance(2000), on.people[0]?.leave()],
+    async (fixture) => [fixture.broadcast([1, 2], 'a.1'), await fixture.clock.advance(2000), fixture.sockets[0]?.leave()],
     [2, 1],
   ],
-  ['a late message counts as one miss', async (on) => [on.cast([1, 2], 'a.1'), await on.judged(), on.cast([0], 'a.1', 0)], [2, 1]],
-  ['messages from before the join are not expected', (on) => on.cast([0], 'a.1', -5000), [0, 0]],
-  ['a sender is not expected to receive its own message', (on) => on.cast([0, 1, 2], 'p0.0.0'), [2, 0]],
-])('with three listeners, %s', async (_name, story, counts) => {
-  const on = createFixture({ delivery, reconnect: { wait: '1s' }, send: { rate: 0.001, text: 'here' } });
-  await on.come(3);
-  await story(on);
-  expect(await on.judged()).toEqual(counts);
+  [
+    'a late message counts as one miss',
+    async (fixture) => [fixture.broadcast([1, 2], 'a.1'), await fixture.deliveryCounts(), fixture.broadcast([0], 'a.1', 0)],
+    [2, 1],
+  ],
+  ['messages from before the join are not expected', (fixture) => fixture.broadcast([0], 'a.1', -5000), [0, 0]],
+  ['a sender is not expected to receive its own message', (fixture) => fixture.broadcast([0, 1, 2], 'p0.0.0'), [2, 0]],
+])('with three listeners, %s', async (_name, script, counts) => {
+  const fixture = createFixture({ delivery, reconnect: { wait: '1s' }, send: { rate: 0.001, text: 'here' } });
+  await fixture.connectListeners(3);
+  await script(fixture);
+  expect(await fixture.deliveryCounts()).toEqual(counts);
 });
 
 it('measures the silence after the last message', async () => {
-  const on = createFixture({ delivery });
-  await on.come();
-  await on.clock.advance(1000);
-  on.cast([0], 'a.1');
-  await on.clock.advance(30_000);
-  on.people[0]?.leave();
-  expect(on.samples.ws_silence).toEqual([1000, 30_000]);
+  const fixture = createFixture({ delivery });
+  await fixture.connectListeners();
+  await fixture.clock.advance(1000);
+  fixture.broadcast([0], 'a.1');
+  await fixture.clock.advance(30_000);
+  fixture.sockets[0]?.leave();
+  expect(fixture.samples.ws_silence).toEqual([1000, 30_000]);
 });
 
 it.each([1_700_000_000_000, null, 'noon'])('rejects %s as a send time, and reports it once', async (at) => {
-  const on = createFixture({ delivery });
-  await on.come();
-  on.cast([0, 0], 'a.1', at);
-  expect([on.causes, on.samples.ws_delivery]).toEqual([['no-time'], undefined]);
+  const fixture = createFixture({ delivery });
+  await fixture.connectListeners();
+  fixture.broadcast([0, 0], 'a.1', at);
+  expect([fixture.causes, fixture.samples.ws_delivery]).toEqual([['no-time'], undefined]);
 });
 
 it('rejects toAll without id', () => expect(() => createFixture({ delivery: { ...delivery, id: undefined } })).toThrow('needs id'));
 
 it.each(['', '/live,'])('recognizes Socket.IO packets by their prefix, in the namespace "%s"', async (namespace) => {
-  const on = createFixture({ protocol: 'socket.io', hello: [{ text: `40${namespace}` }, { json: ['join'] }] });
-  await on.come();
-  on.deliver(0, `40${namespace}{"sid":"s"}`);
-  on.deliver(0, `42${namespace}["chat","44{"]`);
-  expect([on.lines[0]?.got, on.causes]).toEqual([[`40${namespace}`, `42${namespace}["join"]`], []]);
-  on.deliver(0, `41${namespace}`);
-  expect(on.causes).toEqual(['closed-1000']);
+  const fixture = createFixture({ protocol: 'socket.io', hello: [{ text: `40${namespace}` }, { json: ['join'] }] });
+  await fixture.connectListeners();
+  fixture.deliver(0, `40${namespace}{"sid":"s"}`);
+  fixture.deliver(0, `42${namespace}["chat","44{"]`);
+  expect([fixture.lines[0]?.received, fixture.causes]).toEqual([[`40${namespace}`, `42${namespace}["join"]`], []]);
+  fixture.deliver(0, `41${namespace}`);
+  expect(fixture.causes).toEqual(['closed-1000']);
 });
 
 it('gives a reply an ID and its scheduled time', async () => {
-  const on = createFixture({ replies: [{ when: { equals: 'poll' }, after: '2s', text: '${message.id} ${message.sentAtMs}' }] });
-  await on.come();
-  on.deliver(0, 'poll');
-  await on.clock.advance(2000);
-  expect(on.lines[0]?.got).toEqual(['p0.0.a0 2000.000']);
+  const fixture = createFixture({ replies: [{ when: { equals: 'poll' }, after: '2s', text: '${message.id} ${message.sentAtMs}' }] });
+  await fixture.connectListeners();
+  fixture.deliver(0, 'poll');
+  await fixture.clock.advance(2000);
+  expect(fixture.lines[0]?.received).toEqual(['p0.0.a0 2000.000']);
 });
 
 it('measures a late pong from its own ping', async () => {
-  const on = createFixture({ ping: '1s' });
-  await on.come();
-  await on.clock.advance(2200);
-  on.lines[0]?.listener.onPong(on.lines[0].got[0] as Buffer, 2200);
-  expect(on.samples.ws_ping).toEqual([1200]);
+  const fixture = createFixture({ ping: '1s' });
+  await fixture.connectListeners();
+  await fixture.clock.advance(2200);
+  fixture.lines[0]?.listener.onPong(fixture.lines[0].received[0] as Buffer, 2200);
+  expect(fixture.samples.ws_ping).toEqual([1200]);
 });
 
 it('drops a silent connection, and reconnects with the cookie from its upgrade', async () => {
-  const on = createFixture({ silenceMax: '5s', reconnect: { wait: '1s' } });
-  await on.come();
-  await on.clock.advance(4000);
-  on.deliver(0, 'still here');
-  await on.clock.advance(4999);
-  expect(on.causes).toEqual([]);
-  await on.clock.advance(1001);
-  expect([on.causes, on.lines[1]?.headers]).toEqual([['silent'], ['cookie', 'server=7']]);
+  const fixture = createFixture({ silenceMax: '5s', reconnect: { wait: '1s' } });
+  await fixture.connectListeners();
+  await fixture.clock.advance(4000);
+  fixture.deliver(0, 'still here');
+  await fixture.clock.advance(4999);
+  expect(fixture.causes).toEqual([]);
+  await fixture.clock.advance(1001);
+  expect([fixture.causes, fixture.lines[1]?.headers]).toEqual([['silent'], ['cookie', 'server=7']]);
 });

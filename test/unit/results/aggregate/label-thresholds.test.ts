@@ -7,12 +7,12 @@ import { evaluateThresholds } from '../../../../node/results/summary/threshold-e
 import { makeWindow } from '../../../support/results/windows.ts';
 import { parsed, problemLines } from '../../../support/scenarios.ts';
 
-const scenario = (thresholds: string, more = ''): string => `name: regions
+const scenario = (thresholds: string, extraYaml = ''): string => `name: regions
 targets: { api: 'http://127.0.0.1:8080' }
 groups:
   viewers: { type: http, load: { endpoints: 3, shape: [{ step: 100%, for: 5s }] }, behavior: { url: '\${targets.api}/x' } }
 thresholds: { ${thresholds} }
-${more}`;
+${extraYaml}`;
 
 const metrics = [
   { name: 'http_req_duration', kind: 'trend', unit: 'ms', help: '' },
@@ -29,8 +29,8 @@ function evaluate(selector: string, expression: string) {
   const { thresholds } = parsed(scenario(`'${selector}': '${expression}'`));
   const selectors = labelSelectors(thresholds, [{ type: 'http', metrics }]);
   const labelsOf = (node: string) => NODES[node as keyof typeof NODES].labels;
-  const places = { labelsOf, isKept: () => false, selectors: () => selectors };
-  const aggregate = createAggregate({ isWinner: (claimId) => claimId !== 'lost', places });
+  const locationRules = { labelsOf, isKept: () => false, selectors: () => selectors };
+  const aggregate = createAggregate({ isWinner: (claimId) => claimId !== 'lost', places: locationRules });
   for (const [node, { ms, claim }] of Object.entries(NODES))
     addWindowToAggregate(aggregate, node, makeWindow({ number: 1, durations: { viewers: [ms] }, load: [{ active: 1, claims: [claim] }] }));
   return evaluateThresholds(aggregate, thresholds, { elapsedMs: 1000, metrics })[0];

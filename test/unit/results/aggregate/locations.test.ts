@@ -53,28 +53,30 @@ describe('places', () => {
     e: { labels: {}, started: 6, ms: 40 },
     lost: { labels: gce, started: 100, ms: 9000, claim: 'lost' },
   });
-  const of = (label: string, value: string) => summary.places.find((place) => place.label === label && place.value === value);
+  const locationOf = (label: string, value: string) =>
+    summary.places.find((location) => location.label === label && location.value === value);
 
   it('contain the data of their nodes, without losing claims', () => {
-    expect(of('vendor', 'aws')).toMatchObject({ nodes: 2, started: 5, windows: 2, windowsTainted: 1 });
-    expect(of('vendor', 'gce')).toMatchObject({ nodes: 2, started: 4 });
-    expect(of('vendor', 'none')).toMatchObject({ nodes: 2, started: 7 });
-    expect(of('region', 'none')).toMatchObject({ nodes: 1, started: 6 });
-    expect(of('region', 'europe-west1')).toMatchObject({ nodes: 3, started: 5 });
-    const [slow] = of('vendor', 'gce')?.metrics ?? [];
+    expect(locationOf('vendor', 'aws')).toMatchObject({ nodes: 2, started: 5, windows: 2, windowsTainted: 1 });
+    expect(locationOf('vendor', 'gce')).toMatchObject({ nodes: 2, started: 4 });
+    expect(locationOf('vendor', 'none')).toMatchObject({ nodes: 2, started: 7 });
+    expect(locationOf('region', 'none')).toMatchObject({ nodes: 1, started: 6 });
+    expect(locationOf('region', 'europe-west1')).toMatchObject({ nodes: 3, started: 5 });
+    const [slow] = locationOf('vendor', 'gce')?.metrics ?? [];
     expect(slow).toMatchObject({ metric: METRIC, unit: 'ms', values: { kind: 'trend', count: 1 } });
   });
 
   it.each(['vendor', 'region'])('add up to the total by %s', (label) => {
-    const parts = summary.places.filter((place) => place.label === label);
-    const sum = (of: (place: (typeof parts)[number]) => number): number => parts.reduce((total, place) => total + of(place), 0);
+    const parts = summary.places.filter((location) => location.label === label);
+    const sum = (locationOf: (location: (typeof parts)[number]) => number): number =>
+      parts.reduce((total, location) => total + locationOf(location), 0);
     expect(sum(({ started }) => started)).toBe(summary.load.total.started);
     expect(sum(({ windows }) => windows)).toBe(summary.integrity.windows);
-    const whole = summary.categories.flatMap(({ metrics }) => metrics).find(({ metric }) => metric === METRIC)?.values;
+    const overall = summary.categories.flatMap(({ metrics }) => metrics).find(({ metric }) => metric === METRIC)?.values;
     const counts = parts
       .map(({ metrics }) => metrics.find(({ metric }) => metric === METRIC)?.values)
       .filter((each) => each?.kind === 'trend');
-    expect(counts.reduce((total, { count }) => total + count, 0)).toBe(whole?.kind === 'trend' ? whole.count : 0);
+    expect(counts.reduce((total, { count }) => total + count, 0)).toBe(overall?.kind === 'trend' ? overall.count : 0);
   });
 
   it('appear in the text summary', () => {
@@ -94,7 +96,7 @@ describe('places', () => {
     );
     const { places } = summarizeNodes(many);
     for (const label of ['vendor', 'region']) {
-      const parts = places.filter((place) => place.label === label);
+      const parts = places.filter((location) => location.label === label);
       expect(parts).toHaveLength(64);
       expect(parts.reduce((total, { started }) => total + started, 0)).toBe(400);
       expect(parts.reduce((total, { nodes }) => total + nodes, 0)).toBe(400);

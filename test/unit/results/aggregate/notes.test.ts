@@ -9,12 +9,12 @@ import type { ThresholdResult } from '../../../../node/results/schemas/summary-t
 import { createBreaches, noteBreaches, noteMetAfterTakeover, noteMetAtEnd } from '../../../../node/results/summary/breaches.ts';
 import { type EventNote, noteOf } from '../../../../node/runtime/event-notes.ts';
 
-const all = new Set<NoteKind>(['election', 'loss', 'move', 'scale', 'threshold', 'fault', 'leave']);
+const ALL_KINDS = new Set<NoteKind>(['election', 'loss', 'move', 'scale', 'threshold', 'fault', 'leave']);
 
 /** Returns the bands for core reports at these times. */
 function bands(reports: readonly (readonly [atMs: number, report: NodeReportEvent])[]): unknown[] {
   const rows = reports.map(([atMs, report]) => ({ atMs, ...noteOf(report, (node) => node, 'self') }));
-  return bandsOf(rows, all).map(({ kind, fromMs, toMs }) => [kind, fromMs, toMs]);
+  return bandsOf(rows, ALL_KINDS).map(({ kind, fromMs, toMs }) => [kind, fromMs, toMs]);
 }
 
 const down = (node: string, shards: number): NodeReportEvent => ({ event: 'down', node, silentMs: 7000, shards });
@@ -80,12 +80,12 @@ describe('notes of the core', () => {
 
   it('make each scale factor a band, until the load is back to plan', () => {
     const scaled = (group: string, factor: number): NodeReportEvent => ({ event: 'scaled', group, factor, fromMs: 0, agoMs: 500 });
-    const orders = [
+    const scaleEvents = [
       [1000, scaled('callers', 2)],
       [5000, scaled('*', 0)],
       [9000, scaled('*', 1)],
     ] as const;
-    expect(bands(orders)).toEqual([
+    expect(bands(scaleEvents)).toEqual([
       ['scale', 500, 4500],
       ['scale', 4500, 8500],
     ]);
@@ -118,7 +118,7 @@ describe('thresholds', () => {
       'threshold not met: m p(95)<200, measured 250 ms',
       'threshold met again: m p(95)<200, measured 150 ms',
     ]);
-    expect(bandsOf(notes, all).map(({ fromMs, toMs }) => [fromMs, toMs])).toEqual([[2000, 5000]]);
+    expect(bandsOf(notes, ALL_KINDS).map(({ fromMs, toMs }) => [fromMs, toMs])).toEqual([[2000, 5000]]);
     expect(noteMetAtEnd(notes, [result('pass')]), 'already reported').toEqual([]);
   });
 
@@ -128,7 +128,7 @@ describe('thresholds', () => {
     const ended = noteMetAtEnd(notes, [result('pass')]);
     expect(ended.map(({ text }) => text)).toEqual(['threshold met at the end: m p(95)<200, measured 150 ms']);
     const rows = [...notes.map((note) => ({ ...note, atMs: 1000 })), ...ended.map((note) => ({ ...note, atMs: 3000 }))];
-    expect(bandsOf(rows, all).map(({ fromMs, toMs }) => [fromMs, toMs])).toEqual([[1000, 3000]]);
+    expect(bandsOf(rows, ALL_KINDS).map(({ fromMs, toMs }) => [fromMs, toMs])).toEqual([[1000, 3000]]);
   });
 });
 
@@ -146,7 +146,7 @@ it("a breach reported by a lost coordinator ends with its successor's evaluation
   const now = [threshold('a', 'pass'), threshold('b', 'fail'), threshold('c', 'pass')];
   const after = [...noteMetAfterTakeover(now), ...noteBreaches(createBreaches(), now, 0)];
   const rows = [...before.map((note) => ({ ...note, atMs: 1000 })), ...after.map((note) => ({ ...note, atMs: 9000 }))];
-  expect(bandsOf(rows, all).map(({ kind, fromMs, toMs }) => [kind, fromMs, toMs])).toEqual([
+  expect(bandsOf(rows, ALL_KINDS).map(({ kind, fromMs, toMs }) => [kind, fromMs, toMs])).toEqual([
     ['threshold', 1000, 9000],
     ['threshold', 1000, 9000],
     ['threshold', 9000, null],

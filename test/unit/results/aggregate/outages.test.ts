@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { httpMetrics } from '../../../../node/endpoints/http/metrics.ts';
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
 import { outagesOf } from '../../../../node/results/aggregate/outages.ts';
-import { createHistogram, encodeHistogram, extremesOf, recordInHistogram } from '../../../../node/stats/histogram.ts';
+import { createHistogram, encodeHistogram, exactStatsOf, recordInHistogram } from '../../../../node/stats/histogram.ts';
 import type { SeriesData, Window } from '../../../../node/stats/stats-types.ts';
 
 const T0_MS = 1_000_400;
@@ -19,13 +19,13 @@ interface Second {
   readonly longestMs?: number;
 }
 
-function outagesIn(at: (second: number) => Second, planned?: (second: number) => number) {
+function findOutages(trafficAt: (second: number) => Second, planned?: (second: number) => number) {
   const aggregate = createAggregate({ isWinner: () => true });
   for (let second = 0; second < SECONDS; second++) {
-    const { good = 0, bad = 0, repeated = 0, isTainted = false, longestMs = 5 } = at(second);
+    const { good = 0, bad = 0, repeated = 0, isTainted = false, longestMs = 5 } = trafficAt(second);
     const waits = createHistogram();
     recordInHistogram(waits, longestMs);
-    const trend: SeriesData = { kind: 'trend', histogram: encodeHistogram(waits), ...extremesOf(waits) };
+    const trend: SeriesData = { kind: 'trend', histogram: encodeHistogram(waits), ...exactStatsOf(waits) };
     const tags = { group: 'g' };
     const data: SeriesData = { kind: 'rate', pass: bad, total: good + bad };
     const window: Window = {
@@ -56,59 +56,59 @@ function outagesIn(at: (second: number) => Second, planned?: (second: number) =>
 }
 
 it('lasts from the last success to the next, or to the end of the run', () => {
-  expect(outagesIn((second) => (second >= 10 && second < 15 ? { bad: 8 } : { good: 100 }))).toEqual([[10, 15, 40]]);
-  expect(outagesIn((second) => (second < 12 ? { good: 100, bad: 1 } : { bad: 50 }))).toEqual([[12, null, 900]]);
-  expect(outagesIn((second) => (second < 4 ? { bad: 20 } : { good: 9 }))).toEqual([[0, 4, 80]]);
+  expect(findOutages((second) => (second >= 10 && second < 15 ? { bad: 8 } : { good: 100 }))).toEqual([[10, 15, 40]]);
+  expect(findOutages((second) => (second < 12 ? { good: 100, bad: 1 } : { bad: 50 }))).toEqual([[12, null, 900]]);
+  expect(findOutages((second) => (second < 4 ? { bad: 20 } : { good: 9 }))).toEqual([[0, 4, 80]]);
 });
 
 it('continues while failed attempts are only retried', () => {
   const dead = (second: number): Second => (second % 2 === 0 ? { repeated: 30 } : { bad: 10, repeated: 20 });
-  expect(outagesIn((second) => (second < 10 ? { good: 30 } : dead(second)))).toEqual([[10, null, 100]]);
+  expect(findOutages((second) => (second < 10 ? { good: 30 } : dead(second)))).toEqual([[10, null, 100]]);
 });
 
 it('covers the whole hang if requests fail only when they time out', () => {
-  expect(outagesIn((second) => (second < 10 ? { good: 30 } : second === 29 ? { bad: 9 } : {}))).toEqual([[10, null, 9]]);
+  expect(findOutages((second) => (second < 10 ? { good: 30 } : second === 29 ? { bad: 9 } : {}))).toEqual([[10, null, 9]]);
 });
 
 it('includes a hang after which all requests succeed, if any request was waiting', () => {
   const hang = (longestMs: number) =>
-    outagesIn((second) => (second < 10 || second > 15 ? { good: 99, ...(second === 16 ? { longestMs } : {}) } : {}));
+    findOutages((second) => (second < 10 || second > 15 ? { good: 99, ...(second === 16 ? { longestMs } : {}) } : {}));
   expect(hang(6500)).toEqual([[10, 16, 0]]);
   expect(hang(500)).toEqual([]);
   expect(
-    outagesIn((second) => (second % 10 === 0 ? { good: 99, longestMs: 10_000 } : {})),
+    findOutages((second) => (second % 10 === 0 ? { good: 99, longestMs: 10_000 } : {})),
     'each takes ten seconds',
   ).toEqual([]);
 });
 
 it('is not reported without requests, for sporadic failures, without any success, or when the generator stalled', () => {
-  expect(outagesIn((second) => (second < 10 ? { good: 30 } : {}))).toEqual([]);
-  expect(outagesIn((second) => (second % 7 === 0 ? { good: 1, bad: 1 } : { bad: 1 }))).toEqual([]);
-  expect(outagesIn((second) => (second > 9 && second < 12 ? { bad: 99 } : { good: 9 }))).toEqual([]);
-  expect(outagesIn(() => ({ bad: 99 }))).toEqual([]);
-  expect(outagesIn((second) => (second < 12 ? { good: 99 } : second < 20 ? { bad: 9, isTainted: true } : { good: 9 }))).toEqual([]);
+  expect(findOutages((second) => (second < 10 ? { good: 30 } : {}))).toEqual([]);
+  expect(findOutages((second) => (second % 7 === 0 ? { good: 1, bad: 1 } : { bad: 1 }))).toEqual([]);
+  expect(findOutages((second) => (second > 9 && second < 12 ? { bad: 99 } : { good: 9 }))).toEqual([]);
+  expect(findOutages(() => ({ bad: 99 }))).toEqual([]);
+  expect(findOutages((second) => (second < 12 ? { good: 99 } : second < 20 ? { bad: 9, isTainted: true } : { good: 9 }))).toEqual([]);
 });
 
 it('is detected at low request rates, and with sub-second precision', () => {
-  expect(outagesIn((second) => (second < 12 ? { good: second % 3 === 0 ? 1 : 0 } : { bad: second % 3 === 0 ? 1 : 0 }))).toEqual([
+  expect(findOutages((second) => (second < 12 ? { good: second % 3 === 0 ? 1 : 0 } : { bad: second % 3 === 0 ? 1 : 0 }))).toEqual([
     [10, null, 6],
   ]);
-  expect(outagesIn((second) => (second < 26 ? { good: 20 } : second === 26 ? { good: 8, bad: 12 } : { bad: 20 }))).toEqual([
+  expect(findOutages((second) => (second < 26 ? { good: 20 } : second === 26 ? { good: 8, bad: 12 } : { bad: 20 }))).toEqual([
     [26, null, 60],
   ]);
 });
 
 it('counts only time with planned load of more than the last few endpoints', () => {
   const early = (second: number): number => (second < 5 ? 9 : 0);
-  expect(outagesIn((second) => (second < 4 ? { good: 9 } : second === 4 ? { bad: 9 } : {}), early)).toEqual([]);
+  expect(findOutages((second) => (second < 4 ? { good: 9 } : second === 4 ? { bad: 9 } : {}), early)).toEqual([]);
   expect(
-    outagesIn(
+    findOutages(
       (second) => (second < 9 ? { good: 9 } : { bad: 9 }),
       (second) => (second < 20 ? 9 : 0),
     ),
   ).toEqual([[9, null, 189]]);
-  const twice = (second: number): number => (second < 5 || second > 14 ? 9 : 0);
-  expect(outagesIn((second) => (twice(second) === 0 ? {} : second === 4 ? { bad: 9 } : { good: 9 }), twice)).toEqual([]);
+  const twoBursts = (second: number): number => (second < 5 || second > 14 ? 9 : 0);
+  expect(findOutages((second) => (twoBursts(second) === 0 ? {} : second === 4 ? { bad: 9 } : { good: 9 }), twoBursts)).toEqual([]);
   const falling = (second: number): number => (second < 20 ? 20 : 1);
-  expect(outagesIn((second) => (second < 20 ? { good: 40, bad: 2 } : { bad: 2 }), falling)).toEqual([]);
+  expect(findOutages((second) => (second < 20 ? { good: 40, bad: 2 } : { bad: 2 }), falling)).toEqual([]);
 });

@@ -6,7 +6,7 @@ import { httpMetrics } from '../../../../node/endpoints/http/metrics.ts';
 import { endpointType as sip } from '../../../../node/endpoints/sip/index.ts';
 import { type Aggregate, addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
 import { dashboardView } from '../../../../node/results/live/dashboard-view.ts';
-import { requestsOf } from '../../../../node/results/summary/request-rows.ts';
+import { summarizeRequests } from '../../../../node/results/summary/request-rows.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';
 import type { Recorder, TypeMetrics } from '../../../../node/stats/stats-types.ts';
 import { sampleDashboardFacts } from '../../../support/results/sample-run.ts';
@@ -15,7 +15,7 @@ const types: readonly TypeMetrics[] = [{ type: 'http', metrics: httpMetrics }];
 const HEALTH = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
 
 /** Adds a one-second window of one node, in which `work` records metrics for `group`. */
-function second(aggregate: Aggregate, number: number, work: (recorder: Recorder) => void, group = 'shop', refused = 0): void {
+function addSecond(aggregate: Aggregate, number: number, work: (recorder: Recorder) => void, group = 'shop', refused = 0): void {
   const statistics = createStatistics();
   work(statistics.tagged({ group }));
   const { series } = statistics.snapshot();
@@ -24,7 +24,7 @@ function second(aggregate: Aggregate, number: number, work: (recorder: Recorder)
 }
 
 /** Records `count` requests that take `ms` each. The last `failed` of them are refused and have no latency. */
-function requests(recorder: Recorder, name: string, count: number, ms: number, failed = 0): void {
+function recordRequests(recorder: Recorder, name: string, count: number, ms: number, failed = 0): void {
   for (let index = 0; index < count; index++) {
     const isFailed = index >= count - failed;
     const tags = { name, method: 'GET', status: isFailed ? '0' : '200' };
@@ -36,9 +36,9 @@ function requests(recorder: Recorder, name: string, count: number, ms: number, f
 
 it('counts requests once where two types share their metrics', () => {
   const aggregate = createAggregate({ isWinner: () => true });
-  second(aggregate, 1, (recorder) => requests(recorder, 'search', 5, 20, 1));
-  const both = [...types, { type: 'other', metrics: httpMetrics }];
-  expect(requestsOf(aggregate, both, 1000)?.rows).toMatchObject([{ name: 'search', count: 5, failed: 1 }]);
+  addSecond(aggregate, 1, (recorder) => recordRequests(recorder, 'search', 5, 20, 1));
+  const twoTypes = [...types, { type: 'other', metrics: httpMetrics }];
+  expect(summarizeRequests(aggregate, twoTypes, 1000)?.rows).toMatchObject([{ name: 'search', count: 5, failed: 1 }]);
 });
 
 describe('the live view by request', () => {
@@ -48,9 +48,9 @@ describe('the live view by request', () => {
     const aggregate = createAggregate({ isWinner: () => true });
     expect(dashboardView(aggregate, facts).requests).toBeUndefined();
     for (let number = 1; number <= 30; number++) {
-      second(aggregate, number, (recorder) => {
-        requests(recorder, 'log in', 2, number <= 18 ? 500 : 10);
-        requests(recorder, 'search', 5, 20, 1);
+      addSecond(aggregate, number, (recorder) => {
+        recordRequests(recorder, 'log in', 2, number <= 18 ? 500 : 10);
+        recordRequests(recorder, 'search', 5, 20, 1);
       });
     }
     expect(dashboardView(aggregate, facts).requests).toEqual([
@@ -63,7 +63,7 @@ describe('the live view by request', () => {
     const aggregate = createAggregate({ isWinner: () => true });
     const early = sampleDashboardFacts({ types, t0SwarmMs: 1000 });
     dashboardView(aggregate, early);
-    for (let number = 1; number <= 6; number++) second(aggregate, number, (recorder) => requests(recorder, 'search', 3, 0, 3));
+    for (let number = 1; number <= 6; number++) addSecond(aggregate, number, (recorder) => recordRequests(recorder, 'search', 3, 0, 3));
     expect(dashboardView(aggregate, early).requests).toEqual([{ name: 'search', type: 'http', ratePerS: 3, failedPerS: 3, p95Ms: null }]);
   });
 
@@ -76,7 +76,7 @@ describe('the live view by request', () => {
     });
     const rates: unknown[] = [];
     for (let number = 1; number <= 12; number++) {
-      second(aggregate, number, (recorder) => requests(recorder, 'search', number === 1 ? 12 : 30, 5));
+      addSecond(aggregate, number, (recorder) => recordRequests(recorder, 'search', number === 1 ? 12 : 30, 5));
       const { requests: [row] = [], groups } = dashboardView(aggregate, started);
       rates.push([row?.ratePerS ?? null, groups[0]?.ratePerS ?? null].map((rate) => (rate === null ? null : Math.round(rate))));
     }
@@ -87,11 +87,11 @@ describe('the live view by request', () => {
     const aggregate = createAggregate({ isWinner: () => true });
     const [group] = facts.groups.filter(({ type }) => type === 'http');
     const groupView = () => dashboardView(aggregate, facts).groups.find((one) => one.group === group?.group);
-    const ask = (number: number, refused: number): void =>
-      second(aggregate, number, (recorder) => requests(recorder, 'search', 20, 5, refused), group?.group, refused);
-    for (let number = 1; number <= 20; number++) ask(number, 20);
+    const addRequests = (number: number, refused: number): void =>
+      addSecond(aggregate, number, (recorder) => recordRequests(recorder, 'search', 20, 5, refused), group?.group, refused);
+    for (let number = 1; number <= 20; number++) addRequests(number, 20);
     expect(groupView()).toMatchObject({ ratePerS: 20, errorsPerS: 20, p95Ms: null });
-    for (let number = 21; number <= 24; number++) ask(number, 0);
+    for (let number = 21; number <= 24; number++) addRequests(number, 0);
     expect(groupView()).toMatchObject({ ratePerS: 20, errorsPerS: 0 });
   });
 
@@ -103,10 +103,10 @@ describe('the live view by request', () => {
       recorder.trend('http_req_connecting').record(1);
       recorder.gauge('http_reqs_overdue').set(count);
     };
-    for (let number = 1; number <= 9; number++) second(aggregate, number, (recorder) => wait(recorder, 20), group?.group);
+    for (let number = 1; number <= 9; number++) addSecond(aggregate, number, (recorder) => wait(recorder, 20), group?.group);
     expect(troubles()).toContain(`${group?.group}: 20 waiting longer for a response than any request before`);
     expect(dashboardView(aggregate, facts).groups.find((one) => one.group === group?.group)).toMatchObject({ ratePerS: null, p95Ms: null });
-    second(aggregate, 10, (recorder) => wait(recorder, 0), group?.group);
+    addSecond(aggregate, 10, (recorder) => wait(recorder, 0), group?.group);
     expect(troubles().filter((text) => text.includes('wait'))).toEqual([]);
   });
 
@@ -114,8 +114,8 @@ describe('the live view by request', () => {
     const aggregate = createAggregate({ isWinner: () => true });
     dashboardView(aggregate, facts);
     for (let number = 1; number <= 30; number++) {
-      second(aggregate, number, (recorder) => {
-        for (let name = 0; name < 150; name++) requests(recorder, `page ${name}`, 1, 5);
+      addSecond(aggregate, number, (recorder) => {
+        for (let name = 0; name < 150; name++) recordRequests(recorder, `page ${name}`, 1, 5);
       });
     }
     const shown = dashboardView(aggregate, facts).requests!;
@@ -126,42 +126,42 @@ describe('the live view by request', () => {
 
 describe('the summary by request', () => {
   const NO_LATENCY = { p50: null, p95: null, p99: null, max: null };
-  const all = (ms: number) => ({ p50: ms, p95: ms, p99: ms, max: ms });
+  const uniformLatency = (ms: number) => ({ p50: ms, p95: ms, p99: ms, max: ms });
 
   it('lists failing requests first, then by frequency, with per-group rows for shared names', () => {
     const aggregate = createAggregate({ isWinner: () => true });
-    second(aggregate, 1, (recorder) => {
-      requests(recorder, 'search', 50, 20);
-      requests(recorder, 'log in', 4, 10, 4);
+    addSecond(aggregate, 1, (recorder) => {
+      recordRequests(recorder, 'search', 50, 20);
+      recordRequests(recorder, 'log in', 4, 10, 4);
     });
-    second(aggregate, 2, (recorder) => requests(recorder, 'search', 10, 20), 'visitors');
-    expect(requestsOf(aggregate, types, 2000)).toEqual({
+    addSecond(aggregate, 2, (recorder) => recordRequests(recorder, 'search', 10, 20), 'visitors');
+    expect(summarizeRequests(aggregate, types, 2000)).toEqual({
       rows: [
         { name: 'log in', type: 'http', group: null, count: 4, ratePerS: 2, failed: 4, ...NO_LATENCY },
-        { name: 'search', type: 'http', group: null, count: 60, ratePerS: 30, failed: 0, ...all(20) },
-        { name: 'search', type: 'http', group: 'shop', count: 50, ratePerS: 25, failed: 0, ...all(20) },
-        { name: 'search', type: 'http', group: 'visitors', count: 10, ratePerS: 5, failed: 0, ...all(20) },
+        { name: 'search', type: 'http', group: null, count: 60, ratePerS: 30, failed: 0, ...uniformLatency(20) },
+        { name: 'search', type: 'http', group: 'shop', count: 50, ratePerS: 25, failed: 0, ...uniformLatency(20) },
+        { name: 'search', type: 'http', group: 'visitors', count: 10, ratePerS: 5, failed: 0, ...uniformLatency(20) },
       ],
       leftOut: 0,
-      total: { name: 'all', type: '', group: null, count: 64, ratePerS: 32, failed: 4, ...all(20) },
+      total: { name: 'all', type: '', group: null, count: 64, ratePerS: 32, failed: 4, ...uniformLatency(20) },
     });
   });
 
   it('lists fifty requests, and merges the rest into one row with combined percentiles', () => {
     const aggregate = createAggregate({ isWinner: () => true });
-    second(aggregate, 1, (recorder) => {
-      for (let page = 0; page < 50; page++) requests(recorder, `page ${page}`, 3, 5);
-      requests(recorder, 'slow', 1, 1000);
-      requests(recorder, 'quick', 2, 1);
+    addSecond(aggregate, 1, (recorder) => {
+      for (let page = 0; page < 50; page++) recordRequests(recorder, `page ${page}`, 3, 5);
+      recordRequests(recorder, 'slow', 1, 1000);
+      recordRequests(recorder, 'quick', 2, 1);
     });
-    const { rows, leftOut } = requestsOf(aggregate, types, 1000)!;
+    const { rows, leftOut } = summarizeRequests(aggregate, types, 1000)!;
     expect([rows.length, leftOut]).toEqual([51, 2]);
     expect(rows.at(-1)).toMatchObject({ name: '2 others', type: '', count: 3, p50: 1, max: 1000 });
   });
 
   it('lists calls, registrations and methods for SIP', () => {
     const aggregate = createAggregate({ isWinner: () => true });
-    second(aggregate, 1, (recorder) => {
+    addSecond(aggregate, 1, (recorder) => {
       recorder.counter('sip_calls', { direction: 'out' }).add(3);
       recorder.counter('sip_calls', { direction: 'in' }).add(9);
       recorder.rate('sip_call_failed', { direction: 'out' }).add(true);
@@ -173,7 +173,7 @@ describe('the summary by request', () => {
       recorder.trend('sip_reinvite_duration').record(9);
       for (const failed of [true, false]) recorder.rate('sip_request_failed', { method: 're-INVITE' }).add(failed);
     });
-    const { rows } = requestsOf(aggregate, [sip], 1000)!;
+    const { rows } = summarizeRequests(aggregate, [sip], 1000)!;
     expect(rows.map(({ name, count, failed, p50 }) => [name, count, failed, p50])).toEqual([
       ['INVITE', 3, 1, 40],
       ['re-INVITE', 2, 1, 9],
@@ -191,11 +191,11 @@ describe('the summary by request', () => {
       }),
     );
     const aggregate = createAggregate({ isWinner: () => true });
-    second(aggregate, 1, (recorder) => {
+    addSecond(aggregate, 1, (recorder) => {
       recorder.trend('probe_time', { step: 'open' }).record(3);
       recorder.trend('probe_time').record(4);
     });
-    const { rows } = requestsOf(aggregate, [{ type: 'exec', metrics }], 1000)!;
+    const { rows } = summarizeRequests(aggregate, [{ type: 'exec', metrics }], 1000)!;
     expect(rows.map(({ name, p50 }) => [name, p50])).toEqual([
       ['open', 3],
       ['probe_time', 4],
@@ -203,6 +203,6 @@ describe('the summary by request', () => {
   });
 
   it('is absent when there were no requests', () => {
-    expect(requestsOf(createAggregate({ isWinner: () => true }), types, 1000)).toBeNull();
+    expect(summarizeRequests(createAggregate({ isWinner: () => true }), types, 1000)).toBeNull();
   });
 });

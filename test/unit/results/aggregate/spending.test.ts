@@ -19,7 +19,7 @@ import type { Window } from '../../../../node/stats/stats-types.ts';
 
 const HOUR_MS = 3_600_000;
 const price: MachinePrice = { usdPerHour: 3.6, usdPerGB: 0.1, paidSinceWallMs: 1000 };
-const NOTHING: OutboundTraffic = { bytes: 0, recentBytes: 0, spanMs: 1000 };
+const NO_TRAFFIC: OutboundTraffic = { bytes: 0, recentBytes: 0, spanMs: 1000 };
 const lastOf = (series: ReturnType<typeof spendingSeries>): number[] =>
   series.map(({ data }) => (data.kind === 'gauge' ? data.last : Number.NaN));
 
@@ -30,8 +30,8 @@ function windowOf(number: number, startMs: number, series: Window['series']): Wi
 
 describe("a node's instance", () => {
   it('costs its hourly rate since launch, and at least the billing minimum', () => {
-    expect(lastOf(spendingSeries(price, 1000 + HOUR_MS, NOTHING))).toEqual([3.6, 3.6]);
-    expect(lastOf(spendingSeries(price, 1000, NOTHING))[0]).toBeCloseTo((3.6 * BILLED_S_MIN) / 3600, 12);
+    expect(lastOf(spendingSeries(price, 1000 + HOUR_MS, NO_TRAFFIC))).toEqual([3.6, 3.6]);
+    expect(lastOf(spendingSeries(price, 1000, NO_TRAFFIC))[0]).toBeCloseTo((3.6 * BILLED_S_MIN) / 3600, 12);
   });
 
   it('adds the cost of sent traffic, with the hourly rate taken from the last window', () => {
@@ -63,8 +63,8 @@ describe("a node's instance", () => {
 
 describe('the swarm total', () => {
   const aggregate = createAggregate({ isWinner: () => true });
-  addWindowToAggregate(aggregate, 'a', windowOf(1, 0, spendingSeries({ ...price, paidSinceWallMs: 0 }, HOUR_MS, NOTHING)));
-  addWindowToAggregate(aggregate, 'b', windowOf(1, 20_000, spendingSeries({ ...price, paidSinceWallMs: 0 }, 2 * HOUR_MS, NOTHING)));
+  addWindowToAggregate(aggregate, 'a', windowOf(1, 0, spendingSeries({ ...price, paidSinceWallMs: 0 }, HOUR_MS, NO_TRAFFIC)));
+  addWindowToAggregate(aggregate, 'b', windowOf(1, 20_000, spendingSeries({ ...price, paidSinceWallMs: 0 }, 2 * HOUR_MS, NO_TRAFFIC)));
   addWindowToAggregate(aggregate, 'free', windowOf(1, 20_000, []));
 
   it('includes the cost of a departed node, but not its hourly rate', () => {

@@ -137,12 +137,12 @@ describe('compare', () => {
   });
 
   it('compares errors per second if one run was stopped early, and reports that', () => {
-    const of = (durationMs: number, targetTotal: number): Summary => ({
+    const summaryWith = (durationMs: number, targetTotal: number): Summary => ({
       ...first,
       run: { ...first.run, durationMs },
       errors: { ...first.errors, targetTotal },
     });
-    const text = renderComparison(of(16_000, 160), of(6000, 63), { color: false, columns: 140 }).join('\n');
+    const text = renderComparison(summaryWith(16_000, 160), summaryWith(6000, 63), { color: false, columns: 140 }).join('\n');
     expect(text).toMatch(/errors +target +160 +63 +\+5\.0 %/);
     expect(text).toContain('the load lasted 16 s in one run and 6 s in the other');
   });

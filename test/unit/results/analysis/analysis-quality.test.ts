@@ -7,7 +7,7 @@ import { createStatistics } from '../../../../node/stats/stats.ts';
 
 it('stays level when a good and a poor stream are scored in different seconds, and has a gap where none was scored', () => {
   const timeline = createTimeline({ pointsMax: 100 });
-  const judge = (second: number, mos: number, lost: number): void => {
+  const recordScores = (second: number, mos: number, lost: number): void => {
     const statistics = createStatistics();
     const recorder = statistics.tagged({ group: 'phones' });
     recorder.trend('sip_mos').record(mos);
@@ -16,8 +16,8 @@ it('stays level when a good and a poor stream are scored in different seconds, a
     for (const { metric, data } of statistics.snapshot().series) addToTimeline(timeline, second * 1000, metric, 'phones', data);
   };
   for (const second of [0, 5]) {
-    judge(second, 4, 0);
-    judge(second + 2, 2, 50);
+    recordScores(second, 4, 0);
+    recordScores(second + 2, 2, 50);
   }
   const metrics = [
     { metric: 'sip_mos', kind: 'trend', unit: 'mos' },

@@ -29,12 +29,12 @@ const facts: SummaryFacts = {
   plannedCurve: { stepMs: 1000, total: active, groups: [{ name: 'viewers', active }] },
 };
 
-type Later = Partial<Record<'homeMs' | 'payMs' | 'firstMs' | 'bitrate' | 'offMs', number>>;
+type SecondHalfValues = Partial<Record<'homeMs' | 'payMs' | 'firstMs' | 'bitrate' | 'offMs', number>>;
 
 /** `secondHalf` overrides values in the second half of the run. */
-const recordsOf = (node: string, later: Later = {}): Uint8Array[] =>
+const recordsOf = (node: string, secondHalf: SecondHalfValues = {}): Uint8Array[] =>
   Array.from({ length: SECONDS }, (_, second) => {
-    const { homeMs = 40, payMs = 40, firstMs = 2, bitrate = 1, offMs = 0 }: Later = second < SECONDS / 2 ? {} : later;
+    const { homeMs = 40, payMs = 40, firstMs = 2, bitrate = 1, offMs = 0 }: SecondHalfValues = second < SECONDS / 2 ? {} : secondHalf;
     const statistics = createStatistics();
     const group = statistics.tagged({ group: 'viewers' });
     for (let count = 0; count < 30; count++) group.trend('http_req_duration', { name: 'GET /' }).record(homeMs);
@@ -45,14 +45,15 @@ const recordsOf = (node: string, later: Later = {}): Uint8Array[] =>
     const window = makeWindow({ number, startMs: number * 1000 + offMs, load: [{ owned: 5, active: 5 }] });
     return windowRecord(node, { number, payload: encodeWindow({ ...window, series: statistics.snapshot().series }) });
   });
-const [ofA, ofB] = [recordsOf('a'), recordsOf('b')];
+const [recordsOfA, recordsOfB] = [recordsOf('a'), recordsOf('b')];
 
-function write(records: readonly Uint8Array[], known: SummaryFacts | null = facts, place = scratchFolder()): string {
-  mkdirSync(place, { recursive: true });
-  writeFileSync(join(place, RUN_FILES.manifest), JSON.stringify({ runId: facts.runId }));
-  writeFileSync(join(place, RUN_FILES.windows), Buffer.concat(records));
-  if (known !== null) writeFileSync(join(place, RUN_FILES.facts), JSON.stringify({ factsVersion: 1, facts: known, claimsLost: [] }));
-  return place;
+function write(records: readonly Uint8Array[], savedFacts: SummaryFacts | null = facts, reportFolder = scratchFolder()): string {
+  mkdirSync(reportFolder, { recursive: true });
+  writeFileSync(join(reportFolder, RUN_FILES.manifest), JSON.stringify({ runId: facts.runId }));
+  writeFileSync(join(reportFolder, RUN_FILES.windows), Buffer.concat(records));
+  if (savedFacts !== null)
+    writeFileSync(join(reportFolder, RUN_FILES.facts), JSON.stringify({ factsVersion: 1, facts: savedFacts, claimsLost: [] }));
+  return reportFolder;
 }
 
 async function read(folder: string, windowsMax = 100) {
@@ -65,20 +66,20 @@ async function read(folder: string, windowsMax = 100) {
 }
 
 it('rebuilds a run whose coordinator was killed from the data of its nodes', async () => {
-  const folder = write([...ofA.slice(0, 9), ...ofB.slice(0, 9)], null);
+  const folder = write([...recordsOfA.slice(0, 9), ...recordsOfB.slice(0, 9)], null);
   const alone = { ...facts, end: 'coordinator-lost', madeAloneBy: 'a', missing: [{ node: 'b', from: 1, to: null }] } as const;
-  const place = write(ofA, alone, join(folder, 'nodes/a/report'));
-  write(ofB, null, join(folder, 'nodes/b/report'));
+  const reportFolder = write(recordsOfA, alone, join(folder, 'nodes/a/report'));
+  write(recordsOfB, null, join(folder, 'nodes/b/report'));
   const { summary, words } = await read(folder);
   expect(summary).toMatchObject({ integrity: { windows: 2 * SECONDS, duplicates: 0 }, verdict: { exit: 'quorumLost' } });
   expect(summary.thresholds).toHaveLength(facts.thresholds.length);
   expect(words).toContain('the windows of a, b,');
   expect(words).not.toContain('only the measurements of');
-  expect((await read(place)).words).toMatch(/unknown whether 50.*only the data that a had/s);
+  expect((await read(reportFolder)).words).toMatch(/unknown whether 50.*only the data that a had/s);
 });
 
 it('keeps the verdict of a run whose facts are damaged', async () => {
-  const folder = write([...ofA, ...ofB]);
+  const folder = write([...recordsOfA, ...recordsOfB]);
   const { summary } = await read(folder);
   writeFileSync(join(folder, RUN_FILES.summary), JSON.stringify(summary));
   writeFileSync(join(folder, RUN_FILES.facts), '{"factsVer');
@@ -89,26 +90,29 @@ it('keeps the verdict of a run whose facts are damaged', async () => {
 });
 
 it.each([
-  ['windows are missing', ofB.toSpliced(8, 8)],
+  ['windows are missing', recordsOfB.toSpliced(8, 8)],
   ['a clock jumped', recordsOf('b', { offMs: 8000 })],
   ['a clock was off', recordsOf('b', { offMs: 3_600_000 })],
-])('reports load and throughput as unknown when %s', async (_how, records) => {
-  expect(await read(write([...ofA, ...records]))).toMatchObject({ changes: [], words: expect.stringContaining('it is unknown whether') });
+])('reports load and throughput as unknown when %s', async (_title, records) => {
+  expect(await read(write([...recordsOfA, ...records]))).toMatchObject({
+    changes: [],
+    words: expect.stringContaining('it is unknown whether'),
+  });
 });
 
 it('reports load and throughput when a node was lost', async () => {
   const nodes = facts.nodes.with(1, { ...facts.nodes[1]!, state: 'lost' });
-  const folder = write([...ofA, ...ofB.slice(0, 12)], { ...facts, nodes, missing: [{ node: 'b', from: 13, to: null }] });
+  const folder = write([...recordsOfA, ...recordsOfB.slice(0, 12)], { ...facts, nodes, missing: [{ node: 'b', from: 13, to: null }] });
   expect(await read(folder)).toMatchObject({ changes: [{ aspect: 'throughput' }], words: expect.stringContaining('no node ran') });
 });
 
-it.each<[Later, string[]]>([
+it.each<[SecondHalfValues, string[]]>([
   [{ payMs: 200 }, ['http_req_duration p50 of GET /pay?key=...']],
   [{ payMs: 200, homeMs: 190 }, ['http_req_duration p50 of viewers']],
   [{ firstMs: 0, bitrate: 0.982 }, []],
   [{ bitrate: 0.9 }, ['rtp_bitrate p50 of viewers']],
-])('reports a step to %o as %j', async (later, told) => {
-  expect((await read(write(recordsOf('a', later)))).changes.map(({ what }) => what)).toEqual(told);
+])('reports a step to %o as %j', async (secondHalf, expectedChanges) => {
+  expect((await read(write(recordsOf('a', secondHalf)))).changes.map(({ what }) => what)).toEqual(expectedChanges);
 });
 
 it('skips per-request analysis in a large run', async () => {

@@ -113,21 +113,24 @@ describe('segments', () => {
 
 describe('pacing', () => {
   it('never exceeds its rate plus one burst, for any request pattern', () => {
-    const asks = fc.array(fc.record({ bytes: fc.integer({ min: 1, max: 100_000 }), idleMs: fc.integer({ min: 0, max: 50 }) }), {
-      minLength: 1,
-    });
+    const requestsArbitrary = fc.array(
+      fc.record({ bytes: fc.integer({ min: 1, max: 100_000 }), idleMs: fc.integer({ min: 0, max: 50 }) }),
+      {
+        minLength: 1,
+      },
+    );
     fc.assert(
-      fc.property(asks, (all) => {
+      fc.property(requestsArbitrary, (requests) => {
         const rateBps = 8_000_000;
         let pace = createBitRateBucket(rateBps);
         let nowMs = 1000;
         let bytes = 0;
-        for (const ask of all) {
-          nowMs += ask.idleMs;
-          const spent = consumeBytes(pace, ask.bytes, nowMs);
-          pace = spent.pace;
+        for (const request of requests) {
+          nowMs += request.idleMs;
+          const spent = consumeBytes(pace, request.bytes, nowMs);
+          pace = spent.bucket;
           nowMs += spent.waitMs;
-          bytes += ask.bytes;
+          bytes += request.bytes;
           // 1000 bytes per millisecond, with a 100 ms burst.
           expect(bytes).toBeLessThanOrEqual((nowMs - 1000 + 100) * 1000 + 1);
         }
@@ -148,14 +151,14 @@ describe('a resumed upload', () => {
     uploadId: 'u',
     parts: [{ number: 1, tag: '"encrypted-1"', sizeBytes: 10 }],
   };
-  const { version: _version, uploadId: _uploadId, parts: _parts, ...order } = state;
+  const { version: _version, uploadId: _uploadId, parts: _parts, ...upload } = state;
 
   it('requires the same file, destination and part size', () => {
-    expect(uploadStateMismatch(state, order)).toBeNull();
-    expect(uploadStateMismatch(state, { ...order, key: 'other' })).toContain('destination has changed');
-    expect(uploadStateMismatch(state, { ...order, sizeBytes: 26 })).toContain('file has changed');
-    expect(uploadStateMismatch(state, { ...order, sha256: 'b'.repeat(64) })).toContain('file has changed');
-    expect(uploadStateMismatch(state, { ...order, partBytes: 11 })).toContain('part size has changed');
+    expect(uploadStateMismatch(state, upload)).toBeNull();
+    expect(uploadStateMismatch(state, { ...upload, key: 'other' })).toContain('destination has changed');
+    expect(uploadStateMismatch(state, { ...upload, sizeBytes: 26 })).toContain('file has changed');
+    expect(uploadStateMismatch(state, { ...upload, sha256: 'b'.repeat(64) })).toContain('file has changed');
+    expect(uploadStateMismatch(state, { ...upload, partBytes: 11 })).toContain('part size has changed');
   });
 
   it('restarts if the store lost the upload or cannot list it, and cleans up where possible', () => {
@@ -224,8 +227,8 @@ describe('the ledger', () => {
     expect([...ledger.segments.values()]).toEqual([segmentOf(0, 100), segmentOf(100, 150)]);
     expect([...ledger.confirmed]).toEqual([segmentOf(0, 100).key]);
     expect(ledger.sources.get('7-1')).toEqual({ source: 'node.log', generation: 0, takenBytes: 150 });
-    const whole = lines.slice(0, 2).map(formatLedgerLine).join('').length;
-    for (let cut = whole; cut < text.length; cut++) {
+    const completeLength = lines.slice(0, 2).map(formatLedgerLine).join('').length;
+    for (let cut = completeLength; cut < text.length; cut++) {
       const shorter = readLedger(text.slice(0, cut));
       expect(shorter.segments).toEqual(ledger.segments);
       expect(shorter.confirmed.size + shorter.brokenLines).toBeLessThanOrEqual(1);
@@ -250,29 +253,31 @@ describe('the ledger', () => {
 describe('the manifest', () => {
   const list: NodeFileList = { version: 1, node: 'n1', isFinal: true, segments: [segmentOf(0, 100), segmentOf(100, 150)], lostBytes: {} };
   const keyOf = (segment: SealedSegment): string => `${nodePrefix('run', 'n1')}${segment.key}`;
-  const held: ReadonlyMap<string, StoredArtifact> = new Map(
+  const stored: ReadonlyMap<string, StoredArtifact> = new Map(
     list.segments.map((segment) => [keyOf(segment), { sizeBytes: segment.sizeBytes, sha256: segment.sha256 }]),
   );
-  const facts = { runId: 'run', roster: ['n1'], lists: new Map([['n1', list]]), held };
+  const facts = { runId: 'run', roster: ['n1'], lists: new Map([['n1', list]]), stored };
   const kinds = (changes: Partial<typeof facts>): string[] => buildManifest({ ...facts, ...changes }).gaps.map(({ kind }) => kind);
   const withList = (changes: Partial<NodeFileList>): Partial<typeof facts> => ({ lists: new Map([['n1', { ...list, ...changes }]]) });
 
   it('reports no gaps when everything is stored, and is deterministic', () => {
     expect(buildManifest(facts)).toMatchObject({ fileCount: 2, totalBytes: 20, gaps: [], gapsLeftOut: 0 });
-    const turned = {
+    const reordered = {
       ...list,
       segments: list.segments.map((segment) => Object.fromEntries(Object.entries(segment).reverse()) as unknown as SealedSegment),
     };
-    expect(serializeManifest(buildManifest({ ...facts, lists: new Map([['n1', turned]]) }))).toBe(serializeManifest(buildManifest(facts)));
+    expect(serializeManifest(buildManifest({ ...facts, lists: new Map([['n1', reordered]]) }))).toBe(
+      serializeManifest(buildManifest(facts)),
+    );
   });
 
   it('reports each kind of gap', () => {
     const first = keyOf(segmentOf(0, 100));
     expect(kinds({ roster: ['n1', 'n2'] })).toEqual(['no-list']);
-    expect(kinds({ held: new Map([...held].slice(1)) })).toEqual(['absent']);
-    expect(kinds({ held: new Map([...held, [first, { sizeBytes: 9, sha256: null }]]) })).toEqual(['wrong-size']);
-    expect(kinds({ held: new Map([...held, [first, { sizeBytes: 10, sha256: 'd'.repeat(64) }]]) })).toEqual(['wrong-hash']);
-    expect(kinds({ held: new Map([...held, [first, { sizeBytes: 10, sha256: null }]]) })).toEqual(['wrong-hash']);
+    expect(kinds({ stored: new Map([...stored].slice(1)) })).toEqual(['absent']);
+    expect(kinds({ stored: new Map([...stored, [first, { sizeBytes: 9, sha256: null }]]) })).toEqual(['wrong-size']);
+    expect(kinds({ stored: new Map([...stored, [first, { sizeBytes: 10, sha256: 'd'.repeat(64) }]]) })).toEqual(['wrong-hash']);
+    expect(kinds({ stored: new Map([...stored, [first, { sizeBytes: 10, sha256: null }]]) })).toEqual(['wrong-hash']);
     expect(kinds(withList({ isFinal: false }))).toEqual(['not-final']);
     expect(kinds(withList({ lostBytes: { 'sim.out': 5, other: 0 } }))).toEqual(['lost']);
     expect(kinds(withList({ segments: [segmentOf(100, 150)] }))).toEqual(['hole']);

@@ -25,12 +25,12 @@ function evaluate(texts: readonly string[], changes: Partial<BudgetsInit> = {}) 
   const { first = run, second = run } = changes;
   return evaluateBudgets({ first, second, budgets, worseMax: null, pairs: requestPairs(first, second), types: SAMPLE_TYPES, ...changes });
 }
-const value = <T>(result: { ok: true; value: T } | { ok: false; problems: readonly unknown[] }): T => {
+const unwrap = <T>(result: { ok: true; value: T } | { ok: false; problems: readonly unknown[] }): T => {
   if (!result.ok) throw new Error(JSON.stringify(result.problems));
   return result.value;
 };
 const states = (texts: readonly string[], changes: Partial<BudgetsInit> = {}) =>
-  value(evaluate(texts, changes)).results.map(({ state }) => state);
+  unwrap(evaluate(texts, changes)).results.map(({ state }) => state);
 
 describe('budget syntax', () => {
   it.each<[string, object]>([
@@ -55,7 +55,7 @@ describe('budget syntax', () => {
 
   it('reads a budget file in the format of scenario thresholds', () => {
     const file = 'http_req_duration: [p(95)<+10%, p(50)<+5%]\nhttp_req_failed: rate<+1%\n';
-    expect(value(parseBudgets(file, 'b.yaml')).map(({ expressionText }) => expressionText)).toEqual([
+    expect(unwrap(parseBudgets(file, 'b.yaml')).map(({ expressionText }) => expressionText)).toEqual([
       'p(95)<+10%',
       'p(50)<+5%',
       'rate<+1%',
@@ -76,7 +76,7 @@ describe('a budget', () => {
       'checks{check:status is 200}: rate>-0%',
     ];
     expect(new Set(states(texts))).toEqual(new Set(['pass']));
-    expect(value(evaluate([], { worseMax: 0 })).results.length).toBeGreaterThan(3);
+    expect(unwrap(evaluate([], { worseMax: 0 })).results.length).toBeGreaterThan(3);
   });
 
   it('reports misspelled metrics and statistics that a summary lacks', () => {
@@ -110,10 +110,10 @@ describe('a budget', () => {
   });
 
   it('is not met by a metric without samples', () => {
-    const verdict = value(evaluate(['http_req_duration{group:nobody}: p95<+10%']));
+    const verdict = unwrap(evaluate(['http_req_duration{group:nobody}: p95<+10%']));
     expect(verdict).toMatchObject({ exit: 'thresholdFailed', results: [{ state: 'no-samples' }] });
-    const others = (name: string): Summary => ({ ...run, requests: { leftOut: 0, rows: [row(name, 100, () => 1)] } });
-    expect(evaluate([], { first: others('a'), second: others('b'), worseMax: 0.1 })).toMatchObject({ ok: false });
+    const runWithOnly = (name: string): Summary => ({ ...run, requests: { leftOut: 0, rows: [row(name, 100, () => 1)] } });
+    expect(evaluate([], { first: runWithOnly('a'), second: runWithOnly('b'), worseMax: 0.1 })).toMatchObject({ ok: false });
   });
 
   it.each<[string, Verdict['reasons'][number]['level'], Verdict['exit'], Verdict['exit']]>([
@@ -124,7 +124,7 @@ describe('a budget', () => {
   ])('against a run with the reason %s', (code, level, exit, expected) => {
     const verdict = { verdict: 'fail', exit, exitCode: 99, reasons: [{ code, level, message: 'why' }] } as const;
     const second = { ...run, verdict };
-    const found = value(evaluate(['http_req_duration: p95<+10%'], { second }));
+    const found = unwrap(evaluate(['http_req_duration: p95<+10%'], { second }));
     expect(found.exit).toBe(expected);
     expect(found.obstacles).toEqual(expected === 'pass' ? [] : ['the second run is not a complete measurement: why']);
   });
@@ -142,33 +142,33 @@ function row(name: string, count: number, sampleOf: () => number, failed = 0): R
 describe('sampling noise', () => {
   const PAIRS = 400;
   /** Returns the fraction of run pairs that exceed a budget of 10 % when the second run's latency is `slower` times as high. */
-  function failing(count: number, slower: number): number {
-    const rng = keyedRng(11, count, Math.round(slower * 10));
+  function failureRate(count: number, slowdown: number): number {
+    const rng = keyedRng(11, count, Math.round(slowdown * 10));
     const latency = (): number => 100 * Math.exp((rng.float() + rng.float() + rng.float() + rng.float() - 2) * 0.9);
     let failed = 0;
     for (let pair = 0; pair < PAIRS; pair++) {
-      const pairs = [[row('a', count, latency), row('a', count, () => slower * latency())]] as const;
-      const { results } = value(evaluate([], { pairs, worseMax: 0.1 }));
+      const pairs = [[row('a', count, latency), row('a', count, () => slowdown * latency())]] as const;
+      const { results } = unwrap(evaluate([], { pairs, worseMax: 0.1 }));
       if (results.some(({ state }) => state === 'fail')) failed += 1;
     }
     return failed / PAIRS;
   }
 
   it.each([5, 20, 100, 1000])('rarely fails two equivalent runs of %i samples', (count) => {
-    expect(failing(count, 1)).toBeLessThan(0.02);
+    expect(failureRate(count, 1)).toBeLessThan(0.02);
   });
 
   it.each([
     [1000, 1.5],
     [100, 2.5],
     [20, 6],
-  ])('does not hide, in %i samples, responses that take %d times as long', (count, slower) => {
-    expect(failing(count, slower)).toBeGreaterThan(0.95);
+  ])('does not hide, in %i samples, responses that take %d times as long', (count, slowdown) => {
+    expect(failureRate(count, slowdown)).toBeGreaterThan(0.95);
   });
 
   it('is reported', () => {
     const pairs = [[row('a', 100, () => 5), row('a', 100, () => 5, 1)]] as const;
-    expect(value(evaluate([], { pairs, worseMax: 0.1 }))).toMatchObject({
+    expect(unwrap(evaluate([], { pairs, worseMax: 0.1 }))).toMatchObject({
       exit: 'pass',
       results: [{ state: 'chance' }, { state: 'pass' }],
     });
@@ -181,23 +181,23 @@ describe('a request that only one run made', () => {
     run: { ...run.run, ...changes },
     requests: { leftOut: 0, rows },
   });
-  const both = row('a', 100, () => 5);
+  const sharedRow = row('a', 100, () => 5);
   const evaluatedRows = (first: Summary, second: Summary) =>
-    value(evaluate([], { first, second, worseMax: 0.1 })).results.filter(({ what }) => what.startsWith('b'));
+    unwrap(evaluate([], { first, second, worseMax: 0.1 })).results.filter(({ what }) => what.startsWith('b'));
 
   it('is worse when it is new and fails', () => {
-    const first = withRows([both]);
-    expect(evaluatedRows(first, withRows([both, row('b', 50, () => 5)]))).toEqual([]);
-    expect(evaluatedRows(first, withRows([both, row('b', 50, () => 5, 50)]))).toMatchObject([
+    const first = withRows([sharedRow]);
+    expect(evaluatedRows(first, withRows([sharedRow, row('b', 50, () => 5)]))).toEqual([]);
+    expect(evaluatedRows(first, withRows([sharedRow, row('b', 50, () => 5, 50)]))).toMatchObject([
       { what: 'b failed', first: 0, second: 1, state: 'fail' },
     ]);
   });
 
   it('is reported as missing when the same scenario no longer makes it', () => {
-    const first = withRows([both, row('b', 50, () => 5)]);
-    expect(evaluatedRows(first, withRows([both]))).toMatchObject([{ what: 'b failed', second: null, state: 'no-samples' }]);
-    expect(evaluatedRows(first, withRows([both], { planHash: 'another' }))).toEqual([]);
-    expect(evaluatedRows(withRows([both, row('b', 3, () => 5)]), withRows([both]))).toEqual([]);
+    const first = withRows([sharedRow, row('b', 50, () => 5)]);
+    expect(evaluatedRows(first, withRows([sharedRow]))).toMatchObject([{ what: 'b failed', second: null, state: 'no-samples' }]);
+    expect(evaluatedRows(first, withRows([sharedRow], { planHash: 'another' }))).toEqual([]);
+    expect(evaluatedRows(withRows([sharedRow, row('b', 3, () => 5)]), withRows([sharedRow]))).toEqual([]);
   });
 });
 
@@ -207,7 +207,7 @@ it('lists exceeded budgets first, with the size of the change', () => {
     requests: { leftOut: 0, rows: [row('fast', 900, () => 9), row('slow\u001b[2J', 900, () => 50 * factor)] },
   });
   const [first, second] = [slow(1), slow(2)];
-  const budget = value(evaluate([], { first, second, worseMax: 0.1 }));
+  const budget = unwrap(evaluate([], { first, second, worseMax: 0.1 }));
   const lines = renderComparison(first, second, { color: false, columns: 110 }, budget).map((line) => line.trim().replace(/ +/g, ' '));
   expect(lines.slice(1, 4)).toEqual([
     'FAIL 1 of 4 budgets exceeded, worst is slow\ufffd[2J p(95): +100 % exit 99',

@@ -11,14 +11,14 @@ import { type ComparedRun, compareRuns, gateIntervals } from '../../../../node/r
 import { criticalT } from '../../../../node/results/compare/student.ts';
 import { comparePage } from '../../../../node/results/render/html/compare-page.ts';
 import { isDifferent } from '../../../../node/results/render/view/differences.ts';
-import { createHistogram, encodeHistogram, extremesOf, recordInHistogram } from '../../../../node/stats/histogram.ts';
+import { createHistogram, encodeHistogram, exactStatsOf, recordInHistogram } from '../../../../node/stats/histogram.ts';
 import type { Series } from '../../../../node/stats/stats-types.ts';
 import { coverageOf } from '../../../../tools/bench/results/regression-power/coverage.ts';
 import { HEALTH, syntheticRun, TYPES } from '../../../../tools/bench/results/regression-power/synthetic-run.ts';
 
 const base = syntheticRun({ seed: 1, seconds: 48, wander: 0 });
 const slower = syntheticRun({ seed: 2, seconds: 48, wander: 0, slowerAt: () => 1.3 });
-const found = (first: ComparedRun, second: ComparedRun, key: string) =>
+const differenceOf = (first: ComparedRun, second: ComparedRun, key: string) =>
   compareRuns(first, second).differences.find((each) => each.key === key);
 
 function gate(first: ComparedRun, second: ComparedRun, text: string) {
@@ -42,8 +42,8 @@ it.each([
   [0.01, 10, 3.169],
   [0.001, 16, 4.015],
   [0.05, 1000, 1.962],
-])('computes the t quantile for alpha %f and %i degrees of freedom', (risk, degrees, t) => {
-  expect(criticalT(risk, degrees)).toBeCloseTo(t, 3);
+])('computes the t quantile for alpha %f and %i degrees of freedom', (alpha, degrees, t) => {
+  expect(criticalT(alpha, degrees)).toBeCloseTo(t, 3);
 });
 
 it('treats a ramp as noise only if the other run has none', () => {
@@ -59,23 +59,26 @@ it('treats a ramp as noise only if the other run has none', () => {
 });
 
 it('finds the request that became slower, with the true change inside the interval', () => {
-  const { verdict, method, first, interval } = found(base, slower, 'http:buy p95')!;
+  const { verdict, method, first, interval } = differenceOf(base, slower, 'http:buy p95')!;
   expect([verdict, method]).toEqual(['worse', 'windows']);
   expect(interval!.low).toBeLessThan(0.3 * first!);
   expect(interval!.high).toBeGreaterThan(0.3 * first!);
-  expect(found(slower, base, 'http:buy p95')?.verdict).toBe('better');
-  expect(isDifferent(found(base, slower, 'http:list p95')!)).toBe(false);
-  expect(found(base, base, 'http:list p50')?.verdict).toBe('same');
+  expect(differenceOf(slower, base, 'http:buy p95')?.verdict).toBe('better');
+  expect(isDifferent(differenceOf(base, slower, 'http:list p95')!)).toBe(false);
+  expect(differenceOf(base, base, 'http:list p50')?.verdict).toBe('same');
 });
 
 it('accounts for a drifting target, which misleads intervals based on counts', () => {
   const first = syntheticRun({ seed: 3, seconds: 48, wander: 0, slowerAt: (second) => 1 + 0.2 * Math.sin(second / 5) });
   const second = syntheticRun({ seed: 4, seconds: 48, wander: 0, slowerAt: (at) => 1.25 - 0.2 * Math.sin(at / 5) });
   const budget = 'http_req_duration{name:buy}: med<+2%';
-  expect([found(first, second, 'http:buy p50')?.verdict, gate(first, second, budget)?.state]).toEqual(['cannot tell', 'chance']);
-  const bare = { ...first, profile: null };
-  expect([found(bare, second, 'http:buy p50')?.verdict, gate(bare, second, budget)?.state]).toEqual(['worse', 'fail']);
-  expect(compareRuns(bare, second).notes.join()).toContain('run 3 has no per-window data');
+  expect([differenceOf(first, second, 'http:buy p50')?.verdict, gate(first, second, budget)?.state]).toEqual(['cannot tell', 'chance']);
+  const withoutProfile = { ...first, profile: null };
+  expect([differenceOf(withoutProfile, second, 'http:buy p50')?.verdict, gate(withoutProfile, second, budget)?.state]).toEqual([
+    'worse',
+    'fail',
+  ]);
+  expect(compareRuns(withoutProfile, second).notes.join()).toContain('run 3 has no per-window data');
 });
 
 it('does not excuse a stall as noise', () => {
@@ -85,7 +88,7 @@ it('does not excuse a stall as noise', () => {
 
 it('draws no conclusion from a tainted run', () => {
   const verdict = { ...slower.summary.verdict, verdict: 'tainted' } as const;
-  expect(found(base, { ...slower, summary: { ...slower.summary, verdict } }, 'http:buy p95')?.verdict).toBe('cannot tell');
+  expect(differenceOf(base, { ...slower, summary: { ...slower.summary, verdict } }, 'http:buy p95')?.verdict).toBe('cannot tell');
 });
 
 it('reports a different scenario on the page, with its name escaped', () => {
@@ -118,18 +121,23 @@ it('keeps the coverage of its intervals when the target drifts slowly', () => {
 
 it('compares a gauge by its time average, even below zero, unless the baseline lacks it', () => {
   const queued = (level: number) => syntheticRun({ seed: 1, seconds: 12, queueAt: (second) => level + (second % 2) });
-  const [short, long, owing] = [queued(50), queued(80), queued(-20)];
-  expect(found(short, long, 'queue avg')).toMatchObject({ first: 50.5, second: 80.5, verdict: 'changed', method: 'windows' });
-  expect(found(owing, owing, 'queue avg')?.verdict).toBe('same');
+  const [short, long, negative] = [queued(50), queued(80), queued(-20)];
+  expect(differenceOf(short, long, 'queue avg')).toMatchObject({ first: 50.5, second: 80.5, verdict: 'changed', method: 'windows' });
+  expect(differenceOf(negative, negative, 'queue avg')?.verdict).toBe('same');
   const { 'queue avg': _, ...profile } = short.profile!;
   const old = parseRun(Buffer.from(baselineText({ ...short, profile })), 'old');
-  expect(old.ok && found(old.value, long, 'queue max')).toMatchObject({ first: 51, second: 81, interval: null, verdict: 'cannot tell' });
+  expect(old.ok && differenceOf(old.value, long, 'queue max')).toMatchObject({
+    first: 51,
+    second: 81,
+    interval: null,
+    verdict: 'cannot tell',
+  });
 });
 
 function trend(metric: string, value: number, tags = {}): Series {
   const histogram = createHistogram();
   while (histogram.count < 20) recordInHistogram(histogram, value);
-  return { metric, tags, data: { kind: 'trend', histogram: encodeHistogram(histogram), ...extremesOf(histogram) } };
+  return { metric, tags, data: { kind: 'trend', histogram: encodeHistogram(histogram), ...exactStatsOf(histogram) } };
 }
 
 it.each([
@@ -146,17 +154,17 @@ it.each([
 it('does not mistake idle seconds or the short last window for unsteady throughput', () => {
   const profiler = createProfiler(TYPES);
   const add = (startMs: number, series: Series) => profiler.add({ startMs, durationMs: 1000, series: [series], health: HEALTH });
-  const bought = trend('http_req_duration', 5, { name: 'buy' });
-  for (let second = -8; second < 52; second++) add(second * 1000, second >= 0 && second < 48 ? bought : trend('idle', 1));
-  add(47_900, bought);
+  const buySeries = trend('http_req_duration', 5, { name: 'buy' });
+  for (let second = -8; second < 52; second++) add(second * 1000, second >= 0 && second < 48 ? buySeries : trend('idle', 1));
+  add(47_900, buySeries);
   expect(new Set(profiler.finish(base.summary, 0)?.['http:buy per s']?.curve)).toEqual(new Set([20]));
 });
 
 it('ranks an outage as the worst difference, and its absence as better', () => {
   const down = syntheticRun({ seed: 2, seconds: 48, wander: 0, slowerAt: () => 2, isDownAt: (second) => second >= 20 && second < 29 });
   expect(compareRuns(base, down).differences[0]).toMatchObject({ key: 'http:buy share', verdict: 'worse' });
-  expect(found(down, base, 'http:buy share')?.verdict).toBe('better');
-  const { first, interval } = found(base, down, 'http:list share')!;
+  expect(differenceOf(down, base, 'http:buy share')?.verdict).toBe('better');
+  const { first, interval } = differenceOf(base, down, 'http:list share')!;
   expect(first! + interval!.low).toBeGreaterThanOrEqual(0);
 });
 
@@ -170,7 +178,7 @@ it('does not count fast failures as better latency', () => {
 it("does not attribute the generator's lateness to the target, or excuse more than it explains", () => {
   const late = (latenessMs: number, factor: number) => syntheticRun({ seed: 1, seconds: 12, latenessMs, slowerAt: () => factor });
   const [first, second] = [late(5, 1), late(80, 1.3)];
-  expect([second, late(80, 3)].map((run) => found(first, run, 'http:buy p50')?.verdict)).toEqual(['cannot tell', 'worse']);
+  expect([second, late(80, 3)].map((run) => differenceOf(first, run, 'http:buy p50')?.verdict)).toEqual(['cannot tell', 'worse']);
   expect(compareRuns(first, second).notes.join()).toContain('p99 lag 80.0 ms, other run 5.00 ms');
 });
 
@@ -180,5 +188,5 @@ it.each([
 ])('rates slower joins within %i s as: %s', (seconds, verdict) => {
   const joining = (ms: number) =>
     syntheticRun({ seed: 1, seconds: 12, seriesAt: (at) => (at < seconds ? [trend('ep_join_duration', ms)] : []) });
-  expect(found(joining(60), joining(130), 'ep_join_duration p50')?.verdict).toBe(verdict);
+  expect(differenceOf(joining(60), joining(130), 'ep_join_duration p50')?.verdict).toBe(verdict);
 });

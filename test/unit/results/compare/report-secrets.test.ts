@@ -13,8 +13,8 @@ const empty = summarize(createAggregate({ isWinner: () => true }), sampleFacts({
 
 function runOf(names: readonly string[], ms = 100): ComparedRun {
   const rows = names.map((name) => ({ name, type: 'http', group: null, count: 500, failed: 0, p50: ms, p95: ms, p99: ms, max: ms }));
-  const figure = { value: ms, below: 0, above: 0, pulls: [], curve: [] };
-  const profile = Object.fromEntries(names.map((name) => [`http:${name} max`, figure]));
+  const statistic = { value: ms, below: 0, above: 0, pulls: [], curve: [] };
+  const profile = Object.fromEntries(names.map((name) => [`http:${name} max`, statistic]));
   return { label: 'run', summary: { ...empty, requests: { rows } } as unknown as Summary, profile };
 }
 
@@ -35,9 +35,9 @@ it.each([
 
 it('evaluates a request against its budgets after its secret has changed', async () => {
   const budget = parseBudget('http_req_duration{name:GET /cart/second}: p(95)<+10%');
-  const allowance = { budgets: budget.ok ? [budget.value] : [], worseMax: 0.1 };
+  const limits = { budgets: budget.ok ? [budget.value] : [], worseMax: 0.1 };
   const base = runWithoutSecrets(runOf(['GET /cart/former']), ['former']);
-  const evaluated = await evaluateRuns(base, [runOf(['GET /cart/second'], 150)], allowance, ['second']);
-  const over = evaluated.ok && evaluated.value[0]?.budget?.results.flatMap(({ state, what }) => (state === 'fail' ? what : []));
-  expect(over).toEqual(['GET /cart/... p(95)', 'http_req_duration{name:GET /cart/...}']);
+  const evaluated = await evaluateRuns(base, [runOf(['GET /cart/second'], 150)], limits, ['second']);
+  const exceeded = evaluated.ok && evaluated.value[0]?.budget?.results.flatMap(({ state, what }) => (state === 'fail' ? what : []));
+  expect(exceeded).toEqual(['GET /cart/... p(95)', 'http_req_duration{name:GET /cart/...}']);
 });

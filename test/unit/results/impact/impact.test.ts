@@ -32,11 +32,11 @@ import {
 } from '../../../support/faults/fault-run.ts';
 import { CLEAN_HEALTH } from '../../../support/results/windows.ts';
 
-const plays = [injectionOf('store', 30, 40)];
+const injections = [injectionOf('store', 30, 40)];
 const thresholds = [thresholdOf('fault_recovery{fault:store}', 'max<30s')];
 const unaffected = traffic('west', 2);
-const planted = (effect: TrafficSecond, fromS = 32, toS = 46, usual: TrafficSecond = { mos: 4.3 }): ReportedWindow[] =>
-  traffic('east', 1, (second) => ({ ...usual, ...(second >= fromS && second < toS ? effect : {}) }));
+const planted = (effect: TrafficSecond, fromS = 32, toS = 46, baseline: TrafficSecond = { mos: 4.3 }): ReportedWindow[] =>
+  traffic('east', 1, (second) => ({ ...baseline, ...(second >= fromS && second < toS ? effect : {}) }));
 const impactOf = ({ faults }: Summary, at = 0) => faults!.plays[at]!.impact!;
 const codesOf = ({ verdict }: Summary): string[] => verdict.reasons.map(({ code }) => code);
 
@@ -69,7 +69,11 @@ const scout = windowsOf('db', (second, statistics) => {
 
 describe('damage', () => {
   it.each(Object.entries(UNAFFECTED_PROFILES))('is not detected in noise: %s', (_name, at) => {
-    expect(impactOf(summaryOf(traffic('east', 1, at), { plays }))).toMatchObject({ outcome: 'unfelt', recoveryMs: 0, damages: [] });
+    expect(impactOf(summaryOf(traffic('east', 1, at), { plays: injections }))).toMatchObject({
+      outcome: 'unfelt',
+      recoveryMs: 0,
+      damages: [],
+    });
   });
 
   it.each([
@@ -78,14 +82,14 @@ describe('damage', () => {
     ['throughput', { perS: 0 }],
     ['media', { mos: 3 }],
   ])('in %s is detected with its timing and the affected groups', (kind, effect) => {
-    const who = { felt: ['east'], spared: ['west'] };
+    const affected = { felt: ['east'], spared: ['west'] };
     const times = { firstEffectMs: 2000, damageMs: 14_000, recoveryMs: 6000 };
-    const impact = impactOf(summaryOf([...planted(effect), ...unaffected], { plays }));
-    expect(impact).toMatchObject({ outcome: 'recovered', ...times, damages: [{ kind }], groups: who, regions: who });
+    const impact = impactOf(summaryOf([...planted(effect), ...unaffected], { plays: injections }));
+    expect(impact).toMatchObject({ outcome: 'recovered', ...times, damages: [{ kind }], groups: affected, regions: affected });
   });
 
   it.each([{ errorRate: 1 }, { perS: 0 }])('is detected in sparse traffic: %o', (effect) => {
-    const { recoveryMs } = impactOf(summaryOf(planted(effect, 30, 50, { perS: 1 }), { plays }));
+    const { recoveryMs } = impactOf(summaryOf(planted(effect, 30, 50, { perS: 1 }), { plays: injections }));
     expect(Math.abs(recoveryMs! - 10_000)).toBeLessThanOrEqual(3000);
   });
 
@@ -93,7 +97,7 @@ describe('damage', () => {
     [1, 'unfelt'],
     [2, 'recovered'],
   ])('of %d s without a response, at a usual 15 per second, is %s', (seconds, outcome) => {
-    expect(impactOf(summaryOf(planted({ perS: 0 }, 32, 32 + seconds, { perS: 15 }), { plays })).outcome).toBe(outcome);
+    expect(impactOf(summaryOf(planted({ perS: 0 }, 32, 32 + seconds, { perS: 15 }), { plays: injections })).outcome).toBe(outcome);
   });
 
   it.each([0, 0.1])('is detected from a single cut request, with a baseline error rate of %d', (errorRate) => {
@@ -102,13 +106,13 @@ describe('damage', () => {
       node,
       window: second === 30 ? { ...window, errors: [...window.errors, cut] } : window,
     }));
-    const who = { felt: ['east'], spared: ['west'] };
+    const affected = { felt: ['east'], spared: ['west'] };
     const impact = impactOf(summaryOf([...east, ...unaffected], { plays: [injectionOf('cut', 30, 30)] }));
-    expect(impact).toMatchObject({ outcome: 'recovered', damages: [{ figure: 'cuts/s' }], groups: who, regions: who });
+    expect(impact).toMatchObject({ outcome: 'recovered', damages: [{ figure: 'cuts/s' }], groups: affected, regions: affected });
   });
 
   it('is detected in a timeline whose step has doubled', () => {
-    expect(impactOf(summaryOf(planted({ errorRate: 0.5 }), { plays }, 40)).recoveryMs).toBe(6000);
+    expect(impactOf(summaryOf(planted({ errorRate: 0.5 }), { plays: injections }, 40)).recoveryMs).toBe(6000);
   });
 
   it('is attributed to an instantaneous fault even if another starts just after it', () => {
@@ -119,7 +123,7 @@ describe('damage', () => {
   });
 
   it('long after a fault is not attributed to it', () => {
-    expect(impactOf(summaryOf(planted({ latencyMs: 400 }, 55, 60), { plays })).outcome).toBe('unfelt');
+    expect(impactOf(summaryOf(planted({ latencyMs: 400 }, 55, 60), { plays: injections })).outcome).toBe('unfelt');
   });
 
   it('is attributed to both overlapping faults, to none before or after, and is excluded from later baselines', () => {
@@ -135,7 +139,7 @@ describe('damage', () => {
     ['no responses arrive', planted({ perS: 0 }, 32, SECONDS)],
     ['no endpoints remain', traffic('east', 1, (second) => (second < 32 ? {} : second < 35 ? { errorRate: 1 } : { active: 0 }))],
   ])('fails every recovery threshold when %s', (_name, windows) => {
-    const summary = summaryOf(windows, { plays, thresholds });
+    const summary = summaryOf(windows, { plays: injections, thresholds });
     expect(summary.thresholds).toMatchObject([{ state: 'fail', observed: null, why: 'never recovered' }]);
     expect(summary.verdict.exitCode).toBe(99);
   });
@@ -154,7 +158,7 @@ describe('damage', () => {
 describe('a run with callers and a scout', () => {
   const windows = [...callers(), ...unaffected, ...scout];
   const limits = { fault_dropped_calls: 'rate<0.5', fault_reconnect: 'max<20s', 'host_cpu{host:db}': 'max<95%' };
-  const facts = { plays, thresholds: [...thresholds, ...Object.entries(limits).map((each) => thresholdOf(...each))] };
+  const facts = { plays: injections, thresholds: [...thresholds, ...Object.entries(limits).map((limit) => thresholdOf(...limit))] };
   const summary = summaryOf(windows, facts);
 
   it('counts dropped, rejected and reconnected sessions, and their meetings', () => {
@@ -200,7 +204,7 @@ describe('a run with callers and a scout', () => {
     onTestFinished(() => rmSync(path, { recursive: true }));
     const folder = openRunFolder(path);
     for (const { node, window } of windows) folder.appendWindows(node, [{ number: window.number, payload: encodeWindow(window) }]);
-    folder.writeInjections(plays);
+    folder.writeInjections(injections);
     folder.close();
     const { regions: _, ...impact } = impactOf(summary);
     expect(await rebuildReport(path)).toMatchObject({ value: { summary: { faults: { plays: [{ impact }] }, hosts: summary.hosts } } });
@@ -212,7 +216,7 @@ describe('a run with callers and a scout', () => {
 describe('the verdict', () => {
   const store = (changes: Partial<Injection>, host = {}): Injection => injectionOf('store', 30, 40, changes, host);
   const settled = (isSteady: boolean) => ({ settled: { isSteady, atSwarmMs: 0, why: 'errors' } });
-  const refused = { state: 'refused', appliedSwarmMs: null, why: 'not allowed' };
+  const rejected = { state: 'refused', appliedSwarmMs: null, why: 'not allowed' };
 
   it.each([
     ['not-steady', 99, store({ hosts: [], skipped: { cause: 'unsteady', why: 'errors' } })],
@@ -220,11 +224,11 @@ describe('the verdict', () => {
     ['steady-not-back', 99, store({ round: 1, ...settled(false) })],
     ['fault-not-applied', 99, store({ hosts: [], skipped: { cause: 'nobody', why: 'no scout' } })],
     ['fault-not-applied', 99, store({ hosts: [], dueSwarmMs: null })],
-    ['fault-not-applied', 99, store({}, refused)],
-    ['fault-refused', 0, store({ isByHand: true }, refused)],
+    ['fault-not-applied', 99, store({}, rejected)],
+    ['fault-refused', 0, store({ isByHand: true }, rejected)],
     ['fault-unconfirmed', 0, store({}, { state: 'unconfirmed', healedSwarmMs: null })],
-  ])('%s exits with %i', (code, exitCode, play) => {
-    const summary = summaryOf([], { plays: [play] });
+  ])('%s exits with %i', (code, exitCode, injection) => {
+    const summary = summaryOf([], { plays: [injection] });
     expect([codesOf(summary)[0], summary.verdict.exitCode]).toEqual([code, exitCode]);
   });
 
@@ -245,10 +249,10 @@ describe('the verdict', () => {
   });
 
   it('excuses only the unstarted arrivals that were due on the node that a fault killed', () => {
-    const plays = [injectionOf('gone', 10, 10, { type: 'lose-node' }, { node: 'east', name: 'east' })];
+    const injections = [injectionOf('gone', 10, 10, { type: 'lose-node' }, { node: 'east', name: 'east' })];
     const codesWith = (livesLostOnPurpose: number): string[] => {
       const groups = [{ group: 'east', type: 'http', livesDue: 100, livesLostOnPurpose, activePeakPlanned: 40 }];
-      return codesOf(summaryOf(planted({}, 10, 22), { nodes: [nodeOf('east', 'lost')], groups, plays }));
+      return codesOf(summaryOf(planted({}, 10, 22), { nodes: [nodeOf('east', 'lost')], groups, plays: injections }));
     };
     // The sample's windows report no starts.
     expect(codesWith(100)).not.toContain('load-short');
@@ -261,10 +265,10 @@ describe('the verdict', () => {
       groups: [{ group: 'east', type: 'http', livesDue: 0, activePeakPlanned: 40 }],
       plannedCurve: { stepMs: 1000, total: [], groups: [{ name: 'east', active: new Array(SECONDS).fill(40) }] },
     };
-    const lose = [injectionOf('gone', 10, 10, { type: 'lose-node' }, { node: 'east', name: 'east' })];
-    const holed = planted({ endpoints: 0 }, 10, 22);
-    expect(summaryOf(holed, facts).verdict.verdict).toBe('tainted');
-    expect(codesOf(summaryOf(holed, { ...facts, plays: lose }))).toEqual(['lost-on-purpose', 'no-thresholds']);
-    expect(summaryOf(planted({ endpoints: 0 }, 10, SECONDS), { ...facts, plays: lose }).verdict.verdict).toBe('tainted');
+    const nodeLoss = [injectionOf('gone', 10, 10, { type: 'lose-node' }, { node: 'east', name: 'east' })];
+    const withGap = planted({ endpoints: 0 }, 10, 22);
+    expect(summaryOf(withGap, facts).verdict.verdict).toBe('tainted');
+    expect(codesOf(summaryOf(withGap, { ...facts, plays: nodeLoss }))).toEqual(['lost-on-purpose', 'no-thresholds']);
+    expect(summaryOf(planted({ endpoints: 0 }, 10, SECONDS), { ...facts, plays: nodeLoss }).verdict.verdict).toBe('tainted');
   });
 });

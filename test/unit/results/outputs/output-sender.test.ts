@@ -4,17 +4,17 @@
 import { describe, expect, it } from 'vitest';
 import { parseListenAddress } from '../../../../node/base/host-port.ts';
 import { outputUrl, parseOutputHeaders } from '../../../../node/results/outputs/address.ts';
-import { type BatchResponse, createBatchSender, retryAfterMs } from '../../../../node/results/outputs/sender.ts';
+import { type BatchResponse, createBatchSender, retryDelayFromHeader } from '../../../../node/results/outputs/sender.ts';
 import { createManualRuntimeClock } from '../../../support/manual-runtime-clock.ts';
 
-const good: BatchResponse = { status: 200, retryAfter: null, text: '{}' };
+const accepted: BatchResponse = { status: 200, retryAfter: null, text: '{}' };
 const body = (mark: number, size = 1): Uint8Array => new Uint8Array(size).fill(mark);
 
 /**
  * `answers` has one response per attempt, and the last one repeats. An error is a failed connection; 'hang' ends only
  * when the signal aborts it.
  */
-function createHarness(answers: readonly (BatchResponse | Error | 'hang')[]) {
+function createHarness(responses: readonly (BatchResponse | Error | 'hang')[]) {
   const clock = createManualRuntimeClock();
   const startMs = clock.nowMs();
   const attempts: { atMs: number; mark: number }[] = [];
@@ -28,11 +28,12 @@ function createHarness(answers: readonly (BatchResponse | Error | 'hang')[]) {
     note: (level, text) => notes.push(`${level}: ${text}`),
     rejection: (text) => (text === 'in part' ? { points: 3, why: 'too old' } : null),
     post: async (_url, _headers, sent, signal) => {
-      const answer = answers[Math.min(attempts.length, answers.length - 1)]!;
+      const response = responses[Math.min(attempts.length, responses.length - 1)]!;
       attempts.push({ atMs: clock.nowMs() - startMs, mark: sent[0] ?? -1 });
-      if (answer === 'hang') return new Promise((_resolve, reject) => signal.addEventListener('abort', () => reject(new Error('aborted'))));
-      if (answer instanceof Error) throw answer;
-      return answer;
+      if (response === 'hang')
+        return new Promise((_resolve, reject) => signal.addEventListener('abort', () => reject(new Error('aborted'))));
+      if (response instanceof Error) throw response;
+      return response;
     },
   });
   return { clock, attempts, notes, sender, marks: () => attempts.map(({ mark }) => mark) };
@@ -40,7 +41,7 @@ function createHarness(answers: readonly (BatchResponse | Error | 'hang')[]) {
 
 describe('a sender', () => {
   it('sends in order, and reports nothing on success', async () => {
-    const { clock, sender, marks, notes } = createHarness([good]);
+    const { clock, sender, marks, notes } = createHarness([accepted]);
     sender.push([body(1), body(2)]);
     sender.push([body(3)]);
     await clock.advance(0);
@@ -51,8 +52,8 @@ describe('a sender', () => {
   });
 
   it.each([429, 500, 503])('retries after %i with backoff, and reports it once', async (status) => {
-    const bad: BatchResponse = { status, retryAfter: null, text: '' };
-    const { clock, sender, attempts, notes } = createHarness([bad, bad, bad, good]);
+    const retryable: BatchResponse = { status, retryAfter: null, text: '' };
+    const { clock, sender, attempts, notes } = createHarness([retryable, retryable, retryable, accepted]);
     sender.push([body(1)]);
     await clock.advance(10_000);
     expect(attempts.map(({ atMs }) => atMs)).toEqual([0, 500, 1500, 3500]);
@@ -63,16 +64,21 @@ describe('a sender', () => {
   });
 
   it('honors Retry-After', async () => {
-    const { clock, sender, attempts } = createHarness([{ status: 429, retryAfter: '7', text: '' }, good]);
+    const { clock, sender, attempts } = createHarness([{ status: 429, retryAfter: '7', text: '' }, accepted]);
     sender.push([body(1)]);
     await clock.advance(20_000);
     expect(attempts.map(({ atMs }) => atMs)).toEqual([0, 7000]);
-    expect(retryAfterMs('Thu, 01 Jan 1970 00:00:10 GMT', 4_000)).toBe(6_000);
-    expect([retryAfterMs('100000', 0), retryAfterMs('soon', 0), retryAfterMs(null, 0), retryAfterMs('-3', 0)]).toEqual([60_000, 0, 0, 0]);
+    expect(retryDelayFromHeader('Thu, 01 Jan 1970 00:00:10 GMT', 4_000)).toBe(6_000);
+    expect([
+      retryDelayFromHeader('100000', 0),
+      retryDelayFromHeader('soon', 0),
+      retryDelayFromHeader(null, 0),
+      retryDelayFromHeader('-3', 0),
+    ]).toEqual([60_000, 0, 0, 0]);
   });
 
   it('does not retry a rejected batch, and explains how to set credentials without showing any', async () => {
-    const { clock, sender, marks, notes } = createHarness([{ status: 401, retryAfter: null, text: 'who\nare you' }, good]);
+    const { clock, sender, marks, notes } = createHarness([{ status: 401, retryAfter: null, text: 'who\nare you' }, accepted]);
     sender.push([body(1), body(2)]);
     await clock.advance(60_000);
     expect(marks()).toEqual([1, 2]);
@@ -83,20 +89,20 @@ describe('a sender', () => {
   });
 
   it('limits the queued batches and bytes, and keeps the newest', async () => {
-    const { clock, sender, marks } = createHarness([new Error('refused'), ...Array<BatchResponse>(200).fill(good)]);
+    const { clock, sender, marks } = createHarness([new Error('refused'), ...Array<BatchResponse>(200).fill(accepted)]);
     for (let mark = 1; mark <= 100; mark++) sender.push([body(mark)]);
     for (let count = 0; count < 10; count++) await clock.advance(100);
     // The first batch was in flight when the others were queued.
     expect(marks().slice(0, 3)).toEqual([1, 1, 38]);
     expect(marks().at(-1)).toBe(100);
-    const large = createHarness([new Error('refused'), good]);
+    const large = createHarness([new Error('refused'), accepted]);
     for (let mark = 1; mark <= 5; mark++) large.sender.push([body(mark, 10 * 1024 * 1024)]);
     await large.clock.advance(600);
     expect(large.marks()).toEqual([1, 1, 4, 5]);
   });
 
   it('aborts an attempt that gets no response', async () => {
-    const { clock, sender, attempts, notes } = createHarness(['hang', good]);
+    const { clock, sender, attempts, notes } = createHarness(['hang', accepted]);
     sender.push([body(1)]);
     await clock.advance(11_000);
     expect(attempts.map(({ atMs }) => atMs)).toEqual([0, 10_500]);
@@ -105,8 +111,8 @@ describe('a sender', () => {
 
   it.each([['hang' as const], [new Error('refused')], [{ status: 503, retryAfter: '60', text: '' }]])(
     'finishes in time regardless of the receiver (%s)',
-    async (answer) => {
-      const { clock, sender, notes } = createHarness([answer]);
+    async (response) => {
+      const { clock, sender, notes } = createHarness([response]);
       sender.push([body(1), body(2)]);
       await clock.advance(100);
       let isOver = false;
@@ -123,7 +129,7 @@ describe('a sender', () => {
   );
 
   it('sends the last batch immediately when the receiver is back, instead of the queued ones', async () => {
-    const { clock, sender, marks, notes } = createHarness([{ status: 503, retryAfter: '60', text: '' }, good]);
+    const { clock, sender, marks, notes } = createHarness([{ status: 503, retryAfter: '60', text: '' }, accepted]);
     sender.push([body(1), body(2), body(3)]);
     await clock.advance(100);
     await sender.finish([body(9)], 4_000);
@@ -132,8 +138,8 @@ describe('a sender', () => {
   });
 
   it('reports partial acceptance once, and the rejected total at the end', async () => {
-    const inPart = { ...good, text: 'in part' };
-    const { clock, sender, notes } = createHarness([good, inPart, inPart, good, inPart]);
+    const partial = { ...accepted, text: 'in part' };
+    const { clock, sender, notes } = createHarness([accepted, partial, partial, accepted, partial]);
     for (let mark = 1; mark <= 30; mark++) {
       sender.push([body(mark)]);
       await clock.advance(5_000);
@@ -148,18 +154,18 @@ describe('a sender', () => {
 describe('flags and environment', () => {
   it('accept credentials in headers but not in URLs', () => {
     expect(outputUrl('otlp', 'https://x.example:4318/a?b').ok).toBe(true);
-    for (const wrong of ['x.example', 'ftp://x', '', 'http://']) expect(outputUrl('otlp', wrong).ok).toBe(false);
-    const refused = outputUrl('otlp', 'https://me:hunter2@x.example');
-    expect(JSON.stringify(refused)).toContain('credentials');
-    expect(JSON.stringify(refused)).not.toContain('hunter2');
+    for (const invalid of ['x.example', 'ftp://x', '', 'http://']) expect(outputUrl('otlp', invalid).ok).toBe(false);
+    const rejected = outputUrl('otlp', 'https://me:hunter2@x.example');
+    expect(JSON.stringify(rejected)).toContain('credentials');
+    expect(JSON.stringify(rejected)).not.toContain('hunter2');
     expect(parseOutputHeaders('X', 'Authorization=Bearer%20a%3D%2C, x-scope=team=1,')).toEqual({
       ok: true,
       value: { authorization: 'Bearer a=,', 'x-scope': 'team=1' },
     });
     expect(parseOutputHeaders('X', undefined)).toEqual({ ok: true, value: {} });
-    for (const wrong of ['hunter2', '=hunter2', 'a b=hunter2', 'a=%zzhunter2', 'a=hunter2%0d%0ab: c']) {
-      const result = parseOutputHeaders('X', wrong);
-      expect(result.ok, wrong).toBe(false);
+    for (const invalid of ['hunter2', '=hunter2', 'a b=hunter2', 'a=%zzhunter2', 'a=hunter2%0d%0ab: c']) {
+      const result = parseOutputHeaders('X', invalid);
+      expect(result.ok, invalid).toBe(false);
       expect(JSON.stringify(result)).not.toContain('hunter2');
     }
   });

@@ -8,7 +8,7 @@ import type { Summary, ThresholdResult } from '../../../../node/results/schemas/
 import { summarize } from '../../../../node/results/summary/summary.ts';
 import { sampleAggregate, sampleFacts } from '../../../support/results/sample-run.ts';
 
-const crossed: ThresholdResult = {
+const failedThreshold: ThresholdResult = {
   selector: 'http_req_duration{name:"<a|b>"}',
   expression: 'p(95)<300',
   unit: 'ms',
@@ -21,11 +21,11 @@ const failed = (changes: Partial<Summary> = {}): Summary => {
   const summary = summarize(sampleAggregate(), sampleFacts());
   const reason = { code: 'threshold-failed', level: 'fail', message: '1 of 1 thresholds not met' } as const;
   const verdict = { verdict: 'fail', exit: 'thresholdFailed', exitCode: 99, reasons: [reason] } as const;
-  return { ...summary, run: { ...summary.run, scenario: 'a & "b" <c>\u0007' }, thresholds: [crossed], verdict, ...changes };
+  return { ...summary, run: { ...summary.run, scenario: 'a & "b" <c>\u0007' }, thresholds: [failedThreshold], verdict, ...changes };
 };
 
 /** Returns the name and failure message of each test case. */
-function casesIn(xml: string): (readonly [string, string | null])[] {
+function testCasesOf(xml: string): (readonly [string, string | null])[] {
   const cases: [string, string | null][] = [];
   const parser = new SaxesParser();
   parser.on('opentag', ({ name, attributes }) => {
@@ -38,7 +38,7 @@ function casesIn(xml: string): (readonly [string, string | null])[] {
 
 describe('JUnit', () => {
   it('has a test for each threshold, and one for the run', () => {
-    expect(casesIn(junitText(failed()))).toEqual([
+    expect(testCasesOf(junitText(failed()))).toEqual([
       ['run', null],
       ['http_req_duration{name:"<a|b>"} p(95)<300', 'measured 412 ms'],
     ]);
@@ -47,7 +47,7 @@ describe('JUnit', () => {
   it('fails the run for a reason that no threshold covers', () => {
     const reasons = [{ code: 'load-missing', level: 'taint', message: 'no node ran\nhalf of it' }] as const;
     const verdict = { verdict: 'tainted', exit: 'generatorOverloaded', exitCode: 116, reasons } as const;
-    expect(casesIn(junitText(failed({ verdict, thresholds: [] })))).toEqual([['run', 'tainted: no node ran\nhalf of it']]);
+    expect(testCasesOf(junitText(failed({ verdict, thresholds: [] })))).toEqual([['run', 'tainted: no node ran\nhalf of it']]);
   });
 });
 

@@ -82,13 +82,13 @@ describe('the HTML report', () => {
 
 describe('a chart', () => {
   it('keeps one high, one low and one missing second of twelve hours', () => {
-    const odd: Record<number, number> = { 12345: 1, 12346: 0 };
-    const pieces = downsampleLine(
-      Array.from({ length: 43_200 }, (_, at) => (at === 30_000 ? null : { x: at / 43_200, y: odd[at] ?? 0.5 })),
+    const outliers: Record<number, number> = { 12345: 1, 12346: 0 };
+    const segments = downsampleLine(
+      Array.from({ length: 43_200 }, (_, second) => (second === 30_000 ? null : { x: second / 43_200, y: outliers[second] ?? 0.5 })),
     );
-    expect(pieces).toHaveLength(2);
-    expect(pieces.flat().length).toBeLessThanOrEqual(2 * LINE_BUCKETS);
-    expect(pieces.flat().flatMap(({ y }) => (y === 0.5 ? [] : y))).toEqual([1, 0]);
+    expect(segments).toHaveLength(2);
+    expect(segments.flat().length).toBeLessThanOrEqual(2 * LINE_BUCKETS);
+    expect(segments.flat().flatMap(({ y }) => (y === 0.5 ? [] : y))).toEqual([1, 0]);
   });
 
   it('breaks a line at a gap, and shows a lone value as a dot', () => {

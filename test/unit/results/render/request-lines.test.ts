@@ -8,7 +8,7 @@ import { summarize } from '../../../../node/results/summary/summary.ts';
 import { sampleAggregate, sampleFacts } from '../../../support/results/sample-run.ts';
 
 const sample = summarize(sampleAggregate(), sampleFacts());
-const { requests: _requests, ...earlier } = sample;
+const { requests: _requests, ...withoutRequests } = sample;
 const FORMAT = { color: false, columns: 120 };
 
 const request = (name: string, changes: Partial<RequestSummary> = {}): RequestSummary => ({
@@ -24,7 +24,7 @@ const request = (name: string, changes: Partial<RequestSummary> = {}): RequestSu
   max: 40,
   ...changes,
 });
-const withRows = (rows: readonly RequestSummary[], leftOut = 0): Summary => ({ ...earlier, requests: { rows, leftOut } });
+const withRows = (rows: readonly RequestSummary[], leftOut = 0): Summary => ({ ...withoutRequests, requests: { rows, leftOut } });
 
 /** Returns the lines of a section without its heading, with repeated spaces collapsed. */
 function section(lines: readonly string[], title: string): string[] {
@@ -67,12 +67,15 @@ describe('the table by request', () => {
       'search http 10 → 10 0 % → 1.0 % 10.0 ms → 10.0 ms 20.0 ms → 30.0 ms +50 % 30.0 ms → 30.0 ms',
       'gone http 10 → - 0 % → - 10.0 ms → - 20.0 ms → - 30.0 ms → -',
     ]);
-    expect(section(renderComparison(earlier, second, FORMAT), 'REQUESTS')[1]).toContain('- → 30.0 ms');
-    expect(renderComparison(earlier, earlier, FORMAT).join()).not.toContain('REQUESTS');
+    expect(section(renderComparison(withoutRequests, second, FORMAT), 'REQUESTS')[1]).toContain('- → 30.0 ms');
+    expect(renderComparison(withoutRequests, withoutRequests, FORMAT).join()).not.toContain('REQUESTS');
   });
 
   it('marks an increase from zero failures, which has no percentage', () => {
-    const failed = (count: number): Summary => ({ ...earlier, load: { ...earlier.load, total: { ...earlier.load.total, failed: count } } });
+    const failed = (count: number): Summary => ({
+      ...withoutRequests,
+      load: { ...withoutRequests.load, total: { ...withoutRequests.load.total, failed: count } },
+    });
     expect(section(renderComparison(failed(0), failed(7), FORMAT), 'LOAD')).toContain('failed 0 7 worse');
   });
 });

@@ -28,7 +28,7 @@ const view = (p95Ms: number | null): DashboardView => ({
 
 describe('a sparkline', () => {
   it('preserves a one-second spike and leaves missing data blank', () => {
-    const values: (number | null)[] = Array.from({ length: SPARK_S }, (_, at) => (at === 33 ? 800 : at < 20 ? null : 100));
+    const values: (number | null)[] = Array.from({ length: SPARK_S }, (_, second) => (second === 33 ? 800 : second < 20 ? null : 100));
     const line = sparkline(values);
     expect(line.length).toBe(SPARK_COLUMNS);
     expect(line.startsWith('     ')).toBe(true);

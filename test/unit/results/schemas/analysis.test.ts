@@ -36,18 +36,18 @@ function meetingRows(hit: readonly number[], mosByMeeting: Readonly<Record<numbe
 }
 
 /** Ten seconds of one node. The fourth and fifth have errors, and the last two have the given scores. */
-const recordsOf = (node: string, offMs = 0, mosByMeeting = {}): Uint8Array[] =>
+const recordsOf = (node: string, clockOffsetMs = 0, mosByMeeting = {}): Uint8Array[] =>
   Array.from({ length: 10 }, (_, index) => {
     const number = index + 1;
     const hit = { 4: [7], 5: [2, 7] }[number] ?? [];
     const errors = [{ side: 'target', group: 'viewers', cause: 'reset', count: 3, example: 'ws://me:pw@a/?page=2&apiKey=k9' } as const];
-    const trouble = hit.length > 0 ? { errors, tainted: ['busy'] } : {};
+    const failureFields = hit.length > 0 ? { errors, tainted: ['busy'] } : {};
     const window = makeWindow({
       number,
-      startMs: number * 1000 + offMs,
+      startMs: number * 1000 + clockOffsetMs,
       durations: { viewers: [1, 2] },
       load: [{ active: 5 }],
-      ...trouble,
+      ...failureFields,
     });
     const series = [...window.series, ...meetingRows(hit, number > 8 ? mosByMeeting : {})];
     return windowRecord(node, { number, payload: encodeWindow({ ...window, series }) });
@@ -107,7 +107,7 @@ describe('the analysis', () => {
     const written = JSON.parse(JSON.stringify((await read(recordsOf('a', 0, { 0: 2 }).slice(1))).analysis));
     expect(analysisSchema.safeParse(written).error).toBeUndefined();
     const isValid = new Ajv2020({ validateSchema: false, code: { optimize: false } }).compile(describeAnalysis());
-    expect([written, { ...written, later: 1 }, { ...written, meetings: {} }].map((each) => isValid(each))).toEqual([true, true, false]);
+    expect([written, { ...written, later: 1 }, { ...written, meetings: {} }].map((value) => isValid(value))).toEqual([true, true, false]);
   });
 
   it('redacts secrets in URLs', () => {
@@ -127,7 +127,7 @@ describe('the analysis', () => {
     ['truncated', [...records.slice(0, 8), records[8]!.subarray(0, 30)], 8, 2],
     ['overwritten', records.toSpliced(2, 2, Buffer.alloc(99, 0x83)), 2, 2],
     ['zeros up to the end of the read buffer', records.toSpliced(0, 1, Buffer.alloc(256 * 1024 - 20)), 0, 1],
-  ])('reports the gap for windows that are %s, and keeps the rest', async (_how, parts, fromS, seconds) => {
+  ])('reports the gap for windows that are %s, and keeps the rest', async (_title, parts, fromS, seconds) => {
     const { missing, summary } = (await read(parts)).analysis;
     const text = expect.stringContaining(`anna are missing for ${seconds}`);
     expect(missing.at(-1)).toEqual({ text, fromMs: fromS * 1000, toMs: (fromS + seconds) * 1000 });
@@ -137,7 +137,7 @@ describe('the analysis', () => {
   it.each([
     ['other nodes', recordsOf('b')],
     ['the same node', recordsOf('a', -HOUR_MS)],
-  ])('ignores another run of %s', async (_who, others) => {
+  ])('ignores another run of %s', async (_title, others) => {
     const missing = [{ text: 'ignored because they belong to another run: 10 windows', fromMs: null, toMs: null }];
     expect((await read([...others, ...records])).analysis).toEqual({ ...baseline, missing });
   });
@@ -145,8 +145,8 @@ describe('the analysis', () => {
   it.each([
     [HOUR_MS, 'the clock of anna was wrong for 4'],
     [-3000, 'the clock of anna jumped back by 3'],
-  ])('counts measurements from a clock that was off by %d ms, and reports it', async (offMs, text) => {
-    const { missing, summary, timeline } = (await read([...records.slice(0, 6), ...recordsOf('a', offMs).slice(6)])).analysis;
+  ])('counts measurements from a clock that was off by %d ms, and reports it', async (clockOffsetMs, text) => {
+    const { missing, summary, timeline } = (await read([...records.slice(0, 6), ...recordsOf('a', clockOffsetMs).slice(6)])).analysis;
     expect(missing[0]?.text).toContain(text);
     expect(summary.integrity.windows).toBe(10);
     expect(timeline.atMs.at(-1)).toBeLessThan(10_000);
@@ -179,7 +179,7 @@ it.each([
   ['a.yaml --spot-percent 30 --max-run-time 5m', 'a.yaml --spot-percent 30 --max-run-time 5m'],
   ['a.yaml --spot-share 30 --max-wall 5m', 'a.yaml --spot-share 30 --max-wall 5m'],
 ])('shows how to rerun %s without its secrets', (given, shown) => {
-  const words = given.split(' ');
-  writeStartRecord(folder, 'run', words[0]!, words, { nodes: 2 });
+  const args = given.split(' ');
+  writeStartRecord(folder, 'run', args[0]!, args, { nodes: 2 });
   expect(reproductionOf(folder, null).command).toBe(`quilt-swarm run ${shown} -n 2`);
 });

@@ -109,19 +109,19 @@ describe('the first reason', () => {
       'the target stopped serving group g after 9 s (119 failed): status 500, 50 of 50 errors',
       'log',
     ],
-  ])('describes the failure of the target: %s', (_name, code, errors, isSilent, text, remedy) => {
+  ])('describes the failure of the target: %s', (_name, code, errors, isSilent, text, expectedHint) => {
     const message = 'the target stopped serving group g after 9 s (119 failed)';
     const causes = errors.map((error) => ({ ...REFUSED, ...error }));
     const targetTotal = causes.reduce((sum, { count }) => sum + count, 0);
     const summary = failed({ code, level: 'fail', message }, isSilent, { ...REFUSED, count: targetTotal });
     const mainReason = mainReasonOf({ ...summary, errors: { targetTotal, generatorTotal: 0, causes } });
-    expect(mainReason).toEqual({ text, hint: expect.stringContaining(remedy) });
+    expect(mainReason).toEqual({ text, hint: expect.stringContaining(expectedHint) });
   });
 
   it('does not attribute the errors of several requests to one address', () => {
     const summary = failed(NOT_MET, true);
     const [row] = summary.requests?.rows ?? [];
-    const rows = row === undefined ? [] : [row, { ...row, name: 'other' }].map((each) => ({ ...each, count: 60, failed: 60 }));
+    const rows = row === undefined ? [] : [row, { ...row, name: 'other' }].map((request) => ({ ...request, count: 60, failed: 60 }));
     expect(mainReasonOf({ ...summary, requests: { rows, leftOut: 0 } }).text).toBe(
       'no response: connection refused, for example at 127.0.0.1:8099, 119 of 119 errors',
     );
@@ -133,9 +133,9 @@ describe('the first reason', () => {
     ['tainted', 'burst', 'ramp the load'],
     ['load-missing', 'node-lost', '`lose-node` fault'],
     ['tainted', undefined, '--summary-mode full'],
-  ] as const)('gives a hint for %s with the cause %s', (code, cause, advice) => {
+  ] as const)('gives a hint for %s with the cause %s', (code, cause, expectedHint) => {
     const { hint } = mainReasonOf(failed({ code, level: 'taint', message: '', ...(cause && { cause }) }, false));
-    expect(hint).toContain(advice);
+    expect(hint).toContain(expectedHint);
     expect(hint?.includes('more nodes')).toBe(cause === 'saturated');
   });
 
@@ -151,10 +151,10 @@ describe('the first reason', () => {
     const example = `home at ${'very-'.repeat(20)}long.example: self-signed certificate`;
     const summary = failed(NOT_MET, true, { ...REFUSED, cause: 'tls', example });
     const lines = renderSummary(summary, { color: false, columns: 80, isUnlimitedWidth: true });
-    const [verdict, reason, remedy, report] = lines.slice(-4);
+    const [verdict, reason, expectedHint, report] = lines.slice(-4);
     expect(verdict).toMatch(/^ {2}FAIL {2}demo .*exit 99/);
     expect(reason).toMatch(/long\.example: the certificate is not trusted \(self-signed certificate\), 119 of 119 errors$/);
-    expect(remedy).toMatch(/NODE_EXTRA_CA_CERTS=FILE.*`insecureTls: true`/);
+    expect(expectedHint).toMatch(/NODE_EXTRA_CA_CERTS=FILE.*`insecureTls: true`/);
     expect(report).toBe('    report  runs/2026-11-24T16-00-00-demo');
     expect(lines).toContainEqual(expect.stringContaining(example));
   });
@@ -177,12 +177,12 @@ describe('the description of a cause', () => {
       'serverName',
     ],
     ['register-connect-refused', 'at shop.example: ECONNREFUSED', 'connection refused', 'start the service'],
-  ])('%s', (cause, example, text, remedy) => {
+  ])('%s', (cause, example, text, expectedHint) => {
     expect(diagnoseError({ cause, example })).toMatchObject({
       isNoResponse: true,
       text,
       address: 'shop.example',
-      hint: expect.stringContaining(remedy),
+      hint: expect.stringContaining(expectedHint),
     });
   });
 
@@ -190,8 +190,8 @@ describe('the description of a cause', () => {
     ['timeout', 'home at shop.example: no connection within 5000 ms', 'connection timed out', 'firewall'],
     ['connect-timeout', 'at shop.example: no connection within 5000 ms', 'connection timed out', 'firewall'],
     ['connect-timeout', 'at shop.example: no answer to the upgrade within 5000 ms', 'no response to the WebSocket handshake', 'hung'],
-  ])('%s: %s', (cause, example, text, remedy) => {
-    expect(diagnoseError({ cause, example })).toMatchObject({ isNoResponse: true, text, hint: expect.stringContaining(remedy) });
+  ])('%s: %s', (cause, example, text, expectedHint) => {
+    expect(diagnoseError({ cause, example })).toMatchObject({ isNoResponse: true, text, hint: expect.stringContaining(expectedHint) });
   });
 
   it.each([
@@ -213,16 +213,19 @@ describe('the description of a cause', () => {
 });
 
 it('an error example omits the repeated address and the advice of Node, and is never empty', () => {
-  const place = '127.0.0.1:8099';
-  expect(networkDetail({ message: `connect ECONNREFUSED ${place}` }, place)).toBe('connect ECONNREFUSED');
-  const advised = 'self-signed certificate; if the root CA is installed locally, try running Node.js with --use-system-ca';
-  expect(networkDetail({ message: advised }, place)).toBe('self-signed certificate');
-  expect(networkDetail({ message: '', code: 'ECONNREFUSED' }, place)).toBe('ECONNREFUSED');
+  const address = '127.0.0.1:8099';
+  expect(networkDetail({ message: `connect ECONNREFUSED ${address}` }, address)).toBe('connect ECONNREFUSED');
+  const messageWithAdvice = 'self-signed certificate; if the root CA is installed locally, try running Node.js with --use-system-ca';
+  expect(networkDetail({ message: messageWithAdvice }, address)).toBe('self-signed certificate');
+  expect(networkDetail({ message: '', code: 'ECONNREFUSED' }, address)).toBe('ECONNREFUSED');
 });
 
 it.each([
   ['register-timeout', 'GRQ at [::1]:1720: no answer of the gatekeeper', 'UDP'],
   ['connect-refused', '[::1]:1720: ECONNREFUSED; called 8000', 'port'],
-])('%s in H.323 has an address and a hint', (cause, example, remedy) => {
-  expect(diagnoseError({ cause, example })).toMatchObject({ address: '[::1]:1720', unresponsiveHint: expect.stringContaining(remedy) });
+])('%s in H.323 has an address and a hint', (cause, example, expectedHint) => {
+  expect(diagnoseError({ cause, example })).toMatchObject({
+    address: '[::1]:1720',
+    unresponsiveHint: expect.stringContaining(expectedHint),
+  });
 });

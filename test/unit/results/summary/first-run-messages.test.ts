@@ -13,12 +13,12 @@ import { sampleAggregate, sampleDashboardFacts } from '../../../support/results/
 it('no threshold is shown as failed while the swarm forms', () => {
   const counted = { selector: 'http_reqs', expression: 'rate>10', unit: 'count', observed: 0, limit: 10, abortOnFail: false } as const;
   const thresholds: ThresholdResult[] = [{ ...counted, state: 'fail' }];
-  const troublesIn = (phase: 'forming' | 'claiming' | 'running') =>
+  const thresholdProblemsOf = (phase: 'forming' | 'claiming' | 'running') =>
     dashboardView(sampleAggregate(2), sampleDashboardFacts({ phase, thresholds })).troubles.filter(({ text }) =>
       text.startsWith('threshold'),
     );
-  expect([troublesIn('forming'), troublesIn('claiming')]).toEqual([[], []]);
-  expect(troublesIn('running')).toHaveLength(1);
+  expect([thresholdProblemsOf('forming'), thresholdProblemsOf('claiming')]).toEqual([[], []]);
+  expect(thresholdProblemsOf('running')).toHaveLength(1);
 });
 
 it('a service that resets every connection gets a hint about TLS', () => {
@@ -38,8 +38,8 @@ it.each([
   ['status-404', 'offer answered 404 404 page not found', '/NAME/whep'],
   ['dtls-closed', '', 'when the publisher leaves'],
   ['restart-refused', '', 'ice.restartEvery'],
-])('%s from a media server has a hint', (cause, example, remedy) => {
-  expect(diagnoseError({ cause, example }).hint).toContain(remedy);
+])('%s from a media server has a hint', (cause, example, expectedHint) => {
+  expect(diagnoseError({ cause, example }).hint).toContain(expectedHint);
 });
 
 it('a request with a body and no method is sent as a GET, with a warning', async () => {

@@ -14,7 +14,7 @@ const SECONDS = 30;
 const HEALTH = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
 
 /** `ownedAt` returns the load that each node owns in a second. The windows of the nodes start at different offsets. */
-function missingIn(planned: (second: number) => number, ownedAt: (second: number) => readonly number[]) {
+function missingLoadFor(planned: (second: number) => number, ownedAt: (second: number) => readonly number[]) {
   const aggregate = createAggregate({ isWinner: () => true });
   for (let second = -1; second <= SECONDS; second++) {
     for (const [node, owned] of ownedAt(second).entries()) {
@@ -28,18 +28,18 @@ function missingIn(planned: (second: number) => number, ownedAt: (second: number
   const plannedCurve = { stepMs: 1000, total: active, groups: [{ name: 'g', active }] };
   return missingLoad(aggregate, { t0SwarmMs: T0_MS, endSwarmMs: T0_MS + SECONDS * 1000, plannedCurve }).get('g');
 }
-const isOn = (second: number): boolean => second >= 0 && second < SECONDS;
+const isDuringLoad = (second: number): boolean => second >= 0 && second < SECONDS;
 
 it('is zero when two nodes share the load, also during ramps and steps', () => {
-  const ramp = (second: number): number => (isOn(second) ? Math.min(20, second * 4, (SECONDS - second) * 4) : 0);
-  expect(missingIn(ramp, (second) => [ramp(second) / 2, ramp(second) / 2])).toBeUndefined();
-  const step = (second: number): number => (isOn(second) ? (second < 15 ? 4 : 40) : 0);
-  expect(missingIn(step, (second) => [step(second - 1) / 2, step(second) / 2])).toBeUndefined();
+  const ramp = (second: number): number => (isDuringLoad(second) ? Math.min(20, second * 4, (SECONDS - second) * 4) : 0);
+  expect(missingLoadFor(ramp, (second) => [ramp(second) / 2, ramp(second) / 2])).toBeUndefined();
+  const step = (second: number): number => (isDuringLoad(second) ? (second < 15 ? 4 : 40) : 0);
+  expect(missingLoadFor(step, (second) => [step(second - 1) / 2, step(second) / 2])).toBeUndefined();
 });
 
 it('is the load of a lost node until others take it over', () => {
-  const share = (second: number): number[] => (isOn(second) ? (second < 10 ? [10, 10] : second < 16 ? [10] : [20]) : [0]);
-  const found = missingIn((second) => (isOn(second) ? 20 : 0), share);
+  const ownedByNode = (second: number): number[] => (isDuringLoad(second) ? (second < 10 ? [10, 10] : second < 16 ? [10] : [20]) : [0]);
+  const found = missingLoadFor((second) => (isDuringLoad(second) ? 20 : 0), ownedByNode);
   expect(found).toMatchObject({ endpoints: 10 });
   expect(found?.seconds).toBeGreaterThanOrEqual(6);
   expect(found?.seconds).toBeLessThanOrEqual(7);
@@ -59,20 +59,20 @@ it('is zero in the gaps that a clock step leaves between windows', () => {
 });
 
 it('is a fraction of the evaluated time, which excludes the edges of a short group', () => {
-  const short = (second: number): number => (second >= 0 && second < 12 ? 12 : 0);
-  const third = missingIn(short, (second) => (short(second) === 0 ? [0] : second < 6 ? [6, 6] : [8]));
-  expect(Math.abs((third?.share ?? 0) - 1 / 6)).toBeLessThan(0.03);
+  const shortGroup = (second: number): number => (second >= 0 && second < 12 ? 12 : 0);
+  const missing = missingLoadFor(shortGroup, (second) => (shortGroup(second) === 0 ? [0] : second < 6 ? [6, 6] : [8]));
+  expect(Math.abs((missing?.share ?? 0) - 1 / 6)).toBeLessThan(0.03);
 });
 
 it.each([
   ['declared lost only after the load had ended', 'lost', SECONDS, 'node-lost'],
   ['restarted before it was declared lost', 'finished', 25, 'node-lost'],
   ['alive throughout', 'finished', 18, 'other-programs'],
-] as const)('has the right cause when its node was %s', (_what, state, backAtS, cause) => {
+] as const)('has the right cause when its node was %s', (_what, state, returnAtS, cause) => {
   const aggregate = createAggregate({ isWinner: () => true });
-  const seconds = Array.from({ length: SECONDS }, (_, second) => second).filter((second) => second < 18 || second >= backAtS);
+  const seconds = Array.from({ length: SECONDS }, (_, second) => second).filter((second) => second < 18 || second >= returnAtS);
   for (const [index, second] of seconds.entries()) {
-    const tainted = second === 3 ? ['other programs used the CPU'] : second === backAtS && backAtS > 18 ? ['node restarted'] : [];
+    const tainted = second === 3 ? ['other programs used the CPU'] : second === returnAtS && returnAtS > 18 ? ['node restarted'] : [];
     const load = [{ owned: second < 18 ? 10 : 0, started: second === 0 ? 10 : 0 }];
     addWindowToAggregate(aggregate, 'n0', makeWindow({ number: index + 1, startMs: T0_MS + second * 1000, load, tainted }));
   }

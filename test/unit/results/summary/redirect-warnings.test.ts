@@ -10,11 +10,11 @@ import { makeWindow } from '../../../support/results/windows.ts';
 function warningsFor(requests: Readonly<Record<string, readonly [to: string, count: number] | null>>): string[] {
   const statistics = createStatistics();
   const recorder = statistics.tagged({ group: 'people' });
-  for (const [name, led] of Object.entries(requests)) {
+  for (const [name, redirect] of Object.entries(requests)) {
     recorder.counter('http_reqs', { name, status: '200' }).add(100);
-    if (led === null) continue;
-    recorder.counter('http_reqs', { name, status: '302' }).add(led[1]);
-    recorder.counter('http_reqs_redirected', { name, to: led[0] }).add(led[1]);
+    if (redirect === null) continue;
+    recorder.counter('http_reqs', { name, status: '302' }).add(redirect[1]);
+    recorder.counter('http_reqs_redirected', { name, to: redirect[0] }).add(redirect[1]);
   }
   const aggregate = createAggregate({ isWinner: () => true });
   addWindowToAggregate(aggregate, 'node-1', {
@@ -46,12 +46,12 @@ it.each<[string, Parameters<typeof warningsFor>[0], string[]]>([
   ['a journey follows an expected redirect', { 'GET /': null, 'POST /order': ['http://h/thanks', 100] }, []],
   ['a journey performs its own login', { 'GET /': ['http://h/login', 100], 'POST /login': ['http://h/home', 100] }, []],
   ['a redirect is rare', { 'GET /': ['http://h/home', 1] }, []],
-])('%s', (_, requests, wanted) => {
-  expect(warningsFor(requests)).toEqual(wanted);
+])('%s', (_, requests, expected) => {
+  expect(warningsFor(requests)).toEqual(expected);
 });
 
 it('recognizes a login page by its URL', () => {
-  const are = ['/login', '/wp-login.php?x=1', '/Account/LogOn', '/oauth2/authorize', '/auth', '/sessions/session/new'];
-  const areNone = ['/', '/blog/insights', '/cataloginfo', '/authors', '/home?next=/login', '/signing'];
-  expect([...are, ...areNone].filter(isLoginPage)).toEqual(are);
+  const loginPages = ['/login', '/wp-login.php?x=1', '/Account/LogOn', '/oauth2/authorize', '/auth', '/sessions/session/new'];
+  const otherPages = ['/', '/blog/insights', '/cataloginfo', '/authors', '/home?next=/login', '/signing'];
+  expect([...loginPages, ...otherPages].filter(isLoginPage)).toEqual(loginPages);
 });

@@ -13,11 +13,11 @@ const METRICS: readonly MetricDeclaration[] = [
   { name: 'rooms_open', kind: 'gauge', unit: 'count', help: '' },
 ];
 
-function threshold(selectorText: string, expressionText: string, more: Partial<Threshold> = {}): Threshold {
+function threshold(selectorText: string, expressionText: string, overrides: Partial<Threshold> = {}): Threshold {
   const selector = parseSelector(selectorText);
   const expression = parseExpression(expressionText);
   if (!selector.ok || !expression.ok) throw new Error(`bad threshold in a test: ${selectorText} ${expressionText}`);
-  return { ...selector.value, ...expression.value, selectorText, expressionText, abortOnFail: false, delayAbortEvalMs: 0, ...more };
+  return { ...selector.value, ...expression.value, selectorText, expressionText, abortOnFail: false, delayAbortEvalMs: 0, ...overrides };
 }
 
 /** Two nodes and two groups, with durations of 1 to 100 ms for viewers and 1000 ms for speakers. */
@@ -110,20 +110,20 @@ it('computes the peak of concurrent endpoints, and ignores seconds without load'
   ] as const) {
     for (let number = 1; number <= 8; number++) {
       const level = number < 8 ? 5 : 0;
-      const highest: Series[] = ['ep_active', 'ep_planned'].map((metric) => ({
+      const peakSeries: Series[] = ['ep_active', 'ep_planned'].map((metric) => ({
         metric,
         tags: {},
         data: { kind: 'gauge', last: level, min: level, max: number === 3 ? 50 : level },
       }));
       const window = makeWindow({ number, startMs: number * 1000 + phaseMs, load: [{ owned: level, active: level }] });
-      addWindowToAggregate(aggregate, node, { ...window, series: highest });
+      addWindowToAggregate(aggregate, node, { ...window, series: peakSeries });
     }
   }
-  const wanted = ['max==100', 'min==10', 'value==0'].flatMap((expression) => [
+  const thresholds = ['max==100', 'min==10', 'value==0'].flatMap((expression) => [
     threshold('ep_active', expression),
     threshold('ep_planned', expression),
   ]);
-  const results = evaluateThresholds(aggregate, wanted, { elapsedMs: 8000, metrics: METRICS });
+  const results = evaluateThresholds(aggregate, thresholds, { elapsedMs: 8000, metrics: METRICS });
   expect(results.map(({ observed }) => observed)).toEqual([100, 100, 10, 10, 0, 0]);
 });
 
@@ -135,18 +135,20 @@ describe('abortOnFail', () => {
   });
 
   it('waits for a growing value to reach a lower limit, but aborts immediately when it exceeds an upper limit', () => {
-    const stands = (expression: string) => {
-      const asked = threshold('http_req_duration', expression, { abortOnFail: true });
-      const facts = { elapsedMs: 2000, metrics: METRICS };
-      return [abortingThreshold(aggregateOfTwo(), [asked], facts) !== null, evaluateSettled(aggregateOfTwo(), [asked], facts).length];
+    const abortsAndSettledCount = (expression: string) => {
+      const tested = threshold('http_req_duration', expression, { abortOnFail: true });
+      const context = { elapsedMs: 2000, metrics: METRICS };
+      return [abortingThreshold(aggregateOfTwo(), [tested], context) !== null, evaluateSettled(aggregateOfTwo(), [tested], context).length];
     };
-    for (const later of ['count>1000000', 'count>=1000000', 'count==1000000', 'max>1000000']) expect(stands(later)).toEqual([false, 0]);
-    for (const never of ['count<1', 'count==0', 'max<0', 'p(95)>1000000']) expect(stands(never)).toEqual([true, 1]);
+    for (const pendingExpression of ['count>1000000', 'count>=1000000', 'count==1000000', 'max>1000000'])
+      expect(abortsAndSettledCount(pendingExpression)).toEqual([false, 0]);
+    for (const breachedExpression of ['count<1', 'count==0', 'max<0', 'p(95)>1000000'])
+      expect(abortsAndSettledCount(breachedExpression)).toEqual([true, 1]);
   });
 
   it('never aborts for a threshold without the flag, or for missing samples', () => {
-    const gentle = { ...failing, abortOnFail: false };
-    const silent = threshold('http_req_duration{group:unknown}', 'p(95)<1', { abortOnFail: true });
-    expect(abortingThreshold(aggregateOfTwo(), [gentle, silent], { elapsedMs: 60_000, metrics: METRICS })).toBeNull();
+    const nonAborting = { ...failing, abortOnFail: false };
+    const withoutSamples = threshold('http_req_duration{group:unknown}', 'p(95)<1', { abortOnFail: true });
+    expect(abortingThreshold(aggregateOfTwo(), [nonAborting, withoutSamples], { elapsedMs: 60_000, metrics: METRICS })).toBeNull();
   });
 });

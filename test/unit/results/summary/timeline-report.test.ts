@@ -52,14 +52,14 @@ describe('the timeline', () => {
     const all = createHistogram();
     for (const value of [...fast, ...slow]) recordInHistogram(all, value);
     const { overall = [], metrics } = timelineReport(aggregateOf(), 0);
-    const [one] = overall;
+    const [overallMetric] = overall;
     expect(overall.map(({ metric, group }) => [metric, group])).toEqual([[METRIC, '*']]);
-    expect(one?.perS).toEqual([12, 12, 12, 9]);
-    expect(one?.p50?.[0]).toBe(valueAtPercentile(all, 50));
-    expect(one?.p99?.[0]).toBe(valueAtPercentile(all, 99));
+    expect(overallMetric?.perS).toEqual([12, 12, 12, 9]);
+    expect(overallMetric?.p50?.[0]).toBe(valueAtPercentile(all, 50));
+    expect(overallMetric?.p99?.[0]).toBe(valueAtPercentile(all, 99));
     const p50s = metrics.filter(({ metric }) => metric === METRIC).map(({ p50 }) => p50?.[0] ?? 0);
     expect(
-      p50s.every((p50) => p50 !== one?.p50?.[0]),
+      p50s.every((p50) => p50 !== overallMetric?.p50?.[0]),
       "the overall value differs from each group's",
     ).toBe(true);
   });

@@ -19,7 +19,7 @@ const group = (changes: Partial<GroupVerdictFacts> = {}): GroupVerdictFacts => (
   ...changes,
 });
 const groups = (...changes: Partial<GroupVerdictFacts>[]): Pick<VerdictFacts, 'groups'> => ({ groups: changes.map(group) });
-const missing = (share: number) => groups({ missing: { share, seconds: 9, endpoints: 24 } });
+const missing = (fraction: number) => groups({ missing: { share: fraction, seconds: 9, endpoints: 24 } });
 
 const result = (state: ThresholdResult['state']): ThresholdResult => ({
   selector: 'http_req_duration',
@@ -211,12 +211,17 @@ describe('the verdict', () => {
   });
 
   it('lists the commands that changed the load before its end', () => {
-    const order = (group: string, factor: number, atMs: number) => ({ group, factor, atMs });
-    const orders = [order('*', 0, 8_000), order('*', 1, 14_000), order('phones', 0.5, 15_000), order('*', 0, 30_000)];
-    expect(scaleCommandsText(orders, 30_000)).toBe(
+    const scaleCommand = (group: string, factor: number, atMs: number) => ({ group, factor, atMs });
+    const commands = [
+      scaleCommand('*', 0, 8_000),
+      scaleCommand('*', 1, 14_000),
+      scaleCommand('phones', 0.5, 15_000),
+      scaleCommand('*', 0, 30_000),
+    ];
+    expect(scaleCommandsText(commands, 30_000)).toBe(
       'the load is paused from 8 s, the load is back to the plan from 14 s, phones is scaled x0.5 from 15 s',
     );
-    expect(scaleCommandsText(orders, 8_000)).toBe('');
+    expect(scaleCommandsText(commands, 8_000)).toBe('');
   });
 
   it('has a row for every end reason except completed, with notes last and unique codes', () => {

@@ -19,8 +19,8 @@ import { sampleFacts } from '../../../support/results/sample-run.ts';
 import { makeWindow } from '../../../support/results/windows.ts';
 
 function windowOf(series: readonly Series[], index = 0): Window {
-  const read = decodeWindow(encodeWindow({ ...makeWindow({ number: index + 1 }), series }));
-  return read.ok ? read.value : expect.fail(read.problems[0]?.message);
+  const decoded = decodeWindow(encodeWindow({ ...makeWindow({ number: index + 1 }), series }));
+  return decoded.ok ? decoded.value : expect.fail(decoded.problems[0]?.message);
 }
 
 function reportOf(deltas: readonly Series[][]) {
@@ -76,16 +76,16 @@ it.each([
   [[4.2, 4.2, 1], 1, null],
   [[3.9, 3.9, 4.4], 0, 'webrtc_mos'],
   [[1, 1], 10, 'webrtc_frozen'],
-])('browsers with MOS %j, frozen %i of 100, differ from flawless protocol-level participants in %s', (scores, frozen, unlike) => {
+])('browsers with MOS %j, frozen %i of 100, differ from flawless protocol-level participants in %s', (scores, frozen, differingMetric) => {
   const statistics = createStatistics();
   for (const score of scores) statistics.trend('webrtc_mos', { group: 'browser' }).record(score);
   for (const score of [4.4, 4.4, 4.4]) statistics.trend('webrtc_mos', { group: 'webrtc' }).record(score);
   statistics.rate('webrtc_frozen', { group: 'browser' }).add(true, frozen);
   for (const group of ['browser', 'webrtc']) statistics.rate('webrtc_frozen', { group }).add(false, 100 - frozen);
   const { summary, text } = reportOf([statistics.snapshot().series]);
-  const remark = summary.verdict.reasons.find(({ code }) => code === 'remarks')?.message;
-  expect(remark?.split('differ in ')[1] ?? null).toBe(unlike);
-  expect(text).toContain(unlike === null ? 'simulated participants match' : 'simulated participants do not match');
+  const note = summary.verdict.reasons.find(({ code }) => code === 'remarks')?.message;
+  expect(note?.split('differ in ')[1] ?? null).toBe(differingMetric);
+  expect(text).toContain(differingMetric === null ? 'simulated participants match' : 'simulated participants do not match');
 });
 
 it('reports why connections used the fallback', () => {
@@ -93,8 +93,8 @@ it('reports why connections used the fallback', () => {
   statistics.counter('webrtc_connections', { group: 'room' }).add(2);
   statistics.counter('webrtc_fallback', { group: 'room', reason: 'no koffi' }).add(1);
   const { aggregate } = reportOf([statistics.snapshot().series]);
-  const remarks = runNotesOf(aggregate, [{ group: 'room', type: 'webrtc' }], [{ type: 'webrtc', metrics: visitMetrics }], []);
-  expect(remarks).toEqual([expect.stringMatching(/^50.* fell back to node-datachannel: no koffi \(room\)$/)]);
+  const notes = runNotesOf(aggregate, [{ group: 'room', type: 'webrtc' }], [{ type: 'webrtc', metrics: visitMetrics }], []);
+  expect(notes).toEqual([expect.stringMatching(/^50.* fell back to node-datachannel: no koffi \(room\)$/)]);
 });
 
 it('lists the kinds of unexpected H.323 events', () => {

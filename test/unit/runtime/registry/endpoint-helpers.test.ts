@@ -61,8 +61,8 @@ it.each(['', '$.', 'a..b', 'a[', 'a[x]', 'a b', '$.*', '$..a'])('rejects the pat
 
 it('draws non-negative think times with the expected mean', () => {
   const rng = createRng(7);
-  const mean = (written: unknown): number => {
-    const think = thinkSchema.parse(written);
+  const mean = (input: unknown): number => {
+    const think = thinkSchema.parse(input);
     const drawn = Array.from({ length: 4000 }, () => drawThinkMs(think, rng.float));
     expect(Math.min(...drawn)).toBeGreaterThanOrEqual(0);
     return drawn.reduce((sum, each) => sum + each, 0) / drawn.length;
@@ -79,11 +79,11 @@ it.each([
   ['2xx', 300, false],
   ['200-204', 204, true],
   [[201, '4xx'], 404, true],
-])('status %j includes %i: %s', (written, status, is) => expect(isStatusIn(status, statusesSchema.parse(written))).toBe(is));
+])('status %j includes %i: %s', (input, status, isIncluded) => expect(isStatusIn(status, statusesSchema.parse(input))).toBe(isIncluded));
 
 describe('checks', () => {
   const text = JSON.stringify({ ok: true, n: 5, list: [{ id: 'x1' }] });
-  const answer: CheckedResponse = {
+  const response: CheckedResponse = {
     status: 200,
     headers: () => ({ 'content-type': 'application/json', vary: ['a', 'b'] }),
     text,
@@ -105,23 +105,23 @@ describe('checks', () => {
     [{ bodyMatches: 'no{2}pe' }, false, 'body matches no{2}pe'],
     [{ durationBelow: '100ms' }, false, 'duration below 100ms'],
     [{ name: 'own', durationBelow: '1s' }, true, 'own'],
-  ])('%j', (written, holds, name) => {
-    const check = compileCheck(checkSchema.parse(written), createStatistics());
-    expect([check.passes(answer), check.name]).toEqual([holds, name]);
+  ])('%j', (input, passes, name) => {
+    const check = compileCheck(checkSchema.parse(input), createStatistics());
+    expect([check.passes(response), check.name]).toEqual([passes, name]);
   });
 
   it.each([{ status: 200, bodyContains: 'x' }, {}, { status: 200, equals: 1 }, { json: 'a..b' }, { bodyMatches: '(' }])(
     'rejects %j',
-    (written) => expect(checkSchema.safeParse(written).success).toBe(false),
+    (input) => expect(checkSchema.safeParse(input).success).toBe(false),
   );
 
   it('captures text, or undefined if nothing matches', () => {
-    const take = (options: object): string | undefined => compileCapture('c', options).extract(answer);
-    expect(take({ json: '$.n' })).toBe('5');
-    expect(take({ json: '$.gone' })).toBeUndefined();
-    expect(take({ header: 'Content-Type' })).toBe('application/json');
-    expect(take({ regex: '"id":"(\\w+)"' })).toBe('x1');
-    expect(take({ regex: 'nothing' })).toBeUndefined();
+    const capture = (options: object): string | undefined => compileCapture('c', options).extract(response);
+    expect(capture({ json: '$.n' })).toBe('5');
+    expect(capture({ json: '$.gone' })).toBeUndefined();
+    expect(capture({ header: 'Content-Type' })).toBe('application/json');
+    expect(capture({ regex: '"id":"(\\w+)"' })).toBe('x1');
+    expect(capture({ regex: 'nothing' })).toBeUndefined();
   });
 });
 
@@ -149,7 +149,7 @@ it.each([
   ['http://h/a/../b', { origin: 'http://h', path: '/b' }],
   ['ftp://h/', undefined],
   ['nonsense', undefined],
-])('splits %s', (url, place) => expect(splitUrl(url)).toEqual(place));
+])('splits %s', (url, expected) => expect(splitUrl(url)).toEqual(expected));
 
 it('resolves a Location as browsers do', () => {
   const from = { origin: 'http://h:1', path: '/a/b?c' };
@@ -165,14 +165,14 @@ it('splits a stream into the same lines for any chunking', () => {
       fc.integer({ min: 1, max: 7 }),
       (lines, size) => {
         const bytes = Buffer.from(lines.map((line) => `${line}\n`).join(''));
-        const got: string[] = [];
+        const received: string[] = [];
         const splitter = createLineSplitter(
           1000,
-          (line) => got.push(line),
-          () => got.push('TOO LONG'),
+          (line) => received.push(line),
+          () => received.push('TOO LONG'),
         );
         for (let from = 0; from < bytes.length; from += size) splitter.push(bytes.subarray(from, from + size));
-        expect(got).toEqual(lines);
+        expect(received).toEqual(lines);
       },
     ),
   );
@@ -215,9 +215,9 @@ it.each([
   [{ code: 'DEPTH_ZERO_SELF_SIGNED_CERT' }, 'target tls'],
   [{ code: 'E_ODD_ONE' }, 'target e-odd-one'],
   [{}, 'target error'],
-])('cause of %j', (error, says) => {
+])('cause of %j', (error, expected) => {
   const { side, cause } = networkCause(error);
-  expect(`${side} ${cause}`).toBe(says);
+  expect(`${side} ${cause}`).toBe(expected);
 });
 
 describe('admission', () => {

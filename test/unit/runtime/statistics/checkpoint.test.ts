@@ -31,10 +31,10 @@ const log = { info: () => {}, warn: vi.fn(), error: () => {}, flush: () => {}, t
 const sample = sampleFacts({ t0SwarmMs: 1000, endSwarmMs: 41_000, seconds: 40, missing: [], events: [] });
 const [anna, bert] = ['a', 'b'].map((node) => ({ ...sample.nodes[1], node, name: node, labels: { region: node }, windowLast: 40 }));
 
-function writeFacts(changed: object = {}, claimsLost: string[] = []): void {
+function writeFacts(overrides: object = {}, claimsLost: string[] = []): void {
   writeFileSync(
     pathOf(RUN_FILES.facts),
-    JSON.stringify({ factsVersion: 1, facts: { ...sample, nodes: [anna, bert], ...changed }, claimsLost }),
+    JSON.stringify({ factsVersion: 1, facts: { ...sample, nodes: [anna, bert], ...overrides }, claimsLost }),
   );
 }
 
@@ -50,18 +50,18 @@ const all = Array.from({ length: 80 }, (_, index) => {
   const [node, number] = [index % 2 === 0 ? 'a' : 'b', 1 + (index >> 1)];
   const isBad = index % 7 === 0;
   const errors = [{ side: 'target', group: 'viewers', cause: 'reset', count: 3, example: 'x' } as const];
-  const sketch = { number, startMs: number * 1000, durations: { viewers: [1, 1 + index / 100] }, load: [{ active: 5, claims: ['0.0'] }] };
-  const made = makeWindow({ ...sketch, gauge: index, ...(isBad ? { errors, tainted: ['busy'] } : {}) });
-  const window = { ...made, series: [...made.series, ...meetingRows('viewers', [0, 70], isBad ? [70] : [])] };
+  const spec = { number, startMs: number * 1000, durations: { viewers: [1, 1 + index / 100] }, load: [{ active: 5, claims: ['0.0'] }] };
+  const base = makeWindow({ ...spec, gauge: index, ...(isBad ? { errors, tainted: ['busy'] } : {}) });
+  const window = { ...base, series: [...base.series, ...meetingRows('viewers', [0, 70], isBad ? [70] : [])] };
   return { node, window, record: windowRecord(node, { number, payload: encodeWindow(window) }) };
 });
-const append = (some: typeof all, path = pathOf(RUN_FILES.windows)): void =>
-  appendFileSync(path, Buffer.concat(some.map(({ record }) => record)));
+const append = (windows: typeof all, path = pathOf(RUN_FILES.windows)): void =>
+  appendFileSync(path, Buffer.concat(windows.map(({ record }) => record)));
 
 async function coordinate(first: typeof all, init: Partial<CheckpointerInit> = {}) {
   const aggregate = createAggregate(readFacts(pathOf()).terms.rules);
   const runFolder = { path: pathOf(), flush: () => {} };
-  const keeper = new Checkpointer({
+  const checkpointer = new Checkpointer({
     clock,
     log,
     runFolder,
@@ -71,34 +71,35 @@ async function coordinate(first: typeof all, init: Partial<CheckpointerInit> = {
     windowsMin: 2,
     ...init,
   });
-  const add = (some: typeof all): void => {
-    for (const { node, window } of some) if (addWindowToAggregate(aggregate, node, window) === 'absorbed') keeper.add(node, window);
-    append(some);
+  const add = (windows: typeof all): void => {
+    for (const { node, window } of windows)
+      if (addWindowToAggregate(aggregate, node, window) === 'absorbed') checkpointer.add(node, window);
+    append(windows);
   };
   // The first window arrives before the metric sources are loaded.
   add(first.slice(0, 1));
-  await keeper.prepare();
+  await checkpointer.prepare();
   add(first.slice(1));
-  return { keeper, add, aggregate };
+  return { store: checkpointer, add, aggregate };
 }
-const finished = async (...given: Parameters<typeof coordinate>): Promise<void> => (await coordinate(...given)).keeper.finish();
+const finished = async (...args: Parameters<typeof coordinate>): Promise<void> => (await coordinate(...args)).store.finish();
 
-async function read(options: AggregateRunOptions = {}, where = pathOf()) {
+async function read(options: AggregateRunOptions = {}, location = pathOf()) {
   let stderrText = '';
   const stderr = vi.spyOn(process.stderr, 'write').mockImplementation((text) => {
     stderrText += text;
     return true;
   });
-  const run = await openRun(where, {}, options).finally(() => stderr.mockRestore());
+  const run = await openRun(location, {}, options).finally(() => stderr.mockRestore());
   if (!run.ok) throw new Error(run.problems[0]?.message);
   return { run: run.value, resumed: run.value.windowsResumed, told: stderrText };
 }
 
-async function expectAsRaw(resumed: number, where = pathOf()): Promise<void> {
-  const [quick, raw] = [await read({}, where), await read({ raw: true }, where)];
-  expect([quick.resumed, quick.told, raw.resumed]).toEqual([resumed, '', 0]);
-  expect(analyzeRun(quick.run, quick.run.details)).toEqual(analyzeRun(raw.run, raw.run.details));
-  expect(quick.run.watched).toEqual(raw.run.watched);
+async function expectAsRaw(resumed: number, location = pathOf()): Promise<void> {
+  const [fromCheckpoint, raw] = [await read({}, location), await read({ raw: true }, location)];
+  expect([fromCheckpoint.resumed, fromCheckpoint.told, raw.resumed]).toEqual([resumed, '', 0]);
+  expect(analyzeRun(fromCheckpoint.run, fromCheckpoint.run.details)).toEqual(analyzeRun(raw.run, raw.run.details));
+  expect(fromCheckpoint.run.watched).toEqual(raw.run.watched);
 }
 
 /** Uploads each node's folder to a store, including the node's own windows that `isUploaded` selects. */
@@ -122,10 +123,10 @@ describe('merged windows yield the same analysis as raw windows', () => {
     all.map(({ node, window }) => framed(node, window)),
     MERGE_ALL,
   ).flat();
-  const writeMerged = (some: typeof merged): void =>
-    writeFileSync(pathOf(RUN_FILES.windows), Buffer.concat(some.map(({ node, frame }) => windowRecord(node, frame))));
-  async function analysisOf(where = pathOf()) {
-    const { run } = await read({}, where);
+  const writeMerged = (windows: typeof merged): void =>
+    writeFileSync(pathOf(RUN_FILES.windows), Buffer.concat(windows.map(({ node, frame }) => windowRecord(node, frame))));
+  async function analysisOf(location = pathOf()) {
+    const { run } = await read({}, location);
     const { summary, ...analysis } = analyzeRun(run, run.details);
     return { ...analysis, summary: { ...summary, files: [], artifacts: null, verdict: summary.verdict.exit }, watched: run.watched };
   }
@@ -151,17 +152,17 @@ describe('merged windows yield the same analysis as raw windows', () => {
 
 describe('the report matches the raw windows', () => {
   it('from the final checkpoint, which replaces earlier ones', async () => {
-    const { keeper, add } = await coordinate(all.slice(0, 30));
-    void keeper.writeIfDue();
+    const { store: checkpointer, add } = await coordinate(all.slice(0, 30));
+    void checkpointer.writeIfDue();
     add(all.slice(30));
-    await keeper.finish();
+    await checkpointer.finish();
     expect(readdirSync(pathOf()).sort()).toEqual([RUN_FILES.checkpoint, RUN_FILES.facts, RUN_FILES.windows]);
     await expectAsRaw(80);
   });
 
   it('from a mid-run checkpoint followed by late, duplicate and truncated windows, with or without facts', async () => {
-    const { keeper, add } = await coordinate(all.slice(1, 75));
-    const writing = keeper.writeIfDue();
+    const { store: checkpointer, add } = await coordinate(all.slice(1, 75));
+    const writing = checkpointer.writeIfDue();
     add([...all.slice(75), ...all.slice(0, 2)]);
     await writing;
     appendFileSync(pathOf(RUN_FILES.windows), all[0]!.record.subarray(0, 30));
@@ -189,7 +190,8 @@ describe('the report matches the raw windows', () => {
 
 describe('a checkpoint is rejected', () => {
   const few = all.slice(0, 4);
-  const change = (name: string, how: (bytes: Buffer) => Uint8Array) => () => writeFileSync(pathOf(name), how(readFileSync(pathOf(name))));
+  const change = (name: string, transform: (bytes: Buffer) => Uint8Array) => () =>
+    writeFileSync(pathOf(name), transform(readFileSync(pathOf(name))));
   it.each([
     ['damaged', change(RUN_FILES.checkpoint, (bytes) => bytes.with(500, bytes[500]! ^ 1))],
     ['damaged', change(RUN_FILES.checkpoint, (bytes) => bytes.subarray(0, 0))],
@@ -199,11 +201,11 @@ describe('a checkpoint is rejected', () => {
     ['different locations', () => writeFacts({ nodes: [anna, { ...bert, labels: {} }] })],
     ['different locations', () => writeFacts({ types: [] })],
     ['when the run had none', () => writeFacts({ t0SwarmMs: 9000 })],
-  ])('%s (%#)', async (why, invalidate) => {
+  ])('%s (%#)', async (reason, invalidate) => {
     await finished(few);
     invalidate();
     const { told: stderrText, resumed } = await read();
-    expect(stderrText).toContain(why);
+    expect(stderrText).toContain(reason);
     expect(resumed).toBe(0);
   });
 
@@ -242,19 +244,19 @@ describe('a coordinator', () => {
     [1000, false],
   ])('after a checkpoint that blocked for %i ms, writes another during the run: %s', async (stallMs, isWritten) => {
     const nowMs = vi.fn(() => stallMs).mockReturnValueOnce(0);
-    const { keeper, add } = await coordinate(all.slice(0, 20), { clock: { nowMs } });
-    await keeper.writeIfDue();
+    const { store: checkpointer, add } = await coordinate(all.slice(0, 20), { clock: { nowMs } });
+    await checkpointer.writeIfDue();
     rmSync(pathOf(RUN_FILES.localCheckpoint));
     add(all.slice(20, 40));
-    await keeper.writeIfDue();
+    await checkpointer.writeIfDue();
     expect(existsSync(pathOf(RUN_FILES.localCheckpoint))).toBe(isWritten);
   });
 
   it('skips a mid-run checkpoint that would block long enough to lose the lease', async () => {
-    const { keeper, aggregate } = await coordinate(all.slice(0, 20));
+    const { store: checkpointer, aggregate } = await coordinate(all.slice(0, 20));
     const cells = new Map(Array.from({ length: 400 }, (_, index) => [`${index}`, { kind: 'counter', sum: 1 } as const]));
     for (let key = 0; key < 3600; key++) aggregate.timeline.points.set(key, { cells, load: new Map(), isPacked: true });
-    await keeper.writeIfDue();
+    await checkpointer.writeIfDue();
     expect(existsSync(pathOf(RUN_FILES.localCheckpoint))).toBe(false);
   });
 

@@ -25,7 +25,7 @@ import { openRunFolder, RUN_FILES, type RunFolder, readWindows } from '../../../
 import { createRuntimeClock } from '../../../../node/runtime/runtime-clock.ts';
 import { Collector, type CollectorInit } from '../../../../node/runtime/statistics/collector.ts';
 import { mergeRulesOf } from '../../../../node/runtime/statistics/merge-rules.ts';
-import { Statistics } from '../../../../node/runtime/statistics/statistics.ts';
+import { NodeStatistics } from '../../../../node/runtime/statistics/statistics.ts';
 import { substituteReportInput } from '../../../../node/runtime/surviving-report.ts';
 import { parseExpression, parseSelector, type Threshold } from '../../../../node/stats/threshold-syntax.ts';
 import { simulate } from '../../../../tools/bench/results/report-long/simulated.ts';
@@ -43,7 +43,7 @@ const raw = simulated.windows.flatMap(({ window, nodes }) =>
   nodes.map((node) => framed(node, { ...window, series: makeWindow({ number: 1, durations: { g0: [10, 20] } }).series })),
 );
 const lastStartMs = Math.max(...simulated.windows.map(({ window }) => window.startMs));
-const alone = (windows: readonly NodeWindow[]): NodeWindow[][] => windows.map((window) => [window]);
+const asSingleGroups = (windows: readonly NodeWindow[]): NodeWindow[][] => windows.map((window) => [window]);
 const request = { ...end, notes: [], lostAtMs };
 
 function thresholdOf(text: string): Threshold {
@@ -64,12 +64,12 @@ function createFolder(): RunFolder {
 function createCollector(init: Partial<CollectorInit> = {}) {
   const state: NodeState = { ...simulated.state, facts: { ...simulated.state.facts, claims: new Map() } };
   const [clock, runFolder] = [createManualRuntimeClock(), init.runFolder ?? createFolder()];
-  const quiet = { onCounted() {}, note() {}, onAbortWanted() {}, renderSummary: () => '', version: '', uploadMsMax: 0 };
+  const noopCallbacks = { onCounted() {}, note() {}, onAbortWanted() {}, renderSummary: () => '', version: '', uploadMsMax: 0 };
   return {
     state,
     clock,
     runFolder,
-    collector: new Collector({ clock, log, runFolder, state, run: () => run, actingTerm: () => null, ...quiet, ...init }),
+    collector: new Collector({ clock, log, runFolder, state, run: () => run, actingTerm: () => null, ...noopCallbacks, ...init }),
   };
 }
 
@@ -85,7 +85,7 @@ describe('the collector', () => {
     const strict = { ...run, scenario: { ...run.scenario, thresholds } } as LoadedRun;
     const { collector, clock } = createCollector({ run: () => strict, actingTerm, onAbortWanted, note });
     collector.start();
-    collector.add(alone(raw));
+    collector.add(asSingleGroups(raw));
     await clock.advance(10_000);
     expect(collector.views().live.thresholds).toMatchObject([{ state: 'fail' }]);
     expect([onAbortWanted.mock.calls, note.mock.calls]).toEqual([[], []]);
@@ -97,7 +97,7 @@ describe('the collector', () => {
   it('holds windows until the scenario is loaded, so that they count toward their location', () => {
     const loaded = vi.fn((): LoadedRun | null => null);
     const { collector, runFolder } = createCollector({ run: loaded });
-    collector.add(alone(raw));
+    collector.add(asSingleGroups(raw));
     expect([collector.isReady(), storedCount(runFolder)]).toEqual([false, 0]);
     loaded.mockReturnValue(run);
     collector.aggregateWaiting();
@@ -108,29 +108,29 @@ describe('the collector', () => {
     const { collector, runFolder } = createCollector();
     const [first = [], second = []] = mergeWindows(raw, MERGE_ALL).filter(({ length }) => length > 2);
     collector.add([raw.filter(({ node, frame }) => node === first[1]?.node && frame.number === first[1].frame.number)]);
-    collector.add([first, ...alone(second)]);
+    collector.add([first, ...asSingleGroups(second)]);
     expect(storedCount(runFolder)).toBe(1);
   });
 
   it('rewrites windows.bin after a restart', () => {
     const { collector, runFolder } = createCollector();
-    collector.add(alone(raw));
+    collector.add(asSingleGroups(raw));
     expect(storedCount(runFolder)).toBe(raw.length);
-    createCollector({ runFolder }).collector.add(alone(raw.slice(0, 3)));
+    createCollector({ runFolder }).collector.add(asSingleGroups(raw.slice(0, 3)));
     expect(storedCount(runFolder)).toBe(3);
   });
 
   it.each([
-    ['raw windows', alone(raw), 1000, false],
+    ['raw windows', asSingleGroups(raw), 1000, false],
     ['merged windows', mergeWindows(raw, MERGE_ALL), 1000, true],
-    ['too many windows to aggregate again', alone(raw), 10, true],
-  ])('handles %s of a claim that later loses', async (_what, groups, refoldWindowsMax, isTainted) => {
-    const { collector, state, runFolder } = createCollector({ refoldWindowsMax });
+    ['too many windows to aggregate again', asSingleGroups(raw), 10, true],
+  ])('handles %s of a claim that later loses', async (_title, groups, reaggregateWindowsMax, isTainted) => {
+    const { collector, state, runFolder } = createCollector({ reaggregateWindowsMax });
     collector.add(groups);
     state.facts.claims.set('0.1', new Set(['another']));
     const { summary } = (await collector.evaluateRun(request)).report;
     expect(summary.verdict.reasons.some(({ code }) => code === 'merged-claim-lost')).toBe(isTainted);
-    expect(summary.integrity.discardedWindows > 0).toBe(refoldWindowsMax > raw.length);
+    expect(summary.integrity.discardedWindows > 0).toBe(reaggregateWindowsMax > raw.length);
     const rebuilt = await rebuildReport(runFolder.path);
     expect(rebuilt.ok && rebuilt.value.summary.verdict).toEqual(summary.verdict);
   });
@@ -161,8 +161,8 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
     const clock: RuntimeClock = createRuntimeClock(monotonicNowMs, wallNowMs);
     // The last window has just ended.
     const swarmClock = { ...simulated.state.clock, offsetMs: lastStartMs + 1000 - clock.nowMs() };
-    const [judged, onFault] = [Promise.withResolvers<EventDraft>(), vi.fn()];
-    const statistics = new Statistics({
+    const [evaluated, onInternalError] = [Promise.withResolvers<EventDraft>(), vi.fn()];
+    const statistics = new NodeStatistics({
       swarmId: 'swarm',
       privateKey: new Uint8Array(32),
       clock,
@@ -178,12 +178,12 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
       outputFiles,
       outputTypes: RUN_OUTPUTS,
       onReplica() {},
-      emit: judged.resolve,
-      onFault,
+      emit: evaluated.resolve,
+      onInternalError,
     });
     onTestFinished(() => statistics.close());
     statistics.setRun(run);
-    return { statistics, runFolder, judged: judged.promise, onFault };
+    return { statistics, runFolder, judged: evaluated.promise, onFault: onInternalError };
   }
 
   function startStatistics(...args: Parameters<typeof createStatistics>) {
@@ -199,7 +199,7 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
     const file = openRowFile('csv', path);
     const { statistics } = createStatistics(statisticsPath, runFolder, undefined, file.ok ? [file.value] : []);
     if (counted > 0) statistics.start();
-    statistics.add(alone(raw.slice(0, counted)));
+    statistics.add(asSingleGroups(raw.slice(0, counted)));
     await statistics.timeline();
     if (counted < raw.length) {
       for (const { node, frame } of raw) runFolder.appendWindows(node, [frame]);
@@ -223,16 +223,16 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
     const timetable = { faults: [], steady: [thresholdOf('p(95)<5')], steadyOverMs: 600_000, scoutsExpected: 0 };
     statistics.setRun({ ...run, scenario: { ...run.scenario, timetable } });
     statistics.add(mergeWindows(raw, MERGE_ALL));
-    const stretch = { fromMs: lastStartMs - 5000, untilMs: lastStartMs };
-    const { steady } = await new Promise<RecentEvaluations>((resolve) => statistics.evaluateRecent(stretch, resolve));
+    const range = { fromMs: lastStartMs - 5000, untilMs: lastStartMs };
+    const { steady } = await new Promise<RecentEvaluations>((resolve) => statistics.evaluateRecent(range, resolve));
     expect(steady).toEqual({ violation: expect.stringContaining('observed 20'), hasNoSamples: false });
   });
 
   it('writes a report whose HTML page is the same without the windows', async () => {
-    const { statistics, runFolder, judged, onFault } = startStatistics(entryPaths().statistics);
+    const { statistics, runFolder, judged: evaluated, onFault } = startStatistics(entryPaths().statistics);
     statistics.add(mergeWindows(raw, MERGE_ALL));
     statistics.evaluateRun(end);
-    expect(await judged).toMatchObject({ type: 'evaluated', exit: statistics.report()?.summary.verdict.exit });
+    expect(await evaluated).toMatchObject({ type: 'evaluated', exit: statistics.report()?.summary.verdict.exit });
     const { summary } = statistics.report()!;
     expect(summary.integrity.windows).toBe(raw.length);
     expect(await statistics.hasWindowsOf(summary)).toBe(true);
@@ -241,17 +241,17 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
     expect(onFault).not.toHaveBeenCalled();
 
     const pathOf = (name: string): string => join(runFolder.path, name);
-    const whole = await reportHtmlOf(runFolder.path);
+    const withWindows = await reportHtmlOf(runFolder.path);
     copyFileSync(pathOf(RUN_FILES.servedAnalysis), pathOf(RUN_FILES.fetchedAnalysis));
     writeFileSync(pathOf(RUN_FILES.windows), '');
-    expect(whole.ok).toBe(true);
-    expect(await reportHtmlOf(runFolder.path)).toEqual(whole);
+    expect(withWindows.ok).toBe(true);
+    expect(await reportHtmlOf(runFolder.path)).toEqual(withWindows);
     expect(await rebuildReport(runFolder.path)).toMatchObject({ problems: [{ code: 'QUILT_NO_WINDOWS' }] });
   });
 
   it("writes a witness's own report of a sealed run, unless that contradicts the coordinator's verdict", async () => {
     const coordinator = startStatistics(undefined);
-    coordinator.statistics.add(alone(raw));
+    coordinator.statistics.add(asSingleGroups(raw));
     coordinator.statistics.evaluateRun(end);
     await coordinator.judged;
     const { verdict, load } = coordinator.statistics.report()!.summary;
@@ -264,7 +264,7 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
     const input = substituteReportInput(stateAs('witness'))!;
 
     const { statistics, runFolder } = startStatistics(undefined);
-    statistics.add(alone(raw));
+    statistics.add(asSingleGroups(raw));
     await expect(statistics.evaluateRunAlone({ ...input, sealedExit: 'stoppedByOperator' }, async () => [])).rejects.toThrow('verdict');
     expect(existsSync(join(runFolder.path, RUN_FILES.summary))).toBe(false);
     await statistics.evaluateRunAlone(input, async () => []);
@@ -276,14 +276,14 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
   it('reports a node that has used up its budget', async () => {
     // This time limit yields a budget of zero.
     const chain = { ...simulated.state.chain, manifest: { ...manifest, wallMsMax: -3_600_000 } };
-    const { statistics, judged } = startStatistics(undefined, createFolder(), chain);
+    const { statistics, judged: evaluated } = startStatistics(undefined, createFolder(), chain);
     const [self, { node, frame }] = [simulated.state.config.self, raw[0]!];
     const frames = [{ ...frame, proof: new Uint8Array(64) }];
     const bytes = encodeDelivery({ type: 'windows', serial: 1, last: frame.number, isFirstOffer: false, frames });
     statistics.send({ type: 'replica', message: { type: 'view', view: { ...EMPTY_VIEW, coordinator: self, replicas: [self] } } });
     statistics.send({ type: 'replica', message: { type: 'message', from: node, bytes } });
     statistics.evaluateRun(end);
-    await judged;
+    await evaluated;
     const { events, verdict } = statistics.report()!.summary;
     expect(events).toMatchObject([
       { level: 'error', text: expect.stringContaining(`${nodeName(simulated.state, node)} used up its budget`) },
@@ -295,9 +295,9 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
     const runFolder = createFolder();
     const path = join(runFolder.path, 'broken.mjs');
     writeFileSync(path, program);
-    const { statistics, judged, onFault } = startStatistics(path, runFolder);
+    const { statistics, judged: evaluated, onFault } = startStatistics(path, runFolder);
     statistics.evaluateRun(end);
-    expect(await judged).toMatchObject({ type: 'evaluated', exit: 'internalFault' });
+    expect(await evaluated).toMatchObject({ type: 'evaluated', exit: 'internalFault' });
     expect(onFault.mock.calls).toMatchObject([[{ message: expect.stringContaining('the statistics thread') }]]);
     expect(await statistics.timeline()).toBeNull();
     expect(existsSync(join(runFolder.path, RUN_FILES.summary))).toBe(false);

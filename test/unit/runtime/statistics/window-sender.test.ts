@@ -50,7 +50,7 @@ it('entrusts only first offers in a swarm that merges, and signs all other windo
 it.each([
   ['is too large for a message', [frameOf(1, DELIVERY_LIMITS.windowBytesMax + 1)]],
   ['is not in the spool', []],
-])('waits for the next poll when a requested window %s', async (_why, spool) => {
+])('waits for the next poll when a requested window %s', async (_title, spool) => {
   const { clock, sent, sender } = startSender(spool, 1);
   sender.view(VIEW);
   sender.ack('seed', { type: 'ack', serial: 0, upTo: 0, missing: [{ first: 1, last: 1 }], credit: 1 });

@@ -57,7 +57,7 @@ const status: StatusView = {
   ],
 } as unknown as StatusView;
 
-function page(view: StatusView, isOpen = false): string {
+function exposition(view: StatusView, isOpen = false): string {
   const source = { id: '12D3KooWx', name: 'one', vendor: '', region: '' };
   const snapshot: MetricSnapshot = { families: statusFamilies(view), source, run: 'r1', version: '0.1.0', startWallMs: 0, wallMs: 1 };
   return prometheusText(snapshot, isOpen);
@@ -65,22 +65,22 @@ function page(view: StatusView, isOpen = false): string {
 
 describe('node and run metrics', () => {
   it('are valid exposition text for any label value', () => {
-    expect(readExposition(page(status)).errors).toEqual([]);
-    expect(readExposition(page(status, true), true).errors).toEqual([]);
-    expect(page(status)).toContain('quilt_run_endpoints_planned{node="one",run="r1",group="a\\"b\\\\c\\nd{}"} 6\n');
-    expect(page(status)).toContain('quilt_node_events_total{node="one",run="r1",event="bytesIn"} 1234\n');
-    expect(page(status)).toContain('quilt_run_nodes{node="one",run="r1",state="lost"} 1\n');
+    expect(readExposition(exposition(status)).errors).toEqual([]);
+    expect(readExposition(exposition(status, true), true).errors).toEqual([]);
+    expect(exposition(status)).toContain('quilt_run_endpoints_planned{node="one",run="r1",group="a\\"b\\\\c\\nd{}"} 6\n');
+    expect(exposition(status)).toContain('quilt_node_events_total{node="one",run="r1",event="bytesIn"} 1234\n');
+    expect(exposition(status)).toContain('quilt_run_nodes{node="one",run="r1",state="lost"} 1\n');
   });
 
   it('omit unknown values', () => {
-    const text = page(status);
+    const text = exposition(status);
     expect(text).toMatch(/^quilt_run_threshold_met\{.*expression="p\(95\)<500".*\} 1$/m);
     expect(text).not.toMatch(/^quilt_run_threshold_(met|observed)\{.*sip_mos/m);
     expect(text).not.toContain('quilt_run_cost_usd');
   });
 
   it('include run metrics only on the coordinator', () => {
-    const text = page({ ...status, isCoordinator: false });
+    const text = exposition({ ...status, isCoordinator: false });
     expect(text).not.toContain('quilt_run_');
     expect(text).toMatch(/^quilt_node_phase\{.*phase="running"\} 1$/m);
     expect(text).toMatch(/^quilt_node_phase\{.*phase="sealed"\} 0$/m);

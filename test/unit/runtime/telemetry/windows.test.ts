@@ -19,7 +19,7 @@ function createFixture(spool: () => Promise<void> = async () => {}) {
     health: { add: () => {}, take: () => HEALTH, close: () => {} },
     numberLast: 4,
     toSwarmMs: (nowMs) => nowMs + 500,
-    own: () => [],
+    nodeSeries: () => [],
     spool,
     emit: (event) => events.push(event),
   });

@@ -103,7 +103,7 @@ describe('the worker pool', () => {
     workers[0]?.die();
     await clock.advance(1000);
     ready();
-    expect(workers[1]?.sent.filter(({ type }) => type === 'client-fault')).toMatchObject([{ trouble: { id: 'lasting' } }]);
+    expect(workers[1]?.sent.filter(({ type }) => type === 'client-fault')).toMatchObject([{ fault: { id: 'lasting' } }]);
   });
 
   it('spreads claims evenly by cost and shares the restart rate', () => {

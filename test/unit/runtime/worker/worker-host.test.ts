@@ -12,20 +12,20 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-const scenarioOf = (load: object, more: object = {}) => ({
+const scenarioOf = (load: object, overrides: object = {}) => ({
   name: 'fake',
   shards: { endpoints: 100 },
-  groups: { people: { type: 'fake', load, gracefulStop: '1s', ...more } },
+  groups: { people: { type: 'fake', load, gracefulStop: '1s', ...overrides } },
 });
 const ramp = { endpoints: 10, shape: [{ ramp: 10, over: '10s' }, { hold: '5s' }, { ramp: 0, over: '10s' }] };
 const step = { endpoints: 4, shape: [{ step: 4, for: '20s' }] };
 
-async function loaded(
+async function startLoadedWorker(
   scenario: object,
-  behave?: EndpointBehavior,
+  behavior?: EndpointBehavior,
   options?: { fromMs?: number; restartRatePerS?: number; grantMs?: number },
 ): Promise<FakeWorker> {
-  const worker = await startFakeWorker(scenario, behave);
+  const worker = await startFakeWorker(scenario, behavior);
   worker.send({ type: 'grant', untilMs: worker.nowMs() + (options?.grantMs ?? 1_000_000) });
   for (const shard of worker.shards.filter(({ kind }) => kind === 'endpoints')) worker.load(shard, options);
   return worker;
@@ -43,7 +43,7 @@ describe('the plan', () => {
   const stepOf = (endpoints: number) => scenarioOf({ endpoints, shape: [{ step: endpoints, for: '20s' }] });
 
   it('starts a small step immediately', async () => {
-    const worker = await loaded(stepOf(90));
+    const worker = await startLoadedWorker(stepOf(90));
     await worker.advance(100);
     expect(worker.sessions.map(({ dueMs }) => dueMs)).toEqual(Array(90).fill(1000));
   });
@@ -52,7 +52,7 @@ describe('the plan', () => {
     [1000, 672],
     [5000, 1000],
   ])('schedules a step of %i endpoints in slices over %i ms', async (endpoints, spreadMs) => {
-    const worker = await loaded(stepOf(endpoints));
+    const worker = await startLoadedWorker(stepOf(endpoints));
     await worker.advance(2000);
     expect(worker.sessions).toHaveLength(endpoints);
     expect(Math.max(...worker.sessions.map(({ dueMs }) => dueMs)) - 1000).toBe(spreadMs);
@@ -60,31 +60,31 @@ describe('the plan', () => {
   });
 
   it('keeps the planned times of a high arrival rate', async () => {
-    const worker = await loaded(scenarioOf({ rate: 5000, shape: [{ step: 5000, for: '1s' }] }, { stay: '1s' }));
+    const worker = await startLoadedWorker(scenarioOf({ rate: 5000, shape: [{ step: 5000, for: '1s' }] }, { stay: '1s' }));
     await worker.advance(3000);
     expect(worker.sessions).toHaveLength(5000);
     expect(Math.max(...worker.sessions.map(({ dueMs }) => dueMs))).toBeLessThanOrEqual(2000);
   });
 
   it('serves its sockets between slices, and reports endpoints that it starts too slowly as late', async () => {
-    const costsTwoMs: EndpointBehavior = (context, lived) => {
+    const costsTwoMs: EndpointBehavior = (context, session) => {
       vi.setSystemTime(Number(vi.getMockedSystemTime()) + 2);
-      return leaveOnAbort(context, lived);
+      return leaveOnAbort(context, session);
     };
-    const worker = await loaded(stepOf(400), costsTwoMs);
-    let mostInOneTurn = 0;
+    const worker = await startLoadedWorker(stepOf(400), costsTwoMs);
+    let maxPerTurn = 0;
     while (worker.sessions.length < 400) {
       const before = worker.sessions.length;
       vi.advanceTimersToNextTimer();
-      mostInOneTurn = Math.max(mostInOneTurn, worker.sessions.length - before);
+      maxPerTurn = Math.max(maxPerTurn, worker.sessions.length - before);
     }
-    expect(mostInOneTurn).toBe(16);
+    expect(maxPerTurn).toBe(16);
     await worker.advance(1000);
     expect(worker.of('delta')[0]?.health.latenessMsP99).toBeGreaterThan(500);
   });
 
   it('starts and stops every session on schedule', async () => {
-    const worker = await loaded(scenarioOf(ramp));
+    const worker = await startLoadedWorker(scenarioOf(ramp));
     await worker.advance(30_000);
     expect(worker.sessions.map(({ startedMs, dueMs }) => [startedMs, Math.round(dueMs)])).toEqual(
       Array.from({ length: 10 }, (_, slot) => [1000 + slot * 1000, 1000 + slot * 1000]),
@@ -98,7 +98,7 @@ describe('the plan', () => {
   });
 
   it('reports owned and active endpoints once per second, with their claims', async () => {
-    const worker = await loaded(scenarioOf(ramp));
+    const worker = await startLoadedWorker(scenarioOf(ramp));
     await worker.advance(12_500);
     const loads = worker.of('delta').map(({ load }) => load[0]);
     expect(loads.slice(0, 3).map((load) => load?.owned)).toEqual([2, 3, 4]);
@@ -112,7 +112,7 @@ describe('the plan', () => {
       { step: 10, for: '300ms' },
       { step: 3, for: '5s' },
     ];
-    const worker = await loaded(scenarioOf({ endpoints: 10, shape }));
+    const worker = await startLoadedWorker(scenarioOf({ endpoints: 10, shape }));
     await worker.advance(4000);
     const levels = worker.of('delta').flatMap(({ series }) => series.filter(isLoadLevel));
     const highest = (metric: string, group?: string): number[] =>
@@ -124,7 +124,7 @@ describe('the plan', () => {
   });
 
   it('is finished when all its sessions end early', async () => {
-    const worker = await loaded(scenarioOf(step), async (context) => context.joined());
+    const worker = await startLoadedWorker(scenarioOf(step), async (context) => context.joined());
     await worker.advance(1000);
     expect(worker.of('stopped')).toEqual([{ type: 'stopped', ids: ['0.1'], finished: true }]);
     // The planned load was executed, so it is not missing from the run.
@@ -137,7 +137,7 @@ describe('the plan', () => {
 
 describe('takeover', () => {
   it('restarts the current sessions at the restart rate, and skips finished ones', async () => {
-    const worker = await loaded(scenarioOf({ endpoints: 10, shape: [{ step: 10, for: '60s' }] }), leaveOnAbort, {
+    const worker = await startLoadedWorker(scenarioOf({ endpoints: 10, shape: [{ step: 10, for: '60s' }] }), leaveOnAbort, {
       fromMs: 20_000,
       restartRatePerS: 2,
     });
@@ -150,7 +150,7 @@ describe('takeover', () => {
 
   it('keeps the restart rate when a command changes the plan meanwhile', async () => {
     const load = { endpoints: 10, shape: [{ step: 10, for: '60s' }] };
-    const worker = await loaded(scenarioOf(load), leaveOnAbort, { fromMs: 20_000, restartRatePerS: 2 });
+    const worker = await startLoadedWorker(scenarioOf(load), leaveOnAbort, { fromMs: 20_000, restartRatePerS: 2 });
     await worker.advance(1_100);
     worker.send({ type: 'scale', scale: { group: '*', factor: 1.1, atMs: 21_500 } });
     await worker.advance(10_000);
@@ -158,7 +158,7 @@ describe('takeover', () => {
   });
 
   it('skips past sessions and runs future ones as planned', async () => {
-    const worker = await loaded(scenarioOf(ramp), leaveOnAbort, { fromMs: 24_500, restartRatePerS: 100 });
+    const worker = await startLoadedWorker(scenarioOf(ramp), leaveOnAbort, { fromMs: 24_500, restartRatePerS: 100 });
     await worker.advance(5_000);
     expect(worker.sessions.map(({ endpointIndex }) => endpointIndex)).toEqual([0]);
     expect(worker.of('stopped')).toMatchObject([{ finished: true }]);
@@ -171,7 +171,7 @@ describe('commands', () => {
       context.joined();
       return context.endpointIndex === 0 ? new Promise(() => {}) : leaveOnAbort(context, undefined as never);
     };
-    const worker = await loaded(scenarioOf(step), stubborn);
+    const worker = await startLoadedWorker(scenarioOf(step), stubborn);
     await worker.advance(1000);
     worker.send({ type: 'stop', ids: ['0.1', '7.1'], graceMs: 500, reason: 'test' });
     await worker.advance(0);
@@ -189,7 +189,7 @@ describe('commands', () => {
   });
 
   it('scales up and down without disturbing the remaining endpoints', async () => {
-    const worker = await loaded(scenarioOf(step));
+    const worker = await startLoadedWorker(scenarioOf(step));
     await worker.advance(2_000);
     worker.send({ type: 'scale', scale: { group: 'people', factor: 2, atMs: 3_000 } });
     await worker.advance(500);
@@ -208,7 +208,7 @@ describe('commands', () => {
 
   it('resumes paused load, also after a takeover during the pause', async () => {
     const scale = (factor: number, atMs: number) => ({ type: 'scale' as const, scale: { group: '*', factor, atMs } });
-    const worker = await loaded(scenarioOf(step));
+    const worker = await startLoadedWorker(scenarioOf(step));
     worker.send(scale(0, 2_000));
     await worker.advance(4_000);
     expect(worker.activeCount()).toBe(0);
@@ -218,8 +218,8 @@ describe('commands', () => {
 
     const successor = await startFakeWorker(scenarioOf(step));
     successor.send({ type: 'grant', untilMs: successor.nowMs() + 1_000_000 });
-    const taken = { t0Ms: successor.nowMs() - 3_000, fromMs: 3_000, restartRatePerS: 1000, scales: [scale(0, 2_000).scale] };
-    for (const shard of successor.shards) successor.send({ type: 'load', id: `${shard.id}.2`, shard, ...taken });
+    const takeover = { t0Ms: successor.nowMs() - 3_000, fromMs: 3_000, restartRatePerS: 1000, scales: [scale(0, 2_000).scale] };
+    for (const shard of successor.shards) successor.send({ type: 'load', id: `${shard.id}.2`, shard, ...takeover });
     await successor.advance(1_000);
     expect(successor.activeCount()).toBe(0);
     successor.send(scale(1, 5_000));
@@ -228,7 +228,7 @@ describe('commands', () => {
   });
 
   it('does not scale a group that the command does not name', async () => {
-    const worker = await loaded(scenarioOf(step));
+    const worker = await startLoadedWorker(scenarioOf(step));
     worker.send({ type: 'scale', scale: { group: 'others', factor: 3, atMs: 1_000 } });
     await worker.advance(5_000);
     expect(worker.sessions).toHaveLength(4);
@@ -236,7 +236,7 @@ describe('commands', () => {
 
   it("waits for its meeting's values, and counts the wait as lateness", async () => {
     const meetings = { count: 2, provision: { url: 'http://127.0.0.1:9/m', save: { id: '$.id' } } };
-    const worker = await loaded({ meetings, ...scenarioOf(step, { meetings: 'round-robin' }) });
+    const worker = await startLoadedWorker({ meetings, ...scenarioOf(step, { meetings: 'round-robin' }) });
     await worker.advance(1_000);
     expect(worker.sessions).toHaveLength(0);
     worker.send({ type: 'meetings', facts: [{ meeting: 1, values: { id: 'm-1' } }] });
@@ -255,7 +255,7 @@ describe('commands', () => {
 
 describe('the grant', () => {
   it('stops all load as unfinished when it expires', async () => {
-    const worker = await loaded(scenarioOf(step), leaveOnAbort, { grantMs: 5_000 });
+    const worker = await startLoadedWorker(scenarioOf(step), leaveOnAbort, { grantMs: 5_000 });
     await worker.advance(3_000);
     worker.send({ type: 'grant', untilMs: 1000 + 8_000 });
     await worker.advance(4_900);
@@ -267,14 +267,14 @@ describe('the grant', () => {
   });
 
   it('is not shortened by an older grant that arrives late', async () => {
-    const worker = await loaded(scenarioOf(step), leaveOnAbort, { grantMs: 15_000 });
+    const worker = await startLoadedWorker(scenarioOf(step), leaveOnAbort, { grantMs: 15_000 });
     worker.send({ type: 'grant', untilMs: 2_000 });
     await worker.advance(10_000);
     expect(worker.activeCount()).toBe(4);
   });
 
   it('allows load without a grant for one second', async () => {
-    const worker = await loaded(scenarioOf(step), leaveOnAbort, { grantMs: -1_000_000 });
+    const worker = await startLoadedWorker(scenarioOf(step), leaveOnAbort, { grantMs: -1_000_000 });
     await worker.advance(900);
     expect(worker.activeCount()).toBe(4);
     await worker.advance(200);
@@ -292,8 +292,8 @@ describe('a broken endpoint', () => {
       },
     ],
   ] as [string, EndpointBehavior][])('that %s counts as a contract violation and does not affect others', async (_name, bug) => {
-    const worker = await loaded(scenarioOf(step), (context, lived) =>
-      context.endpointIndex === 2 ? bug(context, lived) : leaveOnAbort(context, lived),
+    const worker = await startLoadedWorker(scenarioOf(step), (context, session) =>
+      context.endpointIndex === 2 ? bug(context, session) : leaveOnAbort(context, session),
     );
     await worker.advance(25_000);
     expect(errorsOf(worker)).toEqual(['generator contract-broken 1']);
@@ -301,7 +301,7 @@ describe('a broken endpoint', () => {
   });
 
   it('that fails before joining counts as a failed session, and after joining as a finished one', async () => {
-    const worker = await loaded(scenarioOf(step), async (context) => {
+    const worker = await startLoadedWorker(scenarioOf(step), async (context) => {
       if (context.endpointIndex === 0) context.joined();
       context.fail('reset', 'x');
     });

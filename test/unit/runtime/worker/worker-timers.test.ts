@@ -6,45 +6,45 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { createTimers, type Timers } from '../../../../node/runtime/worker/timers.ts';
 
 const fakeNowMs = (): number => Number(vi.getMockedSystemTime());
-let late: number[] = [];
+let latenessMs: number[] = [];
 let faults: unknown[] = [];
 beforeEach(() => {
   vi.useFakeTimers({ now: 0 });
-  late = [];
+  latenessMs = [];
   faults = [];
 });
 afterEach(() => {
   vi.useRealTimers();
 });
 
-const make = (): Timers =>
-  createTimers({ nowMs: () => fakeNowMs(), onFired: (ms) => late.push(ms), onFault: (error) => faults.push(error) });
+const newTimers = (): Timers =>
+  createTimers({ nowMs: () => fakeNowMs(), onFired: (ms) => latenessMs.push(ms), onError: (error) => faults.push(error) });
 
 it('fires in due order, and in insertion order for equal times', async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(fc.record({ atMs: fc.integer({ min: 0, max: 200 }), cancel: fc.boolean() }), { maxLength: 200 }),
-      async (wanted) => {
+      async (specs) => {
         vi.setSystemTime(0);
-        const timers = make();
+        const timers = newTimers();
         const fired: number[] = [];
-        const entries = wanted.map(({ atMs }, index) => timers.at(atMs, () => fired.push(index)));
-        for (const [index, { cancel }] of wanted.entries()) if (cancel) timers.cancel(entries[index] as (typeof entries)[0]);
-        expect(timers.waiting()).toBe(wanted.filter(({ cancel }) => !cancel).length);
+        const entries = specs.map(({ atMs }, index) => timers.at(atMs, () => fired.push(index)));
+        for (const [index, { cancel }] of specs.entries()) if (cancel) timers.cancel(entries[index] as (typeof entries)[0]);
+        expect(timers.waiting()).toBe(specs.filter(({ cancel }) => !cancel).length);
         await vi.advanceTimersByTimeAsync(300);
-        const kept = wanted.map((each, index) => ({ ...each, index })).filter(({ cancel }) => !cancel);
-        expect(fired).toEqual(kept.sort((one, other) => one.atMs - other.atMs || one.index - other.index).map(({ index }) => index));
+        const active = specs.map((each, index) => ({ ...each, index })).filter(({ cancel }) => !cancel);
+        expect(fired).toEqual(active.sort((one, other) => one.atMs - other.atMs || one.index - other.index).map(({ index }) => index));
         expect(timers.waiting()).toBe(0);
         timers.close();
       },
     ),
     { numRuns: 50 },
   );
-  expect(Math.min(...late)).toBeGreaterThanOrEqual(0);
+  expect(Math.min(...latenessMs)).toBeGreaterThanOrEqual(0);
 });
 
 it('continues after a callback that throws, and after thousands of canceled entries', async () => {
-  const timers = make();
+  const timers = newTimers();
   const fired: string[] = [];
   timers.at(10, () => {
     throw new Error('bug');
@@ -58,13 +58,13 @@ it('continues after a callback that throws, and after thousands of canceled entr
 });
 
 it('wakes only the waiters of the aborted signal', async () => {
-  const timers = make();
+  const timers = newTimers();
   const one = new AbortController();
   const other = new AbortController();
   const ends: string[] = [];
-  timers.until(1000, one.signal).then((how) => ends.push(`one ${how}`));
-  timers.until(1500, one.signal).then((how) => ends.push(`one again ${how}`));
-  timers.until(1000, other.signal).then((how) => ends.push(`other ${how}`));
+  timers.until(1000, one.signal).then((outcome) => ends.push(`one ${outcome}`));
+  timers.until(1500, one.signal).then((outcome) => ends.push(`one again ${outcome}`));
+  timers.until(1000, other.signal).then((outcome) => ends.push(`other ${outcome}`));
   await vi.advanceTimersByTimeAsync(500);
   one.abort('leave');
   await vi.advanceTimersByTimeAsync(0);
@@ -76,13 +76,13 @@ it('wakes only the waiters of the aborted signal', async () => {
 });
 
 it('sets new entries from within a callback without firing them early', async () => {
-  const timers = make();
+  const timers = newTimers();
   const at: number[] = [];
-  const again = (): void => {
+  const tick = (): void => {
     at.push(fakeNowMs());
-    if (at.length < 5) timers.at(fakeNowMs() + 100, again);
+    if (at.length < 5) timers.at(fakeNowMs() + 100, tick);
   };
-  timers.at(50, again);
+  timers.at(50, tick);
   await vi.advanceTimersByTimeAsync(1000);
   expect(at).toEqual([50, 150, 250, 350, 450]);
 });

@@ -10,12 +10,12 @@ const MAIN = 'http://schemas.openxmlformats.org/spreadsheetml/2006/main';
 const RELATIONS = 'http://schemas.openxmlformats.org/officeDocument/2006/relationships';
 
 /** `cells` is the row XML of the second sheet. The first sheet is hidden. */
-function workbook(cells: string, more: { readonly properties?: string } = {}): Uint8Array {
+function workbook(cells: string, options: { readonly properties?: string } = {}): Uint8Array {
   const sheet = (rows: string): Uint8Array => strToU8(`<worksheet xmlns="${MAIN}"><sheetData>${rows}</sheetData></worksheet>`);
   const relation = (id: number): string => `<Relationship Id="rId${id}" Type="${RELATIONS}/worksheet" Target="worksheets/sheet${id}.xml"/>`;
   return zipSync({
     'xl/workbook.xml': strToU8(
-      `<workbook xmlns="${MAIN}" xmlns:r="${RELATIONS}">${more.properties ?? ''}<sheets><sheet name="Lists" sheetId="1" state="hidden" r:id="rId1"/>` +
+      `<workbook xmlns="${MAIN}" xmlns:r="${RELATIONS}">${options.properties ?? ''}<sheets><sheet name="Lists" sheetId="1" state="hidden" r:id="rId1"/>` +
         '<sheet name="Users &amp; more" sheetId="2" r:id="rId2"/><sheet name="Old" sheetId="3" r:id="rId3"/></sheets></workbook>',
     ),
     'xl/_rels/workbook.xml.rels': strToU8(`<Relationships>${[1, 2, 3].map(relation).join('')}</Relationships>`),
@@ -39,8 +39,8 @@ const cellsOf = (bytes: Uint8Array, sheet?: string): string[][] => {
   const { grid } = book.value;
   return Array.from({ length: grid.height }, (_, row) => Array.from({ length: grid.widthOf(row) }, (__, column) => grid.cell(row, column)));
 };
-const cellOf = (xml: string, more?: Parameters<typeof workbook>[1]): string | undefined =>
-  cellsOf(workbook(`<row r="1">${xml}</row>`, more))[0]?.[0];
+const cellOf = (xml: string, options?: Parameters<typeof workbook>[1]): string | undefined =>
+  cellsOf(workbook(`<row r="1">${xml}</row>`, options))[0]?.[0];
 
 it('reads a workbook saved by LibreOffice', () => {
   expect(cellsOf(readFileSync(new URL('../../../golden/tables/libreoffice.xlsx', import.meta.url)))).toEqual([
@@ -116,6 +116,6 @@ it('reads the first visible sheet, or the named one', () => {
 it.each([
   ['another archive', zipSync({ 'word/document.xml': strToU8('<a/>') }), 'not an .xlsx workbook'],
   ['a truncated workbook', workbook('').slice(0, 400), 'cannot be read as a workbook'],
-])('rejects %s', (_, bytes, words) => {
-  expect(readWorkbook(bytes)).toMatchObject({ ok: false, problems: [{ message: expect.stringContaining(words) }] });
+])('rejects %s', (_, bytes, expected) => {
+  expect(readWorkbook(bytes)).toMatchObject({ ok: false, problems: [{ message: expect.stringContaining(expected) }] });
 });

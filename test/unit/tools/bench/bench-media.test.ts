@@ -45,14 +45,14 @@ describe('fitLine', () => {
   });
 
   it('has a lower R² for points on a curve', () => {
-    const bent = fitLine([
+    const curvedFit = fitLine([
       [1, 1],
       [2, 4],
       [3, 9],
       [4, 16],
     ]);
-    expect(bent.slope).toBeCloseTo(5);
-    expect(bent.rSquared).toBeCloseTo(0.969, 3);
+    expect(curvedFit.slope).toBeCloseTo(5);
+    expect(curvedFit.rSquared).toBeCloseTo(0.969, 3);
   });
 
   it('has an R² of 1 for a horizontal line, and rejects a single x value', () => {

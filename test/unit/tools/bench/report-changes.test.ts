@@ -3,13 +3,13 @@
 import { expect, it } from 'vitest';
 import { createRng } from '../../../../node/base/rng.ts';
 import type { EventSummary } from '../../../../node/results/schemas/summary-types.ts';
-import { changesIn, noiseOf } from '../../../../tools/bench/shared/planted-steps.ts';
+import { detectSyntheticChanges, noiseOf } from '../../../../tools/bench/shared/planted-steps.ts';
 
 type Second = Partial<Record<'planned' | 'perS' | 'ms' | 'errors', number>>;
 
-function changesOf(at: (second: number) => Second, events: EventSummary[] = [], length = 300) {
+function changesOf(valuesAt: (second: number) => Second, events: EventSummary[] = [], length = 300) {
   const rng = createRng(3);
-  const seconds = Array.from({ length }, (_, second) => ({ planned: 100, ms: 40, errors: 0, ...at(second) }));
+  const seconds = Array.from({ length }, (_, second) => ({ planned: 100, ms: 40, errors: 0, ...valuesAt(second) }));
   const noisy = (read: (second: (typeof seconds)[number]) => number) =>
     noiseOf(rng, length, 0.04, 0.6).map((factor, index) => factor * read(seconds[index]!));
   const columns = {
@@ -19,7 +19,7 @@ function changesOf(at: (second: number) => Second, events: EventSummary[] = [], 
     p95: noisy(({ ms }) => 3 * ms),
     errors: noisy(({ errors }) => errors),
   };
-  return changesIn([columns], events);
+  return detectSyntheticChanges([columns], events);
 }
 
 it.each<[string, (second: number) => Second]>([
@@ -28,7 +28,7 @@ it.each<[string, (second: number) => Second]>([
   ['a stray error', (second) => ({ errors: second === 99 ? 1 : 0 })],
   ['a ramp', (second) => ({ planned: Math.min(second, 100, 300 - second) })],
   ['a load step with proportional errors', (second) => (second < 150 ? { errors: 10 } : { planned: 300, errors: 30 })],
-])('%s is not a change', (_, at) => expect(changesOf(at)).toEqual([]));
+])('%s is not a change', (_, valuesAt) => expect(changesOf(valuesAt)).toEqual([]));
 
 it.each([0, 1, 7])('a run of %i seconds has none', (length) =>
   expect(changesOf((second) => ({ ms: 10 ** second }), [], length)).toEqual([]),

@@ -25,13 +25,13 @@ export interface HeldCallsResult {
 
 const SETTLE_MS = 1_000;
 
-export async function holdCalls(lab: BenchHarness, { type, calls, video, seconds }: HeldCallsInit): Promise<HeldCallsResult> {
-  const target = lab.start('peer', process.execPath, [`${root}node/main.ts`, 'target', '--port', 0, '--h323-port', 0]);
+export async function holdCalls(harness: BenchHarness, { type, calls, video, seconds }: HeldCallsInit): Promise<HeldCallsResult> {
+  const target = harness.start('peer', process.execPath, [`${root}node/main.ts`, 'target', '--port', 0, '--h323-port', 0]);
   const ports = JSON.parse(await target.line()) as Record<`${typeof type}Port`, number>;
   const address = `${HOST}:${ports[`${type}Port`]}`;
   const behavior = { server: `${type}:${address}`, call: `${type}:echo@${address}`, media: { video } };
   const load = { endpoints: calls, shape: [{ ramp: '100%', over: `${seconds}s` }, { hold: '1h' }] };
-  const worker = await startLoadedWorker(lab, {
+  const worker = await startLoadedWorker(harness, {
     scenarioText: JSON.stringify({ name: 'bench-calls', groups: { rooms: { type, load, behavior } } }),
     targets: [`${HOST}:*`],
     nodeFlags: ['--expose-gc', '--import', `${root}tools/bench/media/harness/collect-garbage.ts`],
@@ -47,7 +47,7 @@ export async function holdCalls(lab: BenchHarness, { type, calls, video, seconds
   const [sent, received] = ['sent', 'received'].map((direction) =>
     Math.round((tally.sum(`${type}_rtp_bytes_${direction}`) * 8) / elapsedMs / calls),
   );
-  const taken = `${cores.toFixed(3)} core and ${(residentBytes / 1e6).toFixed(1)} MB`;
-  const late = `late p99 ${tally.percentile(`${type}_rtp_send_lateness`, 99).toFixed(1)} ms`;
-  return { cores, residentBytes, words: `${calls} calls at ${taken}, each ${sent} kbit/s out and ${received} in, ${late}` };
+  const usage = `${cores.toFixed(3)} core and ${(residentBytes / 1e6).toFixed(1)} MB`;
+  const lateness = `late p99 ${tally.percentile(`${type}_rtp_send_lateness`, 99).toFixed(1)} ms`;
+  return { cores, residentBytes, words: `${calls} calls at ${usage}, each ${sent} kbit/s out and ${received} in, ${lateness}` };
 }

@@ -31,7 +31,7 @@ export interface PartyResult extends CallResult {
 const clock = createTimers({
   nowMs: monotonicNowMs,
   onFired() {},
-  onFault(error) {
+  onError(error) {
     throw error;
   },
 });

@@ -37,33 +37,33 @@ export function callAtRate(clock: Clock, rate: CallRate, dial: Dial, onWarm: () 
   const beginMs = clock.nowMs();
   const failed: Record<string, number> = {};
   let started = 0;
-  let over = 0;
+  let endedCount = 0;
   let completed = 0;
-  let markMs = 0;
-  let markCpu = process.cpuUsage();
+  let measureStartMs = 0;
+  let measureStartCpu = process.cpuUsage();
 
   function end(isCounted: boolean, cause: string | null): void {
-    over += 1;
+    endedCount += 1;
     failure.add(cause !== null);
     if (isCounted && cause === null) completed += 1;
     if (isCounted && cause !== null) failed[cause] = (failed[cause] ?? 0) + 1;
-    if (over < total) return;
-    const cpu = process.cpuUsage(markCpu);
-    resolve({ completed, failed, cpuSeconds: (cpu.user + cpu.system) / 1e6, elapsedMs: clock.nowMs() - markMs });
+    if (endedCount < total) return;
+    const cpu = process.cpuUsage(measureStartCpu);
+    resolve({ completed, failed, cpuSeconds: (cpu.user + cpu.system) / 1e6, elapsedMs: clock.nowMs() - measureStartMs });
   }
 
   function call(dueMs: number): void {
     const isCounted = started >= warmUpCalls;
     if (started === warmUpCalls) {
       onWarm();
-      markMs = clock.nowMs();
-      markCpu = process.cpuUsage();
+      measureStartMs = clock.nowMs();
+      measureStartCpu = process.cpuUsage();
     }
     started += 1;
-    const onUp = (made: { hangUp(): void }): void => {
+    const onUp = (placedCall: { hangUp(): void }): void => {
       const nowMs = clock.nowMs();
       setup.record(nowMs - dueMs);
-      clock.at(nowMs + holdMs, () => made.hangUp());
+      clock.at(nowMs + holdMs, () => placedCall.hangUp());
     };
     dial(dueMs, onUp, (cause) => end(isCounted, cause));
   }

@@ -31,7 +31,7 @@ const engine: MediaEngine = createMediaEngine({
   random: rng.float,
   health: { taint: health.taint, socketDrops: health.noteSocketDrops },
 });
-const timers = createTimers({ nowMs: monotonicNowMs, onFired: health.noteLateMs, onFault: (error) => health.taint(String(error)) });
+const timers = createTimers({ nowMs: monotonicNowMs, onFired: health.noteLateMs, onError: (error) => health.taint(String(error)) });
 let nextDeltaMs = monotonicNowMs() + PERIOD_MS;
 let timer: NodeJS.Timeout;
 

@@ -30,10 +30,10 @@ export type FromChild = { readonly type: 'started' } | { readonly type: 'opened'
 
 /** Resolves when all streams are open and scheduled. */
 export async function startEngineLoad(
-  lab: BenchHarness,
+  harness: BenchHarness,
   load: EngineLoadInit,
 ): Promise<{ program: BenchProcess; network: 'mmsg' | 'dgram' }> {
-  const program = lab.fork('generator', 'tools/bench/media/harness/engine-child.ts');
+  const program = harness.fork('generator', 'tools/bench/media/harness/engine-child.ts');
   await nextMessage(program, (received) => ((received as FromChild).type === 'started' ? true : null));
   const opened = nextMessage(program, (received) =>
     (received as FromChild).type === 'opened' ? (received as FromChild & { type: 'opened' }) : null,

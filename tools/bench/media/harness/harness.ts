@@ -50,7 +50,7 @@ export interface BenchHarness {
 export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** The generator gets the last allowed CPU and the peers the rest. Null with a single CPU or without taskset. */
-const sides: Readonly<Record<Side, string>> | null = (() => {
+const cpuSets: Readonly<Record<Side, string>> | null = (() => {
   const allowed = /^Cpus_allowed_list:\s*(\S+)/m.exec(existsSync('/proc/self/status') ? readFileSync('/proc/self/status', 'utf8') : '');
   const cores = cpuListOf(allowed?.[1] ?? '');
   if (cores.length < 2 || !existsSync(tasksetPath)) return null;
@@ -59,13 +59,13 @@ const sides: Readonly<Record<Side, string>> | null = (() => {
 
 /** Describes the CPU pinning, for the benchmark's output. */
 export function describeCores(): string {
-  if (sides === null) return `not pinned: ${availableParallelism()} CPUs, ${existsSync(tasksetPath) ? '' : 'no '}taskset`;
-  return `pinned: generator on CPU ${sides.generator}, peer on ${sides.peer}`;
+  if (cpuSets === null) return `not pinned: ${availableParallelism()} CPUs, ${existsSync(tasksetPath) ? '' : 'no '}taskset`;
+  return `pinned: generator on CPU ${cpuSets.generator}, peer on ${cpuSets.peer}`;
 }
 
 /** Pins all threads of a process that was started elsewhere. */
 export function pinProcess(side: Side, pid: number): void {
-  if (sides !== null) execFileSync(tasksetPath, ['--all-tasks', '--pid', '--cpu-list', sides[side], String(pid)]);
+  if (cpuSets !== null) execFileSync(tasksetPath, ['--all-tasks', '--pid', '--cpu-list', cpuSets[side], String(pid)]);
 }
 
 function build(name: CBaseline, folder: string): string {
@@ -86,8 +86,8 @@ function build(name: CBaseline, folder: string): string {
  * Wraps the command so that it dies with this process and runs on its side's CPUs. Both wrappers exec the command, so
  * the child's PID is the command's.
  */
-function wrapped(side: Side, command: string, args: readonly (string | number)[]): string[] {
-  return killedWithParent([...(sides === null ? [] : [tasksetPath, '-c', sides[side]]), command, ...args.map(String)]);
+function wrapCommand(side: Side, command: string, args: readonly (string | number)[]): string[] {
+  return killedWithParent([...(cpuSets === null ? [] : [tasksetPath, '-c', cpuSets[side]]), command, ...args.map(String)]);
 }
 
 /** Buffers the child's output lines until they are requested. */
@@ -115,9 +115,9 @@ function lineQueue(child: ChildProcess, ended: Promise<void>, name: string): Ben
       if (isEnded) throw new Error(`${name} exited without output on stdout: ${stderr.trim()}`);
       if (performance.now() > untilMs) throw new Error(`${name} printed nothing for ${limitMs} ms: ${stderr.trim()}`);
       await new Promise<void>((resolve) => {
-        const late = setTimeout(resolve, Math.max(1, untilMs - performance.now()));
+        const timeout = setTimeout(resolve, Math.max(1, untilMs - performance.now()));
         wake = () => {
-          clearTimeout(late);
+          clearTimeout(timeout);
           resolve();
         };
       });
@@ -146,20 +146,20 @@ function program(child: ChildProcess, name: string): BenchProcess {
     async stop(signal = 'SIGTERM') {
       if (!isRunning()) return;
       child.kill(signal);
-      const late = setTimeout(() => child.kill('SIGKILL'), STOP_MS_MAX);
+      const timeout = setTimeout(() => child.kill('SIGKILL'), STOP_MS_MAX);
       await ended;
-      clearTimeout(late);
+      clearTimeout(timeout);
     },
     ended,
   };
 }
 
 /** Runs `work`, and then always stops its processes and removes the folder. */
-export async function withBenchHarness<T>(work: (lab: BenchHarness) => Promise<T>): Promise<T> {
+export async function withBenchHarness<T>(work: (harness: BenchHarness) => Promise<T>): Promise<T> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-bench-'));
   const programs: BenchProcess[] = [];
   const launch = (side: Side, command: string, args: readonly (string | number)[], isForked: boolean): BenchProcess => {
-    const [first, ...rest] = wrapped(side, command, args) as [string, ...string[]];
+    const [first, ...rest] = wrapCommand(side, command, args) as [string, ...string[]];
     const stdio = isForked ? (['ignore', 'inherit', 'inherit', 'ipc'] as const) : (['pipe', 'pipe', 'pipe'] as const);
     const child = spawn(first, rest, { cwd: folder, stdio: [...stdio], serialization: 'advanced' });
     // Ignore write errors after an early exit, which `line` and `ended` report.
@@ -184,22 +184,22 @@ export async function withBenchHarness<T>(work: (lab: BenchHarness) => Promise<T
 }
 
 /** Returns the next message from a forked process that `select` accepts. Rejects if the process exits first, or after `limitMs`. */
-export async function nextMessage<T>(from: BenchProcess, choose: (received: unknown) => T | null, limitMs = 30_000): Promise<T> {
-  const ending = new AbortController();
-  const late = setTimeout(() => ending.abort(), limitMs);
-  void from.ended.then(() => ending.abort());
+export async function nextMessage<T>(from: BenchProcess, select: (received: unknown) => T | null, limitMs = 30_000): Promise<T> {
+  const abort = new AbortController();
+  const timeout = setTimeout(() => abort.abort(), limitMs);
+  void from.ended.then(() => abort.abort());
   try {
     for (;;) {
-      const [received] = (await once(from.child, 'message', { signal: ending.signal })) as [unknown];
-      const chosen = choose(received);
-      if (chosen !== null) return chosen;
+      const [received] = (await once(from.child, 'message', { signal: abort.signal })) as [unknown];
+      const selected = select(received);
+      if (selected !== null) return selected;
     }
   } catch (error) {
-    if (!ending.signal.aborted) throw error;
+    if (!abort.signal.aborted) throw error;
     throw new Error(
       from.isRunning() ? `process ${from.pid} did not respond in ${limitMs} ms` : `process ${from.pid} exited before it responded`,
     );
   } finally {
-    clearTimeout(late);
+    clearTimeout(timeout);
   }
 }

@@ -16,7 +16,7 @@ const PORTS = 8;
 const WARM_UP_MS = 2_500;
 /** Maximum send lateness of a packet. */
 export const LATENESS_MS_MAX = 5;
-const CORE_FULL = 0.97;
+const SATURATED_CORES = 0.97;
 
 export interface LadderStep {
   readonly endpoints: number;
@@ -34,14 +34,14 @@ export interface LadderStep {
   readonly echoCores: number;
 }
 
-export async function runStep(lab: BenchHarness, endpoints: number, seconds: number): Promise<LadderStep> {
-  const echo = lab.baseline('echo', 'peer', [HOST, PORT, PORTS]);
+export async function runStep(harness: BenchHarness, endpoints: number, seconds: number): Promise<LadderStep> {
+  const echo = harness.baseline('echo', 'peer', [HOST, PORT, PORTS]);
   await echo.line();
   const readEchoCounters = async (): Promise<Record<'dropsEver' | 'cpuSecondsEver', number>> => {
     echo.child.stdin?.write('\n');
     return parseNumbers(await echo.line(), ['dropsEver', 'cpuSecondsEver']);
   };
-  const { program, network } = await startEngineLoad(lab, {
+  const { program, network } = await startEngineLoad(harness, {
     endpoints,
     profiles: PROFILES,
     isSending: true,
@@ -76,7 +76,7 @@ export async function runStep(lab: BenchHarness, endpoints: number, seconds: num
 }
 
 /** Whether the generator is saturated: too busy, or dropping packets itself. */
-export const isSaturated = ({ cores, ownDrops }: LadderStep): boolean => cores > CORE_FULL || ownDrops > 0;
+export const isSaturated = ({ cores, ownDrops }: LadderStep): boolean => cores > SATURATED_CORES || ownDrops > 0;
 
 /** Whether one core sent and measured everything on time, without a tainted window. */
 export const isSustained = (step: LadderStep): boolean =>
@@ -96,12 +96,12 @@ const columns: readonly (readonly [title: string, value: (step: LadderStep) => s
   ['echo drops', ({ echoDrops }) => String(echoDrops)],
 ];
 
-const joined = (cells: readonly string[]): string =>
+const formatRow = (cells: readonly string[]): string =>
   cells.map((cell, index) => cell.padStart((columns[index]?.[0].length ?? 0) + 2)).join('');
 
-export const ladderTitle = (): string => joined(columns.map(([title]) => title));
+export const ladderTitle = (): string => formatRow(columns.map(([title]) => title));
 
 export function ladderRow(step: LadderStep): string {
   const reasons = step.span.taints.length === 0 ? '' : `  (${step.span.taints.join('; ')})`;
-  return joined(columns.map(([, value]) => value(step))) + reasons;
+  return formatRow(columns.map(([, value]) => value(step))) + reasons;
 }

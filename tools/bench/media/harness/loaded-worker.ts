@@ -20,13 +20,13 @@ const GRANT_MS = 600_000;
 
 /** Resolves when the worker has its shards. Endpoints then start on the scenario's schedule. */
 export async function startLoadedWorker(
-  lab: BenchHarness,
+  harness: BenchHarness,
   { scenarioText, targets, nodeFlags = [] }: LoadedWorkerInit,
 ): Promise<BenchProcess> {
   const types = await loadEndpointTypes();
   const parsed = parseScenario(scenarioText, SCENARIO_FILE, { endpointTypes: [...types.values()] });
   if (!parsed.ok) throw new Error(JSON.stringify(parsed.problems));
-  const program = lab.fork('generator', 'node/runtime/worker/worker.ts', [...WORKER_FLAGS, ...nodeFlags]);
+  const program = harness.fork('generator', 'node/runtime/worker/worker.ts', [...WORKER_FLAGS, ...nodeFlags]);
   const send = (request: ToWorker): boolean => program.child.send(request);
   const ready = nextMessage(program, (received) => {
     const response = received as FromWorker;
@@ -37,10 +37,10 @@ export async function startLoadedWorker(
     type: 'setup',
     scenarioText,
     scenarioFile: SCENARIO_FILE,
-    scenarioFolder: lab.folder,
+    scenarioFolder: harness.folder,
     variables: {},
     targets,
-    workFolder: lab.folder,
+    workFolder: harness.folder,
     workerIndex: 0,
   });
   await ready;

@@ -39,7 +39,7 @@ export function fitLine(points: readonly (readonly [x: number, y: number])[]): L
   const mean = (values: readonly number[]): number => values.reduce((sum, value) => sum + value, 0) / values.length;
   const meanX = mean(points.map(([x]) => x));
   const meanY = mean(points.map(([, y]) => y));
-  const sum = (of: (x: number, y: number) => number): number => points.reduce((total, [x, y]) => total + of(x - meanX, y - meanY), 0);
+  const sum = (term: (x: number, y: number) => number): number => points.reduce((total, [x, y]) => total + term(x - meanX, y - meanY), 0);
   const xx = sum((x) => x * x);
   const xy = sum((x, y) => x * y);
   const yy = sum((_, y) => y * y);

@@ -6,8 +6,8 @@ import { type BenchHarness, type BenchProcess, nextMessage } from './harness.ts'
 const CALLS_MS_MAX = 60_000;
 
 /** Resolves when a callee is listening, or when a caller has warmed up. */
-export async function startParty(lab: BenchHarness, config: PartyConfig): Promise<BenchProcess> {
-  const party = lab.fork(config.rate === null ? 'peer' : 'generator', 'tools/bench/media/harness/call-party.ts');
+export async function startParty(harness: BenchHarness, config: PartyConfig): Promise<BenchProcess> {
+  const party = harness.fork(config.rate === null ? 'peer' : 'generator', 'tools/bench/media/harness/call-party.ts');
   await nextMessage(party, (received) => received === 'started' || null);
   party.child.send(config);
   await nextMessage(party, (received) => received === 'ready' || null);

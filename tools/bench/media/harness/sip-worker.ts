@@ -30,15 +30,15 @@ function scenarioOf({ calls, uasPort, rampS, audio, localPorts, srtp }: SipWorke
 }
 
 /** Throws unless nearly all calls are established, because the measurements would otherwise be meaningless. */
-export function requireCallsEstablished(tally: DeltaTotals, calls: number, type: 'sip' | 'h323' = 'sip'): void {
-  const established = tally.level(`${type}_calls_active`);
+export function requireCallsEstablished(totals: DeltaTotals, calls: number, type: 'sip' | 'h323' = 'sip'): void {
+  const established = totals.level(`${type}_calls_active`);
   if (established < calls * 0.99)
-    throw new Error(`only ${established} of ${calls} calls are established: ${JSON.stringify(tally.errors.slice(0, 3))}`);
+    throw new Error(`only ${established} of ${calls} calls are established: ${JSON.stringify(totals.errors.slice(0, 3))}`);
 }
 
 /** Resolves when the worker has received its load. The calls are then established during the ramp. */
-export const startSipWorker = (lab: BenchHarness, init: SipWorkerInit): Promise<BenchProcess> =>
-  startLoadedWorker(lab, {
+export const startSipWorker = (harness: BenchHarness, init: SipWorkerInit): Promise<BenchProcess> =>
+  startLoadedWorker(harness, {
     scenarioText: scenarioOf(init),
     targets: [init.uasPort, ...init.mediaPorts].map((port) => `${HOST}:${port}`),
     ...(init.nodeFlags === undefined ? {} : { nodeFlags: init.nodeFlags }),

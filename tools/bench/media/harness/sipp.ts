@@ -20,16 +20,16 @@ export function requireSipp(): void {
 }
 
 /** SIPp prints the scenario and exits with code 99. */
-const embedded = (name: 'uac' | 'uas'): string => spawnSync(sippPath, ['-sd', name], { encoding: 'utf8' }).stdout;
+const builtinScenario = (name: 'uac' | 'uas'): string => spawnSync(sippPath, ['-sd', name], { encoding: 'utf8' }).stdout;
 
 /** Replaces text that must occur exactly once, because the scenario of another SIPp version may differ. */
-function replaced(text: string, from: string, to: string): string {
+function replaceOnce(text: string, from: string, to: string): string {
   if (text.split(from).length !== 2) throw new Error(`SIPp's built-in scenario does not contain ${from} exactly once`);
   return text.replace(from, to);
 }
 
-function write(lab: BenchHarness, name: string, content: string | Uint8Array): string {
-  const path = join(lab.folder, name);
+function write(harness: BenchHarness, name: string, content: string | Uint8Array): string {
+  const path = join(harness.folder, name);
   writeFileSync(path, content);
   return path;
 }
@@ -37,18 +37,23 @@ function write(lab: BenchHarness, name: string, content: string | Uint8Array): s
 /** Answers with the caller's own key, so that echoed packets pass SRTP authentication. */
 function withSdes(uas: string): string {
   const invite = '<recv request="INVITE" crlf="true">';
-  const keeping = `${invite}<action><ereg regexp="a=crypto:[ -~]*" search_in="msg" check_it="true" assign_to="key"/></action>`;
-  return replaced(replaced(uas, invite, keeping), 'RTP/AVP 0', 'RTP/SAVP 0\n[$key]');
+  const capturingInvite = `${invite}<action><ereg regexp="a=crypto:[ -~]*" search_in="msg" check_it="true" assign_to="key"/></action>`;
+  return replaceOnce(replaceOnce(uas, invite, capturingInvite), 'RTP/AVP 0', 'RTP/SAVP 0\n[$key]');
 }
 
 /** Starts SIPp's uas and resolves when it is ready. With `mediaPort`, its answer directs the media to that port instead of to SIPp. */
-export async function startUas(lab: BenchHarness, port: number, mediaPort?: number, srtp: 'off' | 'sdes' = 'off'): Promise<BenchProcess> {
-  const text = srtp === 'sdes' ? withSdes(embedded('uas')) : embedded('uas');
+export async function startUas(
+  harness: BenchHarness,
+  port: number,
+  mediaPort?: number,
+  srtp: 'off' | 'sdes' = 'off',
+): Promise<BenchProcess> {
+  const text = srtp === 'sdes' ? withSdes(builtinScenario('uas')) : builtinScenario('uas');
   const scenario =
     mediaPort === undefined
       ? ['-sn', 'uas']
-      : ['-sf', write(lab, 'uas.xml', replaced(text, 'm=audio [media_port]', `m=audio ${mediaPort}`)), '-mi', HOST];
-  const uas = lab.start('peer', sippPath, [...scenario, ...COMMON, '-p', port]);
+      : ['-sf', write(harness, 'uas.xml', replaceOnce(text, 'm=audio [media_port]', `m=audio ${mediaPort}`)), '-mi', HOST];
+  const uas = harness.start('peer', sippPath, [...scenario, ...COMMON, '-p', port]);
   await sleep(START_MS);
   if (!uas.isRunning()) await uas.line();
   return uas;
@@ -70,12 +75,12 @@ export function uacCommand({ uasPort, port, rate, calls, holdMs }: SippCalls): {
 }
 
 /** Starts SIPp's uac, which plays audio in every call. */
-export function startUacWithAudio(lab: BenchHarness, { uasPort, port, rate, calls, holdMs }: SippCalls): BenchProcess {
+export function startUacWithAudio(harness: BenchHarness, { uasPort, port, rate, calls, holdMs }: SippCalls): BenchProcess {
   // One second of mu-law silence. The content does not matter.
-  const file = write(lab, 'second.ulaw', new Uint8Array(8000).fill(0xff));
+  const file = write(harness, 'second.ulaw', new Uint8Array(8000).fill(0xff));
   const play = `<nop><action><exec rtp_stream="${file},-1,0"/></action></nop>\n  <pause/>`;
-  const withPort = replaced(embedded('uac'), 'm=audio [media_port]', 'm=audio [rtpstream_audio_port]');
-  const scenario = write(lab, 'uac.xml', replaced(withPort, '<pause/>', play));
+  const withPort = replaceOnce(builtinScenario('uac'), 'm=audio [media_port]', 'm=audio [rtpstream_audio_port]');
+  const scenario = write(harness, 'uac.xml', replaceOnce(withPort, '<pause/>', play));
   const args = [
     '-sf',
     scenario,
@@ -94,5 +99,5 @@ export function startUacWithAudio(lab: BenchHarness, { uasPort, port, rate, call
     holdMs,
     `${HOST}:${uasPort}`,
   ];
-  return lab.start('generator', sippPath, args);
+  return harness.start('generator', sippPath, args);
 }

@@ -7,13 +7,13 @@ import { startLoadedWorker } from '../harness/loaded-worker.ts';
 /** Per second, 50 packets of 80 bytes and 20 packets of 1,000 bytes. */
 export const STEADY = { audio: { dtx: false }, video: { rate: '160kbit', frameRate: 20, adaptive: false } };
 
-export async function withJanus<T>(work: (lab: BenchHarness, janus: Janus) => Promise<T>): Promise<T> {
+export async function withJanus<T>(work: (harness: BenchHarness, janus: Janus) => Promise<T>): Promise<T> {
   const missing = missingForJanus();
   if (missing !== '') throw new Error(missing);
   const janus = await startJanus();
   try {
     pinProcess('peer', janus.pid);
-    return await withBenchHarness((lab) => work(lab, janus));
+    return await withBenchHarness((harness) => work(harness, janus));
   } finally {
     await janus.stop();
   }
@@ -27,9 +27,9 @@ export const groupOf = (endpoints: number, rampS: number, behavior: object): obj
 });
 
 export const startParticipants = (
-  lab: BenchHarness,
+  harness: BenchHarness,
   { host }: Janus,
   groups: object,
   nodeFlags: readonly string[] = [],
 ): Promise<BenchProcess> =>
-  startLoadedWorker(lab, { scenarioText: JSON.stringify({ name: 'bench', groups }), targets: [`${host}:*`], nodeFlags });
+  startLoadedWorker(harness, { scenarioText: JSON.stringify({ name: 'bench', groups }), targets: [`${host}:*`], nodeFlags });

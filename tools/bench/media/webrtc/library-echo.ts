@@ -17,13 +17,13 @@ const TICK_MS = 5;
 const [url = '', count = '0'] = process.argv.slice(2);
 const socket = new WebSocket(url, 'janus-protocol');
 await once(socket, 'open');
-const waiting: ((answer: JanusResponse) => void)[] = [];
+const pending: ((response: JanusResponse) => void)[] = [];
 socket.on('message', (text) => {
-  const answer = JSON.parse(String(text)) as JanusResponse;
-  if (answer.janus !== 'ack') waiting[Number(answer.transaction)]?.(answer);
+  const response = JSON.parse(String(text)) as JanusResponse;
+  if (response.janus !== 'ack') pending[Number(response.transaction)]?.(response);
 });
 const send = (request: object): Promise<JanusResponse> =>
-  new Promise((resolve) => socket.send(JSON.stringify({ ...request, transaction: String(waiting.push(resolve) - 1) })));
+  new Promise((resolve) => socket.send(JSON.stringify({ ...request, transaction: String(pending.push(resolve) - 1) })));
 
 /** Exported to keep them referenced, because a connection closes when its object is garbage collected. */
 export const connections: PeerConnection[] = [];
@@ -66,8 +66,8 @@ while (connections.length < Number(count)) {
   connection.setLocalDescription('offer');
   const handle = (await send({ janus: 'attach', session_id: session, plugin: 'janus.plugin.echotest' })).data.id;
   const jsep = { type: 'offer', sdp: connection.localDescription()?.sdp };
-  const answer = await send({ janus: 'message', session_id: session, handle_id: handle, body: { audio: true, video: true }, jsep });
-  connection.setRemoteDescription(answer.jsep.sdp, 'answer');
+  const response = await send({ janus: 'message', session_id: session, handle_id: handle, body: { audio: true, video: true }, jsep });
+  connection.setRemoteDescription(response.jsep.sdp, 'answer');
 }
 process.stdout.write('ready\n');
 process.stdin.on('data', () => process.stdout.write(`${received}\n`));

@@ -9,7 +9,7 @@ import { mean } from '../../../../node/stats/numbers.ts';
 import { noiseOf } from '../../shared/planted-steps.ts';
 
 /** Burn-in that is discarded, so that a run starts in the stationary distribution. */
-const LEAD_S = 200;
+const BURN_IN_S = 200;
 
 function meanOf(values: readonly number[]): BlockEstimate {
   const value = mean(values);
@@ -25,7 +25,7 @@ function meanOf(values: readonly number[]): BlockEstimate {
 export function coverageOf(pairs: number, seconds: number, correlation: number): number {
   const rng = createRng(1);
   const rule = { ...confidenceOf(0.05, seconds * 1000), isRate: false, isGate: false };
-  const run = (): BlockEstimate => meanOf(noiseOf(rng, LEAD_S + seconds, 0.05, correlation).slice(LEAD_S));
+  const run = (): BlockEstimate => meanOf(noiseOf(rng, BURN_IN_S + seconds, 0.05, correlation).slice(BURN_IN_S));
   const intervals = Array.from({ length: pairs }, () => confidenceIntervalOf(run(), run(), rule));
   return intervals.filter(({ low, high }) => low <= 0 && high >= 0).length / pairs;
 }

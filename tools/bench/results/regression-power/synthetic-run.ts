@@ -9,7 +9,7 @@ import type { SummaryFacts } from '../../../../node/results/aggregate/summary-fa
 import { createProfiler } from '../../../../node/results/compare/profile.ts';
 import type { ComparedRun } from '../../../../node/results/compare/runs.ts';
 import { summarize } from '../../../../node/results/summary/summary.ts';
-import { createHistogram, encodeHistogram, extremesOf, recordInHistogram } from '../../../../node/stats/histogram.ts';
+import { createHistogram, encodeHistogram, exactStatsOf, recordInHistogram } from '../../../../node/stats/histogram.ts';
 import type { Series, TypeMetrics } from '../../../../node/stats/stats-types.ts';
 
 export const TYPES: readonly TypeMetrics[] = [
@@ -42,7 +42,7 @@ export interface SyntheticRunInit {
   readonly queueAt?: (second: number) => number;
 }
 
-const factsOf = ({ seed, seconds }: SyntheticRunInit): SummaryFacts => ({
+const summaryInputOf = ({ seed, seconds }: SyntheticRunInit): SummaryFacts => ({
   runId: String(seed),
   scenario: 'shop',
   version: '',
@@ -93,7 +93,7 @@ export function syntheticRun(init: SyntheticRunInit): ComparedRun {
         {
           metric: 'http_req_duration',
           tags: { name },
-          data: { kind: 'trend', histogram: encodeHistogram(histogram), ...extremesOf(histogram) },
+          data: { kind: 'trend', histogram: encodeHistogram(histogram), ...exactStatsOf(histogram) },
         },
         { metric: 'http_req_failed', tags: { name }, data: { kind: 'rate', pass: failed, total: histogram.count } },
       ];
@@ -106,6 +106,6 @@ export function syntheticRun(init: SyntheticRunInit): ComparedRun {
     addWindowToAggregate(aggregate, 'node', window);
     profiler.add(window);
   }
-  const summary = summarize(aggregate, factsOf(init));
+  const summary = summarize(aggregate, summaryInputOf(init));
   return { label: `run ${seed}`, summary, aggregate, profile: profiler.finish(summary, 0) };
 }

@@ -13,10 +13,10 @@ import { createWindowGenerator, RANDOM_METRICS } from './random-windows.ts';
 import type { SimulatedRun } from './simulated.ts';
 
 export const printLine = (line: string): void => void process.stdout.write(`${line}\n`);
-const nothing = (): void => {};
+const noop = (): void => {};
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
-const logged: RuntimeLog['info'] = (fields, message) => printLine(`  coordinator: ${message} ${JSON.stringify(fields)}`);
-const log: RuntimeLog = { info: nothing, warn: logged, error: logged, flush: nothing, tail: () => [] };
+const printLog: RuntimeLog['info'] = (fields, message) => printLine(`  coordinator: ${message} ${JSON.stringify(fields)}`);
+const log: RuntimeLog = { info: noop, warn: printLog, error: printLog, flush: noop, tail: () => [] };
 
 /** Uses CPU time, so that other work on the machine does not count. */
 function cpuTimeMs(): number {
@@ -24,33 +24,33 @@ function cpuTimeMs(): number {
   return (user + system) / 1000;
 }
 
-function createLeapingClock(): RuntimeClock & { leapTo(atMs: number): void } {
-  const agenda = createEventQueue();
-  let leaptMs = cpuTimeMs();
+function createJumpingClock(): RuntimeClock & { leapTo(atMs: number): void } {
+  const queue = createEventQueue();
+  let jumpedAtMs = cpuTimeMs();
   return {
-    nowMs: () => agenda.nowMs + cpuTimeMs() - leaptMs,
-    wallMs: () => Date.UTC(2026, 0) + agenda.nowMs,
+    nowMs: () => queue.nowMs + cpuTimeMs() - jumpedAtMs,
+    wallMs: () => Date.UTC(2026, 0) + queue.nowMs,
     after(ms, callback) {
       let due = callback;
-      agenda.after(ms, () => due());
+      queue.after(ms, () => due());
       return () => {
-        due = nothing;
+        due = noop;
       };
     },
     turn,
     leapTo(atMs) {
-      do leaptMs = cpuTimeMs();
-      while (agenda.runNext(atMs));
+      do jumpedAtMs = cpuTimeMs();
+      while (queue.runNext(atMs));
     },
   };
 }
 
 /** `beforeVerdict` sees the folder as it would be if the coordinator died at that point. */
-export async function coordinate(folder: string, simulated: SimulatedRun, beforeVerdict = nothing): Promise<void> {
+export async function coordinate(folder: string, simulated: SimulatedRun, beforeVerdict = noop): Promise<void> {
   const { state, plan, manifest, lostAtMs, windows, end } = simulated;
   const types = [{ type: 'http', metrics: RANDOM_METRICS }];
   const run = { manifest, plan, scenario: scenarioOf(plan), bundle: { tags: {}, variables: {} }, types } as unknown as LoadedRun;
-  const clock = createLeapingClock();
+  const clock = createJumpingClock();
   const runFolder = openRunFolder(folder);
   runFolder.writeManifest(manifest);
   runFolder.writePlan(plan);
@@ -61,12 +61,12 @@ export async function coordinate(folder: string, simulated: SimulatedRun, before
     state,
     run: () => run,
     actingTerm: () => 1,
-    onCounted: nothing,
-    note: nothing,
+    onCounted: noop,
+    note: noop,
     version: programVersion(),
     uploadMsMax: 0,
     renderSummary: () => '',
-    onAbortWanted: nothing,
+    onAbortWanted: noop,
   });
   const draw = createWindowGenerator(windows[0]!.window);
   collector.start();
@@ -77,10 +77,10 @@ export async function coordinate(folder: string, simulated: SimulatedRun, before
     clock.leapTo(window.startMs + window.durationMs);
     collector.add(nodes.map((node, index) => [{ node, frame: { number: window.number, payload: payloads[index]! } }]));
     await turn();
-    const tookMs = cpuTimeMs() - beganMs;
+    const elapsedMs = cpuTimeMs() - beganMs;
     count += nodes.length;
-    sumMs += tookMs;
-    stallMs = Math.max(stallMs, tookMs);
+    sumMs += elapsedMs;
+    stallMs = Math.max(stallMs, elapsedMs);
   }
   printLine(`  coordinator: ${count} windows, ${Math.round((1000 * sumMs) / count)} us each; its longest stall ${Math.round(stallMs)} ms`);
   runFolder.flush();

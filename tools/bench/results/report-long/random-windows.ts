@@ -12,20 +12,20 @@ import type { MetricDeclaration, MetricKind, MetricUnit, Series, Window } from '
 import { encodeWindow } from '../../../../node/stats/window-codec.ts';
 import { groupName } from '../../../sim/load-windows.ts';
 
-const POOL = 2000;
+const POOL_SIZE = 2000;
 const SAMPLES = 50;
 /** Index of the series field in an encoded window. */
 const SERIES_FIELD = 4;
 const group = groupName(0);
 
-const declared = (kind: MetricKind, unit: MetricUnit, length: number): MetricDeclaration[] =>
+const declareMetrics = (kind: MetricKind, unit: MetricUnit, length: number): MetricDeclaration[] =>
   Array.from({ length }, (_, index) => ({ name: `${kind}_${index}`, kind, unit, help: 'drawn' }));
 
 export const RANDOM_METRICS = [
-  ...declared('trend', 'ms', 10),
-  ...declared('counter', 'count', 20),
-  ...declared('rate', 'percent', 5),
-  ...declared('gauge', 'count', 5),
+  ...declareMetrics('trend', 'ms', 10),
+  ...declareMetrics('counter', 'count', 20),
+  ...declareMetrics('rate', 'percent', 5),
+  ...declareMetrics('gauge', 'count', 5),
 ];
 
 function drawSeries(rng: Rng): Series[] {
@@ -51,10 +51,10 @@ function drawSeries(rng: Rng): Series[] {
 }
 
 /** For a simulated window, returns a function that generates its payload, with different series on each call. */
-export function createWindowGenerator(any: Window): (window: Window) => () => Uint8Array {
+export function createWindowGenerator(template: Window): (window: Window) => () => Uint8Array {
   const rng = createRng(1);
-  const pool = Array.from({ length: POOL }, () =>
-    encode(decode<unknown[]>(encodeWindow({ ...any, series: drawSeries(rng) }))[SERIES_FIELD]),
+  const pool = Array.from({ length: POOL_SIZE }, () =>
+    encode(decode<unknown[]>(encodeWindow({ ...template, series: drawSeries(rng) }))[SERIES_FIELD]),
   );
   return (window) => {
     const hasLoad = window.load.length > 0;
@@ -63,6 +63,6 @@ export function createWindowGenerator(any: Window): (window: Window) => () => Ui
     const bare = encodeWindow({ ...window, health, errors });
     // Offset of the single byte that encodes the empty series list.
     const at = encode(decode<unknown[]>(bare).slice(0, SERIES_FIELD)).length;
-    return () => (hasLoad ? Buffer.concat([bare.subarray(0, at), pool[rng.below(POOL)]!, bare.subarray(at + 1)]) : bare);
+    return () => (hasLoad ? Buffer.concat([bare.subarray(0, at), pool[rng.below(POOL_SIZE)]!, bare.subarray(at + 1)]) : bare);
   };
 }

@@ -90,9 +90,9 @@ function runSimulation(spec: SimSpec): { world: SimWorld; judge: SimNode; state:
     spec,
     sabotage: {
       // Only observes the effects.
-      effects(effects, _event, judge, world) {
+      effects(effects, _event, evaluator, world) {
         const end = effects.start.find((start) => start.what === 'evaluate');
-        if (end !== undefined) evaluated = { world, judge, state: judge.state!, end };
+        if (end !== undefined) evaluated = { world, judge: evaluator, state: evaluator.state!, end };
         return effects;
       },
     },
@@ -104,22 +104,22 @@ function runSimulation(spec: SimSpec): { world: SimWorld; judge: SimNode; state:
 
 export function simulate(copies: number, seconds: number): SimulatedRun {
   const spec = specOf(seconds * 1000);
-  const { world, judge, state, end } = runSimulation(spec);
+  const { world, judge: evaluator, state, end } = runSimulation(spec);
   // The same length as real node IDs.
   const idOf = (name: string): NodeId => createHash('sha256').update(name).digest('hex').slice(0, 52);
   const copiesOf = (node: NodeId): NodeId[] =>
     node === 'seed' ? [node] : Array.from({ length: copies }, (_, copy) => idOf(`${node} ${copy}`));
-  const widened = <T>(byNode: ReadonlyMap<NodeId, T>, change = (value: T, _node: NodeId, _copy: number): T => value): Map<NodeId, T> =>
+  const replicate = <T>(byNode: ReadonlyMap<NodeId, T>, change = (value: T, _node: NodeId, _copy: number): T => value): Map<NodeId, T> =>
     new Map([...byNode].flatMap(([node, value]) => copiesOf(node).map((id, copy) => [id, change(value, id, copy)] as const)));
-  const placed = <T extends Pick<NodeSpec, 'capabilities'>>(member: T, copy: number): T => ({
+  const withRegion = <T extends Pick<NodeSpec, 'capabilities'>>(member: T, copy: number): T => ({
     ...member,
     capabilities: { ...member.capabilities, labels: { region: REGIONS[copy % REGIONS.length]! } },
   });
-  const roster = widened(state.chain.roster, (member, node, copy) => ({ ...placed(member, copy), node }));
-  const hellos = widened(state.facts.hellos, (hello, _node, copy) => ({ ...hello, body: placed(hello.body, copy) }));
+  const roster = replicate(state.chain.roster, (member, node, copy) => ({ ...withRegion(member, copy), node }));
+  const hellos = replicate(state.facts.hellos, (hello, _node, copy) => ({ ...hello, body: withRegion(hello.body, copy) }));
   const windows = world.nodes.flatMap((node) => {
     const [windowOf, nodes] = [loadWindows(world, node), copiesOf(node.id)];
-    return [...countedNumbers(judge.disk, node.id)].map((number) => ({ window: windowOf(number), nodes }));
+    return [...countedNumbers(evaluator.disk, node.id)].map((number) => ({ window: windowOf(number), nodes }));
   });
   return {
     plan: { ...spec.plan, shards: spec.plan.shards.map((shard) => ({ ...shard, count: shard.count * copies })) },
@@ -128,10 +128,10 @@ export function simulate(copies: number, seconds: number): SimulatedRun {
       ...state,
       chain: { ...state.chain, phase: 'running', roster, down: new Set([...state.chain.down.keys()].flatMap(copiesOf)) },
       // Copies share their claims. With no known author, all their windows count.
-      facts: { ...state.facts, hellos, done: widened(state.facts.done), claims: new Map() },
+      facts: { ...state.facts, hellos, done: replicate(state.facts.done), claims: new Map() },
     },
     end: { ...end, missing: end.missing.flatMap((gap) => copiesOf(gap.node).map((node) => ({ ...gap, node }))) },
-    lostAtMs: widened(judge.ghost.lostAtMs),
+    lostAtMs: replicate(evaluator.ghost.lostAtMs),
     windows: windows.sort((left, right) => left.window.startMs - right.window.startMs),
   };
 }

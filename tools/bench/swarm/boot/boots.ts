@@ -15,13 +15,13 @@ export interface BootTimes {
 
 const LIFETIME_MS = 600_000;
 const BOOT_MS_MAX = 300_000;
-const REACHED = '#cloud-config\nruncmd: [[touch, /reached]]\n';
+const BASELINE_USER_DATA = '#cloud-config\nruncmd: [[touch, /reached]]\n';
 
 const secondsSince = (startMs: number): number => (monotonicNowMs() - startMs) / 1000;
 
 async function untilReached(lab: BootLab): Promise<number> {
   const launchedMs = monotonicNowMs();
-  const machine = lab.boot({ userData: REACHED });
+  const machine = lab.boot({ userData: BASELINE_USER_DATA });
   await until('the boot reaches user data', () => (machine.has('reached') ? true : throwIfOff(machine)), [], BOOT_MS_MAX);
   const s = secondsSince(launchedMs);
   await machine.kill();
@@ -33,9 +33,9 @@ function throwIfOff(machine: LabMachine): null {
   throw new Error(`the machine is off: ${machine.read('opt/quilt-swarm/boot.log')}`);
 }
 
-async function untilJoined(kit: SwarmHarness, lab: BootLab, program: LabServedProgram, number: number): Promise<number> {
-  const data = join(kit.folder, `seed-${number}`);
-  const seed = kit.start(['seed', '--expect-nodes', '2', '--listen', `/ip4/${lab.address}/tcp/4001`, '--data', data, '--quiet']);
+async function untilJoined(harness: SwarmHarness, lab: BootLab, program: LabServedProgram, number: number): Promise<number> {
+  const data = join(harness.folder, `seed-${number}`);
+  const seed = harness.start(['seed', '--expect-nodes', '2', '--listen', `/ip4/${lab.address}/tcp/4001`, '--data', data, '--quiet']);
   const ticket = await ticketOf(seed);
   const [part] = await labLaunchRequests({ ...program, on: ['aws:us-east-1:c7i.large=1'], ticket, host: lab.address, lifeMs: LIFETIME_MS });
   const launchedMs = monotonicNowMs();
@@ -52,16 +52,16 @@ async function untilJoined(kit: SwarmHarness, lab: BootLab, program: LabServedPr
   return s;
 }
 
-await withSwarmHarness(async (kit) => {
+await withSwarmHarness(async (harness) => {
   const [, , base = '', count = '1'] = process.argv;
   const lab = openBootLab(base);
   try {
-    const program = await serveLabProgram(join(kit.folder, 'dist'), kit.folder, lab.address, 1);
+    const program = await serveLabProgram(join(harness.folder, 'dist'), harness.folder, lab.address, 1);
     const joinedS: number[] = [];
     const reachedS: number[] = [];
     for (let boot = 0; boot < Number(count); boot++) {
       reachedS.push(await untilReached(lab));
-      joinedS.push(await untilJoined(kit, lab, program, boot));
+      joinedS.push(await untilJoined(harness, lab, program, boot));
     }
     await program.server.close();
     out(JSON.stringify({ joinedS, reachedS } satisfies BootTimes));

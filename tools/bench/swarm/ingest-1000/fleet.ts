@@ -46,8 +46,8 @@ export class SenderFleet {
   readonly #members: Member[] = [];
   #watcher: IngestSender | null = null;
   #lastStatusAck = { term: 0, heartbeat: 0, offsetMs: 0 };
-  #followedMs = 0;
-  #viewed: NodeState['chain'] | null = null;
+  #lastRequestMs = 0;
+  #lastViewChain: NodeState['chain'] | null = null;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(ticket: Ticket, recording: WindowRecording) {
@@ -95,9 +95,9 @@ export class SenderFleet {
     const claims = shardMap.epochs.map((epoch, shard): Claim => ({ shard, epoch }));
     const byOwner = Map.groupBy(claims, ({ shard }) => nodes[shardMap.owners[shard]!]?.node);
     for (const member of this.#members) {
-      const own = byOwner.get(member.sender.id) ?? [];
-      member.claims = own.map(({ shard, epoch }) => `${shard}.${epoch}`);
-      member.sender.append('claim', { decision, claims: own });
+      const ownClaims = byOwner.get(member.sender.id) ?? [];
+      member.claims = ownClaims.map(({ shard, epoch }) => `${shard}.${epoch}`);
+      member.sender.append('claim', { decision, claims: ownClaims });
       member.sender.append('ready', { decision, problem: null });
       await sleep(TICK_MS);
     }
@@ -154,7 +154,7 @@ export class SenderFleet {
   }
 
   /** Requests the new entries of all voters from every voter. */
-  #follow(): void {
+  #requestEntries(): void {
     const { chain, log } = this.state;
     const after = Object.fromEntries([...chain.votersEver].map((voter) => [voter, heldSeq(log, voter)]));
     for (const voter of chain.voters) this.#watcher?.send(voter, { type: 'want', after, full: false });
@@ -174,14 +174,14 @@ export class SenderFleet {
     const { state } = this;
     const { coordinator, chain, config } = state;
     const nowMs = clock.nowMs();
-    if (nowMs - this.#followedMs >= FOLLOW_MS) {
-      this.#followedMs = nowMs;
-      this.#follow();
+    if (nowMs - this.#lastRequestMs >= FOLLOW_MS) {
+      this.#lastRequestMs = nowMs;
+      this.#requestEntries();
     }
     if (coordinator === null) return;
     const sinceT0Ms = this.sinceT0Ms();
-    const isViewStale = sinceT0Ms !== null && this.#viewed !== chain;
-    if (isViewStale) this.#viewed = chain;
+    const isViewStale = sinceT0Ms !== null && this.#lastViewChain !== chain;
+    if (isViewStale) this.#lastViewChain = chain;
     const periodMs = config.timing.statusReportMs;
     for (const member of this.#members) {
       const { sender, capabilities, phase } = member;

@@ -61,7 +61,7 @@ ${THRESHOLDS}
 `;
 }
 
-interface Recorded {
+interface RecordedWindow {
   /** The encoded series, errors and health. */
   readonly body: Uint8Array;
   readonly load: Window['load'];
@@ -74,7 +74,7 @@ export interface WindowRecording {
   replay(sender: number, number: number, startMs: number, claims: readonly string[]): { frame: WindowFrame; checked: number };
 }
 
-function recordedOf(payload: Uint8Array): Recorded[] {
+function recordedOf(payload: Uint8Array): RecordedWindow[] {
   const window = decodeWindow(payload);
   if (!window.ok || window.value.load.filter(({ active }) => active > 0).length < Object.keys(PER_MEETING).length) return [];
   const body = Buffer.concat((decode(payload) as unknown[]).slice(4, 7).map((part) => encode(part)));
@@ -82,21 +82,21 @@ function recordedOf(payload: Uint8Array): Recorded[] {
   return [{ body, load: window.value.load, checked: sums.reduce((sum, each) => sum + each, 0) }];
 }
 
-export async function recordWindows(kit: SwarmHarness, seconds: number): Promise<WindowRecording> {
+export async function recordWindows(harness: SwarmHarness, seconds: number): Promise<WindowRecording> {
   const target = await startTarget({ port: 0 });
   const load = (perMeeting: number): string =>
     `perMeeting: ${perMeeting}\n    stay: { uniform: [10s, 20s] }\n    load: { shape: [{ ramp: 100%, over: 2s }, { hold: ${seconds}s }] }`;
-  const scenario = kit.writeScenario(`name: recorded
+  const scenario = harness.writeScenario(`name: recorded
 targets: { api: '${target.url}', sfu: '${target.wsUrl}' }
 meetings:
   count: ${MEETINGS}
   provision: { method: POST, url: '\${targets.api}/api/meetings', json: { title: m }, expect: 201, save: { id: $.id, sipUri: $.sipUri } }
 ${groups(target.sipPort ?? 0, load, { uri: `\${meeting.sipUri}`, id: `\${meeting.id}`, index: `\${meeting.index}` })}
 `);
-  const run = kit.start(['run', scenario, '--nodes', '1']);
+  const run = harness.start(['run', scenario, '--nodes', '1']);
   await run.ended;
   await target.stop();
-  const stored = [...readWindowFile(join(kit.folder, 'runs/latest', RUN_FILES.windows))];
+  const stored = [...readWindowFile(join(harness.folder, 'runs/latest', RUN_FILES.windows))];
   const windows = stored.flatMap(({ frame }) => recordedOf(frame.payload)).slice(RAMP_WINDOWS, -1);
   if (windows.length === 0) throw new Error(`the recorded run has no window with load:\n${run.text()}`);
   return {

@@ -80,7 +80,7 @@ export function createLogTracker({ rows, index, self, shards, nowMs, sizeOf }: L
   const write = (field: Field, value: number): void => {
     numbers[column.get(field)!] = value;
   };
-  const held: string[] = [];
+  const hashes: string[] = [];
   const claimed: string[] = [];
   let ending = '';
 
@@ -101,7 +101,7 @@ export function createLogTracker({ rows, index, self, shards, nowMs, sizeOf }: L
     add(entries) {
       for (const entry of entries) {
         const digest = Number.parseInt(entry.hash.slice(0, 8), 16) | 0;
-        held.push(entry.hash);
+        hashes.push(entry.hash);
         if (entry.kind === 'claim') for (const claim of entry.body.claims) claimed.push(`${claim.shard}.${claim.epoch}`);
         write('entries', read('entries') + 1);
         write('digest', read('digest') ^ digest);
@@ -112,7 +112,7 @@ export function createLogTracker({ rows, index, self, shards, nowMs, sizeOf }: L
       if (claimed.length >= shards && read('heldAllClaimsMs') === 0) write('heldAllClaimsMs', nowMs());
       if (entries.length > 0) write('lastEntryMs', nowMs());
     },
-    hashes: () => [...held].sort(),
+    hashes: () => [...hashes].sort(),
     ending: () => ending,
     claims: () => [...claimed].sort(),
   };

@@ -15,7 +15,7 @@ import { createEntryCodec } from '../../../../node/core/codec/entry-codec.ts';
 import { createMessageCodec } from '../../../../node/core/codec/message-codec.ts';
 import { DEFAULT_TIMING, type NodeConfig, type Timing, timingFor } from '../../../../node/core/config.ts';
 import type { NodeId, WindowFrame } from '../../../../node/core/messages.ts';
-import type { MeshHandlers, RuntimeLog, RuntimeStore, SpawnWorker, WorkerHandlers } from '../../../../node/runtime/dependencies.ts';
+import type { RuntimeLog, RuntimeMeshHandlers, RuntimeStore, SpawnWorker, WorkerHandlers } from '../../../../node/runtime/dependencies.ts';
 import type { NodeProcess } from '../../../../node/runtime/node-contract.ts';
 import { startNode } from '../../../../node/runtime/node-process.ts';
 import type { RunFolder } from '../../../../node/runtime/run-folder.ts';
@@ -37,7 +37,7 @@ export interface BenchSwarmConfig {
 export interface BenchNode {
   readonly node: NodeProcess;
   readonly mesh: Mesh;
-  readonly ledger: LogTracker;
+  readonly tracker: LogTracker;
 }
 
 /**
@@ -65,8 +65,8 @@ export async function startBenchNode(swarm: BenchSwarmConfig, index: number, see
   const isSeed = index === 0;
   const self = identityFromSeed(randomBytes(32));
   const codec = createEntryCodec(swarm.swarmId);
-  const bound: { handlers: MeshHandlers | null } = { handlers: null };
-  const early: NodeId[] = [];
+  const bound: { handlers: RuntimeMeshHandlers | null } = { handlers: null };
+  const earlyPeers: NodeId[] = [];
   const mesh = await createMesh({
     privateKey: self.seed,
     swarmKey: swarm.swarmKey,
@@ -80,13 +80,13 @@ export async function startBenchNode(swarm: BenchSwarmConfig, index: number, see
       message: (from, bytes) => bound.handlers?.message(from, bytes),
       delivery: (from, bytes) => bound.handlers?.delivery?.(from, bytes),
       request: (from, protocol, bytes) => bound.handlers?.request(from, protocol, bytes) ?? Promise.reject(new Error('not ready')),
-      peerUp: (peer) => (bound.handlers === null ? early.push(peer) : bound.handlers.peerUp(peer)),
+      peerUp: (peer) => (bound.handlers === null ? earlyPeers.push(peer) : bound.handlers.peerUp(peer)),
       peerDown: (peer) => bound.handlers?.peerDown(peer),
     },
   });
   if (!mesh.ok) throw new Error(mesh.problems.map((problem) => problem.message).join('; '));
   const sizeOf = (entry: Parameters<typeof codec.encode>[0]): number => codec.encode(entry).byteLength;
-  const ledger = createLogTracker({ rows: swarm.rows, index, self: self.nodeId, shards: swarm.shards, nowMs: monotonicNowMs, sizeOf });
+  const tracker = createLogTracker({ rows: swarm.rows, index, self: self.nodeId, shards: swarm.shards, nowMs: monotonicNowMs, sizeOf });
   const config: NodeConfig = {
     self: self.nodeId,
     role: isSeed ? 'witness' : 'load',
@@ -103,7 +103,8 @@ export async function startBenchNode(swarm: BenchSwarmConfig, index: number, see
     randomSeed: randomBytes(4).readUInt32LE(),
     incarnation: 1,
     seal: (draft) => codec.seal(draft, (hash) => self.sign(hash)),
-    verifyCommand: (order) => isSignedCommand(swarm.swarmId, order, (bytes, signature) => verifyByKey(swarm.operatorKey, bytes, signature)),
+    verifyCommand: (command) =>
+      isSignedCommand(swarm.swarmId, command, (bytes, signature) => verifyByKey(swarm.operatorKey, bytes, signature)),
   };
   const dataFolder = `${swarm.folder}/${index}`;
   mkdirSync(dataFolder, { recursive: true });
@@ -119,7 +120,7 @@ export async function startBenchNode(swarm: BenchSwarmConfig, index: number, see
     codec: createMessageCodec(codec),
     verifyEntry: (entry) => codec.isSigned(entry, verifyByNode),
     dataFolder,
-    runFolder: ledgerFolder(dataFolder, ledger),
+    runFolder: trackingRunFolder(dataFolder, tracker),
     spawnWorker: mockWorker,
     workerCount: isSeed ? 0 : 1,
     openFilesMax: Number.POSITIVE_INFINITY,
@@ -128,8 +129,8 @@ export async function startBenchNode(swarm: BenchSwarmConfig, index: number, see
     ownSeries: () => [],
   });
   bound.handlers = node.handlers;
-  for (const peer of early) node.handlers.peerUp(peer);
-  return { node, mesh: mesh.value, ledger };
+  for (const peer of earlyPeers) node.handlers.peerUp(peer);
+  return { node, mesh: mesh.value, tracker };
 }
 
 function memoryStore(): RuntimeStore {
@@ -148,23 +149,23 @@ function memoryStore(): RuntimeStore {
   };
 }
 
-function ledgerFolder(path: string, ledger: LogTracker): RunFolder {
-  const nothing = (): void => {};
+function trackingRunFolder(path: string, tracker: LogTracker): RunFolder {
+  const noop = (): void => {};
   return {
     path,
-    appendEntries: (entries) => ledger.add(entries),
-    writeManifest: nothing,
-    writeScenario: nothing,
-    writePlan: nothing,
-    appendWindows: nothing,
-    clearWindows: nothing,
-    writeSummary: nothing,
-    writeFacts: nothing,
-    writeInjections: nothing,
-    writeTimeline: nothing,
-    writeHeat: nothing,
-    flush: nothing,
-    close: nothing,
+    appendEntries: (entries) => tracker.add(entries),
+    writeManifest: noop,
+    writeScenario: noop,
+    writePlan: noop,
+    appendWindows: noop,
+    clearWindows: noop,
+    writeSummary: noop,
+    writeFacts: noop,
+    writeInjections: noop,
+    writeTimeline: noop,
+    writeHeat: noop,
+    flush: noop,
+    close: noop,
   };
 }
 

@@ -8,7 +8,7 @@ import { readScenario } from '../../../../node/app/plan/read-scenario.ts';
 import type { SignedCommand } from '../../../../node/core/messages.ts';
 import { makePlan } from '../../../../node/plan/plan.ts';
 import type { Plan } from '../../../../node/plan/plan-types.ts';
-import { encodeBundle, hashOf } from '../../../../node/runtime/bundle.ts';
+import { encodeBundle, sha256Hex } from '../../../../node/runtime/bundle.ts';
 
 const FILE = 'mesh-200.yaml';
 const TEXT = `
@@ -43,7 +43,7 @@ export async function makeSignedRun(swarmId: string, operator: Identity): Promis
   const manifest = makeManifest({
     scenario,
     plan,
-    bundleHash: hashOf(bundle),
+    bundleHash: sha256Hex(bundle),
     onNodeLoss: scenario.policies.onNodeLoss,
     onCoordinatorLoss: scenario.policies.onCoordinatorLoss,
     wallMsMax: scenario.deadlineMs,

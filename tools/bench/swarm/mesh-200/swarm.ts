@@ -49,40 +49,40 @@ interface Thread {
 
 function startThread(swarm: BenchSwarmConfig): Thread {
   const worker = new Worker(new URL('thread.ts', import.meta.url), { workerData: swarm });
-  const waiting: { resolve: (answer: never) => void; reject: (error: Error) => void }[] = [];
+  const pending: { resolve: (answer: never) => void; reject: (error: Error) => void }[] = [];
   worker.on('message', ({ answer, error }: { answer?: never; error?: string }) => {
-    const first = waiting.shift();
+    const first = pending.shift();
     if (error === undefined) first?.resolve(answer as never);
     else first?.reject(new Error(error));
   });
   worker.on('error', (error: Error) => {
-    for (const each of waiting.splice(0)) each.reject(error);
+    for (const each of pending.splice(0)) each.reject(error);
   });
   return {
     worker,
     ask: (ask) =>
       new Promise((resolve, reject) => {
-        waiting.push({ resolve, reject });
+        pending.push({ resolve, reject });
         worker.postMessage(ask);
       }),
   };
 }
 
-const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 const latest = (rows: readonly LogTrackerRow[], field: keyof LogTrackerRow): number => Math.max(...rows.map((row) => row[field]));
 
 export async function runSwarm(init: SwarmRunInit): Promise<SwarmRun> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-mesh-'));
   const threads: Thread[] = [];
   try {
-    return await formAndWatch(init, folder, threads);
+    return await formAndObserve(init, folder, threads);
   } finally {
     await Promise.all(threads.map(({ worker }) => worker.terminate()));
     rmSync(folder, { recursive: true, force: true });
   }
 }
 
-async function formAndWatch(init: SwarmRunInit, folder: string, threads: Thread[]): Promise<SwarmRun> {
+async function formAndObserve(init: SwarmRunInit, folder: string, threads: Thread[]): Promise<SwarmRun> {
   const { nodes } = init;
   const operator = makeIdentity();
   const swarmId = `s${randomBytes(6).toString('hex')}`;
@@ -110,10 +110,10 @@ async function formAndWatch(init: SwarmRunInit, folder: string, threads: Thread[
   const converged = await untilConverged(rows, shards, startMs + init.limitMs);
   const cpu = process.cpuUsage(cpuAtHello);
   const forming = await countersOf(threads, nodes);
-  await checkAll(threads, shards);
+  await verifyLogs(threads, shards);
   await untilRunning(rows, threads, startMs + init.limitMs);
   const idleFrom = await countersOf(threads, nodes);
-  await pause(init.idleMs);
+  await sleep(init.idleMs);
   const after = await countersOf(threads, nodes);
   return {
     nodes,
@@ -134,7 +134,7 @@ async function untilConverged(rows: SharedArrayBuffer, shards: number, limitMs: 
     const isClaimed = now.reduce((sum, row) => sum + row.ownClaims, 0) >= shards && now.every((row) => row.claimsHeld >= shards);
     if (isClaimed && hasConverged(now)) return now;
     if (monotonicNowMs() > limitMs) throw new Error(`the logs did not converge in time: ${describeRows(now, shards)}`);
-    await pause(POLL_MS);
+    await sleep(POLL_MS);
   }
 }
 
@@ -148,7 +148,7 @@ async function untilRunning(rows: SharedArrayBuffer, threads: readonly Thread[],
       throw new Error(`the coordinator ended the run: ${endings.join('')}`);
     }
     if (monotonicNowMs() > limitMs) throw new Error('the logs converged, but the start was not decided in time');
-    await pause(POLL_MS);
+    await sleep(POLL_MS);
   }
 }
 
@@ -189,7 +189,7 @@ function perSecond(before: MeshCounters, after: MeshCounters, elapsedMs: number)
 }
 
 /** Compares the full sets rather than their digests: every node must have the same log, with each shard claimed once. */
-async function checkAll(threads: readonly Thread[], shards: number): Promise<void> {
+async function verifyLogs(threads: readonly Thread[], shards: number): Promise<void> {
   const checked = (await Promise.all(threads.map((thread) => thread.ask<NodeLogCheck[]>({ ask: 'verify' })))).flat();
   const logs = new Set(checked.map(({ logHash }) => logHash));
   const bad = checked.filter(({ claims, claimsTwice }) => claims !== shards || claimsTwice > 0);

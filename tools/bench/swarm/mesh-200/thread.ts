@@ -39,26 +39,26 @@ export class NodeHost {
     this.#swarm = swarm;
   }
 
-  async handle(ask: ThreadRequest): Promise<unknown> {
-    switch (ask.ask) {
+  async handle(request: ThreadRequest): Promise<unknown> {
+    switch (request.ask) {
       case 'start':
-        return this.#start([...ask.indexes], ask.seeds);
+        return this.#start([...request.indexes], request.seeds);
       case 'order': {
         const seed = this.#members.get(0);
-        seed?.node.putBundle(ask.bundle);
-        seed?.node.submitCommand(ask.order);
+        seed?.node.putBundle(request.bundle);
+        seed?.node.submitCommand(request.order);
         return null;
       }
       case 'counters':
         return [...this.#members].map(([index, { mesh }]) => [index, mesh.counters()] satisfies [number, MeshCounters]);
       case 'verify':
-        return [...this.#members].map(([index, { ledger }]): NodeLogCheck => {
-          const claims = ledger.claims();
-          const logHash = createHash('sha256').update(ledger.hashes().join()).digest('hex');
+        return [...this.#members].map(([index, { tracker }]): NodeLogCheck => {
+          const claims = tracker.claims();
+          const logHash = createHash('sha256').update(tracker.hashes().join()).digest('hex');
           return { index, logHash, claims: claims.length, claimsTwice: claims.length - new Set(claims).size };
         });
       case 'ending':
-        return [...this.#members.values()].map(({ ledger }) => ledger.ending()).join('');
+        return [...this.#members.values()].map(({ tracker }) => tracker.ending()).join('');
       case 'stop':
         await Promise.all([...this.#members.values()].map(({ mesh }) => mesh.stop()));
         return null;
@@ -85,8 +85,8 @@ export class NodeHost {
 if (parentPort !== null && workerData !== null) {
   const port = parentPort;
   const host = new NodeHost(workerData as BenchSwarmConfig);
-  port.on('message', (ask: ThreadRequest) => {
-    host.handle(ask).then(
+  port.on('message', (request: ThreadRequest) => {
+    host.handle(request).then(
       (answer) => port.postMessage({ answer }),
       (error) => port.postMessage({ error: String(error?.stack ?? error) }),
     );

@@ -37,11 +37,11 @@ function valueOrThrow<T>(result: Result<T>): T {
   return result.value;
 }
 
-async function recordSmallWindow(kit: SwarmHarness): Promise<Uint8Array> {
+async function recordSmallWindow(harness: SwarmHarness): Promise<Uint8Array> {
   const target = await startRecordingTarget();
-  const runs = join(kit.folder, 'sample');
+  const runs = join(harness.folder, 'sample');
   const scenario = scenarioOf(target.url, 4, 3, 'history');
-  const run = kit.start(['run', kit.writeScenario(scenario), '--nodes', '1', '--run-folder', runs, '--quiet']);
+  const run = harness.start(['run', harness.writeScenario(scenario), '--nodes', '1', '--run-folder', runs, '--quiet']);
   await run.ended;
   await target.stop();
   if (!existsSync(runs)) throw new Error(`the sample run did not start:\n${run.text()}`);
@@ -51,21 +51,21 @@ async function recordSmallWindow(kit: SwarmHarness): Promise<Uint8Array> {
   return largest.frame.payload;
 }
 
-async function recordWindow(kit: SwarmHarness, size: WindowSize): Promise<Window> {
+async function recordWindow(harness: SwarmHarness, size: WindowSize): Promise<Window> {
   const payload =
-    size === 'small' ? await recordSmallWindow(kit) : (await recordWindows(kit, CALLS_SECONDS)).replay(0, 1, 0, []).frame.payload;
+    size === 'small' ? await recordSmallWindow(harness) : (await recordWindows(harness, CALLS_SECONDS)).replay(0, 1, 0, []).frame.payload;
   const window = valueOrThrow(decodeWindow(payload));
   return { ...window, durationMs: 1000, errors: [MARKER], load: [], health: { ...window.health, tainted: [] } };
 }
 
-export async function makeHistory(kit: SwarmHarness, loadNodes: number, windowsPerNode: number, size: WindowSize): Promise<History> {
-  const window = await recordWindow(kit, size);
+export async function makeHistory(harness: SwarmHarness, loadNodes: number, windowsPerNode: number, size: WindowSize): Promise<History> {
+  const window = await recordWindow(harness, size);
   const firstMs = monotonicNowMs() - windowsPerNode * window.durationMs;
   const frames = Array.from({ length: windowsPerNode }, (_, index) => ({
     number: index + 1,
     payload: encodeWindow({ ...window, number: index + 1, startMs: firstMs + index * window.durationMs }),
   }));
-  const folders = Array.from({ length: loadNodes }, (_, index) => join(kit.folder, `history-${size}-${index}`));
+  const folders = Array.from({ length: loadNodes }, (_, index) => join(harness.folder, `history-${size}-${index}`));
   for (const folder of folders) {
     const { nodeId } = valueOrThrow(loadOrMakeIdentity(join(folder, 'node.key')));
     const store = valueOrThrow(

@@ -34,7 +34,7 @@ const seed = await composeSeed({
   announce: [],
   committee,
   isVoter: false,
-  isPatient: true,
+  waitsLongerForCoordinator: true,
   expectNodes: loadNodes,
   witnesses: 1 + committee.length,
   formMsMax: FORM_MS_MAX,

@@ -8,7 +8,7 @@ import type { History } from './history.ts';
 import { type Member, REQUEST_NAME, type WanSwarm } from './swarm.ts';
 import { publicAddressOf } from './wan.ts';
 
-export type RecordMs = (what: string, ms: number) => void;
+export type RecordMs = (label: string, ms: number) => void;
 
 export const IMPAIRMENT = { type: 'impair', roundTripMs: 300, loss: 0.01 } as const;
 const STALLS = [
@@ -32,8 +32,8 @@ const QUIET_BYTES_PER_S = 200_000;
 const QUIET_SECONDS = 4;
 const HISTORY_MS_MAX = 300_000;
 
-function expectThat(isTrue: boolean, otherwise: string): void {
-  if (!isTrue) throw new Error(otherwise);
+function expectThat(isTrue: boolean, message: string): void {
+  if (!isTrue) throw new Error(message);
 }
 
 async function timeOf(work: Promise<unknown>): Promise<number> {
@@ -48,7 +48,7 @@ async function expectLoad(swarm: WanSwarm, record: RecordMs, during: string, isO
   expectThat(gapMs <= LOAD_GAP_MS_MAX, `a node sent no load for ${Math.round(gapMs)} ms (${during})`);
 }
 
-function expectWholeReport({ integrity }: Summary, windowsMin: number): void {
+function expectCompleteReport({ integrity }: Summary, windowsMin: number): void {
   // A node that starts with a spool reports that its previous incarnation may have left a partial window.
   const gaps = integrity.gaps.filter(({ isPart }) => isPart !== true);
   expectThat(gaps.length === 0, `the report has gaps: ${JSON.stringify(gaps)}`);
@@ -65,7 +65,7 @@ async function expectExits(swarm: WanSwarm, members: readonly Member[], code: nu
   await swarm.until('the nodes exit', () => members.every(({ process }) => !process.isRunning()) || null, WAIT_MS_MAX);
   const codes = members.map(({ process }) => process.exitCode());
   expectThat(
-    codes.every((one) => one === code),
+    codes.every((exitCode) => exitCode === code),
     `the exit codes are ${codes.join(', ')} instead of ${code}`,
   );
 }
@@ -76,12 +76,12 @@ async function untilHistoryIsDelivered(swarm: WanSwarm, { folders, windowsPerNod
     const nodes = (await statusOf(folder))?.nodes ?? [];
     return nodes.filter(({ health }) => (health?.errors ?? 0) >= windowsPerNode).length === folders.length;
   };
-  let [beforeBytes, quietSeconds] = [0, 0];
+  let [previousBytes, quietSeconds] = [0, 0];
   const isDelivered = async (): Promise<true | null> => {
     await sleep(1000);
     const { forwardedBytes } = await swarm.wan.send({ type: 'state' });
-    quietSeconds = forwardedBytes - beforeBytes < QUIET_BYTES_PER_S ? quietSeconds + 1 : 0;
-    beforeBytes = forwardedBytes;
+    quietSeconds = forwardedBytes - previousBytes < QUIET_BYTES_PER_S ? quietSeconds + 1 : 0;
+    previousBytes = forwardedBytes;
     return (quietSeconds >= QUIET_SECONDS && (await Promise.all(swarm.voters.map(hasHistory))).every(Boolean)) || null;
   };
   await swarm.until('every voter has the history', isDelivered, HISTORY_MS_MAX, swarm.members);
@@ -119,7 +119,7 @@ export async function runWithTerminate(swarm: WanSwarm, record: RecordMs, histor
   const reportMs = monotonicNowMs() - killedAtMs;
   record('from the kill to the report under terminate', reportMs);
   expectThat(report.run.end === 'coordinator-lost', `the run ended as ${report.run.end}`);
-  expectWholeReport(report, history.folders.length * history.windowsPerNode);
+  expectCompleteReport(report, history.folders.length * history.windowsPerNode);
   expectHistoryOnce(report, history);
   // The raw windows follow the report, and would take minutes on this network.
   if (swarm.operator.process.isRunning()) kill(swarm.operator.process.pid);
@@ -143,6 +143,6 @@ export async function runWithReelect(swarm: WanSwarm, record: RecordMs): Promise
   const report = await swarm.until('the operator has the report', () => swarm.report(), WAIT_MS_MAX);
   await expectLoad(swarm, record, 'reelect', true);
   expectThat(report.run.end === 'completed', `the run ended as ${report.run.end}`);
-  expectWholeReport(report, REELECT_HOLD_S * swarm.loadNodes.length);
+  expectCompleteReport(report, REELECT_HOLD_S * swarm.loadNodes.length);
   await expectExits(swarm, survivors.slice(1), EXIT.pass);
 }

@@ -121,9 +121,9 @@ export class WanSwarm {
   }
 
   /** Throws on timeout, or when one of `needed` has exited. */
-  until<T>(what: string, poll: () => Promise<T | null> | T | null, limitMs: number, needed: readonly Member[] = []): Promise<T> {
+  until<T>(description: string, poll: () => Promise<T | null> | T | null, limitMs: number, needed: readonly Member[] = []): Promise<T> {
     const processes = needed.map(({ process }) => process);
-    return until(what, poll, processes, limitMs, POLL_MS);
+    return until(description, poll, processes, limitMs, POLL_MS);
   }
 
   /** Waits until all of `among` agree on the coordinator, and returns it. */

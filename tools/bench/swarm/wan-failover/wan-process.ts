@@ -42,7 +42,7 @@ const TUNSETIFF = 0x400454ca;
 const IFF_TUN_NO_PI = 0x1001;
 const IFREQ = { bytes: 40, flagsAt: 16 };
 /** Offsets in a TCP packet whose IPv4 header has no options (RFC 791, RFC 9293). */
-const AT = { protocol: 9, ipChecksum: 10, source: 12, destination: 16, sourcePort: 20, destinationPort: 22, tcpChecksum: 36 };
+const OFFSETS = { protocol: 9, ipChecksum: 10, source: 12, destination: 16, sourcePort: 20, destinationPort: 22, tcpChecksum: 36 };
 const IPV4_WITHOUT_OPTIONS = 0x45;
 const TCP = 6;
 
@@ -55,7 +55,7 @@ const clients: Record<string, { lastMs: number; gapMsMax: number }> = {};
 let impairment = { roundTripMs: 0, loss: 0 };
 let forwardedBytes = 0;
 
-const numberOf = (address: string): number => Buffer.from(address.split('.').map(Number)).readUInt32BE();
+const ipv4ToNumber = (address: string): number => Buffer.from(address.split('.').map(Number)).readUInt32BE();
 
 function openPort({ pid, address, publicAddress }: WanInit['hosts'][number]): Port {
   const fd = openSync('/dev/net/tun', constants.O_RDWR);
@@ -64,29 +64,29 @@ function openPort({ pid, address, publicAddress }: WanInit['hosts'][number]): Po
   request.writeUInt16LE(IFF_TUN_NO_PI, IFREQ.flagsAt);
   if (ioctl(fd, TUNSETIFF, request) !== 0) throw new Error(`cannot create a TUN device: ${calls?.errnoName()}`);
   execFileSync('ip', ['link', 'set', 'wan', 'netns', String(pid)]);
-  return { fd, address: numberOf(address), publicAddress: numberOf(publicAddress), isUp: true, flows: new Set() };
+  return { fd, address: ipv4ToNumber(address), publicAddress: ipv4ToNumber(publicAddress), isUp: true, flows: new Set() };
 }
 
 /** Replaces an address and updates both checksums (RFC 1624). */
 function translate(packet: Buffer, at: number, address: number): void {
   const sumOfHalves = (value: number): number => (value >>> 16) + (value & 0xffff);
-  const change = sumOfHalves(packet.readUInt32BE(at)) - sumOfHalves(address) + 2 * 0xffff;
+  const delta = sumOfHalves(packet.readUInt32BE(at)) - sumOfHalves(address) + 2 * 0xffff;
   packet.writeUInt32BE(address, at);
-  for (const field of [AT.ipChecksum, AT.tcpChecksum]) packet.writeUInt16BE((packet.readUInt16BE(field) + change) % 0xffff, field);
+  for (const field of [OFFSETS.ipChecksum, OFFSETS.tcpChecksum]) packet.writeUInt16BE((packet.readUInt16BE(field) + delta) % 0xffff, field);
 }
 
 function forward(from: Port, packet: Buffer): void {
-  if (packet[0] !== IPV4_WITHOUT_OPTIONS || packet[AT.protocol] !== TCP) return;
-  const to = ports.find(({ publicAddress }) => publicAddress === packet.readUInt32BE(AT.destination));
+  if (packet[0] !== IPV4_WITHOUT_OPTIONS || packet[OFFSETS.protocol] !== TCP) return;
+  const to = ports.find(({ publicAddress }) => publicAddress === packet.readUInt32BE(OFFSETS.destination));
   if (to === undefined || !from.isUp || !to.isUp || rng.float() < impairment.loss) return;
-  const [sourcePort, destinationPort] = [packet.readUInt16BE(AT.sourcePort), packet.readUInt16BE(AT.destinationPort)];
+  const [sourcePort, destinationPort] = [packet.readUInt16BE(OFFSETS.sourcePort), packet.readUInt16BE(OFFSETS.destinationPort)];
   if (from.address !== from.publicAddress) {
     from.flows.add(`${sourcePort} ${to.publicAddress} ${destinationPort}`);
-    translate(packet, AT.source, from.publicAddress);
+    translate(packet, OFFSETS.source, from.publicAddress);
   }
   if (to.address !== to.publicAddress) {
     if (!to.flows.has(`${destinationPort} ${from.publicAddress} ${sourcePort}`)) return;
-    translate(packet, AT.destination, to.address);
+    translate(packet, OFFSETS.destination, to.address);
   }
   forwardedBytes += packet.byteLength;
   if (impairment.roundTripMs === 0) writeSync(to.fd, packet);
@@ -97,7 +97,7 @@ function handleCommand(command: WanCommand): void {
   if (command.type === 'impair') impairment = command;
   if (command.type === 'link') ports[command.host]!.isUp = command.isUp;
   if (command.type === 'move') {
-    ports[command.host]!.publicAddress = numberOf(command.publicAddress);
+    ports[command.host]!.publicAddress = ipv4ToNumber(command.publicAddress);
     ports[command.host]!.flows.clear();
   }
   process.send?.({ forwardedBytes, clients } satisfies WanState);
@@ -111,8 +111,8 @@ const polls = ports.map((port) => calls.poll(port.fd, () => forward(port, receiv
 const target = createServer((request, response) => {
   const lastMs = monotonicNowMs();
   const address = request.socket.remoteAddress ?? '';
-  const before = clients[address] ?? { lastMs, gapMsMax: 0 };
-  clients[address] = { lastMs, gapMsMax: Math.max(before.gapMsMax, lastMs - before.lastMs) };
+  const previous = clients[address] ?? { lastMs, gapMsMax: 0 };
+  clients[address] = { lastMs, gapMsMax: Math.max(previous.gapMsMax, lastMs - previous.lastMs) };
   response.end('ok');
 }).listen(init.targetPort, '0.0.0.0');
 process.on('message', handleCommand);

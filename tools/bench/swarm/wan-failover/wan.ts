@@ -32,17 +32,17 @@ export async function openWan(behindNat: readonly boolean[], randomSeed: number)
   const child = spawn(program, [...args, process.execPath, script, JSON.stringify(init)], {
     stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
   });
-  const waiting: PromiseWithResolvers<WanState>[] = [];
-  child.on('message', (state) => waiting.shift()?.resolve(state as WanState));
+  const pending: PromiseWithResolvers<WanState>[] = [];
+  child.on('message', (state) => pending.shift()?.resolve(state as WanState));
   child.on('exit', () => {
-    for (const response of waiting.splice(0)) response.reject(new Error('the WAN process has exited'));
+    for (const response of pending.splice(0)) response.reject(new Error('the WAN process has exited'));
   });
   const wan: Wan = {
     hosts,
     targetUrl: `http://${network.hub.address}:${TARGET_PORT}`,
     send(command) {
       const response = Promise.withResolvers<WanState>();
-      waiting.push(response);
+      pending.push(response);
       child.send(command, (error) => error !== null && response.reject(error));
       return response.promise;
     },

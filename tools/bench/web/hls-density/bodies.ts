@@ -14,11 +14,11 @@ async function read(path: string): Promise<void> {
 function watch(): void {
   let number = 0;
   setInterval(() => {
-    const go = async (): Promise<void> => {
+    const fetchSegment = async (): Promise<void> => {
       await read('/live.m3u8');
       await read(`/${number++}.ts`);
     };
-    go().catch(() => {});
+    fetchSegment().catch(() => {});
   }, Number(segmentMs));
 }
 

@@ -51,12 +51,12 @@ export async function startLiveStream(bps: number): Promise<LiveStream> {
   writeFileSync(join(folder, 'cert.pem'), cert);
   writeFileSync(join(folder, 'nginx.conf'), configuration(folder, httpPort, httpsPort));
   writeFileSync(join(www, 'segment'), Buffer.alloc((bps * SEGMENT_S) / 8, 1));
-  const begunMs = monotonicNowMs() - 60_000;
+  const startMs = monotonicNowMs() - 60_000;
   const write = (): void => {
-    const made = Math.floor((monotonicNowMs() - begunMs) / 1000 / SEGMENT_S);
-    const lines = Array.from({ length: WINDOW }, (_, index) => `#EXTINF:${SEGMENT_S},\n${made - WINDOW + index}.ts\n`);
-    const head = `#EXTM3U\n#EXT-X-TARGETDURATION:${SEGMENT_S}\n#EXT-X-MEDIA-SEQUENCE:${made - WINDOW}\n`;
-    writeFileSync(join(www, 'next'), head + lines.join(''));
+    const segmentCount = Math.floor((monotonicNowMs() - startMs) / 1000 / SEGMENT_S);
+    const lines = Array.from({ length: WINDOW }, (_, index) => `#EXTINF:${SEGMENT_S},\n${segmentCount - WINDOW + index}.ts\n`);
+    const header = `#EXTM3U\n#EXT-X-TARGETDURATION:${SEGMENT_S}\n#EXT-X-MEDIA-SEQUENCE:${segmentCount - WINDOW}\n`;
+    writeFileSync(join(www, 'next'), header + lines.join(''));
     renameSync(join(www, 'next'), join(www, 'live.m3u8'));
   };
   write();

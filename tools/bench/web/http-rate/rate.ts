@@ -57,7 +57,7 @@ async function measure(server: CountingServer, pid: number, forMs: number): Prom
   return { perCoreSecond: count / cpu, perSecond: (count * 1000) / elapsedMs };
 }
 
-async function end(child: ChildProcess): Promise<void> {
+async function killChild(child: ChildProcess): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return;
   child.kill('SIGKILL');
   await once(child, 'exit');
@@ -90,7 +90,7 @@ export async function runCommand(
   try {
     return await measure(server, child.pid as number, forMs);
   } finally {
-    await end(child);
+    await killChild(child);
   }
 }
 

@@ -40,13 +40,13 @@ export interface WebcastCounts {
 }
 
 export async function startWebcast(
-  lab: BenchHarness,
+  harness: BenchHarness,
   processes: number,
   everyMs: number,
   pingMs: number,
   port = PORT,
 ): Promise<BenchProcess> {
-  const server = lab.baseline('webcast', 'peer', [port, processes, CONNECTIONS_PER_PROCESS, everyMs, pingMs]);
+  const server = harness.baseline('webcast', 'peer', [port, processes, CONNECTIONS_PER_PROCESS, everyMs, pingMs]);
   if ((await server.line()) !== 'ready') throw new Error('the webcast server did not start');
   return server;
 }
@@ -63,16 +63,16 @@ export const viewerOf = (url: string): object => ({
 });
 
 export async function holdByWorker(
-  lab: BenchHarness,
+  harness: BenchHarness,
   { viewers, everyMs, joinPerS, settleS = 0 }: AudienceInit,
   seconds: number,
 ): Promise<Audience> {
-  const server = await startWebcast(lab, 1, everyMs, everyMs);
-  const overS = Math.max(1, viewers / joinPerS);
-  const load = { endpoints: viewers, shape: [{ ramp: '100%', over: `${overS}s` }, { hold: '1h' }] };
+  const server = await startWebcast(harness, 1, everyMs, everyMs);
+  const rampS = Math.max(1, viewers / joinPerS);
+  const load = { endpoints: viewers, shape: [{ ramp: '100%', over: `${rampS}s` }, { hold: '1h' }] };
   const viewersGroup = { type: 'websocket', load, behavior: viewerOf(`ws://${HOST}:${PORT}/`) };
   const scenarioText = JSON.stringify({ name: 'audience', groups: { viewers: viewersGroup } });
-  const worker = await startLoadedWorker(lab, { scenarioText, targets: [`${HOST}:${PORT}`], nodeFlags: GARBAGE_FLAGS });
+  const worker = await startLoadedWorker(harness, { scenarioText, targets: [`${HOST}:${PORT}`], nodeFlags: GARBAGE_FLAGS });
   await untilOpen(server, viewers);
   await sleep(settleS * 1000);
   const span: MeasuredSpan = await measureDeltas(worker, seconds);
@@ -107,13 +107,13 @@ async function residentAfterCollection(program: BenchProcess): Promise<number> {
 }
 
 export async function holdByWs(
-  lab: BenchHarness,
+  harness: BenchHarness,
   { viewers, everyMs, joinPerS, settleS = 0 }: AudienceInit,
   seconds: number,
 ): Promise<Audience> {
-  const server = await startWebcast(lab, 1, everyMs, everyMs);
+  const server = await startWebcast(harness, 1, everyMs, everyMs);
   const script = `${root}tools/bench/web/websocket/ws-client.ts`;
-  const client = lab.start('generator', process.execPath, [...GARBAGE_FLAGS, script, `ws://${HOST}:${PORT}/`, viewers, joinPerS]);
+  const client = harness.start('generator', process.execPath, [...GARBAGE_FLAGS, script, `ws://${HOST}:${PORT}/`, viewers, joinPerS]);
   if ((await client.line(120_000)) !== 'up') throw new Error('the ws client failed to connect');
   for (let second = 0; second < settleS; second++) await client.line();
   const receivedBefore = Number(await client.line());

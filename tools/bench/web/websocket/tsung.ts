@@ -29,20 +29,20 @@ const configuration = ({ viewers, joinPerS }: AudienceInit): string => `<?xml ve
 `;
 
 /** Measures the resident bytes of the Erlang VM, which is the child of the `tsung` script. */
-export async function holdByTsung(lab: BenchHarness, init: AudienceInit): Promise<{ readonly residentBytes: number }> {
-  const server = await startWebcast(lab, 1, init.everyMs, init.everyMs);
-  const path = join(lab.folder, 'tsung.xml');
+export async function holdByTsung(harness: BenchHarness, init: AudienceInit): Promise<{ readonly residentBytes: number }> {
+  const server = await startWebcast(harness, 1, init.everyMs, init.everyMs);
+  const path = join(harness.folder, 'tsung.xml');
   writeFileSync(path, configuration(init));
   // Start epmd here, because Erlang would otherwise leave one running.
-  const names = lab.start('peer', 'epmd', ['-address', HOST]);
-  const script = lab.start('generator', 'env', [`HOME=${lab.folder}`, 'tsung', '-n', '-f', path, 'start']);
+  const epmd = harness.start('peer', 'epmd', ['-address', HOST]);
+  const script = harness.start('generator', 'env', [`HOME=${harness.folder}`, 'tsung', '-n', '-f', path, 'start']);
   await untilOpen(server, init.viewers);
   await sleep(SETTLE_MS);
   const { open } = await lastCounts(server);
   const pid = Number.parseInt(readFileSync(`/proc/${script.pid}/task/${script.pid}/children`, 'utf8'), 10);
   const residentBytes = residentBytesOf(pid);
   process.kill(pid, 'SIGKILL');
-  for (const program of [script, names, server]) await program.stop('SIGKILL');
+  for (const program of [script, epmd, server]) await program.stop('SIGKILL');
   if (open !== init.viewers) throw new Error(`tsung holds ${open} of ${init.viewers} viewers`);
   return { residentBytes };
 }

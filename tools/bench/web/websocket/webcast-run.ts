@@ -31,7 +31,7 @@ export function webcastOf(name: string, { viewers, joinS, holdS }: WebcastSize):
   });
 }
 
-export function startRelayWebcast(lab: BenchHarness, viewers: number): Promise<BenchProcess> {
+export function startRelayWebcast(harness: BenchHarness, viewers: number): Promise<BenchProcess> {
   const processes = Math.ceil((viewers + FILES_RESERVED) / Math.min(CONNECTIONS_PER_PROCESS, openFilesMax() - FILES_RESERVED));
-  return startWebcast(lab, processes, 0, PING_MS, PORT);
+  return startWebcast(harness, processes, 0, PING_MS, PORT);
 }

@@ -11,7 +11,7 @@ import { useModel } from '../state/model.ts';
 import { goTo } from '../state/route.ts';
 import { displayText } from '../state/text.ts';
 import { LaunchProblems } from './cost-table.tsx';
-import { type Draft, draftOf, keepDraft } from './drafts.ts';
+import { type Draft, draftOf, storeDraft } from './drafts.ts';
 import type { Editor } from './editor.ts';
 import { useFileDrop } from './file-drop.ts';
 import { ChooseFile, ImportResults } from './file-import.tsx';
@@ -30,7 +30,7 @@ import { WhyNotStarted } from './why-not-started.tsx';
 
 const PLAN_DEBOUNCE_MS = 500;
 /** The URL segment, in place of a scenario path, that opens the form for a new scenario. */
-const NEW = 'new';
+const NEW_SEGMENT = 'new';
 
 export function Catapult({ path }: { path: readonly string[] }) {
   const { session } = useModel();
@@ -40,69 +40,77 @@ export function Catapult({ path }: { path: readonly string[] }) {
   const load = (): void => void api.scenarios().then(setScenarios, setError);
   useEffect(load, []);
   /** A scenario that was just created without notes. Its start button gets the focus. */
-  const [made, setMade] = useState<string | null>(null);
-  const { taken, isBusy, take, show, forget } = useImports((all) => {
+  const [createdPath, setCreatedPath] = useState<string | null>(null);
+  const {
+    taken: imports,
+    isBusy,
+    take: upload,
+    show,
+    forget: clear,
+  } = useImports((results) => {
     load();
-    const scenario = scenarioOf(all);
-    setMade(hasNoNotes(all) ? scenario : null);
+    const scenario = lastImportedPath(results);
+    setCreatedPath(hasNoNotes(results) ? scenario : null);
     if (scenario !== null) goTo('catapult', ...scenario.split('/'));
   });
-  const isOver = useFileDrop(canAdd && !isBusy ? take : null);
-  const { scenario: wanted, again } = parseRoute(path);
-  const isEmpty = scenarios?.length === 0 && wanted === null;
-  const isNew = canAdd && (path[0] === NEW || isEmpty);
-  const chosen = isNew ? null : (wanted ?? scenarios?.[0]?.path ?? null);
+  const isDraggingOver = useFileDrop(canAdd && !isBusy ? upload : null);
+  const { scenario: requestedPath, again: rerunId } = parseRoute(path);
+  const isEmpty = scenarios?.length === 0 && requestedPath === null;
+  const isNew = canAdd && (path[0] === NEW_SEGMENT || isEmpty);
+  const chosen = isNew ? null : (requestedPath ?? scenarios?.[0]?.path ?? null);
   // Hide the import results if they concern another scenario or have no notes.
-  const isPast = (scenarioOf(taken) ?? chosen) !== chosen || made !== null;
+  const hideImports = (lastImportedPath(imports) ?? chosen) !== chosen || createdPath !== null;
   return (
     <>
       {error !== null && <ErrorNotice error={error} />}
       {scenarios === null && error === null && <Loading what="scenarios" />}
-      {isOver && <p class="drop-here">Drop the file to add it to this folder</p>}
-      {taken.length > 0 && !isPast && <ImportResults taken={taken} onClose={forget} />}
+      {isDraggingOver && <p class="drop-here">Drop the file to add it to this folder</p>}
+      {imports.length > 0 && !hideImports && <ImportResults taken={imports} onClose={clear} />}
       <div class={`catapult ${scenarios?.length === 0 ? 'alone' : ''}`}>
         {scenarios !== null && scenarios.length > 0 && <ScenarioList scenarios={scenarios} chosen={chosen} canAdd={canAdd} />}
         {isEmpty && !canAdd && <p class="empty dim">There is no scenario in this folder yet.</p>}
         {isNew && (
           <NewScenario isFirst={isEmpty} onAdded={(added) => show([{ name: 'Your command', added, error: null }])}>
-            <ChooseFile isBusy={isBusy} onFiles={take} />
+            <ChooseFile isBusy={isBusy} onFiles={upload} />
           </NewScenario>
         )}
-        {chosen !== null && <Workbench key={`${chosen} ${again}`} path={chosen} again={again} isMade={chosen === made} onSaved={load} />}
+        {chosen !== null && (
+          <Workbench key={`${chosen} ${rerunId}`} path={chosen} rerunId={rerunId} isJustCreated={chosen === createdPath} onSaved={load} />
+        )}
       </div>
     </>
   );
 }
 
 /** Returns the path of the last imported scenario, or null if there is none. */
-const scenarioOf = (taken: readonly ImportResult[]): string | null =>
-  taken.findLast(({ added }) => (added?.path ?? null) !== null)?.added?.path ?? null;
+const lastImportedPath = (imports: readonly ImportResult[]): string | null =>
+  imports.findLast(({ added }) => (added?.path ?? null) !== null)?.added?.path ?? null;
 /** Returns whether all imports succeeded without notes. */
-const hasNoNotes = (taken: readonly ImportResult[]): boolean => taken.every(({ added }) => added?.notes.length === 0);
+const hasNoNotes = (imports: readonly ImportResult[]): boolean => imports.every(({ added }) => added?.notes.length === 0);
 
 /** Tracks the results of importing dropped, selected or pasted files. */
-function useImports(onTaken: (taken: readonly ImportResult[]) => void) {
-  const [taken, setTaken] = useState<readonly ImportResult[]>([]);
+function useImports(onImported: (imports: readonly ImportResult[]) => void) {
+  const [imports, setImports] = useState<readonly ImportResult[]>([]);
   const [isBusy, setBusy] = useState(false);
-  const show = (all: readonly ImportResult[]): void => {
-    setTaken(all);
-    onTaken(all);
+  const show = (results: readonly ImportResult[]): void => {
+    setImports(results);
+    onImported(results);
   };
-  const take = (files: readonly File[]): void => {
+  const upload = (files: readonly File[]): void => {
     if (files.length === 0) return;
     setBusy(true);
-    void importFiles(files).then((all) => {
+    void importFiles(files).then((results) => {
       setBusy(false);
-      show(all);
+      show(results);
     });
   };
-  return { taken, isBusy, take, show, forget: () => setTaken([]) };
+  return { taken: imports, isBusy, take: upload, show, forget: () => setImports([]) };
 }
 
 /** Parses the route: a scenario path, optionally followed by the run whose values fill the form. */
 function parseRoute(path: readonly string[]): { scenario: string | null; again: string | null } {
-  if (path[0] === NEW) return { scenario: null, again: null };
-  const end = path.findIndex((word) => /\.ya?ml$/.test(word)) + 1;
+  if (path[0] === NEW_SEGMENT) return { scenario: null, again: null };
+  const end = path.findIndex((segment) => /\.ya?ml$/.test(segment)) + 1;
   if (end === 0) return { scenario: path.length === 0 ? null : path.join('/'), again: null };
   return { scenario: path.slice(0, end).join('/'), again: path[end] === 'again' ? (path[end + 1] ?? null) : null };
 }
@@ -113,124 +121,124 @@ function usePlan(
   text: string | null,
   variables: Readonly<Record<string, string>>,
   nodes: number,
-  machines: InstancesRequest | undefined,
+  instances: InstancesRequest | undefined,
   total: TotalLoadRequest | undefined,
 ): { plan: PlanView | null; error: unknown } {
-  const [found, setFound] = useState<{ plan: PlanView | null; error: unknown }>({ plan: null, error: null });
-  const given = JSON.stringify({ variables, machines, total });
+  const [result, setResult] = useState<{ plan: PlanView | null; error: unknown }>({ plan: null, error: null });
+  const inputsJson = JSON.stringify({ variables, machines: instances, total });
   useEffect(() => {
     if (text === null) return;
-    let isWanted = true;
-    const cancel = after(found.plan === null ? 0 : PLAN_DEBOUNCE_MS, () => {
-      api.plan({ path, text, nodes, ...(JSON.parse(given) as Pick<StartRequest, 'variables' | 'machines' | 'total'>) }).then(
-        (plan) => isWanted && setFound({ plan, error: null }),
-        (error: unknown) => isWanted && setFound((old) => ({ ...old, error })),
+    let isCurrent = true;
+    const cancel = after(result.plan === null ? 0 : PLAN_DEBOUNCE_MS, () => {
+      api.plan({ path, text, nodes, ...(JSON.parse(inputsJson) as Pick<StartRequest, 'variables' | 'machines' | 'total'>) }).then(
+        (plan) => isCurrent && setResult({ plan, error: null }),
+        (error: unknown) => isCurrent && setResult((previous) => ({ ...previous, error })),
       );
     });
     return () => {
-      isWanted = false;
+      isCurrent = false;
       cancel();
     };
-  }, [path, text, given, nodes]);
-  return found;
+  }, [path, text, inputsJson, nodes]);
+  return result;
 }
 
 /** Holds the form values, initialized from a stored run if one is given. */
-function useForm(again: string | null) {
+function useForm(rerunId: string | null) {
   const [variables, setVariables] = useState<Readonly<Record<string, string>>>({});
   /** Null until the user chooses a number. */
   const [nodes, setNodes] = useState<number | null>(null);
-  const [machines, setMachines] = useState<InstancesFormValues>(localOnly);
+  const [instances, setInstances] = useState<InstancesFormValues>(localOnly);
   const [load, setLoad] = useState<LoadForm>(emptyLoadForm);
-  const [from, setFrom] = useState<RerunView | null>(null);
+  const [rerun, setRerun] = useState<RerunView | null>(null);
   const [error, setError] = useState<unknown>(null);
   useEffect(() => {
-    if (again === null) return;
-    api.again(again).then((view) => {
+    if (rerunId === null) return;
+    api.rerunView(rerunId).then((view) => {
       setVariables(view.request.variables);
       setNodes(view.request.nodes);
       setLoad(toLoadForm(view.request.total));
-      setMachines(toInstancesForm(view.request.machines));
-      setFrom(view);
+      setInstances(toInstancesForm(view.request.machines));
+      setRerun(view);
     }, setError);
-  }, [again]);
-  return { variables, setVariables, nodes, setNodes, machines, setMachines, load, setLoad, from, error };
+  }, [rerunId]);
+  return { variables, setVariables, nodes, setNodes, machines: instances, setMachines: setInstances, load, setLoad, from: rerun, error };
 }
 
 interface WorkbenchProps {
   readonly path: string;
   /** The ID of the stored run that fills the form. */
-  readonly again: string | null;
+  readonly rerunId: string | null;
   /** Whether the scenario was just created or imported. */
-  readonly isMade: boolean;
+  readonly isJustCreated: boolean;
   readonly onSaved: () => void;
 }
 
-function Workbench({ path, again, isMade, onSaved }: WorkbenchProps) {
+function Workbench({ path, rerunId, isJustCreated, onSaved }: WorkbenchProps) {
   const { session } = useModel();
   const [saved, setSaved] = useState<VersionedScenario | null>(null);
   const [text, setText] = useState<string | null>(null);
-  const form = useForm(again);
+  const form = useForm(rerunId);
   const { variables } = form;
   const [nodesDefault, setNodesDefault] = useState(1);
   const nodes = form.nodes ?? nodesDefault;
-  const machines = toInstancesRequest(form.machines);
-  const { total, wrong } = parseLoadForm(form.load);
+  const instances = toInstancesRequest(form.machines);
+  const { total, invalidFields } = parseLoadForm(form.load);
   const [error, setError] = useState<unknown>(null);
-  const [isWritten, setWritten] = useState(false);
+  const [hasSaved, setHasSaved] = useState(false);
   const [isBusy, setBusy] = useState(false);
   const editor = useRef<Editor | null>(null);
-  const { plan, error: planError } = usePlan(path, text, variables, nodes, machines, total);
+  const { plan, error: planError } = usePlan(path, text, variables, nodes, instances, total);
   const canStart = session?.canStart === true;
 
   useEffect(() => {
     const draft = draftOf(path);
-    const show = ({ saved: read, text: shownText }: Draft): void => {
-      setSaved(read);
+    const show = ({ saved: file, text: shownText }: Draft): void => {
+      setSaved(file);
       setText(shownText);
     };
     if (draft !== null) show(draft);
-    else api.scenario(path).then((read) => show({ saved: read, text: read.text }), setError);
+    else api.scenario(path).then((file) => show({ saved: file, text: file.text }), setError);
   }, [path]);
   useEffect(() => {
-    if (saved !== null && text !== null) keepDraft(path, { saved, text });
+    if (saved !== null && text !== null) storeDraft(path, { saved, text });
   }, [saved, text]);
   useEffect(() => {
     if (plan?.ok === true) setNodesDefault(plan.nodesDefault);
   }, [plan]);
   useEffect(() => editor.current?.setProblems(plan?.ok === false ? plan.problems : []), [plan]);
 
-  const act = async (action: () => Promise<unknown>): Promise<void> => {
+  const runAction = async (action: () => Promise<unknown>): Promise<void> => {
     setBusy(true);
     setError(null);
     await action().catch(setError);
     setBusy(false);
   };
   /** Saves the text and returns the new version of the file. */
-  const save = async (over: string | null): Promise<string | null> => {
+  const save = async (expectedVersion: string | null): Promise<string | null> => {
     if (text === null) return null;
-    const written = await api.save(path, text, over);
-    setSaved(written);
-    setWritten(true);
+    const savedFile = await api.save(path, text, expectedVersion);
+    setSaved(savedFile);
+    setHasSaved(true);
     onSaved();
-    return written.version;
+    return savedFile.version;
   };
   const reload = async (): Promise<void> => {
-    const read = await api.scenario(path);
-    setSaved(read);
-    editor.current?.setText(read.text);
-    setText(read.text);
+    const file = await api.scenario(path);
+    setSaved(file);
+    editor.current?.setText(file.text);
+    setText(file.text);
   };
   const isChanged = saved !== null && text !== saved.text;
-  const known = saved?.version ?? null;
+  const savedVersion = saved?.version ?? null;
   const start = async (agreedUsd: number | null): Promise<void> => {
-    const version = isChanged ? await save(known) : known;
+    const version = isChanged ? await save(savedVersion) : savedVersion;
     await api.start({
       path,
       ...(version === null ? {} : { version }),
       variables,
       nodes,
-      ...(machines === undefined ? {} : { machines }),
+      ...(instances === undefined ? {} : { machines: instances }),
       ...(total === undefined ? {} : { total }),
       ...(agreedUsd === null ? {} : { agreedUsd }),
     });
@@ -240,7 +248,7 @@ function Workbench({ path, again, isMade, onSaved }: WorkbenchProps) {
   return (
     <div class="workbench">
       <Card title={displayText(path)} id="workbench" aside={isChanged ? <Chip tone="warn">changed</Chip> : null}>
-        {again !== null && form.from !== null && <PrefillNotice id={again} view={form.from} />}
+        {rerunId !== null && form.from !== null && <PrefillNotice id={rerunId} view={form.from} />}
         {saved === null && error === null && <Loading what="the scenario" />}
         {saved !== null && (
           <LazyEditor key={path} text={text ?? saved.text} onChange={setText} onReady={(ready) => (editor.current = ready)} />
@@ -248,23 +256,23 @@ function Workbench({ path, again, isMade, onSaved }: WorkbenchProps) {
         {plan?.ok === false && <ProblemList problems={plan.problems} command={plan.command} onGoTo={onGoTo} />}
         <LoadFields plan={plan} load={form.load} onLoad={form.setLoad} />
         <VariablesForm plan={plan} variables={variables} onVariables={form.setVariables} />
-        <InstancesForm machines={form.machines} nodes={nodes} onMachines={form.setMachines} onNodes={form.setNodes} />
+        <InstancesForm instances={form.machines} nodes={nodes} onInstances={form.setMachines} onNodes={form.setNodes} />
         {plan?.ok === true && plan.machines !== null && <LaunchProblems problems={plan.machines.problems} />}
         <div class="buttons">
-          <button type="button" disabled={!canStart || isBusy || !isChanged} onClick={() => void act(() => save(known))}>
+          <button type="button" disabled={!canStart || isBusy || !isChanged} onClick={() => void runAction(() => save(savedVersion))}>
             Save
           </button>
           <StartButton
             plan={plan}
-            isPossible={canStart && !isBusy && wrong.length === 0}
-            isNext={isMade}
-            onStart={(agreedUsd) => void act(() => start(agreedUsd))}
+            isEnabled={canStart && !isBusy && invalidFields.length === 0}
+            shouldFocus={isJustCreated}
+            onStart={(agreedUsd) => void runAction(() => start(agreedUsd))}
           />
           {!canStart && <span class="dim">This session is read-only.</span>}
-          {canStart && <WhyNotStarted plan={plan} isLoadWrong={wrong.length > 0} />}
+          {canStart && <WhyNotStarted plan={plan} isLoadInvalid={invalidFields.length > 0} />}
         </div>
         <p class="dim" aria-live="polite">
-          {isWritten && !isChanged && (
+          {hasSaved && !isChanged && (
             <>
               Saved to <code>{displayText(path)}</code>
             </>
@@ -273,10 +281,10 @@ function Workbench({ path, again, isMade, onSaved }: WorkbenchProps) {
         {[error, planError, form.error].map((problem, index) => problem !== null && <ErrorNotice key={index} error={problem} />)}
         {error instanceof ApiError && error.code === 'QUILT_CONSOLE_CHANGED' && (
           <div class="buttons">
-            <button type="button" disabled={isBusy} onClick={() => void act(reload)}>
+            <button type="button" disabled={isBusy} onClick={() => void runAction(reload)}>
               Reload
             </button>
-            <button type="button" class="danger" disabled={isBusy} onClick={() => void act(() => save(null))}>
+            <button type="button" class="danger" disabled={isBusy} onClick={() => void runAction(() => save(null))}>
               Overwrite
             </button>
             <span class="dim">Reloading discards your edits.</span>

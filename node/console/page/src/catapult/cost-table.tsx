@@ -4,13 +4,13 @@
 import type { CostView, ProblemView } from '../../../protocol.ts';
 import { UntrustedText } from '../components/components.tsx';
 import { Grid } from '../components/grid.tsx';
-import { formatClock, formatCount, formatUsd } from '../state/text.ts';
+import { displayCount, displayOffset, displayUsd } from '../state/text.ts';
 
 export function CostTable({ cost }: { cost: CostView }) {
   const { vendors, totalUsd, worstUsd, usdPerHour, runMs, missing, notes } = cost;
   const rows = vendors.map(({ cloud, machines, machinesUsd, addressesUsd, trafficUsd, totalUsd: sum }) => [
-    ...[cloud, formatCount(machines)],
-    ...[sum, machinesUsd, addressesUsd, trafficUsd].map(formatUsd),
+    ...[cloud, displayCount(machines)],
+    ...[sum, machinesUsd, addressesUsd, trafficUsd].map(displayUsd),
   ]);
   const isFree = totalUsd === 0 && missing.length === 0;
   return (
@@ -21,18 +21,18 @@ export function CostTable({ cost }: { cost: CostView }) {
         ) : worstUsd === null ? (
           <>
             <strong>Cost unknown</strong>
-            {totalUsd > 0 && `: ${formatUsd(totalUsd)} plus the items without a price`}.
+            {totalUsd > 0 && `: ${displayUsd(totalUsd)} plus the items without a price`}.
           </>
         ) : (
           <>
-            About <strong>{formatUsd(totalUsd)}</strong> for {formatClock(runMs)} per machine, {formatUsd(usdPerHour)} per hour; at most{' '}
-            <strong>{formatUsd(worstUsd)}</strong>.
+            About <strong>{displayUsd(totalUsd)}</strong> for {displayOffset(runMs)} per machine, {displayUsd(usdPerHour)} per hour; at most{' '}
+            <strong>{displayUsd(worstUsd)}</strong>.
           </>
         )}
       </p>
-      {missing.map((what) => (
-        <p key={what} class="warn">
-          Unknown: <UntrustedText text={what} max={200} />
+      {missing.map((item) => (
+        <p key={item} class="warn">
+          Unknown: <UntrustedText text={item} max={200} />
         </p>
       ))}
       <Grid caption="Cost by provider" head={['Provider', 'Count', 'Total', 'Machines', 'Addresses', 'Traffic']} rows={rows} />

@@ -14,7 +14,7 @@ const drafts = new Map<string, Draft>();
 
 export const draftOf = (path: string): Draft | null => drafts.get(path) ?? null;
 
-export function keepDraft(path: string, draft: Draft): void {
+export function storeDraft(path: string, draft: Draft): void {
   drafts.delete(path);
   if (draft.text === draft.saved.text) return;
   const [oldest] = drafts.keys();

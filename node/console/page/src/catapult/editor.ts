@@ -46,15 +46,15 @@ const colors = HighlightStyle.define([
   { tag: [tags.punctuation, tags.separator], color: 'var(--dim)' },
 ]);
 
-function completion(schema: CompletionSchema): (context: CompletionContext) => CompletionResult | null {
+function createCompletionSource(schema: CompletionSchema): (context: CompletionContext) => CompletionResult | null {
   return (context) => {
     const line = context.state.doc.lineAt(context.pos);
-    const { from, words } = completionsAt(schema, context.state.doc.toString(), line.number - 1, context.pos - line.from);
-    if (words.length === 0 || (from === context.pos - line.from && !context.explicit)) return null;
+    const { from, items } = completionsAt(schema, context.state.doc.toString(), line.number - 1, context.pos - line.from);
+    if (items.length === 0 || (from === context.pos - line.from && !context.explicit)) return null;
     return {
       from: line.from + from,
       validFor: /^[\w-]*$/,
-      options: words.map(({ label, info, isKey }) => ({
+      options: items.map(({ label, info, isKey }) => ({
         label,
         apply: isKey ? `${label}: ` : label,
         type: isKey ? 'property' : 'enum',
@@ -64,11 +64,11 @@ function completion(schema: CompletionSchema): (context: CompletionContext) => C
   };
 }
 
-function diagnostic(state: EditorState, { message, hint, line, column }: ProblemView): Diagnostic {
-  const at = state.doc.line(Math.min(state.doc.lines, Math.max(1, line ?? 1)));
-  const from = Math.min(at.to, at.from + Math.max(0, (column ?? 1) - 1));
-  const rest = /^[^\s:,\]}]+/.exec(at.text.slice(from - at.from))?.[0].length ?? 0;
-  return { from, to: from + rest, severity: 'error', message: displayText(hint === null ? message : `${message} — ${hint}`) };
+function toDiagnostic(state: EditorState, { message, hint, line, column }: ProblemView): Diagnostic {
+  const docLine = state.doc.line(Math.min(state.doc.lines, Math.max(1, line ?? 1)));
+  const from = Math.min(docLine.to, docLine.from + Math.max(0, (column ?? 1) - 1));
+  const tokenLength = /^[^\s:,\]}]+/.exec(docLine.text.slice(from - docLine.from))?.[0].length ?? 0;
+  return { from, to: from + tokenLength, severity: 'error', message: displayText(hint === null ? message : `${message} — ${hint}`) };
 }
 
 export function createEditor(container: HTMLElement, schema: CompletionSchema, onChange: (text: string) => void): Editor {
@@ -93,7 +93,7 @@ export function createEditor(container: HTMLElement, schema: CompletionSchema, o
         highlightActiveLine(),
         yaml(),
         syntaxHighlighting(colors),
-        autocompletion({ override: [completion(schema)], icons: false }),
+        autocompletion({ override: [createCompletionSource(schema)], icons: false }),
         keymap.of([...completionKeymap, ...indentKeys, ...defaultKeymap, ...historyKeymap]),
         EditorState.tabSize.of(2),
         EditorView.contentAttributes.of({
@@ -116,12 +116,12 @@ export function createEditor(container: HTMLElement, schema: CompletionSchema, o
       view.dispatch(
         setDiagnostics(
           view.state,
-          problems.map((problem) => diagnostic(view.state, problem)),
+          problems.map((problem) => toDiagnostic(view.state, problem)),
         ),
       ),
     goTo(line, column) {
-      const at = view.state.doc.line(Math.min(view.state.doc.lines, Math.max(1, line)));
-      view.dispatch({ selection: { anchor: Math.min(at.to, at.from + Math.max(0, column - 1)) }, scrollIntoView: true });
+      const docLine = view.state.doc.line(Math.min(view.state.doc.lines, Math.max(1, line)));
+      view.dispatch({ selection: { anchor: Math.min(docLine.to, docLine.from + Math.max(0, column - 1)) }, scrollIntoView: true });
       view.focus();
     },
     destroy: () => view.destroy(),

@@ -7,32 +7,32 @@ const hasFiles = (event: DragEvent): boolean => event.dataTransfer?.types.includ
 
 /** Returns true while files are dragged over the page. With a null `onFiles`, drops are ignored. */
 export function useFileDrop(onFiles: ((files: readonly File[]) => void) | null): boolean {
-  const [isOver, setOver] = useState(false);
-  const latest = useRef(onFiles);
-  latest.current = onFiles;
+  const [isDraggingOver, setDraggingOver] = useState(false);
+  const latestOnFiles = useRef(onFiles);
+  latestOnFiles.current = onFiles;
   useEffect(() => {
-    const over = (event: DragEvent): void => {
+    const onDragOver = (event: DragEvent): void => {
       if (!hasFiles(event)) return;
       event.preventDefault();
       event.stopPropagation();
-      setOver(latest.current !== null);
+      setDraggingOver(latestOnFiles.current !== null);
     };
-    const leave = (event: DragEvent): void => {
+    const onDragLeave = (event: DragEvent): void => {
       // The pointer left the window, not just an element.
-      if (event.relatedTarget === null) setOver(false);
+      if (event.relatedTarget === null) setDraggingOver(false);
     };
-    const drop = (event: DragEvent): void => {
+    const onDrop = (event: DragEvent): void => {
       if (!hasFiles(event)) return;
       event.preventDefault();
       event.stopPropagation();
-      setOver(false);
-      latest.current?.([...(event.dataTransfer?.files ?? [])]);
+      setDraggingOver(false);
+      latestOnFiles.current?.([...(event.dataTransfer?.files ?? [])]);
     };
     const listeners = [
-      ['dragenter', over],
-      ['dragover', over],
-      ['dragleave', leave],
-      ['drop', drop],
+      ['dragenter', onDragOver],
+      ['dragover', onDragOver],
+      ['dragleave', onDragLeave],
+      ['drop', onDrop],
     ] as const;
     // Capture the events before the editor receives them.
     for (const [name, listener] of listeners) addEventListener(name, listener, { capture: true });
@@ -40,5 +40,5 @@ export function useFileDrop(onFiles: ((files: readonly File[]) => void) | null):
       for (const [name, listener] of listeners) removeEventListener(name, listener, { capture: true });
     };
   }, []);
-  return isOver;
+  return isDraggingOver;
 }

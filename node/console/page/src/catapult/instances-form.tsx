@@ -2,7 +2,7 @@
 // regions. The plan next to it shows the cost and any problems.
 
 import { useEffect, useState } from 'preact/hooks';
-import { NODES_MAX, PLACEMENTS_MAX } from '../../../limits.ts';
+import { CONSOLE_NODES_MAX, PLACEMENTS_MAX } from '../../../limits.ts';
 import type { CloudRow } from '../../../protocol.ts';
 import { ErrorNotice } from '../components/components.tsx';
 import { api } from '../state/api.ts';
@@ -16,51 +16,51 @@ const choices: ReadonlyArray<readonly [RunLocation, string]> = [
 ];
 
 interface InstancesFormProps {
-  readonly machines: InstancesFormValues;
+  readonly instances: InstancesFormValues;
   readonly nodes: number;
   /** Takes an updater function, because two changes may occur before the next render. */
-  readonly onMachines: (change: (now: InstancesFormValues) => InstancesFormValues) => void;
+  readonly onInstances: (change: (current: InstancesFormValues) => InstancesFormValues) => void;
   readonly onNodes: (nodes: number) => void;
 }
 
 /** Fetches the providers only when they are first needed, because the server must load every provider's SDK. */
-function useClouds(isWanted: boolean): { clouds: readonly CloudRow[]; error: unknown } {
+function useClouds(isNeeded: boolean): { clouds: readonly CloudRow[]; error: unknown } {
   const [found, setFound] = useState<{ clouds: readonly CloudRow[]; error: unknown }>({ clouds: [], error: null });
   useEffect(() => {
-    if (!isWanted || found.clouds.length > 0) return;
+    if (!isNeeded || found.clouds.length > 0) return;
     api.clouds().then(
       (clouds) => setFound({ clouds, error: null }),
       (error: unknown) => setFound({ clouds: [], error }),
     );
-  }, [isWanted]);
+  }, [isNeeded]);
   return found;
 }
 
 /** Returns a valid default row for a provider. */
 function defaultPlacement(cloud: CloudRow | undefined): PlacementRow {
   const { region, machineTypes } = cloud?.regions[0] ?? { region: 'here', machineTypes: ['c1'] };
-  const isKnown = cloud === undefined || cloud.name === 'local' || cloud.regions.length > 0;
-  return { ...newPlacement(cloud?.name ?? 'local'), ...(isKnown ? { region, machineType: machineTypes[0] ?? '' } : {}) };
+  const hasDefaults = cloud === undefined || cloud.name === 'local' || cloud.regions.length > 0;
+  return { ...newPlacement(cloud?.name ?? 'local'), ...(hasDefaults ? { region, machineType: machineTypes[0] ?? '' } : {}) };
 }
 
-export function InstancesForm({ machines, nodes, onMachines, onNodes }: InstancesFormProps) {
-  const { where } = machines;
+export function InstancesForm({ instances, nodes, onInstances, onNodes }: InstancesFormProps) {
+  const { where } = instances;
   const { clouds, error } = useClouds(where !== 'here');
-  const list = where === 'mix' ? 'mix' : 'on';
-  const rows = machines[list];
-  const setRows = (change: (now: readonly PlacementRow[]) => readonly PlacementRow[]): void =>
-    onMachines((now) => ({ ...now, [list]: change(now[list]) }));
-  const priced = clouds.filter(({ regions }) => where === 'on' || regions.length > 0);
+  const listKey = where === 'mix' ? 'mix' : 'on';
+  const rows = instances[listKey];
+  const setRows = (change: (current: readonly PlacementRow[]) => readonly PlacementRow[]): void =>
+    onInstances((current) => ({ ...current, [listKey]: change(current[listKey]) }));
+  const selectableClouds = clouds.filter(({ regions }) => where === 'on' || regions.length > 0);
   useEffect(() => {
-    if (where !== 'here' && rows.length === 0 && priced.length > 0)
-      setRows((now) => (now.length > 0 ? now : [defaultPlacement(priced[0])]));
-  }, [where, priced.length]);
+    if (where !== 'here' && rows.length === 0 && selectableClouds.length > 0)
+      setRows((current) => (current.length > 0 ? current : [defaultPlacement(selectableClouds[0])]));
+  }, [where, selectableClouds.length]);
   return (
     <fieldset class="where">
       <legend>Where it runs</legend>
       <div class="segments">
         {choices.map(([id, name]) => (
-          <button type="button" key={id} aria-pressed={where === id} onClick={() => onMachines((now) => ({ ...now, where: id }))}>
+          <button type="button" key={id} aria-pressed={where === id} onClick={() => onInstances((current) => ({ ...current, where: id }))}>
             {name}
           </button>
         ))}
@@ -74,22 +74,22 @@ export function InstancesForm({ machines, nodes, onMachines, onNodes }: Instance
               // Rows have no ID, so the index is the key.
               key={index}
               row={row}
-              clouds={priced}
+              clouds={selectableClouds}
               isMix={where === 'mix'}
-              onChange={(changed) => setRows((now) => now.map((old, at) => (at === index ? changed : old)))}
-              onRemove={rows.length > 1 ? () => setRows((now) => now.filter((_, at) => at !== index)) : null}
+              onChange={(changed) => setRows((current) => current.map((old, position) => (position === index ? changed : old)))}
+              onRemove={rows.length > 1 ? () => setRows((current) => current.filter((_, position) => position !== index)) : null}
             />
           ))}
           <div class="buttons">
             <button
               type="button"
-              disabled={rows.length >= PLACEMENTS_MAX || priced.length === 0}
-              onClick={() => setRows((now) => [...now, defaultPlacement(priced[0])])}
+              disabled={rows.length >= PLACEMENTS_MAX || selectableClouds.length === 0}
+              onClick={() => setRows((current) => [...current, defaultPlacement(selectableClouds[0])])}
             >
               {where === 'mix' ? 'Add region' : 'Add instances'}
             </button>
           </div>
-          <LaunchFields machines={machines} onMachines={onMachines} />
+          <LaunchFields instances={instances} onInstances={onInstances} />
         </>
       )}
     </fieldset>
@@ -103,11 +103,11 @@ function Nodes({ nodes, onNodes }: Pick<InstancesFormProps, 'nodes' | 'onNodes'>
       <input
         type="number"
         min={1}
-        max={NODES_MAX}
+        max={CONSOLE_NODES_MAX}
         value={nodes}
         onInput={(event) => {
           const count = event.currentTarget.valueAsNumber;
-          if (Number.isInteger(count) && count >= 1 && count <= NODES_MAX) onNodes(count);
+          if (Number.isInteger(count) && count >= 1 && count <= CONSOLE_NODES_MAX) onNodes(count);
         }}
       />
     </label>
@@ -128,8 +128,8 @@ function Row({ row, clouds, isMix, onChange, onRemove }: RowProps) {
   const types =
     cloud?.regions.find(({ region }) => region === regionName)?.machineTypes ?? (row.cloud === 'local' ? ['c1', 'c2', 'c4'] : []);
   const regions = cloud?.regions.map(({ region }) => region) ?? [];
-  const text = (name: string, value: string, known: readonly string[], change: (value: string) => PlacementRow) => (
-    <Field name={name} value={value} known={known} onInput={(next) => onChange(change(next))} />
+  const textField = (name: string, value: string, suggestions: readonly string[], change: (value: string) => PlacementRow) => (
+    <Field name={name} value={value} known={suggestions} onInput={(next) => onChange(change(next))} />
   );
   return (
     <div class={`placement ${isMix ? 'mix' : ''}`}>
@@ -149,8 +149,8 @@ function Row({ row, clouds, isMix, onChange, onRemove }: RowProps) {
           ))}
         </select>
       </label>
-      {text('Region', row.region, regions, (region) => ({ ...row, region }))}
-      {!isMix && text('Instance type', row.machineType, types, (machineType) => ({ ...row, machineType }))}
+      {textField('Region', row.region, regions, (region) => ({ ...row, region }))}
+      {!isMix && textField('Instance type', row.machineType, types, (machineType) => ({ ...row, machineType }))}
       {!isMix && (
         <label>
           <span>Instances</span>
@@ -188,7 +188,7 @@ function Row({ row, clouds, isMix, onChange, onRemove }: RowProps) {
 function Field({
   name,
   value,
-  known,
+  known: suggestions,
   onInput,
 }: {
   name: string;
@@ -196,7 +196,7 @@ function Field({
   known: readonly string[];
   onInput: (value: string) => void;
 }) {
-  const id = `known-${name}-${known.join('-')}`.replaceAll(/[^\w-]/g, '');
+  const id = `known-${name}-${suggestions.join('-')}`.replaceAll(/[^\w-]/g, '');
   return (
     <label>
       <span>{name}</span>
@@ -209,16 +209,16 @@ function Field({
         onInput={(event) => onInput(event.currentTarget.value)}
       />
       <datalist id={id}>
-        {known.map((word) => (
-          <option key={word} value={word} />
+        {suggestions.map((suggestion) => (
+          <option key={suggestion} value={suggestion} />
         ))}
       </datalist>
     </label>
   );
 }
 
-function LaunchFields({ machines, onMachines }: Pick<InstancesFormProps, 'machines' | 'onMachines'>) {
-  const { where, on, mix, host, maxCostUsd, spotSharePercent } = machines;
+function LaunchFields({ instances, onInstances }: Pick<InstancesFormProps, 'instances' | 'onInstances'>) {
+  const { where, on, mix, host, maxCostUsd, spotSharePercent } = instances;
   const isRemote = (where === 'mix' ? mix : on).some(({ cloud }) => cloud !== 'local');
   return (
     <div class="values-form">
@@ -231,7 +231,7 @@ function LaunchFields({ machines, onMachines }: Pick<InstancesFormProps, 'machin
             placeholder="203.0.113.7"
             autocomplete="off"
             spellcheck={false}
-            onInput={({ currentTarget: { value } }) => onMachines((now) => ({ ...now, host: value }))}
+            onInput={({ currentTarget: { value } }) => onInstances((current) => ({ ...current, host: value }))}
           />
         </label>
       )}
@@ -243,7 +243,7 @@ function LaunchFields({ machines, onMachines }: Pick<InstancesFormProps, 'machin
           step="any"
           value={maxCostUsd}
           placeholder="no limit"
-          onInput={({ currentTarget: { value } }) => onMachines((now) => ({ ...now, maxCostUsd: value }))}
+          onInput={({ currentTarget: { value } }) => onInstances((current) => ({ ...current, maxCostUsd: value }))}
         />
       </label>
       {where === 'mix' && (
@@ -254,7 +254,7 @@ function LaunchFields({ machines, onMachines }: Pick<InstancesFormProps, 'machin
             min={0}
             max={100}
             value={spotSharePercent}
-            onInput={({ currentTarget: { value } }) => onMachines((now) => ({ ...now, spotSharePercent: value }))}
+            onInput={({ currentTarget: { value } }) => onInstances((current) => ({ ...current, spotSharePercent: value }))}
           />
         </label>
       )}

@@ -19,17 +19,17 @@ export function LazyEditor({
   // Create one editor per file. From then on, the editor owns the text.
   useEffect(() => {
     let editor: Editor | null = null;
-    let isWanted = true;
-    const begin = async (): Promise<void> => {
+    let isMounted = true;
+    const mount = async (): Promise<void> => {
       const [{ createEditor }, schema] = await Promise.all([import('./editor.ts'), api.schema()]);
-      if (!isWanted || container.current === null) return;
+      if (!isMounted || container.current === null) return;
       editor = createEditor(container.current, schema, onChange);
       editor.setText(text);
       onReady(editor);
     };
-    begin().catch(setError);
+    mount().catch(setError);
     return () => {
-      isWanted = false;
+      isMounted = false;
       onReady(null);
       editor?.destroy();
     };

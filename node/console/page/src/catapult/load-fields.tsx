@@ -3,7 +3,7 @@
 
 import { useRef } from 'preact/hooks';
 import type { PlanView } from '../../../protocol.ts';
-import { emptyLoadForm, type LoadForm, parseLoadForm, plannedTexts } from './load-form.ts';
+import { emptyLoadForm, type LoadForm, parseLoadForm, toPlannedLoadForm } from './load-form.ts';
 
 const fields: ReadonlyArray<readonly [keyof LoadForm, string, string]> = [
   ['endpoints', 'Virtual users', 'Enter a whole number of at least 1'],
@@ -18,10 +18,10 @@ interface LoadFieldsProps {
 }
 
 export function LoadFields({ plan, load, onLoad }: LoadFieldsProps) {
-  const known = useRef<LoadForm>(emptyLoadForm);
-  if (plan?.ok === true) known.current = plannedTexts(plan.total);
-  const { wrong } = parseLoadForm(load);
-  const rows = fields.filter(([name]) => known.current[name] !== null || load[name] !== null);
+  const plannedValues = useRef<LoadForm>(emptyLoadForm);
+  if (plan?.ok === true) plannedValues.current = toPlannedLoadForm(plan.total);
+  const { invalidFields } = parseLoadForm(load);
+  const rows = fields.filter(([name]) => plannedValues.current[name] !== null || load[name] !== null);
   if (rows.length === 0) return null;
   return (
     <form class="values-form load-form" aria-label="Total load" onSubmit={(event) => event.preventDefault()}>
@@ -31,14 +31,14 @@ export function LoadFields({ plan, load, onLoad }: LoadFieldsProps) {
           <input
             type="text"
             inputMode={name === 'length' ? 'text' : 'decimal'}
-            value={load[name] ?? known.current[name] ?? ''}
+            value={load[name] ?? plannedValues.current[name] ?? ''}
             autocomplete="off"
             spellcheck={false}
-            aria-invalid={wrong.includes(name)}
+            aria-invalid={invalidFields.includes(name)}
             onInput={({ currentTarget: { value } }) => onLoad({ ...load, [name]: value })}
             onBlur={({ currentTarget: { value } }) => value.trim() === '' && onLoad({ ...load, [name]: null })}
           />
-          {wrong.includes(name) && <span class="bad">{hint}</span>}
+          {invalidFields.includes(name) && <span class="bad">{hint}</span>}
         </label>
       ))}
     </form>

@@ -24,7 +24,7 @@ export function parseUserCount(text: string): number | null {
 }
 
 /** Parses a duration. A bare number means minutes. */
-function parseLength(text: string): number | null {
+function parseDurationField(text: string): number | null {
   const minutes = Number(text);
   const ms = Number.isFinite(minutes) ? minutes * MINUTE_MS : parseDuration(text);
   return ms === null || ms < 1 || parseDuration(`${ms}ms`) === null ? null : Math.round(ms);
@@ -34,26 +34,26 @@ export interface ParsedLoadForm {
   /** Absent if no field overrides the scenario. */
   readonly total?: TotalLoadRequest;
   /** The fields with invalid values. */
-  readonly wrong: readonly (keyof LoadForm)[];
+  readonly invalidFields: readonly (keyof LoadForm)[];
 }
 
 export function parseLoadForm(form: LoadForm): ParsedLoadForm {
-  const wrong: (keyof LoadForm)[] = [];
+  const invalidFields: (keyof LoadForm)[] = [];
   const read = (name: keyof LoadForm, parse: (text: string) => number | null): number | undefined => {
     const text = form[name]?.trim() ?? '';
     const value = text === '' ? undefined : parse(text);
-    if (value === null) wrong.push(name);
+    if (value === null) invalidFields.push(name);
     return value ?? undefined;
   };
   const endpoints = read('endpoints', parseUserCount);
   const rate = read('rate', (text) => (Number(text) > 0 && Number(text) <= RATE_MAX ? Number(text) : null));
-  const forMs = read('length', parseLength);
+  const forMs = read('length', parseDurationField);
   const total = {
     ...(endpoints === undefined ? {} : { endpoints }),
     ...(rate === undefined ? {} : { rate }),
     ...(forMs === undefined ? {} : { forMs }),
   };
-  return Object.keys(total).length === 0 ? { wrong } : { total, wrong };
+  return Object.keys(total).length === 0 ? { invalidFields } : { total, invalidFields };
 }
 
 /** Converts a request to form values. */
@@ -63,11 +63,11 @@ export const toLoadForm = ({ endpoints, rate, forMs }: TotalLoadRequest = {}): L
   length: forMs === undefined ? null : formatDuration(forMs),
 });
 
-const rounded = (value: number): string => String(Number(value.toPrecision(6)));
+const formatRounded = (value: number): string => String(Number(value.toPrecision(6)));
 
 /** Returns the default text of each field, or null if the scenario has no such load. */
-export const plannedTexts = ({ endpoints, rate, forMs }: PlannedTotal): LoadForm => ({
-  endpoints: endpoints === null ? null : rounded(endpoints),
-  rate: rate === null ? null : rounded(rate),
+export const toPlannedLoadForm = ({ endpoints, rate, forMs }: PlannedTotal): LoadForm => ({
+  endpoints: endpoints === null ? null : formatRounded(endpoints),
+  rate: rate === null ? null : formatRounded(rate),
   length: forMs === 0 ? null : formatDuration(forMs),
 });

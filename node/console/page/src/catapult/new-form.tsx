@@ -24,31 +24,31 @@ import { importFile } from './upload-files.ts';
 
 interface LabeledFieldProps {
   readonly title: string;
-  readonly wrong: string | undefined;
+  readonly fieldError: string | undefined;
   /** Receives the ID for the field. The error message has the ID `${id}-wrong`. */
   readonly children: (id: string) => ComponentChildren;
 }
 
-function LabeledField({ title, wrong, children }: LabeledFieldProps) {
+function LabeledField({ title, fieldError, children }: LabeledFieldProps) {
   const id = useId();
   return (
     <div class="field">
       <label for={id}>{title}</label>
       {children(id)}
       <span id={`${id}-wrong`} class="bad">
-        {wrong}
+        {fieldError}
       </span>
     </div>
   );
 }
 
-const sentence = ({ message, hint }: ApiError): string =>
+const formatApiError = ({ message, hint }: ApiError): string =>
   `${message.charAt(0).toUpperCase()}${message.slice(1)}${hint === '' ? '' : ` – ${hint}`}`;
 
 const createScenario = (form: NewScenarioForm): Promise<AddedFilesView> =>
   isCurlCommand(form.address)
     ? importFile(new Blob([form.address]), { path: scenarioFileName(form), total: formTotalLoad(form) })
-    : api.make(toNewScenarioRequest(form));
+    : api.createScenario(toNewScenarioRequest(form));
 
 interface NewScenarioProps {
   /** Whether the folder has no scenario yet. */
@@ -60,7 +60,7 @@ interface NewScenarioProps {
 
 export function NewScenario({ isFirst, onAdded, children }: NewScenarioProps) {
   const [form, setForm] = useState<NewScenarioForm>(emptyForm);
-  const [wrong, setWrong] = useState<FieldErrors>({});
+  const [fieldError, setFieldError] = useState<FieldErrors>({});
   const [error, setError] = useState<unknown>(null);
   const [isBusy, setBusy] = useState(false);
   const formElement = useRef<HTMLFormElement>(null);
@@ -68,21 +68,21 @@ export function NewScenario({ isFirst, onAdded, children }: NewScenarioProps) {
   // Focus the first field.
   useEffect(() => formElement.current?.querySelector('textarea')?.focus(), []);
 
-  const showErrors = (found: FieldErrors): void => {
-    setWrong(found);
-    const [first] = (['address', 'people', 'minutes', 'file'] as const).filter((name) => found[name] !== undefined);
+  const showErrors = (errors: FieldErrors): void => {
+    setFieldError(errors);
+    const [first] = (['address', 'people', 'minutes', 'file'] as const).filter((name) => errors[name] !== undefined);
     formElement.current?.querySelector<HTMLElement>(`[name=${first}]`)?.focus();
   };
   const submit = async (): Promise<void> => {
-    const found = validateNewScenario(form);
+    const errors = validateNewScenario(form);
     setError(null);
-    if (Object.keys(found).length > 0) return showErrors(found);
-    setWrong({});
+    if (Object.keys(errors).length > 0) return showErrors(errors);
+    setFieldError({});
     setBusy(true);
     await createScenario(form).then(onAdded, (problem: unknown) => {
       const field = problem instanceof ApiError ? fieldForKey(problem.key) : null;
       if (!(problem instanceof ApiError) || field === null) return setError(problem);
-      showErrors({ [field]: sentence(problem) });
+      showErrors({ [field]: formatApiError(problem) });
     });
     setBusy(false);
   };
@@ -91,11 +91,12 @@ export function NewScenario({ isFirst, onAdded, children }: NewScenarioProps) {
     name,
     autocomplete: 'off',
     spellcheck: false,
-    'aria-invalid': wrong[name] !== undefined,
+    'aria-invalid': fieldError[name] !== undefined,
     'aria-describedby': `${id}-wrong`,
-    onInput: ({ currentTarget: { value } }: { currentTarget: { value: string } }) => setForm((now) => ({ ...now, [name]: value })),
+    onInput: ({ currentTarget: { value } }: { currentTarget: { value: string } }) => setForm((current) => ({ ...current, [name]: value })),
   });
-  const errorOf = (name: NewScenarioField): string | undefined => (wrong[name] === undefined ? undefined : displayText(wrong[name]));
+  const errorOf = (name: NewScenarioField): string | undefined =>
+    fieldError[name] === undefined ? undefined : displayText(fieldError[name]);
   return (
     <Card title={isFirst ? 'Your first scenario' : 'New scenario'} id="new" class="new-scenario">
       <form
@@ -108,7 +109,7 @@ export function NewScenario({ isFirst, onAdded, children }: NewScenarioProps) {
         }}
       >
         <div class="wide-field">
-          <LabeledField title="Address of your service" wrong={errorOf('address')}>
+          <LabeledField title="Address of your service" fieldError={errorOf('address')}>
             {(id) => (
               // A textarea preserves the line breaks of a pasted command. Enter submits the form.
               <textarea
@@ -127,13 +128,13 @@ export function NewScenario({ isFirst, onAdded, children }: NewScenarioProps) {
           </LabeledField>
           <p class="dim">http, https, ws, wss, sip or h323. A copied curl command works too.</p>
         </div>
-        <LabeledField title="Virtual users" wrong={errorOf('people')}>
+        <LabeledField title="Virtual users" fieldError={errorOf('people')}>
           {(id) => <input {...field('people', id)} type="text" inputMode="numeric" value={form.people} />}
         </LabeledField>
-        <LabeledField title="Minutes" wrong={errorOf('minutes')}>
+        <LabeledField title="Minutes" fieldError={errorOf('minutes')}>
           {(id) => <input {...field('minutes', id)} type="text" inputMode="decimal" value={form.minutes} />}
         </LabeledField>
-        <LabeledField title="File" wrong={errorOf('file')}>
+        <LabeledField title="File" fieldError={errorOf('file')}>
           {(id) => (
             <input {...field('file', id)} type="text" placeholder="scenario.yaml" value={form.file ?? fileNameForUrl(form.address)} />
           )}

@@ -32,16 +32,16 @@ export const localOnly: InstancesFormValues = { where: 'here', on: [], mix: [], 
 export const formatOnArgument = ({ cloud, region, machineType, count, market }: PlacementRow): string =>
   `${cloud}:${region.trim()}:${machineType.trim()}=${count.trim()}${market === '' ? '' : `@${market}`}`;
 
-export function parsePlacementRow(word: string): PlacementRow {
+export function parsePlacementRow(argument: string): PlacementRow {
   const [, cloud = '', region = '', machineType = '', count = '', market = ''] =
-    /^([^:]*):([^:]*)(?::([^=]*)=([^@]*)(?:@(.*))?)?$/.exec(word) ?? [];
+    /^([^:]*):([^:]*)(?::([^=]*)=([^@]*)(?:@(.*))?)?$/.exec(argument) ?? [];
   return { cloud, region, machineType, count, market: market === 'spot' || market === 'spot+' ? market : '' };
 }
 
 /** Incomplete rows are ignored. */
 const isComplete = ({ region, machineType }: PlacementRow): boolean => region.trim() !== '' && machineType.trim() !== '';
 
-const amount = (text: string): number | null => {
+const parsePositiveAmount = (text: string): number | null => {
   const value = Number(text);
   return text.trim() === '' || !Number.isFinite(value) || value <= 0 ? null : value;
 };
@@ -62,7 +62,7 @@ export function toInstancesRequest({
     mix: where === 'mix' ? mix.filter(({ region }) => region.trim() !== '').map(({ cloud, region }) => `${cloud}:${region.trim()}`) : [],
     spotSharePercent: where === 'mix' && percent >= 0 && percent <= 100 ? percent : 0,
     host: host.trim() === '' ? null : host.trim(),
-    maxCostUsd: amount(maxCostUsd),
+    maxCostUsd: parsePositiveAmount(maxCostUsd),
   };
 }
 

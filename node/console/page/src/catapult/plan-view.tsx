@@ -6,7 +6,7 @@ import type { InstancesPlan, PlanView, ProblemView } from '../../../protocol.ts'
 import { Bar, Card, CommandLine, UntrustedText } from '../components/components.tsx';
 import { Grid } from '../components/grid.tsx';
 import { SmallCurve } from '../components/small-curve.tsx';
-import { displayText, formatClock, formatCount, formatShare } from '../state/text.ts';
+import { displayCount, displayOffset, displayPercent, displayText } from '../state/text.ts';
 import { CostTable } from './cost-table.tsx';
 
 interface ProblemsProps {
@@ -53,11 +53,11 @@ type ValidPlan = Extract<PlanView, { ok: true }>;
 export function PlanCard({ plan }: { plan: ValidPlan }) {
   const { durationMs, endpointCount, activeMax, meetingCount, shardCount, groups, curve, nodes, unplaceable, machines } = plan;
   const statistics: ReadonlyArray<readonly [string, string]> = [
-    ['Duration', formatClock(durationMs)],
-    ['Users in total', formatCount(endpointCount)],
-    ['Peak concurrent users', formatCount(activeMax)],
-    ['Meetings', formatCount(meetingCount)],
-    ['Shards', formatCount(shardCount)],
+    ['Duration', displayOffset(durationMs)],
+    ['Users in total', displayCount(endpointCount)],
+    ['Peak concurrent users', displayCount(activeMax)],
+    ['Meetings', displayCount(meetingCount)],
+    ['Shards', displayCount(shardCount)],
   ];
   return (
     <Card title="Plan">
@@ -84,7 +84,7 @@ export function PlanCard({ plan }: { plan: ValidPlan }) {
         caption="Groups"
         head={['Group', 'Type', 'Peak', 'Cores']}
         texts={2}
-        rows={groups.map(({ name, type, peak, cores }) => [name, type, formatCount(peak), cores.toFixed(2)])}
+        rows={groups.map(({ name, type, peak, cores }) => [name, type, displayCount(peak), cores.toFixed(2)])}
       />
       {plan.faults !== undefined && <CodeList title="Faults" texts={plan.faults} max={300} />}
       {machines !== null && <LaunchCost machines={machines} />}
@@ -106,9 +106,9 @@ function LaunchCost({ machines: { on, cost } }: { machines: InstancesPlan }) {
       {cost === null ? <p class="dim">Select instances to see the cost.</p> : <CostTable cost={cost} />}
       {on.length > 0 && (
         <ul class="codes" aria-label="Instances">
-          {on.map((word) => (
-            <li key={word}>
-              <code>--on {displayText(word)}</code>
+          {on.map((argument) => (
+            <li key={argument}>
+              <code>--on {displayText(argument)}</code>
             </li>
           ))}
         </ul>
@@ -120,7 +120,7 @@ function LaunchCost({ machines: { on, cost } }: { machines: InstancesPlan }) {
 const INITIAL_ROWS = 24;
 
 function Nodes({ nodes }: Pick<ValidPlan, 'nodes'>) {
-  const [isAll, setAll] = useState(false);
+  const [showsAll, setShowsAll] = useState(false);
   return (
     <>
       <h3>Nodes</h3>
@@ -145,7 +145,7 @@ function Nodes({ nodes }: Pick<ValidPlan, 'nodes'>) {
             </tr>
           </thead>
           <tbody>
-            {(isAll ? nodes : nodes.slice(0, INITIAL_ROWS)).map(({ name, shards, peak, cores, capacityCores }) => {
+            {(showsAll ? nodes : nodes.slice(0, INITIAL_ROWS)).map(({ name, shards, peak, cores, capacityCores }) => {
               const utilization = cores / Math.max(1e-9, capacityCores);
               return (
                 <tr key={name}>
@@ -153,7 +153,7 @@ function Nodes({ nodes }: Pick<ValidPlan, 'nodes'>) {
                     <UntrustedText text={name} max={32} />
                   </th>
                   <td class="number">{shards}</td>
-                  <td class="number">{formatCount(peak)}</td>
+                  <td class="number">{displayCount(peak)}</td>
                   <td class="wide">
                     <Bar
                       share={utilization}
@@ -161,15 +161,15 @@ function Nodes({ nodes }: Pick<ValidPlan, 'nodes'>) {
                       label={`${cores.toFixed(2)} of ${capacityCores.toFixed(2)} cores`}
                     />
                   </td>
-                  <td class="number">{formatShare(utilization)}</td>
+                  <td class="number">{displayPercent(utilization)}</td>
                 </tr>
               );
             })}
           </tbody>
         </table>
       </div>
-      {!isAll && nodes.length > INITIAL_ROWS && (
-        <button type="button" class="link" onClick={() => setAll(true)}>
+      {!showsAll && nodes.length > INITIAL_ROWS && (
+        <button type="button" class="link" onClick={() => setShowsAll(true)}>
           Show all {nodes.length}
         </button>
       )}

@@ -16,9 +16,9 @@ interface ScenarioListProps {
 
 export function ScenarioList({ scenarios, chosen, canAdd }: ScenarioListProps) {
   const [isOpen, setOpen] = useState(false);
-  const choose = (...words: readonly string[]): void => {
+  const choose = (...segments: readonly string[]): void => {
     setOpen(false);
-    goTo('catapult', ...words);
+    goTo('catapult', ...segments);
   };
   const aside = (
     <div class="buttons">

@@ -8,24 +8,25 @@ import { CostTable } from './cost-table.tsx';
 
 interface StartButtonProps {
   readonly plan: PlanView | null;
-  readonly isPossible: boolean;
+  readonly isEnabled: boolean;
   /** Whether to focus the button once it is enabled, unless another element has the focus. */
-  readonly isNext: boolean;
+  readonly shouldFocus: boolean;
   /** Receives the cost that the user accepted, or null for a local run. */
   readonly onStart: (agreedUsd: number | null) => void;
 }
 
-export function StartButton({ plan, isPossible, isNext, onStart }: StartButtonProps) {
+export function StartButton({ plan, isEnabled, shouldFocus, onStart }: StartButtonProps) {
   const [isConfirming, setConfirming] = useState(false);
   const button = useRef<HTMLButtonElement>(null);
-  const good = plan?.ok === true && plan.unplaceable.length === 0 ? plan : null;
-  const cost = good?.machines?.cost ?? null;
+  const placeablePlan = plan?.ok === true && plan.unplaceable.length === 0 ? plan : null;
+  const cost = placeablePlan?.machines?.cost ?? null;
   const isCloudLaunch = plan?.ok === true && plan.machines !== null;
-  const isGood = good !== null && (good.machines === null || (cost !== null && good.machines.problems.length === 0));
-  const canStart = isPossible && isGood;
+  const isPlanReady =
+    placeablePlan !== null && (placeablePlan.machines === null || (cost !== null && placeablePlan.machines.problems.length === 0));
+  const canStart = isEnabled && isPlanReady;
   useEffect(() => {
-    if (isNext && canStart && document.activeElement === document.body) button.current?.focus();
-  }, [isNext, canStart]);
+    if (shouldFocus && canStart && document.activeElement === document.body) button.current?.focus();
+  }, [shouldFocus, canStart]);
   return (
     <>
       <button
@@ -41,11 +42,11 @@ export function StartButton({ plan, isPossible, isNext, onStart }: StartButtonPr
       {isConfirming && cost !== null && plan?.ok === true && (
         <ConfirmDialog
           title="Launch these instances?"
-          yes="Launch"
-          no="Cancel"
+          confirmLabel="Launch"
+          cancelLabel="Cancel"
           tone="primary"
           command={`${plan.start} --yes`}
-          onYes={() => onStart(cost.totalUsd)}
+          onConfirm={() => onStart(cost.totalUsd)}
           onClose={() => setConfirming(false)}
         >
           <CostTable cost={cost} />

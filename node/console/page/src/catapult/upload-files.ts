@@ -6,7 +6,7 @@ import type { AddedFilesView, FileRequest } from '../../../protocol.ts';
 import { ApiError, api } from '../state/api.ts';
 
 const FILES_MAX = 20;
-const TABLE = /\.(csv|tsv|xlsx)$/i;
+const TABLE_EXTENSION = /\.(csv|tsv|xlsx)$/i;
 
 export interface ImportResult {
   /** The original file name. */
@@ -25,25 +25,25 @@ function base64Of(file: Blob): Promise<string> {
 }
 
 /** `fields.name` is omitted for pasted text. */
-export async function importFile(file: Blob, more: Omit<FileRequest, 'base64'>): Promise<AddedFilesView> {
-  const most = `${FILE_BYTES_MAX / 1024 ** 2} MB`;
+export async function importFile(file: Blob, fields: Omit<FileRequest, 'base64'>): Promise<AddedFilesView> {
+  const sizeLimit = `${FILE_BYTES_MAX / 1024 ** 2} MB`;
   if (file.size > FILE_BYTES_MAX)
-    throw new ApiError(0, `this file is larger than ${most}`, 'record a shorter visit, or omit the response bodies');
+    throw new ApiError(0, `this file is larger than ${sizeLimit}`, 'record a shorter visit, or omit the response bodies');
   if (file.size === 0) throw new ApiError(0, 'this file is empty', '');
-  return api.take({ base64: await base64Of(file), ...more });
+  return api.importFile({ base64: await base64Of(file), ...fields });
 }
 
 export async function importFiles(files: readonly File[]): Promise<readonly ImportResult[]> {
   const results: ImportResult[] = [];
-  const inOrder = [...files].sort((left, right) => Number(TABLE.test(right.name)) - Number(TABLE.test(left.name)));
-  for (const file of inOrder.slice(0, FILES_MAX))
+  const tablesFirst = [...files].sort((left, right) => Number(TABLE_EXTENSION.test(right.name)) - Number(TABLE_EXTENSION.test(left.name)));
+  for (const file of tablesFirst.slice(0, FILES_MAX))
     results.push(
       await importFile(file, { name: file.name }).then(
         (added) => ({ name: file.name, added, error: null }),
         (error: unknown) => ({ name: file.name, added: null, error }),
       ),
     );
-  const left = inOrder.length - FILES_MAX;
+  const left = tablesFirst.length - FILES_MAX;
   if (left > 0)
     results.push({
       name: `${left} more`,

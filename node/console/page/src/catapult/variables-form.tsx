@@ -14,14 +14,14 @@ interface VariablesFormProps {
 
 /** Values that equal the scenario's defaults are not sent. */
 export function VariablesForm({ plan, variables, onVariables }: VariablesFormProps) {
-  const known = useRef<Pick<ValidPlan, 'variables' | 'descriptions'>>({ variables: {}, descriptions: {} });
-  if (plan?.ok === true) known.current = plan;
+  const lastValidPlan = useRef<Pick<ValidPlan, 'variables' | 'descriptions'>>({ variables: {}, descriptions: {} });
+  if (plan?.ok === true) lastValidPlan.current = plan;
   const set = (name: string, value: string, defaultValue: string): void => {
     const { [name]: _, ...rest } = variables;
     onVariables(value === defaultValue ? rest : { ...rest, [name]: value });
   };
-  const { descriptions } = known.current;
-  const rows = Object.entries(known.current.variables);
+  const { descriptions } = lastValidPlan.current;
+  const rows = Object.entries(lastValidPlan.current.variables);
   if (rows.length === 0) return null;
   return (
     <form class="values-form" onSubmit={(event) => event.preventDefault()}>

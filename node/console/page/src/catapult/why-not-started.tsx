@@ -5,8 +5,8 @@ import type { PlanView } from '../../../protocol.ts';
 
 const LINES_MAX = 5;
 
-export function WhyNotStarted({ plan, isLoadWrong }: { plan: PlanView | null; isLoadWrong: boolean }) {
-  if (isLoadWrong) return <span class="bad">Cannot start: the number of virtual users, the rate or the duration is invalid.</span>;
+export function WhyNotStarted({ plan, isLoadInvalid }: { plan: PlanView | null; isLoadInvalid: boolean }) {
+  if (isLoadInvalid) return <span class="bad">Cannot start: the number of virtual users, the rate or the duration is invalid.</span>;
   if (plan === null || (plan.ok && plan.unplaceable.length === 0)) return null;
   return <span class="bad">Cannot start: {plan.ok ? 'some of the load cannot be placed; see the plan' : describeProblems(plan)}.</span>;
 }
@@ -15,6 +15,6 @@ function describeProblems({ problems }: Extract<PlanView, { ok: false }>): strin
   const lines = [...new Set(problems.flatMap(({ line }) => line ?? []))].sort((left, right) => left - right);
   const count = problems.length === 1 ? 'the scenario has a problem' : `the scenario has ${problems.length} problems`;
   if (lines.length === 0) return count;
-  const named = lines.slice(0, LINES_MAX).join(', ');
-  return `${count}, in line ${named}${lines.length > LINES_MAX ? ` and ${lines.length - LINES_MAX} more` : ''}`;
+  const lineList = lines.slice(0, LINES_MAX).join(', ');
+  return `${count}, in line ${lineList}${lines.length > LINES_MAX ? ` and ${lines.length - LINES_MAX} more` : ''}`;
 }

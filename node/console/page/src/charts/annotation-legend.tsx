@@ -3,14 +3,14 @@
 import { useState } from 'preact/hooks';
 import { UntrustedText } from '../components/components.tsx';
 import { annotationKinds, formatAnnotationLength, kindNames, type RunAnnotation } from '../state/annotations.ts';
-import { chartWindow, currentMarks } from '../state/model.ts';
-import { formatClock } from '../state/text.ts';
+import { chartWindow, currentAnnotations } from '../state/model.ts';
+import { displayOffset } from '../state/text.ts';
 
 const INITIAL_ROWS = 100;
 
 export function AnnotationLegend() {
   const [isOpen, setOpen] = useState(false);
-  const annotations = currentMarks();
+  const annotations = currentAnnotations();
   const kinds = annotationKinds.filter((kind) => annotations.some((annotation) => annotation.kind === kind));
   if (kinds.length === 0) return null;
   return (
@@ -31,9 +31,9 @@ export function AnnotationLegend() {
 }
 
 function AnnotationTable({ marks: annotations }: { marks: readonly RunAnnotation[] }) {
-  const [isAll, setAll] = useState(false);
-  const newest = [...annotations].reverse();
-  const rows = isAll ? newest : newest.slice(0, INITIAL_ROWS);
+  const [showsAll, setShowsAll] = useState(false);
+  const newestFirst = [...annotations].reverse();
+  const rows = showsAll ? newestFirst : newestFirst.slice(0, INITIAL_ROWS);
   return (
     <div class="scroll tall" tabIndex={0} role="region" aria-label="Chart annotations, newest first">
       <table>
@@ -49,10 +49,10 @@ function AnnotationTable({ marks: annotations }: { marks: readonly RunAnnotation
         </thead>
         <tbody>
           {rows.map((annotation, row) => (
-            <tr key={newest.length - row}>
+            <tr key={newestFirst.length - row}>
               <th scope="row">{kindNames[annotation.kind]}</th>
-              <td>{formatClock(annotation.fromMs)}</td>
-              <td>{annotation.toMs === null ? 'now' : formatClock(annotation.toMs)}</td>
+              <td>{displayOffset(annotation.fromMs)}</td>
+              <td>{annotation.toMs === null ? 'now' : displayOffset(annotation.toMs)}</td>
               <td>{formatAnnotationLength(annotation, chartWindow.lastMs)}</td>
               <td>
                 <UntrustedText text={annotation.text} max={160} />
@@ -61,9 +61,9 @@ function AnnotationTable({ marks: annotations }: { marks: readonly RunAnnotation
           ))}
         </tbody>
       </table>
-      {newest.length > rows.length && (
-        <button type="button" class="link" onClick={() => setAll(true)}>
-          Show all {newest.length}
+      {newestFirst.length > rows.length && (
+        <button type="button" class="link" onClick={() => setShowsAll(true)}>
+          Show all {newestFirst.length}
         </button>
       )}
     </div>

@@ -2,10 +2,10 @@
 // has its own lane at the top, so that overlapping bands can be distinguished.
 
 import { type AnnotationKind, annotationKinds, isInstant } from '../state/annotations.ts';
-import { chartWindow, currentMarks } from '../state/model.ts';
+import { chartWindow, currentAnnotations } from '../state/model.ts';
 import { themeColor } from '../state/theme.ts';
 
-const toneOf: Readonly<Record<AnnotationKind, string>> = {
+const toneByKind: Readonly<Record<AnnotationKind, string>> = {
   election: 'mark-election',
   loss: 'bad',
   move: 'mark-move',
@@ -27,10 +27,12 @@ export interface PlotBox {
 }
 
 /** All coordinates are in device pixels. */
-export function paintAnnotations(canvas: CanvasRenderingContext2D, box: PlotBox, fromMs: number, toMs: number, ratio: number): void {
+export function paintAnnotations(canvas: CanvasRenderingContext2D, box: PlotBox, fromMs: number, toMs: number, pixelRatio: number): void {
   const xOf = (ms: number): number => box.left + ((ms - fromMs) / (toMs - fromMs)) * box.width;
-  const lastOf = new Map<AnnotationKind, number>();
-  const annotations = currentMarks().filter((annotation) => annotation.fromMs <= toMs && (annotation.toMs ?? chartWindow.lastMs) >= fromMs);
+  const lastXByKind = new Map<AnnotationKind, number>();
+  const annotations = currentAnnotations().filter(
+    (annotation) => annotation.fromMs <= toMs && (annotation.toMs ?? chartWindow.lastMs) >= fromMs,
+  );
   const lanes = annotationKinds.filter((kind) => annotations.some((annotation) => annotation.kind === kind));
   canvas.save();
   canvas.beginPath();
@@ -40,20 +42,20 @@ export function paintAnnotations(canvas: CanvasRenderingContext2D, box: PlotBox,
     const { kind } = annotation;
     const x = Math.round(xOf(annotation.fromMs));
     const width = isInstant(annotation) ? 0 : xOf(annotation.toMs ?? chartWindow.lastMs) - x;
-    const isThin = width < MIN_GAP_PX * ratio;
-    if (isThin && x - (lastOf.get(kind) ?? Number.NEGATIVE_INFINITY) < MIN_GAP_PX * ratio) continue;
-    lastOf.set(kind, x);
-    canvas.fillStyle = themeColor(toneOf[kind]);
+    const isThin = width < MIN_GAP_PX * pixelRatio;
+    if (isThin && x - (lastXByKind.get(kind) ?? Number.NEGATIVE_INFINITY) < MIN_GAP_PX * pixelRatio) continue;
+    lastXByKind.set(kind, x);
+    canvas.fillStyle = themeColor(toneByKind[kind]);
     if (!isThin) {
       canvas.globalAlpha = 0.1;
       canvas.fillRect(x, box.top, width, box.height);
     }
     canvas.globalAlpha = 0.6;
-    canvas.fillRect(x, box.top, ratio, box.height);
+    canvas.fillRect(x, box.top, pixelRatio, box.height);
     canvas.globalAlpha = 1;
-    const laneTop = box.top + lanes.indexOf(kind) * LANE_PX * ratio;
-    if (isThin) canvas.fillRect(x - 2 * ratio, laneTop, 5 * ratio, (LANE_PX - 1) * ratio);
-    else canvas.fillRect(x, laneTop, width, (LANE_PX - 1) * ratio);
+    const laneTop = box.top + lanes.indexOf(kind) * LANE_PX * pixelRatio;
+    if (isThin) canvas.fillRect(x - 2 * pixelRatio, laneTop, 5 * pixelRatio, (LANE_PX - 1) * pixelRatio);
+    else canvas.fillRect(x, laneTop, width, (LANE_PX - 1) * pixelRatio);
   }
   canvas.restore();
 }

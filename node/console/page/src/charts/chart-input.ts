@@ -4,7 +4,7 @@
 import { chartWindow } from '../state/model.ts';
 
 const PAN_FRACTION = 0.1;
-const ZOOM = 0.7;
+const ZOOM_FACTOR = 0.7;
 
 const spanMs = (): number => chartWindow.range.toMs - chartWindow.range.fromMs;
 
@@ -12,8 +12,8 @@ const spanMs = (): number => chartWindow.range.toMs - chartWindow.range.fromMs;
 export function handleChartKey(key: string): boolean {
   if (key === 'ArrowLeft') chartWindow.pan(-spanMs() * PAN_FRACTION);
   else if (key === 'ArrowRight') chartWindow.pan(spanMs() * PAN_FRACTION);
-  else if (key === '+' || key === '=') chartWindow.zoom(ZOOM, 0.5);
-  else if (key === '-') chartWindow.zoom(1 / ZOOM, 0.5);
+  else if (key === '+' || key === '=') chartWindow.zoom(ZOOM_FACTOR, 0.5);
+  else if (key === '-') chartWindow.zoom(1 / ZOOM_FACTOR, 0.5);
   else if (key === 'Home') chartWindow.show(null);
   else if (key === 'End') chartWindow.follow();
   else return false;
@@ -23,37 +23,37 @@ export function handleChartKey(key: string): boolean {
 /** Adds pointer and wheel listeners to the plot area, and returns a function that removes them. */
 export function listenToPointer(area: HTMLElement): () => void {
   let lastX: number | null = null;
-  const down = (event: PointerEvent): void => {
+  const onPointerDown = (event: PointerEvent): void => {
     if (event.button !== 0) return;
     lastX = event.clientX;
-    chartWindow.isMoving = true;
+    chartWindow.isDragging = true;
     area.setPointerCapture(event.pointerId);
   };
-  const move = (event: PointerEvent): void => {
+  const onPointerMove = (event: PointerEvent): void => {
     if (lastX === null) return;
     chartWindow.pan(((lastX - event.clientX) / Math.max(1, area.clientWidth)) * spanMs());
     lastX = event.clientX;
   };
-  const up = (): void => {
+  const onPointerUp = (): void => {
     lastX = null;
-    chartWindow.rest();
+    chartWindow.endDrag();
   };
-  const wheel = (event: WheelEvent): void => {
+  const onWheel = (event: WheelEvent): void => {
     if (!event.ctrlKey && Math.abs(event.deltaX) <= Math.abs(event.deltaY)) return;
     event.preventDefault();
-    if (event.ctrlKey) chartWindow.zoom(event.deltaY > 0 ? 1 / ZOOM : ZOOM, event.offsetX / Math.max(1, area.clientWidth));
+    if (event.ctrlKey) chartWindow.zoom(event.deltaY > 0 ? 1 / ZOOM_FACTOR : ZOOM_FACTOR, event.offsetX / Math.max(1, area.clientWidth));
     else chartWindow.pan((event.deltaX / Math.max(1, area.clientWidth)) * spanMs());
   };
-  area.addEventListener('pointerdown', down);
-  area.addEventListener('pointermove', move);
-  area.addEventListener('pointerup', up);
-  area.addEventListener('pointercancel', up);
-  area.addEventListener('wheel', wheel, { passive: false });
+  area.addEventListener('pointerdown', onPointerDown);
+  area.addEventListener('pointermove', onPointerMove);
+  area.addEventListener('pointerup', onPointerUp);
+  area.addEventListener('pointercancel', onPointerUp);
+  area.addEventListener('wheel', onWheel, { passive: false });
   return () => {
-    area.removeEventListener('pointerdown', down);
-    area.removeEventListener('pointermove', move);
-    area.removeEventListener('pointerup', up);
-    area.removeEventListener('pointercancel', up);
-    area.removeEventListener('wheel', wheel);
+    area.removeEventListener('pointerdown', onPointerDown);
+    area.removeEventListener('pointermove', onPointerMove);
+    area.removeEventListener('pointerup', onPointerUp);
+    area.removeEventListener('pointercancel', onPointerUp);
+    area.removeEventListener('wheel', onWheel);
   };
 }

@@ -11,7 +11,7 @@ import {
   metricKey,
   type TimelineStore,
 } from '../state/history.ts';
-import { formatCount, formatMs, formatShare } from '../state/text.ts';
+import { displayCount, displayMs, displayPercent } from '../state/text.ts';
 import type { ChartSeries, ChartSpec } from './chart-spec.ts';
 import { sumHistoryColumns } from './downsample-columns.ts';
 
@@ -19,7 +19,7 @@ export const seriesColors = ['series-1', 'series-2', 'series-3', 'series-4', 'se
 
 const groupsOf = (history: TimelineStore, group: string): string[] => (group === ALL_GROUPS_KEY ? history.groups : [group]);
 
-function sumLine(
+function loadSumReader(
   history: TimelineStore,
   group: string,
   column: 'owned' | 'active' | 'started' | 'failed' | 'planned',
@@ -34,13 +34,14 @@ function sumLine(
 }
 
 export function loadCharts(history: TimelineStore, group: string): ChartSpec[] {
-  const sum = (column: Parameters<typeof sumLine>[2], isPerS = false): ChartSeries['read'] => sumLine(history, group, column, isPerS);
+  const sum = (column: Parameters<typeof loadSumReader>[2], isPerS = false): ChartSeries['read'] =>
+    loadSumReader(history, group, column, isPerS);
   const joins = history.metrics.filter(({ metric, kind }) => /join/.test(metric) && kind !== 'rate');
   const joinNames = [...new Set(joins.map(({ metric }) => metric))].slice(0, 2);
   return [
     {
       title: 'Virtual users',
-      format: formatCount,
+      format: displayCount,
       lines: [
         { label: 'assigned', tone: 'series-3', read: sum('owned') },
         { label: 'planned', tone: 'dim', isDashed: true, read: sum('planned') },
@@ -50,21 +51,21 @@ export function loadCharts(history: TimelineStore, group: string): ChartSpec[] {
     },
     {
       title: 'Arrivals and joins per second',
-      format: formatCount,
+      format: displayCount,
       lines: [
         { label: 'started', tone: 'series-1', isFilled: true, read: sum('started', true) },
         ...joinNames.map(
           (metric, index): ChartSeries => ({
             label: metric === 'ep_join_duration' ? 'joined' : metric,
             tone: seriesColors[index + 1] ?? 'dim',
-            read: metricSum(history, metric, group),
+            read: metricSumReader(history, metric, group),
           }),
         ),
       ],
     },
     {
       title: 'Failed endpoints per second',
-      format: formatCount,
+      format: displayCount,
       lines: [{ label: 'failed', tone: 'bad', isFilled: true, read: sum('failed', true) }],
     },
     ...causeChart(history, group),
@@ -79,14 +80,14 @@ export function commonCauses(history: TimelineStore, group: string): { label: st
   for (const series of history.causes) {
     if (group !== ALL_GROUPS_KEY && series.group !== group) continue;
     const label = series.side === 'generator' ? `generator: ${series.cause}` : series.cause;
-    const known = byLabel.get(label) ?? { label, parts: [], sum: 0 };
-    known.parts.push(series);
-    known.sum += history.column(causeKey(series))?.reduce((sum, count) => sum + count, 0) ?? 0;
-    byLabel.set(label, known);
+    const entry = byLabel.get(label) ?? { label, parts: [], sum: 0 };
+    entry.parts.push(series);
+    entry.sum += history.column(causeKey(series))?.reduce((sum, count) => sum + count, 0) ?? 0;
+    byLabel.set(label, entry);
   }
-  const common = [...byLabel.values()].sort((left, right) => right.sum - left.sum).slice(0, CAUSES_SHOWN);
+  const topCauses = [...byLabel.values()].sort((left, right) => right.sum - left.sum).slice(0, CAUSES_SHOWN);
   // Sort by name, so that lines keep their colors when the ranking changes.
-  return common.sort((left, right) => (left.label < right.label ? -1 : 1));
+  return topCauses.sort((left, right) => (left.label < right.label ? -1 : 1));
 }
 
 function causeChart(history: TimelineStore, group: string): ChartSpec[] {
@@ -101,10 +102,10 @@ function causeChart(history: TimelineStore, group: string): ChartSpec[] {
         ),
     }),
   );
-  return lines.length === 0 ? [] : [{ title: 'Errors per second by cause', format: formatCount, lines }];
+  return lines.length === 0 ? [] : [{ title: 'Errors per second by cause', format: displayCount, lines }];
 }
 
-function metricSum(history: TimelineStore, metric: string, group: string): ChartSeries['read'] {
+function metricSumReader(history: TimelineStore, metric: string, group: string): ChartSeries['read'] {
   return () =>
     sumHistoryColumns(
       seriesFor(history, metric, group).map((series) => history.column(metricKey(metric, series.group, 'perS'))),
@@ -119,16 +120,16 @@ const seriesFor = (history: TimelineStore, metric: string, group: string): Metri
 function statisticReader(history: TimelineStore, metric: string, group: string, column: MetricColumn): ChartSeries['read'] {
   return () => {
     const series = seriesFor(history, metric, group);
-    const of = group !== ALL_GROUPS_KEY || series.length > 1 ? group : series[0]?.group;
-    return of === undefined ? null : history.column(metricKey(metric, of, column));
+    const seriesGroup = group !== ALL_GROUPS_KEY || series.length > 1 ? group : series[0]?.group;
+    return seriesGroup === undefined ? null : history.column(metricKey(metric, seriesGroup, column));
   };
 }
 
-const isMedia = /mos|jitter|lost|loss|plc|conceal/i;
+const MEDIA_METRIC = /mos|jitter|lost|loss|plc|conceal/i;
 
 /** Returns the trends that are shown as latencies, in order of arrival. */
-export const latencyMetrics = (history: TimelineStore): string[] => [
-  ...new Set(history.metrics.filter(({ metric, kind }) => kind === 'trend' && !isMedia.test(metric)).map(({ metric }) => metric)),
+export const chartedLatencyMetrics = (history: TimelineStore): string[] => [
+  ...new Set(history.metrics.filter(({ metric, kind }) => kind === 'trend' && !MEDIA_METRIC.test(metric)).map(({ metric }) => metric)),
 ];
 
 export function latencyChart(history: TimelineStore, metric: string, group: string, limit: number | undefined): ChartSpec {
@@ -136,7 +137,7 @@ export function latencyChart(history: TimelineStore, metric: string, group: stri
   const columns = ['max', 'p99', 'p95', 'p50'] as const;
   return {
     title: metric,
-    format: formatMs,
+    format: displayMs,
     ...(limit === undefined ? {} : { limit }),
     lines: columns.map(
       (column, index): ChartSeries => ({
@@ -150,36 +151,39 @@ export function latencyChart(history: TimelineStore, metric: string, group: stri
 
 /** Returns one chart per media quality metric. */
 export function mediaCharts(history: TimelineStore, group: string): ChartSpec[] {
-  const names = [...new Set(history.metrics.filter(({ metric }) => isMedia.test(metric)).map(({ metric }) => metric))];
+  const names = [...new Set(history.metrics.filter(({ metric }) => MEDIA_METRIC.test(metric)).map(({ metric }) => metric))];
   return names.slice(0, 6).map((metric): ChartSpec => {
     const kind = history.metrics.find((series) => series.metric === metric)?.kind;
     if (/mos/i.test(metric)) {
-      const isMany = group === ALL_GROUPS_KEY && seriesFor(history, metric, ALL_GROUPS_KEY).length > 1;
-      const worst: ChartSeries = { label: 'worst group', tone: 'warn', read: lowest(history, metric, group) };
+      const hasSeveralGroups = group === ALL_GROUPS_KEY && seriesFor(history, metric, ALL_GROUPS_KEY).length > 1;
+      const worst: ChartSeries = { label: 'worst group', tone: 'warn', read: lowestMedianReader(history, metric, group) };
       return {
         title: `${metric}, median`,
         format: (value) => value.toFixed(2),
         range: [1, 5],
-        lines: [...(isMany ? [worst] : []), { label: 'median', tone: 'series-2', read: statisticReader(history, metric, group, 'p50') }],
+        lines: [
+          ...(hasSeveralGroups ? [worst] : []),
+          { label: 'median', tone: 'series-2', read: statisticReader(history, metric, group, 'p50') },
+        ],
       };
     }
     if (kind === 'rate')
       return {
         title: metric,
-        format: formatShare,
+        format: displayPercent,
         lines: [{ label: 'ratio', tone: 'series-4', isFilled: true, read: statisticReader(history, metric, group, 'share') }],
       };
     if (kind === 'counter')
       return {
         title: `${metric} per second`,
-        format: formatCount,
-        lines: [{ label: 'per second', tone: 'series-4', read: metricSum(history, metric, group) }],
+        format: displayCount,
+        lines: [{ label: 'per second', tone: 'series-4', read: metricSumReader(history, metric, group) }],
       };
     const p50 = statisticReader(history, metric, group, 'p50');
     const p95 = statisticReader(history, metric, group, 'p95');
     return {
       title: metric,
-      format: formatMs,
+      format: displayMs,
       lines: [
         { label: 'p50', tone: 'latency-1', read: p50 },
         { label: 'p95', tone: 'latency-2', read: p95 },
@@ -189,13 +193,13 @@ export function mediaCharts(history: TimelineStore, group: string): ChartSpec[] 
 }
 
 /** Returns the lowest median over all groups, which for MOS is the worst. */
-function lowest(history: TimelineStore, metric: string, group: string): ChartSeries['read'] {
+function lowestMedianReader(history: TimelineStore, metric: string, group: string): ChartSeries['read'] {
   return () => {
-    const least = new Float32Array(history.length).fill(Number.NaN);
+    const minimums = new Float32Array(history.length).fill(Number.NaN);
     for (const series of seriesFor(history, metric, group))
       history.column(metricKey(metric, series.group, 'p50'))?.forEach((value, index) => {
-        if (!Number.isNaN(value) && !(value >= (least[index] as number))) least[index] = value;
+        if (!Number.isNaN(value) && !(value >= (minimums[index] as number))) minimums[index] = value;
       });
-    return least;
+    return minimums;
   };
 }

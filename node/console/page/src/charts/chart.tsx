@@ -6,8 +6,8 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
 import { observeAndRedraw } from '../components/redraw.ts';
 import { annotationsAt, kindNames } from '../state/annotations.ts';
-import { chartWindow, currentMarks, history } from '../state/model.ts';
-import { displayText, formatClock, truncateText } from '../state/text.ts';
+import { chartWindow, currentAnnotations, history } from '../state/model.ts';
+import { displayOffset, displayText, truncateText } from '../state/text.ts';
 import { themeColor } from '../state/theme.ts';
 import { type PlotBox, paintAnnotations } from './annotation-paint.ts';
 import { handleChartKey, listenToPointer } from './chart-input.ts';
@@ -30,7 +30,7 @@ function axes(format: ChartSpec['format']): uPlot.Axis[] {
     font: '11px system-ui, sans-serif',
   };
   return [
-    { ...common, incrs: TIME_STEPS_MS, size: 26, space: 64, values: (_plot, splits) => splits.map((ms) => formatClock(ms)) },
+    { ...common, incrs: TIME_STEPS_MS, size: 26, space: 64, values: (_plot, splits) => splits.map((ms) => displayOffset(ms)) },
     { ...common, size: GUTTER, space: 32, gap: 6, values: (_plot, splits) => splits.map((value) => (value === null ? '' : format(value))) },
   ];
 }
@@ -104,64 +104,66 @@ function dataOf(lines: readonly ChartSeries[], points: number): uPlot.AlignedDat
 }
 
 /** Returns the time and, for the chart under the pointer, the annotations at that time. */
-function momentText(plot: uPlot, atMs: number): string {
-  if (!plot.over.matches(':hover')) return formatClock(atMs);
+function cursorText(plot: uPlot, atMs: number): string {
+  if (!plot.over.matches(':hover')) return displayOffset(atMs);
   const { fromMs, toMs } = chartWindow.range;
   const nearMs = ((toMs - fromMs) / Math.max(1, plot.over.clientWidth)) * NEAR_PX;
-  const annotations = annotationsAt(currentMarks(), atMs, nearMs);
+  const annotations = annotationsAt(currentAnnotations(), atMs, nearMs);
   const labels = annotations
     .slice(0, ANNOTATIONS_SHOWN)
     .map(({ kind, text }) => `${kindNames[kind]}: ${displayText(truncateText(text, 80) ?? text)}`);
   if (annotations.length > ANNOTATIONS_SHOWN) labels.push(`${annotations.length - ANNOTATIONS_SHOWN} more`);
-  return [formatClock(atMs), ...labels].join(' · ');
+  return [displayOffset(atMs), ...labels].join(' · ');
 }
 
-export function Chart(init: ChartSpec) {
+export function Chart(spec: ChartSpec) {
   const container = useRef<HTMLDivElement>(null);
   const values = useRef<HTMLDListElement>(null);
-  const moment = useRef<HTMLElement>(null);
+  const cursorLabel = useRef<HTMLElement>(null);
   const [isLimitOffScale, setLimitOffScale] = useState(false);
-  const current = useRef(init);
-  current.current = init;
-  const shape = `${init.lines.map(({ label, tone: name }) => label + name).join('|')}|${init.limit}`;
+  const latestSpec = useRef(spec);
+  latestSpec.current = spec;
+  const linesKey = `${spec.lines.map(({ label, tone: name }) => label + name).join('|')}|${spec.limit}`;
 
   // Recreate the plot only when its set of lines changes. The data is read through `latestSpec`.
   useEffect(() => {
-    const at = container.current;
-    if (at === null) return;
+    const element = container.current;
+    if (element === null) return;
     const showValues = (plot: uPlot): void => {
-      if (chartWindow.isMoving) return;
+      if (chartWindow.isDragging) return;
       const index = plot.cursor.idx ?? plot.data[0].length - 1;
-      if (moment.current !== null) moment.current.textContent = plot.cursor.idx == null ? '' : momentText(plot, plot.data[0][index] ?? 0);
+      if (cursorLabel.current !== null)
+        cursorLabel.current.textContent = plot.cursor.idx == null ? '' : cursorText(plot, plot.data[0][index] ?? 0);
       values.current?.querySelectorAll('dd').forEach((cell, line) => {
         let value: number | null | undefined = null;
         // The latest points of a line may still be empty, so fall back to its newest value.
-        for (let back = index; back >= Math.max(0, index - 6) && value == null; back--) value = plot.data[line + 1]?.[back];
-        cell.textContent = value == null ? '–' : current.current.format(value);
+        for (let earlierIndex = index; earlierIndex >= Math.max(0, index - 6) && value == null; earlierIndex--)
+          value = plot.data[line + 1]?.[earlierIndex];
+        cell.textContent = value == null ? '–' : latestSpec.current.format(value);
       });
     };
     const plot = new uPlot(
-      optionsOf(current.current, Math.max(200, at.clientWidth), showValues, setLimitOffScale),
-      [[], ...init.lines.map(() => [])],
-      at,
+      optionsOf(latestSpec.current, Math.max(200, element.clientWidth), showValues, setLimitOffScale),
+      [[], ...spec.lines.map(() => [])],
+      element,
     );
     const stopPointer = listenToPointer(plot.over);
-    let drawnWidth = at.clientWidth;
-    const kept = observeAndRedraw(at, {
+    let drawnWidth = element.clientWidth;
+    const redrawer = observeAndRedraw(element, {
       draw(width) {
         if (width !== drawnWidth) plot.setSize({ width, height: HEIGHT });
         drawnWidth = width;
-        plot.setData(dataOf(current.current.lines, chartWindow.isMoving ? width / 2 : width * 2));
+        plot.setData(dataOf(latestSpec.current.lines, chartWindow.isDragging ? width / 2 : width * 2));
         showValues(plot);
       },
       onThemeChange: () => plot.redraw(false, true),
     });
     return () => {
       stopPointer();
-      kept.stop();
+      redrawer.stop();
       plot.destroy();
     };
-  }, [shape]);
+  }, [linesKey]);
 
   const onKeyDown = (event: KeyboardEvent): void => {
     if (!event.ctrlKey && !event.metaKey && handleChartKey(event.key)) event.preventDefault();
@@ -170,10 +172,10 @@ export function Chart(init: ChartSpec) {
     <figure class="chart card">
       <figcaption>
         <h3>
-          {displayText(init.title)} <small ref={moment} />
+          {displayText(spec.title)} <small ref={cursorLabel} />
         </h3>
         <dl class="values" ref={values}>
-          {init.lines.map(({ label, tone: name }) => (
+          {spec.lines.map(({ label, tone: name }) => (
             <div key={label}>
               <dt class={`key tone-${name}`}>{displayText(label)}</dt>
               <dd>–</dd>
@@ -187,21 +189,21 @@ export function Chart(init: ChartSpec) {
         tabIndex={0}
         role="group"
         aria-roledescription="chart"
-        aria-label={`${displayText(init.title)}; arrow keys pan, plus and minus zoom, End follows the run`}
+        aria-label={`${displayText(spec.title)}; arrow keys pan, plus and minus zoom, End follows the run`}
         onKeyDown={onKeyDown}
       />
-      {init.limit !== undefined && (
+      {spec.limit !== undefined && (
         <p class="limit key tone-bad">
-          threshold {init.format(init.limit)}
+          threshold {spec.format(spec.limit)}
           {isLimitOffScale && ' (above the chart)'}
         </p>
       )}
-      <ChartTable {...init} />
+      <ChartTable {...spec} />
     </figure>
   );
 }
 
-const ROWS = 24;
+const TABLE_ROWS = 24;
 
 /** The visible range as a table, rendered only when expanded. */
 function ChartTable({ title, lines, format }: ChartSpec) {
@@ -217,7 +219,7 @@ function ChartTable({ title, lines, format }: ChartSpec) {
 }
 
 function Rows({ title, lines, format }: ChartSpec) {
-  const [first, ...columns] = dataOf(lines, ROWS);
+  const [times, ...columns] = dataOf(lines, TABLE_ROWS);
   return (
     <div class="scroll">
       <table>
@@ -233,13 +235,13 @@ function Rows({ title, lines, format }: ChartSpec) {
           </tr>
         </thead>
         <tbody>
-          {[...first].map((ms, row) => (
+          {[...times].map((ms, row) => (
             <tr key={ms}>
-              <th scope="row">{formatClock(ms)}</th>
-              {columns.map((column, at) => {
+              <th scope="row">{displayOffset(ms)}</th>
+              {columns.map((column, element) => {
                 const value = column[row];
                 return (
-                  <td class="number" key={lines[at]?.label}>
+                  <td class="number" key={lines[element]?.label}>
                     {value == null ? '–' : format(value)}
                   </td>
                 );

@@ -4,10 +4,10 @@ import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { ThresholdResult } from '../../../../results/schemas/summary-types.ts';
 import { ALL_GROUPS_KEY } from '../state/history.ts';
 import { chartWindow, history } from '../state/model.ts';
-import { displayText, formatClock } from '../state/text.ts';
+import { displayOffset, displayText } from '../state/text.ts';
 import { AnnotationLegend } from './annotation-legend.tsx';
 import { Chart } from './chart.tsx';
-import { commonCauses, latencyChart, latencyMetrics, loadCharts, mediaCharts } from './chart-list.ts';
+import { chartedLatencyMetrics, commonCauses, latencyChart, loadCharts, mediaCharts } from './chart-list.ts';
 import { HeatChart } from './heat-map.tsx';
 import { hostCharts, hostNames } from './host-charts.ts';
 import { throughputCharts } from './throughput-chart.ts';
@@ -20,25 +20,25 @@ const spans: ReadonlyArray<readonly [name: string, ms: number | null]> = [
 ];
 
 /** Caches a key of the available choices and lines, recomputed only when the history changes. */
-const known = new WeakMap<object, { readonly version: number; readonly names: string }>();
-function choices(): string {
-  const last = known.get(history);
-  if (last?.version === history.version) return last.names;
+const choicesKeyCache = new WeakMap<object, { readonly version: number; readonly names: string }>();
+function choicesKey(): string {
+  const cached = choicesKeyCache.get(history);
+  if (cached?.version === history.version) return cached.names;
   const causes = history.groups.map((group) => commonCauses(history, group).map(({ label }) => label));
   const names = `${history.metrics.length} ${history.groups.length} ${history.heatMetrics.length} ${causes.join()}`;
-  known.set(history, { version: history.version, names });
+  choicesKeyCache.set(history, { version: history.version, names });
   return names;
 }
 
 /** Re-renders when the visible range or the available choices change. */
-function useWindow(): void {
-  const [, show] = useState('');
+function useChartWindow(): void {
+  const [, setRenderKey] = useState('');
   useEffect(() => {
     const listener = (): void => {
       const { spanMs, isFollowing } = chartWindow;
-      const names = `${choices()} ${hostsShape()}`;
+      const names = `${choicesKey()} ${hostsKey()}`;
       // The displayed time changes while the user pans, but not while the chart follows the run.
-      show(`${spanMs} ${isFollowing} ${names} ${isFollowing ? '' : Math.round(chartWindow.range.toMs / 1000)}`);
+      setRenderKey(`${spanMs} ${isFollowing} ${names} ${isFollowing ? '' : Math.round(chartWindow.range.toMs / 1000)}`);
     };
     listener();
     return chartWindow.listen(listener);
@@ -82,19 +82,19 @@ const preferredMetrics = (thresholds: readonly ThresholdResult[]): string[] => [
 
 /** Host lines are reselected only every this many updates, because selection reads every column and frequent changes would distract. */
 const HOST_CHOICE_VERSIONS = 5;
-const hostsShape = (): string =>
+const hostsKey = (): string =>
   history.hosts.length === 0 ? '' : `${history.hosts.length} ${Math.floor(history.version / HOST_CHOICE_VERSIONS)}`;
 
 function HostCharts() {
-  const [chosen, setChosen] = useState<string>(ALL_GROUPS_KEY);
+  const [selected, setSelected] = useState<string>(ALL_GROUPS_KEY);
   const names = hostNames(history);
-  const host = names.includes(chosen) ? chosen : ALL_GROUPS_KEY;
-  const charts = useMemo(() => hostCharts(history, host), [history, host, hostsShape()]);
+  const host = names.includes(selected) ? selected : ALL_GROUPS_KEY;
+  const charts = useMemo(() => hostCharts(history, host), [history, host, hostsKey()]);
   if (names.length === 0) return null;
   return (
     <>
       <div class="toolbar">
-        <Choice label="Hosts under test" value={host} all="all hosts" names={names} onChoose={setChosen} />
+        <Choice label="Hosts under test" value={host} all="all hosts" names={names} onChoose={setSelected} />
       </div>
       <div class="chart-grid">
         {charts.map((chart) => (
@@ -106,24 +106,24 @@ function HostCharts() {
 }
 
 export function Charts({ thresholds }: { thresholds: readonly ThresholdResult[] }) {
-  useWindow();
+  useChartWindow();
   const [group, setGroup] = useState<string>(ALL_GROUPS_KEY);
   const [metric, setMetric] = useState('');
-  const names = latencyMetrics(history);
-  const chosen = [metric, ...preferredMetrics(thresholds)].find((name) => names.includes(name)) ?? names[0] ?? '';
-  const limit = limitOf(thresholds, chosen, group);
-  const shape = `${group}|${chosen}|${limit}|${choices()}`;
+  const names = chartedLatencyMetrics(history);
+  const selected = [metric, ...preferredMetrics(thresholds)].find((name) => names.includes(name)) ?? names[0] ?? '';
+  const limit = limitOf(thresholds, selected, group);
+  const chartsKey = `${group}|${selected}|${limit}|${choicesKey()}`;
   // `chartsKey` covers everything that determines the set of charts.
   const lists = useMemo(
     () => ({
       throughput: throughputCharts(history, group),
       load: loadCharts(history, group),
-      latency: chosen === '' ? [] : [latencyChart(history, chosen, group, limit)],
+      latency: selected === '' ? [] : [latencyChart(history, selected, group, limit)],
       media: mediaCharts(history, group),
     }),
-    [shape],
+    [chartsKey],
   );
-  const heat = history.heatMetrics.includes(chosen) ? chosen : undefined;
+  const heatMetric = history.heatMetrics.includes(selected) ? selected : undefined;
   const { isFollowing, spanMs } = chartWindow;
   return (
     <section class="charts" aria-labelledby="charts-title">
@@ -140,17 +140,17 @@ export function Charts({ thresholds }: { thresholds: readonly ThresholdResult[] 
           ))}
         </fieldset>
         <button type="button" disabled={isFollowing} onClick={() => chartWindow.follow()}>
-          {isFollowing ? 'Following' : `Follow (now at ${formatClock(chartWindow.range.toMs)})`}
+          {isFollowing ? 'Following' : `Follow (now at ${displayOffset(chartWindow.range.toMs)})`}
         </button>
         <Choice label="Group" value={group} all="all groups" names={history.groups} onChoose={setGroup} />
-        {names.length > 0 && <Choice label="Latency" value={chosen} names={names} onChoose={setMetric} />}
+        {names.length > 0 && <Choice label="Latency" value={selected} names={names} onChoose={setMetric} />}
         <AnnotationLegend />
       </div>
       <div class="chart-grid">
         {[...lists.throughput, ...lists.latency, ...lists.load].map((chart) => (
           <Chart key={`${group}${chart.title}`} {...chart} />
         ))}
-        {heat !== undefined && <HeatChart metric={heat} group={group} title={`${heat}, heat map`} />}
+        {heatMetric !== undefined && <HeatChart metric={heatMetric} group={group} title={`${heatMetric}, heat map`} />}
         {lists.media.map((chart) => (
           <Chart key={`${group}${chart.title}`} {...chart} />
         ))}

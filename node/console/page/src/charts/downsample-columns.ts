@@ -34,8 +34,8 @@ export function downsampleColumns(
   const result: (number | null)[][] = columns.map(() => []);
   if (bucketSize === 1) {
     for (let index = first; index < last; index++) x.push(times[index] as number);
-    columns.forEach((column, at) => {
-      const out = result[at] as (number | null)[];
+    columns.forEach((column, columnIndex) => {
+      const out = result[columnIndex] as (number | null)[];
       for (let index = first; index < last; index++) out.push(column === null ? null : numberOrNull(column[index]));
     });
     return { x, columns: result };
@@ -44,8 +44,8 @@ export function downsampleColumns(
     const end = Math.min(last, start + bucketSize);
     x.push(times[start] as number, ((times[start] as number) + (times[end - 1] as number)) / 2);
   }
-  columns.forEach((column, at) => {
-    const out = result[at] as (number | null)[];
+  columns.forEach((column, columnIndex) => {
+    const out = result[columnIndex] as (number | null)[];
     for (let start = first; start < last; start += bucketSize) {
       const extremes = column === null ? null : extremeIndexes(column, start, Math.min(last, start + bucketSize));
       out.push(...(extremes?.map((index) => numberOrNull(column?.[index])) ?? [null, null]));
@@ -62,8 +62,8 @@ export function sumHistoryColumns(columns: readonly (Float32Array | null)[], len
     for (let index = 0; index < length; index++) {
       const value = column[index] as number;
       if (Number.isNaN(value)) continue;
-      const old = sum[index] as number;
-      sum[index] = Number.isNaN(old) ? value : old + value;
+      const subtotal = sum[index] as number;
+      sum[index] = Number.isNaN(subtotal) ? value : subtotal + value;
     }
   }
   return sum;

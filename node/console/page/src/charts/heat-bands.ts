@@ -5,7 +5,7 @@ export interface HeatGrid {
   /** Columns from left to right, with position and width as fractions of the total width. */
   readonly columns: readonly { readonly left: number; readonly width: number }[];
   /** Cell intensities from 0 to 1, by column and then by bucket, fastest first. */
-  readonly strength: Float32Array;
+  readonly intensity: Float32Array;
   /** The visible buckets start at this index and extend to the slowest non-empty one. */
   readonly bandFirst: number;
   readonly bandCount: number;
@@ -20,16 +20,16 @@ export interface HeatSource {
 
 /** Minimum number of visible buckets, so that a constant latency does not fill the chart. */
 const BANDS_MIN = 6;
-const FLOOR = 0.08;
+const INTENSITY_MIN = 0.08;
 
 export function computeHeatGrid({ times, stepMs, counts, bands }: HeatSource, fromMs: number, toMs: number, columnsMax: number): HeatGrid {
   const spanMs = Math.max(1, toMs - fromMs);
-  const stretchMs = stepMs * Math.max(1, Math.ceil(spanMs / stepMs / Math.max(1, columnsMax)));
-  const firstStretch = Math.floor(fromMs / stretchMs);
-  const columnCount = Math.max(1, Math.ceil(toMs / stretchMs) - firstStretch);
+  const columnMs = stepMs * Math.max(1, Math.ceil(spanMs / stepMs / Math.max(1, columnsMax)));
+  const firstColumn = Math.floor(fromMs / columnMs);
+  const columnCount = Math.max(1, Math.ceil(toMs / columnMs) - firstColumn);
   const sums = new Float32Array(columnCount * bands);
-  for (let index = lowerBound(times, fromMs - stretchMs); index < times.length; index++) {
-    const column = Math.floor((times[index] as number) / stretchMs) - firstStretch;
+  for (let index = lowerBound(times, fromMs - columnMs); index < times.length; index++) {
+    const column = Math.floor((times[index] as number) / columnMs) - firstColumn;
     if (column >= columnCount) break;
     if (column < 0) continue;
     for (let band = 0; band < bands; band++) {
@@ -37,11 +37,11 @@ export function computeHeatGrid({ times, stepMs, counts, bands }: HeatSource, fr
     }
   }
   const columns = Array.from({ length: columnCount }, (_, column) => ({
-    left: ((firstStretch + column) * stretchMs - fromMs) / spanMs,
-    width: stretchMs / spanMs,
+    left: ((firstColumn + column) * columnMs - fromMs) / spanMs,
+    width: columnMs / spanMs,
   }));
   const [bandFirst, bandCount] = bandsUsed(sums, bands);
-  return { columns, strength: strengthOf(sums, bands, bandFirst, bandCount), bandFirst, bandCount };
+  return { columns, intensity: intensityOf(sums, bands, bandFirst, bandCount), bandFirst, bandCount };
 }
 
 function bandsUsed(sums: Float32Array, bands: number): [first: number, count: number] {
@@ -59,16 +59,16 @@ function bandsUsed(sums: Float32Array, bands: number): [first: number, count: nu
 }
 
 /** Scales counts by their square root, with a floor, so that one slow response among thousands stays visible. */
-function strengthOf(sums: Float32Array, bands: number, first: number, count: number): Float32Array {
-  const most = sums.reduce((max, sum) => Math.max(max, sum), 0);
-  const strength = new Float32Array((sums.length / bands) * count);
+function intensityOf(sums: Float32Array, bands: number, first: number, count: number): Float32Array {
+  const maxSum = sums.reduce((max, sum) => Math.max(max, sum), 0);
+  const intensity = new Float32Array((sums.length / bands) * count);
   for (let column = 0; column < sums.length / bands; column++) {
     for (let band = 0; band < count; band++) {
       const sum = sums[column * bands + first + band] as number;
-      strength[column * count + band] = sum > 0 ? FLOOR + (1 - FLOOR) * Math.sqrt(sum / most) : 0;
+      intensity[column * count + band] = sum > 0 ? INTENSITY_MIN + (1 - INTENSITY_MIN) * Math.sqrt(sum / maxSum) : 0;
     }
   }
-  return strength;
+  return intensity;
 }
 
 function lowerBound(times: Float64Array, atMs: number): number {

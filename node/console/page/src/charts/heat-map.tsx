@@ -5,7 +5,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { observeAndRedraw } from '../components/redraw.ts';
 import { ALL_GROUPS_KEY } from '../state/history.ts';
 import { chartWindow, history } from '../state/model.ts';
-import { displayText, formatClock, formatCount, formatMs } from '../state/text.ts';
+import { displayCount, displayMs, displayOffset, displayText } from '../state/text.ts';
 import { themeColor } from '../state/theme.ts';
 import { paintAnnotations } from './annotation-paint.ts';
 import { GUTTER, PADDING_RIGHT } from './chart.tsx';
@@ -18,27 +18,27 @@ const TOP = 10;
 /** Minimum column width that is still distinguishable. */
 const COLUMN_PX = 3;
 
-function heatGridOf(metric: string, group: string, columns: number): { picture: HeatGrid; boundsMs: readonly number[] } | null {
+function heatGridOf(metric: string, group: string, columns: number): { grid: HeatGrid; boundsMs: readonly number[] } | null {
   const heat = history.heat(metric, group);
   if (heat === null) return null;
   const { fromMs, toMs } = chartWindow.range;
   const { counts, bands, boundsMs } = heat;
-  return { picture: computeHeatGrid({ times: history.times, stepMs: history.stepMs, counts, bands }, fromMs, toMs, columns), boundsMs };
+  return { grid: computeHeatGrid({ times: history.times, stepMs: history.stepMs, counts, bands }, fromMs, toMs, columns), boundsMs };
 }
 
 function paint(canvas: HTMLCanvasElement, metric: string, group: string, width: number): void {
-  const ratio = devicePixelRatio;
-  if (canvas.width !== Math.round(width * ratio)) canvas.width = Math.round(width * ratio);
-  if (canvas.height !== Math.round(HEIGHT * ratio)) canvas.height = Math.round(HEIGHT * ratio);
+  const pixelRatio = devicePixelRatio;
+  if (canvas.width !== Math.round(width * pixelRatio)) canvas.width = Math.round(width * pixelRatio);
+  if (canvas.height !== Math.round(HEIGHT * pixelRatio)) canvas.height = Math.round(HEIGHT * pixelRatio);
   const context = canvas.getContext('2d');
   if (context === null) return;
   context.setTransform(1, 0, 0, 1, 0, 0);
   context.clearRect(0, 0, canvas.width, canvas.height);
   const plot = { left: GUTTER, top: TOP, width: width - GUTTER - PADDING_RIGHT, height: HEIGHT - TOP - BOTTOM };
-  const found = heatGridOf(metric, group, plot.width / (chartWindow.isMoving ? 2 * COLUMN_PX : COLUMN_PX));
+  const found = heatGridOf(metric, group, plot.width / (chartWindow.isDragging ? 2 * COLUMN_PX : COLUMN_PX));
   if (found === null || plot.width <= 0) return;
-  const { picture: grid, boundsMs } = found;
-  context.scale(ratio, ratio);
+  const { grid, boundsMs } = found;
+  context.scale(pixelRatio, pixelRatio);
   const bandHeight = plot.height / grid.bandCount;
   context.save();
   context.beginPath();
@@ -48,9 +48,9 @@ function paint(canvas: HTMLCanvasElement, metric: string, group: string, width: 
   grid.columns.forEach(({ left, width: widthRatio }, column) => {
     const x = plot.left + left * plot.width;
     for (let band = 0; band < grid.bandCount; band++) {
-      const strength = grid.strength[column * grid.bandCount + band] as number;
-      if (strength === 0) continue;
-      context.globalAlpha = strength;
+      const intensity = grid.intensity[column * grid.bandCount + band] as number;
+      if (intensity === 0) continue;
+      context.globalAlpha = intensity;
       context.fillRect(x, plot.top + plot.height - (band + 1) * bandHeight, widthRatio * plot.width + 0.4, bandHeight - 0.5);
     }
   });
@@ -58,8 +58,13 @@ function paint(canvas: HTMLCanvasElement, metric: string, group: string, width: 
   paintAxes(context, plot, grid, boundsMs);
   context.setTransform(1, 0, 0, 1, 0, 0);
   const { fromMs, toMs } = chartWindow.range;
-  const box = { left: plot.left * ratio, top: plot.top * ratio, width: plot.width * ratio, height: plot.height * ratio };
-  paintAnnotations(context, box, fromMs, toMs, ratio);
+  const box = {
+    left: plot.left * pixelRatio,
+    top: plot.top * pixelRatio,
+    width: plot.width * pixelRatio,
+    height: plot.height * pixelRatio,
+  };
+  paintAnnotations(context, box, fromMs, toMs, pixelRatio);
 }
 
 function paintAxes(
@@ -73,10 +78,10 @@ function paintAxes(
   context.font = '11px system-ui, sans-serif';
   context.textAlign = 'right';
   context.textBaseline = 'middle';
-  const every = Math.max(1, Math.ceil(bandCount / 5));
-  for (let band = every - 1; band < bandCount; band += every) {
+  const labelStep = Math.max(1, Math.ceil(bandCount / 5));
+  for (let band = labelStep - 1; band < bandCount; band += labelStep) {
     const bound = boundsMs[bandFirst + band];
-    if (bound !== undefined) context.fillText(formatMs(bound), plot.left - 8, plot.top + plot.height * (1 - (band + 1) / bandCount) + 1);
+    if (bound !== undefined) context.fillText(displayMs(bound), plot.left - 8, plot.top + plot.height * (1 - (band + 1) / bandCount) + 1);
   }
   const stepMs =
     [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200]
@@ -84,7 +89,7 @@ function paintAxes(
       .find((ms) => (ms / (toMs - fromMs)) * plot.width >= 64) ?? 10_800_000;
   context.textAlign = 'center';
   for (let ms = Math.ceil(fromMs / stepMs) * stepMs; ms <= toMs; ms += stepMs)
-    context.fillText(formatClock(ms), plot.left + ((ms - fromMs) / (toMs - fromMs)) * plot.width, plot.top + plot.height + 15);
+    context.fillText(displayOffset(ms), plot.left + ((ms - fromMs) / (toMs - fromMs)) * plot.width, plot.top + plot.height + 15);
 }
 
 /** `group` is a group name or `ALL_GROUPS_KEY`. */
@@ -94,14 +99,14 @@ export function HeatChart({ metric, group, title }: { metric: string; group: str
   const [isOpen, setOpen] = useState(false);
   const [readout, setReadout] = useState('');
   useEffect(() => {
-    const at = container.current;
-    const on = canvas.current;
-    if (at === null || on === null) return;
-    const stopPointer = listenToPointer(on);
-    const kept = observeAndRedraw(at, { draw: (width) => paint(on, metric, group, width) });
+    const element = container.current;
+    const canvasElement = canvas.current;
+    if (element === null || canvasElement === null) return;
+    const stopPointer = listenToPointer(canvasElement);
+    const redrawer = observeAndRedraw(element, { draw: (width) => paint(canvasElement, metric, group, width) });
     return () => {
       stopPointer();
-      kept.stop();
+      redrawer.stop();
     };
   }, [metric, group]);
   const onKeyDown = (event: KeyboardEvent): void => {
@@ -154,7 +159,7 @@ function readoutAt(metric: string, group: string, x: number, width: number): str
   const counts = heat.counts.subarray(index * heat.bands, (index + 1) * heat.bands);
   const total = counts.reduce((sum, count) => sum + count, 0);
   const top = counts.reduce((best, count, band) => (count > (counts[best] ?? 0) ? band : best), 0);
-  return `${formatClock(history.times[index])} · ${formatCount(total)} samples, most ${bandLabel(heat.boundsMs, top, formatMs)}`;
+  return `${displayOffset(history.times[index])} · ${displayCount(total)} samples, most ${bandLabel(heat.boundsMs, top, displayMs)}`;
 }
 
 function HeatTable({ metric, group, title }: { metric: string; group: string; title: string }) {
@@ -164,7 +169,7 @@ function HeatTable({ metric, group, title }: { metric: string; group: string; ti
   const sums = new Array<number>(heat.bands).fill(0);
   for (let index = Math.max(0, history.indexAt(fromMs)); index <= history.indexAt(toMs); index++)
     for (let band = 0; band < heat.bands; band++) sums[band] = (sums[band] as number) + (heat.counts[index * heat.bands + band] as number);
-  const rows = sums.map((sum, band) => ({ sum, label: bandLabel(heat.boundsMs, band, formatMs) })).filter(({ sum }) => sum > 0);
+  const rows = sums.map((sum, band) => ({ sum, label: bandLabel(heat.boundsMs, band, displayMs) })).filter(({ sum }) => sum > 0);
   return (
     <div class="scroll">
       <table>
@@ -181,7 +186,7 @@ function HeatTable({ metric, group, title }: { metric: string; group: string; ti
           {rows.map(({ sum, label }) => (
             <tr key={label}>
               <th scope="row">{label}</th>
-              <td class="number">{formatCount(sum)}</td>
+              <td class="number">{displayCount(sum)}</td>
             </tr>
           ))}
         </tbody>

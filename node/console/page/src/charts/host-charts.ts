@@ -4,7 +4,7 @@
 
 import type { HostMetricInfo } from '../../../../results/schemas/impact-types.ts';
 import { ALL_GROUPS_KEY, hostKey, type TimelineStore } from '../state/history.ts';
-import { formatUnit } from '../state/text.ts';
+import { displayValue } from '../state/text.ts';
 import { seriesColors } from './chart-list.ts';
 import type { ChartSpec } from './chart-spec.ts';
 
@@ -28,10 +28,10 @@ const TITLES: Readonly<Record<string, string>> = {
 
 export const hostNames = (history: TimelineStore): string[] => [...new Set(history.hosts.map(({ host }) => host))].sort();
 
-function extentOf(history: TimelineStore, statistic: HostMetricInfo): { readonly high: number; readonly swing: number } {
+function extentOf(history: TimelineStore, series: HostMetricInfo): { readonly high: number; readonly swing: number } {
   let low = Number.POSITIVE_INFINITY;
   let high = 0;
-  for (const value of history.column(hostKey(statistic)) ?? []) {
+  for (const value of history.column(hostKey(series)) ?? []) {
     if (value < low) low = value;
     if (value > high) high = value;
   }
@@ -44,25 +44,25 @@ const titleOf = ({ metric, service, kind }: HostMetricInfo): string =>
 const labelOf = ({ metric, host, service }: HostMetricInfo): string => (metric in TITLES ? `${host} ${service}`.trimEnd() : host);
 
 export function hostCharts(history: TimelineStore, host: string): ChartSpec[] {
-  const statistics = history.hosts.filter((statistic) => host === ALL_GROUPS_KEY || statistic.host === host);
+  const statistics = history.hosts.filter((series) => host === ALL_GROUPS_KEY || series.host === host);
   return [...new Set([...Object.values(TITLES), ...statistics.map(titleOf)])].flatMap((title): ChartSpec[] => {
-    const all = statistics
-      .filter((statistic) => titleOf(statistic) === title)
-      .map((statistic) => ({ ...statistic, ...extentOf(history, statistic) }));
-    const unit = all.find(({ high }) => high > 0)?.unit;
+    const candidates = statistics
+      .filter((series) => titleOf(series) === title)
+      .map((series) => ({ ...series, ...extentOf(history, series) }));
+    const unit = candidates.find(({ high }) => high > 0)?.unit;
     if (unit === undefined) return [];
-    const lines = all
+    const lines = candidates
       .sort((left, right) => right.swing - left.swing)
       .slice(0, seriesColors.length)
-      .map((statistic) => ({ label: labelOf(statistic), read: () => history.column(hostKey(statistic)) }))
+      .map((series) => ({ label: labelOf(series), read: () => history.column(hostKey(series)) }))
       // Sort by name, so that lines keep their colors.
       .sort((left, right) => (left.label < right.label ? -1 : 1))
       .map((line, index) => ({ ...line, tone: seriesColors[index] ?? 'dim' }));
     return [
       {
-        title: lines.length < all.length ? `${title}: the ${lines.length} of ${all.length} that vary most` : title,
+        title: lines.length < candidates.length ? `${title}: the ${lines.length} of ${candidates.length} that vary most` : title,
         // The axis has no room for "bit/s".
-        format: (value) => formatUnit(value, unit === 'bps' ? 'count' : unit),
+        format: (value) => displayValue(value, unit === 'bps' ? 'count' : unit),
         ...(unit === 'percent' ? { range: [0, 1] } : {}),
         lines,
       },

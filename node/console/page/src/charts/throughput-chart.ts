@@ -2,7 +2,7 @@
 
 import { REQUEST_SERIES, type RequestSeries } from '../../../../results/aggregate/request-series.ts';
 import { ALL_GROUPS_KEY, type MetricColumn, metricKey, type TimelineStore } from '../state/history.ts';
-import { formatCount } from '../state/text.ts';
+import { displayCount } from '../state/text.ts';
 import type { ChartSpec } from './chart-spec.ts';
 
 interface Throughput {
@@ -48,7 +48,7 @@ export function throughputCharts(history: TimelineStore, group: string): ChartSp
   return [
     {
       title: 'Requests per second',
-      format: formatCount,
+      format: displayCount,
       lines: [
         { label: 'requests', tone: 'series-1', isFilled: true, read: () => current().requests },
         { label: 'failed', tone: 'bad', isFilled: true, read: () => current().failed },

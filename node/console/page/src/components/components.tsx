@@ -12,14 +12,14 @@ const EXPANDED_LENGTH_MAX = 20_000;
 const COMMAND_MAX = 2000;
 
 const BreakableText = ({ text }: { text: string }) => (
-  <>{breakableSegments(text).flatMap((segment, at) => (at === 0 ? [segment] : [<wbr key={at} />, segment]))}</>
+  <>{breakableSegments(text).flatMap((segment, index) => (index === 0 ? [segment] : [<wbr key={index} />, segment]))}</>
 );
 
 /** Renders untrusted text with visible control characters. Text longer than `max` is truncated and can be expanded. */
 export function UntrustedText({ text, max = 200 }: { text: string; max?: number }) {
-  const [isWhole, setWhole] = useState(false);
-  const short = truncateText(text, max);
-  if (short === null) {
+  const [isExpanded, setExpanded] = useState(false);
+  const truncated = truncateText(text, max);
+  if (truncated === null) {
     return (
       <span class="foreign">
         <BreakableText text={displayText(text, max)} />
@@ -28,9 +28,9 @@ export function UntrustedText({ text, max = 200 }: { text: string; max?: number 
   }
   return (
     <span class="foreign">
-      <BreakableText text={isWhole ? displayText(text, EXPANDED_LENGTH_MAX) : displayText(short, max)} />
-      <button type="button" class="link" aria-expanded={isWhole} onClick={() => setWhole(!isWhole)}>
-        {isWhole ? 'less' : `… ${text.length - short.length} more`}
+      <BreakableText text={isExpanded ? displayText(text, EXPANDED_LENGTH_MAX) : displayText(truncated, max)} />
+      <button type="button" class="link" aria-expanded={isExpanded} onClick={() => setExpanded(!isExpanded)}>
+        {isExpanded ? 'less' : `… ${text.length - truncated.length} more`}
       </button>
     </span>
   );
@@ -114,16 +114,16 @@ export function Tabs(props: { label: string; tabs: readonly Tab[]; chosen: strin
   const { label, tabs, chosen, onChoose } = props;
   const list = useRef<HTMLDivElement>(null);
   const onKeyDown = (event: KeyboardEvent): void => {
-    const at = tabs.findIndex(({ id }) => id === chosen);
+    const index = tabs.findIndex(({ id }) => id === chosen);
     const last = tabs.length - 1;
-    const steps: Readonly<Record<string, number>> = {
-      ArrowRight: at === last ? 0 : at + 1,
-      ArrowLeft: at <= 0 ? last : at - 1,
+    const indexByKey: Readonly<Record<string, number>> = {
+      ArrowRight: index === last ? 0 : index + 1,
+      ArrowLeft: index <= 0 ? last : index - 1,
       Home: 0,
       End: last,
     };
-    const to = steps[event.key];
-    const tab = to === undefined ? undefined : tabs[to];
+    const targetIndex = indexByKey[event.key];
+    const tab = targetIndex === undefined ? undefined : tabs[targetIndex];
     if (tab === undefined) return;
     event.preventDefault();
     onChoose(tab.id);

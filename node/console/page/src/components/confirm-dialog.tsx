@@ -7,20 +7,31 @@ import { CommandLine } from './components.tsx';
 
 export interface ConfirmDialogProps {
   readonly title: string;
-  readonly yes: string;
-  readonly no: string;
+  readonly confirmLabel: string;
+  readonly cancelLabel: string;
   readonly tone: 'danger solid' | 'primary';
   /** The equivalent command line, or null if there is none. */
   readonly command: string | null;
-  readonly isPossible?: boolean;
-  readonly onYes: () => void;
+  readonly canConfirm?: boolean;
+  readonly onConfirm: () => void;
   readonly onClose: () => void;
   readonly children: ComponentChildren;
   /** Additional buttons. */
-  readonly more?: ComponentChildren;
+  readonly extraButtons?: ComponentChildren;
 }
 
-export function ConfirmDialog({ title, yes, no, tone, command, isPossible = true, onYes, onClose, children, more }: ConfirmDialogProps) {
+export function ConfirmDialog({
+  title,
+  confirmLabel,
+  cancelLabel,
+  tone,
+  command,
+  canConfirm = true,
+  onConfirm,
+  onClose,
+  children,
+  extraButtons,
+}: ConfirmDialogProps) {
   const dialog = useRef<HTMLDialogElement>(null);
   useEffect(() => dialog.current?.showModal(), []);
   return (
@@ -30,20 +41,20 @@ export function ConfirmDialog({ title, yes, no, tone, command, isPossible = true
       {command !== null && <CommandLine command={command} />}
       <div class="buttons end">
         <button type="button" onClick={() => dialog.current?.close()}>
-          {no}
+          {cancelLabel}
         </button>
-        {more}
+        {extraButtons}
         <button
           type="button"
           class={tone}
-          disabled={!isPossible}
+          disabled={!canConfirm}
           onClick={() => {
             // Close first, so that the focus returns to the previous element.
             dialog.current?.close();
-            onYes();
+            onConfirm();
           }}
         >
-          {yes}
+          {confirmLabel}
         </button>
       </div>
     </dialog>

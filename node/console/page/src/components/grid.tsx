@@ -7,15 +7,15 @@ import { type CellTone, isNumeric, type Table, type TableSection, webTable } fro
 import { displayText, nameLengthOf } from '../state/text.ts';
 import { Card, UntrustedText } from './components.tsx';
 
-const ROWS_FIRST = 24;
+const INITIAL_ROWS = 24;
 const TONE_CLASSES: Readonly<Record<CellTone, string>> = { good: 'good', warn: 'warn', bad: 'bad', dim: 'dim', name: '' };
 
 /** Leaves percentiles and metric names, such as `p95` and `http_reqs`, as they are. */
-const capitalized = (title: string): string => (/^p\d|_/.test(title) ? title : title.replace(/^cpu|^./, (first) => first.toUpperCase()));
+const capitalize = (title: string): string => (/^p\d|_/.test(title) ? title : title.replace(/^cpu|^./, (first) => first.toUpperCase()));
 
 export interface TableOptions {
   readonly class?: string;
-  readonly rowsFirst?: number;
+  readonly initialRows?: number;
   /** Replacements for column headers, by column title. */
   readonly headers?: Readonly<Record<string, ComponentChildren>>;
   /** Words that screen readers announce in place of a color. */
@@ -25,10 +25,10 @@ export interface TableOptions {
 }
 
 export function TableView({ caption, table, ...options }: { caption: string; table: Table } & TableOptions) {
-  const { rowsFirst = ROWS_FIRST, headers = {}, toneLabels = {}, numberLengthMax = 40 } = options;
-  const [isAll, setAll] = useState(false);
+  const { initialRows = INITIAL_ROWS, headers = {}, toneLabels = {}, numberLengthMax = 40 } = options;
+  const [showsAll, setShowsAll] = useState(false);
   const { columns, rows } = webTable(table);
-  const shownRows = isAll ? rows : rows.slice(0, rowsFirst);
+  const shownRows = showsAll ? rows : rows.slice(0, initialRows);
   const nameLength = nameLengthOf(rows.map(([cell]) => ({ name: cell?.text ?? '' })));
   const numeric = columns.map(isNumeric);
   return (
@@ -39,7 +39,7 @@ export function TableView({ caption, table, ...options }: { caption: string; tab
           <tr>
             {columns.map(({ title }, column) => (
               <th scope="col" key={title} class={numeric[column] ? 'number' : ''}>
-                {Object.hasOwn(headers, title) ? headers[title] : displayText(capitalized(title))}
+                {Object.hasOwn(headers, title) ? headers[title] : displayText(capitalize(title))}
               </th>
             ))}
           </tr>
@@ -64,7 +64,7 @@ export function TableView({ caption, table, ...options }: { caption: string; tab
         </tbody>
       </table>
       {rows.length > shownRows.length && (
-        <button type="button" class="link" onClick={() => setAll(true)}>
+        <button type="button" class="link" onClick={() => setShowsAll(true)}>
           Show all {rows.length}
         </button>
       )}
@@ -74,7 +74,7 @@ export function TableView({ caption, table, ...options }: { caption: string; tab
 
 /** Draws a section as a card, or nothing if it has no rows. `children` follow the table. */
 export function TableCard(props: { section: TableSection; id: string; title?: string; children?: ComponentChildren } & TableOptions) {
-  const { section, id, title = displayText(capitalized(section.title)), children, ...options } = props;
+  const { section, id, title = displayText(capitalize(section.title)), children, ...options } = props;
   if (section.rows.length === 0) return null;
   return (
     <Card title={title} id={id} aside={section.note ? <span class="dim">{section.note}</span> : null}>

@@ -4,11 +4,11 @@
 import { useEffect, useRef } from 'preact/hooks';
 
 /** `id` is the panel's element ID. A change of `subject` counts as opening a new panel. */
-export function usePanel(id: string, of: string, onClose: () => void): void {
+export function usePanel(id: string, subject: string, onClose: () => void): void {
   const close = useRef(onClose);
   close.current = onClose;
   useEffect(() => {
-    const before = document.activeElement;
+    const previousFocus = document.activeElement;
     const panel = document.getElementById(id);
     if (panel !== null) {
       panel.tabIndex = -1;
@@ -23,7 +23,7 @@ export function usePanel(id: string, of: string, onClose: () => void): void {
     return () => {
       removeEventListener('keydown', onKeyDown);
       const isInside = panel?.contains(document.activeElement) === true || document.activeElement === document.body;
-      if (isInside && before instanceof HTMLElement && before.isConnected) before.focus();
+      if (isInside && previousFocus instanceof HTMLElement && previousFocus.isConnected) previousFocus.focus();
     };
-  }, [id, of]);
+  }, [id, subject]);
 }

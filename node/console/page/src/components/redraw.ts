@@ -5,41 +5,41 @@ import { inNextFrame } from '../state/browser.ts';
 import { chartWindow } from '../state/model.ts';
 import { onThemeChange } from '../state/theme.ts';
 
-export interface Drawer {
+export interface CanvasPainter {
   /** `widthPx` is the container width in CSS pixels. */
   draw(widthPx: number): void;
   /** Called when the theme changes. */
   onThemeChange?(): void;
 }
 
-export function observeAndRedraw(container: HTMLElement, drawer: Drawer): { ask(): void; stop(): void } {
+export function observeAndRedraw(container: HTMLElement, drawer: CanvasPainter): { requestRedraw(): void; stop(): void } {
   let isVisible = true;
   let width = container.clientWidth;
   const frame = inNextFrame(() => {
     if (width > 0) drawer.draw(width);
   });
-  const ask = (): void => {
-    if (isVisible) frame.ask();
+  const requestRedraw = (): void => {
+    if (isVisible) frame.request();
   };
   const resizeObserver = new ResizeObserver(() => {
     if (container.clientWidth === width) return;
     width = container.clientWidth;
-    ask();
+    requestRedraw();
   });
   const visibilityObserver = new IntersectionObserver((entries) => {
     isVisible = entries.at(-1)?.isIntersecting ?? true;
-    ask();
+    requestRedraw();
   });
   resizeObserver.observe(container);
   visibilityObserver.observe(container);
-  const stopWindow = chartWindow.listen(ask);
+  const stopWindow = chartWindow.listen(requestRedraw);
   const stopTheme = onThemeChange(() => {
     drawer.onThemeChange?.();
-    ask();
+    requestRedraw();
   });
-  ask();
+  requestRedraw();
   return {
-    ask,
+    requestRedraw,
     stop() {
       frame.cancel();
       resizeObserver.disconnect();

@@ -5,25 +5,25 @@
 import { inNextFrame } from '../state/browser.ts';
 
 /** An element with its own label manages its own focus and is left alone. */
-const isNamed = (scroller: HTMLElement): boolean => scroller.hasAttribute('aria-label') && scroller.dataset.reach === undefined;
+const hasOwnLabel = (scroller: HTMLElement): boolean => scroller.hasAttribute('aria-label') && scroller.dataset.reach === undefined;
 
 function nameOf(scroller: HTMLElement): string {
   const table = scroller.querySelector('table');
-  const own = table?.getAttribute('aria-label') ?? table?.caption?.textContent ?? '';
-  return own !== '' ? own : (scroller.closest('section, figure')?.querySelector('h2, h3')?.textContent ?? '');
+  const tableName = table?.getAttribute('aria-label') ?? table?.caption?.textContent ?? '';
+  return tableName !== '' ? tableName : (scroller.closest('section, figure')?.querySelector('h2, h3')?.textContent ?? '');
 }
 
 function updateScrollers(root: HTMLElement): void {
   // Do all reads before any write, to avoid a layout for each element.
-  const found = [...root.querySelectorAll<HTMLElement>('.scroll')]
-    .filter((scroller) => !isNamed(scroller))
+  const measurements = [...root.querySelectorAll<HTMLElement>('.scroll')]
+    .filter((scroller) => !hasOwnLabel(scroller))
     .map((scroller) => ({
       scroller,
       isLarger: scroller.scrollWidth > scroller.clientWidth || scroller.scrollHeight > scroller.clientHeight,
       name: nameOf(scroller),
     }));
-  for (const { scroller, isLarger, name } of found) {
-    if (isLarger) {
+  for (const { scroller, isLarger: overflows, name } of measurements) {
+    if (overflows) {
       Object.assign(scroller.dataset, { reach: '' });
       scroller.tabIndex = 0;
       scroller.setAttribute('role', 'group');
@@ -38,6 +38,6 @@ function updateScrollers(root: HTMLElement): void {
 /** Observes `root` for the lifetime of the page. */
 export function keepScrollersFocusable(root: HTMLElement): void {
   const frame = inNextFrame(() => updateScrollers(root));
-  new MutationObserver(frame.ask).observe(root, { childList: true, subtree: true, attributeFilter: ['open'] });
-  new ResizeObserver(frame.ask).observe(root);
+  new MutationObserver(frame.request).observe(root, { childList: true, subtree: true, attributeFilter: ['open'] });
+  new ResizeObserver(frame.request).observe(root);
 }

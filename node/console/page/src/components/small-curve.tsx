@@ -1,6 +1,6 @@
 // A small static SVG chart of planned load, optionally with the delivered load, and a data table.
 
-import { formatClock, formatCount } from '../state/text.ts';
+import { displayCount, displayOffset } from '../state/text.ts';
 
 const WIDTH = 640;
 const HEIGHT = 160;
@@ -17,29 +17,29 @@ interface SmallCurveProps {
   readonly otherName?: string;
 }
 
-const ROWS = 20;
+const TABLE_ROWS = 20;
 
 export function SmallCurve({ label, stepMs, main, other = [], mainName, otherName = '' }: SmallCurveProps) {
   const top = Math.max(1, ...main, ...other) * 1.05;
-  const last = Math.max(1, main.length - 1);
-  const x = (index: number): number => LEFT + (index / last) * (WIDTH - LEFT - 8);
+  const lastIndex = Math.max(1, main.length - 1);
+  const x = (index: number): number => LEFT + (index / lastIndex) * (WIDTH - LEFT - 8);
   const y = (value: number): number => TOP + (1 - value / top) * (HEIGHT - TOP - BOTTOM);
   const path = (values: readonly number[]): string =>
     values.map((value, index) => `${index === 0 ? 'M' : 'L'}${x(index).toFixed(1)} ${y(value).toFixed(1)}`).join('');
-  const floor = y(0).toFixed(1);
-  const every = Math.max(1, Math.ceil(main.length / ROWS));
+  const baselineY = y(0).toFixed(1);
+  const rowStep = Math.max(1, Math.ceil(main.length / TABLE_ROWS));
   return (
     <figure class="curve">
       <svg
         viewBox={`0 0 ${WIDTH} ${HEIGHT}`}
         role="img"
-        aria-label={`${label}: up to ${formatCount(Math.max(0, ...main))} in ${formatClock(last * stepMs)}`}
+        aria-label={`${label}: up to ${displayCount(Math.max(0, ...main))} in ${displayOffset(lastIndex * stepMs)}`}
       >
         {[0, 0.5, 1].map((fraction) => (
           <g key={fraction}>
             <line class="curve-grid" x1={LEFT} x2={WIDTH - 8} y1={y(fraction * (top / 1.05))} y2={y(fraction * (top / 1.05))} />
             <text class="curve-text" x={LEFT - 8} y={y(fraction * (top / 1.05)) + 4} text-anchor="end">
-              {formatCount(Math.round(fraction * (top / 1.05)))}
+              {displayCount(Math.round(fraction * (top / 1.05)))}
             </text>
           </g>
         ))}
@@ -47,14 +47,14 @@ export function SmallCurve({ label, stepMs, main, other = [], mainName, otherNam
           <text
             class="curve-text"
             key={fraction}
-            x={x(fraction * last)}
+            x={x(fraction * lastIndex)}
             y={HEIGHT - 6}
             text-anchor={fraction === 0 ? 'start' : fraction === 1 ? 'end' : 'middle'}
           >
-            {formatClock(fraction * last * stepMs)}
+            {displayOffset(fraction * lastIndex * stepMs)}
           </text>
         ))}
-        {main.length > 0 && <path class="curve-fill" d={`${path(main)}L${x(last).toFixed(1)} ${floor}L${LEFT} ${floor}Z`} />}
+        {main.length > 0 && <path class="curve-fill" d={`${path(main)}L${x(lastIndex).toFixed(1)} ${baselineY}L${LEFT} ${baselineY}Z`} />}
         <path class="curve-main" d={path(main)} />
         {other.length > 0 && <path class="curve-other" d={path(other)} />}
       </svg>
@@ -80,13 +80,13 @@ export function SmallCurve({ label, stepMs, main, other = [], mainName, otherNam
             </thead>
             <tbody>
               {main.flatMap((value, index) =>
-                index % every !== 0 && index !== last
+                index % rowStep !== 0 && index !== lastIndex
                   ? []
                   : [
                       <tr key={index * stepMs}>
-                        <th scope="row">{formatClock(index * stepMs)}</th>
-                        <td class="number">{formatCount(value)}</td>
-                        {other.length > 0 && <td class="number">{formatCount(other[index])}</td>}
+                        <th scope="row">{displayOffset(index * stepMs)}</th>
+                        <td class="number">{displayCount(value)}</td>
+                        {other.length > 0 && <td class="number">{displayCount(other[index])}</td>}
                       </tr>,
                     ],
               )}

@@ -8,11 +8,11 @@ import { UntrustedText } from '../components/components.tsx';
 import { TableCard } from '../components/grid.tsx';
 
 export function UnhealedFaults({ summary }: { summary: Summary }) {
-  const stuck = unhealedFaults(summary);
-  if (stuck.length === 0) return null;
+  const unhealed = unhealedFaults(summary);
+  if (unhealed.length === 0) return null;
   return (
     <ul class="troubles" aria-label="Still broken">
-      {stuck.map(({ text, commands }) => (
+      {unhealed.map(({ text, commands }) => (
         <li key={text} class="bad">
           <UntrustedText text={text} max={600} />
           <pre class="scroll">{commands.join('\n')}</pre>
@@ -22,7 +22,7 @@ export function UnhealedFaults({ summary }: { summary: Summary }) {
   );
 }
 
-export function ImpactOfRun({ summary: { faults, hosts = [] } }: { summary: Summary }) {
+export function RunImpact({ summary: { faults, hosts = [] } }: { summary: Summary }) {
   return (
     <>
       {faults !== undefined && (

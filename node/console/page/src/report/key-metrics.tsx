@@ -5,7 +5,7 @@ import { targetsText } from '../../../../results/summary/target-addresses.ts';
 import { UntrustedText } from '../components/components.tsx';
 import { displayText } from '../state/text.ts';
 
-export function Target({ addresses = [] }: { addresses: readonly string[] | undefined }) {
+export function TargetAddressList({ addresses = [] }: { addresses: readonly string[] | undefined }) {
   if (addresses.length === 0) return null;
   return (
     <p class="target">

@@ -35,10 +35,14 @@ const collator = new Intl.Collator('en', { numeric: true });
 export function sortNodes(rows: readonly NodeRow[], column: NodeColumn, isDescending: boolean): NodeRow[] {
   const sign = isDescending ? -1 : 1;
   return [...rows].sort((left, right) => {
-    const one = cellOf(left, column);
-    const other = cellOf(right, column);
-    if (one === null || other === null) return one === other ? collator.compare(left.name, right.name) : one === null ? 1 : -1;
-    const order = typeof one === 'number' && typeof other === 'number' ? one - other : collator.compare(String(one), String(other));
+    const leftValue = cellOf(left, column);
+    const rightValue = cellOf(right, column);
+    if (leftValue === null || rightValue === null)
+      return leftValue === rightValue ? collator.compare(left.name, right.name) : leftValue === null ? 1 : -1;
+    const order =
+      typeof leftValue === 'number' && typeof rightValue === 'number'
+        ? leftValue - rightValue
+        : collator.compare(String(leftValue), String(rightValue));
     return order === 0 ? collator.compare(left.name, right.name) : order * sign;
   });
 }
@@ -54,10 +58,10 @@ export const roleText = (node: Member): string => (node.isCoordinator ? 'coordin
 
 /** Returns the nodes that match every search word in their name, ID, role, state or labels. */
 export function findNodes(rows: readonly NodeRow[], search: string): readonly NodeRow[] {
-  const wanted = search.toLowerCase().split(/\s+/).filter(Boolean);
-  if (wanted.length === 0) return rows;
+  const searchWords = search.toLowerCase().split(/\s+/).filter(Boolean);
+  if (searchWords.length === 0) return rows;
   return rows.filter(({ name, node, role, isScout, state, labels, tainted, isCoordinator, isVoter }) => {
-    const all = [
+    const fields = [
       name,
       node,
       roleOf({ role, isScout }),
@@ -67,8 +71,8 @@ export function findNodes(rows: readonly NodeRow[], search: string): readonly No
       tainted.length > 0 ? 'tainted' : '',
       ...Object.values(labels),
     ];
-    const text = all.join('\n').toLowerCase();
-    return wanted.every((word) => text.includes(word));
+    const text = fields.join('\n').toLowerCase();
+    return searchWords.every((word) => text.includes(word));
   });
 }
 
@@ -91,7 +95,7 @@ export function sumsByLabel(rows: readonly NodeRow[], label: string): LabelSum[]
   for (const row of rows) {
     if (row.role !== 'load') continue;
     const value = row.labels[label] ?? '';
-    const old = sums.get(value) ?? {
+    const sum = sums.get(value) ?? {
       value,
       nodes: 0,
       lost: 0,
@@ -105,15 +109,15 @@ export function sumsByLabel(rows: readonly NodeRow[], label: string): LabelSum[]
     };
     sums.set(value, {
       value,
-      nodes: old.nodes + 1,
-      lost: old.lost + (row.state === 'lost' ? 1 : 0),
-      active: old.active + (row.active ?? 0),
-      started: old.started + (row.started ?? 0),
-      failed: old.failed + (row.failed ?? 0),
-      errors: old.errors + (row.errors ?? 0),
-      cores: old.cores + row.cores,
-      cpuCores: old.cpuCores + (row.cpuCores ?? 0),
-      tainted: old.tainted + (row.tainted.length > 0 ? 1 : 0),
+      nodes: sum.nodes + 1,
+      lost: sum.lost + (row.state === 'lost' ? 1 : 0),
+      active: sum.active + (row.active ?? 0),
+      started: sum.started + (row.started ?? 0),
+      failed: sum.failed + (row.failed ?? 0),
+      errors: sum.errors + (row.errors ?? 0),
+      cores: sum.cores + row.cores,
+      cpuCores: sum.cpuCores + (row.cpuCores ?? 0),
+      tainted: sum.tainted + (row.tainted.length > 0 ? 1 : 0),
     });
   }
   if (sums.size === 1 && sums.has('')) return [];

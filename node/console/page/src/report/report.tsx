@@ -10,15 +10,15 @@ import { artifactStateText, errorTable, eventTable, fileTable, loadTable, second
 import type { CategorySummary, Summary } from '../../../../results/schemas/summary-types.ts';
 import { keyMetrics } from '../../../../results/summary/key-metrics.ts';
 import { mainReasonOf } from '../../../../results/summary/main-reason.ts';
-import { formatDuration } from '../../../../stats/units.ts';
+import { formatElapsed } from '../../../../stats/units.ts';
 import type { RunRow } from '../../../protocol.ts';
 import { Card, Chip, type Tone, UntrustedText } from '../components/components.tsx';
 import { TableCard, TableView } from '../components/grid.tsx';
 import { SmallCurve } from '../components/small-curve.tsx';
 import { displayText } from '../state/text.ts';
-import { ImpactOfRun, UnhealedFaults } from './impact.tsx';
-import { KeyMetrics, Target } from './key-metrics.tsx';
-import { RequestsOfRun } from './requests.tsx';
+import { RunImpact, UnhealedFaults } from './impact.tsx';
+import { KeyMetrics, TargetAddressList } from './key-metrics.tsx';
+import { ReportRequests } from './requests.tsx';
 import { Thresholds } from './thresholds.tsx';
 
 export const outcomeTone: Readonly<Record<ReturnType<typeof outcomeOf<RunRow['verdict']>>, Tone>> = {
@@ -43,7 +43,7 @@ export function ReportView({
   const { run, verdict, load, errors, nodes, events, artifacts } = summary;
   const loadSection = loadTable(summary);
   const outcome = outcomeOf(verdict);
-  const first = mainReasonOf(summary);
+  const mainReason = mainReasonOf(summary);
   return (
     <article class="report" aria-label={`Report of run ${displayText(run.runId)}`}>
       <UnhealedFaults summary={summary} />
@@ -61,8 +61,8 @@ export function ReportView({
             </span>
           </div>
           <p class="time">
-            {formatDuration(run.durationMs)}
-            {isCutShort(run) && <small> of {formatDuration(run.plannedDurationMs)}</small>}
+            {formatElapsed(run.durationMs)}
+            {isCutShort(run) && <small> of {formatElapsed(run.plannedDurationMs)}</small>}
           </p>
           <p class="dim scenario">
             <UntrustedText text={run.scenario} max={60} /> · run <UntrustedText text={run.runId} max={24} />
@@ -71,7 +71,7 @@ export function ReportView({
           {download}
         </div>
         <div class="results">
-          <Target addresses={run.targets} />
+          <TargetAddressList addresses={run.targets} />
           <KeyMetrics metrics={keyMetrics(summary)} />
           <KeyMetrics metrics={secondaryMetrics(summary)} isSecondary />
         </div>
@@ -85,13 +85,13 @@ export function ReportView({
           ))}
         </ul>
       )}
-      {first.hint !== null && (
+      {mainReason.hint !== null && (
         <p class="notice calm">
-          <UntrustedText text={`${first.text}. What to do: ${first.hint}`} max={600} />
+          <UntrustedText text={`${mainReason.text}. What to do: ${mainReason.hint}`} max={600} />
         </p>
       )}
-      <ImpactOfRun summary={summary} />
-      <RequestsOfRun requests={summary.requests} />
+      <RunImpact summary={summary} />
+      <ReportRequests requests={summary.requests} />
       <div class="columns">
         <Card title="Load delivered" aside={<span class="dim">{loadSection.note}</span>}>
           <SmallCurve

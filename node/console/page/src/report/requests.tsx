@@ -1,14 +1,14 @@
 // The table of requests in the live view and in the report. A run whose endpoints make no requests has no such table.
 
 import { latencyText, requestTable } from '../../../../results/render/view/requests.ts';
-import { buildTable, NONE } from '../../../../results/render/view/table.ts';
+import { buildTable, EMPTY_CELL } from '../../../../results/render/view/table.ts';
 import { type DashboardView, RECENT_S, type Summary } from '../../../../results/schemas/summary-types.ts';
 import { formatCount, formatPercent, formatRate } from '../../../../stats/units.ts';
 import { TableCard } from '../components/grid.tsx';
 
-const ROWS_FIRST = 12;
+const INITIAL_ROWS = 12;
 
-export function RequestsNow({ requests = [] }: Pick<DashboardView, 'requests'>) {
+export function LiveRequests({ requests = [] }: Pick<DashboardView, 'requests'>) {
   const table = buildTable(requests, [
     { title: 'request', kind: 'text', cell: ({ name }) => name },
     { title: 'type', kind: 'text', isNote: true, cell: ({ type }) => type },
@@ -16,19 +16,19 @@ export function RequestsNow({ requests = [] }: Pick<DashboardView, 'requests'>) 
     {
       title: 'failed',
       cell: ({ ratePerS, failedPerS }) => ({
-        text: ratePerS === 0 ? NONE : formatPercent(Math.min(1, failedPerS / ratePerS)),
+        text: ratePerS === 0 ? EMPTY_CELL : formatPercent(Math.min(1, failedPerS / ratePerS)),
         tone: failedPerS > 0 ? 'bad' : undefined,
       }),
     },
     { title: 'p95', cell: ({ p95Ms }) => latencyText(p95Ms) },
   ]);
-  return <TableCard section={{ title: 'Requests', note: `last ${RECENT_S} s`, ...table }} id="requests" rowsFirst={ROWS_FIRST} />;
+  return <TableCard section={{ title: 'Requests', note: `last ${RECENT_S} s`, ...table }} id="requests" initialRows={INITIAL_ROWS} />;
 }
 
-export function RequestsOfRun({ requests }: Pick<Summary, 'requests'>) {
+export function ReportRequests({ requests }: Pick<Summary, 'requests'>) {
   if (requests === undefined) return null;
   return (
-    <TableCard section={requestTable(requests.rows)} id="requests" rowsFirst={ROWS_FIRST}>
+    <TableCard section={requestTable(requests.rows)} id="requests" initialRows={INITIAL_ROWS}>
       {requests.leftOut > 0 && <p class="dim">The "others" row holds {formatCount(requests.leftOut)} more names.</p>}
     </TableCard>
   );

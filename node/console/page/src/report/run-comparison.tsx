@@ -14,7 +14,7 @@ export function RunComparison({ runs: [older, newer] }: { runs: readonly [Stored
   const [first, second] = [older.summary, newer.summary];
   const warning = planWarning(first, second);
   const headers = { first: <RunLink id={older.id} />, second: <RunLink id={newer.id} /> };
-  const options = { toneLabels: TONE_LABELS, rowsFirst: Number.POSITIVE_INFINITY, numberLengthMax: 120 };
+  const options = { toneLabels: TONE_LABELS, initialRows: Number.POSITIVE_INFINITY, numberLengthMax: 120 };
   const metrics = metricComparison(first, second, true).map((section, index) =>
     index === 0 ? section : { ...section, title: `Metrics: ${section.title}` },
   );

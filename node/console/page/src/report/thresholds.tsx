@@ -5,7 +5,7 @@ import { observedText, THRESHOLD_STATES } from '../../../../results/render/view/
 import type { ThresholdResult } from '../../../../results/schemas/summary-types.ts';
 import { formatValue } from '../../../../stats/units.ts';
 import { Bar, Card, Chip, type Tone, UntrustedText } from '../components/components.tsx';
-import { formatShare, NONE } from '../state/text.ts';
+import { displayPercent, NONE } from '../state/text.ts';
 
 const isLowerLimit = (expression: string): boolean => expression.includes('>');
 
@@ -63,7 +63,7 @@ export function Thresholds({ thresholds, when = 'now', isForming = false, isComp
                   {threshold.why ?? `${when} ${measured}`} · limit {formatValue(limit, unit)}
                   {abortOnFail ? ' · ends the run' : ''}
                 </span>
-                <span>{margin === null ? '' : `${formatShare(Math.abs(margin))} ${margin >= 0 ? 'margin' : 'over'}`}</span>
+                <span>{margin === null ? '' : `${displayPercent(Math.abs(margin))} ${margin >= 0 ? 'margin' : 'over'}`}</span>
               </div>
             </li>
           );

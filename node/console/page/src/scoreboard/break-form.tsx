@@ -12,46 +12,46 @@ import { api } from '../state/api.ts';
 const INITIAL_VALUES = { type: '', options: '', for: '30s', where: '', pick: '' };
 type FormValues = typeof INITIAL_VALUES;
 
-const given = (text: string): string | undefined => text.trim() || undefined;
+const nonEmpty = (text: string): string | undefined => text.trim() || undefined;
 
 /** Returns null if the labels are malformed, because ignoring them would affect unintended hosts. */
 function toRequest(values: FormValues, { type, isMoment, isPlaced }: FaultTypeRow): BreakRequest | null {
-  const what = { fault: type, options: given(values.options), for: isMoment ? undefined : given(values.for) };
-  if (isPlaced) return what;
-  const pairs = given(values.where)
+  const request = { fault: type, options: nonEmpty(values.options), for: isMoment ? undefined : nonEmpty(values.for) };
+  if (isPlaced) return request;
+  const pairs = nonEmpty(values.where)
     ?.split(',')
-    .map((pair) => pair.split('=').map(given));
+    .map((pair) => pair.split('=').map(nonEmpty));
   if (pairs?.some((pair) => pair.length !== 2 || pair.includes(undefined))) return null;
-  return { ...what, where: pairs && Object.fromEntries(pairs), pick: given(values.pick) };
+  return { ...request, where: pairs && Object.fromEntries(pairs), pick: nonEmpty(values.pick) };
 }
 
-export function BreakButton({ isPossible, onBreak }: { isPossible: boolean; onBreak: (request: BreakRequest) => void }) {
+export function BreakButton({ isEnabled, onBreak }: { isEnabled: boolean; onBreak: (request: BreakRequest) => void }) {
   const [isOpen, setOpen] = useState(false);
   const [values, setValues] = useState(INITIAL_VALUES);
   return (
     <>
-      <button type="button" class="danger" disabled={!isPossible} title="quilt-swarm break" onClick={() => setOpen(true)}>
+      <button type="button" class="danger" disabled={!isEnabled} title="quilt-swarm break" onClick={() => setOpen(true)}>
         Break…
       </button>
-      {isOpen && <BreakForm typed={values} onTyped={setValues} onBreak={onBreak} onClose={() => setOpen(false)} />}
+      {isOpen && <BreakForm values={values} onValues={setValues} onBreak={onBreak} onClose={() => setOpen(false)} />}
     </>
   );
 }
 
 interface BreakFormProps {
-  readonly typed: FormValues;
-  readonly onTyped: (values: FormValues) => void;
+  readonly values: FormValues;
+  readonly onValues: (values: FormValues) => void;
   readonly onBreak: (request: BreakRequest) => void;
   readonly onClose: () => void;
 }
 
-function BreakForm({ typed: values, onTyped, onBreak, onClose }: BreakFormProps) {
+function BreakForm({ values, onValues, onBreak, onClose }: BreakFormProps) {
   const [types, setTypes] = useState<readonly FaultTypeRow[]>([]);
   const [error, setError] = useState<unknown>(null);
   useEffect(() => void api.faultTypes().then(setTypes, setError), []);
   const typeOf = (name: string) => types.find(({ type }) => type === name);
-  const chosen = typeOf(values.type);
-  const request = chosen === undefined ? null : toRequest(values, chosen);
+  const selectedType = typeOf(values.type);
+  const request = selectedType === undefined ? null : toRequest(values, selectedType);
   const field = (name: keyof FormValues, title: string, placeholder = '') => (
     <label>
       {title}
@@ -61,13 +61,13 @@ function BreakForm({ typed: values, onTyped, onBreak, onClose }: BreakFormProps)
         spellcheck={false}
         placeholder={placeholder}
         value={values[name]}
-        onInput={(event) => onTyped({ ...values, [name]: event.currentTarget.value })}
+        onInput={(event) => onValues({ ...values, [name]: event.currentTarget.value })}
       />
     </label>
   );
   const options = (needsScout: boolean) =>
     types
-      .filter((each) => each.needsScout === needsScout)
+      .filter((row) => row.needsScout === needsScout)
       .map(({ type }) => (
         <option key={type} value={type}>
           {type}
@@ -76,12 +76,12 @@ function BreakForm({ typed: values, onTyped, onBreak, onClose }: BreakFormProps)
   return (
     <ConfirmDialog
       title="Inject a fault now?"
-      yes="Inject"
-      no="Cancel"
+      confirmLabel="Inject"
+      cancelLabel="Cancel"
       tone="danger solid"
       command={request && shellJoin(...breakArgv(request))}
-      isPossible={request !== null}
-      onYes={() => request && onBreak(request)}
+      canConfirm={request !== null}
+      onConfirm={() => request && onBreak(request)}
       onClose={onClose}
     >
       <div class="values-form break-form">
@@ -89,28 +89,28 @@ function BreakForm({ typed: values, onTyped, onBreak, onClose }: BreakFormProps)
           Fault type
           <select
             value={values.type}
-            onChange={({ currentTarget: { value } }) => onTyped({ ...values, type: value, options: typeOf(value)?.example ?? '' })}
+            onChange={({ currentTarget: { value } }) => onValues({ ...values, type: value, options: typeOf(value)?.example ?? '' })}
           >
             <option value="">select a type</option>
             <optgroup label="Virtual users and the swarm">{options(false)}</optgroup>
             <optgroup label="Hosts with a scout">{options(true)}</optgroup>
           </select>
         </label>
-        {chosen !== undefined && (
+        {selectedType !== undefined && (
           <>
-            <span class="wide-field">{chosen.summary}</span>
+            <span class="wide-field">{selectedType.summary}</span>
             <div class="wide-field">{field('options', 'Options, as in a scenario')}</div>
-            {!chosen.isMoment && field('for', 'Duration')}
-            {!chosen.isPlaced && field('where', 'Host labels', 'e.g. role=media')}
-            {!chosen.isPlaced && field('pick', 'Number of hosts', 'one, all, 2, 50%')}
+            {!selectedType.isMoment && field('for', 'Duration')}
+            {!selectedType.isPlaced && field('where', 'Host labels', 'e.g. role=media')}
+            {!selectedType.isPlaced && field('pick', 'Number of hosts', 'one, all, 2, 50%')}
           </>
         )}
       </div>
-      {chosen !== undefined && request === null && <p class="bad">Write labels as role=media, zone=b</p>}
+      {selectedType !== undefined && request === null && <p class="bad">Write labels as role=media, zone=b</p>}
       {error !== null && <ErrorNotice error={error} />}
       <p class="dim">
         The steady state is not checked first.{' '}
-        {chosen?.isMoment ? 'This fault is instantaneous and cannot be undone.' : 'The fault heals automatically after its duration.'}
+        {selectedType?.isMoment ? 'This fault is instantaneous and cannot be undone.' : 'The fault heals automatically after its duration.'}
       </p>
     </ConfirmDialog>
   );

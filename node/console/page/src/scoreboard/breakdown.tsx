@@ -3,7 +3,7 @@
 import type { LiveState } from '../../../protocol.ts';
 import { Card, UntrustedText } from '../components/components.tsx';
 import { type LabelSum, sumsByLabel } from '../report/node-rows.ts';
-import { displayText, formatCount, formatMs, formatShare } from '../state/text.ts';
+import { displayCount, displayMs, displayPercent, displayText } from '../state/text.ts';
 
 const labels = [
   ['vendor', 'Provider'],
@@ -14,15 +14,15 @@ const LATENCIES_MAX = 2;
 /** The label value that latencies use for nodes without the label (node/results/aggregate/locations.ts). */
 const NO_LABEL = 'none';
 
-const counts: ReadonlyArray<readonly [name: string, of: (sum: LabelSum) => string, tone: (sum: LabelSum) => string]> = [
-  ['Nodes', ({ nodes }) => formatCount(nodes), () => ''],
-  ['Lost', ({ lost }) => formatCount(lost), ({ lost }) => (lost > 0 ? 'bad' : '')],
-  ['Active', ({ active }) => formatCount(active), () => ''],
-  ['Started', ({ started }) => formatCount(started), () => ''],
-  ['Failed', ({ failed }) => formatCount(failed), ({ failed }) => (failed > 0 ? 'bad' : '')],
-  ['Errors', ({ errors }) => formatCount(errors), ({ errors }) => (errors > 0 ? 'bad' : '')],
-  ['CPU', ({ cores, cpuCores }) => formatShare(cores === 0 ? null : cpuCores / cores), () => ''],
-  ['Tainted', ({ tainted }) => formatCount(tainted), ({ tainted }) => (tainted > 0 ? 'warn' : '')],
+const countColumns: ReadonlyArray<readonly [name: string, of: (sum: LabelSum) => string, tone: (sum: LabelSum) => string]> = [
+  ['Nodes', ({ nodes }) => displayCount(nodes), () => ''],
+  ['Lost', ({ lost }) => displayCount(lost), ({ lost }) => (lost > 0 ? 'bad' : '')],
+  ['Active', ({ active }) => displayCount(active), () => ''],
+  ['Started', ({ started }) => displayCount(started), () => ''],
+  ['Failed', ({ failed }) => displayCount(failed), ({ failed }) => (failed > 0 ? 'bad' : '')],
+  ['Errors', ({ errors }) => displayCount(errors), ({ errors }) => (errors > 0 ? 'bad' : '')],
+  ['CPU', ({ cores, cpuCores }) => displayPercent(cores === 0 ? null : cpuCores / cores), () => ''],
+  ['Tainted', ({ tainted }) => displayCount(tainted), ({ tainted }) => (tainted > 0 ? 'warn' : '')],
 ];
 
 export function LocationBreakdown({ live: { nodes, latencyByPlace } }: { live: LiveState }) {
@@ -50,9 +50,9 @@ function LocationTable(props: { name: string; sums: readonly LabelSum[]; latenci
         <thead>
           <tr>
             <th scope="col">{name}</th>
-            {counts.map(([count]) => (
-              <th scope="col" class="number" key={count}>
-                {count}
+            {countColumns.map(([title]) => (
+              <th scope="col" class="number" key={title}>
+                {title}
               </th>
             ))}
             {metrics.map((metric) => (
@@ -66,14 +66,14 @@ function LocationTable(props: { name: string; sums: readonly LabelSum[]; latenci
           {sums.map((sum) => (
             <tr key={sum.value}>
               <th scope="row">{sum.value === '' ? <span class="dim">none</span> : <UntrustedText text={sum.value} max={28} />}</th>
-              {counts.map(([count, of, tone]) => (
-                <td class={`number ${tone(sum)}`} key={count}>
-                  {of(sum)}
+              {countColumns.map(([title, format, tone]) => (
+                <td class={`number ${tone(sum)}`} key={title}>
+                  {format(sum)}
                 </td>
               ))}
               {metrics.map((metric) => (
                 <td class="number" key={metric}>
-                  {formatMs(p95(sum.value, metric))}
+                  {displayMs(p95(sum.value, metric))}
                 </td>
               ))}
             </tr>

@@ -4,7 +4,7 @@
 import { useState } from 'preact/hooks';
 import type { EventRow, LiveState, NodeRow } from '../../../protocol.ts';
 import { Thresholds } from '../report/thresholds.tsx';
-import { formatClock } from '../state/text.ts';
+import { displayOffset } from '../state/text.ts';
 import { LocationBreakdown } from './breakdown.tsx';
 import { EventList } from './event-list.tsx';
 import { NodeTable } from './node-table.tsx';
@@ -42,7 +42,7 @@ export function LastLiveView(props: { live: LiveState; events: readonly EventRow
   const [isOpen, setOpen] = useState(false);
   return (
     <details class="last-seen" onToggle={(event) => setOpen(event.currentTarget.open)}>
-      <summary>Last live view, at {formatClock(live.sinceT0Ms ?? live.board.elapsedMs)} into the run</summary>
+      <summary>Last live view, at {displayOffset(live.sinceT0Ms ?? live.board.elapsedMs)} into the run</summary>
       {isOpen && (
         <>
           <Overview live={live} isOver />

@@ -4,14 +4,14 @@ import { useState } from 'preact/hooks';
 import type { EventRow } from '../../../protocol.ts';
 import { Card, UntrustedText } from '../components/components.tsx';
 import { kindNames } from '../state/annotations.ts';
-import { formatClock } from '../state/text.ts';
+import { displayOffset } from '../state/text.ts';
 
 const INITIAL_ROWS = 100;
 
 export function EventList({ events }: { events: readonly EventRow[] }) {
-  const [isAll, setAll] = useState(false);
-  const newest = [...events].reverse();
-  const rows = isAll ? newest : newest.slice(0, INITIAL_ROWS);
+  const [showsAll, setShowsAll] = useState(false);
+  const newestFirst = [...events].reverse();
+  const rows = showsAll ? newestFirst : newestFirst.slice(0, INITIAL_ROWS);
   return (
     <Card title="Events">
       {events.length === 0 ? (
@@ -19,17 +19,17 @@ export function EventList({ events }: { events: readonly EventRow[] }) {
       ) : (
         <ol class="events scroll tall" tabIndex={0} aria-label="Events, newest first">
           {rows.map(({ atMs, level, text, kind }, index) => (
-            <li key={newest.length - index} class={level}>
-              <time>{formatClock(atMs)}</time>
+            <li key={newestFirst.length - index} class={level}>
+              <time>{displayOffset(atMs)}</time>
               <span class={`event-kind ${kind === undefined ? '' : `mark-${kind}`}`}>{kind === undefined ? level : kindNames[kind]}</span>
               <UntrustedText text={text} max={240} />
             </li>
           ))}
         </ol>
       )}
-      {newest.length > rows.length && (
-        <button type="button" class="link" onClick={() => setAll(true)}>
-          Show all {newest.length}
+      {newestFirst.length > rows.length && (
+        <button type="button" class="link" onClick={() => setShowsAll(true)}>
+          Show all {newestFirst.length}
         </button>
       )}
     </Card>

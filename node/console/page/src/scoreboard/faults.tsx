@@ -9,7 +9,7 @@ import { shellJoin } from '../../../../base/shell-quote.ts';
 import type { FaultRow, LiveState } from '../../../protocol.ts';
 import { Card, Chip, CommandLine, ErrorNotice, type Tone, UntrustedText } from '../components/components.tsx';
 import { ConfirmDialog } from '../components/confirm-dialog.tsx';
-import { displayText, formatClock, NONE } from '../state/text.ts';
+import { displayOffset, displayText, NONE } from '../state/text.ts';
 import { useRunCommands } from './run-controls.tsx';
 
 const STATES: Readonly<Record<FaultRow['state'], readonly [word: string, tone: Tone]>> = {
@@ -24,17 +24,17 @@ const STATES: Readonly<Record<FaultRow['state'], readonly [word: string, tone: T
   unconfirmed: ['unconfirmed', 'warn'],
 };
 
-const isOpen = ({ hosts }: FaultRow): boolean => hosts.some(({ state }) => state === 'cued' || state === 'applied');
+const isActive = ({ hosts }: FaultRow): boolean => hosts.some(({ state }) => state === 'cued' || state === 'applied');
 const describeFault = ({ text, forMs }: FaultRow): string => (forMs === 0 ? text : `${text}, for ${formatDuration(forMs)}`);
 
 export function LiveFaults({ live, runId, canSteer }: { live: LiveState; runId: string; canSteer: boolean }) {
   const { faults = [], board } = live;
-  const { done, error, isBusy, give } = useRunCommands(runId);
+  const { commandLines, error, isBusy, give } = useRunCommands(runId);
   const [confirming, setConfirming] = useState<FaultRow | null>(null);
   if (faults.length === 0) return null;
   const actionOf = (fault: FaultRow) => {
     const { name } = fault;
-    if (isOpen(fault))
+    if (isActive(fault))
       return (
         <button type="button" aria-label={`Heal ${displayText(name)}`} onClick={() => void give([{ order: 'heal', fault: name }])}>
           Heal
@@ -55,7 +55,7 @@ export function LiveFaults({ live, runId, canSteer }: { live: LiveState; runId: 
   const healAll = (
     <button
       type="button"
-      class={faults.some(isOpen) ? 'primary' : ''}
+      class={faults.some(isActive) ? 'primary' : ''}
       title="quilt-swarm heal"
       onClick={() => void give([{ order: 'heal' }])}
     >
@@ -64,7 +64,7 @@ export function LiveFaults({ live, runId, canSteer }: { live: LiveState; runId: 
   );
   return (
     <Card title="Faults" id="live-faults" class="faults" aside={canSteer && healAll}>
-      <Stuck faults={faults} />
+      <StuckFaults faults={faults} />
       <ul class="timetable" aria-label="Fault schedule">
         {faults.map((fault) => (
           <Row key={fault.id} fault={fault}>
@@ -73,7 +73,7 @@ export function LiveFaults({ live, runId, canSteer }: { live: LiveState; runId: 
         ))}
       </ul>
       <div aria-live="polite">
-        {done.map((command) => (
+        {commandLines.map((command) => (
           <CommandLine key={command} command={command} />
         ))}
       </div>
@@ -81,11 +81,11 @@ export function LiveFaults({ live, runId, canSteer }: { live: LiveState; runId: 
       {confirming !== null && (
         <ConfirmDialog
           title={`Inject ${displayText(confirming.name, 64)} now?`}
-          yes="Inject"
-          no="Cancel"
+          confirmLabel="Inject"
+          cancelLabel="Cancel"
           tone="danger solid"
           command={shellJoin('quilt-swarm', 'break', confirming.name)}
-          onYes={() => void give([{ order: 'break', fault: confirming.name }])}
+          onConfirm={() => void give([{ order: 'break', fault: confirming.name }])}
           onClose={() => setConfirming(null)}
         >
           <p>
@@ -98,7 +98,7 @@ export function LiveFaults({ live, runId, canSteer }: { live: LiveState; runId: 
   );
 }
 
-function Stuck({ faults }: { faults: readonly FaultRow[] }) {
+function StuckFaults({ faults }: { faults: readonly FaultRow[] }) {
   return faults.flatMap(({ id, name, hosts }) =>
     hosts
       .filter(({ state }) => state === 'stuck')
@@ -116,17 +116,17 @@ function Stuck({ faults }: { faults: readonly FaultRow[] }) {
 
 function Row({ fault, children }: { fault: FaultRow; children: ComponentChildren }) {
   const { name, atMs, state, isByHand, round, when, where, hosts, hostsLeftOut, isSteady, why } = fault;
-  const [word, tone] = STATES[state];
-  const occasion = isByHand ? 'manual' : round === null ? when : `${when}, round ${round}`;
+  const [label, tone] = STATES[state];
+  const trigger = isByHand ? 'manual' : round === null ? when : `${when}, round ${round}`;
   // The state chip already covers hosts that have healed.
   const unhealed = hosts.filter((host) => host.state !== 'healed');
-  const on =
+  const hostList =
     hosts.length === 0 ? where : `${hosts.map((host) => host.name).join(', ')}${hostsLeftOut > 0 ? ` and ${hostsLeftOut} more` : ''}`;
   return (
     <li>
-      <time class="dim">{atMs === null ? NONE : formatClock(atMs)}</time>
+      <time class="dim">{atMs === null ? NONE : displayOffset(atMs)}</time>
       <span>
-        <Chip tone={tone}>{word}</Chip>
+        <Chip tone={tone}>{label}</Chip>
       </span>
       <div class="what">
         <span>
@@ -135,7 +135,7 @@ function Row({ fault, children }: { fault: FaultRow; children: ComponentChildren
           </strong>{' '}
           <UntrustedText text={describeFault(fault)} />{' '}
           <span class="dim">
-            <UntrustedText text={`· ${occasion}, on ${on}${isSteady === true ? ' · steady again' : ''}`} />
+            <UntrustedText text={`· ${trigger}, on ${hostList}${isSteady === true ? ' · steady again' : ''}`} />
           </span>
         </span>
         {why !== '' && (

@@ -23,21 +23,21 @@ export function LogView({ node: { node, name }, isOver, onClose }: { node: NodeR
   }, [node]);
   useEffect(() => {
     if (isOver) return;
-    let isWanted = true;
+    let isCurrent = true;
     const poll = (): void => {
       api.log(node).then(
         (tail) => {
-          if (!isWanted) return;
+          if (!isCurrent) return;
           setLines(tail.lines);
           setError(null);
         },
-        (problem: unknown) => isWanted && setError(problem),
+        (problem: unknown) => isCurrent && setError(problem),
       );
     };
     poll();
     const stop = every(POLL_MS, poll);
     return () => {
-      isWanted = false;
+      isCurrent = false;
       stop();
     };
   }, [node, isOver]);

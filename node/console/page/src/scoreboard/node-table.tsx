@@ -5,7 +5,7 @@ import { useMemo, useRef, useState } from 'preact/hooks';
 import type { NodeRow } from '../../../protocol.ts';
 import { Card, Chip, type Tone, UntrustedText } from '../components/components.tsx';
 import { findNodes, type NodeColumn, nodeCpuUsage, roleText, sortNodes } from '../report/node-rows.ts';
-import { displayText, formatBytes, formatCount, formatMs, formatShare, truncateText } from '../state/text.ts';
+import { displayBytes, displayCount, displayMs, displayPercent, displayText, truncateText } from '../state/text.ts';
 
 const ROW_PX = 32;
 const VIEWPORT_PX = 420;
@@ -33,7 +33,7 @@ const CPU_USAGE_HIGH = 0.8;
 const LATENESS_HIGH_MS = 20;
 const AGE_HIGH_MS = 5000;
 
-const high = (value: number | null, limit: number): string => (value !== null && value > limit ? 'warn' : '');
+const warnIfAbove = (value: number | null, limit: number): string => (value !== null && value > limit ? 'warn' : '');
 
 interface RowProps {
   readonly row: NodeRow;
@@ -56,22 +56,22 @@ function Row({ row, index, hasShards, onLog }: RowProps) {
         <Chip tone={stateTone[row.state]}>{row.state}</Chip>
       </td>
       <td
-        class={`number ${high(cpu, CPU_USAGE_HIGH)}`}
+        class={`number ${warnIfAbove(cpu, CPU_USAGE_HIGH)}`}
         title={row.cpuCores === null ? '' : `${row.cpuCores.toFixed(2)} of ${row.cores} cores`}
       >
-        {formatShare(cpu)}
+        {displayPercent(cpu)}
       </td>
-      <td class="number">{formatBytes(row.memoryMb === null ? null : row.memoryMb * 1e6)}</td>
-      <td class={`number ${high(row.latenessMs, LATENESS_HIGH_MS)}`}>{formatMs(row.latenessMs)}</td>
-      <td class={`number ${high(row.loopDelayMs, LATENESS_HIGH_MS)}`}>{formatMs(row.loopDelayMs)}</td>
-      {hasShards && <td class="number">{formatCount(row.shards)}</td>}
-      <td class="number">{formatCount(row.active)}</td>
-      <td class={`number ${(row.failed ?? 0) > 0 ? 'bad' : ''}`}>{formatCount(row.failed)}</td>
-      <td class={`number ${(row.errors ?? 0) > 0 ? 'bad' : ''}`}>{formatCount(row.errors)}</td>
+      <td class="number">{displayBytes(row.memoryMb === null ? null : row.memoryMb * 1e6)}</td>
+      <td class={`number ${warnIfAbove(row.latenessMs, LATENESS_HIGH_MS)}`}>{displayMs(row.latenessMs)}</td>
+      <td class={`number ${warnIfAbove(row.loopDelayMs, LATENESS_HIGH_MS)}`}>{displayMs(row.loopDelayMs)}</td>
+      {hasShards && <td class="number">{displayCount(row.shards)}</td>}
+      <td class="number">{displayCount(row.active)}</td>
+      <td class={`number ${(row.failed ?? 0) > 0 ? 'bad' : ''}`}>{displayCount(row.failed)}</td>
+      <td class={`number ${(row.errors ?? 0) > 0 ? 'bad' : ''}`}>{displayCount(row.errors)}</td>
       <td class={`number ${row.tainted.length > 0 ? 'warn' : ''}`}>
         {row.tainted.length === 0 ? '–' : <UntrustedText text={row.tainted.join(', ')} max={18} />}
       </td>
-      <td class={`number ${row.state === 'live' ? high(row.ageMs, AGE_HIGH_MS) : ''}`}>{formatMs(row.ageMs)}</td>
+      <td class={`number ${row.state === 'live' ? warnIfAbove(row.ageMs, AGE_HIGH_MS) : ''}`}>{displayMs(row.ageMs)}</td>
     </tr>
   );
 }
@@ -101,12 +101,12 @@ export function NodeTable({ nodes, hasShards, onLog }: NodeTableProps) {
   const first = Math.max(0, Math.min(firstVisible, rows.length - 1) - OVERSCAN_ROWS);
   const last = Math.min(rows.length, firstVisible + Math.ceil(VIEWPORT_PX / ROW_PX) + OVERSCAN_ROWS);
   const onScroll = (): void => {
-    const at = Math.floor((container.current?.scrollTop ?? 0) / ROW_PX);
+    const topRow = Math.floor((container.current?.scrollTop ?? 0) / ROW_PX);
     // Advance in steps of three rows, to avoid re-rendering on every scroll event.
-    setFirstVisible(at - (at % 3));
+    setFirstVisible(topRow - (topRow % 3));
   };
   const sortBy = (column: NodeColumn, isNumber: boolean): void =>
-    setSort((old) => ({ column, isDescending: old.column === column ? !old.isDescending : isNumber }));
+    setSort((previous) => ({ column, isDescending: previous.column === column ? !previous.isDescending : isNumber }));
   const aside = (
     <label class="choice">
       <span>Find</span>

@@ -9,26 +9,26 @@ import { leaveRun, type PageModel } from '../state/model.ts';
 
 export function OtherRun({ started, replacedRun, session }: Pick<PageModel, 'started' | 'replacedRun' | 'session'>) {
   const [error, setError] = useState<unknown>(null);
-  const beside = session?.canStart === true ? started?.beside : undefined;
-  if (beside === undefined && replacedRun === null) return null;
+  const otherRun = session?.canStart === true ? started?.beside : undefined;
+  if (otherRun === undefined && replacedRun === null) return null;
   const watch = (run: WatchRequest['run']): void => {
     setError(null);
     api.watch(run).then(leaveRun, setError);
   };
   return (
     <div class="notice warn other-run" role="alert">
-      {beside === undefined ? (
+      {otherRun === undefined ? (
         <p>
           The page switched to another run. It previously showed <UntrustedText text={replacedRun?.scenario ?? ''} max={60} />, run{' '}
           <UntrustedText text={replacedRun?.runId ?? ''} max={24} />.
         </p>
       ) : (
         <p>
-          {beside.isOwn
+          {otherRun.isOwn
             ? 'This run was started elsewhere in the same folder. The run that this console started is still active:'
             : 'A newer run is active, started elsewhere in the same folder:'}{' '}
-          <UntrustedText text={beside.run} max={60} />{' '}
-          <button type="button" onClick={() => watch(beside.isOwn ? 'own' : 'newest')}>
+          <UntrustedText text={otherRun.run} max={60} />{' '}
+          <button type="button" onClick={() => watch(otherRun.isOwn ? 'own' : 'newest')}>
             Show it
           </button>
         </p>

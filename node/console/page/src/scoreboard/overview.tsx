@@ -4,10 +4,10 @@ import type { DashboardView } from '../../../../results/schemas/summary-types.ts
 import { liveKeyMetrics } from '../../../../results/summary/key-metrics.ts';
 import type { LiveState } from '../../../protocol.ts';
 import { Bar, Card, Chip, type Tone, UntrustedText } from '../components/components.tsx';
-import { KeyMetrics, Target } from '../report/key-metrics.tsx';
+import { KeyMetrics, TargetAddressList } from '../report/key-metrics.tsx';
 import { loadKey } from '../state/history.ts';
 import { history } from '../state/model.ts';
-import { displayText, formatClock, formatCount, formatMs, formatUsd } from '../state/text.ts';
+import { displayCount, displayMs, displayOffset, displayText, displayUsd } from '../state/text.ts';
 import { ALL_GROUPS_CHOICE, selectedFactor } from './scaling.ts';
 
 const phaseTone: Readonly<Record<DashboardView['phase'], Tone>> = {
@@ -18,13 +18,13 @@ const phaseTone: Readonly<Record<DashboardView['phase'], Tone>> = {
   sealed: 'good',
 };
 
-function Stat({ name, value, of, tone }: { name: string; value: string; of?: string; tone?: Tone | undefined }) {
+function Stat({ name, value, detail, tone }: { name: string; value: string; detail?: string; tone?: Tone | undefined }) {
   return (
     <div class="figure">
       <dt>{name}</dt>
       <dd class={tone ?? ''}>
         {value}
-        {of !== undefined && <small> {of}</small>}
+        {detail !== undefined && <small> {detail}</small>}
       </dd>
     </div>
   );
@@ -33,9 +33,9 @@ function Stat({ name, value, of, tone }: { name: string; value: string; of?: str
 export function Overview({ live, isOver }: { live: LiveState; isOver: boolean }) {
   const { board, term, coordinator, factors, isOneMachine } = live;
   const errors = board.groups.reduce((sum, { errorsPerS }) => sum + errorsPerS, 0);
-  const isShort = board.phase === 'running' && board.endpointsActive < board.endpointsPlanned * 0.95;
+  const isBelowPlan = board.phase === 'running' && board.endpointsActive < board.endpointsPlanned * 0.95;
   // The planned duration counts from the start of the load.
-  const hasBegun = live.sinceT0Ms !== null;
+  const hasLoadStarted = live.sinceT0Ms !== null;
   const progress = board.totalMs === null || board.totalMs === 0 ? 0 : board.elapsedMs / board.totalMs;
   return (
     <section class="card overview" aria-labelledby="now-title">
@@ -45,17 +45,17 @@ export function Overview({ live, isOver }: { live: LiveState; isOver: boolean })
       <div class="clock">
         <div class="clock-head">
           <Chip tone={isOver ? 'good' : phaseTone[board.phase]}>{isOver ? 'over' : board.phase}</Chip>
-          {scaled(factors).map((text) => (
+          {scaleLabels(factors).map((text) => (
             <Chip key={text} tone="warn">
               {text}
             </Chip>
           ))}
         </div>
         <p class="time" role="timer">
-          {formatClock(live.sinceT0Ms ?? board.elapsedMs)}
-          <small>{hasBegun ? ` / ${formatClock(board.totalMs)}` : ' since startup'}</small>
+          {displayOffset(live.sinceT0Ms ?? board.elapsedMs)}
+          <small>{hasLoadStarted ? ` / ${displayOffset(board.totalMs)}` : ' since startup'}</small>
         </p>
-        {hasBegun && <Bar share={progress} label={`${Math.round(progress * 100)} % of the planned time`} />}
+        {hasLoadStarted && <Bar share={progress} label={`${Math.round(progress * 100)} % of the planned time`} />}
         <p class="dim scenario">
           <UntrustedText text={board.scenario} max={60} />
           {live.runId !== null && (
@@ -67,26 +67,26 @@ export function Overview({ live, isOver }: { live: LiveState; isOver: boolean })
         </p>
       </div>
       <div class="results">
-        <Target addresses={board.targets} />
+        <TargetAddressList addresses={board.targets} />
         <KeyMetrics metrics={liveKeyMetrics(board)} />
         <dl class="figures secondary">
           <Stat
             name="Virtual users"
-            value={formatCount(board.endpointsActive)}
-            of={`of ${formatCount(board.endpointsPlanned)} planned`}
-            tone={isShort ? 'warn' : undefined}
+            value={displayCount(board.endpointsActive)}
+            detail={`of ${displayCount(board.endpointsPlanned)} planned`}
+            tone={isBelowPlan ? 'warn' : undefined}
           />
           <Stat
             name="Nodes"
-            value={formatCount(board.nodesLive)}
-            of={`of ${formatCount(board.nodesExpected)}`}
+            value={displayCount(board.nodesLive)}
+            detail={`of ${displayCount(board.nodesExpected)}`}
             tone={board.nodesLive < board.nodesExpected && !isOver ? 'warn' : undefined}
           />
-          <Stat name="Errors" value={formatCount(errors)} of="per second" tone={errors > 0 ? 'bad' : undefined} />
+          <Stat name="Errors" value={displayCount(errors)} detail="per second" tone={errors > 0 ? 'bad' : undefined} />
           {/* A single machine has no other node to take over, and creates no cloud instances. */}
-          {!isOneMachine && <Stat name="Coordinator" value={displayText(coordinator ?? '–')} of={`term ${term}${votersText(board)}`} />}
+          {!isOneMachine && <Stat name="Coordinator" value={displayText(coordinator ?? '–')} detail={`term ${term}${votersText(board)}`} />}
           {(!isOneMachine || board.spending !== null) && (
-            <Stat name="Cost so far" value={formatUsd(board.spending?.usd)} {...costOf(board.spending)} />
+            <Stat name="Cost so far" value={displayUsd(board.spending?.usd)} {...costOf(board.spending)} />
           )}
         </dl>
       </div>
@@ -100,24 +100,24 @@ const votersText = ({ voters }: DashboardView): string =>
 const SCALED_SHOWN = 4;
 
 /** Returns the active scale factors, overall or by group. The dashboard's note has only the latest one. */
-function scaled(factors: LiveState['factors']): string[] {
-  const all = selectedFactor(factors, ALL_GROUPS_CHOICE);
-  if (all !== null) return all === 1 ? [] : [`load ×${formatCount(all)}`];
+function scaleLabels(factors: LiveState['factors']): string[] {
+  const commonFactor = selectedFactor(factors, ALL_GROUPS_CHOICE);
+  if (commonFactor !== null) return commonFactor === 1 ? [] : [`load ×${displayCount(commonFactor)}`];
   return factors
     .filter(({ factor }) => factor !== 1)
     .slice(0, SCALED_SHOWN)
-    .map(({ group, factor }) => `${displayText(group)} ×${formatCount(factor)}`);
+    .map(({ group, factor }) => `${displayText(group)} ×${displayCount(factor)}`);
 }
 
-function costOf(spending: DashboardView['spending']): { of: string; tone?: Tone } {
-  if (spending === null) return { of: 'no prices known' };
+function costOf(spending: DashboardView['spending']): { detail: string; tone?: Tone } {
+  if (spending === null) return { detail: 'no prices known' };
   const { usd, usdPerHour, limitUsd, usdAtEnd } = spending;
   // Projected at the current hourly cost until all instances have shut down.
-  const end = usdAtEnd === undefined ? [] : [`${formatUsd(usdAtEnd)} at the end`];
-  const limit = limitUsd === null ? [] : [`limit ${formatUsd(limitUsd)}`];
-  const of = [...end, `${formatUsd(usdPerHour)}/h`, ...limit].join(' · ');
-  if (limitUsd === null || Math.max(usd, usdAtEnd ?? 0) <= limitUsd * 0.8) return { of };
-  return { of, tone: usd >= limitUsd ? 'bad' : 'warn' };
+  const end = usdAtEnd === undefined ? [] : [`${displayUsd(usdAtEnd)} at the end`];
+  const limit = limitUsd === null ? [] : [`limit ${displayUsd(limitUsd)}`];
+  const detail = [...end, `${displayUsd(usdPerHour)}/h`, ...limit].join(' · ');
+  if (limitUsd === null || Math.max(usd, usdAtEnd ?? 0) <= limitUsd * 0.8) return { detail };
+  return { detail, tone: usd >= limitUsd ? 'bad' : 'warn' };
 }
 
 export function Alerts({ board }: { board: DashboardView }) {
@@ -133,15 +133,15 @@ export function Alerts({ board }: { board: DashboardView }) {
   );
 }
 
-const NEWEST = 5;
+const RECENT_POINTS = 5;
 
 /** Returns the maximum of the latest points, because the last one may still lack the windows of some nodes. Null if there are no points. */
-function ownedNow(group: string): number | null {
+function assignedCountOf(group: string): number | null {
   const column = history.column(loadKey(group, 'owned'));
-  const newest = [...(column?.subarray(Math.max(0, history.length - NEWEST), history.length) ?? [])].filter(
+  const recent = [...(column?.subarray(Math.max(0, history.length - RECENT_POINTS), history.length) ?? [])].filter(
     (count) => !Number.isNaN(count),
   );
-  return newest.length === 0 ? null : Math.max(...newest);
+  return recent.length === 0 ? null : Math.max(...recent);
 }
 
 export function GroupTable({ board }: { board: DashboardView }) {
@@ -189,12 +189,12 @@ export function GroupTable({ board }: { board: DashboardView }) {
                     label={`${active} active, ${planned} planned, peak ${peak}`}
                   />
                 </td>
-                <td class="number">{formatCount(planned)}</td>
-                <td class="number">{formatCount(ownedNow(group))}</td>
-                <td class="number">{formatCount(active)}</td>
-                <td class="number">{ratePerS === null ? '–' : `${formatCount(ratePerS)}/s`}</td>
-                <td class="number">{formatMs(p95Ms)}</td>
-                <td class={`number ${errorsPerS > 0 ? 'bad' : ''}`}>{formatCount(errorsPerS)}/s</td>
+                <td class="number">{displayCount(planned)}</td>
+                <td class="number">{displayCount(assignedCountOf(group))}</td>
+                <td class="number">{displayCount(active)}</td>
+                <td class="number">{ratePerS === null ? '–' : `${displayCount(ratePerS)}/s`}</td>
+                <td class="number">{displayMs(p95Ms)}</td>
+                <td class={`number ${errorsPerS > 0 ? 'bad' : ''}`}>{displayCount(errorsPerS)}/s</td>
               </tr>
             ))}
           </tbody>

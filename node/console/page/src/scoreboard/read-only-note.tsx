@@ -3,8 +3,8 @@
 import type { SessionView } from '../../../protocol.ts';
 import { CommandLine } from '../components/components.tsx';
 
-export function ReadOnlyNote({ because }: { because: NonNullable<SessionView['watchesBecause']> }) {
-  if (because === 'link') return <p class="watch-note dim">This link is read-only. To control the run, you need an operator link.</p>;
+export function ReadOnlyNote({ reason }: { reason: NonNullable<SessionView['watchesBecause']> }) {
+  if (reason === 'link') return <p class="watch-note dim">This link is read-only. To control the run, you need an operator link.</p>;
   return (
     <p class="watch-note dim">
       <span>This page is read-only, because its console has no operator key. With the key, control the run with</span>{' '}

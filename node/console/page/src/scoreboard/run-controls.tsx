@@ -10,35 +10,35 @@ import { CommandLine, ErrorNotice } from '../components/components.tsx';
 import { ConfirmDialog } from '../components/confirm-dialog.tsx';
 import { api } from '../state/api.ts';
 import { currentModel, updateModel } from '../state/model.ts';
-import { displayText, formatCount } from '../state/text.ts';
+import { displayCount, displayText } from '../state/text.ts';
 import { BreakButton } from './break-form.tsx';
 import { ALL_GROUPS_CHOICE, factorsAfterCommand, isPaused, scaleCommands, selectedFactor } from './scaling.ts';
 
-const STEP = 0.1;
+const SCALE_STEP = 0.1;
 
 type RunCommand = Exclude<CommandRequest, { order: 'interrupt' }>;
-type Stop = Extract<RunCommand, { order: 'stop' }>;
+type StopCommand = Extract<RunCommand, { order: 'stop' }>;
 
 interface StopChoice {
   readonly name: string;
-  readonly request: Stop;
+  readonly request: StopCommand;
   /** A preview. The response has the full command line. */
   readonly command: string;
-  readonly question: string;
+  readonly explanation: string;
 }
 
-const stops: readonly StopChoice[] = [
+const stopChoices: readonly StopChoice[] = [
   {
     name: 'Drain and stop',
     request: { order: 'stop', mode: 'drain' },
     command: 'quilt-swarm stop',
-    question: 'Virtual users leave gracefully, the last metrics are collected, and the run ends. It cannot be resumed.',
+    explanation: 'Virtual users leave gracefully, the last metrics are collected, and the run ends. It cannot be resumed.',
   },
   {
     name: 'Stop now',
     request: { order: 'stop', mode: 'now' },
     command: 'quilt-swarm stop --now',
-    question: 'Virtual users are disconnected immediately, and the run ends. It cannot be resumed.',
+    explanation: 'Virtual users are disconnected immediately, and the run ends. It cannot be resumed.',
   },
 ];
 
@@ -50,7 +50,7 @@ function applyOptimistically(order: RunCommand): void {
 
 /** Sends commands to a run in sequence, and keeps their equivalent command lines. */
 export function useRunCommands(runId: string) {
-  const [done, setDone] = useState<readonly string[]>([]);
+  const [commandLines, setCommandLines] = useState<readonly string[]>([]);
   const [error, setError] = useState<unknown>(null);
   const [isBusy, setBusy] = useState(false);
   const send = async (orders: readonly RunCommand[]): Promise<void> => {
@@ -60,7 +60,7 @@ export function useRunCommands(runId: string) {
     try {
       for (const order of orders) {
         commands.push((await api.order({ ...order, runId })).command);
-        setDone([...commands]);
+        setCommandLines([...commands]);
         applyOptimistically(order);
       }
     } catch (problem) {
@@ -68,20 +68,20 @@ export function useRunCommands(runId: string) {
     }
     setBusy(false);
   };
-  return { done, error, isBusy, give: send };
+  return { commandLines, error, isBusy, give: send };
 }
 
 export function RunControls({ live, runId }: { live: LiveState; runId: string }) {
   const [confirming, setConfirming] = useState<StopChoice | null>(null);
-  const { done, error, isBusy, give: send } = useRunCommands(runId);
+  const { commandLines, error, isBusy, give: send } = useRunCommands(runId);
   const { board } = live;
   const canStop = board.phase !== 'sealed' && board.phase !== 'draining';
   return (
     <section class="card steer" aria-label="Run controls">
-      <ScaleControls live={live} isPossible={board.phase === 'running' && !isBusy} give={send} />
+      <ScaleControls live={live} isEnabled={board.phase === 'running' && !isBusy} send={send} />
       <div class="buttons">
-        <BreakButton isPossible={board.phase === 'running' && !isBusy} onBreak={(request) => void send([{ order: 'break', ...request }])} />
-        {stops.map((stop) => (
+        <BreakButton isEnabled={board.phase === 'running' && !isBusy} onBreak={(request) => void send([{ order: 'break', ...request }])} />
+        {stopChoices.map((stop) => (
           <button
             type="button"
             key={stop.name}
@@ -95,45 +95,45 @@ export function RunControls({ live, runId }: { live: LiveState; runId: string })
         ))}
       </div>
       <div class="done" aria-live="polite">
-        {done.length === 0 ? (
+        {commandLines.length === 0 ? (
           <span class="dim">The equivalent command appears here</span>
         ) : (
-          done.map((command) => <CommandLine key={command} command={command} />)
+          commandLines.map((command) => <CommandLine key={command} command={command} />)
         )}
       </div>
       {error !== null && <ErrorNotice error={error} />}
       {confirming !== null && (
         <ConfirmDialog
           title={`${confirming.name}?`}
-          yes={confirming.name}
-          no="Keep running"
+          confirmLabel={confirming.name}
+          cancelLabel="Keep running"
           tone="danger solid"
           command={confirming.command}
-          onYes={() => void send([confirming.request])}
+          onConfirm={() => void send([confirming.request])}
           onClose={() => setConfirming(null)}
         >
-          <p>{confirming.question}</p>
+          <p>{confirming.explanation}</p>
         </ConfirmDialog>
       )}
     </section>
   );
 }
 
-const times = (factor: number | null): string => (factor === null ? 'mixed' : factor === 0 ? 'paused' : `×${formatCount(factor)}`);
+const formatFactor = (factor: number | null): string => (factor === null ? 'mixed' : factor === 0 ? 'paused' : `×${displayCount(factor)}`);
 
 interface ScaleControlsProps {
   readonly live: LiveState;
-  readonly isPossible: boolean;
-  readonly give: (orders: readonly RunCommand[]) => Promise<void>;
+  readonly isEnabled: boolean;
+  readonly send: (orders: readonly RunCommand[]) => Promise<void>;
 }
 
-function ScaleControls({ live: { factors }, isPossible, give: send }: ScaleControlsProps) {
+function ScaleControls({ live: { factors }, isEnabled, send }: ScaleControlsProps) {
   const [group, setGroup] = useState(ALL_GROUPS_CHOICE);
   // The selected group may not exist in a new run.
-  const chosen = factors.some((each) => each.group === group) ? group : ALL_GROUPS_CHOICE;
-  const to = (change: (now: GroupFactor) => number) => scaleCommands(factors, chosen, change);
+  const selectedGroup = factors.some((entry) => entry.group === group) ? group : ALL_GROUPS_CHOICE;
+  const commandsFor = (change: (current: GroupFactor) => number) => scaleCommands(factors, selectedGroup, change);
   const button = (name: string, orders: readonly RunCommand[]) => (
-    <button type="button" disabled={!isPossible || orders.length === 0} title={titleOf(orders)} onClick={() => void send(orders)}>
+    <button type="button" disabled={!isEnabled || orders.length === 0} title={titleOf(orders)} onClick={() => void send(orders)}>
       {name}
     </button>
   );
@@ -141,41 +141,41 @@ function ScaleControls({ live: { factors }, isPossible, give: send }: ScaleContr
     <div class="buttons">
       <label class="choice">
         Load of
-        <select value={chosen} onChange={(event) => setGroup(event.currentTarget.value)}>
-          <option value={ALL_GROUPS_CHOICE}>all groups ({times(selectedFactor(factors, ALL_GROUPS_CHOICE))})</option>
+        <select value={selectedGroup} onChange={(event) => setGroup(event.currentTarget.value)}>
+          <option value={ALL_GROUPS_CHOICE}>all groups ({formatFactor(selectedFactor(factors, ALL_GROUPS_CHOICE))})</option>
           {factors.map(({ group: name, factor }) => (
             <option key={name} value={name}>
-              {displayText(name)} ({times(factor)})
+              {displayText(name)} ({formatFactor(factor)})
             </option>
           ))}
         </select>
       </label>
-      {isPaused(factors, chosen) ? (
+      {isPaused(factors, selectedGroup) ? (
         button(
           'Resume',
-          to(({ resumeFactor }) => resumeFactor),
+          commandsFor(({ resumeFactor }) => resumeFactor),
         )
       ) : (
         <>
           {button(
             '−10 %',
-            to(({ factor }) => factor * (1 - STEP)),
+            commandsFor(({ factor }) => factor * (1 - SCALE_STEP)),
           )}
           {button(
             '+10 %',
-            to(({ factor }) => factor * (1 + STEP)),
+            commandsFor(({ factor }) => factor * (1 + SCALE_STEP)),
           )}
           {button(
             'Pause',
-            to(() => 0),
+            commandsFor(() => 0),
           )}
         </>
       )}
       <FactorField
-        key={chosen}
-        now={selectedFactor(factors, chosen)}
-        isPossible={isPossible}
-        onFactor={(factor) => void send(to(() => factor))}
+        key={selectedGroup}
+        current={selectedFactor(factors, selectedGroup)}
+        isEnabled={isEnabled}
+        onFactor={(factor) => void send(commandsFor(() => factor))}
       />
     </div>
   );
@@ -187,16 +187,16 @@ const titleOf = (orders: readonly RunCommand[]): string =>
     .join('\n');
 
 /** A field for an arbitrary factor. The typed value is kept until it is submitted. */
-function FactorField({ now, isPossible, onFactor }: { now: number | null; isPossible: boolean; onFactor: (factor: number) => void }) {
+function FactorField({ current, isEnabled, onFactor }: { current: number | null; isEnabled: boolean; onFactor: (factor: number) => void }) {
   const [text, setText] = useState('');
   const factor = Number(text);
-  const isGood = text.trim() !== '' && factor >= 0 && factor <= FACTOR_MAX;
+  const isValid = text.trim() !== '' && factor >= 0 && factor <= FACTOR_MAX;
   return (
     <form
       class="factor"
       onSubmit={(event) => {
         event.preventDefault();
-        if (!isGood || !isPossible) return;
+        if (!isValid || !isEnabled) return;
         onFactor(factor);
         setText('');
       }}
@@ -209,12 +209,12 @@ function FactorField({ now, isPossible, onFactor }: { now: number | null; isPoss
           min={0}
           max={FACTOR_MAX}
           step="any"
-          placeholder={now === null ? '' : String(now)}
+          placeholder={current === null ? '' : String(current)}
           value={text}
           onInput={(event) => setText(event.currentTarget.value)}
         />
       </label>
-      <button type="submit" disabled={!isPossible || !isGood}>
+      <button type="submit" disabled={!isEnabled || !isValid}>
         Set
       </button>
     </form>

@@ -6,39 +6,49 @@ import type { CommandRequest, GroupFactor } from '../../../protocol.ts';
 
 export const ALL_GROUPS_CHOICE = '*';
 
-type Scale = Extract<CommandRequest, { order: 'scale' }>;
+type ScaleCommand = Extract<CommandRequest, { order: 'scale' }>;
 
 /** Returns the factor of the selected groups, or null if they differ. */
-export function selectedFactor(factors: readonly GroupFactor[], chosen: string): number | null {
-  const selected = chosenOf(factors, chosen);
+export function selectedFactor(factors: readonly GroupFactor[], selectedGroup: string): number | null {
+  const selected = selectGroups(factors, selectedGroup);
   const first = selected[0]?.factor ?? 1;
   return selected.every(({ factor }) => factor === first) ? first : null;
 }
 
-const chosenOf = (factors: readonly GroupFactor[], chosen: string): readonly GroupFactor[] =>
-  chosen === ALL_GROUPS_CHOICE ? factors : factors.filter(({ group }) => group === chosen);
+const selectGroups = (factors: readonly GroupFactor[], selectedGroup: string): readonly GroupFactor[] =>
+  selectedGroup === ALL_GROUPS_CHOICE ? factors : factors.filter(({ group }) => group === selectedGroup);
 
-export const isPaused = (factors: readonly GroupFactor[], chosen: string): boolean => {
-  const selected = chosenOf(factors, chosen);
+export const isPaused = (factors: readonly GroupFactor[], selectedGroup: string): boolean => {
+  const selected = selectGroups(factors, selectedGroup);
   return selected.length > 0 && selected.every(({ factor }) => factor === 0);
 };
 
 /** Rounds to three decimals, because repeated 10 % steps would produce unreadable numbers. */
-const rounded = (factor: number): number => Math.round(Math.min(FACTOR_MAX, Math.max(0, factor)) * 1000) / 1000;
+const roundFactor = (factor: number): number => Math.round(Math.min(FACTOR_MAX, Math.max(0, factor)) * 1000) / 1000;
 
-export function scaleCommands(factors: readonly GroupFactor[], chosen: string, to: (now: GroupFactor) => number): Scale[] {
-  const selected = chosenOf(factors, chosen).map((now) => ({ order: 'scale' as const, group: now.group, factor: rounded(to(now)) }));
+export function scaleCommands(
+  factors: readonly GroupFactor[],
+  selectedGroup: string,
+  nextFactor: (current: GroupFactor) => number,
+): ScaleCommand[] {
+  const selected = selectGroups(factors, selectedGroup).map((current) => ({
+    order: 'scale' as const,
+    group: current.group,
+    factor: roundFactor(nextFactor(current)),
+  }));
   const first = selected[0];
-  if (chosen !== ALL_GROUPS_CHOICE || first === undefined) return selected;
+  if (selectedGroup !== ALL_GROUPS_CHOICE || first === undefined) return selected;
   return selected.every(({ factor }) => factor === first.factor) ? [{ ...first, group: ALL_GROUPS_CHOICE }] : selected;
 }
 
 /** Returns the factors after the swarm has applied this command. */
 export function factorsAfterCommand(
   factors: readonly GroupFactor[],
-  { group, factor }: Pick<Scale, 'group' | 'factor'>,
+  { group, factor }: Pick<ScaleCommand, 'group' | 'factor'>,
 ): readonly GroupFactor[] {
-  return factors.map((now) =>
-    group === ALL_GROUPS_CHOICE || group === now.group ? { ...now, factor, resumeFactor: factor === 0 ? now.resumeFactor : factor } : now,
+  return factors.map((current) =>
+    group === ALL_GROUPS_CHOICE || group === current.group
+      ? { ...current, factor, resumeFactor: factor === 0 ? current.resumeFactor : factor }
+      : current,
   );
 }

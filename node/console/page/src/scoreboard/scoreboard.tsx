@@ -6,7 +6,7 @@ import type { NodeRow } from '../../../protocol.ts';
 import { Charts } from '../charts/charts.tsx';
 import { EndedRun } from '../report/ended-run.tsx';
 import { ReportDownload } from '../report/report-download.tsx';
-import { RequestsNow } from '../report/requests.tsx';
+import { LiveRequests } from '../report/requests.tsx';
 import { chartRun, watchedRun } from '../state/charted-run.ts';
 import { type PageModel, useModel } from '../state/model.ts';
 import { type RunStatus, runStatusOf } from '../state/run-status.ts';
@@ -30,11 +30,11 @@ const emptyTitles: Partial<Readonly<Record<RunStatus, string>>> = {
 /** Shown while there is no data about any run. */
 function Empty(model: PageModel) {
   const { connection, session } = model;
-  const next = session?.canStart ? 'Start a scenario in Catapult to see it live here.' : 'Waiting for the swarm.';
+  const hint = session?.canStart ? 'Start a scenario in Catapult to see it live here.' : 'Waiting for the swarm.';
   return (
     <div class="empty">
       <h2>{emptyTitles[runStatusOf(model)] ?? 'No run to watch yet'}</h2>
-      <p class="dim">{connection.is === 'away' ? displayText(connection.message) : next}</p>
+      <p class="dim">{connection.is === 'away' ? displayText(connection.message) : hint}</p>
     </div>
   );
 }
@@ -42,25 +42,31 @@ function Empty(model: PageModel) {
 export function Scoreboard() {
   const model = useModel();
   const { live, events, report, session, started, replacedRun } = model;
-  const [logOf, setLogOf] = useState<NodeRow | null>(null);
-  const [isStopAsked, askStop] = useState(false);
+  const [logNode, setLogNode] = useState<NodeRow | null>(null);
+  const [isStopDialogOpen, setStopDialogOpen] = useState(false);
   // Before the process has a run, and after its report, no other part of the page offers a way to stop it.
   const canStop = session?.canStart === true && started?.isOfOthers !== true && (live === null || live.runId === null || report !== null);
   // Keep the card while its stop dialog is open, even if the run starts in the meantime.
-  const isWanted = report === null && (live === null || live.runId === null || isStopAsked);
-  const showsStartedCard = started !== null && (started.said.length > 0 || started.hasFailed || isWanted);
+  const isCardNeeded = report === null && (live === null || live.runId === null || isStopDialogOpen);
+  const showsStartedCard = started !== null && (started.said.length > 0 || started.hasFailed || isCardNeeded);
   const status = runStatusOf(model);
   const isOver = status === 'over';
   const notices = (
     <>
       <OtherRun started={started} replacedRun={replacedRun} session={session} />
       {showsStartedCard && (
-        <StartedCard started={started} isForming={status === 'forming'} canStop={canStop} isStopAsked={isStopAsked} onStopAsked={askStop} />
+        <StartedCard
+          started={started}
+          isForming={status === 'forming'}
+          canStop={canStop}
+          isStopDialogOpen={isStopDialogOpen}
+          onStopDialog={setStopDialogOpen}
+        />
       )}
     </>
   );
   // The key keeps the log panel and its lines when the run ends and the layout changes.
-  const log = logOf !== null && <LogView key="log" node={logOf} isOver={isOver} onClose={() => setLogOf(null)} />;
+  const log = logNode !== null && <LogView key="log" node={logNode} isOver={isOver} onClose={() => setLogNode(null)} />;
   chartRun(watchedRun);
   if (report !== null) {
     return (
@@ -73,7 +79,7 @@ export function Scoreboard() {
           run={watchedRun}
           download={model.connection.is !== 'lost' && <ReportDownload key={report.run.runId} id={null} runId={report.run.runId} />}
         />
-        {live !== null && <LastLiveView live={live} events={events} onLog={setLogOf} />}
+        {live !== null && <LastLiveView live={live} events={events} onLog={setLogNode} />}
       </>
     );
   }
@@ -91,16 +97,16 @@ export function Scoreboard() {
       {isOver && <EndNote {...model} />}
       <Overview live={live} isOver={isOver} />
       <Alerts board={live.board} />
-      <RequestsNow requests={live.board.requests} />
+      <LiveRequests requests={live.board.requests} />
       {/* The key resets the controls when the run changes, which closes any open confirmation. */}
       {session?.canSteer === true && !isOver && live.runId !== null && <RunControls key={live.runId} live={live} runId={live.runId} />}
-      {session !== null && session.watchesBecause !== null && !isOver && <ReadOnlyNote because={session.watchesBecause} />}
+      {session !== null && session.watchesBecause !== null && !isOver && <ReadOnlyNote reason={session.watchesBecause} />}
       {live.runId !== null && (
         <LiveFaults key={`faults ${live.runId}`} live={live} runId={live.runId} canSteer={session?.canSteer === true && !isOver} />
       )}
       <LoadSection live={live} />
       {live.board.phase !== 'forming' && <Charts thresholds={live.thresholds} />}
-      <NodesSection live={live} onLog={setLogOf} />
+      <NodesSection live={live} onLog={setLogNode} />
       {log}
       <LocationsSection live={live} events={events} />
     </>

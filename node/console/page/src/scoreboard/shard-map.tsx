@@ -5,7 +5,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import type { LiveState } from '../../../protocol.ts';
 import { Card } from '../components/components.tsx';
 import { observeAndRedraw } from '../components/redraw.ts';
-import { displayText, formatCount, formatMs } from '../state/text.ts';
+import { displayCount, displayMs, displayText } from '../state/text.ts';
 import { themeColor } from '../state/theme.ts';
 
 const HEIGHT_MAX = 220;
@@ -32,28 +32,30 @@ function isOwned({ nodes, board }: LiveState, owner: number): boolean {
   return state === 'live' || state === 'candidate' || (state === 'left' && board.phase === 'sealed');
 }
 
-function paint(canvas: HTMLCanvasElement, live: LiveState, width: number, chosen: number | null): void {
+function paint(canvas: HTMLCanvasElement, live: LiveState, width: number, selected: number | null): void {
   const { shards } = live;
   const { perRow, cell } = gridOf(shards.owners.length, width);
   const height = Math.max(cell, Math.ceil(shards.owners.length / perRow) * cell);
-  const ratio = devicePixelRatio;
-  canvas.width = Math.round(width * ratio);
-  canvas.height = Math.round(height * ratio);
+  const pixelRatio = devicePixelRatio;
+  canvas.width = Math.round(width * pixelRatio);
+  canvas.height = Math.round(height * pixelRatio);
   canvas.style.height = `${height}px`;
   const context = canvas.getContext('2d');
   if (context === null) return;
-  context.scale(ratio, ratio);
+  context.scale(pixelRatio, pixelRatio);
   const gap = cell > 6 ? 2 : 1;
   const moved = new Set(shards.moved.map(({ shard }) => shard));
-  const light = themeColor('shard-light');
-  const strong = themeColor('shard-strong');
+  const lightness = themeColor('shard-light');
+  const saturation = themeColor('shard-strong');
   shards.owners.forEach((owner, shard) => {
-    context.fillStyle = isOwned(live, owner) ? `hsl(${((owner * GOLDEN_ANGLE) % 360).toFixed(1)} ${strong} ${light})` : themeColor('bad');
+    context.fillStyle = isOwned(live, owner)
+      ? `hsl(${((owner * GOLDEN_ANGLE) % 360).toFixed(1)} ${saturation} ${lightness})`
+      : themeColor('bad');
     const x = (shard % perRow) * cell;
     const y = Math.floor(shard / perRow) * cell;
     context.fillRect(x, y, cell - gap, cell - gap);
     if (moved.has(shard)) paintMoved(context, x, y, cell - gap);
-    if (shard !== chosen) return;
+    if (shard !== selected) return;
     context.lineWidth = 2;
     context.strokeStyle = themeColor('text');
     context.strokeRect(x, y, cell - gap, cell - gap);
@@ -74,42 +76,44 @@ function describeShard({ shards, nodes, board }: LiveState, shard: number): stri
   const groupIndex = shards.groups[shard] ?? -1;
   const group = groupIndex < 0 ? 'meetings' : (board.groups[groupIndex]?.group ?? '?');
   const name = owner < 0 ? 'no owner' : (nodes[owner]?.name ?? '?');
-  const move = shards.moved.find((one) => one.shard === shard);
-  const came = move === undefined ? '' : ` · moved from ${displayText(nodes[move.from]?.name ?? '?')} ${formatMs(move.agoMs)} ago`;
-  return `shard ${shard} · ${displayText(group)} · ${displayText(name)} · epoch ${shards.epochs[shard] ?? 0}${came}`;
+  const move = shards.moved.find((entry) => entry.shard === shard);
+  const moveText = move === undefined ? '' : ` · moved from ${displayText(nodes[move.from]?.name ?? '?')} ${displayMs(move.agoMs)} ago`;
+  return `shard ${shard} · ${displayText(group)} · ${displayText(name)} · epoch ${shards.epochs[shard] ?? 0}${moveText}`;
 }
 
 export function ShardMapCard({ live }: { live: LiveState }) {
   const container = useRef<HTMLDivElement>(null);
   const canvas = useRef<HTMLCanvasElement>(null);
-  const kept = useRef<ReturnType<typeof observeAndRedraw> | null>(null);
-  const [chosen, setChosen] = useState<number | null>(null);
-  const current = useRef({ live, chosen });
-  current.current = { live, chosen };
+  const redrawer = useRef<ReturnType<typeof observeAndRedraw> | null>(null);
+  const [selected, setSelected] = useState<number | null>(null);
+  const latest = useRef({ live, chosen: selected });
+  latest.current = { live, chosen: selected };
   useEffect(() => {
-    const at = container.current;
-    const on = canvas.current;
-    if (at === null || on === null) return;
-    kept.current = observeAndRedraw(at, { draw: (width) => paint(on, current.current.live, width, current.current.chosen) });
-    return () => kept.current?.stop();
+    const element = container.current;
+    const canvasElement = canvas.current;
+    if (element === null || canvasElement === null) return;
+    redrawer.current = observeAndRedraw(element, {
+      draw: (width) => paint(canvasElement, latest.current.live, width, latest.current.chosen),
+    });
+    return () => redrawer.current?.stop();
   }, []);
-  kept.current?.ask();
+  redrawer.current?.requestRedraw();
   const count = live.shards.owners.length;
   const unowned = live.shards.owners.filter((owner) => !isOwned(live, owner)).length;
   const movedCount = live.shards.moved.length;
   const reclaimed = live.shards.epochs.filter((epoch) => epoch > 1).length;
   const perRow = (): number => gridOf(count, container.current?.clientWidth ?? 1).perRow;
   const onPointerMove = (event: PointerEvent): void => {
-    const { perRow: across, cell } = gridOf(count, container.current?.clientWidth ?? 1);
-    const shard = Math.floor(event.offsetY / cell) * across + Math.floor(event.offsetX / cell);
-    setChosen(shard < count ? shard : null);
+    const { perRow: columnCount, cell } = gridOf(count, container.current?.clientWidth ?? 1);
+    const shard = Math.floor(event.offsetY / cell) * columnCount + Math.floor(event.offsetX / cell);
+    setSelected(shard < count ? shard : null);
   };
   const onKeyDown = (event: KeyboardEvent): void => {
     const steps: Readonly<Record<string, number>> = { ArrowLeft: -1, ArrowRight: 1, ArrowUp: -perRow(), ArrowDown: perRow() };
-    const by = steps[event.key];
-    if (by === undefined) return;
+    const step = steps[event.key];
+    if (step === undefined) return;
     event.preventDefault();
-    setChosen(Math.max(0, Math.min(count - 1, (chosen ?? -1) + by)));
+    setSelected(Math.max(0, Math.min(count - 1, (selected ?? -1) + step)));
   };
   return (
     <Card title={`Shards (${count})`} id="shards">
@@ -120,25 +124,25 @@ export function ShardMapCard({ live }: { live: LiveState }) {
         role="group"
         aria-label="Shards by owner; use the arrow keys to select a shard"
         onKeyDown={onKeyDown}
-        onBlur={() => setChosen(null)}
+        onBlur={() => setSelected(null)}
       >
         <canvas
           ref={canvas}
           onPointerDown={onPointerMove}
           onPointerMove={onPointerMove}
           // Lifting a finger also fires pointerleave, so keep the selection for touch input.
-          onPointerLeave={(event) => event.pointerType !== 'touch' && setChosen(null)}
+          onPointerLeave={(event) => event.pointerType !== 'touch' && setSelected(null)}
         />
       </div>
       <p class="told" aria-live="polite">
-        {chosen === null || chosen >= count ? (
+        {selected === null || selected >= count ? (
           <span class="dim">
-            {unowned === 0 ? 'each color is one owner; all shards are owned' : `red: ${formatCount(unowned)} without a live owner`}
-            {movedCount > 0 && `; framed: ${formatCount(movedCount)} that moved in the last minute`}
-            {reclaimed > 0 && `; ${formatCount(reclaimed)} claimed more than once`}
+            {unowned === 0 ? 'each color is one owner; all shards are owned' : `red: ${displayCount(unowned)} without a live owner`}
+            {movedCount > 0 && `; framed: ${displayCount(movedCount)} that moved in the last minute`}
+            {reclaimed > 0 && `; ${displayCount(reclaimed)} claimed more than once`}
           </span>
         ) : (
-          describeShard(live, chosen)
+          describeShard(live, selected)
         )}
       </p>
     </Card>

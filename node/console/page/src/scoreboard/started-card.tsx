@@ -8,10 +8,10 @@ import { ConfirmDialog } from '../components/confirm-dialog.tsx';
 import { api } from '../state/api.ts';
 
 /** The exit code of a run that the operator stopped. */
-const STOPPED = 105;
+const EXIT_CODE_STOPPED = 105;
 
 function stateOf({ isRunning, hasFailed, exitCode, verb }: StartedProcessView, isForming: boolean): readonly [Tone, string] {
-  if (hasFailed && exitCode === STOPPED) return ['calm', 'stopped'];
+  if (hasFailed && exitCode === EXIT_CODE_STOPPED) return ['calm', 'stopped'];
   if (hasFailed) return ['bad', exitCode === null ? 'ended without a run' : `ended without a run, exit ${exitCode}`];
   if (!isRunning) return exitCode === null ? ['warn', 'killed'] : ['calm', 'over'];
   if (verb === 'launch') return ['accent', 'in progress'];
@@ -25,16 +25,16 @@ interface StartedCardProps {
   /** Whether to show a stop button, because no other part of the page has one. */
   readonly canStop: boolean;
   /** Whether the stop dialog is open. The parent must keep the card mounted meanwhile. */
-  readonly isStopAsked: boolean;
-  readonly onStopAsked: (isAsked: boolean) => void;
+  readonly isStopDialogOpen: boolean;
+  readonly onStopDialog: (isOpen: boolean) => void;
 }
 
-export function StartedCard({ started, isForming, canStop, isStopAsked, onStopAsked }: StartedCardProps) {
-  const [done, setDone] = useState<string | null>(null);
+export function StartedCard({ started, isForming, canStop, isStopDialogOpen, onStopDialog }: StartedCardProps) {
+  const [stopCommand, setStopCommand] = useState<string | null>(null);
   const [error, setError] = useState<unknown>(null);
   const { verb, said, command, isRunning } = started;
   const [tone, state] = stateOf(started, isForming);
-  const stop = (): void => void api.order({ order: 'interrupt' }).then(({ command: line }) => setDone(line), setError);
+  const stop = (): void => void api.order({ order: 'interrupt' }).then(({ command: line }) => setStopCommand(line), setError);
   return (
     <Card title={verb === 'launch' ? 'Launch' : 'Started here'} id="started" aside={<Chip tone={tone}>{state}</Chip>}>
       {said.length > 0 && (
@@ -50,22 +50,22 @@ export function StartedCard({ started, isForming, canStop, isStopAsked, onStopAs
       <div class="buttons">
         <CommandLine command={command} />
         {canStop && isRunning && (
-          <button type="button" class="danger" onClick={() => onStopAsked(true)}>
+          <button type="button" class="danger" onClick={() => onStopDialog(true)}>
             Stop…
           </button>
         )}
       </div>
-      <div aria-live="polite">{done !== null && <CommandLine command={done} />}</div>
+      <div aria-live="polite">{stopCommand !== null && <CommandLine command={stopCommand} />}</div>
       {error !== null && <ErrorNotice error={error} />}
-      {isStopAsked && (
+      {isStopDialogOpen && (
         <ConfirmDialog
           title="Stop this process?"
-          yes="Stop"
-          no="Keep running"
+          confirmLabel="Stop"
+          cancelLabel="Keep running"
           tone="danger solid"
           command={null}
-          onYes={stop}
-          onClose={() => onStopAsked(false)}
+          onConfirm={stop}
+          onClose={() => onStopDialog(false)}
         >
           <p>
             {verb === 'launch'

@@ -4,7 +4,7 @@
 import { bandsOf, type NoteKind, type NoteRow, type TimeBand } from '../../../../results/aggregate/notes.ts';
 import type { ThresholdResult } from '../../../../results/schemas/summary-types.ts';
 import type { EventRow } from '../../../protocol.ts';
-import { formatMs } from './text.ts';
+import { displayMs } from './text.ts';
 
 /** The kinds that are drawn, in lane order. Joins and phases appear only in the event list. */
 export const annotationKinds = ['election', 'loss', 'move', 'fault', 'threshold', 'scale', 'leave'] as const satisfies readonly NoteKind[];
@@ -30,10 +30,10 @@ export const kindNames: Readonly<Record<NoteKind, string>> = {
 export const withoutRoutineSwarmEvents = <Row extends NoteRow & Pick<EventRow, 'level'>>(rows: readonly Row[]): readonly Row[] =>
   rows.filter(({ kind, level }) => level !== 'info' || (kind !== 'election' && kind !== 'move'));
 
-const drawn: ReadonlySet<NoteKind> = new Set(annotationKinds);
+const drawnKinds: ReadonlySet<NoteKind> = new Set(annotationKinds);
 
 /** A threshold is reported as met again after this delay (node/results/summary/breaches.ts), so not at all if the run ends first. */
-const MET_MS = 5000;
+const MET_DELAY_MS = 5000;
 
 /** The state of the thresholds at a point in time. A threshold that is met closes its breach annotation, even without an event. */
 export interface ThresholdSnapshot {
@@ -45,12 +45,12 @@ function closeMetThresholds({ thresholds, atMs }: ThresholdSnapshot): EventRow {
   const met = thresholds.filter(({ state }) => state === 'pass');
   const spans = met.map(({ selector, expression }) => ({ kind: 'threshold', key: `${selector} ${expression}`, is: 'end' }) as const);
   // The event's kind differs from that of its spans, so it has no effect if no span is open.
-  return { atMs: atMs - MET_MS, level: 'info', kind: 'phase', text: '', spans };
+  return { atMs: atMs - MET_DELAY_MS, level: 'info', kind: 'phase', text: '', spans };
 }
 
 export const annotationsOf = (events: readonly EventRow[], snapshot?: ThresholdSnapshot): RunAnnotation[] =>
-  bandsOf(snapshot === undefined ? events : [...events, closeMetThresholds(snapshot)], drawn).flatMap((band) => {
-    const kind = annotationKinds.find((one) => one === band.kind);
+  bandsOf(snapshot === undefined ? events : [...events, closeMetThresholds(snapshot)], drawnKinds).flatMap((band) => {
+    const kind = annotationKinds.find((candidate) => candidate === band.kind);
     return kind === undefined ? [] : [{ ...band, kind }];
   });
 
@@ -58,13 +58,13 @@ export const isInstant = ({ fromMs, toMs }: Pick<RunAnnotation, 'fromMs' | 'toMs
 
 /** Formats the duration of an annotation. */
 export const formatAnnotationLength = ({ fromMs, toMs }: RunAnnotation, nowMs: number): string => {
-  if (toMs === null) return `${formatMs(Math.max(0, nowMs - fromMs))}, ongoing`;
-  return toMs === fromMs ? '' : formatMs(toMs - fromMs);
+  if (toMs === null) return `${displayMs(Math.max(0, nowMs - fromMs))}, ongoing`;
+  return toMs === fromMs ? '' : displayMs(toMs - fromMs);
 };
 
 /** Returns the annotations that cover a time, and instantaneous ones within `nearMs` of it. */
 export const annotationsAt = (annotations: readonly RunAnnotation[], atMs: number, nearMs: number): RunAnnotation[] =>
   annotations.filter((annotation) => {
-    const nearby = isInstant(annotation) ? nearMs : 0;
-    return annotation.fromMs - nearby <= atMs && (annotation.toMs ?? Number.POSITIVE_INFINITY) + nearby >= atMs;
+    const toleranceMs = isInstant(annotation) ? nearMs : 0;
+    return annotation.fromMs - toleranceMs <= atMs && (annotation.toMs ?? Number.POSITIVE_INFINITY) + toleranceMs >= atMs;
   });

@@ -10,8 +10,8 @@ import type {
   FaultTypeRow,
   FileRequest,
   InstancesRequest,
-  LogTail,
   NewScenarioRequest,
+  NodeLogTail,
   OkResponse,
   PlanView,
   RerunView,
@@ -77,12 +77,12 @@ const versionOf = (response: Response): string | null => response.headers.get('e
 
 export const api = {
   session: () => json<SessionView>(send('GET', 'session')),
-  log: (node: string) => json<LogTail>(send('GET', `nodes/${encodeURIComponent(node)}/log`)),
+  log: (node: string) => json<NodeLogTail>(send('GET', `nodes/${encodeURIComponent(node)}/log`)),
   schema: () => json<CompletionSchema>(send('GET', 'schema')),
   faultTypes: () => json<FaultTypeRow[]>(send('GET', 'fault-types')),
   scenarios: () => json<ScenarioRow[]>(send('GET', 'scenarios')),
-  make: (request: NewScenarioRequest) => json<AddedFilesView>(send('POST', 'scenarios', request)),
-  take: (request: FileRequest) => json<AddedFilesView>(send('POST', 'files', request)),
+  createScenario: (request: NewScenarioRequest) => json<AddedFilesView>(send('POST', 'scenarios', request)),
+  importFile: (request: FileRequest) => json<AddedFilesView>(send('POST', 'files', request)),
   scenario: async (path: string): Promise<VersionedScenario> => {
     const response = await send('GET', `scenario?path=${encodeURIComponent(path)}`);
     return { text: await response.text(), version: versionOf(response) };
@@ -101,8 +101,8 @@ export const api = {
   runTimeline: (id: string) => json<RunTimeline>(send('GET', `runs/${encodeURIComponent(id)}/timeline`)),
   start: (request: StartRequest) => json<ActionResponse>(send('POST', 'runs', request)),
   clouds: () => json<CloudRow[]>(send('GET', 'clouds')),
-  again: (id: string) => json<RerunView>(send('GET', `runs/${encodeURIComponent(id)}/again`)),
-  startAgain: (id: string, agreedUsd: number | null) =>
+  rerunView: (id: string) => json<RerunView>(send('GET', `runs/${encodeURIComponent(id)}/again`)),
+  rerun: (id: string, agreedUsd: number | null) =>
     json<ActionResponse>(send('POST', `runs/${encodeURIComponent(id)}/again`, agreedUsd === null ? {} : { agreedUsd })),
   share: () => json<ShareView>(send('POST', 'share', {})),
   watch: (run: WatchRequest['run']) => json<OkResponse>(send('POST', 'watch', { run })),

@@ -16,10 +16,10 @@ export function every(ms: number, callback: () => void): () => void {
 }
 
 /** Returns a scheduler that calls `draw` in the next animation frame, at most once per frame. */
-export function inNextFrame(draw: () => void): { ask(): void; cancel(): void } {
+export function inNextFrame(draw: () => void): { request(): void; cancel(): void } {
   let frame = 0;
   return {
-    ask() {
+    request() {
       if (frame !== 0) return;
       frame = requestAnimationFrame(() => {
         frame = 0;

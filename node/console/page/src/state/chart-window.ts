@@ -12,7 +12,7 @@ export class ChartWindow {
   spanMs: number | null = null;
   isFollowing = true;
   /** True while the user drags. Charts are then drawn at a lower resolution, and redrawn afterwards. */
-  isMoving = false;
+  isDragging = false;
   #toMs = 0;
   #firstMs = 0;
   #lastMs = 0;
@@ -35,31 +35,31 @@ export class ChartWindow {
   }
 
   /** Notifies the listeners, which redraw the charts. */
-  changed(): void {
+  notify(): void {
     for (const listener of this.#listeners) listener();
   }
 
   /** Sets the time range for which data exists. */
-  extend(firstMs: number, lastMs: number): void {
+  setDataRange(firstMs: number, lastMs: number): void {
     this.#firstMs = firstMs;
     this.#lastMs = Math.max(firstMs, lastMs);
-    this.changed();
+    this.notify();
   }
 
-  rest(): void {
-    this.isMoving = false;
-    this.changed();
+  endDrag(): void {
+    this.isDragging = false;
+    this.notify();
   }
 
   show(spanMs: number | null): void {
     this.spanMs = spanMs;
     this.isFollowing = true;
-    this.changed();
+    this.notify();
   }
 
   follow(): void {
     this.isFollowing = true;
-    this.changed();
+    this.notify();
   }
 
   pan(byMs: number): void {
@@ -68,18 +68,18 @@ export class ChartWindow {
     this.spanMs = spanMs;
     this.#toMs = Math.min(this.#lastMs, Math.max(this.#firstMs + Math.min(spanMs, this.#lastMs - this.#firstMs), toMs + byMs));
     this.isFollowing = this.#toMs >= this.#lastMs;
-    this.changed();
+    this.notify();
   }
 
   /** A `factor` below 1 zooms in. The point at this fraction of the width stays fixed. */
   zoom(factor: number, anchorFraction = 1): void {
     const { fromMs, toMs } = this.range;
-    const wholeMs = Math.max(SPAN_MIN_MS, this.#lastMs - this.#firstMs);
-    const spanMs = Math.min(wholeMs, Math.max(SPAN_MIN_MS, (toMs - fromMs) * factor));
+    const fullSpanMs = Math.max(SPAN_MIN_MS, this.#lastMs - this.#firstMs);
+    const spanMs = Math.min(fullSpanMs, Math.max(SPAN_MIN_MS, (toMs - fromMs) * factor));
     const anchorMs = fromMs + (toMs - fromMs) * anchorFraction;
-    this.spanMs = spanMs >= wholeMs ? null : spanMs;
+    this.spanMs = spanMs >= fullSpanMs ? null : spanMs;
     this.#toMs = Math.min(this.#lastMs, anchorMs + spanMs * (1 - anchorFraction));
     this.isFollowing = this.spanMs === null || this.#toMs >= this.#lastMs;
-    this.changed();
+    this.notify();
   }
 }

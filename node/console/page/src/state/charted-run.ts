@@ -11,10 +11,10 @@ import { TimelineStore } from './history.ts';
 export interface ChartedRun {
   readonly history: TimelineStore;
   readonly window: ChartWindow;
-  marks: readonly RunAnnotation[];
+  annotations: readonly RunAnnotation[];
 }
 
-const createChartedRun = (): ChartedRun => ({ history: new TimelineStore(), window: new ChartWindow(), marks: [] });
+const createChartedRun = (): ChartedRun => ({ history: new TimelineStore(), window: new ChartWindow(), annotations: [] });
 
 export const watchedRun = createChartedRun();
 
@@ -22,7 +22,7 @@ let charted = watchedRun;
 export let history = watchedRun.history;
 export let chartWindow = watchedRun.window;
 
-export const currentMarks = (): readonly RunAnnotation[] => charted.marks;
+export const currentAnnotations = (): readonly RunAnnotation[] => charted.annotations;
 
 export function chartRun(run: ChartedRun): void {
   charted = run;
@@ -34,7 +34,7 @@ export function chartRun(run: ChartedRun): void {
 export function applyTimeline({ history: points, window }: ChartedRun, message: TimelineMessage): void {
   points.apply(message);
   const { times } = points;
-  window.extend(times[0] ?? 0, times[times.length - 1] ?? 0);
+  window.setDataRange(times[0] ?? 0, times[times.length - 1] ?? 0);
 }
 
 /** Returns the final state of the thresholds. */
@@ -47,6 +47,6 @@ export const finalThresholdState = ({ thresholds, run }: Pick<Summary, 'threshol
 export function createStoredChartedRun(stored: RunTimeline, summary: Summary): ChartedRun {
   const run = createChartedRun();
   applyTimeline(run, { type: 'timeline', isWhole: true, ...stored });
-  run.marks = annotationsOf(summary.events, finalThresholdState(summary));
+  run.annotations = annotationsOf(summary.events, finalThresholdState(summary));
   return run;
 }

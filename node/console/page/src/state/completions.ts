@@ -33,12 +33,12 @@ function* subschemasOf(schema: CompletionSchema, root: CompletionSchema, depth =
   if (depth > DEPTH_MAX) return;
   yield schema;
   const name = /^#\/\$defs\/(.+)$/.exec(schema.$ref ?? '')?.[1];
-  const referred = name === undefined ? undefined : root.$defs?.[name];
+  const referenced = name === undefined ? undefined : root.$defs?.[name];
   const inner = [...(schema.anyOf ?? []), ...(schema.oneOf ?? []), ...(schema.allOf ?? [])];
-  for (const part of [referred, schema.then, ...inner]) if (part !== undefined) yield* subschemasOf(part, root, depth + 1);
+  for (const part of [referenced, schema.then, ...inner]) if (part !== undefined) yield* subschemasOf(part, root, depth + 1);
 }
 
-function inside(schemas: readonly CompletionSchema[], key: string, root: CompletionSchema): CompletionSchema[] {
+function childSchemas(schemas: readonly CompletionSchema[], key: string, root: CompletionSchema): CompletionSchema[] {
   return schemas.flatMap((schema) =>
     [...subschemasOf(schema, root)].flatMap((part) => {
       const found = key === '-' ? part.items : (part.properties?.[key] ?? part.additionalProperties);
@@ -74,21 +74,22 @@ export function completionsAt(
   text: string,
   lineIndex: number,
   column: number,
-): { from: number; words: CompletionItem[] } {
+): { from: number; items: CompletionItem[] } {
   const lines = text.split('\n');
   const before = (lines[lineIndex] ?? '').slice(0, column);
   const value = /^(\s*(?:-\s+)*)(["']?)([\w.${}*-]+)\2\s*:\s+(\S*)$/.exec(before);
   const key = /^(\s*(?:-\s+)*)([\w-]*)$/.exec(before);
-  const lead = (value ?? key)?.[1];
-  if (lead === undefined) return { from: column, words: [] };
-  const dash = lead.indexOf('-');
-  const path = dash < 0 ? pathAt(lines, lineIndex, lead.length) : [...pathAt(lines, lineIndex, dash + 1), '-'];
-  const at = path.reduce((schemas, step) => inside(schemas, step, schema), [schema]);
-  if (value !== null) return { from: column - (value[4] ?? '').length, words: values(inside(at, value[3] ?? '', schema), schema) };
-  return { from: column - (key?.[2] ?? '').length, words: keys(at, schema) };
+  const prefix = (value ?? key)?.[1];
+  if (prefix === undefined) return { from: column, items: [] };
+  const dash = prefix.indexOf('-');
+  const path = dash < 0 ? pathAt(lines, lineIndex, prefix.length) : [...pathAt(lines, lineIndex, dash + 1), '-'];
+  const cursorSchemas = path.reduce((schemas, step) => childSchemas(schemas, step, schema), [schema]);
+  if (value !== null)
+    return { from: column - (value[4] ?? '').length, items: valueCompletions(childSchemas(cursorSchemas, value[3] ?? '', schema), schema) };
+  return { from: column - (key?.[2] ?? '').length, items: keyCompletions(cursorSchemas, schema) };
 }
 
-function keys(schemas: readonly CompletionSchema[], root: CompletionSchema): CompletionItem[] {
+function keyCompletions(schemas: readonly CompletionSchema[], root: CompletionSchema): CompletionItem[] {
   const found = new Map<string, CompletionItem>();
   for (const schema of schemas)
     for (const part of subschemasOf(schema, root))
@@ -97,7 +98,7 @@ function keys(schemas: readonly CompletionSchema[], root: CompletionSchema): Com
   return [...found.values()];
 }
 
-function values(schemas: readonly CompletionSchema[], root: CompletionSchema): CompletionItem[] {
+function valueCompletions(schemas: readonly CompletionSchema[], root: CompletionSchema): CompletionItem[] {
   const all = schemas.flatMap((schema) =>
     [...subschemasOf(schema, root)].flatMap((part) => [
       ...(part.enum ?? []),
@@ -106,6 +107,6 @@ function values(schemas: readonly CompletionSchema[], root: CompletionSchema): C
       ...(part.type === 'boolean' ? [true, false] : []),
     ]),
   );
-  const plain = all.filter((one) => ['string', 'number', 'boolean'].includes(typeof one));
-  return [...new Set(plain.map(String))].map((label) => ({ label, info: '', isKey: false }));
+  const scalars = all.filter((value) => ['string', 'number', 'boolean'].includes(typeof value));
+  return [...new Set(scalars.map(String))].map((label) => ({ label, info: '', isKey: false }));
 }

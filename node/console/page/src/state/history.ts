@@ -184,8 +184,8 @@ export class TimelineStore {
     for (const { metric, group, boundsMs, rows } of heats) {
       const bands = boundsMs.length + 1;
       const { counts } = this.#heatOf(metric + SEPARATOR + group, boundsMs);
-      rows.forEach(([first = 0, ...row], at) => {
-        const start = (indexes[at] as number) * bands;
+      rows.forEach(([first = 0, ...row], offset) => {
+        const start = (indexes[offset] as number) * bands;
         counts.fill(0, start, start + bands);
         counts.set(row, start + first);
       });
@@ -204,14 +204,14 @@ export class TimelineStore {
     const bands = boundsMs.length + 1;
     const points = isNew ? Array.from({ length: this.length }, (_, index) => index) : indexes;
     for (const index of points) {
-      for (let at = index * bands; at < (index + 1) * bands; at++)
-        counts[at] = parts.reduce((sum, part) => sum + (part.counts[at] as number), 0);
+      for (let offset = index * bands; offset < (index + 1) * bands; offset++)
+        counts[offset] = parts.reduce((sum, part) => sum + (part.counts[offset] as number), 0);
     }
   }
 
   #onlyHeat(metric: string): Heat | undefined {
-    const [only] = this.heatGroups(metric);
-    return only === undefined ? undefined : this.#heats.get(metric + SEPARATOR + only);
+    const [onlyGroup] = this.heatGroups(metric);
+    return onlyGroup === undefined ? undefined : this.#heats.get(metric + SEPARATOR + onlyGroup);
   }
 
   /** Returns the index of the point at this time, inserting it if necessary. */
@@ -245,9 +245,9 @@ export class TimelineStore {
     const times = new Float64Array(capacity).fill(Number.NaN);
     times.set(this.#times);
     this.#times = times;
-    for (const [key, old] of this.#columns) {
+    for (const [key, previous] of this.#columns) {
       const column = new Float32Array(capacity).fill(Number.NaN);
-      column.set(old);
+      column.set(previous);
       this.#columns.set(key, column);
     }
     for (const heat of this.#heats.values()) {

@@ -9,7 +9,7 @@ import type { EventRow, LiveMessage, LiveState, SessionView, StartedProcessView,
 import { annotationsOf, withoutRoutineSwarmEvents } from './annotations.ts';
 import { applyTimeline, finalThresholdState, watchedRun } from './charted-run.ts';
 
-export { chartWindow, currentMarks, history } from './charted-run.ts';
+export { chartWindow, currentAnnotations, history } from './charted-run.ts';
 
 export type ConnectionState =
   | { readonly is: 'connecting' }
@@ -46,15 +46,15 @@ const listeners = new Set<() => void>();
 
 export const currentModel = (): PageModel => model;
 
-export function updateModel(part: Partial<PageModel>): void {
-  model = { ...model, ...part };
+export function updateModel(changes: Partial<PageModel>): void {
+  model = { ...model, ...changes };
   for (const listener of listeners) listener();
 }
 
 export function useModel(): PageModel {
-  const [, show] = useState(0);
+  const [, setRenderCount] = useState(0);
   useEffect(() => {
-    const listener = (): void => show((count) => count + 1);
+    const listener = (): void => setRenderCount((count) => count + 1);
     listeners.add(listener);
     return () => void listeners.delete(listener);
   }, []);
@@ -62,10 +62,10 @@ export function useModel(): PageModel {
 }
 
 /** Records whether a full timeline or event list has arrived that no state or report has yet attributed to a run. */
-const unattributed = { hasSeconds: false, hasEvents: false };
+const unattributed = { hasTimeline: false, hasEvents: false };
 
 function markAttributed(): void {
-  unattributed.hasSeconds = false;
+  unattributed.hasTimeline = false;
   unattributed.hasEvents = false;
 }
 
@@ -77,12 +77,12 @@ export function onConnected(): void {
 
 /** Handles a switch of runs that the user requested, which needs no notice. */
 export function leaveRun(): void {
-  forgetRun();
+  clearRun();
   updateModel({ connection: { is: 'connecting' }, replacedRun: null, started: null });
 }
 
 /** Returns the run to mention in the notice when the page switches to another run. */
-function leaving(): PageModel['replacedRun'] {
+function replacedRunOf(): PageModel['replacedRun'] {
   const { live, report, connection, replacedRun } = model;
   // No data has arrived since the previous switch.
   if (live === null && report === null) return replacedRun;
@@ -91,18 +91,18 @@ function leaving(): PageModel['replacedRun'] {
 }
 
 /** Clears all data of the current run, so that it is never shown as part of the next run, which may not have an ID yet. */
-function forgetRun(): void {
+function clearRun(): void {
   watchedRun.history.clear();
-  watchedRun.marks = [];
-  watchedRun.window.extend(0, 0);
+  watchedRun.annotations = [];
+  watchedRun.window.setDataRange(0, 0);
   watchedRun.window.follow();
-  updateModel({ live: null, report: null, events: [], replacedRun: leaving() });
+  updateModel({ live: null, report: null, events: [], replacedRun: replacedRunOf() });
 }
 
 /** Returns whether `runId` belongs to a different run. Null means a run that is still forming; a run never loses its ID. */
 function isOtherRun(runId: string | null): boolean {
-  const before = model.live?.runId ?? model.report?.run.runId ?? null;
-  return before !== null && before !== runId;
+  const currentRunId = model.live?.runId ?? model.report?.run.runId ?? null;
+  return currentRunId !== null && currentRunId !== runId;
 }
 
 /** Recomputes the annotations from the events and the threshold states. */
@@ -110,16 +110,16 @@ function updateAnnotations(): void {
   const { live, report, events } = model;
   // If the run ended before the page was opened, only the report has its events.
   const rows = events.length === 0 && report !== null ? report.events : events;
-  const now = live === null || live.sinceT0Ms === null ? undefined : { thresholds: live.thresholds, atMs: live.sinceT0Ms };
-  watchedRun.marks = annotationsOf(rows, report === null ? now : finalThresholdState(report));
+  const snapshot = live === null || live.sinceT0Ms === null ? undefined : { thresholds: live.thresholds, atMs: live.sinceT0Ms };
+  watchedRun.annotations = annotationsOf(rows, report === null ? snapshot : finalThresholdState(report));
 }
 
 /** Applies a message from the live socket. */
 export function applyMessage(message: LiveMessage): void {
   if (message.type === 'away') {
-    const { message: why, heardWallMs, isOver, isForming } = message;
-    if (isForming) forgetRun();
-    updateModel({ connection: { is: 'away', message: why, heardWallMs, isOver, isForming } });
+    const { message: reason, heardWallMs, isOver, isForming } = message;
+    if (isForming) clearRun();
+    updateModel({ connection: { is: 'away', message: reason, heardWallMs, isOver, isForming } });
   } else if (message.type === 'started') updateModel({ started: message.started });
   else if (message.type === 'report') {
     const { isOneMachine } = message;
@@ -127,8 +127,8 @@ export function applyMessage(message: LiveMessage): void {
     if (isOtherRun(summary.run.runId)) {
       // A new connection delivers the timeline and events first, and the report that identifies their run last.
       const { events } = model;
-      const replacedRun = leaving();
-      if (!unattributed.hasSeconds) forgetRun();
+      const replacedRun = replacedRunOf();
+      if (!unattributed.hasTimeline) clearRun();
       updateModel({ live: null, report: null, events: unattributed.hasEvents ? events : [], replacedRun });
     }
     markAttributed();
@@ -138,17 +138,17 @@ export function applyMessage(message: LiveMessage): void {
     updateModel({ report: summary });
     updateAnnotations();
   } else if (message.type === 'events') {
-    const news = model.live?.isOneMachine === true ? withoutRoutineSwarmEvents(message.events) : message.events;
+    const newEvents = model.live?.isOneMachine === true ? withoutRoutineSwarmEvents(message.events) : message.events;
     unattributed.hasEvents ||= message.isWhole;
-    const events = message.isWhole ? news : [...model.events, ...news].slice(-EVENTS_MAX);
+    const events = message.isWhole ? newEvents : [...model.events, ...newEvents].slice(-EVENTS_MAX);
     updateModel({ events });
     updateAnnotations();
-    watchedRun.window.changed();
+    watchedRun.window.notify();
   } else if (message.type === 'timeline') {
-    unattributed.hasSeconds ||= message.isWhole;
+    unattributed.hasTimeline ||= message.isWhole;
     applyTimeline(watchedRun, message);
   } else {
-    if (isOtherRun(message.state.runId)) forgetRun();
+    if (isOtherRun(message.state.runId)) clearRun();
     markAttributed();
     updateModel({ live: message.state, connection: { is: 'open' } });
     updateAnnotations();

@@ -5,7 +5,7 @@ import { outcomeOf } from '../../../../results/render/view/outcome.ts';
 import type { PageModel } from './model.ts';
 import { displayText } from './text.ts';
 
-const NAME = 'quilt-swarm';
+const PRODUCT_NAME = 'quilt-swarm';
 
 export type RunStatus =
   | 'connecting'
@@ -48,12 +48,12 @@ export const RUN_STATUS_LABELS: Readonly<Record<RunStatus, string>> = {
 /** Returns the title of the browser tab. */
 export function titleOf(model: PageModel): string {
   const { live, report, viewingLabel } = model;
-  if (viewingLabel !== null) return `${viewingLabel} · ${NAME}`;
+  if (viewingLabel !== null) return `${viewingLabel} · ${PRODUCT_NAME}`;
   const status = runStatusOf(model);
-  if (status === 'none' || status === 'connecting') return NAME;
-  const now =
+  if (status === 'none' || status === 'connecting') return PRODUCT_NAME;
+  const detail =
     status === 'live' && live !== null ? live.board.phase : status === 'over' && report !== null ? outcomeOf(report.verdict) : null;
-  return `${now ?? RUN_STATUS_LABELS[status]} · ${NAME}`;
+  return `${detail ?? RUN_STATUS_LABELS[status]} · ${PRODUCT_NAME}`;
 }
 
 /** Returns the view to open if the URL names none, or null if that is not yet known. Catapult opens if there is no run to show. */

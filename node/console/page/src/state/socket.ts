@@ -7,7 +7,7 @@ import { reconnectDelayMs } from './backoff.ts';
 import { after, every, nowMs } from './browser.ts';
 import { applyMessage, currentModel, onConnected, updateModel } from './model.ts';
 
-const SILENT_MS = 6000;
+const IDLE_TIMEOUT_MS = 6000;
 
 let attempt = 0;
 let lastMessageMs = 0;
@@ -20,12 +20,12 @@ export function connect(): void {
   open();
   every(1000, () => {
     const { live, connection, report } = currentModel();
-    const isExpected = live !== null && live.board.phase !== 'sealed' && report === null && connection.is === 'open';
-    if (isExpected && nowMs() - lastMessageMs > SILENT_MS) drop();
+    const expectsMessages = live !== null && live.board.phase !== 'sealed' && report === null && connection.is === 'open';
+    if (expectsMessages && nowMs() - lastMessageMs > IDLE_TIMEOUT_MS) dropConnection();
   });
   // Retry immediately when the network returns or the page becomes visible.
   addEventListener('online', retryNow);
-  addEventListener('offline', drop);
+  addEventListener('offline', dropConnection);
   document.addEventListener('visibilitychange', () => {
     if (document.visibilityState === 'visible' && currentModel().connection.is === 'lost') retryNow();
   });
@@ -52,14 +52,14 @@ function open(): void {
     applyMessage(JSON.parse(String(data)) as LiveMessage);
   });
   current.addEventListener('close', () => {
-    if (socket === current) drop();
+    if (socket === current) dropConnection();
   });
 }
 
-function drop(): void {
-  const old = socket;
+function dropConnection(): void {
+  const previous = socket;
   socket = null;
-  old?.close();
+  previous?.close();
   const retryMs = reconnectDelayMs(attempt, jitter / 255);
   attempt += 1;
   updateModel({ connection: { is: 'lost', retryMs } });

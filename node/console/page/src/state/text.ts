@@ -13,15 +13,15 @@ const orNone =
   (value: number | null | undefined, ...rest: Rest): string =>
     value === null || value === undefined || !Number.isFinite(value) ? NONE : format(value, ...rest);
 
-export const formatCount = orNone(units.formatCompact);
-export const formatMs = orNone(units.formatMs);
-export const formatClock = orNone(units.formatOffset);
-export const formatShare = orNone(units.formatPercent);
-export const formatUsd = orNone(units.formatUsd);
-export const formatBytes = orNone(units.formatBytes);
+export const displayCount = orNone(units.formatCompact);
+export const displayMs = orNone(units.formatMs);
+export const displayOffset = orNone(units.formatOffset);
+export const displayPercent = orNone(units.formatPercent);
+export const displayUsd = orNone(units.formatUsd);
+export const displayBytes = orNone(units.formatBytes);
 
 /** Formats a value in the unit that its metric declares. */
-export const formatUnit = orNone((value, unit: MetricUnit) =>
+export const displayValue = orNone((value, unit: MetricUnit) =>
   unit === 'count' ? units.formatCompact(value) : units.formatValue(value, unit),
 );
 
@@ -39,15 +39,15 @@ export const DISPLAY_LENGTH_MAX = 300;
 
 /** Makes untrusted text safe to display: ESC becomes ␛, a newline ␊, and so on. Text beyond `max` characters is replaced by its length. */
 export function displayText(text: string, max = DISPLAY_LENGTH_MAX): string {
-  const short = truncateText(text, max);
-  const visible = (short ?? text)
-    .replace(control, (one) => {
-      const code = one.charCodeAt(0);
+  const truncated = truncateText(text, max);
+  const visible = (truncated ?? text)
+    .replace(control, (character) => {
+      const code = character.charCodeAt(0);
       return code < 0x20 ? String.fromCharCode(0x2400 + code) : code === 0x7f ? '␡' : `⟨${code.toString(16)}⟩`;
     })
-    .replace(invisible, (one) => `⟨${(one.codePointAt(0) ?? 0).toString(16)}⟩`)
-    .replace(stackedMarks, (_all, marks: string, more: string) => `${marks}⟨${[...more].length} marks⟩`);
-  return short === null ? visible : `${visible}… (${text.length - short.length} more)`;
+    .replace(invisible, (character) => `⟨${(character.codePointAt(0) ?? 0).toString(16)}⟩`)
+    .replace(stackedMarks, (_all, marks: string, extraMarks: string) => `${marks}⟨${[...extraMarks].length} marks⟩`);
+  return truncated === null ? visible : `${visible}… (${text.length - truncated.length} more)`;
 }
 
 /** Truncates text to at most `max` characters without splitting a code point. Returns null if the text fits. */
@@ -65,13 +65,13 @@ const DIFFERENCE_SHOWN = 12;
 /** Returns the length to which names can be truncated while all rows stay distinguishable. */
 export function nameLengthOf(rows: readonly { readonly name: string }[]): number {
   const sorted = [...new Set(rows.map(({ name }) => name))].sort();
-  const needed = sorted.map((name, index) => {
-    const before = sorted[index - 1] ?? '';
-    let same = 0;
-    while (same < name.length && name[same] === before[same]) same += 1;
-    return same < NAME_LENGTH ? 0 : same + DIFFERENCE_SHOWN;
+  const neededLengths = sorted.map((name, index) => {
+    const previous = sorted[index - 1] ?? '';
+    let commonLength = 0;
+    while (commonLength < name.length && name[commonLength] === previous[commonLength]) commonLength += 1;
+    return commonLength < NAME_LENGTH ? 0 : commonLength + DIFFERENCE_SHOWN;
   });
-  return Math.min(DISPLAY_LENGTH_MAX, Math.max(NAME_LENGTH, ...needed));
+  return Math.min(DISPLAY_LENGTH_MAX, Math.max(NAME_LENGTH, ...neededLengths));
 }
 
 const LONG_WORD = /\S{13}/;

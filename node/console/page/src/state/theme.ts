@@ -3,7 +3,7 @@
 
 export type Theme = 'system' | 'light' | 'dark';
 
-const KEY = 'quilt-theme';
+const STORAGE_KEY = 'quilt-theme';
 const systemIsDark = matchMedia('(prefers-color-scheme: dark)');
 const listeners = new Set<() => void>();
 const colors = new Map<string, string>();
@@ -13,7 +13,7 @@ export function currentTheme(): Theme {
   return theme === 'light' || theme === 'dark' ? theme : 'system';
 }
 
-function changed(): void {
+function notifyThemeChange(): void {
   colors.clear();
   for (const listener of listeners) listener();
 }
@@ -21,14 +21,14 @@ function changed(): void {
 export function setTheme(theme: Theme): void {
   if (theme === 'system') delete document.documentElement.dataset.theme;
   else document.documentElement.dataset.theme = theme;
-  localStorage.setItem(KEY, theme);
-  changed();
+  localStorage.setItem(STORAGE_KEY, theme);
+  notifyThemeChange();
 }
 
 export function startTheme(): void {
-  const kept = localStorage.getItem(KEY);
-  if (kept === 'light' || kept === 'dark') document.documentElement.dataset.theme = kept;
-  systemIsDark.addEventListener('change', changed);
+  const stored = localStorage.getItem(STORAGE_KEY);
+  if (stored === 'light' || stored === 'dark') document.documentElement.dataset.theme = stored;
+  systemIsDark.addEventListener('change', notifyThemeChange);
 }
 
 export function onThemeChange(listener: () => void): () => void {

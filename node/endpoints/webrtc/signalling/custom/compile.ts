@@ -23,28 +23,28 @@ export interface CustomStep {
   readonly description: 'offer' | 'answer' | undefined;
 }
 
-const SILENT_SOCKET = z.object({ ...connectionFields, ...sessionFields }).parse({ url: 'ws:' });
+const DEFAULT_SOCKET_OPTIONS = z.object({ ...connectionFields, ...sessionFields }).parse({ url: 'ws:' });
 
 /** Conditions have the same meaning as in the `websocket` type. */
 const matcherOf = (failWhen: MessageCondition | undefined): MessageMatcher | null =>
-  compileWebsocket({ ...SILENT_SOCKET, failWhen }).failWhen;
+  compileWebsocket({ ...DEFAULT_SOCKET_OPTIONS, failWhen }).failWhen;
 
 function compileStep(configured: CustomStepOptions, defaultName: string, group: SignalingGroup): CustomStep {
   const { name = defaultName, url, json, text, until, peer } = configured;
   const description = (['offer', 'answer'] as const).find((type) => stepUsesVariable(configured, `sdp.${type}`));
-  const captures = Object.entries(configured.captures).map(([captured, where]) => compileCapture(captured, where));
+  const captures = Object.entries(configured.captures).map(([captureName, source]) => compileCapture(captureName, source));
   if (url === undefined) {
     const message = text !== undefined ? compileTemplate(text) : json !== undefined ? compileJsonTemplate(json) : null;
     return { name, peer, description, captures, message, call: null, until: matcherOf(until) };
   }
   const headers = { ...(text === `\${sdp.${description}}` && { 'content-type': 'application/sdp' }), ...configured.headers };
-  const call = group.compileCall({ ...configured, name, url, headers, captures: 'when' in configured ? {} : configured.captures });
-  return { name, peer, description, captures, call, message: null, until: null };
+  const request = group.compileCall({ ...configured, name, url, headers, captures: 'when' in configured ? {} : configured.captures });
+  return { name, peer, description, captures, call: request, message: null, until: null };
 }
 
 export function compileCustomSignaling(options: CustomSignalingOptions, group: SignalingGroup) {
   const { socket, keepAlive } = options;
-  const list = (steps: readonly CustomStepOptions[], name: string): CustomStep[] =>
+  const compileSteps = (steps: readonly CustomStepOptions[], name: string): CustomStep[] =>
     steps.map((step, index) => compileStep(step, `${name} ${index + 1}`, group));
   return {
     socket: socket && {
@@ -52,14 +52,14 @@ export function compileCustomSignaling(options: CustomSignalingOptions, group: S
       headers: Object.entries(socket.headers).map(([name, value]) => [name.toLowerCase(), compileTemplate(value)] as const),
       subprotocols: socket.subprotocols,
     },
-    steps: list(options.steps, 'step'),
+    steps: compileSteps(options.steps, 'step'),
     replies: options.replies.map((reply, index) => ({
       ...compileStep(reply, `reply ${index + 1}`, group),
       when: matcherOf(reply.when) as MessageMatcher,
     })),
-    trickle: list(options.trickle, 'trickle'),
-    restart: list(options.restart, 'restart'),
-    goodbye: list(options.goodbye, 'goodbye'),
+    trickle: compileSteps(options.trickle, 'trickle'),
+    restart: compileSteps(options.restart, 'restart'),
+    goodbye: compileSteps(options.goodbye, 'goodbye'),
     keepAlive: keepAlive && { everyMs: keepAlive.every, step: compileStep(keepAlive, 'keep alive', group) },
     failWhen: matcherOf(options.failWhen),
     receives: receiveCountsOf(group.subscription),

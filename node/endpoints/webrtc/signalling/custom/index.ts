@@ -22,6 +22,6 @@ export const signalling: SignalingProtocol<CustomSignalingOptions> = {
   check: checkCustomSignaling,
   prepare(options, group) {
     const script = compileCustomSignaling(options, group);
-    return (stage) => new CustomSession(script, stage);
+    return (host) => new CustomSession(script, host);
   },
 };

@@ -84,8 +84,8 @@ export function allSteps(options: CustomSignalingOptions): (readonly [key: strin
   return options.keepAlive === undefined ? listed : [...listed, ['keepAlive', options.keepAlive]];
 }
 
-export const stepUsesVariable = (step: CustomStepOptions, wanted: string): boolean =>
-  compileTemplate(JSON.stringify(step)).names.includes(wanted);
+export const stepUsesVariable = (step: CustomStepOptions, variable: string): boolean =>
+  compileTemplate(JSON.stringify(step)).names.includes(variable);
 
 export function checkCustomSignaling(options: CustomSignalingOptions): Problem[] {
   const problems: Problem[] = [];
@@ -93,7 +93,8 @@ export function checkCustomSignaling(options: CustomSignalingOptions): Problem[]
     void problems.push({ code: 'QUILT_WEBRTC_STEPS', key, message, hint });
   const steps = allSteps(options);
   for (const [key, step] of steps) {
-    const isCaptured = (what: string): boolean => steps.some(([, other]) => other.peer === step.peer && what in other.captures);
+    const isCaptured = (captureName: string): boolean =>
+      steps.some(([, other]) => other.peer === step.peer && captureName in other.captures);
     if (options.socket === undefined && (step.url === undefined || 'when' in step))
       addProblem(key, 'messages need a WebSocket', 'add socket: { url: ... }');
     if (stepUsesVariable(step, 'sdp.offer') && !isCaptured('answer'))

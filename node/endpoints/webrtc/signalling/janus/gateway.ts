@@ -22,44 +22,47 @@ const KEEP_ALIVE_MS = 25_000;
 
 export class JanusGateway {
   url = '';
-  readonly #dialogue: SignalingClient;
-  readonly #pending = new Map<string, JanusRequestOptions & { readonly name: string; readonly question: PendingRequest<JanusMessage> }>();
+  readonly #client: SignalingClient;
+  readonly #pending = new Map<
+    string,
+    JanusRequestOptions & { readonly name: string; readonly pendingRequest: PendingRequest<JanusMessage> }
+  >();
   readonly #handles = new Map<number | undefined, (message: JanusMessage) => void>();
   #credentials: object = {};
   #sessionId: number | undefined;
-  #transactions = 0;
+  #transactionCount = 0;
   #isLeaving = false;
 
-  constructor(dialogue: SignalingClient) {
-    this.#dialogue = dialogue;
+  constructor(client: SignalingClient) {
+    this.#client = client;
   }
 
   async open(url: string, credentials: object): Promise<void> {
     this.url = url;
     this.#credentials = credentials;
-    await this.#dialogue.connect({ url, subprotocols: ['janus-protocol'], onMessage: (data) => this.#receive(parseJanusMessage(data)) });
-    this.#sessionId = await this.#requestId({ janus: 'create' });
-    this.#dialogue.every(KEEP_ALIVE_MS, () => this.request('keep alive', { janus: 'keepalive' }, { isAckEnough: true }));
+    await this.#client.connect({ url, subprotocols: ['janus-protocol'], onMessage: (data) => this.#receive(parseJanusMessage(data)) });
+    this.#sessionId = await this.#createAndGetId({ janus: 'create' });
+    this.#client.every(KEEP_ALIVE_MS, () => this.request('keep alive', { janus: 'keepalive' }, { isAckEnough: true }));
   }
 
   /** `listener` receives all messages for the handle, including responses, in arrival order. */
   async attach(plugin: string, listener: (message: JanusMessage) => void): Promise<number> {
-    const id = await this.#requestId({ janus: 'attach', plugin: `janus.plugin.${plugin}` });
+    const id = await this.#createAndGetId({ janus: 'attach', plugin: `janus.plugin.${plugin}` });
     this.#handles.set(id, listener);
     return id;
   }
 
   request(name: string, request: JanusRequest, options: JanusRequestOptions = {}): Promise<JanusMessage> {
     if (this.#isLeaving) throw new VisitError(null);
-    const question = this.#dialogue.expectResponse<JanusMessage>(name);
-    this.#pending.set(this.send(request), { ...options, name, question });
-    return question.response;
+    const pendingRequest = this.#client.expectResponse<JanusMessage>(name);
+    this.#pending.set(this.send(request), { ...options, name, pendingRequest });
+    return pendingRequest.response;
   }
 
   /** Sends a request without waiting for a response. Returns the transaction ID. */
   send(request: JanusRequest): string {
-    const transaction = String(++this.#transactions);
-    this.#dialogue.send(JSON.stringify({ ...request, ...this.#credentials, session_id: this.#sessionId, transaction }));
+    const transaction = String(++this.#transactionCount);
+    this.#client.send(JSON.stringify({ ...request, ...this.#credentials, session_id: this.#sessionId, transaction }));
     return transaction;
   }
 
@@ -72,7 +75,7 @@ export class JanusGateway {
     await destroying;
   }
 
-  async #requestId(request: JanusRequest): Promise<number> {
+  async #createAndGetId(request: JanusRequest): Promise<number> {
     const { data } = await this.request(request.janus, request);
     if (data === undefined) throw visitTargetError('garbage', `the response to ${request.janus} has no id`);
     return data.id;
@@ -86,8 +89,10 @@ export class JanusGateway {
       this.#pending.delete(transaction);
       const code = error?.code ?? plugindata?.data.error_code;
       if (code !== undefined && code !== pending.toleratedCode)
-        return pending.question.reject(visitTargetError(`janus-${code}`, `${pending.name}: ${error?.reason ?? plugindata?.data.error}`));
-      pending.question.resolve(message);
+        return pending.pendingRequest.reject(
+          visitTargetError(`janus-${code}`, `${pending.name}: ${error?.reason ?? plugindata?.data.error}`),
+        );
+      pending.pendingRequest.resolve(message);
     }
     this.#handles.get(sender)?.(message);
   }

@@ -10,7 +10,7 @@ import { type JanusMessage, type JanusPluginData, jsepDescriptionOf } from './me
 
 /** Inputs of a plugin client. */
 export interface JanusPluginInit {
-  readonly stage: SignalingHost;
+  readonly host: SignalingHost;
   readonly group: SignalingGroup;
   readonly gateway: JanusGateway;
   readonly plugin: string;
@@ -34,8 +34,8 @@ export class JanusHandle {
   constructor(init: JanusPluginInit, options: HandleOptions) {
     this.#init = init;
     this.#options = options;
-    this.#trickle = new TrickleBuffer((found) => {
-      const candidates = found.map(({ line, mid }) =>
+    this.#trickle = new TrickleBuffer((gathered) => {
+      const candidates = gathered.map(({ line, mid }) =>
         line === null ? { completed: true } : { candidate: line, sdpMid: mid, sdpMLineIndex: 0 },
       );
       init.gateway.send({ janus: 'trickle', handle_id: this.#id, candidates });
@@ -44,8 +44,8 @@ export class JanusHandle {
 
   /** The peer connection, opened on first use. */
   get peer(): Peer {
-    const { stage, gateway, group } = this.#init;
-    this.#peer ??= stage.openPeer({ ...this.#options, url: gateway.url, onCandidate: group.isTrickling ? this.#trickle.add : undefined });
+    const { host, gateway, group } = this.#init;
+    this.#peer ??= host.openPeer({ ...this.#options, url: gateway.url, onCandidate: group.isTrickling ? this.#trickle.add : undefined });
     return this.#peer;
   }
 
@@ -65,21 +65,21 @@ export class JanusHandle {
 
   async offer(name: string, body: object, restartsIce = false): Promise<void> {
     this.#trickle.hold();
-    const reply = await this.#describe(name, body, 'offer', await requireDescription(this.peer.offer({ restartsIce })));
+    const reply = await this.#sendDescription(name, body, 'offer', await requireDescription(this.peer.offer({ restartsIce })));
     this.peer.applyAnswer(jsepDescriptionOf(reply, 'answer'));
   }
 
-  async answer(offering: JanusMessage): Promise<void> {
+  async answer(offerMessage: JanusMessage): Promise<void> {
     this.#trickle.hold();
-    await this.#describe(
+    await this.#sendDescription(
       'start',
       { request: 'start' },
       'answer',
-      await requireDescription(this.peer.answer(jsepDescriptionOf(offering, 'offer'))),
+      await requireDescription(this.peer.answer(jsepDescriptionOf(offerMessage, 'offer'))),
     );
   }
 
-  #describe(name: string, body: object, type: string, sdp: string): Promise<JanusMessage> {
+  #sendDescription(name: string, body: object, type: string, sdp: string): Promise<JanusMessage> {
     const { gateway, group } = this.#init;
     // Without rid_order, Janus assumes that the first layer is the largest.
     const jsep = { type, sdp, trickle: group.isTrickling, rid_order: 'lmh' };

@@ -10,26 +10,26 @@ import { videoroom } from './videoroom.ts';
 
 const plugins = { echotest, videoroom, audiobridge, streaming };
 
-const maybeTemplate = (written: string | number | undefined): Template | undefined =>
-  written === undefined ? undefined : compileTemplate(String(written));
+const optionalTemplate = (value: string | number | undefined): Template | undefined =>
+  value === undefined ? undefined : compileTemplate(String(value));
 
 function prepare(options: JanusOptions, group: SignalingGroup): SignalingSessionFactory {
   const { plugin, stringIds } = options;
   const url = compileTemplate(options.url, urlEscape);
-  const room = maybeTemplate(options.room);
-  const pin = maybeTemplate(options.pin);
-  const token = maybeTemplate(options.token);
-  const apiSecret = maybeTemplate(options.apiSecret);
+  const room = optionalTemplate(options.room);
+  const pin = optionalTemplate(options.pin);
+  const token = optionalTemplate(options.token);
+  const apiSecret = optionalTemplate(options.apiSecret);
   const idOf = (text: string | undefined): string | number | undefined => (!stringIds && /^\d+$/.test(text ?? '') ? Number(text) : text);
-  return (stage) => {
-    const { client } = stage;
+  return (host) => {
+    const { client } = host;
     const render = (template: Template | undefined): string | undefined => template && client.render(template);
     const gateway = new JanusGateway(client);
     let restartIce: (() => Promise<unknown>) | undefined;
     return {
       async join() {
         await gateway.open(client.render(url), { token: render(token), apisecret: render(apiSecret) });
-        restartIce = await plugins[plugin]({ stage, group, gateway, plugin, room: idOf(render(room)), pin: render(pin) });
+        restartIce = await plugins[plugin]({ host, group, gateway, plugin, room: idOf(render(room)), pin: render(pin) });
       },
       restartIce: async () => void (await restartIce?.()),
       leave: () => gateway.close(),

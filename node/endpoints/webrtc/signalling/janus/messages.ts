@@ -8,25 +8,25 @@ const id = z.union([z.number(), z.string()]);
 const text = z.string().optional();
 const flag = z.boolean().optional();
 
-const stream = z.object({ type: text, mid: text, disabled: flag, active: flag, feed_id: id.optional(), feed_display: text });
-const member = z.object({ id, display: text, dummy: flag, streams: z.array(stream).default([]) });
+const streamSchema = z.object({ type: text, mid: text, disabled: flag, active: flag, feed_id: id.optional(), feed_display: text });
+const memberSchema = z.object({ id, display: text, dummy: flag, streams: z.array(streamSchema).default([]) });
 
-const pluginData = z.object({
+const pluginDataSchema = z.object({
   videoroom: text,
   audiobridge: text,
   error_code: z.int().optional(),
   error: text,
   id: id.optional(),
   private_id: id.optional(),
-  publishers: z.array(member).optional(),
-  participants: z.array(member).optional(),
-  streams: z.array(stream).optional(),
+  publishers: z.array(memberSchema).optional(),
+  participants: z.array(memberSchema).optional(),
+  streams: z.array(streamSchema).optional(),
   unpublished: id.optional(),
   leaving: id.optional(),
   kicked: id.optional(),
 });
 
-const message = z.object({
+const messageSchema = z.object({
   janus: z.string(),
   transaction: text,
   sender: z.number().optional(),
@@ -35,17 +35,17 @@ const message = z.object({
   error: z.object({ code: z.int(), reason: text }).optional(),
   candidate: z.object({ candidate: text }).optional(),
   jsep: z.object({ type: z.string(), sdp: z.string() }).optional(),
-  plugindata: z.object({ data: pluginData }).optional(),
+  plugindata: z.object({ data: pluginDataSchema }).optional(),
 });
 
-export type JanusMessage = z.output<typeof message>;
-export type JanusPluginData = z.output<typeof pluginData>;
-export type JanusMember = z.output<typeof member>;
+export type JanusMessage = z.output<typeof messageSchema>;
+export type JanusPluginData = z.output<typeof pluginDataSchema>;
+export type JanusMember = z.output<typeof memberSchema>;
 
 export function parseJanusMessage(data: Buffer): JanusMessage {
-  const read = message.safeParse(parseJson(data.toString()));
-  if (!read.success) throw visitTargetError('garbage', `invalid Janus message: ${data}`);
-  return read.data;
+  const parsed = messageSchema.safeParse(parseJson(data.toString()));
+  if (!parsed.success) throw visitTargetError('garbage', `invalid Janus message: ${data}`);
+  return parsed.data;
 }
 
 export function jsepDescriptionOf({ jsep }: JanusMessage, type: 'offer' | 'answer'): string {

@@ -13,27 +13,27 @@ export const echotest: JanusPlugin = async (init) => {
   const body = { audio: true, video: true, videocodec: sends.video?.codecs[0]?.toLowerCase() };
   await handle.attach();
   await handle.offer('publish', body);
-  if (receives.audio + receives.video > 0) init.stage.expectMedia();
+  if (receives.audio + receives.video > 0) init.host.expectMedia();
   if (subscription.layer !== undefined) await handle.request('choose layer', { substream: subscription.layer });
   return () => handle.offer('restart ICE', body, true);
 };
 
 export const audiobridge: JanusPlugin = async (init) => {
-  const { stage, group, room, pin } = init;
+  const { host, group, room, pin } = init;
   const { audio } = receiveCountsOf(group.subscription);
   const handle = new JanusHandle(init, { isSending: true, receives: { audio, video: 0 } });
   const names = new RoomRoster<string>();
-  if (stage.turns !== null) stage.turns.talkers = () => names.members;
+  if (host.turns !== null) host.turns.talkers = () => names.members;
   let ownId: string | number | undefined;
   await handle.attach(({ audiobridge: event, id, participants = [], kicked, leaving = kicked }) => {
     if (event === 'destroyed') throw visitTargetError('hung-up', 'the room was destroyed');
-    if (event === 'talking' && id === ownId) stage.turns?.onActiveSpeaker();
-    for (const each of participants) names.set(String(each.id), each.display ?? '');
+    if (event === 'talking' && id === ownId) host.turns?.onActiveSpeaker();
+    for (const participant of participants) names.set(String(participant.id), participant.display ?? '');
     if (leaving !== undefined) names.delete(String(leaving));
   });
-  ownId = (await handle.request('join', { request: 'join', room, pin, display: stage.name })).plugindata?.data.id;
+  ownId = (await handle.request('join', { request: 'join', room, pin, display: host.name })).plugindata?.data.id;
   await handle.offer('publish', { request: 'configure', muted: false });
-  if (audio > 0) stage.expectMedia();
+  if (audio > 0) host.expectMedia();
   return () => handle.offer('restart ICE', { request: 'configure' }, true);
 };
 

@@ -25,35 +25,36 @@ export const videoroom: JanusPlugin = async (init) => {
 class VideoRoom {
   readonly #init: JanusPluginInit;
   readonly #publishers = new RoomRoster<Publisher>();
-  readonly #publishing: JanusHandle;
+  readonly #publisherHandle: JanusHandle;
   readonly #isPublishing: boolean;
-  #subscribing: JanusHandle | null = null;
+  #subscriberHandle: JanusHandle | null = null;
   #isSubscribed = false;
-  #isChoosing = false;
+  #isSelectionQueued = false;
   #localIds: Pick<JanusPluginData, 'id' | 'private_id'> = {};
 
   constructor(init: JanusPluginInit) {
     this.#init = init;
-    this.#publishing = new JanusHandle(init, { isSending: true });
+    this.#publisherHandle = new JanusHandle(init, { isSending: true });
     this.#isPublishing = publishedKindsOf(init.group.sends).length > 0 || init.group.data === 'sends';
   }
 
   async join(): Promise<void> {
-    const { stage, room, pin } = this.#init;
+    const { host, room, pin } = this.#init;
     const hasMicrophone = ({ streams }: JanusMember): boolean => streams.some(({ type }) => type === 'audio');
-    if (stage.turns !== null) stage.turns.talkers = () => this.#publishers.members.filter(hasMicrophone).map(({ display = '' }) => display);
-    await this.#publishing.attach((data) => this.#onRoomEvent(data));
-    await this.#publishing.request('join', { request: 'join', ptype: 'publisher', room, pin, display: stage.name });
-    if (this.#isPublishing) await this.#publishing.offer('publish', { request: 'configure' });
+    if (host.turns !== null) host.turns.talkers = () => this.#publishers.members.filter(hasMicrophone).map(({ display = '' }) => display);
+    await this.#publisherHandle.attach((data) => this.#onRoomEvent(data));
+    await this.#publisherHandle.request('join', { request: 'join', ptype: 'publisher', room, pin, display: host.name });
+    if (this.#isPublishing) await this.#publisherHandle.offer('publish', { request: 'configure' });
   }
 
   async restartIce(): Promise<void> {
-    if (this.#isPublishing) await this.#publishing.offer('restart ICE', { request: 'configure' }, true);
-    if (this.#isSubscribed) await this.#subscribing?.request('restart ICE', { request: 'configure', restart: true }, { isAckEnough: true });
+    if (this.#isPublishing) await this.#publisherHandle.offer('restart ICE', { request: 'configure' }, true);
+    if (this.#isSubscribed)
+      await this.#subscriberHandle?.request('restart ICE', { request: 'configure', restart: true }, { isAckEnough: true });
   }
 
   #onRoomEvent({ videoroom: event, id, private_id, publishers = [], unpublished, leaving, kicked }: JanusPluginData): void {
-    const { turns } = this.#init.stage;
+    const { turns } = this.#init.host;
     if (event === 'destroyed') throw visitTargetError('hung-up', 'the room was destroyed');
     if (leaving === 'ok') throw visitTargetError('hung-up', 'kicked out of the room');
     if (event === 'joined') this.#localIds = { id, private_id };
@@ -62,31 +63,31 @@ class VideoRoom {
       const key = String(member.id);
       this.#publishers.set(key, { ...member, subscribedMids: this.#publishers.get(key)?.subscribedMids ?? new Set() });
     }
-    const gone = unpublished ?? leaving ?? kicked;
-    if (gone !== undefined) this.#publishers.delete(String(gone));
-    if (gone !== undefined || publishers.length > 0) this.#chooseSoon();
+    const departedId = unpublished ?? leaving ?? kicked;
+    if (departedId !== undefined) this.#publishers.delete(String(departedId));
+    if (departedId !== undefined || publishers.length > 0) this.#queueSelection();
   }
 
-  #chooseSoon(): void {
-    if (this.#isChoosing) return;
-    this.#isChoosing = true;
-    this.#init.stage.client.queue(() => {
-      this.#isChoosing = false;
+  #queueSelection(): void {
+    if (this.#isSelectionQueued) return;
+    this.#isSelectionQueued = true;
+    this.#init.host.client.queue(() => {
+      this.#isSelectionQueued = false;
       return this.#subscribe();
     });
   }
 
   async #subscribe(): Promise<void> {
-    const { stage, group, room, pin } = this.#init;
+    const { host, group, room, pin } = this.#init;
     const { publishers, kinds, layer } = group.subscription;
     const types: readonly unknown[] = group.data === 'none' ? kinds : [...kinds, 'data'];
-    const wanted = ({ streams, subscribedMids }: Publisher) =>
+    const newStreamsOf = ({ streams, subscribedMids }: Publisher) =>
       streams.filter(({ type, mid, disabled }) => types.includes(type) && !disabled && !subscribedMids.has(mid));
-    const chosen = this.#publishers.choose(publishers, (each) => wanted(each).length > 0, stage.rng);
-    const added = chosen.flatMap((publisher) => wanted(publisher).map(({ mid }) => ({ publisher, mid })));
+    const chosen = this.#publishers.choose(publishers, (candidate) => newStreamsOf(candidate).length > 0, host.rng);
+    const added = chosen.flatMap((publisher) => newStreamsOf(publisher).map(({ mid }) => ({ publisher, mid })));
     if (added.length === 0) return;
     const streams = added.map(({ publisher, mid }) => ({ feed: publisher.id, mid, substream: layer }));
-    const handle = this.#subscribing ?? (await this.#attach());
+    const handle = this.#subscriberHandle ?? (await this.#attach());
     const body = this.#isSubscribed
       ? { request: 'subscribe', streams }
       : { request: 'join', ptype: 'subscriber', room, pin, private_id: this.#localIds.private_id, streams };
@@ -99,20 +100,20 @@ class VideoRoom {
 
   async #attach(): Promise<JanusHandle> {
     const handle = new JanusHandle(this.#init, { isSending: false, isLate: true });
-    this.#subscribing = handle;
+    this.#subscriberHandle = handle;
     await handle.attach((data, message) => this.#onSubscriptionEvent(handle, data, message));
     return handle;
   }
 
   /** Not queued, because Janus holds back further messages until it has the answer. */
   #onSubscriptionEvent(handle: JanusHandle, { streams = [] }: JanusPluginData, message: JanusMessage): void {
-    const { stage } = this.#init;
+    const { host } = this.#init;
     if (message.jsep === undefined) return;
     for (const { type, mid, active, feed_id: id, feed_display: name } of streams) {
       if (mid === undefined || type === 'data') continue;
       handle.peer.setPublisher(mid, active === false || id === undefined ? null : (name ?? String(id)));
-      stage.expectMedia();
+      host.expectMedia();
     }
-    void stage.client.attempt(() => handle.answer(message));
+    void host.client.attempt(() => handle.answer(message));
   }
 }

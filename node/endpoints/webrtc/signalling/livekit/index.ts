@@ -7,7 +7,7 @@ import { PUBLISHERS_MAX, TRACK_KINDS } from '../../publish-subscribe.ts';
 import { socketUrlSchema } from '../../schemas.ts';
 import type { SignalingGroup, SignalingHost, SignalingProtocol, SignalingSessionFactory } from '../../types.ts';
 import { LivekitSession } from './session.ts';
-import { accessToken } from './token.ts';
+import { createAccessToken } from './token.ts';
 
 const text = z.string().min(1).optional();
 
@@ -21,7 +21,7 @@ const livekitSchema = z
     identity: text.describe('Identity in generated tokens. Default: ${endpoint.id}.'),
   })
   .refine(
-    ({ token, apiKey, apiSecret, room }) => [apiKey, apiSecret, room].every((each) => (each === undefined) !== (token === undefined)),
+    ({ token, apiKey, apiSecret, room }) => [apiKey, apiSecret, room].every((value) => (value === undefined) !== (token === undefined)),
     {
       message: 'specify either token, or apiKey, apiSecret and room to generate one',
     },
@@ -33,7 +33,7 @@ const livekitSchema = z
 
 type LivekitOptions = z.output<typeof livekitSchema>;
 
-function compileToken(options: LivekitOptions, { subscription, data, wallNowMs }: SignalingGroup): (stage: SignalingHost) => string {
+function compileToken(options: LivekitOptions, { subscription, data, wallNowMs }: SignalingGroup): (host: SignalingHost) => string {
   const token = compileTemplate(options.token ?? '');
   if (options.token !== undefined) return ({ client }) => client.render(token);
   const key = compileTemplate(options.apiKey ?? '');
@@ -42,7 +42,7 @@ function compileToken(options: LivekitOptions, { subscription, data, wallNowMs }
   const identity = options.identity === undefined ? null : compileTemplate(options.identity);
   const canSubscribe = subscription.publishers > 0 || data !== 'none';
   return ({ client, name }) =>
-    accessToken(
+    createAccessToken(
       {
         apiKey: client.render(key),
         apiSecret: client.render(secret),
@@ -61,7 +61,7 @@ async function prepare(options: LivekitOptions, group: SignalingGroup): Promise<
     url: compileTemplate(options.url, urlEscape),
     tokenOf: compileToken(options, group),
   };
-  return (stage) => new LivekitSession(shared, stage);
+  return (host) => new LivekitSession(shared, host);
 }
 
 export const signalling: SignalingProtocol<LivekitOptions> = {

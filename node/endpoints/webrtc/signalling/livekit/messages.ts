@@ -60,7 +60,7 @@ export function addTrackRequestsOf(
 }
 
 /** Maps each m-line to its participant and track. Stream IDs have the form PARTICIPANT|TRACK. */
-export const participantsIn = (offer: string): { mid: string; sid: string; trackSid: string | undefined }[] =>
+export const parseOfferParticipants = (offer: string): { mid: string; sid: string; trackSid: string | undefined }[] =>
   offer.split(/^m=/m).flatMap((section) => {
     const [mid] = sdpAttributeValues(section, 'mid');
     const [, sid, trackSid] = /msid:(\w+)(?:\|(\w+))?/.exec(section) ?? [];

@@ -28,13 +28,13 @@ import {
   type LivekitResponse,
   livekitEnvelopeOf,
   parseLivekitResponse,
-  participantsIn,
+  parseOfferParticipants,
 } from './messages.ts';
 
 interface LivekitGroup extends SignalingGroup {
   readonly protocol: LivekitProtocol;
   readonly url: Template;
-  readonly tokenOf: (stage: SignalingHost) => string;
+  readonly tokenOf: (host: SignalingHost) => string;
 }
 
 interface PeerState {
@@ -48,7 +48,7 @@ const CHANNELS = ['_reliable', '_lossy'];
 
 export class LivekitSession implements SignalingSession {
   readonly #shared: LivekitGroup;
-  readonly #stage: SignalingHost;
+  readonly #host: SignalingHost;
   readonly #publishers = new RoomRoster<Pick<ParticipantInfo, 'identity' | 'tracks'>>();
   readonly #peerStates = new Map<SignalTarget, PeerState>();
   /** Pending requests, keyed by the expected response type. */
@@ -58,27 +58,27 @@ export class LivekitSession implements SignalingSession {
   /** Subscribed tracks that no offer has included yet. */
   #unoffered = new Set<string>();
   /** The m-lines of the server's latest offer. */
-  #lines: ReturnType<typeof participantsIn> = [];
+  #mediaSections: ReturnType<typeof parseOfferParticipants> = [];
   #iceServers: IceServer[] = [];
   #localParticipant: ParticipantInfo | undefined;
   #url = '';
   #isLeaving = false;
 
-  constructor(shared: LivekitGroup, stage: SignalingHost) {
+  constructor(shared: LivekitGroup, host: SignalingHost) {
     this.#shared = shared;
-    this.#stage = stage;
+    this.#host = host;
   }
 
   async join(): Promise<void> {
     const { protocol, tokenOf, sends, data } = this.#shared;
-    const { client } = this.#stage;
+    const { client } = this.#host;
     this.#url = client.render(this.#shared.url);
     const url = URL.parse(this.#url);
     if (url === null) throw visitGeneratorError('cannot-render', `not a URL: ${this.#url}`);
     url.pathname = url.pathname.replace(/(\/rtc)?\/?$/, '/rtc');
     url.searchParams.set('protocol', String(PROTOCOL_VERSION));
     url.searchParams.set('auto_subscribe', '0');
-    const headers = ['authorization', `Bearer ${tokenOf(this.#stage)}`];
+    const headers = ['authorization', `Bearer ${tokenOf(this.#host)}`];
     await Promise.all([
       client.connect({ url: url.href, headers, onMessage: (bytes) => this.#receive(parseLivekitResponse(protocol, bytes)) }),
       this.#request('join', 'join'),
@@ -97,15 +97,15 @@ export class LivekitSession implements SignalingSession {
   }
 
   #send(message: LivekitRequest): void {
-    if (!this.#isLeaving) this.#stage.client.send(Buffer.from(new this.#shared.protocol.SignalRequest({ message }).toBinary()));
+    if (!this.#isLeaving) this.#host.client.send(Buffer.from(new this.#shared.protocol.SignalRequest({ message }).toBinary()));
   }
 
-  #request(name: string, answer: LivekitResponse['case'], request?: LivekitRequest): Promise<void> {
+  #request(name: string, responseType: LivekitResponse['case'], request?: LivekitRequest): Promise<void> {
     if (this.#isLeaving) throw new VisitError(null);
-    const question = this.#stage.client.expectResponse(name);
-    this.#pending.set(answer, question);
+    const pending = this.#host.client.expectResponse(name);
+    this.#pending.set(responseType, pending);
     if (request !== undefined) this.#send(request);
-    return question.response;
+    return pending.response;
   }
 
   #receive(message: LivekitResponse): void {
@@ -116,9 +116,9 @@ export class LivekitSession implements SignalingSession {
       case 'join':
         return this.#onJoin(message.value);
       case 'update':
-        return this.#update(message.value.participants);
+        return this.#updateParticipants(message.value.participants);
       case 'offer':
-        return this.#stage.client.queue(() => this.#answer(message.value));
+        return this.#host.client.queue(() => this.#answer(message.value));
       case 'answer':
         return this.#peerStates.get(SignalTarget.PUBLISHER)?.peer.applyAnswer(message.value.sdp);
       case 'trickle':
@@ -127,7 +127,7 @@ export class LivekitSession implements SignalingSession {
         return this.#pauseLayers(message.value);
       case 'speakersChanged':
         if (message.value.speakers.some(({ sid, active }) => active && sid === this.#localParticipant?.sid))
-          this.#stage.turns?.onActiveSpeaker();
+          this.#host.turns?.onActiveSpeaker();
         return;
       case 'requestResponse':
         if (message.value.request.case !== 'addTrack' || [Reason.OK, Reason.QUEUED].includes(message.value.reason)) return;
@@ -142,7 +142,7 @@ export class LivekitSession implements SignalingSession {
   #onJoin({ participant, otherParticipants, iceServers, pingInterval }: JoinResponse): void {
     if (participant === undefined || this.#localParticipant !== undefined)
       throw visitTargetError('garbage', 'the join response has no participant, or is a duplicate');
-    const { client, turns } = this.#stage;
+    const { client, turns } = this.#host;
     const { protocol, wallNowMs } = this.#shared;
     this.#localParticipant = participant;
     this.#iceServers = iceServers.flatMap(({ urls, username, credential }) => urls.map((url) => ({ url, username, credential })));
@@ -155,36 +155,36 @@ export class LivekitSession implements SignalingSession {
       turns.name = participant.identity;
       turns.talkers = () => this.#publishers.members.filter(({ tracks }) => tracks.some(isAudio)).map(({ identity }) => identity);
     }
-    this.#update(otherParticipants);
+    this.#updateParticipants(otherParticipants);
   }
 
-  #update(participants: readonly ParticipantInfo[]): void {
+  #updateParticipants(participants: readonly ParticipantInfo[]): void {
     const { ParticipantInfo_State: State, TrackType } = this.#shared.protocol;
     const { publishers, kinds, layer } = this.#shared.subscription;
     for (const { sid, state, identity, tracks } of participants) {
       if (state === State.DISCONNECTED || tracks.length === 0) this.#publishers.delete(sid);
       else if (sid !== this.#localParticipant?.sid) this.#publishers.set(sid, { identity, tracks });
     }
-    this.#namePublishers();
+    this.#assignPublishers();
     const isWanted = ({ type }: TrackInfo): boolean => kinds.includes(type === TrackType.AUDIO ? 'audio' : 'video');
     const wanted = this.#publishers
-      .choose(publishers, ({ tracks }) => tracks.some(isWanted), this.#stage.rng)
+      .choose(publishers, ({ tracks }) => tracks.some(isWanted), this.#host.rng)
       .flatMap(({ tracks }) => tracks.filter(isWanted));
     const added = wanted.filter(({ sid }) => !this.#subscribed.has(sid));
     this.#subscribed = new Set(wanted.map(({ sid }) => sid));
     const expected = added.filter(({ muted }) => !muted).map(({ sid }) => sid);
     this.#unoffered = new Set([...this.#unoffered, ...expected].filter((sid) => this.#subscribed.has(sid)));
     if (added.length === 0) return;
-    if (expected.length > 0) this.#stage.expectMedia();
-    this.#stage.expectOffer(() => expected.filter((sid) => this.#unoffered.has(sid)));
+    if (expected.length > 0) this.#host.expectMedia();
+    this.#host.expectOffer(() => expected.filter((sid) => this.#unoffered.has(sid)));
     this.#send({ case: 'subscription', value: { trackSids: added.map(({ sid }) => sid), subscribe: true } });
     const trackSids = added.filter(({ type }) => type === TrackType.VIDEO).map(({ sid }) => sid);
     if (layer !== undefined && trackSids.length > 0) this.#send({ case: 'trackSetting', value: { trackSids, quality: layer } });
   }
 
-  #namePublishers(): void {
+  #assignPublishers(): void {
     const peer = this.#peerStates.get(this.#shared.protocol.SignalTarget.SUBSCRIBER)?.peer;
-    for (const { mid, sid, trackSid } of this.#lines) {
+    for (const { mid, sid, trackSid } of this.#mediaSections) {
       const publisher = this.#publishers.get(sid);
       const isExpected = publisher !== undefined && !publisher.tracks.some((track) => track.sid === trackSid && track.muted);
       peer?.setPublisher(mid, isExpected ? publisher.identity : null);
@@ -193,9 +193,9 @@ export class LivekitSession implements SignalingSession {
 
   async #answer({ sdp: offer, id }: SessionDescription): Promise<void> {
     const { peer, trickle } = this.#peerState(this.#shared.protocol.SignalTarget.SUBSCRIBER);
-    this.#lines = participantsIn(offer);
+    this.#mediaSections = parseOfferParticipants(offer);
     for (const sid of this.#unoffered) if (offer.includes(sid)) this.#unoffered.delete(sid);
-    this.#namePublishers();
+    this.#assignPublishers();
     this.#send({ case: 'answer', value: { type: 'answer', sdp: await requireDescription(peer.answer(offer)), id } });
     trickle.release();
   }
@@ -214,8 +214,8 @@ export class LivekitSession implements SignalingSession {
   }
 
   #peerState(target: SignalTarget): PeerState {
-    const known = this.#peerStates.get(target);
-    if (known !== undefined) return known;
+    const existing = this.#peerStates.get(target);
+    if (existing !== undefined) return existing;
     const { protocol, data, isTrickling } = this.#shared;
     const isSending = target === protocol.SignalTarget.PUBLISHER;
     const trickle = new TrickleBuffer((candidates) => {
@@ -227,17 +227,17 @@ export class LivekitSession implements SignalingSession {
           });
       }
     });
-    const own = data === 'sends' ? CHANNELS : null;
-    const peer = this.#stage.openPeer({
+    const localChannels = data === 'sends' ? CHANNELS : null;
+    const peer = this.#host.openPeer({
       isSending,
       url: this.#url,
       iceServers: this.#iceServers,
       onCandidate: isTrickling ? trickle.add : undefined,
-      channels: isSending ? own : [],
+      channels: isSending ? localChannels : [],
       envelope: livekitEnvelopeOf(protocol),
     });
-    const side = { peer, trickle };
-    this.#peerStates.set(target, side);
-    return side;
+    const peerState = { peer, trickle };
+    this.#peerStates.set(target, peerState);
+    return peerState;
   }
 }

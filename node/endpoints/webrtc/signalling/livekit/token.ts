@@ -12,12 +12,12 @@ interface Grant {
 }
 
 /** The token is used once, immediately. The long validity allows for clock skew. */
-const VALID_S = 3_600;
+const VALIDITY_S = 3_600;
 
-const part = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
+const encodeSegment = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
 
-export function accessToken({ apiKey, apiSecret, identity, room, canSubscribe }: Grant, wallMs: number): string {
-  const claims = { iss: apiKey, sub: identity, exp: Math.floor(wallMs / 1000) + VALID_S, video: { roomJoin: true, room, canSubscribe } };
-  const signed = `${part({ alg: 'HS256', typ: 'JWT' })}.${part(claims)}`;
-  return `${signed}.${createHmac('sha256', apiSecret).update(signed).digest('base64url')}`;
+export function createAccessToken({ apiKey, apiSecret, identity, room, canSubscribe }: Grant, wallMs: number): string {
+  const claims = { iss: apiKey, sub: identity, exp: Math.floor(wallMs / 1000) + VALIDITY_S, video: { roomJoin: true, room, canSubscribe } };
+  const signingInput = `${encodeSegment({ alg: 'HS256', typ: 'JWT' })}.${encodeSegment(claims)}`;
+  return `${signingInput}.${createHmac('sha256', apiSecret).update(signingInput).digest('base64url')}`;
 }

@@ -28,7 +28,7 @@ const PATH_NAMES_MAX = 6;
 
 const coders = new WeakMap<AsnDescriptor, PerCoder>();
 /** Padding depends on the bit offset at which a value starts, so a constant has up to eight encodings. */
-const constants = new WeakMap<object, { readonly shape: AsnDescriptor; readonly encodings: BitString[] }>();
+const constants = new WeakMap<object, { readonly descriptor: AsnDescriptor; readonly encodings: BitString[] }>();
 const sharedWriter = new PerWriter();
 
 /** Encodes a value into a new buffer. */
@@ -37,9 +37,9 @@ export function encodePer<Value>(type: AsnType<Value>, value: NoInfer<Value>): U
   try {
     coderOf(type).write(sharedWriter, value);
   } catch (thrown) {
-    throw thrown instanceof PerError ? new AssertionFailure(`cannot encode ${detailOf(thrown)}`) : thrown;
+    throw thrown instanceof PerError ? new AssertionFailure(`cannot encode ${formatPerError(thrown)}`) : thrown;
   }
-  sharedWriter.complete(0);
+  sharedWriter.finishEncoding(0);
   return sharedWriter.copy(0);
 }
 
@@ -49,51 +49,51 @@ export function decodePer<Value>(type: AsnType<Value>, bytes: Uint8Array): PerRe
     return { ok: false, failure: { kind: 'too-large', detail: `more than ${MESSAGE_BYTES_MAX} bytes` } };
   const reader = new PerReader(bytes);
   try {
-    reader.need(8);
+    reader.requireBits(8);
     const value = coderOf(type).read(reader) as Value;
     return { ok: true, value, byteLength: Math.max((reader.atBit + 7) >> 3, 1) };
   } catch (thrown) {
     if (!(thrown instanceof PerError)) throw thrown;
-    return { ok: false, failure: { kind: thrown.kind, detail: detailOf(thrown) } };
+    return { ok: false, failure: { kind: thrown.kind, detail: formatPerError(thrown) } };
   }
 }
 
 /** Marks a SEQUENCE value as immutable. It is encoded once, and its bits are copied into every message that contains it. */
 export function constantPer<Value extends object>(type: AsnType<Value>, value: NoInfer<Value>): Value {
-  constants.set(value, { shape: type.shape, encodings: [] });
+  constants.set(value, { descriptor: type.shape, encodings: [] });
   return value;
 }
 
-function detailOf({ path, reason }: PerError): string {
+function formatPerError({ path, reason }: PerError): string {
   return path.length === 0 ? reason : `${path.slice(0, PATH_NAMES_MAX).reverse().join('.')}: ${reason}`;
 }
 
 class SplicingCoder extends SequenceCoder {
-  readonly #shape: AsnDescriptor;
+  readonly #descriptor: AsnDescriptor;
 
-  constructor(shape: AsnDescriptor & { kind: 'sequence' }) {
-    super(membersOf(shape.root, coderOf), shape.additions && membersOf(shape.additions, openCoderOf));
-    this.#shape = shape;
+  constructor(descriptor: AsnDescriptor & { kind: 'sequence' }) {
+    super(membersOf(descriptor.root, coderOf), descriptor.additions && membersOf(descriptor.additions, openCoderOf));
+    this.#descriptor = descriptor;
   }
 
   override write(writer: PerWriter, value: Record<string, unknown>): void {
     const constant = constants.get(value);
-    const encodings = constant?.shape === this.#shape ? constant.encodings : undefined;
+    const encodings = constant?.descriptor === this.#descriptor ? constant.encodings : undefined;
     const fromBit = writer.atBit;
-    const known = encodings?.[fromBit & 7];
-    if (known) writer.repeat(known);
+    const cached = encodings?.[fromBit & 7];
+    if (cached) writer.appendBits(cached);
     else {
       super.write(writer, value);
-      if (encodings) encodings[fromBit & 7] = writer.since(fromBit);
+      if (encodings) encodings[fromBit & 7] = writer.bitsSince(fromBit);
     }
   }
 }
 
-function coderOf({ shape }: AsnType): PerCoder {
-  let coder = coders.get(shape);
+function coderOf({ shape: descriptor }: AsnType): PerCoder {
+  let coder = coders.get(descriptor);
   if (coder === undefined) {
-    coder = createCoder(shape);
-    coders.set(shape, coder);
+    coder = createCoder(descriptor);
+    coders.set(descriptor, coder);
   }
   return coder;
 }
@@ -104,8 +104,8 @@ function membersOf(fields: AsnFields, toCoder: (type: AsnType) => PerCoder): Per
   return Object.entries(fields).map(([name, type]) => ({ name, coder: toCoder(type), isOptional: 'isOptional' in type }));
 }
 
-function createCoder(shape: AsnDescriptor): PerCoder {
-  switch (shape.kind) {
+function createCoder(descriptor: AsnDescriptor): PerCoder {
+  switch (descriptor.kind) {
     case 'null':
       return nullCoder;
     case 'boolean':
@@ -115,28 +115,28 @@ function createCoder(shape: AsnDescriptor): PerCoder {
     case 'unsupported':
       return unsupportedCoder;
     case 'integer':
-      return new IntegerCoder(shape.range);
+      return new IntegerCoder(descriptor.range);
     case 'octets':
-      return new OctetsCoder(shape.range);
+      return new OctetsCoder(descriptor.range);
     case 'bits':
-      return new BitsCoder(shape.range);
+      return new BitsCoder(descriptor.range);
     case 'text':
-      return new TextCoder(shape.range, shape.codeMax, shape.alphabet);
+      return new TextCoder(descriptor.range, descriptor.codeMax, descriptor.alphabet);
     case 'list':
-      return new ListCoder(shape.range, coderOf(shape.item));
+      return new ListCoder(descriptor.range, coderOf(descriptor.item));
     case 'sequence':
-      return new SplicingCoder(shape);
+      return new SplicingCoder(descriptor);
     case 'choice':
-      return new ChoiceCoder(membersOf(shape.root, coderOf), shape.additions && membersOf(shape.additions, openCoderOf));
+      return new ChoiceCoder(membersOf(descriptor.root, coderOf), descriptor.additions && membersOf(descriptor.additions, openCoderOf));
     case 'open':
-      return openCoderOf(shape.inner);
+      return openCoderOf(descriptor.inner);
     case 'recursive': {
-      const type = shape.resolve();
+      const type = descriptor.resolve();
       return { read: (reader) => coderOf(type).read(reader), write: (writer, value) => coderOf(type).write(writer, value) };
     }
     case 'opaque':
       throw new AssertionFailure('only extension additions and open types have a length, so only they can be opaque');
     default:
-      return unreachable(shape);
+      return unreachable(descriptor);
   }
 }

@@ -24,7 +24,7 @@ export const FRAGMENT_SIZE = 16_384;
 const DEPTH_MAX = 64;
 /** Limits the allocations per message. Items can take zero bits, so the message length alone is not a limit. */
 const VALUES_MAX = 50_000;
-const VALUES_FREE = 256;
+const VALUES_BASE = 256;
 const VALUES_PER_BYTE = 16;
 
 export const bitsFor = (largest: number): number => 32 - Math.clz32(largest);
@@ -46,7 +46,7 @@ export class PerReader {
   constructor(bytes: Uint8Array) {
     this.bytes = bytes;
     this.endBit = bytes.length * 8;
-    this.#valuesLeft = Math.min(VALUES_FREE + bytes.length * VALUES_PER_BYTE, VALUES_MAX);
+    this.#valuesLeft = Math.min(VALUES_BASE + bytes.length * VALUES_PER_BYTE, VALUES_MAX);
   }
 
   enter(): void {
@@ -62,13 +62,13 @@ export class PerReader {
     if (--this.#valuesLeft < 0) throw new PerError('too-large', 'too many items');
   }
 
-  need(bitCount: number): void {
+  requireBits(bitCount: number): void {
     if (this.atBit + bitCount > this.endBit) throw new PerError('truncated', 'truncated');
   }
 
   /** Returns the offset of the first skipped bit. */
   skip(bitCount: number): number {
-    this.need(bitCount);
+    this.requireBits(bitCount);
     this.atBit += bitCount;
     return this.atBit - bitCount;
   }
@@ -94,7 +94,7 @@ export class PerReader {
 
   /** Returns a copy, zero-padded to whole bytes. */
   field(bitCount: number): Uint8Array {
-    this.need(bitCount);
+    this.requireBits(bitCount);
     const copy = new Uint8Array((bitCount + 7) >> 3);
     const wholeBytes = bitCount >> 3;
     if ((this.atBit & 7) === 0) {

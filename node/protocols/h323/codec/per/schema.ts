@@ -55,15 +55,15 @@ export interface OtherVersion {
 }
 
 type OptionalNames<F> = { [Name in keyof F]: F[Name] extends { isOptional: true } ? Name : never }[keyof F];
-type Some<F extends AsnFields> = { [Name in keyof F]?: ValueOf<F[Name]> };
-type None = Record<never, AsnType>;
+type PartialValues<F extends AsnFields> = { [Name in keyof F]?: ValueOf<F[Name]> };
+type NoAdditions = Record<never, AsnType>;
 
 export type SequenceValue<Root extends AsnFields, Added extends AsnFields> = {
   [Name in Exclude<keyof Root, OptionalNames<Root>>]: ValueOf<Root[Name]>;
-} & { [Name in OptionalNames<Root>]?: ValueOf<Root[Name]> } & Some<Added> & { otherVersion?: OtherVersion };
+} & { [Name in OptionalNames<Root>]?: ValueOf<Root[Name]> } & PartialValues<Added> & { otherVersion?: OtherVersion };
 
 /** Exactly one key is set. Test a NULL alternative with `!== undefined`, because its value is `null`. */
-export type ChoiceValue<All extends AsnAlternatives> = Some<All> & { unknownExtension?: UnknownExtension };
+export type ChoiceValue<All extends AsnAlternatives> = PartialValues<All> & { unknownExtension?: UnknownExtension };
 
 export const NULL: AsnType<null> = { shape: { kind: 'null' } };
 export const BOOLEAN: AsnType<boolean> = { shape: { kind: 'boolean' } };
@@ -98,8 +98,8 @@ export function listOf<Value>(item: AsnType<Value>, min?: number, max?: number):
 
 /** A range or size with `, ...`: `extensible(integer(1, 32768))`. */
 export function extensible<Value>(type: AsnType<Value>): AsnType<Value> {
-  const { shape } = type;
-  return 'range' in shape ? { shape: { ...shape, range: { ...shape.range, isExtensible: true } } } : type;
+  const { shape: descriptor } = type;
+  return 'range' in descriptor ? { shape: { ...descriptor, range: { ...descriptor.range, isExtensible: true } } } : type;
 }
 
 export const optional = <Value>(type: AsnType<Value>): AsnOptional<Value> => ({ shape: type.shape, isOptional: true });
@@ -109,7 +109,7 @@ export const optional = <Value>(type: AsnType<Value>): AsnOptional<Value> => ({ 
  * senders lack them, but a sender must include those that its declared version requires. The definition may end after
  * the last one used.
  */
-export function sequence<Root extends AsnFields, Added extends AsnFields = None>(
+export function sequence<Root extends AsnFields, Added extends AsnFields = NoAdditions>(
   root: Root,
   additions?: Added,
 ): AsnType<SequenceValue<Root, Added>> {
@@ -117,7 +117,7 @@ export function sequence<Root extends AsnFields, Added extends AsnFields = None>
 }
 
 /** `additions` is as in `sequence`. */
-export function choice<Root extends AsnAlternatives, Added extends AsnAlternatives = None>(
+export function choice<Root extends AsnAlternatives, Added extends AsnAlternatives = NoAdditions>(
   root: Root,
   additions?: Added,
 ): AsnType<ChoiceValue<Root & Added>> {

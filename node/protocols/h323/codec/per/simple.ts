@@ -21,11 +21,11 @@ function throwUnsupported(): never {
 export const unsupportedCoder: PerCoder = { read: throwUnsupported, write: throwUnsupported };
 
 /** Writes the extension bit of an extensible range, and returns whether `value` is within the range. */
-export function writeIsInside(writer: PerWriter, { min, max, isExtensible }: AsnRange, value: number, what: string): boolean {
-  const isInside = value >= min && value <= max;
-  if (isExtensible) writer.flag(!isInside);
-  else if (!isInside) throw new PerError('invalid', `${what} ${value} is outside ${min}..${max}`);
-  return isInside;
+export function writeExtensionBit(writer: PerWriter, { min, max, isExtensible }: AsnRange, value: number, label: string): boolean {
+  const isInRange = value >= min && value <= max;
+  if (isExtensible) writer.flag(!isInRange);
+  else if (!isInRange) throw new PerError('invalid', `${label} ${value} is outside ${min}..${max}`);
+  return isInRange;
 }
 
 export class IntegerCoder implements PerCoder<number> {
@@ -48,7 +48,7 @@ export class IntegerCoder implements PerCoder<number> {
   write(writer: PerWriter, value: number): void {
     if (!Number.isSafeInteger(value)) throw new PerError('invalid', `${value} is not an integer`);
     const { min, max } = this.#range;
-    const isSigned = !writeIsInside(writer, this.#range, value, 'value') || min === -Infinity;
+    const isSigned = !writeExtensionBit(writer, this.#range, value, 'value') || min === -Infinity;
     if (isSigned) writer.numberWithLength(value, bytesFor(2 * (value < 0 ? -value - 1 : value)));
     else if (max === Infinity) writer.numberWithLength(value - min);
     else writer.constrainedNumber(value - min, max - min);
@@ -61,20 +61,20 @@ const OID_BYTES_MAX = 127;
 const OID_CACHE_SIZE_MAX = 256;
 
 function memoize(convert: (from: string) => string): (from: string) => string {
-  const known = new Map<string, string>();
+  const cache = new Map<string, string>();
   return (from) => {
-    let to = known.get(from);
+    let to = cache.get(from);
     if (to === undefined) {
       to = convert(from);
-      if (known.size === OID_CACHE_SIZE_MAX) known.clear();
-      known.set(from, to);
+      if (cache.size === OID_CACHE_SIZE_MAX) cache.clear();
+      cache.set(from, to);
     }
     return to;
   };
 }
 
 /** `contents` is the X.690 (8.19) encoding, one character per byte. Peers send it empty for an unset identifier. */
-const dottedOf = memoize((contents) => {
+const decodeOid = memoize((contents) => {
   if (contents.charCodeAt(contents.length - 1) >= 0x80) throw new PerError('invalid', 'an object identifier ends inside an arc');
   const arcs: bigint[] = [];
   let arc = 0n;
@@ -90,15 +90,15 @@ const dottedOf = memoize((contents) => {
   return arcs.join('.');
 });
 
-function contentsOfArc(arc: bigint, more = 0): string {
-  return (arc > 0x7fn ? contentsOfArc(arc >> 7n, 0x80) : '') + String.fromCharCode(Number(arc & 0x7fn) | more);
+function encodeArc(arc: bigint, continuationBit = 0): string {
+  return (arc > 0x7fn ? encodeArc(arc >> 7n, 0x80) : '') + String.fromCharCode(Number(arc & 0x7fn) | continuationBit);
 }
 
-const contentsOf = memoize((dotted) => {
+const encodeOid = memoize((dotted) => {
   if (dotted === '') return '';
   if (!/^([01]\.[1-3]?\d|2\.\d+)(\.\d+)*$/.test(dotted)) throw new PerError('invalid', `${dotted} is not an object identifier`);
   const [first = 0n, second = 0n, ...rest] = dotted.split('.').map(BigInt);
-  return [first * 40n + second, ...rest].map((arc) => contentsOfArc(arc)).join('');
+  return [first * 40n + second, ...rest].map((arc) => encodeArc(arc)).join('');
 });
 
 export const oidCoder: PerCoder<string> = {
@@ -107,10 +107,10 @@ export const oidCoder: PerCoder<string> = {
     if (byteCount > OID_BYTES_MAX) throw new PerError('too-large', `an object identifier of ${byteCount} bytes`);
     const codes: number[] = [];
     while (codes.length < byteCount) codes.push(reader.bits(8));
-    return dottedOf(String.fromCharCode(...codes));
+    return decodeOid(String.fromCharCode(...codes));
   },
   write(writer, dotted) {
-    const contents = contentsOf(dotted);
+    const contents = encodeOid(dotted);
     writer.length(contents.length);
     for (let index = 0; index < contents.length; index++) writer.bits(contents.charCodeAt(index), 8);
   },

@@ -3,7 +3,7 @@
 
 import { bitsFor, FRAGMENT_SIZE, PerError, type PerReader } from './reader.ts';
 import type { AsnRange, BitString } from './schema.ts';
-import { type PerCoder, writeIsInside } from './simple.ts';
+import { type PerCoder, writeExtensionBit } from './simple.ts';
 import type { PerWriter } from './writer.ts';
 
 /** A size with a larger upper bound is encoded as unconstrained. */
@@ -35,7 +35,7 @@ abstract class SizedCoder<Value> implements PerCoder<Value> {
   write(writer: PerWriter, value: Value): void {
     const { min, max } = this.#range;
     const size = this.sizeOf(value);
-    if (writeIsInside(writer, this.#range, size, 'size') && max <= CONSTRAINED_MAX) {
+    if (writeExtensionBit(writer, this.#range, size, 'size') && max <= CONSTRAINED_MAX) {
       writer.constrainedNumber(size - min, max - min);
       if (this.#isAligned && size > 0) writer.align();
       this.writeItems(writer, value, 0, size);
@@ -112,7 +112,7 @@ export class TextCoder extends SizedCoder<string> {
   /** In ascending order. */
   readonly #permitted: readonly number[] | undefined;
   /** Characters are encoded by their index in the alphabet if their codes do not fit (30.5.4). */
-  readonly #byIndex: readonly number[] | undefined;
+  readonly #indexedCodes: readonly number[] | undefined;
 
   constructor(range: AsnRange, codeMax: number, alphabet: string | undefined) {
     const permitted = alphabet
@@ -125,7 +125,7 @@ export class TextCoder extends SizedCoder<string> {
     this.#codeMax = codeMax;
     this.#characterBits = characterBits;
     this.#permitted = permitted;
-    this.#byIndex = permitted?.some((code) => bitsFor(code) > characterBits) ? permitted : undefined;
+    this.#indexedCodes = permitted?.some((code) => bitsFor(code) > characterBits) ? permitted : undefined;
   }
 
   protected sizeOf(value: string): number {
@@ -133,20 +133,20 @@ export class TextCoder extends SizedCoder<string> {
   }
 
   protected readItems(reader: PerReader, count: number): string {
-    reader.need(count * this.#characterBits);
+    reader.requireBits(count * this.#characterBits);
     // Joined at the end, because a string built with `+=` stays a rope for as long as a call retains it.
     const characters: string[] = [];
     while (characters.length < count) {
-      const sent = reader.bits(this.#characterBits);
-      characters.push(String.fromCharCode(this.#checked(this.#byIndex ? this.#byIndex[sent] : sent)));
+      const encoded = reader.bits(this.#characterBits);
+      characters.push(String.fromCharCode(this.#validateCode(this.#indexedCodes ? this.#indexedCodes[encoded] : encoded)));
     }
     return characters.join('');
   }
 
   protected writeItems(writer: PerWriter, value: string, from: number, count: number): void {
     for (let index = from; index < from + count; index++) {
-      const code = this.#checked(value.charCodeAt(index));
-      writer.bits(this.#byIndex ? this.#byIndex.indexOf(code) : code, this.#characterBits);
+      const code = this.#validateCode(value.charCodeAt(index));
+      writer.bits(this.#indexedCodes ? this.#indexedCodes.indexOf(code) : code, this.#characterBits);
     }
   }
 
@@ -154,7 +154,7 @@ export class TextCoder extends SizedCoder<string> {
     return first + second;
   }
 
-  #checked(code: number | undefined): number {
+  #validateCode(code: number | undefined): number {
     if (code !== undefined && (this.#permitted ? this.#permitted.includes(code) : code <= this.#codeMax)) return code;
     throw new PerError('invalid', 'a character outside the alphabet');
   }

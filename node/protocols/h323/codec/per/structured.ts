@@ -55,7 +55,7 @@ export class OpenCoder implements PerCoder {
     writer.align();
     const lengthAt = writer.reserve(8) >> 3;
     this.#inner.write(writer, value);
-    const byteCount = writer.complete(lengthAt + 1);
+    const byteCount = writer.finishEncoding(lengthAt + 1);
     if (byteCount < 0x80) writer.replaceByte(lengthAt, byteCount);
     else {
       const encoding = writer.copy(lengthAt + 1);
@@ -65,16 +65,16 @@ export class OpenCoder implements PerCoder {
   }
 }
 
-function within(name: string, thrown: unknown): unknown {
+function addPathSegment(name: string, thrown: unknown): unknown {
   if (thrown instanceof PerError) thrown.path.push(name);
   return thrown;
 }
 
-function readMember(reader: PerReader, { name, coder }: PerMember, into: Record<string, unknown>): void {
+function readMember(reader: PerReader, { name, coder }: PerMember, target: Record<string, unknown>): void {
   try {
-    into[name] = coder.read(reader);
+    target[name] = coder.read(reader);
   } catch (thrown) {
-    throw within(name, thrown);
+    throw addPathSegment(name, thrown);
   }
 }
 
@@ -82,16 +82,16 @@ function writeMember(writer: PerWriter, { name, coder }: PerMember, value: unkno
   try {
     coder.write(writer, value);
   } catch (thrown) {
-    throw within(name, thrown);
+    throw addPathSegment(name, thrown);
   }
 }
 
 /** Returns false, with the reader's position restored, if the addition must be kept as bytes. */
-function tryReadAddition(reader: PerReader, member: PerMember | undefined, into: Record<string, unknown>): boolean {
+function tryReadAddition(reader: PerReader, member: PerMember | undefined, target: Record<string, unknown>): boolean {
   if (member === undefined) return false;
   const { atBit, depth } = reader;
   try {
-    readMember(reader, member, into);
+    readMember(reader, member, target);
     return true;
   } catch (thrown) {
     if (!(thrown instanceof PerError) || thrown.kind !== 'unsupported') throw thrown;
@@ -143,7 +143,7 @@ export class SequenceCoder implements PerCoder<Sequence> {
   }
 }
 
-function readAdditions(reader: PerReader, additions: readonly PerMember[], into: Sequence): void {
+function readAdditions(reader: PerReader, additions: readonly PerMember[], target: Sequence): void {
   const additionCount = reader.flag() ? reader.length() : reader.bits(6) + 1;
   if (additionCount === 0 || additionCount > ADDITIONS_MAX) throw new PerError('invalid', `${additionCount} additions`);
   const presenceBit = reader.skip(additionCount);
@@ -151,9 +151,9 @@ function readAdditions(reader: PerReader, additions: readonly PerMember[], into:
   for (let index = 0; index < additionCount; index++) {
     if (!reader.isSet(presenceBit + index)) continue;
     reader.countValue();
-    if (!tryReadAddition(reader, additions[index], into)) unknown.push({ index, bytes: opaqueCoder.read(reader) });
+    if (!tryReadAddition(reader, additions[index], target)) unknown.push({ index, bytes: opaqueCoder.read(reader) });
   }
-  if (additionCount !== additions.length || unknown.length > 0) into.otherVersion = { additionCount, unknown };
+  if (additionCount !== additions.length || unknown.length > 0) target.otherVersion = { additionCount, unknown };
 }
 
 function maybeWriteAdditions(writer: PerWriter, additions: readonly PerMember[], value: Sequence): boolean {
@@ -168,9 +168,9 @@ function maybeWriteAdditions(writer: PerWriter, additions: readonly PerMember[],
   for (let index = 0; index < count; index++) {
     const member = index < usedCount ? additions[index] : undefined;
     const field = member && value[member.name];
-    const kept = otherVersion?.unknown.find((each) => each.index === index);
+    const unknownAddition = otherVersion?.unknown.find((each) => each.index === index);
     if (member && field !== undefined) writeMember(writer, member, field);
-    else if (kept) opaqueCoder.write(writer, kept.bytes);
+    else if (unknownAddition) opaqueCoder.write(writer, unknownAddition.bytes);
     else continue;
     writer.set(presenceBit + index);
   }

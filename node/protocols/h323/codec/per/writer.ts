@@ -19,7 +19,7 @@ export class PerWriter {
 
   /** Writes at most 16 bits. `value` must fit in them. */
   bits(value: number, count: number): void {
-    const bytes = this.#withRoom(3);
+    const bytes = this.#ensureCapacity(3);
     const at = this.atBit >> 3;
     const usedBits = this.atBit & 7;
     const window = value << (24 - usedBits - count);
@@ -31,7 +31,7 @@ export class PerWriter {
 
   /** Writes zeros that `set` may change later, and returns their offset. */
   reserve(bitCount: number): number {
-    for (let left = bitCount; left > 0; left -= 16) this.bits(0, Math.min(left, 16));
+    for (let remainingBits = bitCount; remainingBits > 0; remainingBits -= 16) this.bits(0, Math.min(remainingBits, 16));
     return this.atBit - bitCount;
   }
 
@@ -42,7 +42,7 @@ export class PerWriter {
   field(source: Uint8Array, fromByte: number, bitCount: number): void {
     const wholeBytes = bitCount >> 3;
     if ((this.atBit & 7) === 0) {
-      const bytes = this.#withRoom(wholeBytes);
+      const bytes = this.#ensureCapacity(wholeBytes);
       const at = this.atBit >> 3;
       for (let index = 0; index < wholeBytes; index++) bytes[at + index] = source[fromByte + index] as number;
       this.atBit += wholeBytes * 8;
@@ -95,7 +95,7 @@ export class PerWriter {
   }
 
   /** Pads an encoding that began at `fromByte` to whole bytes, at least one (11.1). Returns its length. */
-  complete(fromByte: number): number {
+  finishEncoding(fromByte: number): number {
     if (this.atBit === fromByte * 8) this.bits(0, 8);
     this.align();
     return (this.atBit >> 3) - fromByte;
@@ -110,22 +110,22 @@ export class PerWriter {
   }
 
   /** Returns the bits written since `fromBit`, preceded by zeros for the earlier bits of the first byte. */
-  since(fromBit: number): BitString {
+  bitsSince(fromBit: number): BitString {
     const bytes = this.copy(fromBit >> 3);
     bytes[0] = (bytes[0] ?? 0) & (0xff >> (fromBit & 7));
     return { bytes, bitCount: this.atBit - (fromBit & ~7) };
   }
 
   /** Writes a result of `bitsSince` at the same bit offset within a byte. */
-  repeat({ bytes, bitCount }: BitString): void {
+  appendBits({ bytes, bitCount }: BitString): void {
     const at = this.atBit >> 3;
-    const before = (this.atBit & 7) === 0 ? 0 : (this.#bytes[at] as number);
-    this.#withRoom(bytes.length).set(bytes, at);
-    this.#bytes[at] = before | (bytes[0] ?? 0);
+    const leadingBits = (this.atBit & 7) === 0 ? 0 : (this.#bytes[at] as number);
+    this.#ensureCapacity(bytes.length).set(bytes, at);
+    this.#bytes[at] = leadingBits | (bytes[0] ?? 0);
     this.atBit = at * 8 + bitCount;
   }
 
-  #withRoom(byteCount: number): Uint8Array {
+  #ensureCapacity(byteCount: number): Uint8Array {
     const neededBytes = (this.atBit >> 3) + byteCount;
     if (neededBytes > this.#bytes.length) {
       const larger = new Uint8Array(neededBytes * 2);

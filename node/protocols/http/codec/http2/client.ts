@@ -12,8 +12,8 @@ import {
   frameHeader,
   SETTING,
   settingsPayload,
+  stripPadding,
   uint32,
-  unpadded,
 } from './frames.ts';
 import {
   type Http2RequestHead,
@@ -50,7 +50,7 @@ interface Stream {
   hasHead: boolean;
   readonly isBodiless: boolean;
   /** Remaining response body bytes according to content-length, or NaN if unknown. */
-  missing: number;
+  remainingBodyBytes: number;
 }
 
 const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
@@ -67,10 +67,10 @@ const ERROR_NAMES = new Map<number, string>(Object.entries(ERROR).map(([name, co
 
 export class Http2Client {
   readonly #write: (bytes: Buffer) => void;
-  readonly #isStuck: () => boolean;
+  readonly #isWriteBlocked: () => boolean;
   readonly #reader = new FrameReader((type, flags, stream, payload) => this.#onFrame(type, flags, stream, payload));
-  readonly #requests = new RequestHeaderEncoder();
-  readonly #responses = new ResponseHeaderDecoder((id, fields, isLast) => this.#onHeaders(id, fields, isLast));
+  readonly #requestEncoder = new RequestHeaderEncoder();
+  readonly #responseDecoder = new ResponseHeaderDecoder((id, fields, isLast) => this.#onHeaders(id, fields, isLast));
   readonly #streams = new Map<number, Stream>();
   #nextId = 1;
   #streamsMax = INITIAL_STREAMS_MAX;
@@ -85,14 +85,14 @@ export class Http2Client {
   #lastResponse: Http2ResponseHead = parseResponseHead([]);
 
   /** `write` sends bytes in order. `isWriteBlocked` returns whether they are queuing because the server is not reading. */
-  constructor(write: (bytes: Buffer) => void, isStuck: () => boolean) {
+  constructor(write: (bytes: Buffer) => void, isWriteBlocked: () => boolean) {
     this.#write = write;
-    this.#isStuck = isStuck;
+    this.#isWriteBlocked = isWriteBlocked;
     const settings = settingsPayload([
       [SETTING.enablePush, 0],
       [SETTING.initialWindow, STREAM_WINDOW],
     ]);
-    const windowUpdate = frame(FRAME.window, 0, 0, uint32(CONNECTION_WINDOW - WINDOW_DEFAULT));
+    const windowUpdate = frame(FRAME.windowUpdate, 0, 0, uint32(CONNECTION_WINDOW - WINDOW_DEFAULT));
     write(Buffer.concat([PREFACE, frame(FRAME.settings, 0, 0, settings), windowUpdate]));
   }
 
@@ -114,11 +114,20 @@ export class Http2Client {
     this.#nextId += 2;
     const body = [...request.body];
     const hasBody = body.length > 0;
-    const block = this.#requests.encode(request, hasBody ? body.reduce((sum, { length }) => sum + length, 0) : null);
-    this.#writeHead(id, block, hasBody ? 0 : FLAG.endStream);
+    const block = this.#requestEncoder.encode(request, hasBody ? body.reduce((sum, { length }) => sum + length, 0) : null);
+    this.#writeHeaders(id, block, hasBody ? 0 : FLAG.endStream);
     const isBodiless = request.method === 'HEAD';
     const sendWindow = this.#streamWindow;
-    const stream: Stream = { id, sink, body, sendWindow, unacknowledgedBytes: 0, hasHead: false, isBodiless, missing: Number.NaN };
+    const stream: Stream = {
+      id,
+      sink,
+      body,
+      sendWindow,
+      unacknowledgedBytes: 0,
+      hasHead: false,
+      isBodiless,
+      remainingBodyBytes: Number.NaN,
+    };
     this.#streams.set(id, stream);
     if (hasBody) this.#sendBody(stream);
     return id;
@@ -126,7 +135,7 @@ export class Http2Client {
 
   /** Abandons a request, and resets its stream so that the server can stop too. */
   cancel(id: number): void {
-    if (this.#streams.delete(id)) this.#write(frame(FRAME.reset, 0, id, uint32(ERROR.cancel)));
+    if (this.#streams.delete(id)) this.#write(frame(FRAME.rstStream, 0, id, uint32(ERROR.cancel)));
   }
 
   /** Processes incoming bytes. Returns null, or an error message after which the connection is unusable. */
@@ -147,7 +156,7 @@ export class Http2Client {
     return id % 2 === 1 && id < this.#nextId;
   }
 
-  #writeHead(id: number, block: Buffer, endStream: number): void {
+  #writeHeaders(id: number, block: Buffer, endStream: number): void {
     if (block.length <= FRAME_PAYLOAD_BYTES_MAX) return this.#write(frame(FRAME.headers, FLAG.endHeaders | endStream, id, block));
     for (let at = 0; at < block.length; at += FRAME_PAYLOAD_BYTES_MAX) {
       const chunk = block.subarray(at, at + FRAME_PAYLOAD_BYTES_MAX);
@@ -159,12 +168,12 @@ export class Http2Client {
   /** Sends as much of the body as both flow-control windows allow. */
   #sendBody(stream: Stream): void {
     while (stream.body.length > 0) {
-      const room = Math.min(FRAME_PAYLOAD_BYTES_MAX, this.#sendWindow, stream.sendWindow);
+      const sendableBytes = Math.min(FRAME_PAYLOAD_BYTES_MAX, this.#sendWindow, stream.sendWindow);
       const [first] = stream.body as [Buffer];
-      if (room <= 0 && first.length > 0) return;
-      const chunk = first.subarray(0, room);
+      if (sendableBytes <= 0 && first.length > 0) return;
+      const chunk = first.subarray(0, sendableBytes);
       if (chunk.length === first.length) stream.body.shift();
-      else stream.body[0] = first.subarray(room);
+      else stream.body[0] = first.subarray(sendableBytes);
       this.#sendWindow -= chunk.length;
       stream.sendWindow -= chunk.length;
       this.#write(frameHeader(FRAME.data, stream.body.length === 0 ? FLAG.endStream : 0, stream.id, chunk.length));
@@ -174,19 +183,19 @@ export class Http2Client {
 
   #onFrame(type: number, flags: number, id: number, payload: Buffer): string | null {
     if (!this.#hasSettings && type !== FRAME.settings) return 'the first frame is not SETTINGS; is this HTTP/2?';
-    if (this.#responses.isInterruptedBy(type, id)) return 'a header block was interrupted by another frame';
+    if (this.#responseDecoder.isInterruptedBy(type, id)) return 'a header block was interrupted by another frame';
     switch (type) {
       case FRAME.data:
         return this.#onData(flags, id, payload);
       case FRAME.headers:
-        return this.#responses.begin(flags, id, payload);
+        return this.#responseDecoder.begin(flags, id, payload);
       case FRAME.continuation:
-        return this.#responses.appendFragment(flags, payload);
+        return this.#responseDecoder.appendFragment(flags, payload);
       case FRAME.settings:
         return this.#onSettings(flags, payload);
-      case FRAME.reset:
+      case FRAME.rstStream:
         return payload.length === 4 ? this.#onReset(id, payload.readUInt32BE(0)) : 'a RST_STREAM frame has an invalid length';
-      case FRAME.window:
+      case FRAME.windowUpdate:
         return payload.length === 4
           ? this.#onWindowUpdate(id, payload.readUInt32BE(0) & WINDOW_MAX)
           : 'a WINDOW_UPDATE frame has an invalid length';
@@ -195,7 +204,7 @@ export class Http2Client {
         return (flags & FLAG.ack) === 0 ? this.#sendAck(frame(FRAME.ping, FLAG.ack, 0, payload)) : null;
       case FRAME.goaway:
         return this.#onGoaway(payload);
-      case FRAME.push:
+      case FRAME.pushPromise:
         return 'received PUSH_PROMISE although push is disabled';
       default:
         return null;
@@ -205,22 +214,22 @@ export class Http2Client {
   #onData(flags: number, id: number, payload: Buffer): string | null {
     this.#unacknowledgedBytes += payload.length;
     if (this.#unacknowledgedBytes > CONNECTION_WINDOW / 2) {
-      this.#write(frame(FRAME.window, 0, 0, uint32(this.#unacknowledgedBytes)));
+      this.#write(frame(FRAME.windowUpdate, 0, 0, uint32(this.#unacknowledgedBytes)));
       this.#unacknowledgedBytes = 0;
     }
     const stream = this.#streams.get(id);
     // The request may have been canceled.
     if (stream === undefined) return this.#wasOpened(id) ? null : 'received DATA for a stream that was never opened';
     if (!stream.hasHead) return 'received DATA before the response headers';
-    const data = unpadded(flags, payload, 0);
+    const data = stripPadding(flags, payload, 0);
     if (data === null) return 'the padding of a DATA frame exceeds its length';
-    stream.missing -= data.length;
+    stream.remainingBodyBytes -= data.length;
     if (data.length > 0) stream.sink.onData(data);
     if ((flags & FLAG.endStream) !== 0) this.#end(stream);
     else {
       stream.unacknowledgedBytes += payload.length;
       if (stream.unacknowledgedBytes <= STREAM_WINDOW / 2) return null;
-      this.#write(frame(FRAME.window, 0, id, uint32(stream.unacknowledgedBytes)));
+      this.#write(frame(FRAME.windowUpdate, 0, id, uint32(stream.unacknowledgedBytes)));
       stream.unacknowledgedBytes = 0;
     }
     return null;
@@ -235,7 +244,7 @@ export class Http2Client {
       if (!(status >= 100 && status <= 999)) return 'the response has no valid status';
       if (status < 200) return isLast ? 'an informational response ended the stream' : null;
       stream.hasHead = true;
-      stream.missing = stream.isBodiless ? 0 : bodyBytes;
+      stream.remainingBodyBytes = stream.isBodiless ? 0 : bodyBytes;
       stream.sink.onHead(status, fields);
     } else if (!isLast) return 'a second header block does not end the stream';
     // Trailers are ignored.
@@ -247,11 +256,11 @@ export class Http2Client {
     // A callback may have canceled the request.
     if (!this.#streams.delete(stream.id)) return;
     // The response completed before the request body was sent, so the rest is not needed.
-    if (stream.body.length > 0) this.#write(frame(FRAME.reset, 0, stream.id, uint32(ERROR.none)));
-    const { missing } = stream;
-    if (missing > 0 || missing < 0)
+    if (stream.body.length > 0) this.#write(frame(FRAME.rstStream, 0, stream.id, uint32(ERROR.none)));
+    const { remainingBodyBytes } = stream;
+    if (remainingBodyBytes > 0 || remainingBodyBytes < 0)
       stream.sink.onReset(
-        `the response is ${Math.abs(missing)} bytes ${missing > 0 ? 'shorter' : 'longer'} than its content-length`,
+        `the response is ${Math.abs(remainingBodyBytes)} bytes ${remainingBodyBytes > 0 ? 'shorter' : 'longer'} than its content-length`,
         false,
       );
     else stream.sink.onEnd();
@@ -265,7 +274,7 @@ export class Http2Client {
       const id = payload.readUInt16BE(at);
       const value = payload.readUInt32BE(at + 2);
       if (id === SETTING.concurrentStreams) this.#streamsMax = value;
-      else if (id === SETTING.tableSize) this.#requests.limit(value);
+      else if (id === SETTING.tableSize) this.#requestEncoder.setTableSizeLimit(value);
       else if (id === SETTING.initialWindow) {
         if (value > WINDOW_MAX) return 'the initial window size is too large';
         for (const stream of this.#streams.values()) stream.sendWindow += value - this.#streamWindow;
@@ -278,7 +287,7 @@ export class Http2Client {
   }
 
   #sendAck(ack: Buffer): string | null {
-    this.#unreadAcks = this.#isStuck() ? this.#unreadAcks + 1 : 0;
+    this.#unreadAcks = this.#isWriteBlocked() ? this.#unreadAcks + 1 : 0;
     this.#write(ack);
     return this.#unreadAcks > UNREAD_ACKS_MAX ? 'the server floods PING or SETTINGS frames without reading the acknowledgments' : null;
   }
@@ -310,10 +319,10 @@ export class Http2Client {
 
   #onGoaway(payload: Buffer): string | null {
     if (payload.length < 8) return 'a GOAWAY frame is truncated';
-    const last = payload.readUInt32BE(0) & WINDOW_MAX;
+    const lastStreamId = payload.readUInt32BE(0) & WINDOW_MAX;
     this.#isGoingAway = true;
     for (const stream of [...this.#streams.values()]) {
-      if (stream.id <= last) continue;
+      if (stream.id <= lastStreamId) continue;
       this.#streams.delete(stream.id);
       stream.sink.onReset('the target accepts no more requests on this connection', true);
     }

@@ -4,12 +4,12 @@ export const FRAME = {
   data: 0,
   headers: 1,
   priority: 2,
-  reset: 3,
+  rstStream: 3,
   settings: 4,
-  push: 5,
+  pushPromise: 5,
   ping: 6,
   goaway: 7,
-  window: 8,
+  windowUpdate: 8,
   continuation: 9,
 } as const;
 
@@ -34,7 +34,7 @@ export const FRAME_PAYLOAD_BYTES_MAX = 16_384;
 
 export function frame(type: number, flags: number, stream: number, payload: Buffer): Buffer {
   const bytes = Buffer.allocUnsafe(FRAME_HEADER_BYTES + payload.length);
-  writeHead(bytes, type, flags, stream, payload.length);
+  writeFrameHeader(bytes, type, flags, stream, payload.length);
   payload.copy(bytes, FRAME_HEADER_BYTES);
   return bytes;
 }
@@ -42,11 +42,11 @@ export function frame(type: number, flags: number, stream: number, payload: Buff
 /** Returns only the frame header, for a payload that is written after it without a copy. */
 export function frameHeader(type: number, flags: number, stream: number, length: number): Buffer {
   const bytes = Buffer.allocUnsafe(FRAME_HEADER_BYTES);
-  writeHead(bytes, type, flags, stream, length);
+  writeFrameHeader(bytes, type, flags, stream, length);
   return bytes;
 }
 
-function writeHead(bytes: Buffer, type: number, flags: number, stream: number, length: number): void {
+function writeFrameHeader(bytes: Buffer, type: number, flags: number, stream: number, length: number): void {
   bytes.writeUIntBE(length, 0, 3);
   bytes[3] = type;
   bytes[4] = flags;
@@ -69,7 +69,7 @@ export function settingsPayload(settings: readonly (readonly [id: number, value:
 }
 
 /** Returns the payload without its padding and without the first `skipped` bytes, or null if it is too short. */
-export function unpadded(flags: number, payload: Buffer, skipped: number): Buffer | null {
+export function stripPadding(flags: number, payload: Buffer, skipped: number): Buffer | null {
   const isPadded = (flags & FLAG.padded) !== 0;
   const from = (isPadded ? 1 : 0) + skipped;
   const to = payload.length - (isPadded ? (payload[0] ?? 0) : 0);
@@ -80,17 +80,17 @@ export function unpadded(flags: number, payload: Buffer, skipped: number): Buffe
  * Receives each frame, whose payload is valid only during the callback. A DATA frame may be delivered in several
  * chunks, of which only the last has END_STREAM. Returns null or an error message.
  */
-export type FrameSink = (type: number, flags: number, stream: number, payload: Buffer) => string | null;
+export type Http2FrameSink = (type: number, flags: number, stream: number, payload: Buffer) => string | null;
 
 export class FrameReader {
-  readonly #sink: FrameSink;
+  readonly #sink: Http2FrameSink;
   #partial: Buffer | null = null;
   /** State of the DATA frame being read. */
   #bytesLeft = 0;
   #flags = 0;
   #stream = 0;
 
-  constructor(sink: FrameSink) {
+  constructor(sink: Http2FrameSink) {
     this.#sink = sink;
   }
 
@@ -99,7 +99,7 @@ export class FrameReader {
     const bytes = this.#partial === null ? chunk : Buffer.concat([this.#partial, chunk]);
     let at = 0;
     while (at < bytes.length) {
-      const next = this.#bytesLeft > 0 ? this.#continueData(bytes, at) : this.#begin(bytes, at);
+      const next = this.#bytesLeft > 0 ? this.#continueData(bytes, at) : this.#readFrame(bytes, at);
       if (typeof next === 'string') return next;
       if (next === at) break;
       at = next;
@@ -109,7 +109,7 @@ export class FrameReader {
   }
 
   /** Returns the offset after the consumed bytes, which is `at` if more input is needed. */
-  #begin(bytes: Buffer, at: number): number | string {
+  #readFrame(bytes: Buffer, at: number): number | string {
     if (bytes.length - at < FRAME_HEADER_BYTES) return at;
     const length = bytes.readUIntBE(at, 3);
     if (length > FRAME_PAYLOAD_BYTES_MAX)

@@ -2,7 +2,7 @@
 // test repeat the previous fields, so the last encoded block is cached.
 
 import { encodeFieldValue } from '../http1.ts';
-import { FLAG, FRAME, FRAME_HEADER_BYTES, unpadded } from './frames.ts';
+import { FLAG, FRAME, FRAME_HEADER_BYTES, stripPadding } from './frames.ts';
 import { FIELDS_BYTES_MAX, type HeaderField, HpackDecoder, HpackEncoder } from './hpack.ts';
 
 export interface Http2RequestHead {
@@ -26,7 +26,7 @@ const EXCLUDED_FIELDS: ReadonlySet<string> = new Set([
   'transfer-encoding',
   'upgrade',
 ]);
-const NEEDS_LENGTH: ReadonlySet<string> = new Set(['POST', 'PUT', 'PATCH']);
+const METHODS_WITH_BODY: ReadonlySet<string> = new Set(['POST', 'PUT', 'PATCH']);
 
 interface CachedFields {
   readonly fields: readonly string[];
@@ -39,33 +39,33 @@ interface CachedFields {
 
 export class RequestHeaderEncoder {
   readonly #encoder = new HpackEncoder();
-  #known: CachedFields = readFields([]);
+  #cachedFields: CachedFields = readFields([]);
 
   /** Applies the peer's SETTINGS_HEADER_TABLE_SIZE. */
-  limit(bytesMax: number): void {
-    this.#encoder.limit(bytesMax);
+  setTableSizeLimit(bytesMax: number): void {
+    this.#encoder.setTableSizeLimit(bytesMax);
   }
 
   /** `bodyBytes` is null if there is no body. */
   encode({ method, scheme, authority, path, fields }: Http2RequestHead, bodyBytes: number | null): Buffer {
-    if (this.#known.fields !== fields) this.#known = readFields(fields);
-    const known = this.#known;
-    const start: HeaderField[] = [
+    if (this.#cachedFields.fields !== fields) this.#cachedFields = readFields(fields);
+    const cached = this.#cachedFields;
+    const leadingFields: HeaderField[] = [
       [':method', method],
       [':scheme', scheme],
-      [':authority', known.host ?? authority],
+      [':authority', cached.host ?? authority],
       [':path', path],
     ];
-    if (bodyBytes !== null || NEEDS_LENGTH.has(method)) start.push(['content-length', String(bodyBytes ?? 0)]);
+    if (bodyBytes !== null || METHODS_WITH_BODY.has(method)) leadingFields.push(['content-length', String(bodyBytes ?? 0)]);
     // Encoded first, because they may change the dynamic table that the other fields refer to.
-    const first = this.#encoder.encode(start, (name) => (name === ':authority' ? 'kept' : 'passing'));
+    const leadingBlock = this.#encoder.encode(leadingFields, (name) => (name === ':authority' ? 'kept' : 'passing'));
     const { changes } = this.#encoder;
-    if (known.block !== null && known.changes === changes) return Buffer.concat([first, known.block]);
-    const block = this.#encoder.encode(known.list, () => 'kept');
+    if (cached.block !== null && cached.changes === changes) return Buffer.concat([leadingBlock, cached.block]);
+    const block = this.#encoder.encode(cached.list, () => 'kept');
     // A block that added table entries is not cached, because it encodes shorter next time.
-    known.block = changes === this.#encoder.changes ? block : null;
-    known.changes = changes;
-    return Buffer.concat([first, block]);
+    cached.block = changes === this.#encoder.changes ? block : null;
+    cached.changes = changes;
+    return Buffer.concat([leadingBlock, block]);
   }
 }
 
@@ -96,7 +96,7 @@ export type HeaderBlockSink = (stream: number, fields: readonly HeaderField[], i
 export class ResponseHeaderDecoder {
   readonly #sink: HeaderBlockSink;
   readonly #decoder = new HpackDecoder();
-  #open: PartialHeaderBlock | null = null;
+  #partialBlock: PartialHeaderBlock | null = null;
 
   constructor(sink: HeaderBlockSink) {
     this.#sink = sink;
@@ -104,29 +104,33 @@ export class ResponseHeaderDecoder {
 
   /** No other frame may interrupt a header block (RFC 9113, 4.3). */
   isInterruptedBy(type: number, stream: number): boolean {
-    return this.#open !== null && (type !== FRAME.continuation || stream !== this.#open.stream);
+    return this.#partialBlock !== null && (type !== FRAME.continuation || stream !== this.#partialBlock.stream);
   }
 
   begin(flags: number, stream: number, payload: Buffer): string | null {
-    const fragment = unpadded(flags, payload, (flags & FLAG.priority) === 0 ? 0 : 5);
+    const fragment = stripPadding(flags, payload, (flags & FLAG.priority) === 0 ? 0 : 5);
     if (fragment === null) return 'the padding of a HEADERS frame exceeds its length';
-    this.#open = { stream, isLast: (flags & FLAG.endStream) !== 0, fragments: [], bytes: 0 };
+    this.#partialBlock = { stream, isLast: (flags & FLAG.endStream) !== 0, fragments: [], bytes: 0 };
     return this.appendFragment(flags, fragment);
   }
 
   appendFragment(flags: number, fragment: Buffer): string | null {
-    const open = this.#open;
-    if (open === null) return 'received CONTINUATION without HEADERS';
+    const partialBlock = this.#partialBlock;
+    if (partialBlock === null) return 'received CONTINUATION without HEADERS';
     // Includes the frame header, so that endless empty frames also reach the limit.
-    open.bytes += FRAME_HEADER_BYTES + fragment.length;
-    if (open.bytes > FIELDS_BYTES_MAX) return `a header block exceeds ${FIELDS_BYTES_MAX} bytes`;
+    partialBlock.bytes += FRAME_HEADER_BYTES + fragment.length;
+    if (partialBlock.bytes > FIELDS_BYTES_MAX) return `a header block exceeds ${FIELDS_BYTES_MAX} bytes`;
     if ((flags & FLAG.endHeaders) === 0) {
-      open.fragments.push(Buffer.from(fragment));
+      partialBlock.fragments.push(Buffer.from(fragment));
       return null;
     }
-    this.#open = null;
-    const fields = this.#decoder.decode(open.fragments.length === 0 ? fragment : Buffer.concat([...open.fragments, fragment]));
-    return fields === null ? 'a header block cannot be decoded or is too long' : this.#sink(open.stream, fields, open.isLast);
+    this.#partialBlock = null;
+    const fields = this.#decoder.decode(
+      partialBlock.fragments.length === 0 ? fragment : Buffer.concat([...partialBlock.fragments, fragment]),
+    );
+    return fields === null
+      ? 'a header block cannot be decoded or is too long'
+      : this.#sink(partialBlock.stream, fields, partialBlock.isLast);
   }
 }
 

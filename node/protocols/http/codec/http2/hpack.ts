@@ -8,12 +8,12 @@ import { huffmanBits, staticTable } from './hpack-tables.ts';
 export type HeaderField = readonly [name: string, value: string];
 
 /** Per-entry overhead (RFC 7541, 4.1). */
-const ENTRY_BYTES = 32;
+const ENTRY_OVERHEAD_BYTES = 32;
 const TABLE_BYTES_DEFAULT = 4096;
 /** Maximum decoded size of a message's fields, because a small block can reference a long field many times. */
 export const FIELDS_BYTES_MAX = 256 * 1024;
 
-const sizeOf = ([name, value]: HeaderField): number => name.length + value.length + ENTRY_BYTES;
+const sizeOf = ([name, value]: HeaderField): number => name.length + value.length + ENTRY_OVERHEAD_BYTES;
 
 /** The dynamic table. The newest entry has index 62. */
 class DynamicTable {
@@ -53,7 +53,7 @@ export class HpackEncoder {
   #pendingSizeUpdate: number | null = null;
 
   /** Applies the peer's SETTINGS_HEADER_TABLE_SIZE, capped at the default size. */
-  limit(bytesMax: number): void {
+  setTableSizeLimit(bytesMax: number): void {
     this.#size = Math.min(TABLE_BYTES_DEFAULT, bytesMax);
     this.#table.resize(this.#size);
     this.#pendingSizeUpdate = Math.min(this.#size, this.#pendingSizeUpdate ?? this.#size);
@@ -71,22 +71,22 @@ export class HpackEncoder {
     }
     for (const field of fields) {
       const [name, value] = field;
-      const known = staticIndexes.get(`${name}\u0000${value}`) ?? this.#indexOf(field);
-      if (known !== undefined) {
-        writeInteger(bytes, 0x80, 7, known);
+      const tableIndex = staticIndexes.get(`${name}\u0000${value}`) ?? this.#indexOf(field);
+      if (tableIndex !== undefined) {
+        writeInteger(bytes, 0x80, 7, tableIndex);
         continue;
       }
       // A field that would fill half of the table is not indexed, because it would evict the others.
-      const isKept = indexingMode(name) === 'kept' && sizeOf(field) < TABLE_BYTES_DEFAULT / 2;
+      const addsToTable = indexingMode(name) === 'kept' && sizeOf(field) < TABLE_BYTES_DEFAULT / 2;
       const nameIndex = staticNames.get(name) ?? 0;
-      if (isKept) writeInteger(bytes, 0x40, 6, nameIndex);
+      if (addsToTable) writeInteger(bytes, 0x40, 6, nameIndex);
       else writeInteger(bytes, 0x00, 4, nameIndex);
       for (const text of nameIndex === 0 ? [name, value] : [value]) {
         writeInteger(bytes, 0x00, 7, text.length);
         flush();
         literals.push(Buffer.from(text, 'latin1'));
       }
-      if (!isKept) continue;
+      if (!addsToTable) continue;
       this.#table.add(field);
       this.changes++;
     }
@@ -123,47 +123,47 @@ export class HpackDecoder {
     this.#bytes = block;
     this.#at = 0;
     const fields: HeaderField[] = [];
-    let room = FIELDS_BYTES_MAX;
-    let isRepeatable = true;
+    let remainingBytes = FIELDS_BYTES_MAX;
+    let isCacheable = true;
     while (this.#at < block.length) {
       const first = block[this.#at] as number;
       if ((first & 0xe0) === 0x20) {
-        const size = this.#integer(5);
+        const size = this.#readInteger(5);
         if (size === null || size > TABLE_BYTES_DEFAULT || fields.length > 0) return null;
         this.#table.resize(size);
-        isRepeatable = false;
+        isCacheable = false;
         continue;
       }
       const isIndexed = first >= 0x80;
-      const isKept = !isIndexed && first >= 0x40;
-      const field = isIndexed ? this.#indexed() : this.#literal(isKept ? 6 : 4);
+      const addsToTable = !isIndexed && first >= 0x40;
+      const field = isIndexed ? this.#readIndexed() : this.#readLiteral(addsToTable ? 6 : 4);
       if (field === null) return null;
-      room -= sizeOf(field);
-      if (room < 0) return null;
+      remainingBytes -= sizeOf(field);
+      if (remainingBytes < 0) return null;
       fields.push(field);
-      if (!isKept) continue;
+      if (!addsToTable) continue;
       this.#table.add(field);
-      isRepeatable = false;
+      isCacheable = false;
     }
-    this.#cachedBlock = isRepeatable ? Buffer.from(block) : null;
+    this.#cachedBlock = isCacheable ? Buffer.from(block) : null;
     this.#cachedFields = fields;
     return fields;
   }
 
-  #indexed(): HeaderField | null {
-    const index = this.#integer(7);
+  #readIndexed(): HeaderField | null {
+    const index = this.#readInteger(7);
     return index === null || index === 0 ? null : (this.#table.at(index) ?? null);
   }
 
-  #literal(bits: number): HeaderField | null {
-    const index = this.#integer(bits);
+  #readLiteral(bits: number): HeaderField | null {
+    const index = this.#readInteger(bits);
     if (index === null) return null;
-    const name = index === 0 ? this.#text() : (this.#table.at(index)?.[0] ?? null);
-    const value = name === null ? null : this.#text();
+    const name = index === 0 ? this.#readString() : (this.#table.at(index)?.[0] ?? null);
+    const value = name === null ? null : this.#readString();
     return name === null || value === null ? null : [name, value];
   }
 
-  #integer(bits: number): number | null {
+  #readInteger(bits: number): number | null {
     const max = 2 ** bits - 1;
     let value = (this.#bytes[this.#at++] as number) & max;
     if (value < max) return value;
@@ -176,10 +176,10 @@ export class HpackDecoder {
     return null;
   }
 
-  #text(): string | null {
+  #readString(): string | null {
     if (this.#at >= this.#bytes.length) return null;
     const isHuffman = (this.#bytes[this.#at] as number) >= 0x80;
-    const length = this.#integer(7);
+    const length = this.#readInteger(7);
     if (length === null || this.#at + length > this.#bytes.length) return null;
     const from = this.#at;
     this.#at += length;
@@ -196,9 +196,9 @@ interface CodeLength {
 }
 
 const symbols = huffmanBits.map((_, symbol) => symbol).sort((a, b) => (huffmanBits[a] as number) - (huffmanBits[b] as number) || a - b);
-const lengths = lengthsOf();
+const codeLengths = buildCodeLengths();
 
-function lengthsOf(): readonly CodeLength[] {
+function buildCodeLengths(): readonly CodeLength[] {
   const found: CodeLength[] = [];
   let code = 0;
   let offset = 0;
@@ -220,7 +220,7 @@ function huffmanDecode(bytes: Buffer, from: number, to: number): string | null {
     const byte = bytes[at] as number;
     for (let bit = 7; bit >= 0; bit--) {
       code = code * 2 + ((byte >> bit) & 1);
-      const length = lengths[++bits];
+      const length = codeLengths[++bits];
       if (length === undefined) return null;
       const index = code - length.first;
       if (index < 0 || index >= length.count) continue;

@@ -3,7 +3,7 @@
 
 import { BitReader } from './bits.ts';
 import { AV1_KEY, AV1_REPEAT, AV1_SEQUENCE } from './gray-frames.ts';
-import { byHeight, zeroFilled } from './still.ts';
+import { byHeight, createZeroPaddedPacketizer } from './still.ts';
 import type { VideoPayloadFormat } from './types.ts';
 
 // The aggregation header: Z, Y, the position of W, and N.
@@ -13,16 +13,16 @@ const COUNT_SHIFT = 4;
 const NEW_SEQUENCE = 0x08;
 
 // Fields of an OBU header.
-const TYPE = 0x78;
+const OBU_TYPE_MASK = 0x78;
 const SEQUENCE_HEADER = 1 << 3;
 const FRAME = 6 << 3;
 const HAS_EXTENSION = 0x04;
 const HAS_SIZE = 0x02;
 
-const KEY = byHeight((height) =>
+const KEYFRAME_OBUS = byHeight((height) =>
   Buffer.of(1 + AV1_SEQUENCE[height].length, SEQUENCE_HEADER, ...AV1_SEQUENCE[height], FRAME, ...AV1_KEY[height]),
 );
-const REPEAT = byHeight((height) => Buffer.of(FRAME, ...AV1_REPEAT[height]));
+const REPEAT_FRAME_OBUS = byHeight((height) => Buffer.of(FRAME, ...AV1_REPEAT[height]));
 
 /** Reads a leb128(), truncated to the sizes that a packet can have. */
 function readLength(reader: BitReader): number {
@@ -47,7 +47,7 @@ function readTiming(reader: BitReader): number {
 function skipOperatingPoints(reader: BitReader): void {
   const modelBits = reader.flag() ? readTiming(reader) : 0;
   const hasDisplayDelay = reader.flag();
-  for (let left = reader.bits(5) + 1; left > 0; left--) {
+  for (let remaining = reader.bits(5) + 1; remaining > 0; remaining--) {
     reader.skip(12);
     const level = reader.bits(5);
     if (level > 7) reader.skip(1);
@@ -78,7 +78,7 @@ function keyHeight(bytes: Uint8Array, start: number, end: number): number {
   for (let element = 1; ; element++) {
     const length = element === count ? 0 : readLength(reader);
     const header = reader.bits(8);
-    if ((header & TYPE) === SEQUENCE_HEADER) {
+    if ((header & OBU_TYPE_MASK) === SEQUENCE_HEADER) {
       if (header & HAS_EXTENSION) reader.skip(8);
       if (header & HAS_SIZE) readLength(reader);
       return sequenceHeight(reader);
@@ -90,9 +90,9 @@ function keyHeight(bytes: Uint8Array, start: number, end: number): number {
 
 export const av1: VideoPayloadFormat = {
   fmtp: 'level-idx=5;profile=0;tier=0',
-  ...zeroFilled({
+  ...createZeroPaddedPacketizer({
     descriptorBytes: 1,
-    contentOf: ({ sinceKey, height }) => (sinceKey === 0 ? KEY : REPEAT)[height],
+    contentOf: ({ sinceKey, height }) => (sinceKey === 0 ? KEYFRAME_OBUS : REPEAT_FRAME_OBUS)[height],
     writeDescriptor(picture, isFirst, isLast, into, at) {
       const elements = isFirst && picture.sinceKey === 0 ? (2 << COUNT_SHIFT) | NEW_SEQUENCE : 1 << COUNT_SHIFT;
       into[at] = (isFirst ? 0 : IS_CONTINUATION) | (isLast ? 0 : WILL_CONTINUE) | elements;

@@ -5,10 +5,10 @@
 
 import { type ByHeight, byHeight } from './still.ts';
 
-const decoded = (texts: ByHeight<string>): ByHeight<Uint8Array> => byHeight((height) => Buffer.from(texts[height], 'base64'));
+const decodeBase64ByHeight = (texts: ByHeight<string>): ByHeight<Uint8Array> => byHeight((height) => Buffer.from(texts[height], 'base64'));
 
 // -c libvpx -qmin 63 -b:v 1M
-export const VP8_REPEAT = decoded({
+export const VP8_REPEAT = decodeBase64ByHeight({
   180: 'sQIALxH8ABgAGFgv9AAIgAQzX61yT5WAAA==',
   360: 'sQQALxH8ABgAGFgv9AAIgAQAAIbQWY6L3KTX5yrGRWZCT7MUYaCyoAA=',
   720:
@@ -21,7 +21,7 @@ export const VP8_REPEAT = decoded({
 });
 
 // -c libvpx-vp9 -error-resilient 1 -tile-columns 0 -lag-in-frames 0
-export const VP9_KEY = decoded({
+export const VP9_KEY = decodeBase64ByHeight({
   180: 'g0mDQgAT8AswAOCQcGXAAADAYAAAQ4GvPygvYA==',
   360: 'g0mDQgAn8BZwAOCQcGXAAACgYPov0ABBKJEiTx48OPHjR48dPHjw48eA',
   720:
@@ -31,7 +31,7 @@ export const VP9_KEY = decoded({
     'g0mDQgB38ENwAOCQcGXAAADAYPov/DgAQSiRIkSJEiRIkKVKpUqVSpUqpSpVKlSqVKlVKVKlUqVKpUqZSpUqlSpVKlTJVKlUqVKpUqZKpUqlSpVKlTJVKlUqVKpU' +
     'qZKpUqlSpVKlTJVKlUqVKpUqZKpUqlSpVKlTJVKlUqVKpUqZKpUqlSpVKlTJVKlUqVKpUqZKpUqlSpVKlTJVKlUqVKpUqZKpUqlSpVKlSgA=',
 });
-export const VP9_REPEAT = decoded({
+export const VP9_REPEAT = decodeBase64ByHeight({
   180: 'hwECSEAHBIODP8AABiAAAFo1F64Q',
   360: 'hwECSEAHBIODP8AAByfRfo4YAABYPRyZTUA=',
   720: 'hwECSEAHBIODP8AADSfRf+H49vRGwpzGAABsbUMsgW8g',
@@ -40,13 +40,13 @@ export const VP9_REPEAT = decoded({
 
 // -c libaom-av1 -usage realtime -cpu-used 8 -lag-in-frames 0 -aom-params enable-order-hint=0:enable-cdef=0
 // Each entry is the content of one OBU, without its header and size.
-export const AV1_SEQUENCE = decoded({
+export const AV1_SEQUENCE = decodeBase64ByHeight({
   180: 'AAAABDz+zNmACA==',
   360: 'AAAADMT/ZzZgAg==',
   720: 'AAAALUz/s82YAIA=',
   1080: 'AAAAQqu/w3dmACA=',
 });
-export const AV1_KEY = decoded({
+export const AV1_KEY = decodeBase64ByHeight({
   180: 'EEpwFlllhAC3EeK7ixV8CgFL4Ik6+WRYJ/DKifA=',
   360: 'EEtgHXXXRQC1Yr32fweB/OesWgtVm8M18bMlWgm7nmwUmIQCiEpdmiTRsJ9b8afh7kHiCEbSR48NOAI=',
   720: 'EEtgHXXXRQC1Yr32fweB/OesWgtVm8M18bMlR68Q3Abz/3433vPY7me38O//AQgFg/k0GE8YW5YPtLQ/vRxuiiAGKzndSmAoJ5X5dSJjQA==',
@@ -54,7 +54,7 @@ export const AV1_KEY = decoded({
     'EEtgHXXXRQD02pOQZ/6Rb2yuqUIufPvJzl3CCFKluQlsYYE45RfYjXJ0jaXCzojgy+XofZokFzCeFTqff1TT+JOHwz7yaoku7RtpRHD8uNiZkEIm/Ew5bw+W+DQ2' +
     '8nrt59X9bGPwvpR4MZRdicGnPxrIQA==',
 });
-export const AV1_REPEAT = decoded({
+export const AV1_REPEAT = decodeBase64ByHeight({
   180: 'MMBA/fgFP8D///8RAJe98y/f4A==',
   360: 'MMBA/fgFP8D///8RAJg04BD1XsidP94o',
   720: 'MMBA/fgFP8D///8RAJg04BD1erI/hDt8MMn8Vbc9Jkh0o9aPMiuC',

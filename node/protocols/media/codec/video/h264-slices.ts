@@ -38,36 +38,36 @@ export function slicedFrame(frame: SlicedFrame): Uint8Array[] {
   const blocks = macroblockCount(height);
   const units = sinceKey === 0 ? [sequenceParameters(height), PICTURE_PARAMETERS] : [];
   const grayBytes = sinceKey === 0 ? blocks : 0;
-  const bytesLeft = (): number => units.reduce((left, { length }) => left - length - overheadBytes, Math.floor(bytes));
+  const bytesLeft = (): number => units.reduce((remainingBytes, { length }) => remainingBytes - length - overheadBytes, Math.floor(bytes));
   const slicesFor = (raw: number): number => {
     let count = 1;
     while (count < blocks && SLICE_BYTES_MAX + Math.ceil(grayBytes / count) + Math.ceil(raw / count) * RAW_BYTES > unitBytesMax) count++;
     return count;
   };
-  const room = bytesLeft() - grayBytes;
+  const budgetBytes = bytesLeft() - grayBytes;
   const rawMax = Math.floor(blocks * RAW_FRACTION_MAX);
-  let raw = Math.max(0, Math.min(rawMax, Math.floor(room / RAW_BYTES)));
-  while (raw > 0 && raw * RAW_BYTES + slicesFor(raw) * (SLICE_BYTES_MAX + overheadBytes) > room) raw--;
+  let raw = Math.max(0, Math.min(rawMax, Math.floor(budgetBytes / RAW_BYTES)));
+  while (raw > 0 && raw * RAW_BYTES + slicesFor(raw) * (SLICE_BYTES_MAX + overheadBytes) > budgetBytes) raw--;
   const count = slicesFor(raw);
   for (let index = 0; index < count; index++) {
-    const before = (total: number): number => Math.floor((total * index) / count);
-    const own = (total: number): number => Math.floor((total * (index + 1)) / count) - before(total);
-    units.push(slice(sinceKey, before(blocks), own(blocks) - own(raw), own(raw)));
+    const portionBefore = (total: number): number => Math.floor((total * index) / count);
+    const portion = (total: number): number => Math.floor((total * (index + 1)) / count) - portionBefore(total);
+    units.push(slice(sinceKey, portionBefore(blocks), portion(blocks) - portion(raw), portion(raw)));
   }
   if (!isExact && raw < rawMax) return units;
-  for (let left = bytesLeft() - overheadBytes; left >= FILLER_BYTES_MIN; left -= unitBytesMax + overheadBytes)
-    units.push(filler(Math.min(left, unitBytesMax)));
+  for (let remainingBytes = bytesLeft() - overheadBytes; remainingBytes >= FILLER_BYTES_MIN; remainingBytes -= unitBytesMax + overheadBytes)
+    units.push(filler(Math.min(remainingBytes, unitBytesMax)));
   return units;
 }
 
 /** Raw macroblocks come last, because a gray one next to them would be coded with different tables. */
-function slice(sinceKey: number, firstBlock: number, plainCount: number, rawCount: number): Uint8Array {
+function slice(sinceKey: number, firstBlock: number, grayCount: number, rawCount: number): Uint8Array {
   const isKey = sinceKey === 0;
-  const writer = isKey ? grayBlocks(keyHeader(firstBlock, 0), plainCount) : repeatHeader(firstBlock, sinceKey, 1).golomb(plainCount);
+  const writer = isKey ? grayBlocks(keyHeader(firstBlock, 0), grayCount) : repeatHeader(firstBlock, sinceKey, 1).golomb(grayCount);
   for (let index = 0; index < rawCount; index++) {
     // No macroblocks are skipped between two raw ones.
     if (!isKey && index > 0) writer.golomb(0);
-    writeSamples(writer.golomb(isKey ? RAW_TYPE.key : RAW_TYPE.repeat), sinceKey + firstBlock + plainCount + index);
+    writeSamples(writer.golomb(isKey ? RAW_TYPE.key : RAW_TYPE.repeat), sinceKey + firstBlock + grayCount + index);
   }
   return writer.unit(isKey ? 0x65 : 0x41);
 }

@@ -7,7 +7,7 @@ import { frameWidthOf, macroblockCount } from './still.ts';
 import type { FrameHeight } from './types.ts';
 
 const FRAME_NUMBER_BITS = 4;
-const ORDER_BITS = 7;
+const PICTURE_ORDER_BITS = 7;
 /** The frame number and the picture order count both wrap after this many frames, with or without layers. */
 export const SLICE_CYCLE = 64;
 
@@ -15,7 +15,7 @@ export function sequenceParameters(height: FrameHeight): Uint8Array {
   const rows = Math.ceil(height / 16);
   const writer = new BitWriter().bits(0x42e0, 16).bits(height > 720 ? 40 : 31, 8);
   // SPS ID 0, explicit picture order counts, one reference frame, no frame number gaps.
-  writer.golomb(0, FRAME_NUMBER_BITS - 4, 0, ORDER_BITS - 4, 1).bits(0, 1);
+  writer.golomb(0, FRAME_NUMBER_BITS - 4, 0, PICTURE_ORDER_BITS - 4, 1).bits(0, 1);
   writer.golomb(frameWidthOf(height) / 16 - 1, rows - 1);
   // Progressive frames, cropped at the bottom.
   writer.bits(0b111, 3).golomb(0, 0, 0, (rows * 16 - height) / 2);
@@ -29,12 +29,12 @@ export const PICTURE_PARAMETERS: Uint8Array = Buffer.of(0x68, 0xce, 0x38, 0x80);
 /** Header of an IDR slice. Consecutive keyframes must differ in `parity`. */
 export function keyHeader(firstBlock: number, parity: number): BitWriter {
   const writer = new BitWriter().golomb(firstBlock, 7, 0).bits(0, FRAME_NUMBER_BITS).golomb(parity);
-  return writer.bits(0, ORDER_BITS).bits(0, 2).golomb(0);
+  return writer.bits(0, PICTURE_ORDER_BITS).bits(0, 2).golomb(0);
 }
 
 /** One byte per macroblock: intra 16x16 with DC prediction, which is gray without neighbors, and no residual. */
 export function grayBlocks(writer: BitWriter, count: number): BitWriter {
-  for (let left = count; left > 0; left--) writer.bits(0b00100_1_1_1, 8);
+  for (let remaining = count; remaining > 0; remaining--) writer.bits(0b00100_1_1_1, 8);
   return writer;
 }
 
@@ -44,7 +44,7 @@ export const keySlice = (height: FrameHeight, parity: number): Uint8Array =>
 /** Header of a P slice. */
 export function repeatHeader(firstBlock: number, sinceKey: number, referenceEvery: number): BitWriter {
   const writer = new BitWriter().golomb(firstBlock, 5, 0).bits(Math.ceil(sinceKey / referenceEvery), FRAME_NUMBER_BITS);
-  writer.bits(2 * sinceKey, ORDER_BITS).bits(0, sinceKey % referenceEvery === 0 ? 3 : 2);
+  writer.bits(2 * sinceKey, PICTURE_ORDER_BITS).bits(0, sinceKey % referenceEvery === 0 ? 3 : 2);
   return writer.golomb(0);
 }
 
@@ -55,17 +55,17 @@ export function repeatSlice(height: FrameHeight, sinceKey: number, referenceEver
 }
 
 /** Baseline, Main and Extended are always 8-bit 4:2:0. */
-const PLAIN_PROFILES = [66, 77, 88];
+const NON_HIGH_PROFILES = [66, 77, 88];
 const CHROMA_420 = 1;
 const CHROMA_444 = 3;
 const HEIGHT_MAX = 65_536;
 
-function skipNumbers(reader: BitReader, count: number): void {
-  for (let left = count; left > 0 && !reader.isOverrun; left--) reader.golomb();
+function skipGolombs(reader: BitReader, count: number): void {
+  for (let remaining = count; remaining > 0 && !reader.isOverrun; remaining--) reader.golomb();
 }
 
 function skipScalingList(reader: BitReader, size: number): void {
-  for (let left = size, scale = 8; left > 0 && scale !== 0; left--) {
+  for (let remaining = size, scale = 8; remaining > 0 && scale !== 0; remaining--) {
     const code = reader.golomb();
     scale = (scale + (code % 2 === 1 ? (code + 1) / 2 : -code / 2)) & 0xff;
   }
@@ -75,7 +75,7 @@ function skipScalingList(reader: BitReader, size: number): void {
 function readChroma(reader: BitReader): number {
   const chroma = reader.golomb();
   if (chroma === CHROMA_444) reader.skip(1);
-  skipNumbers(reader, 2);
+  skipGolombs(reader, 2);
   reader.skip(1);
   if (!reader.flag()) return chroma;
   for (let list = 0; list < (chroma === CHROMA_444 ? 12 : 8); list++) {
@@ -84,13 +84,13 @@ function readChroma(reader: BitReader): number {
   return chroma;
 }
 
-function skipOrder(reader: BitReader): void {
+function skipPictureOrder(reader: BitReader): void {
   const type = reader.golomb();
   if (type === 0) reader.golomb();
   if (type !== 1) return;
   reader.skip(1);
-  skipNumbers(reader, 2);
-  skipNumbers(reader, reader.golomb());
+  skipGolombs(reader, 2);
+  skipGolombs(reader, reader.golomb());
 }
 
 /** Returns the height in a sequence parameter set without its NAL header, or 0 if it is truncated or invalid. */
@@ -98,9 +98,9 @@ export function sequenceHeight(escaped: Uint8Array): number {
   const reader = new BitReader(escaped.filter((byte, at) => !(byte === 3 && escaped[at - 1] === 0 && escaped[at - 2] === 0)));
   const profile = reader.bits(24) >> 16;
   reader.golomb(); // seq_parameter_set_id
-  const chroma = PLAIN_PROFILES.includes(profile) ? CHROMA_420 : readChroma(reader);
+  const chroma = NON_HIGH_PROFILES.includes(profile) ? CHROMA_420 : readChroma(reader);
   reader.golomb(); // log2_max_frame_num_minus4
-  skipOrder(reader);
+  skipPictureOrder(reader);
   reader.golomb(); // max_num_ref_frames
   reader.skip(1);
   reader.golomb(); // pic_width_in_mbs_minus1
@@ -108,7 +108,7 @@ export function sequenceHeight(escaped: Uint8Array): number {
   const isProgressive = reader.flag();
   reader.skip(isProgressive ? 1 : 2);
   if (reader.flag()) {
-    skipNumbers(reader, 2);
+    skipGolombs(reader, 2);
     lines -= (reader.golomb() + reader.golomb()) * (chroma === CHROMA_420 ? 2 : 1);
   }
   const height = isProgressive ? lines : 2 * lines;

@@ -7,7 +7,7 @@ import { keySlice, PICTURE_PARAMETERS, repeatSlice, SLICE_CYCLE, sequenceHeight,
 import { byHeight, copyBytes } from './still.ts';
 import { type FrameHeight, VIDEO_PAYLOAD_BYTES, type VideoFrameInfo, type VideoPayloadFormat } from './types.ts';
 
-const TYPE = 0x1f;
+const NAL_TYPE_MASK = 0x1f;
 const NRI = 0x60;
 const SPS = 7;
 const FILLER = 12;
@@ -31,7 +31,7 @@ function fragments(unit: Uint8Array): Uint8Array[] {
   const payloads: Uint8Array[] = [];
   for (let from = 1; from < unit.length; from += partBytes) {
     const positionFlags = (from === 1 ? FU_START : 0) | (from + partBytes >= unit.length ? FU_END : 0);
-    payloads.push(Buffer.of((header & NRI) | FU_A, positionFlags | (header & TYPE), ...unit.subarray(from, from + partBytes)));
+    payloads.push(Buffer.of((header & NRI) | FU_A, positionFlags | (header & NAL_TYPE_MASK), ...unit.subarray(from, from + partBytes)));
   }
   return payloads;
 }
@@ -39,15 +39,15 @@ function fragments(unit: Uint8Array): Uint8Array[] {
 /** A frame without its fillers. */
 interface Content {
   /** Payloads that are sent unchanged, and their total size. */
-  readonly whole: readonly Uint8Array[];
-  readonly wholeBytes: number;
+  readonly payloads: readonly Uint8Array[];
+  readonly payloadBytes: number;
   /** A partial STAP-A that the first filler completes. */
   readonly partial: Uint8Array | null;
 }
 
 function keyContent(height: FrameHeight, parity: number): Content {
-  const whole = [aggregate(sequenceParameters(height), PICTURE_PARAMETERS), ...fragments(keySlice(height, parity))];
-  return { whole, wholeBytes: whole.reduce((sum, payload) => sum + payload.length, 0), partial: null };
+  const payloads = [aggregate(sequenceParameters(height), PICTURE_PARAMETERS), ...fragments(keySlice(height, parity))];
+  return { payloads, payloadBytes: payloads.reduce((sum, payload) => sum + payload.length, 0), partial: null };
 }
 
 /** Built on first use, because most processes never send H.264. */
@@ -61,31 +61,31 @@ function contentOf({ height, number, sinceKey, isLayered }: VideoFrameInfo): Con
   }
   const cycle = isLayered ? layered : plain;
   const positionFlags = sinceKey % SLICE_CYCLE;
-  cycle[positionFlags] ??= { whole: [], wholeBytes: 0, partial: aggregate(repeatSlice(height, positionFlags, isLayered ? 4 : 1)) };
+  cycle[positionFlags] ??= { payloads: [], payloadBytes: 0, partial: aggregate(repeatSlice(height, positionFlags, isLayered ? 4 : 1)) };
   return cycle[positionFlags];
 }
 
 /** Returns the total size of the payloads that contain filler. */
-function filledBytes(picture: VideoFrameInfo, { wholeBytes, partial }: Content): number {
-  return Math.max(Math.ceil(picture.bytes) - wholeBytes, FILLER_BYTES_MIN + (partial === null ? 0 : partial.length + LENGTH_BYTES));
+function fillerPayloadBytes(frame: VideoFrameInfo, { payloadBytes, partial }: Content): number {
+  return Math.max(Math.ceil(frame.bytes) - payloadBytes, FILLER_BYTES_MIN + (partial === null ? 0 : partial.length + LENGTH_BYTES));
 }
 
-function packetCount(picture: VideoFrameInfo): number {
-  const content = contentOf(picture);
-  return content.whole.length + Math.ceil(filledBytes(picture, content) / VIDEO_PAYLOAD_BYTES);
+function packetCount(frame: VideoFrameInfo): number {
+  const content = contentOf(frame);
+  return content.payloads.length + Math.ceil(fillerPayloadBytes(frame, content) / VIDEO_PAYLOAD_BYTES);
 }
 
-function write(picture: VideoFrameInfo, index: number, into: Uint8Array, at: number): number {
-  const content = contentOf(picture);
-  const { whole, partial } = content;
-  if (index < whole.length) {
-    const payload = whole[index] as Uint8Array;
+function write(frame: VideoFrameInfo, index: number, into: Uint8Array, at: number): number {
+  const content = contentOf(frame);
+  const { payloads, partial } = content;
+  if (index < payloads.length) {
+    const payload = payloads[index] as Uint8Array;
     into.set(payload, at);
     return at + payload.length;
   }
-  const bytes = filledBytes(picture, content);
+  const bytes = fillerPayloadBytes(frame, content);
   const partBytes = Math.ceil(bytes / Math.ceil(bytes / VIDEO_PAYLOAD_BYTES));
-  const end = at + Math.max(FILLER_BYTES_MIN, Math.min(partBytes, bytes - (index - whole.length) * partBytes));
+  const end = at + Math.max(FILLER_BYTES_MIN, Math.min(partBytes, bytes - (index - payloads.length) * partBytes));
   let filler = at;
   if (index === 0 && partial !== null) {
     filler = copyBytes(partial, 0, partial.length, into, at) + LENGTH_BYTES;
@@ -99,11 +99,11 @@ function write(picture: VideoFrameInfo, index: number, into: Uint8Array, at: num
 }
 
 function unitHeight(bytes: Uint8Array, start: number, end: number): number {
-  return start < end && ((bytes[start] as number) & TYPE) === SPS ? sequenceHeight(bytes.subarray(start + 1, end)) : -1;
+  return start < end && ((bytes[start] as number) & NAL_TYPE_MASK) === SPS ? sequenceHeight(bytes.subarray(start + 1, end)) : -1;
 }
 
 function keyHeight(bytes: Uint8Array, start: number, end: number): number {
-  const type = (bytes[start] as number) & TYPE;
+  const type = (bytes[start] as number) & NAL_TYPE_MASK;
   if (type === FU_A) return (bytes[start + 1] as number) & FU_START ? unitHeight(bytes, start + 1, end) : -1;
   if (type !== STAP_A) return unitHeight(bytes, start, end);
   for (let at = start + 1 + LENGTH_BYTES; at < end; ) {

@@ -18,8 +18,8 @@ export const macroblockCount = (height: FrameHeight): number => (frameWidthOf(he
 /** Frames since the last layer 0 frame, from 0 to 3. */
 export const sinceBase = ({ isLayered, sinceKey }: VideoFrameInfo): number => (isLayered ? sinceKey % 4 : 0);
 
-export function temporalLayer(picture: VideoFrameInfo): number {
-  const position = sinceBase(picture);
+export function temporalLayer(frame: VideoFrameInfo): number {
+  const position = sinceBase(frame);
   return position % 2 === 1 ? 2 : position / 2;
 }
 
@@ -36,29 +36,33 @@ export function copyBytes(source: Uint8Array, from: number, until: number, into:
   return end;
 }
 
-export interface ZeroFilled {
+export interface ZeroPaddedFormat {
   /** Must be the same in every packet. */
   readonly descriptorBytes: number;
-  writeDescriptor(picture: VideoFrameInfo, isFirst: boolean, isLast: boolean, into: Uint8Array, at: number): void;
+  writeDescriptor(frame: VideoFrameInfo, isFirst: boolean, isLast: boolean, into: Uint8Array, at: number): void;
   /** Returns the frame data that follows the descriptors, before the zero padding. */
-  contentOf(picture: VideoFrameInfo): Uint8Array;
+  contentOf(frame: VideoFrameInfo): Uint8Array;
 }
 
 /** Produces packets of equal size, with the last at most a few bytes shorter, as segmentation offload requires. */
-export function zeroFilled({ descriptorBytes, writeDescriptor, contentOf }: ZeroFilled): Pick<VideoPayloadFormat, 'packetCount' | 'write'> {
-  const countOf = (bytes: number, content: Uint8Array): number =>
+export function createZeroPaddedPacketizer({
+  descriptorBytes,
+  writeDescriptor,
+  contentOf,
+}: ZeroPaddedFormat): Pick<VideoPayloadFormat, 'packetCount' | 'write'> {
+  const packetCountOf = (bytes: number, content: Uint8Array): number =>
     Math.ceil(Math.max(bytes / VIDEO_PAYLOAD_BYTES, content.length / (VIDEO_PAYLOAD_BYTES - descriptorBytes)));
   return {
-    packetCount: (picture) => countOf(picture.bytes, contentOf(picture)),
-    write(picture, index, into, at) {
-      const content = contentOf(picture);
-      const count = countOf(picture.bytes, content);
-      const frameBytes = Math.max(Math.ceil(picture.bytes) - count * descriptorBytes, content.length);
+    packetCount: (frame) => packetCountOf(frame.bytes, contentOf(frame)),
+    write(frame, index, into, at) {
+      const content = contentOf(frame);
+      const count = packetCountOf(frame.bytes, content);
+      const frameBytes = Math.max(Math.ceil(frame.bytes) - count * descriptorBytes, content.length);
       const partBytes = Math.ceil(frameBytes / count);
       const from = index * partBytes;
       const until = Math.min(from + partBytes, frameBytes);
       const end = at + descriptorBytes + until - from;
-      writeDescriptor(picture, index === 0, index === count - 1, into, at);
+      writeDescriptor(frame, index === 0, index === count - 1, into, at);
       into.fill(0, copyBytes(content, from, Math.min(until, content.length), into, at + descriptorBytes), end);
       return end;
     },

@@ -26,9 +26,9 @@ export interface VideoFrameInfo {
 export interface VideoPayloadFormat {
   /** Format parameters for an offer (a=fmtp). */
   readonly fmtp?: string;
-  packetCount(picture: VideoFrameInfo): number;
+  packetCount(frame: VideoFrameInfo): number;
   /** Writes the payload of packet `index` at offset `at`, and returns the end offset. */
-  write(picture: VideoFrameInfo, index: number, into: Uint8Array, at: number): number;
+  write(frame: VideoFrameInfo, index: number, into: Uint8Array, at: number): number;
   /**
    * Inspects the payload in bytes[start, end). Returns -1 unless it starts a keyframe, and otherwise the frame's height
    * (of the highest spatial layer), or 0 if that is unspecified. Never throws.

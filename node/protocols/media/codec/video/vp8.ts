@@ -1,7 +1,7 @@
 // Packetizes the still image as VP8 (RFC 6386, RFC 7741), with picture ID, TL0PICIDX and temporal layer.
 
 import { VP8_REPEAT } from './gray-frames.ts';
-import { byHeight, frameWidthOf, macroblockCount, sinceBase, temporalLayer, writePictureId, zeroFilled } from './still.ts';
+import { byHeight, createZeroPaddedPacketizer, frameWidthOf, macroblockCount, sinceBase, temporalLayer, writePictureId } from './still.ts';
 import type { FrameHeight, VideoPayloadFormat } from './types.ts';
 
 // Flags of the descriptor's first byte, its extension byte and its layer byte.
@@ -13,10 +13,10 @@ const HAS_ID = 0x80;
 const HAS_BASE_NUMBER = 0x40;
 const HAS_LAYER = 0x20;
 const HAS_KEY_INDEX = 0x10;
-const NEEDS_BASE_ONLY = 0x20;
+const LAYER_SYNC = 0x20;
 
 const KEY_HEADER_BYTES = 10;
-const SHOWN = 0x10;
+const SHOW_FRAME = 0x10;
 const START_CODE = 0x9d012a;
 
 /**
@@ -26,14 +26,14 @@ const START_CODE = 0x9d012a;
 function keyFrame(height: FrameHeight): Uint8Array {
   const modeBytes = 16 + Math.ceil((macroblockCount(height) * 5) / 8);
   const frame = Buffer.alloc(KEY_HEADER_BYTES + modeBytes + Math.ceil((macroblockCount(height) * 7) / 8));
-  frame.writeUIntLE((modeBytes << 5) | SHOWN, 0, 3);
+  frame.writeUIntLE((modeBytes << 5) | SHOW_FRAME, 0, 3);
   frame.writeUIntBE(START_CODE, 3, 3);
   frame.writeUInt16LE(frameWidthOf(height), 6);
   frame.writeUInt16LE(height, 8);
   return frame;
 }
 
-const KEY = byHeight(keyFrame);
+const KEYFRAMES = byHeight(keyFrame);
 
 function keyHeight(bytes: Uint8Array, start: number, end: number): number {
   let at = start;
@@ -50,17 +50,17 @@ function keyHeight(bytes: Uint8Array, start: number, end: number): number {
 }
 
 export const vp8: VideoPayloadFormat = {
-  ...zeroFilled({
+  ...createZeroPaddedPacketizer({
     descriptorBytes: 6,
-    contentOf: ({ sinceKey, height }) => (sinceKey === 0 ? KEY : VP8_REPEAT)[height],
-    writeDescriptor(picture, isFirst, _isLast, into, at) {
-      const layer = temporalLayer(picture);
-      const isSwitchPoint = picture.sinceKey === 0 || (layer > 0 && sinceBase(picture) < 3);
+    contentOf: ({ sinceKey, height }) => (sinceKey === 0 ? KEYFRAMES : VP8_REPEAT)[height],
+    writeDescriptor(frameInfo, isFirst, _isLast, into, at) {
+      const layer = temporalLayer(frameInfo);
+      const isSwitchPoint = frameInfo.sinceKey === 0 || (layer > 0 && sinceBase(frameInfo) < 3);
       into[at] = EXTENDED | (layer === 2 ? DISCARDABLE : 0) | (isFirst ? START : 0);
       into[at + 1] = HAS_ID | HAS_BASE_NUMBER | HAS_LAYER;
-      writePictureId(picture, into, at + 2);
-      into[at + 4] = picture.baseNumber;
-      into[at + 5] = (layer << 6) | (isSwitchPoint ? NEEDS_BASE_ONLY : 0);
+      writePictureId(frameInfo, into, at + 2);
+      into[at + 4] = frameInfo.baseNumber;
+      into[at + 5] = (layer << 6) | (isSwitchPoint ? LAYER_SYNC : 0);
     },
   }),
   keyHeight,

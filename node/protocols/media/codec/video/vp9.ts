@@ -3,7 +3,7 @@
 
 import { BitReader, BitWriter } from './bits.ts';
 import { VP9_KEY, VP9_REPEAT } from './gray-frames.ts';
-import { byHeight, frameWidthOf, temporalLayer, writePictureId, zeroFilled } from './still.ts';
+import { byHeight, createZeroPaddedPacketizer, frameWidthOf, temporalLayer, writePictureId } from './still.ts';
 import type { FrameHeight, VideoPayloadFormat } from './types.ts';
 
 // Flags of the descriptor's first byte, its layer byte and the first byte of the scalability structure.
@@ -11,8 +11,8 @@ const HAS_ID = 0x80;
 const PREDICTED = 0x40;
 const HAS_LAYERS = 0x20;
 const FLEXIBLE = 0x10;
-const BEGINS = 0x08;
-const ENDS = 0x04;
+const START_OF_FRAME = 0x08;
+const END_OF_FRAME = 0x04;
 const HAS_STRUCTURE = 0x02;
 const TOPMOST = 0x01;
 const SWITCH_POINT = 0x10;
@@ -32,8 +32,8 @@ function keyContent(height: FrameHeight, group: readonly { layer: number; back: 
   return Buffer.concat([structure.bytes(), VP9_KEY[height]]);
 }
 
-const KEY = byHeight((height) => keyContent(height, [{ layer: 0, back: 1 }]));
-const LAYERED_KEY = byHeight((height) =>
+const KEYFRAMES = byHeight((height) => keyContent(height, [{ layer: 0, back: 1 }]));
+const LAYERED_KEYFRAMES = byHeight((height) =>
   keyContent(height, [
     { layer: 0, back: 4 },
     { layer: 2, back: 1 },
@@ -50,7 +50,7 @@ function structureHeight(reader: BitReader): number {
     reader.skip((first >> 5) * 32 + 16);
     height = reader.bits(16);
   }
-  for (let left = first & HAS_GROUP ? reader.bits(8) : 0; left > 0; left--) reader.skip(8 * ((reader.bits(8) >> 2) & 3));
+  for (let remaining = first & HAS_GROUP ? reader.bits(8) : 0; remaining > 0; remaining--) reader.skip(8 * ((reader.bits(8) >> 2) & 3));
   return height;
 }
 
@@ -70,7 +70,7 @@ function frameHeight(reader: BitReader): number {
 
 function keyHeight(bytes: Uint8Array, start: number, end: number): number {
   const first = bytes[start] as number;
-  if (start >= end || (first & (PREDICTED | BEGINS)) !== BEGINS) return -1;
+  if (start >= end || (first & (PREDICTED | START_OF_FRAME)) !== START_OF_FRAME) return -1;
   const reader = new BitReader(bytes.subarray(start + 1, end));
   if (first & HAS_ID) reader.skip(reader.flag() ? 15 : 7);
   if (first & HAS_LAYERS) {
@@ -84,16 +84,17 @@ function keyHeight(bytes: Uint8Array, start: number, end: number): number {
 
 export const vp9: VideoPayloadFormat = {
   fmtp: 'profile-id=0',
-  ...zeroFilled({
+  ...createZeroPaddedPacketizer({
     descriptorBytes: 5,
-    contentOf: ({ sinceKey, isLayered, height }) => (sinceKey > 0 ? VP9_REPEAT[height] : (isLayered ? LAYERED_KEY : KEY)[height]),
-    writeDescriptor(picture, isFirst, isLast, into, at) {
-      const isKey = picture.sinceKey === 0;
-      const positionFlags = (isFirst ? BEGINS : 0) | (isLast ? ENDS : 0);
+    contentOf: ({ sinceKey, isLayered, height }) =>
+      sinceKey > 0 ? VP9_REPEAT[height] : (isLayered ? LAYERED_KEYFRAMES : KEYFRAMES)[height],
+    writeDescriptor(frame, isFirst, isLast, into, at) {
+      const isKey = frame.sinceKey === 0;
+      const positionFlags = (isFirst ? START_OF_FRAME : 0) | (isLast ? END_OF_FRAME : 0);
       into[at] = HAS_ID | HAS_LAYERS | TOPMOST | positionFlags | (isKey ? 0 : PREDICTED) | (isKey && isFirst ? HAS_STRUCTURE : 0);
-      writePictureId(picture, into, at + 1);
-      into[at + 3] = (temporalLayer(picture) << 5) | SWITCH_POINT;
-      into[at + 4] = picture.baseNumber;
+      writePictureId(frame, into, at + 1);
+      into[at + 3] = (temporalLayer(frame) << 5) | SWITCH_POINT;
+      into[at + 4] = frame.baseNumber;
     },
   }),
   keyHeight,

@@ -20,7 +20,7 @@ const LABEL_WIDTH = 10;
 const VALUE_WIDTH = 10;
 /** Most rates and latencies fit, so that the columns do not move from one second to the next. */
 const CELL_WIDTH = 8;
-const RECENT = `last ${RECENT_S} s`;
+const RECENT_LABEL = `last ${RECENT_S} s`;
 
 const failedText = ({ failedPerS, ratePerS }: DashboardTotal): string => formatPercent(Math.min(1, failedPerS / ratePerS));
 const p95Text = ({ p95Ms }: DashboardTotal): string => (p95Ms === null ? '-' : formatMs(p95Ms));
@@ -36,20 +36,20 @@ export function totalSection({ total }: DashboardView, { totals }: DashboardHist
   if (total === undefined) return EMPTY;
   const paintFailed = total.failedPerS > 0 ? style.bad : style.bold;
   const seconds = columns - LABEL_WIDTH - VALUE_WIDTH - 4;
-  const line = (label: string, value: string, read: (each: DashboardTotal) => number | null, paint = style.bold): string => {
+  const line = (label: string, value: string, read: (entry: DashboardTotal) => number | null, paint = style.bold): string => {
     const chart = sparkline(
-      totals.slice(-seconds).map((each) => (each === null ? null : read(each))),
+      totals.slice(-seconds).map((entry) => (entry === null ? null : read(entry))),
       SPARK_S,
     );
     return ` ${padRight(label, LABEL_WIDTH)}${padLeft(paint(value), VALUE_WIDTH)}  ${style.dim(chart)}`.trimEnd();
   };
-  const three = (): string[] => [
+  const renderThreeLines = (): string[] => [
     line('requests/s', formatRate(total.ratePerS), ({ ratePerS }) => ratePerS),
     line('failed', failedText(total), ({ failedPerS, ratePerS }) => failedPerS / ratePerS, paintFailed),
     line('p95', p95Text(total), ({ p95Ms }) => p95Ms),
   ];
-  const one = ` ${paintFailed(truncate(totalItems(total).join(' · '), columns - 1))}`;
-  return { height: columns < TABLE_COLUMNS_MIN ? 1 : 3, render: (rows) => (rows < 3 ? [one] : three()) };
+  const singleLine = ` ${paintFailed(truncate(totalItems(total).join(' · '), columns - 1))}`;
+  return { height: columns < TABLE_COLUMNS_MIN ? 1 : 3, render: (rows) => (rows < 3 ? [singleLine] : renderThreeLines()) };
 }
 
 /** Drops the colors of a line that is still too wide, because only plain text can be truncated. */
@@ -79,7 +79,7 @@ export function requestSection({ requests = [] }: DashboardView, columns: number
     { text: p95Text(request).padStart(CELL_WIDTH) },
   ];
   const tableColumns: TerminalColumn[] = [
-    { title: `REQUESTS, ${RECENT}`, align: 'left', isFlexible: true },
+    { title: `REQUESTS, ${RECENT_LABEL}`, align: 'left', isFlexible: true },
     { title: '', align: 'left', optional: 1 },
     ...['per s', 'failed', 'p95'].map((title): TerminalColumn => ({ title, align: 'right' })),
   ];
@@ -92,12 +92,12 @@ export function requestSection({ requests = [] }: DashboardView, columns: number
 export function qualitySection({ quality = [] }: DashboardView, columns: number, style: Style): DashboardSection {
   if (columns < TABLE_COLUMNS_MIN) return EMPTY;
   const byType = qualityLines(quality, columns - 2, style).map((lines) => lines.map((line) => ` ${line}`));
-  const title = style.dim(` QUALITY, ${RECENT}`);
+  const title = style.dim(` QUALITY, ${RECENT_LABEL}`);
   const firstLines = byType.map((lines) => lines[0]!);
-  const all = [title, ...byType.flat()];
-  const height = quality.length === 0 ? 0 : all.length;
-  const short = listSection([], firstLines, moreLine('media type', columns, style));
-  return { height, render: (rows) => (rows >= height ? all : rows > short.height ? [title, ...firstLines] : short.render(rows)) };
+  const allLines = [title, ...byType.flat()];
+  const height = quality.length === 0 ? 0 : allLines.length;
+  const compact = listSection([], firstLines, moreLine('media type', columns, style));
+  return { height, render: (rows) => (rows >= height ? allLines : rows > compact.height ? [title, ...firstLines] : compact.render(rows)) };
 }
 
 /** Failing thresholds come first. The title counts them, so that a view with one row for the section still shows a failure. */

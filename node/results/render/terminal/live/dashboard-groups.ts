@@ -58,7 +58,7 @@ export function groupLines(groups: readonly DashboardGroup[], columns: number, s
     widest(({ latency }) => latency),
   );
   const errorWidth = widest(({ errors }) => errors);
-  const fixed = (withType: boolean, withErrors: boolean): number =>
+  const fixedWidth = (withType: boolean, withErrors: boolean): number =>
     1 +
     widths.name +
     (withType ? 2 + widths.type : 0) +
@@ -71,11 +71,11 @@ export function groupLines(groups: readonly DashboardGroup[], columns: number, s
     latencyWidth +
     (withErrors ? 2 + errorWidth : 0) +
     1;
-  const hasErrors = errorWidth > 0 && columns - fixed(false, true) >= BAR_MIN;
-  const hasType = columns - fixed(true, hasErrors) >= BAR_MIN + 4;
-  const spare = columns - fixed(hasType, hasErrors) - (SPARK_COLUMNS + 2);
-  const hasSparks = history.groups.size > 0 && spare >= BAR_MIN * 2;
-  const barWidth = Math.max(0, Math.min(BAR_MAX, hasSparks ? spare : columns - fixed(hasType, hasErrors)));
+  const hasErrors = errorWidth > 0 && columns - fixedWidth(false, true) >= BAR_MIN;
+  const hasType = columns - fixedWidth(true, hasErrors) >= BAR_MIN + 4;
+  const spareWidth = columns - fixedWidth(hasType, hasErrors) - (SPARK_COLUMNS + 2);
+  const hasSparks = history.groups.size > 0 && spareWidth >= BAR_MIN * 2;
+  const barWidth = Math.max(0, Math.min(BAR_MAX, hasSparks ? spareWidth : columns - fixedWidth(hasType, hasErrors)));
   return groups.map((group, index) => {
     const cell = cells[index]!;
     const parts = [padRight(style.name(cell.name), widths.name)];

@@ -30,17 +30,17 @@ export function listSection(titles: readonly string[], items: readonly string[],
  */
 export function fitSections(sections: readonly DashboardSection[], rows: number, reservations: readonly RowReservation[]): string[] {
   const granted = new Map<DashboardSection, number>();
-  let left = Math.max(0, rows);
+  let remainingRows = Math.max(0, rows);
   const grant = (section: DashboardSection, upTo: number): void => {
-    const had = granted.get(section) ?? 0;
-    const added = Math.max(0, Math.min(left, Math.min(upTo, section.height) - had));
-    granted.set(section, had + added);
-    left -= added;
+    const alreadyGranted = granted.get(section) ?? 0;
+    const added = Math.max(0, Math.min(remainingRows, Math.min(upTo, section.height) - alreadyGranted));
+    granted.set(section, alreadyGranted + added);
+    remainingRows -= added;
   };
   for (const [section, upTo] of reservations) grant(section, upTo);
   const tallest = Math.max(...sections.map(({ height }) => height));
-  for (let upTo = 1; upTo <= tallest && left > 0; upTo++) for (const section of sections) grant(section, upTo);
+  for (let upTo = 1; upTo <= tallest && remainingRows > 0; upTo++) for (const section of sections) grant(section, upTo);
   const shown = sections.filter((section) => (granted.get(section) ?? 0) > 0);
-  const gap = left >= shown.length ? [''] : [];
+  const gap = remainingRows >= shown.length ? [''] : [];
   return shown.flatMap((section) => [...gap, ...section.render(granted.get(section)!)]);
 }

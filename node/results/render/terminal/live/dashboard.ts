@@ -37,8 +37,8 @@ const PHASES = {
 
 /** Before the load starts, the clock does not measure plan time, so no total is shown. */
 function clockText({ phase, elapsedMs, totalMs }: DashboardView, isShort = false): string {
-  const isOfPlan = phase !== 'forming' && phase !== 'claiming';
-  return totalMs === null || isShort || !isOfPlan ? formatClock(elapsedMs) : `${formatClock(elapsedMs)}/${formatClock(totalMs)}`;
+  const isPlanTime = phase !== 'forming' && phase !== 'claiming';
+  return totalMs === null || isShort || !isPlanTime ? formatClock(elapsedMs) : `${formatClock(elapsedMs)}/${formatClock(totalMs)}`;
 }
 
 /** More users than planned are active while some finish their requests. A fraction such as 4/3 would look like a mistake. */

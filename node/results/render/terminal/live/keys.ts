@@ -67,8 +67,8 @@ export function createLoadControl(): LoadControl {
   // Counted in integer steps, so that ten increments and ten decrements return to exactly 1.
   let steps = Math.round(1 / STEP);
   let isPaused = false;
-  const move = (by: number): number | null => {
-    const next = Math.min(FACTOR_MAX / STEP, Math.max(0, steps + by));
+  const move = (delta: number): number | null => {
+    const next = Math.min(FACTOR_MAX / STEP, Math.max(0, steps + delta));
     if (next === steps && !isPaused) return null;
     steps = next;
     isPaused = false;

@@ -11,7 +11,7 @@ import { displayWidth } from '../text.ts';
 import { type DashboardSize, renderDashboard, renderPlain } from './dashboard.ts';
 import { type DashboardHistory, extendHistory, NO_HISTORY } from './sparkline.ts';
 
-export interface Scoreboard {
+export interface TerminalDashboard {
   /** Shows this view. Called about once a second. */
   readonly show: (view: DashboardView) => void;
   /** Prints a persistent line, such as a warning, above the dashboard. */
@@ -39,12 +39,12 @@ const CLEAR_BELOW = '\u001b[J';
 /** Synchronized output: supporting terminals show everything in between as one frame, and others ignore it. */
 const FRAME_BEGIN = '\u001b[?2026h';
 const FRAME_END = '\u001b[?2026l';
-const up = (lines: number): string => (lines > 0 ? `\u001b[${lines}A` : '');
+const cursorUp = (lines: number): string => (lines > 0 ? `\u001b[${lines}A` : '');
 
 /** Interval between lines in plain mode. It is measured in run time, because views may arrive late. */
 const PLAIN_EVERY_MS = 10_000;
 
-function liveScoreboard({ color, write, size, onResize, hasKeys = false }: ScoreboardInit): Scoreboard {
+function liveScoreboard({ color, write, size, onResize, hasKeys = false }: ScoreboardInit): TerminalDashboard {
   const style = createStyle(color);
   /** The lines currently on the screen. The cursor is below the last. */
   let onScreen: readonly string[] = [];
@@ -62,7 +62,7 @@ function liveScoreboard({ color, write, size, onResize, hasKeys = false }: Score
     const { columns, rows } = size();
     const lines = view === null ? [] : renderDashboard(view, { columns, rows: Math.max(2, rows - 1) }, style, { history, hasKeys });
     const text = [...above, ...lines].map((line) => `${line}${CLEAR_LINE_END}\n`).join('');
-    write(`${FRAME_BEGIN}${HIDE_CURSOR}${up(rowsOnScreen())}\r${text}${CLEAR_BELOW}${FRAME_END}`);
+    write(`${FRAME_BEGIN}${HIDE_CURSOR}${cursorUp(rowsOnScreen())}\r${text}${CLEAR_BELOW}${FRAME_END}`);
     onScreen = lines;
   };
   const stopResize = onResize?.(() => draw([])) ?? (() => {});
@@ -82,23 +82,23 @@ function liveScoreboard({ color, write, size, onResize, hasKeys = false }: Score
       isClosed = true;
       stopResize();
       // The summary replaces the last dashboard.
-      write(`${up(rowsOnScreen())}\r${CLEAR_BELOW}${SHOW_CURSOR}`);
+      write(`${cursorUp(rowsOnScreen())}\r${CLEAR_BELOW}${SHOW_CURSOR}`);
       onScreen = [];
     },
   };
 }
 
-function plainScoreboard({ write }: ScoreboardInit): Scoreboard {
-  let shown: { phase: string; slot: number } | null = null;
+function plainScoreboard({ write }: ScoreboardInit): TerminalDashboard {
+  let lastShown: { phase: string; slot: number } | null = null;
   let hasShownTotal = false;
   return {
     show(view) {
       const slot = Math.floor(view.elapsedMs / PLAIN_EVERY_MS);
       // Print the first results immediately, so that a failing target is visible without a ten-second wait.
       const isFirstTotal = view.total !== undefined && !hasShownTotal;
-      if (shown !== null && shown.phase === view.phase && shown.slot === slot && !isFirstTotal) return;
+      if (lastShown !== null && lastShown.phase === view.phase && lastShown.slot === slot && !isFirstTotal) return;
       hasShownTotal ||= isFirstTotal;
-      shown = { phase: view.phase, slot };
+      lastShown = { phase: view.phase, slot };
       write(`${renderPlain(view)}\n`);
     },
     print: (line) => write(`${sanitizeLine(line)}\n`),
@@ -106,7 +106,7 @@ function plainScoreboard({ write }: ScoreboardInit): Scoreboard {
   };
 }
 
-function jsonScoreboard({ write }: ScoreboardInit): Scoreboard {
+function jsonScoreboard({ write }: ScoreboardInit): TerminalDashboard {
   return {
     show: (view) => write(`${JSON.stringify({ type: 'board', ...view })}\n`),
     print: (text) => write(`${JSON.stringify({ type: 'note', text: sanitizeLine(text) })}\n`),
@@ -114,9 +114,9 @@ function jsonScoreboard({ write }: ScoreboardInit): Scoreboard {
   };
 }
 
-const quietScoreboard: Scoreboard = { show: () => {}, print: () => {}, close: () => {} };
+const quietScoreboard: TerminalDashboard = { show: () => {}, print: () => {}, close: () => {} };
 
-export function createScoreboard(init: ScoreboardInit): Scoreboard {
+export function createScoreboard(init: ScoreboardInit): TerminalDashboard {
   switch (init.mode) {
     case 'live':
       return liveScoreboard(init);

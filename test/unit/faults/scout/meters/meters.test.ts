@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { increaseOf, parsePrometheusSelector, selectSamples } from '../../../../../node/faults/scout/meters/exposition.ts';
 import { counterIncrease } from '../../../../../node/faults/scout/meters/meter.ts';
 import { openHostMeters } from '../../../../../node/faults/scout/meters/meters.ts';
-import { processIn } from '../../../../../node/faults/scout/meters/proc-text.ts';
+import { parseProcessStat } from '../../../../../node/faults/scout/meters/proc-text.ts';
 import { MONITOR_ONLY } from '../../../../../node/faults/scout/scout-file.ts';
 import { addHostWindow, HOST_DECLARATIONS } from '../../../../../node/stats/metrics/host-families.ts';
 import { HOST_METRICS } from '../../../../../node/stats/metrics/host-metrics.ts';
@@ -20,7 +20,7 @@ import { metricValuesOf } from '../../../../support/faults/host-metric-values.ts
 function measure(filesAt: (second: number) => Record<string, string>) {
   let files = filesAt(0);
   const printed: string[] = [];
-  const kernel = { read: (path: string) => files[path] ?? '', fullness: () => 0.5, descriptorCount: () => 0 };
+  const kernel = { read: (path: string) => files[path] ?? '', usedFraction: () => 0.5, descriptorCount: () => 0 };
   const meters = openHostMeters({ file: MONITOR_ONLY, labels: {}, kernel, reportError: (sentence) => printed.push(sentence) });
   const first = metricValuesOf(meters.take(1000));
   files = filesAt(1);
@@ -108,7 +108,7 @@ describe('a host', () => {
 });
 
 describe('a container', () => {
-  const shares = { host_cgroup_cpu: 0.8, host_cgroup_throttled: 0.3, host_cgroup_memory: 0.6 };
+  const ratios = { host_cgroup_cpu: 0.8, host_cgroup_throttled: 0.3, host_cgroup_memory: 0.6 };
 
   it('with cgroup v2 is measured against the nearest limit', () => {
     const { figures } = measure((s) => ({
@@ -124,7 +124,7 @@ describe('a container', () => {
       '/cg/pod/scout/pids.max': '100\n',
       '/cg/pod/scout/pids.current': '7\n',
     }));
-    expect(figures).toEqual({ ...shares, host_cgroup_tasks: 0.07 });
+    expect(figures).toEqual({ ...ratios, host_cgroup_tasks: 0.07 });
   });
 
   it('with cgroup v1 has its own cgroup mounted as the root', () => {
@@ -140,7 +140,7 @@ describe('a container', () => {
       '/m/memory.usage_in_bytes': '900\n',
       '/m/memory.stat': 'inactive_file 1\ntotal_inactive_file 300\n',
     }));
-    expect(figures).toEqual(shares);
+    expect(figures).toEqual(ratios);
   });
 });
 
@@ -149,12 +149,12 @@ it.each([
   ['wrapped', 2 ** 32 - 5, 3, 8],
   ['was reset', 3e9, 3, Number.NaN],
   ['has 64 bits and was reset', 2 ** 32 + 5, 9, Number.NaN],
-])('a counter that %s', (_, before, now, growth) => expect(counterIncrease(before, now)).toBe(growth));
+])('a counter that %s', (_, previous, current, increase) => expect(counterIncrease(previous, current)).toBe(increase));
 
 it('parses any process name and ignores zombies', () => {
   const stat = (state: string): string => `7 (a) Z (b) ${state} 1 7 7 0 -1 0 0 0 0 0 30 12 99 99 20 0 4 0 555 1000 10\n`;
-  expect(processIn(stat('S'))).toEqual({ busyTicks: 42, threads: 4, startTicks: 555 });
-  expect(processIn(stat('Z'))).toBeNull();
+  expect(parseProcessStat(stat('S'))).toEqual({ busyTicks: 42, threads: 4, startTicks: 555 });
+  expect(parseProcessStat(stat('Z'))).toBeNull();
 });
 
 describe("an exporter's page", () => {
@@ -196,11 +196,11 @@ it("the manual's table matches the list of metrics", () => {
 it('levels are exported as gauges only while they are measured', () => {
   const all = createFamilies({ declarations: () => HOST_DECLARATIONS });
   const health = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
-  const absorb = (series: Series[]) =>
+  const addWindow = (series: Series[]) =>
     addHostWindow(all, { number: 1, startMs: 0, durationMs: 1000, series, errors: [], load: [], health });
   const values = (name: string) => [...(all.families.get(name)?.series.values() ?? [])].map(({ value }) => value);
-  absorb(measure(memory).series);
+  addWindow(measure(memory).series);
   expect([values('quilt_host_memory_ratio'), values('quilt_host_swap_bytes')]).toEqual([[0.75], [2048]]);
-  absorb([]);
+  addWindow([]);
   expect(values('quilt_host_memory_ratio')).toEqual([]);
 });

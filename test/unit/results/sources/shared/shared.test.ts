@@ -16,9 +16,9 @@ it.each([
   ['http://me:hush@prom.example', 'use NAME=FROM'],
   ['sensu=http://sensu.example', 'SENSU_API_KEY is not set'],
   ['newrelic=hush', 'must be a number'],
-])('--source %s is rejected without echoing secrets', (flag, words) => {
+])('--source %s is rejected without echoing secrets', (flag, expected) => {
   const printed = JSON.stringify(chooseSources([entryOfFlag(flag)], pulledSources, () => undefined));
-  expect(printed).toContain(words);
+  expect(printed).toContain(expected);
   expect(printed).not.toContain('hush');
 });
 
@@ -28,9 +28,9 @@ it.each([
   ['sources: *hush', 'aliases'],
   ['sources: [{source: sensu, key: hush}]', 'Unrecognized key'],
   ['sources: [{source: sensu, timeout: soon}]', 'timeout: must be a duration'],
-])('the file "%s" is rejected', (text, words) => {
+])('the file "%s" is rejected', (text, expected) => {
   const printed = JSON.stringify(entriesOfFile(text, 'sources.yaml'));
-  expect(printed).toContain(words);
+  expect(printed).toContain(expected);
   expect(printed).not.toContain('hush');
 });
 
