@@ -114,8 +114,8 @@ export async function cheapestMix(
   if (!solved.ok) return solved;
   if (solved.value === null) return fail(infeasibleProblem(offers, requirements));
   const values = solved.value;
-  const valueOf = (name: string): number => Math.round(values.get(name) ?? 0);
-  const allParts = offers.map((offer, index) => ({ offer, machines: valueOf(`m${index}`), endpoints: valueOf(`e${index}`) }));
+  const solvedValue = (name: string): number => Math.round(values.get(name) ?? 0);
+  const allParts = offers.map((offer, index) => ({ offer, machines: solvedValue(`m${index}`), endpoints: solvedValue(`e${index}`) }));
   const violations = unmetRequirements(allParts, requirements);
   if (violations.length > 0) {
     const message = `the solver's solution violates these constraints: ${violations.join('; ')}`;

@@ -104,7 +104,7 @@ export const launchArgs = (machines: InstancesRequest): readonly string[] => [
 export function costView(cost: LaunchCost): CostView {
   const { estimate, usdPerHour, runMs } = cost;
   const vendors = [...Map.groupBy(estimate.lines, ({ cloud }) => cloud)].map(([cloud, lines]): ProviderCost => {
-    const sum = (valueOf: (line: (typeof lines)[number]) => number): number => lines.reduce((total, line) => total + valueOf(line), 0);
+    const sum = (select: (line: (typeof lines)[number]) => number): number => lines.reduce((total, line) => total + select(line), 0);
     const parts = { machinesUsd: sum((line) => line.machinesUsd + line.disksUsd), addressesUsd: sum((line) => line.addressesUsd) };
     const trafficUsd = sum((line) => line.egressUsd);
     const totalUsd = parts.machinesUsd + parts.addressesUsd + trafficUsd;
