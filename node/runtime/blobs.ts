@@ -9,7 +9,7 @@ import { closeSync, existsSync, mkdirSync, openSync, readSync, renameSync, rmSyn
 import { join } from 'node:path';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
 import type { NodeId } from '../core/messages.ts';
-import { BUNDLE_BYTES_MAX, readBytes, sha256Hex } from './bundle.ts';
+import { BUNDLE_BYTES_MAX, readBytes, sha256Hex } from './scenario-bundle.ts';
 
 export interface BlobStore {
   /** Stores the bytes and returns their hash. */

@@ -11,7 +11,7 @@ import type { S3StoreInit } from '../../node/adapters/s3-store.ts';
 import { PACED_CHUNK_BYTES, type UploadPacer } from '../../node/results/artifacts/pacer.ts';
 import type { ArtifactStore, StoreProblem } from '../../node/results/artifacts/store.ts';
 import { PROXY_PAGE } from '../support/clouds/ec2.ts';
-import { type FaultProxy, type SeenRequest, startFaultProxy } from '../support/faults/fault-proxy.ts';
+import { type FaultProxy, type SeenRequest, startFaultProxy } from '../support/results/s3-fault-proxy.ts';
 import { PART_BYTES, type S3Harness } from '../support/results/store-harnesses.ts';
 import { causesOf, hashOf, neverAborted, unwrapResult } from './artifact-store.ts';
 

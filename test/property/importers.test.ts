@@ -5,7 +5,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { harOf } from '../support/web/har.ts';
-import { imported, requestsOf } from '../support/web/imported.ts';
+import { imported, requestsOf } from '../support/web/imported-scenario.ts';
 
 const specialSequences = [
   ...[

@@ -11,7 +11,7 @@ import { EXIT } from '../../base/errors.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { createStyle } from '../../results/render/terminal/style.ts';
-import { decodeBundle, unpackBundle } from '../../runtime/bundle.ts';
+import { decodeBundle, unpackBundle } from '../../runtime/scenario-bundle.ts';
 import { linkExtras } from '../../runtime/load-run.ts';
 import { createTimers } from '../../runtime/worker/timers.ts';
 import { isAddress } from '../../scenario/quick.ts';

@@ -13,7 +13,7 @@ import { hostOf } from '../../base/host-port.ts';
 import { renderNote } from '../../base/yaml/problems.ts';
 import { SCENARIO_BYTES_MAX } from '../../base/yaml/source-map.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
-import { BUNDLE_BYTES_MAX } from '../../runtime/bundle.ts';
+import { BUNDLE_BYTES_MAX } from '../../runtime/scenario-bundle.ts';
 import type { ReadScenario } from '../../runtime/load-run.ts';
 import { loadEndpointTypes, loadNamedEndpointTypes, typesMentionedIn } from '../../runtime/registry/endpoint-registry.ts';
 import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';

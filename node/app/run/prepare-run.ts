@@ -9,7 +9,7 @@ import { targetsOf } from '../../plan/allowed-targets.ts';
 import { makePlan, withoutRows } from '../../plan/plan.ts';
 import type { Plan } from '../../plan/plan-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
-import { encodeBundle, packBundle } from '../../runtime/bundle.ts';
+import { encodeBundle, packBundle } from '../../runtime/scenario-bundle.ts';
 import { isAddress } from '../../scenario/quick.ts';
 import type { Extras } from '../options/extras.ts';
 import { readScenarioFile } from '../plan/read-scenario.ts';

@@ -9,7 +9,7 @@ import { parseLaunchRequests } from '../../../bootstrap/launch-request.ts';
 import { err, out } from '../../adapters/terminal.ts';
 import { driveSearch, type SearchOutcome } from '../../app/capacity/drive.ts';
 import { generatorSize, instancesInRegions, scaledPlan } from '../../app/capacity/instances.ts';
-import { type JoinedFlags, runJoined } from '../../app/capacity/joined.ts';
+import { type JoinedFlags, runJoined } from '../../app/capacity/joined-nodes.ts';
 import { type PreparedSearch, prepareSearch, type SearchFlags } from '../../app/capacity/prepare.ts';
 import { finishWithProblems, runCommand, wholeNumber, wholePercent } from '../../app/finish.ts';
 import type { RawLaunchFlags as LaunchFlags } from '../../app/launch/types.ts';

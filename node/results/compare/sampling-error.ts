@@ -46,7 +46,7 @@ export function percentileEstimate(points: PercentilePoints, count: number, perc
   const extrapolationFactor = Math.max(1, rankMargin / Math.max(100 - percentile, 0.1));
   const above = Math.max(below, (valueAt(points, percentile + rankMargin) - value) * extrapolationFactor);
   // The spread of a small sample is itself uncertain, as in Student's t. The factor is calibrated in
-  // compare-budget.test.ts.
+  // budget.test.ts.
   const smallSampleFactor = 1 + SMALL_SAMPLE_COUNT / Math.max(1, count);
   return { value, below: below * smallSampleFactor, above: above * smallSampleFactor };
 }

@@ -1,4 +1,4 @@
-// Generates segments on first request and caches them, so that serving a viewer is a table lookup. transport.ts and
+// Generates segments on first request and caches them, so that serving a viewer is a table lookup. mpeg-ts.ts and
 // fragments.ts build the contents. Encryption follows RFC 8216, section 4.3.2.4.
 
 import { createCipheriv } from 'node:crypto';
@@ -6,7 +6,7 @@ import { bitsAt, RANDOM_STREAMS } from '../random.ts';
 import { fragmentSegment, initSegment } from './fragments.ts';
 import { GROUP_SEGMENTS, type HlsStream } from './paths.ts';
 import { bytesUntil, type Rendition, type Segmentation } from './renditions.ts';
-import { transportSegment } from './transport.ts';
+import { transportSegment } from './mpeg-ts.ts';
 
 export interface CachedMedia {
   readonly bytes: Buffer;

@@ -1,6 +1,6 @@
 // Uses tshark as an independent oracle for H.323. It decodes whole calls between our stack and the embedded target,
 // which share their codecs and would therefore agree on any mistake, and the recorded peer messages of
-// test/unit/protocols/h323/h323-peer.test.ts. The expected sequences are those of H323Plus and GnuGk: `>` is a message that the caller
+// test/unit/protocols/h323/interop.test.ts. The expected sequences are those of H323Plus and GnuGk: `>` is a message that the caller
 // sends, and `<` one that it receives.
 
 import { beforeAll, describe, expect, test } from 'vitest';

@@ -29,7 +29,7 @@ import { openSegment } from '../../../node/results/artifacts/segment-writer.ts';
 import type { ArtifactStore, StoreProblem } from '../../../node/results/artifacts/store.ts';
 import { createRuntimeClock } from '../../../node/runtime/runtime-clock.ts';
 import { neverAborted, unwrapResult } from '../../compliance/artifact-store.ts';
-import { startFaultProxy } from '../../support/faults/fault-proxy.ts';
+import { startFaultProxy } from '../../support/results/s3-fault-proxy.ts';
 import { openFauxqsHarness } from '../../support/results/store-harnesses.ts';
 import { until } from '../../support/until.ts';
 

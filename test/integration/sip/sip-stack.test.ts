@@ -1,6 +1,6 @@
 // Tests the SIP stack over loopback sockets: calls over each transport, TCP framing, stray and forged messages,
 // registration, redirects, rejections and shutdown. Timer behavior is tested in virtual time in
-// test/unit/tools/sipstack-transactions.test.ts.
+// test/unit/protocols/sip/transaction/transcripts.test.ts.
 
 import { createHash } from 'node:crypto';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';

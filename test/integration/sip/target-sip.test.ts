@@ -1,5 +1,5 @@
 // Tests the embedded target's SIP server on real sockets: calls over UDP and TCP with echoed media, the API and
-// statistics, malformed input, and cleanup on stop. The protocol cases are in test/unit/target/target-sip*.test.ts.
+// statistics, malformed input, and cleanup on stop. The protocol cases are in test/unit/target/sip/server*.test.ts.
 
 import { createSocket } from 'node:dgram';
 import { type EventEmitter, once } from 'node:events';

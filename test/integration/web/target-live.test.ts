@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { afterEach, describe, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { RENDITIONS, segmentationOf, TS_PACKET_BYTES } from '../../../node/target/hls/renditions.ts';
-import { transportSegment } from '../../../node/target/hls/transport.ts';
+import { transportSegment } from '../../../node/target/hls/mpeg-ts.ts';
 import type { TargetOptions } from '../../../node/target/options.ts';
 import { startTarget, type Target } from '../../../node/target/target.ts';
 import { needs } from '../../support/prerequisites.ts';

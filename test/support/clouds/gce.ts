@@ -1,4 +1,4 @@
-// A mock Google Compute Engine on loopback HTTP, with authentication (google-logins.ts) and the v1 API of one project
+// A mock Google Compute Engine on loopback HTTP, with authentication (google-token-endpoints.ts) and the v1 API of one project
 // (gce-project.ts). Requests and responses are validated against Google's schema (gce-schema.ts); violations are
 // recorded and invalid requests are rejected. Tests can inject throttling, failures and expired tokens. Sleeping
 // advances the mock clock and also `Date`, which Google's library uses for signing.
@@ -24,7 +24,7 @@ import {
   ZONES,
 } from './gce-project.ts';
 import { messageViolations, queryViolations, type Route, routeOf } from './gce-schema.ts';
-import { GoogleLogins, type LoginName, loginFile, PROJECT } from './google-logins.ts';
+import { GoogleLogins, type LoginName, loginFile, PROJECT } from './google-token-endpoints.ts';
 
 const BODY_BYTES_MAX = 4 * 1024 * 1024;
 

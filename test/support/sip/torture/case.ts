@@ -1,5 +1,5 @@
 // Defines a torture test case: its RFC 4475 section and label, a message of our own that exercises the same feature,
-// and the expected treatment. The three sibling files contain the 49 cases, which test/unit/protocols/sip/sip-torture.test.ts runs.
+// and the expected treatment. The three sibling files contain the 49 cases, which test/unit/protocols/sip/codec/torture.test.ts runs.
 
 import type { SipParseFailure } from '../../../../node/protocols/sip/codec/message.ts';
 

@@ -8,7 +8,7 @@ import { readScenario } from '../../../../node/app/plan/read-scenario.ts';
 import type { SignedCommand } from '../../../../node/core/messages.ts';
 import { makePlan } from '../../../../node/plan/plan.ts';
 import type { Plan } from '../../../../node/plan/plan-types.ts';
-import { encodeBundle, sha256Hex } from '../../../../node/runtime/bundle.ts';
+import { encodeBundle, sha256Hex } from '../../../../node/runtime/scenario-bundle.ts';
 
 const FILE = 'mesh-200.yaml';
 const TEXT = `

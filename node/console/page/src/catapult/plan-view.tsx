@@ -5,7 +5,7 @@ import { useState } from 'preact/hooks';
 import type { InstancesPlan, PlanView, ProblemView } from '../../../protocol.ts';
 import { Bar, Card, CommandLine, UntrustedText } from '../components/components.tsx';
 import { Grid } from '../components/grid.tsx';
-import { SmallCurve } from '../components/small-curve.tsx';
+import { SmallCurve } from '../components/load-curve.tsx';
 import { displayCount, displayOffset, displayPercent, displayText } from '../state/text.ts';
 import { CostTable } from './cost-table.tsx';
 

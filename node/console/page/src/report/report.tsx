@@ -14,7 +14,7 @@ import { formatElapsed } from '../../../../stats/units.ts';
 import type { RunRow } from '../../../protocol.ts';
 import { Card, Chip, type Tone, UntrustedText } from '../components/components.tsx';
 import { TableCard, TableView } from '../components/grid.tsx';
-import { SmallCurve } from '../components/small-curve.tsx';
+import { SmallCurve } from '../components/load-curve.tsx';
 import { displayText } from '../state/text.ts';
 import { RunImpact, UnhealedFaults } from './impact.tsx';
 import { KeyMetrics, TargetAddressList } from './key-metrics.tsx';

@@ -3,7 +3,7 @@
 
 import { BitReader } from './bits.ts';
 import { AV1_KEY, AV1_REPEAT, AV1_SEQUENCE } from './gray-frames.ts';
-import { byHeight, createZeroPaddedPacketizer } from './still.ts';
+import { byHeight, createZeroPaddedPacketizer } from './payload-helpers.ts';
 import type { VideoPayloadFormat } from './types.ts';
 
 // The aggregation header: Z, Y, the position of W, and N.

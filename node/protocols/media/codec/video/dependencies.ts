@@ -3,7 +3,7 @@
 // or L1T3 templates. The resolution is omitted, so that the descriptor fits in a 16-byte one-byte header extension.
 
 import { BitWriter } from './bits.ts';
-import { copyBytes, sinceBase } from './still.ts';
+import { copyBytes, sinceBase } from './payload-helpers.ts';
 import type { VideoFrameInfo } from './types.ts';
 
 /** Decode target indications, in code order: not present, discardable, switch. */

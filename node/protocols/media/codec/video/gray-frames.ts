@@ -3,7 +3,7 @@
 //
 //   ffmpeg -f lavfi -i nullsrc=1280x720,lutyuv=128:128:128 -frames 2 -threads 1 -crf 63 OPTIONS gray.ivf
 
-import { type ByHeight, byHeight } from './still.ts';
+import { type ByHeight, byHeight } from './payload-helpers.ts';
 
 const decodeBase64ByHeight = (texts: ByHeight<string>): ByHeight<Uint8Array> => byHeight((height) => Buffer.from(texts[height], 'base64'));
 

@@ -4,7 +4,7 @@
 
 import type { BitWriter } from './bits.ts';
 import { grayBlocks, keyHeader, PICTURE_PARAMETERS, repeatHeader, sequenceParameters } from './h264-units.ts';
-import { macroblockCount } from './still.ts';
+import { macroblockCount } from './payload-helpers.ts';
 import type { FrameHeight } from './types.ts';
 
 export interface SlicedFrame {

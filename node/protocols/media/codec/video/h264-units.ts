@@ -3,7 +3,7 @@
 // leaves no gap.
 
 import { BitReader, BitWriter } from './bits.ts';
-import { frameWidthOf, macroblockCount } from './still.ts';
+import { frameWidthOf, macroblockCount } from './payload-helpers.ts';
 import type { FrameHeight } from './types.ts';
 
 const FRAME_NUMBER_BITS = 4;

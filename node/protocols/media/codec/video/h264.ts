@@ -4,7 +4,7 @@
 // keyframe is detected by its SPS.
 
 import { keySlice, PICTURE_PARAMETERS, repeatSlice, SLICE_CYCLE, sequenceHeight, sequenceParameters } from './h264-units.ts';
-import { byHeight, copyBytes } from './still.ts';
+import { byHeight, copyBytes } from './payload-helpers.ts';
 import { type FrameHeight, VIDEO_PAYLOAD_BYTES, type VideoFrameInfo, type VideoPayloadFormat } from './types.ts';
 
 const NAL_TYPE_MASK = 0x1f;

@@ -3,7 +3,7 @@
 
 import { BitReader, BitWriter } from './bits.ts';
 import { VP9_KEY, VP9_REPEAT } from './gray-frames.ts';
-import { byHeight, createZeroPaddedPacketizer, frameWidthOf, temporalLayer, writePictureId } from './still.ts';
+import { byHeight, createZeroPaddedPacketizer, frameWidthOf, temporalLayer, writePictureId } from './payload-helpers.ts';
 import type { FrameHeight, VideoPayloadFormat } from './types.ts';
 
 // Flags of the descriptor's first byte, its layer byte and the first byte of the scalability structure.

@@ -1,0 +1,49 @@
+// Tests that ssh hosts with a different OS or architecture get no load. The hosts are mocks that respond like `uname`.
+
+import { machine } from 'node:os';
+import { describe, expect, it } from 'vitest';
+import type { CloudLaunchRequest } from '../../../../../bootstrap/cloud.ts';
+import { PLATFORM_SCRIPT } from '../../../../../bootstrap/clouds/ssh/host-scripts.ts';
+import { createSshCloud } from '../../../../../bootstrap/clouds/ssh/index.ts';
+
+const PLATFORMS: Record<string, string> = { mac: `Darwin ${machine()}`, mainframe: 'Linux s390x', same: `Linux ${machine()}` };
+const hosts = Object.keys(PLATFORMS).map((name) => ({ name, host: name, user: null, port: 22, cores: null, labels: {}, folder: 'x' }));
+const cloud = createSshCloud(new Map([['lab', hosts]]), async ({ name }, program) => {
+  if (program === PLATFORM_SCRIPT) return { lines: [PLATFORMS[name] ?? ''], error: null };
+  return { lines: program.includes('answer started') ? ['started'] : [], error: null };
+});
+
+const launchRequest = (count: number): CloudLaunchRequest => ({
+  runId: 'run1',
+  orderId: 'order-0',
+  expiresWallMs: 1_900_000_000_000,
+  region: 'lab',
+  zones: [],
+  image: null,
+  machineTypes: ['host'],
+  count,
+  userData: '',
+  markets: ['on-demand'],
+  address: 'ephemeral',
+  meshPort: 4001,
+  wallMsMax: 600_000,
+});
+
+describe('ssh hosts that cannot run the program', () => {
+  it('are rejected by name when too few others remain', async () => {
+    expect(await cloud.validate(launchRequest(2))).toMatchObject([
+      { code: 'QUILT_SSH_PLATFORM', message: expect.stringContaining('mac is Darwin') },
+      { code: 'QUILT_SSH_PLATFORM', message: expect.stringContaining('mainframe is Linux s390x') },
+    ]);
+  });
+
+  it('are skipped when enough others remain', async () => {
+    expect(await cloud.validate(launchRequest(1))).toEqual([]);
+    const { instances } = await cloud.launch(launchRequest(1), new AbortController().signal);
+    expect(instances.map(({ publicAddress }) => publicAddress)).toEqual(['same']);
+  });
+
+  it('are reported by doctor', async () => {
+    expect((await cloud.check?.('lab'))?.map(({ isOk }) => isOk)).toEqual([false, false, true]);
+  });
+});
