@@ -14,9 +14,9 @@ import { BUILTIN_METRICS } from '../stats/metrics/builtin-metrics.ts';
 import { HOST_METRICS } from '../stats/metrics/host-metrics.ts';
 import type { MetricDeclaration, TypeMetrics } from '../stats/stats-types.ts';
 import type { BlobStore } from './blobs.ts';
-import { type Bundle, decodeBundle, unpackBundle } from './scenario-bundle.ts';
 import type { RuntimeClock } from './dependencies.ts';
 import { wait } from './runtime-clock.ts';
+import { type Bundle, decodeBundle, unpackBundle } from './scenario-bundle.ts';
 
 export interface LoadedRun {
   readonly manifest: Manifest;

@@ -21,8 +21,8 @@ import { encodeCbor } from '../base/binary/fast-cbor.ts';
 import { wireBodyOf } from '../core/codec/node-role.ts';
 import type { Entry, Manifest, NodeId, WindowFrame } from '../core/messages.ts';
 import type { Plan } from '../plan/plan-types.ts';
-import type { Bundle } from './scenario-bundle.ts';
 import { makeFolder } from './make-folder.ts';
+import type { Bundle } from './scenario-bundle.ts';
 import { LENGTH_BYTES, readWindowFile, type StoredWindow } from './statistics/window-file.ts';
 
 export const RUN_FILES = {

@@ -4,9 +4,9 @@
 import { createCipheriv } from 'node:crypto';
 import { bitsAt, RANDOM_STREAMS } from '../random.ts';
 import { fragmentSegment, initSegment } from './fragments.ts';
+import { transportSegment } from './mpeg-ts.ts';
 import { GROUP_SEGMENTS, type HlsStream } from './paths.ts';
 import { bytesUntil, type Rendition, type Segmentation } from './renditions.ts';
-import { transportSegment } from './mpeg-ts.ts';
 
 export interface CachedMedia {
   readonly bytes: Buffer;

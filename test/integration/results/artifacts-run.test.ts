@@ -10,8 +10,8 @@ import type { ArtifactManifest } from '../../../node/results/artifacts/manifest.
 import type { ArtifactStore } from '../../../node/results/artifacts/store.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { neverAborted, unwrapResult } from '../../compliance/artifact-store.ts';
-import { startFaultProxy } from '../../support/results/s3-fault-proxy.ts';
 import { long } from '../../support/prerequisites.ts';
+import { startFaultProxy } from '../../support/results/s3-fault-proxy.ts';
 import { openFauxqsHarness, type S3Harness } from '../../support/results/store-harnesses.ts';
 import { expectLoadMissing, expectPassed } from '../../support/results/verdicts.ts';
 import {

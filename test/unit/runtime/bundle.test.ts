@@ -9,8 +9,8 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { fail, ok } from '../../../node/base/errors.ts';
 import type { Manifest } from '../../../node/core/messages.ts';
 import { BLOB_CHUNK_BYTES, type BlobStore, createBlobStore } from '../../../node/runtime/blobs.ts';
-import { type Bundle, decodeBundle, encodeBundle, packBundle, sha256Hex, unpackBundle } from '../../../node/runtime/scenario-bundle.ts';
 import { fetchBundle } from '../../../node/runtime/load-run.ts';
+import { type Bundle, decodeBundle, encodeBundle, packBundle, sha256Hex, unpackBundle } from '../../../node/runtime/scenario-bundle.ts';
 import { createManualRuntimeClock } from '../../support/manual-runtime-clock.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'quilt-bundle-'));

@@ -1,7 +1,15 @@
 // Packetizes the still image as VP8 (RFC 6386, RFC 7741), with picture ID, TL0PICIDX and temporal layer.
 
 import { VP8_REPEAT } from './gray-frames.ts';
-import { byHeight, createZeroPaddedPacketizer, frameWidthOf, macroblockCount, sinceBase, temporalLayer, writePictureId } from './payload-helpers.ts';
+import {
+  byHeight,
+  createZeroPaddedPacketizer,
+  frameWidthOf,
+  macroblockCount,
+  sinceBase,
+  temporalLayer,
+  writePictureId,
+} from './payload-helpers.ts';
 import type { FrameHeight, VideoPayloadFormat } from './types.ts';
 
 // Flags of the descriptor's first byte, its extension byte and its layer byte.

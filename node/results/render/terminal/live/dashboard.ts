@@ -8,9 +8,9 @@ import type { Spending } from '../../../aggregate/spending.ts';
 import type { DashboardView } from '../../../schemas/summary-types.ts';
 import type { Style } from '../style.ts';
 import { displayWidth, justify, truncate } from '../text.ts';
-import { qualitySection, requestSection, thresholdSection, totalItems, totalSection } from './dashboard-results.ts';
 import { groupCells, groupLines, hiddenGroupsLine } from './dashboard-groups.ts';
 import { type DashboardSection, fitSections, listSection } from './dashboard-layout.ts';
+import { qualitySection, requestSection, thresholdSection, totalItems, totalSection } from './dashboard-results.ts';
 import { KEYS_HELP } from './keys.ts';
 import { type DashboardHistory, NO_HISTORY } from './sparkline.ts';
 

@@ -10,7 +10,13 @@ import { placementsExcludedBy } from '../../../../../bootstrap/clouds/aws/launch
 import { stateOf } from '../../../../../bootstrap/clouds/aws/listing.ts';
 import { isRegion } from '../../../../../bootstrap/clouds/aws/partitions.ts';
 import { permissionRows, renderPolicy } from '../../../../../bootstrap/clouds/aws/permissions.ts';
-import { batchesOf, clientTokenOf, ec2ArchitectureOf, ec2ImageOf, ec2PlacementsOf } from '../../../../../bootstrap/clouds/aws/run-instances.ts';
+import {
+  batchesOf,
+  clientTokenOf,
+  ec2ArchitectureOf,
+  ec2ImageOf,
+  ec2PlacementsOf,
+} from '../../../../../bootstrap/clouds/aws/run-instances.ts';
 
 const request: CloudLaunchRequest = {
   runId: 'run1',

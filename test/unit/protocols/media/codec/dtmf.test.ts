@@ -4,7 +4,13 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../../../../node/base/rng.ts';
-import { createDtmfDetector, type DtmfPacket, dtmfPackets, isDtmfDigits, parseDtmf } from '../../../../../node/protocols/media/codec/dtmf.ts';
+import {
+  createDtmfDetector,
+  type DtmfPacket,
+  dtmfPackets,
+  isDtmfDigits,
+  parseDtmf,
+} from '../../../../../node/protocols/media/codec/dtmf.ts';
 
 const timing = { clockRateHz: 8000, durationMs: 100, gapMs: 60, ptimeMs: 20 };
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');

@@ -5,7 +5,12 @@
 import { describe, expect, it } from 'vitest';
 import type { SrtpKey } from '../../../../../node/protocols/media/codec/srtp.ts';
 import { type Direction, parseSdp, type SdpCodec, type SessionDescription, writeSdp } from '../../../../../node/protocols/media/sdp/sdp.ts';
-import { type AcceptedMedia, answerOffer, applyAnswer, type SdpMediaOutcome } from '../../../../../node/protocols/media/sdp/sdp-negotiate.ts';
+import {
+  type AcceptedMedia,
+  answerOffer,
+  applyAnswer,
+  type SdpMediaOutcome,
+} from '../../../../../node/protocols/media/sdp/sdp-negotiate.ts';
 import { type LocalMedia, type LocalSession, makeOffer, onHold } from '../../../../../node/protocols/media/sdp/sdp-offer.ts';
 
 const CODECS = {

@@ -4,7 +4,13 @@
 import { describe, expect, it } from 'vitest';
 import { parseCredentials } from '../../../../../node/protocols/sip/codec/digest-text.ts';
 import { createSipFramer } from '../../../../../node/protocols/sip/codec/framing.ts';
-import { addressHeader, contactsOf, headerValues, numberHeader, parseSipRetryAfter } from '../../../../../node/protocols/sip/codec/headers.ts';
+import {
+  addressHeader,
+  contactsOf,
+  headerValues,
+  numberHeader,
+  parseSipRetryAfter,
+} from '../../../../../node/protocols/sip/codec/headers.ts';
 import { headerOf, type SipMessage, type SipParseFailure, type SipRequest } from '../../../../../node/protocols/sip/codec/message.ts';
 import { parseSip } from '../../../../../node/protocols/sip/codec/parse.ts';
 import { requestProblem, type ServerCapabilities } from '../../../../../node/protocols/sip/codec/request-check.ts';

@@ -2,7 +2,13 @@
 
 import { describe, expect, it } from 'vitest';
 import { renderDashboard } from '../../../../../../node/results/render/terminal/live/dashboard.ts';
-import { extendHistory, NO_HISTORY, SPARK_COLUMNS, SPARK_S, sparkline } from '../../../../../../node/results/render/terminal/live/sparkline.ts';
+import {
+  extendHistory,
+  NO_HISTORY,
+  SPARK_COLUMNS,
+  SPARK_S,
+  sparkline,
+} from '../../../../../../node/results/render/terminal/live/sparkline.ts';
 import { createStyle } from '../../../../../../node/results/render/terminal/style.ts';
 import { displayWidth } from '../../../../../../node/results/render/terminal/text.ts';
 import type { DashboardView } from '../../../../../../node/results/schemas/summary-types.ts';
