@@ -74,7 +74,7 @@ export async function doctorScout(path: string | undefined, isJson: boolean): Pr
     .filter(({ isAllowed, lacks }) => allow.faults !== 'all' && isAllowed && lacks !== null)
     .map(({ type }) => type);
   if (unsupportedFaults.length > 0) finish('internalFault');
-  const report = { ready: unsupportedFaults.length === 0, labels, meters, complaints: errors, seriesCount, faults }; // The JSON key `complaints` is kept for compatibility with earlier releases.
+  const report = { ready: unsupportedFaults.length === 0, labels, meters, complaints: errors, seriesCount, faults }; // released wording
   if (isJson) return out(JSON.stringify(report, null, 2));
 
   if (path !== undefined) for (const line of [...scoutHostLines(host.value), '']) print(line);

@@ -10,7 +10,7 @@ const PLATFORMS: Record<string, string> = { mac: `Darwin ${machine()}`, mainfram
 const hosts = Object.keys(PLATFORMS).map((name) => ({ name, host: name, user: null, port: 22, cores: null, labels: {}, folder: 'x' }));
 const cloud = createSshCloud(new Map([['lab', hosts]]), async ({ name }, program) => {
   if (program === PLATFORM_SCRIPT) return { lines: [PLATFORMS[name] ?? ''], error: null };
-  return { lines: program.includes('answer started') ? ['started'] : [], error: null };
+  return { lines: program.includes('reply started') ? ['started'] : [], error: null };
 });
 
 const launchRequest = (count: number): CloudLaunchRequest => ({
