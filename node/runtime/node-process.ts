@@ -3,13 +3,12 @@
 // guard against runaway cost (P5). It ends the process at the run's time limit even if the core does not, and when
 // shutdown itself takes too long.
 
-import type { ExitName, Result } from '../base/errors.ts';
+import type { Result } from '../base/errors.ts';
 import { createProver, ed25519Keys } from '../core/codec/delivery-proofs.ts';
 import { isLargeSwarm, isObserver } from '../core/config.ts';
-import type { WindowGroup } from '../core/delivery/merge-windows.ts';
 import type { Departure, NodeReportEvent, SignalMode, StartEffect } from '../core/events.ts';
 import { provisionedMeetings } from '../core/meetings.ts';
-import type { EndReason, Entry, Manifest, NodeId } from '../core/messages.ts';
+import type { Entry, Manifest, NodeId } from '../core/messages.ts';
 import { createNode, exitOfSignal, step } from '../core/node.ts';
 import type { NodeState } from '../core/state.ts';
 import { meetingFactsOf, nodeName } from '../core/view.ts';
@@ -28,6 +27,7 @@ import { createSwarmFaultExecutor } from './faults/swarm-fault-executor.ts';
 import { fetchReportFiles } from './fetch-report.ts';
 import { createInbound } from './inbound.ts';
 import { type LoadedRun, loadRun } from './load-run.ts';
+import { writeLocalReport } from './local-report.ts';
 import { createNodeArtifacts, type NodeArtifacts, UPLOAD_MS_MAX } from './node-artifacts.ts';
 import type { NodeExit, NodeProcess, NodeProcessInit } from './node-contract.ts';
 import { createNodeLoop, type EventDraft, type NodeLoop } from './node-loop.ts';
@@ -39,13 +39,7 @@ import type { RunReport } from './statistics/collector.ts';
 import { NodeDelivery } from './statistics/node-delivery.ts';
 import { COMPLETE_MS_MAX } from './statistics/output-files.ts';
 import { NodeStatistics } from './statistics/statistics.ts';
-import {
-  awaitedObserver,
-  createReportRequester,
-  fetchingWitnesses,
-  findSurvivingReport,
-  substituteReportInput,
-} from './surviving-report.ts';
+import { awaitedObserver, createReportRequester, fetchingWitnesses, findSurvivingReport } from './surviving-report.ts';
 import { createHealthMonitor } from './telemetry/health.ts';
 import { monitorAllowances } from './telemetry/network-allowances.ts';
 import { createNodeOutputs, type NodeOutputs, OUTPUTS_MS_MAX } from './telemetry/node-outputs.ts';
@@ -64,15 +58,6 @@ const REPORT_ATTEMPTS_MAX = 3;
 /** A scout has no load to start or stop on time, and neither does a large swarm while it forms. Every tick costs CPU time. */
 const needsFewTicks = ({ config, chain: { phase } }: NodeState): boolean =>
   config.role === 'scout' || (isLargeSwarm(config) && (phase === 'forming' || phase === 'claiming'));
-
-/** The end reason for a node that exits without a sealed verdict. */
-const END_REASON_BY_EXIT: Partial<Record<ExitName, EndReason>> = {
-  quorumLost: 'coordinator-lost',
-  budgetReached: 'wall-limit',
-  stoppedByOperator: 'stopped',
-  internalFault: 'internal-fault',
-  capacityNeverReached: 'capacity-never-reached',
-};
 
 export function startNode(init: NodeProcessInit): NodeProcess {
   return new RunningNode(init).handle();
@@ -264,11 +249,6 @@ class RunningNode {
       case 'evaluate':
         return this.#statistics.evaluateRun(start);
     }
-  }
-
-  async #spooledWindows(): Promise<WindowGroup[]> {
-    const { store, config } = this.#init;
-    return (await store.windows(config.self, 1, Number.MAX_SAFE_INTEGER)).map((frame) => [{ node: config.self, frame }]);
   }
 
   #createDelivery(): NodeDelivery {
@@ -558,7 +538,7 @@ class RunningNode {
     );
     const reportSteps = [
       () => this.#pendingAdoption,
-      () => this.#writeLocalReport(exit),
+      () => writeLocalReport(exit, { state: this.#state, statistics: this.#statistics, store, isSignaled: this.#isSignaled }),
       () => this.#statistics.close(),
       () => this.#outputs?.finish(),
       () => runFolder.close(),
@@ -589,17 +569,5 @@ class RunningNode {
     const isAuthor = isCoordinator || chain.phase !== 'sealed';
     const artifacts = await this.#artifacts?.survey({ summary, peers: () => mesh.peers(), isAuthor });
     if (artifacts !== undefined && artifacts !== null) this.#statistics.amend(artifacts);
-  }
-
-  /** A run that lost its coordinator has no report unless its nodes write one from their own data (P6). */
-  async #writeLocalReport(exit: NodeExit): Promise<void> {
-    const { endReason, phase } = this.#state.chain;
-    if (phase === 'sealed') {
-      const input = this.#isSignaled ? null : substituteReportInput(this.#state);
-      if (input !== null && this.#statistics.isStarted()) await this.#statistics.evaluateRunAlone(input, async () => []);
-      return;
-    }
-    const reason = endReason === null || endReason === 'completed' ? (END_REASON_BY_EXIT[exit.exit] ?? 'coordinator-lost') : endReason;
-    await this.#statistics.evaluateRunAlone({ reason, message: exit.message }, () => this.#spooledWindows());
   }
 }

@@ -155,28 +155,34 @@ function printStarting({ record, instances, open }: Fleet): void {
   err(`${status}; if this process dies, clean up with: quilt-swarm reap ${record.runId}`);
 }
 
-export async function runOnFleet(
+/** Announces and launches the instances of `parts`. Load instances may be missing, down to --min-nodes. */
+function launchRunInstances(
   context: LaunchContext,
+  fleet: FleetComponents,
   { seed, parts, launchInterrupts, server, earlier }: FleetRunOptions,
-): Promise<void> {
-  const { prepared, flags, runFolder, clouds, requests, minNodes } = context;
-  const load = loadRequestsOf(requests);
+): Promise<Result<Fleet>> {
+  const { flags, requests, minNodes } = context;
   const wanted = instanceCountOf(requests.slice(0, parts.length));
   err(`launching ${wanted} instances: ${parts.map(({ cloud, request }) => `${cloud} ${request.region} ${request.count}`).join(', ')}`);
-  const { host, meshPort } = flags;
-  if (host !== undefined && server !== null) err(portsLine(host.urlHost, meshPort, server.port, context.rawFlags));
-  const instancesMin = wanted - instanceCountOf(load) + minNodes;
-  const takeover = createTakeover(clouds.fleet);
-  const options = {
+  if (flags.host !== undefined && server !== null) err(portsLine(flags.host.urlHost, flags.meshPort, server.port, context.rawFlags));
+  return launchInstances(fleet, {
+    parts,
+    instancesMin: wanted - instanceCountOf(loadRequestsOf(requests)) + minNodes,
+    launchInterrupts,
     earlier,
     unsuitableReason: shortfallCheck(context, parts),
     hint: MIN_NODES_HINT,
     mayProceed: mayStartRun(context, seed),
-  };
-  const launched = await launchInstances(
-    { ...clouds.fleet, journal: takeover.journal },
-    { parts, instancesMin, launchInterrupts, ...options },
-  );
+  });
+}
+
+export async function runOnFleet(context: LaunchContext, options: FleetRunOptions): Promise<void> {
+  const { seed, parts, launchInterrupts, server, earlier } = options;
+  const { prepared, flags, runFolder, clouds, requests, minNodes } = context;
+  const load = loadRequestsOf(requests);
+  const { host, meshPort } = flags;
+  const takeover = createTakeover(clouds.fleet);
+  const launched = await launchRunInstances(context, { ...clouds.fleet, journal: takeover.journal }, options);
   if (!launched.ok) return abandonLaunch(seed, launched.problems);
   launchInterrupts.release();
   const { record, open } = launched.value;

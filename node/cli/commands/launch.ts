@@ -51,7 +51,7 @@ import { PathArgument } from '../../app/options/path-argument.ts';
 import { addRunFlags, startWith } from '../../app/options/run-flags.ts';
 import { coordinatorTimeoutOption } from '../../app/options/swarm-options.ts';
 import { programVersion } from '../../app/program-version.ts';
-import { startRunFolder } from '../../app/report/start-record.ts';
+import { type StartInit, startRunFolder } from '../../app/report/start-record.ts';
 import { composeSeed, type Seed, type SeedInit, saveTicket } from '../../app/run/compose-seed.ts';
 import { prepareRun } from '../../app/run/prepare-run.ts';
 import { holdSignals, leaveEarly } from '../../app/signals.ts';
@@ -117,21 +117,7 @@ export async function launch(
   if (!outputs.ok) return finishWithProblems(outputs.problems);
   if (isRemote && sendsFromNodes(flags)) warnUnsentHeaders();
   const isInterrupted = holdSignals();
-  const started = startRunFolder(flags.runFolder, prepared.value.scenario.name, {
-    verb: 'launch',
-    scenario: file,
-    words: argv,
-    variables: flags.variable,
-    with: [...flags.with],
-    on: [...flags.on],
-    mix: [...flags.mix],
-    spotSharePercent: flags.spotShare,
-    machinesMax: flags.machinesMax,
-    seedOn: [...flags.seedOn],
-    reserveAddresses: flags.reserveAddresses === true,
-    host: flags.host?.urlHost ?? null,
-    maxCostUsd: flags.maxCost ?? null,
-  });
+  const started = startRunFolder(flags.runFolder, prepared.value.scenario.name, startInitOf(file, argv, flags));
   if (!started.ok) return finishWithProblems(started.problems);
   const values = {
     prepared: shardForNodes(prepared.value, instanceCountOf(loadRequestsOf(requests))),
@@ -158,6 +144,23 @@ export async function launch(
     isInterrupted,
   );
 }
+
+/** Returns the arguments that the run folder records, so that the launch can be repeated. */
+const startInitOf = (file: string, argv: readonly string[], flags: LaunchFlags): StartInit => ({
+  verb: 'launch',
+  scenario: file,
+  words: argv,
+  variables: flags.variable,
+  with: [...flags.with],
+  on: [...flags.on],
+  mix: [...flags.mix],
+  spotSharePercent: flags.spotShare,
+  machinesMax: flags.machinesMax,
+  seedOn: [...flags.seedOn],
+  reserveAddresses: flags.reserveAddresses === true,
+  host: flags.host?.urlHost ?? null,
+  maxCostUsd: flags.maxCost ?? null,
+});
 
 const COMMITTEE_PORTS: Problem = {
   code: 'QUILT_COMMITTEE',

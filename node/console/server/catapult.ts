@@ -107,6 +107,17 @@ function startProblems({ problems, cost }: InstancesPlan, agreedUsd: StartReques
   return costProblem === null ? [] : [costProblem];
 }
 
+/** Plans the text in the editor. `folder` is the base of the scenario's relative paths. */
+async function planEditorText({ path, text: editorText, variables, nodes, machines, total }: PlanInput, folder: string): Promise<PlanView> {
+  const placementArgs = machines === undefined ? ['-n', String(nodes)] : planArgs(machines);
+  const command = shellJoin('quilt-swarm', 'plan', path, ...placementArgs, ...totalLoadArgs(total), ...variableArgs(variables));
+  const start = shellJoin('quilt-swarm', ...startArgs({ path, variables, nodes, machines, total }));
+  const text = writeTotal(editorText, totalOf(total));
+  const parsed = await readScenario({ text, file: path, folder, variables });
+  if (!parsed.ok) return { ok: false, problems: parsed.problems.map(problemView).map(dropPositionBeyond(editorText)), command };
+  return buildPlanView({ scenario: parsed.value.scenario, text, nodes, machines, command, start });
+}
+
 export function createCatapult(folder: string): CatapultService {
   const root = realpathSync(folder);
   const files = createScenarioFolder(root);
@@ -161,16 +172,7 @@ export function createCatapult(folder: string): CatapultService {
     runFolder: run.runFolder,
     isRunning: run.isRunning,
     watch: (choice) => (run.watch(choice) ? ok({ ok: true }) : fail(NO_OWN_RUN)),
-    async plan({ path, text: editorText, variables, nodes, machines, total }) {
-      const placementArgs = machines === undefined ? ['-n', String(nodes)] : planArgs(machines);
-      const command = shellJoin('quilt-swarm', 'plan', path, ...placementArgs, ...totalLoadArgs(total), ...variableArgs(variables));
-      const start = shellJoin('quilt-swarm', ...startArgs({ path, variables, nodes, machines, total }));
-      const text = writeTotal(editorText, totalOf(total));
-      const realPath = resolveInside(path) ?? join(root, 'scenario.yaml');
-      const parsed = await readScenario({ text, file: path, folder: dirname(realPath), variables });
-      if (!parsed.ok) return { ok: false, problems: parsed.problems.map(problemView).map(dropPositionBeyond(editorText)), command };
-      return buildPlanView({ scenario: parsed.value.scenario, text, nodes, machines, command, start });
-    },
+    plan: async (input) => planEditorText(input, dirname(resolveInside(input.path) ?? join(root, 'scenario.yaml'))),
     start(request) {
       const realPath = resolveInside(request.path);
       const path = realPath === null ? request.path : relative(root, realPath);

@@ -68,9 +68,36 @@ function isAlive(folder: string): boolean {
   return startFile !== undefined && !hasBegun && wallNowMs() - startFile.mtimeMs < STARTUP_MS_MAX;
 }
 
+interface StartedProcess {
+  readonly child: ChildProcess;
+  /** The file that receives the process's standard error. */
+  readonly fd: number;
+  readonly verb: StartedProcessView['verb'];
+  readonly command: string;
+  /** The message of the process's `error` event, such as a failure to spawn. */
+  failure: string | null;
+}
+
+/** Starts a quilt-swarm command in `root` as a process that outlives the console. */
+function spawnDetached(root: string, verb: StartedProcess['verb'], args: readonly string[], command: string): StartedProcess {
+  const fd = openUnlinkedFile();
+  const child = spawn(process.execPath, [entryPaths().node, verb, ...args], {
+    cwd: root,
+    env: childEnvironment(),
+    detached: true,
+    stdio: ['ignore', 'ignore', fd],
+  });
+  const started: StartedProcess = { child, fd, verb, command, failure: null };
+  child.on('error', ({ message }) => {
+    started.failure = message;
+  });
+  child.unref();
+  return started;
+}
+
 /** `root` is the working folder of the started processes. */
 export function createRunProcess(root: string): RunProcess {
-  let last: { child: ChildProcess; fd: number; verb: StartedProcessView['verb']; command: string; failure: string | null } | null = null;
+  let last: StartedProcess | null = null;
   let previousRun: string | null = null;
   /** The run folder of the process started here: the first folder that appeared while it was running. */
   let ownRun: string | null = null;
@@ -160,23 +187,12 @@ export function createRunProcess(root: string): RunProcess {
       previousRun = newestRun();
       ownRun = null;
       skippedRun = null;
-      const fd = openUnlinkedFile();
-      const child = spawn(process.execPath, [entryPaths().node, verb, ...args], {
-        cwd: root,
-        env: childEnvironment(),
-        detached: true,
-        stdio: ['ignore', 'ignore', fd],
-      });
-      const started = { child, fd, verb, command, failure: null as string | null };
+      const started = spawnDetached(root, verb, args, command);
       last = started;
-      child.on('error', ({ message }) => {
-        started.failure = message;
-      });
       // The run may not have been polled while the process was running.
-      child.on('exit', () => {
+      started.child.on('exit', () => {
         if (last === started) findOwnRun();
       });
-      child.unref();
     },
     interrupt() {
       if (last === null || !isRunning() || last.child.pid === undefined) return null;

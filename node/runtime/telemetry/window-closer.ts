@@ -52,14 +52,48 @@ const LATE_WORKER_WAIT_MS = 400;
 /** Limit on pending errors that belong to no worker's delta. They come from worker deaths and are few. */
 const ERRORS_MAX = 1_000;
 
-export function createWindowCloser(init: WindowCloserInit): WindowCloser {
-  const { clock } = init;
-  const deltas = new Map<number, WorkerDelta>();
+/** Collects the workers' deltas for the open window. */
+class PendingDeltas {
+  readonly #deltas = new Map<number, WorkerDelta>();
   /**
    * Live workers that have reported, each with its last delta. Every window expects a delta from each. A worker that
    * misses one window keeps its last gauge values in it, and after that they are unknown.
    */
-  const lastDeltas = new Map<number, WorkerDelta | null>();
+  readonly #lastDeltas = new Map<number, WorkerDelta | null>();
+
+  add(worker: number, delta: WorkerDelta): void {
+    this.#lastDeltas.set(worker, delta);
+    const before = this.#deltas.get(worker);
+    this.#deltas.set(worker, before === undefined ? delta : joinDeltas(before, delta));
+  }
+
+  /** Stops expecting deltas from the worker. Returns false if none were expected. */
+  forget(worker: number): boolean {
+    return this.#lastDeltas.delete(worker);
+  }
+
+  isComplete(): boolean {
+    return this.#silentWorkers().length === 0;
+  }
+
+  /** Returns the window's deltas, followed by the last gauge values of silent workers, and starts the next window. */
+  take(): { readonly deltas: readonly WorkerDelta[]; readonly isComplete: boolean } {
+    const silentWorkers = this.#silentWorkers();
+    const levels = silentWorkers.flatMap((worker) => this.#lastDeltas.get(worker) ?? []).map(levelsOf);
+    for (const worker of silentWorkers) this.#lastDeltas.set(worker, null);
+    const deltas = [...this.#deltas.values(), ...levels];
+    this.#deltas.clear();
+    return { deltas, isComplete: silentWorkers.length === 0 };
+  }
+
+  #silentWorkers(): number[] {
+    return [...this.#lastDeltas.keys()].filter((worker) => !this.#deltas.has(worker));
+  }
+}
+
+export function createWindowCloser(init: WindowCloserInit): WindowCloser {
+  const { clock } = init;
+  const workers = new PendingDeltas();
   let errors: ErrorCount[] = [];
   /** Taint reasons for data that is permanently missing from the open window. */
   const lostParts = new Set<string>(init.numberLast > 0 ? [LOST_PART.node] : []);
@@ -73,8 +107,6 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
   let isClosing = false;
   let cancelTimer: () => void = () => {};
 
-  const silentWorkers = (): number[] => [...lastDeltas.keys()].filter((worker) => !deltas.has(worker));
-
   const schedule = (atMs: number): void => {
     cancelTimer();
     if (state === 'open') cancelTimer = clock.after(Math.max(0, atMs - clock.nowMs()), onTimer);
@@ -83,7 +115,7 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
   const onTimer = (): void => {
     const lateMs = clock.nowMs() - dueAtMs;
     if (lateMs < 0) schedule(dueAtMs);
-    else if (silentWorkers().length === 0) void close();
+    else if (workers.isComplete()) void close();
     // If this process was paused, the workers' messages are read in the next event loop iteration.
     else if (lateMs >= LATE_WORKER_WAIT_MS) void clock.turn().then(close);
     else schedule(dueAtMs + LATE_WORKER_WAIT_MS);
@@ -92,21 +124,14 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
   const buildWindow = (closedAtMs: number): Window => {
     const span = followingSpan(endedMs, init.toSwarmMs(openedAtMs), init.toSwarmMs(closedAtMs));
     endedMs = span.startMs + span.durationMs;
-    const missingWorkers = silentWorkers();
-    const levels = missingWorkers.flatMap((worker) => lastDeltas.get(worker) ?? []).map(levelsOf);
-    for (const worker of missingWorkers) lastDeltas.set(worker, null);
-    const merged = mergeWorkerDeltas([
-      ...deltas.values(),
-      ...levels,
-      { series: init.nodeSeries(closedAtMs - openedAtMs), errors, load: [] },
-    ]);
-    deltas.clear();
+    const { deltas, isComplete } = workers.take();
+    const merged = mergeWorkerDeltas([...deltas, { series: init.nodeSeries(closedAtMs - openedAtMs), errors, load: [] }]);
     errors = [];
     openedAtMs = closedAtMs;
     number += 1;
     const health = init.health.take(closedAtMs);
     // A silent worker's samples for this second are missing from the window.
-    const tainted = [...health.tainted, ...(missingWorkers.length === 0 ? [] : ['worker silent']), ...lostParts];
+    const tainted = [...health.tainted, ...(isComplete ? [] : ['worker silent']), ...lostParts];
     lostParts.clear();
     return { number, ...span, ...merged, health: { ...health, tainted } };
   };
@@ -147,13 +172,11 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
       schedule(dueAtMs);
     },
     add(worker, delta) {
-      lastDeltas.set(worker, delta);
-      const before = deltas.get(worker);
-      deltas.set(worker, before === undefined ? delta : joinDeltas(before, delta));
-      if (!isClosing && clock.nowMs() >= dueAtMs && silentWorkers().length === 0) void close();
+      workers.add(worker, delta);
+      if (!isClosing && clock.nowMs() >= dueAtMs && workers.isComplete()) void close();
     },
     forget(worker) {
-      if (lastDeltas.delete(worker)) lostParts.add(LOST_PART.worker);
+      if (workers.forget(worker)) lostParts.add(LOST_PART.worker);
     },
     addError(error) {
       if (errors.length < ERRORS_MAX) errors.push(error);
