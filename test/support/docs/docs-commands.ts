@@ -43,7 +43,7 @@ function npmErrors(root: string, first: string, rest: readonly string[]): string
   const source = file === undefined ? '' : readFileSync(join(root, file), 'utf8');
   const flags = rest.slice(1).filter((word) => /^--\w/.test(word));
   return flags
-    .filter((flag) => !new RegExp(`\\b${flag.slice(2)}'?: (\\{ type|text\\()`).test(source))
+    .filter((flag) => !new RegExp(`\\b${flag.slice(2)}'?: (\\{ type|stringOption\\()`).test(source))
     .map((flag) => `${script} has no ${flag}`);
 }
 
