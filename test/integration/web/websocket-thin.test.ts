@@ -5,7 +5,7 @@ import { vi } from 'vitest';
 
 vi.mock('../../../node/protocols/websocket/connect.ts', async (original) => ({
   ...(await original<typeof import('../../../node/protocols/websocket/connect.ts')>()),
-  carrierFor: () => 'thin',
+  clientKindFor: () => 'thin',
 }));
 
 await import('./websocket.test.ts');

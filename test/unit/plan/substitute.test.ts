@@ -13,7 +13,7 @@ const known = new Map<string, string | number | boolean>([
   ['vars.on', true],
 ]);
 
-describe('putIn', () => {
+describe('substituteKnown', () => {
   it.each([
     ['${vars.n}', 5],
     ['${ vars.on }', true],

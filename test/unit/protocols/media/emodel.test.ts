@@ -93,8 +93,8 @@ it('never improves with more loss, burstiness, delay or jitter, and stays within
     jitterMs: ms,
   });
   fc.assert(
-    fc.property(input, fc.constantFrom('lossShare', 'burstRatio', 'oneWayDelayMs', 'jitterMs'), ratio, (better, key, increase) => {
-      const worse = { ...better, [key]: key === 'lossShare' ? Math.min(1, better.lossRatio + increase) : better[key] + increase * 1000 };
+    fc.property(input, fc.constantFrom('lossRatio', 'burstRatio', 'oneWayDelayMs', 'jitterMs'), ratio, (better, key, increase) => {
+      const worse = { ...better, [key]: key === 'lossRatio' ? Math.min(1, better.lossRatio + increase) : better[key] + increase * 1000 };
       const a = mosOf(better) as number;
       const b = mosOf(worse) as number;
       // In the Recommendation, Idte dips to -0.2 around 1 ms compared with 0 at no delay, which is 0.002 MOS.

@@ -34,7 +34,7 @@ const request: CloudLaunchRequest = {
   wallMsMax: 1,
 };
 
-describe('refusals', () => {
+describe('errors', () => {
   it.each([
     ['InsufficientInstanceCapacity', 'capacity'],
     ['VcpuLimitExceeded', 'quota'],
@@ -141,7 +141,7 @@ it.each([
   expect(isRegion(text)).toBe(expected);
 });
 
-describe('waits', () => {
+describe('backoff delays', () => {
   it('grow exponentially up to a limit, with 50% jitter', () => {
     expect([1, 2, 3, 8, 50].map((attempt) => [ec2BackoffMs(attempt, 0), ec2BackoffMs(attempt, 1)])).toEqual([
       [250, 500],
@@ -170,7 +170,7 @@ describe('concurrent calls', () => {
   });
 });
 
-describe('orders', () => {
+describe('launch requests', () => {
   it('are split into batches that add up to the count', () => {
     for (const count of [1, 20, 21, 45, 1000]) expect(batchesOf(count).reduce((sum, size) => sum + size, 0)).toBe(count);
     expect(batchesOf(45)).toEqual([20, 20, 5]);

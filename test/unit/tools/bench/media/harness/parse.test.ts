@@ -14,7 +14,7 @@ describe('cpuListOf', () => {
   });
 });
 
-describe('figuresOf', () => {
+describe('parseNumbers', () => {
   it('returns the requested values', () => {
     expect(parseNumbers('{"packets":12,"cpuSeconds":0.5,"drops":0}', ['packets', 'cpuSeconds'])).toMatchObject({
       packets: 12,
