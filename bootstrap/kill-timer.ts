@@ -71,7 +71,7 @@ sysctl -q kernel.panic=${PANIC_S}
  * finds its user data. It starts late, so that it does not delay the boot.
  */
 export const rebootUnit = (folder: string): string => `[Unit]
-Description=quilt-swarm: this machine has booted again and its node is gone, it ends
+Description=quilt-swarm: powers off after a reboot, as the node does not restart
 ConditionPathExists=!${FIRST_BOOT_MARKER}
 Wants=network-online.target
 After=network-online.target

@@ -28,8 +28,8 @@ export interface RunExpiryInfo {
   readonly launcher: LauncherState;
 }
 
-/** `over`: expired. `abandoned`: not expired, but its launcher is dead. `within`: still running. `unmarked`: no expiry is known. */
-export type RunExpiryState = 'over' | 'abandoned' | 'within' | 'unmarked';
+/** `abandoned`: not expired, but its launcher is dead. `active`: still running. `no-expiry`: no expiry is known. */
+export type RunExpiryState = 'expired' | 'abandoned' | 'active' | 'no-expiry';
 
 /**
  * Allowance for clock skew. Less would terminate runs from computers with slow clocks; more would add cost for
@@ -40,11 +40,11 @@ export const CLOCK_SKEW_ALLOWANCE_MS = 5 * 60_000;
 
 export function classifyRun({ recordedEndMs, taggedEndMs, launcher }: RunExpiryInfo, nowMs: number): RunExpiryState {
   // A live launcher terminates its own run. A slow teardown would otherwise look expired.
-  if (launcher === 'alive') return 'within';
-  if (recordedEndMs !== null && recordedEndMs <= nowMs) return 'over';
-  if (taggedEndMs !== null && taggedEndMs + CLOCK_SKEW_ALLOWANCE_MS <= nowMs) return 'over';
+  if (launcher === 'alive') return 'active';
+  if (recordedEndMs !== null && recordedEndMs <= nowMs) return 'expired';
+  if (taggedEndMs !== null && taggedEndMs + CLOCK_SKEW_ALLOWANCE_MS <= nowMs) return 'expired';
   if (launcher === 'gone') return 'abandoned';
-  return recordedEndMs === null && taggedEndMs === null ? 'unmarked' : 'within';
+  return recordedEndMs === null && taggedEndMs === null ? 'no-expiry' : 'active';
 }
 
 /** Groups resources by run, ignoring terminated instances. */

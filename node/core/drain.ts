@@ -85,7 +85,7 @@ export function leaveSwarm(state: NodeState, effects: Effects): void {
     reason,
   );
   if (isBusy(state)) return;
-  if (state.leave === 'wanted') {
+  if (state.leave === 'requested') {
     const claims = [...owner.owned.values()].filter((shard) => shard.stage !== 'finished').map((shard) => shard.claim);
     append(state, effects, 'release', { claims, reason });
     owner.lastWindowAfter = owner.windowLast + 1;

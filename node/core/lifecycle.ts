@@ -259,7 +259,7 @@ function advanceDraining(state: NodeState, effects: Effects, leader: LeaderState
   if (leader.evaluation === 'no') {
     const missing = finalMissingWindows(state, leader);
     if (missing === null) return;
-    leader.evaluation = 'asked';
+    leader.evaluation = 'requested';
     effects.start.push({ what: 'evaluate', reason, message: state.chain.endMessage, missing });
   }
   if (leader.verdict !== null && leader.evaluation !== 'done') {

@@ -175,7 +175,7 @@ function onSignal(state: NodeState, mode: SignalMode, departure: Departure | und
   // There is nothing to hand over before the roster, and no node to take it after the seal.
   const needsHandover = state.chain.phase !== 'sealed' && (state.config.role === 'load' || state.chain.phase !== 'forming');
   if (mode === 'leave' && needsHandover && state.leave === 'no' && state.pendingExit === null) {
-    state.leave = 'wanted';
+    state.leave = 'requested';
     state.departure = departure ?? null;
     return;
   }
@@ -284,7 +284,7 @@ export function step(state: NodeState, event: NodeEvent): Effects {
   reportChanges(state, effects);
   const reportMs = statusReportTick(state, effects);
   if (state.config.role !== 'witness') ownerTick(state, effects);
-  else if (state.leave === 'wanted' || state.leave === 'released') leaveSwarm(state, effects);
+  else if (state.leave === 'requested' || state.leave === 'released') leaveSwarm(state, effects);
   const syncMs = syncTick(state, effects);
   const exitCheckMs = exitConditionsTick(state, effects);
   state.wakeAtMs = Math.max(

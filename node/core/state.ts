@@ -151,7 +151,7 @@ export interface LeaderState {
   nextReviewMs: number;
   resigned: boolean;
   abort: { reason: NonNullable<ChainView['endReason']>; message: string } | null;
-  evaluation: 'no' | 'asked' | 'done';
+  evaluation: 'no' | 'requested' | 'done';
   verdict: { exit: ExitName; message: string } | null;
   /** forming.ts: how many load nodes have joined, since when, and the shards that do not fit on them (null = not checked). */
   joined: { readonly count: number; readonly sinceMs: number; unplaceable: Assignment['unplaceable'] | null };
@@ -284,7 +284,7 @@ export interface NodeState {
   readonly windows: WindowsState;
   /** meetings.ts: the cached result. */
   meetings: MeetingsCache | null;
-  leave: 'no' | 'wanted' | 'released' | 'now';
+  leave: 'no' | 'requested' | 'released' | 'now';
   /** Why this node was asked to leave, or null if no reason was given. */
   departure: Departure | null;
   exitAtMs: number;

@@ -71,7 +71,7 @@ const transport = createHttpTransport({
   admitTarget: () => {},
   timeoutMs: 5_000,
   link: loadConnectionSettings({ http2: 'prior-knowledge' }, () => Buffer.alloc(0)),
-  figures: null,
+  metrics: null,
   connections: 'shared',
   connectionsMax: 1,
   keepAlive: true,

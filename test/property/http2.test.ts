@@ -27,7 +27,7 @@ describe('header compression', () => {
         const [encoder, decoder] = [new HpackEncoder(), new HpackDecoder()];
         for (const { block: fields, limits: all } of turns) {
           for (const limit of all) encoder.setTableSizeLimit(limit);
-          const written = encoder.encode(fields, (each) => (each === unindexedName ? 'passing' : 'kept'));
+          const written = encoder.encode(fields, (each) => (each === unindexedName ? 'not-indexed' : 'indexed'));
           expect(decoder.decode(written)).toEqual(fields);
         }
       }),
@@ -38,8 +38,8 @@ describe('header compression', () => {
   it('signals the smallest and the final table size (RFC 7541, 4.2)', () => {
     const encoder = new HpackEncoder();
     for (const limit of [100, 4096, 20, 50]) encoder.setTableSizeLimit(limit);
-    expect([...encoder.encode([], () => 'kept')]).toEqual([0x20 | 20, 0x3f, 50 - 31]);
-    expect(encoder.encode([], () => 'kept')).toHaveLength(0);
+    expect([...encoder.encode([], () => 'indexed')]).toEqual([0x20 | 20, 0x3f, 50 - 31]);
+    expect(encoder.encode([], () => 'indexed')).toHaveLength(0);
   });
 
   it('decodes or rejects arbitrary bytes without throwing', () => {
@@ -108,7 +108,7 @@ function parseChunks(bytes: Buffer, chunkSizes: readonly number[], { method = 'G
 
 const settings = (...all: readonly (readonly [number, number])[]): Buffer => frame(FRAME.settings, 0, 0, settingsPayload(all));
 const { endStream, endHeaders, padded, priority } = FLAG;
-const block = (...fields: readonly HeaderField[]): Buffer => new HpackEncoder().encode(fields, () => 'passing');
+const block = (...fields: readonly HeaderField[]): Buffer => new HpackEncoder().encode(fields, () => 'not-indexed');
 const ok = block([':status', '200']);
 const head = (stream: number, flags = 0, payload = ok): Buffer => frame(FRAME.headers, endHeaders | flags, stream, payload);
 const data = (stream: number, text: string, flags = 0): Buffer => frame(FRAME.data, flags, stream, Buffer.from(text, 'latin1'));
@@ -142,7 +142,7 @@ const conversation = fc
       const isHead = rest[index]?.length === (answers[index]?.chunks.length ?? 0) + 2;
       rest[index] = others;
       if (isHead) {
-        const written = encoder.encode([[':status', String(status)], ...fields], () => 'kept');
+        const written = encoder.encode([[':status', String(status)], ...fields], () => 'indexed');
         const first = pad(Buffer.concat([Buffer.alloc(5), written.subarray(0, 3)]), padding);
         frames.push(frame(FRAME.headers, padded | priority, id, first), frame(FRAME.continuation, endHeaders, id, written.subarray(3)));
       } else if (others.length > 0) frames.push(frame(FRAME.data, padded, id, pad(Buffer.from(step, 'latin1'), padding)));
@@ -152,7 +152,7 @@ const conversation = fc
           head(
             id,
             endStream,
-            encoder.encode([['x-sum', '1']], () => 'kept'),
+            encoder.encode([['x-sum', '1']], () => 'indexed'),
           ),
         );
     }

@@ -157,7 +157,7 @@ describe(`${PACKETS} corrupted packets`, () => {
     expect(rejected + packetsReceived + duplicates).toBeLessThanOrEqual(PACKETS + validCount);
     expect(rejected + packetsReceived + duplicates).toBeGreaterThan((PACKETS + validCount) * 0.97);
     expect(Number.isFinite(jitterMs) && jitterMs >= 0 && reordered >= 0).toBe(true);
-    for (const ratio of series.values.lossShare) expect(ratio >= 0 && ratio <= 1).toBe(true);
+    for (const ratio of series.values.lossRatio) expect(ratio >= 0 && ratio <= 1).toBe(true);
     for (const mos of series.values.mos) expect(mos >= 1 && mos <= 5).toBe(true);
     // The rejection kinds come from a fixed set, never from the sender.
     const kinds = ['auth', 'event', 'late', 'padding', 'payload-type', 'probation', 'restart', 'rtcp', 'rtcp-stranger', 'sequence'];

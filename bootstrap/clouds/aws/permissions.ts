@@ -20,7 +20,7 @@ export type PermissionScope =
   /** Only as part of one of the create actions. */
   | 'during-create'
   /** Only to EC2 instances, and only roles named quilt-*. */
-  | 'own-roles';
+  | 'quilt-roles';
 
 export interface PermissionRow {
   readonly action: `${string}:${string}`;
@@ -49,7 +49,7 @@ export const permissionRows: readonly PermissionRow[] = [
   { action: 'ec2:ReleaseAddress', scope: 'tagged', why: 'releases an address' },
   { action: 'ec2:DescribeVolumes', scope: 'any', why: 'finds the retained volumes of a run' },
   { action: 'ec2:DeleteVolume', scope: 'tagged', why: 'deletes retained volumes' },
-  { action: 'iam:PassRole', scope: 'own-roles', why: 'gives instances the role of QUILT_AWS_INSTANCE_PROFILE, if it is set' },
+  { action: 'iam:PassRole', scope: 'quilt-roles', why: 'gives instances the role of QUILT_AWS_INSTANCE_PROFILE, if it is set' },
   { action: 'ec2:DescribeSubnets', scope: 'any', why: 'finds the VPC of QUILT_AWS_SUBNET, if it is set' },
   { action: 'ec2:DescribeLaunchTemplateVersions', scope: 'any', why: 'reads the settings of QUILT_AWS_LAUNCH_TEMPLATE' },
   { action: 'ec2:DescribeAvailabilityZones', scope: 'any', why: 'validates the requested zones' },
@@ -115,7 +115,7 @@ function policyStatements(): readonly Statement[] {
     {
       Sid: 'PassInstanceRole',
       Effect: 'Allow',
-      Action: actionsOf('own-roles'),
+      Action: actionsOf('quilt-roles'),
       Resource: 'arn:*:iam::*:role/quilt-*',
       Condition: { StringEquals: { 'iam:PassedToService': ['ec2.amazonaws.com', 'ec2.amazonaws.com.cn'] } },
     },

@@ -52,7 +52,7 @@ export async function driveSearch(init: DriveRunOptions, prepared: PreparedSearc
   const sendCommand = (command: OperatorCommand): void => node.submitCommand(signOperatorCommand(swarm.swarmId, swarm.operator, command));
   const searchPlan = searchPlanOf(prepared);
   const pollSearch = node.startSearch(searchPlan);
-  let progress: SearchProgress = { scaleCommands: [], steps: [], searchEnding: null, isWeighing: false, split: null, ending: null };
+  let progress: SearchProgress = { scaleCommands: [], steps: [], searchEnding: null, isProfiling: false, split: null, ending: null };
   /** The outcome of the search and the cost measurement together. */
   let ending = null as SearchEndReason | null;
   let abortExit: NodeExit | null = null;
@@ -72,7 +72,7 @@ export async function driveSearch(init: DriveRunOptions, prepared: PreparedSearc
     if (next === null || ending !== null) return;
     for (const scale of next.scaleCommands) sendCommand({ order: 'scale', runId, scale });
     for (const step of next.steps.slice(progress.steps.length)) print(formatSearchStep(step, unit));
-    if (next.isWeighing && !progress.isWeighing) print('measuring the generator cost of each endpoint type; press Ctrl-C to skip');
+    if (next.isProfiling && !progress.isProfiling) print('measuring the generator cost of each endpoint type; press Ctrl-C to skip');
     [progress, ending] = [next, next.ending];
     if (ending !== null) sendCommand({ order: 'stop', runId, mode: 'drain', reason: 'the capacity search has finished' });
   };

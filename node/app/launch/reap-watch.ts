@@ -58,7 +58,7 @@ async function scanOnce({ places, journals, open, wallNowMs, emit }: ReapWatchOp
   };
   for (const run of runs) {
     if (terminating.has(run.runId)) continue;
-    if (classifyRun(run, wallNowMs()) !== 'over') emit(skippedEvent(run, wallNowMs()));
+    if (classifyRun(run, wallNowMs()) !== 'expired') emit(skippedEvent(run, wallNowMs()));
     else if (terminating.size < TEARDOWNS_MAX) void terminateRun(run);
   }
 }

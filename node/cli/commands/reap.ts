@@ -66,7 +66,7 @@ async function reapOrphans(regions: readonly FleetRegion[], { all, yes }: Flags,
   const journals = openJournals();
   const scan = await scanForRuns(regions, journals, openClouds);
   for (const event of scan.scanned.flatMap(scanEvents)) emit(event);
-  const isOrphaned = (run: OrphanCandidate): boolean => ['over', 'abandoned'].includes(classifyRun(run, wallNowMs()));
+  const isOrphaned = (run: OrphanCandidate): boolean => ['expired', 'abandoned'].includes(classifyRun(run, wallNowMs()));
   const candidates = scan.runs.filter((run) => isOrphaned(run) || (all === true && isCoveredByAll(run)));
   const unrecorded = candidates.filter((run) => !isOrphaned(run) && run.record === null);
   const isConfirmed = yes === true || unrecorded.length === 0 || (await confirmTermination(unrecorded));

@@ -123,7 +123,7 @@ export const addedFilesViewSchema = named(
   {
     path: 'visit.yaml',
     files: ['visit.yaml'],
-    notes: ['left out: requests to ads.example; use --keep HOST for a host that is yours'],
+    notes: ['not imported: requests to ads.example; use --keep HOST for a host that is yours'],
     command: 'quilt-swarm new visit.yaml --from visit.har',
   },
 );

@@ -26,17 +26,17 @@ const timelineText = (timeline: LiveTimeline, isWhole: boolean): string =>
 
 /** `unreachableMessage` returns the message for an unreachable swarm, or null if the swarm responds. */
 export function createBroadcaster(cache: RunCache, events: EventFeed, unreachableMessage: () => LiveMessage | null): Broadcaster {
-  /** A watcher is 'whole' until it has received the full timeline. */
-  const watchers = new Map<EventFeedClient, 'whole' | 'new'>();
+  /** A watcher is 'needs-full' until it has received the full timeline. */
+  const watchers = new Map<EventFeedClient, 'needs-full' | 'up-to-date'>();
 
   const sendFullTimeline = (watcher: EventFeedClient, text: string | null): void => {
-    if (text !== null && watcher.send(text)) watchers.set(watcher, 'new');
+    if (text !== null && watcher.send(text)) watchers.set(watcher, 'up-to-date');
   };
 
   return {
     size: () => watchers.size,
     add(watcher) {
-      watchers.set(watcher, 'whole');
+      watchers.set(watcher, 'needs-full');
       const send = (message: LiveMessage): boolean => watcher.send(JSON.stringify(message));
       const { state, timeline } = cache;
       const report = cache.reportMessage();
@@ -60,8 +60,8 @@ export function createBroadcaster(cache: RunCache, events: EventFeed, unreachabl
       const partText = timelineText(part, isWhole);
       let fullText = isWhole ? partText : null;
       for (const [watcher, needs] of watchers) {
-        if (needs === 'new') {
-          if (!watcher.send(partText)) watchers.set(watcher, 'whole');
+        if (needs === 'up-to-date') {
+          if (!watcher.send(partText)) watchers.set(watcher, 'needs-full');
         } else {
           fullText ??= timelineText(cache.timeline ?? part, true);
           sendFullTimeline(watcher, fullText);
@@ -70,7 +70,7 @@ export function createBroadcaster(cache: RunCache, events: EventFeed, unreachabl
     },
     broadcastEvents: (t0SwarmMs) => events.send(t0SwarmMs, watchers),
     reset() {
-      for (const watcher of watchers.keys()) watchers.set(watcher, 'whole');
+      for (const watcher of watchers.keys()) watchers.set(watcher, 'needs-full');
     },
   };
 }

@@ -184,7 +184,7 @@ export class H323CallAdapter implements Call {
     }
   }
 
-  #onResponse({ request, responseMs, refusal: rejection }: Extract<H323CallEvent, { kind: 'response' }>, listener: CallListener): void {
+  #onResponse({ request, responseMs, rejection }: Extract<H323CallEvent, { kind: 'response' }>, listener: CallListener): void {
     const pending = this.#pendingRequest?.request === request ? this.#pendingRequest : null;
     recordResponse(this.#group.series, pending?.method ?? request, rejection === null ? responseMs : null);
     if (pending === null) return;

@@ -135,7 +135,7 @@ async function prepare({
     keepAlive,
     link: connectionSettings,
     timeoutMs,
-    figures: socketMetrics,
+    metrics: socketMetrics,
     trace,
   });
   const group: JourneyGroup = {

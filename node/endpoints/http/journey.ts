@@ -126,7 +126,7 @@ export class JourneyEndpoint implements Endpoint {
       if (options.every !== undefined) this.#dueMs = firstDueMs + index * options.every;
       const startMs = this.#dueMs;
       const end = await this.#iterate();
-      if (end === 'over') {
+      if (end === 'session-ended') {
         index++;
         break;
       }
@@ -158,16 +158,16 @@ export class JourneyEndpoint implements Endpoint {
   #recordUnsent(fromMs: number, everyMs: number, countMax: number): void {
     const lateMs = this.#leaveMs - fromMs;
     const count = Math.min(countMax, Math.floor((lateMs - UNSENT_MS_MIN) / everyMs) + 1);
-    const first = this.#group.journey.program.find((instruction) => instruction.op === 'call');
-    if (count < 1 || first?.op !== 'call') return;
+    const first = this.#group.journey.program.find((instruction) => instruction.op === 'request');
+    if (count < 1 || first?.op !== 'request') return;
     const { call } = first;
     call.metrics?.unsent?.(count, lateMs, lateMs - (count - 1) * everyMs);
     const example = `${call.name}: ${count} scheduled requests were not sent because earlier ones took longer than ${everyMs} ms`;
     this.#context.fail('never-sent', example, { request: call.name });
   }
 
-  /** Runs one iteration of the journey. 'over' means that the session has ended. */
-  async #iterate(): Promise<'complete' | 'aborted' | 'over'> {
+  /** Runs one iteration of the journey. 'session-ended' means that the session has ended. */
+  async #iterate(): Promise<'complete' | 'aborted' | 'session-ended'> {
     const { options, journey, transport } = this.#group;
     const { program } = journey;
     const { clock } = transport;
@@ -178,12 +178,12 @@ export class JourneyEndpoint implements Endpoint {
     let instructionCount = 0;
     for (let position = 0; position < program.length; ) {
       const instruction = program[position] as JourneyInstruction;
-      if (instruction.op !== 'call') {
+      if (instruction.op !== 'request') {
         if (++instructionCount % INSTRUCTIONS_PER_YIELD === 0 && (await clock.until(clock.nowMs() + 1, signal)) === 'aborted')
-          return 'over';
+          return 'session-ended';
         if (instruction.op === 'think') {
           this.#dueMs = Math.max(this.#dueMs, clock.nowMs()) + this.#thinkMs(instruction.think);
-          if ((await clock.until(this.#dueMs, signal)) === 'aborted') return 'over';
+          if ((await clock.until(this.#dueMs, signal)) === 'aborted') return 'session-ended';
           position++;
           continue;
         }
@@ -191,7 +191,7 @@ export class JourneyEndpoint implements Endpoint {
         if (this.#cursor.unmetCondition === null) continue;
         this.#context.fail('until-unmet', `the loop ended without meeting its condition: ${this.#cursor.unmetCondition.description}`);
         if (options.onFailure === 'continue') continue;
-        return options.onFailure === 'leave' ? 'over' : 'aborted';
+        return options.onFailure === 'leave' ? 'session-ended' : 'aborted';
       }
       const { call, think, repeat } = instruction;
       isIdle = false;
@@ -199,21 +199,21 @@ export class JourneyEndpoint implements Endpoint {
       for (let round = 0; round < repeat; round++) {
         // Skip reading the clock if the request was already due when the previous one ended.
         const isDue = this.#dueMs <= this.#session.lastEndMs || this.#dueMs <= clock.nowMs();
-        if (!isDue && (await clock.until(this.#dueMs, signal)) === 'aborted') return 'over';
-        if (signal.aborted) return 'over';
+        if (!isDue && (await clock.until(this.#dueMs, signal)) === 'aborted') return 'session-ended';
+        if (signal.aborted) return 'session-ended';
         const outcome = await this.#session.perform(call, this.#dueMs);
-        if (outcome === 'left') return 'over';
+        if (outcome === 'left') return 'session-ended';
         if (outcome === 'ok') this.#join();
         // Without this pause, a journey with no think times would flood an unreachable target.
         const pauseMs = outcome === 'no-answer' ? Math.max(RETRY_PAUSE_MS_MIN, options.retryPause) : 0;
         this.#dueMs = this.#session.lastEndMs + Math.max(pauseMs, this.#thinkMs(think));
         if (outcome === 'ok' || options.onFailure === 'continue') continue;
-        return options.onFailure === 'leave' ? 'over' : 'aborted';
+        return options.onFailure === 'leave' ? 'session-ended' : 'aborted';
       }
     }
     // The iteration made no request, so pause before the next one.
     if (isIdle) this.#dueMs = Math.max(this.#dueMs, clock.nowMs() + Math.max(RETRY_PAUSE_MS_MIN, options.retryPause));
-    return !isIdle || (await clock.until(this.#dueMs, signal)) === 'due' ? 'complete' : 'over';
+    return !isIdle || (await clock.until(this.#dueMs, signal)) === 'due' ? 'complete' : 'session-ended';
   }
 
   /** Performs the `after` requests, within the remaining grace period if the endpoint was asked to leave. */

@@ -9,16 +9,22 @@ import { compileCondition, type JourneyCondition } from './condition.ts';
 import type { JourneyStepOptions } from './options.ts';
 
 export type JourneyInstruction =
-  | { readonly op: 'call'; readonly call: CompiledRequest; readonly think: ThinkTime | undefined; readonly repeat: number }
+  | { readonly op: 'request'; readonly call: CompiledRequest; readonly think: ThinkTime | undefined; readonly repeat: number }
   | { readonly op: 'think'; readonly think: ThinkTime }
   /** Continues with the next instruction if the condition is true, otherwise jumps to `otherwise`. */
   | { readonly op: 'test'; readonly condition: JourneyCondition; otherwise: number }
   /** Jumps to one of `branches`. `cumulativeWeights` is normalized, so its last entry is 1. */
   | { readonly op: 'choose'; readonly cumulativeWeights: readonly number[]; branches: readonly number[] }
-  | { readonly op: 'go'; to: number }
-  | { readonly op: 'begin'; readonly loop: number }
+  | { readonly op: 'jump'; to: number }
+  | { readonly op: 'loop-start'; readonly loop: number }
   /** End of a loop body: jumps back to `to` unless this was the last round. */
-  | { readonly op: 'again'; readonly loop: number; readonly times: number; readonly until: JourneyCondition | null; readonly to: number };
+  | {
+      readonly op: 'loop-end';
+      readonly loop: number;
+      readonly times: number;
+      readonly until: JourneyCondition | null;
+      readonly to: number;
+    };
 
 export type JourneyProgram = readonly JourneyInstruction[];
 
@@ -29,7 +35,7 @@ export function compileJourneyProgram(
 ): JourneyProgram {
   const program: JourneyInstruction[] = [];
   let loopCount = 0;
-  const createJump = (): { op: 'go'; to: number } => ({ op: 'go', to: 0 });
+  const createJump = (): { op: 'jump'; to: number } => ({ op: 'jump', to: 0 });
 
   const add = (step: JourneyStepOptions): void => {
     const test = step.if === undefined ? null : { op: 'test' as const, condition: compileCondition(step.if), otherwise: 0 };
@@ -45,19 +51,19 @@ export function compileJourneyProgram(
   const addRounds = (step: JourneyStepOptions): void => {
     const { url, repeat, until } = step;
     if (url !== undefined && until === undefined)
-      return void program.push({ op: 'call', call: compileRequestStep(step), think: step.think ?? think, repeat });
+      return void program.push({ op: 'request', call: compileRequestStep(step), think: step.think ?? think, repeat });
     if (until === undefined && repeat === 1) return addRound(step);
     const loop = loopCount++;
-    program.push({ op: 'begin', loop });
+    program.push({ op: 'loop-start', loop });
     const to = program.length;
     addRound(step);
     // `until` with the default `repeat` of 1 means that the loop has no limit.
     const times = until !== undefined && repeat === 1 ? Number.POSITIVE_INFINITY : repeat;
-    program.push({ op: 'again', loop, times, until: until === undefined ? null : compileCondition(until), to });
+    program.push({ op: 'loop-end', loop, times, until: until === undefined ? null : compileCondition(until), to });
   };
   const addRound = (step: JourneyStepOptions): void => {
     if (step.url !== undefined)
-      return void program.push({ op: 'call', call: compileRequestStep(step), think: step.think ?? think, repeat: 1 });
+      return void program.push({ op: 'request', call: compileRequestStep(step), think: step.think ?? think, repeat: 1 });
     if (step.choose !== undefined) addChoice(step.choose);
     step.requests?.forEach(add);
     if (step.think !== undefined) program.push({ op: 'think', think: step.think });
@@ -90,7 +96,7 @@ export class JourneyCursor {
 
   /** Executes a control-flow instruction and returns the index of the next instruction. */
   execute(
-    instruction: Exclude<JourneyInstruction, { op: 'call' | 'think' }>,
+    instruction: Exclude<JourneyInstruction, { op: 'request' | 'think' }>,
     at: number,
     values: TemplateValues,
     captured: TemplateValues,
@@ -105,12 +111,12 @@ export class JourneyCursor {
         const branch = instruction.cumulativeWeights.findIndex((limit) => drawn < limit);
         return instruction.branches.at(branch) as number;
       }
-      case 'go':
+      case 'jump':
         return instruction.to;
-      case 'begin':
+      case 'loop-start':
         this.#rounds[instruction.loop] = 0;
         return at + 1;
-      case 'again': {
+      case 'loop-end': {
         const { loop, times, until, to } = instruction;
         const rounds = (this.#rounds[loop] ?? 0) + 1;
         this.#rounds[loop] = rounds;
@@ -124,7 +130,7 @@ export class JourneyCursor {
 }
 
 export const listCompiledRequests = (program: JourneyProgram): CompiledRequest[] =>
-  program.flatMap((instruction) => (instruction.op === 'call' ? [instruction.call] : []));
+  program.flatMap((instruction) => (instruction.op === 'request' ? [instruction.call] : []));
 
 /** Returns all requests of a journey, at any depth, with their keys in the options. */
 export function listRequestSteps(

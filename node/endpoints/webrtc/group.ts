@@ -104,7 +104,7 @@ export async function prepareWebrtcGroup(
       keepAlive: true,
       timeoutMs,
       link,
-      figures: null,
+      metrics: null,
       trace,
     }),
     iceServers: ice.servers.map(({ url, username = '', credential = '' }) => ({

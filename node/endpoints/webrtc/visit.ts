@@ -59,7 +59,7 @@ export class Visit implements SignalingHost {
   readonly #session: SignalingSession;
   readonly #peers: Peer[] = [];
   readonly #ended = Promise.withResolvers<VisitEnd>();
-  #state: 'staying' | 'leaving' | 'over' = 'staying';
+  #state: 'active' | 'leaving' | 'ended' = 'active';
   #closePeersTimer: TimerEntry | null = null;
   #hasJoined = false;
   #hasMedia = false;
@@ -93,7 +93,7 @@ export class Visit implements SignalingHost {
 
   leave(): void {
     const { leaving, graceMs } = this.#init.context;
-    if (leaving === 'now' || this.#state !== 'staying') return this.#end(null);
+    if (leaving === 'now' || this.#state !== 'active') return this.#end(null);
     this.#failure = this.#overdueFailureAt(this.#group.clock.nowMs());
     this.#tearDown(Math.min(graceMs * TEARDOWN_GRACE_FRACTION, this.#group.timeoutMs));
   }
@@ -114,7 +114,7 @@ export class Visit implements SignalingHost {
   }
 
   openPeer(peerOptions: OpenPeerOptions): Peer {
-    if (this.#state !== 'staying') throw new VisitError(null);
+    if (this.#state !== 'active') throw new VisitError(null);
     const { peers, options, sends, series, clock, timeoutMs } = this.#group;
     const { isSending, onCandidate } = peerOptions;
     // A channel is opened even if nothing is sent, because Janus forwards messages only to peers that have one.
@@ -150,13 +150,13 @@ export class Visit implements SignalingHost {
         this.#onMilestone('data channel');
       },
       onProblem: (cause, detail) => {
-        if (this.#state !== 'staying') return;
+        if (this.#state !== 'active') return;
         if (cause === 'no-media') this.#mediaExpectedSinceMs = this.#init.dueMs;
         this.#init.context.fail(cause, detail);
       },
       onFailed: ({ side, cause, detail }) => {
         // Servers close the connection of a participant that is leaving.
-        if (this.#state === 'staying') this.#fail({ side, cause, example: detail });
+        if (this.#state === 'active') this.#fail({ side, cause, example: detail });
       },
     });
     this.#peers.push(peer);
@@ -182,7 +182,7 @@ export class Visit implements SignalingHost {
 
   #onMilestone(milestone: WebrtcGroup['joinedWhen']): void {
     const { joinedWhen, series, options } = this.#group;
-    if (milestone !== joinedWhen || this.#hasJoined || this.#state !== 'staying') return;
+    if (milestone !== joinedWhen || this.#hasJoined || this.#state !== 'active') return;
     this.#hasJoined = true;
     this.#group.hasAnyJoined = true;
     series.joinFailed.add(false);
@@ -199,7 +199,7 @@ export class Visit implements SignalingHost {
         this.#restartIceAfter(pauseMs);
       } catch (error) {
         if (!(error instanceof VisitError) || error.failure === null || !isRejection(error.failure)) throw error;
-        if (this.#state === 'staying') this.#report({ ...error.failure, cause: 'restart-refused' });
+        if (this.#state === 'active') this.#report({ ...error.failure, cause: 'restart-refused' });
       }
     });
   }
@@ -234,7 +234,7 @@ export class Visit implements SignalingHost {
     }
     const { failure } = error;
     if (failure === null) return;
-    if (this.#state === 'staying') return this.#fail(failure);
+    if (this.#state === 'active') return this.#fail(failure);
     // A refused connection during teardown means that the server was already gone. Other teardown errors do not fail
     // the visit.
     if (failure.cause === 'connect-refused' || !this.#hasJoined) return this.#end(isClosing(failure) ? null : failure);
@@ -279,8 +279,8 @@ export class Visit implements SignalingHost {
   }
 
   #end(latest: VisitFailure | null): void {
-    if (this.#state === 'over') return;
-    this.#state = 'over';
+    if (this.#state === 'ended') return;
+    this.#state = 'ended';
     const { series } = this.#group;
     const failure = this.#failure ?? latest;
     this.client.close();

@@ -62,7 +62,7 @@ async function prepare({
     keepAlive: true,
     timeoutMs: Math.max(0, ...[...options.before, ...options.after].map(({ timeout }) => timeout)),
     link,
-    figures: null,
+    metrics: null,
     trace,
   });
   const socketGroup = createSocketGroup(options, { recorder, clock, link, admitTarget, trace });

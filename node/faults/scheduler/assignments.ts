@@ -24,7 +24,7 @@ export interface FaultAssignments {
 export const createFaultAssignments = (): FaultAssignments => ({ handledIds: new Set(), activeFaults: new Map(), seenHealIds: new Set() });
 
 export type FaultAction =
-  | { readonly do: 'carry-out'; readonly task: FaultTask }
+  | { readonly do: 'apply'; readonly task: FaultTask }
   | { readonly do: 'heal'; readonly id: string; readonly why: string }
   | { readonly do: 'report'; readonly id: string; readonly outcome: FaultOutcome };
 
@@ -54,7 +54,7 @@ function acceptDispatch(state: NodeState, record: InjectionRecord, dispatch: Fau
   const atMs = dispatch.atSwarmMs - state.clock.offsetMs;
   const reason = rejectionReason(state, record, nowMs - atMs, nowMs);
   if (reason !== null) return [{ do: 'report', id, outcome: { is: 'refused', why: reason } }];
-  return [{ do: 'carry-out', task: { id, fault, atMs, seed: dispatch.seed, peerContext: peerContextOf(state) } }];
+  return [{ do: 'apply', task: { id, fault, atMs, seed: dispatch.seed, peerContext: peerContextOf(state) } }];
 }
 
 function dueHeals(state: NodeState, { activeFaults, seenHealIds }: FaultAssignments): FaultAction[] {
@@ -76,7 +76,7 @@ export function dueFaultActions(state: NodeState, assignments: FaultAssignments,
     if (record.dispatch === null || !record.nodes.has(state.config.self) || assignments.handledIds.has(record.id)) continue;
     assignments.handledIds.add(record.id);
     const actions = acceptDispatch(state, record, record.dispatch, nowMs);
-    if (actions[0]?.do === 'carry-out') assignments.activeFaults.set(record.id, record.fault.name);
+    if (actions[0]?.do === 'apply') assignments.activeFaults.set(record.id, record.fault.name);
     due.push(...actions);
   }
   return due;

@@ -247,10 +247,11 @@ export class Conversation<C extends Call> implements CallListener {
         return this.leave({ kind: 'rejoin', waitMs: drawThinkMs(step.think, float) });
       case 'leave':
         return this.leave();
-      case 'own': {
-        const { own } = step;
-        if ('toggle' in own) return this.#toggleFor(drawThinkMs(own.think, float), (isOn, done) => own.toggle(call, isOn, done));
-        const { text, perform } = own;
+      case 'protocol': {
+        const { protocolStep } = step;
+        if ('toggle' in protocolStep)
+          return this.#toggleFor(drawThinkMs(protocolStep.think, float), (isOn, done) => protocolStep.toggle(call, isOn, done));
+        const { text, perform } = protocolStep;
         const rendered = text === null ? '' : renderOrReport(text, this.#context);
         if (rendered !== null)
           perform(

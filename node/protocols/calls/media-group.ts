@@ -107,7 +107,7 @@ function createKindResources(
   const series = createMediaSeries(recorder, prefix, kind);
   // Gaps and bitrate are not measured for content: a slide can be static for minutes, and the channel may stay open
   // with no presenter.
-  const seriesOverrides = kind === 'content' ? { gapMs: UNMEASURED, bitrateShare: UNMEASURED } : {};
+  const seriesOverrides = kind === 'content' ? { gapMs: UNMEASURED, bitrateRatio: UNMEASURED } : {};
   return { codecs: codecsOf(configured), scriptFor, series: { ...series, ...seriesOverrides } };
 }
 

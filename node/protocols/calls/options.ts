@@ -79,7 +79,7 @@ type CommonCallStep =
   | { readonly kind: 'dtmf'; readonly digits: Template }
   | { readonly kind: 'leave' };
 
-export type CallStep<C extends Call> = CommonCallStep | { readonly kind: 'own'; readonly own: ProtocolStep<C> };
+export type CallStep<C extends Call> = CommonCallStep | { readonly kind: 'protocol'; readonly protocolStep: ProtocolStep<C> };
 
 /** Compiled call behavior, shared by the participants of a group. */
 export interface CallBehavior<C extends Call> {
@@ -101,7 +101,9 @@ export function compileCalls<C extends Call, Own extends object>(
     options,
     isCalling,
     pin: pin === undefined ? null : { digits: compileDigits(pin.digits), afterMs: pin.after, isEarly: pin.early === true },
-    steps: options.do.map((step) => compileStep(step as CommonStep) ?? { kind: 'own', own: compileProtocolStep(step as Own) }),
+    steps: options.do.map(
+      (step) => compileStep(step as CommonStep) ?? { kind: 'protocol', protocolStep: compileProtocolStep(step as Own) },
+    ),
   };
 }
 

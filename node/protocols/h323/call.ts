@@ -109,7 +109,7 @@ export abstract class BaseH323Call implements H323Call, StackCall, TimerTarget, 
 
   emit(event: H323CallEvent): void {
     if (this.state === 'over') return;
-    if (event.kind === 'response' && event.request === 'content' && event.refusal !== null) this.#releaseContentBandwidth();
+    if (event.kind === 'response' && event.request === 'content' && event.rejection !== null) this.#releaseContentBandwidth();
     if (event.kind === 'opened' && this.state !== 'active') this.#pendingOpenedEvent = event;
     else this.#events.push(event);
     this.scheduleFlush();
@@ -177,7 +177,8 @@ export abstract class BaseH323Call implements H323Call, StackCall, TimerTarget, 
     this.#contentRequestedMs = null;
     this.#isContentAllowed = bitsPerSecond >= this.#rateWithContent();
     if (this.#isContentAllowed) this.#control()?.setContent(true);
-    else this.emit({ kind: 'response', request: 'content', responseMs: this.terminal.core.nowMs() - requestedMs, refusal: 'no-bandwidth' });
+    else
+      this.emit({ kind: 'response', request: 'content', responseMs: this.terminal.core.nowMs() - requestedMs, rejection: 'no-bandwidth' });
   }
 
   protected rejectIfOverloaded(): boolean {

@@ -36,8 +36,8 @@ export class TpktConnection implements TcpStreamReader, TimerTarget {
   readonly #remote: H323Address | null;
   #stream: TcpStream | null = null;
   #owner: TpktConnectionOwner | null;
-  /** 'stranger' is an accepted connection that has not identified its call yet. */
-  #state: 'connecting' | 'stranger' | 'open' | 'lingering' | 'closed';
+  /** 'unidentified' is an accepted connection that has not identified its call yet. */
+  #state: 'connecting' | 'unidentified' | 'open' | 'lingering' | 'closed';
   #rateWindowEndMs = 0;
   #packetCount = 0;
 
@@ -64,7 +64,7 @@ export class TpktConnection implements TcpStreamReader, TimerTarget {
     this.#core = core;
     this.#remote = remote;
     this.#owner = owner;
-    this.#state = remote === null ? 'stranger' : 'connecting';
+    this.#state = remote === null ? 'unidentified' : 'connecting';
     core.connections.add(this);
     this.#setDeadline(core.timers.connectMs);
   }

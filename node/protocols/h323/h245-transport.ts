@@ -33,7 +33,7 @@ export class H245Transport implements TpktConnectionOwner {
   readonly #owner: H245TransportOwner;
   /** Once the peer has used the tunnel, only startH245 ends it, because gatekeepers insert messages that lack the tunneling flag. */
   #tunnel: 'offered' | 'used' | 'off';
-  #connectionState: 'none' | 'binding' | 'bound' | 'named' | 'asked' | 'dialling' | 'open' | 'closed' = 'none';
+  #connectionState: 'none' | 'binding' | 'bound' | 'advertised' | 'requested' | 'dialing' | 'open' | 'closed' = 'none';
   #isRequestedByPeer = false;
   /** Cisco gateways cannot read several PDUs in one message. */
   #sendsOnePduPerMessage = false;
@@ -89,7 +89,7 @@ export class H245Transport implements TpktConnectionOwner {
     }
     if (signal.h245Address == null) return;
     // If both sides sent startH245 simultaneously, the lower address yields (8.2.3).
-    const localAddress = isStartH245 && this.#connectionState === 'asked' ? this.#localAddress() : null;
+    const localAddress = isStartH245 && this.#connectionState === 'requested' ? this.#localAddress() : null;
     if (localAddress === null || isLowerAddress(localAddress, signal.h245Address)) this.#peerAddress = signal.h245Address;
   }
 
@@ -138,14 +138,14 @@ export class H245Transport implements TpktConnectionOwner {
     this.#owner.onTransportLost({ ...failure, detail: `H.245: ${failure.detail}` }, wasOpen);
   }
 
-  #setState(state: 'dialling' | 'open' | 'closed'): void {
+  #setState(state: 'dialing' | 'open' | 'closed'): void {
     this.#connectionState = state;
     this.#listener?.close();
     this.#listener = null;
   }
 
   #dial(to: H323Address): void {
-    this.#setState('dialling');
+    this.#setState('dialing');
     const dialResult = TpktConnection.dial(this.#core, to, this);
     if (dialResult instanceof TpktConnection) this.#connection = dialResult;
     else this.onLost(dialResult);
@@ -188,7 +188,7 @@ export class H245Transport implements TpktConnectionOwner {
     const carriers = signals.filter(canCarryH245Address);
     for (const signal of carriers) signal.h245Address = h245Address;
     if (this.#connectionState !== 'bound') return;
-    this.#connectionState = carriers.length > 0 ? 'named' : 'asked';
+    this.#connectionState = carriers.length > 0 ? 'advertised' : 'requested';
     if (carriers.length === 0) signals.push({ kind: 'facility', reason: 'startH245', h245Address });
   }
 

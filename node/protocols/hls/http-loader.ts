@@ -21,9 +21,9 @@ export interface HttpLoaderContext {
   /** Header names and values, alternating. */
   readonly fields: readonly string[];
   /** Header fields for the stream's own origin, used instead of `fields`. Credentials in the URL must not be sent to other origins. */
-  readonly home: { readonly origin: string; readonly fields: readonly string[] };
+  readonly streamOrigin: { readonly origin: string; readonly fields: readonly string[] };
   readonly series: HlsSeries;
-  readonly line: ReadThrottle | null;
+  readonly throttle: ReadThrottle | null;
   readonly delayMs: number;
   readonly memory: BodyMemoryBudget;
   readonly fail: ReportError;
@@ -52,7 +52,7 @@ export class HttpLoader implements HlsLoader {
 
   constructor(context: HttpLoaderContext) {
     this.#context = context;
-    this.#client = new HttpClient({ transport: context.transport, cookies: context.cookies, observer: null, line: context.line });
+    this.#client = new HttpClient({ transport: context.transport, cookies: context.cookies, observer: null, throttle: context.throttle });
     this.#delay = new InterruptibleSleep(context.transport.clock);
   }
 
@@ -101,8 +101,8 @@ export class HttpLoader implements HlsLoader {
   }
 
   #headersOf({ url, range, keepsBody }: LoadRequest, isPlaylist: boolean): readonly string[] {
-    const { home } = this.#context;
-    const { fields } = url.origin === home.origin ? home : this.#context;
+    const { streamOrigin } = this.#context;
+    const { fields } = url.origin === streamOrigin.origin ? streamOrigin : this.#context;
     if (range !== null) return [...fields, 'range', `bytes=${range.offset}-${range.offset + range.length - 1}`];
     // Media bodies are inspected as received, so they are requested without compression.
     return (keepsBody && !isPlaylist) || fields.includes('accept-encoding') ? fields : [...fields, 'accept-encoding', 'gzip'];

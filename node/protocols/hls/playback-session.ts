@@ -71,7 +71,7 @@ export class HlsViewerGroup {
       keepAlive: true,
       timeoutMs: options.timeout,
       link,
-      figures: series.sockets,
+      metrics: series.sockets,
       trace: init.trace,
     });
     this.url = compileTemplate(options.url);
@@ -233,16 +233,16 @@ export class PlaybackSession {
     }
     const jar = cookies ?? createCookieJar();
     const { reportGeneratorError } = context;
-    const home = { origin: streamUrl.origin, fields: withUrlCredentials(fields, renderedUrl) ?? fields };
+    const streamOrigin = { origin: streamUrl.origin, fields: withUrlCredentials(fields, renderedUrl) ?? fields };
     const loaderContext = {
       transport,
       cookies: jar,
       fields,
-      home,
+      streamOrigin,
       series,
       fail: this.#fail,
       reportGeneratorError,
-      line: this.#slowLink,
+      throttle: this.#slowLink,
       delayMs: this.#delayMs,
       memory,
     };

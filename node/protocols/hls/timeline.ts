@@ -22,10 +22,10 @@ export interface HlsFragment extends HlsResource {
 }
 
 /**
- * Result of a reload. `stale`: nothing new. `torn`: a delta update that omits segments that the player does not have.
+ * Result of a reload. `stale`: nothing new. `delta-gap`: a delta update that omits segments that the player does not have.
  * `reset`: the media sequence restarted.
  */
-export type PlaylistUpdate = 'new' | 'stale' | 'torn' | 'reset';
+export type PlaylistUpdate = 'new' | 'stale' | 'delta-gap' | 'reset';
 
 /** Default distance from the live edge, in target durations. */
 const HOLD_BACK_TARGETS = 3;
@@ -89,7 +89,7 @@ export class RenditionTimeline {
   update(next: MediaPlaylist, loadedMs: number): PlaylistUpdate {
     const { playlist } = this;
     const whole = next.skipped > 0 ? applyDelta(playlist, next) : next;
-    if (whole === null) return 'torn';
+    if (whole === null) return 'delta-gap';
     const lead = endSequenceOf(whole) - endSequenceOf(playlist) || whole.open.parts.length - playlist.open.parts.length;
     const isOlder = lead < 0 && whole.isLive;
     // An older playlist is assumed to be a cached copy, unless older playlists keep arriving and advance.
@@ -227,7 +227,7 @@ export class RenditionTimeline {
       parameters.push(`_HLS_msn=${first + segments.length}`);
       if (partTargetS > 0 && isLowLatency) parameters.push(`_HLS_part=${open.parts.length}`);
     }
-    if (skipUntilS > 0 && update !== 'torn') parameters.push('_HLS_skip=YES');
+    if (skipUntilS > 0 && update !== 'delta-gap') parameters.push('_HLS_skip=YES');
     return parameters.join('&');
   }
 }

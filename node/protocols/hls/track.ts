@@ -224,7 +224,7 @@ export class HlsTrack {
     const isHeld = timeline.playlist.canBlock && update === 'new';
     this.#reloadMs = timeline.isOver
       ? Number.POSITIVE_INFINITY
-      : update === 'torn' || isHeld
+      : update === 'delta-gap' || isHeld
         ? loaded.endMs
         : Math.max(loaded.endMs, timeline.reloadMs(requestedMs, update));
     this.#owner.updated(update, timeline);

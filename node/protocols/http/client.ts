@@ -18,7 +18,7 @@ export interface HttpClientInit {
   /** Null if cookies are not stored. */
   readonly cookies: CookieJar | null;
   readonly observer: RequestObserver | null;
-  readonly line?: ReadThrottle | null;
+  readonly throttle?: ReadThrottle | null;
 }
 
 export class HttpClient implements ExchangeOwner {
@@ -34,7 +34,7 @@ export class HttpClient implements ExchangeOwner {
 
   constructor(init: HttpClientInit) {
     this.#init = init;
-    this.#connections = emptyEndpointConnections(init.line ?? null);
+    this.#connections = emptyEndpointConnections(init.throttle ?? null);
     this.#exchange = new HttpExchange(init.transport.clock, this);
   }
 

@@ -116,7 +116,7 @@ export class QualityMeter {
     const lost = Math.max(0, expected - received);
     if (lost > 0) series.lost.add(true, lost);
     series.lost.add(false, expected - lost);
-    series.lossShare.record(lost / expected);
+    series.lossRatio.record(lost / expected);
     if (codec === null) return;
     this.#recordMos(mosOf({ codec, lossRatio: lost / expected, oneWayDelayMs: (roundTripMs ?? 0) / 2, jitterMs }));
   }
@@ -126,7 +126,7 @@ export class QualityMeter {
     if (expectedBitsPerSecond === null) return;
     const headerBytes = expectedPacketsPerSecond === 0 ? 0 : WIRE_OVERHEAD_BYTES;
     const expectedBytes = ((expectedBitsPerSecond / 8 - expectedPacketsPerSecond * headerBytes) * elapsedMs) / 1000;
-    if (expectedBytes > 0) series.bitrateShare.record(Math.max(0, bytes - packets * headerBytes) / expectedBytes);
+    if (expectedBytes > 0) series.bitrateRatio.record(Math.max(0, bytes - packets * headerBytes) / expectedBytes);
   }
 
   #limitSilence(ms: number): void {

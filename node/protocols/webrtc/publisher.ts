@@ -162,7 +162,7 @@ export class MediaPublisher implements FeedbackListener {
     const source = this.#sources.find((each) => each.ssrc === ssrc);
     if (source === undefined) return false;
     source.isKnown = true;
-    source.series.sentLossShare.record(fractionLost / 256);
+    source.series.sentLossRatio.record(fractionLost / 256);
     if (!this.#hasTransportFeedback && source === this.#encodings.find((_, index) => this.#targetBps(index) > 0)?.source) {
       this.#estimator?.onLossReport(fractionLost / 256, atMs - this.#reportMs);
       this.#reportMs = atMs;

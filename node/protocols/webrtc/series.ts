@@ -12,7 +12,7 @@ function createKindSeries(recorder: Recorder, media: RtcMediaKind) {
     firstPacketMs: recorder.trend('webrtc_first_packet', tags),
     lost: recorder.rate('webrtc_lost', tags),
     unrepaired: recorder.rate('webrtc_unrepaired', tags),
-    sentLossShare: recorder.trend('webrtc_sent_loss', tags),
+    sentLossRatio: recorder.trend('webrtc_sent_loss', tags),
     jitterMs: recorder.trend('webrtc_jitter', tags),
     rateBps: recorder.trend('webrtc_bitrate', tags),
     score: recorder.trend(media === 'audio' ? 'webrtc_mos' : 'webrtc_video_score'),

@@ -45,10 +45,10 @@ function sharedStateFor(clock: Clock): SharedState {
   if (found === undefined) {
     const calls = linuxCalls();
     const secure = new NodeStreams(clock.nowMs, calls === null ? null : new LinuxDialer(calls));
-    const createPlainStreams = (pace: 'resting' | 'prompt'): ByteStreamFactory =>
+    const createPlainStreams = (pace: 'batched' | 'prompt'): ByteStreamFactory =>
       calls === null ? secure : new LinuxStreams(calls, clock, pace);
     found = {
-      plain: { thin: createPlainStreams('resting'), prompt: createPlainStreams('prompt') },
+      plain: { thin: createPlainStreams('batched'), prompt: createPlainStreams('prompt') },
       secure,
       room: { bytes: 0, bytesMax: MESSAGE_MEMORY_BYTES_MAX },
     };

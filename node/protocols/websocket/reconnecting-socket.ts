@@ -42,7 +42,7 @@ export class ReconnectingSocket implements ConnectionAttemptOwner {
   /** Timer of the next connection attempt. */
   #reconnectTimer: TimerEntry | null = null;
   /** The slot in the group's delivery tracker. It is taken on the first join and kept across reconnections. */
-  seat = NO_SLOT;
+  slot = NO_SLOT;
 
   constructor(group: SocketGroup, init: ReconnectingSocketInit) {
     this.#group = group;
@@ -79,8 +79,8 @@ export class ReconnectingSocket implements ConnectionAttemptOwner {
 
   /** Stops expecting messages. Call this if the endpoint's session ends without leave(). */
   stopListening(): void {
-    if (this.seat !== NO_SLOT) this.#group.deliveries?.leave(this.seat, this.#group.clock.nowMs());
-    this.seat = NO_SLOT;
+    if (this.slot !== NO_SLOT) this.#group.deliveries?.leave(this.slot, this.#group.clock.nowMs());
+    this.slot = NO_SLOT;
   }
 
   #connect(dueMs: number): void {

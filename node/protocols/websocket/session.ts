@@ -47,7 +47,7 @@ export interface WebSocketSessionInit {
   /** Prefix of this session's message IDs, unique within the run. Null if no message needs an ID. */
   readonly idPrefix: string | null;
   /** The endpoint's slot in the delivery tracker, which persists across reconnections. */
-  readonly listener: { seat: number };
+  readonly listener: { slot: number };
 }
 
 /** Send buffer limit. Queuing more for a target that does not read would only use up the generator's memory. */
@@ -186,8 +186,8 @@ export class WebSocketSession {
     this.#isJoined = true;
     const { compiled, deliveries, clock } = this.#group;
     const { listener, idPrefix } = this.#init;
-    if (deliveries !== null && listener.seat === NO_SLOT) listener.seat = deliveries.enter(clock.nowMs());
-    if (idPrefix !== null) deliveries?.registerSender(listener.seat, idPrefix.slice(0, -1));
+    if (deliveries !== null && listener.slot === NO_SLOT) listener.slot = deliveries.enter(clock.nowMs());
+    if (idPrefix !== null) deliveries?.registerSender(listener.slot, idPrefix.slice(0, -1));
     this.#init.context.joined();
     this.#init.context.session?.('up');
     for (const message of compiled.helloAfterJoin) this.send(message);
@@ -362,11 +362,11 @@ export class WebSocketSession {
     // Without `toAll`, `when` may be a loose condition that also matches messages without a timestamp.
     if (!Number.isFinite(sentMs) && deliveries === null) return;
     if (!Number.isFinite(sentMs) || sentMs > nowMs + AHEAD_MS_MAX) return this.#reportMissingTimestamp(message);
-    if (deliveries !== null && (listener.seat === NO_SLOT || !deliveries.isExpected(listener.seat, sentMs))) return;
+    if (deliveries !== null && (listener.slot === NO_SLOT || !deliveries.isExpected(listener.slot, sentMs))) return;
     // Clocks on different machines differ by the error of the swarm time estimate, so a fast delivery can appear negative.
     series.delivery.record(Math.max(0, nowMs - sentMs));
     if (idText === '') return;
-    deliveries?.recordDelivery(listener.seat, idText, sentMs, nowMs);
+    deliveries?.recordDelivery(listener.slot, idText, sentMs, nowMs);
     this.#gaps ??= new GapDetector(idParser, series.deliveryRatio);
     this.#gaps.record(idText);
   }

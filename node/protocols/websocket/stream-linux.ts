@@ -103,7 +103,7 @@ export class LinuxStreams implements ByteStreamFactory {
   #hasMore = false;
   #pollTimer: TimerEntry | null = null;
 
-  constructor(calls: LinuxCalls, clock: Clock, pace: 'resting' | 'prompt') {
+  constructor(calls: LinuxCalls, clock: Clock, pace: 'batched' | 'prompt') {
     this.#calls = calls;
     this.#clock = clock;
     this.#isPrompt = pace === 'prompt';

@@ -107,7 +107,7 @@ export class NodeFaultScheduler {
     if (state.config.role === 'scout' && state.chain.manifest !== null) void this.#preflight();
     if (this.#dispatcherContext !== null) this.#runDispatcher(this.#dispatcherContext);
     for (const action of dueFaultActions(state, this.#assignments, clock.nowMs())) {
-      if (action.do === 'carry-out') this.#execute(action.task);
+      if (action.do === 'apply') this.#execute(action.task);
       else if (action.do === 'heal') executor.heal(action.id, action.why);
       else this.#reportOutcome(action.id, action.outcome, clock.nowMs());
     }

@@ -49,7 +49,7 @@ export interface SearchProgress {
   readonly steps: readonly SearchStep[];
   /** The outcome of the search phase alone. */
   readonly searchEnding: SearchEndReason | null;
-  readonly isWeighing: boolean;
+  readonly isProfiling: boolean;
   readonly split: CpuSplit | null;
   /** The outcome of the search and the cost measurement together. */
   readonly ending: SearchEndReason | null;
@@ -144,7 +144,7 @@ export class CapacitySearch {
     const { steps, trial, ending: searchEnding } = this.#search;
     const keptFromMs = swarmMs((this.#profiling ?? trial).change.beginS);
     this.#windows = this.#windows.filter(({ window }) => window.startMs + window.durationMs > keptFromMs);
-    const profilingStatus = { isWeighing: this.#profiling !== null, split: this.#profiling?.split ?? null };
+    const profilingStatus = { isProfiling: this.#profiling !== null, split: this.#profiling?.split ?? null };
     return { scaleCommands: this.#commands.splice(0), steps: [...steps], searchEnding, ...profilingStatus, ending: this.#ending };
   }
 

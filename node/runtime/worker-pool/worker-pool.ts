@@ -188,7 +188,7 @@ class Pool implements WorkerPool {
 
   healFault(id: string): void {
     this.#faults = this.#faults.filter((fault) => fault.id !== id);
-    this.#broadcast({ type: 'relieve', id });
+    this.#broadcast({ type: 'heal-fault', id });
   }
 
   flush(): void {

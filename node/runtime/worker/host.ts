@@ -128,7 +128,7 @@ class WorkerHostImpl implements WorkerHost {
       case 'client-fault':
         this.#ready?.clientFaults.add(message.fault);
         break;
-      case 'relieve':
+      case 'heal-fault':
         this.#ready?.clientFaults.end(message.id);
         break;
       case 'flush':

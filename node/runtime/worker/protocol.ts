@@ -54,7 +54,7 @@ export type ToWorker =
   | { readonly type: 'scale'; readonly scale: ScaleCommand }
   | { readonly type: 'client-fault'; readonly fault: TimedClientFault }
   /** Ends a client fault early. */
-  | { readonly type: 'relieve'; readonly id: string }
+  | { readonly type: 'heal-fault'; readonly id: string }
   /** Requests an immediate delta. */
   | { readonly type: 'flush' }
   | { readonly type: 'exit' };

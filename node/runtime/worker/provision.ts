@@ -59,7 +59,7 @@ export function createProvisioner(init: ProvisionInit, stopsAtFailure: boolean):
   const call = compileRequest({ ...init.call, json: json ?? undefined }, { method, timeoutMs, expect, keepsBodyStart: true, readFile });
   const connectionsMax = CONCURRENT_MAX;
   const shared = { connections: 'shared', connectionsMax, keepAlive: true, link: loadConnectionSettings(init.call, readFile) } as const;
-  const transport = createHttpTransport({ ...shared, clock, admitTarget, timeoutMs, figures: null, trace: init.trace });
+  const transport = createHttpTransport({ ...shared, clock, admitTarget, timeoutMs, metrics: null, trace: init.trace });
   const created = new Map<number, MeetingFacts>();
   let nextAtMs = 0;
 

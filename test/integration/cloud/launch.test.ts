@@ -195,7 +195,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
     // The provider lists the instances until their parent process, the launcher, has collected their exit status.
     const poweredOff = (): number =>
       readdirSync(join(folder, 'machines')).filter((name) =>
-        readFileSync(join(folder, 'machines', name, 'machine', 'boot.log'), 'utf8').includes('exit 0: power off'),
+        readFileSync(join(folder, 'machines', name, 'machine', 'boot.log'), 'utf8').includes('exit code 0: powering off'),
       ).length;
     await until('all but the coordinator have powered off', () => poweredOff() >= 4, 60_000);
     expect(poweredOff()).toBe(4);
@@ -274,7 +274,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
         const output = readFileSync(join(folder, 'machines', instanceName, 'machine', 'boot.log'), 'utf8');
         expect(output).toContain('artifacts remain on this machine');
         expect(output).toContain('AWS_ACCESS_KEY_ID');
-        expect(output).toContain('exit 0: power off');
+        expect(output).toContain('exit code 0: powering off');
       }
       // The instances receive the bucket URL but not the secret.
       const filesContaining = (text: string): string => spawnSync('grep', ['-rlF', text, join(folder, 'machines')]).stdout.toString();

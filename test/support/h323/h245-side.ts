@@ -98,7 +98,7 @@ export class H245Side implements H245SessionOwner {
   }
 
   rejections(request: H245Request): (string | null)[] {
-    return this.events.flatMap((event) => (event.kind === 'response' && event.request === request ? [event.refusal] : []));
+    return this.events.flatMap((event) => (event.kind === 'response' && event.request === request ? [event.rejection] : []));
   }
 }
 

@@ -11,12 +11,12 @@ export interface RecordingSeries extends MediaSeries {
 }
 
 const trends = [
-  'lossShare',
-  'sentLossShare',
+  'lossRatio',
+  'sentLossRatio',
   'jitterMs',
   'roundTripMs',
   'mos',
-  'bitrateShare',
+  'bitrateRatio',
   'gapMs',
   'firstPacketMs',
   'sendLatenessMs',

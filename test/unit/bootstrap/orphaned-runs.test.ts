@@ -19,15 +19,15 @@ const NOW = 1_900_000_000_000;
 
 describe('a possibly abandoned run', () => {
   const cases: readonly [string, Partial<RunExpiryInfo>, RunExpiryState][] = [
-    ['recorded locally, at its expiry', { recordedEndMs: NOW }, 'over'],
-    ['recorded locally, before its expiry', { recordedEndMs: NOW + 1 }, 'within'],
-    ['whose launcher is running', { recordedEndMs: NOW + 1, launcher: 'alive' }, 'within'],
+    ['recorded locally, at its expiry', { recordedEndMs: NOW }, 'expired'],
+    ['recorded locally, before its expiry', { recordedEndMs: NOW + 1 }, 'active'],
+    ['whose launcher is running', { recordedEndMs: NOW + 1, launcher: 'alive' }, 'active'],
     ['whose launcher died', { recordedEndMs: NOW + 1, launcher: 'gone' }, 'abandoned'],
-    ['whose launcher is still running after the expiry, possibly due to clock skew', { recordedEndMs: NOW, launcher: 'alive' }, 'within'],
-    ['tagged as long expired while its launcher is running', { taggedEndMs: 0, launcher: 'alive' }, 'within'],
-    ['tagged with an expiry within the clock skew allowance', { taggedEndMs: NOW - CLOCK_SKEW_ALLOWANCE_MS + 1 }, 'within'],
-    ['tagged with an expiry beyond the clock skew allowance', { taggedEndMs: NOW - CLOCK_SKEW_ALLOWANCE_MS }, 'over'],
-    ['without an expiry', {}, 'unmarked'],
+    ['whose launcher is still running after the expiry, possibly due to clock skew', { recordedEndMs: NOW, launcher: 'alive' }, 'active'],
+    ['tagged as long expired while its launcher is running', { taggedEndMs: 0, launcher: 'alive' }, 'active'],
+    ['tagged with an expiry within the clock skew allowance', { taggedEndMs: NOW - CLOCK_SKEW_ALLOWANCE_MS + 1 }, 'active'],
+    ['tagged with an expiry beyond the clock skew allowance', { taggedEndMs: NOW - CLOCK_SKEW_ALLOWANCE_MS }, 'expired'],
+    ['without an expiry', {}, 'no-expiry'],
   ];
   it.each(cases)('%s', (_title, overrides, expectedState) => {
     expect(classifyRun({ recordedEndMs: null, taggedEndMs: null, launcher: 'unknown', ...overrides }, NOW)).toBe(expectedState);

@@ -54,11 +54,11 @@ export class CapabilityExchange {
   }
 
   /** `change` is null if the set was too large. */
-  onSet(sequenceNumber: number, change: PeerCapabilities | null): 'refused' | 'changed' | 'resumed' {
+  onSet(sequenceNumber: number, change: PeerCapabilities | null): 'rejected' | 'changed' | 'resumed' {
     const peer = change && mergeCapabilities(this.peer, change);
     if (peer === null) {
       this.#context.send({ response: { terminalCapabilitySetReject: { sequenceNumber, cause: { descriptorCapacityExceeded: null } } } });
-      return 'refused';
+      return 'rejected';
     }
     this.#context.send({ response: { terminalCapabilitySetAck: { sequenceNumber } } });
     const wasPaused = this.isPaused;

@@ -27,7 +27,7 @@ export class H239Presentation {
   readonly #context: H245Context;
   readonly #sender: OutgoingChannel;
   #isWanted = false;
-  #token: 'none' | 'asked' | 'owned' | 'announced' = 'none';
+  #token: 'none' | 'requested' | 'owned' | 'announced' = 'none';
   #symmetryBreaking = 0;
   #channelId = 0;
 
@@ -49,7 +49,7 @@ export class H239Presentation {
       if (sender.closingNumber === null) this.#context.settle('presentation');
       return;
     }
-    if (peer === null || this.#token === 'asked') return;
+    if (peer === null || this.#token === 'requested') return;
     if (this.#token === 'none')
       return sender.candidates(peer, isMaster).length > 0 ? this.#requestToken() : this.#giveUp('no-common-codec');
     sender.open(peer, isMaster, receivers);
@@ -62,7 +62,7 @@ export class H239Presentation {
   /** Closes the channel and releases the token. If content is still wanted, both are acquired again when possible. */
   release(): void {
     this.#sender.close();
-    if (this.#token === 'none' || this.#token === 'asked') return;
+    if (this.#token === 'none' || this.#token === 'requested') return;
     this.#token = 'none';
     this.#context.send({ command: { genericCommand: buildH239Message('release', this.#identifiers()) } });
   }
@@ -87,7 +87,7 @@ export class H239Presentation {
   }
 
   #onRequest(terminalLabel: number, channelId: number, symmetryBreaking: number): void {
-    const isContested = this.#token === 'asked';
+    const isContested = this.#token === 'requested';
     if (isContested && symmetryBreaking === this.#symmetryBreaking) return this.#requestToken();
     const decision = isContested && symmetryBreaking < this.#symmetryBreaking ? 'reject' : 'acknowledge';
     // The loser of a simultaneous request finds out from the response to its own request.
@@ -110,7 +110,7 @@ export class H239Presentation {
   }
 
   #requestToken(): void {
-    this.#token = 'asked';
+    this.#token = 'requested';
     this.#channelId = this.#sender.nextNumber();
     this.#symmetryBreaking = 1 + Math.floor(this.#context.owner.random() * SYMMETRY_MAX);
     this.#context.send({

@@ -68,7 +68,7 @@ export class H245Context {
     const sinceMs = this.cancelWait(wait);
     const request = REQUEST_BY_WAIT[wait];
     if (sinceMs !== undefined && request !== null)
-      this.emit({ kind: 'response', request, responseMs: this.owner.nowMs() - sinceMs, refusal: rejection });
+      this.emit({ kind: 'response', request, responseMs: this.owner.nowMs() - sinceMs, rejection });
   }
 
   startTimers(): void {

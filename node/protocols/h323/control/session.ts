@@ -51,8 +51,8 @@ class H245SessionImpl implements H245Session {
   readonly #presentation: H239Presentation | null;
   /** 'answering' means that the peer sent the first PDU and `start` has not been called yet. */
   #phase: 'new' | 'answering' | 'started' | 'ended' = 'new';
-  /** 'again' means reopening after a pause. */
-  #openingState: 'not-yet' | 'wanted' | 'reported' | 'again' = 'not-yet';
+  /** 'reopening' applies after a pause. */
+  #openingState: 'not-yet' | 'requested' | 'reported' | 'reopening' = 'not-yet';
   #terminalLabel = NO_LABEL;
   #roundTripNumber = 0;
   #malformedCount = 0;
@@ -96,7 +96,7 @@ class H245SessionImpl implements H245Session {
   }
 
   openChannels(): void {
-    if (this.#openingState === 'not-yet') this.#openingState = 'wanted';
+    if (this.#openingState === 'not-yet') this.#openingState = 'requested';
     this.#context.startTimers();
     this.#advance();
   }
@@ -201,7 +201,7 @@ class H245SessionImpl implements H245Session {
     const isMaster = this.#masterSlave.isMaster === true;
     for (const sender of this.#senders) if (peer && sender.kind !== 'content') sender.open(peer, isMaster, this.#receivers);
     this.#presentation?.advance(peer, isMaster, this.#receivers);
-    if (this.#openingState === 'wanted' || this.#openingState === 'again') this.#evaluateOpening();
+    if (this.#openingState === 'requested' || this.#openingState === 'reopening') this.#evaluateOpening();
     this.#context.flush();
   }
 
@@ -211,7 +211,7 @@ class H245SessionImpl implements H245Session {
     const hasOpenChannel = missing.length < wanted.length;
     // After Fast Connect, H.245 may never start.
     if (missing.some(({ failure }) => failure === null) && !(hasOpenChannel && this.#phase === 'new')) return;
-    const isFirst = this.#openingState === 'wanted';
+    const isFirst = this.#openingState === 'requested';
     this.#openingState = 'reported';
     const rejection = hasOpenChannel ? undefined : missing[0]?.failure?.rejection;
     if (rejection !== undefined) {
@@ -269,12 +269,12 @@ class H245SessionImpl implements H245Session {
   #onCapabilities(sequenceNumber: number, change: PeerCapabilities | null): void {
     const isFirst = this.#context.isExpecting('peer-TCS');
     const outcome = this.#exchange.onSet(sequenceNumber, change);
-    if (outcome === 'refused') return;
+    if (outcome === 'rejected') return;
     const { peer } = this.#exchange;
     for (const sender of this.#senders) sender.onCapabilities(peer, isFirst);
     if (peer === null) this.#presentation?.release();
     if (outcome !== 'resumed') return;
-    if (this.#openingState === 'reported') this.#openingState = 'again';
+    if (this.#openingState === 'reported') this.#openingState = 'reopening';
     // After a pause the peer may be a different endpoint, so both procedures start over.
     this.#exchange.send();
     this.#masterSlave.begin();
@@ -306,7 +306,7 @@ class H245SessionImpl implements H245Session {
 
   /** A peer that opens a channel this way has finished Fast Connect, and may wait for the local channels before it connects. */
   #onOpenRequest(pdu: OpenLogicalChannel): void {
-    if (this.#openingState === 'not-yet') this.#openingState = 'wanted';
+    if (this.#openingState === 'not-yet') this.#openingState = 'requested';
     this.#receivers.onOpen(pdu);
   }
 

@@ -45,8 +45,8 @@ export type H245Event =
   | { readonly kind: 'channels' }
   /** Emitted once, when the outgoing channels are settled and media can flow. `declined` lists the kinds that cannot be sent. */
   | { readonly kind: 'opened'; readonly declined: readonly ChannelKind[] }
-  /** A local request completed. `refusal` is a one-word reason, or null on success. */
-  | { readonly kind: 'response'; readonly request: H245Request; readonly responseMs: number; readonly refusal: string | null }
+  /** A local request completed. `rejection` is a one-word reason, or null on success. */
+  | { readonly kind: 'response'; readonly request: H245Request; readonly responseMs: number; readonly rejection: string | null }
   | { readonly kind: 'input'; readonly digits: string }
   /** The peer requests a keyframe. */
   | { readonly kind: 'fast-update'; readonly of: ChannelKind };

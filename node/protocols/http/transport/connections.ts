@@ -38,14 +38,14 @@ interface AdoptsSocket {
 /** The connections of one endpoint, by origin. They are created on first use, because many endpoints are idle. */
 export interface EndpointConnections {
   /** The endpoint's bandwidth limit, or null if it has none. */
-  readonly line: ReadThrottle | null;
+  readonly throttle: ReadThrottle | null;
   origin: string;
   client: Connection | null;
   others: Map<string, Connection> | null;
 }
 
 export const emptyEndpointConnections = (throttle: ReadThrottle | null): EndpointConnections => ({
-  line: throttle,
+  throttle,
   origin: '',
   client: null,
   others: null,
@@ -72,7 +72,7 @@ export function createHttpConnections(options: HttpConnectionsOptions, sockets: 
     return new Http2Dispatcher({ origin, sockets, nowMs, connectionsMax, fallBack });
   };
   const createClient = (origin: string, throttle: ReadThrottle | null): Connection => {
-    const create = (): Http1Client => new Http1Client({ origin, sockets, nowMs, keepAlive, line: throttle });
+    const create = (): Http1Client => new Http1Client({ origin, sockets, nowMs, keepAlive, throttle });
     const client = throttle === null ? withHttp2(origin, 1, create) : create();
     clients.add(client);
     return client;
@@ -98,7 +98,7 @@ export function createHttpConnections(options: HttpConnectionsOptions, sockets: 
   };
   const { connectionsMax } = options;
   const createPool = (origin: string): Connection =>
-    withHttp2(origin, connectionsMax, () => new Http1Pool({ origin, sockets, nowMs, keepAlive, line: null }, connectionsMax));
+    withHttp2(origin, connectionsMax, () => new Http1Pool({ origin, sockets, nowMs, keepAlive, throttle: null }, connectionsMax));
   return options.connections === 'per-endpoint' ? perEndpoint : sharedConnections(createPool);
 }
 
@@ -110,13 +110,13 @@ function clientOf(
   if (endpoint.origin === origin && endpoint.client !== null) return endpoint.client;
   if (endpoint.client === null) {
     endpoint.origin = origin;
-    endpoint.client = create(origin, endpoint.line);
+    endpoint.client = create(origin, endpoint.throttle);
     return endpoint.client;
   }
   endpoint.others ??= new Map();
   let client = endpoint.others.get(origin);
   if (client === undefined) {
-    client = create(origin, endpoint.line);
+    client = create(origin, endpoint.throttle);
     endpoint.others.set(origin, client);
   }
   return client;

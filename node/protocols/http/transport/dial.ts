@@ -16,7 +16,7 @@ export interface DialInit {
   readonly session: Buffer | undefined;
   readonly timeoutMs: number;
   /** Reads TLS data into the shared buffer. If omitted, the socket emits ordinary 'data' events. */
-  readonly reading?: SocketReader;
+  readonly reader?: SocketReader;
 }
 
 export type DialCallback = (error: (Error & { code?: string }) | null, socket: Socket | null) => void;
@@ -29,7 +29,7 @@ class DialError extends Error {
   }
 }
 
-export function dial({ link: settings, origin, protocols, session, timeoutMs, reading: reader }: DialInit, callback: DialCallback): void {
+export function dial({ link: settings, origin, protocols, session, timeoutMs, reader }: DialInit, callback: DialCallback): void {
   const { hostname, port, protocol } = new URL(origin);
   const isSecure = protocol === 'https:';
   const host = hostname.replace(/^\[|\]$/g, '');

@@ -29,7 +29,7 @@ export interface Http1ClientInit {
   readonly nowMs: () => number;
   /** If false, each request uses a new connection. */
   readonly keepAlive: boolean;
-  readonly line: ReadThrottle | null;
+  readonly throttle: ReadThrottle | null;
   /** Called when the client can take another request. */
   readonly onFree?: (client: Http1Client) => void;
 }
@@ -183,7 +183,7 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer {
     const exchange = this.#exchange;
     const startedMs = this.#init.nowMs();
     const reader = this.#createReader();
-    const target = { origin: this.#init.origin, protocols: ['http/1.1'], session: this.#tlsSession, reading: reader };
+    const target = { origin: this.#init.origin, protocols: ['http/1.1'], session: this.#tlsSession, reader };
     this.#init.sockets.dial(target, (error, socket) => {
       // The request was abandoned in the meantime, and another connection may already be opening.
       if (this.#exchange !== exchange || this.#socket !== null) return void socket?.destroy();
@@ -207,13 +207,13 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer {
 
   /** A throttled link uses smaller reads, so that data does not arrive in bursts. */
   #createReader(): SocketReader {
-    return new SocketReader(this.#init.line === null ? undefined : THROTTLED_READ_BYTES);
+    return new SocketReader(this.#init.throttle === null ? undefined : THROTTLED_READ_BYTES);
   }
 
   #listen(socket: Socket, reader: SocketReader): void {
     reader.listen(socket, (bytes) => {
       if (this.#socket === socket) this.#read(bytes);
-      this.#init.line?.consume(socket, bytes.length);
+      this.#init.throttle?.consume(socket, bytes.length);
     });
   }
 

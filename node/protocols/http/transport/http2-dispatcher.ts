@@ -79,7 +79,7 @@ export class Http2Dispatcher implements RequestDispatcher {
     this.#connecting++;
     const protocols = hasPriorKnowledge ? ['h2'] : this.#requiresHttp1 ? ['http/1.1'] : ['h2', 'http/1.1'];
     const reader = new SocketReader();
-    sockets.dial({ origin, protocols, session: this.#tlsSession, reading: reader }, (error, socket) => {
+    sockets.dial({ origin, protocols, session: this.#tlsSession, reader }, (error, socket) => {
       this.#connecting--;
       if (this.#isDestroyed) return void socket?.destroy();
       if (error !== null || socket === null) {

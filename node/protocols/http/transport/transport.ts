@@ -16,7 +16,7 @@ export interface HttpTransportInit extends HttpConnectionsOptions {
   readonly timeoutMs: number;
   readonly link: ConnectionSettings;
   /** Null if connection metrics are not recorded. */
-  readonly figures: SocketMetrics | null;
+  readonly metrics: SocketMetrics | null;
   readonly trace?: Trace | undefined;
 }
 
@@ -37,9 +37,9 @@ const CONNECT_TIMEOUT_MS_MAX = 60_000;
 const ORIGINS_MAX = 1000;
 
 export function createHttpTransport(init: HttpTransportInit): HttpTransport {
-  const { clock, admitTarget, timeoutMs, link, figures: metrics } = init;
+  const { clock, admitTarget, timeoutMs, link, metrics } = init;
   const sockets = createHttpSockets({
-    figures: metrics,
+    metrics,
     clock,
     connectTimeoutMs: Math.min(CONNECT_TIMEOUT_MS_MAX, timeoutMs),
     link,

@@ -294,7 +294,7 @@ export class EngineStream implements MediaStream {
     if ((packet.type === 'sr' || packet.type === 'rr') && packet.ssrc !== this.demuxStream.ownSsrc) {
       for (const report of packet.reports)
         if (report.ssrc === this.demuxStream.ownSsrc) {
-          this.counts.series.sentLossShare.record(report.fractionLost / 256);
+          this.counts.series.sentLossRatio.record(report.fractionLost / 256);
           roundTripMs = this.rtcp.onReportBlock(report, atMs) ?? roundTripMs;
         }
     }

@@ -137,13 +137,13 @@ export interface MediaSeries {
   /** One sample per expected packet, true if it was lost. */
   readonly lost: Rate;
   /** One value per stream and interval. */
-  readonly lossShare: Trend;
-  readonly sentLossShare: Trend;
+  readonly lossRatio: Trend;
+  readonly sentLossRatio: Trend;
   readonly jitterMs: Trend;
   readonly roundTripMs: Trend;
   readonly mos: Trend;
   /** Received bitrate as a fraction of the expected bitrate. */
-  readonly bitrateShare: Trend;
+  readonly bitrateRatio: Trend;
   /** Gaps between packets that exceed both three packet times and 60 ms. */
   readonly gapMs: Trend;
   readonly firstPacketMs: Trend;

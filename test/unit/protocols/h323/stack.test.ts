@@ -34,7 +34,7 @@ const channelsOf = ({ call }: ObservedCall) =>
     .channels()
     .map(({ kind, direction }) => `${kind} ${direction}`)
     .sort();
-const responseEvent = (request: string, refusal: string | null = null) => expect.objectContaining({ request, refusal });
+const responseEvent = (request: string, rejection: string | null = null) => expect.objectContaining({ request, rejection });
 const hex = (text: string) => Buffer.from(text, 'hex');
 const messageOf = (type: number, h323MessageBody: H323MessageBody) => ({ type, pdu: { h323MessageBody } });
 const facility = (fields: Omit<Facility, 'protocolIdentifier'>) =>
@@ -302,7 +302,7 @@ describe('a peer that behaves differently', () => {
   });
 
   it.each([
-    ['fast', { request: 'round-trip', refusal: 'timeout' }],
+    ['fast', { request: 'round-trip', rejection: 'timeout' }],
     ['slow', { by: 'h245-timeout' }],
   ])('has no H.245 after a %s start', async (words, last) => {
     harness.edit(({ h323MessageBody: body }) => delete (body.connect ?? body.facility)?.h245Address);
@@ -497,11 +497,11 @@ describe('on real sockets', () => {
   const until = (check: () => void) => vi.waitFor(() => harness.clock.advance(0.1).then(check), { interval: 2, timeout: 20_000 });
 
   it.each([
-    { words: 'slow', isRouted: false, bitsPerSecondMax: null, refusal: null },
-    { words: 'fast tunnel', isRouted: true, bitsPerSecondMax: 256_000, refusal: 'no-bandwidth' },
+    { words: 'slow', isRouted: false, bitsPerSecondMax: null, rejection: null },
+    { words: 'fast tunnel', isRouted: true, bitsPerSecondMax: 256_000, rejection: 'no-bandwidth' },
   ])(
     'a $words call requests admission and content bandwidth from its gatekeeper, and releases both',
-    async ({ words, refusal, ...policy }) => {
+    async ({ words, rejection, ...policy }) => {
       const { clock, network } = harness;
       const gatekeeperOptions = {
         clock,
@@ -540,7 +540,7 @@ describe('on real sockets', () => {
       const outgoing = harness.place(caller, null);
       await until(() => expect(channelsOf(outgoing)).toEqual(ALL_CHANNELS));
       outgoing.call.setContent(true);
-      await until(() => expect(outgoing.events).toContainEqual(responseEvent('content', refusal)));
+      await until(() => expect(outgoing.events).toContainEqual(responseEvent('content', rejection)));
       outgoing.call.hangUp();
       await until(() => expect(gatekeeper.gauges()).toMatchObject({ calls: 0, bitsPerSecond: 0 }));
       await until(() => expect(incomingCall().events.at(-1)).toMatchObject({ kind: 'ended', by: 'remote' }));

@@ -119,8 +119,8 @@ describe('the timeline of a live stream', () => {
     expect(timeline.playlist.segments.map(({ number }) => number)).toEqual([12, 13, 14, 15, 16]);
     expect(timeline.edgeS).toBe(28);
     const other = new RenditionTimeline(media(header(14) + segments(14, 2)), 0, null);
-    expect(other.update(media(delta), 4000)).toBe('torn');
-    expect(other.directives('torn', true)).toBe('');
+    expect(other.update(media(delta), 4000)).toBe('delta-gap');
+    expect(other.directives('delta-gap', true)).toBe('');
   });
 
   it('is reloaded after one segment, or half a target duration if nothing changed', () => {

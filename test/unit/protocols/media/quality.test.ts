@@ -59,7 +59,7 @@ it.each([
   const meter = new QualityMeter({
     table: { expected: () => packets, received: () => packets, jitterMs: () => 0 } as unknown as ReceiveTable,
     row: 0,
-    series: { ...createMediaSeries(createStatistics(), 'sip', 'audio'), bitrateShare: { record: (value) => void ratios.push(value) } },
+    series: { ...createMediaSeries(createStatistics(), 'sip', 'audio'), bitrateRatio: { record: (value) => void ratios.push(value) } },
     codec: 'PCMU',
     expectedBitsPerSecond: 80_000,
     expectedPacketsPerSecond: 50,

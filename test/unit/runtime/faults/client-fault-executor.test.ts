@@ -19,7 +19,7 @@ function executeFault(type: string, options: unknown) {
   const calls: string[] = [];
   const executor = createClientFaultExecutor({
     clock,
-    pool: () => ({ injectFault: ({ groups }) => calls.push(`trouble ${groups}`), healFault: () => calls.push('relieve') }),
+    pool: () => ({ injectFault: ({ groups }) => calls.push(`client-fault ${groups}`), healFault: () => calls.push('heal-fault') }),
     scenario: () => scenarioOf({ name: 'streams', type: 'rtp', load: { unit: 'endpoints', arrivals: 'even', segments: [] } }),
   });
   const task = { id: 'a', fault: { type, options, forMs: 5000 } as Fault, atMs: startMs + 2000, seed: 1 } as FaultTask;
@@ -28,15 +28,15 @@ function executeFault(type: string, options: unknown) {
 }
 
 it.each([
-  [1000, ['relieve', 'by hand']],
-  [3000, ['applied 2000', 'relieve', 'healed 3000']],
+  [1000, ['heal-fault', 'by hand']],
+  [3000, ['applied 2000', 'heal-fault', 'healed 3000']],
   [9000, ['applied 2000', 'healed 7000']],
 ])('reports each outcome once when healed after %i ms', async (afterMs, expected) => {
   const { clock, executor, printed: calls } = executeFault('impairment', 'bad-wifi');
   await clock.advance(afterMs);
   executor.heal('a', 'by hand');
   await clock.advance(10_000);
-  expect(calls).toEqual(['trouble streams', ...expected]);
+  expect(calls).toEqual(['client-fault streams', ...expected]);
 });
 
 it.each([

@@ -58,10 +58,10 @@ export class RequestHeaderEncoder {
     ];
     if (bodyBytes !== null || METHODS_WITH_BODY.has(method)) leadingFields.push(['content-length', String(bodyBytes ?? 0)]);
     // Encoded first, because they may change the dynamic table that the other fields refer to.
-    const leadingBlock = this.#encoder.encode(leadingFields, (name) => (name === ':authority' ? 'kept' : 'passing'));
+    const leadingBlock = this.#encoder.encode(leadingFields, (name) => (name === ':authority' ? 'indexed' : 'not-indexed'));
     const { changes } = this.#encoder;
     if (cached.block !== null && cached.changes === changes) return Buffer.concat([leadingBlock, cached.block]);
-    const block = this.#encoder.encode(cached.list, () => 'kept');
+    const block = this.#encoder.encode(cached.list, () => 'indexed');
     // A block that added table entries is not cached, because it encodes shorter next time.
     cached.block = changes === this.#encoder.changes ? block : null;
     cached.changes = changes;

@@ -41,8 +41,8 @@ class DynamicTable {
 const staticIndexes = new Map(staticTable.map(([name, value], at) => [`${name}\u0000${value}`, at + 1]));
 const staticNames = new Map([...staticTable].reverse().map(([name], at) => [name, staticTable.length - at]));
 
-/** Whether a field is added to the dynamic table ('kept'), or sent without indexing because it varies ('passing'). */
-export type IndexingMode = 'kept' | 'passing';
+/** Whether a field is added to the dynamic table ('indexed'), or sent without indexing because it varies ('not-indexed'). */
+export type IndexingMode = 'indexed' | 'not-indexed';
 
 export class HpackEncoder {
   readonly #table = new DynamicTable();
@@ -77,7 +77,7 @@ export class HpackEncoder {
         continue;
       }
       // A field that would fill half of the table is not indexed, because it would evict the others.
-      const addsToTable = indexingMode(name) === 'kept' && sizeOf(field) < TABLE_BYTES_DEFAULT / 2;
+      const addsToTable = indexingMode(name) === 'indexed' && sizeOf(field) < TABLE_BYTES_DEFAULT / 2;
       const nameIndex = staticNames.get(name) ?? 0;
       if (addsToTable) writeInteger(bytes, 0x40, 6, nameIndex);
       else writeInteger(bytes, 0x00, 4, nameIndex);
