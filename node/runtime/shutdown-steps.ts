@@ -8,7 +8,7 @@ export async function runShutdownSteps(log: RuntimeLog, steps: readonly (() => P
     try {
       await step();
     } catch (error) {
-      log.error({ error: error instanceof Error ? error.stack : String(error) }, 'not closed cleanly');
+      log.error({ error: error instanceof Error ? error.stack : String(error) }, 'a shutdown step failed');
     }
   }
 }

@@ -16,7 +16,7 @@ import {
   writeSdp,
 } from '../../node/protocols/media/sdp/sdp.ts';
 import { answerOffer, applyAnswer } from '../../node/protocols/media/sdp/sdp-negotiate.ts';
-import { formatsOf, type LocalMedia, type LocalSession, makeOffer, onHold } from '../../node/protocols/media/sdp/sdp-offer.ts';
+import { formatsOf, type LocalMedia, type LocalSession, makeOffer, withHold } from '../../node/protocols/media/sdp/sdp-offer.ts';
 import { mutated } from '../support/sip/sip-mutations.ts';
 
 const host = fc.constantFrom('127.0.0.1', '192.0.2.255', '2001:db8::1', 'media.example.com', '0.0.0.0');
@@ -142,7 +142,7 @@ it('gives both sides the same result for an offer/answer exchange and a followin
           caller.media[callerLine.localIndex]?.port,
         ]);
       }
-      const hold = answerOffer(read(makeOffer(onHold(callee), answered.answer)), caller, offer);
+      const hold = answerOffer(read(makeOffer(withHold(callee), answered.answer)), caller, offer);
       if (!hold.ok) throw new Error(hold.rejection);
       expect(hold.agreed.map(({ isRejected }) => isRejected)).toEqual(applied.agreed.map(({ isRejected }) => isRejected));
       for (const line of hold.agreed) if (!line.isRejected) expect(['sendrecv', 'sendonly']).not.toContain(line.direction);

@@ -4,7 +4,7 @@
 
 import type { CloudFinding, CloudLaunchRequest } from '../../cloud.ts';
 import type { CallEc2, Ec2Result } from './calls.ts';
-import { NO_NETWORK, SUBNET_HINT } from './errors.ts';
+import { NO_DEFAULT_VPC, SUBNET_HINT } from './errors.ts';
 import { ec2TagsOf, runTagFilters } from './listing.ts';
 import { DEFAULT_NETWORK, type FoundNetwork, findEc2Network } from './network.ts';
 import { renderPolicy } from './permissions.ts';
@@ -98,7 +98,7 @@ async function checkPermissions(call: CallEc2, region: string, foundNetwork: Fou
       remedy: `attach this policy to the user:\n${renderPolicy()}`,
     };
   // Without a VPC, EC2 rejects the dry run early. The network check reports that.
-  const expectedCodes = ['DryRunOperation', ...NO_NETWORK];
+  const expectedCodes = ['DryRunOperation', ...NO_DEFAULT_VPC];
   const unexpectedFailure = actionResults.find(([, result]) => !result.ok && !expectedCodes.includes(result.error.providerCode))?.[1];
   if (unexpectedFailure !== undefined && !unexpectedFailure.ok)
     return { name, isOk: false, detail: unexpectedFailure.error.message, remedy: unexpectedFailure.error.hint ?? 'try again' };

@@ -26,7 +26,7 @@ export const NO_INSTANCE = ['InvalidInstanceID.NotFound'];
 export const NO_GROUP = ['InvalidGroup.NotFound', 'InvalidGroupId.NotFound', 'InvalidSecurityGroupID.NotFound'];
 
 /** The request needs the default VPC, and the region has none. */
-export const NO_NETWORK = ['VPCIdNotSpecified', 'DefaultVpcDoesNotExist', 'MissingInput'];
+export const NO_DEFAULT_VPC = ['VPCIdNotSpecified', 'DefaultVpcDoesNotExist', 'MissingInput'];
 export const SUBNET_HINT = 'set QUILT_AWS_SUBNET=subnet-..., or create a default VPC: aws ec2 create-default-vpc';
 
 export const ec2ErrorRows: readonly ErrorCodeRow[] = [
@@ -132,7 +132,7 @@ export const ec2ErrorRows: readonly ErrorCodeRow[] = [
   {
     codes: ['UnauthorizedOperation', 'AccessDenied', 'AccessDeniedException', 'Client.UnauthorizedOperation'],
     cause: 'permission',
-    hint: 'attach the policy that doctor --cloud aws --permissions prints to the user; it only allows instance roles named quilt-...',
+    hint: 'give the IAM user the policy from quilt-swarm doctor --cloud aws --permissions; that policy only allows instance roles named quilt-...',
   },
   {
     codes: ['AuthFailure.ServiceLinkedRoleCreationNotPermitted'],
@@ -173,7 +173,7 @@ export const ec2ErrorRows: readonly ErrorCodeRow[] = [
     hint: 'the resource is not visible yet, or was deleted: try again',
   },
   {
-    codes: NO_NETWORK,
+    codes: NO_DEFAULT_VPC,
     cause: 'invalid',
     hint: `the region has no default VPC: ${SUBNET_HINT}`,
   },

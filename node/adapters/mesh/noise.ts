@@ -15,7 +15,7 @@ interface Bytes {
   subarray(): Uint8Array;
   getUint16(offset: number): number;
 }
-/** The private members of the package's encrypter and connection. Every handshake fails if the former change. */
+/** The private members of the package's encrypter and connection. Every handshake fails if a new version changes the encrypter's members. */
 interface EncrypterInternals {
   staticKey: KeyPair;
   readonly crypto: { generateKeypair(): KeyPair; dh(localKeyPair: KeyPair, publicKey: Bytes): Uint8Array };

@@ -1,4 +1,4 @@
-// Masks credentials in the output of `run --once`, which CI logs keep. A secret is recognized by its name (results/summary/secrets.ts)
+// Masks credentials in the output of `run --once`, which CI logs keep. A secret is recognized by its name (base/secrets.ts)
 // or by its syntax. Its value is also remembered, so that it is masked where it appears under another name.
 
 import { isSecretName, maskCredentials, secretFieldValues } from '../../base/secrets.ts';

@@ -98,7 +98,10 @@ export function command(): Command {
     .addArgument(new Argument('<action>', 'action to perform').choices(ACTIONS))
     .argument('[name]', 'name of the baseline, e.g. main', baselineName)
     .addArgument(new PathArgument('[run]', 'run to save: a run folder, STORE#RUN or summary.json').default(LATEST_RUN))
-    .option('--force', 'save even if the run was tainted or ended early, or the name belongs to another scenario')
+    .option(
+      '--force',
+      'save even if the run was tainted or ended early, or the name belongs to another scenario; remove even an unreadable baseline',
+    )
     .action(baseline);
   for (const option of [baselinesOption(), ...s3Options()]) cli.addOption(option);
   return cli;

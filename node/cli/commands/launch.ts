@@ -321,7 +321,7 @@ async function launchWithCommittee(launchContext: LaunchContext, program: Progra
   void launchInterrupts.abandoned.then(teardown.giveUp);
   const started = await startCommittee().catch(terminateAndRethrow(teardown));
   if (!started.ok) return abandonLaunch(seed, [...started.problems, ...(await teardown.end(false))]);
-  err('the committee is up; keep this machine online until it has taken over');
+  err('the committee is up; keep this machine online until the committee has taken over');
   await runOnFleet(launchContext, { ...started.value, launchInterrupts, server: null, earlier: record });
 }
 

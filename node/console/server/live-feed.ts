@@ -1,7 +1,7 @@
 // Polls the swarm once per second for its state and new timeline points, and broadcasts them to all open pages. An
 // unreachable swarm is reported immediately and polled again; the last known data stays available, also to pages that
 // connect later. Polling stops while no page is open, except for a remote swarm, whose report would otherwise be missed
-// because its nodes exit half a second after the end. Near the end of a run, the report is polled several times per
+// because its nodes exit at most 1.3 s after the run is sealed. Near the end of a run, the report is polled several times per
 // second.
 
 import type { Result } from '../../base/errors.ts';
@@ -84,7 +84,7 @@ export function createLiveFeed(init: FeedInit): LiveFeed {
   const { source, after } = init;
   const cache = createRunCache();
   const poller = createPoller(init, cache);
-  const { audience: broadcaster } = poller;
+  const { broadcaster } = poller;
   const startedFeed = createStartedFeed(init.started);
   let cancel: () => void = () => {};
   let polling: Promise<void> | null = null;
@@ -157,8 +157,8 @@ interface TimelinePoller {
 }
 
 /** Polls the timeline incrementally, and fetches it in full when older points may have changed. */
-function createTimelinePoller(dependencies: { known: RunCache; events: EventFeed; broadcaster: Broadcaster }): TimelinePoller {
-  const { known: cache, events, broadcaster } = dependencies;
+function createTimelinePoller(dependencies: { cache: RunCache; events: EventFeed; broadcaster: Broadcaster }): TimelinePoller {
+  const { cache, events, broadcaster } = dependencies;
   let respondingNode: string | undefined;
   /** Number of polls since the responding node changed. */
   let polls = Number.POSITIVE_INFINITY;
@@ -238,7 +238,7 @@ function createPoller({ source, waitingMessage, started, wallNowMs }: FeedInit, 
     return message.isForming ? { ...message, message: waitingMessage() } : message;
   };
   const broadcaster = createBroadcaster(cache, events, () => (unreachableReason === null ? null : unreachableMessageOf(unreachableReason)));
-  const timelinePoller = createTimelinePoller({ known: cache, events, broadcaster });
+  const timelinePoller = createTimelinePoller({ cache: cache, events, broadcaster });
 
   const reset = (): void => {
     generation += 1;
@@ -310,7 +310,7 @@ function createPoller({ source, waitingMessage, started, wallNowMs }: FeedInit, 
   };
 
   return {
-    audience: broadcaster,
+    broadcaster: broadcaster,
     restart: reset,
     followNewest: followNewest,
     reportUnreachable: reportUnreachable,

@@ -40,7 +40,7 @@ export function charge({ accounts }: ReplicaState, voter: NodeId, charges: Charg
   for (const [author, bytes] of charges) account.set(author, (account.get(author) ?? 0) + bytes);
 }
 
-function hasRoomFor(state: ReplicaState, voter: NodeId, origin: BatchOrigin): boolean {
+function isWithinOriginLimit(state: ReplicaState, voter: NodeId, origin: BatchOrigin): boolean {
   if (state.logs.has(origin)) return true;
   return [...state.logs.keys()].filter((existingOrigin) => accountOf(state, voterOf(existingOrigin)) === voter).length < VOTER_ORIGINS_MAX;
 }
@@ -51,5 +51,5 @@ export function chargesForCopy(state: ReplicaState, batch: WindowBatch): { reado
   const charges = chargesOf(batch, (node) => accountOf(state, node));
   const limitBytes = COPY_TOLERANCE * state.config.budgetBytes();
   for (const [author, bytes] of charges) if (storedBytes(state, voter, author) + bytes > limitBytes) return null;
-  return hasRoomFor(state, voter, batch.origin) ? { voter, charges } : null;
+  return isWithinOriginLimit(state, voter, batch.origin) ? { voter, charges } : null;
 }

@@ -32,7 +32,7 @@ export interface ExecProcessInit {
   /** File that receives the program's stderr. */
   readonly logPath: string;
   readonly onMessage: (message: FromProgram) => void;
-  /** Called once: with the cause of a protocol violation, or with null if the process exited normally. */
+  /** Called once: with the cause of a protocol violation, crash or failed start, or with null if the process exited after shutDown. */
   readonly onEnd: (cause: string | null, example: string) => void;
 }
 

@@ -7,7 +7,7 @@ import { type CallOwner, CallStreams } from '../../protocols/calls/streams.ts';
 import type { SrtpKey } from '../../protocols/media/engine/engine-types.ts';
 import { parseSdp, type SessionDescription, writeSdp } from '../../protocols/media/sdp/sdp.ts';
 import { answerOffer, applyAnswer, type SdpMediaOutcome } from '../../protocols/media/sdp/sdp-negotiate.ts';
-import { type LocalMedia, type LocalSession, makeOffer, onHold, receives, sends } from '../../protocols/media/sdp/sdp-offer.ts';
+import { type LocalMedia, type LocalSession, makeOffer, receives, sends, withHold } from '../../protocols/media/sdp/sdp-offer.ts';
 
 const KEY_BYTES = 30;
 
@@ -77,7 +77,7 @@ export class SdpMedia {
 
   /** Returns the local session, with every media line on hold while the streams are. */
   #session(): LocalSession {
-    return this.streams.isHeld ? onHold(this.#local) : this.#local;
+    return this.streams.isHeld ? withHold(this.#local) : this.#local;
   }
 
   /** Creates the initial offer or a re-offer. */

@@ -35,6 +35,7 @@ export interface SignalingCapabilities {
   /** Name used in messages, such as `Janus's audiobridge`. */
   readonly title: string;
   readonly sends: readonly RtcMediaKind[];
+  /** Maximum number of publishers that one endpoint can subscribe to. */
   readonly publishersMax: number;
   /** Defaults for `publish` and `subscribe`. */
   readonly defaults: { readonly profile: PublishProfileName; readonly publishers: number };

@@ -108,7 +108,7 @@ export class HttpClient implements ExchangeOwner {
     const exchange = this.#exchange;
     exchange.isLeaving = true;
     exchange.deadlineMs = Math.min(exchange.deadlineMs, atMs);
-    if (atMs <= this.#init.transport.clock.nowMs()) exchange.cut('interrupted');
+    if (atMs <= this.#init.transport.clock.nowMs()) exchange.abandon('interrupted');
   }
 
   /** Progress of the request in flight. */
@@ -118,7 +118,7 @@ export class HttpClient implements ExchangeOwner {
 
   /** Aborts the request in flight, which ends as interrupted. */
   abort(): void {
-    this.#exchange.cut('interrupted');
+    this.#exchange.abandon('interrupted');
   }
 
   /** Releases the body of the last response. */
@@ -128,7 +128,7 @@ export class HttpClient implements ExchangeOwner {
 
   /** Injects the fault `cut`: the request in flight fails, and the next one needs a new connection unless connections are shared. */
   cut(): void {
-    this.#exchange.sever();
+    this.#exchange.injectCut();
     this.release();
   }
 

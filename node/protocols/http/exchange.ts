@@ -171,7 +171,7 @@ export class HttpExchange implements HttpResponse {
   }
 
   /** Ends the exchange from the client side. It cannot be reused, so the endpoint creates a new one. */
-  cut(ended: 'timeout' | 'interrupted'): void {
+  abandon(ended: 'timeout' | 'interrupted'): void {
     if (!this.#isOpen) return;
     this.isAbandoned = true;
     const transfer = this.#transfer;
@@ -180,7 +180,7 @@ export class HttpExchange implements HttpResponse {
   }
 
   /** Injects the fault `cut`: the exchange fails as if its connection had broken. */
-  sever(): void {
+  injectCut(): void {
     if (this.#isOpen) this.#abort('QUILT_CUT', CONNECTION_CUT.example);
   }
 

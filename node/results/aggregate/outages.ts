@@ -137,7 +137,7 @@ function findOutages(outcomes: readonly PointOutcomes[], { pointMs, lengthMs, t0
   const levelMax = Math.max(...outcomes.map(({ key }) => levelAt(key)));
   const outages: Outage[] = [];
   let open: OpenPeriod = { fromMs: 0, durationMs: 0, levelMs: 0, failures: 0, isOverloaded: false };
-  /** `longestMs` is the latency of the first responses after the period. A period without requests made no request wait. */
+  /** `longestMs` is the latency of the first responses after the period. A period without failures is a hang only if a response waited for all of it. */
   const close = (toMs: number | null, longestMs: number): void => {
     const { fromMs, durationMs, levelMs, failures } = open;
     const isHang = isSteady && !open.isOverloaded && failures === 0 && longestMs >= durationMs;

@@ -11,7 +11,7 @@ export interface SearchConfig {
   readonly isWhole: boolean;
   /** The search ends when the remaining gap is this fraction of the load that held. */
   readonly precision: number;
-  /** `holdS` is the length of the evaluated interval. `timeoutS` is the maximum time to wait for a usable interval at one load. */
+  /** `holdS` is the length of the evaluated interval. `patienceS` is the maximum time to wait for a usable interval at one load. */
   readonly holdS: number;
   readonly patienceS: number;
 }

@@ -126,10 +126,10 @@ export function checkGroup(
   const path = ['groups', name];
   const meetings = meetingsOf(raw, path, context, findings);
   const data = dataOf(raw, path, context, findings);
-  const bySize = raw.perMeeting === undefined ? null : raw.perMeeting * Math.max(1, context.meetingCount ?? 1);
+  const endpointsFromMeetings = raw.perMeeting === undefined ? null : raw.perMeeting * Math.max(1, context.meetingCount ?? 1);
   const stay = raw.stay ?? null;
   const pause = raw.pause ?? null;
-  const load = checkLoad(raw.load, { bySize, stay, pause, path }, context.deadlineMs, findings);
+  const load = checkLoad(raw.load, { endpointsFromMeetings, stay, pause, path }, context.deadlineMs, findings);
   const gracefulStopMs = raw.gracefulStop ?? context.gracefulStopMs;
   if (behavior !== null) checkImpairment(raw, path, context, findings);
   if (load === null || behavior === null || findings.length > findingCount) return null;

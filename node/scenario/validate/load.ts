@@ -18,7 +18,7 @@ export const GROUP_SESSIONS_MAX = 5_000_000;
 
 export interface LoadCheckContext {
   /** perMeeting * meetings.count, or null if the group is not sized by meetings. */
-  readonly bySize: number | null;
+  readonly endpointsFromMeetings: number | null;
   readonly stay: DurationDistribution | null;
   readonly pause: DurationDistribution | null;
   readonly path: readonly PropertyKey[];
@@ -66,7 +66,7 @@ export function checkLoad(
 }
 
 function sizeOf(raw: RawLoad, context: LoadCheckContext, reportError: ReportLoadError): number | null {
-  const sizeKeyCount = [raw.endpoints !== undefined, raw.rate !== undefined, context.bySize !== null].filter(Boolean).length;
+  const sizeKeyCount = [raw.endpoints !== undefined, raw.rate !== undefined, context.endpointsFromMeetings !== null].filter(Boolean).length;
   if (sizeKeyCount === 0) {
     reportError(
       ['load'],
@@ -83,7 +83,7 @@ function sizeOf(raw: RawLoad, context: LoadCheckContext, reportError: ReportLoad
     );
     return null;
   }
-  const size = raw.endpoints ?? raw.rate ?? context.bySize ?? 0;
+  const size = raw.endpoints ?? raw.rate ?? context.endpointsFromMeetings ?? 0;
   if (size === 0)
     reportError(['load', raw.rate === undefined ? 'endpoints' : 'rate'], 'is 0, so no endpoint would start', 'remove the group instead');
   return size === 0 ? null : size;

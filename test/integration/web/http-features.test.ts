@@ -177,7 +177,7 @@ it('authenticates with Basic, Bearer and Digest', async () => {
       auth: { bearer: '${captured.token}' },
       before: [{ url: '/login', auth: { basic: { user: 'ann', password: 'pa:ss' } }, captures: { token: '$.token' } }],
       requests: [
-        { url: '/api', checks: [{ json: '$.got', equals: 'Bearer t1' }] },
+        { url: '/api', checks: [{ json: '$.received', equals: 'Bearer t1' }] },
         { url: '/digest?a=b', repeat: 2, auth: { digest: { user: 'ann', password: 'pass' } } },
         { url: '/digest', method: 'POST', json: {}, auth: { digest: { user: 'ann', password: 'pass' } } },
       ],

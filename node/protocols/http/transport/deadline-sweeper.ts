@@ -27,8 +27,8 @@ export function createDeadlineSweeper(clock: Clock): DeadlineSweeper {
   const sweep = (): void => {
     const nowMs = clock.nowMs();
     for (const exchange of inFlight) {
-      if (exchange.deadlineMs <= nowMs) exchange.cut(exchange.isLeaving ? 'interrupted' : 'timeout');
-      else if (exchange.status === 0 && exchange.firstByteDeadlineMs <= nowMs) exchange.cut('timeout');
+      if (exchange.deadlineMs <= nowMs) exchange.abandon(exchange.isLeaving ? 'interrupted' : 'timeout');
+      else if (exchange.status === 0 && exchange.firstByteDeadlineMs <= nowMs) exchange.abandon('timeout');
     }
     idlePeriods = inFlight.size === 0 ? idlePeriods + 1 : 0;
     if (idlePeriods > IDLE_PERIODS_MAX) stop();

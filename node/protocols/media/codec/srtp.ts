@@ -136,7 +136,7 @@ class Flow {
   }
 }
 
-/** Protects the packet at bytes[start, start + length) in place and returns its new length. The buffer must have room for it. */
+/** Each method protects the packet at bytes[start, start + length) in place and returns its new length. The buffer must have room for it. */
 export class SrtpSender {
   readonly #layout: (typeof SRTP_SUITES)[SrtpSuite];
   readonly #rtp: Flow;
@@ -185,7 +185,7 @@ export class SrtpSender {
   }
 }
 
-/** Unprotects the packet at bytes[start, start + length) in place. Returns its plaintext length, or an error such as SRTP_MALFORMED. */
+/** Each method unprotects the packet at bytes[start, start + length) in place, and returns its plaintext length, or an error such as SRTP_MALFORMED. */
 export class SrtpReceiver {
   readonly #layout: (typeof SRTP_SUITES)[SrtpSuite];
   readonly #rtp: Flow;

@@ -1,6 +1,6 @@
 // A timing wheel for thousands of recurring timers, with constant-time insert, remove and fire. Entries are small
 // integers, and slots are doubly linked lists in typed arrays. Time is passed in and must not go backward. An entry
-// fires at the first advance at or after its time, and entries in one slot fire in no particular order.
+// fires at the first advance at or after its time, rounded up to a slot (0.25 ms), and entries in one slot fire in no particular order.
 
 /** Half a slot is added to the mean lateness. Timers have 1 ms resolution, so finer slots would gain nothing. */
 const SLOTS_PER_MS = 4;

@@ -50,9 +50,9 @@ export function directionFrom(isSending: boolean, isReceiving: boolean): Directi
 
 /**
  * Returns the session with every line on hold: this side stops receiving but keeps sending, as with music on hold. The
- * re-offer is `makeOffer(onHold(local), ours)`.
+ * re-offer is `makeOffer(withHold(local), previous)`.
  */
-export function onHold(local: LocalSession): LocalSession {
+export function withHold(local: LocalSession): LocalSession {
   return { ...local, media: local.media.map((media) => ({ ...media, direction: directionFrom(sends(media.direction), false) })) };
 }
 
@@ -60,7 +60,7 @@ export function onHold(local: LocalSession): LocalSession {
  * Builds an offer for all of `local.media`. For a re-offer, `previous` is the last description that this side sent
  * (offer or answer). The re-offer has exactly its lines, formats and keys (RFC 3264, 8), and rejected lines stay
  * rejected. Address, port and direction come from `local`, and the version increases if anything changes. Hold is
- * `makeOffer(onHold(local), previous)`, and resume is `makeOffer(local, previous)`.
+ * `makeOffer(withHold(local), previous)`, and resume is `makeOffer(local, previous)`.
  */
 export function makeOffer(local: LocalSession, previous?: SessionDescription): SessionDescription {
   const { host, media: wanted } = local;

@@ -11,7 +11,7 @@ import {
   applyAnswer,
   type SdpMediaOutcome,
 } from '../../../../../node/protocols/media/sdp/sdp-negotiate.ts';
-import { type LocalMedia, type LocalSession, makeOffer, onHold } from '../../../../../node/protocols/media/sdp/sdp-offer.ts';
+import { type LocalMedia, type LocalSession, makeOffer, withHold } from '../../../../../node/protocols/media/sdp/sdp-offer.ts';
 
 const CODECS = {
   PCMU: { payloadType: 0, name: 'PCMU', clockRateHz: 8000 },
@@ -213,13 +213,13 @@ describe('re-offers', () => {
 
   it('hold and resume with the same formats, keys and addresses, and increment the version only on changes', () => {
     const { offer } = exchange(caller, callee);
-    const hold = makeOffer(onHold(caller), offer);
+    const hold = makeOffer(withHold(caller), offer);
     expect(hold).toEqual({
       ...offer,
       sessionVersion: '2',
       media: offer.media.map((media) => ({ ...media, direction: 'sendonly' })),
     });
-    expect(makeOffer(onHold(caller), hold)).toEqual(hold);
+    expect(makeOffer(withHold(caller), hold)).toEqual(hold);
     expect(makeOffer(caller, hold)).toEqual({ ...offer, sessionVersion: '3' });
   });
 
@@ -229,12 +229,12 @@ describe('re-offers', () => {
     ['sendonly', 'sendonly'],
     ['inactive', 'inactive'],
   ] as const)('hold %s as %s', (direction, expected) => {
-    expect(onHold(local(audio({ direction }))).media[0]?.direction).toBe(expected);
+    expect(withHold(local(audio({ direction }))).media[0]?.direction).toBe(expected);
   });
 
   it('from the answerer keep the agreed payload types and the rejected lines', () => {
     const { answer } = exchange(caller, callee);
-    const hold = makeOffer(onHold(callee), answer);
+    const hold = makeOffer(withHold(callee), answer);
     expect(hold.media.map(({ port, formats, direction }) => [port, formats, direction])).toEqual([
       [5000, '0 101', 'sendonly'],
       [0, '96', 'inactive'],
@@ -256,7 +256,7 @@ describe('re-offers', () => {
 
   it('increment 64-bit versions', () => {
     const offer = { ...makeOffer(caller), sessionVersion: '9007199254740993' };
-    expect(makeOffer(onHold(caller), offer).sessionVersion).toBe('9007199254740994');
+    expect(makeOffer(withHold(caller), offer).sessionVersion).toBe('9007199254740994');
   });
 });
 
