@@ -32,7 +32,7 @@ const STAGES = {
   started: () => true,
   ordered: (machine?: LabMachine) => machine !== undefined,
   booted: (machine?: LabMachine) => machine?.has(BOOT_LOG) === true,
-  fetched: (machine?: LabMachine) => machine?.read(BOOT_LOG).includes('bundle fetched') === true,
+  fetched: (machine?: LabMachine) => machine?.read(BOOT_LOG).includes('bundle downloaded') === true,
   connected: (machine?: LabMachine) => machine?.read(BOOT_LOG).includes('connected to swarm') === true,
 } as const;
 type Stage = keyof typeof STAGES;

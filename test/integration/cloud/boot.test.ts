@@ -162,7 +162,7 @@ groups:
     // On GCE the instance stays on, because the provider does not delete stopped instances.
     await until(
       'the instance waits for the provider to delete it',
-      () => gce?.read(BOOT_LOG).includes('the vendor deletes this machine') === true,
+      () => gce?.read(BOOT_LOG).includes('the provider deletes this instance') === true,
       TIMEOUT_MS,
     );
     expect(gce?.isOn()).toBe(true);
