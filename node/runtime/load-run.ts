@@ -52,6 +52,8 @@ export interface LoadRunInit {
   readonly from: () => readonly NodeId[];
   readonly clock: RuntimeClock;
   readonly blobs: BlobStore;
+  /** The coordinator may be the only node with the bundle, so fetching must outlast a stall of this length. */
+  readonly coordinatorTimeoutMs: number;
   /** Bundles are unpacked below it. */
   readonly folder: string;
   readonly readScenario: ReadScenario;
@@ -59,26 +61,30 @@ export interface LoadRunInit {
   readonly extrasFolder?: string | undefined;
 }
 
-/** A node that just joined may not yet be connected to a peer with the bundle. It fails after this many attempts, one per second. */
-const ATTEMPTS_MAX = 8;
+/** A node that just joined may not yet be connected to a peer with the bundle. It keeps trying for this long. */
+const DISCOVERY_MS = 8_000;
 const ATTEMPT_MS = 1_000;
 /** For this long, attempts in which a peer had the bundle but was busy do not count as failures. */
 const BUSY_MS_MAX = 600_000;
 /** A voter is connected to every node and must not query them all. */
 const SOURCE_PEERS_MAX = 24;
 
+/** Returns how long a node tries to fetch the bundle before it gives up. */
+export const bundleRetryMs = (coordinatorTimeoutMs: number): number => DISCOVERY_MS + coordinatorTimeoutMs;
+
 export async function fetchBundle({
   manifest,
   from,
   blobs,
   clock,
-}: Pick<LoadRunInit, 'manifest' | 'from' | 'blobs' | 'clock'>): Promise<Result<Uint8Array>> {
+  coordinatorTimeoutMs,
+}: Pick<LoadRunInit, 'manifest' | 'from' | 'blobs' | 'clock' | 'coordinatorTimeoutMs'>): Promise<Result<Uint8Array>> {
   const busyDeadlineMs = clock.nowMs() + BUSY_MS_MAX;
   for (let failures = 0; ; ) {
     const bytes = await blobs.fetch(manifest.bundleHash, [...new Set(from())].slice(0, SOURCE_PEERS_MAX));
     if (bytes.ok) return bytes;
     const isBusy = bytes.problems.some(({ code }) => code === 'QUILT_BLOB_BUSY') && clock.nowMs() < busyDeadlineMs;
-    if (!isBusy && ++failures >= ATTEMPTS_MAX) return bytes;
+    if (!isBusy && ++failures * ATTEMPT_MS >= bundleRetryMs(coordinatorTimeoutMs)) return bytes;
     await wait(clock, ATTEMPT_MS);
   }
 }

@@ -285,6 +285,7 @@ class RunningNode {
       from: () => [...from, ...mesh.peers()],
       clock,
       blobs: this.#blobs,
+      coordinatorTimeoutMs: this.#state.config.timing.coordinatorTimeoutMs,
       folder: `${dataFolder}/bundles`,
       readScenario,
       extrasFolder: this.#init.extrasFolder,

@@ -6,14 +6,14 @@ import type { ExitName } from '../../node/base/errors.ts';
 import type { Effects, NodeEvent, StartEffect } from '../../node/core/events.ts';
 import { EXIT_OF_REASON } from '../../node/core/lifecycle.ts';
 import type { MeetingFacts } from '../../node/plan/plan-types.ts';
+import { bundleRetryMs } from '../../node/runtime/load-run.ts';
 import { countName } from './counts.ts';
 import { updateDeliveryView } from './delivery.ts';
 import { connect, dropLinks, isBlocked, publishGossip, sendMessage, topologyChanged } from './network/network.ts';
 import { grantLoad, killWorkers, startLoad, stopLoad } from './workers.ts';
 import { isUp, type SimNode, type SimWorld } from './world.ts';
 
-/** Number of times that the runtime requests the bundle before it gives up. */
-const BUNDLE_ATTEMPTS = 16;
+const BUNDLE_ATTEMPT_MS = 500;
 
 export function makeDurable(node: SimNode, effects: Effects): void {
   for (const entry of effects.persist) node.disk.own.push(entry);
@@ -74,7 +74,7 @@ function performStart(world: SimWorld, node: SimNode, start: StartEffect): void 
   const { failureRates } = world.spec;
   switch (start.what) {
     case 'load-plan':
-      loadPlan(world, node, start, node.incarnation, BUNDLE_ATTEMPTS);
+      loadPlan(world, node, start, node.incarnation, bundleRetryMs(world.spec.timing.coordinatorTimeoutMs) / BUNDLE_ATTEMPT_MS);
       return;
     case 'prepare': {
       const problem = random.bernoulli(failureRates.prepareFails) ? 'no such program' : null;
@@ -147,8 +147,8 @@ function loadPlan(
     respond(world, node, random.between(5, 300), event);
     return;
   }
-  if (attemptsLeft === 0) return respond(world, node, 0, { type: 'plan-failed', nowMs: 0, message: 'no peer has the bundle' });
-  world.eventQueue.after(500, () => loadPlan(world, node, start, incarnation, attemptsLeft - 1));
+  if (attemptsLeft <= 0) return respond(world, node, 0, { type: 'plan-failed', nowMs: 0, message: 'no peer has the bundle' });
+  world.eventQueue.after(BUNDLE_ATTEMPT_MS, () => loadPlan(world, node, start, incarnation, attemptsLeft - 1));
 }
 
 /** Returns the meetings in one or two batches, as a slow target would. */

@@ -140,10 +140,30 @@ describe('blobs', () => {
     let fetched = 0;
     for (const [node, blobs] of nodes) {
       const from = (): string[] => ['0', ...[1, 7, 31, 59].map((step) => String((Number(node) * 3 + step) % 100))];
-      void fetchBundle({ manifest, from, blobs, clock }).then(({ ok }) => (fetched += Number(ok)));
+      void fetchBundle({ manifest, from, blobs, clock, coordinatorTimeoutMs: 0 }).then(({ ok }) => (fetched += Number(ok)));
     }
     for (let step = 0; step < 100; step++) await clock.advance(100);
     expect(fetched).toBe(100);
     expect(seedUploads).toBeLessThanOrEqual(20);
+  });
+
+  it.each([
+    [10_000, true],
+    [20_000, false],
+  ])('are awaited for the coordinator timeout: after an outage of %i ms, fetched is %s', async (outageMs, isFetched) => {
+    const clock = createManualRuntimeClock();
+    const unreachable = async () => fail({ code: 'QUILT_NO_STREAM', message: 'the peer is unreachable' });
+    const seed = createBlobStore(join(folder, `outage-seed-${outageMs}`), unreachable, clock.nowMs);
+    const blobs = createBlobStore(
+      join(folder, `outage-node-${outageMs}`),
+      peerWith((requested) => seed.serve('node', requested)),
+      clock.nowMs,
+    );
+    const manifest = { bundleHash: seed.put(new Uint8Array(10)) } as Manifest;
+    const backMs = clock.nowMs() + outageMs;
+    const from = (): string[] => (clock.nowMs() < backMs ? [] : ['seed']);
+    const fetching = fetchBundle({ manifest, from, blobs, clock, coordinatorTimeoutMs: 10_000 });
+    for (let second = 0; second < 25; second++) await clock.advance(1000);
+    expect((await fetching).ok).toBe(isFetched);
   });
 });

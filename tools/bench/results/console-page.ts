@@ -118,14 +118,15 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const pageFolder = mkdtempSync(join(tmpdir(), 'quilt-bench-page-'));
   const profile = mkdtempSync(join(tmpdir(), 'quilt-bench-browser-'));
   await buildPage(pageFolder);
-  const demo = await startDemo(pageFolder);
   const options = {
-    executablePath: findExecutable('chromium') ?? 'chromium',
+    executablePath: findExecutable('chromium') ?? findExecutable('chromium-headless-shell') ?? 'chromium',
     args: ['--no-sandbox', '--disable-dev-shm-usage'],
     viewport: VIEW,
   };
   const context = await chromium.launchPersistentContext(profile, options);
+  let demo: Awaited<ReturnType<typeof startDemo>> | undefined;
   try {
+    demo = await startDemo(pageFolder);
     const empty = await context.newPage();
     const { perS: baseline } = await framesWhile(empty, () => drag(empty, seconds));
     await empty.close();
@@ -144,7 +145,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     return { figure: perS, unit: 'frames/s', baseline, reach: TARGET_FPS, better: 'higher' };
   } finally {
     await context.close();
-    demo.close();
+    demo?.close();
     rmSync(pageFolder, { recursive: true, force: true });
     rmSync(profile, { recursive: true, force: true });
   }
