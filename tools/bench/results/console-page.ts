@@ -12,7 +12,7 @@ import { gzipSync } from 'node:zlib';
 import { chromium, type Page } from 'playwright-core';
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { out } from '../../../node/adapters/terminal.ts';
-import { findExecutable } from '../../../node/app/doctor/checks.ts';
+import { chromiumProgram, findExecutable } from '../../../node/app/doctor/checks.ts';
 import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
 import { buildPage } from '../../build-page.ts';
 
@@ -119,7 +119,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const profile = mkdtempSync(join(tmpdir(), 'quilt-bench-browser-'));
   await buildPage(pageFolder);
   const options = {
-    executablePath: findExecutable('chromium') ?? findExecutable('chromium-headless-shell') ?? 'chromium',
+    executablePath: findExecutable(chromiumProgram()) ?? 'chromium',
     args: ['--no-sandbox', '--disable-dev-shm-usage'],
     viewport: VIEW,
   };
