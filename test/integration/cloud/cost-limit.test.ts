@@ -37,7 +37,7 @@ describe('cost', () => {
   });
 
   it('stops the run before the cost limit is exceeded', { timeout: SWARM_TIMEOUT_MS }, async () => {
-    const file = harness.scenario('dear', { holdS: 80 });
+    const file = harness.scenario('expensive', { holdS: 80 });
     const data = join(harness.folder, 'seed');
     const seed = harness.start('seed', '--scenario', file, '--max-cost', '60', '--data', data, '--json');
     await until('a ticket is printed', () => seed.out().includes('\n'), SWARM_TIMEOUT_MS);
