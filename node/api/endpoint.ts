@@ -119,6 +119,8 @@ export interface GroupContext<Options> {
   readonly admitTarget: TargetAllowlist;
   /** Reports problems of the generator itself (P8), which are recorded in the current window. */
   readonly health: GeneratorHealthReporter;
+  /** The same on all nodes of a run. Undefined outside a swarm, as in `run --once`. */
+  readonly runId?: string | undefined;
   /** Folder for files of this run (logs of external programs). */
   readonly workFolder: string;
   /** Folder that relative paths in the scenario are relative to. */

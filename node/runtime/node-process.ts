@@ -335,6 +335,7 @@ class RunningNode {
         scenarioFolder: folder,
         variables: bundle.variables,
         targets: manifest.targets,
+        runId: manifest.runId,
         workFolder: `${dataFolder}/work`,
         connections: Math.ceil(connections / Math.max(1, config.expectNodes * workerCount)),
         types: scenario.groups.map(({ type }) => type),

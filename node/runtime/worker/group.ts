@@ -59,6 +59,7 @@ export interface GroupInit {
   readonly health: GeneratorHealthReporter;
   readonly workerLevels: LevelCounts;
   readonly admitTarget: TargetAllowlist;
+  readonly runId?: string | undefined;
   readonly workFolder: string;
   readonly scenarioFolder: string;
   /** Called for every error that is attributed to the generator. */
@@ -120,6 +121,7 @@ async function preparePart(init: GroupInit, part: ImpairmentMixPart | null): Pro
     wallNowMs: init.wallNowMs,
     admitTarget,
     health,
+    runId: init.runId,
     workFolder,
     scenarioFolder,
   });

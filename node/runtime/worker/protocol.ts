@@ -27,6 +27,7 @@ export type ToWorker =
       readonly scenarioFolder: string;
       readonly variables: Readonly<Record<string, string>>;
       readonly targets: readonly string[];
+      readonly runId?: string;
       readonly workFolder: string;
       readonly workerIndex: number;
       /** About how many connections this worker will hold at the peak. */

@@ -35,7 +35,7 @@ export async function setUpWorker(
   message: Extract<ToWorker, { type: 'setup' }>,
   dependencies: WorkerSetupDependencies,
 ): Promise<Result<WorkerSetup>> {
-  const { scenarioText, scenarioFile, scenarioFolder, variables, targets, workFolder } = message;
+  const { scenarioText, scenarioFile, scenarioFolder, variables, targets, runId, workFolder } = message;
   const files = createBundleFiles(scenarioFolder);
   const parsed = parseScenario(scenarioText, scenarioFile, { variables, endpointTypes: [...dependencies.types.values()], files });
   if (!parsed.ok) return parsed;
@@ -58,6 +58,7 @@ export async function setUpWorker(
           health,
           workerLevels,
           admitTarget,
+          runId,
           workFolder,
           scenarioFolder,
           onGeneratorError,
