@@ -10,6 +10,7 @@ import type { Problem, Result } from '../base/errors.ts';
 import type { Rng } from '../base/rng.ts';
 import type { Trace } from '../base/trace.ts';
 import type { HeldConnections } from '../plan/scenario-types.ts';
+import type { Expectation, ExpectationOptions } from '../stats/delivery-account.ts';
 import type { ScoredMedia } from '../stats/session-rows.ts';
 import type { MetricDeclaration, Recorder, Series, Tags } from '../stats/stats-types.ts';
 import type { ImpairedLink } from './impaired-link.ts';
@@ -219,6 +220,12 @@ export interface EndpointContext {
   readonly joined: () => void;
   /** Reports that the target disconnected the endpoint early. It then counts as having failed to join. */
   readonly disconnected: () => void;
+  /**
+   * Declares that the endpoint expects something from the target from now on, such as responses or incoming audio. All
+   * time that it does not report as delivered counts against the run. `stream` becomes a tag, so it must be one of a few
+   * fixed names.
+   */
+  expect(stream: string, options?: ExpectationOptions): Expectation;
   /** For types that hold a call or session. The drops, failed attempts and recoveries during a fault are counted from these events. */
   session?(event: SessionEvent): void;
   /** For types with media: reports the MOS or video score of the stream interval that just ended. Meetings are ranked by these scores. */

@@ -8,6 +8,7 @@ import { createRng } from '../../node/base/rng.ts';
 import { createAdmission } from '../../node/runtime/worker/target-allowlist.ts';
 import { createTimers } from '../../node/runtime/worker/timers.ts';
 import type { ErrorCount, MetricKind, Recorder, Tags } from '../../node/stats/stats-types.ts';
+import { createSessionAccount } from '../support/session-account.ts';
 import { scenarioFolder } from './endpoint-samples.ts';
 
 export interface EndpointHarness {
@@ -113,6 +114,7 @@ export async function createEndpointHarness(
         return controller.signal.aborted ? controller.signal.reason : null;
       },
       tags: { group },
+      expect: createSessionAccount(clock.nowMs).expect,
       fail(cause, example, fields = {}) {
         failures.push(`${cause}: ${example}`);
         errors.push({ cause, example, fields });

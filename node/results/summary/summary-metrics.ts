@@ -12,13 +12,15 @@ import { isHostSeries } from '../aggregate/host-tracks.ts';
 import type { CategorySummary, MetricSummary, MetricValues } from '../schemas/summary-types.ts';
 
 const ENDPOINT_METRICS: readonly string[] = [METRIC.joinDuration, METRIC.startLateness, METRIC.swarmTimeError];
-/** These metrics are shown under load, errors, integrity or spending instead. */
+/** These metrics are shown under load, delivery, errors, integrity or spending instead. */
 export const UNCATEGORIZED_METRICS: readonly string[] = [
   METRIC.active,
   METRIC.planned,
   METRIC.started,
   METRIC.finished,
   METRIC.failed,
+  METRIC.delivered,
+  METRIC.streams,
   METRIC.errors,
   METRIC.seriesOverflow,
   METRIC.errorOverflow,

@@ -41,6 +41,7 @@ export function createDeltaReporter({ timers, statistics, health, send, groups, 
   const deliver = (nowMs: number, workerHealth: WorkerHealth): void => {
     const parts = groups().flatMap((group) => group.parts);
     for (const { factory } of parts) factory.flush?.();
+    for (const { account } of parts) account.flush();
     const { series, errors } = statistics.snapshot();
     for (const { factory } of parts) series.push(...(factory.takeSeries?.() ?? []));
     for (const { sessions } of groups()) series.push(...sessions.takeMeetings());

@@ -9,6 +9,7 @@ import type { TimerEntry } from '../../base/clock.ts';
 import { hashInts, keyedRng, type Rng } from '../../base/rng.ts';
 import type { Impairment } from '../../plan/impairment.ts';
 import type { PlannedSession } from '../../plan/plan-types.ts';
+import type { Expectation, ExpectationOptions, ExpectationOwner, OpenExpectation } from '../../stats/delivery-account.ts';
 import type { ScoredMedia } from '../../stats/session-rows.ts';
 import type { GroupPart, WorkerGroup } from './group.ts';
 import type { SessionState } from './session-counters.ts';
@@ -43,14 +44,18 @@ export type OnSessionEnd = (planned: PlannedSession) => void;
 /** Time beyond its grace period after which an endpoint is abandoned. Below Timing.stopMs, by which an owner must have stopped all load. */
 const OVERSTAY_MS = 600;
 
+/** The stream that every type with `session` events expects. */
+const CONNECTION_STREAM = 'connection';
+
 /**
  * A worker holds tens of thousands of these, so a session allocates only what its endpoint uses. Values, the random
  * generator and the signal are created lazily, and callbacks are created on each access instead of being stored.
  */
-class EndpointSession implements RunningSession, EndpointContext {
+class EndpointSession implements RunningSession, EndpointContext, ExpectationOwner {
   readonly planned: PlannedSession;
   readonly dueMs: number;
   leaving: LeaveReason | null = null;
+  leftAtMs = Number.POSITIVE_INFINITY;
   readonly #scope: SessionScope;
   readonly #onEnd: OnSessionEnd;
   #endpoint: Endpoint | null = null;
@@ -62,6 +67,8 @@ class EndpointSession implements RunningSession, EndpointContext {
   #leaveTimer: TimerEntry;
   #graceMs: number;
   #session: SessionState = 'none';
+  #expectations: OpenExpectation | null = null;
+  #connection: Expectation | null = null;
   #isJoined = false;
   #hasFailed = false;
   #hasEnded = false;
@@ -97,6 +104,14 @@ class EndpointSession implements RunningSession, EndpointContext {
       this.reimpair();
     }
     return this.#link;
+  }
+  get impairment(): ExpectationOwner['impairment'] {
+    if (this.#link === null) return 'none';
+    const directions = this.#impairments.flatMap(({ up, down }) => [up, down]).filter((conditions) => conditions !== null);
+    return directions.length === 0 ? 'none' : directions.some(({ loss }) => loss === 1) ? 'offline' : 'degraded';
+  }
+  get #impairments(): Impairment[] {
+    return [this.#part.impairment, ...this.#scope.impairmentsOf(this.planned)];
   }
   get #part(): GroupPart {
     return this.#scope.group.partOf(this.endpointIndex);
@@ -150,9 +165,23 @@ class EndpointSession implements RunningSession, EndpointContext {
     };
   }
 
+  expect(stream: string, options?: ExpectationOptions): Expectation {
+    const expectation = this.#part.account.expect(this, this.#expectations, stream, options);
+    this.#expectations = expectation;
+    // A callback that runs after the end must not leave an expectation open forever.
+    if (this.#hasEnded) expectation.finish();
+    return expectation;
+  }
+
   session(event: SessionEvent): void {
+    if (this.#hasEnded) return;
     const { group, timers } = this.#scope;
-    if (!this.#hasEnded) this.#session = group.sessions.step(this.#session, event, timers.nowMs());
+    const wasUp = this.#session === 'up';
+    this.#session = group.sessions.step(this.#session, event, timers.nowMs());
+    if (event === 'over') return this.#connection?.suspend();
+    this.#connection ??= this.expect(CONNECTION_STREAM);
+    if (event === 'lost' && wasUp) this.#connection.set(false);
+    else this.#connection.attempt(event === 'up');
   }
 
   reportScore(media: ScoredMedia, score: number): void {
@@ -192,6 +221,7 @@ class EndpointSession implements RunningSession, EndpointContext {
     this.#graceMs = graceMs;
     this.#leaveTimer = timers.at(timers.nowMs() + graceMs + OVERSTAY_MS, () => this.#onGraceExceeded());
     this.leaving = reason;
+    this.leftAtMs = timers.nowMs();
     this.#controller?.abort(reason);
     this.#endpoint?.leave?.();
   }
@@ -211,7 +241,7 @@ class EndpointSession implements RunningSession, EndpointContext {
   }
 
   reimpair(): void {
-    this.#link?.set([this.#part.impairment, ...this.#scope.impairmentsOf(this.planned)]);
+    this.#link?.set(this.#impairments);
   }
 
   #planLeave(atMs: number): TimerEntry {
@@ -233,8 +263,16 @@ class EndpointSession implements RunningSession, EndpointContext {
     this.#end();
   }
 
+  #endExpectations(): void {
+    // Only an endpoint that was dropped and did not reconnect has given up its connection.
+    if (typeof this.#session !== 'number') this.#connection?.close();
+    // The leave timer holds the planned end, including an operator's changes.
+    if (this.#expectations !== null) this.#part.account.end(this.#expectations, this.leaving === null ? this.#leaveTimer.atMs : 0);
+  }
+
   #end(): void {
     if (this.#hasEnded) return;
+    this.#endExpectations();
     this.session('over');
     this.#hasEnded = true;
     const { group, timers } = this.#scope;

@@ -9,6 +9,7 @@ import { endpointRanker } from '../../plan/client-fault.ts';
 import { type Impairment, type ImpairmentMixPart, NETWORK_TAG, withUnimpairedRemainder } from '../../plan/impairment.ts';
 import type { ValidGroup } from '../../plan/scenario-types.ts';
 import { metricsOfBehavior } from '../../scenario/validate/groups.ts';
+import { DeliveryAccount } from '../../stats/delivery-account.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import type { Statistics } from '../../stats/stats.ts';
 import type { Recorder, Tags } from '../../stats/stats-types.ts';
@@ -32,6 +33,7 @@ export interface GroupPart {
   readonly impairment: Impairment;
   readonly tags: Tags;
   readonly factory: EndpointFactory;
+  readonly account: DeliveryAccount;
   readonly joinDuration: ReturnType<Recorder['trend']>;
   readonly startLateness: ReturnType<Recorder['trend']>;
 }
@@ -130,6 +132,7 @@ async function preparePart(init: GroupInit, part: ImpairmentMixPart | null): Pro
     impairment: part ?? { up: null, down: null },
     tags,
     factory,
+    account: new DeliveryAccount(recorder, () => clock.nowMs()),
     joinDuration: recorder.trend(METRIC.joinDuration),
     startLateness: recorder.trend(METRIC.startLateness),
   };

@@ -226,6 +226,7 @@ class WorkerHostImpl implements WorkerHost {
   }
 
   #stop(ids: readonly ClaimId[], reason: LeaveReason, graceMs: number): void {
+    if (reason !== 'leave') for (const { parts } of this.#ready?.groups ?? []) for (const { account } of parts) account.cancelAbandoned();
     for (const id of ids) {
       const claim = this.#claims.get(id);
       // The node needs a response for every claim that it stops, even one that this worker never had.

@@ -8,6 +8,8 @@ export const METRIC = {
   /** Recorded by the worker. */
   joinDuration: 'ep_join_duration',
   startLateness: 'ep_start_lateness',
+  delivered: 'ep_delivered',
+  streams: 'ep_streams',
   checks: 'checks',
   dataSent: 'data_sent',
   dataReceived: 'data_received',
@@ -51,6 +53,20 @@ export const DERIVED_METRICS: ReadonlySet<string> = new Set([
 export const BUILTIN_METRICS: readonly MetricDeclaration[] = [
   { name: METRIC.joinDuration, kind: 'trend', unit: 'ms', help: 'time from the scheduled start of an endpoint until it joined' },
   { name: METRIC.startLateness, kind: 'trend', unit: 'ms', help: 'delay between the scheduled and the actual start of an endpoint' },
+  {
+    name: METRIC.delivered,
+    kind: 'rate',
+    unit: 'percent',
+    help: 'fraction of the time in which endpoints got what they expected from the target',
+    tags: ['stream'],
+  },
+  {
+    name: METRIC.streams,
+    kind: 'counter',
+    unit: 'count',
+    help: 'expected streams by outcome: delivered, never, stopped or waiting',
+    tags: ['stream', 'outcome'],
+  },
   { name: METRIC.checks, kind: 'rate', unit: 'percent', help: 'fraction of checks that passed', tags: ['check'] },
   { name: METRIC.dataSent, kind: 'counter', unit: 'bytes', help: 'application bytes sent' },
   { name: METRIC.dataReceived, kind: 'counter', unit: 'bytes', help: 'application bytes received' },

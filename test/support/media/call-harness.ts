@@ -13,6 +13,7 @@ import { CallParticipant } from '../../../node/protocols/calls/participant.ts';
 import type { CallListener, CallSignaling, IncomingCall, IncomingCallHandler } from '../../../node/protocols/calls/types.ts';
 import type { Recorder } from '../../../node/stats/stats-types.ts';
 import { createManualRuntimeClock, type ManualRuntimeClock } from '../manual-runtime-clock.ts';
+import { createSessionAccount } from '../session-account.ts';
 
 /** `wave` is a step specific to the mock signaling. */
 const waveStep = z.strictObject({ wave: z.string() });
@@ -213,6 +214,7 @@ export async function startCallHarness(init: CallHarnessInit = {}): Promise<Call
     fail: (cause, example) => note(`failed ${cause}: ${example}`),
     reportGeneratorError: (cause, example) => note(`broken ${cause}: ${example}`),
     disconnected: () => {},
+    expect: createSessionAccount(manualClock.nowMs).expect,
     session: (event) => void sessions.push(event),
     joined: () => note('joined'),
   };
