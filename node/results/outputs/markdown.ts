@@ -1,5 +1,5 @@
 // `--out md=FILE` writes the result as Markdown, for a merge request or a CI job summary. For a run it has the verdict,
-// thresholds, faults and requests. For a comparison it has the budgets, the differences and the requests of both runs.
+// thresholds, faults, requests and delivery. For a comparison it has the budgets, the differences and the requests of both runs.
 
 import { ok } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
@@ -8,6 +8,7 @@ import { type BudgetVerdict, budgetSentence } from '../compare/evaluate.ts';
 import type { RunComparisonResult } from '../compare/runs.ts';
 import { injectionDetails, injectionName, injectionText, searchFindingText, unhealedFaults } from '../impact/format.ts';
 import { requestComparison } from '../render/view/comparison.ts';
+import { deliveryTable } from '../render/view/delivery.ts';
 import { budgetOutcome, budgetTable, comparisonSentence, differenceTable, leadingDifferences } from '../render/view/differences.ts';
 import { hostTable, impactTable, RECOVERY_NOTE } from '../render/view/faults.ts';
 import { overallRequests, requestTable } from '../render/view/requests.ts';
@@ -73,6 +74,7 @@ export function markdownText(summary: Summary): string {
     ...table(thresholdTable(thresholds), Number.POSITIVE_INFINITY),
     ...impactLines(summary),
     ...table(requestTable(overallRequests(summary))),
+    ...table(deliveryTable(summary.delivery)),
     '',
   ].join('\n');
 }

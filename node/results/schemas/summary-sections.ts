@@ -1,4 +1,4 @@
-// Schemas of the tabular sections of summary.json: errors, nodes, locations, integrity, files, artifacts, WebRTC and requests.
+// Schemas of the tabular sections of summary.json: errors, nodes, locations, integrity, files, artifacts, WebRTC, delivery and requests.
 
 import { z } from 'zod';
 import { ERROR_STAGES } from '../../base/error-fields.ts';
@@ -169,6 +169,20 @@ const requestSummarySchema = z.strictObject({
   p99: nullable(ms('99th percentile of the latency.')),
   max: nullable(ms('Maximum latency.')),
 });
+
+export const deliverySummarySchema = rows(
+  'What the endpoints expected from the target and what was delivered, by group and stream. Absent in runs of earlier releases.',
+  {
+    group: text('Group name.'),
+    stream: text('What was expected, such as response, playback or audio-in.'),
+    expectedMs: ms('Time in which the stream was expected, summed over the endpoints.'),
+    deliveredMs: ms('The part of that time in which it was delivered.'),
+    delivered: count('Streams that were usable until their planned end, apart from interruptions.'),
+    waiting: count('Streams that ended within their start-up time, before anything was delivered.'),
+    stopped: count('Streams that were lost and did not recover.'),
+    never: count('Streams that were never usable.'),
+  },
+);
 
 export const requestsSummarySchema = z
   .strictObject({

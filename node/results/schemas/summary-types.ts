@@ -18,6 +18,7 @@ export type LoadSummary = Summary['load'];
 export type GroupSummary = LoadSummary['total'];
 export type RequestsSummary = NonNullable<Summary['requests']>;
 export type RequestSummary = RequestsSummary['rows'][number];
+export type StreamDelivery = NonNullable<Summary['delivery']>[number];
 export type WebrtcSummary = NonNullable<Summary['webrtc']>;
 export type BrowserComparison = WebrtcSummary['besideBrowsers'][number];
 export type CategorySummary = Summary['categories'][number];

@@ -11,6 +11,7 @@ import { metricSummarySchema, spendingSchema, thresholdResultSchema } from './me
 import { noteFields } from './notes.ts';
 import {
   artifactsSummarySchema,
+  deliverySummarySchema,
   errorsSummarySchema,
   fileSummarySchema,
   integritySummarySchema,
@@ -142,6 +143,7 @@ export const summarySchema = named(
     files: z.array(fileSummarySchema),
     artifacts: artifactsSummarySchema.optional(),
     requests: requestsSummarySchema.optional(),
+    delivery: deliverySummarySchema.optional(),
     webrtc: webrtcSummarySchema.optional(),
     faults: faultsSummarySchema.optional(),
     hosts: z.array(hostSummarySchema).optional().describe('Absent in runs without scouts.'),

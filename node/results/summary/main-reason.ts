@@ -15,6 +15,8 @@ export interface MainReason {
 /** Reasons whose root cause can be an unavailable target. */
 const TARGET_REASON_CODES: ReadonlySet<string> = new Set([
   'not-in',
+  'request-lost',
+  'stream-lost',
   'threshold-failed',
   'aborted-by-threshold',
   'stopped-answering',
@@ -22,7 +24,13 @@ const TARGET_REASON_CODES: ReadonlySet<string> = new Set([
 ]);
 
 /** After a run that passed, the first note with one of these codes is repeated in the closing sentence. */
-const REPEATED_NOTES: ReadonlySet<string> = new Set(['fault-unconfirmed', 'fault-search', 'fault-not-recovered', 'remarks']);
+const REPEATED_NOTES: ReadonlySet<string> = new Set([
+  'fault-unconfirmed',
+  'fault-search',
+  'fault-not-recovered',
+  'stream-degraded',
+  'remarks',
+]);
 
 /** For a tainted run whose nodes measured no cause. */
 const SEE_GENERATOR = 'the generator section of the full summary (`--summary-mode full`) shows the CPU use and delays of each node';
@@ -108,6 +116,8 @@ function targetDiagnosisOf(summary: Summary, reason: VerdictReason): MainReason 
   }
   if (reason.code === 'stopped-answering')
     return { text: `${reason.message}: ${formatDiagnoses(diagnoses, total)}`, hint: unresponsiveHint };
+  if (reason.code === 'request-lost' || reason.code === 'stream-lost')
+    return { text: `${reason.message}; most frequent errors: ${formatDiagnoses(diagnoses, total)}`, hint };
   if (reason.code === 'not-in') {
     const cause = likelyJoinError(errors.causes.filter(({ side }) => side === 'target'));
     return { text: reason.message, hint: cause === null ? hint : diagnoseError(cause).hint };

@@ -30,6 +30,7 @@ import { hasDiedUnderLoad, hasGapsOnSurvivors, missingLoad } from './missing-loa
 import { summarizeRequests } from './request-rows.ts';
 import { runNotesOf } from './run-notes.ts';
 import { scaleCommandsText } from './scale-command-text.ts';
+import { deliverySummary } from './summary-delivery.ts';
 import { hostsSummary } from './summary-hosts.ts';
 import { locationsSummary } from './summary-locations.ts';
 import { categoriesOf } from './summary-metrics.ts';
@@ -285,6 +286,8 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
     ({ node, role, state }) => role === 'load' && state === 'lost' && !losses.some((loss) => loss.node === node),
   );
   const webrtc = webrtcSummary(aggregate, facts.groups);
+  const requests = summarizeRequests(aggregate, facts.types, durationMs);
+  const delivery = deliverySummary(aggregate, facts.groups);
   const verdict = computeVerdict({
     end: facts.end,
     endMessage: facts.endMessage,
@@ -301,6 +304,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
         outages: outages.get(group.group)?.map((outage) => attributeOutage(outage, faults)) ?? [],
       }),
     ),
+    ...(delivery.length === 0 ? {} : { delivery, requests }),
     onNodeLoss: facts.onNodeLoss,
     nodesLoad: facts.nodes.filter(({ role }) => role === 'load').length,
     nodesLost: lostLoadNodes.length,
@@ -326,7 +330,6 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
     orders: scaleCommandsText(facts.orders ?? [], durationMs),
     remarks: [...browserNotes(webrtc), ...runNotesOf(aggregate, facts.groups, facts.types, facts.thresholds)],
   });
-  const requests = summarizeRequests(aggregate, facts.types, durationMs);
   return {
     summaryVersion: SUMMARY_VERSION,
     run: runSummary(facts),
@@ -342,6 +345,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
     spending: spendingOf(aggregate, facts.costUsdMax ?? null),
     files: facts.files,
     ...(requests === null ? {} : { requests }),
+    ...(delivery.length === 0 ? {} : { delivery }),
     ...(webrtc === null ? {} : { webrtc }),
     ...(faults === null ? {} : { faults }),
     ...(aggregate.hosts === null ? {} : { hosts: hostsSummary(aggregate.hosts, facts) }),

@@ -12,9 +12,10 @@ import type { NodeLossPolicy } from '../../plan/plan-types.ts';
 import { formatCount, formatElapsed, formatPercent, plural, truncatedList } from '../../stats/units.ts';
 import type { Outage } from '../aggregate/outages.ts';
 import type { FaultCode, FaultReasons } from '../impact/reasons.ts';
-import type { ThresholdResult, Verdict, VerdictReason } from '../schemas/summary-types.ts';
+import type { RequestsSummary, StreamDelivery, ThresholdResult, Verdict, VerdictReason } from '../schemas/summary-types.ts';
 import { TAINT_CAUSES, type TaintCause } from '../schemas/taint-causes.ts';
 import type { MissingLoad } from './missing-load.ts';
+import { degradedStreamsText, lostRequestsText, lostStreamsText } from './summary-delivery.ts';
 
 export const VERDICT_LIMITS = {
   /** Fraction of load windows that may be tainted. A one-second GC pause on one node in ten does not invalidate a minute. */
@@ -62,6 +63,9 @@ export interface VerdictFacts {
   readonly piecedFrom?: readonly string[] | undefined;
   readonly thresholds: readonly ThresholdResult[];
   readonly groups: readonly GroupVerdictFacts[];
+  /** Both are undefined in runs without a delivery account. */
+  readonly delivery?: readonly StreamDelivery[];
+  readonly requests?: RequestsSummary | null;
   readonly onNodeLoss: NodeLossPolicy;
   /** The number of load nodes in the roster, and the number of them that were lost. */
   readonly nodesLoad: number;
@@ -207,6 +211,12 @@ function interruptedText({ group, outages }: GroupVerdictFacts): string {
   return `group ${group} ${truncatedList(spans, 3, (rest) => ` and ${rest} more times`)}`;
 }
 
+/** Returns the streams of the groups that no other reason already describes as down. */
+function streamsToExplain(facts: VerdictFacts): readonly StreamDelivery[] {
+  const explained = new Set([...rejectedGroups(facts), ...stalledGroups(facts)].map(({ group }) => group));
+  return facts.end === 'completed' ? (facts.delivery ?? []).filter(({ group }) => !explained.has(group)) : [];
+}
+
 /** Describes the first few groups. */
 function describeGroups(groups: readonly GroupVerdictFacts[], textOf: (group: GroupVerdictFacts) => string, separator = ', '): string {
   const shown = groups.slice(0, 3).map(textOf);
@@ -236,13 +246,16 @@ function failedThresholdsText(facts: VerdictFacts): string {
   return `${failed.length} of ${plural(facts.thresholds.length, 'threshold')} not met: ${names.slice(0, 3).join(', ')}${ellipsis}`;
 }
 
-const faultRow = (code: FaultCode, exit: ExitName = 'pass'): VerdictRule => ({
+/** A row that applies if its message is not empty. */
+const textRow = (code: string, exit: ExitName, message: VerdictRule['message']): VerdictRule => ({
   code,
-  when: ({ faults }) => faults !== undefined && faults[code] !== '',
+  when: (facts) => message(facts) !== '',
   level: exit === 'pass' ? 'note' : 'fail',
   exit,
-  message: ({ faults }) => faults?.[code] ?? '',
+  message,
 });
+
+const faultRow = (code: FaultCode, exit: ExitName = 'pass'): VerdictRule => textRow(code, exit, ({ faults }) => faults?.[code] ?? '');
 
 /** Ordered by precedence: the first matching row determines the verdict and exit code. */
 export const VERDICT_TABLE: readonly VerdictRule[] = [
@@ -403,6 +416,10 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     message: (facts) =>
       `${plural(facts.generatorErrors, 'error')} in the load generator, not in the target: ${facts.generatorErrorSummary}`,
   },
+  textRow('request-lost', 'thresholdFailed', (facts) =>
+    streamsToExplain(facts).length > 0 ? lostRequestsText(facts.requests ?? null) : '',
+  ),
+  textRow('stream-lost', 'thresholdFailed', (facts) => lostStreamsText(streamsToExplain(facts))),
   faultRow('steady-not-back', 'thresholdFailed'),
   faultRow('not-steady', 'thresholdFailed'),
   faultRow('fault-not-applied', 'thresholdFailed'),
@@ -440,6 +457,7 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     exit: 'pass',
     message: (facts) => `temporary outage: ${describeGroups(interruptedGroups(facts), interruptedText)}`,
   },
+  textRow('stream-degraded', 'pass', (facts) => degradedStreamsText(streamsToExplain(facts))),
   {
     code: 'no-thresholds',
     when: (facts) => facts.thresholds.length === 0 && facts.hasSteady !== true && facts.end === 'completed',

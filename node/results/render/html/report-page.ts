@@ -5,6 +5,7 @@
 import { formatElapsed, plural } from '../../../stats/units.ts';
 import type { Analysis } from '../../schemas/analysis-types.ts';
 import { targetsText } from '../../summary/target-addresses.ts';
+import { deliveryTable } from '../view/delivery.ts';
 import { locationTable } from '../view/nodes.ts';
 import { overallRequests, requestTable } from '../view/requests.ts';
 import { eventTable } from '../view/run.ts';
@@ -21,6 +22,12 @@ import { changesSection, faultsSection, loadSection, thresholdsSection, verdictS
 function requestsSection({ summary }: Analysis): HtmlContent {
   const byGroup = summary.requests?.rows.filter(({ group }) => group !== null) ?? [];
   return [modelTable(requestTable(overallRequests(summary)), 12), collapsible('Requests by group', modelTable(requestTable(byGroup)))];
+}
+
+function deliverySection({ summary }: Analysis): HtmlContent {
+  const explanation =
+    'Delivered is the fraction of the time in which a stream was expected. A stream has stopped if it was lost and did not recover.';
+  return summary.delivery !== undefined && [modelTable(deliveryTable(summary.delivery), 20), note(explanation)];
 }
 
 function locationsSection({ summary }: Analysis): HtmlContent {
@@ -75,6 +82,7 @@ export function reportPage(analysis: Analysis): string {
       { title: 'Verdict', body: verdictSection(view) },
       { title: 'Requests', body: requestsSection(view) },
       { title: 'Thresholds', body: thresholdsSection(view) },
+      { title: 'Delivery', body: deliverySection(view) },
       { title: 'Load', body: loadSection(view) },
       { title: 'Biggest changes', body: changesSection(view) },
       { title: 'Impact of faults', body: faultsSection(view) },

@@ -6,8 +6,11 @@ import { shellJoin } from '../../../base/shell-quote.ts';
 import type { Summary, VerdictReason } from '../../schemas/summary-types.ts';
 import { mainReasonOf } from '../../summary/main-reason.ts';
 import { qualityValues } from '../../summary/quality-metrics.ts';
+import { isStreamDegraded, isStreamLost } from '../../summary/summary-delivery.ts';
+import { deliveryTable } from '../view/delivery.ts';
 import { createPage, heading, joinSections, omittedLines, type TerminalFormat, type TerminalPage } from './page.ts';
 import { qualityLines } from './quality-lines.ts';
+import { sectionLines } from './sections.ts';
 import { compactImpactLines, unhealedFaultLines } from './summary-faults.ts';
 import { compactErrorLines } from './summary-health.ts';
 import { categoryLines, thresholdLines } from './summary-metrics.ts';
@@ -20,6 +23,7 @@ const COLUMNS_MAX = 100;
 const LINES_GOAL = 60;
 const LINES_GOAL_ONE_GROUP = 30;
 const THRESHOLDS_SHOWN = 10;
+const STREAMS_SHOWN = 8;
 const PROGRAM_METRICS_SHOWN = 6;
 /** Categories whose metrics the user's own program defines, and that no other section covers. */
 const PROGRAM_CATEGORIES: readonly string[] = ['exec', 'other'];
@@ -43,6 +47,13 @@ function mediaLines({ categories }: Summary, page: TerminalPage): string[] {
       .flat()
       .map((line) => `    ${line}`),
   ];
+}
+
+/** Lists only the streams that fell short, the lost ones first. */
+function deliveryLines({ delivery = [] }: Summary, page: TerminalPage): string[] {
+  const short = [...delivery.filter(isStreamLost), ...delivery.filter((row) => isStreamDegraded(row) && !isStreamLost(row))];
+  const shown = short.slice(0, STREAMS_SHOWN);
+  return [...sectionLines(deliveryTable(shown), page), ...omittedLines(short.length - shown.length, 'stream', page)];
 }
 
 function programMetricLines(summary: Summary, page: TerminalPage): string[] {
@@ -89,6 +100,7 @@ export function renderCompactSummary(summary: Summary, format: CompactFormat): s
   const below = joinSections([
     programMetricLines(summary, page),
     mediaLines(summary, page),
+    deliveryLines(summary, page),
     compactImpactLines(summary, page),
     compactErrorLines(summary, page),
     noteLines(summary, page),

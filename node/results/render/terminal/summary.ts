@@ -3,6 +3,7 @@
 // results/summary/summary.ts, and the default, short form is summary-compact.ts.
 
 import type { Summary } from '../../schemas/summary-types.ts';
+import { deliveryTable } from '../view/delivery.ts';
 import { browserTable, worstStreamTable } from '../view/metrics.ts';
 import { costText, fileTable } from '../view/run.ts';
 import { createPage, heading, joinSections, type TerminalFormat, type TerminalPage } from './page.ts';
@@ -32,6 +33,7 @@ export function renderSummary(summary: Summary, format: TerminalFormat): string[
     thresholdLines(summary, page),
     impactLines(summary, page),
     requestLines(summary, page),
+    sectionLines(deliveryTable(summary.delivery), page),
     loadLines(summary, page),
     ...categoryLines(summary, page),
     sectionLines(browserTable(summary), page),

@@ -3,6 +3,7 @@
 
 import type { ComponentChildren } from 'preact';
 import { describeExit } from '../../../../base/errors.ts';
+import { deliveryTable } from '../../../../results/render/view/delivery.ts';
 import { browserTable, metricTables, worstStreamTable } from '../../../../results/render/view/metrics.ts';
 import { byImportance, locationTable, nodeTable } from '../../../../results/render/view/nodes.ts';
 import { isCutShort, outcomeOf } from '../../../../results/render/view/outcome.ts';
@@ -92,6 +93,7 @@ export function ReportView({
       )}
       <RunImpact summary={summary} />
       <ReportRequests requests={summary.requests} />
+      <TableCard section={deliveryTable(summary.delivery)} id="run-delivery" />
       <div class="columns">
         <Card title="Load delivered" aside={<span class="dim">{loadSection.note}</span>}>
           <SmallCurve

@@ -1,0 +1,85 @@
+// The delivery account of a run by group and stream (stats/delivery-account.ts), and what the verdict concludes from it.
+// Runs of earlier releases have no account, so none of these rules changes their verdict.
+
+import { DELIVERY_LIMITS, STREAM_OUTCOMES } from '../../stats/delivery-account.ts';
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { formatCount, formatPercent } from '../../stats/units.ts';
+import type { Aggregate } from '../aggregate/aggregate.ts';
+import type { RequestsSummary, StreamDelivery } from '../schemas/summary-types.ts';
+
+/** Fraction of a group's streams of one name that may be lost. It equals the fraction of endpoints that may fail to join. */
+const LOST_FRACTION_MAX = 0.1;
+/** A stream that was delivered for less of its expected time is mentioned in the verdict. */
+const NOTEWORTHY_RATIO = 0.95;
+const STREAMS_NAMED = 3;
+
+export const deliveredRatio = ({ deliveredMs, expectedMs }: StreamDelivery): number | null =>
+  expectedMs === 0 ? null : deliveredMs / expectedMs;
+
+export const streamCount = (row: StreamDelivery): number => row.delivered + row.waiting + row.stopped + row.never;
+
+/** Returns whether the loss of this stream fails the run. */
+export const isStreamLost = (row: StreamDelivery): boolean =>
+  row.never + row.stopped > streamCount(row) * LOST_FRACTION_MAX || (row.waiting > 0 && row.delivered === 0 && row.deliveredMs === 0);
+
+export const isStreamDegraded = (row: StreamDelivery): boolean =>
+  row.never + row.stopped > 0 || (deliveredRatio(row) ?? 1) < NOTEWORTHY_RATIO;
+
+/** Returns the rows in the order of the groups. */
+export function deliverySummary(aggregate: Aggregate, groups: readonly { readonly group: string }[]): StreamDelivery[] {
+  const rows = new Map<string, { -readonly [K in keyof StreamDelivery]: StreamDelivery[K] }>();
+  for (const series of aggregate.series.values()) {
+    const { group, stream, outcome } = series.tags;
+    if (group === undefined || stream === undefined || (series.metric !== METRIC.delivered && series.metric !== METRIC.streams)) continue;
+    const key = `${group}\u001f${stream}`;
+    const row = rows.get(key) ?? { group, stream, expectedMs: 0, deliveredMs: 0, delivered: 0, waiting: 0, stopped: 0, never: 0 };
+    rows.set(key, row);
+    const column = STREAM_OUTCOMES.find((each) => each === outcome);
+    if (series.kind === 'counter' && column !== undefined) row[column] += series.sum;
+    if (series.kind !== 'rate') continue;
+    row.expectedMs += series.total;
+    row.deliveredMs += series.pass;
+  }
+  const ranks = new Map(groups.map(({ group }, index) => [group, index]));
+  const rankOf = ({ group }: StreamDelivery): number => ranks.get(group) ?? groups.length;
+  return [...rows.values()].sort((left, right) => rankOf(left) - rankOf(right) || (left.stream < right.stream ? -1 : 1));
+}
+
+function streamText(row: StreamDelivery): string {
+  const { group, stream, never, stopped, waiting } = row;
+  const total = formatCount(streamCount(row));
+  const ratio = deliveredRatio(row);
+  const losses = [
+    ...(never > 0 ? [`was never usable in ${formatCount(never)} of ${total} streams`] : []),
+    ...(stopped > 0 ? [`stopped and did not recover in ${formatCount(stopped)} of ${total} streams`] : []),
+  ];
+  if (losses.length > 0) return `group ${group}: ${stream} ${losses.join(' and ')}`;
+  if (ratio === null && waiting > 0) return `group ${group}: ${stream} had not begun when its sessions ended`;
+  return `group ${group}: ${stream} was delivered for only ${formatPercent(ratio ?? 0)} of the expected time`;
+}
+
+const listed = (texts: readonly string[]): string =>
+  texts.length <= STREAMS_NAMED
+    ? texts.join('; ')
+    : `${texts.slice(0, STREAMS_NAMED).join('; ')}; and ${texts.length - STREAMS_NAMED} more`;
+
+/** Describes the streams whose loss fails the run, or returns an empty text. */
+export const lostStreamsText = (rows: readonly StreamDelivery[]): string => listed(rows.filter(isStreamLost).map(streamText));
+
+/** Describes the streams that were only partly delivered, or returns an empty text. */
+export const degradedStreamsText = (rows: readonly StreamDelivery[]): string =>
+  listed(rows.filter((row) => isStreamDegraded(row) && !isStreamLost(row)).map(streamText));
+
+/** Describes the requests that never succeeded although others did, or returns an empty text. */
+export function lostRequestsText(requests: RequestsSummary | null): string {
+  const lost = (requests?.rows ?? []).filter(
+    ({ type, failed, count, judged = count }) => type !== '' && judged >= DELIVERY_LIMITS.stoppedAfterFailures && failed >= judged,
+  );
+  // A request that failed in every group is named once.
+  const named = lost.filter(({ name, group }) => group === null || !lost.some((row) => row.name === name && row.group === null));
+  return listed(
+    named.map(
+      ({ name, group, failed }) => `${group === null ? '' : `group ${group}: `}all ${formatCount(failed)} requests of "${name}" failed`,
+    ),
+  );
+}
