@@ -1,8 +1,11 @@
 // The structured part of an error sample. Reports choose their diagnosis from the cause and these fields, so the text
 // of an example can be reworded freely.
 
-/** What the client was waiting for. `ras` is H.323's exchange with the gatekeeper, `signaling` a WebRTC HTTP request. */
-export const ERROR_STAGES = ['connect', 'upgrade', 'response', 'signaling', 'ras'] as const;
+/**
+ * What the client was waiting for. `body` is the rest of a response that was still arriving, `ras` H.323's exchange with
+ * the gatekeeper, and `signaling` a WebRTC HTTP request.
+ */
+export const ERROR_STAGES = ['connect', 'upgrade', 'response', 'body', 'signaling', 'ras'] as const;
 export type ErrorStage = (typeof ERROR_STAGES)[number];
 
 export interface ErrorFields {

@@ -55,6 +55,8 @@ export interface RequestRows {
   readonly passed?: string;
   /** Restricts `count`, `failed` and `passed` to the series with these tags. */
   readonly where?: Tags;
+  /** Series with this tag are steps of another request, and do not count. */
+  readonly except?: string;
 }
 
 /**

@@ -9,6 +9,7 @@ import type { Problem } from '../../base/errors.ts';
 import { getAtJsonPath, parseJsonPath } from '../../base/json-path.ts';
 import { BODY_KEYS } from '../../plan/http-call-schema.ts';
 import type { ThinkTime } from '../../plan/option-schemas.ts';
+import { RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
 import { requestFilesOf } from '../../protocols/http/request-body.ts';
 import {
   connectionSettingsProblems,
@@ -144,14 +145,15 @@ async function prepare({
     transport,
     iterations: recorder.counter('iterations'),
     iterationDuration: recorder.trend('iteration_duration'),
-    sessions: new Set(),
+    recentMaxIteration: new RecentMaxLatency(),
+    active: new Set(),
   };
   const overdue = recorder.gauge('http_reqs_overdue');
   let previousOverdueCount = 0;
   const countOverdue = (): void => {
     const nowMs = clock.nowMs();
     let count = 0;
-    for (const session of group.sessions) if (session.isOverdue(nowMs)) count += 1;
+    for (const endpoint of group.active) if (endpoint.review(nowMs)) count += 1;
     // The series is created only once a request has been overdue.
     if (count > 0 || previousOverdueCount > 0) overdue.set(count);
     previousOverdueCount = count;

@@ -8,8 +8,10 @@ import { exponentialBackoffMs } from '../../base/backoff.ts';
 import { drawThinkMs, type ThinkTime } from '../../plan/option-schemas.ts';
 import { createCookieJar } from '../../protocols/http/cookies.ts';
 import { HttpSession } from '../../protocols/http/http-session.ts';
+import type { RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
 import { performRequestSteps } from '../../protocols/http/request-steps.ts';
 import type { HttpTransport } from '../../protocols/http/transport/transport.ts';
+import type { Expectation } from '../../stats/delivery-account.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import type { CompiledJourney } from './compile.ts';
 import type { HttpOptions } from './options.ts';
@@ -22,8 +24,9 @@ export interface JourneyGroup {
   readonly transport: HttpTransport;
   readonly iterations: ReturnType<Recorder['counter']>;
   readonly iterationDuration: ReturnType<Recorder['trend']>;
-  /** The HTTP sessions of the active endpoints. */
-  readonly sessions: Set<HttpSession>;
+  /** The duration of the longest recent iteration. */
+  readonly recentMaxIteration: RecentMaxLatency;
+  readonly active: Set<JourneyEndpoint>;
 }
 
 /** Minimum pause after a failure, so that a journey that cannot send does not block the event loop. */
@@ -43,6 +46,7 @@ export class JourneyEndpoint implements Endpoint {
   readonly #group: JourneyGroup;
   readonly #context: EndpointContext;
   readonly #session: HttpSession;
+  readonly #responses: Expectation;
   #dueMs: number;
   readonly #cursor = new JourneyCursor();
   #isJoined = false;
@@ -52,7 +56,10 @@ export class JourneyEndpoint implements Endpoint {
   constructor(group: JourneyGroup, context: EndpointContext) {
     this.#group = group;
     this.#context = context;
-    this.#session = new HttpSession(group.transport, context, group.options.cookies ? createCookieJar() : null);
+    this.#responses = context.expect('response');
+    // Nothing is expected until the first request.
+    this.#responses.suspend();
+    this.#session = new HttpSession(group.transport, context, group.options.cookies ? createCookieJar() : null, this.#responses);
     this.#dueMs = context.dueMs;
   }
 
@@ -71,18 +78,26 @@ export class JourneyEndpoint implements Endpoint {
     this.#session.cut();
   }
 
+  /** Judges the pending request, once per second. Returns true if it is overdue. */
+  review(nowMs: number): boolean {
+    const state = this.#session.reviewPending(nowMs);
+    if (state === 'streaming') this.#join();
+    return state === 'overdue';
+  }
+
   async run(): Promise<void> {
     const { signal, dueMs } = this.#context;
     signal.addEventListener('abort', this, { once: true });
-    this.#group.sessions.add(this.#session);
+    this.#group.active.add(this);
     try {
       this.#dueMs = dueMs + this.#thinkMs(this.#group.options.start);
       if (!(await this.#runBefore())) return;
-      await this.#runIterations();
+      const isComplete = await this.#runIterations();
       if (signal.reason !== 'now') await this.#runAfter();
+      if (isComplete) this.#responses.close();
     } finally {
       signal.removeEventListener('abort', this);
-      this.#group.sessions.delete(this.#session);
+      this.#group.active.delete(this);
       this.#session.release();
     }
   }
@@ -116,27 +131,39 @@ export class JourneyEndpoint implements Endpoint {
     }
   }
 
-  async #runIterations(): Promise<void> {
-    const { options, iterations, iterationDuration } = this.#group;
+  /** Returns false if the endpoint ended in the middle of an iteration. */
+  async #runIterations(): Promise<boolean> {
+    const { options, iterations, iterationDuration, recentMaxIteration } = this.#group;
     const { signal } = this.#context;
     const firstDueMs = this.#dueMs;
     const iterationsMax = options.repeat === 'until leave' ? Number.POSITIVE_INFINITY : options.repeat;
     let index = 0;
-    for (; index < iterationsMax && !signal.aborted; index++) {
+    let isCutShort = false;
+    for (; index < iterationsMax && !signal.aborted && !isCutShort; index++) {
       if (options.every !== undefined) this.#dueMs = firstDueMs + index * options.every;
       const startMs = this.#dueMs;
       const end = await this.#iterate();
-      if (end === 'session-ended') {
-        index++;
-        break;
+      isCutShort = end === 'session-ended';
+      if (end !== 'complete') {
+        this.#recordUnfinished(startMs);
+        continue;
       }
-      if (end === 'aborted') continue;
       iterations.add(1);
       const hasNextIteration = options.every === undefined && index + 1 < iterationsMax;
-      iterationDuration.record((await this.#iterationEndMs(hasNextIteration)) - startMs);
+      const endMs = await this.#iterationEndMs(hasNextIteration);
+      iterationDuration.record(endMs - startMs);
+      recentMaxIteration.record(endMs - startMs, endMs);
     }
     if (options.every !== undefined && signal.aborted)
       this.#recordUnsent(firstDueMs + index * options.every, options.every, iterationsMax - index);
+    return !isCutShort;
+  }
+
+  /** An unfinished iteration has no duration, but leaving out one that took longer than the complete ones would flatter the target. */
+  #recordUnfinished(startMs: number): void {
+    const { iterationDuration, recentMaxIteration } = this.#group;
+    const elapsedMs = this.#session.lastEndMs - startMs;
+    if (recentMaxIteration.ms > 0 && elapsedMs > recentMaxIteration.ms) iterationDuration.record(elapsedMs);
   }
 
   /**

@@ -1,14 +1,16 @@
 // Metrics of the `http` endpoint type, named as in k6. One difference is deliberate (P8): to avoid coordinated
 // omission, http_req_duration is measured from the scheduled start, so it includes connection wait and generator delay.
 // http_req_service is measured from sending and corresponds to k6's http_req_duration. The duration is tagged by name,
-// method and status, and its phases only by name.
+// method and status, and its phases only by name. A redirect chain has one duration and one outcome, as its user sees it,
+// while http_reqs and the phases count each of its requests, as the server sees them.
 
 import type { RequestMetrics } from '../../protocols/http/compile-request.ts';
 import { redirectedRequest } from '../../protocols/http/redirect.ts';
 import type { SocketMetrics } from '../../protocols/http/transport/sockets.ts';
 import type { HttpResponse, SplitUrl } from '../../protocols/http/types.ts';
 import { isLoginPage, REDIRECTED } from '../../results/summary/redirect-notes.ts';
-import type { MetricDeclaration, Recorder } from '../../stats/stats-types.ts';
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import type { MetricDeclaration, Recorder, Tags } from '../../stats/stats-types.ts';
 
 const DESTINATION_LENGTH_MAX = 120;
 /** Maximum distinct redirect destinations recorded per request. */
@@ -16,18 +18,19 @@ const DESTINATIONS_MAX = 5;
 /** Maximum latency samples for unsent requests per endpoint. Additional ones are only counted. */
 const UNSENT_SAMPLES_MAX = 10_000;
 
+const COOKIES_IGNORED = 'http_cookies_ignored';
 const REQUEST_TAGS = ['name', 'method', 'status'];
 const NAME_TAGS = ['name'];
 
 export const httpMetrics: readonly MetricDeclaration[] = [
-  { name: 'http_reqs', kind: 'counter', unit: 'count', help: 'requests made', tags: REQUEST_TAGS },
+  { name: 'http_reqs', kind: 'counter', unit: 'count', help: 'requests made', tags: [...REQUEST_TAGS, 'redirect'] },
   {
     name: 'http_req_duration',
     kind: 'trend',
     unit: 'ms',
     help: 'time from the scheduled start of a request to the end of its response or its timeout, including connection setup and generator delay',
     tags: REQUEST_TAGS,
-    requests: { by: 'name', count: 'http_reqs', failed: 'http_req_failed' },
+    requests: { by: 'name', count: 'http_reqs', failed: 'http_req_failed', except: 'redirect' },
   },
   {
     name: 'http_req_service',
@@ -86,6 +89,13 @@ export const httpMetrics: readonly MetricDeclaration[] = [
     help: 'requests that were redirected to another page, by destination',
     tags: ['name', 'to'],
   },
+  {
+    name: COOKIES_IGNORED,
+    kind: 'counter',
+    unit: 'count',
+    help: 'sessions in which a request lacked a cookie that the server had set',
+    remark: { of: METRIC.started, text: 'endpoints ignored cookies that the server set; add `cookies: true` to send them back' },
+  },
   { name: 'checks', kind: 'rate', unit: 'percent', help: 'fraction of checks that passed', tags: ['check'] },
   { name: 'iterations', kind: 'counter', unit: 'count', help: 'journeys completed' },
   {
@@ -98,9 +108,24 @@ export const httpMetrics: readonly MetricDeclaration[] = [
   { name: 'data_received', kind: 'counter', unit: 'bytes', help: 'application bytes received' },
 ];
 
-interface StatusSeries {
-  readonly requests: ReturnType<Recorder['counter']>;
-  readonly duration: ReturnType<Recorder['trend']>;
+/** Returns a lookup that resolves the series of a status when the status first occurs. */
+function byStatus<Series>(resolve: (status: string) => Series): (status: number) => Series {
+  const resolved = new Map<number, Series>();
+  return (status) => {
+    let found = resolved.get(status);
+    if (found === undefined) {
+      found = resolve(String(status));
+      resolved.set(status, found);
+    }
+    return found;
+  };
+}
+
+/** Counts requests under the method that was sent, which a redirect can change only to GET. */
+function requestCounter(recorder: Recorder, tags: Tags, method: string): (response: HttpResponse, status: number) => void {
+  const withMethod = (sent: string) => byStatus((status) => recorder.counter('http_reqs', { ...tags, method: sent, status }));
+  const [unchanged, changed] = [withMethod(method), withMethod('GET')];
+  return ({ request }, status) => (request.method === method ? unchanged : changed)(status).add(1);
 }
 
 /** Returns the URL that a redirect led to, or would lead to if redirects are not followed. Returns null if there was no redirect. */
@@ -115,26 +140,17 @@ function redirectDestination(response: HttpResponse, followsRedirects: boolean):
 
 const formatDestination = ({ origin, path }: SplitUrl): string => `${origin}${path.replace(/\?.*$/s, '')}`.slice(0, DESTINATION_LENGTH_MAX);
 
-/**
- * Creates the metric recorders for one request of the scenario. Each series is resolved once, and those of a status
- * when the status first occurs.
- */
+/** Creates the metric recorders for one request of the scenario. Each series is resolved once. */
 export function createRequestMetrics(recorder: Recorder, name: string, method: string, followsRedirects: boolean): RequestMetrics {
   const service = recorder.trend('http_req_service', { name });
   const waiting = recorder.trend('http_req_waiting', { name });
   const blocked = recorder.trend('http_req_blocked', { name });
   const failed = recorder.rate('http_req_failed', { name });
   const interrupted = recorder.counter('http_req_interrupted', { name });
-  const byStatus = new Map<number, StatusSeries>();
-  const seriesOf = (status: number): StatusSeries => {
-    let found = byStatus.get(status);
-    if (found === undefined) {
-      const tags = { name, method, status: String(status) };
-      found = { requests: recorder.counter('http_reqs', tags), duration: recorder.trend('http_req_duration', tags) };
-      byStatus.set(status, found);
-    }
-    return found;
-  };
+  const durationOf = byStatus((status) => recorder.trend('http_req_duration', { name, method, status }));
+  const count = requestCounter(recorder, { name }, method);
+  const countRedirect = requestCounter(recorder, { name, redirect: 'followed' }, method);
+  const cookiesIgnored = recorder.counter(COOKIES_IGNORED);
   const destinations = new Map<string, ReturnType<Recorder['counter']>>();
   const countDestination = (to: string): void => {
     let found = destinations.get(to);
@@ -144,29 +160,42 @@ export function createRequestMetrics(recorder: Recorder, name: string, method: s
     }
     found?.add(1);
   };
+  /** A phase that the client gave up on lasted at least until then. */
+  const addPhases = ({ ended, dispatchedMs, sentMs, firstByteMs, endMs }: HttpResponse): void => {
+    if (Number.isNaN(sentMs)) return ended === 'failed' ? undefined : blocked.record(endMs - dispatchedMs);
+    blocked.record(sentMs - dispatchedMs);
+    service.record(endMs - sentMs);
+    if (!Number.isNaN(firstByteMs)) waiting.record(firstByteMs - sentMs);
+    else if (ended !== 'failed') waiting.record(endMs - sentMs);
+  };
   return {
-    add(response, isExpected) {
-      const { ended, status, dueMs, dispatchedMs, sentMs, firstByteMs, endMs } = response;
+    add(response, isExpected, isSlowest) {
+      const { ended, redirects, chainDueMs, sentMs, endMs } = response;
       const to = ended === 'answered' ? redirectDestination(response, followsRedirects) : null;
       if (to !== null) countDestination(to);
       if (ended === 'interrupted') interrupted.add(1);
-      if (ended === 'interrupted' && isExpected === true) return;
+      // The duration of an interrupted request is only a lower bound, but the slowest requests must not go missing.
+      const isPending = ended === 'interrupted' && isExpected === true;
+      if (isPending && !isSlowest) return;
       // Status 0 means no response, as in k6.
-      const { requests, duration } = seriesOf(ended === 'answered' ? status : 0);
-      requests.add(1);
+      const status = ended === 'answered' || isPending ? response.status : 0;
+      const hasOutcome = !isPending || status !== 0;
+      if (hasOutcome) count(response, status);
+      addPhases(response);
       // A refused connection fails fast and would distort the latency. A connection that breaks after sending did cost
       // waiting time.
-      if (ended !== 'failed' || !Number.isNaN(sentMs)) duration.record(endMs - dueMs);
-      if (isExpected !== null) failed.add(!isExpected);
-      if (Number.isNaN(sentMs)) return;
-      blocked.record(sentMs - dispatchedMs);
-      service.record(endMs - sentMs);
-      if (ended === 'answered') waiting.record(firstByteMs - sentMs);
+      if (ended !== 'failed' || redirects > 0 || !Number.isNaN(sentMs)) durationOf(status).record(endMs - chainDueMs);
+      if (isExpected !== null && hasOutcome) failed.add(!isExpected);
     },
+    addRedirect(response) {
+      countRedirect(response, response.status);
+      addPhases(response);
+    },
+    ignoreCookie: () => cookiesIgnored.add(1),
     giveUp: () => failed.add(true),
     unsent(count, firstMs, lastMs) {
       failed.add(true, count);
-      const { duration } = seriesOf(0);
+      const duration = durationOf(0);
       const stepMs = count > 1 ? (firstMs - lastMs) / (count - 1) : 0;
       for (let index = 0; index < Math.min(count, UNSENT_SAMPLES_MAX); index++) duration.record(firstMs - index * stepMs);
     },

@@ -89,7 +89,7 @@ const journeySchema = z.strictObject({
     .min(0)
     .max(20)
     .default(10)
-    .describe('Maximum redirects to follow. Each one counts as a separate request in the metrics.'),
+    .describe('Maximum redirects to follow. A chain has one duration and one outcome, and http_reqs counts each of its requests.'),
   ...linkFields,
   insecureTls: z.boolean().default(false).describe('Skips TLS certificate verification.'),
   http2: z

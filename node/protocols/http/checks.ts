@@ -28,6 +28,8 @@ export interface CheckedResponse {
 export interface ResponseCheck {
   readonly name: string;
   readonly needsBody: boolean;
+  /** It judges the response's duration, not its content. */
+  readonly isTiming: boolean;
   readonly passes: (response: CheckedResponse) => boolean;
   /** The part of the response that the check examines, and its value. Only traces use them. */
   readonly source: string;
@@ -53,7 +55,8 @@ type Predicate = Pick<ResponseCheck, 'passes' | 'needsBody'> & { readonly descri
 export function compileCheck(options: CheckOptions, recorder: Recorder | undefined): ResponseCheck {
   const { description, passes, needsBody } = predicateOf(options);
   const name = options.name ?? description;
-  return { name, passes, needsBody, ...sourceOf(options), series: recorder?.rate('checks', { check: name }) };
+  const isTiming = options.durationBelow !== undefined;
+  return { name, passes, needsBody, isTiming, ...sourceOf(options), series: recorder?.rate('checks', { check: name }) };
 }
 
 function sourceOf({ status, header, json, durationBelow }: CheckOptions): Pick<ResponseCheck, 'source' | 'find'> {

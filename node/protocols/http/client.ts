@@ -91,7 +91,8 @@ export class HttpClient implements ExchangeOwner {
     if (ended === 'answered') cookies?.store(request, exchange.headers, exchange.endMs);
     const next = ended === 'answered' && options.redirectsMax > 0 ? redirectedRequest(request, exchange) : undefined;
     const redirection = next === undefined ? 'none' : redirects < options.redirectsMax ? 'followed' : 'too-many';
-    if (ended !== 'refused') observer?.onRequestEnd(exchange, redirection);
+    const isRefused = next !== undefined && redirection === 'followed' && !transport.isAdmitted(next.origin);
+    if (ended !== 'refused') observer?.onRequestEnd(exchange, isRefused ? 'refused' : redirection);
     // Deferred, because the connection may still be processing the bytes that ended this response.
     if (next !== undefined && redirection === 'followed')
       return queueMicrotask(() => this.#start(next, exchange.endMs, redirects + 1, options));
@@ -112,7 +113,7 @@ export class HttpClient implements ExchangeOwner {
   }
 
   /** Progress of the request in flight. */
-  get progress(): Pick<HttpResponse, 'bodyBytes' | 'dispatchedMs' | 'firstByteMs'> {
+  get progress(): HttpResponse {
     return this.#exchange;
   }
 

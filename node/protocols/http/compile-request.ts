@@ -17,10 +17,15 @@ import { splitUrl, withUrlCredentials } from './url.ts';
 /** Records the metrics of a request. Each endpoint type has its own metric names. */
 export interface RequestMetrics {
   /**
-   * Records a finished request, including each redirect. An interrupted request counts as expected if its response was
-   * not yet overdue. `isExpected` is null if the request will be retried, in which case the retry decides.
+   * Records a finished request, which is the last one of a redirect chain. An interrupted request counts as expected if
+   * its response was not yet overdue, or was streaming. `isExpected` is null if the request will be retried, in which case
+   * the retry decides. `isSlowest` means that it has waited longer than any recent response took.
    */
-  readonly add: (response: HttpResponse, isExpected: boolean | null) => void;
+  readonly add: (response: HttpResponse, isExpected: boolean | null, isSlowest: boolean) => void;
+  /** Records a redirect that is followed. */
+  readonly addRedirect?: (response: HttpResponse) => void;
+  /** Records that the request lacked a cookie that an earlier response had set. Called at most once per session. */
+  readonly ignoreCookie?: () => void;
   /** Records that a retry was canceled because the endpoint left. */
   readonly giveUp: () => void;
   /** Records `count` requests that were never sent. The first was due `firstMs` ago, and the last `lastMs` ago. */
@@ -39,7 +44,7 @@ export interface RequestDefaults {
   readonly timeoutMs: number;
   readonly expect: readonly StatusRange[];
   /**
-   * Maximum redirects to follow. Each one is a request whose status is checked against `expect`. The default is 0,
+   * Maximum redirects to follow. The status of the last response is checked against `expect`. The default is 0,
    * because an API that redirects to a login page has not served the request.
    */
   readonly redirectsMax?: number;

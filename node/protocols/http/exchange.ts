@@ -57,6 +57,7 @@ export class HttpExchange implements HttpResponse {
   sentMs = Number.NaN;
   firstByteMs = Number.NaN;
   endMs = Number.NaN;
+  chainDueMs = Number.NaN;
   /** Checked by the sweeper. When it passes, the exchange times out, or is interrupted if the endpoint is leaving. */
   deadlineMs = Number.POSITIVE_INFINITY;
   /** Checked by the sweeper. The exchange times out if the response has not started by then. */
@@ -80,6 +81,10 @@ export class HttpExchange implements HttpResponse {
   /** Bytes of the shared memory budget that the chunks use. */
   #bytesKept = 0;
   #isOpen = false;
+  /** The body's progress as the sweeper last saw it, so that receiving bytes needs no clock reading. */
+  #progressBytes = 0;
+  #progressMs = Number.NaN;
+  #pauseMsMax = 0;
 
   constructor(clock: Clock, owner: ExchangeOwner) {
     this.#clock = clock;
@@ -120,7 +125,11 @@ export class HttpExchange implements HttpResponse {
     this.error = null;
     this.bodyBytes = 0;
     this.leadByte = undefined;
+    this.#progressBytes = 0;
+    this.#progressMs = Number.NaN;
+    this.#pauseMsMax = 0;
     this.dueMs = dueMs;
+    if (redirects === 0) this.chainDueMs = dueMs;
     this.dispatchedMs = nowMs;
     this.sentMs = Number.NaN;
     this.firstByteMs = Number.NaN;
@@ -163,6 +172,18 @@ export class HttpExchange implements HttpResponse {
     this.#bytesKept = 0;
     if (this.#chunks.length > 0) this.#chunks = [];
     this.#text = null;
+  }
+
+  /** Called by the sweeper. */
+  noteProgress(nowMs: number): void {
+    if (this.bodyBytes === this.#progressBytes) return;
+    this.#pauseMsMax = Math.max(this.#pauseMsMax, nowMs - (this.#progressBytes === 0 ? this.firstByteMs : this.#progressMs));
+    this.#progressBytes = this.bodyBytes;
+    this.#progressMs = nowMs;
+  }
+
+  isArriving(nowMs: number, pauseMs: number): boolean {
+    return nowMs - this.#progressMs <= Math.max(pauseMs, 2 * this.#pauseMsMax);
   }
 
   /** Whether the request was written to a connection. */

@@ -8,12 +8,14 @@ import type { Rng } from '../../base/rng.ts';
 import { secretValuesOf } from '../../base/secrets.ts';
 import { isStatusIn } from '../../plan/option-schemas.ts';
 import type { TemplateValues } from '../../plan/template.ts';
+import type { Expectation } from '../../stats/delivery-account.ts';
 import { DigestAuthenticator } from './auth.ts';
 import { type CheckedResponse, lazyJson } from './checks.ts';
 import { HttpClient } from './client.ts';
 import type { CompiledRequest } from './compile-request.ts';
 import type { CookieJar } from './cookies.ts';
 import { cookieSecrets } from './excerpt.ts';
+import { IN_FLIGHT_MS } from './recent-max-latency.ts';
 import { renderRequest } from './render.ts';
 import { requestErrorOf } from './request-error.ts';
 import { retryAfterMs } from './retry-after.ts';
@@ -38,8 +40,8 @@ export type RequestOutcome = 'ok' | 'failed' | 'no-answer' | 'left';
 
 /** Initial backoff after a 429 or 503 without Retry-After. It doubles with each retry. */
 const RETRY_MS_FIRST = 1000;
-/** Only a session's first POST responses are checked for a login cookie, because parsing headers costs CPU time. */
-const COOKIE_CHECKS_MAX = 4;
+/** Only a session's first responses, and its first ones to POST, are checked for cookies, because parsing headers costs CPU time. */
+const COOKIE_CHECKS_MAX = { any: 8, post: 4 } as const;
 const RETRYABLE_STATUSES: ReadonlySet<number> = new Set([429, 503]);
 /** Minimum time before a pending request counts as overdue, however fast the others were. */
 const OVERDUE_MS_MIN = 5000;
@@ -51,13 +53,21 @@ export class HttpSession implements RequestObserver {
   readonly #transport: HttpTransport;
   readonly #context: HttpSessionContext;
   readonly #cookies: CookieJar | null;
-  #hasDroppedCookie = false;
-  #cookieChecksLeft = COOKIE_CHECKS_MAX;
+  #hasDroppedLoginCookie = false;
+  /** `dropped`: the next request of this iteration will lack a cookie. `counted`: one did. */
+  #ignoredCookie: 'none' | 'dropped' | 'counted' = 'none';
+  #responses = 0;
+  #postResponses = 0;
+  /** Receives the outcome of each request, if the endpoint type accounts for them. */
+  readonly #expectation: Expectation | null;
+  #hasLastFailed = false;
   readonly #client: HttpClient;
   /** The request in progress. */
   #current: CompiledRequest | null = null;
   /** Start of the wait for the pending response, or NaN if none is pending. */
   #waitingSinceMs = Number.NaN;
+  /** Time that the redirects of the pending request have taken. */
+  #redirectsMs = 0;
   #isExpected = false;
   /** Time at which the request must be retried, or null if it is finished. */
   #retryAtMs: number | null = null;
@@ -71,7 +81,8 @@ export class HttpSession implements RequestObserver {
   /** The captures that resetIteration() keeps, or null if it keeps nothing. */
   #persistentCaptures: TemplateValues | null = null;
 
-  constructor(transport: HttpTransport, context: HttpSessionContext, cookies: CookieJar | null) {
+  constructor(transport: HttpTransport, context: HttpSessionContext, cookies: CookieJar | null, expectation: Expectation | null = null) {
+    this.#expectation = expectation;
     this.#transport = transport;
     this.#context = context;
     this.#cookies = cookies;
@@ -96,13 +107,26 @@ export class HttpSession implements RequestObserver {
     const persistent = this.#persistentCaptures;
     const latest = this.#captured;
     this.#captured = {};
+    if (this.#ignoredCookie === 'dropped') this.#ignoredCookie = 'none';
     if (persistent === null) return this.#cookies?.clear();
     for (const name of Object.keys(persistent)) this.#captured[name] = latest[name] ?? (persistent[name] as string);
   }
 
-  /** Returns true if the pending request has waited much longer than any recent response took. */
-  isOverdue(nowMs: number): boolean {
-    return nowMs - this.#waitingSinceMs > (this.#current?.recentMaxLatency.overdueAfterMs(OVERDUE_MS_MIN) ?? OVERDUE_MS_MIN);
+  /**
+   * Judges the pending request and reports the result to the expectation. `overdue`: it has waited much longer than any
+   * recent response took.
+   */
+  reviewPending(nowMs: number): 'streaming' | 'overdue' | null {
+    const compiled = this.#current;
+    if (compiled === null || Number.isNaN(this.#waitingSinceMs)) return null;
+    if (isStreaming(compiled, this.#client.progress, nowMs, OVERDUE_MS_MIN)) {
+      // After a failure, only a complete response shows that the target has recovered.
+      if (!this.#hasLastFailed) this.#expectation?.set(true);
+      return 'streaming';
+    }
+    if (nowMs - this.#waitingSinceMs <= compiled.recentMaxLatency.overdueAfterMs(OVERDUE_MS_MIN)) return null;
+    this.#expectation?.set(false);
+    return 'overdue';
   }
 
   /** Sets the deadline for leaving. See HttpClient.leaveBy. */
@@ -123,9 +147,10 @@ export class HttpSession implements RequestObserver {
     const request = renderRequest(compiled, this.#context.values, this.#captured);
     if (typeof request === 'string') {
       this.lastEndMs = this.#transport.clock.nowMs();
-      this.#context.reportGeneratorError('cannot-render', request);
+      this.#reportGeneratorError('cannot-render', request);
       return 'no-answer';
     }
+    this.#expectation?.resume();
     this.#current = compiled;
     this.retryAfterMs = 0;
     this.#retries = 0;
@@ -133,6 +158,7 @@ export class HttpSession implements RequestObserver {
     let response = await this.#send(request, dueMs, compiled);
     for (let retryAtMs = this.#retryAtMs; retryAtMs !== null; retryAtMs = this.#retryAtMs) {
       const { clock } = this.#transport;
+      if (RETRYABLE_STATUSES.has(response.status)) this.#account(false);
       if (retryAtMs > response.endMs && (await clock.until(retryAtMs, this.#context.signal)) === 'aborted') {
         compiled.metrics?.giveUp();
         this.#reportFailure(compiled, response);
@@ -157,42 +183,68 @@ export class HttpSession implements RequestObserver {
 
   #send(request: HttpRequest, dueMs: number, { digest, sendOptions }: CompiledRequest): Promise<HttpResponse> {
     this.#retryAtMs = null;
+    this.#redirectsMs = 0;
     // A request that is behind schedule is sent when the previous one ends.
     this.#waitingSinceMs = Math.max(dueMs, this.lastEndMs);
     return this.#client.send(digest === null ? request : (this.#digestAuthenticator?.authorize(request) ?? request), dueMs, sendOptions);
   }
 
   #evaluate(compiled: CompiledRequest, response: HttpResponse): RequestOutcome {
-    const hasAllCaptures = this.#runChecksAndCaptures(compiled, response);
+    const content = this.#runChecksAndCaptures(compiled, response);
+    this.#account(this.#isExpected && content === 'right');
     if (compiled.sendOptions.body !== 'count' || !this.#isExpected) this.#client.releaseBody();
-    return hasAllCaptures && this.#isExpected ? 'ok' : 'failed';
+    return content !== 'incomplete' && this.#isExpected ? 'ok' : 'failed';
+  }
+
+  #account(isOk: boolean): void {
+    this.#hasLastFailed = !isOk;
+    this.#expectation?.attempt(isOk);
+  }
+
+  /** The target owes no response to a request that the generator could not make, unless its own failure led to that. */
+  #reportGeneratorError(cause: string, example: string): void {
+    if (!this.#hasLastFailed) this.#expectation?.suspend();
+    this.#context.reportGeneratorError(cause, example);
   }
 
   onRequestEnd(response: HttpResponse, redirection: Redirection): void {
     const compiled = this.#current;
     if (compiled === null) return;
-    const { ended, status } = response;
-    this.#waitingSinceMs = redirection === 'followed' ? response.endMs : Number.NaN;
-    this.#retryAtMs = ended === 'answered' && redirection === 'none' && status >= 400 ? this.#nextRetryMs(compiled, response) : null;
+    const { ended, status, endMs } = response;
+    const { metrics, recentMaxLatency } = compiled;
+    if (this.#cookies === null && ended === 'answered') this.#noteDroppedCookie(compiled, response);
     // Time spent waiting to be dispatched is not part of the server's response time.
-    const waitedMs = response.endMs - response.dispatchedMs;
-    if (ended === 'answered') compiled.recentMaxLatency.record(waitedMs, response.endMs);
+    const waitedMs = this.#redirectsMs + endMs - response.dispatchedMs;
+    if (redirection === 'followed') {
+      this.#redirectsMs = waitedMs;
+      return metrics?.addRedirect?.(response);
+    }
+    const isFinal = ended === 'answered' && redirection === 'none';
+    this.#waitingSinceMs = Number.NaN;
+    this.#retryAtMs = isFinal && status >= 400 ? this.#nextRetryMs(compiled, response) : null;
     this.#isExpected =
       ended === 'interrupted'
-        ? waitedMs <= compiled.recentMaxLatency.overdueAfterMs()
-        : this.#retryAtMs !== null || (ended === 'answered' && redirection !== 'too-many' && isStatusIn(status, compiled.expect));
-    compiled.metrics?.add(response, this.#retryAtMs === null ? this.#isExpected : null);
+        ? waitedMs <= recentMaxLatency.overdueAfterMs() || isStreaming(compiled, response, endMs, IN_FLIGHT_MS)
+        : this.#retryAtMs !== null || (isFinal && isStatusIn(status, compiled.expect));
+    metrics?.add(response, this.#retryAtMs === null ? this.#isExpected : null, waitedMs > (recentMaxLatency.ms || IN_FLIGHT_MS));
+    if (ended === 'answered') recentMaxLatency.record(waitedMs, endMs);
     if (redirection === 'too-many') {
       const example = `${compiled.name}: still redirected after ${response.redirects} redirects, at ${response.request.path}`;
       this.#context.fail('redirect-limit', example);
-    } else if (!this.#isExpected) this.#reportFailure(compiled, response);
-    else if (this.#cookies === null && ended === 'answered') this.#noteDroppedCookie(response);
+    } else if (!this.#isExpected && redirection !== 'refused') this.#reportFailure(compiled, response);
   }
 
-  #noteDroppedCookie(response: HttpResponse): void {
-    if (response.request.method !== 'POST' || this.#cookieChecksLeft === 0) return;
-    this.#cookieChecksLeft--;
-    this.#hasDroppedCookie ||= response.headers['set-cookie'] !== undefined;
+  #noteDroppedCookie({ metrics }: CompiledRequest, response: HttpResponse): void {
+    // A scenario that writes the header itself handles its cookies.
+    if (this.#ignoredCookie === 'dropped' && !response.request.headers.includes('cookie')) {
+      this.#ignoredCookie = 'counted';
+      metrics?.ignoreCookie?.();
+    }
+    const isPost = response.request.method === 'POST';
+    const isChecked = isPost ? this.#postResponses++ < COOKIE_CHECKS_MAX.post : this.#responses++ < COOKIE_CHECKS_MAX.any;
+    if (!isChecked || response.headers['set-cookie'] === undefined) return;
+    if (this.#ignoredCookie === 'none') this.#ignoredCookie = 'dropped';
+    this.#hasDroppedLoginCookie ||= isPost && response.status < 400;
   }
 
   /** Returns when to retry the request, either with Digest credentials or after a 429 or 503. Returns null if it is not retried. */
@@ -216,11 +268,11 @@ export class HttpSession implements RequestObserver {
 
   #reportFailure(compiled: CompiledRequest, response: HttpResponse): void {
     const { side, cause, example, fields } = requestErrorOf(compiled.name, response, () => this.#describe(compiled, response));
-    const { fail, reportGeneratorError } = this.#context;
+    if (side !== 'target') return this.#reportGeneratorError(cause, example);
+    if (response.ended !== 'answered') this.#account(false);
     const hint = response.ended === 'answered' ? this.#hint(response) : '';
     // A long body must not push the hint beyond the length that a report keeps.
-    if (side === 'target') fail(cause, hint === '' ? example : example.slice(0, BEFORE_HINT_LENGTH_MAX) + hint, fields);
-    else reportGeneratorError(cause, example);
+    this.#context.fail(cause, hint === '' ? example : example.slice(0, BEFORE_HINT_LENGTH_MAX) + hint, fields);
   }
 
   /** The status and the start of the body, without this endpoint's cookies and secret variables. */
@@ -234,24 +286,25 @@ export class HttpSession implements RequestObserver {
 
   /** Hints at the most common cause of a 401 or 403 after a form login. */
   #hint({ status, request }: HttpResponse): string {
-    const isAnonymous = (status === 401 || status === 403) && this.#hasDroppedCookie && !request.headers.includes('authorization');
+    const isAnonymous = (status === 401 || status === 403) && this.#hasDroppedLoginCookie && !request.headers.includes('authorization');
     return isAnonymous ? ' (cookie not kept: add `cookies: true`)' : '';
   }
 
   #reportDisallowedTarget({ name }: CompiledRequest, { request, redirects }: HttpResponse): void {
     const example = `${name}: ${request.origin} is not among the run's targets`;
-    if (redirects > 0) this.#context.fail('redirect-refused', example);
-    else this.#context.reportGeneratorError('target-refused', example);
+    if (redirects === 0) return this.#reportGeneratorError('target-refused', example);
+    this.#account(false);
+    this.#context.fail('redirect-refused', example);
   }
 
   /**
-   * Runs the checks and captures on a response. Returns false if a required capture found nothing, because later
-   * requests would lack its value.
+   * Runs the checks and captures on a response. `wrong`: a check of its content failed. `incomplete`: a required
+   * capture found nothing, so later requests would lack its value.
    */
-  #runChecksAndCaptures(compiled: CompiledRequest, response: HttpResponse): boolean {
+  #runChecksAndCaptures(compiled: CompiledRequest, response: HttpResponse): 'right' | 'wrong' | 'incomplete' {
     const { name, checks, captures, sendOptions } = compiled;
-    if (checks.length === 0 && captures.length === 0) return true;
-    const { status, endMs, dueMs } = response;
+    if (checks.length === 0 && captures.length === 0) return 'right';
+    const { status, endMs, chainDueMs } = response;
     const hasBodyText = sendOptions.body === 'text';
     const text = hasBodyText ? response.text() : '';
     const problem = hasBodyText ? response.bodyProblem : null;
@@ -260,12 +313,14 @@ export class HttpSession implements RequestObserver {
       headers: () => response.headers,
       text,
       json: lazyJson(text),
-      durationMs: endMs - dueMs,
+      durationMs: endMs - chainDueMs,
       random: this.#context.rng.float,
       render: (template) => template.constant ?? template.render(this.#context.values, this.#captured),
     };
+    let isRight = true;
     for (const check of checks) {
       const passed = check.passes(checked);
+      isRight &&= passed || check.isTiming;
       check.series?.add(passed);
       this.#transport.trace?.({
         kind: 'check',
@@ -295,6 +350,16 @@ export class HttpSession implements RequestObserver {
         this.#captured[capture.key] = value;
       }
     }
-    return foundAll;
+    return foundAll ? (isRight ? 'right' : 'wrong') : 'incomplete';
   }
+}
+
+/**
+ * Whether a pending response is a stream that is still sending. A body of unknown length is a stream if its type says
+ * so, or if this request has never had a complete response. Any other body that takes long is a slow response.
+ */
+function isStreaming({ expect, recentMaxLatency }: CompiledRequest, response: HttpResponse, nowMs: number, pauseMs: number): boolean {
+  if (!response.isArriving(nowMs, pauseMs) || !isStatusIn(response.status, expect)) return false;
+  const { 'content-length': length, 'content-type': type = '' } = response.headers;
+  return length === undefined && (recentMaxLatency.ms === 0 || type.startsWith('text/event-stream'));
 }

@@ -11,7 +11,7 @@ const RESPONSES_MIN = 20;
  */
 const OVERDUE_FACTOR = 2;
 /** A request sent shortly before the interruption may still be in flight. */
-const OVERDUE_MS_MIN = 500;
+export const IN_FLIGHT_MS = 500;
 
 export class RecentMaxLatency {
   #currentMaxMs = 0;
@@ -25,7 +25,7 @@ export class RecentMaxLatency {
   }
 
   /** Returns how long a request may wait before it counts as unanswered, but at least `minMs`. */
-  overdueAfterMs(minMs = OVERDUE_MS_MIN): number {
+  overdueAfterMs(minMs = IN_FLIGHT_MS): number {
     return Math.max(minMs, OVERDUE_FACTOR * this.ms);
   }
 

@@ -5,6 +5,7 @@ import type { ErrorFields } from '../../base/error-fields.ts';
 import { type NetworkCause, networkCause, networkDetail, networkFields } from '../../base/network-cause.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import { bodySuffix, secretsSent } from './excerpt.ts';
+import { IN_FLIGHT_MS } from './recent-max-latency.ts';
 import type { HttpResponse } from './types.ts';
 
 export interface RequestError extends NetworkCause {
@@ -24,7 +25,8 @@ export function requestErrorOf(
   describe: (response: HttpResponse) => string = describeResponse,
 ): RequestError {
   const { ended, status, endMs, dueMs } = response;
-  const fields = requestFields(name, response);
+  const isArriving = (ended === 'timeout' || ended === 'interrupted') && response.isArriving(endMs, IN_FLIGHT_MS);
+  const fields = { ...requestFields(name, response), ...(isArriving && { stage: 'body' as const }) };
   if (ended === 'answered') return { side: 'target', cause: `status-${status}`, example: `${name} ${describe(response)}`, fields };
   const label = `${name} at ${fields.address}`;
   const symptom = fields.stage === 'connect' ? 'no connection' : status === 0 ? 'no response' : 'the response did not end';

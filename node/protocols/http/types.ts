@@ -78,13 +78,17 @@ export interface HttpResponse {
   readonly sentMs: number;
   readonly firstByteMs: number;
   readonly endMs: number;
+  /** Time at which the first request of the redirect chain was due. Without redirects, it equals `dueMs`. */
+  readonly chainDueMs: number;
+  /** Whether body bytes were still coming in at `nowMs`. A pause of `pauseMs`, or of twice the longest earlier one, is tolerated. */
+  readonly isArriving: (nowMs: number, pauseMs: number) => boolean;
 }
 
 /**
  * Whether a response is a redirect that is followed. `too-many`: it is a redirect, but the limit has been reached, so
- * the request fails.
+ * the request fails. `refused`: it leads to a host that is not a target of the run.
  */
-export type Redirection = 'none' | 'followed' | 'too-many';
+export type Redirection = 'none' | 'followed' | 'too-many' | 'refused';
 
 /** Notified of every request, including each redirect. */
 export interface RequestObserver {

@@ -16,7 +16,7 @@ export interface RequestSeries {
 const withFailureRate = (latency: string, failed: string): RequestSeries => ({ latency, attempts: failed, failed });
 
 export const REQUEST_SERIES: readonly RequestSeries[] = [
-  { latency: 'http_req_duration', attempts: 'http_reqs', failed: 'http_req_failed' },
+  withFailureRate('http_req_duration', 'http_req_failed'),
   withFailureRate('hls_req_duration', 'hls_req_failed'),
   { latency: 'hls_http_req_duration' },
   withFailureRate('ws_connecting', 'ws_connect_failed'),

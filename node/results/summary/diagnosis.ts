@@ -120,6 +120,10 @@ const UPGRADE_REFUSED: DiagnosisText = {
   text: 'the WebSocket handshake returned 400',
   hint: 'a Socket.IO server needs `protocol: socket.io` in the behavior, which requests /socket.io/?EIO=4&transport=websocket; other servers may need `subprotocols` or `headers`',
 };
+const STILL_ARRIVING: DiagnosisText = {
+  text: 'the response was still arriving when the endpoint stopped waiting',
+  hint: 'for a large download, raise `timeout` and `gracefulStop`; for an endless stream, set `timeout` above the length of the session',
+};
 const NO_STREAM: DiagnosisText = {
   text: 'status 404',
   hint: 'check that the URL is the WHIP or WHEP endpoint (MediaMTX: /NAME/whip and /NAME/whep), and that the stream is published before viewers join',
@@ -139,6 +143,7 @@ export interface ErrorDiagnosis {
 }
 
 function noResponseDiagnosis(cause: string, { stage, code, tlsError = code }: ErrorFields): DiagnosisText | undefined {
+  if (stage === 'body') return undefined;
   if (cause === 'tls') {
     const { text, hint } = code === TLS_CODES.notTls ? NOT_TLS : code === TLS_CODES.wrongName ? WRONG_NAME : UNTRUSTED;
     return { text: tlsError === undefined ? text : `${text} (${tlsError})`, hint };
@@ -148,6 +153,7 @@ function noResponseDiagnosis(cause: string, { stage, code, tlsError = code }: Er
 }
 
 function responseDiagnosis(cause: string, { stage, request }: ErrorFields): DiagnosisText {
+  if (stage === 'body') return STILL_ARRIVING;
   if (cause === 'status-404' && stage === 'signaling' && request === 'offer') return NO_STREAM;
   if (cause === 'status-400' && stage === 'upgrade') return UPGRADE_REFUSED;
   for (const [pattern, { text, hint }] of RESPONSE_DIAGNOSES) if (pattern.test(cause)) return { text: cause.replace(pattern, text), hint };

@@ -4,12 +4,19 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
+import { diagnoseError } from '../../../node/results/summary/diagnosis.ts';
 import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
 
 let server: Server;
 let port = 0;
 let seen: { method: string; url: string; body: string; headers: IncomingMessage['headers'] }[] = [];
 let harness: WorkerHarness | null = null;
+
+function trickle(response: ServerResponse, isStream: boolean): void {
+  response.writeHead(200, isStream ? { 'content-type': 'text/event-stream' } : { 'content-length': 1_000_000 });
+  const timer = setInterval(() => response.write('data: 1\n\n'), 100);
+  response.on('close', () => clearInterval(timer));
+}
 
 function respond(request: IncomingMessage, response: ServerResponse, body: string): void {
   const { pathname } = new URL(request.url ?? '/', 'http://x');
@@ -22,7 +29,10 @@ function respond(request: IncomingMessage, response: ServerResponse, body: strin
   } else if (pathname === '/moved') response.writeHead(303, { location: '/landed?x=1' }).end();
   else if (pathname === '/members') response.writeHead(302, { location: '/login?next=/members' }).end();
   else if (pathname === '/elsewhere') response.writeHead(302, { location: 'http://127.0.0.1:9/' }).end();
-  else if (pathname === '/hang') return;
+  else if (pathname === '/buy') setTimeout(() => response.writeHead(303, { location: '/broken' }).end(), 100);
+  else if (pathname === '/broken') setTimeout(() => response.writeHead(500).end(), 100);
+  else if (pathname === '/events' || pathname === '/download') trickle(response, pathname === '/events');
+  else if (pathname === '/hang' || pathname === '/user/0') return;
   else if (pathname === '/reset') request.socket.resetAndDestroy();
   else if (pathname === '/garbage') request.socket.end('this is no HTTP\r\n\r\n');
   else if (pathname === '/private') response.writeHead(401).end();
@@ -124,7 +134,7 @@ it('runs a journey: bodies, captures, checks, cookies, redirects', async () => {
   expect(trendOf(worker.metric('http_req_connecting')).count).toBe(1);
   expect(rateOf(worker.metric('checks', { check: 'never' }))).toMatchObject({ pass: 0, total: 2 });
   expect(rateOf(worker.metric('checks', { check: '$.items[0] equals 1' }))).toMatchObject({ pass: 2, total: 2 });
-  expect(rateOf(worker.metric('http_req_failed'))).toMatchObject({ pass: 0, total: 10 });
+  expect(rateOf(worker.metric('http_req_failed'))).toMatchObject({ pass: 0, total: 8 });
   expect(counterOf(worker.metric('data_received'))).toBeGreaterThan(500);
   expect(worker.errors().map(({ side, cause }) => `${side} ${cause}`)).toEqual(['target check-failed:never']);
   expect(worker.counts()).toEqual({ started: 1, finished: 1, failed: 0 });
@@ -152,6 +162,7 @@ it('records a redirect to a login page even when redirects are not followed', as
 it('does not follow a redirect outside the targets of the manifest', async () => {
   const worker = await run({ repeat: 1, requests: [{ url: '/elsewhere' }] });
   expect(worker.errors().map(({ side, cause }) => `${side} ${cause}`)).toEqual(['target redirect-refused']);
+  expect(rateOf(worker.metric('http_req_failed'))).toMatchObject({ pass: 1, total: 1 });
   expect(seen).toHaveLength(1);
 });
 
@@ -201,8 +212,68 @@ it('stops on time with a response outstanding, and reports the request as unansw
 });
 
 it('reports an overdue response while waiting, and clears the gauge afterward', async () => {
-  const worker = await run({ requests: [{ url: '/hang' }] }, { forMs: '7s' });
+  const worker = await run({ think: '100ms', requests: [{ url: '/user/${endpoint.index}' }] }, { endpoints: 5, forMs: '8s' });
   expect(worker.metric('http_reqs_overdue')).toMatchObject({ kind: 'gauge', max: 1, last: 0 });
+  const seconds = worker.sent.flatMap((message) => (message.type === 'delta' ? message.series : []));
+  const { pass, total } = rateOf(seconds.filter(({ metric }) => metric === 'ep_delivered')[6]?.data);
+  expect(pass / total).toBeCloseTo(0.8, 2);
+  expect(outcomesOf(worker)).toEqual({ delivered: 4, never: 1, stopped: 0 });
+});
+
+const outcomesOf = (worker: WorkerHarness): Record<string, number> =>
+  Object.fromEntries(
+    ['delivered', 'never', 'stopped'].map((outcome) => [outcome, counterOf(worker.metric('ep_streams', { stream: 'response', outcome }))]),
+  );
+
+it.each([
+  ['a right response', 'delivered', { requests: [{ url: '/a', checks: [{ bodyContains: 'ok' }] }] }],
+  ['a slow response', 'delivered', { requests: [{ url: '/broken', expect: 500, checks: [{ durationBelow: '1ms' }] }] }],
+  ['a plausible but wrong response', 'never', { requests: [{ url: '/a', checks: [{ bodyContains: 'basket' }] }] }],
+  ['a failed login', 'never', { onFailure: 'leave', before: [{ url: '/private' }], requests: [{ url: '/a' }] }],
+  ['giving up after a failure', 'stopped', { onFailure: 'leave', requests: [{ url: '/a' }, { url: '/busy' }] }],
+])('accounts for %s as %s', async (_, outcome, behavior) => {
+  const worker = await run({ repeat: 2, ...behavior }, { forMs: '1500ms' });
+  expect(outcomesOf(worker)).toEqual({ delivered: 0, never: 0, stopped: 0, [outcome]: 1 });
+});
+
+it('gives a redirect chain one outcome and its whole duration, and counts its requests as the server does', async () => {
+  const worker = await run({ repeat: 3, requests: [{ name: 'buy', method: 'POST', url: '/buy', checks: [{ durationBelow: '190ms' }] }] });
+  expect(rateOf(worker.metric('http_req_failed'))).toMatchObject({ pass: 3, total: 3 });
+  expect(rateOf(worker.metric('checks'))).toMatchObject({ pass: 0, total: 3 });
+  expect(trendOf(worker.metric('http_req_duration')).count).toBe(3);
+  expect(trendOf(worker.metric('http_req_duration', { method: 'POST', status: '500' })).min).toBeGreaterThan(195);
+  expect(counterOf(worker.metric('http_reqs'))).toBe(seen.length);
+  expect(counterOf(worker.metric('http_reqs', { method: 'POST', status: '303', redirect: 'followed' }))).toBe(3);
+  expect(counterOf(worker.metric('http_reqs', { method: 'GET', status: '500' }))).toBe(3);
+});
+
+it('records the wait of a request that timed out in every latency metric', async () => {
+  const worker = await run({ repeat: 1, timeout: '300ms', requests: [{ url: '/hang' }] });
+  for (const metric of ['http_req_duration', 'http_req_service', 'http_req_waiting'])
+    expect(trendOf(worker.metric(metric)).min).toBeGreaterThan(100);
+});
+
+it('takes a stream that is still sending at the end for a healthy response', async () => {
+  const worker = await run({ requests: [{ url: '/events' }] }, { forMs: '2500ms' });
+  expect(worker.errors()).toEqual([]);
+  expect(counterOf(worker.metric('http_reqs', { status: '200' }))).toBe(1);
+  expect(rateOf(worker.metric('http_req_failed'))).toMatchObject({ pass: 0, total: 1 });
+  expect(outcomesOf(worker)).toEqual({ delivered: 1, never: 0, stopped: 0 });
+});
+
+it('fails a download that does not finish, without calling the target unresponsive', async () => {
+  const worker = await run({ requests: [{ url: '/download' }] }, { forMs: '500ms' });
+  expect(worker.errors().map(diagnoseError)).toMatchObject([{ text: expect.stringContaining('still arriving'), isNoResponse: false }]);
+});
+
+it.each([
+  [{}, 2],
+  [{ cookies: true }, 0],
+  [{ requests: [{ url: '/login' }] }, 0],
+  [{ headers: { cookie: 'session=1' } }, 0],
+])('counts the sessions that ignore a cookie with %o', async (behavior, count) => {
+  const worker = await run({ repeat: 3, requests: [{ url: '/login' }, { url: '/a' }], ...behavior }, { endpoints: 2 });
+  expect(counterOf(worker.metric('http_cookies_ignored'))).toBe(count);
 });
 
 it.each(['shared', 'per-endpoint'])('opens the configured number of connections: %s', async (connections) => {

@@ -27,6 +27,7 @@ export function createDeadlineSweeper(clock: Clock): DeadlineSweeper {
   const sweep = (): void => {
     const nowMs = clock.nowMs();
     for (const exchange of inFlight) {
+      exchange.noteProgress(nowMs);
       if (exchange.deadlineMs <= nowMs) exchange.abandon(exchange.isLeaving ? 'interrupted' : 'timeout');
       else if (exchange.status === 0 && exchange.firstByteDeadlineMs <= nowMs) exchange.abandon('timeout');
     }

@@ -41,6 +41,15 @@ it('counts requests once where two types share their metrics', () => {
   expect(summarizeRequests(aggregate, twoTypes, 1000)?.rows).toMatchObject([{ name: 'search', count: 5, failed: 1 }]);
 });
 
+it('counts a redirect chain once', () => {
+  const aggregate = createAggregate({ isWinner: () => true });
+  addSecond(aggregate, 1, (recorder) => {
+    recorder.counter('http_reqs', { name: 'buy', method: 'POST', status: '303', redirect: 'followed' }).add(10);
+    recordRequests(recorder, 'buy', 10, 20, 10);
+  });
+  expect(summarizeRequests(aggregate, types, 1000)?.rows).toMatchObject([{ name: 'buy', count: 10, failed: 10 }]);
+});
+
 describe('the live view by request', () => {
   const facts = sampleDashboardFacts({ types, elapsedMs: 30_000 });
 
