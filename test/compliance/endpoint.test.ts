@@ -2,6 +2,9 @@
 
 import { expect, it } from 'vitest';
 import { loadEndpointTypes } from '../../node/runtime/registry/endpoint-registry.ts';
+import { mediaSubjects } from './degradation/media-subjects.ts';
+import { programSubjects } from './degradation/program-subjects.ts';
+import { webSubjects } from './degradation/web-subjects.ts';
 import { endpointCompliance } from './endpoint.ts';
 import { samples } from './endpoint-samples.ts';
 
@@ -12,6 +15,11 @@ const TESTED_ELSEWHERE = ['browser'];
 
 it('has a sample for every endpoint type', () => {
   expect([...types.keys()].filter((type) => samples[type] === undefined)).toEqual(TESTED_ELSEWHERE);
+});
+
+it('has a degraded target for every endpoint type', () => {
+  const subjects = { ...webSubjects, ...mediaSubjects, ...programSubjects };
+  expect([...types.keys()].filter((type) => subjects[type] === undefined)).toEqual(TESTED_ELSEWHERE);
 });
 
 for (const [name, type] of types) {

@@ -13,7 +13,7 @@ const host = '127.0.0.1';
 /** Detects TPKT version 3. */
 export const isH323 = (first: Buffer): boolean => first[0] === 3 && first[1] === 0;
 
-export async function answerH323(socket: Socket, first: Buffer, port: number): Promise<void> {
+export async function answerH323(socket: Socket, first: Buffer, port: number, videoPort?: number): Promise<void> {
   socket.pause().unshift(first);
   const { createH323Stack } = await import('../../node/protocols/h323/stack.ts');
   let accept: Parameters<Tcp['listen']>[1] | undefined;
@@ -40,6 +40,8 @@ export async function answerH323(socket: Socket, first: Buffer, port: number): P
     onCount: () => {},
   });
   const audio = { codecs: ['PCMU'], bitsPerSecond: 64_000, rtp: { host, port }, rtcp: { host, port } };
+  const videoAddress = { host, port: videoPort ?? 0 };
+  const video = videoPort === undefined ? null : { codecs: ['H264'], bitsPerSecond: 150_000, rtp: videoAddress, rtcp: videoAddress };
   await stack.createTerminal({
     role: 'mcu',
     aliases: [],
@@ -47,7 +49,7 @@ export async function answerH323(socket: Socket, first: Buffer, port: number): P
     procedures: { isFastConnect: true, isTunnelling: true, isEarlyH245: false },
     onCall(call) {
       call.listen(() => {});
-      call.accept({ audio, video: null, content: null, hasTelephoneEvents: false });
+      call.accept({ audio, video, content: null, hasTelephoneEvents: false });
       call.answer();
     },
   });

@@ -9,6 +9,7 @@ import { monotonicNowMs, wallNowMs } from '../../../node/adapters/clock.ts';
 import { readWholeFile } from '../../../node/adapters/whole-file.ts';
 import { makePlan } from '../../../node/plan/plan.ts';
 import type { Shard } from '../../../node/plan/plan-types.ts';
+import type { ValidScenario } from '../../../node/plan/scenario-types.ts';
 import { loadEndpointTypes } from '../../../node/runtime/registry/endpoint-registry.ts';
 import { createWorkerHost, type WorkerHost } from '../../../node/runtime/worker/host.ts';
 import type { FromWorker, ToWorker } from '../../../node/runtime/worker/protocol.ts';
@@ -18,6 +19,7 @@ import type { ErrorCount, Series, SeriesData } from '../../../node/stats/stats-t
 
 export interface WorkerHarness {
   readonly host: WorkerHost;
+  readonly scenario: ValidScenario;
   readonly sent: FromWorker[];
   readonly shards: readonly Shard[];
   /** Waits until the worker has sent a message that satisfies `predicate`, and returns it. */
@@ -93,6 +95,7 @@ export async function startWorkerHarness({
   await Promise.race([waitForMessage('ready'), waitForMessage('setup-failed').then(({ message }) => Promise.reject(new Error(message)))]);
   return {
     host,
+    scenario: parsed.value,
     sent,
     shards,
     waitForMessage,

@@ -1,0 +1,9 @@
+// Runs the degradation suite for the types in program-subjects.ts. The files are separate so that they run concurrently.
+
+import { loadEndpointTypes } from '../../../node/runtime/registry/endpoint-registry.ts';
+import { programSubjects } from './program-subjects.ts';
+import { degradationSuite } from './suite.ts';
+
+const types = await loadEndpointTypes();
+
+for (const [name, subject] of Object.entries(programSubjects)) degradationSuite(types.get(name)!, subject);

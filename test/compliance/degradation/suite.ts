@@ -1,0 +1,179 @@
+// The degradation suite. It runs an endpoint type in a real worker against a healthy target and against each partial
+// failure, builds the summaries as a run does, and asserts two properties: worse service never improves a quality
+// metric, and a total loss of anything expected is never a pass.
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { beforeAll, describe, expect, it } from 'vitest';
+import { monotonicNowMs } from '../../../node/adapters/clock.ts';
+import type { EndpointType } from '../../../node/api/endpoint.ts';
+import { addWindowToAggregate, createAggregate } from '../../../node/results/aggregate/aggregate.ts';
+import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import { qualityValues } from '../../../node/results/summary/quality-metrics.ts';
+import { summarize } from '../../../node/results/summary/summary.ts';
+import { metricsOfBehavior } from '../../../node/scenario/validate/groups.ts';
+import { betterDirectionOf } from '../../../node/stats/direction.ts';
+import type { MetricUnit } from '../../../node/stats/stats-types.ts';
+import { needs } from '../../support/prerequisites.ts';
+import { sampleFacts } from '../../support/results/sample-run.ts';
+import { CLEAN_HEALTH } from '../../support/results/windows.ts';
+import { startWorkerHarness, trendOf, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
+import { until } from '../../support/until.ts';
+import { scenarioFolder } from '../endpoint-samples.ts';
+import { type DegradationSubject, FAILURES, type Failure } from './subject.ts';
+
+const ENDPOINTS = 5;
+/** The target is healthy for this long after the last endpoint has joined, however slow the machine is. */
+const HEALTHY_MS = 2000;
+/** The failure outlasts buffers and idle timeouts. */
+const DEGRADED_MS = 13_000;
+/** The suite stops the load long before its planned end. */
+const PLANNED_MS = 120_000;
+const GRACE_MS = 3000;
+/** Two runs of the same target differ by this much on a busy machine. */
+const NOISE: Partial<Record<MetricUnit, (value: number) => number>> = {
+  mos: () => 0.2,
+  percent: () => 0.03,
+  ms: (value) => Math.max(1000, value / 4),
+};
+
+interface CellResult {
+  readonly summary: Summary;
+  readonly withThreshold: Summary;
+}
+
+function summariesOf(type: EndpointType<unknown>, worker: WorkerHarness, elapsedMs: number): CellResult {
+  const { groups, thresholds } = worker.scenario;
+  const t0SwarmMs = 1_000_000;
+  const aggregate = createAggregate({ isWinner: () => true });
+  const deltas = worker.sent.filter((message) => message.type === 'delta');
+  for (const [index, { series, errors, load }] of deltas.entries()) {
+    const window = { number: index + 1, startMs: t0SwarmMs + index * 1000, durationMs: 1000, series, errors, load, health: CLEAN_HEALTH };
+    addWindowToAggregate(aggregate, 'node-1', window);
+  }
+  const planned = groups.map(({ name, index }) => {
+    const peak = worker.shards.reduce((sum, { groupIndex, activeMax }) => sum + (groupIndex === index ? activeMax : 0), 0);
+    return { group: name, type: type.type, livesDue: peak, activePeakPlanned: peak };
+  });
+  const sample = sampleFacts({ seconds: deltas.length });
+  const facts = {
+    ...sample,
+    t0SwarmMs,
+    endSwarmMs: t0SwarmMs + elapsedMs,
+    plannedDurationMs: elapsedMs,
+    groups: planned,
+    plannedCurve: {
+      stepMs: 1000,
+      total: Array(Math.ceil(elapsedMs / 1000)).fill(planned.reduce((sum, { livesDue }) => sum + livesDue, 0)),
+    },
+    types: [{ type: type.type, metrics: metricsOfBehavior({ kind: type, options: groups[0]?.behavior }) }],
+    nodes: sample.nodes.filter(({ node }) => node === 'node-1'),
+    missing: [],
+    events: [],
+  };
+  return { summary: summarize(aggregate, { ...facts, thresholds: [] }), withThreshold: summarize(aggregate, { ...facts, thresholds }) };
+}
+
+/** Prepares one cell, and returns the function that runs its load. */
+async function prepareCell(type: EndpointType<unknown>, subject: DegradationSubject, failure: Failure | null) {
+  const closers: (() => unknown)[] = [];
+  let onsetMs = Number.POSITIVE_INFINITY;
+  const sinceOnsetMs = () => Math.max(0, monotonicNowMs() - onsetMs);
+  const of = (endpoint: number) => (sinceOnsetMs() === 0 || (failure === 'one endpoint in five' && endpoint !== 0) ? null : failure);
+  const started = await subject.start({ of, sinceOnsetMs, onEnd: (close) => closers.push(close) }, failure);
+  const groups = Object.entries(started).map(([name, { behavior, endpoints = ENDPOINTS }]) => [
+    name,
+    { type: type.type, gracefulStop: `${GRACE_MS}ms`, load: { endpoints, shape: [{ step: '100%', for: `${PLANNED_MS}ms` }] }, behavior },
+  ]);
+  const scenario = JSON.stringify({ name: 'degraded', groups: Object.fromEntries(groups), thresholds: { ep_started: 'count>0' } });
+  const worker = await startWorkerHarness({ scenario, targets: ['127.0.0.1:*'], scenarioFolder });
+  return async (): Promise<CellResult> => {
+    const startMs = monotonicNowMs();
+    const shards = worker.shards.filter(({ kind }) => kind === 'endpoints');
+    const ids = shards.map(({ id }) => `${id}.1`);
+    const endpoints = shards.reduce((sum, { activeMax }) => sum + activeMax, 0);
+    try {
+      worker.grant(PLANNED_MS);
+      for (const shard of shards) worker.load(shard);
+      await until('every endpoint has joined', () => trendOf(worker.metric('ep_join_duration')).count >= endpoints, 60_000);
+      onsetMs = monotonicNowMs() + HEALTHY_MS;
+      await sleep(HEALTHY_MS + DEGRADED_MS);
+      const elapsedMs = monotonicNowMs() - startMs;
+      worker.host.handle({ type: 'stop', ids, graceMs: GRACE_MS, reason: 'drain' });
+      await Promise.all(ids.map((id) => worker.waitForMessage('stopped', (stopped) => stopped.ids.includes(id))));
+      worker.host.handle({ type: 'flush' });
+      return summariesOf(type, worker, elapsedMs);
+    } finally {
+      await worker.close();
+      for (const close of closers.reverse()) await close();
+    }
+  };
+}
+
+/** Returns the quality values of the summary, the failure rate and latency of the requests, and the delivered fractions. */
+function qualityOf({ categories, requests, delivery = [] }: Summary) {
+  const metrics = categories.flatMap((category) => category.metrics).filter(({ tags }) => Object.keys(tags).length === 0);
+  const values = qualityValues(metrics).map(({ metric, label, unit, value }) => {
+    const kind = metrics.find((each) => each.metric === metric)?.kind ?? 'trend';
+    return { name: `${metric} (${label})`, unit, value, better: betterDirectionOf(metric, { kind, unit }) };
+  });
+  const { count = 0, failed = 0, p95 = null } = requests?.total ?? {};
+  if (count > 0) values.push({ name: 'failed requests', unit: 'percent', value: failed / count, better: 'less' });
+  if (p95 !== null) values.push({ name: 'request p95', unit: 'ms', value: p95, better: 'less' });
+  for (const { group, stream, expectedMs, deliveredMs } of delivery)
+    if (expectedMs > 0) values.push({ name: `${group} ${stream}`, unit: 'percent', value: deliveredMs / expectedMs, better: 'more' });
+  return values;
+}
+
+function improvements(better: Summary, worse: Summary): string[] {
+  const before = new Map(qualityOf(better).map(({ name, value }) => [name, value]));
+  return qualityOf(worse).flatMap(({ name, unit, value, better: direction }) => {
+    const reference = before.get(name);
+    if (reference === undefined || direction === null) return [];
+    const gain = direction === 'more' ? value - reference : reference - value;
+    return gain > (NOISE[unit]?.(reference) ?? reference / 4) ? [`${name}: ${reference} became ${value}`] : [];
+  });
+}
+
+const explain = ({ verdict, delivery, errors }: Summary): string =>
+  JSON.stringify({ reasons: verdict.reasons.map(({ message }) => message), delivery, errors: errors.causes.map(({ example }) => example) });
+
+export function degradationSuite(type: EndpointType<unknown>, subject: DegradationSubject): void {
+  const need = needs(...(subject.needs ?? []));
+  const failures = FAILURES.filter((failure) => subject.impossible?.[failure] === undefined);
+  const results = new Map<Failure | null, CellResult>();
+  const summaryOf = (failure: Failure | null): Summary => results.get(failure)!.summary;
+
+  describe.skipIf(need.isMissing)(need.title(`${type.type} against a degraded target`), () => {
+    // The cells mostly wait, so they run concurrently.
+    beforeAll(async () => {
+      const cells = [];
+      for (const failure of [null, ...failures]) cells.push({ failure, run: await prepareCell(type, subject, failure) });
+      await Promise.all(cells.map(async ({ failure, run }) => results.set(failure, await run())));
+    }, 180_000);
+
+    it('passes against a healthy target, with everything delivered', () => {
+      const summary = summaryOf(null);
+      expect(summary.verdict.verdict, explain(summary)).toBe('pass');
+      expect(summary.delivery?.length, explain(summary)).toBeGreaterThan(0);
+      for (const { expectedMs, deliveredMs, never, stopped } of summary.delivery ?? []) {
+        expect(never + stopped, explain(summary)).toBe(0);
+        expect(deliveredMs, explain(summary)).toBeGreaterThanOrEqual(expectedMs * 0.9);
+      }
+    });
+
+    it.each(failures)('%s', (failure) => {
+      const { summary, withThreshold } = results.get(failure)!;
+      expect(improvements(summaryOf(null), summary).join('; '), explain(summary)).toBe('');
+      if (subject.tolerable?.includes(failure)) return;
+      expect([summary.verdict.verdict, withThreshold.verdict.verdict], explain(summary)).toEqual(['fail', 'fail']);
+      if (subject.mos === undefined || !['half speed', 'one stream of several', 'outage to the end'].includes(failure)) return;
+      const mos = summary.categories.flatMap(({ metrics }) => metrics).find(({ metric }) => metric === subject.mos)?.values;
+      expect(mos?.kind === 'trend' && mos.min, explain(summary)).toBeLessThan(1.5);
+    });
+
+    if (!failures.includes('one endpoint in five')) return;
+    it('does not rate an outage of all endpoints above the failure of one', () => {
+      expect(improvements(summaryOf('one endpoint in five'), summaryOf('outage to the end')).join('; ')).toBe('');
+    });
+  });
+}
