@@ -94,6 +94,7 @@ export class BrowserEndpoint implements Endpoint {
     );
     this.#page = page;
     recorder.trend('browser_start').record(clock.nowMs() - this.#context.dueMs);
+    observer.expectResponses(options.timeout);
     for (const step of this.#components.steps) if (!this.#isFinished) await this.#perform(step, page);
     if (!this.#isFinished) this.#markJoined();
   }
@@ -113,6 +114,7 @@ export class BrowserEndpoint implements Endpoint {
       if (name === null || this.#isFinished) return;
       recorder.trend('browser_step_duration', { name }).record(clock.nowMs() - startMs);
       recorder.rate('browser_step_failed', { name }).add(false);
+      this.#observer.stepSucceeded();
     } catch (error) {
       if (name === null || this.#isFinished) return;
       recorder.rate('browser_step_failed', { name }).add(true);

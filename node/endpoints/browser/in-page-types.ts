@@ -4,6 +4,8 @@
 import type { PageMessage } from './messages.ts';
 
 export interface PageRtcStats {
+  readonly id: string;
+  readonly timestamp: number;
   readonly type: string;
   readonly kind: 'audio' | 'video';
   readonly mid?: string;
@@ -11,6 +13,10 @@ export interface PageRtcStats {
   readonly codecId?: string;
   readonly mimeType?: string;
   readonly packetsReceived?: number;
+  readonly packetsSent?: number;
+  readonly remoteId?: string;
+  readonly fractionLost?: number;
+  readonly lastPacketReceivedTimestamp?: number;
   readonly framesDecoded?: number;
   readonly selectedCandidatePairId?: string;
   readonly localCandidateId?: string;
@@ -32,9 +38,14 @@ export interface PagePeerConnection {
   readonly signalingState: string;
   readonly iceConnectionState: string;
   readonly connectionState: string;
+  readonly remoteDescription: { readonly sdp: string } | null;
   addEventListener(name: string, listener: (event: TrackEvent) => void): void;
   getStats(): Promise<PageRtcStatsReport>;
-  getTransceivers(): { readonly mid: string | null; readonly currentDirection: string | null }[];
+  getTransceivers(): {
+    readonly mid: string | null;
+    readonly currentDirection: string | null;
+    readonly receiver: { readonly track: { readonly id: string; readonly kind: 'audio' | 'video' } };
+  }[];
   setConfiguration(configuration?: PageRtcConfiguration): void;
   setRemoteDescription(description: { type: string; sdp?: string | undefined }, ...callbacks: unknown[]): Promise<void>;
   addIceCandidate(candidate?: { candidate?: string } | null, ...callbacks: unknown[]): Promise<void>;
@@ -53,6 +64,7 @@ export interface PagePerformanceEntry {
 
 export interface PageWindow {
   readonly top: unknown;
+  addEventListener(name: string, listener: () => void): void;
   readonly location: { readonly protocol: string };
   readonly performance: { now(): number; readonly timeOrigin: number; getEntriesByType(type: string): PagePerformanceEntry[] };
   readonly PerformanceObserver: new (

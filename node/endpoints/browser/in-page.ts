@@ -112,8 +112,47 @@ function watchJoin(window: PageWindow, connection: PagePeerConnection, guard: Pe
   });
 }
 
+/**
+ * Returns a function that lists the statistics of the sent and the promised streams, joined with the peer's reports.
+ * The browser has no statistics for a stream without packets, so an empty entry stands in for it.
+ */
+function listStreams(window: PageWindow, connection: PagePeerConnection): (report: PageRtcStatsReport) => Partial<PageRtcStats>[] {
+  const clock = window.performance;
+  const reports = new Map<string, { timestamp: number; seenMs: number }>();
+  const withReport = (stats: PageRtcStats, remote: PageRtcStats | undefined) => {
+    const silentMs = stats.timestamp - (stats.lastPacketReceivedTimestamp ?? stats.timestamp);
+    if (remote === undefined) return { ...stats, silentMs };
+    const nowMs = clock.now();
+    const earlier = reports.get(stats.id);
+    const seenMs = earlier?.timestamp === remote.timestamp ? earlier.seenMs : nowMs;
+    reports.set(stats.id, { timestamp: remote.timestamp, seenMs });
+    return { ...stats, silentMs, reportAgeMs: nowMs - seenMs, reportedPackets: remote.packetsSent, fractionLost: remote.fractionLost ?? 0 };
+  };
+  return (report) => {
+    const all = [...report.values()]
+      .filter(({ type }) => type.endsWith('bound-rtp'))
+      .map((each) => withReport(each, report.get(each.remoteId)));
+    const inbound = all.filter(({ type, packetsReceived }) => type === 'inbound-rtp' && packetsReceived);
+    const sections = connection.remoteDescription?.sdp.split('\nm=') ?? [];
+    const received = connection.getTransceivers().flatMap(({ mid, currentDirection, receiver: { track } }): Partial<PageRtcStats>[] => {
+      if (mid === null || !currentDirection?.includes('recv')) return [];
+      const flowing = inbound.filter((stats) => stats.mid === mid);
+      // An m-line without an SSRC may be an unused slot.
+      const hasSsrc = sections.some((section) => section.split(/\r?\n/).includes(`a=mid:${mid}`) && section.includes('a=ssrc:'));
+      if (flowing.length > 0 || !hasSsrc) return flowing;
+      return [{ id: `mid ${mid}`, type: 'inbound-rtp', kind: track.kind, mid, trackIdentifier: track.id }];
+    });
+    return [...received, ...all.filter(({ type }) => type === 'outbound-rtp')];
+  };
+}
+
 /** Reports the connection's statistics every five seconds, and whenever the returned function is called. */
-function watchStreams(window: PageWindow, connection: PagePeerConnection, id: string): () => Promise<void> {
+function watchStreams(
+  window: PageWindow,
+  connection: PagePeerConnection,
+  id: string,
+  list: ReturnType<typeof listStreams>,
+): () => Promise<void> {
   const INTERVAL_MS = 5000;
   // There is no event for the first packet or frame, so the statistics are polled every POLL_MS for POLL_DURATION_MS
   // after a track is added.
@@ -132,26 +171,21 @@ function watchStreams(window: PageWindow, connection: PagePeerConnection, id: st
     const ms = clock.now() - track.dueMs;
     if (!track.hasPacket) void window.quiltReport({ what: 'first-packet', media: kind, ms });
     if (framesDecoded) void window.quiltReport({ what: 'phase', name: 'first_key_frame', ms });
-    // Video that arrives but is never decoded counts as frozen.
-    if (framesDecoded || kind === 'audio' || (track.hasPacket && ms > POLL_DURATION_MS)) track.flowsSinceMs = clock.now();
+    if (framesDecoded || kind === 'audio') track.flowsSinceMs = clock.now();
     track.hasPacket = true;
   };
   const notify = async (): Promise<void> => {
     if (!isStarted) return;
-    const receivingMids = connection
-      .getTransceivers()
-      .flatMap(({ mid, currentDirection }) => (currentDirection?.includes('recv') ? [mid] : []));
     const report = await connection.getStats();
     reportedMs = clock.now();
     report.forEach(reportFirstMedia);
-    const streams = [...report.values()]
-      .filter(({ type, mid = '' }) =>
-        type === 'inbound-rtp' ? receivingMids.includes(mid) : type === 'outbound-rtp' || type === 'remote-inbound-rtp',
-      )
-      .map((stats) => {
-        const { publisher = `mid ${stats.mid}`, flowsSinceMs = reportedMs } = tracks.get(stats.trackIdentifier) ?? {};
-        return { ...stats, codec: report.get(stats.codecId)?.mimeType?.split('/')[1], publisher, flowingMs: reportedMs - flowsSinceMs };
-      });
+    // A track that has not started in time is measured from when it was due.
+    for (const track of tracks.values()) if (reportedMs > track.dueMs + POLL_DURATION_MS) track.flowsSinceMs ??= track.dueMs;
+    const streams = list(report).map((stats) => {
+      const { publisher = `mid ${stats.mid}`, flowsSinceMs = reportedMs } = tracks.get(stats.trackIdentifier) ?? {};
+      const flowingMs = stats.type === 'outbound-rtp' ? reportedMs : reportedMs - flowsSinceMs;
+      return { ...stats, codec: report.get(stats.codecId)?.mimeType?.split('/')[1], publisher, flowingMs };
+    });
     const rttS = pairOf(report)?.currentRoundTripTime;
     await window.quiltReport({ what: 'stats', connection: id, rttMs: rttS === undefined ? null : 1000 * rttS, streams });
   };
@@ -161,6 +195,7 @@ function watchStreams(window: PageWindow, connection: PagePeerConnection, id: st
     for (const track of tracks.values()) track.dueMs = reportedMs;
     const report = await connection.getStats();
     void window.quiltReport({ what: 'path', kind: report.get(pairOf(report)?.localCandidateId)?.candidateType });
+    await notify();
     while (connection.signalingState !== 'closed') {
       const shouldPoll = [...tracks.values()].some(
         ({ dueMs, flowsSinceMs }) => flowsSinceMs === undefined && clock.now() < dueMs + POLL_DURATION_MS,
@@ -180,30 +215,40 @@ function watchStreams(window: PageWindow, connection: PagePeerConnection, id: st
 }
 
 /** Guards and observes every peer connection that the page creates. */
-function watchPeers(window: PageWindow, guard: PeerGuard, join: typeof watchJoin, streams: typeof watchStreams, timeoutMs: number): void {
+function watchPeers(
+  window: PageWindow,
+  guard: PeerGuard,
+  [join, streams, list]: [typeof watchJoin, typeof watchStreams, typeof listStreams],
+  timeoutMs: number,
+): void {
   const clock = window.performance;
-  const flushByConnection = new Map<PagePeerConnection, () => Promise<void>>();
+  const watched = new Map<PagePeerConnection, { readonly id: string; readonly flush: () => Promise<void> }>();
   let createdCount = 0;
   const { prototype } = window.RTCPeerConnection;
   const { close } = prototype;
   prototype.close = function () {
-    void flushByConnection.get(this)?.();
-    flushByConnection.delete(this);
+    const { id, flush } = watched.get(this) ?? {};
+    void flush?.().then(() => window.quiltReport({ what: 'closed', connection: id }));
+    watched.delete(this);
     close.call(this);
   };
   window.RTCPeerConnection = new Proxy(window.RTCPeerConnection, {
     construct(native, [configuration], derived) {
       const connection: PagePeerConnection = Reflect.construct(native, [guard.filterConfiguration(configuration)], derived);
       join(window, connection, guard, timeoutMs);
-      flushByConnection.set(connection, streams(window, connection, `${clock.timeOrigin} ${createdCount++}`));
+      const id = `${clock.timeOrigin} ${createdCount++}`;
+      watched.set(connection, { id, flush: streams(window, connection, id, list(window, connection)) });
       return connection;
     },
   });
   window.webkitRTCPeerConnection = window.RTCPeerConnection;
-  window.quiltFlush = () => Promise.all([...flushByConnection.values()].map((notify) => notify()));
+  window.quiltFlush = () => Promise.all([...watched.values()].map(({ flush }) => flush()));
+  window.addEventListener('pagehide', () => {
+    for (const { id } of watched.values()) void window.quiltReport({ what: 'closed', connection: id });
+  });
 }
 
 /** `patterns` match the host:port of the run's targets. */
 export const pageScript = (patterns: readonly RegExp[], timeoutMs: number): string => `
-  (${watchPeers})(window, (${guardPeers})(window, [${patterns.join()}]), ${watchJoin}, ${watchStreams}, ${timeoutMs});
+  (${watchPeers})(window, (${guardPeers})(window, [${patterns.join()}]), [${watchJoin}, ${watchStreams}, ${listStreams}], ${timeoutMs});
   (${watchVitals})(window);`;

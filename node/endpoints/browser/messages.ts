@@ -11,12 +11,18 @@ const media = z.enum(['audio', 'video']);
 
 const streamSchema = z.object({
   id: text,
-  type: z.enum(['inbound-rtp', 'outbound-rtp', 'remote-inbound-rtp']),
+  type: z.enum(['inbound-rtp', 'outbound-rtp']),
   kind: media,
+  mid: text.catch(''),
   /** These three fields are not W3C statistics: the codec name, the publisher from the SDP, and how long the stream has been flowing. */
   codec: text.catch(''),
   publisher: text.catch(''),
   flowingMs: total,
+  /** Nor are these: the time since the last packet, and since the last change of the peer's report, which is null without one. */
+  silentMs: total,
+  reportAgeMs: amount.nullable().catch(null),
+  /** The packet count of the peer's last sender report. */
+  reportedPackets: total,
   packetsSent: total,
   bytesSent: total,
   headerBytesSent: total,
@@ -27,6 +33,9 @@ const streamSchema = z.object({
   packetsLost: total,
   fractionLost: total,
   jitter: total,
+  totalSamplesReceived: total,
+  concealedSamples: total,
+  silentConcealedSamples: total,
   nackCount: total,
   pliCount: total,
   firCount: total,
@@ -43,6 +52,7 @@ export const pageMessageSchema = z.discriminatedUnion('what', [
   z.object({ what: z.literal('path'), kind: z.enum(['host', 'srflx', 'relay']).catch('srflx') }),
   z.object({ what: z.literal('refused'), hostPort: text }),
   z.object({ what: z.literal('failed'), cause: z.enum(['ice-failed', 'dtls-failed', 'consent-expired', 'target-refused']) }),
+  z.object({ what: z.literal('closed'), connection: text }),
   z.object({ what: z.literal('stats'), connection: text, rttMs: amount.nullable(), streams: z.array(streamSchema).max(1000) }),
 ]);
 

@@ -9,10 +9,12 @@ import type { ErrorFields } from '../../base/error-fields.ts';
 import { hostPortOf } from '../../base/host-port.ts';
 import { networkCause } from '../../base/network-cause.ts';
 import type { PairQuality } from '../../protocols/webrtc/types.ts';
+import type { Expectation } from '../../stats/delivery-account.ts';
 import type { AllowlistProxyInit } from './allowlist-proxy.ts';
 import { pageMessageSchema } from './messages.ts';
 import { PeerMeter } from './peer-meter.ts';
 import { InvalidStepError, PageLoadError } from './steps.ts';
+import { TrackDelivery } from './track-delivery.ts';
 
 /** Maximum number of hosts remembered to explain a later failure. */
 const HOSTS_MAX = 100;
@@ -35,6 +37,9 @@ export class PageObserver implements AllowlistProxyInit {
   readonly #group: Pick<GroupContext<unknown>, 'recorder' | 'admitTarget'>;
   readonly #context: EndpointContext;
   readonly #meter: PeerMeter;
+  readonly #tracks: TrackDelivery;
+  #responses: Expectation | undefined;
+  #hasGeneratorError = false;
   readonly #blockedHosts = new Set<string>();
   readonly #connectErrors = new Map<string, Error>();
   /** Web Vitals of the current document that can still increase. */
@@ -44,6 +49,7 @@ export class PageObserver implements AllowlistProxyInit {
   constructor(group: GroupContext<unknown>, context: EndpointContext, onPair: (quality: PairQuality) => void) {
     this.#group = group;
     this.#context = context;
+    this.#tracks = new TrackDelivery(context);
     const subscriber = context.values['endpoint.id'] ?? group.group;
     this.#meter = new PeerMeter(group.recorder, (quality) => {
       context.reportScore?.(quality.kind, quality.score);
@@ -92,11 +98,15 @@ export class PageObserver implements AllowlistProxyInit {
           `a peer connection failed${this.#blockedHostsNote()}`,
         );
         if (this.#context.leaving !== null) break;
+        this.#tracks.lose();
         this.#context.session?.('lost');
         this.#context.disconnected();
         break;
       case 'stats':
-        this.#meter.record(message);
+        this.#tracks.record(message.connection, this.#meter.record(message));
+        break;
+      case 'closed':
+        this.#tracks.close(message.connection);
         break;
       default:
         unreachable(message);
@@ -125,7 +135,21 @@ export class PageObserver implements AllowlistProxyInit {
     } else if (isTopLevelNavigation(request)) this.reportError('generator', 'target-refused', `${hostPort} is not among the run's targets`);
   }
 
+  /** From now on, the page must load and its steps must succeed. */
+  expectResponses(withinMs: number): void {
+    this.#responses = this.#context.expect('response', { withinMs });
+  }
+
+  stepSucceeded(): void {
+    this.#responses?.attempt(true);
+  }
+
   stepFailed(name: string, error: unknown): void {
+    this.#reportStepError(name, error);
+    if (!this.#hasGeneratorError) this.#responses?.attempt(false);
+  }
+
+  #reportStepError(name: string, error: unknown): void {
     if (error instanceof PageLoadError) return;
     const example = `${name}: ${firstLineOf(error)}`;
     if (error instanceof InvalidStepError) this.reportError('generator', error.cause, example);
@@ -137,6 +161,7 @@ export class PageObserver implements AllowlistProxyInit {
   /** Errors caused by leaving are not reported. */
   reportError(side: 'target' | 'generator', cause: string, example: string, fields?: ErrorFields): void {
     if (this.#isEnded || this.#context.leaving !== null) return;
+    this.#hasGeneratorError ||= side === 'generator';
     if (side === 'target') this.#context.fail(cause, example, fields);
     else this.#context.reportGeneratorError(cause, example);
   }
@@ -144,6 +169,10 @@ export class PageObserver implements AllowlistProxyInit {
   end(): void {
     this.#recordVitals();
     this.#isEnded = true;
+    // The target owes nothing to a session that the generator has ended.
+    if (!this.#hasGeneratorError) return;
+    this.#responses?.suspend();
+    this.#tracks.close();
   }
 
   #isTarget(hostPort: string): boolean {
@@ -167,7 +196,10 @@ export class PageObserver implements AllowlistProxyInit {
 
   #updateVital(name: string, value: number): void {
     // TTFB is the first message from a new document.
-    if (name === 'ttfb') this.#recordVitals();
+    if (name === 'ttfb') {
+      this.#recordVitals();
+      this.#tracks.close();
+    }
     if (name === 'ttfb' || name === 'fcp') this.#group.recorder.trend(`browser_web_vital_${name}`).record(value);
     else this.#vitals.set(name, Math.max(value, this.#vitals.get(name) ?? 0));
   }

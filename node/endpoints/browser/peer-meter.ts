@@ -1,11 +1,12 @@
 // Converts the cumulative statistics of a browser's peer connections into per-interval metrics, with the same formulas
-// as for protocol-level participants.
+// as for protocol-level participants, and into the usable fraction of each track.
 
-import { mosOf } from '../../protocols/media/emodel.ts';
+import { mosOf, outageMos } from '../../protocols/media/emodel.ts';
 import type { PairQuality } from '../../protocols/webrtc/types.ts';
 import { videoScore } from '../../protocols/webrtc/video-score.ts';
 import type { Recorder, Tags } from '../../stats/stats-types.ts';
 import type { PageStreamStats, StatsMessage } from './messages.ts';
+import type { TrackMeasurement } from './track-delivery.ts';
 
 /** A shorter interval has too few packets and frames for a quality score. */
 const INTERVAL_MS_MIN = 1_000;
@@ -13,6 +14,12 @@ const INTERVAL_MS_MIN = 1_000;
 const STREAMS_MAX = 2_000;
 /** A freeze lasts at least 150 ms, so an interval cannot contain more than this. */
 const FREEZES_MAX = 40;
+/** Exceeds the pauses of DTX and of the slowest video. The packets of a longer silence are presumed lost. */
+const OUTAGE_MS = 1_500;
+/** Assumed for a stream that never had a packet. */
+const PACKETS_PER_MS = 0.05;
+/** Peers report at least every five seconds, randomized by up to 50%. */
+const REPORT_TIMEOUT_MS = 8_000;
 
 type CumulativeStat = { [Key in keyof PageStreamStats]: PageStreamStats[Key] extends number ? Key : never }[keyof PageStreamStats];
 /** Returns the increase of a cumulative statistic during the interval. */
@@ -22,6 +29,10 @@ interface Stream {
   stats: PageStreamStats;
   /** Duration of an ongoing freeze that has already been counted here. The browser counts a freeze only when it ends. */
   ongoingFreezeMs: number;
+  /** Packets of an ongoing outage that have already been counted here. The browser counts them only when it ends. */
+  presumedLost: number;
+  /** Packets that the peer had reported as sent but that had not arrived, when the stream last flowed. */
+  unseenPackets: number;
 }
 
 export class PeerMeter {
@@ -34,20 +45,47 @@ export class PeerMeter {
     this.#onScore = onScore;
   }
 
-  record({ connection, rttMs, streams }: StatsMessage): void {
+  record({ connection, rttMs, streams }: StatsMessage): TrackMeasurement[] {
     if (rttMs !== null) this.#recorder.trend('webrtc_rtt').record(rttMs);
+    const isAnyFlowing = streams.some(({ packetsReceived, silentMs }) => packetsReceived > 0 && silentMs < OUTAGE_MS);
+    const tracks = new Map<string, TrackMeasurement>();
     for (const stats of streams) {
-      const key = `${connection} ${stats.id}`;
-      const previous = this.#streams.get(key);
-      const stream = { stats, ongoingFreezeMs: previous?.ongoingFreezeMs ?? 0 };
-      this.#streams.delete(key);
-      this.#streams.set(key, stream);
-      if (this.#streams.size > STREAMS_MAX) this.#streams.delete(this.#streams.keys().next().value as string);
-      const delta: StatDelta = (total) => Math.max(0, stats[total] - (previous?.stats[total] ?? 0));
-      if (stats.type === 'remote-inbound-rtp') this.#recorder.trend('webrtc_sent_loss', { media: stats.kind }).record(stats.fractionLost);
-      else this.#recordCounters(stats, delta);
-      if (stats.type === 'inbound-rtp' && delta('flowingMs') >= INTERVAL_MS_MIN) this.#recordQuality(stream, delta, rttMs ?? 0);
+      const { kind, mid } = stats;
+      const { stream, delta } = this.#update(`${connection} ${stats.id}`, stats);
+      this.#recordCounters(stats, delta);
+      const isInbound = stats.type === 'inbound-rtp';
+      // Of the simulcast layers, the peer may ignore all but one.
+      const isIgnored =
+        stats.reportAgeMs === null && streams.some((each) => each.type === stats.type && each.mid === mid && each.reportAgeMs !== null);
+      if (!isInbound && isIgnored) continue;
+      let ratio: TrackMeasurement['ratio'] = 'unknown';
+      if (delta('flowingMs') >= INTERVAL_MS_MIN)
+        ratio = isInbound ? this.#measureReceived(stream, delta, rttMs ?? 0, isAnyFlowing) : this.#measureSent(stats, delta);
+      // The worst layer counts for a sent track. A received track has several streams after a change of its SSRC.
+      const other = tracks.get(`${stats.type} ${mid}`)?.ratio;
+      if (typeof other === 'number') ratio = typeof ratio === 'number' ? (isInbound ? Math.max : Math.min)(ratio, other) : other;
+      tracks.set(`${stats.type} ${mid}`, { stream: `${kind}-${isInbound ? 'in' : 'out'}`, mid, ratio });
     }
+    return [...tracks.values()];
+  }
+
+  #update(key: string, stats: PageStreamStats): { readonly stream: Stream; readonly delta: StatDelta } {
+    const previous = this.#streams.get(key);
+    const stream = { ongoingFreezeMs: 0, presumedLost: 0, unseenPackets: 0, ...previous, stats };
+    this.#streams.delete(key);
+    this.#streams.set(key, stream);
+    if (this.#streams.size > STREAMS_MAX) this.#streams.delete(this.#streams.keys().next().value as string);
+    // The `flowingMs` of a sent stream is the page's clock, so its first value is no interval.
+    const start = previous?.stats ?? (stats.type === 'outbound-rtp' ? { flowingMs: stats.flowingMs } : {});
+    return { stream, delta: (total) => Math.max(0, stats[total] - ((start as Partial<PageStreamStats>)[total] ?? 0)) };
+  }
+
+  #measureSent({ kind, reportAgeMs, fractionLost }: PageStreamStats, delta: StatDelta): TrackMeasurement['ratio'] {
+    if (delta('packetsSent') === 0) return 'paused';
+    if (reportAgeMs === null) return 0;
+    const lossRatio = reportAgeMs > REPORT_TIMEOUT_MS ? 1 : fractionLost;
+    this.#recorder.trend('webrtc_sent_loss', { media: kind }).record(lossRatio);
+    return 1 - lossRatio;
   }
 
   #recordCounters({ type, kind: media }: PageStreamStats, delta: StatDelta): void {
@@ -68,26 +106,52 @@ export class PeerMeter {
     rate.add(false, Math.round(total - part));
   }
 
-  #recordQuality(stream: Stream, delta: StatDelta, rttMs: number): void {
-    const { kind, codec, jitter, publisher } = stream.stats;
+  /**
+   * The page's signaling is unknown here. A silent stream is therefore paused if others flow, and the peer's sender
+   * reports continue and show that nothing is missing.
+   */
+  #measureReceived(stream: Stream, delta: StatDelta, rttMs: number, isAnyFlowing: boolean): TrackMeasurement['ratio'] {
+    const { kind, codec, jitter, publisher, silentMs, reportAgeMs, reportedPackets, packetsReceived, packetsLost } = stream.stats;
+    const unseenPackets = reportedPackets - packetsReceived - packetsLost;
+    if (silentMs < OUTAGE_MS) stream.unseenPackets = Math.max(0, unseenPackets);
+    const isConfirmed = reportAgeMs !== null && reportAgeMs < Math.min(REPORT_TIMEOUT_MS, silentMs - OUTAGE_MS);
+    if (isAnyFlowing && isConfirmed && unseenPackets <= stream.unseenPackets) return 'paused';
     const tags = { media: kind };
     this.#recorder.trend('webrtc_bitrate', tags).record((8000 * delta('bytesReceived')) / delta('flowingMs'));
-    if (kind === 'video') this.#onScore({ publisher, kind, score: this.#recordVideoQuality(stream, delta) });
-    // Packets retransmitted over RTX count as received, but remain in the lost count.
-    const retransmitted = delta('retransmittedPacketsReceived');
-    const lost = delta('packetsLost');
-    const expected = Math.max(0, delta('packetsReceived') - retransmitted) + lost;
-    if (expected === 0) return;
-    const unrepaired = Math.max(0, lost - retransmitted);
-    this.#recordRate('webrtc_lost', lost, expected, tags);
-    this.#recordRate('webrtc_unrepaired', unrepaired, expected, tags);
-    this.#recorder.trend('webrtc_jitter', tags).record(1000 * jitter);
-    const score = mosOf({ codec, lossRatio: unrepaired / expected, oneWayDelayMs: rttMs / 2, jitterMs: 1000 * jitter });
-    if (score === null) return;
-    this.#recorder.trend('webrtc_mos').record(score);
-    this.#onScore({ publisher, kind, score });
+    const unrepairedRatio = this.#recordLoss(stream, delta);
+    const hasPackets = delta('packetsReceived') > 0;
+    if (hasPackets) this.#recorder.trend('webrtc_jitter', tags).record(1000 * jitter);
+    if (kind === 'video') return this.#recordVideoQuality(stream, delta);
+    // The comfort noise of DTX counts as silent concealment. So does a long outage, which shows as lost packets.
+    const concealedRatio = (delta('concealedSamples') - delta('silentConcealedSamples')) / Math.max(1, delta('totalSamplesReceived'));
+    const lossRatio = hasPackets ? Math.min(1, Math.max(unrepairedRatio, concealedRatio)) : 1;
+    const score = hasPackets ? mosOf({ codec, lossRatio, oneWayDelayMs: rttMs / 2, jitterMs: 1000 * jitter }) : outageMos(codec || 'opus');
+    if (score !== null) {
+      this.#recorder.trend('webrtc_mos').record(score);
+      this.#onScore({ publisher, kind, score });
+    }
+    return 1 - lossRatio;
   }
 
+  /** Returns the fraction of the interval's packets that never arrived. */
+  #recordLoss(stream: Stream, delta: StatDelta): number {
+    const { kind, packetsReceived, packetsLost, flowingMs, silentMs } = stream.stats;
+    const packetsPerMs =
+      packetsReceived === 0 ? PACKETS_PER_MS : (packetsReceived + packetsLost) / Math.max(INTERVAL_MS_MIN, flowingMs - silentMs);
+    const outageMs = packetsReceived === 0 ? flowingMs : silentMs < OUTAGE_MS ? 0 : silentMs;
+    const presumed = packetsPerMs * Math.min(outageMs, delta('flowingMs'));
+    const lost = Math.max(0, delta('packetsLost') - stream.presumedLost) + presumed;
+    stream.presumedLost = presumed + (delta('packetsReceived') > 0 ? 0 : stream.presumedLost);
+    // Packets retransmitted over RTX count as received, but remain in the lost count.
+    const retransmitted = delta('retransmittedPacketsReceived');
+    const expected = Math.max(0, delta('packetsReceived') - retransmitted) + lost;
+    const unrepaired = Math.max(0, lost - retransmitted);
+    this.#recordRate('webrtc_lost', lost, expected, { media: kind });
+    this.#recordRate('webrtc_unrepaired', unrepaired, expected, { media: kind });
+    return unrepaired / Math.max(1, expected);
+  }
+
+  /** Returns the fraction of the interval that was not frozen. */
   #recordVideoQuality(stream: Stream, delta: StatDelta): number {
     const recorder = this.#recorder;
     const intervalMs = delta('flowingMs');
@@ -100,11 +164,17 @@ export class PeerMeter {
     const frozenMs = isStill ? intervalMs : Math.min(intervalMs, Math.max(0, endedFreezesMs - stream.ongoingFreezeMs));
     stream.ongoingFreezeMs = isStill ? stream.ongoingFreezeMs + intervalMs : 0;
     const height = stream.stats.frameHeight;
-    const score = videoScore({ height, framesPerSecond, frozenRatio: frozenMs / intervalMs });
+    const score = videoScore({
+      height,
+      framesPerSecond,
+      rateBps: (8000 * delta('bytesReceived')) / intervalMs,
+      frozenRatio: frozenMs / intervalMs,
+    });
     this.#recordRate('webrtc_frozen', frozenMs, intervalMs);
     recorder.trend('webrtc_frame_rate').record(framesPerSecond);
     if (height > 0) recorder.trend('webrtc_frame_height').record(height);
     recorder.trend('webrtc_video_score').record(score);
-    return score;
+    this.#onScore({ publisher: stream.stats.publisher, kind: 'video', score });
+    return 1 - frozenMs / intervalMs;
   }
 }

@@ -1,9 +1,12 @@
 // Sends data channel messages on a fixed schedule, regardless of responses. Each message carries its sender and its
 // scheduled time since the start of the run. An echoed message measures round-trip time, and another participant's
-// message measures delivery time. Other messages are only counted.
+// message measures delivery time. Other messages are only counted. A message also announces its sender's rate and
+// planned end, from which a receiver knows that further messages are due.
 
 import { parseJson } from '../../base/json-path.ts';
+import { DELIVERY_INTERVAL_MS } from '../../protocols/webrtc/expectations.ts';
 import type { DataChannel } from '../../protocols/webrtc/link/types.ts';
+import type { Expectation } from '../../stats/delivery-account.ts';
 import type { VisitContext } from './speaker-turns.ts';
 
 /** The framing that a signaling protocol adds to user messages. */
@@ -18,6 +21,9 @@ interface DataMessagesOptions {
   readonly size: number;
 }
 
+/** Messages have stopped when the next one is this late. */
+const OVERDUE_MS = 2_000;
+
 const NO_ENVELOPE: DataEnvelope = {
   wrap: (text) => text,
   unwrap: (message) => (typeof message === 'string' ? message : Buffer.from(message).toString()),
@@ -29,6 +35,9 @@ export class DataMessages {
   readonly #options: DataMessagesOptions;
   readonly #visit: VisitContext;
   #isSending = false;
+  #isBlocked = false;
+  /** When the next message should have arrived, or infinity if none is announced. */
+  #nextDueMs = Number.POSITIVE_INFINITY;
 
   constructor(options: DataMessagesOptions, visit: VisitContext) {
     this.#options = options;
@@ -46,13 +55,23 @@ export class DataMessages {
     this.#sendAt(clock.nowMs() + (context.rng.float() * 1000) / rate, channel, envelope);
   }
 
+  /** Reports every second whether a channel is open, accepts messages, and delivers those that were announced. */
+  measureDelivery(expectation: Expectation): void {
+    const { client, clock } = this.#visit;
+    const isReady = this.#options.rate === 0 ? this.isOpen : this.#isSending && !this.#isBlocked;
+    expectation.measure(isReady && clock.nowMs() < this.#nextDueMs + OVERDUE_MS ? 1 : 0);
+    client.at(clock.nowMs() + DELIVERY_INTERVAL_MS, () => this.measureDelivery(expectation));
+  }
+
   #sendAt(dueMs: number, channel: DataChannel, envelope: DataEnvelope): void {
     const { client, name, context, series } = this.#visit;
     const { size, rate } = this.#options;
     client.at(dueMs, () => {
-      const prefix = `{"from":${JSON.stringify(name)},"sentAtMs":${(dueMs - context.runStartMs).toFixed(2)},"padding":"`;
-      if (channel.send(envelope.wrap(`${prefix.padEnd(size - 2, 'x')}"}`))) series.dataSent.add(1);
-      else context.fail('data-blocked', `data channel ${channel.label} is closed or its send buffer is full`);
+      const times = `"sentAtMs":${(dueMs - context.runStartMs).toFixed(2)},"untilMs":${Math.round(context.stopAtMs - context.runStartMs)}`;
+      const prefix = `{"from":${JSON.stringify(name)},${times},"rate":${rate},"padding":"`;
+      this.#isBlocked = !channel.send(envelope.wrap(`${prefix.padEnd(size - 2, 'x')}"}`));
+      if (this.#isBlocked) context.fail('data-blocked', `data channel ${channel.label} is closed or its send buffer is full`);
+      else series.dataSent.add(1);
       this.#sendAt(dueMs + 1000 / rate, channel, envelope);
     });
   }
@@ -62,8 +81,12 @@ export class DataMessages {
     const { name, context, clock, series } = this.#visit;
     series.dataReceived.add(1);
     // Echo servers may prefix the message with text.
-    const { from, sentAtMs } = (parseJson(text.slice(text.indexOf('{'))) ?? {}) as { from?: unknown; sentAtMs?: unknown };
+    const { from, sentAtMs, untilMs, rate } = (parseJson(text.slice(text.indexOf('{'))) ?? {}) as Record<string, unknown>;
     if (typeof sentAtMs !== 'number' || !Number.isFinite(sentAtMs)) return;
+    const intervalMs = 1000 / Number(rate);
+    // A sender that is about to leave announces nothing, because its last messages may be cut off.
+    const isAnnounced = sentAtMs + intervalMs + OVERDUE_MS < Number(untilMs);
+    this.#nextDueMs = isAnnounced ? clock.nowMs() + intervalMs : Number.POSITIVE_INFINITY;
     (from === name ? series.dataRoundTrip : series.dataDelivery).record(Math.max(0, clock.nowMs() - context.runStartMs - sentAtMs));
   }
 }

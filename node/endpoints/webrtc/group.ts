@@ -24,6 +24,7 @@ import type { SignalingSessionFactory } from './types.ts';
 
 export interface WebrtcGroup extends SignalingClientGroup {
   readonly options: WebrtcOptions;
+  readonly runId: string | undefined;
   readonly sends: PublishProfile;
   /** The event at which a participant counts as joined. */
   readonly joinedWhen: 'connection' | 'media' | 'data channel';
@@ -85,6 +86,7 @@ export async function prepareWebrtcGroup(
   const joinedWhenNotPublishing = subscription.publishers > 0 && !capabilities.needsSending ? 'media' : 'data channel';
   return {
     options,
+    runId: context.runId,
     clock,
     link,
     series,

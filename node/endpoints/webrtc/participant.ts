@@ -5,6 +5,7 @@ import type { Endpoint, EndpointContext } from '../../api/endpoint.ts';
 import { createCookieJar } from '../../protocols/http/cookies.ts';
 import { HttpSession } from '../../protocols/http/http-session.ts';
 import { performRequestSteps } from '../../protocols/http/request-steps.ts';
+import { StreamExpectations } from '../../protocols/webrtc/expectations.ts';
 import { reconnectWaitMs } from '../../protocols/websocket/reconnect.ts';
 import type { WebrtcGroup } from './group.ts';
 import { TEARDOWN_GRACE_FRACTION, Visit } from './visit.ts';
@@ -56,12 +57,14 @@ export class WebrtcParticipant implements Endpoint {
     const { clock, options } = this.#group;
     const { reconnect } = options;
     const context = this.#context;
+    const expectations = new StreamExpectations(context);
     let dueMs = firstDueMs;
     let failureCount = 0;
     let isDisconnected = false;
     while ((await clock.until(dueMs, context.signal)) === 'due' && context.leaving === null) {
-      this.#visit = new Visit(this.#group, { context, captured: this.#httpSession.captured, cookies: this.#cookies, dueMs });
+      this.#visit = new Visit(this.#group, { context, expectations, captured: this.#httpSession.captured, cookies: this.#cookies, dueMs });
       const { hadJoined, failure } = await this.#visit.run();
+      if (failure !== null) expectations.orphanAll();
       context.session?.(failure === null ? 'over' : 'lost');
       isDisconnected = failure !== null || (isDisconnected && !hadJoined);
       if (hadJoined && reconnect?.resets === true) failureCount = 0;

@@ -12,7 +12,7 @@ import type { SignalingClient } from './signaling-client.ts';
 export interface VisitContext {
   readonly name: string;
   readonly client: Pick<SignalingClient, 'at'>;
-  readonly context: Pick<EndpointContext, 'runStartMs' | 'rng' | 'fail'>;
+  readonly context: Pick<EndpointContext, 'runStartMs' | 'stopAtMs' | 'rng' | 'fail'>;
   readonly clock: Clock;
   readonly series: VisitSeries;
 }

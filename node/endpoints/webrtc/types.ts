@@ -99,6 +99,6 @@ export interface SignalingHost {
   openPeer(options: OpenPeerOptions): Peer;
   /** Notes that the server has promised media. A visit that then receives none fails. */
   expectMedia(): void;
-  /** Notes that streams were requested. Any that `missing` still returns after the timeout are reported, and the visit continues. */
-  expectOffer(missing: () => readonly string[]): void;
+  /** Notes that a track was requested. While `isMissing` holds, it counts as undelivered, and the visit continues. */
+  expectOffer(kind: RtcMediaKind, name: string, isMissing: () => boolean): void;
 }

@@ -9,9 +9,12 @@ import { CONNECTION_CUT } from '../../base/network-cause.ts';
 import type { Rng } from '../../base/rng.ts';
 import type { TemplateValues } from '../../plan/template.ts';
 import type { CookieJar } from '../../protocols/http/cookies.ts';
+import { SendStamps } from '../../protocols/media/send-stamp.ts';
+import { DELIVERY_INTERVAL_MS, type StreamExpectations } from '../../protocols/webrtc/expectations.ts';
 import type { IceServer } from '../../protocols/webrtc/link/types.ts';
 import { PUBLISH_PROFILES } from '../../protocols/webrtc/profiles.ts';
-import type { Peer } from '../../protocols/webrtc/types.ts';
+import type { Peer, RtcMediaKind } from '../../protocols/webrtc/types.ts';
+import type { Expectation } from '../../stats/delivery-account.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import { DataMessages } from './data-messages.ts';
 import type { WebrtcGroup } from './group.ts';
@@ -23,6 +26,7 @@ import { VisitError, type VisitFailure, visitTargetError } from './visit-error.t
 
 export interface VisitInit {
   readonly context: EndpointContext;
+  readonly expectations: StreamExpectations;
   readonly captured: TemplateValues;
   readonly cookies: CookieJar;
   readonly dueMs: number;
@@ -106,10 +110,18 @@ export class Visit implements SignalingHost {
     this.#mediaExpectedSinceMs = Math.min(this.#mediaExpectedSinceMs, this.#group.clock.nowMs());
   }
 
-  expectOffer(missing: () => readonly string[]): void {
+  expectOffer(kind: RtcMediaKind, name: string, isMissing: () => boolean): void {
     const { clock, timeoutMs } = this.#group;
-    this.client.at(clock.nowMs() + timeoutMs, () => {
-      for (const stream of missing()) this.#init.context.fail('no-media', `subscribed, but no offer of ${stream} within ${timeoutMs} ms`);
+    const { context, expectations } = this.#init;
+    const deadlineMs = clock.nowMs() + timeoutMs;
+    const check = (earlier?: Expectation): void => {
+      if (!isMissing()) return earlier && expectations.close(earlier);
+      const expectation = earlier ?? expectations.open(`${kind}-in`, deadlineMs - clock.nowMs());
+      this.client.at(clock.nowMs() + DELIVERY_INTERVAL_MS, () => check(expectation));
+    };
+    this.client.at(clock.nowMs() + OVERDUE_MS, () => check());
+    this.client.at(deadlineMs, () => {
+      if (isMissing()) context.fail('no-media', `subscribed, but no offer of ${name} within ${timeoutMs} ms`);
     });
   }
 
@@ -132,6 +144,8 @@ export class Visit implements SignalingHost {
       ports: options.ice.ports,
       channels,
       timeoutMs,
+      expectations: this.#init.expectations,
+      stamps: new SendStamps(this.#group.runId, this.#init.context.runStartMs),
       ...(onCandidate && { onCandidate }),
       onConnected: () => {
         if (!isSending) return;
@@ -181,13 +195,16 @@ export class Visit implements SignalingHost {
   }
 
   #onMilestone(milestone: WebrtcGroup['joinedWhen']): void {
-    const { joinedWhen, series, options } = this.#group;
+    const { joinedWhen, series, options, clock, timeoutMs } = this.#group;
     if (milestone !== joinedWhen || this.#hasJoined || this.#state !== 'active') return;
     this.#hasJoined = true;
     this.#group.hasAnyJoined = true;
     series.joinFailed.add(false);
     this.#init.context.joined();
     this.#init.context.session?.('up');
+    const { expectations } = this.#init;
+    this.#messages?.measureDelivery(expectations.open('data', timeoutMs));
+    if (expectations.hasOrphans) this.client.at(clock.nowMs() + 2 * OVERDUE_MS, () => expectations.closeOrphans());
     if (options.ice.restartEvery !== undefined) this.#restartIceAfter(options.ice.restartEvery);
   }
 

@@ -5,6 +5,7 @@ import type { Clock } from '../../base/clock.ts';
 import { parseRtcp, type ReportBlock } from '../media/codec/rtcp.ts';
 import { readFeedback } from '../media/codec/rtcp-feedback.ts';
 import { RtcpSession } from '../media/rtcp-session.ts';
+import type { SendStamps } from '../media/send-stamp.ts';
 import { NACK_DELAY_MS } from './nack-tracker.ts';
 import { type NegotiatedMedia, RTC_MEDIA_KINDS } from './negotiation.ts';
 import { MediaPublisher, type MediaPublisherInit } from './publisher.ts';
@@ -20,17 +21,16 @@ const INTERVAL_TICKS = 50;
 /** A locally dropped packet can affect the measurements for this many ticks, possibly into the next interval. */
 const DROP_EFFECT_TICKS = 20;
 const NACK_POLL_MS = 20;
-/** Receivers report at least every five seconds, randomized by up to 50%. */
-const RTCP_TIMEOUT_MS = 15_000;
 /** Assumed until a round-trip time is measured. */
 const DEFAULT_ROUND_TRIP_MS = 100;
 
-export interface MediaSessionInit extends MediaPublisherInit, Pick<MediaSubscriberInit, 'peer' | 'publishers' | 'onPair'> {
+export interface MediaSessionInit extends MediaPublisherInit, Pick<MediaSubscriberInit, 'publishers' | 'onPair'> {
   readonly clock: Clock;
 }
 
 export class MediaSession implements ScheduledPeer {
   readonly subscriber: MediaSubscriber;
+  readonly stamps: SendStamps | undefined;
   readonly #init: MediaSessionInit;
   readonly #publisher: MediaPublisher;
   readonly #rtcp: RtcpSender;
@@ -43,14 +43,15 @@ export class MediaSession implements ScheduledPeer {
   /** The socket's drop counts at the points after which drops affect this interval and the next. */
   #dropsBaseline: number;
   #nextDropsBaseline = 0;
-  /** Time of the peer's last RTCP, or of the start of sending. NEVER once the silence has been reported. */
-  #lastRtcpMs: number;
+  /** The round-trip time that a report gave in this interval, and the one that ICE had when the interval began. */
+  #reportedRoundTripMs: number | null = null;
+  #earlierIceRoundTripMs: number | null = null;
   #isClosed = false;
 
   constructor(init: MediaSessionInit, nowMs: number) {
     const { link, peer, publishers, series, onPair } = init;
     this.#init = init;
-    this.#lastRtcpMs = nowMs;
+    this.stamps = peer.stamps;
     this.#rtcp = new RtcpSender(link, init.out, init.party);
     this.#publisher = new MediaPublisher(init, nowMs);
     this.subscriber = new MediaSubscriber({ peer, publishers, series, onPair, rtcp: this.#rtcp, path: this });
@@ -66,13 +67,9 @@ export class MediaSession implements ScheduledPeer {
     this.#scheduleBy(sinceMs);
   }
 
-  roundTripMs(): number {
-    return this.#measuredRoundTripMs() ?? DEFAULT_ROUND_TRIP_MS;
-  }
-
   /** A receive-only session gets no reports, and uses the round-trip time from ICE. */
-  #measuredRoundTripMs(): number | null {
-    return this.#rtcpSession.roundTripMs ?? this.#init.link.roundTripMs;
+  roundTripMs(): number {
+    return this.#rtcpSession.roundTripMs ?? this.#init.link.roundTripMs ?? DEFAULT_ROUND_TRIP_MS;
   }
 
   hasDropped(): boolean {
@@ -88,7 +85,6 @@ export class MediaSession implements ScheduledPeer {
   onRtcp(bytes: Uint8Array, atMs: number): void {
     const parsed = parseRtcp(bytes, 'reduced');
     if (!parsed.ok) return this.#init.series.reject('rtcp');
-    this.#lastRtcpMs = atMs;
     this.#publisher.setNow(this.#init.clock.nowMs());
     for (const part of parsed.packets) {
       if (part.type === 'sr') this.subscriber.onSenderReport(part, atMs);
@@ -99,7 +95,8 @@ export class MediaSession implements ScheduledPeer {
   }
 
   #onReportBlock(block: ReportBlock, atMs: number): void {
-    if (this.#publisher.onReportBlock(block, atMs)) this.#rtcpSession.onReportBlock(block, atMs);
+    if (this.#publisher.onReportBlock(block, atMs))
+      this.#reportedRoundTripMs = this.#rtcpSession.onReportBlock(block, atMs) ?? this.#reportedRoundTripMs;
   }
 
   runDue(nowMs: number): void {
@@ -130,14 +127,14 @@ export class MediaSession implements ScheduledPeer {
     const kinds = this.#ticks % INTERVAL_TICKS < REPORT_TICKS ? RTC_MEDIA_KINDS : (['video'] as const);
     for (const kind of kinds) this.#rtcp.report(this.#publisher.reports(kind, nowMs), this.subscriber.blocks(kind, nowMs), false);
     this.subscriber.checkMedia(nowMs, false);
-    if (!this.#publisher.isSending) this.#lastRtcpMs = nowMs;
-    if (nowMs - this.#lastRtcpMs < RTCP_TIMEOUT_MS) return;
-    this.#lastRtcpMs = NEVER;
-    this.#init.peer.onProblem('no-feedback', `no RTCP for ${RTCP_TIMEOUT_MS / 1000} s: the published media may not be arriving`);
+    this.#publisher.measureDelivery(nowMs);
   }
 
   #endInterval(nowMs: number, isEnd: boolean): void {
-    const roundTripMs = this.#measuredRoundTripMs();
+    const iceMs = this.#init.link.roundTripMs;
+    const roundTripMs = this.#reportedRoundTripMs ?? (iceMs === this.#earlierIceRoundTripMs ? null : iceMs);
+    this.#reportedRoundTripMs = null;
+    this.#earlierIceRoundTripMs = iceMs;
     if (roundTripMs !== null) this.#init.series.roundTripMs.record(roundTripMs);
     this.#publisher.endInterval();
     this.subscriber.endInterval(nowMs, isEnd);

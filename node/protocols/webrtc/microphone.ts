@@ -3,6 +3,7 @@
 // Opus.
 
 import { OPUS_SILENCE, OPUS_TONE, writeOpus } from '../media/codec/opus.ts';
+import { STAMP_BYTES } from '../media/send-stamp.ts';
 import type { SendParameters } from './negotiation.ts';
 import { hasLongHeaders, type LocalSource, type RtpSender } from './rtp-sender.ts';
 import type { AudioProfile } from './types.ts';
@@ -10,6 +11,8 @@ import type { AudioProfile } from './types.ts';
 export const AUDIO_FRAME_MS = 20;
 const DTX_FRAMES = 20;
 const PAYLOAD_BYTES_MAX = 1_275;
+/** The frame count and padding length of a padded Opus packet of any size. */
+const PADDING_HEADER_BYTES_MAX = 7;
 /** Voice activity at -20 dBov, above the level that servers require of a speaker. */
 const TALKING_LEVEL = 0x80 | 20;
 const SILENT_LEVEL = 127;
@@ -54,6 +57,10 @@ export class Microphone {
     );
     const { level } = parameters.extensions;
     if (level !== 0) sender.out[sender.extend(level, 1)] = isTalking ? TALKING_LEVEL : SILENT_LEVEL;
-    sender.send(source, writeOpus(isTalking ? OPUS_TONE : OPUS_SILENCE, isPaused ? 0 : this.#payloadBytes, sender.out, sender.payloadAt()));
+    const frame = isTalking ? OPUS_TONE : OPUS_SILENCE;
+    const bytes = isPaused ? 0 : this.#payloadBytes;
+    const end = writeOpus(frame, bytes, sender.out, sender.payloadAt());
+    if (dueMs >= source.stampDueMs && bytes >= frame.length + PADDING_HEADER_BYTES_MAX + STAMP_BYTES) sender.stamp(source, end);
+    sender.send(source, end);
   }
 }

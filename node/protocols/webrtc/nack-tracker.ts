@@ -8,8 +8,10 @@ export const NACK_DELAY_MS = 10;
 const NACKS_MAX = 10;
 /** This many fit in one feedback packet. Beyond that, a keyframe is cheaper than retransmissions. */
 const MISSING_MAX = 250;
-/** A larger jump is a sequence restart, not loss (RFC 3550, A.1). */
+/** A larger jump is a sequence restart, not loss (RFC 3550, A.1), unless the silence before it explains it. */
 const JUMP_MAX = 3_000;
+/** A stream's packet rate varies by up to this factor. */
+const ESTIMATE_FACTOR = 3;
 
 /** Returned by `receive` for a duplicate, or for a packet that is no longer awaited. */
 export const NOT_NEW = -1;
@@ -26,9 +28,17 @@ export class NackTracker {
   /** Counts for receiver reports as RFC 3550 defines them, excluding packets of the RTX stream. */
   expected = 0;
   received = 0;
+  /** Packets after `highest` that `presumeLost` has already counted. */
+  #presumed = 0;
+  readonly #sentSinceLast: (atMs: number) => number;
   #outcomes: PacketOutcomes = { direct: 0, repaired: 0, unrecovered: 0 };
   /** In ascending order. */
   readonly #missing = new Map<number, { readonly sinceMs: number; lastNackMs: number; nackCount: number }>();
+
+  /** `sentSinceLast` estimates how many packets were sent after the last one that arrived. */
+  constructor(sentSinceLast: (atMs: number) => number = () => 0) {
+    this.#sentSinceLast = sentSinceLast;
+  }
 
   get isWaiting(): boolean {
     return this.#missing.size > 0;
@@ -45,7 +55,8 @@ export class NackTracker {
       if (isRepair) return NOT_NEW;
       this.giveUp(Number.POSITIVE_INFINITY);
       sequence = this.highest + 1 + ((low16 - this.highest - 1) & 0xffff);
-      this.highest = sequence - 1;
+      const isOutage = this.highest >= 0 && sequence - this.highest <= ESTIMATE_FACTOR * this.#sentSinceLast(atMs);
+      if (!isOutage) this.highest = sequence - 1;
     }
     let isRepaired = isRepair;
     if (sequence > this.highest) this.#advance(sequence, atMs);
@@ -63,9 +74,10 @@ export class NackTracker {
 
   #advance(sequence: number, atMs: number): void {
     const skipped = sequence - this.highest - 1;
-    if (skipped > 0 && this.#missing.size + skipped > MISSING_MAX) {
+    if (this.#presumed > 0 || (skipped > 0 && this.#missing.size + skipped > MISSING_MAX)) {
       this.giveUp(Number.POSITIVE_INFINITY);
-      this.#outcomes.unrecovered += skipped;
+      this.#outcomes.unrecovered += Math.max(0, skipped - this.#presumed);
+      this.#presumed = 0;
     } else
       for (let each = this.highest + 1; each < sequence; each++) this.#missing.set(each, { sinceMs: atMs, lastNackMs: atMs, nackCount: 0 });
     this.expected += skipped + 1;
@@ -92,6 +104,13 @@ export class NackTracker {
       this.#missing.delete(sequence);
       this.#outcomes.unrecovered++;
     }
+  }
+
+  /** Counts the packets of an ongoing outage as lost. They are not counted again when its end shows the gap. */
+  presumeLost(nowMs: number): void {
+    const added = Math.max(0, Math.round(this.#sentSinceLast(nowMs)) - this.#presumed);
+    this.#outcomes.unrecovered += added;
+    this.#presumed += added;
   }
 
   /** Restarts tracking for a new SSRC. */

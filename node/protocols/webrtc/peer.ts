@@ -210,6 +210,8 @@ export class PeerConnection implements Peer, LinkListener {
     const namesOf = ({ codecs }: RtcSection): string => [...new Set(codecs.map(({ name }) => name))].slice(0, 8).join(', ');
     const declined = RTC_MEDIA_KINDS.filter((kind) => sends[kind] !== null && sending[kind] === null);
     const unsupported = theirs.filter((section, index) => isRtcMediaKind(section.kind) && section.sends && ours[index]?.isRejected);
+    // These tracks are promised, but can never be delivered.
+    for (const { kind } of unsupported) if (isRtcMediaKind(kind)) this.#init.expectations?.open(`${kind}-in`, 0);
     const problems = [
       ...declined.map((kind) => `the server does not accept the offered ${kind} (${sentCodecs(sends, kind).join(', ')})`),
       ...unsupported.slice(0, 2).map((section) => `the server's ${section.kind} uses no supported format (${namesOf(section)})`),

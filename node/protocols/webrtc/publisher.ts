@@ -11,8 +11,9 @@ import { AUDIO_FRAME_MS, Microphone } from './microphone.ts';
 import { type LocalParty, type NegotiatedMedia, videoSource } from './negotiation.ts';
 import { LocalSource, RtpSender } from './rtp-sender.ts';
 import { alignToGrid, type PeerScheduler } from './scheduler.ts';
+import { SentTrack } from './sent-track.ts';
 import type { PeerSeries } from './series.ts';
-import type { PublishProfile, RtcMediaKind, VideoLayer } from './types.ts';
+import type { PeerInit, PublishProfile, RtcMediaKind, VideoLayer } from './types.ts';
 import { VideoEncoding } from './video-encoding.ts';
 
 const NEVER = Number.POSITIVE_INFINITY;
@@ -28,6 +29,7 @@ export interface PublishPreferences {
 }
 
 export interface MediaPublisherInit {
+  readonly peer: PeerInit;
   readonly party: LocalParty;
   readonly preferences: Readonly<PublishPreferences>;
   readonly rng: Rng;
@@ -45,6 +47,8 @@ export class MediaPublisher implements FeedbackListener {
   readonly #microphone: Microphone | null;
   readonly #encodings: readonly VideoEncoding[];
   readonly #sources: readonly LocalSource[];
+  readonly #audioTrack: SentTrack | null;
+  readonly #videoTrack: SentTrack | null;
   #audioDueMs = NEVER;
   /** Not yet rounded to the scheduler's grid. */
   #videoDueMs = NEVER;
@@ -54,16 +58,18 @@ export class MediaPublisher implements FeedbackListener {
   #limitBps = NEVER;
   #videoBpsMax = NEVER;
   #hasTransportFeedback = false;
+  /** Transport-wide feedback has confirmed a packet since the last `measureDelivery`. */
+  #hasArrivals = false;
   #reportMs: number;
 
   constructor(init: MediaPublisherInit, nowMs: number) {
-    const { party, rng, series } = init;
+    const { peer, party, rng, series } = init;
     const { audio, video } = party.sends;
     this.#init = init;
     this.#profile = party.sends;
     this.#reportMs = nowMs;
     this.#estimator = video && new GccEstimator(video.layers.reduce((sum, { rateBps }) => sum + rateBps, audio?.rateBps ?? 0));
-    const sender = new RtpSender(init.link, init.out, this.#estimator);
+    const sender = new RtpSender(init.link, init.out, this.#estimator, peer.stamps);
     this.#sender = sender;
     this.#microphone = audio && new Microphone(audio, new LocalSource(party.ssrc, series.audio, 48_000, rng.uint32()), sender);
     const sourceOf = (ssrc: number): LocalSource => new LocalSource(ssrc, series.video, 90_000, rng.uint32());
@@ -73,6 +79,8 @@ export class MediaPublisher implements FeedbackListener {
         return new VideoEncoding(video, layer, sourceOf(ssrc), sourceOf(repairSsrc), sender);
       }) ?? [];
     this.#sources = [this.#microphone, ...this.#encodings].flatMap((sender) => sender?.source ?? []);
+    this.#audioTrack = this.#microphone && new SentTrack('audio', [this.#microphone.source], peer);
+    this.#videoTrack = video && new SentTrack('video', this.#sources.slice(audio === null ? 0 : 1), peer);
   }
 
   setSending({ audio, video }: NegotiatedMedia['sending'], nowMs: number): void {
@@ -82,6 +90,8 @@ export class MediaPublisher implements FeedbackListener {
     this.#videoDueMs = video === null ? NEVER : dueMs(this.#videoDueMs);
     this.#videoBpsMax = video?.rateBpsMax ?? NEVER;
     this.#microphone?.setSending(audio);
+    if (audio !== null && this.#audioTrack !== null) this.#audioTrack.wasAccepted = true;
+    if (video !== null && this.#videoTrack !== null) this.#videoTrack.wasAccepted = true;
     const layers = this.#profile.video?.layers ?? [];
     // A peer without simulcast gets only the largest layer.
     const isSingle = video?.rids.length === 0;
@@ -90,10 +100,6 @@ export class MediaPublisher implements FeedbackListener {
       if (rid !== null && !encoding.isNegotiated) this.#estimator?.probe();
       encoding.setSending(rid === null ? null : video, layers.at(isSingle ? -1 : index) as VideoLayer, rid ?? '');
     }
-  }
-
-  get isSending(): boolean {
-    return this.#audioDueMs !== NEVER || this.#encodings.some((_, index) => this.#targetBps(index) > 0);
   }
 
   /** Must be called before feedback is handled, because the packets that it triggers are sent immediately. */
@@ -148,7 +154,15 @@ export class MediaPublisher implements FeedbackListener {
 
   endInterval(): void {
     const wantedBps = this.#encodings.reduce((sum, _, index) => sum + this.#targetBps(index), 0);
-    if (wantedBps > 0) this.#init.series.grantedRatio.record(Math.min(1, this.#videoBps() / wantedBps));
+    if (wantedBps > 0) this.#init.series.grantedRatio.record(this.#videoTrack?.isLost ? 0 : Math.min(1, this.#videoBps() / wantedBps));
+  }
+
+  /** Called once a second. */
+  measureDelivery(nowMs: number): void {
+    const isAcknowledged = this.#hasArrivals && !this.#sources.some(({ isKnown }) => isKnown);
+    this.#hasArrivals = false;
+    this.#audioTrack?.measure(nowMs, isAcknowledged);
+    this.#videoTrack?.measure(nowMs, isAcknowledged);
   }
 
   reports(kind: RtcMediaKind, nowMs: number): SenderReport[] {
@@ -158,13 +172,12 @@ export class MediaPublisher implements FeedbackListener {
   }
 
   /** Returns false if the block is not about a local stream. */
-  onReportBlock({ ssrc, fractionLost }: ReportBlock, atMs: number): boolean {
-    const source = this.#sources.find((each) => each.ssrc === ssrc);
+  onReportBlock(block: ReportBlock, atMs: number): boolean {
+    const source = this.#audioTrack?.onReportBlock(block, atMs) ?? this.#videoTrack?.onReportBlock(block, atMs);
     if (source === undefined) return false;
     source.isKnown = true;
-    source.series.sentLossRatio.record(fractionLost / 256);
     if (!this.#hasTransportFeedback && source === this.#encodings.find((_, index) => this.#targetBps(index) > 0)?.source) {
-      this.#estimator?.onLossReport(fractionLost / 256, atMs - this.#reportMs);
+      this.#estimator?.onLossReport(block.fractionLost / 256, atMs - this.#reportMs);
       this.#reportMs = atMs;
     }
     return true;
@@ -187,6 +200,7 @@ export class MediaPublisher implements FeedbackListener {
 
   arrival(sequence: number, atMs: number): void {
     this.#hasTransportFeedback = true;
+    this.#hasArrivals ||= !Number.isNaN(atMs);
     this.#sender.onArrivalFeedback(sequence, atMs);
   }
 

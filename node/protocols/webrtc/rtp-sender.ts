@@ -7,6 +7,7 @@ import type { SenderReport } from '../media/codec/rtcp.ts';
 import { RTP_HEADER_BYTES } from '../media/codec/rtp.ts';
 import { ONE_BYTE_PROFILE, SEND_TIME_UNITS_PER_MS, TWO_BYTE_PROFILE } from '../media/codec/rtp-extensions.ts';
 import { senderReport } from '../media/rtcp-session.ts';
+import { type SendStamps, STAMP_INTERVAL_MS } from '../media/send-stamp.ts';
 import type { GccEstimator } from './bandwidth-estimator.ts';
 import type { WebrtcLink } from './link/types.ts';
 import { ID_CHARACTERS_MAX, type SendParameters } from './negotiation.ts';
@@ -28,6 +29,8 @@ export class LocalSource {
   octets = 0;
   /** The peer has sent a report about this SSRC, so MID and RID are no longer needed to identify it. */
   isKnown = false;
+  /** When the next packet with enough filler carries its send time. */
+  stampDueMs = 0;
 
   constructor(ssrc: number, series: PeerKindSeries, clockRateHz: number, random32: number) {
     this.ssrc = ssrc;
@@ -59,6 +62,7 @@ export class RtpSender {
   nowMs = 0;
   readonly #link: WebrtcLink;
   readonly #estimator: GccEstimator | null;
+  readonly #stamps: SendStamps | undefined;
   /** Send times in quarter milliseconds, which wrap. */
   readonly #sentQuarters: Int32Array;
   /** Payload sizes. Negative while the packet is reported missing, and 0 once it has arrived. */
@@ -68,7 +72,8 @@ export class RtpSender {
   #usesLongHeaders = false;
   #at = 0;
 
-  constructor(link: WebrtcLink, out: Uint8Array, estimator: GccEstimator | null) {
+  constructor(link: WebrtcLink, out: Uint8Array, estimator: GccEstimator | null, stamps?: SendStamps) {
+    this.#stamps = stamps;
     this.#link = link;
     this.out = out;
     this.#estimator = estimator;
@@ -128,6 +133,12 @@ export class RtpSender {
       );
     }
     return this.#at;
+  }
+
+  /** Writes the send time into the filler that the payload ends with. */
+  stamp(source: LocalSource, end: number): void {
+    source.stampDueMs = this.nowMs + STAMP_INTERVAL_MS;
+    this.#stamps?.write(this.out, end, this.nowMs);
   }
 
   send(source: LocalSource, end: number): void {

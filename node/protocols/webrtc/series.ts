@@ -14,6 +14,7 @@ function createKindSeries(recorder: Recorder, media: RtcMediaKind) {
     unrepaired: recorder.rate('webrtc_unrepaired', tags),
     sentLossRatio: recorder.trend('webrtc_sent_loss', tags),
     jitterMs: recorder.trend('webrtc_jitter', tags),
+    delayMs: recorder.trend('webrtc_rtp_delay', tags),
     rateBps: recorder.trend('webrtc_bitrate', tags),
     score: recorder.trend(media === 'audio' ? 'webrtc_mos' : 'webrtc_video_score'),
   };

@@ -14,10 +14,7 @@ import type { PairQuality, PeerInit, RtcMediaKind } from './types.ts';
 
 /** A track keeps its SSRC unless it has been silent for this long, which exceeds the pauses of DTX. */
 const SSRC_HOLD_MS = 500;
-/**
- * Silence on all tracks for this long means that the server has stopped. A single track may pause, because servers
- * pause off-screen participants.
- */
+/** A shorter silence shows only in the metrics. */
 const STOPPED_MS = 5_000;
 /** A participant that leaves before the timeout still reports missing media if it has waited this long. */
 const EARLY_LEAVE_WAIT_MS = 3_000;
@@ -28,7 +25,7 @@ const LATE_PACKET_MS = 1_000;
 const PROBE = { ssrc: 1_234, type: 127 };
 
 export interface MediaSubscriberInit {
-  readonly peer: Pick<PeerInit, 'name' | 'timeoutMs' | 'onMedia' | 'onScore' | 'onProblem'>;
+  readonly peer: Pick<PeerInit, 'name' | 'timeoutMs' | 'onMedia' | 'onScore' | 'onProblem' | 'expectations'>;
   /** Publisher names by MID, as passed to `Peer.setPublisher`. */
   readonly publishers: ReadonlyMap<string, string | null>;
   readonly rtcp: RtcpSender;
@@ -45,7 +42,6 @@ export class MediaSubscriber {
   /** End times, by SSRC. */
   readonly #endedMs = new Map<number, number>();
   #hasMedia = false;
-  #hasStopped = false;
 
   constructor(init: MediaSubscriberInit) {
     this.#init = init;
@@ -84,6 +80,7 @@ export class MediaSubscriber {
   /** The track's last interval ends at its last packet, not when its end was signaled. */
   #retire(track: RemoteTrack): void {
     this.#endInterval(track, track.lastMs, true);
+    if (track.expectation !== undefined) this.#init.peer.expectations?.close(track.expectation);
     for (const [ssrc, each] of this.#bySsrc) if (each === track) this.#bySsrc.delete(ssrc);
   }
 
@@ -142,7 +139,7 @@ export class MediaSubscriber {
   }
 
   onSenderReport(report: SenderReport, atMs: number): void {
-    this.#trackOf(report.ssrc)?.rtcp.onSenderReport(report, atMs);
+    this.#trackOf(report.ssrc)?.onSenderReport(report, atMs);
   }
 
   onBye(ssrc: number, atMs: number): void {
@@ -174,41 +171,61 @@ export class MediaSubscriber {
     return this.#tracks.flatMap((track) => (track.line.kind === kind ? (track.block(nowMs) ?? []) : []));
   }
 
-  /** Reports tracks that did not start in time, and that all media has stopped, once each. */
+  /** Called once a second. Reports each track's delivery, and reports once that a track did not start or has stopped. */
   checkMedia(nowMs: number, isEnd: boolean): void {
-    const { peer, publishers } = this.#init;
+    const stopped: string[] = [];
     for (const track of this.#tracks) {
-      const waitedMs = nowMs - track.sinceMs;
-      if (!track.isStartUnchecked || waitedMs < (isEnd ? Math.min(EARLY_LEAVE_WAIT_MS, peer.timeoutMs) : peer.timeoutMs)) continue;
-      track.isStartUnchecked = false;
-      const { kind, mid, source } = track.line;
-      const subject = `${kind} from ${this.#publisherOf(track)} within ${Math.round(waitedMs / 1000)} s`;
-      // An m-line with no named publisher may be an unused slot.
-      const isAnnounced = publishers.has(mid) ? publishers.get(mid) !== null : source !== null || !this.#hasMedia;
-      if (track.ssrc === null && isAnnounced) peer.onProblem('no-media', `connected, but no ${subject}`);
-      if (track.ssrc !== null && track.playback?.hasShownFrame === false)
-        peer.onProblem('no-key-frame', `packets arrived, but no complete keyframe in the ${subject}`);
+      this.#checkStart(track, nowMs, isEnd);
+      if (!isEnd) this.#measure(track, nowMs);
+      const hadStopped = track.hasStopped;
+      track.hasStopped = Number.isFinite(track.lastMs) && nowMs - track.lastMs > STOPPED_MS && !track.isPaused(nowMs);
+      if (track.hasStopped && !hadStopped) stopped.push(this.#describe(track));
     }
-    const hadStopped = this.#hasStopped;
-    this.#hasStopped = this.#isStopped(nowMs);
-    if (this.#hasStopped && !hadStopped)
-      peer.onProblem('media-stopped', `no media for ${STOPPED_MS / 1000} s, although no stream was signaled as ended`);
+    if (stopped.length === 0) return;
+    const subject = stopped.slice(0, 2).join(' and no ');
+    this.#init.peer.onProblem('media-stopped', `no ${subject} for ${STOPPED_MS / 1000} s, although no stream was signaled as ended`);
   }
 
-  #isStopped(nowMs: number): boolean {
-    const lastMs = this.#tracks.reduce((latest, track) => Math.max(latest, track.lastMs), Number.NEGATIVE_INFINITY);
-    return Number.isFinite(lastMs) && nowMs - lastMs > STOPPED_MS;
+  #checkStart(track: RemoteTrack, nowMs: number, isEnd: boolean): void {
+    const { peer } = this.#init;
+    const waitedMs = nowMs - track.sinceMs;
+    if (!track.isStartUnchecked || waitedMs < (isEnd ? Math.min(EARLY_LEAVE_WAIT_MS, peer.timeoutMs) : peer.timeoutMs)) return;
+    track.isStartUnchecked = false;
+    track.isOverdue = track.ssrc === null ? this.#isAnnounced(track) : track.playback?.hasShownFrame === false;
+    if (!track.isOverdue) return;
+    const subject = `${this.#describe(track)} within ${Math.round(waitedMs / 1000)} s`;
+    if (track.ssrc === null) peer.onProblem('no-media', `connected, but no ${subject}`);
+    else peer.onProblem('no-key-frame', `packets arrived, but no complete keyframe in the ${subject}`);
+  }
+
+  /** An m-line with neither a publisher nor an SSRC may be an unused slot, unless the connection has no media at all. */
+  #isAnnounced({ line: { mid, source } }: RemoteTrack): boolean {
+    const { publishers } = this.#init;
+    return publishers.has(mid) ? publishers.get(mid) !== null : source !== null || !this.#hasMedia;
+  }
+
+  #measure(track: RemoteTrack, nowMs: number): void {
+    const { peer, path } = this.#init;
+    if (track.ssrc === null && !track.isOverdue && !(track.isStartUnchecked && this.#isAnnounced(track)))
+      return track.expectation?.suspend();
+    track.expectation ??= peer.expectations?.open(`${track.line.kind}-in`, track.sinceMs + peer.timeoutMs - nowMs);
+    const ratio = track.takeUsableRatio(nowMs);
+    if (ratio === null || path.hasDropped()) track.expectation?.suspend();
+    else track.expectation?.measure(ratio);
+  }
+
+  #describe(track: RemoteTrack): string {
+    return `${track.line.kind} from ${this.#publisherOf(track)}`;
   }
 
   endInterval(nowMs: number, isEnd: boolean): void {
-    const isOutage = this.#isStopped(nowMs);
-    for (const track of this.#tracks) this.#endInterval(track, nowMs, isEnd, isOutage);
+    for (const track of this.#tracks) this.#endInterval(track, nowMs, isEnd);
   }
 
-  #endInterval(track: RemoteTrack, nowMs: number, isEnd: boolean, isOutage = false): void {
+  #endInterval(track: RemoteTrack, nowMs: number, isEnd: boolean): void {
     const { series, peer, onPair } = this.#init;
     const { kind } = track.line;
-    const score = track.endInterval(nowMs, isEnd, isOutage);
+    const score = track.endInterval(nowMs, isEnd);
     if (score === null) return;
     series[kind].score.record(score);
     peer.onScore?.(kind, score);

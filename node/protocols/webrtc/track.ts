@@ -1,19 +1,23 @@
 // One received track: a publisher's audio or video on one m-line, from one SSRC at a time. It requests retransmissions
-// and keyframes as a browser does, and records the quality of each interval. subscriber.ts assigns the packets.
+// and keyframes as a browser does, measures how much of it is usable, and records the quality of each interval.
+// subscriber.ts assigns the packets.
 
 import { read16, read32 } from '../../base/binary/big-endian.ts';
-import type { ReportBlock } from '../media/codec/rtcp.ts';
+import type { Expectation } from '../../stats/delivery-account.ts';
+import type { ReportBlock, SenderReport } from '../media/codec/rtcp.ts';
 import { writeFir, writeNacks, writePli } from '../media/codec/rtcp-feedback.ts';
 import { VIDEO_PAYLOAD_FORMATS } from '../media/codec/video/formats.ts';
 import type { RtcVideoCodec, VideoPayloadFormat } from '../media/codec/video/types.ts';
 import { mosOf, outageMos } from '../media/emodel.ts';
 import { RtcpSession } from '../media/rtcp-session.ts';
 import type { RtcCodec } from '../media/sdp/sdp-webrtc.ts';
+import { NO_DELAY, type SendStamps } from '../media/send-stamp.ts';
 import { NackTracker, NOT_NEW } from './nack-tracker.ts';
 import type { ReceiveParameters } from './negotiation.ts';
+import { PlayoutPace } from './playout-pace.ts';
 import type { RtcpSender } from './rtcp-sender.ts';
 import { addRatio, type PeerKindSeries, type PeerSeries } from './series.ts';
-import { NO_PAYLOAD, NOT_KEY_FRAME, VideoPlayback, type VideoPlaybackListener } from './video-playback.ts';
+import { NO_PAYLOAD, NOT_KEY_FRAME, type PlaybackStats, VideoPlayback, type VideoPlaybackListener } from './video-playback.ts';
 import { videoScore } from './video-score.ts';
 
 /** How long to wait for a missing packet, with and without retransmission. */
@@ -22,8 +26,19 @@ const REORDER_MS = 200;
 const KEY_REQUEST_INTERVAL_MS = 500;
 /** Shorter intervals give no meaningful rates. */
 const SPAN_MS_MIN = 1_000;
+/** DTX sends a packet every 400 ms, so a longer silence is missing audio. */
+const DTX_GAP_MS = 500;
+/** Exceeds the pauses of DTX and of the slowest video. The packets of a longer silence are presumed lost. */
+const OUTAGE_MS = 1_500;
+/** Assumed until a stream has shown its own packet rate. */
+const PACKETS_PER_MS = 0.05;
+/** An audio payload of at most this size encodes silence. */
+const SILENCE_BYTES_MAX = 10;
+/** A sender report is evidence of a pause for three report intervals. */
+const PAUSE_EVIDENCE_MS = 15_000;
 
 export interface TrackNetworkState {
+  readonly stamps: SendStamps | undefined;
   roundTripMs(): number;
   /** Whether the local socket dropped packets, in which case loss and its effects are not the target's fault. */
   hasDropped(): boolean;
@@ -33,7 +48,7 @@ export class RemoteTrack implements VideoPlaybackListener {
   line: ReceiveParameters;
   /** The time from which media could arrive. */
   readonly sinceMs: number;
-  readonly nackTracker = new NackTracker();
+  readonly nackTracker = new NackTracker((atMs) => (atMs - Math.max(this.lastMs, this.sinceMs)) * this.#packetsPerMs());
   readonly playback: VideoPlayback | null;
   rtcp = new RtcpSession();
   /** Signed, as `read32` returns it. Null before the first packet. */
@@ -41,6 +56,11 @@ export class RemoteTrack implements VideoPlaybackListener {
   lastMs = Number.NEGATIVE_INFINITY;
   /** The check that the track started in time is still pending. */
   isStartUnchecked = true;
+  /** The track did not start in time, so it is measured although it has no packet or no picture. */
+  isOverdue = false;
+  /** Its silence has been reported as `media-stopped`. */
+  hasStopped = false;
+  expectation: Expectation | undefined;
   readonly #series: PeerSeries;
   readonly #network: TrackNetworkState;
   readonly #kindSeries: PeerKindSeries;
@@ -60,11 +80,27 @@ export class RemoteTrack implements VideoPlaybackListener {
   #spanStartMs = 0;
   #keyRequestedMs = Number.NEGATIVE_INFINITY;
   #firSequence = 0;
+  #pace = new PlayoutPace();
+  /** Arrival time of the SSRC's first packet. */
+  #firstMs = 0;
+  #lastPayloadBytes = 0;
+  /** Totals at the last `takeUsableRatio`, which is NaN before the first. */
+  readonly #checked = { atMs: Number.NaN, expected: 0, received: 0, frozenMs: 0 };
+  /** Audio time of this interval that had nothing to play, and the current silence, which may yet prove to be an end. */
+  #starvedMs = 0;
+  #silentMs = 0;
+  /** The last sender report, with the packets expected by then, and whether it showed that none was missed. */
+  readonly #reported = { atMs: Number.NEGATIVE_INFINITY, packets: 0, expected: 0, isComplete: false };
+  #delaySumMs = 0;
+  #delaySamples = 0;
+  /** The mean end-to-end delay of the last interval that had one. */
+  #delayMs = 0;
 
   constructor(line: ReceiveParameters, series: PeerSeries, network: TrackNetworkState, sinceMs: number) {
     this.#network = network;
     this.line = line;
     this.sinceMs = sinceMs;
+    this.#spanStartMs = sinceMs;
     this.#series = series;
     this.#kindSeries = series[line.kind];
     this.#codec = line.codecs[0] as RtcCodec;
@@ -101,7 +137,11 @@ export class RemoteTrack implements VideoPlaybackListener {
     const payloadAt = isRepair ? from + 2 : from;
     const isMedia = codec !== undefined && payloadAt < to;
     this.#bytes += to - payloadAt;
-    if (isMedia) this.lastMs = atMs;
+    if (isMedia) {
+      this.lastMs = atMs;
+      this.#lastPayloadBytes = to - payloadAt;
+      if (this.playback === null || markerAndType >= 0x80) this.#readStamp(bytes, payloadAt, to, atMs);
+    }
     if (isMedia && !isRepair && sequence === this.nackTracker.highest) this.#updateJitter(timestamp, atMs);
     this.playback?.onPacket(
       sequence,
@@ -112,15 +152,27 @@ export class RemoteTrack implements VideoPlaybackListener {
     );
   }
 
+  #readStamp(bytes: Uint8Array, from: number, to: number, atMs: number): void {
+    const delayMs = this.#network.stamps?.delayMs(bytes, from, to, atMs) ?? NO_DELAY;
+    if (delayMs === NO_DELAY) return;
+    this.#kindSeries.delayMs.record(delayMs);
+    this.#delaySumMs += delayMs;
+    this.#delaySamples++;
+  }
+
   #begin(ssrc: number, atMs: number): void {
+    this.#firstMs = atMs;
     if (this.ssrc === null) {
       this.#kindSeries.firstPacketMs.record(Math.max(0, atMs - this.sinceMs));
-      this.#spanStartMs = atMs;
+      if (!this.isOverdue) this.#spanStartMs = atMs;
     } else {
       this.nackTracker.restart();
       this.playback?.restart();
       this.rtcp = new RtcpSession();
       this.#timestampMs = Number.NaN;
+      this.#pace = new PlayoutPace();
+      this.#checked.expected = 0;
+      this.#checked.received = 0;
     }
     this.ssrc = ssrc;
   }
@@ -175,41 +227,108 @@ export class RemoteTrack implements VideoPlaybackListener {
     return this.rtcp.block({ ssrc: this.ssrc, expected, received, highestSequence: highest, jitterTicks }, nowMs);
   }
 
-  /** Records the interval and returns its score, if any. Silence has no score unless it is an outage. */
-  endInterval(nowMs: number, isEnd: boolean, isOutage: boolean): number | null {
+  onSenderReport(report: SenderReport, atMs: number): void {
+    this.rtcp.onSenderReport(report, atMs);
+    const reported = this.#reported;
+    const { expected } = this.nackTracker;
+    reported.isComplete = ((report.packetCount - reported.packets) | 0) <= expected - reported.expected;
+    reported.atMs = atMs;
+    reported.packets = report.packetCount;
+    reported.expected = expected;
+  }
+
+  /** Audio is paused, not lost, if it ended in silence and the server reports that it has sent nothing since. */
+  isPaused(nowMs: number): boolean {
+    const { atMs, isComplete } = this.#reported;
+    const isConfirmed = isComplete && atMs - this.lastMs > DTX_GAP_MS && nowMs - atMs < PAUSE_EVIDENCE_MS;
+    return isConfirmed && this.playback === null && this.#lastPayloadBytes <= SILENCE_BYTES_MAX;
+  }
+
+  #packetsPerMs(): number {
+    const activeMs = this.lastMs - this.#firstMs;
+    return activeMs < SPAN_MS_MIN ? PACKETS_PER_MS : this.nackTracker.expected / activeMs;
+  }
+
+  /** Returns the fraction of the time since the last call that could be played, or null during a pause. */
+  takeUsableRatio(nowMs: number): number | null {
+    if (!Number.isFinite(this.lastMs) || this.playback?.hasShownFrame === false) return 0;
+    const checked = this.#checked;
+    const { expected, received } = this.nackTracker;
+    const spanMs = Math.max(1, nowMs - (Number.isNaN(checked.atMs) ? this.#firstMs : checked.atMs));
+    const arrivedRatio = expected > checked.expected ? Math.min(1, (received - checked.received) / (expected - checked.expected)) : 1;
+    const slowMs = this.#pace.starvedMs(this.#lastTimestamp, this.#timestampMs, this.#codec.clockRateHz);
+    const hasPackets = expected > checked.expected;
+    checked.atMs = nowMs;
+    checked.expected = expected;
+    checked.received = received;
+    if (this.playback !== null) {
+      // A freeze is recognized up to a second late. What does not fit into this span counts in the next.
+      const frozenMs = Math.min(spanMs, this.playback.totalFrozenMs(nowMs) - checked.frozenMs);
+      checked.frozenMs += frozenMs;
+      return Math.max(0, 1 - Math.max(frozenMs, slowMs) / spanMs);
+    }
+    if (this.isPaused(nowMs)) {
+      this.#silentMs = 0;
+      return null;
+    }
+    // A lag that exceeds the span is the end of a silence, which has been counted already.
+    const starvedMs = slowMs < spanMs ? slowMs : 0;
+    const silentMs = Math.max(0, Math.min(spanMs, nowMs - this.lastMs - DTX_GAP_MS));
+    this.#starvedMs += starvedMs + (hasPackets ? this.#silentMs : 0);
+    this.#silentMs = silentMs + (hasPackets ? 0 : this.#silentMs);
+    return arrivedRatio * Math.max(0, 1 - (starvedMs + silentMs) / spanMs);
+  }
+
+  /** Records the interval and returns its score, if any. Expected media that did not arrive gets the worst values. */
+  endInterval(nowMs: number, isEnd: boolean): number | null {
     const spanMs = nowMs - this.#spanStartMs;
-    if (this.ssrc === null || (spanMs < SPAN_MS_MIN && !isEnd)) return null;
+    if ((this.ssrc === null && !this.isOverdue) || (spanMs < SPAN_MS_MIN && !isEnd) || !(spanMs > 0)) return null;
     const series = this.#kindSeries;
+    const isPaused = this.isPaused(nowMs);
+    if (!isPaused && nowMs - this.lastMs > OUTAGE_MS) this.nackTracker.presumeLost(nowMs);
     const { direct, repaired, unrecovered } = this.nackTracker.takeOutcomes();
     const totalPackets = direct + repaired + unrecovered;
-    const stats = this.playback?.takeStats(nowMs, isEnd) ?? null;
     const rateBps = (this.#bytes * 8_000) / spanMs;
     const jitterMs = this.#jitterSamples === 0 ? this.#jitterMs : this.#jitterSumMs / this.#jitterSamples;
-    const unplayed = unrecovered + this.#latePackets;
-    this.#jitterSumMs = 0;
-    this.#jitterSamples = 0;
-    this.#latePackets = 0;
-    this.#bytes = 0;
-    this.#spanStartMs = nowMs;
+    const lossRatio = Math.max((unrecovered + this.#latePackets) / Math.max(1, totalPackets), this.#starvedMs / spanMs);
+    const stats = this.playback?.takeStats(nowMs, isEnd) ?? null;
+    if (this.#delaySamples > 0) this.#delayMs = this.#delaySumMs / this.#delaySamples;
+    this.#startInterval(nowMs);
     if (this.#network.hasDropped()) return null;
     addRatio(series.lost, repaired + unrecovered, totalPackets);
     addRatio(series.unrepaired, unrecovered, totalPackets);
-    if (stats !== null) addRatio(this.#series.frozen, Math.round(stats.frozenMs), Math.round(stats.spanMs));
-    if (spanMs < SPAN_MS_MIN) return null;
-    series.rateBps.record(rateBps);
-    if (totalPackets > 0) series.jitterMs.record(jitterMs);
-    if (this.playback === null && isOutage) return outageMos(this.#codec.name);
-    if (this.playback === null)
-      return totalPackets === 0
-        ? null
-        : mosOf({ codec: this.#codec.name, lossRatio: unplayed / totalPackets, oneWayDelayMs: this.#network.roundTripMs() / 2, jitterMs });
-    if (stats === null) return this.isStartUnchecked ? null : 1;
-    if (stats.spanMs < SPAN_MS_MIN / 2) return null;
-    const { height } = this.playback;
+    if (direct > 0 && spanMs >= SPAN_MS_MIN) series.jitterMs.record(jitterMs);
+    if (spanMs >= SPAN_MS_MIN && !isPaused) series.rateBps.record(rateBps);
+    if (this.playback !== null) return this.#scoreVideo(stats, spanMs, rateBps);
+    if (spanMs < SPAN_MS_MIN || totalPackets === 0) return null;
+    if (direct + repaired === 0) return outageMos(this.#codec.name);
+    const oneWayDelayMs = this.#delayMs || this.#network.roundTripMs() / 2;
+    return mosOf({ codec: this.#codec.name, lossRatio, oneWayDelayMs, jitterMs });
+  }
+
+  #startInterval(nowMs: number): void {
+    this.#jitterSumMs = 0;
+    this.#jitterSamples = 0;
+    this.#delaySumMs = 0;
+    this.#delaySamples = 0;
+    this.#latePackets = 0;
+    this.#starvedMs = 0;
+    this.#bytes = 0;
+    this.#spanStartMs = nowMs;
+    // An outage has been counted as lost packets.
+    if (nowMs - this.lastMs > OUTAGE_MS) this.#silentMs = 0;
+  }
+
+  /** `shown` is null if no frame was ever shown. */
+  #scoreVideo(shown: PlaybackStats | null, spanMs: number, rateBps: number): number | null {
+    if (shown === null && !this.isOverdue) return null;
+    const stats = shown ?? { spanMs, frames: 0, meanHeight: 0, frozenMs: spanMs };
+    addRatio(this.#series.frozen, Math.round(stats.frozenMs), Math.round(stats.spanMs));
+    if (spanMs < SPAN_MS_MIN || stats.spanMs < SPAN_MS_MIN / 2) return null;
     const framesPerSecond = (stats.frames * 1000) / stats.spanMs;
     this.#series.frameRate.record(framesPerSecond);
-    if (height > 0) this.#series.frameHeight.record(height);
-    return videoScore({ height: stats.meanHeight, framesPerSecond, frozenRatio: stats.frozenMs / stats.spanMs });
+    if (this.playback?.height) this.#series.frameHeight.record(this.playback.height);
+    return videoScore({ height: stats.meanHeight, framesPerSecond, rateBps, frozenRatio: stats.frozenMs / stats.spanMs });
   }
 
   firstFrame(atMs: number): void {

@@ -3,6 +3,8 @@
 
 import type { Rng } from '../../base/rng.ts';
 import type { FrameHeight, RtcVideoCodec } from '../media/codec/video/types.ts';
+import type { SendStamps } from '../media/send-stamp.ts';
+import type { StreamExpectations } from './expectations.ts';
 import type { DataChannel, LinkFailure, LinkInit } from './link/types.ts';
 
 export type RtcMediaKind = 'audio' | 'video';
@@ -54,6 +56,10 @@ export interface PeerInit
    * m-line. Null marks the end.
    */
   readonly onCandidate?: (line: string | null, mid: string) => void;
+  /** Receives the delivery of each sent and promised track. */
+  readonly expectations?: StreamExpectations;
+  /** Enables the end-to-end delay between participants of one run. */
+  readonly stamps?: SendStamps;
   /** Called once, when ICE and DTLS have completed. */
   readonly onConnected: () => void;
   /** Called once, when the first media packet arrives. */
@@ -61,7 +67,7 @@ export interface PeerInit
   /** Called with each stream's MOS or video score for each interval. */
   readonly onScore?: (kind: RtcMediaKind, score: number) => void;
   readonly onChannel?: (channel: DataChannel) => void;
-  /** Reports a non-fatal problem: `no-media`, `no-key-frame`, `media-stopped`, `no-feedback` or `sdp-refused`. */
+  /** Reports a non-fatal problem: `no-media`, `no-key-frame`, `media-stopped`, `media-timeout`, `no-feedback` or `sdp-refused`. */
   readonly onProblem: (cause: string, detail: string) => void;
   /** Called once, before or after `onConnected`, when the peer connection has closed itself. */
   readonly onFailed: (failure: LinkFailure) => void;

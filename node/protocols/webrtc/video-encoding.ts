@@ -6,6 +6,7 @@ import { unwrap16, write16 } from '../../base/binary/big-endian.ts';
 import { writeDependencies } from '../media/codec/video/dependencies.ts';
 import { VIDEO_PAYLOAD_FORMATS } from '../media/codec/video/formats.ts';
 import type { RtcVideoCodec, VideoFrameInfo, VideoPayloadFormat } from '../media/codec/video/types.ts';
+import { STAMP_BYTES } from '../media/send-stamp.ts';
 import type { SendParameters } from './negotiation.ts';
 import { hasLongHeaders, type LocalSource, type RtpSender } from './rtp-sender.ts';
 import type { VideoLayer, VideoProfile } from './types.ts';
@@ -19,6 +20,8 @@ const REPAY_FRACTION = 0.25;
 const FRAME_HISTORY_SIZE = 40;
 /** Larger frames are sent in several bursts. */
 const BURST_PACKETS = 16;
+/** A send time needs this much filler, so that a decoder that reads ahead of the picture does not reach it. */
+const STAMP_FILLER_BYTES = 2 * STAMP_BYTES;
 
 type Frame = { -readonly [Key in keyof VideoFrameInfo]: VideoFrameInfo[Key] } & {
   timestamp: number;
@@ -151,7 +154,17 @@ export class VideoEncoding {
     if (this.#dependenciesId !== 0)
       sender.extend(this.#dependenciesId, writeDependencies(frame, index, frame.packets, out, sender.valueAt) - sender.valueAt);
     const at = sender.payloadAt();
-    sender.send(source, this.#format.write(frame, index, out, isRepair ? write16(out, at, sequence) : at));
+    const end = this.#format.write(frame, index, out, isRepair ? write16(out, at, sequence) : at);
+    if (index === frame.packets - 1 && sender.nowMs >= this.source.stampDueMs && this.#canStamp(frame, at, end))
+      sender.stamp(this.source, end);
+    sender.send(source, end);
+  }
+
+  /** The padding of AV1 must be zero, and a keyframe's picture may consist of zeros. */
+  #canStamp({ sinceKey }: Frame, at: number, end: number): boolean {
+    if (sinceKey === 0 || this.#format === VIDEO_PAYLOAD_FORMATS.AV1 || end - at <= STAMP_FILLER_BYTES) return false;
+    const filler = this.#format === VIDEO_PAYLOAD_FORMATS.H264 ? 0xff : 0;
+    return this.#sender.out.subarray(end - STAMP_FILLER_BYTES, end - 1).every((byte) => byte === filler);
   }
 }
 

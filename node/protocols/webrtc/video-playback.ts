@@ -47,6 +47,8 @@ export class VideoPlayback {
   #heightSum = 0;
   #frozenMs = 0;
   #frozenUntilMs = 0;
+  /** Frozen time that `takeStats` has already returned. */
+  #earlierFrozenMs = 0;
 
   constructor(listener: VideoPlaybackListener) {
     this.#listener = listener;
@@ -138,6 +140,12 @@ export class VideoPlayback {
     return true;
   }
 
+  /** Returns all frozen time since the first frame, including an ongoing freeze. */
+  totalFrozenMs(nowMs: number): number {
+    const isFrozen = nowMs - this.#shownMs >= Math.max(ONGOING_FREEZE_MS_MIN, this.#freezeThresholdMs());
+    return this.#earlierFrozenMs + this.#frozenMs + (isFrozen ? nowMs - Math.max(this.#shownMs, this.#frozenUntilMs) : 0);
+  }
+
   /**
    * Returns the statistics since the last call, or null if no frame was ever shown. With `isEnd`, an ongoing freeze is
    * reported with its duration so far.
@@ -153,6 +161,7 @@ export class VideoPlayback {
     this.#spanStartMs = untilMs;
     this.#frames = 0;
     this.#heightSum = 0;
+    this.#earlierFrozenMs += this.#frozenMs;
     this.#frozenMs = 0;
     return stats;
   }

@@ -2,6 +2,8 @@
 // clock, and no sockets or encryption.
 
 import { createRng } from '../../../node/base/rng.ts';
+import { SendStamps } from '../../../node/protocols/media/send-stamp.ts';
+import { StreamExpectations } from '../../../node/protocols/webrtc/expectations.ts';
 import type { LinkListener, WebrtcLink, WebrtcLinks } from '../../../node/protocols/webrtc/link/types.ts';
 import { PeerConnection } from '../../../node/protocols/webrtc/peer.ts';
 import { PUBLISH_PROFILES } from '../../../node/protocols/webrtc/profiles.ts';
@@ -10,6 +12,7 @@ import { createPeerSeries } from '../../../node/protocols/webrtc/series.ts';
 import type { PairQuality, PublishProfile } from '../../../node/protocols/webrtc/types.ts';
 import type { Recorder, Tags } from '../../../node/stats/stats-types.ts';
 import { ManualClock } from '../manual-clock.ts';
+import { createSessionAccount } from '../session-account.ts';
 
 const STEP_MS = 5;
 const DELAY_MS = 20;
@@ -41,12 +44,15 @@ export function createSimulatedLink(sends: PublishProfile) {
   let freeMs = 0;
   /** Applies to RTP from the publisher. An `extraMs` of Infinity drops the packet. */
   const shape = { rateBps: Number.POSITIVE_INFINITY, extraMs: (_packet: Buffer): number => 0, drops: 0 };
+  /** Decides which RTCP packets of either side are dropped. */
+  const control = { isDropped: (_packet: Buffer): boolean => false };
   const sent = { rtp: [] as Buffer[], rtcp: [] as Buffer[] };
 
   function transmit(kind: 'rtp' | 'rtcp', length: number, to: LinkListener): void {
     if (length > out.length) throw new RangeError(`${length} bytes of ${kind}`);
     const packet = Buffer.from(out.subarray(0, length));
     sent[kind].push(packet);
+    if (kind === 'rtcp' && control.isDropped(packet)) return;
     let atMs = nowMs + DELAY_MS;
     if (kind === 'rtp') {
       if (freeMs - nowMs > QUEUE_MS_MAX) return;
@@ -59,6 +65,7 @@ export function createSimulatedLink(sends: PublishProfile) {
   function createSide(name: string, profile: PublishProfile, other: () => LinkListener) {
     const metricLog = createMetricLog();
     const series = createPeerSeries(metricLog.recorder);
+    const account = createSessionAccount(clock.nowMs);
     const reported = {
       troubles: [] as string[],
       failures: [] as string[],
@@ -99,13 +106,15 @@ export function createSimulatedLink(sends: PublishProfile) {
         ports: 'own',
         channels: null,
         timeoutMs: 4_000,
+        expectations: new StreamExpectations(account),
+        stamps: new SendStamps('run', 0),
         onConnected() {},
         onProblem: (cause) => reported.troubles.push(cause),
         onFailed: ({ cause }) => reported.failures.push(cause),
       },
       { clock, links, schedule, series, admitTarget() {}, onPair: (pair) => reported.pairs.push(pair), onClosed() {} },
     );
-    return { peer, series, ...metricLog, ...reported };
+    return { peer, series, account, ...metricLog, ...reported };
   }
 
   const publisher = createSide('publisher', sends, (): LinkListener => viewer.peer);
@@ -114,6 +123,7 @@ export function createSimulatedLink(sends: PublishProfile) {
     publisher,
     viewer,
     shape,
+    control,
     sent,
     schedule,
     nowMs: clock.nowMs,

@@ -23,22 +23,32 @@ it('reports a missing file, a non-HTTP URL and a missing Chromium before the run
   expect(problems).toMatchObject([{ key: 'script' }, { key: 'steps[0].goto' }, { code: 'QUILT_BROWSER_MISSING' }]);
 });
 
-function measured(...totals: object[]) {
+function measured(...totals: { others?: object[]; [stat: string]: unknown }[]) {
   const statistics = createStatistics();
   const scores: number[] = [];
   const meter = new PeerMeter(statistics, ({ score }) => scores.push(score));
+  const ratios: unknown[] = [];
   for (const [index, each] of totals.entries()) {
-    const streams = [{ id: 'a', type: 'inbound-rtp', kind: 'video', frameHeight: 720, flowingMs: 5_000 * (index + 1), ...each }];
-    meter.record(pageMessageSchema.parse({ what: 'stats', connection: '0', rttMs: null, streams }) as StatsMessage);
+    const streams = [
+      { id: 'a', type: 'inbound-rtp', kind: 'video', frameHeight: 720, flowingMs: 5_000 * (index + 1), ...each },
+      ...(each.others ?? []),
+    ];
+    const message = pageMessageSchema.parse({ what: 'stats', connection: '0', rttMs: null, streams }) as StatsMessage;
+    ratios.push(meter.record(message)[0]?.ratio);
   }
-  return { scores, ...Object.fromEntries(statistics.snapshot().series.map(({ metric, data }) => [metric, data])) };
+  return { scores, ratios, ...Object.fromEntries(statistics.snapshot().series.map(({ metric, data }) => [metric, data])) };
 }
 
 it('counts a freeze while it lasts, and not again when the browser reports its end', () => {
   expect(
-    measured({ framesDecoded: 150 }, { framesDecoded: 150 }, { framesDecoded: 270, freezeCount: 1, totalFreezesDuration: 6 }),
+    measured(
+      { framesDecoded: 150, bytesReceived: 1e6 },
+      { framesDecoded: 150, bytesReceived: 1e6 },
+      { framesDecoded: 270, bytesReceived: 2e6, freezeCount: 1, totalFreezesDuration: 6 },
+    ),
   ).toMatchObject({
     scores: [5, 1, expect.closeTo(2.64)],
+    ratios: [1, 0, 0.8],
     webrtc_frozen: { pass: 6_000, total: 15_000 },
     webrtc_freeze_duration: { count: 1, max: 6_000 },
   });
@@ -52,4 +62,30 @@ it('reports loss before and after repair, and ignores invalid values', () => {
     webrtc_lost: { pass: 10, total: 200 },
     webrtc_unrepaired: { pass: 2, total: 200 },
   });
+});
+
+const speech = { kind: 'audio', codec: 'opus', packetsReceived: 250, reportAgeMs: 0, reportedPackets: 250 };
+const others = [{ id: 'b', mid: '1', type: 'inbound-rtp', kind: 'video', packetsReceived: 1 }];
+
+it('counts an audio outage while it lasts, and not again when the browser reports its loss', () => {
+  const resumed = { ...speech, packetsReceived: 500, packetsLost: 250 };
+  expect(measured(speech, { ...speech, silentMs: 5_000, reportedPackets: 500, others }, resumed)).toMatchObject({
+    ratios: [1, 0, 1],
+    scores: [expect.closeTo(4.41), 1, expect.closeTo(4.41)],
+    webrtc_lost: { pass: 250, total: 750 },
+  });
+});
+
+it.each([
+  ['concealed samples', { ...speech, totalSamplesReceived: 240_000, concealedSamples: 120_000 }, 0.5],
+  ['comfort noise', { ...speech, totalSamplesReceived: 240_000, concealedSamples: 120_000, silentConcealedSamples: 120_000 }, 1],
+  ['a pause that the sender reports confirm', { ...speech, silentMs: 4_000, others }, 'paused'],
+  ['a promised track without packets', { kind: 'audio' }, 0],
+])('measures the delivery of %s', (_, stats, ratio) => {
+  expect(measured(stats).ratios).toEqual([ratio]);
+});
+
+it('measures a sent track by the receiver reports, until they stop', () => {
+  const sent = (packetsSent: number, reportAgeMs: number) => ({ type: 'outbound-rtp', fractionLost: 0.25, packetsSent, reportAgeMs });
+  expect(measured(sent(1, 0), sent(200, 0), sent(400, 10_000), sent(400, 15_000)).ratios).toEqual(['unknown', 0.75, 0, 'paused']);
 });

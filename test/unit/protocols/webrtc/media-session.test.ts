@@ -234,7 +234,7 @@ describe('missing media', () => {
 
   it.each([
     ['of all kinds gets the lowest MOS', () => LOST, [1, 1]],
-    ['of audio only may be a pause, and gets no MOS', (packet: Buffer) => (typeOf(packet) === 111 ? LOST : 0), []],
+    ['of audio only gets the lowest MOS', (packet: Buffer) => (typeOf(packet) === 111 ? LOST : 0), [1, 1]],
   ])('%s', async (_what, extraMs, scores) => {
     const { viewer, play, shape } = await connected(camera());
     play(4_000);

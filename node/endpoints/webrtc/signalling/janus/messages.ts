@@ -8,7 +8,16 @@ const id = z.union([z.number(), z.string()]);
 const text = z.string().optional();
 const flag = z.boolean().optional();
 
-const streamSchema = z.object({ type: text, mid: text, disabled: flag, active: flag, feed_id: id.optional(), feed_display: text });
+const streamSchema = z.object({
+  type: text,
+  mid: text,
+  disabled: flag,
+  moderated: flag,
+  active: flag,
+  feed_id: id.optional(),
+  feed_mid: text,
+  feed_display: text,
+});
 const memberSchema = z.object({ id, display: text, dummy: flag, streams: z.array(streamSchema).default([]) });
 
 const pluginDataSchema = z.object({
@@ -24,6 +33,8 @@ const pluginDataSchema = z.object({
   unpublished: id.optional(),
   leaving: id.optional(),
   kicked: id.optional(),
+  mid: text,
+  moderation: text,
 });
 
 const messageSchema = z.object({

@@ -2,6 +2,7 @@
 // publishers and publishes. A second handle carries all subscriptions, and Janus sends a new offer whenever they
 // change.
 
+import { isRtcMediaKind } from '../../../../protocols/webrtc/negotiation.ts';
 import { publishedKindsOf } from '../../publish-subscribe.ts';
 import { RoomRoster } from '../../roster.ts';
 import { visitTargetError } from '../../visit-error.ts';
@@ -28,6 +29,8 @@ class VideoRoom {
   readonly #publisherHandle: JanusHandle;
   readonly #isPublishing: boolean;
   #subscriberHandle: JanusHandle | null = null;
+  /** The m-lines of the server's latest offer. */
+  #offered: NonNullable<JanusPluginData['streams']> = [];
   #isSubscribed = false;
   #isSelectionQueued = false;
   #localIds: Pick<JanusPluginData, 'id' | 'private_id'> = {};
@@ -53,7 +56,17 @@ class VideoRoom {
       await this.#subscriberHandle?.request('restart ICE', { request: 'configure', restart: true }, { isAckEnough: true });
   }
 
-  #onRoomEvent({ videoroom: event, id, private_id, publishers = [], unpublished, leaving, kicked }: JanusPluginData): void {
+  #onRoomEvent({
+    videoroom: event,
+    id,
+    private_id,
+    publishers = [],
+    unpublished,
+    leaving,
+    kicked,
+    mid,
+    moderation,
+  }: JanusPluginData): void {
     const { turns } = this.#init.host;
     if (event === 'destroyed') throw visitTargetError('hung-up', 'the room was destroyed');
     if (leaving === 'ok') throw visitTargetError('hung-up', 'kicked out of the room');
@@ -62,6 +75,11 @@ class VideoRoom {
     for (const member of publishers.filter(({ dummy }) => !dummy)) {
       const key = String(member.id);
       this.#publishers.set(key, { ...member, subscribedMids: this.#publishers.get(key)?.subscribedMids ?? new Set() });
+    }
+    if (moderation !== undefined) {
+      for (const stream of this.#publishers.get(String(id))?.streams ?? [])
+        if (stream.mid === mid) stream.moderated = moderation === 'muted';
+      this.#assignPublishers();
     }
     const departedId = unpublished ?? leaving ?? kicked;
     if (departedId !== undefined) this.#publishers.delete(String(departedId));
@@ -84,7 +102,7 @@ class VideoRoom {
     const newStreamsOf = ({ streams, subscribedMids }: Publisher) =>
       streams.filter(({ type, mid, disabled }) => types.includes(type) && !disabled && !subscribedMids.has(mid));
     const chosen = this.#publishers.choose(publishers, (candidate) => newStreamsOf(candidate).length > 0, host.rng);
-    const added = chosen.flatMap((publisher) => newStreamsOf(publisher).map(({ mid }) => ({ publisher, mid })));
+    const added = chosen.flatMap((publisher) => newStreamsOf(publisher).map(({ mid, type = '' }) => ({ publisher, mid, type })));
     if (added.length === 0) return;
     const streams = added.map(({ publisher, mid }) => ({ feed: publisher.id, mid, substream: layer }));
     const handle = this.#subscriberHandle ?? (await this.#attach());
@@ -95,7 +113,24 @@ class VideoRoom {
     // The event that announces its departure triggers a new selection.
     if (plugindata?.data.error_code === NO_SUCH_FEED) return;
     this.#isSubscribed = true;
-    for (const { publisher, mid } of added) publisher.subscribedMids.add(mid);
+    for (const { publisher, mid, type } of added) {
+      publisher.subscribedMids.add(mid);
+      const isOffered = (): boolean => this.#offered.some((line) => line.feed_id === publisher.id && line.type === type);
+      const isMissing = (): boolean =>
+        this.#publishers.get(String(publisher.id))?.subscribedMids === publisher.subscribedMids && !isOffered();
+      if (isRtcMediaKind(type)) host.expectOffer(type, `${type} from ${publisher.display ?? publisher.id}`, isMissing);
+    }
+  }
+
+  /** A stream that a moderator has muted has no publisher, so nothing is expected of it. */
+  #assignPublishers(): void {
+    for (const { type, mid, active, feed_id: id, feed_mid: feedMid, feed_display: name } of this.#offered) {
+      if (mid === undefined || type === 'data') continue;
+      const isMuted = this.#publishers.get(String(id))?.streams.some((stream) => stream.mid === feedMid && stream.moderated);
+      const isExpected = active !== false && id !== undefined && !isMuted;
+      this.#subscriberHandle?.peer.setPublisher(mid, isExpected ? (name ?? String(id)) : null);
+      if (!isMuted) this.#init.host.expectMedia();
+    }
   }
 
   async #attach(): Promise<JanusHandle> {
@@ -109,11 +144,8 @@ class VideoRoom {
   #onSubscriptionEvent(handle: JanusHandle, { streams = [] }: JanusPluginData, message: JanusMessage): void {
     const { host } = this.#init;
     if (message.jsep === undefined) return;
-    for (const { type, mid, active, feed_id: id, feed_display: name } of streams) {
-      if (mid === undefined || type === 'data') continue;
-      handle.peer.setPublisher(mid, active === false || id === undefined ? null : (name ?? String(id)));
-      host.expectMedia();
-    }
+    this.#offered = streams;
+    this.#assignPublishers();
     void host.client.attempt(() => handle.answer(message));
   }
 }

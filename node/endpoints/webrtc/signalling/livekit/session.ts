@@ -172,11 +172,12 @@ export class LivekitSession implements SignalingSession {
       .flatMap(({ tracks }) => tracks.filter(isWanted));
     const added = wanted.filter(({ sid }) => !this.#subscribed.has(sid));
     this.#subscribed = new Set(wanted.map(({ sid }) => sid));
-    const expected = added.filter(({ muted }) => !muted).map(({ sid }) => sid);
-    this.#unoffered = new Set([...this.#unoffered, ...expected].filter((sid) => this.#subscribed.has(sid)));
+    const expected = added.filter(({ muted }) => !muted);
+    this.#unoffered = new Set([...this.#unoffered, ...expected.map(({ sid }) => sid)].filter((sid) => this.#subscribed.has(sid)));
     if (added.length === 0) return;
     if (expected.length > 0) this.#host.expectMedia();
-    this.#host.expectOffer(() => expected.filter((sid) => this.#unoffered.has(sid)));
+    for (const { sid, type } of expected)
+      this.#host.expectOffer(type === TrackType.AUDIO ? 'audio' : 'video', sid, () => this.#unoffered.has(sid));
     this.#send({ case: 'subscription', value: { trackSids: added.map(({ sid }) => sid), subscribe: true } });
     const trackSids = added.filter(({ type }) => type === TrackType.VIDEO).map(({ sid }) => sid);
     if (layer !== undefined && trackSids.length > 0) this.#send({ case: 'trackSetting', value: { trackSids, quality: layer } });

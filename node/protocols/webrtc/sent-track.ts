@@ -1,0 +1,141 @@
+// Determines from the peer's receiver reports how much of a published track arrives. A report's fraction lost is 0 when
+// nothing arrives at all, so each SSRC also has the two circuit breakers of RFC 8083: reports that stop (4.1), and a
+// highest sequence number that stalls while packets are sent (4.2).
+
+import type { Expectation } from '../../stats/delivery-account.ts';
+import type { ReportBlock } from '../media/codec/rtcp.ts';
+import type { LocalSource } from './rtp-sender.ts';
+import type { PeerInit, RtcMediaKind } from './types.ts';
+
+/** Exceeds the pauses of DTX, and is below the usual report interval of one second. */
+const STALL_MS = 750;
+/** A source that has sent nothing for this long is paused. The lowest frame rate is one per second. */
+const PAUSED_MS = 1_500;
+/** Reports have stopped after three of their intervals, within these limits. */
+const REPORT_TIMEOUT = { intervals: 3, msMin: 3_000, msMax: 15_000 };
+/** Applies until the interval is known. Receivers report at least every five seconds, randomized by up to 50%. */
+const FIRST_REPORTS_MS = 8_000;
+/** A shorter outage shows only in the metrics. */
+const PROBLEM_MS = 5_000;
+
+/** What the peer has reported about one SSRC. */
+class ReportedSource {
+  readonly source: LocalSource;
+  reports = 0;
+  lossRatio = 0;
+  /** When the highest sequence number last advanced, or when the source started or resumed. */
+  progressMs = 0;
+  #reportMs = 0;
+  #highest = 0;
+  #longestIntervalMs = 0;
+  #missedReports = 0;
+  /** Packets after `#highest` that have already been recorded as lost. */
+  #presumedLost = 0;
+  #packets = 0;
+  #isSending = false;
+  #sentMs = Number.NEGATIVE_INFINITY;
+
+  constructor(source: LocalSource) {
+    this.source = source;
+  }
+
+  /** Returns whether the source is sending. */
+  observe(nowMs: number): boolean {
+    if (!this.#isSending) {
+      this.progressMs = nowMs;
+      this.#reportMs = nowMs;
+      this.#missedReports = 0;
+    }
+    if (this.source.packets !== this.#packets) this.#sentMs = nowMs;
+    this.#packets = this.source.packets;
+    this.#isSending = nowMs - this.#sentMs <= PAUSED_MS;
+    return this.#isSending;
+  }
+
+  onReport({ highestSequence, fractionLost }: ReportBlock, atMs: number): void {
+    const progress = this.reports === 0 ? 1 : (highestSequence - this.#highest) & 0xffff;
+    if (this.reports++ > 0) this.#longestIntervalMs = Math.max(this.#longestIntervalMs, atMs - this.#reportMs);
+    this.#reportMs = atMs;
+    this.#missedReports = 0;
+    this.#highest = highestSequence;
+    if (progress === 0) {
+      if (this.#unacknowledged > 0 && atMs - this.progressMs >= STALL_MS) this.#recordTotalLoss();
+      return;
+    }
+    const presumed = Math.min(this.#presumedLost, progress - 1);
+    this.lossRatio = Math.max(0, (fractionLost / 256) * progress - presumed) / (progress - presumed);
+    this.source.series.sentLossRatio.record(this.lossRatio);
+    this.progressMs = atMs;
+    this.#presumedLost = 0;
+  }
+
+  /** Returns whether reports have stopped, and then records a total loss in place of each missing one. */
+  checkTimeout(nowMs: number): boolean {
+    const { intervals, msMin, msMax } = REPORT_TIMEOUT;
+    const timeoutMs = this.reports < 2 ? FIRST_REPORTS_MS : Math.min(msMax, Math.max(msMin, intervals * this.#longestIntervalMs));
+    if (nowMs - this.#reportMs < timeoutMs) return false;
+    const due = Math.floor((nowMs - this.#reportMs) / Math.max(1_000, this.#longestIntervalMs));
+    for (; this.#missedReports < due; this.#missedReports++) this.#recordTotalLoss();
+    return true;
+  }
+
+  get #unacknowledged(): number {
+    return (this.source.sequence - 1 - this.#highest) & 0xffff;
+  }
+
+  #recordTotalLoss(): void {
+    this.lossRatio = 1;
+    this.#presumedLost = this.reports === 0 ? 0 : this.#unacknowledged;
+    this.source.series.sentLossRatio.record(1);
+  }
+}
+
+export class SentTrack {
+  /** The peer has accepted the track at some time. Until then, it counts as undelivered rather than paused. */
+  wasAccepted = false;
+  /** Nothing arrives, according to the last `measure`. */
+  isLost = false;
+  readonly #kind: RtcMediaKind;
+  readonly #layers: readonly ReportedSource[];
+  readonly #peer: Pick<PeerInit, 'onProblem'>;
+  readonly #expectation: Expectation | undefined;
+  #hasProblem = false;
+
+  constructor(kind: RtcMediaKind, sources: readonly LocalSource[], peer: Pick<PeerInit, 'onProblem' | 'expectations' | 'timeoutMs'>) {
+    this.#kind = kind;
+    this.#layers = sources.map((source) => new ReportedSource(source));
+    this.#peer = peer;
+    this.#expectation = peer.expectations?.open(`${kind}-out`, peer.timeoutMs);
+  }
+
+  /** Returns the source that the block is about, if it belongs to this track. */
+  onReportBlock(block: ReportBlock, atMs: number): LocalSource | undefined {
+    const layer = this.#layers.find(({ source }) => source.ssrc === block.ssrc);
+    layer?.onReport(block, atMs);
+    return layer?.source;
+  }
+
+  /**
+   * Called once a second. `isAcknowledged` means that packets arrive, by the only evidence from a peer that sends no
+   * receiver reports. The worst layer counts, of those that the peer uses: it may ignore all but one.
+   */
+  measure(nowMs: number, isAcknowledged: boolean): void {
+    const sending = this.#layers.filter((layer) => layer.observe(nowMs));
+    if (sending.length === 0) return this.wasAccepted ? this.#expectation?.suspend() : undefined;
+    const reported = sending.filter(({ reports }) => reports > 0);
+    if (reported.length === 0 && isAcknowledged) {
+      this.isLost = false;
+      return this.#expectation?.measure(1);
+    }
+    const judged = reported.length > 0 ? reported : sending.slice(0, 1);
+    const hasTimedOut = judged.filter((layer) => layer.checkTimeout(nowMs)).length > 0;
+    this.#expectation?.measure(reported.length === 0 ? 0 : 1 - Math.max(...judged.map(({ lossRatio }) => lossRatio)));
+    this.isLost = judged.every(({ lossRatio }) => lossRatio === 1);
+    const hadProblem = this.#hasProblem;
+    this.#hasProblem = judged.some(({ lossRatio, progressMs }) => lossRatio === 1 && nowMs - progressMs >= PROBLEM_MS);
+    if (!this.#hasProblem || hadProblem) return;
+    if (hasTimedOut) this.#peer.onProblem('no-feedback', `no receiver reports about the published ${this.#kind}: it may not be arriving`);
+    else
+      this.#peer.onProblem('media-timeout', `the server reports no new packet of the published ${this.#kind} for ${PROBLEM_MS / 1000} s`);
+  }
+}

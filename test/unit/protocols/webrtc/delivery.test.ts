@@ -1,0 +1,203 @@
+// Tests what a publisher and a viewer enter in the delivery account, and their quality metrics, when media is lost,
+// slow, late or paused.
+
+import { describe, expect, it } from 'vitest';
+import { StreamExpectations } from '../../../../node/protocols/webrtc/expectations.ts';
+import { PUBLISH_PROFILES } from '../../../../node/protocols/webrtc/profiles.ts';
+import type { PublishProfile, VideoProfile } from '../../../../node/protocols/webrtc/types.ts';
+import { videoScore } from '../../../../node/protocols/webrtc/video-score.ts';
+import { createSessionAccount } from '../../../support/session-account.ts';
+import { createSimulatedLink } from '../../../support/webrtc/webrtc-simulated-link.ts';
+
+const LOST = Number.POSITIVE_INFINITY;
+const RECEIVER_REPORT = 201;
+const camera = (video: Partial<VideoProfile> = {}): PublishProfile => ({
+  ...PUBLISH_PROFILES.talker,
+  video: { ...PUBLISH_PROFILES['camera-360p'].video, ...video },
+});
+const isAudio = (packet: Buffer): boolean => (packet[1]! & 0x7f) === 111;
+const mean = (values: number[]): number => values.reduce((sum, value) => sum + value, 0) / values.length;
+const about = (value: number, tolerance = 0.05) =>
+  expect.toSatisfy((actual: number) => Math.abs(actual - value) <= tolerance, `about ${value}`);
+
+async function connected(profile = camera(), edit?: (sdp: string) => string) {
+  const link = createSimulatedLink(profile);
+  await link.connect(edit);
+  /** Ends both sessions, and returns the outcome and the delivered fraction of each stream. */
+  const end = () => {
+    const streams = { ...link.publisher.account.end(), ...link.viewer.account.end() };
+    for (const { peer } of [link.viewer, link.publisher]) peer.close();
+    return Object.fromEntries(
+      Object.entries(streams).map(([name, each]) => [name, [...each.outcomes, each.deliveredMs / each.expectedMs]]),
+    );
+  };
+  return { ...link, end };
+}
+
+const COMPLETE = ['delivered', about(1, 0.005)];
+const ALL_COMPLETE = { 'audio-in': COMPLETE, 'audio-out': COMPLETE, 'video-in': COMPLETE, 'video-out': COMPLETE };
+
+describe('everything is delivered', () => {
+  it.each([
+    ['a camera', camera()],
+    ['one frame per second', camera({ framesPerSecond: 1 })],
+  ])('for %s, also during DTX', async (_, profile) => {
+    const { play, publisher, viewer, end } = await connected(profile);
+    play(6_000);
+    publisher.peer.setTalking(false);
+    play(14_000);
+    expect(end()).toEqual(ALL_COMPLETE);
+    expect([Math.min(...viewer.of('mos')), viewer.troubles, publisher.troubles]).toEqual([about(4.39), [], []]);
+  });
+
+  it('by a publisher whose layer the server pauses and resumes', async () => {
+    const { play, publisher, end } = await connected();
+    for (const isWanted of [true, false, true]) {
+      publisher.peer.setLayerWanted(0, isWanted);
+      play(10_000);
+    }
+    expect([end()['video-out'], Math.max(...publisher.of('sent_loss video')), publisher.troubles]).toEqual([COMPLETE, 0, []]);
+  });
+
+  it('to a server that sends only transport-wide feedback', async () => {
+    const { play, control, end } = await connected();
+    control.isDropped = (packet) => packet[1] === RECEIVER_REPORT;
+    play(20_000);
+    expect(end()).toEqual(ALL_COMPLETE);
+  });
+
+  it('to a viewer whose publisher has left', async () => {
+    const { play, publisher, end } = await connected();
+    play(4_000);
+    publisher.peer.close();
+    play(15_000);
+    expect(end()).toMatchObject({ 'audio-in': COMPLETE, 'video-in': COMPLETE });
+  });
+});
+
+it('audio that stops while video goes on is lost for both sides', async () => {
+  const { play, shape, publisher, viewer, end } = await connected();
+  play(10_000);
+  shape.extraMs = (packet) => (isAudio(packet) ? LOST : 0);
+  play(20_000);
+  expect(end()).toEqual({ ...ALL_COMPLETE, 'audio-in': ['stopped', about(1 / 3)], 'audio-out': ['stopped', about(0.5)] });
+  expect([viewer.troubles, publisher.troubles, viewer.share('lost audio')]).toEqual([
+    ['media-stopped'],
+    ['media-timeout'],
+    about(2 / 3, 0.01),
+  ]);
+});
+
+it.each([
+  ['is a pause if the sender reports do not advance', true, 'delivered'],
+  ['is a loss if they count further packets', false, 'stopped'],
+])('audio that ends in silence %s', async (_, isPaused, outcome) => {
+  const { play, shape, control, publisher, end } = await connected();
+  publisher.peer.setTalking(false);
+  play(4_000);
+  shape.extraMs = (packet) => (isAudio(packet) ? LOST : 0);
+  control.isDropped = (packet) => {
+    if (isPaused && packet[1] === 200) packet.writeUInt32BE(2, 20);
+    return false;
+  };
+  play(16_000);
+  expect(end()['audio-in']?.[0]).toBe(outcome);
+});
+
+it('media at half speed is half delivered', async () => {
+  const { play, shape, viewer, nowMs, end } = await connected(camera({ isAdaptive: false }));
+  const startMs = nowMs();
+  shape.extraMs = () => nowMs() - startMs;
+  play(20_000);
+  expect(end()).toMatchObject({ 'audio-in': ['stopped', about(0.54)], 'video-in': ['stopped', about(0.54)] });
+  expect(Math.max(...viewer.of('mos'))).toBeLessThan(2);
+});
+
+it('promised tracks that never start have the worst values', async () => {
+  const { play, shape, viewer, publisher, end } = await connected();
+  shape.extraMs = () => LOST;
+  play(15_000);
+  expect(Object.values(end())).toEqual(Array(4).fill(['never', 0]));
+  expect([viewer.of('mos'), viewer.of('video_score')]).toEqual(Array(2).fill([1, 1, 1]));
+  expect([...['frozen', 'lost audio', 'lost video'].map(viewer.share), mean(publisher.of('sent_loss video'))]).toEqual([1, 1, 1, 1]);
+});
+
+it('video without a keyframe is never delivered, and frozen', async () => {
+  const { play, shape, viewer, end } = await connected();
+  shape.extraMs = (packet) => (packet.includes(Buffer.of(0x9d, 0x01, 0x2a)) ? LOST : 0);
+  play(10_000);
+  expect([end()['video-in'], viewer.share('frozen')]).toEqual([['never', 0], 1]);
+});
+
+it('a track that the server declines is never delivered', async () => {
+  const { play, end } = await connected(camera(), (sdp) => sdp.replace('m=audio 9', 'm=audio 0'));
+  play(10_000);
+  expect(end()).toMatchObject({ 'audio-out': ['never', 0], 'video-out': COMPLETE });
+});
+
+it.each([
+  ['that ends', 10_000, 9_000, false],
+  ['that ends, with RTCP', 10_000, 9_000, true],
+  ['to the end', 19_000, 0, false],
+  ['to the end, with RTCP', 19_000, 0, true],
+])('an outage %s is reported as its share of the packets', async (_, outageMs, afterMs, dropsRtcp) => {
+  const { play, shape, control, viewer, publisher, end } = await connected(
+    camera({ layers: [{ height: 720, rateBps: 4e6 }], isAdaptive: false }),
+  );
+  play(6_000);
+  shape.extraMs = () => LOST;
+  control.isDropped = () => dropsRtcp;
+  play(outageMs);
+  shape.extraMs = () => 0;
+  control.isDropped = () => false;
+  play(afterMs);
+  const share = outageMs / 25_000;
+  expect(end()['video-in']).toEqual([afterMs > 0 ? 'delivered' : 'stopped', about(1 - share)]);
+  expect(['lost audio', 'lost video'].map(viewer.share)).toEqual([about(share, 0.01), about(share, 0.01)]);
+  expect(mean(publisher.of('sent_loss video'))).toEqual(about(share));
+});
+
+it('no round-trip time is recorded while none is measured', async () => {
+  const { play, control, publisher } = await connected();
+  play(5_000);
+  control.isDropped = () => true;
+  play(15_000);
+  expect(publisher.of('rtt')).toHaveLength(1);
+});
+
+it.each(['VP8', 'VP9', 'H264'] as const)(
+  'the delay from publisher to viewer is measured in audio and %s, and lowers the MOS',
+  async (codec) => {
+    const { play, shape, viewer } = await connected(camera({ codecs: [codec] }));
+    shape.extraMs = () => 680;
+    play(10_000);
+    expect([mean(viewer.of('rtp_delay audio')), mean(viewer.of('rtp_delay video'))]).toEqual([about(700, 0.1), about(700, 0.1)]);
+    expect(viewer.of('mos')).toEqual([about(2.3, 0.1), about(2.3, 0.1)]);
+  },
+);
+
+it.each([
+  [720, 1_400_000, 5],
+  [720, 490_000, 4.45],
+  [720, 32_000, 2.74],
+  [360, 500_000, 4.36],
+])('%ip at %i bit/s has the video score %d', (height, rateBps, score) => {
+  expect(videoScore({ height, rateBps, framesPerSecond: 30, frozenRatio: 0 })).toBeCloseTo(score, 1);
+});
+
+it('the time between two connections counts as undelivered', () => {
+  let nowMs = 0;
+  const account = createSessionAccount(() => nowMs);
+  const expectations = new StreamExpectations(account);
+  const playOneSecond = (): void => {
+    const expectation = expectations.open('audio-in', 5_000);
+    account.read();
+    nowMs += 1_000;
+    expectation.measure(1);
+  };
+  playOneSecond();
+  expectations.orphanAll();
+  nowMs += 8_000;
+  playOneSecond();
+  expect(account.end()).toEqual({ 'audio-in': { expectedMs: 10_000, deliveredMs: 2_000, outcomes: ['delivered'] } });
+});
