@@ -15,20 +15,26 @@ export function checkAvailability({ spec, runs, nodes }: SimWorld): Checker {
   const faults = (): string => spec.faults.map(({ kind }) => kind).join(', ') || 'nothing';
   /** The nodes that decided a start, in order. */
   const starters: SimNode[] = [];
+  /**
+   * A coordinator that was isolated just as it decided the start has started alone, and restarts with the others. It can
+   * stop before its successor has decided the new start, so this is evaluated at the end.
+   */
+  let stopOnFirstStarter: string | null = null;
   return {
     afterStep(node, _event, effects) {
       for (const entry of effects.persist) if (entry.kind === 'phase' && entry.body.phase === 'running') starters.push(node);
     },
     runEnds(node, { shard }) {
-      // A coordinator that was isolated just as it decided the start has started alone, and restarts with the others.
-      if (starters.length > 1 && starters[0] === node) return;
-      if (spec.isHarmless && !runs[shard]!.at(-1)!.isFinished)
-        failGuarantee('P4', `shard ${shard} stopped early on ${node.id}, and all that happened was ${faults()}`);
+      if (!spec.isHarmless || runs[shard]!.at(-1)!.isFinished) return;
+      const problem = `shard ${shard} stopped early on ${node.id}, and all that happened was ${faults()}`;
+      if (starters[0] !== node) failGuarantee('P4', problem);
+      stopOnFirstStarter ??= problem;
     },
     judges(_node, { reason }) {
       endReason = reason;
     },
     atEnd() {
+      if (stopOnFirstStarter !== null && starters.length === 1) failGuarantee('P4', stopOnFirstStarter);
       const observer = nodes[observerOf(spec)?.index ?? -1];
       const sealedMs = Math.min(...nodes.map(({ ghost }) => ghost.sealedMs).filter((atMs) => atMs >= 0));
       const isBackInTime = spec.healMs + RETURN_MS < sealedMs + spec.timing.observerWaitMs;
