@@ -34,10 +34,13 @@ async function runSession(group: GroupContext<Options>, context: EndpointContext
   // Resolve the series once: a lookup by name and tags would cost more than recording the sample.
   const connectTime = recorder.trend('tcp_connect_duration');
   const where = { stage: 'connect', address: options.target } as const;
+  // From now on, all time that is not reported as delivered counts against the run.
+  const responses = context.expect('response');
   let dueMs = context.dueMs;
   while ((await clock.until(dueMs, signal)) === 'due') {
     const error = await tryConnect(options, signal);
     if (signal.aborted) return;
+    responses.attempt(error === null);
     if (error === null) {
       context.joined();
       // Measure from the scheduled time to avoid coordinated omission: a user would also have waited through any delay

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { EXIT, type ExitName } from '../../../../node/base/errors.ts';
 import type { EndReason } from '../../../../node/core/messages.ts';
-import type { ThresholdResult } from '../../../../node/results/schemas/summary-types.ts';
+import type { StreamDelivery, ThresholdResult } from '../../../../node/results/schemas/summary-types.ts';
 import { scaleCommandsText } from '../../../../node/results/summary/scale-command-text.ts';
 import { computeVerdict, type GroupVerdictFacts, VERDICT_TABLE, type VerdictFacts } from '../../../../node/results/summary/verdict.ts';
 
@@ -54,12 +54,41 @@ const CLEAN: VerdictFacts = {
 };
 const FAILED = { thresholds: [result('pass'), result('fail')] };
 
+const stream = (changes: Partial<StreamDelivery>): Pick<VerdictFacts, 'delivery'> => ({
+  delivery: [
+    {
+      group: 'phones',
+      stream: 'audio-in',
+      expectedMs: 1e6,
+      deliveredMs: 1e6,
+      delivered: 100,
+      waiting: 0,
+      stopped: 0,
+      never: 0,
+      ...changes,
+    },
+  ],
+});
+const request = (count: number, failed: number): Partial<VerdictFacts> => ({
+  ...stream({}),
+  requests: { leftOut: 0, rows: [{ name: 'buy', type: 'http', group: null, count, failed, ratePerS: 1, p50: 1, p95: 1, p99: 1, max: 1 }] },
+});
+
 type Case = readonly [what: string, facts: Partial<VerdictFacts>, verdict: 'pass' | 'fail' | 'tainted', exit: ExitName];
 const cases: readonly Case[] = [
   ['a clean run', {}, 'pass', 'pass'],
   ['no thresholds', { thresholds: [] }, 'pass', 'pass'],
   ['a crossed threshold', FAILED, 'fail', 'thresholdFailed'],
   ['a threshold without samples', { thresholds: [result('no-samples')] }, 'fail', 'thresholdFailed'],
+  ['a tenth of the streams lost', stream({ delivered: 90, never: 5, stopped: 5 }), 'pass', 'pass'],
+  ['more than a tenth of the streams lost', stream({ delivered: 89, never: 5, stopped: 6 }), 'fail', 'thresholdFailed'],
+  ['a long interruption that ended', stream({ deliveredMs: 3e5 }), 'pass', 'pass'],
+  ['late arrivals that were still waiting at the end', stream({ waiting: 400 }), 'pass', 'pass'],
+  ['no stream began', stream({ expectedMs: 0, deliveredMs: 0, delivered: 0, waiting: 4 }), 'fail', 'thresholdFailed'],
+  ['streams lost by an overloaded generator', { ...stream({ stopped: 50 }), taintedShare: 0.5 }, 'tainted', 'generatorOverloaded'],
+  ['a request that always failed', request(3, 3), 'fail', 'thresholdFailed'],
+  ['a request that failed both of its two times', request(2, 2), 'pass', 'pass'],
+  ['a request that succeeded once', request(100, 99), 'pass', 'pass'],
   ['no endpoints planned', { groups: [] }, 'pass', 'pass'],
   ['restarts after a loss', { ...groups({ livesStarted: 1100 }), nodesLost: 1 }, 'pass', 'pass'],
   ['load changed by an operator command', { orders: 'the load is paused from 8 s' }, 'pass', 'pass'],
