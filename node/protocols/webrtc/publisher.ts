@@ -79,8 +79,8 @@ export class MediaPublisher implements FeedbackListener {
         return new VideoEncoding(video, layer, sourceOf(ssrc), sourceOf(repairSsrc), sender);
       }) ?? [];
     this.#sources = [this.#microphone, ...this.#encodings].flatMap((sender) => sender?.source ?? []);
-    this.#audioTrack = this.#microphone && new SentTrack('audio', [this.#microphone.source], peer);
-    this.#videoTrack = video && new SentTrack('video', this.#sources.slice(audio === null ? 0 : 1), peer);
+    this.#audioTrack = this.#microphone && new SentTrack('audio', [this.#microphone.source], peer, nowMs);
+    this.#videoTrack = video && new SentTrack('video', this.#sources.slice(audio === null ? 0 : 1), peer, nowMs);
   }
 
   setSending({ audio, video }: NegotiatedMedia['sending'], nowMs: number): void {
@@ -185,6 +185,7 @@ export class MediaPublisher implements FeedbackListener {
 
   nack(ssrc: number, sequence: number): void {
     this.#init.series.nacks.peer.add(1);
+    this.#videoTrack?.onNack(ssrc, sequence);
     this.#encodingOf(ssrc)?.resend(sequence);
   }
 

@@ -2,19 +2,22 @@
 // nothing arrives at all, so each SSRC also has the two circuit breakers of RFC 8083: reports that stop (4.1), and a
 // highest sequence number that stalls while packets are sent (4.2).
 
+import { unwrap16 } from '../../base/binary/big-endian.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
 import type { ReportBlock } from '../media/codec/rtcp.ts';
 import type { LocalSource } from './rtp-sender.ts';
 import type { PeerInit, RtcMediaKind } from './types.ts';
 
-/** Exceeds the pauses of DTX, and is below the usual report interval of one second. */
-const STALL_MS = 750;
+/** A shorter stall is no outage: MediaMTX reports no progress while it waits for one missing audio packet. */
+const STALL_MS = 2_500;
 /** A source that has sent nothing for this long is paused. The lowest frame rate is one per second. */
 const PAUSED_MS = 1_500;
 /** Reports have stopped after three of their intervals, within these limits. */
 const REPORT_TIMEOUT = { intervals: 3, msMin: 3_000, msMax: 15_000 };
 /** Applies until the interval is known. Receivers report at least every five seconds, randomized by up to 50%. */
 const FIRST_REPORTS_MS = 8_000;
+/** A session that ends sooner without a report says nothing about its tracks. */
+const UNCONFIRMED_MS = 3_000;
 /** A shorter outage shows only in the metrics. */
 const PROBLEM_MS = 5_000;
 
@@ -29,6 +32,12 @@ class ReportedSource {
   #highest = 0;
   #longestIntervalMs = 0;
   #missedReports = 0;
+  /** Reports without progress that have no value yet, because the next progress may cover them. */
+  #stalledReports = 0;
+  /** The source's next sequence number at the last recorded value, and the distinct packets requested since. */
+  #recordedSequence: number;
+  #requested = 0;
+  #highestRequested = 0;
   /** Packets after `#highest` that have already been recorded as lost. */
   #presumedLost = 0;
   #packets = 0;
@@ -37,6 +46,7 @@ class ReportedSource {
 
   constructor(source: LocalSource) {
     this.source = source;
+    this.#recordedSequence = source.sequence;
   }
 
   /** Returns whether the source is sending. */
@@ -59,14 +69,25 @@ class ReportedSource {
     this.#missedReports = 0;
     this.#highest = highestSequence;
     if (progress === 0) {
-      if (this.#unacknowledged > 0 && atMs - this.progressMs >= STALL_MS) this.#recordTotalLoss();
+      if (this.#unacknowledged > 0 && this.#isSending) this.#stalledReports++;
+      if (atMs - this.progressMs >= STALL_MS) for (; this.#stalledReports > 0; this.#stalledReports--) this.#recordTotalLoss();
       return;
     }
     const presumed = Math.min(this.#presumedLost, progress - 1);
     this.lossRatio = Math.max(0, (fractionLost / 256) * progress - presumed) / (progress - presumed);
-    this.source.series.sentLossRatio.record(this.lossRatio);
+    // Some servers report the loss that remains after retransmission, so their requests count too.
+    const requestedRatio = Math.min(1, this.#requested / Math.max(1, this.source.sequence - this.#recordedSequence));
+    for (let count = 0; count <= this.#stalledReports; count++) this.#record(Math.max(this.lossRatio, requestedRatio));
+    this.#stalledReports = 0;
     this.progressMs = atMs;
     this.#presumedLost = 0;
+  }
+
+  onNack(low16: number): void {
+    const sequence = unwrap16(low16, this.source.sequence);
+    if (sequence <= this.#highestRequested || sequence >= this.source.sequence) return;
+    this.#highestRequested = sequence;
+    this.#requested++;
   }
 
   /** Returns whether reports have stopped, and then records a total loss in place of each missing one. */
@@ -86,7 +107,14 @@ class ReportedSource {
   #recordTotalLoss(): void {
     this.lossRatio = 1;
     this.#presumedLost = this.reports === 0 ? 0 : this.#unacknowledged;
-    this.source.series.sentLossRatio.record(1);
+    this.#highestRequested = this.source.sequence - 1;
+    this.#record(1);
+  }
+
+  #record(lossRatio: number): void {
+    this.source.series.sentLossRatio.record(lossRatio);
+    this.#recordedSequence = this.source.sequence;
+    this.#requested = 0;
   }
 }
 
@@ -97,15 +125,16 @@ export class SentTrack {
   isLost = false;
   readonly #kind: RtcMediaKind;
   readonly #layers: readonly ReportedSource[];
-  readonly #peer: Pick<PeerInit, 'onProblem'>;
-  readonly #expectation: Expectation | undefined;
+  readonly #peer: PeerInit;
+  readonly #sinceMs: number;
+  #expectation: Expectation | undefined;
   #hasProblem = false;
 
-  constructor(kind: RtcMediaKind, sources: readonly LocalSource[], peer: Pick<PeerInit, 'onProblem' | 'expectations' | 'timeoutMs'>) {
+  constructor(kind: RtcMediaKind, sources: readonly LocalSource[], peer: PeerInit, nowMs: number) {
     this.#kind = kind;
     this.#layers = sources.map((source) => new ReportedSource(source));
     this.#peer = peer;
-    this.#expectation = peer.expectations?.open(`${kind}-out`, peer.timeoutMs);
+    this.#sinceMs = nowMs;
   }
 
   /** Returns the source that the block is about, if it belongs to this track. */
@@ -115,14 +144,20 @@ export class SentTrack {
     return layer?.source;
   }
 
+  onNack(ssrc: number, sequence: number): void {
+    this.#layers.find(({ source }) => source.ssrc === ssrc)?.onNack(sequence);
+  }
+
   /**
    * Called once a second. `isAcknowledged` means that packets arrive, by the only evidence from a peer that sends no
    * receiver reports. The worst layer counts, of those that the peer uses: it may ignore all but one.
    */
   measure(nowMs: number, isAcknowledged: boolean): void {
     const sending = this.#layers.filter((layer) => layer.observe(nowMs));
-    if (sending.length === 0) return this.wasAccepted ? this.#expectation?.suspend() : undefined;
     const reported = sending.filter(({ reports }) => reports > 0);
+    if (reported.length > 0 || isAcknowledged || nowMs - this.#sinceMs >= UNCONFIRMED_MS)
+      this.#expectation ??= this.#peer.expectations?.open(`${this.#kind}-out`, this.#sinceMs + this.#peer.timeoutMs - nowMs);
+    if (sending.length === 0) return this.wasAccepted ? this.#expectation?.suspend() : undefined;
     if (reported.length === 0 && isAcknowledged) {
       this.isLost = false;
       return this.#expectation?.measure(1);

@@ -160,10 +160,11 @@ export class VideoEncoding {
     sender.send(source, end);
   }
 
-  /** The padding of AV1 must be zero, and a keyframe's picture may consist of zeros. */
+  /** The padding of VP9 and AV1 must be zero, and a keyframe's picture may consist of zeros. */
   #canStamp({ sinceKey }: Frame, at: number, end: number): boolean {
-    if (sinceKey === 0 || this.#format === VIDEO_PAYLOAD_FORMATS.AV1 || end - at <= STAMP_FILLER_BYTES) return false;
-    const filler = this.#format === VIDEO_PAYLOAD_FORMATS.H264 ? 0xff : 0;
+    const isH264 = this.#format === VIDEO_PAYLOAD_FORMATS.H264;
+    if (sinceKey === 0 || !(isH264 || this.#format === VIDEO_PAYLOAD_FORMATS.VP8) || end - at <= STAMP_FILLER_BYTES) return false;
+    const filler = isH264 ? 0xff : 0;
     return this.#sender.out.subarray(end - STAMP_FILLER_BYTES, end - 1).every((byte) => byte === filler);
   }
 }

@@ -157,6 +157,40 @@ it.each([
   expect(mean(publisher.of('sent_loss video'))).toEqual(about(share));
 });
 
+it('sent loss includes the packets that a server repairs before it reports', async () => {
+  const { play, shape, control, publisher, end } = await connected();
+  let count = 0;
+  shape.extraMs = (packet) => ((packet[1]! & 0x7f) === 96 && ++count % 10 === 0 ? LOST : 0);
+  control.isDropped = (packet) => {
+    if (packet[1] === RECEIVER_REPORT) packet[12] = 0;
+    return false;
+  };
+  play(20_000);
+  expect([mean(publisher.of('sent_loss video')), end()['video-out']]).toEqual([about(0.1, 0.01), COMPLETE]);
+});
+
+it('a report that is held back for two seconds is no loss', async () => {
+  const { play, shape, publisher, nowMs, end } = await connected(camera({ isAdaptive: false }));
+  play(5_400);
+  const untilMs = nowMs() + 2_000;
+  shape.extraMs = () => Math.max(0, untilMs - nowMs());
+  play(10_000);
+  expect([Math.max(...publisher.of('sent_loss video')), end()['video-out']]).toEqual([0, COMPLETE]);
+});
+
+it('a publisher that leaves before any report could arrive has no outcome', async () => {
+  const { play, control, publisher } = await connected();
+  control.isDropped = () => true;
+  play(2_000);
+  expect(publisher.account.end()).toEqual({});
+});
+
+it.each(['VP9', 'AV1'] as const)('%s carries no send time, which would make it undecodable', async (codec) => {
+  const { play, viewer } = await connected(camera({ codecs: [codec] }));
+  play(5_000);
+  expect([viewer.of('rtp_delay video').length, viewer.of('rtp_delay audio').length]).toEqual([0, 3]);
+});
+
 it('no round-trip time is recorded while none is measured', async () => {
   const { play, control, publisher } = await connected();
   play(5_000);
@@ -165,16 +199,13 @@ it('no round-trip time is recorded while none is measured', async () => {
   expect(publisher.of('rtt')).toHaveLength(1);
 });
 
-it.each(['VP8', 'VP9', 'H264'] as const)(
-  'the delay from publisher to viewer is measured in audio and %s, and lowers the MOS',
-  async (codec) => {
-    const { play, shape, viewer } = await connected(camera({ codecs: [codec] }));
-    shape.extraMs = () => 680;
-    play(10_000);
-    expect([mean(viewer.of('rtp_delay audio')), mean(viewer.of('rtp_delay video'))]).toEqual([about(700, 0.1), about(700, 0.1)]);
-    expect(viewer.of('mos')).toEqual([about(2.3, 0.1), about(2.3, 0.1)]);
-  },
-);
+it.each(['VP8', 'H264'] as const)('the delay from publisher to viewer is measured in audio and %s, and lowers the MOS', async (codec) => {
+  const { play, shape, viewer } = await connected(camera({ codecs: [codec] }));
+  shape.extraMs = () => 680;
+  play(10_000);
+  expect([mean(viewer.of('rtp_delay audio')), mean(viewer.of('rtp_delay video'))]).toEqual([about(700, 0.1), about(700, 0.1)]);
+  expect(viewer.of('mos')).toEqual([about(2.3, 0.1), about(2.3, 0.1)]);
+});
 
 it.each([
   [720, 1_400_000, 5],

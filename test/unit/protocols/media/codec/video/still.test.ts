@@ -5,6 +5,7 @@ import { spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import { writeDependencies } from '../../../../../../node/protocols/media/codec/video/dependencies.ts';
 import type { RtcVideoCodec, VideoFrameInfo } from '../../../../../../node/protocols/media/codec/video/types.ts';
+import { SendStamps } from '../../../../../../node/protocols/media/send-stamp.ts';
 import { needs } from '../../../../../support/prerequisites.ts';
 import { CODECS, frameOf, HEIGHTS, keyHeightOf, payloadsOf } from '../../../../../support/webrtc/video-frames.ts';
 
@@ -45,7 +46,12 @@ function ivfOf(codec: RtcVideoCodec, frameInfos: readonly VideoFrameInfo[]): Buf
   const header = Buffer.alloc(32);
   header.write(`DKIF\0\0\x20\0${readers[codec].tag}\x40\x01\xb4\0\x1e\0\0\0\x01`, 'latin1');
   const frames = frameInfos.flatMap((picture, number) => {
-    const frame = Buffer.concat(readers[codec].frameOf(payloadsOf(codec, { ...picture, number })));
+    const payloads = payloadsOf(codec, { ...picture, number });
+    const last = payloads.at(-1)!;
+    // A WebRTC publisher puts its send time into the filler of some frames.
+    const hasRoom = ['VP8', 'H264'].includes(codec) && picture.sinceKey > 0 && picture.bytes >= 900;
+    if (hasRoom && number % 2 === 0) new SendStamps('run', 0).write(last, last.length, 12_345 * number);
+    const frame = Buffer.concat(readers[codec].frameOf(payloads));
     return [Buffer.from(Uint32Array.of(frame.length, number, 0).buffer), frame];
   });
   return Buffer.concat([header, ...frames]);
@@ -66,14 +72,17 @@ describe.skipIf(ffmpeg.isMissing)(ffmpeg.title('ffmpeg decodes'), () => {
     ...sizes,
   ];
 
-  it.each(CODECS)('%s to gray at every size, with and without padding, and with three, two and one temporal layers', (codec) => {
-    const inputFlags = `-v warning -err_detect explode -threads 1 -c:v ${readers[codec].decoder} -f ivf -i -`;
-    const outputFlags = '-vf crop=2:2:iw-2:ih-2 -fps_mode passthrough -f rawvideo -';
-    const { stdout, stderr } = spawnSync('ffmpeg', `${inputFlags} ${outputFlags}`.split(' '), { input: ivfOf(codec, frameInfos) });
-    expect(String(stderr)).toBe('');
-    expect(stdout.length).toBe(6 * frameInfos.length);
-    expect([...stdout].filter((value) => Math.abs(value - 128) > 2)).toEqual([]);
-  });
+  it.each(CODECS)(
+    '%s to gray at every size, with and without padding and send times, and with three, two and one temporal layers',
+    (codec) => {
+      const inputFlags = `-v warning -err_detect explode -threads 1 -c:v ${readers[codec].decoder} -f ivf -i -`;
+      const outputFlags = '-vf crop=2:2:iw-2:ih-2 -fps_mode passthrough -f rawvideo -';
+      const { stdout, stderr } = spawnSync('ffmpeg', `${inputFlags} ${outputFlags}`.split(' '), { input: ivfOf(codec, frameInfos) });
+      expect(String(stderr)).toBe('');
+      expect(stdout.length).toBe(6 * frameInfos.length);
+      expect([...stdout].filter((value) => Math.abs(value - 128) > 2)).toEqual([]);
+    },
+  );
 });
 
 it.each([
