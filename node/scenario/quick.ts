@@ -23,6 +23,8 @@ export interface QuickInit {
   readonly endpoints?: number | undefined;
   readonly rate?: number | undefined;
   readonly for?: number | undefined;
+  /** The only kind of media that a WHEP viewer subscribes to. */
+  readonly only?: 'audio' | 'video' | undefined;
 }
 
 const escapeText = (text: string): string => text.replaceAll("'", "''").replaceAll('${', () => '$${');
@@ -54,7 +56,7 @@ export function quickParts(input: string, init: QuickInit): QuickParts {
     type,
     load: `{ ${rate === undefined ? `endpoints: ${endpoints}` : `rate: ${rate}`}, shape: [{ ramp: 100%, over: ${ramp} }, { hold: ${hold} }] }`,
     stay: rate === undefined ? null : '5s',
-    behavior,
+    behavior: init.only === undefined ? behavior : [...behavior, `subscribe: { only: ${init.only} }`],
     thresholds,
   };
 }
@@ -109,8 +111,7 @@ type Preset = readonly [type: string, behavior: readonly string[], thresholds: r
 function presetFor(scheme: string, { address, path, isArrival }: { address: string; path: string; isArrival: boolean }): Preset {
   if (scheme.startsWith('wh')) {
     const name = scheme.slice(0, 4);
-    // The bit rate threshold catches a stalled stream, which loses no packets. `webrtc_frozen` would fail an audio-only
-    // stream for lack of samples.
+    // `webrtc_frozen` would fail an audio-only stream for lack of samples.
     const quality = name === 'whip' ? ['webrtc_dropped: rate<1%'] : ['webrtc_unrepaired: rate<1%', 'webrtc_bitrate: p(5)>0'];
     return ['webrtc', [`${name}:`, `  url: ${quote(address)}`], ['webrtc_join_failed: rate<1%', 'webrtc_join: p(95)<5000', ...quality]];
   }

@@ -34,7 +34,7 @@ const STAY_MS_DEFAULT = 3000;
 const LIMIT_MS_DEFAULT = 120_000;
 
 export async function runOnce(file: string, flags: RunFlags & OnceFlags, extras: Extras): Promise<void> {
-  const prepared = await prepareRun(file, { variable: flags.variable, tag: {} }, extras);
+  const prepared = await prepareRun(file, { variable: flags.variable, only: flags.only, tag: {} }, extras);
   if (!prepared.ok) return finishWithProblems(prepared.problems);
   const bundle = decodeBundle(prepared.value.takeBundle());
   if (!bundle.ok) return finishWithProblems(bundle.problems);

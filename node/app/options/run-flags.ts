@@ -29,6 +29,9 @@ export const runFlags = () => ({
   users: flag<number | undefined>(usersOption()),
   rate: flag<number | undefined>(rateOption()),
   for: flag<number | undefined>(lengthOption()),
+  only: flag<'audio' | 'video' | undefined>(
+    new Option('--only <media>', 'with a WHEP URL, subscribe to only one kind of media').choices(['audio', 'video']),
+  ),
   tag: flag<StringRecord>(new Option('--tag <name=value>', 'add a tag to the run summary; repeatable').argParser(nameValue).default({})),
   onNodeLoss: flag<NodeLossPolicy | undefined>(
     new Option('--on-node-loss <policy>', 'action when a node is lost: reassign, tolerate:P% or fail (default: from the scenario)')

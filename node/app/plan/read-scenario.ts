@@ -20,7 +20,7 @@ import { BUNDLE_BYTES_MAX } from '../../runtime/scenario-bundle.ts';
 import { encodingGuessNote } from '../../scenario/data/read-table.ts';
 import type { ScenarioFiles } from '../../scenario/endpoint-kind.ts';
 import { parseScenario } from '../../scenario/parse.ts';
-import { isAddress, quickRun } from '../../scenario/quick.ts';
+import { isAddress, type QuickInit, quickRun } from '../../scenario/quick.ts';
 import { type LoadTotal, writeTotal } from '../../scenario/total.ts';
 import { UNKNOWN_TYPE } from '../../scenario/validate/groups.ts';
 import { unresolvedProblems } from '../../scenario/validate/unresolved-hosts.ts';
@@ -104,8 +104,12 @@ export async function readScenarioFile(
   path: string,
   variables: Readonly<Record<string, string>>,
   extrasFolder: string | null = null,
-  total: LoadTotal = {},
+  total: LoadTotal & Pick<QuickInit, 'only'> = {},
 ) {
+  if (total.only !== undefined && !/^wheps?:/i.test(path)) {
+    const hint = `in a scenario file, set subscribe: { only: ${total.only} } in the behavior of a webrtc group`;
+    return fail({ code: 'QUILT_SCENARIO_FILE', message: '--only applies only to a whep:// or wheps:// URL', hint });
+  }
   if (isAddress(path)) {
     const { text, variables: additional } = quickRun(path, total);
     const allVariables = { ...additional, ...variables };

@@ -10,7 +10,7 @@ import { makePlan, withoutRows } from '../../plan/plan.ts';
 import type { Plan } from '../../plan/plan-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { encodeBundle, packBundle } from '../../runtime/scenario-bundle.ts';
-import { isAddress } from '../../scenario/quick.ts';
+import { isAddress, type QuickInit } from '../../scenario/quick.ts';
 import type { Extras } from '../options/extras.ts';
 import { readScenarioFile } from '../plan/read-scenario.ts';
 
@@ -34,11 +34,12 @@ export interface ScenarioFlags {
   readonly users?: number | undefined;
   readonly rate?: number | undefined;
   readonly for?: number | undefined;
+  readonly only?: QuickInit['only'];
 }
 
 export async function prepareRun(file: string, flags: ScenarioFlags, extras: Extras | null = null): Promise<Result<PreparedRun>> {
-  const { variable, tag: tags, users: endpoints, rate, for: forMs } = flags;
-  const parsed = await readScenarioFile(file, variable, extras?.folder ?? null, { endpoints, rate, for: forMs });
+  const { variable, tag: tags, users: endpoints, rate, for: forMs, only } = flags;
+  const parsed = await readScenarioFile(file, variable, extras?.folder ?? null, { endpoints, rate, for: forMs, only });
   return parsed.ok ? prepareParsedRun(file, parsed.value, tags, extras) : parsed;
 }
 

@@ -60,6 +60,12 @@ describe('a total', () => {
 });
 
 describe('a URL as a scenario', () => {
+  it('subscribes to only one kind of media with --only', () => {
+    expect(parseValid(quickScenario('whep://h/live', { only: 'video' })).groups[0]?.behavior).toMatchObject({
+      subscribe: { only: 'video' },
+    });
+  });
+
   it.each([
     'whep://ann:hunter2@h/live',
     "https://ann:hunter2'$&%40;@h:8443/a@b",
