@@ -15,12 +15,27 @@ export type FaultCommand =
   /** Heals the faults dispatched so far: those with this name, or all if it is null. */
   | { readonly do: 'heal'; readonly id: string; readonly name: string | null };
 
+export const HIT_UNITS = ['packets', 'processes', 'endpoints', 'nodes', 'bytes', 'cpu-ms'] as const;
+export type HitUnit = (typeof HIT_UNITS)[number];
+
+/** What a fault affected on one node. */
+export interface FaultHits {
+  /** Null if the fault type cannot count its effect. */
+  readonly unit: HitUnit | null;
+  /** Null if it is unknown. */
+  readonly count: number | null;
+  /** Set if something other than the swarm or its operator ended the fault early. */
+  readonly isRemoved?: boolean;
+  /** The name in `scout.yaml` of the process at which the fault was aimed. */
+  readonly process?: string;
+}
+
 export type FaultOutcome =
   | { readonly is: 'applied'; readonly touched: readonly string[] }
   /** Nothing was changed, or the changes were rolled back. */
   | { readonly is: 'refused'; readonly why: string }
   /** Healing was verified. `why` is set if the fault was healed early. */
-  | { readonly is: 'healed'; readonly why?: string }
+  | { readonly is: 'healed'; readonly why?: string; readonly hits?: FaultHits }
   /** Healing failed. `commands` are shell commands that heal the host when run there as root. */
   | { readonly is: 'stuck'; readonly why: string; readonly commands: readonly string[] };
 
@@ -37,8 +52,19 @@ export interface InjectionHost {
   readonly appliedSwarmMs: number | null;
   readonly healedSwarmMs: number | null;
   readonly touched: readonly string[];
+  /** Absent until the node has healed the fault, and in the runs of earlier releases. */
+  readonly hits?: FaultHits;
   readonly why: string;
   readonly commands: readonly string[];
+}
+
+/** A period in which the steady state did not hold, after it had first returned and before the next fault began. */
+export interface Relapse {
+  /** The end of the first interval in which the steady state did not hold. */
+  readonly atSwarmMs: number;
+  readonly why: string;
+  /** The start of the first interval in which it held again, and whether that was within `recoverWithin`. */
+  readonly ended: { readonly atSwarmMs: number; readonly isInTime: boolean } | null;
 }
 
 /** One injection of a fault. */
@@ -60,8 +86,10 @@ export interface Injection {
   /** Why the injection was not dispatched to any node. */
   readonly skipped: { readonly cause: 'unsteady' | 'nobody'; readonly why: string } | null;
   readonly hosts: readonly InjectionHost[];
-  /** Whether the steady state returned afterwards. Null if none is defined or the run ended first. */
+  /** Whether the steady state returned afterwards, before any relapse. Null if none is defined or the run ended first. */
   readonly settled: { readonly isSteady: boolean; readonly atSwarmMs: number; readonly why: string } | null;
+  /** In time order. Absent in the runs of earlier releases. */
+  readonly relapses?: readonly Relapse[];
 }
 
 export interface FaultPeer {

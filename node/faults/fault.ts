@@ -5,7 +5,7 @@
 
 import type { z } from 'zod';
 import type { Result } from '../base/errors.ts';
-import type { PeerContext } from '../core/fault-injection.ts';
+import type { HitUnit, PeerContext } from '../core/fault-injection.ts';
 import type { ClientFault } from '../plan/client-fault.ts';
 import type { Labels } from '../plan/fault-types.ts';
 import type { FoundProcess, ProcessFinder } from './scout/processes.ts';
@@ -19,6 +19,8 @@ interface FaultTypeBase<Options> {
   readonly options: z.ZodType<Options>;
   /** A valid value, for help texts and the compliance suite. */
   readonly example: unknown;
+  /** The unit in which the fault counts what it affected, or null if that cannot be counted. A count of zero fails the run. */
+  readonly hitUnit: HitUnit | null;
   /** Returns a short description for fault schedules and reports, such as "mixer is killed". It is part of the plan hash. */
   describe(options: Options): string;
   /** Returns true if the fault is instantaneous and needs no `for`. */
@@ -84,12 +86,27 @@ export type HostCheck =
   /** Passes if the program succeeds and its output does not contain `lacks`. */
   | (HostCommand & { readonly lacks?: string })
   | { readonly notStopped: FoundProcess }
+  /** Unlike `notStopped`, it does not pass while SIGSTOP has yet to take effect. */
+  | { readonly resumed: FoundProcess }
   | { readonly runs: ProcessFinder; readonly after: readonly FoundProcess[] }
   /** Also passes if the file does not exist. */
   | { readonly file: string; readonly lacksLine: string }
   | { readonly noFile: string }
   | { readonly noneMarked: string }
   | { readonly noneUnder: FileLimit };
+
+/** Counts what a change affects, in the `hitUnit` of its fault type. The groups of a `pattern` are numbers, which are added. */
+export type HitCounter =
+  /** Those of the processes that exist when the change is made. */
+  | { readonly processes: readonly FoundProcess[] }
+  /** A counter that the change creates. If the program succeeds without printing it, the change was removed. */
+  | (HostCommand & { readonly pattern: string })
+  /** The increase of a counter in a file. */
+  | { readonly file: string; readonly pattern: string }
+  /** The size of a file that the change creates. */
+  | { readonly sizeOf: string }
+  /** The CPU time or memory that the change's hog has consumed. */
+  | { readonly hog: 'cpu' | 'memory' };
 
 /** One change to a host, as stored in the journal. Changes are applied in order and undone in reverse order. */
 export interface HostChange {
@@ -100,6 +117,10 @@ export interface HostChange {
   readonly undo: readonly HostAction[];
   /** Verifies that the change is gone. If null, it cannot be verified, so `undo` always runs and must succeed. */
   readonly isGone: HostCheck | null;
+  /** The counts of all changes of a fault are added. */
+  readonly hits?: HitCounter;
+  /** Passes if something else has removed the change while the fault is active. Omitted if the service is free to undo it. */
+  readonly isRemoved?: HostCheck;
   /** Set for changes that take effect some time after `make`, during which `isGone` could still pass. */
   readonly isAlwaysUndone?: boolean;
   /** Allows `isGone` as much time as a service needs to start. */

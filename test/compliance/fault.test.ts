@@ -4,6 +4,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
+import { HIT_UNITS } from '../../node/core/fault-injection.ts';
 import { policyViolationOf } from '../../node/faults/scout/fault-policy.ts';
 import { MONITOR_ONLY } from '../../node/faults/scout/scout-file.ts';
 import { loadFaultTypes } from '../../node/runtime/registry/fault-registry.ts';
@@ -23,6 +24,18 @@ describe.each([...(await loadFaultTypes())])('the fault type %s', (name, type) =
     expect(type.describe(type.options.parse(example))).toMatch(SENTENCE);
     expect(z.toJSONSchema(type.options, { io: 'input' })).toHaveProperty('$schema');
     expect(new RegExp(`\`${name}[\`:]`).test(manual), 'docs/fault-types.md').toBe(true);
+  });
+
+  it('counts what it hits in a unit that the manual names, unless it runs a command of the user', () => {
+    const scope = type.actor === 'scout' ? type.scope(type.options.parse(example)) : {};
+    const units = {
+      scout: scope.commands === undefined ? HIT_UNITS : [null],
+      callers: ['endpoints'],
+      node: ['nodes'],
+      coordinator: ['nodes'],
+    };
+    expect(units[type.actor]).toContain(type.hitUnit);
+    expect(manual).toMatch(new RegExp(`^\\|.*\`${name}\`.*\\| \`${type.hitUnit}\` \\|`, 'm'));
   });
 
   it('rejects an unknown key, and rejects or describes unusual values', () => {

@@ -1,6 +1,7 @@
 // Formats the state of a fault injection and the result on each of its hosts, for `break`, `heal` and the console.
 
 import type { Injection, InjectionHost } from '../../core/fault-injection.ts';
+import { hitsText } from '../../results/impact/hits.ts';
 
 /** States that most need the operator's attention come first. */
 const BY_URGENCY: readonly InjectionHost['state'][] = ['stuck', 'applied', 'cued', 'unconfirmed', 'healed', 'refused'];
@@ -14,10 +15,10 @@ export function stateOfInjection({ skipped, hosts, forMs }: Injection): Injectio
   return state === 'healed' && forMs === 0 ? 'done' : state;
 }
 
-export type HostFaultResult = Pick<InjectionHost, 'state' | 'touched' | 'why' | 'commands'>;
+export type HostFaultResult = Pick<InjectionHost, 'state' | 'touched' | 'hits' | 'why' | 'commands'>;
 
 /** `isInstant` means that the fault has nothing to revert. */
-export function hostResultText({ state, touched, why }: HostFaultResult, isInstant: boolean): string {
+export function hostResultText({ state, touched, hits, why }: HostFaultResult, isInstant: boolean): string {
   const touchedText = touched.length === 0 ? '' : `: ${touched.join(', ')}`;
   switch (state) {
     case 'cued':
@@ -25,7 +26,7 @@ export function hostResultText({ state, touched, why }: HostFaultResult, isInsta
     case 'applied':
       return `${isInstant ? 'done' : 'applied'}${touchedText}`;
     case 'healed':
-      return `${isInstant ? 'done' : 'healed'}${touchedText}${why === '' ? '' : ` (${why})`}`;
+      return `${isInstant ? 'done' : 'healed'}${touchedText}${hits === undefined || hits.count === null ? '' : `; it hit ${hitsText(hits)}`}${why === '' ? '' : ` (${why})`}`;
     case 'refused':
       return `refused: ${why}`;
     case 'stuck':

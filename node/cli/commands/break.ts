@@ -17,6 +17,7 @@ import { shellJoin } from '../../base/shell-quote.ts';
 import type { Injection } from '../../core/fault-injection.ts';
 import { isInjectionOpen, wasApplied } from '../../faults/scheduler/injections.ts';
 import type { BreakRequest } from '../../plan/fault-format.ts';
+import { missOf } from '../../results/impact/hits.ts';
 import type { StatusView } from '../../runtime/control-handler.ts';
 import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
 
@@ -62,6 +63,9 @@ async function injectFault(target: ControlTarget, request: BreakRequest, { key, 
     return finishWithProblems([
       { code: 'QUILT_FAULT_REFUSED', message: `${injection.name}: ${injection.skipped?.why ?? 'no host has applied it'}` },
     ]);
+  const miss = wait ? missOf(injection) : undefined;
+  if (miss !== undefined)
+    return finishWithProblems([{ code: 'QUILT_FAULT_MISSED', message: `${injection.name} was not applied: ${miss.why}` }]);
   if (injection.forMs > 0 && injection.hosts.some(isInjectionOpen))
     print(
       `${injection.text}, for ${formatDuration(injection.forMs)}; to end it early: ${shellJoin('quilt-swarm', 'heal', injection.name)}`,

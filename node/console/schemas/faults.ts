@@ -23,7 +23,7 @@ export const faultRowSchema = named(
       .enum(['waiting', 'skipped', 'done', ...HOST_STATES])
       .describe('The most urgent host state. skipped: the fault was not dispatched to any host; done: an instantaneous fault was applied.'),
     isSteady: nullable(flag('Whether the steady state was restored afterwards. Null if unknown.')),
-    why: text('The reason why the fault was skipped or the steady state was not restored. Otherwise empty.'),
+    why: text('The reason why the fault was skipped or not applied, or the steady state was not restored. Otherwise empty.'),
     hosts: z
       .array(
         z.strictObject({

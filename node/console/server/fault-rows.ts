@@ -4,13 +4,16 @@ import { exampleText } from '../../app/faults/fault-commands.ts';
 import { byUrgency, hostResultText, stateOfInjection } from '../../app/faults/injection-view.ts';
 import type { Injection } from '../../core/fault-injection.ts';
 import type { FaultType } from '../../faults/fault.ts';
+import { missOf } from '../../results/impact/hits.ts';
+import { liveRecoveryOf } from '../../results/impact/recovery.ts';
 import type { FaultRow, FaultTypeRow } from '../protocol.ts';
 
 /** Maximum number of hosts per fault, to keep the once-per-second state small. */
 const HOSTS_MAX = 12;
 
 export function faultRowOf(injection: Injection, t0SwarmMs: number): FaultRow {
-  const { id, name, type, text, isByHand, round, dueSwarmMs, forMs, skipped, settled } = injection;
+  const { id, name, type, text, isByHand, round, dueSwarmMs, forMs, skipped } = injection;
+  const settled = liveRecoveryOf(injection);
   const hosts = byUrgency(injection.hosts).slice(0, HOSTS_MAX);
   return {
     id,
@@ -25,7 +28,7 @@ export function faultRowOf(injection: Injection, t0SwarmMs: number): FaultRow {
     forMs,
     state: stateOfInjection(injection),
     isSteady: settled?.isSteady ?? null,
-    why: skipped?.why ?? settled?.why ?? '',
+    why: skipped?.why ?? missOf(injection)?.why ?? settled?.why ?? '',
     hosts: hosts.map((host) => ({ name: host.name, state: host.state, text: hostResultText(host, forMs === 0), commands: host.commands })),
     hostsLeftOut: injection.hosts.length - hosts.length,
   };

@@ -8,10 +8,13 @@ import type { Injection } from '../../core/fault-injection.ts';
 import type { NodeId } from '../../core/messages.ts';
 import type { NodeState } from '../../core/state.ts';
 import { type FaultSchedule, type PlannedFault, pickCount } from '../../plan/fault-types.ts';
+import { LATE_MS, WINDOW_MS } from '../../results/impact/deviations.ts';
+import { missOf } from '../../results/impact/hits.ts';
+import { liveRecoveryOf } from '../../results/impact/recovery.ts';
 import { faultStateOf, type InjectionRecord, isHealedBy } from './fault-state.ts';
 import { formatFaultHosts, matchingNodes, rejectionBy } from './host-selection.ts';
 import { injectionEndMs, injectionOf, wasApplied } from './injections.ts';
-import type { FaultDispatch, RecoveryReport } from './log-messages.ts';
+import { type FaultDispatch, RELAPSES_MAX, type RecoveryReport, type RelapseReport } from './log-messages.ts';
 import { type RecentEvaluations, type RecentThresholdResult, type SwarmInterval, WINDOW_LAG_MS } from './recent-thresholds.ts';
 
 /** Time for a dispatch to reach the hosts, and for them to journal the undo and start the watchdog. */
@@ -67,10 +70,19 @@ function createDispatch(
   return { say: 'cue', term: pass.term, id, atSwarmMs, nodes, seed: seedOf(pass, record), skipped };
 }
 
-/** Returns when a round ended, including the wait for the steady state, or null if it has not ended. */
-function roundEndMs({ state, faultSchedule }: SchedulingPass, record: InjectionRecord): number | null {
-  const injection = injectionOf(state, record);
-  return faultSchedule.steady.length > 0 && wasApplied(injection) ? (injection.settled?.atSwarmMs ?? null) : injectionEndMs(injection);
+/**
+ * Returns when a round ended, including the wait for the steady state, or null if it has not ended. Caches and timeouts
+ * delay damage, so the steady state must have lasted before another fault may build on it.
+ */
+function roundEndMs(pass: SchedulingPass, { recoverMsMax }: PlannedFault, record: InjectionRecord): number | null {
+  const injection = injectionOf(pass.state, record);
+  const endMs = injectionEndMs(injection);
+  if (endMs === null || pass.faultSchedule.steady.length === 0 || !wasApplied(injection)) return endMs;
+  const recovery = liveRecoveryOf(injection);
+  if (recovery === null) return null;
+  const { isSteady, atSwarmMs } = recovery;
+  if (!isSteady) return pass.fromMs >= endMs + recoverMsMax ? Math.max(atSwarmMs, endMs + recoverMsMax) : null;
+  return pass.untilMs >= atSwarmMs + LATE_MS ? atSwarmMs : null;
 }
 
 /**
@@ -79,8 +91,9 @@ function roundEndMs({ state, faultSchedule }: SchedulingPass, record: InjectionR
  */
 function shouldContinueSearch(pass: SchedulingPass, { search }: PlannedFault, last: InjectionRecord, next: InjectionRecord): boolean {
   const { state, faultSchedule, nowMs, t0Ms, durationMs } = pass;
-  const isFullyHealed = injectionOf(state, last).hosts.every((host) => host.state === 'healed');
-  if (last.settled?.isSteady !== true || !isFullyHealed) return false;
+  const injection = injectionOf(state, last);
+  const isFullyHealed = injection.hosts.every((host) => host.state === 'healed');
+  if (liveRecoveryOf(injection)?.isSteady !== true || !isFullyHealed || missOf(injection) !== undefined) return false;
   if ([...faultStateOf(state).heals.values()].some((heal) => isHealedBy(last, heal))) return false;
   if (nowMs + DISPATCH_LEAD_MS + next.fault.forMs + faultSchedule.steadyOverMs + WINDOW_LAG_MS > t0Ms + durationMs) return false;
   return search?.grow !== 'hosts' || last.nodes.size < pickCount(search.pickMax, candidateNodes(pass, next).length);
@@ -104,14 +117,15 @@ function firstDueMs(pass: SchedulingPass, { name, when }: PlannedFault): number 
     return sinceMs === undefined ? null : sinceMs + when.waitMs;
   }
   const predecessor = faultSchedule.faults.find((other) => other.name === when.fault);
-  const rounds = predecessor === undefined ? null : roundsOf(pass, predecessor);
-  const endedMs = rounds?.last === undefined || rounds.next !== undefined ? null : roundEndMs(pass, rounds.last);
+  if (predecessor === undefined) return null;
+  const { last, next } = roundsOf(pass, predecessor);
+  const endedMs = last === undefined || next !== undefined ? null : roundEndMs(pass, predecessor, last);
   return endedMs === null ? null : endedMs + when.waitMs;
 }
 
 function maybeDispatch(pass: SchedulingPass, fault: PlannedFault): FaultDispatch[] {
   const { last, next } = roundsOf(pass, fault);
-  if (next === undefined) return [];
+  if (next === undefined || (last !== undefined && roundEndMs(pass, fault, last) === null)) return [];
   const dueMs = last === undefined ? firstDueMs(pass, fault) : pass.nowMs;
   if (dueMs === null || dueMs > pass.nowMs + DISPATCH_LEAD_MS + DISPATCH_INTERVAL_MS) return [];
   const { violation } = pass.steady;
@@ -140,6 +154,30 @@ function maybeSettle(pass: SchedulingPass, fault: PlannedFault): RecoveryReport[
   return [{ say: 'settled', term, id: last.id, isSteady: violation === null, atSwarmMs: Math.round(fromMs), why: violation ?? '' }];
 }
 
+/** Keeps evaluating the steady state after it has returned, until the next fault begins or the load ends. */
+function maybeRelapse(pass: SchedulingPass, fault: PlannedFault): RelapseReport[] {
+  const { state, steady, fromMs, untilMs, term } = pass;
+  const { last } = roundsOf(pass, fault);
+  if (last?.settled?.isSteady !== true || pass.isEarly) return [];
+  const { id, relapses } = last;
+  const endMs = injectionEndMs(injectionOf(state, last)) ?? last.settled.atSwarmMs;
+  const latest = relapses.at(-1);
+  if (latest?.ended === null) {
+    if (steady.violation !== null || relapses.length === RELAPSES_MAX) return [];
+    const ended = { atSwarmMs: Math.round(fromMs), isInTime: fromMs <= endMs + fault.recoverMsMax };
+    return [{ say: 'relapse', term, id, index: relapses.length - 1, relapse: { ...latest, ended } }];
+  }
+  if (steady.violation === null || untilMs > pass.t0Ms + pass.durationMs) return [];
+  if (state.chain.phase !== 'running' && state.chain.endReason !== 'completed') return [];
+  // The last window of the interval extends beyond it, and a fault can take effect slightly before its time.
+  const hasNextBegun = [...faultStateOf(state).injections.values()].some(
+    ({ dispatch, nodes }) =>
+      dispatch !== null && nodes.size > 0 && dispatch.atSwarmMs > endMs && dispatch.atSwarmMs < untilMs + 2 * WINDOW_MS,
+  );
+  const relapse = { atSwarmMs: Math.round(untilMs), why: steady.violation, ended: null };
+  return hasNextBegun ? [] : [{ say: 'relapse', term, id, index: relapses.length, relapse }];
+}
+
 /** Returns the most recent interval for which all windows have arrived. */
 export function evaluationInterval({ steadyOverMs }: FaultSchedule, t0Ms: number, nowMs: number): SwarmInterval {
   const untilMs = nowMs - WINDOW_LAG_MS;
@@ -151,7 +189,7 @@ export function scheduleFaults(
   context: DispatcherContext,
   evaluations: RecentEvaluations,
   nowMs: number,
-): (FaultDispatch | RecoveryReport)[] {
+): (FaultDispatch | RecoveryReport | RelapseReport)[] {
   const { state, faultSchedule } = context;
   const { leader, chain, clock } = state;
   const t0Ms = chain.t0SwarmMs;
@@ -160,7 +198,7 @@ export function scheduleFaults(
   const isEarly =
     evaluations.fromMs === t0Ms || (leaderSinceMs > t0Ms && evaluations.untilMs + WINDOW_LAG_MS < leaderSinceMs + WINDOW_CATCH_UP_MS);
   const pass: SchedulingPass = { ...context, ...evaluations, nowMs, t0Ms, term: leader.term, isEarly };
-  const settled = faultSchedule.faults.flatMap((fault) => maybeSettle(pass, fault));
+  const settled = faultSchedule.faults.flatMap((fault) => [...maybeSettle(pass, fault), ...maybeRelapse(pass, fault)]);
   if (chain.phase !== 'running') return settled;
   const records = [...faultStateOf(state).injections.values()];
   const manual = records
@@ -168,5 +206,7 @@ export function scheduleFaults(
     .map((record) => createDispatch(pass, record, nowMs, null));
   // No further faults are scheduled automatically while one could not be healed.
   const isStuck = records.some(({ nodes }) => [...nodes.values()].some((reports) => reports.at(-1)?.outcome.is === 'stuck'));
-  return [...settled, ...manual, ...(isStuck ? [] : faultSchedule.faults.flatMap((fault) => maybeDispatch(pass, fault)))];
+  // A relapse must be in the log before the faults that wait for the steady state are considered.
+  const isHeld = isStuck || settled.some(({ say }) => say === 'relapse');
+  return [...settled, ...manual, ...(isHeld ? [] : faultSchedule.faults.flatMap((fault) => maybeDispatch(pass, fault)))];
 }

@@ -5,7 +5,7 @@
 
 import { hash } from 'node:crypto';
 import { compareEntries } from '../../core/facts.ts';
-import type { FaultCommand } from '../../core/fault-injection.ts';
+import type { FaultCommand, Relapse } from '../../core/fault-injection.ts';
 import type { NodeId } from '../../core/messages.ts';
 import type { NodeState } from '../../core/state.ts';
 import { whenText } from '../../plan/fault-format.ts';
@@ -33,6 +33,7 @@ export interface InjectionRecord {
   /** The outcomes that each dispatched node has reported, in order. A new coordinator that missed the dispatch may have added nodes. */
   readonly nodes: Map<NodeId, OutcomeReport[]>;
   settled: RecoveryReport | null;
+  readonly relapses: Relapse[];
 }
 
 export interface HealCommand {
@@ -67,7 +68,7 @@ function addRecord(
   faultState: FaultState,
   fields: Pick<InjectionRecord, 'id' | 'fault' | 'round' | 'when' | 'isByHand' | 'lamport'>,
 ): InjectionRecord {
-  const record: InjectionRecord = { ...fields, dispatch: null, nodes: new Map(), settled: null };
+  const record: InjectionRecord = { ...fields, dispatch: null, nodes: new Map(), settled: null, relapses: [] };
   faultState.injections.set(record.id, record);
   return record;
 }
@@ -126,7 +127,9 @@ function buildFaultState({ facts, chain, coordinators }: NodeState): FaultState 
       const record = faultState.injections.get(message.id);
       if (record === undefined || coordinators.get(message.term)?.node !== author) continue;
       if (message.say === 'cue') applyDispatch(record, message, lamport);
-      else record.settled ??= message;
+      else if (message.say === 'settled') record.settled ??= message;
+      else if (message.index <= record.relapses.length && !record.relapses[message.index]?.ended)
+        record.relapses[message.index] = message.relapse;
     }
   }
   return faultState;

@@ -3,6 +3,7 @@
 
 import type { Injection, InjectionHost } from '../../core/fault-injection.ts';
 import type { Note, SpanMark } from '../../results/aggregate/notes.ts';
+import { missOf } from '../../results/impact/hits.ts';
 import { formatElapsed } from '../../stats/units.ts';
 import { injectionEndMs, wasApplied } from './injections.ts';
 
@@ -21,7 +22,7 @@ const PROBLEM_STATES = [
 
 /** Returns all events of an injection so far, each under a key that is used to emit it only once. */
 export function injectionEventsOf(injection: Injection, nowSwarmMs: number): Map<string, Note> {
-  const { id, name, round, hosts, skipped, settled, forMs } = injection;
+  const { id, name, round, hosts, skipped, settled, relapses = [], forMs } = injection;
   const notes = new Map<string, Note>();
   const emit = (key: string, level: Note['level'], text: string, spans: SpanMark[] = []): void => {
     notes.set(`${id} ${key}`, { kind: 'fault', level, text: `fault ${name}${round === null ? '' : ` (round ${round})`} ${text}`, spans });
@@ -51,9 +52,16 @@ export function injectionEventsOf(injection: Injection, nowSwarmMs: number): Map
     const why = hosts.find((host) => host.state === 'healed' && host.why !== '')?.why;
     const endText = forMs > 0 && endMs > nowSwarmMs ? `over in ${formatElapsed(endMs - nowSwarmMs)} at the latest` : 'over';
     const text = `is ${isHealed ? 'healed' : endText}${why === undefined ? '' : `: ${why}`}`;
-    emit('end', 'info', text, annotation('end', endMs));
+    const miss = missOf(injection);
+    emit(
+      'end',
+      miss === undefined ? 'info' : 'warning',
+      miss === undefined ? text : `was not applied: ${miss.why}`,
+      annotation('end', endMs),
+    );
   }
   if (settled?.isSteady === false) emit('settled', 'error', `is over, but the target has not returned to its steady state: ${settled.why}`);
+  if (relapses[0] !== undefined) emit('relapse', 'warning', `is over, and the target has left its steady state since: ${relapses[0].why}`);
   return notes;
 }
 

@@ -25,6 +25,7 @@ function injectionHostOf(state: NodeState, node: NodeId, reports: readonly Outco
     appliedSwarmMs: applied?.atSwarmMs ?? null,
     healedSwarmMs: last?.outcome.is === 'healed' ? last.atSwarmMs : null,
     touched: applied?.outcome.is === 'applied' ? applied.outcome.touched : [],
+    ...(last?.outcome.is === 'healed' && last.outcome.hits !== undefined ? { hits: last.outcome.hits } : {}),
     why: last === undefined || last.outcome.is === 'applied' ? '' : (last.outcome.why ?? ''),
     commands: last?.outcome.is === 'stuck' ? last.outcome.commands : [],
   };
@@ -32,7 +33,7 @@ function injectionHostOf(state: NodeState, node: NodeId, reports: readonly Outco
 
 export function injectionOf(
   state: NodeState,
-  { id, fault, isByHand, round, when, dispatch, nodes, settled }: InjectionRecord,
+  { id, fault, isByHand, round, when, dispatch, nodes, settled, relapses }: InjectionRecord,
   isRunOver = false,
 ): Injection {
   return {
@@ -49,6 +50,7 @@ export function injectionOf(
     skipped: dispatch?.skipped ?? null,
     hosts: [...nodes].map(([node, reports]) => injectionHostOf(state, node, reports, isRunOver)),
     settled: settled === null ? null : { isSteady: settled.isSteady, atSwarmMs: settled.atSwarmMs, why: settled.why },
+    relapses,
   };
 }
 

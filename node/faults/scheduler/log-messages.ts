@@ -17,7 +17,14 @@ import {
   textOf,
 } from '../../base/binary/shape-check.ts';
 import { countShape, nodeShape } from '../../core/codec/entry-validators.ts';
-import type { FaultCommand, FaultOutcome, Injection } from '../../core/fault-injection.ts';
+import {
+  type FaultCommand,
+  type FaultHits,
+  type FaultOutcome,
+  HIT_UNITS,
+  type Injection,
+  type Relapse,
+} from '../../core/fault-injection.ts';
 import type { NodeId } from '../../core/messages.ts';
 import { FAULT_LIMITS, type Fault } from '../../plan/fault-types.ts';
 
@@ -33,6 +40,18 @@ export interface FaultDispatch {
 }
 
 export type RecoveryReport = { readonly say: 'settled'; readonly term: number; readonly id: string } & NonNullable<Injection['settled']>;
+
+/** Sent when the steady state breaks again, and a second time with the same `index` when it returns. */
+export interface RelapseReport {
+  readonly say: 'relapse';
+  readonly term: number;
+  readonly id: string;
+  readonly index: number;
+  readonly relapse: Relapse;
+}
+
+/** Limits the log entries of a steady state that keeps breaking. The last of these relapses never counts as ended. */
+export const RELAPSES_MAX = 20;
 
 /**
  * A scout's preflight report: which of the scenario's faults it would reject, and why. It is sent again whenever the
@@ -56,6 +75,7 @@ export interface OutcomeReport {
 export type FaultMessage =
   | FaultDispatch
   | RecoveryReport
+  | RelapseReport
   | PreflightReport
   | OutcomeReport
   | { readonly say: 'here'; readonly addresses: readonly string[] };
@@ -83,10 +103,17 @@ const isCommand = eitherOf(
   fields({ do: oneOf('heal'), id, name: nullOr(text) }),
 );
 
+const hits = fields<FaultHits>({
+  unit: nullOr(oneOf(...HIT_UNITS)),
+  count: nullOr(numberShape),
+  isRemoved: optionalShape(flagShape),
+  process: optionalShape(text),
+});
+
 const outcome = eitherOf(
   fields({ is: oneOf('applied'), touched: texts }),
   fields({ is: oneOf('refused'), why: text }),
-  fields({ is: oneOf('healed'), why: optionalShape(text) }),
+  fields({ is: oneOf('healed'), why: optionalShape(text), hits: optionalShape(hits) }),
   fields({ is: oneOf('stuck'), why: text, commands: texts }),
 );
 
@@ -102,6 +129,13 @@ const isMessage = eitherOf(
     skipped: nullOr(fields({ cause: oneOf('unsteady', 'nobody'), why: text })),
   }),
   fields<RecoveryReport>({ say: oneOf('settled'), term: countShape, id, isSteady: flagShape, atSwarmMs: numberShape, why: text }),
+  fields<RelapseReport>({
+    say: oneOf('relapse'),
+    term: countShape,
+    id,
+    index: integerOf(0, RELAPSES_MAX - 1),
+    relapse: fields<Relapse>({ atSwarmMs: numberShape, why: text, ended: nullOr(fields({ atSwarmMs: numberShape, isInTime: flagShape })) }),
+  }),
   fields<PreflightReport>({
     say: oneOf('answer'),
     faults: countShape,
@@ -124,5 +158,5 @@ export function truncateOutcome(reported: FaultOutcome): FaultOutcome {
   const truncateList = (items: readonly string[]): string[] => items.slice(0, TEXTS_MAX).map(truncateForLog);
   if (reported.is === 'applied') return { is: 'applied', touched: truncateList(reported.touched) };
   if (reported.is === 'stuck') return { is: 'stuck', why: truncateForLog(reported.why), commands: truncateList(reported.commands) };
-  return reported.why === undefined ? { is: 'healed' } : { is: reported.is, why: truncateForLog(reported.why) };
+  return reported.why === undefined ? reported : { ...reported, why: truncateForLog(reported.why) };
 }

@@ -28,6 +28,7 @@ import {
   type FoundProcess,
   findByFaultTag,
   findProcesses,
+  isProcessResumed,
   isProcessRunning,
   isProcessStopped,
   matcherOf,
@@ -70,6 +71,7 @@ export async function performAction(action: HostAction, runtime: HostRuntime): P
 
 export async function isCheckMet(check: HostCheck, runtime: HostRuntime): Promise<boolean> {
   if ('notStopped' in check) return !isProcessStopped(check.notStopped);
+  if ('resumed' in check) return isProcessResumed(check.resumed);
   if ('runs' in check) return !check.after.some(isProcessRunning) && findProcesses(check.runs).length > 0;
   if ('noFile' in check) return isMissing(currentPathOf(check.noFile));
   if ('file' in check) return isMissing(check.file) || !readPlainFile(check.file).split('\n').includes(check.lacksLine);
@@ -94,6 +96,15 @@ export function shellCommandsOf(action: HostAction): string[] {
 }
 
 export const fileLimitCommand = (pid: number, soft: number): HostCommand => ({ run: ['prlimit', `--pid=${pid}`, `--nofile=${soft}:`] });
+
+/** Returns 0 for a file that is missing or cannot be examined. */
+export function fileSizeOf(path: string): number {
+  try {
+    return lstatSync(currentPathOf(path)).size;
+  } catch {
+    return 0;
+  }
+}
 
 const isMissing = (path: string): boolean => lstatSync(path, { throwIfNoEntry: false }) === undefined;
 

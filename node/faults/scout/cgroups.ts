@@ -52,7 +52,8 @@ export function hogChanges(hog: HogLoad, within: string | undefined, context: Ho
     within === undefined ? ok([]) : cgroupFoldersOf(within, 'cores' in hog ? ['cpu', 'cpuacct', 'cpuset'] : ['memory'], context);
   if (!cgroups.ok) return cgroups;
   const what = ['a hog process', ...cgroups.value.slice(0, 1)].join(' in ');
-  return ok([{ what, make: [{ hog, cgroups: cgroups.value }], undo: [{ endMarked: tag }], isGone: { noneMarked: tag } }]);
+  const hits = { hog: 'cores' in hog ? 'cpu' : 'memory' } as const;
+  return ok([{ what, hits, make: [{ hog, cgroups: cgroups.value }], undo: [{ endMarked: tag }], isGone: { noneMarked: tag } }]);
 }
 
 function cgroupFoldersOf(name: string, controllers: readonly string[], context: HostFaultContext): Result<string[]> {

@@ -62,7 +62,7 @@ export async function restartChanges(
   if (!target.ok) return target;
   const { definition, all, what } = target.value;
   const { unit, start } = definition;
-  const common = { what, holds: `the process ${name}`, isSlow: true, isAlwaysUndone: true };
+  const common = { what, holds: `the process ${name}`, isSlow: true, isAlwaysUndone: true, hits: { processes: all } };
   if (start !== undefined)
     return ok([
       {

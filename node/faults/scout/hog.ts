@@ -15,12 +15,12 @@ import type { HostClock, HostRuntime } from './host-runtime.ts';
 const ROUNDS = 50_000;
 const CHUNK_BYTES = 1024 * 1024;
 
-/** Returns a function that starts the load. */
+/** Returns the hog's process ID, and a function that starts the load. */
 export async function prepareHog(
   { hog, cgroups }: Extract<HostAction, { hog: unknown }>,
   runtime: HostRuntime,
   onEnd: () => void,
-): Promise<() => void> {
+): Promise<{ readonly pid: number; readonly start: () => void }> {
   const env = { ...runtime.environment, UV_THREADPOOL_SIZE: String('cores' in hog ? hog.cores : 1) };
   const child = spawn(process.execPath, [runtime.watchdogPath, 'hog', JSON.stringify(hog)], {
     env,
@@ -34,10 +34,11 @@ export async function prepareHog(
   await once(child.stdout, 'data', { signal: runtime.signal });
   // Make the OOM killer pick this process rather than any other.
   overwrite(`/proc/${child.pid}/oom_score_adj`, '1000');
-  return () => {
+  const start = (): void => {
     for (const folder of cgroups) overwrite(join(folder, 'cgroup.procs'), String(child.pid));
     child.stdin.write('go\n');
   };
+  return { pid: child.pid ?? 0, start };
 }
 
 export async function runHog(hogLoad: HogLoad, clock: HostClock): Promise<void> {

@@ -3,6 +3,7 @@
 // kernel threads are never matched.
 
 import { lstatSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { constants } from 'node:os';
 import { startTicksOf } from '../../base/programs/process-status.ts';
 
 /** Exactly one of these fields is set. */
@@ -26,7 +27,8 @@ export const FAULT_TAG_VARIABLE = 'QUILT_FAULT';
 
 /** The kernel truncates process names to this length. */
 const COMM_LENGTH_MAX = 15;
-const MS_PER_TICK = 10;
+/** USER_HZ is 100 on every platform that Node supports. */
+export const MS_PER_TICK = 10;
 /** The boot time has a resolution of one second, and shifts when the clock is set. */
 const PID_FILE_SLACK_MS = 5000;
 
@@ -49,6 +51,14 @@ export const processStatusField = (pid: number, field: string): string =>
 
 export const isProcessStopped = (found: FoundProcess): boolean =>
   isProcessRunning(found) && processStatusField(found.pid, 'State').startsWith('T');
+
+/** A process stops only once it is scheduled and its disk I/O has completed. Until then, it is not resumed either. */
+export function isProcessResumed(found: FoundProcess): boolean {
+  // The signal is read first, because it stops being pending when the state changes.
+  const pendingSignals = BigInt(`0x0${processStatusField(found.pid, 'ShdPnd')}`);
+  const isStopPending = ((pendingSignals >> BigInt(constants.signals.SIGSTOP - 1)) & 1n) === 1n;
+  return !isStopPending && /^[RS]/.test(processStatusField(found.pid, 'State')) && isProcessRunning(found);
+}
 
 export const softFileLimitOf = (pid: number): number =>
   Number(/^Max open files\s+(\d+)/m.exec(readTextOrEmpty(`/proc/${pid}/limits`))?.[1]);

@@ -16,7 +16,7 @@ import type { FaultJournal } from './journal.ts';
 import { describeChanges, healCommand, healTag } from './leftovers.ts';
 import { processOf } from './processes.ts';
 import type { ScoutFile } from './scout-file.ts';
-import type { FaultCycle, FinalOutcome } from './watchdog.ts';
+import type { FaultCycle, FinalOutcome, WatchdogHits } from './watchdog.ts';
 import { startWatchdog, type WatchdogProcess } from './watchdog-process.ts';
 
 export interface ScoutExecutorInit {
@@ -54,6 +54,17 @@ const newTag = (kind: 'quilt' | 'run'): string => `${kind}_${randomBytes(6).toSt
 
 function throwIfRejected(reason: string | null): void {
   if (reason !== null) throw new Error(reason);
+}
+
+function withHits(ending: FinalOutcome, counted: WatchdogHits, { type, options }: AllowedFault): FinalOutcome {
+  if (ending.is !== 'healed') return ending;
+  // A plug-in that declares no unit counts nothing.
+  const unit = type.hitUnit ?? null;
+  const [name] = type.scope(options).processes ?? [];
+  return {
+    ...ending,
+    hits: { ...counted, unit, ...(unit === null ? { count: null } : {}), ...(name === undefined ? {} : { process: name }) },
+  };
 }
 
 export const createScoutExecutor = (init: ScoutExecutorInit): FaultExecutor => new ScoutExecutor(init);
@@ -170,7 +181,7 @@ class ScoutExecutor implements FaultExecutor {
       if (message.is === 'over') {
         // A cycle may have been journaled just as the watchdog exited.
         if (message.ending.is !== 'stuck') await healTag(journal, job.tag, runtime);
-        return message;
+        return { ending: withHits(message.ending, message.hits, allowed), atMs: message.atMs };
       }
       if (message.is === 'made') {
         if (!job.isApplied) onOutcome({ is: 'applied', touched: describeChanges(changes) }, message.atMs);

@@ -4,9 +4,10 @@
 // packages.
 
 import { writeFileSync } from 'node:fs';
-import type { FaultOutcome } from '../../core/fault-injection.ts';
+import type { FaultHits, FaultOutcome } from '../../core/fault-injection.ts';
 import type { HostAction, HostChange } from '../fault.ts';
 import { performAction } from './actions.ts';
+import { HitTally } from './hit-tally.ts';
 import { prepareHog } from './hog.ts';
 import { type HostRuntime, messageOf, withFaultTag } from './host-runtime.ts';
 import type { FaultJournal } from './journal.ts';
@@ -28,11 +29,13 @@ export type WatchdogCommand = { readonly turn: FaultCycle } | { readonly leaseUn
 
 export type FinalOutcome = Exclude<FaultOutcome, { is: 'applied' }>;
 
+export type WatchdogHits = Pick<FaultHits, 'count' | 'isRemoved'>;
+
 /** `idle`: no changes are applied, and the watchdog is waiting for a cycle. */
 export type WatchdogMessage =
   | { readonly is: 'idle' }
   | { readonly is: 'made'; readonly atMs: number }
-  | { readonly is: 'over'; readonly ending: FinalOutcome; readonly atMs: number };
+  | { readonly is: 'over'; readonly ending: FinalOutcome; readonly hits: WatchdogHits; readonly atMs: number };
 
 export interface WatchdogInit {
   readonly tag: string;
@@ -42,6 +45,16 @@ export interface WatchdogInit {
   readonly send: (message: WatchdogMessage) => void;
 }
 
+interface PreparedAction {
+  readonly start: () => void | Promise<void>;
+  /** Set for a hog. */
+  readonly pid?: number;
+}
+
+/** The interval between readings doubles up to the maximum, which is also the error in the time of a removal. */
+const READING_INTERVAL_MS = { first: 50, max: 1000 };
+/** The last reading delays the healing by at most this long. */
+const LAST_READING_MS_MAX = 1000;
 const LEASE_EXPIRED = "the scout's lease was not renewed";
 const OOM_SCORE = '/proc/self/oom_score_adj';
 
@@ -61,7 +74,9 @@ export class Watchdog {
   #onCycle: (cycle: FaultCycle | null) => void = () => undefined;
   #leaseUntilMs = 0;
   #cancelLeaseTimer: () => void = () => undefined;
+  readonly #tally = new HitTally();
   #wasApplied = false;
+  #isRemoved = false;
   /** Why the fault ended early, or null if its time was up. */
   #endReason: string | null = null;
 
@@ -105,7 +120,8 @@ export class Watchdog {
     const why = this.#endReason;
     const ending: FinalOutcome =
       healResult.is === 'stuck' || why === null ? healResult : { is: this.#wasApplied ? 'healed' : 'refused', why };
-    send({ is: 'over', ending, atMs: runtime.clock.nowMs() });
+    const hits = { count: this.#tally.total(), ...(this.#isRemoved ? { isRemoved: true } : {}) };
+    send({ is: 'over', ending, hits, atMs: runtime.clock.nowMs() });
   }
 
   async #runCycle({ changes, atMs, forMs, isLast }: FaultCycle): Promise<HealResult> {
@@ -125,8 +141,9 @@ export class Watchdog {
       for (const { change, steps } of prepared) {
         if (change.on !== undefined && !isProcessRunning(change.on)) continue;
         begunChanges.push(change);
+        this.#tally.add(change, steps[0]?.pid);
         for (const step of steps) {
-          await step();
+          await step.start();
           signal.throwIfAborted();
         }
       }
@@ -134,24 +151,55 @@ export class Watchdog {
       this.#wasApplied = true;
       send({ is: 'made', atMs: clock.nowMs() });
       await this.#hold(fromMs + forMs);
+      await this.#takeLastReading();
       if (isLast) this.end(null);
     } catch (error) {
       this.end(messageOf(error));
     }
+    this.#tally.endCycle();
     return undoAll(begunChanges, runtime);
   }
 
-  async #prepare(action: HostAction): Promise<() => void | Promise<void>> {
+  async #prepare(action: HostAction): Promise<PreparedAction> {
     const runtime = { ...withFaultTag(this.#init.runtime, this.#init.tag), signal: this.#abortController.signal };
-    if ('hog' in action) return prepareHog(action, runtime, () => this.end('the hog process was killed, possibly by the OOM killer'));
-    return () => performAction(action, runtime);
+    if (!('hog' in action)) return { start: () => performAction(action, runtime) };
+    // The OOM killer is the natural end of a memory leak.
+    return prepareHog(action, runtime, () =>
+      'bytes' in action.hog ? this.end('the hog process was killed, possibly by the OOM killer') : this.#endAsRemoved('the hog process'),
+    );
   }
 
-  /** The watchdog is exempt from the OOM killer only while it starts nothing, because a restarted service would inherit the exemption. */
+  #endAsRemoved(what: string): void {
+    if (this.#abortController.signal.aborted) return;
+    this.#isRemoved = true;
+    this.end(`something else undid the fault on ${what}; check for a firewall reload, a supervisor or a cleanup job on that host`);
+  }
+
+  async #takeReading(signal: AbortSignal): Promise<void> {
+    const removed = await this.#tally.read({ ...this.#init.runtime, signal });
+    if (removed !== null) this.#endAsRemoved(removed.what);
+  }
+
+  async #takeLastReading(): Promise<void> {
+    const { clock } = this.#init.runtime;
+    const timeout = new AbortController();
+    const cancel = clock.at(clock.nowMs() + LAST_READING_MS_MAX, () => timeout.abort());
+    await this.#takeReading(timeout.signal).finally(cancel);
+  }
+
+  /** The watchdog is exempt from the OOM killer only while it waits, because a restarted service would inherit the exemption. */
   async #hold(untilMs: number): Promise<void> {
     const score = readTextOrEmpty(OOM_SCORE);
     const isExempt = maybeSetOomScore('-1000');
-    await this.#init.runtime.clock.until(untilMs, this.#abortController.signal);
+    const { clock } = this.#init.runtime;
+    const timeUp = new AbortController();
+    const cancel = clock.at(untilMs, () => timeUp.abort());
+    const signal = AbortSignal.any([timeUp.signal, this.#abortController.signal]);
+    for (let stepMs = READING_INTERVAL_MS.first; !signal.aborted; stepMs = Math.min(READING_INTERVAL_MS.max, 2 * stepMs)) {
+      await clock.until(clock.nowMs() + stepMs, signal);
+      if (!signal.aborted) await this.#takeReading(signal);
+    }
+    cancel();
     if (isExempt) maybeSetOomScore(score);
   }
 }

@@ -35,6 +35,7 @@ export const faultType: HostFaultType<BandwidthOptions> = {
   summary: 'limits the rate at which a host sends',
   options,
   example: '2Mbit',
+  hitUnit: 'packets',
   describe: (limit) => `${Math.round(limit.rate) / 1e6} Mbit/s ${trafficText({ ...limit, direction: 'out' })}`,
   scope: trafficScopeOf,
   missingPrerequisite: (host) => missingQueuePrerequisite(host),

@@ -20,6 +20,7 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   summary: 'partitions two zones or regions from each other',
   options,
   example: { between: ['a', 'b'] },
+  hitUnit: 'packets',
   describe(blip) {
     const [one, other] = blip.between.map(peerLabelsText);
     const service = serviceText(blip);

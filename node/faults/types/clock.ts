@@ -28,6 +28,7 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   summary: 'shifts the clock of a process that runs under libfaketime',
   options,
   example: { process: 'mixer', by: '+1h' },
+  hitUnit: 'processes',
   describe: ({ process, by }) => `the clock of ${process} is ${formatDuration(Math.abs(by))} ${by < 0 ? 'behind' : 'ahead'}`,
   scope: ({ process }) => ({ processes: [process] }),
   missingPrerequisite: noPrerequisites,
@@ -37,7 +38,8 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
     const file = target.value.definition.clockFile;
     if (file === undefined)
       return faultRejection(`${process} has no clockFile in scout.yaml`, 'set clockFile to the FAKETIME_TIMESTAMP_FILE of the process');
-    if (!target.value.all.some(({ pid }) => readTextOrEmpty(`/proc/${pid}/maps`).includes('libfaketime')))
+    const processes = target.value.all.filter(({ pid }) => readTextOrEmpty(`/proc/${pid}/maps`).includes('libfaketime'));
+    if (processes.length === 0)
       return faultRejection(
         `${process} does not run under libfaketime`,
         `start it with libfaketime in LD_PRELOAD, FAKETIME_TIMESTAMP_FILE=${file} and FAKETIME_NO_CACHE=1`,
@@ -48,13 +50,16 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
     const offsetS = Number(originalText) + by / 1000;
     const newOffset = `${offsetS < 0 ? '' : '+'}${offsetS}`;
     const what = `the offset in ${file}`;
+    const isGone = { file, lacksLine: newOffset };
     return ok([
       {
         what,
         holds: what,
         make: [{ write: file, text: `${newOffset}\n` }],
         undo: [{ write: file, text: originalText }],
-        isGone: { file, lacksLine: newOffset },
+        isGone,
+        hits: { processes },
+        isRemoved: isGone,
         outlivesBoot: true,
       },
     ]);

@@ -17,6 +17,7 @@ export const faultType: HostFaultType<string> = {
   summary: 'runs a command defined in scout.yaml, and its undo command afterwards',
   options: nameSchema,
   example: 'switch-off',
+  hitUnit: null,
   describe: (name) => `the host's command ${name}`,
   scope: (name) => ({ commands: [name] }),
   missingPrerequisite: noPrerequisites,

@@ -30,6 +30,7 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   summary: 'keeps cores busy, next to a service or within its cgroup',
   options,
   example: { cores: 1, load: '50%', within: 'mixer' },
+  hitUnit: 'cpu-ms',
   describe: ({ cores, load, within }) =>
     `${cores === 'all' ? 'all cores' : plural(cores, 'core')} ${Math.round(load * 100)}% busy${within === undefined ? '' : ` within ${within}`}`,
   scope: ({ within }) => ({ processes: within === undefined ? [] : [within] }),

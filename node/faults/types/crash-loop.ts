@@ -25,6 +25,7 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   summary: 'repeatedly kills and restarts a process or unit',
   options,
   example: { process: 'mixer', every: '2s' },
+  hitUnit: 'processes',
   describe: ({ process, every }) => `${process} crashes every ${formatDuration(every)}`,
   scope: ({ process }) => ({ processes: [process] }),
   missingPrerequisite: noPrerequisites,

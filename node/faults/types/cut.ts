@@ -20,6 +20,7 @@ export const faultType: ClientFaultType<ClientFault> = {
   summary: 'drops the connections of a fraction of the endpoints, which then reconnect as configured',
   options,
   example: '30%',
+  hitUnit: 'endpoints',
   describe: (fault) => `${affectedCallersText(fault)} lose their connections`,
   isInstantaneous: () => true,
   toClientFault: (fault) => fault,

@@ -44,6 +44,7 @@ export const faultType: HostFaultType<Delay> = {
   summary: 'delays the packets that a host sends, with optional jitter',
   options,
   example: { by: '100ms', jitter: '20ms' },
+  hitUnit: 'packets',
   describe(delay) {
     const jitter = delay.jitter > 0 ? ` with ${formatDuration(delay.jitter)} jitter` : '';
     return `${formatDuration(delay.by)} delay${jitter} ${trafficText({ ...delay, direction: 'out' })}`;

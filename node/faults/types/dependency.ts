@@ -60,6 +60,7 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   summary: 'makes a named data store or broker time out or refuse connections',
   options,
   example: 'zookeeper',
+  hitUnit: 'packets',
   describe(service) {
     const peersSuffix = service.peers === 'all' ? '' : ` at ${peersText(service.peers)}`;
     return `${service.name} (${serviceText(service)}${peersSuffix}) ${modeText(service.mode)}`;

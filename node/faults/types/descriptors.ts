@@ -32,6 +32,7 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   summary: 'makes a process or unit run out of file descriptors',
   options,
   example: 'mixer',
+  hitUnit: 'processes',
   describe: ({ process, leave }) => `${process} can open ${leave === 0 ? 'no' : `only ${leave}`} more files or connections`,
   scope: ({ process }) => ({ processes: [process] }),
   missingPrerequisite: (host) => missingUtility(host, 'prlimit'),
@@ -51,6 +52,8 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
         make: [fileLimitCommand(targetProcess.pid, limit.soft)],
         undo: [{ lift: limit, toSoft: originalLimit }],
         isGone: { noneUnder: limit },
+        hits: { processes: [targetProcess] },
+        isRemoved: { noneUnder: limit },
       };
     });
     return changes.length > 0

@@ -31,6 +31,7 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   summary: 'fills the file system of a folder',
   options,
   example: '/srv/recordings',
+  hitUnit: 'bytes',
   describe: ({ path, leave }) => `the disk of ${path} is full${leave === 0 ? '' : ` except for ${formatBytes(leave)}`}`,
   scope: ({ path }) => ({ paths: [path] }),
   missingPrerequisite: (host) => missingUtility(host, 'fallocate'),
@@ -59,6 +60,8 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
         make: [{ fill: file, leaveBytes: leave }],
         undo: [{ remove: file }],
         isGone: { noFile: file },
+        hits: { sizeOf: file },
+        isRemoved: { noFile: file },
         outlivesBoot: true,
       },
     ]);

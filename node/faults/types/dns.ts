@@ -22,6 +22,7 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   summary: 'makes name servers time out or refuse queries',
   options,
   example: 'silent',
+  hitUnit: 'packets',
   describe: ({ peers, mode }) => `DNS${peers === 'all' ? '' : ` at ${peersText(peers)}`} ${modeText(mode)}`,
   scope: trafficScopeOf,
   missingPrerequisite: missingModePrerequisite,

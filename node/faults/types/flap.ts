@@ -22,6 +22,7 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   summary: 'an intermittent network partition',
   options,
   example: { down: '2s', up: '3s' },
+  hitUnit: 'packets',
   describe: (flap) => `alternately ${formatDuration(flap.down)} down and ${formatDuration(flap.up)} up, ${trafficText(flap)}`,
   scope: trafficScopeOf,
   missingPrerequisite: (host) => missingDropPrerequisite(host),

@@ -42,6 +42,7 @@ export const faultType: ClientFaultType<Options> = {
   summary: 'adds loss, delay, jitter or a bandwidth limit to the last mile of a fraction of the endpoints',
   options: z.union([presetSchema, longFormSchema]).transform((input) => (typeof input === 'string' ? { preset: input } : input)),
   example: { share: '20%', loss: '5%', delay: '80ms' },
+  hitUnit: 'endpoints',
   describe: (options) => `the network of ${affectedCallersText(selectionOf(options))}: ${networkText(options)}`,
   toClientFault: (options) => ({ ...selectionOf(options), what: impairmentOf(options) }),
 };

@@ -20,6 +20,7 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   summary: 'kills a process or unit, and leaves recovery to its supervisor',
   options,
   example: 'mixer',
+  hitUnit: 'processes',
   describe: ({ process, signal }) => `${process} ${signal === 'KILL' ? 'is killed' : `gets SIG${signal}`}`,
   isInstantaneous: () => true,
   scope: ({ process }) => ({ processes: [process] }),
@@ -28,6 +29,15 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
     const target = targetProcessesOf(process, context);
     if (!target.ok) return target;
     const { what, all } = target.value;
-    return ok([{ what, make: [{ signal: `SIG${signal}`, to: all }], undo: [], isGone: null, holds: `the process ${process}` }]);
+    return ok([
+      {
+        what,
+        make: [{ signal: `SIG${signal}`, to: all }],
+        undo: [],
+        isGone: null,
+        hits: { processes: all },
+        holds: `the process ${process}`,
+      },
+    ]);
   },
 };

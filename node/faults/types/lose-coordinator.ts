@@ -10,5 +10,6 @@ export const faultType: SwarmFaultType<true> = {
   summary: 'pauses the coordinator, so that the other nodes elect a successor',
   options: z.literal(true),
   example: true,
+  hitUnit: 'nodes',
   describe: () => 'the coordinator is lost',
 };

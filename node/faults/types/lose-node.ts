@@ -10,6 +10,7 @@ export const faultType: SwarmFaultType<true> = {
   summary: 'terminates a load node and its endpoints without notice',
   options: z.literal(true),
   example: true,
+  hitUnit: 'nodes',
   describe: () => 'a load node is lost',
   isInstantaneous: () => true,
 };

@@ -32,6 +32,7 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   summary: "drops a fraction of a host's packets",
   options,
   example: '10%',
+  hitUnit: 'packets',
   describe: (loss) => `${Number((loss.share * 100).toFixed(4))}% loss ${trafficText(loss)}`,
   scope: trafficScopeOf,
   missingPrerequisite: (host, { share }) => missingDropPrerequisite(host, share),

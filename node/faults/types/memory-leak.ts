@@ -26,6 +26,7 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   summary: 'consumes a growing amount of memory, next to a service or within its cgroup',
   options,
   example: { size: '50MB', within: 'mixer' },
+  hitUnit: 'bytes',
   describe: ({ size, within }) => `a memory leak of ${formatBytes(size)}${within === undefined ? '' : ` within ${within}`}`,
   scope: ({ within }) => ({ processes: within === undefined ? [] : [within] }),
   missingPrerequisite: noPrerequisites,

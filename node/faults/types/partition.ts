@@ -19,6 +19,7 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   summary: 'partitions a host from addresses, names or labels, in one or both directions',
   options,
   example: { from: '192.0.2.0/24' },
+  hitUnit: 'packets',
   describe: (traffic) => `all traffic is dropped ${trafficText(traffic)}`,
   scope: trafficScopeOf,
   missingPrerequisite: (host) => missingDropPrerequisite(host),

@@ -17,6 +17,7 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   summary: 'pauses a process or unit',
   options,
   example: 'mixer',
+  hitUnit: 'processes',
   describe: ({ process }) => `${process} is paused`,
   scope: ({ process }) => ({ processes: [process] }),
   missingPrerequisite: noPrerequisites,
@@ -33,6 +34,8 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
         make: [{ signal: 'SIGSTOP', to: [targetProcess] }],
         undo: [{ signal: 'SIGCONT', to: [targetProcess] }],
         isGone: { notStopped: targetProcess },
+        hits: { processes: [targetProcess] },
+        isRemoved: { resumed: targetProcess },
         // A process that is waiting for disk I/O stops only after the I/O completes.
         isAlwaysUndone: true,
       })),

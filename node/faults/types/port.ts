@@ -27,6 +27,7 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   summary: 'closes ports of a host',
   options,
   example: 5060,
+  hitUnit: 'packets',
   describe: (port) => `the host ${modeText(port.mode)} on ${serviceText(port)}`,
   scope: trafficScopeOf,
   missingPrerequisite: missingModePrerequisite,

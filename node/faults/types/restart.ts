@@ -20,6 +20,7 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   summary: 'stops a process or unit, and starts it again afterwards',
   options,
   example: 'mixer',
+  hitUnit: 'processes',
   describe: ({ process, signal }) => `${process} is ${signal === 'KILL' ? 'killed' : 'shut down'} and restarted`,
   scope: ({ process }) => ({ processes: [process] }),
   missingPrerequisite: noPrerequisites,

@@ -7,7 +7,7 @@ import { z } from 'zod';
 import { ok } from '../../base/errors.ts';
 import { absolutePathSchema, nameSchema, sizeSchema } from '../../plan/option-schemas.ts';
 import { formatBytes } from '../../stats/units.ts';
-import type { HostChange, HostFaultType } from '../fault.ts';
+import type { HitCounter, HostChange, HostFaultType } from '../fault.ts';
 import { type Cgroup, cgroupOf, isWritable } from '../scout/cgroups.ts';
 import { faultRejection, realFolderOf, targetProcessesOf } from '../scout/fault-targets.ts';
 import { readTextOrEmpty } from '../scout/processes.ts';
@@ -28,6 +28,12 @@ function diskOf(folder: string): string {
   return readTextOrEmpty(existsSync(`${block}/partition`) ? `${block}/../dev` : `${block}/dev`).trim();
 }
 
+/** Counts the bytes that pass through the limit in this throttle file. */
+function throttledBytesOf(folder: string, name: string, disk: string): HitCounter {
+  if (name === 'io.max') return { file: join(folder, 'io.stat'), pattern: `^${disk} .*?rbytes=(\\d+) wbytes=(\\d+)` };
+  return { file: join(folder, 'blkio.throttle.io_service_bytes'), pattern: `^${disk} ${name.includes('read') ? 'Read' : 'Write'} (\\d+)` };
+}
+
 /** An existing limit that is already lower is kept. */
 export function throttleChanges({ version, folder }: Cgroup, disk: string, rate: number): HostChange[] {
   const unlimited = version === 1 ? `${disk} 0` : `${disk} rbps=max wbps=max riops=max wiops=max`;
@@ -45,6 +51,8 @@ export function throttleChanges({ version, folder }: Cgroup, disk: string, rate:
       make: [{ write: file, text: throttledLine }],
       undo: [{ write: file, text: originalLine }],
       isGone: { file, lacksLine: throttledLine },
+      hits: throttledBytesOf(folder, name, disk),
+      isRemoved: { file, lacksLine: throttledLine },
     };
   });
 }
@@ -55,6 +63,7 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   summary: 'throttles a disk for a unit or cgroup',
   options,
   example: { process: 'mixer', path: '/srv/recordings', rate: '1MB' },
+  hitUnit: 'bytes',
   describe: ({ process, path, rate }) => `${process} is limited to ${formatBytes(rate)} per second on the disk of ${path}`,
   scope: ({ process, path }) => ({ processes: [process], paths: [path] }),
   missingPrerequisite: async () =>

@@ -22,7 +22,7 @@ import { addToLocations, type LocationAggregates, type LocationRules } from './l
 import { addPeak, createPeaks, PEAK_OF_ALL_GROUPS, type Peaks } from './peaks.ts';
 import { addRecent, type RecentRequests } from './recent-requests.ts';
 import { addCauseToTimeline, addLoadToTimeline, addToTimeline, createTimeline, TIMELINE_LIMITS, type Timeline } from './timeline.ts';
-import { traceRegion, traceSession } from './traces.ts';
+import { traceDelivery, traceRegion, traceSession } from './traces.ts';
 
 export const AGGREGATE_LIMITS = {
   /** Maximum number of distinct series in a run. A trend takes 5 to 50 kB. */
@@ -262,6 +262,7 @@ function addSeries(aggregate: Aggregate, node: NodeId, window: Window, series: S
     return addPeak(aggregate.peaks, node, window.startMs, series.metric, series.tags.group ?? PEAK_OF_ALL_GROUPS, series.data.max);
   addToTotals(totalsOf(aggregate, series), node, window, series);
   addToTimeline(aggregate.timeline, window.startMs, series.metric, series.tags.group ?? '', series.data);
+  if (series.metric === METRIC.delivered) traceDelivery(aggregate.timeline, window, series);
   if (aggregate.requests !== null) addRecent(aggregate.requests, window.startMs, series);
 }
 
@@ -372,7 +373,9 @@ function addToRegion(
 ): void {
   const region = init.places?.labelsOf(node).region;
   if (region === undefined) return;
-  const series = window.series.filter(({ metric }) => metric === SESSION_ROW.dropped || init.places?.isKept(metric));
+  const series = window.series.filter(
+    ({ metric }) => metric === SESSION_ROW.dropped || metric === METRIC.delivered || init.places?.isKept(metric),
+  );
   traceRegion(timeline, region, { ...window, series }, isGroupCounted);
 }
 

@@ -1,4 +1,4 @@
-// The timeline data that only the fault impact needs: sessions by group, meetings, and a few sums by region. These
+// The timeline data that only the fault impact needs: sessions and delivery by group, meetings, and a few sums by region. These
 // cells are not listed in the rollups, so charts and summaries do not see them. All sums are integers, so the order of
 // windows does not matter.
 
@@ -22,6 +22,13 @@ function addTrace(timeline: Timeline, startMs: number, key: string, data: Series
   if (timeline.traces.size < TRACES_MAX) timeline.traces.add(key);
   if (timeline.traces.has(key)) addCell(pointAt(timeline, startMs), key, data);
   else timeline.rollupsRefused += 1;
+}
+
+export const deliveryKey = (stream: string, group: string): string => rollupKey(`${METRIC.delivered}\u001d${stream}`, group);
+
+/** The rollup of the account combines a group's streams, which would hide one that fails among several. */
+export function traceDelivery(timeline: Timeline, { startMs }: Window, { tags, data }: Series): void {
+  addTrace(timeline, startMs, deliveryKey(tags.stream ?? '', tags.group ?? ''), data);
 }
 
 /** A gauge is stored as its value multiplied by milliseconds. */

@@ -2,13 +2,17 @@
 // normal range. A service that becomes idle counts as much as one that becomes busy, and so does a host whose scout
 // stops reporting.
 
+import type { Injection } from '../../core/fault-injection.ts';
 import { type HostTrack, type HostTracks, meanOfTrack, SCOUT_WINDOWS_TRACK, sortedTracks } from '../aggregate/host-tracks.ts';
 import type { CascadeStep } from '../schemas/impact-types.ts';
 import { damageFindingsOf, deviationOf, type ObservationPeriod } from './deviations.ts';
+import { TARGET_FIGURE } from './hits.ts';
 import type { NormalRangeRule } from './normal-range.ts';
 import { type ImpactSignal, type LoadedPoint, NORMAL_RANGE_RULES } from './signals.ts';
 
 const STEPS_MAX = 30;
+/** More would push the reactions out of the printed cascade. */
+const TARGET_STEPS_MAX = 3;
 
 export type HostSignal = ImpactSignal & Pick<CascadeStep, 'host' | 'service'>;
 
@@ -17,6 +21,7 @@ const DECISIVE_RULES: Readonly<Record<string, NormalRangeRule>> = {
   [SCOUT_WINDOWS_TRACK]: { worse: 'less', widthMin: 0.5, widthFractionMin: 0, outlierWidths: Number.POSITIVE_INFINITY },
   process_count: { worse: 'less', widthMin: 0.3, widthFractionMin: 0, outlierWidths: 3 },
   host_exporter_up: { worse: 'less', widthMin: 0.3, widthFractionMin: 0, outlierWidths: 3 },
+  process_stopped: { worse: 'more', widthMin: 0.3, widthFractionMin: 0, outlierWidths: 3 },
   process_restarts: NORMAL_RANGE_RULES.drops,
   host_oom_kills: NORMAL_RANGE_RULES.drops,
 };
@@ -60,6 +65,21 @@ export function hostSignals(hostTracks: HostTracks, points: readonly LoadedPoint
       },
     }));
   });
+}
+
+/** Returns the steps with which a cascade begins: the hosts and processes that the fault itself hit hardest. */
+export function targetStepsOf({ hosts }: Injection, faultFromMs: number): CascadeStep[] {
+  return hosts
+    .toSorted((left, right) => (right.hits?.count ?? 0) - (left.hits?.count ?? 0))
+    .flatMap(({ name, labels, hits, appliedSwarmMs: fromMs, healedSwarmMs: toMs }): CascadeStep[] => {
+      if (hits === undefined || fromMs === null || toMs === null) return [];
+      if (hits.count === 0 || hits.unit === 'endpoints' || hits.unit === 'nodes') return [];
+      const times = { afterMs: Math.round(fromMs - faultFromMs), forMs: Math.round(toMs - fromMs) };
+      return [
+        { host: labels.host ?? name, service: hits.process ?? '', figure: TARGET_FIGURE, unit: 'count', before: 0, worst: 1, ...times },
+      ];
+    })
+    .slice(0, TARGET_STEPS_MAX);
 }
 
 export function cascadeOf(signals: readonly HostSignal[], period: ObservationPeriod): CascadeStep[] {

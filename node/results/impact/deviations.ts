@@ -6,9 +6,9 @@ import { type DamageEpisode, episodesOf, type NormalRange, normalRangeOf, worstO
 import type { ImpactSignal } from './signals.ts';
 
 /** Media quality is scored every five seconds, and endpoints that reconnect at the same time cause a second wave. */
-const LATE_MS = 10_000;
+export const LATE_MS = 10_000;
 /** Failures are recorded when their timeouts expire, which takes 32 s in SIP. */
-const FAILURES_LATE_MS = 35_000;
+export const FAILURES_LATE_MS = 35_000;
 /** An event is recorded in a window that began up to this long before it. */
 export const WINDOW_MS = 1000;
 

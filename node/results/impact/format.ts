@@ -4,11 +4,12 @@
 import { formatClock, formatCount, formatElapsed, formatMs, formatValue, plural, truncatedList } from '../../stats/units.ts';
 import type { AffectedSet, Deviation, HostSummary, Impact, InjectionSummary, SearchFinding, SearchRound } from '../schemas/impact-types.ts';
 import type { Summary } from '../schemas/summary-types.ts';
+import { hitsText, TARGET_FIGURE } from './hits.ts';
 
 const NAMES_SHOWN = 6;
 const DAMAGES_SHOWN = 3;
 const STEPS_SHOWN = 8;
-const KINDS = ['sessions', 'errors', 'latency', 'throughput', 'media'] as const;
+const KINDS = ['delivery', 'sessions', 'errors', 'latency', 'throughput', 'media'] as const;
 
 export function formatNameList(names: readonly string[], count = names.length): string {
   return truncatedList(names, NAMES_SHOWN, (rest) => ` and ${formatCount(rest)} more`, count);
@@ -31,6 +32,7 @@ export const IMPACT_TITLES = [
   'fault',
   'at',
   'for',
+  'hit',
   'first effect',
   'dropped',
   'reconnected',
@@ -40,11 +42,12 @@ export const IMPACT_TITLES = [
 ] as const;
 
 export function impactCells(injection: InjectionSummary): string[] {
-  const { atMs, forMs, impact } = injection;
+  const { atMs, forMs, hits, impact } = injection;
   const leadingCells = [
     injectionName(injection),
     atMs === null ? '' : formatClock(atMs + 500),
     forMs < 100 ? '' : formatSeconds(Math.round(forMs / 200) * 200),
+    hits === undefined ? '' : hitsText(hits),
   ];
   if (impact === null) return [...leadingCells, '', '', '', '', '', recoveryText(injection)];
   const { up, dropped, reconnected, attempts, failedStarts } = impact.sessions;
@@ -66,7 +69,9 @@ const truncateDetails = (texts: readonly string[], count: number): readonly stri
   texts.length <= count + 1 ? texts : [...texts.slice(0, count), `… ${texts.length - count} more in summary.json`];
 
 const deviationText = ({ figure, unit, before, worst, forMs }: Deviation): string =>
-  `${figure} ${formatValue(before, unit)} → ${formatValue(worst, unit)}, for ${formatSeconds(forMs)}`;
+  figure === TARGET_FIGURE
+    ? 'the target of the fault'
+    : `${figure} ${formatValue(before, unit)} → ${formatValue(worst, unit)}, for ${formatSeconds(forMs)}`;
 
 function scopeText({ groups, regions, meetings }: Impact, side: keyof AffectedSet): string[] {
   const parts = [
@@ -113,14 +118,19 @@ export function injectionText({ text, hosts, isByHand }: InjectionSummary): stri
   return `${text}${names.length === 0 ? '' : `, on ${formatNameList(names)}`}${isByHand ? ', started manually' : ''}`;
 }
 
-export function injectionDetails({ type, skipped, hosts, impact, settled }: InjectionSummary): Detail[] {
-  const hostNotes = hosts.filter(({ why }) => why !== '').map(({ name, state, why }) => `${name} ${state}: ${why}`);
+export function injectionDetails({ type, skipped, miss, hosts, impact, settled }: InjectionSummary): Detail[] {
+  const hostHits = hosts.flatMap(({ name, hits }) => (hits === undefined ? [] : `${name}: ${hitsText(hits)}`));
+  const hostNotes = hosts
+    .filter(({ why }) => why !== '' && miss?.cause !== 'removed')
+    .map(({ name, state, why }) => `${name} ${state}: ${why}`);
   const steady =
     settled === null
       ? []
       : [settled.isSteady ? `restored at ${formatClock(Math.round(settled.atMs / 1000) * 1000)}` : `not restored: ${settled.why}`];
   return [
     ...labeled('skipped', skipped === null ? [] : [skipped.why]),
+    ...labeled('not applied', miss === undefined ? [] : [miss.why]),
+    ...labeled('hit', hostHits.length === 0 ? [] : [formatNameList(hostHits)]),
     ...labeled('hosts', truncateDetails(hostNotes, DAMAGES_SHOWN)),
     ...(impact === null ? [] : impactDetails(impact)),
     ...labeled('load', type === 'lose-node' && impact !== null ? ['the endpoints of the lost node are not counted as dropped'] : []),

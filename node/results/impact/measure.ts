@@ -10,8 +10,9 @@ import type { SummaryFacts } from '../aggregate/summary-facts.ts';
 import { rollupKey } from '../aggregate/timeline.ts';
 import { regionScope } from '../aggregate/traces.ts';
 import type { AffectedSet, Impact } from '../schemas/impact-types.ts';
-import { cascadeOf, hostSignals } from './cascade.ts';
+import { cascadeOf, hostSignals, targetStepsOf } from './cascade.ts';
 import { countErrors, meetingImpactOf, sessionImpactOf } from './counts.ts';
+import { hasDelivery } from './delivery-signals.ts';
 import {
   type DamageFinding,
   damageFindingsOf,
@@ -19,11 +20,15 @@ import {
   endOfFinding,
   isBaselinePoint,
   isObserved,
+  LATE_MS,
   type ObservationPeriod,
+  overlapsSpan,
   type TimeSpan,
   WINDOW_MS,
 } from './deviations.ts';
+import { missOf } from './hits.ts';
 import { BASELINE_SAMPLES_MIN } from './normal-range.ts';
+import { type Recovery, recoveryOf } from './recovery.ts';
 import {
   activityKeysOf,
   countAt,
@@ -43,6 +48,8 @@ const OVERLAPS_MAX = 10;
 /** Host metrics are examined for this many normal points before a fault, and for this long after its damage. */
 const HOSTS_BEFORE = 60;
 const HOSTS_AFTER_MS = 30_000;
+/** Below this fraction of the load during the fault, a steady state may break merely because the load ramps down. */
+const LOAD_KEPT_FRACTION = 0.9;
 
 export interface MeasuredInjection {
   readonly injection: Injection;
@@ -50,6 +57,7 @@ export interface MeasuredInjection {
   readonly span: TimeSpan;
   readonly impact: Impact;
   readonly reconnects: Histogram;
+  readonly recovery: Recovery;
 }
 
 interface ImpactContext {
@@ -57,6 +65,8 @@ interface ImpactContext {
   readonly facts: SummaryFacts;
   readonly stepMs: number;
   readonly moments: readonly LoadedPoint[];
+  /** Also includes the points in which the load ends and the endpoints leave. */
+  readonly allMoments: readonly LoadedPoint[];
   readonly groups: readonly string[];
   readonly regions: readonly string[];
   readonly signalsOfGroups: readonly EndpointSignal[];
@@ -87,7 +97,9 @@ function hasRecovered({ aggregate, facts, stepMs }: ImpactContext, finding: Find
   const later = after.length > 1 ? after.slice(1) : after;
   const isPlanned = later.every(({ point }) => (point.load.get(group)?.ownedMs ?? 0) > 0);
   const hasOtherActiveGroups = later.some(({ point }) => [...point.load].some(([name, { activeMs }]) => name !== group && activeMs > 0));
-  return later.some(({ point }) => countOfAll(point, activityKeys) > 0) || (!isPlanned && hasOtherActiveGroups);
+  return (
+    later.some(({ point }) => countOfAll(point, activityKeys) > 0 || hasDelivery(point, group)) || (!isPlanned && hasOtherActiveGroups)
+  );
 }
 
 interface Observation {
@@ -108,7 +120,8 @@ function observe(run: ImpactContext, period: ObservationPeriod): Observation {
     return { period, watched, findings, outcome: isRecovered ? recoveredOutcome : 'not-recovered' };
   }
   const activityKeys = run.groups.flatMap((group) => activityKeysOf(run.aggregate.timeline, run.facts, group));
-  const hasActivity = ({ point }: LoadedPoint): boolean => countOfAll(point, activityKeys) > 0;
+  const hasActivity = ({ point }: LoadedPoint): boolean =>
+    countOfAll(point, activityKeys) > 0 || run.groups.some((group) => hasDelivery(point, group));
   const before = moments.filter((moment) => isBaselinePoint(moment.atMs, stepMs, period) && hasActivity(moment));
   const isKnown = before.length >= BASELINE_SAMPLES_MIN && watched.some((moment) => moment.atMs >= period.fromMs && hasActivity(moment));
   return { period, watched, findings, outcome: isKnown ? 'unfelt' : 'unknown' };
@@ -133,22 +146,55 @@ function hostCascadeOf(
 /** Windows have a resolution of one second. */
 const wholeSeconds = (ms: number): number => Math.round(ms / 1000) * 1000;
 
+/**
+ * Returns the points whose errors and drops count toward a fault. The last seconds of the load are too irregular to
+ * detect damage in, but they count if the damage lasts into them. Stored runs keep the counts that they were given.
+ */
+function countedPointsOf(run: ImpactContext, injection: Injection, observation: Observation, recoveredMs: number): LoadedPoint[] {
+  const { period, watched, outcome } = observation;
+  const during = watched.filter(({ atMs }) => atMs < recoveredMs + WINDOW_MS);
+  const lastsToEnd = period.untilMs === run.facts.endSwarmMs && (outcome === 'not-recovered' || during.length === watched.length);
+  if (!lastsToEnd || injection.relapses === undefined) return during;
+  return run.allMoments.filter(({ atMs }) => overlapsSpan(atMs, run.stepMs, { fromMs: period.fromMs, toMs: Number.POSITIVE_INFINITY }));
+}
+
+/** A relapse belongs to a fault if it begins during the fault's damage, or as early as any damage would have to. */
+function measuredRecoveryOf({ moments, stepMs }: ImpactContext, injection: Injection, span: TimeSpan, damageEndMs: number): Recovery {
+  const loadAt = (timeMs: number): number => moments.findLast(({ atMs }) => atMs <= timeMs)?.load ?? 0;
+  return recoveryOf(injection, ({ atSwarmMs }, sinceMs) => {
+    const beganMs = atSwarmMs - stepMs - WINDOW_MS;
+    return beganMs <= damageEndMs || (beganMs <= sinceMs + LATE_MS && loadAt(atSwarmMs) >= LOAD_KEPT_FRACTION * loadAt(span.fromMs));
+  });
+}
+
 /** `recoveredMs` is the time at which the fault was healed and the target had recovered. */
 function impactOf(
   run: ImpactContext,
+  injection: Injection,
   observation: Observation,
   recoveredMs: number,
 ): { impact: Omit<Impact, 'overlaps'>; reconnects: Histogram } {
   const { period, watched, findings, outcome } = observation;
   const { groups, regions, moments } = run;
-  const during = watched.filter(({ atMs }) => atMs < recoveredMs + WINDOW_MS);
+  const during = countedPointsOf(run, injection, observation, recoveredMs);
   const before = moments.findLast(({ atMs }) => atMs < (during[0]?.atMs ?? period.fromMs));
-  const counted = { timeline: run.aggregate.timeline, groups, before, during, watched, healedMs: period.toMs };
+  const counted = {
+    timeline: run.aggregate.timeline,
+    groups,
+    before,
+    during,
+    watched: during.length > watched.length ? during : watched,
+    healedMs: period.toMs,
+  };
   const { sessions, reconnects } = sessionImpactOf(counted);
   const damages = findings.map((finding) => ({ group: finding.signal.of, kind: finding.signal.kind, ...deviationOf(finding, period) }));
   const firstEffectMs = damages[0]?.afterMs ?? null;
   const evaluated = outcome === 'unknown' ? [] : during;
   const hasFailures = damages.some(({ kind }) => kind === 'errors' || kind === 'sessions');
+  // A region's account also holds the think time after a chance failure, so it only locates damage that a group has had.
+  const regionFindings = damageFindingsOf(run.signalsOfRegions, period).filter(
+    ({ signal }) => signal.kind !== 'delivery' || findings.length > 0,
+  );
   const impact = {
     outcome,
     firstEffectMs,
@@ -158,11 +204,11 @@ function impactOf(
     errors: countErrors(counted),
     damages: damages.slice(0, DAMAGES_MAX),
     groups: affectedOf(groups, findings, (group) => evaluated.some(({ point }) => (point.load.get(group)?.activeMs ?? 0) > 0)),
-    regions: affectedOf(regions, damageFindingsOf(run.signalsOfRegions, period), (region) =>
+    regions: affectedOf(regions, regionFindings, (region) =>
       evaluated.some(({ point }) => countAt(point, rollupKey(METRIC.active, regionScope(region))) > 0),
     ),
     meetings: meetingImpactOf(counted, hasFailures),
-    cascade: hostCascadeOf(run, observation, recoveredMs),
+    cascade: [...targetStepsOf(injection, period.fromMs), ...hostCascadeOf(run, observation, recoveredMs)],
   };
   return { impact, reconnects };
 }
@@ -173,16 +219,30 @@ function createImpactContext(aggregate: Aggregate, facts: SummaryFacts, t0Ms: nu
   const regions = [...new Set(facts.nodes.flatMap(({ role, labels }) => (role === 'load' ? (labels.region ?? []) : [])))].sort();
   const signalsOfGroups = groups.flatMap((group) => groupSignals(aggregate, facts, moments, group));
   const signalsOfRegions = regions.flatMap((region) => regionSignals(aggregate, facts, moments, region));
-  return { aggregate, facts, stepMs: aggregate.timeline.stepS * 1000, moments, groups, regions, signalsOfGroups, signalsOfRegions };
+  const allMoments = loadedPointsOf(aggregate, t0Ms, Number.POSITIVE_INFINITY);
+  return {
+    aggregate,
+    facts,
+    stepMs: aggregate.timeline.stepS * 1000,
+    moments,
+    allMoments,
+    groups,
+    regions,
+    signalsOfGroups,
+    signalsOfRegions,
+  };
 }
 
-/** Measures the injections that were applied, in the order in which they started. */
+/**
+ * Measures the injections that were applied, in the order in which they started. One that was removed early is left
+ * out, but it still limits the observation and the baseline of the others.
+ */
 export function measureInjections(aggregate: Aggregate, facts: SummaryFacts): MeasuredInjection[] {
   const { t0SwarmMs, endSwarmMs, plays = [] } = facts;
   if (t0SwarmMs === null || endSwarmMs === null) return [];
   const applied = plays.flatMap((play) => {
     const span = spanOf(play, endSwarmMs);
-    return span === null ? [] : [{ play, span }];
+    return span === null || missOf(play)?.cause === 'no-hits' ? [] : [{ play, span }];
   });
   if (applied.length === 0) return [];
   applied.sort((left, right) => left.span.fromMs - right.span.fromMs);
@@ -196,11 +256,13 @@ export function measureInjections(aggregate: Aggregate, facts: SummaryFacts): Me
     const observations = starts.values().take(OBSERVATIONS_MAX).map(observeUntil);
     const observation = observations.find(({ outcome }) => outcome !== 'not-recovered') ?? observeUntil(endSwarmMs);
     const recoveredMs = Math.max(span.toMs, ...observation.findings.map(endOfFinding));
-    const found = { injection, span, overMs: recoveredMs, ...impactOf(run, observation, recoveredMs) };
+    const recovery = measuredRecoveryOf(run, injection, span, recoveredMs);
+    const found = { injection, span, recovery, overMs: recoveredMs, ...impactOf(run, injection, observation, recoveredMs) };
     earlierFaults.push({ fromMs: span.fromMs, toMs: recoveredMs });
     return found;
   });
-  return measured.map(({ overMs: recoveredMs, impact, ...current }) => {
+  const effective = measured.filter(({ injection }) => missOf(injection) === undefined);
+  return effective.map(({ overMs: recoveredMs, impact, ...current }) => {
     const others = measured.filter(
       (other) => other.injection !== current.injection && other.span.fromMs <= recoveredMs && current.span.fromMs <= other.overMs,
     );

@@ -16,6 +16,7 @@ export type FaultCode =
   | 'fault-not-applied'
   | 'fault-unconfirmed'
   | 'fault-refused'
+  | 'fault-missed'
   | 'fault-not-recovered'
   | 'fault-search'
   | 'lost-on-purpose'
@@ -56,7 +57,8 @@ const isRequired = ({ isByHand, round }: InjectionSummary): boolean => !isByHand
 const sentenceFor = (parts: readonly string[], sentence: (list: string) => string): string =>
   parts.length === 0 ? '' : sentence(formatNameList(parts));
 
-function whyNotApplied({ atMs, skipped, hosts }: InjectionSummary): string {
+function whyNotApplied({ atMs, skipped, miss, hosts }: InjectionSummary): string {
+  if (miss !== undefined) return miss.why;
   if (atMs === null) return 'the run ended before it was due';
   const refusingHost = hosts.find(({ why }) => why !== '');
   return skipped?.why ?? (refusingHost === undefined ? 'no host confirmed it' : `${refusingHost.name}: ${refusingHost.why}`);
@@ -102,6 +104,7 @@ export function faultReasons(facts: SummaryFacts, faults: FaultsSummary | null):
       (list) => `healing of ${list} was not confirmed; the host's watchdog heals it, and \`quilt-swarm heal\` on that host makes sure`,
     ),
     'fault-refused': sentenceFor(refused, (list) => `fault refused: ${list}`),
+    'fault-missed': sentenceFor(others.filter(({ miss }) => miss !== undefined).map(withReason), (list) => `fault not applied: ${list}`),
     'fault-not-recovered': sentenceFor(
       unrecovered.map(injectionName),
       (list) => `by the end of the load, the target had not fully recovered from ${list}`,

@@ -1,6 +1,7 @@
 // Reads the signals through which endpoints experience a fault from the timeline, once for all faults of a run. For
-// each group these are drops, errors, latencies, throughput and media quality; for each region, the data that results/aggregate/traces.ts
-// keeps. Metrics are classified by their declaration and name, so a new endpoint type needs no change here.
+// each group these are delivery, drops, errors, latencies, throughput and media quality; for each region, the data that
+// results/aggregate/traces.ts keeps. Metrics are classified by their declaration and name, so a new endpoint type needs
+// no change here.
 
 import { CONNECTION_CUT } from '../../base/network-cause.ts';
 import { UNITS_PER_VALUE, valueAtPercentile } from '../../stats/histogram.ts';
@@ -13,8 +14,9 @@ import { overloadedPoints } from '../aggregate/outages.ts';
 import type { SummaryFacts } from '../aggregate/summary-facts.ts';
 import { rollupKey, type Timeline, type TimelinePoint } from '../aggregate/timeline.ts';
 import { mergedRate, mergedTrend } from '../aggregate/timeline-merged.ts';
-import { CUT_ERRORS_KEY, regionScope } from '../aggregate/traces.ts';
+import { CUT_ERRORS_KEY, deliveryKey, regionScope } from '../aggregate/traces.ts';
 import type { EndpointDeviation } from '../schemas/impact-types.ts';
+import { hasFailedChecks, isMediaStream, longestWaitsOf, type ReadSample, streamsOf, undeliveredSignal } from './delivery-signals.ts';
 import type { NormalRangeRule, SignalSample } from './normal-range.ts';
 
 export interface ImpactSignal {
@@ -48,6 +50,8 @@ export const NORMAL_RANGE_RULES = {
   /** If there were no errors before, three in one point are damage. */
   errors: { worse: 'more', widthMin: 0.9, widthFractionMin: 0.5, outlierWidths: 3, isCount: true },
   latency: { worse: 'more', widthMin: 20, widthFractionMin: 0.5, outlierWidths: 10 },
+  /** A single request can take a second longer because one packet was lost. */
+  longestWait: { worse: 'more', widthMin: 2000, widthFractionMin: 1, outlierWidths: NEVER },
   /** A worker's second can fall into the next window, so one empty point is not damage. */
   throughput: { worse: 'less', widthMin: 0, widthFractionMin: 0.3, outlierWidths: NEVER, isCount: true },
   score: { worse: 'less', widthMin: 0.3, widthFractionMin: 0, outlierWidths: 3 },
@@ -55,6 +59,15 @@ export const NORMAL_RANGE_RULES = {
 } as const satisfies Record<string, NormalRangeRule>;
 
 const CONCLUSIVE_SAMPLES_MIN = 5;
+/** A request that took this long was pending for a whole window. */
+const PENDING_MS_MIN = 1000;
+const WAITING_FIGURE = 'waiting to be back';
+/** The signals that a stream of the account replaces. They serve groups without that stream, as in stored runs. */
+const REPLACED_BY_STREAM = [
+  { figure: new RegExp(`^${WAITING_FIGURE}$`), stream: /^connection$/ },
+  { figure: /_packets_received\/s$/, stream: /-in$/ },
+  { figure: /_stalled$/, stream: /^playback$/ },
+] as const;
 const LOSS = /_(lost|frozen|stalled)$/;
 /** Requests that continue throughout a session. Connections and calls stop being made when the ramp-up ends. */
 const RESPONSES = /^(http|hls)_req_duration$/;
@@ -87,12 +100,11 @@ export function loadedPointsOf(aggregate: Aggregate, fromMs: number, toMs: numbe
     });
 }
 
-type Read = (point: TimelinePoint) => Omit<SignalSample, 'atMs' | 'load'> | null;
-type Source = Omit<EndpointSignal, 'of' | 'stepMs' | 'samples'> & { readonly read: Read };
+type Source = Omit<EndpointSignal, 'of' | 'stepMs' | 'samples'> & { readonly read: ReadSample };
 
 function signalsOf(scopeName: string, sources: readonly Source[], points: readonly LoadedPoint[], { stepS }: Timeline): EndpointSignal[] {
   return sources.map(({ read, ...source }) => {
-    const isTimingSensitive = source.kind === 'latency' || source.kind === 'media';
+    const isTimingSensitive = source.kind === 'latency' || source.kind === 'media' || source.kind === 'delivery';
     const samples = points.flatMap(({ atMs, point, load, isOverloaded }) => {
       const found = read(point);
       return found === null ? [] : [{ ...found, atMs, load, isSparse: found.isSparse === true || (isOverloaded && isTimingSensitive) }];
@@ -102,14 +114,14 @@ function signalsOf(scopeName: string, sources: readonly Source[], points: readon
 }
 
 const percentileReader =
-  (key: string, rank: number, samplesMin: number): Read =>
+  (key: string, rank: number, samplesMin: number): ReadSample =>
   (point) => {
     const found = mergedTrend(point, [key]);
     return found === null || found.count === 0 ? null : { value: valueAtPercentile(found, rank), isSparse: found.count < samplesMin };
   };
 
 const ratioReader =
-  (key: string, divisor = 1): Read =>
+  (key: string, divisor = 1): ReadSample =>
   (point) => {
     const found = mergedRate(point, [key]);
     return found === null || found.total === 0
@@ -120,7 +132,7 @@ const ratioReader =
 /** Returns the sources for drops and errors. A point without errors counts only if one of `activityKeys` shows activity. */
 function failureSources(scope: string, errors: readonly string[], activityKeys: readonly string[]): Source[] {
   const dropped = rollupKey(SESSION_ROW.dropped, scope);
-  const readErrors: Read = (point) => {
+  const readErrors: ReadSample = (point) => {
     const value = countOfAll(point, errors);
     return value + countOfAll(point, activityKeys) === 0 ? null : { value };
   };
@@ -142,7 +154,7 @@ function failureSources(scope: string, errors: readonly string[], activityKeys: 
  */
 function cutSource(scope: string, cuts: readonly string[]): Source {
   const dropped = rollupKey(SESSION_ROW.dropped, scope);
-  const read: Read = (point) => ({ value: Math.max(0, countOfAll(point, cuts) - countAt(point, dropped)) });
+  const read: ReadSample = (point) => ({ value: Math.max(0, countOfAll(point, cuts) - countAt(point, dropped)) });
   return { kind: 'errors', figure: 'cuts/s', unit: 'count', rule: NORMAL_RANGE_RULES.drops, read };
 }
 
@@ -174,7 +186,7 @@ function throughputSources({ timeline, groups }: Aggregate, group: string): Sour
   return counted.map((name) => {
     // Received data can come from any group.
     const senders = RESPONSES.test(name) ? [group] : [group, ...[...groups.keys()].sort()];
-    const read: Read = (point) => {
+    const read: ReadSample = (point) => {
       const sources = senders.map((sender) => point.load.get(sender)?.activeMs ?? 0);
       return sources[0] === 0 ? null : { value: countAt(point, rollupKey(name, group)), sources };
     };
@@ -188,6 +200,27 @@ function throughputSources({ timeline, groups }: Aggregate, group: string): Sour
   });
 }
 
+/** Returns the undelivered fraction of each stream, and for requests also the longest wait. */
+function deliverySources(timeline: Timeline, group: string, streams: readonly string[]): Source[] {
+  if (streams.length === 0) return [];
+  const durationKeys = metricsOf(timeline, group).flatMap((name) => (RESPONSES.test(name) ? rollupKey(name, group) : []));
+  const waits = longestWaitsOf(timeline, durationKeys);
+  const errors = errorKeys(timeline, group);
+  // The account holds a failure until the endpoint's next request, but its think time is not the target's recovery time.
+  const isOnlyThinking = (point: TimelinePoint): boolean =>
+    durationKeys.length > 0 &&
+    (waits.get(point) ?? 0) < PENDING_MS_MIN &&
+    countOfAll(point, errors) === 0 &&
+    !hasFailedChecks(point, group);
+  const undelivered = streams.map((stream): Source => {
+    const { rule, read } = undeliveredSignal(timeline, deliveryKey(stream, group), isMediaStream(stream));
+    const readResponses: ReadSample = (point) => (isOnlyThinking(point) ? read(point) && { value: 0 } : read(point));
+    return { kind: 'delivery', figure: `${stream} undelivered`, unit: 'percent', rule, read: stream === 'response' ? readResponses : read };
+  });
+  const read: ReadSample = (point) => (waits.has(point) ? { value: waits.get(point) ?? 0 } : null);
+  return [...undelivered, { kind: 'latency', figure: 'longest wait', unit: 'ms', rule: NORMAL_RANGE_RULES.longestWait, read }];
+}
+
 export function groupSignals(aggregate: Aggregate, facts: SummaryFacts, points: readonly LoadedPoint[], group: string): EndpointSignal[] {
   const { timeline } = aggregate;
   const qualities = qualityMetricsOf(facts).flatMap(({ name, kind, unit, is }): Source[] => {
@@ -198,17 +231,22 @@ export function groupSignals(aggregate: Aggregate, facts: SummaryFacts, points: 
     const [rank, samplesMin] = unit === 'mos' ? [5, 1] : [95, CONCLUSIVE_SAMPLES_MIN];
     return [{ ...is, unit, figure: `${name} p${rank}`, read: percentileReader(key, rank, samplesMin) }];
   });
-  const waiting: Read = (point) => ({ value: Math.round(countAt(point, rollupKey(SESSION_ROW.out, group)) / (timeline.stepS * 1000)) });
+  const waiting: ReadSample = (point) => ({
+    value: Math.round(countAt(point, rollupKey(SESSION_ROW.out, group)) / (timeline.stepS * 1000)),
+  });
   const errors = errorKeys(timeline, group);
   const cuts = errors.filter((key) => key.endsWith(`\u001f${CONNECTION_CUT.cause}`));
+  const streams = streamsOf(timeline, group);
+  const replaced = REPLACED_BY_STREAM.filter(({ stream }) => streams.some((name) => stream.test(name)));
   const sources: Source[] = [
     ...failureSources(group, errors, activityKeysOf(timeline, facts, group)),
     cutSource(group, cuts),
-    { kind: 'sessions', figure: 'waiting to be back', unit: 'count', rule: NORMAL_RANGE_RULES.waiting, read: waiting },
+    { kind: 'sessions', figure: WAITING_FIGURE, unit: 'count', rule: NORMAL_RANGE_RULES.waiting, read: waiting },
     ...qualities,
     ...throughputSources(aggregate, group),
   ];
-  return signalsOf(group, sources, points, timeline);
+  const kept = sources.filter((source) => !replaced.some(({ figure }) => figure.test(source.figure)));
+  return signalsOf(group, [...kept, ...deliverySources(timeline, group, streams)], points, timeline);
 }
 
 export function regionSignals(
@@ -225,8 +263,11 @@ export function regionSignals(
   const active = rollupKey(METRIC.active, scope);
   // A region that receives no responses has no latency samples, so its throughput is watched too.
   const responseKeys = qualityMetricsOf(facts).flatMap(({ name }) => (RESPONSES.test(name) ? rollupKey(name, scope) : []));
-  const read: Read = (point) => ({ value: countOfAll(point, responseKeys), sources: [countAt(point, active)] });
+  const read: ReadSample = (point) => ({ value: countOfAll(point, responseKeys), sources: [countAt(point, active)] });
   const responses: Source = { kind: 'throughput', figure: 'answers/s', unit: 'count', rule: NORMAL_RANGE_RULES.throughput, read };
   const failures = failureSources(scope, [rollupKey(METRIC.errors, scope)], [active]);
-  return signalsOf(region, [...failures, cutSource(scope, [rollupKey(CUT_ERRORS_KEY, scope)]), ...qualities, responses], points, timeline);
+  const cuts = cutSource(scope, [rollupKey(CUT_ERRORS_KEY, scope)]);
+  const undelivered = undeliveredSignal(timeline, rollupKey(METRIC.delivered, scope), true);
+  const delivery: Source = { kind: 'delivery', figure: 'undelivered', unit: 'percent', ...undelivered };
+  return signalsOf(region, [...failures, cuts, ...qualities, responses, delivery], points, timeline);
 }

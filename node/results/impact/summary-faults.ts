@@ -3,11 +3,14 @@
 import type { Injection } from '../../core/fault-injection.ts';
 import type { SummaryFacts } from '../aggregate/summary-facts.ts';
 import type { FaultsSummary, InjectionSummary, SearchFinding, SearchRound } from '../schemas/impact-types.ts';
+import { missOf, totalHitsOf } from './hits.ts';
 import type { MeasuredInjection } from './measure.ts';
 import { IMPACT_METHOD } from './normal-range.ts';
 
 function injectionSummary(play: Injection, measured: MeasuredInjection | undefined, t0Ms: number): InjectionSummary {
-  const { name, type, text, isByHand, round, skipped, settled } = play;
+  const { name, type, text, isByHand, round, skipped } = play;
+  const settled = measured?.recovery ?? play.settled;
+  const [hits, miss] = [totalHitsOf(play), missOf(play)];
   const atSwarmMs = measured?.span.fromMs ?? play.dueSwarmMs;
   return {
     name,
@@ -18,7 +21,16 @@ function injectionSummary(play: Injection, measured: MeasuredInjection | undefin
     atMs: atSwarmMs === null ? null : Math.round(atSwarmMs - t0Ms),
     forMs: measured === undefined ? play.forMs : Math.round(measured.span.toMs - measured.span.fromMs),
     skipped,
-    hosts: play.hosts.map(({ name, state, touched, why, commands }) => ({ name, state, touched, why, commands })),
+    ...(hits === undefined ? {} : { hits }),
+    ...(miss === undefined ? {} : { miss }),
+    hosts: play.hosts.map(({ name, state, touched, hits, why, commands }) => ({
+      name,
+      state,
+      touched,
+      ...(hits === undefined ? {} : { hits: { unit: hits.unit, count: hits.count } }),
+      why,
+      commands,
+    })),
     settled: settled === null ? null : { isSteady: settled.isSteady, atMs: Math.round(settled.atSwarmMs - t0Ms), why: settled.why },
     impact: measured?.impact ?? null,
   };
@@ -38,8 +50,8 @@ function searchesOf(measured: readonly MeasuredInjection[]): SearchFinding[] {
   const searched = measured.filter(({ injection }) => injection.round !== null);
   return [...Map.groupBy(searched, ({ injection }) => injection.name)].map(([name, rounds]) => ({
     name,
-    survived: roundOf(rounds.findLast(({ injection, impact }) => injection.settled?.isSteady ?? impact.recoveryMs !== null)),
-    broke: roundOf(rounds.find(({ injection }) => injection.settled?.isSteady === false)),
+    survived: roundOf(rounds.findLast(({ recovery, impact }) => recovery?.isSteady ?? impact.recoveryMs !== null)),
+    broke: roundOf(rounds.find(({ recovery }) => recovery?.isSteady === false)),
   }));
 }
 

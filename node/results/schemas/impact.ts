@@ -1,6 +1,7 @@
 // Schemas of the fault injections and of the hosts monitored by scouts, as they appear in the summary and the timeline.
 
 import { z } from 'zod';
+import { HIT_UNITS } from '../../core/fault-injection.ts';
 import { count, flag, labels, ms, named, nullable, numeric, rows, text, texts } from './builders.ts';
 import { metricUnitSchema } from './metrics.ts';
 
@@ -43,7 +44,7 @@ const impactSchema = named(
     damages: rows('Deviations that endpoints measured, ordered by start time.', {
       ...deviationFields,
       group: text('Group name.'),
-      kind: z.enum(['sessions', 'errors', 'latency', 'throughput', 'media']).describe('Category of the statistic.'),
+      kind: z.enum(['sessions', 'errors', 'latency', 'throughput', 'media', 'delivery']).describe('Category of the statistic.'),
     }),
     groups: z.strictObject(affectedFields).describe('Endpoint groups.'),
     regions: z.strictObject(affectedFields).describe('Regions of the load nodes.'),
@@ -54,10 +55,19 @@ const impactSchema = named(
         sparedCount: count('Unaffected meetings.'),
       })
       .describe('Meetings, identified by `meeting.index`. The lists hold only the first ones.'),
-    cascade: rows('Deviations of hosts and services, ordered by start time.', { ...deviationFields, host, service }),
+    cascade: rows('The targets of the fault (figure "fault"), and then the deviations of hosts and services by start time.', {
+      ...deviationFields,
+      host,
+      service,
+    }),
     overlaps: texts('Other faults that were active, or not yet recovered from, at the time. Effects count toward each of them.'),
   }),
 );
+
+const hitsSchema = z.strictObject({
+  unit: nullable(z.enum(HIT_UNITS).describe('What was counted. Null if the fault type cannot count its effect.')),
+  count: nullable(numeric('How many were affected. Null if that is unknown.')),
+});
 
 const injectionSummarySchema = named(
   'PlaySummary',
@@ -78,10 +88,19 @@ const injectionSummarySchema = named(
         })
         .describe('The reason why the injection was skipped. Null if it was not.'),
     ),
+    hits: hitsSchema.optional().describe('What the fault affected on all hosts together. Absent if no host reported it.'),
+    miss: z
+      .strictObject({
+        cause: z.enum(['no-hits', 'removed']).describe('no-hits: it affected nothing on any host; removed: something else ended it early.'),
+        why: text('Human-readable reason, with what to check.'),
+      })
+      .optional()
+      .describe('The reason why the fault counts as not applied although hosts injected it. Absent otherwise.'),
     hosts: rows('The nodes selected to apply the fault.', {
       name: text('Node name.'),
       state: z.enum(['cued', 'applied', 'refused', 'healed', 'stuck', 'unconfirmed']).describe('Last known state.'),
       touched: texts('Resources that the fault changed on the host.'),
+      hits: hitsSchema.optional().describe('What the fault affected on the host. Absent if the host did not report it.'),
       why: text('Reason for the state. May be empty.'),
       commands: texts('Commands that heal a stuck fault, to be run as root on the host.'),
     }),

@@ -449,6 +449,7 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
   faultRow('fault-search'),
   faultRow('fault-not-recovered'),
   faultRow('fault-refused'),
+  faultRow('fault-missed'),
   faultRow('lost-on-purpose'),
   {
     code: 'interrupted',

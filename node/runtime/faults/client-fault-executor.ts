@@ -15,7 +15,7 @@ import type { WorkerPool } from '../worker-pool/worker-pool.ts';
 export interface ClientFaultExecutorInit {
   readonly clock: Pick<RuntimeClock, 'nowMs' | 'after'>;
   /** Returns null while this node has no worker pool. */
-  readonly pool: () => Pick<WorkerPool, 'injectFault' | 'healFault'> | null;
+  readonly pool: () => Pick<WorkerPool, 'injectFault' | 'healFault' | 'faultHits'> | null;
   readonly scenario: () => ValidScenario | null;
 }
 
@@ -25,15 +25,27 @@ interface TrackedFault {
   cancel: () => void;
 }
 
+/** A worker reports its count as soon as its own timer has ended the fault, unless it hangs or has died. */
+const COUNT_WAIT_MS_MAX = 2000;
+const COUNT_POLL_MS = 20;
+
 export function createClientFaultExecutor({ clock, pool, scenario }: ClientFaultExecutorInit): FaultExecutor {
   const tasks = new Map<string, TrackedFault>();
+  let isClosing = false;
 
   function end(id: string, outcome: FaultOutcome, atMs = clock.nowMs()): void {
     const tracked = tasks.get(id);
     if (tracked === undefined) return;
     tasks.delete(id);
     tracked.cancel();
-    tracked.onOutcome(outcome, atMs);
+    const deadlineMs = clock.nowMs() + COUNT_WAIT_MS_MAX;
+    const report = (): void => {
+      if (outcome.is !== 'healed') return tracked.onOutcome(outcome, atMs);
+      const { endpoints = 0, isComplete = false } = pool()?.faultHits(id) ?? {};
+      if (!isComplete && !isClosing && clock.nowMs() < deadlineMs) clock.after(COUNT_POLL_MS, report);
+      else tracked.onOutcome({ ...outcome, hits: { unit: 'endpoints', count: isComplete || endpoints > 0 ? endpoints : null } }, atMs);
+    };
+    report();
   }
 
   async function begin({ id, fault, seed, atMs: dueMs }: FaultTask, tracked: TrackedFault): Promise<void> {
@@ -73,6 +85,7 @@ export function createClientFaultExecutor({ clock, pool, scenario }: ClientFault
     // Nothing to renew: without a lease, the workers stop their endpoints (P3), which ends the fault too.
     renew: () => {},
     async close() {
+      isClosing = true;
       for (const id of [...tasks.keys()]) heal(id, 'the node is shutting down');
     },
   };

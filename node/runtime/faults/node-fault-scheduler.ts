@@ -149,8 +149,10 @@ export class NodeFaultScheduler {
 
   #dispatch(context: DispatcherContext, evaluations: RecentEvaluations | null): void {
     if (evaluations === null) return;
-    for (const message of scheduleFaults(context, evaluations, this.#swarmNowMs()))
-      if (this.#markEmitted(`${message.say} ${message.id}`)) this.#emitReport(message);
+    for (const message of scheduleFaults(context, evaluations, this.#swarmNowMs())) {
+      const step = message.say === 'relapse' ? ` ${message.index} ${message.relapse.ended === null}` : '';
+      if (this.#markEmitted(`${message.say} ${message.id}${step}`)) this.#emitReport(message);
+    }
   }
 
   #updateStartBlocker(faultSchedule: FaultSchedule): void {

@@ -38,7 +38,9 @@ export function createSwarmFaultExecutor({
         const atMs = clock.nowMs() + REPORT_LEAD_MS;
         pendingCancels.delete(id);
         onOutcome({ is: 'applied', touched: [] }, atMs);
-        scheduleAt(isPermanent ? 0 : atMs + fault.forMs, () => onOutcome({ is: 'healed' }, atMs + fault.forMs));
+        scheduleAt(isPermanent ? 0 : atMs + fault.forMs, () =>
+          onOutcome({ is: 'healed', hits: { unit: 'nodes', count: 1 } }, atMs + fault.forMs),
+        );
         scheduleAt(atMs, () => (isPermanent ? exitAbruptly(fault.name) : pause(fault.forMs)));
       });
       pendingCancels.set(id, (why) => {

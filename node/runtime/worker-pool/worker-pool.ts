@@ -49,6 +49,8 @@ export interface WorkerPool {
   /** Applies a client fault on all workers, including those that start before it ends. */
   injectFault(fault: TimedClientFault): void;
   healFault(id: string): void;
+  /** Returns the endpoints that an ended client fault affected, and whether every worker has reported its count. */
+  faultHits(id: string): { readonly endpoints: number; readonly isComplete: boolean };
   /** Requests an immediate delta from every worker. */
   flush(): void;
   pids(): number[];
@@ -77,6 +79,8 @@ class Pool implements WorkerPool {
   /** When each worker last sent a message. */
   readonly #lastMessageMs = new Map<WorkerSlot, number>();
   #faults: TimedClientFault[] = [];
+  /** By fault ID: the sum of the workers' counts, and the workers that have yet to report. */
+  readonly #faultHits = new Map<string, { endpoints: number; readonly awaited: Set<WorkerSlot> }>();
   #cancelWatch: () => void = () => {};
   #problem: string | null = null;
   #grantUntilMs = 0;
@@ -183,12 +187,18 @@ class Pool implements WorkerPool {
 
   injectFault(fault: TimedClientFault): void {
     this.#faults = [...this.#activeFaults(), fault];
+    this.#faultHits.set(fault.id, { endpoints: 0, awaited: new Set(this.#slots) });
     this.#broadcast({ type: 'client-fault', fault });
   }
 
   healFault(id: string): void {
     this.#faults = this.#faults.filter((fault) => fault.id !== id);
     this.#broadcast({ type: 'heal-fault', id });
+  }
+
+  faultHits(id: string): { endpoints: number; isComplete: boolean } {
+    const hits = this.#faultHits.get(id);
+    return { endpoints: hits?.endpoints ?? 0, isComplete: hits?.awaited.size === 0 };
   }
 
   flush(): void {
@@ -256,6 +266,13 @@ class Pool implements WorkerPool {
       case 'delta':
         slot.lastLoad = message.load;
         return this.#init.onDelta(slot.index, message);
+      case 'fault-ended': {
+        const hits = this.#faultHits.get(message.id);
+        if (hits === undefined) return;
+        hits.endpoints += message.endpoints;
+        hits.awaited.delete(slot);
+        return;
+      }
       case 'abort-wanted':
         return this.#init.onAbortWanted(message.message);
       case 'note':

@@ -21,6 +21,7 @@ export interface ClientFaultsInit {
   /** By group index. */
   readonly groupNames: readonly string[];
   readonly running: () => readonly Pick<RunningSession, 'planned' | 'cut' | 'reimpair'>[];
+  readonly onEnd: (id: string, endpoints: number) => void;
 }
 
 interface ScheduledFault {
@@ -28,16 +29,19 @@ interface ScheduledFault {
   /** Null until the fault begins. */
   impairment: Impairment | null;
   timer: TimerEntry;
+  /** An endpoint is impaired only once it has a link, which is when it asks for its impairments. */
+  readonly impaired: WeakSet<PlannedSession>;
+  hits: number;
 }
 
-export function createClientFaults({ clock, groupNames, running }: ClientFaultsInit): ClientFaults {
+export function createClientFaults({ clock, groupNames, running, onEnd }: ClientFaultsInit): ClientFaults {
   const scheduled = new Map<string, ScheduledFault>();
   const affectedBy = ({ affects }: ScheduledFault) => running().filter(({ planned: session }) => affects(session));
 
   function begin({ id, what, untilMs }: TimedClientFault, fault: ScheduledFault): void {
     if (what === 'cut') {
-      scheduled.delete(id);
-      for (const session of affectedBy(fault)) session.cut();
+      for (const session of affectedBy(fault)) if (session.cut()) fault.hits += 1;
+      end(id);
       return;
     }
     fault.impairment = what;
@@ -51,6 +55,16 @@ export function createClientFaults({ clock, groupNames, running }: ClientFaultsI
     scheduled.delete(id);
     clock.cancel(fault.timer);
     if (fault.impairment !== null) for (const session of affectedBy(fault)) session.reimpair();
+    onEnd(id, fault.hits);
+  }
+
+  function impairmentsOf(session: PlannedSession): Impairment[] {
+    return [...scheduled.values()].flatMap((fault) => {
+      if (fault.impairment === null || !fault.affects(session)) return [];
+      if (!fault.impaired.has(session)) fault.hits += 1;
+      fault.impaired.add(session);
+      return [fault.impairment];
+    });
   }
 
   return {
@@ -60,12 +74,13 @@ export function createClientFaults({ clock, groupNames, running }: ClientFaultsI
       const fault: ScheduledFault = {
         affects: ({ groupIndex, endpointIndex }) => (rankByGroup[groupIndex]?.(endpointIndex) ?? 1) < share,
         impairment: null,
+        impaired: new WeakSet(),
+        hits: 0,
         timer: clock.at(atMs, () => begin(timedFault, fault)),
       };
       scheduled.set(id, fault);
     },
     end,
-    impairmentsOf: (session) =>
-      [...scheduled.values()].flatMap(({ affects, impairment }) => (impairment !== null && affects(session) ? [impairment] : [])),
+    impairmentsOf,
   };
 }

@@ -21,7 +21,8 @@ export interface RunningSession {
   readonly leave: (reason: LeaveReason, graceMs: number) => void;
   /** Reschedules the planned leave. */
   readonly leaveAt: (atMs: number) => void;
-  readonly cut: () => void;
+  /** Returns false if the endpoint is already leaving. */
+  readonly cut: () => boolean;
   /** Reapplies the impairments after one has begun or ended. */
   readonly reimpair: () => void;
 }
@@ -232,12 +233,13 @@ class EndpointSession implements RunningSession, EndpointContext, ExpectationOwn
     this.#leaveTimer = this.#planLeave(atMs);
   }
 
-  cut(): void {
-    if (this.#hasEnded || this.leaving !== null) return;
+  cut(): boolean {
+    if (this.#hasEnded || this.leaving !== null) return false;
     const link = this.#link;
     if (link !== null) link.isCut = true;
     this.#endpoint?.cut?.();
     if (link !== null) link.isCut = false;
+    return true;
   }
 
   reimpair(): void {

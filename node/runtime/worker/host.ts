@@ -178,6 +178,7 @@ class WorkerHostImpl implements WorkerHost {
       clock: this.#timers,
       groupNames: groups.map(({ name }) => name),
       running: () => [...this.#claims.values()].flatMap(({ load }) => load.running()),
+      onEnd: (id, endpoints) => this.#init.send({ type: 'fault-ended', id, endpoints }),
     });
     this.#ready = { scenario, groups, meetingRegistry, clientFaults };
     if (message.connections) growDescriptorTable(message.connections);

@@ -75,6 +75,8 @@ export type FromWorker =
       readonly load: readonly GroupLoad[];
       readonly health: WorkerHealth;
     }
+  /** Sent when a client fault has ended, with the number of endpoints that it affected. */
+  | { readonly type: 'fault-ended'; readonly id: string; readonly endpoints: number }
   | { readonly type: 'abort-wanted'; readonly message: string }
   | { readonly type: 'note'; readonly level: 'info' | 'warn' | 'error'; readonly message: string };
 

@@ -46,6 +46,7 @@ const DECLARED = [
   counter('host_log_lines', 'count', 'new log lines that match the pattern', 'log'),
   counter('host_log_skipped', 'bytes', 'bytes skipped because a log grew faster than it was read', 'log'),
   level('process_count', 'count', 'number of running processes with this name', 'process'),
+  level('process_stopped', 'count', 'processes that a signal has suspended', 'process'),
   level('process_cpu', 'count', 'CPU cores that the processes use', 'process'),
   level('process_memory', 'bytes', 'resident memory of the processes', 'process'),
   level('process_threads', 'count', 'threads of the processes', 'process'),

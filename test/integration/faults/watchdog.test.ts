@@ -32,6 +32,7 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
   const root = mkdtempSync(join(tmpdir(), 'quilt-watchdog-'));
   const runtime = { ...localHostRuntime(), watchdogPath: join(root, 'watchdog.mjs') };
   const PAUSE = faultOf('pause', 'mixer');
+  const ONE_PROCESS = { unit: 'processes', count: 1, process: 'mixer' };
   const DEAD_OWNER = { pid: process.pid, startTicks: '1' };
   let folder: string;
   let journal: FaultJournal;
@@ -89,7 +90,7 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
   afterAll(() => rmSync(root, { recursive: true }));
 
   it('is journaled with its undo before it is applied, and ends after its duration', async () => {
-    expect(await inject(executor, faultOf('command', 'copy', 10)).last).toEqual({ is: 'healed' });
+    expect(await inject(executor, faultOf('command', 'copy', 10)).last).toEqual({ is: 'healed', hits: { unit: null, count: null } });
     expect(JSON.parse(readTextOrEmpty(pathOf('copy')))).toMatchObject({ runId: 'first', changes: [{ undo: [{ run: ['true'] }] }] });
     await executor.close();
     expect(readdirSync(journal.folder)).toEqual([]);
@@ -107,8 +108,28 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
     const watchdog = faults()[0]!.owner!;
     expect(await healHostLeftovers(journal.folder)).toEqual({ ok: true, value: [] });
     await trigger();
-    expect(await last).toEqual({ is: 'healed', why: expect.stringContaining(reason) });
+    // The count is lost with the watchdog.
+    expect(await last).toEqual({
+      is: 'healed',
+      why: expect.stringContaining(reason),
+      hits: reason === 'watchdog died' ? undefined : ONE_PROCESS,
+    });
     expect([isProcessStopped(mixer), isProcessRunning(watchdog), faults()]).toEqual([false, false, []]);
+  });
+
+  it('ends as removed when something else resumes the process', async () => {
+    const { first, last } = inject(executor, PAUSE);
+    await first;
+    trySignal(mixer, 'SIGCONT');
+    const why = expect.stringContaining(`something else undid the fault on mixer (process ${mixer.pid})`);
+    expect(await last).toEqual({ is: 'healed', why, hits: { ...ONE_PROCESS, isRemoved: true } });
+  });
+
+  it('is not removed when a supervisor kills the paused process', async () => {
+    const injection = inject(executor, faultOf('pause', 'mixer', 300));
+    await injection.first;
+    trySignal(mixer, 'SIGKILL');
+    expect(await injection.last).toEqual({ is: 'healed', hits: ONE_PROCESS });
   });
 
   it("is healed when the scout's pipe closes, as on kill -9", async () => {
@@ -183,12 +204,16 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
   it('may follow another fault on the same resource without a gap', async () => {
     const atMs = monotonicNowMs();
     const injections = [atMs, atMs + 200].map((each) => inject(executor, faultOf('pause', 'mixer', 200), each).last);
-    expect(await Promise.all(injections)).toEqual([{ is: 'healed' }, { is: 'healed' }]);
+    expect(await Promise.all(injections)).toEqual([
+      { is: 'healed', hits: ONE_PROCESS },
+      { is: 'healed', hits: ONE_PROCESS },
+    ]);
   });
 
   it('repeats in cycles, and finds the current processes for each', async () => {
     expect(await inject(executor, faultOf('crash-loop', { process: 'mixer', every: '1010ms', down: '10ms' }, 1500)).last).toEqual({
       is: 'healed',
+      hits: { ...ONE_PROCESS, count: 2 },
     });
     expect([readTextOrEmpty(pathOf('starts')), findProcesses({ pidFile: pathOf('pid') }).length]).toEqual(['\n\n', 1]);
   });

@@ -60,7 +60,11 @@ describe.skipIf(need.isMissing)(need.title('in a unit'), () => {
 
   it('a leak beyond the limit is killed, and the service is not', async () => {
     const { last } = inject(executor, faultOf('memory-leak', { size: '80MB', over: '300ms', within: 'mixer' }));
-    expect(await last).toEqual({ is: 'healed', why: expect.stringContaining('the OOM killer') });
+    expect(await last).toEqual({
+      is: 'healed',
+      why: expect.stringContaining('the OOM killer'),
+      hits: { unit: 'bytes', count: expect.toSatisfy((bytes) => bytes > 1e6), process: 'mixer' },
+    });
     expect(members()).toEqual([shell.pid]);
   });
 
@@ -76,7 +80,10 @@ describe.skipIf(need.isMissing)(need.title('in a unit'), () => {
   });
 
   it('a restart goes through systemctl', async () => {
-    expect(await inject(executor, faultOf('restart', 'mixer', 10)).last).toEqual({ is: 'healed' });
+    expect(await inject(executor, faultOf('restart', 'mixer', 10)).last).toEqual({
+      is: 'healed',
+      hits: { unit: 'processes', count: 2, process: 'mixer' },
+    });
     expect(readTextOrEmpty(join(folder, 'systemctl.log'))).toBe('is-active\nshow\nstop\nreset-failed\nstart\nis-active\nis-active\n');
   });
 });

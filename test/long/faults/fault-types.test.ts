@@ -1,11 +1,11 @@
 // The slow half of the compliance suite for fault types. Each type that scouts execute is really applied and healed,
-// and the host must be exactly as before. New types are tested automatically, so test/support/faults/fault-sandbox.ts must be
+// must count what it hit, and must leave the host exactly as before. New types are tested automatically, so test/support/faults/fault-sandbox.ts must be
 // able to observe their effect.
 
 import { execFile, spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { expect, it } from 'vitest';
+import { expect, it, type TestContext } from 'vitest';
 import { inspectHost } from '../../../node/app/faults/host-faults.ts';
 import { loadFaultTypes } from '../../../node/runtime/registry/fault-registry.ts';
 import type { FaultSandboxResult } from '../../support/faults/fault-sandbox.ts';
@@ -28,24 +28,51 @@ const EXPECTED_EFFECTS: Readonly<Record<string, object>> = {
   restart: { mixers: [] },
 };
 
+/** By the unit of a fault type, or by its name: shell commands with which something else removes the fault. */
+const REMOVALS: Readonly<Record<string, readonly string[]>> = {
+  packets: ['nft list tables | grep quilt_ | sed s/^/delete\\ / | xargs -L1 nft'],
+  dependency: ['nft list tables | grep quilt_ | sed s/^/flush\\ / | xargs -L1 nft'],
+  bandwidth: ['tc qdisc del dev v0 root'],
+  pause: ['kill -CONT $mixer'],
+  descriptors: ['prlimit --pid=$mixer --nofile=$(ulimit -n):'],
+  'disk-full': ['rm /srv/recordings/*.fill'],
+  clock: ['echo +0 > /srv/clock'],
+  'cpu-hog': ['kill $hog'],
+};
+
 for (const type of (await loadFaultTypes()).values()) {
   if (type.actor !== 'scout') continue;
-  it(`${type.type} is applied, and leaves nothing behind`, async ({ skip }) => {
+  const unit = type.hitUnit;
+
+  async function runInSandbox({ skip }: TestContext, ...mode: string[]): Promise<FaultSandboxResult> {
     skip(need.isMissing, need.reason);
-    const missingPrerequisite = await type.missingPrerequisite(inspectHost(), type.options.parse(type.example));
+    const missingPrerequisite =
+      type.actor === 'scout' ? await type.missingPrerequisite(inspectHost(), type.options.parse(type.example)) : null;
     skip(missingPrerequisite !== null, missingPrerequisite ?? '');
-    const { stdout } = await promisify(execFile)('unshare', [
-      ...UNSHARE_FLAGS,
-      process.execPath,
-      SANDBOX_SCRIPT,
-      type.type,
-      `/quilt-test-${process.pid}`,
-    ]);
-    const { outcomes, before, during, after, journal }: FaultSandboxResult = JSON.parse(stdout);
-    expect(outcomes, JSON.stringify(outcomes)).toMatchObject([{ is: 'applied' }, { is: 'healed' }]);
+    const command = [process.execPath, SANDBOX_SCRIPT, type.type, `/quilt-test-${process.pid}`, ...mode];
+    return JSON.parse((await promisify(execFile)('unshare', [...UNSHARE_FLAGS, ...command])).stdout);
+  }
+
+  it(`${type.type} is applied, counts its hits, and leaves nothing behind`, async (context) => {
+    const { outcomes, before, during, after, journal } = await runInSandbox(context, 'busy');
+    const hits = { unit, count: unit === null ? null : expect.toSatisfy((count) => count > 0) };
+    expect(outcomes, JSON.stringify(outcomes)).toMatchObject([{ is: 'applied' }, { is: 'healed', hits }]);
+    expect(outcomes[1]).not.toHaveProperty('hits.isRemoved');
     expect(before).not.toMatchObject(during);
     expect(during).toMatchObject(EXPECTED_EFFECTS[type.type] ?? {});
     expect(after).toEqual(before);
     expect(journal).toEqual([]);
   });
+
+  if (unit === 'packets' || type.type === 'slow-disk')
+    it(`${type.type} hits nothing on an idle host`, async (context) => {
+      expect((await runInSandbox(context, 'idle')).outcomes[1]).toMatchObject({ is: 'healed', hits: { unit, count: 0 } });
+    });
+
+  for (const removal of [...(REMOVALS[unit ?? ''] ?? []), ...(REMOVALS[type.type] ?? [])])
+    it(`${type.type} notices its removal by ${removal}`, async (context) => {
+      const { outcomes, before, after } = await runInSandbox(context, 'removed', removal);
+      expect(outcomes[1]).toMatchObject({ is: 'healed', hits: { isRemoved: true } });
+      expect(after).toEqual(before);
+    });
 }

@@ -86,6 +86,7 @@ export function injectionOf(
     skipped: null,
     hosts: [{ node: 'db', name: 'db', labels: { host: 'db' }, state: 'healed', ...times, touched: [], why: '', commands: [], ...host }],
     settled: null,
+    relapses: [],
     ...overrides,
   };
 }

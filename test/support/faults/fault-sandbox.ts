@@ -1,17 +1,17 @@
 // Injects the example of one fault type and prints the host state before, during and after. Runs as PID 1 in dedicated
-// network, mount and PID namespaces.
+// network, mount and PID namespaces. During the fault, the host is `busy` or `idle`, or the fault is `removed` by a script.
 //
 // The host provides what the examples refer to: a `mixer` process in its own cgroups under libfaketime, a disk at
 // /srv/recordings, a `switch-off` command and a peer in zone b. It also has unrelated firewall rules.
 
-import { execSync, spawn } from 'node:child_process';
+import { execFileSync, execSync, spawn } from 'node:child_process';
 import { existsSync, globSync, mkdirSync, readdirSync, rmdirSync, writeFileSync } from 'node:fs';
 import { openHostFaultExecutor } from '../../../node/app/faults/host-faults.ts';
 import type { FaultOutcome } from '../../../node/core/fault-injection.ts';
 import { allPids, findProcesses, isProcessStopped, readTextOrEmpty, trySignal } from '../../../node/faults/scout/processes.ts';
 import { loadFaultTypes } from '../../../node/runtime/registry/fault-registry.ts';
 import { until } from '../until.ts';
-import { faultOf, inject, LONG_MS, scoutFileOf } from './fault-harness.ts';
+import { faultOf, inject, scoutFileOf } from './fault-harness.ts';
 
 export interface FaultSandboxResult {
   readonly outcomes: readonly FaultOutcome[];
@@ -21,13 +21,17 @@ export interface FaultSandboxResult {
   readonly journal: readonly string[];
 }
 
+/** Short enough for a memory leak to grow measurably. */
+const FAULT_MS = 30_000;
+
 if (process.pid !== 1) throw new Error('must run as PID 1 in dedicated namespaces');
-const [name = '', cgroup = ''] = process.argv.slice(2);
+const [name = '', cgroup = '', mode = 'busy', removal = ''] = process.argv.slice(2);
 const sh = (script: string): string => execSync(`set -e; ${script}`, { encoding: 'utf8' });
 
 sh(`mount -t tmpfs -o size=32m stage /srv; cd /srv; mkdir recordings; truncate -s 16M disk; mkfs.ext4 -q disk; mount -o loop disk recordings
   echo theirs > recordings/call.wav; echo +0 > clock; sync -f recordings
-  ip link set lo up; ip link add v0 type veth peer name v1; ip address add 10.77.0.1/24 dev v0; ip link set v0 up; ip link set v1 up
+  ip link set lo up; ip link add v0 type veth peer name v1; ip address add 10.77.0.1/24 dev v0; ip link set v0 addrgenmode none; ip link set v1 addrgenmode none
+  ip link set v0 up; ip link set v1 up; ip route add 192.0.2.0/24 dev v0
   nft 'add table inet theirs; add chain inet theirs in { type filter hook input priority 0; }; add rule inet theirs in tcp dport 9 drop'`);
 
 const isUnified = existsSync('/sys/fs/cgroup/cgroup.controllers');
@@ -58,6 +62,15 @@ const state = () => ({
 });
 const processes = (): string[] => allPids().flatMap((pid) => readTextOrEmpty(`/proc/${pid}/cmdline`) || []);
 
+/** Sends packets to everything that the examples block, writes to the mixer's disk, and gives a hog time to work. */
+function exercise(): void {
+  const datagrams = ['10.77.0.2/9', '192.0.2.1/9', '127.0.0.1/53', '127.0.0.1/5060'].map((to) => `echo > /dev/udp/${to}`).join('; ');
+  const joinCgroups = folders.map((folder) => `echo $$ > ${folder}/cgroup.procs`).join('; ');
+  const write = 'dd if=/dev/zero of=/srv/recordings/probe bs=4096 count=1 oflag=direct; rm /srv/recordings/probe';
+  const script = `for i in {1..200}; do ${datagrams}; done; timeout 0.3 bash -c ': > /dev/tcp/127.0.0.1/2181'; ${joinCgroups}; ${write}; sleep 0.3`;
+  execFileSync('bash', ['-c', script], { stdio: 'ignore' });
+}
+
 async function runFault(): Promise<FaultSandboxResult> {
   const type = (await loadFaultTypes()).get(name);
   const startMixer = () => spawn('sh', ['/srv/start'], { stdio: 'ignore' }).unref();
@@ -66,14 +79,17 @@ async function runFault(): Promise<FaultSandboxResult> {
   const before = { ...state(), processes: processes() };
   const baseline = JSON.stringify(state());
   const isInstantaneous = type?.isInstantaneous?.(type.options.parse(type.example)) === true;
-  const injection = inject(executor, faultOf(name, type?.example, isInstantaneous ? 0 : LONG_MS));
+  const injection = inject(executor, faultOf(name, type?.example, isInstantaneous ? 0 : FAULT_MS));
   const first = await injection.first;
   let during = state();
   await until('the fault takes effect', () => {
     during = state();
     return first.is !== 'applied' || JSON.stringify(during) !== baseline;
   });
-  const last = await injection.heal();
+  if (mode === 'busy') exercise();
+  const hog = allPids().find((pid) => readTextOrEmpty(`/proc/${pid}/cmdline`).includes('\0hog\0'));
+  if (mode === 'removed') sh(`mixer=${findProcesses({ comm: 'sleep' })[0]?.pid} hog=${hog}; ${removal}`);
+  const last = await (mode === 'removed' ? injection.last : injection.heal());
   await executor.close();
   // Restart the process, as its supervisor would.
   if (isInstantaneous && !isUp()) startMixer();

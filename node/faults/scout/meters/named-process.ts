@@ -3,7 +3,7 @@
 // five.
 
 import { sum } from '../../../stats/numbers.ts';
-import type { FoundProcess } from '../processes.ts';
+import { type FoundProcess, MS_PER_TICK } from '../processes.ts';
 import type { KernelReader, Meter, ReportMeterError } from './meter.ts';
 import { numberAfter, type ProcessCounts, parseProcessStat } from './proc-text.ts';
 
@@ -23,8 +23,6 @@ interface RunningProcess extends FoundProcess {
 const SEARCH_EVERY_SAMPLES = 5;
 /** Each process costs three file reads per second. */
 const PROCESSES_MAX = 512;
-/** USER_HZ is 100 on every platform that Node supports. */
-const MS_PER_TICK = 10;
 
 function stillRunning(kernel: KernelReader, processes: readonly FoundProcess[]): RunningProcess[] {
   return processes.flatMap(({ pid, startTicks }) => {
@@ -66,6 +64,7 @@ export function processMeter({ name, find, kernel, reportError }: ProcessMeterIn
     const bytes = total(({ pid }) => numberAfter(kernel.read(`/proc/${pid}/status`), 'VmRSS:')) * 1024;
     const threads = total(({ counts }) => counts.threads);
     const descriptors = total(({ pid }) => kernel.descriptorCount(pid));
+    level('process_stopped', running.filter(({ counts }) => counts.isStopped).length, tags);
     level('process_cpu', busyMs / elapsedMs, tags);
     level('process_memory', bytes, tags);
     level('process_threads', threads, tags);

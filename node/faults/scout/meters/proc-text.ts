@@ -114,6 +114,7 @@ export const parseMounts = (text: string): Mount[] =>
 export interface ProcessCounts {
   readonly busyTicks: number;
   readonly threads: number;
+  readonly isStopped: boolean;
   /** Start time, in ticks since boot. */
   readonly startTicks: number;
 }
@@ -122,5 +123,5 @@ export interface ProcessCounts {
 export function parseProcessStat(text: string): ProcessCounts | null {
   const row = text.slice(text.lastIndexOf(')') + 2).split(' ', 20);
   if (row.length < 20 || row[0] === 'Z' || row[0] === 'X') return null;
-  return { busyTicks: sumAt(row, 11, 12), threads: Number(row[17]), startTicks: Number(row[19]) };
+  return { busyTicks: sumAt(row, 11, 12), threads: Number(row[17]), isStopped: row[0] === 'T', startTicks: Number(row[19]) };
 }

@@ -50,8 +50,8 @@ async function dropChanges(
   const matches = matchesOf(resolved.value);
   if (!matches.ok) return matches;
   const dropRules = mode === 'silent' ? await silentDropRules(resolved.value, context) : REJECT_RULES;
-  const rules = fraction < 1 ? [randomAcceptRule(fraction), ...dropRules.rules] : dropRules.rules;
-  return ok([tableChange({ ...dropRules, traffic, resolved: resolved.value, matches: matches.value, rules }, context)]);
+  const sampling = fraction < 1 ? randomAcceptRule(fraction) : undefined;
+  return ok([tableChange({ ...dropRules, traffic, resolved: resolved.value, matches: matches.value, sampling }, context)]);
 }
 
 /** `fraction` is the drop probability of each packet in each direction. */

@@ -30,6 +30,8 @@ export interface NftTable {
   readonly traffic: TrafficSelection;
   readonly resolved: ResolvedTraffic;
   readonly matches: NftMatches;
+  /** A rule that accepts the selected packets that the fault spares, so that they are not counted. */
+  readonly sampling?: string | undefined;
   /** Rules for a selected packet that is not exempt. A packet passes them once. */
   readonly rules: readonly string[];
   /** Runs before the tables of other faults, so that their verdict on a packet takes precedence. */
@@ -63,7 +65,7 @@ function exemptMatches({ ssh, ports }: TrafficSelection, { swarmListeners }: Res
 }
 
 export function tableChange(
-  { traffic, resolved, matches, rules, isEarly, extraChains }: NftTable,
+  { traffic, resolved, matches, sampling, rules, isEarly, extraChains }: NftTable,
   { tag, forMs }: HostFaultContext,
 ): HostChange {
   const timeout = `timeout ${Math.ceil((forMs + KERNEL_GRACE_MS) / 1000)}s`;
@@ -79,6 +81,8 @@ export function tableChange(
       ...nftBlock('chain meant', [
         'meta nfproto != @lasting accept',
         ...exemptMatches(traffic, resolved).map((match) => `${match} accept`),
+        ...(sampling === undefined ? [] : [sampling]),
+        'counter',
         ...rules,
       ]),
       ...hooks,
@@ -90,13 +94,16 @@ export function tableChange(
   const removal = (extraChains === undefined ? ['inet'] : ['inet', 'netdev']).map(
     (family) => `add table ${family} ${tag}; delete table ${family} ${tag}`,
   );
+  const isGone = { run: ['nft', 'list', 'tables'], lacks: `${tag}\n` };
   return {
     what: `nft table ${tag}`,
     // The script is passed as arguments, which nft joins. Node provides stdin as a socket, which cannot be opened as
     // /dev/stdin.
     make: [{ run: ['nft', '--', ...script.map((line) => `${line}\n`)] }],
     undo: [{ run: ['nft', removal.join('; ')] }],
-    isGone: { run: ['nft', 'list', 'tables'], lacks: `${tag}\n` },
+    isGone,
+    hits: { run: ['nft', 'list', 'chain', 'inet', tag, 'meant'], pattern: 'counter packets (\\d+)' },
+    isRemoved: isGone,
   };
 }
 

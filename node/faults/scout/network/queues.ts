@@ -43,12 +43,14 @@ function queueChange(name: string, handle: string, { rateBps, qdisc }: FaultQueu
     `class add dev ${name} parent ${handle}: classid ${handle}:1 htb ${rate}`,
     `qdisc add dev ${name} parent ${handle}:1 ${qdisc}`,
   ];
+  const isGone = { run: ['tc', 'qdisc', 'show'], lacks: `htb ${handle}: dev ${name} ` };
   return {
     what: `qdisc ${handle}: on ${name}`,
     holds: `the root qdisc of ${name}`,
     make: [{ run: ['tc', '-batch', '-'], input: `${batch.join('\n')}\n` }],
     undo: [{ run: ['tc', 'qdisc', 'del', 'dev', name, 'root', 'handle', `${handle}:`] }],
-    isGone: { run: ['tc', 'qdisc', 'show'], lacks: `htb ${handle}: dev ${name} ` },
+    isGone,
+    isRemoved: isGone,
   };
 }
 

@@ -9,6 +9,7 @@ const OPTIONAL_COLUMNS: readonly string[] = [
   'failed starts',
   'first effect',
   'for',
+  'hit',
   'errors',
   'reconnected',
   'counted',
@@ -35,12 +36,17 @@ const impactRow = (injection: InjectionSummary): TableCell[] =>
 
 export const RECOVERY_NOTE = 'Recovery is timed from the end of the fault.';
 
-export const impactTable = (injections: readonly InjectionSummary[]): TableSection => ({
-  title: 'Fault impact',
-  leading: ['fault', 'recovery'],
-  columns: IMPACT_TITLES.map(columnOf),
-  rows: injections.map(impactRow),
-});
+/** The runs of earlier releases have no counts of hits, and no column for them. */
+export function impactTable(injections: readonly InjectionSummary[]): TableSection {
+  const hasHits = injections.some(({ hits }) => hits !== undefined);
+  const isShown = (_: unknown, index: number): boolean => hasHits || IMPACT_TITLES[index] !== 'hit';
+  return {
+    title: 'Fault impact',
+    leading: ['fault', 'recovery'],
+    columns: IMPACT_TITLES.map(columnOf).filter(isShown),
+    rows: injections.map((injection) => impactRow(injection).filter(isShown)),
+  };
+}
 
 export const hostTable = (hosts: readonly HostSummary[]): TableSection => ({
   title: 'Hosts',

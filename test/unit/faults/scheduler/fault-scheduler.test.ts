@@ -65,9 +65,36 @@ describe('a scheduled fault', () => {
   });
 
   it('follows another fault once the steady state is restored', async () => {
-    const faults = [faultOf('one'), faultOf('two', { when: { kind: 'after-fault', fault: 'one', waitMs: 8000 } })];
-    const { deeds: injected } = await runToEnd({ steady, faults, isFailing: (atMs) => atMs >= 10_000 && atMs < 15_000 });
-    expect(Math.abs((injected[1]?.fromMs ?? 0) - 23_000)).toBeLessThanOrEqual(1000);
+    const faults = [faultOf('one'), faultOf('two', { when: { kind: 'after-fault', fault: 'one', waitMs: 18_000 } })];
+    const { deeds: injected } = await runToEnd({
+      steady,
+      faults,
+      durationMs: 45_000,
+      isFailing: (atMs) => atMs >= 10_000 && atMs < 15_000,
+    });
+    expect(Math.abs((injected[1]?.fromMs ?? 0) - 33_000)).toBeLessThanOrEqual(1000);
+  });
+
+  it('follows another fault only when the steady state has lasted after its delayed damage', async () => {
+    const faults = [faultOf('one', { recoverMsMax: 60_000 }), faultOf('two', { when: { kind: 'after-fault', fault: 'one', waitMs: 0 } })];
+    const { deeds, plays } = await runToEnd({ steady, faults, durationMs: 60_000, isFailing: (atMs) => atMs >= 20_000 && atMs < 28_000 });
+    // Ten seconds of the steady state, the lag of the windows, and the lead of the dispatch.
+    expect(Math.abs((deeds[1]?.fromMs ?? 0) - 42_500)).toBeLessThanOrEqual(1000);
+    expect(plays().map(({ relapses }) => relapses)).toMatchObject([[{ ended: { isInTime: true } }], []]);
+  });
+
+  it.each([
+    ['never ends', 99_000, null],
+    ['ends too late', 24_000, { isInTime: false }],
+  ])('has a relapse that %s', async (_, untilMs, ended) => {
+    const { plays } = await runToEnd({ steady, faults: [faultOf('one')], isFailing: (atMs) => atMs >= 20_000 && atMs < untilMs });
+    expect(plays()[0]).toMatchObject({ settled: { isSteady: true }, relapses: [{ why: expect.stringContaining('observed'), ended }] });
+  });
+
+  it('has no relapse from the damage of the next fault', async () => {
+    const faults = [faultOf('one'), faultOf('two', { when: { kind: 'at', atMs: 20_000 } })];
+    const { plays } = await runToEnd({ steady, faults, isFailing: (atMs) => atMs >= 20_000 });
+    expect(plays()).toMatchObject([{ relapses: [] }, { settled: { isSteady: false } }]);
   });
 
   it('waits for its threshold', async () => {
@@ -148,6 +175,19 @@ describe('a search', () => {
     const { deeds: injected, plays } = await runToEnd({ steady, faults, isFailing, durationMs: 90_000 });
     expect(injected.map(durationOf)).toEqual([2000, 4000, 8000]);
     expect(plays().map(({ settled }) => settled?.isSteady)).toEqual([true, true, false]);
+  });
+
+  it('ends with the round whose damage is delayed', async () => {
+    const faults = [faultOf('longer', { search: { grow: 'for', forMsMax: 60_000 } })];
+    const { deeds } = await runToEnd({ steady, faults, isFailing: (atMs) => atMs >= 20_000, durationMs: 60_000 });
+    expect(deeds.map(durationOf)).toEqual([2000]);
+    const missed = await runToEnd({
+      steady,
+      faults,
+      healOutcome: { is: 'healed', hits: { unit: 'packets', count: 0 } },
+      durationMs: 60_000,
+    });
+    expect(missed.deeds.map(durationOf)).toEqual([2000]);
   });
 
   it('adds hosts up to its limit', async () => {

@@ -2,7 +2,7 @@
 
 import { expect, it, onTestFinished, vi } from 'vitest';
 import type { ImpairedLink } from '../../../../node/api/impaired-link.ts';
-import type { FaultTask } from '../../../../node/core/fault-injection.ts';
+import type { FaultOutcome, FaultTask } from '../../../../node/core/fault-injection.ts';
 import type { Fault } from '../../../../node/plan/fault-types.ts';
 import { impairmentOf } from '../../../../node/plan/impairment.ts';
 import { createClientFaultExecutor } from '../../../../node/runtime/faults/client-fault-executor.ts';
@@ -13,18 +13,26 @@ import { leaveOnAbort, startFakeWorker } from '../../../support/swarm/fake-worke
 
 await loadFaultTypes();
 
-function executeFault(type: string, options: unknown) {
+function executeFault(type: string, options: unknown, workerHits = { endpoints: 7, isComplete: true }) {
   const clock = createManualRuntimeClock();
   const startMs = clock.nowMs();
   const calls: string[] = [];
   const executor = createClientFaultExecutor({
     clock,
-    pool: () => ({ injectFault: ({ groups }) => calls.push(`client-fault ${groups}`), healFault: () => calls.push('heal-fault') }),
+    pool: () => ({
+      injectFault: ({ groups }) => calls.push(`client-fault ${groups}`),
+      healFault: () => calls.push('heal-fault'),
+      faultHits: () => workerHits,
+    }),
     scenario: () => scenarioOf({ name: 'streams', type: 'rtp', load: { unit: 'endpoints', arrivals: 'even', segments: [] } }),
   });
   const task = { id: 'a', fault: { type, options, forMs: 5000 } as Fault, atMs: startMs + 2000, seed: 1 } as FaultTask;
-  executor.apply(task, (outcome, atMs) => calls.push(outcome.is === 'refused' ? outcome.why : `${outcome.is} ${atMs - startMs}`));
-  return { clock, executor, printed: calls };
+  const outcomes: FaultOutcome[] = [];
+  executor.apply(task, (outcome, atMs) => {
+    outcomes.push(outcome);
+    calls.push(outcome.is === 'refused' ? outcome.why : `${outcome.is} ${atMs - startMs}`);
+  });
+  return { clock, executor, printed: calls, outcomes };
 }
 
 it.each([
@@ -37,6 +45,17 @@ it.each([
   executor.heal('a', 'by hand');
   await clock.advance(10_000);
   expect(calls).toEqual(['client-fault streams', ...expected]);
+});
+
+it.each([
+  [{ endpoints: 7, isComplete: true }, 7],
+  [{ endpoints: 0, isComplete: true }, 0],
+  [{ endpoints: 7, isComplete: false }, 7],
+  [{ endpoints: 0, isComplete: false }, null],
+])('reports the hits %j of its workers as %s', async (workerHits, count) => {
+  const { clock, outcomes } = executeFault('impairment', 'bad-wifi', workerHits);
+  await clock.advance(10_000);
+  expect(outcomes.at(-1)).toEqual({ is: 'healed', hits: { unit: 'endpoints', count } });
 });
 
 it.each([

@@ -153,7 +153,8 @@ it.each([
 
 it('parses any process name and ignores zombies', () => {
   const stat = (state: string): string => `7 (a) Z (b) ${state} 1 7 7 0 -1 0 0 0 0 0 30 12 99 99 20 0 4 0 555 1000 10\n`;
-  expect(parseProcessStat(stat('S'))).toEqual({ busyTicks: 42, threads: 4, startTicks: 555 });
+  expect(parseProcessStat(stat('S'))).toEqual({ busyTicks: 42, isStopped: false, threads: 4, startTicks: 555 });
+  expect(parseProcessStat(stat('T'))?.isStopped).toBe(true);
   expect(parseProcessStat(stat('Z'))).toBeNull();
 });
 

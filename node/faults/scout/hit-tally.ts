@@ -1,0 +1,89 @@
+// Counts what the changes of a fault affect, and notices when something else removes one of them. The watchdog takes
+// readings while the fault is active, because a counter disappears together with its firewall table or its process.
+
+import { sum } from '../../stats/numbers.ts';
+import type { HitCounter, HostChange } from '../fault.ts';
+import { fileSizeOf, isCheckMet } from './actions.ts';
+import { type HostRuntime, runProgram } from './host-runtime.ts';
+import { numberAfter, parseProcessStat } from './meters/proc-text.ts';
+import { isProcessRunning, MS_PER_TICK, readTextOrEmpty } from './processes.ts';
+
+interface CountedChange {
+  readonly change: HostChange;
+  readonly hogPid: number;
+  /** The counter's value before the change was made. */
+  readonly base: number;
+  count: number;
+  /** False if the latest reading failed, so that `count` is only a lower bound. */
+  isCurrent: boolean;
+}
+
+/** Returns the sum of the pattern's groups, or NaN if it does not match. */
+const numberIn = (text: string, pattern: string): number => sum(new RegExp(pattern, 'm').exec(text)?.slice(1).map(Number) ?? [Number.NaN]);
+
+/** Reads a counter that needs no program. Returns NaN for any other, and for a hog that has exited. */
+function readRunningTotal(counter: HitCounter, hogPid: number): number {
+  // The kernel lists a disk only after its first request.
+  if ('file' in counter) return numberIn(readTextOrEmpty(counter.file), counter.pattern) || 0;
+  if ('sizeOf' in counter) return fileSizeOf(counter.sizeOf);
+  if (!('hog' in counter)) return Number.NaN;
+  return counter.hog === 'memory'
+    ? numberAfter(readTextOrEmpty(`/proc/${hogPid}/status`), 'VmRSS:') * 1024
+    : (parseProcessStat(readTextOrEmpty(`/proc/${hogPid}/stat`))?.busyTicks ?? Number.NaN) * MS_PER_TICK;
+}
+
+export class HitTally {
+  readonly #endedCycles = { count: 0, isComplete: true };
+  #changes: CountedChange[] = [];
+
+  /** Call immediately before the change is made. */
+  add(change: HostChange, hogPid = 0): void {
+    const { hits } = change;
+    const count = hits !== undefined && 'processes' in hits ? hits.processes.filter(isProcessRunning).length : 0;
+    const base = hits === undefined ? 0 : readRunningTotal(hits, hogPid) || 0;
+    this.#changes.push({ change, hogPid, base, count, isCurrent: true });
+  }
+
+  /** Updates the counts. Returns the first change that something else has removed, or null. */
+  async read(runtime: HostRuntime): Promise<HostChange | null> {
+    let removed: HostChange | null = null;
+    for (const counted of this.#changes) if (!(await isInPlace(counted, runtime))) removed ??= counted.change;
+    return removed;
+  }
+
+  endCycle(): void {
+    this.#endedCycles.count += sum(this.#changes.map(({ count }) => count));
+    this.#endedCycles.isComplete &&= this.#changes.every(({ isCurrent }) => isCurrent);
+    this.#changes = [];
+  }
+
+  /** Returns the count of all ended cycles, or null if it is zero only because a counter could not be read. */
+  total(): number | null {
+    const { count, isComplete } = this.#endedCycles;
+    return count > 0 || isComplete ? count : null;
+  }
+}
+
+/** Takes one reading. A check that fails proves nothing, so the change then counts as in place. */
+async function isInPlace(counted: CountedChange, runtime: HostRuntime): Promise<boolean> {
+  const { hits, isRemoved, on } = counted.change;
+  if (runtime.signal?.aborted) {
+    counted.isCurrent = false;
+    return true;
+  }
+  if (hits !== undefined && 'run' in hits) {
+    const { code, out } = await runProgram(hits, runtime);
+    counted.isCurrent = code === 0;
+    if (counted.isCurrent) {
+      const count = numberIn(out, hits.pattern);
+      counted.count = Math.max(counted.count, count || 0);
+      return !Number.isNaN(count);
+    }
+  } else if (hits !== undefined) {
+    counted.count = Math.max(counted.count, readRunningTotal(hits, counted.hogPid) - counted.base || 0);
+    counted.isCurrent = true;
+  }
+  if (isRemoved === undefined || !(await isCheckMet(isRemoved, runtime).catch(() => false))) return true;
+  // A process that crashes or is replaced during the fault is a reaction of the system under test.
+  return on !== undefined && !isProcessRunning(on);
+}
