@@ -135,6 +135,27 @@ describe('examples', () => {
 /** A one-line shell program that reads `setup`, responds with `ready`, and then runs the script. */
 const program = (script: string) => ({ command: ['sh', '-c', `read -r setup; echo '{"type":"ready"}'; read -r start; ${script}`] });
 
+describe('the delivery account of a program', () => {
+  const JOINED = { type: 'joined' };
+  const ERROR = { type: 'error', side: 'target', cause: 'reset' };
+  const stream = 'data';
+  const DELIVERED = [
+    { type: 'expect', stream },
+    { type: 'delivered', stream, value: true },
+  ];
+  it.each([
+    ['joins and ends', [JOINED], 'connection', 'delivered'],
+    ['joins and ends after an error', [JOINED, ERROR], 'connection', 'stopped'],
+    ['fails to join', [ERROR], 'connection', 'never'],
+    ['closes its stream', [...DELIVERED, { type: 'close', stream }], stream, 'delivered'],
+    ['ends with an open stream', DELIVERED, stream, 'stopped'],
+  ])('that %s', async (_, messages, stream, outcome) => {
+    const lines = [...messages, { type: 'done' }].map((message) => `echo '${JSON.stringify({ ...message, endpoint: 0 })}'`);
+    const harness = await run(program(`${lines.join('; ')}; read -r exit`));
+    expect(counterOf(harness.metric('ep_streams', { stream, outcome }))).toBe(1);
+  });
+});
+
 describe('a program that violates the protocol', () => {
   const loop = 'while :; do echo \'{"type":"alive"}\'; done';
   it.each([
@@ -155,6 +176,7 @@ describe('a program that violates the protocol', () => {
       { ...program('echo \'{"type":"sample","metric":"ok","value":0.25}\'; sleep 60'), metrics: { ok: { kind: 'rate' } } },
       'simulator-unknown-metric',
     ],
+    ['reports an undeclared stream', program('echo \'{"type":"close","endpoint":0,"stream":"data"}\'; sleep 60'), 'simulator-garbage'],
     ['stops sending heartbeats', { ...program('sleep 60'), heartbeat: '300ms' }, 'simulator-silent'],
     ['is never ready', { command: ['sleep', '61'], startTimeout: '300ms' }, 'simulator-silent'],
     ['ignores stop', program('while :; do echo \'{"type":"alive"}\'; sleep 0.2; done'), 'simulator-overstayed'],

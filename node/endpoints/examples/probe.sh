@@ -11,13 +11,16 @@ send() { printf '%s\n' "$1"; }
 
 probe_forever() {
   send '{"type":"joined","endpoint":0}'
+  send '{"type":"expect","endpoint":0,"stream":"response"}'
   while :; do
     # curl reports seconds; the metric is in ms.
     if seconds=$(curl -s -o /dev/null -f --max-time 5 -w '%{time_total}' "$url"); then
       send "{\"type\":\"sample\",\"metric\":\"probe_ms\",\"value\":$(awk "BEGIN{print $seconds*1000}")}"
       send '{"type":"sample","metric":"probe_ok","value":true}'
+      send '{"type":"delivered","endpoint":0,"stream":"response","value":true}'
     else
       send '{"type":"sample","metric":"probe_ok","value":false}'
+      send '{"type":"delivered","endpoint":0,"stream":"response","value":false}'
       send "{\"type\":\"error\",\"side\":\"target\",\"cause\":\"probe-failed\",\"example\":\"curl exit $?\",\"endpoint\":0}"
     fi
     sleep 1

@@ -44,6 +44,8 @@ class StopSignal:
 def run_endpoint(number, settings, start, stop):
     """Runs one session: connects, sends on schedule until it is stopped, and reports `done`."""
     interval_ms = settings.get("intervalMs", 1000)
+    # From now on, all time without responses counts against the run, even if this thread hangs in a read.
+    send(type="expect", endpoint=number, stream="response", intervalMs=max(1000, interval_ms))
     try:
         address = (settings["host"], int(settings["port"]))
         with socket.create_connection(address, timeout=5) as connection, connection.makefile("rwb") as stream:
@@ -51,12 +53,15 @@ def run_endpoint(number, settings, start, stop):
             send(type="joined", endpoint=number)
             due_ms = now_ms()
             while not stop.event.wait(max(0, due_ms - now_ms()) / 1000):
-                stream.write(("hello from %s\n" % start["values"]["endpoint.id"]).encode())
+                line = ("hello from %s\n" % start["values"]["endpoint.id"]).encode()
+                stream.write(line)
                 stream.flush()
-                if not stream.readline():
-                    if stop.event.is_set():
-                        break
+                echo = stream.readline()
+                if stop.event.is_set():
+                    break
+                if not echo:
                     raise ConnectionError("closed by the target")
+                send(type="delivered", endpoint=number, stream="response", value=echo == line)
                 # Measure from the scheduled time, not from the send time, to avoid coordinated omission.
                 send(type="sample", metric="echo_rtt", value=now_ms() - due_ms)
                 send(type="sample", metric="echo_lines", value=1)

@@ -3,6 +3,7 @@
 // processes.
 
 import type { EndpointContext, GroupContext } from '../../api/endpoint.ts';
+import { ExecEndpointAccount } from './endpoint-account.ts';
 import type { ExecOptions } from './options.ts';
 import { type ExecProcess, execLogPath, startExecProcess } from './program.ts';
 import type { FromProgram } from './protocol.ts';
@@ -24,6 +25,7 @@ export interface ExecProcessPool {
 
 interface HostedEndpoint {
   readonly context: EndpointContext;
+  readonly account: ExecEndpointAccount;
   readonly done: () => void;
 }
 
@@ -98,7 +100,8 @@ function createPooledProcess(group: GroupContext<ExecOptions>, number: number, o
   const slots = new Map<number, HostedEndpoint>();
   const onEnd = (cause: string | null, example: string): void => {
     pooled.isEnded = true;
-    for (const { context, done } of slots.values()) {
+    for (const { context, account, done } of slots.values()) {
+      account.generatorFailed();
       // With the reason 'now', the process is killed deliberately.
       if (cause !== null && context.signal.reason !== 'now') context.reportGeneratorError(cause, example);
       done();
@@ -114,7 +117,7 @@ function createPooledProcess(group: GroupContext<ExecOptions>, number: number, o
     scenarioFolder,
     logPath,
     trace,
-    onMessage: (message) => handleMessage(pooled, message),
+    onMessage: (message) => handleMessage(pooled, message, clock.nowMs()),
     onEnd,
   });
   const pooled: PooledProcess = { program, slots, sink, startedMs: clock.nowMs(), isReady: false, isEnded: false, sessionCount: 0 };
@@ -134,13 +137,13 @@ function assignSlot(pooled: PooledProcess, context: EndpointContext, options: Ex
     if (pooled.isEnded) {
       context.reportGeneratorError('simulator-not-started', options.command.join(' '));
       resolve();
-    } else pooled.slots.set(number, { context, done });
+    } else pooled.slots.set(number, { context, account: new ExecEndpointAccount(context), done });
   });
   return { program: pooled.program, number, finished };
 }
 
 /** Dispatches a message from the program to the endpoint that it concerns. */
-function handleMessage(pooled: PooledProcess, message: FromProgram): void {
+function handleMessage(pooled: PooledProcess, message: FromProgram, nowMs: number): void {
   const { program, slots, sink } = pooled;
   switch (message.type) {
     case 'ready':
@@ -150,8 +153,18 @@ function handleMessage(pooled: PooledProcess, message: FromProgram): void {
       break;
     case 'joined':
       slots.get(message.endpoint)?.context.joined();
+      slots.get(message.endpoint)?.account.joined();
       break;
+    case 'expect':
+    case 'delivered':
+    case 'suspend':
+    case 'close': {
+      const error = slots.get(message.endpoint)?.account.report(message) ?? null;
+      if (error !== null) program.failProtocol('simulator-garbage', error);
+      break;
+    }
     case 'done':
+      slots.get(message.endpoint)?.account.done(nowMs);
       slots.get(message.endpoint)?.done();
       break;
     case 'sample': {
@@ -164,6 +177,7 @@ function handleMessage(pooled: PooledProcess, message: FromProgram): void {
       const endpoint = message.endpoint === undefined ? slots.values().next().value : slots.get(message.endpoint);
       if (message.side === 'target') endpoint?.context.fail(message.cause, message.example);
       else endpoint?.context.reportGeneratorError(message.cause, message.example);
+      if (message.side === 'target' && message.endpoint !== undefined) endpoint?.account.targetFailed(nowMs);
       break;
     }
   }

@@ -29,6 +29,20 @@ export type ToProgram =
 
 const endpoint = z.int().min(0);
 const cause = z.string().regex(/^[a-z0-9][a-z0-9-]{0,63}$/i);
+/** A fixed set, because the name becomes a tag. */
+const stream = z.enum([
+  'response',
+  'messages',
+  'playback',
+  'registration',
+  'call',
+  'data',
+  'audio-in',
+  'audio-out',
+  'video-in',
+  'video-out',
+]);
+const durationMs = z.number().positive().optional();
 
 const fromProgramSchema = z.discriminatedUnion('type', [
   z.strictObject({ type: z.literal('ready') }),
@@ -48,10 +62,15 @@ const fromProgramSchema = z.discriminatedUnion('type', [
     example: z.string().default(''),
     endpoint: endpoint.optional(),
   }),
+  z.strictObject({ type: z.literal('expect'), endpoint, stream, withinMs: durationMs, intervalMs: durationMs }),
+  z.strictObject({ type: z.literal('delivered'), endpoint, stream, value: z.union([z.boolean(), z.number().min(0).max(1)]) }),
+  z.strictObject({ type: z.literal('suspend'), endpoint, stream }),
+  z.strictObject({ type: z.literal('close'), endpoint, stream }),
   z.strictObject({ type: z.literal('done'), endpoint }),
 ]);
 
 export type FromProgram = z.output<typeof fromProgramSchema>;
+export type ExecStreamMessage = Extract<FromProgram, { stream: string }>;
 export type ExecSample = Extract<FromProgram, { type: 'sample' }>;
 
 /** Returns the parsed message, or a description of the error. */

@@ -8,11 +8,12 @@ import type { Problem } from '../../base/errors.ts';
 import { hostPortOf } from '../../base/host-port.ts';
 import { withoutThinkTimes } from '../../plan/short-waits.ts';
 import { createHlsSeries, hlsMetrics } from '../../protocols/hls/metrics.ts';
-import { HlsViewerGroup, PlaybackSession } from '../../protocols/hls/playback-session.ts';
+import { expectPlayback, HlsViewerGroup, PlaybackSession } from '../../protocols/hls/playback-session.ts';
 import { createCookieJar } from '../../protocols/http/cookies.ts';
 import { HttpSession } from '../../protocols/http/http-session.ts';
+import { Login } from '../../protocols/http/login.ts';
 import { requestFilesOf } from '../../protocols/http/request-body.ts';
-import { performRequestSteps, type RequestStep } from '../../protocols/http/request-steps.ts';
+import type { RequestStep } from '../../protocols/http/request-steps.ts';
 import { compileSetupRequests } from '../../protocols/http/setup-requests.ts';
 import { connectionSettingsProblems, loadConnectionSettings, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
 import { type HlsOptions, optionsSchema } from './options.ts';
@@ -72,11 +73,14 @@ class Viewer implements Endpoint {
     const httpSession = this.#httpSession;
     try {
       const { clock } = this.#viewerGroup.init;
-      const dueMs = await performRequestSteps(this.#before, { caller: httpSession, clock, context, dueMs: context.dueMs, phase: 'before' });
-      if (dueMs === null && context.leaving === null) context.session?.('lost');
-      httpSession.release();
-      if (dueMs === null || context.leaving !== null) return;
-      this.#playback = new PlaybackSession(this.#viewerGroup, { context, captured: httpSession.captured, cookies: this.#cookies });
+      const login = new Login(this.#before, { caller: httpSession, clock, context });
+      const dueMs = await login.perform(context.dueMs);
+      if (context.leaving !== null) return;
+      if (dueMs === null) {
+        context.session?.('lost');
+        return void expectPlayback(context);
+      }
+      this.#playback = new PlaybackSession(this.#viewerGroup, { context, login, cookies: this.#cookies });
       await this.#playback.run(dueMs, joined);
     } finally {
       httpSession.release();
@@ -88,6 +92,7 @@ async function prepare({
   options,
   recorder,
   clock,
+  wallNowMs,
   admitTarget,
   scenarioFolder,
   trace,
@@ -99,6 +104,7 @@ async function prepare({
     series: createHlsSeries(recorder),
     recorder,
     clock,
+    wallNowMs,
     admitTarget,
     trace,
     link: loadConnectionSettings(options, readFile),

@@ -18,7 +18,7 @@ import { clientKindFor } from '../../protocols/websocket/connect.ts';
 import { websocketMetrics } from '../../protocols/websocket/metrics.ts';
 import { sessionOnce } from '../../protocols/websocket/once.ts';
 import { sendingBps, sendingMillicores, socketProblems } from '../../protocols/websocket/preflight.ts';
-import { createSocketGroup } from '../../protocols/websocket/socket-group.ts';
+import { createSocketGroup, flushSocketGroup } from '../../protocols/websocket/socket-group.ts';
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
 import { optionsSchema, type ViewerOptions } from './options.ts';
 import { ViewerEndpoint, type ViewerGroup } from './viewer.ts';
@@ -79,6 +79,7 @@ async function prepare({
   options,
   recorder,
   clock,
+  wallNowMs,
   admitTarget,
   scenarioFolder,
   trace,
@@ -89,6 +90,7 @@ async function prepare({
   const shared = { recorder, clock, admitTarget, trace };
   const hlsGroup = new HlsViewerGroup({
     ...shared,
+    wallNowMs,
     options: stream,
     series: createHlsSeries(recorder),
     link: loadConnectionSettings(stream, readFile),
@@ -103,7 +105,7 @@ async function prepare({
     create: (context) => new ViewerEndpoint(group, context),
     flush() {
       hlsGroup.recordMetrics();
-      group.socketGroup?.deliveries?.evaluateExpired(clock.nowMs());
+      if (group.socketGroup !== null) flushSocketGroup(group.socketGroup);
     },
     close: hlsGroup.transport.close,
   };

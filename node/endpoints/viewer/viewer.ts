@@ -3,12 +3,14 @@
 // the socket does not stop playback.
 
 import type { Endpoint, EndpointContext, LeaveReason } from '../../api/endpoint.ts';
-import { type HlsViewerGroup, PlaybackSession } from '../../protocols/hls/playback-session.ts';
+import { expectPlayback, type HlsViewerGroup, PlaybackSession } from '../../protocols/hls/playback-session.ts';
 import { createCookieJar } from '../../protocols/http/cookies.ts';
 import { HttpSession } from '../../protocols/http/http-session.ts';
+import { Login } from '../../protocols/http/login.ts';
 import { performRequestSteps, type RequestStep } from '../../protocols/http/request-steps.ts';
 import { ReconnectingSocket, type SocketGroup } from '../../protocols/websocket/reconnecting-socket.ts';
 import type { WebSocketSessionContext } from '../../protocols/websocket/session.ts';
+import type { Expectation } from '../../stats/delivery-account.ts';
 
 export interface ViewerGroup {
   readonly hlsGroup: HlsViewerGroup;
@@ -26,6 +28,7 @@ export class ViewerEndpoint implements Endpoint {
   readonly #context: EndpointContext;
   readonly #cookies = createCookieJar();
   readonly #httpSession: HttpSession;
+  readonly #login: Login;
   #playback: PlaybackSession | null = null;
   #socket: ReconnectingSocket | null = null;
   /** True if the stream ended before the viewer was asked to leave. */
@@ -35,10 +38,12 @@ export class ViewerEndpoint implements Endpoint {
     this.#group = group;
     this.#context = context;
     this.#httpSession = new HttpSession(group.hlsGroup.transport, context, this.#cookies);
+    this.#login = new Login(group.before, { caller: this.#httpSession, clock: group.hlsGroup.init.clock, context });
   }
 
   leave(): void {
-    if (this.#playback === null || this.#context.leaving === 'now') this.#httpSession.leaveBy(this.#group.hlsGroup.init.clock.nowMs());
+    this.#login.leave();
+    if (this.#context.leaving === 'now') this.#httpSession.leaveBy(this.#group.hlsGroup.init.clock.nowMs());
     this.#playback?.leave();
     this.#socket?.leave();
   }
@@ -50,19 +55,19 @@ export class ViewerEndpoint implements Endpoint {
   }
 
   async run(): Promise<void> {
-    const { before, after, hlsGroup } = this.#group;
+    const { after, hlsGroup } = this.#group;
     const { clock } = hlsGroup.init;
     const context = this.#context;
     const caller = this.#httpSession;
     try {
-      const dueMs = await performRequestSteps(before, { caller, clock, context, dueMs: context.dueMs, phase: 'before' });
-      if (dueMs === null && context.leaving === null) context.session?.('lost');
-      if (dueMs === null || context.leaving !== null) return;
-      // Release the login connection, which a server may keep open for minutes. Workers are sized only for the file
-      // descriptors of the stream and the socket.
-      caller.release();
+      const dueMs = await this.#login.perform(context.dueMs);
+      if (context.leaving !== null) return;
+      if (dueMs === null) {
+        context.session?.('lost');
+        return void expectPlayback(context);
+      }
       const socketDone = this.#runSocket(dueMs);
-      this.#playback = new PlaybackSession(hlsGroup, { context, captured: caller.captured, cookies: this.#cookies });
+      this.#playback = new PlaybackSession(hlsGroup, { context, login: this.#login, cookies: this.#cookies });
       const end = await this.#playback.run(dueMs, context.joined);
       if (end === 'over') {
         this.#hasStreamEnded = true;
@@ -82,30 +87,38 @@ export class ViewerEndpoint implements Endpoint {
     const { socketGroup } = this.#group;
     if (socketGroup === null) return Promise.resolve();
     const { values, endpointIndex, sessionIndex } = this.#context;
+    const connection = this.#context.expect('data');
     return new Promise((resolve) => {
       this.#socket = new ReconnectingSocket(socketGroup, {
-        context: this.#socketContext(),
-        captured: this.#httpSession.captured,
+        context: this.#socketContext(connection),
+        login: this.#login,
         cookies: this.#cookies,
         idPrefix: () => `${values['endpoint.id'] ?? endpointIndex}.${sessionIndex}.`,
-        onOver: () => resolve(),
+        onOver(isDisconnected) {
+          if (!isDisconnected) connection.close();
+          resolve();
+        },
       });
       this.#socket.connectAt(dueMs);
     });
   }
 
-  /** The socket's context ignores `joined`, because a viewer joins only when playback starts. */
-  #socketContext(): WebSocketSessionContext {
+  /** A viewer joins only when playback starts, so the socket's events go to its own expectation, `connection`. */
+  #socketContext(connection: Expectation): WebSocketSessionContext {
     const context = this.#context;
     const leaving = (): LeaveReason | null => context.leaving ?? (this.#hasStreamEnded ? 'leave' : null);
-    const { values, rng, runStartMs, fail, reportGeneratorError } = context;
+    const { values, rng, runStartMs, stopAtMs, partition, fail, reportGeneratorError } = context;
     return {
       values,
       rng,
       runStartMs,
+      stopAtMs,
+      partition,
       fail,
       reportGeneratorError,
       joined: () => {},
+      expect: (stream, options) => context.expect(stream, options),
+      session: (event) => connection.set(event === 'up'),
       get leaving() {
         return leaving();
       },

@@ -17,7 +17,7 @@ import { clientKindFor } from '../../protocols/websocket/connect.ts';
 import { websocketMetrics } from '../../protocols/websocket/metrics.ts';
 import { sessionOnce } from '../../protocols/websocket/once.ts';
 import { sendingBps, sendingMillicores, socketProblems } from '../../protocols/websocket/preflight.ts';
-import { createSocketGroup } from '../../protocols/websocket/socket-group.ts';
+import { createSocketGroup, flushSocketGroup } from '../../protocols/websocket/socket-group.ts';
 import { optionsSchema, type WebsocketOptions } from './options.ts';
 import { WebSocketEndpoint, type WebSocketEndpointGroup } from './participant.ts';
 
@@ -74,7 +74,7 @@ async function prepare({
   };
   return {
     create: (context) => new WebSocketEndpoint(group, context),
-    flush: () => socketGroup.deliveries?.evaluateExpired(clock.nowMs()),
+    flush: () => flushSocketGroup(socketGroup),
     close: transport.close,
   };
 }

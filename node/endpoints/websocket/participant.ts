@@ -2,9 +2,9 @@
 // the `after` requests.
 
 import type { Endpoint, EndpointContext } from '../../api/endpoint.ts';
-import type { TemplateValues } from '../../plan/template.ts';
 import { type CookieJar, createCookieJar } from '../../protocols/http/cookies.ts';
 import { HttpSession } from '../../protocols/http/http-session.ts';
+import { Login } from '../../protocols/http/login.ts';
 import { performRequestSteps, type RequestStep } from '../../protocols/http/request-steps.ts';
 import type { HttpTransport } from '../../protocols/http/transport/transport.ts';
 import { CLOSE_GRACE_FRACTION } from '../../protocols/websocket/connection-attempt.ts';
@@ -19,13 +19,13 @@ export interface WebSocketEndpointGroup {
 
 /** Fraction of the grace period remaining after the close handshake that the `after` requests may use. */
 const AFTER_GRACE_FRACTION = 0.8;
-const NO_VALUES: TemplateValues = {};
 
 /** Most participants of a large audience make no HTTP requests, so that path avoids allocating additional promises. */
 export class WebSocketEndpoint implements Endpoint {
   readonly #group: WebSocketEndpointGroup;
   readonly #context: EndpointContext;
   #httpSession: HttpSession | null = null;
+  #login: Login | null = null;
   #socket: ReconnectingSocket | null = null;
 
   constructor(group: WebSocketEndpointGroup, context: EndpointContext) {
@@ -43,6 +43,7 @@ export class WebSocketEndpoint implements Endpoint {
 
   leave(): void {
     // An endpoint that has not connected yet has nothing to finish. The `after` requests get a separate deadline.
+    this.#login?.leave();
     if (this.#socket?.hasBegun !== true || this.#context.leaving === 'now')
       this.#httpSession?.leaveBy(this.#group.socketGroup.clock.nowMs());
     this.#socket?.leave();
@@ -58,7 +59,8 @@ export class WebSocketEndpoint implements Endpoint {
     const { clock } = socketGroup;
     const context = this.#context;
     try {
-      const dueMs = await performRequestSteps(before, { caller, clock, context, dueMs: context.dueMs, phase: 'before' });
+      this.#login = new Login(before, { caller, clock, context });
+      const dueMs = await this.#login.perform(context.dueMs);
       if (dueMs === null && context.leaving === null) context.session?.('lost');
       if (dueMs === null) return;
       await this.#runSocket(dueMs, cookies);
@@ -82,7 +84,7 @@ export class WebSocketEndpoint implements Endpoint {
       const idPrefix = (): string => `${values['endpoint.id'] ?? endpointIndex}.${sessionIndex}.`;
       this.#socket = new ReconnectingSocket(this.#group.socketGroup, {
         context,
-        captured: this.#httpSession?.captured ?? NO_VALUES,
+        login: this.#login,
         cookies,
         idPrefix,
         onOver,

@@ -10,6 +10,7 @@ import { describeResponse, requestErrorOf } from '../http/request-error.ts';
 import type { ReadThrottle } from '../http/transport/read-throttle.ts';
 import type { HttpTransport } from '../http/transport/transport.ts';
 import type { BodyMemoryBudget, HttpResponse } from '../http/types.ts';
+import { contentProblem } from './codec/content-check.ts';
 import { InterruptibleSleep } from './interruptible-sleep.ts';
 import type { HlsLoader, LoadRequest, LoadResult } from './loader.ts';
 import type { HlsSeries } from './metrics.ts';
@@ -70,11 +71,11 @@ export class HttpLoader implements HlsLoader {
       timeoutMs,
       firstByteMsMax,
       redirectsMax: REDIRECTS_MAX,
-      body: keepsBody ? 'text' : 'count',
+      body: keepsBody ? 'text' : 'signature',
       ...(isPlaylist && { memory }),
     });
     const { status, bodyBytes, firstByteMs, endMs } = response;
-    const defect = defectOf(load, response, isPlaylist);
+    const defect = defectOf(load, response);
     const isOk = response.ended === 'answered' && isContentStatus(status) && defect === null;
     const ended = isOk ? 'ok' : response.ended === 'interrupted' ? 'cut' : 'failed';
     // Players tolerate an ignored Range header, but download many times the bytes.
@@ -160,7 +161,7 @@ interface ResponseDefect {
 const isContentStatus = (status: number): boolean => status === 200 || status === 206;
 
 /** Detects errors in a response that its status does not show. */
-function defectOf({ name, keepsBody, isClear }: LoadRequest, response: HttpResponse, isPlaylist: boolean): ResponseDefect | null {
+function defectOf({ name, range, keepsBody, expected }: LoadRequest, response: HttpResponse): ResponseDefect | null {
   const { ended, status, redirects, bodyBytes } = response;
   if (ended === 'timeout' && status !== 0) {
     return {
@@ -173,13 +174,18 @@ function defectOf({ name, keepsBody, isClear }: LoadRequest, response: HttpRespo
     return { cause: 'redirect-limit', detail: `more than ${REDIRECTS_MAX} redirects` };
   if (!isContentStatus(status)) return null;
   if (keepsBody && response.bodyProblem !== null) return { cause: 'body-unreadable', detail: response.bodyProblem };
+  if (expected === undefined) return null;
+  const cause = name === 'key' ? 'key-invalid' : 'not-media';
   // Subtitle segments are empty when there is no speech.
-  if (bodyBytes === 0 && !isPlaylist && name !== 'subtitles') return { cause: 'not-media', detail: 'an empty response' };
-  return isClear === true && isHtmlPage(response) ? { cause: 'not-media', detail: `an HTML page of ${bodyBytes} bytes` } : null;
+  if (bodyBytes === 0) return name === 'subtitles' ? null : { cause, detail: 'an empty response' };
+  const problem = contentProblem(expected, response.content(), bodyBytes);
+  const isRangeWrong = status === 206 && range !== null && bodyBytes !== range.length;
+  if (problem === null && !isRangeWrong) return null;
+  const { 'content-encoding': encoding = 'identity', 'content-type': type = '' } = response.headers;
+  // The bytes of a compressed body say nothing. The content type is the last resort, because servers often mislabel media.
+  if (encoding !== 'identity') return /html|json/i.test(type) ? { cause, detail: `a compressed response of type ${type}` } : null;
+  if (problem !== null) return { cause, detail: problem };
+  return { cause: 'range-mismatch', detail: `requested ${range?.length} bytes, but received ${bodyBytes}` };
 }
-
-/** Uses the first byte where possible, because servers label media with many different content types. */
-const isHtmlPage = ({ leadByte, headers }: HttpResponse): boolean =>
-  headers['content-encoding'] === undefined ? leadByte === '<'.charCodeAt(0) : /^text\/html/i.test(headers['content-type'] ?? '');
 
 const ageOf = ({ headers }: HttpResponse): number => Math.max(0, Number(headers.age) || 0);

@@ -3,6 +3,7 @@
 // http-loader.ts is the real implementation; tests use a simulated link.
 
 import type { SplitUrl } from '../http/types.ts';
+import type { ExpectedContent } from './codec/content-check.ts';
 import type { ByteRange } from './playlist-types.ts';
 
 /** Request names, as shown in the per-request table. */
@@ -18,8 +19,8 @@ export interface LoadRequest {
   readonly timeoutMs: number;
   /** Timeout for the first byte, if shorter than `timeoutMs`. */
   readonly firstByteMsMax?: number;
-  /** True for unencrypted audio or video, where a text response can be detected as an error. */
-  readonly isClear?: boolean;
+  /** What the body must be. Omitted for playlists, which are parsed. */
+  readonly expected?: ExpectedContent;
 }
 
 export interface LoadResult {

@@ -8,7 +8,8 @@ export const hlsMetrics = [
   { name: 'hls_first_frame', kind: 'trend', unit: 'ms', help: "startup time: from a viewer's scheduled start to the first frame" },
   { name: 'hls_stalled', kind: 'rate', unit: 'percent', help: 'rebuffering ratio: fraction of the viewing time spent stalled' },
   { name: 'hls_stall_duration', kind: 'trend', unit: 'ms', help: 'duration of each stall' },
-  { name: 'hls_latency', kind: 'trend', unit: 'ms', help: 'distance of the playback position from the live edge' },
+  { name: 'hls_latency', kind: 'trend', unit: 'ms', help: 'distance of the frame on the screen from the live edge' },
+  { name: 'hls_date_latency', kind: 'trend', unit: 'ms', help: 'age of the frame on the screen, by EXT-X-PROGRAM-DATE-TIME' },
   { name: 'hls_bitrate', kind: 'trend', unit: 'bps', help: 'bit rate of the rendition of each loaded segment' },
   { name: 'hls_switches', kind: 'counter', unit: 'count', help: 'ABR switches to a higher or lower rendition', tags: ['to'] },
   { name: 'hls_load_share', kind: 'trend', unit: 'percent', help: 'download time of a segment as a fraction of its duration' },
@@ -60,6 +61,7 @@ export interface HlsSeries {
   readonly stalled: Rate;
   readonly stallDuration: Trend;
   readonly latency: Trend;
+  readonly dateLatency: Trend;
   readonly bitrate: Trend;
   readonly switchedUp: Counter;
   readonly switchedDown: Counter;
@@ -81,6 +83,7 @@ export function createHlsSeries(recorder: Recorder): HlsSeries {
     stalled: recorder.rate('hls_stalled'),
     stallDuration: recorder.trend('hls_stall_duration'),
     latency: recorder.trend('hls_latency'),
+    dateLatency: recorder.trend('hls_date_latency'),
     bitrate: recorder.trend('hls_bitrate'),
     switchedUp: recorder.counter('hls_switches', { to: 'better' }),
     switchedDown: recorder.counter('hls_switches', { to: 'worse' }),

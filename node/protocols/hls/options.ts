@@ -46,7 +46,7 @@ export const streamFields = {
     .default(false)
     .describe('One viewer in a hundred verifies that its segments are media, have the declared duration and leave no gaps.'),
   seek: thinkSchema.optional().describe('Interval between seeks to a random position in the stream.'),
-  repeat: z.boolean().default(false).describe('Replays an on-demand stream when it ends, and treats the end of a live stream as an error.'),
+  repeat: z.boolean().default(false).describe('Replays an on-demand stream when it ends.'),
   timeout: durationSchema
     .default(20_000)
     .describe(

@@ -6,6 +6,7 @@ import { excerpt } from '../http/excerpt.ts';
 import type {
   AlternateRendition,
   ByteRange,
+  Encryption,
   HlsResource,
   MediaPlaylist,
   MediaSegment,
@@ -15,7 +16,7 @@ import type {
   PlaylistVariable,
   VariantStream,
 } from './playlist-types.ts';
-import { OPEN_URI, restoreAttribute, sanitizePlaylist } from './sanitize-playlist.ts';
+import { OPEN_URI, restoreAttribute, type SanitizedPlaylist, sanitizePlaylist } from './sanitize-playlist.ts';
 
 /** Enough for a day of two-second segments. Parsing more would block the other viewers of the process. */
 const PLAYLIST_CHARACTERS_MAX = 8 * 1024 * 1024;
@@ -36,11 +37,11 @@ export function parsePlaylist(text: string): Playlist | string {
       : `not a playlist: ${JSON.stringify(excerpt(source, []).slice(0, EXAMPLE_CHARACTERS))}`;
   }
   try {
-    const { text: sanitized, variables } = sanitizePlaylist(source);
-    const parsed = parse(sanitized);
+    const sanitized = sanitizePlaylist(source);
+    const parsed = parse(sanitized.text);
     return parsed.isMasterPlaylist
-      ? readMultivariant(parsed as types.MasterPlaylist, variables)
-      : readMedia(parsed as types.MediaPlaylist, variables);
+      ? readMultivariant(parsed as types.MasterPlaylist, sanitized)
+      : readMedia(parsed as types.MediaPlaylist, sanitized.variables);
   } catch (error) {
     return `a malformed playlist: ${(error as Error).message}`;
   }
@@ -48,17 +49,17 @@ export function parsePlaylist(text: string): Playlist | string {
 
 function readMultivariant(
   { variants: listed, start }: types.MasterPlaylist,
-  variables: readonly PlaylistVariable[],
+  { variables, initialPathway }: SanitizedPlaylist,
 ): MultivariantPlaylist | string {
   const all = listed.filter(({ uri }) => typeof uri === 'string' && uri !== '');
   const withVideo = all.filter(hasVideo);
   const playable = withVideo.length > 0 ? withVideo : all;
-  const [first] = playable;
+  const first = playable.find(({ uri }) => initialPathway.has(uri)) ?? playable[0];
   if (first === undefined) return 'a playlist without any rendition';
   const seen = new Set<string>();
   const variants = playable
     .filter((variant) => isSameFamily(variant, first))
-    .map((variant) => variantOf(variant, seen))
+    .map((variant) => variantOf(variant, initialPathway.has(first.uri) && !initialPathway.has(variant.uri), seen))
     .sort((one, other) => one.bps - other.bps);
   return {
     kind: 'main',
@@ -82,13 +83,15 @@ function isSameFamily(one: types.Variant, other: types.Variant): boolean {
   return isSameCodec && (one.videoRange ?? 'SDR') === (other.videoRange ?? 'SDR');
 }
 
-function variantOf({ uri, bandwidth, averageBandwidth, resolution, audio, subtitles }: types.Variant, seen: Set<string>): VariantStream {
-  const quality = `${bandwidth}/${resolution?.width}x${resolution?.height}`;
+function variantOf(variant: types.Variant, isOnOtherPathway: boolean, seen: Set<string>): VariantStream {
+  const { uri, bandwidth, averageBandwidth, resolution, audio, subtitles } = variant;
+  const quality = `${isOnOtherPathway}/${bandwidth}/${resolution?.width}x${resolution?.height}`;
   const isRedundant = seen.has(quality);
   seen.add(quality);
   return {
     uri,
     isRedundant,
+    isOnOtherPathway,
     bps: Number(bandwidth) || 0,
     averageBps: Number(averageBandwidth) || Number(bandwidth) || 0,
     name: resolution === undefined ? `${Math.round(bandwidth / 1000)} kbit/s` : `${resolution.width}x${resolution.height}`,
@@ -114,25 +117,26 @@ function readMedia(parsed: types.MediaPlaylist, variables: readonly PlaylistVari
     const dateMs = segment.programDateTime?.getTime();
     if (dateMs !== undefined) beginDateMs = dateMs - 1000 * endS;
     if (segment.uri === OPEN_URI) break;
-    segments.push(segmentOf(segment));
+    segments.push(segmentOf(segment, beginDateMs + 1000 * endS));
     endS += segment.duration;
     endsS.push(endS);
   }
   if (segments.length > 0 && !(endS > 0 && endS < LENGTH_S_MAX)) return 'segments without a valid duration';
   const last = listed.at(-1) as types.Segment;
-  const open = segmentOf(last);
-  if (segments.length + open.parts.length + skip === 0) return 'a playlist without any segment';
+  const open = segmentOf(last, beginDateMs + 1000 * endS);
+  const isLive = !parsed.endlist && parsed.playlistType !== 'VOD';
+  if (!isLive && segments.length + open.parts.length + skip === 0) return 'a playlist without any segment';
   const longestS = Math.max(0, ...segments.slice(0, 10).map(({ durationS }) => durationS));
   return {
     kind: 'media',
     targetS: targetDuration > 0 ? targetDuration : longestS,
-    isLive: !parsed.endlist && parsed.playlistType !== 'VOD',
+    isLive,
     segments,
     endsS,
     first: (parsed.mediaSequenceBase ?? 0) + skip,
     skipped: skip,
     open,
-    endDateMs: Number.isNaN(beginDateMs) ? null : beginDateMs + 1000 * endS,
+    endDateMs: open.dateMs,
     hint: hintOf(last, open.parts.at(-1) ?? segments.at(-1)?.parts.at(-1)),
     partTargetS: parsed.partTargetDuration ?? 0,
     canBlock: control?.canBlockReload === true,
@@ -144,13 +148,14 @@ function readMedia(parsed: types.MediaPlaylist, variables: readonly PlaylistVari
   };
 }
 
-const segmentOf = (segment: types.Segment): MediaSegment => ({
+const segmentOf = (segment: types.Segment, dateMs: number): MediaSegment => ({
   ...resourceOf(segment),
   number: segment.mediaSequenceNumber,
   durationS: segment.duration,
   map: segment.map?.uri === undefined ? null : resourceOf(segment.map),
   keyUri: keyUriOf(segment.key),
-  isEncrypted: (segment.key?.method ?? 'NONE') !== 'NONE',
+  encryption: encryptionOf(segment.key),
+  dateMs: Number.isNaN(dateMs) ? null : dateMs,
   isDiscontinuity: segment.discontinuity === true,
   isGap: segment.gap === true,
   parts: segment.parts.length === 0 ? NO_PARTS : partsOf(segment),
@@ -194,6 +199,11 @@ const resourceOf = ({ uri, byterange }: { readonly uri: string; readonly byteran
 
 const rangeOf = (range: types.Byterange | undefined): ByteRange | null =>
   range === undefined || !(range.length > 0) ? null : { offset: Math.max(0, range.offset), length: range.length };
+
+const encryptionOf = (key: types.Key | undefined | null): Encryption | null =>
+  key?.method === undefined || key.method === 'NONE'
+    ? null
+    : { method: key.method, isIdentityKey: (key.format ?? 'identity') === 'identity' };
 
 const keyUriOf = (key: types.Key | undefined | null): string | null =>
   key?.uri === undefined || key.method === 'NONE' || /^(?!https?:)[a-z][\w+.-]*:/i.test(key.uri) ? null : restoreAttribute(key.uri);

@@ -1,5 +1,6 @@
-// A viewer's playback session. It restarts the player after a fatal error, as a user reloads a stuck page, and seeks if
-// the scenario specifies it. The viewers of a group share the HTTP transport, the metrics and the playlist cache.
+// A viewer's playback session. After a fatal error it logs in again and restarts the player, as a user reloads a stuck
+// page. It seeks if the scenario specifies it, and accounts for the time played. The viewers of a group share the HTTP
+// transport, the metrics and the playlist cache.
 
 import type { EndpointContext } from '../../api/endpoint.ts';
 import { exponentialBackoffMs } from '../../base/backoff.ts';
@@ -7,10 +8,12 @@ import type { Clock } from '../../base/clock.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
 import type { Trace } from '../../base/trace.ts';
 import { drawThinkMs } from '../../plan/option-schemas.ts';
-import { compileTemplate, type Template, type TemplateValues } from '../../plan/template.ts';
+import { compileTemplate, type Template } from '../../plan/template.ts';
+import type { Expectation } from '../../stats/delivery-account.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import { type CookieJar, createCookieJar } from '../http/cookies.ts';
+import type { Credentials } from '../http/login.ts';
 import { renderFields } from '../http/render.ts';
 import type { ConnectionSettings } from '../http/transport/connection-settings.ts';
 import { ReadThrottle } from '../http/transport/read-throttle.ts';
@@ -22,7 +25,7 @@ import type { HlsSeries } from './metrics.ts';
 import type { HlsStreamOptions } from './options.ts';
 import { HlsPlayer, type PlayerEnd, type PlayerSink } from './player.ts';
 import { PlaylistCache } from './playlist-cache.ts';
-import { queryOf } from './playlist-urls.ts';
+import { queryOf, withoutQuery } from './playlist-urls.ts';
 import { SegmentVerifier, type SegmentVerifierInit } from './segment-verifier.ts';
 
 const DEFAULT_RESTART_DELAY = { distribution: 'fixed', ms: 3000 } as const;
@@ -36,12 +39,18 @@ const PLAYLIST_BYTES_TOTAL_MAX = 256 * 1024 * 1024;
 const VERIFY_SAMPLE_INTERVAL = 100;
 /** Interval between latency samples of one viewer, in seconds. */
 const LATENCY_INTERVAL_S = 5;
+/** Maximum streams that a group remembers as live. */
+const LIVE_URLS_MAX = 1000;
+
+/** Declares that a viewer expects to play from now until its planned end. */
+export const expectPlayback = (context: Pick<EndpointContext, 'expect'>): Expectation => context.expect('playback', { intervalMs: 1000 });
 
 export interface HlsViewerGroupInit {
   readonly options: HlsStreamOptions;
   readonly series: HlsSeries;
   readonly recorder: Recorder;
   readonly clock: Clock;
+  readonly wallNowMs: () => number;
   readonly admitTarget: (url: string) => void;
   readonly link: ConnectionSettings;
   readonly trace?: Trace | undefined;
@@ -54,6 +63,8 @@ export class HlsViewerGroup {
   readonly url: Template;
   readonly headers: readonly (readonly [string, Template])[];
   readonly sessions = new Set<PlaybackSession>();
+  /** The streams that a viewer has seen live, without the query. One that has ended looks like a recording to later viewers. */
+  readonly liveUrls = new Set<string>();
   readonly memory = { bytes: 0, bytesMax: PLAYLIST_BYTES_TOTAL_MAX, bodyBytesMax: PLAYLIST_BYTES_MAX };
   readonly #playlists = new PlaylistCache();
   readonly read = (text: string): ReturnType<PlaylistCache['read']> => this.#playlists.read(text);
@@ -90,15 +101,14 @@ export class HlsViewerGroup {
 
   /** Records the playing time, stall time and latency of the viewers. Called once per second. */
   recordMetrics(): void {
-    const { series, clock } = this.init;
+    const { clock, wallNowMs } = this.init;
     const nowMs = clock.nowMs();
+    const dateMs = wallNowMs();
     const tick = this.#ticks++;
     let at = 0;
     for (const session of this.sessions) {
       session.recordTimes(nowMs);
-      if ((at++ + tick) % LATENCY_INTERVAL_S !== 0) continue;
-      const latencyMs = session.latencyMs(nowMs);
-      if (latencyMs !== null) series.latency.record(latencyMs);
+      if ((at++ + tick) % LATENCY_INTERVAL_S === 0) session.recordLatency(nowMs, dateMs);
     }
     this.transport.countBytes();
   }
@@ -106,9 +116,14 @@ export class HlsViewerGroup {
 
 export interface PlaybackSessionInit {
   readonly context: EndpointContext;
-  readonly captured: TemplateValues;
+  readonly login: Credentials;
   /** Cookies from the `before` requests, which may have logged the viewer in. */
   readonly cookies: CookieJar | null;
+}
+
+interface LiveFrame {
+  readonly liveAtMs: number;
+  readonly dateMs: number | null;
 }
 
 export class PlaybackSession {
@@ -116,6 +131,13 @@ export class PlaybackSession {
   readonly #init: PlaybackSessionInit;
   readonly #loaders: HttpLoader[] = [];
   #player: HlsPlayer | null = null;
+  readonly #playback: Expectation;
+  /** The time up to which playback has been reported to the delivery account. */
+  #accountedMs = 0;
+  /** The frame that a failed player left on the screen: its program date-time, and when it was at the live edge. */
+  #frozenFrame: LiveFrame | null = null;
+  #streamKey = '';
+  #wasLive = false;
   #dueMs = 0;
   #hasStarted = false;
   #hasFailed = false;
@@ -134,6 +156,7 @@ export class PlaybackSession {
     this.#slowLink = linkProfile?.down === undefined ? null : new ReadThrottle(clock, linkProfile.down);
     this.#delayMs = linkProfile?.delay ?? 0;
     this.#restartSleep = new InterruptibleSleep(clock);
+    this.#playback = expectPlayback(init.context);
     this.#verifier = group.createVerifier(init.context.fail);
   }
 
@@ -153,11 +176,16 @@ export class PlaybackSession {
     const { clock, options, series } = this.#group.init;
     const { context } = this.#init;
     let failures = 0;
+    let isReload = false;
     for (let dueMs = this.#dueMs; context.leaving === null; dueMs = clock.nowMs()) {
-      const end = await this.#watch(dueMs, onFirstFrame);
-      if (end === 'over' && options.repeat) {
-        if (this.#player?.isVod === true) continue;
-        this.#reportError('stream-ended', 'the live stream ended (EXT-X-ENDLIST), so the viewer left');
+      const end: PlayerEnd = isReload ? await this.#reload(dueMs, onFirstFrame) : await this.#watch(dueMs, onFirstFrame);
+      isReload = end === 'failed';
+      if (end === 'over') {
+        // The expectation stays open after a live stream, so that the rest of the planned viewing counts as undelivered.
+        if (this.#wasLive || this.#group.liveUrls.has(this.#streamKey)) {
+          this.#reportError('stream-ended', 'the live stream ended (EXT-X-ENDLIST), so the viewer left');
+        } else if (options.repeat) continue;
+        else this.#playback.close();
       }
       if (end !== 'failed') return end;
       this.#player = null;
@@ -174,6 +202,13 @@ export class PlaybackSession {
     return 'left';
   }
 
+  async #reload(dueMs: number, onFirstFrame: () => void): Promise<PlayerEnd> {
+    const { context, login } = this.#init;
+    const isLoggedIn = (await login.perform(dueMs)) !== null;
+    if (context.leaving !== null) return 'left';
+    return isLoggedIn ? this.#watch(dueMs, onFirstFrame) : 'failed';
+  }
+
   /** Records the time spent playing and stalled since the last call. */
   recordTimes(nowMs: number): void {
     const { stalled } = this.#group.init.series;
@@ -184,10 +219,23 @@ export class PlaybackSession {
     }
     if (playedMs >= 1) stalled.add(false, Math.round(playedMs));
     if (stalledMs >= 1) stalled.add(true, Math.round(stalledMs));
+    if (!this.#hasStarted || nowMs <= this.#accountedMs) return;
+    this.#playback.measure(playedMs / (nowMs - this.#accountedMs));
+    this.#accountedMs = nowMs;
   }
 
-  latencyMs(nowMs: number): number | null {
-    return this.#player?.latencyMs(nowMs) ?? null;
+  /** `dateMs` is the Unix time at `nowMs`. */
+  recordLatency(nowMs: number, dateMs: number): void {
+    const { latency, dateLatency } = this.#group.init.series;
+    const frame = this.#outage === null ? this.#liveFrame(nowMs) : this.#frozenFrame;
+    if (frame === null) return;
+    latency.record(nowMs - frame.liveAtMs);
+    if (frame.dateMs !== null) dateLatency.record(Math.max(0, dateMs - frame.dateMs));
+  }
+
+  #liveFrame(nowMs: number): LiveFrame | null {
+    const latencyMs = this.#player?.latencyMs(nowMs) ?? null;
+    return latencyMs === null ? null : { liveAtMs: nowMs - latencyMs, dateMs: this.#player?.shownDateMs(nowMs) ?? null };
   }
 
   #endOutage(nowMs: number): void {
@@ -219,7 +267,8 @@ export class PlaybackSession {
 
   async #watch(dueMs: number, onFirstFrame: () => void): Promise<PlayerEnd> {
     const { url, headers, read, init, transport, memory } = this.#group;
-    const { context, captured, cookies } = this.#init;
+    const { context, login, cookies } = this.#init;
+    const { captured } = login;
     const { options, series, clock } = init;
     const renderedUrl = url.render(context.values, captured);
     const fields = renderFields(headers, context.values, captured);
@@ -229,8 +278,10 @@ export class PlaybackSession {
         'cannot-render',
         renderedUrl === undefined ? `a variable has no value in ${url.source}` : `not an http(s) URL: ${renderedUrl}`,
       );
+      this.#playback.suspend();
       return 'left';
     }
+    this.#streamKey = streamUrl.origin + withoutQuery(streamUrl.path);
     const jar = cookies ?? createCookieJar();
     const { reportGeneratorError } = context;
     const streamOrigin = { origin: streamUrl.origin, fields: withUrlCredentials(fields, renderedUrl) ?? fields };
@@ -271,19 +322,27 @@ export class PlaybackSession {
     if (seeking !== null) seeking.isOver = true;
     const endMs = clock.nowMs();
     this.recordTimes(endMs);
-    if (end === 'failed' && this.#hasStarted) this.#outage ??= { sinceMs: player.stalledSinceMs(endMs), countedMs: endMs };
+    if (end === 'failed' && this.#hasStarted && this.#outage === null) {
+      this.#outage = { sinceMs: player.stalledSinceMs(endMs), countedMs: endMs };
+      this.#frozenFrame = this.#liveFrame(endMs);
+    }
     for (const loader of this.#loaders.splice(0)) loader.release();
     return end;
   }
 
   #createSink(dueMs: number, onFirstFrame: () => void): PlayerSink {
-    const { series } = this.#group.init;
+    const { init, liveUrls } = this.#group;
+    const { series } = init;
     return {
       verifier: this.#verifier,
       firstFrame: (atMs) => {
         series.firstFrame.record(atMs - (this.#hasStarted ? dueMs : this.#dueMs));
-        this.#hasStarted = true;
         this.#endOutage(atMs);
+        this.#hasStarted = true;
+        this.#playback.set(true);
+        this.#accountedMs = atMs;
+        this.#wasLive ||= this.#player?.wasLive === true;
+        if (this.#wasLive && liveUrls.size < LIVE_URLS_MAX) liveUrls.add(this.#streamKey);
         this.#init.context.session?.('up');
         onFirstFrame();
       },

@@ -1,6 +1,7 @@
 // Simulates playback without decoding. The position advances with the clock while media is buffered, stalls when the
-// buffer is empty, and resumes when more has loaded. There is no I/O: each call passes the current time, and the events
-// up to that time are reported.
+// buffer is empty, and resumes when more has loaded. In a gap of the stream, the position advances but the picture is
+// frozen, which is a stall too. There is no I/O: each call passes the current time, and the events up to that time are
+// reported.
 
 export interface PlaybackSink {
   readonly firstFrame: (atMs: number) => void;
@@ -12,15 +13,23 @@ export interface PlaybackSink {
 const BUFFER_S_MIN = 0.1;
 /** Duration of one frame. Shorter stalls are not reported. */
 const FRAME_MS = 40;
+/** Tolerance for rounded positions. */
+const EPSILON_S = 0.002;
 
 export class Playback {
   readonly #sink: PlaybackSink;
   #positionS = 0;
+  /** Position of the frame on the screen. It stays behind during a gap and after a seek. */
+  #shownS = 0;
+  /** The gaps that have not been passed yet, in order of their start. */
+  #gaps: { readonly fromS: number; readonly toS: number }[] = [];
   /** End of the buffered range. */
   #bufferedS = 0;
   #updatedAtMs = Number.NaN;
   /** Start of the current stall, or NaN while playing. */
   #stalledSinceMs = Number.NaN;
+  /** True from a buffer underrun until enough has loaded. */
+  #isStarved = false;
   #isEndBuffered = false;
   /** Time spent playing and stalled since the last call of takeTimes. */
   #playedMs = 0;
@@ -43,14 +52,24 @@ export class Playback {
     this.#advance(nowMs);
     this.#positionS = positionS;
     this.#bufferedS = positionS;
+    this.#gaps = [];
     this.#isEndBuffered = false;
   }
 
-  /** Skips a gap in the stream. The buffer level does not change. */
-  skip(lengthS: number, nowMs: number): void {
+  /** Marks a range without media. Playback starts after any gap at its start position. */
+  addGap(fromS: number, toS: number, nowMs: number): void {
     this.#advance(nowMs);
-    this.#positionS += lengthS;
-    this.#bufferedS += lengthS;
+    this.#gaps.push({ fromS, toS });
+    this.#gaps.sort((one, other) => one.fromS - other.fromS);
+    if (this.hasBegun) return;
+    for (const gap of this.#gaps) if (gap.fromS < this.#positionS + BUFFER_S_MIN) this.#positionS = Math.max(this.#positionS, gap.toS);
+    this.#gaps = this.#gaps.filter((gap) => gap.toS > this.#positionS);
+    this.#bufferedS = Math.max(this.#bufferedS, this.#positionS);
+  }
+
+  shownS(nowMs: number): number {
+    this.#advance(nowMs);
+    return this.#shownS;
   }
 
   /** Returns the start of the current stall, or `nowMs` while playing. */
@@ -73,8 +92,11 @@ export class Playback {
     if (!isEnough) return;
     if (!this.hasBegun) {
       this.#updatedAtMs = nowMs;
+      this.#shownS = this.#positionS;
       this.#sink.firstFrame(nowMs);
-    } else if (this.isStalled) this.#resume(nowMs);
+    }
+    this.#isStarved = false;
+    if (this.isStalled && !this.#isInGap) this.#resume(nowMs);
   }
 
   /** Returns the forward buffer, in seconds. */
@@ -108,15 +130,44 @@ export class Playback {
     this.#stalledSinceMs = Number.NaN;
   }
 
+  get #isInGap(): boolean {
+    const [gap] = this.#gaps;
+    return gap !== undefined && gap.fromS <= this.#positionS + EPSILON_S;
+  }
+
   #advance(nowMs: number): void {
-    if (!this.hasBegun || nowMs <= this.#updatedAtMs) return;
-    const elapsedMs = nowMs - this.#updatedAtMs;
-    const bufferedMs = Math.max(0, (this.#bufferedS - this.#positionS) * 1000);
-    const playedMs = this.isStalled ? 0 : Math.min(elapsedMs, bufferedMs);
-    if (!this.isStalled && playedMs < elapsedMs && !this.#isEndBuffered) this.#stalledSinceMs = this.#updatedAtMs + playedMs;
-    this.#positionS += playedMs / 1000;
-    this.#playedMs += playedMs;
-    if (this.isStalled) this.#stalledMs += elapsedMs - playedMs;
+    // Before the first frame, the time is NaN and nothing advances.
+    while (this.#updatedAtMs < nowMs) {
+      const [gap] = this.#gaps;
+      if (gap !== undefined && gap.toS <= this.#positionS + EPSILON_S) this.#gaps.shift();
+      else if (this.#isStarved || this.#bufferedS - this.#positionS <= EPSILON_S) this.#starve(nowMs);
+      else this.#moveToward(Math.min(this.#bufferedS, (this.#isInGap ? gap?.toS : gap?.fromS) ?? this.#bufferedS), nowMs);
+    }
+  }
+
+  #starve(nowMs: number): void {
+    this.#isStarved = !this.#isEndBuffered;
+    if (this.#isStarved || this.isStalled) this.#stall(nowMs);
     this.#updatedAtMs = nowMs;
+  }
+
+  /** The range up to `toS` is either all media or all gap. */
+  #moveToward(toS: number, nowMs: number): void {
+    const arrivalMs = this.#updatedAtMs + 1000 * (toS - this.#positionS);
+    const untilMs = Math.min(nowMs, arrivalMs);
+    const isFrozen = this.#isInGap;
+    this.#positionS = arrivalMs <= nowMs ? toS : this.#positionS + (untilMs - this.#updatedAtMs) / 1000;
+    if (isFrozen) this.#stall(untilMs);
+    else {
+      if (this.isStalled) this.#resume(this.#updatedAtMs);
+      this.#playedMs += untilMs - this.#updatedAtMs;
+      this.#shownS = this.#positionS;
+    }
+    this.#updatedAtMs = untilMs;
+  }
+
+  #stall(untilMs: number): void {
+    if (!this.isStalled) this.#stalledSinceMs = this.#updatedAtMs;
+    this.#stalledMs += untilMs - this.#updatedAtMs;
   }
 }

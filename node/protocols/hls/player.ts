@@ -6,6 +6,7 @@ import type { SplitUrl } from '../http/types.ts';
 import { type AbrInput, type AbrRule, chooseQuality, isTooSlow } from './abr.ts';
 import { BandwidthEstimator } from './bandwidth-estimator.ts';
 import { InterruptibleSleep } from './interruptible-sleep.ts';
+import { LiveEdge } from './live-edge.ts';
 import type { HlsLoader, HlsRequestName, LoadResult } from './loader.ts';
 import { Playback, type PlaybackSink } from './playback.ts';
 import type { AlternateRendition, MediaPlaylist, VariantStream } from './playlist-types.ts';
@@ -13,7 +14,7 @@ import { type PlaylistBase, playlistBaseOf, redactedUrl } from './playlist-urls.
 import { audioUri, findAlternate, Renditions } from './renditions.ts';
 import type { SegmentVerifier } from './segment-verifier.ts';
 import { type HlsFragment, LAG_TARGETS, type PlaylistUpdate, type RenditionTimeline } from './timeline.ts';
-import { HlsTrack, type TrackConfig, type TrackOwner } from './track.ts';
+import { HlsTrack, isEmptyPlaylist, type TrackConfig, type TrackOwner } from './track.ts';
 
 export type PlayerEnd = 'over' | 'failed' | 'left';
 
@@ -71,7 +72,10 @@ export class HlsPlayer {
   /** Start offset from the multivariant playlist (EXT-X-START). */
   #startS: number | null = null;
   /** A stale playlist is reported once, until it advances again. */
-  #isPlaylistStale = false;
+  readonly #staleTracks = new Set<HlsTrack>();
+  /** End of the last EXT-X-GAP. Consecutive gaps are reported once. */
+  #gapEndS = Number.NaN;
+  readonly #liveEdge = new LiveEdge();
   #bandwidth = new BandwidthEstimator(ASSUMED_BPS_MAX);
   #lastIndex: number | null = null;
   #end: PlayerEnd | null = null;
@@ -115,19 +119,25 @@ export class HlsPlayer {
     this.#seekTo(timeline.beginS + fraction * Math.max(0, endS - timeline.beginS), nowMs);
   }
 
-  /** Returns the distance from the live edge, or null if the stream is not live or playback has not started. */
+  /** Returns the distance of the frame on the screen from the live edge, or null if the stream is not live or playback has not started. */
   latencyMs(nowMs: number): number | null {
     const { timeline } = this.#mainTrack;
     if (timeline === null || timeline.isOver || !this.#playback.hasBegun) return null;
-    return Math.max(0, 1000 * (timeline.liveS(nowMs) - this.#playback.positionS(nowMs)));
+    return Math.max(0, 1000 * (this.#liveEdge.positionS(nowMs) - this.#playback.shownS(nowMs)));
+  }
+
+  /** Returns the program date-time of the frame on the screen. It is meaningful only if latencyMs() is not null. */
+  shownDateMs(nowMs: number): number | null {
+    return this.#mainTrack.timeline?.dateMs(this.#playback.shownS(nowMs)) ?? null;
   }
 
   stalledSinceMs(nowMs: number): number {
     return this.#playback.stalledSinceMs(nowMs);
   }
 
-  get isVod(): boolean {
-    return this.#mainTrack.timeline?.isVod === true;
+  /** True if the stream was live when its playlist was first loaded. */
+  get wasLive(): boolean {
+    return this.#mainTrack.timeline?.isVod === false;
   }
 
   takeTimes(nowMs: number): ReturnType<Playback['takeTimes']> {
@@ -170,8 +180,9 @@ export class HlsPlayer {
 
   #playMediaPlaylist(playlist: MediaPlaylist, loaded: LoadResult): void {
     const { origin, path } = loaded.url;
-    this.#setUpTracks([{ uri: origin + path, isRedundant: false, bps: 0, averageBps: 0, name: '', audio: [], subtitles: [] }], 0);
-    this.#mainTrack.begin(0, { playlist, loaded });
+    const variant = { uri: origin + path, isRedundant: false, isOnOtherPathway: false, bps: 0, averageBps: 0, name: '' };
+    this.#setUpTracks([{ ...variant, audio: [], subtitles: [] }], 0);
+    if (!isEmptyPlaylist(playlist)) this.#mainTrack.begin(0, { playlist, loaded });
   }
 
   #setUpTracks(variants: readonly VariantStream[], first: number): void {
@@ -228,8 +239,12 @@ export class HlsPlayer {
       beginS: (track, hasFallenBehind) => this.#beginS(track, hasFallenBehind),
       choose: (_, fragmentS) => chooseQuality(this.#config.quality, this.#abrInput(fragmentS)),
       ready: (track, untilS, isAll) => this.#onBuffered(track, { untilS, isAll }),
-      skipped: (lengthS) => this.#playback.skip(lengthS, this.#config.clock.nowMs()),
-      updated: (update, timeline) => this.#onPlaylistUpdated(update, timeline),
+      skipped: (fragment, url) => this.#onGap(fragment, url),
+      updated: (track, update, url) => {
+        this.#onPlaylistLoaded();
+        this.#liveEdge.update(track.timeline as RenditionTimeline, update);
+        this.#checkPlaylist(track, update, url);
+      },
       initSegmentLoaded: (section) => this.#sink.verifier?.readInitSegment(section.content()),
       loaded: (fragment, index, loaded) => this.#onFragmentLoaded(fragment, index, loaded),
       canSwitchDown: (index) => this.#config.quality === 'auto' && this.#lowerBitrate(index) !== undefined,
@@ -256,8 +271,8 @@ export class HlsPlayer {
       beginS: () => this.#playback.positionS(this.#config.clock.nowMs()),
       choose: (_, fragmentS) => uris.indexOf(uris[playingIndex(fragmentS)] ?? ''),
       ready: (track, untilS, isAll) => (isRequired ? this.#onBuffered(track, { untilS, isAll }) : undefined),
-      skipped: () => {},
-      updated: () => {},
+      skipped: (fragment, url) => (isRequired ? this.#onGap(fragment, url) : undefined),
+      updated: (track, update, url) => (isRequired ? this.#checkPlaylist(track, update, url) : undefined),
       initSegmentLoaded: () => {},
       loaded: () => {},
       canSwitchDown: () => false,
@@ -305,19 +320,30 @@ export class HlsPlayer {
     this.#stop('failed');
   }
 
-  #onPlaylistUpdated(update: PlaylistUpdate, { advancedMs, playlist, isOver }: RenditionTimeline): void {
-    this.#onPlaylistLoaded();
+  #onGap({ startS, durationS, isGap }: HlsFragment, url: SplitUrl): void {
+    this.#playback.addGap(startS, startS + durationS, this.#config.clock.nowMs());
+    // A failed request has been reported already, and some packagers pad the start of a stream with gaps.
+    if (!isGap || !this.#playback.hasBegun) return;
+    if (!(Math.abs(startS - this.#gapEndS) < durationS)) {
+      this.#sink.onError('segment-gap', `${redactedUrl(url)}: the playlist marks media as missing (EXT-X-GAP)`);
+    }
+    this.#gapEndS = startS + durationS;
+  }
+
+  #checkPlaylist(track: HlsTrack, update: PlaylistUpdate, url: SplitUrl): void {
+    const { advancedMs, playlist, isOver } = track.timeline as RenditionTimeline;
     const sinceAdvanceMs = this.#config.clock.nowMs() - advancedMs;
     if (update === 'stale' && !isOver && sinceAdvanceMs > 1000 * STALE_TARGET_DURATIONS * playlist.targetS) this.#sink.stale();
-    const reportError = (cause: string, detail: string): void => this.#sink.onError(cause, `${redactedUrl(this.#base.url)}: ${detail}`);
+    const reportError = (cause: string, detail: string): void => this.#sink.onError(cause, `${redactedUrl(url)}: ${detail}`);
     const isStale = sinceAdvanceMs > 1000 * LAG_TARGETS * playlist.targetS;
-    if (isStale && !this.#isPlaylistStale) {
+    if (isStale && !this.#staleTracks.has(track)) {
       reportError(
         'playlist-stale',
         `no new segment for ${Math.round(sinceAdvanceMs / 1000)} s: the encoder has stopped, or a cache is serving an old playlist`,
       );
     }
-    this.#isPlaylistStale = isStale;
+    if (isStale) this.#staleTracks.add(track);
+    else this.#staleTracks.delete(track);
     if (update === 'reset')
       reportError('playlist-reset', `the media sequence number went back to ${playlist.first}, as after an encoder restart`);
   }

@@ -24,6 +24,13 @@ export type PlaylistVariable =
   | { readonly name: string; readonly from: 'value'; readonly value: string }
   | { readonly name: string; readonly from: 'query' | 'main' };
 
+export interface Encryption {
+  /** METHOD of EXT-X-KEY, such as AES-128 or SAMPLE-AES. */
+  readonly method: string;
+  /** True if the key resource is the plain key, and not in the format of a DRM system. */
+  readonly isIdentityKey: boolean;
+}
+
 export interface MediaSegment extends HlsResource {
   /** Media sequence number. */
   readonly number: number;
@@ -31,7 +38,10 @@ export interface MediaSegment extends HlsResource {
   readonly map: HlsResource | null;
   /** Null if the segment is not encrypted or its key URI is not HTTP(S). */
   readonly keyUri: string | null;
-  readonly isEncrypted: boolean;
+  /** Null if the segment is not encrypted. */
+  readonly encryption: Encryption | null;
+  /** Program date-time of the segment's start, or null if no date precedes it in the playlist. */
+  readonly dateMs: number | null;
   /** EXT-X-DISCONTINUITY: timestamps restart with this segment. */
   readonly isDiscontinuity: boolean;
   /** EXT-X-GAP: there is no media at the URI. */
@@ -75,6 +85,8 @@ export interface VariantStream {
   readonly uri: string;
   /** True for a redundant stream: the same content as the previous variant at another URI, used for failover. */
   readonly isRedundant: boolean;
+  /** True if content steering starts on another pathway. Such a variant is played only when that pathway has failed. */
+  readonly isOnOtherPathway: boolean;
   readonly bps: number;
   readonly averageBps: number;
   /** Display name: the resolution, such as 1280x720, or the bit rate. */

@@ -23,7 +23,9 @@ export class Renditions {
   }
 
   #setRemaining(remaining: readonly VariantStream[]): void {
-    const used = new Set(remaining.filter(({ isRedundant, bps }, index) => !isRedundant || remaining[index - 1]?.bps !== bps));
+    const onInitialPathway = remaining.filter(({ isOnOtherPathway }) => !isOnOtherPathway);
+    const usable = onInitialPathway.length > 0 ? onInitialPathway : remaining;
+    const used = new Set(usable.filter(({ isRedundant, bps }, index) => !isRedundant || usable[index - 1]?.bps !== bps));
     this.#remaining = remaining;
     this.rates = this.variants.map((variant) => (used.has(variant) ? variant.bps : null));
     this.averageRates = this.variants.map((variant) => (used.has(variant) ? variant.averageBps : null));

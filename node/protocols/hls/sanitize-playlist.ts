@@ -15,7 +15,14 @@ const SEGMENT_TAGS = /^#EXT-X-(BYTERANGE|DISCONTINUITY|KEY|MAP|PROGRAM-DATE-TIME
 /** Limited because every viewer processes the variables on each reload. */
 const VARIABLES_MAX = 100;
 
-export function sanitizePlaylist(original: string): { readonly text: string; readonly variables: readonly PlaylistVariable[] } {
+export interface SanitizedPlaylist {
+  readonly text: string;
+  readonly variables: readonly PlaylistVariable[];
+  /** URIs of the variants on the initial pathway of content steering, which the library does not read. */
+  readonly initialPathway: ReadonlySet<string>;
+}
+
+export function sanitizePlaylist(original: string): SanitizedPlaylist {
   const lines = original.split(/[\r\n]+/).map((line) => line.trim());
   const isMultivariant = lines.some((line) => line.startsWith('#EXT-X-STREAM-INF:'));
   const hasIdentityKey = lines.some((line) => isKey(line) && !isNonIdentityKey(line));
@@ -24,6 +31,8 @@ export function sanitizePlaylist(original: string): { readonly text: string; rea
       ? MULTIVARIANT_TAGS.test(line)
       : MEDIA_TAGS.test(line) || (SEGMENT_TAGS.test(line) && !(hasIdentityKey && isNonIdentityKey(line)));
   const kept = ['#EXTM3U'];
+  const steering = isMultivariant ? lines.find((line) => line.startsWith('#EXT-X-CONTENT-STEERING:')) : undefined;
+  const initialPathway = new Set<string>();
   let expectsUri = false;
   for (const line of lines) {
     if (!isMultivariant && line.startsWith('#EXTINF:')) {
@@ -33,18 +42,21 @@ export function sanitizePlaylist(original: string): { readonly text: string; rea
       kept.push(line.replaceAll("'", APOSTROPHE));
       expectsUri ||= line.startsWith('#EXT-X-STREAM-INF:');
     } else if (expectsUri && line !== '' && !line.startsWith('#')) {
+      if (steering !== undefined && pathwayOf(kept.at(-1) ?? '') === pathwayOf(steering)) initialPathway.add(line);
       kept.push(line);
       expectsUri = false;
     }
   }
   if (!isMultivariant) kept.push('#EXTINF:0,', OPEN_URI);
   const definitions = lines.filter((line) => line.startsWith('#EXT-X-DEFINE:')).slice(0, VARIABLES_MAX);
-  return { text: kept.join('\n'), variables: definitions.map(variableOf) };
+  return { text: kept.join('\n'), variables: definitions.map(variableOf), initialPathway };
 }
 
 /** Restores an attribute value of the sanitized playlist to its original form. */
 export const restoreAttribute = (value: string): string => value.replaceAll(APOSTROPHE, "'");
 
+/** A variant without the attribute belongs to the pathway ".". */
+const pathwayOf = (line: string): string => /[:,] ?PATHWAY-ID="([^"]*)"/.exec(line)?.[1] ?? '.';
 const isKey = (line: string): boolean => line.startsWith('#EXT-X-KEY:');
 const isNonIdentityKey = (line: string): boolean => isKey(line) && /KEYFORMAT="(?!identity")/.test(line);
 

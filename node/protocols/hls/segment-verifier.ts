@@ -31,8 +31,8 @@ export class SegmentVerifier {
     this.#timescales = parseTimescales(content);
   }
 
-  verifyFragment({ uri: fullUri, isEncrypted, startS, durationS, isDiscontinuity }: HlsFragment, content: Uint8Array): void {
-    if (isEncrypted) return;
+  verifyFragment({ uri: fullUri, encryption, startS, durationS, isDiscontinuity }: HlsFragment, content: Uint8Array): void {
+    if (encryption !== null) return;
     const uri = withoutQuery(fullUri);
     if (isPackedAudio(content)) return this.#check('segment is media', true, () => uri);
     const times = mediaTimes(content, this.#timescales);

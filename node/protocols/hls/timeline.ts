@@ -3,7 +3,7 @@
 // is no I/O; the caller passes the time.
 
 import { clamp } from '../../stats/numbers.ts';
-import type { HlsResource, MediaPlaylist, MediaSegment, PartialSegment } from './playlist-types.ts';
+import type { Encryption, HlsResource, MediaPlaylist, MediaSegment, PartialSegment } from './playlist-types.ts';
 
 /** A unit of download: a whole segment or a partial segment. */
 export interface HlsFragment extends HlsResource {
@@ -16,7 +16,7 @@ export interface HlsFragment extends HlsResource {
   readonly durationS: number;
   readonly map: HlsResource | null;
   readonly keyUri: string | null;
-  readonly isEncrypted: boolean;
+  readonly encryption: Encryption | null;
   readonly isDiscontinuity: boolean;
   readonly isGap: boolean;
 }
@@ -126,6 +126,15 @@ export class RenditionTimeline {
   /** Returns the current live edge, extrapolated from the last update. */
   liveS(nowMs: number): number {
     return this.edgeS + (nowMs - this.advancedMs) / 1000;
+  }
+
+  /** Returns the program date-time of the frame that ends at this position, or null if the playlist has no dates. */
+  dateMs(positionS: number): number | null {
+    const { segments, endsS, endDateMs } = this.playlist;
+    const index = firstIndexAfter(endsS, positionS - this.#originS - EPSILON_S);
+    const startDateMs = segments[index]?.dateMs ?? null;
+    if (startDateMs !== null) return startDateMs + 1000 * (positionS - this.#originS - (endsS[index - 1] ?? 0));
+    return endDateMs === null ? null : endDateMs + 1000 * (positionS - this.#lastSegmentEndS);
   }
 
   /** Returns the distance that a player keeps from the live edge. */

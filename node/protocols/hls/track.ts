@@ -4,9 +4,11 @@
 
 import { exponentialBackoffMs } from '../../base/backoff.ts';
 import type { Clock } from '../../base/clock.ts';
+import type { SplitUrl } from '../http/types.ts';
+import type { ExpectedContent } from './codec/content-check.ts';
 import { InterruptibleSleep } from './interruptible-sleep.ts';
 import type { HlsLoader, HlsRequestName, LoadResult } from './loader.ts';
-import type { HlsResource, MediaPlaylist, Playlist } from './playlist-types.ts';
+import type { Encryption, HlsResource, MediaPlaylist, Playlist } from './playlist-types.ts';
 import { type PlaylistBase, playlistBaseOf, redactedUrl, resolvePlaylistUri, withoutQuery, withQuery } from './playlist-urls.ts';
 import { type HlsFragment, type PlaylistUpdate, RenditionTimeline } from './timeline.ts';
 
@@ -36,9 +38,9 @@ export interface TrackOwner {
   readonly bufferS: (index: number) => number;
   readonly aheadS: (untilS: number) => number;
   readonly ready: (track: HlsTrack, untilS: number, isAll: boolean) => void;
-  /** A gap of this duration was skipped. */
-  readonly skipped: (lengthS: number) => void;
-  readonly updated: (update: PlaylistUpdate, timeline: RenditionTimeline) => void;
+  /** The fragment has no media: it is marked as a gap, or it could not be loaded. */
+  readonly skipped: (fragment: HlsFragment, url: SplitUrl) => void;
+  readonly updated: (track: HlsTrack, update: PlaylistUpdate, url: SplitUrl) => void;
   /** An initialization section was loaded. */
   readonly initSegmentLoaded: (loaded: LoadResult) => void;
   readonly loaded: (fragment: HlsFragment, index: number, loaded: LoadResult) => void;
@@ -69,6 +71,17 @@ const backoffMs = (failures: number): number => exponentialBackoffMs(RETRY_MS, f
 /** Returns true for a client error that an immediate retry will not fix. */
 const isPermanentError = (status: number): boolean => status >= 400 && status < 500 && status !== 408 && status !== 429;
 
+/** True for a live playlist to which the encoder has not added any media yet. */
+export const isEmptyPlaylist = ({ segments, open, skipped }: MediaPlaylist): boolean => segments.length + open.parts.length + skipped === 0;
+
+function expectedContent(name: HlsRequestName, encryption: Encryption | null): ExpectedContent {
+  if (name === 'key') return encryption?.isIdentityKey === true && !encryption.method.startsWith('AES-256') ? 'key' : 'opaque';
+  // SAMPLE-AES leaves the container readable.
+  if (encryption === null || encryption.method.startsWith('SAMPLE-AES')) return name === 'subtitles' ? 'subtitles' : 'media';
+  if (encryption.method !== 'AES-128') return 'opaque';
+  return name === 'init' ? 'init-aes-128' : 'aes-128';
+}
+
 export class HlsTrack {
   readonly #config: TrackConfig;
   readonly #owner: TrackOwner;
@@ -95,6 +108,8 @@ export class HlsTrack {
   #usesPreloadHints = true;
   /** The loaded key and initialization section: their URIs as written in this rendition, and as resolved. */
   readonly #loadedResources = { key: { written: '', located: '' }, init: { written: '', located: '' } };
+  /** An empty playlist is reported once, until it has segments. */
+  #isPlaylistEmpty = false;
   #isStopped = false;
 
   constructor(config: TrackConfig, owner: TrackOwner, playlists: HlsLoader, media: HlsLoader) {
@@ -159,7 +174,8 @@ export class HlsTrack {
       if (this.#isStopped) return;
       if (loaded.ended === 'cut') continue;
       const playlist = loaded.ended === 'ok' ? this.#read(loaded, directives) : null;
-      if (playlist !== null) {
+      const isEmpty = playlist !== null && this.#checkEmpty(playlist, loaded);
+      if (playlist !== null && !isEmpty) {
         failures = 0;
         update = this.#applyPlaylist(index, playlist, loaded, dueMs);
         this.#loadSleep.wake();
@@ -167,11 +183,24 @@ export class HlsTrack {
       }
       failures += 1;
       const isExhausted = failures >= PLAYLIST_TRIES_MAX;
+      if (isEmpty && this.timeline === null) {
+        // The stream has not begun, so no rendition is discarded. The next one may be a backup that has.
+        if (isExhausted) this.#selectedIndex = this.#owner.uriOf(index + 1) === '' ? 0 : index + 1;
+        await this.#reloadSleep.until(clock.nowMs() + Math.max(RETRY_MS, Math.min(RETRY_MS_MAX, 500 * playlist.targetS)));
+        continue;
+      }
       const isUnrecoverable = (isPermanentError(loaded.status) && directives === '') || (loaded.ended === 'ok' && !isCurrent);
       if ((isExhausted || isUnrecoverable) && this.#tryFailover(index)) continue;
       if (isExhausted) return this.#giveUp('playlist-gone', `no playlist at ${redactedUrl(loaded.url)}`);
       await this.#reloadSleep.until(clock.nowMs() + backoffMs(failures));
     }
+  }
+
+  #checkEmpty(playlist: MediaPlaylist, { url }: LoadResult): boolean {
+    const isEmpty = isEmptyPlaylist(playlist);
+    if (isEmpty && !this.#isPlaylistEmpty) this.#owner.onError('playlist-empty', `${redactedUrl(url)}: the live playlist has no segments`);
+    this.#isPlaylistEmpty = isEmpty;
+    return isEmpty;
   }
 
   /** Reports an error and returns null if the response is not a usable media playlist. */
@@ -227,7 +256,7 @@ export class HlsTrack {
       : update === 'delta-gap' || isHeld
         ? loaded.endMs
         : Math.max(loaded.endMs, timeline.reloadMs(requestedMs, update));
-    this.#owner.updated(update, timeline);
+    this.#owner.updated(this, update, loaded.url);
     return update;
   }
 
@@ -282,7 +311,7 @@ export class HlsTrack {
   }
 
   #skip(fragment: HlsFragment): void {
-    this.#owner.skipped(fragment.startS + fragment.durationS - this.#nextS);
+    this.#owner.skipped(fragment, (this.#base as PlaylistBase).url);
     this.#advancePast(fragment);
   }
 
@@ -294,13 +323,18 @@ export class HlsTrack {
 
   /** Returns false if the next fragment must be selected again. */
   async #fetch(fragment: HlsFragment): Promise<boolean> {
-    const { keyUri, map } = fragment;
+    const { keyUri, map, encryption } = fragment;
     const { index } = this;
-    if (keyUri !== null && !(await this.#ensureLoaded('key', { uri: keyUri, range: null }))) return false;
-    if (map !== null && !(await this.#ensureLoaded('init', map))) return false;
+    if (keyUri !== null && !(await this.#ensureLoaded('key', { uri: keyUri, range: null }, encryption))) return false;
+    if (map !== null && !(await this.#ensureLoaded('init', map, encryption))) return false;
     if (this.#isStopped || index !== this.index) return false;
     const { requestName } = this.#owner;
-    const loaded = await this.#get(fragment.part !== null && requestName === 'segment' ? 'part' : requestName, fragment, fragment);
+    const loaded = await this.#get(
+      fragment.part !== null && requestName === 'segment' ? 'part' : requestName,
+      fragment,
+      encryption,
+      fragment,
+    );
     if (loaded === null) return false;
     this.#owner.loaded(fragment, index, loaded);
     return true;
@@ -310,14 +344,14 @@ export class HlsTrack {
    * Loads a key or initialization section unless it is already loaded. Across renditions, the same URI can name
    * different resources, and different URIs the same one.
    */
-  async #ensureLoaded(name: 'key' | 'init', resource: HlsResource): Promise<boolean> {
+  async #ensureLoaded(name: 'key' | 'init', resource: HlsResource, encryption: Encryption | null): Promise<boolean> {
     const { uri, range } = resource;
     const written = `${this.index} ${uri} ${range?.offset}`;
     if (written === this.#loadedResources[name].written) return true;
     const url = resolvePlaylistUri(this.#base as PlaylistBase, uri);
     const located = `${url?.origin}${url?.path} ${range?.offset}`;
     if (located !== this.#loadedResources[name].located) {
-      const loaded = await this.#get(name, resource, null);
+      const loaded = await this.#get(name, resource, encryption, null);
       if (loaded === null) return false;
       if (name === 'init') this.#owner.initSegmentLoaded(loaded);
     }
@@ -325,7 +359,12 @@ export class HlsTrack {
     return true;
   }
 
-  async #get(name: HlsRequestName, { uri, range }: HlsResource, fragment: HlsFragment | null): Promise<LoadResult | null> {
+  async #get(
+    name: HlsRequestName,
+    { uri, range }: HlsResource,
+    encryption: Encryption | null,
+    fragment: HlsFragment | null,
+  ): Promise<LoadResult | null> {
     const { clock, timeoutMs, query, isInspected: keepsBody } = this.#config;
     const { index } = this;
     const url = resolvePlaylistUri(this.#base as PlaylistBase, uri);
@@ -339,7 +378,7 @@ export class HlsTrack {
       url: withQuery(url, query),
       range,
       keepsBody,
-      isClear: fragment !== null && !fragment.isEncrypted && name !== 'subtitles',
+      expected: expectedContent(name, encryption),
       dueMs,
       timeoutMs: name === 'key' ? timeoutMs : timeoutMs * SEGMENT_TIMEOUT_FACTOR,
       firstByteMsMax: timeoutMs * FIRST_BYTE_TIMEOUT_FACTOR,

@@ -38,6 +38,8 @@ export interface AbortableTransfer {
   abort(error: Error): void;
 }
 
+/** Enough to tell a file format by its first bytes. */
+const SIGNATURE_BYTES = 16;
 const NO_TEXT: BodyText = { text: '', problem: null };
 const noFields = (): IncomingHttpHeaders => ({});
 const noRequest: HttpRequest = { origin: '', path: '', method: '', headers: [], body: undefined };
@@ -51,7 +53,6 @@ export class HttpExchange implements HttpResponse {
   httpVersion: '1.1' | '2' = '1.1';
   error: Error | null = null;
   bodyBytes = 0;
-  leadByte: number | undefined;
   dueMs = Number.NaN;
   dispatchedMs = Number.NaN;
   sentMs = Number.NaN;
@@ -124,7 +125,6 @@ export class HttpExchange implements HttpResponse {
     this.httpVersion = '1.1';
     this.error = null;
     this.bodyBytes = 0;
-    this.leadByte = undefined;
     this.#progressBytes = 0;
     this.#progressMs = Number.NaN;
     this.#pauseMsMax = 0;
@@ -216,15 +216,14 @@ export class HttpExchange implements HttpResponse {
     this.status = status;
     this.#fields = fields;
     this.firstByteMs = atMs;
-    if (this.#body === 'count' && (this.#expect === undefined ? status >= 400 : !isStatusIn(status, this.#expect)))
-      this.#body = 'beginning';
+    if (this.#body !== 'text' && (this.#expect === undefined ? status >= 400 : !isStatusIn(status, this.#expect))) this.#body = 'beginning';
   }
   take(bytes: Buffer): void {
     if (this.isAbandoned) return;
-    this.leadByte ??= bytes[0];
     this.bodyBytes += bytes.length;
     if (this.#body === 'count') return;
-    const remainingBytes = (this.#body === 'text' ? BODY_BYTES_MAX : EXCERPT_SOURCE_BYTES) - (this.bodyBytes - bytes.length);
+    const bytesMax = this.#body === 'signature' ? SIGNATURE_BYTES : this.#body === 'text' ? BODY_BYTES_MAX : EXCERPT_SOURCE_BYTES;
+    const remainingBytes = bytesMax - (this.bodyBytes - bytes.length);
     // Copy the bytes, because the connection owns the buffer.
     if (remainingBytes <= 0) return;
     const keptBytes = Math.min(remainingBytes, bytes.length);

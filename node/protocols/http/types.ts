@@ -29,8 +29,8 @@ export interface HttpSendOptions {
   readonly firstByteMsMax?: number | undefined;
   /** Maximum redirects to follow. With 0, a redirect is returned like any other response. */
   readonly redirectsMax: number;
-  /** How much of the response body is kept: all of it for text(), enough for an error example, or nothing. */
-  readonly body: 'text' | 'beginning' | 'count';
+  /** How much of the response body is kept: all of it for text(), enough for an error example or to tell its format, or nothing. */
+  readonly body: 'text' | 'beginning' | 'signature' | 'count';
   /** Expected statuses. For any other status, the beginning of the body is kept even with `count`. Default: all below 400. */
   readonly expect?: readonly StatusRange[];
   /** A memory budget for the bodies of many endpoints. Omit it if the bodies are small or few. */
@@ -65,8 +65,6 @@ export interface HttpResponse {
   /** Why the text is not the whole body, or null if it is. */
   readonly bodyProblem: string | null;
   readonly bodyBytes: number;
-  /** The first byte of the body, even if the body is only counted. */
-  readonly leadByte: number | undefined;
   /** The error, if the request failed. */
   readonly error: Error | null;
   /**

@@ -13,6 +13,8 @@ import { withProtocol } from './protocols.ts';
 
 export const MESSAGE_NAMES = ['message.id', 'message.seq', 'message.sentAtMs', 'message.padding'] as const;
 const NUMERIC_NAMES = ['message.seq', 'message.sentAtMs'];
+/** Longest pause of a sender, in mean intervals. A Poisson process exceeds it once in a thousand messages. */
+const PAUSE_INTERVALS = { even: 1, poisson: 7 } as const;
 
 export type MessageMatcher = (message: IncomingWebSocketMessage, values: TemplateValues, captured: TemplateValues) => boolean;
 
@@ -56,8 +58,15 @@ export interface CompiledWebsocket {
   readonly joinedWhen: MessageMatcher | null;
   readonly failWhen: MessageMatcher | null;
   readonly send: { readonly message: CompiledMessage; readonly size: number; readonly intervalMs: number } | null;
-  /** `longest` is shared by all senders of the group. */
-  readonly roundTrip: { readonly when: MessageMatcher; readonly id: JsonPath | null; readonly longest: RecentMaxLatency } | null;
+  /** Longest pause between two scheduled messages that listeners must allow for. Null if no message is meant for `delivery`. */
+  readonly pauseMs: number | null;
+  /** `longest` and `hasMatched` are shared by all senders of the group. */
+  readonly roundTrip: {
+    readonly when: MessageMatcher;
+    readonly id: JsonPath | null;
+    readonly longest: RecentMaxLatency;
+    hasMatched: boolean;
+  } | null;
   readonly delivery: { readonly when: MessageMatcher; readonly id: JsonPath | null; readonly sentAt: JsonPath } | null;
 }
 
@@ -87,6 +96,7 @@ export function compileWebsocket(configured: WebSocketConnectionOptions & WebSoc
     joinedWhen: joinedWhen === undefined ? null : compileCondition(joinedWhen),
     failWhen: failWhen === undefined ? null : compileCondition(failWhen),
     send: send === undefined ? null : { message: compilePayload(send), size: send.size ?? 0, intervalMs: 1000 / send.rate },
+    pauseMs: send === undefined || !hasSendTime(send) ? null : (PAUSE_INTERVALS[send.arrivals] * 1000) / send.rate,
     roundTrip:
       roundTrip === undefined
         ? null
@@ -94,6 +104,7 @@ export function compileWebsocket(configured: WebSocketConnectionOptions & WebSoc
             when: compileCondition(roundTrip.when),
             id: roundTrip.id === undefined ? null : pathOf(roundTrip.id),
             longest: new RecentMaxLatency(),
+            hasMatched: false,
           },
     delivery:
       delivery === undefined
@@ -106,8 +117,9 @@ export function compileWebsocket(configured: WebSocketConnectionOptions & WebSoc
   };
 }
 
-const hasMessageNames = ({ json, text, base64 }: MessagePayload): boolean =>
-  /\$\{\s*message\./.test(text ?? base64 ?? JSON.stringify(json ?? ''));
+const sourceOf = ({ json, text, base64 }: MessagePayload): string => text ?? base64 ?? JSON.stringify(json ?? '');
+const hasMessageNames = (payload: MessagePayload): boolean => /\$\{\s*message\./.test(sourceOf(payload));
+const hasSendTime = (payload: MessagePayload): boolean => /\$\{\s*message\.sentAtMs/.test(sourceOf(payload));
 
 function compileMessage(payload: MessagePayload, jsonAfter: string): CompiledMessage {
   const { json, text, base64 } = payload;

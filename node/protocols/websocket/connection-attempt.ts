@@ -69,6 +69,8 @@ export class ConnectionAttempt implements WebSocketListener {
   #isOver = false;
   /** After `refused`: the minimum wait before the next attempt, from Retry-After. */
   retryAfterMs = 0;
+  /** True if the target responded but did not accept the endpoint, as it would with an expired token. */
+  isRejected = false;
 
   constructor(group: ConnectionAttemptGroup, init: ConnectionAttemptInit, owner: ConnectionAttemptOwner) {
     this.#group = group;
@@ -118,7 +120,8 @@ export class ConnectionAttempt implements WebSocketListener {
     this.#end('refused');
   }
 
-  onRefused({ cause, example, fields, side, retryAfterMs = 0 }: ConnectFailure): void {
+  onRefused({ cause, example, fields, side, response, retryAfterMs = 0 }: ConnectFailure): void {
+    this.isRejected = response !== undefined && response.status < 500 && response.status !== 429;
     this.retryAfterMs = retryAfterMs;
     this.#group.series.connectFailed.add(true);
     this.#fail(cause, example, fields, side);
@@ -167,6 +170,8 @@ export class ConnectionAttempt implements WebSocketListener {
     if (this.#init.context.leaving !== null) return this.#end('left');
     const isJoined = this.#session?.isJoined || compiled.joinedWhen === null;
     if (isJoined && options.peerClose === 'ok' && (code === 1000 || code === 1001)) return this.#end('over');
+    // 1008 is a policy violation, and the codes from 3000 belong to applications (RFC 6455, 7.4).
+    this.isRejected = !isJoined || code === 1008 || code >= 3000;
     if (isOutOfMemory) this.#fail('memory-exhausted', example, fields, 'generator');
     if (!this.#hasFailed) this.#fail(`closed-${code}`, isJoined ? example : `before joining: ${example}`, fields);
     this.#end('lost');
@@ -174,6 +179,7 @@ export class ConnectionAttempt implements WebSocketListener {
 
   #checkJoinTimeout(): void {
     if (this.#session?.isJoined) return;
+    this.isRejected = true;
     const received = this.#session?.describeReceived();
     this.#fail('join-timeout', `not joined within ${this.#group.options.joinTimeout} ms; ${received}`);
     this.#end('lost');

@@ -8,16 +8,24 @@ import type { Recorder } from '../../stats/stats-types.ts';
 const SENDERS_MAX = 512;
 
 /** A parsed message ID of the form `<sender>.<number>`. */
-interface MessageId {
+export interface MessageId {
   readonly text: string;
   readonly sender: string;
   /** Negative if the ID has no sequence number. */
   readonly number: number;
+  /** The sender's schedule: its longest pause, and its planned end in milliseconds from T0. Both are 0 if the ID has none. */
+  readonly pauseMs: number;
+  readonly untilMs: number;
 }
+
+/** Returns the part of a message ID that tells listeners the sender's schedule, in seconds. It precedes the sequence number. */
+export const scheduleIdPart = (pauseMs: number, untilMs: number): string => `p${Math.ceil(pauseMs / 1000)}u${Math.floor(untilMs / 1000)}.`;
+
+const SCHEDULE = /\.p(\d+)u(\d+)$/;
 
 /** Parses message IDs and caches the last one, because thousands of receivers in a group get the same message in a row. */
 export class MessageIdParser {
-  #last: MessageId = { text: '', sender: '', number: -1 };
+  #last: MessageId = { text: '', sender: '', number: -1, pauseMs: 0, untilMs: 0 };
 
   read(text: string): MessageId {
     if (text === this.#last.text) return this.#last;
@@ -25,7 +33,14 @@ export class MessageIdParser {
     const number = Number(text.slice(dot + 1));
     const sender = text.slice(0, Math.max(0, dot));
     const isNumbered = dot > 0 && Number.isSafeInteger(number);
-    this.#last = { text, sender: sender === this.#last.sender ? this.#last.sender : sender, number: isNumbered ? number : -1 };
+    const [, pauseS = 0, untilS = 0] = SCHEDULE.exec(sender) ?? [];
+    this.#last = {
+      text,
+      sender: sender === this.#last.sender ? this.#last.sender : sender,
+      number: isNumbered ? number : -1,
+      pauseMs: 1000 * Number(pauseS),
+      untilMs: 1000 * Number(untilS),
+    };
     return this.#last;
   }
 }
@@ -35,6 +50,7 @@ export class GapDetector {
   readonly #ratio: ReturnType<Recorder['rate']>;
   #sender = '';
   #last = -1;
+  #missed = 0;
   #otherSenders: Map<string, number> | null = null;
 
   constructor(ids: MessageIdParser, ratio: ReturnType<Recorder['rate']>) {
@@ -42,16 +58,18 @@ export class GapDetector {
     this.#ratio = ratio;
   }
 
-  /** Records the arrival of a message with this ID. */
-  record(text: string): void {
+  /** Records the arrival of a message with this ID. Returns how many of the sender's messages were skipped. */
+  record(text: string): number {
+    this.#missed = 0;
     this.#ratio.add(true);
     const { sender, number } = this.#ids.read(text);
-    if (number < 0) return;
+    if (number < 0) return 0;
     if (this.#last < 0) {
       this.#sender = sender;
       this.#last = number;
     } else if (sender === this.#sender) this.#last = this.#recordGap(this.#last, number);
     else this.#recordOtherSender(sender, number);
+    return this.#missed;
   }
 
   #recordOtherSender(sender: string, number: number): void {
@@ -63,7 +81,8 @@ export class GapDetector {
 
   /** Counts any gap, and returns the highest number received. */
   #recordGap(last: number, number: number): number {
-    if (number > last + 1) this.#ratio.add(false, number - last - 1);
+    this.#missed = Math.max(0, number - last - 1);
+    if (this.#missed > 0) this.#ratio.add(false, this.#missed);
     return Math.max(last, number);
   }
 }

@@ -20,7 +20,7 @@ export const websocketMetrics = [
     name: 'ws_msgs_skipped',
     kind: 'counter',
     unit: 'count',
-    help: 'messages skipped because they were too late or the target was not reading',
+    help: 'messages skipped because they were too late, the target was not reading, or a round trip had no connection',
   },
   { name: 'ws_msgs_received', kind: 'counter', unit: 'count', help: 'messages received' },
   {
@@ -30,7 +30,7 @@ export const websocketMetrics = [
     help: 'time from the scheduled sending of a message to its response, its echo or its timeout',
     requests: { name: 'message', count: 'ws_msgs_sent', passed: 'ws_rtt_answered' },
   },
-  { name: 'ws_rtt_answered', kind: 'rate', unit: 'percent', help: 'fraction of sent messages that got a response in time' },
+  { name: 'ws_rtt_answered', kind: 'rate', unit: 'percent', help: 'fraction of scheduled messages that got a response in time' },
   {
     name: 'ws_delivery',
     kind: 'trend',

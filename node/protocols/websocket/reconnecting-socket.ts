@@ -1,28 +1,33 @@
 // An endpoint's WebSocket across reconnections. It opens a new connection after each loss, as the `reconnect` options
-// specify, until the endpoint leaves or the attempts are exhausted.
+// specify, until the endpoint leaves or the attempts are exhausted. If the target has rejected the endpoint, it logs in
+// again first, because its token may have expired.
 
 import type { TimerEntry } from '../../base/clock.ts';
-import type { TemplateValues } from '../../plan/template.ts';
 import { type CookieJar, createCookieJar } from '../http/cookies.ts';
+import type { Credentials } from '../http/login.ts';
 import {
   ConnectionAttempt,
   type ConnectionAttemptEnd,
   type ConnectionAttemptGroup,
   type ConnectionAttemptOwner,
 } from './connection-attempt.ts';
+import { scheduleIdPart } from './gap-detector.ts';
 import type { ReconnectOptions } from './options.ts';
 import { reconnectWaitMs } from './reconnect.ts';
 import { NO_SLOT, type WebSocketSessionContext } from './session.ts';
+import { SocketAccount, type SocketAccountGroup } from './socket-account.ts';
 
-export interface SocketGroup extends ConnectionAttemptGroup {
+const NO_VALUES = {};
+
+export interface SocketGroup extends ConnectionAttemptGroup, SocketAccountGroup {
   /** Undefined if endpoints do not reconnect. */
   readonly reconnect: ReconnectOptions | undefined;
 }
 
 export interface ReconnectingSocketInit {
   readonly context: WebSocketSessionContext;
-  /** Values captured by the `before` requests. */
-  readonly captured: TemplateValues;
+  /** Null if the endpoint makes no HTTP requests. */
+  readonly login: Credentials | null;
   readonly cookies: CookieJar | null;
   /** Returns the prefix of message IDs, which is unique within the run. */
   readonly idPrefix: () => string;
@@ -43,11 +48,15 @@ export class ReconnectingSocket implements ConnectionAttemptOwner {
   #reconnectTimer: TimerEntry | null = null;
   /** The slot in the group's delivery tracker. It is taken on the first join and kept across reconnections. */
   slot = NO_SLOT;
+  /** Null if the endpoint expects nothing but the connection. */
+  readonly account: SocketAccount | null;
 
   constructor(group: SocketGroup, init: ReconnectingSocketInit) {
     this.#group = group;
     this.#init = init;
     this.#cookies = init.cookies;
+    const { roundTrip, delivery, ping } = group.options;
+    this.account = (roundTrip ?? delivery ?? ping) === undefined ? null : new SocketAccount(group, init.context);
   }
 
   get hasBegun(): boolean {
@@ -56,7 +65,7 @@ export class ReconnectingSocket implements ConnectionAttemptOwner {
 
   connectAt(dueMs: number): void {
     const { clock } = this.#group;
-    if (this.#init.context.leaving !== null) return this.#init.onOver(false);
+    if (this.#init.context.leaving !== null) return this.#end(false);
     if (dueMs <= clock.nowMs()) return this.#connect(dueMs);
     this.#reconnectTimer = clock.at(dueMs, () => {
       this.#reconnectTimer = null;
@@ -70,7 +79,7 @@ export class ReconnectingSocket implements ConnectionAttemptOwner {
     if (this.#reconnectTimer === null) return this.#attempt?.leave();
     this.#group.clock.cancel(this.#reconnectTimer);
     this.#reconnectTimer = null;
-    this.#init.onOver(false);
+    this.#end(false);
   }
 
   cut(): void {
@@ -83,10 +92,26 @@ export class ReconnectingSocket implements ConnectionAttemptOwner {
     this.slot = NO_SLOT;
   }
 
+  #end(isDisconnected: boolean): void {
+    this.account?.end(!isDisconnected, this.#group.clock.nowMs());
+    this.#init.onOver(isDisconnected);
+  }
+
+  async #logInAndConnect(login: Credentials, dueMs: number): Promise<void> {
+    const nextMs = await login.perform(dueMs);
+    if (nextMs === null && this.#init.context.leaving === null) return this.#retry();
+    if (this.#attempt !== null) this.#attempt.isRejected = false;
+    this.connectAt(nextMs ?? dueMs);
+  }
+
   #connect(dueMs: number): void {
-    const { context, captured, idPrefix } = this.#init;
+    const { context, login, idPrefix } = this.#init;
+    if (login !== null && this.#attempt?.isRejected === true) return void this.#logInAndConnect(login, dueMs);
+    const { needsIds, pauseMs } = this.#group.compiled;
+    const captured = login?.captured ?? NO_VALUES;
     const cookies = this.#cookies;
-    const prefix = this.#group.compiled.needsIds ? `${idPrefix()}${this.#attemptCount++}.` : null;
+    const schedule = pauseMs === null ? '' : scheduleIdPart(pauseMs, context.stopAtMs - context.runStartMs);
+    const prefix = needsIds ? `${idPrefix()}${this.#attemptCount++}.${schedule}` : null;
     this.#attempt = new ConnectionAttempt(this.#group, { context, captured, cookies, dueMs, idPrefix: prefix, listener: this }, this);
     this.#attempt.begin();
   }
@@ -97,15 +122,20 @@ export class ReconnectingSocket implements ConnectionAttemptOwner {
   }
 
   onAttemptEnd(end: ConnectionAttemptEnd): void {
-    const { reconnect, clock } = this.#group;
-    const { context, onOver } = this.#init;
     if (end === 'left' || end === 'over') {
       this.stopListening();
-      return onOver(false);
+      return this.#end(false);
     }
+    this.account?.disconnected(this.#group.clock.nowMs());
+    if (this.#group.reconnect?.resets === true && this.#attempt?.hasOpened) this.#consecutiveFailures = 0;
+    this.#retry();
+  }
+
+  #retry(): void {
+    const { reconnect, clock } = this.#group;
+    const { context } = this.#init;
     context.session?.('lost');
-    if (reconnect?.resets === true && this.#attempt?.hasOpened) this.#consecutiveFailures = 0;
-    if (reconnect === undefined || this.#consecutiveFailures >= reconnect.attempts) return onOver(context.leaving === null);
+    if (reconnect === undefined || this.#consecutiveFailures >= reconnect.attempts) return this.#end(context.leaving === null);
     const waitMs = reconnectWaitMs(reconnect, this.#consecutiveFailures++, context.rng.float);
     this.connectAt(clock.nowMs() + Math.max(waitMs, this.#attempt?.retryAfterMs ?? 0));
   }

@@ -4,7 +4,7 @@
 
 import type { EndpointContext } from '../../api/endpoint.ts';
 import type { Clock, TimerEntry } from '../../base/clock.ts';
-import { getAtJsonPath, type JsonPath, jsonText } from '../../base/json-path.ts';
+import { getAtJsonPath, jsonText } from '../../base/json-path.ts';
 import { secretValuesOf } from '../../base/secrets.ts';
 import type { Trace } from '../../base/trace.ts';
 import { drawThinkMs } from '../../plan/option-schemas.ts';
@@ -18,6 +18,7 @@ import { GapDetector, type MessageIdParser } from './gap-detector.ts';
 import type { IncomingWebSocketMessage, MessageReader } from './incoming.ts';
 import type { WebsocketSeries } from './metrics.ts';
 import type { WebSocketSessionOptions } from './options.ts';
+import { LATE_MS, type SocketAccount, type SocketAccountContext } from './socket-account.ts';
 
 /** State shared by all sessions of a group. */
 export interface WebSocketSessionGroup {
@@ -36,7 +37,8 @@ export interface WebSocketSessionGroup {
 export type WebSocketSessionContext = Pick<
   EndpointContext,
   'values' | 'rng' | 'signal' | 'leaving' | 'graceMs' | 'runStartMs' | 'fail' | 'reportGeneratorError' | 'joined' | 'session'
->;
+> &
+  SocketAccountContext;
 
 export interface WebSocketSessionInit {
   readonly context: WebSocketSessionContext;
@@ -46,8 +48,8 @@ export interface WebSocketSessionInit {
   readonly dueMs: number;
   /** Prefix of this session's message IDs, unique within the run. Null if no message needs an ID. */
   readonly idPrefix: string | null;
-  /** The endpoint's slot in the delivery tracker, which persists across reconnections. */
-  readonly listener: { slot: number };
+  /** The endpoint's slot in the delivery tracker and its account, which persist across reconnections. */
+  readonly listener: { slot: number; readonly account: SocketAccount | null };
 }
 
 /** Send buffer limit. Queuing more for a target that does not read would only use up the generator's memory. */
@@ -69,6 +71,8 @@ export class WebSocketSession {
   readonly #connection: WebSocketConnection;
   /** Sent messages that await a response. Created on first use. */
   #pending: Map<number, number> | null = null;
+  /** Messages up to this sequence number have been answered or counted as overdue. */
+  #overdueSequence = -1;
   /** Created with the first message from another endpoint. */
   #gaps: GapDetector | null = null;
   /** Values captured by the `before` requests and by replies. */
@@ -78,6 +82,8 @@ export class WebSocketSession {
   /** The messages that did not match `joinedWhen`. */
   #beforeJoin: { readonly count: number; readonly last: string } | null = null;
   #hasReportedMissingTimestamp = false;
+  /** A response had the endpoint's message ID, but not where `roundTrip.id` points. */
+  #hasWrongIdPath = false;
   #sequence = 0;
   /** Unscheduled messages have their own counter, so that they leave no gaps in the sequence numbers. */
   #unscheduledCount = 0;
@@ -104,6 +110,7 @@ export class WebSocketSession {
     const { series, compiled, options } = this.#group;
     series.connecting.record(this.#openMs - this.#init.dueMs);
     series.sessions.add(1);
+    this.#init.listener.account?.connected(this, this.#init.idPrefix);
     for (const message of compiled.hello) this.send(message);
     if (compiled.joinedWhen === null) this.#join();
     if (options.ping !== undefined) this.#pingAt(this.#group.clock.nowMs() + options.ping, options.ping);
@@ -125,14 +132,40 @@ export class WebSocketSession {
     const overdueMs = hasLeft ? Math.min(compiled.roundTrip?.longest.overdueAfterMs() ?? 0, options.roundTrip?.timeout ?? 0) : 0;
     const overdue = [...(this.#pending ?? NONE_PENDING).values()].filter((sentMs) => nowMs - sentMs >= overdueMs);
     for (const sentMs of overdue) this.#recordUnanswered(nowMs - sentMs);
+    this.#init.listener.account?.countResponses(0, this.#takeSentBefore(nowMs - overdueMs));
     this.#pending = null;
     if (!hasLeft) return;
     // If later messages got responses, the target is alive and the earlier ones were lost.
     for (const sentMs of overdue.filter((each) => each < this.#lastResponseMs))
-      this.#fail('no-answer', `no reply to a sent message for ${Math.round(nowMs - sentMs)} ms, although later messages got replies`);
+      this.#failUnanswered(
+        'no-answer',
+        `no reply to a sent message for ${Math.round(nowMs - sentMs)} ms, although later messages got replies`,
+      );
     const silentSinceMs = overdue.find((sentMs) => sentMs >= this.#lastResponseMs);
     if (silentSinceMs !== undefined)
-      this.#fail(UNANSWERED, `sent messages had no reply for up to ${Math.round(nowMs - silentSinceMs)} ms, then the endpoint left`);
+      this.#failUnanswered(
+        UNANSWERED,
+        `sent messages had no reply for up to ${Math.round(nowMs - silentSinceMs)} ms, then the endpoint left`,
+      );
+  }
+
+  /** Returns how many messages have become overdue since the last call. They may still get a response within the timeout. */
+  takeOverdue(nowMs: number): number {
+    const { compiled, options } = this.#group;
+    return this.#takeSentBefore(
+      nowMs - Math.min(compiled.roundTrip?.longest.overdueAfterMs(LATE_MS) ?? 0, options.roundTrip?.timeout ?? 0),
+    );
+  }
+
+  #takeSentBefore(atMs: number): number {
+    let count = 0;
+    for (const [sequence, sentMs] of this.#pending ?? NONE_PENDING) {
+      if (sentMs > atMs) break;
+      if (sequence <= this.#overdueSequence) continue;
+      this.#overdueSequence = sequence;
+      count++;
+    }
+    return count;
   }
 
   #recordUnanswered(waitedMs: number): void {
@@ -188,6 +221,7 @@ export class WebSocketSession {
     const { listener, idPrefix } = this.#init;
     if (deliveries !== null && listener.slot === NO_SLOT) listener.slot = deliveries.enter(clock.nowMs());
     if (idPrefix !== null) deliveries?.registerSender(listener.slot, idPrefix.slice(0, -1));
+    listener.account?.joined(clock.nowMs());
     this.#init.context.joined();
     this.#init.context.session?.('up');
     for (const message of compiled.helloAfterJoin) this.send(message);
@@ -237,8 +271,9 @@ export class WebSocketSession {
     for (const [pending, pendingDueMs] of this.#pending) {
       if (pendingDueMs >= oldestMs && this.#pending.size <= PENDING_MAX) break;
       this.#pending.delete(pending);
+      if (pending > this.#overdueSequence) this.#init.listener.account?.countResponses(0, 1);
       this.#recordUnanswered(clock.nowMs() - pendingDueMs);
-      this.#fail('no-answer', `no reply to a sent message within ${options.roundTrip?.timeout} ms`);
+      this.#failUnanswered('no-answer', `no reply to a sent message within ${options.roundTrip?.timeout} ms`);
     }
   }
 
@@ -247,6 +282,7 @@ export class WebSocketSession {
       if (!this.isOpen) return;
       if (!Number.isNaN(this.#pingDueMs)) this.#fail('no-pong', `no pong within ${periodMs} ms`);
       this.#pingDueMs = dueMs;
+      this.#init.listener.account?.pinged(dueMs);
       const stamp = Buffer.allocUnsafe(STAMP_BYTES);
       stamp.writeDoubleBE(dueMs);
       this.#connection.ping(stamp);
@@ -260,6 +296,7 @@ export class WebSocketSession {
     const dueMs = data.length === STAMP_BYTES ? data.readDoubleBE() : this.#pingDueMs;
     if (!(dueMs >= this.#openMs && dueMs <= this.#pingDueMs)) return;
     this.#group.series.ping.record(Math.max(0, atMs - dueMs));
+    this.#init.listener.account?.ponged();
     if (dueMs === this.#pingDueMs) this.#pingDueMs = Number.NaN;
   }
 
@@ -280,7 +317,7 @@ export class WebSocketSession {
         ? null
         : { count: (this.#beforeJoin?.count ?? 0) + 1, last: message.text.slice(0, EXCERPT_SOURCE_BYTES) };
     if (failWhen?.(message, values, this.#captured)) this.#fail('message', this.#excerpt(message.text));
-    if (roundTrip?.when(message, values, this.#captured)) this.#onResponse(message, roundTrip.id, atMs);
+    if (roundTrip?.when(message, values, this.#captured)) this.#onResponse(message, roundTrip, atMs);
     if (delivery?.when(message, values, this.#captured)) this.#onDelivery(message, atMs);
   }
 
@@ -329,18 +366,38 @@ export class WebSocketSession {
     }
   }
 
-  #onResponse(message: IncomingWebSocketMessage, id: JsonPath | null, nowMs: number): void {
+  #onResponse(message: IncomingWebSocketMessage, roundTrip: NonNullable<CompiledWebsocket['roundTrip']>, nowMs: number): void {
     const { series } = this.#group;
+    const { id } = roundTrip;
     const pending = this.#pending;
     if (pending === null) return;
     const sequence = id === null ? pending.keys().next().value : this.#parseOwnSequence(getAtJsonPath(message.json(), id));
     const dueMs = sequence === undefined ? undefined : pending.get(sequence);
+    if (sequence === undefined && id !== null && !roundTrip.hasMatched) this.#checkIdPath(message);
     if (sequence === undefined || dueMs === undefined) return;
+    roundTrip.hasMatched = true;
     pending.delete(sequence);
     this.#lastResponseMs = nowMs;
     series.rtt.record(nowMs - dueMs);
     series.answered.add(true);
-    this.#group.compiled.roundTrip?.longest.record(nowMs - dueMs, nowMs);
+    this.#init.listener.account?.countResponses(1, 0);
+    roundTrip.longest.record(nowMs - dueMs, nowMs);
+  }
+
+  /** If the ID came back elsewhere in the message, the target has responded and the scenario is at fault. */
+  #checkIdPath({ text }: IncomingWebSocketMessage): void {
+    const { context, idPrefix } = this.#init;
+    if (this.#hasWrongIdPath || idPrefix === null || !text.includes(`"${idPrefix}`)) return;
+    this.#hasWrongIdPath = true;
+    const path = this.#group.options.roundTrip?.id;
+    context.reportGeneratorError(
+      'wrong-id-path',
+      `roundTrip.id: the message ID is not at ${path}; correct the path for this response: ${this.#excerpt(text)}`,
+    );
+  }
+
+  #failUnanswered(cause: string, example: string): void {
+    if (!this.#hasWrongIdPath) this.#fail(cause, example);
   }
 
   /** Returns the sequence number if the ID belongs to a message of this session. */
@@ -365,10 +422,10 @@ export class WebSocketSession {
     if (deliveries !== null && (listener.slot === NO_SLOT || !deliveries.isExpected(listener.slot, sentMs))) return;
     // Clocks on different machines differ by the error of the swarm time estimate, so a fast delivery can appear negative.
     series.delivery.record(Math.max(0, nowMs - sentMs));
-    if (idText === '') return;
+    if (idText === '') return listener.account?.received(null, 0, nowMs);
     deliveries?.recordDelivery(listener.slot, idText, sentMs, nowMs);
     this.#gaps ??= new GapDetector(idParser, series.deliveryRatio);
-    this.#gaps.record(idText);
+    listener.account?.received(idParser.read(idText), this.#gaps.record(idText), nowMs);
   }
 
   #reportMissingTimestamp({ text }: IncomingWebSocketMessage): void {

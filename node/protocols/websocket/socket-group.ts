@@ -12,6 +12,7 @@ import { MessageReader } from './incoming.ts';
 import { createWebsocketSeries } from './metrics.ts';
 import type { ReconnectOptions, WebSocketConnectionOptions, WebSocketSessionOptions } from './options.ts';
 import type { SocketGroup } from './reconnecting-socket.ts';
+import { UnsentMessages } from './unsent-messages.ts';
 
 export type ReconnectingSocketOptions = WebSocketConnectionOptions &
   WebSocketSessionOptions & { readonly reconnect?: ReconnectOptions | undefined };
@@ -30,12 +31,19 @@ export function createSocketGroup(
 ): SocketGroup {
   const compiled = compileWebsocket(options);
   const series = createWebsocketSeries(recorder);
+  const { send, roundTrip } = options;
   return {
     options,
     reconnect: options.reconnect,
     compiled,
     series,
     deliveries: options.delivery?.toAll === true ? new DeliveryTracker(series) : null,
+    accounts: new Set(),
+    countUnsent: send && roundTrip ? (lostMs) => new UnsentMessages(series, 1000 / send.rate, roundTrip.timeout, lostMs) : null,
+    listening:
+      options.delivery === undefined
+        ? null
+        : { isBroadcast: options.delivery.toAll === true, ownPauseMs: compiled.pauseMs, hasReceived: false, longestSender: null },
     clock,
     reader: new MessageReader(compiled.jsonAfter),
     idParser: new MessageIdParser(),
@@ -43,4 +51,11 @@ export function createSocketGroup(
     admitTarget,
     trace,
   };
+}
+
+/** Records what has become overdue. Call it once per second. */
+export function flushSocketGroup({ clock, deliveries, accounts }: SocketGroup): void {
+  const nowMs = clock.nowMs();
+  deliveries?.evaluateExpired(nowMs);
+  for (const account of accounts) account.report(nowMs);
 }

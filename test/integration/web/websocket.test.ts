@@ -111,7 +111,7 @@ describe('rooms of the embedded target', () => {
     expect(received[0]).toBe('hello people-0');
     expect(received.at(-1)).toBe('bye');
     expect(Buffer.byteLength(received[1] ?? '')).toBe(120);
-    expect(JSON.parse(received[1] ?? '')).toMatchObject({ n: 0, at: expect.any(Number), id: 'people-0.0.0.0' });
+    expect(JSON.parse(received[1] ?? '')).toMatchObject({ n: 0, at: expect.any(Number), id: 'people-0.0.0.p1u0.0' });
     expect(causesOf(harness)).toEqual([]);
   });
 });

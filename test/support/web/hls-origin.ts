@@ -13,6 +13,7 @@ import type { RequestDispatcher } from '../../../node/protocols/http/exchange.ts
 import { loadConnectionSettings } from '../../../node/protocols/http/transport/connection-settings.ts';
 import type { HttpRequest } from '../../../node/protocols/http/types.ts';
 import { ManualClock } from '../manual-clock.ts';
+import { createSessionAccount } from '../session-account.ts';
 
 interface OriginResponse {
   readonly status?: number;
@@ -24,7 +25,9 @@ interface OriginResponse {
 /** Returns a body, a status code or a full response. Undefined serves placeholder media. */
 export type MockHlsOrigin = (path: string, atS: number) => OriginResponse | string | number | undefined;
 
-const MEDIA = Buffer.alloc(100_000, 0x47);
+export const MEDIA = Buffer.alloc(188 * 532, 0x47);
+/** Unix time at which a test starts: the end of segment 105, if 2 s segments began at time 0. */
+const START_DATE_MS = 212_000;
 const optionsSchema = z.strictObject(streamFields);
 export type MockViewerOptions = Partial<z.input<typeof optionsSchema>>;
 
@@ -43,7 +46,15 @@ export async function watch(origin: MockHlsOrigin, seconds: number, overrides: M
   const recorder = { trend: series, counter: series, rate: series, gauge: series };
   const options = optionsSchema.parse({ url: 'http://origin.test/m.m3u8', ...overrides });
   const link = loadConnectionSettings(options, () => Buffer.alloc(0));
-  const viewerGroup = new HlsViewerGroup({ options, series: createHlsSeries(recorder), recorder, clock, admitTarget: () => {}, link });
+  const viewerGroup = new HlsViewerGroup({
+    options,
+    series: createHlsSeries(recorder),
+    recorder,
+    clock,
+    wallNowMs: () => START_DATE_MS + clock.nowMs(),
+    admitTarget: () => {},
+    link,
+  });
   const dispatch: RequestDispatcher['dispatch'] = (request, exchange) => {
     const atS = clock.nowMs() / 1000;
     requests.push({ ...request, atS });
@@ -62,21 +73,41 @@ export async function watch(origin: MockHlsOrigin, seconds: number, overrides: M
   // The deadline sweep uses its own interval timer.
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
   const fail = (cause: string, example: string): void => void failures.push(`${cause}: ${example}`);
-  const context = { values: {}, rng: createRng(1), fail, reportGeneratorError: fail, leaving: null as string | null };
-  const session = new PlaybackSession(viewerGroup, { context: context as unknown as EndpointContext, captured: {}, cookies: null });
-  const running = session.run(0, () => {});
+  const account = createSessionAccount(clock.nowMs);
+  /** Each login gets the next token: 1, 2, and so on. */
+  const login = {
+    captured: { 'captured.token': '1' },
+    async perform(dueMs: number) {
+      login.captured = { 'captured.token': String(Number(login.captured['captured.token']) + 1) };
+      return dueMs;
+    },
+  };
+  const context = {
+    values: {},
+    expect: account.expect,
+    rng: createRng(1),
+    fail,
+    reportGeneratorError: fail,
+    leaving: null as string | null,
+  };
+  const session = new PlaybackSession(viewerGroup, { context: context as unknown as EndpointContext, login, cookies: null });
+  const running = session.run(0, () => {}).finally(() => account.end(seconds * 1000));
   for (let second = 0; second < seconds; second++) {
     await clock.advance(1000);
     vi.advanceTimersToNextTimer();
     viewerGroup.recordMetrics();
+    account.read();
   }
   context.leaving = 'leave';
+  account.leave();
   session.leave();
   const end = await running;
   await viewerGroup.transport.close();
   vi.useRealTimers();
+  const { deliveredMs = 0, expectedMs = 0, outcomes = [] } = account.read().playback ?? {};
   return {
     end,
+    playback: `${Math.round(deliveredMs / 1000)} of ${Math.round(expectedMs / 1000)} s, ${outcomes.join()}`,
     asked: requests,
     failures,
     causes: [...new Set(failures.map((failure) => failure.split(':')[0]))],

@@ -2,7 +2,7 @@
 // player in hls-player.ts, so the two can be compared.
 
 import { z } from 'zod';
-import { monotonicNowMs } from '../../../../node/adapters/clock.ts';
+import { monotonicNowMs, wallNowMs } from '../../../../node/adapters/clock.ts';
 import type { EndpointContext } from '../../../../node/api/endpoint.ts';
 import { createRng } from '../../../../node/base/rng.ts';
 import { createHlsSeries } from '../../../../node/protocols/hls/metrics.ts';
@@ -11,6 +11,7 @@ import { HlsViewerGroup, PlaybackSession } from '../../../../node/protocols/hls/
 import { loadConnectionSettings } from '../../../../node/protocols/http/transport/connection-settings.ts';
 import { createTimers } from '../../../../node/runtime/worker/timers.ts';
 import type { Recorder, Tags } from '../../../../node/stats/stats-types.ts';
+import { createSessionAccount } from '../../session-account.ts';
 
 export interface ViewerPlayback {
   firstFrameMs: number | null;
@@ -49,6 +50,7 @@ export async function watchHls(
     series: createHlsSeries(recorder),
     recorder,
     clock,
+    wallNowMs,
     admitTarget: () => {},
     link,
   });
@@ -56,9 +58,16 @@ export async function watchHls(
   const fail = (cause: string, example: string): void => void playback.failures.push(`${cause}: ${example}`);
   const { signal } = controller;
   let reason: string | null = null;
-  const base = { values: {}, rng: createRng(1), signal, fail, reportGeneratorError: fail };
+  const base = {
+    values: {},
+    rng: createRng(1),
+    signal,
+    fail,
+    reportGeneratorError: fail,
+    expect: createSessionAccount(clock.nowMs).expect,
+  };
   const context = Object.defineProperty(base, 'leaving', { get: () => reason }) as unknown as EndpointContext;
-  const session = new PlaybackSession(viewerGroup, { context, captured: {}, cookies: null });
+  const session = new PlaybackSession(viewerGroup, { context, login: { captured: {}, perform: async (dueMs) => dueMs }, cookies: null });
   const leave = (): void => {
     reason = 'leave';
     controller.abort('leave');

@@ -20,7 +20,7 @@ describe('a playlist', () => {
 
   it.each([
     ['', 'an empty response'],
-    ['#EXTM3U\n', 'a playlist without any segment'],
+    ['#EXTM3U\n#EXT-X-ENDLIST\n', 'a playlist without any segment'],
     ['<?xml version="1.0"?>\n<MPD type="static">', 'a DASH manifest, but only HLS is supported'],
     ['<!doctype html>', 'not a playlist: "<!doctype html>"'],
     ['#EXTM3U\n#EXT-X-TARGETDURATION:0\n#EXTINF:0,\na.ts\n', 'segments without a valid duration'],
@@ -34,7 +34,7 @@ describe('a playlist', () => {
     ['#EXTINF:2,Beyoncé\ra.ts\rstray|~RENDITION-REPORT:LAST-MSN=1', { segments: [{ uri: 'a.ts' }] }],
     [`~MAP:URI="l'eau",BYTERANGE="9@0"|#EXTINF:2,|a`, { segments: [{ map: { uri: "l'eau", range: { length: 9 } } }] }],
     ['~KEY:METHOD=AES-128,URI="k"|~KEY:METHOD=SAMPLE-AES,URI="skd://x",KEYFORMAT="x"|#EXTINF:2,|a', { segments: [{ keyUri: 'k' }] }],
-    ['~KEY:METHOD=AES-128,URI="data:,k"|#EXTINF:2,|a', { segments: [{ keyUri: null, isEncrypted: true }] }],
+    ['~KEY:METHOD=AES-128,URI="data:,k"|#EXTINF:2,|a', { segments: [{ keyUri: null, encryption: { method: 'AES-128' } }] }],
     ['~PLAYLIST-TYPE:VOD|~STREAM-INF:BANDWIDTH=1|v', { variants: [{ uri: 'v' }] }],
     ['#EXTINF:2,|a|~MAP:URI="ad"|~PART:DURATION=1,URI="b",GAP=YES', { open: { map: { uri: 'ad' }, parts: [{ isGap: true }] } }],
     [

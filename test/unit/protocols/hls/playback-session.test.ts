@@ -2,7 +2,7 @@
 
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import { type MockHlsOrigin, playlist, watch } from '../../../support/web/hls-origin.ts';
+import { MEDIA, type MockHlsOrigin, playlist, watch } from '../../../support/web/hls-origin.ts';
 
 const times = (count: number, each: (index: number) => string): string => Array.from({ length: count }, (_, index) => each(index)).join('');
 const nameOf = (path: string): string | undefined => /(\w+)\.m3u8/.exec(path)?.[1];
@@ -40,8 +40,8 @@ describe('an origin that fails', () => {
     ['two frozen caches', (path, atS) => live(path, -2 * (Math.round(atS) % 2)), ['playlist-stale'], 14],
     ['a briefly outdated playlist', (path, atS) => live(path, atS > 3 && atS < 5 ? -30 : atS), [], 0],
     ['restarted sequence numbers', (path, atS) => live(path, atS, atS > 3 ? -100 : 0), ['playlist-stale', 'playlist-reset'], 2],
-    ['a briefly empty playlist', (path, atS) => (atS > 3 && atS < 5 ? playlist('') : live(path, atS)), ['playlist-malformed'], 0],
-    ['one lost segment', (path, atS) => (path === '/m104.ts' ? 404 : live(path, atS)), ['status-404'], 0],
+    ['a briefly empty playlist', (path, atS) => (atS > 3 && atS < 5 ? playlist('') : live(path, atS)), ['playlist-empty'], 0],
+    ['one lost segment', (path, atS) => (path === '/m104.ts' ? 404 : live(path, atS)), ['status-404'], 2],
     ['one unanswered request', (path, atS) => (path === '/m106.ts' && atS < 3 ? { afterMs: 1e9 } : live(path, atS)), ['timeout'], 8],
     [
       'a missing rendition',
@@ -82,6 +82,120 @@ describe('an origin that fails', () => {
   });
 });
 
+const inserted = (lines: string, path: string, atS: number): string | undefined => live(path, atS)?.replace('#EXTINF', `${lines}\n#EXTINF`);
+const KEY = '#EXT-X-KEY:METHOD=AES-128,URI="key"';
+const PAGE = '<!doctype html><p>Please sign in</p>'.padEnd(48);
+const encrypted =
+  (key: string | Buffer, segment: string | Buffer): MockHlsOrigin =>
+  (path, atS) =>
+    inserted(KEY, path, atS) ?? { body: path === '/key' ? key : segment };
+const withGaps = (path: string, atS: number): string | undefined =>
+  live(path, atS)?.replace(/#EXTINF:2,\n\w1(0[89]|[1-9])/g, '#EXT-X-GAP\n$&');
+const withEnd = (path: string, atS: number): string | undefined => live(path, Math.min(6, atS))?.concat(atS > 6 ? '#EXT-X-ENDLIST' : '');
+
+describe('a response with status 200 or 206', () => {
+  it.each<[string, MockHlsOrigin, string]>([
+    ['a page as the key', encrypted(PAGE, MEDIA), 'key-invalid'],
+    ['a key in hexadecimal', encrypted('07'.repeat(16), MEDIA), 'key-invalid'],
+    ['a page as an encrypted segment', encrypted(Buffer.alloc(16), PAGE), 'not-media'],
+    ['a truncated encrypted segment', encrypted(Buffer.alloc(16), Buffer.alloc(1000)), 'not-media'],
+    [
+      'a page as the initialization section',
+      (path, atS) => (path === '/init' ? PAGE : inserted('#EXT-X-MAP:URI="init"', path, atS)),
+      'not-media',
+    ],
+    ['JSON', (path, atS) => live(path, atS) ?? '{"error":"expired"}', 'not-media'],
+    ['a page after a line break', (path, atS) => live(path, atS) ?? `\n${PAGE}`, 'not-media'],
+    ['text that begins like a transport stream', (path, atS) => live(path, atS) ?? 'Gateway Timeout', 'not-media'],
+    ['zeros', (path, atS) => live(path, atS) ?? { body: Buffer.alloc(1880) }, 'not-media'],
+    ['too few bytes', (path) => recording(path, '~BYTERANGE:376@0') ?? { status: 206, body: MEDIA.subarray(0, 188) }, 'range-mismatch'],
+  ])('and %s is not played', async (_, origin, cause) => {
+    expect(await watch(origin, 10)).toMatchObject({ causes: [cause], playback: '0 of 10 s, never' });
+  });
+
+  it.each<[string, MockHlsOrigin]>([
+    ['a key and ciphertext that begin like markup', encrypted('<123456789abcdef', Buffer.alloc(1600, '<\u0001'))],
+    ['packed audio', (path, atS) => live(path, atS) ?? 'ID3\u0004\u0000'],
+    ['fragmented MP4', (path, atS) => live(path, atS) ?? '\u0000\u0000\u0000\u0018styp'],
+  ])('and %s is played', async (_, origin) => {
+    expect(await watch(origin, 10)).toMatchObject({ causes: [], playback: '10 of 10 s, delivered' });
+  });
+});
+
+describe('the delivered playback', () => {
+  it.each<[string, MockHlsOrigin, string[], string]>([
+    ['a healthy stream', live, [], '30 of 30 s, delivered'],
+    ['a recording', (path) => recording(path), [], '6 of 6 s, delivered'],
+    ['a live stream that ends', withEnd, ['stream-ended'], '12 of 30 s, stopped'],
+    ['a stream of gaps', withGaps, ['segment-gap'], '10 of 30 s, stopped'],
+    [
+      'gaps in the audio only',
+      withMultivariant(WITH_AUDIO, (path, atS) => (nameOf(path) === 'a' ? withGaps : live)(path, atS)),
+      ['segment-gap'],
+      '10 of 30 s, stopped',
+    ],
+    [
+      'a stream that begins with gaps',
+      (path, atS) => live(path, atS)?.replace(/#EXTINF:2,\nm10[0-4]/g, '#EXT-X-GAP\n$&'),
+      [],
+      '30 of 30 s, delivered',
+    ],
+    [
+      'a stream that begins late',
+      (path, atS) => (atS < 5.5 ? playlist('~TARGETDURATION:2') : live(path, atS)),
+      ['playlist-empty'],
+      '24 of 30 s, delivered',
+    ],
+  ])('of %s', async (_, origin, causes, playback) => {
+    expect(await watch(origin, 30)).toMatchObject({ causes, playback });
+  });
+
+  it('resumes with a new token after a restart', async () => {
+    const origin: MockHlsOrigin = (path, atS) => (atS > 5 && path.endsWith('=1') ? 403 : live(path, atS));
+    const { paths, playback } = await watch(origin, 30, { url: 'http://origin.test/m.m3u8?t=${captured.token}' });
+    expect([paths(/m3u8/).at(-1), playback]).toEqual(['/m.m3u8?t=2', '24 of 30 s, delivered']);
+  });
+
+  it('stops with the name of a stale audio playlist', async () => {
+    const { failures } = await watch(
+      withMultivariant(WITH_AUDIO, (path, atS) => live(path, nameOf(path) === 'a' ? 0 : atS)),
+      10,
+    );
+    expect(failures).toEqual([expect.stringMatching(/^playlist-stale: http:..origin.test.a\.m3u8/)]);
+  });
+
+  it('comes from the initial pathway, and from another one when that fails', async () => {
+    const pathway = (id: string): string =>
+      variant(`${id}lo`, 1e5, `,PATHWAY-ID="${id}"`) + variant(`${id}hi`, id === 'a' ? 2e6 : 1e6, `,PATHWAY-ID="${id}"`);
+    const text = `~CONTENT-STEERING:SERVER-URI="s.json",PATHWAY-ID="b"|${pathway('a')}${pathway('b')}`;
+    const { asked, playback } = await watch(
+      withMultivariant(text, (path, atS) => (atS > 9 && path.startsWith('/b') ? 404 : live(path, atS))),
+      20,
+    );
+    expect([Math.round(asked.find(({ path }) => path.startsWith('/a'))?.atS ?? 0), playback]).toEqual([10, '20 of 20 s, delivered']);
+  });
+});
+
+describe('the latency, sampled every 5 s,', () => {
+  it.each<[string, MockHlsOrigin, number[], number[]?]>([
+    ['is steady on a healthy stream', live, [6, 6, 6, 6, 6, 6]],
+    ['grows in a gap', withGaps, [6, 6, 7, 12, 17, 22]],
+    ['grows across restarts', (path, atS) => (atS > 3 ? 503 : live(path, atS)), [6, 6, 9, 14, 19, 24]],
+    ['grows with an encoder at half speed', (path, atS) => live(path, atS / 2), [6, 6, 7, 10, 12, 14]],
+    ['does not fall after lost segments', (path, atS) => (/m1(04|07|10)/.test(path) ? 404 : live(path, atS)), [6, 6, 6, 8, 6, 6]],
+    ['shows a late cache by the dates', (path, atS) => live(path, atS - 40), [6, 6, 6, 6, 6, 6], [46, 46, 46, 46, 46, 46]],
+  ])('%s', async (_, origin, latencies, byDate = latencies) => {
+    const { secondsOf } = await watch(origin, 30);
+    expect([secondsOf('hls_latency'), secondsOf('hls_date_latency')]).toEqual([latencies, byDate]);
+  });
+
+  it('recovers after a pause of the source', async () => {
+    const paused: MockHlsOrigin = (path, atS) =>
+      live(path, atS < 20 ? Math.min(atS, 2) : atS - 18)?.replace('#EXTINF:2,\nm107', '#EXT-X-DISCONTINUITY\n$&');
+    expect((await watch(paused, 30)).secondsOf('hls_latency').slice(-3)).toEqual([14, 19, 2]);
+  });
+});
+
 describe('the loaded media', () => {
   const sections = '~MAP:URI="init.ts"';
   it.each<[string, MockHlsOrigin, string]>([
@@ -116,7 +230,7 @@ describe('the loaded media', () => {
       'v0 w1 w2',
     ],
     ['a start beyond the end', withMultivariant(`~START:TIME-OFFSET=99|${TWO_VARIANTS}`, (path) => recording(path)), 'lo2'],
-    ['a large Age header', (path) => ({ body: live(path, 0) ?? 'G', headers: { age: '300' } }), 'm104 m105'],
+    ['a large Age header', (path) => ({ body: live(path, 0) ?? MEDIA, headers: { age: '300' } }), 'm104 m105'],
     ['compressed playlists', (path) => ({ body: gzipSync(recording(path) ?? 'G'), headers: { 'content-encoding': 'gzip' } }), 'm0 m1 m2'],
   ])('of a stream with %s', async (_, origin, expected) => {
     const { paths, failures } = await watch(origin, 1);

@@ -61,7 +61,7 @@ describe('a live stream', () => {
     const { clock, seen, askedFor, latencyS } = startViewer();
     await clock.advance(60_000);
     expect(seen).toEqual(['0.1 picture', '0.8 better']);
-    expect(latencyS()).toBeCloseTo(6, 1);
+    expect(latencyS()).toBeCloseTo(6.08, 2);
     // One playlist and one segment every two seconds, plus the initial requests.
     expect(askedFor(/high\.m3u8/)).toBe(30);
     expect(askedFor(/high\/\d+\.ts/)).toBe(31);

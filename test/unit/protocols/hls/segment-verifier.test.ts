@@ -90,7 +90,7 @@ it('the inspector checks segments against their playlist', () => {
     durationS: 2,
     map: null,
     keyUri: null,
-    isEncrypted: false,
+    encryption: null,
     isDiscontinuity: false,
     isGap: false,
     ...overrides,
@@ -99,7 +99,7 @@ it('the inspector checks segments against their playlist', () => {
   inspector.verifyFragment(fragmentOf(1), frames(12, 50));
   inspector.verifyFragment(fragmentOf(2), frames(17, 20));
   inspector.verifyFragment(fragmentOf(3, { isDiscontinuity: true }), frames(0, 50));
-  inspector.verifyFragment(fragmentOf(4, { isEncrypted: true }), Buffer.from('encrypted'));
+  inspector.verifyFragment(fragmentOf(4, { encryption: { method: 'AES-128', isIdentityKey: true } }), Buffer.from('encrypted'));
   inspector.verifyFragment(fragmentOf(5), Buffer.from('<html>'));
   inspector.verifyFragment(fragmentOf(6), Buffer.from('ID3 and sound'));
   expect(checks.filter((check) => check.endsWith('true'))).toHaveLength(9);

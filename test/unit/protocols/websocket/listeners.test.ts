@@ -3,13 +3,15 @@
 
 import { expect, it } from 'vitest';
 import { optionsSchema } from '../../../../node/endpoints/websocket/options.ts';
+import type { Credentials } from '../../../../node/protocols/http/login.ts';
 import { loadConnectionSettings } from '../../../../node/protocols/http/transport/connection-settings.ts';
 import type { WebSocketConnector, WebSocketListener } from '../../../../node/protocols/websocket/connection.ts';
 import { ReconnectingSocket } from '../../../../node/protocols/websocket/reconnecting-socket.ts';
 import type { WebSocketSessionContext } from '../../../../node/protocols/websocket/session.ts';
-import { createSocketGroup } from '../../../../node/protocols/websocket/socket-group.ts';
+import { createSocketGroup, flushSocketGroup } from '../../../../node/protocols/websocket/socket-group.ts';
 import type { Recorder } from '../../../../node/stats/stats-types.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
+import { createSessionAccount } from '../../../support/session-account.ts';
 
 /** The server side of a mock connection. */
 interface MockConnection {
@@ -18,7 +20,7 @@ interface MockConnection {
   readonly received: unknown[];
 }
 
-function createFixture(behavior: object) {
+function createFixture(behavior: object, login: Credentials | null = null) {
   const clock = new ManualClock(0);
   const samples: Record<string, number[]> = {};
   const note = (name: string) => (value: number) => {
@@ -36,7 +38,7 @@ function createFixture(behavior: object) {
     const send = (data?: unknown): void => void received.push(data);
     connections.push({ listener, headers, received });
     clock.at(clock.nowMs(), () => listener.onOpen(clock.nowMs(), { 'set-cookie': 'server=7' }));
-    return {
+    const connection = {
       pending: { stage: 'upgrade', address: '' } as const,
       isConnecting: false,
       isOpen: true,
@@ -44,14 +46,18 @@ function createFixture(behavior: object) {
       send,
       ping: send,
       close() {},
-      destroy() {},
+      destroy() {
+        connection.isOpen = false;
+      },
     };
+    return connection;
   };
   const options = optionsSchema.parse({ url: 'ws://127.0.0.1/', ...behavior });
   const link = loadConnectionSettings(options, () => Buffer.alloc(0));
   const group = { ...createSocketGroup(options, { recorder, clock, link, admitTarget() {} }), connect };
   const causes: string[] = [];
   const fail = (cause: string): void => void causes.push(cause);
+  const accounts: ReturnType<typeof createSessionAccount>[] = [];
   const context = {
     values: {},
     rng: { float: () => 0.5 },
@@ -61,6 +67,8 @@ function createFixture(behavior: object) {
     fail,
     reportGeneratorError: fail,
     joined() {},
+    stopAtMs: 60_000,
+    partition: { stripe: 0, stripes: 1, endpointsMax: 3 },
   };
   const sockets: ReconnectingSocket[] = [];
   const deliver = (connectionIndex: number, text: string): void =>
@@ -75,9 +83,11 @@ function createFixture(behavior: object) {
     async connectListeners(count = 1) {
       for (let index = 0; index < count; index++) {
         const prefix = `p${sockets.length}.`;
+        const account = createSessionAccount(clock.nowMs);
+        accounts.push(account);
         const init = {
-          context: context as unknown as WebSocketSessionContext,
-          captured: {},
+          context: { ...context, expect: account.expect } as unknown as WebSocketSessionContext,
+          login,
           cookies: null,
           idPrefix: () => prefix,
           onOver() {},
@@ -91,6 +101,19 @@ function createFixture(behavior: object) {
       for (const connectionIndex of to) deliver(connectionIndex, JSON.stringify({ id, at }));
     },
     disconnect: (connectionIndex: number) => connections[connectionIndex]?.listener.onClosed({ code: 1006, example: '' }),
+    /** Runs the server's behavior once per second, and returns the outcomes of each endpoint's streams. */
+    async outcomes(seconds: number, serve: (atS: number) => unknown): Promise<string[]> {
+      for (let atS = 1; atS <= seconds; atS++) {
+        await clock.advance(1000);
+        serve(atS);
+        flushSocketGroup(group);
+      }
+      return accounts.map((account) =>
+        Object.entries(account.end())
+          .map(([name, { outcomes }]) => `${name} ${outcomes}`)
+          .join(),
+      );
+    },
     /** Returns the received and missed counts after the delivery timeout. */
     async deliveryCounts(): Promise<number[]> {
       await clock.advance(11_000);
@@ -200,4 +223,99 @@ it('drops a silent connection, and reconnects with the cookie from its upgrade',
   expect(fixture.causes).toEqual([]);
   await fixture.clock.advance(1001);
   expect([fixture.causes, fixture.lines[1]?.headers]).toEqual([['silent'], ['cookie', 'server=7']]);
+});
+
+const echo = { send: { rate: 1, json: { id: '${message.id}' } }, roundTrip: { when: { json: '$.id' }, id: '$.id' } };
+
+it.each<[string, (sent: string, atS: number) => string | null, string]>([
+  ['echoes', (sent) => sent, 'delivered'],
+  ['loses every other message', (sent, atS) => (atS % 2 === 0 ? sent : null), 'delivered'],
+  ['goes silent', (sent, atS) => (atS < 10 ? sent : null), 'stopped'],
+  ['responds with a wrong ID', () => '{"id":"0"}', 'never'],
+])('accounts for the responses of a server that still sends pongs and %s', async (_, respond, outcome) => {
+  const fixture = createFixture({ ...echo, ping: '1s' });
+  await fixture.connectListeners();
+  const outcomes = await fixture.outcomes(20, (atS) => {
+    for (const sent of fixture.lines[0]!.received.splice(0)) {
+      if (typeof sent !== 'string') fixture.lines[0]!.listener.onPong(sent as Buffer, 1000 * atS);
+      else fixture.deliver(0, respond(sent, atS) ?? '');
+    }
+  });
+  expect(outcomes).toEqual([`response ${outcome}`]);
+});
+
+it('accounts for pongs that stop', async () => {
+  const fixture = createFixture({ ping: '1s' });
+  await fixture.connectListeners();
+  const pong = (atS: number) => atS < 5 && fixture.lines[0]!.listener.onPong(Buffer.alloc(0), 1000 * atS);
+  expect(await fixture.outcomes(20, pong)).toEqual(['response stopped']);
+});
+
+it.each<[string, number, (atS: number) => number[], string[]]>([
+  ['all messages arrive', 60, () => [0, 1], ['delivered', 'delivered']],
+  ['the sender leaves as planned', 10, (atS) => (atS <= 10 ? [0, 1] : []), ['delivered', 'delivered']],
+  ['the server stops forwarding', 60, (atS) => (atS <= 10 ? [0, 1] : []), ['stopped', 'stopped']],
+  ['one listener is left out', 60, () => [0], ['delivered', 'never']],
+  ['nothing arrives', 60, () => [], ['never', 'never']],
+])('accounts for the messages of a broadcast if %s', async (_, untilS, receivers, outcomes) => {
+  const fixture = createFixture({ delivery });
+  await fixture.connectListeners(2);
+  const serve = (atS: number) => fixture.broadcast(receivers(atS), `a.0.p1u${untilS}.${atS}`);
+  expect(await fixture.outcomes(30, serve)).toEqual(outcomes.map((outcome) => `messages ${outcome}`));
+});
+
+it('fails senders that receive only their own messages, whose IDs tell their schedule', async () => {
+  const fixture = createFixture({ delivery, send: { rate: 1, json: { id: '${message.id}', at: '${message.sentAtMs}' } } });
+  await fixture.connectListeners(2);
+  const outcomes = await fixture.outcomes(10, () =>
+    fixture.lines.map(({ received }, index) => fixture.deliver(index, String(received.at(-1)))),
+  );
+  expect([outcomes, fixture.lines[0]?.received[0]]).toEqual([['messages never', 'messages never'], '{"id":"p0.0.p1u60.0","at":500.000}']);
+});
+
+it.each<[string, (listener: WebSocketListener) => void, string]>([
+  ['a lost connection', (listener) => listener.onClosed({ code: 1006, example: '' }), 'old'],
+  ['a close by the application', (listener) => listener.onClosed({ code: 4401, example: '' }), 'new'],
+  [
+    'status 401',
+    (listener) =>
+      listener.onRefused({
+        side: 'target',
+        cause: 'status-401',
+        example: '',
+        response: { status: 401, headers: {}, body: Buffer.alloc(0) },
+      }),
+    'new',
+  ],
+])('reconnects after %s with the right token', async (_, reject, token) => {
+  const login = {
+    captured: { 'captured.token': 'old' },
+    async perform(dueMs: number) {
+      login.captured = { 'captured.token': 'new' };
+      return dueMs;
+    },
+  };
+  const fixture = createFixture({ headers: { token: '${captured.token}' }, reconnect: { wait: '1s' } }, login);
+  await fixture.connectListeners();
+  reject(fixture.lines[0]!.listener);
+  await fixture.clock.advance(2000);
+  expect(fixture.lines[1]?.headers.slice(0, 2)).toEqual(['token', token]);
+});
+
+it.each([
+  ['until it has reconnected', { wait: '3500ms' }, [2500, 1500, 500]],
+  ['to its planned end, if it gives up', undefined, Array(60).fill(10_000)],
+])('counts the messages that a disconnected endpoint cannot send, %s', async (_, reconnect, waitsMs) => {
+  const fixture = createFixture({ ...echo, reconnect });
+  await fixture.connectListeners();
+  fixture.disconnect(0);
+  await fixture.outcomes(reconnect === undefined ? 70 : 4, () => {});
+  expect([fixture.samples.ws_rtt, fixture.samples['ws_rtt_answered false']?.length]).toEqual([waitsMs, waitsMs.length]);
+});
+
+it('blames the scenario if the ID comes back at another path', async () => {
+  const fixture = createFixture({ ...echo, roundTrip: { ...echo.roundTrip, id: '$.data.id' } });
+  await fixture.connectListeners();
+  await fixture.outcomes(15, () => fixture.deliver(0, String(fixture.lines[0]?.received.at(-1))));
+  expect(fixture.causes).toEqual(['wrong-id-path']);
 });

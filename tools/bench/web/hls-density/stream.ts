@@ -50,7 +50,7 @@ export async function startLiveStream(bps: number): Promise<LiveStream> {
   writeFileSync(join(folder, 'key.pem'), key);
   writeFileSync(join(folder, 'cert.pem'), cert);
   writeFileSync(join(folder, 'nginx.conf'), configuration(folder, httpPort, httpsPort));
-  writeFileSync(join(www, 'segment'), Buffer.alloc((bps * SEGMENT_S) / 8, 1));
+  writeFileSync(join(www, 'segment'), Buffer.alloc((bps * SEGMENT_S) / 8, Uint8Array.of(0x47, 1)));
   const startMs = monotonicNowMs() - 60_000;
   const write = (): void => {
     const segmentCount = Math.floor((monotonicNowMs() - startMs) / 1000 / SEGMENT_S);

@@ -1,0 +1,45 @@
+// The `before` requests of an endpoint that holds a stream or a socket. They run at the start of the session, and again
+// whenever the endpoint needs new credentials, as when a user reloads a page.
+
+import type { TemplateValues } from '../../plan/template.ts';
+import { performRequestSteps, type RequestStep, type RequestStepsInit } from './request-steps.ts';
+
+export interface Credentials {
+  /** The values that the last successful login captured. */
+  readonly captured: TemplateValues;
+  /** Logs in. Returns when the next action is due, or null after a failure, which has been reported, or if the endpoint is leaving. */
+  perform(dueMs: number): Promise<number | null>;
+}
+
+export class Login implements Credentials {
+  captured: TemplateValues = {};
+  readonly #steps: readonly RequestStep[];
+  readonly #init: Pick<RequestStepsInit, 'caller' | 'clock' | 'context'>;
+  #running: Promise<number | null> | null = null;
+
+  constructor(steps: readonly RequestStep[], init: Pick<RequestStepsInit, 'caller' | 'clock' | 'context'>) {
+    this.#steps = steps;
+    this.#init = init;
+  }
+
+  /** A stream and a socket that fail together share one login. */
+  perform(dueMs: number): Promise<number | null> {
+    this.#running ??= this.#run(dueMs);
+    return this.#running;
+  }
+
+  /** Interrupts a login in progress. Call this when the endpoint is asked to leave. */
+  leave(): void {
+    if (this.#running !== null) this.#init.caller.leaveBy(this.#init.clock.nowMs());
+  }
+
+  async #run(dueMs: number): Promise<number | null> {
+    const { caller } = this.#init;
+    const nextMs = await performRequestSteps(this.#steps, { ...this.#init, dueMs, phase: 'before' });
+    if (nextMs !== null) this.captured = { ...caller.captured };
+    // A server may keep the connection open for minutes, and workers are sized only for the connections of streams and sockets.
+    caller.release();
+    this.#running = null;
+    return nextMs;
+  }
+}

@@ -1,0 +1,34 @@
+// Counts the messages that an endpoint could not send because its connection was lost. The schedule is open-loop, so
+// each of them is a request without a response. Leaving them out would rate an outage better than a slow server.
+
+import type { WebsocketSeries } from './metrics.ts';
+
+export class UnsentMessages {
+  readonly #series: WebsocketSeries;
+  readonly #intervalMs: number;
+  readonly #timeoutMs: number;
+  /** Scheduled time of the next message that has not been counted. */
+  #dueMs: number;
+
+  constructor(series: WebsocketSeries, intervalMs: number, timeoutMs: number, lostMs: number) {
+    this.#series = series;
+    this.#intervalMs = intervalMs;
+    this.#timeoutMs = timeoutMs;
+    this.#dueMs = lostMs + intervalMs;
+  }
+
+  /** Counts the messages whose timeout has passed. */
+  countExpired(nowMs: number): void {
+    this.countUntil(nowMs - this.#timeoutMs, nowMs);
+  }
+
+  /** Counts the messages that were due by `untilMs`. They have waited until `endMs`, or for their timeout. */
+  countUntil(untilMs: number, endMs: number): void {
+    const { rtt, answered, skipped } = this.#series;
+    for (; this.#dueMs <= untilMs; this.#dueMs += this.#intervalMs) {
+      rtt.record(Math.min(this.#timeoutMs, endMs - this.#dueMs));
+      answered.add(false);
+      skipped.add(1);
+    }
+  }
+}
