@@ -87,6 +87,17 @@ it('affects a fraction of the endpoints, including new ones, and expires without
   });
   const impairedAfter = (ms: number): Promise<number> => worker.advance(ms).then(() => links.filter(({ up }) => up !== null).length);
   expect(await impairedAfter(1900)).toBe(0);
-  expect(Math.abs((await impairedAfter(4000)) - 30)).toBeLessThanOrEqual(2);
+  const impaired = await impairedAfter(4000);
+  expect(Math.abs(impaired - 30)).toBeLessThanOrEqual(2);
   expect(await impairedAfter(200)).toBe(0);
+  const cutAtMs = worker.nowMs() + 100;
+  worker.send({
+    type: 'client-fault',
+    fault: { id: 'b', groups: ['callers'], share: 1, what: 'cut', seed: 1, atMs: cutAtMs, untilMs: cutAtMs },
+  });
+  await worker.advance(200);
+  expect(worker.of('fault-ended')).toMatchObject([
+    { id: 'a', endpoints: impaired },
+    { id: 'b', endpoints: 100 },
+  ]);
 });

@@ -106,6 +106,16 @@ describe('the worker pool', () => {
     expect(workers[1]?.sent.filter(({ type }) => type === 'client-fault')).toMatchObject([{ fault: { id: 'lasting' } }]);
   });
 
+  it('adds up the endpoints that a fault hit in its workers', () => {
+    const { workers, pool, ready } = createFixture(2);
+    ready();
+    pool.injectFault({ id: 'a', groups: [], share: 1, what: 'cut', seed: 1, atMs: 0, untilMs: 0 });
+    workers[0]?.say({ type: 'fault-ended', id: 'a', endpoints: 3 });
+    expect(pool.faultHits('a')).toEqual({ endpoints: 3, isComplete: false });
+    workers[1]?.say({ type: 'fault-ended', id: 'a', endpoints: 4 });
+    expect(pool.faultHits('a')).toEqual({ endpoints: 7, isComplete: true });
+  });
+
   it('spreads claims evenly by cost and shares the restart rate', () => {
     const { workers, ready, load, loadsOf } = createFixture(2);
     ready();
