@@ -5,6 +5,8 @@
 import { createSocket } from 'node:dgram';
 import type { EndpointContext, GroupContext } from '../../api/endpoint.ts';
 import type { Clock, TimerEntry } from '../../base/clock.ts';
+import type { Expectation } from '../../stats/delivery-account.ts';
+import { CallOutcomes } from './call-outcomes.ts';
 import type { SippDestination } from './command.ts';
 import type { SippOptions } from './options.ts';
 import type { SippExitError } from './outcome.ts';
@@ -23,6 +25,8 @@ interface Slot {
   readonly release: () => void;
   /** Number of statistics rows when the endpoint left. A later row shows whether its call has ended. */
   leftAtRow: number;
+  /** Null until the process has the outcome of a call. */
+  calls: Expectation | null;
 }
 
 interface PooledProcess {
@@ -35,6 +39,7 @@ interface PooledProcess {
   /** Occupied slots that have no answered call yet, in arrival order. */
   readonly unjoined: Set<Slot>;
   readonly startedMs: number;
+  readonly outcomes: CallOutcomes;
   answered: number;
   /** The process accepts no more endpoints. */
   isClosing: boolean;
@@ -42,6 +47,8 @@ interface PooledProcess {
 
 /** Endpoints that join or leave within one interval change the call limit in a single step. */
 const POLL_MS = 200;
+/** Deliveries are reported at every poll, which a busy worker may delay. */
+const REPORT_INTERVAL_MS_MAX = 5_000;
 /** Fraction of the grace period that SIPp may use to finish its calls before it is killed. */
 const GRACE_FRACTION = 0.9;
 
@@ -57,6 +64,7 @@ export function createSippProcessPool(group: GroupContext<SippOptions>): SippPro
     for (const pooled of pooledProcesses) {
       pooled.process.poll();
       updateSlots(pooled);
+      reportDelivery(pooled, clock.nowMs());
       if (pooled.process.rows() > 0 || clock.nowMs() - pooled.startedMs <= options.startTimeout) continue;
       handleExit(pooled, {
         side: 'generator',
@@ -86,7 +94,8 @@ export function createSippProcessPool(group: GroupContext<SippOptions>): SippPro
       onFailedCall,
     });
     const startedMs = clock.nowMs();
-    const pooled: PooledProcess = { key, process, slots, leaving, unjoined: new Set(), startedMs, answered: 0, isClosing: false };
+    const outcomes = new CallOutcomes(options.calls);
+    const pooled: PooledProcess = { key, process, slots, leaving, unjoined: new Set(), startedMs, outcomes, answered: 0, isClosing: false };
     pooledProcesses.add(pooled);
     timer ??= setInterval(poll, POLL_MS);
     process.ended.then((outcome) => {
@@ -142,7 +151,7 @@ function occupySlot(pooled: PooledProcess, context: EndpointContext, clock: Cloc
       if (deadline !== null) clock.cancel(deadline);
       resolve();
     };
-    const slot: Slot = { context, release, leftAtRow: 0 };
+    const slot: Slot = { context, release, leftAtRow: 0, calls: null };
     const leave = (): void => {
       slots.delete(slot);
       unjoined.delete(slot);
@@ -180,7 +189,7 @@ function nextSlot(slots: Set<Slot>, leaving: Set<Slot>): Slot | undefined {
 /** Marks one endpoint as joined per answered call. Releases leaving endpoints once the active calls no longer exceed the occupied slots. */
 function updateSlots(pooled: PooledProcess): void {
   const { process, slots, leaving, unjoined } = pooled;
-  const newlyAnswered = process.answered() - pooled.answered;
+  const newlyAnswered = process.totals().answered - pooled.answered;
   pooled.answered += newlyAnswered;
   for (const slot of [...unjoined].slice(0, newlyAnswered)) {
     unjoined.delete(slot);
@@ -191,11 +200,21 @@ function updateSlots(pooled: PooledProcess): void {
   for (const slot of leaving) if (slots.size > 0 && process.rows() > slot.leftAtRow + 1) slot.release();
 }
 
+function reportDelivery({ process, slots, outcomes }: PooledProcess, nowMs: number): void {
+  const ratio = outcomes.update(process.totals(), slots.size, nowMs);
+  if (ratio === null) return;
+  for (const slot of slots) {
+    slot.calls ??= slot.context.expect('call', { withinMs: 0, intervalMs: REPORT_INTERVAL_MS_MAX });
+    slot.calls.measure(ratio);
+  }
+}
+
 function handleExit(pooled: PooledProcess, outcome: SippExitError | null): void {
   pooled.isClosing = true;
-  for (const { context, release } of [...pooled.slots, ...pooled.leaving]) {
+  for (const { context, release, calls } of [...pooled.slots, ...pooled.leaving]) {
     if (outcome?.side === 'target') context.fail(outcome.cause, outcome.example);
     else if (outcome !== null) context.reportGeneratorError(outcome.cause, outcome.example);
+    if (outcome?.side !== 'target') calls?.close();
     release();
   }
 }

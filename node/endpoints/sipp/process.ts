@@ -7,6 +7,7 @@ import { join, resolve } from 'node:path';
 import type { GroupContext } from '../../api/endpoint.ts';
 import { type ProgramEnd, startProgram } from '../../base/programs/program.ts';
 import { normalizeSippXml } from '../../base/programs/sipp-scenario.ts';
+import type { SippTotals } from './call-outcomes.ts';
 import {
   buildSippCommand,
   CONTROL_HOST,
@@ -33,7 +34,7 @@ export interface SippProcess {
   readonly kill: () => void;
   /** Number of statistics rows read, one per second. */
   readonly rows: () => number;
-  readonly answered: () => number;
+  readonly totals: () => SippTotals;
   /** Number of calls started. */
   readonly started: () => number;
   readonly active: () => number;
@@ -161,7 +162,7 @@ export function startSipp(init: SippProcessInit): SippProcess {
       killProgram?.();
     },
     rows: () => rows,
-    answered: statistics.answered,
+    totals: () => ({ answered: statistics.answered(), failed: statistics.failed(), callMsMax: statistics.callMsMax() }),
     started: statistics.started,
     active: statistics.active,
     ended,

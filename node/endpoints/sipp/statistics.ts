@@ -37,6 +37,8 @@ export interface SippStatistics {
   readonly answered: () => number;
   readonly started: () => number;
   readonly failed: () => number;
+  /** The longest mean length in a row whose calls all succeeded, or null. */
+  readonly callMsMax: () => number | null;
   readonly active: () => number;
   /** SIPp's number of users, or its rate. */
   readonly target: () => number;
@@ -56,6 +58,7 @@ export function createSippStatistics(recorder: Recorder, onFailed: (cause: strin
   let header: ReadonlyMap<string, number> | null = null;
   let activeCount = 0;
   let target = 0;
+  let callMsMax: number | null = null;
 
   const fail = (cause: string, count: number): void => {
     if (count <= 0) return;
@@ -90,6 +93,7 @@ export function createSippStatistics(recorder: Recorder, onFailed: (cause: strin
     fail('other', failedCount - attributedCount);
     const meanMs = parseSippDurationMs(cell('CallLength(P)'));
     if (meanMs !== null) for (let index = 0; index < succeededCount + failedCount; index++) lengths.record(meanMs);
+    if (meanMs !== null && succeededCount > 0 && failedCount === 0) callMsMax = Math.max(callMsMax ?? 0, meanMs);
     const activeNow = Number(cell('CurrentCall')) || 0;
     active.add(activeNow - activeCount);
     activeCount = activeNow;
@@ -111,6 +115,7 @@ export function createSippStatistics(recorder: Recorder, onFailed: (cause: strin
     answered: () => Math.max(totals.get('SuccessfulCall(C)') ?? 0, responses.countMax()),
     started: () => totals.get('TotalCallCreated') ?? 0,
     failed: () => totals.get('FailedCall(C)') ?? 0,
+    callMsMax: () => callMsMax,
     active: () => activeCount,
     target: () => target,
     close() {
