@@ -127,6 +127,9 @@ export class H323CallAdapter implements Call {
         if (this.#stage === 'connected') this.#stage = 'open';
         if (this.#negotiated.some(({ kind }) => kind === 'video')) this.#videoDueMs = atMs + this.#group.options.media.firstPacketWithin;
         return listener.opened(atMs);
+      case 'channel-rejected':
+        this.#group.series.unexpected(`${event.of}-channel-rejected`, 1);
+        return this.media.setRejection(event.of, `the endpoint rejected the peer's ${event.of} channel, which proposed ${event.format}`);
       case 'fast-update':
         return this.media.sendKeyframe(event.of);
       case 'input':
@@ -152,6 +155,7 @@ export class H323CallAdapter implements Call {
       this.#wasAboveLimit = true;
       series.unexpected('rate-above-limit', 1);
     }
+    for (const { kind, direction } of channels) if (direction === 'receive') this.media.setRejection(kind, null);
     const agreed = streamsForChannels(channels, this.#negotiated, options);
     this.#hasPeerVideo ||= agreed.some(({ kind, isReceiving }) => kind === 'video' && isReceiving);
     this.#negotiated = this.#call.isPaused() ? agreed.map((stream) => ({ ...stream, isReceiving: false })) : agreed;

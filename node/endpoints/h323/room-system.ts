@@ -15,6 +15,7 @@ import type {
   H323IncomingCall,
   H323Procedures,
   H323Registration,
+  H323RegistrationEvent,
   H323Stack,
   H323Terminal,
 } from '../../protocols/h323/types.ts';
@@ -91,7 +92,7 @@ export class RoomSystem implements CallSignaling<H323CallAdapter>, RegistrationB
   }
 
   bind(manager: RegistrationManager): H323Registration | null {
-    const { options, from, auth, gatekeeper, series } = this.#group;
+    const { options, from, auth, gatekeeper } = this.#group;
     const user =
       auth === null
         ? ''
@@ -106,13 +107,22 @@ export class RoomSystem implements CallSignaling<H323CallAdapter>, RegistrationB
       timeToLiveS: Math.max(1, Math.round(expires / 1000)),
       auth: auth === null ? null : { user, password },
       dueMs: this.#context.dueMs,
-      onEvent(event) {
+      onEvent: (event) => {
         if (event.kind === 'registered') manager.registered(event);
         else if (event.kind === 'failed') manager.failed(toCallFailure(event), event.isTransient, event);
-        else if (event.kind === 'response') recordResponse(series, event.request, event.responseMs);
+        else if (event.kind === 'lost') manager.lost(toCallFailure(event), event.sinceMs);
+        else if (event.kind === 'response') this.#onRasResponse(event);
         else manager.unregistered();
       },
     });
+  }
+
+  /** A failed GRQ or ARQ is reported by the registration or the call that it fails. */
+  #onRasResponse({ request, responseMs, failure }: Extract<H323RegistrationEvent, { kind: 'response' }>): void {
+    const { series } = this.#group;
+    recordResponse(series, request, responseMs);
+    if (failure === undefined || request === 'GRQ' || request === 'ARQ') return;
+    reportCallError({ ...failure, cause: `${request.toLowerCase()}-${failure.cause}` }, series, this.#context);
   }
 
   /** Calls cannot be admitted without a registration. */

@@ -52,6 +52,7 @@ async function prepare({
   recorder,
   clock,
   health,
+  runId,
   admitTarget,
   scenarioFolder,
 }: GroupContext<RtpOptions>): Promise<EndpointFactory> {
@@ -70,6 +71,7 @@ async function prepare({
       streams: options.streams.map((stream) => compileStream(stream, (path) => readFileSync(join(scenarioFolder, path)), recorder)),
       engine,
       clock,
+      runId,
       admitTarget,
       openPort: () => (sharedPortHandle === null ? open() : Promise.resolve(sharedPortHandle)),
       lookup: async (host) => (isIP(host) === 0 ? (await resolve(host)).address : host),

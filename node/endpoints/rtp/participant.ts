@@ -6,8 +6,10 @@ import type { Clock } from '../../base/clock.ts';
 import { networkCause } from '../../base/network-cause.ts';
 import type { Template } from '../../plan/template.ts';
 import { describeSilence } from '../../protocols/calls/error-reporting.ts';
+import { StreamExpectations } from '../../protocols/calls/stream-expectations.ts';
 import type { MediaEngine, MediaPort, MediaSeries, MediaStream, RemoteMedia, SrtpKey } from '../../protocols/media/engine/engine-types.ts';
 import { type PacketScript, scriptBitsPerSecond } from '../../protocols/media/packet-script.ts';
+import { SendStamps } from '../../protocols/media/send-stamp.ts';
 import type { RtpOptions } from './options.ts';
 
 export interface CompiledStream {
@@ -25,6 +27,7 @@ export interface RtpGroup {
   readonly streams: readonly CompiledStream[];
   readonly engine: MediaEngine;
   readonly clock: Clock;
+  readonly runId: string | undefined;
   readonly admitTarget: (url: string) => void;
   /** Opens a port for one stream. Closing a shared port has no effect. */
   readonly openPort: () => Promise<MediaPort>;
@@ -39,7 +42,13 @@ export class RtpParticipant implements Endpoint {
   readonly #group: RtpGroup;
   readonly #context: EndpointContext;
   readonly #ports: MediaPort[] = [];
-  readonly #streams: { readonly stream: MediaStream; readonly port: MediaPort; readonly isReceiving: boolean; received: number }[] = [];
+  readonly #streams: {
+    readonly stream: MediaStream;
+    readonly port: MediaPort;
+    readonly expectations: StreamExpectations;
+    readonly isReceiving: boolean;
+    received: number;
+  }[] = [];
 
   constructor(group: RtpGroup, context: EndpointContext) {
     this.#group = group;
@@ -53,14 +62,17 @@ export class RtpParticipant implements Endpoint {
       if (options.joinedWhen === 'sending' || !streams.some(({ isReceiving }) => isReceiving)) this.#context.joined();
       await this.#watchForSilence();
     } finally {
-      for (const { stream } of this.#streams) stream.close();
+      for (const { stream, expectations } of this.#streams) {
+        stream.close();
+        expectations.close();
+      }
       for (const port of this.#ports) port.close();
     }
   }
 
   async #open(compiled: CompiledStream): Promise<boolean> {
-    const { engine, options, openPort } = this.#group;
-    const { rng, dueMs, signal } = this.#context;
+    const { engine, options, openPort, runId } = this.#group;
+    const { rng, dueMs, runStartMs, signal } = this.#context;
     try {
       const remote = await this.#resolveRemote(compiled);
       const srtp = this.#renderKeys(compiled);
@@ -69,6 +81,7 @@ export class RtpParticipant implements Endpoint {
       this.#ports.push(port);
       if (signal.aborted) return false;
       const { script, payloadType, isReceiving, series } = compiled;
+      const expectations = new StreamExpectations(this.#context, options.firstPacketWithin);
       const stream = engine.openStream({
         port,
         remote,
@@ -92,10 +105,14 @@ export class RtpParticipant implements Endpoint {
         srtp,
         series,
         impairedLink: this.#context.impairedLink,
+        stamps: new SendStamps(runId, runStartMs),
+        onUsable: (direction, ratio) => expectations.measure(script.kind, direction, ratio),
+        onMediaTimeout: (detail) => this.#fail('media-timeout', `outgoing ${script.kind}: ${detail}`),
         onMos: (mos) => this.#context.reportScore?.('audio', mos),
         ...(options.joinedWhen === 'media' ? { onFirstPacket: () => this.#context.joined() } : {}),
       });
-      this.#streams.push({ stream, port, isReceiving, received: 0 });
+      expectations.setExpecting(script.kind, isReceiving);
+      this.#streams.push({ stream, port, expectations, isReceiving, received: 0 });
       return true;
     } catch (error) {
       this.#reportOpenError(error as Error & { code?: string });
@@ -150,13 +167,14 @@ export class RtpParticipant implements Endpoint {
     let waitMs = options.firstPacketWithin;
     while ((await clock.until(clock.nowMs() + waitMs, signal)) === 'due') {
       for (const entry of this.#streams) {
-        const received = entry.stream.totals().packetsReceived;
-        if (entry.isReceiving && received === entry.received && !silent.has(entry.stream)) {
-          silent.add(entry.stream);
-          entry.stream.markLost();
-          this.#fail(received === 0 ? 'media-silent' : 'media-lost', describeSilence(waitMs, entry.port.describeUnknownSender()));
-        }
+        const received = entry.stream.totals().packetsUsable;
+        const isSilent = entry.isReceiving && received <= entry.received;
         entry.received = received;
+        if (isSilent) entry.stream.markLost();
+        if (!isSilent || silent.has(entry.stream)) continue;
+        silent.add(entry.stream);
+        const hint = entry.port.describeDiscarded(clock.nowMs() - waitMs);
+        this.#fail(received === 0 ? 'media-silent' : 'media-lost', describeSilence(waitMs, hint));
       }
       waitMs = options.silenceMax;
     }

@@ -72,6 +72,7 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
       dueMs: this.#context.dueMs,
       onState(event) {
         if (event.kind === 'registered') return manager.registered(event);
+        if (event.kind === 'lost') return manager.lost(null, event.atMs);
         if (event.kind !== 'failed') return manager.unregistered();
         manager.failed(sipCallFailure(event), event.status === null || event.status === 408 || event.status >= 500, event);
       },
@@ -107,7 +108,10 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
   #handleOffer(call: SipIncomingCall, offer: string | null, sdp: SdpMedia, handler: IncomingCallHandler<SipCallAdapter>): void {
     const { series } = this.#group;
     const answer = offer === null ? ({ ok: true, sdp: sdp.offer() } as const) : sdp.answerTo(offer);
-    if (answer.ok) return handler.take(new IncomingSipCallAdapter(series, sdp, call, answer.sdp));
+    if (answer.ok) {
+      for (const kind of sdp.declined) series.unexpected(kind, 1);
+      return handler.take(new IncomingSipCallAdapter(series, sdp, call, answer.sdp));
+    }
     const cause = `offer-${answer.reason}`;
     series.unexpected(cause, 1);
     reportCallError({ cause, detail: answer.detail, side: 'target' }, series, this.#context);

@@ -42,7 +42,7 @@ export class SdpMedia {
   readonly streams: CallStreams;
   readonly resolveHost: (name: string) => Promise<string>;
   readonly #local: LocalSession;
-  /** Offered media kinds that the peer declined, each with the reason. */
+  /** Offered media kinds that either side declined, each with the reason. */
   declined: readonly string[] = [];
   /** The last local description sent. */
   #localDescription: SessionDescription | undefined;

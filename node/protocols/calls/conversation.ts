@@ -10,6 +10,7 @@ import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import { describeSilence, renderOrReport, reportCallError, UNANSWERED_MS } from './error-reporting.ts';
 import type { CallSeries } from './metrics.ts';
 import type { CallBehavior, CallStep } from './options.ts';
+import type { StreamExpectations } from './stream-expectations.ts';
 import type { Call, CallFailure, CallListener } from './types.ts';
 
 /** State shared by the participants of a group. */
@@ -40,6 +41,7 @@ export class Conversation<C extends Call> implements CallListener {
   readonly #group: CallGroup<C>;
   readonly #context: EndpointContext;
   readonly #call: C;
+  readonly #expectations: StreamExpectations;
   readonly #onEnd: (end: CallOutcome) => void;
   /** Fires when the current step ends or its request times out. */
   #timer: TimerEntry | null = null;
@@ -61,10 +63,11 @@ export class Conversation<C extends Call> implements CallListener {
   #isOver = false;
 
   /** Takes a call that has just been placed or received. */
-  constructor(group: CallGroup<C>, context: EndpointContext, call: C, onEnd: (end: CallOutcome) => void) {
+  constructor(group: CallGroup<C>, context: EndpointContext, call: C, expectations: StreamExpectations, onEnd: (end: CallOutcome) => void) {
     this.#group = group;
     this.#context = context;
     this.#call = call;
+    this.#expectations = expectations;
     this.#onEnd = onEnd;
     const { series, clock, behavior } = group;
     const { answerTimeout } = behavior.options;
@@ -143,6 +146,8 @@ export class Conversation<C extends Call> implements CallListener {
     const { media } = this.#call;
     const { options, pin } = this.#group.behavior;
     this.#isOpened = true;
+    this.#expectations.endOutage();
+    media.expectDelivery(this.#expectations, (cause, detail) => this.requestRejected(cause, detail));
     media.start(atMs, () => {
       if (options.joinedWhen === 'media') this.#join();
     });
@@ -205,14 +210,14 @@ export class Conversation<C extends Call> implements CallListener {
     this.#mediaTimer = clock.at(clock.nowMs() + withinMs, () => {
       const received = media.packetsReceived();
       if (wasExpecting && media.expectsPackets() && received === this.#packetsAtLastCheck) {
-        // The call was alive two checks ago, so any earlier silence was a pause and not part of the outage.
-        media.markLost(2 * withinMs);
-        this.#fail(
-          cause,
-          describeSilence(withinMs, this.#isOpened ? media.silenceHint() : 'the call was answered, but signaling has not opened the media'),
-        );
+        media.markLost();
+        const rejection = media.rejection();
+        const hint = this.#isOpened ? media.silenceHint(withinMs) : 'the call was answered, but signaling has not opened the media';
+        if (rejection === null) this.#fail(cause, describeSilence(withinMs, hint));
+        else this.#fail('channel-rejected', rejection);
         return this.#hangUp();
       }
+      media.checkVideo(withinMs);
       this.#packetsAtLastCheck = received;
       this.#watchMedia(behavior.options.media.silenceMax, 'media-lost');
     });
@@ -321,6 +326,7 @@ export class Conversation<C extends Call> implements CallListener {
     if (this.#outcome !== null) return;
     this.#outcome = { kind: 'failed', retryAfterMs };
     this.#context.session?.(side === 'target' ? 'lost' : 'over');
+    if (side === 'generator') this.#expectations.close();
     reportCallError({ cause, detail, fields, side }, this.#group.series, this.#context);
   }
 
@@ -347,7 +353,10 @@ export class Conversation<C extends Call> implements CallListener {
     if (end.kind !== 'failed' && isUndecided) series.unanswered.add(1);
     else series.callFailed[this.#call.direction].add(end.kind === 'failed');
     // A callee does not redial, so its session ends even after a failure.
-    if (end.kind !== 'failed' || this.#call.direction === 'in') this.#context.session?.('over');
+    if (end.kind !== 'failed' || this.#call.direction === 'in') {
+      this.#context.session?.('over');
+      this.#expectations.close();
+    }
     this.#onEnd(end);
   }
 

@@ -34,6 +34,7 @@ export interface MediaGroup {
   /** Shared by all groups in the worker. */
   readonly engine: MediaEngine;
   readonly nowMs: () => number;
+  readonly runId: string | undefined;
   /** Returns a number in [0, 1), for signaling tags, keys and delays. */
   readonly random: () => number;
   /** Local address on the route to the server. Media uses it too. */
@@ -78,6 +79,7 @@ export async function prepareMedia(context: GroupContext<unknown>, init: MediaGr
     return {
       engine,
       nowMs: clock.nowMs,
+      runId: context.runId,
       random,
       host,
       audio,

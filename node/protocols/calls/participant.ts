@@ -7,6 +7,7 @@ import { networkCause } from '../../base/network-cause.ts';
 import { drawThinkMs } from '../../plan/option-schemas.ts';
 import { type CallGroup, type CallOutcome, Conversation } from './conversation.ts';
 import { reportCallError } from './error-reporting.ts';
+import { StreamExpectations } from './stream-expectations.ts';
 import type { Call, CallSignaling, IncomingCall, IncomingCallHandler } from './types.ts';
 
 /** Fractions of the grace period allowed for hanging up and for unregistering afterwards. */
@@ -19,6 +20,7 @@ export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHa
   readonly #group: CallGroup<C>;
   readonly #context: EndpointContext;
   readonly #signaling: CallSignaling<C>;
+  readonly #expectations: StreamExpectations;
   #conversation: Conversation<C> | null = null;
   /** Notifies `#waitForCalls` that a call has ended. */
   #onCallEnd: () => void = () => {};
@@ -27,6 +29,7 @@ export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHa
     this.#group = group;
     this.#context = context;
     this.#signaling = signaling;
+    this.#expectations = new StreamExpectations(context, group.behavior.options.media.firstPacketWithin);
   }
 
   async run(): Promise<void> {
@@ -107,7 +110,7 @@ export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHa
   }
 
   #startConversation(call: C, onEnd: (outcome: CallOutcome) => void): Conversation<C> {
-    const conversation = new Conversation(this.#group, this.#context, call, (outcome) => {
+    const conversation = new Conversation(this.#group, this.#context, call, this.#expectations, (outcome) => {
       this.#conversation = null;
       onEnd(outcome);
     });

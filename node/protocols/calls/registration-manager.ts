@@ -4,7 +4,8 @@
 
 import type { EndpointContext } from '../../api/endpoint.ts';
 import { exponentialBackoff } from '../../base/backoff.ts';
-import type { Clock } from '../../base/clock.ts';
+import type { Clock, TimerEntry } from '../../base/clock.ts';
+import type { Expectation } from '../../stats/delivery-account.ts';
 import { reportCallError, UNANSWERED_MS } from './error-reporting.ts';
 import type { CallRequestSeries, CallSeries } from './metrics.ts';
 import type { CallFailure, CallRegistration } from './types.ts';
@@ -41,9 +42,12 @@ export class RegistrationManager implements CallRegistration {
   readonly #context: EndpointContext;
   readonly #binder: RegistrationBinder;
   #binding: RegistrationBinding | null = null;
-  /** Number of consecutive failed attempts, and the scheduled time of the first of them. */
+  #expectation: Expectation | null = null;
+  #expiryTimer: TimerEntry | null = null;
+  /** Number of consecutive failed attempts. */
   #failures = 0;
-  #firstFailureMs = 0;
+  /** When the registration was lost or its first failed attempt was scheduled. Null if neither has happened. */
+  #lostAtMs: number | null = null;
   #onSettled: ((isRegistered: boolean) => void) | null = null;
   #onUnregistered: (() => void) | null = null;
 
@@ -57,6 +61,7 @@ export class RegistrationManager implements CallRegistration {
     const settled = this.#waitUntilSettled();
     this.#binding = this.#binder.bind(this);
     if (this.#binding === null) this.#settle(false);
+    else this.#expectation = this.#context.expect('registration');
     return settled;
   }
 
@@ -74,6 +79,8 @@ export class RegistrationManager implements CallRegistration {
 
   unregister(): Promise<void> {
     const binding = this.#binding;
+    this.#cancelExpiry();
+    if (this.#failures === 0 && this.#binding?.state() !== 'failed') this.#expectation?.close();
     // A pending request may have reached the server, where it would block the name for the next endpoint.
     if (binding?.state() === 'registering') binding.unregister();
     if (binding?.state() !== 'registered') return Promise.resolve();
@@ -100,23 +107,49 @@ export class RegistrationManager implements CallRegistration {
     this.#settle(false);
   }
 
-  registered({ atMs, responseMs }: ResponseTiming): void {
-    const { series } = this.#group;
+  /** `expiresS` is the granted lifetime, if the stack can take longer than that to give up a refresh. */
+  registered({ atMs, responseMs, expiresS }: ResponseTiming & { readonly expiresS?: number }): void {
+    const { series, clock } = this.#group;
     series.registerDuration.record(responseMs);
     series.registerFailed.add(false);
-    if (this.#failures > 0) series.registerRecovery.record(atMs - this.#firstFailureMs);
+    if (this.#lostAtMs !== null) series.registerRecovery.record(atMs - this.#lostAtMs);
     this.#failures = 0;
+    this.#lostAtMs = null;
+    this.#expectation?.set(true);
+    this.#cancelExpiry();
+    if (expiresS !== undefined && !this.#context.signal.aborted)
+      this.#expiryTimer = clock.at(atMs + expiresS * 1000, () => this.lost(null, clock.nowMs()));
     this.#settle(true);
+  }
+
+  /**
+   * Records that the registration is gone and that the stack is registering again. `failure` is the server's rejection, or
+   * null if there was none, as when the connection closed.
+   */
+  lost(failure: CallFailure | null, sinceMs: number): void {
+    this.#lostAtMs ??= sinceMs;
+    this.#expectation?.set(false);
+    if (failure === null) return;
+    const { series } = this.#group;
+    series.registerFailed.add(true);
+    reportCallError({ ...failure, cause: `register-${failure.cause}` }, series, this.#context);
+  }
+
+  #cancelExpiry(): void {
+    if (this.#expiryTimer !== null) this.#group.clock.cancel(this.#expiryTimer);
+    this.#expiryTimer = null;
   }
 
   /** Records a failed attempt. `isTransient` means that a retry may succeed. */
   failed(failure: CallFailure, isTransient: boolean, { atMs, responseMs }: ResponseTiming): void {
-    const { series, clock } = this.#group;
+    const { clock } = this.#group;
     const context = this.#context;
-    series.registerFailed.add(true);
-    reportCallError({ ...failure, cause: `register-${failure.cause}` }, series, context);
+    if (failure.side === 'generator') {
+      this.#expectation?.suspend();
+      this.#expectation?.close();
+    }
+    this.lost(failure, atMs - responseMs);
     if (!isTransient || failure.side === 'generator' || context.signal.aborted) return this.unregistered();
-    if (this.#failures === 0) this.#firstFailureMs = atMs - responseMs;
     const waitMs = exponentialBackoff({ firstMs: RETRY_MS_FIRST, maxMs: RETRY_MS_MAX })(++this.#failures, context.rng.float());
     clock.at(clock.nowMs() + Math.max(waitMs, failure.retryAfterMs ?? 0), () => {
       if (!context.signal.aborted) this.#binding?.refresh();

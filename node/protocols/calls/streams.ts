@@ -4,10 +4,13 @@
 
 import type { EndpointContext } from '../../api/endpoint.ts';
 import { uriHost } from '../../base/host-port.ts';
-import type { MediaPort, MediaStream, MediaStreamInit, RemoteMedia, SrtpKey } from '../media/engine/engine-types.ts';
+import type { MediaPort, MediaStream, MediaStreamInit, RemoteMedia, SrtpKey, StreamDirection } from '../media/engine/engine-types.ts';
 import { scriptBitsPerSecond, scriptPacketsPerSecond } from '../media/packet-script.ts';
+import { SendStamps } from '../media/send-stamp.ts';
+import { describeSilence } from './error-reporting.ts';
 import type { MediaGroup, MediaKindResources, MediaPorts } from './media-group.ts';
 import type { MediaKind } from './media-options.ts';
+import type { StreamExpectations } from './stream-expectations.ts';
 import type { CallMedia } from './types.ts';
 
 /** The negotiated parameters for one media kind. */
@@ -30,11 +33,13 @@ export interface NegotiatedStream {
 }
 
 /** The endpoint that owns the call. */
-export type CallOwner = Pick<EndpointContext, 'rng' | 'impairedLink' | 'reportScore'>;
+export type CallOwner = Pick<EndpointContext, 'rng' | 'runStartMs' | 'impairedLink' | 'reportScore'>;
 
 interface OpenStream {
   readonly stream: MediaStream;
   negotiated: NegotiatedStream;
+  /** Whether the stream is in the delivery account now. */
+  isExpected: boolean;
 }
 
 export class CallStreams implements CallMedia {
@@ -52,6 +57,14 @@ export class CallStreams implements CallMedia {
    * and need not send at all.
    */
   readonly #wasTwoWay = new Set<MediaKind>();
+  /** Describes the peer's streams that this side has rejected. */
+  readonly #rejections: Partial<Record<MediaKind, string>> = {};
+  /** Null until the call is established. */
+  #expectations: StreamExpectations | null = null;
+  #onError: (cause: string, detail: string) => void = () => {};
+  /** The video packets received by the previous check, or null if video has not been expected ever since. */
+  #videoPacketsAtCheck: number | null = null;
+  #hasReportedVideo = false;
   #isMuted = false;
   #isHeld = false;
   #isStarted = false;
@@ -96,6 +109,13 @@ export class CallStreams implements CallMedia {
     this.#isStarted = true;
     this.#startMs = atMs;
     this.#openStreams();
+  }
+
+  expectDelivery(expectations: StreamExpectations, onError: (cause: string, detail: string) => void): void {
+    this.#expectations = expectations;
+    this.#onError = onError;
+    if (this.#expects('video')) this.#videoPacketsAtCheck = this.#packetsReceivedOf('video');
+    this.#applyExpectations();
   }
 
   /** Reports the first packet of any stream, once. */
@@ -144,21 +164,52 @@ export class CallStreams implements CallMedia {
   }
 
   /** Video does not substitute for audio, because an overloaded bridge may forward video while its audio mixer is dead. */
+  #mainKind(): MediaKind {
+    return this.#expects('audio') || this.#negotiated === null ? 'audio' : 'video';
+  }
+
   packetsReceived(): number {
-    return this.#packetsReceivedOf(this.#expects('audio') ? 'audio' : 'video');
+    return this.#packetsReceivedOf(this.#mainKind());
   }
 
   #packetsReceivedOf(kind: MediaKind): number {
-    return this.#streams.get(kind)?.stream.totals().packetsReceived ?? 0;
+    return this.#streams.get(kind)?.stream.totals().packetsUsable ?? 0;
   }
 
-  markLost(forMsMax: number): void {
-    for (const { stream } of this.#streams.values()) stream.markLost(forMsMax);
+  markLost(): void {
+    for (const { stream } of this.#streams.values()) stream.markLost();
   }
 
-  silenceHint(): string | null {
-    const unknownSender = this.#ports.audio?.describeUnknownSender() ?? this.#ports.video?.describeUnknownSender() ?? null;
-    return unknownSender ?? (this.#expects('audio') && this.#packetsReceivedOf('video') > 0 ? 'video is arriving, but audio is not' : null);
+  checkVideo(withinMs: number): void {
+    const video = this.#streams.get('video');
+    const previous = this.#videoPacketsAtCheck;
+    this.#videoPacketsAtCheck = video?.isExpected ? this.#packetsReceivedOf('video') : null;
+    if (previous === null || previous !== this.#videoPacketsAtCheck) return;
+    video?.stream.markLost();
+    if (this.#hasReportedVideo) return;
+    this.#hasReportedVideo = true;
+    const hint = this.#describeDiscarded('video', withinMs) ?? 'audio is arriving, but video is not';
+    this.#onError(previous === 0 ? 'media-silent' : 'media-lost', describeSilence(withinMs, hint));
+  }
+
+  silenceHint(withinMs: number): string | null {
+    const kind = this.#mainKind();
+    const hasVideo = kind === 'audio' && this.#packetsReceivedOf('video') > (this.#videoPacketsAtCheck ?? 0);
+    return this.#describeDiscarded(kind, withinMs) ?? (hasVideo ? 'video is arriving, but audio is not' : null);
+  }
+
+  #describeDiscarded(kind: MediaKind, withinMs: number): string | null {
+    return this.#ports[kind]?.describeDiscarded(this.#group.nowMs() - withinMs) ?? null;
+  }
+
+  /** Records that this side has rejected the peer's stream of a kind, or with null that it has accepted one since. */
+  setRejection(kind: MediaKind, detail: string | null): void {
+    if (detail === null) delete this.#rejections[kind];
+    else this.#rejections[kind] = detail;
+  }
+
+  rejection(): string | null {
+    return this.#rejections[this.#mainKind()] ?? null;
   }
 
   leave(): void {
@@ -184,11 +235,13 @@ export class CallStreams implements CallMedia {
     for (const [kind, { stream, negotiated: previous }] of this.#streams) {
       if (negotiated.some((each) => each.kind === kind && hasSameEncoding(each, previous))) continue;
       stream.close();
+      this.#expectations?.setExpecting(kind, false);
+      this.#expectations?.measure(kind, 'out', null);
       this.#streams.delete(kind);
     }
     for (const each of negotiated) {
       const open = this.#streams.get(each.kind);
-      if (open === undefined) this.#streams.set(each.kind, { stream: this.#openStream(each), negotiated: each });
+      if (open === undefined) this.#streams.set(each.kind, { stream: this.#openStream(each), negotiated: each, isExpected: false });
       else {
         // An SDP hold may carry no address. A separately negotiated direction always has one.
         if (each.isSending || each.incoming !== undefined) open.stream.retarget(each.remote);
@@ -217,7 +270,7 @@ export class CallStreams implements CallMedia {
   #openStream(negotiated: NegotiatedStream): MediaStream {
     const { kind, codec, ptimeMs, remote, sendPayloadType, dtmfPayloadType, srtp } = negotiated;
     const { scriptFor, series } = this.#group[kind] as MediaKindResources;
-    const { rng, impairedLink } = this.#owner;
+    const { rng, runStartMs, impairedLink } = this.#owner;
     const script = scriptFor(codec.name, ptimeMs);
     const spacingMs = script === null ? 0 : script.cycleMs / script.packets.length;
     return this.#group.engine.openStream({
@@ -237,9 +290,20 @@ export class CallStreams implements CallMedia {
       srtp,
       series,
       impairedLink,
+      stamps: new SendStamps(this.#group.runId, runStartMs),
+      onUsable: (direction, ratio) => this.#onUsable(kind, direction, ratio),
+      onMediaTimeout: (detail) => this.#onError('media-timeout', `outgoing ${kind}: ${detail}`),
       onMos: (mos) => this.#owner.reportScore?.('audio', mos),
-      onFirstPacket: (atMs) => this.#notifyFirstPacket(atMs),
+      onFirstPacket: (atMs) => {
+        if (kind === 'content') this.#expectations?.setExpecting(kind, true);
+        this.#notifyFirstPacket(atMs);
+      },
     });
+  }
+
+  #onUsable(kind: MediaKind, direction: StreamDirection, ratio: number | null): void {
+    if (direction === 'out' || kind === 'content' || this.#streams.get(kind)?.isExpected)
+      this.#expectations?.measure(kind, direction, ratio);
   }
 
   /** Applies the negotiated direction, mute and hold to every stream. */
@@ -247,6 +311,19 @@ export class CallStreams implements CallMedia {
     for (const { stream, negotiated } of this.#streams.values()) {
       stream.setSending(negotiated.isSending && !this.#isMuted && !this.#isHeld);
       stream.setReceiving(negotiated.isReceiving && !this.#isHeld);
+    }
+    this.#applyExpectations();
+  }
+
+  /** Content is measured while it arrives but is never overdue, because a slide can be static for minutes. */
+  #applyExpectations(): void {
+    for (const [kind, open] of this.#streams) {
+      const isExpected = this.#expectations !== null && kind !== 'content' && !this.#isHeld && this.#expects(kind);
+      open.stream.setExpecting(isExpected);
+      if (isExpected !== open.isExpected) this.#expectations?.setExpecting(kind, isExpected);
+      if (kind === 'content' && (this.#isHeld || !this.#expects(kind))) this.#expectations?.setExpecting(kind, false);
+      if (kind === 'video' && !isExpected) this.#videoPacketsAtCheck = null;
+      open.isExpected = isExpected;
     }
   }
 }

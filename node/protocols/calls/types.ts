@@ -6,6 +6,7 @@
 // logical channels in between, and WebRTC runs ICE and DTLS.
 
 import type { ErrorFields } from '../../base/error-fields.ts';
+import type { StreamExpectations } from './stream-expectations.ts';
 
 /** The client that places and receives a participant's calls: a phone, a terminal or a browser tab. */
 export interface CallSignaling<C extends Call = Call> {
@@ -72,6 +73,8 @@ export interface CallMedia {
    * already arrived, as when a call with early media is answered.
    */
   start(atMs: number, onFirstPacket: (atMs: number) => void): void;
+  /** From now on, the negotiated streams are expected. `onError` reports a stream that fails while the call continues. */
+  expectDelivery(expectations: StreamExpectations, onError: (cause: string, detail: string) => void): void;
   setMuted(isMuted: boolean): void;
   /**
    * Sends DTMF digits in the audio stream. Returns the clock time at which the last one ends, or null if the peer does
@@ -83,9 +86,13 @@ export interface CallMedia {
   /** Packet count of the stream that shows the call is alive: audio, or video if there is no audio. */
   packetsReceived(): number;
   /** Scores the current silence as an outage, after a media timeout. */
-  markLost(forMsMax: number): void;
-  /** Returns a possible explanation for missing media, such as packets from an address that was not negotiated. */
-  silenceHint(): string | null;
+  markLost(): void;
+  /** Reports video that has had no packet since the previous check, `withinMs` ago, in a call whose audio continues. */
+  checkVideo(withinMs: number): void;
+  /** Returns a possible explanation for `withinMs` without media, such as packets from an address that was not negotiated. */
+  silenceHint(withinMs: number): string | null;
+  /** Describes the peer's stream if this side has rejected it, in which case the peer cannot send. */
+  rejection(): string | null;
   /** Stops sending. Packets that the peer still sends are measured. */
   leave(): void;
   close(): void;

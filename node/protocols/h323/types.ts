@@ -155,9 +155,16 @@ export type H323RegistrationEvent =
   | { readonly kind: 'registered'; readonly atMs: number; readonly responseMs: number }
   /** The terminal is unregistered until `refresh`. `isTransient` means that a retry may succeed. */
   | ({ readonly kind: 'failed'; readonly isTransient: boolean; readonly atMs: number; readonly responseMs: number } & H323Failure)
+  /** The gatekeeper no longer has the registration, and the terminal is registering again. */
+  | ({ readonly kind: 'lost'; readonly sinceMs: number } & H323Failure)
   | { readonly kind: 'unregistered' }
   /** A RAS request other than RRQ completed. `responseMs` is null if it was rejected or timed out. */
-  | { readonly kind: 'response'; readonly request: 'GRQ' | 'ARQ' | 'BRQ' | 'DRQ' | 'URQ'; readonly responseMs: number | null };
+  | {
+      readonly kind: 'response';
+      readonly request: 'GRQ' | 'ARQ' | 'BRQ' | 'DRQ' | 'URQ';
+      readonly responseMs: number | null;
+      readonly failure?: H323Failure;
+    };
 
 export interface H323Registration {
   state(): 'registering' | 'registered' | 'failed' | 'unregistering' | 'unregistered';

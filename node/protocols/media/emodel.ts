@@ -76,7 +76,7 @@ export function lossImpairment({ ie, bpl }: Impairment, lossRatio: number, burst
 }
 
 /** No terminal buffers more than this, because conversation would break down first. */
-const PLAYOUT_MS_MAX = 200;
+export const PLAYOUT_MS_MAX = 200;
 
 /**
  * Models an adaptive playout buffer with a depth of four mean delay deviations (Ramjee et al., 1994). RFC 3550 jitter

@@ -26,6 +26,13 @@ export function mediaMetrics(prefix: string): MetricDeclaration[] {
     { name: `${rtp}_jitter`, kind: 'trend', unit: 'ms', help: "interarrival jitter (RFC 3550, A.8) at the end of each stream's interval" },
     { name: `${rtp}_rtt`, kind: 'trend', unit: 'ms', help: 'round-trip time, from RTCP reports' },
     {
+      name: `${rtp}_delay`,
+      kind: 'trend',
+      unit: 'ms',
+      isBetweenNodes: true,
+      help: 'end-to-end delay of packets that an endpoint of this run sent and the target forwarded',
+    },
+    {
       name: `${rtp}_bitrate`,
       kind: 'trend',
       unit: 'percent',
@@ -66,6 +73,7 @@ export function createMediaSeries(recorder: Recorder, prefix: string, media: 'au
     sentLossRatio: recorder.trend(`${rtp}_sent_loss`, tags),
     jitterMs: recorder.trend(`${rtp}_jitter`, tags),
     roundTripMs: recorder.trend(`${rtp}_rtt`, tags),
+    delayMs: recorder.trend(`${rtp}_delay`, tags),
     mos: recorder.trend(`${prefix}_mos`, tags),
     bitrateRatio: recorder.trend(`${rtp}_bitrate`, tags),
     gapMs: recorder.trend(`${rtp}_gap`, tags),

@@ -11,6 +11,8 @@ export interface ScriptPacket {
   readonly marker: boolean;
   /** RTP payload without the header, at most PAYLOAD_BYTES_MAX long. */
   readonly payload: Uint8Array;
+  /** The payload ends in enough filler to carry a send time (send-stamp.ts). */
+  readonly hasFiller?: boolean;
 }
 
 export interface PacketScript {

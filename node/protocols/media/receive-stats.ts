@@ -3,8 +3,8 @@
 // packet costs a few loads and stores and no allocation.
 //
 // It deviates from the RFC's sample code to reflect what was really received: probation packets count once the source
-// is validated, duplicates do not count as received, a packet older than the first extends the expected range, and loss
-// before a restart is kept.
+// is validated, duplicates do not count as received, a packet older than the first extends the expected range, loss
+// before a restart is kept, and a large jump that fits the time since the last packet is loss.
 
 /** From A.1: a larger jump forward or backward is a sequence restart, not loss or reordering. */
 export const DROPOUT_MAX = 3_000;
@@ -52,6 +52,7 @@ const REORDERED_COUNT = 9;
 const DUPLICATE_COUNT = 10;
 const LATE_COUNT = 11;
 const CLOCK_RATE = 12;
+const PACKET_RATE = 13;
 const INTS = 16;
 
 const LAST_ARRIVAL = 0;
@@ -104,7 +105,7 @@ export class ReceiveTable {
     const ahead = (sequence - (ints[at + MAX_SEQUENCE] as number)) & 0xffff;
     let outcome = ACCEPTED;
     if (ahead === 0) return this.#countDuplicate(at);
-    if (ahead < DROPOUT_MAX) {
+    if (ahead < DROPOUT_MAX || this.#fitsOutage(row, ahead, atMs)) {
       if (sequence < (ints[at + MAX_SEQUENCE] as number)) ints[at + CYCLES] = (ints[at + CYCLES] as number) + 1;
       ints[at + MAX_SEQUENCE] = sequence;
       this.#shiftWindow(at, ahead);
@@ -125,6 +126,17 @@ export class ReceiveTable {
     ints[at + RECEIVED_COUNT] = (ints[at + RECEIVED_COUNT] as number) + 1;
     if (hasTiming) this.#updateTiming(row, timestamp, atMs);
     return outcome;
+  }
+
+  /** Whether the source would have sent about `count` packets since its last one arrived. */
+  #fitsOutage(row: number, count: number, atMs: number): boolean {
+    const estimate = ((atMs - this.lastArrivalMs(row)) * (this.#ints[row * INTS + PACKET_RATE] as number)) / 1000;
+    return count > estimate / 2 && count < estimate * 2;
+  }
+
+  /** Sets the usual packet rate, by which a long outage is distinguished from a sequence restart. */
+  setPacketRate(row: number, packetsPerSecond: number): void {
+    this.#ints[row * INTS + PACKET_RATE] = packetsPerSecond;
   }
 
   /** Restarts sequence tracking, for a new SSRC or after a hold. The counts are kept. */
@@ -260,7 +272,21 @@ export class ReceiveTable {
   }
 
   jitterMs(row: number): number {
-    return (this.jitterTicks(row) * 1000) / (this.#ints[row * INTS + CLOCK_RATE] as number);
+    return this.ticksToMs(row, this.jitterTicks(row));
+  }
+
+  ticksToMs(row: number, ticks: number): number {
+    return (ticks * 1000) / (this.#ints[row * INTS + CLOCK_RATE] as number);
+  }
+
+  /** The smallest timestamp step so far, or 0. */
+  packetMs(row: number): number {
+    return this.ticksToMs(row, this.#ints[row * INTS + MIN_TIMESTAMP_STEP] as number);
+  }
+
+  /** RTP timestamp of the packet of `lastArrivalMs`. */
+  lastTimestamp(row: number): number {
+    return this.#ints[row * INTS + LAST_TIMESTAMP] as number;
   }
 
   /** Time since the last packet, or 0 if the source is not valid. */

@@ -9,6 +9,7 @@ import { slicedFrame } from './codec/video/h264-slices.ts';
 import type { FrameHeight } from './codec/video/types.ts';
 import { vp8Frame, vp8Payloads } from './codec/vp8.ts';
 import { type PacketScript, type ScriptPacket, WIRE_OVERHEAD_BYTES } from './packet-script.ts';
+import { STAMP_BYTES } from './send-stamp.ts';
 import type { AudioCodec, VideoCodec } from './stream-options.ts';
 
 export interface PatternInit {
@@ -45,6 +46,9 @@ const OPUS_10_MS = 14 << 3;
 const OPUS_20_MS = 15 << 3;
 /** Code 3: several frames of equal size (RFC 6716, 3.2.5). */
 const OPUS_CODE_3 = 3;
+const OPUS_HEADER_BYTES_MAX = 2;
+/** A delta frame's packet of this size ends in a pattern, in raw samples or in a filler unit, and not in its headers. */
+const FILLED_PACKET_BYTES_MIN = 64;
 /** Approximate size of a keyframe relative to a delta frame. */
 const KEYFRAME_WEIGHT = 4;
 /** Fraction of the frame interval over which its packets are spread, as an encoder's pacer would. */
@@ -65,7 +69,15 @@ export function patternScript({ codec, ptimeMs, bytes }: PatternInit): PacketScr
     kind: 'audio',
     codec,
     clockRateHz,
-    packets: [{ dueMs: 0, timestamp: 0, marker: false, payload }],
+    packets: [
+      {
+        dueMs: 0,
+        timestamp: 0,
+        marker: false,
+        payload,
+        hasFiller: payload.length >= STAMP_BYTES + (codec === 'opus' ? OPUS_HEADER_BYTES_MAX : 0),
+      },
+    ],
     cycleMs: ptimeMs,
     cycleTicks: ticks,
   };
@@ -110,6 +122,7 @@ export function videoScript(init: VideoInit): PacketScript {
         timestamp: Math.round((frame * VIDEO_CLOCK_HZ) / framesPerSecond),
         marker: index === payloads.length - 1,
         payload,
+        hasFiller: frame > 0 && payload.length >= FILLED_PACKET_BYTES_MIN,
       });
     }
   }

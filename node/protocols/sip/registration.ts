@@ -113,6 +113,7 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
     const { clock, random } = this.#identity.core;
     this.#disarm();
     this.#refreshAt(clock.nowMs() + random() * REREGISTER_JITTER_MS);
+    this.#init.onState({ kind: 'lost', atMs: clock.nowMs() });
   }
 
   #refreshAt(atMs: number): void {

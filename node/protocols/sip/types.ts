@@ -222,6 +222,8 @@ export type SipRegistrationEvent =
     }
   /** The agent is unregistered, and does not retry unless `refresh` is called. */
   | ({ readonly kind: 'failed'; readonly isRefresh: boolean } & SipFailure)
+  /** The connection of the binding has closed. The agent cannot be called until it has registered again, which it does itself. */
+  | { readonly kind: 'lost'; readonly atMs: number }
   /** The last event: the response to `unregister`, or its failure, in which case the binding expires later. */
   | { readonly kind: 'unregistered'; readonly atMs: number; readonly responseMs: number; readonly status: number | null };
 

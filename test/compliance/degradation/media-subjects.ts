@@ -56,7 +56,8 @@ interface EchoedStream {
 function receiverReport(ssrc: number, highestSequence: number): Buffer {
   const report = Buffer.alloc(32);
   report.writeUInt32BE(0x81c90007, 0);
-  report.writeUInt32BE(ssrc, 4);
+  // A report from the stream's own SSRC would be an echo of the endpoint's report.
+  report.writeInt32BE(~ssrc, 4);
   report.writeUInt32BE(ssrc, 8);
   report.writeUInt32BE(highestSequence, 16);
   return report;

@@ -225,7 +225,7 @@ describe.each(networkKinds)('the packet engine over %s', (kind) => {
     });
     expect(new Map([...series.rejections].sort())).toEqual(new Map([...expected].sort()));
     expect(series.sums).toMatchObject({ duplicates: 1, reordered: 1, packetsReceived: 6 });
-    expect(b.describeUnknownSender()).toBe(`RTP arrived from ${HOST}:${unknownSender.local.port}, which was not signaled`);
+    expect(b.describeDiscarded(0)).toBe(`RTP arrived from ${HOST}:${unknownSender.local.port}, which was not signaled`);
   });
 
   it('stays with one source while it is active, and switches to another when it goes silent', async () => {

@@ -226,11 +226,8 @@ describe('a registration', () => {
     });
     await until('it is registered', () => events.length === 1);
     connections[0]?.destroy();
-    await until('it is registered again', () => events.length === 2);
-    expect(events).toMatchObject([
-      { kind: 'registered', isRefresh: false },
-      { kind: 'registered', isRefresh: true },
-    ]);
+    await until('it is registered again', () => events.length === 3);
+    expect(events).toMatchObject([{ kind: 'registered', isRefresh: false }, { kind: 'lost' }, { kind: 'registered', isRefresh: true }]);
     expect(connections).toHaveLength(2);
     connections[1]?.destroy();
     registrar.close();

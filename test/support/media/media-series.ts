@@ -15,6 +15,7 @@ const trends = [
   'sentLossRatio',
   'jitterMs',
   'roundTripMs',
+  'delayMs',
   'mos',
   'bitrateRatio',
   'gapMs',

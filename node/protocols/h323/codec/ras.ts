@@ -25,7 +25,9 @@ const callFields = {
   requestSeqNum, endpointIdentifier: EndpointIdentifier, conferenceID: ConferenceIdentifier, callReferenceValue: CallReferenceValue,
 };
 const security = { tokens: OPAQUE, cryptoTokens, integrityCheckValue: OPAQUE };
-const rejectAdditions = { altGKInfo: OPAQUE, tokens: OPAQUE, cryptoTokens };
+const AlternateGK = sequence({ rasAddress: TransportAddress, gatekeeperIdentifier, needToRegister: BOOLEAN, priority: integer(0, 127) }, {});
+const AltGKInfo = sequence({ alternateGatekeeper: listOf(AlternateGK), altGKisPermanent: BOOLEAN }, {});
+const rejectAdditions = { altGKInfo: AltGKInfo, tokens: OPAQUE, cryptoTokens };
 const callAdditions = { callIdentifier: CallIdentifier, gatekeeperIdentifier, ...security, answeredCall: BOOLEAN };
 
 const Aliases = listOf(AliasAddress);

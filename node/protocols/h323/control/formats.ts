@@ -163,6 +163,19 @@ export function readH245Formats({ audioData, videoData }: DataType): H245Format[
   return formats.filter((format) => format === formats.find(({ codec }) => codec === format.codec));
 }
 
+/** Describes an audio or video data type, whether it is supported or not. Returns null for any other. */
+export function describeDataType({ audioData, videoData }: DataType): { readonly of: ChannelKind; readonly format: string } | null {
+  const extended = videoData?.extendedVideoCapability;
+  const capability = audioData ?? extended?.videoCapability[0] ?? videoData;
+  if (capability === undefined) return null;
+  const of = audioData ? 'audio' : extended ? 'content' : 'video';
+  const generic = audioData?.genericAudioCapability ?? (capability as VideoCapability).genericVideoCapability;
+  if (generic === undefined) return { of, format: Object.keys(capability)[0] ?? 'an unknown codec' };
+  const oid = generic.capabilityIdentifier.standard;
+  const name = Object.entries(OIDS).find(([, each]) => each === oid)?.[0] ?? oid ?? 'a non-standard codec';
+  return { of, format: generic.maxBitRate === undefined ? name : `${name} with maxBitRate ${generic.maxBitRate}` };
+}
+
 export function codecOfMode({ type: { audioMode, videoMode } }: ModeElement): H245Codec | undefined {
   if (audioMode?.g711Ulaw64k === null) return PCMU;
   if (audioMode?.g711Alaw64k === null) return PCMA;

@@ -3,7 +3,7 @@
 
 import type { H323Address } from '../addresses.ts';
 import type { OpenLogicalChannel, OpenLogicalChannelReject } from '../codec/h245-channels.ts';
-import { EVENTS_PAYLOAD_TYPE } from './formats.ts';
+import { describeDataType, EVENTS_PAYLOAD_TYPE } from './formats.ts';
 import { type ChannelProposal, readProposal, rtpAddressFor, SESSION_IDS, writeAddress } from './proposal.ts';
 import type { H245Context } from './session-context.ts';
 import type { ChannelKind, LogicalChannel } from './types.ts';
@@ -58,8 +58,8 @@ export class IncomingChannels {
   onOpen(pdu: OpenLogicalChannel): void {
     const { forwardLogicalChannelNumber } = pdu;
     const proposal = readProposal(pdu, this.#context.localCapabilities.formats);
-    if (proposal === null || proposal.isReverse) return this.#reject(forwardLogicalChannelNumber, { dataTypeNotSupported: null });
-    if (proposal.rtcp === null) return this.#reject(forwardLogicalChannelNumber, { unspecified: null });
+    if (proposal === null || proposal.isReverse) return this.#reject(pdu, { dataTypeNotSupported: null });
+    if (proposal.rtcp === null) return this.#reject(pdu, { unspecified: null });
     this.#rejectedCount = 0;
     const { rtp, rtcp } = this.#context.init.media[proposal.format.kind]!;
     const sessionID = this.add(proposal, proposal.rtcp);
@@ -75,7 +75,10 @@ export class IncomingChannels {
     this.#context.send({ response: { closeLogicalChannelAck: { forwardLogicalChannelNumber: number } } });
   }
 
-  #reject(forwardLogicalChannelNumber: number, cause: OpenLogicalChannelReject['cause']): void {
+  #reject(pdu: OpenLogicalChannel, cause: OpenLogicalChannelReject['cause']): void {
+    const { forwardLogicalChannelNumber, forwardLogicalChannelParameters } = pdu;
+    const proposed = describeDataType(forwardLogicalChannelParameters.dataType);
+    if (proposed !== null) this.#context.emit({ kind: 'channel-rejected', ...proposed });
     this.#context.send({ response: { openLogicalChannelReject: { forwardLogicalChannelNumber, cause } } });
     if (++this.#rejectedCount === REJECTIONS_MAX) {
       this.#context.endWith('too-many-channels', `the peer tried to open ${REJECTIONS_MAX} consecutive channels that were not offered`);

@@ -47,6 +47,8 @@ export type H245Event =
   | { readonly kind: 'opened'; readonly declined: readonly ChannelKind[] }
   /** A local request completed. `rejection` is a one-word reason, or null on success. */
   | { readonly kind: 'response'; readonly request: H245Request; readonly responseMs: number; readonly rejection: string | null }
+  /** A channel of the peer was rejected. `format` describes what it proposed. */
+  | { readonly kind: 'channel-rejected'; readonly of: ChannelKind; readonly format: string }
   | { readonly kind: 'input'; readonly digits: string }
   /** The peer requests a keyframe. */
   | { readonly kind: 'fast-update'; readonly of: ChannelKind };

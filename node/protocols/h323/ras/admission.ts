@@ -35,7 +35,7 @@ export interface AdmissionOwner {
   /** Starts or rejects the admission, immediately or after the pending registration completes. */
   submit(admission: CallAdmission): void;
   /** Reports that the gatekeeper no longer has this binding. */
-  onBindingLost(binding: RasBinding): void;
+  onBindingLost(binding: RasBinding, failure: RasFailure): void;
   report(call: PerCallInfo): void;
 }
 
@@ -214,7 +214,7 @@ export class CallAdmission implements Admission {
     if (!isRegistrationLost || this.#isSecondAttempt) return this.#reject(failure);
     this.#isSecondAttempt = true;
     this.#state = 'waiting';
-    this.#owner.onBindingLost(binding);
+    this.#owner.onBindingLost(binding, failure);
     this.#owner.submit(this);
   }
 

@@ -5,7 +5,7 @@
 
 import type { TimerEntry } from '../../../base/clock.ts';
 import type { NetAddress, UdpSocket } from '../../media/udp/udp.ts';
-import { addressText } from '../addresses.ts';
+import { addressText, fromTransport } from '../addresses.ts';
 import type { H235Signer } from '../codec/h235-auth.ts';
 import { decodePer } from '../codec/per/codec.ts';
 import { RasMessage } from '../codec/ras.ts';
@@ -44,7 +44,7 @@ export type RasOutcome<Name extends RasRequestName> =
 export interface RasChannelListener {
   /** Returns false for an unsupported request. */
   onRequest(message: RasMessage): boolean;
-  onResponse(request: RasRequestName, responseMs: number | null): void;
+  onResponse(request: RasRequestName, responseMs: number | null, failure?: RasFailure): void;
 }
 
 interface PendingRasRequest {
@@ -206,7 +206,8 @@ export class RasChannel {
   }
 
   #finish(pending: PendingRasRequest, outcome: RasOutcome<RasRequestName>): void {
-    this.#listener.onResponse(pending.name, outcome.ok ? Math.max(0, outcome.atMs - pending.startedMs) : null);
+    if (outcome.ok) this.#listener.onResponse(pending.name, Math.max(0, outcome.atMs - pending.startedMs));
+    else this.#listener.onResponse(pending.name, null, outcome.failure);
     // The listener may have closed the channel.
     if (!this.#pending.has(pending.number)) return;
     this.abandon(pending.number);
@@ -247,7 +248,11 @@ export class RasChannel {
     const confirm = message[`${MESSAGE_PREFIXES[name]}Confirm`];
     if (confirm !== undefined) return this.#finish(pending, { ok: true, confirm, atMs });
     const reject = message[`${MESSAGE_PREFIXES[name]}Reject`];
-    if (reject !== undefined) return this.#finish(pending, { ok: false, failure: rasRejection(name, reasonName(reject.rejectReason)) });
+    if (reject !== undefined) {
+      const alternates = (reject.altGKInfo?.alternateGatekeeper ?? []).flatMap(({ rasAddress }) => fromTransport(rasAddress) ?? []);
+      const failure = rasRejection(name, reasonName(reject.rejectReason), alternates.map(addressText));
+      return this.#finish(pending, { ok: false, failure });
+    }
     if (message.unknownMessageResponse !== undefined) {
       return this.#finish(pending, { ok: false, failure: rasTargetFailure('protocol', `the gatekeeper did not understand the ${name}`) });
     }

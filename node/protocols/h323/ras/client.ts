@@ -1,6 +1,6 @@
 // Maintains one terminal's registration with a gatekeeper (H.323, 7.2): unicast discovery, a full RRQ, lightweight RRQs
 // before expiry, and another full RRQ if the gatekeeper loses the registration. It also responds to the gatekeeper's
-// requests. The caller decides when to retry after a failure. Alternate gatekeepers are not supported.
+// requests. The caller decides when to retry after a failure. Alternate gatekeepers are not followed.
 
 import type { TimerEntry } from '../../../base/clock.ts';
 import { networkCause } from '../../../base/network-cause.ts';
@@ -110,10 +110,11 @@ export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
     else if (this.#state !== 'registering') admission.rejectSoon(failure);
   }
 
-  onBindingLost(binding: RasBinding, dueMs = this.components.clock.nowMs()): void {
+  onBindingLost(binding: RasBinding, { side, detail }: RasFailure, dueMs = this.components.clock.nowMs()): void {
     if (binding !== this.#binding || this.#state !== 'registered') return;
     this.components.onCount('registration-lost', 1);
     this.#start(dueMs);
+    this.#init.onEvent({ kind: 'lost', side, cause: 'lost', detail, sinceMs: dueMs });
   }
 
   report(call: PerCallInfo): void {
@@ -122,8 +123,8 @@ export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
     this.channel.send({ infoRequestResponse: { ...report, requestSeqNum: this.channel.nextSequenceNumber(), unsolicited: true } });
   }
 
-  onResponse(request: RasRequestName, responseMs: number | null): void {
-    if (request !== 'RRQ') this.#init.onEvent({ kind: 'response', request, responseMs });
+  onResponse(request: RasRequestName, responseMs: number | null, failure?: RasFailure): void {
+    if (request !== 'RRQ') this.#init.onEvent({ kind: 'response', request, responseMs, ...(failure && { failure }) });
   }
 
   onRequest(message: RasMessage): boolean {
@@ -208,7 +209,7 @@ export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
       // Gatekeepers report a lost registration with many different reasons. Only resourceUnavailable means that the
       // registration still exists.
       if (reason !== undefined && reason !== 'resourceUnavailable' && this.#binding !== null)
-        this.onBindingLost(this.#binding, this.#dueMs);
+        this.onBindingLost(this.#binding, outcome.failure, this.#dueMs);
       else if (reason === 'discoveryRequired' && !this.#isDiscovering) this.#discover();
       else this.#fail(outcome.failure);
     });
@@ -310,8 +311,9 @@ export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
     const nowMs = this.components.clock.nowMs();
     const isReregistrationRequired = reason?.reregistrationRequired === null;
     this.#dueMs = nowMs;
-    if (isReregistrationRequired && nowMs - this.#startedMs >= REGISTERED_MS_MIN) this.onBindingLost(this.#binding);
-    else this.#fail(rasTargetFailure('unavailable', detail));
+    const failure = rasTargetFailure('unavailable', detail);
+    if (isReregistrationRequired && nowMs - this.#startedMs >= REGISTERED_MS_MIN) this.onBindingLost(this.#binding, failure);
+    else this.#fail(failure);
     for (const call of this.admissions) if (call.isAdmitted) call.drop(detail);
   }
 }

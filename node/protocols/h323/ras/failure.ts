@@ -31,10 +31,15 @@ const HINTS: Readonly<Record<string, string>> = {
 
 export const rasTargetFailure = (cause: string, detail: string): RasFailure => ({ side: 'target', cause, detail });
 
-export function rasRejection(request: string, reason: string): RasFailure {
+const ALTERNATES_SHOWN_MAX = 3;
+
+/** `alternates` are the addresses of the alternate gatekeepers that the reject names. */
+export function rasRejection(request: string, reason: string, alternates: readonly string[] = []): RasFailure {
   const cause = reason.startsWith('security') ? 'auth-rejected' : (CAUSES[reason] ?? 'rejected');
   const hint = reason in HINTS ? ` (${HINTS[reason]})` : '';
-  return { side: 'target', cause, detail: `the gatekeeper rejected the ${request}: ${reason}${hint}`, reason };
+  const named = alternates.slice(0, ALTERNATES_SHOWN_MAX).join(', ');
+  const redirect = named === '' ? '' : `; it named the alternate gatekeeper ${named}, which is not followed: register there instead`;
+  return { side: 'target', cause, detail: `the gatekeeper rejected the ${request}: ${reason}${hint}${redirect}`, reason };
 }
 
 /** Whether the same registration may succeed later. */

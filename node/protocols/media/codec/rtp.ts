@@ -14,6 +14,9 @@ export const RTP_BAD_PADDING = -3;
 /** Returns whether a packet on a multiplexed port is RTCP. Payload types 64 to 95 must not be used there (RFC 5761, section 4). */
 export const isRtcp = (secondByte: number): boolean => secondByte >= 192 && secondByte <= 223;
 
+/** Returns whether a packet is an RTCP report. No RTP packet looks like one, even without multiplexing (RFC 3551, section 6). */
+export const isRtcpReport = (secondByte: number): boolean => secondByte === 200 || secondByte === 201;
+
 /** Returns the start of the payload of the packet in bytes[start, end), or RTP_TRUNCATED or RTP_BAD_VERSION. */
 export function rtpPayloadStart(bytes: Uint8Array, start: number, end: number): number {
   const first = bytes[start] as number;

@@ -4,10 +4,10 @@
 // (protocols/media/impaired-path.ts).
 
 import type { ImpairedDirection } from '../../../api/impaired-direction.ts';
-import { RTP_HEADER_BYTES } from '../codec/rtp.ts';
 import type { DelayedPacketSink, DelayLine, DueTime } from '../delay-line.ts';
 import { ImpairedPath, type PacketDelivery } from '../impaired-path.ts';
 import type { PacketSocket, PayloadStore } from '../packet-batch.ts';
+import { CELL_BYTES_MAX } from '../packet-cells.ts';
 import { PacketScratch } from '../packet-scratch.ts';
 import type { EnginePort } from './engine-port.ts';
 import { REMOTE, SSRC, type StreamRows } from './engine-rows.ts';
@@ -29,7 +29,8 @@ export interface StreamImpairmentInit {
   readonly sendRtcp: PacketDelivery;
 }
 
-const header = new PacketScratch(RTP_HEADER_BYTES);
+/** Holds a header, and zeros in place of the payload. */
+const header = new PacketScratch(CELL_BYTES_MAX);
 
 export class StreamImpairment implements DelayedPacketSink {
   up: ImpairedDirection | null = null;

@@ -9,6 +9,8 @@ import type { MediaPort, MediaPortInit } from './engine-types.ts';
 /** Attempts to find a port pair. Ephemeral ports are random, so many are odd or have a neighbor in use. */
 const PAIR_ATTEMPTS = 64;
 
+type DiscardReason = 'stranger' | 'payload-type' | 'auth';
+
 export interface EnginePort extends MediaPort {
   readonly id: number;
   readonly isMuxed: boolean;
@@ -17,8 +19,13 @@ export interface EnginePort extends MediaPort {
   readonly rtcpSocket: PacketSocket;
   /** Counts of the last stream opened on this port. Packets that match no stream are counted there. */
   counts: SeriesCounts | null;
-  /** Address index of the last RTP sender that matched no stream: -1 if it has no index, and null if there was none. */
-  unknownSenderIndex: number | null;
+  /**
+   * Remembers the last RTP packet that was discarded. `value` is the address index of a stranger (-1 if it has none), or
+   * the payload type.
+   */
+  readonly noteDiscarded: (reason: DiscardReason, value: number, atMs: number) => void;
+  /** Forgets a stranger that has turned out to be a peer. */
+  readonly notePeer: (addressIndex: number) => void;
   isOpen: boolean;
 }
 
@@ -34,6 +41,7 @@ export async function openEnginePort(
   onClose: (port: EnginePort) => void,
 ): Promise<EnginePort> {
   const [rtpSocket, rtcpSocket] = isMuxed ? await openOne(network, id, host, port) : await openPair(network, id, host, port);
+  const discarded = { reason: 'stranger' as DiscardReason, value: 0, atMs: Number.NEGATIVE_INFINITY };
   const enginePort: EnginePort = {
     id,
     isMuxed,
@@ -42,11 +50,21 @@ export async function openEnginePort(
     rtp: rtpSocket.local,
     rtcp: rtcpSocket.local,
     counts: null,
-    unknownSenderIndex: null,
-    describeUnknownSender() {
-      if (enginePort.unknownSenderIndex === null) return null;
-      if (enginePort.unknownSenderIndex < 0) return 'RTP arrived from an address or port that was not signaled';
-      const { host, port: from } = network.addressAt(enginePort.unknownSenderIndex);
+    noteDiscarded(reason, value, atMs) {
+      discarded.reason = reason;
+      discarded.value = value;
+      discarded.atMs = atMs;
+    },
+    notePeer(addressIndex) {
+      if (discarded.reason === 'stranger' && discarded.value === addressIndex) discarded.atMs = Number.NEGATIVE_INFINITY;
+    },
+    describeDiscarded(sinceMs) {
+      const { reason, value, atMs } = discarded;
+      if (atMs < sinceMs) return null;
+      if (reason === 'auth') return 'SRTP arrived, but failed authentication';
+      if (reason === 'payload-type') return `RTP arrived with payload type ${value}, which the stream does not accept`;
+      if (value < 0) return 'RTP arrived from an address or port that was not signaled';
+      const { host, port: from } = network.addressAt(value);
       return `RTP arrived from ${host}:${from}, which was not signaled`;
     },
     isOpen: true,

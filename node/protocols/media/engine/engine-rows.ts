@@ -27,6 +27,8 @@ export const BYTES_RECEIVED = 11;
 /** 1 if outgoing (or incoming) packets pass through the impaired link (engine-impairment.ts). */
 export const IS_UP_IMPAIRED = 12;
 export const IS_DOWN_IMPAIRED = 13;
+/** Packets to send before the next one that carries a send time. */
+export const PACKETS_TO_STAMP = 14;
 export const ROW_INTS = 16;
 
 /** Initial values of a row. Each field sets the column of the same name. */

@@ -5,7 +5,7 @@
 import { IP_UDP_BYTES } from '../../../api/impaired-direction.ts';
 import type { ImpairedLink } from '../../../api/impaired-link.ts';
 import { createDtmfDetector, type DtmfDetector } from '../codec/dtmf.ts';
-import type { RtcpPacket } from '../codec/rtcp.ts';
+import type { ReportBlock, RtcpPacket } from '../codec/rtcp.ts';
 import { RTP_HEADER_BYTES } from '../codec/rtp.ts';
 import { SrtpReceiver, SrtpSender } from '../codec/srtp.ts';
 import { type Demux, type DemuxStream, SOURCE_SILENT_MS, UNBOUND } from '../demux.ts';
@@ -15,11 +15,13 @@ import { fastestCipher } from '../openssl.ts';
 import type { CompiledScript, Pacer } from '../pacer.ts';
 import type { PacketNetwork, PayloadStore } from '../packet-batch.ts';
 import { PacketScratch } from '../packet-scratch.ts';
+import { type PacketScript, type ScriptPacket, scriptPacketsPerSecond } from '../packet-script.ts';
 import { PeerReports } from '../peer-reports.ts';
-import { type IntervalInputs, QualityMeter } from '../quality.ts';
+import { type IntervalInputs, QualityMeter, SILENCE_MS_MIN, SILENCE_REPORT_MS_MIN } from '../quality.ts';
 import type { ReceiveTable } from '../receive-stats.ts';
 import { DUPLICATE, OUT_OF_RANGE, PROBATION_FAILED, REORDERED, RESTARTED, TOO_LATE, VALIDATED } from '../receive-stats.ts';
 import { type RtcpReportInputs, RtcpSession, rtcpDelayMs } from '../rtcp-session.ts';
+import { NO_DELAY, STAMP_INTERVAL_MS } from '../send-stamp.ts';
 import type { SeriesCounts } from '../series-counts.ts';
 import type { NetAddress } from '../udp/udp.ts';
 import { StreamImpairment, type StreamImpairmentContext } from './engine-impairment.ts';
@@ -32,6 +34,7 @@ import {
   IS_UP_IMPAIRED,
   OCTETS_SENT,
   PACKETS_SENT,
+  PACKETS_TO_STAMP,
   RECEIVE_TYPE,
   REMOTE,
 } from './engine-rows.ts';
@@ -39,8 +42,10 @@ import type { MediaStream, MediaStreamInit, MediaTotals, RemoteMedia } from './e
 import type { IndexedTimerWheel } from './wheel.ts';
 
 const PACKET_BYTES_MAX = 2_048;
-/** Minimum trailing silence that counts as a gap when a stream closes. The peer may stop shortly before the hang-up arrives. */
-const TRAILING_SILENCE_MS_MIN = 1000;
+/** The packet rate of 20 ms audio, for a stream that gives no other. */
+const PACKETS_PER_SECOND_DEFAULT = 50;
+/** A shorter media timeout counts as loss, but not as an error. */
+const MEDIA_TIMEOUT_MS = 5_000;
 
 /** Receive outcomes that count as rejected packets, with their `kind` tag. */
 const REJECTION_KINDS: ReadonlyMap<number, string> = new Map([
@@ -67,7 +72,7 @@ export interface EngineShared extends StreamImpairmentContext {
   readonly removeStream: (stream: EngineStream) => void;
 }
 
-/** SRTP encrypts a copy, so that stored payloads stay intact. */
+/** SRTP and send times change a copy, so that stored payloads stay intact. */
 const scratch = new PacketScratch(PACKET_BYTES_MAX);
 
 const payloadTypesOf = ({ receive, dtmfPayloadType }: MediaStreamInit): number[] =>
@@ -84,7 +89,7 @@ export class EngineStream implements MediaStream {
   readonly ssrc: number;
   readonly srtpReceiver: SrtpReceiver | null;
   readonly #shared: EngineShared;
-  #quality: QualityMeter | null;
+  #quality: QualityMeter | null = null;
   readonly #srtpSender: SrtpSender | null;
   readonly #dtmfReceiver: DtmfDetector | null;
   /** Session bandwidth, from which the RTCP interval is derived. */
@@ -98,6 +103,11 @@ export class EngineStream implements MediaStream {
   #hasSentBye = false;
   #hasReceivedFirst = false;
   #isSending = true;
+  #isExpecting = true;
+  #unusablePackets = 0;
+  #hasReportedTimeout = false;
+  /** The local sender report that the last round-trip time was measured with. */
+  #answeredReport = 0;
   /** No reports are expected while this side sends nothing, because a peer on hold may send none. */
   readonly #peerReports = new PeerReports();
   #finalTotals: MediaTotals | null = null;
@@ -141,16 +151,27 @@ export class EngineStream implements MediaStream {
       isGuessed: false,
       candidate: null,
     };
-    this.#quality = this.#newMeter();
     this.#start(compiled, countsIndex);
   }
 
   #newMeter(): QualityMeter | null {
-    const { receive, series, onMos } = this.init;
+    const { receive, script, series, onMos, onUsable } = this.init;
     if (receive === null) return null;
     const { codec, expectedBitsPerSecond, expectedPacketsPerSecond } = receive;
     const { table } = this.#shared;
-    return new QualityMeter({ table, row: this.id, series, codec, expectedBitsPerSecond, expectedPacketsPerSecond, onMos });
+    const meter = new QualityMeter({
+      table,
+      row: this.id,
+      series,
+      codec,
+      expectedBitsPerSecond,
+      expectedPacketsPerSecond,
+      nominalPacketsPerSecond: expectedPacketsPerSecond ?? (script === null ? PACKETS_PER_SECOND_DEFAULT : scriptPacketsPerSecond(script)),
+      onMos,
+      onUsable: (ratio) => onUsable?.('in', ratio),
+    });
+    meter.setExpecting(this.#isExpecting, this.#shared.nowMs());
+    return meter;
   }
 
   #start(compiled: CompiledScript<PayloadStore> | null, countsIndex: number): void {
@@ -171,6 +192,8 @@ export class EngineStream implements MediaStream {
     table.open(this.id, receive?.clockRateHz ?? this.#clockRateHz());
     pacer.open(this.id, { compiled, group: this.port.id, startMs: startAtMs, firstSequence, firstTimestamp });
     const beginMs = Math.max(nowMs(), startAtMs);
+    this.#peerReports.reset(beginMs, 0);
+    this.#quality = this.#newMeter();
     this.#quality?.begin(this.#intervalInputs(beginMs));
     if (this.#quality !== null) this.#scheduleInterval(beginMs);
     this.#scheduleReport(beginMs, true);
@@ -194,12 +217,14 @@ export class EngineStream implements MediaStream {
 
   // ---- sending ----
 
-  /** Sends a script packet with SRTP, which cannot use the stored payload directly. */
-  sendProtected(markerAndType: number, sequence: number, timestamp: number, store: PayloadStore, payload: number, dueMs: number): void {
-    this.#sendCopied(markerAndType, sequence, timestamp, store.bytes.subarray(store.offsets[payload], store.offsets[payload + 1]), dueMs);
+  /** Sends a script packet that cannot use the stored payload directly, because of SRTP or a send time. */
+  sendCopy(markerAndType: number, sequence: number, timestamp: number, packet: number, dueMs: number, isStamped: boolean): void {
+    const script = this.init.script as PacketScript;
+    if (isStamped) this.#shared.rows.set(this.id, PACKETS_TO_STAMP, (scriptPacketsPerSecond(script) * STAMP_INTERVAL_MS) / 1000 - 1);
+    this.#sendCopied(markerAndType, sequence, timestamp, (script.packets[packet] as ScriptPacket).payload, dueMs, isStamped);
   }
 
-  #sendCopied(markerAndType: number, sequence: number, timestamp: number, payload: Uint8Array, dueMs: number): void {
+  #sendCopied(markerAndType: number, sequence: number, timestamp: number, payload: Uint8Array, dueMs: number, isStamped = false): void {
     const { bytes, view } = scratch;
     bytes[0] = 0x80;
     bytes[1] = markerAndType;
@@ -208,8 +233,10 @@ export class EngineStream implements MediaStream {
     view.setInt32(8, this.ssrc);
     bytes.set(payload, RTP_HEADER_BYTES);
     let length = RTP_HEADER_BYTES + payload.length;
-    if (this.#srtpSender !== null) length = this.#srtpSender.protect(bytes, 0, length);
     const impairment = this.#impairment;
+    // The generator's lateness is no delay of the target. An impaired link counts its delay from the due time.
+    if (isStamped) this.init.stamps?.write(bytes, length, impairment?.up ? dueMs : this.#shared.nowMs());
+    if (this.#srtpSender !== null) length = this.#srtpSender.protect(bytes, 0, length);
     if (impairment?.up) impairment.rtpOut.carry(impairment.up, bytes, 0, length, dueMs);
     else this.port.rtpSocket.send(scratch.head(length), this.remote);
     const { rows } = this.#shared;
@@ -269,6 +296,7 @@ export class EngineStream implements MediaStream {
     counts.packetsReceived += packets;
     counts.bytesReceived += packets * wireBytes;
     this.#shared.rows.add(this.id, BYTES_RECEIVED, packets * wireBytes);
+    if (outcome === VALIDATED || outcome === RESTARTED) this.#quality?.onSource(atMs);
     if (outcome === VALIDATED) this.#recordFirstPacket(this.#shared.table.firstMs, atMs);
   }
 
@@ -279,33 +307,97 @@ export class EngineStream implements MediaStream {
     this.init.onFirstPacket?.(Math.min(firstMs, atMs));
   }
 
-  receiveDigit(payload: Uint8Array, timestamp: number): void {
+  /** Counts an RTP packet that this stream cannot use. */
+  discard(reason: 'auth' | 'payload-type', payloadType: number, atMs: number): void {
+    this.counts.reject(reason);
+    this.port.noteDiscarded(reason, payloadType, atMs);
+    if (reason !== 'payload-type' || !this.#shared.table.isValid(this.id)) return;
+    this.#unusablePackets += 1;
+    this.#quality?.onUnusable();
+  }
+
+  receiveStamp(bytes: Uint8Array, start: number, end: number, atMs: number): void {
+    const delayMs = this.init.stamps?.delayMs(bytes, start, end, atMs) ?? NO_DELAY;
+    if (delayMs !== NO_DELAY) this.#quality?.onDelay(delayMs, atMs);
+  }
+
+  receiveComfortNoise(atMs: number): void {
+    if (this.init.receive?.codec !== null) this.#quality?.onUntimed(atMs, true);
+  }
+
+  receiveDigit(payload: Uint8Array, timestamp: number, atMs: number): void {
+    this.#quality?.onUntimed(atMs, false);
     if (this.#dtmfReceiver?.packet(payload, timestamp) === false) this.counts.reject('event');
   }
 
   /** `isKnownSender` means that the sender's SSRC is that of this stream's incoming RTP. */
   receiveRtcp(packet: RtcpPacket, from: number, isKnownSender: boolean, atMs: number): void {
     if (!isKnownSender && from !== this.#remoteRtcp.index && from !== this.remote.index) return this.counts.reject('rtcp-stranger');
-    if (packet.type === 'bye') this.#peerReports.reset();
-    else if (this.#isSending && (packet.type === 'sr' || packet.type === 'rr')) this.#peerReports.record(atMs);
-    let roundTripMs: number | null = null;
-    if (packet.type === 'sr' && packet.ssrc === this.demuxStream.ownSsrc) roundTripMs = this.rtcp.onEchoedReport(packet, atMs);
-    else if (packet.type === 'sr') this.rtcp.onSenderReport(packet, atMs);
-    if ((packet.type === 'sr' || packet.type === 'rr') && packet.ssrc !== this.demuxStream.ownSsrc) {
-      for (const report of packet.reports)
-        if (report.ssrc === this.demuxStream.ownSsrc) {
-          this.counts.series.sentLossRatio.record(report.fractionLost / 256);
-          roundTripMs = this.rtcp.onReportBlock(report, atMs) ?? roundTripMs;
-        }
+    if (packet.type === 'bye') {
+      if (isKnownSender) this.#quality?.onBye(atMs);
+      return this.#resetPeerReports();
     }
-    if (roundTripMs !== null) this.counts.series.roundTripMs.record(roundTripMs);
+    if (packet.type !== 'sr' && packet.type !== 'rr') return;
+    const { ownSsrc, remoteSsrc } = this.demuxStream;
+    if (this.#isSending) this.#peerReports.record(atMs);
+    if (packet.ssrc === ownSsrc) return this.#recordRoundTrip(packet.type === 'sr' ? this.rtcp.onEchoedReport(packet, atMs) : null);
+    if (packet.type === 'sr') this.rtcp.onSenderReport(packet, atMs);
+    if (packet.ssrc === remoteSsrc) this.#quality?.onSourceReport(packet.type === 'sr' ? packet.packetCount : null, atMs);
+    const block = packet.reports.find(({ ssrc }) => ssrc === ownSsrc) ?? null;
+    // Blocks about other sources say nothing, because a relay may have changed the SSRC.
+    if (block !== null || packet.reports.length === 0) this.#receiveReportBlock(block, atMs);
+  }
+
+  #receiveReportBlock(block: ReportBlock | null, atMs: number): void {
+    // A block that repeats its sender report shows no new round trip.
+    if (block !== null && block.lastSenderReport !== this.#answeredReport) {
+      this.#answeredReport = block.lastSenderReport;
+      this.#recordRoundTrip(this.rtcp.onReportBlock(block, atMs));
+    }
+    if (!this.#isSending || this.#hasSentBye) return;
+    const lossRatio = this.#peerReports.lossRatioOf(block, atMs, this.#shared.rows.get(this.id, PACKETS_SENT));
+    if (lossRatio !== null) this.#recordSentLoss(lossRatio, atMs, "the peer's RTCP reports confirm no packet");
+  }
+
+  #recordRoundTrip(ms: number | null): void {
+    if (ms !== null) this.counts.series.roundTripMs.record(ms);
+  }
+
+  #recordSentLoss(lossRatio: number, atMs: number, evidence: string): void {
+    this.counts.series.sentLossRatio.record(lossRatio);
+    this.init.onUsable?.('out', 1 - lossRatio);
+    const unconfirmedMs = this.#peerReports.unconfirmedMs(atMs);
+    if (unconfirmedMs < MEDIA_TIMEOUT_MS || this.#hasReportedTimeout) return;
+    this.#hasReportedTimeout = true;
+    this.init.onMediaTimeout?.(`${evidence} in ${Math.round(unconfirmedMs)} ms of sending`);
+  }
+
+  #checkRtcpTimeout(nowMs: number): void {
+    if (this.#peerReports.hasTimedOut(nowMs)) this.#recordSentLoss(1, nowMs, 'the peer has sent no RTCP report');
+  }
+
+  #resetPeerReports(): void {
+    this.#peerReports.reset(this.#shared.nowMs(), this.#shared.rows.get(this.id, PACKETS_SENT));
+    this.init.onUsable?.('out', null);
   }
 
   // ---- periodic tasks ----
 
   endInterval(atMs: number): void {
+    this.#noteEcho(atMs);
     this.#quality?.end(this.#intervalInputs(atMs));
     this.#scheduleInterval(atMs);
+  }
+
+  #finishMeasuring(atMs: number): void {
+    this.#noteEcho(atMs);
+    this.#quality?.finish(this.#intervalInputs(atMs));
+  }
+
+  /** If the peer echoes, this stream is its own source and knows how many packets were sent. */
+  #noteEcho(atMs: number): void {
+    const { ownSsrc, remoteSsrc } = this.demuxStream;
+    if (remoteSsrc === ownSsrc) this.#quality?.onSourceReport(this.#shared.rows.get(this.id, PACKETS_SENT), atMs);
   }
 
   #scheduleInterval(nowMs: number): void {
@@ -329,6 +421,7 @@ export class EngineStream implements MediaStream {
   sendReport(nowMs: number): void {
     this.#sendRtcp(this.rtcp.report(this.#reportInputs(nowMs)));
     this.#scheduleReport(nowMs, false);
+    this.#checkRtcpTimeout(nowMs);
   }
 
   #scheduleReport(nowMs: number, isFirst: boolean): void {
@@ -376,11 +469,22 @@ export class EngineStream implements MediaStream {
   // ---- owner controls ----
 
   setSending(isSending: boolean): void {
-    if (!this.#isOpen) return;
+    if (!this.#isOpen || isSending === this.#isSending) return;
+    const { pacer, tasks, rows, network, nowMs } = this.#shared;
     this.#isSending = isSending;
-    if (!isSending) this.#peerReports.reset();
-    this.#shared.pacer.setSending(this.id, isSending, this.#shared.nowMs());
-    this.#shared.network.wake();
+    this.#resetPeerReports();
+    pacer.setSending(this.id, isSending, nowMs());
+    // An early report shows the peer that the silence is a pause, before it has to judge it.
+    if (!isSending && !this.#hasSentBye && rows.get(this.id, PACKETS_SENT) > 0) {
+      tasks.remove(this.id * 2 + 1);
+      tasks.insert(this.id * 2 + 1, nowMs() + (SILENCE_REPORT_MS_MIN + SILENCE_MS_MIN) / 2);
+    }
+    network.wake();
+  }
+
+  setExpecting(isExpecting: boolean): void {
+    this.#isExpecting = isExpecting && !this.#hasSentBye;
+    this.#quality?.setExpecting(this.#isExpecting, this.#shared.nowMs());
   }
 
   #isReceiving(): boolean {
@@ -393,7 +497,7 @@ export class EngineStream implements MediaStream {
     const atMs = Math.max(nowMs(), this.init.startAtMs);
     rows.set(this.id, IS_RECEIVING, isReceiving ? 1 : 0);
     if (!isReceiving) {
-      this.#quality?.endEarly(this.#intervalInputs(atMs));
+      this.#finishMeasuring(atMs);
       tasks.remove(this.id * 2);
       return;
     }
@@ -414,7 +518,7 @@ export class EngineStream implements MediaStream {
     this.remote = remote;
     rows.set(this.id, REMOTE, remote.index);
     this.#remoteRtcp = remoteRtcp;
-    this.#peerReports.reset();
+    this.#resetPeerReports();
     demuxStream.address = remote.index;
     demuxStream.rtcpAddress = remoteRtcp.index;
     demuxStream.signaledSsrc = ssrc;
@@ -446,16 +550,18 @@ export class EngineStream implements MediaStream {
     if (!this.#isOpen || this.#hasSentBye) return;
     const { pacer, tasks, nowMs, table } = this.#shared;
     const silentMs = this.#isReceiving() ? table.silentMs(this.id, nowMs()) : 0;
-    if (silentMs >= TRAILING_SILENCE_MS_MIN) this.counts.series.gapMs.record(silentMs);
+    if (silentMs >= SILENCE_MS_MIN) this.counts.series.gapMs.record(silentMs);
     pacer.close(this.id);
     tasks.remove(this.id * 2 + 1);
+    this.#checkRtcpTimeout(nowMs());
     this.#hasSentBye = true;
+    this.setExpecting(false);
     this.#impairment?.endSending();
     if (this.init.impairedLink?.isCut !== true) this.#sendRtcp(this.rtcp.bye(this.#reportInputs(nowMs())));
   }
 
-  markLost(forMsMax?: number): void {
-    if (this.#isOpen && this.#isReceiving()) this.#quality?.markLost(forMsMax);
+  markLost(): void {
+    if (this.#isOpen && this.#isReceiving()) this.#quality?.markLost();
   }
 
   totals(): MediaTotals {
@@ -466,6 +572,7 @@ export class EngineStream implements MediaStream {
     return {
       packetsSent: rows.get(id, PACKETS_SENT),
       packetsReceived,
+      packetsUsable: packetsReceived - this.#unusablePackets,
       packetsExpected,
       lost: Math.max(0, packetsExpected - packetsReceived),
       reordered: table.reordered(id),
@@ -480,7 +587,7 @@ export class EngineStream implements MediaStream {
     if (this.#finalTotals !== null) return this.#finalTotals;
     const nowMs = this.#shared.nowMs();
     this.#dtmfReceiver?.flush();
-    if (this.#isReceiving()) this.#quality?.endEarly(this.#intervalInputs(nowMs));
+    if (this.#isReceiving()) this.#finishMeasuring(nowMs);
     this.sendBye();
     this.#finalTotals = this.totals();
     this.#isOpen = false;

@@ -6,6 +6,7 @@ import type { ImpairedLink } from '../../../api/impaired-link.ts';
 import type { SrtpKey } from '../codec/srtp.ts';
 import type { PacketNetwork } from '../packet-batch.ts';
 import type { PacketScript } from '../packet-script.ts';
+import type { SendStamps } from '../send-stamp.ts';
 import type { NetAddress } from '../udp/udp.ts';
 
 export type { SrtpKey } from '../codec/srtp.ts';
@@ -14,8 +15,8 @@ export interface MediaPort {
   readonly rtp: NetAddress;
   /** Same as `rtp` when multiplexed (RFC 5761). */
   readonly rtcp: NetAddress;
-  /** Describes the last RTP sender that matched no stream, or returns null. */
-  readonly describeUnknownSender: () => string | null;
+  /** Describes the last RTP packet that was discarded since `sinceMs`, or returns null. It may explain a silence. */
+  readonly describeDiscarded: (sinceMs: number) => string | null;
   readonly close: () => void;
 }
 
@@ -36,6 +37,8 @@ export interface RemoteMedia {
   /** The SSRC signaled in SDP (a=ssrc), if any. It lets many streams share one address pair. */
   readonly ssrc: number | null;
 }
+
+export type StreamDirection = 'in' | 'out';
 
 export interface MediaStreamInit {
   /**
@@ -74,6 +77,15 @@ export interface MediaStreamInit {
   readonly series: MediaSeries;
   /** The impaired link of the endpoint that owns the stream. */
   readonly impairedLink?: ImpairedLink | undefined;
+  /** Writes and reads the send times from which the end-to-end delay is measured. */
+  readonly stamps?: SendStamps | undefined;
+  /**
+   * Called with the usable fraction of the media since the last call: after each interval for `in`, and after each report
+   * of the peer for `out`. Null means that nothing was expected or that nothing is known.
+   */
+  readonly onUsable?: (direction: StreamDirection, ratio: number | null) => void;
+  /** Called once, when the peer's reports show that it does not receive the stream (RFC 8083). */
+  readonly onMediaTimeout?: (detail: string) => void;
   /** Called once, for the first valid packet. */
   readonly onFirstPacket?: (atMs: number) => void;
   /** Called with each value recorded in `series.mos`. */
@@ -86,6 +98,8 @@ export interface MediaStream {
   readonly setSending: (isSending: boolean) => void;
   /** While off (hold), incoming packets are neither measured nor expected. */
   readonly setReceiving: (isReceiving: boolean) => void;
+  /** While off (early media, a hold by the peer), incoming packets are measured, but silence is not an outage. */
+  readonly setExpecting: (isExpecting: boolean) => void;
   /** Changes the remote address, as after a re-INVITE. */
   readonly retarget: (remote: RemoteMedia) => void;
   /**
@@ -102,8 +116,8 @@ export interface MediaStream {
   readonly sendDtmf: (digits: string, options?: { readonly durationMs?: number; readonly gapMs?: number }) => number;
   /** Sends an RTCP BYE and nothing after it (RFC 3550, 6.3.7). Incoming packets are measured until `close`. */
   readonly sendBye: () => void;
-  /** Treats the current silence as an outage. Its intervals get a MOS, going back at most `forMsMax`. */
-  readonly markLost: (forMsMax?: number) => void;
+  /** Treats the current silence as an outage, even if it looked like a pause. */
+  readonly markLost: () => void;
   readonly totals: () => MediaTotals;
   /** Sends an RTCP BYE unless `sendBye` has, records the final partial interval, and removes the stream. */
   readonly close: () => MediaTotals;
@@ -113,6 +127,8 @@ export interface MediaStream {
 export interface MediaTotals {
   readonly packetsSent: number;
   readonly packetsReceived: number;
+  /** Without the packets whose payload type was not negotiated. */
+  readonly packetsUsable: number;
   /** Derived from extended sequence numbers. Duplicates count as received only once (RFC 3550, A.3). */
   readonly packetsExpected: number;
   readonly lost: number;
@@ -141,6 +157,8 @@ export interface MediaSeries {
   readonly sentLossRatio: Trend;
   readonly jitterMs: Trend;
   readonly roundTripMs: Trend;
+  /** End-to-end delay of each packet that carries a send time. */
+  readonly delayMs: Trend;
   readonly mos: Trend;
   /** Received bitrate as a fraction of the expected bitrate. */
   readonly bitrateRatio: Trend;

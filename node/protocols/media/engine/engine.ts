@@ -7,14 +7,16 @@
 
 import { type ImpairedDirection, IP_UDP_BYTES } from '../../../api/impaired-direction.ts';
 import { parseRtcp } from '../codec/rtcp.ts';
-import { isRtcp, RTP_BAD_VERSION, RTP_HEADER_BYTES, rtpPayloadEnd, rtpPayloadStart } from '../codec/rtp.ts';
+import { isRtcp, isRtcpReport, RTP_BAD_VERSION, RTP_HEADER_BYTES, rtpPayloadEnd, rtpPayloadStart } from '../codec/rtp.ts';
 import { DelayLine } from '../delay-line.ts';
 import { Demux, type DemuxStream } from '../demux.ts';
 import { type CompiledScript, compileScript, Pacer, SKIPPED_MEDIA_TAINT } from '../pacer.ts';
 import type { PacketNetwork, PacketSink, PayloadStore } from '../packet-batch.ts';
 import type { PacketScript } from '../packet-script.ts';
+import { QUALITY_INTERVAL_MS } from '../quality.ts';
 import { ACCEPTED, DUPLICATE, ReceiveTable } from '../receive-stats.ts';
 import { RTCP_INTERVAL_MS } from '../rtcp-session.ts';
+import { hasStampMarker } from '../send-stamp.ts';
 import { LatenessMeter, SeriesCounts } from '../series-counts.ts';
 import type { StreamImpairment } from './engine-impairment.ts';
 import { type EnginePort, isRtcpTag, openEnginePort, portOfTag } from './engine-port.ts';
@@ -28,6 +30,7 @@ import {
   IS_UP_IMPAIRED,
   OCTETS_SENT,
   PACKETS_SENT,
+  PACKETS_TO_STAMP,
   PORT,
   RECEIVE_TYPE,
   REMOTE,
@@ -42,7 +45,8 @@ import { IndexedTimerWheel } from './wheel.ts';
 
 /** Comfort noise (RFC 3389), which peers send during silence even if it was not negotiated. */
 const COMFORT_NOISE = 13;
-const INTERVAL_MS = 5_000;
+/** The payload size of a G.729 silence descriptor, and the largest of an Opus DTX frame. */
+const SILENCE_FRAME_BYTES_MAX = 2;
 /** How far ahead the wheel of periodic tasks is searched. These tasks may run slightly late. */
 const TASK_HORIZON_MS = 50;
 /**
@@ -106,7 +110,7 @@ class Engine implements MediaEngine, PacketSink {
       rows: this.#rows,
       demux: this.#demux,
       tasks: this.#tasks,
-      intervalMs: init.qualityIntervalMs ?? INTERVAL_MS,
+      intervalMs: init.qualityIntervalMs ?? QUALITY_INTERVAL_MS,
       rtcpIntervalMs: init.rtcpIntervalMs ?? RTCP_INTERVAL_MS,
       line: new DelayLine(network, nowMs),
       impairments: this.#impairments,
@@ -194,7 +198,7 @@ class Engine implements MediaEngine, PacketSink {
 
   #sendPacket(
     id: number,
-    { source, markers }: CompiledScript<PayloadStore>,
+    { source, markers, script }: CompiledScript<PayloadStore>,
     packet: number,
     sequence: number,
     timestamp: number,
@@ -206,8 +210,11 @@ class Engine implements MediaEngine, PacketSink {
     const markerAndType = (markers[packet] as number) | (row[at + SEND_TYPE] as number);
     this.#lateness.add(lateMs);
     counts.series.sendLatenessMs.record(lateMs);
-    if (row[at + IS_PROTECTED] === 1)
-      return (this.#streams[id] as EngineStream).sendProtected(markerAndType, sequence, timestamp, source, packet, this.#nowMs - lateMs);
+    const packetsToStamp = (row[at + PACKETS_TO_STAMP] as number) - 1;
+    if (packetsToStamp >= 0) row[at + PACKETS_TO_STAMP] = packetsToStamp;
+    const isStamped = packetsToStamp < 0 && script.packets[packet]?.hasFiller === true;
+    if (isStamped || row[at + IS_PROTECTED] === 1)
+      return (this.#streams[id] as EngineStream).sendCopy(markerAndType, sequence, timestamp, packet, this.#nowMs - lateMs, isStamped);
     const octets = (source.offsets[packet + 1] as number) - (source.offsets[packet] as number);
     row[at + PACKETS_SENT] = (row[at + PACKETS_SENT] as number) + 1;
     row[at + OCTETS_SENT] = (row[at + OCTETS_SENT] as number) + octets;
@@ -233,7 +240,8 @@ class Engine implements MediaEngine, PacketSink {
       port.counts?.reject(length > 0 && (this.#received[offset] as number) >> 6 !== 2 ? 'version' : 'truncated');
       return;
     }
-    if (isRtcpTag(tag) || (port.isMuxed && isRtcp(this.#received[offset + 1] as number))) {
+    const secondByte = this.#received[offset + 1] as number;
+    if (isRtcpTag(tag) || (port.isMuxed ? isRtcp(secondByte) : isRtcpReport(secondByte))) {
       this.#routeRtcp(port, offset, length, from, atMs);
       return;
     }
@@ -250,7 +258,8 @@ class Engine implements MediaEngine, PacketSink {
     const firstWord = this.#view.getInt32(offset);
     const isDigit = ((firstWord >> 16) & 0x7f) === this.#rows.get(id, DTMF_TYPE);
     const isHeaderEnough = firstWord >>> 24 === 0x80 && !isDigit && this.#rows.get(id, IS_PROTECTED) === 0;
-    if (isHeaderEnough) impairment.receiveHeader(firstWord, this.#view.getInt32(offset + 4), length, atMs);
+    if (isHeaderEnough && !hasStampMarker(this.#received, offset + RTP_HEADER_BYTES, offset + length))
+      impairment.receiveHeader(firstWord, this.#view.getInt32(offset + 4), length, atMs);
     else impairment.rtpIn.carry(impairment.down as ImpairedDirection, this.#received, offset, offset + length, atMs);
   }
 
@@ -261,7 +270,7 @@ class Engine implements MediaEngine, PacketSink {
     let length = wireLength;
     if (row[at + IS_PROTECTED] === 1) {
       length = this.#streams[id]?.srtpReceiver?.unprotect(bytes, offset, wireLength) ?? -1;
-      if (length < 0) return counts.reject('auth');
+      if (length < 0) return this.#streams[id]?.discard('auth', 0, atMs);
     }
     let payloadStart = offset + RTP_HEADER_BYTES;
     let payloadEnd = offset + length;
@@ -277,7 +286,7 @@ class Engine implements MediaEngine, PacketSink {
     const isUnexpectedType = payloadType !== row[at + RECEIVE_TYPE] && this.#streams[id]?.acceptsPayloadType(payloadType) !== true;
     if (isUnexpectedType) {
       const isValid = this.#table.isValid(id);
-      if (!isValid || payloadType !== COMFORT_NOISE) counts.reject('payload-type');
+      if (!isValid || payloadType !== COMFORT_NOISE) this.#streams[id]?.discard('payload-type', payloadType, atMs);
       // It still uses a sequence number, so it must not count as lost (RFC 3550, A.3).
       if (!isValid) return;
     }
@@ -289,7 +298,11 @@ class Engine implements MediaEngine, PacketSink {
       row[at + BYTES_RECEIVED] = (row[at + BYTES_RECEIVED] as number) + wireBytes;
       if (this.#table.gapMs > 0) counts.series.gapMs.record(this.#table.gapMs);
     } else this.#streams[id]?.receiveOther(outcome, atMs, wireBytes);
-    if (isDigit && outcome !== DUPLICATE) this.#streams[id]?.receiveDigit(bytes.subarray(payloadStart, payloadEnd), timestamp);
+    if (outcome === DUPLICATE) return;
+    if (isDigit) this.#streams[id]?.receiveDigit(bytes.subarray(payloadStart, payloadEnd), timestamp, atMs);
+    else if (payloadType === COMFORT_NOISE || payloadEnd - payloadStart <= SILENCE_FRAME_BYTES_MAX)
+      this.#streams[id]?.receiveComfortNoise(atMs);
+    else if (hasStampMarker(bytes, payloadStart, payloadEnd)) this.#streams[id]?.receiveStamp(bytes, payloadStart, payloadEnd, atMs);
   }
 
   /** Finds the stream for a packet with no cached flow. Returns -1 after counting the reason if there is none. */
@@ -299,11 +312,16 @@ class Engine implements MediaEngine, PacketSink {
       return -1;
     }
     const demux = this.#demux;
-    const id = demux.learn(port.id, from, ssrc >>> 0, (this.#received[offset + 1] as number) & 0x7f, atMs);
+    const payloadType = (this.#received[offset + 1] as number) & 0x7f;
+    const id = demux.learn(port.id, from, ssrc >>> 0, payloadType, atMs);
     if (id < 0) {
-      port.counts?.reject(demux.dropReason);
-      if (demux.dropReason === 'stranger') port.unknownSenderIndex = from;
-    } else if (demux.isChanged) {
+      const { dropReason } = demux;
+      port.counts?.reject(dropReason);
+      if (dropReason !== 'ssrc') port.noteDiscarded(dropReason, dropReason === 'stranger' ? from : payloadType, atMs);
+      return id;
+    }
+    port.notePeer(from);
+    if (demux.isChanged) {
       this.#streams[id]?.counts.reject('ssrc-change');
       this.#table.restart(id);
     }

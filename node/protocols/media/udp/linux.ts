@@ -131,12 +131,19 @@ export class LinuxNetwork implements PacketNetwork {
   async openPackets(init: PacketSocketInit): Promise<PacketSocket> {
     const socket = this.#open(init, init.tag, null);
     const { fd } = socket;
+    // A stream's packets go through both batches, so each is flushed before the other is used, to keep their order.
     const rtp = this.#rtpBatch;
+    const copies = this.#copyBatch;
     return {
       local: socket.local,
-      push: (markerAndType, sequence, timestamp, ssrc, store, payload, to, packetTag) =>
-        rtp.push(fd, markerAndType, sequence, timestamp, ssrc, store, payload, to, packetTag),
-      send: (bytes, to) => this.#send(socket, bytes, to),
+      push: (markerAndType, sequence, timestamp, ssrc, store, payload, to, packetTag) => {
+        copies.flush();
+        rtp.push(fd, markerAndType, sequence, timestamp, ssrc, store, payload, to, packetTag);
+      },
+      send: (bytes, to) => {
+        rtp.flush();
+        this.#send(socket, bytes, to);
+      },
       drops: () => socket.drops,
       close: () => this.#close(socket),
     };

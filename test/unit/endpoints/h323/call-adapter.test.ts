@@ -23,7 +23,7 @@ function connected() {
   const options = optionsSchema.parse({ server: 'h323:127.0.0.1', call: 'echo', media: { video: 'video-150k' } });
   const offers = createOffers(options, h323StreamsOf(options));
   const group = { options, offers, series: { unexpected: (kind: string) => unexpected.push(kind) }, media: { admitTarget: vi.fn() } };
-  const media = { applyNegotiated: vi.fn<CallStreams['applyNegotiated']>(() => null), start: vi.fn() };
+  const media = { applyNegotiated: vi.fn<CallStreams['applyNegotiated']>(() => null), start: vi.fn(), setRejection: vi.fn() };
   const call = { direction: 'out', channels: vi.fn(), isPaused: vi.fn() };
   let emit!: StackListener;
   const adapter = new H323CallAdapter(group as unknown as H323CallGroup, media as unknown as CallStreams, 0, null, (onEvent) => {
@@ -45,6 +45,17 @@ it('audio starts before the response about video', () => {
   expect(media.start).not.toHaveBeenCalled();
   setChannels(AUDIO);
   expect(media.start).toHaveBeenCalledOnce();
+});
+
+it('a rejected channel is counted, and explains the silence until another one opens', () => {
+  const { tell: emit, have: setChannels, media, unexpected } = connected();
+  emit({ kind: 'channel-rejected', of: 'audio', format: 'g729' }, 0);
+  setChannels(AUDIO);
+  expect(unexpected).toEqual(['audio-channel-rejected']);
+  expect(media.setRejection.mock.calls).toEqual([
+    ['audio', expect.stringContaining('g729')],
+    ['audio', null],
+  ]);
 });
 
 it.each([true, false])('audio is still expected when its channels close, unless the peer put us on hold (%s)', (isPaused) => {

@@ -18,6 +18,7 @@ import { negotiateSessionTimer } from '../../../../node/protocols/sip/session-ti
 import type { SipRegisterInit, SipRegistrationEvent } from '../../../../node/protocols/sip/types.ts';
 import { createManualRuntimeClock } from '../../../support/manual-runtime-clock.ts';
 import { clockOf } from '../../../support/media/call-harness.ts';
+import { createSessionAccount } from '../../../support/session-account.ts';
 
 function requestWith(headers: Readonly<Record<string, string>>, body = ''): SipRequest {
   const lines = {
@@ -163,6 +164,7 @@ describe('a phone whose registrar is down', () => {
       dueMs: hand.nowMs(),
       rng: createRng(1),
       signal: new AbortController().signal,
+      expect: createSessionAccount(hand.nowMs).expect,
       fail() {},
       reportGeneratorError() {},
     } as unknown as EndpointContext;

@@ -7,7 +7,7 @@ import type { MediaGroup, MediaKindResources, MediaPorts } from '../../../../nod
 import { CallStreams, type NegotiatedStream } from '../../../../node/protocols/calls/streams.ts';
 import type { MediaPort, MediaStream, MediaStreamInit, MediaTotals } from '../../../../node/protocols/media/engine/engine-types.ts';
 
-const totals = { packetsReceived: 3 } as MediaTotals;
+const totals = { packetsUsable: 3 } as MediaTotals;
 
 function createHarness() {
   const transcript: string[] = [];
@@ -19,6 +19,7 @@ function createHarness() {
     return {
       setSending: (isSending) => void transcript.push(`${name} ${isSending ? 'sends' : 'is silent'}`),
       setReceiving: (isReceiving) => void transcript.push(`${name} ${isReceiving ? 'hears' : 'is deaf'}`),
+      setExpecting: () => {},
       retarget: ({ port }) => void transcript.push(`${name} moves to ${port}`),
       setReceiveFormat: ({ codec }, keys) => void transcript.push(`${name} takes ${codec}${keys === null ? '' : ` and keys as ${keys}`}`),
       sendKeyframe: () => void transcript.push(`${name} sends a keyframe`),
@@ -46,7 +47,7 @@ function createHarness() {
   } as unknown as MediaGroup;
   const port = {} as MediaPort;
   const ports: MediaPorts = { audio: port, video: port, content: port, close: () => {} };
-  const streams = new CallStreams(group, ports, { rng: createRng(1) });
+  const streams = new CallStreams(group, ports, { rng: createRng(1), runStartMs: 0 });
   return { streams, startsMs, takeTranscript: () => transcript.splice(0) };
 }
 

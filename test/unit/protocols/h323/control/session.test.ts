@@ -194,6 +194,18 @@ function startCall(): H245Side {
 describe('a scripted peer', () => {
   const ready = [capabilitySet(g711), capabilitySetAck(), slaveAck];
 
+  it.each<[string, AudioCapability]>([
+    ['g729', { g729: 2 }],
+    [
+      'g7221 with maxBitRate 24000',
+      { genericAudioCapability: { capabilityIdentifier: { standard: '0.0.7.7221.1.0' }, maxBitRate: 24_000 } },
+    ],
+  ])('has its channel for %s rejected, which is reported', (format, audio) => {
+    const side = startCall();
+    side.receive(open(1, audio));
+    expect(side.events.at(-1)).toEqual({ kind: 'channel-rejected', of: 'audio', format });
+  });
+
   it.each<[string, ControlMessage[]]>([
     ['tcs-timeout', []],
     ['tcs-timeout', [capabilitySetAck(), slaveAck]],

@@ -63,8 +63,18 @@ describe('a registration', () => {
     const second = await harness.gatekeeper();
     expect((await bob.call('room')).outcomes).toMatchObject([{ address: { port: 1720 } }]);
     await harness.clock.advance(46_000);
-    expect(ann.events.map(({ kind }) => kind)).toEqual(['registered', 'registered']);
+    expect(ann.events.map(({ kind }) => kind)).toEqual(['registered', 'lost', 'registered']);
+    expect(ann.events[1]).toMatchObject({ cause: 'lost', ...withDetail('RRQ: fullRegistrationRequired') });
+    expect(bob.events).toContainEqual(expect.objectContaining({ kind: 'lost', ...withDetail('ARQ: callerNotRegistered') }));
     expect([second.gauges().registrations, ...harness.counts]).toEqual([2, 'registration-lost', 'registration-lost']);
+  });
+
+  it('names the alternate gatekeeper of a reject', async () => {
+    const { hear, events } = await harness.terminal('ann');
+    const alternateGatekeeper = [{ rasAddress: transportAt(1729), needToRegister: true, priority: 1 }];
+    const altGKInfo = { alternateGatekeeper, altGKisPermanent: true };
+    await hear({ registrationReject: { ...responseHeader(), rejectReason: { resourceUnavailable: null }, altGKInfo } });
+    expect(events).toMatchObject([{ kind: 'failed', cause: 'unavailable', ...withDetail(`alternate gatekeeper ${HOST}:1729`) }]);
   });
 
   it('is repeated immediately when the gatekeeper requests it, but not in a loop', async () => {
