@@ -122,6 +122,8 @@ export interface GroupContext<Options> {
   readonly health: GeneratorHealthReporter;
   /** The same on all nodes of a run. Undefined outside a swarm, as in `run --once`. */
   readonly runId?: string | undefined;
+  /** Returns the number of endpoint indexes that the plan gives the group on all nodes. It is slow, so call it once. */
+  readonly countEndpoints?: () => number;
   /** Folder for files of this run (logs of external programs). */
   readonly workFolder: string;
   /** Folder that relative paths in the scenario are relative to. */

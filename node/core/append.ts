@@ -38,6 +38,7 @@ const COORDINATOR_KINDS: ReadonlySet<EntryKind> = new Set([
   'release',
   'meeting',
   'ready',
+  'complete',
   'done',
   'bye',
   'manifest',

@@ -33,8 +33,17 @@ export type NodeEvent =
   | { readonly type: 'provision-failed'; readonly nowMs: number; readonly claim: Claim; readonly message: string }
   /** Response to 'prepare': the workers are up and can run every endpoint type of these claims, unless `problem` is set. */
   | { readonly type: 'prepared'; readonly nowMs: number; readonly claims: readonly Claim[]; readonly problem: string | null }
-  /** The load of these claims has stopped: on request, on lease expiry, or because all their endpoints are done (`finished`). */
-  | { readonly type: 'load-stopped'; readonly nowMs: number; readonly claims: readonly Claim[]; readonly finished: boolean }
+  /**
+   * The load of these claims has stopped: on request, on lease expiry, or because all their endpoints are done (`finished`).
+   * `isComplete` adds that none of them gave up, so that nothing remains to be measured.
+   */
+  | {
+      readonly type: 'load-stopped';
+      readonly nowMs: number;
+      readonly claims: readonly Claim[];
+      readonly finished: boolean;
+      readonly isComplete?: boolean;
+    }
   | {
       readonly type: 'torn-down';
       readonly nowMs: number;

@@ -36,6 +36,8 @@ export interface LogFacts {
   readonly claims: Map<string, Set<NodeId>>;
   /** Released claims, as `${shard}.${epoch}/${author}`. */
   readonly releases: Set<string>;
+  /** Completed claims, in the same form. */
+  readonly completions: Set<string>;
   /** All `meeting` entries, in any order. The chain determines which authors count (meetings.ts). */
   readonly meetings: EntryOf<'meeting'>[];
   /** Readiness by author and decision key: a problem, or null if ready. */
@@ -66,6 +68,7 @@ export const createLogFacts = (): LogFacts => ({
   returned: new Map(),
   claims: new Map(),
   releases: new Set(),
+  completions: new Set(),
   meetings: [],
   ready: new Map(),
   done: new Map(),
@@ -183,6 +186,9 @@ export function applyEntry(facts: LogFacts, entry: Entry, verifyCommand: (comman
       for (const claim of entry.body.claims) facts.releases.add(`${claimKey(claim.shard, claim.epoch)}/${entry.author}`);
       facts.leaving.add(entry.author);
       facts.version += 1;
+      return;
+    case 'complete':
+      for (const claim of entry.body.claims) facts.completions.add(`${claimKey(claim.shard, claim.epoch)}/${entry.author}`);
       return;
     case 'meeting':
       facts.meetings.push(entry);

@@ -9,6 +9,7 @@ import { formatCores } from '../stats/units.ts';
 import { append } from './append.ts';
 import type { Assignment } from './assign.ts';
 import { isCommitteeChanging, reviewCommittee } from './committee.ts';
+import { isLoadComplete } from './completion.ts';
 import { isLargeSwarm } from './config.ts';
 import { absentTerms, coordinatorLossEnd, lostTerm } from './coordinator-loss.ts';
 import type { Effects } from './events.ts';
@@ -245,7 +246,7 @@ function advanceRunning(state: NodeState, effects: Effects, leader: LeaderState)
   }
   if (swarmNow(state) >= chain.t0SwarmMs + plan.durationMs) {
     endRun(state, effects, leader, 'completed', 'the planned load is complete');
-  }
+  } else if (isLoadComplete(state, plan)) endRun(state, effects, leader, 'completed', 'every endpoint has finished');
 }
 
 function advanceDraining(state: NodeState, effects: Effects, leader: LeaderState): void {

@@ -192,6 +192,8 @@ export interface EntryBodies {
   readonly meeting: { readonly facts: readonly MeetingFacts[]; readonly torndown: readonly number[] };
   /** All of the author's claims under `decision` can start, unless `problem` is set. */
   readonly ready: { readonly decision: DecisionRef; readonly problem: { readonly reason: EndReason; readonly message: string } | null };
+  /** Every endpoint of these claims has done all its work before the planned end of the run. */
+  readonly complete: { readonly claims: readonly Claim[] };
   /** The node's load has stopped permanently. `windowLast` is the number of its last window, or 0 if there is none. */
   readonly done: { readonly windowLast: number; readonly teardownFailures: number };
   /** Decision: a phase change. As part of the chain, it is void on every node if the coordinator's successor never received it. */
@@ -230,6 +232,7 @@ export const ENTRY_KINDS = [
   'committee',
   'accept',
   'returned',
+  'complete',
 ] as const satisfies readonly EntryKind[];
 
 export interface EntryHeader {

@@ -5,6 +5,7 @@
 
 import type { MeetingFacts, Plan } from '../plan/plan-types.ts';
 import { append } from './append.ts';
+import { announceCompletion } from './completion.ts';
 import { CORE_LIMITS } from './config.ts';
 import { drain, leaveSwarm, undoDrain } from './drain.ts';
 import type { Effects, NodeEvent } from './events.ts';
@@ -162,7 +163,9 @@ export function onLocalEvent(state: NodeState, effects: Effects, event: NodeEven
       for (const claim of event.claims) {
         owner.leaving.delete(claimKey(claim.shard, claim.epoch));
         const shard = ownedShardOf(state, claim);
-        if (shard !== undefined) shard.stage = event.finished || state.chain.phase === 'draining' ? 'finished' : 'ready';
+        if (shard === undefined) continue;
+        shard.stage = event.finished || state.chain.phase === 'draining' ? 'finished' : 'ready';
+        if (event.isComplete === true) shard.completion = 'unannounced';
       }
       return;
     case 'torn-down': {
@@ -210,4 +213,5 @@ export function ownerTick(state: NodeState, effects: Effects): void {
   announceReady(state, effects);
   forwardScaleCommands(state, effects);
   startLoad(state, effects, state.plan);
+  announceCompletion(state, effects, state.plan);
 }

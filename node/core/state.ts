@@ -173,6 +173,8 @@ export interface OwnedShard {
   torndown: boolean;
   /** Whether this claim's load has started before. A further start is a restart through the ramp limiter. */
   started: boolean;
+  /** Set once its endpoints have done all their work. */
+  completion?: 'unannounced' | 'announced';
 }
 
 export interface OwnerState {

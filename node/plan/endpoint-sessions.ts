@@ -42,6 +42,15 @@ export function forEachSession(
   else forEachActivation(segments, partition, withChurn(scenario.seed, group, partition, visit));
 }
 
+/** Returns the number of slots that have a session, without scale commands. They are numbered from 0 without gaps. */
+export function slotCountOf(scenario: ValidScenario, group: ValidGroup): number {
+  let count = 0;
+  forEachSession(scenario, group, [], WHOLE_GROUP, (slot) => {
+    count = Math.max(count, slot + 1);
+  });
+  return count;
+}
+
 type Activation = (slot: number, fromMs: number, toMs: number) => void;
 
 /** Walks the curve with a stack of the times at which slots became active, highest slot on top. */

@@ -23,6 +23,8 @@ export interface QuickInit {
   readonly endpoints?: number | undefined;
   readonly rate?: number | undefined;
   readonly for?: number | undefined;
+  /** A one-line run keeps no cookies, so that its plan stays comparable with stored runs of the same command. */
+  readonly isOneLine?: boolean;
   /** The only kind of media that a WHEP viewer subscribes to. */
   readonly only?: 'audio' | 'video' | undefined;
 }
@@ -49,7 +51,8 @@ export function quickParts(input: string, init: QuickInit): QuickParts {
   const address = input.replace(/^wh[ie]ps?/i, scheme.endsWith('s') ? 'https' : 'http');
   const { host, origin, path } = partsOf(address);
   const { ramp, hold } = quickStages(lengthMs);
-  const [type, behavior, thresholds] = presetFor(scheme, { address, path, isArrival: rate !== undefined });
+  const [type, preset, thresholds] = presetFor(scheme, { address, path, isArrival: rate !== undefined });
+  const behavior = type === 'http' && init.isOneLine !== true ? preset.toSpliced(1, 0, 'cookies: true') : preset;
   return {
     name: slugify(host) || 'target',
     target: quote(origin),
@@ -79,7 +82,7 @@ ${thresholds.map((line) => `  ${line}`).join('\n')}
 
 /** For a run, whose scenario is shown and stored. A password in the address becomes a variable, as if passed with -e. */
 export function quickRun(address: string, init: QuickInit): { readonly text: string; readonly variables: Record<string, string> } {
-  const text = quickScenario(address, init);
+  const text = quickScenario(address, { ...init, isOneLine: true });
   const [, password] = /^[a-z]+:(?:\/\/)?[^:/?#]*:([^/?#]+)@/i.exec(address) ?? [];
   if (password === undefined) return { text, variables: {} };
   const redacted = text.replaceAll(`:${escapeText(password)}@`, () => ':${vars.password}@');

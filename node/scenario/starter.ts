@@ -108,6 +108,7 @@ const BODIES: Readonly<Record<StarterType, string>> = {
         - { ramp: 0, over: 5s }
     behavior:                  # each user repeats these requests until it is stopped
       baseUrl: \${targets.api}
+      cookies: true            # sends back the cookies that the server sets
       think: { uniform: [500ms, 2s] }
       requests:
         - name: log in

@@ -278,6 +278,11 @@ export class DeliveryAccount {
     for (const [totals, rank] of worst) totals.count(STREAM_OUTCOMES[rank] as StreamOutcome);
   }
 
+  /** Whether the planned stay of an endpoint that gave up is still being counted. */
+  get hasAbandoned(): boolean {
+    return this.#abandoned.size > 0;
+  }
+
   /** Stops counting the planned stay of endpoints that gave up, because the load is being stopped. */
   cancelAbandoned(): void {
     this.#abandoned.clear();

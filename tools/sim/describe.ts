@@ -25,6 +25,8 @@ function bodyText(entry: Entry): string {
       return ` t${entry.body.term} ${entry.body.voters.join(',')} outgoing [${entry.body.outgoing.join(',')}]`;
     case 'claim':
       return ` by ${entry.body.decision.author}#${entry.body.decision.seq}: ${claimsText(entry.body.claims)}`;
+    case 'complete':
+      return ` ${claimsText(entry.body.claims)}`;
     case 'release':
       return ` ${claimsText(entry.body.claims)} (${entry.body.reason})`;
     case 'ready':

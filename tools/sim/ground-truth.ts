@@ -89,7 +89,8 @@ export function groundTruthOf(
     if (world.runs[id]!.length > 0) truth.everRan += count;
     addLevel(truth.plannedLevels, startMs, stopMs, count);
     for (const run of world.runs[id]!) {
-      addLevel(truth.ran, run.beginMs - t0Ms, run.endMs - t0Ms, count);
+      // Endpoints that finished early have run all their planned load.
+      addLevel(truth.ran, run.beginMs - t0Ms, Math.max(run.endMs, run.ownedUntilMs ?? 0) - t0Ms, count);
       const node = world.nodes[run.nodeIndex]!;
       const merged = numbersOf(evaluator.disk.counted, node.id);
       const missed = unknown.get(node) ?? new Set();

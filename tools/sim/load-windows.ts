@@ -47,7 +47,8 @@ function addRun(world: SimWorld, contents: Map<number, WindowContent>, windows: 
   if (first === 0) return;
   for (let number = first; number < windows.length; number = skipHistory(world, world.nodes[run.nodeIndex]!, number + 1)) {
     const { openedMs, closedMs } = windows[number]!;
-    if (openedMs > run.endMs) break;
+    const ownedUntilMs = Math.max(run.endMs, run.ownedUntilMs ?? 0);
+    if (openedMs > ownedUntilMs) break;
     const content: WindowContent = contents.get(number) ?? { load: new Map(), errors: [] };
     contents.set(number, content);
     const load: MutableGroupLoad = content.load.get(group) ?? {
@@ -62,14 +63,12 @@ function addRun(world: SimWorld, contents: Map<number, WindowContent>, windows: 
     content.load.set(group, load);
     load.claims.push(`${run.claim.shard}.${run.claim.epoch}`);
     if (number === first) load.started += count;
-    if (run.endMs > closedMs) {
-      load.owned += count;
-      load.active += count;
-      continue;
-    }
+    if (ownedUntilMs > closedMs) load.owned += count;
+    if (run.endMs > closedMs) load.active += count;
+    if (run.endMs > closedMs || openedMs > run.endMs) continue;
     if (!run.isLostWithWorker) load.finished += count;
     else content.errors.push({ side: 'generator', group, cause: 'worker-died', count, example: 'killed' });
-    break;
+    if (ownedUntilMs <= closedMs) break;
   }
 }
 

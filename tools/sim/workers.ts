@@ -13,8 +13,10 @@ interface Load {
   readonly claim: Claim;
   phase: 'waiting' | 'running' | 'stopping';
   run: ShardRun | null;
-  /** Planned stop time of the last endpoint, on the node's clock. */
+  /** Stop time of the last endpoint, on the node's clock. */
   readonly stopAtNodeMs: number;
+  /** How long before the plan's stop time that is. */
+  readonly earlyMs: number;
 }
 
 /**
@@ -23,6 +25,8 @@ interface Load {
  */
 const DELIVERED_ERROR_MS = 400;
 const DELIVERED_ERROR_RATIO = 0.012;
+/** In one of this many seeds, the endpoints finish their work in half of the planned time. */
+const EARLY_END_SEEDS = 7;
 
 export interface SimWorkers {
   readonly node: SimNode;
@@ -48,7 +52,8 @@ const localNowMs = (world: SimWorld, workers: SimWorkers): number => toNodeMs(wo
 
 function reportStopped(world: SimWorld, workers: SimWorkers, claims: readonly Claim[], finished: boolean): void {
   const { node } = workers;
-  if (node.incarnation === workers.incarnation) world.deliver(node, { type: 'load-stopped', nowMs: 0, claims, finished });
+  if (node.incarnation === workers.incarnation)
+    world.deliver(node, { type: 'load-stopped', nowMs: 0, claims, finished, isComplete: finished });
 }
 
 /** Ends the current load interval. The claim may continue in a restarted worker. */
@@ -57,6 +62,7 @@ function endRun(world: SimWorld, workers: SimWorkers, load: Load, finished: bool
   if (run === null) return;
   load.run = null;
   const { stopMs } = world.spec.plan.shards[load.claim.shard]!;
+  if (finished && load.earlyMs > 0) run.ownedUntilMs = toTrueMs(workers.node.clock, load.stopAtNodeMs + load.earlyMs);
   run.isFinished = finished || localNowMs(world, workers) >= load.stopAtNodeMs - DELIVERED_ERROR_MS - stopMs * DELIVERED_ERROR_RATIO;
   run.endMs = world.eventQueue.nowMs;
   workers.node.ghost.loadEndedMs = world.eventQueue.nowMs;
@@ -132,8 +138,9 @@ export function startLoad(world: SimWorld, workers: SimWorkers, start: Extract<S
   const { node } = workers;
   const shard = world.spec.plan.shards[start.claim.shard];
   if (shard === undefined || workers.loads.has(keyOf(start.claim))) return;
-  const stopAtNodeMs = start.t0Ms + shard.stopMs;
-  const load: Load = { claim: start.claim, phase: 'waiting', run: null, stopAtNodeMs };
+  const earlyMs = world.spec.seed % EARLY_END_SEEDS === EARLY_END_SEEDS - 1 ? (shard.stopMs - shard.startMs) / 2 : 0;
+  const stopAtNodeMs = start.t0Ms + shard.stopMs - earlyMs;
+  const load: Load = { claim: start.claim, phase: 'waiting', run: null, stopAtNodeMs, earlyMs };
   workers.loads.set(keyOf(start.claim), load);
   if (stopAtNodeMs <= localNowMs(world, workers)) return stopAfter(world, workers, [load], 1, true);
   world.eventQueue.at(toTrueMs(node.clock, start.t0Ms + shard.startMs), () => beginLoad(world, workers, load));

@@ -129,6 +129,8 @@ export interface ShardRun {
   readonly beginMs: number;
   endMs: number;
   isFinished: boolean;
+  /** If its endpoints finished early: the planned end, until which a worker still reports them as owned. */
+  ownedUntilMs?: number;
   /** The interval ended because its worker died. */
   isLostWithWorker: boolean;
 }

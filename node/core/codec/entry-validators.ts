@@ -152,6 +152,7 @@ export const bodyShapes: { readonly [K in EntryKind]: Shape } = {
     decision: decisionShape,
     problem: nullOr(fields({ reason: reasonShape, message: messageTextShape })),
   }),
+  complete: fields<EntryBodies['complete']>({ claims: claimsShape }),
   done: fields<EntryBodies['done']>({ windowLast: countShape, teardownFailures: countShape }),
   phase: fields<EntryBodies['phase']>({
     term: countShape,

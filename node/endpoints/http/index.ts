@@ -19,7 +19,9 @@ import {
 } from '../../protocols/http/transport/connection-settings.ts';
 import { createHttpTransport } from '../../protocols/http/transport/transport.ts';
 import { splitUrl } from '../../protocols/http/url.ts';
+import { ITERATIONS_LEFT } from '../../results/summary/run-notes.ts';
 import { allRequestsOf, compileJourney, requestNames } from './compile.ts';
+import { IterationPool } from './iteration-pool.ts';
 import { JourneyEndpoint, type JourneyGroup } from './journey.ts';
 import { createSocketMetrics, httpMetrics } from './metrics.ts';
 import { journeyOnce } from './once.ts';
@@ -47,6 +49,10 @@ function check(options: HttpOptions, fileAccess: ScenarioFileAccess): Problem[] 
     return [{ code: 'QUILT_HTTP_URL', message: `not an http(s) URL: ${url}`, hint, key: `${key}.url` }];
   });
   const files = requests.flatMap(({ request, key }) => requestFilesOf(request).map((file) => ({ ...file, key: `${key}.${file.key}` })));
+  if (options.iterations !== undefined && options.repeat !== 'until leave') {
+    const hint = '`iterations` is the total of the group, and `repeat` the number for each endpoint; remove one of them';
+    problems.push({ code: 'QUILT_HTTP_ITERATIONS', message: 'cannot be combined with repeat', hint, key: 'iterations' });
+  }
   return [...problems, ...missingFiles(files, fileAccess), ...connectionSettingsProblems(options, fileAccess)];
 }
 
@@ -118,6 +124,7 @@ async function prepare({
   admitTarget,
   scenarioFolder,
   trace,
+  countEndpoints = () => 1,
 }: GroupContext<HttpOptions>): Promise<EndpointFactory> {
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
   const journey = compileJourney(options, recorder, readFile);
@@ -145,6 +152,8 @@ async function prepare({
     transport,
     iterations: recorder.counter('iterations'),
     iterationDuration: recorder.trend('iteration_duration'),
+    pool:
+      options.iterations === undefined ? null : new IterationPool(options.iterations, countEndpoints(), recorder.gauge(ITERATIONS_LEFT)),
     recentMaxIteration: new RecentMaxLatency(),
     active: new Set(),
   };

@@ -14,6 +14,7 @@ import type { HttpTransport } from '../../protocols/http/transport/transport.ts'
 import type { Expectation } from '../../stats/delivery-account.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import type { CompiledJourney } from './compile.ts';
+import type { IterationPool } from './iteration-pool.ts';
 import type { HttpOptions } from './options.ts';
 import { JourneyCursor, type JourneyInstruction } from './program.ts';
 
@@ -24,6 +25,8 @@ export interface JourneyGroup {
   readonly transport: HttpTransport;
   readonly iterations: ReturnType<Recorder['counter']>;
   readonly iterationDuration: ReturnType<Recorder['trend']>;
+  /** Null unless the endpoints share a number of `iterations`. */
+  readonly pool: IterationPool | null;
   /** The duration of the longest recent iteration. */
   readonly recentMaxIteration: RecentMaxLatency;
   readonly active: Set<JourneyEndpoint>;
@@ -89,6 +92,7 @@ export class JourneyEndpoint implements Endpoint {
     const { signal, dueMs } = this.#context;
     signal.addEventListener('abort', this, { once: true });
     this.#group.active.add(this);
+    this.#group.pool?.contribute(this.#context.endpointIndex);
     try {
       this.#dueMs = dueMs + this.#thinkMs(this.#group.options.start);
       if (!(await this.#runBefore())) return;
@@ -133,7 +137,7 @@ export class JourneyEndpoint implements Endpoint {
 
   /** Returns false if the endpoint ended in the middle of an iteration. */
   async #runIterations(): Promise<boolean> {
-    const { options, iterations, iterationDuration, recentMaxIteration } = this.#group;
+    const { options, iterations, iterationDuration, recentMaxIteration, pool } = this.#group;
     const { signal } = this.#context;
     const firstDueMs = this.#dueMs;
     const iterationsMax = options.repeat === 'until leave' ? Number.POSITIVE_INFINITY : options.repeat;
@@ -141,6 +145,7 @@ export class JourneyEndpoint implements Endpoint {
     let isCutShort = false;
     for (; index < iterationsMax && !signal.aborted && !isCutShort; index++) {
       if (options.every !== undefined) this.#dueMs = firstDueMs + index * options.every;
+      if (pool !== null && !(await this.#takeIteration(pool))) break;
       const startMs = this.#dueMs;
       const end = await this.#iterate();
       isCutShort = end === 'session-ended';
@@ -149,7 +154,7 @@ export class JourneyEndpoint implements Endpoint {
         continue;
       }
       iterations.add(1);
-      const hasNextIteration = options.every === undefined && index + 1 < iterationsMax;
+      const hasNextIteration = options.every === undefined && index + 1 < iterationsMax && pool?.left !== 0;
       const endMs = await this.#iterationEndMs(hasNextIteration);
       iterationDuration.record(endMs - startMs);
       recentMaxIteration.record(endMs - startMs, endMs);
@@ -157,6 +162,14 @@ export class JourneyEndpoint implements Endpoint {
     if (options.every !== undefined && signal.aborted)
       this.#recordUnsent(firstDueMs + index * options.every, options.every, iterationsMax - index);
     return !isCutShort;
+  }
+
+  /** Takes an iteration only when it is due, so that a waiting endpoint neither holds one back from the others nor leaves with it. */
+  async #takeIteration(pool: IterationPool): Promise<boolean> {
+    const { clock } = this.#group.transport;
+    const isDue = this.#dueMs <= this.#session.lastEndMs;
+    if (!isDue && pool.left > 0 && (await clock.until(this.#dueMs, this.#context.signal)) === 'aborted') return false;
+    return pool.take(1) === 1;
   }
 
   /** An unfinished iteration has no duration, but leaving out one that took longer than the complete ones would flatter the target. */
@@ -184,7 +197,8 @@ export class JourneyEndpoint implements Endpoint {
    */
   #recordUnsent(fromMs: number, everyMs: number, countMax: number): void {
     const lateMs = this.#leaveMs - fromMs;
-    const count = Math.min(countMax, Math.floor((lateMs - UNSENT_MS_MIN) / everyMs) + 1);
+    const dueCount = Math.max(0, Math.min(countMax, Math.floor((lateMs - UNSENT_MS_MIN) / everyMs) + 1));
+    const count = this.#group.pool?.take(dueCount) ?? dueCount;
     const first = this.#group.journey.program.find((instruction) => instruction.op === 'request');
     if (count < 1 || first?.op !== 'request') return;
     const { call } = first;

@@ -9,6 +9,7 @@ import { redirectedRequest } from '../../protocols/http/redirect.ts';
 import type { SocketMetrics } from '../../protocols/http/transport/sockets.ts';
 import type { HttpResponse, SplitUrl } from '../../protocols/http/types.ts';
 import { isLoginPage, REDIRECTED } from '../../results/summary/redirect-notes.ts';
+import { ITERATIONS_LEFT } from '../../results/summary/run-notes.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import type { MetricDeclaration, Recorder, Tags } from '../../stats/stats-types.ts';
 
@@ -98,6 +99,7 @@ export const httpMetrics: readonly MetricDeclaration[] = [
   },
   { name: 'checks', kind: 'rate', unit: 'percent', help: 'fraction of checks that passed', tags: ['check'] },
   { name: 'iterations', kind: 'counter', unit: 'count', help: 'journeys completed' },
+  { name: ITERATIONS_LEFT, kind: 'gauge', unit: 'count', help: 'shared `iterations` that no endpoint has started yet' },
   {
     name: 'iteration_duration',
     kind: 'trend',

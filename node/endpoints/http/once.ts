@@ -32,6 +32,7 @@ export const journeyOnce = (options: HttpOptions): OncePlan<HttpOptions> => ({
     think: undefined,
     every: undefined,
     repeat: 1,
+    iterations: undefined,
     beforeAttemptsMax: 1,
     before: options.before && withoutThinkTimes(options.before),
     requests: stepsOnce(options.requests, options.think, false),

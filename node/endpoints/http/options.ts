@@ -109,6 +109,11 @@ const journeySchema = z.strictObject({
     .union([z.int().min(1), z.literal('until leave')])
     .default('until leave')
     .describe('Number of iterations of the journey.'),
+  iterations: z
+    .int()
+    .min(1)
+    .optional()
+    .describe('Total number of iterations, which the endpoints of the group share on all nodes. Use it instead of `repeat`.'),
   every: durationSchema
     .optional()
     .describe(

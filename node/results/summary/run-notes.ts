@@ -14,6 +14,15 @@ import { redirectNotes, tagValuesOf } from './redirect-notes.ts';
 
 const FRACTION_MIN = 0.01;
 
+/** Gauge of a group's shared iterations that have not been started. */
+export const ITERATIONS_LEFT = 'iterations_left';
+
+function iterationNotes(aggregate: Aggregate, group: string): string[] {
+  const left = selectMetric(aggregate, ITERATIONS_LEFT, { group });
+  if (left?.kind !== 'gauge' || left.value === 0) return [];
+  return [`the load ended before ${formatCount(left.value)} of the iterations had started; make it longer or add endpoints (${group})`];
+}
+
 /** For `h323`, the kinds also show what calls were missing, such as video. The summary has only their sum. */
 function unexpectedNotes(aggregate: Aggregate, group: string): string[] {
   const metric = 'h323_unexpected';
@@ -54,6 +63,7 @@ export function runNotesOf(
       ...audienceNotes(aggregate, group),
       ...(failedFraction > 0 ? [checksNote] : []),
       ...typeNotes,
+      ...iterationNotes(aggregate, group),
       ...unexpectedNotes(aggregate, group),
     ];
   });

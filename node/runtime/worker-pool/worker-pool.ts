@@ -262,7 +262,7 @@ class Pool implements WorkerPool {
       case 'torn-down':
         return this.#onTaskResult(slot, message);
       case 'stopped':
-        return this.#onStopped(slot, message.ids, message.finished);
+        return this.#onStopped(slot, message.ids, message.finished, message.isComplete);
       case 'delta':
         slot.lastLoad = message.load;
         return this.#init.onDelta(slot.index, message);
@@ -296,7 +296,7 @@ class Pool implements WorkerPool {
     else emit({ type: 'provision-failed', claim, message: message.message });
   }
 
-  #onStopped(slot: WorkerSlot, ids: readonly ClaimId[], finished: boolean): void {
+  #onStopped(slot: WorkerSlot, ids: readonly ClaimId[], finished: boolean, isComplete = false): void {
     const claims: Claim[] = [];
     for (const id of ids) {
       const running = slot.loads.get(id);
@@ -304,7 +304,7 @@ class Pool implements WorkerPool {
       slot.loads.delete(id);
       claims.push(running.claim);
     }
-    if (claims.length > 0) this.#init.emit({ type: 'load-stopped', claims, finished });
+    if (claims.length > 0) this.#init.emit({ type: 'load-stopped', claims, finished, ...(isComplete && { isComplete }) });
   }
 
   #onDeath(slot: WorkerSlot, description: string): void {

@@ -55,6 +55,7 @@ export interface GroupInit {
   readonly group: ValidGroup;
   readonly type: EndpointType<unknown>;
   readonly seed: number;
+  readonly countEndpoints: () => number;
   readonly statistics: Statistics;
   readonly clock: Clock;
   readonly wallNowMs: () => number;
@@ -121,6 +122,7 @@ async function preparePart(init: GroupInit, part: ImpairmentMixPart | null): Pro
     recorder,
     clock,
     wallNowMs: init.wallNowMs,
+    countEndpoints: init.countEndpoints,
     admitTarget,
     health,
     runId: init.runId,

@@ -257,9 +257,11 @@ class WorkerHostImpl implements WorkerHost {
 
   #reportEnded(): void {
     this.#deltas.flush();
+    // The planned stay of an endpoint that gave up counts as undelivered only while the run lasts.
+    const hasGivenUp = this.#ready?.groups.some(({ parts }) => parts.some(({ account }) => account.hasAbandoned));
     for (const finished of [true, false]) {
       const ids = [...this.#endedIds].filter(([, isFinished]) => isFinished === finished).map(([id]) => id);
-      if (ids.length > 0) this.#init.send({ type: 'stopped', ids, finished });
+      if (ids.length > 0) this.#init.send({ type: 'stopped', ids, finished, ...(finished && !hasGivenUp && { isComplete: true }) });
     }
     this.#endedIds.clear();
   }

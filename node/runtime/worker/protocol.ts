@@ -66,7 +66,7 @@ export type FromWorker =
   | { readonly type: 'provisioned'; readonly id: ClaimId; readonly facts: readonly MeetingFacts[] }
   | { readonly type: 'provision-failed'; readonly id: ClaimId; readonly message: string }
   | { readonly type: 'torn-down'; readonly id: ClaimId; readonly meetings: readonly number[]; readonly failures: number }
-  | { readonly type: 'stopped'; readonly ids: readonly ClaimId[]; readonly finished: boolean }
+  | { readonly type: 'stopped'; readonly ids: readonly ClaimId[]; readonly finished: boolean; readonly isComplete?: boolean }
   /** Sent once per second, with everything recorded since the previous delta. */
   | {
       readonly type: 'delta';

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import type { GeneratorHealthReporter } from '../../api/endpoint.ts';
 import type { Clock } from '../../base/clock.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
+import { slotCountOf } from '../../plan/endpoint-sessions.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { parseScenario } from '../../scenario/parse.ts';
 import type { Statistics } from '../../stats/stats.ts';
@@ -52,6 +53,7 @@ export async function setUpWorker(
           group,
           type,
           seed: parsed.value.seed,
+          countEndpoints: () => slotCountOf(parsed.value, group),
           statistics,
           clock,
           wallNowMs,

@@ -163,11 +163,9 @@ const valueHandlers: Readonly<Record<string, Handler>> = {
   referer: (command, value) => void command.headers.push(['referer', value.replace(/;auto$/, '')]),
   cookie: (command, value) => {
     if (value.includes('=')) command.headers.push(['cookie', value]);
-    else command.options.cookies = true;
   },
-  'cookie-jar': (command) => {
-    command.options.cookies = true;
-  },
+  // Imported scenarios always keep cookies.
+  'cookie-jar': () => {},
   'max-time': (command, value) => {
     if (Number(value) > 0) command.requestOptions.timeout = `${Number(value)}s`;
   },

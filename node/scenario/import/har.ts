@@ -79,7 +79,6 @@ function scenarioOf({ name, text }: ImportSource, recording: HarRecording, { kee
   // By default, Chromium removes cookies and credentials from an export.
   const isSanitized = !hasCookies && /"name"\s*:\s*"WebInspector"/.test(text.slice(0, 1000)) && !requests.some(hasLogin);
   const options = {
-    ...(hasCookies || isSanitized ? { cookies: true } : {}),
     ...(entries.some(({ isHttp2, url }) => isHttp2 && url.startsWith('https:')) ? { http2: true } : {}),
     ...(follows ? {} : { redirects: 0 }),
   };

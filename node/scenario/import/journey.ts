@@ -80,6 +80,7 @@ function journeyText({
   const headers = takeCommonHeaders(steps);
   const behavior = {
     baseUrl,
+    cookies: true,
     ...options,
     ...(requests.some(({ response }) => hasStatus(response)) ? { expect: EXPECTED } : {}),
     ...(headers === undefined ? {} : { headers }),

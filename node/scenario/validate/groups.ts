@@ -78,6 +78,19 @@ export function collectBehaviorWarnings(
   warnings: ScenarioFinding[],
 ): void {
   addProblems(kind.warnings?.(options, raw, machine) ?? [], path, warnings);
+  warnOfForeignPlaceholders(raw, path, warnings);
+}
+
+/** `{{ name }}` is the placeholder of Artillery and Postman. Here it is plain text, which the target would receive as written. */
+function warnOfForeignPlaceholders(value: unknown, path: readonly PropertyKey[], warnings: ScenarioFinding[]): void {
+  if (typeof value === 'object' && value !== null) {
+    for (const [key, inner] of Object.entries(value))
+      warnOfForeignPlaceholders(inner, [...path, Array.isArray(value) ? Number(key) : key], warnings);
+  }
+  const [text, name] = (typeof value === 'string' && /\{\{ *\$?([a-z_][\w.-]*)(?:\([^(){}]*\))? *\}\}/i.exec(value)) || [];
+  if (name === undefined) return;
+  const hint = `write \${captured.${name}} for a capture, \${data.${name}} for a column, or \${vars.${name}} for a variable`;
+  warnings.push({ path, part: 'value', code: 'QUILT_ODD_VALUE', message: `${text} is not a placeholder, and is sent as written`, hint });
 }
 
 /** Validates the files that a meeting setup or teardown request refers to. */

@@ -247,6 +247,29 @@ it('gives a redirect chain one outcome and its whole duration, and counts its re
   expect(counterOf(worker.metric('http_reqs', { method: 'GET', status: '500' }))).toBe(3);
 });
 
+it.each([
+  [23, 5],
+  [2, 5],
+])('shares %i iterations among %i endpoints', async (iterations, endpoints) => {
+  const worker = await run({ iterations, think: '10ms', requests: [{ url: '/a' }] }, { endpoints });
+  expect([seen.length, counterOf(worker.metric('iterations'))]).toEqual([iterations, iterations]);
+  expect(worker.metric('iterations_left')).toMatchObject({ last: 0 });
+  expect(worker.counts()).toEqual({ started: endpoints, finished: endpoints, failed: 0 });
+});
+
+it('reports the iterations for which the load was too short', async () => {
+  const worker = await run({ iterations: 100, think: '100ms', requests: [{ url: '/a' }] }, { endpoints: 2, forMs: '500ms' });
+  expect(worker.metric('iterations_left')).toMatchObject({ last: 100 - seen.length });
+});
+
+it.each([
+  ['/a', true],
+  ['/busy', undefined],
+])('lets the run end early only if no endpoint gave up: %s', async (url, isComplete) => {
+  const worker = await run({ repeat: 1, onFailure: 'leave', requests: [{ url }] });
+  expect((await worker.waitForMessage('stopped')).isComplete).toBe(isComplete);
+});
+
 it('records the wait of a request that timed out in every latency metric', async () => {
   const worker = await run({ repeat: 1, timeout: '300ms', requests: [{ url: '/hang' }] });
   for (const metric of ['http_req_duration', 'http_req_service', 'http_req_waiting'])

@@ -90,6 +90,7 @@ const content: fc.Arbitrary<EntryContent> = fc.oneof(
     .map((body): EntryContent => ({ kind: 'committee', body })),
   fc.record({ term, length: fc.nat(9), decision: reference }).map((body): EntryContent => ({ kind: 'accept', body })),
   fc.record({ term }).map((body): EntryContent => ({ kind: 'returned', body })),
+  fc.record({ claims }).map((body): EntryContent => ({ kind: 'complete', body })),
   fc
     .record({ term, previous: maybeReference, nodes: fc.array(fc.record({ node: author, silentMs: fc.nat(9) }), { maxLength: 2 }) })
     .map((body): EntryContent => ({ kind: 'down', body })),

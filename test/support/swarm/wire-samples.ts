@@ -99,6 +99,7 @@ export const sampleBodies: { readonly [K in EntryKind]: EntryBodies[K] } = {
     exit: 'pass',
   },
   bye: { reason: 'sealed' },
+  complete: { claims: [{ shard: 7, epoch: 2 }] },
 };
 
 /** A chain of one entry per kind, in the order of ENTRY_KINDS. */

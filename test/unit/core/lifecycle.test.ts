@@ -54,6 +54,50 @@ function endOf(story: Story): { reason: EndReason | null; message: string; exits
   return { reason, message, exits: [...new Set(Object.values(exits(story)))] };
 }
 
+describe('a run whose endpoints finish early', () => {
+  function finish(story: Story, nodes: readonly NodeId[], isComplete = true): void {
+    for (const node of nodes) {
+      const running = [...story.nodes.get(node)!.owner.owned.values()].filter(({ stage }) => stage === 'running');
+      story.dispatch(node, { type: 'load-stopped', claims: running.map(({ claim }) => claim), finished: true, isComplete });
+    }
+    story.until(story.nowMs() + 500);
+  }
+  const plan = { ...STORY_PLAN, durationMs: 100_000 };
+  const phaseOf = (story: Story) => chainOf(story, 'seed')?.phase;
+
+  it('ends with the last of them', () => {
+    const story = started({}, 3, plan);
+    finish(story, ['n0', 'n1']);
+    expect(phaseOf(story)).toBe('running');
+    finish(story, ['n2']);
+    expect(endOf(story)).toEqual({ reason: 'completed', message: 'every endpoint has finished', exits: ['pass'] });
+  });
+
+  it('lasts as planned if endpoints gave up', () => {
+    const story = started({}, 3, plan);
+    finish(story, ['n0', 'n1']);
+    finish(story, ['n2'], false);
+    expect(phaseOf(story)).toBe('running');
+  });
+
+  it('lasts as planned if it has faults', () => {
+    const story = started({}, 3, plan);
+    story.dispatch('seed', { type: 'order', order: signedForTests({ order: 'fault', runId: manifestOf().runId, fault: {} }) });
+    finish(story, ['n0', 'n1', 'n2']);
+    expect(phaseOf(story)).toBe('running');
+  });
+
+  it('waits for the nodes that take over from a lost one', () => {
+    const story = started({}, 3, plan);
+    story.kill('n2');
+    finish(story, ['n0', 'n1']);
+    story.until(40_000);
+    expect(phaseOf(story)).toBe('running');
+    finish(story, ['n0', 'n1']);
+    expect(endingOf(story).message).toBe('every endpoint has finished');
+  });
+});
+
 describe('a run ends', () => {
   it('when the plan has completed', () => {
     expect(endOf(started())).toMatchObject({ reason: 'completed', exits: ['pass'] });

@@ -74,7 +74,7 @@ describe('a URL as a scenario', () => {
     'http://h:81/a@b',
   ])('%s runs unchanged, but the scenario text omits the password', (address) => {
     const { text, variables } = quickRun(address, {});
-    const { groups, targets } = parseValid(quickScenario(address, {}));
+    const { groups, targets } = parseValid(quickScenario(address, { isOneLine: true }));
     expect(text).not.toContain('hunter2');
     expect(parseScenario(text, 'x.yaml', { variables, endpointTypes, files: NO_FILES })).toMatchObject({ value: { groups, targets } });
   });

@@ -93,7 +93,7 @@ describe('the plan', () => {
       Array.from({ length: 10 }, (_, slot) => 1000 + 15_000 + (10 - slot) * 1000),
     );
     expect(worker.sessions.every(({ reason }) => reason === 'leave')).toBe(true);
-    expect(worker.of('stopped')).toEqual([{ type: 'stopped', ids: ['0.1'], finished: true }]);
+    expect(worker.of('stopped')).toEqual([{ type: 'stopped', ids: ['0.1'], finished: true, isComplete: true }]);
     expect(countsOf(worker)).toEqual({ started: 10, finished: 10, failed: 0 });
   });
 
@@ -126,7 +126,7 @@ describe('the plan', () => {
   it('is finished when all its sessions end early', async () => {
     const worker = await startLoadedWorker(scenarioOf(step), async (context) => context.joined());
     await worker.advance(1000);
-    expect(worker.of('stopped')).toEqual([{ type: 'stopped', ids: ['0.1'], finished: true }]);
+    expect(worker.of('stopped')).toEqual([{ type: 'stopped', ids: ['0.1'], finished: true, isComplete: true }]);
     // The planned load was executed, so it is not missing from the run.
     await worker.advance(20_000);
     const loads = worker.of('delta').map(({ load }) => load[0]);

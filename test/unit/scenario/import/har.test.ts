@@ -344,7 +344,7 @@ it('an idempotency key is omitted with a note', () => {
   expect(notes).toEqual([expect.stringContaining('not imported: Idempotency-Key')]);
 });
 
-it('enables cookies if the recording has some, and sends preexisting ones unchanged', () => {
+it('enables cookies, and sends preexisting ones unchanged', () => {
   const cookie = (value: string): HarExchange => ({
     url: `${SITE}/`,
     headers: { cookie: value },
@@ -353,7 +353,7 @@ it('enables cookies if the recording has some, and sends preexisting ones unchan
   const { options, scenario, notes } = importHar([cookie('sid=abc; _ga=1'), cookie('sid=abc; own=1')]);
   expect([options.cookies, options.headers, scenario.variables]).toEqual([true, { cookie: 'sid=abc' }, { cookie: 'sid=abc' }]);
   expect(notes[1]).toContain('starts logged in');
-  expect(importHar([{ url: `${SITE}/` }]).options.cookies).toBe(false);
+  expect(importHar([{ url: `${SITE}/` }]).options.cookies).toBe(true);
 });
 
 it('a long journey is split into lists, and truncated if it exceeds the scenario size limit', () => {
@@ -481,7 +481,7 @@ describe('HAR output of each tool', () => {
   };
   it.each(Object.keys(tools))('%s', (tool) => {
     const { options, notes } = imported(tools[tool] as string, { name: 'a b.har' });
-    expect(options).toMatchObject({ http2: true, cookies: false });
+    expect(options).toMatchObject({ http2: true, cookies: true });
     expect(options.requests).toMatchObject([
       { method: 'POST', url: '/login', form: { user: 'ann' }, captures: { token: '$.token' }, think: { ms: 2000 } },
       { url: '/me', headers: { 'x-token': '${captured.token}' } },

@@ -1,0 +1,30 @@
+// Tests what validation says about an HTTP journey that was ported from another tool.
+
+import { expect, it } from 'vitest';
+import { endpointType } from '../../../node/endpoints/http/index.ts';
+import { parseScenario } from '../../../node/scenario/parse.ts';
+import { quickRun, quickScenario } from '../../../node/scenario/quick.ts';
+
+function parse(behavior: object) {
+  const users = { type: 'http', load: { endpoints: 1, shape: [{ step: 1, for: '1s' }] }, behavior: { baseUrl: 'http://a', ...behavior } };
+  const files = { read: () => expect.unreachable(), fileExists: () => false, commandExists: () => false };
+  return parseScenario(JSON.stringify({ name: 'a', groups: { users } }), 'a.yaml', { variables: {}, endpointTypes: [endpointType], files });
+}
+
+it.each([
+  [{ url: '/item/{{ id }}' }, ['{{ id }} is not a placeholder, and is sent as written']],
+  [{ url: '/a', method: 'POST', json: { a: ['{{$uuid}}'] } }, ['{{$uuid}} is not a placeholder, and is sent as written']],
+  [{ url: '/a', method: 'POST', text: '{"a":{"b":{}}}' }, []],
+])('notes foreign placeholders in %o', (request, messages) => {
+  const parsed = parse({ requests: [request] });
+  expect(parsed.ok && parsed.value.notes.map(({ message }) => message)).toEqual(messages);
+});
+
+it('rejects iterations together with repeat', () => {
+  expect(parse({ iterations: 5, repeat: 2, requests: [{ url: '/' }] })).toMatchObject({ problems: [{ code: 'QUILT_HTTP_ITERATIONS' }] });
+});
+
+it('turns cookies on in a new scenario, but not in a one-line run', () => {
+  expect(quickScenario('http://a/', {})).toContain('cookies: true');
+  expect(quickRun('http://a/', {}).text).not.toContain('cookies');
+});
