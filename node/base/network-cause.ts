@@ -45,6 +45,13 @@ const INVALID_REQUEST_CODES = new Set([
   'UND_ERR_NOT_SUPPORTED',
 ]);
 
+/** Every cause that networkCause returns by name. Other causes are system error codes in lower case, which match UNNAMED_CAUSE. */
+export const NETWORK_CAUSES: readonly string[] = [
+  ...new Set(Object.values(CAUSE_BY_CODE)),
+  ...['sockets-exhausted', 'memory-exhausted', 'no-library', 'invalid-request', 'tls', 'error'],
+];
+export const UNNAMED_CAUSE = /^(e[a-z]+|(eai|err|und-err|unable|quilt)-.+)$/;
+
 export function networkCause(error: { readonly code?: unknown; readonly name?: string }): NetworkCause {
   const code = typeof error.code === 'string' ? error.code : '';
   if (EXHAUSTION_CODES.has(code)) return { side: 'generator', cause: 'sockets-exhausted' };

@@ -46,13 +46,16 @@ export function seriesLabel(metric: string, tags: Tags): string {
 
 /** Whether a series with `tags` matches a selector: every wanted tag is present with the wanted value. */
 export function matchesTags(tags: Tags, wanted: Tags): boolean {
-  for (const name of Object.keys(wanted)) if (tags[name] !== wanted[name] && !isStatusClass(name, tags[name], wanted[name])) return false;
+  for (const name of Object.keys(wanted)) if (tags[name] !== wanted[name] && !isInClass(name, tags[name], wanted[name])) return false;
   return true;
 }
 
-/** `status:5xx` is every status from 500 to 599. */
-const isStatusClass = (name: string, value = '', wanted = ''): boolean =>
-  name === 'status' && /^[1-5]xx$/i.test(wanted) && value.length === 3 && value[0] === wanted[0];
+/** `status:5xx` is every status from 500 to 599, `cause:status-5xx` likewise, and `cause:check-failed` every `check-failed:NAME`. */
+function isInClass(name: string, value = '', wanted = ''): boolean {
+  if (name === 'cause' && value.startsWith(`${wanted}:`)) return true;
+  if ((name !== 'status' && name !== 'cause') || !/(^|-)[1-6]xx$/i.test(wanted)) return false;
+  return value.slice(0, -2) === wanted.slice(0, -2) && /\d\d$/.test(value);
+}
 
 /**
  * Merges two time spans of one series. `left` is the earlier span, which matters for a gauge's last value. Returns null

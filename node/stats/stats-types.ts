@@ -19,6 +19,8 @@ export interface MetricDeclaration {
   readonly help: string;
   /** Tags that this metric may carry in addition to `group`. */
   readonly tags?: readonly string[];
+  /** All values of the tags that have a fixed set, so that validation can reject a selector that never matches. */
+  readonly tagValues?: Readonly<Record<string, readonly string[]>>;
   /** For a gauge that should be 0: the text that live dashboards show after the group and the value. */
   readonly alarm?: string;
   /**

@@ -1,7 +1,7 @@
 // A worker's metric recorder. Endpoints record into it, and once per second the worker takes the delta since the last
 // snapshot. A series is resolved once, and recording through its handle costs 12 to 25 ns. The numbers of series and
 // error causes and the length of examples are limited; overflow is still counted, under {overflow:true} or the cause
-// "other", and reported.
+// "other", and reported. What thresholds select is never affected (overflow.ts).
 
 import { boundedFields, type ErrorFields } from '../base/error-fields.ts';
 import {
@@ -14,8 +14,10 @@ import {
   resetHistogram,
 } from './histogram.ts';
 import { METRIC } from './metrics/builtin-metrics.ts';
+import { isAccountMetric, overflowCause, selectedTags } from './overflow.ts';
 import { OVERFLOW_TAGS, seriesKey } from './series.ts';
 import type { ErrorCount, MetricDeclaration, MetricKind, Recorder, Series, SeriesData, Tags } from './stats-types.ts';
+import type { MetricSelector } from './threshold-syntax.ts';
 
 export const STATISTICS_LIMITS = {
   /**
@@ -23,7 +25,7 @@ export const STATISTICS_LIMITS = {
    * would flood the coordinator.
    */
   seriesMax: 2000,
-  /** Maximum number of {overflow:true} series, one per metric and group. Beyond that, samples are only counted. */
+  /** Maximum number of {overflow:true} series that keep their group. Beyond that, the groups of a metric share one. */
   overflowSeriesMax: 256,
   /** Maximum number of distinct causes per group and second. */
   causesMax: 50,
@@ -40,6 +42,8 @@ export interface StatisticsLimits {
 export interface Statistics extends Recorder {
   /** Declares the metrics' units, before anything is recorded. An undeclared trend is assumed to hold durations. */
   readonly declare: (metrics: readonly MetricDeclaration[]) => void;
+  /** Names what thresholds select, before any series is resolved. */
+  readonly protect: (selectors: readonly MetricSelector[]) => void;
   /** Returns a recorder that adds these tags to every series, e.g. { group: 'viewers' }. Tags given later take precedence. */
   readonly tagged: (tags: Tags) => Recorder;
   /** Counts an error under its group, side and short stable cause. */
@@ -64,6 +68,7 @@ interface Store {
   /** Trends that are not durations, such as ratios and sizes. */
   readonly nonDurationTrends: Set<string>;
   readonly errors: Map<string, Map<string, { -readonly [K in keyof ErrorCount]: ErrorCount[K] }>>;
+  selectors: readonly MetricSelector[];
   overflowed: number;
   errorsOverflowed: number;
 }
@@ -83,49 +88,47 @@ function createCell(kind: MetricKind, metric: string, tags: Tags): Cell {
 
 /**
  * Returns the cell of a series, creating it on first use. `isOverflow` means that the limit redirected it to
- * {overflow:true}, and `cell` is null if those are exhausted too.
+ * {overflow:true}. The scenario declares every metric name, so those cells are bounded too.
  */
-function resolve(store: Store, kind: MetricKind, metric: string, tags: Tags): { cell: Cell | null; isOverflow: boolean } {
-  const key = `${kind}:${seriesKey(metric, tags)}`;
-  const found = store.cells.get(key);
-  if (found !== undefined) return { cell: found, isOverflow: false };
-  if (store.cells.size < store.limits.seriesMax) {
-    const cell = createCell(kind, metric, { ...tags });
-    store.cells.set(key, cell);
-    return { cell, isOverflow: false };
-  }
-  const overflowTags: Tags = tags.group === undefined ? OVERFLOW_TAGS : { group: tags.group, ...OVERFLOW_TAGS };
-  const overflowKey = `${kind}:${seriesKey(metric, overflowTags)}`;
-  let cell = store.overflowCells.get(overflowKey) ?? null;
-  if (cell === null && store.overflowCells.size < store.limits.overflowSeriesMax) {
-    cell = createCell(kind, metric, overflowTags);
-    store.overflowCells.set(overflowKey, cell);
-  }
-  return { cell, isOverflow: true };
+function resolve(store: Store, kind: MetricKind, metric: string, tags: Tags): { cell: Cell; isOverflow: boolean } {
+  const { cells, overflowCells, limits } = store;
+  const keyOf = (cellTags: Tags): string => `${kind}:${seriesKey(metric, cellTags)}`;
+  const cellIn = (table: Map<string, Cell>, cellTags: Tags): Cell => {
+    const key = keyOf(cellTags);
+    const cell = table.get(key) ?? createCell(kind, metric, { ...cellTags });
+    table.set(key, cell);
+    return cell;
+  };
+  if (cells.size < limits.seriesMax || cells.has(keyOf(tags)) || isAccountMetric(metric))
+    return { cell: cellIn(cells, tags), isOverflow: false };
+  const { group, unsorted } = tags;
+  const shared = { ...selectedTags(store.selectors, metric, tags), ...OVERFLOW_TAGS, ...(unsorted !== undefined && { unsorted }) };
+  const grouped = group === undefined ? shared : { group, ...shared };
+  const keepsGroup = overflowCells.size < limits.overflowSeriesMax || overflowCells.has(keyOf(grouped));
+  return { cell: cellIn(overflowCells, keepsGroup ? grouped : shared), isOverflow: true };
 }
 
 function trendOf(store: Store, metric: string, tags: Tags): { record(value: number): void } {
-  const { cell, isOverflow } = resolve(store, 'trend', metric, tags) as { cell: CellOf<'trend'> | null; isOverflow: boolean };
+  const { cell, isOverflow } = resolve(store, 'trend', metric, tags) as { cell: CellOf<'trend'>; isOverflow: boolean };
   const recordValue = store.nonDurationTrends.has(metric) ? recordHighPrecision : recordInHistogram;
   const add = (value: number): void => {
-    if (cell !== null && !recordValue(cell.histogram, value)) cell.outOfRange += 1;
+    if (!recordValue(cell.histogram, value)) cell.outOfRange += 1;
   };
   return { record: isOverflow ? countingOverflow(store, add) : add };
 }
 
 function counterOf(store: Store, metric: string, tags: Tags): { add(n: number): void } {
-  const { cell, isOverflow } = resolve(store, 'counter', metric, tags) as { cell: CellOf<'counter'> | null; isOverflow: boolean };
+  const { cell, isOverflow } = resolve(store, 'counter', metric, tags) as { cell: CellOf<'counter'>; isOverflow: boolean };
   const add = (n: number): void => {
-    if (cell !== null && Number.isFinite(n)) cell.sum += n;
+    if (Number.isFinite(n)) cell.sum += n;
   };
   return { add: isOverflow ? countingOverflow(store, add) : add };
 }
 
 function rateOf(store: Store, metric: string, tags: Tags): { add(pass: boolean, count?: number): void } {
-  const { cell, isOverflow } = resolve(store, 'rate', metric, tags) as { cell: CellOf<'rate'> | null; isOverflow: boolean };
+  const { cell, isOverflow } = resolve(store, 'rate', metric, tags) as { cell: CellOf<'rate'>; isOverflow: boolean };
   const add = (pass: boolean, count = 1): void => {
     if (isOverflow) store.overflowed += count;
-    if (cell === null) return;
     cell.total += count;
     if (pass) cell.pass += count;
   };
@@ -133,15 +136,15 @@ function rateOf(store: Store, metric: string, tags: Tags): { add(pass: boolean, 
 }
 
 function gaugeOf(store: Store, metric: string, tags: Tags): { set(value: number): void; add(delta: number): void } {
-  const { cell, isOverflow } = resolve(store, 'gauge', metric, tags) as { cell: CellOf<'gauge'> | null; isOverflow: boolean };
+  const { cell, isOverflow } = resolve(store, 'gauge', metric, tags) as { cell: CellOf<'gauge'>; isOverflow: boolean };
   const set = (value: number): void => {
-    if (cell === null || !Number.isFinite(value)) return;
+    if (!Number.isFinite(value)) return;
     cell.last = value;
     cell.min = cell.isSet ? Math.min(cell.min, value) : value;
     cell.max = cell.isSet ? Math.max(cell.max, value) : value;
     cell.isSet = true;
   };
-  const add = (delta: number): void => set((cell?.last ?? 0) + delta);
+  const add = (delta: number): void => set(cell.last + delta);
   return isOverflow ? { set: countingOverflow(store, set), add: countingOverflow(store, add) } : { set, add };
 }
 
@@ -194,9 +197,9 @@ function countError(store: Store, side: ErrorCount['side'], group: string, cause
   let key = `${side}:${cause}`;
   let recordedCause = cause;
   if (!causes.has(key) && causes.size >= store.limits.causesMax) {
-    store.errorsOverflowed += 1;
-    recordedCause = 'other';
-    key = `${side}:other`;
+    recordedCause = overflowCause(store.selectors, side, group, cause);
+    if (recordedCause !== cause) store.errorsOverflowed += 1;
+    key = `${side}:${recordedCause}`;
   }
   const found = causes.get(key);
   if (found !== undefined) found.count += 1;
@@ -250,6 +253,7 @@ export function createStatistics(limits: Partial<StatisticsLimits> = {}): Statis
     overflowCells: new Map(),
     nonDurationTrends: new Set(),
     errors: new Map(),
+    selectors: [],
     overflowed: 0,
     errorsOverflowed: 0,
   };
@@ -257,6 +261,9 @@ export function createStatistics(limits: Partial<StatisticsLimits> = {}): Statis
     ...recorderOf(store, {}),
     declare(metrics) {
       for (const { name, kind, unit } of metrics) if (kind === 'trend' && unit !== 'ms') store.nonDurationTrends.add(name);
+    },
+    protect(selectors) {
+      store.selectors = selectors;
     },
     tagged: (tags) => recorderOf(store, tags),
     error: (side, group, cause, example, fields) => countError(store, side, group, cause, example, fields),

@@ -47,7 +47,7 @@ function rulesOf(known: SavedFacts | null): AggregateInit {
   const isWinner = (claimId: string, node: string): boolean => !lost.has(claimOwnerKey(claimId, node));
   const scouts = new Set(known?.facts.nodes.flatMap(({ node, isScout }) => (isScout ? node : [])));
   const isScout = (node: string): boolean => scouts.has(node);
-  return { isWinner, isScout, ...(known === null ? {} : { places: regionRulesOf(known.facts) }) };
+  return { isWinner, isScout, ...(known === null ? {} : { selectors: () => known.facts.thresholds, places: regionRulesOf(known.facts) }) };
 }
 
 function entryLines(folder: string): string[] {

@@ -2,10 +2,13 @@
 // lists. Each request inherits the group's headers, timeout and expected statuses unless it sets its own, and is bound
 // to its metric series.
 
+import { NETWORK_CAUSES } from '../../base/network-cause.ts';
 import { BODY_KEYS } from '../../plan/http-call-schema.ts';
+import { compileCheck } from '../../protocols/http/checks.ts';
 import { absoluteUrl, compileRequest, type RequestDefaults, requestNameOf } from '../../protocols/http/compile-request.ts';
 import type { FileReader } from '../../protocols/http/request-body.ts';
 import type { RequestStep } from '../../protocols/http/request-steps.ts';
+import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import { createRequestMetrics } from './metrics.ts';
 import type { HttpOptions, JourneyStepOptions } from './options.ts';
@@ -36,11 +39,31 @@ export function allRequestsOf(
 const methodOf = (request: HookRequestOptions | JourneyStepOptions): string =>
   request.method ?? (BODY_KEYS.some((body) => request[body] !== undefined) ? 'POST' : 'GET');
 
-/** Returns the names of all requests, as used in tables and thresholds. */
-export const requestNames = (options: HttpOptions): readonly string[] =>
-  allRequestsOf(options).flatMap(({ request }) =>
-    request.url === undefined ? [] : [requestNameOf({ ...request, url: request.url }, methodOf(request))],
-  );
+/** The causes of a journey, besides those of the network, of statuses, and of its checks and captures. */
+const CAUSES = [
+  ...[UNANSWERED, 'never-sent', 'until-unmet', 'body-unreadable'],
+  ...['redirect-limit', 'redirect-refused', 'target-refused', 'cannot-render'],
+];
+
+/** Returns the values that each tag can have, for the validation of thresholds. */
+export function tagValuesOf(options: HttpOptions): Record<string, readonly string[]> {
+  const requests = allRequestsOf(options).map(({ request }) => request);
+  const check = requests.flatMap(({ checks = [] }) => checks.map((each) => compileCheck(each, undefined).name));
+  const captures = requests.flatMap((request) => Object.keys(request.save ?? request.captures));
+  return {
+    name: requests.map((request) => requestNameOf({ ...request, url: request.url ?? '' }, methodOf(request))),
+    // A redirect can turn any request into a GET.
+    method: [...requests.map(methodOf), ...(options.redirects > 0 ? ['GET'] : [])],
+    check,
+    cause: [
+      ...CAUSES,
+      ...NETWORK_CAUSES,
+      ...check.map((name) => `check-failed:${name}`),
+      ...captures.map((name) => `capture-failed:${name}`),
+    ],
+    stream: ['response'],
+  };
+}
 
 export function compileJourney(options: HttpOptions, recorder: Recorder, readFile: FileReader): CompiledJourney {
   const defaults: Omit<RequestDefaults, 'method' | 'keepsBodyStart'> = {

@@ -20,7 +20,7 @@ import {
 import { createHttpTransport } from '../../protocols/http/transport/transport.ts';
 import { splitUrl } from '../../protocols/http/url.ts';
 import { ITERATIONS_LEFT } from '../../results/summary/run-notes.ts';
-import { allRequestsOf, compileJourney, requestNames } from './compile.ts';
+import { allRequestsOf, compileJourney, tagValuesOf } from './compile.ts';
 import { IterationPool } from './iteration-pool.ts';
 import { JourneyEndpoint, type JourneyGroup } from './journey.ts';
 import { createSocketMetrics, httpMetrics } from './metrics.ts';
@@ -187,7 +187,7 @@ export const endpointType: EndpointType<HttpOptions> = {
     ...new Set([...allRequestsOf(options).map(({ url }) => url), ...(options.proxy === undefined ? [] : [options.proxy])]),
   ],
   metrics: httpMetrics,
-  tagValues: (options) => ({ name: requestNames(options) }),
+  tagValues: tagValuesOf,
   costMillicores,
   uplinkBps: (options) => requestsPerSecond(options) * REQUEST_BITS,
   connections: ({ connections }) => ({ each: connections === 'per-endpoint' ? 1 : 0, areSpread: false }),

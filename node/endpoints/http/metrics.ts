@@ -11,6 +11,7 @@ import type { HttpResponse, SplitUrl } from '../../protocols/http/types.ts';
 import { isLoginPage, REDIRECTED } from '../../results/summary/redirect-notes.ts';
 import { ITERATIONS_LEFT } from '../../results/summary/run-notes.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { UNSORTED_TAGS } from '../../stats/overflow.ts';
 import type { MetricDeclaration, Recorder, Tags } from '../../stats/stats-types.ts';
 
 const DESTINATION_LENGTH_MAX = 120;
@@ -24,7 +25,14 @@ const REQUEST_TAGS = ['name', 'method', 'status'];
 const NAME_TAGS = ['name'];
 
 export const httpMetrics: readonly MetricDeclaration[] = [
-  { name: 'http_reqs', kind: 'counter', unit: 'count', help: 'requests made', tags: [...REQUEST_TAGS, 'redirect'] },
+  {
+    name: 'http_reqs',
+    kind: 'counter',
+    unit: 'count',
+    help: 'requests made',
+    tags: [...REQUEST_TAGS, 'redirect'],
+    tagValues: { redirect: ['followed'] },
+  },
   {
     name: 'http_req_duration',
     kind: 'trend',
@@ -154,13 +162,15 @@ export function createRequestMetrics(recorder: Recorder, name: string, method: s
   const countRedirect = requestCounter(recorder, { name, redirect: 'followed' }, method);
   const cookiesIgnored = recorder.counter(COOKIES_IGNORED);
   const destinations = new Map<string, ReturnType<Recorder['counter']>>();
+  let otherDestinations: ReturnType<Recorder['counter']> | undefined;
   const countDestination = (to: string): void => {
     let found = destinations.get(to);
     if (found === undefined && destinations.size < DESTINATIONS_MAX) {
       found = recorder.counter(REDIRECTED, { name, to });
       destinations.set(to, found);
     }
-    found?.add(1);
+    if (found === undefined) otherDestinations ??= recorder.counter(REDIRECTED, { name, ...UNSORTED_TAGS });
+    (found ?? otherDestinations)?.add(1);
   };
   /** A phase that the client gave up on lasted at least until then. */
   const addPhases = ({ ended, dispatchedMs, sentMs, firstByteMs, endMs }: HttpResponse): void => {

@@ -72,7 +72,7 @@ export function createRecentThresholds(schedule: FaultSchedule, metrics: readonl
       windowsByNode.set(node, [...(windowsByNode.get(node) ?? []).filter(isRecent), { ...window, series }]);
     },
     evaluate({ fromMs, untilMs }) {
-      const aggregate = createAggregate({ isWinner: () => true });
+      const aggregate = createAggregate({ isWinner: () => true, selectors: () => allThresholds });
       for (const [node, windows] of windowsByNode)
         for (const window of windows)
           if (window.startMs >= fromMs && window.startMs < untilMs) addWindowToAggregate(aggregate, node, window);

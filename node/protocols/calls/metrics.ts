@@ -16,13 +16,21 @@ export interface CallEventNames {
 /** Declares the call metrics. `prefix` starts every metric name. */
 export function callMetrics(prefix: string, { answer, ringing, request }: CallEventNames): MetricDeclaration[] {
   return [
-    { name: `${prefix}_calls`, kind: 'counter', unit: 'count', help: 'calls started, incoming and outgoing', tags: ['direction'] },
+    {
+      name: `${prefix}_calls`,
+      kind: 'counter',
+      unit: 'count',
+      help: 'calls started, incoming and outgoing',
+      tags: ['direction'],
+      tagValues: { direction: ['in', 'out'] },
+    },
     {
       name: `${prefix}_call_failed`,
       kind: 'rate',
       unit: 'percent',
       help: 'rate of calls that were not answered or ended abnormally',
       tags: ['direction'],
+      tagValues: { direction: ['in', 'out'] },
     },
     {
       name: `${prefix}_calls_unanswered`,

@@ -11,7 +11,14 @@ export const hlsMetrics = [
   { name: 'hls_latency', kind: 'trend', unit: 'ms', help: 'distance of the frame on the screen from the live edge' },
   { name: 'hls_date_latency', kind: 'trend', unit: 'ms', help: 'age of the frame on the screen, by EXT-X-PROGRAM-DATE-TIME' },
   { name: 'hls_bitrate', kind: 'trend', unit: 'bps', help: 'bit rate of the rendition of each loaded segment' },
-  { name: 'hls_switches', kind: 'counter', unit: 'count', help: 'ABR switches to a higher or lower rendition', tags: ['to'] },
+  {
+    name: 'hls_switches',
+    kind: 'counter',
+    unit: 'count',
+    help: 'ABR switches to a higher or lower rendition',
+    tags: ['to'],
+    tagValues: { to: ['better', 'worse'] },
+  },
   { name: 'hls_load_share', kind: 'trend', unit: 'percent', help: 'download time of a segment as a fraction of its duration' },
   {
     name: 'hls_req_duration',

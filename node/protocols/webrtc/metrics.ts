@@ -11,6 +11,7 @@ const metric =
     unit,
     help,
     tags,
+    ...(tags.includes('media') && { tagValues: { media: ['audio', 'video', 'content'] } }),
   });
 const trend = metric('trend');
 const rate = metric('rate');

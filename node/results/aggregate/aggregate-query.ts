@@ -7,6 +7,7 @@ import type { MissingWindows } from '../../core/events.ts';
 import type { NodeId } from '../../core/messages.ts';
 import { createHistogram, type Histogram, mergeHistograms } from '../../stats/histogram.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { mayHideSamples } from '../../stats/overflow.ts';
 import { matchesTags } from '../../stats/series.ts';
 import type { Tags } from '../../stats/stats-types.ts';
 import { hasLostPart } from '../schemas/lost-parts.ts';
@@ -135,6 +136,16 @@ export function selectMetric(
   for (const totals of aggregate.series.values())
     if (recordedAs.includes(totals.metric) && matchesTags(totals.tags, tags)) allTotals.push(totals);
   return mergeSeriesTotals(aggregate, allTotals);
+}
+
+/** Whether samples that the selector would have matched may have lost their tags or their name to a cardinality limit. */
+export function mayLackSamples(aggregate: Aggregate, names: readonly string[], tags: Tags): boolean {
+  if (names.includes(METRIC.errors)) return aggregate.hasUnsortedCauses === true && tags.cause !== undefined;
+  for (const series of aggregate.series.values()) {
+    if (series.tags.unsorted === undefined) continue;
+    if (series.metric === 'overflow' || (names.includes(series.metric) && mayHideSamples(series.tags, tags))) return true;
+  }
+  return false;
 }
 
 /** Returns the current number of assigned and active endpoints on all nodes that reported recently, for the given groups or for all. */

@@ -12,9 +12,11 @@ import { createHistogram, type Histogram, mergeEncoded } from '../../stats/histo
 import { isMachineRow } from '../../stats/machine-rows.ts';
 import { isMerged, isMergeMarker } from '../../stats/merged-rows.ts';
 import { isLoadLevel, METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { isAccountMetric, overflowCause, selectedTags, UNSORTED_TAGS } from '../../stats/overflow.ts';
 import { matchesTags, memoizeKeys, OVERFLOW_TAGS, seriesKey } from '../../stats/series.ts';
 import { isSessionRow, SESSION_ROW } from '../../stats/session-rows.ts';
 import type { ErrorCount, GeneratorHealth, GroupLoad, Series, Tags, Window } from '../../stats/stats-types.ts';
+import type { MetricSelector } from '../../stats/threshold-syntax.ts';
 import { isPairSeries, type PairSummary, rankPairSeries } from '../../stats/worst-pairs.ts';
 import { addToHostTracks, createHostTracks, type HostTracks, isHostSeries } from './host-tracks.ts';
 import { type GeneratorIncident, recordIncidents, STALL_MS_MIN } from './incidents.ts';
@@ -29,6 +31,8 @@ export const AGGREGATE_LIMITS = {
   seriesMax: 20_000,
   /** Maximum number of metric names that get an {overflow:true} series beyond that limit. */
   overflowSeriesMax: 500,
+  /** Room beyond that limit for the delivery account, which has a few series per group. */
+  reservedMax: 50_000,
   /** Maximum number of distinct combinations of side, group and cause. */
   errorsMax: 2_000,
   /** Maximum number of tainted windows that are kept individually. Further ones are only counted. */
@@ -45,6 +49,8 @@ export interface AggregateInit {
   readonly places?: LocationRules;
   /** A node whose windows contain host series counts as a scout regardless of this function. */
   readonly isScout?: (node: NodeId) => boolean;
+  /** What thresholds select. If omitted, a threshold whose samples a limit may have affected is unknown. */
+  readonly selectors?: () => readonly MetricSelector[] | undefined;
   readonly pointsMax?: number;
   readonly seriesMax?: number;
 }
@@ -133,6 +139,8 @@ export interface Aggregate {
   duplicates: number;
   /** Number of window series that were added to {overflow:true}. */
   seriesOverflowed: number;
+  /** Causes were replaced with `other` without regard to the selectors. */
+  hasUnsortedCauses?: true;
   newestStartMs: number;
   oldestStartMs: number;
 }
@@ -221,16 +229,22 @@ const kindKey = memoizeKeys((kind: string, key) => `${kind}:${key}`);
 /** Cached by the identity of the tags object, which decoded windows share. */
 const knownSeriesKey = memoizeKeys((tags: Tags, metric) => seriesKey(metric, tags));
 
+/** The tags that no threshold needs are dropped first. If a node keeps creating new metric names, the name is dropped too. */
+function overflowIdentity({ init, series }: Aggregate, { metric, tags, data }: Series, excess: number): Pick<Series, 'metric' | 'tags'> {
+  const selectors = init.selectors?.();
+  const selected = selectors === undefined ? null : selectedTags(selectors, metric, tags);
+  const marks = selectors === undefined || tags.unsorted !== undefined ? UNSORTED_TAGS : OVERFLOW_TAGS;
+  const hasRoom = excess < AGGREGATE_LIMITS.overflowSeriesMax || series.has(kindKey(data.kind, seriesKey(metric, marks)));
+  return { metric: selected !== null || hasRoom ? metric : 'overflow', tags: { ...selected, ...marks } };
+}
+
 function totalsOf(aggregate: Aggregate, { metric, tags, data }: Series): SeriesTotals {
   const seriesMax = aggregate.init.seriesMax ?? AGGREGATE_LIMITS.seriesMax;
   let identity = { metric, tags };
   let key = kindKey(data.kind, knownSeriesKey(tags, metric));
-  if (!aggregate.series.has(key) && aggregate.series.size >= seriesMax) {
-    // The tags are dropped first. If a program keeps creating new metric names, the name is dropped too.
-    identity = {
-      metric: aggregate.series.size < seriesMax + AGGREGATE_LIMITS.overflowSeriesMax ? metric : 'overflow',
-      tags: OVERFLOW_TAGS,
-    };
+  const { size } = aggregate.series;
+  if (size >= seriesMax && !aggregate.series.has(key) && !(isAccountMetric(metric) && size < seriesMax + AGGREGATE_LIMITS.reservedMax)) {
+    identity = overflowIdentity(aggregate, { metric, tags, data }, size - seriesMax);
     key = kindKey(data.kind, seriesKey(identity.metric, identity.tags));
     aggregate.seriesOverflowed += 1;
   }
@@ -288,8 +302,10 @@ function addError(aggregate: Aggregate, window: Window, error: ErrorCount): void
   let key = `${error.side}\u001f${error.group}\u001f${error.cause}`;
   let cause = error.cause;
   if (!aggregate.errors.has(key) && aggregate.errors.size >= AGGREGATE_LIMITS.errorsMax) {
-    cause = 'other';
-    key = `${error.side}\u001f${error.group}\u001fother`;
+    const selectors = aggregate.init.selectors?.();
+    if (selectors === undefined) aggregate.hasUnsortedCauses = true;
+    cause = overflowCause(selectors ?? [], error.side, error.group, cause);
+    key = `${error.side}\u001f${error.group}\u001f${cause}`;
   }
   const found = aggregate.errors.get(key);
   const sample = keptSample(found ?? error, error);

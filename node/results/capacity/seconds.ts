@@ -131,7 +131,7 @@ export function evaluateInterval(
   fromMs: number,
   untilMs: number,
 ): EvaluatedThreshold[] {
-  const aggregate = createAggregate({ isWinner: () => true });
+  const aggregate = createAggregate({ isWinner: () => true, selectors: () => criteria.thresholds });
   for (const { node, window } of windows) {
     const middleMs = window.startMs + window.durationMs / 2;
     if (middleMs >= fromMs && middleMs < untilMs) addWindowToAggregate(aggregate, node, window);

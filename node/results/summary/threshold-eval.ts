@@ -14,7 +14,7 @@ import { effectiveLimit } from '../../stats/percent-limit.ts';
 import type { MetricDeclaration, MetricUnit } from '../../stats/stats-types.ts';
 import { type Aggregation, satisfiesThreshold, type Threshold } from '../../stats/threshold-syntax.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
-import { mergeSeriesTotals, type SelectedValues, selectMetric } from '../aggregate/aggregate-query.ts';
+import { mayLackSamples, mergeSeriesTotals, type SelectedValues, selectMetric } from '../aggregate/aggregate-query.ts';
 import type { MeasuredInjection } from '../impact/measure.ts';
 import { faultSamples } from '../impact/samples.ts';
 import type { ThresholdResult } from '../schemas/summary-types.ts';
@@ -93,7 +93,9 @@ function evaluateOne(aggregate: Aggregate, threshold: Threshold, context: Thresh
       : mergeSeriesTotals(aggregate, labeled ? [labeled] : []);
   // Without scout data, a host counter is unknown, not zero.
   const isZero = declared?.kind === 'counter' && (aggregate.hosts !== null || !HOST_METRICS.includes(declared));
-  return resultOf(threshold, declared, found ?? (isZero ? { kind: 'counter', sum: 0 } : null), context);
+  const result = resultOf(threshold, declared, found ?? (isZero ? { kind: 'counter', sum: 0 } : null), context);
+  if (result.state === 'fail' || !mayLackSamples(aggregate, recordedNames(metric, context.metrics), tags)) return result;
+  return { ...result, observed: null, state: 'no-samples', why: 'unknown, because samples lost their tags to a cardinality limit' };
 }
 
 function resultOf(

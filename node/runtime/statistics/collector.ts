@@ -184,7 +184,12 @@ export class Collector {
   }
 
   #createAggregate(): Aggregate {
-    return createAggregate({ isWinner: this.#isWinner, isScout: this.#isScout, places: this.#locationRules });
+    return createAggregate({
+      isWinner: this.#isWinner,
+      isScout: this.#isScout,
+      selectors: () => this.#init.run()?.scenario.thresholds,
+      places: this.#locationRules,
+    });
   }
 
   #windowsPlanned(): number | null {

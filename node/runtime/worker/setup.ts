@@ -11,6 +11,7 @@ import { slotCountOf } from '../../plan/endpoint-sessions.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { parseScenario } from '../../scenario/parse.ts';
 import type { Statistics } from '../../stats/stats.ts';
+import type { MetricSelector } from '../../stats/threshold-syntax.ts';
 import type { EndpointRegistry } from '../registry/endpoint-registry.ts';
 import { closeParts, type LevelCounts, prepareGroup, type WorkerGroup } from './group.ts';
 import type { ToWorker } from './protocol.ts';
@@ -40,6 +41,7 @@ export async function setUpWorker(
   const files = createBundleFiles(scenarioFolder);
   const parsed = parseScenario(scenarioText, scenarioFile, { variables, endpointTypes: [...dependencies.types.values()], files });
   if (!parsed.ok) return parsed;
+  dependencies.statistics.protect(selectorsOf(parsed.value));
   const admitTarget = createAdmission(targets);
   const groups: WorkerGroup[] = [];
   const workerLevels: LevelCounts = { active: 0, activePeak: 0 };
@@ -73,6 +75,13 @@ export async function setUpWorker(
   }
   return ok({ scenario: parsed.value, groups, admitTarget });
 }
+
+/** Returns every selector that the run evaluates: thresholds, the steady state and the triggers of faults. */
+const selectorsOf = ({ thresholds, timetable }: ValidScenario): MetricSelector[] => [
+  ...thresholds,
+  ...(timetable?.steady ?? []),
+  ...(timetable?.faults ?? []).flatMap(({ when }) => (when.kind === 'after-thresholds' ? when.thresholds : [])),
+];
 
 /** Gives the parser access to the bundle's files. Programs and paths were checked at submission, and are checked again when used. */
 function createBundleFiles(folder: string) {

@@ -3,15 +3,17 @@
 // is worse than having none.
 
 import type { z } from 'zod';
-import { nearest, suggestion } from '../../base/suggest.ts';
+import { NETWORK_CAUSES, networkCause, UNNAMED_CAUSE } from '../../base/network-cause.ts';
+import { editDistance, nearest, suggestion } from '../../base/suggest.ts';
 import type { ScenarioFinding } from '../../base/yaml/schema-problems.ts';
 import { NETWORK_TAG } from '../../plan/impairment.ts';
 import { LOCATION_LABELS } from '../../results/aggregate/locations.ts';
 import { callAliasOf, metricsNamed } from '../../stats/call-metric-aliases.ts';
-import { BUILTIN_METRICS, DERIVED_METRICS } from '../../stats/metrics/builtin-metrics.ts';
+import { BUILTIN_METRICS, DERIVED_METRICS, UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import { FAULT_METRICS } from '../../stats/metrics/fault-metrics.ts';
 import { HOST_METRICS } from '../../stats/metrics/host-metrics.ts';
 import { explainLimit } from '../../stats/percent-limit.ts';
+import { matchesTags } from '../../stats/series.ts';
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
 import {
   checkExpression,
@@ -206,8 +208,9 @@ function checkSelector(
     const type = scenarioMetrics.groupMetrics.find((emitter) => emitter.group === group)?.type ?? 'unknown';
     reportError(`group ${group} (${type}) does not emit ${metric}`, `emitted by ${emitters.map((emitter) => emitter.group).join(', ')}`);
   }
-  const taggedGroups = builtin === undefined ? emitters : DERIVED_METRICS.has(metric) ? [] : scenarioMetrics.groupMetrics;
-  checkTags(selector, declaration, taggedGroups, reportError);
+  const candidates = builtin === undefined ? emitters : scenarioMetrics.groupMetrics;
+  const selected = candidates.filter((candidate) => candidate.group === group);
+  checkTags(selector, declaration, selected.length > 0 ? selected : candidates, reportError);
   return declaration;
 }
 
@@ -233,28 +236,57 @@ function checkUngrouped(
   return faultMetric;
 }
 
-/** Returns null if a group's type is unknown or does not list the tag's values. */
-function valuesOf(tag: string, emitters: readonly GroupMetrics[]): readonly string[] | null {
-  if (emitters.length === 0 || emitters.some(({ tagValues }) => tagValues[tag] === undefined)) return null;
-  return [...new Set(emitters.flatMap(({ tagValues }) => tagValues[tag] ?? []))];
+/** Returns null if neither a group's type nor the metric lists the tag's values. */
+function valuesOf(tag: string, declaration: MetricDeclaration, emitters: readonly GroupMetrics[]): readonly string[] | null {
+  const lists = emitters.map(({ tagValues }) => tagValues[tag] ?? declaration.tagValues?.[tag]);
+  return lists.length === 0 || lists.includes(undefined) ? null : [...new Set(lists.flatMap((list) => list ?? []))];
 }
+
+const STATUS_CAUSE = /(^|-)status-[1-9](\d\d|xx)$/;
+/** The causes that any group can have. */
+const WORKER_CAUSES = ['contract-broken', 'overstayed', 'worker-died', 'other'];
+/** Long enough that no other cause differs from one of them by a single edit. */
+const COMMON_CAUSES = [...NETWORK_CAUSES, ...WORKER_CAUSES, UNANSWERED].filter((cause) => cause.length >= 7);
+
+/** Returns a hint if no error can have this cause. `listed` is null for types that take causes from the peer, so only slips are found. */
+function causeHint(cause: string, listed: readonly string[] | null): string | null {
+  if (STATUS_CAUSE.test(cause)) return null;
+  const status = /^(?:(?:status|http|sip)[-_: ]?)?([1-6](?:\d\d|xx))$/i.exec(cause)?.[1];
+  if (status !== undefined) return `did you mean status-${status.toLowerCase()}?`;
+  const known = listed === null ? null : [...listed, ...WORKER_CAUSES];
+  const isPossible =
+    known === null
+      ? !COMMON_CAUSES.some((each) => editDistance(cause, each) === 1)
+      : known.some((each) => matchesTags({ cause: each }, { cause })) || (UNNAMED_CAUSE.test(cause) && !isNamedCode(cause));
+  return isPossible ? null : suggestion(cause, known ?? COMMON_CAUSES);
+}
+
+/** A system error code that has a cause of its own, such as econnrefused, never appears under its code. */
+const isNamedCode = (cause: string): boolean => networkCause({ code: cause.toUpperCase().replaceAll('-', '_') }).cause !== cause;
 
 const HTTP_STATUS = /^(0|[1-5](\d\d|xx))$/i;
 
 function checkTags(
   { metric, tags }: MetricSelector,
   declaration: MetricDeclaration,
-  emitters: readonly GroupMetrics[],
+  groups: readonly GroupMetrics[],
   reportError: (message: string, hint: string) => void,
 ): void {
+  const emitters = DERIVED_METRICS.has(metric) ? [] : groups;
   for (const [tag, value] of Object.entries(tags)) {
     if (tag === 'group') continue;
     if (declaration.tags?.includes(tag)) {
       if (tag === 'status' && metric.startsWith('http_req') && !HTTP_STATUS.test(value))
         reportError(`${value} is not a valid status`, 'use status:503, status:5xx, or status:0 for no response');
-      const possible = valuesOf(tag, emitters);
-      if (possible !== null && !possible.includes(value))
-        reportError(`no sample can have the ${tag} ${value}`, suggestion(value, possible));
+      const possible = valuesOf(tag, declaration, groups);
+      // An external program chooses its own causes.
+      const isCause = tag === 'cause' && !groups.some(({ type }) => type === 'exec');
+      const hint = isCause
+        ? causeHint(value, possible)
+        : possible === null || possible.includes(value)
+          ? null
+          : suggestion(value, possible);
+      if (hint !== null) reportError(`no sample can have the ${tag} ${value}`, hint);
       continue;
     }
     const values = new Set(emitters.flatMap((emitter) => (Object.hasOwn(emitter.tags, tag) ? [emitter.tags[tag]!] : [])));

@@ -50,6 +50,12 @@ export const DERIVED_METRICS: ReadonlySet<string> = new Set([
   METRIC.errors,
 ]);
 
+/** The streams of the built-in endpoint types. A type with other streams lists them in its own `tagValues`. */
+const STREAMS = [
+  ...['response', 'messages', 'playback', 'registration', 'call', 'connection', 'data'],
+  ...['audio', 'video', 'content'].flatMap((media) => [`${media}-in`, `${media}-out`]),
+];
+
 export const BUILTIN_METRICS: readonly MetricDeclaration[] = [
   { name: METRIC.joinDuration, kind: 'trend', unit: 'ms', help: 'time from the scheduled start of an endpoint until it joined' },
   { name: METRIC.startLateness, kind: 'trend', unit: 'ms', help: 'delay between the scheduled and the actual start of an endpoint' },
@@ -59,6 +65,7 @@ export const BUILTIN_METRICS: readonly MetricDeclaration[] = [
     unit: 'percent',
     help: 'fraction of the time in which endpoints got what they expected from the target',
     tags: ['stream'],
+    tagValues: { stream: STREAMS },
   },
   {
     name: METRIC.streams,
@@ -66,6 +73,7 @@ export const BUILTIN_METRICS: readonly MetricDeclaration[] = [
     unit: 'count',
     help: 'expected streams by outcome: delivered, never, stopped or waiting',
     tags: ['stream', 'outcome'],
+    tagValues: { stream: STREAMS, outcome: ['delivered', 'never', 'stopped', 'waiting'] },
   },
   { name: METRIC.checks, kind: 'rate', unit: 'percent', help: 'fraction of checks that passed', tags: ['check'] },
   { name: METRIC.dataSent, kind: 'counter', unit: 'bytes', help: 'application bytes sent' },
@@ -75,7 +83,14 @@ export const BUILTIN_METRICS: readonly MetricDeclaration[] = [
   { name: METRIC.started, kind: 'counter', unit: 'count', help: 'endpoint sessions started' },
   { name: METRIC.finished, kind: 'counter', unit: 'count', help: 'endpoint sessions that ended as planned' },
   { name: METRIC.failed, kind: 'counter', unit: 'count', help: 'endpoint sessions that ended with an error' },
-  { name: METRIC.errors, kind: 'counter', unit: 'count', help: 'errors of the target and of the generator', tags: ['side', 'cause'] },
+  {
+    name: METRIC.errors,
+    kind: 'counter',
+    unit: 'count',
+    help: 'errors of the target and of the generator',
+    tags: ['side', 'cause'],
+    tagValues: { side: ['target', 'generator'] },
+  },
   { name: METRIC.cost, kind: 'gauge', unit: 'usd', help: 'cost of the machines and their traffic so far, estimated from price tables' },
   { name: METRIC.costPerHour, kind: 'gauge', unit: 'usd', help: 'cost per hour at the current rate' },
   {

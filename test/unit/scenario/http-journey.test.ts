@@ -5,10 +5,14 @@ import { endpointType } from '../../../node/endpoints/http/index.ts';
 import { parseScenario } from '../../../node/scenario/parse.ts';
 import { quickRun, quickScenario } from '../../../node/scenario/quick.ts';
 
-function parse(behavior: object) {
+function parse(behavior: object, thresholds = {}) {
   const users = { type: 'http', load: { endpoints: 1, shape: [{ step: 1, for: '1s' }] }, behavior: { baseUrl: 'http://a', ...behavior } };
   const files = { read: () => expect.unreachable(), fileExists: () => false, commandExists: () => false };
-  return parseScenario(JSON.stringify({ name: 'a', groups: { users } }), 'a.yaml', { variables: {}, endpointTypes: [endpointType], files });
+  return parseScenario(JSON.stringify({ name: 'a', groups: { users }, thresholds }), 'a.yaml', {
+    variables: {},
+    endpointTypes: [endpointType],
+    files,
+  });
 }
 
 it.each([
@@ -18,6 +22,26 @@ it.each([
 ])('notes foreign placeholders in %o', (request, messages) => {
   const parsed = parse({ requests: [request] });
   expect(parsed.ok && parsed.value.notes.map(({ message }) => message)).toEqual(messages);
+});
+
+it.each([
+  ['errors{cause:timout}', 'did you mean timeout?'],
+  ['errors{cause:422}', 'did you mean status-422?'],
+  ['errors{cause:econnrefused}', 'did you mean connect-refused?'],
+  ['errors{cause:"check-failed:payd"}', 'did you mean check-failed:paid?'],
+  ['errors{side:server}', 'known: target, generator'],
+  ['checks{check:payd}', 'did you mean paid?'],
+  ['http_reqs{method:PUT}', 'known: POST, GET'],
+  ['ep_streams{outcome:lost}', 'known: delivered, never, stopped, waiting'],
+  ['ep_streams{stream:audio-in}', 'known: response'],
+  ['errors{cause:status-4xx}', undefined],
+  ['errors{cause:check-failed,side:target}', undefined],
+  ['errors{cause:eacces}', undefined],
+  ['errors{cause:worker-died}', undefined],
+])('checks whether %s can match', (selector, hint) => {
+  const requests = [{ url: '/', method: 'POST', checks: [{ name: 'paid', status: 200 }] }];
+  const parsed = parse({ requests }, { [selector]: selector.startsWith('checks') ? 'rate>0.9' : 'count==0' });
+  expect(parsed.ok ? [] : parsed.problems.map((problem) => problem.hint)).toEqual(hint === undefined ? [] : [hint]);
 });
 
 it('rejects iterations together with repeat', () => {

@@ -75,7 +75,8 @@ describe('limits', () => {
     for (let index = 0; index < 10; index++) recorder.counter('hits', { url: `/${index}` }).add(1);
     for (let index = 0; index < 10; index++) recorder.counter(`invented_${index}`).add(1);
     const { series } = statistics.snapshot();
-    expect(statistics.seriesCount()).toBe(5);
+    expect(statistics.seriesCount()).toBe(14);
+    expect(series.find(({ metric }) => metric === 'invented_9')).toMatchObject({ tags: { overflow: 'true' }, data: { sum: 1 } });
     expect(series.find(({ metric, tags }) => metric === 'hits' && tags.overflow === 'true')).toEqual({
       metric: 'hits',
       tags: { group: 'viewers', overflow: 'true' },
