@@ -56,7 +56,8 @@ export function mediaMetrics(prefix: string): MetricDeclaration[] {
     help: 'unusable packets: malformed, from an unknown sender, too late, from a restarted sequence, or rejected by the kernel on sending',
     tags: [...MEDIA, 'kind'],
   };
-  return [...metrics.map((metric) => ({ ...metric, tags: MEDIA })), rejected];
+  const tagValues = { media: ['audio', 'video', 'content'] };
+  return [...metrics, rejected].map((metric) => ({ tags: MEDIA, tagValues, ...metric }));
 }
 
 export function createMediaSeries(recorder: Recorder, prefix: string, media: 'audio' | 'video' | 'content'): MediaSeries {
