@@ -38,6 +38,7 @@ export const EXIT = {
   faultNotReverted: 114,
   budgetReached: 115,
   generatorOverloaded: 116,
+  inconclusive: 117,
 } as const;
 
 export type ExitName = keyof typeof EXIT;
@@ -59,6 +60,7 @@ const EXIT_DESCRIPTIONS: Readonly<Record<ExitName, string>> = {
   budgetReached: 'time or cost limit reached',
   // Missing load and missing measurements have this code too.
   generatorOverloaded: 'not measured as planned',
+  inconclusive: 'comparison inconclusive',
 };
 
 /** A short description of an exit code. A stored run of a later release may have a name that is not known here. */

@@ -121,6 +121,8 @@ export interface ValidScenario {
   readonly meetings: ValidMeetings | null;
   readonly groups: readonly ValidGroup[];
   readonly thresholds: readonly Threshold[];
+  /** Absent without a warm-up, so that the plan hash of such a scenario does not depend on this field. */
+  readonly warmUpMs?: number;
   /** The fault schedule. Omitted if the scenario has neither faults nor scouts. */
   readonly timetable?: FaultSchedule;
   readonly policies: ValidPolicies;

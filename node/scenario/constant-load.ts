@@ -34,7 +34,7 @@ export function writeConstantLoadScenario(text: string, scenario: ValidScenario,
       return isNode(copy) ? copy : undefined;
     },
   });
-  for (const key of ['total', 'deadline', 'faults', 'steady', 'steadyOver', 'steadyWindow']) document.delete(key);
+  for (const key of ['total', 'deadline', 'warmUp', 'faults', 'steady', 'steadyOver', 'steadyWindow']) document.delete(key);
   if (level.shardEndpoints !== undefined) document.setIn(['shards', 'endpoints'], level.shardEndpoints);
   for (const group of scenario.groups)
     document.setIn(['groups', group.name, 'load'], document.createNode(loadOf(group, level), { flow: true }));

@@ -29,7 +29,7 @@ import {
   type RawGroup,
 } from './validate/groups.ts';
 import { namesAt } from './validate/names-at.ts';
-import { checkRun } from './validate/run.ts';
+import { checkRun, checkWarmUp } from './validate/run.ts';
 import { checkValue, type Mapping, mappingOf, type ValidationContext } from './validate/schema.ts';
 import { checkThresholds, type GroupMetrics, type ScenarioMetrics } from './validate/thresholds.ts';
 import { pathKey, type ResolvedVariables, resolveTargets, resolveVariables, type SubstitutedTree, substituteTree } from './variables.ts';
@@ -115,6 +115,7 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
   const deadline = section('deadline', scalarSections.deadline);
   const setupMsMax = section('setupTimeout', scalarSections.setupTimeout);
   const gracefulStopMs = section('gracefulStop', scalarSections.gracefulStop);
+  const warmUpMs = section('warmUp', scalarSections.warmUp);
   const seed = section('seed', scalarSections.seed);
   const policies = policiesOf(section('policies', scalarSections.policies));
   const tags = section('tags', scalarSections.tags);
@@ -145,6 +146,7 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
     state.findings,
   );
   const loadMs = groups.length > 0 && groups.length === emitted.groups.length ? run.endMs : null;
+  if (loadMs !== null && warmUpMs) checkWarmUp(warmUpMs, loadMs, state.findings);
   const faultSchedule =
     inputs.faultTypes && checkFaultSchedule(state, state.tree, faults, { types: inputs.faultTypes, metrics, loadMs, policies });
   if (state.findings.length > 0) return null;
@@ -160,6 +162,7 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
         : { count: rawSection.count, provision: rawSection.provision ?? null, teardown: rawSection.teardown ?? null },
     groups: run.groups,
     thresholds,
+    ...(warmUpMs ? { warmUpMs } : {}),
     ...(faultSchedule ? { timetable: faultSchedule } : {}),
     policies,
     deadlineMs: run.deadlineMs,

@@ -286,6 +286,7 @@ export const scalarSections = {
   description: z.string().default(''),
   deadline: positiveDurationSchema.optional().describe('Hard time limit for the whole run (exit code 115).'),
   setupTimeout: positiveDurationSchema.default(60_000).describe('Time limit for preparing meetings and data (exit code 100).'),
+  warmUp: durationSchema.optional().describe('Time at the start of the run that thresholds and comparisons leave out.'),
   gracefulStop: durationSchema.default(10_000).describe('Time that endpoints get to finish at the end of the run.'),
   seed: z.int().min(0).max(0xffffffff).default(1).describe('Seed for all randomness in the run.'),
   policies: policiesSchema.prefault({}),

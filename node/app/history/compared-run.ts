@@ -6,6 +6,8 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { decodeText } from '../../base/decode-text.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
+import { isAfterWarmUp } from '../../results/aggregate/aggregate.ts';
+import { partAfterWarmUp } from '../../results/aggregate/warm-up.ts';
 import type { WindowWatcher } from '../../results/analysis/run-aggregation.ts';
 import { createProfiler, PROFILE_BLOCKS, type Profiler } from '../../results/compare/profile.ts';
 import type { ComparedRun } from '../../results/compare/runs.ts';
@@ -67,9 +69,9 @@ export function parseRun(bytes: Uint8Array, label: string): Result<ComparedRun> 
  * target's responses.
  */
 export function baselineText({ summary, profile }: ComparedRun): string {
-  const { summaryVersion, run, verdict, thresholds, load, categories, requests, integrity, spending } = summary;
+  const { summaryVersion, run, verdict, thresholds, load, categories, requests, delivery, warmUp, integrity, spending } = summary;
   const errors = { ...summary.errors, causes: [] };
-  const kept = { summaryVersion, run, verdict, thresholds, load, categories, requests, errors, integrity, spending };
+  const kept = { summaryVersion, run, verdict, thresholds, load, categories, requests, delivery, warmUp, errors, integrity, spending };
   const parts = Object.entries({ ...kept, nodes: [], places: [], events: [], files: [], profile });
   return `{\n${parts.flatMap(([name, part]) => (part === undefined ? [] : `"${name}": ${JSON.stringify(part)}`)).join(',\n')}\n}\n`;
 }
@@ -78,9 +80,9 @@ async function rebuildFromWindows(location: string, flags: OpenFlags): Promise<R
   const types = [...(await loadEndpointTypes()).values()];
   const watcher: WindowWatcher<Profiler['state']> = {
     name: 'profile for comparisons',
-    watch(kept) {
+    watch(kept, rules) {
       const { state, add } = createProfiler(types, kept);
-      return { state, onWindow: (_node, window) => add(window) };
+      return { state, onWindow: (_node, window) => void (isAfterWarmUp(rules, window) && add(window)) };
     },
   };
   const opened = await openRun(location, flags, { watchers: [watcher] });
@@ -91,7 +93,8 @@ async function rebuildFromWindows(location: string, flags: OpenFlags): Promise<R
   const requests = reported.requests ?? summarizeRequests(aggregate, typesOfRun, reported.run.durationMs);
   const summary = requests === null ? reported : { ...reported, requests };
   const profiler = createProfiler(types, watched.get(watcher.name) as Profiler['state']);
-  return ok({ label: location, summary, aggregate, profile: profiler.finish(summary, t0SwarmMs) });
+  const measured = summary.warmUp && partAfterWarmUp(aggregate, summary.warmUp.durationMs, summary.run.durationMs);
+  return ok({ label: location, summary, aggregate: measured?.aggregate ?? aggregate, profile: profiler.finish(summary, t0SwarmMs) });
 }
 
 export async function readRun(location: string, flags: OpenFlags): Promise<Result<ComparedRun>> {

@@ -10,6 +10,7 @@ export interface GateFlags extends BaselineStoreFlags {
   readonly baseline?: string;
   readonly maxWorse?: number;
   readonly budget?: readonly string[];
+  readonly failInconclusive?: boolean;
 }
 
 export interface RunGateFlags extends GateFlags {
@@ -40,10 +41,11 @@ export const gateOptions = (): readonly Option[] =>
     baselinesOption(),
     new Option(
       '--max-worse <percent>',
-      'exit 99 if the p95 latency or failure rate of a request regresses by more than this, e.g. 10%',
+      'exit 99 if the median, p95 or failure rate of a request, or the loss of a stream, rises by more than this, e.g. 10%',
     ).argParser(percentArgument),
     new Option(
       '--budget <budget>',
       "regression limit for any metric, e.g. 'http_req_duration: p(95)<+10%', or a file with one limit per line; repeatable",
     ).argParser(collect),
+    new Option('--fail-inconclusive', 'exit 117 instead of 0 if the runs cannot decide whether a budget is met'),
   ]);

@@ -8,7 +8,7 @@ import { secretValuesOf } from '../../base/secrets.ts';
 import { type Budget, parseBudget, parseBudgets } from '../../results/compare/budget.ts';
 import { evaluateBudgets } from '../../results/compare/evaluate.ts';
 import { type ComparedRun, compareRuns, gateIntervals, scenarioNotes } from '../../results/compare/runs.ts';
-import { runWithoutSecrets } from '../../results/compare/secrets.ts';
+import { comparableRun } from '../../results/compare/secrets.ts';
 import type { EvaluatedRun } from '../../results/render/html/compare-page.ts';
 import { renderVerdicts } from '../../results/render/terminal/comparison.ts';
 import { planWarning, requestPairs } from '../../results/render/view/run-pairs.ts';
@@ -37,11 +37,14 @@ export const combineResults = <T>(results: readonly Result<T>[]): Result<readonl
 export interface RegressionLimits {
   readonly budgets: readonly Budget[];
   readonly worseMax: number | null;
+  readonly failsInconclusive: boolean;
 }
 
-export function readRegressionLimits({ budget = [], maxWorse }: GateFlags): Result<RegressionLimits> {
+export function readRegressionLimits({ budget = [], maxWorse, failInconclusive = false }: GateFlags): Result<RegressionLimits> {
+  if (failInconclusive && budget.length === 0 && maxWorse === undefined)
+    return fail({ code: 'QUILT_BUDGET', message: '--fail-inconclusive needs a budget', hint: 'add --max-worse 10%' });
   const budgets = combineResults(budget.map(readBudgets));
-  return budgets.ok ? ok({ budgets: budgets.value.flat(), worseMax: maxWorse ?? null }) : budgets;
+  return budgets.ok ? ok({ budgets: budgets.value.flat(), worseMax: maxWorse ?? null, failsInconclusive: failInconclusive }) : budgets;
 }
 
 /** `base` is already redacted. The other runs are redacted here, as are budgets that name their requests. */
@@ -55,7 +58,7 @@ export async function evaluateRuns(
   const types = isGate ? [...(await loadEndpointTypes()).values()] : [];
   const evaluated: EvaluatedRun[] = [];
   for (const recorded of others) {
-    const other = runWithoutSecrets(recorded, secrets);
+    const other = comparableRun(recorded, secrets);
     const redactedLimits = redactStrings(limits, createRunRedactor(recorded.summary, secrets));
     const [first, second] = [base.summary, other.summary];
     const pairs = requestPairs(first, second);
@@ -82,12 +85,12 @@ export async function openRunGate(scenario: string, flags: RunGateFlags): Promis
   if (!limits.ok) return limits;
   const first = await withBaselineStore(flags, scenario, (baselines) => readBaseline(baselines, baseline));
   if (!first.ok) return first;
-  const trialEvaluation = await evaluateRuns(runWithoutSecrets(first.value, []), [first.value], limits.value);
+  const trialEvaluation = await evaluateRuns(comparableRun(first.value, []), [first.value], limits.value);
   if (!trialEvaluation.ok) return trialEvaluation;
   return ok(async (exit, folder) => {
     const second = await readRun(folder, flags);
     const secrets = secretValuesOf(flags.variable);
-    const base = runWithoutSecrets(first.value, secrets);
+    const base = comparableRun(first.value, secrets);
     const evaluated = second.ok ? await evaluateRuns(base, [{ ...second.value, label: 'this run' }], limits.value, secrets) : second;
     if (!evaluated.ok) {
       finishWithProblems(evaluated.problems);

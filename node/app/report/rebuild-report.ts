@@ -47,7 +47,14 @@ function rulesOf(known: SavedFacts | null): AggregateInit {
   const isWinner = (claimId: string, node: string): boolean => !lost.has(claimOwnerKey(claimId, node));
   const scouts = new Set(known?.facts.nodes.flatMap(({ node, isScout }) => (isScout ? node : [])));
   const isScout = (node: string): boolean => scouts.has(node);
-  return { isWinner, isScout, ...(known === null ? {} : { selectors: () => known.facts.thresholds, places: regionRulesOf(known.facts) }) };
+  const { t0SwarmMs = null, warmUpMs } = known?.facts ?? {};
+  const warmUpEndMs = (): number | null => (t0SwarmMs === null || warmUpMs === undefined ? null : t0SwarmMs + warmUpMs);
+  return {
+    isWinner,
+    isScout,
+    warmUpEndMs,
+    ...(known === null ? {} : { selectors: () => known.facts.thresholds, places: regionRulesOf(known.facts) }),
+  };
 }
 
 function entryLines(folder: string): string[] {

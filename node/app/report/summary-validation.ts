@@ -41,12 +41,17 @@ const request = z.object({
   p99: latency,
   max: latency,
 });
+const tables = {
+  categories: z.array(z.object({ metrics: z.array(metric) })),
+  requests: z.object({ rows: z.array(request) }).optional(),
+  delivery: z.array(z.object({ group: text, stream: text, expectedMs: number, deliveredMs: number })).optional(),
+};
 const summary = z.object({
   run: z.object({ scenario: text, tags, durationMs: number, startedWallMs: number.nullable() }),
   verdict: z.object({ reasons: z.array(z.object({ code: text, level: text, message: text })) }),
-  load: z.object({ groups: z.array(z.object({ group: text })) }),
-  categories: z.array(z.object({ metrics: z.array(metric) })),
-  requests: z.object({ rows: z.array(request) }).optional(),
+  load: z.object({ groups: z.array(z.object({ group: text })), total: z.object({ started: number, failed: number }) }),
+  ...tables,
+  warmUp: z.object({ durationMs: number, after: z.object({ durationMs: number, ...tables }).optional() }).optional(),
 });
 
 /** Compiles only while every `Summary` satisfies the lenient schema. */

@@ -19,7 +19,7 @@ import { EXIT, fail, ok, type Result } from '../../base/errors.ts';
 import { suggestion } from '../../base/suggest.ts';
 import type { BudgetVerdict } from '../../results/compare/evaluate.ts';
 import type { ComparedRun } from '../../results/compare/runs.ts';
-import { runWithoutSecrets } from '../../results/compare/secrets.ts';
+import { comparableRun } from '../../results/compare/secrets.ts';
 import { junitComparison } from '../../results/outputs/junit.ts';
 import { markdownComparison } from '../../results/outputs/markdown.ts';
 import { openSummaryFile } from '../../results/outputs/summary-file.ts';
@@ -45,7 +45,8 @@ function mergeBudgetVerdicts(others: readonly EvaluatedRun[]): BudgetVerdict {
   const runArguments = (label: string, text: string): string => (others.length === 1 ? text : `${label}: ${text}`);
   const exits = others.map(({ budget }) => budget?.exit ?? 'pass').filter((exit) => exit !== 'pass');
   return {
-    exit: exits.includes('thresholdFailed') ? 'thresholdFailed' : (exits[0] ?? 'pass'),
+    exit: exits.includes('thresholdFailed') ? 'thresholdFailed' : (exits.find((exit) => exit !== 'inconclusive') ?? exits[0] ?? 'pass'),
+    isInconclusive: exits.every((exit) => exit === 'inconclusive') && others.some(({ budget }) => budget?.isInconclusive),
     obstacles: others.flatMap(({ label, budget }) => budget?.obstacles.map((text) => runArguments(label, text)) ?? []),
     results: others.flatMap(
       ({ label, budget }) => budget?.results.map((result) => ({ ...result, what: runArguments(label, result.what) })) ?? [],
@@ -108,7 +109,7 @@ async function compare(cmd: Command): Promise<void> {
   const problems = [runs, limits, files].flatMap((read) => (read.ok ? [] : read.problems));
   if (!runs.ok || !limits.ok || !files.ok) return finishWithProblems(problems);
   const secrets = cmd.args.length === 0 ? secretsOf(LATEST_RUN) : cmd.args.flatMap(secretsOf);
-  const first = runWithoutSecrets(runs.value[0]!, secrets);
+  const first = comparableRun(runs.value[0]!, secrets);
   const evaluated = await evaluateRuns(first, runs.value.slice(1), limits.value, secrets);
   if (!evaluated.ok) return finishWithProblems(evaluated.problems);
   const others = evaluated.value;

@@ -1,11 +1,18 @@
-// API routes that download the HTML report of a finished run. They have the same access rules as the JSON summaries.
+// API routes that read all stored metrics of finished runs: the HTML report, and the comparison of two runs. They have the
+// same access rules as the JSON summaries.
 
 import type { FastifyReply } from 'fastify';
 import { z } from 'zod';
+import { readRun } from '../../app/history/compared-run.ts';
 import { reportHtmlOf } from '../../app/report/report-html.ts';
+import { secretsOf } from '../../app/report/reproduction.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
+import { type ComparedRun, compareRuns, type RunComparisonResult } from '../../results/compare/runs.ts';
+import { comparableRun } from '../../results/compare/secrets.ts';
 import { named } from '../../results/schemas/builders.ts';
+import { runComparisonSchema, runPairParamsSchema } from '../schemas/comparison.ts';
 import { runIdParamsSchema } from '../schemas/folder.ts';
+import type { CatapultService } from './catapult.ts';
 import { withCatapult } from './folder-routes.ts';
 import { type ApiRoute, route } from './route.ts';
 
@@ -34,6 +41,20 @@ async function download(folder: string, reply: FastifyReply): Promise<Result<str
   return ok(report.value.html);
 }
 
+async function compareStoredRuns(catapult: CatapultService, ids: readonly [string, string]): Promise<Result<RunComparisonResult>> {
+  const runs: ComparedRun[] = [];
+  const secrets: string[] = [];
+  for (const id of ids) {
+    const [folder, summary] = [catapult.folder(id), await catapult.summary(id)];
+    if (!summary.ok) return summary;
+    // A run that lost its coordinator has no summary file, and is compared by its rebuilt summary alone.
+    const read = folder.ok ? await readRun(folder.value, {}) : folder;
+    runs.push({ ...(read.ok ? read.value : { summary: summary.value, profile: null }), label: id });
+    if (folder.ok) secrets.push(...secretsOf(folder.value));
+  }
+  return ok(compareRuns(comparableRun(runs[0]!, secrets), comparableRun(runs[1]!, secrets)));
+}
+
 export const reportRoutes: readonly ApiRoute[] = [
   route({
     ...DOWNLOAD,
@@ -54,5 +75,16 @@ export const reportRoutes: readonly ApiRoute[] = [
         const folder = catapult.folder(id);
         return folder.ok ? download(folder.value, reply) : folder;
       }),
+  }),
+  route({
+    method: 'get',
+    path: '/api/v1/runs/{id}/comparison/{other}',
+    role: 'reader',
+    errorStatuses: [404, 409],
+    perMinuteMax: DOWNLOADS_PER_MINUTE,
+    summary: 'compares a second stored run with the first',
+    params: runPairParamsSchema,
+    answers: runComparisonSchema,
+    handle: ({ params: { id, other } }, context) => withCatapult(context, (catapult) => compareStoredRuns(catapult, [id, other])),
   }),
 ];

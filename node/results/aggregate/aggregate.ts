@@ -51,6 +51,8 @@ export interface AggregateInit {
   readonly isScout?: (node: NodeId) => boolean;
   /** What thresholds select. If omitted, a threshold whose samples a limit may have affected is unknown. */
   readonly selectors?: () => readonly MetricSelector[] | undefined;
+  /** Returns the swarm time at which the warm-up ends, or null if the run has none or has not started. */
+  readonly warmUpEndMs?: () => number | null;
   readonly pointsMax?: number;
   readonly seriesMax?: number;
 }
@@ -122,6 +124,8 @@ export interface Aggregate {
    * a sample. A selector is absent until a node with its labels has had load.
    */
   byLabels?: Map<string, SeriesTotals | null>;
+  /** A second aggregate of only the windows after the warm-up, and when each node's load begins in it. See warm-up.ts. */
+  afterWarmUp?: { state: Omit<Aggregate, 'init'>; readonly firstStartsMs: Map<NodeId, number> };
   /** Null until a scout has reported. */
   hosts: HostTracks | null;
   readonly peaks: Peaks;
@@ -412,6 +416,25 @@ function addByLabels(aggregate: Aggregate, node: NodeId, window: Window, isGroup
   }
 }
 
+/** A window in which the warm-up ends still belongs to it. */
+export const isAfterWarmUp = (init: AggregateInit | undefined, { startMs }: Pick<Window, 'startMs'>): boolean =>
+  startMs >= (init?.warmUpEndMs?.() ?? Number.NEGATIVE_INFINITY);
+
+/** The second aggregate's own timeline is never read, so it is kept as small as possible. */
+const AFTER_WARM_UP_RULES = { warmUpEndMs: () => null, pointsMax: 4 } as const;
+
+function addAfterWarmUp(aggregate: Aggregate, node: NodeId, window: Window): void {
+  if ((aggregate.init.warmUpEndMs?.() ?? null) === null || !isAfterWarmUp(aggregate.init, window)) return;
+  const init = { ...aggregate.init, ...AFTER_WARM_UP_RULES };
+  const { state = createAggregate(init), firstStartsMs = new Map<NodeId, number>() } = aggregate.afterWarmUp ?? {};
+  const part = { ...state, init };
+  addWindowToAggregate(part, node, window);
+  if (window.load.length > 0) firstStartsMs.set(node, Math.min(firstStartsMs.get(node) ?? window.startMs, window.startMs));
+  // A checkpoint cannot store the functions in the rules.
+  const { init: _, ...updated } = part;
+  aggregate.afterWarmUp = { state: updated, firstStartsMs };
+}
+
 /** Adds one window. If its node and number were already added, it is only counted as a duplicate. */
 export function addWindowToAggregate(aggregate: Aggregate, node: NodeId, window: Window): 'absorbed' | 'duplicate' {
   const totals = nodeOf(aggregate, node);
@@ -421,6 +444,7 @@ export function addWindowToAggregate(aggregate: Aggregate, node: NodeId, window:
     return 'duplicate';
   }
   totals.windows += 1;
+  addAfterWarmUp(aggregate, node, window);
   if (window.load.length === 0 && (aggregate.init.isScout?.(node) === true || window.series.some(isHostSeries))) {
     addScoutWindow(aggregate, node, totals, window, isNewest);
     return 'absorbed';

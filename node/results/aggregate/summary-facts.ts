@@ -58,6 +58,8 @@ export interface SummaryFacts {
   readonly t0SwarmMs: number | null;
   readonly endSwarmMs: number | null;
   readonly plannedDurationMs: number;
+  /** Absent if the scenario has no warm-up. */
+  readonly warmUpMs?: number;
   readonly end: EndReason;
   readonly endMessage: string;
   /** Set if the run ended as `unplaceable`. */

@@ -4,7 +4,7 @@
 // no Uint8Array that is modified in place.
 
 import type { Window } from '../../stats/stats-types.ts';
-import { type Aggregate, hasWon } from '../aggregate/aggregate.ts';
+import { type Aggregate, type AggregateInit, hasWon } from '../aggregate/aggregate.ts';
 import type { AnalysisPeriod } from '../schemas/analysis-types.ts';
 import { type AggregatePreconditions, createPreconditions, recordLoadTimes, recordRules } from './aggregate-preconditions.ts';
 import { addWindowDetails, createWindowDetails, type WindowDetails } from './details.ts';
@@ -15,7 +15,7 @@ export type OnWindow = (node: string, window: Window) => void;
 /** Receives each counted window once, in no guaranteed order, without the groups whose claim lost. */
 export interface WindowWatcher<State = unknown> {
   readonly name: string;
-  watch(state?: State): { readonly state: State; readonly onWindow: OnWindow };
+  watch(state?: State, rules?: AggregateInit): { readonly state: State; readonly onWindow: OnWindow };
 }
 
 export interface RunAggregation {
@@ -57,7 +57,10 @@ export function toStoredAggregation(aggregation: RunAggregation): StoredRunAggre
  * would become stale.
  */
 export function startWatchers(aggregation: RunAggregation, watchers: readonly WindowWatcher[]): OnWindow {
-  const started = watchers.map((watcher) => ({ name: watcher.name, ...watcher.watch(aggregation.watched.get(watcher.name)) }));
+  const started = watchers.map((watcher) => ({
+    name: watcher.name,
+    ...watcher.watch(aggregation.watched.get(watcher.name), aggregation.aggregate.init),
+  }));
   aggregation.watched = new Map(started.map(({ name, state }) => [name, state]));
   return (node, window) => {
     for (const { onWindow } of started) onWindow(node, window);

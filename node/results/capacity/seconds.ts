@@ -13,6 +13,7 @@ import { type Aggregate, addWindowToAggregate, createAggregate } from '../aggreg
 import { selectMetric } from '../aggregate/aggregate-query.ts';
 import { addSums, type RequestRules, type RequestSums, requestCount, requestName } from '../aggregate/request-tally.ts';
 import { evaluateThresholds } from '../summary/threshold-eval.ts';
+import { streamSamplesOf } from './delivery.ts';
 import type { EvaluatedThreshold, SwarmSecond } from './types.ts';
 
 export interface DecodedNodeWindow {
@@ -84,6 +85,7 @@ export function aggregateSecond(
     failed: amount(({ load }) => sum(load.map(({ group, failed }) => (userGroups.has(group) ? failed : 0)))),
     absent: level(({ load }) => sum(load.map(({ group, owned, active }) => (userGroups.has(group) ? Math.max(0, owned - active) : 0)))),
     cpuCores: level(({ health }) => health.cpuCores),
+    streams: parts.flatMap((part) => streamSamplesOf(part, part.overlapMs / part.durationMs)),
     tainted,
   };
 }

@@ -3,9 +3,11 @@
 // is held longer if it must be confirmed, if it failed during warm-up, or if a rate is within sampling noise of its
 // limit.
 
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { mean } from '../../stats/numbers.ts';
 import { formatMeasured, formatNumber } from '../../stats/units.ts';
 import { proportionEstimate } from '../compare/sampling-error.ts';
+import { deliveryShortfall } from './delivery.ts';
 import { driftOf } from './steady-state.ts';
 import type { EvaluatedThreshold, LoadChange, SearchConfig, SearchPorts, SearchStep, SearchStepOutcome, SwarmSecond } from './types.ts';
 
@@ -112,8 +114,12 @@ function findProblem(trial: Trial, thresholds: readonly EvaluatedThreshold[], is
   const { interval, taints, load } = trial;
   const failed = thresholds.filter((threshold) => threshold.state === 'fail' && (isFinal || !needsMoreSamples(threshold)));
   const persistent = failed.find(({ isRare }) => !isRare);
+  // A threshold on the delivered fraction replaces the built-in limit.
+  const shortfall = thresholds.some(({ selector }) => selector.startsWith(METRIC.delivered)) ? null : deliveryShortfall(interval);
   const tainted = interval.filter((second) => second.tainted.length > 0);
-  if (tainted.length > (persistent !== undefined || isTargetSilent(trial) ? 0 : TAINTED_FRACTION_MAX * interval.length))
+  if (
+    tainted.length > (persistent !== undefined || shortfall !== null || isTargetSilent(trial) ? 0 : TAINTED_FRACTION_MAX * interval.length)
+  )
     return generatorVerdict(tainted.flatMap((second) => second.tainted));
   if (persistent !== undefined) return ['broke', formatEvaluatedThreshold(persistent)];
   if (isTargetSilent(trial)) return ['broke', 'no request succeeds'];
@@ -123,6 +129,7 @@ function findProblem(trial: Trial, thresholds: readonly EvaluatedThreshold[], is
     if (taints.size > 0) return generatorVerdict(taints);
     return ['broke', failed[0] === undefined ? `${lost} of the users failed` : formatEvaluatedThreshold(failed[0])];
   }
+  if (shortfall !== null) return ['broke', shortfall];
   const empty = thresholds.find(({ state }) => state === 'no-samples');
   if (empty !== undefined) return ['unjudged', formatEvaluatedThreshold(empty)];
   return absent > Math.max(1, ABSENT_FRACTION_MAX * load) ? ['unsettled', `${absent} users had failed or finished`] : null;

@@ -2,7 +2,7 @@
 // load is a number of concurrent endpoints, or of arrivals per second if all groups have a rate. Throughput is
 // successful requests per second.
 
-import type { ThresholdResult } from '../schemas/summary-types.ts';
+import type { StreamDelivery, ThresholdResult } from '../schemas/summary-types.ts';
 
 export interface SearchConfig {
   readonly from: number;
@@ -38,6 +38,12 @@ export interface EvaluatedThreshold extends ThresholdResult {
   readonly isRare?: true;
 }
 
+/** A part of the delivery account of one group and stream. `ended` counts the streams that ended, and `lost` the lost ones among them. */
+export interface StreamSample extends Pick<StreamDelivery, 'group' | 'stream' | 'expectedMs' | 'deliveredMs'> {
+  readonly ended: number;
+  readonly lost: number;
+}
+
 /** One second of measurements, aggregated over all nodes. */
 export interface SwarmSecond {
   readonly throughputPerS: number;
@@ -49,6 +55,7 @@ export interface SwarmSecond {
   /** Planned users that are not active because they failed or finished. */
   readonly absent: number;
   readonly cpuCores: number;
+  readonly streams?: readonly StreamSample[];
   /** Reasons why the generator, rather than the target, may have determined these values. */
   readonly tainted: readonly string[];
 }

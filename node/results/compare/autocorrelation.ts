@@ -1,6 +1,6 @@
-// Estimates the standard error of a statistic from the influence of each time block. Successive seconds are correlated,
-// so only the lowest frequencies are used: the equal-weighted cosine estimator (Lazarus, Lewis, Stock and Watson, "HAR
-// Inference: Recommendations for Practice", JBES 36, 2018).
+// Estimates the error that drift adds to a statistic, from the influence of each time block. Successive seconds are
+// correlated, so only the lowest frequencies are used: the equal-weighted cosine estimator (Lazarus, Lewis, Stock and
+// Watson, "HAR Inference: Recommendations for Practice", JBES 36, 2018).
 //
 // That estimator assumes a flat spectrum near zero. If the power rises toward low frequencies, the error is larger. The
 // correction is averaged over AR(1) processes with a range of mean-reversion rates, weighted by likelihood (after
@@ -38,11 +38,15 @@ function inflationFactor(powers: readonly number[], components: number): number 
   return Math.exp(sum(fits.map(({ logFactor }, index) => logFactor * weights[index]!)) / sum(weights));
 }
 
-/** The estimate has `components` degrees of freedom. */
-export function standardError(influences: readonly number[], components: number): number {
+/**
+ * Returns the standard error in excess of `samplingVariance`, the variance that independent samples would have. The
+ * estimate has `components` degrees of freedom.
+ */
+export function driftError(influences: readonly number[], components: number, samplingVariance: number): number {
   const coefficientOf = (component: number): number =>
     sum(influences.map((influence, block) => influence * Math.cos((Math.PI * component * (block + 0.5)) / influences.length)));
   const powers = influences.slice(1).map((_, index) => 2 * coefficientOf(index + 1) ** 2);
-  const lowFrequencyPower = mean(powers.slice(0, components));
-  return lowFrequencyPower === 0 ? 0 : Math.sqrt(lowFrequencyPower * inflationFactor(powers, components));
+  // A few components can all be small by chance. Drift has no less power in them than in the next ones.
+  const excessPower = Math.max(mean(powers.slice(0, components)), mean(powers.slice(0, 2 * components))) - samplingVariance;
+  return excessPower <= 0 ? 0 : Math.sqrt(excessPower * inflationFactor(powers, components));
 }

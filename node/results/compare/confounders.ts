@@ -8,6 +8,7 @@ import { LATENESS_KEY, type RunProfile, SINGLE_MOMENT, statisticKey } from './pr
 import type { StatisticEstimate } from './sampling-error.ts';
 
 interface Side {
+  readonly statistic: string;
   readonly figure: StatisticEstimate;
   readonly profile: RunProfile | null;
   /** Failure rate of the requests that these latencies belong to. */
@@ -26,8 +27,9 @@ export function confounderOf(subject: string, first: Side, second: Side, { low, 
   if ([first, second].every(({ profile }) => profile?.[statisticKey(subject, SINGLE_MOMENT)] !== undefined))
     return 'samples from a single moment count as one; use a ramp to spread them out';
   const [fastMs, slowMs] = [fast, slow].map(({ profile }) => profile?.[LATENESS_KEY]?.value);
-  // The lateness must explain the lower confidence bound of the change, and half of the measured change.
-  const neededMs = Math.max(low, -high, (slow.figure.value - fast.figure.value) / 2);
+  // The lateness must explain the lower confidence bound of the change, and half of the measured change. Its p99
+  // delays few samples that much, so for a median it must explain the whole change.
+  const neededMs = Math.max(low, -high, (slow.figure.value - fast.figure.value) / (slow.statistic === 'p50' ? 1 : 2));
   if (fastMs === undefined || slowMs === undefined || slowMs - fastMs < neededMs) return null;
   return `the load generator lagged more in the slower run (p99 lag ${formatMs(slowMs)}, other run ${formatMs(fastMs)}), which could explain it; budgets still apply, so use a less busy machine`;
 }

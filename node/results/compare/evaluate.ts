@@ -1,22 +1,34 @@
-// Evaluates whether a run is worse than another by more than a budget allows. An exceeded budget fails unless sampling
-// noise can explain it (interval.ts, or sampling-error.ts without windows). In that case it is only reported,
-// because a gate that fails at random is soon disabled. A budget that cannot be evaluated fails: a metric has no
-// samples, or a run was stopped, tainted or received no responses.
+// Evaluates whether a run is worse than another by more than a budget allows. A budget fails if the confidence interval
+// of the change lies beyond it, and is met if the interval lies within it (interval.ts, or sampling-error.ts without
+// windows). Otherwise it is undecided, and the gate is inconclusive. A budget that cannot be evaluated fails: a metric has
+// no samples, or a run was stopped, tainted or received no responses.
 
 import { type ExitName, fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { MetricUnit, TypeMetrics } from '../../stats/stats-types.ts';
-import { formatCount, formatPercent } from '../../stats/units.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
 import type { RequestSummary, Summary } from '../schemas/summary-types.ts';
+import { measuredMsOf } from '../summary/warm-up.ts';
 import type { Budget } from './budget.ts';
+import { comparedStreams, deliveryEstimate, deliveryTrials, requestCountOf, streamName, streamSubject } from './delivery.ts';
 import type { ConfidenceInterval } from './interval.ts';
 import { requestSubject, statisticKey } from './profile.ts';
-import { exactEstimate, type StatisticEstimate } from './sampling-error.ts';
+import { exactEstimate, STANDARD_ERRORS, type StatisticEstimate } from './sampling-error.ts';
 import { budgetEstimates, failureRateEstimate, latencyEstimate } from './statistics.ts';
+
+/** What it would take to decide a budget. */
+export interface Undecided {
+  /** The smallest change that would have failed the budget, in the unit of the metric. Null if a run has no samples. */
+  readonly detectableChange: number | null;
+  /** The length of runs that would probably decide it. Null if no length would. */
+  readonly neededMs: number | null;
+}
 
 export interface BudgetResult {
   /** The selector, such as `http_req_duration{group:shop}`, or a request name with its statistic. */
   readonly what: string;
+  /** The two parts of `what`, for the budgets of --max-worse. */
+  readonly name?: string;
+  readonly statistic?: string;
   readonly budget: string;
   readonly unit: MetricUnit;
   /** Null if there were no samples. */
@@ -28,10 +40,14 @@ export interface BudgetResult {
   readonly state: 'pass' | 'fail' | 'chance' | 'no-samples';
   /** The confidence interval of the change, if windows were available. */
   readonly interval?: ConfidenceInterval;
+  /** Set if the runs show neither that the budget is exceeded nor that it is met. `state` is then `chance` or `pass`. */
+  readonly undecided?: Undecided;
 }
 
 export interface BudgetVerdict {
   readonly exit: ExitName;
+  /** Nothing failed, but at least one budget is undecided. */
+  readonly isInconclusive: boolean;
   /** Reasons why the runs cannot be compared. With any of them, the verdict is not a pass. */
   readonly obstacles: readonly string[];
   /** Sorted with the worst result first. */
@@ -44,12 +60,14 @@ export interface BudgetsInit {
   readonly budgets: readonly Budget[];
   /** The fraction by which each request may be worse; null without --max-worse. */
   readonly worseMax: number | null;
+  /** An inconclusive gate gets its own exit code instead of that of a pass. */
+  readonly failsInconclusive?: boolean;
   /** The requests of both runs in pairs. An element is undefined if that run did not make the request. */
   readonly pairs: readonly (readonly [RequestSummary | undefined, RequestSummary | undefined])[];
   /** The metrics of all endpoint types. */
   readonly types: readonly TypeMetrics[];
-  /** Returns the interval from the windows for a `statisticKey`, or null if there is none. */
-  readonly intervals?: (key: string) => ConfidenceInterval | null;
+  /** Returns the interval from the windows for a `statisticKey`, or null if there is none. Each claim has its own confidence. */
+  readonly intervals?: (key: string, claim: 'exceeded' | 'met') => ConfidenceInterval | null;
   /** The aggregates of the first and the second run, if their windows are available. */
   readonly aggregates?: readonly (Aggregate | undefined)[];
 }
@@ -58,6 +76,13 @@ export interface BudgetsInit {
 export const IGNORED_MS = 1;
 /** Smaller changes of a failure rate are ignored, however large they are relative to a rate near zero. */
 export const IGNORED_RATE = 0.001;
+
+/** A budget is met if the change is within it at a one-sided confidence of 95 %. */
+export const MET_ALPHA = 0.1;
+/** The critical value of the normal distribution for MET_ALPHA. */
+const MET_STANDARD_ERRORS = 1.645;
+/** A request or stream with this many samples does not disappear by accident, even if endpoints choose their requests at random. */
+const VANISHED_SAMPLES_MIN = 10;
 
 /** Verdict reasons that do not invalidate the measurement. */
 const VALID_MEASUREMENT_REASONS: ReadonlySet<string> = new Set(['threshold-failed', 'teardown-failed']);
@@ -68,9 +93,10 @@ interface Obstacle {
 }
 
 /** Returns why a run is not a complete measurement, or null if it is one. */
-export function incompletenessOf({ verdict }: Summary): string | null {
+export function incompletenessOf({ verdict, warmUp }: Summary): string | null {
   const decisive = verdict.reasons.find(({ level }) => level !== 'note');
-  return decisive === undefined || VALID_MEASUREMENT_REASONS.has(decisive.code) ? null : decisive.message;
+  if (decisive !== undefined && !VALID_MEASUREMENT_REASONS.has(decisive.code)) return decisive.message;
+  return warmUp !== undefined && warmUp.after === undefined ? 'it ended during its warm-up' : null;
 }
 
 function obstacleOf(summary: Summary, position: 'first' | 'second'): Obstacle[] {
@@ -86,126 +112,156 @@ function obstacleOf(summary: Summary, position: 'first' | 'second'): Obstacle[] 
   ];
 }
 
-interface BudgetRule {
-  readonly what: string;
-  readonly budget: string;
-  readonly unit: MetricUnit;
+interface BudgetRule extends Pick<BudgetResult, 'what' | 'name' | 'statistic' | 'budget' | 'unit'> {
   readonly isUpperLimit: boolean;
   readonly limitOf: (first: number) => number;
-  readonly interval: ConfidenceInterval | null;
+  /** The `statisticKey` in the profiles of both runs. */
+  readonly key: string | null;
 }
 
-function evaluate(
-  { what, budget, unit, isUpperLimit, limitOf, interval }: BudgetRule,
-  first: StatisticEstimate | null,
-  second: StatisticEstimate | null,
-): BudgetResult {
-  const base = {
-    what,
-    budget,
-    unit,
-    first: first?.value ?? null,
-    second: second?.value ?? null,
-    ...(interval === null ? {} : { interval }),
+/** Returns how far the true value may be from the second run's, toward the better and toward the worse side. */
+function marginsOf(
+  { isUpperLimit, limitOf, key }: BudgetRule,
+  first: StatisticEstimate,
+  second: StatisticEstimate,
+  { intervals }: BudgetsInit,
+): { better: number; worse: number } {
+  const marginOf = (claim: 'exceeded' | 'met', isDownward: boolean): number => {
+    const interval = key === null ? null : (intervals?.(key, claim) ?? null);
+    const change = second.value - first.value;
+    if (interval !== null) return isDownward ? change - interval.low : interval.high - change;
+    // The errors of the two runs are independent, so they add in quadrature.
+    const firstError = limitOf(first.value + (isDownward ? first.above : -first.below)) - limitOf(first.value);
+    const margin = Math.hypot(firstError, isDownward ? second.below : second.above);
+    return claim === 'met' ? (margin * MET_STANDARD_ERRORS) / STANDARD_ERRORS : margin;
   };
-  if (first === null || second === null) return { ...base, limit: first === null ? null : limitOf(first.value), state: 'no-samples' };
-  const limit = limitOf(first.value);
-  const over = isUpperLimit ? second.value - limit : limit - second.value;
-  if (over <= 0) return { ...base, limit, state: 'pass' };
-  if (interval !== null) {
-    const isSignificant = isUpperLimit ? first.value + interval.low > limit : first.value + interval.high < limit;
-    return { ...base, limit, state: isSignificant ? 'fail' : 'chance' };
-  }
-  // The errors of the two runs are independent, so they add in quadrature.
-  const firstError = isUpperLimit ? limitOf(first.value + first.above) - limit : limit - limitOf(first.value - first.below);
-  const secondError = isUpperLimit ? second.below : second.above;
-  return { ...base, limit, state: over > Math.hypot(firstError, secondError) ? 'fail' : 'chance' };
+  return { better: marginOf('exceeded', isUpperLimit), worse: marginOf('met', !isUpperLimit) };
 }
-
-/** A request with at least this count does not disappear by accident, even if endpoints choose their requests at random. */
-const MISSING_REQUEST_COUNT_MIN = 10;
 
 /**
- * Evaluates every request. One without any response is evaluated by its failure rate, and a new one must not fail. A
- * request that the same scenario no longer makes is also a regression, because an earlier step must have failed or
- * ended early.
+ * Margins shrink with the square root of the run's length. They must shrink to the measured distance from the limit, but
+ * only to half of the budget, because no run decides a change that is exactly at the limit.
  */
-function evaluateRequests({ pairs, first: before, second: after, intervals }: BudgetsInit, worseMax: number): BudgetResult[] {
-  const budget = `<+${Number((worseMax * 100).toPrecision(6))}%`;
-  const isSameScenario = before.run.planHash === after.run.planHash;
-  const ruleFor = ({ name, type }: RequestSummary, what: 'failed' | 'p(95)', unit: MetricUnit, ignored: number): BudgetRule => ({
-    what: `${name} ${what}`,
-    budget,
-    unit,
-    isUpperLimit: true,
-    limitOf: (value) => value + Math.max(value * worseMax, ignored),
-    interval: intervals?.(statisticKey(requestSubject({ name, type }), what === 'failed' ? 'share' : 'p95')) ?? null,
-  });
-  const failureRuleFor = (row: RequestSummary): BudgetRule => ruleFor(row, 'failed', 'percent', IGNORED_RATE);
-  return pairs.flatMap(([first, second]) => {
-    if (second === undefined) {
-      const isMissing = isSameScenario && first !== undefined && first.count >= MISSING_REQUEST_COUNT_MIN;
-      return isMissing ? [evaluate(failureRuleFor(first), failureRateEstimate(first), null)] : [];
-    }
-    if (first === undefined) {
-      const result = evaluate(failureRuleFor(second), exactEstimate(0), failureRateEstimate(second) ?? exactEstimate(0));
-      return result.state === 'pass' ? [] : [result];
-    }
-    const evaluateBoth = (rule: BudgetRule, estimateOf: (row: RequestSummary) => StatisticEstimate | null): BudgetResult[] => {
-      const estimates = [estimateOf(first), estimateOf(second)] as const;
-      return estimates.includes(null) ? [] : [evaluate(rule, ...estimates)];
+function neededMsOf(margin: number, distance: number, { first, second }: BudgetsInit): number | null {
+  const durationMs = Math.min(measuredMsOf(first), measuredMsOf(second));
+  return distance === 0 ? null : Math.round((second.warmUp?.durationMs ?? 0) + durationMs * Math.max(2, (margin / distance) ** 2));
+}
+
+function evaluate(rule: BudgetRule, first: StatisticEstimate | null, second: StatisticEstimate | null, init: BudgetsInit): BudgetResult {
+  const { isUpperLimit, limitOf, key, ...described } = rule;
+  const interval = key === null ? null : (init.intervals?.(key, 'exceeded') ?? null);
+  const base = { ...described, first: first?.value ?? null, second: second?.value ?? null, ...(interval === null ? {} : { interval }) };
+  if (first === null || second === null) return { ...base, limit: first === null ? null : limitOf(first.value), state: 'no-samples' };
+  const limit = limitOf(first.value);
+  const direction = isUpperLimit ? 1 : -1;
+  const over = direction * (second.value - limit);
+  const { better, worse } = marginsOf(rule, first, second, init);
+  if (over > Math.max(0, better)) return { ...base, limit, state: 'fail' };
+  // No number of samples proves that a failure never happens, so a run without any meets the budget.
+  const isFlawless = rule.unit === 'percent' && second.value === (isUpperLimit ? 0 : 1);
+  if (over <= 0 && (isFlawless || over + worse <= 0)) return { ...base, limit, state: 'pass' };
+  const distance = Math.max(Math.abs(over), Math.abs(limit - first.value) / 2);
+  const undecided = {
+    detectableChange: limit - first.value + direction * better,
+    neededMs: neededMsOf(Math.max(better, worse), distance, init),
+  };
+  return { ...base, limit, state: over > 0 ? 'chance' : 'pass', undecided };
+}
+
+/**
+ * Returns whether the absence of a request or stream from the second run is a regression. In the same scenario, an earlier
+ * step must have failed or ended early. Otherwise the runs cannot tell.
+ */
+export const hasVanished = (samples: number, first: Summary, second: Summary): boolean =>
+  first.run.planHash === second.run.planHash && samples >= VANISHED_SAMPLES_MIN;
+
+/** The table of requests has a limited length, and the first release had none. */
+export const hasAllRequests = ({ requests, delivery }: Summary): boolean =>
+  requests === undefined ? delivery !== undefined : requests.leftOut === 0;
+
+function evaluateAbsent(rule: BudgetRule, first: StatisticEstimate | null, samples: number, init: BudgetsInit): BudgetResult {
+  const result = evaluate(rule, first, null, init);
+  return hasVanished(samples, init.first, init.second)
+    ? result
+    : { ...result, state: 'chance', undecided: { detectableChange: null, neededMs: null } };
+}
+
+/** Evaluates a request or stream that only the second run has. It is reported only if it is not flawless. */
+function evaluateNew(rule: BudgetRule, second: StatisticEstimate | null, init: BudgetsInit): BudgetResult[] {
+  const flawless = exactEstimate(rule.isUpperLimit ? 0 : 1);
+  const result = evaluate(rule, flawless, second ?? flawless, init);
+  return result.state === 'pass' ? [] : [result];
+}
+
+const percentText = (fraction: number): string => `${Number((fraction * 100).toPrecision(6))}%`;
+
+/** Evaluates the median, the p95 and the failure rate of every request. One without any response has only a failure rate. */
+function evaluateRequests(init: BudgetsInit, worseMax: number): BudgetResult[] {
+  const ruleFor = (row: RequestSummary, percentile?: number): BudgetRule => {
+    const statistic = percentile === undefined ? 'failed' : `p(${percentile})`;
+    return {
+      what: `${row.name} ${statistic}`,
+      name: row.name,
+      statistic,
+      budget: `<+${percentText(worseMax)}`,
+      unit: percentile === undefined ? 'percent' : 'ms',
+      isUpperLimit: true,
+      limitOf: (value) => value + Math.max(value * worseMax, percentile === undefined ? IGNORED_RATE : IGNORED_MS),
+      key: statisticKey(requestSubject(row), percentile === undefined ? 'share' : `p${percentile}`),
     };
-    return [
-      ...evaluateBoth(ruleFor(first, 'p(95)', 'ms', IGNORED_MS), (row) => latencyEstimate(row, 95)),
-      ...evaluateBoth(failureRuleFor(first), failureRateEstimate),
-    ];
+  };
+  return init.pairs.flatMap(([first, second]) => {
+    if (first === undefined) return evaluateNew(ruleFor(second!), failureRateEstimate(second!), init);
+    if (second === undefined) return evaluateAbsent(ruleFor(first), failureRateEstimate(first), first.count, init);
+    return [50, 95, undefined].flatMap((percentile) => {
+      const estimateOf = (row: RequestSummary) => (percentile === undefined ? failureRateEstimate(row) : latencyEstimate(row, percentile));
+      const estimates = [estimateOf(first), estimateOf(second)] as const;
+      return estimates.includes(null) ? [] : evaluate(ruleFor(first, percentile), ...estimates, init);
+    });
   });
 }
 
-function evaluateBudget(budget: Budget, { first, second, types, intervals, aggregates = [] }: BudgetsInit): Result<BudgetResult> {
+/** Evaluates every stream of every group. Its undelivered time is limited like a failure rate. */
+function evaluateStreams(init: BudgetsInit, worseMax: number): BudgetResult[] {
+  const { first, second } = init;
+  const [before, after] = [comparedStreams(first, second), comparedStreams(second, first)];
+  return [...Map.groupBy([...before, ...after], streamSubject)].flatMap(([subject, rows]) => {
+    const name = streamName(rows[0]!);
+    const rule: BudgetRule = {
+      what: `${name} delivered`,
+      name,
+      statistic: 'delivered',
+      budget: `loss<+${percentText(worseMax)}`,
+      unit: 'percent',
+      isUpperLimit: false,
+      limitOf: (value) => value - Math.max((1 - value) * worseMax, IGNORED_RATE),
+      key: statisticKey(subject, 'share'),
+    };
+    const earlier = deliveryEstimate(
+      before.filter((row) => streamSubject(row) === subject),
+      requestCountOf(first),
+    );
+    const later = deliveryEstimate(
+      after.filter((row) => streamSubject(row) === subject),
+      requestCountOf(second),
+    );
+    if (earlier === null) return evaluateNew(rule, later, init);
+    return later === null
+      ? evaluateAbsent(rule, earlier, deliveryTrials(rows, requestCountOf(first)), init)
+      : evaluate(rule, earlier, later, init);
+  });
+}
+
+function evaluateBudget(budget: Budget, init: BudgetsInit): Result<BudgetResult> {
   const { selectorText, expressionText, isUpperLimit, change, isPercent } = budget;
-  const runs = [first, second].map((summary, index) => ({ summary, aggregate: aggregates[index] }));
-  const estimated = budgetEstimates(budget, runs, types);
+  const runs = [init.first, init.second].map((summary, index) => ({ summary, aggregate: init.aggregates?.[index] }));
+  const estimated = budgetEstimates(budget, runs, init.types);
   if (!estimated.ok) return estimated;
   const { kind, unit, key, before, after } = estimated.value;
-  const interval = key === null ? null : (intervals?.(key) ?? null);
   const isRelative = isPercent && kind !== 'rate';
   const limitOf = (value: number): number => (isRelative ? value * (1 + change) : value + change);
-  return ok(
-    evaluate(
-      {
-        what: selectorText,
-        budget: expressionText,
-        unit: kind === 'rate' ? 'percent' : unit,
-        isUpperLimit,
-        limitOf,
-        interval,
-      },
-      before,
-      after,
-    ),
-  );
-}
-
-/** Formats the change as a percentage of the first run's value, or in points for a rate. */
-export function budgetChange({ first, second, unit }: BudgetResult): string {
-  if (first === null || second === null || first === second) return '';
-  const sign = second > first ? '+' : '-';
-  if (unit === 'percent') return `${sign}${formatPercent(Math.abs(second - first)).replace(' %', '')} points`;
-  const percent = Math.abs(second / first - 1) * 100;
-  return first === 0 ? 'new' : `${sign}${percent < 10 ? percent.toFixed(1) : formatCount(percent)} %`;
-}
-
-/** Summarizes the verdict and its worst result. */
-export function budgetSentence({ exit, obstacles, results }: BudgetVerdict): string {
-  const [worst] = results;
-  const over = results.filter(({ state }) => state === 'fail').length;
-  // The details are printed below the sentence.
-  if (obstacles.length > 0) return obstacles[0]!.replace(/:.*/s, '');
-  if (worst?.state === 'chance') return `over the budget, but within the noise: ${worst.what}, ${budgetChange(worst)}`;
-  if (exit === 'pass' || worst === undefined) return 'no worse than the budget allows';
-  if (worst.state === 'no-samples') return `no samples of ${worst.what} to evaluate`;
-  return `${over} of ${results.length} budgets exceeded, worst is ${worst.what}: ${budgetChange(worst)}`;
+  const rule = { what: selectorText, budget: expressionText, unit: kind === 'rate' ? 'percent' : unit, isUpperLimit, limitOf, key };
+  return ok(evaluate(rule, before, after, init));
 }
 
 const STATE_ORDER: readonly BudgetResult['state'][] = ['fail', 'no-samples', 'chance', 'pass'];
@@ -213,15 +269,26 @@ const STATE_ORDER: readonly BudgetResult['state'][] = ['fail', 'no-samples', 'ch
 /** Returns the distance from the limit, relative to the limit. */
 const excess = ({ second, limit }: BudgetResult): number => Math.abs(((second ?? 0) - (limit ?? 0)) / Math.max(Math.abs(limit ?? 0), 1e-9));
 
+/** Returns the measured change as a fraction of the change that would have failed an undecided budget. */
+const nearness = ({ first, second, undecided }: BudgetResult): number =>
+  first === null || second === null ? 1 : (second - first) / (undecided?.detectableChange || 1);
+
+function worstFirst(left: BudgetResult, right: BudgetResult): number {
+  const rankOf = ({ state, undecided }: BudgetResult): number => STATE_ORDER.indexOf(undecided === undefined ? state : 'chance');
+  if (rankOf(left) !== rankOf(right)) return rankOf(left) - rankOf(right);
+  return left.state === 'fail' ? excess(right) - excess(left) : left.undecided === undefined ? 0 : nearness(right) - nearness(left);
+}
+
 /** Returns problems for budgets that these runs have no data for. */
 export function evaluateBudgets(init: BudgetsInit): Result<BudgetVerdict> {
   const evaluated = init.budgets.map((budget) => evaluateBudget(budget, init));
   const problems: readonly Problem[] = evaluated.flatMap((outcome) => (outcome.ok ? [] : outcome.problems));
   if (problems.length > 0) return fail(...problems);
+  const streamResults = init.worseMax === null ? [] : evaluateStreams(init, init.worseMax);
   const requestResults = init.worseMax === null ? [] : evaluateRequests(init, init.worseMax);
-  const hasCommon = init.pairs.some(([first, second]) => first !== undefined && second !== undefined);
+  const hasCommon = streamResults.length > 0 || init.pairs.some(([first, second]) => first !== undefined && second !== undefined);
   const withoutTable = (['first', 'second'] as const).find((position) => init[position].requests === undefined);
-  if (init.worseMax !== null && withoutTable !== undefined && init.pairs.length > 0)
+  if (init.worseMax !== null && withoutTable !== undefined && init.pairs.length > 0 && init[withoutTable].delivery === undefined)
     return fail({
       code: 'QUILT_BUDGET',
       message: `the ${withoutTable} run has no table of requests: it made no request, or its summary is from a release without that table`,
@@ -230,15 +297,15 @@ export function evaluateBudgets(init: BudgetsInit): Result<BudgetVerdict> {
   if (init.worseMax !== null && !hasCommon)
     return fail({
       code: 'QUILT_BUDGET',
-      message: 'these runs have no request name in common, so there is nothing to compare',
+      message: 'these runs have no request name or stream in common, so there is nothing to compare',
       hint: "name a metric to compare: --budget 'ep_join_duration: p(95)<+10%'",
     });
-  const results = [...evaluated.flatMap((outcome) => (outcome.ok ? [outcome.value] : [])), ...requestResults].sort(
-    (left, right) =>
-      STATE_ORDER.indexOf(left.state) - STATE_ORDER.indexOf(right.state) || (left.state === 'fail' ? excess(right) - excess(left) : 0),
-  );
+  const budgetResults = evaluated.flatMap((outcome) => (outcome.ok ? [outcome.value] : []));
+  const results = [...budgetResults, ...requestResults, ...streamResults].sort(worstFirst);
   const obstacles = [...obstacleOf(init.second, 'second'), ...obstacleOf(init.first, 'first')];
   const isOverBudget = results.some(({ state }) => state === 'fail' || state === 'no-samples');
-  const exit = obstacles[0]?.exit ?? (isOverBudget ? 'thresholdFailed' : 'pass');
-  return ok({ exit, obstacles: obstacles.map(({ text }) => text), results });
+  const failure = obstacles[0]?.exit ?? (isOverBudget ? 'thresholdFailed' : null);
+  const isInconclusive = failure === null && results.some(({ undecided }) => undecided !== undefined);
+  const exit = failure ?? (isInconclusive && init.failsInconclusive ? 'inconclusive' : 'pass');
+  return ok({ exit, isInconclusive, obstacles: obstacles.map(({ text }) => text), results });
 }

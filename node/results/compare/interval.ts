@@ -1,12 +1,16 @@
 // Computes the confidence interval of a difference between two runs. Each run is split into time blocks, and each
 // statistic records the influence of every block (profile.ts). The blocks of the two runs are subtracted, so a
-// ramp or warm-up that both have does not count as noise. The standard error comes from the residuals
-// (autocorrelation.ts) and is used with Student's t.
+// ramp or warm-up that both have does not count as noise.
+//
+// The error has two components. Sampling error is known precisely from the samples themselves (sampling-error.ts). Drift
+// is the variation of the residuals beyond that (autocorrelation.ts), and has only a few degrees of freedom. Each component
+// gets its own critical value, and the margins add in quadrature (Banerjee, Sankhya A 23, 1961). A steady target therefore
+// gets a narrow interval even in a short run, and a drifting one gets a wide interval.
 //
 // The method is deterministic. It cannot detect an effect on a whole run, such as a different machine.
 
 import { median } from '../../stats/numbers.ts';
-import { standardError } from './autocorrelation.ts';
+import { driftError } from './autocorrelation.ts';
 import { STANDARD_ERRORS, type StatisticEstimate } from './sampling-error.ts';
 import { criticalT, NORMAL_DEGREES } from './student.ts';
 
@@ -68,6 +72,8 @@ export interface IntervalRule extends Confidence {
   readonly isRate: boolean;
   /** In a gate, a stall or a burst of failures that only the second run has does not widen the interval. */
   readonly isGate: boolean;
+  /** The sampling error of a p99 is large and rests on few samples, so it would hide drift. All variation then counts as drift. */
+  readonly isFarTail?: boolean;
 }
 
 /**
@@ -77,7 +83,7 @@ export interface IntervalRule extends Confidence {
 export function confidenceIntervalOf(
   first: BlockEstimate,
   second: BlockEstimate,
-  { components, student, normal, isRate, isGate }: IntervalRule,
+  { components, student, normal, isRate, isGate, isFarTail = false }: IntervalRule,
 ): ConfidenceInterval {
   const change = second.value - first.value;
   const below = (Math.hypot(first.above, second.below) * normal) / STANDARD_ERRORS;
@@ -86,14 +92,14 @@ export function confidenceIntervalOf(
   const isRatio = !isRate && first.value > 0 && second.value > 0;
   const expected = first.pulls.map((pull) => (isRatio ? (pull * second.value) / first.value : pull));
   const residuals = second.pulls.map((pull, block) => pull - expected[block]!);
-  const error = standardError(residuals, components);
+  const error = driftError(residuals, components, isFarTail ? 0 : ((below + above) / 2 / normal) ** 2);
   // An outage in only one run is a real difference and not noise, so rates use the variability of the steadier run.
   const referenceRuns = isGate ? [expected] : isRate ? [expected, second.pulls] : [];
-  const marginAbove = student * Math.min(error, ...referenceRuns.map((pulls) => VARIABILITY_MAX * variabilityOf(pulls)));
+  const driftAbove = student * Math.min(error, ...referenceRuns.map((pulls) => VARIABILITY_MAX * variabilityOf(pulls)));
   // The interval is symmetric on a logarithmic scale: if the value could be twice as high, it could be half as high,
   // but not zero.
-  const marginBelow = isRatio ? marginAbove / (1 + marginAbove / second.value) : marginAbove;
-  const [low, high] = [change - Math.max(below, marginBelow), change + Math.max(above, marginAbove)];
+  const driftBelow = isRatio ? driftAbove / (1 + driftAbove / second.value) : driftAbove;
+  const [low, high] = [change - Math.hypot(below, driftBelow), change + Math.hypot(above, driftAbove)];
   const typical = isGate ? typicalChange(first, second, student, isRatio) : null;
   if (typical !== null && typical.low > 0) return { low: Math.max(low, Math.min(change, typical.low)), high };
   if (typical !== null && typical.high < 0) return { low, high: Math.min(high, Math.max(change, typical.high)) };

@@ -12,12 +12,15 @@ import {
   UNITS_PER_VALUE,
   valueAtPercentile,
 } from '../../stats/histogram.ts';
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { sum } from '../../stats/numbers.ts';
 import { seriesLabel } from '../../stats/series.ts';
 import type { Series, SeriesData, TypeMetrics, Window } from '../../stats/stats-types.ts';
 import { addSums, createRequestTally, type RequestTally, requestCount, requestName, requestRules } from '../aggregate/request-tally.ts';
 import { addToTimeline, addTrendCell, createTimeline, rollupKey, type Timeline, type TimelinePoint } from '../aggregate/timeline.ts';
 import type { RequestSummary, Summary } from '../schemas/summary-types.ts';
+import { measuredMsOf, withoutWarmUp } from '../summary/warm-up.ts';
+import { deliveryEstimate, streamSubject } from './delivery.ts';
 import type { BlockEstimate } from './interval.ts';
 import {
   countEstimate,
@@ -148,13 +151,14 @@ function loadedBlocks({ points, stepS }: Timeline, t0SwarmMs: number, durationMs
   return blocks;
 }
 
-function profileOf({ run, categories, requests }: Summary, blocks: Blocks, loaded: Blocks, stepS: number): RunProfile {
+function profileOf(summary: Summary, blocks: Blocks, loaded: Blocks, stepS: number): RunProfile {
+  const { categories, requests, delivery = [] } = summary;
   const profile: Record<string, BlockEstimate> = {};
   const seconds = loaded.map(({ length }) => length * stepS);
   const rateEstimates = (subject: string, tallies: readonly RequestTally[], countOf: (tally: RequestTally) => number): NamedEstimate[] => {
     const total = sum(tallies.map(countOf));
     const counts = total === 0 ? [] : loaded.map((points) => countOf(tallyOf(points, subject)));
-    return sum(counts) > 0 ? [['per s', ratioEstimate(countEstimate(total, 1000 / run.durationMs), counts, seconds)]] : [];
+    return sum(counts) > 0 ? [['per s', ratioEstimate(countEstimate(total, 1000 / measuredMsOf(summary)), counts, seconds)]] : [];
   };
   const momentEstimates = (subject: string, tallies: readonly RequestTally[]): NamedEstimate[] => {
     const { length } = blocks.flat().filter(({ cells }) => cells.has(rollupKey(subject, 'latency')));
@@ -189,6 +193,12 @@ function profileOf({ run, categories, requests }: Summary, blocks: Blocks, loade
     // Failures that began after the rollup limit was reached are only in the summary.
     if (sum(tallies.map(({ failed }) => failed)) === row.failed) store(subject, proportionEstimates(tallies, judged));
   }
+  for (const row of delivery) {
+    const tallies = blocks.map((points) => tallyOf(points, streamSubject(row)));
+    const [deliveredMs, expectedMs] = [tallies.map(({ failed }) => failed), tallies.map(({ judged }) => judged)];
+    const estimate = deliveryEstimate([row], requests?.total?.count);
+    if (estimate !== null && sum(expectedMs) > 0) store(streamSubject(row), [['share', ratioEstimate(estimate, deliveredMs, expectedMs)]]);
+  }
   return profile;
 }
 
@@ -215,7 +225,7 @@ function levelsOf({ categories }: Summary, loaded: Blocks, stepS: number): RunPr
 export interface Profiler {
   /** The data added so far, from which another profiler can continue. */
   readonly state: Timeline;
-  /** Add each counted window once, in any order. */
+  /** Add each counted window after the warm-up once, in any order. */
   add(window: Pick<Window, 'startMs' | 'durationMs' | 'series' | 'health'>): void;
   /** Returns null for a run that never started. */
   finish(summary: Summary, t0SwarmMs: number): RunProfile | null;
@@ -228,7 +238,9 @@ export function createProfiler(types: readonly TypeMetrics[], timeline = createT
     // A gauge value multiplied by its duration can be summed over nodes and over time.
     const added: SeriesData = data.kind === 'gauge' ? { kind: 'counter', sum: (data.last * durationMs) / 1000 } : data;
     const lines = LINE_TAGS.flatMap((tag) => (tags[tag] === undefined ? [] : seriesLabel(metric, { [tag]: tags[tag] })));
-    for (const subject of [metric, ...lines]) addToTimeline(timeline, startMs, subject, PART_OF_KIND[data.kind], added);
+    const subjects =
+      metric === METRIC.delivered ? [streamSubject({ group: tags.group ?? '', stream: tags.stream ?? '' })] : [metric, ...lines];
+    for (const subject of subjects) addToTimeline(timeline, startMs, subject, PART_OF_KIND[data.kind], added);
     for (const rule of rules.flatMap((typeRules) => typeRules.get(metric) ?? [])) {
       const name = requestName(rule, tags);
       if (name !== null) addToTimeline(timeline, startMs, requestSubject({ type: rule.type, name }), rule.part, data);
@@ -244,14 +256,16 @@ export function createProfiler(types: readonly TypeMetrics[], timeline = createT
       }
       for (const entry of series) addSeries(startMs, durationMs, entry);
     },
-    finish(summary, t0SwarmMs) {
-      if (summary.run.durationMs <= 0) return null;
+    finish(whole, t0SwarmMs) {
+      const [summary, durationMs] = [withoutWarmUp(whole), measuredMsOf(whole)];
+      if (durationMs <= 0) return null;
+      const fromMs = t0SwarmMs + whole.run.durationMs - durationMs;
       const blocks = Array.from({ length: PROFILE_BLOCKS }, (): TimelinePoint[] => []);
       for (const [key, point] of timeline.points) {
-        const progress = ((key + 0.5) * timeline.stepS * 1000 - t0SwarmMs) / summary.run.durationMs;
+        const progress = ((key + 0.5) * timeline.stepS * 1000 - fromMs) / durationMs;
         blocks[Math.min(PROFILE_BLOCKS - 1, Math.max(0, Math.floor(progress * PROFILE_BLOCKS)))]!.push(point);
       }
-      const loaded = loadedBlocks(timeline, t0SwarmMs, summary.run.durationMs);
+      const loaded = loadedBlocks(timeline, fromMs, durationMs);
       return { ...profileOf(summary, blocks, loaded, timeline.stepS), ...levelsOf(summary, loaded, timeline.stepS) };
     },
   };

@@ -8,10 +8,13 @@ import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { sum } from '../../stats/numbers.ts';
 import { seriesLabel } from '../../stats/series.ts';
 import type { MetricUnit } from '../../stats/stats-types.ts';
+import { formatElapsed } from '../../stats/units.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
 import type { MetricSummary, RequestSummary, Summary } from '../schemas/summary-types.ts';
+import { measuredMsOf } from '../summary/warm-up.ts';
 import { confounderNotes, confounderOf } from './confounders.ts';
-import { type BudgetsInit, IGNORED_MS, IGNORED_RATE, incompletenessOf } from './evaluate.ts';
+import { comparedStreams, deliveryEstimate, deliveryTrials, requestCountOf, streamName, streamSubject } from './delivery.ts';
+import { type BudgetsInit, hasAllRequests, hasVanished, IGNORED_MS, IGNORED_RATE, incompletenessOf, MET_ALPHA } from './evaluate.ts';
 import { type ConfidenceInterval, confidenceIntervalOf, confidenceOf } from './interval.ts';
 import { type RunProfile, requestSubject, statisticKey } from './profile.ts';
 import {
@@ -27,6 +30,7 @@ import { failureRateEstimate, latencyEstimate } from './statistics.ts';
 export interface ComparedRun {
   /** The run's name as the user gave it. */
   readonly label: string;
+  /** For a comparison, it must be without the warm-up (`withoutWarmUp`). The profile and the aggregate always are. */
   readonly summary: Summary;
   /** Null if the run's windows are not available. */
   readonly profile: RunProfile | null;
@@ -39,13 +43,14 @@ export const VERDICTS = ['worse', 'better', 'changed', 'cannot tell', 'same'] as
 
 interface Subject {
   readonly key: string;
-  readonly of: 'request' | 'metric';
+  readonly of: 'request' | 'stream' | 'metric';
   readonly name: string;
   readonly statistic: string;
   readonly unit: MetricUnit;
 }
 
-export const isPrimaryStatistic = ({ of, statistic }: Subject): boolean => of === 'request' && statistic === 'p95';
+/** The latencies that --max-worse limits. */
+export const isPrimaryStatistic = ({ of, statistic }: Subject): boolean => of === 'request' && (statistic === 'p50' || statistic === 'p95');
 
 export interface Difference extends Subject {
   /** Null if that run has no samples. */
@@ -59,7 +64,7 @@ export interface Difference extends Subject {
 export interface RunComparisonResult {
   /** Caveats about the comparison. */
   readonly notes: readonly string[];
-  /** Regressions come first, and among them the failure rates. */
+  /** Regressions come first, the most serious at the top. */
   readonly differences: readonly Difference[];
 }
 
@@ -82,6 +87,8 @@ interface Measurement extends Subject {
   readonly hasFewSamples: boolean;
   readonly subject: string;
   readonly failedShare: number;
+  /** The number of samples of a request or stream. */
+  readonly samples?: number;
 }
 
 const failedShareOf = (rows: readonly RequestSummary[]): number =>
@@ -89,7 +96,14 @@ const failedShareOf = (rows: readonly RequestSummary[]): number =>
 
 function measureRequest(row: RequestSummary, name: string, seconds: number): Measurement[] {
   const subject = requestSubject(row);
-  const all = { of: 'request', name, subject, hasFewSamples: row.count < SAMPLES_MIN, failedShare: failedShareOf([row]) } as const;
+  const all = {
+    of: 'request',
+    name,
+    subject,
+    samples: row.count,
+    hasFewSamples: row.count < SAMPLES_MIN,
+    failedShare: failedShareOf([row]),
+  } as const;
   const measurement = (statistic: string, unit: MetricUnit, better: BetterDirection, figure: StatisticEstimate | null): Measurement[] =>
     figure === null ? [] : [{ key: statisticKey(subject, statistic), ...all, statistic, unit, better, figure }];
   return [
@@ -97,6 +111,27 @@ function measureRequest(row: RequestSummary, name: string, seconds: number): Mea
     ...measurement('share', 'percent', 'less', failureRateEstimate(row)),
     ...measurement('per s', 'count', null, countEstimate(row.count, 1 / seconds)),
   ];
+}
+
+const measureStreams = (summary: Summary, other: Summary): Measurement[] =>
+  comparedStreams(summary, other).map((row) => {
+    const [subject, samples] = [streamSubject(row), deliveryTrials([row], requestCountOf(summary))];
+    const identity = {
+      key: statisticKey(subject, 'share'),
+      of: 'stream',
+      name: streamName(row),
+      statistic: 'share',
+      unit: 'percent',
+    } as const;
+    const figure = deliveryEstimate([row], requestCountOf(summary))!;
+    return { ...identity, subject, samples, figure, better: 'more', hasFewSamples: samples < SAMPLES_MIN, failedShare: 0 };
+  });
+
+function measureSessions({ load: { total } }: Summary): Measurement[] {
+  if (total.started === 0) return [];
+  const [name, figure] = [METRIC.failed, proportionEstimate(Math.min(total.failed, total.started), total.started)];
+  const identity = { key: statisticKey(name, 'share'), of: 'metric', name, statistic: 'share', unit: 'percent' } as const;
+  return [{ ...identity, subject: name, figure, better: 'less', hasFewSamples: total.started < SAMPLES_MIN, failedShare: 0 }];
 }
 
 /** Returns the time average of a gauge, or undefined if the windows of either run lack it. */
@@ -132,16 +167,18 @@ function measureMetric(
 }
 
 function measureRun(comparedRun: ComparedRun, other: ComparedRun): Map<string, Measurement> {
-  const { run, requests, categories } = comparedRun.summary;
+  const { requests, categories } = comparedRun.summary;
   const levelOf: LevelOf = (name) => {
     const key = statisticKey(name, 'avg');
     return other.profile?.[key] === undefined || shorterMs(comparedRun, other) < DURATION_MS_MIN ? undefined : comparedRun.profile?.[key];
   };
-  const seconds = Math.max(run.durationMs, 1) / 1000;
+  const seconds = Math.max(measuredMsOf(comparedRun.summary), 1) / 1000;
   const rows = requests?.rows.filter(({ group, type }) => group === null && type !== '') ?? [];
   const nameOf = ({ name, type }: RequestSummary): string => (rows.some((other) => other.type !== type) ? `${name} (${type})` : name);
   const all = [
     ...rows.flatMap((row) => measureRequest(row, nameOf(row), seconds)),
+    ...measureStreams(comparedRun.summary, other.summary),
+    ...measureSessions(comparedRun.summary),
     ...categories.flatMap(({ category, metrics }) => {
       const failedShare = failedShareOf(rows.filter(({ type }) => type === category || category === 'endpoints'));
       return metrics.flatMap((metric) => measureMetric(metric, seconds, levelOf, failedShare));
@@ -164,21 +201,28 @@ function verdictOf(
   return (better === 'less' ? low > 0 : high < 0) ? 'worse' : 'better';
 }
 
-const shorterMs = (...runs: readonly ComparedRun[]): number => Math.min(...runs.map(({ summary }) => summary.run.durationMs));
+const shorterMs = (...runs: readonly ComparedRun[]): number => Math.min(...runs.map(({ summary }) => measuredMsOf(summary)));
 
-function windowIntervals(first: ComparedRun, second: ComparedRun, alpha: number, isGate: boolean): NonNullable<BudgetsInit['intervals']> {
+function windowIntervals(
+  first: ComparedRun,
+  second: ComparedRun,
+  alpha: number,
+  isGate: boolean,
+): (key: string) => ConfidenceInterval | null {
   const durationMs = shorterMs(first, second);
   const confidence = confidenceOf(alpha, durationMs);
   return (key) => {
     const [before, after] = [first.profile?.[key], second.profile?.[key]];
     if (before === undefined || after === undefined || durationMs < DURATION_MS_MIN) return null;
-    return confidenceIntervalOf(before, after, { ...confidence, isGate, isRate: key.endsWith(' share') });
+    return confidenceIntervalOf(before, after, { ...confidence, isGate, isRate: key.endsWith(' share'), isFarTail: key.endsWith(' p99') });
   };
 }
 
 /** Returns the intervals for `evaluateBudgets`. */
-export const gateIntervals = (first: ComparedRun, second: ComparedRun): NonNullable<BudgetsInit['intervals']> =>
-  windowIntervals(first, second, GATE_ALPHA, true);
+export function gateIntervals(first: ComparedRun, second: ComparedRun): NonNullable<BudgetsInit['intervals']> {
+  const byClaim = { exceeded: windowIntervals(first, second, GATE_ALPHA, true), met: windowIntervals(first, second, MET_ALPHA, false) };
+  return (key, claim) => byClaim[claim](key);
+}
 
 /** Returns a note if the runs belong to different scenarios. */
 export function scenarioNotes(first: ComparedRun, second: ComparedRun): string[] {
@@ -193,6 +237,11 @@ function notesOf(first: ComparedRun, second: ComparedRun): string[] {
     const problem = summary.verdict.verdict === 'tainted' ? 'is tainted, so no conclusion is possible' : 'is not a complete measurement';
     if (incompleteness !== null) notes.push(`${label} ${problem}: ${incompleteness}`);
   }
+  const warmUps = [first, second].map(({ summary }) => formatElapsed(summary.warmUp?.durationMs ?? 0));
+  if (warmUps[0] !== warmUps[1]) notes.push(`the runs leave out different warm-ups: ${warmUps.join(' and ')}`);
+  else if (first.summary.warmUp !== undefined) notes.push(`the warm-up, the first ${warmUps[0]} of each run, is left out`);
+  const withoutAccount = [first, second].filter(({ summary }) => summary.delivery === undefined);
+  if (withoutAccount.length === 1) notes.push(`${withoutAccount[0]!.label} has no delivery account, so streams are not compared`);
   const withoutProfile = [first, second].find(({ profile }) => profile === null);
   const byCounts = 'the intervals are based on counts only, assume independent samples, and may be too narrow';
   if (withoutProfile !== undefined) notes.push(`${withoutProfile.label} has no per-window data: ${byCounts}`);
@@ -201,12 +250,34 @@ function notesOf(first: ComparedRun, second: ComparedRun): string[] {
   return notes;
 }
 
+/** Ranks lost service first, then requests before the metrics that sum them up. */
+function rankOf({ verdict, statistic, of, second }: Difference): number {
+  if (verdict !== 'worse') return VERDICTS.indexOf(verdict);
+  return (second === null ? -6 : statistic === 'share' ? -4 : -2) + (of === 'metric' ? 1 : 0);
+}
+
+/** Returns the part of a regression that is certain, relative to the first run unless it is a rate. */
+const certainChange = ({ verdict, interval, first, unit }: Difference): number =>
+  verdict !== 'worse' || interval === null ? 0 : Math.max(interval.low, -interval.high) / (unit === 'percent' ? 1 : first || 1);
+
+/** A metric improves when its worst samples are missing, so it is not better if the second run lost a request or a stream. */
+function withoutSurvivorBias(differences: readonly Difference[]): { differences: Difference[]; notes: string[] } {
+  const loss = differences.find(
+    ({ of, second, verdict }) => of !== 'metric' && (second === null || (of === 'stream' && verdict === 'worse')),
+  );
+  const isBiased = ({ of, verdict }: Difference): boolean => loss !== undefined && of === 'metric' && verdict === 'better';
+  return {
+    differences: differences.map((difference) => (isBiased(difference) ? { ...difference, verdict: 'cannot tell' } : difference)),
+    notes: differences.some(isBiased) ? [`some metrics improved, but the second run lacks samples of ${loss?.name}`] : [],
+  };
+}
+
 /** `comparisons` is the number of runs that are compared with the first. They share the significance level. */
 export function compareRuns(first: ComparedRun, second: ComparedRun, comparisons = 1): RunComparisonResult {
   const [before, after] = [measureRun(first, second), measureRun(second, first)];
   const all = [...new Map([...after, ...before]).values()];
-  // Half of the significance level goes to the p95 of requests, so that a hundred other metrics do not weaken the most
-  // important tests.
+  // Half of the significance level goes to the median and p95 of requests, so that a hundred other metrics do not weaken
+  // the most important tests.
   const rulesFor = (count: number) => {
     const alpha = ALPHA / 2 / Math.max(1, count * comparisons);
     return {
@@ -218,9 +289,12 @@ export function compareRuns(first: ComparedRun, second: ComparedRun, comparisons
   const [leadingRules, otherRules] = [rulesFor(leadingCount), rulesFor(all.length - leadingCount)];
   const isTainted = [first, second].some(({ summary }) => summary.verdict.verdict === 'tainted');
   const confounded: { name: string; doubt: string }[] = [];
-  const differences = all.map(({ key, of, name, statistic, unit }): Difference => {
+  const tested = all.map(({ key, of, name, statistic, unit }): Difference => {
     const [left, right] = [before.get(key), after.get(key)];
     const base = { key, of, name, statistic, unit, first: left?.figure.value ?? null, second: right?.figure.value ?? null };
+    const isAbsent = right === undefined && statistic === 'share' && (of === 'stream' || hasAllRequests(second.summary));
+    if (isAbsent && !isTainted && hasVanished(left?.samples ?? 0, first.summary, second.summary))
+      return { ...base, interval: null, method: 'counts', verdict: 'worse' };
     const { byWindows, byCounts } = isPrimaryStatistic(base) ? leadingRules : otherRules;
     const windowInterval = byWindows(key);
     // Bytes arrive in bursts, so a byte count does not indicate its sampling error.
@@ -242,8 +316,7 @@ export function compareRuns(first: ComparedRun, second: ComparedRun, comparisons
       verdict: confounder === null ? verdict : 'cannot tell',
     };
   });
-  const rankOf = ({ verdict, statistic }: Difference): number =>
-    verdict === 'worse' && statistic === 'share' ? -1 : VERDICTS.indexOf(verdict);
-  differences.sort((left, right) => rankOf(left) - rankOf(right));
-  return { notes: [...notesOf(first, second), ...confounderNotes(confounded)], differences };
+  const { differences, notes } = withoutSurvivorBias(tested);
+  differences.sort((left, right) => rankOf(left) - rankOf(right) || certainChange(right) - certainChange(left));
+  return { notes: [...notesOf(first, second), ...confounderNotes(confounded), ...notes], differences };
 }

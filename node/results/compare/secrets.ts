@@ -1,6 +1,8 @@
-// Removes secrets from a run before it is compared, so that two runs with different keys have the same request names.
+// Prepares a run for a comparison or a baseline. Secrets are removed, so that two runs with different keys have the same
+// request names.
 
 import { createRunRedactor, redactStrings } from '../summary/secrets.ts';
+import { withoutWarmUp } from '../summary/warm-up.ts';
 import type { ComparedRun } from './runs.ts';
 
 export function runWithoutSecrets(run: ComparedRun, secrets: readonly string[]): ComparedRun {
@@ -8,3 +10,6 @@ export function runWithoutSecrets(run: ComparedRun, secrets: readonly string[]):
   const profile = run.profile && Object.fromEntries(Object.entries(run.profile).map(([key, statistic]) => [redact(key), statistic]));
   return { ...run, summary: redactStrings(run.summary, redact), profile };
 }
+
+export const comparableRun = (run: ComparedRun, secrets: readonly string[]): ComparedRun =>
+  runWithoutSecrets({ ...run, summary: withoutWarmUp(run.summary) }, secrets);

@@ -17,7 +17,9 @@ import { selectMetric } from '../aggregate/aggregate-query.ts';
 import { requestRules } from '../aggregate/request-tally.ts';
 import type { MetricValues, RequestSummary, Summary } from '../schemas/summary-types.ts';
 import { metricValuesOf, UNCATEGORIZED_METRICS } from '../summary/summary-metrics.ts';
+import { measuredMsOf } from '../summary/warm-up.ts';
 import type { Budget } from './budget.ts';
+import { deliveryEstimate, requestCountOf, streamSubject } from './delivery.ts';
 import { requestSubject, statisticKey } from './profile.ts';
 import {
   countEstimate,
@@ -51,9 +53,10 @@ export const latencyEstimate = (row: RequestSummary, percentile: number): Statis
   return points === null ? null : percentileEstimate(points, row.count, percentile);
 };
 
-/** The summary's data for a selector: the values of a metric, or the row of one request. */
+/** The summary's data for a selector: the values of a metric, the row of one request, or a delivered fraction. */
 type SummaryEntry =
   | { readonly values: MetricValues; readonly subject: string }
+  | { readonly delivered: StatisticEstimate | null; readonly subject: string }
   | { readonly row: RequestSummary; readonly part: 'latency' | 'count' | 'share' };
 
 const SESSION_COUNTERS = new Map<string, 'started' | 'finished' | 'failed'>([
@@ -76,9 +79,15 @@ function tableCount({ load, errors }: Summary, { metric, tags }: MetricSelector)
 
 function findInSummary(summary: Summary, { metric, tags }: MetricSelector, types: readonly TypeMetrics[]): SummaryEntry | null | undefined {
   const subject = seriesLabel(metric, tags);
+  if (metric === METRIC.delivered) {
+    const rows = summary.delivery?.filter(({ group, stream }) => matchesTags({ group, stream }, tags));
+    return (
+      rows && { delivered: deliveryEstimate(rows, requestCountOf(summary)), subject: rows.length === 1 ? streamSubject(rows[0]!) : subject }
+    );
+  }
   if (UNCATEGORIZED_METRICS.includes(metric)) {
     const sum = tableCount(summary, { metric, tags });
-    return typeof sum === 'number' ? { values: metricValuesOf({ kind: 'counter', sum }, summary.run.durationMs)!, subject } : sum;
+    return typeof sum === 'number' ? { values: metricValuesOf({ kind: 'counter', sum }, measuredMsOf(summary))!, subject } : sum;
   }
   const names = Object.keys(tags);
   for (const { category, metrics } of summary.categories) {
@@ -123,6 +132,7 @@ function findRequest(
 
 function estimateOf(found: SummaryEntry, aggregation: Aggregation, seconds: number): StatisticEstimate | null | undefined {
   const percentile = aggregation.name === 'med' ? 50 : aggregation.name === 'p' ? aggregation.percentile : null;
+  if ('delivered' in found) return found.delivered;
   if ('row' in found) {
     const { row, part } = found;
     if (part === 'share') return aggregation.name === 'rate' ? failureRateEstimate(row) : undefined;
@@ -221,7 +231,7 @@ export function budgetEstimates(
   const { kind, unit } = known.value;
   const names = [...new Set(recordedNames(metric, declaredBy(types)))];
   const perRun = runs.map(({ summary, aggregate }, index) => {
-    const seconds = summary.run.durationMs / 1000;
+    const seconds = measuredMsOf(summary) / 1000;
     // The summaries of two metrics, such as sip_mos and h323_mos, cannot be merged.
     const matches = names.map((name) => findInSummary(summary, { metric: name, tags }, types)).filter((entry) => entry !== null);
     const found = matches.length === 0 ? null : matches.length === 1 ? matches[0] : undefined;

@@ -3,8 +3,9 @@
 
 import { ok } from '../../base/errors.ts';
 import { formatMeasured, formatValue } from '../../stats/units.ts';
-import { type BudgetResult, type BudgetVerdict, budgetChange } from '../compare/evaluate.ts';
+import type { BudgetResult, BudgetVerdict } from '../compare/evaluate.ts';
 import { unhealedFaults } from '../impact/format.ts';
+import { budgetChange, undecidedSentence } from '../render/view/differences.ts';
 import type { Summary, ThresholdResult } from '../schemas/summary-types.ts';
 import type { OutputType } from './output.ts';
 import { openSummaryFile } from './summary-file.ts';
@@ -58,18 +59,23 @@ export function junitText(summary: Summary): string {
   return suiteText(run.scenario, [...unhealedCases, runCase, ...thresholdCases], seconds);
 }
 
-function budgetCase(result: BudgetResult): TestCase {
+function budgetCase(result: BudgetResult, failsUndecided: boolean): TestCase {
   const { what, budget, unit, first, second, limit, state } = result;
   const text = (value: number | null): string => (value === null ? 'no samples' : formatValue(value, unit));
   const found = `${text(second)}, ${budgetChange(result)}: the baseline is ${text(first)} and the limit is ${text(limit)}`;
   const failure = state === 'fail' ? found : state === 'no-samples' ? `first ${text(first)}, second ${text(second)}` : null;
-  return { name: `${what} ${budget}`, failure, skipped: state === 'chance' ? `may be noise: ${found}` : null };
+  const undecided = result.undecided === undefined ? null : `inconclusive: ${found}. ${undecidedSentence(result)}`;
+  return { name: `${what} ${budget}`, failure: failure ?? (failsUndecided ? undecided : null), skipped: undecided };
 }
 
 /** The summary is that of the run under evaluation. */
-export function junitComparison({ run }: Summary, { obstacles, results }: BudgetVerdict): string {
+export function junitComparison({ run }: Summary, { exit, obstacles, results }: BudgetVerdict): string {
   const measured = { name: 'both runs can be judged', failure: obstacles.length === 0 ? null : obstacles.join('; ') };
-  return suiteText(`${run.scenario} compared`, [measured, ...results.map(budgetCase)], run.durationMs / 1000);
+  return suiteText(
+    `${run.scenario} compared`,
+    [measured, ...results.map((result) => budgetCase(result, exit === 'inconclusive'))],
+    run.durationMs / 1000,
+  );
 }
 
 export const junit: OutputType = {

@@ -4,12 +4,21 @@
 import { ok } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
 import { formatElapsed } from '../../stats/units.ts';
-import { type BudgetVerdict, budgetSentence } from '../compare/evaluate.ts';
+import type { BudgetVerdict } from '../compare/evaluate.ts';
 import type { RunComparisonResult } from '../compare/runs.ts';
 import { injectionDetails, injectionName, injectionText, searchFindingText, unhealedFaults } from '../impact/format.ts';
 import { requestComparison } from '../render/view/comparison.ts';
 import { deliveryTable } from '../render/view/delivery.ts';
-import { budgetOutcome, budgetTable, comparisonSentence, differenceTable, leadingDifferences } from '../render/view/differences.ts';
+import {
+  budgetDetails,
+  budgetOutcome,
+  budgetSentence,
+  budgetTable,
+  comparisonHeadline,
+  differenceTable,
+  leadingDifferences,
+  verdictCounts,
+} from '../render/view/differences.ts';
 import { hostTable, impactTable, RECOVERY_NOTE } from '../render/view/faults.ts';
 import { overallRequests, requestTable } from '../render/view/requests.ts';
 import { thresholdTable } from '../render/view/run.ts';
@@ -86,24 +95,25 @@ export interface MarkdownComparisonInput {
   readonly budget: BudgetVerdict | null;
   /** Explains why the runs are not comparable; null if they are. */
   readonly warning: string | null;
-  readonly comparison?: RunComparisonResult;
+  readonly comparison?: RunComparisonResult | null;
 }
 
 const differenceLines = (comparison: RunComparisonResult): string[] => [
-  ...[comparisonSentence(comparison), ...comparison.notes].flatMap((text) => ['', escapeMarkdown(text)]),
+  ...[verdictCounts(comparison), ...comparison.notes].flatMap((text) => ['', escapeMarkdown(text)]),
   ...table(differenceTable(leadingDifferences(comparison))),
 ];
 
-export function markdownComparison({ first, second, budget, warning, comparison }: MarkdownComparisonInput): string {
+export function markdownComparison({ first, second, budget, warning, comparison = null }: MarkdownComparisonInput): string {
   const outcome = budget === null ? 'Compared' : budgetOutcome(budget).word;
+  const ungated = comparison === null ? [] : [comparisonHeadline(comparison)];
+  const leading = budget === null ? ungated : [budgetSentence(budget, comparison), ...budgetDetails(budget)];
   return [
     `### ${outcome}: ${escapeMarkdown(second.run.scenario)} compared with an earlier run`,
-    ...(budget === null ? [] : ['', escapeMarkdown(budgetSentence(budget))]),
-    ...(budget?.obstacles ?? []).flatMap((text) => ['', escapeMarkdown(text)]),
+    ...leading.flatMap((text) => ['', escapeMarkdown(text)]),
     ...(warning === null ? [] : ['', escapeMarkdown(warning)]),
     ...table(budgetTable(budget?.results ?? [])),
-    ...(comparison === undefined ? [] : differenceLines(comparison)),
-    ...table(requestComparison(first, second)),
+    ...(comparison === null ? [] : differenceLines(comparison)),
+    ...table(requestComparison(first, second, comparison)),
     '',
   ].join('\n');
 }

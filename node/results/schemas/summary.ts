@@ -121,6 +121,32 @@ const loadSummarySchema = named(
   }),
 );
 
+const categoriesSchema = rows('Metrics by category.', {
+  category: text('An endpoint type such as http or websocket, or one of endpoints, checks and other.'),
+  metrics: z.array(metricSummarySchema),
+});
+
+const warmUpSchema = named(
+  'WarmUpSummary',
+  'The start of a run that thresholds and comparisons leave out. All other results include it.',
+  z.strictObject({
+    durationMs: ms("The scenario's warmUp."),
+    after: z
+      .strictObject({
+        durationMs: ms('Time that these results cover.'),
+        groups: z.array(groupSummarySchema),
+        total: groupSummarySchema,
+        targetErrors: count('Errors of the target.'),
+        generatorErrors: count('Errors of the generator.'),
+        categories: categoriesSchema,
+        requests: requestsSummarySchema.optional(),
+        delivery: deliverySummarySchema.optional(),
+      })
+      .describe('The results after the warm-up. Absent if the run ended before.')
+      .optional(),
+  }),
+);
+
 export const summarySchema = named(
   'Summary',
   'The result of a run, stored as summary.json in the run folder. Times are relative to T0 unless the field name contains "Wall".',
@@ -130,10 +156,7 @@ export const summarySchema = named(
     verdict: verdictSchema,
     thresholds: z.array(thresholdResultSchema),
     load: loadSummarySchema,
-    categories: rows('Metrics by category.', {
-      category: text('An endpoint type such as http or websocket, or one of endpoints, checks and other.'),
-      metrics: z.array(metricSummarySchema),
-    }),
+    categories: categoriesSchema,
     errors: errorsSummarySchema,
     nodes: z.array(nodeSummarySchema),
     places: z.array(locationSummarySchema).describe('Results by provider and by region, if the nodes differ in these labels.'),
@@ -144,6 +167,7 @@ export const summarySchema = named(
     artifacts: artifactsSummarySchema.optional(),
     requests: requestsSummarySchema.optional(),
     delivery: deliverySummarySchema.optional(),
+    warmUp: warmUpSchema.optional(),
     webrtc: webrtcSummarySchema.optional(),
     faults: faultsSummarySchema.optional(),
     hosts: z.array(hostSummarySchema).optional().describe('Absent in runs without scouts.'),

@@ -8,7 +8,7 @@ import type { Aggregate } from '../aggregate/aggregate.ts';
 import type { RequestsSummary, StreamDelivery } from '../schemas/summary-types.ts';
 
 /** Fraction of a group's streams of one name that may be lost. It equals the fraction of endpoints that may fail to join. */
-const LOST_FRACTION_MAX = 0.1;
+export const LOST_FRACTION_MAX = 0.1;
 /** A stream that was delivered for less of its expected time is mentioned in the verdict. */
 const NOTEWORTHY_RATIO = 0.95;
 const STREAMS_NAMED = 3;

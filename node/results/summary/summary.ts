@@ -10,6 +10,7 @@ import { incidentEvents } from '../aggregate/incidents.ts';
 import { outagesOf } from '../aggregate/outages.ts';
 import { spendingOf } from '../aggregate/spending.ts';
 import type { GroupFacts, NodeFacts, SummaryFacts } from '../aggregate/summary-facts.ts';
+import { partAfterWarmUp } from '../aggregate/warm-up.ts';
 import { measureInjections } from '../impact/measure.ts';
 import { attributeOutage, faultReasons, plannedLossesOf } from '../impact/reasons.ts';
 import { faultsSummary } from '../impact/summary-faults.ts';
@@ -37,6 +38,7 @@ import { categoriesOf } from './summary-metrics.ts';
 import { browserNotes, webrtcSummary } from './summary-webrtc.ts';
 import { evaluateThresholds } from './threshold-eval.ts';
 import { computeVerdict, type GroupVerdictFacts } from './verdict.ts';
+import { warmUpNotes } from './warm-up.ts';
 
 /** Number of samples in the small load chart. */
 const CURVE_SAMPLES = 60;
@@ -266,13 +268,43 @@ function runSummary(facts: SummaryFacts): Summary['run'] {
   };
 }
 
+const generatorErrorsText = ({ causes }: Summary['errors']): string =>
+  causes
+    .filter(({ side }) => side === 'generator')
+    .slice(0, 3)
+    .map(generatorErrorText)
+    .join('; ');
+
+function warmUpSummary(whole: Aggregate, facts: SummaryFacts): Pick<Summary, 'warmUp'> {
+  if (facts.warmUpMs === undefined) return {};
+  const part = partAfterWarmUp(whole, facts.warmUpMs, durationOf(facts));
+  if (part === null) return { warmUp: { durationMs: facts.warmUpMs } };
+  const { aggregate, elapsedMs } = part;
+  const { groups, total } = loadSummary(aggregate, facts);
+  const { targetTotal, generatorTotal } = errorsSummary(aggregate);
+  const requests = summarizeRequests(aggregate, facts.types, elapsedMs);
+  const delivery = deliverySummary(aggregate, facts.groups);
+  const after = {
+    durationMs: elapsedMs,
+    groups,
+    total,
+    targetErrors: targetTotal,
+    generatorErrors: generatorTotal,
+    categories: categoriesOf(aggregate, facts.types, elapsedMs),
+    ...(requests === null ? {} : { requests }),
+    ...(delivery.length === 0 ? {} : { delivery }),
+  };
+  return { warmUp: { durationMs: facts.warmUpMs, after } };
+}
+
 /** `hasClockProblems` means that some windows were found to have invalid times. */
 export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockProblems = false): Summary {
   const durationMs = durationOf(facts);
   const metrics = [...facts.types.flatMap((type) => type.metrics), ...BUILTIN_METRICS];
   const measured = measureInjections(aggregate, facts);
   const faults = faultsSummary(facts, measured, aggregate.timeline.stepS * 1000);
-  const thresholds = evaluateThresholds(aggregate, facts.thresholds, { elapsedMs: durationMs, metrics, measured });
+  const { warmUpMs } = facts;
+  const thresholds = evaluateThresholds(aggregate, facts.thresholds, { elapsedMs: durationMs, metrics, measured, warmUpMs });
   const load = loadSummary(aggregate, facts);
   const gaps = loadGaps(aggregate, facts);
   const integrity = integritySummary(aggregate, facts, gaps);
@@ -318,17 +350,13 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
     isLoadUnknown: hasClockProblems || hasGapsOnSurvivors(gaps, facts.nodes),
     contractBreaks: facts.contractBreaks,
     generatorErrors: errors.generatorTotal,
-    generatorErrorSummary: errors.causes
-      .filter(({ side }) => side === 'generator')
-      .slice(0, 3)
-      .map(generatorErrorText)
-      .join('; '),
+    generatorErrorSummary: generatorErrorsText(errors),
     teardownFailures: facts.teardownFailures,
     faultsNotReverted: facts.faultsNotReverted,
     faults: faultReasons(facts, faults),
     hasSteady: faults?.plays.some(({ settled }) => settled !== null) ?? false,
     orders: scaleCommandsText(facts.orders ?? [], durationMs),
-    remarks: [...browserNotes(webrtc), ...runNotesOf(aggregate, facts.groups, facts.types, facts.thresholds)],
+    remarks: [...warmUpNotes(warmUpMs), ...browserNotes(webrtc), ...runNotesOf(aggregate, facts.groups, facts.types, facts.thresholds)],
   });
   return {
     summaryVersion: SUMMARY_VERSION,
@@ -346,6 +374,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
     files: facts.files,
     ...(requests === null ? {} : { requests }),
     ...(delivery.length === 0 ? {} : { delivery }),
+    ...warmUpSummary(aggregate, facts),
     ...(webrtc === null ? {} : { webrtc }),
     ...(faults === null ? {} : { faults }),
     ...(aggregate.hosts === null ? {} : { hosts: hostsSummary(aggregate.hosts, facts) }),

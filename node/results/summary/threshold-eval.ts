@@ -15,6 +15,7 @@ import type { MetricDeclaration, MetricUnit } from '../../stats/stats-types.ts';
 import { type Aggregation, satisfiesThreshold, type Threshold } from '../../stats/threshold-syntax.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
 import { mayLackSamples, mergeSeriesTotals, type SelectedValues, selectMetric } from '../aggregate/aggregate-query.ts';
+import { partAfterWarmUp } from '../aggregate/warm-up.ts';
 import type { MeasuredInjection } from '../impact/measure.ts';
 import { faultSamples } from '../impact/samples.ts';
 import type { ThresholdResult } from '../schemas/summary-types.ts';
@@ -23,6 +24,8 @@ export interface ThresholdContext {
   /** Time for which the load has run since T0. */
   readonly elapsedMs: number;
   readonly metrics: readonly MetricDeclaration[];
+  /** Samples from this time after T0 are left out. */
+  readonly warmUpMs?: number | undefined;
   /** The measured impact of faults. Omitted while the run is in progress. */
   readonly measured?: readonly MeasuredInjection[];
 }
@@ -127,7 +130,14 @@ function unitOf(declared: MetricDeclaration | undefined, aggregation: Aggregatio
 
 /** Evaluates all thresholds, in the scenario's order. */
 export function evaluateThresholds(aggregate: Aggregate, thresholds: readonly Threshold[], context: ThresholdContext): ThresholdResult[] {
-  return thresholds.map((threshold) => evaluateOne(aggregate, threshold, context));
+  const { warmUpMs, elapsedMs } = context;
+  if (warmUpMs === undefined) return thresholds.map((threshold) => evaluateOne(aggregate, threshold, context));
+  const part = partAfterWarmUp(aggregate, warmUpMs, elapsedMs);
+  return thresholds.map((threshold) => {
+    const result = evaluateOne(part?.aggregate ?? aggregate, threshold, { ...context, elapsedMs: part?.elapsedMs ?? elapsedMs });
+    if (part === null) return { ...result, observed: null, state: 'no-samples', why: 'the load did not outlast the warm-up' };
+    return result.state === 'no-samples' ? { why: 'no samples after the warm-up', ...result } : result;
+  });
 }
 
 /** A value that only grows may still reach its lower limit, so it does not fail before the end. */
@@ -137,10 +147,7 @@ function mayYetBeMet({ aggregation }: Threshold, { state, observed, limit }: Thr
 
 /** Returns the results that can already be decided while the load is running. */
 export function evaluateSettled(aggregate: Aggregate, thresholds: readonly Threshold[], context: ThresholdContext): ThresholdResult[] {
-  return thresholds.flatMap((threshold) => {
-    const result = evaluateOne(aggregate, threshold, context);
-    return mayYetBeMet(threshold, result) ? [] : [result];
-  });
+  return evaluateThresholds(aggregate, thresholds, context).filter((result, index) => !mayYetBeMet(thresholds[index]!, result));
 }
 
 /**

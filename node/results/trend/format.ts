@@ -7,6 +7,8 @@ import type { Trend, TrendChange, TrendDrift, TrendStep } from './types.ts';
 
 const STATES = { stands: '', unconfirmed: ', one run so far', undone: ', since reverted' } as const;
 const LINES_MAX = 10;
+/** With up to this many runs, a step must be large to be significant. */
+const FEW_RUNS_MAX = 10;
 
 /** Rates differ in percentage points, values that were zero in their unit, and all others in percent. */
 function formatDifference({ unit, before }: TrendChange, amount: number): string {
@@ -43,7 +45,8 @@ function driftFinding(trend: Trend): string[] {
 export function trendFinding(trend: Trend): string {
   if (trend.runs.length < RUNS_MIN) return `at least ${RUNS_MIN} comparable runs are needed`;
   const noRegression = trend.steps.length === 0 ? 'no step found' : 'no regression remains';
-  return [...stepFinding(trend), ...driftFinding(trend)].join('; ') || noRegression;
+  const caveat = trend.runs.length <= FEW_RUNS_MAX ? ', but so few runs show only large steps; use compare for two builds' : '';
+  return [...stepFinding(trend), ...driftFinding(trend)].join('; ') || noRegression + caveat;
 }
 
 export function trendScope({ runs, leftOut, isNewestLeftOut }: Trend): string {

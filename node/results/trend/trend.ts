@@ -6,7 +6,10 @@ import type { ExitName } from '../../base/errors.ts';
 import { sum } from '../../stats/numbers.ts';
 import { formatElapsed } from '../../stats/units.ts';
 import { DIFFERENCE_MIN, isThroughput, throughputName, watchedMetrics } from '../analysis/change-series.ts';
+import { deliveryTrials, requestCountOf, streamName } from '../compare/delivery.ts';
+import { hasAllRequests, hasVanished } from '../compare/evaluate.ts';
 import type { Summary } from '../schemas/summary-types.ts';
+import { measuredMsOf, withoutWarmUp } from '../summary/warm-up.ts';
 import { fitTrendModel, Z_95 } from './drift.ts';
 import type { ExcludedRun, Trend, TrendChange, TrendDrift, TrendMetric, TrendRun, TrendStep } from './types.ts';
 
@@ -41,14 +44,19 @@ const METHOD =
 /** Minimum samples for a percentile. With fewer, it is just one slow response. */
 const SAMPLES_MIN = { p50: 5, p95: 20 } as const;
 
-function exclusionReasonOf({ run, verdict }: Summary, keepsTainted: boolean): string | null {
+function exclusionReasonOf({ run, verdict, warmUp }: Summary, keepsTainted: boolean): string | null {
   if (run.startedWallMs === null) return 'it never started';
   if (run.end !== 'completed') return `ended early: ${run.end} after ${formatElapsed(run.durationMs)}`;
+  if (warmUp !== undefined && warmUp.after === undefined) return 'it ended during its warm-up';
   const taint = verdict.reasons.find(({ level }) => level === 'taint');
   return taint === undefined || keepsTainted ? null : `tainted: ${taint.message}`;
 }
 
-type MetricSample = Omit<TrendMetric, 'values' | 'wholes'> & { readonly value: number | null; readonly whole?: number };
+type MetricSample = Omit<TrendMetric, 'values' | 'wholes'> & {
+  readonly value: number | null;
+  readonly whole?: number /** Set for the one reading that stands for a request or stream. */;
+  readonly subject?: string;
+};
 
 function* metricReadings(summary: Summary): Generator<MetricSample> {
   const of = 'metric';
@@ -66,7 +74,7 @@ function* metricReadings(summary: Summary): Generator<MetricSample> {
   for (const { metric, tags, values } of summary.categories.flatMap(({ metrics }) => metrics))
     if (isThroughput(metric) && Object.keys(tags).length === 0 && 'ratePerS' in values)
       yield { what: throughputName(metric), of, unit: 'count', better: 'more', value: values.ratePerS };
-  const seconds = summary.run.durationMs / 1000;
+  const seconds = measuredMsOf(summary) / 1000;
   yield { what: 'errors/s', of, unit: 'count', better: 'less', value: summary.errors.targetTotal / seconds, whole: seconds };
 }
 
@@ -77,22 +85,55 @@ function* requestReadings({ requests }: Summary): Generator<MetricSample> {
     for (const key of ['p50', 'p95'] as const)
       if (row.count >= SAMPLES_MIN[key]) yield { what: `${name} ${key}`, of: 'request', unit: 'ms', better: 'less', value: row[key] };
     const whole = row.judged ?? row.count;
-    yield { what: `${name} failed`, of: 'request', unit: 'percent', better: 'less', value: row.failed / whole, whole };
+    yield { what: `${name} failed`, of: 'request', unit: 'percent', better: 'less', value: row.failed / whole, whole, subject: name };
+  }
+}
+
+function* streamReadings(summary: Summary): Generator<MetricSample> {
+  for (const row of summary.delivery ?? []) {
+    const [subject, whole] = [streamName(row), deliveryTrials([row], requestCountOf(summary))];
+    yield {
+      what: `${subject} delivered`,
+      of: 'metric',
+      unit: 'percent',
+      better: 'more',
+      value: row.deliveredMs / row.expectedMs,
+      whole,
+      subject,
+    };
   }
 }
 
 /** Throws if the summary is incomplete. */
 export const readingsOf = (summary: Summary): MetricSample[] =>
-  [...metricReadings(summary), ...requestReadings(summary)].filter(({ value }) => Number.isFinite(value));
+  [metricReadings, requestReadings, streamReadings]
+    .flatMap((read) => [...read(withoutWarmUp(summary))])
+    .filter(({ value }) => Number.isFinite(value));
 
-/** Uses the metrics of the newest run, because those that it no longer has are irrelevant. */
+/** Returns a metric for each request or stream that vanished from the newest run: 0 in runs that have it, and 1 afterward. */
+function absencesOf(runs: readonly FoundRun[], readingsByRun: readonly ReadonlyMap<string, MetricSample>[]): TrendMetric[] {
+  const newest = runs.at(-1)?.summary;
+  const lastReadings = new Map(
+    readingsByRun.flatMap((readings, run) => [...readings].map(([what, reading]) => [what, { ...reading, run }])),
+  );
+  return [...lastReadings.values()].flatMap(({ what, of, subject, whole = 0, run: lastRun }) => {
+    if (newest === undefined || subject === undefined || lastRun === runs.length - 1) return [];
+    const isListed = of === 'request' ? hasAllRequests(newest) : newest.delivery !== undefined;
+    if (!isListed || !hasVanished(whole, runs[lastRun]!.summary, newest)) return [];
+    const values = readingsByRun.map((readings, run) => (run > lastRun ? 1 : readings.has(what) ? 0 : null));
+    return { what: `${subject} missing`, of, unit: 'percent', better: 'less', values } as const;
+  });
+}
+
+/** Uses the metrics of the newest run, and the requests and streams that vanished from it. */
 function metricsOf(runs: readonly FoundRun[]): TrendMetric[] {
   const readingsByRun = runs.map(({ summary }) => new Map(readingsOf(summary).map((reading) => [reading.what, reading])));
-  return [...(readingsByRun.at(-1)?.values() ?? [])].map(({ value: _, whole, ...statistic }) => ({
+  const present = [...(readingsByRun.at(-1)?.values() ?? [])].map(({ value: _, subject: __, whole, ...statistic }) => ({
     ...statistic,
     values: readingsByRun.map((readings) => readings.get(statistic.what)?.value ?? null),
     ...(whole === undefined ? {} : { wholes: readingsByRun.map((readings) => readings.get(statistic.what)?.whole ?? 0) }),
   }));
+  return [...present, ...absencesOf(runs, readingsByRun)];
 }
 
 type Sized<Change> = Change & { readonly size: number };

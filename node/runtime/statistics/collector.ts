@@ -188,6 +188,7 @@ export class Collector {
       isWinner: this.#isWinner,
       isScout: this.#isScout,
       selectors: () => this.#init.run()?.scenario.thresholds,
+      warmUpEndMs: this.#warmUpEndMs,
       places: this.#locationRules,
     });
   }
@@ -209,6 +210,11 @@ export class Collector {
   readonly #isWinner = (claimId: string, node: NodeId): boolean => isClaimWinner(this.#init.state, claimId, node);
 
   readonly #isScout = (node: NodeId): boolean => this.#init.state.facts.hellos.get(node)?.body.role === 'scout';
+
+  readonly #warmUpEndMs = (): number | null => {
+    const [{ t0SwarmMs }, warmUpMs] = [this.#init.state.chain, this.#init.run()?.scenario.warmUpMs];
+    return t0SwarmMs === null || warmUpMs === undefined ? null : t0SwarmMs + warmUpMs;
+  };
 
   /** Windows wait until their node's labels and the scenario's metrics are known. */
   readonly #locationRules: LocationRules = {
@@ -258,7 +264,9 @@ export class Collector {
   #canAggregate(group: WindowGroup): boolean {
     const { run, state } = this.#init;
     if (this.#isWriting) return false;
-    return this.#hasEvaluated || (run() !== null && group.every(({ node }) => state.facts.hellos.has(node)));
+    // Until T0 is known, a window cannot be assigned to the warm-up or to the time after it.
+    const needsT0 = run()?.scenario.warmUpMs !== undefined && state.chain.t0SwarmMs === null;
+    return this.#hasEvaluated || (run() !== null && !needsT0 && group.every(({ node }) => state.facts.hellos.has(node)));
   }
 
   #takeWaiting(): WindowGroup[] {
@@ -310,7 +318,7 @@ export class Collector {
     const { t0SwarmMs } = this.#init.state.chain;
     // Count time only up to the newest window. Seconds without data yet would lower every rate.
     const elapsedMs = t0SwarmMs === null ? 0 : Math.max(0, this.#aggregate.newestStartMs + WINDOW_MS - t0SwarmMs);
-    return { elapsedMs, metrics: runMetricsOf(run) };
+    return { elapsedMs, metrics: runMetricsOf(run), warmUpMs: run.scenario.warmUpMs };
   }
 
   #spending({ manifest }: LoadedRun): Spending | null {

@@ -199,6 +199,7 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
     plannedCurve: plannedCurve(scenario, plan.durationMs, curveSamples(plan), scales),
     types: run.types,
     thresholds: scenario.thresholds,
+    ...(scenario.warmUpMs === undefined ? {} : { warmUpMs: scenario.warmUpMs }),
     nodes,
     missing: init.missing,
     events: init.notes,

@@ -1,5 +1,5 @@
 // Validation across groups: allocates the rows of unique data tables group by group, and checks the run's length
-// against its deadline.
+// against its deadline and its warm-up.
 
 import { formatDuration } from '../../base/duration.ts';
 import type { ScenarioFinding } from '../../base/yaml/schema-problems.ts';
@@ -47,6 +47,20 @@ export function checkRun(
     endMs,
     deadlineMs: context.deadlineMs ?? context.setupMsMax + endMs + gracefulStopMs + DEADLINE_MARGIN_MS,
   };
+}
+
+/** The window in which the warm-up ends is left out too, so less than this could leave nothing to measure. */
+const MEASURED_MS_MIN = 2000;
+
+export function checkWarmUp(warmUpMs: number, loadMs: number, findings: ScenarioFinding[]): void {
+  if (warmUpMs + MEASURED_MS_MIN <= loadMs) return;
+  findings.push({
+    path: ['warmUp'],
+    part: 'value',
+    code: 'QUILT_WARM_UP',
+    message: `is ${formatDuration(warmUpMs)}, but the load lasts only ${formatDuration(loadMs)}`,
+    hint: `shorten the warm-up or lengthen the load, so that at least ${formatDuration(MEASURED_MS_MIN)} remain to be measured`,
+  });
 }
 
 /** Groups that share a unique table get consecutive ranges of rows. */

@@ -268,6 +268,10 @@ describe('a run', () => {
       expect(report.headers.get('content-disposition'), path).toBe(`attachment; filename="report-${state?.runId}.html"`);
       expect(await report.text(), path).toContain(`Target: <b>${state?.board.targets?.[0]}</b>`);
     }
+    const compared = await harness.run('compare', `runs/${row?.id}`, 'runs/latest', '--json');
+    const { differences } = await json<{ differences: object[] }>(`/api/v1/runs/${row?.id}/comparison/latest`);
+    expect(differences).toEqual(JSON.parse(compared.out()).comparison.differences);
+    expect((await fetchApi('/api/v1/runs/latest/comparison/..%2f..', { cookie: readerCookie })).status).toBe(404);
     expect((await fetchApi('/api/v1/runs/no-such-run/report.html', { cookie: readerCookie })).status).toBe(404);
     expect(await json('/api/v1/report')).toMatchObject({ text: expect.stringContaining('mine') });
     await until('the process has ended', async () => !(await json<StartedRun>('/api/v1/run')).isRunning, SWARM_TIMEOUT_MS);

@@ -93,7 +93,7 @@ it('the GitHub job passes, and its page has the result and the comparison', { ti
     if (existsSync(summary)) summaries.push(readFileSync(summary, 'utf8'));
   }
   expect(summaries).toHaveLength(2);
-  expect(summaries[0]).toMatch(/^### (PASS|TAINTED): my-service\n[\s\S]*\| list \|/);
+  expect(summaries[0]).toMatch(/^### (PASS|INCONCLUSIVE|TAINTED): my-service\n[\s\S]*\| list \|/);
   expect(summaries[1]).toMatch(/^### (PASS|TAINTED): my-service compared with an earlier run\n[\s\S]*\| list p\(95\) \| \\<\+50% \|/);
   const uploadStep = github.jobs.load.steps.find(({ with: files }) => files !== undefined);
   expect(uploadStep?.if).toBe('always()');

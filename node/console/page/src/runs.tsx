@@ -206,17 +206,18 @@ function StoredRun({ id }: { id: string }) {
 
 function Comparison({ left, right }: { left: string; right: string }) {
   const summaryOf = async (id: string) => ({ id, summary: await api.summary(id) });
-  const { value, error } = useLoaded(`${left}/${right}`, async () =>
-    olderFirst(...(await Promise.all([summaryOf(left), summaryOf(right)]))),
-  );
+  const { value, error } = useLoaded(`${left}/${right}`, async () => {
+    const runs = olderFirst(...(await Promise.all([summaryOf(left), summaryOf(right)])));
+    return { runs, comparison: await api.comparison(runs[0].id, runs[1].id) };
+  });
   useViewingLabel('comparison');
-  const ids = value?.map(({ id }) => id) ?? [left, right];
+  const ids = value?.runs.map(({ id }) => id) ?? [left, right];
   return (
     <>
       <Back />
       {error !== null && <ErrorNotice error={error} />}
       {value === null && error === null && <Loading what="the comparison" />}
-      {value !== null && <RunComparison runs={value} />}
+      {value !== null && <RunComparison {...value} />}
       <CommandLine command={shellJoin('quilt-swarm', 'compare', ...ids.map((id) => `runs/${id}`))} />
     </>
   );

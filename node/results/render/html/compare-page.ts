@@ -1,10 +1,22 @@
 // Renders a comparison of runs as an HTML page: the verdict of each run, overlaid charts, and every statistic with its
 // confidence interval. The results come from runs.ts and evaluate.ts.
 
+import { seriesLabel } from '../../../stats/series.ts';
 import { formatElapsed } from '../../../stats/units.ts';
-import { type BudgetVerdict, budgetSentence } from '../../compare/evaluate.ts';
+import type { BudgetVerdict } from '../../compare/evaluate.ts';
 import { type ComparedRun, type Difference, isPrimaryStatistic, type RunComparisonResult } from '../../compare/runs.ts';
-import { budgetOutcome, budgetTable, comparisonSentence, differenceName, differenceTable, isDifferent } from '../view/differences.ts';
+import { measuredMsOf } from '../../summary/warm-up.ts';
+import {
+  budgetDetails,
+  budgetOutcome,
+  budgetSentence,
+  budgetTable,
+  comparisonHeadline,
+  differenceName,
+  differenceTable,
+  isDifferent,
+  verdictCounts,
+} from '../view/differences.ts';
 import { outcomeOf } from '../view/outcome.ts';
 import { timeAxis, unitAxis } from './axis.ts';
 import { chart } from './chart.ts';
@@ -22,7 +34,7 @@ export interface EvaluatedRun extends ComparedRun {
 
 const CHARTS_MAX = 11;
 const METHOD = [
-  'The confidence intervals hold simultaneously at the 95 % level (Bonferroni correction). Each run is split into 24 time blocks, and the blocks of both runs are paired so that ramps cancel out. The standard error is estimated from the low-frequency components of the residuals (block jackknife: Künsch 1989; cosine estimator: Lazarus, Lewis, Stock and Watson 2018). The interval is wider if the target drifts slowly.',
+  'The confidence intervals hold simultaneously at the 95 % level (Bonferroni correction). Each run is split into 24 time blocks, and the blocks of both runs are paired so that ramps cancel out. The error is the sampling error plus any drift that the low-frequency components of the residuals show (block jackknife: Künsch 1989; cosine estimator: Lazarus, Lewis, Stock and Watson 2018).',
   'Worse, better or changed: the interval excludes zero and the change is at least 2 %. Same: the whole interval lies within 5 %. Changes below 1 ms, or below 0.1 percentage points of a rate, are ignored.',
   'The results apply only to these runs. More runs are needed to determine whether the build caused a difference, or the machine or time of day.',
 ];
@@ -35,19 +47,24 @@ function toneOf({ budget, comparison: { differences, notes } }: EvaluatedRun): H
 
 function outcome(run: EvaluatedRun): HtmlContent {
   const { label, comparison, budget, warning } = run;
-  const notes = [budget?.obstacles.length === 0 ? budgetSentence(budget) : null, warning, ...comparison.notes].filter(
-    (text) => text !== null,
-  );
-  return banner(toneOf(run), `${label}: ${comparisonSentence(comparison)}`, list(notes));
+  const headline =
+    budget === null ? comparisonHeadline(comparison) : `${budgetOutcome(budget).word}: ${budgetSentence(budget, comparison)}`;
+  const notes = [budget === null ? [] : budgetDetails(budget), `${label}: ${verdictCounts(comparison)}`, warning ?? [], comparison.notes];
+  return banner(toneOf(run), headline, list(notes.flat()));
 }
 
 function overlays(runs: readonly ComparedRun[], differences: readonly Difference[]): HtmlContent {
   const x = timeAxis(Math.max(1000, ...runs.map(({ summary }) => summary.run.durationMs)));
-  const line = (index: number, stepMs: number, values: readonly (number | null)[]) => {
+  const line = (index: number, stepMs: number, values: readonly (number | null)[], fromMs = 0) => {
     // Blocks shorter than a window are periodically empty, which is not a gap in the data.
     const drawn = [...values.entries()].filter(([, value]) => value !== null || stepMs >= 1000);
     const style = index === 0 ? ('dashed' as const) : ('line' as const);
-    return { name: runs[index]!.label, style, x: drawn.map(([block]) => (block + 0.5) * stepMs), y: drawn.map(([, value]) => value) };
+    return {
+      name: runs[index]!.label,
+      style,
+      x: drawn.map(([block]) => fromMs + (block + 0.5) * stepMs),
+      y: drawn.map(([, value]) => value),
+    };
   };
   const requestDifferences = differences.filter(({ of }) => of === 'request');
   const others = requestDifferences.length > 0 ? requestDifferences : differences;
@@ -60,7 +77,7 @@ function overlays(runs: readonly ComparedRun[], differences: readonly Difference
     .map((each) => {
       const lines = runs.map(({ profile, summary }, index) => {
         const curve = profile?.[each.key]?.curve ?? [];
-        return line(index, summary.run.durationMs / curve.length, curve);
+        return line(index, measuredMsOf(summary) / curve.length, curve, summary.run.durationMs - measuredMsOf(summary));
       });
       return chart({ title: differenceName(each), x, y: unitAxis(each.unit), lines });
     });
@@ -77,7 +94,7 @@ export function comparePage(first: ComparedRun, others: readonly EvaluatedRun[])
     others.map((run) => (others.length === 1 ? body(run) : titled(run.label, body(run))));
   const rows = runs.map(({ label, summary: { run, verdict } }) => [
     label,
-    run.scenario,
+    seriesLabel(run.scenario, run.tags),
     run.runId,
     outcomeOf(verdict),
     formatElapsed(run.durationMs),
@@ -90,6 +107,7 @@ export function comparePage(first: ComparedRun, others: readonly EvaluatedRun[])
       { title: 'Verdict', body: [others.map(outcome), table(['run', 'scenario', 'id', 'run verdict', '>length'], rows)] },
       { title: 'Budgets', body: each(({ budget }) => modelTable(budgetTable(budget?.results ?? []), 12)) },
       { title: 'Requests', body: each((run) => differencesOf(run, 'request')) },
+      { title: 'Delivery', body: each((run) => differencesOf(run, 'stream')) },
       { title: 'Over time', body: overlays(runs, differences) },
       { title: 'Metrics', body: each((run) => differencesOf(run, 'metric')) },
       { title: 'Method', body: METHOD.map(note) },

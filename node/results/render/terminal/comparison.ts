@@ -4,17 +4,20 @@
 import { EXIT } from '../../../base/errors.ts';
 import { sanitizeLine } from '../../../base/sanitize-text.ts';
 import { formatCount } from '../../../stats/units.ts';
-import { type BudgetVerdict, budgetSentence } from '../../compare/evaluate.ts';
+import type { BudgetVerdict } from '../../compare/evaluate.ts';
 import type { RunComparisonResult } from '../../compare/runs.ts';
 import type { Summary } from '../../schemas/summary-types.ts';
 import { metricComparison, requestComparison } from '../view/comparison.ts';
 import {
+  budgetDetails,
   budgetOutcome,
+  budgetSentence,
   budgetTable,
-  comparisonSentence,
+  comparisonHeadline,
   differenceTable,
   leadingDifferences,
   type RunTitles,
+  verdictCounts,
 } from '../view/differences.ts';
 import { outcomeOf } from '../view/outcome.ts';
 import { planWarning } from '../view/run-pairs.ts';
@@ -32,31 +35,49 @@ const MET_BUDGETS_SHOWN = 5;
 const omittedLine = (count: number, where: string, { style }: TerminalPage): string[] =>
   count <= 0 ? [] : [style.dim(`    … ${formatCount(count)} more ${where}`)];
 
-function budgetHeadline(verdict: BudgetVerdict, { style, width }: TerminalPage): string {
+function budgetHeadline(verdict: BudgetVerdict, comparison: RunComparisonResult | null, { style, width }: TerminalPage): string {
   const { word, tone } = budgetOutcome(verdict);
-  const sentence = style.bold(truncate(sanitizeLine(budgetSentence(verdict)), width - 24));
+  const sentence = style.bold(truncate(sanitizeLine(budgetSentence(verdict, comparison)), width - word.length - 16));
   return justify(` ${style.badge(word, tone)} ${sentence}`, `${style.dim(`exit ${EXIT[verdict.exit]}`)}  `, width);
 }
 
-function budgetLines(verdict: BudgetVerdict, page: TerminalPage, titles?: RunTitles): string[] {
-  const { results, obstacles } = verdict;
+function budgetLines(verdict: BudgetVerdict, comparison: RunComparisonResult | null, page: TerminalPage, titles?: RunTitles): string[] {
+  const { results, isInconclusive } = verdict;
   const { style, truncateAt } = page;
-  const omitted = Math.max(0, results.filter(({ state }) => state === 'pass').length - MET_BUDGETS_SHOWN);
+  const omitted = Math.max(
+    0,
+    results.filter(({ state, undecided }) => state === 'pass' && undecided === undefined).length - MET_BUDGETS_SHOWN,
+  );
   return [
-    budgetHeadline(verdict, page),
-    ...obstacles.flatMap((text) =>
-      wrap(sanitizeLine(text), truncateAt - 6).map((line, index) => `  ${style.bad(index === 0 ? '•' : ' ')} ${line}`),
+    budgetHeadline(verdict, comparison, page),
+    ...budgetDetails(verdict).flatMap((text) =>
+      wrap(sanitizeLine(text), truncateAt - 6).map(
+        (line, index) => `  ${style[isInconclusive ? 'warn' : 'bad'](index === 0 ? '•' : ' ')} ${line}`,
+      ),
     ),
     ...tableLines(budgetTable(results.slice(0, results.length - omitted), titles), page),
     ...omittedLine(omitted, 'within the budget', page),
   ];
 }
 
+/** Returns the gate's result, or without a gate the most serious regression, followed by an empty line. */
+function leadingLines(
+  budget: BudgetVerdict | null,
+  comparison: RunComparisonResult | null,
+  page: TerminalPage,
+  titles?: RunTitles,
+): string[] {
+  if (budget !== null) return [...budgetLines(budget, comparison, page, titles), ''];
+  return comparison === null
+    ? []
+    : [`  ${page.style.bold(truncate(sanitizeLine(comparisonHeadline(comparison)), page.truncateAt - 2))}`, ''];
+}
+
 function differenceLines(comparison: RunComparisonResult, page: TerminalPage, titles?: RunTitles): string[] {
   const { style, truncateAt } = page;
   const shown = leadingDifferences(comparison).slice(0, DIFFERENCES_SHOWN);
   return [
-    heading('DIFFERENCES', comparisonSentence(comparison), page),
+    heading('DIFFERENCES', verdictCounts(comparison), page),
     ...comparison.notes.flatMap((note) =>
       wrap(sanitizeLine(note), truncateAt - 6).map((line, index) => style.warn(`  ${index === 0 ? '!' : ' '} ${line}`)),
     ),
@@ -66,8 +87,8 @@ function differenceLines(comparison: RunComparisonResult, page: TerminalPage, ti
   ];
 }
 
-function requestLines(first: Summary, second: Summary, page: TerminalPage): string[] {
-  const section = requestComparison(first, second);
+function requestLines(first: Summary, second: Summary, comparison: RunComparisonResult | null, page: TerminalPage): string[] {
+  const section = requestComparison(first, second, comparison);
   if (section.rows.length === 0) return [];
   return [
     ...sectionLines({ ...section, rows: section.rows.slice(0, REQUESTS_SHOWN) }, page),
@@ -93,20 +114,20 @@ export function renderComparison(
   comparison: RunComparisonResult | null = null,
 ): string[] {
   const page = createPage(format, COLUMNS_MAX);
-  const sections = metricComparison(first, second, false);
+  const sections = metricComparison(first, second, comparison, false);
   const tables = alignedTables(sections, page, { flexibleWidthMin: firstColumnWidth(sections) });
   const warning = planWarning(first, second);
   return [
     '',
-    ...(budget === null ? [] : [...budgetLines(budget, page), '']),
+    ...leadingLines(budget, comparison, page),
     ...runLines('first ', first, page),
     ...runLines('second', second, page),
     ...(warning === null ? [] : [`  ${page.style.warn(`! ${warning}`)}`]),
     '',
     ...(comparison === null ? [] : differenceLines(comparison, page)),
-    ...requestLines(first, second, page),
+    ...requestLines(first, second, comparison, page),
     ...sections.flatMap((section, index) => [sectionHeading(section, page), ...(tables[index] ?? []), '']),
-    ...(budget === null ? [] : [budgetHeadline(budget, page)]),
+    ...(budget === null ? [] : [budgetHeadline(budget, comparison, page)]),
   ];
 }
 
@@ -120,5 +141,5 @@ export function renderVerdicts(
   const page = createPage(format, COLUMNS_MAX);
   const legend = page.style.dim(`  compared with ${sanitizeLine(first)}`);
   const titles: RunTitles = ['baseline', 'this run'];
-  return ['', legend, ...differenceLines(comparison, page, titles), ...(budget === null ? [] : budgetLines(budget, page, titles))];
+  return ['', legend, ...differenceLines(comparison, page, titles), ...leadingLines(budget, comparison, page, titles).slice(0, -1)];
 }

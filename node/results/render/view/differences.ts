@@ -1,15 +1,18 @@
-// The statistical results of a comparison as tables: each difference with its confidence interval, and each budget.
+// The statistical results of a comparison as sentences and tables: each difference with its confidence interval, and each
+// budget.
 
-import { formatChangePercent, formatMeasured, formatValue } from '../../../stats/units.ts';
-import { type BudgetResult, type BudgetVerdict, budgetChange } from '../../compare/evaluate.ts';
+import { formatChangePercent, formatMeasured, formatPercent, formatValue } from '../../../stats/units.ts';
+import type { BudgetResult, BudgetVerdict } from '../../compare/evaluate.ts';
 import { type Difference, isPrimaryStatistic, type RunComparisonResult, VERDICTS } from '../../compare/runs.ts';
 import { formatPerSecond } from './metrics.ts';
-import { buildTable, EMPTY_CELL, type Table, type TableCell } from './table.ts';
+import { buildTable, type ColumnDefinition, EMPTY_CELL, type Table, type TableCell } from './table.ts';
 
 const VERDICT_TONES = { worse: 'bad', better: 'good', changed: 'warn', 'cannot tell': 'dim', same: 'dim' } as const;
 
-export const differenceName = ({ of, name, statistic }: Difference): string =>
-  `${name} ${statistic !== 'share' ? statistic : of === 'request' ? 'failed' : 'rate'}`;
+const RATE_NAMES = { request: 'failed', stream: 'delivered', metric: 'rate' } as const;
+
+const statisticName = ({ of, statistic }: Difference): string => (statistic === 'share' ? RATE_NAMES[of] : statistic);
+export const differenceName = (difference: Difference): string => `${difference.name} ${statisticName(difference)}`;
 
 function valueText({ unit, statistic }: Difference, value: number | null): string {
   if (value === null) return EMPTY_CELL;
@@ -53,8 +56,30 @@ export const differenceTable = (differences: readonly Difference[], titles = RUN
   ]),
 });
 
+type Change = Pick<BudgetResult, 'first' | 'second' | 'unit'>;
+
+/** For example `order is 13 % slower (p50)`. */
+function changePhrase(name: string, statistic: string | undefined, { first, second, unit }: Change): string {
+  if (first === null || second === null) return `${name} has no samples in the ${first === null ? 'first' : 'second'} run`;
+  if (unit === 'ms' && second > first && first > 0)
+    return `${name} is ${formatChangePercent(second / first - 1)} % slower${statistic === undefined ? '' : ` (${statistic.replace(/[()]/g, '')})`}`;
+  const [from, to] = [first, second].map((value) => formatValue(value, unit));
+  if (statistic === 'failed') return `${name} fails more often (${from} to ${to})`;
+  if (statistic === 'delivered') return `${name} is delivered less (${from} to ${to})`;
+  return `${name}${statistic === undefined ? '' : ` ${statistic}`} ${second > first ? 'rose' : 'fell'} from ${from} to ${to}`;
+}
+
+/** Describes the most serious regression, or returns null if there is none. */
+function regressionPhrase(comparison: RunComparisonResult | null): string | null {
+  const worst = comparison?.differences[0];
+  return worst?.verdict === 'worse' ? changePhrase(worst.name, statisticName(worst), worst) : null;
+}
+
+export const comparisonHeadline = (comparison: RunComparisonResult): string =>
+  regressionPhrase(comparison) ?? 'these runs show no regression';
+
 /** For example `2 worse, 5 cannot tell, 21 same`. */
-export function comparisonSentence({ differences }: RunComparisonResult): string {
+export function verdictCounts({ differences }: RunComparisonResult): string {
   const counts = VERDICTS.flatMap((verdict) => {
     const { length } = differences.filter((difference) => difference.verdict === verdict);
     return length === 0 ? [] : `${length} ${verdict}`;
@@ -64,36 +89,104 @@ export function comparisonSentence({ differences }: RunComparisonResult): string
 
 export const isDifferent = ({ verdict }: Difference): boolean => verdict !== 'same' && verdict !== 'cannot tell';
 
-/** Selects the rows for a short table: all significant differences, and the p95 of every request. */
+/** Selects the rows for a short table: all significant differences, and the median and p95 of every request. */
 export const leadingDifferences = ({ differences }: RunComparisonResult): Difference[] =>
   differences.filter((difference) => isDifferent(difference) || isPrimaryStatistic(difference));
 
 const BUDGET_STATES = {
   pass: { text: 'met', short: '✓', tone: 'good' },
   fail: { text: 'exceeded', short: '✗', tone: 'bad' },
-  chance: { text: 'may be noise', short: '~', tone: 'warn' },
   'no-samples': { text: 'no samples', short: '?', tone: 'bad' },
 } as const;
 
-export function budgetOutcome({ exit }: BudgetVerdict): { readonly word: string; readonly tone: 'good' | 'warn' | 'bad' } {
+const UNDECIDED_STATE = { text: 'undecided', short: '~', tone: 'warn' } as const;
+
+const stateOf = ({ state, undecided }: BudgetResult) =>
+  undecided === undefined && state !== 'chance' ? BUDGET_STATES[state] : UNDECIDED_STATE;
+
+export function budgetOutcome({ exit, isInconclusive }: BudgetVerdict): { readonly word: string; readonly tone: 'good' | 'warn' | 'bad' } {
+  if (isInconclusive) return { word: 'INCONCLUSIVE', tone: 'warn' };
   if (exit === 'pass') return { word: 'PASS', tone: 'good' };
   return exit === 'generatorOverloaded' ? { word: 'TAINTED', tone: 'warn' } : { word: 'FAIL', tone: 'bad' };
 }
 
+/** Formats the change as a percentage of the first run's value, or in points for a rate. */
+export function budgetChange({ first, second, unit }: Change): string {
+  if (first === null || second === null || first === second) return '';
+  const sign = second > first ? '+' : '-';
+  if (unit === 'percent') return `${sign}${formatPercent(Math.abs(second - first)).replace(' %', '')} points`;
+  return first === 0 ? 'new' : `${sign}${formatChangePercent(Math.abs(second / first - 1))} %`;
+}
+
+function detectableText({ first, unit, undecided }: BudgetResult): string {
+  const change = undecided?.detectableChange ?? null;
+  if (first === null || change === null) return '';
+  return first === 0 && unit !== 'percent' ? `+${formatValue(change, unit)}` : budgetChange({ first, second: first + change, unit });
+}
+
+/** Rounds up, because the estimate is rough. */
+function neededText(neededMs: number): string {
+  if (neededMs <= 90_000) return `${Math.ceil(neededMs / 10_000) * 10} s`;
+  return neededMs <= 5_400_000 ? `${Math.ceil(neededMs / 60_000)} min` : `${Math.ceil(neededMs / 3_600_000)} h`;
+}
+
+/** Says what the runs could have shown about an undecided budget. */
+export function undecidedSentence(result: BudgetResult): string {
+  const { what, second, undecided } = result;
+  if (second === null) return `${what}: the second run has no samples of it; if that is intended, compare with a newer run`;
+  const neededMs = undecided?.neededMs ?? null;
+  const advice = neededMs === null ? 'no run can prove a budget of zero' : `runs of about ${neededText(neededMs)} should decide it`;
+  return `${what}: the smallest change that these runs could have shown to exceed the budget is ${detectableText(result)}; ${advice}`;
+}
+
+/** Returns the details below the headline: why the runs cannot be compared, or what it takes to decide. */
+export function budgetDetails({ obstacles, isInconclusive, results }: BudgetVerdict): readonly string[] {
+  if (!isInconclusive) return obstacles;
+  const [ownMs = 0, ...othersMs] = results.map(({ undecided }) => undecided?.neededMs ?? 0);
+  const longestMs = othersMs.reduce((longest, each) => Math.max(longest, each), ownMs);
+  const forAll =
+    neededText(longestMs) === neededText(ownMs) ? [] : [`to decide every budget, run both tests for about ${neededText(longestMs)}`];
+  return [undecidedSentence(results[0]!), ...forAll];
+}
+
+/** Summarizes the verdict, beginning with what is worse. */
+export function budgetSentence(
+  { exit, isInconclusive, obstacles, results }: BudgetVerdict,
+  comparison: RunComparisonResult | null,
+): string {
+  const [worst] = results;
+  const countOf = (isCounted: (result: BudgetResult) => boolean): string =>
+    `${results.filter(isCounted).length} of ${results.length} budgets`;
+  if (obstacles.length > 0) return obstacles[0]!.replace(/:.*/s, '');
+  if (exit === 'thresholdFailed' && worst !== undefined) {
+    const failed = countOf(({ state }) => state === 'fail' || state === 'no-samples');
+    return `${changePhrase(worst.name ?? worst.what, worst.statistic, worst)}; ${failed} failed`;
+  }
+  const rest = isInconclusive
+    ? `these runs cannot decide ${countOf(({ undecided }) => undecided !== undefined)}`
+    : 'no worse than the budget allows';
+  return [regressionPhrase(comparison) ?? [], rest].flat().join('; ');
+}
+
 export function budgetTable(results: readonly BudgetResult[], titles = RUN_TITLES): Table {
-  const tonedCell = ({ state }: BudgetResult, text: string): TableCell => ({ text, tone: BUDGET_STATES[state].tone });
+  const tonedCell = (result: BudgetResult, text: string): TableCell => ({ text, tone: stateOf(result).tone });
   const measured = ({ second, limit, unit }: BudgetResult): string =>
     second === null ? EMPTY_CELL : formatMeasured(second, limit ?? second, unit);
   // The terminal shows the state as a symbol, and only two of the symbols need an explanation.
-  const explanation = ({ state }: BudgetResult): string => (state === 'pass' || state === 'fail' ? '' : BUDGET_STATES[state].text);
+  const explanation = (result: BudgetResult): string => (result.undecided || result.state === 'no-samples' ? stateOf(result).text : '');
+  const undecidedColumns: ColumnDefinition<BudgetResult>[] = [
+    { title: 'detectable', optional: 2, cell: detectableText },
+    { title: 'run for', optional: 3, cell: ({ undecided }) => (undecided?.neededMs ? neededText(undecided.neededMs) : '') },
+  ];
   return buildTable(results, [
-    { title: 'result', short: '', kind: 'status', cell: ({ state }) => BUDGET_STATES[state] },
+    { title: 'result', short: '', kind: 'status', cell: stateOf },
     { title: 'statistic', short: '', kind: 'text', isFlexible: true, cell: ({ what }) => what },
     { title: 'budget', tone: 'dim', cell: ({ budget }) => budget },
     { title: titles[0], cell: ({ first, unit }) => (first === null ? EMPTY_CELL : formatValue(first, unit)) },
     { title: titles[1], cell: (result) => tonedCell(result, measured(result)) },
     { title: 'change', cell: (result) => tonedCell(result, budgetChange(result)) },
-    { title: 'limit', optional: 1, tone: 'dim', cell: ({ limit, unit }) => (limit === null ? EMPTY_CELL : formatValue(limit, unit)) },
-    { title: '', kind: 'text', only: 'terminal', cell: (result) => tonedCell(result, explanation(result)) },
+    { title: 'limit', optional: 4, tone: 'dim', cell: ({ limit, unit }) => (limit === null ? EMPTY_CELL : formatValue(limit, unit)) },
+    ...(results.some(({ undecided }) => undecided !== undefined) ? undecidedColumns : []),
+    { title: '', kind: 'text', only: 'terminal', optional: 5, cell: (result) => tonedCell(result, explanation(result)) },
   ]);
 }

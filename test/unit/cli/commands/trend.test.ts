@@ -78,6 +78,34 @@ it.each([
   expect(await trend(writeHistory(p95s), '--line', '--fail-within', '3')).toEqual({ code, text: expect.stringContaining(message) });
 });
 
+it('says that few runs show only large steps', async () => {
+  const folders = [STABLE, [...STABLE, ...STABLE]].map((p95s) => writeHistory(p95s));
+  expect((await trend(folders[0]!, '--line')).text).toContain('no step found, but so few runs show only large steps');
+  expect((await trend(folders[1]!, '--line')).text).toMatch(/no step found$/);
+});
+
+const streamRow = (stream: string, ratio: number) => {
+  const outcomes = { delivered: 20, waiting: 0, stopped: 0, never: 0 };
+  return { group: 'phones', stream, expectedMs: 1e6, deliveredMs: 1e6 * ratio, ...outcomes };
+};
+
+it.each<[string, number, Partial<Record<keyof Summary, unknown>>]>([
+  ['audio-in of phones delivered -20', 99, { delivery: [streamRow('audio-in', 0.8), streamRow('video-in', 1)] }],
+  ['audio-in of phones missing', 99, { delivery: [streamRow('video-in', 1)] }],
+  ['GET /<cart> missing', 99, { requests: { rows: [], leftOut: 0 } }],
+  ['no step found', 0, { delivery: undefined }],
+])('reports "%s" for what the newest run did not deliver', async (message, code, newest) => {
+  const delivery = [streamRow('audio-in', 1), streamRow('video-in', 1)];
+  // The first run is from a release without the delivery account.
+  const changes = STABLE.map((_, build) => (summary: Summary) => ({
+    ...summary,
+    ...(build > 0 && { delivery }),
+    ...(build === 7 && newest),
+  }));
+  const folder = writeHistory(STABLE, { ...changes });
+  expect(await trend(folder, '--line', '--fail-within', '1')).toEqual({ code, text: expect.stringContaining(message) });
+});
+
 it('fails only on request, and escapes names in its page', async () => {
   const folder = writeHistory([...STABLE, ...SLOW]);
   const page = join(folder, 'trend.html');
@@ -119,7 +147,7 @@ it('excludes a capacity search from the series', async () => {
 it('requires --scenario when there are several', async () => {
   const folder = writeHistory(STABLE, { 7: (summary) => ({ ...summary, run: { ...summary.run, scenario: 'chat' } }) });
   expect(await trend(folder)).toEqual({ code: 104, text: expect.stringContaining('--scenario: shop, chat') });
-  expect((await trend(folder, '--scenario', 'shop', '--tag', 'branch=main')).text).toBe('shop, 7 runs: no step found');
+  expect((await trend(folder, '--scenario', 'shop', '--tag', 'branch=main')).text).toMatch(/^shop, 7 runs: no step found, /);
 });
 
 it.each([

@@ -24,6 +24,7 @@ import {
   truncateText,
 } from '../../../../node/console/page/src/state/text.ts';
 import type { EventRow, TimelineMessage } from '../../../../node/console/protocol.ts';
+import { compareRuns } from '../../../../node/results/compare/runs.ts';
 import { metricComparison, requestComparison, runComparison } from '../../../../node/results/render/view/comparison.ts';
 import { olderFirst } from '../../../../node/results/render/view/run-pairs.ts';
 import type { Summary } from '../../../../node/results/schemas/summary-types.ts';
@@ -375,17 +376,22 @@ it('reconnect delays grow up to a limit', () => {
   expect(waits.at(-1)).toBe(15_000);
 });
 
+const comparisonOf = (first: Summary, second: Summary) =>
+  compareRuns({ label: 'first', summary: first, profile: null }, { label: 'second', summary: second, profile: null });
+
 /** The tone of each row's change, by the row's label and statistic. */
 function changeTones(first: Summary, second: Summary): Record<string, string | undefined> {
-  const rows = [runComparison(first, second), ...metricComparison(first, second, true)].flatMap((section) => section.rows);
+  const rows = [runComparison(first, second), ...metricComparison(first, second, comparisonOf(first, second), true)].flatMap(
+    (section) => section.rows,
+  );
   return Object.fromEntries(rows.map((cells) => [`${cells[0]?.text} ${cells[1]?.text}`.trim(), cells.at(-1)?.tone]));
 }
 
 it('two runs are compared in the direction that is better for each metric', () => {
   const [slow, fast] = [9, 7].map((seed) => createDemoFeed({ seed, nodes: 10, totalS: 600 }).report(600, 0));
   if (slow === undefined || fast === undefined) throw new Error('no reports');
-  const changed = { ...fast, load: { ...fast.load, total: { ...fast.load.total, activePeak: 1, failed: 0 } } };
-  expect(changeTones(slow, changed)).toMatchObject({ 'endpoints peak': 'bad', 'endpoints failed': 'good' });
+  const failing = { ...fast, load: { ...fast.load, total: { ...fast.load.total, failed: fast.load.total.started } } };
+  expect([changeTones(slow, failing), changeTones(failing, slow)].map((tones) => tones['endpoints failed'])).toEqual(['bad', 'good']);
   expect(Object.values(changeTones(slow, slow)).filter(Boolean)).toEqual([]);
 });
 
@@ -412,36 +418,39 @@ it('two runs: the older one is the baseline, whichever was selected first', () =
 
 it('two runs: a change from zero and a changed verdict are marked as worse or better', () => {
   const good = createDemoFeed({ seed: 7, nodes: 3, totalS: 60 }).report(60, 0);
-  const request = { name: 'log in', type: 'http', group: null, count: 10, ratePerS: 1, failed: 0, p50: 1, p95: 1, p99: 1, max: 1 };
+  const request = { name: 'log in', type: 'http', group: null, count: 100, ratePerS: 1, failed: 0, p50: 1, p95: 1, p99: 1, max: 1 };
   const summaryWith = (isBroken: boolean): typeof good => ({
     ...good,
     verdict: { ...good.verdict, verdict: isBroken ? 'fail' : 'pass' },
-    load: { ...good.load, total: { ...good.load.total, failed: isBroken ? 7 : 0 } },
-    errors: { ...good.errors, targetTotal: isBroken ? 7 : 0 },
-    requests: { leftOut: 0, rows: [{ ...request, failed: isBroken ? 10 : 0 }] },
+    load: { ...good.load, total: { ...good.load.total, started: 100, failed: isBroken ? 70 : 0 } },
+    requests: { leftOut: 0, rows: [{ ...request, failed: isBroken ? 100 : 0 }] },
   });
   const tones = (one: Summary, other: Summary) => {
     const all = changeTones(one, other);
-    const { columns, rows } = requestComparison(one, other);
+    const { columns, rows } = requestComparison(one, other, comparisonOf(one, other));
     const requestTones = ['failure rate', 'p95'].map((name) => rows[0]?.[columns.findIndex(({ title }) => title === name)]?.tone);
-    return [all.verdict, all['endpoints failed'], all['errors target'], ...requestTones];
+    return [all.verdict, all['endpoints failed'], ...requestTones];
   };
-  expect(tones(summaryWith(false), summaryWith(true))).toEqual(['bad', 'bad', 'bad', 'bad', undefined]);
-  expect(tones(summaryWith(true), summaryWith(false))).toEqual(['good', 'good', 'good', 'good', undefined]);
+  expect(tones(summaryWith(false), summaryWith(true))).toEqual(['bad', 'bad', 'bad', undefined]);
+  expect(tones(summaryWith(true), summaryWith(false))).toEqual(['good', 'good', 'good', undefined]);
 });
 
 it.each([
-  [10.3, 'pass', { text: '+3.0 %', tone: 'dim' }],
-  [12, 'pass', { text: '+20 %', tone: 'bad' }],
-  [12, 'tainted', { text: '+20 %', tone: undefined }],
-] as const)('two runs: a p95 that rises from 10 to %d ms, with the verdict %s, is shown as %o', (p95, verdict, change) => {
-  const summary = createDemoFeed({ seed: 7, nodes: 3, totalS: 60 }).report(60, 0);
-  const request = { name: 'log in', type: 'http', group: null, count: 10, ratePerS: 1, failed: 0, p50: 1, p99: 20, max: 20 };
-  const run = (ms: number): Summary => ({
-    ...summary,
-    verdict: { ...summary.verdict, verdict },
-    requests: { leftOut: 0, rows: [{ ...request, p95: ms }] },
-  });
-  const { columns, rows } = requestComparison(run(10), run(p95));
-  expect(rows[0]?.[columns.findIndex(({ title }) => title === 'p95 change')]).toMatchObject(change);
-});
+  [10.3, 100_000, 'pass', { text: '+3.0 %', tone: undefined }],
+  [12, 100_000, 'pass', { text: '+20 %', tone: 'bad' }],
+  [12, 10, 'pass', { text: '+20 %', tone: undefined }],
+  [12, 100_000, 'tainted', { text: '+20 %', tone: undefined }],
+] as const)(
+  'two runs: a p95 that rises from 10 to %d ms in %i samples, with the verdict %s, is shown as %o',
+  (p95, count, verdict, change) => {
+    const summary = createDemoFeed({ seed: 7, nodes: 3, totalS: 60 }).report(60, 0);
+    const request = { name: 'log in', type: 'http', group: null, count, ratePerS: 1, failed: 0, p50: 1, p99: 20, max: 20 };
+    const run = (ms: number): Summary => ({
+      ...summary,
+      verdict: { ...summary.verdict, verdict },
+      requests: { leftOut: 0, rows: [{ ...request, p95: ms }] },
+    });
+    const { columns, rows } = requestComparison(run(10), run(p95), comparisonOf(run(10), run(p95)));
+    expect(rows[0]?.[columns.findIndex(({ title }) => title === 'p95 change')]).toMatchObject(change);
+  },
+);

@@ -161,6 +161,7 @@ describe('the demo server', () => {
         'scenario?path=bridge.yaml',
         'runs',
         'runs/2026-11-28T08-00-00-rush-hour/summary',
+        'runs/a/comparison/b',
       ]) {
         const reply = await fetch(`${demo.url}/api/v1/${path}`);
         expectDocumentedResponse('GET', `/api/v1/${path}`, reply.status, await reply.text());

@@ -6,6 +6,7 @@ import { createRng } from '../../../../node/base/rng.ts';
 import { visitMetrics } from '../../../../node/endpoints/webrtc/metrics.ts';
 import { callMetrics } from '../../../../node/protocols/calls/metrics.ts';
 import { advanceCpuProfiling, type CpuProfilingPorts, startCpuProfiling } from '../../../../node/results/capacity/cpu-profiling.ts';
+import { streamSamplesOf } from '../../../../node/results/capacity/delivery.ts';
 import { formatSizing } from '../../../../node/results/capacity/format.ts';
 import { generatorCores, searchResultsOf, sizingExitOf } from '../../../../node/results/capacity/results.ts';
 import { advanceSearch, createSearchState } from '../../../../node/results/capacity/search.ts';
@@ -92,6 +93,22 @@ function runSearch(capacity: number, override: SecondOverride = () => ({}), need
 }
 
 describe('the search', () => {
+  it.each([
+    [0.5, 0, 'audio-in of phones was delivered for only 50.0 % of the expected time'],
+    [0.97, 0.05, 'audio-in of phones was lost in'],
+    [0.97, 0, 'wait max<200'],
+  ])('stops where streams are delivered at %d and lost at %d per second: %s', (ratio, lossPerS, why) => {
+    const tags = { group: 'phones', stream: 'audio-in' };
+    const { carries, limit } = runSearch(800, (load) => {
+      const [pass, sum] = load > 300 ? [load * 1000 * ratio, load * lossPerS] : [load * 1000, 0];
+      const delivered = { metric: 'ep_delivered', tags, data: { kind: 'rate', pass, total: load * 1000 } } as const;
+      const lost = { metric: 'ep_streams', tags: { ...tags, outcome: 'stopped' }, data: { kind: 'counter', sum } } as const;
+      return { streams: streamSamplesOf({ series: [delivered, lost] }, 1) };
+    });
+    expect(limit).toMatchObject({ outcome: 'broke', why: expect.stringContaining(why) });
+    expect(carries!.load > 300).toBe(why.startsWith('wait'));
+  });
+
   it.each([37, 101, 333, 399, 950])('finds a capacity of %d despite the backlog that its own steps leave', (capacity) => {
     const { carries, limit } = runSearch(capacity);
     expect(carries?.load).toBeGreaterThanOrEqual(capacity * 0.95);

@@ -170,7 +170,8 @@ describe('sampling noise', () => {
     const pairs = [[row('a', 100, () => 5), row('a', 100, () => 5, 1)]] as const;
     expect(unwrap(evaluate([], { pairs, worseMax: 0.1 }))).toMatchObject({
       exit: 'pass',
-      results: [{ state: 'chance' }, { state: 'pass' }],
+      isInconclusive: true,
+      results: [{ what: 'a failed', state: 'chance' }, { state: 'pass' }, { state: 'pass' }],
     });
   });
 });
@@ -196,8 +197,9 @@ describe('a request that only one run made', () => {
   it('is reported as missing when the same scenario no longer makes it', () => {
     const first = withRows([sharedRow, row('b', 50, () => 5)]);
     expect(evaluatedRows(first, withRows([sharedRow]))).toMatchObject([{ what: 'b failed', second: null, state: 'no-samples' }]);
-    expect(evaluatedRows(first, withRows([sharedRow], { planHash: 'another' }))).toEqual([]);
-    expect(evaluatedRows(withRows([sharedRow, row('b', 3, () => 5)]), withRows([sharedRow]))).toEqual([]);
+    const undecided = [{ state: 'chance', undecided: { neededMs: null } }];
+    expect(evaluatedRows(first, withRows([sharedRow], { planHash: 'another' }))).toMatchObject(undecided);
+    expect(evaluatedRows(withRows([sharedRow, row('b', 3, () => 5)]), withRows([sharedRow]))).toMatchObject(undecided);
   });
 });
 
@@ -210,9 +212,9 @@ it('lists exceeded budgets first, with the size of the change', () => {
   const budget = unwrap(evaluate([], { first, second, worseMax: 0.1 }));
   const lines = renderComparison(first, second, { color: false, columns: 110 }, budget).map((line) => line.trim().replace(/ +/g, ' '));
   expect(lines.slice(1, 4)).toEqual([
-    'FAIL 1 of 4 budgets exceeded, worst is slow\ufffd[2J p(95): +100 % exit 99',
+    'FAIL slow\ufffd[2J is 100 % slower (p50); 2 of 6 budgets failed exit 99',
     'budget first second change limit',
-    '✗ slow\ufffd[2J p(95) <+10% 50.0 ms 100 ms +100 % 55.0 ms',
+    '✗ slow\ufffd[2J p(50) <+10% 50.0 ms 100 ms +100 % 55.0 ms',
   ]);
   expect(lines.at(-1)).toBe(lines[1]);
 });

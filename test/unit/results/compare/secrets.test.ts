@@ -35,9 +35,9 @@ it.each([
 
 it('evaluates a request against its budgets after its secret has changed', async () => {
   const budget = parseBudget('http_req_duration{name:GET /cart/second}: p(95)<+10%');
-  const limits = { budgets: budget.ok ? [budget.value] : [], worseMax: 0.1 };
+  const limits = { budgets: budget.ok ? [budget.value] : [], worseMax: 0.1, failsInconclusive: false };
   const base = runWithoutSecrets(runOf(['GET /cart/former']), ['former']);
   const evaluated = await evaluateRuns(base, [runOf(['GET /cart/second'], 150)], limits, ['second']);
   const exceeded = evaluated.ok && evaluated.value[0]?.budget?.results.flatMap(({ state, what }) => (state === 'fail' ? what : []));
-  expect(exceeded).toEqual(['GET /cart/... p(95)', 'http_req_duration{name:GET /cart/...}']);
+  expect(exceeded).toEqual(['GET /cart/... p(50)', 'GET /cart/... p(95)', 'http_req_duration{name:GET /cart/...}']);
 });

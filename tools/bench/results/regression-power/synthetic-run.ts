@@ -4,7 +4,7 @@
 // second.
 
 import { createRng } from '../../../../node/base/rng.ts';
-import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
+import { addWindowToAggregate, createAggregate, isAfterWarmUp } from '../../../../node/results/aggregate/aggregate.ts';
 import type { SummaryFacts } from '../../../../node/results/aggregate/summary-facts.ts';
 import { createProfiler } from '../../../../node/results/compare/profile.ts';
 import type { ComparedRun } from '../../../../node/results/compare/runs.ts';
@@ -23,8 +23,8 @@ export const TYPES: readonly TypeMetrics[] = [
 ];
 
 const MEDIANS_MS = { list: 40, buy: 120 };
-const RATE_PER_S = 100;
 const AUTOCORRELATION = 0.8;
+const LOAD = { group: 'users', claims: [], owned: 1, active: 1, started: 0, finished: 0, failed: 0 };
 export const HEALTH = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
 
 export interface SyntheticRunInit {
@@ -33,6 +33,9 @@ export interface SyntheticRunInit {
   /** Factor by which `buy` is slower in this second. */
   readonly slowerAt?: (second: number) => number;
   readonly wander?: number;
+  /** Samples of each request per second at full load. */
+  readonly ratePerS?: number;
+  readonly warmUpMs?: number;
   /** Whether every `buy` request fails in this second. */
   readonly isDownAt?: (second: number) => boolean;
   /** Additional series for this second. */
@@ -42,7 +45,7 @@ export interface SyntheticRunInit {
   readonly queueAt?: (second: number) => number;
 }
 
-const summaryInputOf = ({ seed, seconds }: SyntheticRunInit): SummaryFacts => ({
+const summaryInputOf = ({ seed, seconds, warmUpMs }: SyntheticRunInit): SummaryFacts => ({
   runId: String(seed),
   scenario: 'shop',
   version: '',
@@ -61,6 +64,7 @@ const summaryInputOf = ({ seed, seconds }: SyntheticRunInit): SummaryFacts => ({
   plannedCurve: { stepMs: 0, total: [] },
   types: TYPES,
   thresholds: [],
+  ...(warmUpMs === undefined ? {} : { warmUpMs }),
   nodes: [],
   missing: [],
   events: [],
@@ -72,10 +76,10 @@ const summaryInputOf = ({ seed, seconds }: SyntheticRunInit): SummaryFacts => ({
 });
 
 export function syntheticRun(init: SyntheticRunInit): ComparedRun {
-  const { seed, seconds, slowerAt = () => 1, wander = 0.02 } = init;
+  const { seed, seconds, slowerAt = () => 1, wander = 0.02, ratePerS = 100, warmUpMs = null } = init;
   const rng = createRng(seed);
   const normal = (): number => Math.sqrt(-2 * Math.log(1 - rng.float())) * Math.cos(2 * Math.PI * rng.float());
-  const aggregate = createAggregate({ isWinner: () => true });
+  const aggregate = createAggregate({ isWinner: () => true, warmUpEndMs: () => warmUpMs });
   const profiler = createProfiler(TYPES);
   let drift = normal();
   for (let second = 0; second < seconds; second++) {
@@ -85,7 +89,7 @@ export function syntheticRun(init: SyntheticRunInit): ComparedRun {
       const nowMs = medianMs * (1 + load / 2) * Math.exp(wander * drift) * (name === 'buy' ? slowerAt(second) : 1);
       const histogram = createHistogram();
       let failed = 0;
-      while (histogram.count < RATE_PER_S * load) {
+      while (histogram.count < ratePerS * load) {
         recordInHistogram(histogram, nowMs * Math.exp(0.3 * normal()));
         if (rng.below(500) === 0 || (name === 'buy' && init.isDownAt?.(second))) failed += 1;
       }
@@ -102,9 +106,17 @@ export function syntheticRun(init: SyntheticRunInit): ComparedRun {
     if (last !== undefined) series.push({ metric: 'queue', tags: {}, data: { kind: 'gauge', last, min: last, max: last } });
     series.push(...(init.seriesAt?.(second) ?? []));
     const health = { ...HEALTH, latenessMsP99: init.latenessMs ?? 0 };
-    const window = { number: second + 1, startMs: second * 1000, durationMs: 1000, series, errors: [], health, load: [] };
+    const window = {
+      number: second + 1,
+      startMs: second * 1000,
+      durationMs: 1000,
+      series,
+      errors: [],
+      health,
+      load: warmUpMs === null ? [] : [LOAD],
+    };
     addWindowToAggregate(aggregate, 'node', window);
-    profiler.add(window);
+    if (isAfterWarmUp(aggregate.init, window)) profiler.add(window);
   }
   const summary = summarize(aggregate, summaryInputOf(init));
   return { label: `run ${seed}`, summary, aggregate, profile: profiler.finish(summary, 0) };

@@ -1,6 +1,7 @@
 // The page's API client, and the only file that may call fetch. A non-2xx response throws an ApiError with the server's
 // message and hint.
 
+import type { RunComparisonResult } from '../../../../results/compare/runs.ts';
 import type { Summary } from '../../../../results/schemas/summary-types.ts';
 import type {
   ActionResponse,
@@ -98,6 +99,8 @@ export const api = {
   /** Null means the watched run. */
   reportHtml: async (id: string | null) =>
     (await send('GET', id === null ? 'report.html' : `runs/${encodeURIComponent(id)}/report.html`)).blob(),
+  comparison: (first: string, second: string) =>
+    json<RunComparisonResult>(send('GET', `runs/${encodeURIComponent(first)}/comparison/${encodeURIComponent(second)}`)),
   runTimeline: (id: string) => json<RunTimeline>(send('GET', `runs/${encodeURIComponent(id)}/timeline`)),
   start: (request: StartRequest) => json<ActionResponse>(send('POST', 'runs', request)),
   clouds: () => json<CloudRow[]>(send('GET', 'clouds')),

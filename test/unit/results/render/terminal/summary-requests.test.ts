@@ -76,7 +76,7 @@ describe('the table by request', () => {
       ...withoutRequests,
       load: { ...withoutRequests.load, total: { ...withoutRequests.load.total, failed: count } },
     });
-    expect(section(renderComparison(failed(0), failed(7), FORMAT), 'LOAD')).toContain('failed 0 7 worse');
+    expect(section(renderComparison(failed(0), failed(7), FORMAT), 'LOAD')).toContain('failed 0 7 new');
   });
 });
 
