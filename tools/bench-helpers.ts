@@ -8,6 +8,9 @@ import { arch, availableParallelism, cpus, freemem, loadavg, platform, release, 
 export interface BenchOptions {
   /** Finishes in under 30 seconds, with a less precise result. */
   quick: boolean;
+  /** For benchmarks that repeat pairs of runs: the number of pairs, and how many of them run at the same time. */
+  pairs?: number;
+  concurrency?: number;
 }
 
 export interface BenchResult {

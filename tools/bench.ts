@@ -12,7 +12,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { err, out } from '../node/adapters/terminal.ts';
 import { EXIT } from '../node/base/errors.ts';
-import { type BenchModule, describeMachine, resultLine } from './bench-helpers.ts';
+import { type BenchModule, type BenchOptions, describeMachine, resultLine } from './bench-helpers.ts';
 
 const folderUrl = new URL('bench/', import.meta.url);
 /**
@@ -44,18 +44,19 @@ async function list(names: readonly string[]): Promise<number> {
 }
 
 /** Runs one benchmark in this child process. The process must exit on its own, so that a leak shows up as a hang. */
-async function runInProcess(name: string, quick: boolean): Promise<number> {
+async function runInProcess(name: string, options: BenchOptions): Promise<number> {
   const { about, bench } = await load(name);
-  out(`${name}: ${about}${quick ? ' (quick)' : ''}`);
+  out(`${name}: ${about}${options.quick ? ' (quick)' : ''}`);
   out(`machine: ${describeMachine()}`);
-  const result = await bench({ quick });
+  const result = await bench(options);
   out(resultLine(name, result));
   return EXIT.pass;
 }
 
 /** Runs a benchmark in a child process. Returns whether it succeeded in time. */
-async function runInChild(name: string, quick: boolean): Promise<boolean> {
-  const args = [fileURLToPath(import.meta.url), '--here', name, ...(quick ? ['--quick'] : [])];
+async function runInChild(name: string, { quick, ...counts }: BenchOptions): Promise<boolean> {
+  const flags = Object.entries(counts).map(([flag, count]) => `--${flag}=${count}`);
+  const args = [fileURLToPath(import.meta.url), '--here', name, ...flags, ...(quick ? ['--quick'] : [])];
   const minutes = quick ? minutesMax.quick : ((await load(name)).minutesMax ?? minutesMax.full);
   const { status, signal } = spawnSync(process.execPath, args, {
     stdio: ['ignore', 'inherit', 'inherit'],
@@ -68,7 +69,12 @@ async function runInChild(name: string, quick: boolean): Promise<boolean> {
 
 async function main(): Promise<number> {
   const { values, positionals } = parseArgs({
-    options: { quick: { type: 'boolean', default: false }, here: { type: 'boolean', default: false } },
+    options: {
+      quick: { type: 'boolean', default: false },
+      here: { type: 'boolean', default: false },
+      pairs: { type: 'string' },
+      concurrency: { type: 'string' },
+    },
     allowPositionals: true,
   });
   const names = benchNames();
@@ -77,11 +83,17 @@ async function main(): Promise<number> {
     err(`no such benchmark: ${unknown.join(', ')}; available: ${names.join(', ')}`);
     return EXIT.badConfiguration;
   }
+  const { quick, here, ...texts } = values;
+  if (Object.values(texts).some((text) => !/^[1-9]\d*$/.test(text))) {
+    err('--pairs and --concurrency must be positive integers');
+    return EXIT.badConfiguration;
+  }
+  const options = { quick, ...Object.fromEntries(Object.entries(texts).map(([flag, text]) => [flag, Number(text)])) };
   const [first] = positionals;
   if (first === undefined) return list(names);
-  if (values.here) return runInProcess(first, values.quick);
+  if (here) return runInProcess(first, options);
   const failed: string[] = [];
-  for (const name of positionals) if (!(await runInChild(name, values.quick))) failed.push(name);
+  for (const name of positionals) if (!(await runInChild(name, options))) failed.push(name);
   if (failed.length > 0) err(`not measured: ${failed.join(', ')}`);
   return failed.length === 0 ? EXIT.pass : EXIT.internalFault;
 }
