@@ -228,6 +228,17 @@ export function requestFromAuthor(state: NodeState, effects: Effects, author: No
 }
 
 /**
+ * Compares logs with a coordinator whose election this node missed. The voters' entries are also requested by name,
+ * because a node with many peers declines the comparison, and a former coordinator has little time to return.
+ */
+export function requestElection(state: NodeState, effects: Effects, coordinator: NodeId): void {
+  effects.send.push({
+    to: coordinator,
+    message: { type: 'want', after: vectorOf(state, [coordinator, ...state.chain.voters]), full: true },
+  });
+}
+
+/**
  * Sends `peer` the hellos of a few connected nodes, once. They are taken from the half that connected last, because
  * otherwise the first joiners would become the neighbors of every node.
  */

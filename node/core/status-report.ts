@@ -3,7 +3,7 @@
 // enforce it even while this process is paused. A lease is renewed only if the node has the coordinator's last
 // decision.
 
-import { requestFromAuthor } from './anti-entropy.ts';
+import { requestElection, requestFromAuthor } from './anti-entropy.ts';
 import { addClockSample } from './clock.ts';
 import { isLargeSwarm } from './config.ts';
 import { acceptHeartbeat } from './election.ts';
@@ -112,7 +112,7 @@ export function reportStatusSoon(state: NodeState): void {
 export function onHeartbeat(state: NodeState, effects: Effects, from: NodeId, { term, heartbeat }: Heartbeat, isDirect: boolean): void {
   const { coordinator, config, election, owner, nowMs } = state;
   // A voter that missed an election compares logs with the sender immediately, instead of at the next idle round.
-  if (isDirect && term > (coordinator?.term ?? 0)) effects.send.push({ to: from, message: { type: 'want', after: {}, full: true } });
+  if (isDirect && term > (coordinator?.term ?? 0)) requestElection(state, effects, from);
   // Accept heartbeats only from the coordinator that the log's votes elected, whatever term another node claims.
   if (coordinator?.node !== from || coordinator.term !== term) return countRejected(state, 'heartbeat-of-no-coordinator');
   if (!acceptHeartbeat(state, term, heartbeat) || heartbeat <= election.ackedHeartbeat) return;
