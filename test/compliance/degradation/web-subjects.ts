@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type WebSocket, WebSocketServer } from 'ws';
+import { wallNowMs } from '../../../node/adapters/clock.ts';
 import { type Degradation, type DegradationSubject, type Failure, halfSpeed } from './subject.ts';
 
 const USER = '?user=${endpoint.index}';
@@ -35,7 +36,7 @@ function serveApi(path: string, failure: Failure | null, response: ServerRespons
 
 /** A live stream of one-second segments with a separate audio rendition. */
 function createLiveStream({ sinceOnsetMs }: Degradation) {
-  const originMs = Date.now() - 60_000;
+  const originMs = wallNowMs() - 60_000;
   return (path: string, query: string, failure: Failure | null, response: ServerResponse): unknown => {
     if (failure === 'one endpoint in five') return response.writeHead(403).end();
     if (path.endsWith('.ts')) {
@@ -48,7 +49,7 @@ function createLiveStream({ sinceOnsetMs }: Degradation) {
           `#EXT-X-STREAM-INF:BANDWIDTH=150000,AUDIO="a"\nvideo.m3u8${query}\n`,
       );
     const lagRatio = failure === 'frozen' || failure === 'ends early' ? 1 : failure === 'half speed' ? 0.5 : 0;
-    const first = Math.floor((Date.now() - sinceOnsetMs() * lagRatio - originMs) / 1000) - SEGMENTS_LISTED;
+    const first = Math.floor((wallNowMs() - sinceOnsetMs() * lagRatio - originMs) / 1000) - SEGMENTS_LISTED;
     const segments = Array.from(
       { length: SEGMENTS_LISTED },
       (_, at) => `#EXTINF:1,\n${path.replace('.m3u8', '')}-${first + at}.ts${query}`,
