@@ -8,6 +8,7 @@
 
 import { plannedFromCurve } from '../../plan/planned-load.ts';
 import { UNITS_PER_VALUE } from '../../stats/histogram.ts';
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import type { Aggregate } from './aggregate.ts';
 import { addSums, type RequestRules, requestRules } from './request-tally.ts';
 import type { SummaryFacts } from './summary-facts.ts';
@@ -24,6 +25,8 @@ export interface Outage {
 }
 
 const OUTAGE_MS_MIN = 3000;
+/** A period in which the endpoints got this fraction of what they expected was not an outage. */
+const DELIVERED_RATIO_MIN = 0.9;
 const FAILURES_MIN = 3;
 /** Fraction of a group's planned peak. Below it, failures of the last few endpoints of a ramp can be their own problem. */
 const LOW_LOAD_RATIO = 0.2;
@@ -95,6 +98,17 @@ interface OpenPeriod {
   isOverloaded: boolean;
 }
 
+/** A call counts as a success only when it ends, so a few dropped calls among long ones would look like an outage. */
+function wasDelivered({ points }: Aggregate['timeline'], group: string, fromKey: number, toKey: number): boolean {
+  const rollup = rollupKey(METRIC.delivered, group);
+  let [deliveredMs, expectedMs] = [0, 0];
+  for (let key = Math.ceil(fromKey); key < toKey; key++) {
+    const cell = points.get(key)?.cells.get(rollup);
+    if (cell?.kind === 'rate') [deliveredMs, expectedMs] = [deliveredMs + cell.pass, expectedMs + cell.total];
+  }
+  return expectedMs > 0 && deliveredMs >= expectedMs * DELIVERED_RATIO_MIN;
+}
+
 /** Returns the outages of each group in time order. Groups without outages are omitted. */
 export function outagesOf(
   aggregate: Pick<Aggregate, 'timeline' | 'groups' | 'tainted' | 'nodes'>,
@@ -112,7 +126,9 @@ export function outagesOf(
   for (const group of groups.keys()) {
     const outcomes = pointOutcomesOf(points, rules, group);
     const levelAt = (key: number): number => planned?.(group, (key + 0.5) * pointMs - t0SwarmMs) ?? 1;
-    const outages = findOutages(outcomes, { pointMs, lengthMs, t0SwarmMs, levelAt, isOverloaded: (key) => overloaded.has(key) });
+    const outages = findOutages(outcomes, { pointMs, lengthMs, t0SwarmMs, levelAt, isOverloaded: (key) => overloaded.has(key) }).filter(
+      ({ fromMs, toMs }) => toMs === null || !wasDelivered(timeline, group, (t0SwarmMs + fromMs) / pointMs, (t0SwarmMs + toMs) / pointMs),
+    );
     if (outages.length > 0) found.set(group, outages);
   }
   return found;

@@ -17,12 +17,14 @@ interface Second {
   readonly repeated?: number;
   readonly isTainted?: boolean;
   readonly longestMs?: number;
+  /** Of 1,000 expected. */
+  readonly deliveredMs?: number;
 }
 
 function findOutages(trafficAt: (second: number) => Second, planned?: (second: number) => number) {
   const aggregate = createAggregate({ isWinner: () => true });
   for (let second = 0; second < SECONDS; second++) {
-    const { good = 0, bad = 0, repeated = 0, isTainted = false, longestMs = 5 } = trafficAt(second);
+    const { good = 0, bad = 0, repeated = 0, isTainted = false, longestMs = 5, deliveredMs } = trafficAt(second);
     const waits = createHistogram();
     recordInHistogram(waits, longestMs);
     const trend: SeriesData = { kind: 'trend', histogram: encodeHistogram(waits), ...exactStatsOf(waits) };
@@ -39,6 +41,7 @@ function findOutages(trafficAt: (second: number) => Second, planned?: (second: n
               { metric: 'http_req_failed', tags, data },
               { metric: 'http_req_duration', tags, data: trend },
             ]),
+        ...(deliveredMs === undefined ? [] : [{ metric: 'ep_delivered', tags, data: { ...data, pass: deliveredMs, total: 1000 } }]),
         { metric: 'http_reqs', tags, data: { kind: 'counter', sum: good + bad + repeated } },
       ],
       errors: [],
@@ -59,6 +62,13 @@ it('lasts from the last success to the next, or to the end of the run', () => {
   expect(findOutages((second) => (second >= 10 && second < 15 ? { bad: 8 } : { good: 100 }))).toEqual([[10, 15, 40]]);
   expect(findOutages((second) => (second < 12 ? { good: 100, bad: 1 } : { bad: 50 }))).toEqual([[12, null, 900]]);
   expect(findOutages((second) => (second < 4 ? { bad: 20 } : { good: 9 }))).toEqual([[0, 4, 80]]);
+});
+
+it('is not found while long calls continue, of which a few are dropped', () => {
+  const calls = (deliveredMs: number) =>
+    findOutages((second) => ({ deliveredMs, bad: second === 20 ? 13 : 0, good: second === 29 ? 40 : 0 }));
+  expect(calls(990)).toEqual([]);
+  expect(calls(100)).toEqual([[0, 29, 13]]);
 });
 
 it('continues while failed attempts are only retried', () => {
