@@ -47,10 +47,10 @@ function percentilesFor(count: number): number[] {
 const metricsOf = ({ categories }: Summary): MetricSummary[] =>
   categories.flatMap(({ metrics }) => metrics).filter(({ tags }) => Object.keys(tags).length === 0);
 
-/** The main latency of a phone is its registration, which not every phone performs. Call setup matters as much, so it is included too. */
+/** The main latency of a phone is its registration, and that of a WebSocket its connection. Calls and messages matter as much. */
 function heatMetrics({ types, summary }: AnalyzedRun): string[] {
-  const setups = metricsOf(summary).flatMap(({ metric }) => (metric.endsWith('_call_setup') ? metric : []));
-  return [...new Set([...latencyMetrics(types), ...setups])];
+  const others = metricsOf(summary).flatMap(({ metric }) => (/_call_setup$|^ws_(rtt|delivery)$/.test(metric) ? metric : []));
+  return [...new Set([...latencyMetrics(types), ...others])];
 }
 
 function distributionsOf({ summary, aggregate }: RunForAnalysis): PercentileDistribution[] {

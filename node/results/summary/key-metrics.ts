@@ -49,6 +49,20 @@ function httpCounts({ categories }: Summary): RequestCounts[] {
   return [{ count: sent.sum, ratePerS: sent.ratePerS, failed: failed.pass, judged: failed.total, p95 }];
 }
 
+/**
+ * Returns the row that leads a run of only WebSocket groups: its round trips, or else its deliveries. The p95 of all its
+ * requests would be that of the connections, which are slower.
+ */
+export function messageRow({ requests }: Summary): { readonly name: string; readonly p95: number } | null {
+  const rows = requests?.rows.filter(({ group }) => group === null) ?? [];
+  if (rows.some(({ type }) => type !== 'websocket')) return null;
+  for (const name of ['message', 'delivery']) {
+    const p95 = rows.find((row) => row.name === name)?.p95 ?? null;
+    if (p95 !== null) return { name, p95 };
+  }
+  return null;
+}
+
 function requestMetrics(summary: Summary): KeyMetric[] {
   const { requests } = summary;
   const rows: readonly RequestCounts[] = requests?.rows.filter(({ group }) => group === null) ?? httpCounts(summary);
@@ -59,6 +73,7 @@ function requestMetrics(summary: Summary): KeyMetric[] {
   // Summaries of older versions have no total, and percentiles cannot be merged from the rows.
   const p95s = (requests?.total === undefined ? rows : [requests.total]).flatMap(({ p95 }) => p95 ?? []);
   const scope = requests?.total === undefined && rows.length > 1 ? 'slowest request' : 'all requests';
+  const messages = messageRow(summary);
   const failureRate = {
     label: 'Failure rate',
     value: formatPercent(failed / evaluated),
@@ -71,7 +86,9 @@ function requestMetrics(summary: Summary): KeyMetric[] {
       value: formatRate(sum((row) => row.ratePerS)),
       detail: `${formatCount(sum((row) => row.count))} in total`,
     },
-    latencyMetric(p95s.length === 0 ? null : Math.max(...p95s), requests === undefined ? 'HTTP requests' : scope),
+    messages !== null
+      ? latencyMetric(messages.p95, `per ${messages.name}`)
+      : latencyMetric(p95s.length === 0 ? null : Math.max(...p95s), requests === undefined ? 'HTTP requests' : scope),
     ...(evaluated === 0 ? [] : [failureRate]),
   ];
 }

@@ -3,6 +3,7 @@
 import { sanitizeLine } from '../../../base/sanitize-text.ts';
 import { formatCount, formatMs, formatPercent, formatRate, plural, truncatedList } from '../../../stats/units.ts';
 import type { Summary } from '../../schemas/summary-types.ts';
+import { messageRow } from '../../summary/key-metrics.ts';
 import { failureRate } from '../view/requests.ts';
 import { artifactStateText, costText } from '../view/run.ts';
 import type { TerminalPage } from './page.ts';
@@ -16,15 +17,18 @@ const ARTIFACT_GAPS_SHOWN = 2;
 export const labeled = (label: string, lines: readonly string[], { style }: TerminalPage): string[] =>
   lines.map((line, index) => `    ${padRight(style.dim(index === 0 ? label : ''), LABEL_WIDTH)}${line}`);
 
-function requestItems({ requests }: Summary): string[] {
+function requestItems(summary: Summary): string[] {
+  const { requests } = summary;
   if (requests?.total === undefined) return [];
   const { count, ratePerS, failed, p95 } = requests.total;
+  const messages = messageRow(summary);
+  const latency = messages === null ? p95 !== null && `p95 ${formatMs(p95)}` : `${messages.name} p95 ${formatMs(messages.p95)}`;
   const failedRate = failureRate(requests.total);
   return [
     formatCount(count),
     `${formatRate(ratePerS)}/s`,
     ...(failedRate === null ? [] : [`${formatPercent(failedRate)} failed${failed === 0 ? '' : ` (${formatCount(failed)})`}`]),
-    ...(p95 === null ? [] : [`p95 ${formatMs(p95)}`]),
+    ...(latency === false ? [] : [latency]),
   ];
 }
 

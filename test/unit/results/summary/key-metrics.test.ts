@@ -41,6 +41,11 @@ const request = (fields: Partial<RequestSummary>): RequestSummary => ({
 const texts = (fields: Partial<Summary>): string[] =>
   keyMetrics({ ...stored, categories: [], ...fields }).map(({ label, value, detail }) => `${label}: ${value} (${detail})`);
 
+it('leads a WebSocket run with its round trips, not with its connections', () => {
+  const rows = [request({ type: 'websocket', name: 'connect', p95: 900 }), request({ type: 'websocket', name: 'message', p95: 20 })];
+  expect(texts({ requests: { rows, leftOut: 0, total: request({ p95: 800 }) } })[1]).toMatch(/^p95 latency: 20(\.0)? ms \(per message\)$/);
+});
+
 describe('the key metrics of a finished run', () => {
   const rows = [request({}), request({ name: 'buy', failed: 50, p95: 900 }), request({ group: 'counted in the first row' })];
 
