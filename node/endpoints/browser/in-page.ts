@@ -175,7 +175,7 @@ function watchStreams(
     track.hasPacket = true;
   };
   const notify = async (): Promise<void> => {
-    if (!isStarted) return;
+    if (connection.remoteDescription === null) return;
     const report = await connection.getStats();
     reportedMs = clock.now();
     report.forEach(reportFirstMedia);
@@ -195,7 +195,6 @@ function watchStreams(
     for (const track of tracks.values()) track.dueMs = reportedMs;
     const report = await connection.getStats();
     void window.quiltReport({ what: 'path', kind: report.get(pairOf(report)?.localCandidateId)?.candidateType });
-    await notify();
     while (connection.signalingState !== 'closed') {
       const shouldPoll = [...tracks.values()].some(
         ({ dueMs, flowsSinceMs }) => flowsSinceMs === undefined && clock.now() < dueMs + POLL_DURATION_MS,
@@ -211,7 +210,10 @@ function watchStreams(
     'connectionstatechange',
     () => !isStarted && connection.connectionState === 'connected' && watch().catch(() => {}),
   );
-  return () => notify().catch(() => {});
+  const flush = (): Promise<void> => notify().catch(() => {});
+  // The negotiated tracks are expected even if the connection is never established.
+  connection.addEventListener('signalingstatechange', () => !isStarted && connection.signalingState === 'stable' && flush());
+  return flush;
 }
 
 /** Guards and observes every peer connection that the page creates. */
