@@ -31,7 +31,11 @@ const CASES = ['up', 'down']
 type LossCase = (typeof CASES)[number];
 
 const serverConfig = (port: number): object => ({
-  ...{ rtsp: false, rtmp: false, hls: false, srt: false, paths: { all_others: {} } },
+  rtsp: false,
+  rtmp: false,
+  hls: false,
+  srt: false,
+  paths: { all_others: {} },
   webrtcAddress: `127.0.0.1:${port}`,
   webrtcLocalUDPAddress: `127.0.0.1:${port}`,
   webrtcIPsFromInterfaces: false,
