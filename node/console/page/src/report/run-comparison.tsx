@@ -5,6 +5,7 @@ import type { RunComparisonResult } from '../../../../results/compare/runs.ts';
 import { metricComparison, requestComparison, runComparison } from '../../../../results/render/view/comparison.ts';
 import { comparisonHeadline, differenceTable, leadingDifferences, verdictCounts } from '../../../../results/render/view/differences.ts';
 import { planWarning, type StoredSummary } from '../../../../results/render/view/run-pairs.ts';
+import { filterColumns } from '../../../../results/render/view/table.ts';
 import { withoutWarmUp } from '../../../../results/summary/warm-up.ts';
 import { TableCard } from '../components/grid.tsx';
 import { displayText } from '../state/text.ts';
@@ -42,7 +43,7 @@ export function RunComparison({ runs: [older, newer], comparison }: Props) {
           {displayText(note, TEXT_LENGTH_MAX)}
         </p>
       ))}
-      <TableCard section={differences} id="compared-differences" />
+      <TableCard section={filterColumns(differences, ({ only }) => only !== 'document')} id="compared-differences" />
       <TableCard section={{ ...requestComparison(first, second, comparison), note: 'older → newer' }} id="compared-requests" {...options} />
       {sections.map((section, index) => (
         <TableCard key={section.title} section={section} id={`compared-${index}`} class="compared" headers={headers} {...options} />
