@@ -163,6 +163,11 @@ export class QualityMeter {
     this.#unusablePackets += 1;
   }
 
+  /** This side has stopped sending. If the incoming stream stops right afterwards, it is an echo under another SSRC. */
+  onMuted(atMs: number): void {
+    if (atMs - this.#lastPacketMs() < SILENCE_MS_MIN) this.#pauseMs = atMs + SILENCE_MS_MIN;
+  }
+
   /** The source has sent an RTCP BYE. */
   onBye(atMs: number): void {
     this.#pauseMs = atMs;

@@ -3,7 +3,8 @@
 //
 // A stamp is a marker, the time since T0, and a hash of that time and the run's ID. Transcoded payloads, foreign ones
 // and those of another run therefore give no value. The stamp replaces only the low four bits of each byte and spares
-// the last byte: a G.711 sample stays in its segment, and H.264 keeps its stop bit and gains no start code.
+// the last byte: a G.711 sample stays in its segment, and H.264 keeps its stop bit and gains no start code. VP9 and AV1
+// cannot carry one, because their padding must be zero.
 
 import { hashInts, hashString } from '../../base/rng.ts';
 

@@ -474,6 +474,7 @@ export class EngineStream implements MediaStream {
     this.#isSending = isSending;
     this.#resetPeerReports();
     pacer.setSending(this.id, isSending, nowMs());
+    if (!isSending) this.#quality?.onMuted(nowMs());
     // An early report shows the peer that the silence is a pause, before it has to judge it.
     if (!isSending && !this.#hasSentBye && rows.get(this.id, PACKETS_SENT) > 0) {
       tasks.remove(this.id * 2 + 1);

@@ -10,6 +10,7 @@ import { endpointType } from '../../../../node/endpoints/h323/index.ts';
 import { h323VideoSchema, optionsSchema } from '../../../../node/endpoints/h323/options.ts';
 import type { LogicalChannel } from '../../../../node/protocols/h323/control/types.ts';
 import { scriptBitsPerSecond } from '../../../../node/protocols/media/packet-script.ts';
+import { SendStamps } from '../../../../node/protocols/media/send-stamp.ts';
 import { createScriptSelector } from '../../../../node/protocols/media/stream-scripts.ts';
 import { NO_FILES } from '../../../../node/scenario/endpoint-kind.ts';
 import { needs } from '../../../support/prerequisites.ts';
@@ -133,8 +134,12 @@ it.each(videoSettings)('H.264 with %j matches its bitrate and uses single NAL un
 
 const ffmpeg = needs('ffmpeg');
 
-it.skipIf(ffmpeg.isMissing)(ffmpeg.title('ffmpeg decodes the H.264 into distinct frames'), () => {
+it.skipIf(ffmpeg.isMissing)(ffmpeg.title('ffmpeg decodes the H.264 into distinct frames, with send times in its filler'), () => {
   const packets = videoSettings.flatMap((video) => h264Of(video).packets);
+  const stamps = new SendStamps('run', 0);
+  const stamped = packets.filter(({ hasFiller }) => hasFiller);
+  for (const [index, { payload }] of stamped.entries()) stamps.write(payload, payload.length, index);
+  expect(stamped.length).toBeGreaterThan(0);
   const input = Buffer.concat(packets.flatMap(({ payload }) => [Buffer.of(0, 0, 0, 1), payload]));
   const command = '-v error -err_detect explode -threads 1 -f h264 -i - -fps_mode passthrough -f framemd5 -';
   const { stdout, stderr } = spawnSync('ffmpeg', command.split(' '), { input, encoding: 'utf8' });

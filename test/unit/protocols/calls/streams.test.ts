@@ -4,15 +4,19 @@
 import { expect, it } from 'vitest';
 import { createRng } from '../../../../node/base/rng.ts';
 import type { MediaGroup, MediaKindResources, MediaPorts } from '../../../../node/protocols/calls/media-group.ts';
+import { StreamExpectations } from '../../../../node/protocols/calls/stream-expectations.ts';
 import { CallStreams, type NegotiatedStream } from '../../../../node/protocols/calls/streams.ts';
 import type { MediaPort, MediaStream, MediaStreamInit, MediaTotals } from '../../../../node/protocols/media/engine/engine-types.ts';
-
-const totals = { packetsUsable: 3 } as MediaTotals;
+import { createSessionAccount } from '../../../support/session-account.ts';
 
 function createHarness() {
   const transcript: string[] = [];
   const startsMs: number[] = [];
-  const openStream = ({ remote, series, startAtMs }: MediaStreamInit): MediaStream => {
+  const totals = { packetsUsable: 3 } as MediaTotals;
+  const inits: MediaStreamInit[] = [];
+  const openStream = (init: MediaStreamInit): MediaStream => {
+    const { remote, series, startAtMs } = init;
+    inits.push(init);
     startsMs.push(startAtMs);
     const name = String(series);
     transcript.push(`${name} to ${remote.port}`);
@@ -45,10 +49,10 @@ function createHarness() {
       if (!url.startsWith('127.')) throw new Error('not invited');
     },
   } as unknown as MediaGroup;
-  const port = {} as MediaPort;
+  const port = { describeDiscarded: () => null } as unknown as MediaPort;
   const ports: MediaPorts = { audio: port, video: port, content: port, close: () => {} };
   const streams = new CallStreams(group, ports, { rng: createRng(1), runStartMs: 0 });
-  return { streams, startsMs, takeTranscript: () => transcript.splice(0) };
+  return { streams, startsMs, inits, takeTranscript: () => transcript.splice(0) };
 }
 
 const negotiated = (kind: NegotiatedStream['kind'], port: number, overrides: Partial<NegotiatedStream> = {}): NegotiatedStream => ({
@@ -173,4 +177,52 @@ it('added to a running call start at that time, not at the start of the call', (
   streams.start(5, () => {});
   streams.applyNegotiated([negotiated('audio', 1), negotiated('video', 2)]);
   expect(startsMs).toEqual([5, 60_000]);
+});
+
+it('report video that stops while the call continues, once', () => {
+  const { streams, takeTranscript } = createHarness();
+  const errors: string[] = [];
+  streams.applyNegotiated([negotiated('audio', 1), negotiated('video', 2)]);
+  streams.start(0, () => {});
+  streams.expectDelivery(
+    new StreamExpectations(
+      createSessionAccount(() => 0),
+      5000,
+    ),
+    (cause) => errors.push(cause),
+  );
+  streams.setHeld(true);
+  streams.checkVideo(10_000);
+  streams.setHeld(false);
+  streams.checkVideo(10_000);
+  expect(errors).toEqual([]);
+  takeTranscript();
+  streams.checkVideo(10_000);
+  streams.checkVideo(10_000);
+  expect([errors, takeTranscript()]).toEqual([['media-lost'], ['video is lost', 'video is lost']]);
+});
+
+it('are not expected on hold, but between a dropped call and the next one', () => {
+  let nowMs = 0;
+  const account = createSessionAccount(() => nowMs);
+  const expectations = new StreamExpectations(account, 5000);
+  const call = (holdMs: number): void => {
+    const { streams, inits } = createHarness();
+    streams.applyNegotiated([negotiated('audio', 1)]);
+    expectations.endOutage();
+    streams.expectDelivery(expectations, () => {});
+    streams.start(nowMs, () => {});
+    streams.applyNegotiated([negotiated('audio', 1, { isSending: false })]);
+    nowMs += holdMs;
+    inits[0]?.onUsable?.('in', null);
+    streams.applyNegotiated([negotiated('audio', 1)]);
+    nowMs += 5000;
+    inits[0]?.onUsable?.('in', 1);
+    streams.close();
+  };
+  call(60_000);
+  nowMs += 3000;
+  call(0);
+  expectations.close();
+  expect(account.end()).toEqual({ 'audio-in': { expectedMs: 13_000, deliveredMs: 10_000, outcomes: ['delivered'] } });
 });

@@ -41,6 +41,8 @@ it.each<[string, string, number[], number, string]>([
   ['a pause after a silence descriptor', 'send 3, sid, pause 12', [4.4], 0, '100% delivered'],
   ['a pause that a sender report shows', 'send 3, pause 1, report, pause 6', [4.4], 0, '100% delivered'],
   ['the echo of a muted stream', 'echo, send 3, mute, pause 7', [4.4], 0, '100% delivered'],
+  ['the echo of a muted stream under another SSRC', 'send 3, mute, pause 7', [4.4], 0, '100% delivered'],
+  ['an outage while muted', 'send 2, mute, send 3, lose 5', [4.4, 1], 50, '50% stopped'],
   ['timestamps that step back', 'send 7, rewind, send 3', [4.4, 4.4], 0, '100% delivered'],
   ['a sequence restart', 'send 7, renumber, send 3', [4.4, 4.4], 0, '100% delivered'],
   ['no silence after the hang-up', 'send 5, bye, pause 8', [4.4], 0, '100% delivered'],
