@@ -28,6 +28,29 @@ interface RowAccumulator extends RequestSums {
   readonly name: string;
   readonly group: string;
   readonly latencies: Histogram[];
+  /** It holds samples that lost their name to a cardinality limit. */
+  hasOverflow?: true;
+}
+
+const latencyCount = ({ latencies }: RowAccumulator): number => latencies.reduce((sum, { count }) => sum + count, 0);
+
+/**
+ * Returns the number of requests of each row. Beyond a cardinality limit, one request can have its outcome in its own
+ * row and its latency in the row without a name, which therefore gives up what is counted twice.
+ */
+function countsOf(rows: readonly RowAccumulator[]): Map<RowAccumulator, number> {
+  const counts = new Map(rows.map((row) => [row, requestCount(latencyCount(row), row)]));
+  for (const kind of Map.groupBy(rows, ({ rule }) => rule.rows).values()) {
+    const sum = (read: (row: RowAccumulator) => number): number => kind.reduce((total, row) => total + read(row), 0);
+    const sums = { counted: sum((row) => row.counted), judged: sum((row) => row.judged), failed: sum((row) => row.failed) };
+    let excess = sum((row) => counts.get(row)!) - requestCount(sum(latencyCount), sums);
+    for (const row of kind.filter(({ hasOverflow }) => hasOverflow)) {
+      const removed = Math.min(excess, counts.get(row)! - Math.max(1, row.judged, row.failed));
+      counts.set(row, counts.get(row)! - Math.max(0, removed));
+      excess -= Math.max(0, removed);
+    }
+  }
+  return counts;
 }
 
 function collectRows(aggregate: Aggregate, types: readonly TypeMetrics[]): RequestTotals[] {
@@ -41,15 +64,16 @@ function collectRows(aggregate: Aggregate, types: readonly TypeMetrics[]): Reque
       const key = `${rule.type}\u001f${name}\u001f${group}`;
       const row = found.get(key) ?? { rule, name, group, latencies: [], counted: 0, judged: 0, failed: 0 };
       found.set(key, row);
+      if (series.tags.overflow !== undefined && name === requestName(rule, rule.rows.where ?? {})) row.hasOverflow = true;
       if (series.kind !== 'trend') addSums(row, rule.part, series);
       else if (rule.part === 'latency') row.latencies.push(series.histogram);
     }
   }
+  const counts = countsOf([...found.values()]);
   return [...found.values()].map((row) => {
-    const answered = row.latencies.reduce((sum, { count }) => sum + count, 0);
     const { name, group, failed, latencies } = row;
     const { type, isEachJudged } = row.rule;
-    const count = requestCount(answered, row);
+    const count = counts.get(row) ?? 0;
     return { name, type, group, count, judged: isEachJudged ? count : row.judged, failed, latencies };
   });
 }

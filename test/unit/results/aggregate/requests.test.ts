@@ -41,6 +41,16 @@ it('counts requests once where two types share their metrics', () => {
   expect(summarizeRequests(aggregate, twoTypes, 1000)?.rows).toMatchObject([{ name: 'search', count: 5, failed: 1 }]);
 });
 
+it('counts a request once if only some of its series overflowed', () => {
+  const aggregate = createAggregate({ isWinner: () => true });
+  addSecond(aggregate, 1, (recorder) => {
+    recorder.rate('http_req_failed', { name: 'early' }).add(false, 6);
+    recorder.rate('http_req_failed', { overflow: 'true' }).add(false, 4);
+    recorder.counter('http_reqs', { overflow: 'true' }).add(10);
+  });
+  expect(summarizeRequests(aggregate, types, 1000)).toMatchObject({ rows: [{ count: 6 }, { count: 4 }], total: { count: 10 } });
+});
+
 it('counts a redirect chain once', () => {
   const aggregate = createAggregate({ isWinner: () => true });
   addSecond(aggregate, 1, (recorder) => {
