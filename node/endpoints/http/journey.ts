@@ -11,12 +11,12 @@ import { HttpSession } from '../../protocols/http/http-session.ts';
 import type { RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
 import { performRequestSteps } from '../../protocols/http/request-steps.ts';
 import type { HttpTransport } from '../../protocols/http/transport/transport.ts';
-import type { Expectation } from '../../stats/delivery-account.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import type { CompiledJourney } from './compile.ts';
 import type { IterationPool } from './iteration-pool.ts';
 import type { HttpOptions } from './options.ts';
 import { JourneyCursor, type JourneyInstruction } from './program.ts';
+import { ResponseAccount } from './response-account.ts';
 
 /** State shared by the endpoints of a group. */
 export interface JourneyGroup {
@@ -49,7 +49,7 @@ export class JourneyEndpoint implements Endpoint {
   readonly #group: JourneyGroup;
   readonly #context: EndpointContext;
   readonly #session: HttpSession;
-  readonly #responses: Expectation;
+  readonly #responses: ResponseAccount;
   #dueMs: number;
   readonly #cursor = new JourneyCursor();
   #isJoined = false;
@@ -59,9 +59,7 @@ export class JourneyEndpoint implements Endpoint {
   constructor(group: JourneyGroup, context: EndpointContext) {
     this.#group = group;
     this.#context = context;
-    this.#responses = context.expect('response');
-    // Nothing is expected until the first request.
-    this.#responses.suspend();
+    this.#responses = new ResponseAccount(context);
     this.#session = new HttpSession(group.transport, context, group.options.cookies ? createCookieJar() : null, this.#responses);
     this.#dueMs = context.dueMs;
   }
@@ -98,7 +96,8 @@ export class JourneyEndpoint implements Endpoint {
       if (!(await this.#runBefore())) return;
       const isComplete = await this.#runIterations();
       if (signal.reason !== 'now') await this.#runAfter();
-      if (isComplete) this.#responses.close();
+      // Unlike closing them, suspending lets the session end its expectations together, with one outcome.
+      if (isComplete) this.#responses.suspend();
     } finally {
       signal.removeEventListener('abort', this);
       this.#group.active.delete(this);

@@ -35,6 +35,11 @@ export interface HttpSessionContext {
   readonly rng: Pick<Rng, 'float'>;
 }
 
+/** An expectation that also learns which request an outcome belongs to. */
+export interface RequestExpectation extends Pick<Expectation, 'set' | 'suspend' | 'resume'> {
+  attempt(isOk: boolean, request: CompiledRequest | null): void;
+}
+
 /** `no-answer`: no usable response. `left`: the endpoint is leaving. */
 export type RequestOutcome = 'ok' | 'failed' | 'no-answer' | 'left';
 
@@ -59,7 +64,7 @@ export class HttpSession implements RequestObserver {
   #responses = 0;
   #postResponses = 0;
   /** Receives the outcome of each request, if the endpoint type accounts for them. */
-  readonly #expectation: Expectation | null;
+  readonly #expectation: RequestExpectation | null;
   #hasLastFailed = false;
   readonly #client: HttpClient;
   /** The request in progress. */
@@ -81,7 +86,12 @@ export class HttpSession implements RequestObserver {
   /** The captures that resetIteration() keeps, or null if it keeps nothing. */
   #persistentCaptures: TemplateValues | null = null;
 
-  constructor(transport: HttpTransport, context: HttpSessionContext, cookies: CookieJar | null, expectation: Expectation | null = null) {
+  constructor(
+    transport: HttpTransport,
+    context: HttpSessionContext,
+    cookies: CookieJar | null,
+    expectation: RequestExpectation | null = null,
+  ) {
     this.#expectation = expectation;
     this.#transport = transport;
     this.#context = context;
@@ -198,7 +208,7 @@ export class HttpSession implements RequestObserver {
 
   #account(isOk: boolean): void {
     this.#hasLastFailed = !isOk;
-    this.#expectation?.attempt(isOk);
+    this.#expectation?.attempt(isOk, this.#current);
   }
 
   /** The target owes no response to a request that the generator could not make, unless its own failure led to that. */
