@@ -26,6 +26,8 @@ export interface MisbehavingServer {
 }
 
 const PLAYLIST = '#EXTM3U\n#EXT-X-TARGETDURATION:60\n#EXTINF:60,\nsegment.ts\n#EXT-X-ENDLIST\n';
+/** One MPEG-TS null packet. */
+const SEGMENT = Buffer.concat([Buffer.from([0x47, 0x1f, 0xff, 0x10]), Buffer.alloc(184, 0xff)]);
 
 /** Returns a UDP socket on the server's port. A port that is free for TCP may be in use for UDP; then another is tried. */
 async function listenOnTcpAndUdp(server: ReturnType<typeof createServer>): Promise<ReturnType<typeof createSocket>> {
@@ -53,6 +55,7 @@ export async function startMisbehavingServer(): Promise<MisbehavingServer> {
       return void response.writeHead(201, { location: '/session' }).end(sdp);
     }
     request.resume();
+    if (request.url?.endsWith('.ts')) return void response.end(SEGMENT);
     const isStream = request.url?.endsWith('.m3u8') === true;
     const type = isStream ? 'application/vnd.apple.mpegurl' : 'application/json';
     request.on('end', () => response.writeHead(200, { 'content-type': type }).end(isStream ? PLAYLIST : '{"ok":true}'));
