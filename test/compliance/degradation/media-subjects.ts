@@ -137,15 +137,16 @@ async function startH323(degradation: Degradation): Promise<number> {
 async function startRelay(degradation: Degradation, serverPort: number, failureNow: () => Failure | null): Promise<number> {
   const socket = await bindUdp(degradation);
   const slowly = halfSpeed(degradation);
-  let clientPort = 0;
-  socket.on('message', (packet, { port }) => {
+  // Chromium sends from the address of a network interface, also to loopback.
+  let client = { port: 0, address: HOST };
+  socket.on('message', (packet, { port, address }) => {
     const failure = failureNow();
     if (failure === 'outage to the end') return;
     if (port !== serverPort) {
-      clientPort = port;
+      client = { port, address };
       return failure === 'one direction' && isMedia(packet) ? undefined : socket.send(packet, serverPort, HOST);
     }
-    const send = () => socket.send(packet, clientPort, HOST);
+    const send = () => socket.send(packet, client.port, client.address);
     if (!isMedia(packet) || isRtcp(packet)) return send();
     // Without its last packet, no frame is complete.
     if (isDropped(failure, packet) || (failure === 'frozen' && !isAudio(packet) && packet[1]! >= 0x80)) return;
