@@ -40,6 +40,10 @@ const VARIABILITY_MAX = 4;
 const TYPICAL_BLOCKS_MIN = 10;
 /** The median absolute deviation of a normal distribution, in standard deviations. */
 const MEDIAN_DEVIATION = 0.6745;
+/** The standard error of a median, relative to that of the mean of normal values. */
+const MEDIAN_ERROR_FACTOR = Math.sqrt(Math.PI / 2);
+/** A block that is further from the median, in standard deviations, is a stall. */
+const WINSORIZED_DEVIATIONS = 2;
 
 /**
  * Uses an even number of cosine components with periods of 36 s or more. Fewer than 4 are uninformative, and more than
@@ -55,14 +59,23 @@ const variabilityOf = (pulls: readonly number[]): number => Math.hypot(...pulls.
 
 /**
  * Returns the interval of the typical change per block, or null if too few blocks have samples. The median is robust
- * against a stall. All blocks count as a single observation, which allows for their correlation.
+ * against a stall, and so is its error, which is estimated from the winsorized changes. At worst, all blocks count as a
+ * single observation.
  */
-function typicalChange(first: BlockEstimate, second: BlockEstimate, student: number, isRatio: boolean): ConfidenceInterval | null {
+function typicalChange(
+  first: BlockEstimate,
+  second: BlockEstimate,
+  { student, components }: Pick<Confidence, 'student' | 'components'>,
+  isRatio: boolean,
+): ConfidenceInterval | null {
   const scaled = (value: number | null = null): number => (value === null ? Number.NaN : isRatio ? Math.log(value) : value);
   const changes = (first.curve ?? []).map((value, block) => scaled(second.curve?.[block]) - scaled(value)).filter(Number.isFinite);
   if (changes.length < TYPICAL_BLOCKS_MIN) return null;
   const medianChange = median(changes);
-  const margin = (student * median(changes.map((change) => Math.abs(change - medianChange)))) / MEDIAN_DEVIATION;
+  const deviation = median(changes.map((change) => Math.abs(change - medianChange))) / MEDIAN_DEVIATION;
+  const bound = WINSORIZED_DEVIATIONS * deviation;
+  const influences = changes.map((change) => Math.max(-bound, Math.min(bound, change - medianChange)) / changes.length);
+  const margin = student * Math.min(deviation, MEDIAN_ERROR_FACTOR * driftError(influences, components, 0));
   const unscale = (change: number): number => (isRatio ? first.value * Math.expm1(change) : change);
   return { low: unscale(medianChange - margin), high: unscale(medianChange + margin) };
 }
@@ -100,7 +113,7 @@ export function confidenceIntervalOf(
   // but not zero.
   const driftBelow = isRatio ? driftAbove / (1 + driftAbove / second.value) : driftAbove;
   const [low, high] = [change - Math.hypot(below, driftBelow), change + Math.hypot(above, driftAbove)];
-  const typical = isGate ? typicalChange(first, second, student, isRatio) : null;
+  const typical = isGate ? typicalChange(first, second, { student, components }, isRatio) : null;
   if (typical !== null && typical.low > 0) return { low: Math.max(low, Math.min(change, typical.low)), high };
   if (typical !== null && typical.high < 0) return { low, high: Math.min(high, Math.max(change, typical.high)) };
   return { low, high };
