@@ -12,6 +12,8 @@ export interface PageRtcStats {
   readonly trackIdentifier?: string;
   readonly codecId?: string;
   readonly mimeType?: string;
+  readonly clockRate?: number;
+  readonly ssrc?: number;
   readonly packetsReceived?: number;
   readonly packetsSent?: number;
   readonly remoteId?: string;
@@ -44,7 +46,10 @@ export interface PagePeerConnection {
   getTransceivers(): {
     readonly mid: string | null;
     readonly currentDirection: string | null;
-    readonly receiver: { readonly track: { readonly id: string; readonly kind: 'audio' | 'video' } };
+    readonly receiver: {
+      readonly track: { readonly id: string; readonly kind: 'audio' | 'video' };
+      getSynchronizationSources(): { readonly source: number; readonly timestamp: number; readonly rtpTimestamp: number }[];
+    };
   }[];
   setConfiguration(configuration?: PageRtcConfiguration): void;
   setRemoteDescription(description: { type: string; sdp?: string | undefined }, ...callbacks: unknown[]): Promise<void>;

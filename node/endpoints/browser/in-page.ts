@@ -134,9 +134,20 @@ function listStreams(window: PageWindow, connection: PagePeerConnection): (repor
       .map((each) => withReport(each, report.get(each.remoteId)));
     const inbound = all.filter(({ type, packetsReceived }) => type === 'inbound-rtp' && packetsReceived);
     const sections = connection.remoteDescription?.sdp.split('\nm=') ?? [];
-    const received = connection.getTransceivers().flatMap(({ mid, currentDirection, receiver: { track } }): Partial<PageRtcStats>[] => {
+    const received = connection.getTransceivers().flatMap(({ mid, currentDirection, receiver }): Partial<PageRtcStats>[] => {
+      const { track } = receiver;
       if (mid === null || !currentDirection?.includes('recv')) return [];
-      const flowing = inbound.filter((stats) => stats.mid === mid);
+      const flowing = inbound
+        .filter((stats) => stats.mid === mid)
+        .map((stats) => {
+          const played = receiver.getSynchronizationSources().find(({ source }) => source === stats.ssrc);
+          return {
+            ...stats,
+            rtpTimestamp: played?.rtpTimestamp,
+            playedAtMs: played?.timestamp,
+            clockRate: report.get(stats.codecId)?.clockRate,
+          };
+        });
       // An m-line without an SSRC may be an unused slot.
       const hasSsrc = sections.some((section) => section.split(/\r?\n/).includes(`a=mid:${mid}`) && section.includes('a=ssrc:'));
       if (flowing.length > 0 || !hasSsrc) return flowing;

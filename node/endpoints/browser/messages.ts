@@ -23,6 +23,10 @@ const streamSchema = z.object({
   reportAgeMs: amount.nullable().catch(null),
   /** The packet count of the peer's last sender report. */
   reportedPackets: total,
+  /** The RTP timestamp of the last frame that was played, when it was played, and the codec's clock rate. */
+  rtpTimestamp: total,
+  playedAtMs: z.number().catch(0),
+  clockRate: total,
   packetsSent: total,
   bytesSent: total,
   headerBytesSent: total,

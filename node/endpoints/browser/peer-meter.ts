@@ -2,6 +2,7 @@
 // as for protocol-level participants, and into the usable fraction of each track.
 
 import { mosOf, outageMos } from '../../protocols/media/emodel.ts';
+import { PlayoutPace } from '../../protocols/webrtc/playout-pace.ts';
 import type { PairQuality } from '../../protocols/webrtc/types.ts';
 import { videoScore } from '../../protocols/webrtc/video-score.ts';
 import type { Recorder, Tags } from '../../stats/stats-types.ts';
@@ -33,6 +34,7 @@ interface Stream {
   presumedLost: number;
   /** Packets that the peer had reported as sent but that had not arrived, when the stream last flowed. */
   unseenPackets: number;
+  readonly pace: PlayoutPace;
 }
 
 export class PeerMeter {
@@ -71,7 +73,7 @@ export class PeerMeter {
 
   #update(key: string, stats: PageStreamStats): { readonly stream: Stream; readonly delta: StatDelta } {
     const previous = this.#streams.get(key);
-    const stream = { ongoingFreezeMs: 0, presumedLost: 0, unseenPackets: 0, ...previous, stats };
+    const stream = { ongoingFreezeMs: 0, presumedLost: 0, unseenPackets: 0, pace: new PlayoutPace(), ...previous, stats };
     this.#streams.delete(key);
     this.#streams.set(key, stream);
     if (this.#streams.size > STREAMS_MAX) this.#streams.delete(this.#streams.keys().next().value as string);
@@ -121,10 +123,13 @@ export class PeerMeter {
     const unrepairedRatio = this.#recordLoss(stream, delta);
     const hasPackets = delta('packetsReceived') > 0;
     if (hasPackets) this.#recorder.trend('webrtc_jitter', tags).record(1000 * jitter);
-    if (kind === 'video') return this.#recordVideoQuality(stream, delta);
+    const { rtpTimestamp, playedAtMs, clockRate } = stream.stats;
+    const slowMs = playedAtMs > 0 && clockRate > 0 ? stream.pace.starvedMs(rtpTimestamp, playedAtMs, clockRate) : 0;
+    const slowRatio = Math.min(1, slowMs / delta('flowingMs'));
+    if (kind === 'video') return Math.min(1 - slowRatio, this.#recordVideoQuality(stream, delta));
     // The comfort noise of DTX counts as silent concealment. So does a long outage, which shows as lost packets.
     const concealedRatio = (delta('concealedSamples') - delta('silentConcealedSamples')) / Math.max(1, delta('totalSamplesReceived'));
-    const lossRatio = hasPackets ? Math.min(1, Math.max(unrepairedRatio, concealedRatio)) : 1;
+    const lossRatio = hasPackets ? Math.min(1, Math.max(unrepairedRatio, concealedRatio, slowRatio)) : 1;
     const score = hasPackets ? mosOf({ codec, lossRatio, oneWayDelayMs: rttMs / 2, jitterMs: 1000 * jitter }) : outageMos(codec || 'opus');
     if (score !== null) {
       this.#recorder.trend('webrtc_mos').record(score);

@@ -224,7 +224,7 @@ export const browserSubject: DegradationSubject = {
   async start(degradation, failure) {
     const url = `${await startWebrtc(degradation)}/watch/stage`;
     // Browsers are expensive, so the other cells have only one.
-    return { viewers: { behavior: { url }, endpoints: failure === 'one endpoint in five' ? 5 : 1 } };
+    return { viewers: { behavior: { url, steps: [{ wait: 'text=playing' }] }, endpoints: failure === 'one endpoint in five' ? 5 : 1 } };
   },
   impossible: { 'one direction': 'the page sends no media' },
   mos: 'webrtc_mos',
