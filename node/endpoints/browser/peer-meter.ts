@@ -130,7 +130,8 @@ export class PeerMeter {
     // The comfort noise of DTX counts as silent concealment. So does a long outage, which shows as lost packets.
     const concealedRatio = (delta('concealedSamples') - delta('silentConcealedSamples')) / Math.max(1, delta('totalSamplesReceived'));
     const lossRatio = hasPackets ? Math.min(1, Math.max(unrepairedRatio, concealedRatio, slowRatio)) : 1;
-    const score = hasPackets ? mosOf({ codec, lossRatio, oneWayDelayMs: rttMs / 2, jitterMs: 1000 * jitter }) : outageMos(codec || 'opus');
+    const oneWayDelayMs = Math.max(rttMs / 2, slowMs);
+    const score = hasPackets ? mosOf({ codec, lossRatio, oneWayDelayMs, jitterMs: 1000 * jitter }) : outageMos(codec || 'opus');
     if (score !== null) {
       this.#recorder.trend('webrtc_mos').record(score);
       this.#onScore({ publisher, kind, score });

@@ -228,5 +228,6 @@ export const browserSubject: DegradationSubject = {
   },
   impossible: { 'one direction': 'the page sends no media' },
   mos: 'webrtc_mos',
+  isExpensive: true,
   needs: ['chromium'],
 };

@@ -40,6 +40,8 @@ export interface DegradationSubject {
   readonly tolerable?: readonly Failure[];
   /** A score of the audio, which must fall to its worst when the audio does not arrive in time. */
   readonly mos?: string;
+  /** The cells compete for the CPU, which would lower the quality of the healthy one. It then runs first, alone. */
+  readonly isExpensive?: true;
   readonly needs?: readonly SystemProgram[];
 }
 

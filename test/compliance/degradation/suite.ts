@@ -39,13 +39,20 @@ const NOISE: Partial<Record<MetricUnit, (value: number) => number>> = {
 interface CellResult {
   readonly summary: Summary;
   readonly withThreshold: Summary;
+  /** Leaves out the joins, whose times depend on the machine and not on the failure. */
+  readonly afterOnset: Summary;
 }
 
-function summariesOf(type: EndpointType<unknown>, worker: WorkerHarness, elapsedMs: number): CellResult {
+function summariesOf(
+  type: EndpointType<unknown>,
+  worker: WorkerHarness,
+  elapsedMs: number,
+  firstDelta = 0,
+): Omit<CellResult, 'afterOnset'> {
   const { groups, thresholds } = worker.scenario;
   const t0SwarmMs = 1_000_000;
   const aggregate = createAggregate({ isWinner: () => true });
-  const deltas = worker.sent.filter((message) => message.type === 'delta');
+  const deltas = worker.sent.filter((message) => message.type === 'delta').slice(firstDelta);
   for (const [index, { series, errors, load }] of deltas.entries()) {
     const window = { number: index + 1, startMs: t0SwarmMs + index * 1000, durationMs: 1000, series, errors, load, health: CLEAN_HEALTH };
     addWindowToAggregate(aggregate, 'node-1', window);
@@ -96,12 +103,14 @@ async function prepareCell(type: EndpointType<unknown>, subject: DegradationSubj
       for (const shard of shards) worker.load(shard);
       await until('every endpoint has joined', () => trendOf(worker.metric('ep_join_duration')).count >= endpoints, 60_000);
       onsetMs = monotonicNowMs() + HEALTHY_MS;
-      await sleep(HEALTHY_MS + DEGRADED_MS);
+      await sleep(HEALTHY_MS);
+      const healthyDeltas = worker.sent.filter((message) => message.type === 'delta').length;
+      await sleep(DEGRADED_MS);
       const elapsedMs = monotonicNowMs() - startMs;
       worker.host.handle({ type: 'stop', ids, graceMs: GRACE_MS, reason: 'drain' });
       await Promise.all(ids.map((id) => worker.waitForMessage('stopped', (stopped) => stopped.ids.includes(id))));
       worker.host.handle({ type: 'flush' });
-      return summariesOf(type, worker, elapsedMs);
+      return { ...summariesOf(type, worker, elapsedMs), afterOnset: summariesOf(type, worker, DEGRADED_MS, healthyDeltas).summary };
     } finally {
       await worker.close();
       for (const close of closers.reverse()) await close();
@@ -141,18 +150,20 @@ export function degradationSuite(type: EndpointType<unknown>, subject: Degradati
   const need = needs(...(subject.needs ?? []));
   const failures = FAILURES.filter((failure) => subject.impossible?.[failure] === undefined);
   const results = new Map<Failure | null, CellResult>();
-  const summaryOf = (failure: Failure | null): Summary => results.get(failure)!.summary;
+  const gains = (better: Failure | null, worse: Failure): string =>
+    improvements(results.get(better)!.afterOnset, results.get(worse)!.afterOnset).join('; ');
 
   describe.skipIf(need.isMissing)(need.title(`${type.type} against a degraded target`), () => {
     // The cells mostly wait, so they run concurrently.
     beforeAll(async () => {
       const cells = [];
       for (const failure of [null, ...failures]) cells.push({ failure, run: await prepareCell(type, subject, failure) });
-      await Promise.all(cells.map(async ({ failure, run }) => results.set(failure, await run())));
+      for (const batch of subject.isExpensive ? [cells.slice(0, 1), cells.slice(1)] : [cells])
+        await Promise.all(batch.map(async ({ failure, run }) => results.set(failure, await run())));
     }, 180_000);
 
     it('passes against a healthy target, with everything delivered', () => {
-      const summary = summaryOf(null);
+      const { summary } = results.get(null)!;
       expect(summary.verdict.verdict, explain(summary)).toBe('pass');
       expect(summary.delivery?.length, explain(summary)).toBeGreaterThan(0);
       for (const { expectedMs, deliveredMs, never, stopped } of summary.delivery ?? []) {
@@ -163,7 +174,7 @@ export function degradationSuite(type: EndpointType<unknown>, subject: Degradati
 
     it.each(failures)('%s', (failure) => {
       const { summary, withThreshold } = results.get(failure)!;
-      expect(improvements(summaryOf(null), summary).join('; '), explain(summary)).toBe('');
+      expect(gains(null, failure), explain(summary)).toBe('');
       if (subject.tolerable?.includes(failure)) return;
       expect([summary.verdict.verdict, withThreshold.verdict.verdict], explain(summary)).toEqual(['fail', 'fail']);
       if (subject.mos === undefined || !['half speed', 'one stream of several', 'outage to the end'].includes(failure)) return;
@@ -173,7 +184,7 @@ export function degradationSuite(type: EndpointType<unknown>, subject: Degradati
 
     if (!failures.includes('one endpoint in five')) return;
     it('does not rate an outage of all endpoints above the failure of one', () => {
-      expect(improvements(summaryOf('one endpoint in five'), summaryOf('outage to the end')).join('; ')).toBe('');
+      expect(gains('one endpoint in five', 'outage to the end')).toBe('');
     });
   });
 }
