@@ -89,7 +89,7 @@ export class RemoteTrack implements VideoPlaybackListener {
   /** Audio time of this interval that had nothing to play, and the current silence, which may yet prove to be an end. */
   #starvedMs = 0;
   /** How far slow media fell behind the clock in this interval, which delays it by as much. */
-  #lagMs = 0;
+  #slowMs = 0;
   #silentMs = 0;
   /** The last sender report, with the packets expected by then, and whether it showed that none was missed. */
   readonly #reported = { atMs: Number.NEGATIVE_INFINITY, packets: 0, expected: 0, isComplete: false };
@@ -276,7 +276,7 @@ export class RemoteTrack implements VideoPlaybackListener {
     // A lag that exceeds the span is the end of a silence, which has been counted already.
     const starvedMs = slowMs < spanMs ? slowMs : 0;
     const silentMs = Math.max(0, Math.min(spanMs, nowMs - this.lastMs - DTX_GAP_MS));
-    this.#lagMs += starvedMs;
+    this.#slowMs += starvedMs;
     this.#starvedMs += starvedMs + (hasPackets ? this.#silentMs : 0);
     this.#silentMs = silentMs + (hasPackets ? 0 : this.#silentMs);
     return arrivedRatio * Math.max(0, 1 - (starvedMs + silentMs) / spanMs);
@@ -296,7 +296,7 @@ export class RemoteTrack implements VideoPlaybackListener {
     const lossRatio = Math.max((unrecovered + this.#latePackets) / Math.max(1, totalPackets), this.#starvedMs / spanMs);
     const stats = this.playback?.takeStats(nowMs, isEnd) ?? null;
     if (this.#delaySamples > 0) this.#delayMs = this.#delaySumMs / this.#delaySamples;
-    const oneWayDelayMs = Math.max(this.#lagMs, this.#delayMs || this.#network.roundTripMs() / 2);
+    const oneWayDelayMs = Math.max(this.#slowMs, this.#delayMs || this.#network.roundTripMs() / 2);
     this.#startInterval(nowMs);
     if (this.#network.hasDropped()) return null;
     addRatio(series.lost, repaired + unrecovered, totalPackets);
@@ -316,7 +316,7 @@ export class RemoteTrack implements VideoPlaybackListener {
     this.#delaySamples = 0;
     this.#latePackets = 0;
     this.#starvedMs = 0;
-    this.#lagMs = 0;
+    this.#slowMs = 0;
     this.#bytes = 0;
     this.#spanStartMs = nowMs;
     // An outage has been counted as lost packets.
