@@ -274,7 +274,10 @@ export function step(state: NodeState, event: NodeEvent): Effects {
   state.nowMs = Math.max(state.nowMs, event.nowMs);
   expireLeaseIfDue(state, effects);
   appendHelloIfNeeded(state, effects);
+  const wasForming = state.chain.phase === 'forming';
   handle(state, effects, event);
+  // Forming has its own time limit. If that wait counted toward the grace period, a node would exit on receiving a late roster.
+  if (wasForming && state.chain.phase !== 'forming') state.orphanSinceMs = state.nowMs;
   maybeLoadPlan(state, effects);
   const campaignMs = electionTick(state, effects);
   const heartbeatMs = leaderTick(state, effects);

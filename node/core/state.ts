@@ -279,7 +279,7 @@ export interface NodeState {
   readonly bootedMs: number;
   manifestSeenMs: number;
   drainingSinceMs: number;
-  /** The last time this node had contact with an acting coordinator. */
+  /** The last time this node had contact with an acting coordinator, or when it learned that forming had ended, if that is later. */
   orphanSinceMs: number;
   /** coordinator-loss.ts: by term, when this node learned of a later one. */
   readonly supersededMs: Map<number, number>;

@@ -20,9 +20,9 @@ interface World {
 
 /**
  * Returns node b in a swarm of five with a sealed roster. Node a is the coordinator, and the test controls how long it
- * sends heartbeats.
+ * sends heartbeats. The other nodes' entries arrive at `joinedMs`.
  */
-function member(overrides: Partial<Manifest> = {}): World {
+function member(overrides: Partial<Manifest> = {}, joinedMs = 0): World {
   const builder = createLogBuilder();
   const subject = createSingleNode('b');
   const hello = subject.tick(0).persist;
@@ -30,6 +30,7 @@ function member(overrides: Partial<Manifest> = {}): World {
   subject.receiveEntries(hello);
   const manifest = builder.manifest('a', overrides);
   const roster = builder.roster('a', 1, builder.found('a', VOTERS), manifest, VOTERS);
+  for (let ms = STEP_MS; ms <= joinedMs; ms += STEP_MS) subject.tick(ms);
   subject.receiveEntries(builder.entries);
   subject.dispatch({ type: 'plan-loaded', plan: STORY_PLAN });
   return { builder, subject, roster };
@@ -37,7 +38,7 @@ function member(overrides: Partial<Manifest> = {}): World {
 
 /** Runs until the node exits. The coordinator's heartbeats arrive until `heartbeatsUntilMs`. */
 function exitOf(subject: SingleNode, heartbeatsUntilMs: number, untilMs = 400_000): { atMs: number; exit: string; message: string } {
-  for (let ms = STEP_MS; ms <= untilMs; ms += STEP_MS) {
+  for (let ms = subject.state.nowMs + STEP_MS; ms <= untilMs; ms += STEP_MS) {
     subject.at(ms);
     const heartbeat = { type: 'heartbeat', term: 1, heartbeat: ms, swarmMs: ms } as const;
     const heartbeatEffects =
@@ -62,6 +63,13 @@ describe('a node exits on its own', () => {
     expect(exit).toBe('quorumLost');
     expect(atMs).toBeGreaterThan(20_000 + graceMs);
     expect(atMs).toBeLessThanOrEqual(20_000 + leaseMs + graceMs + STEP_MS);
+  });
+
+  it('one grace period after it learned of the roster, however long it had waited for a coordinator', () => {
+    const joinedMs = 2 * graceMs;
+    const { subject } = member({}, joinedMs);
+    expect(subject.state.exited).toBe(false);
+    expect(exitOf(subject, 0)).toMatchObject({ exit: 'quorumLost', atMs: joinedMs + graceMs + STEP_MS });
   });
 
   it('with the end reason when the coordinator is lost while draining', () => {
