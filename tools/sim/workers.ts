@@ -62,8 +62,10 @@ function endRun(world: SimWorld, workers: SimWorkers, load: Load, finished: bool
   if (run === null) return;
   load.run = null;
   const { stopMs } = world.spec.plan.shards[load.claim.shard]!;
-  if (finished && load.earlyMs > 0) run.ownedUntilMs = toTrueMs(workers.node.clock, load.stopAtNodeMs + load.earlyMs);
-  run.isFinished = finished || localNowMs(world, workers) >= load.stopAtNodeMs - DELIVERED_ERROR_MS - stopMs * DELIVERED_ERROR_RATIO;
+  const plannedStopMs = load.stopAtNodeMs + load.earlyMs;
+  if (finished && load.earlyMs > 0) run.ownedUntilMs = toTrueMs(workers.node.clock, plannedStopMs);
+  // Endpoints that are interrupted just before they would have finished early still owe the rest of their planned time.
+  run.isFinished = finished || localNowMs(world, workers) >= plannedStopMs - DELIVERED_ERROR_MS - stopMs * DELIVERED_ERROR_RATIO;
   run.endMs = world.eventQueue.nowMs;
   workers.node.ghost.loadEndedMs = world.eventQueue.nowMs;
   world.checkers.runEnds(workers.node, load.claim, finished);
@@ -138,7 +140,9 @@ export function startLoad(world: SimWorld, workers: SimWorkers, start: Extract<S
   const { node } = workers;
   const shard = world.spec.plan.shards[start.claim.shard];
   if (shard === undefined || workers.loads.has(keyOf(start.claim))) return;
-  const earlyMs = world.spec.seed % EARLY_END_SEEDS === EARLY_END_SEEDS - 1 ? (shard.stopMs - shard.startMs) / 2 : 0;
+  // Endpoints that start again do their whole work again.
+  const workEndMs = Math.max(shard.startMs, start.fromMs) + (shard.stopMs - shard.startMs) / 2;
+  const earlyMs = world.spec.seed % EARLY_END_SEEDS === EARLY_END_SEEDS - 1 ? Math.max(0, shard.stopMs - workEndMs) : 0;
   const stopAtNodeMs = start.t0Ms + shard.stopMs - earlyMs;
   const load: Load = { claim: start.claim, phase: 'waiting', run: null, stopAtNodeMs, earlyMs };
   workers.loads.set(keyOf(start.claim), load);
@@ -167,9 +171,19 @@ export function stopLoad(world: SimWorld, workers: SimWorkers, stop: StopEffect)
     stopAfter(world, workers, toStop, Math.min(stopMs, stop.graceMs + 50) * world.random.workers.between(0.01, 0.98), false);
 }
 
+/** Only the worker knows that a claim finished early, so nothing reports the claim as owned after the worker's death. */
+function forgetFinishedLoads({ runs, eventQueue: { nowMs } }: SimWorld, { node }: SimWorkers): void {
+  for (const run of runs.flat()) {
+    if (run.nodeIndex !== node.index || (run.ownedUntilMs ?? 0) <= nowMs) continue;
+    run.ownedUntilMs = nowMs;
+    run.isForgotten = true;
+  }
+}
+
 /** Crashes and restarts a worker process. The same claims resume after a gap, and the node's core is not notified. */
 export function crashWorkers(world: SimWorld, workers: SimWorkers, gapMs: number): void {
   if (workers.areDead) return;
+  forgetFinishedLoads(world, workers);
   for (const load of workers.loads.values()) {
     if (load.phase !== 'running') continue;
     load.run!.isLostWithWorker = true;
@@ -186,6 +200,7 @@ export function killWorkers(world: SimWorld, workers: SimWorkers): void {
   if (world.sabotage.workersOutliveNode === true) return;
   world.eventQueue.after(world.random.workers.between(0, 100), () => {
     workers.areDead = true;
+    forgetFinishedLoads(world, workers);
     for (const load of [...workers.loads.values()]) endLoad(world, workers, load, false);
   });
 }

@@ -129,8 +129,10 @@ export interface ShardRun {
   readonly beginMs: number;
   endMs: number;
   isFinished: boolean;
-  /** If its endpoints finished early: the planned end, until which a worker still reports them as owned. */
+  /** If its endpoints finished early: until when their worker reports them as owned, which is the planned end or its death. */
   ownedUntilMs?: number;
+  /** Its endpoints finished early, and their worker died before the planned end. */
+  isForgotten?: boolean;
   /** The interval ended because its worker died. */
   isLostWithWorker: boolean;
 }

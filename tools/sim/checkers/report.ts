@@ -132,14 +132,16 @@ function checkWorkerLosses({ verdict, integrity }: Summary, { lostWithWorker }: 
     failGuarantee('P4', `${lostWithWorker} endpoints were lost with their worker, and no reason reports it`);
 }
 
-/** Returns whether each shard ran exactly once, from its start to its stop. */
+/**
+ * Returns whether each shard ran exactly once, from its start to its stop. A shard that finished early also needs its
+ * worker until the planned stop, because the report counts time that no worker accounts for as missing.
+ */
 const isAllDelivered = ({ spec, runs }: SimWorld, t0Ms: number): boolean =>
   spec.plan.shards.every(({ id, kind, startMs }) => {
     const [run, ...extraRuns] = runs[id]!;
-    return (
-      kind !== 'endpoints' ||
-      (run?.isFinished === true && !run.isLostWithWorker && extraRuns.length === 0 && run.beginMs - t0Ms - startMs < LATE_MS)
-    );
+    if (kind !== 'endpoints') return true;
+    if (run?.isFinished !== true || run.isLostWithWorker || run.isForgotten === true) return false;
+    return extraRuns.length === 0 && run.beginMs - t0Ms - startMs < LATE_MS;
   });
 
 function check(world: SimWorld, evaluator: SimNode, evaluation: EvaluateEffect): void {
