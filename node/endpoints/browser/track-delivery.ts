@@ -2,7 +2,7 @@
 // connection lists it in the statistics.
 
 import type { EndpointContext } from '../../api/endpoint.ts';
-import { type RtcStream, StreamExpectations } from '../../protocols/webrtc/expectations.ts';
+import { type RtcStream, TrackExpectations } from '../../protocols/webrtc/expectations.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
 
 /** The page sends statistics every five seconds, and later on a busy machine. */
@@ -19,12 +19,12 @@ export interface TrackMeasurement {
 }
 
 export class TrackDelivery {
-  readonly #expectations: StreamExpectations;
+  readonly #expectations: TrackExpectations;
   /** By connection, and then by stream and MID. */
   readonly #open = new Map<string, Map<string, Expectation>>();
 
   constructor(context: Pick<EndpointContext, 'expect'>) {
-    this.#expectations = new StreamExpectations(context, INTERVAL_MS);
+    this.#expectations = new TrackExpectations(context, INTERVAL_MS);
   }
 
   record(connection: string, tracks: readonly TrackMeasurement[]): void {

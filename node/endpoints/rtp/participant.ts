@@ -5,8 +5,8 @@ import type { Endpoint, EndpointContext } from '../../api/endpoint.ts';
 import type { Clock } from '../../base/clock.ts';
 import { networkCause } from '../../base/network-cause.ts';
 import type { Template } from '../../plan/template.ts';
+import { CallExpectations } from '../../protocols/calls/call-expectations.ts';
 import { describeSilence } from '../../protocols/calls/error-reporting.ts';
-import { StreamExpectations } from '../../protocols/calls/stream-expectations.ts';
 import type { MediaEngine, MediaPort, MediaSeries, MediaStream, RemoteMedia, SrtpKey } from '../../protocols/media/engine/engine-types.ts';
 import { type PacketScript, scriptBitsPerSecond } from '../../protocols/media/packet-script.ts';
 import { SendStamps } from '../../protocols/media/send-stamp.ts';
@@ -45,7 +45,7 @@ export class RtpParticipant implements Endpoint {
   readonly #streams: {
     readonly stream: MediaStream;
     readonly port: MediaPort;
-    readonly expectations: StreamExpectations;
+    readonly expectations: CallExpectations;
     readonly isReceiving: boolean;
     received: number;
   }[] = [];
@@ -81,7 +81,7 @@ export class RtpParticipant implements Endpoint {
       this.#ports.push(port);
       if (signal.aborted) return false;
       const { script, payloadType, isReceiving, series } = compiled;
-      const expectations = new StreamExpectations(this.#context, options.firstPacketWithin);
+      const expectations = new CallExpectations(this.#context, options.firstPacketWithin);
       const stream = engine.openStream({
         port,
         remote,

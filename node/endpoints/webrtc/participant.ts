@@ -5,7 +5,7 @@ import type { Endpoint, EndpointContext } from '../../api/endpoint.ts';
 import { createCookieJar } from '../../protocols/http/cookies.ts';
 import { HttpSession } from '../../protocols/http/http-session.ts';
 import { performRequestSteps } from '../../protocols/http/request-steps.ts';
-import { StreamExpectations } from '../../protocols/webrtc/expectations.ts';
+import { TrackExpectations } from '../../protocols/webrtc/expectations.ts';
 import { reconnectWaitMs } from '../../protocols/websocket/reconnect.ts';
 import type { WebrtcGroup } from './group.ts';
 import { TEARDOWN_GRACE_FRACTION, Visit } from './visit.ts';
@@ -57,7 +57,7 @@ export class WebrtcParticipant implements Endpoint {
     const { clock, options } = this.#group;
     const { reconnect } = options;
     const context = this.#context;
-    const expectations = new StreamExpectations(context);
+    const expectations = new TrackExpectations(context);
     let dueMs = firstDueMs;
     let failureCount = 0;
     let isDisconnected = false;

@@ -10,7 +10,7 @@ import type { Rng } from '../../base/rng.ts';
 import type { TemplateValues } from '../../plan/template.ts';
 import type { CookieJar } from '../../protocols/http/cookies.ts';
 import { SendStamps } from '../../protocols/media/send-stamp.ts';
-import { DELIVERY_INTERVAL_MS, type StreamExpectations } from '../../protocols/webrtc/expectations.ts';
+import { DELIVERY_INTERVAL_MS, type TrackExpectations } from '../../protocols/webrtc/expectations.ts';
 import type { IceServer } from '../../protocols/webrtc/link/types.ts';
 import { PUBLISH_PROFILES } from '../../protocols/webrtc/profiles.ts';
 import type { Peer, RtcMediaKind } from '../../protocols/webrtc/types.ts';
@@ -26,7 +26,7 @@ import { VisitError, type VisitFailure, visitTargetError } from './visit-error.t
 
 export interface VisitInit {
   readonly context: EndpointContext;
-  readonly expectations: StreamExpectations;
+  readonly expectations: TrackExpectations;
   readonly captured: TemplateValues;
   readonly cookies: CookieJar;
   readonly dueMs: number;

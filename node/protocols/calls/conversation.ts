@@ -7,10 +7,10 @@ import type { Clock, TimerEntry } from '../../base/clock.ts';
 import { drawThinkMs } from '../../plan/option-schemas.ts';
 import type { Template } from '../../plan/template.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
+import type { CallExpectations } from './call-expectations.ts';
 import { describeSilence, renderOrReport, reportCallError, UNANSWERED_MS } from './error-reporting.ts';
 import type { CallSeries } from './metrics.ts';
 import type { CallBehavior, CallStep } from './options.ts';
-import type { StreamExpectations } from './stream-expectations.ts';
 import type { Call, CallFailure, CallListener } from './types.ts';
 
 /** State shared by the participants of a group. */
@@ -41,7 +41,7 @@ export class Conversation<C extends Call> implements CallListener {
   readonly #group: CallGroup<C>;
   readonly #context: EndpointContext;
   readonly #call: C;
-  readonly #expectations: StreamExpectations;
+  readonly #expectations: CallExpectations;
   readonly #onEnd: (end: CallOutcome) => void;
   /** Fires when the current step ends or its request times out. */
   #timer: TimerEntry | null = null;
@@ -63,7 +63,7 @@ export class Conversation<C extends Call> implements CallListener {
   #isOver = false;
 
   /** Takes a call that has just been placed or received. */
-  constructor(group: CallGroup<C>, context: EndpointContext, call: C, expectations: StreamExpectations, onEnd: (end: CallOutcome) => void) {
+  constructor(group: CallGroup<C>, context: EndpointContext, call: C, expectations: CallExpectations, onEnd: (end: CallOutcome) => void) {
     this.#group = group;
     this.#context = context;
     this.#call = call;

@@ -5,9 +5,9 @@
 import type { Endpoint, EndpointContext } from '../../api/endpoint.ts';
 import { networkCause } from '../../base/network-cause.ts';
 import { drawThinkMs } from '../../plan/option-schemas.ts';
+import { CallExpectations } from './call-expectations.ts';
 import { type CallGroup, type CallOutcome, Conversation } from './conversation.ts';
 import { reportCallError } from './error-reporting.ts';
-import { StreamExpectations } from './stream-expectations.ts';
 import type { Call, CallSignaling, IncomingCall, IncomingCallHandler } from './types.ts';
 
 /** Fractions of the grace period allowed for hanging up and for unregistering afterwards. */
@@ -20,7 +20,7 @@ export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHa
   readonly #group: CallGroup<C>;
   readonly #context: EndpointContext;
   readonly #signaling: CallSignaling<C>;
-  readonly #expectations: StreamExpectations;
+  readonly #expectations: CallExpectations;
   #conversation: Conversation<C> | null = null;
   /** Notifies `#waitForCalls` that a call has ended. */
   #onCallEnd: () => void = () => {};
@@ -29,7 +29,7 @@ export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHa
     this.#group = group;
     this.#context = context;
     this.#signaling = signaling;
-    this.#expectations = new StreamExpectations(context, group.behavior.options.media.firstPacketWithin);
+    this.#expectations = new CallExpectations(context, group.behavior.options.media.firstPacketWithin);
   }
 
   async run(): Promise<void> {

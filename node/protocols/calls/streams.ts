@@ -7,10 +7,10 @@ import { uriHost } from '../../base/host-port.ts';
 import type { MediaPort, MediaStream, MediaStreamInit, RemoteMedia, SrtpKey, StreamDirection } from '../media/engine/engine-types.ts';
 import { scriptBitsPerSecond, scriptPacketsPerSecond } from '../media/packet-script.ts';
 import { SendStamps } from '../media/send-stamp.ts';
+import type { CallExpectations } from './call-expectations.ts';
 import { describeSilence } from './error-reporting.ts';
 import type { MediaGroup, MediaKindResources, MediaPorts } from './media-group.ts';
 import type { MediaKind } from './media-options.ts';
-import type { StreamExpectations } from './stream-expectations.ts';
 import type { CallMedia } from './types.ts';
 
 /** The negotiated parameters for one media kind. */
@@ -60,7 +60,7 @@ export class CallStreams implements CallMedia {
   /** Describes the peer's streams that this side has rejected. */
   readonly #rejections: Partial<Record<MediaKind, string>> = {};
   /** Null until the call is established. */
-  #expectations: StreamExpectations | null = null;
+  #expectations: CallExpectations | null = null;
   #onError: (cause: string, detail: string) => void = () => {};
   /** The video packets received by the previous check, or null if video has not been expected ever since. */
   #videoPacketsAtCheck: number | null = null;
@@ -111,7 +111,7 @@ export class CallStreams implements CallMedia {
     this.#openStreams();
   }
 
-  expectDelivery(expectations: StreamExpectations, onError: (cause: string, detail: string) => void): void {
+  expectDelivery(expectations: CallExpectations, onError: (cause: string, detail: string) => void): void {
     this.#expectations = expectations;
     this.#onError = onError;
     if (this.#expects('video')) this.#videoPacketsAtCheck = this.#packetsReceivedOf('video');

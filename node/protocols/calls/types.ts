@@ -6,7 +6,7 @@
 // logical channels in between, and WebRTC runs ICE and DTLS.
 
 import type { ErrorFields } from '../../base/error-fields.ts';
-import type { StreamExpectations } from './stream-expectations.ts';
+import type { CallExpectations } from './call-expectations.ts';
 
 /** The client that places and receives a participant's calls: a phone, a terminal or a browser tab. */
 export interface CallSignaling<C extends Call = Call> {
@@ -74,7 +74,7 @@ export interface CallMedia {
    */
   start(atMs: number, onFirstPacket: (atMs: number) => void): void;
   /** From now on, the negotiated streams are expected. `onError` reports a stream that fails while the call continues. */
-  expectDelivery(expectations: StreamExpectations, onError: (cause: string, detail: string) => void): void;
+  expectDelivery(expectations: CallExpectations, onError: (cause: string, detail: string) => void): void;
   setMuted(isMuted: boolean): void;
   /**
    * Sends DTMF digits in the audio stream. Returns the clock time at which the last one ends, or null if the peer does

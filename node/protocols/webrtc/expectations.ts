@@ -9,7 +9,7 @@ export type RtcStream = `${'audio' | 'video'}-${'in' | 'out'}` | 'data';
 /** How often a track's delivery is measured. */
 export const DELIVERY_INTERVAL_MS = 1_000;
 
-export class StreamExpectations {
+export class TrackExpectations {
   readonly #context: Pick<EndpointContext, 'expect'>;
   readonly #intervalMs: number;
   readonly #inUse = new Map<Expectation, RtcStream>();

@@ -4,7 +4,7 @@
 import type { Rng } from '../../base/rng.ts';
 import type { FrameHeight, RtcVideoCodec } from '../media/codec/video/types.ts';
 import type { SendStamps } from '../media/send-stamp.ts';
-import type { StreamExpectations } from './expectations.ts';
+import type { TrackExpectations } from './expectations.ts';
 import type { DataChannel, LinkFailure, LinkInit } from './link/types.ts';
 
 export type RtcMediaKind = 'audio' | 'video';
@@ -57,7 +57,7 @@ export interface PeerInit
    */
   readonly onCandidate?: (line: string | null, mid: string) => void;
   /** Receives the delivery of each sent and promised track. */
-  readonly expectations?: StreamExpectations;
+  readonly expectations?: TrackExpectations;
   /** Enables the end-to-end delay between participants of one run. */
   readonly stamps?: SendStamps;
   /** Called once, when ICE and DTLS have completed. */

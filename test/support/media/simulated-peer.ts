@@ -1,6 +1,6 @@
 // One stream of the packet engine on a manual clock, with a scripted peer and a delivery account.
 
-import { StreamExpectations } from '../../../node/protocols/calls/stream-expectations.ts';
+import { CallExpectations } from '../../../node/protocols/calls/call-expectations.ts';
 import { type ReportBlock, writeRtcp } from '../../../node/protocols/media/codec/rtcp.ts';
 import { createMediaEngine } from '../../../node/protocols/media/engine/engine.ts';
 import type { MediaStreamInit } from '../../../node/protocols/media/engine/engine-types.ts';
@@ -34,7 +34,7 @@ export async function startSimulatedPeer({ codec = 'PCMU', packetsPerStep = 1, s
   const port = await engine.openPort({ host: '127.0.0.1', isMuxed: true });
   const series = createRecordingSeries();
   const account = createSessionAccount(() => nowMs);
-  const expectations = new StreamExpectations(account, 5000);
+  const expectations = new CallExpectations(account, 5000);
   const stamps = new SendStamps('run', 0);
   const timeouts: string[] = [];
   const stream = engine.openStream({

@@ -3,7 +3,7 @@
 
 import { createRng } from '../../../node/base/rng.ts';
 import { SendStamps } from '../../../node/protocols/media/send-stamp.ts';
-import { StreamExpectations } from '../../../node/protocols/webrtc/expectations.ts';
+import { TrackExpectations } from '../../../node/protocols/webrtc/expectations.ts';
 import type { LinkListener, WebrtcLink, WebrtcLinks } from '../../../node/protocols/webrtc/link/types.ts';
 import { PeerConnection } from '../../../node/protocols/webrtc/peer.ts';
 import { PUBLISH_PROFILES } from '../../../node/protocols/webrtc/profiles.ts';
@@ -106,7 +106,7 @@ export function createSimulatedLink(sends: PublishProfile) {
         ports: 'own',
         channels: null,
         timeoutMs: 4_000,
-        expectations: new StreamExpectations(account),
+        expectations: new TrackExpectations(account),
         stamps: new SendStamps('run', 0),
         onConnected() {},
         onProblem: (cause) => reported.troubles.push(cause),

@@ -3,8 +3,8 @@
 
 import { expect, it } from 'vitest';
 import { createRng } from '../../../../node/base/rng.ts';
+import { CallExpectations } from '../../../../node/protocols/calls/call-expectations.ts';
 import type { MediaGroup, MediaKindResources, MediaPorts } from '../../../../node/protocols/calls/media-group.ts';
-import { StreamExpectations } from '../../../../node/protocols/calls/stream-expectations.ts';
 import { CallStreams, type NegotiatedStream } from '../../../../node/protocols/calls/streams.ts';
 import type { MediaPort, MediaStream, MediaStreamInit, MediaTotals } from '../../../../node/protocols/media/engine/engine-types.ts';
 import { createSessionAccount } from '../../../support/session-account.ts';
@@ -185,7 +185,7 @@ it('report video that stops while the call continues, once', () => {
   streams.applyNegotiated([negotiated('audio', 1), negotiated('video', 2)]);
   streams.start(0, () => {});
   streams.expectDelivery(
-    new StreamExpectations(
+    new CallExpectations(
       createSessionAccount(() => 0),
       5000,
     ),
@@ -205,7 +205,7 @@ it('report video that stops while the call continues, once', () => {
 it('are not expected on hold, but between a dropped call and the next one', () => {
   let nowMs = 0;
   const account = createSessionAccount(() => nowMs);
-  const expectations = new StreamExpectations(account, 5000);
+  const expectations = new CallExpectations(account, 5000);
   const call = (holdMs: number): void => {
     const { streams, inits } = createHarness();
     streams.applyNegotiated([negotiated('audio', 1)]);

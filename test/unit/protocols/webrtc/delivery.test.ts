@@ -2,7 +2,7 @@
 // slow, late or paused.
 
 import { describe, expect, it } from 'vitest';
-import { StreamExpectations } from '../../../../node/protocols/webrtc/expectations.ts';
+import { TrackExpectations } from '../../../../node/protocols/webrtc/expectations.ts';
 import { PUBLISH_PROFILES } from '../../../../node/protocols/webrtc/profiles.ts';
 import type { PublishProfile, VideoProfile } from '../../../../node/protocols/webrtc/types.ts';
 import { videoScore } from '../../../../node/protocols/webrtc/video-score.ts';
@@ -219,7 +219,7 @@ it.each([
 it('the time between two connections counts as undelivered', () => {
   let nowMs = 0;
   const account = createSessionAccount(() => nowMs);
-  const expectations = new StreamExpectations(account);
+  const expectations = new TrackExpectations(account);
   const playOneSecond = (): void => {
     const expectation = expectations.open('audio-in', 5_000);
     account.read();

@@ -10,7 +10,7 @@ import type { MediaKind } from './media-options.ts';
 /** Outgoing streams are measured whenever the peer reports, which it may do rarely. The engine detects an RTCP timeout. */
 const PEER_REPORT_INTERVAL_MS = 300_000;
 
-export class StreamExpectations {
+export class CallExpectations {
   readonly #context: Pick<EndpointContext, 'expect'>;
   readonly #firstPacketWithinMs: number;
   readonly #open = new Map<string, Expectation>();
