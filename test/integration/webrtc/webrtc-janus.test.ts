@@ -63,6 +63,16 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
     await participants.leaveCleanly();
   });
 
+  it('VideoRoom: a listener receives the messages of a publisher that joins later', async () => {
+    const room = janusBehavior('videoroom', ROOM);
+    const speaker = await startParticipants({ ...room, publish: 'audio', subscribe: 0 }, 1, 'speaker');
+    const listener = await startParticipants({ ...room, publish: 'viewer', data: { rate: 0 } }, 1, 'listener');
+    await listener.waitUntilJoined();
+    const writer = await startParticipants({ ...room, publish: 'audio', subscribe: 0, data: { rate: 20 } }, 1, 'writer');
+    await listener.waitForSamples('data_delivery', 5);
+    for (const each of [listener, writer, speaker]) await each.leaveCleanly();
+  });
+
   it.skipIf(long.isMissing)(long.title('VideoRoom sends each viewer the layer that it requests'), async () => {
     const room = janusBehavior('videoroom', ROOM);
     const camera = await startParticipants({ ...room, publish: { profile: 'camera-720p-simulcast', video: { adaptive: false } } });

@@ -90,6 +90,7 @@ class LibrarySecurity implements LinkSecurity {
   readonly fingerprints: LinkSecurity['fingerprints'];
   readonly #init: LinkSecurityInit;
   readonly #components: Components;
+  readonly #labels: LinkInit['channels'];
   readonly #channels = new Set<NodeDataChannel.DataChannel>();
   /** MID of the application m-line, which the library chooses. */
   readonly #dataMid: string | undefined;
@@ -102,23 +103,22 @@ class LibrarySecurity implements LinkSecurity {
   #deadline: TimerEntry | null = null;
   #expectedFingerprint: string | undefined;
   #hasReceived = false;
+  #hasChannels = false;
+  /** The peer's parameters, once started. */
+  #remote: LinkParameters | null = null;
   #state: 'securing' | 'secured' | 'closed' = 'securing';
 
   constructor(init: LinkSecurityInit, components: Components, labels: LinkInit['channels']) {
     const { ports, connection, track } = components;
     this.#init = init;
     this.#components = components;
-    // A placeholder channel that the peer never sees. Without any channel, the library would not offer SCTP.
-    if (labels?.length === 0) this.#retainChannel(connection.createDataChannel('', { negotiated: true, id: UNUSED_STREAM }));
-    const channels = (labels ?? []).map((label) => connection.createDataChannel(label));
-    // The library always offers, so that it can take either DTLS role.
-    connection.setLocalDescription('offer');
+    this.#labels = labels;
+    this.#offer();
     const sdp = connection.localDescription()?.sdp ?? '';
     const [, algorithm = '', value = ''] = /a=fingerprint:(\S+) (\S+)/.exec(sdp) ?? [];
     this.fingerprints = [{ algorithm, value }];
     this.#dataMid = /m=application.*?a=mid:(\S+)/s.exec(sdp)?.[1];
     this.#ufrag = ports.register(this.#onCheck);
-    for (const channel of channels) this.#adopt(channel);
     connection.onDataChannel((channel) => this.#adopt(channel));
     // Each library object needs a close listener that references it. Without one it keeps the process alive, and if it
     // were garbage-collected early, the library would write to freed memory.
@@ -128,6 +128,15 @@ class LibrarySecurity implements LinkSecurity {
     track.onMessage((packet) => {
       if (this.#maybeSecure()) init.listener[isRtcpPacket(packet, 0) ? 'rtcp' : 'rtp'](packet, 0, packet.length, init.clock.nowMs());
     });
+  }
+
+  /** The library always offers, so that it can take either DTLS role. */
+  #offer(): void {
+    const { connection } = this.#components;
+    // A placeholder channel that the peer never sees. Without any channel, the library would not offer SCTP.
+    if (this.#labels?.length === 0) this.#retainChannel(connection.createDataChannel('', { negotiated: true, id: UNUSED_STREAM }));
+    for (const label of this.#labels ?? []) this.#adopt(connection.createDataChannel(label));
+    connection.setLocalDescription('offer');
   }
 
   start(remote: LinkParameters, carrier: DatagramCarrier): void {
@@ -140,9 +149,22 @@ class LibrarySecurity implements LinkSecurity {
       carrier.ended(...dtlsTimeoutFailure(timeoutMs, this.#hasReceived, isClient)),
     );
     this.#expectedFingerprint = expected?.value;
-    const answer = this.#buildAnswer(isClient, `${expected?.algorithm} ${expected?.value}`, remote.hasChannels ?? true);
-    if (!tryCall(() => connection.setRemoteDescription(answer, 'answer')))
+    this.#remote = remote;
+    this.#hasChannels ||= remote.hasChannels ?? true;
+    if (!tryCall(() => connection.setRemoteDescription(this.#buildAnswer(remote), 'answer')))
       carrier.ended('dtls-no-fingerprint', 'has an a=fingerprint of the wrong length');
+  }
+
+  /** The library discards its channels when an answer has none, so a second exchange creates them again. */
+  enableChannels(): void {
+    if (this.#hasChannels) return;
+    this.#hasChannels = true;
+    const remote = this.#remote;
+    if (remote === null || this.#labels === null) return;
+    tryCall(() => {
+      this.#offer();
+      this.#components.connection.setRemoteDescription(this.#buildAnswer(remote), 'answer');
+    });
   }
 
   sendRtp(length: number): void {
@@ -188,7 +210,8 @@ class LibrarySecurity implements LinkSecurity {
     else carrier.ended('dtls-handshake', 'failed the DTLS handshake');
   }
 
-  #buildAnswer(isClient: boolean, fingerprint: string, hasChannels: boolean): string {
+  #buildAnswer(remote: LinkParameters): string {
+    const [fingerprint] = usableFingerprints(remote.fingerprints);
     const { host, port } = this.#components.bridge.local;
     const lines = [
       'v=0',
@@ -197,15 +220,15 @@ class LibrarySecurity implements LinkSecurity {
       't=0 0',
       `a=ice-ufrag:${this.#ufrag}`,
       `a=ice-pwd:${this.#password}`,
-      `a=fingerprint:${fingerprint}`,
-      `a=setup:${isClient ? 'passive' : 'active'}`,
+      `a=fingerprint:${fingerprint?.algorithm} ${fingerprint?.value}`,
+      `a=setup:${localDtlsSetup(remote) === 'active' ? 'passive' : 'active'}`,
       `m=video 9 UDP/TLS/RTP/SAVPF ${PAYLOAD_TYPE}`,
       `a=mid:${MEDIA_MID}`,
       'a=sendrecv',
       `a=rtpmap:${PAYLOAD_TYPE} VP8/90000`,
       `a=${formatCandidate('host', { host, port, priority: candidatePriority('host') })}`,
     ];
-    if (hasChannels && this.#dataMid !== undefined)
+    if (this.#hasChannels && this.#dataMid !== undefined)
       lines.push('m=application 9 UDP/DTLS/SCTP webrtc-datachannel', `a=mid:${this.#dataMid}`, `a=max-message-size:${MESSAGE_BYTES_MAX}`);
     return `${lines.join('\r\n')}\r\n`;
   }

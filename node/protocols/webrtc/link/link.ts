@@ -88,6 +88,7 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
 
   setRemote(remote: LinkParameters): void {
     const currentCredentials = this.#ice.remote;
+    if (remote.hasChannels === true && !this.#isClosed) this.#security.enableChannels?.();
     if (this.#isClosed || (currentCredentials !== null && areSameCredentials(currentCredentials, remote))) return;
     this.#remote ??= remote;
     const problem = checkLinkParameters({ ...remote, fingerprints: this.#remote.fingerprints });

@@ -24,6 +24,8 @@ export interface LinkSecurity extends DatagramReceiver, Pick<WebrtcLink, 'sendRt
   readonly fingerprints: LinkParameters['fingerprints'];
   /** Called once, when a path is selected. */
   start(remote: LinkParameters, carrier: DatagramCarrier): void;
+  /** Called for each description of the peer that has data channels, which the first one may have lacked. */
+  enableChannels?(): void;
   /** Notifies the peer. Returns false if that takes time, in which case the carrier is needed until `free`. */
   close(): boolean;
   free(): void;
