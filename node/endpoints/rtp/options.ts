@@ -3,7 +3,7 @@
 
 import { z } from 'zod';
 import { durationSchema } from '../../plan/option-schemas.ts';
-import { audioSchema, videoSchema } from '../../protocols/media/stream-options.ts';
+import { audioSchema, expectReportsSchema, videoSchema } from '../../protocols/media/stream-options.ts';
 
 const keySchema = z.string().regex(/^(\$\{[^{}]+\}|[A-Za-z0-9+/]{40})$/, 'expected 30 bytes as base64 (40 characters), or ${...}');
 
@@ -34,6 +34,7 @@ export const optionsSchema = z.strictObject({
     .describe('When the endpoint counts as joined: as soon as it sends, or at the first packet received.'),
   firstPacketWithin: durationSchema.default(5000).describe('A stream fails with media-silent if no first packet arrives within this time.'),
   silenceMax: durationSchema.default(10_000).describe('A running stream fails with media-lost if no packet arrives for this long.'),
+  expectReports: expectReportsSchema,
 });
 
 export type RtpOptions = z.output<typeof optionsSchema>;

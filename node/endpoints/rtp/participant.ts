@@ -107,6 +107,7 @@ export class RtpParticipant implements Endpoint {
         impairedLink: this.#context.impairedLink,
         stamps: new SendStamps(runId, runStartMs),
         onUsable: (direction, ratio) => expectations.measure(script.kind, direction, ratio),
+        expectsReports: options.expectReports,
         onMediaTimeout: (detail) => this.#fail('media-timeout', `outgoing ${script.kind}: ${detail}`),
         onMos: (mos) => this.#context.reportScore?.('audio', mos),
         ...(options.joinedWhen === 'media' ? { onFirstPacket: () => this.#context.joined() } : {}),

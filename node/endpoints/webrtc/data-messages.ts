@@ -36,6 +36,7 @@ export class DataMessages {
   readonly #visit: VisitContext;
   #isSending = false;
   #isBlocked = false;
+  #expectation: Expectation | null = null;
   /** When the next message should have arrived, or infinity if none is announced. */
   #nextDueMs = Number.POSITIVE_INFINITY;
 
@@ -50,17 +51,25 @@ export class DataMessages {
     const { rate } = this.#options;
     this.isOpen = true;
     channel.onMessage = (message) => this.#receive(envelope.unwrap(message));
-    if (!isLocal || this.#isSending || rate === 0) return;
-    this.#isSending = true;
-    this.#sendAt(clock.nowMs() + (context.rng.float() * 1000) / rate, channel, envelope);
+    if (isLocal && !this.#isSending && rate > 0) {
+      this.#isSending = true;
+      this.#sendAt(clock.nowMs() + (context.rng.float() * 1000) / rate, channel, envelope);
+    }
+    // The session may end before the next second.
+    this.#measure();
   }
 
   /** Reports every second whether a channel is open, accepts messages, and delivers those that were announced. */
   measureDelivery(expectation: Expectation): void {
     const { client, clock } = this.#visit;
-    const isReady = this.#options.rate === 0 ? this.isOpen : this.#isSending && !this.#isBlocked;
-    expectation.measure(isReady && clock.nowMs() < this.#nextDueMs + OVERDUE_MS ? 1 : 0);
+    this.#expectation = expectation;
+    this.#measure();
     client.at(clock.nowMs() + DELIVERY_INTERVAL_MS, () => this.measureDelivery(expectation));
+  }
+
+  #measure(): void {
+    const isReady = this.#options.rate === 0 ? this.isOpen : this.#isSending && !this.#isBlocked;
+    this.#expectation?.measure(isReady && this.#visit.clock.nowMs() < this.#nextDueMs + OVERDUE_MS ? 1 : 0);
   }
 
   #sendAt(dueMs: number, channel: DataChannel, envelope: DataEnvelope): void {

@@ -6,6 +6,7 @@ import { scan } from '../../api/registry-scan.ts';
 import { assert } from '../../base/assert.ts';
 import { hookCallSchema, linkFields } from '../../plan/http-call-schema.ts';
 import { percentageSchema } from '../../plan/option-schemas.ts';
+import { expectReportsSchema } from '../../protocols/media/stream-options.ts';
 import { parseIceServerUrl } from '../../protocols/webrtc/link/candidate.ts';
 import type { PublishProfile } from '../../protocols/webrtc/types.ts';
 import { reconnectSchema } from '../../protocols/websocket/options.ts';
@@ -71,6 +72,7 @@ const commonSchema = z.strictObject({
       restartEvery: periodSchema.optional(),
     })
     .prefault({}),
+  expectReports: expectReportsSchema,
   timeout: periodSchema.default(10_000).describe('Timeout for each signaling request, for ICE, and for DTLS.'),
   joinTimeout: periodSchema.default(30_000).describe('Give up if the endpoint has not joined within this time.'),
   reconnect: reconnectSchema.optional().describe('Reconnect after a failed join or a disconnect. By default the session ends.'),

@@ -99,6 +99,8 @@ export interface SignalingHost {
   openPeer(options: OpenPeerOptions): Peer;
   /** Notes that the server has promised media. A visit that then receives none fails. */
   expectMedia(): void;
+  /** Notes that the server offers a data channel only once there is something to receive, and returns the function to call then. */
+  deferData(): () => void;
   /** Notes that a track was requested. While `isMissing` holds, it counts as undelivered, and the visit continues. */
   expectOffer(kind: RtcMediaKind, name: string, isMissing: () => boolean): void;
 }

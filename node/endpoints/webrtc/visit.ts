@@ -69,6 +69,8 @@ export class Visit implements SignalingHost {
   #hasMedia = false;
   /** When the server first promised media. */
   #mediaExpectedSinceMs = Number.POSITIVE_INFINITY;
+  /** When a data channel became due. */
+  #dataExpectedSinceMs: number;
   /** A failure that occurred before the teardown. */
   #failure: VisitFailure | null = null;
 
@@ -77,6 +79,7 @@ export class Visit implements SignalingHost {
     const { options, clock, series } = group;
     this.#group = group;
     this.#init = init;
+    this.#dataExpectedSinceMs = init.dueMs;
     this.name = context.values['endpoint.id'] ?? String(context.endpointIndex);
     this.rng = context.rng;
     this.client = new SignalingClient(group, { context, captured, cookies, onError: (error) => this.#onError(error) });
@@ -108,6 +111,25 @@ export class Visit implements SignalingHost {
 
   expectMedia(): void {
     this.#mediaExpectedSinceMs = Math.min(this.#mediaExpectedSinceMs, this.#group.clock.nowMs());
+  }
+
+  deferData(): () => void {
+    this.#dataExpectedSinceMs = Number.POSITIVE_INFINITY;
+    return () => {
+      if (Number.isFinite(this.#dataExpectedSinceMs)) return;
+      this.#dataExpectedSinceMs = this.#group.clock.nowMs();
+      this.#measureData();
+    };
+  }
+
+  #measureData(): void {
+    const { clock, timeoutMs } = this.#group;
+    const messages = this.#messages;
+    if (messages === null || !this.#hasJoined || !Number.isFinite(this.#dataExpectedSinceMs)) return;
+    // As with tracks, a session that ends before the first measurement has expected nothing.
+    this.client.at(clock.nowMs() + DELIVERY_INTERVAL_MS / 2, () =>
+      messages.measureDelivery(this.#init.expectations.open('data', timeoutMs)),
+    );
   }
 
   expectOffer(kind: RtcMediaKind, name: string, isMissing: () => boolean): void {
@@ -145,6 +167,7 @@ export class Visit implements SignalingHost {
       channels,
       timeoutMs,
       expectations: this.#init.expectations,
+      expectsReports: options.expectReports,
       stamps: new SendStamps(this.#group.runId, this.#init.context.runStartMs),
       ...(onCandidate && { onCandidate }),
       onConnected: () => {
@@ -195,7 +218,7 @@ export class Visit implements SignalingHost {
   }
 
   #onMilestone(milestone: WebrtcGroup['joinedWhen']): void {
-    const { joinedWhen, series, options, clock, timeoutMs } = this.#group;
+    const { joinedWhen, series, options, clock } = this.#group;
     if (milestone !== joinedWhen || this.#hasJoined || this.#state !== 'active') return;
     this.#hasJoined = true;
     this.#group.hasAnyJoined = true;
@@ -203,7 +226,7 @@ export class Visit implements SignalingHost {
     this.#init.context.joined();
     this.#init.context.session?.('up');
     const { expectations } = this.#init;
-    this.#messages?.measureDelivery(expectations.open('data', timeoutMs));
+    this.#measureData();
     if (expectations.hasOrphans) this.client.at(clock.nowMs() + 2 * OVERDUE_MS, () => expectations.closeOrphans());
     if (options.ice.restartEvery !== undefined) this.#restartIceAfter(options.ice.restartEvery);
   }
@@ -241,7 +264,8 @@ export class Visit implements SignalingHost {
       return nowMs - dueMs >= OVERDUE_MS || !this.#group.hasAnyJoined ? overdue('not-joined', this.#describeMissing(), dueMs) : null;
     if (!this.#hasMedia && nowMs - this.#mediaExpectedSinceMs >= OVERDUE_MS)
       return overdue('no-media', 'no media at all', this.#mediaExpectedSinceMs);
-    return this.#messages?.isOpen === false && nowMs - dueMs >= 2 * OVERDUE_MS ? overdue('data-refused', 'no data channel', dueMs) : null;
+    const isDataOverdue = this.#messages?.isOpen === false && nowMs - this.#dataExpectedSinceMs >= 2 * OVERDUE_MS;
+    return isDataOverdue ? overdue('data-refused', 'no data channel', this.#dataExpectedSinceMs) : null;
   }
 
   #onError(error: unknown): void {

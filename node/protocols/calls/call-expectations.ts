@@ -48,6 +48,11 @@ export class CallExpectations {
     }
   }
 
+  /** The call was too short for any stream to be missed. */
+  suspend(): void {
+    for (const expectation of this.#open.values()) expectation.suspend();
+  }
+
   /** The streams have ended as intended. */
   close(): void {
     for (const expectation of this.#open.values()) expectation.close();

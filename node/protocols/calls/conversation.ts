@@ -36,6 +36,8 @@ const REQUEST_MS_MAX = 40_000;
 const HANG_UP_WAIT_MS = 1_000;
 /** Duration of a DTMF digit sent through signaling, including the pause after it. */
 const DTMF_DIGIT_MS = 250;
+/** A call that is hung up sooner after the answer, as in a test of signaling alone, need not have had any media. */
+const MEDIA_CALL_MS_MIN = 500;
 
 export class Conversation<C extends Call> implements CallListener {
   readonly #group: CallGroup<C>;
@@ -51,6 +53,7 @@ export class Conversation<C extends Call> implements CallListener {
   #requestSequence = 0;
   #stepIndex = 0;
   #answeredMs = Number.NaN;
+  #hungUpMs: number | null = null;
   readonly #startedMs: number;
   #isProceeding = false;
   #hasRung = false;
@@ -99,6 +102,7 @@ export class Conversation<C extends Call> implements CallListener {
 
   /** Stops media first, because packets that arrive after the peer has confirmed the hang-up belong to no call. */
   #hangUp(): void {
+    this.#hungUpMs ??= this.#group.clock.nowMs();
     this.#call.media.leave();
     this.#call.hangUp();
   }
@@ -210,9 +214,9 @@ export class Conversation<C extends Call> implements CallListener {
     this.#mediaTimer = clock.at(clock.nowMs() + withinMs, () => {
       const received = media.packetsReceived();
       if (wasExpecting && media.expectsPackets() && received === this.#packetsAtLastCheck) {
-        media.markLost();
         const rejection = media.rejection();
         const hint = this.#isOpened ? media.silenceHint(withinMs) : 'the call was answered, but signaling has not opened the media';
+        media.markLost();
         if (rejection === null) this.#fail(cause, describeSilence(withinMs, hint));
         else this.#fail('channel-rejected', rejection);
         return this.#hangUp();
@@ -352,6 +356,7 @@ export class Conversation<C extends Call> implements CallListener {
     const isUndecided = isUnanswered || (this.#call.direction === 'out' && !this.#isOpened);
     if (end.kind !== 'failed' && isUndecided) series.unanswered.add(1);
     else series.callFailed[this.#call.direction].add(end.kind === 'failed');
+    if (end.kind !== 'failed' && (this.#hungUpMs ?? clock.nowMs()) - this.#answeredMs < MEDIA_CALL_MS_MIN) this.#expectations.suspend();
     // A callee does not redial, so its session ends even after a failure.
     if (end.kind !== 'failed' || this.#call.direction === 'in') {
       this.#context.session?.('over');

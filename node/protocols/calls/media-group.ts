@@ -42,6 +42,7 @@ export interface MediaGroup {
   readonly audio: MediaKindResources | null;
   readonly video: MediaKindResources | null;
   readonly content: MediaKindResources | null;
+  readonly expectsReports?: boolean | undefined;
   /** Throws if the URL is not an allowed target of the run. */
   readonly admitTarget: (url: string) => void;
   /** Opens the ports of one participant. The caller must close them. */
@@ -55,7 +56,7 @@ export interface MediaGroupInit {
   readonly server: { readonly host: string; readonly port: number };
   /** RTCP on the RTP port (RFC 5761). */
   readonly isMuxed: boolean;
-  readonly media: CallStreamOptions & { readonly ports: 'shared' | 'own' };
+  readonly media: CallStreamOptions & { readonly ports: 'shared' | 'own'; readonly expectReports?: boolean | undefined };
 }
 
 /** Resolves a hostname to an IP address. An IP literal is returned unchanged. */
@@ -85,6 +86,7 @@ export async function prepareMedia(context: GroupContext<unknown>, init: MediaGr
       audio,
       video,
       content,
+      expectsReports: media.expectReports,
       admitTarget,
       openPorts: borrowed === null ? open : () => Promise.resolve(borrowed),
       close() {

@@ -4,7 +4,7 @@
 import { z } from 'zod';
 import type { Problem } from '../../base/errors.ts';
 import { durationSchema } from '../../plan/option-schemas.ts';
-import { audioSchema, type StreamOptions, videoSchema } from '../media/stream-options.ts';
+import { audioSchema, expectReportsSchema, type StreamOptions, videoSchema } from '../media/stream-options.ts';
 import { checkStream, type MediaFileAccess, streamBitsPerSecond, streamPacketsPerSecond } from '../media/stream-scripts.ts';
 
 export const callMediaOptions = {
@@ -18,6 +18,7 @@ export const callMediaOptions = {
     .default(5000)
     .describe('The call fails with media-silent if no packet arrives within this time after the answer.'),
   silenceMax: durationSchema.default(10_000).describe('The call fails with media-lost if no packet arrives for this long during the call.'),
+  expectReports: expectReportsSchema,
 };
 
 /** `content` is a presentation stream alongside the camera video. It can start and stop during a call. */

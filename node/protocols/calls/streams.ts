@@ -151,7 +151,13 @@ export class CallStreams implements CallMedia {
 
   /** Content streams are never required to deliver packets. */
   expectsPackets(): boolean {
-    return !this.#isHeld && (this.#negotiated === null || this.#expects('audio') || this.#expects('video'));
+    if (this.#isHeld || this.#isMutedEcho(this.#mainKind())) return false;
+    return this.#negotiated === null || this.#expects('audio') || this.#expects('video');
+  }
+
+  /** An echo has nothing to return until the mute ends. */
+  #isMutedEcho(kind: MediaKind): boolean {
+    return this.#isMuted && this.#streams.get(kind)?.stream.pause() === 'echo';
   }
 
   #expects(kind: MediaKind): boolean {
@@ -183,7 +189,7 @@ export class CallStreams implements CallMedia {
   checkVideo(withinMs: number): void {
     const video = this.#streams.get('video');
     const previous = this.#videoPacketsAtCheck;
-    this.#videoPacketsAtCheck = video?.isExpected ? this.#packetsReceivedOf('video') : null;
+    this.#videoPacketsAtCheck = video?.isExpected && !this.#isMutedEcho('video') ? this.#packetsReceivedOf('video') : null;
     if (previous === null || previous !== this.#videoPacketsAtCheck) return;
     video?.stream.markLost();
     if (this.#hasReportedVideo) return;
@@ -195,7 +201,12 @@ export class CallStreams implements CallMedia {
   silenceHint(withinMs: number): string | null {
     const kind = this.#mainKind();
     const hasVideo = kind === 'audio' && this.#packetsReceivedOf('video') > (this.#videoPacketsAtCheck ?? 0);
-    return this.#describeDiscarded(kind, withinMs) ?? (hasVideo ? 'video is arriving, but audio is not' : null);
+    return this.#describeDiscarded(kind, withinMs) ?? (hasVideo ? 'video is arriving, but audio is not' : this.#describePause(kind));
+  }
+
+  #describePause(kind: MediaKind): string | null {
+    if (this.#streams.get(kind)?.stream.pause() === 'peer') return 'the peer has paused; if that is intended, raise media.idleTimeout';
+    return this.#isMuted && this.packetsReceived() === 0 ? 'the endpoint is muted, and the peer may be waiting for its first packet' : null;
   }
 
   #describeDiscarded(kind: MediaKind, withinMs: number): string | null {
@@ -292,6 +303,7 @@ export class CallStreams implements CallMedia {
       impairedLink,
       stamps: new SendStamps(this.#group.runId, runStartMs),
       onUsable: (direction, ratio) => this.#onUsable(kind, direction, ratio),
+      expectsReports: this.#group.expectsReports,
       onMediaTimeout: (detail) => this.#onError('media-timeout', `outgoing ${kind}: ${detail}`),
       onMos: (mos) => this.#owner.reportScore?.('audio', mos),
       onFirstPacket: (atMs) => {

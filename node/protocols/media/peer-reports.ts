@@ -26,6 +26,11 @@ export class PeerReports {
   /** The packets sent by the last report that showed a media timeout, or null if there is no timeout. */
   #timeoutPackets: number | null = null;
 
+  /** Whether the peer has confirmed a packet since the last reset. */
+  get hasConfirmed(): boolean {
+    return this.#progress !== null;
+  }
+
   record(atMs: number): void {
     if (this.#count === 0) this.#firstMs = atMs;
     // One datagram may contain several reports.
@@ -50,7 +55,7 @@ export class PeerReports {
 
   /** Whether a peer that had confirmed reception has stopped reporting. */
   hasTimedOut(nowMs: number): boolean {
-    return this.#progress !== null && this.overdueMs(nowMs, TIMEOUT_FACTOR) > 0;
+    return this.hasConfirmed && this.overdueMs(nowMs, TIMEOUT_FACTOR) > 0;
   }
 
   /** Returns for how long the peer has not confirmed a new packet. */

@@ -7,7 +7,7 @@
 // lasts to the end is an outage unless there is evidence of a pause.
 
 import { mosOf, outageMos, PLAYOUT_MS_MAX } from './emodel.ts';
-import type { MediaSeries } from './engine/engine-types.ts';
+import type { MediaPause, MediaSeries } from './engine/engine-types.ts';
 import { WIRE_OVERHEAD_BYTES } from './packet-script.ts';
 import type { ReceiveTable } from './receive-stats.ts';
 import { STAMP_INTERVAL_MS } from './send-stamp.ts';
@@ -100,6 +100,7 @@ export class QualityMeter {
   /** Arrival of the last telephone event or comfort noise packet, and of the last sign that a pause begins. */
   #untimedMs = NEVER;
   #pauseMs = NEVER;
+  #mutedMs = NEVER;
   /** The last report of the source: its arrival, the packets that it had sent beyond those seen here, and what that shows. */
   #reportMs = NEVER;
   #unseenPackets: number | null = null;
@@ -118,6 +119,12 @@ export class QualityMeter {
 
   get mosMin(): number | null {
     return this.#mosMin;
+  }
+
+  get pause(): MediaPause | null {
+    const lastMs = this.#lastPacketMs();
+    if (this.#evidence(lastMs) !== 'pause') return null;
+    return Math.abs(lastMs - this.#mutedMs) < SILENCE_MS_MIN ? 'echo' : 'peer';
   }
 
   /** Starts measuring, or resumes after a hold. */
@@ -165,6 +172,7 @@ export class QualityMeter {
 
   /** This side has stopped sending. If the incoming stream stops right afterwards, it is an echo under another SSRC. */
   onMuted(atMs: number): void {
+    this.#mutedMs = atMs;
     if (atMs - this.#lastPacketMs() < SILENCE_MS_MIN) this.#pauseMs = atMs + SILENCE_MS_MIN;
   }
 

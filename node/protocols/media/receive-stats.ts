@@ -6,6 +6,8 @@
 // is validated, duplicates do not count as received, a packet older than the first extends the expected range, loss
 // before a restart is kept, and a large jump that fits the time since the last packet is loss.
 
+import type { RtcpReportInputs } from './rtcp-session.ts';
+
 /** From A.1: a larger jump forward or backward is a sequence restart, not loss or reordering. */
 export const DROPOUT_MAX = 3_000;
 export const MISORDER_MAX = 100;
@@ -248,6 +250,13 @@ export class ReceiveTable {
   expected(row: number): number {
     const before = this.#doubles[row * DOUBLES + EXPECTED_BEFORE] as number;
     return this.isValid(row) ? before + this.highestSequence(row) - (this.#doubles[row * DOUBLES + BASE] as number) + 1 : before;
+  }
+
+  /** Returns the inputs of a report block about `ssrc`, or null if no valid packet has arrived. */
+  reception(row: number, ssrc: number): RtcpReportInputs['received'] {
+    if (!this.isValid(row)) return null;
+    const received = this.received(row) + this.duplicates(row);
+    return { ssrc, expected: this.expected(row), received, highestSequence: this.highestSequence(row), jitterTicks: this.jitterTicks(row) };
   }
 
   /** Packets received, excluding duplicates. */

@@ -66,3 +66,8 @@ export type VideoOptions = z.output<z.ZodObject<typeof videoKeys>> & {
   isDecodable?: boolean;
 };
 export type StreamOptions = z.output<typeof audioSchema> | 'video-150k' | VideoOptions;
+
+export const expectReportsSchema = z
+  .boolean()
+  .optional()
+  .describe('Set it to false for a peer whose RTCP never reports what it receives. Outgoing media is then not verified.');

@@ -14,10 +14,11 @@ const STALL_MS = 2_500;
 const PAUSED_MS = 1_500;
 /** Reports have stopped after three of their intervals, within these limits. */
 const REPORT_TIMEOUT = { intervals: 3, msMin: 3_000, msMax: 15_000 };
-/** Applies until the interval is known. Receivers report at least every five seconds, randomized by up to 50%. */
+/**
+ * Applies until the interval is known. Receivers report at least every five seconds, randomized by up to 50%, so a
+ * session that ends sooner without a report says nothing about its tracks.
+ */
 const FIRST_REPORTS_MS = 8_000;
-/** A session that ends sooner without a report says nothing about its tracks. */
-const UNCONFIRMED_MS = 3_000;
 /** A shorter outage shows only in the metrics. */
 const PROBLEM_MS = 5_000;
 
@@ -51,15 +52,17 @@ class ReportedSource {
 
   /** Returns whether the source is sending. */
   observe(nowMs: number): boolean {
-    if (!this.#isSending) {
-      this.progressMs = nowMs;
-      this.#reportMs = nowMs;
-      this.#missedReports = 0;
-    }
+    if (!this.#isSending) this.restartTimeouts(nowMs);
     if (this.source.packets !== this.#packets) this.#sentMs = nowMs;
     this.#packets = this.source.packets;
     this.#isSending = nowMs - this.#sentMs <= PAUSED_MS;
     return this.#isSending;
+  }
+
+  restartTimeouts(nowMs: number): void {
+    this.progressMs = nowMs;
+    this.#reportMs = nowMs;
+    this.#missedReports = 0;
   }
 
   onReport({ highestSequence, fractionLost }: ReportBlock, atMs: number): void {
@@ -155,10 +158,16 @@ export class SentTrack {
   measure(nowMs: number, isAcknowledged: boolean): void {
     const sending = this.#layers.filter((layer) => layer.observe(nowMs));
     const reported = sending.filter(({ reports }) => reports > 0);
-    if (reported.length > 0 || isAcknowledged || nowMs - this.#sinceMs >= UNCONFIRMED_MS)
+    if (reported.length === 0 && !isAcknowledged && this.wasAccepted && this.#peer.expectsReports === false)
+      return this.#expectation?.suspend();
+    if (reported.length > 0 || isAcknowledged || nowMs - this.#sinceMs >= FIRST_REPORTS_MS)
       this.#expectation ??= this.#peer.expectations?.open(`${this.#kind}-out`, this.#sinceMs + this.#peer.timeoutMs - nowMs);
     if (sending.length === 0) return this.wasAccepted ? this.#expectation?.suspend() : undefined;
     if (reported.length === 0 && isAcknowledged) {
+      for (const layer of sending) {
+        layer.restartTimeouts(nowMs);
+        layer.lossRatio = 0;
+      }
       this.isLost = false;
       return this.#expectation?.measure(1);
     }
@@ -169,7 +178,9 @@ export class SentTrack {
     const hadProblem = this.#hasProblem;
     this.#hasProblem = judged.some(({ lossRatio, progressMs }) => lossRatio === 1 && nowMs - progressMs >= PROBLEM_MS);
     if (!this.#hasProblem || hadProblem) return;
-    if (hasTimedOut) this.#peer.onProblem('no-feedback', `no receiver reports about the published ${this.#kind}: it may not be arriving`);
+    const hint = reported.length === 0 ? '; if the server never sends any, set expectReports: false' : '';
+    if (hasTimedOut)
+      this.#peer.onProblem('no-feedback', `no receiver reports about the published ${this.#kind}: it may not be arriving${hint}`);
     else
       this.#peer.onProblem('media-timeout', `the server reports no new packet of the published ${this.#kind} for ${PROBLEM_MS / 1000} s`);
   }

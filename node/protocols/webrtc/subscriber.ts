@@ -176,7 +176,8 @@ export class MediaSubscriber {
     const stopped: string[] = [];
     for (const track of this.#tracks) {
       this.#checkStart(track, nowMs, isEnd);
-      if (!isEnd) this.#measure(track, nowMs);
+      // The teardown cuts the last second short, so it counts only for a track that may have begun in it.
+      if (!isEnd || (track.expectation !== undefined && !track.hasBeenMeasured)) this.#measure(track, nowMs);
       const hadStopped = track.hasStopped;
       track.hasStopped = Number.isFinite(track.lastMs) && nowMs - track.lastMs > STOPPED_MS && !track.isPaused(nowMs);
       if (track.hasStopped && !hadStopped) stopped.push(this.#describe(track));

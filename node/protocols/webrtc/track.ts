@@ -251,6 +251,11 @@ export class RemoteTrack implements VideoPlaybackListener {
     return activeMs < SPAN_MS_MIN ? PACKETS_PER_MS : this.nackTracker.expected / activeMs;
   }
 
+  /** Whether `takeUsableRatio` has found anything to play. */
+  get hasBeenMeasured(): boolean {
+    return !Number.isNaN(this.#checked.atMs);
+  }
+
   /** Returns the fraction of the time since the last call that could be played, or null during a pause. */
   takeUsableRatio(nowMs: number): number | null {
     if (!Number.isFinite(this.lastMs) || this.playback?.hasShownFrame === false) return 0;

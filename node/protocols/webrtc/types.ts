@@ -58,6 +58,8 @@ export interface PeerInit
   readonly onCandidate?: (line: string | null, mid: string) => void;
   /** Receives the delivery of each sent and promised track. */
   readonly expectations?: TrackExpectations;
+  /** If false, a sent track is expected only once the peer has reported on it. */
+  readonly expectsReports?: boolean | undefined;
   /** Enables the end-to-end delay between participants of one run. */
   readonly stamps?: SendStamps;
   /** Called once, when ICE and DTLS have completed. */

@@ -76,6 +76,7 @@ export interface CallHarnessInit {
 }
 
 export interface CallHarness {
+  readonly account: ReturnType<typeof createSessionAccount>;
   readonly transcript: readonly string[];
   readonly sessions: readonly string[];
   /** Recorded samples by metric and tags: counter increments and trend values. */
@@ -143,7 +144,7 @@ export async function startCallHarness(init: CallHarnessInit = {}): Promise<Call
         markLost: () => {},
         expectsPackets: () => call.isExpecting,
         packetsReceived: () => call.received,
-        expectDelivery: () => {},
+        expectDelivery: (expectations) => expectations.setExpecting('audio', true),
         checkVideo: () => {},
         silenceHint: () => null,
         rejection: () => null,
@@ -198,6 +199,7 @@ export async function startCallHarness(init: CallHarnessInit = {}): Promise<Call
   };
 
   const sessions: string[] = [];
+  const account = createSessionAccount(manualClock.nowMs);
   const leaving = new AbortController();
   const context: EndpointContext = {
     partition: { stripe: 0, stripes: 1, endpointsMax: 1 },
@@ -217,7 +219,7 @@ export async function startCallHarness(init: CallHarnessInit = {}): Promise<Call
     fail: (cause, example) => note(`failed ${cause}: ${example}`),
     reportGeneratorError: (cause, example) => note(`broken ${cause}: ${example}`),
     disconnected: () => {},
-    expect: createSessionAccount(manualClock.nowMs).expect,
+    expect: account.expect,
     session: (event) => void sessions.push(event),
     joined: () => note('joined'),
   };
@@ -235,6 +237,7 @@ export async function startCallHarness(init: CallHarnessInit = {}): Promise<Call
   return {
     transcript,
     sessions,
+    account,
     samples,
     calls,
     ring() {

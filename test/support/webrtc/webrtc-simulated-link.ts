@@ -35,7 +35,7 @@ function createMetricLog() {
   return { recorder, values, of: valuesOf, sum, share: (key: string) => sum(key) / (sum(key) + sum(`not ${key}`)) };
 }
 
-export function createSimulatedLink(sends: PublishProfile) {
+export function createSimulatedLink(sends: PublishProfile, expectsReports?: boolean) {
   let nowMs = 1_000_000;
   const clock = { ...new ManualClock(0), nowMs: () => nowMs };
   const schedule = new PeerScheduler(nowMs, () => {});
@@ -107,6 +107,7 @@ export function createSimulatedLink(sends: PublishProfile) {
         channels: null,
         timeoutMs: 4_000,
         expectations: new TrackExpectations(account),
+        expectsReports,
         stamps: new SendStamps('run', 0),
         onConnected() {},
         onProblem: (cause) => reported.troubles.push(cause),

@@ -38,7 +38,7 @@ import {
   RECEIVE_TYPE,
   REMOTE,
 } from './engine-rows.ts';
-import type { MediaStream, MediaStreamInit, MediaTotals, RemoteMedia } from './engine-types.ts';
+import type { MediaPause, MediaStream, MediaStreamInit, MediaTotals, RemoteMedia } from './engine-types.ts';
 import type { IndexedTimerWheel } from './wheel.ts';
 
 const PACKET_BYTES_MAX = 2_048;
@@ -345,7 +345,7 @@ export class EngineStream implements MediaStream {
     if (packet.ssrc === remoteSsrc) this.#quality?.onSourceReport(packet.type === 'sr' ? packet.packetCount : null, atMs);
     const block = packet.reports.find(({ ssrc }) => ssrc === ownSsrc) ?? null;
     // Blocks about other sources say nothing, because a relay may have changed the SSRC.
-    if (block !== null || packet.reports.length === 0) this.#receiveReportBlock(block, atMs);
+    if (block !== null || (packet.reports.length === 0 && this.init.expectsReports !== false)) this.#receiveReportBlock(block, atMs);
   }
 
   #receiveReportBlock(block: ReportBlock | null, atMs: number): void {
@@ -369,7 +369,8 @@ export class EngineStream implements MediaStream {
     const unconfirmedMs = this.#peerReports.unconfirmedMs(atMs);
     if (unconfirmedMs < MEDIA_TIMEOUT_MS || this.#hasReportedTimeout) return;
     this.#hasReportedTimeout = true;
-    this.init.onMediaTimeout?.(`${evidence} in ${Math.round(unconfirmedMs)} ms of sending`);
+    const hint = this.#peerReports.hasConfirmed ? '' : '; if its reports never confirm any, set expectReports: false';
+    this.init.onMediaTimeout?.(`${evidence} in ${Math.round(unconfirmedMs)} ms of sending${hint}`);
   }
 
   #checkRtcpTimeout(nowMs: number): void {
@@ -449,16 +450,7 @@ export class EngineStream implements MediaStream {
       rtpTimestamp: pacer.timestampAt(id, nowMs, this.#clockRateHz()),
       packetsSent: rows.get(id, PACKETS_SENT),
       octetsSent: rows.get(id, OCTETS_SENT),
-      received:
-        remoteSsrc === null || !table.isValid(id)
-          ? null
-          : {
-              ssrc: remoteSsrc,
-              expected: table.expected(id),
-              received: table.received(id) + table.duplicates(id),
-              highestSequence: table.highestSequence(id),
-              jitterTicks: table.jitterTicks(id),
-            },
+      received: remoteSsrc === null ? null : table.reception(id, remoteSsrc),
     };
   }
 
@@ -563,6 +555,10 @@ export class EngineStream implements MediaStream {
 
   markLost(): void {
     if (this.#isOpen && this.#isReceiving()) this.#quality?.markLost();
+  }
+
+  pause(): MediaPause | null {
+    return this.#quality?.pause ?? null;
   }
 
   totals(): MediaTotals {

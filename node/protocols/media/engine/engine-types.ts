@@ -84,6 +84,8 @@ export interface MediaStreamInit {
    * of the peer for `out`. Null means that nothing was expected or that nothing is known.
    */
   readonly onUsable?: (direction: StreamDirection, ratio: number | null) => void;
+  /** If false, a report without blocks does not mean that the peer receives nothing. */
+  readonly expectsReports?: boolean | undefined;
   /** Called once, when the peer's reports show that it does not receive the stream (RFC 8083). */
   readonly onMediaTimeout?: (detail: string) => void;
   /** Called once, for the first valid packet. */
@@ -92,6 +94,9 @@ export interface MediaStreamInit {
   readonly onMos?: (mos: number) => void;
   readonly onDtmf?: (digit: string, durationMs: number) => void;
 }
+
+/** `echo`: the incoming stream stopped when the outgoing one did. `peer`: the peer has paused by itself. */
+export type MediaPause = 'echo' | 'peer';
 
 export interface MediaStream {
   /** Pauses or resumes sending, for hold and mute. The script resumes where it would have been. */
@@ -118,6 +123,8 @@ export interface MediaStream {
   readonly sendBye: () => void;
   /** Treats the current silence as an outage, even if it looked like a pause. */
   readonly markLost: () => void;
+  /** Returns why the current silence is a pause, or null if there is no evidence of one. */
+  readonly pause: () => MediaPause | null;
   readonly totals: () => MediaTotals;
   /** Sends an RTCP BYE unless `sendBye` has, records the final partial interval, and removes the stream. */
   readonly close: () => MediaTotals;

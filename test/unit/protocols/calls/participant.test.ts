@@ -55,6 +55,16 @@ describe('in a call', () => {
     });
   });
 
+  it.each([
+    ['100ms', undefined],
+    ['1s', ['waiting']],
+  ])('missing audio after talking for %s has the outcomes %j, however slow the hang-up', async (talk, outcomes) => {
+    const harness = await inCall({ behavior: { do: [{ talk }, { leave: true }] } });
+    await harness.advance(2000);
+    harness.call().callListener.ended('local', '');
+    expect(harness.account.end()['audio-in']?.outcomes).toEqual(outcomes);
+  });
+
   it('the PIN is sent first, digit by digit if media cannot carry DTMF', async () => {
     const harness = await inCall({
       keysInMedia: false,

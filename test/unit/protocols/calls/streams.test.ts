@@ -6,10 +6,16 @@ import { createRng } from '../../../../node/base/rng.ts';
 import { CallExpectations } from '../../../../node/protocols/calls/call-expectations.ts';
 import type { MediaGroup, MediaKindResources, MediaPorts } from '../../../../node/protocols/calls/media-group.ts';
 import { CallStreams, type NegotiatedStream } from '../../../../node/protocols/calls/streams.ts';
-import type { MediaPort, MediaStream, MediaStreamInit, MediaTotals } from '../../../../node/protocols/media/engine/engine-types.ts';
+import type {
+  MediaPause,
+  MediaPort,
+  MediaStream,
+  MediaStreamInit,
+  MediaTotals,
+} from '../../../../node/protocols/media/engine/engine-types.ts';
 import { createSessionAccount } from '../../../support/session-account.ts';
 
-function createHarness() {
+function createHarness(pause: MediaPause | null = null) {
   const transcript: string[] = [];
   const startsMs: number[] = [];
   const totals = { packetsUsable: 3 } as MediaTotals;
@@ -30,6 +36,7 @@ function createHarness() {
       sendDtmf: (digits) => digits.length * 100,
       sendBye: () => void transcript.push(`${name} says goodbye`),
       markLost: () => void transcript.push(`${name} is lost`),
+      pause: () => pause,
       totals: () => totals,
       close() {
         transcript.push(`${name} closes`);
@@ -200,6 +207,23 @@ it('report video that stops while the call continues, once', () => {
   streams.checkVideo(10_000);
   streams.checkVideo(10_000);
   expect([errors, takeTranscript()]).toEqual([['media-lost'], ['video is lost', 'video is lost']]);
+});
+
+it.each([
+  ['echo', false, []],
+  ['peer', true, ['media-lost']],
+] as const)('of a muted call whose pause is due to the %s are expected: %s', (pause, isExpected, causes) => {
+  const { streams } = createHarness(pause);
+  const errors: string[] = [];
+  streams.applyNegotiated([negotiated('audio', 1), negotiated('video', 2)]);
+  streams.start(0, () => {});
+  const account = createSessionAccount(() => 0);
+  streams.expectDelivery(new CallExpectations(account, 5000), (cause) => errors.push(cause));
+  streams.setMuted(true);
+  streams.checkVideo(10_000);
+  expect([streams.expectsPackets(), errors]).toEqual([isExpected, causes]);
+  streams.setMuted(false);
+  expect(streams.expectsPackets()).toBe(true);
 });
 
 it('are not expected on hold, but between a dropped call and the next one', () => {

@@ -34,6 +34,15 @@ it.each<[string, Report[], number[], string | undefined, number]>([
   expect([end().outgoing, series.values.sentLossRatio, timeouts.length]).toEqual([outgoing, sentLoss, timeoutCount]);
 });
 
+it('reports without blocks say nothing if none are expected', async () => {
+  const { run, report, end, timeouts } = await startSimulatedPeer({ stream: { expectsReports: false } });
+  for (let count = 0; count < 4; count++) {
+    run('send', 5);
+    report();
+  }
+  expect([end().outgoing, timeouts]).toEqual([undefined, []]);
+});
+
 it('a muted stream has no media timeout', async () => {
   const { run, report, end, stream, timeouts } = await startSimulatedPeer();
   for (const highestSequence of [250, 500, 500, 500]) {

@@ -24,11 +24,15 @@ const ACTIONS: Record<string, (simulation: SimulatedPeer) => void> = {
 };
 
 /** A step is an action, or a state of the peer and its length in seconds. */
-function play(simulation: SimulatedPeer, steps: string) {
+function perform(simulation: SimulatedPeer, steps: string): void {
   for (const [name = '', seconds] of steps.split(', ').map((step) => step.split(' '))) {
     if (seconds === undefined) ACTIONS[name]!(simulation);
     else simulation.run(name as PeerState, Number(seconds));
   }
+}
+
+function play(simulation: SimulatedPeer, steps: string) {
+  perform(simulation, steps);
   return simulation.end();
 }
 
@@ -63,6 +67,18 @@ it.each<[string, string, number[], number, string]>([
   ['a mixer that stalls', 'send 5, stall 5, send 5', [4.4, 1, 4.4], 0, '67% delivered'],
 ])('scores %s', async (_what, steps, mos, lostPercent, incoming) => {
   expect(play(await startSimulatedPeer(), steps)).toMatchObject({ mos, lostPercent, incoming });
+});
+
+it.each([
+  ['send 3, mute, pause 12', 'echo'],
+  ['echo, send 3, mute, pause 12', 'echo'],
+  ['send 3, mute, send 2, lose 12', null],
+  ['send 3, pause 1, report, pause 11', 'peer'],
+  ['send 3, noise, pause 2, mute, pause 10', 'peer'],
+])('the pause after "%s" is %s', async (steps, pause) => {
+  const simulation = await startSimulatedPeer();
+  perform(simulation, steps);
+  expect(simulation.stream.pause()).toBe(pause);
 });
 
 it('scores no codec without a MOS model', async () => {

@@ -20,8 +20,8 @@ const mean = (values: number[]): number => values.reduce((sum, value) => sum + v
 const about = (value: number, tolerance = 0.05) =>
   expect.toSatisfy((actual: number) => Math.abs(actual - value) <= tolerance, `about ${value}`);
 
-async function connected(profile = camera(), edit?: (sdp: string) => string) {
-  const link = createSimulatedLink(profile);
+async function connected(profile = camera(), edit?: (sdp: string) => string, expectsReports?: boolean) {
+  const link = createSimulatedLink(profile, expectsReports);
   await link.connect(edit);
   /** Ends both sessions, and returns the outcome and the delivered fraction of each stream. */
   const end = () => {
@@ -181,8 +181,39 @@ it('a report that is held back for two seconds is no loss', async () => {
 it('a publisher that leaves before any report could arrive has no outcome', async () => {
   const { play, control, publisher } = await connected();
   control.isDropped = () => true;
-  play(2_000);
+  play(7_000);
   expect(publisher.account.end()).toEqual({});
+});
+
+it.each([
+  [undefined, 'never', ['no-feedback', 'no-feedback']],
+  [false, undefined, []],
+])('with expectsReports %s, a track that the server never reports on has the outcome %s', async (expectsReports, outcome, troubles) => {
+  const { play, control, publisher, end } = await connected(camera(), undefined, expectsReports);
+  control.isDropped = () => true;
+  play(20_000);
+  expect([end()['video-out']?.[0], publisher.troubles]).toEqual([outcome, troubles]);
+});
+
+it('a short gap in transport-wide feedback is no timeout', async () => {
+  const { play, control, publisher } = await connected();
+  for (const [ms, isGap] of [
+    [15_000, false],
+    [2_000, true],
+    [3_000, false],
+  ] as const) {
+    control.isDropped = (packet) => isGap || packet[1] === RECEIVER_REPORT;
+    play(ms);
+  }
+  expect([publisher.of('sent_loss video'), publisher.troubles]).toEqual([[], []]);
+});
+
+it('tracks that begin in the last second of a short session are delivered', async () => {
+  const { play, shape, viewer } = await connected();
+  shape.extraMs = () => 700;
+  play(1_300);
+  viewer.peer.close();
+  expect(viewer.account.end()).toMatchObject({ 'audio-in': { outcomes: ['delivered'] }, 'video-in': { outcomes: ['delivered'] } });
 });
 
 it.each(['VP9', 'AV1'] as const)('%s carries no send time, which would make it undecodable', async (codec) => {

@@ -28,6 +28,8 @@ class VideoRoom {
   readonly #publishers = new RoomRoster<Publisher>();
   readonly #publisherHandle: JanusHandle;
   readonly #isPublishing: boolean;
+  /** A participant that publishes nothing has a data channel only once it subscribes to a publisher with one. */
+  readonly #expectData: (() => void) | null;
   #subscriberHandle: JanusHandle | null = null;
   /** The m-lines of the server's latest offer. */
   #offered: NonNullable<JanusPluginData['streams']> = [];
@@ -39,6 +41,7 @@ class VideoRoom {
     this.#init = init;
     this.#publisherHandle = new JanusHandle(init, { isSending: true });
     this.#isPublishing = publishedKindsOf(init.group.sends).length > 0 || init.group.data === 'sends';
+    this.#expectData = this.#isPublishing ? null : init.host.deferData();
   }
 
   async join(): Promise<void> {
@@ -118,6 +121,7 @@ class VideoRoom {
       const isOffered = (): boolean => this.#offered.some((line) => line.feed_id === publisher.id && line.type === type);
       const isMissing = (): boolean =>
         this.#publishers.get(String(publisher.id))?.subscribedMids === publisher.subscribedMids && !isOffered();
+      if (type === 'data') this.#expectData?.();
       if (isRtcMediaKind(type)) host.expectOffer(type, `${type} from ${publisher.display ?? publisher.id}`, isMissing);
     }
   }
