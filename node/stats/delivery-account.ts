@@ -27,6 +27,8 @@ export interface Expectation {
 export interface ExpectationOptions {
   /** Start-up time. It is not counted if delivery begins within it, and counts in full otherwise. Default: 5 s. */
   readonly withinMs?: number | undefined;
+  /** Counts a timely start-up as delivered. Otherwise, a session of one request would count only if that fails. */
+  readonly isStartCounted?: boolean | undefined;
   /** The period of the `measure` calls. If they stop, the time counts as undelivered. */
   readonly intervalMs?: number | undefined;
   /** The planned end in clock time, if it can be before that of the session. */
@@ -43,6 +45,10 @@ export const DELIVERY_LIMITS = {
   stoppedAfterMs: 5000,
   /** Fewer consecutive failed requests can be chance, however long the endpoint pauses between them. */
   stoppedAfterFailures: 3,
+  /** A target that fails at random also fails several times in a row. A series that is more probable than this is chance. */
+  chanceMax: 0.001,
+  /** Failures that follow each other more often than this are outages, which must not excuse the next one. */
+  repeatedFractionMax: 0.5,
   /** A measured interval below this ratio is unusable. Audio at half speed must be, and a lossy link need not be. */
   usableRatioMin: 2 / 3,
 } as const;
@@ -55,10 +61,13 @@ export interface ExpectationOwner {
   readonly impairment: 'none' | 'degraded' | 'offline';
 }
 
-/** The totals of one stream name since the last flush. */
+/** The totals of one stream name: its times since the last flush, and how its failures have ended so far. */
 class StreamTotals {
   expectedMs = 0;
   deliveredMs = 0;
+  /** The series of failed requests that ended with a success, and those of them that had more than one failure. */
+  #recoveries = 0;
+  #repeats = 0;
   readonly name: string;
   readonly #recorder: Recorder;
   readonly #rate: ReturnType<Recorder['rate']>;
@@ -73,6 +82,17 @@ class StreamTotals {
   count(outcome: StreamOutcome): void {
     this.#outcomes[outcome] ??= this.#recorder.counter(METRIC.streams, { stream: this.name, outcome });
     this.#outcomes[outcome].add(1);
+  }
+
+  recovered(failures: number): void {
+    this.#recoveries++;
+    if (failures > 1) this.#repeats++;
+  }
+
+  /** Returns whether this many consecutive failures are to be expected from a target that has always recovered. */
+  isChance(failures: number): boolean {
+    const repeatedFraction = Math.min(DELIVERY_LIMITS.repeatedFractionMax, this.#repeats / Math.max(1, this.#recoveries));
+    return failures < DELIVERY_LIMITS.stoppedAfterFailures || repeatedFraction ** failures > DELIVERY_LIMITS.chanceMax;
   }
 
   flush(): void {
@@ -97,6 +117,9 @@ export class OpenExpectation implements Expectation {
   #unusableMs = 0;
   /** Consecutive failed requests, or null if the last report was not a failed request. */
   #failures: number | null = null;
+  #firstFailureMs = 0;
+  /** Time from the first to the last of these failures, with suspensions. */
+  #failingMs = 0;
   #state: 'starting' | 'delivered' | 'undelivered' = 'starting';
   #wasDelivered = false;
   #isSuspended = false;
@@ -124,7 +147,10 @@ export class OpenExpectation implements Expectation {
   attempt(isOk: boolean): void {
     const isStillLost = this.#state === 'undelivered' && this.#failures === null;
     this.#enter(isOk);
+    if (isOk && this.#failures !== null) this.totals.recovered(this.#failures);
     this.#failures = isOk || isStillLost ? null : (this.#failures ?? 0) + 1;
+    if (this.#failures === 1) this.#firstFailureMs = this.#nowMs();
+    if (this.#failures !== null) this.#failingMs = this.#nowMs() - this.#firstFailureMs;
   }
 
   measure(ratio: number): void {
@@ -183,8 +209,9 @@ export class OpenExpectation implements Expectation {
     this.#account.open.delete(this);
     if (this.#owner.impairment === 'offline') return null;
     if (!this.#wasDelivered) return this.#unusableMs > 0 || this.#failures !== null ? 'never' : this.#isSuspended ? null : 'waiting';
-    const isChance = this.#failures !== null && this.#failures < DELIVERY_LIMITS.stoppedAfterFailures;
-    return this.#unusableMs >= DELIVERY_LIMITS.stoppedAfterMs && !isChance ? 'stopped' : 'delivered';
+    if (this.#failures !== null && this.totals.isChance(this.#failures)) return 'delivered';
+    const lostMs = Math.max(this.#unusableMs, this.#failures === null ? 0 : this.#failingMs);
+    return lostMs >= DELIVERY_LIMITS.stoppedAfterMs ? 'stopped' : 'delivered';
   }
 
   /** Ends the expectation of an endpoint that gave up. Returns its outcome, and when it was planned to end. */
@@ -202,8 +229,10 @@ export class OpenExpectation implements Expectation {
     if (this.#isClosed || (state === this.#state && !this.#isSuspended)) return;
     this.resume();
     const nowMs = this.#nowMs();
-    if (isDelivered && this.#isStartingAt(nowMs)) this.#countedToMs = nowMs;
-    else this.#count(nowMs, this.#state === 'delivered' ? 1 : 0, this.#state === 'delivered');
+    const isTimely = isDelivered && this.#isStartingAt(nowMs);
+    if (isTimely && this.#options.isStartCounted !== true) this.#countedToMs = nowMs;
+    const wasUsable = isTimely || this.#state === 'delivered';
+    this.#count(nowMs, wasUsable ? 1 : 0, wasUsable);
     this.#state = state;
     this.#wasDelivered ||= isDelivered;
     if (isDelivered) this.#unusableMs = 0;

@@ -11,7 +11,7 @@ import type { RequestStep } from '../../protocols/http/request-steps.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import { createRequestMetrics } from './metrics.ts';
-import type { HttpOptions, JourneyStepOptions } from './options.ts';
+import { DECLINES_COOKIES, type HttpOptions, type JourneyStepOptions } from './options.ts';
 import { compileJourneyProgram, type JourneyProgram, listRequestSteps } from './program.ts';
 
 export interface CompiledJourney {
@@ -75,7 +75,10 @@ export function compileJourney(options: HttpOptions, recorder: Recorder, readFil
     timeoutMs: options.timeout,
     expect: options.expect,
     redirectsMax: options.redirects,
-    metricsOf: (name, method) => createRequestMetrics(recorder, name, method, options.redirects > 0),
+    metricsOf: (name, method) => ({
+      ...createRequestMetrics(recorder, name, method, options.redirects > 0),
+      ...(options[DECLINES_COOKIES] && { ignoreCookie: undefined }),
+    }),
     recorder,
   };
   const compileHookStep = (stepOptions: HookRequestOptions, requestDefaults: typeof defaults): RequestStep => {
@@ -85,7 +88,7 @@ export function compileJourney(options: HttpOptions, recorder: Recorder, readFil
   // The `before` requests obtain the bearer token, so they are sent without it.
   const beforeDefaults = options.auth?.bearer === undefined ? defaults : { ...defaults, auth: undefined };
   const compileJourneyRequest = ({ url = '', ...step }: JourneyStepOptions) =>
-    compileRequest({ ...step, url }, { ...defaults, method: step.method, keepsBodyStart: false });
+    compileRequest({ ...step, url }, { ...defaults, method: step.method, overdueAfterMs: step.overdueAfter, keepsBodyStart: false });
   return {
     before: (options.before ?? []).map((request) => compileHookStep(request, beforeDefaults)),
     program: compileJourneyProgram(options.requests, compileJourneyRequest, options.think),

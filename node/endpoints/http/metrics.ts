@@ -10,6 +10,7 @@ import type { SocketMetrics } from '../../protocols/http/transport/sockets.ts';
 import type { HttpResponse, SplitUrl } from '../../protocols/http/types.ts';
 import { isLoginPage, REDIRECTED } from '../../results/summary/redirect-notes.ts';
 import { ITERATIONS_LEFT } from '../../results/summary/run-notes.ts';
+import { CONTENT_FAILED } from '../../results/summary/summary-delivery.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { UNSORTED_TAGS } from '../../stats/overflow.ts';
 import type { MetricDeclaration, Recorder, Tags } from '../../stats/stats-types.ts';
@@ -68,6 +69,13 @@ export const httpMetrics: readonly MetricDeclaration[] = [
     kind: 'rate',
     unit: 'percent',
     help: 'fraction of requests with no response or an unexpected status',
+    tags: NAME_TAGS,
+  },
+  {
+    name: CONTENT_FAILED,
+    kind: 'rate',
+    unit: 'percent',
+    help: 'fraction of the checked responses with an expected status that failed a content check or a capture',
     tags: NAME_TAGS,
   },
   {
@@ -162,6 +170,7 @@ export function createRequestMetrics(recorder: Recorder, name: string, method: s
   const countRedirect = requestCounter(recorder, { name, redirect: 'followed' }, method);
   const cookiesIgnored = recorder.counter(COOKIES_IGNORED);
   const destinations = new Map<string, ReturnType<Recorder['counter']>>();
+  let contentFailed: ReturnType<Recorder['rate']> | undefined;
   let otherDestinations: ReturnType<Recorder['counter']> | undefined;
   const countDestination = (to: string): void => {
     let found = destinations.get(to);
@@ -202,6 +211,10 @@ export function createRequestMetrics(recorder: Recorder, name: string, method: s
     addRedirect(response) {
       countRedirect(response, response.status);
       addPhases(response);
+    },
+    addContent(isRight) {
+      contentFailed ??= recorder.rate(CONTENT_FAILED, { name });
+      contentFailed.add(!isRight);
     },
     ignoreCookie: () => cookiesIgnored.add(1),
     giveUp: () => failed.add(true),

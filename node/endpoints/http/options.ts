@@ -19,6 +19,7 @@ const requestFields = {
   method: methodSchema.default('GET'),
   checks: callFields.checks.default([]),
   repeat: stepFields.repeat.default(1),
+  overdueAfter: durationSchema.optional().describe('A wait up to this long is normal for this request, as for a long poll.'),
   if: conditionSchema.optional().describe('Runs the step only if this condition is true: ${captured.next}, or {value: ..., equals: ...}.'),
   until: conditionSchema
     .optional()
@@ -52,7 +53,7 @@ const stepSchema = z
   .superRefine(validateStep);
 
 /** Keys that are valid only on a request. The other request keys have defaults and are ignored on other steps. */
-const REQUEST_ONLY_KEYS = [...BODY_KEYS, 'name', 'query', 'timeout', 'expect', 'save', 'auth', 'retries'] as const;
+const REQUEST_ONLY_KEYS = [...BODY_KEYS, 'name', 'query', 'timeout', 'overdueAfter', 'expect', 'save', 'auth', 'retries'] as const;
 
 function validateStep(step: JourneyStepOptions, context: z.RefinementCtx): void {
   const reportError = (message: string, key?: string): void =>
@@ -138,13 +139,18 @@ const journeySchema = z.strictObject({
     .describe('Requests to make once when the endpoint leaves, for example to log out.'),
 });
 
+/** Marks an explicit `cookies: false`. It is a symbol because the other keys are part of the plan hash. */
+export const DECLINES_COOKIES = Symbol('declines cookies');
+
 /** Cookies are enabled by default with `before`, so that a login cookie is kept. */
 export const optionsSchema = journeySchema.overwrite((options) => ({
   ...options,
   cookies: options.cookies ?? options.before !== undefined,
+  ...(options.cookies === false && { [DECLINES_COOKIES]: true }),
 }));
 
 export type HttpOptions = z.output<typeof optionsSchema> & {
   /** Limits the attempts at `before`. It is not a scenario key: `run --once` sets it. */
   readonly beforeAttemptsMax?: number;
+  readonly [DECLINES_COOKIES]?: true;
 };

@@ -10,44 +10,47 @@ const STREAM = 'response';
 
 export class ResponseAccount implements RequestExpectation {
   readonly #context: Pick<EndpointContext, 'expect'>;
-  readonly #main: Expectation;
-  #current: Expectation;
+  /** Both are null until the first request. */
+  #main: Expectation | null = null;
+  #current: Expectation | null = null;
   /** Null until a request fails. */
   #byRequest: Map<unknown, Expectation> | null = null;
   #wasOk = false;
 
-  /** Nothing is expected until the first request. */
   constructor(context: Pick<EndpointContext, 'expect'>) {
     this.#context = context;
-    this.#main = context.expect(STREAM);
-    this.#main.suspend();
+  }
+
+  begin(withinMs: number): void {
+    if (this.#current !== null) return this.#current.resume();
+    this.#main = this.#context.expect(STREAM, { withinMs, isStartCounted: true });
     this.#current = this.#main;
   }
 
   attempt(isOk: boolean, request: unknown): void {
+    const own = this.#byRequest?.get(request);
     if (isOk) {
-      const own = this.#byRequest?.get(request);
       own?.attempt(true);
       own?.suspend();
     }
-    // Consecutive failures stay with one expectation, whichever requests they belong to.
-    const next = isOk ? this.#main : this.#wasOk ? this.#expectationOf(request) : this.#current;
-    if (next !== this.#current) this.#current.suspend();
-    this.#current = next;
+    // Once a second request fails too, the target is down as a whole, and any success ends that.
+    const isAlone = !isOk && (this.#wasOk || own === this.#current);
     this.#wasOk = isOk;
-    next.attempt(isOk);
+    this.#switchTo(isAlone ? this.#expectationOf(request) : this.#main)?.attempt(isOk);
   }
 
   set(isDelivered: boolean): void {
-    this.#current.set(isDelivered);
+    this.#switchTo(this.#main)?.set(isDelivered);
   }
 
   suspend(): void {
-    this.#current.suspend();
+    this.#current?.suspend();
   }
 
-  resume(): void {
-    this.#current.resume();
+  #switchTo(next: Expectation | null): Expectation | null {
+    if (next !== this.#current) this.#current?.suspend();
+    this.#current = next;
+    return next;
   }
 
   #expectationOf(request: unknown): Expectation {

@@ -24,8 +24,10 @@ export interface RequestMetrics {
   readonly add: (response: HttpResponse, isExpected: boolean | null, isSlowest: boolean) => void;
   /** Records a redirect that is followed. */
   readonly addRedirect?: (response: HttpResponse) => void;
+  /** Records whether a response with an expected status passed its content checks and captures. */
+  readonly addContent?: (isRight: boolean) => void;
   /** Records that the request lacked a cookie that an earlier response had set. Called at most once per session. */
-  readonly ignoreCookie?: () => void;
+  readonly ignoreCookie?: (() => void) | undefined;
   /** Records that a retry was canceled because the endpoint left. */
   readonly giveUp: () => void;
   /** Records `count` requests that were never sent. The first was due `firstMs` ago, and the last `lastMs` ago. */
@@ -42,6 +44,8 @@ export interface RequestDefaults {
   readonly readFile: FileReader;
   readonly method: string;
   readonly timeoutMs: number;
+  /** The wait for a response that is normal, however fast the other responses were. */
+  readonly overdueAfterMs?: number | undefined;
   readonly expect: readonly StatusRange[];
   /**
    * Maximum redirects to follow. The status of the last response is checked against `expect`. The default is 0,
@@ -125,7 +129,7 @@ export function compileRequest(source: HttpCallOptions, defaults: RequestDefault
     checks,
     captures,
     metrics: defaults.metricsOf?.(name, method),
-    recentMaxLatency: new RecentMaxLatency(),
+    recentMaxLatency: new RecentMaxLatency(defaults.overdueAfterMs),
     descriptions: new ResponseDescriptions(),
   };
 }

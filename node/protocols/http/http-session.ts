@@ -36,7 +36,9 @@ export interface HttpSessionContext {
 }
 
 /** An expectation that also learns which request an outcome belongs to. */
-export interface RequestExpectation extends Pick<Expectation, 'set' | 'suspend' | 'resume'> {
+export interface RequestExpectation extends Pick<Expectation, 'set' | 'suspend'> {
+  /** A request begins, whose response is overdue after `withinMs`. */
+  begin(withinMs: number): void;
   attempt(isOk: boolean, request: CompiledRequest | null): void;
 }
 
@@ -160,7 +162,7 @@ export class HttpSession implements RequestObserver {
       this.#reportGeneratorError('cannot-render', request);
       return 'no-answer';
     }
-    this.#expectation?.resume();
+    this.#expectation?.begin(compiled.recentMaxLatency.overdueAfterMs(OVERDUE_MS_MIN));
     this.#current = compiled;
     this.retryAfterMs = 0;
     this.#retries = 0;
@@ -201,6 +203,7 @@ export class HttpSession implements RequestObserver {
 
   #evaluate(compiled: CompiledRequest, response: HttpResponse): RequestOutcome {
     const content = this.#runChecksAndCaptures(compiled, response);
+    if (this.#isExpected && compiled.checks.length + compiled.captures.length > 0) compiled.metrics?.addContent?.(content === 'right');
     this.#account(this.#isExpected && content === 'right');
     if (compiled.sendOptions.body !== 'count' || !this.#isExpected) this.#client.releaseBody();
     return content !== 'incomplete' && this.#isExpected ? 'ok' : 'failed';

@@ -18,6 +18,12 @@ export class RecentMaxLatency {
   #previousMaxMs = 0;
   #responses = 0;
   #sinceMs = Number.NEGATIVE_INFINITY;
+  readonly #allowedMs: number;
+
+  /** `allowedMs` is a wait that the scenario declares to be normal, such as that of a long poll. */
+  constructor(allowedMs = 0) {
+    this.#allowedMs = allowedMs;
+  }
 
   /** The maximum over the current and the previous period, or 0 before the first response. */
   get ms(): number {
@@ -26,7 +32,7 @@ export class RecentMaxLatency {
 
   /** Returns how long a request may wait before it counts as unanswered, but at least `minMs`. */
   overdueAfterMs(minMs = IN_FLIGHT_MS): number {
-    return Math.max(minMs, OVERDUE_FACTOR * this.ms);
+    return Math.max(minMs, this.#allowedMs, OVERDUE_FACTOR * this.ms);
   }
 
   record(durationMs: number, atMs: number): void {

@@ -22,7 +22,8 @@ export interface SocketAccountGroup {
     readonly isBroadcast: boolean;
     /** Longest pause between two messages of the group's own endpoints, or null if they send none. */
     readonly ownPauseMs: number | null;
-    hasReceived: boolean;
+    /** Sequence number of the first message that any listener received. It is negative if the message had none. */
+    firstNumber: number | null;
     /** With `isBroadcast`: a message of the sender that stays longest, among those that any listener has received. */
     longestSender: MessageId | null;
   } | null;
@@ -82,6 +83,8 @@ export class SocketAccount {
   #responses: MessageTally | null = null;
   #pongs: MessageTally | null = null;
   #messages: MessageTally | null = null;
+  /** The wait for a first message. It is not counted until it is known whether a sender had started. */
+  #wait: Expectation | null = null;
   /** Time of the oldest ping since the last pong. */
   #pingedMs = Number.POSITIVE_INFINITY;
   /** Time of the last message from another endpoint, or of the first join. */
@@ -122,6 +125,7 @@ export class SocketAccount {
   end(isIntended: boolean, nowMs: number): void {
     if (isIntended) this.#unsent?.countUntil(nowMs, nowMs);
     this.#hasGivenUp = !isIntended;
+    this.#settleWait();
     if (isIntended || this.#unsent === null) this.#group.accounts.delete(this);
     for (const tally of this.#tallies) {
       tally.report();
@@ -150,7 +154,8 @@ export class SocketAccount {
   received(id: MessageId | null, missed: number, nowMs: number): void {
     const { listening } = this.#group;
     if (listening === null) return;
-    listening.hasReceived = true;
+    listening.firstNumber ??= id?.number ?? -1;
+    this.#settleWait();
     this.#receivedMs = nowMs;
     this.#messages ??= this.#expect('messages');
     this.#messages.arrived++;
@@ -178,6 +183,7 @@ export class SocketAccount {
   #reportSilence(nowMs: number): void {
     const { listening } = this.#group;
     if (listening === null) return;
+    if (listening.firstNumber !== null) this.#settleWait();
     const { runStartMs, partition } = this.#context;
     const shared = listening.longestSender;
     const isOwn = this.#idPrefix !== null && shared?.text.startsWith(this.#idPrefix) === true;
@@ -186,10 +192,26 @@ export class SocketAccount {
     if (nowMs <= dueMs) return;
     const isExpected =
       sender === null
-        ? !listening.hasReceived && (listening.ownPauseMs === null || partition.stripes * partition.endpointsMax > 1)
+        ? listening.firstNumber === null && (listening.ownPauseMs === null || partition.stripes * partition.endpointsMax > 1)
         : nowMs < runStartMs + sender.untilMs;
     if (!isExpected) return this.#messages?.expectation.suspend();
+    if (sender === null) {
+      this.#wait ??= this.#context.expect('messages', { withinMs: Number.POSITIVE_INFINITY });
+      return;
+    }
     this.#messages ??= this.#expect('messages');
+    this.#messages.set(false);
+  }
+
+  /** Counts the wait as undelivered, unless it ended with a sender's very first message. */
+  #settleWait(): void {
+    const wait = this.#wait;
+    if (wait === null) return;
+    this.#wait = null;
+    if (this.#group.listening?.firstNumber === 0) return wait.suspend();
+    // Unlike a state, a failed attempt ends the start-up time.
+    wait.attempt(false);
+    this.#messages = new MessageTally(wait);
     this.#messages.set(false);
   }
 

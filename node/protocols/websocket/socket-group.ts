@@ -43,7 +43,7 @@ export function createSocketGroup(
     listening:
       options.delivery === undefined
         ? null
-        : { isBroadcast: options.delivery.toAll === true, ownPauseMs: compiled.pauseMs, hasReceived: false, longestSender: null },
+        : { isBroadcast: options.delivery.toAll === true, ownPauseMs: compiled.pauseMs, firstNumber: null, longestSender: null },
     clock,
     reader: new MessageReader(compiled.jsonAfter),
     idParser: new MessageIdParser(),

@@ -12,6 +12,7 @@ export const LOST_FRACTION_MAX = 0.1;
 /** A stream that was delivered for less of its expected time is mentioned in the verdict. */
 const NOTEWORTHY_RATIO = 0.95;
 const STREAMS_NAMED = 3;
+export const CONTENT_FAILED = 'http_content_failed';
 
 export const deliveredRatio = ({ deliveredMs, expectedMs }: StreamDelivery): number | null =>
   expectedMs === 0 ? null : deliveredMs / expectedMs;
@@ -70,16 +71,33 @@ export const lostStreamsText = (rows: readonly StreamDelivery[]): string => list
 export const degradedStreamsText = (rows: readonly StreamDelivery[]): string =>
   listed(rows.filter((row) => isStreamDegraded(row) && !isStreamLost(row)).map(streamText));
 
+/** Describes each request whose responses had an expected status, but never the expected content. */
+export function wrongResponseTexts(aggregate: Aggregate): string[] {
+  const rows = new Map<string, { group: string; name: string; failed: number; total: number }>();
+  for (const series of aggregate.series.values()) {
+    const { group, name } = series.tags;
+    if (series.metric !== CONTENT_FAILED || series.kind !== 'rate' || group === undefined || name === undefined) continue;
+    const key = `${group}\u001f${name}`;
+    const { failed = 0, total = 0 } = rows.get(key) ?? {};
+    rows.set(key, { group, name, failed: failed + series.pass, total: total + series.total });
+  }
+  return [...rows.values()]
+    .filter(({ failed, total }) => total >= DELIVERY_LIMITS.stoppedAfterFailures && failed === total)
+    .map(({ group, name, total }) => `group ${group}: all ${formatCount(total)} responses to "${name}" failed a check or a capture`)
+    .sort();
+}
+
 /** Describes the requests that never succeeded although others did, or returns an empty text. */
-export function lostRequestsText(requests: RequestsSummary | null): string {
+export function lostRequestsText(requests: RequestsSummary | null, wrongResponses: readonly string[] = []): string {
   const lost = (requests?.rows ?? []).filter(
     ({ type, failed, count, judged = count }) => type !== '' && judged >= DELIVERY_LIMITS.stoppedAfterFailures && failed >= judged,
   );
   // A request that failed in every group is named once.
   const named = lost.filter(({ name, group }) => group === null || !lost.some((row) => row.name === name && row.group === null));
-  return listed(
-    named.map(
+  return listed([
+    ...named.map(
       ({ name, group, failed }) => `${group === null ? '' : `group ${group}: `}all ${formatCount(failed)} requests of "${name}" failed`,
     ),
-  );
+    ...wrongResponses,
+  ]);
 }

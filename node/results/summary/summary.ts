@@ -31,7 +31,7 @@ import { hasDiedUnderLoad, hasGapsOnSurvivors, missingLoad } from './missing-loa
 import { summarizeRequests } from './request-rows.ts';
 import { runNotesOf } from './run-notes.ts';
 import { scaleCommandsText } from './scale-command-text.ts';
-import { deliverySummary } from './summary-delivery.ts';
+import { deliverySummary, wrongResponseTexts } from './summary-delivery.ts';
 import { hostsSummary } from './summary-hosts.ts';
 import { locationsSummary } from './summary-locations.ts';
 import { categoriesOf } from './summary-metrics.ts';
@@ -336,7 +336,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
         outages: outages.get(group.group)?.map((outage) => attributeOutage(outage, faults)) ?? [],
       }),
     ),
-    ...(delivery.length === 0 ? {} : { delivery, requests }),
+    ...(delivery.length === 0 ? {} : { delivery, requests, wrongResponses: wrongResponseTexts(aggregate) }),
     onNodeLoss: facts.onNodeLoss,
     nodesLoad: facts.nodes.filter(({ role }) => role === 'load').length,
     nodesLost: lostLoadNodes.length,

@@ -66,6 +66,8 @@ export interface VerdictFacts {
   /** Both are undefined in runs without a delivery account. */
   readonly delivery?: readonly StreamDelivery[];
   readonly requests?: RequestsSummary | null;
+  /** Descriptions of the requests that never had the expected content. */
+  readonly wrongResponses?: readonly string[];
   readonly onNodeLoss: NodeLossPolicy;
   /** The number of load nodes in the roster, and the number of them that were lost. */
   readonly nodesLoad: number;
@@ -417,7 +419,7 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
       `${plural(facts.generatorErrors, 'error')} in the load generator, not in the target: ${facts.generatorErrorSummary}`,
   },
   textRow('request-lost', 'thresholdFailed', (facts) =>
-    streamsToExplain(facts).length > 0 ? lostRequestsText(facts.requests ?? null) : '',
+    streamsToExplain(facts).length > 0 ? lostRequestsText(facts.requests ?? null, facts.wrongResponses) : '',
   ),
   textRow('stream-lost', 'thresholdFailed', (facts) => lostStreamsText(streamsToExplain(facts))),
   faultRow('steady-not-back', 'thresholdFailed'),

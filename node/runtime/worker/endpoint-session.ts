@@ -180,6 +180,8 @@ class EndpointSession implements RunningSession, EndpointContext, ExpectationOwn
     const wasUp = this.#session === 'up';
     this.#session = group.sessions.step(this.#session, event, timers.nowMs());
     if (event === 'over') return this.#connection?.suspend();
+    // An endpoint that is asked to leave in the middle of a handshake cancels it itself.
+    if (event === 'lost' && this.leaving !== null && !this.#hasFailed) return;
     this.#connection ??= this.expect(CONNECTION_STREAM);
     if (event === 'lost' && wasUp) this.#connection.set(false);
     else this.#connection.attempt(event === 'up');

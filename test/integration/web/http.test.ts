@@ -284,6 +284,23 @@ it('takes a stream that is still sending at the end for a healthy response', asy
   expect(outcomesOf(worker)).toEqual({ delivered: 1, never: 0, stopped: 0 });
 });
 
+it('does not fail a long poll that is pending within its declared wait', async () => {
+  const worker = await run({ requests: [{ url: '/a' }, { url: '/hang', overdueAfter: '30s' }] }, { forMs: '1s' });
+  expect(worker.errors()).toEqual([]);
+  expect(outcomesOf(worker)).toEqual({ delivered: 1, never: 0, stopped: 0 });
+});
+
+it('counts wrong content by request, without slow responses and unexpected statuses', async () => {
+  const requests = [
+    { name: 'wrong', url: '/a', checks: [{ bodyContains: 'paid' }] },
+    { name: 'slow', url: '/buy', expect: 500, checks: [{ durationBelow: '1ms' }] },
+    { name: 'busy', url: '/busy', checks: [{ bodyContains: 'paid' }] },
+  ];
+  const worker = await run({ repeat: 3, requests });
+  expect(rateOf(worker.metric('http_content_failed', { name: 'wrong' }))).toMatchObject({ pass: 3, total: 3 });
+  expect(rateOf(worker.metric('http_content_failed'))).toMatchObject({ pass: 3, total: 6 });
+});
+
 it('fails a download that does not finish, without calling the target unresponsive', async () => {
   const worker = await run({ requests: [{ url: '/download' }] }, { forMs: '500ms' });
   expect(worker.errors().map(diagnoseError)).toMatchObject([{ text: expect.stringContaining('still arriving'), isNoResponse: false }]);
@@ -292,6 +309,7 @@ it('fails a download that does not finish, without calling the target unresponsi
 it.each([
   [{}, 2],
   [{ cookies: true }, 0],
+  [{ cookies: false }, 0],
   [{ requests: [{ url: '/login' }] }, 0],
   [{ headers: { cookie: 'session=1' } }, 0],
 ])('counts the sessions that ignore a cookie with %o', async (behavior, count) => {

@@ -192,6 +192,13 @@ describe('a misbehaving target', () => {
     });
   });
 
+  it('does not blame the target for a handshake that the endpoint cancels early', async () => {
+    const url = await rawServer((server) => server.on('connection', (socket) => socket.on('error', () => {})));
+    const harness = await runPlain({ url }, url, '300ms');
+    const never = counterOf(harness.metric('ep_streams', { outcome: 'never' }));
+    expect([harness.counts().started, harness.errors(), never]).toEqual([1, [], 0]);
+  });
+
   it('reconnects as configured after a lost connection, with message ids that differ from the previous session', async () => {
     const ids: string[] = [];
     const server = await startServer();

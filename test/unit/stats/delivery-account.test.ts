@@ -29,6 +29,9 @@ function run(script: string, options = {}, { stopAtMs = 0, impairment = 'none' a
   return `${deliveredMs / 1000} of ${expectedMs / 1000} ${outcomes.join()}`.trim();
 }
 
+const failures = (count: number): string => Array(count).fill('attempt:0 2s').join(' ');
+const FLAKY = `${failures(1)} attempt:1 ${failures(2)} attempt:1`;
+
 it.each([
   ['start-up time is not counted', '2s set:1 8s', '8 of 8 delivered'],
   ['a late start counts in full', '7s set:1 3s', '3 of 10 delivered'],
@@ -40,6 +43,10 @@ it.each([
   ['a short stall at the end', 'set:1 8s set:0 2s', '8 of 10 delivered'],
   ['one failed request before a long pause', 'attempt:1 2s attempt:0 8s', '2 of 10 delivered'],
   ['three failed requests to the end', 'attempt:1 2s attempt:0 3s attempt:0 3s attempt:0 2s', '2 of 10 stopped'],
+  ['failures that last to the end between suspensions', `attempt:1 ${'attempt:0 suspend 3s '.repeat(3)}close`, '0 of 0 stopped'],
+  ['four failures of a target that fails at random', `attempt:1 ${FLAKY} ${failures(4)}`, '0 of 14 delivered'],
+  ['ten failures of a target that fails at random', `attempt:1 ${FLAKY} ${failures(10)}`, '0 of 26 stopped'],
+  ['an outage does not excuse a shorter one', `attempt:1 ${failures(30)} attempt:1 ${failures(10)}`, '0 of 80 stopped'],
   ['a request that hangs and then times out', 'attempt:1 2s set:0 7s attempt:0 1s', '2 of 10 stopped'],
   ['nothing is expected during a suspension', 'set:1 2s suspend 20s resume 3s', '5 of 5 delivered'],
   ['a stream that was always suspended has no outcome', 'suspend 20s', '0 of 0'],

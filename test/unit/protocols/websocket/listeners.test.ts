@@ -79,6 +79,7 @@ function createFixture(behavior: object, login: Credentials | null = null) {
     lines: connections,
     causes,
     sockets,
+    accounts,
     deliver,
     async connectListeners(count = 1) {
       for (let index = 0; index < count; index++) {
@@ -108,6 +109,8 @@ function createFixture(behavior: object, login: Credentials | null = null) {
         serve(atS);
         flushSocketGroup(group);
       }
+      for (const account of accounts) account.leave();
+      for (const { account } of sockets) if (account !== null && group.accounts.has(account)) account.end(true, clock.nowMs());
       return accounts.map((account) =>
         Object.entries(account.end())
           .map(([name, { outcomes }]) => `${name} ${outcomes}`)
@@ -262,6 +265,18 @@ it.each<[string, number, (atS: number) => number[], string[]]>([
   await fixture.connectListeners(2);
   const serve = (atS: number) => fixture.broadcast(receivers(atS), `a.0.p1u${untilS}.${atS}`);
   expect(await fixture.outcomes(30, serve)).toEqual(outcomes.map((outcome) => `messages ${outcome}`));
+});
+
+it.each([
+  ['the sender starts late', 0, 0],
+  ['the first messages are lost', 7, 9000],
+])('accounts for a long wait for the first message if %s', async (_, firstNumber, undeliveredMs) => {
+  const fixture = createFixture({ delivery });
+  await fixture.connectListeners();
+  const serve = (atS: number) => atS >= 25 && fixture.broadcast([0], `a.0.p1u60.${firstNumber + atS - 25}`);
+  expect(await fixture.outcomes(30, serve)).toEqual(['messages delivered']);
+  const { expectedMs, deliveredMs } = fixture.accounts[0]!.read().messages!;
+  expect([expectedMs - deliveredMs, deliveredMs]).toEqual([undeliveredMs, 5000]);
 });
 
 it('fails senders that receive only their own messages, whose IDs tell their schedule', async () => {

@@ -1,0 +1,21 @@
+// Tests which requests the verdict names as lost.
+
+import { expect, it } from 'vitest';
+import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
+import { CONTENT_FAILED, lostRequestsText, wrongResponseTexts } from '../../../../node/results/summary/summary-delivery.ts';
+import { createStatistics } from '../../../../node/stats/stats.ts';
+
+const HEALTH = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
+
+it('names a request whose content was wrong every time, on all nodes together', () => {
+  const aggregate = createAggregate({ isWinner: () => true });
+  for (const node of ['a', 'b']) {
+    const statistics = createStatistics();
+    const rate = (name: string) => statistics.rate(CONTENT_FAILED, { group: 'users', name });
+    rate('cart').add(true, 2);
+    rate('rare').add(true);
+    rate('search').add(node === 'a', 50);
+    addWindowToAggregate(aggregate, node, { number: 1, startMs: 0, durationMs: 1000, health: HEALTH, load: [], ...statistics.snapshot() });
+  }
+  expect(lostRequestsText(null, wrongResponseTexts(aggregate))).toBe('group users: all 4 responses to "cart" failed a check or a capture');
+});
