@@ -26,7 +26,7 @@ function requestsSection({ summary }: Analysis): HtmlContent {
 
 function deliverySection({ summary }: Analysis): HtmlContent {
   const explanation =
-    'Delivered is the fraction of the time in which a stream was expected. A stream has stopped if it was lost and did not recover.';
+    'Delivered is the fraction of the expected time in which a stream was usable. A stream has stopped if it was lost and did not recover.';
   return summary.delivery !== undefined && [modelTable(deliveryTable(summary.delivery), 20), note(explanation)];
 }
 
