@@ -12,8 +12,12 @@ import { LongestFirst } from './support/longest-first.ts';
 
 const cpuBoundTests = ['test/tidy.test.ts', 'test/{golden,property,sim,unit}/**/*.test.ts'];
 
-/** Tests whose timing assertions need an otherwise idle machine: a full run, and a viewer on a slow link. */
-const isolatedTests = ['test/integration/run.test.ts', 'test/integration/web/hls-oracle.test.ts'];
+/** Tests whose timing assertions need an otherwise idle machine: a full run, a viewer on a slow link, and the quality of healthy media. */
+const isolatedTests = [
+  'test/integration/run.test.ts',
+  'test/integration/web/hls-oracle.test.ts',
+  'test/compliance/degradation/media.test.ts',
+];
 
 /** Tests that take minutes with real browsers, media servers and whole swarms, for `npm run test:long`. */
 const longTests = ['test/long/**/*.test.ts'];
