@@ -80,7 +80,8 @@ export function checkNothingLeft(world: SimWorld): Checker {
     }
     if (phase === 'forming' && nowMs - node.bornMs > bounds.formMs && nowMs - ghost.contactMs > bounds.isolatedMs)
       failGuarantee('P5', `${node.id} is still running ${formatMs(nowMs - node.bornMs)} after its start, without a roster`);
-    const sealedMs = Math.max(ghost.sealedMs, node.bornMs, lastOpenMs.get(node) ?? 0);
+    // A paused process cannot exit, and it still lingers after it resumes.
+    const sealedMs = Math.max(ghost.sealedMs, node.bornMs, lastOpenMs.get(node) ?? 0, lastPausedMs.get(node) ?? 0);
     if (phase === 'sealed' && nowMs - sealedMs > (evaluators.has(node) ? bounds.evaluatorMs : bounds.sealedMs))
       failGuarantee('P5', `${node.id} is still running ${formatMs(nowMs - sealedMs)} after the run was sealed`);
     // A swarm that is sealed while forming has had no run, even if it saw a void roster. Only the two bounds above apply.
