@@ -3,6 +3,7 @@
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { drawPlainSpec, drawSpec } from '../../tools/sim/generate/draw-spec.ts';
 import { runSeed } from '../../tools/sim/run-seed.ts';
 import { describeFailure } from '../../tools/sim/summary.ts';
 
@@ -30,6 +31,13 @@ describe('seeds', () => {
   it.each(regressionSeeds)('$seed is clean again ($cause)', ({ seed }) => {
     expect(seed).toBeGreaterThan(0);
     expect(outcomeOf(seed)).toBe('clean');
+  });
+
+  it('336 is also clean if the added witnesses do not vote (the run in which it failed)', () => {
+    const spec = drawSpec(336);
+    const firstAdded = drawPlainSpec(336).nodes.length;
+    const nodes = spec.nodes.map((node) => (node.index >= firstAdded ? { ...node, voter: false } : node));
+    expect(runSeed(336, { spec: { ...spec, nodes } }).failure).toBeNull();
   });
 });
 

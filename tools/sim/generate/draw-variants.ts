@@ -49,7 +49,8 @@ function withObserver(random: SimRandom, spec: SimSpec): SimSpec {
   for (let count = spec.expectWitnesses; count < expectWitnesses; count++) {
     const capabilities = { ...first.capabilities, capacityMillicores: 0 };
     const clock = { ...first.clock, offsetMs: random.integer(0, 1e7) };
-    nodes.push({ ...first, index: nodes.length, id: `w${count}`, role: 'witness', bornMs: random.integer(0, 4000), clock, capabilities });
+    const bornMs = random.integer(0, 4000);
+    nodes.push({ ...first, index: nodes.length, id: `w${count}`, role: 'witness', voter: true, bornMs, clock, capabilities });
   }
   const observer = nodes.find(({ role }) => role === 'witness')!;
   nodes[observer.index] = { ...observer, voter: false };
