@@ -30,7 +30,7 @@ export interface GroundTruth {
   readonly groups: readonly GroupGroundTruth[];
   /** Endpoints that were lost with their worker, in counted windows. */
   readonly lostWithWorker: number;
-  /** Whether a node was paused while its load ran. */
+  /** Whether a node was paused while its load ran, or while it still reported load that had finished early. */
   readonly hasPause: boolean;
   /**
    * Windows with load that were not counted. The window that was open when a node was killed has no number. Load that
@@ -90,7 +90,8 @@ export function groundTruthOf(
     addLevel(truth.plannedLevels, startMs, stopMs, count);
     for (const run of world.runs[id]!) {
       // Endpoints that finished early have run all their planned load.
-      addLevel(truth.ran, run.beginMs - t0Ms, Math.max(run.endMs, run.ownedUntilMs ?? 0) - t0Ms, count);
+      const ownedUntilMs = Math.max(run.endMs, run.ownedUntilMs ?? 0);
+      addLevel(truth.ran, run.beginMs - t0Ms, ownedUntilMs - t0Ms, count);
       const node = world.nodes[run.nodeIndex]!;
       const merged = numbersOf(evaluator.disk.counted, node.id);
       const missed = unknown.get(node) ?? new Set();
@@ -104,8 +105,11 @@ export function groundTruthOf(
         if (!hasNumber(merged, number)) {
           if (closedMs > t0Ms) missed.add(number);
         } else if (closedMs - openedMs < PAUSED_MS) addLevel(truth.known, fromMs, Math.min(closedMs, run.endMs) - t0Ms, count);
-        else hasPause = true;
       }
+      hasPause ||= windowsOf(world, node, { ...run, endMs: ownedUntilMs }).some((number) => {
+        const { openedMs, closedMs } = node.ghost.windows[number]!;
+        return hasNumber(merged, number) && closedMs - openedMs >= PAUSED_MS;
+      });
     }
   }
   return { groups: [...groups.values()], lostWithWorker, hasPause, unknown };
