@@ -21,6 +21,7 @@ import { createTimers } from '../../../node/runtime/worker/timers.ts';
 import { seriesLabel } from '../../../node/stats/series.ts';
 import { createStatistics, type Statistics } from '../../../node/stats/stats.ts';
 import { NAMESPACE_ADDRESS } from '../faults/network-namespace.ts';
+import { createSessionAccount } from '../session-account.ts';
 import { until } from '../until.ts';
 
 export interface CallInit {
@@ -150,6 +151,7 @@ const context: Partial<EndpointContext> = {
   reportGeneratorError: reportProblem,
   joined: noop,
   disconnected: noop,
+  expect: createSessionAccount(clock.nowMs).expect,
 };
 const endpoint = factory.create(context as EndpointContext);
 const endpointDone = endpoint.run();
