@@ -56,7 +56,10 @@ const hadSameGroups = (first: Summary, second: Summary): boolean =>
 /** Returns null if both runs applied the same load. */
 export function planWarning(first: Summary, second: Summary): string | null {
   const lengths = [first, second].map(({ run }) => run.durationMs);
-  const isSameLength = Math.min(...lengths) >= Math.max(...lengths) * DURATION_RATIO_MIN;
+  const isAlike = (spansMs: readonly number[]): boolean => Math.min(...spansMs) >= Math.max(...spansMs) * DURATION_RATIO_MIN;
+  // A run ends with its last endpoint, so a slower target takes longer for the same complete plan.
+  const areComplete = first.run.end === 'completed' && second.run.end === 'completed';
+  const isSameLength = isAlike(lengths) || (areComplete && isAlike([first, second].map(({ run }) => run.plannedDurationMs)));
   if (!hadSamePlan(first, second) || (isSameLength && !hadSameGroups(first, second)))
     return 'the plans differ: these runs did not apply the same load';
   if (isSameLength) return null;
