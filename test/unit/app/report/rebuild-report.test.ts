@@ -139,7 +139,7 @@ describe('compare', () => {
   it('compares errors per second if one run was stopped early, and reports that', () => {
     const summaryWith = (durationMs: number, targetTotal: number): Summary => ({
       ...first,
-      run: { ...first.run, durationMs },
+      run: { ...first.run, durationMs, end: durationMs < 16_000 ? 'stopped' : 'completed' },
       errors: { ...first.errors, targetTotal },
     });
     const text = renderComparison(summaryWith(16_000, 160), summaryWith(6000, 63), { color: false, columns: 140 }).join('\n');
