@@ -3,6 +3,7 @@
 
 import { mosOf, outageMos } from '../../protocols/media/emodel.ts';
 import { PlayoutPace } from '../../protocols/webrtc/playout-pace.ts';
+import { OUTAGE_MS } from '../../protocols/webrtc/track.ts';
 import type { PairQuality } from '../../protocols/webrtc/types.ts';
 import { videoScore } from '../../protocols/webrtc/video-score.ts';
 import type { Recorder, Tags } from '../../stats/stats-types.ts';
@@ -15,8 +16,6 @@ const INTERVAL_MS_MIN = 1_000;
 const STREAMS_MAX = 2_000;
 /** A freeze lasts at least 150 ms, so an interval cannot contain more than this. */
 const FREEZES_MAX = 40;
-/** Exceeds the pauses of DTX and of the slowest video. The packets of a longer silence are presumed lost. */
-const OUTAGE_MS = 1_500;
 /** Assumed for a stream that never had a packet. */
 const PACKETS_PER_MS = 0.05;
 /** Peers report at least every five seconds, randomized by up to 50%. */

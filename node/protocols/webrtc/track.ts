@@ -29,7 +29,7 @@ const SPAN_MS_MIN = 1_000;
 /** DTX sends a packet every 400 ms, so a longer silence is missing audio. */
 const DTX_GAP_MS = 500;
 /** Exceeds the pauses of DTX and of the slowest video. The packets of a longer silence are presumed lost. */
-const OUTAGE_MS = 1_500;
+export const OUTAGE_MS = 1_500;
 /** Assumed until a stream has shown its own packet rate. */
 const PACKETS_PER_MS = 0.05;
 /** An audio payload of at most this size encodes silence. */
