@@ -65,6 +65,8 @@ export type NodeEvent =
   | { readonly type: 'hold'; readonly nowMs: number; readonly why: string | null }
   /** Whether this node has injected a fault that is not yet healed. */
   | { readonly type: 'breaking'; readonly nowMs: number; readonly hasActiveFault: boolean }
+  /** Whether a scout is still healing a fault, which suspends the deadlines of the drain. */
+  | { readonly type: 'healing'; readonly nowMs: number; readonly isAwaitingHealing: boolean }
   /** Coordinator only: the merged statistics crossed a threshold with abortOnFail, or the scenario requested an abort. */
   | { readonly type: 'abort-wanted'; readonly nowMs: number; readonly reason: EndReason; readonly message: string }
   /** Coordinator only: the result of the 'evaluate' effect. */

@@ -132,6 +132,7 @@ function checkLocalLimits(state: NodeState): void {
 export function exitConditionsTick(state: NodeState, effects: Effects): number {
   // Reset the timer if the drain was decided by a deposed coordinator and is void.
   state.drainingSinceMs = state.chain.phase === 'draining' ? Math.min(state.drainingSinceMs, state.nowMs) : Number.POSITIVE_INFINITY;
+  if (state.chain.phase === 'draining' && state.isAwaitingHealing) state.drainingSinceMs = state.nowMs;
   if (state.chain.phase === 'sealed') exitAfterSeal(state, effects);
   else checkLocalLimits(state);
   if (state.pendingExit !== null && state.nowMs >= state.exitAtMs && !state.exited) {

@@ -31,13 +31,20 @@ export interface FaultHits {
 }
 
 export type FaultOutcome =
-  | { readonly is: 'applied'; readonly touched: readonly string[] }
+  /** `graceMs` is the time for which healing may wait for a service to shut down. */
+  | { readonly is: 'applied'; readonly touched: readonly string[]; readonly graceMs?: number }
   /** Nothing was changed, or the changes were rolled back. */
   | { readonly is: 'refused'; readonly why: string }
-  /** Healing was verified. `why` is set if the fault was healed early. */
-  | { readonly is: 'healed'; readonly why?: string; readonly hits?: FaultHits }
+  /** Healing was verified. `why` is set if the fault was healed early, and `killed` describes a SIGKILL that it did not ask for. */
+  | { readonly is: 'healed'; readonly why?: string; readonly hits?: FaultHits; readonly killed?: string }
   /** Healing failed. `commands` are shell commands that heal the host when run there as root. */
   | { readonly is: 'stuck'; readonly why: string; readonly commands: readonly string[] };
+
+/**
+ * Returns how long a host may take to heal a fault. It allows for three undo commands that time out, after a service's
+ * time to shut down. A healer that needs more is hung.
+ */
+export const healingMsMax = (graceMs = 0): number => graceMs + 120_000;
 
 /** The state of an injection on one node. */
 export interface InjectionHost {
@@ -54,6 +61,9 @@ export interface InjectionHost {
   readonly touched: readonly string[];
   /** Absent until the node has healed the fault, and in the runs of earlier releases. */
   readonly hits?: FaultHits;
+  /** As in `FaultOutcome`. */
+  readonly graceMs?: number;
+  readonly killed?: string;
   readonly why: string;
   readonly commands: readonly string[];
 }

@@ -76,6 +76,7 @@ export function createNode(config: NodeConfig, nowMs: number, restored?: Restore
     planFailed: null,
     startBlocker: null,
     hasActiveFault: false,
+    isAwaitingHealing: false,
     bootedMs: nowMs,
     manifestSeenMs: Number.POSITIVE_INFINITY,
     drainingSinceMs: Number.POSITIVE_INFINITY,
@@ -215,6 +216,9 @@ function handle(state: NodeState, effects: Effects, event: NodeEvent): void {
       return;
     case 'breaking':
       state.hasActiveFault = event.hasActiveFault;
+      return;
+    case 'healing':
+      state.isAwaitingHealing = event.isAwaitingHealing;
       return;
     case 'abort-wanted':
       if (state.leader !== null) state.leader.abort = { reason: event.reason, message: event.message };

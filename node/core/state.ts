@@ -276,6 +276,8 @@ export interface NodeState {
   startBlocker: string | null;
   /** Whether an injected fault is still active. A node is not done until it has reported how its faults ended. */
   hasActiveFault: boolean;
+  /** Whether the drain waits for a scout that is healing a fault. The fault scheduler limits this wait. */
+  isAwaitingHealing: boolean;
   readonly bootedMs: number;
   manifestSeenMs: number;
   drainingSinceMs: number;

@@ -8,6 +8,7 @@ import type { Result } from '../base/errors.ts';
 import type { HitUnit, PeerContext } from '../core/fault-injection.ts';
 import type { ClientFault } from '../plan/client-fault.ts';
 import type { Labels } from '../plan/fault-types.ts';
+import type { ProcessTarget } from './scout/process-selection.ts';
 import type { FoundProcess, ProcessFinder } from './scout/processes.ts';
 import type { ScoutFile } from './scout/scout-file.ts';
 
@@ -64,13 +65,22 @@ export interface FileLimit {
 
 export type HostAction =
   | HostCommand
-  /** Sends a signal. Fails if none of the processes exists anymore. */
-  | { readonly signal: NodeJS.Signals; readonly to: readonly FoundProcess[] }
   /**
-   * Starts a service that outlives the scout. The remaining processes of `after` are killed first, and nothing is
-   * started if `unless` then finds a process.
+   * Finds the target's processes, records them in the signal log and signals them. They then have `graceMs` to shut
+   * down. A fault has at most one such action.
    */
-  | { readonly start: readonly string[]; readonly after: readonly FoundProcess[]; readonly unless: ProcessFinder }
+  | { readonly signal: NodeJS.Signals; readonly target: ProcessTarget; readonly graceMs?: number }
+  /** Signals processes that were found in advance, as in the journals of earlier releases. */
+  | { readonly signal: NodeJS.Signals; readonly to: readonly FoundProcess[] }
+  /** Resumes the signaled processes, and the ancestors that have stopped with them. */
+  | { readonly resume: 'signaled' }
+  /**
+   * Starts the signaled service, which outlives the scout. Its old processes are awaited first, and killed when their
+   * time is up. Nothing is started if `unless` then finds as many instances as were signaled.
+   */
+  | { readonly start: readonly string[]; readonly unless: ProcessFinder }
+  /** Waits while a systemd unit shuts down. */
+  | { readonly awaitStop: string; readonly withinMs: number }
   /** Writes to an existing file. */
   | { readonly write: string; readonly text: string }
   /** Creates a file that takes up the free space of its file system. */
@@ -85,10 +95,11 @@ export type HostAction =
 export type HostCheck =
   /** Passes if the program succeeds and its output does not contain `lacks`. */
   | (HostCommand & { readonly lacks?: string })
-  | { readonly notStopped: FoundProcess }
-  /** Unlike `notStopped`, it does not pass while SIGSTOP has yet to take effect. */
-  | { readonly resumed: FoundProcess }
-  | { readonly runs: ProcessFinder; readonly after: readonly FoundProcess[] }
+  | { readonly notStopped: FoundProcess | 'signaled' }
+  /** Passes if any of the processes runs. Unlike `notStopped`, it does not pass while SIGSTOP has yet to take effect. */
+  | { readonly resumed: 'signaled' }
+  /** Passes if the signaled processes and their orphans are gone, and as many instances run as before. */
+  | { readonly runs: ProcessFinder }
   /** Also passes if the file does not exist. */
   | { readonly file: string; readonly lacksLine: string }
   | { readonly noFile: string }
@@ -98,7 +109,7 @@ export type HostCheck =
 /** Counts what a change affects, in the `hitUnit` of its fault type. The groups of a `pattern` are numbers, which are added. */
 export type HitCounter =
   /** Those of the processes that exist when the change is made. */
-  | { readonly processes: readonly FoundProcess[] }
+  | { readonly processes: readonly FoundProcess[] | 'signaled' }
   /** A counter that the change creates. If the program succeeds without printing it, the change was removed. */
   | (HostCommand & { readonly pattern: string })
   /** The increase of a counter in a file. */
@@ -125,6 +136,8 @@ export interface HostChange {
   readonly isAlwaysUndone?: boolean;
   /** Allows `isGone` as much time as a service needs to start. */
   readonly isSlow?: boolean;
+  /** The time for which the undo may wait for a service to shut down. All waits for the healing allow for it. */
+  readonly graceMs?: number;
   /** `isGone` must pass a second time after this delay. */
   readonly lookAgainMs?: number;
   /** Set if the change survives a reboot. Other changes are not checked after one. */
@@ -158,6 +171,8 @@ export interface HostFaultType<Options> extends FaultTypeBase<Options> {
   where?(options: Options): readonly Labels[];
   /** Returns the prerequisite that this host lacks, with a hint, or null if it has everything. */
   missingPrerequisite(host: HostProbe, options: Options): Promise<string | null>;
+  /** Set if the undo runs the `start` command of the processes in its scope, so that `plan` can check how many instances match. */
+  readonly startsProcesses?: boolean;
   /** For faults that are applied and undone in cycles. `changes` is called again for each cycle. */
   dutyCycle?(options: Options): { readonly onMs: number; readonly offMs: number } | null;
   changes(options: Options, context: HostFaultContext): Promise<Result<readonly HostChange[]>>;

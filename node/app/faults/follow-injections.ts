@@ -5,13 +5,14 @@ import { Option } from 'commander';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { print } from '../../adapters/terminal.ts';
 import type { Injection } from '../../core/fault-injection.ts';
+import { healingWaitText } from '../../faults/scheduler/injection-events.ts';
 import type { StatusView } from '../../runtime/control-handler.ts';
 import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
 import { type ControlTarget, queryNode } from '../control/control-client.ts';
 import { hostResultLines } from './injection-view.ts';
 
 const POLL_MS = 250;
-/** Allows for an election, the dispatch, and a service that is slow to stop or start. */
+/** Allows for an election, the dispatch, and a command that is slow to apply a fault. */
 const RESPONSE_MS_MAX = 60_000;
 /** Longer than an election. */
 const UNRESPONSIVE_MS_MAX = 10_000;
@@ -23,7 +24,7 @@ export interface FollowOptions {
   readonly isFinished: (injection: Injection) => boolean;
   /** Extra time to wait, once these injections are known. */
   readonly extraWaitMs?: (injections: readonly Injection[]) => number;
-  /** Suppresses the 'applied' state, which is not news when healing. */
+  /** Reports the 'applied' state only if healing may have to wait for a shutdown. */
   readonly isHealing?: boolean;
 }
 
@@ -36,8 +37,10 @@ export async function followInjections(
   const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
   const printed = new Set<string>();
   const printChanges = ({ id, name, hosts, forMs }: Injection): void => {
-    for (const host of hosts.filter(({ state }) => state !== 'cued' && !(isHealing && state === 'applied'))) {
-      const lines = hostResultLines(`${name} on ${host.name}`, host, forMs === 0);
+    for (const host of hosts.filter(({ state }) => state !== 'cued')) {
+      const subject = `${name} on ${host.name}`;
+      const waitLines = host.graceMs === undefined ? [] : [healingWaitText(subject, host)];
+      const lines = isHealing && host.state === 'applied' ? waitLines : hostResultLines(subject, host, forMs === 0);
       const changeKey = `${id} ${host.node} ${lines[0]}`;
       if (!printed.has(changeKey)) for (const line of lines) print(line);
       printed.add(changeKey);

@@ -8,7 +8,7 @@ import type { HostProbe } from '../../faults/fault.ts';
 import type { FaultExecutor } from '../../faults/scheduler/fault-executor.ts';
 import { hostProbeOf } from '../../faults/scout/host-runtime.ts';
 import { FaultJournal } from '../../faults/scout/journal.ts';
-import { healLeftovers, type LeftoverFault } from '../../faults/scout/leftovers.ts';
+import { healLeftovers, type LeftoverFault, type OnShutdownWait } from '../../faults/scout/leftovers.ts';
 import { createScoutExecutor } from '../../faults/scout/scout-executor.ts';
 import type { ScoutFile } from '../../faults/scout/scout-file.ts';
 import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
@@ -25,11 +25,11 @@ export const openHostFaultExecutor = (file: ScoutFile, folder = journalFolder())
   createScoutExecutor({ file, journal: new FaultJournal(resolve(folder)), runtime: localHostRuntime(), loadTypes: loadFaultTypes });
 
 /** Also reverts faults that are still active. */
-export const healHost = (folder = journalFolder()): Promise<Result<LeftoverFault[]>> =>
-  healLeftovers(new FaultJournal(resolve(folder)), localHostRuntime(), 'all');
+export const healHost = (folder = journalFolder(), onWait?: OnShutdownWait): Promise<Result<LeftoverFault[]>> =>
+  healLeftovers(new FaultJournal(resolve(folder)), localHostRuntime(), 'all', onWait);
 
 /** Reverts only faults that have lost their watchdog or scout. */
-export const healHostLeftovers = (folder = journalFolder()): Promise<Result<LeftoverFault[]>> =>
-  healLeftovers(new FaultJournal(resolve(folder)), localHostRuntime(), 'orphans');
+export const healHostLeftovers = (folder = journalFolder(), onWait?: OnShutdownWait): Promise<Result<LeftoverFault[]>> =>
+  healLeftovers(new FaultJournal(resolve(folder)), localHostRuntime(), 'orphans', onWait);
 
 export const inspectHost = (): HostProbe => hostProbeOf(localHostRuntime());

@@ -15,10 +15,10 @@ export function stateOfInjection({ skipped, hosts, forMs }: Injection): Injectio
   return state === 'healed' && forMs === 0 ? 'done' : state;
 }
 
-export type HostFaultResult = Pick<InjectionHost, 'state' | 'touched' | 'hits' | 'why' | 'commands'>;
+export type HostFaultResult = Pick<InjectionHost, 'state' | 'touched' | 'hits' | 'why' | 'commands' | 'killed'>;
 
 /** `isInstant` means that the fault has nothing to revert. */
-export function hostResultText({ state, touched, hits, why }: HostFaultResult, isInstant: boolean): string {
+export function hostResultText({ state, touched, hits, why, killed }: HostFaultResult, isInstant: boolean): string {
   const touchedText = touched.length === 0 ? '' : `: ${touched.join(', ')}`;
   switch (state) {
     case 'cued':
@@ -26,7 +26,7 @@ export function hostResultText({ state, touched, hits, why }: HostFaultResult, i
     case 'applied':
       return `${isInstant ? 'done' : 'applied'}${touchedText}`;
     case 'healed':
-      return `${isInstant ? 'done' : 'healed'}${touchedText}${hits === undefined || hits.count === null ? '' : `; it hit ${hitsText(hits)}`}${why === '' ? '' : ` (${why})`}`;
+      return `${isInstant ? 'done' : 'healed'}${touchedText}${hits === undefined || hits.count === null ? '' : `; it hit ${hitsText(hits)}`}${why === '' ? '' : ` (${why})`}${killed === undefined ? '' : `; ${killed}`}`;
     case 'refused':
       return `refused: ${why}`;
     case 'stuck':

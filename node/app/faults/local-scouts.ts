@@ -66,7 +66,11 @@ export async function resolveLocalScouts(
 ): Promise<Result<KnownHost[]>> {
   const hosts = readLocalHosts(scout);
   if (!hosts.ok || timetable === undefined) return hosts;
-  const { problems: planProblems } = await planFaults(timetable, hosts.value, { text, file });
+  const { problems: planProblems } = await planFaults(
+    timetable,
+    hosts.value.map((host) => ({ ...host, isHere: 'yes' })),
+    { text, file },
+  );
   const problems = [
     ...planProblems,
     ...missingHostProblems(timetable, hosts.value, nodes, file).filter(({ key }) => planProblems.every((each) => each.key !== key)),

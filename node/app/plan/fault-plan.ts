@@ -2,12 +2,15 @@
 // scout.yaml files it applies to, and whether they allow it. One file may describe many hosts, so only certain failures
 // are problems. Missing prerequisites on a host are reported by its scout when the swarm forms.
 
+import { hostname } from 'node:os';
 import { Option } from 'commander';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { keyText } from '../../base/yaml/problems.ts';
 import { parseYamlSource } from '../../base/yaml/source-map.ts';
-import type { FaultRegistry, FaultScope } from '../../faults/fault.ts';
+import type { FaultRegistry, FaultScope, HostFaultType } from '../../faults/fault.ts';
 import { policyViolationOf } from '../../faults/scout/fault-policy.ts';
+import { processTargetOf } from '../../faults/scout/fault-targets.ts';
+import { ambiguityOf } from '../../faults/scout/process-selection.ts';
 import { readScoutFile, type ScoutFile } from '../../faults/scout/scout-file.ts';
 import { labelsText } from '../../plan/fault-format.ts';
 import { earliestMsOf } from '../../plan/fault-times.ts';
@@ -17,6 +20,8 @@ import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
 export interface KnownHost {
   readonly path: string;
   readonly file: ScoutFile;
+  /** Whether the file describes this machine, so that its processes can be inspected. `maybe`: it names no host. */
+  readonly isHere?: 'yes' | 'maybe';
 }
 
 export interface HostFaultVerdict {
@@ -53,6 +58,22 @@ export async function readHosts(paths: readonly string[]): Promise<Result<KnownH
   return problems.length === 0 ? ok(hosts) : fail(...problems);
 }
 
+export function withLocation(host: KnownHost): KnownHost {
+  const label = host.file.labels.host;
+  return label === undefined ? { ...host, isHere: 'maybe' } : label === hostname() ? { ...host, isHere: 'yes' } : host;
+}
+
+/** A process that is not running is no reason to refuse, because it may be started before the run. */
+function localAmbiguityOf({ file, isHere }: KnownHost, type: HostFaultType<unknown>, { processes = [] }: FaultScope): string | null {
+  for (const name of isHere === undefined ? [] : processes) {
+    const definition = file.processes[name];
+    const problem = definition && ambiguityOf(processTargetOf(name, definition, type.startsProcesses === true));
+    if (problem)
+      return `on this machine, ${problem.message}: ${problem.hint}${isHere === 'yes' ? '' : '; if the file is for another host, set labels.host'}`;
+  }
+  return null;
+}
+
 /** A file without a host label may be on any host. */
 const mayHaveLabels = ({ file }: KnownHost, wanted: Labels): boolean => hasLabels({ host: wanted.host ?? '', ...file.labels }, wanted);
 const appliesToHost = (host: KnownHost, { actor, where }: Fault): boolean =>
@@ -74,16 +95,19 @@ function rowOf(fault: PlannedFault, allFaults: readonly PlannedFault[], hosts: r
   const row = { ...fault, earliestMs: earliestMsOf(fault, allFaults) ?? 0 };
   if (type?.actor !== 'scout') return { ...row, reach: null, hosts: [] };
   const longestVariant = { ...fault, forMs: fault.search?.grow === 'for' ? fault.search.forMsMax : fault.forMs };
+  const reach = type.scope(type.options.parse(fault.options));
   const verdictOf = (host: KnownHost): HostFaultVerdict => {
     const { atOnce } = host.file.allow;
     const others = overlappingFaults(fault, allFaults).filter((other) => appliesToHost(host, other));
     const overlapReason = `it overlaps with ${others.map(({ name }) => name).join(', ')}, and allow.maxConcurrent is ${atOnce}`;
     const refusal =
-      policyViolationOf(host.file, longestVariant, type) ?? (others.filter(affectsAllHosts).length >= atOnce ? overlapReason : null);
+      policyViolationOf(host.file, longestVariant, type) ??
+      localAmbiguityOf(host, type, reach) ??
+      (others.filter(affectsAllHosts).length >= atOnce ? overlapReason : null);
     return { file: host.path, refusal, doubt: refusal === null && others.length >= atOnce ? overlapReason : null };
   };
   const matchingHosts = hosts.filter((host) => appliesToHost(host, fault));
-  return { ...row, reach: type.scope(type.options.parse(fault.options)), hosts: matchingHosts.map(verdictOf) };
+  return { ...row, reach, hosts: matchingHosts.map(verdictOf) };
 }
 
 function problemsOf(row: FaultPlanRow, hosts: readonly KnownHost[]): Problem[] {

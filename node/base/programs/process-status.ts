@@ -3,19 +3,24 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 
+/** Returns the fields of /proc/PID/stat from the third (the state), or none for a missing process. */
+export function statFieldsOf(pid: number): string[] {
+  try {
+    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
+    // The name in parentheses may contain anything; the fields after the last parenthesis do not.
+    return stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  } catch {
+    return [];
+  }
+}
+
 /**
  * Returns the start time in clock ticks since boot (field 22 of /proc/PID/stat, see proc(5)). Empty for a missing or
  * zombie process, and where there is no /proc.
  */
 export function startTicksOf(pid: number): string {
-  try {
-    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-    // The name in parentheses may contain anything; the fields after the last parenthesis do not.
-    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    return fields[0] === 'Z' ? '' : (fields[19] ?? '');
-  } catch {
-    return '';
-  }
+  const fields = statFieldsOf(pid);
+  return fields[0] === 'Z' ? '' : (fields[19] ?? '');
 }
 
 export function isProcessAlive(pid: number): boolean {

@@ -15,7 +15,7 @@ import { planTable } from '../../app/plan/plan-view.ts';
 import { formatDuration } from '../../base/duration.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 import type { Injection } from '../../core/fault-injection.ts';
-import { isInjectionOpen, wasApplied } from '../../faults/scheduler/injections.ts';
+import { healingMsOf, isInjectionOpen, wasApplied } from '../../faults/scheduler/injections.ts';
 import type { BreakRequest } from '../../plan/fault-format.ts';
 import { missOf } from '../../results/impact/hits.ts';
 import type { StatusView } from '../../runtime/control-handler.ts';
@@ -51,7 +51,7 @@ async function injectFault(target: ControlTarget, request: BreakRequest, { key, 
   const { injections, unknownReason } = await followInjections(target, {
     ids: [id],
     isFinished,
-    extraWaitMs: ([injection]) => (wait ? (injection?.forMs ?? 0) : 0),
+    extraWaitMs: (known) => (wait ? (known[0]?.forMs ?? 0) + healingMsOf(known) : 0),
   });
   const [injection] = injections;
   if (injection !== undefined && stateOfInjection(injection) === 'stuck') return finish('faultNotReverted');

@@ -14,7 +14,8 @@ import { hostResultLines } from '../../app/faults/injection-view.ts';
 import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
 import type { Problem } from '../../base/errors.ts';
 import type { Injection, InjectionHost } from '../../core/fault-injection.ts';
-import { isInjectionOpen } from '../../faults/scheduler/injections.ts';
+import { healingWaitText } from '../../faults/scheduler/injection-events.ts';
+import { healingMsOf, isInjectionOpen } from '../../faults/scheduler/injections.ts';
 
 interface Flags {
   readonly here?: boolean;
@@ -30,11 +31,17 @@ async function healHere(journal?: string): Promise<void> {
     return finishWithProblems([
       { code: 'QUILT_FILE', message: `the folder ${journal} does not exist`, hint: "use the folder from the scout's --journal" },
     ]);
-  const leftovers = await healHost(journal);
+  const leftovers = await healHost(journal, (name, wait) => err(healingWaitText(name, wait)));
   if (!leftovers.ok) return finishWithProblems(leftovers.problems, 'faultNotReverted');
   if (leftovers.value.length === 0) print(`no faults remain on this host, according to the journal ${journal ?? journalFolder()}`);
   for (const { name, runId, touched, outcome } of leftovers.value) {
-    const result = { state: outcome.is, touched, why: outcome.why ?? '', commands: outcome.is === 'stuck' ? outcome.commands : [] };
+    const result = {
+      ...outcome,
+      state: outcome.is,
+      touched,
+      why: outcome.why ?? '',
+      commands: outcome.is === 'stuck' ? outcome.commands : [],
+    };
     for (const line of hostResultLines(`${name} of run ${runId}`, result)) print(line);
     if (outcome.is === 'stuck') finish('faultNotReverted');
   }
@@ -57,6 +64,7 @@ async function healSwarm(target: ControlTarget, name: string | null, key: string
   const { injections, unknownReason } = await followInjections(target, {
     ids,
     isFinished: ({ hosts }) => !hosts.some(isInjectionOpen),
+    extraWaitMs: healingMsOf,
     isHealing: true,
   });
   if (unknownReason !== null)

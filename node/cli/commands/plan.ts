@@ -15,7 +15,7 @@ import { lengthOption, nodesFor, rateOption, usersOption, viewersOption } from '
 import { PathArgument } from '../../app/options/path-argument.ts';
 import { scenarioArgument } from '../../app/options/scenario-argument.ts';
 import { connectionsPlanLines, planConnections } from '../../app/plan/connections-plan.ts';
-import { planFaults, readHosts, scoutOption } from '../../app/plan/fault-plan.ts';
+import { planFaults, readHosts, scoutOption, withLocation } from '../../app/plan/fault-plan.ts';
 import { renderFaultPlan } from '../../app/plan/fault-plan-view.ts';
 import { placeOnInstances, placeWithMinNodes } from '../../app/plan/placed-plan.ts';
 import { renderPlan } from '../../app/plan/plan-view.ts';
@@ -56,7 +56,7 @@ async function plan(file: string, flags: Flags): Promise<void> {
   const hosts = await readHosts(flags.scout);
   if (!hosts.ok) return finishWithProblems(hosts.problems);
   const { scenario, text } = read.value;
-  const faults = scenario.timetable && (await planFaults(scenario.timetable, hosts.value, { text, file }));
+  const faults = scenario.timetable && (await planFaults(scenario.timetable, hosts.value.map(withLocation), { text, file }));
   const initialPlan = { scenario, plan: makePlan(scenario) };
   const localNodes = flags.nodes ?? nodesFor(initialPlan.plan, scenario.timetable);
   const usesCloud = flags.on.length + flags.mix.length > 0;

@@ -20,6 +20,7 @@ import { leaveOnSignals, leaveWithParent } from '../../app/signals.ts';
 import { formatDuration } from '../../base/duration.ts';
 import type { FaultOutcome } from '../../core/fault-injection.ts';
 import type { FaultExecutor } from '../../faults/scheduler/fault-executor.ts';
+import { healingWaitText } from '../../faults/scheduler/injection-events.ts';
 import { openHostMeters } from '../../faults/scout/meters/meters.ts';
 
 interface Flags extends OutputFlags {
@@ -30,13 +31,13 @@ interface Flags extends OutputFlags {
   readonly withParent?: true;
 }
 
-function printOutcome(subject: string, { is, ...details }: FaultOutcome, touched: readonly string[] = []): void {
-  for (const line of hostResultLines(subject, { state: is, touched, why: '', commands: [], ...details })) err(line);
+function printOutcome(subject: string, { is, ...details }: FaultOutcome, touched: readonly string[] = [], isInstant = false): void {
+  for (const line of hostResultLines(subject, { state: is, touched, why: '', commands: [], ...details }, isInstant)) err(line);
 }
 
 /** Returns false if a fault remains or the journal cannot be read. */
 async function healBeforeJoining(journal: string | undefined): Promise<boolean> {
-  const leftovers = await healHostLeftovers(journal);
+  const leftovers = await healHostLeftovers(journal, (name, wait) => err(healingWaitText(name, wait)));
   if (!leftovers.ok) {
     finishWithProblems(leftovers.problems);
     return false;
@@ -49,20 +50,32 @@ async function healBeforeJoining(journal: string | undefined): Promise<boolean> 
 }
 
 /** Wraps the executor to log every fault, for anyone who watches the host or reads its system log later. */
-const withLogging = (executor: FaultExecutor, onStuck: () => void): FaultExecutor => ({
+const withLogging = (executor: FaultExecutor, onStuck: () => void, waits = new Map<string, string>()): FaultExecutor => ({
   preflight: (fault, peers) => executor.preflight(fault, peers),
   apply(task, onOutcome) {
     const { name, text, forMs } = task.fault;
     err(`injecting ${name}${forMs === 0 ? '' : ` for ${formatDuration(forMs)}`}: ${text}`);
+    let touched: readonly string[] = [];
     executor.apply(task, (outcome, atMs) => {
       onOutcome(outcome, atMs);
-      printOutcome(name, outcome);
+      if (outcome.is === 'applied' && outcome.graceMs !== undefined) waits.set(task.id, healingWaitText(name, outcome));
+      else waits.delete(task.id);
+      if (outcome.is !== 'applied' || forMs > 0) printOutcome(name, outcome, touched, forMs === 0);
+      if (outcome.is === 'applied') touched = outcome.touched;
       if (outcome.is === 'stuck') onStuck();
     });
   },
-  heal: (id, why) => executor.heal(id, why),
+  heal(id, why) {
+    const wait = waits.get(id);
+    if (waits.delete(id) && wait !== undefined) err(wait);
+    executor.heal(id, why);
+  },
   renew: (untilMs) => executor.renew(untilMs),
-  close: () => executor.close(),
+  close() {
+    for (const wait of waits.values()) err(wait);
+    waits.clear();
+    return executor.close();
+  },
 });
 
 async function scout(argument: string | undefined, flags: Flags): Promise<void> {
@@ -106,6 +119,8 @@ async function scout(argument: string | undefined, flags: Flags): Promise<void> 
   const watch = watchJoining(composed.value, swarmId);
   const nodeExit = await composed.value.exited;
   watch.reportExit(nodeExit);
+  // The node limits the time of its shutdown, which a service may exceed.
+  await executor.close();
   await meters.close();
   finish(isStuck ? 'faultNotReverted' : nodeExit.exit);
 }

@@ -1,6 +1,7 @@
 // Turns fault injections into run events, which also appear as bands on the charts. A band lasts from when the first
 // host applied the fault until the last one healed it. Every node derives the events from its own copy of the log.
 
+import { formatDuration } from '../../base/duration.ts';
 import type { Injection, InjectionHost } from '../../core/fault-injection.ts';
 import type { Note, SpanMark } from '../../results/aggregate/notes.ts';
 import { missOf } from '../../results/impact/hits.ts';
@@ -65,15 +66,20 @@ export function injectionEventsOf(injection: Injection, nowSwarmMs: number): Map
   return notes;
 }
 
+/** Says what the healing of a fault on a host waits for. */
+export const healingWaitText = (subject: string, { touched, graceMs }: Pick<InjectionHost, 'touched' | 'graceMs'>): string =>
+  `waiting for ${subject} to be healed${graceMs === undefined ? '' : `: ${touched.join(', ')} has up to ${formatDuration(graceMs)} to shut down before it is started again`}`;
+
 /** Describes the active faults for the live dashboard, or returns null if there are none. */
-export function formatActiveFaults(injections: readonly Injection[], nowSwarmMs: number): string | null {
+export function formatActiveFaults(injections: readonly Injection[], nowSwarmMs: number, isDraining = false): string | null {
   const lines = injections.flatMap(({ name, hosts, dueSwarmMs, forMs }) => {
     const hostsInState = (state: InjectionHost['state']): InjectionHost[] => hosts.filter((host) => host.state === state);
     if (hostsInState('stuck').length > 0) return [`fault ${name} COULD NOT BE HEALED on ${formatHostNames(hostsInState('stuck'))}`];
     const remainingMs = Math.max(0, Math.ceil(((dueSwarmMs ?? 0) + forMs - nowSwarmMs) / 1000) * 1000);
-    return hostsInState('applied').length === 0
-      ? []
-      : [`fault ${name} on ${formatHostNames(hostsInState('applied'))}, ${formatElapsed(remainingMs)} left`];
+    const [first] = hostsInState('applied');
+    if (first === undefined) return [];
+    const subject = `fault ${name} on ${formatHostNames(hostsInState('applied'))}`;
+    return [isDraining || remainingMs === 0 ? healingWaitText(subject, first) : `${subject}, ${formatElapsed(remainingMs)} left`];
   });
   return lines.length === 0 ? null : lines.join('; ');
 }

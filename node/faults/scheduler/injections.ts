@@ -1,7 +1,7 @@
 // Presents the fault state as a list of injections, each with its outcome on every host. The status, the events and the
 // report are built from this list.
 
-import type { Injection, InjectionHost } from '../../core/fault-injection.ts';
+import { healingMsMax, type Injection, type InjectionHost } from '../../core/fault-injection.ts';
 import type { NodeId } from '../../core/messages.ts';
 import type { NodeState } from '../../core/state.ts';
 import { nodeName } from '../../core/view.ts';
@@ -26,6 +26,8 @@ function injectionHostOf(state: NodeState, node: NodeId, reports: readonly Outco
     healedSwarmMs: last?.outcome.is === 'healed' ? last.atSwarmMs : null,
     touched: applied?.outcome.is === 'applied' ? applied.outcome.touched : [],
     ...(last?.outcome.is === 'healed' && last.outcome.hits !== undefined ? { hits: last.outcome.hits } : {}),
+    ...(applied?.outcome.is === 'applied' && applied.outcome.graceMs !== undefined ? { graceMs: applied.outcome.graceMs } : {}),
+    ...(last?.outcome.is === 'healed' && last.outcome.killed !== undefined ? { killed: last.outcome.killed } : {}),
     why: last === undefined || last.outcome.is === 'applied' ? '' : (last.outcome.why ?? ''),
     commands: last?.outcome.is === 'stuck' ? last.outcome.commands : [],
   };
@@ -65,6 +67,13 @@ export function injectionsOf(state: NodeState, isRunOver = false): Injection[] {
     .sort((a, b) => dueMs(a) - dueMs(b))
     .map((record) => injectionOf(state, record, isRunOver));
 }
+
+/** Returns how long the hosts may take to heal these injections, or 0 if none is applied. */
+export const healingMsOf = (injections: readonly Injection[]): number =>
+  Math.max(
+    0,
+    ...injections.flatMap(({ hosts }) => hosts.filter(({ state }) => state === 'applied').map(({ graceMs }) => healingMsMax(graceMs))),
+  );
 
 export const wasApplied = ({ hosts }: Injection): boolean => hosts.some(({ appliedSwarmMs }) => appliedSwarmMs !== null);
 

@@ -111,9 +111,9 @@ const hits = fields<FaultHits>({
 });
 
 const outcome = eitherOf(
-  fields({ is: oneOf('applied'), touched: texts }),
+  fields({ is: oneOf('applied'), touched: texts, graceMs: optionalShape(numberShape) }),
   fields({ is: oneOf('refused'), why: text }),
-  fields({ is: oneOf('healed'), why: optionalShape(text), hits: optionalShape(hits) }),
+  fields({ is: oneOf('healed'), why: optionalShape(text), hits: optionalShape(hits), killed: optionalShape(text) }),
   fields({ is: oneOf('stuck'), why: text, commands: texts }),
 );
 
@@ -156,7 +156,7 @@ export const truncateForLog = (value: string): string => value.slice(0, TEXT_LEN
 
 export function truncateOutcome(reported: FaultOutcome): FaultOutcome {
   const truncateList = (items: readonly string[]): string[] => items.slice(0, TEXTS_MAX).map(truncateForLog);
-  if (reported.is === 'applied') return { is: 'applied', touched: truncateList(reported.touched) };
+  if (reported.is === 'applied') return { ...reported, touched: truncateList(reported.touched) };
   if (reported.is === 'stuck') return { is: 'stuck', why: truncateForLog(reported.why), commands: truncateList(reported.commands) };
   return reported.why === undefined ? reported : { ...reported, why: truncateForLog(reported.why) };
 }

@@ -2,8 +2,6 @@
 // Failures are thrown with a user-facing message. This code may run as root in other users' folders, so it never writes
 // through a symbolic link. The order of actions and the handling of failures are in watchdog.ts and undo.ts.
 
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import {
   closeSync,
   constants,
@@ -21,13 +19,12 @@ import { basename, dirname, join } from 'node:path';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 import type { FileLimit, HostAction, HostCheck, HostCommand } from '../fault.ts';
-import { type HostRuntime, pollUntil, runProgram } from './host-runtime.ts';
+import { type HostRuntime, runProgram } from './host-runtime.ts';
 import {
   allPids,
   ancestryOf,
   type FoundProcess,
   findByFaultTag,
-  findProcesses,
   isProcessResumed,
   isProcessRunning,
   isProcessStopped,
@@ -36,11 +33,20 @@ import {
   softFileLimitOf,
   trySignal,
 } from './processes.ts';
+import {
+  ancestorsOf,
+  awaitUnitStop,
+  killAll,
+  pausedBy,
+  remainsOf,
+  resumeAll,
+  type ServiceRuntime,
+  signalService,
+  startService,
+  whyNotRunning,
+} from './services.ts';
+import type { SignalLog } from './signal-log.ts';
 
-/** A process with a lot of memory takes seconds to exit. */
-const EXIT_MS_MAX = 10_000;
-/** A service that exits with an error within this time counts as not started. */
-const STARTUP_CHECK_MS = 300;
 const FILL_ROUNDS_MAX = 64;
 const STDERR_LENGTH_MAX = 200;
 
@@ -57,22 +63,32 @@ function currentPathOf(file: string): string {
 }
 
 /** Performs any action except a hog, which is started in advance (hog.ts). */
-export async function performAction(action: HostAction, runtime: HostRuntime): Promise<void> {
+export async function performAction(action: HostAction, runtime: ServiceRuntime): Promise<void> {
   if ('run' in action) await runOrThrow(action, runtime);
-  else if ('start' in action) await start(action, runtime);
+  else if ('start' in action) await startService(action.start, action.unless, runtime);
+  else if ('target' in action) signalService(action.signal, action.target, action.graceMs ?? 0, runtime);
+  else if ('resume' in action) await resumeAll(pausedBy(runtime.signalLog), runtime);
+  else if ('awaitStop' in action) await awaitUnitStop(action.awaitStop, action.withinMs, runtime);
   else if ('write' in action) overwrite(action.write, action.text);
   else if ('fill' in action) await fill(action.fill, action.leaveBytes, runtime);
   else if ('remove' in action) unlinkSync(currentPathOf(action.remove));
   else if ('endMarked' in action) await killAll(() => findByFaultTag(action.endMarked), runtime);
   else if ('lift' in action) for (const pid of pidsWithLimit(action.lift)) await runOrThrow(fileLimitCommand(pid, action.toSoft), runtime);
   else if ('hog' in action) throw new Error('a hog cannot be used as an undo action');
+  else if (action.signal === 'SIGCONT') await resumeAll([...action.to, ...ancestorsOf(action.to).filter(isProcessStopped)], runtime);
   else if (action.to.filter((each) => trySignal(each, action.signal)).length === 0) throw new Error('the process has already exited');
 }
 
-export async function isCheckMet(check: HostCheck, runtime: HostRuntime): Promise<boolean> {
-  if ('notStopped' in check) return !isProcessStopped(check.notStopped);
-  if ('resumed' in check) return isProcessResumed(check.resumed);
-  if ('runs' in check) return !check.after.some(isProcessRunning) && findProcesses(check.runs).length > 0;
+/** May throw the reason why the check does not pass. */
+export async function isCheckMet(check: HostCheck, runtime: ServiceRuntime): Promise<boolean> {
+  const { signalLog } = runtime;
+  if ('notStopped' in check) return !(check.notStopped === 'signaled' ? pausedBy(signalLog) : [check.notStopped]).some(isProcessStopped);
+  if ('resumed' in check) return signalLog.state.signaled.some(isProcessResumed);
+  if ('runs' in check) {
+    const reason = whyNotRunning(check.runs, signalLog);
+    if (reason !== null) throw new Error(reason);
+    return true;
+  }
   if ('noFile' in check) return isMissing(currentPathOf(check.noFile));
   if ('file' in check) return isMissing(check.file) || !readPlainFile(check.file).split('\n').includes(check.lacksLine);
   if ('noneMarked' in check) return findByFaultTag(check.noneMarked).length === 0;
@@ -82,17 +98,18 @@ export async function isCheckMet(check: HostCheck, runtime: HostRuntime): Promis
 }
 
 /** Formats an undo action as shell commands, using the current process IDs. */
-export function shellCommandsOf(action: HostAction): string[] {
+export function shellCommandsOf(action: HostAction, log: SignalLog): string[] {
   const kill = (signal: string, processes: readonly FoundProcess[]) =>
     processes.filter(isProcessRunning).map(({ pid }) => `kill -${signal.slice(3)} ${pid}`);
   const print = (text: string): string => shellJoin('printf', '%b', text.replaceAll('\\', '\\\\').replaceAll('\n', '\\n'));
   if ('run' in action) return [`${action.input === undefined ? '' : `${print(action.input)} | `}${shellJoin(...action.run)}`];
-  if ('signal' in action) return kill(action.signal, action.to);
-  if ('start' in action) return [...kill('SIGKILL', action.after), shellJoin('setsid', '-f', ...action.start)];
+  if ('to' in action) return kill(action.signal, action.to);
+  if ('resume' in action) return kill('SIGCONT', pausedBy(log).filter(isProcessStopped));
+  if ('start' in action) return [...kill('SIGKILL', remainsOf(action.unless, log)), shellJoin('setsid', '-f', ...action.start)];
   if ('write' in action) return [`${print(action.text)} > ${shellJoin(action.write)}`];
   if ('remove' in action) return [shellJoin('rm', currentPathOf(action.remove))];
   if ('endMarked' in action) return kill('SIGKILL', findByFaultTag(action.endMarked));
-  return 'lift' in action ? pidsWithLimit(action.lift).flatMap((pid) => shellCommandsOf(fileLimitCommand(pid, action.toSoft))) : [];
+  return 'lift' in action ? pidsWithLimit(action.lift).flatMap((pid) => shellCommandsOf(fileLimitCommand(pid, action.toSoft), log)) : [];
 }
 
 export const fileLimitCommand = (pid: number, soft: number): HostCommand => ({ run: ['prlimit', `--pid=${pid}`, `--nofile=${soft}:`] });
@@ -115,31 +132,6 @@ async function runOrThrow(run: HostCommand, runtime: HostRuntime): Promise<strin
   throw new Error(
     `${run.run[0]} ${code === null ? 'could not be started' : `exited with code ${code}`}${stderr === '' ? '' : `: ${stderr}`}`,
   );
-}
-
-/** Searches again after each round, because a process may have started another. */
-async function killAll(find: () => readonly FoundProcess[], { clock }: HostRuntime): Promise<void> {
-  let survivors: FoundProcess[] = [];
-  const haveExited = await pollUntil(clock, EXIT_MS_MAX, () => {
-    survivors = [...survivors, ...find().filter(({ pid }) => !survivors.some((each) => each.pid === pid))].filter((each) =>
-      trySignal(each, 'SIGKILL'),
-    );
-    return survivors.length === 0;
-  });
-  if (!haveExited) throw new Error(`process ${survivors[0]?.pid} did not exit`);
-}
-
-async function start(
-  { start: [program = '', ...args], after, unless }: Extract<HostAction, { start: unknown }>,
-  runtime: HostRuntime,
-): Promise<void> {
-  await killAll(() => after, runtime);
-  if (findProcesses(unless).length > 0) return;
-  const child = spawn(program, args, { env: runtime.environment, cwd: '/', detached: true, stdio: 'ignore' });
-  await once(child, 'spawn');
-  child.unref();
-  await pollUntil(runtime.clock, STARTUP_CHECK_MS, () => child.exitCode !== null);
-  if ((child.exitCode ?? 0) !== 0) throw new Error(`${program} exited with code ${child.exitCode}`);
 }
 
 function withPlainFile<Value>(path: string, flags: number, use: (file: number) => Value): Value {

@@ -4,27 +4,29 @@
 
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { assert } from '../../base/assert.ts';
-import { fail, ok, type Result } from '../../base/errors.ts';
+import { ok, type Result } from '../../base/errors.ts';
 import type { HostChange, HostFaultContext, HostProbe } from '../fault.ts';
 import { isBelowAny } from './fault-policy.ts';
-import { ancestryOf, type FoundProcess, findProcesses, matcherOf, trySignal } from './processes.ts';
+import { describeProcesses, faultRejection, ownAncestry, type ProcessTarget, selectProcesses } from './process-selection.ts';
+import { type FoundProcess, matcherOf } from './processes.ts';
 import type { NamedProcess } from './scout-file.ts';
+import { STOP_TIMEOUT_MS } from './services.ts';
 import { unitStopBlocker } from './systemd-units.ts';
 
 export interface TargetProcesses {
   readonly definition: NamedProcess;
+  /** For actions that find the processes again when they run. */
+  readonly target: ProcessTarget;
   readonly oldest: FoundProcess;
   readonly all: readonly FoundProcess[];
-  /** Description, such as "mixer (process 412 and 3 more)". */
+  /** Description, such as "web (nginx, process 412 and 3 more)". */
   readonly what: string;
 }
 
-/** More matches than this suggest an overly broad pattern rather than a service. */
-const PROCESSES_MAX = 512;
 /** systemd reports a simple service as active as soon as it has forked, even if it fails immediately. */
 const UNIT_RECHECK_MS = 500;
 
-export const faultRejection = (message: string, hint: string) => fail({ code: 'QUILT_FAULT_REFUSED', message, hint });
+export { faultRejection };
 
 export const noPrerequisites = async (): Promise<null> => null;
 
@@ -32,44 +34,40 @@ export async function missingUtility(host: HostProbe, program: string): Promise<
   return (await host.query({ run: [program, '--version'] })).code === null ? `${program} is missing: install util-linux` : null;
 }
 
-export function targetProcessesOf(name: string, { file }: HostFaultContext): Result<TargetProcesses> {
+export function processTargetOf(name: string, definition: NamedProcess, isRestarted: boolean): ProcessTarget {
+  const { start, instances = 1 } = definition;
+  return { name, finder: definition, spared: ownAncestry(), ...(isRestarted && start !== undefined ? { instancesMax: instances } : {}) };
+}
+
+export function targetProcessesOf(name: string, { file }: HostFaultContext, isRestarted = false): Result<TargetProcesses> {
   const definition = file.processes[name];
   assert(definition !== undefined, 'the process was checked against scout.yaml');
-  const hint = `check processes.${name} in scout.yaml`;
   if ((definition.unit ?? definition.cgroup) !== undefined && matcherOf(definition)(process.pid))
-    return faultRejection(`the scout itself is part of ${name}`, hint);
-  const protectedPids = ancestryOf(process.pid);
-  const found = findProcesses(definition);
-  const all = found.filter(({ pid }) => !protectedPids.includes(pid));
-  const [oldest] = all;
-  if (oldest === undefined)
-    return faultRejection(found.length === 0 ? `${name} is not running` : `${name} is process 1 or an ancestor of the scout`, hint);
-  if (all.length > PROCESSES_MAX) return faultRejection(`${name} matches ${all.length} processes, but the limit is ${PROCESSES_MAX}`, hint);
-  try {
-    for (const each of all) trySignal(each, 0);
-  } catch {
-    return faultRejection(`${name} belongs to another user`, 'start the scout as that user, or as root');
-  }
-  return ok({ definition, oldest, all, what: `${name} (process ${oldest.pid}${all.length === 1 ? '' : ` and ${all.length - 1} more`})` });
+    return faultRejection(`the scout itself is part of ${name}`, `check processes.${name} in scout.yaml`);
+  const target = processTargetOf(name, definition, isRestarted);
+  const all = selectProcesses(target);
+  return all.ok ? ok({ definition, target, oldest: all.value[0], all: all.value, what: `${name} (${describeProcesses(all.value)})` }) : all;
 }
 
 export async function restartChanges(
   name: string,
-  signal: 'SIGTERM' | 'SIGKILL',
+  signal: 'SIGTERM' | 'SIGINT' | 'SIGKILL',
   context: HostFaultContext,
 ): Promise<Result<HostChange[]>> {
-  const target = targetProcessesOf(name, context);
-  if (!target.ok) return target;
-  const { definition, all, what } = target.value;
-  const { unit, start } = definition;
-  const common = { what, holds: `the process ${name}`, isSlow: true, isAlwaysUndone: true, hits: { processes: all } };
+  const selected = targetProcessesOf(name, context, true);
+  if (!selected.ok) return selected;
+  const { definition, target, all, what } = selected.value;
+  const { unit, start, stopTimeout = STOP_TIMEOUT_MS } = definition;
+  const graceMs = signal === 'SIGKILL' ? 0 : Math.max(context.forMs, stopTimeout);
+  const common = { what, holds: `the process ${name}`, isAlwaysUndone: true, graceMs };
   if (start !== undefined)
     return ok([
       {
         ...common,
-        make: [{ signal, to: all }],
-        undo: [{ start, after: all, unless: definition }],
-        isGone: { runs: definition, after: all },
+        make: [{ signal, target, graceMs }],
+        undo: [{ start, unless: definition }],
+        isGone: { runs: definition },
+        hits: { processes: 'signaled' },
       },
     ]);
   if (unit === undefined)
@@ -77,6 +75,7 @@ export async function restartChanges(
       `there is no way to restart ${name}`,
       `give processes.${name} a start command in scout.yaml, or identify it by its unit`,
     );
+  if (signal === 'SIGINT') return faultRejection(`systemd stops ${unit} with the unit's own KillSignal`, 'remove signal from the fault');
   const systemctl = (...args: string[]) => ({ run: ['systemctl', '--no-ask-password', ...args, unit] });
   const isActive = systemctl('is-active');
   if ((await context.host.query(isActive)).code !== 0)
@@ -91,8 +90,10 @@ export async function restartChanges(
     {
       ...common,
       make: [make],
-      undo: [systemctl('reset-failed'), systemctl('start')],
+      undo: [...(signal === 'SIGKILL' ? [] : [{ awaitStop: unit, withinMs: graceMs }]), systemctl('reset-failed'), systemctl('start')],
       isGone: isActive,
+      hits: { processes: all },
+      isSlow: true,
       outlivesBoot: true,
       lookAgainMs: UNIT_RECHECK_MS,
     },

@@ -4,9 +4,10 @@
 import { sum } from '../../stats/numbers.ts';
 import type { HitCounter, HostChange } from '../fault.ts';
 import { fileSizeOf, isCheckMet } from './actions.ts';
-import { type HostRuntime, runProgram } from './host-runtime.ts';
+import { runProgram } from './host-runtime.ts';
 import { numberAfter, parseProcessStat } from './meters/proc-text.ts';
 import { isProcessRunning, MS_PER_TICK, readTextOrEmpty } from './processes.ts';
+import type { ServiceRuntime } from './services.ts';
 
 interface CountedChange {
   readonly change: HostChange;
@@ -39,13 +40,14 @@ export class HitTally {
   /** Call immediately before the change is made. */
   add(change: HostChange, hogPid = 0): void {
     const { hits } = change;
-    const count = hits !== undefined && 'processes' in hits ? hits.processes.filter(isProcessRunning).length : 0;
+    const count =
+      hits !== undefined && 'processes' in hits && hits.processes !== 'signaled' ? hits.processes.filter(isProcessRunning).length : 0;
     const base = hits === undefined ? 0 : readRunningTotal(hits, hogPid) || 0;
     this.#changes.push({ change, hogPid, base, count, isCurrent: true });
   }
 
   /** Updates the counts. Returns the first change that something else has removed, or null. */
-  async read(runtime: HostRuntime): Promise<HostChange | null> {
+  async read(runtime: ServiceRuntime): Promise<HostChange | null> {
     let removed: HostChange | null = null;
     for (const counted of this.#changes) if (!(await isInPlace(counted, runtime))) removed ??= counted.change;
     return removed;
@@ -65,8 +67,9 @@ export class HitTally {
 }
 
 /** Takes one reading. A check that fails proves nothing, so the change then counts as in place. */
-async function isInPlace(counted: CountedChange, runtime: HostRuntime): Promise<boolean> {
+async function isInPlace(counted: CountedChange, runtime: ServiceRuntime): Promise<boolean> {
   const { hits, isRemoved, on } = counted.change;
+  if (hits !== undefined && 'processes' in hits && hits.processes === 'signaled') counted.count = runtime.signalLog.state.signaled.length;
   if (runtime.signal?.aborted) {
     counted.isCurrent = false;
     return true;

@@ -5,6 +5,7 @@
 import { spawn } from 'node:child_process';
 import type { HostCommand, HostProbe } from '../fault.ts';
 import { FAULT_TAG_VARIABLE } from './processes.ts';
+import type { SignalLog } from './signal-log.ts';
 
 /** A monotonic clock. A canceled timer does not keep the process alive. */
 export interface HostClock {
@@ -22,6 +23,8 @@ export interface HostRuntime {
   readonly watchdogPath: string;
   /** Aborts the operations in progress. */
   readonly signal?: AbortSignal;
+  /** The log of the fault that is being applied or undone. */
+  readonly signalLog?: SignalLog;
 }
 
 export const PROGRAM_MS_MAX = 30_000;

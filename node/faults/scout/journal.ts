@@ -22,6 +22,7 @@ import {
 import { dirname, join } from 'node:path';
 import type { HostChange } from '../fault.ts';
 import { type FoundProcess, isProcessRunning, processOf, readTextOrEmpty } from './processes.ts';
+import { SignalLog } from './signal-log.ts';
 
 const VERSION = 1;
 /** tag.boot.pid.start.json, or .draft while it is being written. */
@@ -33,6 +34,8 @@ export interface JournalEntry {
   readonly bootId: string;
   /** Network namespace, such as `net:[4026531840]`. Each namespace counts as a separate host. */
   readonly network: string;
+  /** PID namespace, in which the PIDs of the changes are valid. Absent in the entries of earlier releases. */
+  readonly pids?: string;
   readonly runId: string;
   readonly name: string;
   readonly changes: readonly HostChange[];
@@ -51,6 +54,7 @@ export interface JournalRecord {
 
 export const bootId = (): string => readTextOrEmpty('/proc/sys/kernel/random/boot_id').trim();
 export const networkNamespaceOf = (pid: number | 'self'): string => readlinkSync(`/proc/${pid}/ns/net`);
+export const pidNamespaceOf = (pid: number | 'self'): string => readlinkSync(`/proc/${pid}/ns/pid`);
 
 const isWritableOnlyByUs = ({ uid, mode }: Stats): boolean => uid === process.geteuid?.() && (mode & 0o022) === 0;
 const isMissing = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === 'ENOENT';
@@ -100,7 +104,13 @@ export class FaultJournal {
 
   write(tag: string, owner: FoundProcess, content: Pick<JournalEntry, 'runId' | 'name' | 'changes'>): void {
     if (!this.#exists()) this.#makeFolder();
-    const entry: JournalEntry = { version: VERSION, bootId: bootId(), network: networkNamespaceOf('self'), ...content };
+    const entry: JournalEntry = {
+      version: VERSION,
+      bootId: bootId(),
+      network: networkNamespaceOf('self'),
+      pids: pidNamespaceOf('self'),
+      ...content,
+    };
     const draft = this.#pathOf(tag, owner, 'draft');
     writeFileSync(draft, `${JSON.stringify(entry, null, 2)}\n`, { mode: 0o600, flush: true });
     renameSync(draft, this.#pathOf(tag, owner));
@@ -115,6 +125,11 @@ export class FaultJournal {
 
   hasBegun(tag: string): boolean {
     return existsSync(this.#begunPath(tag));
+  }
+
+  /** The log is stored in the marker of `setBegun`, so each cycle of a fault begins with an empty one. */
+  signalLogOf(tag: string): SignalLog {
+    return new SignalLog(this.#begunPath(tag));
   }
 
   /** Takes ownership of a record. Returns false if another process took it first. */

@@ -5,9 +5,10 @@
 import { rmSync } from 'node:fs';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
+import { healingMsMax } from '../../core/fault-injection.ts';
 import type { HostChange } from '../fault.ts';
 import { type HostRuntime, messageOf, pollUntil } from './host-runtime.ts';
-import { bootId, type FaultJournal, type JournalEntry, type JournalRecord, networkNamespaceOf } from './journal.ts';
+import { bootId, type FaultJournal, type JournalEntry, type JournalRecord, networkNamespaceOf, pidNamespaceOf } from './journal.ts';
 import {
   allPids,
   environmentVariableOf,
@@ -17,7 +18,7 @@ import {
   readTextOrEmpty,
   trySignal,
 } from './processes.ts';
-import { type HealResult, undoAll } from './undo.ts';
+import { graceMsOf, type HealResult, undoAll } from './undo.ts';
 
 export interface LeftoverFault {
   readonly name: string;
@@ -26,14 +27,18 @@ export interface LeftoverFault {
   readonly outcome: HealResult;
 }
 
-/** Longer than three undo commands that time out. A watchdog that needs more is hung. */
-export const HEALING_MS_MAX = 120_000;
+/** Called before the healing of a fault that may have to wait for a service to shut down. */
+export type OnShutdownWait = (name: string, wait: { readonly touched: readonly string[]; readonly graceMs: number }) => void;
+
 /** While the kernel is loading a program, its tag cannot be read from its environment. */
 const RECHECK_MS = 100;
 const TOUCHED_MAX = 16;
+/** The host's own namespace, which exists even if a container cannot see it (PROC_PID_INIT_INO). */
+const INITIAL_PID_NAMESPACE = 'pid:[4026531836]';
 
-export function describeChanges(changes: readonly HostChange[]): string[] {
-  const all = changes.map(({ what }) => what);
+const healingMsOf = (entry: JournalEntry | null | undefined): number => healingMsMax(graceMsOf(entry?.changes ?? []));
+
+export function limitTouched(all: readonly string[]): readonly string[] {
   return all.length <= TOUCHED_MAX ? all : [...all.slice(0, TOUCHED_MAX - 1), `and ${all.length - TOUCHED_MAX + 1} more`];
 }
 
@@ -42,6 +47,7 @@ export async function healLeftovers(
   journal: FaultJournal,
   runtime: HostRuntime,
   scope: 'orphans' | 'all',
+  onWait?: OnShutdownWait,
 ): Promise<Result<LeftoverFault[]>> {
   try {
     const records = journal.records();
@@ -49,13 +55,18 @@ export async function healLeftovers(
     const hasScout = ({ network }: JournalEntry): boolean =>
       records.some(({ kind, owner, entry }) => kind === 'claim' && owner !== null && entry?.network === network);
     const isOrphan = ({ owner, entry }: JournalRecord): boolean =>
-      entry === null ? owner === null : (owner === null || !hasScout(entry)) && otherNamespacePathOf(entry) === null;
+      entry === null
+        ? owner === null
+        : (owner === null || !hasScout(entry)) && otherNamespacePathOf(entry) === null && !isInOtherPidNamespace(entry);
     const healing = records
       .filter((record) => record.kind === 'fault' && (scope === 'all' || isOrphan(record)))
       .map(async ({ tag, owner, entry }): Promise<LeftoverFault> => {
-        if (owner !== null && environmentVariableOf(owner.pid, FAULT_TAG_VARIABLE) === tag) await stopWatchdog(owner, runtime);
-        const outcome = await healTag(journal, tag, runtime);
-        return { name: entry?.name ?? tag, runId: entry?.runId ?? '', touched: describeChanges(entry?.changes ?? []), outcome };
+        const { name = tag, runId = '', changes = [] } = entry ?? {};
+        const touched = limitTouched(changes.map(({ what }) => what));
+        if (graceMsOf(changes) > 0) onWait?.(name, { touched, graceMs: graceMsOf(changes) });
+        if (owner !== null && environmentVariableOf(owner.pid, FAULT_TAG_VARIABLE) === tag)
+          await stopWatchdog(owner, healingMsOf(entry), runtime);
+        return { name, runId, touched, outcome: await healTag(journal, tag, runtime) };
       });
     return ok(await Promise.all(healing));
   } catch (error) {
@@ -63,17 +74,18 @@ export async function healLeftovers(
   }
 }
 
-async function stopWatchdog(watchdog: FoundProcess, { clock }: HostRuntime): Promise<void> {
+async function stopWatchdog(watchdog: FoundProcess, withinMs: number, { clock }: HostRuntime): Promise<void> {
   trySignal(watchdog, 'SIGTERM');
   trySignal(watchdog, 'SIGCONT');
-  if (!(await pollUntil(clock, HEALING_MS_MAX, () => !isProcessRunning(watchdog)))) trySignal(watchdog, 'SIGKILL');
+  if (!(await pollUntil(clock, withinMs, () => !isProcessRunning(watchdog)))) trySignal(watchdog, 'SIGKILL');
 }
 
 /** Heals a fault whose watchdog has exited. Waits if another process is already healing it. */
 export async function healTag(journal: FaultJournal, tag: string, runtime: HostRuntime): Promise<HealResult> {
   let outcome: HealResult | null = null;
-  await pollUntil(runtime.clock, HEALING_MS_MAX, async () => {
-    const record = journal.records().find((each) => each.tag === tag && each.kind === 'fault');
+  const findRecord = () => journal.records().find((each) => each.tag === tag && each.kind === 'fault');
+  await pollUntil(runtime.clock, healingMsOf(findRecord()?.entry), async () => {
+    const record = findRecord();
     outcome = record === undefined ? { is: 'healed' } : await maybeHeal(journal, record, runtime);
     return outcome !== null;
   });
@@ -96,6 +108,12 @@ async function maybeHeal(journal: FaultJournal, record: JournalRecord, runtime: 
       why: 'it is in another network namespace',
       commands: [`${shellJoin('nsenter', `--net=${network}`)} ${healCommand(journal)}`],
     };
+  if (isInOtherPidNamespace(entry))
+    return {
+      is: 'stuck',
+      why: `its processes are in another PID namespace (${entry.pids}): heal it there`,
+      commands: [healCommand(journal)],
+    };
   if (!journal.tryTakeOver(record)) return null;
   const outcome = await undoRemaining(journal, tag, entry, runtime);
   if (outcome.is === 'healed') journal.remove(tag);
@@ -111,7 +129,7 @@ async function undoRemaining(journal: FaultJournal, tag: string, entry: JournalE
   const killResult = await undoAll([inFlight], runtime);
   if (!journal.hasBegun(tag)) return killResult;
   await runtime.clock.until(runtime.clock.nowMs() + RECHECK_MS);
-  return undoAll([...entry.changes, inFlight], runtime);
+  return undoAll([...entry.changes, inFlight], { ...runtime, signalLog: journal.signalLogOf(tag) });
 }
 
 /**
@@ -122,12 +140,22 @@ function otherNamespacePathOf(entry: JournalEntry): string | null {
   if (entry.bootId !== bootId() || entry.network === networkNamespaceOf('self')) return null;
   const mounts = readTextOrEmpty('/proc/self/mountinfo').split('\n');
   const mountPath = mounts.map((line) => line.split(' ')).find(([, , , root]) => root === entry.network)?.[4];
-  const memberPid = allPids().find((pid) => {
+  const memberPid = memberOf(entry.network, networkNamespaceOf);
+  return mountPath ?? (memberPid === undefined ? null : `/proc/${memberPid}/ns/net`);
+}
+
+/** From here, the processes of a PID namespace that still exists would appear to have exited. */
+const isInOtherPidNamespace = ({ bootId: boot, pids }: JournalEntry): boolean =>
+  boot === bootId() &&
+  pids !== undefined &&
+  pids !== pidNamespaceOf('self') &&
+  (pids === INITIAL_PID_NAMESPACE || memberOf(pids, pidNamespaceOf) !== undefined);
+
+const memberOf = (namespace: string, namespaceOf: (pid: number) => string): number | undefined =>
+  allPids().find((pid) => {
     try {
-      return networkNamespaceOf(pid) === entry.network;
+      return namespaceOf(pid) === namespace;
     } catch {
       return false;
     }
   });
-  return mountPath ?? (memberPid === undefined ? null : `/proc/${memberPid}/ns/net`);
-}

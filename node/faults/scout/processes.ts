@@ -1,12 +1,14 @@
 // Finds the processes that `scout.yaml` defines by reading /proc, without starting a program. A process is identified
-// by its PID and start time, because PIDs are reused. The scout itself, the processes that it started for faults, and
-// kernel threads are never matched.
+// by its PID and start time, because PIDs are reused. The scout itself, the processes that it started for faults, its
+// keeper and kernel threads are never matched.
 
-import { lstatSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { lstatSync, readdirSync, readFileSync, realpathSync, type Stats, statSync } from 'node:fs';
 import { constants } from 'node:os';
-import { startTicksOf } from '../../base/programs/process-status.ts';
+import { join } from 'node:path';
+import { startTicksOf, statFieldsOf } from '../../base/programs/process-status.ts';
+import { sanitizeLine } from '../../base/sanitize-text.ts';
 
-/** Exactly one of these fields is set. */
+/** Exactly one of these fields is set, except that `comm` may confirm a `pidFile`. */
 export interface ProcessFinder {
   readonly comm?: string | undefined;
   /** A regular expression, matched against the command line with its arguments joined by spaces. */
@@ -20,6 +22,8 @@ export interface ProcessFinder {
 export interface FoundProcess {
   readonly pid: number;
   readonly startTicks: string;
+  /** The name when it was found, for reports. */
+  readonly name?: string;
 }
 
 /** Environment variable that holds a fault's tag in its watchdog and in every process started to apply the fault. */
@@ -31,6 +35,10 @@ const COMM_LENGTH_MAX = 15;
 export const MS_PER_TICK = 10;
 /** The boot time has a resolution of one second, and shifts when the clock is set. */
 const PID_FILE_SLACK_MS = 5000;
+/** A service writes its PID file when it starts. A much older process may only share the number. */
+const PID_FILE_DELAY_MS_MAX = 60_000;
+/** PF_FORKNOEXEC in the flags of /proc/PID/stat. */
+const FORKED_WITHOUT_EXEC = 0x40;
 
 /** Returns '' if the file cannot be read, because a process can exit at any time. */
 export function readTextOrEmpty(path: string): string {
@@ -44,6 +52,26 @@ export function readTextOrEmpty(path: string): string {
 export const isProcessRunning = ({ pid, startTicks }: FoundProcess): boolean => startTicks !== '' && startTicksOf(pid) === startTicks;
 
 export const processOf = (pid: number): FoundProcess => ({ pid, startTicks: startTicksOf(pid) });
+
+export const isSameProcess = (one: FoundProcess, other: FoundProcess): boolean =>
+  one.pid === other.pid && one.startTicks === other.startTicks;
+
+/** A process holds its ports and files until its last thread has exited, which can be after it has become a zombie. */
+export function hasProcessExited({ pid, startTicks }: FoundProcess): boolean {
+  const fields = statFieldsOf(pid);
+  return fields[19] !== startTicks || (fields[0] === 'Z' && Number(fields[17]) <= 1);
+}
+
+export const nameOf = (pid: number): string => sanitizeLine(readTextOrEmpty(`/proc/${pid}/comm`).slice(0, -1));
+
+/** `isFork` means that the process still runs the program of its parent. */
+export function lineageOf(pid: number): { readonly group: number; readonly session: number; readonly isFork: boolean } {
+  const [, , group, session, , , flags] = statFieldsOf(pid);
+  return { group: Number(group), session: Number(session), isFork: (Number(flags) & FORKED_WITHOUT_EXEC) !== 0 };
+}
+
+/** The current time in the unit of `startTicks`. */
+export const nowTicks = (): number => Math.round((Number.parseFloat(readTextOrEmpty('/proc/uptime')) * 1000) / MS_PER_TICK);
 
 /** Returns one field of /proc/PID/status. */
 export const processStatusField = (pid: number, field: string): string =>
@@ -87,9 +115,9 @@ export const allPids = (): number[] => (process.platform === 'linux' ? readdirSy
  * cache the result and check it with `isRunning`.
  */
 export function findProcesses(finder: ProcessFinder): FoundProcess[] {
-  return (finder.pidFile === undefined ? allPids().filter(matcherOf(finder)) : readPidFile(finder.pidFile).flatMap(withWorkers))
+  return (finder.pidFile === undefined ? allPids().filter(matcherOf(finder)) : mastersOf(finder.pidFile, finder.comm).flatMap(withWorkers))
     .filter((pid) => pid !== process.pid && processStatusField(pid, 'VmSize') !== '' && !environmentVariableOf(pid, FAULT_TAG_VARIABLE))
-    .map(processOf)
+    .map((pid) => ({ ...processOf(pid), name: nameOf(pid) }))
     .filter(({ startTicks }) => startTicks !== '')
     .sort((one, other) => Number(one.startTicks) - Number(other.startTicks));
 }
@@ -142,23 +170,68 @@ function withWorkers(master: number): number[] {
   return [master, ...allPids().filter((pid) => pid !== master && hasSameName(pid) && ancestryOf(pid).includes(master))];
 }
 
+/** Only a name can confirm a number from another PID namespace. */
+const mastersOf = (path: string, comm: string | undefined): number[] =>
+  pidFileWriters(path, comm === undefined ? (pid) => [pid] : () => allPids().filter(matcherOf({ comm })));
+
+/** Returns the process's numbers, from this PID namespace down to its own. */
+const namespacePidsOf = (pid: number): number[] =>
+  (processStatusField(pid, 'NStgid') || processStatusField(pid, 'Tgid')).split(/\s+/).map(Number);
+
+function startMsOf(pid: number): number {
+  const bootMs = 1000 * Number(/^btime (\d+)/m.exec(readTextOrEmpty('/proc/stat'))?.[1]);
+  return bootMs + Number(startTicksOf(pid)) * MS_PER_TICK;
+}
+
+/** Returns whether the file may be on one of the process's mounts, where a container sees it under another path. */
+function mayReach(pid: number, path: string, { dev, ino }: Stats): boolean {
+  const tails = realpathSync(path)
+    .split('/')
+    .map((_, index, parts) => parts.slice(index + 1).join('/'));
+  const isSameFile = (candidate: string): boolean => {
+    try {
+      const other = statSync(candidate);
+      return other.dev === dev && other.ino === ino;
+    } catch (error) {
+      return (error as NodeJS.ErrnoException).code === 'EACCES';
+    }
+  };
+  const mountPoints = readTextOrEmpty(`/proc/${pid}/mountinfo`)
+    .split('\n')
+    .flatMap((line) => line.split(' ')[4] ?? []);
+  return ['/', ...mountPoints].some((mountPoint) => tails.some((tail) => isSameFile(join(`/proc/${pid}/root`, mountPoint, tail))));
+}
+
 /**
- * A PID file that is older than the process was left by an earlier process with that PID. The file and any symbolic
- * links in its path must belong to root or to the process's owner, so that a user cannot point it at another user's
- * process.
+ * Returns those of the candidates that the number in a PID file may mean, in this PID namespace or in their own. A file
+ * that is older than the process was left by an earlier process with that PID. The file and any symbolic links in its
+ * path must belong to root or to the process's owner, so that a user cannot point it at another user's process.
  */
-function readPidFile(path: string): number[] {
+export function pidFileWriters(path: string, candidatesOf: (written: number) => readonly number[]): number[] {
   try {
     const file = statSync(path);
-    const pid = file.isFile() ? Number.parseInt(readTextOrEmpty(path), 10) : 0;
-    const bootMs = 1000 * Number(/^btime (\d+)/m.exec(readTextOrEmpty('/proc/stat'))?.[1]);
-    const isStale = file.mtimeMs + PID_FILE_SLACK_MS < bootMs + Number(startTicksOf(pid)) * MS_PER_TICK;
+    const written = file.isFile() ? Number.parseInt(readTextOrEmpty(path), 10) : 0;
+    if (!(written > 0)) return [];
     const pathSteps = path.split('/').map((_, index, parts) => lstatSync(parts.slice(0, index + 1).join('/') || '/'));
-    const hasTrustedOwner = [file, ...pathSteps.filter((step) => step.isSymbolicLink())].every(
-      ({ uid }) => uid === 0 || uid === Number.parseInt(processStatusField(pid, 'Uid'), 10),
+    const owners = [file, ...pathSteps.filter((step) => step.isSymbolicLink())].map(({ uid }) => uid);
+    return candidatesOf(written).filter(
+      (pid) =>
+        namespacePidsOf(pid).includes(written) &&
+        owners.every((uid) => uid === 0 || uid === Number.parseInt(processStatusField(pid, 'Uid'), 10)) &&
+        file.mtimeMs + PID_FILE_SLACK_MS >= startMsOf(pid) &&
+        (pid === written || mayReach(pid, path, file)),
     );
-    return pid > 0 && hasTrustedOwner && !isStale ? [pid] : [];
   } catch {
     return [];
   }
+}
+
+/**
+ * Takes one of the `pidFileWriters`. The true writer may be in a container that has exited or that the scout cannot
+ * see, so something besides the number must tie the file to the process: its owner, its path or its time.
+ */
+export function isPidFileUnconfirmed(path: string, pid: number): boolean {
+  const file = statSync(path, { throwIfNoEntry: false });
+  if (file === undefined || Number.parseInt(readTextOrEmpty(path), 10) !== pid) return true;
+  return file.uid === 0 && !path.includes(nameOf(pid)) && file.mtimeMs > startMsOf(pid) + PID_FILE_DELAY_MS_MAX;
 }

@@ -13,9 +13,10 @@ import { faultConflict, otherRunConflict } from './admission.ts';
 import { policyViolationOf } from './fault-policy.ts';
 import { type HostRuntime, hostProbeOf, messageOf, PROGRAM_MS_MAX } from './host-runtime.ts';
 import type { FaultJournal } from './journal.ts';
-import { describeChanges, healCommand, healTag } from './leftovers.ts';
+import { healCommand, healTag, limitTouched } from './leftovers.ts';
 import { processOf } from './processes.ts';
 import type { ScoutFile } from './scout-file.ts';
+import { graceMsOf } from './undo.ts';
 import type { FaultCycle, FinalOutcome, WatchdogHits } from './watchdog.ts';
 import { startWatchdog, type WatchdogProcess } from './watchdog-process.ts';
 
@@ -184,7 +185,9 @@ class ScoutExecutor implements FaultExecutor {
         return { ending: withHits(message.ending, message.hits, allowed), atMs: message.atMs };
       }
       if (message.is === 'made') {
-        if (!job.isApplied) onOutcome({ is: 'applied', touched: describeChanges(changes) }, message.atMs);
+        const graceMs = graceMsOf(changes);
+        if (!job.isApplied)
+          onOutcome({ is: 'applied', touched: limitTouched(message.touched), ...(graceMs > 0 ? { graceMs } : {}) }, message.atMs);
         job.isApplied = true;
         continue;
       }
@@ -241,7 +244,8 @@ class ScoutExecutor implements FaultExecutor {
     if (watchdogProcess === null) return { is: 'refused', why: reason };
     try {
       const healResult = await healTag(journal, tag, runtime);
-      return healResult.is === 'stuck' ? healResult : { is: isApplied ? 'healed' : 'refused', why: reason };
+      if (healResult.is === 'stuck') return healResult;
+      return isApplied ? { ...healResult, why: reason } : { is: 'refused', why: reason };
     } catch (error) {
       return { is: 'stuck', why: `${reason}, and ${messageOf(error)}`, commands: [healCommand(journal)] };
     }

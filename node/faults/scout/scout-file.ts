@@ -51,9 +51,18 @@ const processSchema = z
       )
       .optional(),
     start: program.optional(),
+    instances: z.int().min(1).max(512).optional(),
+    /** In milliseconds. */
+    stopTimeout: durationSchema.optional(),
     clockFile: path.optional(),
   })
-  .refine((input) => FINDERS.filter((key) => input[key] !== undefined).length === 1, `needs exactly one of ${FINDERS.join(', ')}`);
+  .refine(
+    (input) => {
+      const keys = FINDERS.filter((key) => input[key] !== undefined);
+      return keys.length === 1 || keys.join() === 'comm,pidFile';
+    },
+    `needs exactly one of ${FINDERS.join(', ')}, or pidFile with comm`,
+  );
 
 const portsSchema = text
   .refine((input) => /^\d+(-\d+)?$/.test(input), { error: 'expected a port or a range such as 10000-20000', abort: true })

@@ -6,6 +6,8 @@ import type { FaultOutcome } from '../../core/fault-injection.ts';
 import type { HostChange } from '../fault.ts';
 import { isCheckMet, performAction, shellCommandsOf } from './actions.ts';
 import { type HostRuntime, messageOf, pollUntil } from './host-runtime.ts';
+import { type ServiceRuntime, STOP_TIMEOUT_MS } from './services.ts';
+import { SignalLog } from './signal-log.ts';
 
 export type HealResult = Extract<FaultOutcome, { is: 'healed' | 'stuck' }>;
 
@@ -14,22 +16,36 @@ const RETRY_DELAY_MS = 250;
 const SETTLE_MS = 1000;
 const SETTLE_MS_SLOW = 30_000;
 
+export const graceMsOf = (changes: readonly HostChange[]): number => Math.max(0, ...changes.map(({ graceMs = 0 }) => graceMs));
+
+/** Earlier releases kept no signal log. Their journal entries list the processes, but not when those were signaled. */
+function signalLogOf({ make: [first] }: HostChange, { clock, signalLog }: HostRuntime): SignalLog {
+  if (first === undefined || !('to' in first)) return signalLog ?? new SignalLog();
+  const log = new SignalLog();
+  log.record({ signal: first.signal, signaled: first.to, stopByMs: first.signal === 'SIGKILL' ? 0 : clock.nowMs() + STOP_TIMEOUT_MS });
+  return log;
+}
+
 export async function undoAll(changes: readonly HostChange[], runtime: HostRuntime): Promise<HealResult> {
   const reasons: string[] = [];
   const commands: string[] = [];
+  let killed: string | undefined;
   for (const change of changes.toReversed()) {
-    const failure = await undo(change, runtime);
+    const signalLog = signalLogOf(change, runtime);
+    const failure = await undo(change, { ...runtime, signalLog });
+    killed ??= signalLog.state.killed;
     if (failure === null) continue;
     reasons.push(`${change.what}: ${failure}`);
-    commands.push(...change.undo.flatMap(shellCommandsOf));
+    commands.push(...change.undo.flatMap((action) => shellCommandsOf(action, signalLog)));
   }
-  return reasons.length === 0 ? { is: 'healed' } : { is: 'stuck', why: reasons.join('; '), commands };
+  if (reasons.length > 0) return { is: 'stuck', why: [...reasons, ...(killed === undefined ? [] : [killed])].join('; '), commands };
+  return killed === undefined ? { is: 'healed' } : { is: 'healed', killed };
 }
 
 /** Returns why the change could not be undone, or null on success. */
 async function undo(
   { undo: actions, isGone: check, isAlwaysUndone, isSlow, lookAgainMs }: HostChange,
-  runtime: HostRuntime,
+  runtime: ServiceRuntime,
 ): Promise<string | null> {
   const { clock } = runtime;
   let checkFailure = 'the original state was not restored';

@@ -5,9 +5,10 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
+import { healingMsMax } from '../../core/fault-injection.ts';
 import { type HostRuntime, withFaultTag } from './host-runtime.ts';
-import { HEALING_MS_MAX } from './leftovers.ts';
 import { type FoundProcess, isProcessStopped, processOf } from './processes.ts';
+import { graceMsOf } from './undo.ts';
 import type { WatchdogCommand, WatchdogMessage } from './watchdog.ts';
 
 export interface WatchdogProcess {
@@ -31,8 +32,9 @@ export async function startWatchdog(tag: string, folder: string, deadlineMs: num
   await once(child, 'spawn');
   const watchdog = processOf(child.pid ?? 0);
   let dueMs = deadlineMs;
+  let graceMs = 0;
   const check = (): void => {
-    if (clock.nowMs() > dueMs + HEALING_MS_MAX) child.kill('SIGKILL');
+    if (clock.nowMs() > dueMs + healingMsMax(graceMs)) child.kill('SIGKILL');
     else if (isProcessStopped(watchdog)) child.kill('SIGCONT');
     cancel = clock.at(clock.nowMs() + CHECK_INTERVAL_MS, check);
   };
@@ -52,6 +54,7 @@ export async function startWatchdog(tag: string, folder: string, deadlineMs: num
     watchdog,
     messages: messages(),
     send(command) {
+      if ('turn' in command) graceMs = graceMsOf(command.turn.changes);
       if ('heal' in command) dueMs = Math.min(dueMs, clock.nowMs());
       child.stdin.write(`${JSON.stringify(command)}\n`);
     },

@@ -11,7 +11,9 @@ import { HitTally } from './hit-tally.ts';
 import { prepareHog } from './hog.ts';
 import { type HostRuntime, messageOf, withFaultTag } from './host-runtime.ts';
 import type { FaultJournal } from './journal.ts';
+import { describeProcesses } from './process-selection.ts';
 import { isProcessRunning, readTextOrEmpty } from './processes.ts';
+import { SignalLog } from './signal-log.ts';
 import { type HealResult, undoAll } from './undo.ts';
 
 /**
@@ -34,7 +36,7 @@ export type WatchdogHits = Pick<FaultHits, 'count' | 'isRemoved'>;
 /** `idle`: no changes are applied, and the watchdog is waiting for a cycle. */
 export type WatchdogMessage =
   | { readonly is: 'idle' }
-  | { readonly is: 'made'; readonly atMs: number }
+  | { readonly is: 'made'; readonly atMs: number; readonly touched: readonly string[] }
   | { readonly is: 'over'; readonly ending: FinalOutcome; readonly hits: WatchdogHits; readonly atMs: number };
 
 export interface WatchdogInit {
@@ -75,6 +77,7 @@ export class Watchdog {
   #leaseUntilMs = 0;
   #cancelLeaseTimer: () => void = () => undefined;
   readonly #tally = new HitTally();
+  #signalLog = new SignalLog();
   #wasApplied = false;
   #isRemoved = false;
   /** Why the fault ended early, or null if its time was up. */
@@ -118,8 +121,9 @@ export class Watchdog {
     }
     if (healResult.is === 'healed') journal.remove(tag);
     const why = this.#endReason;
+    const isRefused = !this.#wasApplied && this.#signalLog.state.signaled.length === 0;
     const ending: FinalOutcome =
-      healResult.is === 'stuck' || why === null ? healResult : { is: this.#wasApplied ? 'healed' : 'refused', why };
+      healResult.is === 'stuck' || why === null ? healResult : isRefused ? { is: 'refused', why } : { ...healResult, why };
     const hits = { count: this.#tally.total(), ...(this.#isRemoved ? { isRemoved: true } : {}) };
     send({ is: 'over', ending, hits, atMs: runtime.clock.nowMs() });
   }
@@ -129,6 +133,7 @@ export class Watchdog {
     const { clock } = runtime;
     const { signal } = this.#abortController;
     const begunChanges: HostChange[] = [];
+    this.#signalLog = journal.signalLogOf(tag);
     try {
       const prepared = await Promise.all(
         changes.map(async (change) => ({ change, steps: await Promise.all(change.make.map((action) => this.#prepare(action))) })),
@@ -149,7 +154,7 @@ export class Watchdog {
       }
       if (begunChanges.length === 0) throw new Error('all target processes have already exited');
       this.#wasApplied = true;
-      send({ is: 'made', atMs: clock.nowMs() });
+      send({ is: 'made', atMs: clock.nowMs(), touched: begunChanges.map((change) => this.#describe(change)) });
       await this.#hold(fromMs + forMs);
       await this.#takeLastReading();
       if (isLast) this.end(null);
@@ -157,11 +162,20 @@ export class Watchdog {
       this.end(messageOf(error));
     }
     this.#tally.endCycle();
-    return undoAll(begunChanges, runtime);
+    return undoAll(begunChanges, { ...runtime, signalLog: this.#signalLog });
+  }
+
+  /** Names the processes that were signaled, which may differ from those that the scout saw. */
+  #describe({ what, make: [first] }: HostChange): string {
+    return first !== undefined && 'target' in first ? `${first.target.name} (${describeProcesses(this.#signalLog.state.signaled)})` : what;
   }
 
   async #prepare(action: HostAction): Promise<PreparedAction> {
-    const runtime = { ...withFaultTag(this.#init.runtime, this.#init.tag), signal: this.#abortController.signal };
+    const runtime = {
+      ...withFaultTag(this.#init.runtime, this.#init.tag),
+      signal: this.#abortController.signal,
+      signalLog: this.#signalLog,
+    };
     if (!('hog' in action)) return { start: () => performAction(action, runtime) };
     // The OOM killer is the natural end of a memory leak.
     return prepareHog(action, runtime, () =>
@@ -176,8 +190,8 @@ export class Watchdog {
   }
 
   async #takeReading(signal: AbortSignal): Promise<void> {
-    const removed = await this.#tally.read({ ...this.#init.runtime, signal });
-    if (removed !== null) this.#endAsRemoved(removed.what);
+    const removed = await this.#tally.read({ ...this.#init.runtime, signal, signalLog: this.#signalLog });
+    if (removed !== null) this.#endAsRemoved(this.#describe(removed));
   }
 
   async #takeLastReading(): Promise<void> {

@@ -1,4 +1,4 @@
-// Fault `crash-loop`: kills a service repeatedly. Each crash is a separate journal entry that records the processes at
+// Fault `crash-loop`: kills a service repeatedly. Each crash is a separate journal entry that finds the processes at
 // that moment, and ends with the service running again.
 
 import { z } from 'zod';
@@ -30,5 +30,6 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   scope: ({ process }) => ({ processes: [process] }),
   missingPrerequisite: noPrerequisites,
   dutyCycle: ({ every, down }) => ({ onMs: down, offMs: every - down }),
+  startsProcesses: true,
   changes: ({ process }, context) => restartChanges(process, 'SIGKILL', context),
 };

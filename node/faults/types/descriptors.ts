@@ -10,6 +10,7 @@ import type { HostFaultType } from '../fault.ts';
 import { fileLimitCommand } from '../scout/actions.ts';
 import { faultRejection, missingUtility, targetProcessesOf } from '../scout/fault-targets.ts';
 import { withShortForm } from '../scout/network/options.ts';
+import { describeProcesses } from '../scout/process-selection.ts';
 import { softFileLimitOf } from '../scout/processes.ts';
 
 const options = withShortForm(
@@ -46,7 +47,7 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
       const limit = { of: targetProcess, kin: definition, sinceTicks, soft: limitWithFreeDescriptors(targetProcess.pid, leave) };
       if (!(limit.soft < originalLimit)) return [];
       return {
-        what: `the limit of open files of ${process} (process ${targetProcess.pid})`,
+        what: `the limit of open files of ${process} (${describeProcesses([targetProcess])})`,
         on: targetProcess,
         holds: `the limits of process ${targetProcess.pid}`,
         make: [fileLimitCommand(targetProcess.pid, limit.soft)],

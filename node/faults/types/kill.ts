@@ -11,7 +11,7 @@ import { withShortForm } from '../scout/network/options.ts';
 const options = withShortForm(
   'process',
   z.string(),
-  z.strictObject({ process: nameSchema, signal: z.enum(['KILL', 'TERM', 'INT', 'ABRT', 'SEGV']).default('KILL') }),
+  z.strictObject({ process: nameSchema, signal: z.enum(['KILL', 'TERM', 'INT', 'QUIT', 'ABRT', 'SEGV']).default('KILL') }),
 );
 
 export const faultType: HostFaultType<z.output<typeof options>> = {
@@ -26,16 +26,16 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   scope: ({ process }) => ({ processes: [process] }),
   missingPrerequisite: noPrerequisites,
   async changes({ process, signal }, context) {
-    const target = targetProcessesOf(process, context);
-    if (!target.ok) return target;
-    const { what, all } = target.value;
+    const selected = targetProcessesOf(process, context);
+    if (!selected.ok) return selected;
+    const { what, target } = selected.value;
     return ok([
       {
         what,
-        make: [{ signal: `SIG${signal}`, to: all }],
+        make: [{ signal: `SIG${signal}`, target }],
         undo: [],
         isGone: null,
-        hits: { processes: all },
+        hits: { processes: 'signaled' },
         holds: `the process ${process}`,
       },
     ]);

@@ -1,5 +1,6 @@
 // Fault `pause`: suspends a process while its connections stay open, as in a long garbage collection or a frozen
-// virtual machine. A process that is already stopped is skipped, so that healing does not resume it.
+// virtual machine. A process that is already stopped is skipped, so that healing does not resume it. Healing also
+// resumes a parent that has stopped itself along with its child, as runuser, su and sudo do.
 
 import { z } from 'zod';
 import { ok } from '../../base/errors.ts';
@@ -22,23 +23,23 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   scope: ({ process }) => ({ processes: [process] }),
   missingPrerequisite: noPrerequisites,
   async changes({ process }, context) {
-    const target = targetProcessesOf(process, context);
-    if (!target.ok) return target;
-    const running = target.value.all.filter((each) => !isProcessStopped(each));
-    if (running.length === 0) return faultRejection(`${process} is already stopped`, 'wait until it resumes');
-    return ok(
-      running.map((targetProcess) => ({
-        what: `${process} (process ${targetProcess.pid})`,
-        on: targetProcess,
-        holds: `process ${targetProcess.pid}`,
-        make: [{ signal: 'SIGSTOP', to: [targetProcess] }],
-        undo: [{ signal: 'SIGCONT', to: [targetProcess] }],
-        isGone: { notStopped: targetProcess },
-        hits: { processes: [targetProcess] },
-        isRemoved: { resumed: targetProcess },
+    const selected = targetProcessesOf(process, context);
+    if (!selected.ok) return selected;
+    const { what, target, all } = selected.value;
+    const oldest = all.find((each) => !isProcessStopped(each));
+    if (oldest === undefined) return faultRejection(`${process} is already stopped`, 'wait until it resumes');
+    return ok([
+      {
+        what,
+        holds: `process ${oldest.pid}`,
+        make: [{ signal: 'SIGSTOP', target }],
+        undo: [{ resume: 'signaled' }],
+        isGone: { notStopped: 'signaled' },
+        hits: { processes: 'signaled' },
+        isRemoved: { resumed: 'signaled' },
         // A process that is waiting for disk I/O stops only after the I/O completes.
         isAlwaysUndone: true,
-      })),
-    );
+      },
+    ]);
   },
 };

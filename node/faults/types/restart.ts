@@ -1,6 +1,6 @@
 // Fault `restart`: stops a service for the duration of the fault and then starts it again, with its command from
 // `scout.yaml` or through systemd. If a supervisor restarts it earlier, the fault is shorter and the service is not
-// started twice.
+// started twice. A shutdown is never cut short because the fault ends early.
 
 import { z } from 'zod';
 import { nameSchema } from '../../plan/option-schemas.ts';
@@ -11,7 +11,7 @@ import { withShortForm } from '../scout/network/options.ts';
 const options = withShortForm(
   'process',
   z.string(),
-  z.strictObject({ process: nameSchema, signal: z.enum(['TERM', 'KILL']).default('TERM') }),
+  z.strictObject({ process: nameSchema, signal: z.enum(['TERM', 'INT', 'KILL']).default('TERM') }),
 );
 
 export const faultType: HostFaultType<z.output<typeof options>> = {
@@ -24,5 +24,6 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   describe: ({ process, signal }) => `${process} is ${signal === 'KILL' ? 'killed' : 'shut down'} and restarted`,
   scope: ({ process }) => ({ processes: [process] }),
   missingPrerequisite: noPrerequisites,
+  startsProcesses: true,
   changes: ({ process, signal }, context) => restartChanges(process, `SIG${signal}`, context),
 };

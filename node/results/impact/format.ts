@@ -119,7 +119,11 @@ export function injectionText({ text, hosts, isByHand }: InjectionSummary): stri
 }
 
 export function injectionDetails({ type, skipped, miss, hosts, impact, settled }: InjectionSummary): Detail[] {
-  const hostHits = hosts.flatMap(({ name, hits }) => (hits === undefined ? [] : `${name}: ${hitsText(hits)}`));
+  const hostHits = hosts.flatMap(({ name, hits, touched }) =>
+    hits === undefined
+      ? []
+      : `${name}: ${hitsText(hits)}${hits.unit === 'processes' && touched.length > 0 ? `, ${formatNameList(touched)}` : ''}`,
+  );
   const hostNotes = hosts
     .filter(({ why }) => why !== '' && miss?.cause !== 'removed')
     .map(({ name, state, why }) => `${name} ${state}: ${why}`);
@@ -131,6 +135,10 @@ export function injectionDetails({ type, skipped, miss, hosts, impact, settled }
     ...labeled('skipped', skipped === null ? [] : [skipped.why]),
     ...labeled('not applied', miss === undefined ? [] : [miss.why]),
     ...labeled('hit', hostHits.length === 0 ? [] : [formatNameList(hostHits)]),
+    ...labeled(
+      'killed',
+      hosts.flatMap(({ name, killed }) => (killed === undefined ? [] : `${name}: ${killed}`)),
+    ),
     ...labeled('hosts', truncateDetails(hostNotes, DAMAGES_SHOWN)),
     ...(impact === null ? [] : impactDetails(impact)),
     ...labeled('load', type === 'lose-node' && impact !== null ? ['the endpoints of the lost node are not counted as dropped'] : []),

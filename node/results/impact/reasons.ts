@@ -15,6 +15,7 @@ export type FaultCode =
   | 'not-steady'
   | 'fault-not-applied'
   | 'fault-unconfirmed'
+  | 'fault-forced-kill'
   | 'fault-refused'
   | 'fault-missed'
   | 'fault-not-recovered'
@@ -89,6 +90,9 @@ export function faultReasons(facts: SummaryFacts, faults: FaultsSummary | null):
   // Only scouts count, because a fault on a load node ends with that node.
   const isUnconfirmed = (state: string): boolean => state === 'unconfirmed' || state === 'applied' || state === 'cued';
   const unconfirmed = matchingHosts(plays, ({ name, state }) => isUnconfirmed(state) && scouts.some((scout) => scout.name === name));
+  const kills = plays.flatMap((injection) =>
+    injection.hosts.flatMap(({ name, killed }) => (killed === undefined ? [] : `${killed} (${injectionName(injection)} on ${name})`)),
+  );
   const lost = scouts.filter(({ state }) => state === 'lost').map(({ name }) => name);
   const losses = plannedLossesOf(facts).map(({ text }) => text);
   return {
@@ -102,6 +106,10 @@ export function faultReasons(facts: SummaryFacts, faults: FaultsSummary | null):
     'fault-unconfirmed': sentenceFor(
       unconfirmed,
       (list) => `healing of ${list} was not confirmed; the host's watchdog heals it, and \`quilt-swarm heal\` on that host makes sure`,
+    ),
+    'fault-forced-kill': sentenceFor(
+      kills,
+      (list) => `a service may have lost data: ${list}; allow it more time with stopTimeout in scout.yaml`,
     ),
     'fault-refused': sentenceFor(refused, (list) => `fault refused: ${list}`),
     'fault-missed': sentenceFor(others.filter(({ miss }) => miss !== undefined).map(withReason), (list) => `fault not applied: ${list}`),

@@ -23,11 +23,12 @@ function injectionSummary(play: Injection, measured: MeasuredInjection | undefin
     skipped,
     ...(hits === undefined ? {} : { hits }),
     ...(miss === undefined ? {} : { miss }),
-    hosts: play.hosts.map(({ name, state, touched, hits, why, commands }) => ({
+    hosts: play.hosts.map(({ name, state, touched, hits, killed, why, commands }) => ({
       name,
       state,
       touched,
       ...(hits === undefined ? {} : { hits: { unit: hits.unit, count: hits.count } }),
+      ...(killed === undefined ? {} : { killed }),
       why,
       commands,
     })),

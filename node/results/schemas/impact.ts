@@ -101,6 +101,7 @@ const injectionSummarySchema = named(
       state: z.enum(['cued', 'applied', 'refused', 'healed', 'stuck', 'unconfirmed']).describe('Last known state.'),
       touched: texts('Resources that the fault changed on the host.'),
       hits: hitsSchema.optional().describe('What the fault affected on the host. Absent if the host did not report it.'),
+      killed: text('The processes that got a SIGKILL that the fault did not ask for. Absent if there were none.').optional(),
       why: text('Reason for the state. May be empty.'),
       commands: texts('Commands that heal a stuck fault, to be run as root on the host.'),
     }),

@@ -27,6 +27,7 @@ const TARGET_REASON_CODES: ReadonlySet<string> = new Set([
 const REPEATED_NOTES: ReadonlySet<string> = new Set([
   'fault-unconfirmed',
   'fault-search',
+  'fault-forced-kill',
   'fault-not-recovered',
   'stream-degraded',
   'remarks',

@@ -439,6 +439,7 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     exit: 'teardownFailed',
     message: (facts) => `${plural(facts.teardownFailures, 'meeting')} could not be torn down`,
   },
+  faultRow('fault-forced-kill'),
   {
     code: 'one-node',
     when: (facts) => facts.madeAloneBy !== undefined || facts.piecedFrom !== undefined,

@@ -11,7 +11,7 @@ import type { FaultExecutor } from '../../faults/scheduler/fault-executor.ts';
 import { type FaultState, faultStateOf } from '../../faults/scheduler/fault-state.ts';
 import { exitedOnPurpose, isFaultTarget, peerContextOf, startBlockerOf } from '../../faults/scheduler/host-selection.ts';
 import { injectionEventsOf } from '../../faults/scheduler/injection-events.ts';
-import { injectionsOf } from '../../faults/scheduler/injections.ts';
+import { healingMsOf, injectionOf, injectionsOf } from '../../faults/scheduler/injections.ts';
 import { type FaultMessage, type PreflightReport, truncateForLog, truncateOutcome } from '../../faults/scheduler/log-messages.ts';
 import { evaluateWithoutWindows, type RecentEvaluations, type SwarmInterval } from '../../faults/scheduler/recent-thresholds.ts';
 import type { FaultSchedule } from '../../plan/fault-types.ts';
@@ -59,6 +59,7 @@ export class NodeFaultScheduler {
   #lastNotedState: FaultState | null = null;
   #obstacle = { text: '', sinceMs: 0 };
   #isPreflighting = false;
+  #drainingSinceMs = Number.POSITIVE_INFINITY;
   #dueMs = Number.POSITIVE_INFINITY;
   #cancelTimer: () => void = () => {};
   #isClosed = false;
@@ -111,7 +112,19 @@ export class NodeFaultScheduler {
       else if (action.do === 'heal') executor.heal(action.id, action.why);
       else this.#reportOutcome(action.id, action.outcome, clock.nowMs());
     }
+    this.#updateHealingWait();
     this.#emitNotes();
+  }
+
+  /** A service may need longer to shut down and start again than the endpoints need to leave. */
+  #updateHealingWait(): void {
+    const { state, clock, emit } = this.#init;
+    const isDraining = state.chain.phase === 'draining';
+    this.#drainingSinceMs = isDraining ? Math.min(this.#drainingSinceMs, clock.nowMs()) : Number.POSITIVE_INFINITY;
+    const records = isDraining ? [...faultStateOf(state).injections.values()].filter(({ fault }) => fault.actor === 'scout') : [];
+    const isAwaitingHealing =
+      isDraining && clock.nowMs() - this.#drainingSinceMs < healingMsOf(records.map((record) => injectionOf(state, record)));
+    if (isAwaitingHealing !== state.isAwaitingHealing) emit({ type: 'healing', isAwaitingHealing });
   }
 
   #markEmitted(key: string): boolean {

@@ -242,7 +242,7 @@ export function dashboardFacts(
   const live = members.filter(({ node }) => !chain.down.has(node) && !facts.byes.has(node));
   const notes = [
     chain.phase === 'claiming' ? state.startBlocker : null,
-    formatActiveFaults(injectionsOf(state), swarmMs),
+    formatActiveFaults(injectionsOf(state), swarmMs, chain.phase === 'draining'),
     scaleNote(scales),
   ];
   const isOver = chain.phase === 'draining' || chain.phase === 'sealed';

@@ -103,7 +103,7 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
     ['an operator heals the host', () => healHost(journal.folder), 'SIGTERM'],
   ])('is healed when %s', async (_, trigger, reason) => {
     const { first, last } = inject(executor, PAUSE);
-    expect(await first).toEqual({ is: 'applied', touched: [`mixer (process ${mixer.pid})`] });
+    expect(await first).toEqual({ is: 'applied', touched: [`mixer (sleep, process ${mixer.pid})`] });
     await until('the process is paused', () => isProcessStopped(mixer));
     const watchdog = faults()[0]!.owner!;
     expect(await healHostLeftovers(journal.folder)).toEqual({ ok: true, value: [] });
@@ -121,7 +121,7 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
     const { first, last } = inject(executor, PAUSE);
     await first;
     trySignal(mixer, 'SIGCONT');
-    const why = expect.stringContaining(`something else undid the fault on mixer (process ${mixer.pid})`);
+    const why = expect.stringContaining(`something else undid the fault on mixer (sleep, process ${mixer.pid})`);
     expect(await last).toEqual({ is: 'healed', why, hits: { ...ONE_PROCESS, isRemoved: true } });
   });
 

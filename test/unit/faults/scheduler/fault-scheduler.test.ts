@@ -42,6 +42,11 @@ describe('a scheduled fault', () => {
     expect([...view.facts.done.keys()]).toContain('scout0');
   });
 
+  it('keeps the run open while its healing takes longer than the endpoints may take to leave', async () => {
+    const { plays, view } = await runToEnd({ healMs: 50_000, faults: [faultOf('slow', { when: { kind: 'at', atMs: 25_000 } })] });
+    expect([plays()[0]?.hosts[0]?.state, view.chain.phase, view.chain.exit]).toEqual(['healed', 'sealed', 'pass']);
+  });
+
   it('picks hosts deterministically from the seed', async () => {
     const picked: string[] = [];
     for (const seed of [1, 1, 2, 3]) {

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import type { HostFaultContext } from '../../../../node/faults/fault.ts';
 import { isCheckMet, performAction, shellCommandsOf } from '../../../../node/faults/scout/actions.ts';
-import type { HostRuntime } from '../../../../node/faults/scout/host-runtime.ts';
+import type { ServiceRuntime } from '../../../../node/faults/scout/services.ts';
 import { faultType } from '../../../../node/faults/types/disk-full.ts';
 import { scoutFileOf } from '../../../support/faults/fault-harness.ts';
 
@@ -23,7 +23,7 @@ describe.skipIf(process.platform !== 'linux')('disk-full, on Linux', () => {
   });
 
   it('finds its fill file after the folder was rotated', async () => {
-    const runtime = {} as HostRuntime;
+    const runtime = {} as ServiceRuntime;
     const [today, old] = [join(path, 'today'), join(path, 'old')];
     const file = join(today, 'quilt_1.fill');
     mkdirSync(today);
@@ -31,7 +31,7 @@ describe.skipIf(process.platform !== 'linux')('disk-full, on Linux', () => {
     renameSync(today, old);
     mkdirSync(today);
     expect(await isCheckMet({ noFile: file }, runtime)).toBe(false);
-    expect(shellCommandsOf({ remove: file })).toEqual([expect.stringContaining(old)]);
+    expect(shellCommandsOf({ remove: file }, runtime.signalLog)).toEqual([expect.stringContaining(old)]);
     await performAction({ remove: file }, runtime);
     expect(readdirSync(old)).toEqual([]);
     rmSync(old, { recursive: true });

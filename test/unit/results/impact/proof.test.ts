@@ -2,6 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 import type { FaultHits, Injection, Relapse } from '../../../../node/core/fault-injection.ts';
+import { injectionDetails } from '../../../../node/results/impact/format.ts';
 import { markdownText } from '../../../../node/results/outputs/markdown.ts';
 import { summarySchema } from '../../../../node/results/schemas/summary.ts';
 import type { Summary } from '../../../../node/results/schemas/summary-types.ts';
@@ -40,6 +41,16 @@ describe('the hits of a fault', () => {
     expect(summary.verdict.reasons[0]).toMatchObject({ code: 'fault-not-applied', message: expect.stringContaining(message) });
     expect(summary.thresholds[0]?.state).toBe('no-samples');
     expect(summarySchema.parse(summary)).toEqual(summary);
+  });
+
+  it('name the processes, and a SIGKILL that the fault did not ask for', () => {
+    const injection = onHosts([{ unit: 'processes', count: 1 }]);
+    const killed = 'redis-server, process 41 did not shut down in time after SIGTERM and got SIGKILL';
+    const hosts = [{ ...injection.hosts[0]!, touched: ['store (redis-server, process 41)'], killed }];
+    const summary = summaryOf(healthy, { plays: [{ ...injection, hosts }] });
+    expect(summary.verdict.reasons[0]).toMatchObject({ code: 'fault-forced-kill', message: expect.stringContaining(killed) });
+    expect(injectionDetails(playOf(summary))).toContainEqual(['hit', ['db0: 1 process, store (redis-server, process 41)']]);
+    expect(summarySchema.parse(summary).faults?.plays[0]?.hosts[0]?.killed).toBe(killed);
   });
 
   it('do not fail the run for a manual fault', () => {

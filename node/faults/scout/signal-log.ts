@@ -1,0 +1,74 @@
+// Records which processes a fault has signaled, and how far their restart has come. The journal entry is written
+// seconds ahead and cannot know this. Each update is one appended line of JSON, so that any healer can continue where
+// another was killed. It is not synced, because no process survives a reboot.
+
+import { appendFileSync } from 'node:fs';
+import { type FoundProcess, readTextOrEmpty } from './processes.ts';
+
+export interface SignalState {
+  readonly signal?: NodeJS.Signals;
+  /** Recorded before the signal is sent, oldest first. */
+  readonly signaled: readonly FoundProcess[];
+  /** Those of `signaled` that may not have received it. */
+  readonly pending: readonly FoundProcess[];
+  /** Processes that the signaled ones have left behind since. */
+  readonly descendants: readonly FoundProcess[];
+  /** The ancestors of the signaled processes that were not stopped beforehand. */
+  readonly ancestors: readonly FoundProcess[];
+  /** The scout and its ancestors. */
+  readonly spared: readonly FoundProcess[];
+  /** The number of instances that were signaled. */
+  readonly instances: number;
+  /** The end of the time to shut down, on the monotonic clock. */
+  readonly stopByMs: number;
+  /** Describes a SIGKILL that the fault did not ask for. */
+  readonly killed?: string;
+  /** Until this time, a start command may still bring up the service. */
+  readonly startByMs: number;
+}
+
+const NOTHING_SIGNALED: SignalState = {
+  signaled: [],
+  pending: [],
+  descendants: [],
+  ancestors: [],
+  spared: [],
+  instances: 1,
+  stopByMs: 0,
+  startByMs: 0,
+};
+
+/** A line that a full disk cut short is ignored. */
+function parseUpdate(line: string): Partial<SignalState> {
+  try {
+    return JSON.parse(line);
+  } catch {
+    return {};
+  }
+}
+
+export class SignalLog {
+  readonly #path: string | null;
+  state: SignalState;
+
+  /** Without a path, the log is kept only in memory. */
+  constructor(path: string | null = null) {
+    this.#path = path;
+    this.state = Object.assign({ ...NOTHING_SIGNALED }, ...(path === null ? [] : readTextOrEmpty(path).split('\n').map(parseUpdate)));
+  }
+
+  /** Throws if the update cannot be stored, and then leaves the state unchanged. */
+  record(update: Partial<SignalState>): void {
+    if (this.#path !== null) appendFileSync(this.#path, `\n${JSON.stringify(update)}`, { mode: 0o600 });
+    this.state = { ...this.state, ...update };
+  }
+
+  /** For healing, which a full or read-only disk must not prevent. */
+  tryRecord(update: Partial<SignalState>): void {
+    try {
+      this.record(update);
+    } catch {
+      this.state = { ...this.state, ...update };
+    }
+  }
+}

@@ -1,0 +1,73 @@
+// Verifies that process faults hit what they should, and that undoing them does no further harm. The cases run in
+// test/support/faults/process-sandbox.ts, in a PID namespace of their own.
+
+import { execFile, spawnSync } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { beforeAll, describe, expect, it } from 'vitest';
+import type { ProcessSandboxResult } from '../../support/faults/process-sandbox.ts';
+import { needsCapability } from '../../support/prerequisites.ts';
+
+const UNSHARE_FLAGS = ['--net', '--mount', '--pid', '--fork', '--mount-proc', '--kill-child'];
+const SANDBOX_SCRIPT = fileURLToPath(new URL('../../support/faults/process-sandbox.ts', import.meta.url));
+const CAPABILITY_CHECK = 'echo 9 > /proc/sys/kernel/ns_last_pid && runuser -u root true';
+const probe = (): string =>
+  spawnSync('unshare', [...UNSHARE_FLAGS, 'sh', '-c', CAPABILITY_CHECK]).status === 0 ? '' : 'PID namespaces cannot be created here';
+const need = needsCapability(probe, 'unshare');
+const HEALED = { is: 'healed' };
+
+describe.skipIf(need.isMissing)(need.title('a process fault'), () => {
+  let results: ProcessSandboxResult;
+  beforeAll(async () => {
+    results = JSON.parse((await promisify(execFile)('unshare', [...UNSHARE_FLAGS, process.execPath, SANDBOX_SCRIPT])).stdout);
+  }, 120_000);
+
+  it('lets a shutdown finish although the fault is over, and starts the service once however often it is undone', () => {
+    expect(results.slowShutdown).toEqual({ outcomes: [HEALED, HEALED], isSaved: true, starts: 1 });
+  });
+
+  it('lets a shutdown finish when it is healed from the journal of an earlier release', () => {
+    expect(results.releasedJournal).toEqual({ outcome: HEALED, isSaved: true, starts: 1 });
+  });
+
+  it('reports the SIGKILL that ends a shutdown after stopTimeout', () => {
+    const killed = expect.stringMatching(/^store, process \d+.* did not shut down in time after SIGTERM and got SIGKILL$/);
+    expect(results.endlessShutdown).toEqual({ outcome: { ...HEALED, killed }, running: 1 });
+  });
+
+  it('hits a worker that was started after the fault was prepared', () => {
+    expect(results.newWorkers).toEqual({ outcome: HEALED, old: [false, false], starts: 1 });
+  });
+
+  it('does not take an orphan for the restarted service', () => {
+    expect(results.orphan).toEqual({ outcome: { ...HEALED, killed: expect.stringContaining('SIGKILL') }, starts: 1, running: 1 });
+  });
+
+  it('refuses two instances with one start command, and is stuck if fewer come back than were declared', () => {
+    const refusal = expect.stringMatching(/store matches 2 unrelated process trees .* narrow processes\.store/);
+    const why = expect.stringContaining('only 1 of its 2 instances came back');
+    expect(results.twoInstances).toEqual({
+      refusal,
+      lateRefusal: refusal,
+      untouched: 2,
+      outcome: { is: 'stuck', why, commands: [expect.stringContaining('setsid -f /srv/store')] },
+    });
+  });
+
+  it('resumes a parent that stopped along with its child', () => {
+    expect(results.stoppedParent).toEqual({ outcome: HEALED, stopped: [false, false] });
+  });
+
+  it("refuses a container's PID file unless comm confirms it, and spares the host's process with that number", () => {
+    expect(results.containerPidFile).toEqual({
+      isSameNumber: true,
+      refusal: expect.stringMatching(/another PID namespace.*sleep, process.*store, process.*comm:/),
+      stale: expect.stringContaining('store is not running'),
+      isSpared: true,
+    });
+  });
+
+  it('is not called healed from another PID namespace', () => {
+    expect(results.otherPidNamespace).toMatchObject({ outcome: { is: 'stuck', why: expect.stringContaining('another PID namespace') } });
+  });
+});

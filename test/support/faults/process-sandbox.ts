@@ -1,0 +1,191 @@
+// Applies and undoes process faults on small shell services, and prints what became of them. Runs as PID 1 in dedicated
+// PID and mount namespaces, because the services are selected by name.
+
+import { execSync, spawn } from 'node:child_process';
+import { copyFileSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { localHostRuntime } from '../../../node/app/faults/host-environment.ts';
+import { healHost, inspectHost } from '../../../node/app/faults/host-faults.ts';
+import type { HostChange } from '../../../node/faults/fault.ts';
+import { performAction } from '../../../node/faults/scout/actions.ts';
+import { FaultJournal } from '../../../node/faults/scout/journal.ts';
+import {
+  allPids,
+  type FoundProcess,
+  findProcesses,
+  isProcessRunning,
+  isProcessStopped,
+  processOf,
+  readTextOrEmpty,
+  trySignal,
+} from '../../../node/faults/scout/processes.ts';
+import { SignalLog } from '../../../node/faults/scout/signal-log.ts';
+import { undoAll } from '../../../node/faults/scout/undo.ts';
+import { faultType as kill } from '../../../node/faults/types/kill.ts';
+import { faultType as pause } from '../../../node/faults/types/pause.ts';
+import { faultType as restart } from '../../../node/faults/types/restart.ts';
+import { until } from '../until.ts';
+import { PEER_CONTEXT, scoutFileOf } from './fault-harness.ts';
+
+if (process.pid !== 1) throw new Error('must run as PID 1 in dedicated namespaces');
+execSync('mount -t tmpfs -o size=8m stage /srv');
+process.chdir('/srv');
+copyFileSync('/bin/sh', 'store');
+execSync('mkfifo idle');
+
+/** Blocks without starting a program. */
+const IDLE = 'read line <> idle';
+const storeOf = (script: string): string[] => ['/srv/store', '-c', `cd /srv; ${script}`];
+const START = storeOf(`echo >> starts; ${IDLE}`);
+const stores = (): FoundProcess[] => findProcesses({ comm: 'store' });
+const startCount = (): number => readTextOrEmpty('starts').length;
+
+async function launch([program = '', ...args]: readonly string[], isUp: () => boolean): Promise<FoundProcess> {
+  const child = spawn(program, args, { detached: true, stdio: 'ignore' });
+  child.unref();
+  await until(`${program} runs`, isUp);
+  return processOf(child.pid ?? 0);
+}
+
+/** Returns the changes, or the text of the refusal. */
+async function prepare(type: 'kill' | 'pause' | 'restart', store: object, signal?: string): Promise<readonly HostChange[] | string> {
+  const context = { ...PEER_CONTEXT, host: inspectHost(), file: scoutFileOf({ processes: { store } }), tag: '', forMs: 1, seed: 0 };
+  const options = { process: 'store', ...(signal === undefined ? {} : { signal }) };
+  const changes = await {
+    kill: () => kill.changes(kill.options.parse(options), context),
+    pause: () => pause.changes(pause.options.parse(options), context),
+    restart: () => restart.changes(restart.options.parse(options), context),
+  }[type]();
+  return changes.ok ? changes.value : changes.problems.map(({ message, hint }) => `${message}: ${hint}`).join();
+}
+
+/** Returns a function that undoes the changes as another process would, from the stored log. */
+async function apply(changes: readonly HostChange[] | string) {
+  if (typeof changes === 'string') throw new Error(changes);
+  const runtime = { ...localHostRuntime(), signalLog: new SignalLog('log') };
+  for (const action of changes.flatMap(({ make }) => make)) await performAction(action, runtime);
+  return (clock = runtime.clock) => undoAll(changes, { ...runtime, clock, signalLog: new SignalLog('log') });
+}
+
+/** A clock on which waiting takes no time, and that calls `onWait` with the time waited so far. */
+function skippingClock(onWait: (waitedMs: number) => unknown = () => undefined) {
+  const { clock } = localHostRuntime();
+  const fromMs = clock.nowMs();
+  let nowMs = fromMs;
+  const skipTo = async (atMs: number): Promise<void> => {
+    nowMs = atMs;
+    await onWait(nowMs - fromMs);
+    await new Promise(setImmediate);
+  };
+  return { ...clock, nowMs: () => nowMs, until: skipTo };
+}
+
+/** Shuts down only once the test lets it, and then saves. */
+const launchSlowStore = () =>
+  launch(storeOf(`trap 'while [ ! -e go ]; do sleep 0.02; done; : > saved; exit' TERM; : > up; ${IDLE}`), () => existsSync('up'));
+
+const CASES = {
+  async slowShutdown() {
+    await launchSlowStore();
+    const undo = await apply(await prepare('restart', { comm: 'store', start: START }));
+    const clock = skippingClock(async (waitedMs) => {
+      if (waitedMs < 60_000) return;
+      writeFileSync('go', '');
+      await until('it has saved', () => existsSync('saved'));
+      await until('it has exited or started', () => stores().length === startCount());
+    });
+    return { outcomes: [await undo(clock), await undo()], isSaved: existsSync('saved'), starts: startCount() };
+  },
+
+  async endlessShutdown() {
+    await launchSlowStore();
+    const undo = await apply(await prepare('restart', { comm: 'store', start: START, stopTimeout: '1ms' }));
+    return { outcome: await undo(), running: stores().length };
+  },
+
+  async releasedJournal() {
+    const after = [await launchSlowStore()];
+    const finder = { comm: 'store' };
+    const change = { what: 'store', isSlow: true, isAlwaysUndone: true, make: [{ signal: 'SIGTERM', to: after }] };
+    const changes = [{ ...change, undo: [{ start: START, after, unless: finder }], isGone: { runs: finder, after } }];
+    const journal = new FaultJournal('/srv/journal');
+    journal.write('quilt_1', { pid: 0, startTicks: '' }, { runId: '', name: '', changes: JSON.parse(JSON.stringify(changes)) });
+    journal.setBegun('quilt_1', true);
+    for (const each of after) trySignal(each, 'SIGTERM');
+    // The store is still shutting down when the healer first looks.
+    const release = setTimeout(() => writeFileSync('go', ''), 400);
+    const healed = await healHost(journal.folder).finally(() => clearTimeout(release));
+    return { outcome: healed.ok && healed.value[0]?.outcome, isSaved: existsSync('saved'), starts: startCount() };
+  },
+
+  async newWorkers() {
+    await launch(storeOf(`while [ ! -e go ]; do sleep 0.02; done; (: > up; ${IDLE}) & ${IDLE}`), () => stores().length > 0);
+    const changes = await prepare('restart', { comm: 'store', start: START }, 'KILL');
+    writeFileSync('go', '');
+    await until('it has a worker', () => existsSync('up'));
+    const old = stores();
+    const undo = await apply(changes);
+    return { outcome: await undo(), old: old.map(isProcessRunning), starts: startCount() };
+  },
+
+  async orphan() {
+    await launch(storeOf(`trap '(: > orphaned; ${IDLE}) & exit' TERM; : > up; ${IDLE}`), () => existsSync('up'));
+    const undo = await apply(await prepare('restart', { comm: 'store', start: START, stopTimeout: '1ms' }));
+    await until('only the orphan is left', () => existsSync('orphaned') && stores().length === 1);
+    return { outcome: await undo(), starts: startCount(), running: stores().length };
+  },
+
+  async twoInstances() {
+    await launch(storeOf(IDLE), () => stores().length === 1);
+    const single = await prepare('restart', { comm: 'store', start: START });
+    await launch(storeOf(IDLE), () => stores().length === 2);
+    const refusal = await prepare('restart', { comm: 'store', start: START });
+    const lateRefusal = await apply(single).catch((error: Error) => error.message);
+    const untouched = stores().length;
+    const undo = await apply(await prepare('restart', { comm: 'store', start: START, instances: 2 }));
+    await until('both have exited', () => stores().length === 0);
+    const outcome = await undo(skippingClock(() => until('one has started', () => startCount() > 0)));
+    return { refusal, lateRefusal, untouched, outcome };
+  },
+
+  async stoppedParent() {
+    const parent = await launch(['runuser', '-u', 'root', '--', ...storeOf(`: > up; ${IDLE}`)], () => existsSync('up'));
+    const undo = await apply(await prepare('pause', { comm: 'store' }));
+    await until('the parent has stopped itself', () => isProcessStopped(parent));
+    return { outcome: await undo(), stopped: [parent, ...stores()].map(isProcessStopped) };
+  },
+
+  async containerPidFile() {
+    const bystander = await launch(['sleep', '600'], () => true);
+    const script = `echo ${bystander.pid - 1} > /proc/sys/kernel/ns_last_pid; ./store -c 'echo $$ > pid; ${IDLE}'; ${IDLE}`;
+    await launch(['unshare', '--pid', '--fork', '--mount-proc', 'sh', '-c', script], () => readTextOrEmpty('pid') !== '');
+    const refusal = await prepare('kill', { pidFile: '/srv/pid' });
+    await apply(await prepare('kill', { pidFile: '/srv/pid', comm: 'store' }));
+    await until('the store has exited', () => stores().length === 0);
+    const stale = await prepare('kill', { pidFile: '/srv/pid', comm: 'store' });
+    return { isSameNumber: Number(readTextOrEmpty('pid')) === bystander.pid, refusal, stale, isSpared: isProcessRunning(bystander) };
+  },
+
+  async otherPidNamespace() {
+    mkdirSync('journal', { mode: 0o700 });
+    const journal = new FaultJournal('/srv/journal');
+    await launch(
+      ['unshare', '--pid', '--fork', ...storeOf('readlink /proc/self/ns/pid > up; read line <> idle')],
+      () => readTextOrEmpty('up') !== '',
+    );
+    journal.write('quilt_1', { pid: 0, startTicks: '' }, { runId: '', name: '', changes: [] });
+    const path = journal.records()[0]?.path ?? '';
+    writeFileSync(path, JSON.stringify({ ...JSON.parse(readTextOrEmpty(path)), pids: readTextOrEmpty('up').trim() }));
+    const healed = await healHost(journal.folder);
+    return { outcome: healed.ok && healed.value[0]?.outcome };
+  },
+};
+
+export type ProcessSandboxResult = { readonly [Name in keyof typeof CASES]: Awaited<ReturnType<(typeof CASES)[Name]>> };
+
+const results: Record<string, unknown> = {};
+for (const [name, run] of Object.entries(CASES)) {
+  results[name] = await run().catch((error: Error) => error.stack);
+  await until('all services have exited', () => allPids().filter((pid) => trySignal(processOf(pid), 'SIGKILL')).length === 0);
+  execSync('rm -rf go journal log orphaned pid saved starts up');
+}
+process.stdout.write(JSON.stringify(results));
