@@ -1,6 +1,6 @@
-// Access to the process environment. Apart from main, only this module reads it, and callers request variables by name,
-// so searching for these calls finds every variable in use. An empty variable counts as unset, because `QUILT_X=
-// quilt-swarm run` is the shell idiom for unsetting one for a single command.
+// Access to the process environment. Apart from main and the runner of external programs, which passes it on, only this
+// module reads it. Callers request variables by name, so searching for these calls finds every variable in use.
+// An empty variable counts as unset, because `QUILT_X= quilt-swarm run` is the shell idiom for unsetting one for a single command.
 
 /** Returns the variable's value, or undefined if it is unset or empty. */
 export function environmentVariable(name: string): string | undefined {

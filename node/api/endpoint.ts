@@ -106,6 +106,9 @@ export interface TargetAllowlist {
   readonly patterns?: readonly RegExp[];
 }
 
+/** Begins the name of a file or folder with secrets that an endpoint type creates below `scenarioFolder`. The node deletes it at the end. */
+export const PRIVATE_FILE_PREFIX = '.quilt-private-';
+
 export interface GroupContext<Options> {
   readonly group: string;
   readonly options: Options;

@@ -30,6 +30,8 @@ export interface NodeProcessInit {
   readonly swarmId: string;
   /** The 32-byte seed of the node's identity, which signs its windows and batches. Never log it. */
   readonly privateKey: Uint8Array;
+  /** Encrypts the meeting values in the log. */
+  readonly swarmKey: Uint8Array;
   readonly config: NodeConfig;
   readonly restored: RestoredState;
   readonly clock: RuntimeClock;

@@ -28,11 +28,13 @@ import { fetchReportFiles } from './fetch-report.ts';
 import { createInbound } from './inbound.ts';
 import { type LoadedRun, loadRun } from './load-run.ts';
 import { writeLocalReport } from './local-report.ts';
+import { createMeetingCipher, type MeetingCipher } from './meeting-cipher.ts';
 import { createNodeArtifacts, type NodeArtifacts, UPLOAD_MS_MAX } from './node-artifacts.ts';
 import type { NodeExit, NodeProcess, NodeProcessInit } from './node-contract.ts';
 import { createNodeLoop, type EventDraft, type NodeLoop } from './node-loop.ts';
 import { createNoteList, type NoteList } from './note-list.ts';
 import { createPerformer } from './perform-effects.ts';
+import { bundlesFolderOf, removeBundles } from './remove-bundles.ts';
 import { encodeFilePart, parseFileRequest, ReportServer, SERVE_REPORT_MS_MAX } from './run-files.ts';
 import { runShutdownSteps } from './shutdown-steps.ts';
 import type { RunReport } from './statistics/collector.ts';
@@ -81,12 +83,14 @@ class RunningNode {
   readonly #lostAtMs = new Map<NodeId, number>();
   readonly #counts = new Map<string, number>();
   readonly #meetingsSent = new Set<number>();
+  readonly #meetingCipher: MeetingCipher;
   readonly #exited = Promise.withResolvers<NodeExit>();
   #pool: WorkerPool | null = null;
   #run: LoadedRun | null = null;
   #pendingAdoption: Promise<void> = Promise.resolve();
   readonly #reportServer: ReportServer;
   #isEnding = false;
+  #hasExited = false;
   #isSignaled = false;
   #isTimeLimitArmed = false;
   #resolveExit: () => void = () => {};
@@ -95,6 +99,7 @@ class RunningNode {
     this.#init = init;
     const { clock, store, mesh, codec, config } = init;
     this.#state = createNode(config, clock.nowMs(), init.restored);
+    this.#meetingCipher = createMeetingCipher(init.swarmKey);
     this.#reportServer = new ReportServer(clock);
     this.#notes = createNoteList(() => clock.nowMs() + this.#state.clock.offsetMs);
     const perform = createPerformer({
@@ -234,7 +239,7 @@ class RunningNode {
         const meetingFacts = provisionedMeetings(this.#state).facts;
         return this.#pool?.teardown(
           start.claim,
-          start.meetings.flatMap((meeting) => meetingFacts.get(meeting)?.facts ?? []),
+          start.meetings.flatMap((meeting) => meetingFacts.get(meeting)?.facts ?? []).map(this.#meetingCipher.decrypt),
         );
       }
       case 'load':
@@ -286,10 +291,11 @@ class RunningNode {
       clock,
       blobs: this.#blobs,
       coordinatorTimeoutMs: this.#state.config.timing.coordinatorTimeoutMs,
-      folder: `${dataFolder}/bundles`,
+      folder: bundlesFolderOf(dataFolder),
       readScenario,
       extrasFolder: this.#init.extrasFolder,
     });
+    if (this.#hasExited) return this.#removeBundles();
     if (!loaded.ok) {
       const message = loaded.problems.map((problem) => problem.message).join('; ');
       log.error({ problems: loaded.problems }, 'plan not loaded');
@@ -344,9 +350,12 @@ class RunningNode {
       shardOf: (id) => plan.shards[id]!,
       connectionsOf: (shard) => connectionsOf(scenario, shard),
       connectionsMax: connectionsPerWorker(openFilesMax),
-      // Only stop and teardown events race with the closing of a window; see runtime/telemetry/window-closer.ts.
-      emit: (event) =>
-        event.type === 'load-stopped' || event.type === 'torn-down' ? this.#windows.emitBetweenWindows(event) : this.#push(event),
+      emit: (event) => {
+        if (event.type === 'meetings-provisioned') this.#push({ ...event, facts: event.facts.map(this.#meetingCipher.encrypt) });
+        // Only stop and teardown events race with the closing of a window; see runtime/telemetry/window-closer.ts.
+        else if (event.type === 'load-stopped' || event.type === 'torn-down') this.#windows.emitBetweenWindows(event);
+        else this.#push(event);
+      },
       onDelta: (worker, delta) => {
         this.#health.add(worker, delta.health, delta.load);
         this.#windows.add(worker, delta);
@@ -382,7 +391,7 @@ class RunningNode {
     if (this.#pool === null) return;
     const added = meetingFactsOf(this.#state).filter(({ meeting }) => !this.#meetingsSent.has(meeting));
     for (const { meeting } of added) this.#meetingsSent.add(meeting);
-    if (added.length > 0) this.#pool.meetings(added);
+    if (added.length > 0) this.#pool.meetings(added.map(this.#meetingCipher.decrypt));
   }
 
   #note(note: Note, fields: RuntimeLogFields = {}): void {
@@ -523,6 +532,8 @@ class RunningNode {
     this.#delivery.stop();
     this.#health.close();
     this.#resolveExit = (): void => {
+      if (!this.#hasExited) this.#removeBundles();
+      this.#hasExited = true;
       log.flush();
       this.#exited.resolve(exit);
     };
@@ -559,6 +570,12 @@ class RunningNode {
       () => mesh.stop(),
       () => store.close(),
     ]).then(this.#resolveExit);
+  }
+
+  /** A node that starts again fetches the bundle from its peers. */
+  #removeBundles(): void {
+    const error = removeBundles(this.#init.dataFolder);
+    if (error !== null) this.#init.log.error({ error }, "the scenario's files could not be deleted");
   }
 
   /** Only the coordinator and witnesses survey the artifacts. Other load nodes exit once their own artifacts are uploaded. */

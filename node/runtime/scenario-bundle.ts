@@ -4,9 +4,10 @@
 // is rejected both when packing and when unpacking, because bundles come from other machines.
 
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { basename, dirname, isAbsolute, join, normalize, sep } from 'node:path';
 import { decode, encode } from '@ipld/dag-cbor';
+import { PRIVATE_FILE_PREFIX } from '../api/endpoint.ts';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
 
 export interface Bundle {
@@ -132,18 +133,22 @@ export function decodeBundle(bytes: Uint8Array): Result<Bundle> {
   return ok({ scenarioFile, scenarioText, variables, tags, files });
 }
 
+export const unpackedFolderOf = (parentFolder: string, hash: string): string => join(parentFolder, hash.slice(0, 16));
+
 /** Writes the bundle's files below `parentFolder` and returns their folder. Idempotent, even after an interrupted attempt. */
 export function unpackBundle(bundle: Bundle, hash: string, parentFolder: string): string {
-  const folder = join(parentFolder, hash.slice(0, 16));
-  if (existsSync(folder)) return folder;
-  const tempFolder = `${folder}.${process.pid}.part`;
-  rmSync(tempFolder, { recursive: true, force: true });
-  mkdirSync(tempFolder, { recursive: true, mode: 0o700 });
-  writeFileSync(join(tempFolder, bundle.scenarioFile), bundle.scenarioText);
+  const folder = unpackedFolderOf(parentFolder, hash);
+  const scenarioPath = join(folder, bundle.scenarioFile);
+  if (existsSync(scenarioPath)) return folder;
+  mkdirSync(folder, { recursive: true, mode: 0o700 });
   for (const file of bundle.files) {
-    mkdirSync(dirname(join(tempFolder, file.path)), { recursive: true });
-    writeFileSync(join(tempFolder, file.path), file.bytes, { mode: file.executable ? 0o700 : 0o600 });
+    if (file.path === bundle.scenarioFile) continue;
+    mkdirSync(dirname(join(folder, file.path)), { recursive: true });
+    writeFileSync(join(folder, file.path), file.bytes, { mode: file.executable ? 0o700 : 0o600 });
   }
-  renameSync(tempFolder, folder);
+  // The scenario file marks the folder as complete, so it appears last and at once.
+  const partPath = join(folder, `${PRIVATE_FILE_PREFIX}scenario`);
+  writeFileSync(partPath, bundle.scenarioText, { mode: 0o600 });
+  renameSync(partPath, scenarioPath);
   return folder;
 }

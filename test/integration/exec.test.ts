@@ -6,9 +6,11 @@ import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { createServer as createHttpServer } from 'node:http';
 import { type AddressInfo, createServer, type Server } from 'node:net';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, describe, expect, it } from 'vitest';
+import { startProgram } from '../../node/base/programs/program.ts';
 import { needs } from '../support/prerequisites.ts';
 import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } from '../support/swarm/worker-harness.ts';
 
@@ -205,4 +207,14 @@ describe('process cleanup', () => {
     expect(await harness.waitForMessage('stopped')).toMatchObject({ finished: false });
     await expect.poll(() => processesWith('988.'), { timeout: 5000 }).toEqual([]);
   });
+});
+
+it('passes the environment to a program without putting it on a command line', async () => {
+  const script = 'echo "$API_TOKEN $PATH"; /bin/cat /proc/$PPID/cmdline';
+  const environment = { API_TOKEN: 'MARKER', PATH: '/own' };
+  const program = startProgram({ command: ['/bin/sh', '-c', script], environment, folder: tmpdir(), logPath: '', logBytesMax: 0 });
+  const [variables, ...parentCommand] = (await program.stdout.toArray()).join('').split('\n');
+  expect(variables).toBe('MARKER /own');
+  expect(parentCommand.join()).toMatch(/\0/);
+  expect(parentCommand.join()).not.toContain('MARKER');
 });

@@ -9,6 +9,7 @@ import { spawn } from 'node:child_process';
 import { closeSync, existsSync, mkdirSync, openSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { startTicksOf } from '../../../node/base/programs/process-status.ts';
+import { removeBundles } from '../../../node/runtime/remove-bundles.ts';
 import type { CloudLaunchRequest } from '../../cloud.ts';
 
 interface LocalInstanceState {
@@ -108,9 +109,10 @@ export function signalLocalInstance(instance: LocalInstance, signal: 'SIGTERM' |
   }
 }
 
-/** Deletes the program files. Logs and data are small and are kept, because they show why an instance failed to join. */
+/** Deletes the program and the scenario's files. Logs and data are small and are kept, because they show why an instance failed to join. */
 export function deleteProgramFiles({ folder }: LocalInstance): void {
   for (const part of PROGRAM_PATHS) rmSync(join(folder, part), { recursive: true, force: true });
+  removeBundles(join(folder, 'machine', 'data'));
 }
 
 /** Also true if only the leader was killed: a group ID is not reused while the group has a process. */

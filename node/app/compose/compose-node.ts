@@ -203,6 +203,7 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
   const node = startNode({
     swarmId: swarm.swarmId,
     privateKey: self.seed,
+    swarmKey: swarm.swarmKey,
     config,
     restored: await store.value.restore(self.nodeId),
     clock: createRuntimeClock(monotonicNowMs, wallNowMs),
@@ -227,10 +228,7 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
   });
   handlers.bind(node.handlers);
   const control = await openControl(dataFolder, node);
-  const exited = node.exited.then(async (exit) => {
-    await control?.close();
-    return exit;
-  });
+  const exited = node.exited.finally(() => control?.close());
   return ok({ node, addresses: () => mesh.value.addresses(), seedState: () => mesh.value.seedState(), exited });
 }
 

@@ -9,6 +9,7 @@ import { verifyByNode } from '../../adapters/identity.ts';
 import { openStore, type Store } from '../../adapters/store.ts';
 import { fail, type Problem, type Result } from '../../base/errors.ts';
 import type { EntryCodec } from '../../core/codec/entry-codec.ts';
+import { removeBundles } from '../../runtime/remove-bundles.ts';
 import { BATCH_LOG_FILE } from '../../runtime/statistics/replica-runner.ts';
 
 /** The parts of a data folder that belong to one swarm. */
@@ -42,7 +43,11 @@ export async function openNodeStore(dataFolder: string, swarmId: string, codec: 
   const idPath = join(dataFolder, 'swarm-id');
   // Earlier releases wrote no ID, but every node that has run has an incarnation file.
   const isSameSwarm = existsSync(idPath) ? readFileSync(idPath, 'utf8') === swarmId : !existsSync(join(dataFolder, 'incarnation'));
-  if (!isSameSwarm) await store.value.close();
+  if (!isSameSwarm) {
+    // A node that was killed left its bundle.
+    removeBundles(dataFolder);
+    await store.value.close();
+  }
   const problem = tryInFolder(dataFolder, () => {
     if (!isSameSwarm) moveAside(dataFolder);
     writeFileSync(idPath, swarmId, { flush: true });

@@ -9,6 +9,7 @@ import { childEnvironment } from '../../adapters/environment.ts';
 import { loadIdentity } from '../../adapters/identity.ts';
 import { blobsFolderOf } from '../../runtime/blobs.ts';
 import type { RuntimeClock } from '../../runtime/dependencies.ts';
+import { removeBundles } from '../../runtime/remove-bundles.ts';
 import { wait } from '../../runtime/runtime-clock.ts';
 import { entryPaths } from '../entry-paths.ts';
 
@@ -69,6 +70,8 @@ const exitOf = (child: ChildProcess): Promise<string> =>
 
 export function startChildNodes(init: ChildNodesInit): ChildNodes {
   const children = init.children.map(({ name, args }) => ({ name, child: startChild(init, name, args) }));
+  // A child that is killed cannot delete its bundle itself.
+  for (const { name, child } of children) child.on('exit', () => removeBundles(join(init.folder, name)));
   const isRunning = (child: ChildProcess): boolean => child.pid !== undefined && child.exitCode === null && child.signalCode === null;
   const POLL_MS = 20;
   const waitForExit = async (limitMs: number): Promise<boolean> => {
@@ -100,7 +103,7 @@ export function startChildNodes(init: ChildNodesInit): ChildNodes {
       }
     },
     linkBlob(dataFolder, hash) {
-      for (const { name } of children) {
+      for (const { name } of children.filter(({ child }) => isRunning(child))) {
         try {
           const childBlobsFolder = blobsFolderOf(join(init.folder, name));
           mkdirSync(childBlobsFolder, { recursive: true, mode: 0o700 });

@@ -60,9 +60,17 @@ function watchExit(): void {
   });
 }
 
-/** Returns the command, prefixed to set the parent-death signal and the environment. */
+/**
+ * These variables would change how the guardian is found and loaded, so `env` sets them after it. All others stay off the
+ * command line, which every user of the machine can read.
+ */
+const isLoaderVariable = ([name]: readonly [string, string]): boolean => /^(PATH$|(DY)?LD_)/.test(name);
+
+/** Returns the command, prefixed to set the parent-death signal and the loader's variables. */
 function argvOf({ command, environment = {} }: ProgramInit): string[] {
-  const assignments = Object.entries(environment).map(([name, value]) => `${name}=${value}`);
+  const assignments = Object.entries(environment)
+    .filter(isLoaderVariable)
+    .map(([name, value]) => `${name}=${value}`);
   const setpriv = findSetpriv();
   return [
     ...(setpriv === null ? [] : [setpriv, '--pdeathsig', 'TERM', '/bin/sh', '-c', GUARDIAN_SCRIPT, 'guardian']),
@@ -73,7 +81,9 @@ function argvOf({ command, environment = {} }: ProgramInit): string[] {
 
 export function startProgram(init: ProgramInit): Program {
   const [file = '', ...args] = argvOf(init);
-  const child: Child = spawn(file, args, { cwd: init.folder, stdio: ['pipe', 'pipe', 'pipe'], detached: true });
+  const added = Object.entries(init.environment ?? {}).filter((variable) => !isLoaderVariable(variable));
+  const env = { ...process.env, ...Object.fromEntries(added) };
+  const child: Child = spawn(file, args, { cwd: init.folder, env, stdio: ['pipe', 'pipe', 'pipe'], detached: true });
   watchExit();
   runningChildren.add(child);
   captureStderr(child, init.logPath, init.logBytesMax);

@@ -145,7 +145,8 @@ export const bodyShapes: { readonly [K in EntryKind]: Shape } = {
   claim: fields<EntryBodies['claim']>({ decision: decisionShape, claims: claimsShape }),
   release: fields<EntryBodies['release']>({ claims: claimsShape, reason: messageTextShape }),
   meeting: fields<EntryBodies['meeting']>({
-    facts: listShape(fields({ meeting: countShape, values: recordOf(textOf(16 * 1024), 256) }), 10_000),
+    // A value of 16 KiB, encrypted and in Base64.
+    facts: listShape(fields({ meeting: countShape, values: recordOf(textOf(22 * 1024), 256) }), 10_000),
     torndown: listShape(countShape, LIST_MAX),
   }),
   ready: fields<EntryBodies['ready']>({

@@ -1,21 +1,29 @@
 // Builds the SIPp command line from the options. It also lists the flags that are rejected in `args`: those the
 // supervisor relies on, those that duplicate a behavior key, and those that would send load to an unauthorized address.
 
-import { resolve } from 'node:path';
+import { isSecretName } from '../../base/secrets.ts';
 import { compileTemplate, type Template, type TemplateValues } from '../../plan/template.ts';
-import { isRelativeFilePath, type SippOptions } from './options.ts';
+import type { SippOptions } from './options.ts';
 
-/** The endpoint-specific part of the command line. Endpoints with equal destinations can share a process. */
+/** The values that are written into the scenario instead of the command line (secret-keywords.ts). */
+export interface SippSecrets {
+  readonly password: string | undefined;
+  readonly keys: Readonly<Record<string, string>>;
+}
+
+/** The endpoint-specific part of a process. Endpoints with equal destinations can share a process. */
 export interface SippDestination {
   /** host:port */
   readonly server: string;
   readonly args: readonly string[];
+  readonly secrets: SippSecrets;
 }
 
 /** The process-specific part of the command line. */
 export interface SippLaunch {
   readonly destination: SippDestination;
-  readonly scenarioFolder: string;
+  /** The XML file, or null for a built-in scenario. */
+  readonly scenarioPath: string | null;
   /** Injection files with this process's partition of the rows, replacing the user's files. */
   readonly inject: readonly string[];
   readonly localPort: number;
@@ -72,12 +80,17 @@ export function compileDestination({ server, user, auth, keys }: SippOptions): (
     const hostPort = parseSippServer(address.render(values) ?? '');
     if (hostPort === null) return address.source;
     const args: string[] = [];
+    const secretKeys: Record<string, string> = {};
+    let password: string | undefined;
     for (const [flags, template] of templates) {
       const text = template.render(values);
       if (text === undefined) return template.source;
-      args.push(...flags, text);
+      const [flag, key] = flags;
+      if (flag === '-ap') password = text;
+      else if (key !== undefined && isSecretName(key)) secretKeys[key] = text;
+      else args.push(...flags, text);
     }
-    return { server: hostPort, args };
+    return { server: hostPort, args, secrets: { password, keys: secretKeys } };
   };
 }
 
@@ -98,13 +111,13 @@ const optionalFlag = (flag: string, value: string | number | undefined): string[
  */
 export function buildSippCommand(
   options: SippOptions,
-  { destination, scenarioFolder, inject, localPort, controlPort, slots }: SippLaunch,
+  { destination, scenarioPath, inject, localPort, controlPort, slots }: SippLaunch,
 ): string[] {
   const { scenario, transport, calls, timeouts, localIp, mediaPort, rtpEcho } = options;
   const rate = callRateOf(options, slots);
   return [
     'sipp',
-    ...(isRelativeFilePath(scenario) ? ['-sf', resolve(scenarioFolder, scenario)] : ['-sn', scenario]),
+    ...(scenarioPath === null ? ['-sn', scenario] : ['-sf', scenarioPath]),
     ...inject.flatMap((path) => ['-inf', path]),
     ...['-t', transport, '-p', String(localPort)],
     ...optionalFlag('-i', localIp),

@@ -2,9 +2,9 @@
 // output, and stops or kills it. process-pool.ts assigns the endpoints and decides when the process ends.
 
 import type { Socket } from 'node:dgram';
-import { mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
-import type { GroupContext } from '../../api/endpoint.ts';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
+import { type GroupContext, PRIVATE_FILE_PREFIX } from '../../api/endpoint.ts';
 import { type ProgramEnd, startProgram } from '../../base/programs/program.ts';
 import { normalizeSippXml } from '../../base/programs/sipp-scenario.ts';
 import type { SippTotals } from './call-outcomes.ts';
@@ -23,6 +23,7 @@ import { MESSAGES_FILE, type MessageLog, openMessageLog } from './message-log.ts
 import { isRelativeFilePath, type SippOptions } from './options.ts';
 import { classifySippExit, findFirstError, type SippExitError } from './outcome.ts';
 import { findFreePort } from './ports.ts';
+import { withPassword, withSecrets } from './secret-keywords.ts';
 import { createSippStatistics } from './statistics.ts';
 import { createFileTail, type FileTail } from './tail.ts';
 
@@ -81,6 +82,7 @@ export function startSipp(init: SippProcessInit): SippProcess {
   let isQuitSent = false;
   let rows = 0;
   let sentSlots = 0;
+  const privatePaths: string[] = [];
 
   const sendCommand = (command: string): void => {
     // A lost command is detected in the next statistics row and sent again.
@@ -117,18 +119,13 @@ export function startSipp(init: SippProcessInit): SippProcess {
     for (const command of controlCommands(options, slots)) sendCommand(command);
   };
   const runProcess = async (): Promise<SippExitError | null> => {
-    const launch = await prepareLaunch(init);
+    const launch = await prepareLaunch(init, privatePaths);
     if (isKilled) return null;
     controlPort = launch.controlPort;
     files = openFiles(launch.folder);
     const slots = Math.max(1, init.slots());
     sentSlots = slots;
-    const command = buildSippCommand(options, {
-      ...launch,
-      destination: init.destination,
-      scenarioFolder: init.group.scenarioFolder,
-      slots,
-    });
+    const command = buildSippCommand(options, { ...launch, destination: init.destination, slots });
     if (trace !== undefined) {
       messages = openMessageLog(join(launch.folder, MESSAGES_FILE), trace);
       command.splice(-1, 0, '-trace_msg', '-message_file', MESSAGES_FILE);
@@ -148,6 +145,7 @@ export function startSipp(init: SippProcessInit): SippProcess {
       statistics.close();
       files?.close();
       messages?.close();
+      for (const path of privatePaths) rmSync(path, { recursive: true, force: true });
     });
   return {
     poll() {
@@ -171,11 +169,10 @@ export function startSipp(init: SippProcessInit): SippProcess {
 
 const notStarted = ({ message }: Error): ProgramEnd => ({ isStarted: false, code: null, description: message });
 
-async function prepareLaunch({
-  group,
-  number,
-  partition,
-}: SippProcessInit): Promise<Pick<SippLaunch, 'inject' | 'controlPort' | 'localPort'> & { folder: string }> {
+type PreparedLaunch = Omit<SippLaunch, 'destination' | 'slots'> & { readonly folder: string };
+
+/** Adds the paths that it creates for credentials to `privatePaths`. They are outside the work folder, whose files are artifacts. */
+async function prepareLaunch({ group, number, partition, destination }: SippProcessInit, privatePaths: string[]): Promise<PreparedLaunch> {
   const { transport, localIp, scenario, inject } = group.options;
   const [controlPort, localPort] = await Promise.all([
     findFreePort('udp', CONTROL_HOST),
@@ -183,25 +180,28 @@ async function prepareLaunch({
   ]);
   // SIPp runs in this folder and resolves paths against it.
   const folder = resolve(mkdtempSync(join(group.workFolder, `sipp-${group.group}-${number}-`)));
-  if (isRelativeFilePath(scenario)) normalizeScenario(join(group.scenarioFolder, scenario));
+  const privateName = PRIVATE_FILE_PREFIX + basename(folder);
+  const injectFolder = resolve(group.scenarioFolder, privateName);
+  privatePaths.push(injectFolder);
   const partitionPaths = inject.map((path, index) => {
     const read = readInjection(readFileSync(join(group.scenarioFolder, path)));
     if (!read.ok) throw new Error(`${path} ${read.problems[0]?.message}`);
     const rows = renderInjectionPartition(read.value, partition.index, partition.count, partition.used);
-    const partitionPath = join(folder, `inject-${index}.csv`);
-    writeFileSync(partitionPath, rows);
+    const partitionPath = join(injectFolder, `inject-${index}.csv`);
+    mkdirSync(injectFolder, { recursive: true, mode: 0o700 });
+    writeFileSync(partitionPath, withPassword(rows, destination.secrets.password));
     return partitionPath;
   });
-  return { folder, inject: partitionPaths, controlPort, localPort };
-}
-
-/** Normalizes the XML file in place, because media files are resolved relative to it. The file is this node's private copy. */
-function normalizeScenario(path: string): void {
-  const normalized = normalizeSippXml(readFileSync(path));
-  if (normalized === null) return;
-  const temporaryPath = `${path}.${process.pid}`;
-  writeFileSync(temporaryPath, normalized);
-  renameSync(temporaryPath, path);
+  const launch = { folder, inject: partitionPaths, controlPort, localPort };
+  if (!isRelativeFilePath(scenario)) return { ...launch, scenarioPath: null };
+  const originalPath = resolve(group.scenarioFolder, scenario);
+  // The copy is beside the original, because SIPp resolves media files relative to it.
+  const scenarioPath = join(dirname(originalPath), `${privateName}-${basename(originalPath)}`);
+  privatePaths.push(scenarioPath);
+  const original = readFileSync(originalPath);
+  const xml = Buffer.from(normalizeSippXml(original) ?? original).toString('latin1');
+  writeFileSync(scenarioPath, withSecrets(xml, destination.secrets), { encoding: 'latin1', mode: 0o600 });
+  return { ...launch, scenarioPath };
 }
 
 interface SippOutputFiles {

@@ -2,11 +2,13 @@
 // CSV files, failed calls, and each way in which a process can exit. No process may be left behind.
 
 import { spawn } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { findFreePort } from '../../../node/endpoints/sipp/ports.ts';
 import { needs } from '../../support/prerequisites.ts';
@@ -180,6 +182,43 @@ describe.skipIf(sipp.isMissing)(sipp.title('calls'), () => {
     // The key differs per endpoint, so each endpoint has its own process.
     expect(foldersOf(harness)).toHaveLength(2);
     expect(causesOf(harness)).toEqual([]);
+  });
+
+  it.each(['MARKER-plain', 'MARKER "a b" ë&<'])('authenticate with the password %s, which is on no command line', async (password) => {
+    const server = createSocket('udp4');
+    cleanups.push(() => server.close());
+    const authorized = Promise.withResolvers<string>();
+    server.on('message', (bytes, from) => {
+      const request = String(bytes);
+      if (request.includes('Authorization:')) return authorized.resolve(request);
+      const challenge = 'WWW-Authenticate: Digest realm="r", nonce="n"\r\nContent-Length';
+      server.send(request.replace(/^.*/, 'SIP/2.0 401 Unauthorized').replace('Content-Length', challenge), from.port, from.address);
+    });
+    await once(server.bind(0, '127.0.0.1'), 'listening');
+    const { port } = server.address();
+    const again = /<send.*<\/send>/s.exec(uac(''))?.[0].replace('Subject: [room]', 'Subject: [pin]\n[authentication]');
+    const xml = uac(`<recv response="401" auth="true"/>${again}<recv response="200"/>`);
+    const folder = createFolderWith({ 'ask.xml': xml, 'users.csv': 'SEQUENTIAL\nann;\n' });
+    const behavior = {
+      scenario: './ask.xml',
+      inject: ['./users.csv'],
+      keys: { room: 'a', pin: 'MARKER[1]' },
+      auth: { user: 'ann', password },
+    };
+    // The folder is relative, as a run folder usually is, although SIPp runs in a folder of its own.
+    const harness = await start(port, behavior, { folder: relative('.', folder), shape: [{ step: 1, for: '1m' }] });
+    void harness.runAll().catch(() => {});
+    const request = await authorized.promise;
+    const md5 = (text: string): string => createHash('md5').update(text).digest('hex');
+    const uri = /uri="([^"]+)"/.exec(request)?.[1];
+    expect(request).toContain(`response="${md5(`${md5(`ann:r:${password}`)}:n:${md5(`OPTIONS:${uri}`)}`)}"`);
+    expect(request).toContain('Subject: MARKER[1]\r\n');
+    const commandLines = processesTo(port).map((pid) => readFileSync(`/proc/${pid}/cmdline`, 'utf8'));
+    expect(commandLines.join()).toContain('-au\0ann');
+    expect(commandLines.join()).not.toContain('MARKER');
+    expect(readdirSync(harness.workFolder, { recursive: true }).join()).not.toContain('inject');
+    await harness.close();
+    await expect.poll(() => readdirSync(folder).sort()).toEqual(['ask.xml', 'users.csv']);
   });
 
   it("that fail are attributed to the target, with SIPp's reason", async () => {

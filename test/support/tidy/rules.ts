@@ -63,7 +63,11 @@ export const bans: readonly Ban[] = [
   { name: 'performance.now', pattern: /\bperformance\s*\.\s*(now|timeOrigin)\b/g, allowedIn: stopwatchAllowed },
   { name: 'process.hrtime', pattern: /\bprocess\s*\.\s*(hrtime|uptime)\b/g, allowedIn: stopwatchAllowed },
   { name: 'Math.random', pattern: /\bMath\s*\.\s*random\b/g, allowedIn: nowhere },
-  { name: 'process.env', pattern: /\bprocess\s*\.\s*env\b/g, allowedIn: /^(node\/(adapters\/environment|main)\.ts$|test\/)/ },
+  {
+    name: 'process.env',
+    pattern: /\bprocess\s*\.\s*env\b/g,
+    allowedIn: /^(node\/(adapters\/environment|base\/programs\/program|main)\.ts$|test\/)/,
+  },
   { name: 'process.exit', pattern: /\bprocess\s*\.\s*(exit|abort|reallyExit)\b/g, allowedIn: exitAllowed },
   {
     name: 'destructured process',

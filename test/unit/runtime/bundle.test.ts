@@ -1,7 +1,7 @@
 // Bundles come from other machines, so paths that escape the folder, oversized bundles and hash mismatches must be
 // rejected. Packed files must be unpacked byte for byte.
 
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { encode } from '@ipld/dag-cbor';
@@ -9,7 +9,8 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { fail, ok } from '../../../node/base/errors.ts';
 import type { Manifest } from '../../../node/core/messages.ts';
 import { BLOB_CHUNK_BYTES, type BlobStore, createBlobStore } from '../../../node/runtime/blobs.ts';
-import { fetchBundle } from '../../../node/runtime/load-run.ts';
+import { fetchBundle, linkExtras } from '../../../node/runtime/load-run.ts';
+import { removeBundles } from '../../../node/runtime/remove-bundles.ts';
 import { type Bundle, decodeBundle, encodeBundle, packBundle, sha256Hex, unpackBundle } from '../../../node/runtime/scenario-bundle.ts';
 import { createManualRuntimeClock } from '../../support/manual-runtime-clock.ts';
 
@@ -66,6 +67,35 @@ describe('a bundle', () => {
 
   it('is rejected when it is garbage', () => {
     expect(decodeBundle(new Uint8Array(1000).fill(0xff)).ok).toBe(false);
+  });
+});
+
+describe('removing the bundles of a data folder', () => {
+  function unpackInto(dataFolder: string): string {
+    const packed = pack('run.sh', 'data/rows.csv');
+    if (!packed.ok) throw new Error('not packed');
+    const blobs = createBlobStore(join(dataFolder, 'blobs'), async () => fail(), Number);
+    return unpackBundle(packed.value, blobs.put(encodeBundle(packed.value)), join(dataFolder, 'bundles'));
+  }
+
+  it('deletes the blob, the unpacked files and private files, but not what the extras link to', () => {
+    const dataFolder = mkdtempSync(join(folder, 'node-'));
+    const unpacked = unpackInto(dataFolder);
+    linkExtras(join(folder, 'data'), unpacked);
+    writeFileSync(join(unpacked, 'data', '.quilt-private-sipp.xml'), 'password');
+    expect(removeBundles(dataFolder)).toBeNull();
+    expect(readdirSync(dataFolder)).toEqual([]);
+    expect(readdirSync(join(folder, 'data'))).toEqual(['rows.csv']);
+  });
+
+  it('keeps the files of programs and users, and lets a restarted node unpack again', () => {
+    const dataFolder = mkdtempSync(join(folder, 'node-'));
+    const unpacked = unpackInto(dataFolder);
+    writeFileSync(join(unpacked, 'result.log'), 'output');
+    writeFileSync(join(dataFolder, 'blobs', 'mine.txt'), 'mine');
+    expect(removeBundles(dataFolder)).toBeNull();
+    expect([readdirSync(unpacked), readdirSync(join(dataFolder, 'blobs'))]).toEqual([['result.log'], ['mine.txt']]);
+    expect(readdirSync(unpackInto(dataFolder)).sort()).toEqual(['data', 'result.log', 'run.sh', 's.yaml']);
   });
 });
 

@@ -5,17 +5,18 @@ import { buildSippCommand, compileDestination, controlCommands, reservedFlagReas
 import { endpointType } from '../../../../node/endpoints/sipp/index.ts';
 import { optionsSchema, type SippOptions } from '../../../../node/endpoints/sipp/options.ts';
 import { classifySippExit, findFirstError } from '../../../../node/endpoints/sipp/outcome.ts';
+import { withSecrets } from '../../../../node/endpoints/sipp/secret-keywords.ts';
 import { NO_FILES } from '../../../../node/scenario/endpoint-kind.ts';
 import { filesOf } from '../../../support/scenarios.ts';
 
 const optionsOf = (overrides: object = {}): SippOptions => optionsSchema.parse({ server: '127.0.0.1', ...overrides });
-const text = (overrides: object, slots = 4, scenarioFolder = '/run'): string => {
+const text = (overrides: object, slots = 4): string => {
   const options = optionsOf(overrides);
   const destination = compileDestination(options)({ 'endpoint.id': 'e7' });
   if (typeof destination === 'string') throw new Error(destination);
   return buildSippCommand(options, {
     destination,
-    scenarioFolder,
+    scenarioPath: options.scenario === 'uac' ? null : `/run/${options.scenario.slice(2)}`,
     inject: options.inject.map((path) => `/own/${path.slice(2)}`),
     localPort: 7000,
     controlPort: 7001,
@@ -30,22 +31,25 @@ it('sets one user per endpoint, or a call rate with a limit', () => {
   expect(controlCommands(optionsOf({ calls: { rate: 0.1 } }), 3)).toEqual(['cset limit 3', 'cset rate 0.3']);
 });
 
-it('resolves files relative to the scenario, renders templates, and ends with the server', () => {
+it('names its files, renders templates, omits secrets, and ends with the server', () => {
   const overrides = {
     server: '10.0.0.1',
     scenario: './a.xml',
     inject: ['./u.csv'],
     user: '${endpoint.id}',
-    keys: { room: 'r-${endpoint.id}' },
+    keys: { room: 'r-${endpoint.id}', pin: '4711' },
   };
   const line = text({ ...overrides, auth: { user: 'u', password: 'p' }, args: ['-trace_logs', '10.9.9.9'] });
   expect(line).toContain('-sf /run/a.xml -inf /own/u.csv ');
-  expect(line).toContain('-s e7 -au u -ap p -key room r-e7 ');
+  expect(line).toContain('-s e7 -au u -key room r-e7 -users ');
   expect(line).toMatch(/-trace_logs 10\.9\.9\.9 10\.0\.0\.1:5060$/);
 });
 
-it('uses absolute paths even for a relative run folder, because SIPp runs in its own folder', () => {
-  expect(text({ scenario: './a.xml' }, 1, 'runs/x')).toContain(`-sf ${process.cwd()}/runs/x/a.xml `);
+it('writes secrets into the keywords of the scenario, and keeps a password that a keyword has', () => {
+  const xml = '[pin] [room]\n[authentication]\n[authentication username=[field0] password=own]';
+  expect(withSecrets(xml, { password: 'p1', keys: { pin: '1]2' } })).toBe(
+    '1\\x5d2 [room]\n[authentication password=p1]\n[authentication username=[field0] password=own]',
+  );
 });
 
 it('reports which template cannot be rendered', () => {

@@ -110,6 +110,7 @@ export async function startBenchNode(swarm: BenchSwarmConfig, index: number, see
   mkdirSync(dataFolder, { recursive: true });
   const node = startNode({
     swarmId: swarm.swarmId,
+    swarmKey: swarm.swarmKey,
     privateKey: self.seed,
     config,
     restored: { entries: [], windowLast: 0 },
