@@ -176,6 +176,12 @@ function watchStreams(
 
   const pairOf = (report: PageRtcStatsReport): PageRtcStats | undefined =>
     report.get([...report.values()].find((stats) => stats.selectedCandidatePairId)?.selectedCandidatePairId);
+  // Chromium caches its statistics for 50 ms, so the first report after a fast connection may not have a selected pair.
+  const reportPath = (report: PageRtcStatsReport): boolean => {
+    const kind = report.get(pairOf(report)?.localCandidateId)?.candidateType;
+    if (kind !== undefined) void window.quiltReport({ what: 'path', kind });
+    return kind !== undefined;
+  };
   const reportFirstMedia = ({ type, kind, trackIdentifier, packetsReceived, framesDecoded }: PageRtcStats): void => {
     const track = tracks.get(trackIdentifier);
     if (type !== 'inbound-rtp' || !packetsReceived || track === undefined || track.flowsSinceMs !== undefined) return;
@@ -204,9 +210,9 @@ function watchStreams(
     isStarted = true;
     reportedMs = clock.now();
     for (const track of tracks.values()) track.dueMs = reportedMs;
-    const report = await connection.getStats();
-    void window.quiltReport({ what: 'path', kind: report.get(pairOf(report)?.localCandidateId)?.candidateType });
+    let hasPath = false;
     while (connection.signalingState !== 'closed') {
+      if (!hasPath) hasPath = reportPath(await connection.getStats());
       const shouldPoll = [...tracks.values()].some(
         ({ dueMs, flowsSinceMs }) => flowsSinceMs === undefined && clock.now() < dueMs + POLL_DURATION_MS,
       );

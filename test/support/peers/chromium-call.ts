@@ -62,6 +62,9 @@ const PAGE = `<video autoplay></video><script type="module">
   const isWanted = ({ mimeType }) => Number(mimeType === 'video/${call.codec}');
   pc.getTransceivers()[1].setCodecPreferences(RTCRtpReceiver.getCapabilities('video').codecs.sort((a, b) => isWanted(b) - isWanted(a)));
   await pc.setLocalDescription();
+  // The next report after connecting is stale, as it is whenever the connection takes less time than Chromium's cache lasts.
+  const stale = await pc.getStats();
+  pc.getStats = async () => (pc.connectionState === 'connected' && delete pc.getStats, stale);
   const sdp = await post('/description', pc.localDescription.sdp);
   if (sdp) await pc.setRemoteDescription({ type: 'answer', sdp });
   await new Promise((resolve) => setTimeout(resolve, ${CALL_MS}));
