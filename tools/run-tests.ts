@@ -45,6 +45,8 @@ const doctor: Step = {
 const boots: Step = { name: 'boots', command: process.execPath, args: ['tools/lab/boot/run.ts', '--required'] };
 
 const total: Counts = { passed: 0, failed: 0, skipped: 0 };
+const failedSteps: string[] = [];
+const FAILED_OUTPUT_CHARS = 600;
 
 /** Runs a step alongside Vitest. Its output is printed in one piece at the end, and only on failure. */
 async function runStep({ name, command, args }: Step): Promise<string> {
@@ -61,7 +63,10 @@ async function runStep({ name, command, args }: Step): Promise<string> {
     child.once('close', resolve);
   });
   total[status === 0 ? 'passed' : 'failed']++;
-  if (status !== 0) errLines(output);
+  if (status !== 0) {
+    errLines(output);
+    failedSteps.push(`${name}: ${output.replace(/\s+/g, ' ').slice(-FAILED_OUTPUT_CHARS)}`);
+  }
   out(status === 0 ? `passed: ${name}` : `FAILED: ${name} (${status})`);
   return stdout;
 }
@@ -140,6 +145,7 @@ await vitest.close();
 if (options.report !== undefined) writeFileSync(options.report, `${JSON.stringify(reporter.files, null, 2)}\n`);
 for (const line of slowestFiles(reporter.files)) out(line);
 for (const skip of reporter.skips) out(`skipped: ${skip}`);
+for (const failure of [...reporter.failures, ...failedSteps]) out(`failed: ${failure}`);
 const installHint = installLine(doctorOutput);
 if (installHint !== undefined) out(installHint);
 process.exitCode = total.failed === 0 ? 0 : 1;

@@ -34,18 +34,19 @@ async function countOf(sources: Record<string, string>) {
   await vitest.close();
   // The inner run sets a failing exit code on this process, which is expected here.
   process.exitCode = exitCode;
-  return { line: countLine(reporter.counts), skips: reporter.skips };
+  return { line: countLine(reporter.counts), skips: reporter.skips, failures: reporter.failures };
 }
 
 describe('the count line', () => {
-  it('counts passed and failed tests, and names every skip with its reason', async () => {
-    const { line, skips } = await countOf({
+  it('counts passed and failed tests, and names every skip and failure with its reason', async () => {
+    const { line, skips, failures } = await countOf({
       'a.test.ts': `it('one', () => {}); it('two', () => { expect(1).toBe(2); });
         it('three', (context) => context.skip('no radio'));
         describe.skipIf(true)('four (skipped: no lamp)', () => { it('inner', () => {}); });`,
       'b.test.ts': `it('five', () => {}); it.skipIf(true)('six', () => {});`,
     });
     expect(line).toBe('2 passed, 1 failed, 3 skipped');
+    expect(failures).toEqual(['test/a.test.ts > two (line 2): expected 1 to be 2 // Object.is equality']);
     expect(skips).toEqual([
       'test/a.test.ts > three (skipped: no radio)',
       'test/a.test.ts > four (skipped: no lamp) > inner',
