@@ -132,9 +132,12 @@ it('Sensu is read page by page, with status changes, timestamps in any unit, and
         ? response.end(JSON.stringify([sensuEvent('web-2', [], points)]))
         : response.setHeader('Sensu-Continue', 'a+b').end(JSON.stringify([sensuEvent('web-1', history)])),
   });
-  const { series, markers, missing } = await harness.pull({ from: `${harness.from}#shop`, where: 'a == b && c == d' });
+  const { series, markers, missing } = await harness.pull({
+    from: `${harness.from}#shop`,
+    where: 'event.check.name != a && event.entity.name != b',
+  });
   expect(harness.asked[2]?.url.pathname).toBe('/api/core/v2/namespaces/shop/events');
-  expect(harness.asked[2]?.url.searchParams.get('fieldSelector')).toBe('a == b && c == d');
+  expect(harness.asked[2]?.url.searchParams.get('fieldSelector')).toBe('event.check.name != a && event.entity.name != b');
   expect(markers).toEqual([{ atMs: 50_000, kind: 'alert', text: 'check-cpu on web-1 is critical' }]);
   expect(series[1]?.atMs.slice(0, 4)).toEqual([1000, 2000, 3000, 4000]);
   expect(missing[0]).toEqual({ text: expect.stringContaining('last 21 results'), fromMs: 0, toMs: 40_000 });
@@ -168,10 +171,60 @@ it('New Relic returns deployments, percentiles and facets in at most 366 buckets
   const query = `SELECT percentile(duration, 50, 99) FROM Transaction WHERE name = '" since' FACET appName, region`;
   const toMs = T0_MS + 12 * 3_600_000;
   const { series, markers } = await harness.pull({ defaults: false, queries: [{ name: 'own', query, unit: 'ms' }] }, { ...RUN, toMs });
-  expect(JSON.parse(harness.asked[2]!.body).variables.nrql).toBe(`${query}\nSINCE ${T0_MS} UNTIL ${toMs} TIMESERIES 120 seconds`);
+  expect(JSON.parse(harness.asked[2]!.body).variables.nrql).toBe(`${query}\nLIMIT 100 SINCE ${T0_MS} UNTIL ${toMs} TIMESERIES 120 seconds`);
   expect(markers).toEqual([{ atMs: SAMPLE_MS, kind: 'deployment', text: 'deployment shop 1.2' }]);
   expect(series).toMatchObject([{ values: [1] }, { tags: { facet: 'shop, eu', column: 'percentile.duration 99' }, values: [3] }]);
   expect(gapsOf(await harness.pull({ from: '43' }))).toBe('the query was rejected: Access denied');
+});
+
+it.each([
+  ['FACET host', 100, 'LIMIT 100 ', 'own: only 100 facets were read, which is the LIMIT of the query'],
+  ['FACET host', 99, 'LIMIT 100 ', ''],
+  ['FACET host LIMIT 3', 3, '', 'own: only 3 facets were read, which is the LIMIT of the query'],
+  ['FACET host limit max', 100, '', ''],
+  ["WHERE id IN (SELECT id FROM Log LIMIT 5) AND a = ' LIMIT 5' FACET host -- LIMIT 5", 5, 'LIMIT 100 ', ''],
+  ["WHERE name = ' FACET '", 1, '', ''],
+])('New Relic reads all facets of %s, or names the limit that %i facets reach', async (clauses, count, added, gap) => {
+  const rows = Array.from({ length: count }, (_, facet) => ({ beginTimeSeconds: T0_S, endTimeSeconds: T0_S + 5, facet, count: 1 }));
+  const harness = await openSourceHarness('newrelic', {
+    instead: (response, asked) => asked === 3 && response.end(JSON.stringify(nerdGraphRows(rows))),
+  });
+  const query = `SELECT count(*) FROM Transaction ${clauses}`;
+  const { missing } = await harness.pull({ defaults: false, queries: [{ name: 'own', query, unit: 'count' }] });
+  expect(JSON.parse(harness.asked[2]!.body).variables.nrql).toContain(`${query}\n${added}SINCE`);
+  expect(missing.map(({ text }) => text).find((text) => text.includes('facets')) ?? '').toBe(gap);
+});
+
+it('New Relic is reached in its Japan region', async () => {
+  const source = pulledSources.find(({ name }) => name === 'newrelic')!;
+  const variables: Record<string, string> = { NEW_RELIC_REGION: 'JP', NEW_RELIC_API_KEY: 'key' };
+  const context = { settings: { from: '42', queries: [], defaults: true, where: undefined }, env: (name: string) => variables[name] };
+  expect(source.validate(context)).toEqual([]);
+  const request = ({ url }: { url: string }) => Promise.reject(new Error(url));
+  await expect(source.check({ ...context, request, signal: new AbortController().signal })).rejects.toThrow(
+    'https://api.jp.newrelic.com/graphql',
+  );
+});
+
+it.each([
+  ['event.entity.name == "web-1"', ['web-1']],
+  ["event.entity.name != 'web-1' && event.check.name matches cpu", ['web-2', 'db']],
+  ['event.entity.name in ["web-2", db]', ['web-2', 'db']],
+  ['event.entity.name notin [db]', ['web-1', 'web-2']],
+  ['web in event.entity.subscriptions', ['web-1', 'web-2']],
+  ['web notin event.entity.subscriptions && event.is_silenced == false', ['db']],
+  ['event.labels.zone == b', ['web-2']],
+  ['event.entity.rack == 7', null],
+  ['event.entity.name == db || true', null],
+])('Sensu events are filtered by %s although the backend ignores it', async (where, hosts) => {
+  const events = ['web-1', 'web-2', 'db'].map((name, index) => ({
+    ...(sensuEvent(name, [{ status: 0, executed: T0_S + 1 }]) as object),
+    entity: { subscriptions: ['linux', name.split('-')[0]], metadata: { name, labels: { zone: 'abc'[index] } } },
+  }));
+  const harness = await openSourceHarness('sensu', { instead: (response) => response.end(JSON.stringify(events)) });
+  const reading = await harness.pull({ where, clockAhead: 0 });
+  expect(reading.series.map(({ tags }) => tags.host).sort()).toEqual((hosts ?? ['web-1', 'web-2', 'db']).toSorted());
+  expect(gapsOf(reading).includes('an open-source backend ignores it')).toBe(hosts === null);
 });
 
 it('names the query that Prometheus has no samples for, if it has the others', async () => {

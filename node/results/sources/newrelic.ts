@@ -10,12 +10,16 @@ import { serverTimeMsOf, validateSourceAddress } from './shared/source-request.t
 const REGIONS = new Map([
   ['us', 'https://api.newrelic.com/graphql'],
   ['eu', 'https://api.eu.newrelic.com/graphql'],
+  ['jp', 'https://api.jp.newrelic.com/graphql'],
 ]);
 /** NRQL allows at most 366. */
 const BUCKETS_MAX = 360;
 /** The infrastructure agent's shortest sample interval. */
 const BUCKET_S_MIN = 5;
+/** The limit for a query that has none. NRQL's own default is 10 facets. */
 const FACETS_MAX = 100;
+/** The value of NRQL's `LIMIT MAX`. */
+const LIMIT_MAX = 5000;
 const GRAPHQL = 'query($account: Int!, $nrql: Nrql!) { actor { account(id: $account) { nrql(query: $nrql, timeout: 30) { results } } } }';
 const DEPLOYMENTS = "SELECT * FROM ChangeTrackingEvent, Deployment WHERE eventType() = 'Deployment' OR category = 'Deployment' LIMIT 1000";
 
@@ -26,7 +30,7 @@ const BUCKET = z.looseObject({ beginTimeSeconds: z.number(), endTimeSeconds: z.n
 
 function agentQueries(where: string | undefined): SourceQuery[] {
   const select = (expression: string, from: string, facet: string): string =>
-    `SELECT ${expression} FROM ${from}${where === undefined ? '' : ` WHERE ${where}`} FACET ${facet} LIMIT ${FACETS_MAX}`;
+    `SELECT ${expression} FROM ${from}${where === undefined ? '' : ` WHERE ${where}`} FACET ${facet}`;
   const hostQuery = (expression: string): string => select(expression, 'SystemSample', 'hostname');
   const appQuery = (expression: string): string => select(expression, 'Transaction', 'appName');
   return [
@@ -65,20 +69,34 @@ function numericColumnsOf(columns: object): [column: string, value: number][] {
     .filter((pair): pair is [string, number] => typeof pair[1] === 'number');
 }
 
+/** Returns the clauses of a query without its strings, quoted names and comments. */
+const clausesOf = (query: string): string => query.replace(/'(?:\\.|[^'\\])*'|"[^"]*"|`[^`]*`|(?:--|\/\/).*|\/\*[\s\S]*?\*\//g, ' ');
+
+/** Returns the number of facets at which the result is cut off, and the clause to append. Subqueries have their own limits. */
+function facetLimitOf(query: string): { facetsMax: number; clause: string } {
+  let outer = clausesOf(query);
+  while (/\([^()]*\)/.test(outer)) outer = outer.replace(/\([^()]*\)/g, ' ');
+  if (!/\sFACET\b/i.test(outer)) return { facetsMax: Number.POSITIVE_INFINITY, clause: '' };
+  const limit = /\sLIMIT\s+(\d+|MAX)\b/i.exec(outer)?.[1];
+  if (limit === undefined) return { facetsMax: FACETS_MAX, clause: `LIMIT ${FACETS_MAX} ` };
+  return { facetsMax: Number(limit) || LIMIT_MAX, clause: '' };
+}
+
 async function pullQuery(context: PullContext, { name, query, unit }: SourceQuery): Promise<void> {
   const { fromMs, toMs } = context.span;
   const durationS = (toMs - fromMs) / 1000;
   const bucketS = Math.max(Math.min(BUCKET_S_MIN, Math.floor(durationS)), Math.ceil(durationS / BUCKETS_MAX));
-  // The time range goes on a new line, in case the query ends in a comment.
-  const { rows } = await runNrql(context, `${query}\nSINCE ${fromMs} UNTIL ${toMs} TIMESERIES ${bucketS} seconds`);
+  const { facetsMax, clause } = facetLimitOf(query);
+  // The added clauses go on a new line, in case the query ends in a comment.
+  const { rows } = await runNrql(context, `${query}\n${clause}SINCE ${fromMs} UNTIL ${toMs} TIMESERIES ${bucketS} seconds`);
   const samples = rows.flatMap((row) => {
     const { beginTimeSeconds, endTimeSeconds, facet, inspectedCount, ...columns } = BUCKET.parse(row);
     const atMs = (Math.max(fromMs, beginTimeSeconds * 1000) + Math.min(toMs, endTimeSeconds * 1000)) / 2;
     return numericColumnsOf(columns).map(([column, value]) => ({ atMs, facet: [facet].flat().join(', '), column, value }));
   });
   if (samples.length === 0) throw new Error(NO_DATA_MESSAGE);
-  if (new Set(samples.map(({ facet }) => facet)).size === FACETS_MAX)
-    context.findings.reportGap(`${name}: only ${FACETS_MAX} facets were read`);
+  if (new Set(samples.map(({ facet }) => facet)).size >= facetsMax)
+    context.findings.reportGap(`${name}: only ${facetsMax} facets were read, which is the LIMIT of the query`);
   const hasColumns = new Set(samples.map(({ column }) => column)).size > 1;
   for (const { atMs, facet, column, value } of samples)
     context.findings.addSeries({ name, unit, tags: { ...(facet === '' ? {} : { facet }), ...(hasColumns ? { column } : {}) } })(
@@ -95,8 +113,7 @@ async function pullDeployments(context: PullContext): Promise<void> {
   }
 }
 
-const hasTimeClause = ({ query }: SourceQuery): boolean =>
-  /\s(SINCE|UNTIL|TIMESERIES|COMPARE\s+WITH)\b/i.test(query.replace(/'[^']*'|`[^`]*`/g, ''));
+const hasTimeClause = ({ query }: SourceQuery): boolean => /\s(SINCE|UNTIL|TIMESERIES|COMPARE\s+WITH)\b/i.test(clausesOf(query));
 
 export const metricSource: PulledSource = {
   kind: 'pulled',
@@ -107,7 +124,7 @@ export const metricSource: PulledSource = {
   supportedKeys: ['queries', 'where'],
   validate({ settings, env }) {
     const address = addressOf(env);
-    const errors = address === undefined ? ['NEW_RELIC_REGION must be US or EU'] : validateSourceAddress(address);
+    const errors = address === undefined ? ['NEW_RELIC_REGION must be US, EU or JP'] : validateSourceAddress(address);
     if (!/^\d{1,10}$/.test(settings.from)) errors.push('the account ID must be a number');
     if (env('NEW_RELIC_API_KEY') === undefined) errors.push('NEW_RELIC_API_KEY is not set: set it to a user key');
     for (const { name } of settings.queries.filter(hasTimeClause))

@@ -6,6 +6,7 @@ import { z } from 'zod';
 import type { PullContext, PulledSource, SourceContext, SourceResponse } from '../metric.ts';
 import { serverTimeMsOf, urlBelow, validateSourceAddress } from '../shared/source-request.ts';
 import { type CheckMetric, parseCheckOutput } from './check-output.ts';
+import { parseFieldSelector } from './field-selector.ts';
 
 const PAGE_EVENTS = 200;
 const PAGES_MAX = 50;
@@ -102,12 +103,17 @@ export const metricSource: PulledSource = {
     return serverTimeMsOf(response);
   },
   async pull(context) {
+    const { where } = context.settings;
+    const isSelected = where === undefined ? null : parseFieldSelector(where);
+    if (where !== undefined && isSelected === null)
+      context.findings.reportGap('"where" could not be checked here, and an open-source backend ignores it: other hosts may be included');
     let token = '';
     let pages = 0;
     let hasLaterPoints = false;
     do {
       const { json, headers } = await requestPage(context, PAGE_EVENTS, token);
-      for (const event of EVENTS.parse(json)) {
+      for (const [index, event] of EVENTS.parse(json).entries()) {
+        if (isSelected?.((json as unknown[])[index]) === false) continue;
         readHistory(event, context);
         if (readPoints(event, context)) hasLaterPoints = true;
       }
@@ -115,6 +121,9 @@ export const metricSource: PulledSource = {
     } while (token !== '' && ++pages < PAGES_MAX);
     if (hasLaterPoints)
       context.findings.reportGap('newer metric points have replaced those of the run: query the database to which Sensu forwards them');
-    if (token !== '') throw new Error(`there are more than ${PAGES_MAX * PAGE_EVENTS} events: narrow them with "where"`);
+    if (token !== '')
+      throw new Error(
+        `there are more than ${PAGES_MAX * PAGE_EVENTS} events: use a smaller namespace, or "where" with a commercial backend`,
+      );
   },
 };
