@@ -3,7 +3,8 @@
 // the search violates them on purpose. The result is ordinary scenario text that every node reads and the run folder
 // keeps.
 
-import { isAlias, isMap, isNode, isScalar, parseDocument, visit } from 'yaml';
+import { isMap, isScalar, parseDocument, visit } from 'yaml';
+import { expandAliases } from '../base/yaml/aliases.ts';
 import { curvePeak } from '../plan/load-profile.ts';
 import type { ValidGroup, ValidScenario } from '../plan/scenario-types.ts';
 import { FAULT_METRICS } from '../stats/metrics/fault-metrics.ts';
@@ -26,14 +27,10 @@ function loadOf({ load, perMeeting }: ValidGroup, { factor, rampMs, holdMs }: Co
 
 /** `scenario` is the parsed form of `text`. */
 export function writeConstantLoadScenario(text: string, scenario: ValidScenario, level: ConstantLoad): string {
-  const document = parseDocument(text);
+  const parsed = parseDocument(text);
   // Expand aliases first, because an anchor may be in a part that is replaced.
-  visit(document, {
-    Node(_, node) {
-      const copy = isAlias(node) ? node.resolve(document)?.clone() : undefined;
-      return isNode(copy) ? copy : undefined;
-    },
-  });
+  expandAliases(parsed);
+  const document = parsed.clone();
   for (const key of ['total', 'deadline', 'warmUp', 'faults', 'steady', 'steadyOver', 'steadyWindow']) document.delete(key);
   if (level.shardEndpoints !== undefined) document.setIn(['shards', 'endpoints'], level.shardEndpoints);
   for (const group of scenario.groups)

@@ -6,8 +6,8 @@
 import { readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { parse } from 'yaml';
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
+import { parseYaml } from '../../../node/base/yaml/aliases.ts';
 import type { CloudComponents } from '../../cloud.ts';
 
 type Environment = CloudComponents['environment'];
@@ -33,7 +33,7 @@ function readClouds(path: string): Values | null {
   } catch {
     return null;
   }
-  const file: unknown = parse(text);
+  const file: unknown = parseYaml(text);
   return isRecord(file) && isRecord(file.clouds) ? file.clouds : {};
 }
 

@@ -5,10 +5,10 @@
 
 import { readFileSync } from 'node:fs';
 import { basename, extname } from 'node:path';
-import { parse } from 'yaml';
 import { z } from 'zod';
 import { decodeText, withLineFeeds } from '../../../node/base/decode-text.ts';
 import { fail, ok, type Problem, type Result } from '../../../node/base/errors.ts';
+import { parseYaml } from '../../../node/base/yaml/aliases.ts';
 
 export interface Host {
   /** Unique within the file, and the first part of an instance ID. */
@@ -60,7 +60,7 @@ export function readInventory(path: string | undefined): Result<Inventory> {
   try {
     const text = decodeText(readFileSync(path));
     if (!text.ok) return fail(...text.problems.map((problem): Problem => ({ ...problem, code: 'QUILT_SSH_HOSTS', file: path })));
-    return parseInventory(parse(withLineFeeds(text.value.text)), path);
+    return parseInventory(parseYaml(withLineFeeds(text.value.text)), path);
   } catch (error) {
     return fail({ code: 'QUILT_SSH_HOSTS', file: path, message: `cannot be read: ${(error as Error).message}`, hint: EXAMPLE });
   }

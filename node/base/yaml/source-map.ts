@@ -4,7 +4,6 @@
 
 import {
   type Document,
-  isAlias,
   isMap,
   isNode,
   isPair,
@@ -20,11 +19,10 @@ import {
 import { withLineFeeds } from '../decode-text.ts';
 import type { Problem, Result } from '../errors.ts';
 import { exactNumber } from '../exact-number.ts';
+import { AliasError, expandAliases } from './aliases.ts';
 import { AMBIGUOUS_THOUSANDS } from './coerce.ts';
 
 export const SCENARIO_BYTES_MAX = 1024 * 1024;
-/** Limit on alias expansion, enforced by the `yaml` library. */
-const ALIAS_COUNT_MAX = 100;
 
 export interface YamlSource {
   /** Plain data: maps, lists, strings, numbers, booleans, null. */
@@ -65,7 +63,7 @@ export function parseYamlSource(rawText: string, file: string): Result<YamlSourc
     code: 'QUILT_YAML',
     file,
     message: 'the file is nested too deeply',
-    hint: 'expand the aliases, or use fewer levels',
+    hint: `use fewer levels: the limit is ${BRACKETS_MAX}, or less if the parser runs out of stack`,
   };
   if (isTooDeep(text)) return { ok: false, problems: [tooDeepProblem] };
   const lineCounter = new LineCounter();
@@ -81,15 +79,13 @@ export function parseYamlSource(rawText: string, file: string): Result<YamlSourc
     if (syntaxErrors.length > 0) return { ok: false, problems };
     problems.push(...duplicateKeys(document).map((at) => duplicateProblem(at, file, lineCounter)));
     spellings = keepSpellings(document);
-    value = document.toJS({ maxAliasCount: ALIAS_COUNT_MAX });
-    rejectCycles(value);
+    expandAliases(document);
+    value = document.toJS();
   } catch (error) {
-    // RangeError: nested too deeply for the parser's stack. ReferenceError: aliases that would expand without limit.
-    const isAliasOverflow = error instanceof ReferenceError;
-    return {
-      ok: false,
-      problems: [isAliasOverflow ? { ...tooDeepProblem, message: 'the aliases (*name) expand to too much data' } : tooDeepProblem],
-    };
+    // Any other error is a stack overflow.
+    if (!(error instanceof AliasError)) return { ok: false, problems: [tooDeepProblem] };
+    const { line, col: column } = lineCounter.linePos(error.offset);
+    return { ok: false, problems: [{ code: 'QUILT_YAML', file, line, column, message: error.message, hint: error.hint }] };
   }
   const positionOf = (path: readonly PropertyKey[], part: 'key' | 'value') => {
     const { line, col } = lineCounter.linePos(offsetOf(document, path, part));
@@ -190,15 +186,6 @@ function pathThrough(nodes: readonly unknown[]): PropertyKey[] {
   });
 }
 
-/** Rejects an alias inside its own anchor, which would create a cyclic value. */
-function rejectCycles(value: unknown, ancestors = new Set<unknown>()): void {
-  if (typeof value !== 'object' || value === null) return;
-  if (ancestors.has(value)) throw new ReferenceError('an alias within its own anchor');
-  ancestors.add(value);
-  for (const part of Object.values(value)) rejectCycles(part, ancestors);
-  ancestors.delete(value);
-}
-
 /** Maximum syntax errors shown. With more, the file is probably not YAML. */
 const SYNTAX_PROBLEMS_MAX = 5;
 
@@ -265,7 +252,6 @@ function offsetOf(document: Document.Parsed, path: readonly PropertyKey[], part:
   let node: unknown = document.contents;
   let offset = startOf(node, 0);
   for (const [depth, step] of path.entries()) {
-    if (isAlias(node)) node = node.resolve(document);
     const isLast = depth === path.length - 1;
     if (isMap(node)) {
       const pair = pairsOf(node).get(String(step));

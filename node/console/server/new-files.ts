@@ -4,12 +4,12 @@
 
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, extname, join, relative } from 'node:path';
-import { parse } from 'yaml';
 import { readCsvFiles } from '../../app/plan/import-source.ts';
 import { readScenario } from '../../app/plan/read-scenario.ts';
 import { decodeText } from '../../base/decode-text.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
+import { parseYaml } from '../../base/yaml/aliases.ts';
 import { readTable } from '../../scenario/data/read-table.ts';
 import { importScenario } from '../../scenario/import/import-scenario.ts';
 import { isAddress, quickScenario } from '../../scenario/quick.ts';
@@ -134,7 +134,7 @@ const withFileName = (name: string, problems: readonly Problem[]): ReturnType<ty
 /** Distinguishes a scenario from other YAML files. */
 function isScenario(text: string): boolean {
   try {
-    const { groups } = parse(text) as { groups?: unknown };
+    const { groups } = parseYaml(text) as { groups?: unknown };
     return typeof groups === 'object' && groups !== null;
   } catch {
     // Accept a scenario with a syntax error, so that the user can fix it in the editor.

@@ -1,8 +1,8 @@
 // Builds the plan preview for the page, as `quilt-swarm plan` computes it for local nodes or cloud instances.
 
-import { parse } from 'yaml';
 import { nodesFor } from '../../app/options/node-options.ts';
 import { type PlacedPlan, placeOnNodes } from '../../app/plan/placed-plan.ts';
+import { parseYaml } from '../../base/yaml/aliases.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
 import { scheduledFaultText, whereText } from '../../plan/fault-format.ts';
 import { curveEndMs, curvePeak as levelOf } from '../../plan/load-profile.ts';
@@ -81,14 +81,14 @@ const coresOf = (shards: Plan['shards']): number => shards.reduce((sum, { costMi
 
 /** Reads the defaults and descriptions under `variables:`. Each variable is a plain value or a mapping with `default:`. */
 function parseVariables(text: string): Pick<ValidPlan, 'variables' | 'descriptions'> {
-  const { variables } = parse(text) as { variables?: Record<string, unknown> };
+  const { variables } = parseYaml(text) as { variables?: Record<string, unknown> };
   const rows = Object.entries(variables ?? {}).map(([name, value]) => {
     const isMap = typeof value === 'object' && value !== null;
     const { default: defaultValue = '', description = '' } = (isMap ? value : { default: value }) as {
       default?: unknown;
       description?: unknown;
     };
-    return { name, defaultValue: String(defaultValue), description: String(description) };
+    return { name, defaultValue: String(defaultValue), description: String(description ?? '') };
   });
   return {
     variables: Object.fromEntries(rows.map(({ name, defaultValue }) => [name, defaultValue])),

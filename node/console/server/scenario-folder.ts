@@ -5,10 +5,10 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, realpathSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
-import { parse } from 'yaml';
 import { decodeText } from '../../base/decode-text.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
+import { parseYaml } from '../../base/yaml/aliases.ts';
 import type { ScenarioRow } from '../protocol.ts';
 import { SCENARIO_LENGTH_MAX } from '../schemas/folder.ts';
 
@@ -65,7 +65,7 @@ export function createScenarioFolder(root: string): ScenarioFolder {
   const rowOf = (path: string): ScenarioRow => {
     const row = { path, name: basename(path).replace(/\.ya?ml$/, ''), description: '', isValid: false };
     try {
-      const { name, description, groups } = parse(readText(join(root, path))) as Record<string, unknown>;
+      const { name, description, groups } = parseYaml(readText(join(root, path))) as Record<string, unknown>;
       return {
         ...row,
         ...(typeof name === 'string' ? { name } : {}),

@@ -3,8 +3,8 @@
 // except for rates, where it means percentage points: from a failure rate of 1 %, `rate<+1%` allows 2 %. Budgets are
 // evaluated in evaluate.ts.
 
-import { isMap, parseDocument } from 'yaml';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { AliasError, parseYaml } from '../../base/yaml/aliases.ts';
 import { type Aggregation, type MetricSelector, parseExpression, parseSelector } from '../../stats/threshold-syntax.ts';
 
 export interface Budget extends MetricSelector {
@@ -51,9 +51,13 @@ export function parseBudget(text: string): Result<Budget> {
 
 /** Parses a budget file. Like the `thresholds` of a scenario, it maps each metric to one or more expressions. */
 export function parseBudgets(text: string, file: string): Result<readonly Budget[]> {
-  const document = parseDocument(text);
-  const values: unknown = document.errors.length > 0 || !isMap(document.contents) ? null : document.toJS();
-  if (values === null || typeof values !== 'object' || Object.values(values).flat().length === 0)
+  let values: unknown = null;
+  try {
+    values = parseYaml(text);
+  } catch (error) {
+    if (error instanceof AliasError) return fail({ code: 'QUILT_BUDGET', file, message: error.message, hint: error.hint });
+  }
+  if (values === null || typeof values !== 'object' || Array.isArray(values) || Object.values(values).flat().length === 0)
     return fail({
       code: 'QUILT_BUDGET',
       file,

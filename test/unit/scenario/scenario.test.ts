@@ -405,8 +405,8 @@ describe('malformed input', () => {
     ['a: 1\n---\nb: 2', 'a file holds one scenario'],
     ['['.repeat(100_000), 'the file is nested too deeply'],
     [
-      `a: &a [${'x,'.repeat(9)}x]\nb: &b [${'*a,'.repeat(9)}*a]\nc: &c [${'*b,'.repeat(9)}*b]\nd: [${'*c,'.repeat(9)}*c]`,
-      'expand to too much',
+      `a: &a [${'x,'.repeat(9)}x]\nb: &b [${'*a,'.repeat(9)}*a]\nc: &c [${'*b,'.repeat(9)}*b]\nd: [${'*c,'.repeat(999)}*c]`,
+      'expand the file to more than 1,000,000 values',
     ],
     [`# ${'x'.repeat(1024 * 1024)}`, 'larger than 1 MiB'],
     ['__proto__: { polluted: 1 }\nname: x\ngroups: { a: { type: constructor } }', '__proto__  is an unknown key'],

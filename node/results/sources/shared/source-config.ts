@@ -1,11 +1,12 @@
 // Resolves `--source NAME=FROM` flags and a sources file to the list of sources to query, or to all errors in them. No
 // source is contacted. Error messages never repeat an address or a line of the file, which might contain a password.
 
-import { parseDocument } from 'yaml';
+import type { YAMLError } from 'yaml';
 import { z } from 'zod';
 import { parseDuration } from '../../../base/duration.ts';
 import { fail, ok, type Problem, type Result } from '../../../base/errors.ts';
 import { suggestion } from '../../../base/suggest.ts';
+import { AliasError, parseYaml } from '../../../base/yaml/aliases.ts';
 import type { PulledSource, SourceContext } from '../metric.ts';
 import { type ChosenSource, sourceTitleOf } from './pull.ts';
 
@@ -16,7 +17,7 @@ const TIMEOUT_MS = 60_000;
 
 export const queryUnitSchema = z.enum(['ms', 'bytes', 'count', 'percent', 'bps', 'mos', 'usd']);
 
-const DURATION_MESSAGE = 'must be a duration such as 90s';
+const DURATION_MESSAGE = 'must be a duration such as 90s, and at most 7 days';
 const DURATION = z
   .string(DURATION_MESSAGE)
   .transform((text) => (parseDuration(text.replace(/^-/, '')) ?? Number.NaN) * (text.startsWith('-') ? -1 : 1))
@@ -44,18 +45,14 @@ export function entryOfFlag(text: string): SourceEntry {
 
 export function entriesOfFile(text: string, path: string): Result<SourceEntry[]> {
   const hint = `the file must contain a list "sources:" whose entries have the keys ${Object.keys(ENTRY.shape).join(', ')}; pass secrets in environment variables`;
-  const document = parseDocument(text);
-  const [error] = document.errors;
-  if (error !== undefined)
-    return fail(
-      problem(`${path} is not valid YAML at line ${error.linePos?.[0].line}`, 'indent with plain spaces, and put queries in quotes'),
-    );
   try {
-    const file = FILE.safeParse(document.toJS());
+    const file = FILE.safeParse(parseYaml(text));
     if (file.success) return ok(file.data.sources);
     return fail(...file.error.issues.map((issue) => problem(`${path}: ${issue.path.join('.') || 'top level'}: ${issue.message}`, hint)));
-  } catch {
-    return fail(problem(`${path} has aliases that cannot be resolved`, 'quote strings that begin with *'));
+  } catch (error) {
+    if (error instanceof AliasError) return fail(problem(`${path}: ${error.message}`, error.hint));
+    const line = (error as YAMLError).linePos?.[0].line ?? 1;
+    return fail(problem(`${path} is not valid YAML at line ${line}`, 'indent with plain spaces, and put queries in quotes'));
   }
 }
 

@@ -25,7 +25,7 @@ it.each([
 it.each([
   ['', 'top level'],
   ['sources: [hush', 'not valid YAML at line 1'],
-  ['sources: *hush', 'aliases'],
+  ['sources: *hush', 'has no anchor (&name) above it at line 1'],
   ['sources: [{source: sensu, key: hush}]', 'Unrecognized key'],
   ['sources: [{source: sensu, timeout: soon}]', 'timeout: must be a duration'],
 ])('the file "%s" is rejected', (text, expected) => {
