@@ -60,7 +60,8 @@ export interface ProgramBundle {
 export function parseExtra(text: string): Result<BundleExtra> {
   const [, name, folder, revision] = /^([a-z0-9][a-z0-9-]{0,39})=([^#]+?)(?:#([^#\s]+))?$/.exec(text) ?? [];
   if (name === undefined || folder === undefined || revision?.startsWith('-')) {
-    const hint = 'use NAME=FOLDER to pack a folder as it is, or NAME=FOLDER#REVISION to pack a git revision of it';
+    const hint =
+      'use NAME=FOLDER to pack a folder as it is, or NAME=FOLDER#REVISION to pack a git revision of it; NAME has at most 40 lowercase letters, digits and dashes';
     return fail({ code: 'QUILT_BUNDLE_EXTRA', message: `invalid --with ${text}`, hint });
   }
   return ok({ name, folder, revision: revision ?? null });

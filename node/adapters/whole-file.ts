@@ -2,13 +2,24 @@
 // node needs their content. A scenario may also come from a pipe (`validate <(envsubst < template.yaml)`), which is
 // read up to the size limit and times out if it has no writer.
 
-import { closeSync, constants, openSync, readFileSync, readSync, statSync } from 'node:fs';
+import { accessSync, closeSync, constants, openSync, readFileSync, readSync, statSync } from 'node:fs';
+import type { ByteSource } from '../base/byte-source.ts';
 import { fail, ok, type Result } from '../base/errors.ts';
 
 const POLL_MS = 20;
 /** A pipe's writer must start within five seconds. */
 const POLLS_MAX = 250;
 const CHUNK_BYTES = 65_536;
+
+const inputs = new Set<string>();
+
+/** Records a file that this process reads, so that no output overwrites it. The functions below record their files themselves. */
+export function noteInput(path: string): string {
+  inputs.add(path);
+  return path;
+}
+
+export const notedInputs = (): readonly string[] => [...inputs];
 
 function readFailure(error: unknown, path: string): ReturnType<typeof fail> {
   const { code, message } = error as NodeJS.ErrnoException;
@@ -21,13 +32,42 @@ const tooLarge = (path: string, bytesMax: number, hint = 'split it'): ReturnType
   fail({ code: 'QUILT_FILE_TOO_LARGE', message: `${path} is larger than ${Math.round(bytesMax / 1024 / 1024)} MiB`, hint });
 
 /** Reads the file at `resolvedPath`. `path` is the user's spelling, for messages, and `hint` is shown if the file is too large. */
-export function readWholeFile(resolvedPath: string, path: string, bytesMax: number, hint?: string): Result<Uint8Array> {
+export const readWholeFile = (resolvedPath: string, path: string, bytesMax: number, hint?: string): Result<Uint8Array> =>
+  withRegularFile(resolvedPath, path, { bytesMax, hint }, () => readFileSync(resolvedPath));
+
+/** Like readWholeFile, but reads each range when it is needed. */
+export const openFileRanges = (resolvedPath: string, path: string, bytesMax: number, hint?: string): Result<ByteSource> =>
+  withRegularFile(resolvedPath, path, { bytesMax, hint }, (length) => {
+    accessSync(resolvedPath, constants.R_OK);
+    return { length, subarray: (from, end) => readRange(resolvedPath, from, Math.min(end, length)) };
+  });
+
+function readRange(path: string, from: number, end: number): Uint8Array {
+  const bytes = Buffer.alloc(Math.max(0, end - from));
+  const file = openSync(path, 'r');
+  try {
+    let size = 0;
+    for (let count = 1; count > 0 && size < bytes.length; size += count)
+      count = readSync(file, bytes, size, bytes.length - size, from + size);
+    return bytes.subarray(0, size);
+  } finally {
+    closeSync(file);
+  }
+}
+
+function withRegularFile<T>(
+  resolvedPath: string,
+  path: string,
+  { bytesMax, hint }: { readonly bytesMax: number; readonly hint: string | undefined },
+  read: (sizeBytes: number) => T,
+): Result<T> {
   try {
     const stats = statSync(resolvedPath);
     if (stats.isDirectory()) return fail({ code: 'QUILT_FILE', message: `${path} is a folder`, hint: 'specify a file in it' });
     if (!stats.isFile())
       return fail({ code: 'QUILT_FILE', message: `${path} is a pipe or a device, not a regular file`, hint: 'save it as a file' });
-    return stats.size > bytesMax ? tooLarge(path, bytesMax, hint) : ok(readFileSync(resolvedPath));
+    noteInput(resolvedPath);
+    return stats.size > bytesMax ? tooLarge(path, bytesMax, hint) : ok(read(stats.size));
   } catch (error) {
     return readFailure(error, path);
   }

@@ -4,6 +4,7 @@
 // errors with `context.reportGeneratorError`.
 
 import type { ZodType } from 'zod';
+import type { ByteSource } from '../base/byte-source.ts';
 import type { Clock } from '../base/clock.ts';
 import type { ReportError } from '../base/error-fields.ts';
 import type { Problem, Result } from '../base/errors.ts';
@@ -21,6 +22,8 @@ export interface ValidationEnvironment {
   commandExists(name: string): boolean;
   /** Returns the contents of a file, or the reason why it cannot be read. */
   read(path: string): Result<Uint8Array>;
+  /** Like `read`, for a file that need not be in memory at once. */
+  open?(path: string): Result<ByteSource>;
 }
 
 export interface EndpointType<Options = unknown> {

@@ -2,6 +2,7 @@
 // mark or zero bytes), then strict UTF-8, then the legacy encodings of Western and Central Europe. A legacy encoding is
 // only a guess, so it is returned with a sample that the user can verify. Known binary formats are rejected by name.
 
+import { type ByteSource, bufferOf, chunksOf } from './byte-source.ts';
 import { fail, ok, type Result } from './errors.ts';
 
 export interface DecodedText {
@@ -45,7 +46,7 @@ export const isEncoding = (label: string): boolean => {
   }
 };
 
-export function detectBinaryFormat(bytes: Uint8Array): string | null {
+export function detectBinaryFormat(bytes: ByteSource): string | null {
   const start = String.fromCharCode(...bytes.subarray(0, 16));
   return MAGIC.find(([magic]) => start.startsWith(magic))?.[1] ?? null;
 }
@@ -64,14 +65,17 @@ function detectUtf16(bytes: Uint8Array): string | null {
 
 const latin1 = (bytes: Uint8Array): string => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1');
 
-function decoded(bytes: Uint8Array, encoding: string): string | null {
-  if (isDos(encoding)) return latin1(bytes).replace(/[\u0080-\u00ff]/g, (letter) => DOS_LETTERS[letter.charCodeAt(0) - 0x80]!);
-  try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
-  } catch {
-    return null;
+/** Decodes in chunks, because a large file as one string takes twice its size. Throws at an invalid byte if `fatal` is set. */
+function* decodeChunks(bytes: ByteSource, encoding: string, fatal: boolean): Generator<string> {
+  const decoder = isDos(encoding) ? null : new TextDecoder(encoding, { fatal, ignoreBOM: true });
+  for (const chunk of chunksOf(bytes)) {
+    yield decoder?.decode(chunk, { stream: true }) ??
+      latin1(chunk).replace(/[\u0080-\u00ff]/g, (letter) => DOS_LETTERS[letter.charCodeAt(0) - 0x80]!);
   }
+  yield decoder?.decode() ?? '';
 }
+
+const decoded = (bytes: Uint8Array, encoding: string): string => [...decodeChunks(bytes, encoding, false)].join('');
 
 /** Bytes that are letters in windows-1250 but symbols in windows-1252, next to a letter, where a symbol is implausible. */
 const CENTRAL_EUROPEAN =
@@ -118,27 +122,112 @@ function nonAsciiWords(bytes: Uint8Array): string[] {
  * Guesses a legacy encoding that programs in Western and Central Europe use without declaring it: Windows, classic Mac
  * OS, or Excel's "CSV (MS-DOS)". Returns the most plausible one, or null if none is plausible.
  */
-function guessLegacyEncoding(bytes: Uint8Array): string | null {
-  const words = nonAsciiWords(bytes);
+function guessLegacyEncoding(bytes: ByteSource): string | null {
+  const words = chunksOf(bytes).flatMap(nonAsciiWords).take(WORDS_MAX).toArray();
   const sample = Buffer.from(words.join(' '), 'latin1');
-  const windows1252Text = decoded(sample, 'windows-1252') ?? '';
+  const windows1252Text = decoded(sample, 'windows-1252');
   const candidates = CENTRAL_EUROPEAN.test(windows1252Text) ? ['windows-1250'] : ['windows-1252', 'macintosh', DOS, 'windows-1250'];
   const scores = candidates.map((encoding) => ({
     encoding,
-    implausibleCount: (decoded(sample, encoding) ?? '').match(IMPLAUSIBLE)?.length ?? 0,
+    implausibleCount: decoded(sample, encoding).match(IMPLAUSIBLE)?.length ?? 0,
   }));
   const best = scores.reduce((lowest, each) => (each.implausibleCount < lowest.implausibleCount ? each : lowest));
   return NON_LATIN.test(windows1252Text) || 2 * best.implausibleCount >= words.length ? null : best.encoding;
 }
 
-/** Mojibake: a UTF-8 sequence decoded as windows-1252. */
-const MOJIBAKE = /\u00c3[^\0-\u007f\u00c0-\u00ff]/;
+/** Returns whether a two-byte UTF-8 sequence of a Latin letter occurs, which no legacy text is likely to contain. */
+function hasUtf8Letter(bytes: Uint8Array): boolean {
+  for (let at = bytes.indexOf(0xc3); at >= 0; at = bytes.indexOf(0xc3, at + 1)) if (((bytes[at + 1] ?? 0) & 0xc0) === 0x80) return true;
+  return false;
+}
+
+/** Returns the position of the first byte that is not valid UTF-8. */
+function firstInvalidByte(bytes: ByteSource): number {
+  let position = 0;
+  for (const chunk of decodeChunks(bytes, 'utf-8', false)) {
+    const at = chunk.indexOf('\ufffd');
+    position += Buffer.byteLength(at < 0 ? chunk : chunk.slice(0, at));
+    if (at >= 0) break;
+  }
+  return position;
+}
 
 /** Strips leading byte order marks, of which there may be two, and a trailing MS-DOS Ctrl-Z. */
-function stripMarkers(text: string): string {
-  const bomCount = /^\ufeff*/.exec(text)?.[0].length ?? 0;
-  const end = /\u001a[\s\u001a]*$/.exec(text.slice(-SAMPLE_MAX))?.[0].length ?? 0;
-  return bomCount + end === 0 ? text : text.slice(bomCount, text.length - end);
+function stripMarkers(utf8: Uint8Array): Uint8Array {
+  let start = 0;
+  while (utf8[start] === 0xef && utf8[start + 1] === 0xbb && utf8[start + 2] === 0xbf) start += 3;
+  const end = /\u001a[\s\u001a]*$/.exec(latin1(utf8.subarray(-SAMPLE_MAX)))?.[0].length ?? 0;
+  return utf8.subarray(start, utf8.length - end);
+}
+
+function isUtf8(bytes: ByteSource): boolean {
+  try {
+    for (const _ of decodeChunks(bytes, 'utf-8', true));
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Normalizes line endings to LF, including the lone CR that old programs write. */
+export const withLineFeeds = (text: string): string => (text.includes('\r') ? text.replace(/\r\n?/g, '\n') : text);
+
+const LF = 0x0a;
+const CR = 0x0d;
+
+/** Returns the 1-based line of a byte position. */
+export function lineAt(bytes: ByteSource, position: number): number {
+  let line = 1;
+  let previous = 0;
+  for (const chunk of chunksOf(bytes, 0, position)) {
+    for (let at = 0; at < chunk.length; previous = chunk[at++]!) if (chunk[at] === CR || (chunk[at] === LF && previous !== CR)) line += 1;
+  }
+  return line;
+}
+
+const notText = (message: string, hint = 'save it as text in UTF-8', line?: number): ReturnType<typeof fail> =>
+  fail({ code: 'QUILT_NO_TEXT', message, hint, ...(line === undefined ? {} : { line, column: 1 }) });
+
+const HAS_ZERO_BYTES = 'contains zero bytes, so it is not a text file';
+
+function guessEncoding(bytes: ByteSource): Result<NonNullable<DecodedText['guess']>> {
+  if (chunksOf(bytes, 0, bytes.length, 1).some(hasUtf8Letter)) {
+    const line = lineAt(bytes, firstInvalidByte(bytes));
+    return notText('is UTF-8, but this line contains invalid bytes', 'retype the line, and save the file as UTF-8', line);
+  }
+  let first = 0;
+  for (const chunk of chunksOf(bytes)) {
+    const at = latin1(chunk).search(/[^\0-\u007f]/);
+    first += at < 0 ? chunk.length : at;
+    if (at >= 0) break;
+  }
+  const line = lineAt(bytes, first);
+  const encoding = guessLegacyEncoding(bytes);
+  if (encoding === null) return notText('is not UTF-8, and its encoding could not be detected', 'save it as UTF-8', line);
+  const before = /[^\s,;:|"']*$/.exec(latin1(bytes.subarray(Math.max(0, first - SAMPLE_MAX + 1), first)))?.[0] ?? '';
+  const after = /^[^\s,;:|"']*/.exec(decoded(bytes.subarray(first, first + SAMPLE_MAX), encoding))?.[0] ?? '';
+  return ok({ encoding, line, sample: `${before}${after}`.slice(0, SAMPLE_MAX) });
+}
+
+/** Maximum size of a converted text, which is that of the largest file that is read. */
+const CONVERTED_MIB_MAX = 256;
+
+function convert(bytes: ByteSource, encoding: string): Result<Uint8Array> {
+  // A byte becomes at most three. Only the part of the buffer that is written takes memory.
+  const utf8 = Buffer.alloc(Math.min(3 * bytes.length, CONVERTED_MIB_MAX * 1024 * 1024));
+  let length = 0;
+  try {
+    for (const chunk of decodeChunks(bytes, encoding, true)) {
+      if (length + Buffer.byteLength(chunk) > utf8.length) {
+        const message = `is larger than ${CONVERTED_MIB_MAX} MiB when converted from ${encoding} to UTF-8`;
+        return fail({ code: 'QUILT_FILE_TOO_LARGE', message, hint: 'split it' });
+      }
+      length += utf8.write(chunk, length);
+    }
+  } catch {
+    return notText(`is not valid ${encoding}`);
+  }
+  return utf8.subarray(0, length).includes(0) ? notText(HAS_ZERO_BYTES) : ok(utf8.subarray(0, length));
 }
 
 export interface Utf8Text {
@@ -146,64 +235,23 @@ export interface Utf8Text {
   readonly guess: DecodedText['guess'];
 }
 
-const CHUNK_BYTES = 65_536;
-
 /** Like decodeText, but returns UTF-8 bytes and does not copy input that is already UTF-8. For large files. */
-export function toUtf8(bytes: Uint8Array, encoding?: string): Result<Utf8Text> {
-  if (encoding === undefined && detectBinaryFormat(bytes) === null && detectUtf16(bytes) === null && isUtf8(bytes)) {
-    let start = 0;
-    while (bytes[start] === 0xef && bytes[start + 1] === 0xbb && bytes[start + 2] === 0xbf) start += 3;
-    const end = /\u001a[\s\u001a]*$/.exec(Buffer.from(bytes.subarray(-SAMPLE_MAX)).toString('latin1'))?.[0].length ?? 0;
-    return ok({ bytes: bytes.subarray(start, bytes.length - end), guess: null });
+export function toUtf8(bytes: ByteSource, declared?: string): Result<Utf8Text> {
+  const magic = detectBinaryFormat(bytes);
+  if (magic !== null) return notText(`is ${magic}, not text`);
+  const encoding = declared ?? detectUtf16(bytes.subarray(0, SNIFF_BYTES));
+  if (encoding === null || /^utf-?8$/i.test(encoding)) {
+    if (chunksOf(bytes).some((chunk) => chunk.includes(0))) return notText(HAS_ZERO_BYTES);
+    if (isUtf8(bytes)) return ok({ bytes: stripMarkers(bufferOf(bytes)), guess: null });
   }
-  const decoded = decodeText(bytes, encoding);
-  return decoded.ok ? ok({ bytes: Buffer.from(decoded.value.text), guess: decoded.value.guess }) : decoded;
+  const guess = encoding === null ? guessEncoding(bytes) : ok(null);
+  if (!guess.ok) return guess;
+  const converted = convert(bytes, encoding ?? guess.value!.encoding);
+  return converted.ok ? ok({ bytes: stripMarkers(converted.value), guess: guess.value }) : converted;
 }
-
-/** Returns whether the bytes are valid UTF-8 and contain no zero byte. */
-function isUtf8(bytes: Uint8Array): boolean {
-  const decoder = new TextDecoder('utf-8', { fatal: true });
-  try {
-    for (let at = 0; at < bytes.length; at += CHUNK_BYTES) decoder.decode(bytes.subarray(at, at + CHUNK_BYTES), { stream: true });
-    decoder.decode();
-  } catch {
-    return false;
-  }
-  return !bytes.includes(0);
-}
-
-/** Normalizes line endings to LF, including the lone CR that old programs write. */
-export const withLineFeeds = (text: string): string => (text.includes('\r') ? text.replace(/\r\n?/g, '\n') : text);
-
-const lineOf = (text: string, at: number): number => text.slice(0, at).split(/\r\n|[\r\n]/).length;
 
 /** `encoding` is the encoding that the user declared, if any. */
 export function decodeText(bytes: Uint8Array, encoding?: string): Result<DecodedText> {
-  const problem = (message: string, hint: string, line?: number): ReturnType<typeof fail> =>
-    fail({ code: 'QUILT_NO_TEXT', message, hint, ...(line === undefined ? {} : { line, column: 1 }) });
-  const magic = detectBinaryFormat(bytes);
-  if (magic !== null) return problem(`is ${magic}, not text`, 'save it as text in UTF-8');
-  const knownEncoding = encoding ?? detectUtf16(bytes);
-  const text = decoded(bytes, knownEncoding ?? 'utf-8');
-  if (text?.includes('\0') === true) return problem('contains zero bytes, so it is not a text file', 'save it as text in UTF-8');
-  if (text !== null) return ok({ text: stripMarkers(text), guess: null });
-  if (knownEncoding !== null) return problem(`is not valid ${knownEncoding}`, 'save it as text in UTF-8');
-  const windows1252Text = new TextDecoder('windows-1252').decode(bytes);
-  const firstNonAscii = windows1252Text.search(/[^\0-\u007f]/);
-  const line = lineOf(windows1252Text, firstNonAscii);
-  if (windows1252Text.includes('\0')) return problem('contains zero bytes, so it is not a text file', 'save it as text in UTF-8');
-  if (MOJIBAKE.test(windows1252Text)) {
-    const lenient = new TextDecoder().decode(bytes);
-    return problem(
-      'is UTF-8, but this line contains invalid bytes',
-      'retype the line, and save the file as UTF-8',
-      lineOf(lenient, lenient.indexOf('\ufffd')),
-    );
-  }
-  const guessedEncoding = guessLegacyEncoding(bytes);
-  if (guessedEncoding === null) return problem('is not UTF-8, and its encoding could not be detected', 'save it as UTF-8', line);
-  const guess = decoded(bytes, guessedEncoding) ?? windows1252Text;
-  const word = /[^\s,;:|"'\t]*$/.exec(guess.slice(0, firstNonAscii))?.[0] ?? '';
-  const sample = `${word}${/^[^\s,;:|"'\t]*/.exec(guess.slice(firstNonAscii))?.[0] ?? ''}`.slice(0, SAMPLE_MAX);
-  return ok({ text: stripMarkers(guess), guess: { encoding: guessedEncoding, line, sample } });
+  const utf8 = toUtf8(bytes, encoding);
+  return utf8.ok ? ok({ text: new TextDecoder().decode(utf8.value.bytes), guess: utf8.value.guess }) : utf8;
 }

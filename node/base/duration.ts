@@ -15,8 +15,7 @@ const PART =
 /** Abbreviates a unit to its first letter, except for `ms`. */
 const unitOf = (word: string): string => (/^(ms|milli)/.test(word) ? 'ms' : word.slice(0, 1));
 
-/** Returns milliseconds, or null if the text is not a duration or exceeds one week. */
-export function parseDuration(text: string): number | null {
+function parseAnyDuration(text: string): number | null {
   const normalized = text.trim().toLowerCase();
   if (normalized === '' || normalized.length > 40) return null;
   let totalMs = 0;
@@ -26,13 +25,20 @@ export function parseDuration(text: string): number | null {
     if (unit === '') return null;
     totalMs += Number(amount.replace(',', '.')) * unitMs[unitOf(unit)]!;
   }
-  return totalMs <= DURATION_MS_MAX ? totalMs : null;
+  return totalMs;
+}
+
+/** Returns milliseconds, or null if the text is not a duration or exceeds one week. */
+export function parseDuration(text: string): number | null {
+  const ms = parseAnyDuration(text);
+  return ms !== null && ms <= DURATION_MS_MAX ? ms : null;
 }
 
 /** Returns the error message for text that is not a valid duration. */
 export function durationErrorMessage(text: string): string {
   const [, major, minor] = /^\s*(\d+):(\d+)\s*$/.exec(text) ?? [];
   if (major !== undefined) return `${text.trim()} is ambiguous: write ${major}m${minor}s or ${major}h${minor}m`;
+  if ((parseAnyDuration(text) ?? 0) > DURATION_MS_MAX) return `must be at most 7 days (168h), not ${text.trim()}`;
   return 'expected a duration such as 500ms, 2s or 1m30s';
 }
 

@@ -82,7 +82,7 @@ const capturesSchema = z.record(nameSchema, captureSchema);
 
 export const methodSchema = z
   .string()
-  .regex(/^[A-Za-z]{1,20}$/, 'must be a method such as POST')
+  .regex(/^[A-Za-z]{1,20}$/, 'must be a method such as POST, of at most 20 letters')
   .toUpperCase();
 
 /** A URL in a context that has no base URL. */

@@ -152,7 +152,9 @@ export const isStatusIn = (status: number, ranges: readonly StatusRange[]): bool
 export const jsonSchema: z.ZodType<unknown> = z.json();
 export const headerNameSchema = z.string().regex(/^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/, 'not a valid header name');
 export const headersSchema = z.record(headerNameSchema, z.string());
-export const nameSchema = z.string().regex(/^[A-Za-z_][\w.-]{0,63}$/, 'expected a name of letters, digits, dots and dashes');
+export const nameSchema = z
+  .string()
+  .regex(/^[A-Za-z_][\w.-]{0,63}$/, 'expected a name of letters, digits, dots and dashes, at most 64 characters long');
 
 const SIZE = /^\s*(\d+(?:\.\d+)?)\s*(?:([kmgt])(i?))?b\s*$/i;
 

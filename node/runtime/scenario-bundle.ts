@@ -79,7 +79,7 @@ export function packBundle({ scenarioPath, scenarioText, variables, tags, paths,
     }
   }
   if (sizeBytes > BUNDLE_BYTES_MAX || files.size >= BUNDLE_FILES_MAX) {
-    const message = `the scenario and its files exceed ${BUNDLE_BYTES_MAX} bytes or ${BUNDLE_FILES_MAX - 1} files`;
+    const message = `the scenario and its files exceed ${BUNDLE_BYTES_MAX / 1024 / 1024} MiB or ${BUNDLE_FILES_MAX - 1} files`;
     problems.push({
       code: 'QUILT_BUNDLE_SIZE',
       message,

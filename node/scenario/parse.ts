@@ -109,7 +109,9 @@ interface ParseInputs {
 }
 
 function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null {
-  const section = <T>(name: string, schema: ZodType<T>): T | undefined => checkValue(state, schema, state.tree[name], [name]);
+  const section = <T>(name: string, schema: ZodType<T>): T | undefined =>
+    // A key without a value, such as `description:`, has its default.
+    checkValue(state, schema, state.tree[name] ?? undefined, [name]);
   const name = section('name', scalarSections.name);
   const description = section('description', scalarSections.description);
   const deadline = section('deadline', scalarSections.deadline);
@@ -195,7 +197,12 @@ function groupsOf(state: ParseState, context: GroupCheckContext): { groups: Vali
   for (const [index, name] of names.entries()) {
     const path = ['groups', name];
     if (!isName(name))
-      state.findings.push({ path, part: 'key', code: 'QUILT_SCENARIO_NAME', message: 'must be a name: letters, digits, _ and -' });
+      state.findings.push({
+        path,
+        part: 'key',
+        code: 'QUILT_SCENARIO_NAME',
+        message: 'must be a name: letters, digits, _ and -, at most 63 characters',
+      });
     const raw = mappingOf(mappingOf(rawSection)[name]);
     const kind = kindOfGroup(raw.type, path, context.kinds, state.findings);
     const behavior = kind === null ? null : behaviorOf(state, kind, raw, path, context);
@@ -261,12 +268,13 @@ function recordingFileUse(files: ScenarioFiles, used: Set<string>): ScenarioFile
     if (exists) used.add(path);
     return exists;
   };
+  const recordRead = <T>(path: string, bytes: Result<T>): Result<T> => {
+    recordUse(path, bytes.ok);
+    return bytes;
+  };
   return {
-    read: (path) => {
-      const bytes = files.read(path);
-      recordUse(path, bytes.ok);
-      return bytes;
-    },
+    read: (path) => recordRead(path, files.read(path)),
+    open: (path) => recordRead(path, (files.open ?? files.read)(path)),
     fileExists: (path) => recordUse(path, files.fileExists(path)),
     commandExists: (name) => files.commandExists(name),
   };

@@ -10,7 +10,9 @@ import { impairmentMixSchema } from '../plan/impairment.ts';
 import { type DurationDistribution, durationSchema, statusesSchema, thinkSchema } from '../plan/option-schemas.ts';
 
 /** Names are used as tag values, template names and file names. */
-const nameSchema = z.string().regex(/^[A-Za-z_][\w-]{0,62}$/, 'must be a name: letters, digits, _ and -, not starting with a digit');
+const nameSchema = z
+  .string()
+  .regex(/^[A-Za-z_][\w-]{0,62}$/, 'must be a name: letters, digits, _ and -, not starting with a digit, at most 63 characters');
 const labelsSchema = z.record(nameSchema, z.union([z.string(), z.number(), z.boolean()]).transform(String));
 
 /** A positive duration. */
@@ -22,7 +24,7 @@ export const variableSchema = z.union([
   scalarSchema.describe('Short for {default: ...}.'),
   z.strictObject({
     default: scalarSchema.optional(),
-    description: z.string().optional(),
+    description: z.string().nullish(),
     required: z.boolean().optional().describe('The value must be passed with -e NAME=VALUE.'),
     type: z.enum(['string', 'number', 'boolean']).optional().describe('Type of a variable that has no default. Defaults to string.'),
   }),

@@ -27,7 +27,12 @@ export function loadTables(section: unknown, resolved: ResolvedVariables, files:
   for (const [name, value] of Object.entries(declared)) {
     const path = ['data', name];
     if (!isName(name))
-      findings.push({ path, part: 'key', code: 'QUILT_SCENARIO_NAME', message: 'must be a name: letters, digits, _ and -' });
+      findings.push({
+        path,
+        part: 'key',
+        code: 'QUILT_SCENARIO_NAME',
+        message: 'must be a name: letters, digits, _ and -, at most 63 characters',
+      });
     const parsed = dataSchema.safeParse(value);
     if (!parsed.success) {
       findings.push(...findingsOf(parsed.error.issues, dataSchema, value, path));
@@ -60,7 +65,12 @@ export function checkTargets(
   for (const [name, value] of Object.entries(isMapping(section) ? section : {})) {
     const path = ['targets', name];
     if (!isName(name))
-      findings.push({ path, part: 'key', code: 'QUILT_SCENARIO_NAME', message: 'must be a name: letters, digits, _ and -' });
+      findings.push({
+        path,
+        part: 'key',
+        code: 'QUILT_SCENARIO_NAME',
+        message: 'must be a name: letters, digits, _ and -, at most 63 characters',
+      });
     const parsed = targetSchema.safeParse(value);
     if (!parsed.success) findings.push(...findingsOf(parsed.error.issues, targetSchema, value, path));
     else if (targetPatternOf(targets[name] ?? '') === null && !resolved.placeholders.has(`targets.${name}`)) {
@@ -77,7 +87,7 @@ export function checkTargets(
 
 function portTooLarge(target: string): string | null {
   const port = /:(\d{5,})(?:[/?#]|$)/.exec(target)?.[1];
-  return port === undefined || Number(port) <= 65_535 ? null : `port ${port} is out of range`;
+  return port === undefined || Number(port) <= 65_535 ? null : `port ${port} is out of range: the highest is 65535`;
 }
 
 function checkIsMapping(section: unknown, path: readonly string[]): ScenarioFinding[] {

@@ -67,7 +67,7 @@ function declare(resolved: ResolvedVariables, name: string, declaration: unknown
     resolved.findings.push({ path: at, part: 'key', code: 'QUILT_VARIABLE', message, ...(hint === undefined ? {} : { hint }) });
     resolved.placeholders.add(`vars.${name}`);
   };
-  if (!isName(name)) reportError('must be a name: letters, digits, _ and -', undefined);
+  if (!isName(name)) reportError('must be a name: letters, digits, _ and -, at most 63 characters', undefined);
   const parsed = variableSchema.safeParse(declaration);
   if (!parsed.success) {
     resolved.findings.push(...findingsOf(parsed.error.issues, variableSchema, declaration, path));

@@ -162,7 +162,10 @@ export const FILE_KINDS: readonly FileKind[] = [
   {
     name: "SIPp's users",
     samples: { text: 'SEQUENTIAL\nann;one\nJürgen;two\n' },
-    read: (bytes) => unwrap(readInjection(bytes)),
+    read(bytes) {
+      const { order, rows } = unwrap(readInjection(bytes));
+      return { order, rows: [...rows()] };
+    },
   },
   { name: 'speech', samples: { speech: 440 }, read: audioProperties },
   {

@@ -18,6 +18,7 @@ import { openRowFile, type RowFile } from '../../results/outputs/row-file.ts';
 import { startScrapeServer } from '../../results/outputs/scrape.ts';
 import type { OutputsOptions } from '../../runtime/telemetry/node-outputs.ts';
 import { listenArgument } from '../finish.ts';
+import { outFlagPaths, outputPathProblems } from '../output-paths.ts';
 import { RUN_OUTPUTS } from './run-outputs.ts';
 
 /** To add an output, add a row here and a module in node/results/outputs. */
@@ -71,6 +72,14 @@ function parseOut(text: string): Result<NamedOutput> {
 
 const random = (): number => randomBytes(4).readUInt32LE() / 2 ** 32;
 
+/** Finds the files of `--out` that would overwrite an input or each other. A command may call it before it opens them. */
+export function outFileProblems(
+  flags: OutputFlags & { readonly consoleTlsCert?: string | undefined; readonly consoleTlsKey?: string | undefined },
+): Problem[] {
+  const files = flags.out.filter((text) => parseOut(text).ok && nodeScopedOutputs([text]).length === 0);
+  return outputPathProblems(outFlagPaths(files), [flags.consoleTlsCert, flags.consoleTlsKey]);
+}
+
 /**
  * Opens the requested outputs, or returns undefined if there are none. `keepsRun` means that this node has the run
  * folder. All problems are reported together, and the metrics port is opened only if there are none.
@@ -81,6 +90,8 @@ export async function openOutputs(
 ): Promise<Result<OutputsOptions | undefined>> {
   const { out, metricsListen } = flags;
   if (out.length === 0 && metricsListen === undefined) return ok(undefined);
+  const pathProblems = outFileProblems(flags);
+  if (pathProblems.length > 0) return fail(...pathProblems);
   const node: OpenNodeOutput[] = [];
   const run: RowFile[] = [];
   const problems: Problem[] = [];

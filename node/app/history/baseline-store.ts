@@ -5,6 +5,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync,
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { InvalidArgumentError, Option } from 'commander';
+import { noteInput } from '../../adapters/whole-file.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { suggestion } from '../../base/suggest.ts';
 import type { ArtifactStore } from '../../results/artifacts/store.ts';
@@ -20,6 +21,8 @@ export interface BaselineStoreFlags extends OpenFlags {
 export interface BaselineStore {
   readonly location: string;
   readonly names: readonly string[];
+  /** The file of a baseline, in a store that is a plain folder. */
+  readonly pathOf?: (name: string) => string;
   read(name: string): Promise<Result<Uint8Array>>;
   write(name: string, text: string): Promise<Result<unknown>>;
   remove(name: string): Promise<Result<unknown>>;
@@ -35,7 +38,7 @@ export const baselinesOption = (): Option =>
 
 export function baselineName(text: string): string {
   if (/^\w[\w.-]{0,79}$/.test(text)) return text;
-  throw new InvalidArgumentError('Expected a name made of letters, digits and . _ - such as main or v1.2.');
+  throw new InvalidArgumentError('Expected a name made of letters, digits and . _ - such as main or v1.2, at most 80 characters long.');
 }
 
 const namesOf = (files: readonly string[]): string[] => files.flatMap((file) => /^(\w[\w.-]*)\.json$/.exec(file)?.[1] ?? []).sort();
@@ -44,8 +47,9 @@ function folderBaselineStore(location: string): BaselineStore {
   const pathOf = (name: string): string => join(location, `${name}.json`);
   return {
     location,
+    pathOf,
     names: existsSync(location) ? namesOf(readdirSync(location)) : [],
-    read: async (name) => ok(readFileSync(pathOf(name))),
+    read: async (name) => ok(readFileSync(noteInput(pathOf(name)))),
     async write(name, text) {
       makeFolder(location);
       writeFileSync(`${pathOf(name)}.part`, text);

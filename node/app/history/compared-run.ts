@@ -4,6 +4,7 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { noteInput } from '../../adapters/whole-file.ts';
 import { decodeText } from '../../base/decode-text.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { isAfterWarmUp } from '../../results/aggregate/aggregate.ts';
@@ -108,7 +109,7 @@ export async function readRun(location: string, flags: OpenFlags): Promise<Resul
       hint: 'specify a run folder or a summary.json; quilt-swarm report --json creates one',
     });
   }
-  const parsed = parseRun(readFileSync(path), path);
+  const parsed = parseRun(readFileSync(noteInput(path)), path);
   if (!parsed.ok || !isFolder) return parsed;
   const { summary } = parsed.value;
   const rebuilt = await rebuildFromWindows(location, flags);

@@ -3,6 +3,7 @@
 
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { columns, errLines, isTty, write } from '../../adapters/terminal.ts';
+import { noteInput } from '../../adapters/whole-file.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { secretValuesOf } from '../../base/secrets.ts';
 import { type Budget, parseBudget, parseBudgets } from '../../results/compare/budget.ts';
@@ -26,7 +27,7 @@ function readBudgets(argument: string): Result<readonly Budget[]> {
     const budget = parseBudget(argument);
     return budget.ok ? ok([budget.value]) : budget;
   }
-  return parseBudgets(readFileSync(argument, 'utf8'), argument);
+  return parseBudgets(readFileSync(noteInput(argument), 'utf8'), argument);
 }
 
 export const combineResults = <T>(results: readonly Result<T>[]): Result<readonly T[]> => {

@@ -15,7 +15,7 @@ export const NODES_MAX = 200;
 
 export function durationArgument(text: string): number {
   const ms = parseDuration(text);
-  if (ms === null || ms <= 0) throw new InvalidArgumentError('Expected a duration such as 90s, 10m or 1h30m.');
+  if (ms === null || ms <= 0) throw new InvalidArgumentError('Expected a duration such as 90s, 10m or 1h30m, above 0 and at most 7 days.');
   return ms;
 }
 
@@ -58,7 +58,7 @@ export const rateOption = (): Option =>
   new Option('--rate <per second>', 'number of new virtual users per second across all groups').argParser((text) => {
     const rate = Number(text);
     if (rate > 0 && rate <= 1_000_000) return rate;
-    throw new InvalidArgumentError('Expected a number of new virtual users per second, such as 50.');
+    throw new InvalidArgumentError('Expected a number of new virtual users per second, above 0 and at most 1000000, such as 50.');
   });
 export const lengthOption = (): Option => new Option('--for <duration>', 'test duration, e.g. 30s or 10m').argParser(durationArgument);
 
@@ -70,7 +70,7 @@ export const maxCostOption = (): Option =>
 export function usdArgument(text: string): number {
   const usd = Number(text);
   if (text.trim() === '' || !Number.isFinite(usd) || usd < 0 || usd > 1e9)
-    throw new InvalidArgumentError('Expected an amount in US dollars, such as 12.50.');
+    throw new InvalidArgumentError('Expected an amount in US dollars from 0 to 1000000000, such as 12.50.');
   return usd;
 }
 

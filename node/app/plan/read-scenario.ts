@@ -6,7 +6,7 @@ import { basename, delimiter, dirname, isAbsolute, join, normalize } from 'node:
 import { environmentVariable } from '../../adapters/environment.ts';
 import { unresolvedHosts } from '../../adapters/name-lookup.ts';
 import { err } from '../../adapters/terminal.ts';
-import { readFileOrPipe, readWholeFile } from '../../adapters/whole-file.ts';
+import { noteInput, openFileRanges, readFileOrPipe, readWholeFile } from '../../adapters/whole-file.ts';
 import { decodeText } from '../../base/decode-text.ts';
 import { fail, ok, type Problem } from '../../base/errors.ts';
 import { hostOf } from '../../base/host-port.ts';
@@ -26,10 +26,16 @@ import { UNKNOWN_TYPE } from '../../scenario/validate/groups.ts';
 import { unresolvedProblems } from '../../scenario/validate/unresolved-hosts.ts';
 import { missingScenarioHint } from '../options/scenario-argument.ts';
 
+function isInputFile(path: string): boolean {
+  const isFile = statSync(path, { throwIfNoEntry: false })?.isFile() === true;
+  if (isFile) noteInput(path);
+  return isFile;
+}
+
 function isExecutable(path: string): boolean {
   try {
     accessSync(path, constants.X_OK);
-    return statSync(path).isFile();
+    return isInputFile(path);
   } catch {
     return false;
   }
@@ -55,12 +61,13 @@ export function scenarioFiles(folder: string, extrasFolder: string | null = null
       : join(folder, path);
   };
   const searchPath = (environmentVariable('PATH') ?? '').split(delimiter).filter((part) => part !== '');
+  const isExtra = (path: string): boolean => normalize(path).startsWith('extras/');
+  const limitOf = (path: string): readonly [bytesMax: number, hint: string] =>
+    isExtra(path) ? [EXTRA_BYTES_MAX, 'split it'] : [BUNDLE_BYTES_MAX, TOO_LARGE_HINT];
   return {
-    read: (path) =>
-      readWholeFile(resolvePath(path), path, normalize(path).startsWith('extras/') ? EXTRA_BYTES_MAX : BUNDLE_BYTES_MAX, TOO_LARGE_HINT),
-    fileExists(path) {
-      return statSync(resolvePath(path), { throwIfNoEntry: false })?.isFile() === true;
-    },
+    read: (path) => readWholeFile(resolvePath(path), path, ...limitOf(path)),
+    open: (path) => openFileRanges(resolvePath(path), path, ...limitOf(path)),
+    fileExists: (path) => isInputFile(resolvePath(path)),
     commandExists: (name) =>
       name.includes('/') ? isExecutable(resolvePath(name)) : searchPath.some((part) => isExecutable(join(part, name))),
   };

@@ -2,7 +2,7 @@
 // file is a problem. The default HTML page falls back to the working folder and never affects the exit code.
 
 import { closeSync, existsSync, openSync, writeFileSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { dirname, join } from 'node:path';
 import { deflateSync } from 'node:zlib';
 import { InvalidArgumentError } from 'commander';
 import { err } from '../../adapters/terminal.ts';
@@ -34,7 +34,6 @@ export function fileArgument(text: string, previous: readonly ReportFile[] = [])
   const [, format = '', path = ''] = /^(\w+)=(.+)$/s.exec(text) ?? [];
   if (!isFormat(format)) throw new InvalidArgumentError('Expected html=FILE, json=FILE, csv=FILE or hlog=FILE.');
   if (!existsSync(dirname(path))) throw new InvalidArgumentError('The parent folder does not exist. Create it first.');
-  if (previous.some((file) => resolve(file.path) === resolve(path))) throw new InvalidArgumentError('Each format needs a separate file.');
   return [...previous, { format, path }];
 }
 
@@ -50,7 +49,7 @@ export function annotationArgument(argument: string, previous: readonly Annotati
   const ms = isDate ? Date.parse(time) : parseDuration(time);
   if (ms === null || Number.isNaN(ms))
     throw new InvalidArgumentError(
-      'Expected TIME=TEXT, where TIME is an offset from the start of the load (1m30s) or a date with a time zone (2026-03-01T14:05:00Z).',
+      'Expected TIME=TEXT, where TIME is an offset from the start of the load (1m30s, at most 7 days) or a date with a time zone (2026-03-01T14:05:00Z).',
     );
   return [...previous, { since: isDate ? 'epoch' : 'start', ms, text }];
 }

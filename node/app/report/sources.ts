@@ -51,6 +51,8 @@ export interface SourcedRun {
 }
 
 export interface Sources {
+  /** The address of each source, which is a file for atop. */
+  readonly addresses: readonly string[];
   /** Never rejects. */
   pull(run: SourcedRun): Promise<MetricSourceData[]>;
 }
@@ -90,6 +92,7 @@ export async function openSources(flags: SourceFlags): Promise<Result<Sources>> 
   const chosen = await resolveSources(flags);
   if (!chosen.ok) return chosen;
   return ok({
+    addresses: chosen.value.map(({ settings }) => settings.from),
     async pull({ folder, summary, t0SwarmMs, watched }) {
       const fresh: PulledReading[] = await Promise.all(
         chosen.value.map(async (each) => ({ question: settingsHashOf(each), reading: await pullFor(summary.run, each) })),

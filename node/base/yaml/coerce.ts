@@ -54,7 +54,9 @@ function withValueAt(value: unknown, path: readonly PropertyKey[], replacement: 
 export function coerceAt(value: unknown, issues: readonly Issue[], isFromVariable: (path: readonly PropertyKey[]) => boolean): unknown {
   let result: unknown = null;
   for (const issue of issues) {
-    const replacement = coerceValue(valueAt(value, issue.path), expectedTypesOf(issue), isFromVariable(issue.path));
+    const found = valueAt(value, issue.path);
+    const isEmptyDescription = found === null && issue.path.at(-1) === 'description';
+    const replacement = isEmptyDescription ? '' : coerceValue(found, expectedTypesOf(issue), isFromVariable(issue.path));
     if (replacement !== undefined) result = withValueAt(result ?? value, issue.path, replacement);
   }
   return result;

@@ -15,6 +15,7 @@ import {
 import { baselineText, LATEST_RUN, readBaseline, readRun } from '../../app/history/compared-run.ts';
 import { s3Options } from '../../app/options/artifact-store.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
+import { outputPathProblems, runInputsOf } from '../../app/output-paths.ts';
 import { secretsOf } from '../../app/report/reproduction.ts';
 import { readStartRecord } from '../../app/report/start-record.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
@@ -54,6 +55,9 @@ async function reasonNotToSave(store: BaselineStore, name: string, { label, summ
 async function save(store: BaselineStore, name: string, runLocation: string, flags: Flags): Promise<OutputLines> {
   const read = await readRun(runLocation, flags);
   if (!read.ok) return read;
+  const path = store.pathOf?.(name);
+  const problems = path === undefined ? [] : outputPathProblems([{ label: `baseline ${name}`, path }], runInputsOf(runLocation));
+  if (problems.length > 0) return fail(...problems);
   const message = flags.force ? null : await reasonNotToSave(store, name, read.value);
   if (message !== null) return fail({ code: 'QUILT_BASELINE', message, hint: 'use --force to save it anyway' });
   const text = baselineText(runWithoutSecrets(read.value, secretsOf(runLocation)));

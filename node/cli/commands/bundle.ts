@@ -3,9 +3,10 @@
 // prepared machines.
 
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { closeSync, constants, existsSync, mkdtempSync, openSync, readSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { gunzipSync, constants as zlib } from 'node:zlib';
 import { Command } from 'commander';
 import { type ProgramBundle, packProgram } from '../../../bootstrap/bundle/program-bundle.ts';
 import { chooseRuntime } from '../../../bootstrap/bundle/runtime.ts';
@@ -14,6 +15,7 @@ import { out, print } from '../../adapters/terminal.ts';
 import { entryPaths } from '../../app/entry-paths.ts';
 import { finishWithProblems, runCommand } from '../../app/finish.ts';
 import { openExtras, withOption } from '../../app/options/extras.ts';
+import { outputPathProblems } from '../../app/output-paths.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 
 interface Flags {
@@ -39,6 +41,19 @@ export function builtProgram(scratchFolder: string): Result<string> {
   return fail({ code: 'QUILT_BUNDLE_BUILD', message, hint: 'install the build dependencies with npm ci' });
 }
 
+/** An earlier archive may be replaced even if it is in a --with folder. */
+function isEarlierBundle(path: string): boolean {
+  try {
+    const start = Buffer.alloc(4096);
+    const file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
+    readSync(file, start);
+    closeSync(file);
+    return /^\.\/[\s\S]*dist\//.test(gunzipSync(start, { finishFlush: zlib.Z_SYNC_FLUSH }).toString('latin1'));
+  } catch {
+    return false;
+  }
+}
+
 async function bundle(flags: Flags): Promise<void> {
   const runtime = chooseRuntime();
   if (!runtime.ok) return finishWithProblems(runtime.problems);
@@ -46,6 +61,12 @@ async function bundle(flags: Flags): Promise<void> {
   if (!extras.ok) return finishWithProblems(extras.problems);
   const tempFolder = mkdtempSync(join(tmpdir(), 'quilt-build-'));
   try {
+    const folders = isEarlierBundle(flags.out) ? [] : extras.value.parts.map(({ folder }) => folder);
+    const pathProblems = outputPathProblems(
+      [{ label: `--out ${flags.out}`, path: flags.out }],
+      [runtime.value, entryPaths().node, ...folders],
+    );
+    if (pathProblems.length > 0) return finishWithProblems(pathProblems);
     const built = builtProgram(tempFolder);
     const packed = built.ok
       ? await packProgram({ distFolder: built.value, runtimePath: runtime.value, extras: extras.value.parts, outPath: flags.out })

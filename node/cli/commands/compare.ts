@@ -12,6 +12,7 @@ import { combineResults, evaluateRuns, readRegressionLimits } from '../../app/hi
 import { collect, type GateFlags, gateOptions, hasBudget } from '../../app/history/gate-flags.ts';
 import { s3Options } from '../../app/options/artifact-store.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
+import { outFlagPaths, outputPathProblems, runInputsOf } from '../../app/output-paths.ts';
 import { secretsOf } from '../../app/report/reproduction.ts';
 import { readStartRecord } from '../../app/report/start-record.ts';
 import { wantsColor } from '../../app/run/live-dashboard.ts';
@@ -105,7 +106,8 @@ async function compare(cmd: Command): Promise<void> {
     cmd.error(`error: at most ${RUNS_MAX} runs can be compared; use quilt-swarm trend for more`);
   const runs = await readRuns(cmd.args, flags);
   const limits = readRegressionLimits(flags);
-  const files = combineResults(flags.out.map((text) => openFile(text, hasBudget(flags))));
+  const pathProblems = outputPathProblems(outFlagPaths(flags.out), (length === 0 ? [LATEST_RUN] : cmd.args).flatMap(runInputsOf));
+  const files = pathProblems.length > 0 ? fail(...pathProblems) : combineResults(flags.out.map((text) => openFile(text, hasBudget(flags))));
   const problems = [runs, limits, files].flatMap((read) => (read.ok ? [] : read.problems));
   if (!runs.ok || !limits.ok || !files.ok) return finishWithProblems(problems);
   const secrets = cmd.args.length === 0 ? secretsOf(LATEST_RUN) : cmd.args.flatMap(secretsOf);

@@ -16,7 +16,7 @@ import { validateParts } from '../../../bootstrap/fleet.ts';
 import type { FleetPart } from '../../../bootstrap/fleet-record.ts';
 import { INSTANCES_MAX, type InstanceRequest, parseLaunchRequests } from '../../../bootstrap/launch-request.ts';
 import { err } from '../../adapters/terminal.ts';
-import { definedHeaderVariables, openOutputs, outputArgs, sendsFromNodes } from '../../app/compose/outputs.ts';
+import { definedHeaderVariables, openOutputs, outFileProblems, outputArgs, sendsFromNodes } from '../../app/compose/outputs.ts';
 import { makeRunId, makeSwarm } from '../../app/control/operator.ts';
 import { finishWithProblems, runCommand, wholeNumber } from '../../app/finish.ts';
 import { gateOptions } from '../../app/history/gate-flags.ts';
@@ -80,6 +80,8 @@ export async function launch(
   const requested = layout?.ok ? layout.value.requests : load.ok ? load.value : [];
   const clouds = await openClouds(requested.map(({ cloud }) => cloud));
   const platformProblems = await checkInstancePlatforms(requested);
+  const outputProblems = outFileProblems(rawFlags);
+  if (outputProblems.length > 0) return finishWithProblems(outputProblems);
   const problems = [
     ...[load, layout, prepared, clouds].flatMap((result) => (result?.ok === false ? result.problems : [])),
     ...platformProblems,

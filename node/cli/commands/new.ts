@@ -8,6 +8,7 @@ import { Command, Option } from 'commander';
 import { err, out } from '../../adapters/terminal.ts';
 import { finishWithProblems, runCommand } from '../../app/finish.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
+import { outputPathProblems } from '../../app/output-paths.ts';
 import { readImportSource, STANDARD_INPUT } from '../../app/plan/import-source.ts';
 import { ok, type Result } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
@@ -55,6 +56,8 @@ async function writeScenario(first: string | undefined, second: string | undefin
   if (/\.har$/i.test(file)) command.error(`error: the file to create cannot be a HAR file; to import it: quilt-swarm new --from ${file}`);
   const scenario = await scenarioFor(file, { ...flags, ...(url === undefined ? {} : { url }) });
   if (!scenario.ok) return finishWithProblems(scenario.problems);
+  const pathProblems = outputPathProblems([{ label: `the new scenario ${file}`, path: file }]);
+  if (pathProblems.length > 0) return finishWithProblems(pathProblems);
   try {
     // 'wx' fails if the file exists, which avoids a race between checking and writing.
     writeFileSync(file, scenario.value.text, { flag: flags.force ? 'w' : 'wx' });

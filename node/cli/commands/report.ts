@@ -10,6 +10,7 @@ import { s3Options } from '../../app/options/artifact-store.ts';
 import { aliased } from '../../app/options/flag-aliases.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
 import { type SourceFlags, sourceOptions } from '../../app/options/source-flags.ts';
+import { outputPathProblems, runInputsOf } from '../../app/output-paths.ts';
 import { type FetchedReport, readFetchedReport } from '../../app/report/coordinator-analysis.ts';
 import { type OpenFlags, openRun } from '../../app/report/open-run.ts';
 import {
@@ -63,6 +64,9 @@ async function report(folder: string | undefined, flags: Flags): Promise<void> {
   }
   const sources = await openSources(flags);
   if (!sources.ok) return finishWithProblems(sources.problems);
+  const outputs = (flags.out ?? []).map(({ format, path }) => ({ label: `--out ${format}=${path}`, path }));
+  const pathProblems = outputPathProblems(outputs, [...runInputsOf(location), ...sources.value.addresses]);
+  if (pathProblems.length > 0) return finishWithProblems(pathProblems);
   const needsWindows = flags.raw === true || (flags.out ?? []).some(({ format }) => format === 'hlog');
   const fetched = needsWindows || isStoreAddress(location) ? null : readFetchedReport(location);
   if (fetched !== null) return reportFetched(location, fetched, sources.value, flags);

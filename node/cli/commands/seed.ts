@@ -6,7 +6,7 @@ import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command, Option } from 'commander';
 import { err, out } from '../../adapters/terminal.ts';
-import { openOutputs } from '../../app/compose/outputs.ts';
+import { openOutputs, outFileProblems } from '../../app/compose/outputs.ts';
 import { makeSwarm } from '../../app/control/operator.ts';
 import { finish, finishWithProblems, runCommand, wholeNumber } from '../../app/finish.ts';
 import { type GateFlags, gateOptions } from '../../app/history/gate-flags.ts';
@@ -54,6 +54,8 @@ async function serve(flags: Flags, extras: Extras): Promise<void> {
   const planned = prepared.value && shardForNodes(prepared.value, flags.expectNodes);
   const gate = await runGateOf(flags.scenario, flags);
   if (!gate.ok) return finishWithProblems(gate.problems);
+  const pathProblems = outFileProblems(flags);
+  if (pathProblems.length > 0) return finishWithProblems(pathProblems);
   const artifacts = await openVerifiedStore(flags);
   if (!artifacts.ok) return finishWithProblems(artifacts.problems);
   const isInterrupted = holdSignals();

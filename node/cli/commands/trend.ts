@@ -7,7 +7,9 @@ import { finish, finishWithProblems, nameValue, runCommand, wholeNumber, wholePe
 import { readHistory } from '../../app/history/run-history.ts';
 import { s3Options } from '../../app/options/artifact-store.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
+import { outFlagPaths, outputPathProblems, runInputsOf } from '../../app/output-paths.ts';
 import type { OpenFlags } from '../../app/report/open-run.ts';
+import { isStoreAddress } from '../../app/report/stored-report.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
 import { openSummaryFile } from '../../results/outputs/summary-file.ts';
@@ -59,6 +61,11 @@ async function showTrend(location: string, flags: Flags): Promise<void> {
   const readable = history.value.filter((each) => 'summary' in each);
   const found = selectRuns(location, readable, flags);
   if (!found.ok) return finishWithProblems(found.problems);
+  const pathProblems = outputPathProblems(
+    outFlagPaths(flags.out),
+    (isStoreAddress(location) ? [location] : readable.map(({ where }) => where)).flatMap(runInputsOf),
+  );
+  if (pathProblems.length > 0) return finishWithProblems(pathProblems);
   const files = flags.out.map(openFile);
   const problems = files.flatMap((file) => (file.ok ? [] : file.problems));
   if (problems.length > 0) return finishWithProblems(problems);

@@ -9,7 +9,7 @@ const metricSchema = z.strictObject({
   unit: z.enum(['ms', 'bytes', 'count', 'percent', 'bps', 'mos']).default('count'),
   help: z.string().max(200).default(''),
   tags: z
-    .array(z.string().regex(/^[a-z_]\w{0,31}$/i))
+    .array(z.string().regex(/^[a-z_]\w{0,31}$/i, 'expected a name of at most 32 letters, digits and _'))
     .max(8)
     .default([]),
 });
@@ -24,7 +24,7 @@ export const optionsSchema = z.strictObject({
   settings: z.record(z.string(), jsonSchema).default({}).describe('Passed to the program unchanged in the `setup` message.'),
   targets: z.array(z.string().min(1)).min(1).describe('host:port or URLs that the program sends load to.'),
   metrics: z
-    .record(z.string().regex(/^[a-z][a-z0-9_]{1,63}$/, 'expected snake_case'), metricSchema)
+    .record(z.string().regex(/^[a-z][a-z0-9_]{1,63}$/, 'expected snake_case of 2 to 64 characters'), metricSchema)
     .default({})
     .describe('Metrics that the program reports. A sample of any other metric is a protocol violation.'),
   endpointsPerProcess: z.int().min(1).max(100_000).default(1),

@@ -6,7 +6,7 @@ import type { EndpointContext, EndpointFactory, EndpointType, GroupContext, Vali
 import type { Problem } from '../../base/errors.ts';
 import { mediaProblems, sippRequirementsOf } from '../../base/programs/sipp-scenario.ts';
 import { compileDestination, parseSippServer, reservedFlagReason } from './command.ts';
-import { fieldCountOf, readInjection } from './injection.ts';
+import { readInjection } from './injection.ts';
 import { sippMetrics } from './metrics.ts';
 import { isRelativeFilePath, optionsSchema, type SippOptions } from './options.ts';
 import { createSippProcessPool } from './process-pool.ts';
@@ -42,9 +42,9 @@ function check(options: SippOptions, environment: ValidationEnvironment): Proble
     problems.push({ code: 'QUILT_SIPP_FILE', message: `file not found: ${path}`, hint: 'paths are relative to the scenario', key });
   }
   const fieldCounts = inject.map((path, index) => {
-    const bytes = environment.fileExists(path) ? environment.read(path) : null;
+    const bytes = environment.fileExists(path) ? (environment.open ?? environment.read)(path) : null;
     const injection = bytes?.ok === true ? readInjection(bytes.value) : bytes;
-    if (injection?.ok === true) return fieldCountOf(injection.value);
+    if (injection?.ok === true) return injection.value.fieldCount;
     if (injection !== null)
       problems.push(
         ...injection.problems.map((problem) => ({ ...problem, message: `${path} ${problem.message}`, key: `inject[${index}]` })),

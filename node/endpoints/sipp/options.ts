@@ -18,7 +18,7 @@ export const optionsSchema = z.strictObject({
   user: z.string().min(1).optional().describe('User part of the request URI (-s).'),
   auth: z.strictObject({ user: z.string().min(1), password: z.string() }).optional(),
   keys: z
-    .record(z.string().regex(/^[A-Za-z_]\w{0,63}$/), z.string())
+    .record(z.string().regex(/^[A-Za-z_]\w{0,63}$/, 'expected a name of at most 64 letters, digits and _'), z.string())
     .default({})
     .describe('Values for [name] keywords in the XML (-key).'),
   calls: z

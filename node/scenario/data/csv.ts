@@ -2,6 +2,8 @@
 // whitespace, any line ending and any common separator. A large table stays in memory as the UTF-8 bytes of its file,
 // with the row offsets in a typed array. A row is parsed again whenever its fields are read.
 
+import { bufferOf } from '../../base/byte-source.ts';
+import { lineAt } from '../../base/decode-text.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 
 /** A table whose header has not been identified yet. Rows may have different widths. */
@@ -10,8 +12,10 @@ export interface TextGrid {
   readonly widthOf: (row: number) => number;
   /** Returns the number of columns up to the last non-empty one, or 0 for an empty row. */
   readonly filledWidthOf: (row: number) => number;
-  readonly cell: (row: number, column: number) => string;
-  readonly isEmpty: (row: number, column: number) => boolean;
+  /** Returns the columns of the row's non-empty cells, in any order. */
+  readonly filledColumnsOf: (row: number) => readonly number[];
+  /** With `bytesMax`, a longer cell may be cut off. */
+  readonly cell: (row: number, column: number, bytesMax?: number) => string;
   /** Returns the row's 1-based line number in the file. */
   readonly lineOf: (row: number) => number;
   /**
@@ -31,8 +35,10 @@ const TAB = 0x09;
 
 /** Unusual spaces and invisible marks at the edges of a text. Windows adds some around phone numbers that are copied from its contacts. */
 const INVISIBLE_EDGES =
-  /^[\u00a0\u2007\u200b-\u200f\u202a-\u202f\u2060\u2066-\u2069\u3000\ufeff]+|[\u00a0\u2007\u200b-\u200f\u202a-\u202f\u2060\u2066-\u2069\u3000\ufeff]+$/g;
-const EDGES = /^[\s\u200b-\u200f\u202a-\u202e\u2060\u2066-\u2069]+|[\s\u200b-\u200f\u202a-\u202e\u2060\u2066-\u2069]+$/g;
+  /^[\u00a0\u2007\u200b-\u200f\u202a-\u202f\u2060\u2066-\u2069\u3000\ufeff]+|(?<![\u00a0\u2007\u200b-\u200f\u202a-\u202f\u2060\u2066-\u2069\u3000\ufeff])[\u00a0\u2007\u200b-\u200f\u202a-\u202f\u2060\u2066-\u2069\u3000\ufeff]+$/g;
+/** The lookbehind keeps a long run of spaces inside the text from taking quadratic time. */
+const EDGES =
+  /^[\s\u200b-\u200f\u202a-\u202e\u2060\u2066-\u2069]+|(?<![\s\u200b-\u200f\u202a-\u202e\u2060\u2066-\u2069])[\s\u200b-\u200f\u202a-\u202e\u2060\u2066-\u2069]+$/g;
 /** The form ="0042", which stops spreadsheets from dropping leading zeros. */
 const TEXT_FORMULA = /^="([^"]*)"$/;
 export const trimCell = (text: string): string => text.replace(EDGES, '');
@@ -75,6 +81,15 @@ class RowReader {
     }
   }
 
+  /** Returns a field of the parsed row. With `bytesMax`, a longer field is cut off. */
+  text(column: number, bytesMax = Number.POSITIVE_INFINITY): string {
+    if (column >= this.count) return '';
+    const start = this.starts[column]!;
+    const raw = this.#bytes.toString('utf8', start, Math.min(this.ends[column]!, start + bytesMax));
+    const text = this.isQuoted[column] ? raw.replaceAll('""', '"').replace(INVISIBLE_EDGES, '') : raw;
+    return text.startsWith('="') ? text.replace(TEXT_FORMULA, '$1') : text;
+  }
+
   /** Returns the end of the field, including trailing whitespace. */
   #readField(from: number): number {
     const bytes = this.#bytes;
@@ -84,7 +99,7 @@ class RowReader {
       else this.#addField(from + 1, close, true);
       return this.#skipBlanks(close + 1);
     }
-    const [first] = this.#separator;
+    const first = this.#separator[0];
     const { length } = bytes;
     let at = from;
     for (; at < length; at++) {
@@ -167,7 +182,7 @@ export function readCsv(
   separator: string,
   { from = 0, rowsMax = Number.POSITIVE_INFINITY }: Extent = {},
 ): Result<TextGrid> {
-  const bytes = Buffer.from(input.buffer, input.byteOffset, input.byteLength);
+  const bytes = bufferOf(input);
   const reader = new RowReader(bytes, separator);
   let starts = new Uint32Array(INITIAL_ROW_CAPACITY);
   let sizes = new Uint32Array(INITIAL_ROW_CAPACITY);
@@ -190,6 +205,16 @@ export function readCsv(
   return ok(new CsvGrid({ bytes, separator, reader, starts: starts.subarray(0, height), sizes }));
 }
 
+/** Returns a function that splits one line into its fields, or returns null if the line is not valid CSV. */
+export function csvLineReader(input: Uint8Array, separator: string): (from: number, end: number) => string[] | null {
+  const bytes = bufferOf(input);
+  const reader = new RowReader(bytes, separator);
+  return (from, end) => {
+    if (reader.read(from) > end + 2 || reader.problem !== null) return null;
+    return Array.from({ length: reader.count }, (_, column) => reader.text(column));
+  };
+}
+
 const INITIAL_ROW_CAPACITY = 1024;
 /** The column limit of spreadsheets. */
 export const COLUMNS_MAX = 16_384;
@@ -198,12 +223,6 @@ function doubleCapacity(values: Uint32Array<ArrayBuffer>): Uint32Array<ArrayBuff
   const longer = new Uint32Array(2 * values.length);
   longer.set(values);
   return longer;
-}
-
-function lineAt(bytes: Buffer, position: number): number {
-  let line = 1;
-  for (let at = 0; at < position; at++) if (bytes[at] === LF || (bytes[at] === CR && bytes[at + 1] !== LF)) line += 1;
-  return line;
 }
 
 const BLANK_FIELD_BYTES_MAX = 100;
@@ -249,19 +268,18 @@ class CsvGrid implements TextGrid {
 
   filledWidthOf = (row: number): number => this.#data.sizes[row]! % (COLUMNS_MAX + 1);
 
-  cell = (row: number, column: number): string => {
-    const { count, starts, ends, isQuoted } = this.#parseRow(row);
-    if (column >= count) return '';
-    const raw = this.#data.bytes.toString('utf8', starts[column], ends[column]);
-    const text = isQuoted[column] ? raw.replaceAll('""', '"').replace(INVISIBLE_EDGES, '') : raw;
-    return text.startsWith('="') ? text.replace(TEXT_FORMULA, '$1') : text;
-  };
+  cell = (row: number, column: number, bytesMax?: number): string => this.#parseRow(row).text(column, bytesMax);
 
-  isEmpty = (row: number, column: number): boolean => {
-    const { count, starts, ends } = this.#parseRow(row);
-    const length = column < count ? ends[column]! - starts[column]! : 0;
-    // A longer field cannot consist only of invisible marks.
-    return length === 0 || (length < BLANK_FIELD_BYTES_MAX && this.cell(row, column) === '');
+  filledColumnsOf = (row: number): number[] => {
+    const { count, starts, ends, isQuoted } = this.#parseRow(row);
+    const filled: number[] = [];
+    for (let column = 0; column < count; column++) {
+      const length = ends[column]! - starts[column]!;
+      // Only a short field in quotes, or the formula ="", can have characters and still be empty.
+      const mayBeEmpty = isQuoted[column] ? length < BLANK_FIELD_BYTES_MAX : length === 3;
+      if (length > 0 && !(mayBeEmpty && this.cell(row, column) === '')) filled.push(column);
+    }
+    return filled;
   };
 
   lineOf = (row: number): number => lineAt(this.#data.bytes, this.#parseRow(row).starts[0]!);

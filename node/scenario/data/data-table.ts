@@ -11,7 +11,10 @@ import { withoutFrame } from './table-frame.ts';
 /** Maximum rows per table: enough for a million endpoints, with a margin. */
 export const DATA_ROWS_MAX = 2_000_000;
 /** Maximum rows above the header, such as a title, a date or a blank line. */
-export const ROWS_ABOVE_MAX = 10;
+const ROWS_ABOVE_MAX = 10;
+/** A grid with more rows holds too many, even with a title, a header and a frame. Readers stop there. */
+export const GRID_ROWS_MAX = DATA_ROWS_MAX + 2 * ROWS_ABOVE_MAX;
+export const TOO_MANY_ROWS: Problem = { code: 'QUILT_DATA', line: 1, message: `has more than ${DATA_ROWS_MAX} rows`, hint: 'split it' };
 /** Number of rows below a header candidate that are examined to confirm it. */
 const ROWS_BELOW = 20;
 
@@ -20,6 +23,9 @@ const METADATA_CELLS = 2;
 
 /** Maximum length of a column name. */
 const TITLE_MAX = 1000;
+/** The checks read only the start of a cell, because it may be as large as the file. */
+const TITLE_BYTES = 4 * TITLE_MAX;
+const SHOWN_BYTES = 200;
 
 export interface DataTableInit {
   readonly name: string;
@@ -51,6 +57,7 @@ function toColumnName(title: string): string {
 }
 
 export function buildDataTable({ name, file, unique }: DataTableInit, rawGrid: TextGrid): Result<ParsedTable> {
+  if (rawGrid.height > GRID_ROWS_MAX) return fail({ ...TOO_MANY_ROWS, file });
   const grid = withoutFrame(rawGrid);
   const problem = (message: string, hint: string, line: number): { ok: false; problems: readonly Problem[] } =>
     fail({ code: 'QUILT_DATA', file, line, column: 1, message, hint });
@@ -59,18 +66,16 @@ export function buildDataTable({ name, file, unique }: DataTableInit, rawGrid: T
   if (header === null) return problem('is empty', 'the first line must name the columns', 1);
   const headerLine = grid.lineOf(header);
   for (let at = 0; at < grid.widthOf(header); at++) {
-    const { length } = grid.cell(header, at);
-    if (length > TITLE_MAX)
+    if (grid.cell(header, at, TITLE_BYTES).length > TITLE_MAX)
       return problem(
-        `has a column name of ${length} characters`,
+        `has a column name of more than ${TITLE_MAX} characters`,
         'check that the file is a table whose first line names the columns',
         headerLine,
       );
   }
   const columns = columnsOf(grid, header);
-  const invalidColumn = columns.find(
-    (column, index) => column.name === '' || columns.findIndex((other) => other.name === column.name) !== index,
-  );
+  const names = new Set<string>();
+  const invalidColumn = columns.find((column) => column.name === '' || names.has(column.name) || !names.add(column.name));
   if (invalidColumn !== undefined) {
     const message =
       invalidColumn.title === ''
@@ -86,17 +91,17 @@ export function buildDataTable({ name, file, unique }: DataTableInit, rawGrid: T
   }
   if (rows.rowIndexes.length === 0)
     return problem('has a header but no rows', 'add one row per endpoint, or one row that all endpoints use', headerLine);
-  if (rows.rowIndexes.length > DATA_ROWS_MAX) return problem(`has more than ${DATA_ROWS_MAX} rows`, 'split it', 1);
+  if (rows.rowIndexes.length > DATA_ROWS_MAX) return fail({ ...TOO_MANY_ROWS, file });
   const table = { name, file, unique, columns: columns.map((column) => column.name), rows: new GridRows(grid, rows.rowIndexes, columns) };
-  const cellWarnings = findSuspiciousCells(table.columns, table.rows, (row) => grid.lineOf(rows.rowIndexes[row]!));
+  const cellWarnings = findSuspiciousCells(table.columns, {
+    height: rows.rowIndexes.length,
+    cell: (row, column, bytesMax) => grid.cell(rows.rowIndexes[row]!, columns[column]!.gridIndex, bytesMax),
+    lineOf: (row) => grid.lineOf(rows.rowIndexes[row]!),
+  });
   return ok({ table, notes: [...notesOf(grid, header, columns), ...cellWarnings] });
 }
 
-const filledCount = (grid: TextGrid, row: number): number => {
-  let count = 0;
-  for (let column = 0; column < grid.widthOf(row); column++) if (!grid.isEmpty(row, column)) count += 1;
-  return count;
-};
+const filledCount = (grid: TextGrid, row: number): number => grid.filledColumnsOf(row).length;
 
 /** Finds the header row. Leading rows with a single cell are a title if the rows below them are wider. */
 function findHeaderRow(grid: TextGrid): number | null {
@@ -137,23 +142,32 @@ function skipMetadata(grid: TextGrid, header: number): number {
  */
 function columnsOf(grid: TextGrid, header: number): Column[] {
   const columns: Column[] = [];
+  const isUsed = usedColumnsOf(grid, header);
   for (let gridIndex = 0; gridIndex < grid.widthOf(header); gridIndex++) {
     const title = grid.cell(header, gridIndex).trim().normalize('NFC');
-    if (title === '' && (isEmptyBelow(grid, header, gridIndex) || (gridIndex === 0 && isIndexColumn(grid, header)))) continue;
+    if (title === '' && (!isUsed[gridIndex] || (gridIndex === 0 && isIndexColumn(grid, header)))) continue;
     columns.push({ gridIndex, title, name: toColumnName(title) });
   }
   return columns;
 }
 
-function isEmptyBelow(grid: TextGrid, header: number, column: number): boolean {
-  for (let row = header + 1; row < grid.height; row++) if (column < grid.widthOf(row) && !grid.isEmpty(row, column)) return false;
-  return true;
+/** Marks the header's columns that have a title or any content below. */
+function usedColumnsOf(grid: TextGrid, header: number): Uint8Array {
+  const isUsed = new Uint8Array(grid.widthOf(header));
+  for (let row = header, firstUnused = 0; row < grid.height && firstUnused >= 0; row++) {
+    if (grid.filledWidthOf(row) <= firstUnused) continue;
+    for (const column of grid.filledColumnsOf(row)) isUsed[column] = 1;
+    firstUnused = isUsed.indexOf(0, firstUnused);
+  }
+  return isUsed;
 }
 
 /** Returns true if the first column counts 0, 1, 2 and so on. */
 function isIndexColumn(grid: TextGrid, header: number): boolean {
   const height = Math.min(grid.height - header - 1, ROWS_BELOW);
-  return Array.from({ length: height }, (_, index) => grid.cell(header + 1 + index, 0)).every((cell, index) => cell === String(index));
+  return Array.from({ length: height }, (_, index) => grid.cell(header + 1 + index, 0, SHOWN_BYTES)).every(
+    (cell, index) => cell === String(index),
+  );
 }
 
 /** Returns the non-empty rows, and the first row that is wider or narrower than the header. */
@@ -174,6 +188,18 @@ function rowsBelow(grid: TextGrid, header: number, columns: Columns): { rowIndex
 /** Labels of the totals row that spreadsheets often end with. */
 const TOTAL = /^(grand )?(total|sum|summe|gesamt|somme|totale|suma)\b/i;
 
+/** A unit such as `$`, `%`, `(ms)` or `[EUR]`. */
+const UNIT = /^(\(\D*\)|\[\D*\]|[^\p{L}\p{N}]{1,3})$/u;
+
+/** A row of units below the header has no numbers, and either holds only units or lacks the first value. */
+function isUnitRow(grid: TextGrid, row: number, columns: Columns): boolean {
+  if (row + 1 >= grid.height) return false;
+  const cellsOf = (at: number): string[] => columns.map(({ gridIndex }) => grid.cell(at, gridIndex, SHOWN_BYTES));
+  const [cells, below] = [cellsOf(row), cellsOf(row + 1)];
+  const areUnits = (texts: readonly string[]): boolean => texts.every((text) => text === '' || UNIT.test(text));
+  return !areUnits(below) && (areUnits(cells) || (cells[0] === '' && below[0] !== '' && !cells.some((text) => /\d/.test(text))));
+}
+
 function notesOf(grid: TextGrid, header: number, columns: Columns): ParsedTable['notes'] {
   const notes: { code: `QUILT_${string}`; line: number; column: number; message: string }[] = [];
   const line = grid.lineOf(header);
@@ -184,12 +210,14 @@ function notesOf(grid: TextGrid, header: number, columns: Columns): ParsedTable[
       code,
       line,
       column: 1,
-      message: `this row is used as the header; the row above ('${grid.cell(row, 0)}') is treated as a title`,
+      message: `this row is used as the header; the row above ('${grid.cell(row, grid.filledColumnsOf(row)[0]!, SHOWN_BYTES)}') is treated as a title`,
     });
     break;
   }
+  if (isUnitRow(grid, header + 1, columns))
+    notes.push({ code, line: grid.lineOf(header + 1), column: 1, message: 'this row looks like units, but is read as a data row' });
   const last = grid.height - 1;
-  const below = columns.map(({ gridIndex }) => grid.cell(last, gridIndex)).filter((cell) => cell !== '');
+  const below = columns.map(({ gridIndex }) => grid.cell(last, gridIndex, SHOWN_BYTES)).filter((cell) => cell !== '');
   // A footnote is the only cell in its row.
   const isFootnote = below.length === 1 && columns.length > 1 && filledCount(grid, last - 1) > 1;
   if (last > header + 1 && (isFootnote || TOTAL.test(below[0] ?? '')))

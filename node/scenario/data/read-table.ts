@@ -1,10 +1,11 @@
 // Reads a file listed under `data:`, which can be an .xlsx workbook or delimited text in any encoding.
 
+import type { ByteSource } from '../../base/byte-source.ts';
 import { detectBinaryFormat, toUtf8 } from '../../base/decode-text.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { ScenarioFiles } from '../endpoint-kind.ts';
 import { readCsv, sniffCsv, type TextGrid } from './csv.ts';
-import { buildDataTable, DATA_ROWS_MAX, type DataTableInit, type ParsedTable, ROWS_ABOVE_MAX } from './data-table.ts';
+import { buildDataTable, type DataTableInit, GRID_ROWS_MAX, type ParsedTable } from './data-table.ts';
 import { readWorkbook } from './workbook.ts';
 
 export interface TableFile extends DataTableInit {
@@ -16,8 +17,8 @@ export interface TableFile extends DataTableInit {
 type Notes = ParsedTable['notes'];
 type GridResult = Result<{ readonly grid: TextGrid; readonly notes: Notes }>;
 
-export function readTable(file: TableFile, files: Pick<ScenarioFiles, 'read'>): Result<ParsedTable> {
-  const bytes = files.read(file.file);
+export function readTable(file: TableFile, files: Pick<ScenarioFiles, 'read' | 'open'>): Result<ParsedTable> {
+  const bytes = (files.open ?? files.read)(file.file);
   if (!bytes.ok) return bytes;
   const parsed =
     detectBinaryFormat(bytes.value)?.includes('.xlsx') === true ? readSheetGrid(bytes.value, file.sheet) : readCsvGrid(bytes.value, file);
@@ -26,7 +27,7 @@ export function readTable(file: TableFile, files: Pick<ScenarioFiles, 'read'>): 
   return built.ok ? ok({ table: built.value.table, notes: [...parsed.value.notes, ...built.value.notes] }) : built;
 }
 
-function readSheetGrid(bytes: Uint8Array, sheetName: string | undefined): GridResult {
+function readSheetGrid(bytes: ByteSource, sheetName: string | undefined): GridResult {
   const workbook = readWorkbook(bytes, sheetName);
   if (!workbook.ok) return workbook;
   const { grid, notes, sheet, sheets } = workbook.value;
@@ -41,13 +42,18 @@ function readSheetGrid(bytes: Uint8Array, sheetName: string | undefined): GridRe
   });
 }
 
-function readCsvGrid(bytes: Uint8Array, { delimiter, encoding }: TableFile): GridResult {
+function readCsvGrid(bytes: ByteSource, { delimiter, encoding }: TableFile): GridResult {
   const decoded = toUtf8(bytes, encoding);
-  if (!decoded.ok) return fail(...decoded.problems.map((problem) => ({ ...problem, hint: 'save it as "CSV UTF-8", or set encoding:' })));
+  if (!decoded.ok)
+    return fail(
+      ...decoded.problems.map((problem) =>
+        problem.code === 'QUILT_NO_TEXT' ? { ...problem, hint: 'save it as "CSV UTF-8", or set encoding:' } : problem,
+      ),
+    );
   const { bytes: utf8, guess } = decoded.value;
   const { from, separator, isJson } = sniffCsv(utf8);
   if (isJson) return fail({ code: 'QUILT_DATA', line: 1, message: 'is JSON, not a table', hint: 'save it as CSV or .xlsx' });
-  const grid = readCsv(utf8, delimiter ?? separator, { from, rowsMax: DATA_ROWS_MAX + ROWS_ABOVE_MAX + 2 });
+  const grid = readCsv(utf8, delimiter ?? separator, { from, rowsMax: GRID_ROWS_MAX + 1 });
   return grid.ok ? ok({ grid: grid.value, notes: guess === null ? [] : [encodingGuessNote(guess)] }) : grid;
 }
 

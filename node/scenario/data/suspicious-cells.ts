@@ -2,10 +2,11 @@
 // warned, because a target that rejects 4.91711E+11 would look broken.
 
 import type { Problem } from '../../base/errors.ts';
-import type { DataRows } from '../../plan/scenario-types.ts';
+import type { TextGrid } from './csv.ts';
 
 /** Only the first rows are examined, because the same program saved all of them. */
 const ROWS_MAX = 10_000;
+const CELLS_MAX = 1_000_000;
 /** Longer values are free text and are not examined. */
 const LENGTH_MAX = 200;
 const SHOWN_MAX = 40;
@@ -56,12 +57,15 @@ const KINDS: readonly CorruptionKind[] = [
   },
 ];
 
-/** Reports the first cell of each kind. `lineOf` returns a row's line in the file. */
-export function findSuspiciousCells(columns: readonly string[], rows: DataRows, lineOf: (row: number) => number): Omit<Problem, 'file'>[] {
+/** Reports the first cell of each kind. */
+export function findSuspiciousCells(
+  columns: readonly string[],
+  { height, cell, lineOf }: Pick<TextGrid, 'height' | 'cell' | 'lineOf'>,
+): Omit<Problem, 'file'>[] {
   const notes: Omit<Problem, 'file'>[] = [];
   const unreportedKinds = new Set(KINDS);
-  for (let row = 0; row < Math.min(rows.length, ROWS_MAX) && unreportedKinds.size > 0; row++) {
-    const values = rows.at(row)!;
+  for (let row = 0; row < Math.min(height, ROWS_MAX, CELLS_MAX / columns.length) && unreportedKinds.size > 0; row++) {
+    const values = columns.map((_, column) => cell(row, column, 4 * LENGTH_MAX));
     if (values.length > 1 && values.every((value, column) => value === columns[column])) {
       const message = 'the header is repeated here, and is read as a data row';
       return [

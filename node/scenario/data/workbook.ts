@@ -1,22 +1,30 @@
 // Reads the cells of an .xlsx workbook (ECMA-376) as the text that the sheet displays, because a PIN such as 0471 and a
 // date are stored as formatted numbers. Only amounts are read without their format, since 1,234.50 EUR is not a useful
-// value to send. It uses fflate for the zip archive, saxes for streaming XML, and numfmt for Excel's number formats.
+// value to send. It uses saxes for streaming XML and numfmt for Excel's number formats, and unpacks only the sheet that
+// is read.
 
-import { unzipSync } from 'fflate';
 import { format, getFormatFromId, getFormatInfo } from 'numfmt';
 import { SaxesParser } from 'saxes';
+import type { ByteSource } from '../../base/byte-source.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { COLUMNS_MAX, type TextGrid, trimCell } from './csv.ts';
+import { GRID_ROWS_MAX, TOO_MANY_ROWS } from './data-table.ts';
+import { type CellReader, SheetCells, TextList } from './sheet-cells.ts';
+import { readZipDirectory, type ZipEntry } from './zip.ts';
 
 /** Maximum uncompressed size of one workbook part, about half a million short rows. Larger tables should be CSV. */
 const PART_BYTES_MAX = 64 * 1024 * 1024;
 const CHUNK_BYTES = 65_536;
 /** Maximum XML nesting depth. A sheet has six levels. */
 const DEPTH_MAX = 100;
+/** Maximum length of a cell, and of one piece of XML. Excel allows 32,767 characters in a cell. */
+const TEXT_LENGTH_MAX = 1024 * 1024;
+/** Maximum sheets and cell styles. Excel allows 65,490 styles. */
+const DEFINITIONS_MAX = 250_000;
+/** Maximum number formats in use, and the maximum length of one. Excel allows about 250 formats of 255 characters. */
+const FORMATS_MAX = 1000;
+const FORMAT_LENGTH_MAX = 1000;
 const PARTS = /^xl\/(workbook\.xml|sharedStrings\.xml|styles\.xml|_rels\/workbook\.xml\.rels|worksheets\/[^/]+\.xml)$/;
-
-/** Maximum cells that are filled from a merged cell above them. */
-const MERGED_MAX = 1_000_000;
 
 export interface Workbook {
   readonly grid: TextGrid;
@@ -35,18 +43,24 @@ interface Hooks {
   readonly close?: (name: string) => void;
 }
 
+function checkLimit(count: number, max: number, what: string): void {
+  if (count > max) throw new Error(`it has more than ${max} ${what}`);
+}
+
 /** Element names are passed without their namespace prefix, because some programs write `x:row`. */
-function readXml(bytes: Uint8Array | undefined, { open, text, close }: Hooks): void {
-  if (bytes === undefined) return;
+function readXml(part: ZipEntry | undefined, { open, text, close }: Hooks): void {
+  if (part === undefined) return;
   const localName = (name: string): string => name.slice(name.indexOf(':') + 1);
   const parser = new SaxesParser();
   parser.on('error', (error) => {
     throw error;
   });
   let depth = 0;
+  let tagAt = 0;
   parser.on('opentag', ({ name, attributes }) => {
     depth += 1;
-    if (depth > DEPTH_MAX) throw new Error('it is nested too deeply');
+    tagAt = parser.position;
+    checkLimit(depth, DEPTH_MAX, 'levels of XML elements');
     open(localName(name), attributes);
   });
   if (text !== undefined) {
@@ -58,30 +72,42 @@ function readXml(bytes: Uint8Array | undefined, { open, text, close }: Hooks): v
     close?.(localName(name));
   });
   const decoder = new TextDecoder();
-  for (let at = 0; at < bytes.length; at += CHUNK_BYTES)
-    parser.write(decoder.decode(bytes.subarray(at, at + CHUNK_BYTES), { stream: true }));
+  let length = 0;
+  part.read((bytes) => {
+    for (let at = 0; at < bytes.length; at += CHUNK_BYTES) {
+      const chunk = decoder.decode(bytes.subarray(at, at + CHUNK_BYTES), { stream: true });
+      parser.write(chunk);
+      length += chunk.length;
+      checkLimit(length - tagAt, TEXT_LENGTH_MAX, 'characters in one cell or XML element');
+    }
+  });
   parser.close();
 }
 
+function joined(text: string, more: string): string {
+  checkLimit(text.length + more.length, TEXT_LENGTH_MAX, 'characters in one cell or XML element');
+  return text + more;
+}
+
 /** Reads the shared strings, without the phonetic readings of Japanese text. */
-function readSharedStrings(bytes: Uint8Array | undefined): string[] {
-  const texts: string[] = [];
+function readSharedStrings(part: ZipEntry | undefined): TextList {
+  const texts = new TextList(part?.sizeBytes ?? 0);
   let text = '';
   let isText = false;
   let isPhonetic = false;
-  readXml(bytes, {
+  readXml(part, {
     open(name) {
       if (name === 'si') text = '';
       isText = name === 't';
       isPhonetic ||= name === 'rPh';
     },
     text(value) {
-      if (isText && !isPhonetic) text += value;
+      if (isText && !isPhonetic) text = joined(text, value);
     },
     close(name) {
       isText = false;
       if (name === 'rPh') isPhonetic = false;
-      if (name === 'si') texts.push(text);
+      if (name === 'si') texts.add(cellText(text));
     },
   });
   return texts;
@@ -91,13 +117,14 @@ function readSharedStrings(bytes: Uint8Array | undefined): string[] {
 const LOCAL_DATES: ReadonlySet<number> = new Set([14, 22]);
 
 /** Returns the number format of each cell style, and the styles with locale-dependent dates. */
-function formatsOf(bytes: Uint8Array | undefined): Pick<WorkbookContext, 'formats' | 'localDates'> {
+function formatsOf(part: ZipEntry | undefined): Pick<WorkbookContext, 'formats' | 'localDates'> {
   const customFormats = new Map<number, string>();
   const formats: string[] = [];
   const localDates = new Set<number>();
   let isInCellXfs = false;
-  readXml(bytes, {
+  readXml(part, {
     open(name, attributes) {
+      checkLimit(customFormats.size + formats.length, DEFINITIONS_MAX, 'cell styles');
       if (name === 'numFmt') customFormats.set(Number(attributes.numFmtId), attributes.formatCode ?? 'General');
       if (name === 'cellXfs') isInCellXfs = true;
       if (name !== 'xf' || !isInCellXfs) return;
@@ -115,23 +142,33 @@ function formatsOf(bytes: Uint8Array | undefined): Pick<WorkbookContext, 'format
 /** Format types that only decorate an amount. */
 const AMOUNT_FORMAT_TYPES: ReadonlySet<string> = new Set(['general', 'grouped', 'currency', 'scientific']);
 
-function numberText(written: string, pattern: string, isFrom1904: boolean): string {
-  const value = Number(written);
-  if (written === '' || !Number.isFinite(value)) return written;
-  // Excel keeps and displays 15 significant digits.
-  const exact = Number(value.toPrecision(15));
-  const plain = String(exact);
+interface NumberFormat {
+  readonly text: (written: string) => string;
+  /** Whether a number can be displayed as nothing, as with `0;;;`. */
+  readonly canHide: boolean;
+}
+
+function numberFormatOf(pattern: string, isFrom1904: boolean): NumberFormat {
+  checkLimit(pattern.length, FORMAT_LENGTH_MAX, 'characters in a number format');
   const { type, isDate } = getFormatInfo(pattern);
-  if (AMOUNT_FORMAT_TYPES.has(type)) return plain;
-  const displayed = String(format(pattern, isDate && isFrom1904 ? exact + 1462 : exact)).trim();
-  const isShortened = type === 'number' && !Number.isInteger(exact) && Number(displayed) !== exact;
-  return isShortened ? plain : displayed;
+  const isAmount = AMOUNT_FORMAT_TYPES.has(type);
+  const text = (written: string): string => {
+    const value = Number(written);
+    if (!Number.isFinite(value)) return written;
+    // Excel keeps and displays 15 significant digits.
+    const exact = Number(value.toPrecision(15));
+    if (isAmount) return String(exact);
+    const displayed = trimCell(String(format(pattern, isDate && isFrom1904 ? exact + 1462 : exact)));
+    const isShortened = type === 'number' && !Number.isInteger(exact) && Number(displayed) !== exact;
+    return isShortened ? String(exact) : displayed;
+  };
+  return { text, canHide: !isAmount && (pattern.includes(';') || text('0') === '') };
 }
 
 /** Returns the zero-based column of a cell reference: 1 for `B3`. */
 function columnOf(reference: string): number {
   let column = 0;
-  for (const letter of reference.replace(/\d+$/, '')) column = column * 26 + letter.charCodeAt(0) - 64;
+  for (let at = 0; reference.charCodeAt(at) > 64; at++) column = column * 26 + reference.charCodeAt(at) - 64;
   return column - 1;
 }
 
@@ -139,43 +176,27 @@ function columnOf(reference: string): number {
 const written = (text: string): string =>
   text.includes('_x') ? text.replace(/_x([\dA-F]{4})_/gi, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16))) : text;
 
-interface Sheet {
-  readonly rows: string[][];
-  /** The sheet's row number for each row. */
-  readonly lines: number[];
-  /** Merged ranges, such as `A2:A4`. */
-  readonly merged: string[];
-  readonly hidden: number[];
-  /** Rows with formulas that have no cached value. */
-  readonly uncomputed: number[];
-  /** Rows with locale-dependent dates. */
-  readonly localDates: number[];
-}
+const cellText = (text: string): string => trimCell(written(text));
 
-/** Copies the value of a vertically merged cell to each of its rows, such as a team name next to its three members. */
-function fillMerged({ rows, lines, merged }: Sheet): void {
-  const rowAt = new Map(lines.map((line, index) => [line, rows[index]!]));
-  const lineMax = lines.at(-1) ?? 0;
-  let count = 0;
-  for (const range of merged) {
-    const [, letters = '', first = '', last = ''] = /^([A-Z]+)(\d+):[A-Z]+(\d+)$/.exec(range) ?? [];
-    const column = columnOf(letters);
-    const value = rowAt.get(Number(first))?.[column] ?? '';
-    for (let line = Number(first) + 1; line <= Math.min(Number(last), lineMax) && value !== ''; line++) {
-      const row = rowAt.get(line);
-      if (++count > MERGED_MAX) return;
-      if (row === undefined) continue;
-      while (row.length < column) row.push('');
-      row[column] = value;
-    }
+/** Counts the rows that a note concerns. */
+class RowTally {
+  count = 0;
+  firstLine = 0;
+  #lastLine = 0;
+
+  add(line: number): void {
+    if (line === this.#lastLine) return;
+    this.#lastLine = line;
+    if (this.count++ === 0) this.firstLine = line;
   }
 }
 
-function notesOf({ hidden, uncomputed, localDates }: Sheet): Workbook['notes'] {
-  const note = (lines: readonly number[], one: string, many: string, hint: string): Workbook['notes'] =>
-    lines.length === 0
-      ? []
-      : [{ code: 'QUILT_DATA_READ', line: lines[0]!, column: 1, message: lines.length === 1 ? one : `${lines.length} ${many}`, hint }];
+/** The rows that are hidden, that have formulas without a cached value, and that have locale-dependent dates. */
+type Tallies = Readonly<Record<'hidden' | 'uncomputed' | 'localDates', RowTally>>;
+
+function notesOf({ hidden, uncomputed, localDates }: Tallies): Workbook['notes'] {
+  const note = ({ count, firstLine: line }: RowTally, one: string, many: string, hint: string): Workbook['notes'] =>
+    count === 0 ? [] : [{ code: 'QUILT_DATA_READ', line, column: 1, message: count === 1 ? one : `${count} ${many}`, hint }];
   return [
     ...note(
       hidden,
@@ -199,79 +220,95 @@ function notesOf({ hidden, uncomputed, localDates }: Sheet): Workbook['notes'] {
 }
 
 interface WorkbookContext {
-  readonly texts: readonly string[];
   readonly formats: readonly string[];
   readonly localDates: ReadonlySet<number>;
   readonly isFrom1904: boolean;
 }
 
-function readSheet(
-  bytes: Uint8Array | undefined,
-  { texts, formats, localDates, isFrom1904 }: WorkbookContext,
-): Pick<Workbook, 'grid' | 'notes'> {
-  const sheet: Sheet = { rows: [], lines: [], merged: [], hidden: [], uncomputed: [], localDates: [] };
-  const { rows, lines } = sheet;
-  let row: string[] = [];
+/** The kinds of a stored cell. A lower kind is the index of a number format, which is applied when the cell is read. */
+const SHARED_STRING = FORMATS_MAX;
+const INLINE_STRING = FORMATS_MAX + 1;
+
+/** Thrown so that the rest of a sheet with too many rows is not read. */
+class TooManyRows extends Error {}
+
+/** Stores the values of cells, and reads them back. */
+function createCellValues(xmlBytes: number, { formats, isFrom1904 }: WorkbookContext) {
+  const texts = new TextList(xmlBytes);
+  const numberFormats: NumberFormat[] = [];
+  const kindByPattern = new Map<string, number>();
+  return {
+    kindOf({ t: type = 'n', s: style = '0' }: Attributes): number {
+      if (type !== 'n') return type === 's' ? SHARED_STRING : INLINE_STRING;
+      const pattern = formats[Number(style)] ?? 'General';
+      if (!kindByPattern.has(pattern)) kindByPattern.set(pattern, numberFormats.push(numberFormatOf(pattern, isFrom1904)) - 1);
+      checkLimit(numberFormats.length, FORMATS_MAX, 'number formats');
+      return kindByPattern.get(pattern)!;
+    },
+    add: ({ t: type }: Attributes, text: string): number =>
+      type === 's' ? Number(text) : texts.add(type === 'b' ? (text === '1' ? 'TRUE' : 'FALSE') : text),
+    readerOf(shared: TextList): CellReader {
+      const text: CellReader['text'] = (kind, value, bytesMax) =>
+        kind === SHARED_STRING ? shared.at(value, bytesMax) : (numberFormats[kind]?.text(texts.at(value)) ?? texts.at(value, bytesMax));
+      const isEmpty: CellReader['isEmpty'] = (kind, value) =>
+        kind === SHARED_STRING ? shared.isEmpty(value) : numberFormats[kind]?.canHide === true && text(kind, value) === '';
+      return { text, isEmpty };
+    },
+  };
+}
+
+function readSheet(part: ZipEntry | undefined, strings: ZipEntry | undefined, context: WorkbookContext): Pick<Workbook, 'grid' | 'notes'> {
+  const cells = new SheetCells(part?.sizeBytes ?? 0);
+  const values = createCellValues(part?.sizeBytes ?? 0, context);
+  const tallies: Tallies = { hidden: new RowTally(), uncomputed: new RowTally(), localDates: new RowTally() };
+  const filledRows = new RowTally();
+  let line = 0;
+  let column = -1;
   let isHidden = false;
   let isFormula = false;
   let cell: Attributes = {};
   let value = '';
   let isValue = false;
-  const recordLine = (list: number[]): void => {
-    const line = lines.at(-1)!;
-    if (list.at(-1) !== line) list.push(line);
+  const endCell = (): void => {
+    if (isFormula && value === '' && cell.t !== 'str') tallies.uncomputed.add(line);
+    const text = cellText(value);
+    value = '';
+    if (text === '') return;
+    checkLimit(column + 1, COLUMNS_MAX, 'columns');
+    if (context.localDates.has(Number(cell.s ?? 0))) tallies.localDates.add(line);
+    if (isHidden) tallies.hidden.add(line);
+    filledRows.add(line);
+    if (filledRows.count > GRID_ROWS_MAX) throw new TooManyRows();
+    cells.addCell(column, values.kindOf(cell), values.add(cell, text));
   };
-  const textOfCell = (): string => {
-    if (cell.t === 's') return written(texts[Number(value)] ?? '');
-    if (cell.t === 'b') return value === '1' ? 'TRUE' : 'FALSE';
-    return cell.t === undefined || cell.t === 'n'
-      ? numberText(value, formats[Number(cell.s ?? 0)] ?? 'General', isFrom1904)
-      : written(value);
-  };
-  readXml(bytes, {
+  readXml(part, {
     open(name, attributes) {
-      if (name === 'row') {
-        row = [];
-        rows.push(row);
-        lines.push(Number(attributes.r ?? (lines.at(-1) ?? 0) + 1));
-        isHidden = ['1', 'true'].includes(attributes.hidden ?? '');
-      } else if (name === 'c') {
+      isValue = name === 'v' || name === 't';
+      if (name === 'c') {
         cell = attributes;
+        column = cell.r === undefined ? column + 1 : Math.max(0, columnOf(cell.r));
         value = '';
         isFormula = false;
-      } else {
-        isValue = name === 'v' || name === 't';
-        isFormula ||= name === 'f';
-        if (name === 'mergeCell') sheet.merged.push(attributes.ref ?? '');
+      } else if (name === 'row') {
+        line = attributes.r === undefined ? line + 1 : Number(attributes.r);
+        column = -1;
+        cells.addRow(line);
+        isHidden = attributes.hidden === '1' || attributes.hidden === 'true';
+      } else if (name === 'f') isFormula = true;
+      else if (name === 'mergeCell') {
+        const [, letters = '', first = '', last = ''] = /^([A-Z]+)(\d+):[A-Z]+(\d+)$/.exec(attributes.ref ?? '') ?? [];
+        cells.fillMerged(columnOf(letters), Number(first), Number(last));
       }
     },
-    text(part) {
-      if (isValue) value += part;
+    text(more) {
+      if (isValue) value = joined(value, more);
     },
     close(name) {
       isValue = false;
-      if (name === 'row' && isHidden && row.some((text) => text !== '')) recordLine(sheet.hidden);
-      if (name !== 'c') return;
-      if (isFormula && value === '' && cell.t !== 'str') recordLine(sheet.uncomputed);
-      if (value !== '' && localDates.has(Number(cell.s ?? 0))) recordLine(sheet.localDates);
-      const column = cell.r === undefined ? row.length : columnOf(cell.r);
-      if (column >= COLUMNS_MAX) throw new Error(`it has more than ${COLUMNS_MAX} columns`);
-      while (row.length < column) row.push('');
-      row[column] = textOfCell();
+      if (name === 'c') endCell();
     },
   });
-  fillMerged(sheet);
-  const width = rows.reduce((max, each) => Math.max(max, each.length), 0);
-  const cellAt = (at: number, column: number): string => trimCell(rows[at]?.[column] ?? '');
-  const grid: TextGrid = {
-    height: rows.length,
-    widthOf: () => width,
-    filledWidthOf: (at) => (rows[at] ?? []).findLastIndex((cell) => trimCell(cell) !== '') + 1,
-    cell: cellAt,
-    isEmpty: (at, column) => cellAt(at, column) === '',
-    lineOf: (at) => lines[at] ?? 1,
-  };
-  return { grid, notes: notesOf(sheet) };
+  return { grid: cells.toGrid(values.readerOf(readSharedStrings(strings))), notes: notesOf(tallies) };
 }
 
 interface SheetPart {
@@ -280,21 +317,23 @@ interface SheetPart {
   readonly isHidden: boolean;
 }
 
-function sheetsOf(parts: Readonly<Record<string, Uint8Array>>): { sheets: SheetPart[]; isFrom1904: boolean } {
+function sheetsOf(partOf: (name: string) => ZipEntry | undefined): { sheets: SheetPart[]; isFrom1904: boolean } {
   const targets = new Map<string, string>();
-  readXml(parts['xl/_rels/workbook.xml.rels'], {
+  readXml(partOf('xl/_rels/workbook.xml.rels'), {
     open(name, attributes) {
+      checkLimit(targets.size, DEFINITIONS_MAX, 'parts');
       if (name === 'Relationship') targets.set(attributes.Id ?? '', (attributes.Target ?? '').replace(/^\/?(xl\/)?/, 'xl/'));
     },
   });
   const sheets: SheetPart[] = [];
   let isFrom1904 = false;
-  readXml(parts['xl/workbook.xml'], {
+  readXml(partOf('xl/workbook.xml'), {
     open(tag, attributes) {
       if (tag === 'workbookPr') isFrom1904 = ['1', 'true'].includes(attributes.date1904 ?? '');
       if (tag !== 'sheet') return;
       const { name = '', state = 'visible', ...others } = attributes;
       const id = Object.entries(others).find(([key]) => /(^|:)id$/.test(key))?.[1] ?? '';
+      checkLimit(sheets.length, DEFINITIONS_MAX, 'sheets');
       sheets.push({ name, part: targets.get(id) ?? '', isHidden: state !== 'visible' });
     },
   });
@@ -302,27 +341,26 @@ function sheetsOf(parts: Readonly<Record<string, Uint8Array>>): { sheets: SheetP
 }
 
 /** `sheetName` defaults to the first visible sheet. */
-export function readWorkbook(bytes: Uint8Array, sheetName?: string): Result<Workbook> {
+export function readWorkbook(bytes: ByteSource, sheetName?: string): Result<Workbook> {
   const problem = (message: string, hint: string): ReturnType<typeof fail> => fail({ code: 'QUILT_DATA', line: 1, message, hint });
   try {
-    let isTooLarge = false;
-    const parts = unzipSync(bytes, {
-      filter({ name, originalSize }) {
-        isTooLarge ||= originalSize > PART_BYTES_MAX;
-        return !isTooLarge && PARTS.test(name);
-      },
-    });
-    if (isTooLarge) return problem(`is larger than ${PART_BYTES_MAX / 1024 / 1024} MiB when decompressed`, 'save the sheet as "CSV UTF-8"');
-    if (parts['xl/workbook.xml'] === undefined)
-      return problem('is a zip archive, but not an .xlsx workbook', 'save the sheet as "CSV UTF-8"');
-    const { sheets, isFrom1904 } = sheetsOf(parts);
-    const visible = sheets.filter(({ isHidden, part }) => !isHidden && parts[part] !== undefined);
+    const parts = readZipDirectory(bytes, (name) => PARTS.test(name));
+    const partOf = (name: string): ZipEntry | undefined => {
+      const part = parts.get(name);
+      if ((part?.sizeBytes ?? 0) > PART_BYTES_MAX)
+        throw new Error(`${name} is larger than ${PART_BYTES_MAX / 1024 / 1024} MiB when decompressed`);
+      return part;
+    };
+    if (!parts.has('xl/workbook.xml')) return problem('is a zip archive, but not an .xlsx workbook', 'save the sheet as "CSV UTF-8"');
+    const { sheets, isFrom1904 } = sheetsOf(partOf);
+    const visible = sheets.filter(({ isHidden, part }) => !isHidden && parts.has(part));
     const names = visible.map(({ name }) => name);
     const sheet = sheetName === undefined ? visible[0] : sheets.find(({ name }) => name === sheetName);
     if (sheet === undefined) return problem(`has no sheet ${sheetName ?? ''}`.trim(), `its sheets are ${names.join(', ')}`);
-    const context = { texts: readSharedStrings(parts['xl/sharedStrings.xml']), ...formatsOf(parts['xl/styles.xml']), isFrom1904 };
-    return ok({ ...readSheet(parts[sheet.part], context), sheet: sheet.name, sheets: names });
+    const [cells, strings, styles] = [sheet.part, 'xl/sharedStrings.xml', 'xl/styles.xml'].map(partOf);
+    return ok({ ...readSheet(cells, strings, { ...formatsOf(styles), isFrom1904 }), sheet: sheet.name, sheets: names });
   } catch (error) {
+    if (error instanceof TooManyRows) return fail(TOO_MANY_ROWS);
     return problem(`cannot be read as a workbook: ${(error as Error).message}`, 'save the sheet as "CSV UTF-8"');
   }
 }

@@ -37,7 +37,7 @@ export function journeyScenario(recording: RequestRecording): Result<ImportedSce
   return fail({
     code: 'QUILT_IMPORT',
     file: recording.sourceFile,
-    message: 'the first request exceeds the size limit of a scenario',
+    message: 'the first request exceeds the size limit of a scenario, 1 MiB',
     hint: 'remove that request',
   });
 }

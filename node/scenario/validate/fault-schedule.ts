@@ -58,7 +58,8 @@ export function readRawFaults(validation: ValidationContext, section: unknown): 
     const isListed = typeof key === 'number';
     const name = isListed ? (typeof listedName === 'string' ? listedName : '') : key;
     const namePath = isListed ? [...path, 'name'] : path;
-    if (!isName(name)) reportFaultError(validation, namePath, 'must be a name: letters, digits, _ and -', 'e.g. store-gone');
+    if (!isName(name))
+      reportFaultError(validation, namePath, 'must be a name: letters, digits, _ and -, at most 63 characters', 'e.g. store-gone');
     else if (faults.some((fault) => fault.name === name))
       reportFaultError(validation, namePath, `two faults are named ${name}`, 'rename one');
     faults.push({ name, path, written: isListed ? rest : value });

@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { canonicalJson } from '../../../node/base/canonical-json.ts';
-import { formatDuration, parseDuration } from '../../../node/base/duration.ts';
+import { durationErrorMessage, formatDuration, parseDuration } from '../../../node/base/duration.ts';
 import { editDistance, nearest, suggestion } from '../../../node/base/suggest.ts';
 
 describe('durations', () => {
@@ -77,4 +77,8 @@ it.each([
   [/x/i, '"/x/i"'],
 ])('canonical JSON of %j', (value, text) => {
   expect(canonicalJson(value)).toBe(text);
+});
+
+it.each(['720h', '30d', '7d1s'])('the duration %s is refused with its limit', (text) => {
+  expect([parseDuration(text), durationErrorMessage(text)]).toEqual([null, `must be at most 7 days (168h), not ${text}`]);
 });

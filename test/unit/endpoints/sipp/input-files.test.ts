@@ -2,14 +2,14 @@
 
 import { describe, expect, it } from 'vitest';
 import { normalizeSippXml, sippRequirementsOf } from '../../../../node/base/programs/sipp-scenario.ts';
-import { fieldCountOf, type InjectionFile, readInjection, renderInjectionPartition } from '../../../../node/endpoints/sipp/injection.ts';
+import { type InjectionFile, readInjection, renderInjectionPartition } from '../../../../node/endpoints/sipp/injection.ts';
 
 function parseInjection(text: string): InjectionFile {
   const parsed = readInjection(Buffer.from(text));
   if (!parsed.ok) throw new Error(parsed.problems[0]?.message);
   return parsed.value;
 }
-const rowsOf = (text: string): readonly string[] => parseInjection(text).rows;
+const rowsOf = (text: string): readonly string[] => [...parseInjection(text).rows()];
 
 describe('injection files', () => {
   const users = parseInjection(`SEQUENTIAL\n${Array.from({ length: 10 }, (_, index) => `u${index};p${index}`).join('\n')}\n`);
@@ -18,7 +18,7 @@ describe('injection files', () => {
 
   it('are partitioned so that every row is in exactly one part', () => {
     const parts = [0, 1, 2].map((part) => usersOf(part, 3));
-    expect(parts.flat().sort()).toEqual([...users.rows].sort());
+    expect(parts.flat().sort()).toEqual([...users.rows()].sort());
     expect(parts.map((rows) => rows.length)).toEqual([4, 3, 3]);
     expect(renderInjectionPartition(users, 0, 3, 0)).toMatch(/^SEQUENTIAL\n/);
   });
@@ -44,7 +44,7 @@ describe('injection files', () => {
   it('are unquoted if a spreadsheet quoted them, and otherwise read as SIPp does', () => {
     expect(rowsOf('SEQUENTIAL;;\r\n"1001";"say ""hi""";0049\r\n1002;b;0050\r\n')).toEqual(['1001;say "hi";0049', '1002;b;0050']);
     expect(rowsOf('SEQUENTIAL\n"Ann Lee";1001\n')).toEqual(['"Ann Lee";1001']);
-    expect(fieldCountOf(parseInjection('SEQUENTIAL\nann;one\nbob;two;\n'))).toBe(3);
+    expect(parseInjection('SEQUENTIAL\nann;one\nbob;two;\n').fieldCount).toBe(3);
   });
 
   it.each([

@@ -225,3 +225,19 @@ it('has the same canonical JSON as its rows of strings, whatever the cells conta
     { numRuns: 300 },
   );
 });
+
+it.each([
+  [',,$', true],
+  ['(text),,[EUR]', true],
+  [',secret,USD', true],
+  ['bob,,', false],
+  [',pw,3', false],
+])('notes whether the first row %s holds units', (row, isNoted) => {
+  const { rows, notes } = tableOf(`user,password,price\n${row}\nann,one,2\n`);
+  expect([rows.length, notes.some((note) => note.includes('looks like units'))]).toEqual([2, isNoted]);
+});
+
+it('converts a legacy encoding across chunks, and locates its first letter', () => {
+  const result = read(latin1(`user\r\n${'ann\r\n'.repeat(30_000)}J\u00fcrgen\r\n`));
+  expect(result.ok && [result.value.table.rows.at(30_000), result.value.notes[0]?.line]).toEqual([['J\u00fcrgen'], 30_002]);
+});

@@ -113,7 +113,28 @@ it('reads the first visible sheet, or the named one', () => {
   });
 });
 
+it('stores neither empty cells nor empty rows', () => {
+  const rows = '<row r="1"><c r="A1"><v>1</v></c><c r="XFD1" s="1"/></row><row r="2"><c r="B2" t="str"><v> </v></c></row>';
+  const book = readWorkbook(workbook(`${rows}<row r="1048576"><c r="A1048576"><v>2</v></c></row>`));
+  expect(book.ok && [book.value.grid.height, book.value.grid.widthOf(0), book.value.grid.lineOf(1)]).toEqual([2, 1, 1_048_576]);
+});
+
+/** Changes the uncompressed size that the archive's directory declares for a part. */
+function withDeclaredSize(book: Uint8Array, part: string, sizeBytes: number): Uint8Array {
+  const bytes = Buffer.from(book);
+  bytes.writeUInt32LE(sizeBytes, bytes.lastIndexOf(part) - 46 + 24);
+  return bytes;
+}
+const ONE_CELL = workbook('<row><c><v>1</v></c></row>');
+
+it('does not unpack a sheet that is not read', () => {
+  expect(cellsOf(withDeclaredSize(ONE_CELL, 'xl/worksheets/sheet3.xml', 1e9))).toEqual([['1']]);
+});
+
 it.each([
+  ['a sheet that is too large', withDeclaredSize(ONE_CELL, 'xl/worksheets/sheet2.xml', 1e9), 'larger than 64 MiB'],
+  ['a sheet that is larger than declared', withDeclaredSize(ONE_CELL, 'xl/worksheets/sheet2.xml', 20), 'larger than the archive declares'],
+  ['a cell that is too long', workbook(`<row><c><v>${'1'.repeat(1_100_000)}</v></c></row>`), 'more than 1048576 characters'],
   ['another archive', zipSync({ 'word/document.xml': strToU8('<a/>') }), 'not an .xlsx workbook'],
   ['a truncated workbook', workbook('').slice(0, 400), 'cannot be read as a workbook'],
 ])('rejects %s', (_, bytes, expected) => {

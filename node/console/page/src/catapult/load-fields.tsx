@@ -8,7 +8,7 @@ import { emptyLoadForm, type LoadForm, parseLoadForm, toPlannedLoadForm } from '
 const fields: ReadonlyArray<readonly [keyof LoadForm, string, string]> = [
   ['endpoints', 'Virtual users', 'Enter a whole number of at least 1'],
   ['rate', 'Arrivals per second', 'Enter a number above 0'],
-  ['length', 'Duration', 'Enter a duration such as 30s, 10m or 2h'],
+  ['length', 'Duration', 'Enter a duration such as 30s, 10m or 2h, at most 7 days'],
 ];
 
 interface LoadFieldsProps {
