@@ -4,6 +4,7 @@
 // that they are undone.
 
 import type { Fault, FaultSearch, Labels } from '../plan/fault-types.ts';
+import type { MetricUnit } from '../stats/stats-types.ts';
 import type { NodeId } from './messages.ts';
 
 /** The `fault` field of an operator command. */
@@ -68,6 +69,20 @@ export interface InjectionHost {
   readonly commands: readonly string[];
 }
 
+/** The stop condition that ended a run. */
+export interface StopBreach {
+  readonly selector: string;
+  readonly expression: string;
+  readonly unit: MetricUnit;
+  /** Null if there were no samples. `why` then explains why that counts as a breach. */
+  readonly observed: number | null;
+  readonly why?: string;
+  readonly limit: number;
+  readonly windowMs: number;
+  /** The end of the window, from T0. */
+  readonly atMs: number;
+}
+
 /** A period in which the steady state did not hold, after it had first returned and before the next fault began. */
 export interface Relapse {
   /** The end of the first interval in which the steady state did not hold. */
@@ -94,7 +109,7 @@ export interface Injection {
   readonly dueSwarmMs: number | null;
   readonly forMs: number;
   /** Why the injection was not dispatched to any node. */
-  readonly skipped: { readonly cause: 'unsteady' | 'nobody'; readonly why: string } | null;
+  readonly skipped: { readonly cause: 'unsteady' | 'nobody' | 'no-overlap'; readonly why: string } | null;
   readonly hosts: readonly InjectionHost[];
   /** Whether the steady state returned afterwards, before any relapse. Null if none is defined or the run ended first. */
   readonly settled: { readonly isSteady: boolean; readonly atSwarmMs: number; readonly why: string } | null;

@@ -2,7 +2,7 @@
 
 import { formatDuration } from '../base/duration.ts';
 import type { Threshold } from '../stats/threshold-syntax.ts';
-import type { Fault, FaultSearch, HostPick, Labels, PlannedFault } from './fault-types.ts';
+import type { Fault, FaultSearch, HostPick, Labels, PlannedFault, StopConditions } from './fault-types.ts';
 
 export const labelsText = (labels: Labels): string =>
   Object.entries(labels)
@@ -11,8 +11,14 @@ export const labelsText = (labels: Labels): string =>
 
 export const conditionText = ({ selectorText, expressionText }: Threshold): string => `${selectorText} ${expressionText}`;
 
+export const stopConditionTexts = (stop: StopConditions | undefined): string[] =>
+  stop?.thresholds.map(
+    (threshold) => `the run stops unless ${conditionText(threshold)} holds over the last ${formatDuration(stop.windowMs)}`,
+  ) ?? [];
+
 export function whenText({ when }: Pick<PlannedFault, 'when'>): string {
   if (when.kind === 'at') return `at ${formatDuration(when.atMs)}`;
+  if (when.kind === 'during-fault') return when.waitMs === 0 ? `during ${when.fault}` : `${formatDuration(when.waitMs)} into ${when.fault}`;
   const after = `after ${when.kind === 'after-fault' ? when.fault : when.thresholds.map(conditionText).join(' and ')}`;
   return when.waitMs === 0 ? after : `${formatDuration(when.waitMs)} ${after}`;
 }

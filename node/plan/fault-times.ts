@@ -14,8 +14,20 @@ export function earliestMsOf(fault: PlannedFault, faults: readonly PlannedFault[
     const predecessorName = when.fault;
     const predecessor = faults.find(({ name }) => name === predecessorName);
     if (predecessor === undefined) return null;
-    delayMs += predecessor.forMs;
+    if (when.kind === 'after-fault') delayMs += predecessor.forMs;
     when = predecessor.when;
   }
   return null;
+}
+
+/**
+ * Returns the first of the faults that `during` links with this one, and this fault's offset from it. A fault without
+ * `during` is its own anchor. The schedule must have no cycle.
+ */
+export function anchorOf(fault: PlannedFault, faults: readonly PlannedFault[]): { anchor: PlannedFault; offsetMs: number } {
+  const { when } = fault;
+  const outer = when.kind === 'during-fault' ? faults.find(({ name }) => name === when.fault) : undefined;
+  if (when.kind !== 'during-fault' || outer === undefined) return { anchor: fault, offsetMs: 0 };
+  const { anchor, offsetMs } = anchorOf(outer, faults);
+  return { anchor, offsetMs: offsetMs + when.waitMs };
 }

@@ -31,6 +31,8 @@ export type FaultTime =
   | { readonly kind: 'at'; readonly atMs: number }
   /** `waitMs` after that fault is healed, and the steady state has recovered or timed out. */
   | { readonly kind: 'after-fault'; readonly fault: string; readonly waitMs: number }
+  /** `waitMs` after that fault was applied, whether or not the steady state holds. */
+  | { readonly kind: 'during-fault'; readonly fault: string; readonly waitMs: number }
   /** `waitMs` after all of these thresholds first held over the last `steadyOverMs`. */
   | { readonly kind: 'after-thresholds'; readonly thresholds: readonly Threshold[]; readonly waitMs: number };
 
@@ -48,6 +50,12 @@ export interface PlannedFault extends Fault {
   readonly recoverMsMax: number;
 }
 
+/** Thresholds that must hold over the last `windowMs`. The first breach heals all faults and ends the load. */
+export interface StopConditions {
+  readonly thresholds: readonly Threshold[];
+  readonly windowMs: number;
+}
+
 export interface FaultSchedule {
   readonly faults: readonly PlannedFault[];
   /** Thresholds that must hold before each fault, and again after it. */
@@ -56,6 +64,8 @@ export interface FaultSchedule {
   readonly steadyOverMs: number;
   /** Number of scouts that the load waits for. It also waits for a matching scout for each fault that needs one. */
   readonly scoutsExpected: number;
+  /** Absent without stop conditions, so that the plan hash of such a scenario does not depend on this field. */
+  readonly stop?: StopConditions;
 }
 
 export const FAULT_LIMITS = {

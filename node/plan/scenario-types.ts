@@ -123,7 +123,7 @@ export interface ValidScenario {
   readonly thresholds: readonly Threshold[];
   /** Absent without a warm-up, so that the plan hash of such a scenario does not depend on this field. */
   readonly warmUpMs?: number;
-  /** The fault schedule. Omitted if the scenario has neither faults nor scouts. */
+  /** The fault schedule. Omitted if the scenario has no faults, scouts, steady state or stop conditions. */
   readonly timetable?: FaultSchedule;
   readonly policies: ValidPolicies;
   readonly deadlineMs: number;

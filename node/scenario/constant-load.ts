@@ -31,7 +31,8 @@ export function writeConstantLoadScenario(text: string, scenario: ValidScenario,
   // Expand aliases first, because an anchor may be in a part that is replaced.
   expandAliases(parsed);
   const document = parsed.clone();
-  for (const key of ['total', 'deadline', 'warmUp', 'faults', 'steady', 'steadyOver', 'steadyWindow']) document.delete(key);
+  for (const key of ['total', 'deadline', 'warmUp', 'faults', 'steady', 'steadyOver', 'steadyWindow', 'stopConditions', 'stopWindow'])
+    document.delete(key);
   if (level.shardEndpoints !== undefined) document.setIn(['shards', 'endpoints'], level.shardEndpoints);
   for (const group of scenario.groups)
     document.setIn(['groups', group.name, 'load'], document.createNode(loadOf(group, level), { flow: true }));

@@ -209,7 +209,7 @@ export const thresholdSchema = z.union([
 ]);
 export const thresholdListSchema = z.union([thresholdSchema, z.array(thresholdSchema).min(1)]);
 
-/** Thresholds that are evaluated over the last seconds. They never abort a run. */
+/** Thresholds that are evaluated over the last seconds. They take no options. */
 export const conditionListSchema = z.union([z.string(), z.array(z.string()).min(1)]);
 const conditionsSchema = z.record(z.string(), conditionListSchema);
 
@@ -238,7 +238,8 @@ export const faultFields = {
     .union([z.string(), conditionsSchema])
     .optional()
     .describe('Starts when the fault with this name has ended, or when these thresholds are first met.'),
-  wait: durationSchema.optional().describe('Delay between the `after` condition and the start of this fault.'),
+  during: z.string().optional().describe('Starts while the fault with this name is in effect, without a check of the steady state.'),
+  wait: durationSchema.optional().describe('Delay from the `after` condition, or from the start of the `during` fault, to this fault.'),
   for: positiveDurationSchema.optional().describe('Duration, after which the fault is healed. Not allowed for instantaneous faults.'),
   where: z
     .union([hostLabelsSchema, z.array(hostLabelsSchema).min(1).max(32)])
@@ -261,6 +262,13 @@ export const faultScheduleSections = {
     .refine((ms) => ms >= 1000 && ms <= 60_000, 'must be from 1s to 1m')
     .prefault('5s')
     .describe('Length of the recent interval over which the steady state is evaluated.'),
+  stopConditions: conditionsSchema
+    .optional()
+    .describe('Thresholds that must hold over the last seconds. The first that fails heals all faults and stops the load (exit code 99).'),
+  stopWindow: durationSchema
+    .refine((ms) => ms >= 2000 && ms <= 60_000 && ms % 1000 === 0, 'must be whole seconds from 2s to 1m')
+    .optional()
+    .describe('Length of the recent interval over which the stop conditions are evaluated. Default: 5s.'),
 };
 
 /** `typeFields` holds the options schema of each fault type, by name. */

@@ -9,7 +9,8 @@ import type { ErrorFields } from '../base/error-fields.ts';
  * and maximum value of a level. Gauges are summed across nodes, never averaged.
  */
 export type MetricKind = 'trend' | 'counter' | 'rate' | 'gauge';
-export type MetricUnit = 'ms' | 'bytes' | 'count' | 'percent' | 'bps' | 'mos' | 'usd';
+export const METRIC_UNITS = ['ms', 'bytes', 'count', 'percent', 'bps', 'mos', 'usd'] as const;
+export type MetricUnit = (typeof METRIC_UNITS)[number];
 
 export interface MetricDeclaration {
   /** Snake case as in k6, e.g. http_req_duration. */

@@ -87,6 +87,7 @@ function notesOf({ thresholds, timetable, meetings, groups }: ValidScenario, cri
     });
   if (thresholds.some(({ abortOnFail }) => abortOnFail)) notes.push('abortOnFail is ignored: a failed threshold lowers the load instead.');
   if ((timetable?.faults.length ?? 0) > 0) notes.push("The scenario's faults are not injected.");
+  if (timetable?.stop !== undefined) notes.push('stopConditions is ignored: a failed threshold lowers the load instead.');
   if (meetings !== null) notes.push(`The number of meetings stays at ${meetings.count}: more load makes them larger.`);
   if (new Set(groups.map(({ load }) => load.unit)).size > 1)
     notes.push('Groups with a rate are not counted as users; they grow in proportion.');

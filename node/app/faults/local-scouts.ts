@@ -9,6 +9,7 @@ import { type FaultSchedule, matchesWhere } from '../../plan/fault-types.ts';
 import type { RuntimeClock } from '../../runtime/dependencies.ts';
 import type { NodeProcess } from '../../runtime/node-contract.ts';
 import { wait } from '../../runtime/runtime-clock.ts';
+import { HOST_METRICS } from '../../stats/metrics/host-metrics.ts';
 import { plural } from '../../stats/units.ts';
 import { type KnownHost, planFaults } from '../plan/fault-plan.ts';
 import type { ChildNode, ChildNodes } from '../run/child-nodes.ts';
@@ -51,6 +52,9 @@ function missingHostProblems(timetable: FaultSchedule, hosts: readonly KnownHost
     if (actor !== 'scout' || count >= ('count' in pick ? pick.count : 1)) return [];
     return missingHostProblem(`faults.${name}`, `needs ${whereText(fault)}, but this run has ${count === 0 ? 'none' : count}`);
   });
+  const hostCondition = timetable.stop?.thresholds.find(({ metric }) => HOST_METRICS.some(({ name }) => name === metric));
+  if (hostCondition !== undefined && hosts.length === 0)
+    problems.push(...missingHostProblem('stopConditions', `${hostCondition.metric} needs a scout, but this run has none`));
   if (timetable.scoutsExpected > hosts.length)
     problems.push(
       ...missingHostProblem('scouts', `the load waits for ${plural(timetable.scoutsExpected, 'scout')}, but this run has ${hosts.length}`),

@@ -4,7 +4,7 @@
 import { formatDuration } from '../../base/duration.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
 import type { FaultScope } from '../../faults/fault.ts';
-import { conditionText, labelsText, scheduledFaultText, searchText, whereText } from '../../plan/fault-format.ts';
+import { conditionText, labelsText, scheduledFaultText, searchText, stopConditionTexts, whereText } from '../../plan/fault-format.ts';
 import type { Labels } from '../../plan/fault-types.ts';
 import type { FaultPlan, FaultPlanRow, HostFaultVerdict } from './fault-plan.ts';
 import { section } from './plan-view.ts';
@@ -67,6 +67,7 @@ export function renderFaultPlan(plan: FaultPlan): string[] {
     ...(faults.length === 0 ? [] : ['faults']),
     ...faults.toSorted((a, b) => a.earliestMs - b.earliestMs).flatMap(faultLines),
     ...section('steady', conditions),
+    ...section('stop', stopConditionTexts(plan.stop)),
     ...section('scouts', scoutLines(plan)),
   ].map(sanitizeLine);
 }

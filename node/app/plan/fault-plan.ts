@@ -13,7 +13,7 @@ import { processTargetOf } from '../../faults/scout/fault-targets.ts';
 import { ambiguityOf } from '../../faults/scout/process-selection.ts';
 import { readScoutFile, type ScoutFile } from '../../faults/scout/scout-file.ts';
 import { labelsText } from '../../plan/fault-format.ts';
-import { earliestMsOf } from '../../plan/fault-times.ts';
+import { anchorOf, earliestMsOf } from '../../plan/fault-times.ts';
 import { type Fault, type FaultSchedule, hasLabels, type Labels, type PlannedFault } from '../../plan/fault-types.ts';
 import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
 
@@ -83,11 +83,17 @@ const affectsAllHosts = ({ pick, where }: Fault): boolean =>
 
 /** Returns the faults that are known to be active when this one starts. */
 function overlappingFaults(fault: PlannedFault, allFaults: readonly PlannedFault[]): PlannedFault[] {
-  if (fault.when.kind !== 'at') return [];
-  const { atMs } = fault.when;
-  return allFaults.filter(
-    (other) => other !== fault && other.when.kind === 'at' && other.when.atMs <= atMs && atMs < other.when.atMs + other.forMs,
-  );
+  // Two start times can be compared if both count from the start of the load, or from the same fault.
+  const startOf = (each: PlannedFault): { origin: PlannedFault | null; ms: number } => {
+    const { anchor, offsetMs } = anchorOf(each, allFaults);
+    return anchor.when.kind === 'at' ? { origin: null, ms: anchor.when.atMs + offsetMs } : { origin: anchor, ms: offsetMs };
+  };
+  const start = startOf(fault);
+  return allFaults.filter((other) => {
+    const { origin, ms } = startOf(other);
+    const beginsLater = other.when.kind === 'during-fault' && other.when.fault === fault.name;
+    return other !== fault && !beginsLater && origin === start.origin && ms <= start.ms && start.ms < ms + other.forMs;
+  });
 }
 
 function rowOf(fault: PlannedFault, allFaults: readonly PlannedFault[], hosts: readonly KnownHost[], types: FaultRegistry): FaultPlanRow {

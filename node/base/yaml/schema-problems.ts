@@ -210,7 +210,7 @@ const MINIMAL_MAP_HINTS = new Map<unknown, string>([
 
 /** Keys that hold durations, where a bare number needs a unit rather than quotes. */
 const DURATION_KEYS =
-  /^(over|for|hold|period|stay|pause|timeout|deadline|setupTimeout|gracefulStop|warmUp|delayAbortEval|think|every|wait|start|at|recoverWithin|steadyOver|expires|after|silenceMax|firstPacketWithin|keyframeEvery)$|Timeout$/;
+  /^(over|for|hold|period|stay|pause|timeout|deadline|setupTimeout|gracefulStop|warmUp|delayAbortEval|think|every|wait|start|at|recoverWithin|steadyOver|stopWindow|expires|after|silenceMax|firstPacketWithin|keyframeEvery)$|Timeout$/;
 const looksLikeDuration = (path: readonly PropertyKey[]): boolean => DURATION_KEYS.test(String(path.at(-1) ?? ''));
 
 const unitlessDuration = (found: number): Pick<ScenarioFinding, 'message' | 'hint'> => ({

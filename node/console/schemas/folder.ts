@@ -195,6 +195,7 @@ export const planViewSchema = named(
       nodes: z.array(planNode).describe('The distribution of the load over nodes.'),
       thresholds: texts('Thresholds as written.'),
       faults: texts('The fault schedule, one sentence per fault. Absent if there are no faults.').optional(),
+      stopConditions: texts('When the run stops, one line per stop condition. Absent if there are none.').optional(),
       targets: texts('Hosts and ports that may receive load.'),
       unplaceable: texts('Reasons why some load cannot be placed on a node. Empty if all load fits.'),
       machines: nullable(instancesPlanSchema).describe('Null for a local run.'),

@@ -4,7 +4,7 @@ import { nodesFor } from '../../app/options/node-options.ts';
 import { type PlacedPlan, placeOnNodes } from '../../app/plan/placed-plan.ts';
 import { parseYaml } from '../../base/yaml/aliases.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
-import { scheduledFaultText, whereText } from '../../plan/fault-format.ts';
+import { scheduledFaultText, stopConditionTexts, whereText } from '../../plan/fault-format.ts';
 import { curveEndMs, curvePeak as levelOf } from '../../plan/load-profile.ts';
 import { makePlan } from '../../plan/plan.ts';
 import type { Plan } from '../../plan/plan-types.ts';
@@ -63,6 +63,7 @@ export async function buildPlanView({ scenario, text, nodes, machines, command, 
     })),
     thresholds: scenario.thresholds.map(({ selectorText, expressionText }) => `${selectorText} ${expressionText}`),
     ...(faults.length === 0 ? {} : { faults }),
+    ...(scenario.timetable?.stop === undefined ? {} : { stopConditions: stopConditionTexts(scenario.timetable.stop) }),
     targets: targetsOf(scenario),
     unplaceable: (placed?.unplaceable ?? []).map(({ reason }) => reason),
     machines: onInstances?.machines ?? null,

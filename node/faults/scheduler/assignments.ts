@@ -1,6 +1,6 @@
 // A node's side of fault injection: which dispatches it executes, which it rejects, and when it heals early. A fault
 // starts at most once, on time, under a valid lease and while the load is running. It is healed when the lease or the
-// load ends, or on the operator's command.
+// load ends, on a stop condition, or on the operator's command.
 
 import { hasSwarmTime } from '../../core/clock.ts';
 import type { FaultOutcome, FaultTask } from '../../core/fault-injection.ts';
@@ -30,7 +30,9 @@ export type FaultAction =
 
 const OPERATOR_HEAL_REASON = 'the operator requested healing';
 
-function stopReason({ chain, leave }: NodeState): string | null {
+function stopReason(state: NodeState): string | null {
+  const { chain, leave } = state;
+  if (faultStateOf(state).breach !== null) return 'a stop condition was breached';
   if (leave !== 'no') return 'this node is leaving';
   return chain.phase === 'running' ? null : 'the load has ended';
 }

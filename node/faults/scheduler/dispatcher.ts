@@ -7,6 +7,7 @@ import { hashString } from '../../base/rng.ts';
 import type { Injection } from '../../core/fault-injection.ts';
 import type { NodeId } from '../../core/messages.ts';
 import type { NodeState } from '../../core/state.ts';
+import { anchorOf } from '../../plan/fault-times.ts';
 import { type FaultSchedule, type PlannedFault, pickCount } from '../../plan/fault-types.ts';
 import { LATE_MS, WINDOW_MS } from '../../results/impact/deviations.ts';
 import { missOf } from '../../results/impact/hits.ts';
@@ -14,8 +15,9 @@ import { liveRecoveryOf } from '../../results/impact/recovery.ts';
 import { faultStateOf, type InjectionRecord, isHealedBy } from './fault-state.ts';
 import { formatFaultHosts, matchingNodes, rejectionBy } from './host-selection.ts';
 import { injectionEndMs, injectionOf, wasApplied } from './injections.ts';
-import { type FaultDispatch, RELAPSES_MAX, type RecoveryReport, type RelapseReport } from './log-messages.ts';
-import { type RecentEvaluations, type RecentThresholdResult, type SwarmInterval, WINDOW_LAG_MS } from './recent-thresholds.ts';
+import { type FaultDispatch, RELAPSES_MAX, type RecoveryReport, type RelapseReport, type StopReport } from './log-messages.ts';
+import { type RecentEvaluations, type RecentThresholdResult, WINDOW_LAG_MS } from './recent-thresholds.ts';
+import type { SwarmInterval } from './recent-windows.ts';
 
 /** Time for a dispatch to reach the hosts, and for them to journal the undo and start the watchdog. */
 export const DISPATCH_LEAD_MS = 2000;
@@ -57,32 +59,48 @@ function createDispatch(
   pass: SchedulingPass,
   record: InjectionRecord,
   dueMs: number,
-  steadyViolation: string | null,
+  obstacle: Injection['skipped'],
   extraHosts = 0,
 ): FaultDispatch {
   const { id, fault } = record;
   const matching = candidateNodes(pass, record);
   const noMatch: Injection['skipped'] =
     matching.length > 0 ? null : { cause: 'nobody', why: `there is no ${formatFaultHosts(fault, fault.where)}` };
-  const skipped: Injection['skipped'] = steadyViolation === null ? noMatch : { cause: 'unsteady', why: steadyViolation };
+  const skipped = obstacle ?? noMatch;
   const nodes = skipped === null ? matching.slice(0, pickCount(fault.pick, matching.length) + extraHosts) : [];
   const atSwarmMs = Math.round(Math.max(dueMs, pass.nowMs + DISPATCH_LEAD_MS));
   return { say: 'cue', term: pass.term, id, atSwarmMs, nodes, seed: seedOf(pass, record), skipped };
 }
 
 /**
+ * Returns the time by which the steady state must be back after a fault that ended at `endMs`. Faults that `during`
+ * links with each other cannot recover separately, so their time counts from when the last of them is healed.
+ */
+function recoveryDeadlineMs(pass: SchedulingPass, fault: PlannedFault, endMs: number): number {
+  const { faults } = pass.faultSchedule;
+  const { anchor } = anchorOf(fault, faults);
+  const linkedEndsMs = faults
+    .filter((other) => other !== fault && anchorOf(other, faults).anchor === anchor)
+    .flatMap((other) => roundsOf(pass, other).last ?? [])
+    .filter(({ nodes }) => nodes.size > 0)
+    .map((record) => injectionEndMs(injectionOf(pass.state, record)) ?? Number.POSITIVE_INFINITY);
+  return Math.max(endMs, ...linkedEndsMs) + fault.recoverMsMax;
+}
+
+/**
  * Returns when a round ended, including the wait for the steady state, or null if it has not ended. Caches and timeouts
  * delay damage, so the steady state must have lasted before another fault may build on it.
  */
-function roundEndMs(pass: SchedulingPass, { recoverMsMax }: PlannedFault, record: InjectionRecord): number | null {
+function roundEndMs(pass: SchedulingPass, fault: PlannedFault, record: InjectionRecord): number | null {
   const injection = injectionOf(pass.state, record);
   const endMs = injectionEndMs(injection);
   if (endMs === null || pass.faultSchedule.steady.length === 0 || !wasApplied(injection)) return endMs;
   const recovery = liveRecoveryOf(injection);
   if (recovery === null) return null;
   const { isSteady, atSwarmMs } = recovery;
-  if (!isSteady) return pass.fromMs >= endMs + recoverMsMax ? Math.max(atSwarmMs, endMs + recoverMsMax) : null;
-  return pass.untilMs >= atSwarmMs + LATE_MS ? atSwarmMs : null;
+  if (isSteady) return pass.untilMs >= atSwarmMs + LATE_MS ? atSwarmMs : null;
+  const deadlineMs = recoveryDeadlineMs(pass, fault, endMs);
+  return pass.fromMs >= deadlineMs ? Math.max(atSwarmMs, deadlineMs) : null;
 }
 
 /**
@@ -123,14 +141,32 @@ function firstDueMs(pass: SchedulingPass, { name, when }: PlannedFault): number 
   return endedMs === null ? null : endedMs + when.waitMs;
 }
 
+const isDueSoon = ({ nowMs }: SchedulingPass, dueMs: number): boolean => dueMs <= nowMs + DISPATCH_LEAD_MS + DISPATCH_INTERVAL_MS;
+
+/** Dispatches a fault once the fault `outerName` is confirmed to be in effect, and skips it if that is no longer possible. */
+function maybeDispatchDuring(pass: SchedulingPass, record: InjectionRecord, outerName: string, waitMs: number): FaultDispatch[] {
+  const outerRecord = faultStateOf(pass.state).planned.get(outerName)?.[0];
+  if (!outerRecord?.dispatch) return [];
+  const outer = injectionOf(pass.state, outerRecord);
+  const skip = (why: string): FaultDispatch[] => [createDispatch(pass, record, pass.nowMs, { cause: 'no-overlap', why })];
+  if (!outer.hosts.some(({ state }) => state === 'applied'))
+    return injectionEndMs(outer) === null ? [] : skip(`${outerName} ${wasApplied(outer) ? 'is no longer in effect' : 'was not applied'}`);
+  const startMs = Math.min(...outer.hosts.flatMap(({ appliedSwarmMs }) => appliedSwarmMs ?? []));
+  if (!isDueSoon(pass, startMs + waitMs)) return [];
+  const dispatch = createDispatch(pass, record, startMs + waitMs, null);
+  return dispatch.atSwarmMs <= startMs + outer.forMs ? [dispatch] : skip(`${outerName} ends before this fault could begin`);
+}
+
 function maybeDispatch(pass: SchedulingPass, fault: PlannedFault): FaultDispatch[] {
   const { last, next } = roundsOf(pass, fault);
   if (next === undefined || (last !== undefined && roundEndMs(pass, fault, last) === null)) return [];
+  if (fault.when.kind === 'during-fault') return maybeDispatchDuring(pass, next, fault.when.fault, fault.when.waitMs);
   const dueMs = last === undefined ? firstDueMs(pass, fault) : pass.nowMs;
-  if (dueMs === null || dueMs > pass.nowMs + DISPATCH_LEAD_MS + DISPATCH_INTERVAL_MS) return [];
+  if (dueMs === null || !isDueSoon(pass, dueMs)) return [];
   const { violation } = pass.steady;
   if (violation !== null && pass.isEarly) return [];
-  return [createDispatch(pass, next, dueMs, violation, fault.search?.grow === 'hosts' ? (next.round ?? 1) - 1 : 0)];
+  const obstacle: Injection['skipped'] = violation === null ? null : { cause: 'unsteady', why: violation };
+  return [createDispatch(pass, next, dueMs, obstacle, fault.search?.grow === 'hosts' ? (next.round ?? 1) - 1 : 0)];
 }
 
 const NOT_OBSERVED: RecentThresholdResult = {
@@ -149,7 +185,7 @@ function maybeSettle(pass: SchedulingPass, fault: PlannedFault): RecoveryReport[
   // The later rounds of a search are not required to recover.
   if (!wasApplied(injection) || (fromMs < endMs && (!isRunCompleted || (last.round ?? 1) > 1))) return [];
   const { violation, hasNoSamples } = fromMs < endMs ? NOT_OBSERVED : pass.steady;
-  const isFinalEvaluation = isRunCompleted || (fromMs >= endMs + fault.recoverMsMax && !(hasNoSamples && pass.isEarly));
+  const isFinalEvaluation = isRunCompleted || (fromMs >= recoveryDeadlineMs(pass, fault, endMs) && !(hasNoSamples && pass.isEarly));
   if (violation !== null && !isFinalEvaluation) return [];
   return [{ say: 'settled', term, id: last.id, isSteady: violation === null, atSwarmMs: Math.round(fromMs), why: violation ?? '' }];
 }
@@ -164,7 +200,7 @@ function maybeRelapse(pass: SchedulingPass, fault: PlannedFault): RelapseReport[
   const latest = relapses.at(-1);
   if (latest?.ended === null) {
     if (steady.violation !== null || relapses.length === RELAPSES_MAX) return [];
-    const ended = { atSwarmMs: Math.round(fromMs), isInTime: fromMs <= endMs + fault.recoverMsMax };
+    const ended = { atSwarmMs: Math.round(fromMs), isInTime: fromMs <= recoveryDeadlineMs(pass, fault, endMs) };
     return [{ say: 'relapse', term, id, index: relapses.length - 1, relapse: { ...latest, ended } }];
   }
   if (steady.violation === null || untilMs > pass.t0Ms + pass.durationMs) return [];
@@ -189,7 +225,7 @@ export function scheduleFaults(
   context: DispatcherContext,
   evaluations: RecentEvaluations,
   nowMs: number,
-): (FaultDispatch | RecoveryReport | RelapseReport)[] {
+): (FaultDispatch | RecoveryReport | RelapseReport | StopReport)[] {
   const { state, faultSchedule } = context;
   const { leader, chain, clock } = state;
   const t0Ms = chain.t0SwarmMs;
@@ -199,7 +235,8 @@ export function scheduleFaults(
     evaluations.fromMs === t0Ms || (leaderSinceMs > t0Ms && evaluations.untilMs + WINDOW_LAG_MS < leaderSinceMs + WINDOW_CATCH_UP_MS);
   const pass: SchedulingPass = { ...context, ...evaluations, nowMs, t0Ms, term: leader.term, isEarly };
   const settled = faultSchedule.faults.flatMap((fault) => [...maybeSettle(pass, fault), ...maybeRelapse(pass, fault)]);
-  if (chain.phase !== 'running') return settled;
+  if (chain.phase !== 'running' || faultStateOf(state).breach !== null) return settled;
+  if (evaluations.breach !== null) return [...settled, { say: 'stop', term: leader.term, breach: evaluations.breach }];
   const records = [...faultStateOf(state).injections.values()];
   const manual = records
     .filter(({ isByHand, dispatch }) => isByHand && dispatch === null)

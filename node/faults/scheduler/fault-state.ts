@@ -1,11 +1,11 @@
 // Derives the state of all faults from the replicated log, and caches it until the log changes. Authorization is
 // enforced here (P7): a fault must be signed by the operator for this run, a dispatch refers to it only by ID and must
 // come from the coordinator elected for its term, and a node's outcome counts only if that node was dispatched. A
-// coordinator can therefore choose times and hosts, but nothing else.
+// coordinator can therefore choose times and hosts and stop the run, but nothing else.
 
 import { hash } from 'node:crypto';
 import { compareEntries } from '../../core/facts.ts';
-import type { FaultCommand, Relapse } from '../../core/fault-injection.ts';
+import type { FaultCommand, Relapse, StopBreach } from '../../core/fault-injection.ts';
 import type { NodeId } from '../../core/messages.ts';
 import type { NodeState } from '../../core/state.ts';
 import { whenText } from '../../plan/fault-format.ts';
@@ -48,6 +48,7 @@ export interface FaultState {
   readonly heals: Map<string, HealCommand>;
   readonly addresses: Map<NodeId, readonly string[]>;
   readonly preflightReports: Map<NodeId, PreflightReport>;
+  breach: StopBreach | null;
 }
 
 /** Returns the command that the operator signs to permit a fault of the scenario. */
@@ -110,6 +111,7 @@ function buildFaultState({ facts, chain, coordinators }: NodeState): FaultState 
     heals: new Map(),
     addresses: new Map(),
     preflightReports: new Map(),
+    breach: null,
   };
   const runId = chain.manifest?.runId;
   for (const { entry, signed } of facts.commands) {
@@ -123,9 +125,11 @@ function buildFaultState({ facts, chain, coordinators }: NodeState): FaultState 
     if (message.say === 'here') faultState.addresses.set(author, message.addresses);
     else if (message.say === 'answer') faultState.preflightReports.set(author, message);
     else if (message.say === 'done') faultState.injections.get(message.id)?.nodes.get(author)?.push(message);
+    else if (coordinators.get(message.term)?.node !== author) continue;
+    else if (message.say === 'stop') faultState.breach ??= message.breach;
     else {
       const record = faultState.injections.get(message.id);
-      if (record === undefined || coordinators.get(message.term)?.node !== author) continue;
+      if (record === undefined) continue;
       if (message.say === 'cue') applyDispatch(record, message, lamport);
       else if (message.say === 'settled') record.settled ??= message;
       else if (message.index <= record.relapses.length && !record.relapses[message.index]?.ended)

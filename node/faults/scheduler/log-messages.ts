@@ -24,9 +24,11 @@ import {
   HIT_UNITS,
   type Injection,
   type Relapse,
+  type StopBreach,
 } from '../../core/fault-injection.ts';
 import type { NodeId } from '../../core/messages.ts';
 import { FAULT_LIMITS, type Fault } from '../../plan/fault-types.ts';
+import { METRIC_UNITS } from '../../stats/stats-types.ts';
 
 /** The coordinator's dispatch of a fault to these nodes at this time. `nodes` is empty if the injection is skipped. */
 export interface FaultDispatch {
@@ -48,6 +50,13 @@ export interface RelapseReport {
   readonly id: string;
   readonly index: number;
   readonly relapse: Relapse;
+}
+
+/** The coordinator found a stop condition breached. Every node then heals its faults, and any coordinator ends the load. */
+export interface StopReport {
+  readonly say: 'stop';
+  readonly term: number;
+  readonly breach: StopBreach;
 }
 
 /** Limits the log entries of a steady state that keeps breaking. The last of these relapses never counts as ended. */
@@ -76,6 +85,7 @@ export type FaultMessage =
   | FaultDispatch
   | RecoveryReport
   | RelapseReport
+  | StopReport
   | PreflightReport
   | OutcomeReport
   | { readonly say: 'here'; readonly addresses: readonly string[] };
@@ -126,7 +136,7 @@ const isMessage = eitherOf(
     atSwarmMs: numberShape,
     nodes: listShape(nodeShape, 10_000),
     seed: countShape,
-    skipped: nullOr(fields({ cause: oneOf('unsteady', 'nobody'), why: text })),
+    skipped: nullOr(fields({ cause: oneOf('unsteady', 'nobody', 'no-overlap'), why: text })),
   }),
   fields<RecoveryReport>({ say: oneOf('settled'), term: countShape, id, isSteady: flagShape, atSwarmMs: numberShape, why: text }),
   fields<RelapseReport>({
@@ -135,6 +145,20 @@ const isMessage = eitherOf(
     id,
     index: integerOf(0, RELAPSES_MAX - 1),
     relapse: fields<Relapse>({ atSwarmMs: numberShape, why: text, ended: nullOr(fields({ atSwarmMs: numberShape, isInTime: flagShape })) }),
+  }),
+  fields<StopReport>({
+    say: oneOf('stop'),
+    term: countShape,
+    breach: fields<StopBreach>({
+      selector: text,
+      expression: text,
+      unit: oneOf(...METRIC_UNITS),
+      observed: nullOr(numberShape),
+      why: optionalShape(text),
+      limit: numberShape,
+      windowMs: numberShape,
+      atMs: numberShape,
+    }),
   }),
   fields<PreflightReport>({
     say: oneOf('answer'),

@@ -2,7 +2,7 @@
 // the plan. Times named swarmMs are on the coordinator's clock, and the summary converts them to milliseconds since T0.
 
 import type { MissingWindows } from '../../core/events.ts';
-import type { Injection } from '../../core/fault-injection.ts';
+import type { Injection, StopBreach } from '../../core/fault-injection.ts';
 import type { EndReason, NodeId } from '../../core/messages.ts';
 import type { NodeLossPolicy, ScaleCommand } from '../../plan/plan-types.ts';
 import type { Tags, TypeMetrics } from '../../stats/stats-types.ts';
@@ -64,6 +64,8 @@ export interface SummaryFacts {
   readonly endMessage: string;
   /** Set if the run ended as `unplaceable`. */
   readonly endCause?: VerdictReason['cause'];
+  /** Set if a stop condition was breached. */
+  readonly stopCondition?: StopBreach;
   readonly onNodeLoss: NodeLossPolicy;
   readonly groups: readonly GroupFacts[];
   readonly meetingsPlanned: number;

@@ -117,7 +117,9 @@ function observe(run: ImpactContext, period: ObservationPeriod): Observation {
     const isRecovered = findings.every((finding) => hasRecovered(run, finding, watched));
     // If the end of the load cut the fault short, normal values may only be a pause in its effect.
     const recoveredOutcome = period.toMs < period.untilMs ? 'recovered' : 'unknown';
-    return { period, watched, findings, outcome: isRecovered ? recoveredOutcome : 'not-recovered' };
+    // A stop condition ends the load together with the fault, so the target had no chance to show a recovery.
+    const isStopped = run.facts.stopCondition !== undefined && period.toMs + WINDOW_MS >= period.untilMs;
+    return { period, watched, findings, outcome: isStopped ? 'unknown' : isRecovered ? recoveredOutcome : 'not-recovered' };
   }
   const activityKeys = run.groups.flatMap((group) => activityKeysOf(run.aggregate.timeline, run.facts, group));
   const hasActivity = ({ point }: LoadedPoint): boolean =>

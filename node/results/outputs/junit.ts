@@ -1,5 +1,6 @@
-// `--out junit=FILE` writes the result as JUnit XML for CI servers. A run has one test case for each threshold, and one
-// for the run itself that covers all other failures. A comparison has one test case for each budget.
+// `--out junit=FILE` writes the result as JUnit XML for CI servers. A run has one test case for each threshold, one for
+// a breached stop condition, and one for the run itself that covers all other failures. A comparison has one test case
+// for each budget.
 
 import { ok } from '../../base/errors.ts';
 import { formatMeasured, formatValue } from '../../stats/units.ts';
@@ -7,6 +8,7 @@ import type { BudgetResult, BudgetVerdict } from '../compare/evaluate.ts';
 import { unhealedFaults } from '../impact/format.ts';
 import { budgetChange, undecidedSentence } from '../render/view/differences.ts';
 import type { Summary, ThresholdResult } from '../schemas/summary-types.ts';
+import { stopBreachText } from '../summary/breaches.ts';
 import type { OutputType } from './output.ts';
 import { openSummaryFile } from './summary-file.ts';
 
@@ -53,10 +55,13 @@ export function junitText(summary: Summary): string {
   const thresholdCases = thresholds.map((result) => ({ name: `${result.selector} ${result.expression}`, failure: failureOf(result) }));
   const reasons = verdict.reasons.filter(({ level }) => level !== 'note').map(({ message }) => message);
   const unhealedCases = unhealedFaults(summary).map(({ text, commands }) => ({ name: 'healed', failure: [text, ...commands].join('\n') }));
+  const stop = run.stopCondition;
+  const stopCases =
+    stop === undefined ? [] : [{ name: `stop condition ${stop.selector} ${stop.expression}`, failure: stopBreachText(stop) }];
   // Faults can fail a run for reasons that no threshold covers.
   const isExplained = faults === undefined && verdict.exit === 'thresholdFailed' && thresholdCases.some(({ failure }) => failure !== null);
   const runCase = { name: 'run', failure: verdict.verdict === 'pass' || isExplained ? null : `${verdict.verdict}: ${reasons.join('; ')}` };
-  return suiteText(run.scenario, [...unhealedCases, runCase, ...thresholdCases], seconds);
+  return suiteText(run.scenario, [...unhealedCases, runCase, ...stopCases, ...thresholdCases], seconds);
 }
 
 function budgetCase(result: BudgetResult, failsUndecided: boolean): TestCase {

@@ -83,7 +83,11 @@ const injectionSummarySchema = named(
     skipped: nullable(
       z
         .strictObject({
-          cause: z.enum(['unsteady', 'nobody']).describe('unsteady: the steady state did not hold; nobody: no node matched.'),
+          cause: z
+            .enum(['unsteady', 'nobody', 'no-overlap'])
+            .describe(
+              'unsteady: the steady state did not hold; nobody: no node matched; no-overlap: the `during` fault was not in effect.',
+            ),
           why: text('Human-readable reason.'),
         })
         .describe('The reason why the injection was skipped. Null if it was not.'),

@@ -1,13 +1,13 @@
 // Schemas that the summary and the live views share: metrics, thresholds and cost.
 
 import { z } from 'zod';
-import type { MetricKind, MetricUnit } from '../../stats/stats-types.ts';
+import { METRIC_UNITS, type MetricKind, type MetricUnit } from '../../stats/stats-types.ts';
 import { count, flag, labels, ms, named, nullable, numeric, rows, schemaOf, text } from './builders.ts';
 
 export const metricUnitSchema = schemaOf<MetricUnit>()(
   'MetricUnit',
   'The unit of a metric. percent: a fraction from 0 to 1; bps: bits per second; mos: a score from 1 to 5; usd: US dollars.',
-  z.enum(['ms', 'bytes', 'count', 'percent', 'bps', 'mos', 'usd']),
+  z.enum(METRIC_UNITS),
 );
 
 const metricKindSchema = schemaOf<MetricKind>()(

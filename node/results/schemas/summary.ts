@@ -43,6 +43,16 @@ const endReasonSchema = schemaOf<EndReason>()(
   ]),
 );
 
+const stopConditionSchema = named(
+  'StopCondition',
+  'The stop condition that was breached, which healed all faults and ended the load.',
+  thresholdResultSchema.pick({ selector: true, expression: true, unit: true, observed: true, limit: true }).extend({
+    why: text('If there were no samples, the reason why that counts as a breach.').optional(),
+    windowMs: ms('Length of the window over which the value was measured.'),
+    atMs: ms('The end of that window, from T0.'),
+  }),
+);
+
 const runSummarySchema = named(
   'RunSummary',
   'Identity and timing of a run.',
@@ -58,6 +68,7 @@ const runSummarySchema = named(
     plannedDurationMs: ms('Duration according to the scenario.'),
     end: endReasonSchema,
     endMessage: text('The end reason as a sentence.'),
+    stopCondition: stopConditionSchema.optional(),
     madeAloneBy: text('Set if no coordinator was left to report: the node whose local measurements the summary contains.').optional(),
   }),
 );

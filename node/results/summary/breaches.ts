@@ -3,7 +3,8 @@
 // without interruption, so that a value near its limit produces one band instead of many. The effect of thresholds on
 // the run is in lifecycle.ts and verdict.ts.
 
-import { formatMeasured } from '../../stats/units.ts';
+import type { StopBreach } from '../../core/fault-injection.ts';
+import { formatElapsed, formatMeasured } from '../../stats/units.ts';
 import type { Note } from '../aggregate/notes.ts';
 import type { ThresholdResult } from '../schemas/summary-types.ts';
 
@@ -31,6 +32,12 @@ export function noteMetAfterTakeover(results: readonly ThresholdResult[]): Note[
 
 const measuredOf = ({ selector, expression, observed, limit, unit }: ThresholdResult): string =>
   `${selector} ${expression}, measured ${formatMeasured(observed ?? 0, limit, unit)}`;
+
+export function stopBreachText({ selector, expression, observed, why, limit, unit, windowMs, atMs }: StopBreach): string {
+  const found = observed === null ? 'no samples' : `measured ${formatMeasured(observed, limit, unit)}`;
+  const detail = `${found} in the last ${formatElapsed(windowMs)}${why === undefined ? '' : `, and ${why}`}`;
+  return `the stop condition ${selector} ${expression} stopped the run at ${formatElapsed(atMs)}: ${detail}`;
+}
 
 /** Returns the events for the changes in this evaluation. */
 export function noteBreaches(breaches: Breaches, results: readonly ThresholdResult[], nowMs: number): Note[] {

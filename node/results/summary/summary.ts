@@ -264,6 +264,7 @@ function runSummary(facts: SummaryFacts): Summary['run'] {
     plannedDurationMs: facts.plannedDurationMs,
     end: facts.end,
     endMessage: facts.endMessage,
+    ...(facts.stopCondition === undefined ? {} : { stopCondition: facts.stopCondition }),
     ...(facts.madeAloneBy === undefined ? {} : { madeAloneBy: facts.madeAloneBy }),
   };
 }
@@ -324,6 +325,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
     end: facts.end,
     endMessage: facts.endMessage,
     endCause: facts.endCause,
+    stopCondition: facts.stopCondition,
     madeAloneBy: facts.madeAloneBy,
     piecedFrom: facts.piecedFrom,
     thresholds,

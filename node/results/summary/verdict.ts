@@ -7,6 +7,7 @@
 // never offsets another's shortfall.
 
 import { EXIT, type ExitName } from '../../base/errors.ts';
+import type { StopBreach } from '../../core/fault-injection.ts';
 import type { EndReason } from '../../core/messages.ts';
 import type { NodeLossPolicy } from '../../plan/plan-types.ts';
 import { formatCount, formatElapsed, formatPercent, plural, truncatedList } from '../../stats/units.ts';
@@ -14,6 +15,7 @@ import type { Outage } from '../aggregate/outages.ts';
 import type { FaultCode, FaultReasons } from '../impact/reasons.ts';
 import type { RequestsSummary, StreamDelivery, ThresholdResult, Verdict, VerdictReason } from '../schemas/summary-types.ts';
 import { TAINT_CAUSES, type TaintCause } from '../schemas/taint-causes.ts';
+import { stopBreachText } from './breaches.ts';
 import type { MissingLoad } from './missing-load.ts';
 import { degradedStreamsText, lostRequestsText, lostStreamsText } from './summary-delivery.ts';
 
@@ -59,6 +61,7 @@ export interface VerdictFacts {
   readonly end: EndReason;
   readonly endMessage: string;
   readonly endCause?: VerdictReason['cause'];
+  readonly stopCondition?: StopBreach | undefined;
   readonly madeAloneBy?: string | undefined;
   readonly piecedFrom?: readonly string[] | undefined;
   readonly thresholds: readonly ThresholdResult[];
@@ -329,9 +332,10 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     exit: 'abortedByScenario',
     message: withEndMessage('the scenario aborted the run'),
   },
+  textRow('stop-condition', 'thresholdFailed', ({ stopCondition }) => (stopCondition === undefined ? '' : stopBreachText(stopCondition))),
   {
     code: 'aborted-by-threshold',
-    when: endedBy('aborted-by-threshold'),
+    when: (facts) => facts.end === 'aborted-by-threshold' && facts.stopCondition === undefined,
     level: 'fail',
     exit: 'thresholdFailed',
     message: withEndMessage('a threshold with abortOnFail failed'),

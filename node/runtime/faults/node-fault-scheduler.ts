@@ -1,6 +1,6 @@
 // Runs the fault scheduler (Goblin) in one node, by connecting its decisions to the log, the clock and this node's
-// fault executor. It is idle in a run without faults or scouts. Its fault reports are appended to the log through the
-// core.
+// fault executor. It is idle in a run without faults, scouts or stop conditions. Its fault reports are appended to the
+// log through the core.
 
 import type { FaultOutcome, FaultTask, Injection } from '../../core/fault-injection.ts';
 import type { NodeState } from '../../core/state.ts';
@@ -13,9 +13,11 @@ import { exitedOnPurpose, isFaultTarget, peerContextOf, startBlockerOf } from '.
 import { injectionEventsOf } from '../../faults/scheduler/injection-events.ts';
 import { healingMsOf, injectionOf, injectionsOf } from '../../faults/scheduler/injections.ts';
 import { type FaultMessage, type PreflightReport, truncateForLog, truncateOutcome } from '../../faults/scheduler/log-messages.ts';
-import { evaluateWithoutWindows, type RecentEvaluations, type SwarmInterval } from '../../faults/scheduler/recent-thresholds.ts';
+import { evaluateWithoutWindows, type RecentEvaluations } from '../../faults/scheduler/recent-thresholds.ts';
+import type { SwarmInterval } from '../../faults/scheduler/recent-windows.ts';
 import type { FaultSchedule } from '../../plan/fault-types.ts';
 import type { Note } from '../../results/aggregate/notes.ts';
+import { stopBreachText } from '../../results/summary/breaches.ts';
 import type { RuntimeClock } from '../dependencies.ts';
 import type { EventDraft } from '../node-loop.ts';
 
@@ -147,6 +149,9 @@ export class NodeFaultScheduler {
     for (const { id, node } of exitedOnPurpose(state, this.#swarmNowMs()))
       if (this.#markEmitted(`exited ${id} ${node}`)) this.#init.emit({ type: 'node-exited', node });
     if (state.chain.t0SwarmMs === null || state.chain.phase === 'sealed') return;
+    const { breach } = faultStateOf(state);
+    if (breach !== null && state.chain.phase === 'running')
+      this.#init.emit({ type: 'abort-wanted', reason: 'aborted-by-threshold', message: truncateForLog(stopBreachText(breach)) });
     const interval = evaluationInterval(context.faultSchedule, state.chain.t0SwarmMs, this.#swarmNowMs());
     const staticEvaluation = evaluateWithoutWindows(context.faultSchedule, interval);
     // Busy statistics must not delay a fault, so the previous evaluation is used in the meantime.
@@ -164,7 +169,7 @@ export class NodeFaultScheduler {
     if (evaluations === null) return;
     for (const message of scheduleFaults(context, evaluations, this.#swarmNowMs())) {
       const step = message.say === 'relapse' ? ` ${message.index} ${message.relapse.ended === null}` : '';
-      if (this.#markEmitted(`${message.say} ${message.id}${step}`)) this.#emitReport(message);
+      if (this.#markEmitted(`${message.say} ${message.say === 'stop' ? message.term : message.id}${step}`)) this.#emitReport(message);
     }
   }
 

@@ -9,8 +9,10 @@ import { provisionedMeetings } from '../../core/meetings.ts';
 import type { EndReason, NodeId, Phase } from '../../core/messages.ts';
 import { type NodeState, operatorCommandsOf, swarmNow } from '../../core/state.ts';
 import { nodeName } from '../../core/view.ts';
+import { faultStateOf } from '../../faults/scheduler/fault-state.ts';
 import { formatActiveFaults } from '../../faults/scheduler/injection-events.ts';
 import { injectionsOf } from '../../faults/scheduler/injections.ts';
+import type { MonitoredRun } from '../../faults/scheduler/stop-conditions.ts';
 import { forEachSession, WHOLE_GROUP } from '../../plan/endpoint-sessions.ts';
 import type { Plan, ScaleCommand } from '../../plan/plan-types.ts';
 import { plannedActive, plannedCurve } from '../../plan/planned-load.ts';
@@ -28,7 +30,7 @@ import type { PlannedAt } from '../../results/summary/timeline-report.ts';
 import { valueAtPercentile } from '../../stats/histogram.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import type { EventNote } from '../event-notes.ts';
-import type { LoadedRun } from '../load-run.ts';
+import { type LoadedRun, runMetricsOf } from '../load-run.ts';
 import { sessionsLostOnPurpose } from './planned-losses.ts';
 
 /** Returns the number of samples of the planned curve: one per second, up to the number of points that a timeline keeps. */
@@ -56,6 +58,14 @@ function phaseAtMs(state: NodeState, phase: string): number | null {
 }
 
 const scalesOf = (state: NodeState): ScaleCommand[] => operatorCommandsOf(state, state.chain.manifest?.runId ?? '').scales;
+
+export const monitoredRunOf = (state: NodeState, run: LoadedRun): MonitoredRun => ({
+  groups: run.scenario.groups,
+  types: run.types,
+  metrics: runMetricsOf(run),
+  t0SwarmMs: () => state.chain.t0SwarmMs,
+  scales: () => scalesOf(state),
+});
 
 /** Returns the shards that appear in windows. Shards that never ran are not among them. */
 function shardsSeen(aggregate: Aggregate): ReadonlySet<number> {
@@ -166,6 +176,7 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
   const scales = scalesOf(state);
   const seen = shardsSeen(aggregate);
   const injections = injectionsOf(state, true);
+  const { breach } = faultStateOf(state);
   const nodes = nodeFacts(state, init.lostAtMs);
   const { claims } = state.facts;
   const losses = plannedLossesOf({ plays: injections }).map(({ node, fromMs, toMs }) => {
@@ -189,6 +200,7 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
     end: init.end,
     endMessage: init.endMessage,
     ...(init.end === 'unplaceable' && { endCause: unplaceableCause(state, plan) }),
+    ...(breach !== null && { stopCondition: breach }),
     onNodeLoss: manifest.onNodeLoss,
     groups: scenario.groups.map((group) => ({
       ...groupFacts(run, group, seen, scales, t0SwarmMs === null ? 0 : endMs),

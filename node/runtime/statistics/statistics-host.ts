@@ -14,13 +14,14 @@ import { windowBudgetBytes } from '../../results/aggregate/disk-estimate.ts';
 import type { RunOutputTypes } from '../../results/outputs/output.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
 import type { RuntimeClock, RuntimeLog } from '../dependencies.ts';
-import { type LoadedRun, runMetricsOf } from '../load-run.ts';
+import type { LoadedRun } from '../load-run.ts';
 import { type RunFolder, readWindows } from '../run-folder.ts';
 import { CapacitySearch } from './capacity-search.ts';
 import { Collector, type CollectorInit } from './collector.ts';
 import { mergeRulesOf } from './merge-rules.ts';
 import { OutputFiles } from './output-files.ts';
 import { offenseNote, ReplicaRunner } from './replica-runner.ts';
+import { monitoredRunOf } from './run-facts.ts';
 import type { FromHost, HostCalls, HostSetup, ToHost } from './statistics-messages.ts';
 
 export interface StatisticsHostInit extends Pick<CollectorInit, 'analyze'> {
@@ -137,7 +138,7 @@ export class StatisticsHost {
       case 'run': {
         const { timetable: faultSchedule } = message.run.scenario;
         this.#run = message.run;
-        this.#recent = faultSchedule === undefined ? null : createRecentThresholds(faultSchedule, runMetricsOf(message.run));
+        this.#recent = faultSchedule === undefined ? null : createRecentThresholds(faultSchedule, monitoredRunOf(this.state, message.run));
         return this.collector.aggregateWaiting();
       }
       case 'add':

@@ -76,10 +76,11 @@ export async function setUpWorker(
   return ok({ scenario: parsed.value, groups, admitTarget });
 }
 
-/** Returns every selector that the run evaluates: thresholds, the steady state and the triggers of faults. */
+/** Returns every selector that the run evaluates: thresholds, the steady state, stop conditions and the triggers of faults. */
 const selectorsOf = ({ thresholds, timetable }: ValidScenario): MetricSelector[] => [
   ...thresholds,
   ...(timetable?.steady ?? []),
+  ...(timetable?.stop?.thresholds ?? []),
   ...(timetable?.faults ?? []).flatMap(({ when }) => (when.kind === 'after-thresholds' ? when.thresholds : [])),
 ];
 

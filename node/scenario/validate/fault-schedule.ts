@@ -1,10 +1,11 @@
-// Validates `faults:`, `steady:` and `scouts:` and builds the fault schedule: when each fault is due, whether it fits
-// within the load, and the limits of a search. Each single fault is validated in fault.ts.
+// Validates `faults:`, `steady:`, `stopConditions:` and `scouts:` and builds the fault schedule: when each fault is due,
+// whether it fits within the load, and the limits of a search. Each single fault is validated in fault.ts.
 
 import { formatDuration } from '../../base/duration.ts';
 import { suggestion } from '../../base/suggest.ts';
 import { kindOf } from '../../base/yaml/schema-problems.ts';
 import type { FaultRegistry } from '../../faults/fault.ts';
+import { DISPATCH_INTERVAL_MS, DISPATCH_LEAD_MS } from '../../faults/scheduler/dispatcher.ts';
 import { WINDOW_LAG_MS } from '../../faults/scheduler/recent-thresholds.ts';
 import { earliestMsOf } from '../../plan/fault-times.ts';
 import {
@@ -15,6 +16,7 @@ import {
   type FaultTime,
   type HostPick,
   type PlannedFault,
+  type StopConditions,
 } from '../../plan/fault-types.ts';
 import type { ValidPolicies } from '../../plan/scenario-types.ts';
 import { faultFields, faultScheduleSections, isName } from '../schema.ts';
@@ -32,6 +34,7 @@ export interface FaultScheduleCheckContext {
 
 const EXAMPLE = 'store-gone: { at: 1m, for: 30s, dependency: redis }';
 const RECOVER_MS_DEFAULT = 60_000;
+const STOP_WINDOW_MS_DEFAULT = 5000;
 
 export interface RawFault {
   readonly name: string;
@@ -67,7 +70,7 @@ export function readRawFaults(validation: ValidationContext, section: unknown): 
   return faults;
 }
 
-/** Returns null if the scenario has no faults, steady state or scouts. */
+/** Returns null if the scenario has no faults, steady state, stop conditions or scouts. */
 export function checkFaultSchedule(
   validation: ValidationContext,
   tree: Mapping,
@@ -102,6 +105,7 @@ export function checkFaultSchedule(
   }
   const faults = [...paths.keys()];
   for (const [fault, path] of paths) {
+    checkOverlap(validation, fault, path, faults);
     const startMs = earliestMsOf(fault, faults);
     if (startMs !== null && context.loadMs !== null) checkLength(validation, fault, path, { startMs, loadMs: context.loadMs });
     const observedAtMs = (startMs ?? 0) + fault.forMs + steadyOverMs + WINDOW_LAG_MS;
@@ -121,7 +125,27 @@ export function checkFaultSchedule(
       validation.warnings.push({ path: [...path, 'at'], part: 'value', code: 'QUILT_ODD_VALUE', message, hint });
     }
   }
-  return faults.length + steady.length + scoutsExpected === 0 ? null : { faults, steady, steadyOverMs, scoutsExpected };
+  const schedule = { faults, steady, steadyOverMs, scoutsExpected };
+  const stop = stopConditionsOf(validation, tree, context);
+  if (stop !== null) return { ...schedule, stop };
+  return faults.length + steady.length + scoutsExpected === 0 ? null : schedule;
+}
+
+function stopConditionsOf(
+  validation: ValidationContext,
+  tree: Mapping,
+  { metrics, loadMs }: FaultScheduleCheckContext,
+): StopConditions | null {
+  const thresholds = checkConditions(validation, tree.stopConditions, ['stopConditions'], metrics);
+  const windowMs = checkValue(validation, faultScheduleSections.stopWindow, tree.stopWindow, ['stopWindow']) ?? STOP_WINDOW_MS_DEFAULT;
+  if (tree.stopWindow !== undefined && tree.stopConditions === undefined)
+    return reportFaultError(validation, ['stopWindow'], 'has no effect', 'add stopConditions: { http_req_failed: rate<0.25 }');
+  if (thresholds.length === 0) return null;
+  if (loadMs !== null && windowMs + WINDOW_LAG_MS > loadMs) {
+    const message = `cannot stop a load of ${formatDuration(loadMs)}, because they are evaluated over ${formatDuration(windowMs)}`;
+    validation.warnings.push({ path: ['stopConditions'], part: 'key', code: 'QUILT_ODD_VALUE', message, hint: 'shorten stopWindow' });
+  }
+  return { thresholds, windowMs };
 }
 
 /** Returns the policy that the run needs in order to survive this fault, or null if none is missing. */
@@ -139,38 +163,60 @@ function timeOf(
   const { path, written } = fault;
   const atMs = checkValue(validation, faultFields.at, written.at, [...path, 'at']);
   const waitMs = checkValue(validation, faultFields.wait, written.wait, [...path, 'wait']) ?? 0;
-  const { after } = written;
-  const afterPath = [...path, 'after'];
-  if (written.at !== undefined) {
-    if (after !== undefined) return reportFaultError(validation, afterPath, 'contradicts at', 'remove one of them');
+  const [key, otherKey] = (['at', 'after', 'during'] as const).filter((each) => written[each] !== undefined);
+  if (key === undefined)
+    return reportFaultError(validation, path, 'has no start time', 'add at: 5m, or after: or during: with the name of another fault');
+  if (otherKey !== undefined) return reportFaultError(validation, [...path, otherKey], `contradicts ${key}`, 'remove one of them');
+  if (key === 'at') {
     if (written.wait !== undefined)
-      return reportFaultError(validation, [...path, 'wait'], 'can only be used with after', 'add its time to at');
+      return reportFaultError(validation, [...path, 'wait'], 'can only be used with after or during', 'add its time to at');
     return atMs === undefined ? null : { kind: 'at', atMs };
   }
-  if (after === undefined)
-    return reportFaultError(validation, path, 'has no start time', 'add at: 5m, or after: with the name of another fault');
-  if (Object.keys(mappingOf(after)).length > 0)
-    return { kind: 'after-thresholds', thresholds: checkConditions(validation, after, afterPath, context), waitMs };
-  if (typeof after !== 'string')
-    return reportFaultError(validation, afterPath, 'must be the name of a fault, or thresholds', 'e.g. { host_cpu: avg>0.7 }');
-  if (!context.faults.includes(after)) {
-    const hint = /^\d/.test(after) ? `for a time, use at: ${after}` : suggestion(after, context.faults);
-    return reportFaultError(validation, afterPath, `there is no fault ${after}`, hint);
+  const [trigger, triggerPath] = [written[key], [...path, key]];
+  if (key === 'after' && Object.keys(mappingOf(trigger)).length > 0)
+    return { kind: 'after-thresholds', thresholds: checkConditions(validation, trigger, triggerPath, context), waitMs };
+  if (typeof trigger !== 'string') {
+    const [alternative, example] = key === 'after' ? [', or thresholds', '{ host_cpu: avg>0.7 }'] : ['', 'during: store-gone'];
+    return reportFaultError(validation, triggerPath, `must be the name of a fault${alternative}`, `e.g. ${example}`);
+  }
+  if (!context.faults.includes(trigger)) {
+    const hint = /^\d/.test(trigger) ? `for a time, use at: ${trigger}` : suggestion(trigger, context.faults);
+    return reportFaultError(validation, triggerPath, `there is no fault ${trigger}`, hint);
   }
   const cycle = cycleOf(fault, rawFaults);
-  if (cycle !== null) return reportFaultError(validation, afterPath, `waits for itself: ${cycle.join(' after ')}`, 'one of them needs at:');
-  return { kind: 'after-fault', fault: after, waitMs };
+  if (cycle !== null) return reportFaultError(validation, triggerPath, `waits for itself: ${cycle}`, 'one of them needs at:');
+  return { kind: `${key}-fault`, fault: trigger, waitMs };
 }
 
-function cycleOf(first: RawFault, rawFaults: readonly RawFault[]): string[] | null {
-  const chain = [first];
-  while (chain.length <= rawFaults.length) {
-    const next = rawFaults.find(({ name }) => name === chain.at(-1)?.written.after);
+/** Returns text such as 'a after b during a', or null if the fault is not part of a cycle. */
+function cycleOf(first: RawFault, rawFaults: readonly RawFault[]): string | null {
+  let [{ written }, text] = [first, first.name];
+  for (let steps = 0; steps < rawFaults.length; steps++) {
+    const key = written.after === undefined ? 'during' : 'after';
+    const next = rawFaults.find(({ name }) => name === written[key]);
     if (next === undefined) return null;
-    chain.push(next);
-    if (next === first) return chain.map(({ name }) => name);
+    text += ` ${key} ${next.name}`;
+    if (next === first) return text;
+    written = next.written;
   }
   return null;
+}
+
+/** A fault with `during` is dispatched only once the other is confirmed, so it cannot begin sooner than this after it. */
+const OVERLAP_OFFSET_MS_MIN = DISPATCH_LEAD_MS + DISPATCH_INTERVAL_MS;
+
+function checkOverlap(validation: ValidationContext, { when, search }: PlannedFault, path: KeyPath, faults: readonly PlannedFault[]): void {
+  if (when.kind !== 'during-fault') return;
+  const outer = faults.find(({ name }) => name === when.fault);
+  if (outer === undefined) return;
+  const report = (key: string, message: string, hint: string): void => void reportFaultError(validation, [...path, key], message, hint);
+  const length = `${outer.name} lasts ${formatDuration(outer.forMs)}`;
+  if (outer.forMs === 0)
+    report('during', `${outer.name} is instantaneous`, 'use after:, or a fault with a duration, such as restart with signal: KILL');
+  else if (search !== null || outer.search !== null) report('during', 'cannot be combined with a search', 'remove search from both faults');
+  else if (when.waitMs >= outer.forMs) report('wait', `is too long: ${length}`, `shorten it, or use after: ${outer.name}`);
+  else if (outer.forMs <= OVERLAP_OFFSET_MS_MIN)
+    report('during', `needs ${formatDuration(OVERLAP_OFFSET_MS_MIN)} to begin, but ${length}`, 'give both faults the same at:');
 }
 
 function searchOf(validation: ValidationContext, { path, written }: RawFault, fault: Fault | null): FaultSearch | null {
@@ -214,7 +260,7 @@ function checkLength(
     const message = `${event} at ${formatDuration(ms)}${isFixed ? '' : ' or later'}, but the load ends at ${formatDuration(loadMs)}`;
     reportFaultError(validation, [...path, key], message, 'make the load last longer, with time to observe the recovery');
   };
-  if (startMs >= loadMs) reportLate(isFixed ? 'at' : 'after', 'begins', startMs);
+  if (startMs >= loadMs) reportLate(isFixed ? 'at' : fault.when.kind === 'during-fault' ? 'during' : 'after', 'begins', startMs);
   else if (startMs + fault.forMs > loadMs) reportLate('for', 'ends', startMs + fault.forMs);
   else if (fault.search?.grow === 'for') {
     const { forMsMax } = fault.search;

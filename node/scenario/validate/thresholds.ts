@@ -60,7 +60,7 @@ interface Section {
 export const checkThresholds = (validation: ValidationContext, raw: unknown, scenarioMetrics: ScenarioMetrics): Threshold[] =>
   checkSection(validation, raw, { path: ['thresholds'], isLive: false }, scenarioMetrics);
 
-/** Validates the thresholds of `steady:` or of a fault's `after:`. */
+/** Validates the thresholds of `steady:`, `stopConditions:` or a fault's `after:`. */
 export const checkConditions = (
   validation: ValidationContext,
   raw: unknown,

@@ -70,13 +70,13 @@ const windowOf = (startMs: number, isFailing: boolean): Window => ({
   durationMs: 1000,
   series: [{ metric: 'failed', tags: {}, data: { kind: 'rate', pass: isFailing ? 50 : 0, total: 100 } }],
   errors: [],
-  load: [],
+  load: [{ group: 'users', owned: 1, active: 1, started: 0, finished: 0, failed: 0, claims: [] }],
   health: { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] },
 });
 
 export function createFaultSchedulerHarness(init: FaultSchedulerHarnessInit) {
   const { zones = 'ab', seed = 1, durationMs = 30_000, faults = [], steady = [], scoutsExpected = zones.length } = init;
-  const schedule: FaultSchedule = { faults, steady, steadyOverMs: 2000, scoutsExpected };
+  const schedule: FaultSchedule = { faults, steady, steadyOverMs: 2000, scoutsExpected, ...(init.stop && { stop: init.stop }) };
   const story = createStory(2, planOf([shardOf(0, { needsMeetings: false, stopMs: durationMs })], durationMs));
   const timers = new Set<{ readonly node: NodeId; readonly atMs: number; readonly callback: () => void }>();
   const schedulers = new Map<NodeId, NodeFaultScheduler>();
@@ -127,7 +127,13 @@ export function createFaultSchedulerHarness(init: FaultSchedulerHarnessInit) {
   function startScheduler(node: NodeId): void {
     const state = story.nodes.get(node) as NodeState;
     const clock = clockOf(node);
-    const recent = createRecentThresholds(schedule, [{ name: 'failed', kind: 'rate', unit: 'percent', help: '' }]);
+    const recent = createRecentThresholds(schedule, {
+      metrics: [{ name: 'failed', kind: 'rate', unit: 'percent', help: '' }],
+      groups: [],
+      types: [],
+      t0SwarmMs: () => state.chain.t0SwarmMs,
+      scales: () => [],
+    });
     recentByNode.set(node, recent);
     const scheduler = new NodeFaultScheduler({
       clock,

@@ -1,6 +1,6 @@
 // The tables of fault impact and of the hosts that scouts monitored. The cell texts come from results/impact/format.ts.
 
-import { HOST_TITLES, hostRows, IMPACT_TITLES, impactCells } from '../../impact/format.ts';
+import { formatNameList, HOST_TITLES, hostRows, IMPACT_TITLES, impactCells } from '../../impact/format.ts';
 import type { HostSummary, InjectionSummary } from '../../schemas/impact-types.ts';
 import type { TableCell, TableColumn, TableSection } from './table.ts';
 
@@ -36,15 +36,24 @@ const impactRow = (injection: InjectionSummary): TableCell[] =>
 
 export const RECOVERY_NOTE = 'Recovery is timed from the end of the fault.';
 
-/** The runs of earlier releases have no counts of hits, and no column for them. */
+/**
+ * The runs of earlier releases have no counts of hits, and no column for them. If faults overlapped, a last column says
+ * whose effects the figures of a row include.
+ */
 export function impactTable(injections: readonly InjectionSummary[]): TableSection {
   const hasHits = injections.some(({ hits }) => hits !== undefined);
   const isShown = (_: unknown, index: number): boolean => hasHits || IMPACT_TITLES[index] !== 'hit';
+  const overlapsOf = ({ impact }: InjectionSummary): readonly string[] => impact?.overlaps ?? [];
+  const hasOverlaps = injections.some((injection) => overlapsOf(injection).length > 0);
+  const overlapColumns: TableColumn[] = hasOverlaps ? [{ title: 'overlaps', kind: 'text', isFlexible: true }] : [];
   return {
     title: 'Fault impact',
     leading: ['fault', 'recovery'],
-    columns: IMPACT_TITLES.map(columnOf).filter(isShown),
-    rows: injections.map((injection) => impactRow(injection).filter(isShown)),
+    columns: [...IMPACT_TITLES.map(columnOf).filter(isShown), ...overlapColumns],
+    rows: injections.map((injection) => [
+      ...impactRow(injection).filter(isShown),
+      ...overlapColumns.map(() => ({ text: formatNameList(overlapsOf(injection)) })),
+    ]),
   };
 }
 

@@ -57,6 +57,13 @@ thresholds: { 'fault_recovery{fault:store}': max<120s }`),
     expect(JSON.parse(JSON.stringify(timetable))).toStrictEqual(timetable);
   });
 
+  it('has stop conditions only if the scenario does, and shows them', async () => {
+    expect(unwrap(parse(STEADY)).timetable).not.toHaveProperty('stop');
+    const { timetable } = unwrap(parse('stopConditions: { http_req_failed: rate<25% }\nstopWindow: 10s'));
+    const { plan } = await planFaults(timetable!, [], { text: HEAD, file: 's.yaml' });
+    expect(renderFaultPlan(plan)).toEqual(['stop        the run stops unless http_req_failed rate<25% holds over the last 10s']);
+  });
+
   it('is the same for a list as for a map', () => {
     expect(unwrap(parse('faults: [{ name: a, at: 1m, cut: 1% }]'))).toEqual(unwrap(parse('faults: { a: { at: 1m, cut: 1% } }')));
   });
@@ -75,6 +82,12 @@ thresholds: { 'fault_recovery{fault:store}': max<120s }`),
     ['at: 1m, cut: 30', 'as a percentage'],
     ['cut: 1%', 'has no start time'],
     ['at: 1m, after: first, cut: 1%', 'contradicts at'],
+    ['after: first, during: first, cut: 1%', 'contradicts after'],
+    ['during: frist, cut: 1%', 'did you mean first?'],
+    ['during: { host_cpu: avg>0.7 }, cut: 1%', 'must be the name of a fault'],
+    ['during: first, wait: 1m, cut: 1%', 'is too long: first lasts 1m'],
+    ['during: first, wait: 30s, for: 5m, dns: silent', 'ends at 10m30s or later'],
+    ['during: first, for: 1s, dns: silent, search: { for: 2s }', 'cannot be combined with a search'],
     ['after: frist, cut: 1%', 'did you mean first?'],
     ['after: 5m, cut: 1%', 'for a time, use at: 5m'],
     ['at: 10m, cut: 1%', 'begins at 10m, but the load ends at 10m'],
@@ -94,6 +107,12 @@ thresholds: { 'fault_recovery{fault:store}': max<120s }`),
       'faults: { a: { after: b, cut: 1% }, b: { after: a, cut: 1% }, c: { after: a, cut: 1% } }',
       ['a after b after a', 'b after a after b'],
     ],
+    ['faults: { a: { after: b, for: 9s, dns: silent }, b: { during: a, cut: 1% } }', ['a after b during a', 'b during a after b']],
+    ['faults: { a: { at: 1m, cut: 1% }, b: { during: a, cut: 1% } }', ['a is instantaneous']],
+    ['faults: { a: { at: 1m, for: 2s, dns: silent }, b: { during: a, cut: 1% } }', ['needs 3s to begin, but a lasts 2s']],
+    ['stopConditions: { fault_errors: count<1, http_req_faild: rate<1% }', ['only at the end of the run', 'did you mean http_req_failed?']],
+    ['stopConditions: { http_req_failed: rate<1% }\nstopWindow: 2500ms', ['must be whole seconds from 2s to 1m']],
+    ['stopWindow: 10s', ['add stopConditions:']],
     ['faults: [{ name: a, at: 1m, cut: 1% }, { name: a, at: 1m, cut: 1% }, 7]', ['two faults are named a', 'must be a map']],
     ['faults: { a: { at: 1m, for: 1s, dns: silent, search: { for: 9s } } }', ['add steady:']],
     ["faults: { gone: { cut: 1% } }\nthresholds: { 'fault_recovery{fault:gnoe}': max<1s }", ['did you mean gone?', 'has no start time']],
@@ -119,6 +138,15 @@ describe('scout files', () => {
     expect(renderFaultPlan(plan).join('\n')).toMatch(
       /f0, at 1m, for 30s: redis.*one scout; affects ports? 6379.*api.yaml allows it.*watching.yaml REFUSES/s,
     );
+  });
+
+  it('must allow both faults at once for a fault during another', async () => {
+    const both = 'for: 30s, dependency: redis, where: { role: api }, pick: all';
+    const text = `faults:\n  a: { after: { host_cpu: avg>0.7 }, ${both} }\n  b: { during: a, ${both} }`;
+    const { problems } = await planFaults(unwrap(parse(text)).timetable!, hosts, { text: HEAD + text, file: 's.yaml' });
+    expect(problems).toMatchObject([
+      { key: 'faults.b', message: expect.stringContaining('overlaps with a, and allow.maxConcurrent is 1') },
+    ]);
   });
 
   it.each([

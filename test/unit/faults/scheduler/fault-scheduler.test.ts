@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { createRng } from '../../../../node/base/rng.ts';
 import { bodyShapes } from '../../../../node/core/codec/entry-validators.ts';
 import { wrapFaultReport } from '../../../../node/core/messages.ts';
-import { permitCommandOf } from '../../../../node/faults/scheduler/fault-state.ts';
+import { faultStateOf, permitCommandOf } from '../../../../node/faults/scheduler/fault-state.ts';
 import { canSwarmSurvive, peerContextOf } from '../../../../node/faults/scheduler/host-selection.ts';
 import { bandsOf } from '../../../../node/results/aggregate/notes.ts';
 import {
@@ -169,6 +169,94 @@ describe('a scheduled fault', () => {
     swarm.story.kill('seed');
     await swarm.until();
     expect(swarm.deeds.map((injection) => `${injection.name} ${durationOf(injection)}`)).toEqual(['one 2000', 'two 2000']);
+  });
+});
+
+describe('a fault during another', () => {
+  const outer = faultOf('outer', { forMs: 8000 });
+  const inner = (waitMs: number, forMs = 2000) => faultOf('inner', { when: { kind: 'during-fault', fault: 'outer', waitMs }, forMs });
+
+  it('begins at its offset, although the steady state does not hold', async () => {
+    const { deeds } = await runToEnd({ steady, faults: [outer, inner(7000)], isFailing: (atMs) => atMs >= 9500 && atMs < 19_000 });
+    expect(deeds.map(({ name, fromMs }) => `${name} ${fromMs}`)).toEqual(['outer 10000', 'inner 17000']);
+  });
+
+  it('begins within three seconds if it has no offset', async () => {
+    const { deeds } = await runToEnd({ faults: [outer, inner(0)] });
+    expect(deeds[1]?.fromMs).toBeGreaterThan(10_000);
+    expect(deeds[1]?.fromMs).toBeLessThanOrEqual(13_000);
+  });
+
+  it('is skipped if the other was not applied', async () => {
+    const { deeds, plays } = await runToEnd({ steady, faults: [outer, inner(0)], isFailing: (atMs) => atMs < 8000 });
+    expect(deeds).toEqual([]);
+    expect(plays().find(({ name }) => name === 'inner')?.skipped).toEqual({ cause: 'no-overlap', why: 'outer was not applied' });
+  });
+
+  it('is skipped if the other was healed early', async () => {
+    const swarm = createFaultSchedulerHarness({ faults: [outer, inner(7000)] });
+    await swarm.until(11_000);
+    swarm.order({ do: 'heal', id: 'h', name: 'outer' });
+    await swarm.until();
+    expect(swarm.plays()[1]?.skipped).toEqual({ cause: 'no-overlap', why: 'outer is no longer in effect' });
+  });
+
+  it.each([
+    [34_000, true],
+    [44_000, false],
+  ])('shares its time to recover with the other: damage until %i ms', async (untilMs, isSteady) => {
+    const isFailing = (atMs: number): boolean => atMs >= 10_000 && atMs < untilMs;
+    const { plays } = await runToEnd({ steady, faults: [outer, inner(4000, 18_000)], durationMs: 55_000, isFailing });
+    expect(plays().map(({ settled }) => settled?.isSteady)).toEqual([isSteady, isSteady]);
+  });
+});
+
+describe('a stop condition', () => {
+  const stop = { thresholds: [failedThreshold('<')], windowMs: 5000 };
+  const faults = [faultOf('long', { forMs: 40_000 }), faultOf('later', { when: { kind: 'at', atMs: 33_000 } })];
+  const outage = { stop, durationMs: 60_000, isFailing: (atMs: number) => atMs >= 20_000 };
+
+  it('heals every fault, starts no further one and ends the load', async () => {
+    const { deeds, view } = await runToEnd({ ...outage, faults });
+    expect(deeds).toMatchObject([{ name: 'long' }]);
+    expect(deeds[0]?.toMs).toBeGreaterThan(20_000);
+    expect(deeds[0]?.toMs).toBeLessThan(23_000);
+    expect(view.chain.endReason).toBe('aborted-by-threshold');
+    expect(faultStateOf(view).breach).toMatchObject({ selector: 'failed', observed: 0.1, windowMs: 5000 });
+  });
+
+  it('cancels a fault that is already dispatched', async () => {
+    const { deeds, plays } = await runToEnd({ ...outage, faults: [faultOf('next', { when: { kind: 'at', atMs: 23_200 } })] });
+    expect(deeds).toEqual([]);
+    expect(plays()).toMatchObject([{ hosts: [{ state: 'refused' }] }]);
+  });
+
+  it.each([
+    [true, 'aborted-by-threshold'],
+    [false, 'completed'],
+  ])('needs no faults or scouts (failing: %s)', async (isFailing, endReason) => {
+    const { view } = await runToEnd({ stop, zones: '', isFailing: (atMs) => isFailing && atMs >= 20_000 });
+    expect(view.chain.endReason).toBe(endReason);
+  });
+
+  it.each([15_000, 20_500, 21_500, 22_000])('stops a short outage although the coordinator dies at %i ms', async (killMs) => {
+    const swarm = createFaultSchedulerHarness({ ...outage, faults, isFailing: (atMs) => atMs >= 20_000 && atMs < 21_000 });
+    await swarm.until(killMs);
+    swarm.story.kill('seed');
+    await swarm.until();
+    expect(swarm.view.chain.endReason).toBe('aborted-by-threshold');
+    expect(faultStateOf(swarm.view).breach).toMatchObject({ observed: 0.1 });
+    expect(swarm.deeds).toMatchObject([{ name: 'long' }]);
+    expect(swarm.deeds[0]?.toMs).toBeLessThan(27_000);
+  });
+
+  it('cannot be reported by a member', async () => {
+    const swarm = createFaultSchedulerHarness({ stop, zones: '' });
+    await swarm.until(1000);
+    const breach = { selector: 'failed', expression: 'rate<0.01', unit: 'percent', observed: 1, limit: 0.01, windowMs: 5000, atMs: 0 };
+    swarm.story.dispatch('n1', { type: 'word', word: { say: 'stop', term: 1, breach } });
+    await swarm.until();
+    expect(swarm.view.chain.endReason).toBe('completed');
   });
 });
 

@@ -87,6 +87,7 @@ export function PlanCard({ plan }: { plan: ValidPlan }) {
         rows={groups.map(({ name, type, peak, cores }) => [name, type, displayCount(peak), cores.toFixed(2)])}
       />
       {plan.faults !== undefined && <CodeList title="Faults" texts={plan.faults} max={300} />}
+      {plan.stopConditions !== undefined && <CodeList title="Stop conditions" texts={plan.stopConditions} max={300} />}
       {machines !== null && <LaunchCost machines={machines} />}
       {nodes.length > 0 && <Nodes nodes={nodes} />}
       <div class="columns plain">
