@@ -67,7 +67,7 @@ function peerViolations({ peers: allowed }: Allow, { peers = [] }: FaultScope): 
     .map((peer) => deniedMessage(`the peer ${typeof peer === 'string' ? peer : JSON.stringify(peer)}`, 'peers'));
 }
 
-function covers(allowed: string | Labels, peer: string | Labels): boolean {
+export function covers(allowed: string | Labels, peer: string | Labels): boolean {
   if (typeof allowed !== 'string') return typeof peer !== 'string' && hasLabels(peer, allowed);
   if (typeof peer !== 'string') return false;
   const outer = parseNetwork(allowed);

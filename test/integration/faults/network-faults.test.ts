@@ -29,10 +29,10 @@ const { sip, ssh, redis, lifeline } = PORTS;
 const noop = async (): Promise<void> => {};
 
 /** Counts arriving datagrams with the receiver's kernel counter for a closed port, so that no buffer can overflow. */
-async function countArrivals(from: Agent, to: Agent, count: number): Promise<number> {
+async function countArrivals(from: Agent, to: Agent, count: number, address = to.address): Promise<number> {
   const readCounter = (): number => Number(/^Udp: \d+ (\d+)/m.exec(readFileSync(`/proc/${to.pid}/net/snmp`, 'utf8'))?.[1]);
   const before = readCounter();
-  await from.ask('send', to.address, 9, count, 0);
+  await from.ask('send', address, 9, count, 0);
   return readCounter() - before;
 }
 
@@ -187,5 +187,67 @@ describe('options of network faults', () => {
     expect(flap.describe(flapping)).toBe('alternately 2s down and 3s up, to and from zone b (ports 5-81, 443)');
     expect(dependency.describe(dependency.options.parse({ name: 'redis', ports: 7000 }))).toBe('redis (TCP 7000) does not respond');
     expect(() => dependency.options.parse('zookeper')).toThrow('did you mean zookeeper?');
+  });
+});
+
+describe.skipIf(need.isMissing)(need.title('network faults on a host with a VXLAN tunnel'), () => {
+  const [INNER_HERE, INNER_THERE] = ['10.99.0.1', '10.99.0.2'];
+  const COUNT = 2000;
+  let harness: NetworkHarness;
+  beforeAll(async () => {
+    harness = await openNetworkHarness();
+    const { here, there } = harness;
+    for (const [host, peer, inner] of [
+      [here, there, INNER_HERE],
+      [there, here, INNER_THERE],
+    ] as const) {
+      const commands = [`link add vx0 up type vxlan id 7 dstport 4789 remote ${peer.address}`, `address add ${inner}/24 dev vx0`];
+      host.run(['ip', '-batch', '-'], `${commands.join('\n')}\n`);
+    }
+    await expectReachability('open', here, 'tcp', INNER_THERE, sip);
+    // The tunnel carries ARP as UDP, so a loss would otherwise hold packets back until the next attempt.
+    for (const [host, inner] of [
+      [here, INNER_THERE],
+      [there, INNER_HERE],
+    ] as const)
+      host.run(['ip', 'neighbor', 'change', inner, 'dev', 'vx0', 'nud', 'permanent']);
+  });
+  afterAll(() => harness.close());
+
+  // Once leaves 1,000 packets with a standard deviation of 22, and twice leaves 500.
+  it.each([
+    {},
+    { protocol: 'udp' },
+    { ports: 9 },
+    { ports: [9, '1024-4788', '4790-65535'] },
+    { ports: [9, 4789] },
+    { peers: INNER_THERE },
+    { peers: { zone: 'b' } },
+    { peers: '0.0.0.0/0' },
+    { interfaces: 'vx0' },
+  ])('a loss of %j applies once in each direction', (selection) =>
+    harness.during(loss, { share: '50%', ...selection }, async () => {
+      const { here, there } = harness;
+      expect(Math.abs((await countArrivals(here, there, COUNT, INNER_THERE)) - COUNT / 2)).toBeLessThan(200);
+      expect(Math.abs((await countArrivals(there, here, COUNT, INNER_HERE)) - COUNT / 2)).toBeLessThan(200);
+    }),
+  );
+
+  it.each([
+    [{}, ['eth0']],
+    [{ peers: INNER_THERE }, ['vx0']],
+    [{ ports: 9 }, ['vx0']],
+  ])('a queue for %j holds each packet only on %j', (selection, expected) =>
+    harness.during(bandwidth, { rate: '10Gbit', ...selection }, async () => {
+      await harness.here.ask('send', INNER_THERE, 9, 100, 0);
+      const qdiscs: { kind: string; dev: string; packets: number }[] = JSON.parse(harness.here.run(['tc', '-s', '-j', 'qdisc', 'show']));
+      expect(qdiscs.filter(({ kind, packets }) => kind === 'bfifo' && packets > 0).map(({ dev }) => dev)).toEqual(expected);
+    }),
+  );
+
+  it('a partition from an inner address, and a dependency behind the tunnel, still hit', async () => {
+    const isCut = () => expectReachability('silent', harness.here, 'tcp', INNER_THERE, redis);
+    await harness.during(partition, INNER_THERE, isCut);
+    await harness.during(dependency, 'redis', isCut);
   });
 });

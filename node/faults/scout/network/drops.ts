@@ -5,7 +5,7 @@
 
 import { ok, type Result } from '../../../base/errors.ts';
 import type { HostChange, HostFaultContext, HostProbe } from '../../fault.ts';
-import { type NftMatches, nftNameSet, ownPortMatches, pathMatches, serviceMatches } from './matches.ts';
+import { type NftMatches, nftNameSet, ownPortMatches, pathMatches, serviceMatches, tunneledAcceptRules } from './matches.ts';
 import { handleOf, missingNftPrerequisite, type NftTable, nftBlock, tableChange, tryChain } from './nft-table.ts';
 import type { DropMode, TrafficSelection } from './options.ts';
 import { type ResolvedTraffic, resolveTraffic } from './resolve-traffic.ts';
@@ -50,8 +50,9 @@ async function dropChanges(
   const matches = matchesOf(resolved.value);
   if (!matches.ok) return matches;
   const dropRules = mode === 'silent' ? await silentDropRules(resolved.value, context) : REJECT_RULES;
-  const sampling = fraction < 1 ? randomAcceptRule(fraction) : undefined;
-  return ok([tableChange({ ...dropRules, traffic, resolved: resolved.value, matches: matches.value, sampling }, context)]);
+  // A packet cannot be dropped twice, so only a partial loss has to mind tunnels.
+  const sparing = fraction < 1 ? [...tunneledAcceptRules(traffic, resolved.value), randomAcceptRule(fraction)] : [];
+  return ok([tableChange({ ...dropRules, traffic, resolved: resolved.value, matches: matches.value, sparing }, context)]);
 }
 
 /** `fraction` is the drop probability of each packet in each direction. */

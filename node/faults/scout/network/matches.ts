@@ -72,6 +72,15 @@ export function pathMatches(traffic: TrafficSelection, resolved: ResolvedTraffic
   });
 }
 
+/** Returns rules that spare a packet inside a tunnel if the fault also meets it encapsulated. */
+export function tunneledAcceptRules({ direction = 'both' }: TrafficSelection, { tunneled }: ResolvedTraffic): string[] {
+  const matches = tunneled.flatMap(({ name, peers }) => [
+    ...(direction === 'out' ? [] : product([`iifname "${name}"`], byAddress('saddr', peers))),
+    ...(direction === 'in' ? [] : product([`oifname "${name}"`], byAddress('daddr', peers))),
+  ]);
+  return product(matches, ['accept']);
+}
+
 /**
  * Matches a service wherever it runs: on another host, on this host or in a container. In refusing mode, responses
  * pass, because the resets are responses too.

@@ -30,8 +30,8 @@ export interface NftTable {
   readonly traffic: TrafficSelection;
   readonly resolved: ResolvedTraffic;
   readonly matches: NftMatches;
-  /** A rule that accepts the selected packets that the fault spares, so that they are not counted. */
-  readonly sampling?: string | undefined;
+  /** Rules that accept the selected packets that the fault spares, so that they are not counted. */
+  readonly sparing: readonly string[];
   /** Rules for a selected packet that is not exempt. A packet passes them once. */
   readonly rules: readonly string[];
   /** Runs before the tables of other faults, so that their verdict on a packet takes precedence. */
@@ -44,12 +44,12 @@ export const nftBlock = (head: string, lines: readonly string[]): string[] => [`
 
 /**
  * Returns four hex digits that identify a task's packets and queues: above the handles that people choose, and below
- * those that the kernel assigns.
+ * those that the kernel assigns. `index` distinguishes the queues of one task.
  */
-export const handleOf = (tag: string): string =>
-  (0x1000 + (Number.parseInt(tag.replace('quilt_', '').slice(-8), 16) % 0x7000)).toString(16);
+export const handleOf = (tag: string, index = 0): string =>
+  (0x1000 + ((Number.parseInt(tag.replace('quilt_', '').slice(-8), 16) + index) % 0x7000)).toString(16);
 
-function exemptMatches({ ssh, ports }: TrafficSelection, { swarmListeners }: ResolvedTraffic): string[] {
+function exemptMatches({ ssh, ports }: TrafficSelection, { swarmListeners, tunnelPorts }: ResolvedTraffic): string[] {
   const isSshSelected = ssh === 'cut' || ports?.every((port) => port === SSH_PORT);
   const swarmMatches = [...Map.groupBy(swarmListeners, ({ address, port }) => `${nftFamilyOf(address)} ${port}`).values()].flatMap(
     (lines) => {
@@ -61,11 +61,18 @@ function exemptMatches({ ssh, ports }: TrafficSelection, { swarmListeners }: Res
       ];
     },
   );
-  return [...swarmMatches, ...NETWORK_CONTROL_TRAFFIC, ...(isSshSelected ? [] : [`tcp dport ${SSH_PORT}`, `tcp sport ${SSH_PORT}`])];
+  // A tunnel sends from random ports, which a range of ports would match by accident.
+  const tunnelMatches = tunnelPorts.filter((port) => ports?.includes(port) === false).map((port) => `udp dport ${port}`);
+  return [
+    ...swarmMatches,
+    ...tunnelMatches,
+    ...NETWORK_CONTROL_TRAFFIC,
+    ...(isSshSelected ? [] : [`tcp dport ${SSH_PORT}`, `tcp sport ${SSH_PORT}`]),
+  ];
 }
 
 export function tableChange(
-  { traffic, resolved, matches, sampling, rules, isEarly, extraChains }: NftTable,
+  { traffic, resolved, matches, sparing, rules, isEarly, extraChains }: NftTable,
   { tag, forMs }: HostFaultContext,
 ): HostChange {
   const timeout = `timeout ${Math.ceil((forMs + KERNEL_GRACE_MS) / 1000)}s`;
@@ -81,7 +88,7 @@ export function tableChange(
       ...nftBlock('chain meant', [
         'meta nfproto != @lasting accept',
         ...exemptMatches(traffic, resolved).map((match) => `${match} accept`),
-        ...(sampling === undefined ? [] : [sampling]),
+        ...sparing,
         'counter',
         ...rules,
       ]),

@@ -6,7 +6,7 @@
 import { z } from 'zod';
 import { ok, type Result } from '../../../base/errors.ts';
 import type { HostChange, HostFaultContext, HostProbe } from '../../fault.ts';
-import { pathMatches } from './matches.ts';
+import { pathMatches, tunneledAcceptRules } from './matches.ts';
 import { handleOf, missingNftPrerequisite, tableChange } from './nft-table.ts';
 import type { TrafficSelection } from './options.ts';
 import { networkFaultError, queryRows, resolveTraffic } from './resolve-traffic.ts';
@@ -66,9 +66,11 @@ export async function queueChanges(
   ]);
   if (!resolved.ok) return resolved;
   if (!qdiscs.ok) return qdiscs;
-  const matches = pathMatches({ ...traffic, direction: 'out' }, resolved.value);
+  const outgoing = { ...traffic, direction: 'out' } as const;
+  const matches = pathMatches(outgoing, resolved.value);
   if (!matches.ok) return matches;
   const interfaces = new Set(resolved.value.interfaces);
+  for (const { name, peers } of resolved.value.tunneled) if (peers === 'all') interfaces.delete(name);
   const customQdisc = qdiscs.value.find((qdisc) => interfaces.has(qdisc.dev) && wouldBeLost(qdisc, defaultKind.out.trim()));
   if (customQdisc !== undefined) {
     return networkFaultError(
@@ -76,13 +78,14 @@ export async function queueChanges(
       'choose other `interfaces`, or apply the fault to the hosts at the other end; an interface supports one delay or bandwidth fault at a time',
     );
   }
-  const handle = handleOf(context.tag);
+  // A packet keeps its priority on the way down to the next interface, such as from a VLAN to its Ethernet port. With a
+  // handle for each interface, only the first one queues it.
+  const queues = [...interfaces].map((name, index) => ({ name, handle: handleOf(context.tag, index) }));
+  const rules = queues.map(({ name, handle }) => `oifname "${name}" meta priority set ${handle}:1`);
+  const sparing = tunneledAcceptRules(outgoing, resolved.value);
   return ok([
-    ...[...interfaces].map((name) => queueChange(name, handle, queue)),
-    tableChange(
-      { traffic, resolved: resolved.value, matches: matches.value, rules: [`meta priority set ${handle}:1`], isEarly: true },
-      context,
-    ),
+    ...queues.map(({ name, handle }) => queueChange(name, handle, queue)),
+    tableChange({ traffic, resolved: resolved.value, matches: matches.value, sparing, rules, isEarly: true }, context),
   ]);
 }
 

@@ -7,6 +7,7 @@ import { suggestion } from '../../../base/suggest.ts';
 import { hasLabels, type Labels } from '../../../plan/fault-types.ts';
 import type { HostFaultContext, HostProbe } from '../../fault.ts';
 import { familyOf, INTERFACE_NAME, peerLabelsText, type TrafficSelection } from './options.ts';
+import { type Link, linkSchema, type TunneledTraffic, tunneledTrafficOf, tunnelPortsOf } from './tunnels.ts';
 
 export interface ResolvedTraffic {
   /** Addresses and networks. */
@@ -16,16 +17,12 @@ export interface ResolvedTraffic {
   readonly ownAddresses: readonly string[];
   /** The interfaces that the fault names, or else those that lead to other hosts. */
   readonly interfaces: readonly string[];
+  readonly tunneled: readonly TunneledTraffic[];
+  readonly tunnelPorts: readonly number[];
 }
 
 /** Conventional names of the interfaces that lead to this host's containers and virtual machines. */
 const INTERNAL_INTERFACE = /^(lo$|docker|br-[\da-f]{12}|podman|cni|veth|cali|cilium_(host|net)|lx[cd]|virbr|kube-|nodelocaldns)/;
-
-const linkSchema = z.object({
-  ifname: z.string().default(''),
-  addr_info: z.array(z.object({ local: z.string().default(''), scope: z.string().optional() })).default([]),
-});
-type Link = z.output<typeof linkSchema>;
 
 export const networkFaultError = (message: string, hint: string) => fail({ code: 'QUILT_FAULT_NETWORK', message, hint });
 
@@ -74,12 +71,10 @@ function externalInterfacesOf(links: readonly Link[]): string[] {
   return external.length > 0 ? external : names;
 }
 
-export async function resolveTraffic(
-  { peers = 'all', interfaces }: TrafficSelection,
-  context: HostFaultContext,
-): Promise<Result<ResolvedTraffic>> {
+export async function resolveTraffic(traffic: TrafficSelection, context: HostFaultContext): Promise<Result<ResolvedTraffic>> {
+  const { peers = 'all', interfaces } = traffic;
   const { host } = context;
-  const links = await queryRows(host, ['ip', '-j', 'address', 'show'], linkSchema);
+  const links = await queryRows(host, ['ip', '-d', '-j', 'address', 'show'], linkSchema);
   if (!links.ok) return links;
   const names = links.value.map(({ ifname }) => ifname);
   const unknown = interfaces?.find((name) => !names.includes(name));
@@ -99,10 +94,12 @@ export async function resolveTraffic(
       return (addresses.ok ? addresses.value : ['0.0.0.0/0', '::/0']).map((resolvedAddress) => ({ address: resolvedAddress, port }));
     }),
   );
+  const selected = { peers: found.value, interfaces: interfaces ?? externalInterfacesOf(links.value) };
   return ok({
-    peers: found.value,
+    ...selected,
     swarmListeners: listeners.flat(),
     ownAddresses,
-    interfaces: interfaces ?? externalInterfacesOf(links.value),
+    tunneled: await tunneledTrafficOf(links.value, traffic, selected, context),
+    tunnelPorts: tunnelPortsOf(links.value),
   });
 }
