@@ -7,13 +7,16 @@ import { rootCertificates } from 'node:tls';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
+import { planFaults } from '../../node/app/plan/fault-plan.ts';
 import { EXIT, ok } from '../../node/base/errors.ts';
 import { renderProblems } from '../../node/base/yaml/problems.ts';
+import { policyViolationOf } from '../../node/faults/scout/fault-policy.ts';
 import { parseScoutFile } from '../../node/faults/scout/scout-file.ts';
 import { loadEndpointTypes } from '../../node/runtime/registry/endpoint-registry.ts';
 import { loadFaultTypes } from '../../node/runtime/registry/fault-registry.ts';
 import { parseScenario } from '../../node/scenario/parse.ts';
 import { STAGES, scenarioSchema } from '../../node/scenario/schema.ts';
+import { parseManualFault } from '../../node/scenario/validate/fault.ts';
 import { AGGREGATIONS } from '../../node/stats/threshold-syntax.ts';
 import { renderCliReference } from '../../tools/cli-reference.ts';
 import {
@@ -182,6 +185,35 @@ describe('scenarios in the pages', () => {
       variables: passed,
     });
     expect(result.ok ? '' : renderProblems(result.problems)).toBe('');
+  });
+
+  const faultExamples = yamlBlocks.filter(({ text }) => /^faults:/m.test(text));
+
+  it.each(faultExamples)('$place has faults that the nearest scout file of its page allows', async ({ text, page, line, heading }) => {
+    const parsed = parseScenario(stringify(completeScenario(parse(text), heading)), page, { endpointTypes, faultTypes, files });
+    if (!parsed.ok || parsed.value.timetable === undefined) throw new Error('the example has no valid faults');
+    const [nearest] = yamlBlocks
+      .filter((block) => block.page === page && /^allow:/m.test(block.text))
+      .toSorted((a, b) => Math.abs(a.line - line) - Math.abs(b.line - line));
+    const scoutFile = parseScoutFile(nearest?.text ?? 'labels: {}', page, [...faultTypes.keys()]);
+    if (!scoutFile.ok) throw new Error(renderProblems(scoutFile.problems));
+    const { plan } = await planFaults(parsed.value.timetable, [{ path: page, file: scoutFile.value }], { text, file: page });
+    const verdicts = plan.faults.filter(({ actor }) => actor === 'scout').map(({ name, hosts }) => [name, hosts]);
+    expect(verdicts).toEqual(verdicts.map(([name]) => [name, [{ file: page, refusal: null, doubt: null }]]));
+  });
+
+  it('the faults that docs/faults.md injects by hand are allowed by its scout file', () => {
+    const blocks = blocksOf(read('docs/faults.md'));
+    const scoutFile = parseScoutFile(blocks.find(isScoutFile)?.text ?? '', 'scout.yaml', [...faultTypes.keys()]);
+    const commands = blocks.filter(({ language }) => language === 'sh').flatMap(({ text }) => commandsOf(text));
+    const violations = commands.flatMap(([, command, type = '', options = '', ...flags]) => {
+      const faultType = faultTypes.get(type);
+      if (command !== 'break' || faultType === undefined || !scoutFile.ok) return [];
+      const input = { type, options: parse(options), for: flags[flags.indexOf('--for') + 1] };
+      const fault = parseManualFault(type, input, { types: faultTypes, groups: null });
+      return [fault.ok ? policyViolationOf(scoutFile.value, fault.value, faultType) : renderProblems(fault.problems)];
+    });
+    expect(new Set(violations)).toEqual(new Set([null]));
   });
 
   it('the invalid example produces the errors that the page shows', () => {
