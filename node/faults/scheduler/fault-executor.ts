@@ -6,6 +6,8 @@ import type { Fault } from '../../plan/fault-types.ts';
 
 /** Applies faults on one node. No method throws or rejects. */
 export interface FaultExecutor {
+  /** For faults that can outlive this node: the shell command that heals its host. */
+  readonly healCommand?: string;
   /** Returns why this node would reject the fault, with a hint, or null if it would accept it. Changes nothing. */
   preflight(fault: Fault, peers: PeerContext): Promise<string | null>;
   /**

@@ -19,7 +19,7 @@ export interface HostRuntime {
   readonly clock: HostClock;
   /** Environment for all started programs, without the swarm's secrets. */
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** Path of the script that runs watchdogs and hogs. */
+  /** Path of the script that runs watchdogs, hogs and the healers of keepers. */
   readonly watchdogPath: string;
   /** Aborts the operations in progress. */
   readonly signal?: AbortSignal;
@@ -39,6 +39,14 @@ const POLL_MS_MAX = 250;
 export const withFaultTag = (runtime: HostRuntime, tag: string): HostRuntime => ({
   ...runtime,
   environment: { ...runtime.environment, [FAULT_TAG_VARIABLE]: tag },
+});
+
+/** Environment variable by which a healer finds the programs that an earlier healer of the same fault has started. */
+export const UNDO_TAG_VARIABLE = 'QUILT_UNDO';
+
+export const withUndoTag = (runtime: HostRuntime, tag: string): HostRuntime => ({
+  ...runtime,
+  environment: { ...runtime.environment, [UNDO_TAG_VARIABLE]: tag },
 });
 
 export const hostProbeOf = (runtime: HostRuntime): HostProbe => ({ query: (run) => runProgram(run, runtime) });

@@ -2,12 +2,13 @@
 // and its watchdog were both killed, or on an operator's request. A fault is never undone while its watchdog is
 // running. The watchdog is first asked to exit, and killed if it does not.
 
-import { rmSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 import { healingMsMax } from '../../core/fault-injection.ts';
 import type { HostChange } from '../fault.ts';
-import { type HostRuntime, messageOf, pollUntil } from './host-runtime.ts';
+import { isCheckMet } from './actions.ts';
+import { type HostRuntime, messageOf, PROGRAM_MS_MAX, pollUntil, UNDO_TAG_VARIABLE, withUndoTag } from './host-runtime.ts';
 import { bootId, type FaultJournal, type JournalEntry, type JournalRecord, networkNamespaceOf, pidNamespaceOf } from './journal.ts';
 import {
   allPids,
@@ -18,6 +19,7 @@ import {
   readTextOrEmpty,
   trySignal,
 } from './processes.ts';
+import type { ServiceRuntime } from './services.ts';
 import { graceMsOf, type HealResult, undoAll } from './undo.ts';
 
 export interface LeftoverFault {
@@ -42,16 +44,20 @@ export function limitTouched(all: readonly string[]): readonly string[] {
   return all.length <= TOUCHED_MAX ? all : [...all.slice(0, TOUCHED_MAX - 1), `and ${all.length - TOUCHED_MAX + 1} more`];
 }
 
-/** With `orphans`, heals only faults that have lost their watchdog or scout and are reachable from this network namespace. */
+/**
+ * With `orphans`, heals only faults that have lost their watchdog or scout and are reachable from this network namespace.
+ * With a tag, heals only that fault.
+ */
 export async function healLeftovers(
   journal: FaultJournal,
   runtime: HostRuntime,
-  scope: 'orphans' | 'all',
+  scope: 'orphans' | 'all' | { readonly tag: string },
   onWait?: OnShutdownWait,
 ): Promise<Result<LeftoverFault[]>> {
   try {
     const records = journal.records();
-    for (const { kind, owner, path } of records) if (kind !== 'fault' && owner === null) rmSync(path, { force: true });
+    // A read-only disk must not prevent healing.
+    await Promise.allSettled(records.filter(({ kind, owner }) => kind !== 'fault' && owner === null).map(({ path }) => rm(path)));
     const hasScout = ({ network }: JournalEntry): boolean =>
       records.some(({ kind, owner, entry }) => kind === 'claim' && owner !== null && entry?.network === network);
     const isOrphan = ({ owner, entry }: JournalRecord): boolean =>
@@ -59,7 +65,7 @@ export async function healLeftovers(
         ? owner === null
         : (owner === null || !hasScout(entry)) && otherNamespacePathOf(entry) === null && !isInOtherPidNamespace(entry);
     const healing = records
-      .filter((record) => record.kind === 'fault' && (scope === 'all' || isOrphan(record)))
+      .filter((record) => record.kind === 'fault' && (scope === 'orphans' ? isOrphan(record) : scope === 'all' || scope.tag === record.tag))
       .map(async ({ tag, owner, entry }): Promise<LeftoverFault> => {
         const { name = tag, runId = '', changes = [] } = entry ?? {};
         const touched = limitTouched(changes.map(({ what }) => what));
@@ -92,7 +98,8 @@ export async function healTag(journal: FaultJournal, tag: string, runtime: HostR
   return outcome ?? { is: 'stuck', why: 'another process is healing it and has not finished', commands: [healCommand(journal)] };
 }
 
-export const healCommand = ({ folder }: FaultJournal): string => shellJoin('env', `QUILT_JOURNAL=${folder}`, 'quilt-swarm', 'heal');
+export const healCommand = ({ folder }: FaultJournal): string =>
+  shellJoin('env', `QUILT_JOURNAL=${folder}`, 'quilt-swarm', 'heal', '--here');
 
 async function maybeHeal(journal: FaultJournal, record: JournalRecord, runtime: HostRuntime): Promise<HealResult | null> {
   const { tag, path, entry, owner } = record;
@@ -115,7 +122,7 @@ async function maybeHeal(journal: FaultJournal, record: JournalRecord, runtime: 
       commands: [healCommand(journal)],
     };
   if (!journal.tryTakeOver(record)) return null;
-  const outcome = await undoRemaining(journal, tag, entry, runtime);
+  const outcome = await undoRemaining(journal, tag, entry, withUndoTag(runtime, tag));
   if (outcome.is === 'healed') journal.remove(tag);
   else journal.release(tag);
   return outcome;
@@ -129,7 +136,23 @@ async function undoRemaining(journal: FaultJournal, tag: string, entry: JournalE
   const killResult = await undoAll([inFlight], runtime);
   if (!journal.hasBegun(tag)) return killResult;
   await runtime.clock.until(runtime.clock.nowMs() + RECHECK_MS);
-  return undoAll([...entry.changes, inFlight], { ...runtime, signalLog: journal.signalLogOf(tag) });
+  const serviceRuntime = { ...runtime, signalLog: journal.signalLogOf(tag) };
+  const changes = await Promise.all(entry.changes.map((change) => afterEarlierUndo(tag, change, serviceRuntime)));
+  return undoAll([...changes, inFlight], serviceRuntime);
+}
+
+/**
+ * The undo command of a healer that was killed keeps running. Repeating it meanwhile could start a service twice, and
+ * killing it could damage the service. It may leave a daemon behind, so the wait also ends when the change is gone.
+ * After such a wait, the returned change is undone only if it remains.
+ */
+async function afterEarlierUndo(tag: string, change: HostChange, runtime: ServiceRuntime): Promise<HostChange> {
+  const { undo, isGone } = change;
+  const isRunning = (): boolean => allPids().some((pid) => environmentVariableOf(pid, UNDO_TAG_VARIABLE) === tag);
+  if (!undo.some((action) => 'run' in action) || !isRunning()) return change;
+  const isUndone = async (): Promise<boolean> => isGone !== null && isCheckMet(isGone, runtime).catch(() => false);
+  await pollUntil(runtime.clock, PROGRAM_MS_MAX, () => !isRunning() || isUndone());
+  return { ...change, isAlwaysUndone: false };
 }
 
 /**

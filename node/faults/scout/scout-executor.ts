@@ -1,7 +1,7 @@
-// The fault executor of a scout. Shortly before a fault is due, it checks `scout.yaml`, starts a watchdog, has the
-// fault type compute the changes, and writes them to the journal. Only then are the changes sent to the watchdog, which
-// applies them. The executor changes the host only to heal it after a watchdog has died. Within this file, rejections
-// are thrown.
+// The fault executor of a scout. Shortly before a fault is due, it checks `scout.yaml`, starts a keeper and a watchdog,
+// has the fault type compute the changes, and writes them to the journal. Only then are the changes sent to the
+// watchdog, which applies them. The executor changes the host only to heal it after a watchdog has died. Within this
+// file, rejections are thrown.
 
 import { randomBytes } from 'node:crypto';
 import { assert } from '../../base/assert.ts';
@@ -13,6 +13,7 @@ import { faultConflict, otherRunConflict } from './admission.ts';
 import { policyViolationOf } from './fault-policy.ts';
 import { type HostRuntime, hostProbeOf, messageOf, PROGRAM_MS_MAX } from './host-runtime.ts';
 import type { FaultJournal } from './journal.ts';
+import { type Keeper, startKeeper } from './keeper.ts';
 import { healCommand, healTag, limitTouched } from './leftovers.ts';
 import { processOf } from './processes.ts';
 import type { ScoutFile } from './scout-file.ts';
@@ -39,6 +40,7 @@ interface Job {
   readonly predecessors: ReadonlyMap<Job, Promise<void>>;
   /** Resolves once the fault is in the journal, or never will be. */
   readonly journaled: PromiseWithResolvers<void>;
+  keeper: Keeper | null;
   watchdogProcess: WatchdogProcess | null;
   isApplied: boolean;
   cancelReason: string | null;
@@ -71,6 +73,7 @@ function withHits(ending: FinalOutcome, counted: WatchdogHits, { type, options }
 export const createScoutExecutor = (init: ScoutExecutorInit): FaultExecutor => new ScoutExecutor(init);
 
 class ScoutExecutor implements FaultExecutor {
+  readonly healCommand: string;
   readonly #init: ScoutExecutorInit;
   /** Each job with the promise of its completion. */
   readonly #jobs = new Map<Job, Promise<void>>();
@@ -81,6 +84,7 @@ class ScoutExecutor implements FaultExecutor {
 
   constructor(init: ScoutExecutorInit) {
     this.#init = init;
+    this.healCommand = healCommand(init.journal);
   }
 
   async preflight(fault: Fault, peerContext: PeerContext): Promise<string | null> {
@@ -103,13 +107,15 @@ class ScoutExecutor implements FaultExecutor {
       tag: newTag('quilt'),
       predecessors,
       journaled: Promise.withResolvers(),
+      keeper: null,
       watchdogProcess: null,
       isApplied: false,
       cancelReason,
     };
     const completion = this.#runJob(job, onOutcome)
       .catch(async (error) => ({ ending: await this.#recover(job, messageOf(error)), atMs: this.#init.runtime.clock.nowMs() }))
-      .then(({ ending, atMs }) => {
+      .then(async ({ ending, atMs }) => {
+        await job.keeper?.dismiss();
         this.#jobs.delete(job);
         job.journaled.resolve();
         onOutcome(ending, atMs);
@@ -172,6 +178,7 @@ class ScoutExecutor implements FaultExecutor {
     const allowed = await this.#authorize(fault, peerContext);
     throwIfRejected((await allowed.type.missingPrerequisite(hostProbeOf(runtime), allowed.options)) ?? job.cancelReason);
     this.#claim(peerContext.runId);
+    job.keeper = await startKeeper(job.tag, journal.folder, runtime);
     const watchdogProcess = await startWatchdog(job.tag, journal.folder, atMs + fault.forMs + PROGRAM_MS_MAX, runtime);
     job.watchdogProcess = watchdogProcess;
     watchdogProcess.send(job.cancelReason === null ? { leaseUntilMs: this.#leaseUntilMs } : { heal: job.cancelReason });
@@ -247,7 +254,7 @@ class ScoutExecutor implements FaultExecutor {
       if (healResult.is === 'stuck') return healResult;
       return isApplied ? { ...healResult, why: reason } : { is: 'refused', why: reason };
     } catch (error) {
-      return { is: 'stuck', why: `${reason}, and ${messageOf(error)}`, commands: [healCommand(journal)] };
+      return { is: 'stuck', why: `${reason}, and ${messageOf(error)}`, commands: [this.healCommand] };
     }
   }
 }

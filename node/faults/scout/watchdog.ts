@@ -9,7 +9,7 @@ import type { HostAction, HostChange } from '../fault.ts';
 import { performAction } from './actions.ts';
 import { HitTally } from './hit-tally.ts';
 import { prepareHog } from './hog.ts';
-import { type HostRuntime, messageOf, withFaultTag } from './host-runtime.ts';
+import { type HostRuntime, messageOf, withFaultTag, withUndoTag } from './host-runtime.ts';
 import type { FaultJournal } from './journal.ts';
 import { describeProcesses } from './process-selection.ts';
 import { isProcessRunning, readTextOrEmpty } from './processes.ts';
@@ -162,7 +162,7 @@ export class Watchdog {
       this.end(messageOf(error));
     }
     this.#tally.endCycle();
-    return undoAll(begunChanges, { ...runtime, signalLog: this.#signalLog });
+    return undoAll(begunChanges, { ...withUndoTag(runtime, tag), signalLog: this.#signalLog });
   }
 
   /** Names the processes that were signaled, which may differ from those that the scout saw. */
