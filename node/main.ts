@@ -66,7 +66,7 @@ try {
   exitCode = await main(process.argv.slice(2).map(withHyphens));
 } catch (error) {
   errLines(`quilt-swarm: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`);
-  exitCode = EXIT.internalFault;
+  exitCode = process.exitCode === EXIT.faultNotReverted ? EXIT.faultNotReverted : EXIT.internalFault;
 }
 await whenFlushed();
 process.exit(exitCode);

@@ -28,7 +28,8 @@ const EXIT_MEANINGS: Readonly<Record<ExitName, string | null>> = {
   abortedByScenario: null,
   quorumLost: 'The coordinator or the quorum was lost',
   capacityNeverReached: 'Too few nodes joined, or the load does not fit on them',
-  faultNotReverted: 'A fault could not be reverted',
+  faultNotReverted:
+    'A host may still be broken: [healing failed or was not confirmed](faults.md#unconfirmed-healing). It takes precedence over every other code',
   budgetReached: 'The cost or time limit was reached',
   generatorOverloaded: '[Tainted](troubleshooting.md#why-is-my-run-tainted): the load or its measurement was not as planned',
   inconclusive: 'With `--fail-inconclusive`: the runs [cannot decide](comparing-runs.md#pass-fail-or-inconclusive) a regression budget',

@@ -11,9 +11,9 @@ import { redactKeys, sanitizeLine } from '../base/sanitize-text.ts';
 import { renderProblems } from '../base/yaml/problems.ts';
 import { addOlderFlags } from './options/flag-aliases.ts';
 
-/** Sets the code with which the process exits once its command is done. */
+/** Sets the code with which the process exits once its command is done. No later failure hides that a host may be broken. */
 export function finish(exit: ExitName): void {
-  process.exitCode = EXIT[exit];
+  if (process.exitCode !== EXIT.faultNotReverted) process.exitCode = EXIT[exit];
 }
 
 /** Prints all problems and sets the exit code. */

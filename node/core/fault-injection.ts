@@ -53,8 +53,8 @@ export interface InjectionHost {
   readonly name: string;
   readonly labels: Labels;
   /**
-   * `cued`: dispatched but not yet applied. `unconfirmed`: the node was lost before it reported healing, which its
-   * watchdog performs without it.
+   * `cued`: dispatched but not yet applied. `unconfirmed`: the node was lost, or the run ended, before the node reported
+   * healing.
    */
   readonly state: 'cued' | FaultOutcome['is'] | 'unconfirmed';
   readonly appliedSwarmMs: number | null;
@@ -65,9 +65,16 @@ export interface InjectionHost {
   /** As in `FaultOutcome`. */
   readonly graceMs?: number;
   readonly killed?: string;
+  /** Set if the node applied the fault and will never report what it hit. */
+  readonly isCountLost?: true;
   readonly why: string;
+  /** Shell commands that heal a host on which the fault is stuck, or may have outlived its scout. */
   readonly commands: readonly string[];
 }
+
+/** Only scouts have commands, because a fault on a load node ends with that node. */
+export const mayBeBroken = ({ state, commands }: Pick<InjectionHost, 'state' | 'commands'>): boolean =>
+  state === 'stuck' || commands.length > 0;
 
 /** The stop condition that ended a run. */
 export interface StopBreach {

@@ -89,6 +89,8 @@ export interface StatusInit {
   readonly workerPids: readonly number[];
   readonly counters: Readonly<Record<string, number>>;
   readonly waitingFor: string | null;
+  /** This node is shutting down, so it will receive no more reports of healing. */
+  readonly isEnding: boolean;
 }
 
 /** Number of most recent notes in a status. The `timeline` response has all retained notes. */
@@ -101,10 +103,21 @@ export function withSilenceWarning(board: DashboardView, silentMs: number): Dash
   return { ...board, troubles: [{ level: 'error', text }, ...board.troubles] };
 }
 
-export function buildNodeStatus({ swarmId, state, nowMs, board, live, notes, workerPids, counters, waitingFor }: StatusInit): StatusView {
+export function buildNodeStatus({
+  swarmId,
+  state,
+  nowMs,
+  board,
+  live,
+  notes,
+  workerPids,
+  counters,
+  waitingFor,
+  isEnding,
+}: StatusInit): StatusView {
   const { chain, coordinator, assignment } = state;
   const swarmMs = nowMs + state.clock.offsetMs;
-  const injections = injectionsOf(state);
+  const injections = injectionsOf(state, isEnding);
   const silentMs = coordinatorSilentMs(state, nowMs);
   return {
     statusVersion: 1,

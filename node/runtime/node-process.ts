@@ -480,6 +480,7 @@ class RunningNode {
       ...this.#statistics.views(),
       notes: this.#notes.notes,
       workerPids: this.#pool?.pids() ?? [],
+      isEnding: this.#isEnding,
       waitingFor: this.#artifacts?.waitingFor() ?? null,
       counters: {
         ...this.#init.mesh.counters(),

@@ -32,11 +32,13 @@ export function hostResultText({ state, touched, hits, why, killed }: HostFaultR
     case 'stuck':
       return `NOT HEALED: ${why}`;
     case 'unconfirmed':
-      return 'lost before it confirmed the heal; to be sure, run on that host: quilt-swarm heal --here';
+      return 'lost before it confirmed healing';
   }
 }
 
 export function hostResultLines(subject: string, result: HostFaultResult, isInstant = false): string[] {
-  const commands = result.commands.length === 0 ? [] : ['  on that host, as root:', ...result.commands.map((command) => `    ${command}`)];
+  const user = result.state === 'stuck' ? 'root' : "the scout's user";
+  const commands =
+    result.commands.length === 0 ? [] : [`  on that host, as ${user}:`, ...result.commands.map((command) => `    ${command}`)];
   return [`${subject}: ${hostResultText(result, isInstant)}`, ...commands];
 }

@@ -7,8 +7,10 @@ import { join } from 'node:path';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { err } from '../../adapters/terminal.ts';
 import { describeExit, type ExitName } from '../../base/errors.ts';
+import { sanitizeLine } from '../../base/sanitize-text.ts';
 import type { OperatorCommand, Phase } from '../../core/messages.ts';
 import { permitCommandOf } from '../../faults/scheduler/fault-state.ts';
+import { unhealedFaults } from '../../results/impact/format.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
 import type { StatusView } from '../../runtime/control-handler.ts';
 import type { RuntimeClock } from '../../runtime/dependencies.ts';
@@ -17,6 +19,7 @@ import { RUN_FILES, writeSummaryTo } from '../../runtime/run-folder.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { summaryOutputs } from '../compose/outputs.ts';
 import { makeManifest, makeRunId, signOperatorCommand } from '../control/operator.ts';
+import { finish } from '../finish.ts';
 import type { OpenConsole } from '../options/console-flags.ts';
 import type { RunFlags } from '../options/run-flags.ts';
 import { rebuildReport } from '../report/rebuild-report.ts';
@@ -125,17 +128,23 @@ export async function driveRun(
   stopKeys?.();
   const ended: NodeExit & { readonly summary?: Summary } = (await managed?.resolveEnd?.(nodeExit)) ?? nodeExit;
   const { exit, message } = ended;
+  const reported = ended.summary ?? node.report()?.summary;
+  // A node that exits before the verdict has its own exit code, and may have no report. Its log still shows the faults.
+  const unhealed = unhealedFaults(reported ?? { faults: { plays: node.status().plays ?? [] } });
+  if (unhealed.length > 0) finish('faultNotReverted');
   const printResult = async (): Promise<void> => {
     await closeConsole();
+    if (prepared === null || reported === undefined)
+      for (const line of unhealed.flatMap(({ text, commands }) => [text, ...commands])) err(sanitizeLine(line));
     if (prepared === null) return err(`left the swarm: ${message} (${describeExit(exit)})`);
-    const summary = ended.summary ?? node.report()?.summary ?? (await rebuildSummary(folder));
+    const summary = reported ?? (await rebuildSummary(folder));
     const isExitPending = flags.maxWorse !== undefined || flags.budget !== undefined;
     showSummary(summary, message, { json: flags.json === true, color, mode: flags.summaryMode, isExitPending });
     if (summary !== null) writeSummaryOutputs(summary, flags);
   };
   // Start terminating billed instances first, and print the result without waiting for that.
   await Promise.all([managed?.end({ phase: node.status().phase, interrupts: runStopper?.count() ?? 0 }), printResult()]);
-  return exit;
+  return unhealed.length > 0 ? 'faultNotReverted' : exit;
 }
 
 function writeSummaryOutputs(summary: Summary, flags: RunFlags): void {

@@ -51,6 +51,7 @@ async function healBeforeJoining(journal: string | undefined): Promise<boolean> 
 
 /** Wraps the executor to log every fault, for anyone who watches the host or reads its system log later. */
 const withLogging = (executor: FaultExecutor, onStuck: () => void, waits = new Map<string, string>()): FaultExecutor => ({
+  ...(executor.healCommand && { healCommand: executor.healCommand }),
   preflight: (fault, peers) => executor.preflight(fault, peers),
   apply(task, onOutcome) {
     const { name, text, forMs } = task.fault;

@@ -30,7 +30,7 @@ export const faultRowSchema = named(
           name: text('Node name.'),
           state: z.enum(HOST_STATES).describe('stuck: healing failed; unconfirmed: the node was lost before it confirmed healing.'),
           text: text('Description of the action on this host.'),
-          commands: texts('Commands that heal a stuck fault, to be run as root on the host.'),
+          commands: texts('Commands to run on the host if the fault is stuck there, or if its scout did not confirm healing.'),
         }),
       )
       .describe('Hosts, most urgent first.'),

@@ -47,6 +47,7 @@ export interface FaultState {
   readonly injections: Map<string, InjectionRecord>;
   readonly heals: Map<string, HealCommand>;
   readonly addresses: Map<NodeId, readonly string[]>;
+  readonly healCommands: Map<NodeId, string>;
   readonly preflightReports: Map<NodeId, PreflightReport>;
   breach: StopBreach | null;
 }
@@ -110,6 +111,7 @@ function buildFaultState({ facts, chain, coordinators }: NodeState): FaultState 
     injections: new Map(),
     heals: new Map(),
     addresses: new Map(),
+    healCommands: new Map(),
     preflightReports: new Map(),
     breach: null,
   };
@@ -122,8 +124,10 @@ function buildFaultState({ facts, chain, coordinators }: NodeState): FaultState 
   for (const { author, lamport, body } of facts.faultReports.toSorted(compareEntries)) {
     const message = body.order.order === 'fault' ? body.order.fault : null;
     if (!chain.roster.has(author) || !isFaultMessage(message)) continue;
-    if (message.say === 'here') faultState.addresses.set(author, message.addresses);
-    else if (message.say === 'answer') faultState.preflightReports.set(author, message);
+    if (message.say === 'here') {
+      faultState.addresses.set(author, message.addresses);
+      if (message.healCommand !== undefined) faultState.healCommands.set(author, message.healCommand);
+    } else if (message.say === 'answer') faultState.preflightReports.set(author, message);
     else if (message.say === 'done') faultState.injections.get(message.id)?.nodes.get(author)?.push(message);
     else if (coordinators.get(message.term)?.node !== author) continue;
     else if (message.say === 'stop') faultState.breach ??= message.breach;

@@ -2,7 +2,7 @@
 // host applied the fault until the last one healed it. Every node derives the events from its own copy of the log.
 
 import { formatDuration } from '../../base/duration.ts';
-import type { Injection, InjectionHost } from '../../core/fault-injection.ts';
+import { type Injection, type InjectionHost, mayBeBroken } from '../../core/fault-injection.ts';
 import type { Note, SpanMark } from '../../results/aggregate/notes.ts';
 import { missOf } from '../../results/impact/hits.ts';
 import { formatElapsed } from '../../stats/units.ts';
@@ -48,7 +48,7 @@ export function injectionEventsOf(injection: Injection, nowSwarmMs: number): Map
       emit(state, level, `${text} ${formatHostNames(matchingHosts)}${matchingHosts[0].why === '' ? '' : `: ${matchingHosts[0].why}`}`);
   }
   const endMs = injectionEndMs(injection);
-  if (endMs !== null && wasApplied(injection) && hosts.every(({ state }) => state !== 'stuck')) {
+  if (endMs !== null && wasApplied(injection) && !hosts.some(mayBeBroken)) {
     const isHealed = forMs > 0 && hosts.every(({ state }) => state !== 'unconfirmed');
     const why = hosts.find((host) => host.state === 'healed' && host.why !== '')?.why;
     const endText = forMs > 0 && endMs > nowSwarmMs ? `over in ${formatElapsed(endMs - nowSwarmMs)} at the latest` : 'over';

@@ -6,30 +6,46 @@ import type { NodeId } from '../../core/messages.ts';
 import type { NodeState } from '../../core/state.ts';
 import { nodeName } from '../../core/view.ts';
 import { whereText } from '../../plan/fault-format.ts';
+import type { Fault } from '../../plan/fault-types.ts';
 import { faultStateOf, type InjectionRecord } from './fault-state.ts';
 import type { OutcomeReport } from './log-messages.ts';
 
 export const isInjectionOpen = ({ state }: Pick<InjectionHost, 'state'>): boolean => state === 'cued' || state === 'applied';
 
-function injectionHostOf(state: NodeState, node: NodeId, reports: readonly OutcomeReport[], isRunOver: boolean): InjectionHost {
+const HEAL_COMMAND = 'quilt-swarm heal --here';
+
+function injectionHostOf(
+  state: NodeState,
+  fault: Fault,
+  node: NodeId,
+  reports: readonly OutcomeReport[],
+  isRunOver: boolean,
+): InjectionHost {
   const { chain, facts } = state;
   const applied = reports.find(({ outcome }) => outcome.is === 'applied');
   const last = reports.at(-1);
   const reportedState = last?.outcome.is ?? 'cued';
   const isSilent = isRunOver || chain.down.has(node) || facts.byes.has(node);
+  const isUnconfirmed = isSilent && isInjectionOpen({ state: reportedState });
+  const hits = last?.outcome.is === 'healed' ? last.outcome.hits : undefined;
+  const isCounted = hits !== undefined && (hits.unit === null || hits.count !== null);
+  // An instantaneous fault leaves nothing to heal.
+  const mayRemain = isUnconfirmed && fault.actor === 'scout' && fault.forMs > 0;
+  const healCommands = mayRemain ? [faultStateOf(state).healCommands.get(node) ?? HEAL_COMMAND] : [];
   return {
     node,
     name: nodeName(state, node),
     labels: facts.hellos.get(node)?.body.capabilities.labels ?? {},
-    state: isSilent && isInjectionOpen({ state: reportedState }) ? 'unconfirmed' : reportedState,
+    state: isUnconfirmed ? 'unconfirmed' : reportedState,
     appliedSwarmMs: applied?.atSwarmMs ?? null,
     healedSwarmMs: last?.outcome.is === 'healed' ? last.atSwarmMs : null,
     touched: applied?.outcome.is === 'applied' ? applied.outcome.touched : [],
-    ...(last?.outcome.is === 'healed' && last.outcome.hits !== undefined ? { hits: last.outcome.hits } : {}),
+    ...(hits === undefined ? {} : { hits }),
+    ...(applied !== undefined && !isCounted && (isUnconfirmed || reportedState === 'healed') ? { isCountLost: true } : {}),
     ...(applied?.outcome.is === 'applied' && applied.outcome.graceMs !== undefined ? { graceMs: applied.outcome.graceMs } : {}),
     ...(last?.outcome.is === 'healed' && last.outcome.killed !== undefined ? { killed: last.outcome.killed } : {}),
     why: last === undefined || last.outcome.is === 'applied' ? '' : (last.outcome.why ?? ''),
-    commands: last?.outcome.is === 'stuck' ? last.outcome.commands : [],
+    commands: last?.outcome.is === 'stuck' ? last.outcome.commands : healCommands,
   };
 }
 
@@ -50,7 +66,7 @@ export function injectionOf(
     dueSwarmMs: dispatch?.atSwarmMs ?? null,
     forMs: fault.forMs,
     skipped: dispatch?.skipped ?? null,
-    hosts: [...nodes].map(([node, reports]) => injectionHostOf(state, node, reports, isRunOver)),
+    hosts: [...nodes].map(([node, reports]) => injectionHostOf(state, fault, node, reports, isRunOver)),
     settled: settled === null ? null : { isSteady: settled.isSteady, atSwarmMs: settled.atSwarmMs, why: settled.why },
     relapses,
   };

@@ -88,7 +88,7 @@ export type FaultMessage =
   | StopReport
   | PreflightReport
   | OutcomeReport
-  | { readonly say: 'here'; readonly addresses: readonly string[] };
+  | { readonly say: 'here'; readonly addresses: readonly string[]; readonly healCommand?: string };
 
 /** The maximum size of a log entry. */
 const text = textOf(64 * 1024);
@@ -166,7 +166,7 @@ const isMessage = eitherOf(
     scouts: countShape,
     refusals: listShape(fields({ name: text, why: text }), FAULT_LIMITS.faultsMax),
   }),
-  fields({ say: oneOf('here'), addresses: texts }),
+  fields({ say: oneOf('here'), addresses: texts, healCommand: optionalShape(text) }),
 );
 
 export const isFaultCommand = (value: unknown): value is FaultCommand => isCommand(value);

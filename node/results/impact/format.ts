@@ -1,9 +1,9 @@
 // Formats fault injections and monitored hosts for all outputs: the table cells, and the details below each fault.
 // Names come from users and hosts, so renderers must clean or escape them.
 
+import { mayBeBroken } from '../../core/fault-injection.ts';
 import { formatClock, formatCount, formatElapsed, formatMs, formatValue, plural, truncatedList } from '../../stats/units.ts';
 import type { AffectedSet, Deviation, HostSummary, Impact, InjectionSummary, SearchFinding, SearchRound } from '../schemas/impact-types.ts';
-import type { Summary } from '../schemas/summary-types.ts';
 import { hitsText, TARGET_FIGURE } from './hits.ts';
 
 const NAMES_SHOWN = 6;
@@ -42,11 +42,12 @@ export const IMPACT_TITLES = [
 ] as const;
 
 export function impactCells(injection: InjectionSummary): string[] {
-  const { atMs, forMs, hits, impact } = injection;
+  const { atMs, forMs, isLengthUnknown, hits, impact } = injection;
+  const length = forMs < 100 ? '' : formatSeconds(Math.round(forMs / 200) * 200);
   const leadingCells = [
     injectionName(injection),
     atMs === null ? '' : formatClock(atMs + 500),
-    forMs < 100 ? '' : formatSeconds(Math.round(forMs / 200) * 200),
+    isLengthUnknown ? 'unknown' : length,
     hits === undefined ? '' : hitsText(hits),
   ];
   if (impact === null) return [...leadingCells, '', '', '', '', '', recoveryText(injection)];
@@ -153,15 +154,24 @@ export function searchFindingText({ name, survived, broke }: SearchFinding): str
   return `${name}: the service recovered from ${roundText(survived)}, ${broke === null ? 'and no limit was found' : `but not from ${roundText(broke)}`}`;
 }
 
-/** Returns the faults that are still active, with the commands that heal them. */
-export const unhealedFaults = ({ faults }: Pick<Summary, 'faults'>): { readonly text: string; readonly commands: readonly string[] }[] =>
+type FaultHosts = Pick<InjectionSummary, 'name' | 'round'> & {
+  readonly hosts: readonly Pick<InjectionSummary['hosts'][number], 'name' | 'state' | 'why' | 'commands'>[];
+};
+
+/** Returns the faults that are or may be still active, with the commands that heal them. */
+export const unhealedFaults = ({
+  faults,
+}: {
+  readonly faults?: { readonly plays: readonly FaultHosts[] } | undefined;
+}): { readonly text: string; readonly commands: readonly string[] }[] =>
   (faults?.plays ?? []).flatMap((injection) =>
-    injection.hosts
-      .filter(({ state }) => state === 'stuck')
-      .map(({ name, why, commands }) => ({
-        text: `STILL BROKEN: ${injectionName(injection)} on ${name}: ${why}. On that host, as root:`,
-        commands: commands.length === 0 ? ['quilt-swarm heal'] : commands,
-      })),
+    injection.hosts.filter(mayBeBroken).map(({ name, state, why, commands }) => ({
+      text:
+        state === 'stuck'
+          ? `STILL BROKEN: ${injectionName(injection)} on ${name}: ${why}. On that host, as root:`
+          : `MAY STILL BE BROKEN: ${injectionName(injection)} on ${name}: its scout did not confirm healing. On that host, as the scout's user:`,
+      commands: commands.length === 0 ? ['quilt-swarm heal'] : commands,
+    })),
   );
 
 export const HOST_TITLES = ['host', 'cpu avg', 'cpu max', 'memory max', 'in max', 'out max', 'counted'] as const;

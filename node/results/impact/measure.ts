@@ -2,7 +2,7 @@
 // begins. If the target has not recovered by then, the observation continues, and the two faults are reported as
 // overlapping.
 
-import type { Injection } from '../../core/fault-injection.ts';
+import { type Injection, mayBeBroken } from '../../core/fault-injection.ts';
 import type { Histogram } from '../../stats/histogram.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
@@ -75,13 +75,10 @@ interface ImpactContext {
 
 type Findings = readonly DamageFinding<EndpointSignal>[];
 
-/**
- * Returns null if no host applied the fault. A host that stopped reporting is healed on time by its watchdog; a stuck
- * host is never healed.
- */
+/** Returns null if no host applied the fault. On a host that may still be broken, the fault counts as active until the end. */
 function spanOf({ hosts, forMs }: Injection, endMs: number): TimeSpan | null {
-  const spans = hosts.flatMap(({ state, appliedSwarmMs: fromMs, healedSwarmMs }) =>
-    fromMs === null ? [] : [{ fromMs, toMs: Math.max(fromMs, healedSwarmMs ?? (state === 'stuck' ? endMs : fromMs + forMs)) }],
+  const spans = hosts.flatMap(({ appliedSwarmMs: fromMs, healedSwarmMs, ...host }) =>
+    fromMs === null ? [] : [{ fromMs, toMs: Math.max(fromMs, healedSwarmMs ?? (mayBeBroken(host) ? endMs : fromMs + forMs)) }],
   );
   if (spans.length === 0) return null;
   return { fromMs: Math.min(...spans.map(({ fromMs }) => fromMs)), toMs: Math.max(...spans.map(({ toMs }) => toMs)) };

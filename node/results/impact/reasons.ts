@@ -2,12 +2,14 @@
 // scenario are required, because a fault that did not happen proves nothing. Manual faults are not required, and
 // neither are the later rounds of a search, whose purpose is to find where the service fails.
 
+import { mayBeBroken } from '../../core/fault-injection.ts';
 import type { NodeId } from '../../core/messages.ts';
 import type { Outage } from '../aggregate/outages.ts';
 import type { SummaryFacts } from '../aggregate/summary-facts.ts';
 import type { FaultsSummary, InjectionSummary } from '../schemas/impact-types.ts';
 import { type TimeSpan, WINDOW_MS } from './deviations.ts';
 import { formatNameList, injectionName, searchFindingText } from './format.ts';
+import { totalHitsOf } from './hits.ts';
 
 export type FaultCode =
   | 'fault-stuck'
@@ -16,6 +18,7 @@ export type FaultCode =
   | 'fault-not-applied'
   | 'fault-unconfirmed'
   | 'fault-forced-kill'
+  | 'fault-uncounted'
   | 'fault-refused'
   | 'fault-missed'
   | 'fault-not-recovered'
@@ -54,7 +57,7 @@ export function attributeOutage(outage: Outage, faults: FaultsSummary | null): O
   return injection === undefined ? outage : { ...outage, fault: injectionName(injection) };
 }
 
-const isRequired = ({ isByHand, round }: InjectionSummary): boolean => !isByHand && (round ?? 1) === 1;
+const isRequired = ({ isByHand, round }: Pick<InjectionSummary, 'isByHand' | 'round'>): boolean => !isByHand && (round ?? 1) === 1;
 const sentenceFor = (parts: readonly string[], sentence: (list: string) => string): string =>
   parts.length === 0 ? '' : sentence(formatNameList(parts));
 
@@ -72,9 +75,11 @@ export function faultReasons(facts: SummaryFacts, faults: FaultsSummary | null):
   const scouts = facts.nodes.filter(({ isScout }) => isScout);
   const matchingHosts = (
     injections: readonly InjectionSummary[],
-    predicate: (host: InjectionSummary['hosts'][number]) => boolean,
+    predicate: (host: InjectionSummary['hosts'][number], injection: InjectionSummary) => boolean,
   ): string[] =>
-    injections.flatMap((injection) => injection.hosts.filter(predicate).map(({ name }) => `${injectionName(injection)} on ${name}`));
+    injections.flatMap((injection) =>
+      injection.hosts.filter((host) => predicate(host, injection)).map(({ name }) => `${injectionName(injection)} on ${name}`),
+    );
   const withReason = (injection: InjectionSummary): string =>
     `${injectionName(injection)} (${injection.impact === null ? whyNotApplied(injection) : injection.settled?.why})`;
 
@@ -87,9 +92,20 @@ export function faultReasons(facts: SummaryFacts, faults: FaultsSummary | null):
   const unrecovered = plays.filter((injection) => injection.impact?.outcome === 'not-recovered' && !notRestored.includes(injection));
   const stuck = matchingHosts(plays, ({ state }) => state === 'stuck');
   const refused = matchingHosts(others, ({ state }) => state === 'refused');
-  // Only scouts count, because a fault on a load node ends with that node.
-  const isUnconfirmed = (state: string): boolean => state === 'unconfirmed' || state === 'applied' || state === 'cued';
-  const unconfirmed = matchingHosts(plays, ({ name, state }) => isUnconfirmed(state) && scouts.some((scout) => scout.name === name));
+  const isScout = (name: string): boolean => scouts.some((scout) => scout.name === name);
+  // A fault on a load node ends with that node, and an instantaneous fault leaves nothing to heal.
+  const unconfirmed = matchingHosts(
+    plays,
+    (host, { forMs }) => host.state === 'unconfirmed' && (mayBeBroken(host) || (forMs > 0 && isScout(host.name))),
+  );
+  // The loss policy decides about a lost load node, provided that the other nodes prove the fault.
+  const uncounted = (facts.plays ?? [])
+    .filter(isRequired)
+    .flatMap((injection) =>
+      injection.hosts
+        .filter((host) => host.isCountLost && !mayBeBroken(host) && (isScout(host.name) || !totalHitsOf(injection)?.count))
+        .map(({ name }) => `${injectionName(injection)} on ${name}`),
+    );
   const kills = plays.flatMap((injection) =>
     injection.hosts.flatMap(({ name, killed }) => (killed === undefined ? [] : `${killed} (${injectionName(injection)} on ${name})`)),
   );
@@ -105,7 +121,11 @@ export function faultReasons(facts: SummaryFacts, faults: FaultsSummary | null):
     'fault-not-applied': sentenceFor(missed.map(withReason), (list) => `scheduled fault not applied: ${list}`),
     'fault-unconfirmed': sentenceFor(
       unconfirmed,
-      (list) => `healing of ${list} was not confirmed; the host's watchdog heals it, and \`quilt-swarm heal\` on that host makes sure`,
+      (list) => `healing of ${list} was not confirmed, so the fault may still affect the target`,
+    ),
+    'fault-uncounted': sentenceFor(
+      uncounted,
+      (list) => `it is unknown whether ${list} hit anything, because the host never reported a count`,
     ),
     'fault-forced-kill': sentenceFor(
       kills,

@@ -1,6 +1,6 @@
 // Builds the faults section of a summary: every injection with its measured impact, and the result of each search.
 
-import type { Injection } from '../../core/fault-injection.ts';
+import { type Injection, mayBeBroken } from '../../core/fault-injection.ts';
 import type { SummaryFacts } from '../aggregate/summary-facts.ts';
 import type { FaultsSummary, InjectionSummary, SearchFinding, SearchRound } from '../schemas/impact-types.ts';
 import { missOf, totalHitsOf } from './hits.ts';
@@ -20,6 +20,7 @@ function injectionSummary(play: Injection, measured: MeasuredInjection | undefin
     round,
     atMs: atSwarmMs === null ? null : Math.round(atSwarmMs - t0Ms),
     forMs: measured === undefined ? play.forMs : Math.round(measured.span.toMs - measured.span.fromMs),
+    ...(play.hosts.some(mayBeBroken) ? { isLengthUnknown: true } : {}),
     skipped,
     ...(hits === undefined ? {} : { hits }),
     ...(miss === undefined ? {} : { miss }),

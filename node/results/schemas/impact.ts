@@ -80,6 +80,9 @@ const injectionSummarySchema = named(
     round: nullable(count('Round of a search, starting at 1. Null outside a search.')),
     atMs: nullable(ms('Time when the fault was applied, or otherwise due, relative to T0. Null if it never became due.')),
     forMs: ms('Time until the last host had healed, or the planned duration if the fault was not applied.'),
+    isLengthUnknown: flag(
+      'Set if a host did not confirm healing. `forMs` then counts the fault as active until the end of the load.',
+    ).optional(),
     skipped: nullable(
       z
         .strictObject({
@@ -107,7 +110,7 @@ const injectionSummarySchema = named(
       hits: hitsSchema.optional().describe('What the fault affected on the host. Absent if the host did not report it.'),
       killed: text('The processes that got a SIGKILL that the fault did not ask for. Absent if there were none.').optional(),
       why: text('Reason for the state. May be empty.'),
-      commands: texts('Commands that heal a stuck fault, to be run as root on the host.'),
+      commands: texts('Commands to run on the host if the fault is stuck there, or if its scout did not confirm healing.'),
     }),
     settled: nullable(
       z

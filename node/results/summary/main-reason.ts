@@ -25,6 +25,7 @@ const TARGET_REASON_CODES: ReadonlySet<string> = new Set([
 
 /** After a run that passed, the first note with one of these codes is repeated in the closing sentence. */
 const REPEATED_NOTES: ReadonlySet<string> = new Set([
+  // Only in the stored verdicts of earlier releases.
   'fault-unconfirmed',
   'fault-search',
   'fault-forced-kill',
@@ -37,6 +38,8 @@ const REPEATED_NOTES: ReadonlySet<string> = new Set([
 const SEE_GENERATOR = 'the generator section of the full summary (`--summary-mode full`) shows the CPU use and delays of each node';
 const HINTS: Readonly<Record<string, string>> = {
   'fault-stuck': 'on those hosts, run `quilt-swarm heal` or the commands at the top of this report',
+  'fault-unconfirmed': 'on those hosts, run the commands at the top of this report',
+  'fault-uncounted': 'the output of that scout or node shows why it, or the watchdog of the fault, ended early',
   'fault-not-applied': '`quilt-swarm plan` shows the fault schedule and which faults the hosts allow',
   tainted: SEE_GENERATOR,
   'load-short': SEE_GENERATOR,

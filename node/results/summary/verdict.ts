@@ -264,7 +264,9 @@ const faultRow = (code: FaultCode, exit: ExitName = 'pass'): VerdictRule => text
 
 /** Ordered by precedence: the first matching row determines the verdict and exit code. */
 export const VERDICT_TABLE: readonly VerdictRule[] = [
+  // A pipeline reads only the exit code, and must learn that a host may be broken whatever else went wrong.
   faultRow('fault-stuck', 'faultNotReverted'),
+  faultRow('fault-unconfirmed', 'faultNotReverted'),
   {
     code: 'internal-fault',
     when: endedBy('internal-fault'),
@@ -429,6 +431,7 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
   faultRow('steady-not-back', 'thresholdFailed'),
   faultRow('not-steady', 'thresholdFailed'),
   faultRow('fault-not-applied', 'thresholdFailed'),
+  faultRow('fault-uncounted', 'thresholdFailed'),
   {
     code: 'threshold-failed',
     when: (facts) => unmetThresholds(facts).length > 0,
@@ -451,7 +454,6 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     exit: 'pass',
     message: (facts) => `no report of the whole run was written; this one is built from ${originText(facts)}`,
   },
-  faultRow('fault-unconfirmed'),
   faultRow('scouts-lost'),
   faultRow('fault-search'),
   faultRow('fault-not-recovered'),

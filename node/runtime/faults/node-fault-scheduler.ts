@@ -189,7 +189,8 @@ export class NodeFaultScheduler {
   async #preflight(): Promise<void> {
     const { state, executor, addresses } = this.#init;
     const faultState = faultStateOf(state);
-    if (this.#markEmitted('here')) this.#emitReport({ say: 'here', addresses });
+    const { healCommand } = executor;
+    if (this.#markEmitted('here')) this.#emitReport({ say: 'here', addresses, ...(healCommand && { healCommand }) });
     if (this.#isPreflighting || (state.chain.phase !== 'claiming' && faultState.preflightReports.has(state.config.self))) return;
     const scouts = [...faultState.addresses.keys()].filter((node) => node !== state.config.self).length;
     if (!this.#markEmitted(`answer ${faultState.planned.size} ${scouts}`)) return;

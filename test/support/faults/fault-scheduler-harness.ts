@@ -100,6 +100,7 @@ export function createFaultSchedulerHarness(init: FaultSchedulerHarnessInit) {
   function executorOf(node: NodeId, { after, nowMs }: RuntimeClock): FaultExecutor {
     const ends = new Map<string, () => void>();
     return {
+      healCommand: `heal ${node}`,
       preflight: async () => (init.rejectingNodes?.includes(node) ? 'its file does not allow pause' : null),
       apply({ id, fault, atMs }, report) {
         const injection: RecordedInjection = { node, name: fault.name, fromMs: fromT0(atMs), toMs: null };

@@ -139,6 +139,16 @@ describe('a scheduled fault', () => {
     expect(plays()).toMatchObject([{ hosts: [{ state: 'stuck', commands: ['kill -CONT 7'] }] }, { dueSwarmMs: null }]);
   });
 
+  it.each([
+    [undefined, true],
+    [{ unit: 'packets', count: null }, true],
+    [{ unit: 'packets', count: 0 }, undefined],
+    [{ unit: null, count: null }, undefined],
+  ] as const)('that is healed with the hits %j has lost its count: %s', async (hits, isCountLost) => {
+    const { plays } = await runToEnd({ faults: [faultOf('one')], healOutcome: { is: 'healed', ...(hits && { hits }) } });
+    expect(plays()[0]?.hosts.map((host) => [host.isCountLost, host.commands])).toEqual([[isCountLost, []]]);
+  });
+
   it('is unconfirmed when its host dies, and the run continues', async () => {
     const swarm = createFaultSchedulerHarness({
       zones: 'a',
@@ -147,7 +157,8 @@ describe('a scheduled fault', () => {
     await swarm.until(11_000);
     swarm.story.kill('scout0');
     await swarm.until();
-    expect(swarm.plays()).toMatchObject([{ hosts: [{ state: 'unconfirmed' }] }, { skipped: { cause: 'nobody' } }]);
+    const host = { state: 'unconfirmed', isCountLost: true, commands: ['heal scout0'] };
+    expect(swarm.plays()).toMatchObject([{ hosts: [host] }, { skipped: { cause: 'nobody' } }]);
     expect(swarm.view.chain.endReason).toBe('completed');
   });
 

@@ -226,7 +226,11 @@ describe('the verdict', () => {
     ['fault-not-applied', 99, store({ hosts: [], dueSwarmMs: null })],
     ['fault-not-applied', 99, store({}, rejected)],
     ['fault-refused', 0, store({ isByHand: true }, rejected)],
-    ['fault-unconfirmed', 0, store({}, { state: 'unconfirmed', healedSwarmMs: null })],
+    ['fault-unconfirmed', 114, store({}, { state: 'unconfirmed', healedSwarmMs: null })],
+    ['fault-unconfirmed', 114, store({ isByHand: true }, { state: 'unconfirmed', appliedSwarmMs: null, healedSwarmMs: null })],
+    ['fault-uncounted', 99, store({}, { isCountLost: true })],
+    ['fault-uncounted', 99, store({ forMs: 0 }, { state: 'unconfirmed', healedSwarmMs: null, isCountLost: true })],
+    ['fault-uncounted', 99, store({}, { name: 'east', state: 'unconfirmed', healedSwarmMs: null, isCountLost: true })],
   ])('%s exits with %i', (code, exitCode, injection) => {
     const summary = summaryOf([], { plays: [injection] });
     expect([codesOf(summary)[0], summary.verdict.exitCode]).toEqual([code, exitCode]);
@@ -246,6 +250,24 @@ describe('the verdict', () => {
     const [, first, second] = renderSummary(summary, { color: true, columns: 64 });
     expect(first).toContain('\u001b[31mSTILL BROKEN: store on db');
     for (const text of [second, markdownText(summary), junitText(summary)]) expect(text).toContain(command);
+  });
+
+  it.each(['completed', 'stopped', 'internal-fault', 'coordinator-lost'] as const)('ranks unconfirmed healing above the end %s', (end) => {
+    const command = 'env QUILT_JOURNAL=/srv/journal quilt-swarm heal --here';
+    const silent = store({}, { state: 'unconfirmed', healedSwarmMs: null, isCountLost: true, commands: [command] });
+    const summary = summaryOf(unaffected, { plays: [silent], end });
+    expect([summary.verdict.exitCode, codesOf(summary)[0]]).toEqual([114, 'fault-unconfirmed']);
+    const text = renderSummary(summary, { color: false, columns: 120 }).join('\n');
+    expect(text).toContain('MAY STILL BE BROKEN: store on db');
+    expect(text).toMatch(/store +00:30 +unknown/);
+    for (const each of [text, markdownText(summary), junitText(summary)]) expect(each).toContain(command);
+  });
+
+  it('passes if a load node is lost with its count, and another proves the fault', () => {
+    const [host] = store({}).hosts;
+    const counted = { ...host!, name: 'west', hits: { unit: 'endpoints', count: 3 } } as const;
+    const lost = { ...host!, name: 'east', state: 'unconfirmed', healedSwarmMs: null, isCountLost: true } as const;
+    expect(summaryOf(unaffected, { plays: [store({ hosts: [counted, lost] })] }).verdict.exitCode).toBe(0);
   });
 
   it('excuses only the unstarted arrivals that were due on the node that a fault killed', () => {

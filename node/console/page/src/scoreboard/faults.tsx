@@ -6,6 +6,7 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { formatDuration } from '../../../../base/duration.ts';
 import { shellJoin } from '../../../../base/shell-quote.ts';
+import { mayBeBroken } from '../../../../core/fault-injection.ts';
 import type { FaultRow, LiveState } from '../../../protocol.ts';
 import { Card, Chip, CommandLine, ErrorNotice, type Tone, UntrustedText } from '../components/components.tsx';
 import { ConfirmDialog } from '../components/confirm-dialog.tsx';
@@ -100,17 +101,15 @@ export function LiveFaults({ live, runId, canSteer }: { live: LiveState; runId: 
 
 function StuckFaults({ faults }: { faults: readonly FaultRow[] }) {
   return faults.flatMap(({ id, name, hosts }) =>
-    hosts
-      .filter(({ state }) => state === 'stuck')
-      .map((host) => (
-        <div class="notice bad stuck" key={`${id} ${host.name}`}>
-          <UntrustedText text={`${name} on ${host.name}: ${host.text}`} max={400} />
-          {host.commands.length > 0 && <span>On that host, as root:</span>}
-          {host.commands.map((command) => (
-            <CommandLine key={command} command={command} />
-          ))}
-        </div>
-      )),
+    hosts.filter(mayBeBroken).map((host) => (
+      <div class="notice bad stuck" key={`${id} ${host.name}`}>
+        <UntrustedText text={`${name} on ${host.name}: ${host.text}`} max={400} />
+        {host.commands.length > 0 && <span>On that host, as {host.state === 'stuck' ? 'root' : "the scout's user"}:</span>}
+        {host.commands.map((command) => (
+          <CommandLine key={command} command={command} />
+        ))}
+      </div>
+    )),
   );
 }
 
