@@ -11,6 +11,12 @@ export interface BenchOptions {
   /** For benchmarks that repeat pairs of runs: the number of pairs, and how many of them run at the same time. */
   pairs?: number;
   concurrency?: number;
+  /** For `fault-safety`: the trials of each fault, the seed of their moments, and comma-separated selections. */
+  trials?: number;
+  seed?: number;
+  fault?: string;
+  service?: string;
+  interrupt?: string;
 }
 
 export interface BenchResult {

@@ -74,6 +74,11 @@ async function main(): Promise<number> {
       here: { type: 'boolean', default: false },
       pairs: { type: 'string' },
       concurrency: { type: 'string' },
+      trials: { type: 'string' },
+      seed: { type: 'string' },
+      fault: { type: 'string' },
+      service: { type: 'string' },
+      interrupt: { type: 'string' },
     },
     allowPositionals: true,
   });
@@ -83,12 +88,13 @@ async function main(): Promise<number> {
     err(`no such benchmark: ${unknown.join(', ')}; available: ${names.join(', ')}`);
     return EXIT.badConfiguration;
   }
-  const { quick, here, ...texts } = values;
+  const { quick, here, fault, service, interrupt, ...texts } = values;
   if (Object.values(texts).some((text) => !/^[1-9]\d*$/.test(text))) {
-    err('--pairs and --concurrency must be positive integers');
+    err('--pairs, --concurrency, --trials and --seed must be positive integers');
     return EXIT.badConfiguration;
   }
-  const options = { quick, ...Object.fromEntries(Object.entries(texts).map(([flag, text]) => [flag, Number(text)])) };
+  const selections = { ...(fault && { fault }), ...(service && { service }), ...(interrupt && { interrupt }) };
+  const options = { quick, ...selections, ...Object.fromEntries(Object.entries(texts).map(([flag, text]) => [flag, Number(text)])) };
   const [first] = positionals;
   if (first === undefined) return list(names);
   if (here) return runInProcess(first, options);
