@@ -1,8 +1,9 @@
 // Tests run orchestration around the node: the result is printed without waiting for instance termination, a hopeless
 // wait is aborted with its reason, and SIGTERM limits the drain time.
 
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { makeSwarm } from '../../../../node/app/control/operator.ts';
+import { finish } from '../../../../node/app/finish.ts';
 import type { RunFlags } from '../../../../node/app/options/run-flags.ts';
 import type { Seed } from '../../../../node/app/run/compose-seed.ts';
 import { driveRun, type ManagedNodes } from '../../../../node/app/run/drive-run.ts';
@@ -38,13 +39,13 @@ const policies = { onNodeLoss: 'continue', onCoordinatorLoss: 'terminate' };
 const scenario = { name: 'x', targets: {}, groups: [], meetings: null, policies, deadlineMs: 1, setupMsMax: 1 };
 const prepared = { scenario, plan: { hash: 'h', shards: [] }, takeBundle: () => new Uint8Array() } as unknown as PreparedRun;
 
-function startRun(overrides: Partial<ManagedNodes>) {
+function startRun(overrides: Partial<ManagedNodes>, plays: readonly object[] = []) {
   const exited = Promise.withResolvers<NodeExit>();
   const node = {
     putBundle: () => 'h',
     submitCommand() {},
     signal: (...[mode, reason]: Parameters<typeof exitOfSignal>) => exited.resolve(exitOfSignal(mode, reason)),
-    status: () => ({ phase: 'running' }),
+    status: () => ({ phase: 'running', plays }),
     report: () => null,
   };
   const interrupts: string[] = [];
@@ -73,6 +74,20 @@ it('prints the result while instances are still terminating', async () => {
   expect(interrupts).toEqual(['1 after it left']);
   ended.resolve();
   expect(await run).toBe('pass');
+});
+
+it('exits with 114 without a report if a host has not confirmed healing, whatever fails afterward', async () => {
+  onTestFinished(() => {
+    process.exitCode = undefined;
+  });
+  const hosts = [{ name: 'db', state: 'unconfirmed', why: '', commands: ['quilt-swarm heal --here'] }];
+  const { run, exited, ended } = startRun({}, [{ name: 'paused', round: null, hosts }]);
+  exited.resolve({ exit: 'internalFault', message: 'the report could not be written' });
+  ended.resolve();
+  expect(await run).toBe('faultNotReverted');
+  expect(stderrText).toMatch(/MAY STILL BE BROKEN: paused on db.*\nquilt-swarm heal --here\n/);
+  finish('teardownFailed');
+  expect(process.exitCode).toBe(114);
 });
 
 it('aborts a hopeless wait with the given reason', async () => {
