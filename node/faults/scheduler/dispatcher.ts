@@ -73,10 +73,10 @@ function createDispatch(
 }
 
 /**
- * Returns the time by which the steady state must be back after a fault that ended at `endMs`. Faults that `during`
- * links with each other cannot recover separately, so their time counts from when the last of them is healed.
+ * Returns when the recovery from a fault that ended at `endMs` can begin. Faults that `during` links with each other
+ * cannot recover separately, so it is when the last of them is healed.
  */
-function recoveryDeadlineMs(pass: SchedulingPass, fault: PlannedFault, endMs: number): number {
+function recoveryStartMs(pass: SchedulingPass, fault: PlannedFault, endMs: number): number {
   const { faults } = pass.faultSchedule;
   const { anchor } = anchorOf(fault, faults);
   const linkedEndsMs = faults
@@ -84,7 +84,7 @@ function recoveryDeadlineMs(pass: SchedulingPass, fault: PlannedFault, endMs: nu
     .flatMap((other) => roundsOf(pass, other).last ?? [])
     .filter(({ nodes }) => nodes.size > 0)
     .map((record) => injectionEndMs(injectionOf(pass.state, record)) ?? Number.POSITIVE_INFINITY);
-  return Math.max(endMs, ...linkedEndsMs) + fault.recoverMsMax;
+  return Math.max(endMs, ...linkedEndsMs);
 }
 
 /**
@@ -99,7 +99,7 @@ function roundEndMs(pass: SchedulingPass, fault: PlannedFault, record: Injection
   if (recovery === null) return null;
   const { isSteady, atSwarmMs } = recovery;
   if (isSteady) return pass.untilMs >= atSwarmMs + LATE_MS ? atSwarmMs : null;
-  const deadlineMs = recoveryDeadlineMs(pass, fault, endMs);
+  const deadlineMs = recoveryStartMs(pass, fault, endMs) + fault.recoverMsMax;
   return pass.fromMs >= deadlineMs ? Math.max(atSwarmMs, deadlineMs) : null;
 }
 
@@ -180,12 +180,12 @@ function maybeSettle(pass: SchedulingPass, fault: PlannedFault): RecoveryReport[
   const { last } = roundsOf(pass, fault);
   if (last === undefined || last.settled !== null || faultSchedule.steady.length === 0) return [];
   const injection = injectionOf(state, last);
-  const endMs = injectionEndMs(injection) ?? Number.POSITIVE_INFINITY;
+  const endMs = recoveryStartMs(pass, fault, injectionEndMs(injection) ?? Number.POSITIVE_INFINITY);
   const isRunCompleted = state.chain.endReason === 'completed';
   // The later rounds of a search are not required to recover.
   if (!wasApplied(injection) || (fromMs < endMs && (!isRunCompleted || (last.round ?? 1) > 1))) return [];
   const { violation, hasNoSamples } = fromMs < endMs ? NOT_OBSERVED : pass.steady;
-  const isFinalEvaluation = isRunCompleted || (fromMs >= recoveryDeadlineMs(pass, fault, endMs) && !(hasNoSamples && pass.isEarly));
+  const isFinalEvaluation = isRunCompleted || (fromMs >= endMs + fault.recoverMsMax && !(hasNoSamples && pass.isEarly));
   if (violation !== null && !isFinalEvaluation) return [];
   return [{ say: 'settled', term, id: last.id, isSteady: violation === null, atSwarmMs: Math.round(fromMs), why: violation ?? '' }];
 }
@@ -196,11 +196,11 @@ function maybeRelapse(pass: SchedulingPass, fault: PlannedFault): RelapseReport[
   const { last } = roundsOf(pass, fault);
   if (last?.settled?.isSteady !== true || pass.isEarly) return [];
   const { id, relapses } = last;
-  const endMs = injectionEndMs(injectionOf(state, last)) ?? last.settled.atSwarmMs;
+  const endMs = recoveryStartMs(pass, fault, injectionEndMs(injectionOf(state, last)) ?? last.settled.atSwarmMs);
   const latest = relapses.at(-1);
   if (latest?.ended === null) {
     if (steady.violation !== null || relapses.length === RELAPSES_MAX) return [];
-    const ended = { atSwarmMs: Math.round(fromMs), isInTime: fromMs <= recoveryDeadlineMs(pass, fault, endMs) };
+    const ended = { atSwarmMs: Math.round(fromMs), isInTime: fromMs <= endMs + fault.recoverMsMax };
     return [{ say: 'relapse', term, id, index: relapses.length - 1, relapse: { ...latest, ended } }];
   }
   if (steady.violation === null || untilMs > pass.t0Ms + pass.durationMs) return [];

@@ -212,6 +212,11 @@ describe('a fault during another', () => {
     expect(swarm.plays()[1]?.skipped).toEqual({ cause: 'no-overlap', why: 'outer is no longer in effect' });
   });
 
+  it('keeps the other from counting as recovered while it lasts', async () => {
+    const { plays, view } = await runToEnd({ steady, faults: [outer, inner(4000, 9000)] });
+    expect((plays()[0]?.settled?.atSwarmMs ?? 0) - (view.chain.t0SwarmMs ?? 0)).toBeGreaterThanOrEqual(23_000);
+  });
+
   it.each([
     [34_000, true],
     [44_000, false],
