@@ -37,8 +37,9 @@ export const MS_PER_TICK = 10;
 const PID_FILE_SLACK_MS = 5000;
 /** A service writes its PID file when it starts. A much older process may only share the number. */
 const PID_FILE_DELAY_MS_MAX = 60_000;
-/** PF_FORKNOEXEC in the flags of /proc/PID/stat. */
-const FORKED_WITHOUT_EXEC = 0x40;
+/** Flags in /proc/PID/stat. */
+const PF_EXITING = 0x4;
+const PF_FORKNOEXEC = 0x40;
 
 /** Returns '' if the file cannot be read, because a process can exit at any time. */
 export function readTextOrEmpty(path: string): string {
@@ -67,7 +68,7 @@ export const nameOf = (pid: number): string => sanitizeLine(readTextOrEmpty(`/pr
 /** `isFork` means that the process still runs the program of its parent. */
 export function lineageOf(pid: number): { readonly group: number; readonly session: number; readonly isFork: boolean } {
   const [, , group, session, , , flags] = statFieldsOf(pid);
-  return { group: Number(group), session: Number(session), isFork: (Number(flags) & FORKED_WITHOUT_EXEC) !== 0 };
+  return { group: Number(group), session: Number(session), isFork: (Number(flags) & PF_FORKNOEXEC) !== 0 };
 }
 
 /** The current time in the unit of `startTicks`. */
@@ -80,12 +81,17 @@ export const processStatusField = (pid: number, field: string): string =>
 export const isProcessStopped = (found: FoundProcess): boolean =>
   isProcessRunning(found) && processStatusField(found.pid, 'State').startsWith('T');
 
-/** A process stops only once it is scheduled and its disk I/O has completed. Until then, it is not resumed either. */
+/**
+ * A process stops only once it is scheduled and its disk I/O has completed. Until then, it is not resumed either, and
+ * neither is one that runs only to exit.
+ */
 export function isProcessResumed(found: FoundProcess): boolean {
-  // The signal is read first, because it stops being pending when the state changes.
-  const pendingSignals = BigInt(`0x0${processStatusField(found.pid, 'ShdPnd')}`);
-  const isStopPending = ((pendingSignals >> BigInt(constants.signals.SIGSTOP - 1)) & 1n) === 1n;
-  return !isStopPending && /^[RS]/.test(processStatusField(found.pid, 'State')) && isProcessRunning(found);
+  const isPending = (signal: number): boolean =>
+    ((BigInt(`0x0${processStatusField(found.pid, 'ShdPnd')}`) >> BigInt(signal - 1)) & 1n) === 1n;
+  // SIGSTOP is read first, because it stops being pending when the state changes.
+  if (isPending(constants.signals.SIGSTOP)) return false;
+  const [state = '', , , , , , flags] = statFieldsOf(found.pid);
+  return /^[RS]/.test(state) && (Number(flags) & PF_EXITING) === 0 && !isPending(constants.signals.SIGKILL) && isProcessRunning(found);
 }
 
 export const softFileLimitOf = (pid: number): number =>

@@ -48,6 +48,7 @@ describe.skipIf(need.isMissing)(need.title('a process fault'), () => {
     const why = expect.stringContaining('only 1 of its 2 instances came back');
     expect(results.twoInstances).toEqual({
       refusal,
+      plans: [[refusal], [], []],
       lateRefusal: refusal,
       untouched: 2,
       outcome: { is: 'stuck', why, commands: [expect.stringContaining('setsid -f /srv/store')] },
@@ -65,6 +66,10 @@ describe.skipIf(need.isMissing)(need.title('a process fault'), () => {
       stale: expect.stringContaining('store is not running'),
       isSpared: true,
     });
+  });
+
+  it('refuses a PID file that was written long after the process with that number started', () => {
+    expect(results.latePidFile).toEqual({ isRefusedWhenFresh: false, isRefusedWhenLate: true });
   });
 
   it('is not called healed from another PID namespace', () => {

@@ -2,9 +2,10 @@
 // PID and mount namespaces, because the services are selected by name.
 
 import { execSync, spawn } from 'node:child_process';
-import { copyFileSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { localHostRuntime } from '../../../node/app/faults/host-environment.ts';
 import { healHost, inspectHost } from '../../../node/app/faults/host-faults.ts';
+import { planFaults, withLocation } from '../../../node/app/plan/fault-plan.ts';
 import type { HostChange } from '../../../node/faults/fault.ts';
 import { performAction } from '../../../node/faults/scout/actions.ts';
 import { FaultJournal } from '../../../node/faults/scout/journal.ts';
@@ -12,6 +13,7 @@ import {
   allPids,
   type FoundProcess,
   findProcesses,
+  hasProcessExited,
   isProcessRunning,
   isProcessStopped,
   processOf,
@@ -24,7 +26,7 @@ import { faultType as kill } from '../../../node/faults/types/kill.ts';
 import { faultType as pause } from '../../../node/faults/types/pause.ts';
 import { faultType as restart } from '../../../node/faults/types/restart.ts';
 import { until } from '../until.ts';
-import { PEER_CONTEXT, scoutFileOf } from './fault-harness.ts';
+import { faultOf, PEER_CONTEXT, scoutFileOf } from './fault-harness.ts';
 
 if (process.pid !== 1) throw new Error('must run as PID 1 in dedicated namespaces');
 execSync('mount -t tmpfs -o size=8m stage /srv');
@@ -37,7 +39,12 @@ const IDLE = 'read line <> idle';
 const storeOf = (script: string): string[] => ['/srv/store', '-c', `cd /srv; ${script}`];
 const START = storeOf(`echo >> starts; ${IDLE}`);
 const stores = (): FoundProcess[] => findProcesses({ comm: 'store' });
-const startCount = (): number => readTextOrEmpty('starts').length;
+
+/** Waits until each store that runs has counted its start. */
+async function startCount(): Promise<number> {
+  await until('the starts are counted', () => readTextOrEmpty('starts').length >= stores().length);
+  return readTextOrEmpty('starts').length;
+}
 
 async function launch([program = '', ...args]: readonly string[], isUp: () => boolean): Promise<FoundProcess> {
   const child = spawn(program, args, { detached: true, stdio: 'ignore' });
@@ -83,17 +90,25 @@ function skippingClock(onWait: (waitedMs: number) => unknown = () => undefined) 
 const launchSlowStore = () =>
   launch(storeOf(`trap 'while [ ! -e go ]; do sleep 0.02; done; : > saved; exit' TERM; : > up; ${IDLE}`), () => existsSync('up'));
 
+/** Returns the problems that `plan` finds with a scout file that has these labels. */
+async function planProblems(type: string, labels: object): Promise<string[]> {
+  const file = scoutFileOf({ labels, processes: { store: { comm: 'store', start: START } }, allow: { faults: 'all', processes: 'all' } });
+  const fault = { ...faultOf(type, 'store'), when: { kind: 'at', atMs: 0 } as const, search: null, recoverMsMax: 0 };
+  const schedule = { faults: [fault], steady: [], steadyOverMs: 0, scoutsExpected: 0 };
+  const { problems } = await planFaults(schedule, [withLocation({ path: 'scout.yaml', file })], { text: 'faults: {}', file: '' });
+  return problems.map(({ message }) => message);
+}
+
 const CASES = {
   async slowShutdown() {
-    await launchSlowStore();
+    const old = await launchSlowStore();
     const undo = await apply(await prepare('restart', { comm: 'store', start: START }));
     const clock = skippingClock(async (waitedMs) => {
       if (waitedMs < 60_000) return;
       writeFileSync('go', '');
-      await until('it has saved', () => existsSync('saved'));
-      await until('it has exited or started', () => stores().length === startCount());
+      await until('it has exited', () => hasProcessExited(old));
     });
-    return { outcomes: [await undo(clock), await undo()], isSaved: existsSync('saved'), starts: startCount() };
+    return { outcomes: [await undo(clock), await undo()], isSaved: existsSync('saved'), starts: await startCount() };
   },
 
   async endlessShutdown() {
@@ -114,7 +129,7 @@ const CASES = {
     // The store is still shutting down when the healer first looks.
     const release = setTimeout(() => writeFileSync('go', ''), 400);
     const healed = await healHost(journal.folder).finally(() => clearTimeout(release));
-    return { outcome: healed.ok && healed.value[0]?.outcome, isSaved: existsSync('saved'), starts: startCount() };
+    return { outcome: healed.ok && healed.value[0]?.outcome, isSaved: existsSync('saved'), starts: await startCount() };
   },
 
   async newWorkers() {
@@ -124,14 +139,14 @@ const CASES = {
     await until('it has a worker', () => existsSync('up'));
     const old = stores();
     const undo = await apply(changes);
-    return { outcome: await undo(), old: old.map(isProcessRunning), starts: startCount() };
+    return { outcome: await undo(), old: old.map(isProcessRunning), starts: await startCount() };
   },
 
   async orphan() {
     await launch(storeOf(`trap '(: > orphaned; ${IDLE}) & exit' TERM; : > up; ${IDLE}`), () => existsSync('up'));
     const undo = await apply(await prepare('restart', { comm: 'store', start: START, stopTimeout: '1ms' }));
     await until('only the orphan is left', () => existsSync('orphaned') && stores().length === 1);
-    return { outcome: await undo(), starts: startCount(), running: stores().length };
+    return { outcome: await undo(), starts: await startCount(), running: stores().length };
   },
 
   async twoInstances() {
@@ -139,12 +154,17 @@ const CASES = {
     const single = await prepare('restart', { comm: 'store', start: START });
     await launch(storeOf(IDLE), () => stores().length === 2);
     const refusal = await prepare('restart', { comm: 'store', start: START });
+    const plans = [
+      await planProblems('restart', {}),
+      await planProblems('restart', { host: 'elsewhere' }),
+      await planProblems('pause', {}),
+    ];
     const lateRefusal = await apply(single).catch((error: Error) => error.message);
-    const untouched = stores().length;
+    const untouched = stores();
     const undo = await apply(await prepare('restart', { comm: 'store', start: START, instances: 2 }));
-    await until('both have exited', () => stores().length === 0);
-    const outcome = await undo(skippingClock(() => until('one has started', () => startCount() > 0)));
-    return { refusal, lateRefusal, untouched, outcome };
+    await until('both have exited', () => untouched.every(hasProcessExited));
+    const outcome = await undo(skippingClock());
+    return { refusal, plans, lateRefusal, untouched: untouched.length, outcome };
   },
 
   async stoppedParent() {
@@ -163,6 +183,15 @@ const CASES = {
     await until('the store has exited', () => stores().length === 0);
     const stale = await prepare('kill', { pidFile: '/srv/pid', comm: 'store' });
     return { isSameNumber: Number(readTextOrEmpty('pid')) === bystander.pid, refusal, stale, isSpared: isProcessRunning(bystander) };
+  },
+
+  async latePidFile() {
+    const bystander = await launch(['sleep', '600'], () => true);
+    writeFileSync('pid', String(bystander.pid));
+    const refusalOf = async () => String(await prepare('kill', { pidFile: '/srv/pid' })).includes('another PID namespace');
+    const isRefusedWhenFresh = await refusalOf();
+    utimesSync('pid', 0, statSync('pid').mtimeMs / 1000 + 3600);
+    return { isRefusedWhenFresh, isRefusedWhenLate: await refusalOf() };
   },
 
   async otherPidNamespace() {
