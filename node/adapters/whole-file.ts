@@ -5,6 +5,7 @@
 import { accessSync, closeSync, constants, openSync, readFileSync, readSync, statSync } from 'node:fs';
 import type { ByteSource } from '../base/byte-source.ts';
 import { fail, ok, type Result } from '../base/errors.ts';
+import { createGcTrigger } from '../base/gc-trigger.ts';
 
 const POLL_MS = 20;
 /** A pipe's writer must start within five seconds. */
@@ -42,7 +43,11 @@ export const openFileRanges = (resolvedPath: string, path: string, bytesMax: num
     return { length, subarray: (from, end) => readRange(resolvedPath, from, Math.min(end, length)) };
   });
 
+/** Ranges that were read earlier, and what was decoded from them, are soon garbage. */
+const garbage = createGcTrigger('minor', 2 * 1024 * 1024);
+
 function readRange(path: string, from: number, end: number): Uint8Array {
+  garbage.addGarbage(end - from);
   const bytes = Buffer.alloc(Math.max(0, end - from));
   const file = openSync(path, 'r');
   try {

@@ -12,7 +12,7 @@ export function bufferOf(source: ByteSource, from = 0, end = source.length): Buf
   return Buffer.from(buffer, byteOffset, byteLength);
 }
 
-const CHUNK_BYTES = 65_536;
+export const CHUNK_BYTES = 65_536;
 
 /** Yields the range in chunks. Each chunk also has the first `overlap` bytes of the next. */
 export function* chunksOf(source: ByteSource, from = 0, end = source.length, overlap = 0): Generator<Buffer, undefined, undefined> {

@@ -2,7 +2,8 @@
 // mark or zero bytes), then strict UTF-8, then the legacy encodings of Western and Central Europe. A legacy encoding is
 // only a guess, so it is returned with a sample that the user can verify. Known binary formats are rejected by name.
 
-import { type ByteSource, bufferOf, chunksOf } from './byte-source.ts';
+import { isUtf8 } from 'node:buffer';
+import { type ByteSource, bufferOf, CHUNK_BYTES, chunksOf } from './byte-source.ts';
 import { fail, ok, type Result } from './errors.ts';
 
 export interface DecodedText {
@@ -137,7 +138,7 @@ function guessLegacyEncoding(bytes: ByteSource): string | null {
 
 /** Returns whether a two-byte UTF-8 sequence of a Latin letter occurs, which no legacy text is likely to contain. */
 function hasUtf8Letter(bytes: Uint8Array): boolean {
-  for (let at = bytes.indexOf(0xc3); at >= 0; at = bytes.indexOf(0xc3, at + 1)) if (((bytes[at + 1] ?? 0) & 0xc0) === 0x80) return true;
+  for (let at = bytes.indexOf(0xc3); at >= 0; at = bytes.indexOf(0xc3, at + 1)) if (isContinuation(bytes[at + 1])) return true;
   return false;
 }
 
@@ -160,13 +161,18 @@ function stripMarkers(utf8: Uint8Array): Uint8Array {
   return utf8.subarray(start, utf8.length - end);
 }
 
-function isUtf8(bytes: ByteSource): boolean {
-  try {
-    for (const _ of decodeChunks(bytes, 'utf-8', true));
-    return true;
-  } catch {
-    return false;
-  }
+const isContinuation = (byte = 0): boolean => (byte & 0xc0) === 0x80;
+
+function isAllUtf8(bytes: ByteSource): boolean {
+  // A character has up to three continuation bytes, which are checked with the chunk in which it begins.
+  let skipped = 0;
+  return chunksOf(bytes, 0, bytes.length, 3).every((chunk) => {
+    let end = Math.min(CHUNK_BYTES, chunk.length);
+    while (isContinuation(chunk[end])) end += 1;
+    const isValid = isUtf8(chunk.subarray(skipped, end));
+    skipped = end - CHUNK_BYTES;
+    return isValid;
+  });
 }
 
 /** Normalizes line endings to LF, including the lone CR that old programs write. */
@@ -242,7 +248,7 @@ export function toUtf8(bytes: ByteSource, declared?: string): Result<Utf8Text> {
   const encoding = declared ?? detectUtf16(bytes.subarray(0, SNIFF_BYTES));
   if (encoding === null || /^utf-?8$/i.test(encoding)) {
     if (chunksOf(bytes).some((chunk) => chunk.includes(0))) return notText(HAS_ZERO_BYTES);
-    if (isUtf8(bytes)) return ok({ bytes: stripMarkers(bufferOf(bytes)), guess: null });
+    if (isAllUtf8(bytes)) return ok({ bytes: stripMarkers(bufferOf(bytes)), guess: null });
   }
   const guess = encoding === null ? guessEncoding(bytes) : ok(null);
   if (!guess.ok) return guess;

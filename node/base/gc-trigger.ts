@@ -23,6 +23,19 @@ function exposeGc(): Collect | null {
   return typeof found === 'function' ? (found as Collect) : null;
 }
 
+/**
+ * Runs code that creates millions of short-lived objects. If the first of them happen to survive a collection, V8
+ * otherwise allocates all later ones in the old generation, where they pile up by hundreds of megabytes.
+ */
+export function withoutPretenuring<T>(work: () => T): T {
+  setFlagsFromString('--no-allocation-site-pretenuring');
+  try {
+    return work();
+  } finally {
+    setFlagsFromString('--allocation-site-pretenuring');
+  }
+}
+
 /** `intervalBytes` is the amount of garbage between collections. A smaller value costs CPU time, and a larger one costs memory. */
 export function createGcTrigger(kind: Kind, intervalBytes: number): GcTrigger {
   let garbageBytes = 0;

@@ -184,8 +184,10 @@ export function readCsv(
 ): Result<TextGrid> {
   const bytes = bufferOf(input);
   const reader = new RowReader(bytes, separator);
-  let starts = new Uint32Array(INITIAL_ROW_CAPACITY);
-  let sizes = new Uint32Array(INITIAL_ROW_CAPACITY);
+  // A row has at least two bytes. Only the part of an array that is written takes memory.
+  const capacity = Math.min(rowsMax, Math.ceil(bytes.length / 2));
+  const starts = new Uint32Array(capacity);
+  const sizes = new Uint32Array(capacity);
   let height = 0;
   for (let at = from; at < bytes.length && height < rowsMax; ) {
     const start = at;
@@ -195,10 +197,6 @@ export function readCsv(
       return fail({ code: 'QUILT_DATA', line: lineAt(bytes, position), column: 1, message, hint });
     }
     if (reader.filledWidth === 0) continue;
-    if (height === starts.length) {
-      starts = doubleCapacity(starts);
-      sizes = doubleCapacity(sizes);
-    }
     starts[height] = start;
     sizes[height++] = reader.count * (COLUMNS_MAX + 1) + reader.filledWidth;
   }
@@ -215,15 +213,8 @@ export function csvLineReader(input: Uint8Array, separator: string): (from: numb
   };
 }
 
-const INITIAL_ROW_CAPACITY = 1024;
 /** The column limit of spreadsheets. */
 export const COLUMNS_MAX = 16_384;
-
-function doubleCapacity(values: Uint32Array<ArrayBuffer>): Uint32Array<ArrayBuffer> {
-  const longer = new Uint32Array(2 * values.length);
-  longer.set(values);
-  return longer;
-}
 
 const BLANK_FIELD_BYTES_MAX = 100;
 

@@ -3,6 +3,7 @@
 import type { ByteSource } from '../../base/byte-source.ts';
 import { detectBinaryFormat, toUtf8 } from '../../base/decode-text.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { withoutPretenuring } from '../../base/gc-trigger.ts';
 import type { ScenarioFiles } from '../endpoint-kind.ts';
 import { readCsv, sniffCsv, type TextGrid } from './csv.ts';
 import { buildDataTable, type DataTableInit, GRID_ROWS_MAX, type ParsedTable } from './data-table.ts';
@@ -28,7 +29,7 @@ export function readTable(file: TableFile, files: Pick<ScenarioFiles, 'read' | '
 }
 
 function readSheetGrid(bytes: ByteSource, sheetName: string | undefined): GridResult {
-  const workbook = readWorkbook(bytes, sheetName);
+  const workbook = withoutPretenuring(() => readWorkbook(bytes, sheetName));
   if (!workbook.ok) return workbook;
   const { grid, notes, sheet, sheets } = workbook.value;
   const isAmbiguous = sheetName === undefined && sheets.length > 1;

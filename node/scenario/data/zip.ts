@@ -3,6 +3,7 @@
 
 import { Inflate } from 'fflate';
 import { type ByteSource, bufferOf, chunksOf } from '../../base/byte-source.ts';
+import { createGcTrigger } from '../../base/gc-trigger.ts';
 
 export interface ZipEntry {
   /** The uncompressed size. */
@@ -25,6 +26,9 @@ const CHUNK_BYTES = 4096;
 const TAIL_BYTES = 20 + 22 + 65_535;
 /** Enough for 200,000 files. */
 const DIRECTORY_MIB_MAX = 16;
+
+/** Inflated chunks outlive minor collections, because parsing one causes several. */
+const garbage = createGcTrigger('major', 8 * 1024 * 1024);
 
 function readDirectory(source: ByteSource): Buffer {
   const tail = bufferOf(source, Math.max(0, source.length - TAIL_BYTES));
@@ -60,6 +64,7 @@ function entryAt(source: ByteSource, directory: Buffer, at: number): ZipEntry {
       readBytes += chunk.length;
       if (readBytes > sizeBytes) throw new Error('a part is larger than the archive declares');
       onChunk(chunk);
+      garbage.addGarbage(chunk.length);
     };
     const inflater = method === DEFLATED ? new Inflate(deliver) : { push: deliver };
     for (const data of chunksOf(source, start, Math.min(source.length, start + compressedBytes)))

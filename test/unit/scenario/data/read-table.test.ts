@@ -237,6 +237,11 @@ it.each([
   expect([rows.length, notes.some((note) => note.includes('looks like units'))]).toEqual([2, isNoted]);
 });
 
+it.each([0, 1, 2, 3])('reads UTF-8 whose characters cross chunks, shifted by %i', (shift) => {
+  const value = `${'a'.repeat(shift)}${'\u{1f600}'.repeat(20_000)}`;
+  expect(tableOf(`user\n${value}\n`)).toMatchObject({ rows: [[value]], notes: [] });
+});
+
 it('converts a legacy encoding across chunks, and locates its first letter', () => {
   const result = read(latin1(`user\r\n${'ann\r\n'.repeat(30_000)}J\u00fcrgen\r\n`));
   expect(result.ok && [result.value.table.rows.at(30_000), result.value.notes[0]?.line]).toEqual([['J\u00fcrgen'], 30_002]);
