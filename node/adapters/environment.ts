@@ -51,3 +51,16 @@ export function isCi(): boolean {
 export function isColorDisabled(): boolean {
   return environmentVariable('NO_COLOR') !== undefined;
 }
+
+const SCENARIO_VARIABLE_PREFIX = 'QUILT_VAR_';
+const takenVariables: Record<string, string> = {};
+
+/** Returns the values of QUILT_VAR_NAME by NAME. They may be secrets, so the first call removes them from the environment. */
+export function scenarioVariables(): Readonly<Record<string, string>> {
+  for (const [name, value = ''] of Object.entries(process.env)) {
+    if (!name.startsWith(SCENARIO_VARIABLE_PREFIX)) continue;
+    if (value !== '') takenVariables[name.slice(SCENARIO_VARIABLE_PREFIX.length)] = value;
+    delete process.env[name];
+  }
+  return takenVariables;
+}

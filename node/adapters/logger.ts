@@ -7,6 +7,7 @@
 
 import { fsyncSync, openSync, writeSync } from 'node:fs';
 import pino from 'pino';
+import { isSecretName } from '../base/secrets.ts';
 
 export type LogFields = Readonly<Record<string, unknown>>;
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
@@ -38,7 +39,8 @@ const DEPTH_MAX = 6;
 const TAIL_LINES = 200;
 /** Maximum length of a line in the tail, which limits a response of 200 lines to 800 kB. */
 const TAIL_LINE_CHARS = 4000;
-const SECRET_NAMES = new Set(['ticket', 'swarmKey', 'privateKey', 'seed', 'secret', 'password', 'token', 'authorization', 'cookie']);
+/** The swarm's own secrets that have ordinary names. */
+const SWARM_SECRETS = new Set(['ticket', 'seed']);
 const TICKET = /quilt\d+-[A-Za-z0-9_-]{16,}/g;
 
 /** Throws if the file cannot be opened, which is unexpected because the caller has just created the folder. */
@@ -97,6 +99,9 @@ function withoutSecrets(value: unknown, depth: number): unknown {
   if (depth === 0) return '<deeper>';
   if (Array.isArray(value)) return value.map((item) => withoutSecrets(item, depth - 1));
   return Object.fromEntries(
-    Object.entries(value).map(([name, item]) => [name, SECRET_NAMES.has(name) ? '[secret]' : withoutSecrets(item, depth - 1)]),
+    Object.entries(value).map(([name, item]) => [
+      name,
+      isSecretName(name) || SWARM_SECRETS.has(name) ? '[secret]' : withoutSecrets(item, depth - 1),
+    ]),
   );
 }

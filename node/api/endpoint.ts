@@ -8,6 +8,7 @@ import type { ByteSource } from '../base/byte-source.ts';
 import type { Clock } from '../base/clock.ts';
 import type { ReportError } from '../base/error-fields.ts';
 import type { Problem, Result } from '../base/errors.ts';
+import type { Redactor, SecretKeeper } from '../base/redactor.ts';
 import type { Rng } from '../base/rng.ts';
 import type { Trace } from '../base/trace.ts';
 import type { HeldConnections } from '../plan/scenario-types.ts';
@@ -116,6 +117,8 @@ export interface GroupContext<Options> {
   readonly group: string;
   readonly options: Options;
   readonly recorder: Recorder;
+  /** Tags and errors are redacted when they are recorded. Use this for anything else that is kept, such as a program's log. */
+  readonly redactor?: Redactor | undefined;
   readonly clock: Clock;
   /**
    * Unix time in milliseconds, for values that a target compares with its own clock, such as a token's expiry. Never
@@ -184,7 +187,7 @@ export interface EndpointPartition {
   readonly endpointsMax: number;
 }
 
-export interface EndpointContext {
+export interface EndpointContext extends SecretKeeper {
   readonly endpointIndex: number;
   readonly sessionIndex: number;
   /**

@@ -1,47 +1,73 @@
-// Finds and masks credentials in text: by the name of a variable, parameter or field, and by syntax such as bearer
-// tokens and SRTP keys.
+// Decides what is a secret: by the name of a variable, column, header or field, and by syntax such as a password in a URL
+// or a bearer token. redactor.ts hides what these rules find.
 
-const SECRET_NAME = /token|key(?!word)|secret|pass|pwd|pin(?!g)|auth(?!or(?!i[sz]))|(?<!de|as)sig|jwt|session|credential/i;
-/** Shorter values also occur in ordinary URLs. */
-const SECRET_LENGTH_MIN = 6;
+export const MASK = '...';
 
-export const isSecretName = (name: string): boolean => SECRET_NAME.test(name);
+/** Parts of names that no ordinary word contains. */
+const SECRET_STEM =
+  /token(?!iz)|secret(?!ar)|pass(?:w|code|phrase)|pwd|jwt|credential|cookie|bearer|signature|authori[sz]|authentic|session(?!s$)|sessid/;
+/** Short words count alone or in a compound that is written as one word, such as `apikey` or `pincode`. */
+const SECRET_WORD = /(?:keys?|pass|pins?|auth)(?:id|code|hash|data|number|value)?$|^(?:\w?sig|pw|psk|t?otp|sid)$/;
+const ORDINARY_WORD =
+  /^(?:(?:mon|don|tur|hoc|joc|whis|hot|lac|mic|low)keys?|(?:by|com|encom|sur|tres|over|under|low|high|band)pass|(?:s|cho|hair|un|lu)pins?)$/;
+/** With one of these words first or last, a name describes a secret and does not hold it: `maxTokens`, `tokenUrl`. */
+const DESCRIBING_FIRST = /^(?:max|min|num|is|has|use)$/;
+const DESCRIBING_LAST =
+  /^(?:url|uri|host|port|server|endpoint|path|file|name|type|mode|method|count|length|size|rate|every|interval|time|timeout|duration|ttl|expires|ms|seconds|minutes)$/;
+/** These headers have secret names, but their values are public and help with debugging. */
+const PUBLIC_HEADER = /^(?:sec-websocket-key|(?:www|proxy)-authenticate|access-control-.*)$/i;
 
-export const secretValuesOf = (variables: Readonly<Record<string, string>>): string[] =>
-  Object.entries(variables)
-    .filter(([name, value]) => SECRET_NAME.test(name) && value.length >= SECRET_LENGTH_MIN)
-    .flatMap(([, value]) => [value, encodeURIComponent(value.toWellFormed())]);
-
-export const longestFirst = (texts: Iterable<string>): string[] => [...new Set(texts)].sort((left, right) => right.length - left.length);
-
-/** `"name": value` in JSON (also in JSON quoted within JSON), `name=value` in a query or form, and `<name>value` in XML. */
-const FIELD =
-  /(\\?["']([\w.-]{1,64})\\?["']\s*:\s*\\?["']?)((?<=\\")[^\\]*|(?<=")(?:[^"\\]|\\.)*|(?<=')[^']*|\d+)|((?<![\w.-])([\w.-]{1,64})=["']?)([^\s&;,"'<]+)|(<([\w.:-]{1,64})>)([^<]+)/g;
-const TOKEN = /\b(Bearer |Basic )(?=[a-z]*[^a-z\s])[\w.~+/=-]{8,}|\beyJ[\w-]{8,}\.[\w.-]*/g;
-
-/** Replaces the value of each field that has a secret name. Other values are searched in turn, since they may hold fields. */
-function replaceSecretFields(text: string, replace: (value: string) => string, depthMax = 4): string {
-  return text.replace(FIELD, (...match: (string | undefined)[]) => {
-    const [start = '', name = '', value = ''] = match.slice(1, 10).filter((part) => part !== undefined);
-    if (SECRET_NAME.test(name) || /cookie/i.test(name)) return start + replace(value);
-    return start + (depthMax === 0 ? value : replaceSecretFields(value, replace, depthMax - 1));
-  });
+export function isSecretName(name: string): boolean {
+  const words = (name.match(/[A-Z]+(?![a-z])|[A-Z]?[a-z]+/g) ?? []).map((word) => word.toLowerCase());
+  if (PUBLIC_HEADER.test(name) || DESCRIBING_FIRST.test(words[0] ?? '')) return false;
+  if (DESCRIBING_LAST.test(words.at(-1) ?? '') && !words.includes('secret')) return false;
+  const isSecretWord = (word: string): boolean => SECRET_STEM.test(word) || (SECRET_WORD.test(word) && !ORDINARY_WORD.test(word));
+  return words.some(isSecretWord) || /(?:access|security)code$/.test(words.join(''));
 }
 
-/** In each pattern, the first group is kept and the second is the secret. */
-const SECRET_SYNTAX: readonly RegExp[] = [
-  /(\binline:)([\w+/=]+)/g, // SRTP master key (RFC 4568)
-  /(\ba=ice-pwd:)([\w+/]+)/g,
-  /(^Signal ?= ?)(\S+)/gm, // DTMF in SIP INFO
-  /(:\/\/)([^\s/@"]{1,256})(?=@)/g,
-  /(\bsips?:[^\s:@<>]{1,256}:)([^\s:@<>;]{1,256})(?=@)/g,
+/** The values that have secret names. */
+export const secretValuesOf = (values: Readonly<Record<string, string>>): string[] =>
+  Object.entries(values).flatMap(([name, value]) => (isSecretName(name) ? value : []));
+
+/** The part of a text from `start` up to `end`. */
+export interface Span {
+  readonly start: number;
+  readonly end: number;
+  /** The span is a whole JSON value, so its replacement needs quotes. */
+  readonly isJson?: boolean;
+}
+
+/** In each pattern, the group `value` is a credential, provided that the group `name` is absent or a secret name. */
+const URL_SYNTAX: readonly RegExp[] = [
+  /[?&;](?<name>[\w.-]{1,64})=(?=(?<value>(?:\$\{[^}]*\}|[^&?;\s}"'<])+))/dg,
+  /:\/\/(?<value>[^\s/"?]{1,512})@/dg,
+  /\bsips?:[^\s:@<>]{1,256}:(?<value>[^\s:@<>;]{1,256})@/dg,
+  /\/\(S\((?<value>\w+)\)\)/dg, // the session ID of ASP.NET without cookies
 ];
 
-/** In each pattern, the groups are the text before the value, the name within that text, and the value. */
-const NAMED_VALUES: readonly RegExp[] = [
-  /(\bname="([^"]{1,64})"\r\n\r\n)([^\r]+)/g, // multipart form
-  /(\bname="([^"]{1,64})"[^<>]{0,200}?\b(?:value|content)=")([^"]+)/g, // HTML input or meta element
+const BODY_SYNTAX: readonly RegExp[] = [
+  /\\"(?<name>[\w.-]{1,64})\\"\s{0,8}:\s{0,8}(?:\\")?(?=(?<value>(?<=")[^\\]+|\d+))/dg, // JSON that is quoted within JSON
+  /'(?<name>[\w.-]{1,64})'\s{0,8}:\s{0,8}['"]?(?=(?<value>(?<=')[^']+|(?<=")[^"]+|\d+))/dg,
+  /(?<![\w.-])(?<name>[\w.-]{1,64})=["']?(?=(?<value>[^\s&;,"'<]+))/dg,
+  /<(?<name>[\w.:-]{1,64})>(?<value>[^<]+)/dg,
+  /\bname="(?<name>[^"]{1,64})"\r\n\r\n(?<value>[^\r]+)/dg, // multipart form
+  /\bname="(?<name>[^"]{1,64})"[^<>]{0,200}?\b(?:value|content)="(?<value>[^"]+)/dg, // HTML input or meta element
+  /\b(?:Bearer|Basic) (?=[a-z]*[^a-z\s])(?<value>[\w.~+/=-]{8,})/dg,
+  /\b(?<value>eyJ[\w-]{8,}\.[\w.-]*)/dg, // JWT
+  /\binline:(?<value>[\w+/=]+)/dg, // SRTP master key (RFC 4568)
+  /\ba=ice-pwd:(?<value>[\w+/]+)/dg,
+  /^Signal ?= ?(?<value>\S+)/dgm, // DTMF in SIP INFO
 ];
+
+function spansOf(text: string, patterns: readonly RegExp[]): Span[] {
+  const spans: Span[] = [];
+  for (const pattern of patterns)
+    for (const { groups, indices } of text.matchAll(pattern)) {
+      const [start, end] = indices?.groups?.value ?? [0, 0];
+      if (groups?.name === undefined || isSecretName(groups.name)) spans.push({ start, end });
+    }
+  return spans;
+}
 
 /** Returns the end of the JSON value at `start`, or the end of the text if the value is cut off. */
 function jsonValueEnd(text: string, start: number): number {
@@ -56,48 +82,53 @@ function jsonValueEnd(text: string, start: number): number {
   return text.length;
 }
 
-/** Masks whole values, including objects and arrays. It works on text, because a body can be cut off or have a prefix. */
-function maskJsonFields(text: string, mask: string): string {
+/** Finds whole values, including objects and arrays. It works on text, because a body can be cut off or have a prefix. */
+function jsonFieldSpans(text: string): Span[] {
   const key = /"([^"\\]{1,64})"\s{0,8}:\s*(?=["[{\d-])/g;
-  let masked = '';
-  let copiedTo = 0;
+  const spans: Span[] = [];
   for (let match = key.exec(text); match !== null; match = key.exec(text)) {
     if (!isSecretName(match[1] ?? '')) continue;
     const end = jsonValueEnd(text, key.lastIndex);
-    masked += `${text.slice(copiedTo, key.lastIndex)}"${mask}"`;
-    copiedTo = end;
+    spans.push({ start: key.lastIndex, end, isJson: true });
     key.lastIndex = end;
   }
-  return masked + text.slice(copiedTo);
+  return spans;
 }
 
-/** Replaces the values that their syntax or the name of their form field marks as secret. */
-function replaceSecretSyntax(text: string, replace: (value: string) => string): string {
-  let replaced = text;
-  for (const pattern of SECRET_SYNTAX) replaced = replaced.replace(pattern, (_, prefix: string, value: string) => prefix + replace(value));
-  for (const pattern of NAMED_VALUES)
-    replaced = replaced.replace(pattern, (fullMatch, prefix: string, name: string, value: string) =>
-      isSecretName(name) ? prefix + replace(value) : fullMatch,
-    );
-  return replaced;
+/** Finds user information, parameters with secret names and session IDs in the URLs of a text. */
+export const urlCredentialSpans = (text: string): Span[] => spansOf(text, URL_SYNTAX);
+
+/** Also finds fields with secret names in JSON, forms, XML and HTML, as well as bearer tokens, JWTs and media keys. */
+export const credentialSpans = (text: string): Span[] => [
+  ...jsonFieldSpans(text),
+  ...urlCredentialSpans(text),
+  ...spansOf(text, BODY_SYNTAX),
+];
+
+/** Returns the credentials that `credentialSpans` finds, as written and decoded. Of a URL's user information, it returns the password. */
+export function credentialsIn(text: string): string[] {
+  const values = credentialSpans(text).flatMap(({ start, end, isJson }) => {
+    const value = text.slice(start, end);
+    if (isJson && /^[[{]/.test(value)) return credentialsIn(value);
+    if (isJson) return value.replace(/^"|"$/g, '').replace(/\\(.)/g, '$1');
+    const secret = text[end] === '@' ? value.slice(value.indexOf(':') + 1) : value;
+    return [secret, new URLSearchParams(`value=${secret}`).get('value') ?? ''];
+  });
+  return [...new Set(values)];
 }
 
-/** The values of the fields with secret names in a query, form, multipart or JSON text, as written and decoded. */
-export function secretFieldValues(text: string): string[] {
-  const values: string[] = [];
-  const collect = (value: string): string => {
-    values.push(value, value.replace(/\\(.)/g, '$1'), new URLSearchParams(`value=${value}`).get('value') ?? '');
-    return value;
-  };
-  replaceSecretFields(text, collect);
-  replaceSecretSyntax(text, collect);
-  return values;
+/** Finds the credentials in the value of a header. An authentication scheme and the names of cookies are not part of them. */
+export function headerCredentialSpans(name: string, value: string): Span[] {
+  if (/authorization$/i.test(name)) return spansOf(value, [/^(?:[a-z]{1,16} )?(?<value>.+)/dgis]);
+  if (/^cookie$/i.test(name)) return spansOf(value, [/(?:[^=;]*=)?(?<value>[^;]+)/dg]);
+  if (/^set-cookie$/i.test(name)) return spansOf(value, [/^(?:[^=;]*=)?(?<value>[^;]+)/dg]);
+  return isSecretName(name) ? [{ start: 0, end: value.length }] : [];
 }
 
-/** Masks the given values, fields with secret names, logins in URLs, media keys, bearer tokens and JWTs in text that the target sent. */
-export function maskCredentials(text: string, secrets: readonly string[], mask = '...'): string {
-  const spellings = secrets.flatMap((secret) => [secret, JSON.stringify(secret).slice(1, -1)]);
-  const withoutValues = longestFirst(spellings).reduce((rest, value) => rest.replaceAll(value, mask), text);
-  const masked = replaceSecretSyntax(maskJsonFields(withoutValues, mask), () => mask);
-  return replaceSecretFields(masked.replace(TOKEN, `$1${mask}`), () => mask);
+/** Returns the credentials in a header, including the password within Basic authentication. */
+export function credentialsOfHeader(name: string, value: string): string[] {
+  const values = headerCredentialSpans(name, value).map(({ start, end }) => value.slice(start, end));
+  if (!/^basic /i.test(value)) return values;
+  const login = Buffer.from(value.slice('basic '.length), 'base64').toString();
+  return [...values, login.slice(login.indexOf(':') + 1)];
 }

@@ -14,6 +14,7 @@ import {
   jsonSchema,
   nameSchema,
   regexSchema,
+  secretSchema,
   statusesSchema,
   thinkSchema,
 } from './option-schemas.ts';
@@ -66,6 +67,7 @@ export const captureSchema = z.union([
       pick: z.enum(['first', 'last', 'random']).optional().describe('Which list item or regex match to use. Default: first.'),
       value: jsonPathSchema.optional().describe('Part of the item to capture, such as $.id. Default: the whole item.'),
       optional: z.boolean().optional().describe('A missing value is not a failure, such as the next-page link on the last page.'),
+      secret: secretSchema,
     })
     .refine((capture) => presentKeys(capture, CAPTURE_SOURCES).length === 1 || isHeaderWithRegex(capture), {
       message: 'a capture needs exactly one of: json, header, regex, text; or header together with regex',

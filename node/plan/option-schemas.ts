@@ -169,3 +169,8 @@ export const sizeSchema = z
   .meta({ description: 'Bytes: 500MB, 2GiB.' });
 
 export const absolutePathSchema = z.string().regex(/^\/[^\0]*$/, 'expected a path that begins with /');
+
+export const secretSchema = z
+  .boolean()
+  .optional()
+  .describe('Whether the value is redacted in results. By default, it is if its name or use is that of a credential.');

@@ -7,7 +7,8 @@ import { writeCanonicalJson } from '../base/canonical-json.ts';
 import type { Plan } from './plan-types.ts';
 import { type MeetingCall, UPLINK_BPS_DEFAULT, type ValidMeetings, type ValidScenario } from './scenario-types.ts';
 
-export function hashOfPlan(scenario: ValidScenario, plan: Omit<Plan, 'hash'>): string {
+export function hashOfPlan({ secrets, ...redacted }: ValidScenario, plan: Omit<Plan, 'hash'>): string {
+  const scenario = { ...redacted, ...secrets.unredacted };
   // `files` is excluded because it depends on the machine. The files' content is already part of the data and behaviors.
   const groups = scenario.groups.map((group) => ({ ...group, uplinkBps: group.uplinkBps ?? UPLINK_BPS_DEFAULT, connections: undefined }));
   const timetable = scenario.timetable && {

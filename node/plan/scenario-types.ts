@@ -111,6 +111,21 @@ export interface ValidPolicies {
   readonly onCoordinatorLoss: 'terminate' | 'reelect';
 }
 
+export interface ScenarioSecrets {
+  /** The values of secret variables, and the credentials that are written in the scenario. */
+  readonly values: readonly string[];
+  /** Names of the variables that are or contain a secret. */
+  readonly variables: readonly string[];
+  /** Names of the secret captures of meeting provisioning. */
+  readonly meeting: readonly string[];
+  /** By group, the secret values that differ between sessions, such as `data.password`, `meeting.pin` and `captured.token`. */
+  readonly references: Readonly<Record<string, readonly string[]>>;
+  /** Each tag value that the scenario declares or selects, with the form in which it is recorded. */
+  readonly tagValues: readonly (readonly [string, string])[];
+  /** The original form of the scenario's fields that were redacted, for the plan hash. */
+  readonly unredacted: Partial<Omit<ValidScenario, 'secrets'>>;
+}
+
 export interface ValidScenario {
   readonly name: string;
   readonly description: string;
@@ -137,4 +152,5 @@ export interface ValidScenario {
   readonly files: readonly string[];
   /** Warnings about how ambiguous files were interpreted. They are shown to the user and do not affect the run. */
   readonly notes: readonly Problem[];
+  readonly secrets: ScenarioSecrets;
 }

@@ -48,7 +48,7 @@ export function substituteKnown(text: string, known: ReadonlyMap<string, Scalar>
 /** Returns a hint for an unknown name: a known name that ends with it (`meeting.id` for `id`), or the closest known name. */
 export function nameHint(name: string, known: readonly string[]): string {
   if (name.startsWith('env.') || name === 'env')
-    return 'the environment is not available to scenarios: declare a variable and pass it with -e NAME=VALUE';
+    return 'the environment is not available to scenarios: declare a variable, and pass it with -e NAME=VALUE or, from the environment, with -e NAME';
   const suffixMatch = known.find((candidate) => candidate.endsWith(`.${name}`));
   const closest = suffixMatch ?? nearest(name, known);
   if (closest !== null && closest !== undefined) return `did you mean \${${closest}}?`;

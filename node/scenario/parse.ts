@@ -14,6 +14,7 @@ import { withUnimpairedRemainder } from '../plan/impairment.ts';
 import type { ValidGroup, ValidPolicies, ValidScenario } from '../plan/scenario-types.ts';
 import { type EndpointKind, NO_FILES, type ScenarioFiles } from './endpoint-kind.ts';
 import { groupSchema, isName, scalarSections, scenarioSchema } from './schema.ts';
+import { type FoundSecrets, findSecrets, redactProblems, withSecrets } from './secrets.ts';
 import { checkTargets, type LoadedTables, loadTables } from './sections.ts';
 import { withTotal } from './total.ts';
 import { checkFaultSchedule, readRawFaults } from './validate/fault-schedule.ts';
@@ -74,13 +75,16 @@ export function parseScenario(text: string, fileName: string, options: ParseOpti
   };
   checkTopLevel(state);
   checkTargets(mappingOf(root).targets, targets, resolved, state.findings);
-  const scenario = assemble(state, { resolved, targets, loaded, files, kinds: options.endpointTypes, faultTypes: options.faultTypes });
+  const secrets = findSecrets(root, options.variables, loaded.tables);
+  const { endpointTypes: kinds, faultTypes } = options;
+  const scenario = assemble(state, { resolved, targets, loaded, files, secrets, kinds, faultTypes });
   const problems = [...source.value.problems, ...locateFindings(state, state.findings, source.value, fileName)];
-  if (problems.length > 0 || scenario === null) return fail(...problems);
+  if (problems.length > 0 || scenario === null) return fail(...redactProblems(problems, secrets.values));
+  const notes = [...source.value.notes, ...scenario.notes, ...locateFindings(state, state.warnings, source.value, fileName)];
   return ok({
     ...scenario,
     files: [...usedFiles].sort(),
-    notes: [...source.value.notes, ...scenario.notes, ...locateFindings(state, state.warnings, source.value, fileName)],
+    notes: redactProblems(notes, secrets.values),
   });
 }
 
@@ -104,6 +108,7 @@ interface ParseInputs {
   readonly targets: Record<string, string>;
   readonly loaded: LoadedTables;
   readonly files: ScenarioFiles;
+  readonly secrets: FoundSecrets;
   readonly kinds: readonly EndpointKind[];
   readonly faultTypes: FaultRegistry | undefined;
 }
@@ -152,7 +157,7 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
   const faultSchedule =
     inputs.faultTypes && checkFaultSchedule(state, state.tree, faults, { types: inputs.faultTypes, metrics, loadMs, policies });
   if (state.findings.length > 0) return null;
-  return {
+  const scenario = {
     name: name ?? '',
     description: description ?? '',
     seed: seed ?? 0,
@@ -176,6 +181,7 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
     files: [],
     notes: inputs.loaded.notes,
   };
+  return withSecrets(scenario, inputs.secrets, emitted.groupMetrics);
 }
 
 function groupsOf(state: ParseState, context: GroupCheckContext): { groups: ValidGroup[]; emitted: Omit<ScenarioMetrics, 'faults'> } {

@@ -7,7 +7,7 @@ import { isEncoding } from '../base/decode-text.ts';
 import type { HostPick } from '../plan/fault-types.ts';
 import { absoluteUrlSchema, callFields, linkFields, methodSchema, validateCall } from '../plan/http-call-schema.ts';
 import { impairmentMixSchema } from '../plan/impairment.ts';
-import { type DurationDistribution, durationSchema, statusesSchema, thinkSchema } from '../plan/option-schemas.ts';
+import { type DurationDistribution, durationSchema, secretSchema, statusesSchema, thinkSchema } from '../plan/option-schemas.ts';
 
 /** Names are used as tag values, template names and file names. */
 const nameSchema = z
@@ -25,7 +25,8 @@ export const variableSchema = z.union([
   z.strictObject({
     default: scalarSchema.optional(),
     description: z.string().nullish(),
-    required: z.boolean().optional().describe('The value must be passed with -e NAME=VALUE.'),
+    required: z.boolean().optional().describe('The value must be passed, e.g. with -e NAME=VALUE or --env-file.'),
+    secret: secretSchema,
     type: z.enum(['string', 'number', 'boolean']).optional().describe('Type of a variable that has no default. Defaults to string.'),
   }),
 ]);
@@ -48,6 +49,10 @@ export const dataSchema = z.strictObject({
     .optional()
     .describe('Encoding of a CSV file that is not Unicode, e.g. windows-1251.'),
   sheet: z.string().optional().describe('Sheet of a workbook. Defaults to the first visible sheet.'),
+  secret: z
+    .union([z.array(z.string()), z.record(z.string(), z.boolean())])
+    .optional()
+    .describe('Columns whose values are redacted: [badge], or {badge: true, key: false}. Other columns are judged by their name and use.'),
 });
 
 const meetingCallFields = {

@@ -2,12 +2,15 @@
 
 import type { Problem } from '../base/errors.ts';
 import { targetPatternOf } from '../base/host-port.ts';
+import { isSecretName } from '../base/secrets.ts';
+import { suggestion } from '../base/suggest.ts';
 import { findingsOf, kindOf, type ScenarioFinding } from '../base/yaml/schema-problems.ts';
 import type { DataTable } from '../plan/scenario-types.ts';
 import { substituteKnown } from '../plan/substitute.ts';
 import { readTable } from './data/read-table.ts';
 import type { ScenarioFiles } from './endpoint-kind.ts';
 import { dataSchema, isName, targetSchema } from './schema.ts';
+import { columnMarks } from './secrets.ts';
 import { isMapping } from './validate/schema.ts';
 import type { ResolvedVariables } from './variables.ts';
 
@@ -39,8 +42,16 @@ export function loadTables(section: unknown, resolved: ResolvedVariables, files:
       continue;
     }
     const file = String(substituteKnown(parsed.data.file, resolved.known));
-    const read = readTable({ ...parsed.data, name, file }, files);
+    const marks = columnMarks(value);
+    const isSecret = (column: string): boolean => marks.get(column) ?? isSecretName(column);
+    const read = readTable({ ...parsed.data, name, file, isSecret }, files);
     if (read.ok) {
+      const { columns } = read.value.table;
+      for (const column of marks.keys()) {
+        if (columns.includes(column)) continue;
+        const message = `${file} has no column ${column}`;
+        findings.push({ path: [...path, 'secret'], part: 'value', code: 'QUILT_DATA', message, hint: suggestion(column, columns) });
+      }
       tables.set(name, read.value.table);
       notes.push(...read.value.notes.map((note) => ({ ...note, file })));
       continue;

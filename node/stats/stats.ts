@@ -1,9 +1,11 @@
 // A worker's metric recorder. Endpoints record into it, and once per second the worker takes the delta since the last
 // snapshot. A series is resolved once, and recording through its handle costs 12 to 25 ns. The numbers of series and
 // error causes and the length of examples are limited; overflow is still counted, under {overflow:true} or the cause
-// "other", and reported. What thresholds select is never affected (overflow.ts).
+// "other", and reported. What thresholds select is never affected (overflow.ts). Secrets are redacted here, when a
+// series is resolved and when an example is kept, so recording a sample does no such work.
 
 import { boundedFields, type ErrorFields } from '../base/error-fields.ts';
+import { NO_REDACTION, type Redactor } from '../base/redactor.ts';
 import {
   createHistogram,
   encodeHistogram,
@@ -15,6 +17,7 @@ import {
 } from './histogram.ts';
 import { METRIC } from './metrics/builtin-metrics.ts';
 import { isAccountMetric, overflowCause, selectedTags } from './overflow.ts';
+import { redactTags, type TagRedactor } from './redact-tags.ts';
 import { OVERFLOW_TAGS, seriesKey } from './series.ts';
 import type { ErrorCount, MetricDeclaration, MetricKind, Recorder, Series, SeriesData, Tags } from './stats-types.ts';
 import type { MetricSelector } from './threshold-syntax.ts';
@@ -32,6 +35,9 @@ export const STATISTICS_LIMITS = {
   exampleLengthMax: 200,
 } as const;
 
+/** Only this much of an example is searched for secrets. */
+const EXAMPLE_SOURCE_LENGTH_MAX = 2048;
+
 export interface StatisticsLimits {
   readonly seriesMax: number;
   readonly overflowSeriesMax: number;
@@ -44,6 +50,10 @@ export interface Statistics extends Recorder {
   readonly declare: (metrics: readonly MetricDeclaration[]) => void;
   /** Names what thresholds select, before any series is resolved. */
   readonly protect: (selectors: readonly MetricSelector[]) => void;
+  /** Sets how tags, causes and examples are redacted, before any series is resolved. */
+  readonly redactWith: (redactor: Redactor, redactTag: TagRedactor) => void;
+  /** Redacts a series that was not recorded here. */
+  readonly redacted: (series: Series) => Series;
   /** Returns a recorder that adds these tags to every series, e.g. { group: 'viewers' }. Tags given later take precedence. */
   readonly tagged: (tags: Tags) => Recorder;
   /** Counts an error under its group, side and short stable cause. */
@@ -69,6 +79,8 @@ interface Store {
   readonly nonDurationTrends: Set<string>;
   readonly errors: Map<string, Map<string, { -readonly [K in keyof ErrorCount]: ErrorCount[K] }>>;
   selectors: readonly MetricSelector[];
+  redactor: Redactor;
+  redactTag: TagRedactor;
   overflowed: number;
   errorsOverflowed: number;
 }
@@ -90,8 +102,9 @@ function createCell(kind: MetricKind, metric: string, tags: Tags): Cell {
  * Returns the cell of a series, creating it on first use. `isOverflow` means that the limit redirected it to
  * {overflow:true}. The scenario declares every metric name, so those cells are bounded too.
  */
-function resolve(store: Store, kind: MetricKind, metric: string, tags: Tags): { cell: Cell; isOverflow: boolean } {
+function resolve(store: Store, kind: MetricKind, metric: string, rawTags: Tags): { cell: Cell; isOverflow: boolean } {
   const { cells, overflowCells, limits } = store;
+  const tags = redactTags(rawTags, store.redactTag);
   const keyOf = (cellTags: Tags): string => `${kind}:${seriesKey(metric, cellTags)}`;
   const cellIn = (table: Map<string, Cell>, cellTags: Tags): Cell => {
     const key = keyOf(cellTags);
@@ -188,7 +201,8 @@ function drainCell(cell: Cell): SeriesData | null {
   }
 }
 
-function countError(store: Store, side: ErrorCount['side'], group: string, cause: string, example: string, fields?: ErrorFields): void {
+function countError(store: Store, side: ErrorCount['side'], group: string, rawCause: string, example: string, fields?: ErrorFields): void {
+  const cause = store.redactTag('cause', rawCause);
   let causes = store.errors.get(group);
   if (causes === undefined) {
     causes = new Map();
@@ -204,9 +218,19 @@ function countError(store: Store, side: ErrorCount['side'], group: string, cause
   const found = causes.get(key);
   if (found !== undefined) found.count += 1;
   else {
-    const sample = { example: example.slice(0, store.limits.exampleLengthMax), ...(fields && { fields: boundedFields(fields) }) };
-    causes.set(key, { side, group, cause: recordedCause, count: 1, ...sample });
+    causes.set(key, { side, group, cause: recordedCause, count: 1, ...sampleOf(store, example, fields) });
   }
+}
+
+/** Redacts before it truncates, so that no part of a secret remains. */
+function sampleOf({ redactor, redactTag, limits }: Store, text: string, fields?: ErrorFields): Pick<ErrorCount, 'example' | 'fields'> {
+  const { request } = fields ?? {};
+  // The request keeps the name that it has in the metrics, which may be numbered.
+  const named = request === undefined ? text : text.replace(request, () => redactTag('name', request));
+  const example = redactor.text(named.slice(0, EXAMPLE_SOURCE_LENGTH_MAX)).slice(0, limits.exampleLengthMax);
+  if (fields === undefined) return { example };
+  const redacted = Object.entries(fields).map(([name, value]) => [name, value && name !== 'stage' ? redactTag(name, value) : value]);
+  return { example, fields: boundedFields(Object.fromEntries(redacted)) };
 }
 
 function drainAll(store: Store): { series: Series[]; errors: ErrorCount[] } {
@@ -254,6 +278,8 @@ export function createStatistics(limits: Partial<StatisticsLimits> = {}): Statis
     nonDurationTrends: new Set(),
     errors: new Map(),
     selectors: [],
+    redactor: NO_REDACTION,
+    redactTag: (_, value) => value,
     overflowed: 0,
     errorsOverflowed: 0,
   };
@@ -265,6 +291,8 @@ export function createStatistics(limits: Partial<StatisticsLimits> = {}): Statis
     protect(selectors) {
       store.selectors = selectors;
     },
+    redactWith: (redactor, redactTag) => void Object.assign(store, { redactor, redactTag }),
+    redacted: (series) => ({ ...series, tags: redactTags(series.tags, store.redactTag) }),
     tagged: (tags) => recorderOf(store, tags),
     error: (side, group, cause, example, fields) => countError(store, side, group, cause, example, fields),
     snapshot: () => drainAll(store),

@@ -97,6 +97,7 @@ export function scenarioOf(group: Partial<ValidGroup> & Pick<ValidGroup, 'load'>
     tags: {},
     files: [],
     notes: [],
+    secrets: { values: [], variables: [], meeting: [], references: {}, tagValues: [], unredacted: {} },
     ...overrides,
   };
 }

@@ -99,7 +99,7 @@ function notesOf({ thresholds, timetable, meetings, groups }: ValidScenario, cri
  * or at the upper limit.
  */
 export async function prepareSearch(file: string, flags: SearchFlags, extras: Extras, nodes = 0): Promise<Result<PreparedSearch>> {
-  const scenarioFile = await readScenarioFile(file, flags.variable, extras.folder);
+  const scenarioFile = await readScenarioFile(file, flags, extras.folder);
   if (!scenarioFile.ok) return scenarioFile;
   const { scenario, types, variables } = scenarioFile.value;
   const { groups } = scenario;

@@ -2,9 +2,9 @@
 // captured secret is known before the response that contains it is printed.
 
 import type { Clock } from '../../base/clock.ts';
+import type { Redactor } from '../../base/redactor.ts';
 import type { OnceEvent, PrintedEvent } from './events.ts';
-import type { Masker } from './masking.ts';
-import { roundMs, sanitize } from './sanitize.ts';
+import { learnCredentials, roundMs, sanitize } from './sanitize.ts';
 
 export interface OnceEventLog {
   readonly add: (group: string | null, event: OnceEvent) => void;
@@ -15,12 +15,12 @@ export interface OnceEventLog {
 /** A target that floods its endpoint must not fill a CI log. Events beyond the limit still count toward the result. */
 const EVENTS_PER_GROUP_MAX = 2000;
 
-export function createOnceEventLog(clock: Clock, masker: Masker, print: (event: PrintedEvent) => void): OnceEventLog {
+export function createOnceEventLog(clock: Clock, redactor: Redactor, print: (event: PrintedEvent) => void): OnceEventLog {
   const startMs = clock.nowMs();
   const counts = new Map<string | null, number>();
   const waiting: { readonly atMs: number; readonly group: string | null; readonly event: OnceEvent }[] = [];
   const flush = (): void => {
-    for (const { atMs, group, event } of waiting.splice(0)) print({ atMs, group, ...sanitize(event, masker) });
+    for (const { atMs, group, event } of waiting.splice(0)) print({ atMs, group, ...sanitize(event, redactor) });
   };
   const enqueue = (group: string | null, event: OnceEvent): void => {
     const nowMs = clock.nowMs();
@@ -29,13 +29,12 @@ export function createOnceEventLog(clock: Clock, masker: Masker, print: (event: 
   return {
     add(group, event) {
       if (event.kind === 'result' || event.kind === 'verdict' || event.kind === 'endpoint') return enqueue(group, event);
-      if (event.kind === 'capture' && event.found !== null) masker.learn(`${event.name} ${event.source}`, event.found);
-      if (event.kind === 'message' && event.direction === 'sent' && event.protocol === 'http') masker.learnRequest(event);
       const count = (counts.get(group) ?? 0) + 1;
       counts.set(group, count);
       if (count === EVENTS_PER_GROUP_MAX + 1)
         enqueue(group, { kind: 'note', text: `Only the first ${EVENTS_PER_GROUP_MAX} events of this group are printed.` });
       if (count > EVENTS_PER_GROUP_MAX) return;
+      if (event.kind === 'message') learnCredentials(event, redactor);
       // Clients reuse their buffers.
       enqueue(group, event.kind === 'message' && event.body instanceof Uint8Array ? { ...event, body: Buffer.from(event.body) } : event);
     },

@@ -7,6 +7,7 @@ import { wallNowMs } from '../../adapters/clock.ts';
 import type { EndpointType } from '../../api/endpoint.ts';
 import { assert } from '../../base/assert.ts';
 import type { ExitName } from '../../base/errors.ts';
+import type { Redactor } from '../../base/redactor.ts';
 import { dataRowOf, meetingOf } from '../../plan/plan.ts';
 import type { PlannedSession } from '../../plan/plan-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
@@ -19,7 +20,6 @@ import type { Timers } from '../../runtime/worker/timers.ts';
 import { createStatistics } from '../../stats/stats.ts';
 import type { OnceEventLog } from './event-log.ts';
 import { GroupRun } from './group-run.ts';
-import type { Masker } from './masking.ts';
 import { createSingleMeeting, type SingleMeeting } from './meeting.ts';
 import { runSchedule } from './schedule.ts';
 
@@ -27,7 +27,7 @@ export interface OnceExecutionOptions {
   readonly setup: Extract<ToWorker, { type: 'setup' }>;
   readonly timers: Timers;
   readonly log: OnceEventLog;
-  readonly masker: Masker;
+  readonly redactor: Redactor;
   readonly stayMs: number;
   readonly limitMs: number;
   readonly interruption: AbortSignal;
@@ -44,17 +44,17 @@ const FLUSH_MS = 1000;
 const GRACE_MS = 5000;
 
 export async function executeOnce(init: OnceExecutionOptions): Promise<OnceOutcome> {
-  const { setup, timers, log, interruption } = init;
+  const { setup, timers, log, redactor, interruption } = init;
   const runs = new Map<string, GroupRun>();
   const statistics = createStatistics();
   const types = new Map([...(await loadEndpointTypes())].map(([name, type]) => [name, typeForOnce(type, runs, init)]));
   const health = { taint: () => {}, socketDrops: () => {} };
-  const ready = await setUpWorker(setup, { types, statistics, clock: timers, wallNowMs, health, onGeneratorError: () => {} });
+  const ready = await setUpWorker(setup, { types, statistics, redactor, clock: timers, wallNowMs, health, onGeneratorError: () => {} });
   if (!ready.ok) return { exit: 'setupFailed', text: `Setup failed: ${ready.problems.map(({ message }) => message).join('; ')}` };
   const { scenario, groups, admitTarget } = ready.value;
   const parts = groups.flatMap((group) => group.parts);
   const readFile = (path: string): Buffer => readFileSync(join(setup.scenarioFolder, path));
-  const meeting = createSingleMeeting({ scenario, clock: timers, admitTarget, readFile }, log);
+  const meeting = createSingleMeeting({ scenario, redactor, clock: timers, admitTarget, readFile }, log);
   const flush = (): void => {
     for (const { factory } of parts) factory.flush?.();
     nextFlush = timers.at(timers.nowMs() + FLUSH_MS, flush);
@@ -110,7 +110,7 @@ function runEndpoints(
   meeting: SingleMeeting,
   init: OnceExecutionOptions,
 ): Promise<void> {
-  const { timers, masker, stayMs, limitMs, interruption } = init;
+  const { timers, stayMs, limitMs, interruption } = init;
   const runStartMs = timers.nowMs();
   const start = (run: GroupRun): void => {
     const groupIndex = groups.findIndex(({ name }) => name === run.name);
@@ -119,7 +119,6 @@ function runEndpoints(
     // The schedule ends every endpoint before this planned stop.
     const session = firstSession(scenario, groupIndex, limitMs + 2 * GRACE_MS);
     const values = valuesFor(session, scenario, session.meetingIndex < 0 ? null : meeting.facts());
-    for (const [name, value] of Object.entries(values)) if (name.startsWith('data.')) masker.learn(name, value);
     const partition = { stripe: 0, stripes: 1, endpointsMax: 1 };
     run.start({ group, timers, partition, seed: scenario.seed, runStartMs, impairmentsOf: () => [], valuesOf: () => values }, session);
   };

@@ -15,7 +15,19 @@ export const onceOptions = (): Option[] => [
 ];
 
 /** Every other flag concerns load, the swarm or the report. */
-const SUPPORTED_FLAGS = ['--once', '--show-secrets', '--variable', '--for', '--only', '--max-run-time', '--with', '--json', '--no-color'];
+const SUPPORTED_FLAGS = [
+  '--once',
+  '--show-secrets',
+  '--variable',
+  '--variable-file',
+  '--env-file',
+  '--for',
+  '--only',
+  '--max-run-time',
+  '--with',
+  '--json',
+  '--no-color',
+];
 
 /** Settings from the environment are meant for load runs, so they are ignored instead of rejected. */
 export function onceFlagProblems(command: Command): Problem[] {

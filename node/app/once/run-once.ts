@@ -8,6 +8,7 @@ import { monotonicNowMs } from '../../adapters/clock.ts';
 import { isColorDisabled } from '../../adapters/environment.ts';
 import { isTty, out } from '../../adapters/terminal.ts';
 import { EXIT } from '../../base/errors.ts';
+import { createRedactor, NO_REDACTION } from '../../base/redactor.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { createStyle } from '../../results/render/terminal/style.ts';
@@ -24,9 +25,9 @@ import { createOnceEventLog, type OnceEventLog } from './event-log.ts';
 import type { PrintedEvent } from './events.ts';
 import { executeOnce, type OnceOutcome } from './execute.ts';
 import type { OnceFlags } from './flags.ts';
-import { createMasker, NO_MASKING } from './masking.ts';
 import { PROVISION } from './meeting.ts';
 import { createRenderer } from './render.ts';
+import { ONCE_MASK } from './sanitize.ts';
 
 /** Time that an endpoint without a natural end stays, unless --for is given. */
 const STAY_MS_DEFAULT = 3000;
@@ -34,22 +35,22 @@ const STAY_MS_DEFAULT = 3000;
 const LIMIT_MS_DEFAULT = 120_000;
 
 export async function runOnce(file: string, flags: RunFlags & OnceFlags, extras: Extras): Promise<void> {
-  const prepared = await prepareRun(file, { variable: flags.variable, only: flags.only, tag: {} }, extras);
+  const { variable, variableFile, envFile, only } = flags;
+  const prepared = await prepareRun(file, { variable, variableFile, envFile, only, tag: {} }, extras);
   if (!prepared.ok) return finishWithProblems(prepared.problems);
   const bundle = decodeBundle(prepared.value.takeBundle());
   if (!bundle.ok) return finishWithProblems(bundle.problems);
   const { scenario } = prepared.value;
   const { scenarioText, scenarioFile, variables } = bundle.value;
 
-  const masker = flags.showSecrets === true ? NO_MASKING : createMasker();
-  for (const [name, value] of Object.entries(scenario.variables)) masker.learn(name, value);
+  const redactor = flags.showSecrets === true ? NO_REDACTION : createRedactor(scenario.secrets.values, ONCE_MASK);
   let hasCrashed = false;
   const onInternalError = (error: unknown): void => {
     hasCrashed = true;
     log.add(null, { kind: 'error', side: 'generator', cause: 'contract-broken', text: (error as Error)?.stack ?? String(error) });
   };
   const timers = createTimers({ nowMs: monotonicNowMs, onFired: () => {}, onError: onInternalError });
-  const log = createOnceEventLog(timers, masker, printerFor(scenario, flags));
+  const log = createOnceEventLog(timers, redactor, printerFor(scenario, flags));
   // An exception in endpoint code must not prevent the teardown.
   process.on('uncaughtException', onInternalError).on('unhandledRejection', onInternalError);
   const { interruption, abandoned } = watchSignals(log);
@@ -63,7 +64,7 @@ export async function runOnce(file: string, flags: RunFlags & OnceFlags, extras:
     const setup = { type: 'setup', scenarioText, scenarioFile, scenarioFolder, variables, targets, workFolder, workerIndex: 0 } as const;
     const stayMs = flags.for ?? STAY_MS_DEFAULT;
     const limitMs = flags.maxWall ?? stayMs + LIMIT_MS_DEFAULT;
-    const outcome = await Promise.race([executeOnce({ setup, timers, log, masker, stayMs, limitMs, interruption }), abandoned]);
+    const outcome = await Promise.race([executeOnce({ setup, timers, log, redactor, stayMs, limitMs, interruption }), abandoned]);
     const { exit, text }: OnceOutcome =
       hasCrashed && outcome.exit === 'pass' ? { exit: 'thresholdFailed', text: 'An endpoint crashed.' } : outcome;
     log.add(null, { kind: 'verdict', passed: exit === 'pass', exitCode: EXIT[exit], text });

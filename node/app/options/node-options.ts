@@ -41,8 +41,6 @@ export const workersOption = (): Option =>
 export const runFolderOption = (): Option => new Option('--run-folder <folder>', 'parent folder for run results').default(RUNS_FOLDER);
 export const labelOption = (): Option =>
   new Option('--label <name=value>', 'label this node, for load placement and report breakdowns; repeatable').argParser(nameValue);
-export const variableOption = (): Option =>
-  new Option('-e, --variable <name=value>', 'set a scenario variable; repeatable').argParser(nameValue);
 
 /** Also accepts scenario notation, such as 1k. */
 const usersArgument = (text: string): number => wholeNumber(1, 10_000_000)(String(parseLenientNumber(text) ?? text));

@@ -12,7 +12,8 @@ import { type ArtifactFlags, artifactOptions } from './artifact-store.ts';
 import { type ConsoleFlags, consoleOptions, consoleProblems } from './console-flags.ts';
 import { type Extras, openExtras, withOption } from './extras.ts';
 import { aliased } from './flag-aliases.ts';
-import { durationArgument, lengthOption, rateOption, usersOption, variableOption, viewersOption } from './node-options.ts';
+import { durationArgument, lengthOption, rateOption, usersOption, viewersOption } from './node-options.ts';
+import { envFileOption, variableFileOption, variableOption } from './variable-sources.ts';
 
 /** `Value` is the type that Commander parses the flag into. It exists only at the type level. */
 interface Flag<Value> {
@@ -25,7 +26,9 @@ type StringRecord = Readonly<Record<string, string>>;
 
 /** Keyed by Commander's attribute names. */
 export const runFlags = () => ({
-  variable: flag<StringRecord>(variableOption().default({})),
+  variable: flag<StringRecord>(variableOption()),
+  variableFile: flag<StringRecord | undefined>(variableFileOption()),
+  envFile: flag<readonly string[] | undefined>(envFileOption()),
   users: flag<number | undefined>(usersOption()),
   rate: flag<number | undefined>(rateOption()),
   for: flag<number | undefined>(lengthOption()),

@@ -21,10 +21,12 @@ import { encodingGuessNote } from '../../scenario/data/read-table.ts';
 import type { ScenarioFiles } from '../../scenario/endpoint-kind.ts';
 import { parseScenario } from '../../scenario/parse.ts';
 import { isAddress, type QuickInit, quickRun } from '../../scenario/quick.ts';
+import { redactProblems } from '../../scenario/secrets.ts';
 import { type LoadTotal, writeTotal } from '../../scenario/total.ts';
 import { UNKNOWN_TYPE } from '../../scenario/validate/groups.ts';
 import { unresolvedProblems } from '../../scenario/validate/unresolved-hosts.ts';
 import { missingScenarioHint } from '../options/scenario-argument.ts';
+import { readVariables, type VariableFlags } from '../options/variable-sources.ts';
 
 function isInputFile(path: string): boolean {
   const isFile = statSync(path, { throwIfNoEntry: false })?.isFile() === true;
@@ -109,7 +111,7 @@ async function otherToolProblem(name: string, text: string): Promise<Problem | n
  */
 export async function readScenarioFile(
   path: string,
-  variables: Readonly<Record<string, string>>,
+  flags: VariableFlags,
   extrasFolder: string | null = null,
   total: LoadTotal & Pick<QuickInit, 'only'> = {},
 ) {
@@ -119,7 +121,9 @@ export async function readScenarioFile(
   }
   if (isAddress(path)) {
     const { text, variables: additional } = quickRun(path, total);
-    const allVariables = { ...additional, ...variables };
+    const given = await readVariables(flags, text);
+    if (!given.ok) return given;
+    const allVariables = { ...additional, ...given.value };
     const read = await readScenario({ text, file: path, folder: '.', variables: allVariables, extrasFolder });
     return read.ok ? ok({ ...read.value, text, variables: allVariables, name: GENERATED_SCENARIO_NAME }) : read;
   }
@@ -134,6 +138,9 @@ export async function readScenarioFile(
   if (!decoded.ok) return fail(...decoded.problems.map((problem): Problem => ({ ...problem, file: path })));
   const { guess } = decoded.value;
   const text = writeTotal(decoded.value.text, total);
+  const given = await readVariables(flags, text);
+  if (!given.ok) return given;
+  const variables = given.value;
   const read = await readScenario({ text, file: path, folder: dirname(path), variables, extrasFolder });
   if (!read.ok) {
     const formatProblem = await otherToolProblem(path, decoded.value.text);
@@ -143,5 +150,7 @@ export async function readScenarioFile(
   for (const note of notes) err(renderNote(note));
   const { scenario } = read.value;
   const problems = unresolvedProblems(scenario, text, path, await unresolvedHosts(targetsOf(scenario).map(hostOf)));
-  return problems.length > 0 ? fail(...problems) : ok({ ...read.value, text, variables, name: basename(path) });
+  return problems.length > 0
+    ? fail(...redactProblems(problems, scenario.secrets.values))
+    : ok({ ...read.value, text, variables, name: basename(path) });
 }

@@ -11,7 +11,9 @@ import type { Plan } from '../../plan/plan-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { encodeBundle, packBundle } from '../../runtime/scenario-bundle.ts';
 import { isAddress, type QuickInit } from '../../scenario/quick.ts';
+import { redactProblems } from '../../scenario/secrets.ts';
 import type { Extras } from '../options/extras.ts';
+import type { VariableFlags } from '../options/variable-sources.ts';
 import { readScenarioFile } from '../plan/read-scenario.ts';
 
 export interface PreparedRun {
@@ -28,8 +30,7 @@ export interface PreparedRun {
 type StringRecord = Readonly<Record<string, string>>;
 
 /** The flags that modify the scenario. */
-export interface ScenarioFlags {
-  readonly variable: StringRecord;
+export interface ScenarioFlags extends VariableFlags {
   readonly tag: StringRecord;
   readonly users?: number | undefined;
   readonly rate?: number | undefined;
@@ -38,8 +39,8 @@ export interface ScenarioFlags {
 }
 
 export async function prepareRun(file: string, flags: ScenarioFlags, extras: Extras | null = null): Promise<Result<PreparedRun>> {
-  const { variable, tag: tags, users: endpoints, rate, for: forMs, only } = flags;
-  const parsed = await readScenarioFile(file, variable, extras?.folder ?? null, { endpoints, rate, for: forMs, only });
+  const { tag: tags, users: endpoints, rate, for: forMs, only } = flags;
+  const parsed = await readScenarioFile(file, flags, extras?.folder ?? null, { endpoints, rate, for: forMs, only });
   return parsed.ok ? prepareParsedRun(file, parsed.value, tags, extras) : parsed;
 }
 
@@ -74,7 +75,7 @@ export async function prepareParsedRun(
     extras: (extras?.parts ?? []).map(({ name }) => name),
   });
   if (!bundle.ok) problems.push(...bundle.problems);
-  if (problems.length > 0 || !bundle.ok) return fail(...problems);
+  if (problems.length > 0 || !bundle.ok) return fail(...redactProblems(problems, scenario.secrets.values));
   let bytes: Uint8Array | null = encodeBundle(bundle.value);
   const takeBundle = (): Uint8Array => {
     assert(bytes !== null, 'a bundle can be taken only once');

@@ -6,6 +6,8 @@
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { closeSync, openSync, writeSync } from 'node:fs';
 import type { Readable, Writable } from 'node:stream';
+import { StringDecoder } from 'node:string_decoder';
+import { NO_REDACTION, type Redactor } from '../redactor.ts';
 import { findSetpriv } from './setpriv.ts';
 
 export interface ProgramInit {
@@ -18,6 +20,8 @@ export interface ProgramInit {
   /** File for the program's stderr, created on the first output. */
   readonly logPath: string;
   readonly logBytesMax: number;
+  /** Redacts the log. */
+  readonly redactor?: Redactor | undefined;
 }
 
 /** `code` is null if the program was killed by a signal or never ran. A guardian reports a signal as 128 plus its number. */
@@ -45,6 +49,9 @@ export interface Program {
  * The shell passes its stdin explicitly, because a background command would otherwise get none.
  */
 const GUARDIAN_SCRIPT = 'trap "kill -9 0" TERM; exec 3<&0 </dev/null; "$@" <&3 3<&- & exec 3<&-; wait $!';
+
+/** A longer line is written in parts, so that a program without line breaks cannot fill the memory. */
+const LOG_LINE_LENGTH_MAX = 64 * 1024;
 
 type Child = ChildProcessByStdio<Writable, Readable, Readable>;
 
@@ -86,7 +93,7 @@ export function startProgram(init: ProgramInit): Program {
   const child: Child = spawn(file, args, { cwd: init.folder, env, stdio: ['pipe', 'pipe', 'pipe'], detached: true });
   watchExit();
   runningChildren.add(child);
-  captureStderr(child, init.logPath, init.logBytesMax);
+  captureStderr(child, init);
   // Ignore write errors. `ended` reports that the program is gone.
   child.stdin.on('error', () => {});
   const ended = new Promise<ProgramEnd>((resolve) => {
@@ -114,17 +121,30 @@ function killGroup(child: Child): void {
   }
 }
 
-/** Copies the first `bytesMax` bytes of stderr to a file. The cause of a crash appears early or is repeated. */
-function captureStderr(child: Child, path: string, bytesMax: number): void {
+/**
+ * Copies the first `logBytesMax` bytes of stderr to a file. The cause of a crash appears early or is repeated. Only whole
+ * lines are redacted, because a chunk can end within a secret.
+ */
+function captureStderr(child: Child, { logPath, logBytesMax, redactor = NO_REDACTION }: ProgramInit): void {
+  const decoder = new StringDecoder();
   let fd: number | null = null;
   let writtenBytes = 0;
-  child.stderr.on('data', (chunk: Buffer) => {
-    const part = chunk.subarray(0, Math.max(0, bytesMax - writtenBytes));
+  let pending = '';
+  const writePending = (length: number): void => {
+    const part = Buffer.from(redactor.text(pending.slice(0, length))).subarray(0, logBytesMax - writtenBytes);
+    pending = pending.slice(length);
     if (part.length === 0) return;
-    fd ??= openSync(path, 'a', 0o600);
+    fd ??= openSync(logPath, 'a', 0o600);
     writtenBytes += writeSync(fd, part);
+  };
+  child.stderr.on('data', (chunk: Buffer) => {
+    if (writtenBytes >= logBytesMax) return;
+    pending += decoder.write(chunk);
+    writePending(pending.lastIndexOf('\n') + 1);
+    if (pending.length > LOG_LINE_LENGTH_MAX) writePending(pending.length);
   });
   child.stderr.once('close', () => {
+    writePending(pending.length);
     if (fd !== null) closeSync(fd);
   });
 }

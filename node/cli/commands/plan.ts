@@ -14,6 +14,7 @@ import { openExtras, withOption } from '../../app/options/extras.ts';
 import { lengthOption, nodesFor, rateOption, usersOption, viewersOption } from '../../app/options/node-options.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
 import { scenarioArgument } from '../../app/options/scenario-argument.ts';
+import { envFileOption, type VariableFlags, variableFileOption, variableOption } from '../../app/options/variable-sources.ts';
 import { connectionsPlanLines, planConnections } from '../../app/plan/connections-plan.ts';
 import { planFaults, readHosts, scoutOption, withLocation } from '../../app/plan/fault-plan.ts';
 import { renderFaultPlan } from '../../app/plan/fault-plan-view.ts';
@@ -24,11 +25,10 @@ import type { Problem } from '../../base/errors.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
 import { makePlan } from '../../plan/plan.ts';
 
-interface Flags extends InstanceFlags, LayoutFlags {
+interface Flags extends InstanceFlags, LayoutFlags, VariableFlags {
   readonly nodes?: number;
   readonly cores?: number;
   readonly label: Readonly<Record<string, string>>;
-  readonly variable: Readonly<Record<string, string>>;
   readonly scout: readonly string[];
   readonly with: readonly string[];
   readonly users?: number;
@@ -46,7 +46,7 @@ const NO_INSTANCES: Problem = {
 async function plan(file: string, flags: Flags): Promise<void> {
   const extras = await openExtras(flags.with);
   if (!extras.ok) return finishWithProblems(extras.problems);
-  const read = await readScenarioFile(file, flags.variable, extras.value.folder, {
+  const read = await readScenarioFile(file, flags, extras.value.folder, {
     endpoints: flags.users,
     rate: flags.rate,
     for: flags.for,
@@ -107,7 +107,9 @@ export function command(): Command {
     .option('-n, --nodes <N>', 'number of nodes to plan for (default: the same as run)', wholeNumber(1, 10_000))
     .option('--cores <N>', 'CPU cores per node (default: the cores of this machine, divided among the nodes)', wholeNumber(1, 1024))
     .option('--label <NAME=VALUE>', 'label to assume on every node; repeatable', nameValue, {})
-    .option('-e, --variable <NAME=VALUE>', 'set a scenario variable; repeatable', nameValue, {})
+    .addOption(variableOption())
+    .addOption(variableFileOption())
+    .addOption(envFileOption())
     .addOption(usersOption())
     .addOption(viewersOption())
     .addOption(rateOption())

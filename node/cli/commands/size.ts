@@ -181,6 +181,8 @@ export function command(): Command {
     )
     .option('--scout <file>', 'start a local scout (monitoring and fault agent) with this scout.yaml; repeatable', collect, [])
     .addOption(shared.variable.option)
+    .addOption(shared.variableFile.option)
+    .addOption(shared.envFile.option)
     .addOption(shared.tag.option)
     .addOption(shared.with.option)
     .addOption(nodesOption())

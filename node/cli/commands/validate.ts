@@ -4,9 +4,10 @@
 
 import { Command } from 'commander';
 import { err, out, write } from '../../adapters/terminal.ts';
-import { finish, finishWithProblems, nameValue, runCommand } from '../../app/finish.ts';
+import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
 import { openExtras, withOption } from '../../app/options/extras.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
+import { envFileOption, type VariableFlags, variableFileOption, variableOption } from '../../app/options/variable-sources.ts';
 import { planFaults, readHosts, scoutOption } from '../../app/plan/fault-plan.ts';
 import { renderFaultPlan } from '../../app/plan/fault-plan-view.ts';
 import { readScenarioFile } from '../../app/plan/read-scenario.ts';
@@ -15,8 +16,7 @@ import { loadEndpointTypes } from '../../runtime/registry/endpoint-registry.ts';
 import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
 import { editorSchemaText } from '../../scenario/json-schema.ts';
 
-interface Flags {
-  readonly variable: Readonly<Record<string, string>>;
+interface Flags extends VariableFlags {
   readonly scout: readonly string[];
   readonly with: readonly string[];
   readonly json?: boolean;
@@ -32,7 +32,7 @@ async function validate(files: readonly string[], flags: Flags, command: Command
   const problems: Problem[] = hosts.ok ? [] : [...hosts.problems];
   if (hosts.ok && files.length === 0 && !flags.json) for (const path of flags.scout) err(`${path}: valid`);
   for (const file of files) {
-    const loaded = await readScenarioFile(file, flags.variable, extras.value.folder);
+    const loaded = await readScenarioFile(file, flags, extras.value.folder);
     if (!loaded.ok) {
       problems.push(...loaded.problems);
       continue;
@@ -55,7 +55,9 @@ export function command(): Command {
   return new Command('validate')
     .description('check scenario files and list every problem with its line number and a hint')
     .addArgument(new PathArgument('[file...]', 'scenario files'))
-    .option('-e, --variable <NAME=VALUE>', 'set a scenario variable; repeatable', nameValue, {})
+    .addOption(variableOption())
+    .addOption(variableFileOption())
+    .addOption(envFileOption())
     .addOption(withOption())
     .addOption(scoutOption())
     .option('--json', 'print the problems as JSON')

@@ -119,7 +119,7 @@ export async function prepareChromium(group: GroupContext<BrowserOptions>): Prom
     const profile = mkdtempSync(resolve(group.workFolder, '.chromium-'));
     const instanceFlags = [`--user-data-dir=${profile}`, `--proxy-server=${denyAllProxy.url}`, `--proxy-bypass-list=${NO_BYPASS}`];
     const command = ['/bin/sh', '-c', LAUNCHER, chromiumCandidates(group.options).join('\n'), ...flagsOf(group), ...instanceFlags];
-    const program = startProgram({ command, folder: group.scenarioFolder, logPath, logBytesMax: LOG_BYTES_MAX });
+    const program = startProgram({ command, folder: group.scenarioFolder, logPath, logBytesMax: LOG_BYTES_MAX, redactor: group.redactor });
     const cleanedUp = program.ended.then(async () => {
       running = null;
       await Promise.allSettled([rm(profile, { recursive: true, maxRetries: 3 })]);

@@ -94,10 +94,14 @@ export function createExecProcessPool(group: GroupContext<ExecOptions>): ExecPro
 /** A process is replaced after this many sessions, so that its leaks do not accumulate over the run. */
 const SESSIONS_PER_PROCESS_MAX = 1_000_000;
 
+/** Of the values that a program marks as secret, only the latest are kept, so that memory does not grow during a run. */
+const SECRETS_PER_ENDPOINT = 100;
+
 function createPooledProcess(group: GroupContext<ExecOptions>, number: number, onRemoved: () => void): PooledProcess {
-  const { options, clock, recorder, scenarioFolder, workFolder, trace } = group;
+  const { options, clock, recorder, scenarioFolder, workFolder, redactor, trace } = group;
   const sink = createSampleSink(options.metrics, recorder);
   const slots = new Map<number, HostedEndpoint>();
+  const secrets: string[] = [];
   const onEnd = (cause: string | null, example: string): void => {
     pooled.isEnded = true;
     for (const { context, account, done } of slots.values()) {
@@ -107,6 +111,7 @@ function createPooledProcess(group: GroupContext<ExecOptions>, number: number, o
       done();
     }
     slots.clear();
+    for (const value of secrets.splice(0)) redactor?.release(value);
     sink.close();
     onRemoved();
   };
@@ -116,8 +121,13 @@ function createPooledProcess(group: GroupContext<ExecOptions>, number: number, o
     clock,
     scenarioFolder,
     logPath,
+    redactor,
     trace,
-    onMessage: (message) => handleMessage(pooled, message, clock.nowMs()),
+    onMessage: (message) => {
+      if (message.type !== 'secret') return handleMessage(pooled, message, clock.nowMs());
+      redactor?.hold(message.value);
+      if (secrets.push(message.value) > SECRETS_PER_ENDPOINT * options.endpointsPerProcess) redactor?.release(secrets.shift() as string);
+    },
     onEnd,
   });
   const pooled: PooledProcess = { program, slots, sink, startedMs: clock.nowMs(), isReady: false, isEnded: false, sessionCount: 0 };

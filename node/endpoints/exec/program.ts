@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Clock } from '../../base/clock.ts';
 import { type ProgramEnd, startProgram as startProcess } from '../../base/programs/program.ts';
+import type { Redactor } from '../../base/redactor.ts';
 import type { Trace } from '../../base/trace.ts';
 import { createLineSplitter } from './line-splitter.ts';
 import type { ExecOptions } from './options.ts';
@@ -31,6 +32,7 @@ export interface ExecProcessInit {
   readonly trace?: Trace | undefined;
   /** File that receives the program's stderr. */
   readonly logPath: string;
+  readonly redactor?: Redactor | undefined;
   readonly onMessage: (message: FromProgram) => void;
   /** Called once: with the cause of a protocol violation, crash or failed start, or with null if the process exited after shutDown. */
   readonly onEnd: (cause: string | null, example: string) => void;
@@ -47,6 +49,7 @@ export function startExecProcess(init: ExecProcessInit): ExecProcess {
     folder: init.scenarioFolder,
     logPath: init.logPath,
     logBytesMax,
+    redactor: init.redactor,
   });
   const { trace } = init;
   if (trace !== undefined) {

@@ -47,6 +47,7 @@ const durationMs = z.number().positive().optional();
 const fromProgramSchema = z.discriminatedUnion('type', [
   z.strictObject({ type: z.literal('ready') }),
   z.strictObject({ type: z.literal('alive') }),
+  z.strictObject({ type: z.literal('secret'), value: z.string() }),
   z.strictObject({ type: z.literal('joined'), endpoint }),
   z.strictObject({
     type: z.literal('sample'),

@@ -70,7 +70,7 @@ const startFailure = (error: Error): SippExitError =>
   classifySippExit(notStarted(error), { isQuitRequested: false, failedCalls: 0, error: '' }) as SippExitError;
 
 export function startSipp(init: SippProcessInit): SippProcess {
-  const { options, recorder, trace } = init.group;
+  const { options, recorder, redactor, trace } = init.group;
   let response: string | null = null;
   const statistics = createSippStatistics(recorder, (cause) => init.onFailedCall(cause, cause === 'unexpected-message' ? response : null));
   let files: SippOutputFiles | null = null;
@@ -130,7 +130,7 @@ export function startSipp(init: SippProcessInit): SippProcess {
       messages = openMessageLog(join(launch.folder, MESSAGES_FILE), trace);
       command.splice(-1, 0, '-trace_msg', '-message_file', MESSAGES_FILE);
     }
-    const program = startProgram({ command, folder: launch.folder, logPath: files.stderrPath, logBytesMax: STDERR_BYTES_MAX });
+    const program = startProgram({ command, folder: launch.folder, logPath: files.stderrPath, logBytesMax: STDERR_BYTES_MAX, redactor });
     program.stdout.resume();
     killProgram = program.kill;
     const end = await program.ended;

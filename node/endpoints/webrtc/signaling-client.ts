@@ -77,6 +77,11 @@ export class SignalingClient {
     this.#init = init;
   }
 
+  /** Reports a captured value, so that it is redacted if it is secret. */
+  noteValue(name: string, value: string): void {
+    this.#init.context.noteValue?.(name, value);
+  }
+
   /** Name of the oldest pending request. */
   get oldestPendingRequest(): string | undefined {
     return this.#pending.values().next().value;
@@ -192,7 +197,7 @@ export class SignalingClient {
     series.request(name, isAnswered ? response.endMs - response.dueMs : null, hasFailed);
     if (!hasFailed) return response;
     const requestError = requestErrorOf(name, response, () =>
-      describeResponse(response, () => cookieSecrets(this.#init.cookies, response)),
+      describeResponse(response, () => cookieSecrets(this.#init.cookies, response), this.#init.context.redactor),
     );
     const fields = isAnswered ? { ...requestError.fields, stage: 'signaling' as const } : requestError.fields;
     throw new VisitError({ ...requestError, fields, retryAfterMs: retryAfterMs(response.headers) });
@@ -212,6 +217,8 @@ export class SignalingClient {
       transport,
       {
         values,
+        redactor: context.redactor,
+        noteValue: (name, value) => this.noteValue(name, value),
         rng: context.rng,
         signal: context.signal,
         fail: collectFailures('target'),

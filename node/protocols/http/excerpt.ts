@@ -2,8 +2,9 @@
 // credentials are masked. It is computed only after something has failed.
 
 import type { IncomingHttpHeaders } from 'node:http';
+import { createRedactor, NO_REDACTION, type Redactor } from '../../base/redactor.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
-import { maskCredentials, secretFieldValues, secretValuesOf } from '../../base/secrets.ts';
+import { credentialsIn, credentialsOfHeader } from '../../base/secrets.ts';
 import { type CookieJar, withCookies } from './cookies.ts';
 import { bodyStart } from './response-body.ts';
 import type { HttpRequest, HttpResponse } from './types.ts';
@@ -13,29 +14,21 @@ export const EXCERPT_SOURCE_BYTES = 2048;
 const EXCERPT_LENGTH_MAX = 160;
 /** Longer request bodies are searched only this far for credentials. */
 const REQUEST_BODY_LENGTH_MAX = 16 * 1024;
+/** Shorter values of a request, such as a cookie with a language, are mostly ordinary words. */
+const SENT_LENGTH_MIN = 6;
 
-/** Removes the start of a secret from the end of a text that was cut off, where masking would not recognize it. */
-function trimTruncatedSecret(text: string, secrets: readonly string[]): string {
-  if (Buffer.byteLength(text) < EXCERPT_SOURCE_BYTES / 2) return text;
-  let cutAt = text.length;
-  for (const secret of secrets)
-    for (let start = Math.max(0, text.length - secret.length); start < cutAt; start++)
-      if (text[start] === secret[0] && secret.startsWith(text.slice(start))) cutAt = start;
-  return cutAt === text.length ? text : `${text.slice(0, cutAt)}...`;
-}
-
-/** `secrets` are values to mask wherever they appear. */
-export function excerpt(text: string, secrets: readonly string[]): string {
-  const source = trimTruncatedSecret(text.slice(0, EXCERPT_SOURCE_BYTES), secrets);
-  const line = sanitizeLine(maskCredentials(source, secrets).replace(/\s+/g, ' ').trim());
+/** `secrets` are values to mask in addition to those that `redactor` knows. */
+export function excerpt(text: string, secrets: readonly string[], redactor = NO_REDACTION): string {
+  const masked = createRedactor(secrets).text(redactor.text(text.slice(0, EXCERPT_SOURCE_BYTES)));
+  const line = sanitizeLine(masked.replace(/\s+/g, ' ').trim());
   const start = line.slice(0, EXCERPT_LENGTH_MAX).toWellFormed();
   if (start.split('\ufffd').length - 1 > Math.max(2, start.length / 10)) return '(binary data)';
   return line.length > start.length ? `${start}...` : start;
 }
 
 /** `: field "sku" is required`, to follow a status; empty when there is no body or it cannot be decoded. */
-export function bodySuffix(bytes: Uint8Array, headers: IncomingHttpHeaders, secrets: () => readonly string[]): string {
-  const bodyExcerpt = bytes.length === 0 ? '' : excerpt(bodyStart(bytes, headers, EXCERPT_SOURCE_BYTES), secrets());
+export function bodySuffix(bytes: Uint8Array, headers: IncomingHttpHeaders, secrets: () => readonly string[], redactor?: Redactor): string {
+  const bodyExcerpt = bytes.length === 0 ? '' : excerpt(bodyStart(bytes, headers, EXCERPT_SOURCE_BYTES), secrets(), redactor);
   return bodyExcerpt === '' ? '' : `: ${bodyExcerpt}`;
 }
 
@@ -50,25 +43,12 @@ function searchedText(body: HttpRequest['body']): string {
 
 /** The credentials in a request's headers, query and body. Validation errors often repeat them. */
 export function secretsSent({ path, headers, body }: Pick<HttpRequest, 'path' | 'headers' | 'body'>): string[] {
-  const values = secretFieldValues(`${path} ${searchedText(body)}`);
-  const headerSecrets: string[] = [];
-  for (let index = 0; index < headers.length; index += 2) {
-    const name = (headers[index] as string).toLowerCase();
-    const value = headers[index + 1] as string;
-    if (name === 'cookie') values.push(...value.split(';').map((pair) => pair.slice(pair.indexOf('=') + 1)));
-    else if (name.endsWith('authorization')) values.push(...extractCredentials(value));
-    else headerSecrets.push(...secretValuesOf({ [name]: value }));
-  }
-  return [...headerSecrets, ...values.flatMap((secret) => secretValuesOf({ secret }))];
+  const values = credentialsIn(`${path} ${searchedText(body)}`);
+  for (let index = 0; index < headers.length; index += 2)
+    values.push(...credentialsOfHeader(headers[index] as string, headers[index + 1] as string));
+  return values.filter(({ length }) => length >= SENT_LENGTH_MIN);
 }
 
 /** The values of the cookies that the jar holds for the request of this response. */
 export const cookieSecrets = (jar: CookieJar | null, { request, endMs }: HttpResponse): string[] =>
   jar === null ? [] : secretsSent({ path: '', headers: withCookies([], request, jar, endMs), body: undefined });
-
-function extractCredentials(authorization: string): string[] {
-  const token = authorization.slice(authorization.indexOf(' ') + 1);
-  if (!/^basic /i.test(authorization)) return [token];
-  const login = Buffer.from(token, 'base64').toString();
-  return [token, login.slice(login.indexOf(':') + 1)];
-}

@@ -4,8 +4,8 @@
 
 import { exponentialBackoffMs } from '../../base/backoff.ts';
 import type { ReportError } from '../../base/error-fields.ts';
+import type { SecretKeeper } from '../../base/redactor.ts';
 import type { Rng } from '../../base/rng.ts';
-import { secretValuesOf } from '../../base/secrets.ts';
 import { isStatusIn } from '../../plan/option-schemas.ts';
 import type { TemplateValues } from '../../plan/template.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
@@ -23,7 +23,7 @@ import type { HttpTransport } from './transport/transport.ts';
 import type { HttpRequest, HttpResponse, Redirection, RequestObserver } from './types.ts';
 
 /** The part of an endpoint's context that is needed to make requests. */
-export interface HttpSessionContext {
+export interface HttpSessionContext extends SecretKeeper {
   /** Template values other than captures. */
   readonly values: TemplateValues;
   /** Reports an error of the target. */
@@ -288,13 +288,11 @@ export class HttpSession implements RequestObserver {
     this.#context.fail(cause, hint === '' ? example : example.slice(0, BEFORE_HINT_LENGTH_MAX) + hint, fields);
   }
 
-  /** The status and the start of the body, without this endpoint's cookies and secret variables. */
+  /** The status and the start of the body, without this endpoint's cookies and secrets. */
   #describe({ descriptions, digest }: CompiledRequest, response: HttpResponse): string {
-    return descriptions.of(response, () => {
-      const { values } = this.#context;
-      const password = digest?.password.render(values, this.#captured) ?? '';
-      return [...cookieSecrets(this.#cookies, response), ...secretValuesOf({ ...values, ...this.#captured, password })];
-    });
+    const { values, redactor } = this.#context;
+    const secrets = (): string[] => [...cookieSecrets(this.#cookies, response), digest?.password.render(values, this.#captured) ?? ''];
+    return descriptions.of(response, secrets, redactor);
   }
 
   /** Hints at the most common cause of a 401 or 403 after a form login. */
@@ -361,6 +359,7 @@ export class HttpSession implements RequestObserver {
         this.#context.fail(`capture-failed:${capture.name}`, example, { request: name });
       } else {
         this.#captured[capture.key] = value;
+        this.#context.noteValue?.(capture.key, value);
       }
     }
     return foundAll ? (isRight ? 'right' : 'wrong') : 'incomplete';

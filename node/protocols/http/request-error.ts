@@ -3,6 +3,7 @@
 
 import type { ErrorFields } from '../../base/error-fields.ts';
 import { type NetworkCause, networkCause, networkDetail, networkFields } from '../../base/network-cause.ts';
+import type { Redactor } from '../../base/redactor.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import { bodySuffix, secretsSent } from './excerpt.ts';
 import { IN_FLIGHT_MS } from './recent-max-latency.ts';
@@ -40,9 +41,9 @@ export function requestErrorOf(
 }
 
 /** Returns text such as `returned 404: {"error":...`. `otherSecrets` are masked in addition to those that the request itself carries. */
-export function describeResponse(response: HttpResponse, otherSecrets: () => readonly string[] = () => []): string {
+export function describeResponse(response: HttpResponse, otherSecrets: () => readonly string[] = () => [], redactor?: Redactor): string {
   const secrets = (): string[] => [...secretsSent(response.request), ...otherSecrets()];
-  return `returned ${response.status}${response.bodyBytes === 0 ? '' : bodySuffix(response.content(), response.headers, secrets)}`;
+  return `returned ${response.status}${response.bodyBytes === 0 ? '' : bodySuffix(response.content(), response.headers, secrets, redactor)}`;
 }
 
 /** The number of responses per request, status and second that are described; a window keeps only one example. */
@@ -52,13 +53,13 @@ const DESCRIBED_PER_SECOND = 5;
 export class ResponseDescriptions {
   readonly #byStatus = new Map<number, { readonly sinceMs: number; count: number; text: string }>();
 
-  of(response: HttpResponse, otherSecrets: () => readonly string[]): string {
+  of(response: HttpResponse, otherSecrets: () => readonly string[], redactor?: Redactor): string {
     let latest = this.#byStatus.get(response.status);
     if (latest === undefined || response.endMs - latest.sinceMs >= 1000) {
       latest = { sinceMs: response.endMs, count: 0, text: '' };
       this.#byStatus.set(response.status, latest);
     }
-    if (latest.count++ < DESCRIBED_PER_SECOND) latest.text = describeResponse(response, otherSecrets);
+    if (latest.count++ < DESCRIBED_PER_SECOND) latest.text = describeResponse(response, otherSecrets, redactor);
     return latest.text;
   }
 }

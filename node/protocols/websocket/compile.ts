@@ -88,7 +88,9 @@ export function compileWebsocket(configured: WebSocketConnectionOptions & WebSoc
       after,
       when: compileCondition(when),
       message: Object.keys(payload).length === 0 ? null : compilePayload(payload),
-      captures: Object.entries(captures).map(([name, path]) => [`captured.${name}`, pathOf(path)] as const),
+      captures: Object.entries(captures).map(
+        ([name, source]) => [`captured.${name}`, pathOf(typeof source === 'string' ? source : source.json)] as const,
+      ),
     })),
     hello: options.hello.map(compilePayload),
     helloAfterJoin: options.helloAfterJoin.map(compilePayload),

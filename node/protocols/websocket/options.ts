@@ -5,7 +5,15 @@
 
 import { z } from 'zod';
 import { linkFields } from '../../plan/http-call-schema.ts';
-import { durationSchema, headersSchema, jsonPathSchema, jsonSchema, nameSchema, thinkSchema } from '../../plan/option-schemas.ts';
+import {
+  durationSchema,
+  headersSchema,
+  jsonPathSchema,
+  jsonSchema,
+  nameSchema,
+  secretSchema,
+  thinkSchema,
+} from '../../plan/option-schemas.ts';
 import { isCloseCode } from './codec/websocket.ts';
 
 /** Selects incoming messages. All given fields must match. */
@@ -40,7 +48,7 @@ const replySchema = z
     when: messageConditionSchema.describe('Replies to every message that matches this condition.'),
     after: thinkSchema.optional().describe('Delay before the reply is sent.'),
     captures: z
-      .record(nameSchema, jsonPathSchema)
+      .record(nameSchema, z.union([jsonPathSchema, z.strictObject({ json: jsonPathSchema, secret: secretSchema })]))
       .optional()
       .describe('NAME: JSON path into the matched message. The value becomes ${captured.NAME}.'),
   })

@@ -5,7 +5,7 @@
 import type { EndpointContext } from '../../api/endpoint.ts';
 import type { Clock, TimerEntry } from '../../base/clock.ts';
 import { getAtJsonPath, jsonText } from '../../base/json-path.ts';
-import { secretValuesOf } from '../../base/secrets.ts';
+import type { SecretKeeper } from '../../base/redactor.ts';
 import type { Trace } from '../../base/trace.ts';
 import { drawThinkMs } from '../../plan/option-schemas.ts';
 import type { TemplateValues } from '../../plan/template.ts';
@@ -38,6 +38,7 @@ export type WebSocketSessionContext = Pick<
   EndpointContext,
   'values' | 'rng' | 'signal' | 'leaving' | 'graceMs' | 'runStartMs' | 'fail' | 'reportGeneratorError' | 'joined' | 'session'
 > &
+  SecretKeeper &
   SocketAccountContext;
 
 export interface WebSocketSessionInit {
@@ -329,7 +330,7 @@ export class WebSocketSession {
   }
 
   #excerpt(text: string): string {
-    return excerpt(text, secretValuesOf({ ...this.#init.context.values, ...this.#captured }));
+    return excerpt(text, [], this.#init.context.redactor);
   }
 
   #reply(message: IncomingWebSocketMessage, values: TemplateValues): void {
@@ -341,8 +342,9 @@ export class WebSocketSession {
         this.#traceCaptures(captures, message);
         const found = captures
           .map(([name, path]) => [name, getAtJsonPath(message.json(), path)] as const)
-          .filter(([, value]) => value !== undefined);
-        this.#captured = { ...this.#captured, ...Object.fromEntries(found.map(([name, value]) => [name, jsonText(value)])) };
+          .flatMap(([name, value]) => (value === undefined ? [] : [[name, jsonText(value)] as const]));
+        for (const [name, value] of found) context.noteValue?.(name, value);
+        this.#captured = { ...this.#captured, ...Object.fromEntries(found) };
       }
       if (reply === null) continue;
       const dueMs = clock.nowMs() + (after === null ? 0 : drawThinkMs(after, context.rng.float));

@@ -2,6 +2,7 @@
 // covers the time from T0 to the end of the load. Data outside that range comes from swarm formation or from a wrong
 // clock.
 
+import { redactStrings } from '../../base/redactor.ts';
 import { valueAtPercentile } from '../../stats/histogram.ts';
 import type { TypeMetrics } from '../../stats/stats-types.ts';
 import { selectMetric } from '../aggregate/aggregate-query.ts';
@@ -10,7 +11,7 @@ import { ALL_GROUPS } from '../aggregate/timeline-merged.ts';
 import type { Analysis, Marker, MetricSourceData, PercentileDistribution, Reproduction } from '../schemas/analysis-types.ts';
 import type { MetricSummary, Summary } from '../schemas/summary-types.ts';
 import { hasGapsOnSurvivors } from '../summary/missing-load.ts';
-import { createRunRedactor, redactStrings } from '../summary/secrets.ts';
+import { createRunRedactor } from '../summary/secrets.ts';
 import { heatColumns, type PlannedAt, type TimelineRange, timelineKeys, timelineReport } from '../summary/timeline-report.ts';
 import type { RequestMedians } from './change-requests.ts';
 import { changesOf, markersOf } from './changes.ts';
@@ -94,14 +95,14 @@ export function analyzeRun(
   return {
     analysisVersion: 1,
     summary,
-    timeline,
+    timeline: { ...timeline, causes: redactStrings(timeline.causes, redact) },
     heat: heatColumns(aggregate, heatMetrics(run), t0SwarmMs, stretch),
     spectra: distributionsOf(run),
     changes: changesOf(summary, timeline, markers, { requests, isLoadUnknown }).map((change) => ({ ...change, what: redact(change.what) })),
     markers,
     missing: missingDataOf(run),
     sources,
-    failures: failuresOf(summary, aggregate, details),
+    failures: redactStrings(failuresOf(summary, aggregate, details), redact),
     quality: qualityOf(metricsOf(summary), aggregate.timeline, keys, t0SwarmMs),
     meetings: analyzeMeetings({ summary, timeline, points: meetingBits, details, t0SwarmMs }),
     tainted: taintedPeriodsOf(summary, aggregate, t0SwarmMs),

@@ -1,7 +1,8 @@
 // Prepares a run for a comparison or a baseline. Secrets are removed, so that two runs with different keys have the same
 // request names.
 
-import { createRunRedactor, redactStrings } from '../summary/secrets.ts';
+import { redactStrings } from '../../base/redactor.ts';
+import { createRunRedactor } from '../summary/secrets.ts';
 import { withoutWarmUp } from '../summary/warm-up.ts';
 import type { ComparedRun } from './runs.ts';
 

@@ -2,6 +2,7 @@
 // patterns, which has no credentials, paths or queries. A secret can still be part of a hostname, so it is masked.
 
 import { hostOf } from '../../base/host-port.ts';
+import { createRedactor } from '../../base/redactor.ts';
 import { truncatedList } from '../../stats/units.ts';
 
 const SHOWN_MAX = 3;
@@ -12,8 +13,7 @@ const isAnyPort = (pattern: string): boolean => pattern.endsWith(':*');
 export function targetAddresses(allowlist: readonly string[], secrets: readonly string[]): string[] {
   const withPort = allowlist.filter((pattern) => !isAnyPort(pattern));
   const mediaOnly = allowlist.filter((pattern) => isAnyPort(pattern) && !withPort.some((other) => hostOf(other) === hostOf(pattern)));
-  const longestFirst = secrets.map((secret) => secret.toLowerCase()).sort((left, right) => right.length - left.length);
-  const mask = (address: string): string => longestFirst.reduce((rest, secret) => rest.replaceAll(secret, '...'), address);
+  const mask = createRedactor(secrets.map((secret) => secret.toLowerCase())).name;
   return [...new Set([...withPort, ...mediaOnly].map(mask))];
 }
 

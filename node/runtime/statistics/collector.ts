@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { assert } from '../../base/assert.ts';
 import type { ExitName } from '../../base/errors.ts';
 import { highestNumber } from '../../base/number-set.ts';
-import { secretValuesOf } from '../../base/secrets.ts';
 import type { NodeWindow, WindowGroup } from '../../core/delivery/merge-windows.ts';
 import { completeGroups, type DecodedWindow } from '../../core/delivery/window-groups.ts';
 import type { MissingWindows } from '../../core/events.ts';
@@ -426,7 +425,7 @@ export class Collector {
   }
 
   /** A failure here must not prevent the verdict. */
-  async #writeAnalysis({ bundle }: LoadedRun, facts: SummaryFacts, summary: Summary): Promise<Analysis | null> {
+  async #writeAnalysis({ scenario }: LoadedRun, facts: SummaryFacts, summary: Summary): Promise<Analysis | null> {
     const { analyze, runFolder, log } = this.#init;
     const aggregation = await this.#checkpointer.aggregation();
     if (aggregation === null || analyze === undefined) return null;
@@ -435,7 +434,7 @@ export class Collector {
         fold: aggregation,
         facts,
         summary,
-        secrets: secretValuesOf(bundle.variables),
+        secrets: scenario.secrets.values,
         folder: runFolder.path,
       });
       replaceFile(join(runFolder.path, RUN_FILES.servedAnalysis), JSON.stringify(analysis));

@@ -1,7 +1,6 @@
 // Collects the run metadata that the summary and the live dashboard need in addition to statistics, from the node's
 // log, the plan and the scenario. Evaluation and rendering are in node/results.
 
-import { secretValuesOf } from '../../base/secrets.ts';
 import { canRun } from '../../core/assign.ts';
 import type { MissingWindows } from '../../core/events.ts';
 import { hasLeft } from '../../core/leader.ts';
@@ -158,7 +157,7 @@ export function unplaceableCause({ chain }: NodeState, plan: Plan): SummaryFacts
   return plan.shards.every((shard) => nodes.some(({ capabilities }) => canRun(shard, capabilities))) ? 'capacity' : 'constraints';
 }
 
-const displayedTargets = ({ manifest, bundle }: LoadedRun): string[] => targetAddresses(manifest.targets, secretValuesOf(bundle.variables));
+const displayedTargets = ({ manifest, scenario }: LoadedRun): string[] => targetAddresses(manifest.targets, scenario.secrets.values);
 
 /** Without a coordinator no node decides to drain, and the load ends with the last leases. */
 export function loadEndMs(state: NodeState): number {

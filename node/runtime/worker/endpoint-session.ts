@@ -6,6 +6,7 @@
 import type { Endpoint, EndpointContext, EndpointPartition, LeaveReason, SessionEvent } from '../../api/endpoint.ts';
 import { ImpairedLink } from '../../api/impaired-link.ts';
 import type { TimerEntry } from '../../base/clock.ts';
+import type { Redactor } from '../../base/redactor.ts';
 import { hashInts, keyedRng, type Rng } from '../../base/rng.ts';
 import type { Impairment } from '../../plan/impairment.ts';
 import type { PlannedSession } from '../../plan/plan-types.ts';
@@ -13,6 +14,7 @@ import type { Expectation, ExpectationOptions, ExpectationOwner, OpenExpectation
 import type { ScoredMedia } from '../../stats/session-rows.ts';
 import type { GroupPart, WorkerGroup } from './group.ts';
 import type { SessionState } from './session-counters.ts';
+import { SessionSecrets } from './session-secrets.ts';
 import type { Timers } from './timers.ts';
 
 export interface RunningSession {
@@ -61,6 +63,7 @@ class EndpointSession implements RunningSession, EndpointContext, ExpectationOwn
   readonly #onEnd: OnSessionEnd;
   #endpoint: Endpoint | null = null;
   #values: Readonly<Record<string, string>> | null = null;
+  #secrets: SessionSecrets | null = null;
   #rng: Rng | null = null;
   #link: ImpairedLink | null = null;
   #controller: AbortController | null = null;
@@ -90,8 +93,14 @@ class EndpointSession implements RunningSession, EndpointContext, ExpectationOwn
     return this.planned.sessionIndex;
   }
   get values(): Readonly<Record<string, string>> {
-    this.#values ??= this.#scope.valuesOf(this.planned);
+    if (this.#values === null) {
+      this.#values = this.#scope.valuesOf(this.planned);
+      for (const name of this.#scope.group.secretNames) if (name in this.#values) this.noteValue(name, this.#values[name] as string);
+    }
     return this.#values;
+  }
+  get redactor(): Redactor {
+    return this.#scope.group.redactor;
   }
   get rng(): Rng {
     const { groupIndex, endpointIndex, sessionIndex } = this.planned;
@@ -187,6 +196,13 @@ class EndpointSession implements RunningSession, EndpointContext, ExpectationOwn
     else this.#connection.attempt(event === 'up');
   }
 
+  noteValue(name: string, value: string): void {
+    if (!this.#scope.group.secretNames.has(name)) return;
+    this.#secrets ??= new SessionSecrets(this.redactor);
+    this.#secrets.set(name, value);
+    if (this.#hasEnded) this.#secrets.release();
+  }
+
   reportScore(media: ScoredMedia, score: number): void {
     this.#scope.group.sessions.scored(this.planned.meetingIndex, media, score);
   }
@@ -279,6 +295,7 @@ class EndpointSession implements RunningSession, EndpointContext, ExpectationOwn
     this.#endExpectations();
     this.session('over');
     this.#hasEnded = true;
+    this.#secrets?.release();
     const { group, timers } = this.#scope;
     timers.cancel(this.#leaveTimer);
     group.sessions.attend(this.planned.meetingIndex, -1);

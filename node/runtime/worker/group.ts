@@ -5,6 +5,7 @@
 import type { EndpointFactory, EndpointType, GeneratorHealthReporter, TargetAllowlist } from '../../api/endpoint.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { ReportError } from '../../base/error-fields.ts';
+import type { Redactor } from '../../base/redactor.ts';
 import { endpointRanker } from '../../plan/client-fault.ts';
 import { type Impairment, type ImpairmentMixPart, NETWORK_TAG, withUnimpairedRemainder } from '../../plan/impairment.ts';
 import type { ValidGroup } from '../../plan/scenario-types.ts';
@@ -47,11 +48,14 @@ export interface WorkerGroup {
   /** Counts across all groups of the worker. */
   readonly workerLevels: LevelCounts;
   readonly sessions: SessionCounters;
+  readonly redactor: Redactor;
+  /** Template names of the secret values that differ between sessions. */
+  readonly secretNames: ReadonlySet<string>;
   readonly reportTargetError: ReportError;
   readonly reportGeneratorError: (cause: string, example: string) => void;
 }
 
-export interface GroupInit {
+export interface GroupInit extends Pick<WorkerGroup, 'redactor' | 'secretNames'> {
   readonly group: ValidGroup;
   readonly type: EndpointType<unknown>;
   readonly seed: number;
@@ -96,6 +100,8 @@ export async function prepareGroup(init: GroupInit): Promise<WorkerGroup> {
     },
     load: { active: 0, activePeak: 0, started: 0, finished: 0, failed: 0 },
     workerLevels: init.workerLevels,
+    redactor: init.redactor,
+    secretNames: init.secretNames,
     sessions: createSessionCounters(group.name, statistics.tagged(tagsOf(group))),
     // Only errors of earlier releases lack fields, and only their examples are parsed.
     reportTargetError: (cause, example, fields = {}) => statistics.error('target', group.name, cause, example, fields),
@@ -120,6 +126,7 @@ async function preparePart(init: GroupInit, part: ImpairmentMixPart | null): Pro
     group: group.name,
     options: group.behavior,
     recorder,
+    redactor: init.redactor,
     clock,
     wallNowMs: init.wallNowMs,
     countEndpoints: init.countEndpoints,

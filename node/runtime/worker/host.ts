@@ -6,6 +6,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { LeaveReason } from '../../api/endpoint.ts';
+import { createRedactor } from '../../base/redactor.ts';
 import { scaleCommandsFor } from '../../plan/load-profile.ts';
 import { expandShard } from '../../plan/plan.ts';
 import type { ScaleCommand, Shard } from '../../plan/plan-types.ts';
@@ -62,6 +63,7 @@ export function createWorkerHost(init: WorkerHostInit): WorkerHost {
 class WorkerHostImpl implements WorkerHost {
   readonly #init: WorkerHostInit;
   readonly #statistics = createStatistics();
+  readonly #redactor = createRedactor();
   readonly #health: ReturnType<typeof createHealthMeter>;
   readonly #timers: ReturnType<typeof createTimers>;
   readonly #restarts: ReturnType<typeof createRestartLimiter>;
@@ -78,7 +80,7 @@ class WorkerHostImpl implements WorkerHost {
   #ready: ReadyState | null = null;
 
   constructor(init: WorkerHostInit) {
-    this.#init = init;
+    this.#init = { ...init, send: (message) => init.send(this.#redacted(message)) };
     this.#health = createHealthMeter(init.nowMs());
     this.#timers = createTimers({ nowMs: init.nowMs, onFired: this.#health.noteLateMs, onError: (error) => this.fault(error) });
     this.#restarts = createRestartLimiter(init.nowMs);
@@ -143,7 +145,7 @@ class WorkerHostImpl implements WorkerHost {
   fault(error: unknown): void {
     const example = error instanceof Error ? (error.stack ?? error.message) : String(error);
     this.#statistics.error('generator', '', 'contract-broken', example);
-    this.#init.send({ type: 'note', level: 'error', message: `uncaught in a worker: ${example.slice(0, 500)}` });
+    this.#init.send({ type: 'note', level: 'error', message: `uncaught in a worker: ${this.#redactor.text(example).slice(0, 500)}` });
   }
 
   async close(): Promise<void> {
@@ -156,10 +158,15 @@ class WorkerHostImpl implements WorkerHost {
     await closeParts((this.#ready?.groups ?? []).flatMap(({ parts }) => parts));
   }
 
+  #redacted(message: FromWorker): FromWorker {
+    return 'message' in message ? { ...message, message: this.#redactor.text(message.message) } : message;
+  }
+
   async #setUp(message: Extract<ToWorker, { type: 'setup' }>): Promise<void> {
     const result = await setUpWorker(message, {
       types: await this.#init.loadTypes(message.types),
       statistics: this.#statistics,
+      redactor: this.#redactor,
       clock: this.#timers,
       wallNowMs: this.#init.wallNowMs,
       health: { taint: this.#health.taint, socketDrops: this.#health.noteSocketDrops },
@@ -173,7 +180,14 @@ class WorkerHostImpl implements WorkerHost {
     }
     const { scenario, groups, admitTarget } = result.value;
     const readFile = (path: string): Buffer => readFileSync(join(message.scenarioFolder, path));
-    const meetingRegistry = createMeetingRegistry({ scenario, clock: this.#timers, admitTarget, send: this.#init.send, readFile });
+    const meetingRegistry = createMeetingRegistry({
+      scenario,
+      redactor: this.#redactor,
+      clock: this.#timers,
+      admitTarget,
+      send: this.#init.send,
+      readFile,
+    });
     const clientFaults = createClientFaults({
       clock: this.#timers,
       groupNames: groups.map(({ name }) => name),

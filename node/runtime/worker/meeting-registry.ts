@@ -2,6 +2,7 @@
 // Results are sent in chunks, so that endpoints elsewhere can start while the remaining meetings are being created.
 
 import type { Clock } from '../../base/clock.ts';
+import type { Redactor } from '../../base/redactor.ts';
 import type { Trace } from '../../base/trace.ts';
 import type { MeetingFacts } from '../../plan/plan-types.ts';
 import type { MeetingCall, ValidScenario } from '../../plan/scenario-types.ts';
@@ -20,6 +21,7 @@ export interface MeetingRegistry {
 
 export interface MeetingRegistryInit {
   readonly scenario: ValidScenario;
+  readonly redactor: Redactor;
   readonly clock: Clock;
   readonly admitTarget: (url: string) => void;
   readonly send: (message: FromWorker) => void;
@@ -30,13 +32,13 @@ export interface MeetingRegistryInit {
 /** Facts per message. Smaller chunks reach waiting endpoints sooner, but each costs a log entry. */
 const FACTS_PER_MESSAGE = 25;
 
-export function createMeetingRegistry({ scenario, clock, admitTarget, send, readFile, trace }: MeetingRegistryInit): MeetingRegistry {
+export function createMeetingRegistry({ scenario, send, ...shared }: MeetingRegistryInit): MeetingRegistry {
   const known = new Map<number, MeetingFacts>();
   const stopping = new AbortController();
   const provisionerOf = (call: MeetingCall | null | undefined, isCreating: boolean): Provisioner | null => {
     if (call === null || call === undefined) return null;
     const valuesOf = (meeting: number) => meetingValues(scenario, meeting, isCreating ? null : (known.get(meeting) ?? null));
-    return createProvisioner({ call, clock, admitTarget, valuesOf, signal: stopping.signal, readFile, trace }, isCreating);
+    return createProvisioner({ ...shared, call, valuesOf, secretCaptures: scenario.secrets.meeting, signal: stopping.signal }, isCreating);
   };
   const creator = provisionerOf(scenario.meetings?.provision, true);
   const remover = provisionerOf(scenario.meetings?.teardown, false);

@@ -4,6 +4,7 @@
 
 import { exponentialBackoffMs } from '../../base/backoff.ts';
 import type { Clock } from '../../base/clock.ts';
+import type { Redactor } from '../../base/redactor.ts';
 import { createRng } from '../../base/rng.ts';
 import type { Trace } from '../../base/trace.ts';
 import type { MeetingFacts } from '../../plan/plan-types.ts';
@@ -16,6 +17,7 @@ import type { FileReader } from '../../protocols/http/request-body.ts';
 import { ResponseDescriptions } from '../../protocols/http/request-error.ts';
 import { loadConnectionSettings } from '../../protocols/http/transport/connection-settings.ts';
 import { createHttpTransport, type HttpTransport } from '../../protocols/http/transport/transport.ts';
+import { SessionSecrets } from './session-secrets.ts';
 
 export interface ProvisionInit {
   readonly call: MeetingCall;
@@ -23,6 +25,9 @@ export interface ProvisionInit {
   readonly admitTarget: (url: string) => void;
   /** Returns the template values for one meeting's call. */
   readonly valuesOf: (meeting: number) => TemplateValues;
+  readonly redactor: Redactor;
+  /** Names of the values of a meeting that are secret. */
+  readonly secretCaptures: readonly string[];
   readonly signal: AbortSignal;
   readonly readFile: FileReader;
   readonly trace?: Trace | undefined;
@@ -111,14 +116,19 @@ export function createProvisioner(init: ProvisionInit, stopsAtFailure: boolean):
 }
 
 async function callOnce(init: ProvisionInit, call: CompiledRequest, transport: HttpTransport, meeting: number): Promise<CallOutcome> {
-  const { clock, signal } = init;
+  const { clock, signal, redactor } = init;
   const values = init.valuesOf(meeting);
+  const secrets = new SessionSecrets(redactor);
+  const noteValue = (key: string, value: string): void => {
+    if (init.secretCaptures.includes(key.replace(/^(?:captured|meeting)\./, ''))) secrets.set(key, value);
+  };
+  for (const [key, value] of Object.entries(values)) noteValue(key, value);
   const problems: { readonly cause: string; readonly example: string }[] = [];
-  const recordProblem = (cause: string, example: string): void => void problems.push({ cause, example });
+  const recordProblem = (cause: string, example: string): void => void problems.push({ cause, example: redactor.text(example) });
   // Meetings belong to different users, so no state carries over from the previous call.
   const session = new HttpSession(
     transport,
-    { values, fail: recordProblem, reportGeneratorError: recordProblem, signal, rng: createRng(meeting) },
+    { values, redactor, noteValue, fail: recordProblem, reportGeneratorError: recordProblem, signal, rng: createRng(meeting) },
     createCookieJar(),
   );
   const abortCall = (): void => session.leaveBy(clock.nowMs());
@@ -127,6 +137,7 @@ async function callOnce(init: ProvisionInit, call: CompiledRequest, transport: H
   const name = init.call.name ?? `${call.method} ${call.url.render(values) ?? init.call.url}`;
   const outcome = await session.perform({ ...call, name, descriptions: new ResponseDescriptions() }, clock.nowMs());
   signal.removeEventListener('abort', abortCall);
+  secrets.release();
   const [problem] = problems;
   if (problem !== undefined) return { problem: problem.example, isFinal: isFinal(problem.cause), retryAfterMs: session.retryAfterMs };
   if (outcome !== 'ok') return STOPPED;

@@ -7,9 +7,11 @@ import { join } from 'node:path';
 import type { GeneratorHealthReporter } from '../../api/endpoint.ts';
 import type { Clock } from '../../base/clock.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
+import type { Redactor } from '../../base/redactor.ts';
 import { slotCountOf } from '../../plan/endpoint-sessions.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { parseScenario } from '../../scenario/parse.ts';
+import { createTagRedactor } from '../../stats/redact-tags.ts';
 import type { Statistics } from '../../stats/stats.ts';
 import type { MetricSelector } from '../../stats/threshold-syntax.ts';
 import type { EndpointRegistry } from '../registry/endpoint-registry.ts';
@@ -20,6 +22,7 @@ import { createAdmission } from './target-allowlist.ts';
 export interface WorkerSetupDependencies {
   readonly types: EndpointRegistry;
   readonly statistics: Statistics;
+  readonly redactor: Redactor;
   readonly clock: Clock;
   readonly wallNowMs: () => number;
   readonly health: GeneratorHealthReporter;
@@ -42,6 +45,10 @@ export async function setUpWorker(
   const parsed = parseScenario(scenarioText, scenarioFile, { variables, endpointTypes: [...dependencies.types.values()], files });
   if (!parsed.ok) return parsed;
   dependencies.statistics.protect(selectorsOf(parsed.value));
+  const { redactor } = dependencies;
+  const { secrets } = parsed.value;
+  for (const value of secrets.values) redactor.add(value);
+  dependencies.statistics.redactWith(redactor, createTagRedactor(redactor, new Map(secrets.tagValues)));
   const admitTarget = createAdmission(targets);
   const groups: WorkerGroup[] = [];
   const workerLevels: LevelCounts = { active: 0, activePeak: 0 };
@@ -57,6 +64,8 @@ export async function setUpWorker(
           seed: parsed.value.seed,
           countEndpoints: () => slotCountOf(parsed.value, group),
           statistics,
+          redactor,
+          secretNames: new Set(secrets.references[group.name]),
           clock,
           wallNowMs,
           health,

@@ -3,6 +3,7 @@
 // have meant something else, a note explains how the file was read. Errors refer to the line in the file.
 
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { isSecretName } from '../../base/secrets.ts';
 import type { DataRows, DataTable } from '../../plan/scenario-types.ts';
 import type { TextGrid } from './csv.ts';
 import { findSuspiciousCells } from './suspicious-cells.ts';
@@ -31,6 +32,8 @@ export interface DataTableInit {
   readonly name: string;
   readonly file: string;
   readonly unique: boolean;
+  /** Notes do not quote the cells of these columns. */
+  readonly isSecret?: (column: string) => boolean;
 }
 
 export interface ParsedTable {
@@ -56,7 +59,7 @@ function toColumnName(title: string): string {
   return /^[\p{N}-]/u.test(identifier) ? `_${identifier}` : identifier;
 }
 
-export function buildDataTable({ name, file, unique }: DataTableInit, rawGrid: TextGrid): Result<ParsedTable> {
+export function buildDataTable({ name, file, unique, isSecret = isSecretName }: DataTableInit, rawGrid: TextGrid): Result<ParsedTable> {
   if (rawGrid.height > GRID_ROWS_MAX) return fail({ ...TOO_MANY_ROWS, file });
   const grid = withoutFrame(rawGrid);
   const problem = (message: string, hint: string, line: number): { ok: false; problems: readonly Problem[] } =>
@@ -93,7 +96,7 @@ export function buildDataTable({ name, file, unique }: DataTableInit, rawGrid: T
     return problem('has a header but no rows', 'add one row per endpoint, or one row that all endpoints use', headerLine);
   if (rows.rowIndexes.length > DATA_ROWS_MAX) return fail({ ...TOO_MANY_ROWS, file });
   const table = { name, file, unique, columns: columns.map((column) => column.name), rows: new GridRows(grid, rows.rowIndexes, columns) };
-  const cellWarnings = findSuspiciousCells(table.columns, {
+  const cellWarnings = findSuspiciousCells(table.columns, isSecret, {
     height: rows.rowIndexes.length,
     cell: (row, column, bytesMax) => grid.cell(rows.rowIndexes[row]!, columns[column]!.gridIndex, bytesMax),
     lineOf: (row) => grid.lineOf(rows.rowIndexes[row]!),

@@ -2,6 +2,7 @@
 // warned, because a target that rejects 4.91711E+11 would look broken.
 
 import type { Problem } from '../../base/errors.ts';
+import { MASK } from '../../base/secrets.ts';
 import type { TextGrid } from './csv.ts';
 
 /** Only the first rows are examined, because the same program saved all of them. */
@@ -60,6 +61,7 @@ const KINDS: readonly CorruptionKind[] = [
 /** Reports the first cell of each kind. */
 export function findSuspiciousCells(
   columns: readonly string[],
+  isSecret: (column: string) => boolean,
   { height, cell, lineOf }: Pick<TextGrid, 'height' | 'cell' | 'lineOf'>,
 ): Omit<Problem, 'file'>[] {
   const notes: Omit<Problem, 'file'>[] = [];
@@ -77,7 +79,7 @@ export function findSuspiciousCells(
       for (const kind of unreportedKinds) {
         if (value.length > LENGTH_MAX || !kind.pattern.test(value)) continue;
         unreportedKinds.delete(kind);
-        const message = `${columns[column]}: ${kind.message(value.slice(0, SHOWN_MAX))}`;
+        const message = `${columns[column]}: ${kind.message(isSecret(columns[column] ?? '') ? MASK : value.slice(0, SHOWN_MAX))}`;
         notes.push({ code: 'QUILT_DATA_ODD', line: lineOf(row), column: 1, message, hint: kind.hint });
         break;
       }

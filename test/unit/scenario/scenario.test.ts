@@ -249,7 +249,7 @@ describe('one mistake', () => {
       'environment',
       "'${targets.api}/x'",
       "'${env.HOME}'",
-      'scenario.yaml:16:22  groups.viewers.behavior.url  ${env.HOME} is not defined here  (the environment is not available to scenarios: declare a variable and pass it with -e NAME=VALUE)',
+      'scenario.yaml:16:22  groups.viewers.behavior.url  ${env.HOME} is not defined here  (the environment is not available to scenarios: declare a variable, and pass it with -e NAME=VALUE or, from the environment, with -e NAME)',
     ],
     [
       'data without a table',

@@ -45,7 +45,7 @@ async function withSession<T>(chosen: ChosenSource, { env, after }: PullComponen
   const timedOut = new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve()));
   const timers = [after(chosen.timeoutMs, () => deadline.abort())];
   const wait = (ms: number): Promise<void> => Promise.race([timedOut, new Promise<void>((resolve) => timers.push(after(ms, resolve)))]);
-  const secrets = chosen.source.secrets.flatMap((name) => env(name) ?? []).flatMap((text) => [text, Buffer.from(text).toString('base64')]);
+  const secrets = chosen.source.secrets.flatMap((name) => env(name) ?? []);
   const reasonOf = (error: unknown): string => {
     if (signal.aborted) return `too slow: did not finish within ${formatDuration(chosen.timeoutMs)} (timeout)`;
     return error instanceof ZodError

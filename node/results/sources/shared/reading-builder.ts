@@ -2,6 +2,7 @@
 // and all sizes are limited. A series without samples for a while gets a break, so that charts do not draw across it.
 // Anything dropped by a limit is reported as a gap.
 
+import { createRedactor } from '../../../base/redactor.ts';
 import { sanitizeLine } from '../../../base/sanitize-text.ts';
 import { seriesKey, seriesLabel } from '../../../stats/series.ts';
 import type { ExternalSeries, Marker, MetricSourceData, MissingData } from '../../schemas/analysis-types.ts';
@@ -17,7 +18,7 @@ interface BufferedSeries extends SourceSeriesId {
 }
 
 export const safeText = (text: string, secrets: readonly string[]): string =>
-  sanitizeLine(secrets.reduce((rest, secret) => rest.replaceAll(secret, '[secret]'), text).slice(0, READING_LIMITS.textLength));
+  sanitizeLine(createRedactor(secrets, '[secret]').values(text).slice(0, READING_LIMITS.textLength));
 
 /** The message for a source without data, and the error that a query without samples throws. */
 export const NO_DATA_MESSAGE = 'no data for the time range of the run';

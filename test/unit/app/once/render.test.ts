@@ -3,13 +3,14 @@
 import { describe, expect, test } from 'vitest';
 import { createOnceEventLog } from '../../../../node/app/once/event-log.ts';
 import type { PrintedEvent, PrintedMessage } from '../../../../node/app/once/events.ts';
-import { createMasker, NO_MASKING } from '../../../../node/app/once/masking.ts';
 import { createRenderer } from '../../../../node/app/once/render.ts';
-import { sanitize } from '../../../../node/app/once/sanitize.ts';
+import { learnCredentials, ONCE_MASK, sanitize } from '../../../../node/app/once/sanitize.ts';
+import { createRedactor, NO_REDACTION, type Redactor } from '../../../../node/base/redactor.ts';
 import type { TraceMessage } from '../../../../node/base/trace.ts';
 import { createStyle } from '../../../../node/results/render/terminal/style.ts';
 import { createTimers } from '../../../../node/runtime/worker/timers.ts';
 
+const createMasker = (): Redactor => createRedactor([], ONCE_MASK);
 const message = (overrides: Partial<TraceMessage>): TraceMessage => ({
   kind: 'message',
   protocol: 'http',
@@ -48,13 +49,13 @@ describe('masking', () => {
     ['Session-Expires', '90;refresher=uac', '90;refresher=uac'],
     ['WWW-Authenticate', 'Digest realm="r", nonce="n"', 'Digest realm="r", nonce="n"'],
   ])('header %s: %s', (name, value, masked) => {
-    expect(createMasker().header(name, value)).toBe(masked);
+    expect(createMasker().field(name, value)).toBe(masked);
   });
 
   test('masks a secret where it appears again under another name', () => {
     const masker = createMasker();
-    masker.learn('apiKey', 'top secret');
-    masker.text('{"token":"0123456789abcdef","session":"active"}');
+    masker.add('top secret');
+    learnCredentials(message({ body: '{"token":"0123456789abcdef","session":"active"}' }), masker);
     expect(masker.text('/a/0123456789abcdef/top%20secret/active')).toBe('/a/***/***/active');
   });
 
@@ -66,7 +67,7 @@ describe('masking', () => {
     { summary: 'GET http://host/login?password=hunter%2022' },
   ])('masks a credential that a response repeats from the request %j', (overrides) => {
     const masker = createMasker();
-    masker.learnRequest(message(overrides));
+    learnCredentials(message({ ...overrides, direction: 'sent' }), masker);
     expect(masker.text('wrong login bob:hunter 22')).toBe('wrong login bob:***');
   });
 
@@ -109,7 +110,7 @@ describe('untrusted text', () => {
   test('cannot flood the output', () => {
     const timers = createTimers({ nowMs: () => 0, onFired: () => {}, onError: () => {} });
     const events: PrintedEvent[] = [];
-    const log = createOnceEventLog(timers, NO_MASKING, (event) => events.push(event));
+    const log = createOnceEventLog(timers, NO_REDACTION, (event) => events.push(event));
     for (let count = 0; count < 3000; count++) log.add('g', message({}));
     log.add('g', { kind: 'endpoint', state: 'ended' });
     log.flush();

@@ -148,6 +148,7 @@ export class CustomSession implements SignalingSession {
       if (value !== undefined) captured[key] = value;
       else if (!isOptional) throw visitTargetError(`capture-failed:${name}`, `${step.name}: nothing at ${description} in ${message.text}`);
     }
+    for (const [key, value] of Object.entries(captured)) this.#host.client.noteValue(key, value);
     this.#applyCaptures(step, captured);
     return captured;
   }

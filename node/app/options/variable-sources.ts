@@ -1,0 +1,91 @@
+// The flags that give values to a scenario's variables, and the merging of their sources. Precedence, from lowest to
+// highest: the scenario's default, QUILT_VAR_NAME, --env-file, --variable-file, -e. Only `-e NAME=VALUE` shows a value in
+// the process list.
+
+import { parseEnv } from 'node:util';
+import { InvalidArgumentError, Option } from 'commander';
+import { environmentVariable, scenarioVariables } from '../../adapters/environment.ts';
+import { readFileOrPipe } from '../../adapters/whole-file.ts';
+import { decodeText, withLineFeeds } from '../../base/decode-text.ts';
+import { fail, ok, type Result } from '../../base/errors.ts';
+import { parseYamlSource } from '../../base/yaml/source-map.ts';
+import { mappingOf } from '../../scenario/validate/schema.ts';
+import { nameValue } from '../finish.ts';
+
+type StringRecord = Readonly<Record<string, string>>;
+
+export interface VariableFlags {
+  readonly variable?: StringRecord | undefined;
+  readonly variableFile?: StringRecord | undefined;
+  readonly envFile?: readonly string[] | undefined;
+}
+
+/** Every node receives the values with the scenario. */
+const FILE_BYTES_MAX = 1024 * 1024;
+
+/** Ignores case, `_` and `-`, so that API_TOKEN sets apiToken. */
+const looseName = (name: string): string => name.toLowerCase().replace(/[_-]/g, '');
+
+function variableArgument(text: string, previous: StringRecord = {}): StringRecord {
+  if (!/^[A-Za-z_][\w-]*$/.test(text)) return nameValue(text, previous);
+  const upperCase = text.replace(/(?<=[a-z\d])(?=[A-Z])|-/g, '_').toUpperCase();
+  const value = environmentVariable(text) ?? environmentVariable(upperCase);
+  if (value === undefined) throw new InvalidArgumentError(`Expected NAME=VALUE, or set the environment variable ${upperCase}.`);
+  return { ...previous, [text]: value };
+}
+
+export const variableOption = (): Option =>
+  new Option('-e, --variable <name[=value]>', 'set a scenario variable, without a value from the environment; repeatable')
+    .argParser(variableArgument)
+    .default({});
+export const variableFileOption = (): Option =>
+  new Option('--variable-file <name=file>', 'set a scenario variable to the content of a file; repeatable').argParser(nameValue);
+export const envFileOption = (): Option =>
+  new Option('--env-file <file>', 'set scenario variables from a dotenv file; repeatable').argParser(
+    (path, previous: readonly string[] = []) => [...previous, path],
+  );
+
+/** A pipe can be read only once, and `validate` reads several scenarios. */
+const fileTexts = new WeakMap<VariableFlags, Map<string, Result<string>>>();
+
+async function readText(flags: VariableFlags, flag: string, path: string): Promise<Result<string>> {
+  const texts = fileTexts.get(flags) ?? new Map<string, Result<string>>();
+  const known = texts.get(path);
+  if (known !== undefined) return known;
+  const bytes = await readFileOrPipe(path, FILE_BYTES_MAX);
+  const decoded = bytes.ok ? decodeText(bytes.value) : bytes;
+  const text = decoded.ok
+    ? ok(withLineFeeds(decoded.value.text))
+    : fail(...decoded.problems.map((problem) => ({ ...problem, key: `${flag} ${path}` })));
+  fileTexts.set(flags, texts.set(path, text));
+  return text;
+}
+
+/**
+ * Returns the values for the variables of this scenario text. The environment and dotenv files may be shared with other
+ * programs, so their names that the scenario does not declare are ignored.
+ */
+export async function readVariables(flags: VariableFlags, scenarioText: string): Promise<Result<StringRecord>> {
+  const shared: Readonly<Record<string, string | undefined>>[] = [scenarioVariables()];
+  for (const path of flags.envFile ?? []) {
+    const text = await readText(flags, '--env-file', path);
+    if (!text.ok) return text;
+    shared.push(parseEnv(text.value));
+  }
+  const variables: Record<string, string> = {};
+  const source = shared.some((values) => Object.keys(values).length > 0) ? parseYamlSource(scenarioText, '') : null;
+  const declared = source?.ok ? Object.keys(mappingOf(mappingOf(source.value.value).variables)) : [];
+  for (const values of shared)
+    for (const name of declared) {
+      const keys = Object.keys(values).filter((key) => key === name || (!declared.includes(key) && looseName(key) === looseName(name)));
+      const key = keys.includes(name) ? name : keys[0];
+      if (key !== undefined) variables[name] = values[key] ?? '';
+    }
+  for (const [name, path] of Object.entries(flags.variableFile ?? {})) {
+    const text = await readText(flags, '--variable-file', path);
+    if (!text.ok) return text;
+    // Editors and `echo` end a file with a line break.
+    variables[name] = text.value.replace(/\n$/, '');
+  }
+  return ok({ ...variables, ...flags.variable });
+}

@@ -1,0 +1,97 @@
+// Hides secrets in text: known values in any encoding (value-search.ts), and whatever its name or syntax marks as a
+// credential (secrets.ts). Workers, `run --once`, validation and reports all use it. Redacting a text twice changes nothing.
+
+import { credentialSpans, headerCredentialSpans, MASK, type Span, urlCredentialSpans } from './secrets.ts';
+import { ValueSearch } from './value-search.ts';
+
+export interface Redactor {
+  /** Redacts what a target or a program wrote: known values, also if the text was cut off within one, and all credential syntax. */
+  readonly text: (text: string) => string;
+  /** Redacts a name, a tag or a message of this program: known values and the credentials in URLs. */
+  readonly name: (text: string) => string;
+  /** Redacts only known values, also if the text was cut off within one. */
+  readonly values: (text: string) => string;
+  /** Redacts the value of a header or another named value. */
+  readonly field: (name: string, value: string) => string;
+  /** Makes a value known for good. */
+  readonly add: (value: string) => void;
+  /** Makes a value known while it is in use, so that memory follows the active sessions and not the length of the run. */
+  readonly hold: (value: string) => void;
+  /** Reverses one call of `hold`. The latest released values stay known, because a program's output can arrive late. */
+  readonly release: (value: string) => void;
+}
+
+/** The part of a session's context through which a protocol keeps secrets out of what it reports. */
+export interface SecretKeeper {
+  /** For text that is shortened before it is reported, because only a whole value is recognized with certainty. */
+  readonly redactor?: Redactor | undefined;
+  /** Reports the new value of a template name such as `captured.token`, so that it is redacted if it is secret. */
+  noteValue?(name: string, value: string): void;
+}
+
+const RELEASED_MAX = 1000;
+/** A log is redacted line by line, so each long line of a value, such as a PEM key, is a value too. */
+const LINE_LENGTH_MIN = 16;
+
+export const NO_REDACTION: Redactor = {
+  text: (text) => text,
+  name: (text) => text,
+  values: (text) => text,
+  field: (_, value) => value,
+  add: () => {},
+  hold: () => {},
+  release: () => {},
+};
+
+/** Overlapping spans share one mask. */
+function withMasks(text: string, spans: Span[], mask: string): string {
+  let masked = '';
+  let copiedTo = 0;
+  for (const { start, end, isJson } of spans.sort((left, right) => left.start - right.start || right.end - left.end)) {
+    if (start >= copiedTo && end > start) masked += text.slice(copiedTo, start) + (isJson ? `"${mask}"` : mask);
+    if (end > start) copiedTo = Math.max(copiedTo, end);
+  }
+  return masked + text.slice(copiedTo);
+}
+
+export function createRedactor(values: Iterable<string> = [], mask = MASK): Redactor {
+  const search = new ValueSearch();
+  const released: string[] = [];
+  let releasedCount = 0;
+  // A mask is not a secret, although a stored run has it in place of one.
+  const hold = (value: string): void => void (value === MASK || value === mask || search.add(value));
+  const add = (value: string): void => {
+    const lines = value.split(/\r?\n/).filter(({ length }) => length >= LINE_LENGTH_MIN);
+    // A value may have been given with URL encoding, which the target removes.
+    const decoded = value.replace(/(?:%[\da-f]{2})+/gi, (code) => Buffer.from(code.replaceAll('%', ''), 'hex').toString());
+    for (const form of new Set([value.trim(), decoded.trim(), ...lines])) if (!/^(?:true|false|null|none)$/i.test(form)) hold(form);
+  };
+  for (const value of values) add(value);
+  const text = (original: string, spans: Span[] = []): string =>
+    withMasks(original, [...spans, ...credentialSpans(original), ...search.find(original, true)], mask);
+  return {
+    text: (original) => text(original),
+    name: (original) => withMasks(original, [...urlCredentialSpans(original), ...search.find(original, false)], mask),
+    values: (original) => withMasks(original, search.find(original, true), mask),
+    field: (name, value) => text(value, headerCredentialSpans(name, value)),
+    add,
+    hold,
+    release(value) {
+      const slot = releasedCount++ % RELEASED_MAX;
+      search.remove(released[slot] ?? '');
+      released[slot] = value;
+    },
+  };
+}
+
+/** Returns the redacted form of each name that has a secret. Names that differ only in their secrets are numbered, so that they stay distinct. */
+export function redactedNames(names: Iterable<string>, redactor: Pick<Redactor, 'name'>): Map<string, string> {
+  const entries = [...Map.groupBy(new Set(names), redactor.name)].flatMap(([redacted, same]) =>
+    same.sort().map((name, index) => [name, same.length === 1 ? redacted : `${redacted} #${index + 1}`] as const),
+  );
+  return new Map(entries.filter(([name, redacted]) => name !== redacted));
+}
+
+/** Returns a deep copy of plain data with `redact` applied to every string. */
+export const redactStrings = <T>(data: T, redact: (text: string) => string): T =>
+  JSON.parse(JSON.stringify(data, (_key, value: unknown) => (typeof value === 'string' ? redact(value) : value))) as T;

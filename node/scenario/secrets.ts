@@ -1,0 +1,164 @@
+// Finds the secrets of a scenario. A variable, column or capture is secret if it is marked so. Without a mark, it is secret
+// if it has a secret name or is used as a credential, as in `password: ${data.code}`. Credentials that are written in the
+// file count too. This works on the file as written, so that the problems of an invalid file can be redacted.
+
+import { isDeepStrictEqual } from 'node:util';
+import type { Problem } from '../base/errors.ts';
+import { createRedactor, redactedNames } from '../base/redactor.ts';
+import { credentialsIn, credentialsOfHeader, isSecretName } from '../base/secrets.ts';
+import type { DataTable, ScenarioSecrets, ValidScenario } from '../plan/scenario-types.ts';
+import { namesIn } from '../plan/substitute.ts';
+import { createTagRedactor, redactTags } from '../stats/redact-tags.ts';
+import type { Threshold } from '../stats/threshold-syntax.ts';
+import { isMapping, type Mapping, mappingOf } from './validate/schema.ts';
+import type { GroupMetrics } from './validate/thresholds.ts';
+
+export type FoundSecrets = Omit<ScenarioSecrets, 'tagValues' | 'unredacted'>;
+
+/** Under a name such as `key` or `session`, a short literal is usually an ordinary word or number. */
+const WEAK_LITERAL_LENGTH_MIN = 8;
+const STRONG_NAME = /pass|pw|pin|secret|credential|token|bearer|authorization/i;
+/** A file of the scenario, or a JSON path. */
+const NOT_A_VALUE = /^(?:\.{1,2}\/|\$[.[])/;
+
+const isCaptureKey = (key: string): boolean => key === 'captures' || key === 'save';
+
+/** Returns the name that tells what an entry holds, which is not always its key. */
+function nameOfEntry(parent: Mapping, key: string, parentName: string): string {
+  if (key === 'digits') return parentName;
+  return key === 'with' && typeof parent.fill === 'string' ? parent.fill : key;
+}
+
+/** Returns the texts in the place of a credential. They may contain references. */
+function credentialTexts(value: unknown, name = ''): string[] {
+  // In a command, the flag before an argument names it.
+  if (Array.isArray(value))
+    return value.flatMap((item, index) => credentialTexts(item, /^--?[\w-]+$/.exec(String(value[index - 1]))?.[0] ?? name));
+  if (isMapping(value))
+    return Object.entries(value).flatMap(([key, item]) => (isCaptureKey(key) ? [] : credentialTexts(item, nameOfEntry(value, key, name))));
+  if ((typeof value !== 'string' && typeof value !== 'number') || NOT_A_VALUE.test(String(value))) return [];
+  const isLikely = (text: string): boolean => text.length >= WEAK_LITERAL_LENGTH_MIN || text.includes('${');
+  const named = credentialsOfHeader(name, String(value)).filter((text) => isLikely(text) || STRONG_NAME.test(name));
+  // The keys that end a PIN are not part of it.
+  return [...named.map((text) => text.replace(/(?<=^\d+)[#*]$/, '')), ...credentialsIn(String(value)).filter(isLikely)];
+}
+
+/** The keys of `targets` are names, so they say nothing about their values. */
+const sectionTexts = (root: Mapping): string[] =>
+  credentialTexts([Object.values(mappingOf(root.targets)), Object.values(mappingOf(root.groups)), root.meetings, root.faults]);
+
+const markOf = (declaration: unknown): boolean | undefined => {
+  const { secret } = mappingOf(declaration);
+  return typeof secret === 'boolean' ? secret : undefined;
+};
+
+/** Returns every capture below `value`, with its mark, or else with true if its name or source is that of a secret. */
+function capturesIn(value: unknown): (readonly [name: string, isSecret: boolean | undefined])[] {
+  if (Array.isArray(value)) return value.flatMap(capturesIn);
+  return Object.entries(mappingOf(value)).flatMap(([key, item]) => {
+    if (!isCaptureKey(key)) return capturesIn(item);
+    return Object.entries(mappingOf(item)).map(([name, capture]) => {
+      const { json, header, value: part } = mappingOf(capture);
+      const source = typeof capture === 'string' ? capture : String(part ?? json ?? header ?? '');
+      return [name, markOf(capture) ?? (isSecretName(name) || isSecretName(source.split('.').at(-1) ?? '') || undefined)] as const;
+    });
+  });
+}
+
+/** The marks of a table's columns. A list marks its columns as secret. */
+export function columnMarks(table: unknown): ReadonlyMap<string, boolean> {
+  const { secret } = mappingOf(table);
+  return new Map(
+    Array.isArray(secret)
+      ? secret.map((column) => [String(column), true])
+      : Object.entries(mappingOf(secret)).map(([column, mark]) => [column, mark === true]),
+  );
+}
+
+/**
+ * `tree` is the parsed YAML, which need not be valid. `given` holds the values that replace the defaults of variables.
+ * Without `tables`, the result lacks their columns.
+ */
+export function findSecrets(
+  tree: unknown,
+  given: Readonly<Record<string, string>> = {},
+  tables: ReadonlyMap<string, Pick<DataTable, 'columns'>> = new Map(),
+): FoundSecrets {
+  const root = mappingOf(tree);
+  const texts = sectionTexts(root);
+  const used = new Set(texts.flatMap(namesIn));
+  const declared = mappingOf(root.variables);
+  const values = new Set(texts.filter((text) => !text.includes('${')));
+  const variables = Object.keys({ ...declared, ...given }).filter((name) => {
+    const declaration = declared[name];
+    const value = String(given[name] ?? (isMapping(declaration) ? declaration.default : declaration) ?? '');
+    const mark = markOf(declaration);
+    const isSecret = mark ?? (isSecretName(name) || used.has(`vars.${name}`));
+    // A value such as a URL can contain a credential, and `Bearer TOKEN` ends with one.
+    const parts = mark === false ? [] : credentialsIn(value);
+    for (const secret of isSecret ? [value, ...parts] : parts) values.add(secret);
+    return isSecret || parts.length > 0;
+  });
+  const secretCaptures = (prefix: string, section: unknown): string[] =>
+    capturesIn(section).flatMap(([name, isSecret]) => ((isSecret ?? used.has(`${prefix}.${name}`)) ? name : []));
+  const meeting = secretCaptures('meeting', mappingOf(root.meetings).provision);
+  const referencesOf = ({ data, ...group }: Mapping): string[] => {
+    const marks = columnMarks(mappingOf(root.data)[String(data)]);
+    const columns = tables.get(String(data))?.columns ?? [];
+    return [
+      ...columns.filter((name) => marks.get(name) ?? (isSecretName(name) || used.has(`data.${name}`))).map((name) => `data.${name}`),
+      ...meeting.map((name) => `meeting.${name}`),
+      ...secretCaptures('captured', group).map((name) => `captured.${name}`),
+    ];
+  };
+  const references = Object.entries(mappingOf(root.groups)).map(([name, group]) => [name, referencesOf(mappingOf(group))]);
+  return { values: [...values].filter((value) => value !== ''), variables, meeting, references: Object.fromEntries(references) };
+}
+
+export function redactProblems(problems: readonly Problem[], values: readonly string[]): Problem[] {
+  const redact = createRedactor(values).values;
+  return problems.map(({ key, hint, ...problem }) => ({
+    ...problem,
+    message: redact(problem.message),
+    // Only the key of a threshold is written by the user.
+    ...(key === undefined ? {} : { key: key.replace(/\{.*/s, redact) }),
+    ...(hint === undefined ? {} : { hint: redact(hint) }),
+  }));
+}
+
+/** Returns a copy of plain data in which every threshold, at any depth, has been replaced. */
+function mapThresholds<T>(data: T, replace: (threshold: Threshold) => Threshold): T {
+  if (Array.isArray(data)) return data.map((item) => mapThresholds(item, replace)) as T;
+  if (!isMapping(data)) return data;
+  if ('selectorText' in data && 'tags' in data) return replace(data as unknown as Threshold) as T;
+  return Object.fromEntries(Object.entries(data).map(([key, item]) => [key, mapThresholds(item, replace)])) as T;
+}
+
+/**
+ * Adds the secrets to a scenario, and redacts the parts that results repeat: its tags and the selectors of its thresholds.
+ */
+export function withSecrets(
+  scenario: Omit<ValidScenario, 'secrets'>,
+  found: FoundSecrets,
+  emitted: readonly GroupMetrics[],
+): ValidScenario {
+  const { groups: _groups, meetings: _meetings, notes: _notes, ...shown } = scenario;
+  const redactor = createRedactor(found.values);
+  const declared = emitted.flatMap(({ tags, tagValues }) => [...Object.values(tags), ...Object.values(tagValues).flat()]);
+  mapThresholds(shown, (threshold) => {
+    declared.push(...Object.values(threshold.tags));
+    return threshold;
+  });
+  const tagValues = new Map([...declared.map((value) => [value, value] as const), ...redactedNames(declared, redactor)]);
+  const redact = createTagRedactor(redactor, tagValues);
+  const redacted = mapThresholds({ ...shown, tags: redactTags(shown.tags, redact) }, (threshold) => ({
+    ...threshold,
+    tags: redactTags(threshold.tags, redact),
+    selectorText: Object.entries(threshold.tags).reduce(
+      (text, [tag, value]) => text.replace(value, () => redact(tag, value)),
+      threshold.selectorText,
+    ),
+  }));
+  const changed = Object.entries(shown).filter(([key, value]) => !isDeepStrictEqual(value, redacted[key as keyof typeof shown]));
+  return { ...scenario, ...redacted, secrets: { ...found, tagValues: [...tagValues], unredacted: Object.fromEntries(changed) } };
+}
