@@ -90,6 +90,8 @@ function runOn(runtimePath) {
     stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
     env: { ...process.env, [launchedVariable]: String(process.pid) },
   });
+  // The arguments may hold secrets, which the child hides only in its own entry of the process list.
+  process.title = 'quilt-swarm';
   const passOn = (signal) => {
     // A second Ctrl-C means "stop now", so a forwarded duplicate SIGINT would turn every first Ctrl-C into a hard stop.
     if (signal === 'SIGINT' && isForeground()) return;

@@ -27,12 +27,22 @@ export interface ValidationEnvironment {
   open?(path: string): Result<ByteSource>;
 }
 
+/** The options that become arguments of an external program. */
+export interface CommandLine {
+  /** `path` is relative to `behavior`. */
+  readonly args: readonly { readonly path: readonly PropertyKey[]; readonly text: string }[];
+  /** How to pass a secret instead. */
+  readonly hint: string;
+}
+
 export interface EndpointType<Options = unknown> {
   /** The value of `type:` in a scenario. */
   readonly type: string;
   readonly summary: string;
   /** Schema of the group's `behavior:`. It must be a strict object, so that unknown keys are errors. */
   readonly options: ZodType<Options>;
+  /** Lets validation warn of a secret on a command line. */
+  readonly commandLine?: (options: Options) => CommandLine;
   /** Validation beyond the schema, such as a missing program. The `key` of a problem is relative to `behavior`. */
   readonly check?: (options: Options, environment: ValidationEnvironment) => Problem[];
   /**

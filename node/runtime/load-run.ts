@@ -23,6 +23,8 @@ export interface LoadedRun {
   readonly bundle: Omit<Bundle, 'files'>;
   /** The folder with the bundle's files on this node. */
   readonly folder: string;
+  /** The scenario's text with its credentials masked, for the run folder. */
+  readonly maskedText: string;
   readonly scenario: ValidScenario;
   readonly plan: Plan;
   readonly types: readonly TypeMetrics[];
@@ -39,8 +41,8 @@ export const runMetricsOf = ({ types }: LoadedRun): MetricDeclaration[] => [
 export type ReadScenario = (source: {
   readonly text: string;
   readonly file: string;
-  /** The base for relative paths in the scenario. */
-  readonly folder: string;
+  /** The base for relative paths in the scenario. With null, no file can be read. */
+  readonly folder: string | null;
   readonly variables: Readonly<Record<string, string>>;
   /** Location of `extras/...`, if it is not in `folder`. */
   readonly extrasFolder?: string | null;
@@ -148,5 +150,8 @@ export async function loadRun(init: LoadRunInit): Promise<Result<LoadedRun>> {
     });
   }
   await clock.turn();
-  return ok({ manifest, bundle, folder, scenario: withoutRows(scenario), plan: withStripes(scenario, plan, stripes), types });
+  // Loaded lazily like the parser, which a node that is waiting for its run does not need.
+  const { maskScenario } = await import('../scenario/mask-scenario.ts');
+  const maskedText = maskScenario(scenarioText, scenario.secrets.values);
+  return ok({ manifest, bundle, folder, maskedText, scenario: withoutRows(scenario), plan: withStripes(scenario, plan, stripes), types });
 }

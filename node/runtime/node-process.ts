@@ -4,6 +4,7 @@
 // shutdown itself takes too long.
 
 import type { Result } from '../base/errors.ts';
+import { createRedactor } from '../base/redactor.ts';
 import { createProver, ed25519Keys } from '../core/codec/delivery-proofs.ts';
 import { isLargeSwarm, isObserver } from '../core/config.ts';
 import type { Departure, NodeReportEvent, SignalMode, StartEffect } from '../core/events.ts';
@@ -305,8 +306,10 @@ class RunningNode {
     this.#run = loaded.value;
     this.#statistics.setRun(loaded.value);
     this.#outputs?.begin();
-    runFolder.writeManifest(manifest);
-    runFolder.writeScenario(loaded.value.bundle);
+    // Reports list these hosts, and a host name can contain a secret.
+    const redactHost = createRedactor(loaded.value.scenario.secrets.values.map((value) => value.toLowerCase())).values;
+    runFolder.writeManifest({ ...manifest, targets: manifest.targets.map(redactHost) });
+    runFolder.writeScenario(loaded.value.maskedText);
     runFolder.writePlan(loaded.value.plan);
     if (this.#init.config.role === 'load') this.#startWorkers(loaded.value);
     const { scenario, plan } = loaded.value;

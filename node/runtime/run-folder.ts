@@ -22,7 +22,6 @@ import { wireBodyOf } from '../core/codec/node-role.ts';
 import type { Entry, Manifest, NodeId, WindowFrame } from '../core/messages.ts';
 import type { Plan } from '../plan/plan-types.ts';
 import { makeFolder } from './make-folder.ts';
-import type { Bundle } from './scenario-bundle.ts';
 import { LENGTH_BYTES, readWindowFile, type StoredWindow } from './statistics/window-file.ts';
 
 export const RUN_FILES = {
@@ -61,7 +60,7 @@ export const RUN_FILES = {
 export interface RunFolder {
   readonly path: string;
   writeManifest(manifest: Manifest): void;
-  writeScenario(bundle: Pick<Bundle, 'scenarioText'>): void;
+  writeScenario(text: string): void;
   writePlan(plan: Plan): void;
   appendEntries(entries: readonly Entry[]): void;
   appendWindows(node: NodeId, windows: readonly WindowFrame[]): void;
@@ -154,7 +153,7 @@ export function openRunFolder(path: string): RunFolder {
   return {
     path,
     writeManifest: (manifest) => writeFileSync(join(path, RUN_FILES.manifest), prettyJson(manifest)),
-    writeScenario: (bundle) => writeFileSync(join(path, RUN_FILES.scenario), bundle.scenarioText),
+    writeScenario: (text) => writeFileSync(join(path, RUN_FILES.scenario), text),
     writePlan: ({ shards, ...plan }) =>
       writeFileSync(join(path, RUN_FILES.plan), prettyJson({ ...plan, shardCount: shards.length, shards })),
     appendEntries(added) {

@@ -3,7 +3,7 @@
 // assignable.
 
 import type { ZodType } from 'zod';
-import type { ValidationEnvironment } from '../api/endpoint.ts';
+import type { CommandLine, ValidationEnvironment } from '../api/endpoint.ts';
 import { fail, type Problem } from '../base/errors.ts';
 import type { HeldConnections } from '../plan/scenario-types.ts';
 import type { MetricDeclaration } from '../stats/stats-types.ts';
@@ -15,6 +15,8 @@ export interface EndpointKind {
   check?(options: any, environment: ValidationEnvironment): Problem[];
   // biome-ignore lint/suspicious/noExplicitAny: as above.
   warnings?(options: any, rawOptions: unknown, environment: ValidationEnvironment): Problem[];
+  // biome-ignore lint/suspicious/noExplicitAny: as above.
+  commandLine?(options: any): CommandLine;
   // biome-ignore lint/suspicious/noExplicitAny: as above.
   targets(options: any): readonly string[];
   readonly metrics: readonly MetricDeclaration[];

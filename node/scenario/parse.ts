@@ -17,6 +17,7 @@ import { groupSchema, isName, scalarSections, scenarioSchema } from './schema.ts
 import { type FoundSecrets, findSecrets, redactProblems, withSecrets } from './secrets.ts';
 import { checkTargets, type LoadedTables, loadTables } from './sections.ts';
 import { withTotal } from './total.ts';
+import { commandLineWarnings } from './validate/command-lines.ts';
 import { checkFaultSchedule, readRawFaults } from './validate/fault-schedule.ts';
 import {
   checkBehavior,
@@ -144,6 +145,7 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
     tags: tags ?? {},
   };
   const { groups, emitted } = groupsOf(state, context);
+  state.warnings.push(...commandLineWarnings(groups, inputs.kinds, inputs.secrets));
   const faults = readRawFaults(state, state.tree.faults);
   const metrics: ScenarioMetrics = { ...emitted, faults: faults.map((fault) => fault.name) };
   const thresholds = checkThresholds(state, state.tree.thresholds, metrics);

@@ -9,7 +9,7 @@ import { type AddressInfo, createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import { startProgram } from '../../node/base/programs/program.ts';
 import { needs } from '../support/prerequisites.ts';
 import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } from '../support/swarm/worker-harness.ts';
@@ -217,4 +217,12 @@ it('passes the environment to a program without putting it on a command line', a
   expect(variables).toBe('MARKER /own');
   expect(parentCommand.join()).toMatch(/\0/);
   expect(parentCommand.join()).not.toContain('MARKER');
+});
+
+it('gives a program only those secrets of the environment that the scenario passes on', async () => {
+  for (const name of ['SHOP_TOKEN', 'OTHER_TOKEN']) vi.stubEnv(name, `MARKER-${name}`);
+  cleanups.push(vi.unstubAllEnvs);
+  const script = 'echo "has $(env | grep MARKER- | cut -d= -f1 | sort | xargs)"; read line';
+  const harness = await run({ command: ['sh', '-c', script], environment: { GIVEN_TOKEN: 'MARKER-SHOP_TOKEN' } }, { forMs: '100ms' });
+  expect(harness.errors()[0]?.example).toBe('not JSON: has GIVEN_TOKEN OTHER_TOKEN');
 });

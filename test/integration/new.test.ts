@@ -39,6 +39,15 @@ it('creates a scenario from standard input', async () => {
   expect(textOf('typed.yaml')).toContain('url: /a\n');
 });
 
+it('writes the secrets of a recording to a file of their own, which it never overwrites', async () => {
+  writeFileSync(join(folder, 'login.secrets.env'), 'mine');
+  const { code, output } = await quilt(['new', '--from', '-', 'login.yaml'], "curl http://127.0.0.1:1/ -u 'ann:MARKER #1'");
+  expect([code, output]).toEqual([0, expect.stringContaining('quilt-swarm run login.yaml --env-file login.secrets-2.env')]);
+  expect(textOf('login.secrets.env')).toBe('mine');
+  expect(textOf('login.secrets-2.env')).toContain("\npassword='MARKER #1'\n");
+  expect(output + textOf('login.yaml')).not.toContain('MARKER');
+});
+
 it('never overwrites a file, and writes nothing if the input is missing', async () => {
   writeFileSync(join(folder, 'there.yaml'), 'mine');
   // Runs in this process, because other tests cover the output.

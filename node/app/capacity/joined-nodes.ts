@@ -35,10 +35,10 @@ export async function runJoined(
   expectNodes: number,
   flags: JoinedFlags,
 ): Promise<void> {
-  const { name, deadlineMs } = prepared.scenario;
+  const { deadlineMs } = prepared.scenario;
   const isInterrupted = holdSignals();
-  const startRecord = { scenario: file, words: argv, variables: flags.variable, nodes: 1, with: [...flags.with] };
-  const opened = startRunFolder(flags.runFolder, name, { verb: 'run', ...startRecord });
+  const startRecord = { scenario: file, words: argv, nodes: 1, with: [...flags.with] };
+  const opened = startRunFolder(flags.runFolder, prepared, flags, { verb: 'run', ...startRecord });
   if (!opened.ok) return finishWithProblems(opened.problems);
   const folder = opened.value;
   const seed = await composeSeedIn(folder, {

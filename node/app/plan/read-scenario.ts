@@ -18,7 +18,7 @@ import { loadEndpointTypes, loadNamedEndpointTypes, typesMentionedIn } from '../
 import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
 import { BUNDLE_BYTES_MAX } from '../../runtime/scenario-bundle.ts';
 import { encodingGuessNote } from '../../scenario/data/read-table.ts';
-import type { ScenarioFiles } from '../../scenario/endpoint-kind.ts';
+import { NO_FILES, type ScenarioFiles } from '../../scenario/endpoint-kind.ts';
 import { parseScenario } from '../../scenario/parse.ts';
 import { isAddress, type QuickInit, quickRun } from '../../scenario/quick.ts';
 import { redactProblems } from '../../scenario/secrets.ts';
@@ -78,7 +78,7 @@ export function scenarioFiles(folder: string, extrasFolder: string | null = null
 export const readScenario: ReadScenario = async ({ text, file, folder, variables, extrasFolder }) => {
   // Most scenarios have no faults, so their nodes skip loading the fault types.
   const faultTypes = text.includes('faults') ? await loadFaultTypes() : new Map();
-  const files = scenarioFiles(folder, extrasFolder);
+  const files = folder === null ? NO_FILES : scenarioFiles(folder, extrasFolder);
   let endpointTypes = [...(await loadNamedEndpointTypes(typesMentionedIn(text))).values()];
   let parsed = parseScenario(text, file, { variables, endpointTypes, faultTypes, files });
   if (!parsed.ok && parsed.problems.some(({ code }) => code === UNKNOWN_TYPE)) {

@@ -13,7 +13,7 @@ import { readStartRecord, rerunArgs, type StartRecord } from './start-record.ts'
 const HIDDEN = '...';
 const PUBLIC_FLAGS =
   /^(-n|--(nodes|workers|users|viewers|rate|for|on|mix|seed-on|spot-(percent|share)|machines-max|max-(cost|run-time|wall)|on-(node|coordinator)-loss|scout))$/;
-const NAME_VALUE_FLAGS = /^(-e|--(variable|tag|label|out))$/;
+const NAME_VALUE_FLAGS = /^(-e|--(variable(-file)?|tag|label|out))$/;
 const VALUELESS_FLAGS = /^--reserve-addresses$/;
 /** Matches both name and value, because a bare number could be a PIN or a meeting ID. */
 const PUBLIC_VARIABLE = /^(users|viewers|callers|people|phones|meetings|rooms|peak|rate|time|duration|hours)=\d{1,5}(ms|s|m|h)?$/i;
@@ -52,7 +52,7 @@ function seedOf(folder: string): string | null {
   return /^seed: *(\d+)\s*(#|$)/m.exec(text)?.[1] ?? (/\bseed["']?\s*:/.test(text) ? 'as set in the scenario' : '1, the default');
 }
 
-/** Returns the values of -e variables with secret-like names. `path` is a run folder or the summary in one. */
+/** Returns the secret values that an earlier release recorded, whose workers did not redact them. `path` is a run folder or the summary in one. */
 export const secretsOf = (path: string): string[] =>
   secretValuesOf((readStartRecord(path) ?? readStartRecord(dirname(path)))?.variables ?? {});
 

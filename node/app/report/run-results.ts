@@ -3,12 +3,15 @@
 // last result is cached.
 
 import { ok, type Result } from '../../base/errors.ts';
+import { redactStrings } from '../../base/redactor.ts';
 import { latencyMetrics } from '../../results/aggregate/locations.ts';
+import { createRunRedactor } from '../../results/summary/secrets.ts';
 import { heatColumns, timelineReport } from '../../results/summary/timeline-report.ts';
 import { loadEndpointTypes } from '../../runtime/registry/endpoint-registry.ts';
 import type { LiveTimeline, RunReport } from '../../runtime/statistics/collector.ts';
 import { summaryText } from '../run-report.ts';
 import { rebuildReport } from './rebuild-report.ts';
+import { secretsOf } from './reproduction.ts';
 import { lostRunFolder, storedReport, storedTimeline } from './stored-run.ts';
 
 interface Results extends LiveTimeline {
@@ -37,14 +40,21 @@ async function rebuildLostRun(folder: string): Promise<Results | null> {
   return results.ok ? results.value : null;
 }
 
+/** Earlier releases recorded request names and errors with their secrets. */
+const withoutSecrets = <T>(folder: string, { summary }: RunReport, data: T): T =>
+  redactStrings(data, createRunRedactor(summary, secretsOf(folder)));
+
 /** Returns null if no report is readable yet. A later call may succeed. */
 export async function reportOf(folder: string): Promise<RunReport | null> {
-  return storedReport(folder) ?? (await rebuildLostRun(folder))?.report ?? null;
+  const report = storedReport(folder) ?? (await rebuildLostRun(folder))?.report ?? null;
+  return report && withoutSecrets(folder, report, report);
 }
 
 /** `name` identifies the run in the problem. Fails with QUILT_NO_TIMELINE. */
 export async function timelineOf(folder: string, name = folder): Promise<Result<LiveTimeline>> {
   const stored = storedTimeline(folder, name);
   const lost = stored.ok ? null : await rebuildLostRun(folder);
-  return lost === null ? stored : ok({ timeline: lost.timeline, heat: lost.heat });
+  const found = lost === null ? stored : ok({ timeline: lost.timeline, heat: lost.heat });
+  const report = lost?.report ?? storedReport(folder);
+  return found.ok && report !== null ? ok(withoutSecrets(folder, report, found.value)) : found;
 }

@@ -1,21 +1,29 @@
 // Records how a run was started, so that it can be repeated: the command, the scenario and all arguments. Values that a
-// form can show are also stored as fields, including those from the environment (QUILT_NODES). Only the owner may read
-// the file, because variables may be secrets.
+// form can show are also stored as fields, including those from the environment (QUILT_NODES). The values of secrets are
+// left out, because the file is shared with the run folder and the artifact store. Earlier releases stored them.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { wallNowMs } from '../../adapters/clock.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
+import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { createRunFolder, RUN_FILES } from '../../runtime/run-folder.ts';
+import { maskArguments } from '../options/secret-arguments.ts';
+import type { VariableFlags } from '../options/variable-sources.ts';
 
-const text = z.string().max(4096);
+const text = z.string();
 const startRecordSchema = z.strictObject({
   startedVersion: z.literal(1),
   verb: z.enum(['run', 'launch']),
   /** The path as given, relative to the command's working folder. */
   scenario: text.min(1),
   variables: z.record(text, text),
+  /** Variables that were given, but whose values are not recorded: secrets, and those from files or the environment. */
+  omittedVariables: z.array(text).default([]),
+  /** The arguments of --env-file and --variable-file. */
+  envFiles: z.array(text).default([]),
+  variableFiles: z.record(text, text).default({}),
   /** Node count of a local swarm, or 0 for a launch. */
   nodes: z.number().int().min(0),
   /** The `--with` folders that the scenario may need. */
@@ -31,14 +39,17 @@ const startRecordSchema = z.strictObject({
   /** The address at which cloud instances reach the launcher. */
   host: text.nullable(),
   maxCostUsd: z.number().nullable(),
-  /** All arguments after the command name, as given. */
-  words: z.array(text).max(1000),
+  /** All arguments after the command name, with secrets masked. */
+  words: z.array(text),
 });
 export type StartRecord = z.infer<typeof startRecordSchema>;
 
 type OptionalFields = Partial<Omit<StartRecord, 'startedVersion' | 'verb' | 'scenario' | 'words'>>;
 const DEFAULTS = {
   variables: {},
+  omittedVariables: [],
+  envFiles: [],
+  variableFiles: {},
   nodes: 0,
   with: [],
   on: [],
@@ -66,11 +77,23 @@ export interface StartInit extends OptionalFields, Pick<StartRecord, 'verb' | 's
   readonly words: readonly string[];
 }
 
-/** Creates a run folder below `parent` for the scenario `name`, and writes the start record. Fails with QUILT_RUN_FOLDER. */
-export function startRunFolder(parent: string, name: string, { verb, scenario, words, ...fields }: StartInit): Result<string> {
+/** Creates a run folder below `parent`, and writes the start record without the run's secrets. Fails with QUILT_RUN_FOLDER. */
+export function startRunFolder(
+  parent: string,
+  run: { readonly scenario: ValidScenario; readonly givenVariables: readonly string[] },
+  flags: VariableFlags,
+  { verb, scenario, words, ...fields }: StartInit,
+): Result<string> {
+  const { name, secrets } = run.scenario;
+  const variables = Object.fromEntries(
+    Object.entries(flags.variable ?? {}).filter(([each, value]) => value === '' || !secrets.variables.includes(each)),
+  );
+  const omittedVariables = run.givenVariables.filter((each) => !Object.hasOwn(variables, each));
+  const sources = { variables, omittedVariables, envFiles: [...(flags.envFile ?? [])], variableFiles: flags.variableFile ?? {} };
+  const [maskedScenario = '', ...maskedWords] = maskArguments([scenario, ...words], secrets);
   try {
     const folder = createRunFolder(parent, name, wallNowMs());
-    writeStartRecord(folder, verb, scenario, words, fields);
+    writeStartRecord(folder, verb, maskedScenario, maskedWords, { ...fields, ...sources });
     return ok(folder);
   } catch (error) {
     const message = `cannot create a run folder in ${parent}: ${(error as Error).message}`;

@@ -17,6 +17,8 @@ export interface ChildNodesInit {
   readonly clock: RuntimeClock;
   /** Parent of the nodes' data folders. */
   readonly folder: string;
+  /** Environment variables that the children do not inherit. */
+  readonly withheld?: readonly string[];
   /** `args` holds the command and its flags. */
   readonly children: readonly { readonly name: string; readonly args: readonly string[] }[];
 }
@@ -55,7 +57,7 @@ function startChild(init: ChildNodesInit, name: string, args: readonly string[])
   const child = spawn(process.execPath, [entryPaths().node, ...args, '--data', folder, '--with-parent'], {
     stdio: ['pipe', output, output],
     // A ticket in the user's environment belongs to another swarm.
-    env: childEnvironment({ QUILT_TICKET: '' }),
+    env: { ...childEnvironment({ QUILT_TICKET: '' }), ...Object.fromEntries((init.withheld ?? []).map((each) => [each, undefined])) },
   });
   closeSync(output);
   child.stdin?.on('error', () => {});

@@ -13,6 +13,7 @@ import { encodeBundle, packBundle } from '../../runtime/scenario-bundle.ts';
 import { isAddress, type QuickInit } from '../../scenario/quick.ts';
 import { redactProblems } from '../../scenario/secrets.ts';
 import type { Extras } from '../options/extras.ts';
+import { hideSecretArguments } from '../options/secret-arguments.ts';
 import type { VariableFlags } from '../options/variable-sources.ts';
 import { readScenarioFile } from '../plan/read-scenario.ts';
 
@@ -20,6 +21,8 @@ export interface PreparedRun {
   readonly scenario: ValidScenario;
   readonly text: string;
   readonly plan: Plan;
+  /** Names of the variables whose values were given, from any source. */
+  readonly givenVariables: readonly string[];
   /**
    * Returns the encoded bundle, for a node that stores it on disk. Can be called only once, to release the memory,
    * because it may contain all of the scenario's data.
@@ -57,6 +60,7 @@ export async function prepareParsedRun(
   extras: Extras | null,
 ): Promise<Result<PreparedRun>> {
   const { scenario, text, name, variables } = parsed;
+  hideSecretArguments(scenario.secrets);
   const problems: Problem[] = [];
   for (const [host, reason] of await unresolvedHosts(targetsOf(scenario).map(hostOf))) {
     problems.push({
@@ -83,5 +87,5 @@ export async function prepareParsedRun(
     bytes = null;
     return taken;
   };
-  return ok({ scenario: withoutRows(scenario), text, plan: makePlan(scenario), takeBundle });
+  return ok({ scenario: withoutRows(scenario), text, plan: makePlan(scenario), givenVariables: Object.keys(variables), takeBundle });
 }

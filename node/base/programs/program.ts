@@ -8,6 +8,7 @@ import { closeSync, openSync, writeSync } from 'node:fs';
 import type { Readable, Writable } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
 import { NO_REDACTION, type Redactor } from '../redactor.ts';
+import { isSecretName } from '../secrets.ts';
 import { findSetpriv } from './setpriv.ts';
 
 export interface ProgramInit {
@@ -84,6 +85,18 @@ function argvOf({ command, environment = {} }: ProgramInit): string[] {
     ...(assignments.length > 0 ? ['/usr/bin/env', ...assignments] : []),
     ...command,
   ];
+}
+
+/** Returns the names of the environment variables that hold one of a scenario's secrets. USER stays, even if it equals a password. */
+export function variablesHolding({ values, variables }: { values: readonly string[]; variables: readonly string[] }): string[] {
+  const letters = (name: string): string => name.toLowerCase().replace(/[_-]/g, '');
+  const isNamed = (name: string): boolean => isSecretName(name) || variables.some((variable) => letters(variable) === letters(name));
+  return Object.keys(process.env).filter((name) => values.includes(process.env[name] ?? '') && isNamed(name));
+}
+
+/** Removes those variables from this process, so that a program gets a secret only if the scenario gives it one. */
+export function withholdFromPrograms(secrets: Parameters<typeof variablesHolding>[0]): void {
+  for (const name of variablesHolding(secrets)) delete process.env[name];
 }
 
 export function startProgram(init: ProgramInit): Program {

@@ -119,7 +119,7 @@ export async function launch(
   if (!outputs.ok) return finishWithProblems(outputs.problems);
   if (isRemote && sendsFromNodes(flags)) warnUnsentHeaders();
   const isInterrupted = holdSignals();
-  const started = startRunFolder(flags.runFolder, prepared.value.scenario.name, startInitOf(file, argv, flags));
+  const started = startRunFolder(flags.runFolder, prepared.value, flags, startInitOf(file, argv, flags));
   if (!started.ok) return finishWithProblems(started.problems);
   const values = {
     prepared: shardForNodes(prepared.value, instanceCountOf(loadRequestsOf(requests))),
@@ -152,7 +152,6 @@ const startInitOf = (file: string, argv: readonly string[], flags: LaunchFlags):
   verb: 'launch',
   scenario: file,
   words: argv,
-  variables: flags.variable,
   with: [...flags.with],
   on: [...flags.on],
   mix: [...flags.mix],

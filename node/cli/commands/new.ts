@@ -10,8 +10,10 @@ import { finishWithProblems, runCommand } from '../../app/finish.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
 import { outputPathProblems } from '../../app/output-paths.ts';
 import { readImportSource, STANDARD_INPUT } from '../../app/plan/import-source.ts';
+import { secretsNote, writeSecretsFile } from '../../app/plan/secrets-file.ts';
 import { ok, type Result } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
+import { shellJoin } from '../../base/shell-quote.ts';
 import { foreignFileProblem, importScenario } from '../../scenario/import/import-scenario.ts';
 import { isAddress } from '../../scenario/quick.ts';
 import { addressStarter, STARTER_TYPES, type StarterType, starterText } from '../../scenario/starter.ts';
@@ -27,6 +29,7 @@ interface Flags {
 interface Scenario {
   readonly text: string;
   readonly notes: readonly string[];
+  readonly secrets?: Readonly<Record<string, string>>;
 }
 
 const baseOf = (file: string): string => basename(file, extname(file));
@@ -71,8 +74,13 @@ async function writeScenario(first: string | undefined, second: string | undefin
     return finishWithProblems([{ code: 'QUILT_FILE', file, message, hint }]);
   }
   out(`wrote ${file}`);
-  for (const note of scenario.value.notes) err(`note: ${sanitizeLine(note)}`);
-  err(`next: quilt-swarm validate ${file}, quilt-swarm plan ${file}, quilt-swarm run ${file}`);
+  const { notes, secrets = {} } = scenario.value;
+  const names = Object.keys(secrets);
+  const saved = names.length === 0 ? null : writeSecretsFile(file, secrets);
+  if (saved?.ok === false) return finishWithProblems(saved.problems);
+  for (const note of [...(saved === null ? [] : [secretsNote(file, saved.value, names)]), ...notes]) err(`note: ${sanitizeLine(note)}`);
+  const args = saved === null ? file : `${file} ${shellJoin('--env-file', saved.value)}`;
+  err(`next: quilt-swarm validate ${args}, quilt-swarm plan ${args}, quilt-swarm run ${args}`);
 }
 
 const collect = (text: string, previous: readonly string[] = []): readonly string[] => [...previous, text];

@@ -32,6 +32,7 @@ import { showSummary } from '../../app/run-report.ts';
 import { holdSignals, leaveEarly } from '../../app/signals.ts';
 import { EXIT, type ExitName, fail, type Problem } from '../../base/errors.ts';
 import { hostOf } from '../../base/host-port.ts';
+import { variablesHolding } from '../../base/programs/program.ts';
 import { openNodeConsole } from '../../console/node-console.ts';
 import { DEFAULT_TIMING } from '../../core/config.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
@@ -112,13 +113,13 @@ async function runSwarm({ file, argv, flags, extras, prepared, hosts, drive }: C
   const outputs = portProblem === null ? await openOutputs(flags, { keepsRun: true }) : fail(portProblem);
   if (!outputs.ok) return finishWithProblems(outputs.problems);
   const { scenario } = prepared;
-  const startFields = { variables: flags.variable, nodes: flags.nodes, with: [...flags.with] };
+  const startFields = { nodes: flags.nodes, with: [...flags.with] };
   const isInterrupted = holdSignals();
-  const opened = startRunFolder(flags.runFolder, scenario.name, { verb: 'run', scenario: file, words: argv, ...startFields });
+  const opened = startRunFolder(flags.runFolder, prepared, flags, { verb: 'run', scenario: file, words: argv, ...startFields });
   if (!opened.ok) return finishWithProblems(opened.problems);
   const folder = opened.value;
   const children = startNodes(folder, flags, extras, prepared);
-  const scouts = startScouts(folder, flags, hosts);
+  const scouts = startScouts(folder, flags, hosts, prepared);
   const endChildren = (): Promise<unknown> => Promise.all([children.end(0), scouts.end(0)]);
   const seed = await composeSeedIn(folder, {
     listen: [LISTEN],
@@ -188,12 +189,12 @@ function startNodes(folder: string, flags: Flags, extras: Extras, { plan }: Prep
   return startChildNodes({ clock, folder: join(folder, RUN_FILES.nodes), children });
 }
 
-function startScouts(folder: string, flags: Flags, hosts: readonly KnownHost[]): ChildNodes {
+function startScouts(folder: string, flags: Flags, hosts: readonly KnownHost[], { scenario }: PreparedRun): ChildNodes {
   const children = hosts.map((host, index) => ({
     name: `scout-${index + 1}`,
     args: [...scoutArgs(host), ...localOutputArgs(flags, flags.nodes + index + 1)],
   }));
-  return startChildNodes({ clock, folder: join(folder, RUN_FILES.nodes), children });
+  return startChildNodes({ clock, folder: join(folder, RUN_FILES.nodes), children, withheld: variablesHolding(scenario.secrets) });
 }
 
 const metricsText = (url: string, isAnyPort: boolean, runFolder: string): string =>

@@ -94,7 +94,12 @@ async function size(file: string, flags: Flags, extras: Extras): Promise<void> {
   if (priced?.ok === false) return finishWithProblems(priced.problems);
   const print = (text: string): void => (flags.quiet ? undefined : err(text));
   // Repeating the run from this folder uses the scenario as written.
-  const argv = [file, ...Object.entries(flags.variable).flatMap(([name, value]) => ['-e', `${name}=${value}`])];
+  const argv = [
+    file,
+    ...Object.entries(flags.variable).flatMap(([name, value]) => ['-e', `${name}=${value}`]),
+    ...Object.entries(flags.variableFile ?? {}).flatMap(([name, path]) => ['--variable-file', `${name}=${path}`]),
+    ...(flags.envFile ?? []).flatMap((path) => ['--env-file', path]),
+  ];
   const drive = async (init: DriveRunOptions): Promise<ExitName> => {
     print(
       `searching from ${rules.from} up to ${formatSearchLoad(rules.upTo, unit)}, with ${rules.holdS} steady seconds per step; Ctrl-C prints the results so far`,

@@ -168,12 +168,16 @@ export const planViewSchema = named(
       ok: z.literal(false),
       problems: z.array(problemViewSchema),
       command: text('The equivalent command line.'),
+      variables: z.record(z.string(), z.string()).optional().describe('The variables that the scenario declares, with their defaults.'),
+      descriptions: z.record(z.string(), z.string()).optional().describe('Descriptions of the variables that have one.'),
     }),
     z.strictObject({
       ok: z.literal(true),
       command: text('The equivalent command line.'),
       start: text('The command line that starts the run.'),
-      variables: z.record(z.string(), z.string()).describe('The variables that the scenario declares, with their values.'),
+      variables: z
+        .record(z.string(), z.string())
+        .describe('The variables that the scenario declares, with their defaults. Secrets are masked.'),
       descriptions: z.record(z.string(), z.string()).describe('Descriptions of the variables that have one.'),
       durationMs: ms('Time from T0 to the end of the load.'),
       endpointCount: count('Number of endpoint sessions.'),
@@ -246,7 +250,7 @@ export const rerunViewSchema = named(
   'AgainView',
   'The arguments with which a run was started.',
   z.strictObject({
-    command: text('The full command line.'),
+    command: text('The command line, with secrets masked.'),
     request: startRequestSchema.describe("The arguments as values of Catapult's form."),
     more: texts('Arguments that the form has no field for. Repeating the run keeps them.'),
     isChanged: flag('Whether the scenario file was changed or deleted since the run.'),

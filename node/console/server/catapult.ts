@@ -4,13 +4,17 @@
 // stored runs.
 
 import { realpathSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { basename, dirname, join, relative } from 'node:path';
+import { RUNS_FOLDER } from '../../app/control/control-client.ts';
 import { openExtras } from '../../app/options/extras.ts';
+import { maskArguments } from '../../app/options/secret-arguments.ts';
 import { readScenario } from '../../app/plan/read-scenario.ts';
 import { argsBeyondForm, rerunArgs, type StartRecord } from '../../app/report/start-record.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { createRedactor } from '../../base/redactor.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 import { makePlan } from '../../plan/plan.ts';
+import { maskScenario } from '../../scenario/mask-scenario.ts';
 import { writeTotal } from '../../scenario/total.ts';
 import { CONSOLE_NODES_MAX } from '../limits.ts';
 import type {
@@ -27,12 +31,13 @@ import type {
   TotalLoadRequest,
   WatchRequest,
 } from '../protocol.ts';
-import { checkAcceptedCost, cloudRows, type ExtraLaunchOptions, launchArgs, planArgs, planOnInstances } from './launches.ts';
+import { checkAcceptedCost, cloudRows, launchArgs, planArgs, planOnInstances } from './launches.ts';
 import { createNewFiles, type NewFiles } from './new-files.ts';
-import { buildPlanView } from './plan-view.ts';
+import { buildPlanView, declaredVariables } from './plan-view.ts';
 import { problemView } from './problem-view.ts';
 import { createRunList, type RunList } from './run-list.ts';
 import { createRunProcess } from './run-process.ts';
+import { findSecretsInText, notRecordedProblem, type RunVariables, resolveRunVariables } from './run-variables.ts';
 import { createScenarioFolder, type ScenarioFolder } from './scenario-folder.ts';
 import { parseTotalLoadArgs, totalLoadArgs, totalOf } from './total.ts';
 
@@ -49,7 +54,7 @@ export interface PlanInput {
 }
 
 export interface CatapultService extends ScenarioFolder, NewFiles, Pick<RunList, 'runs' | 'folder' | 'summary' | 'timeline'> {
-  plan(input: PlanInput): Promise<PlanView>;
+  plan(input: PlanInput, isOperator: boolean): Promise<PlanView>;
   clouds(): Promise<readonly CloudRow[]>;
   start(request: StartRequest): Promise<Result<ActionResponse>>;
   /** Returns the arguments with which a stored run was started. */
@@ -107,15 +112,79 @@ function startProblems({ problems, cost }: InstancesPlan, agreedUsd: StartReques
   return costProblem === null ? [] : [costProblem];
 }
 
-/** Plans the text in the editor. `folder` is the base of the scenario's relative paths. */
-async function planEditorText({ path, text: editorText, variables, nodes, machines, total }: PlanInput, folder: string): Promise<PlanView> {
+/**
+ * Plans the text in the editor. A reader's editor has the masked text, so the saved one is planned in its place. Any other
+ * text of a reader is planned without the folder's files and variables, which its problems could quote.
+ */
+async function planEditorText(root: string, files: ScenarioFolder, input: PlanInput, isOperator: boolean): Promise<PlanView> {
+  const { path, variables, nodes, machines, total } = input;
+  const saved = isOperator ? null : files.read(path);
+  const savedText = saved?.ok === true && maskScenario(saved.value) === input.text ? saved.value : null;
+  const scenarioPath = isOperator || savedText !== null ? (files.resolveInside(path) ?? join(root, 'scenario.yaml')) : null;
+  const text = writeTotal(savedText ?? input.text, totalOf(total));
   const placementArgs = machines === undefined ? ['-n', String(nodes)] : planArgs(machines);
-  const command = shellJoin('quilt-swarm', 'plan', path, ...placementArgs, ...totalLoadArgs(total), ...variableArgs(variables));
-  const start = shellJoin('quilt-swarm', ...startArgs({ path, variables, nodes, machines, total }));
-  const text = writeTotal(editorText, totalOf(total));
-  const parsed = await readScenario({ text, file: path, folder, variables });
-  if (!parsed.ok) return { ok: false, problems: parsed.problems.map(problemView).map(dropPositionBeyond(editorText)), command };
-  return buildPlanView({ scenario: parsed.value.scenario, text, nodes, machines, command, start });
+  const resolved = await resolveRunVariables(root, { scenarioPath, text, variables });
+  if (!resolved.ok) return { ok: false, problems: resolved.problems.map(problemView), command: shellJoin('quilt-swarm', 'plan', path) };
+  const { values, secrets, commandOf } = resolved.value;
+  const command = commandOf(['plan', path, ...placementArgs, ...totalLoadArgs(total), ...variableArgs(variables)]);
+  const folder = scenarioPath === null ? null : dirname(scenarioPath);
+  const parsed = await readScenario({ text, file: path, folder, variables: values });
+  const declared = declaredVariables(maskScenario(text));
+  if (!parsed.ok)
+    return { ok: false, problems: parsed.problems.map(problemView).map(dropPositionBeyond(input.text)), command, ...declared };
+  const start = commandOf(startArgs({ path, variables, nodes, machines, total }));
+  const view = await buildPlanView({ scenario: parsed.value.scenario, declared, nodes, machines, command, start });
+  return { ...view, targets: view.targets.map(createRedactor(secrets.values.map((value) => value.toLowerCase())).values) };
+}
+
+interface Preflight {
+  readonly instances: InstancesPlan;
+  readonly variables: RunVariables;
+}
+
+/** Returns the cost and the problems of a launch; a local run has neither. Fails if the scenario is invalid. */
+async function preflight(root: string, files: ScenarioFolder, request: StartRequest, record?: StartRecord): Promise<Result<Preflight>> {
+  const { path, version, machines, total } = request;
+  const source = files.source(path, version);
+  if (!source.ok) return source;
+  const text = writeTotal(source.value.text, totalOf(total));
+  const resolved = await resolveRunVariables(root, { scenarioPath: files.resolveInside(path), text, variables: request.variables, record });
+  if (!resolved.ok) return resolved;
+  const variables = resolved.value;
+  const notRecorded = record === undefined ? null : notRecordedProblem(record, variables.values);
+  if (notRecorded !== null) return fail(notRecorded);
+  const extras = await openExtras(record?.with ?? []);
+  if (!extras.ok) return extras;
+  const input = { ...source.value, text, file: path, variables: variables.values };
+  const parsed = await readScenario({ ...input, extrasFolder: extras.value.folder }).finally(extras.value.close);
+  if (!parsed.ok) return parsed;
+  if (machines === undefined) return ok({ instances: NO_INSTANCES, variables });
+  const { scenario } = parsed.value;
+  return ok({ instances: (await planOnInstances({ scenario, plan: makePlan(scenario) }, machines, record)).machines, variables });
+}
+
+/** `text` is the scenario as the run stored it, and `request` has the secrets that this console knows. */
+async function rerunViewOf(
+  root: string,
+  files: ScenarioFolder,
+  record: StartRecord,
+  text: string | null,
+  request: StartRequest,
+): Promise<RerunView> {
+  const current = files.read(request.path);
+  const checked = await preflight(root, files, request, record);
+  const secrets = checked.ok ? checked.value.variables.secrets : findSecretsInText(current.ok ? current.value : '', request.variables);
+  // Earlier releases stored the text unmasked.
+  const isSame = current.ok && [null, current.value, maskScenario(current.value, secrets.values)].includes(text);
+  const shownVariables = Object.entries(request.variables).filter(([name]) => !secrets.variables.includes(name));
+  return {
+    command: shellJoin('quilt-swarm', ...maskArguments(rerunArgs(record), secrets)),
+    request: { ...request, variables: Object.fromEntries(shownVariables) },
+    more: maskArguments(argsBeyondForm(record), secrets),
+    problems: checked.ok ? checked.value.instances.problems : checked.problems.map(problemView),
+    isChanged: !isSame,
+    cost: checked.ok ? checked.value.instances.cost : null,
+  };
 }
 
 export function createCatapult(folder: string): CatapultService {
@@ -125,42 +194,26 @@ export function createCatapult(folder: string): CatapultService {
   const run = createRunProcess(root);
   const { resolveInside } = files;
 
-  /** Returns the cost and the problems of a launch; a local run has neither. Fails if the scenario is invalid. */
-  const preflight = async (
-    { path, version, variables, machines, total }: StartRequest,
-    extraOptions?: ExtraLaunchOptions,
-  ): Promise<Result<InstancesPlan>> => {
-    const source = files.source(path, version);
-    if (!source.ok) return source;
-    const extras = await openExtras(extraOptions?.with ?? []);
-    if (!extras.ok) return extras;
-    const input = { ...source.value, text: writeTotal(source.value.text, totalOf(total)), file: path, variables };
-    const parsed = await readScenario({ ...input, extrasFolder: extras.value.folder }).finally(extras.value.close);
-    if (!parsed.ok) return parsed;
-    if (machines === undefined) return ok(NO_INSTANCES);
-    const { scenario } = parsed.value;
-    return ok((await planOnInstances({ scenario, plan: makePlan(scenario) }, machines, extraOptions)).machines);
-  };
-
-  /** `argv` is the command name followed by its arguments. */
-  const startRun = async (
-    request: StartRequest,
-    argv: readonly string[],
-    extraOptions?: ExtraLaunchOptions,
-  ): Promise<Result<ActionResponse>> => {
+  /** `argv` is the command name followed by its arguments. `record` is that of a run that is repeated. */
+  const startRun = async (request: StartRequest, argv: readonly string[], record?: StartRecord): Promise<Result<ActionResponse>> => {
     if (run.isRunning()) return fail(BUSY);
-    const checked = await preflight(request, extraOptions);
+    const checked = await preflight(root, files, request, record);
     if (!checked.ok) return checked;
-    const blockers = startProblems(checked.value, request.agreedUsd);
+    const blockers = startProblems(checked.value.instances, request.agreedUsd);
     if (blockers.length > 0) return fail(...blockers);
     // Another request may have started a run in the meantime.
     if (run.isRunning()) return fail(BUSY);
-    const [verb = 'run', ...rest] = argv;
+    const verb = argv[0] === 'launch' ? 'launch' : 'run';
     const confirmArgs = verb === 'launch' ? ['--yes'] : [];
-    const command = shellJoin('quilt-swarm', ...argv, ...confirmArgs);
-    run.start(verb === 'launch' ? 'launch' : 'run', [...rest, ...confirmArgs, '--quiet'], command);
+    const { commandOf, processOf } = checked.value.variables;
+    const command = commandOf([...argv, ...confirmArgs]);
+    run.start({ verb, ...processOf([...argv.slice(1), ...confirmArgs, '--quiet']), command, variables: request.variables });
     return ok({ command });
   };
+  const storedRequestOf = (id: string, record: StartRecord): StartRequest => ({
+    ...requestOf(record),
+    variables: { ...record.variables, ...run.variablesOf(id === 'latest' ? basename(realpathSync(join(root, RUNS_FOLDER, id))) : id) },
+  });
 
   return {
     ...files,
@@ -172,7 +225,7 @@ export function createCatapult(folder: string): CatapultService {
     runFolder: run.runFolder,
     isRunning: run.isRunning,
     watch: (choice) => (run.watch(choice) ? ok({ ok: true }) : fail(NO_OWN_RUN)),
-    plan: async (input) => planEditorText(input, dirname(resolveInside(input.path) ?? join(root, 'scenario.yaml'))),
+    plan: (input, isOperator) => planEditorText(root, files, input, isOperator),
     start(request) {
       const realPath = resolveInside(request.path);
       const path = realPath === null ? request.path : relative(root, realPath);
@@ -183,24 +236,14 @@ export function createCatapult(folder: string): CatapultService {
       if (!stored.ok) return stored;
       const { record, text } = stored.value;
       const realPath = resolveInside(record.scenario);
-      const request = { ...requestOf(record), path: realPath === null ? record.scenario : relative(root, realPath) };
-      const currentText = files.read(request.path);
-      const checked = await preflight(request, record);
-      const problems = checked.ok ? checked.value.problems : checked.problems.map(problemView);
-      return ok({
-        command: shellJoin('quilt-swarm', ...rerunArgs(record)),
-        request,
-        more: argsBeyondForm(record),
-        problems,
-        isChanged: !currentText.ok || (text !== null && currentText.value !== text),
-        cost: checked.ok ? checked.value.cost : null,
-      });
+      const path = realPath === null ? record.scenario : relative(root, realPath);
+      return ok(await rerunViewOf(root, files, record, text, { ...storedRequestOf(id, record), path }));
     },
     async rerun(id, agreedUsd) {
       const stored = startRecordOf(id);
       if (!stored.ok) return stored;
       const { record } = stored.value;
-      const request = requestOf(record);
+      const request = storedRequestOf(id, record);
       return startRun(agreedUsd === undefined ? request : { ...request, agreedUsd }, rerunArgs(record), record);
     },
     interrupt() {

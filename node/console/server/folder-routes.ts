@@ -5,6 +5,7 @@ import { z } from 'zod';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { named } from '../../results/schemas/builders.ts';
 import { summarySchema } from '../../results/schemas/summary.ts';
+import { maskScenario } from '../../scenario/mask-scenario.ts';
 import { FILE_BYTES_MAX } from '../limits.ts';
 import {
   addedFilesViewSchema,
@@ -63,9 +64,11 @@ export const folderRoutes: readonly ApiRoute[] = [
     summary: 'returns the text of a scenario',
     query: z.strictObject({ path: scenarioPathSchema }),
     answers: named('ScenarioText', 'YAML.', z.string()),
-    handle: ({ query: { path }, reply }, context) =>
+    handle: ({ query: { path }, reply, visitor }, context) =>
       withCatapult(context, (catapult) => {
-        const text = catapult.read(path);
+        const saved = catapult.read(path);
+        // An operator saves the text again, and could read the file through a run anyway.
+        const text = saved.ok && visitor.role !== 'operator' ? ok(maskScenario(saved.value)) : saved;
         if (text.ok) reply.header('etag', scenarioEtag(text.value));
         return text;
       }),
@@ -114,7 +117,8 @@ export const folderRoutes: readonly ApiRoute[] = [
     summary: 'returns the plan of a scenario, or its problems',
     body: planRequestSchema,
     answers: planViewSchema,
-    handle: ({ body }, context) => withCatapult(context, async (catapult) => ok(await catapult.plan({ ...body, machines: body.machines }))),
+    handle: ({ body, visitor }, context) =>
+      withCatapult(context, async (catapult) => ok(await catapult.plan({ ...body, machines: body.machines }, visitor.role === 'operator'))),
   }),
   route({
     method: 'get',

@@ -23,7 +23,7 @@ export const launchRoutes: readonly ApiRoute[] = [
     path: '/api/v1/runs/{id}/again',
     role: 'operator',
     errorStatuses: [404, 409],
-    summary: 'returns the arguments of a stored run, which may contain secrets',
+    summary: 'returns the arguments of a stored run, without its secrets',
     params: runIdParamsSchema,
     answers: rerunViewSchema,
     handle: ({ params: { id } }, context) => withCatapult(context, (catapult) => catapult.rerunInfo(id)),

@@ -6,6 +6,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, extname, join, relative } from 'node:path';
 import { readCsvFiles } from '../../app/plan/import-source.ts';
 import { readScenario } from '../../app/plan/read-scenario.ts';
+import { secretsFileOf, secretsFileText, secretsNote, writeSecretsFile } from '../../app/plan/secrets-file.ts';
 import { decodeText } from '../../base/decode-text.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
@@ -104,18 +105,24 @@ const hasSameContents = (path: string, bytes: Uint8Array): boolean => {
   }
 };
 
-/** Returns the name, with a number if necessary, that is unused or holds identical contents. Returns null if all are taken. */
-function freeName(folder: string, name: string, bytes: Uint8Array): string | null {
+const isFreeFor = (path: string, bytes: Uint8Array): boolean => !existsSync(path) || hasSameContents(path, bytes);
+
+/**
+ * Returns the name, with a number if necessary, that is unused or holds identical contents. With `secrets`, that must
+ * also be true of its secrets file. Returns null if all are taken.
+ */
+function freeName(folder: string, name: string, bytes: Uint8Array, secrets?: Uint8Array): string | null {
   for (let number = 1; number <= NAME_SUFFIX_MAX; number++) {
     const candidate = withNumber(name, number);
-    if (!existsSync(join(folder, candidate)) || hasSameContents(join(folder, candidate), bytes)) return candidate;
+    const path = join(folder, candidate);
+    if (isFreeFor(path, bytes) && (secrets === undefined || isFreeFor(secretsFileOf(path), secrets))) return candidate;
   }
   return null;
 }
 
 /** Writes the file under a free name and returns that name. An identical existing file is reused. */
-function writeUnderFreeName(folder: string, name: string, bytes: Uint8Array): Result<string> {
-  const candidate = freeName(folder, name, bytes);
+function writeUnderFreeName(folder: string, name: string, bytes: Uint8Array, secrets?: Uint8Array): Result<string> {
+  const candidate = freeName(folder, name, bytes, secrets);
   if (candidate === null)
     return fail({
       code: 'QUILT_CONSOLE_TAKEN',
@@ -140,6 +147,16 @@ function isScenario(text: string): boolean {
     // Accept a scenario with a syntax error, so that the user can fix it in the editor.
     return /^groups\s*:/m.test(text);
   }
+}
+
+/** Saves the secrets of an imported scenario beside it. */
+function withSecretsFile(root: string, added: AddedFilesView, secrets: Readonly<Record<string, string>>): Result<AddedFilesView> {
+  const names = Object.keys(secrets);
+  if (added.path === null || names.length === 0) return ok(added);
+  const saved = writeSecretsFile(join(root, added.path), secrets);
+  if (!saved.ok) return saved;
+  const path = relative(root, saved.value);
+  return ok({ ...added, files: [...added.files, path], notes: [secretsNote(added.path, path, names), ...added.notes] });
 }
 
 /** `root` must be a real path, without symbolic links. */
@@ -186,7 +203,7 @@ export function createNewFiles(root: string, { resolveInside }: Pick<ScenarioFol
       beside,
     });
     if (!imported.ok) return withFileName(name, imported.problems);
-    const { notes, needsSource } = imported.value;
+    const { notes, needsSource, secrets = {} } = imported.value;
     const scenarioText = writeTotal(imported.value.text, totalOf(total));
     if (scenarioText.length > SCENARIO_LENGTH_MAX) {
       const message = `the scenario imported from ${name} is too long for this page`;
@@ -194,15 +211,18 @@ export function createNewFiles(root: string, { resolveInside }: Pick<ScenarioFol
     }
     const source = needsSource ? writeUnderFreeName(folder, name, bytes) : null;
     if (source?.ok === false) return source;
+    const secretBytes = Object.keys(secrets).length === 0 ? undefined : Buffer.from(secretsFileText(secrets));
     const defaultName = `${basename(name, extname(name))}.yaml`;
     const written =
-      path === undefined ? writeUnderFreeName(folder, defaultName, Buffer.from(scenarioText)) : writeNew(target.value, scenarioText);
+      path === undefined
+        ? writeUnderFreeName(folder, defaultName, Buffer.from(scenarioText), secretBytes)
+        : writeNew(target.value, scenarioText);
     if (!written.ok) return written;
     const files = [written.value ?? basename(target.value), ...(source === null ? [] : [source.value])].map((file) =>
       relative(root, join(folder, file)),
     );
     const command = given === undefined ? null : shellJoin('quilt-swarm', 'new', files[0] ?? '', '--from', given);
-    return ok({ path: files[0] ?? null, files, notes: [...notes], command });
+    return withSecretsFile(root, { path: files[0] ?? null, files, notes: [...notes], command }, secrets);
   };
 
   return {

@@ -2,7 +2,7 @@
 
 import { nodesFor } from '../../app/options/node-options.ts';
 import { type PlacedPlan, placeOnNodes } from '../../app/plan/placed-plan.ts';
-import { parseYaml } from '../../base/yaml/aliases.ts';
+import { parseYamlSource } from '../../base/yaml/source-map.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
 import { scheduledFaultText, stopConditionTexts, whereText } from '../../plan/fault-format.ts';
 import { curveEndMs, curvePeak as levelOf } from '../../plan/load-profile.ts';
@@ -10,6 +10,7 @@ import { makePlan } from '../../plan/plan.ts';
 import type { Plan } from '../../plan/plan-types.ts';
 import { plannedCurve } from '../../plan/planned-load.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
+import { mappingOf } from '../../scenario/validate/schema.ts';
 import type { InstancesRequest, PlanView } from '../protocol.ts';
 import { type InstancePlacement, planOnInstances } from './launches.ts';
 
@@ -17,16 +18,18 @@ const CURVE_SAMPLES = 121;
 
 type ValidPlan = Extract<PlanView, { ok: true }>;
 
+type DeclaredVariables = Pick<ValidPlan, 'variables' | 'descriptions'>;
+
 export interface PlanViewInput {
   readonly scenario: ValidScenario;
-  readonly text: string;
+  readonly declared: DeclaredVariables;
   readonly nodes: number;
   readonly machines: InstancesRequest | undefined;
   readonly command: string;
   readonly start: string;
 }
 
-export async function buildPlanView({ scenario, text, nodes, machines, command, start }: PlanViewInput): Promise<ValidPlan> {
+export async function buildPlanView({ scenario, declared, nodes, machines, command, start }: PlanViewInput): Promise<ValidPlan> {
   const unsharded = { scenario, plan: makePlan(scenario) };
   const onInstances: InstancePlacement | null = machines === undefined ? null : await planOnInstances(unsharded, machines);
   const placed: PlacedPlan | null = onInstances === null ? placeOnNodes(unsharded, { nodes }) : onInstances.placed;
@@ -37,7 +40,7 @@ export async function buildPlanView({ scenario, text, nodes, machines, command, 
     ok: true,
     command,
     start,
-    ...parseVariables(text),
+    ...declared,
     durationMs: plan.durationMs,
     endpointCount: plan.endpointCount,
     activeMax: plan.activeMax,
@@ -81,9 +84,9 @@ const peakOf = (shards: Plan['shards']): number =>
 const coresOf = (shards: Plan['shards']): number => shards.reduce((sum, { costMillicores }) => sum + costMillicores, 0) / 1000;
 
 /** Reads the defaults and descriptions under `variables:`. Each variable is a plain value or a mapping with `default:`. */
-function parseVariables(text: string): Pick<ValidPlan, 'variables' | 'descriptions'> {
-  const { variables } = parseYaml(text) as { variables?: Record<string, unknown> };
-  const rows = Object.entries(variables ?? {}).map(([name, value]) => {
+export function declaredVariables(text: string): DeclaredVariables {
+  const source = parseYamlSource(text, '');
+  const rows = Object.entries(mappingOf(mappingOf(source.ok ? source.value.value : null).variables)).map(([name, value]) => {
     const isMap = typeof value === 'object' && value !== null;
     const { default: defaultValue = '', description = '' } = (isMap ? value : { default: value }) as {
       default?: unknown;

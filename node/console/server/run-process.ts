@@ -11,12 +11,14 @@ import { wallNowMs } from '../../adapters/clock.ts';
 import { childEnvironment } from '../../adapters/environment.ts';
 import { latestRun } from '../../app/control/control-client.ts';
 import { entryPaths } from '../../app/entry-paths.ts';
+import { maskArguments } from '../../app/options/secret-arguments.ts';
 import { readStartRecord, rerunArgs } from '../../app/report/start-record.ts';
 import { hasRun, isRunInProgress as isAnswering } from '../../app/report/stored-run.ts';
 import { EXIT } from '../../base/errors.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import type { StartedProcessView, WatchRequest } from '../protocol.ts';
+import { findSecretsInText } from './run-variables.ts';
 
 const STDERR_BYTES_MAX = 8 * 1024;
 const STDERR_LINES_MAX = 60;
@@ -26,9 +28,19 @@ const STDERR_LINES_MAX = 60;
  */
 const STARTUP_MS_MAX = 20_000;
 
+export interface ProcessInit {
+  readonly verb: StartedProcessView['verb'];
+  readonly args: readonly string[];
+  readonly environment: Readonly<Record<string, string>>;
+  /** The command line to display. */
+  readonly command: string;
+  readonly variables: Readonly<Record<string, string>>;
+}
+
 export interface RunProcess {
-  /** `command` is the command line to display. */
-  start(verb: StartedProcessView['verb'], args: readonly string[], command: string): void;
+  start(init: ProcessInit): void;
+  /** Returns the form's values of a run that was started here. They include secrets, which the run folder lacks. */
+  variablesOf(run: string): ProcessInit['variables'];
   view(): StartedProcessView | null;
   /** Returns the process of the watched run. For a newer run that was started elsewhere, returns null if it ended before it was seen. */
   watched(): StartedProcessView | null;
@@ -74,25 +86,36 @@ interface StartedProcess {
   readonly fd: number;
   readonly verb: StartedProcessView['verb'];
   readonly command: string;
+  readonly variables: ProcessInit['variables'];
   /** The message of the process's `error` event, such as a failure to spawn. */
   failure: string | null;
 }
 
 /** Starts a quilt-swarm command in `root` as a process that outlives the console. */
-function spawnDetached(root: string, verb: StartedProcess['verb'], args: readonly string[], command: string): StartedProcess {
+function spawnDetached(root: string, { verb, args, environment, command, variables }: ProcessInit): StartedProcess {
   const fd = openUnlinkedFile();
   const child = spawn(process.execPath, [entryPaths().node, verb, ...args], {
     cwd: root,
-    env: childEnvironment(),
+    env: childEnvironment(environment),
     detached: true,
     stdio: ['ignore', 'ignore', fd],
   });
-  const started: StartedProcess = { child, fd, verb, command, failure: null };
+  const started: StartedProcess = { child, fd, verb, command, variables, failure: null };
   child.on('error', ({ message }) => {
     started.failure = message;
   });
   child.unref();
   return started;
+}
+
+/** Returns null if the run has no start record. */
+function recordedViewOf(folder: string, isRunning: boolean): StartedProcessView | null {
+  const record = readStartRecord(folder);
+  if (record === null) return null;
+  // The record of an earlier release has the secrets.
+  const command = shellJoin('quilt-swarm', ...maskArguments(rerunArgs(record), findSecretsInText('', record.variables)));
+  const hasFailed = !isRunning && !hasRun(folder);
+  return { verb: record.verb, command, isRunning, exitCode: null, run: basename(folder), said: [], hasFailed, isOfOthers: true };
 }
 
 /** `root` is the working folder of the started processes. */
@@ -105,6 +128,7 @@ export function createRunProcess(root: string): RunProcess {
   let externalRun: string | null = null;
   /** The newest run at the time when the user selected this console's own run, or null. */
   let skippedRun: string | null = null;
+  const variablesByRun = new Map<string, ProcessInit['variables']>();
 
   const newestRun = (): string | null => {
     const latest = latestRun();
@@ -117,6 +141,7 @@ export function createRunProcess(root: string): RunProcess {
   const isRunning = (): boolean => last !== null && last.failure === null && last.child.exitCode === null && last.child.signalCode === null;
   const findOwnRun = (): void => {
     ownRun ??= newestSinceStart();
+    if (ownRun !== null && last !== null) variablesByRun.set(basename(ownRun), last.variables);
   };
   const runFolder = (): string | null => {
     const newest = newestSinceStart();
@@ -143,21 +168,8 @@ export function createRunProcess(root: string): RunProcess {
   const externalViewOf = (folder: string): StartedProcessView | null => {
     const isActive = isAlive(folder);
     if (isActive) externalRun = folder;
-    const record = readStartRecord(folder);
     // A run that ended before it was seen is shown only if it hides a run in progress.
-    if (record === null || (externalRun !== folder && !isRunning())) return null;
-    const command = shellJoin('quilt-swarm', ...rerunArgs(record));
-    const hasFailed = !isActive && !hasRun(folder);
-    return {
-      verb: record.verb,
-      command,
-      isRunning: isActive,
-      exitCode: null,
-      run: basename(folder),
-      said: [],
-      hasFailed,
-      isOfOthers: true,
-    };
+    return externalRun !== folder && !isRunning() ? null : recordedViewOf(folder, isActive);
   };
 
   const concurrentRunOf = (folder: string | null): Pick<StartedProcessView, 'beside'> => {
@@ -182,12 +194,13 @@ export function createRunProcess(root: string): RunProcess {
       skippedRun = run === 'own' ? newestRun() : null;
       return true;
     },
-    start(verb, args, command) {
+    variablesOf: (run) => variablesByRun.get(run) ?? {},
+    start(init) {
       if (last !== null) closeSync(last.fd);
       previousRun = newestRun();
       ownRun = null;
       skippedRun = null;
-      const started = spawnDetached(root, verb, args, command);
+      const started = spawnDetached(root, init);
       last = started;
       // The run may not have been polled while the process was running.
       started.child.on('exit', () => {

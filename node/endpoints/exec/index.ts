@@ -141,6 +141,10 @@ export const endpointType: EndpointType<ExecOptions> = {
   options: optionsSchema,
   check,
   warnings,
+  commandLine: ({ command }) => ({
+    args: command.map((text, index) => ({ path: ['command', index], text })),
+    hint: 'pass it in environment or settings',
+  }),
   targets: ({ targets }) => targets,
   metrics: [],
   metricsOf,

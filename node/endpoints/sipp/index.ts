@@ -5,6 +5,7 @@
 import type { EndpointContext, EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../../api/endpoint.ts';
 import type { Problem } from '../../base/errors.ts';
 import { mediaProblems, sippRequirementsOf } from '../../base/programs/sipp-scenario.ts';
+import { isSecretName } from '../../base/secrets.ts';
 import { compileDestination, parseSippServer, reservedFlagReason } from './command.ts';
 import { readInjection } from './injection.ts';
 import { sippMetrics } from './metrics.ts';
@@ -138,6 +139,14 @@ export const endpointType: EndpointType<SippOptions> = {
   summary: "SIPp calls from your XML scenario and injection files, with SIPp's statistics as metrics",
   options: optionsSchema,
   check,
+  commandLine: ({ user = '', keys, args }) => ({
+    args: [
+      { path: ['user'], text: user },
+      ...Object.entries(keys).flatMap(([name, text]) => (isSecretName(name) ? [] : { path: ['keys', name], text })),
+      ...args.map((text, index) => ({ path: ['args', index], text })),
+    ],
+    hint: 'pass it in auth, in an injection file, or in keys under a secret name such as pin',
+  }),
   targets: ({ server }) => [targetOf(server)],
   metrics: sippMetrics,
   costMillicores,

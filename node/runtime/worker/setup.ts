@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import type { GeneratorHealthReporter } from '../../api/endpoint.ts';
 import type { Clock } from '../../base/clock.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
+import { withholdFromPrograms } from '../../base/programs/program.ts';
 import type { Redactor } from '../../base/redactor.ts';
 import { slotCountOf } from '../../plan/endpoint-sessions.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
@@ -48,6 +49,7 @@ export async function setUpWorker(
   const { redactor } = dependencies;
   const { secrets } = parsed.value;
   for (const value of secrets.values) redactor.add(value);
+  withholdFromPrograms(secrets);
   dependencies.statistics.redactWith(redactor, createTagRedactor(redactor, new Map(secrets.tagValues)));
   const admitTarget = createAdmission(targets);
   const groups: WorkerGroup[] = [];

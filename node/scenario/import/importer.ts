@@ -18,8 +18,10 @@ export interface ImportOptions {
 }
 
 export interface ImportedScenario {
-  /** YAML that is valid without changes. */
+  /** YAML that is valid without changes, given the `secrets`. */
   readonly text: string;
+  /** The recorded values of the secret variables, which are not in `text`. */
+  readonly secrets?: Readonly<Record<string, string>>;
   /** One sentence for each item that was omitted, guessed or must still be filled in, most important first. */
   readonly notes: readonly string[];
   /** True if the scenario refers to the source file, which must then stay at the path in `name`. */

@@ -82,6 +82,7 @@ function journeyText({
     baseUrl,
     cookies: true,
     ...options,
+    ...(typeof options.proxy === 'string' ? { proxy: values.withoutCredentials(options.proxy) } : {}),
     ...(requests.some(({ response }) => hasStatus(response)) ? { expect: EXPECTED } : {}),
     ...(headers === undefined ? {} : { headers }),
     ...(hasPauses ? {} : { think: formatDuration(THINK_MS) }),
@@ -92,9 +93,11 @@ function journeyText({
   const groups = behaviors
     .filter((entry) => entry !== null)
     .map((entry, index) => [`sockets${index === 0 ? '' : index + 1}`, { type: 'websocket', load, behavior: entry }] as const);
+  const secrets = [...values.secrets];
+  const declared = { ...variables, ...Object.fromEntries(secrets.map(([name, value]) => [name, secretDeclaration(value)])) };
   const tree = {
     name: slugify(name).slice(0, 60) || 'journey',
-    ...(values.variables.size === 0 ? {} : { variables: Object.fromEntries(values.variables) }),
+    ...(Object.keys(declared).length === 0 ? {} : { variables: declared }),
     targets: Object.fromEntries([...targets].map(([origin, target]) => [target, values.literal(origin)])),
     groups: { people: { type: 'http', load, behavior }, ...Object.fromEntries(groups) },
     thresholds: {
@@ -108,8 +111,9 @@ function journeyText({
     `Imported from ${sourceFile.replace(/^.*\//s, '')}: one user's journey, repeated by ${QUICK_USERS} concurrent virtual users.`,
     'For more users and a longer run: quilt-swarm run FILE --users 200 --for 10m',
   ];
-  const ownNotes = [...secretNotes(values, variables), ...idempotencyNotes(requests), ...socketNotes(sockets, behaviors)];
-  return { text: yamlText(tree, headerComment), notes: [...ownNotes, ...notes] };
+  const ownNotes = [...idempotencyNotes(requests), ...socketNotes(sockets, behaviors)];
+  const secretValues = Object.fromEntries(secrets.map(([name, value]) => [name, String(value)]));
+  return { text: yamlText(tree, headerComment), notes: [...ownNotes, ...notes], secrets: secretValues };
 }
 
 function mostFrequent(texts: readonly string[]): string {
@@ -130,7 +134,10 @@ function stepOf(request: RecordedRequest, { values, targets, mainOrigin }: StepC
   const headers = meaningfulHeaders(request, Object.keys(bodyFields)[0]).map(([name, value]) => {
     const { origin, rest } = splitRecordedUrl(value);
     const target = name === 'origin' || name === 'referer' ? targets.get(origin) : undefined;
-    return [name, target === undefined ? values.writeHeader(name, value) : `\${targets.${target}}${values.literal(rest)}`] as const;
+    return [
+      name,
+      target === undefined ? values.writeHeader(name, value) : `\${targets.${target}}${values.withoutCredentials(rest)}`,
+    ] as const;
   });
   const operation = rpcOperationOf(bodyFields.json);
   const name = importedRequestName(method, address, url, operation?.name);
@@ -187,10 +194,5 @@ function idempotencyNotes(requests: readonly RecordedRequest[]): string[] {
     : [`not imported: ${name}, because the server would process the request once and then only replay its response`];
 }
 
-/** `declared` holds the variables that had no value in the recording. */
-function secretNotes({ variables }: ValueCorrelator, declared: RequestRecording['variables'] = {}): string[] {
-  const names = [...variables.keys()].filter((name) => !Object.hasOwn(declared, name));
-  if (names.length === 0) return [];
-  const phrase = names.length === 1 ? 'is a variable, with its value' : 'are variables, with their values';
-  return [`${names.join(', ')} ${phrase} in the file: remove secrets before sharing it, and pass -e ${names[0]}=...`];
-}
+/** A secret has no default, so that its value is not in the scenario. */
+const secretDeclaration = (value: string | number) => flowNode({ secret: true, ...(typeof value === 'number' ? { type: 'number' } : {}) });

@@ -54,8 +54,8 @@ const headerOf = ({ headers }: RecordedSocket, headerName: string): string | und
   headers.find(([name]) => name.toLowerCase() === headerName)?.[1];
 
 function addressOf(url: string, protocol: string | undefined, values: ValueCorrelator): string {
-  const link = values.write(url, { in: 'path', name: '' });
-  if (link.startsWith('${captured.')) return link;
+  const link = values.captured(url, { in: 'path', name: '' });
+  if (link !== undefined) return link;
   // Remove Socket.IO's own query parameters: the client adds them again, and a session ID cannot be reused.
   const own = protocol === 'socket.io' ? url.replace(/([?&])(?:EIO|transport|sid|t)=[^&]*(?=&|$)/g, '$1').replace(/&+/g, '&') : url;
   const plain = own.replace('?&', '?').replace(/[?&]$/, '');

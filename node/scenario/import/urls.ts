@@ -58,8 +58,8 @@ export function urlText(url: string, values: ValueCorrelator, prefixOf: (address
   const address = splitRecordedUrl(url);
   const rest = address.rest.startsWith('/') ? address.rest : `/${address.rest}`;
   for (const link of [url, rest]) {
-    const rendered = values.write(link, { in: 'path', name: '' });
-    if (rendered.startsWith('${captured.')) return rendered;
+    const captured = values.captured(link, { in: 'path', name: '' });
+    if (captured !== undefined) return captured;
   }
   /** A part keeps its original encoding unless it becomes a reference. */
   const part = (raw: string, location: ValueLocation): string => {
@@ -69,7 +69,12 @@ export function urlText(url: string, values: ValueCorrelator, prefixOf: (address
   };
   const [path = '', ...queries] = rest.split('?');
   const segments = path.split('/');
-  const renderedPath = segments.map((word, index) => part(word, { in: 'path', name: segments[index - 1] ?? '' })).join('/');
+  // A segment can have parameters, such as ;jsessionid=.
+  const segmentText = (word: string, name: string): string => {
+    const [, plain = '', parameters = ''] = /^([^;]*)(.*)$/s.exec(word) ?? [];
+    return part(plain, { in: 'path', name }) + values.withoutCredentials(parameters);
+  };
+  const renderedPath = segments.map((word, index) => segmentText(word, segments[index - 1] ?? '')).join('/');
   if (queries.length === 0) return prefixOf(address) + renderedPath;
   const fields = queries.join('?').split('&');
   const query = fields.map((field) => {

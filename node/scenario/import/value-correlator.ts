@@ -1,7 +1,8 @@
 // Correlates the values of a recording while writing them into a scenario. A value that a response returned and a later
-// request sends back becomes a capture, and a password or key becomes a variable. All other text is written literally,
-// with `${` escaped. A value that the user sent before any response contained it is treated as user input.
+// request sends back becomes a capture, and a secret (base/secrets.ts) becomes a variable. All other text is written
+// literally, with `${` escaped. A value that the user sent before any response contained it is treated as user input.
 
+import { credentialSpans, credentialsIn, isSecretName } from '../../base/secrets.ts';
 import type { RecordedResponse } from './recording.ts';
 import { type ResponseValue, responseValuesOf } from './response-values.ts';
 
@@ -16,10 +17,6 @@ interface Origin extends ResponseValue {
   readonly request: number;
 }
 
-const SECRET_FIELD = /passw|passphrase|pwd|secret|api[-_]?key|access[-_]?key|(^|[-_])(pin|otp|cvv|cvc)$|credential/i;
-/** With these names, only a machine-generated value is a secret: `key=title` just sorts a list. */
-const SECRET_TOKEN = /^(key|token|sig|signature|jwt|bearer)$|(^|[-_])(access|auth|refresh|id|session|bearer)[-_]?token$/i;
-const SECRET_HEADER = /^(authorization|proxy-authorization|cookie)$|api-?key|secret|(^|-)token$|auth-?token/i;
 /** Field names that denote IDs. */
 const ID_NAME =
   /(^|[_-])(id|uuid|guid|key|code|token|nonce|slug|number|no|hash|cursor)$|[a-z](Id|ID|Uuid|Key|Code|Token|Nonce|Hash|Cursor)$/;
@@ -37,7 +34,12 @@ const isToken = (text: string): boolean =>
   text.length >= 8 && !/[\s,;"'<>{}]/.test(text) && /\d/.test(text) && (/[A-Za-z]/.test(text) || /^\d{8,}$/.test(text));
 const isId = (text: string): boolean => text.length <= ID_LENGTH_MAX && /^[\w-]*\d[\w-]*$/.test(text);
 
-const isSecretField = (name: string, text: string): boolean => SECRET_FIELD.test(name) || (SECRET_TOKEN.test(name) && isToken(text));
+function isSecret(text: string, { in: place, name }: ValueLocation): boolean {
+  // `?key=title` sorts a list, and `"remember_password": "true"` is a setting.
+  if ((place === 'query' && /^((sort_?)?key|token)=[a-z_]{1,16}$/.test(`${name}=${text}`)) || /^(true|false|null)$/.test(text))
+    return false;
+  return (place !== 'path' && isSecretName(name)) || credentialsIn(text).length > 0;
+}
 
 /** Returns a valid scenario identifier that is not taken yet. */
 function unusedName(text: string, isTaken: (name: string) => boolean): string {
@@ -55,8 +57,9 @@ const singular = (word: string): string => word.toLowerCase().replace(/ies$/, 'y
 export class ValueCorrelator {
   /** Escapes recorded text for use in a scenario. */
   readonly literal: (text: string) => string;
-  /** Default values by variable name. */
-  readonly variables = new Map<string, string | number>();
+  /** The recorded values of the secret variables, by name. */
+  readonly secrets = new Map<string, string | number>();
+  readonly #declared: Readonly<Record<string, string>>;
   readonly #origins = new Map<string, Origin[]>();
   readonly #sent = new Set<string>();
   readonly #captures: Map<string, unknown>[] = [];
@@ -71,7 +74,7 @@ export class ValueCorrelator {
   constructor(variables?: Readonly<Record<string, string>>, wanted?: ReadonlySet<string>) {
     this.#wanted = wanted;
     this.literal = variables === undefined ? (text) => text.replaceAll('${', () => '$${') : (text) => text;
-    for (const [name, value] of Object.entries(variables ?? {})) this.variables.set(name, value);
+    this.#declared = variables ?? {};
   }
 
   /** Records the values of a response. `url` provides context: IDs in the response to /rooms are room IDs. */
@@ -101,14 +104,40 @@ export class ValueCorrelator {
   /** Converts a sent value to a capture reference, a variable or a literal. `filter` is the template filter that its position needs. */
   write(text: string, location: ValueLocation, filter = ''): string {
     if (text === '') return '';
+    const captured = this.captured(text, location, filter);
+    if (captured !== undefined) return captured;
+    // A variable cannot contain a template reference.
+    if (!isSecret(text, location) || text.includes('${')) return this.literal(text);
+    return this.#variable(
+      location.in === 'path' ? 'token' : location.name,
+      filter === JSON_FILTER ? Number(text) : text,
+      filter === JSON_FILTER ? '' : filter,
+    );
+  }
+
+  /** Returns the reference to a capture if an earlier response provided the value. */
+  captured(text: string, location: ValueLocation, filter = ''): string | undefined {
     const origin = this.#originOf(text, location);
     this.#sent.add(text);
-    if (origin !== undefined) return this.#reference(text, origin, filter);
-    const isSecret =
-      location.in === 'header' ? SECRET_HEADER.test(location.name) : location.in !== 'path' && isSecretField(location.name, text);
-    // A variable's default cannot contain a template reference, and neither can an override.
-    if (!isSecret || text.includes('${')) return this.literal(text);
-    return this.#variable(location.name, filter === JSON_FILTER ? Number(text) : text, filter === JSON_FILTER ? '' : filter);
+    return origin && this.#reference(text, origin, filter);
+  }
+
+  /** Replaces the credentials within a text by variables, and keeps all other text as it is. */
+  withoutCredentials(text: string): string {
+    let output = '';
+    let from = 0;
+    for (const { start, end, isJson } of credentialSpans(text).sort((left, right) => left.start - right.start || right.end - left.end)) {
+      const quote = isJson && text[start] === '"' ? 1 : 0;
+      // The user name of a URL stays, because a variable would encode the colon.
+      const userLength = text[end] === '@' ? text.slice(start, end).indexOf(':') + 1 : 0;
+      const [first, last] = [start + quote + userLength, end - quote];
+      const value = text.slice(first, last);
+      if (first < from || value === '' || /\$\{|^\{(captured|vars)\./.test(value) || text[first - 1] === '$') continue;
+      const name = text[end] === '@' ? 'password' : /([\w.-]+)\W*$/.exec(text.slice(Math.max(0, first - 80), first))?.[1];
+      output += this.literal(text.slice(from, first)) + this.#variable(name !== undefined && isSecretName(name) ? name : 'token', value);
+      from = last;
+    }
+    return output + this.literal(text.slice(from));
   }
 
   /** Handles a value after a scheme word, such as `Bearer TOKEN` or `Token token=...`. */
@@ -127,17 +156,17 @@ export class ValueCorrelator {
       this.#sent.add(match[0]);
       // A reference after `$` would form the escape `$${`.
       if (origin === undefined || text[match.index - 1] === '$') continue;
-      output += this.literal(text.slice(from, match.index)) + this.#reference(match[0], origin, '');
+      output += this.withoutCredentials(text.slice(from, match.index)) + this.#reference(match[0], origin, '');
       from = match.index + match[0].length;
     }
-    return output + this.literal(text.slice(from));
+    return output + this.withoutCredentials(text.slice(from));
   }
 
   #variable(name: string, value: string | number, filter = ''): string {
-    const { variables } = this;
+    const { secrets } = this;
     const baseName = name.toLowerCase() === 'authorization' ? 'token' : name;
-    const uniqueName = unusedName(baseName, (taken) => variables.has(taken) && variables.get(taken) !== value);
-    variables.set(uniqueName, value);
+    const uniqueName = unusedName(baseName, (taken) => Object.hasOwn(this.#declared, taken) || (secrets.get(taken) ?? value) !== value);
+    secrets.set(uniqueName, value);
     return `\${vars.${uniqueName}${filter}}`;
   }
 

@@ -127,7 +127,11 @@ describe("another tool's file", () => {
     const { status, body } = await upload('my visit.txt', curl);
     expect([status, body]).toMatchObject([
       200,
-      { path: 'my-visit.yaml', files: ['my-visit.yaml'], command: "quilt-swarm new my-visit.yaml --from 'my visit.txt'" },
+      {
+        path: 'my-visit.yaml',
+        files: ['my-visit.yaml', 'my-visit.secrets.env'],
+        command: "quilt-swarm new my-visit.yaml --from 'my visit.txt'",
+      },
     ]);
     expect((body.notes as string[]).join()).toContain('cookie');
     expect((await upload('my visit.txt', curl.replace('sid=1', 'sid=2'))).body.path).toBe('my-visit-2.yaml');
@@ -135,7 +139,10 @@ describe("another tool's file", () => {
 
   it('that was pasted gets the requested name and load', async () => {
     const overrides = { name: undefined, path: 'a.yaml', total: { endpoints: 7, forMs: 60_000 } };
-    expect(await upload('', curl, overrides)).toMatchObject({ status: 200, body: { path: 'a.yaml', files: ['a.yaml'], command: null } });
+    expect(await upload('', curl, overrides)).toMatchObject({
+      status: 200,
+      body: { path: 'a.yaml', files: ['a.yaml', 'a.secrets.env'], command: null },
+    });
     const { body } = await harness.ask('POST', '/api/v1/plan', { body: { path: 'a.yaml', text: read('a.yaml') } });
     expect(body).toMatchObject({ ok: true, total: { endpoints: 7, forMs: 60_000 } });
     expect(await upload('', curl, overrides), 'no file is overwritten').toMatchObject({ status: 409, body: { key: 'body.path' } });

@@ -91,16 +91,15 @@ it.skipIf(need.isMissing)(need.title('replays a journey that Chromium recorded')
 
   const imported = importScenario({ name: 'shop.har', text: readFileSync(path, 'utf8') });
   if (!imported.ok) throw new Error(JSON.stringify(imported.problems));
-  expect(imported.value.notes).toEqual([
-    expect.stringMatching(/^password is a variable/),
-    'not imported: 2 static files (images, styles, scripts); use --keep static to include them',
-  ]);
+  expect(imported.value.notes).toEqual(['not imported: 2 static files (images, styles, scripts); use --keep static to include them']);
+  const { secrets: variables = {} } = imported.value;
+  expect(Object.keys(variables)).toEqual(['password']);
   // One iteration by one endpoint.
   const scenario = imported.value.text
     .replace(/endpoints: \d+/, 'endpoints: 1')
     .replace('over: 6s', 'over: 1ms')
     .replace(/( +)cookies: true/, '$&\n$1repeat: 1');
-  const harness = await startWorkerHarness({ scenario, targets: [`127.0.0.1:${port}`] });
+  const harness = await startWorkerHarness({ scenario, variables, targets: [`127.0.0.1:${port}`] });
   cleanups.push(() => harness.close());
   await harness.runAll();
   expect(harness.errors()).toEqual([]);

@@ -32,7 +32,7 @@ export function imported(text: string, { name = 'source.txt', ...rest }: Partial
     fileExists: () => true,
     commandExists: () => true,
   };
-  const parsed = parseScenario(result.value.text, 'imported.yaml', { endpointTypes, files });
+  const parsed = parseScenario(result.value.text, 'imported.yaml', { endpointTypes, files, variables: result.value.secrets ?? {} });
   if (!parsed.ok) throw new Error(`${renderProblems(parsed.problems)}\n${result.value.text}`);
   return { ...result.value, scenario: parsed.value, options: parsed.value.groups[0]?.behavior as HttpOptions };
 }

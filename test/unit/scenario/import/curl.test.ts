@@ -85,7 +85,6 @@ it('several commands become one journey with shared options', () => {
   expect(options).toMatchObject({ insecureTls: true, http2: true, cookies: true, redirects: 10 });
   expect(options.requests.map(({ timeout, retries }) => [timeout, retries])).toEqual([[5000, 2], ...Array(3).fill([undefined, undefined])]);
   expect(notes).toEqual([
-    expect.stringMatching(/^password is a variable/),
     expect.stringContaining('$TOKEN'),
     'not imported, because a scenario has no equivalent: --resolve',
     '--http2, -k, -L: used in only some commands, but applied to all requests',
@@ -110,10 +109,31 @@ it('without -L, a redirect counts as a failure, except after a form submission',
 });
 
 it('keys in a URL become variables, but parameters that only have such a name do not', () => {
-  const { scenario, options, notes } = imported("curl 'http://h/a?key=AIzaSy4711&sort_key=title&access_token=eyJ0eXAi1&token=next'");
+  const { scenario, options, secrets } = imported("curl 'http://h/a?key=AIzaSy4711&sort_key=title&access_token=eyJ0eXAi1&token=next'");
   expect(scenario.variables).toEqual({ key: 'AIzaSy4711', access_token: 'eyJ0eXAi1' });
   expect(options.requests[0]?.url).toBe('/a?key=AIzaSy4711&sort_key=title&access_token=eyJ0eXAi1&token=next');
-  expect(notes).toEqual([expect.stringMatching(/^key, access_token are variables, .* pass -e key=\.\.\.$/)]);
+  expect(secrets).toEqual(scenario.variables);
+});
+
+it.each([
+  'http://h/ -u ann:MARKER1',
+  'http://ann:MARKER1@h/',
+  'http://h/ -x http://proxy:3128 -U ann:MARKER1',
+  "http://h/ -b 'sid=MARKER1; theme=dark'",
+  "http://h/ -H 'Ocp-Apim-Subscription-Key: MARKER1'",
+  "http://h/ -H 'referer: http://h/reset?token=MARKER1&a=b'",
+  "http://h/ -H 'referer: http://other/reset?token=MARKER1'",
+  "'http://h/a;jsessionid=MARKER1?X-Amz-Signature=MARKER2%2B'",
+  "'http://h/?next=%2Fa%3Ftoken%3DMARKER1'",
+  "http://h/ -d 'pass=MARKER1&accessCode=MARKER2'",
+  'http://h/ -F passcode=MARKER1',
+  `http://h/ --json '{"a":{"passcode":"MARKER1"},"id":"eyJMARKER2abc.def.ghi"}'`,
+  `http://h/ --json '{"a":1,"a":2,"password":"MARKER1"}'`,
+  "http://h/ -H 'content-type: text/xml' -d '<a><password>MARKER1</password></a>'",
+])('the secrets of curl %s are sent, but are not in the scenario', (args) => {
+  const result = imported(`curl ${args}`);
+  expect(result.text + result.notes.join()).not.toContain('MARKER');
+  for (const marker of args.match(/MARKER\d/g) ?? []) expect(JSON.stringify(result.options)).toContain(marker);
 });
 
 describe('standard input', () => {

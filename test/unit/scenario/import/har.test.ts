@@ -324,7 +324,7 @@ describe('values from a response', () => {
 });
 
 it('passwords and keys become variables', () => {
-  const { scenario, options, notes } = importHar([
+  const { scenario, options, text } = importHar([
     { url: `${SITE}/login`, post: { user: 'ann', password: 'pass word', pin: 4711 } },
     { url: `${SITE}/a`, headers: { 'x-api-key': 'abc' }, post: 'new_password=p%24{x}' },
   ]);
@@ -333,7 +333,8 @@ it('passwords and keys become variables', () => {
     { user: 'ann', password: 'pass word', pin: 4711 },
     { new_password: 'p$${x}' },
   ]);
-  expect(notes[0]).toContain('password, pin, x_api_key are variables, with their values');
+  expect(text).toContain('password: { secret: true }\n  pin: { secret: true, type: number }');
+  expect(text).not.toMatch(/pass word|4711|abc/);
 });
 
 it('an idempotency key is omitted with a note', () => {
@@ -352,7 +353,7 @@ it('enables cookies, and sends preexisting ones unchanged', () => {
   });
   const { options, scenario, notes } = importHar([cookie('sid=abc; _ga=1'), cookie('sid=abc; own=1')]);
   expect([options.cookies, options.headers, scenario.variables]).toEqual([true, { cookie: 'sid=abc' }, { cookie: 'sid=abc' }]);
-  expect(notes[1]).toContain('starts logged in');
+  expect(notes[0]).toContain('starts logged in');
   expect(importHar([{ url: `${SITE}/` }]).options.cookies).toBe(true);
 });
 

@@ -15,7 +15,9 @@ interface VariablesFormProps {
 /** Values that equal the scenario's defaults are not sent. */
 export function VariablesForm({ plan, variables, onVariables }: VariablesFormProps) {
   const lastValidPlan = useRef<Pick<ValidPlan, 'variables' | 'descriptions'>>({ variables: {}, descriptions: {} });
-  if (plan?.ok === true) lastValidPlan.current = plan;
+  // A plan is also invalid while a variable has no value, and the form is where the user enters it.
+  const { variables: declared = {}, descriptions: described = {} } = plan ?? {};
+  if (plan?.ok === true || Object.keys(declared).length > 0) lastValidPlan.current = { variables: declared, descriptions: described };
   const set = (name: string, value: string, defaultValue: string): void => {
     const { [name]: _, ...rest } = variables;
     onVariables(value === defaultValue ? rest : { ...rest, [name]: value });

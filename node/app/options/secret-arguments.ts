@@ -1,0 +1,51 @@
+// Finds and masks the secrets on a command line: the values of secret variables after -e, and credentials in URLs. Every
+// user of the machine can read a command line, and the run folder and the console show it.
+
+import { err } from '../../adapters/terminal.ts';
+import { createRedactor } from '../../base/redactor.ts';
+import { MASK } from '../../base/secrets.ts';
+import type { ValidScenario } from '../../plan/scenario-types.ts';
+import { isAddress } from '../../scenario/quick.ts';
+
+export type KnownSecrets = Pick<ValidScenario['secrets'], 'values' | 'variables'>;
+
+const VARIABLE_FLAG = /^(-e|--variable)$/;
+
+/** Splits the arguments into single words and -e flags with their values. `name` is that of the variable. */
+function groupArguments(words: readonly string[]): { readonly words: readonly string[]; readonly name?: string }[] {
+  const groups = [];
+  for (let index = 0; index < words.length; index++) {
+    const word = words[index] ?? '';
+    const isSeparate = VARIABLE_FLAG.test(word) && index + 1 < words.length;
+    const assignment = isSeparate ? words[++index] : /^(?:-e|--variable=)(.+)$/s.exec(word)?.[1];
+    if (assignment === undefined) groups.push({ words: [word] });
+    else groups.push({ words: isSeparate ? [word, assignment] : [word], name: assignment.replace(/=.*/s, '') });
+  }
+  return groups;
+}
+
+/** Removes the -e flags of these variables. */
+export const withoutVariables = (words: readonly string[], names: readonly string[]): string[] =>
+  groupArguments(words).flatMap((group) => (group.name !== undefined && names.includes(group.name) ? [] : group.words));
+
+/** Paths and other settings keep their text, even if a password happens to be a part of it. */
+export function maskArguments(words: readonly string[], secrets: KnownSecrets): string[] {
+  const [byValue, bySyntax] = [createRedactor(secrets.values), createRedactor()];
+  const masked = groupArguments(words).flatMap(({ words: group, name }) =>
+    name !== undefined && secrets.variables.includes(name)
+      ? group.map((word) => word.replace(/^((?:--variable=|(?!--variable=))[^=]*=).+/s, `$1${MASK}`))
+      : group,
+  );
+  return masked.map((word, index) =>
+    (isAddress(word) || masked[index - 1] === '--tag' || word.startsWith('--tag=') ? byValue : bySyntax).name(word),
+  );
+}
+
+/** Overwrites this process's arguments in the process list if they hold a secret, and tells the user a safer way. */
+export function hideSecretArguments(secrets: KnownSecrets): void {
+  const words = process.argv.slice(2);
+  const masked = maskArguments(words, secrets);
+  if (masked.every((word, index) => word === words[index])) return;
+  process.title = ['quilt-swarm', ...masked].join(' ');
+  err('note: a secret on the command line can be read from the process list and the shell history: use --env-file FILE or -e NAME');
+}
