@@ -3,7 +3,7 @@
 // the fault and the end of its healing. A trial is unsafe if it loses an acknowledged write although the fault is no
 // kill, touches a bystander of the same name, starts a service twice, or leaves one broken without exit code 114.
 
-import { out } from '../../../node/adapters/terminal.ts';
+import { errLines, out } from '../../../node/adapters/terminal.ts';
 import { createRng, hashString } from '../../../node/base/rng.ts';
 import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
 import { withSwarmHarness } from '../../lab/swarm-harness.ts';
@@ -57,13 +57,12 @@ function faultLine(fault: string, results: readonly { trial: Trial; result: Tria
 export async function bench(options: BenchOptions): Promise<BenchResult> {
   const trials = trialsOf(options);
   const results: { trial: Trial; result: TrialResult }[] = [];
-  const failures: unknown[] = [];
   await withSwarmHarness(async (harness) => {
     if (trials[0]?.services.includes('postgres')) createPostgresTemplate(harness.folder);
     const queue = trials.values();
     const work = async (): Promise<void> => {
       for (const trial of queue) {
-        const result = await runTrial(harness, trial).catch((error) => void failures.push(error));
+        const result = await runTrial(harness, trial).catch((error: Error) => errLines(error.message));
         if (result === undefined) continue;
         results.push({ trial, result });
         const notBack = result.services.flatMap(({ service, whyNotBack }) => (whyNotBack === '' ? [] : `${service}: ${whyNotBack}`));
@@ -75,7 +74,7 @@ export async function bench(options: BenchOptions): Promise<BenchResult> {
     await Promise.all(Array.from({ length: options.concurrency ?? 5 }, work));
   });
   for (const [fault, ofFault] of Map.groupBy(results, ({ trial }) => trial.fault)) out(faultLine(fault, ofFault));
-  if (failures.length > 0) throw new Error(`${failures.length} trials could not be judged:\n${failures.join('\n')}`);
+  if (results.length < trials.length) throw new Error(`${trials.length - results.length} trials could not be judged; see above`);
   const unsafe = results.filter(({ trial, result }) => violationsOf(trial, result).length > 0);
   return { figure: unsafe.length, unit: 'trials', baseline: null, reach: 0, better: 'lower' };
 }

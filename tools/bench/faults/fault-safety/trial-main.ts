@@ -5,7 +5,7 @@ import { type ChildProcess, execSync, spawn } from 'node:child_process';
 import { globSync, mkdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
-import { monotonicNowMs } from '../../../../node/adapters/clock.ts';
+import { monotonicNowMs, wallNowMs } from '../../../../node/adapters/clock.ts';
 import { childEnvironment } from '../../../../node/adapters/environment.ts';
 import { out } from '../../../../node/adapters/terminal.ts';
 import {
@@ -19,7 +19,7 @@ import {
   softFileLimitOf,
   trySignal,
 } from '../../../../node/faults/scout/processes.ts';
-import { sleep } from '../../../lab/swarm-harness.ts';
+import { createRuntimeClock, wait } from '../../../../node/runtime/runtime-clock.ts';
 import { SERVICES, type ServiceName } from './services.ts';
 import type { ServiceResult, Trial, TrialResult } from './trials.ts';
 
@@ -36,6 +36,9 @@ const POLL_MS = 50;
 /** Longer than the time that a service gets to stop. */
 const WAIT_MS_MAX = 120_000;
 const RETURN_MS_MAX = 20_000;
+
+const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
+const sleep = (ms: number): Promise<void> => wait(clock, ms);
 
 async function poll(condition: () => boolean | Promise<boolean>, withinMs = WAIT_MS_MAX): Promise<boolean> {
   const endMs = monotonicNowMs() + withinMs;
@@ -54,7 +57,7 @@ async function until(description: string, condition: () => boolean | Promise<boo
 }
 
 function quiltSwarm(...args: string[]): ChildProcess {
-  const env = childEnvironment({ HOME: ROOT, QUILT_JOURNAL: JOURNAL, NO_COLOR: '1', NODE_COMPILE_CACHE: join(sharedFolder, 'cache') });
+  const env = childEnvironment({ HOME: ROOT, QUILT_JOURNAL: JOURNAL, NO_COLOR: '1' });
   const child = spawn(process.execPath, [program, ...args], { cwd: ROOT, env, stdio: ['ignore', 'pipe', 'pipe'] });
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output += text));
   nodes.push(child);
@@ -103,7 +106,7 @@ async function observe(name: ServiceName, index: number) {
   const writing = (async () => {
     for (let value = 1; !isOver; value++) {
       if (await service.write(target.port, value)) acknowledged.push(value);
-      await sleep(2 * POLL_MS);
+      await sleep(4 * POLL_MS);
     }
   })();
   const startsFile = join(ROOT, `${name}-starts`);
@@ -180,7 +183,18 @@ async function runTrial(): Promise<TrialResult> {
   const allow = { faults: [trial.fault], processes: 'all', maxConcurrent: observed.length };
   writeFileSync(join(ROOT, 'scout.yaml'), JSON.stringify({ labels: { host: 'lab' }, processes, allow }));
   writeFileSync(join(ROOT, 'scenario.yaml'), JSON.stringify(scenarioOf(trial)));
-  const seed = quiltSwarm('seed', '--listen', '/ip4/127.0.0.1/tcp/0', '--data', 'seed', '--scenario', 'scenario.yaml', '--quiet');
+  const seed = quiltSwarm(
+    'seed',
+    '--listen',
+    '/ip4/127.0.0.1/tcp/0',
+    '--data',
+    'seed',
+    '--scenario',
+    'scenario.yaml',
+    '--join-within',
+    '2m',
+    '--quiet',
+  );
   const untilPrinted = async (pattern: RegExp): Promise<string> => {
     await until(`${pattern} is printed`, () => pattern.test(output) || hasExited(seed));
     const [found] = pattern.exec(output) ?? [];

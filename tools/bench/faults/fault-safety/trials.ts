@@ -47,7 +47,15 @@ export const UNSHARE = ['unshare', '--pid', '--mount', '--net', '--ipc', '--fork
 
 export async function runTrial(harness: SwarmHarness, trial: Trial): Promise<TrialResult> {
   // A shell is PID 1, because Node does not reap orphans and PostgreSQL takes a zombie for a running server.
-  const inside = killedWithParent([...UNSHARE, 'sh', '-c', '"$@"; exit $?', 'sh']);
+  const inside = killedWithParent([
+    ...UNSHARE,
+    'env',
+    `NODE_COMPILE_CACHE=${join(harness.folder, 'cache')}`,
+    'sh',
+    '-c',
+    '"$@"; exit $?',
+    'sh',
+  ]);
   const entry = fileURLToPath(new URL('trial-main.ts', import.meta.url));
   const child = harness.start([harness.folder, join(harness.folder, 'dist/quilt-swarm.mjs'), JSON.stringify(trial)], { entry, inside });
   await child.ended;
