@@ -7,7 +7,7 @@ import { unsetEmptyVariables } from './adapters/environment.ts';
 import { errLines, whenFlushed } from './adapters/terminal.ts';
 import { usageErrorWriter } from './app/finish.ts';
 import { beginsWithAddress, SCHEMES_HINT } from './app/options/scenario-argument.ts';
-import { EXIT } from './base/errors.ts';
+import { EXIT, isDiskFull } from './base/errors.ts';
 import { type CommandEntry, commandTable as others } from './cli/command-table.ts';
 
 const commands: Readonly<Record<string, CommandEntry>> = {
@@ -65,8 +65,10 @@ try {
   unsetEmptyVariables();
   exitCode = await main(process.argv.slice(2).map(withHyphens));
 } catch (error) {
-  errLines(`quilt-swarm: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`);
-  exitCode = process.exitCode === EXIT.faultNotReverted ? EXIT.faultNotReverted : EXIT.internalFault;
+  const detail = error instanceof Error ? (error.stack ?? error.message) : String(error);
+  errLines(`quilt-swarm: ${isDiskFull(error) ? `the disk is full: ${(error as Error).message}` : detail}`);
+  const failureCode = isDiskFull(error) ? EXIT.storageFailed : EXIT.internalFault;
+  exitCode = process.exitCode === EXIT.faultNotReverted ? EXIT.faultNotReverted : failureCode;
 }
 await whenFlushed();
 process.exit(exitCode);

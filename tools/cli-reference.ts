@@ -33,6 +33,7 @@ const EXIT_MEANINGS: Readonly<Record<ExitName, string | null>> = {
   budgetReached: 'The cost or time limit was reached',
   generatorOverloaded: '[Tainted](troubleshooting.md#why-is-my-run-tainted): the load or its measurement was not as planned',
   inconclusive: 'With `--fail-inconclusive`: the runs [cannot decide](comparing-runs.md#pass-fail-or-inconclusive) a regression budget',
+  storageFailed: 'The [disk is full](troubleshooting.md#the-disk-is-full), or a write to it failed',
 };
 
 const capitalize = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);

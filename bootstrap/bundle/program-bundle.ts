@@ -29,7 +29,7 @@ import { pipeline } from 'node:stream/promises';
 import { promisify } from 'node:util';
 import { createGzip } from 'node:zlib';
 import { childEnvironment } from '../../node/adapters/environment.ts';
-import { fail, ok, type Problem, type Result } from '../../node/base/errors.ts';
+import { DISK_FULL, fail, isDiskFull, ok, type Problem, type Result } from '../../node/base/errors.ts';
 import { packFolder, unpackInto } from './tar-archive.ts';
 
 /** A simulator build or data that scenarios use under `extras/NAME`. */
@@ -203,7 +203,7 @@ async function writeArchive(staging: string, outPath: string): Promise<Result<Pr
   } catch (error) {
     rmSync(partialPath, { force: true });
     return fail({
-      code: 'QUILT_BUNDLE_OUT',
+      code: isDiskFull(error) ? DISK_FULL : 'QUILT_BUNDLE_OUT',
       message: `cannot write ${outPath}: ${(error as Error).message}`,
       hint: 'choose another output path',
     });

@@ -13,7 +13,7 @@ import { publicKeyFromRaw } from '@libp2p/crypto/keys';
 import { peerIdFromPublicKey, peerIdFromString } from '@libp2p/peer-id';
 import { isSignedWith, privateKeyObject, publicKeyObject, publicKeyOf } from '../base/binary/ed25519.ts';
 import { decodeText, withLineFeeds } from '../base/decode-text.ts';
-import { fail, ok, type Result } from '../base/errors.ts';
+import { DISK_FULL, fail, isDiskFull, ok, type Result } from '../base/errors.ts';
 import type { NodeId } from '../core/messages.ts';
 
 export interface Identity {
@@ -99,7 +99,7 @@ export function saveIdentity(path: string, identity: Identity): Result<null> {
     return ok(null);
   } catch (error) {
     return fail({
-      code: 'QUILT_KEY_UNWRITABLE',
+      code: isDiskFull(error) ? DISK_FULL : 'QUILT_KEY_UNWRITABLE',
       message: `cannot write the key ${path}: ${(error as Error).message}`,
       hint: 'the folder must be writable and have free space; an existing key is never overwritten',
     });

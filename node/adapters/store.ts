@@ -12,7 +12,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { Level } from 'level';
 import { assert } from '../base/assert.ts';
-import { fail, ok, type Problem, type Result } from '../base/errors.ts';
+import { DISK_FULL, fail, ok, type Problem, type Result } from '../base/errors.ts';
 import type { EntryCodec } from '../core/codec/entry-codec.ts';
 import type { RestoredState } from '../core/events.ts';
 import type { Entry, NodeId, WindowFrame } from '../core/messages.ts';
@@ -151,7 +151,7 @@ function storeProblem(error: unknown, folder: string): Problem {
   }
   if (/ENOSPC|No space left|EDQUOT|quota/i.test(text)) {
     return {
-      code: 'QUILT_STORE_FULL',
+      code: DISK_FULL,
       message: `the disk of the data folder ${folder} is full`,
       hint: 'free some space or use a data folder on another disk; data written so far is intact',
     };

@@ -21,6 +21,13 @@ export type Result<T> = { readonly ok: true; readonly value: T } | { readonly ok
 export const ok = <T>(value: T): Result<T> => ({ ok: true, value });
 export const fail = (...problems: Problem[]): { ok: false; problems: readonly Problem[] } => ({ ok: false, problems });
 
+/** Returns whether a system call failed because a disk or a quota is full. */
+export const isDiskFull = (error: unknown): boolean =>
+  error instanceof Error && 'code' in error && (error.code === 'ENOSPC' || error.code === 'EDQUOT');
+
+/** The code of every problem that a full disk causes, because they share an exit code. */
+export const DISK_FULL = 'QUILT_STORE_FULL';
+
 /** Exit codes. They match those of k6 where it has an equivalent. */
 export const EXIT = {
   pass: 0,
@@ -39,6 +46,7 @@ export const EXIT = {
   budgetReached: 115,
   generatorOverloaded: 116,
   inconclusive: 117,
+  storageFailed: 118,
 } as const;
 
 export type ExitName = keyof typeof EXIT;
@@ -61,6 +69,7 @@ const EXIT_DESCRIPTIONS: Readonly<Record<ExitName, string>> = {
   // Missing load and missing measurements have this code too.
   generatorOverloaded: 'not measured as planned',
   inconclusive: 'comparison inconclusive',
+  storageFailed: 'disk full or failed',
 };
 
 /** A short description of an exit code. A stored run of a later release may have a name that is not known here. */

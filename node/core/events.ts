@@ -30,7 +30,14 @@ export type NodeEvent =
   | { readonly type: 'plan-failed'; readonly nowMs: number; readonly message: string }
   /** Responses to 'provision'. */
   | { readonly type: 'meetings-provisioned'; readonly nowMs: number; readonly claim: Claim; readonly facts: readonly MeetingFacts[] }
-  | { readonly type: 'provision-failed'; readonly nowMs: number; readonly claim: Claim; readonly message: string }
+  | {
+      readonly type: 'provision-failed';
+      readonly nowMs: number;
+      readonly claim: Claim;
+      readonly message: string;
+      /** Meetings that the target created nevertheless, and that could not be torn down. */
+      readonly incomplete?: readonly number[];
+    }
   /** Response to 'prepare': the workers are up and can run every endpoint type of these claims, unless `problem` is set. */
   | { readonly type: 'prepared'; readonly nowMs: number; readonly claims: readonly Claim[]; readonly problem: string | null }
   /**

@@ -43,6 +43,7 @@ export const EXIT_OF_REASON: Readonly<Record<EndReason, ExitName>> = {
   'wall-limit': 'budgetReached',
   'cost-limit': 'budgetReached',
   'contract-broken': 'simulatorBrokeContract',
+  'storage-failed': 'storageFailed',
   'internal-fault': 'internalFault',
 };
 

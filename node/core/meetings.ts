@@ -9,6 +9,7 @@ import type { Meetings, MeetingsCache, NodeState } from './state.ts';
 function collectMeetings(state: NodeState): MeetingsCache {
   const facts = new Map<number, { facts: MeetingFacts; lamport: number; author: NodeId }>();
   const torndown = new Set<number>();
+  const incomplete = new Set<number>();
   for (const { author, lamport, body } of state.facts.meetings) {
     if (!state.chain.roster.has(author)) continue;
     for (const fact of body.facts) {
@@ -17,8 +18,9 @@ function collectMeetings(state: NodeState): MeetingsCache {
       if (isLater) facts.set(fact.meeting, { facts: fact, lamport, author });
     }
     for (const meeting of body.torndown) torndown.add(meeting);
+    for (const meeting of body.incomplete ?? []) incomplete.add(meeting);
   }
-  return { facts, torndown, entries: state.facts.meetings.length, roster: state.chain.roster };
+  return { facts, torndown, incomplete, entries: state.facts.meetings.length, roster: state.chain.roster };
 }
 
 /** Returns the meetings by index, each with the node that provisioned it, and the set of those torn down. */

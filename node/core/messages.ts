@@ -122,6 +122,7 @@ export type EndReason =
   | 'wall-limit'
   | 'cost-limit'
   | 'contract-broken'
+  | 'storage-failed'
   | 'internal-fault';
 
 export interface Claim {
@@ -189,7 +190,12 @@ export interface EntryBodies {
   /** A node that leaves early has released these claims, and their load has stopped. */
   readonly release: { readonly claims: readonly Claim[]; readonly reason: string };
   /** Meetings that the author provisioned or tore down. The owner of the meeting shard is responsible for teardown. */
-  readonly meeting: { readonly facts: readonly MeetingFacts[]; readonly torndown: readonly number[] };
+  readonly meeting: {
+    readonly facts: readonly MeetingFacts[];
+    readonly torndown: readonly number[];
+    /** Meetings that the target created, but whose response lacks what is needed to use or remove them. */
+    readonly incomplete?: readonly number[];
+  };
   /** All of the author's claims under `decision` can start, unless `problem` is set. */
   readonly ready: { readonly decision: DecisionRef; readonly problem: { readonly reason: EndReason; readonly message: string } | null };
   /** Every endpoint of these claims has done all its work before the planned end of the run. */

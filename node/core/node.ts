@@ -229,7 +229,7 @@ function handle(state: NodeState, effects: Effects, event: NodeEvent): void {
     case 'signal':
       return onSignal(state, event.mode, event.why);
     case 'storage-failed':
-      state.pendingExit = { exit: 'internalFault', message: event.message };
+      state.pendingExit = { exit: 'storageFailed', message: event.message };
       state.exitAtMs = state.nowMs;
       return;
     case 'clock-jumped':

@@ -158,6 +158,7 @@ export function onLocalEvent(state: NodeState, effects: Effects, event: NodeEven
     case 'provision-failed':
       owner.problem = event.message;
       effects.report.push({ event: 'problem', message: event.message });
+      if (event.incomplete?.length) append(state, effects, 'meeting', { facts: [], torndown: [], incomplete: event.incomplete });
       return;
     case 'load-stopped':
       for (const claim of event.claims) {

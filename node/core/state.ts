@@ -18,6 +18,7 @@ import type { Claim, Committee, DecisionRef, Manifest, NodeId } from './messages
 export interface Meetings {
   readonly facts: ReadonlyMap<number, { readonly facts: MeetingFacts; readonly lamport: number; readonly author: NodeId }>;
   readonly torndown: ReadonlySet<number>;
+  readonly incomplete: ReadonlySet<number>;
 }
 
 /** Adds the cache key: the number of entries and the identity of the roster. */

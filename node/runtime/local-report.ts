@@ -14,6 +14,7 @@ const END_REASON_BY_EXIT: Partial<Record<ExitName, EndReason>> = {
   budgetReached: 'wall-limit',
   stoppedByOperator: 'stopped',
   internalFault: 'internal-fault',
+  storageFailed: 'storage-failed',
   capacityNeverReached: 'capacity-never-reached',
 };
 
@@ -36,6 +37,8 @@ export async function writeLocalReport(exit: NodeExit, { state, statistics, stor
     if (input !== null && statistics.isStarted()) await statistics.evaluateRunAlone(input, async () => []);
     return;
   }
-  const reason = endReason === null || endReason === 'completed' ? (END_REASON_BY_EXIT[exit.exit] ?? 'coordinator-lost') : endReason;
+  // A full disk also ends other nodes, so the reason that the swarm decided on may be only its consequence.
+  const isOwnReason = endReason === null || endReason === 'completed' || exit.exit === 'storageFailed';
+  const reason = isOwnReason ? (END_REASON_BY_EXIT[exit.exit] ?? 'coordinator-lost') : endReason;
   await statistics.evaluateRunAlone({ reason, message: exit.message }, () => spooledWindows(store, state.config.self));
 }

@@ -3,7 +3,7 @@
 // guard against runaway cost (P5). It ends the process at the run's time limit even if the core does not, and when
 // shutdown itself takes too long.
 
-import type { Result } from '../base/errors.ts';
+import { isDiskFull, type Result } from '../base/errors.ts';
 import { createRedactor } from '../base/redactor.ts';
 import { createProver, ed25519Keys } from '../core/codec/delivery-proofs.ts';
 import { isLargeSwarm, isObserver } from '../core/config.ts';
@@ -27,6 +27,7 @@ import { NodeFaultScheduler } from './faults/node-fault-scheduler.ts';
 import { createSwarmFaultExecutor } from './faults/swarm-fault-executor.ts';
 import { fetchReportFiles } from './fetch-report.ts';
 import { createInbound } from './inbound.ts';
+import { LeftMeetings, TEARDOWN_MS_MAX } from './left-meetings.ts';
 import { type LoadedRun, loadRun } from './load-run.ts';
 import { writeLocalReport } from './local-report.ts';
 import { createMeetingCipher, type MeetingCipher } from './meeting-cipher.ts';
@@ -36,17 +37,16 @@ import { createNodeLoop, type EventDraft, type NodeLoop } from './node-loop.ts';
 import { createNoteList, type NoteList } from './note-list.ts';
 import { createPerformer } from './perform-effects.ts';
 import { bundlesFolderOf, removeBundles } from './remove-bundles.ts';
-import { encodeFilePart, parseFileRequest, ReportServer, SERVE_REPORT_MS_MAX } from './run-files.ts';
+import { encodeFilePart, parseFileRequest, ReportServer } from './run-files.ts';
 import { runShutdownSteps } from './shutdown-steps.ts';
 import type { RunReport } from './statistics/collector.ts';
 import { NodeDelivery } from './statistics/node-delivery.ts';
-import { COMPLETE_MS_MAX } from './statistics/output-files.ts';
 import { NodeStatistics } from './statistics/statistics.ts';
-import { awaitedObserver, createReportRequester, fetchingWitnesses, findSurvivingReport } from './surviving-report.ts';
+import { createReportRequester, fetchingWitnesses, findSurvivingReport, hasFailed, reportHandoverOf } from './surviving-report.ts';
 import { createHealthMonitor } from './telemetry/health.ts';
 import { monitorAllowances } from './telemetry/network-allowances.ts';
 import { createNodeOutputs, type NodeOutputs, OUTPUTS_MS_MAX } from './telemetry/node-outputs.ts';
-import { createSwarmTimeMeter } from './telemetry/swarm-time-meter.ts';
+import { createSwarmTimeMeter, measuresBetweenNodes } from './telemetry/swarm-time-meter.ts';
 import { createWindowCloser } from './telemetry/window-closer.ts';
 import { createWorkerPool, type WorkerPool } from './worker-pool/worker-pool.ts';
 
@@ -85,6 +85,7 @@ class RunningNode {
   readonly #counts = new Map<string, number>();
   readonly #meetingsSent = new Set<number>();
   readonly #meetingCipher: MeetingCipher;
+  readonly #leftMeetings: LeftMeetings;
   readonly #exited = Promise.withResolvers<NodeExit>();
   #pool: WorkerPool | null = null;
   #run: LoadedRun | null = null;
@@ -127,6 +128,7 @@ class RunningNode {
     this.#inbound = createInbound({ codec, verifyEntry: init.verifyEntry, receive: this.#loop.receive });
     this.#blobs = createBlobStore(blobsFolderOf(init.dataFolder), (peer, request) => mesh.request(peer, 'blob', request), clock.nowMs);
     const run = (): LoadedRun | null => this.#run;
+    this.#leftMeetings = new LeftMeetings({ state: this.#state, clock, cipher: this.#meetingCipher, run });
     const note = (level: Note['level'], text: string): void => this.#notes.add({ kind: 'trouble', level, text });
     const allowances = config.role === 'load' ? monitorAllowances({ warn: (text) => init.log.warn({ part: 'health' }, text) }) : null;
     this.#health = createHealthMonitor(clock.nowMs(), {
@@ -141,7 +143,7 @@ class RunningNode {
       health: this.#health,
       numberLast: init.restored.windowLast,
       toSwarmMs: (nowMs) => nowMs + this.#state.clock.offsetMs,
-      nodeSeries: (durationMs) => [...this.#ownSeries(durationMs), ...(this.#measuresBetweenNodes() ? swarmTime() : [])],
+      nodeSeries: (durationMs) => [...this.#ownSeries(durationMs), ...(measuresBetweenNodes(config.role, this.#run) ? swarmTime() : [])],
       spool: async (frame, window) => {
         await store.putWindows(config.self, [frame]);
         this.#delivery.closed(frame);
@@ -156,6 +158,7 @@ class RunningNode {
       state: this.#state,
       notes: this.#notes,
       lostAtMs: this.#lostAtMs,
+      meetingsLeft: () => this.#leftMeetings.describe(),
       uploadMsMax: init.artifacts === undefined ? 0 : UPLOAD_MS_MAX,
       onReplica: (message) => this.#delivery.fromReplica(message),
       outputFiles: init.outputs?.run ?? [],
@@ -166,12 +169,13 @@ class RunningNode {
     this.#delivery = this.#createDelivery();
     this.#artifacts = createNodeArtifacts(init, note);
     this.#faultScheduler = this.#createFaultScheduler();
+    init.runFolder.onFailure((message) => this.#push({ type: 'storage-failed', message }));
     init.runFolder.appendEntries(init.restored.entries);
     if (isObserver(config)) this.#endWithSurvivingReport().catch((error) => this.#onInternalError(error));
   }
 
   #createFaultScheduler(): NodeFaultScheduler {
-    const { clock, scout, log, runFolder } = this.#init;
+    const { clock, scout, runFolder } = this.#init;
     const executor =
       scout?.executor ??
       createSwarmFaultExecutor({
@@ -189,7 +193,7 @@ class RunningNode {
       evaluateRecent: (interval, result) => this.#statistics.evaluateRecent(interval, result),
       emit: (event) => this.#push(event),
       note: (note) => this.#note(note),
-      persistInjections: (injections) => void runShutdownSteps(log, [() => runFolder.writeInjections(injections)]),
+      persistInjections: (injections) => runFolder.writeInjections(injections),
     });
   }
 
@@ -229,7 +233,10 @@ class RunningNode {
         if (this.#init.config.role !== 'witness') this.#windows.start();
         if (this.#init.config.role === 'scout') return this.#beginScouting();
         this.#loadPlan(start.manifest, start.from).catch((error) =>
-          this.#push({ type: 'plan-failed', message: `the scenario could not be stored: ${(error as Error).message}` }),
+          this.#push({
+            type: isDiskFull(error) ? 'storage-failed' : 'plan-failed',
+            message: `cannot store the scenario: ${error.message}`,
+          }),
         );
         return;
       case 'prepare':
@@ -323,11 +330,6 @@ class RunningNode {
     const series = ownSeries(durationMs);
     const middleSwarmMs = clock.nowMs() + this.#state.clock.offsetMs - durationMs / 2;
     return config.role !== 'scout' || middleSwarmMs >= (this.#state.chain.t0SwarmMs ?? Number.POSITIVE_INFINITY) ? series : [];
-  }
-
-  #measuresBetweenNodes(): boolean {
-    const types = this.#run?.types ?? [];
-    return this.#init.config.role === 'load' && types.some(({ metrics }) => metrics.some(({ isBetweenNodes }) => isBetweenNodes));
   }
 
   #startWorkers({ bundle, folder, plan, manifest, scenario }: LoadedRun): void {
@@ -510,10 +512,12 @@ class RunningNode {
   }
 
   #onSignal(mode: SignalMode, departure?: Departure): void {
+    if (departure?.exit === 'storageFailed') return this.#push({ type: 'storage-failed', message: departure.reason });
     this.#push({ type: 'signal', mode, ...(departure === undefined ? {} : { why: departure }) });
     this.#isSignaled = true;
     if (mode === 'leave') return;
     this.#artifacts?.hurry();
+    this.#leftMeetings.stop();
     this.#init.clock.after(LEAVE_MS_MAX, () => this.#end(exitOfSignal(mode, departure)));
     // The node may already be shutting down and waiting for the artifact store.
     this.#init.clock.after(LEAVE_MS_MAX * 2, () => this.#resolveExit());
@@ -542,19 +546,13 @@ class RunningNode {
       this.#exited.resolve(exit);
     };
     const sendMsMax = (this.#artifacts?.msMax() ?? 0) + (this.#outputs === null ? 0 : OUTPUTS_MS_MAX);
-    const witnesses = fetchingWitnesses(this.#state);
-    const isSealed = this.#state.chain.phase === 'sealed';
-    const observer = this.#run === null ? null : awaitedObserver(this.#state, exit.exit);
-    const observerWaitMs = observer === null ? 0 : config.timing.observerWaitMs;
-    const isServingReport = observer !== null || (isSealed && witnesses.length > 0 && this.#state.coordinator?.node === config.self);
-    const isTransferringFiles = isServingReport || witnesses.includes(config.self);
+    const { witnesses, observer, observerWaitMs, isServingReport, msMax } = reportHandoverOf(this.#state, exit.exit, this.#run !== null);
     const reportMsMax = this.#statistics.isStarted() ? REPORT_MS_MAX : 0;
-    clock.after(
-      LEAVE_MS_MAX + reportMsMax + sendMsMax + observerWaitMs + (isTransferringFiles ? SERVE_REPORT_MS_MAX + COMPLETE_MS_MAX : 0),
-      this.#resolveExit,
-    );
+    const tearsDown = config.isLedBySeed === true && config.role === 'witness' && hasFailed(exit.exit);
+    clock.after(LEAVE_MS_MAX + (tearsDown ? TEARDOWN_MS_MAX : 0) + reportMsMax + sendMsMax + msMax, this.#resolveExit);
     const reportSteps = [
       () => this.#pendingAdoption,
+      () => (tearsDown && this.#statistics.report() === null ? this.#leftMeetings.tearDown() : undefined),
       () => writeLocalReport(exit, { state: this.#state, statistics: this.#statistics, store, isSignaled: this.#isSignaled }),
       () => this.#statistics.close(),
       () => this.#outputs?.finish(),

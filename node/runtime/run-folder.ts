@@ -3,21 +3,10 @@
 // and DAG-CBOR [node, number, payload], which runtime/statistics/window-file.ts reads. It is flushed every second, so a killed coordinator
 // loses at most the last second.
 
-import {
-  closeSync,
-  existsSync,
-  fsyncSync,
-  openSync,
-  readdirSync,
-  renameSync,
-  rmSync,
-  statSync,
-  symlinkSync,
-  writeFileSync,
-  writeSync,
-} from 'node:fs';
+import { closeSync, existsSync, fsyncSync, openSync, readdirSync, renameSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { encodeCbor } from '../base/binary/fast-cbor.ts';
+import { isDiskFull } from '../base/errors.ts';
 import { wireBodyOf } from '../core/codec/node-role.ts';
 import type { Entry, Manifest, NodeId, WindowFrame } from '../core/messages.ts';
 import type { Plan } from '../plan/plan-types.ts';
@@ -57,8 +46,12 @@ export const RUN_FILES = {
   nodes: 'nodes',
 } as const;
 
+/** No write throws. The first one that fails is recorded, so that the node can end in order and still print its report. */
 export interface RunFolder {
   readonly path: string;
+  /** Returns why the first write failed, or null. */
+  failure(): string | null;
+  onFailure(listener: (message: string) => void): void;
   writeManifest(manifest: Manifest): void;
   writeScenario(text: string): void;
   writePlan(plan: Plan): void;
@@ -93,8 +86,13 @@ function jsonLine(entry: Entry): string {
 /** Replaces a file by rename. The new inode keeps a collector that tails the file from treating the new content as a continuation. */
 export function replaceFile(path: string, text: string, mode = 0o666): void {
   const part = join(dirname(path), `.${basename(path)}.part`);
-  writeFileSync(part, text, { mode });
-  renameSync(part, path);
+  try {
+    writeFileSync(part, text, { mode });
+    renameSync(part, path);
+  } catch (error) {
+    rmSync(part, { force: true });
+    throw error;
+  }
 }
 
 /** Encodes one record of windows.bin. */
@@ -112,12 +110,17 @@ interface Appender {
   close(): void;
 }
 
-function createAppender(path: string): Appender {
+/** Runs a write, and returns whether it succeeded. */
+type TryWrite = (write: () => void) => boolean;
+
+function createAppender(path: string, tryWrite: TryWrite): Appender {
   const fd = openSync(path, 'a', 0o600);
   let parts: Uint8Array[] = [];
   let sizeBytes = 0;
+  let isIntact = true;
   const flush = (): void => {
-    if (sizeBytes > 0) writeSync(fd, Buffer.concat(parts));
+    // Nothing may follow a record that was written only in part.
+    if (sizeBytes > 0 && isIntact) isIntact = tryWrite(() => writeFileSync(fd, Buffer.concat(parts)));
     parts = [];
     sizeBytes = 0;
   };
@@ -132,7 +135,7 @@ function createAppender(path: string): Appender {
     close() {
       clearInterval(timer);
       flush();
-      fsyncSync(fd);
+      tryWrite(() => fsyncSync(fd));
       closeSync(fd);
     },
   };
@@ -146,16 +149,31 @@ export function writeSummaryTo(path: string, summary: unknown, text: string): vo
 
 export function openRunFolder(path: string): RunFolder {
   makeFolder(path, 0o700);
-  const entries = createAppender(join(path, RUN_FILES.entries));
+  let failure: string | null = null;
+  const listeners: ((message: string) => void)[] = [];
+  const tryWrite: TryWrite = (write) => {
+    try {
+      write();
+      return true;
+    } catch (error) {
+      if (!(error instanceof Error && 'syscall' in error)) throw error;
+      failure ??= isDiskFull(error) ? `the disk of the run folder ${path} is full` : `the run folder ${path}: ${error.message}`;
+      for (const listener of listeners.splice(0)) listener(failure);
+      return false;
+    }
+  };
+  const replace = (name: string, text: string): void => void tryWrite(() => replaceFile(join(path, name), text));
+  const entries = createAppender(join(path, RUN_FILES.entries), tryWrite);
   const windowsPath = join(path, RUN_FILES.windows);
-  let windows = createAppender(windowsPath);
+  let windows = createAppender(windowsPath, tryWrite);
   let isClosed = false;
   return {
     path,
-    writeManifest: (manifest) => writeFileSync(join(path, RUN_FILES.manifest), prettyJson(manifest)),
-    writeScenario: (text) => writeFileSync(join(path, RUN_FILES.scenario), text),
-    writePlan: ({ shards, ...plan }) =>
-      writeFileSync(join(path, RUN_FILES.plan), prettyJson({ ...plan, shardCount: shards.length, shards })),
+    failure: () => failure,
+    onFailure: (listener) => void listeners.push(listener),
+    writeManifest: (manifest) => replace(RUN_FILES.manifest, prettyJson(manifest)),
+    writeScenario: (text) => replace(RUN_FILES.scenario, text),
+    writePlan: ({ shards, ...plan }) => replace(RUN_FILES.plan, prettyJson({ ...plan, shardCount: shards.length, shards })),
     appendEntries(added) {
       if (!isClosed) for (const entry of added) entries.add(Buffer.from(jsonLine(entry)));
     },
@@ -167,13 +185,13 @@ export function openRunFolder(path: string): RunFolder {
       if (isClosed || !statSync(windowsPath, { throwIfNoEntry: false })?.size) return;
       windows.close();
       replaceFile(windowsPath, '', 0o600);
-      windows = createAppender(windowsPath);
+      windows = createAppender(windowsPath, tryWrite);
     },
-    writeSummary: (summary, text) => writeSummaryTo(path, summary, text),
-    writeFacts: (facts) => replaceFile(join(path, RUN_FILES.facts), prettyJson(facts)),
-    writeInjections: (injections) => replaceFile(join(path, RUN_FILES.plays), prettyJson(injections)),
-    writeTimeline: (timeline) => replaceFile(join(path, RUN_FILES.timeline), JSON.stringify(timeline)),
-    writeHeat: (heat) => replaceFile(join(path, RUN_FILES.heat), JSON.stringify(heat)),
+    writeSummary: (summary, text) => void tryWrite(() => writeSummaryTo(path, summary, text)),
+    writeFacts: (facts) => replace(RUN_FILES.facts, prettyJson(facts)),
+    writeInjections: (injections) => replace(RUN_FILES.plays, prettyJson(injections)),
+    writeTimeline: (timeline) => replace(RUN_FILES.timeline, JSON.stringify(timeline)),
+    writeHeat: (heat) => replace(RUN_FILES.heat, JSON.stringify(heat)),
     flush() {
       if (isClosed) return;
       entries.flush();

@@ -10,10 +10,15 @@ import { sum } from '../stats/numbers.ts';
 import type { ControlRequest, ControlResponse } from './control.ts';
 import type { RuntimeClock } from './dependencies.ts';
 import type { NodeProcessInit } from './node-contract.ts';
+import { SERVE_REPORT_MS_MAX } from './run-files.ts';
 import { wait } from './runtime-clock.ts';
 import type { EvaluationInput, RunReport } from './statistics/collector.ts';
+import { COMPLETE_MS_MAX } from './statistics/output-files.ts';
 
 const POLL_MS = 2000;
+
+/** Whether a node exits because of a failure of its own. */
+export const hasFailed = (exit: ExitName): boolean => exit === 'internalFault' || exit === 'storageFailed';
 
 /** Returns the observer for which this node keeps its report if the run is not sealed. Null unless this node is a voter. */
 function observerServedBy({ chain, config, facts }: NodeState): NodeId | null {
@@ -26,7 +31,7 @@ function observerServedBy({ chain, config, facts }: NodeState): NodeId | null {
  * it does not know how the run ended.
  */
 export function awaitedObserver(state: NodeState, exit: ExitName): NodeId | null {
-  const hasTimedOut = state.chain.phase !== 'sealed' && state.exited && state.leave === 'no' && exit !== 'internalFault';
+  const hasTimedOut = state.chain.phase !== 'sealed' && state.exited && state.leave === 'no' && !hasFailed(exit);
   return hasTimedOut ? observerServedBy(state) : null;
 }
 
@@ -58,6 +63,17 @@ export function createReportRequester(mesh: NodeProcessInit['mesh']): SurvivorSe
     const response = await mesh.request(voter, 'control', request);
     return response.ok ? (JSON.parse(new TextDecoder().decode(response.value)) as ControlResponse) : null;
   };
+}
+
+/** Returns whom a node that exits hands its report to, and the time that this and its own fetching may take. */
+export function reportHandoverOf(state: NodeState, exit: ExitName, hasRun: boolean) {
+  const { config, chain, coordinator } = state;
+  const witnesses = fetchingWitnesses(state);
+  const observer = hasRun ? awaitedObserver(state, exit) : null;
+  const observerWaitMs = observer === null ? 0 : config.timing.observerWaitMs;
+  const isServingReport = observer !== null || (chain.phase === 'sealed' && witnesses.length > 0 && coordinator?.node === config.self);
+  const transferMsMax = isServingReport || witnesses.includes(config.self) ? SERVE_REPORT_MS_MAX + COMPLETE_MS_MAX : 0;
+  return { witnesses, observer, observerWaitMs, isServingReport, msMax: observerWaitMs + transferMsMax };
 }
 
 export interface SurvivingReport {

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { wallNowMs } from '../../adapters/clock.ts';
 import { verifyByNode } from '../../adapters/identity.ts';
 import { openStore, type Store } from '../../adapters/store.ts';
-import { fail, type Problem, type Result } from '../../base/errors.ts';
+import { DISK_FULL, fail, isDiskFull, type Problem, type Result } from '../../base/errors.ts';
 import type { EntryCodec } from '../../core/codec/entry-codec.ts';
 import { removeBundles } from '../../runtime/remove-bundles.ts';
 import { BATCH_LOG_FILE } from '../../runtime/statistics/replica-runner.ts';
@@ -21,7 +21,7 @@ export function tryInFolder(folder: string, prepare: () => void): Problem | null
     return null;
   } catch (error) {
     return {
-      code: 'QUILT_DATA_FOLDER',
+      code: isDiskFull(error) ? DISK_FULL : 'QUILT_DATA_FOLDER',
       message: `cannot write to the data folder ${folder}: ${(error as Error).message}`,
       hint: 'use another folder with --data, or free some space',
     };

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { InvalidArgumentError, Option } from 'commander';
 import { noteInput } from '../../adapters/whole-file.ts';
-import { fail, ok, type Result } from '../../base/errors.ts';
+import { DISK_FULL, fail, isDiskFull, ok, type Result } from '../../base/errors.ts';
 import { suggestion } from '../../base/suggest.ts';
 import type { ArtifactStore } from '../../results/artifacts/store.ts';
 import { makeFolder } from '../../runtime/make-folder.ts';
@@ -103,7 +103,7 @@ export async function withBaselineStore<T>(
   } catch (error) {
     if (!(error instanceof Error && 'code' in error)) throw error;
     return fail({
-      code: 'QUILT_BASELINE',
+      code: isDiskFull(error) ? DISK_FULL : 'QUILT_BASELINE',
       message: `baselines in ${location}: ${error.message}`,
       hint: 'use another location with --baselines',
     });

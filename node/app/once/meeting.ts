@@ -19,24 +19,20 @@ export interface SingleMeeting {
 export const PROVISION = '(provision)';
 const TEARDOWN = '(teardown)';
 
-const SUCCESS_STATUS = /^HTTP\/\S+ 2\d\d/;
 const NOT_TORN_DOWN = 'The target accepted the request, so the meeting may exist there; it was not torn down.';
 
 export function createSingleMeeting(init: Omit<MeetingRegistryInit, 'send' | 'trace'>, log: OnceEventLog): SingleMeeting {
   let phase = PROVISION;
   const provisioned = Promise.withResolvers<string | null>();
   const tornDown = Promise.withResolvers<boolean>();
-  let wasAccepted = false;
   const send = (message: FromWorker): void => {
     if (message.type === 'provisioned') provisioned.resolve(null);
-    if (message.type === 'provision-failed') provisioned.resolve(wasAccepted ? `${message.message}. ${NOT_TORN_DOWN}` : message.message);
+    if (message.type === 'provision-failed')
+      provisioned.resolve(message.incomplete ? `${message.message}. ${NOT_TORN_DOWN}` : message.message);
     if (message.type === 'torn-down') tornDown.resolve(message.failures === 0);
     if (message.type === 'note') log.add(phase, { kind: 'note', text: message.message });
   };
-  const trace: Trace = (event) => {
-    wasAccepted ||= event.kind === 'message' && event.direction === 'received' && SUCCESS_STATUS.test(event.summary);
-    log.add(phase, event);
-  };
+  const trace: Trace = (event) => log.add(phase, event);
   const registry = createMeetingRegistry({ ...init, send, trace });
   return {
     provision() {

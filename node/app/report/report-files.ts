@@ -8,6 +8,7 @@ import { InvalidArgumentError } from 'commander';
 import { err } from '../../adapters/terminal.ts';
 import { parseDuration } from '../../base/duration.ts';
 import type { Problem } from '../../base/errors.ts';
+import { DISK_FULL, isDiskFull } from '../../base/errors.ts';
 import type { AnalyzedRun } from '../../results/analysis/analyze.ts';
 import { csvLines, hlogLines } from '../../results/analysis/formats.ts';
 import { reportPage } from '../../results/render/html/report-page.ts';
@@ -74,7 +75,7 @@ export function writeReportFile({ format, path }: ReportFile, analysis: Analysis
   } catch (error) {
     if (!(error instanceof Error && 'syscall' in error)) throw error;
     return {
-      code: 'QUILT_REPORT_FILE',
+      code: isDiskFull(error) ? DISK_FULL : 'QUILT_REPORT_FILE',
       message: `cannot write ${path}: ${error.message}`,
       hint: `choose another path: --out ${format}=FILE`,
     };

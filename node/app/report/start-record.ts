@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { wallNowMs } from '../../adapters/clock.ts';
-import { fail, ok, type Result } from '../../base/errors.ts';
+import { DISK_FULL, fail, isDiskFull, ok, type Result } from '../../base/errors.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { createRunFolder, RUN_FILES } from '../../runtime/run-folder.ts';
 import { maskArguments } from '../options/secret-arguments.ts';
@@ -97,7 +97,7 @@ export function startRunFolder(
     return ok(folder);
   } catch (error) {
     const message = `cannot create a run folder in ${parent}: ${(error as Error).message}`;
-    return fail({ code: 'QUILT_RUN_FOLDER', message, hint: 'choose another location with --run-folder' });
+    return fail({ code: isDiskFull(error) ? DISK_FULL : 'QUILT_RUN_FOLDER', message, hint: 'choose another location with --run-folder' });
   }
 }
 

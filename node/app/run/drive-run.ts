@@ -127,8 +127,10 @@ export async function driveRun(
   dashboard?.stop();
   stopKeys?.();
   const ended: NodeExit & { readonly summary?: Summary } = (await managed?.resolveEnd?.(nodeExit)) ?? nodeExit;
-  const { exit, message } = ended;
+  const { message } = ended;
   const reported = ended.summary ?? node.report()?.summary;
+  // A disk can fill up before, while or after the report is written. The report knows whether the run suffered from it.
+  const exit = reported !== undefined && [ended.exit, reported.verdict.exit].includes('storageFailed') ? reported.verdict.exit : ended.exit;
   // A node that exits before the verdict has its own exit code, and may have no report. Its log still shows the faults.
   const unhealed = unhealedFaults(reported ?? { faults: { plays: node.status().plays ?? [] } });
   if (unhealed.length > 0) finish('faultNotReverted');
@@ -163,7 +165,11 @@ async function rebuildSummary(folder: string): Promise<Summary | null> {
   const rebuilt = await rebuildReport(folder);
   if (!rebuilt.ok) return null;
   const { summary } = rebuilt.value;
-  writeSummaryTo(folder, summary, summaryText(summary));
+  try {
+    writeSummaryTo(folder, summary, summaryText(summary));
+  } catch (error) {
+    err(`the summary could not be written: ${(error as Error).message}`);
+  }
   return summary;
 }
 

@@ -11,7 +11,7 @@ import { PathArgument } from '../../app/options/path-argument.ts';
 import { outputPathProblems } from '../../app/output-paths.ts';
 import { readImportSource, STANDARD_INPUT } from '../../app/plan/import-source.ts';
 import { secretsNote, writeSecretsFile } from '../../app/plan/secrets-file.ts';
-import { ok, type Result } from '../../base/errors.ts';
+import { DISK_FULL, isDiskFull, ok, type Result } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 import { foreignFileProblem, importScenario } from '../../scenario/import/import-scenario.ts';
@@ -71,7 +71,7 @@ async function writeScenario(first: string | undefined, second: string | undefin
     // If the file is a script or a recording, the user probably meant to import it.
     const importProblem = source?.ok ? foreignFileProblem({ ...source.value, name: file }) : null;
     const hint = importProblem?.hint ?? (exists ? 'use --force to overwrite it' : 'choose another path');
-    return finishWithProblems([{ code: 'QUILT_FILE', file, message, hint }]);
+    return finishWithProblems([{ code: isDiskFull(error) ? DISK_FULL : 'QUILT_FILE', file, message, hint }]);
   }
   out(`wrote ${file}`);
   const { notes, secrets = {} } = scenario.value;

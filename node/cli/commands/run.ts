@@ -149,7 +149,9 @@ async function runSwarm({ file, argv, flags, extras, prepared, hosts, drive }: C
     seed.value.node.signal('now');
     await Promise.all([endChildren(), seed.value.exited]);
     dropRunFolder(folder);
-    return finish(exitedScout.exitCode() === EXIT.faultNotReverted ? 'faultNotReverted' : 'badConfiguration');
+    return finish(
+      (['faultNotReverted', 'storageFailed'] as const).find((exit) => EXIT[exit] === exitedScout.exitCode()) ?? 'badConfiguration',
+    );
   }
   saveTicket(folder, seed.value);
   children.onExit(seed.value.node.nodeExited);
@@ -208,8 +210,11 @@ function managedNodes(children: ChildNodes, scouts: ChildNodes, seed: NodeProces
     watch(print, giveUp) {
       // Once the swarm has formed, it detects a lost node itself. Before that, it would wait for the node until the
       // timeout.
-      for (const { name, exited, output } of children.nodes) {
+      for (const { name, exited, exitCode, output } of children.nodes) {
         void exited.then((exitStatus) => {
+          // All nodes write to the same disk, so no other node can take over.
+          if (exitCode() === EXIT.storageFailed)
+            return giveUp({ exit: 'storageFailed', message: `the disk of the run folder is full or has failed, which stopped ${name}` });
           if (isEnding || seed.status().phase !== 'forming') return;
           isEnding = true;
           for (const line of output().split('\n').filter(Boolean)) print(`${name}: ${line}`);

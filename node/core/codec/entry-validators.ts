@@ -73,6 +73,7 @@ const END_REASONS: Readonly<Record<EndReason, true>> = {
   'wall-limit': true,
   'cost-limit': true,
   'contract-broken': true,
+  'storage-failed': true,
   'internal-fault': true,
 };
 const reasonShape = oneOf(...Object.keys(END_REASONS));
@@ -148,6 +149,7 @@ export const bodyShapes: { readonly [K in EntryKind]: Shape } = {
     // A value of 16 KiB, encrypted and in Base64.
     facts: listShape(fields({ meeting: countShape, values: recordOf(textOf(22 * 1024), 256) }), 10_000),
     torndown: listShape(countShape, LIST_MAX),
+    incomplete: optionalShape(listShape(countShape, LIST_MAX)),
   }),
   ready: fields<EntryBodies['ready']>({
     decision: decisionShape,

@@ -84,6 +84,8 @@ export interface SummaryFacts {
   readonly events: readonly EventFacts[];
   readonly contractBreaks: number;
   readonly teardownFailures: number;
+  /** Description of the meetings that were not torn down, if there are any. */
+  readonly meetingsLeft?: string;
   readonly faultsNotReverted: number;
   /** Fault injections in time order, with those that never started last. Absent in runs without faults. */
   readonly plays?: readonly Injection[];

@@ -2,7 +2,7 @@
 // early. If the disk fills up later, the output stops with a warning and the run continues.
 
 import { openSync, writeSync } from 'node:fs';
-import { fail, ok, type Result } from '../../base/errors.ts';
+import { DISK_FULL, fail, isDiskFull, ok, type Result } from '../../base/errors.ts';
 import type { OutputComponents } from './output.ts';
 
 /** Plain data, so that another thread can write to the file. The thread that opened it closes it. */
@@ -28,7 +28,11 @@ export function openRowFile(name: string, path: string): Result<RowFile> {
     return ok({ name, path, fd: openSync(path, 'w', 0o600) });
   } catch (error) {
     const message = `--out ${name}=${path} cannot be written: ${(error as Error).message}`;
-    return fail({ code: 'QUILT_OUT', message, hint: 'choose a file in an existing folder that this user can write to' });
+    return fail({
+      code: isDiskFull(error) ? DISK_FULL : 'QUILT_OUT',
+      message,
+      hint: 'choose a file in an existing folder that this user can write to',
+    });
   }
 }
 

@@ -2,7 +2,7 @@
 // wrong path is reported early and a killed run never shows the result of an earlier one.
 
 import { closeSync, openSync, writeFileSync } from 'node:fs';
-import { fail, ok, type Result } from '../../base/errors.ts';
+import { DISK_FULL, fail, isDiskFull, ok, type Result } from '../../base/errors.ts';
 
 export function openSummaryFile(name: string, path: string): Result<(text: string) => void> {
   if (path === '') return fail({ code: 'QUILT_OUT', message: `--out ${name}= needs a file name`, hint: `--out ${name}=FILE` });
@@ -10,7 +10,11 @@ export function openSummaryFile(name: string, path: string): Result<(text: strin
     closeSync(openSync(path, 'w'));
   } catch (error) {
     const message = `--out ${name}=${path} cannot be written: ${(error as Error).message}`;
-    return fail({ code: 'QUILT_OUT', message, hint: 'choose a file in an existing folder that this user can write to' });
+    return fail({
+      code: isDiskFull(error) ? DISK_FULL : 'QUILT_OUT',
+      message,
+      hint: 'choose a file in an existing folder that this user can write to',
+    });
   }
   return ok((text) => writeFileSync(path, text));
 }

@@ -40,6 +40,7 @@ const endReasonSchema = schemaOf<EndReason>()(
     'cost-limit',
     'contract-broken',
     'internal-fault',
+    'storage-failed',
   ]),
 );
 

@@ -354,6 +354,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
     generatorErrors: errors.generatorTotal,
     generatorErrorSummary: generatorErrorsText(errors),
     teardownFailures: facts.teardownFailures,
+    meetingsLeft: facts.meetingsLeft,
     faultsNotReverted: facts.faultsNotReverted,
     faults: faultReasons(facts, faults),
     hasSteady: faults?.plays.some(({ settled }) => settled !== null) ?? false,

@@ -96,6 +96,7 @@ export interface VerdictFacts {
   /** Description of their most frequent causes. */
   readonly generatorErrorSummary: string;
   readonly teardownFailures: number;
+  readonly meetingsLeft?: string | undefined;
   readonly faultsNotReverted: number;
   /** Undefined in runs without faults and scouts. */
   readonly faults?: FaultReasons | undefined;
@@ -262,6 +263,8 @@ const textRow = (code: string, exit: ExitName, message: VerdictRule['message']):
 
 const faultRow = (code: FaultCode, exit: ExitName = 'pass'): VerdictRule => textRow(code, exit, ({ faults }) => faults?.[code] ?? '');
 
+const STORAGE_FAILED = 'the results could not be written to disk';
+
 /** Ordered by precedence: the first matching row determines the verdict and exit code. */
 export const VERDICT_TABLE: readonly VerdictRule[] = [
   // A pipeline reads only the exit code, and must learn that a host may be broken whatever else went wrong.
@@ -280,6 +283,13 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     level: 'fail',
     exit: 'faultNotReverted',
     message: (facts) => `${plural(facts.faultsNotReverted, 'fault')} could not be reverted and may still affect the target`,
+  },
+  {
+    code: 'storage-failed',
+    when: endedBy('storage-failed'),
+    level: 'fail',
+    exit: 'storageFailed',
+    message: withEndMessage(STORAGE_FAILED),
   },
   { code: 'setup-failed', when: endedBy('setup-failed'), level: 'fail', exit: 'setupFailed', message: withEndMessage('setup failed') },
   {
@@ -447,6 +457,7 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     message: (facts) => `${plural(facts.teardownFailures, 'meeting')} could not be torn down`,
   },
   faultRow('fault-forced-kill'),
+  textRow('meetings-left', 'pass', ({ meetingsLeft }) => meetingsLeft ?? ''),
   {
     code: 'one-node',
     when: (facts) => facts.madeAloneBy !== undefined || facts.piecedFrom !== undefined,
@@ -529,6 +540,14 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     message: (facts) => `${formatPercent(facts.taintedShare)} of the seconds with load are tainted${causeSuffix(facts.taintCause)}`,
   },
 ];
+
+/** Amends a verdict whose files could not be written. A fault that was not reverted still outranks that. */
+export function withStorageFailure(verdict: Verdict, message: string): Verdict {
+  if (verdict.reasons.some(({ code }) => code === 'storage-failed')) return verdict;
+  const reason = { code: 'storage-failed', level: 'fail', message: `${STORAGE_FAILED}: ${message}` } as const;
+  if (verdict.exit === 'faultNotReverted') return { ...verdict, reasons: verdict.reasons.toSpliced(1, 0, reason) };
+  return { verdict: 'fail', exit: 'storageFailed', exitCode: EXIT.storageFailed, reasons: [reason, ...verdict.reasons] };
+}
 
 export function computeVerdict(facts: VerdictFacts): Verdict {
   const rows = VERDICT_TABLE.filter((row) => row.when(facts));

@@ -40,6 +40,7 @@ import { RUN_FILES, type RunFolder, readWindows, replaceFile } from '../run-fold
 import { Checkpointer } from './checkpointer.ts';
 import { isClaimWinner } from './claim-winner.ts';
 import { createPlannedAt, dashboardFacts, summaryFacts } from './run-facts.ts';
+import { storeSummary } from './store-summary.ts';
 
 export interface AbortRequest {
   readonly type: 'abort-wanted';
@@ -135,6 +136,8 @@ export interface EvaluationRequest extends EvaluationInput {
   readonly notes: readonly EventNote[];
   /** When this node learned of each lost node, which limits the gap attributed to that node. */
   readonly lostAtMs: ReadonlyMap<NodeId, number>;
+  /** Description of the meetings that were not torn down. */
+  readonly meetingsLeft?: string | undefined;
 }
 
 export interface RunEvaluation {
@@ -389,7 +392,8 @@ export class Collector {
     return result;
   }
 
-  async #write({ reason, message, missing, madeAloneBy, sealedExit, notes, lostAtMs }: EvaluationRequest): Promise<RunEvaluation> {
+  async #write(request: EvaluationRequest): Promise<RunEvaluation> {
+    const { reason, message, missing, madeAloneBy, sealedExit, notes, lostAtMs, meetingsLeft } = request;
     const { state, clock, version, runFolder, renderSummary } = this.#init;
     const run = this.#init.run();
     assert(run !== null, 'a report needs the scenario');
@@ -403,14 +407,15 @@ export class Collector {
     const facts = {
       ...summaryFacts({ state, run, aggregate, ...endFacts, missing: gaps, notes, lostAtMs }),
       ...(madeAloneBy !== undefined && { madeAloneBy }),
+      ...(meetingsLeft && { meetingsLeft }),
       ...(hasMisjudgedClaims && { hasMisjudgedClaims }),
     };
     const summary = summarize(aggregate, facts);
     if (sealedExit !== undefined && sealedExit !== summary.verdict.exit)
       throw new Error("this node's windows contradict the coordinator's verdict, so it writes no report");
-    const [report, saved] = [{ summary, text: renderSummary(summary) }, savedFacts(facts, aggregate)];
+    const saved = savedFacts(facts, aggregate);
     runFolder.flush();
-    runFolder.writeSummary(summary, report.text);
+    const report = storeSummary(runFolder, summary, renderSummary);
     runFolder.writeFacts(saved);
     const analysis = madeAloneBy === undefined && this.#isAnalysisWanted() ? await this.#writeAnalysis(run, facts, summary) : null;
     const { t0SwarmMs } = facts;
@@ -421,7 +426,7 @@ export class Collector {
       );
       runFolder.writeHeat(analysis?.heat ?? heatColumns(aggregate, latencyMetrics(run.types), t0SwarmMs));
     }
-    return { report, saved };
+    return { report: runFolder.failure() === null ? report : storeSummary(runFolder, summary, renderSummary), saved };
   }
 
   /** A failure here must not prevent the verdict. */

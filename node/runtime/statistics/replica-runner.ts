@@ -3,6 +3,7 @@
 
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
+import { isDiskFull } from '../../base/errors.ts';
 import { decodeDelivery, encodeBatches, encodeDelivery } from '../../core/codec/delivery-codec.ts';
 import type { DeliveryView, ProvenWindowGroup } from '../../core/delivery/messages.ts';
 import { applyBatch, createReplica, type ReplicaEvent, stepReplica } from '../../core/delivery/replica.ts';
@@ -132,7 +133,10 @@ export class ReplicaRunner {
     this.#hasOpened = true;
     this.#log = null;
     this.#cancelTimer();
-    this.#init.post({ type: 'failed', message: `the batch log ${this.#path} failed: ${(error as Error).message}` });
+    const message = isDiskFull(error)
+      ? `the disk of ${this.#path} is full`
+      : `the batch log ${this.#path} failed: ${(error as Error).message}`;
+    this.#init.post({ type: 'failed', message });
   }
 
   #count(groups: readonly ProvenWindowGroup[]): void {

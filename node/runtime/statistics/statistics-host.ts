@@ -121,6 +121,7 @@ export class StatisticsHost {
         runFolder.close();
       },
     };
+    runFolder.onFailure((message) => post({ type: 'replica', message: { type: 'failed', message } }));
     this.collector.start();
   }
 

@@ -31,6 +31,7 @@ import { dashboardFacts } from './run-facts.ts';
 import { type HostEvent, StatisticsLink } from './statistics-link.ts';
 import type { ToHost } from './statistics-messages.ts';
 import { logSnapshotOf } from './statistics-messages.ts';
+import { storeSummary } from './store-summary.ts';
 
 export interface StatisticsInit
   extends Pick<
@@ -42,6 +43,8 @@ export interface StatisticsInit
   /** When this node learned of each lost node, which limits the gap attributed to that node. */
   readonly lostAtMs: ReadonlyMap<NodeId, number>;
   readonly uploadMsMax: number;
+  /** Describes the meetings that were not torn down. */
+  readonly meetingsLeft?: () => string;
   /** The `--out` files. `close` closes them. */
   readonly outputFiles: readonly RowFile[];
   readonly outputTypes: RunOutputTypes;
@@ -284,7 +287,8 @@ export class NodeStatistics {
     const { notes, lostAtMs } = this.#init;
     this.#sendState({ isUrgent: true });
     // The notes are copied, because the facts are written again when the artifacts are known and must not change.
-    const pendingReport = link.call('evaluateRun', { ...input, notes: [...notes.notes], lostAtMs }).then(({ report, saved }) => {
+    const request = { ...input, notes: [...notes.notes], lostAtMs, meetingsLeft: this.#init.meetingsLeft?.() };
+    const pendingReport = link.call('evaluateRun', request).then(({ report, saved }) => {
       [this.#report, this.#saved] = [report, saved];
       return report;
     });
@@ -354,8 +358,7 @@ export class NodeStatistics {
 
   #storeReport(summary: Summary): void {
     const { runFolder, renderSummary } = this.#init;
-    this.#report = { summary, text: renderSummary(summary) };
-    runFolder.writeSummary(summary, this.#report.text);
+    this.#report = storeSummary(runFolder, summary, renderSummary);
   }
 
   /** Writes the counted windows to disk and closes the host. The report and the last views remain available. */

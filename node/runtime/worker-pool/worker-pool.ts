@@ -130,10 +130,13 @@ class Pool implements WorkerPool {
   }
 
   teardown(claim: Claim, meetings: readonly MeetingFacts[]): void {
-    // Workers that failed their setup created no meetings and would never respond.
-    if (meetings.length === 0) return this.#init.emit({ type: 'torn-down', claim, meetings: [], failures: 0 });
-    const slot = this.#leastLoaded();
     const id = claimIdOf(claim);
+    // A worker that is still provisioning stops, and also removes the meetings that it has not reported yet.
+    const provisioningSlot = this.#slots.find(({ tasks }) => tasks.has(id));
+    // Workers that failed their setup created no meetings and would never respond.
+    if (meetings.length === 0 && provisioningSlot === undefined)
+      return this.#init.emit({ type: 'torn-down', claim, meetings: [], failures: 0 });
+    const slot = provisioningSlot ?? this.#leastLoaded();
     slot.tasks.set(id, { claim, what: 'teardown', meetings: new Set(meetings.map(({ meeting }) => meeting)) });
     slot.send({ type: 'teardown', id, shard: this.#init.shardOf(claim.shard), meetings });
   }
@@ -286,14 +289,14 @@ class Pool implements WorkerPool {
     if (task === undefined) return;
     const { claim } = task;
     if (message.type === 'provisioned') {
-      for (const { meeting } of message.facts) task.meetings.delete(meeting);
-      if (task.meetings.size === 0) slot.tasks.delete(message.id);
+      for (const { meeting } of message.facts) task.meetings[task.what === 'provision' ? 'delete' : 'add'](meeting);
+      if (task.what === 'provision' && task.meetings.size === 0) slot.tasks.delete(message.id);
       emit({ type: 'meetings-provisioned', claim, facts: message.facts });
       return;
     }
-    slot.tasks.delete(message.id);
+    if (message.type === 'torn-down' || task.what === 'provision') slot.tasks.delete(message.id);
     if (message.type === 'torn-down') emit({ type: 'torn-down', claim, meetings: message.meetings, failures: message.failures });
-    else emit({ type: 'provision-failed', claim, message: message.message });
+    else emit({ type: 'provision-failed', claim, message: message.message, ...(message.incomplete && { incomplete: message.incomplete }) });
   }
 
   #onStopped(slot: WorkerSlot, ids: readonly ClaimId[], finished: boolean, isComplete = false): void {

@@ -29,6 +29,13 @@ export interface MeetingRegistryInit {
   readonly trace?: Trace | undefined;
 }
 
+interface Provisioning {
+  readonly created: number[];
+  isHalted: boolean;
+  /** Never rejects. */
+  done?: Promise<void>;
+}
+
 /** Facts per message. Smaller chunks reach waiting endpoints sooner, but each costs a log entry. */
 const FACTS_PER_MESSAGE = 25;
 
@@ -43,7 +50,17 @@ export function createMeetingRegistry({ scenario, send, ...shared }: MeetingRegi
   const creator = provisionerOf(scenario.meetings?.provision, true);
   const remover = provisionerOf(scenario.meetings?.teardown, false);
 
-  const provisionMeetings = async (id: ClaimId, meetings: readonly number[]): Promise<void> => {
+  const provisionings = new Map<ClaimId, Provisioning>();
+
+  /** Tears down meetings whose response was unusable, as far as their values allow. Returns the others. */
+  const removeIncomplete = async (accepted: readonly MeetingFacts[]): Promise<number[]> => {
+    const left = new Set(accepted.map(({ meeting }) => meeting));
+    for (const facts of accepted) known.set(facts.meeting, facts);
+    await remover?.callAll([...left], ({ meeting }) => left.delete(meeting));
+    for (const { meeting } of accepted) known.delete(meeting);
+    return [...left];
+  };
+  const provisionMeetings = async (id: ClaimId, meetings: readonly number[], provisioning: Provisioning): Promise<void> => {
     let chunk: MeetingFacts[] = [];
     const flush = (): void => {
       if (chunk.length > 0) send({ type: 'provisioned', id, facts: chunk });
@@ -51,18 +68,27 @@ export function createMeetingRegistry({ scenario, send, ...shared }: MeetingRegi
     };
     const recordFacts = (facts: MeetingFacts): void => {
       known.set(facts.meeting, facts);
+      provisioning.created.push(facts.meeting);
       chunk.push(facts);
       if (chunk.length >= FACTS_PER_MESSAGE) flush();
     };
     if (creator === null) for (const meeting of meetings) recordFacts({ meeting, values: {} });
-    const result = creator === null ? { message: null } : await creator.callAll(meetings, recordFacts);
+    const result = await creator?.callAll(meetings, recordFacts, () => provisioning.isHalted);
     flush();
-    if (result.message !== null) send({ type: 'provision-failed', id, message: result.message });
+    if (result?.message == null) return;
+    const incomplete = await removeIncomplete(result.accepted);
+    send({ type: 'provision-failed', id, message: result.message, ...(incomplete.length > 0 && { incomplete }) });
   };
   const removeMeetings = async (id: ClaimId, facts: readonly MeetingFacts[]): Promise<void> => {
     for (const entry of facts) if (!known.has(entry.meeting)) known.set(entry.meeting, entry);
+    // If the run ends during provisioning, the log does not have the latest meetings yet.
+    const provisioning = provisionings.get(id);
+    if (provisioning !== undefined) {
+      provisioning.isHalted = true;
+      await provisioning.done;
+    }
     const removed: number[] = [];
-    const meetings = facts.map(({ meeting }) => meeting);
+    const meetings = [...new Set([...facts.map(({ meeting }) => meeting), ...(provisioning?.created ?? [])])];
     const result =
       remover === null ? { failures: 0, message: null } : await remover.callAll(meetings, ({ meeting }) => removed.push(meeting));
     if (result.message !== null) send({ type: 'note', level: 'warn', message: `teardown: ${result.message}` });
@@ -74,7 +100,11 @@ export function createMeetingRegistry({ scenario, send, ...shared }: MeetingRegi
     },
     factsOf: (meeting) => known.get(meeting) ?? null,
     provision: (id, meetings) => {
-      provisionMeetings(id, meetings).catch((error) => send({ type: 'provision-failed', id, message: String(error) }));
+      const provisioning: Provisioning = { created: [], isHalted: false };
+      provisionings.set(id, provisioning);
+      provisioning.done = provisionMeetings(id, meetings, provisioning).catch((error) =>
+        send({ type: 'provision-failed', id, message: String(error) }),
+      );
     },
     teardown: (id, meetings) => {
       removeMeetings(id, meetings).catch(() => send({ type: 'torn-down', id, meetings: [], failures: meetings.length }));

@@ -64,7 +64,7 @@ export type FromWorker =
   | { readonly type: 'ready' }
   | { readonly type: 'setup-failed'; readonly message: string }
   | { readonly type: 'provisioned'; readonly id: ClaimId; readonly facts: readonly MeetingFacts[] }
-  | { readonly type: 'provision-failed'; readonly id: ClaimId; readonly message: string }
+  | { readonly type: 'provision-failed'; readonly id: ClaimId; readonly message: string; readonly incomplete?: readonly number[] }
   | { readonly type: 'torn-down'; readonly id: ClaimId; readonly meetings: readonly number[]; readonly failures: number }
   | { readonly type: 'stopped'; readonly ids: readonly ClaimId[]; readonly finished: boolean; readonly isComplete?: boolean }
   /** Sent once per second, with everything recorded since the previous delta. */

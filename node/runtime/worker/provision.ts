@@ -33,6 +33,13 @@ export interface ProvisionInit {
   readonly trace?: Trace | undefined;
 }
 
+export interface CallResults {
+  readonly failures: number;
+  readonly message: string | null;
+  /** Failed calls that the target accepted, with the values that could be captured. */
+  readonly accepted: readonly MeetingFacts[];
+}
+
 export interface Provisioner {
   /**
    * Makes the call for every meeting, and calls `onDone` after each success. Resolves to the number of failures and the
@@ -41,7 +48,9 @@ export interface Provisioner {
   readonly callAll: (
     meetings: readonly number[],
     onDone: (facts: MeetingFacts) => void,
-  ) => Promise<{ readonly failures: number; readonly message: string | null }>;
+    /** While this returns true, no further call is started. */
+    isHalted?: () => boolean,
+  ) => Promise<CallResults>;
   readonly close: () => Promise<void>;
 }
 
@@ -52,7 +61,10 @@ const RETRY_MS_FIRST = 250;
 
 type CallOutcome =
   | { readonly facts: MeetingFacts }
-  | { readonly problem: string; readonly isFinal: boolean; readonly retryAfterMs: number };
+  | { readonly problem: string; readonly isFinal: boolean; readonly retryAfterMs: number; readonly accepted?: MeetingFacts };
+
+/** As the first problem of a call, these mean that its status was as expected. Another attempt would create another meeting. */
+const CONTENT_CAUSES = /^(check-failed:|capture-failed:|body-unreadable$)/;
 
 const STOPPED: CallOutcome = { problem: 'stopped', isFinal: true, retryAfterMs: 0 };
 
@@ -93,23 +105,25 @@ export function createProvisioner(init: ProvisionInit, stopsAtFailure: boolean):
   };
 
   return {
-    async callAll(meetings, onDone) {
+    async callAll(meetings, onDone, isHalted = () => false) {
+      const accepted: MeetingFacts[] = [];
       const queue = [...meetings];
       let failures = 0;
       let message: string | null = null;
       const work = async (): Promise<void> => {
-        for (let meeting = queue.shift(); meeting !== undefined; meeting = queue.shift()) {
+        for (let meeting = queue.shift(); meeting !== undefined && !isHalted(); meeting = queue.shift()) {
           const outcome = await callOne(meeting);
           if ('facts' in outcome) onDone(outcome.facts);
           else {
             failures++;
+            if (outcome.accepted !== undefined) accepted.push(outcome.accepted);
             message ??= `meeting ${meeting}: ${outcome.problem}`;
             if (stopsAtFailure) queue.length = 0;
           }
         }
       };
       await Promise.all(Array.from({ length: Math.min(CONCURRENT_MAX, queue.length) }, work));
-      return { failures, message };
+      return { failures, message, accepted };
     },
     close: transport.close,
   };
@@ -139,16 +153,22 @@ async function callOnce(init: ProvisionInit, call: CompiledRequest, transport: H
   signal.removeEventListener('abort', abortCall);
   secrets.release();
   const [problem] = problems;
+  if (problem !== undefined && CONTENT_CAUSES.test(problem.cause)) {
+    const found = call.captures
+      .filter(({ key }) => session.captured[key])
+      .map(({ name: captureName, key }) => [captureName, session.captured[key]]);
+    return { problem: problem.example, isFinal: true, retryAfterMs: 0, accepted: { meeting, values: Object.fromEntries(found) } };
+  }
   if (problem !== undefined) return { problem: problem.example, isFinal: isFinal(problem.cause), retryAfterMs: session.retryAfterMs };
   if (outcome !== 'ok') return STOPPED;
   const captured = call.captures.map(({ name: captureName, key }) => [captureName, session.captured[key] ?? '']);
   return { facts: { meeting, values: Object.fromEntries(captured) } };
 }
 
-/** Returns whether a retry would fail the same way, because the scenario or the response content is wrong. */
+/** Returns whether a retry would fail the same way, because the scenario is wrong. */
 function isFinal(cause: string): boolean {
   const status = /^status-(\d+)$/.exec(cause)?.[1];
   // Client errors are not retried, except 429 (too many requests) and 408 (request timeout).
   if (status !== undefined) return Number(status) < 500 && status !== '429' && status !== '408';
-  return /^(cannot-render$|target-refused$|redirect-refused$|check-failed:|capture-failed:)/.test(cause);
+  return /^(cannot-render$|target-refused$|redirect-refused$)/.test(cause);
 }

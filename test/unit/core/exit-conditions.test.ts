@@ -138,7 +138,7 @@ describe('a node exits on its own', () => {
   it.each<[string, Parameters<SingleNode['dispatch']>[0], string]>([
     ['a second signal', { type: 'signal', mode: 'now' }, 'stoppedByOperator'],
     ['the death of its parent process', { type: 'signal', mode: 'orphaned' }, 'quorumLost'],
-    ['a disk failure', { type: 'storage-failed', message: 'no space' }, 'internalFault'],
+    ['a disk failure', { type: 'storage-failed', message: 'no space' }, 'storageFailed'],
   ])('immediately on %s', (_, event, exit) => {
     const { subject } = member();
     subject.at(100);

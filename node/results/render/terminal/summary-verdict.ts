@@ -39,7 +39,9 @@ export function mainReasonLines(summary: Summary, { style, truncateAt }: Termina
 }
 
 /** The run folder, or the run's address in an artifact store. Callers never truncate it, because users paste it. */
-export function reportPath({ files }: Summary): string | null {
+export function reportPath({ files, verdict }: Summary): string | null {
+  // Without its summary, the folder has no report to point to.
+  if (verdict.exit === 'storageFailed' && !files.some(({ what }) => what === 'summary')) return null;
   const found = files.find(({ what }) => what.endsWith('folder') || what === 'artifact store');
   return found === undefined ? null : sanitizeLine(found.path);
 }

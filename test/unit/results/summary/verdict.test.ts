@@ -162,6 +162,7 @@ const ends: readonly [EndReason, ExitName][] = [
   ['wall-limit', 'budgetReached'],
   ['contract-broken', 'simulatorBrokeContract'],
   ['internal-fault', 'internalFault'],
+  ['storage-failed', 'storageFailed'],
 ];
 
 describe('the verdict', () => {

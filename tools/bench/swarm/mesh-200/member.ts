@@ -155,6 +155,8 @@ function trackingRunFolder(path: string, tracker: LogTracker): RunFolder {
   return {
     path,
     appendEntries: (entries) => tracker.add(entries),
+    failure: () => null,
+    onFailure: noop,
     writeManifest: noop,
     writeScenario: noop,
     writePlan: noop,
