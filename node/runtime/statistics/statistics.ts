@@ -108,8 +108,9 @@ export class NodeStatistics {
   }
 
   setRun(run: LoadedRun): void {
-    // The options of an endpoint type may hold functions, and statistics do not read them.
-    this.#run = { ...run, scenario: { ...run.scenario, groups: run.scenario.groups.map((group) => ({ ...group, behavior: null })) } };
+    // Data tables and the options of an endpoint type hold functions, which cannot be sent to a thread. Statistics read neither.
+    const groups = run.scenario.groups.map((group) => ({ ...group, behavior: null, data: null }));
+    this.#run = { ...run, scenario: { ...run.scenario, groups } };
     this.send({ type: 'run', run: this.#run });
   }
 

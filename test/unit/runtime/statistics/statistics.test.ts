@@ -16,6 +16,7 @@ import { EMPTY_VIEW } from '../../../../node/core/delivery/messages.ts';
 import type { NodeState } from '../../../../node/core/state.ts';
 import { nodeName } from '../../../../node/core/view.ts';
 import type { RecentEvaluations } from '../../../../node/faults/scheduler/recent-thresholds.ts';
+import { withoutRows } from '../../../../node/plan/plan.ts';
 import { openRowFile, type RowFile } from '../../../../node/results/outputs/row-file.ts';
 import type { RuntimeClock } from '../../../../node/runtime/dependencies.ts';
 import type { LoadedRun } from '../../../../node/runtime/load-run.ts';
@@ -216,6 +217,14 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
     const rows = await csvRows(undefined, raw.length);
     expect(rows.filter((row) => row.startsWith('http_req_duration,'))).toHaveLength(raw.length);
     for (const counted of [raw.length, 3, 0]) expect(await csvRows(entryPaths().statistics, counted)).toEqual(rows);
+  });
+
+  it('accepts a scenario with a data table', () => {
+    const { statistics } = startStatistics(entryPaths().statistics);
+    const data = { name: 'people', file: 'people.csv', unique: false, columns: ['user'], rows: [['ann']] };
+    const scenario = withoutRows({ ...run.scenario, groups: run.scenario.groups.map((group) => ({ ...group, data })) });
+    expect(scenario.groups).not.toHaveLength(0);
+    expect(() => statistics.setRun({ ...run, scenario })).not.toThrow();
   });
 
   it('evaluates the steady state', async () => {
