@@ -32,7 +32,14 @@ export function scenarioOf(plan: Plan): ValidScenario {
       pause: null,
     } as unknown as ValidGroup);
   }
-  return { name: 'simulated', seed: 1, tags: {}, groups: [...groups.values()], thresholds: [] } as unknown as ValidScenario;
+  return {
+    name: 'simulated',
+    seed: 1,
+    tags: {},
+    groups: [...groups.values()],
+    thresholds: [],
+    secrets: { values: [] },
+  } as unknown as ValidScenario;
 }
 
 function aggregateAt(world: SimWorld, evaluator: SimNode): Aggregate {
