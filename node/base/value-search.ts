@@ -39,6 +39,8 @@ const ESCAPES: readonly Decoding[] = [
 ];
 const FORM_SPACE: Decoding = [/\+/g, () => ' '];
 const UTF8_BYTES: Decoding = [/[\xc2-\xf4][\x80-\xbf]{1,3}/g, (bytes) => Buffer.from(bytes, 'latin1').toString()];
+/** Most words decode to noise as base64, and noise is not decoded further. */
+const READABLE = /[ -~]{6}/;
 const BASE64_RUN = /[\w+/-]{6,}/g;
 
 /** Returns null if the view has nothing to decode. */
@@ -56,27 +58,21 @@ function unescaped(view: View, [pattern, decode]: Decoding): View | null {
   return { ...view, text, locate: ({ start, end }) => view.locate({ start: sourceIndex(start), end: sourceIndex(end) }) };
 }
 
-/** Returns one view for each alignment of each run of base64 or base64url characters. */
-function base64Views(view: View): View[] {
-  const runs = [...view.text.matchAll(BASE64_RUN)];
-  const cuts = runs.length === 0 ? [] : cutsOf(view.text);
-  return runs.flatMap(({ 0: run, index }) =>
-    [0, 1, 2, 3].map((skipped) => ({
-      // An ellipsis marks a run that may have been cut off.
-      text: Buffer.from(run.slice(skipped), 'base64').toString('latin1') + (cuts.includes(index + run.length) ? '...' : ''),
-      isBinary: true,
-      locate: ({ start, end }: Span) =>
-        view.locate({
-          start: index + skipped + Math.floor((start * 4) / 3),
-          end: index + Math.min(run.length, skipped + Math.ceil((end * 4) / 3)),
-        }),
-    })),
-  );
-}
+/** Returns one view for each alignment of a run of base64 or base64url characters. */
+const base64Views = (view: View, run: string, index: number, isCut: boolean): View[] =>
+  [0, 1, 2, 3].map((skipped) => ({
+    text: Buffer.from(run.slice(skipped), 'base64').toString('latin1') + (isCut ? '...' : ''),
+    isBinary: true,
+    locate: ({ start, end }) =>
+      view.locate({
+        start: index + skipped + Math.floor((start * 4) / 3),
+        end: index + Math.min(run.length, skipped + Math.ceil((end * 4) / 3)),
+      }),
+  }));
 
-/** Returns where a text may have been cut off: before an ellipsis and at its end, each without a partial escape sequence. */
+/** Returns where a text may have been cut off: before an ellipsis and at its end, each without a partial escape or UTF-8 sequence. */
 function cutsOf(text: string): number[] {
-  const matches = [...text.matchAll(/(?:(?:%[\da-f]{0,2}){1,4}|\\(?:u[\da-f]{0,3})?)?(\.\.\.|"?$)/gi)];
+  const matches = [...text.matchAll(/(?:(?:%[\da-f]{0,2}){1,4}|\\(?:u[\da-f]{0,3})?|[\xc2-\xf4][\x80-\xbf]{0,2})?(\.\.\.|"?$)/gi)];
   return matches.flatMap((match) => (match[1] === '...' || text.length >= CUT_TEXT_LENGTH_MIN ? match.index : []));
 }
 
@@ -131,15 +127,26 @@ export class ValueSearch {
     if (this.#values.size === 0) return [];
     const spans: Span[] = [];
     const seen = new Set<string>();
+    // Most runs occur in every view. This holds the nesting at which a run was searched without a result.
+    const cleanRuns = new Map<string, number>();
     const search = (view: View, nesting: number): void => {
       if (!view.isBinary && seen.size === seen.add(view.text).size) return;
       for (const span of this.#findIn(view, mayBeCut)) spans.push(view.locate(span));
       if (nesting === NESTING_MAX) return;
+      if (view.isBinary && !this.#decodings.has(UTF8_BYTES) && !READABLE.test(view.text)) return;
       for (const decoding of this.#decodings) {
         const decoded = unescaped(view, decoding);
         if (decoded !== null) search(decoded, nesting + 1);
       }
-      for (const decoded of base64Views(view)) search(decoded, nesting + 1);
+      let cuts: number[] | null = null;
+      for (const { 0: run, index } of view.text.matchAll(BASE64_RUN)) {
+        cuts ??= cutsOf(view.text);
+        const isCut = cuts.includes(index + run.length);
+        if (!isCut && (cleanRuns.get(run) ?? NESTING_MAX) <= nesting) continue;
+        const spanCount = spans.length;
+        for (const decoded of base64Views(view, run, index, isCut)) search(decoded, nesting + 1);
+        if (spans.length === spanCount) cleanRuns.set(run, nesting);
+      }
     };
     search({ text, locate: (span) => span, isBinary: false }, 0);
     return spans;

@@ -48,7 +48,10 @@ it('finds each name once', () => {
 it.each([
   ['id', 'did you mean ${meeting.id}?'],
   ['meeting.idd', 'did you mean ${meeting.id}?'],
-  ['env.HOME', 'the environment is not available to scenarios: declare a variable, and pass it with -e NAME=VALUE or, from the environment, with -e NAME'],
+  [
+    'env.HOME',
+    'the environment is not available to scenarios: declare a variable, and pass it with -e NAME=VALUE or, from the environment, with -e NAME',
+  ],
   ['quite.else', 'known here: ${meeting.id}, ${vars.host}'],
 ])('hint for %s', (name, expected) => {
   expect(nameHint(name, ['meeting.id', 'vars.host'])).toBe(expected);

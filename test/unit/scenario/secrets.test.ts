@@ -1,0 +1,113 @@
+// Tests which values of a scenario are secret, where their values come from, and that problems and thresholds hide them.
+
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { readVariables } from '../../../node/app/options/variable-sources.ts';
+import { ok, type Result } from '../../../node/base/errors.ts';
+import { createRedactor } from '../../../node/base/redactor.ts';
+import { makePlan } from '../../../node/plan/plan.ts';
+import { loadNamedEndpointTypes } from '../../../node/runtime/registry/endpoint-registry.ts';
+import { NO_FILES } from '../../../node/scenario/endpoint-kind.ts';
+import { parseScenario } from '../../../node/scenario/parse.ts';
+import { findSecrets } from '../../../node/scenario/secrets.ts';
+import { createTagRedactor } from '../../../node/stats/redact-tags.ts';
+
+const endpointTypes = [...(await loadNamedEndpointTypes(['http'])).values()];
+
+function unwrap<T>(result: Result<T>): T {
+  if (!result.ok) throw new Error(result.problems[0]?.message);
+  return result.value;
+}
+
+function parse(rest: object, requests: object[], variables = {}, table = '') {
+  const load = { endpoints: 1, shape: [{ step: '100%', for: '1s' }] };
+  const groups = { g: { type: 'http', load, behavior: { baseUrl: 'http://127.0.0.1:8080', requests } } };
+  const files = { ...NO_FILES, read: () => ok(Buffer.from(table)) };
+  return parseScenario(JSON.stringify({ name: 's', groups, ...rest }), 's.yaml', { variables, endpointTypes, files });
+}
+
+it('finds secrets by their mark, their name and their use', () => {
+  const behavior = {
+    auth: { user: '${data.user}', password: '${data.code}' },
+    pin: { digits: '4711#', after: '2s' },
+    ice: { servers: [{ username: 'ann', credential: 'turn-login' }] },
+    tls: { key: './client.pem' },
+    headers: { authorization: 'Bearer ${vars.grant}' },
+    json: { key: 'color' },
+    captures: { t: '$.access_token', id: '$.id', pageToken: { json: '$.next', secret: false } },
+  };
+  const tree = {
+    variables: {
+      apiKey: 'k-1',
+      grant: 'g-1',
+      licence: { secret: true },
+      sortKey: { default: 'date', secret: false },
+      url: 'ws://a:pw-1@h',
+    },
+    targets: { auth: 'http://login.example:80' },
+    data: { people: { secret: { badge: true, key: false } } },
+    meetings: { provision: { captures: { id: '$.id', pin: '$.p' } } },
+    groups: { g: { data: 'people', behavior } },
+  };
+  const tables = new Map([['people', { columns: ['user', 'password', 'code', 'badge', 'key'] }]]);
+  expect(findSecrets(tree, { licence: 'l-1' }, tables)).toEqual({
+    values: ['4711', 'turn-login', 'k-1', 'g-1', 'l-1', 'pw-1'],
+    variables: ['apiKey', 'grant', 'licence', 'url'],
+    meeting: ['pin'],
+    references: { g: ['data.password', 'data.code', 'data.badge', 'meeting.pin', 'captured.t'] },
+  });
+});
+
+it('quotes no secret in a problem or a note', () => {
+  const variables = { pin: { type: 'number' }, token: '' };
+  const given = { pin: '12ab34', token: `MARKER-${'x'.repeat(200)}` };
+  const failed = parse({ variables, seed: '${vars.token}' }, [{ url: '/', timeout: '${vars.token}' }], given);
+  expect(failed.ok || failed.problems.length).toBe(3);
+  expect(JSON.stringify(failed)).not.toMatch(/MARKER|12ab34/);
+  const { notes } = unwrap(parse({ data: { t: { file: 't.csv' } } }, [{ url: '/' }], {}, "user,password\nann,'1MARKER\n"));
+  expect(notes).toMatchObject([{ message: 'password: the apostrophe in ... is part of the value' }]);
+});
+
+it('rejects a mark for a column that does not exist', () => {
+  const parsed = parse({ data: { t: { file: 't.csv', secret: ['bagde'] } } }, [{ url: '/' }], {}, 'user,badge\nann,1\n');
+  expect(parsed).toMatchObject({ problems: [{ message: 't.csv has no column bagde', hint: 'did you mean badge?' }] });
+});
+
+it('gives a threshold the name that is recorded, and keeps the plan hash', () => {
+  const thresholds = { 'http_reqs{name:GET /a/second-value}': 'count>0' };
+  const scenarioWith = (secret: boolean) => {
+    const variables = { a: { default: 'first-value', secret }, b: { default: 'second-value', secret } };
+    return unwrap(parse({ variables, thresholds }, [{ url: '/a/${vars.a}' }, { url: '/a/${vars.b}' }, { url: '/reset' }]));
+  };
+  const scenario = scenarioWith(true);
+  expect(scenario.thresholds).toMatchObject([{ tags: { name: 'GET /a/... #2' }, selectorText: 'http_reqs{name:GET /a/... #2}' }]);
+  expect(makePlan(scenario).hash).toBe(makePlan(scenarioWith(false)).hash);
+  // Passwords from a table change neither a declared name nor the program's own tags.
+  const redact = createTagRedactor(
+    createRedactor([...scenario.secrets.values, 'reset', '404', '1006']),
+    new Map(scenario.secrets.tagValues),
+  );
+  const recorded = [
+    redact('name', 'GET /a/second-value'),
+    redact('name', 'GET /reset'),
+    redact('status', '404'),
+    redact('cause', 'close-1006'),
+  ];
+  expect(recorded).toEqual(['GET /a/... #2', 'GET /reset', '404', 'close-1006']);
+});
+
+it('merges the sources of variables in order, and ignores names that the scenario does not declare', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'quilt-variables-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const [envFile, valueFile] = [join(folder, '.env'), join(folder, 'value')];
+  writeFileSync(envFile, '\ufeff# comment\r\nexport API_TOKEN="a #b"\r\nc=file\r\nd=file\r\nOTHER=1\r\n');
+  writeFileSync(valueFile, 'line 1\nline 2\n');
+  vi.stubEnv('QUILT_VAR_A', 'environment').stubEnv('QUILT_VAR_apiToken', 'environment');
+  const flags = { envFile: [envFile], variableFile: { c: valueFile }, variable: { d: '@flag' } };
+  const variables = await readVariables(flags, 'variables: { a: 1, apiToken: 1, c: 1, d: 1, e: 1 }');
+  expect(variables).toEqual(ok({ a: 'environment', apiToken: 'a #b', c: 'line 1\nline 2', d: '@flag' }));
+  expect(process.env.QUILT_VAR_A).toBeUndefined();
+  expect(await readVariables({ envFile: [join(folder, 'missing')] }, '')).toMatchObject({ ok: false });
+});
