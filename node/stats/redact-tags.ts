@@ -17,14 +17,15 @@ export type TagRedactor = (tag: string, value: string) => string;
  * `declared` maps the values that the scenario declares or selects to their redacted form. These forms hold for the whole
  * run and on every worker, whichever secrets a worker learns later.
  */
-export function createTagRedactor(redactor: Pick<Redactor, 'name'>, declared: ReadonlyMap<string, string>): TagRedactor {
+export function createTagRedactor(redactor: Pick<Redactor, 'name' | 'values'>, declared: ReadonlyMap<string, string>): TagRedactor {
   const taken = new Set(declared.values());
   const cache = new Map<string, string>();
   return (tag, value) => {
     if (FIXED_TAGS.has(tag) || (tag === 'cause' && FIXED_CAUSE.test(value))) return value;
     const known = declared.get(value) ?? cache.get(value);
     if (known !== undefined) return known;
-    const redacted = redactor.name(value);
+    // A value from the target, such as the destination of a redirect, may have been cut off within a secret.
+    const redacted = redactor.values(redactor.name(value));
     const distinct = redacted !== value && taken.has(redacted) ? `${redacted} (other)` : redacted;
     if (cache.size === CACHED_MAX) cache.clear();
     cache.set(value, distinct);

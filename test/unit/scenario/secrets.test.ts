@@ -96,6 +96,7 @@ it('gives a threshold the name that is recorded, and keeps the plan hash', () =>
     redact('cause', 'close-1006'),
   ];
   expect(recorded).toEqual(['GET /a/... #2', 'GET /reset', '404', 'close-1006']);
+  expect(redact('to', 'http://127.0.0.1:8080/a/long/path/to/second-va')).toBe('http://127.0.0.1:8080/a/long/path/to/...');
 });
 
 it('merges the sources of variables in order, and ignores names that the scenario does not declare', async () => {
