@@ -56,7 +56,7 @@ async function readText(flags: VariableFlags, flag: string, path: string): Promi
   const decoded = bytes.ok ? decodeText(bytes.value) : bytes;
   const text = decoded.ok
     ? ok(withLineFeeds(decoded.value.text))
-    : fail(...decoded.problems.map((problem) => ({ ...problem, key: `${flag} ${path}` })));
+    : fail(...decoded.problems.map((problem) => ({ code: problem.code, message: problem.message, key: `${flag} ${path}` })));
   fileTexts.set(flags, texts.set(path, text));
   return text;
 }

@@ -104,7 +104,7 @@ export function analyzeRun(
     sources,
     failures: redactStrings(failuresOf(summary, aggregate, details), redact),
     quality: qualityOf(metricsOf(summary), aggregate.timeline, keys, t0SwarmMs),
-    meetings: analyzeMeetings({ summary, timeline, points: meetingBits, details, t0SwarmMs }),
+    meetings: redactStrings(analyzeMeetings({ summary, timeline, points: meetingBits, details, t0SwarmMs }), redact),
     tainted: taintedPeriodsOf(summary, aggregate, t0SwarmMs),
     generator: generatorSeriesOf(details, keys, aggregate.timeline.stepS, timeline.atMs),
     reproduction: run.reproduction,

@@ -36,11 +36,11 @@ function meetingRows(hit: readonly number[], mosByMeeting: Readonly<Record<numbe
 }
 
 /** Ten seconds of one node. The fourth and fifth have errors, and the last two have the given scores. */
-const recordsOf = (node: string, clockOffsetMs = 0, mosByMeeting = {}): Uint8Array[] =>
+const recordsOf = (node: string, clockOffsetMs = 0, mosByMeeting = {}, cause = 'reset'): Uint8Array[] =>
   Array.from({ length: 10 }, (_, index) => {
     const number = index + 1;
     const hit = { 4: [7], 5: [2, 7] }[number] ?? [];
-    const errors = [{ side: 'target', group: 'viewers', cause: 'reset', count: 3, example: 'ws://me:pw@a/?page=2&apiKey=k9' } as const];
+    const errors = [{ side: 'target', group: 'viewers', cause, count: 3, example: 'ws://me:pw@a/?page=2&apiKey=k9' } as const];
     const failureFields = hit.length > 0 ? { errors, tainted: ['busy'] } : {};
     const window = makeWindow({
       number,
@@ -112,6 +112,12 @@ describe('the analysis', () => {
 
   it('redacts secrets in URLs', () => {
     expect(baseline.summary.errors.causes[0]?.example).toBe('ws://...@a/?page=2&apiKey=...');
+  });
+
+  it('redacts a secret in the error causes that an earlier release recorded', async () => {
+    const { run: stored, analysis } = await read(recordsOf('a', 0, {}, 'check-failed:$.echo equals "FLAG-MARKER"'));
+    expect(JSON.stringify(analysis)).toContain('FLAG-MARKER');
+    expect(JSON.stringify(analyzeRun({ ...stored, secrets: ['FLAG-MARKER'] }, stored.details))).not.toContain('FLAG-MARKER');
   });
 
   it('is the same for reordered and duplicate windows', async () => {
