@@ -5,6 +5,7 @@ import type { NodeId } from '../../core/messages.ts';
 import { type Aggregate, addWindowToAggregate, createAggregate } from '../../results/aggregate/aggregate.ts';
 import { isHostSeries } from '../../results/aggregate/host-tracks.ts';
 import { recordedNames } from '../../stats/call-metric-aliases.ts';
+import { matchesTags } from '../../stats/series.ts';
 import type { MetricDeclaration, Window } from '../../stats/stats-types.ts';
 import type { MetricSelector } from '../../stats/threshold-syntax.ts';
 
@@ -19,6 +20,8 @@ export interface RecentWindows {
   aggregate(interval: SwarmInterval): Aggregate;
   /** Returns true if windows up to this time have arrived from every node that was reporting just before it. */
   hasArrived(untilMs: number): boolean;
+  /** Returns a host whose last windows had the selected metric, but all started before this time. */
+  silentHost(selector: MetricSelector, fromMs: number): string | undefined;
 }
 
 /** A node whose last window ended longer than this before an interval's end was already waited for. */
@@ -53,5 +56,10 @@ export function createRecentWindows(
         .filter((endMs) => endMs >= untilMs - REPORTING_MS);
       return endsMs.length > 0 && endsMs.every((endMs) => endMs >= untilMs);
     },
+    silentHost: ({ metric, tags }, fromMs) =>
+      [...windowsByNode.values()]
+        .filter((windows) => windows.every(({ startMs }) => startMs < fromMs))
+        .flatMap((windows) => windows.flatMap(({ series }) => series))
+        .find((series) => isHostSeries(series) && series.metric === metric && matchesTags(series.tags, tags))?.tags.host,
   };
 }

@@ -48,6 +48,7 @@ interface Evaluation extends SwarmInterval {
   readonly t0Ms: number;
   readonly aggregate: Aggregate;
   readonly lastSecond: Aggregate;
+  readonly windows: RecentWindows;
 }
 
 /** Returns the groups whose samples a condition can select. */
@@ -96,7 +97,11 @@ function breachOf(evaluation: Evaluation, condition: Threshold): StopBreach | nu
   const withoutSamples = (why: string): StopBreach => ({ ...breach, observed: null, why });
   if (HOST_METRICS.some(({ name }) => name === metric)) {
     if (selectMetric(aggregate, metric, tags) === null) return withoutSamples('no scout reported this metric');
-    return state === 'fail' ? breach : null;
+    if (state === 'fail') return breach;
+    // The host that is worst off is the one most likely to fall silent, which would improve the value of the others.
+    const silent = evaluation.windows.silentHost(condition, fromMs);
+    const isSilent = silent !== undefined && selectMetric(aggregate, metric, { ...tags, host: silent }) === null;
+    return isSilent ? withoutSamples(`the scout on ${silent} had stopped reporting`) : null;
   }
   if (aggregate.nodes.values().every(({ isScout }) => isScout)) return withoutSamples('no load node reported measurements');
 
@@ -133,7 +138,7 @@ export function createStopMonitor({ thresholds, windowMs }: StopConditions, run:
       for (; breach === null && untilMs <= nowMs && (untilMs < awaitedFromMs || windows.hasArrived(untilMs)); untilMs += SECOND_MS) {
         const interval = { fromMs: untilMs - windowMs, untilMs };
         const lastSecond = windows.aggregate({ fromMs: untilMs - SECOND_MS, untilMs });
-        const evaluation = { ...interval, run, t0Ms, aggregate: windows.aggregate(interval), lastSecond };
+        const evaluation = { ...interval, run, t0Ms, aggregate: windows.aggregate(interval), lastSecond, windows };
         for (const condition of thresholds) breach ??= breachOf(evaluation, condition);
       }
       return breach;

@@ -85,16 +85,17 @@ function selectLevel(aggregate: Aggregate, field: 'owned' | 'active', tags: Tags
   };
   const keys = [...points.keys()].sort((left, right) => left - right);
   // The level is always zero before and after the load, and the adjacent seconds are incomplete, so the minimum ignores
-  // them.
+  // them. If there are no other seconds, the most complete one stands for them.
   const completeKeys = keys.filter((key) => [key - 1, key, key + 1].every((neighbor) => levelAt(neighbor, 'owned') > 0));
   const levels = completeKeys.map((key) => levelAt(key, field));
+  const levelMax = keys.reduce((highest, key) => Math.max(highest, levelAt(key, field)), 0);
   const current = liveLoad(aggregate, groups);
   const reported = peakLevelOf(aggregate.peaks, field === 'owned' ? METRIC.planned : METRIC.active, tags.group ?? PEAK_OF_ALL_GROUPS);
   return {
     kind: 'gauge',
     value: current[field],
-    min: levels.reduce((lowest, level) => Math.min(lowest, level), levels[0] ?? 0),
-    max: keys.reduce((highest, key) => Math.max(highest, levelAt(key, field)), reported),
+    min: levels.reduce((lowest, level) => Math.min(lowest, level), levelMax),
+    max: Math.max(levelMax, reported),
   };
 }
 

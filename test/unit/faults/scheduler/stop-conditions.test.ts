@@ -61,9 +61,9 @@ const from =
   (second) => [{ node: 'n0', window: loadWindow(second, second >= fromS ? target : 'serving') }];
 
 /** Returns the breach and the second in which it was found. `arrivals` gives the windows that arrive at the end of a second. */
-function watch(condition: string, arrivals: Arrivals, seconds = 100): (StopBreach & { foundS: number }) | null {
+function watch(condition: string, arrivals: Arrivals, seconds = 100, windowMs = 5000): (StopBreach & { foundS: number }) | null {
   const [selector = '', expression = ''] = condition.split(' ');
-  const monitor = createStopMonitor({ thresholds: [thresholdOf(selector, expression)], windowMs: 5000 }, run);
+  const monitor = createStopMonitor({ thresholds: [thresholdOf(selector, expression)], windowMs }, run);
   for (let foundS = 1; foundS <= seconds; foundS++) {
     const nowMs = T0_MS + foundS * 1000;
     for (const { node, window } of arrivals(foundS - 1)) monitor.add(node, window, nowMs);
@@ -115,6 +115,30 @@ describe('a stop condition', () => {
     };
     expect(watch('host_oom_kills{role:db} count<1', withScout)).toMatchObject({ observed: 1, foundS: 31 });
     expect(watch('host_oom_kills{role:db} count<2', withScout)).toMatchObject({ why: 'no scout reported this metric', atMs: 75_000 });
+  });
+
+  it('on a host metric is breached by one selected scout that falls silent while others report', () => {
+    const hostWindow = (second: number, node: string, host: string, role: string): ReturnType<Arrivals>[number] => {
+      const series = [{ metric: 'host_oom_kills', tags: { host, role }, data: { kind: 'counter', sum: 0 } } as const];
+      return { node, window: { ...frameOf(second), series } };
+    };
+    const withScouts =
+      (successor: string | null): Arrivals =>
+      (second) => [
+        ...from(0, 'serving')(second),
+        hostWindow(second, 'a', 'db1', 'db'),
+        hostWindow(second, 'c', 'web1', 'web'),
+        ...(second < 70 ? [hostWindow(second, 'b', 'db2', 'db')] : successor === null ? [] : [hostWindow(second, successor, 'db2', 'db')]),
+      ];
+    const why = 'the scout on db2 had stopped reporting';
+    expect(watch('host_oom_kills{role:db} count<1', withScouts(null))).toMatchObject({ observed: null, why, atMs: 75_000 });
+    expect(watch('host_oom_kills{role:web} count<1', withScouts(null))).toBeNull();
+    expect(watch('host_oom_kills{role:db} count<1', withScouts('restarted'))).toBeNull();
+  });
+
+  it('on the minimum of active endpoints holds in the shortest window', () => {
+    expect(watch('ep_active min>8', from(0, 'serving'), 100, 2000)).toBeNull();
+    expect(watch('ep_active min>10', from(0, 'serving'), 100, 2000)).toMatchObject({ observed: 10 });
   });
 
   it('waits for the merged windows of 60 nodes, which arrive two seconds late', () => {
