@@ -204,6 +204,7 @@ describe.skipIf(need.isMissing)(need.title('network faults on a host with a VXLA
       const commands = [`link add vx0 up type vxlan id 7 dstport 4789 remote ${peer.address}`, `address add ${inner}/24 dev vx0`];
       host.run(['ip', '-batch', '-'], `${commands.join('\n')}\n`);
     }
+    here.run(['ip', '-batch', '-'], 'link add eth1 up type veth peer name eth1-peer\naddress add 10.98.0.1/24 dev eth1\n');
     await expectReachability('open', here, 'tcp', INNER_THERE, sip);
     // The tunnel carries ARP as UDP, so a loss would otherwise hold packets back until the next attempt.
     for (const [host, inner] of [
@@ -225,6 +226,8 @@ describe.skipIf(need.isMissing)(need.title('network faults on a host with a VXLA
     { peers: { zone: 'b' } },
     { peers: '0.0.0.0/0' },
     { interfaces: 'vx0' },
+    { interfaces: ['vx0', 'eth0'] },
+    { interfaces: ['vx0', 'eth1'] },
   ])('a loss of %j applies once in each direction', (selection) =>
     harness.during(loss, { share: '50%', ...selection }, async () => {
       const { here, there } = harness;

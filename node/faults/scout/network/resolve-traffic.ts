@@ -94,12 +94,13 @@ export async function resolveTraffic(traffic: TrafficSelection, context: HostFau
       return (addresses.ok ? addresses.value : ['0.0.0.0/0', '::/0']).map((resolvedAddress) => ({ address: resolvedAddress, port }));
     }),
   );
-  const selected = { peers: found.value, interfaces: interfaces ?? externalInterfacesOf(links.value) };
+  const external = externalInterfacesOf(links.value);
+  const selected = { peers: found.value, interfaces: interfaces ?? external };
   return ok({
     ...selected,
     swarmListeners: listeners.flat(),
     ownAddresses,
-    tunneled: await tunneledTrafficOf(links.value, traffic, selected, context),
+    tunneled: await tunneledTrafficOf(links.value, traffic, selected, external, context),
     tunnelPorts: tunnelPortsOf(links.value),
   });
 }

@@ -72,23 +72,31 @@ async function remotesOf(host: HostProbe, tunnel: Link): Promise<string[]> {
   return remotes.filter((address) => familyOf(address) !== 0);
 }
 
+/** Returns whether the encapsulated packets leave through one of `interfaces`. `carriers` are the possible ways out. */
+async function isCarriedBy(host: HostProbe, tunnel: Link, interfaces: readonly string[], carriers: readonly string[]): Promise<boolean> {
+  const areSelected = (names: readonly string[]): boolean => names.length > 0 && names.every((name) => interfaces.includes(name));
+  const below = tunnel.linkinfo?.info_data.link ?? tunnel.link;
+  if (below) return areSelected([below]);
+  if (areSelected(carriers)) return true;
+  const input = [...new Set(await remotesOf(host, tunnel))].map((remote) => `route get ${remote}\n`).join('');
+  return input !== '' && areSelected((await host.query({ run: ['ip', '-batch', '-'], input })).out.match(/(?<= dev )\S+/g) ?? []);
+}
+
 /** `selected` holds the fault's resolved peers and interfaces. Traffic that is not known to be selected twice is left out. */
 export async function tunneledTrafficOf(
   links: readonly Link[],
   traffic: TrafficSelection,
   selected: { readonly peers: TunneledTraffic['peers']; readonly interfaces: readonly string[] },
+  externalInterfaces: readonly string[],
   { host, peers: nodes }: HostFaultContext,
 ): Promise<TunneledTraffic[]> {
   const { peers, interfaces } = selected;
-  const carriers = links.filter((link) => link.ifname !== 'lo' && interfaces.includes(link.ifname) && tunnelsOf(link, links).length === 0);
-  const isCarried = (tunnel: Link): boolean => {
-    const below = tunnel.linkinfo?.info_data.link ?? tunnel.link;
-    return below ? interfaces.includes(below) : carriers.length > 0;
-  };
+  const carriers = externalInterfaces.filter((name) => links.some((link) => link.ifname === name && tunnelsOf(link, links).length === 0));
   const found: TunneledTraffic[] = [];
   for (const link of links.filter(({ ifname }) => INTERFACE_NAME.test(ifname))) {
     const tunnels = tunnelsOf(link, links);
-    if (tunnels.length === 0 || !tunnels.every((tunnel) => isCarried(tunnel) && isServiceSelected(tunnel, traffic))) continue;
+    if (tunnels.length === 0 || !tunnels.every((tunnel) => isServiceSelected(tunnel, traffic))) continue;
+    if ((await Promise.all(tunnels.map((tunnel) => isCarriedBy(host, tunnel, interfaces, carriers)))).includes(false)) continue;
     const remotes = peers === 'all' ? [] : (await Promise.all(tunnels.map((tunnel) => remotesOf(host, tunnel)))).flat();
     const hit = remotes.filter((remote) => peers !== 'all' && peers.some((peer) => covers(peer, remote)));
     // If only some ends are selected, the inner addresses behind them are known for the nodes of the swarm.

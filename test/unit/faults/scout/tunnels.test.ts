@@ -56,6 +56,7 @@ it.each([
   ['a bridge over a bond', [linkOf('br0', 'bridge'), linkOf('bond0', 'bond', {}, { master: 'br0' })], {}, ['br0']],
   ['a tunnel that is the only way out', [linkOf('wg0', 'wireguard')], {}, ['wg0']],
   ['a tunnel from another namespace', [eth0, linkOf('vx0', 'vxlan', {}, { link_netnsid: 0 })], {}, ['eth0', 'vx0']],
+  ['a tunnel and one of two ways out', [eth0, linkOf('eth1'), linkOf('t0', 'tun')], { interfaces: ['eth1', 't0'] }, ['eth1', 't0']],
   ['an inner address', [eth0, linkOf('gre1', 'gre', { remote: '192.0.2.2' })], { peers: '10.0.0.2' }, ['eth0', 'gre1']],
   ['both addresses', [eth0, linkOf('gre1', 'gre', { remote: '192.0.2.2' })], { peers: { zone: 'b' } }, ['eth0']],
   ['every end of WireGuard', [eth0, linkOf('wg0', 'wireguard')], { peers: ['192.0.2.0/24', '2001:db8::/32'] }, ['eth0']],
