@@ -2,7 +2,7 @@
 // without a stack trace and without creating or starting anything.
 
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -39,6 +39,7 @@ let folder: string;
 beforeAll(() => {
   folder = mkdtempSync(join(tmpdir(), 'quilt-bad-'));
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
+  writeFileSync(join(folder, 'scout.yaml'), `watch: { logs: { errors: { file: '${join(folder, 'people.csv')}', match: ERROR } } }\n`);
   mkdirSync(join(folder, 'folder.yaml'));
   spawnSync('mkfifo', [join(folder, 'pipe.csv')]);
 });
@@ -56,6 +57,11 @@ it.each<[string, string[], RegExp]>([
   ['a pipe as a data file', ['run', 'data.yaml'], /pipe\.csv is a pipe or a device/],
   ['an output to a data table', ['run', 'table.yaml', '--out', 'md=a.md', '--out', 'csv=./people.csv'], /would overwrite people\.csv/],
   ['an output to the scenario', ['seed', '--scenario', 'plain.yaml', '--out', 'junit=plain.yaml'], /would overwrite plain\.yaml/],
+  [
+    'outputs to a scout file and to a log that it watches',
+    ['run', 'plain.yaml', '--scout', 'scout.yaml', '--out', 'md=scout.yaml', '--out', 'csv=people.csv'],
+    /would overwrite scout\.yaml.*\n.*would overwrite .*people\.csv/,
+  ],
   ['an import over its source', ['new', '--from', 'curl.txt', '--force', 'curl.txt'], /would overwrite curl\.txt/],
   ['an archive over a packed file', ['bundle', '--with', 'all=.', '--out', 'people.csv'], /would overwrite a file in/],
   ['a duration of a month', ['run', 'plain.yaml', '--for', '30d'], /at most 7 days/],
@@ -92,4 +98,11 @@ it.skipIf(process.platform !== 'linux')('folders that cannot be created', { time
     expect(stderr).toMatch(/cannot create/);
     expect(status).toBe(104);
   }
+});
+
+it('a refused run leaves the earlier content of its outputs', { timeout: TIMEOUT_MS }, () => {
+  const path = join(folder, 'earlier.csv');
+  writeFileSync(path, 'rows');
+  expect(quilt('run', 'plain.yaml', '--out', 'csv=earlier.csv', '--out', 'json=missing/rows.json').status).toBe(104);
+  expect(readFileSync(path, 'utf8')).toBe('rows');
 });

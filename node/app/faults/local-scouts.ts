@@ -3,7 +3,9 @@
 // measured too.
 
 import { parse } from 'node:path';
+import { noteInput } from '../../adapters/whole-file.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import type { ScoutFile } from '../../faults/scout/scout-file.ts';
 import { whereText } from '../../plan/fault-format.ts';
 import { type FaultSchedule, matchesWhere } from '../../plan/fault-types.ts';
 import type { RuntimeClock } from '../../runtime/dependencies.ts';
@@ -20,6 +22,19 @@ const POLL_MS = 50;
 const JOIN_MS_MAX = 30_000;
 const ADD_SCOUTS_HINT =
   'each --scout scout.yaml starts one on this machine; for other hosts, run quilt-swarm seed here and quilt-swarm scout there';
+
+/** Returns the files that a scout reads or runs. A program is left out if it is found through PATH. */
+function filesOf({ processes, watch, allow }: ScoutFile): string[] {
+  const commands = [
+    ...Object.values(processes).map(({ start }) => start),
+    ...Object.values(allow.commands).flatMap(({ run, undo, healed }) => [run, undo, healed]),
+  ];
+  return [
+    ...Object.values(watch.logs).map(({ file }) => file),
+    ...Object.values(processes).flatMap(({ pidFile, clockFile }) => [pidFile ?? [], clockFile ?? []].flat()),
+    ...commands.flatMap((command) => (command?.[0]?.includes('/') ? command[0] : [])),
+  ];
+}
 
 /** Several scouts on one machine are named after their files, unless a file sets the host label. */
 function readLocalHosts(paths: readonly string[]): Result<KnownHost[]> {
@@ -69,7 +84,9 @@ export async function resolveLocalScouts(
   file: string,
 ): Promise<Result<KnownHost[]>> {
   const hosts = readLocalHosts(scout);
-  if (!hosts.ok || timetable === undefined) return hosts;
+  if (!hosts.ok) return hosts;
+  for (const input of hosts.value.flatMap((host) => [host.path, ...filesOf(host.file)])) noteInput(input);
+  if (timetable === undefined) return hosts;
   const { problems: planProblems } = await planFaults(
     timetable,
     hosts.value.map((host) => ({ ...host, isHere: 'yes' })),

@@ -1,7 +1,7 @@
 // A file to which rows are appended during a run. It is opened before the run starts, so that a wrong path is reported
 // early. If the disk fills up later, the output stops with a warning and the run continues.
 
-import { openSync, writeSync } from 'node:fs';
+import { constants, fstatSync, ftruncateSync, openSync, writeSync } from 'node:fs';
 import { DISK_FULL, fail, isDiskFull, ok, type Result } from '../../base/errors.ts';
 import type { OutputComponents } from './output.ts';
 
@@ -21,11 +21,11 @@ export interface RowWriter {
 /** About one write per window of a large node. Buffered text is lost if the process dies. */
 const BUFFER_CHARS_MAX = 64 * 1024;
 
-/** As in k6, an existing file is overwritten. */
+/** An existing file keeps its content until a writer is created, so that a command that is refused leaves it intact. */
 export function openRowFile(name: string, path: string): Result<RowFile> {
   if (path === '') return fail({ code: 'QUILT_OUT', message: `--out ${name}= needs a file name`, hint: `--out ${name}=FILE` });
   try {
-    return ok({ name, path, fd: openSync(path, 'w', 0o600) });
+    return ok({ name, path, fd: openSync(path, constants.O_WRONLY | constants.O_CREAT, 0o600) });
   } catch (error) {
     const message = `--out ${name}=${path} cannot be written: ${(error as Error).message}`;
     return fail({
@@ -36,21 +36,28 @@ export function openRowFile(name: string, path: string): Result<RowFile> {
   }
 }
 
+/** As in k6, an existing file is overwritten. */
 export function createRowWriter({ name, path, fd }: RowFile, note: OutputComponents['note']): RowWriter {
   let buffered: string[] = [];
   let chars = 0;
   let hasFailed = false;
+  const attempt = (write: () => void): void => {
+    try {
+      write();
+    } catch (error) {
+      hasFailed = true;
+      note('warning', `--out ${name}=${path} stopped after a write error: ${(error as Error).message}`);
+    }
+  };
+  attempt(() => fstatSync(fd).isFile() && ftruncateSync(fd));
   const flush = (): void => {
     if (chars === 0) return;
     const bytes = Buffer.from(buffered.join(''));
     buffered = [];
     chars = 0;
-    try {
+    attempt(() => {
       for (let offset = 0; offset < bytes.length; ) offset += writeSync(fd, bytes, offset);
-    } catch (error) {
-      hasFailed = true;
-      note('warning', `--out ${name}=${path} stopped after a write error: ${(error as Error).message}`);
-    }
+    });
   };
   return {
     add(text) {

@@ -197,6 +197,7 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
   async function csvRows(statisticsPath: string | undefined, counted: number): Promise<string[]> {
     const runFolder = createFolder();
     const path = join(runFolder.path, 'out.csv');
+    writeFileSync(path, 'a row of an earlier, longer run\n'.repeat(50_000));
     const file = openRowFile('csv', path);
     const { statistics } = createStatistics(statisticsPath, runFolder, undefined, file.ok ? [file.value] : []);
     if (counted > 0) statistics.start();
@@ -216,6 +217,7 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
   it('writes the same --out rows as the main thread, and completes them from fetched windows', async () => {
     const rows = await csvRows(undefined, raw.length);
     expect(rows.filter((row) => row.startsWith('http_req_duration,'))).toHaveLength(raw.length);
+    expect(rows).not.toContain('a row of an earlier, longer run');
     for (const counted of [raw.length, 3, 0]) expect(await csvRows(entryPaths().statistics, counted)).toEqual(rows);
   });
 
