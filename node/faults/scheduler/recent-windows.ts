@@ -20,7 +20,7 @@ export interface RecentWindows {
   aggregate(interval: SwarmInterval): Aggregate;
   /** Returns true if windows up to this time have arrived from every node that was reporting just before it. */
   hasArrived(untilMs: number): boolean;
-  /** Returns a host whose last windows had the selected metric, but all started before this time. */
+  /** Returns a host whose last windows had the selected metric, but had all ended by this time. */
   silentHost(selector: MetricSelector, fromMs: number): string | undefined;
 }
 
@@ -58,7 +58,7 @@ export function createRecentWindows(
     },
     silentHost: ({ metric, tags }, fromMs) =>
       [...windowsByNode.values()]
-        .filter((windows) => windows.every(({ startMs }) => startMs < fromMs))
+        .filter((windows) => windows.every(({ startMs, durationMs }) => startMs + durationMs <= fromMs))
         .flatMap((windows) => windows.flatMap(({ series }) => series))
         .find((series) => isHostSeries(series) && series.metric === metric && matchesTags(series.tags, tags))?.tags.host,
   };
