@@ -8,9 +8,10 @@
 // tree therefore never runs a stale bundle, and an installed package starts in a tenth of the time.
 
 import { spawn } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { closeSync, existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
+import { isatty } from 'node:tty';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 
 const runtimeMajorMin = 24;
@@ -85,6 +86,7 @@ function isForeground() {
 }
 
 function runOn(runtimePath) {
+  const terminals = [0, 1, 2].filter(isatty);
   const child = spawn(runtimePath, [selfPath, ...process.argv.slice(2)], {
     // The IPC channel carries no messages. Its closing signals to the child that this process has died, even from kill -9.
     stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
@@ -101,6 +103,8 @@ function runOn(runtimePath) {
   for (const signal of signals) process.on(signal, passOn);
   child.on('error', (error) => giveUp(`cannot start its runtime ${runtimePath} (${error.message}): install Node ${runtimeMajorMin}`));
   child.on('exit', (code, signal) => {
+    // Node 20 aborts when it tries to restore a terminal that has been closed, but skips closed descriptors.
+    for (const descriptor of terminals.filter((each) => !isatty(each))) closeSync(descriptor);
     if (signal === null) process.exit(code ?? 1);
     for (const each of signals) process.removeListener(each, passOn);
     process.kill(process.pid, signal);

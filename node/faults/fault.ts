@@ -140,6 +140,8 @@ export interface HostChange {
   readonly graceMs?: number;
   /** `isGone` must pass a second time after this delay. */
   readonly lookAgainMs?: number;
+  /** Replaces `lookAgainMs` in a further check when the fault is over, because the cycles of a fault cannot wait that long. */
+  readonly confirmMs?: number;
   /** Set if the change survives a reboot. Other changes are not checked after one. */
   readonly outlivesBoot?: boolean;
   /** The change is skipped if this process has exited. */

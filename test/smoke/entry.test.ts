@@ -190,6 +190,20 @@ describe.skipIf(olderNodePath === undefined)(
       expect(output()).toContain(`${signal} reached`);
     });
 
+    it.skipIf(spawnSync('python3', ['-c', 'import pty']).status !== 0)('keeps the exit code when its terminal is closed', () => {
+      const script = `import os, pty, sys
+pid, terminal = pty.fork()
+if pid == 0: os.execv(sys.argv[1], sys.argv[1:])
+os.read(terminal, 1)
+os.close(terminal)
+print(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))`;
+      // The probe's own output would fail on the closed terminal.
+      const entry = entryWithProbe();
+      const probe = "process.on('SIGHUP', () => process.exit(43)); setInterval(() => {}, 1000); console.log('up');";
+      writeFileSync(join(entry, '../../dist/quilt-swarm.mjs'), probe);
+      expect(start('python3', '-c', script, olderNodePath ?? '', entry).stdout).toBe('43\n');
+    });
+
     it('exits with the exit code of the program', async () => {
       const { exited } = await launch('code');
       expect(await exited).toEqual([7, null]);

@@ -20,8 +20,8 @@ import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
 export interface KnownHost {
   readonly path: string;
   readonly file: ScoutFile;
-  /** Whether the file describes this machine, so that its processes can be inspected. `maybe`: it names no host. */
-  readonly isHere?: 'yes' | 'maybe';
+  /** Whether the file describes this machine, so that its processes can be inspected. With `maybe`, a finding is only a doubt. */
+  readonly isHere?: 'yes' | 'likely' | 'maybe';
 }
 
 export interface HostFaultVerdict {
@@ -42,6 +42,8 @@ export interface FaultPlan extends FaultSchedule {
   readonly faults: readonly FaultPlanRow[];
 }
 
+const LOOPBACK_TARGET = /^(127\.\d+\.\d+\.\d+|\[::1\]|localhost):/;
+
 export const scoutOption = (): Option =>
   new Option('--scout <file>', 'check that this scout.yaml allows the faults of the scenario; repeatable')
     .argParser((path: string, allFaults: readonly string[]) => [...allFaults, path])
@@ -58,9 +60,12 @@ export async function readHosts(paths: readonly string[]): Promise<Result<KnownH
   return problems.length === 0 ? ok(hosts) : fail(...problems);
 }
 
-export function withLocation(host: KnownHost): KnownHost {
+/** A file that names no host is taken for this machine's if all `targets` (as host:port) are here and the load waits for no scouts. */
+export function withLocation(host: KnownHost, targets: readonly string[], { scoutsExpected }: FaultSchedule): KnownHost {
   const label = host.file.labels.host;
-  return label === undefined ? { ...host, isHere: 'maybe' } : label === hostname() ? { ...host, isHere: 'yes' } : host;
+  if (label !== undefined) return label === hostname() ? { ...host, isHere: 'yes' } : host;
+  const isLocal = scoutsExpected === 0 && targets.length > 0 && targets.every((target) => LOOPBACK_TARGET.test(target));
+  return { ...host, isHere: isLocal ? 'likely' : 'maybe' };
 }
 
 /** A process that is not running is no reason to refuse, because it may be started before the run. */
@@ -106,11 +111,12 @@ function rowOf(fault: PlannedFault, allFaults: readonly PlannedFault[], hosts: r
     const { atOnce } = host.file.allow;
     const others = overlappingFaults(fault, allFaults).filter((other) => appliesToHost(host, other));
     const overlapReason = `it overlaps with ${others.map(({ name }) => name).join(', ')}, and allow.maxConcurrent is ${atOnce}`;
+    const ambiguity = localAmbiguityOf(host, type, reach);
     const refusal =
       policyViolationOf(host.file, longestVariant, type) ??
-      localAmbiguityOf(host, type, reach) ??
+      (host.isHere === 'maybe' ? null : ambiguity) ??
       (others.filter(affectsAllHosts).length >= atOnce ? overlapReason : null);
-    return { file: host.path, refusal, doubt: refusal === null && others.length >= atOnce ? overlapReason : null };
+    return { file: host.path, refusal, doubt: refusal === null ? (ambiguity ?? (others.length >= atOnce ? overlapReason : null)) : null };
   };
   const matchingHosts = hosts.filter((host) => appliesToHost(host, fault));
   return { ...row, reach, hosts: matchingHosts.map(verdictOf) };

@@ -56,7 +56,9 @@ async function plan(file: string, flags: Flags): Promise<void> {
   const hosts = await readHosts(flags.scout);
   if (!hosts.ok) return finishWithProblems(hosts.problems);
   const { scenario, text } = read.value;
-  const faults = scenario.timetable && (await planFaults(scenario.timetable, hosts.value.map(withLocation), { text, file }));
+  const { timetable } = scenario;
+  const located = timetable === undefined ? [] : hosts.value.map((host) => withLocation(host, targetsOf(scenario), timetable));
+  const faults = timetable && (await planFaults(timetable, located, { text, file }));
   const initialPlan = { scenario, plan: makePlan(scenario) };
   const localNodes = flags.nodes ?? nodesFor(initialPlan.plan, scenario.timetable);
   const usesCloud = flags.on.length + flags.mix.length > 0;

@@ -36,6 +36,7 @@ import {
 import {
   ancestorsOf,
   awaitUnitStop,
+  followersOf,
   killAll,
   pausedBy,
   remainsOf,
@@ -67,7 +68,7 @@ export async function performAction(action: HostAction, runtime: ServiceRuntime)
   if ('run' in action) await runOrThrow(action, runtime);
   else if ('start' in action) await startService(action.start, action.unless, runtime);
   else if ('target' in action) signalService(action.signal, action.target, action.graceMs ?? 0, runtime);
-  else if ('resume' in action) await resumeAll(pausedBy(runtime.signalLog), runtime);
+  else if ('resume' in action) await resumeAll(runtime.signalLog.state.signaled.toReversed(), followersOf(runtime.signalLog), runtime);
   else if ('awaitStop' in action) await awaitUnitStop(action.awaitStop, action.withinMs, runtime);
   else if ('write' in action) overwrite(action.write, action.text);
   else if ('fill' in action) await fill(action.fill, action.leaveBytes, runtime);
@@ -75,7 +76,7 @@ export async function performAction(action: HostAction, runtime: ServiceRuntime)
   else if ('endMarked' in action) await killAll(() => findByFaultTag(action.endMarked), runtime);
   else if ('lift' in action) for (const pid of pidsWithLimit(action.lift)) await runOrThrow(fileLimitCommand(pid, action.toSoft), runtime);
   else if ('hog' in action) throw new Error('a hog cannot be used as an undo action');
-  else if (action.signal === 'SIGCONT') await resumeAll([...action.to, ...ancestorsOf(action.to).filter(isProcessStopped)], runtime);
+  else if (action.signal === 'SIGCONT') await resumeAll(action.to, ancestorsOf(action.to).filter(isProcessStopped), runtime);
   else if (action.to.filter((each) => trySignal(each, action.signal)).length === 0) throw new Error('the process has already exited');
 }
 
@@ -97,6 +98,12 @@ export async function isCheckMet(check: HostCheck, runtime: ServiceRuntime): Pro
   return check.lacks === undefined || !stdout.includes(check.lacks);
 }
 
+/** Cleanup commands are run by root, whose files a service of the scout's user could not replace later. */
+function asThisUser(): string[] {
+  const uid = process.geteuid?.() ?? 0;
+  return uid === 0 ? [] : ['setpriv', `--reuid=${uid}`, `--regid=${process.getegid?.()}`, `--groups=${process.getgroups?.().join()}`];
+}
+
 /** Formats an undo action as shell commands, using the current process IDs. */
 export function shellCommandsOf(action: HostAction, log: SignalLog): string[] {
   const kill = (signal: string, processes: readonly FoundProcess[]) =>
@@ -105,7 +112,8 @@ export function shellCommandsOf(action: HostAction, log: SignalLog): string[] {
   if ('run' in action) return [`${action.input === undefined ? '' : `${print(action.input)} | `}${shellJoin(...action.run)}`];
   if ('to' in action) return kill(action.signal, action.to);
   if ('resume' in action) return kill('SIGCONT', pausedBy(log).filter(isProcessStopped));
-  if ('start' in action) return [...kill('SIGKILL', remainsOf(action.unless, log)), shellJoin('setsid', '-f', ...action.start)];
+  if ('start' in action)
+    return [...kill('SIGKILL', remainsOf(action.unless, log)), shellJoin(...asThisUser(), 'setsid', '-f', ...action.start)];
   if ('write' in action) return [`${print(action.text)} > ${shellJoin(action.write)}`];
   if ('remove' in action) return [shellJoin('rm', currentPathOf(action.remove))];
   if ('endMarked' in action) return kill('SIGKILL', findByFaultTag(action.endMarked));

@@ -25,6 +25,10 @@ export interface TargetProcesses {
 
 /** systemd reports a simple service as active as soon as it has forked, even if it fails immediately. */
 const UNIT_RECHECK_MS = 500;
+/** A service may fail well after its start. For example, nginx tries for 2.5 s to bind its ports. */
+const CONFIRM_MS = 3000;
+/** The name is passed as an argument and never interpolated into the script. */
+const IS_PROGRAM = ['sh', '-c', 'case $1 in */*) test -f "$1" -a -x "$1" ;; *) command -v "$1" ;; esac', 'sh'];
 
 export { faultRejection };
 
@@ -32,6 +36,13 @@ export const noPrerequisites = async (): Promise<null> => null;
 
 export async function missingUtility(host: HostProbe, program: string): Promise<string | null> {
   return (await host.query({ run: [program, '--version'] })).code === null ? `${program} is missing: install util-linux` : null;
+}
+
+/** Detects a misspelled program under `key` in `scout.yaml` before the fault is injected. A host without a shell cannot tell. */
+export async function requireProgram(host: HostProbe, [program = '']: readonly string[], key: string): Promise<Result<null>> {
+  return ((await host.query({ run: [...IS_PROGRAM, program] })).code ?? 0) === 0
+    ? ok(null)
+    : faultRejection(`program ${program} was not found`, `use its absolute path in ${key}, and make each argument a separate list item`);
 }
 
 export function processTargetOf(name: string, definition: NamedProcess, isRestarted: boolean): ProcessTarget {
@@ -59,8 +70,11 @@ export async function restartChanges(
   const { definition, target, all, what } = selected.value;
   const { unit, start, stopTimeout = STOP_TIMEOUT_MS } = definition;
   const graceMs = signal === 'SIGKILL' ? 0 : Math.max(context.forMs, stopTimeout);
-  const common = { what, holds: `the process ${name}`, isAlwaysUndone: true, graceMs };
-  if (start !== undefined)
+  // The change outlives a reboot, because not every service starts at boot.
+  const common = { what, holds: `the process ${name}`, isAlwaysUndone: true, graceMs, confirmMs: CONFIRM_MS, outlivesBoot: true };
+  if (start !== undefined) {
+    const program = await requireProgram(context.host, start, `processes.${name}.start`);
+    if (!program.ok) return program;
     return ok([
       {
         ...common,
@@ -70,6 +84,7 @@ export async function restartChanges(
         hits: { processes: 'signaled' },
       },
     ]);
+  }
   if (unit === undefined)
     return faultRejection(
       `there is no way to restart ${name}`,
@@ -84,8 +99,7 @@ export async function restartChanges(
   if (blocker !== null) return faultRejection(blocker, 'use pause instead, or define a command with its undo in allow.commands');
   // The kill also goes through systemd, because a user without permission for that could not restart the unit either.
   const make = signal === 'SIGKILL' ? systemctl('kill', '--signal=KILL') : systemctl('stop', '--no-block');
-  // After repeated crashes, systemd refuses to start a unit until reset-failed. The change outlives a reboot, because
-  // only enabled units start at boot.
+  // After repeated crashes, systemd refuses to start a unit until reset-failed.
   return ok([
     {
       ...common,
@@ -94,7 +108,6 @@ export async function restartChanges(
       isGone: isActive,
       hits: { processes: all },
       isSlow: true,
-      outlivesBoot: true,
       lookAgainMs: UNIT_RECHECK_MS,
     },
   ]);

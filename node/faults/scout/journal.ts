@@ -112,7 +112,14 @@ export class FaultJournal {
       ...content,
     };
     const draft = this.#pathOf(tag, owner, 'draft');
-    writeFileSync(draft, `${JSON.stringify(entry, null, 2)}\n`, { mode: 0o600, flush: true });
+    try {
+      writeFileSync(draft, `${JSON.stringify(entry, null, 2)}\n`, { mode: 0o600, flush: true });
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ENOSPC') throw error;
+      throw new Error(
+        `the disk of the journal ${this.folder} is full: give disk-full a leave of 1MB, or set QUILT_JOURNAL to another disk`,
+      );
+    }
     renameSync(draft, this.#pathOf(tag, owner));
     withOpenFile(this.folder, fsyncSync);
   }

@@ -19,8 +19,9 @@ import {
   readTextOrEmpty,
   trySignal,
 } from './processes.ts';
-import type { ServiceRuntime } from './services.ts';
-import { graceMsOf, type HealResult, undoAll } from './undo.ts';
+import { type ServiceRuntime, signalLogAfterReboot } from './services.ts';
+import type { SignalLog } from './signal-log.ts';
+import { confirmAll, graceMsOf, type HealResult, undoAll } from './undo.ts';
 
 export interface LeftoverFault {
   readonly name: string;
@@ -129,8 +130,10 @@ async function maybeHeal(journal: FaultJournal, record: JournalRecord, runtime: 
 }
 
 async function undoRemaining(journal: FaultJournal, tag: string, entry: JournalEntry, runtime: HostRuntime): Promise<HealResult> {
+  const heal = async (changes: readonly HostChange[], signalLog: SignalLog): Promise<HealResult> =>
+    confirmAll(await undoAll(changes, { ...runtime, signalLog }), changes, { ...runtime, signalLog });
   const persistent = entry.changes.filter(({ outlivesBoot }) => outlivesBoot);
-  if (entry.bootId !== bootId()) return undoAll(persistent, runtime);
+  if (entry.bootId !== bootId()) return heal(persistent, signalLogAfterReboot(runtime));
   // A program that outlived the watchdog could apply its change after the undo.
   const inFlight: HostChange = { what: 'programs started by the fault', make: [], undo: [{ endMarked: tag }], isGone: { noneMarked: tag } };
   const killResult = await undoAll([inFlight], runtime);
@@ -138,7 +141,7 @@ async function undoRemaining(journal: FaultJournal, tag: string, entry: JournalE
   await runtime.clock.until(runtime.clock.nowMs() + RECHECK_MS);
   const serviceRuntime = { ...runtime, signalLog: journal.signalLogOf(tag) };
   const changes = await Promise.all(entry.changes.map((change) => afterEarlierUndo(tag, change, serviceRuntime)));
-  return undoAll([...changes, inFlight], serviceRuntime);
+  return heal([...changes, inFlight], serviceRuntime.signalLog);
 }
 
 /**

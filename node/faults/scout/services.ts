@@ -12,12 +12,13 @@ import {
   isProcessRunning,
   isProcessStopped,
   lineageOf,
+  MS_PER_TICK,
   nowTicks,
   type ProcessFinder,
   processOf,
   trySignal,
 } from './processes.ts';
-import type { SignalLog } from './signal-log.ts';
+import { SignalLog } from './signal-log.ts';
 
 export type ServiceRuntime = HostRuntime & { readonly signalLog: SignalLog };
 
@@ -26,6 +27,8 @@ export const STOP_TIMEOUT_MS = 90_000;
 /** A process with a lot of memory takes seconds to exit. */
 const EXIT_MS_MAX = 10_000;
 const START_MS_MAX = 30_000;
+/** For this long after a boot, the host may still start a service itself. */
+const BOOT_MS_MAX = 60_000;
 /** A service that exits within this time counts as not started. */
 const STARTUP_CHECK_MS = 300;
 /** Bounds the search for new processes of a service that forks faster than it can be signaled. */
@@ -87,16 +90,42 @@ export function signalService(signal: NodeJS.Signals, target: ProcessTarget, gra
   }
 }
 
-/** Children come before their parents, because a parent that finds its child stopped may stop again. */
-export const pausedBy = ({ state: { signaled, ancestors } }: SignalLog): FoundProcess[] => [...signaled.toReversed(), ...ancestors];
+/** Returns the ancestors that may have stopped along with the paused processes, except those that another fault has paused. */
+export function followersOf(log: SignalLog): FoundProcess[] {
+  const pausedByOthers = log.othersStates().flatMap(({ signal, signaled }) => (signal === 'SIGSTOP' ? signaled : []));
+  return withoutProcesses(log.state.ancestors, pausedByOthers);
+}
 
-export async function resumeAll(all: readonly FoundProcess[], { clock }: HostRuntime): Promise<void> {
+/** Children come before their parents, because a parent that finds its child stopped may stop again. */
+export const pausedBy = (log: SignalLog): FoundProcess[] => [...log.state.signaled.toReversed(), ...followersOf(log)];
+
+function tryResume(found: FoundProcess): boolean {
+  try {
+    return trySignal(found, 'SIGCONT');
+  } catch {
+    throw new Error(`${describeProcesses([found])} is still stopped, and the scout's user may not resume it`);
+  }
+}
+
+/** An ancestor gets a signal only if it is stopped. */
+export async function resumeAll(
+  paused: readonly FoundProcess[],
+  ancestors: readonly FoundProcess[],
+  { clock }: HostRuntime,
+): Promise<void> {
   // A process that is waiting for disk I/O has not stopped yet, and SIGCONT discards its pending SIGSTOP.
-  for (const each of all) trySignal(each, 'SIGCONT');
+  for (const each of paused) tryResume(each);
   await pollUntil(clock, RESUME_MS_MAX, async () => {
     await clock.until(clock.nowMs() + RESUME_CHECK_MS);
-    return all.filter(isProcessStopped).filter((each) => trySignal(each, 'SIGCONT')).length === 0;
+    return [...paused, ...ancestors].filter(isProcessStopped).filter(tryResume).length === 0;
   });
+}
+
+/** The PIDs of an earlier boot mean nothing, so this log has a placeholder for a service that has exited. */
+export function signalLogAfterReboot({ clock }: HostRuntime): SignalLog {
+  const log = new SignalLog();
+  log.record({ signaled: [{ pid: -1, startTicks: '' }], startByMs: clock.nowMs() + BOOT_MS_MAX - nowTicks() * MS_PER_TICK });
+  return log;
 }
 
 /** Searches again after each round, because a process may have started another. */
@@ -118,13 +147,16 @@ export function remainsOf(finder: ProcessFinder, log: SignalLog): FoundProcess[]
 
 /** Returns why the signaled service does not run as before, or null if it does. */
 export function whyNotRunning(finder: ProcessFinder, log: SignalLog): string | null {
-  const { signaled, spared, instances } = log.state;
+  const { signaled, spared, instances, starter } = log.state;
   if (signaled.length === 0) return null;
   const remains = remainsOf(finder, log);
   if (remains.length > 0) return `the old instance is still there (${describeProcesses(remains)})`;
   const count = instancesOf(matchesOf({ finder, spared }), finder).length;
   if (count >= instances) return null;
-  return count === 0 ? 'it is not running' : `only ${count} of its ${instances} instances came back`;
+  const reason = count === 0 ? 'it is not running' : `only ${count} of its ${instances} instances came back`;
+  return starter !== undefined && isProcessRunning(starter)
+    ? `${reason}, and its start command (${describeProcesses([starter])}) has not finished: check or stop that first`
+    : reason;
 }
 
 async function awaitShutdown(finder: ProcessFinder, runtime: ServiceRuntime): Promise<void> {
@@ -165,9 +197,11 @@ export async function startService(
     const child = spawn(program, args, { env: environment, cwd: '/', detached: true, stdio: 'ignore' });
     await once(child, 'spawn');
     child.unref();
-    const hasFailed = (): boolean => (child.exitCode ?? 0) !== 0;
-    await pollUntil(clock, START_MS_MAX, () => hasFailed() || staysUp());
-    if (hasFailed()) throw new Error(`${program} exited with code ${child.exitCode}`);
+    const starter = processOf(child.pid ?? 0);
+    const hasFailed = (): boolean => (child.signalCode ?? child.exitCode ?? 0) !== 0;
+    if (!(await pollUntil(clock, START_MS_MAX, () => hasFailed() || staysUp()))) log.tryRecord({ starter });
+    if (hasFailed())
+      throw new Error(`${program} ${child.signalCode === null ? `exited with code ${child.exitCode}` : `died of ${child.signalCode}`}`);
   } finally {
     log.tryRecord({ startByMs: 0 });
   }

@@ -2,7 +2,8 @@
 // seconds ahead and cannot know this. Each update is one appended line of JSON, so that any healer can continue where
 // another was killed. It is not synced, because no process survives a reboot.
 
-import { appendFileSync } from 'node:fs';
+import { appendFileSync, existsSync, readdirSync } from 'node:fs';
+import { dirname, extname, join } from 'node:path';
 import { type FoundProcess, readTextOrEmpty } from './processes.ts';
 
 export interface SignalState {
@@ -25,6 +26,8 @@ export interface SignalState {
   readonly killed?: string;
   /** Until this time, a start command may still bring up the service. */
   readonly startByMs: number;
+  /** A start command that did not bring up the service in time. */
+  readonly starter?: FoundProcess;
 }
 
 const NOTHING_SIGNALED: SignalState = {
@@ -55,6 +58,14 @@ export class SignalLog {
   constructor(path: string | null = null) {
     this.#path = path;
     this.state = Object.assign({ ...NOTHING_SIGNALED }, ...(path === null ? [] : readTextOrEmpty(path).split('\n').map(parseUpdate)));
+  }
+
+  /** Returns the states of the other active faults, whose logs are in the same folder and have the same extension. */
+  othersStates(): SignalState[] {
+    const own = this.#path;
+    if (own === null || !existsSync(own)) return [];
+    const paths = readdirSync(dirname(own)).map((name) => join(dirname(own), name));
+    return paths.filter((path) => path !== own && extname(path) === extname(own)).map((path) => new SignalLog(path).state);
   }
 
   /** Throws if the update cannot be stored, and then leaves the state unchanged. */

@@ -6,6 +6,8 @@ import type { FaultOutcome } from '../../core/fault-injection.ts';
 import type { HostChange } from '../fault.ts';
 import { isCheckMet, performAction, shellCommandsOf } from './actions.ts';
 import { type HostRuntime, messageOf, pollUntil } from './host-runtime.ts';
+import { matchesOf } from './process-selection.ts';
+import { isProcessRunning } from './processes.ts';
 import { type ServiceRuntime, STOP_TIMEOUT_MS } from './services.ts';
 import { SignalLog } from './signal-log.ts';
 
@@ -42,6 +44,14 @@ export async function undoAll(changes: readonly HostChange[], runtime: HostRunti
   return killed === undefined ? { is: 'healed' } : { is: 'healed', killed };
 }
 
+/** Takes the result of `undoAll`, and checks that the changes stay healed. One that does not is undone once more. */
+export async function confirmAll(result: HealResult, changes: readonly HostChange[], runtime: HostRuntime): Promise<HealResult> {
+  const unconfirmed = changes.flatMap(({ confirmMs, ...change }) =>
+    confirmMs === undefined ? [] : { ...change, isAlwaysUndone: false, lookAgainMs: confirmMs },
+  );
+  return result.is === 'stuck' || unconfirmed.length === 0 ? result : undoAll(unconfirmed, runtime);
+}
+
 /** Returns why the change could not be undone, or null on success. */
 async function undo(
   { undo: actions, isGone: check, isAlwaysUndone, isSlow, lookAgainMs }: HostChange,
@@ -53,7 +63,10 @@ async function undo(
     try {
       if (check === null || !(await isCheckMet(check, runtime))) return false;
       if (lookAgainMs === undefined) return true;
+      // Under a supervisor, a service that keeps failing may be running at both checks.
+      const started = 'runs' in check ? matchesOf({ finder: check.runs, spared: runtime.signalLog.state.spared }) : [];
       await clock.until(clock.nowMs() + lookAgainMs);
+      if (started.length > 0 && !started.some(isProcessRunning)) throw new Error(`it exited within ${lookAgainMs / 1000} s of its start`);
       return await isCheckMet(check, runtime);
     } catch (error) {
       checkFailure = messageOf(error);

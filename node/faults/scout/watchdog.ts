@@ -14,7 +14,7 @@ import type { FaultJournal } from './journal.ts';
 import { describeProcesses } from './process-selection.ts';
 import { isProcessRunning, readTextOrEmpty } from './processes.ts';
 import { SignalLog } from './signal-log.ts';
-import { type HealResult, undoAll } from './undo.ts';
+import { confirmAll, type HealResult, undoAll } from './undo.ts';
 
 /**
  * One on-period of a fault, whose changes are already in the journal. Times are on the monotonic clock, which all
@@ -78,7 +78,8 @@ export class Watchdog {
   #cancelLeaseTimer: () => void = () => undefined;
   readonly #tally = new HitTally();
   #signalLog = new SignalLog();
-  #wasApplied = false;
+  /** The latest cycle that changed something. */
+  #lastUndone: { readonly changes: readonly HostChange[]; readonly signalLog: SignalLog } | null = null;
   #isRemoved = false;
   /** Why the fault ended early, or null if its time was up. */
   #endReason: string | null = null;
@@ -119,13 +120,23 @@ export class Watchdog {
       });
       if (cycle !== null) healResult = await this.#runCycle(cycle);
     }
+    const { changes = [], signalLog = this.#signalLog } = this.#lastUndone ?? {};
+    const confirmMs = Math.max(0, ...changes.map((change) => change.confirmMs ?? 0));
+    let atMs = runtime.clock.nowMs();
+    if (healResult.is === 'healed' && confirmMs > 0) {
+      // A later cycle may have emptied the log, from which another healer would continue.
+      journal.signalLogOf(tag).tryRecord(signalLog.state);
+      healResult = await confirmAll(healResult, changes, { ...withUndoTag(runtime, tag), signalLog });
+      // The time for which a service was only watched is not part of the fault.
+      atMs = Math.max(atMs, runtime.clock.nowMs() - confirmMs);
+    }
     if (healResult.is === 'healed') journal.remove(tag);
     const why = this.#endReason;
-    const isRefused = !this.#wasApplied && this.#signalLog.state.signaled.length === 0;
+    const isRefused = this.#lastUndone === null;
     const ending: FinalOutcome =
       healResult.is === 'stuck' || why === null ? healResult : isRefused ? { is: 'refused', why } : { ...healResult, why };
     const hits = { count: this.#tally.total(), ...(this.#isRemoved ? { isRemoved: true } : {}) };
-    send({ is: 'over', ending, hits, atMs: runtime.clock.nowMs() });
+    send({ is: 'over', ending, hits, atMs });
   }
 
   async #runCycle({ changes, atMs, forMs, isLast }: FaultCycle): Promise<HealResult> {
@@ -133,6 +144,7 @@ export class Watchdog {
     const { clock } = runtime;
     const { signal } = this.#abortController;
     const begunChanges: HostChange[] = [];
+    let wasMade = false;
     this.#signalLog = journal.signalLogOf(tag);
     try {
       const prepared = await Promise.all(
@@ -153,7 +165,7 @@ export class Watchdog {
         }
       }
       if (begunChanges.length === 0) throw new Error('all target processes have already exited');
-      this.#wasApplied = true;
+      wasMade = true;
       send({ is: 'made', atMs: clock.nowMs(), touched: begunChanges.map((change) => this.#describe(change)) });
       await this.#hold(fromMs + forMs);
       await this.#takeLastReading();
@@ -162,6 +174,7 @@ export class Watchdog {
       this.end(messageOf(error));
     }
     this.#tally.endCycle();
+    if (wasMade || this.#signalLog.state.signaled.length > 0) this.#lastUndone = { changes: begunChanges, signalLog: this.#signalLog };
     return undoAll(begunChanges, { ...withUndoTag(runtime, tag), signalLog: this.#signalLog });
   }
 

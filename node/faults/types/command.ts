@@ -6,10 +6,7 @@ import { assert } from '../../base/assert.ts';
 import { ok } from '../../base/errors.ts';
 import { nameSchema } from '../../plan/option-schemas.ts';
 import type { HostFaultType } from '../fault.ts';
-import { faultRejection, noPrerequisites } from '../scout/fault-targets.ts';
-
-/** The name is passed as an argument and never interpolated into the script. */
-const IS_PROGRAM = ['sh', '-c', 'case $1 in */*) test -f "$1" -a -x "$1" ;; *) command -v "$1" ;; esac', 'sh'];
+import { noPrerequisites, requireProgram } from '../scout/fault-targets.ts';
 
 export const faultType: HostFaultType<string> = {
   type: 'command',
@@ -25,13 +22,10 @@ export const faultType: HostFaultType<string> = {
     const command = file.allow.commands[name];
     assert(command !== undefined, 'the command was checked against scout.yaml');
     const { run, undo, healed } = command;
-    // Detect a misspelled undo command before the fault is injected.
-    for (const program of new Set([run[0], undo[0], healed?.[0]]))
-      if (program !== undefined && (await host.query({ run: [...IS_PROGRAM, program] })).code !== 0)
-        return faultRejection(
-          `program ${program} was not found`,
-          `use its absolute path in allow.commands.${name}, and make each argument a separate list item`,
-        );
+    for (const each of [run, undo, ...(healed === undefined ? [] : [healed])]) {
+      const program = await requireProgram(host, each, `allow.commands.${name}`);
+      if (!program.ok) return program;
+    }
     const what = `the command ${name}`;
     const isGone = healed === undefined ? null : { run: healed };
     return ok([

@@ -35,6 +35,39 @@ describe.skipIf(need.isMissing)(need.title('a process fault'), () => {
     expect(results.endlessShutdown).toEqual({ outcome: { ...HEALED, killed }, running: 1 });
   });
 
+  it('is stuck if the restarted service exits a moment later, also when a supervisor keeps replacing it', () => {
+    const stuck = { is: 'stuck', why: expect.stringContaining('it exited within 3 s of its start'), commands: [expect.any(String)] };
+    expect(results.lateExit).toEqual([HEALED, stuck]);
+    expect(results.lateExitWithSupervisor).toEqual([HEALED, stuck]);
+  });
+
+  it('is refused if its start program does not exist', () => {
+    expect(results.misspelledStart).toContain('program /srv/stoer was not found: use its absolute path in processes.store.start');
+  });
+
+  it('names a start command that hangs', () => {
+    expect(results.hungStart).toMatchObject({
+      is: 'stuck',
+      why: expect.stringMatching(/start command \(sleep, process \d+\) has not finished/),
+    });
+  });
+
+  it('starts the service after a reboot, unless the host has done so', () => {
+    const running = { outcome: HEALED, running: 1 };
+    expect(results.reboot).toEqual({ startedAtBoot: running, notStartedAtBoot: running, starts: 1 });
+  });
+
+  it('does not resume a parent that another fault has paused', () => {
+    expect(results.pausedParent).toEqual({
+      afterChild: { outcome: HEALED, stopped: [true, false] },
+      afterParent: { outcome: HEALED, stopped: false },
+    });
+  });
+
+  it('sends SIGQUIT and leaves the service down', () => {
+    expect(results.quit).toEqual({ outcome: HEALED, isSaved: true });
+  });
+
   it('hits a worker that was started after the fault was prepared', () => {
     expect(results.newWorkers).toEqual({ outcome: HEALED, old: [false, false], starts: 1 });
   });
@@ -44,11 +77,12 @@ describe.skipIf(need.isMissing)(need.title('a process fault'), () => {
   });
 
   it('refuses two instances with one start command, and is stuck if fewer come back than were declared', () => {
-    const refusal = expect.stringMatching(/store matches 2 unrelated process trees .* narrow processes\.store/);
+    const refusal = expect.stringMatching(/^(?!doubt).*store matches 2 unrelated process trees .* narrow processes\.store/);
+    const doubt = expect.stringMatching(/^doubt: on this machine, store matches 2/);
     const why = expect.stringContaining('only 1 of its 2 instances came back');
     expect(results.twoInstances).toEqual({
       refusal,
-      plans: [[refusal], [], []],
+      plans: [[refusal], [], [], [doubt], [doubt]],
       lateRefusal: refusal,
       untouched: 2,
       outcome: { is: 'stuck', why, commands: [expect.stringContaining('setsid -f /srv/store')] },

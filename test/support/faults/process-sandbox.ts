@@ -8,7 +8,8 @@ import { healHost, inspectHost } from '../../../node/app/faults/host-faults.ts';
 import { planFaults, withLocation } from '../../../node/app/plan/fault-plan.ts';
 import type { HostChange } from '../../../node/faults/fault.ts';
 import { performAction } from '../../../node/faults/scout/actions.ts';
-import { FaultJournal } from '../../../node/faults/scout/journal.ts';
+import { bootId, FaultJournal } from '../../../node/faults/scout/journal.ts';
+import { healLeftovers } from '../../../node/faults/scout/leftovers.ts';
 import {
   allPids,
   type FoundProcess,
@@ -21,7 +22,7 @@ import {
   trySignal,
 } from '../../../node/faults/scout/processes.ts';
 import { SignalLog } from '../../../node/faults/scout/signal-log.ts';
-import { undoAll } from '../../../node/faults/scout/undo.ts';
+import { confirmAll, undoAll } from '../../../node/faults/scout/undo.ts';
 import { faultType as kill } from '../../../node/faults/types/kill.ts';
 import { faultType as pause } from '../../../node/faults/types/pause.ts';
 import { faultType as restart } from '../../../node/faults/types/restart.ts';
@@ -66,11 +67,11 @@ async function prepare(type: 'kill' | 'pause' | 'restart', store: object, signal
 }
 
 /** Returns a function that undoes the changes as another process would, from the stored log. */
-async function apply(changes: readonly HostChange[] | string) {
+async function apply(changes: readonly HostChange[] | string, logPath = 'log.begun') {
   if (typeof changes === 'string') throw new Error(changes);
-  const runtime = { ...localHostRuntime(), signalLog: new SignalLog('log') };
+  const runtime = { ...localHostRuntime(), signalLog: new SignalLog(logPath) };
   for (const action of changes.flatMap(({ make }) => make)) await performAction(action, runtime);
-  return (clock = runtime.clock) => undoAll(changes, { ...runtime, clock, signalLog: new SignalLog('log') });
+  return (clock = runtime.clock) => undoAll(changes, { ...runtime, clock, signalLog: new SignalLog(logPath) });
 }
 
 /** A clock on which waiting takes no time, and that calls `onWait` with the time waited so far. */
@@ -90,16 +91,99 @@ function skippingClock(onWait: (waitedMs: number) => unknown = () => undefined) 
 const launchSlowStore = () =>
   launch(storeOf(`trap 'while [ ! -e go ]; do sleep 0.02; done; : > saved; exit' TERM; : > up; ${IDLE}`), () => existsSync('up'));
 
-/** Returns the problems that `plan` finds with a scout file that has these labels. */
-async function planProblems(type: string, labels: object): Promise<string[]> {
+/** Returns the problems and doubts that `plan` finds with a scout file that has these labels. */
+async function planProblems(type: string, labels: object, target = '127.0.0.1:80', scoutsExpected = 0): Promise<string[]> {
   const file = scoutFileOf({ labels, processes: { store: { comm: 'store', start: START } }, allow: { faults: 'all', processes: 'all' } });
   const fault = { ...faultOf(type, 'store'), when: { kind: 'at', atMs: 0 } as const, search: null, recoverMsMax: 0 };
-  const schedule = { faults: [fault], steady: [], steadyOverMs: 0, scoutsExpected: 0 };
-  const { problems } = await planFaults(schedule, [withLocation({ path: 'scout.yaml', file })], { text: 'faults: {}', file: '' });
-  return problems.map(({ message }) => message);
+  const schedule = { faults: [fault], steady: [], steadyOverMs: 0, scoutsExpected };
+  const host = withLocation({ path: 'scout.yaml', file }, [target], schedule);
+  const { plan, problems } = await planFaults(schedule, [host], { text: 'faults: {}', file: '' });
+  const doubt = plan.faults[0]?.hosts[0]?.doubt;
+  return [...problems.map(({ message }) => message), ...(doubt ? [`doubt: ${doubt}`] : [])];
+}
+
+/** Restarts a store and confirms that. `onWatch` runs whenever the confirmation waits for a store that has come up. */
+async function restartAndConfirm(onWatch: () => Promise<unknown>) {
+  const changes = await prepare('restart', { comm: 'store', start: START }, 'KILL');
+  const undone = await (await apply(changes))();
+  const real = localHostRuntime();
+  let skippedMs = 0;
+  const nowMs = (): number => real.clock.nowMs() + skippedMs;
+  const clock = {
+    ...real.clock,
+    nowMs,
+    async until(atMs: number): Promise<void> {
+      if (atMs - nowMs() > 1000) await onWatch();
+      else await real.clock.until(atMs - skippedMs);
+      skippedMs += Math.max(0, atMs - nowMs());
+    },
+  };
+  const runtime = { ...real, clock, signalLog: new SignalLog('log.begun') };
+  return [undone, await confirmAll(undone, typeof changes === 'string' ? [] : changes, runtime)];
+}
+
+async function killStores(): Promise<void> {
+  const all = stores();
+  for (const each of all) trySignal(each, 'SIGKILL');
+  await until('the stores have exited', () => all.every(hasProcessExited));
 }
 
 const CASES = {
+  async lateExit() {
+    await launch(storeOf(IDLE), () => stores().length === 1);
+    return restartAndConfirm(killStores);
+  },
+
+  async lateExitWithSupervisor() {
+    await launch(storeOf(IDLE), () => stores().length === 1);
+    return restartAndConfirm(() => killStores().then(() => launch(storeOf(IDLE), () => stores().length === 1)));
+  },
+
+  async misspelledStart() {
+    await launch(storeOf(IDLE), () => stores().length === 1);
+    return prepare('restart', { comm: 'store', start: ['/srv/stoer'] });
+  },
+
+  async hungStart() {
+    await launch(storeOf(IDLE), () => stores().length === 1);
+    const undo = await apply(await prepare('restart', { comm: 'store', start: ['sleep', '600'] }, 'KILL'));
+    await until('the store has exited', () => stores().length === 0);
+    return undo(skippingClock());
+  },
+
+  async reboot() {
+    await launch(storeOf(IDLE), () => stores().length === 1);
+    const changes = await prepare('restart', { comm: 'store', start: START });
+    const journal = new FaultJournal('/srv/journal');
+    const healAfterReboot = async () => {
+      journal.write('quilt_1', { pid: 0, startTicks: '' }, { runId: '', name: '', changes: typeof changes === 'string' ? [] : changes });
+      const path = journal.records()[0]?.path ?? '';
+      writeFileSync(path, readTextOrEmpty(path).replace(bootId(), 'an earlier boot'));
+      const healed = await healLeftovers(journal, { ...localHostRuntime(), clock: skippingClock() }, 'all');
+      return { outcome: healed.ok && healed.value[0]?.outcome, running: stores().length };
+    };
+    const startedAtBoot = await healAfterReboot();
+    await killStores();
+    return { startedAtBoot, notStartedAtBoot: await healAfterReboot(), starts: await startCount() };
+  },
+
+  async pausedParent() {
+    const parent = await launch(['sh', '-c', `./store -c '${IDLE}'; :`], () => stores().length === 1);
+    writeFileSync('pid', String(parent.pid));
+    const undoChild = await apply(await prepare('pause', { comm: 'store' }));
+    const undoParent = await apply(await prepare('pause', { pidFile: '/srv/pid' }), 'other.begun');
+    await until('both have stopped', () => [parent, ...stores()].every(isProcessStopped));
+    const afterChild = { outcome: await undoChild(), stopped: [parent, ...stores()].map(isProcessStopped) };
+    return { afterChild, afterParent: { outcome: await undoParent(), stopped: isProcessStopped(parent) } };
+  },
+
+  async quit() {
+    await launch(storeOf(`trap ': > saved; exit' QUIT; : > up; ${IDLE}`), () => existsSync('up'));
+    const undo = await apply(await prepare('kill', { comm: 'store' }, 'QUIT'));
+    await until('the store has exited', () => stores().length === 0);
+    return { outcome: await undo(), isSaved: existsSync('saved') };
+  },
+
   async slowShutdown() {
     const old = await launchSlowStore();
     const undo = await apply(await prepare('restart', { comm: 'store', start: START }));
@@ -158,6 +242,8 @@ const CASES = {
       await planProblems('restart', {}),
       await planProblems('restart', { host: 'elsewhere' }),
       await planProblems('pause', {}),
+      await planProblems('restart', {}, '10.0.0.1:80'),
+      await planProblems('restart', {}, '127.0.0.1:80', 1),
     ];
     const lateRefusal = await apply(single).catch((error: Error) => error.message);
     const untouched = stores();
@@ -215,6 +301,6 @@ const results: Record<string, unknown> = {};
 for (const [name, run] of Object.entries(CASES)) {
   results[name] = await run().catch((error: Error) => error.stack);
   await until('all services have exited', () => allPids().filter((pid) => trySignal(processOf(pid), 'SIGKILL')).length === 0);
-  execSync('rm -rf go journal log orphaned pid saved starts up');
+  execSync('rm -rf go journal *.begun orphaned pid saved starts up');
 }
 process.stdout.write(JSON.stringify(results));
