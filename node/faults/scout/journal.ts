@@ -17,12 +17,11 @@ import {
   rmSync,
   type Stats,
   statSync,
-  writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { HostChange } from '../fault.ts';
 import { type FoundProcess, isProcessRunning, processOf, readTextOrEmpty } from './processes.ts';
-import { SignalLog } from './signal-log.ts';
+import { SignalLog, writeJournalFile } from './signal-log.ts';
 
 const VERSION = 1;
 /** tag.boot.pid.start.json, or .draft while it is being written. */
@@ -112,21 +111,14 @@ export class FaultJournal {
       ...content,
     };
     const draft = this.#pathOf(tag, owner, 'draft');
-    try {
-      writeFileSync(draft, `${JSON.stringify(entry, null, 2)}\n`, { mode: 0o600, flush: true });
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ENOSPC') throw error;
-      throw new Error(
-        `the disk of the journal ${this.folder} is full: give disk-full a leave of 1MB, or set QUILT_JOURNAL to another disk`,
-      );
-    }
+    writeJournalFile(draft, `${JSON.stringify(entry, null, 2)}\n`, { flush: true });
     renameSync(draft, this.#pathOf(tag, owner));
     withOpenFile(this.folder, fsyncSync);
   }
 
   /** Not synced, to avoid delaying the fault. The marker matters only until a reboot, after which every fault is assumed to have begun. */
   setBegun(tag: string, hasBegun: boolean): void {
-    if (hasBegun) writeFileSync(this.#begunPath(tag), '', { mode: 0o600 });
+    if (hasBegun) writeJournalFile(this.#begunPath(tag), '');
     else rmSync(this.#begunPath(tag), { force: true });
   }
 

@@ -2,7 +2,7 @@
 // seconds ahead and cannot know this. Each update is one appended line of JSON, so that any healer can continue where
 // another was killed. It is not synced, because no process survives a reboot.
 
-import { appendFileSync, existsSync, readdirSync } from 'node:fs';
+import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { dirname, extname, join } from 'node:path';
 import { type FoundProcess, readTextOrEmpty } from './processes.ts';
 
@@ -50,6 +50,15 @@ function parseUpdate(line: string): Partial<SignalState> {
   }
 }
 
+export function writeJournalFile(path: string, text: string, options: { readonly flag?: 'a'; readonly flush?: true } = {}): void {
+  try {
+    writeFileSync(path, text, { mode: 0o600, ...options });
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOSPC') throw error;
+    throw new Error(`the disk of the journal ${dirname(path)} is full: give disk-full leave: 1MB, or set QUILT_JOURNAL to another disk`);
+  }
+}
+
 export class SignalLog {
   readonly #path: string | null;
   state: SignalState;
@@ -70,7 +79,7 @@ export class SignalLog {
 
   /** Throws if the update cannot be stored, and then leaves the state unchanged. */
   record(update: Partial<SignalState>): void {
-    if (this.#path !== null) appendFileSync(this.#path, `\n${JSON.stringify(update)}`, { mode: 0o600 });
+    if (this.#path !== null) writeJournalFile(this.#path, `\n${JSON.stringify(update)}`, { flag: 'a' });
     this.state = { ...this.state, ...update };
   }
 

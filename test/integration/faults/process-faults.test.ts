@@ -64,6 +64,10 @@ describe.skipIf(need.isMissing)(need.title('a process fault'), () => {
     });
   });
 
+  it('sends no signal that it cannot record, and says that the journal is full', () => {
+    expect(results.fullJournalDisk).toEqual({ refusal: expect.stringMatching(/the journal .* is full/), isStopped: false });
+  });
+
   it('sends SIGQUIT and leaves the service down', () => {
     expect(results.quit).toEqual({ outcome: HEALED, isSaved: true });
   });

@@ -142,6 +142,20 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
     expect([...seen, existsSync(pathOf('made'))]).toEqual([true, false]);
   });
 
+  it('is stuck, and stays in the journal, if its healing does not last', async () => {
+    const passesOnce = { run: sh('mkdir checked') };
+    const change = { ...removal('made'), isAlwaysUndone: true, undo: [], isGone: passesOnce, confirmMs: 1 };
+    const watchdogProcess = await startWatchdog('quilt_1', journal.folder, monotonicNowMs() + LONG_MS, runtime);
+    journal.write('quilt_1', watchdogProcess.watchdog, { runId: '', name: '', changes: [change] });
+    watchdogProcess.send({ leaseUntilMs: monotonicNowMs() + LONG_MS });
+    let last: unknown;
+    for await (const message of watchdogProcess.messages) {
+      if (message.is === 'idle') watchdogProcess.send({ turn: { changes: [change], atMs: 0, forMs: 0, isLast: true } });
+      last = message;
+    }
+    expect([last, faults().length]).toMatchObject([{ ending: { is: 'stuck' } }, 1]);
+  });
+
   it('has a watchdog that exits when its time to live expires', async () => {
     const { messages } = await startWatchdog('quilt_1', journal.folder, 0, runtime);
     let last: unknown;

@@ -84,6 +84,8 @@ describe.skipIf(need.isMissing)(need.title('in a unit'), () => {
       is: 'healed',
       hits: { unit: 'processes', count: 2, process: 'mixer' },
     });
-    expect(readTextOrEmpty(join(folder, 'systemctl.log'))).toBe('is-active\nshow\nstop\nshow\nreset-failed\nstart\nis-active\nis-active\n');
+    expect(readTextOrEmpty(join(folder, 'systemctl.log'))).toBe(
+      `is-active\nshow\nstop\nshow\nreset-failed\nstart\n${'is-active\n'.repeat(4)}`,
+    );
   });
 });

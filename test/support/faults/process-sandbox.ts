@@ -177,6 +177,15 @@ const CASES = {
     return { afterChild, afterParent: { outcome: await undoParent(), stopped: isProcessStopped(parent) } };
   },
 
+  async fullJournalDisk() {
+    await launch(storeOf(IDLE), () => stores().length === 1);
+    const changes = await prepare('pause', { comm: 'store' });
+    execSync('cat /dev/zero > filler 2>&-; :');
+    const refusal = await apply(changes).catch((error: Error) => error.message);
+    execSync('rm filler');
+    return { refusal, isStopped: stores().some(isProcessStopped) };
+  },
+
   async quit() {
     await launch(storeOf(`trap ': > saved; exit' QUIT; : > up; ${IDLE}`), () => existsSync('up'));
     const undo = await apply(await prepare('kill', { comm: 'store' }, 'QUIT'));
