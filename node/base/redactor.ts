@@ -1,7 +1,7 @@
 // Hides secrets in text: known values in any encoding (value-search.ts), and whatever its name or syntax marks as a
 // credential (secrets.ts). Workers, `run --once`, validation and reports all use it. Redacting a text twice changes nothing.
 
-import { credentialSpans, headerCredentialSpans, MASK, type Span, urlCredentialSpans } from './secrets.ts';
+import { credentialSpans, headerCredentialSpans, MASK, type Span, urlCredentialSpans, writtenCredentialSpans } from './secrets.ts';
 import { ValueSearch } from './value-search.ts';
 
 export interface Redactor {
@@ -9,6 +9,8 @@ export interface Redactor {
   readonly text: (text: string) => string;
   /** Redacts a name, a tag or a message of this program: known values and the credentials in URLs. */
   readonly name: (text: string) => string;
+  /** Redacts a name that the scenario declares, and keeps its references and ordinary parameters. */
+  readonly declaredName: (text: string) => string;
   /** Redacts only known values, also if the text was cut off within one. */
   readonly values: (text: string) => string;
   /** Redacts the value of a header or another named value. */
@@ -36,6 +38,7 @@ const LINE_LENGTH_MIN = 16;
 export const NO_REDACTION: Redactor = {
   text: (text) => text,
   name: (text) => text,
+  declaredName: (text) => text,
   values: (text) => text,
   field: (_, value) => value,
   add: () => {},
@@ -72,6 +75,7 @@ export function createRedactor(values: Iterable<string> = [], mask = MASK): Reda
   return {
     text: (original) => text(original),
     name: (original) => withMasks(original, [...urlCredentialSpans(original), ...search.find(original, false)], mask),
+    declaredName: (original) => withMasks(original, [...writtenCredentialSpans(original), ...search.find(original, false)], mask),
     values: (original) => withMasks(original, search.find(original, true), mask),
     field: (name, value) => text(value, headerCredentialSpans(name, value)),
     add,

@@ -5,7 +5,7 @@ export const MASK = '...';
 
 /** Parts of names that no ordinary word contains. */
 const SECRET_STEM =
-  /token(?!iz)|secret(?!ar)|pass(?:w|code|phrase)|pwd|jwt|credential|cookie|bearer|signature|authori[sz]|authentic|session(?!s$)|sessid/;
+  /token(?!iz)|secret(?!ar)|pass(?:w|code|phrase)|pwd|jwt|credential|cookie|bearer|signature|hmac|authori[sz]|authentic|session(?!s$)|sessid/;
 /** Short words count alone or in a compound that is written as one word, such as `apikey` or `pincode`. */
 const SECRET_WORD = /(?:keys?|pass|pins?|auth)(?:id|code|hash|data|number|value)?$|^(?:\w?sig|pw|psk|t?otp|sid)$/;
 const ORDINARY_WORD =
@@ -25,9 +25,26 @@ export function isSecretName(name: string): boolean {
   return words.some(isSecretWord) || /(?:access|security)code$/.test(words.join(''));
 }
 
-/** The values that have secret names. */
+/** These words make a key or a session a credential. */
+const CREDENTIAL_QUALIFIER = /api|app|access|private|host|stream|licen[cs]e|sign|crypt|master|admin|subscription|shared/i;
+export const LOOKUP_KEY = /(?:sort|order|group|partition|primary|foreign|cache)[_-]?keys?$/i;
+
+/** True for a name such as `key`, `meetingKey` or `session`, which holds ordinary data as often as a credential. */
+export const isAmbiguousName = (name: string): boolean =>
+  isSecretName(name) && !CREDENTIAL_QUALIFIER.test(name) && !isSecretName(name.replace(/key|session/gi, ''));
+
+/** Short values and plain words also occur in text that has nothing to do with them. */
+export const occursByChance = (value: string): boolean => value.length < 6 || /^[a-z]{6,8}$/i.test(value);
+
+/** Decides for a value that only an ambiguous name suggests to be a secret. */
+export const isOrdinaryValue = (name: string, value: string): boolean => occursByChance(value) || LOOKUP_KEY.test(name);
+
+const holdsSecret = (name: string, value: string): boolean =>
+  isSecretName(name) && !(isAmbiguousName(name) && isOrdinaryValue(name, value));
+
+/** The values that are secret by their names. */
 export const secretValuesOf = (values: Readonly<Record<string, string>>): string[] =>
-  Object.entries(values).flatMap(([name, value]) => (isSecretName(name) ? value : []));
+  Object.entries(values).flatMap(([name, value]) => (holdsSecret(name, value) ? value : []));
 
 /** The part of a text from `start` up to `end`. */
 export interface Span {
@@ -39,7 +56,7 @@ export interface Span {
 
 /** In each pattern, the group `value` is a credential, provided that the group `name` is absent or a secret name. */
 const URL_SYNTAX: readonly RegExp[] = [
-  /[?&;](?<name>[\w.-]{1,64})=(?=(?<value>(?:\$\{[^}]*\}|[^&?;\s}"'<])+))/dg,
+  /[?&;~](?<name>[\w.-]{1,64})=(?=(?<value>(?:\$\{[^}]*\}|[^&?;\s}"'<])+))/dg,
   /:\/\/(?<value>[^\s/"?]{1,512})@/dg,
   /\bsips?:[^\s:@<>]{1,256}:(?<value>[^\s:@<>;]{1,256})@/dg,
   /\/\(S\((?<value>\w+)\)\)/dg, // the session ID of ASP.NET without cookies
@@ -59,12 +76,12 @@ const BODY_SYNTAX: readonly RegExp[] = [
   /^Signal ?= ?(?<value>\S+)/dgm, // DTMF in SIP INFO
 ];
 
-function spansOf(text: string, patterns: readonly RegExp[]): Span[] {
+function spansOf(text: string, patterns: readonly RegExp[], isSecret: (name: string, value: string) => boolean = isSecretName): Span[] {
   const spans: Span[] = [];
   for (const pattern of patterns)
     for (const { groups, indices } of text.matchAll(pattern)) {
       const [start, end] = indices?.groups?.value ?? [0, 0];
-      if (groups?.name === undefined || isSecretName(groups.name)) spans.push({ start, end });
+      if (groups?.name === undefined || isSecret(groups.name, text.slice(start, end))) spans.push({ start, end });
     }
   return spans;
 }
@@ -97,6 +114,10 @@ function jsonFieldSpans(text: string): Span[] {
 
 /** Finds user information, parameters with secret names and session IDs in the URLs of a text. */
 export const urlCredentialSpans = (text: string): Span[] => spansOf(text, URL_SYNTAX);
+
+/** Does the same for a text of the scenario, in which a reference or an ordinary value such as `?key=color` is no credential. */
+export const writtenCredentialSpans = (text: string): Span[] =>
+  spansOf(text, URL_SYNTAX, (name, value) => !/^\$\{[^}]*\}$/.test(value) && holdsSecret(name, value));
 
 /** Also finds fields with secret names in JSON, forms, XML and HTML, as well as bearer tokens, JWTs and media keys. */
 export const credentialSpans = (text: string): Span[] => [

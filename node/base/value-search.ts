@@ -2,7 +2,7 @@
 // base64 at every alignment, also nested), and each result is searched. A value is therefore stored only once, and a
 // search takes about as long with 100,000 values as with ten.
 
-import type { Span } from './secrets.ts';
+import { occursByChance, type Span } from './secrets.ts';
 
 /** A decoded form of the searched text. */
 interface View {
@@ -83,7 +83,7 @@ const AFTER_OTHER_NUMBER = /^(?:\.\d| ?(?:ms|bytes)\b)/;
 
 /** Short values and plain words also occur by chance, so they count only where they stand alone and have no other meaning. */
 function isCoincidence(text: string, start: number, value: string): boolean {
-  if (value.length >= 6 && !/^[a-z]{6,8}$/i.test(value)) return false;
+  if (!occursByChance(value)) return false;
   const before = text.slice(Math.max(0, start - 80), start);
   const after = text.slice(start + value.length, start + value.length + 8);
   if (!/^\d+$/.test(value))

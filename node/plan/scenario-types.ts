@@ -120,6 +120,10 @@ export interface ScenarioSecrets {
   readonly meeting: readonly string[];
   /** By group, the secret values that differ between sessions, such as `data.password`, `meeting.pin` and `captured.token`. */
   readonly references: Readonly<Record<string, readonly string[]>>;
+  /** The columns and captures among them that only a name such as `key` makes secret. Their ordinary values are not redacted. */
+  readonly ambiguous: readonly string[];
+  /** The values of the variables with `secret: true`, by name. */
+  readonly marked: Readonly<Record<string, string>>;
   /** Each tag value that the scenario declares or selects, with the form in which it is recorded. */
   readonly tagValues: readonly (readonly [string, string])[];
   /** The original form of the scenario's fields that were redacted, for the plan hash. */

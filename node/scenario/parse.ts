@@ -65,20 +65,28 @@ export function parseScenario(text: string, fileName: string, options: ParseOpti
   const resolved = resolveVariables(mappingOf(root).variables, options.variables ?? {}, source.value.spellingOf);
   const targets = resolveTargets(resolved, mappingOf(root).targets);
   const loaded = loadTables(mappingOf(root).data, resolved, files);
-  const substituted = substituteTree(root, resolved, namesAt(mappingOf(root), loaded.tables, options.endpointTypes));
-  const findings = [...resolved.findings, ...loaded.findings];
-  const state: ParseState = {
-    tree: mappingOf(withSchemaKeys(scenarioSchema, substituted.value, [], findings)),
-    substituted,
-    findings,
-    warnings: [],
-    isFromVariable: (path) => substituted.replaced.has(pathKey(pathAsWritten(root, path))),
+  const stateOf = (variables: ResolvedVariables): ParseState => {
+    const substituted = substituteTree(root, variables, namesAt(mappingOf(root), loaded.tables, options.endpointTypes));
+    const findings = [...variables.findings, ...loaded.findings];
+    return {
+      tree: mappingOf(withSchemaKeys(scenarioSchema, substituted.value, [], findings)),
+      substituted,
+      findings,
+      warnings: [],
+      isFromVariable: (path) => substituted.replaced.has(pathKey(pathAsWritten(root, path))),
+    };
   };
+  const stateWith = (changes: Readonly<Record<string, string>>): ParseState => {
+    const changed = resolveVariables(mappingOf(root).variables, { ...options.variables, ...changes }, source.value.spellingOf);
+    resolveTargets(changed, mappingOf(root).targets);
+    return stateOf(changed);
+  };
+  const state = stateOf(resolved);
   checkTopLevel(state);
   checkTargets(mappingOf(root).targets, targets, resolved, state.findings);
   const secrets = findSecrets(root, options.variables, loaded.tables);
   const { endpointTypes: kinds, faultTypes } = options;
-  const scenario = assemble(state, { resolved, targets, loaded, files, secrets, kinds, faultTypes });
+  const scenario = assemble(state, { resolved, targets, loaded, files, secrets, kinds, faultTypes, stateWith });
   const problems = [...source.value.problems, ...locateFindings(state, state.findings, source.value, fileName)];
   if (problems.length > 0 || scenario === null) return fail(...redactProblems(problems, secrets.values));
   const notes = [...source.value.notes, ...scenario.notes, ...locateFindings(state, state.warnings, source.value, fileName)];
@@ -110,6 +118,8 @@ interface ParseInputs {
   readonly loaded: LoadedTables;
   readonly files: ScenarioFiles;
   readonly secrets: FoundSecrets;
+  /** Substitutes again, with other values for some variables. */
+  readonly stateWith: (changes: Readonly<Record<string, string>>) => ParseState;
   readonly kinds: readonly EndpointKind[];
   readonly faultTypes: FaultRegistry | undefined;
 }
@@ -183,8 +193,11 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
     files: [],
     notes: inputs.loaded.notes,
   };
-  return withSecrets(scenario, inputs.secrets, emitted.groupMetrics);
+  return withSecrets(scenario, inputs.secrets, emitted.groupMetrics, (changes) => emittedIn(inputs.stateWith(changes), context));
 }
+
+const emittedIn = (state: ParseState, context: GroupCheckContext): readonly GroupMetrics[] =>
+  groupsOf(state, { ...context, tags: scalarSections.tags.safeParse(state.tree.tags ?? undefined).data ?? {} }).emitted.groupMetrics;
 
 function groupsOf(state: ParseState, context: GroupCheckContext): { groups: ValidGroup[]; emitted: Omit<ScenarioMetrics, 'faults'> } {
   const rawSection = state.tree.groups;

@@ -1,11 +1,20 @@
 // Finds the secrets of a scenario. A variable, column or capture is secret if it is marked so. Without a mark, it is secret
 // if it has a secret name or is used as a credential, as in `password: ${data.code}`. Credentials that are written in the
-// file count too. This works on the file as written, so that the problems of an invalid file can be redacted.
+// file count too. Under an ambiguous name such as `key`, the value decides. This works on the file as written, so that the
+// problems of an invalid file can be redacted.
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Problem } from '../base/errors.ts';
 import { createRedactor, redactedNames } from '../base/redactor.ts';
-import { credentialsIn, credentialsOfHeader, isSecretName } from '../base/secrets.ts';
+import {
+  credentialsIn,
+  credentialsOfHeader,
+  isAmbiguousName,
+  isOrdinaryValue,
+  isSecretName,
+  LOOKUP_KEY,
+  occursByChance,
+} from '../base/secrets.ts';
 import type { DataTable, ScenarioSecrets, ValidScenario } from '../plan/scenario-types.ts';
 import { namesIn } from '../plan/substitute.ts';
 import { createTagRedactor, redactTags } from '../stats/redact-tags.ts';
@@ -29,38 +38,51 @@ function nameOfEntry(parent: Mapping, key: string, parentName: string): string {
   return key === 'with' && typeof parent.fill === 'string' ? parent.fill : key;
 }
 
-/** Returns the texts in the place of a credential. They may contain references. */
-function credentialTexts(value: unknown, name = ''): string[] {
+type NameFilter = (name: string) => boolean;
+
+/** Returns the texts in the place of a credential, unless `isIgnored` holds for the name of that place. They may contain references. */
+function credentialTexts(value: unknown, isIgnored: NameFilter, name = ''): string[] {
   // In a command, the flag before an argument names it.
   if (Array.isArray(value))
-    return value.flatMap((item, index) => credentialTexts(item, /^--?[\w-]+$/.exec(String(value[index - 1]))?.[0] ?? name));
+    return value.flatMap((item, index) => credentialTexts(item, isIgnored, /^--?[\w-]+$/.exec(String(value[index - 1]))?.[0] ?? name));
   if (isMapping(value))
-    return Object.entries(value).flatMap(([key, item]) => (isCaptureKey(key) ? [] : credentialTexts(item, nameOfEntry(value, key, name))));
+    return Object.entries(value).flatMap(([key, item]) =>
+      isCaptureKey(key) ? [] : credentialTexts(item, isIgnored, nameOfEntry(value, key, name)),
+    );
   if ((typeof value !== 'string' && typeof value !== 'number') || NOT_A_VALUE.test(String(value))) return [];
   const isLikely = (text: string): boolean => text.length >= WEAK_LITERAL_LENGTH_MIN || text.includes('${');
-  const named = credentialsOfHeader(name, String(value)).filter((text) => isLikely(text) || STRONG_NAME.test(name));
+  const written = String(value).replace(/([\w.-]{1,64})=[^&;\s]*/g, (parameter, key: string) => (isIgnored(key) ? '' : parameter));
+  const named = credentialsOfHeader(isIgnored(name) ? '' : name, String(value)).filter((text) => isLikely(text) || STRONG_NAME.test(name));
   // The keys that end a PIN are not part of it.
-  return [...named.map((text) => text.replace(/(?<=^\d+)[#*]$/, '')), ...credentialsIn(String(value)).filter(isLikely)];
+  return [...named.map((text) => text.replace(/(?<=^\d+)[#*]$/, '')), ...credentialsIn(written).filter(isLikely)];
 }
 
 /** The keys of `targets` are names, so they say nothing about their values. */
-const sectionTexts = (root: Mapping): string[] =>
-  credentialTexts([Object.values(mappingOf(root.targets)), Object.values(mappingOf(root.groups)), root.meetings, root.faults]);
+const sectionTexts = (root: Mapping, isIgnored: NameFilter): string[] =>
+  credentialTexts([Object.values(mappingOf(root.targets)), Object.values(mappingOf(root.groups)), root.meetings, root.faults], isIgnored);
 
 const markOf = (declaration: unknown): boolean | undefined => {
   const { secret } = mappingOf(declaration);
   return typeof secret === 'boolean' ? secret : undefined;
 };
 
-/** Returns every capture below `value`, with its mark, or else with true if its name or source is that of a secret. */
-function capturesIn(value: unknown): (readonly [name: string, isSecret: boolean | undefined])[] {
+/** A variable, column or capture. */
+interface Declared {
+  readonly name: string;
+  readonly mark: boolean | undefined;
+  /** The JSON field or header of a capture. */
+  readonly source?: string;
+}
+
+/** Returns every capture below `value`. */
+function capturesIn(value: unknown): Declared[] {
   if (Array.isArray(value)) return value.flatMap(capturesIn);
   return Object.entries(mappingOf(value)).flatMap(([key, item]) => {
     if (!isCaptureKey(key)) return capturesIn(item);
     return Object.entries(mappingOf(item)).map(([name, capture]) => {
       const { json, header, value: part } = mappingOf(capture);
       const source = typeof capture === 'string' ? capture : String(part ?? json ?? header ?? '');
-      return [name, markOf(capture) ?? (isSecretName(name) || isSecretName(source.split('.').at(-1) ?? '') || undefined)] as const;
+      return { name, mark: markOf(capture), source: source.split('.').at(-1) ?? '' };
     });
   });
 }
@@ -85,34 +107,48 @@ export function findSecrets(
   tables: ReadonlyMap<string, Pick<DataTable, 'columns'>> = new Map(),
 ): FoundSecrets {
   const root = mappingOf(tree);
-  const texts = sectionTexts(root);
-  const used = new Set(texts.flatMap(namesIn));
+  const texts = sectionTexts(root, () => false);
+  const certainTexts = new Set(sectionTexts(root, isAmbiguousName));
+  const [used, certainlyUsed] = [new Set(texts.flatMap(namesIn)), new Set([...certainTexts].flatMap(namesIn))];
+  const isSecret = (prefix: string, { name, mark, source = '' }: Declared): boolean =>
+    mark ?? (isSecretName(name) || isSecretName(source) || used.has(`${prefix}.${name}`));
+  const isCertain = (prefix: string, { name, mark, source = '' }: Declared): boolean =>
+    mark ?? ([name, source].some((each) => isSecretName(each) && !isAmbiguousName(each)) || certainlyUsed.has(`${prefix}.${name}`));
   const declared = mappingOf(root.variables);
-  const values = new Set(texts.filter((text) => !text.includes('${')));
+  const literals = sectionTexts(root, (name) => isAmbiguousName(name) && LOOKUP_KEY.test(name));
+  const values = new Set(literals.filter((text) => !text.includes('${') && (certainTexts.has(text) || !occursByChance(text))));
+  const marked: Record<string, string> = {};
   const variables = Object.keys({ ...declared, ...given }).filter((name) => {
     const declaration = declared[name];
     const value = String(given[name] ?? (isMapping(declaration) ? declaration.default : declaration) ?? '');
     const mark = markOf(declaration);
-    const isSecret = mark ?? (isSecretName(name) || used.has(`vars.${name}`));
+    if (mark === true) marked[name] = value;
+    const isWhole = isCertain('vars', { name, mark }) || (isSecret('vars', { name, mark }) && !isOrdinaryValue(name, value));
     // A value such as a URL can contain a credential, and `Bearer TOKEN` ends with one.
     const parts = mark === false ? [] : credentialsIn(value);
-    for (const secret of isSecret ? [value, ...parts] : parts) values.add(secret);
-    return isSecret || parts.length > 0;
+    for (const secret of isWhole ? [value, ...parts] : parts) values.add(secret);
+    return isWhole || parts.length > 0;
   });
-  const secretCaptures = (prefix: string, section: unknown): string[] =>
-    capturesIn(section).flatMap(([name, isSecret]) => ((isSecret ?? used.has(`${prefix}.${name}`)) ? name : []));
-  const meeting = secretCaptures('meeting', mappingOf(root.meetings).provision);
+  const meeting = capturesIn(mappingOf(root.meetings).provision).flatMap((each) => (isSecret('meeting', each) ? each.name : []));
+  const certain = new Set(meeting.map((name) => `meeting.${name}`));
+  const secretReferences = (prefix: string, all: readonly Declared[]): string[] => {
+    for (const each of all) if (isCertain(prefix, each)) certain.add(`${prefix}.${each.name}`);
+    return all.flatMap((each) => (isSecret(prefix, each) ? `${prefix}.${each.name}` : []));
+  };
   const referencesOf = ({ data, ...group }: Mapping): string[] => {
     const marks = columnMarks(mappingOf(root.data)[String(data)]);
-    const columns = tables.get(String(data))?.columns ?? [];
+    const columns = (tables.get(String(data))?.columns ?? []).map((name) => ({ name, mark: marks.get(name) }));
     return [
-      ...columns.filter((name) => marks.get(name) ?? (isSecretName(name) || used.has(`data.${name}`))).map((name) => `data.${name}`),
+      ...secretReferences('data', columns),
       ...meeting.map((name) => `meeting.${name}`),
-      ...secretCaptures('captured', group).map((name) => `captured.${name}`),
+      ...secretReferences('captured', capturesIn(group)),
     ];
   };
-  const references = Object.entries(mappingOf(root.groups)).map(([name, group]) => [name, referencesOf(mappingOf(group))]);
-  return { values: [...values].filter((value) => value !== ''), variables, meeting, references: Object.fromEntries(references) };
+  const references = Object.fromEntries(
+    Object.entries(mappingOf(root.groups)).map(([name, group]) => [name, referencesOf(mappingOf(group))]),
+  );
+  const ambiguous = [...new Set(Object.values(references).flat())].filter((name) => !certain.has(name));
+  return { values: [...values].filter((value) => value !== ''), variables, meeting, references, ambiguous, marked };
 }
 
 export function redactProblems(problems: readonly Problem[], values: readonly string[]): Problem[] {
@@ -134,22 +170,49 @@ function mapThresholds<T>(data: T, replace: (threshold: Threshold) => Threshold)
   return Object.fromEntries(Object.entries(data).map(([key, item]) => [key, mapThresholds(item, replace)])) as T;
 }
 
+const tagValuesIn = (emitted: readonly GroupMetrics[]): string[] =>
+  emitted.flatMap(({ tags, tagValues }) => [...Object.values(tags), ...Object.values(tagValues).flat()]);
+
+/** Returns what the groups emit if these variables had other values. */
+export type EmittedWith = (changes: Readonly<Record<string, string>>) => readonly GroupMetrics[];
+
 /**
- * Adds the secrets to a scenario, and redacts the parts that results repeat: its tags and the selectors of its thresholds.
+ * The password `admin` must not change the name `GET /admin`, where the gap would also give it away. A secret that occurs
+ * by chance is therefore redacted only in the names that are made from it, which are those that change with it.
  */
+function declaredNameRedactor(
+  { values, variables }: FoundSecrets,
+  resolved: ValidScenario['variables'],
+  emitted: readonly string[],
+  emittedWith: EmittedWith,
+): (name: string) => string {
+  const [all, distinctive] = [createRedactor(values), createRedactor(values.filter((value) => !occursByChance(value)))];
+  const doubtful = new Set(emitted.filter((name) => all.declaredName(name) !== distinctive.declaredName(name)));
+  if (doubtful.size === 0) return distinctive.declaredName;
+  const changed = (value: string): string => value.replace(/\d$|$/, (digit) => String(Number(digit) ^ 1));
+  const changes = Object.entries(resolved).flatMap(([name, value]) =>
+    variables.includes(name) && values.some((secret) => occursByChance(secret) && value.includes(secret)) ? [[name, changed(value)]] : [],
+  );
+  for (const name of tagValuesIn(emittedWith(Object.fromEntries(changes)))) doubtful.delete(name);
+  return (name) => (doubtful.has(name) ? all : distinctive).declaredName(name);
+}
+
+/** Adds the secrets to a scenario, and redacts the parts that results repeat: its tags and the selectors of its thresholds. */
 export function withSecrets(
   scenario: Omit<ValidScenario, 'secrets'>,
   found: FoundSecrets,
   emitted: readonly GroupMetrics[],
+  emittedWith: EmittedWith,
 ): ValidScenario {
   const { groups: _groups, meetings: _meetings, notes: _notes, ...shown } = scenario;
   const redactor = createRedactor(found.values);
-  const declared = emitted.flatMap(({ tags, tagValues }) => [...Object.values(tags), ...Object.values(tagValues).flat()]);
+  const declared = tagValuesIn(emitted);
+  const name = declaredNameRedactor(found, scenario.variables, declared, emittedWith);
   mapThresholds(shown, (threshold) => {
     declared.push(...Object.values(threshold.tags));
     return threshold;
   });
-  const tagValues = new Map([...declared.map((value) => [value, value] as const), ...redactedNames(declared, redactor)]);
+  const tagValues = new Map([...declared.map((value) => [value, value] as const), ...redactedNames(declared, { name })]);
   const redact = createTagRedactor(redactor, tagValues);
   const redacted = mapThresholds({ ...shown, tags: redactTags(shown.tags, redact) }, (threshold) => ({
     ...threshold,

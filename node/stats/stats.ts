@@ -226,8 +226,9 @@ function countError(store: Store, side: ErrorCount['side'], group: string, rawCa
 function sampleOf({ redactor, redactTag, limits }: Store, text: string, fields?: ErrorFields): Pick<ErrorCount, 'example' | 'fields'> {
   const { request } = fields ?? {};
   // The request keeps the name that it has in the metrics, which may be numbered.
-  const named = request === undefined ? text : text.replace(request, () => redactTag('name', request));
-  const example = redactor.text(named.slice(0, EXAMPLE_SOURCE_LENGTH_MAX)).slice(0, limits.exampleLengthMax);
+  const name = request && [' ', ':'].some((next) => text.startsWith(request + next)) ? request : '';
+  const rest = redactor.text(text.slice(name.length, name.length + EXAMPLE_SOURCE_LENGTH_MAX));
+  const example = ((name && redactTag('name', name)) + rest).slice(0, limits.exampleLengthMax);
   if (fields === undefined) return { example };
   const redacted = Object.entries(fields).map(([name, value]) => [name, value && name !== 'stage' ? redactTag(name, value) : value]);
   return { example, fields: boundedFields(Object.fromEntries(redacted)) };

@@ -36,9 +36,13 @@ interface Run {
   readonly endpoints?: number;
   readonly forMs?: string;
   readonly gracefulStop?: string;
+  readonly variables?: object;
 }
 
-async function start(behavior: object, { endpoints = 1, forMs = '2s', gracefulStop = '1s' }: Run = {}): Promise<WorkerHarness> {
+async function start(
+  behavior: object,
+  { endpoints = 1, forMs = '2s', gracefulStop = '1s', variables = {} }: Run = {},
+): Promise<WorkerHarness> {
   const group = {
     type: 'exec',
     load: { endpoints, shape: [{ step: endpoints, for: forMs }] },
@@ -47,7 +51,7 @@ async function start(behavior: object, { endpoints = 1, forMs = '2s', gracefulSt
   };
   const targets = (behavior as { targets?: string[] }).targets ?? ['127.0.0.1:9'];
   const harness = await startWorkerHarness({
-    scenario: JSON.stringify({ name: 'exec', groups: { programs: group } }),
+    scenario: JSON.stringify({ name: 'exec', variables, groups: { programs: group } }),
     targets,
     scenarioFolder: examples,
   });
@@ -219,10 +223,11 @@ it('passes the environment to a program without putting it on a command line', a
   expect(parentCommand.join()).not.toContain('MARKER');
 });
 
-it('gives a program only those secrets of the environment that the scenario passes on', async () => {
+it('withholds only the marked secrets of the environment from a program, unless the scenario passes them on', async () => {
   for (const name of ['SHOP_TOKEN', 'OTHER_TOKEN']) vi.stubEnv(name, `MARKER-${name}`);
   cleanups.push(vi.unstubAllEnvs);
+  const variables = { shop: { default: 'MARKER-SHOP_TOKEN', secret: true }, otherToken: 'MARKER-OTHER_TOKEN' };
   const script = 'echo "has $(env | grep MARKER- | cut -d= -f1 | sort | xargs)"; read line';
-  const harness = await run({ command: ['sh', '-c', script], environment: { GIVEN_TOKEN: 'MARKER-SHOP_TOKEN' } }, { forMs: '100ms' });
+  const harness = await run({ command: ['sh', '-c', script], environment: { GIVEN_TOKEN: '${vars.shop}' } }, { forMs: '100ms', variables });
   expect(harness.errors()[0]?.example).toBe('not JSON: has GIVEN_TOKEN OTHER_TOKEN');
 });

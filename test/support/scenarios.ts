@@ -97,7 +97,7 @@ export function scenarioOf(group: Partial<ValidGroup> & Pick<ValidGroup, 'load'>
     tags: {},
     files: [],
     notes: [],
-    secrets: { values: [], variables: [], meeting: [], references: {}, tagValues: [], unredacted: {} },
+    secrets: { values: [], variables: [], meeting: [], references: {}, ambiguous: [], marked: {}, tagValues: [], unredacted: {} },
     ...overrides,
   };
 }

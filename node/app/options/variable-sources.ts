@@ -7,7 +7,7 @@ import { InvalidArgumentError, Option } from 'commander';
 import { environmentVariable, scenarioVariables } from '../../adapters/environment.ts';
 import { readFileOrPipe } from '../../adapters/whole-file.ts';
 import { decodeText, withLineFeeds } from '../../base/decode-text.ts';
-import { fail, ok, type Result } from '../../base/errors.ts';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { parseYamlSource } from '../../base/yaml/source-map.ts';
 import { mappingOf } from '../../scenario/validate/schema.ts';
 import { nameValue } from '../finish.ts';
@@ -61,20 +61,41 @@ async function readText(flags: VariableFlags, flag: string, path: string): Promi
   return text;
 }
 
+const ASSIGNMENT =
+  /^[ \t]*(?:export[ \t]+)?([\w.-]+)[ \t]*=[ \t]*(?:("[^"]*"|'[^']*'|`[^`]*`)(.*)|(.*))|^[ \t]*(?:set |\$env:)?([\w-]+)[ \t]*[:=].*/gm;
+
+/** Finds the lines for these variables that would be cut short or skipped without a word, which sends a wrong password. */
+function dotenvProblems(text: string, file: string, declared: readonly string[]): Problem[] {
+  return [...text.matchAll(ASSIGNMENT)].flatMap(({ 1: assigned, 3: afterQuote = '', 4: unquoted = '', 5: skipped, index }) => {
+    const key = assigned ?? skipped ?? '';
+    if (!declared.some((name) => looseName(name) === looseName(key))) return [];
+    const problem = (message: string, hint: string): Problem[] => [
+      { code: 'QUILT_VARIABLE', file, line: text.slice(0, index).split('\n').length, column: 1, key, message, hint },
+    ];
+    if (skipped !== undefined) return problem('is not in the dotenv format', `write ${key}=VALUE`);
+    if (/^[^#]*[^#\s]#|^#\S/.test(unquoted)) return problem('has a # that would begin a comment', 'put the value in single quotes');
+    if (!/^["'`]/.test(unquoted) && /^\s*(?:#|$)/.test(afterQuote)) return [];
+    return problem('has unbalanced quotes', 'the format has no escapes: use the other kind of quotes, or --variable-file');
+  });
+}
+
 /**
  * Returns the values for the variables of this scenario text. The environment and dotenv files may be shared with other
  * programs, so their names that the scenario does not declare are ignored.
  */
 export async function readVariables(flags: VariableFlags, scenarioText: string): Promise<Result<StringRecord>> {
   const shared: Readonly<Record<string, string | undefined>>[] = [scenarioVariables()];
+  const isNeeded = (flags.envFile ?? []).length > 0 || Object.keys(scenarioVariables()).length > 0;
+  const source = isNeeded ? parseYamlSource(scenarioText, '') : null;
+  const declared = source?.ok ? Object.keys(mappingOf(mappingOf(source.value.value).variables)) : [];
   for (const path of flags.envFile ?? []) {
     const text = await readText(flags, '--env-file', path);
     if (!text.ok) return text;
+    const problems = dotenvProblems(text.value, path, declared);
+    if (problems.length > 0) return fail(...problems);
     shared.push(parseEnv(text.value));
   }
   const variables: Record<string, string> = {};
-  const source = shared.some((values) => Object.keys(values).length > 0) ? parseYamlSource(scenarioText, '') : null;
-  const declared = source?.ok ? Object.keys(mappingOf(mappingOf(source.value.value).variables)) : [];
   for (const values of shared)
     for (const name of declared) {
       const keys = Object.keys(values).filter((key) => key === name || (!declared.includes(key) && looseName(key) === looseName(name)));
@@ -84,8 +105,9 @@ export async function readVariables(flags: VariableFlags, scenarioText: string):
   for (const [name, path] of Object.entries(flags.variableFile ?? {})) {
     const text = await readText(flags, '--variable-file', path);
     if (!text.ok) return text;
-    // Editors and `echo` end a file with a line break.
-    variables[name] = text.value.replace(/\n$/, '');
+    // Editors and `echo` end a file with a line break, and people leave blank lines.
+    const lineEnd = text.value.indexOf('\n', text.value.trimEnd().length);
+    variables[name] = lineEnd < 0 ? text.value : text.value.slice(0, lineEnd);
   }
   return ok({ ...variables, ...flags.variable });
 }

@@ -10,6 +10,7 @@ import { noteInput, openFileRanges, readFileOrPipe, readWholeFile } from '../../
 import { decodeText } from '../../base/decode-text.ts';
 import { fail, ok, type Problem } from '../../base/errors.ts';
 import { hostOf } from '../../base/host-port.ts';
+import { createRedactor, redactStrings } from '../../base/redactor.ts';
 import { renderNote } from '../../base/yaml/problems.ts';
 import { SCENARIO_BYTES_MAX } from '../../base/yaml/source-map.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
@@ -105,6 +106,13 @@ async function otherToolProblem(name: string, text: string): Promise<Problem | n
   return foreignFileProblem({ name, text });
 }
 
+/** The problems of a generated scenario quote its address. An unencoded delimiter in a password makes that address invalid. */
+function addressProblems(address: string, problems: readonly Problem[]): Problem[] {
+  if (/^\w+:\/\/[^/?#@:[]*:(?!\d+[/?#])[^@]*[/?#].*@/.test(address))
+    return [{ code: 'QUILT_SCENARIO_FILE', message: 'the password in the URL contains /, ? or #', hint: 'write them as %2F, %3F and %23' }];
+  return redactStrings([...problems], createRedactor().name);
+}
+
 /**
  * Reads and parses a scenario file, or generates a scenario if the path is an address. Also resolves the targets, so
  * that an unknown host name is found before anything starts.
@@ -125,7 +133,9 @@ export async function readScenarioFile(
     if (!given.ok) return given;
     const allVariables = { ...additional, ...given.value };
     const read = await readScenario({ text, file: path, folder: '.', variables: allVariables, extrasFolder });
-    return read.ok ? ok({ ...read.value, text, variables: allVariables, name: GENERATED_SCENARIO_NAME }) : read;
+    return read.ok
+      ? ok({ ...read.value, text, variables: allVariables, name: GENERATED_SCENARIO_NAME })
+      : fail(...addressProblems(path, read.problems));
   }
   const bytes = await readFileOrPipe(path, SCENARIO_FILE_BYTES_MAX);
   if (!bytes.ok) {

@@ -2,12 +2,14 @@
 // known-safe parts are shown: the names of flags and variables, the scenario's file or origin, and the values that size
 // the load.
 
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { secretValuesOf } from '../../base/secrets.ts';
+import { MASK, occursByChance, secretValuesOf } from '../../base/secrets.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
+import { parseYamlSource } from '../../base/yaml/source-map.ts';
 import type { Reproduction } from '../../results/schemas/analysis-types.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
+import { findSecrets } from '../../scenario/secrets.ts';
 import { readStartRecord, rerunArgs, type StartRecord } from './start-record.ts';
 
 const HIDDEN = '...';
@@ -44,17 +46,26 @@ export function commandWithoutSecrets(startRecord: StartRecord): string {
   return shellJoin(...shown);
 }
 
+function scenarioTextOf(folder: string): string | null {
+  const path = join(folder, RUN_FILES.scenario);
+  return existsSync(path) ? readFileSync(path, 'utf8') : null;
+}
+
 /** Reads the seed from the scenario's text, because not every copy of a run has its variables. */
 function seedOf(folder: string): string | null {
-  const path = join(folder, RUN_FILES.scenario);
-  if (!existsSync(path)) return null;
-  const text = readFileSync(path, 'utf8');
+  const text = scenarioTextOf(folder);
+  if (text === null) return null;
   return /^seed: *(\d+)\s*(#|$)/m.exec(text)?.[1] ?? (/\bseed["']?\s*:/.test(text) ? 'as set in the scenario' : '1, the default');
 }
 
 /** Returns the secret values that an earlier release recorded, whose workers did not redact them. `path` is a run folder or the summary in one. */
-export const secretsOf = (path: string): string[] =>
-  secretValuesOf((readStartRecord(path) ?? readStartRecord(dirname(path)))?.variables ?? {});
+export function secretsOf(path: string): string[] {
+  const folder = statSync(path, { throwIfNoEntry: false })?.isFile() === true ? dirname(path) : path;
+  const variables = readStartRecord(folder)?.variables ?? {};
+  const source = parseYamlSource(scenarioTextOf(folder) ?? '', '');
+  const found = source.ok ? findSecrets(source.value.value, variables).values : [];
+  return [...secretValuesOf(variables), ...found.filter((value) => !occursByChance(value) && !value.includes(MASK))];
+}
 
 export function reproductionOf(folder: string, bundleHash: string | null): Reproduction {
   const startRecord = readStartRecord(folder);

@@ -87,14 +87,18 @@ function argvOf({ command, environment = {} }: ProgramInit): string[] {
   ];
 }
 
-/** Returns the names of the environment variables that hold one of a scenario's secrets. USER stays, even if it equals a password. */
-export function variablesHolding({ values, variables }: { values: readonly string[]; variables: readonly string[] }): string[] {
+/**
+ * Returns the names of the environment variables that hold the value of a variable with `secret: true`. Programs may rely on
+ * all others. USER stays, even if it equals a password.
+ */
+export function variablesHolding({ marked }: { readonly marked: Readonly<Record<string, string>> }): string[] {
   const letters = (name: string): string => name.toLowerCase().replace(/[_-]/g, '');
-  const isNamed = (name: string): boolean => isSecretName(name) || variables.some((variable) => letters(variable) === letters(name));
-  return Object.keys(process.env).filter((name) => values.includes(process.env[name] ?? '') && isNamed(name));
+  const holds = (name: string, [variable, value]: [string, string]): boolean =>
+    value !== '' && process.env[name] === value && (isSecretName(name) || letters(variable) === letters(name));
+  return Object.keys(process.env).filter((name) => Object.entries(marked).some((entry) => holds(name, entry)));
 }
 
-/** Removes those variables from this process, so that a program gets a secret only if the scenario gives it one. */
+/** Removes those variables from this process, so that a program gets a marked secret only if the scenario gives it one. */
 export function withholdFromPrograms(secrets: Parameters<typeof variablesHolding>[0]): void {
   for (const name of variablesHolding(secrets)) delete process.env[name];
 }

@@ -223,6 +223,8 @@ function syntaxProblem(error: YAMLError, text: string, file: string, lineCounter
 /** Replacements for library messages that are too technical. */
 const SYNTAX_MESSAGES: Readonly<Record<string, string>> = {
   MULTIPLE_DOCS: 'a second document begins here',
+  // The library quotes the tag, which may be a password that begins with an exclamation mark.
+  TAG_RESOLVE_FAILED: 'a value begins with !, which marks a tag',
   BLOCK_AS_IMPLICIT_KEY: 'an unquoted value contains a colon',
   MULTILINE_IMPLICIT_KEY: 'this line has no key, so it continues onto the next line',
 };

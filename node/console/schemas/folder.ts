@@ -170,6 +170,7 @@ export const planViewSchema = named(
       command: text('The equivalent command line.'),
       variables: z.record(z.string(), z.string()).optional().describe('The variables that the scenario declares, with their defaults.'),
       descriptions: z.record(z.string(), z.string()).optional().describe('Descriptions of the variables that have one.'),
+      secretVariables: z.array(z.string()).optional().describe('Names of the secret variables.'),
     }),
     z.strictObject({
       ok: z.literal(true),
@@ -179,6 +180,7 @@ export const planViewSchema = named(
         .record(z.string(), z.string())
         .describe('The variables that the scenario declares, with their defaults. Secrets are masked.'),
       descriptions: z.record(z.string(), z.string()).describe('Descriptions of the variables that have one.'),
+      secretVariables: z.array(z.string()).optional().describe('Names of the secret variables.'),
       durationMs: ms('Time from T0 to the end of the load.'),
       endpointCount: count('Number of endpoint sessions.'),
       activeMax: count('Peak of concurrent endpoints.'),

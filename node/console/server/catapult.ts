@@ -129,7 +129,7 @@ async function planEditorText(root: string, files: ScenarioFolder, input: PlanIn
   const command = commandOf(['plan', path, ...placementArgs, ...totalLoadArgs(total), ...variableArgs(variables)]);
   const folder = scenarioPath === null ? null : dirname(scenarioPath);
   const parsed = await readScenario({ text, file: path, folder, variables: values });
-  const declared = declaredVariables(maskScenario(text));
+  const declared = { ...declaredVariables(maskScenario(text)), secretVariables: [...findSecretsInText(text, {}).variables] };
   if (!parsed.ok)
     return { ok: false, problems: parsed.problems.map(problemView).map(dropPositionBeyond(input.text)), command, ...declared };
   const start = commandOf(startArgs({ path, variables, nodes, machines, total }));

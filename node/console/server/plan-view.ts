@@ -18,7 +18,7 @@ const CURVE_SAMPLES = 121;
 
 type ValidPlan = Extract<PlanView, { ok: true }>;
 
-type DeclaredVariables = Pick<ValidPlan, 'variables' | 'descriptions'>;
+type DeclaredVariables = Pick<ValidPlan, 'variables' | 'descriptions' | 'secretVariables'>;
 
 export interface PlanViewInput {
   readonly scenario: ValidScenario;

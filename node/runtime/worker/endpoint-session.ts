@@ -8,6 +8,7 @@ import { ImpairedLink } from '../../api/impaired-link.ts';
 import type { TimerEntry } from '../../base/clock.ts';
 import type { Redactor } from '../../base/redactor.ts';
 import { hashInts, keyedRng, type Rng } from '../../base/rng.ts';
+import { isOrdinaryValue } from '../../base/secrets.ts';
 import type { Impairment } from '../../plan/impairment.ts';
 import type { PlannedSession } from '../../plan/plan-types.ts';
 import type { Expectation, ExpectationOptions, ExpectationOwner, OpenExpectation } from '../../stats/delivery-account.ts';
@@ -197,7 +198,8 @@ class EndpointSession implements RunningSession, EndpointContext, ExpectationOwn
   }
 
   noteValue(name: string, value: string): void {
-    if (!this.#scope.group.secretNames.has(name)) return;
+    const { secretNames, ambiguousNames } = this.#scope.group;
+    if (!secretNames.has(name) || (ambiguousNames.has(name) && isOrdinaryValue(name, value))) return;
     this.#secrets ??= new SessionSecrets(this.redactor);
     this.#secrets.set(name, value);
     if (this.#hasEnded) this.#secrets.release();

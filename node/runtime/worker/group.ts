@@ -51,11 +51,13 @@ export interface WorkerGroup {
   readonly redactor: Redactor;
   /** Template names of the secret values that differ between sessions. */
   readonly secretNames: ReadonlySet<string>;
+  /** Those of them whose ordinary values are not secret. */
+  readonly ambiguousNames: ReadonlySet<string>;
   readonly reportTargetError: ReportError;
   readonly reportGeneratorError: (cause: string, example: string) => void;
 }
 
-export interface GroupInit extends Pick<WorkerGroup, 'redactor' | 'secretNames'> {
+export interface GroupInit extends Pick<WorkerGroup, 'redactor' | 'secretNames' | 'ambiguousNames'> {
   readonly group: ValidGroup;
   readonly type: EndpointType<unknown>;
   readonly seed: number;
@@ -102,6 +104,7 @@ export async function prepareGroup(init: GroupInit): Promise<WorkerGroup> {
     workerLevels: init.workerLevels,
     redactor: init.redactor,
     secretNames: init.secretNames,
+    ambiguousNames: init.ambiguousNames,
     sessions: createSessionCounters(group.name, statistics.tagged(tagsOf(group))),
     // Only errors of earlier releases lack fields, and only their examples are parsed.
     reportTargetError: (cause, example, fields = {}) => statistics.error('target', group.name, cause, example, fields),

@@ -68,6 +68,7 @@ export async function setUpWorker(
           statistics,
           redactor,
           secretNames: new Set(secrets.references[group.name]),
+          ambiguousNames: new Set(secrets.ambiguous),
           clock,
           wallNowMs,
           health,

@@ -63,6 +63,10 @@ it('redacts session IDs and logins in a name', () => {
   expect(createRedactor().name('http://ann:pw@host/a;jsessionid=A1?sid=B2&page=3')).toBe('http://...@host/a;jsessionid=...?sid=...&page=3');
 });
 
+it('redacts the signature within a token of a CDN', () => {
+  expect(createRedactor().name('/a.ts?hdnts=exp=1~hmac=0f3a&page=3')).toBe('/a.ts?hdnts=exp=1~hmac=...&page=3');
+});
+
 it('keeps a value while it is held, and forgets it some time after its release', () => {
   const { hold, release, text } = createRedactor();
   hold('still-active');

@@ -400,7 +400,7 @@ describe('malformed input', () => {
     ['a: b: c', 'scenario.yaml:1:'],
     ['a: { b: ${vars.x} }', "within { } quote it: '${...}'"],
     ['description: 0049171', "quote it: '0049171'"],
-    ['a: !!js/function x', 'Unresolved tag'],
+    ['a: !!js/function x', 'a value begins with !, which marks a tag'],
     ['a: 1\n\tb: 2', 'indent with spaces'],
     ['a: 1\n---\nb: 2', 'a file holds one scenario'],
     ['['.repeat(100_000), 'the file is nested too deeply'],

@@ -5,6 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { readVariables } from '../../../node/app/options/variable-sources.ts';
+import { readScenarioFile } from '../../../node/app/plan/read-scenario.ts';
+import { secretsOf } from '../../../node/app/report/reproduction.ts';
 import { ok, type Result } from '../../../node/base/errors.ts';
 import { createRedactor } from '../../../node/base/redactor.ts';
 import { makePlan } from '../../../node/plan/plan.ts';
@@ -13,6 +15,7 @@ import { NO_FILES } from '../../../node/scenario/endpoint-kind.ts';
 import { parseScenario } from '../../../node/scenario/parse.ts';
 import { findSecrets } from '../../../node/scenario/secrets.ts';
 import { createTagRedactor } from '../../../node/stats/redact-tags.ts';
+import { createStatistics } from '../../../node/stats/stats.ts';
 
 const endpointTypes = [...(await loadNamedEndpointTypes(['http'])).values()];
 
@@ -26,6 +29,12 @@ function parse(rest: object, requests: object[], variables = {}, table = '') {
   const groups = { g: { type: 'http', load, behavior: { baseUrl: 'http://127.0.0.1:8080', requests } } };
   const files = { ...NO_FILES, read: () => ok(Buffer.from(table)) };
   return parseScenario(JSON.stringify({ name: 's', groups, ...rest }), 's.yaml', { variables, endpointTypes, files });
+}
+
+function temporaryFolder(): string {
+  const folder = mkdtempSync(join(tmpdir(), 'quilt-variables-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  return folder;
 }
 
 it('finds secrets by their mark, their name and their use', () => {
@@ -57,8 +66,53 @@ it('finds secrets by their mark, their name and their use', () => {
     variables: ['apiKey', 'grant', 'licence', 'url'],
     meeting: ['pin'],
     references: { g: ['data.password', 'data.code', 'data.badge', 'meeting.pin', 'captured.t'] },
+    ambiguous: [],
+    marked: { licence: 'l-1' },
   });
 });
+
+it('lets the value decide under an ambiguous name', () => {
+  const ordinary = { session: 200, key: 'users', meetingKey: 'test', sortKey: 'created_at', color: 'red' };
+  const secret = { roomKey: 'k-12345', hostKey: 4711, pin: 200, userKey: 'abcd', cacheKey: { default: 'date', secret: true } };
+  const behavior = { url: '/?key=${vars.color}&sortKey=updated_at', json: { key: 'username' }, auth: { password: '${vars.userKey}' } };
+  const tables = new Map([['t', { columns: ['key', 'session', 'apiKey'] }]]);
+  const tree = { variables: { ...ordinary, ...secret }, data: { t: { secret: ['session'] } }, groups: { g: { data: 't', behavior } } };
+  expect(findSecrets(tree, {}, tables)).toMatchObject({
+    values: ['k-12345', '4711', '200', 'abcd', 'date'],
+    variables: Object.keys(secret),
+    ambiguous: ['data.key'],
+  });
+});
+
+it('redacts a short secret only in the names and tags that are made from it', () => {
+  const scenario = unwrap(
+    parse({ variables: { password: 'admin', pin: 200 }, tags: { role: 'admin', login: '${vars.password}-1' } }, [
+      { url: '/admin/200', checks: [{ status: 200 }], auth: { basic: { user: 'ann', password: '${vars.password}' } } },
+      { url: '/join/${vars.pin}' },
+      { url: '/items?key=color&token=${endpoint.id}' },
+      { url: '/items?token=abc' },
+    ]),
+  );
+  expect(Object.fromEntries(scenario.secrets.tagValues.filter(([written, recorded]) => written !== recorded))).toEqual({
+    'admin-1': '...-1',
+    'GET /join/200': 'GET /join/...',
+    'GET /items?token=abc': 'GET /items?token=...',
+  });
+  const statistics = createStatistics();
+  const redactor = createRedactor(scenario.secrets.values);
+  statistics.redactWith(redactor, createTagRedactor(redactor, new Map(scenario.secrets.tagValues)));
+  statistics.error('target', 'g', 'status-403', 'GET /admin/200 returned 403: not admin', { request: 'GET /admin/200' });
+  expect(statistics.snapshot().errors).toMatchObject([{ example: 'GET /admin/200 returned 403: not ...' }]);
+});
+
+it.each(['http://ann:MARKER/1@127.0.0.1:8080/', 'http://ann:MARKER@127.0.0.1:99999/?token=MARKER'])(
+  'quotes no credential of the invalid URL %s',
+  async (url) => {
+    const read = await readScenarioFile(url, {});
+    expect(read.ok).toBe(false);
+    expect(JSON.stringify(read)).not.toContain('MARKER');
+  },
+);
 
 it('quotes no secret in a problem or a note', () => {
   const variables = { pin: { type: 'number' }, token: '' };
@@ -100,15 +154,35 @@ it('gives a threshold the name that is recorded, and keeps the plan hash', () =>
 });
 
 it('merges the sources of variables in order, and ignores names that the scenario does not declare', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'quilt-variables-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder();
   const [envFile, valueFile] = [join(folder, '.env'), join(folder, 'value')];
   writeFileSync(envFile, '\ufeff# comment\r\nexport API_TOKEN="a #b"\r\nc=file\r\nd=file\r\nOTHER=1\r\n');
-  writeFileSync(valueFile, 'line 1\nline 2\n');
+  writeFileSync(valueFile, 'line 1\nline 2\n\n  \n');
   vi.stubEnv('QUILT_VAR_A', 'environment').stubEnv('QUILT_VAR_apiToken', 'environment');
   const flags = { envFile: [envFile], variableFile: { c: valueFile }, variable: { d: '@flag' } };
   const variables = await readVariables(flags, 'variables: { a: 1, apiToken: 1, c: 1, d: 1, e: 1 }');
   expect(variables).toEqual(ok({ a: 'environment', apiToken: 'a #b', c: 'line 1\nline 2', d: '@flag' }));
   expect(process.env.QUILT_VAR_A).toBeUndefined();
   expect(await readVariables({ envFile: [join(folder, 'missing')] }, '')).toMatchObject({ ok: false });
+});
+
+it.each([
+  ['PASSWORD=ab#cd', 'has a # that would begin a comment'],
+  ['PASSWORD="ab\\"cd"', 'has unbalanced quotes'],
+  ['PASSWORD="abcd', 'has unbalanced quotes'],
+  ['PASSWORD: abcd', 'is not in the dotenv format'],
+  ['set PASSWORD=abcd', 'is not in the dotenv format'],
+  ['PASSWORD=abcd # note#1', null],
+  ["PASSWORD='a#b\nPASSWORD: c' # note", null],
+])('refuses the dotenv line %j only if it would be misread', async (line, message) => {
+  const file = join(temporaryFolder(), '.env');
+  writeFileSync(file, `OTHER=a#b\n${line}\n`);
+  const read = await readVariables({ envFile: [file] }, 'variables: { password: x }');
+  expect(read).toMatchObject(message === null ? { ok: true } : { problems: [{ file, line: 2, key: 'PASSWORD', message }] });
+});
+
+it('finds the secret defaults of an earlier release, so that its request names match those of a new run', () => {
+  const folder = temporaryFolder();
+  writeFileSync(join(folder, 'scenario.yaml'), 'variables: { meetingKey: room-4711, key: users, password: admin, token: "..." }');
+  expect(secretsOf(folder)).toEqual(['room-4711']);
 });

@@ -12,22 +12,27 @@ interface VariablesFormProps {
   readonly onVariables: (variables: Readonly<Record<string, string>>) => void;
 }
 
-/** Values that equal the scenario's defaults are not sent. */
+/** Values that equal the scenario's defaults are not sent. A secret is typed unseen, and its masked default is only a placeholder. */
 export function VariablesForm({ plan, variables, onVariables }: VariablesFormProps) {
-  const lastValidPlan = useRef<Pick<ValidPlan, 'variables' | 'descriptions'>>({ variables: {}, descriptions: {} });
+  const lastValidPlan = useRef<Pick<ValidPlan, 'variables' | 'descriptions' | 'secretVariables'>>({ variables: {}, descriptions: {} });
   // A plan is also invalid while a variable has no value, and the form is where the user enters it.
-  const { variables: declared = {}, descriptions: described = {} } = plan ?? {};
-  if (plan?.ok === true || Object.keys(declared).length > 0) lastValidPlan.current = { variables: declared, descriptions: described };
+  const { variables: declared = {}, descriptions: described = {}, secretVariables: secret = [] } = plan ?? {};
+  if (plan?.ok === true || Object.keys(declared).length > 0)
+    lastValidPlan.current = { variables: declared, descriptions: described, secretVariables: secret };
   const set = (name: string, value: string, defaultValue: string): void => {
     const { [name]: _, ...rest } = variables;
     onVariables(value === defaultValue ? rest : { ...rest, [name]: value });
   };
-  const { descriptions } = lastValidPlan.current;
-  const rows = Object.entries(lastValidPlan.current.variables);
+  const { descriptions, secretVariables = [] } = lastValidPlan.current;
+  const rows = Object.entries(lastValidPlan.current.variables).map(([name, shown]) =>
+    secretVariables.includes(name)
+      ? { name, isSecret: true, defaultValue: '', placeholder: shown === '' ? '' : 'default of the scenario' }
+      : { name, isSecret: false, defaultValue: shown, placeholder: '' },
+  );
   if (rows.length === 0) return null;
   return (
     <form class="values-form" onSubmit={(event) => event.preventDefault()}>
-      {rows.map(([name, defaultValue]) => (
+      {rows.map(({ name, isSecret, defaultValue, placeholder }) => (
         <label key={name}>
           <span>
             <UntrustedText text={name} max={32} />
@@ -39,7 +44,8 @@ export function VariablesForm({ plan, variables, onVariables }: VariablesFormPro
             )}
           </span>
           <input
-            type="text"
+            {...(isSecret ? { type: 'password' } : { type: 'text' })}
+            placeholder={placeholder}
             value={variables[name] ?? defaultValue}
             autocomplete="off"
             spellcheck={false}
