@@ -137,7 +137,7 @@ const excludePlugin = (bundle: string): Plugin => ({
 });
 
 /** Platforms whose store addons are included. An archive packed on one platform is installed on others, and each addon is only 0.5 MB. */
-const PLATFORMS = /^(linux|darwin)/;
+const PLATFORMS = /^(linux|darwin)-(x64|arm64)/;
 
 /** The files that koffi loads at run time. The rest of the package is its source. */
 const koffiLoader = ['package.json', 'LICENSE.txt', 'index.cjs', 'src/koffi/index.cjs', 'src/koffi/src/static.cjs'];
