@@ -69,7 +69,8 @@ export async function runCommand(command: Command, argv: readonly string[]): Pro
   const write = usageErrorWriter(argv);
   command.configureOutput({
     writeErr(text) {
-      write(text);
+      // A malformed variable may be a secret.
+      write(text.replace(/(?<=^error: option '-e, [^']*' argument ).*(?=is invalid\.)/s, ''));
       const suggested = suggestFlag(
         text,
         command.options.map(({ long }) => long),

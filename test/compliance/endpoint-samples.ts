@@ -1,7 +1,10 @@
 // One sample behavior per endpoint type, which the compliance suite can point at any address. Each has short timeouts
 // and does some work against a healthy target. The suite fails until a new type is added here.
 
-import { fileURLToPath } from 'node:url';
+import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll } from 'vitest';
 import type { SystemProgram } from '../support/prerequisites.ts';
 
 export interface EndpointSample {
@@ -18,7 +21,10 @@ export interface EndpointSample {
   readonly needs?: readonly SystemProgram[];
 }
 
-export const scenarioFolder = fileURLToPath(new URL('../../node/endpoints/examples/', import.meta.url));
+/** A copy, because a type may keep private files in the scenario's folder. */
+export const scenarioFolder = mkdtempSync(join(tmpdir(), 'quilt-examples-'));
+cpSync(new URL('../../node/endpoints/examples/', import.meta.url), scenarioFolder, { recursive: true });
+afterAll(() => rmSync(scenarioFolder, { recursive: true }));
 
 export const samples: Readonly<Record<string, EndpointSample>> = {
   http: {

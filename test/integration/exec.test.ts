@@ -214,7 +214,7 @@ describe('process cleanup', () => {
 });
 
 it('passes the environment to a program without putting it on a command line', async () => {
-  const script = 'echo "$API_TOKEN $PATH"; /bin/cat /proc/$PPID/cmdline';
+  const script = 'echo "$API_TOKEN $PATH"; command -p cat /proc/$PPID/cmdline';
   const environment = { API_TOKEN: 'MARKER', PATH: '/own' };
   const program = startProgram({ command: ['/bin/sh', '-c', script], environment, folder: tmpdir(), logPath: '', logBytesMax: 0 });
   const [variables, ...parentCommand] = (await program.stdout.toArray()).join('').split('\n');

@@ -4,11 +4,11 @@
 // its pipes and exit codes.
 
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
-import { closeSync, openSync, writeSync } from 'node:fs';
 import type { Readable, Writable } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
-import { NO_REDACTION, type Redactor } from '../redactor.ts';
+import type { Redactor } from '../redactor.ts';
 import { isSecretName } from '../secrets.ts';
+import { openRedactedLog } from './redacted-log.ts';
 import { findSetpriv } from './setpriv.ts';
 
 export interface ProgramInit {
@@ -50,9 +50,6 @@ export interface Program {
  * The shell passes its stdin explicitly, because a background command would otherwise get none.
  */
 const GUARDIAN_SCRIPT = 'trap "kill -9 0" TERM; exec 3<&0 </dev/null; "$@" <&3 3<&- & exec 3<&-; wait $!';
-
-/** A longer line is written in parts, so that a program without line breaks cannot fill the memory. */
-const LOG_LINE_LENGTH_MAX = 64 * 1024;
 
 type Child = ChildProcessByStdio<Writable, Readable, Readable>;
 
@@ -138,30 +135,8 @@ function killGroup(child: Child): void {
   }
 }
 
-/**
- * Copies the first `logBytesMax` bytes of stderr to a file. The cause of a crash appears early or is repeated. Only whole
- * lines are redacted, because a chunk can end within a secret.
- */
-function captureStderr(child: Child, { logPath, logBytesMax, redactor = NO_REDACTION }: ProgramInit): void {
+function captureStderr(child: Child, { logPath, logBytesMax, redactor }: ProgramInit): void {
   const decoder = new StringDecoder();
-  let fd: number | null = null;
-  let writtenBytes = 0;
-  let pending = '';
-  const writePending = (length: number): void => {
-    const part = Buffer.from(redactor.text(pending.slice(0, length))).subarray(0, logBytesMax - writtenBytes);
-    pending = pending.slice(length);
-    if (part.length === 0) return;
-    fd ??= openSync(logPath, 'a', 0o600);
-    writtenBytes += writeSync(fd, part);
-  };
-  child.stderr.on('data', (chunk: Buffer) => {
-    if (writtenBytes >= logBytesMax) return;
-    pending += decoder.write(chunk);
-    writePending(pending.lastIndexOf('\n') + 1);
-    if (pending.length > LOG_LINE_LENGTH_MAX) writePending(pending.length);
-  });
-  child.stderr.once('close', () => {
-    writePending(pending.length);
-    if (fd !== null) closeSync(fd);
-  });
+  const log = openRedactedLog(logPath, logBytesMax, redactor);
+  child.stderr.on('data', (chunk: Buffer) => log.write(decoder.write(chunk))).once('close', log.close);
 }

@@ -27,6 +27,8 @@ export interface SippLaunch {
   /** Injection files with this process's partition of the rows, replacing the user's files. */
   readonly inject: readonly string[];
   readonly localPort: number;
+  /** Where SIPp writes its errors, which quote whole messages. */
+  readonly errorsPath: string;
   readonly controlPort: number;
   /** Number of concurrent calls. */
   readonly slots: number;
@@ -35,9 +37,8 @@ export interface SippLaunch {
 export const CONTROL_HOST = '127.0.0.1';
 /** With SIPp's default buffers, messages are lost above about 3,000 calls/s. This size is what net.core.rmem_max usually allows. */
 const BUFFER_BYTES = 4_000_000;
-export const ERRORS_FILE = 'errors.log';
 /** Size at which SIPp rotates the error file. */
-const ERRORS_BYTES_MAX = 1_000_000;
+export const ERRORS_BYTES_MAX = 1_000_000;
 export const STATISTICS_FILE = 'statistics.csv';
 
 const RESERVED_FLAGS: Readonly<Record<string, readonly string[]>> = {
@@ -111,7 +112,7 @@ const optionalFlag = (flag: string, value: string | number | undefined): string[
  */
 export function buildSippCommand(
   options: SippOptions,
-  { destination, scenarioPath, inject, localPort, controlPort, slots }: SippLaunch,
+  { destination, scenarioPath, inject, errorsPath, localPort, controlPort, slots }: SippLaunch,
 ): string[] {
   const { scenario, transport, calls, timeouts, localIp, mediaPort, rtpEcho } = options;
   const rate = callRateOf(options, slots);
@@ -131,7 +132,7 @@ export function buildSippCommand(
     ...optionalFlag('-send_timeout', timeouts.send),
     ...['-nostdin', '-buff_size', String(BUFFER_BYTES), '-cp', String(controlPort), '-ci', CONTROL_HOST],
     ...['-trace_stat', '-stf', STATISTICS_FILE, '-fd', '1', '-trace_rtt', '-rtt_freq', '1'],
-    ...['-trace_err', '-error_file', ERRORS_FILE, '-max_log_size', String(ERRORS_BYTES_MAX)],
+    ...['-trace_err', '-error_file', errorsPath, '-max_log_size', String(ERRORS_BYTES_MAX)],
     ...options.args,
     destination.server,
   ];

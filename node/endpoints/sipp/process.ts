@@ -6,14 +6,16 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { basename, dirname, join, resolve } from 'node:path';
 import { type GroupContext, PRIVATE_FILE_PREFIX } from '../../api/endpoint.ts';
 import { type ProgramEnd, startProgram } from '../../base/programs/program.ts';
+import { openRedactedLog, type RedactedLog } from '../../base/programs/redacted-log.ts';
 import { normalizeSippXml } from '../../base/programs/sipp-scenario.ts';
+import type { Redactor } from '../../base/redactor.ts';
 import type { SippTotals } from './call-outcomes.ts';
 import {
   buildSippCommand,
   CONTROL_HOST,
   callRateOf,
   controlCommands,
-  ERRORS_FILE,
+  ERRORS_BYTES_MAX,
   type SippDestination,
   type SippLaunch,
   STATISTICS_FILE,
@@ -64,6 +66,7 @@ export interface SippProcessInit {
 }
 
 const UNEXPECTED_RESPONSE = /received 'SIP\/2\.0 (\d{3} ?[^'\r]*)/;
+const ERRORS_FILE = 'errors.log';
 const STDERR_BYTES_MAX = 1_000_000;
 
 const startFailure = (error: Error): SippExitError =>
@@ -93,6 +96,7 @@ export function startSipp(init: SippProcessInit): SippProcess {
     messages?.read();
     files?.errors.read((line) => {
       response = UNEXPECTED_RESPONSE.exec(line)?.[1] ?? response;
+      files?.errorsCopy.write(`${Buffer.from(line, 'latin1')}\n`);
     });
     files?.statistics.read((line) => {
       if (!statistics.parseRow(line)) return;
@@ -122,7 +126,7 @@ export function startSipp(init: SippProcessInit): SippProcess {
     const launch = await prepareLaunch(init, privatePaths);
     if (isKilled) return null;
     controlPort = launch.controlPort;
-    files = openFiles(launch.folder);
+    files = openFiles(launch, redactor);
     const slots = Math.max(1, init.slots());
     sentSlots = slots;
     const command = buildSippCommand(options, { ...launch, destination: init.destination, slots });
@@ -181,18 +185,18 @@ async function prepareLaunch({ group, number, partition, destination }: SippProc
   // SIPp runs in this folder and resolves paths against it.
   const folder = resolve(mkdtempSync(join(group.workFolder, `sipp-${group.group}-${number}-`)));
   const privateName = PRIVATE_FILE_PREFIX + basename(folder);
-  const injectFolder = resolve(group.scenarioFolder, privateName);
-  privatePaths.push(injectFolder);
+  const privateFolder = resolve(group.scenarioFolder, privateName);
+  privatePaths.push(privateFolder);
+  mkdirSync(privateFolder, { recursive: true, mode: 0o700 });
   const partitionPaths = inject.map((path, index) => {
     const read = readInjection(readFileSync(join(group.scenarioFolder, path)));
     if (!read.ok) throw new Error(`${path} ${read.problems[0]?.message}`);
     const rows = renderInjectionPartition(read.value, partition.index, partition.count, partition.used);
-    const partitionPath = join(injectFolder, `inject-${index}.csv`);
-    mkdirSync(injectFolder, { recursive: true, mode: 0o700 });
+    const partitionPath = join(privateFolder, `inject-${index}.csv`);
     writeFileSync(partitionPath, withPassword(rows, destination.secrets.password));
     return partitionPath;
   });
-  const launch = { folder, inject: partitionPaths, controlPort, localPort };
+  const launch = { folder, inject: partitionPaths, errorsPath: join(privateFolder, ERRORS_FILE), controlPort, localPort };
   if (!isRelativeFilePath(scenario)) return { ...launch, scenarioPath: null };
   const originalPath = resolve(group.scenarioFolder, scenario);
   // The copy is beside the original, because SIPp resolves media files relative to it.
@@ -207,6 +211,7 @@ async function prepareLaunch({ group, number, partition, destination }: SippProc
 interface SippOutputFiles {
   readonly statistics: FileTail;
   readonly errors: FileTail;
+  readonly errorsCopy: RedactedLog;
   /** SIPp names this file after the scenario and its PID. Returns null until it exists. */
   readonly responseTimes: () => FileTail | null;
   readonly stderrPath: string;
@@ -214,15 +219,17 @@ interface SippOutputFiles {
   readonly close: () => void;
 }
 
-function openFiles(folder: string): SippOutputFiles {
+function openFiles({ folder, errorsPath }: PreparedLaunch, redactor: Redactor | undefined): SippOutputFiles {
   const statistics = createFileTail(join(folder, STATISTICS_FILE));
-  const errors = createFileTail(join(folder, ERRORS_FILE));
+  const errors = createFileTail(errorsPath);
+  const errorsCopy = openRedactedLog(join(folder, ERRORS_FILE), ERRORS_BYTES_MAX, redactor);
   const stderrPath = join(folder, 'stderr.log');
   let responsePath: string | null = null;
   let responseTimes: FileTail | null = null;
   return {
     statistics,
     errors,
+    errorsCopy,
     stderrPath,
     responseTimes() {
       if (responseTimes !== null) return responseTimes;
@@ -236,6 +243,7 @@ function openFiles(folder: string): SippOutputFiles {
     close() {
       statistics.close();
       errors.close();
+      errorsCopy.close();
       responseTimes?.close();
       // The file has one line per call, and all of them have been recorded.
       if (responsePath !== null) rmSync(responsePath, { force: true });

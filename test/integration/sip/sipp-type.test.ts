@@ -5,7 +5,7 @@ import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { globSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
@@ -230,15 +230,18 @@ describe.skipIf(sipp.isMissing)(sipp.title('calls'), () => {
     expect(harness.counts()).toEqual({ started: 1, finished: 0, failed: 1 });
   });
 
-  it('that are rejected report the response', async () => {
+  it('that are rejected report the response, and log it without secrets', async () => {
     const answer = ['SIP/2.0 503 Overloaded', '[last_Via:]', '[last_From:]', '[last_To:];tag=1', '[last_Call-ID:]', '[last_CSeq:]'];
-    const send = `<send><![CDATA[\n${[...answer, 'Content-Length: 0'].join('\n')}\n\n]]></send>`;
+    const send = `<send><![CDATA[\n${[...answer, 'Warning: 399 pbx "MARKER-PASSWORD"', 'Content-Length: 0'].join('\n')}\n\n]]></send>`;
     const folder = createFolderWith({
       'busy.xml': `<?xml version="1.0" encoding="UTF-8"?><scenario name="busy"><recv request="INVITE"/>${send}<recv request="ACK"/></scenario>`,
     });
-    const harness = await run(await startCallee('-sf', join(folder, 'busy.xml')), {});
+    const harness = await run(await startCallee('-sf', join(folder, 'busy.xml')), { auth: { user: 'ann', password: 'MARKER-PASSWORD' } });
     expect(causesOf(harness)).toEqual(['target unexpected-message']);
     expect(examplesOf(harness)).toContain('503 Overloaded, in response to a SIPp call to 127.0.0.1');
+    const logs = globSync(`${harness.workFolder}/*/*`).map((path) => readFileSync(path, 'utf8'));
+    expect(logs.join('')).toContain('Warning: 399 pbx "..."');
+    expect(logs.join('')).not.toContain('MARKER');
   });
 
   it('that outlast the graceful stop are cut', async () => {

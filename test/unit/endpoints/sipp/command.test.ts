@@ -19,6 +19,7 @@ const text = (overrides: object, slots = 4): string => {
     scenarioPath: options.scenario === 'uac' ? null : `/run/${options.scenario.slice(2)}`,
     inject: options.inject.map((path) => `/own/${path.slice(2)}`),
     localPort: 7000,
+    errorsPath: 'errors.log',
     controlPort: 7001,
     slots,
   }).join(' ');
