@@ -10,12 +10,14 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { needs } from '../support/prerequisites.ts';
 import { BUILD_MS_MAX, linkProgram, sharedBuild } from '../support/shared-build.ts';
 import { findOlderNode } from '../support/swarm/older-node.ts';
 import { lowerTestPriority } from '../support/test-priority.ts';
 
 const rootPath = fileURLToPath(new URL('../..', import.meta.url));
 const entryPath = join(rootPath, 'node', 'quilt-swarm.mjs');
+const python = needs('python3');
 const scratchPath = mkdtempSync(join(tmpdir(), 'quilt-smoke-'));
 afterAll(() => rmSync(scratchPath, { recursive: true, force: true }));
 
@@ -190,7 +192,7 @@ describe.skipIf(olderNodePath === undefined)(
       expect(output()).toContain(`${signal} reached`);
     });
 
-    it.skipIf(spawnSync('python3', ['-c', 'import pty']).status !== 0)('keeps the exit code when its terminal is closed', () => {
+    it.skipIf(python.isMissing)(python.title('keeps the exit code when its terminal is closed'), () => {
       const script = `import os, pty, sys
 pid, terminal = pty.fork()
 if pid == 0: os.execv(sys.argv[1], sys.argv[1:])

@@ -205,7 +205,7 @@ const CASES = {
   },
 
   async endlessShutdown() {
-    await launchSlowStore();
+    await launch(storeOf(`trap '' TERM; : > up; ${IDLE}`), () => existsSync('up'));
     const undo = await apply(await prepare('restart', { comm: 'store', start: START, stopTimeout: '1ms' }));
     return { outcome: await undo(), running: stores().length };
   },
