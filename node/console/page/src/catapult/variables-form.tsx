@@ -26,8 +26,8 @@ export function VariablesForm({ plan, variables, onVariables }: VariablesFormPro
   const { descriptions, secretVariables = [] } = lastValidPlan.current;
   const rows = Object.entries(lastValidPlan.current.variables).map(([name, shown]) =>
     secretVariables.includes(name)
-      ? { name, isSecret: true, defaultValue: '', placeholder: shown === '' ? '' : 'default of the scenario' }
-      : { name, isSecret: false, defaultValue: shown, placeholder: '' },
+      ? { name, isSecret: true, defaultValue: '', placeholder: shown === '' ? undefined : 'default of the scenario' }
+      : { name, isSecret: false, defaultValue: shown, placeholder: undefined },
   );
   if (rows.length === 0) return null;
   return (
