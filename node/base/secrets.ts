@@ -46,6 +46,9 @@ const holdsSecret = (name: string, value: string): boolean =>
 export const secretValuesOf = (values: Readonly<Record<string, string>>): string[] =>
   Object.entries(values).flatMap(([name, value]) => (holdsSecret(name, value) ? value : []));
 
+/** Ignores case, `_` and `-`, so that API_TOKEN sets apiToken. */
+export const looseName = (name: string): string => name.toLowerCase().replace(/[_-]/g, '');
+
 /** The part of a text from `start` up to `end`. */
 export interface Span {
   readonly start: number;

@@ -8,6 +8,7 @@ import { environmentVariable, scenarioVariables } from '../../adapters/environme
 import { readFileOrPipe } from '../../adapters/whole-file.ts';
 import { decodeText, withLineFeeds } from '../../base/decode-text.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { looseName } from '../../base/secrets.ts';
 import { parseYamlSource } from '../../base/yaml/source-map.ts';
 import { mappingOf } from '../../scenario/validate/schema.ts';
 import { nameValue } from '../finish.ts';
@@ -22,9 +23,6 @@ export interface VariableFlags {
 
 /** Every node receives the values with the scenario. */
 const FILE_BYTES_MAX = 1024 * 1024;
-
-/** Ignores case, `_` and `-`, so that API_TOKEN sets apiToken. */
-const looseName = (name: string): string => name.toLowerCase().replace(/[_-]/g, '');
 
 function variableArgument(text: string, previous: StringRecord = {}): StringRecord {
   if (!/^[A-Za-z_][\w-]*$/.test(text)) return nameValue(text, previous);

@@ -7,7 +7,7 @@ import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import type { Readable, Writable } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
 import type { Redactor } from '../redactor.ts';
-import { isSecretName } from '../secrets.ts';
+import { isSecretName, looseName } from '../secrets.ts';
 import { openRedactedLog } from './redacted-log.ts';
 import { findSetpriv } from './setpriv.ts';
 
@@ -89,9 +89,8 @@ function argvOf({ command, environment = {} }: ProgramInit): string[] {
  * all others. USER stays, even if it equals a password.
  */
 export function variablesHolding({ marked }: { readonly marked: Readonly<Record<string, string>> }): string[] {
-  const letters = (name: string): string => name.toLowerCase().replace(/[_-]/g, '');
   const holds = (name: string, [variable, value]: [string, string]): boolean =>
-    value !== '' && process.env[name] === value && (isSecretName(name) || letters(variable) === letters(name));
+    value !== '' && process.env[name] === value && (isSecretName(name) || looseName(variable) === looseName(name));
   return Object.keys(process.env).filter((name) => Object.entries(marked).some((entry) => holds(name, entry)));
 }
 
