@@ -85,6 +85,8 @@ export interface EndpointType<Options = unknown> {
    * endpoint runs with its options unchanged and is asked to leave after that time.
    */
   readonly once?: (options: Options, stayMs: number) => OncePlan<Options>;
+  /** Returns whether the group's factory has a `setup` or a `teardown`. Neither is called otherwise. */
+  readonly hasSetupOrTeardown?: (options: Options) => boolean;
   /**
    * Called before the run, once per worker and group (and per part of its `impairment`), to create shared state:
    * agents, pools, compiled templates.
@@ -143,6 +145,11 @@ export interface GroupContext<Options> {
   readonly runId?: string | undefined;
   /** Returns the number of endpoint indexes that the plan gives the group on all nodes. It is slow, so call it once. */
   readonly countEndpoints?: () => number;
+  /**
+   * Returns the result of the group's `setup`, parsed once per worker. It is known before the first `create` and before
+   * `teardown`, but not during `prepare`. Undefined if there is no result.
+   */
+  readonly setupData?: () => unknown;
   /** Folder for files of this run (logs of external programs). */
   readonly workFolder: string;
   /** Folder that relative paths in the scenario are relative to. */
@@ -153,6 +160,14 @@ export interface GroupContext<Options> {
 
 export interface EndpointFactory {
   readonly create: (context: EndpointContext) => Endpoint;
+  /**
+   * Runs once in the swarm, before meetings are provisioned, on a factory that is prepared for this call and whose
+   * measurements are discarded. Resolves to JSON data for `GroupContext.setupData`. Only a rejection fails the run, with
+   * the error's message. `context.signal` aborts at the time limit, or if the run ends first.
+   */
+  readonly setup?: (context: EndpointContext) => Promise<unknown>;
+  /** Runs like `setup`, after the meetings' teardown and possibly on another node. It is skipped if `setup` did not succeed. */
+  readonly teardown?: (context: EndpointContext) => Promise<void>;
   /** Updates the recorder with values that are counted elsewhere, such as socket bytes. Called before every delta. */
   readonly flush?: () => void;
   /**
