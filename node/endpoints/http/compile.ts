@@ -6,11 +6,11 @@ import { NETWORK_CAUSES } from '../../base/network-cause.ts';
 import { BODY_KEYS } from '../../plan/http-call-schema.ts';
 import { compileCheck } from '../../protocols/http/checks.ts';
 import { absoluteUrl, compileRequest, type RequestDefaults, requestNameOf } from '../../protocols/http/compile-request.ts';
+import { createRequestMetrics } from '../../protocols/http/metrics.ts';
 import type { FileReader } from '../../protocols/http/request-body.ts';
 import type { RequestStep } from '../../protocols/http/request-steps.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
-import { createRequestMetrics } from './metrics.ts';
 import { DECLINES_COOKIES, type HttpOptions, type JourneyStepOptions } from './options.ts';
 import { compileJourneyProgram, type JourneyProgram, listRequestSteps } from './program.ts';
 

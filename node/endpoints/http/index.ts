@@ -9,6 +9,8 @@ import type { Problem } from '../../base/errors.ts';
 import { getAtJsonPath, parseJsonPath } from '../../base/json-path.ts';
 import { BODY_KEYS } from '../../plan/http-call-schema.ts';
 import type { ThinkTime } from '../../plan/option-schemas.ts';
+import { IterationPool } from '../../protocols/http/iteration-pool.ts';
+import { createSocketMetrics, httpMetrics } from '../../protocols/http/metrics.ts';
 import { RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
 import { requestFilesOf } from '../../protocols/http/request-body.ts';
 import {
@@ -19,11 +21,9 @@ import {
 } from '../../protocols/http/transport/connection-settings.ts';
 import { createHttpTransport } from '../../protocols/http/transport/transport.ts';
 import { splitUrl } from '../../protocols/http/url.ts';
-import { ITERATIONS_LEFT } from '../../results/summary/run-notes.ts';
+import { ITERATIONS_LEFT } from '../../stats/metrics/journey-metrics.ts';
 import { allRequestsOf, compileJourney, tagValuesOf } from './compile.ts';
-import { IterationPool } from './iteration-pool.ts';
 import { JourneyEndpoint, type JourneyGroup } from './journey.ts';
-import { createSocketMetrics, httpMetrics } from './metrics.ts';
 import { journeyOnce } from './once.ts';
 import { type HttpOptions, type JourneyStepOptions, optionsSchema } from './options.ts';
 import { listCompiledRequests } from './program.ts';

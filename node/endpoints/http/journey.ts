@@ -8,15 +8,15 @@ import { exponentialBackoffMs } from '../../base/backoff.ts';
 import { drawThinkMs, type ThinkTime } from '../../plan/option-schemas.ts';
 import { createCookieJar } from '../../protocols/http/cookies.ts';
 import { HttpSession } from '../../protocols/http/http-session.ts';
+import type { IterationPool } from '../../protocols/http/iteration-pool.ts';
 import type { RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
 import { performRequestSteps } from '../../protocols/http/request-steps.ts';
+import { ResponseAccount } from '../../protocols/http/response-account.ts';
 import type { HttpTransport } from '../../protocols/http/transport/transport.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import type { CompiledJourney } from './compile.ts';
-import type { IterationPool } from './iteration-pool.ts';
 import type { HttpOptions } from './options.ts';
 import { JourneyCursor, type JourneyInstruction } from './program.ts';
-import { ResponseAccount } from './response-account.ts';
 
 /** State shared by the endpoints of a group. */
 export interface JourneyGroup {

@@ -2,18 +2,13 @@
 // were not logged in, although all metrics look healthy. If a run tests a single URL, its metrics describe the
 // redirect's destination.
 
+import { isLoginPage, REDIRECTED } from '../../stats/metrics/journey-metrics.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
 import { selectMetric } from '../aggregate/aggregate-query.ts';
 
-/** Counter of redirected requests, by `name` and destination (`to`). */
-export const REDIRECTED = 'http_reqs_redirected';
 /** All requests, by `name` and `status`. */
 const REQUESTS = 'http_reqs';
 const FRACTION_MIN = 0.01;
-
-const LOGIN =
-  /(?<![a-z])(log|sign)[-_]?(in|on)(?![a-z])|(?<![a-z])(sso|oauth2?|authorize|authenticate)(?![a-z])|\/auth(?![a-z])|session\/new/i;
-export const isLoginPage = (url: string): boolean => LOGIN.test(url.replace(/[?#].*$/s, ''));
 
 export function tagValuesOf(aggregate: Aggregate, metric: string, tag: string, filter: Readonly<Record<string, string>>): string[] {
   const series = [...aggregate.series.values()].filter(

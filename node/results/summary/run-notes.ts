@@ -3,6 +3,7 @@
 // caused a different page to be measured.
 
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { ITERATIONS_LEFT } from '../../stats/metrics/journey-metrics.ts';
 import type { TypeMetrics } from '../../stats/stats-types.ts';
 import type { Threshold } from '../../stats/threshold-syntax.ts';
 import { formatCount, formatPercent } from '../../stats/units.ts';
@@ -13,9 +14,6 @@ import { audienceNotes } from './audience-notes.ts';
 import { redirectNotes, tagValuesOf } from './redirect-notes.ts';
 
 const FRACTION_MIN = 0.01;
-
-/** Gauge of a group's shared iterations that have not been started. */
-export const ITERATIONS_LEFT = 'iterations_left';
 
 function iterationNotes(aggregate: Aggregate, group: string): string[] {
   const left = selectMetric(aggregate, ITERATIONS_LEFT, { group });

@@ -3,6 +3,7 @@
 
 import { DELIVERY_LIMITS, STREAM_OUTCOMES } from '../../stats/delivery-account.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { CONTENT_FAILED } from '../../stats/metrics/journey-metrics.ts';
 import { formatCount, formatPercent } from '../../stats/units.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
 import type { RequestsSummary, StreamDelivery } from '../schemas/summary-types.ts';
@@ -12,7 +13,6 @@ export const LOST_FRACTION_MAX = 0.1;
 /** A stream that was delivered for less of its expected time is mentioned in the verdict. */
 const NOTEWORTHY_RATIO = 0.95;
 const STREAMS_NAMED = 3;
-export const CONTENT_FAILED = 'http_content_failed';
 
 export const deliveredRatio = ({ deliveredMs, expectedMs }: StreamDelivery): number | null =>
   expectedMs === 0 ? null : deliveredMs / expectedMs;

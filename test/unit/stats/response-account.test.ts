@@ -1,7 +1,7 @@
 // A journey's requests share one stream, in which neither a broken request nor a recovery may be hidden.
 
 import { expect, it } from 'vitest';
-import { ResponseAccount } from '../../../node/endpoints/http/response-account.ts';
+import { ResponseAccount } from '../../../node/protocols/http/response-account.ts';
 import { createSessionAccount } from '../../support/session-account.ts';
 
 /** Each letter is a request that takes `stepMs`. An upper-case one fails. */

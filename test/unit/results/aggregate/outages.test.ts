@@ -1,7 +1,7 @@
 // Tests how the report detects outages, second by second: periods in which the target served no request.
 
 import { expect, it } from 'vitest';
-import { httpMetrics } from '../../../../node/endpoints/http/metrics.ts';
+import { httpMetrics } from '../../../../node/protocols/http/metrics.ts';
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
 import { outagesOf } from '../../../../node/results/aggregate/outages.ts';
 import { createHistogram, encodeHistogram, exactStatsOf, recordInHistogram } from '../../../../node/stats/histogram.ts';

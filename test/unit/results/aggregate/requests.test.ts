@@ -2,8 +2,8 @@
 
 import { describe, expect, it } from 'vitest';
 import { endpointType as exec } from '../../../../node/endpoints/exec/index.ts';
-import { httpMetrics } from '../../../../node/endpoints/http/metrics.ts';
 import { endpointType as sip } from '../../../../node/endpoints/sip/index.ts';
+import { httpMetrics } from '../../../../node/protocols/http/metrics.ts';
 import { type Aggregate, addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
 import { dashboardView } from '../../../../node/results/live/dashboard-view.ts';
 import { summarizeRequests } from '../../../../node/results/summary/request-rows.ts';

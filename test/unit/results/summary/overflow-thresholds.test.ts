@@ -1,7 +1,7 @@
 // Tests that no cardinality limit, in a worker or in the aggregate, changes the result of a threshold.
 
 import { expect, it } from 'vitest';
-import { httpMetrics } from '../../../../node/endpoints/http/metrics.ts';
+import { httpMetrics } from '../../../../node/protocols/http/metrics.ts';
 import {
   AGGREGATE_LIMITS,
   type AggregateInit,

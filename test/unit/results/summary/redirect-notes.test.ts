@@ -2,7 +2,8 @@
 
 import { expect, it } from 'vitest';
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
-import { isLoginPage, redirectNotes } from '../../../../node/results/summary/redirect-notes.ts';
+import { redirectNotes } from '../../../../node/results/summary/redirect-notes.ts';
+import { isLoginPage } from '../../../../node/stats/metrics/journey-metrics.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';
 import { makeWindow } from '../../../support/results/windows.ts';
 

@@ -2,7 +2,8 @@
 
 import { expect, it } from 'vitest';
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
-import { CONTENT_FAILED, lostRequestsText, wrongResponseTexts } from '../../../../node/results/summary/summary-delivery.ts';
+import { lostRequestsText, wrongResponseTexts } from '../../../../node/results/summary/summary-delivery.ts';
+import { CONTENT_FAILED } from '../../../../node/stats/metrics/journey-metrics.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';
 
 const HEALTH = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };

@@ -1,19 +1,17 @@
-// Metrics of the `http` endpoint type, named as in k6. One difference is deliberate (P8): to avoid coordinated
+// Metrics of `http` and `script` groups, named as in k6. One difference is deliberate (P8): to avoid coordinated
 // omission, http_req_duration is measured from the scheduled start, so it includes connection wait and generator delay.
 // http_req_service is measured from sending and corresponds to k6's http_req_duration. The duration is tagged by name,
 // method and status, and its phases only by name. A redirect chain has one duration and one outcome, as its user sees it,
 // while http_reqs and the phases count each of its requests, as the server sees them.
 
-import type { RequestMetrics } from '../../protocols/http/compile-request.ts';
-import { redirectedRequest } from '../../protocols/http/redirect.ts';
-import type { SocketMetrics } from '../../protocols/http/transport/sockets.ts';
-import type { HttpResponse, SplitUrl } from '../../protocols/http/types.ts';
-import { isLoginPage, REDIRECTED } from '../../results/summary/redirect-notes.ts';
-import { ITERATIONS_LEFT } from '../../results/summary/run-notes.ts';
-import { CONTENT_FAILED } from '../../results/summary/summary-delivery.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { CONTENT_FAILED, ITERATIONS_LEFT, isLoginPage, REDIRECTED } from '../../stats/metrics/journey-metrics.ts';
 import { UNSORTED_TAGS } from '../../stats/overflow.ts';
 import type { MetricDeclaration, Recorder, Tags } from '../../stats/stats-types.ts';
+import type { RequestMetrics } from './compile-request.ts';
+import { redirectedRequest } from './redirect.ts';
+import type { SocketMetrics } from './transport/sockets.ts';
+import type { HttpResponse, SplitUrl } from './types.ts';
 
 const DESTINATION_LENGTH_MAX = 120;
 /** Maximum distinct redirect destinations recorded per request. */

@@ -3,8 +3,8 @@
 // is counted twice, and the session has the worst of their outcomes.
 
 import type { EndpointContext } from '../../api/endpoint.ts';
-import type { RequestExpectation } from '../../protocols/http/http-session.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
+import type { RequestExpectation } from './http-session.ts';
 
 const STREAM = 'response';
 

@@ -1,0 +1,13 @@
+// Names the metrics of HTTP journeys that the summary interprets, for both the clients that record them and the summary.
+
+/** Counter of redirected requests, by `name` and destination (`to`). */
+export const REDIRECTED = 'http_reqs_redirected';
+/** Gauge of a group's shared iterations that have not been started. */
+export const ITERATIONS_LEFT = 'iterations_left';
+/** Rate of the checked responses whose content was wrong, by `name`. */
+export const CONTENT_FAILED = 'http_content_failed';
+
+const LOGIN =
+  /(?<![a-z])(log|sign)[-_]?(in|on)(?![a-z])|(?<![a-z])(sso|oauth2?|authorize|authenticate)(?![a-z])|\/auth(?![a-z])|session\/new/i;
+export const isLoginPage = (url: string): boolean => LOGIN.test(url.replace(/[?#].*$/s, ''));
+
