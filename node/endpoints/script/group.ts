@@ -1,0 +1,38 @@
+// The state that the scripted users of one group share in a worker. Each client that a script can use, such as HTTP or
+// SIP, keeps its part in a service, which is created when the first user needs it.
+
+import type { GroupContext } from '../../api/endpoint.ts';
+import type { ScriptOptions } from './options.ts';
+
+export interface GroupService {
+  /** Called once per second, before the recorder is read. */
+  flush?(): void;
+  close?(): unknown;
+}
+
+export class ScriptGroup {
+  readonly context: GroupContext<ScriptOptions>;
+  readonly #services = new Map<unknown, GroupService>();
+
+  constructor(context: GroupContext<ScriptOptions>) {
+    this.context = context;
+  }
+
+  /** Returns the group's only instance of a service. `create` is also its key, so it must be a top-level function. */
+  service<Service extends object>(create: (group: ScriptGroup) => Service & GroupService): Service {
+    let service = this.#services.get(create);
+    if (service === undefined) {
+      service = create(this);
+      this.#services.set(create, service);
+    }
+    return service as Service;
+  }
+
+  flush(): void {
+    for (const service of this.#services.values()) service.flush?.();
+  }
+
+  async close(): Promise<void> {
+    await Promise.allSettled([...this.#services.values()].map(async (service) => service.close?.()));
+  }
+}

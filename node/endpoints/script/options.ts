@@ -1,0 +1,49 @@
+// Schema of `behavior:` for a group with `type: script`. The keys that pace iterations and configure HTTP have the same
+// names and meanings as in the `http` type.
+
+import { z } from 'zod';
+import { linkFields } from '../../plan/http-call-schema.ts';
+import { durationSchema, headersSchema, statusesSchema } from '../../plan/option-schemas.ts';
+
+export const optionsSchema = z.strictObject({
+  file: z.string().min(1).describe('The TypeScript or JavaScript file, relative to the scenario. Its default export is one iteration.'),
+  baseUrl: z.string().optional().describe('Prefix for URLs that start with /.'),
+  headers: headersSchema.default({}).describe('Sent with every request.'),
+  timeout: durationSchema.default(30_000).describe('Maximum time from the scheduled start of a request or operation to its end.'),
+  connections: z
+    .enum(['per-endpoint', 'shared'])
+    .default('per-endpoint')
+    .describe('per-endpoint: each virtual user has its own connections, like a browser; shared: one pool per worker.'),
+  connectionsMax: z.int().min(1).max(10_000).default(100).describe('Maximum connections per worker and origin, with connections: shared.'),
+  keepAlive: z.boolean().default(true),
+  cookies: z.boolean().default(true).describe('Stores cookies and sends them back until the user leaves.'),
+  redirects: z.int().min(0).max(20).default(10).describe('Maximum redirects to follow.'),
+  ...linkFields,
+  http2: z
+    .union([z.boolean(), z.literal('prior-knowledge')])
+    .optional()
+    .describe('Offers HTTP/2 to https:// targets through ALPN; prior-knowledge: uses HTTP/2 for all targets without negotiation.'),
+  expect: statusesSchema.default([[200, 399]]),
+  requestTags: z
+    .array(z.string().regex(/^[a-z_]\w{0,31}$/i, 'expected a name of at most 32 letters, digits and _'))
+    .max(8)
+    .default([])
+    .describe('Names of the tags that the script adds to requests and operations, so that thresholds can select them.'),
+  repeat: z
+    .union([z.int().min(1), z.literal('until leave')])
+    .default('until leave')
+    .describe('Number of iterations of each user.'),
+  iterations: z
+    .int()
+    .min(1)
+    .optional()
+    .describe('Total number of iterations, which the endpoints of the group share on all nodes. Use it instead of `repeat`.'),
+  every: durationSchema
+    .optional()
+    .describe('Starts iterations at this interval, regardless of response times. By default, each iteration follows the previous one.'),
+  retryPause: durationSchema
+    .default(1000)
+    .describe('Minimum wait after an iteration that an exception ended, so that an unreachable target is not flooded.'),
+});
+
+export type ScriptOptions = z.output<typeof optionsSchema>;
