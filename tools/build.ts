@@ -23,21 +23,24 @@ const { values: options } = parseArgs({
 const distPath = resolve(options.out);
 /** Each provider gets a separate bundle, so that ordinary nodes do not load its SDK. */
 const cloudBundle = (file: string): string => `clouds/${file.replace(/(\/index)?\.ts$/, '')}.mjs`;
-/** Other rarely used modules are also separate: most runs use no S3 bucket, and only one command serves the target. */
-const lazyEntries: ReadonlyArray<readonly [source: string, bundle: string]> = [
+type Entry = readonly [source: string, bundle: string];
+/** Other rarely used modules are also separate: most runs use no S3 bucket. */
+const lazyEntries: readonly Entry[] = [
   ['node/adapters/s3-store.ts', 'adapters/s3-store.mjs'],
-  ['node/target/target.ts', 'target.mjs'],
   ['node/endpoints/webrtc/signalling/livekit/protocol.ts', 'livekit.mjs'],
 ];
-const entries: ReadonlyArray<readonly [source: string, bundle: string]> = [
+/** Each of these is one file. */
+const separateEntries: readonly Entry[] = [
   ['node/main.ts', 'scout.mjs'],
-  ['node/runtime/worker/worker.ts', 'worker.mjs'],
   ['node/app/faults/watchdog-main.ts', 'watchdog.mjs'],
-  ['node/app/statistics-main.ts', 'statistics.mjs'],
-  ['node/app/launch/mirror-main.ts', 'mirror.mjs'],
   ...lazyEntries,
   ...filesOf('clouds').map((file) => [`bootstrap/clouds/${file}`, cloudBundle(file)] as const),
-  // Last, because node/quilt-swarm.mjs takes this file to mean that dist/ is complete.
+];
+/** The entries of one list share their code as chunks, which keeps the package small. */
+const workerEntries: readonly Entry[] = [['node/runtime/worker/worker.ts', 'worker.mjs']];
+const nodeEntries: readonly Entry[] = [
+  ['node/app/statistics-main.ts', 'statistics.mjs'],
+  ['node/app/launch/mirror-main.ts', 'mirror.mjs'],
   ['node/main.ts', 'quilt-swarm.mjs'],
 ];
 
@@ -121,20 +124,16 @@ const cheaperPackages: Plugin = {
 /** A scout runs no other command, reads no scenario, runs no endpoint and queries no metric source (scout-low-memory.ts). */
 const NOT_FOR_SCOUTS = /^node\/(cli\/commands\/(?!scout\.)|app\/plan\/read-scenario\.ts$|endpoints\/|results\/sources\/)/;
 
-/** The statistics thread gets the scenario already parsed, and only needs the metric sources that read windows. */
-const NOT_FOR_STATISTICS = /^node\/(endpoints|faults\/types|results\/outputs)\//;
-const EXCLUDED: Readonly<Record<string, RegExp>> = { 'scout.mjs': NOT_FOR_SCOUTS, 'statistics.mjs': NOT_FOR_STATISTICS };
-
-const excludePlugin = (bundle: string): Plugin => ({
+const scoutExclusions: Plugin = {
   name: 'leaving-out',
   setup({ onResolve, onLoad }) {
     onResolve({ filter: /\.ts$/ }, ({ kind, path, resolveDir }) => {
       const source = relative(rootPath, resolve(resolveDir, path));
-      return kind === 'dynamic-import' && EXCLUDED[bundle]?.test(source) ? { path: source, namespace: 'left-out' } : undefined;
+      return kind === 'dynamic-import' && NOT_FOR_SCOUTS.test(source) ? { path: source, namespace: 'left-out' } : undefined;
     });
-    onLoad({ filter: /./, namespace: 'left-out' }, ({ path }) => ({ contents: `throw new Error('${path} is not in ${bundle}')` }));
+    onLoad({ filter: /./, namespace: 'left-out' }, ({ path }) => ({ contents: `throw new Error('${path} is not in scout.mjs')` }));
   },
-});
+};
 
 /** Platforms whose store addons are included. An archive packed on one platform is installed on others, and each addon is only 0.5 MB. */
 const PLATFORMS = /^(linux|darwin)-(x64|arm64)/;
@@ -198,28 +197,25 @@ if (!options['no-page']) {
   const { buildPage } = await import('./build-page.ts');
   await buildPage(join(distPath, 'console'));
 }
-for (const [source, bundle] of entries) {
-  const outfile = join(distPath, bundle);
-  if (!existsSync(join(rootPath, source))) {
-    out(`${source} does not exist; ${bundle} not built`);
-    continue;
-  }
+
+async function bundleEntries(entries: readonly Entry[], splitting: boolean): Promise<void> {
+  const isScout = entries[0]?.[1] === 'scout.mjs';
   await build({
     absWorkingDir: rootPath,
-    entryPoints: [{ in: source, out: bundle.replace(/\.mjs$/, '') }],
+    entryPoints: entries.map(([source, bundle]) => ({ in: source, out: bundle.replace(/\.mjs$/, '') })),
     outdir: distPath,
     outExtension: { '.js': '.mjs' },
     bundle: true,
     // Compilation dominates startup, so each command compiles only the chunks that it imports. They are next to the
     // entry file, because their code locates the worker and the addons relative to itself.
-    splitting: bundle === 'quilt-swarm.mjs' || bundle === 'worker.mjs',
+    splitting,
     chunkNames: 'part-[hash]',
     platform: 'node',
     format: 'esm',
     target: 'node24',
     banner: { js: banner },
     define: { __dirname: 'bundleDirname', __filename: 'bundleFilename' },
-    plugins: [generatedRegistry, lazyBundles, cheaperPackages, ...(bundle in EXCLUDED ? [excludePlugin(bundle)] : [])],
+    plugins: [generatedRegistry, lazyBundles, cheaperPackages, ...(isScout ? [scoutExclusions] : [])],
     // Names are kept for readable stack traces. Removing comments and white space saves 6 MB per node. The line limit
     // exists because Node prints the whole source line of an uncaught error.
     minifyWhitespace: true,
@@ -228,8 +224,16 @@ for (const [source, bundle] of entries) {
     legalComments: 'linked',
     logLevel: 'warning',
   });
-  // Backdate to the start of the build, so that a source edited during the build makes it stale (node/quilt-swarm.mjs).
-  utimesSync(outfile, startedMs / 1000, startedMs / 1000);
-  out(`${relative(process.cwd(), outfile)}  ${(statSync(outfile).size / 1e6).toFixed(1)} MB`);
+  for (const [, bundle] of entries) {
+    const outfile = join(distPath, bundle);
+    // Backdate to the start of the build, so that a source edited during the build makes it stale (node/quilt-swarm.mjs).
+    utimesSync(outfile, startedMs / 1000, startedMs / 1000);
+    out(`${relative(process.cwd(), outfile)}  ${(statSync(outfile).size / 1e6).toFixed(1)} MB`);
+  }
 }
+
+for (const entry of separateEntries) await bundleEntries([entry], false);
+await bundleEntries(workerEntries, true);
+// Last, because node/quilt-swarm.mjs takes quilt-swarm.mjs to mean that dist/ is complete.
+await bundleEntries(nodeEntries, true);
 out(`built in ${wallNowMs() - startedMs} ms`);
