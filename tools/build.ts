@@ -122,7 +122,7 @@ const cheaperPackages: Plugin = {
 };
 
 /** A scout runs no other command, reads no scenario, runs no endpoint and queries no metric source (scout-low-memory.ts). */
-const NOT_FOR_SCOUTS = /^node\/(cli\/commands\/(?!scout\.)|app\/plan\/read-scenario\.ts$|endpoints\/|results\/sources\/)/;
+const NOT_FOR_SCOUTS = /^node\/(cli\/commands\/(?!scout\.)|app\/plan\/read-scenario\.ts$|app\/compile\/|endpoints\/|results\/sources\/)/;
 
 const scoutExclusions: Plugin = {
   name: 'leaving-out',

@@ -16,6 +16,7 @@ import type { Expectation, ExpectationOptions } from '../stats/delivery-account.
 import type { ScoredMedia } from '../stats/session-rows.ts';
 import type { MetricDeclaration, Recorder, Series, Tags } from '../stats/stats-types.ts';
 import type { ImpairedLink } from './impaired-link.ts';
+import type { DerivedFiles } from './user-code.ts';
 
 /** Read-only access to the machine for validation. Paths are relative to the scenario. */
 export interface ValidationEnvironment {
@@ -41,6 +42,11 @@ export interface EndpointType<Options = unknown> {
   readonly summary: string;
   /** Schema of the group's `behavior:`. It must be a strict object, so that unknown keys are errors. */
   readonly options: ZodType<Options>;
+  /**
+   * Completes the options with what the user's files declare, such as a script's metrics. All other members get its result,
+   * which is part of the plan hash and must therefore be the same on every machine.
+   */
+  readonly resolve?: (options: Options, environment: ValidationEnvironment & DerivedFiles) => Result<Options>;
   /** Lets validation warn of a secret on a command line. */
   readonly commandLine?: (options: Options) => CommandLine;
   /** Validation beyond the schema, such as a missing program. The `key` of a problem is relative to `behavior`. */

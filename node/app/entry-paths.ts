@@ -4,6 +4,9 @@
 
 import { fileURLToPath } from 'node:url';
 
+/** The first argument that makes the program act as the compiler of scripts and plug-ins. */
+export const COMPILER_COMMAND = '--internal-compiler';
+
 export interface EntryPaths {
   /** Run with process.execPath and a command. */
   node: string;

@@ -46,7 +46,16 @@ export type ReadScenario = (source: {
   readonly variables: Readonly<Record<string, string>>;
   /** Location of `extras/...`, if it is not in `folder`. */
   readonly extrasFolder?: string | null;
-}) => Promise<Result<{ readonly scenario: ValidScenario; readonly types: readonly TypeMetrics[] }>>;
+  /** True if `folder` is an unpacked bundle, which holds the derived files. Otherwise they are built. */
+  readonly isUnpacked?: boolean;
+}) => Promise<Result<ScenarioWithTypes>>;
+
+export interface ScenarioWithTypes {
+  readonly scenario: ValidScenario;
+  readonly types: readonly TypeMetrics[];
+  /** The files that were built for the bundle, by their paths in it. */
+  readonly built?: ReadonlyMap<string, Uint8Array>;
+}
 
 export interface LoadRunInit {
   readonly manifest: Manifest;
@@ -129,7 +138,7 @@ export async function loadRun(init: LoadRunInit): Promise<Result<LoadedRun>> {
   const { bundle, folder } = unpacked.value;
   const { scenarioFile, scenarioText, variables } = bundle;
   await clock.turn();
-  const parsed = await readScenario({ text: scenarioText, file: scenarioFile, folder, variables });
+  const parsed = await readScenario({ text: scenarioText, file: scenarioFile, folder, variables, isUnpacked: true });
   if (!parsed.ok) return parsed;
   const { scenario, types } = parsed.value;
   await clock.turn();

@@ -48,15 +48,21 @@ export interface PackInit {
   readonly tags: Readonly<Record<string, string>>;
   /** The files that the scenario references, as written. */
   readonly paths: readonly string[];
+  /** Derived files, such as compiled scripts, by their paths. */
+  readonly built?: ReadonlyMap<string, Uint8Array> | undefined;
   /** Folders below `extras/` that ship with the program and are therefore not bundled. */
   readonly extras?: readonly string[];
 }
 
-export function packBundle({ scenarioPath, scenarioText, variables, tags, paths, extras = [] }: PackInit): Result<Bundle> {
+export function packBundle({ scenarioPath, scenarioText, variables, tags, paths, built, extras = [] }: PackInit): Result<Bundle> {
   const folder = dirname(scenarioPath);
   const problems: Problem[] = [];
   const files = new Map<string, BundleFile>();
   let sizeBytes = Buffer.byteLength(scenarioText);
+  for (const [path, bytes] of built ?? []) {
+    sizeBytes += bytes.length;
+    files.set(path, { path, bytes: new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length), executable: false });
+  }
   for (const path of paths) {
     const relativePath = normalizeRelativePath(path);
     if (relativePath === undefined) {

@@ -4,7 +4,8 @@
 
 import type { ZodType } from 'zod';
 import type { CommandLine, ValidationEnvironment } from '../api/endpoint.ts';
-import { fail, type Problem } from '../base/errors.ts';
+import type { DerivedFiles } from '../api/user-code.ts';
+import { fail, type Problem, type Result } from '../base/errors.ts';
 import type { HeldConnections } from '../plan/scenario-types.ts';
 import type { MetricDeclaration } from '../stats/stats-types.ts';
 
@@ -13,6 +14,8 @@ export interface EndpointKind {
   readonly options: ZodType;
   // biome-ignore lint/suspicious/noExplicitAny: every type has options of its own, which come out of its own schema above.
   check?(options: any, environment: ValidationEnvironment): Problem[];
+  // biome-ignore lint/suspicious/noExplicitAny: as above.
+  resolve?(options: any, environment: ValidationEnvironment & DerivedFiles): Result<unknown>;
   // biome-ignore lint/suspicious/noExplicitAny: as above.
   warnings?(options: any, rawOptions: unknown, environment: ValidationEnvironment): Problem[];
   // biome-ignore lint/suspicious/noExplicitAny: as above.

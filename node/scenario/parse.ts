@@ -4,6 +4,7 @@
 // variable without a value, are omitted. The function is pure: all file access goes through `files`.
 
 import type { ZodType, z } from 'zod';
+import type { DerivedFiles } from '../api/user-code.ts';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
 import { pathAsWritten, withSchemaKeys } from '../base/yaml/key-aliases.ts';
 import { keyText } from '../base/yaml/problems.ts';
@@ -12,6 +13,7 @@ import { parseYamlSource, type YamlSource } from '../base/yaml/source-map.ts';
 import type { FaultRegistry } from '../faults/fault.ts';
 import { withUnimpairedRemainder } from '../plan/impairment.ts';
 import type { ValidGroup, ValidPolicies, ValidScenario } from '../plan/scenario-types.ts';
+import { derivedFilesOf } from './derived-files.ts';
 import { type EndpointKind, NO_FILES, type ScenarioFiles } from './endpoint-kind.ts';
 import { groupSchema, isName, scalarSections, scenarioSchema } from './schema.ts';
 import { type FoundSecrets, findSecrets, redactProblems, withSecrets } from './secrets.ts';
@@ -20,6 +22,7 @@ import { withTotal } from './total.ts';
 import { commandLineWarnings } from './validate/command-lines.ts';
 import { checkFaultSchedule, readRawFaults } from './validate/fault-schedule.ts';
 import {
+  addProblems,
   checkBehavior,
   checkGroup,
   checkMeetingCall,
@@ -44,6 +47,8 @@ export interface ParseOptions {
   readonly faultTypes?: FaultRegistry;
   /** Access to the scenario's folder. If omitted, every file is missing. */
   readonly files?: ScenarioFiles;
+  /** If omitted, derived files are read from `files`, as in an unpacked bundle. */
+  readonly derived?: DerivedFiles;
 }
 
 /** State shared by all steps: the tree after substitution, and the findings. */
@@ -85,8 +90,8 @@ export function parseScenario(text: string, fileName: string, options: ParseOpti
   checkTopLevel(state);
   checkTargets(mappingOf(root).targets, targets, resolved, state.findings);
   const secrets = findSecrets(root, options.variables, loaded.tables);
-  const { endpointTypes: kinds, faultTypes } = options;
-  const scenario = assemble(state, { resolved, targets, loaded, files, secrets, kinds, faultTypes, stateWith });
+  const { endpointTypes: kinds, faultTypes, derived = derivedFilesOf(options.files ?? NO_FILES) } = options;
+  const scenario = assemble(state, { resolved, targets, loaded, files, derived, secrets, kinds, faultTypes, stateWith });
   const problems = [...source.value.problems, ...locateFindings(state, state.findings, source.value, fileName)];
   if (problems.length > 0 || scenario === null) return fail(...redactProblems(problems, secrets.values));
   const notes = [...source.value.notes, ...scenario.notes, ...locateFindings(state, state.warnings, source.value, fileName)];
@@ -117,6 +122,7 @@ interface ParseInputs {
   readonly targets: Record<string, string>;
   readonly loaded: LoadedTables;
   readonly files: ScenarioFiles;
+  readonly derived: DerivedFiles;
   readonly secrets: FoundSecrets;
   /** Substitutes again, with other values for some variables. */
   readonly stateWith: (changes: Readonly<Record<string, string>>) => ParseState;
@@ -150,6 +156,7 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
     tables: inputs.loaded.tables,
     tableNames: inputs.loaded.names,
     machine: inputs.files,
+    derived: inputs.derived,
     gracefulStopMs: gracefulStopMs ?? 0,
     deadlineMs: deadline ?? null,
     tags: tags ?? {},
@@ -258,7 +265,12 @@ function behaviorOf(
   const key = raw.behavior === undefined && raw.behaviour !== undefined ? 'behaviour' : 'behavior';
   const options = checkValue(state, kind.options, raw[key] ?? {}, [...path, key]);
   if (state.findings.length > findingCount) return null;
-  const behavior = { kind, options };
+  const resolved = kind.resolve?.(options, { ...context.machine, ...context.derived }) ?? ok(options);
+  if (!resolved.ok) {
+    addProblems(resolved.problems, [...path, key], state.findings);
+    return null;
+  }
+  const behavior = { kind, options: resolved.value };
   checkBehavior(behavior, [...path, key], context.machine, state.findings);
   collectBehaviorWarnings(behavior, raw[key], [...path, key], context.machine, state.warnings);
   return behavior;
@@ -273,12 +285,13 @@ function locateFindings({ substituted }: ParseState, findings: readonly Scenario
     if (code !== 'QUILT_REFERENCE' && code !== 'QUILT_REFERENCE_UNKNOWN' && substituted.poisoned.has(pathKey(path))) continue;
     const problem = { code, message, ...(hint === undefined ? {} : { hint }) };
     const first = String(path[0] ?? '');
-    if (first.startsWith('-e ')) problems.push({ ...problem, key: first });
+    if (finding.position !== undefined) problems.push({ ...problem, ...finding.position });
+    else if (first.startsWith('-e ')) problems.push({ ...problem, key: first });
     else problems.push({ ...problem, file, ...source.positionOf(path, part), key: keyText(path) });
   }
   const seen = new Set<string>();
-  return problems.filter(({ line, column, key, message }) => {
-    const id = `${line}:${column}:${key}:${message}`;
+  return problems.filter(({ file: problemFile, line, column, key, message }) => {
+    const id = `${problemFile}:${line}:${column}:${key}:${message}`;
     return seen.has(id) ? false : seen.add(id);
   });
 }

@@ -19,6 +19,7 @@ import { loadEndpointTypes, loadNamedEndpointTypes, typesMentionedIn } from '../
 import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
 import { BUNDLE_BYTES_MAX } from '../../runtime/scenario-bundle.ts';
 import { encodingGuessNote } from '../../scenario/data/read-table.ts';
+import { type Builder, derivedFilesOf } from '../../scenario/derived-files.ts';
 import { NO_FILES, type ScenarioFiles } from '../../scenario/endpoint-kind.ts';
 import { parseScenario } from '../../scenario/parse.ts';
 import { isAddress, type QuickInit, quickRun } from '../../scenario/quick.ts';
@@ -26,6 +27,7 @@ import { redactProblems } from '../../scenario/secrets.ts';
 import { type LoadTotal, writeTotal } from '../../scenario/total.ts';
 import { UNKNOWN_TYPE } from '../../scenario/validate/groups.ts';
 import { unresolvedProblems } from '../../scenario/validate/unresolved-hosts.ts';
+import { compileModule } from '../compile/compile-module.ts';
 import { missingScenarioHint } from '../options/scenario-argument.ts';
 import { readVariables, type VariableFlags } from '../options/variable-sources.ts';
 
@@ -54,15 +56,24 @@ const SCENARIO_FILE_BYTES_MAX = 2 * SCENARIO_BYTES_MAX;
 /** File name of a scenario that is generated from an address. */
 const GENERATED_SCENARIO_NAME = 'scenario.yaml';
 
+function localPathOf(path: string, folder: string, extrasFolder: string | null): string {
+  if (isAbsolute(path)) return path;
+  const normalized = normalize(path);
+  return extrasFolder !== null && normalized.startsWith('extras/')
+    ? join(extrasFolder, normalized.slice('extras/'.length))
+    : join(folder, path);
+}
+
+const builderIn = (folder: string, extrasFolder: string | null): Builder => ({
+  folder,
+  pathOf: (path) => localPathOf(path, folder, extrasFolder),
+  compile: (request) => compileModule(folder, request),
+  built: new Map(),
+});
+
 /** Gives the parser access to the scenario's folder and to this machine's programs. */
 export function scenarioFiles(folder: string, extrasFolder: string | null = null): ScenarioFiles {
-  const resolvePath = (path: string): string => {
-    if (isAbsolute(path)) return path;
-    const normalized = normalize(path);
-    return extrasFolder !== null && normalized.startsWith('extras/')
-      ? join(extrasFolder, normalized.slice('extras/'.length))
-      : join(folder, path);
-  };
+  const resolvePath = (path: string): string => localPathOf(path, folder, extrasFolder);
   const searchPath = (environmentVariable('PATH') ?? '').split(delimiter).filter((part) => part !== '');
   const isExtra = (path: string): boolean => normalize(path).startsWith('extras/');
   const limitOf = (path: string): readonly [bytesMax: number, hint: string] =>
@@ -76,15 +87,17 @@ export function scenarioFiles(folder: string, extrasFolder: string | null = null
   };
 }
 
-export const readScenario: ReadScenario = async ({ text, file, folder, variables, extrasFolder }) => {
+export const readScenario: ReadScenario = async ({ text, file, folder, variables, extrasFolder = null, isUnpacked }) => {
   // Most scenarios have no faults, so their nodes skip loading the fault types.
   const faultTypes = text.includes('faults') ? await loadFaultTypes() : new Map();
   const files = folder === null ? NO_FILES : scenarioFiles(folder, extrasFolder);
+  const builder = folder === null || isUnpacked ? undefined : builderIn(folder, extrasFolder);
+  const derived = derivedFilesOf(files, builder);
   let endpointTypes = [...(await loadNamedEndpointTypes(typesMentionedIn(text))).values()];
-  let parsed = parseScenario(text, file, { variables, endpointTypes, faultTypes, files });
+  let parsed = parseScenario(text, file, { variables, endpointTypes, faultTypes, files, derived });
   if (!parsed.ok && parsed.problems.some(({ code }) => code === UNKNOWN_TYPE)) {
     endpointTypes = [...(await loadEndpointTypes()).values()];
-    parsed = parseScenario(text, file, { variables, endpointTypes, faultTypes, files });
+    parsed = parseScenario(text, file, { variables, endpointTypes, faultTypes, files, derived });
   }
   if (!parsed.ok) return parsed;
   const used = new Set(parsed.value.groups.map(({ type }) => type));
@@ -94,7 +107,7 @@ export const readScenario: ReadScenario = async ({ text, file, folder, variables
       const additional = parsed.value.groups.filter((group) => group.type === type).flatMap(({ behavior }) => metricsOf?.(behavior) ?? []);
       return { type, metrics: [...metrics, ...additional] };
     });
-  return ok({ scenario: parsed.value, types });
+  return ok({ scenario: parsed.value, types, ...(builder && { built: builder.built }) });
 };
 
 /**

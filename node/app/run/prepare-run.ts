@@ -9,6 +9,7 @@ import { targetsOf } from '../../plan/allowed-targets.ts';
 import { makePlan, withoutRows } from '../../plan/plan.ts';
 import type { Plan } from '../../plan/plan-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
+import type { ScenarioWithTypes } from '../../runtime/load-run.ts';
 import { encodeBundle, packBundle } from '../../runtime/scenario-bundle.ts';
 import { isAddress, type QuickInit } from '../../scenario/quick.ts';
 import { redactProblems } from '../../scenario/secrets.ts';
@@ -47,7 +48,7 @@ export async function prepareRun(file: string, flags: ScenarioFlags, extras: Ext
   return parsed.ok ? prepareParsedRun(file, parsed.value, tags, extras) : parsed;
 }
 
-interface ParsedScenarioFile extends Pick<PreparedRun, 'scenario' | 'text'> {
+interface ParsedScenarioFile extends Pick<PreparedRun, 'scenario' | 'text'>, Pick<ScenarioWithTypes, 'built'> {
   readonly name: string;
   readonly variables: StringRecord;
 }
@@ -76,6 +77,7 @@ export async function prepareParsedRun(
     variables,
     tags,
     paths: scenario.files,
+    built: parsed.built,
     extras: (extras?.parts ?? []).map(({ name }) => name),
   });
   if (!bundle.ok) problems.push(...bundle.problems);

@@ -12,6 +12,8 @@ export interface ScenarioFinding {
   readonly code: `QUILT_${string}`;
   readonly message: string;
   readonly hint?: string;
+  /** Set if the problem is in another file, such as a script that the value names. */
+  readonly position?: { readonly file: string; readonly line: number; readonly column: number };
 }
 
 type Issue = z.core.$ZodIssue;

@@ -4,6 +4,7 @@
 
 import type { z } from 'zod';
 import type { ValidationEnvironment } from '../../api/endpoint.ts';
+import type { DerivedFiles } from '../../api/user-code.ts';
 import type { Problem } from '../../base/errors.ts';
 import { suggestion } from '../../base/suggest.ts';
 import type { ScenarioFinding } from '../../base/yaml/schema-problems.ts';
@@ -28,6 +29,7 @@ export interface GroupCheckContext {
   /** The names under `data:`, including tables that could not be read. */
   readonly tableNames: readonly string[];
   readonly machine: ValidationEnvironment;
+  readonly derived: DerivedFiles;
   readonly gracefulStopMs: number;
   readonly deadlineMs: number | null;
   readonly tags: Readonly<Record<string, string>>;
@@ -103,14 +105,16 @@ export function checkMeetingCall(
   addProblems([...missingFiles(requestFilesOf(call), machine), ...connectionSettingsProblems(call, machine)], path, findings);
 }
 
-function addProblems(problems: readonly Problem[], path: readonly PropertyKey[], findings: ScenarioFinding[]): void {
+export function addProblems(problems: readonly Problem[], path: readonly PropertyKey[], findings: ScenarioFinding[]): void {
   for (const problem of problems) {
+    const { file, line, column = 1 } = problem;
     findings.push({
       path: [...path, ...pathSegmentsOf(problem)],
       part: 'value',
       code: problem.code,
       message: problem.message,
       ...(problem.hint === undefined ? {} : { hint: problem.hint }),
+      ...(file !== undefined && line !== undefined && { position: { file, line, column } }),
     });
   }
 }

@@ -1,0 +1,101 @@
+// Files that the operator's machine derives from the user's code, such as a compiled script or a k6 archive, and how a
+// worker loads them. They travel in the signed bundle, so nodes need neither the sources nor the tools.
+
+import { readFileSync, realpathSync } from 'node:fs';
+import { SourceMap } from 'node:module';
+import { join, posix } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import type { Result } from '../base/errors.ts';
+
+/** A script or plug-in, bundled with its imports into one ES module. It is the same on every machine of a run. */
+export interface CompiledModule {
+  /** The name of the derived file. */
+  readonly name: string;
+  /** SHA-256 of the code. */
+  readonly hash: string;
+  /** The names that the module exports. */
+  readonly exports: readonly string[];
+  /** What a script declares at its top level, as JSON. Null for a plug-in. */
+  readonly description: unknown;
+}
+
+export type ModuleKind = 'script' | 'plugin';
+
+export interface DeriveContext {
+  /** The scenario's folder on the operator's machine. */
+  readonly folder: string;
+  /** Converts a path of the scenario, which may begin with `extras/`, to a path on this machine. */
+  readonly pathOf: (path: string) => string;
+}
+
+export interface DerivedFiles {
+  /**
+   * Returns a derived file. The operator's machine calls `build` once and adds the result to the bundle, and all other
+   * machines read it from there. `name` is a relative path that identifies the inputs. A problem with a `file` and a
+   * `line` is reported at that position, and any other at its `key`.
+   */
+  derive(name: string, build: (context: DeriveContext) => Result<Uint8Array>): Result<Uint8Array>;
+  /** Compiles a file (`./name.ts`, relative to the scenario) or an npm package, and verifies that it loads. */
+  compile(specifier: string, kind: ModuleKind): Result<CompiledModule>;
+}
+
+/** Returns the path of a derived file, relative to the scenario's folder. A compiled script lies next to its source. */
+export const derivedPath = (name: string): string => posix.join(posix.dirname(name), `.quilt-derived-${posix.basename(name)}`);
+
+/** The modules that compiled code takes from the running program, by their public names. */
+export type ProvidedModules = Readonly<Partial<Record<'quilt-swarm/script' | 'quilt-swarm/plugin', object>>>;
+
+/** The key of the global through which compiled code finds the provided modules. */
+export const PROVIDED_MODULES_KEY = 'quilt-swarm.modules';
+
+export interface SourcePosition {
+  /** Relative to the scenario's folder. */
+  readonly file: string;
+  readonly line: number;
+  readonly column: number;
+}
+
+/** The source maps of the loaded modules, by URL. Each is parsed when the first error needs it. */
+const sourceMaps = new Map<string, () => SourceMap>();
+
+/** Loads a compiled module from the scenario's folder. Rejects if its top level throws. */
+export function importCompiled(
+  scenarioFolder: string,
+  { name }: Pick<CompiledModule, 'name'>,
+  provided: ProvidedModules,
+): Promise<Record<string, unknown>> {
+  const globals = globalThis as Record<symbol, ProvidedModules | undefined>;
+  const key = Symbol.for(PROVIDED_MODULES_KEY);
+  globals[key] = { ...globals[key], ...provided };
+  const path = realpathSync(join(scenarioFolder, derivedPath(name)));
+  const url = pathToFileURL(path).href;
+  if (!sourceMaps.has(url)) {
+    const bytes = readFileSync(`${path}.map`);
+    let map: SourceMap | undefined;
+    sourceMaps.set(url, () => (map ??= new SourceMap(JSON.parse(bytes.toString()))));
+  }
+  return import(url);
+}
+
+/** Returns whether this process has loaded a script or a plug-in. */
+export const hasUserCode = (): boolean => sourceMaps.size > 0;
+
+/** Returns the innermost position of a stack trace in the user's own files, or else in a package that they import. */
+export function positionInStack(stack: string): SourcePosition | null {
+  let inPackage: SourcePosition | null = null;
+  for (const [, location = '', line, column] of stack.matchAll(/^\s+at (?:.*? \(|async )?((?:file:)?\/.*):(\d+):(\d+)\)?$/gm)) {
+    const map = sourceMaps.get(location.startsWith('/') ? pathToFileURL(location).href : location);
+    const origin = map?.().findEntry(Number(line) - 1, Number(column) - 1);
+    if (origin === undefined || !('originalSource' in origin) || !origin.originalSource) continue;
+    const position = { file: origin.originalSource, line: origin.originalLine + 1, column: origin.originalColumn + 1 };
+    if (!/(^|\/)node_modules\/|^quilt-\w+:/.test(position.file)) return position;
+    if (!position.file.startsWith('quilt-')) inPackage ??= position;
+  }
+  return inPackage;
+}
+
+/** Returns the `file:line:column` at which user code threw an error, or null if its stack has no user code. */
+export function locateError(error: unknown): string | null {
+  const position = error instanceof Error ? positionInStack(error.stack ?? '') : null;
+  return position && `${position.file}:${position.line}:${position.column}`;
+}

@@ -1,0 +1,62 @@
+// The child process of compile-module.ts. It bundles a module, loads the result in an empty folder as a node would, and
+// writes what the module exports and declares.
+
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { derivedPath, importCompiled, type ModuleKind, type ProvidedModules, positionInStack } from '../../api/user-code.ts';
+import { EXIT, fail, ok, type Result } from '../../base/errors.ts';
+import type { CompileOutput } from '../../scenario/derived-files.ts';
+import { type BundledSource, bundleSource } from './bundle-source.ts';
+import { type CompilerInput, type CompilerOutput, OUTPUT_FD } from './compile-module.ts';
+
+interface KindSupport {
+  readonly provided: ProvidedModules;
+  /** Returns what the loaded module declares, as JSON. */
+  readonly describe: (module: Record<string, unknown>) => unknown;
+}
+
+const SUPPORT: Readonly<Record<ModuleKind, () => Promise<KindSupport>>> = {
+  script: async () => ({ provided: {}, describe: (module) => ({ options: module.options }) }),
+  plugin: async () => ({ provided: {}, describe: () => null }),
+};
+
+/** Rejects when the module throws in a timer or a callback. */
+const uncaughtError = (): Promise<never> =>
+  new Promise((_, reject) => {
+    process.on('uncaughtException', reject).on('unhandledRejection', reject);
+    process.on('beforeExit', () => reject(new Error('its top level awaits a promise that never settles')));
+  });
+
+async function load(input: CompilerInput, { code, sourceMap }: BundledSource, support: KindSupport): Promise<Result<CompileOutput>> {
+  const { specifier, name, workFolder } = input;
+  const path = join(workFolder, derivedPath(name));
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, code);
+  writeFileSync(`${path}.map`, sourceMap);
+  try {
+    const module = await Promise.race([importCompiled(workFolder, { name }, support.provided), uncaughtError()]);
+    const description = JSON.parse(JSON.stringify(support.describe(module) ?? null));
+    return ok({ code, sourceMap, exports: Object.keys(module), description });
+  } catch (error) {
+    const { stack = '', code: errorCode } = error instanceof Error ? (error as NodeJS.ErrnoException) : {};
+    const reason = String(error).replaceAll(`${workFolder}/`, '').replace(/\n.*/s, '');
+    const isMissingFile = /^(ENOENT|(ERR_)?MODULE_NOT_FOUND)$/.test(errorCode ?? '');
+    return fail({
+      code: 'QUILT_CODE_LOAD',
+      message: `${specifier} could not be loaded: ${reason}`,
+      ...(isMissingFile && { hint: 'only imported files are sent to the nodes: import the file, with a constant path' }),
+      ...positionInStack(stack),
+    });
+  }
+}
+
+export async function run([json = '']: readonly string[]): Promise<number> {
+  const input: CompilerInput = JSON.parse(json);
+  const support = await SUPPORT[input.kind]();
+  const bundled = await bundleSource(input.folder, input.specifier, support.provided);
+  const output: CompilerOutput = bundled.ok
+    ? { result: await load(input, bundled.value, support), inputs: bundled.value.inputs }
+    : { result: bundled, inputs: [] };
+  writeFileSync(OUTPUT_FD, `${JSON.stringify(output)}\n`);
+  return EXIT.pass;
+}
