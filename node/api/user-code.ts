@@ -58,6 +58,13 @@ export interface SourcePosition {
 /** The source maps of the loaded modules, by URL. Each is parsed when the first error needs it. */
 const sourceMaps = new Map<string, () => SourceMap>();
 
+let onFirstImport: (() => void) | undefined;
+
+/** Sets the function that is called once, before this process loads its first compiled module. */
+export function beforeUserCode(callback: () => void): void {
+  onFirstImport = callback;
+}
+
 /** Loads a compiled module from the scenario's folder. Rejects if its top level throws. */
 export function importCompiled(
   scenarioFolder: string,
@@ -69,6 +76,7 @@ export function importCompiled(
   globals[key] = { ...globals[key], ...provided };
   const path = realpathSync(join(scenarioFolder, derivedPath(name)));
   const url = pathToFileURL(path).href;
+  if (sourceMaps.size === 0) onFirstImport?.();
   if (!sourceMaps.has(url)) {
     const bytes = readFileSync(`${path}.map`);
     let map: SourceMap | undefined;
@@ -76,9 +84,6 @@ export function importCompiled(
   }
   return import(url);
 }
-
-/** Returns whether this process has loaded a script or a plug-in. */
-export const hasUserCode = (): boolean => sourceMaps.size > 0;
 
 /** Returns the innermost position of a stack trace in the user's own files, or else in a package that they import. */
 export function positionInStack(stack: string): SourcePosition | null {

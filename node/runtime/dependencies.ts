@@ -72,6 +72,9 @@ export interface WorkerLink {
   readonly send: (message: ToWorker) => void;
   readonly kill: () => void;
 }
+/** The description of a worker that reached the heap limit of Node.js. */
+export const OUT_OF_MEMORY = 'its JavaScript heap ran out of memory';
+
 export interface WorkerHandlers {
   readonly message: (message: FromWorker) => void;
   /** Called once, when the process has exited or failed to start. `output` is the beginning of its output. */

@@ -3,8 +3,10 @@
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { environmentVariable } from '../../adapters/environment.ts';
 import { derivedPath, importCompiled, type ModuleKind, type ProvidedModules, positionInStack } from '../../api/user-code.ts';
-import { EXIT, fail, ok, type Result } from '../../base/errors.ts';
+import { EXIT, fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { BLOCKED_MS_MAX, MEMORY_VARIABLE, watchUserCode } from '../../runtime/worker/code-watchdog.ts';
 import type { CompileOutput } from '../../scenario/derived-files.ts';
 import { type BundledSource, bundleSource } from './bundle-source.ts';
 import { type CompilerInput, type CompilerOutput, OUTPUT_FD } from './compile-module.ts';
@@ -27,8 +29,11 @@ const uncaughtError = (): Promise<never> =>
     process.on('beforeExit', () => reject(new Error('its top level awaits a promise that never settles')));
   });
 
+const loadFailure = ({ specifier }: CompilerInput, reason: string, details: Partial<Problem>): Result<never> =>
+  fail({ code: 'QUILT_CODE_LOAD', message: `${specifier} could not be loaded: ${reason}`, ...details });
+
 async function load(input: CompilerInput, { code, sourceMap }: BundledSource, support: KindSupport): Promise<Result<CompileOutput>> {
-  const { specifier, name, workFolder } = input;
+  const { name, workFolder } = input;
   const path = join(workFolder, derivedPath(name));
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(path, code);
@@ -41,22 +46,27 @@ async function load(input: CompilerInput, { code, sourceMap }: BundledSource, su
     const { stack = '', code: errorCode } = error instanceof Error ? (error as NodeJS.ErrnoException) : {};
     const reason = String(error).replaceAll(`${workFolder}/`, '').replace(/\n.*/s, '');
     const isMissingFile = /^(ENOENT|(ERR_)?MODULE_NOT_FOUND)$/.test(errorCode ?? '');
-    return fail({
-      code: 'QUILT_CODE_LOAD',
-      message: `${specifier} could not be loaded: ${reason}`,
+    return loadFailure(input, reason, {
       ...(isMissingFile && { hint: 'only imported files are sent to the nodes: import the file, with a constant path' }),
       ...positionInStack(stack),
     });
   }
 }
 
+function writeOutput(output: CompilerOutput): number {
+  writeFileSync(OUTPUT_FD, `${JSON.stringify(output)}\n`);
+  return EXIT.pass;
+}
+
 export async function run([json = '']: readonly string[]): Promise<number> {
   const input: CompilerInput = JSON.parse(json);
   const support = await SUPPORT[input.kind]();
   const bundled = await bundleSource(input.folder, input.specifier, support.provided);
-  const output: CompilerOutput = bundled.ok
-    ? { result: await load(input, bundled.value, support), inputs: bundled.value.inputs }
-    : { result: bundled, inputs: [] };
-  writeFileSync(OUTPUT_FD, `${JSON.stringify(output)}\n`);
-  return EXIT.pass;
+  if (!bundled.ok) return writeOutput({ result: bundled, inputs: [] });
+  watchUserCode({
+    blockedMsMax: BLOCKED_MS_MAX,
+    memoryMbText: environmentVariable(MEMORY_VARIABLE),
+    onProblem: ({ message, position }) => writeOutput({ result: loadFailure(input, message, position ?? {}), inputs: [] }),
+  });
+  return writeOutput({ result: await load(input, bundled.value, support), inputs: bundled.value.inputs });
 }

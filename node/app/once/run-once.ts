@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { monotonicNowMs } from '../../adapters/clock.ts';
-import { isColorDisabled } from '../../adapters/environment.ts';
+import { environmentVariable, isColorDisabled } from '../../adapters/environment.ts';
 import { isTty, out } from '../../adapters/terminal.ts';
 import { EXIT } from '../../base/errors.ts';
 import { createRedactor, NO_REDACTION } from '../../base/redactor.ts';
@@ -14,6 +14,7 @@ import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { createStyle } from '../../results/render/terminal/style.ts';
 import { linkExtras } from '../../runtime/load-run.ts';
 import { decodeBundle, unpackBundle } from '../../runtime/scenario-bundle.ts';
+import { BLOCKED_MS_MAX, MEMORY_VARIABLE, problemText, watchUserCode } from '../../runtime/worker/code-watchdog.ts';
 import { createTimers } from '../../runtime/worker/timers.ts';
 import { isAddress } from '../../scenario/quick.ts';
 import { finish, finishWithProblems } from '../finish.ts';
@@ -57,6 +58,17 @@ export async function runOnce(file: string, flags: RunFlags & OnceFlags, extras:
   for (const text of introNotes(scenario, file, flags)) log.add(null, { kind: 'note', text });
 
   const workFolder = mkdtempSync(join(tmpdir(), 'quilt-once-'));
+  watchUserCode({
+    blockedMsMax: BLOCKED_MS_MAX,
+    memoryMbText: environmentVariable(MEMORY_VARIABLE),
+    onProblem(problem) {
+      const text = `The run was abandoned without its teardown: ${problemText(problem)}.`;
+      log.add(null, { kind: 'verdict', passed: false, exitCode: EXIT.thresholdFailed, text });
+      log.flush();
+      rmSync(workFolder, { recursive: true, force: true });
+      return EXIT.thresholdFailed;
+    },
+  });
   try {
     const scenarioFolder = unpackBundle(bundle.value, 'scenario', workFolder);
     if (extras.folder !== null) linkExtras(extras.folder, scenarioFolder);

@@ -31,7 +31,7 @@ export interface WorkerPoolInit {
   readonly connectionsMax: number;
   readonly emit: (event: EventDraft) => void;
   readonly onDelta: (workerIndex: number, delta: WorkerDeltaMessage) => void;
-  readonly onDeath: (workerIndex: number, description: string, lost: readonly GroupLoad[]) => void;
+  readonly onDeath: (workerIndex: number, description: string, lost: readonly Pick<GroupLoad, 'group' | 'active'>[]) => void;
   readonly onAbortWanted: (message: string) => void;
   readonly onNote: (level: 'info' | 'warn' | 'error', message: string) => void;
 }
@@ -312,7 +312,10 @@ class Pool implements WorkerPool {
 
   #onDeath(slot: WorkerSlot, description: string): void {
     const { emit, onDeath } = this.#init;
-    onDeath(slot.index, description, slot.lastLoad);
+    // A worker may die in its first endpoint, before it has reported any.
+    const hasUnreportedLoad = slot.loads.size > 0 && slot.lastLoad.every(({ active }) => active === 0);
+    const lost = hasUnreportedLoad ? [{ group: '', active: 1 }] : slot.lastLoad;
+    onDeath(slot.index, description, lost);
     const stopping = [...slot.loads].filter(([, load]) => load.isStopping).map(([id]) => id);
     this.#onStopped(slot, stopping, false);
     for (const [id, task] of slot.tasks) {
@@ -343,7 +346,7 @@ class Pool implements WorkerPool {
         if (hasPaused || !slot.isReady() || !this.#lastMessageMs.has(slot)) this.#lastMessageMs.set(slot, nowMs);
         if (nowMs - (this.#lastMessageMs.get(slot) ?? nowMs) <= SILENT_MS_MAX) continue;
         onNote('error', `worker ${slot.index} has been silent for ${SILENT_MS_MAX / 1000} s and is being killed`);
-        slot.kill();
+        slot.kill(`it did not respond for ${SILENT_MS_MAX / 1000} s`);
       }
       this.#watch();
     });
@@ -353,7 +356,7 @@ class Pool implements WorkerPool {
     this.#init.clock.after(graceMs + STOP_SLACK_MS, () => {
       if (!ids.some((id) => slot.loads.get(id)?.isStopping)) return;
       this.#init.onNote('error', `worker ${slot.index} did not stop its endpoints in time and is being killed`);
-      slot.kill();
+      slot.kill('it did not stop its endpoints in time');
     });
   }
 }

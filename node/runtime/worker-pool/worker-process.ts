@@ -6,7 +6,7 @@ import { spawn } from 'node:child_process';
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { stripVTControlCharacters } from 'node:util';
 import { killedWithParent } from '../../base/programs/setpriv.ts';
-import type { SpawnWorker } from '../dependencies.ts';
+import { OUT_OF_MEMORY, type SpawnWorker } from '../dependencies.ts';
 
 export interface WorkerProcessInit {
   /** worker.ts, or worker.mjs next to the bundle. */
@@ -30,25 +30,31 @@ const LINE_LENGTH_MAX = 200;
 const NOISE = /^(|at .*|\^+|Node\.js v.*)$/;
 
 /**
- * Returns the first lines that were added to the log after `offset`, as one line without control codes. The workers of a
- * node share the log and usually fail alike, so repeated lines are dropped.
+ * Returns the first lines of a log as one line without control codes. The workers of a node share the log and usually fail
+ * alike, so repeated lines are dropped.
  */
-function outputSince(logPath: string, offset: number): string {
+function firstLines(output: string): string {
+  const lines = stripVTControlCharacters(output)
+    .split('\n')
+    .map((line) =>
+      line
+        .replace(/\p{Cc}/gu, ' ')
+        .trim()
+        .slice(0, LINE_LENGTH_MAX),
+    )
+    .filter((line) => !NOISE.test(line));
+  return [...new Set(lines)].slice(0, LINES_MAX).join(' | ');
+}
+
+/** Reads the first or the last part of what was added to the log after `offset`. */
+function readLog(logPath: string, offset: number, part: 'first' | 'last'): string {
   const buffer = Buffer.alloc(READ_BYTES_MAX);
   try {
     const fd = openSync(logPath, 'r');
-    const length = readSync(fd, buffer, 0, buffer.length, offset);
+    const position = part === 'first' ? offset : Math.max(offset, fstatSync(fd).size - buffer.length);
+    const length = readSync(fd, buffer, 0, buffer.length, position);
     closeSync(fd);
-    const lines = stripVTControlCharacters(buffer.toString('utf8', 0, length))
-      .split('\n')
-      .map((line) =>
-        line
-          .replace(/\p{Cc}/gu, ' ')
-          .trim()
-          .slice(0, LINE_LENGTH_MAX),
-      )
-      .filter((line) => !NOISE.test(line));
-    return [...new Set(lines)].slice(0, LINES_MAX).join(' | ');
+    return buffer.toString('utf8', 0, length);
   } catch {
     // The exit must be reported even if the log has been removed.
     return '';
@@ -66,14 +72,17 @@ export function createWorkerSpawner(init: WorkerProcessInit): SpawnWorker {
     const reportExit = (description: string): void => {
       if (hasExited) return;
       hasExited = true;
-      handlers.exit(description, outputSince(init.logPath, logOffset));
+      handlers.exit(description, firstLines(readLog(init.logPath, logOffset, 'first')));
     };
     child.on('message', (message) => handlers.message(message as Parameters<typeof handlers.message>[0]));
     child.on('error', (error) => {
       // A failed send on a closed channel arrives here too; only a process that never started has no pid.
       if (child.pid === undefined) reportExit(`could not start: ${error.message}`);
     });
-    child.on('exit', (code, signal) => reportExit(signal === null ? `exit code ${code}` : `signal ${signal}`));
+    child.on('exit', (code, signal) => {
+      if (signal === 'SIGABRT' && readLog(init.logPath, logOffset, 'last').includes('heap out of memory')) reportExit(OUT_OF_MEMORY);
+      else reportExit(signal === null ? `exit code ${code}` : `signal ${signal}`);
+    });
     return {
       pid: child.pid ?? -1,
       send: (message) => {

@@ -6,7 +6,7 @@ import { exponentialBackoff } from '../../base/backoff.ts';
 import type { Claim } from '../../core/messages.ts';
 import type { MeetingFacts } from '../../plan/plan-types.ts';
 import type { GroupLoad } from '../../stats/stats-types.ts';
-import type { RuntimeClock, SpawnWorker, WorkerLink } from '../dependencies.ts';
+import { OUT_OF_MEMORY, type RuntimeClock, type SpawnWorker, type WorkerLink } from '../dependencies.ts';
 import type { ClaimId, FromWorker, ToWorker } from '../worker/protocol.ts';
 
 export type LoadMessage = Extract<ToWorker, { type: 'load' }>;
@@ -35,8 +35,8 @@ export interface WorkerSlot {
   readonly send: (message: ToWorker) => void;
   /** Ends the process without a restart. */
   readonly close: () => void;
-  /** Kills the process, which is then restarted. */
-  readonly kill: () => void;
+  /** Kills the process, which is then restarted. The reason describes its death, unless the worker gave a better one. */
+  readonly kill: (reason: string) => void;
 }
 
 export interface WorkerSlotInit {
@@ -62,6 +62,8 @@ export function createWorkerSlot(init: WorkerSlotInit): WorkerSlot {
   let isClosed = false;
   let hasStarted = false;
   let deaths = 0;
+  /** Why the process is about to end. */
+  let cause: string | null = null;
   let queued: ToWorker[] = [];
   let cancelTimer: () => void = () => {};
 
@@ -72,6 +74,11 @@ export function createWorkerSlot(init: WorkerSlotInit): WorkerSlot {
   };
 
   const onMessage = (message: FromWorker): void => {
+    if (message.type === 'failing') {
+      cause = message.message;
+      return;
+    }
+    if (message.type === 'delta') cause = null;
     if (message.type === 'ready' && link !== null) {
       isReady = true;
       hasStarted = true;
@@ -82,7 +89,9 @@ export function createWorkerSlot(init: WorkerSlotInit): WorkerSlot {
     init.onMessage(slot, message);
   };
 
-  const onExit = (description: string, output = ''): void => {
+  const onExit = (ending: string, output = ''): void => {
+    const description = ending === OUT_OF_MEMORY ? ending : (cause ?? ending);
+    cause = null;
     link = null;
     isReady = false;
     cancelTimer();
@@ -118,7 +127,10 @@ export function createWorkerSlot(init: WorkerSlotInit): WorkerSlot {
       link?.send({ type: 'exit' });
       cancelTimer = init.clock.after(EXIT_MS_MAX, () => link?.kill());
     },
-    kill: () => link?.kill(),
+    kill(reason) {
+      if (link !== null) cause ??= reason;
+      link?.kill();
+    },
   };
   start();
   return slot;

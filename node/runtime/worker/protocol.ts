@@ -77,6 +77,8 @@ export type FromWorker =
     }
   /** Sent when a client fault has ended, with the number of endpoints that it affected. */
   | { readonly type: 'fault-ended'; readonly id: string; readonly endpoints: number }
+  /** Explains why the worker is blocked or about to exit. Any later delta shows that it has recovered. */
+  | { readonly type: 'failing'; readonly message: string }
   | { readonly type: 'abort-wanted'; readonly message: string }
   | { readonly type: 'note'; readonly level: 'info' | 'warn' | 'error'; readonly message: string };
 

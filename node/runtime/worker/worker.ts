@@ -3,17 +3,32 @@
 // closes its sockets. Processes started by endpoints die with it through their parent-death signal.
 
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
+import { environmentVariable } from '../../adapters/environment.ts';
 import { loadEndpointTypes, loadNamedEndpointTypes } from '../registry/endpoint-registry.ts';
+import { MEMORY_VARIABLE, problemText, watchUserCode } from './code-watchdog.ts';
 import { createWorkerHost } from './host.ts';
 import type { FromWorker, ToWorker } from './protocol.ts';
+
+function send(message: FromWorker): void {
+  // A closed channel ends the process through 'disconnect'. Until then, a failed send cannot be reported anywhere.
+  if (process.connected) process.send?.(message, undefined, undefined, () => {});
+}
+
+const { ppid: nodePid } = process;
+watchUserCode({
+  blockedMsMax: 1000,
+  memoryMbText: environmentVariable(MEMORY_VARIABLE),
+  onProblem(problem) {
+    send({ type: 'failing', message: problemText(problem) });
+    // The node decides when to kill a blocked worker, unless the node is gone.
+    return problem.kind === 'memory' || process.ppid !== nodePid ? 1 : undefined;
+  },
+});
 
 const host = createWorkerHost({
   wallNowMs,
   nowMs: monotonicNowMs,
-  send(message: FromWorker) {
-    // A closed channel ends the process through 'disconnect'. Until then, a failed send cannot be reported anywhere.
-    if (process.connected) process.send?.(message, undefined, undefined, () => {});
-  },
+  send,
   loadTypes: (names) => (names === undefined ? loadEndpointTypes() : loadNamedEndpointTypes(names)),
   onExit: () => process.exit(0),
 });

@@ -34,8 +34,8 @@ const clockAllowed = /^node\/adapters\/clock\.ts$/;
 const stopwatchAllowed = /^(node\/adapters\/clock\.ts$|node\/(console|target)\/|tools\/|test\/)/;
 const timerAllowed =
   /^(node\/(adapters|runtime|endpoints|protocols\/(http|media)|faults\/types|console|target)\/|tools\/|test\/|bootstrap\/clouds\/)/;
-/** The entry points of the node, the worker and the test target. */
-const exitAllowed = /^(node\/(main|runtime\/worker\/worker)|tools\/target\/main)\.ts$/;
+/** The entry points of the node, the worker and the test target, and the watchdog that ends a blocked process. */
+const exitAllowed = /^(node\/(main|runtime\/worker\/(worker|code-watchdog))|tools\/target\/main)\.ts$/;
 const nowhere = /^$/;
 /** Each browser API is confined to one file of the console's page, so that the rest can be tested without a browser. */
 const pageBans: readonly Ban[] = (

@@ -87,6 +87,8 @@ describe('compiling user code', { timeout: 120_000 }, () => {
   });
 
   it('reports a module that ends its process', () => {
-    expect(compile({ 'test.ts': 'process.exit(3)' }).problems).toEqual([expect.stringContaining('its process ended with exit code 3')]);
+    expect(compile({ 'test.ts': 'process.exit(3)' }).problems).toEqual([
+      'test.ts:1:9  ./test.ts could not be loaded: process.exit() was called',
+    ]);
   });
 });
