@@ -58,6 +58,7 @@ export interface SourcePosition {
 /** The source maps of the loaded modules, by URL. Each is parsed when the first error needs it. */
 const sourceMaps = new Map<string, () => SourceMap>();
 
+let importCount = 0;
 let onFirstImport: (() => void) | undefined;
 
 /** Sets the function that is called once, before this process loads its first compiled module. */
@@ -65,7 +66,7 @@ export function beforeUserCode(callback: () => void): void {
   onFirstImport = callback;
 }
 
-/** Loads a compiled module from the scenario's folder. Rejects if its top level throws. */
+/** Loads a compiled module from the scenario's folder. Every call runs its top level again, and rejects if that throws. */
 export function importCompiled(
   scenarioFolder: string,
   { name }: Pick<CompiledModule, 'name'>,
@@ -76,19 +77,19 @@ export function importCompiled(
   globals[key] = { ...globals[key], ...provided };
   const path = realpathSync(join(scenarioFolder, derivedPath(name)));
   const url = pathToFileURL(path).href;
-  if (sourceMaps.size === 0) onFirstImport?.();
+  if (importCount === 0) onFirstImport?.();
   if (!sourceMaps.has(url)) {
     const bytes = readFileSync(`${path}.map`);
     let map: SourceMap | undefined;
     sourceMaps.set(url, () => (map ??= new SourceMap(JSON.parse(bytes.toString()))));
   }
-  return import(url);
+  return import(`${url}?${++importCount}`);
 }
 
 /** Returns the innermost position of a stack trace in the user's own files, or else in a package that they import. */
 export function positionInStack(stack: string): SourcePosition | null {
   let inPackage: SourcePosition | null = null;
-  for (const [, location = '', line, column] of stack.matchAll(/^\s+at (?:.*? \(|async )?((?:file:)?\/.*):(\d+):(\d+)\)?$/gm)) {
+  for (const [, location = '', line, column] of stack.matchAll(/^\s+at (?:.*? \(|async )?((?:file:)?\/.*?)(?:\?\d+)?:(\d+):(\d+)\)?$/gm)) {
     const map = sourceMaps.get(location.startsWith('/') ? pathToFileURL(location).href : location);
     const origin = map?.().findEntry(Number(line) - 1, Number(column) - 1);
     if (origin === undefined || !('originalSource' in origin) || !origin.originalSource) continue;

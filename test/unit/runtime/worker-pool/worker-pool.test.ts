@@ -206,6 +206,21 @@ describe('the worker pool', () => {
     expect(loadsOf(workers[1])).toHaveLength(1);
   });
 
+  it("describes a death with the worker's own explanation, unless it recovered afterward", async () => {
+    const { clock, workers, deaths, ready, load } = createFixture(1);
+    ready();
+    load(0);
+    workers[0]?.say({ type: 'failing', message: 'blocked at test.ts:3:1' });
+    await clock.advance(11_500);
+    // The worker had not reported any endpoint yet.
+    expect(deaths).toEqual([[0, 'blocked at test.ts:3:1', [{ group: '', active: 1 }]]]);
+    ready();
+    workers[1]?.say({ type: 'failing', message: 'blocked at test.ts:9:1' });
+    workers[1]?.say({ type: 'delta', load: [{ group: 'users', active: 4 }] } as unknown as FromWorker);
+    await clock.advance(11_500);
+    expect(deaths[1]).toEqual([0, 'it did not respond for 10 s', [{ group: 'users', active: 4 }]]);
+  });
+
   it('kills a worker that does not stop, and reports its load as stopped', async () => {
     const { clock, workers, events, pool, ready, load } = createFixture(1);
     ready();
