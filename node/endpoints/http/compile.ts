@@ -8,6 +8,7 @@ import { compileCheck } from '../../protocols/http/checks.ts';
 import { absoluteUrl, compileRequest, type RequestDefaults, requestNameOf } from '../../protocols/http/compile-request.ts';
 import { createRequestMetrics } from '../../protocols/http/metrics.ts';
 import type { FileReader } from '../../protocols/http/request-body.ts';
+import { STREAM_CAUSES } from '../../protocols/http/request-error.ts';
 import type { RequestStep } from '../../protocols/http/request-steps.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
@@ -48,8 +49,12 @@ const CAUSES = [
 /** Returns the values that each tag can have, for the validation of thresholds. */
 export function tagValuesOf(options: HttpOptions): Record<string, readonly string[]> {
   const requests = allRequestsOf(options).map(({ request }) => request);
-  const check = requests.flatMap(({ checks = [] }) => checks.map((each) => compileCheck(each, undefined).name));
-  const captures = requests.flatMap((request) => Object.keys(request.save ?? request.captures));
+  const streams = requests.flatMap((request) => ('stream' in request ? (request.stream ?? []) : []));
+  const check = [...requests, ...streams].flatMap(({ checks = [] }) => checks.map((each) => compileCheck(each, undefined).name));
+  const captures = [
+    ...requests.map((request) => request.save ?? request.captures),
+    ...streams.map((stream) => stream.captures ?? {}),
+  ].flatMap(Object.keys);
   return {
     name: requests.map((request) => requestNameOf({ ...request, url: request.url ?? '' }, methodOf(request))),
     // A redirect can turn any request into a GET.
@@ -58,6 +63,7 @@ export function tagValuesOf(options: HttpOptions): Record<string, readonly strin
     cause: [
       ...CAUSES,
       ...NETWORK_CAUSES,
+      ...STREAM_CAUSES,
       ...check.map((name) => `check-failed:${name}`),
       ...captures.map((name) => `capture-failed:${name}`),
     ],

@@ -7,6 +7,8 @@ import type { HttpOptions, JourneyStepOptions } from './options.ts';
 
 /** Ends an `until` loop that has no `repeat` and whose condition never holds. */
 const UNTIL_ROUNDS_MAX = 100;
+/** A feed is read only long enough to show its first events. */
+const FEED_MS_MAX = 3000;
 
 /** An `until` loop keeps its think times, because polling faster would use up its rounds before the target is ready. */
 function stepsOnce(steps: readonly JourneyStepOptions[], defaultThink: ThinkTime | undefined, isInLoop: boolean): HttpOptions['requests'] {
@@ -18,6 +20,7 @@ function stepsOnce(steps: readonly JourneyStepOptions[], defaultThink: ThinkTime
       ...step,
       think: isPolling ? think : isRequest ? undefined : think && shortWait(think),
       repeat: step.until !== undefined && step.repeat === 1 ? UNTIL_ROUNDS_MAX : step.repeat,
+      stream: step.stream?.duration === undefined ? step.stream : { ...step.stream, duration: Math.min(step.stream.duration, FEED_MS_MAX) },
       requests: step.requests && stepsOnce(step.requests, defaultThink, isPolling),
       else: step.else && stepsOnce(step.else, defaultThink, isInLoop),
       choose: step.choose?.map((choice) => ({ ...choice, requests: stepsOnce(choice.requests, defaultThink, isPolling) })),

@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import { authSchema, BODY_KEYS, callFields, linkFields, methodSchema, stepFields, validateCall } from '../../plan/http-call-schema.ts';
 import { durationSchema, headersSchema, statusesSchema, thinkSchema } from '../../plan/option-schemas.ts';
+import { streamSchema, validateStream } from '../../plan/stream-schema.ts';
 import { conditionSchema } from './condition.ts';
 
 /** A limit for readability. The generator could handle more. */
@@ -19,6 +20,7 @@ const requestFields = {
   method: methodSchema.default('GET'),
   checks: callFields.checks.default([]),
   repeat: stepFields.repeat.default(1),
+  stream: streamSchema.optional().describe('Reads the response as a stream of events, and times them. `timeout` then limits each wait.'),
   overdueAfter: durationSchema.optional().describe('A wait up to this long is normal for this request, as for a long poll.'),
   if: conditionSchema.optional().describe('Runs the step only if this condition is true: ${captured.next}, or {value: ..., equals: ...}.'),
   until: conditionSchema
@@ -50,10 +52,22 @@ const stepSchema = z
       .describe('Runs one of these branches, chosen at random by weight.'),
   })
   .superRefine(validateCall)
+  .superRefine(validateStream)
   .superRefine(validateStep);
 
 /** Keys that are valid only on a request. The other request keys have defaults and are ignored on other steps. */
-const REQUEST_ONLY_KEYS = [...BODY_KEYS, 'name', 'query', 'timeout', 'overdueAfter', 'expect', 'save', 'auth', 'retries'] as const;
+const REQUEST_ONLY_KEYS = [
+  ...BODY_KEYS,
+  'name',
+  'query',
+  'timeout',
+  'overdueAfter',
+  'stream',
+  'expect',
+  'save',
+  'auth',
+  'retries',
+] as const;
 
 function validateStep(step: JourneyStepOptions, context: z.RefinementCtx): void {
   const reportError = (message: string, key?: string): void =>

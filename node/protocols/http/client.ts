@@ -5,7 +5,7 @@
 
 import { assert } from '../../base/assert.ts';
 import { type CookieJar, withCookies } from './cookies.ts';
-import { type ExchangeOwner, HttpExchange } from './exchange.ts';
+import { type BodyReader, type ExchangeOwner, HttpExchange } from './exchange.ts';
 import { redirectedRequest } from './redirect.ts';
 import { traceRequest, traceResponse } from './trace.ts';
 import { type EndpointConnections, emptyEndpointConnections } from './transport/connections.ts';
@@ -29,6 +29,7 @@ export class HttpClient implements ExchangeOwner {
   #options: HttpSendOptions | null = null;
   /** The request as given, without the cookies from the jar. */
   #request: HttpRequest | null = null;
+  #reader: BodyReader | null = null;
   #resolve: (response: HttpResponse) => void = () => {};
   #leaveByMs = Number.POSITIVE_INFINITY;
 
@@ -40,11 +41,13 @@ export class HttpClient implements ExchangeOwner {
 
   /**
    * Resolves when the final response is complete or the request has failed. Never rejects because of the target. A
-   * redirected request is due when the redirect response has ended.
+   * redirected request is due when the redirect response has ended. With `reader`, the body of an expected response is
+   * not kept but streamed to it.
    */
-  send(request: HttpRequest, dueMs: number, options: HttpSendOptions): Promise<HttpResponse> {
+  send(request: HttpRequest, dueMs: number, options: HttpSendOptions, reader: BodyReader | null = null): Promise<HttpResponse> {
     assert(this.#options === null, 'an HTTP client handles one request at a time');
     this.#options = options;
+    this.#reader = reader;
     return new Promise((resolve) => {
       this.#resolve = resolve;
       this.#start(request, dueMs, 0, options);
@@ -55,7 +58,7 @@ export class HttpClient implements ExchangeOwner {
     request: HttpRequest,
     dueMs: number,
     redirects: number,
-    { timeoutMs, firstByteMsMax, body, expect, memory }: HttpSendOptions,
+    { timeoutMs, firstByteMsMax, body, expect, memory, redirectsMax }: HttpSendOptions,
   ): void {
     const { transport, cookies } = this.#init;
     const { origin } = request;
@@ -65,8 +68,10 @@ export class HttpClient implements ExchangeOwner {
     const timeoutAtMs = dueMs + timeoutMs;
     const deadlineMs = Math.min(timeoutAtMs, this.#leaveByMs);
     exchange.isLeaving = deadlineMs < timeoutAtMs;
+    exchange.leaveByMs = this.#leaveByMs;
     exchange.firstByteDeadlineMs = dueMs + (firstByteMsMax ?? Number.POSITIVE_INFINITY);
     const options = { nowMs: transport.clock.nowMs(), dueMs, deadlineMs, redirects, body, expect, memory: memory ?? null };
+    if (this.#reader !== null) Object.assign(options, { reader: this.#reader, followsRedirects: redirectsMax > 0 });
     if (!transport.isAdmitted(origin)) return exchange.refuse(request, options);
     transport.sweeper.add(exchange);
     const headers = cookies === null ? request.headers : withCookies(request.headers, request, cookies, options.nowMs);
@@ -97,6 +102,7 @@ export class HttpClient implements ExchangeOwner {
     if (next !== undefined && redirection === 'followed')
       return queueMicrotask(() => this.#start(next, exchange.endMs, redirects + 1, options));
     this.#options = null;
+    this.#reader = null;
     this.#resolve(exchange);
   }
 
@@ -108,6 +114,7 @@ export class HttpClient implements ExchangeOwner {
     this.#leaveByMs = atMs;
     const exchange = this.#exchange;
     exchange.isLeaving = true;
+    exchange.leaveByMs = atMs;
     exchange.deadlineMs = Math.min(exchange.deadlineMs, atMs);
     if (atMs <= this.#init.transport.clock.nowMs()) exchange.abandon('interrupted');
   }

@@ -3,6 +3,7 @@
 
 import type { AuthOptions, HttpCallOptions } from '../../plan/http-call-schema.ts';
 import type { StatusRange } from '../../plan/option-schemas.ts';
+import type { StreamOptions } from '../../plan/stream-schema.ts';
 import { compileTemplate, joinTemplates, type Template } from '../../plan/template.ts';
 import { urlEscape } from '../../plan/template-filters.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
@@ -11,6 +12,7 @@ import { compileCapture, compileCheck, type ResponseCapture, type ResponseCheck 
 import { RecentMaxLatency } from './recent-max-latency.ts';
 import { compileBody, compileForm, type FileReader } from './request-body.ts';
 import { ResponseDescriptions } from './request-error.ts';
+import { type CompiledStream, compileStream } from './stream/checked-stream.ts';
 import type { HttpRequest, HttpResponse, HttpSendOptions, RequestBody, SplitUrl } from './types.ts';
 import { splitUrl, withUrlCredentials } from './url.ts';
 
@@ -80,6 +82,8 @@ export interface CompiledRequest {
   readonly digest: DigestLogin | null;
   readonly checks: readonly ResponseCheck[];
   readonly captures: readonly ResponseCapture[];
+  /** Set if the response is read as a stream of events. */
+  readonly stream: CompiledStream | undefined;
   readonly metrics: RequestMetrics | undefined;
   /** The longest response time of this request over all endpoints. */
   readonly recentMaxLatency: RecentMaxLatency;
@@ -90,7 +94,10 @@ export interface CompiledRequest {
 export const requestNameOf = ({ name, method, url }: Pick<HttpCallOptions, 'name' | 'method' | 'url'>, defaultMethod = 'GET'): string =>
   name || `${method ?? defaultMethod} ${url}`;
 
-export function compileRequest(source: HttpCallOptions, defaults: RequestDefaults): CompiledRequest {
+export function compileRequest(
+  source: HttpCallOptions & { readonly stream?: StreamOptions | undefined },
+  defaults: RequestDefaults,
+): CompiledRequest {
   const method = source.method ?? defaults.method;
   const name = requestNameOf(source, method);
   const expect = source.expect ?? defaults.expect;
@@ -103,7 +110,16 @@ export function compileRequest(source: HttpCallOptions, defaults: RequestDefault
   const compiled = compileBody(source, defaults.readFile);
   const body = compiled?.body;
   const auth = source.auth ?? defaults.auth;
-  const headers = compileHeaders(source, defaults.headers ?? {}, auth, compiled?.contentType);
+  const { stream } = source;
+  const { recorder, overdueAfterMs } = defaults;
+  const timeoutMs = source.timeout ?? defaults.timeoutMs;
+  const isSse = stream !== undefined && (stream.format ?? 'sse') === 'sse';
+  const headers = compileHeaders(
+    source,
+    { ...defaults.headers, ...(isSse && { accept: 'text/event-stream' }) },
+    auth,
+    compiled?.contentType,
+  );
   const parsedUrl = url.constant === undefined ? undefined : splitUrl(url.constant);
   const fields = withUrlCredentials(constantFields(headers), url.constant);
   const isConstant = parsedUrl !== undefined && fields !== undefined && (body === undefined || body.constant !== undefined);
@@ -118,7 +134,7 @@ export function compileRequest(source: HttpCallOptions, defaults: RequestDefault
     fields,
     constant: isConstant ? { ...parsedUrl, method, headers: fields, body: body?.constant } : undefined,
     sendOptions: {
-      timeoutMs: source.timeout ?? defaults.timeoutMs,
+      timeoutMs,
       redirectsMax: defaults.redirectsMax ?? 0,
       body: needsBody ? 'text' : defaults.keepsBodyStart ? 'beginning' : 'count',
       expect,
@@ -128,6 +144,7 @@ export function compileRequest(source: HttpCallOptions, defaults: RequestDefault
     digest: auth === undefined ? null : digestLoginOf(auth),
     checks,
     captures,
+    stream: stream && recorder && compileStream(stream, { name, timeoutMs, overdueAfterMs }, recorder),
     metrics: defaults.metricsOf?.(name, method),
     recentMaxLatency: new RecentMaxLatency(defaults.overdueAfterMs),
     descriptions: new ResponseDescriptions(),

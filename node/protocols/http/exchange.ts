@@ -8,6 +8,7 @@ import type { Clock } from '../../base/clock.ts';
 import { CONNECTION_CUT } from '../../base/network-cause.ts';
 import { isStatusIn } from '../../plan/option-schemas.ts';
 import { EXCERPT_SOURCE_BYTES } from './excerpt.ts';
+import { redirectedRequest } from './redirect.ts';
 import { type BodyText, bodyText } from './response-body.ts';
 import type { BodyMemoryBudget, HttpRequest, HttpResponse, HttpSendOptions, RequestEnd } from './types.ts';
 
@@ -27,7 +28,25 @@ export interface ExchangeOptions {
   readonly body: HttpSendOptions['body'];
   readonly expect?: HttpSendOptions['expect'];
   readonly memory: BodyMemoryBudget | null;
+  readonly reader?: BodyReader | null;
+  /** Whether a redirect would be followed, so that its body is not for the reader. */
+  readonly followsRedirects?: boolean;
 }
+
+/** Reads the body of a final response with an expected status while it arrives, and decides when its exchange ends. */
+export interface BodyReader {
+  open(exchange: ReadExchange): void;
+  /** `bytes` are valid only during the call. */
+  write(bytes: Buffer, atMs: number): void;
+  /** The body is complete, or its connection has failed. */
+  end(error: Error | null, atMs: number): void;
+  /** Called by the sweeper. It replaces the timeout of the request. */
+  review(nowMs: number): void;
+  /** The exchange has ended. */
+  close(exchange: ReadExchange): void;
+}
+
+export type ReadExchange = HttpResponse & Pick<HttpExchange, 'httpVersion' | 'isLeaving' | 'finish'>;
 
 /** Notified once when the exchange ends. */
 export interface ExchangeOwner {
@@ -64,6 +83,9 @@ export class HttpExchange implements HttpResponse {
   /** Checked by the sweeper. The exchange times out if the response has not started by then. */
   firstByteDeadlineMs = Number.POSITIVE_INFINITY;
   isLeaving = false;
+  leaveByMs = Number.POSITIVE_INFINITY;
+  /** Null unless the body is being read as a stream, or was. */
+  reader: BodyReader | null = null;
   /** True after a timeout or interruption. The connection may still report events, so they are ignored and the exchange is not reused. */
   isAbandoned = false;
 
@@ -76,6 +98,8 @@ export class HttpExchange implements HttpResponse {
   #chunks: Buffer[] = [];
   /** The decoded body, cached on first use. */
   #text: BodyText | null = null;
+  /** The options of a request whose response may become a stream. */
+  #streamOptions: ExchangeOptions | null = null;
   #body: HttpSendOptions['body'] = 'count';
   #expect: HttpSendOptions['expect'];
   #memory: BodyMemoryBudget | null = null;
@@ -116,7 +140,10 @@ export class HttpExchange implements HttpResponse {
     this.#end('refused', options.nowMs);
   }
 
-  #reset(request: HttpRequest, { nowMs, dueMs, deadlineMs, redirects, body, expect, memory }: ExchangeOptions): void {
+  #reset(request: HttpRequest, options: ExchangeOptions): void {
+    const { nowMs, dueMs, deadlineMs, redirects, body, expect, memory } = options;
+    this.reader = null;
+    this.#streamOptions = options.reader ? options : null;
     this.releaseBody();
     this.#memory = memory;
     this.request = request;
@@ -155,7 +182,8 @@ export class HttpExchange implements HttpResponse {
   }
 
   get bodyProblem(): string | null {
-    if (this.#body === 'text' && this.bodyBytes > BODY_BYTES_MAX) return `it exceeds the limit of ${BODY_BYTES_MAX >> 20} MiB`;
+    if (this.#body === 'text' && this.reader === null && this.bodyBytes > BODY_BYTES_MAX)
+      return `it exceeds the limit of ${BODY_BYTES_MAX >> 20} MiB`;
     return this.#decodeBody().problem;
   }
 
@@ -176,6 +204,7 @@ export class HttpExchange implements HttpResponse {
 
   /** Called by the sweeper. */
   noteProgress(nowMs: number): void {
+    this.reader?.review(nowMs);
     if (this.bodyBytes === this.#progressBytes) return;
     this.#pauseMsMax = Math.max(this.#pauseMsMax, nowMs - (this.#progressBytes === 0 ? this.firstByteMs : this.#progressMs));
     this.#progressBytes = this.bodyBytes;
@@ -216,11 +245,19 @@ export class HttpExchange implements HttpResponse {
     this.status = status;
     this.#fields = fields;
     this.firstByteMs = atMs;
-    if (this.#body !== 'text' && (this.#expect === undefined ? status >= 400 : !isStatusIn(status, this.#expect))) this.#body = 'beginning';
+    const isExpected = this.#expect === undefined ? status < 400 : isStatusIn(status, this.#expect);
+    if (this.#body !== 'text' && !isExpected) this.#body = 'beginning';
+    const options = this.#streamOptions;
+    if (options === null || !isExpected || (options.followsRedirects && redirectedRequest(this.request, this) !== undefined)) return;
+    this.deadlineMs = this.leaveByMs;
+    this.isLeaving = this.leaveByMs < Number.POSITIVE_INFINITY;
+    this.reader = options.reader ?? null;
+    this.reader?.open(this);
   }
   take(bytes: Buffer): void {
     if (this.isAbandoned) return;
     this.bodyBytes += bytes.length;
+    if (this.reader !== null) return this.reader.write(bytes, this.#clock.nowMs());
     if (this.#body === 'count') return;
     const bytesMax = this.#body === 'signature' ? SIGNATURE_BYTES : this.#body === 'text' ? BODY_BYTES_MAX : EXCERPT_SOURCE_BYTES;
     const remainingBytes = bytesMax - (this.bodyBytes - bytes.length);
@@ -244,22 +281,37 @@ export class HttpExchange implements HttpResponse {
 
   /** Fails the exchange and aborts the transfer. The error code determines which side is at fault. */
   #abort(code: string, message: string): false {
-    const transfer = this.#transfer;
-    this.isAbandoned = true;
-    this.error = Object.assign(new Error(message), { code });
-    this.#end('failed', this.#clock.nowMs());
+    this.finish('failed', Object.assign(new Error(message), { code }));
     this.releaseBody();
-    transfer?.abort(this.error);
     return false;
   }
 
+  /** Ends the exchange with this outcome, and aborts the transfer if the body is still arriving. */
+  finish(ended: 'answered' | 'failed', error: Error | null, atMs = this.#clock.nowMs()): void {
+    if (!this.#isOpen) return;
+    const transfer = this.#transfer;
+    this.isAbandoned = true;
+    this.error = error;
+    this.#end(ended, atMs);
+    transfer?.abort(error ?? new Error('the rest of the body is not needed'));
+  }
+
   end(atMs = this.#clock.nowMs()): void {
-    if (!this.isAbandoned) this.#end('answered', atMs);
+    if (this.isAbandoned) return;
+    if (this.reader === null) this.#end('answered', atMs);
+    else this.#endStream(this.reader, null, atMs);
   }
   fail(error: Error): void {
     if (this.isAbandoned) return;
+    if (this.reader !== null) return this.#endStream(this.reader, error, this.#clock.nowMs());
     this.error = error;
     this.#end('failed', this.#clock.nowMs());
+  }
+
+  /** The connection is free for another request, although the reader may still be decompressing. */
+  #endStream(reader: BodyReader, error: Error | null, atMs: number): void {
+    this.#transfer = null;
+    reader.end(error, atMs);
   }
 
   #end(ended: RequestEnd, atMs: number): void {
@@ -268,6 +320,7 @@ export class HttpExchange implements HttpResponse {
     this.#transfer = null;
     this.ended = ended;
     this.endMs = atMs;
+    this.reader?.close(this);
     this.#owner.onExchangeEnd(this);
   }
 }

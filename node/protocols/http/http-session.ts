@@ -10,15 +10,16 @@ import { isStatusIn } from '../../plan/option-schemas.ts';
 import type { TemplateValues } from '../../plan/template.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
 import { DigestAuthenticator } from './auth.ts';
-import { type CheckedResponse, lazyJson } from './checks.ts';
+import { type CheckedResponse, lazyJson, type ResponseCheck } from './checks.ts';
 import { HttpClient } from './client.ts';
 import type { CompiledRequest } from './compile-request.ts';
 import type { CookieJar } from './cookies.ts';
-import { cookieSecrets } from './excerpt.ts';
+import { cookieSecrets, EXCERPT_SOURCE_BYTES, excerpt, secretsSent } from './excerpt.ts';
 import { IN_FLIGHT_MS } from './recent-max-latency.ts';
 import { renderRequest } from './render.ts';
 import { requestErrorOf } from './request-error.ts';
 import { retryAfterMs } from './retry-after.ts';
+import { CheckedStream } from './stream/checked-stream.ts';
 import type { HttpTransport } from './transport/transport.ts';
 import type { HttpRequest, HttpResponse, Redirection, RequestObserver } from './types.ts';
 
@@ -71,6 +72,8 @@ export class HttpSession implements RequestObserver {
   readonly #client: HttpClient;
   /** The request in progress. */
   #current: CompiledRequest | null = null;
+  /** Null unless that request has `stream`. */
+  #stream: CheckedStream | null = null;
   /** Start of the wait for the pending response, or NaN if none is pending. */
   #waitingSinceMs = Number.NaN;
   /** Time that the redirects of the pending request have taken. */
@@ -131,12 +134,13 @@ export class HttpSession implements RequestObserver {
   reviewPending(nowMs: number): 'streaming' | 'overdue' | null {
     const compiled = this.#current;
     if (compiled === null || Number.isNaN(this.#waitingSinceMs)) return null;
-    if (isStreaming(compiled, this.#client.progress, nowMs, OVERDUE_MS_MIN)) {
+    const reader = this.#stream?.reader.isOpen === true ? this.#stream.reader : null;
+    if (reader?.isFlowing(nowMs) ?? isStreaming(compiled, this.#client.progress, nowMs, OVERDUE_MS_MIN)) {
       // After a failure, only a complete response shows that the target has recovered.
       if (!this.#hasLastFailed) this.#expectation?.set(true);
       return 'streaming';
     }
-    if (nowMs - this.#waitingSinceMs <= compiled.recentMaxLatency.overdueAfterMs(OVERDUE_MS_MIN)) return null;
+    if (!(reader?.isOverdue(nowMs) ?? nowMs - this.#waitingSinceMs > compiled.recentMaxLatency.overdueAfterMs(OVERDUE_MS_MIN))) return null;
     this.#expectation?.set(false);
     return 'overdue';
   }
@@ -178,7 +182,8 @@ export class HttpSession implements RequestObserver {
       }
       response = await this.#send(response.request, retryAtMs, compiled);
     }
-    this.lastEndMs = response.endMs;
+    // A stream ends at its final event, and the wait for the end of its body must not delay the next request's schedule.
+    this.lastEndMs = this.#stream === null ? response.endMs : this.#transport.clock.nowMs();
     this.#waitingSinceMs = Number.NaN;
     switch (response.ended) {
       case 'answered':
@@ -193,17 +198,23 @@ export class HttpSession implements RequestObserver {
     }
   }
 
-  #send(request: HttpRequest, dueMs: number, { digest, sendOptions }: CompiledRequest): Promise<HttpResponse> {
+  #send(request: HttpRequest, dueMs: number, { digest, sendOptions, stream }: CompiledRequest): Promise<HttpResponse> {
     this.#retryAtMs = null;
     this.#redirectsMs = 0;
     // A request that is behind schedule is sent when the previous one ends.
     this.#waitingSinceMs = Math.max(dueMs, this.lastEndMs);
-    return this.#client.send(digest === null ? request : (this.#digestAuthenticator?.authorize(request) ?? request), dueMs, sendOptions);
+    const { values, rng } = this.#context;
+    this.#stream =
+      stream === undefined
+        ? null
+        : new CheckedStream(stream, { values, captured: this.#captured, random: rng.float, trace: this.#transport.trace });
+    const authorized = digest === null ? request : (this.#digestAuthenticator?.authorize(request) ?? request);
+    return this.#client.send(authorized, dueMs, sendOptions, this.#stream?.reader);
   }
 
   #evaluate(compiled: CompiledRequest, response: HttpResponse): RequestOutcome {
     const content = this.#runChecksAndCaptures(compiled, response);
-    if (this.#isExpected && compiled.checks.length + compiled.captures.length > 0) compiled.metrics?.addContent?.(content === 'right');
+    if (this.#isExpected && hasChecksOrCaptures(compiled)) compiled.metrics?.addContent?.(content === 'right');
     this.#account(this.#isExpected && content === 'right');
     if (compiled.sendOptions.body !== 'count' || !this.#isExpected) this.#client.releaseBody();
     return content !== 'incomplete' && this.#isExpected ? 'ok' : 'failed';
@@ -237,14 +248,26 @@ export class HttpSession implements RequestObserver {
     this.#retryAtMs = isFinal && status >= 400 ? this.#nextRetryMs(compiled, response) : null;
     this.#isExpected =
       ended === 'interrupted'
-        ? waitedMs <= recentMaxLatency.overdueAfterMs() || isStreaming(compiled, response, endMs, IN_FLIGHT_MS)
+        ? this.#wasOnTime(compiled, response, waitedMs)
         : this.#retryAtMs !== null || (isFinal && isStatusIn(status, compiled.expect));
-    metrics?.add(response, this.#retryAtMs === null ? this.#isExpected : null, waitedMs > (recentMaxLatency.ms || IN_FLIGHT_MS));
-    if (ended === 'answered') recentMaxLatency.record(waitedMs, endMs);
+    metrics?.add(
+      response,
+      this.#retryAtMs === null ? this.#isExpected : null,
+      this.#stream === null && waitedMs > (recentMaxLatency.ms || IN_FLIGHT_MS),
+    );
+    // The length of a stream says nothing about how long its headers may take.
+    if (ended === 'answered')
+      recentMaxLatency.record(this.#stream === null ? waitedMs : response.firstByteMs - response.dispatchedMs, endMs);
     if (redirection === 'too-many') {
       const example = `${compiled.name}: still redirected after ${response.redirects} redirects, at ${response.request.path}`;
       this.#context.fail('redirect-limit', example);
     } else if (!this.#isExpected && redirection !== 'refused') this.#reportFailure(compiled, response);
+  }
+
+  /** Whether an interrupted request was not yet overdue. */
+  #wasOnTime(compiled: CompiledRequest, response: HttpResponse, waitedMs: number): boolean {
+    if (this.#stream !== null && response.status !== 0) return !this.#stream.reader.isOverdue(response.endMs);
+    return waitedMs <= compiled.recentMaxLatency.overdueAfterMs() || isStreaming(compiled, response, response.endMs, IN_FLIGHT_MS);
   }
 
   #noteDroppedCookie({ metrics }: CompiledRequest, response: HttpResponse): void {
@@ -314,7 +337,8 @@ export class HttpSession implements RequestObserver {
    */
   #runChecksAndCaptures(compiled: CompiledRequest, response: HttpResponse): 'right' | 'wrong' | 'incomplete' {
     const { name, checks, captures, sendOptions } = compiled;
-    if (checks.length === 0 && captures.length === 0) return 'right';
+    if (!hasChecksOrCaptures(compiled)) return 'right';
+    const stream = this.#stream;
     const { status, endMs, chainDueMs } = response;
     const hasBodyText = sendOptions.body === 'text';
     const text = hasBodyText ? response.text() : '';
@@ -332,22 +356,23 @@ export class HttpSession implements RequestObserver {
     for (const check of checks) {
       const passed = check.passes(checked);
       isRight &&= passed || check.isTiming;
-      check.series?.add(passed);
-      this.#transport.trace?.({
-        kind: 'check',
-        name: check.name,
-        passed: passed,
-        source: check.source,
-        found: check.find(checked) ?? null,
-      });
+      this.#recordCheck(check, passed, checked);
       if (!passed && !(check.needsBody && problem !== null))
         this.#context.fail(`check-failed:${check.name}`, `${name} ${this.#describe(compiled, response)}`, { request: name });
+    }
+    for (const [check, { passed, event }] of stream?.checked ?? []) {
+      isRight &&= passed;
+      this.#recordCheck(check, passed, event);
+      if (passed) continue;
+      const secrets = [...secretsSent(response.request), ...cookieSecrets(this.#cookies, response)];
+      const text = excerpt(event.text.slice(0, EXCERPT_SOURCE_BYTES), secrets, this.#context.redactor);
+      this.#context.fail(`check-failed:${check.name}`, `${name} sent the event: ${text}`, { request: name });
     }
     // The body could not be decoded, so failed body checks would be misleading.
     if (problem !== null) this.#context.fail('body-unreadable', `${name}: the response body cannot be checked: ${problem}`);
     let foundAll = true;
-    for (const capture of captures) {
-      const value = capture.extract(checked);
+    for (const capture of compiled.stream === undefined ? captures : [...captures, ...compiled.stream.captures]) {
+      const value = stream === null || captures.includes(capture) ? capture.extract(checked) : stream.found.get(capture);
       this.#transport.trace?.({ kind: 'capture', name: capture.name, source: capture.description, found: value ?? null });
       if (value === undefined) {
         delete this.#captured[capture.key];
@@ -364,7 +389,15 @@ export class HttpSession implements RequestObserver {
     }
     return foundAll ? (isRight ? 'right' : 'wrong') : 'incomplete';
   }
+
+  #recordCheck(check: ResponseCheck, passed: boolean, checked: CheckedResponse): void {
+    check.series?.add(passed);
+    this.#transport.trace?.({ kind: 'check', name: check.name, passed, source: check.source, found: check.find(checked) ?? null });
+  }
 }
+
+const hasChecksOrCaptures = ({ checks, captures, stream }: CompiledRequest): boolean =>
+  checks.length + captures.length > 0 || (stream !== undefined && stream.checks.length + stream.captures.length > 0);
 
 /**
  * Whether a pending response is a stream that is still sending. A body of unknown length is a stream if its type says

@@ -10,6 +10,7 @@ import { UNSORTED_TAGS } from '../../stats/overflow.ts';
 import type { MetricDeclaration, Recorder, Tags } from '../../stats/stats-types.ts';
 import type { RequestMetrics } from './compile-request.ts';
 import { redirectedRequest } from './redirect.ts';
+import { streamMetrics } from './stream/metrics.ts';
 import type { SocketMetrics } from './transport/sockets.ts';
 import type { HttpResponse, SplitUrl } from './types.ts';
 
@@ -111,6 +112,7 @@ export const httpMetrics: readonly MetricDeclaration[] = [
     help: 'sessions in which a request lacked a cookie that the server had set',
     remark: { of: METRIC.started, text: 'endpoints ignored cookies that the server set; add `cookies: true` to send them back' },
   },
+  ...streamMetrics,
   { name: 'checks', kind: 'rate', unit: 'percent', help: 'fraction of checks that passed', tags: ['check'] },
   { name: 'iterations', kind: 'counter', unit: 'count', help: 'journeys completed' },
   { name: ITERATIONS_LEFT, kind: 'gauge', unit: 'count', help: 'shared `iterations` that no endpoint has started yet' },

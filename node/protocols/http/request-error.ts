@@ -14,6 +14,18 @@ export interface RequestError extends NetworkCause {
   readonly fields: ErrorFields;
 }
 
+export const STREAM_CAUSES = ['stream-stalled', 'stream-truncated', 'stream-invalid'] as const;
+
+/** A failure of the target within a streamed response. */
+export class StreamError extends Error {
+  readonly code: (typeof STREAM_CAUSES)[number];
+
+  constructor(code: StreamError['code'], message: string) {
+    super(message);
+    this.code = code;
+  }
+}
+
 export function requestFields(name: string, { request, sentMs }: HttpResponse): ErrorFields & { readonly address: string } {
   const { origin } = request;
   return { stage: Number.isNaN(sentMs) ? 'connect' : 'response', address: origin.slice(origin.indexOf('//') + 2), request: name };
@@ -30,6 +42,8 @@ export function requestErrorOf(
   const fields = { ...requestFields(name, response), ...(isArriving && { stage: 'body' as const }) };
   if (ended === 'answered') return { side: 'target', cause: `status-${status}`, example: `${name} ${describe(response)}`, fields };
   const label = `${name} at ${fields.address}`;
+  if (response.error instanceof StreamError)
+    return { side: 'target', cause: response.error.code, example: `${label}: ${response.error.message}`, fields };
   const symptom = fields.stage === 'connect' ? 'no connection' : status === 0 ? 'no response' : 'the response did not end';
   const waited = `${Math.round(endMs - dueMs)} ms`;
   if (ended === 'interrupted')

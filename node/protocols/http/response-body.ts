@@ -78,7 +78,7 @@ export function bodyStart(bytes: Uint8Array, headers: IncomingHttpHeaders, bytes
 }
 
 /** Returns the content codings in decoding order. */
-const codingsOf = (headers: IncomingHttpHeaders): string[] =>
+export const codingsOf = (headers: IncomingHttpHeaders): string[] =>
   String(headers['content-encoding'] ?? '')
     .toLowerCase()
     .split(',')

@@ -1,8 +1,8 @@
 // Converts HTTP requests and responses into trace events. The WebSocket clients use it for their handshake.
 
 import { type IncomingHttpHeaders, STATUS_CODES } from 'node:http';
-import type { Trace, TraceHeader } from '../../base/trace.ts';
-import type { HttpExchange } from './exchange.ts';
+import type { Trace, TraceHeader, TraceMessage } from '../../base/trace.ts';
+import type { HttpExchange, ReadExchange } from './exchange.ts';
 import type { HttpRequest } from './types.ts';
 
 /** `fields` holds alternating names and values. */
@@ -30,21 +30,32 @@ export function traceRequest(trace: Trace, { method, origin, path, body }: HttpR
 const isEncoded = (headers: IncomingHttpHeaders): boolean =>
   headers['content-encoding'] !== undefined || /charset=/i.test(headers['content-type'] ?? '');
 
+const responseHead = ({ httpVersion, status, request, headers }: ReadExchange): TraceMessage => ({
+  kind: 'message',
+  protocol: 'http',
+  direction: 'received',
+  summary: statusLine(httpVersion, status),
+  peer: `${request.origin}${request.path}`,
+  headers: responseHeaders(headers),
+});
+
+/** Traces the start of a streamed response, before its events. */
+export function traceResponseHead(trace: Trace, exchange: ReadExchange): void {
+  const { dispatchedMs, sentMs, firstByteMs } = exchange;
+  trace({ ...responseHead(exchange), timingsMs: { connecting: sentMs - dispatchedMs, waiting: firstByteMs - sentMs } });
+}
+
 /** Traces the part of the response that arrived, and then the reason if it is incomplete. */
 export function traceResponse(trace: Trace, exchange: HttpExchange): void {
   const { ended, status, request, dispatchedMs, sentMs, firstByteMs, endMs } = exchange;
   const traceState = (text: string): void => trace({ kind: 'state', protocol: 'http', text });
   const target = `${request.method} ${request.origin}${request.path}`;
   if (ended === 'refused') return traceState(`${target} was not sent: its host is not one of the scenario's targets`);
-  if (status !== 0) {
+  if (exchange.reader !== null && ended === 'answered') traceState(`the stream ended after ${Math.round(endMs - dispatchedMs)} ms`);
+  if (status !== 0 && exchange.reader === null) {
     const problem = exchange.bodyProblem;
     trace({
-      kind: 'message',
-      protocol: 'http',
-      direction: 'received',
-      summary: statusLine(exchange.httpVersion, status),
-      peer: `${request.origin}${request.path}`,
-      headers: responseHeaders(exchange.headers),
+      ...responseHead(exchange),
       body: isEncoded(exchange.headers) && problem === null ? exchange.text() : exchange.content(),
       bodyBytes: exchange.bodyBytes,
       timingsMs: { connecting: sentMs - dispatchedMs, waiting: firstByteMs - sentMs, total: endMs - dispatchedMs },

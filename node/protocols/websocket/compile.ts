@@ -2,21 +2,20 @@
 // incoming messages. Outgoing messages can use the variables message.id, message.seq, message.sentAtMs and
 // message.padding. The two numeric ones are unquoted in JSON.
 
-import { getAtJsonPath, type JsonPath, jsonText, parseJsonPath } from '../../base/json-path.ts';
+import { type JsonPath, parseJsonPath } from '../../base/json-path.ts';
 import type { ThinkTime } from '../../plan/option-schemas.ts';
-import { compileJsonTemplate, compileTemplate, type Template, type TemplateValues } from '../../plan/template.ts';
+import type { MessageCondition } from '../../plan/stream-schema.ts';
+import { compileJsonTemplate, compileTemplate, type Template } from '../../plan/template.ts';
 import { urlEscape } from '../../plan/template-filters.ts';
+import { compileCondition, type MessageMatcher } from '../http/message-condition.ts';
 import { RecentMaxLatency } from '../http/recent-max-latency.ts';
-import type { IncomingWebSocketMessage } from './incoming.ts';
-import type { MessageCondition, MessagePayload, WebSocketConnectionOptions, WebSocketSessionOptions } from './options.ts';
+import type { MessagePayload, WebSocketConnectionOptions, WebSocketSessionOptions } from './options.ts';
 import { withProtocol } from './protocols.ts';
 
 export const MESSAGE_NAMES = ['message.id', 'message.seq', 'message.sentAtMs', 'message.padding'] as const;
 const NUMERIC_NAMES = ['message.seq', 'message.sentAtMs'];
 /** Longest pause of a sender, in mean intervals. A Poisson process exceeds it once in a thousand messages. */
 const PAUSE_INTERVALS = { even: 1, poisson: 7 } as const;
-
-export type MessageMatcher = (message: IncomingWebSocketMessage, values: TemplateValues, captured: TemplateValues) => boolean;
 
 const usesVariables = (conditions: readonly (MessageCondition | undefined)[]): boolean =>
   conditions.some((condition) => [condition?.equals, condition?.not].some((expected) => String(expected ?? '').includes('${')));
@@ -129,29 +128,4 @@ function compileMessage(payload: MessagePayload, jsonAfter: string): CompiledMes
   if (base64 !== undefined) return { template: compileTemplate(base64), isBinary: true, isNumbered };
   if (text !== undefined) return { template: compileTemplate(text), isBinary: false, isNumbered };
   return { template: compileJsonTemplate(json, NUMERIC_NAMES, jsonAfter), isBinary: false, isNumbered };
-}
-
-/** All given fields must match. `json` alone tests whether the path exists. */
-function compileCondition({ json, equals, not, contains, startsWith }: MessageCondition): MessageMatcher {
-  const path = json === undefined ? null : pathOf(json);
-  // Without a path, the whole message is compared as text.
-  const compile = (expected: Scalar): Comparison => compileComparison(path === null ? String(expected) : expected);
-  const matchesEquals = equals === undefined ? null : compile(equals);
-  const matchesNot = not === undefined ? null : compile(not);
-  return (message, values, captured) => {
-    if (startsWith !== undefined && !message.text.startsWith(startsWith)) return false;
-    if (contains !== undefined && !message.text.includes(contains)) return false;
-    const found = path === null ? message.text : getAtJsonPath(message.json(), path);
-    if (found === undefined) return false;
-    return (matchesEquals?.(found, values, captured) ?? true) && !matchesNot?.(found, values, captured);
-  };
-}
-
-type Scalar = string | number | boolean;
-type Comparison = (found: unknown, values: TemplateValues, captured: TemplateValues) => boolean;
-
-function compileComparison(expected: Scalar): Comparison {
-  if (typeof expected !== 'string') return (found) => found === expected;
-  const template = compileTemplate(expected);
-  return (found, values, captured) => jsonText(found) === (template.constant ?? template.render(values, captured));
 }

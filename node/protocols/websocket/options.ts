@@ -14,21 +14,8 @@ import {
   secretSchema,
   thinkSchema,
 } from '../../plan/option-schemas.ts';
+import { messageConditionSchema } from '../../plan/stream-schema.ts';
 import { isCloseCode } from './codec/websocket.ts';
-
-/** Selects incoming messages. All given fields must match. */
-export const messageConditionSchema = z
-  .strictObject({
-    json: jsonPathSchema.optional(),
-    equals: z
-      .union([z.string(), z.number(), z.boolean()])
-      .optional()
-      .describe('Expected value at `json`, or of the whole message. A string may contain ${...}.'),
-    not: z.union([z.string(), z.number(), z.boolean()]).optional().describe('Like `equals`, but the value must be different.'),
-    contains: z.string().optional().describe('Text that the message contains.'),
-    startsWith: z.string().optional().describe('Text that the message begins with.'),
-  })
-  .refine((condition) => Object.keys(condition).length > 0, { message: 'specify json, equals, not, contains or startsWith' });
 
 const payloadFields = {
   json: jsonSchema.optional(),
@@ -160,5 +147,4 @@ export const reconnectSchema = z.strictObject({
 export type ReconnectOptions = z.output<typeof reconnectSchema>;
 export type WebSocketConnectionOptions = z.output<z.ZodObject<typeof connectionFields>>;
 export type WebSocketSessionOptions = z.output<z.ZodObject<typeof sessionFields>>;
-export type MessageCondition = z.output<typeof messageConditionSchema>;
 export type MessagePayload = z.output<typeof payloadSchema>;

@@ -1,12 +1,14 @@
 // Compiles the steps of custom signaling once per group.
 
 import { z } from 'zod';
+import type { MessageCondition } from '../../../../plan/stream-schema.ts';
 import { compileJsonTemplate, compileTemplate, type Template } from '../../../../plan/template.ts';
 import { urlEscape } from '../../../../plan/template-filters.ts';
 import { compileCapture, type ResponseCapture } from '../../../../protocols/http/checks.ts';
 import type { CompiledRequest } from '../../../../protocols/http/compile-request.ts';
-import { compileWebsocket, type MessageMatcher } from '../../../../protocols/websocket/compile.ts';
-import { connectionFields, type MessageCondition, sessionFields } from '../../../../protocols/websocket/options.ts';
+import type { MessageMatcher } from '../../../../protocols/http/message-condition.ts';
+import { compileWebsocket } from '../../../../protocols/websocket/compile.ts';
+import { connectionFields, sessionFields } from '../../../../protocols/websocket/options.ts';
 import { receiveCountsOf } from '../../publish-subscribe.ts';
 import type { SignalingGroup } from '../../types.ts';
 import { allSteps, type CustomSignalingOptions, type CustomStepOptions, stepUsesVariable } from './options.ts';

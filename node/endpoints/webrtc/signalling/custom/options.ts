@@ -4,8 +4,9 @@
 import { z } from 'zod';
 import type { Problem } from '../../../../base/errors.ts';
 import { callFields, validateCall } from '../../../../plan/http-call-schema.ts';
+import { messageConditionSchema } from '../../../../plan/stream-schema.ts';
 import { compileTemplate } from '../../../../plan/template.ts';
-import { connectionFields, messageConditionSchema } from '../../../../protocols/websocket/options.ts';
+import { connectionFields } from '../../../../protocols/websocket/options.ts';
 import { httpUrlSchema, periodSchema, socketUrlSchema } from '../../schemas.ts';
 
 const { name, json, text, captures, method, query, form, auth, retries, expect, checks, headers } = callFields;

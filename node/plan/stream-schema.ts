@@ -1,0 +1,67 @@
+// The schemas of conditions on messages, which sockets and streams share, and of the `stream` key of an HTTP request.
+
+import { z } from 'zod';
+import { captureSchema, checkSchema, type HttpCallOptions } from './http-call-schema.ts';
+import { durationSchema, jsonPathSchema, nameSchema } from './option-schemas.ts';
+
+const conditionFields = {
+  json: jsonPathSchema.optional(),
+  equals: z
+    .union([z.string(), z.number(), z.boolean()])
+    .optional()
+    .describe('Expected value at `json`, or of the whole message. A string may contain ${...}.'),
+  not: z.union([z.string(), z.number(), z.boolean()]).optional().describe('Like `equals`, but the value must be different.'),
+  contains: z.string().optional().describe('Text that the message contains.'),
+  startsWith: z.string().optional().describe('Text that the message begins with.'),
+};
+
+const hasKeys = (condition: object): boolean => Object.keys(condition).length > 0;
+
+/** Selects incoming messages. All given fields must match. */
+export const messageConditionSchema = z
+  .strictObject(conditionFields)
+  .refine(hasKeys, { message: 'specify json, equals, not, contains or startsWith' });
+
+const eventConditionSchema = z
+  .strictObject({ ...conditionFields, event: z.string().min(1).optional().describe('Type of a server-sent event.') })
+  .refine(hasKeys, { message: 'specify event, json, equals, not, contains or startsWith' });
+
+export const streamSchema = z.strictObject({
+  format: z
+    .enum(['sse', 'lines', 'chunks'])
+    .optional()
+    .describe('What an event is. sse (default): a server-sent event; lines: a line, as in NDJSON; chunks: the bytes that arrive together.'),
+  when: eventConditionSchema.optional().describe('Only matching events are counted, timed and checked.'),
+  until: eventConditionSchema.optional().describe('The stream is complete at the first matching event.'),
+  count: z.int().min(1).optional().describe('The stream is complete after this many events.'),
+  duration: durationSchema.optional().describe('Reads a feed for this long, or until the endpoint leaves.'),
+  checks: z
+    .array(checkSchema.refine((check) => !('status' in check || 'durationBelow' in check), 'belongs to the checks of the request'))
+    .max(50)
+    .optional()
+    .describe('Checks that every event must pass.'),
+  captures: z.record(nameSchema, captureSchema).optional().describe('Values to capture, each from the last event that has it.'),
+});
+
+/** Refuses checks and captures on the body of a streamed response, which is not kept. */
+export function validateStream(
+  { stream, checks = [], captures, save }: Pick<HttpCallOptions, 'checks' | 'captures' | 'save'> & { readonly stream?: unknown },
+  context: z.RefinementCtx,
+): void {
+  if (stream === undefined) return;
+  const refuse = (key: string, hint: string, item: string | number): void =>
+    context.addIssue({
+      code: 'custom',
+      path: [key, item],
+      message: 'needs the whole body, which a stream does not keep',
+      params: { hint },
+    });
+  for (const [index, check] of checks.entries())
+    if ((check.json ?? check.bodyContains ?? check.bodyMatches) !== undefined) refuse('checks', 'move it to stream.checks', index);
+  for (const [name, capture] of Object.entries(save ?? captures))
+    if (typeof capture === 'string' || capture.header === undefined) refuse(save ? 'save' : 'captures', 'move it to stream.captures', name);
+}
+
+export type MessageCondition = z.output<typeof messageConditionSchema>;
+export type EventCondition = z.output<typeof eventConditionSchema>;
+export type StreamOptions = z.output<typeof streamSchema>;

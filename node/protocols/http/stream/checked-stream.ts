@@ -1,0 +1,111 @@
+// Applies the `stream` options of a request to its events: which of them count, when the stream ends, and the checks
+// and captures. Only the outcomes are kept, so that the session can report them like those of any other response.
+
+import { formatDuration } from '../../../base/duration.ts';
+import type { Trace } from '../../../base/trace.ts';
+import type { EventCondition, StreamOptions } from '../../../plan/stream-schema.ts';
+import type { TemplateValues } from '../../../plan/template.ts';
+import type { Recorder } from '../../../stats/stats-types.ts';
+import { type CheckedResponse, compileCapture, compileCheck, lazyJson, type ResponseCapture, type ResponseCheck } from '../checks.ts';
+import type { StreamEvent } from '../codec/event-stream.ts';
+import { compileCondition } from '../message-condition.ts';
+import { RecentMaxLatency } from '../recent-max-latency.ts';
+import { createStreamSeries } from './metrics.ts';
+import { type StreamListener, StreamReader, type StreamSettings } from './reader.ts';
+
+type EventMatcher = (type: string, event: CheckedResponse, values: TemplateValues, captured: TemplateValues) => boolean;
+
+export interface CompiledStream {
+  readonly settings: StreamSettings;
+  readonly when: EventMatcher | null;
+  readonly until: EventMatcher | null;
+  readonly countMax: number;
+  readonly checks: readonly ResponseCheck[];
+  readonly captures: readonly ResponseCapture[];
+}
+
+function compileEventCondition(condition: EventCondition | undefined): EventMatcher | null {
+  if (condition === undefined) return null;
+  const matches = compileCondition(condition);
+  return (type, event, values, captured) => (condition.event ?? type) === type && matches(event, values, captured);
+}
+
+export function compileStream(
+  { format = 'sse', when, until, count, duration, checks = [], captures = {} }: StreamOptions,
+  request: { readonly name: string; readonly timeoutMs: number; readonly overdueAfterMs: number | undefined },
+  recorder: Recorder,
+): CompiledStream {
+  const ends = [until && 'the event of `until`', count && `event ${count}`, duration && `its duration of ${formatDuration(duration)}`];
+  return {
+    settings: {
+      format,
+      series: createStreamSeries(recorder, { name: request.name }),
+      timeoutMs: request.timeoutMs,
+      isFeed: duration !== undefined,
+      durationMs: duration,
+      awaited: ends.filter(Boolean).join(' or ') || undefined,
+      longestWait: new RecentMaxLatency(request.overdueAfterMs),
+    },
+    when: compileEventCondition(when),
+    until: compileEventCondition(until),
+    countMax: count ?? Number.POSITIVE_INFINITY,
+    checks: checks.map((check) => compileCheck(check, recorder)),
+    captures: Object.entries(captures).map(([name, capture]) => compileCapture(name, capture)),
+  };
+}
+
+export interface CheckedStreamInit {
+  readonly values: TemplateValues;
+  readonly captured: TemplateValues;
+  readonly random: () => number;
+  readonly trace: Trace | undefined;
+}
+
+export class CheckedStream implements StreamListener {
+  readonly reader: StreamReader;
+  /** For each check, the first event that failed it, or else the last that passed. */
+  readonly checked = new Map<ResponseCheck, { readonly passed: boolean; readonly event: CheckedResponse }>();
+  /** For each capture, its value in the last event that had one. */
+  readonly found = new Map<ResponseCapture, string>();
+  readonly #compiled: CompiledStream;
+  readonly #init: CheckedStreamInit;
+  /** The event that `selects` saw last, which is parsed only once. */
+  #view: CheckedResponse | null = null;
+  #isSelected = false;
+
+  constructor(compiled: CompiledStream, init: CheckedStreamInit) {
+    this.#compiled = compiled;
+    this.#init = init;
+    this.reader = new StreamReader({ ...compiled.settings, trace: init.trace }, this);
+  }
+
+  selects({ type, data, id }: StreamEvent): boolean {
+    const { values, captured, random } = this.#init;
+    this.#view = {
+      status: 0,
+      headers: () => ({ event: type, id: id || undefined }),
+      text: data,
+      json: lazyJson(data),
+      durationMs: 0,
+      random,
+      render: (template) => template.constant ?? template.render(values, captured),
+    };
+    this.#isSelected = this.#compiled.when?.(type, this.#view, values, captured) ?? true;
+    return this.#isSelected;
+  }
+
+  onEvent({ type }: StreamEvent): void {
+    const { until, countMax, checks, captures } = this.#compiled;
+    const event = this.#view as CheckedResponse;
+    const isFinal = until?.(type, event, this.#init.values, this.#init.captured) ?? false;
+    // A final event such as [DONE] has another form than the events that the checks describe.
+    if (this.#isSelected && !isFinal)
+      for (const check of checks)
+        if (this.checked.get(check)?.passed !== false) this.checked.set(check, { passed: check.passes(event), event });
+    for (const capture of captures) {
+      const value = capture.extract(event);
+      if (value !== undefined) this.found.set(capture, value);
+    }
+    if (isFinal || this.reader.count >= countMax) this.reader.stop(isFinal);
+  }
+}

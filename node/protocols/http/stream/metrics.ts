@@ -1,0 +1,32 @@
+// Metrics of streamed responses. To avoid coordinated omission (P8), the first event is timed from the scheduled start
+// of the request.
+
+import type { MetricDeclaration, Recorder, Tags } from '../../../stats/stats-types.ts';
+
+export const streamMetrics: readonly MetricDeclaration[] = [
+  {
+    name: 'http_stream_first_event',
+    kind: 'trend',
+    unit: 'ms',
+    help: 'time from the scheduled start of a streamed request to its first event',
+    tags: ['name'],
+  },
+  { name: 'http_stream_gap', kind: 'trend', unit: 'ms', help: 'time between consecutive events of a stream', tags: ['name'] },
+  { name: 'http_stream_events', kind: 'counter', unit: 'count', help: 'events received on streams', tags: ['name'] },
+  {
+    name: 'http_stream_event_rate',
+    kind: 'trend',
+    unit: 'count',
+    help: 'events per second of each stream, from its first event to its last',
+    tags: ['name'],
+  },
+];
+
+export type StreamSeries = ReturnType<typeof createStreamSeries>;
+
+export const createStreamSeries = (recorder: Recorder, tags: Tags) => ({
+  firstEvent: recorder.trend('http_stream_first_event', tags),
+  gap: recorder.trend('http_stream_gap', tags),
+  events: recorder.counter('http_stream_events', tags),
+  eventRate: recorder.trend('http_stream_event_rate', tags),
+});
