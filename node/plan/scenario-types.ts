@@ -65,6 +65,8 @@ export interface ValidGroup {
   readonly description: string;
   /** The options of the endpoint type, as parsed by its schema. */
   readonly behavior: unknown;
+  /** The other endpoint types whose sessions its users start. Absent if there are none. */
+  readonly clients?: readonly { readonly name: string; readonly type: string; readonly behavior: unknown }[];
   /** Endpoints per meeting when the group is sized by meetings, else 0. */
   readonly perMeeting: number;
   /** How slots are assigned to meetings. Null if the group's endpoints join no meeting. */

@@ -349,7 +349,7 @@ class RunningNode {
         runId: manifest.runId,
         workFolder: `${dataFolder}/work`,
         connections: Math.ceil(connections / Math.max(1, config.expectNodes * workerCount)),
-        types: scenario.groups.map(({ type }) => type),
+        types: scenario.groups.flatMap(({ type, clients = [] }) => [type, ...clients.map((client) => client.type)]),
         windowDueAtMs: this.#windows.dueAtMs(),
       },
       shardOf: (id) => plan.shards[id]!,

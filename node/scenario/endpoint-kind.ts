@@ -34,6 +34,9 @@ export interface EndpointKind {
   uplinkBps?(options: any): number;
   // biome-ignore lint/suspicious/noExplicitAny: as above.
   connections?(options: any): HeldConnections;
+  /** By name, the `type` and the unchecked behavior of each client (protocols/clients/types.ts), as under `clients:`. */
+  // biome-ignore lint/suspicious/noExplicitAny: as above.
+  clients?(options: any): Readonly<Record<string, Readonly<Record<string, unknown>>>> | undefined;
 }
 
 /** Paths are relative to the scenario file. */

@@ -233,7 +233,7 @@ function groupsOf(state: ParseState, context: GroupCheckContext): { groups: Vali
       });
     const raw = mappingOf(mappingOf(rawSection)[name]);
     const kind = kindOfGroup(raw.type, path, context.kinds, state.findings);
-    const behavior = kind === null ? null : behaviorOf(state, kind, raw, path, context);
+    const behavior = kind === null ? null : behaviorOfGroup(state, kind, raw, path, context);
     isIncomplete ||= kind === null || (behavior === null && kind.metricsOf !== undefined);
     const { behaviour: _, ...rest } = raw;
     const group = checkValue<RawGroup>(state, groupSchema, typeof raw.behaviour === 'object' ? rest : mappingOf(rawSection)[name], path);
@@ -253,26 +253,45 @@ function groupsOf(state: ParseState, context: GroupCheckContext): { groups: Vali
   return { groups, emitted: { groups: names, groupMetrics, isIncomplete } };
 }
 
-function behaviorOf(
+function behaviorOfGroup(
   state: ParseState,
   kind: EndpointKind,
   raw: Mapping,
   path: readonly string[],
   context: GroupCheckContext,
 ): ParsedBehavior | null {
-  const findingCount = state.findings.length;
   // Accepts the British spelling.
   const key = raw.behavior === undefined && raw.behaviour !== undefined ? 'behaviour' : 'behavior';
-  const options = checkValue(state, kind.options, raw[key] ?? {}, [...path, key]);
+  const behavior = behaviorOf(state, kind, raw[key], [...path, key], context);
+  const declared = Object.entries((behavior && kind.clients?.(behavior.options)) ?? {});
+  if (behavior === null || declared.length === 0) return behavior;
+  const clients = declared.flatMap(([name, { type, ...options }]) => {
+    const clientPath = [...path, key, 'clients', name];
+    const clientKind = kindOfGroup(type, clientPath, context.kinds, state.findings);
+    const client = clientKind && behaviorOf(state, clientKind, options, clientPath, context);
+    return client === null ? [] : { ...client, name };
+  });
+  return clients.length === declared.length ? { ...behavior, clients } : null;
+}
+
+function behaviorOf(
+  state: ParseState,
+  kind: EndpointKind,
+  raw: unknown,
+  path: readonly string[],
+  context: GroupCheckContext,
+): ParsedBehavior | null {
+  const findingCount = state.findings.length;
+  const options = checkValue(state, kind.options, raw ?? {}, path);
   if (state.findings.length > findingCount) return null;
   const resolved = kind.resolve?.(options, { ...context.machine, ...context.derived }) ?? ok(options);
   if (!resolved.ok) {
-    addProblems(resolved.problems, [...path, key], state.findings);
+    addProblems(resolved.problems, path, state.findings);
     return null;
   }
   const behavior = { kind, options: resolved.value };
-  checkBehavior(behavior, [...path, key], context.machine, state.findings);
-  collectBehaviorWarnings(behavior, raw[key], [...path, key], context.machine, state.warnings);
+  checkBehavior(behavior, path, context.machine, state.findings);
+  collectBehaviorWarnings(behavior, raw, path, context.machine, state.warnings);
   return behavior;
 }
 

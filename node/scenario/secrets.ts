@@ -17,6 +17,7 @@ import {
 } from '../base/secrets.ts';
 import type { DataTable, ScenarioSecrets, ValidScenario } from '../plan/scenario-types.ts';
 import { namesIn } from '../plan/substitute.ts';
+import { paramsIn } from '../protocols/clients/params.ts';
 import { createTagRedactor, redactTags } from '../stats/redact-tags.ts';
 import type { Threshold } from '../stats/threshold-syntax.ts';
 import { isMapping, type Mapping, mappingOf } from './validate/schema.ts';
@@ -142,6 +143,10 @@ export function findSecrets(
       ...secretReferences('data', columns),
       ...meeting.map((name) => `meeting.${name}`),
       ...secretReferences('captured', capturesIn(group)),
+      ...secretReferences(
+        'params',
+        paramsIn(group).map((name) => ({ name, mark: undefined })),
+      ),
     ];
   };
   const references = Object.fromEntries(

@@ -256,9 +256,9 @@ export class OpenExpectation implements Expectation {
 }
 
 /** The rest of the planned stay of an endpoint that gave up. */
-interface AbandonedStay {
+export interface AbandonedStay {
   readonly totals: StreamTotals;
-  readonly untilMs: number;
+  untilMs: number;
   countedToMs: number;
 }
 
@@ -294,17 +294,25 @@ export class DeliveryAccount {
 
   /**
    * Ends the expectations of a session. Those of one name count once, with their worst outcome, so that one lost track
-   * among twenty is not averaged away. An endpoint that ends before `stopAtMs` has given up.
+   * among twenty is not averaged away. An endpoint that ends before `stopAtMs` has given up, and the rest of its stay is returned.
    */
-  end(list: OpenExpectation | null, stopAtMs: number): void {
+  end(list: OpenExpectation | null, stopAtMs: number): AbandonedStay[] {
+    const stays: AbandonedStay[] = [];
     const worst = new Map<StreamTotals, number>();
     for (const expectation of stillOpen(list)) {
       const { totals } = expectation;
       const { outcome, untilMs } = expectation.abandon(stopAtMs);
       if (outcome !== null) worst.set(totals, Math.max(worst.get(totals) ?? 0, STREAM_OUTCOMES.indexOf(outcome)));
-      if (untilMs > 0) this.#abandoned.add({ totals, untilMs, countedToMs: this.nowMs() });
+      if (untilMs > 0) stays.push({ totals, untilMs, countedToMs: this.nowMs() });
     }
     for (const [totals, rank] of worst) totals.count(STREAM_OUTCOMES[rank] as StreamOutcome);
+    for (const stay of stays) this.#abandoned.add(stay);
+    return stays;
+  }
+
+  /** Ends these stays now, because the user is trying again. */
+  shorten(stays: readonly AbandonedStay[]): void {
+    for (const stay of stays) stay.untilMs = Math.min(stay.untilMs, this.nowMs());
   }
 
   /** Whether the planned stay of an endpoint that gave up is still being counted. */

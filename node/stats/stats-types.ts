@@ -161,4 +161,10 @@ export interface GroupLoad {
 export interface TypeMetrics {
   readonly type: string;
   readonly metrics: readonly MetricDeclaration[];
+  /** The groups of other types whose users start sessions of this type. */
+  readonly clientOf?: readonly string[];
 }
+
+/** Whether a group records the metrics of a type. */
+export const isUsedBy = ({ type, clientOf }: TypeMetrics, group: { readonly group: string; readonly type: string }): boolean =>
+  group.type === type || clientOf?.includes(group.group) === true;

@@ -95,6 +95,8 @@ function typeForOnce(type: EndpointType, runs: Map<string, GroupRun>, { log, sta
     ...type,
     prepare(context) {
       const { group, options } = context;
+      // A client keeps its options, because its user decides how long a session lasts.
+      if ('client' in context) return type.prepare({ ...context, trace: runs.get(group)?.trace });
       // A group with impairments is prepared once for each network.
       const run =
         runs.get(group) ?? new GroupRun(group, type, type.once?.(options, stayMs) ?? { options }, (event) => log.add(group, event));

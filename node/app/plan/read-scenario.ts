@@ -100,12 +100,14 @@ export const readScenario: ReadScenario = async ({ text, file, folder, variables
     parsed = parseScenario(text, file, { variables, endpointTypes, faultTypes, files, derived });
   }
   if (!parsed.ok) return parsed;
-  const used = new Set(parsed.value.groups.map(({ type }) => type));
+  const { groups } = parsed.value;
+  const used = new Set(groups.flatMap(({ type, clients = [] }) => [type, ...clients.map((client) => client.type)]));
   const types = endpointTypes
     .filter(({ type }) => used.has(type))
     .map(({ type, metrics, metricsOf }) => {
       const additional = parsed.value.groups.filter((group) => group.type === type).flatMap(({ behavior }) => metricsOf?.(behavior) ?? []);
-      return { type, metrics: [...metrics, ...additional] };
+      const clientOf = groups.filter(({ clients }) => clients?.some((client) => client.type === type)).map(({ name }) => name);
+      return { type, metrics: [...metrics, ...additional], ...(clientOf.length > 0 && { clientOf }) };
     });
   return ok({ scenario: parsed.value, types, ...(builder && { built: builder.built }) });
 };

@@ -1,11 +1,13 @@
 // Resources shared by a group's H.323 participants in one worker: the H.323 stack, the packet engine with the group's
 // media, and the server and gatekeeper addresses. They are created before the run and closed after it.
 
-import type { EndpointFactory, GroupContext } from '../../api/endpoint.ts';
+import type { GroupContext } from '../../api/endpoint.ts';
 import { hostOf, uriHost } from '../../base/host-port.ts';
+import { ControlledPhone } from '../../protocols/calls/controlled-phone.ts';
 import { prepareMedia, resolveHost } from '../../protocols/calls/media-group.ts';
 import { createCallSeries, createRequestSeries, recordStackCount } from '../../protocols/calls/metrics.ts';
 import { CallParticipant } from '../../protocols/calls/participant.ts';
+import type { ClientFactory, PhoneControls } from '../../protocols/clients/types.ts';
 import { addressText } from '../../protocols/h323/addresses.ts';
 import { createH323Stack } from '../../protocols/h323/stack.ts';
 import type { H323Address, H323Timers } from '../../protocols/h323/types.ts';
@@ -39,7 +41,7 @@ function timersOf({ timeouts = {}, answerTimeout }: H323Options): Partial<H323Ti
 }
 
 /** Prepares a group. The options must have passed check(), so the server address is valid. */
-export async function prepareH323(context: GroupContext<H323Options>): Promise<EndpointFactory> {
+export async function prepareH323(context: GroupContext<H323Options>): Promise<ClientFactory<PhoneControls>> {
   const { options, recorder, clock } = context;
   const compiled = compileH323(options);
   const streams = h323StreamsOf(options);
@@ -80,6 +82,7 @@ export async function prepareH323(context: GroupContext<H323Options>): Promise<E
   };
   return {
     create: (endpoint) => new CallParticipant(group, endpoint, new RoomSystem(group, endpoint)),
+    createClient: (endpoint) => new ControlledPhone(group, endpoint, new RoomSystem(group, endpoint)),
     flush: () => media.engine.flush(),
     async close() {
       await stack.close();

@@ -3,13 +3,14 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Endpoint, EndpointContext, EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../../api/endpoint.ts';
+import type { EndpointContext, EndpointType, GroupContext, ValidationEnvironment } from '../../api/endpoint.ts';
 import type { Problem } from '../../base/errors.ts';
 import { hostPortOf } from '../../base/host-port.ts';
 import { withoutThinkTimes } from '../../plan/short-waits.ts';
+import type { ClientEndpoint, ClientFactory, PlayerControls } from '../../protocols/clients/types.ts';
 import { createHlsSeries, hlsMetrics } from '../../protocols/hls/metrics.ts';
-import { expectPlayback, HlsViewerGroup, PlaybackSession } from '../../protocols/hls/playback-session.ts';
-import { createCookieJar } from '../../protocols/http/cookies.ts';
+import { expectPlayback, HlsViewerGroup, NOTHING_PLAYED, PlaybackSession } from '../../protocols/hls/playback-session.ts';
+import { type CookieJar, createCookieJar } from '../../protocols/http/cookies.ts';
 import { HttpSession } from '../../protocols/http/http-session.ts';
 import { Login } from '../../protocols/http/login.ts';
 import { requestFilesOf } from '../../protocols/http/request-body.ts';
@@ -42,19 +43,24 @@ function targetsOf({ url, before, proxy }: HlsOptions): string[] {
 
 type Steps = readonly RequestStep[];
 
-class Viewer implements Endpoint {
+class Viewer implements ClientEndpoint<PlayerControls> {
   readonly #viewerGroup: HlsViewerGroup;
   readonly #before: Steps;
   readonly #context: EndpointContext;
-  readonly #cookies = createCookieJar();
+  readonly #cookies: CookieJar;
   readonly #httpSession: HttpSession;
   #playback: PlaybackSession | null = null;
 
-  constructor(viewerGroup: HlsViewerGroup, before: Steps, context: EndpointContext) {
+  constructor(viewerGroup: HlsViewerGroup, before: Steps, context: EndpointContext, cookies = createCookieJar()) {
+    this.#cookies = cookies;
     this.#viewerGroup = viewerGroup;
     this.#before = before;
     this.#context = context;
     this.#httpSession = new HttpSession(viewerGroup.transport, context, this.#cookies);
+  }
+
+  get controls(): PlayerControls {
+    return { stats: () => this.#playback?.stats() ?? NOTHING_PLAYED };
   }
 
   leave(): void {
@@ -96,7 +102,7 @@ async function prepare({
   admitTarget,
   scenarioFolder,
   trace,
-}: GroupContext<HlsOptions>): Promise<EndpointFactory> {
+}: GroupContext<HlsOptions>): Promise<ClientFactory<PlayerControls>> {
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
   for (const target of targetsOf(options)) if (hostPortOf(target) !== null && !target.includes('${')) admitTarget(target);
   const viewerGroup = new HlsViewerGroup({
@@ -112,6 +118,7 @@ async function prepare({
   const before = compileSetupRequests(options.before, recorder, 'hls_http_req_duration', readFile);
   return {
     create: (context) => new Viewer(viewerGroup, before, context),
+    createClient: (context, { cookies }) => new Viewer(viewerGroup, before, context, cookies),
     flush: () => viewerGroup.recordMetrics(),
     close: viewerGroup.transport.close,
   };

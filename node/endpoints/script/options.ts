@@ -4,6 +4,7 @@
 import { z } from 'zod';
 import { linkFields } from '../../plan/http-call-schema.ts';
 import { durationSchema, headersSchema, statusesSchema } from '../../plan/option-schemas.ts';
+import { clientsSchema } from './sessions/options.ts';
 
 export const optionsSchema = z.strictObject({
   file: z.string().min(1).describe('The TypeScript or JavaScript file, relative to the scenario. Its default export is one iteration.'),
@@ -29,6 +30,7 @@ export const optionsSchema = z.strictObject({
     .max(8)
     .default([])
     .describe('Names of the tags that the script adds to requests and operations, so that thresholds can select them.'),
+  clients: clientsSchema.optional(),
   repeat: z
     .union([z.int().min(1), z.literal('until leave')])
     .default('until leave')

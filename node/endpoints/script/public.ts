@@ -2,6 +2,10 @@
 // declares metrics. Everything here is a promise to users. The module imports nothing at run time, so that a script can
 // be loaded wherever the package is installed.
 
+import type { ClientOptions, ClientParams, PhoneCall, Player, WebrtcCall } from './sessions/types.ts';
+
+export type * from './sessions/types.ts';
+
 /** Milliseconds, or a number with its unit such as `'500ms'` or `'1m30s'`. */
 export type Duration = number | string;
 export type Tags = Readonly<Record<string, string>>;
@@ -122,6 +126,12 @@ export interface User<State extends object = Record<string, any>> {
   stream(url: string | URL, options?: StreamOptions): Promise<StreamedResponse>;
   /** Times an operation of any other client. A rejection or a timeout is a failure of the target, and becomes a `TargetError`. */
   measure<Result>(name: string, options: MeasureOptions, operation: (signal: AbortSignal) => Result | PromiseLike<Result>): Promise<Result>;
+  /** Starts a call with one of the declared `clients`. `params` are the values of `${params.NAME}` in its options. */
+  sip(client: string, params?: ClientParams): PhoneCall;
+  h323(client: string, params?: ClientParams): PhoneCall;
+  webrtc(client: string, params?: ClientParams): WebrtcCall;
+  /** Starts a player with one of the declared `clients`. */
+  hls(client: string, params?: ClientParams): Player;
   /** Counts each condition in the metric `checks`, as in k6. Returns whether all of them hold. */
   check<Value>(value: Value, conditions: Readonly<Record<string, boolean | ((value: Value) => unknown)>>): boolean;
   /** Waits for a duration, or for a random one between two. */
@@ -147,6 +157,8 @@ export interface Options {
     readonly shape?: readonly Readonly<Record<string, string | number>>[];
     readonly [key: string]: unknown;
   };
+  /** The calls and players that the script can start, by name. */
+  readonly clients?: Readonly<Record<string, ClientOptions>>;
   readonly thresholds?: Readonly<Record<string, unknown>>;
   readonly [key: string]: unknown;
 }

@@ -2,6 +2,8 @@
 // created on first use, so that an idle user costs little memory.
 
 import type { ScriptSession } from './session.ts';
+import { startPhoneCall, startPlayer, startWebrtcCall } from './sessions/calls.ts';
+import type { ClientParams, PhoneCall, Player, WebrtcCall } from './sessions/types.ts';
 
 export class ScriptUser {
   readonly #session: ScriptSession;
@@ -21,4 +23,20 @@ export class ScriptUser {
   // Sockets
 
   // Calls and players
+
+  sip(client: string, params?: ClientParams): PhoneCall {
+    return startPhoneCall(this.#session, 'sip', client, params);
+  }
+
+  h323(client: string, params?: ClientParams): PhoneCall {
+    return startPhoneCall(this.#session, 'h323', client, params);
+  }
+
+  webrtc(client: string, params?: ClientParams): WebrtcCall {
+    return startWebrtcCall(this.#session, client, params);
+  }
+
+  hls(client: string, params?: ClientParams): Player {
+    return startPlayer(this.#session, client, params);
+  }
 }

@@ -2,12 +2,14 @@
 // options.ts has the schema, phone.ts a participant's signaling, call-adapter.ts one call, and sdp-media.ts its SDP
 // negotiation.
 
-import type { EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../../api/endpoint.ts';
+import type { EndpointType, GroupContext, ValidationEnvironment } from '../../api/endpoint.ts';
 import type { Problem } from '../../base/errors.ts';
 import { uriHost } from '../../base/host-port.ts';
+import { ControlledPhone } from '../../protocols/calls/controlled-phone.ts';
 import { callMillicores, callUplinkBps, checkCallMedia } from '../../protocols/calls/media-options.ts';
 import { callOnce } from '../../protocols/calls/once.ts';
 import { CallParticipant } from '../../protocols/calls/participant.ts';
+import type { ClientFactory, PhoneControls } from '../../protocols/clients/types.ts';
 import { mediaMetrics } from '../../protocols/media/metrics.ts';
 import { parseServer } from './compile.ts';
 import { prepareSipGroup } from './group.ts';
@@ -18,8 +20,8 @@ import { SipPhone } from './phone.ts';
 function check(options: SipOptions, environment: ValidationEnvironment): Problem[] {
   const problems: Problem[] = [];
   const { server, call, register, from, media } = options;
-  if (!server.includes('${') && parseServer(server) === null) {
-    const hint = 'use sip:HOST, sip:HOST:PORT or sip:HOST:PORT;transport=tcp';
+  if (parseServer(server) === null) {
+    const hint = 'use sip:HOST, sip:HOST:PORT or sip:HOST:PORT;transport=tcp, the same for the whole group';
     problems.push({ code: 'QUILT_SIP_SERVER', message: `not a SIP server: ${server}`, key: 'server', hint });
   }
   for (const [key, uri] of Object.entries({ call, from, 'register.registrar': register?.registrar })) {
@@ -41,10 +43,15 @@ function targetsOf({ server }: SipOptions): string[] {
   return [`${host}:${address.port}`, `${host}:*`];
 }
 
-async function prepare(context: GroupContext<SipOptions>): Promise<EndpointFactory> {
+async function prepare(context: GroupContext<SipOptions>): Promise<ClientFactory<PhoneControls>> {
   const group = await prepareSipGroup(context);
   const { flush, close } = group;
-  return { create: (endpoint) => new CallParticipant(group, endpoint, new SipPhone(group, endpoint)), flush, close };
+  return {
+    create: (endpoint) => new CallParticipant(group, endpoint, new SipPhone(group, endpoint)),
+    createClient: (endpoint, { serial }) => new ControlledPhone(group, endpoint, new SipPhone(group, endpoint, `.${serial}`)),
+    flush,
+    close,
+  };
 }
 
 export const endpointType: EndpointType<SipOptions> = {

@@ -20,10 +20,13 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
   readonly registration: CallRegistration | null;
   readonly #group: SipGroup;
   readonly #context: EndpointContext;
+  readonly #contactSuffix: string;
   #ports: MediaPorts | null = null;
   #agent: SipAgent | null = null;
 
-  constructor(group: SipGroup, context: EndpointContext) {
+  /** `contactSuffix` tells the phones of one user apart. */
+  constructor(group: SipGroup, context: EndpointContext, contactSuffix = '') {
+    this.#contactSuffix = contactSuffix;
     this.#group = group;
     this.#context = context;
     this.registration = group.options.register === undefined ? null : new RegistrationManager(group, context, this);
@@ -41,7 +44,7 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
     this.#ports = await media.openPorts();
     this.#agent = await stack.createAgent({
       aor,
-      contactUser: `${values['endpoint.id']}.${sessionIndex}`,
+      contactUser: `${values['endpoint.id']}.${sessionIndex}${this.#contactSuffix}`,
       displayName,
       auth: auth === null ? null : { user, password },
       outboundProxy: serverUri,

@@ -29,18 +29,27 @@ const NO_ENVELOPE: DataEnvelope = {
   unwrap: (message) => (typeof message === 'string' ? message : Buffer.from(message).toString()),
 };
 
+/** A script's use of the data channel. */
+export interface DataListener {
+  /** `send` returns false after reporting an error. */
+  channelOpened(send: (text: string) => boolean): void;
+  received(text: string): void;
+}
+
 export class DataMessages {
   /** Whether any channel has opened. */
   isOpen = false;
   readonly #options: DataMessagesOptions;
   readonly #visit: VisitContext;
+  readonly #listener: DataListener | undefined;
   #isSending = false;
   #isBlocked = false;
   #expectation: Expectation | null = null;
   /** When the next message should have arrived, or infinity if none is announced. */
   #nextDueMs = Number.POSITIVE_INFINITY;
 
-  constructor(options: DataMessagesOptions, visit: VisitContext) {
+  constructor(options: DataMessagesOptions, visit: VisitContext, listener?: DataListener) {
+    this.#listener = listener;
     this.#options = options;
     this.#visit = visit;
   }
@@ -51,6 +60,7 @@ export class DataMessages {
     const { rate } = this.#options;
     this.isOpen = true;
     channel.onMessage = (message) => this.#receive(envelope.unwrap(message));
+    if (isLocal) this.#listener?.channelOpened((text) => this.#send(channel, envelope.wrap(text)));
     if (isLocal && !this.#isSending && rate > 0) {
       this.#isSending = true;
       this.#sendAt(clock.nowMs() + (context.rng.float() * 1000) / rate, channel, envelope);
@@ -73,22 +83,28 @@ export class DataMessages {
   }
 
   #sendAt(dueMs: number, channel: DataChannel, envelope: DataEnvelope): void {
-    const { client, name, context, series } = this.#visit;
+    const { client, name, context } = this.#visit;
     const { size, rate } = this.#options;
     client.at(dueMs, () => {
       const times = `"sentAtMs":${(dueMs - context.runStartMs).toFixed(2)},"untilMs":${Math.round(context.stopAtMs - context.runStartMs)}`;
       const prefix = `{"from":${JSON.stringify(name)},${times},"rate":${rate},"padding":"`;
-      this.#isBlocked = !channel.send(envelope.wrap(`${prefix.padEnd(size - 2, 'x')}"}`));
-      if (this.#isBlocked) context.fail('data-blocked', `data channel ${channel.label} is closed or its send buffer is full`);
-      else series.dataSent.add(1);
+      this.#isBlocked = !this.#send(channel, envelope.wrap(`${prefix.padEnd(size - 2, 'x')}"}`));
       this.#sendAt(dueMs + 1000 / rate, channel, envelope);
     });
+  }
+
+  #send(channel: DataChannel, message: string | Uint8Array): boolean {
+    const isSent = channel.send(message);
+    if (isSent) this.#visit.series.dataSent.add(1);
+    else this.#visit.context.fail('data-blocked', `data channel ${channel.label} is closed or its send buffer is full`);
+    return isSent;
   }
 
   #receive(text: string | null): void {
     if (text === null) return;
     const { name, context, clock, series } = this.#visit;
     series.dataReceived.add(1);
+    this.#listener?.received(text);
     // Echo servers may prefix the message with text.
     const { from, sentAtMs, untilMs, rate } = (parseJson(text.slice(text.indexOf('{'))) ?? {}) as Record<string, unknown>;
     if (typeof sentAtMs !== 'number' || !Number.isFinite(sentAtMs)) return;

@@ -2,11 +2,13 @@
 // schema, participant.ts runs a session, and visit.ts one stay in a meeting. Each signaling protocol is a separate
 // module.
 
-import type { EndpointFactory, EndpointType, GroupContext, OncePlan } from '../../api/endpoint.ts';
+import type { EndpointType, GroupContext, OncePlan } from '../../api/endpoint.ts';
 import { withoutThinkTimes } from '../../plan/short-waits.ts';
+import type { ClientFactory } from '../../protocols/clients/types.ts';
 import { peerMetrics } from '../../protocols/webrtc/metrics.ts';
 import { createWorstPairs } from '../../protocols/webrtc/worst-pairs.ts';
 import { checkWebrtcOptions } from './check.ts';
+import { VisitControls } from './controls.ts';
 import { prepareWebrtcGroup } from './group.ts';
 import { visitMetrics } from './metrics.ts';
 import { optionsSchema, type WebrtcOptions, webrtcBehaviorOf } from './options.ts';
@@ -34,11 +36,13 @@ function costMillicores(options: WebrtcOptions): number {
 const uplinkBps = (options: WebrtcOptions): number =>
   sentBps(webrtcBehaviorOf(options).sends) + FEEDBACK_BPS + (options.data === undefined ? 0 : options.data.rate * options.data.size * 8);
 
-async function prepare(context: GroupContext<WebrtcOptions>): Promise<EndpointFactory> {
+async function prepare(context: GroupContext<WebrtcOptions>): Promise<ClientFactory> {
   const pairs = createWorstPairs(context.group);
   const group = await prepareWebrtcGroup(context, pairs.add);
   return {
     create: (endpoint) => new WebrtcParticipant(group, endpoint),
+    createClient: (endpoint, { cookies }) =>
+      new WebrtcParticipant(group, endpoint, cookies, new VisitControls(context.options.data !== undefined)),
     flush: () => group.peers.flush(),
     takeSeries: pairs.takeSeries,
     close() {

@@ -2,11 +2,12 @@
 // `after` calls. The participant counts as disconnected unless it left its last visit voluntarily.
 
 import type { Endpoint, EndpointContext } from '../../api/endpoint.ts';
-import { createCookieJar } from '../../protocols/http/cookies.ts';
+import { type CookieJar, createCookieJar } from '../../protocols/http/cookies.ts';
 import { HttpSession } from '../../protocols/http/http-session.ts';
 import { performRequestSteps } from '../../protocols/http/request-steps.ts';
 import { TrackExpectations } from '../../protocols/webrtc/expectations.ts';
 import { reconnectWaitMs } from '../../protocols/websocket/reconnect.ts';
+import type { VisitControls } from './controls.ts';
 import type { WebrtcGroup } from './group.ts';
 import { TEARDOWN_GRACE_FRACTION, Visit } from './visit.ts';
 
@@ -14,13 +15,16 @@ import { TEARDOWN_GRACE_FRACTION, Visit } from './visit.ts';
 const AFTER_GRACE_FRACTION = 0.8;
 
 export class WebrtcParticipant implements Endpoint {
+  readonly controls: VisitControls | undefined;
   readonly #group: WebrtcGroup;
   readonly #context: EndpointContext;
-  readonly #cookies = createCookieJar();
+  readonly #cookies: CookieJar;
   readonly #httpSession: HttpSession;
   #visit: Visit | null = null;
 
-  constructor(group: WebrtcGroup, context: EndpointContext) {
+  constructor(group: WebrtcGroup, context: EndpointContext, cookies = createCookieJar(), controls?: VisitControls) {
+    this.controls = controls;
+    this.#cookies = cookies;
     this.#group = group;
     this.#context = context;
     this.#httpSession = new HttpSession(group.transport, context, this.#cookies);
@@ -49,6 +53,7 @@ export class WebrtcParticipant implements Endpoint {
       caller.leaveBy(clock.nowMs() + context.graceMs * (1 - TEARDOWN_GRACE_FRACTION) * AFTER_GRACE_FRACTION);
       await performRequestSteps(after, { caller, clock, context, dueMs: clock.nowMs(), phase: 'after' });
     } finally {
+      this.controls?.close();
       caller.release();
     }
   }
@@ -62,8 +67,16 @@ export class WebrtcParticipant implements Endpoint {
     let failureCount = 0;
     let isDisconnected = false;
     while ((await clock.until(dueMs, context.signal)) === 'due' && context.leaving === null) {
-      this.#visit = new Visit(this.#group, { context, expectations, captured: this.#httpSession.captured, cookies: this.#cookies, dueMs });
+      this.#visit = new Visit(this.#group, {
+        context,
+        expectations,
+        captured: this.#httpSession.captured,
+        cookies: this.#cookies,
+        dueMs,
+        controls: this.controls,
+      });
       const { hadJoined, failure } = await this.#visit.run();
+      this.controls?.visitEnded();
       if (failure !== null) expectations.orphanAll();
       context.session?.(failure === null ? 'over' : 'lost');
       isDisconnected = failure !== null || (isDisconnected && !hadJoined);

@@ -16,6 +16,7 @@ import { PUBLISH_PROFILES } from '../../protocols/webrtc/profiles.ts';
 import type { Peer, RtcMediaKind } from '../../protocols/webrtc/types.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
+import type { VisitControls } from './controls.ts';
 import { DataMessages } from './data-messages.ts';
 import type { WebrtcGroup } from './group.ts';
 import { SignalingClient } from './signaling-client.ts';
@@ -30,6 +31,8 @@ export interface VisitInit {
   readonly captured: TemplateValues;
   readonly cookies: CookieJar;
   readonly dueMs: number;
+  /** Present if a script controls the participant. */
+  readonly controls?: VisitControls | undefined;
 }
 
 export interface VisitEnd {
@@ -85,7 +88,7 @@ export class Visit implements SignalingHost {
     this.client = new SignalingClient(group, { context, captured, cookies, onError: (error) => this.#onError(error) });
     const visitContext = { name: this.name, client: this.client, context, clock, series };
     this.turns = options.turns === undefined ? null : new SpeakerTurns(options.turns, visitContext);
-    this.#messages = options.data === undefined ? null : new DataMessages(options.data, visitContext);
+    this.#messages = options.data === undefined ? null : new DataMessages(options.data, visitContext, init.controls);
     this.#session = group.createSession(this);
   }
 
@@ -172,10 +175,14 @@ export class Visit implements SignalingHost {
       ...(onCandidate && { onCandidate }),
       onConnected: () => {
         if (!isSending) return;
-        this.turns?.begin(peer);
+        const microphone = this.#init.controls?.microphoneOf(peer) ?? peer;
+        this.turns?.begin(microphone);
         this.#onMilestone('connection');
       },
-      onScore: (kind, score) => this.#init.context.reportScore?.(kind, score),
+      onScore: (kind, score) => {
+        if (kind === 'audio') this.#init.controls?.scored(score);
+        this.#init.context.reportScore?.(kind, score);
+      },
       onMedia: () => {
         if (!this.#hasMedia) this.#group.transport.trace?.({ kind: 'state', protocol: 'webrtc', text: 'first media packet received' });
         this.#hasMedia = true;
@@ -197,6 +204,7 @@ export class Visit implements SignalingHost {
       },
     });
     this.#peers.push(peer);
+    this.#init.controls?.peerOpened(peer);
     series.connections.add(1);
     series.fallback?.add(1);
     return peer;

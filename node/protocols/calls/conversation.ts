@@ -27,6 +27,9 @@ export type CallOutcome =
   | { readonly kind: 'rejoin'; readonly waitMs: number }
   | { readonly kind: 'failed'; readonly retryAfterMs: number | null };
 
+/** A step that a script requests. `done` gets false if the call ended first. */
+export type CallCommand = ({ readonly isHeld: boolean } | { readonly digits: string }) & { readonly done: (isPerformed: boolean) => void };
+
 /**
  * A step's request normally ends with a response or a signaling timeout. This limit only covers peers that keep a
  * request pending forever.
@@ -40,6 +43,8 @@ const DTMF_DIGIT_MS = 250;
 const MEDIA_CALL_MS_MIN = 500;
 
 export class Conversation<C extends Call> implements CallListener {
+  /** Called when media can flow. */
+  onOpened: (() => void) | null = null;
   readonly #group: CallGroup<C>;
   readonly #context: EndpointContext;
   readonly #call: C;
@@ -52,6 +57,11 @@ export class Conversation<C extends Call> implements CallListener {
   /** Sequence number of step requests, so that a late response to an abandoned request is ignored. */
   #requestSequence = 0;
   #stepIndex = 0;
+  /** The commands that wait for the current step, and the one in progress. */
+  #commands: CallCommand[] | null = null;
+  #command: CallCommand | undefined;
+  /** No step is in progress, or only a last `talk`, which changes nothing when it ends. */
+  #isIdle = false;
   #answeredMs = Number.NaN;
   #hungUpMs: number | null = null;
   readonly #startedMs: number;
@@ -91,6 +101,13 @@ export class Conversation<C extends Call> implements CallListener {
     this.#stopTimers();
     this.#hangUp();
     if (end.kind === 'rejoin') this.#after(HANG_UP_WAIT_MS, () => this.#finish());
+  }
+
+  /** Performs a command after the PIN, the current step and all earlier commands. */
+  enqueue(command: CallCommand): void {
+    this.#commands ??= [];
+    this.#commands.push(command);
+    if (this.#isIdle && this.#outcome === null) this.#nextStep();
   }
 
   /** Hangs up without waiting for the peer. */
@@ -150,6 +167,7 @@ export class Conversation<C extends Call> implements CallListener {
     const { media } = this.#call;
     const { options, pin } = this.#group.behavior;
     this.#isOpened = true;
+    this.onOpened?.();
     this.#expectations.endOutage();
     media.expectDelivery(this.#expectations, (cause, detail) => this.requestRejected(cause, detail));
     media.start(atMs, () => {
@@ -229,11 +247,25 @@ export class Conversation<C extends Call> implements CallListener {
 
   #nextStep(): void {
     const { steps, options } = this.#group.behavior;
-    if (this.#stepIndex >= steps.length) {
+    this.#command?.done(true);
+    this.#command = this.#commands?.shift();
+    const remaining = steps.length - this.#stepIndex;
+    this.#isIdle =
+      this.#command === undefined && !options.repeat && (remaining === 0 || (remaining === 1 && steps.at(-1)?.kind === 'talk'));
+    if (this.#command !== undefined) return this.#performCommand(this.#command);
+    if (remaining === 0) {
       if (!options.repeat) return;
       this.#stepIndex = 0;
     }
     this.#perform(steps[this.#stepIndex++] as CallStep<C>);
+  }
+
+  #performCommand(command: CallCommand): void {
+    if ('digits' in command) return this.#pressDigits(command.digits);
+    this.#call.hold(
+      command.isHeld,
+      this.#awaitRequest(() => this.#nextStep()),
+    );
   }
 
   #perform(step: CallStep<C>): void {
@@ -287,7 +319,10 @@ export class Conversation<C extends Call> implements CallListener {
 
   #sendDigits(template: Template): void {
     const digits = renderOrReport(template, this.#context);
-    if (digits === null) return;
+    if (digits !== null) this.#pressDigits(digits);
+  }
+
+  #pressDigits(digits: string): void {
     const endMs = this.#call.media.sendDtmf(digits);
     if (endMs !== null) this.#after(endMs - this.#group.clock.nowMs(), () => this.#nextStep());
     else this.#sendDigitsBySignaling(digits, 0);
@@ -362,6 +397,7 @@ export class Conversation<C extends Call> implements CallListener {
       this.#context.session?.('over');
       this.#expectations.close();
     }
+    for (const command of [this.#command, ...(this.#commands ?? [])]) command?.done(false);
     this.#onEnd(end);
   }
 

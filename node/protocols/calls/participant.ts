@@ -16,16 +16,28 @@ const UNREGISTER_GRACE_FRACTION = 0.3;
 /** Minimum delay between calls, regardless of the scenario, so that a peer that rejects immediately is not called in a tight loop. */
 const REDIAL_MS_MIN = 10;
 
+/** Lets a script control a participant's calls. A callee then takes only one call. */
+export interface CallController<C extends Call> {
+  /** Called for each call that is placed or received. */
+  started(call: C, conversation: Conversation<C>): void;
+  ended(): void;
+  /** Calls `answer` once the script wants the incoming call to be answered. */
+  whenAccepted(answer: () => void): void;
+}
+
 export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHandler<C> {
   readonly #group: CallGroup<C>;
   readonly #context: EndpointContext;
   readonly #signaling: CallSignaling<C>;
   readonly #expectations: CallExpectations;
+  readonly #controller: CallController<C> | undefined;
   #conversation: Conversation<C> | null = null;
+  #isDone = false;
   /** Notifies `#waitForCalls` that a call has ended. */
   #onCallEnd: () => void = () => {};
 
-  constructor(group: CallGroup<C>, context: EndpointContext, signaling: CallSignaling<C>) {
+  constructor(group: CallGroup<C>, context: EndpointContext, signaling: CallSignaling<C>, controller?: CallController<C>) {
+    this.#controller = controller;
     this.#group = group;
     this.#context = context;
     this.#signaling = signaling;
@@ -112,9 +124,11 @@ export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHa
   #startConversation(call: C, onEnd: (outcome: CallOutcome) => void): Conversation<C> {
     const conversation = new Conversation(this.#group, this.#context, call, this.#expectations, (outcome) => {
       this.#conversation = null;
+      this.#controller?.ended();
       onEnd(outcome);
     });
     this.#conversation = conversation;
+    this.#controller?.started(call, conversation);
     return conversation;
   }
 
@@ -124,13 +138,14 @@ export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHa
     if (signal.aborted) return;
     await new Promise<void>((resolve) => {
       this.#onCallEnd = () => {
-        if (signal.aborted) resolve();
+        if (signal.aborted || this.#controller !== undefined) resolve();
       };
     });
+    this.#isDone = true;
   }
 
   isBusy(): boolean {
-    return this.#conversation !== null || this.#context.signal.aborted;
+    return this.#conversation !== null || this.#isDone || this.#context.signal.aborted;
   }
 
   take(call: C & IncomingCall): void {
@@ -139,10 +154,12 @@ export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHa
     const { ring = true, after } = behavior.options.answer ?? {};
     if (ring) call.ring();
     const afterMs = after === undefined ? 0 : drawThinkMs(after, this.#context.rng.float);
-    if (afterMs <= 0) return call.answer();
-    clock.at(clock.nowMs() + afterMs, () => {
+    const answerNow = (): void => {
       if (this.#conversation === conversation) call.answer();
-    });
+    };
+    const answer = (): void => (afterMs <= 0 ? answerNow() : void clock.at(clock.nowMs() + afterMs, answerNow));
+    if (this.#controller === undefined) answer();
+    else this.#controller.whenAccepted(answer);
   }
 
   async #unregister(): Promise<void> {

@@ -4,6 +4,8 @@
 
 import type { EndpointContext } from '../../api/endpoint.ts';
 import { uriHost } from '../../base/host-port.ts';
+import { callStatsOf, mergeTotals, NOTHING_RECEIVED } from '../clients/call-stats.ts';
+import type { CallStats } from '../clients/types.ts';
 import type { MediaPort, MediaStream, MediaStreamInit, RemoteMedia, SrtpKey, StreamDirection } from '../media/engine/engine-types.ts';
 import { scriptBitsPerSecond, scriptPacketsPerSecond } from '../media/packet-script.ts';
 import { SendStamps } from '../media/send-stamp.ts';
@@ -65,6 +67,9 @@ export class CallStreams implements CallMedia {
   /** The video packets received by the previous check, or null if video has not been expected ever since. */
   #videoPacketsAtCheck: number | null = null;
   #hasReportedVideo = false;
+  /** The totals of the streams that have been closed. */
+  #closed = NOTHING_RECEIVED;
+  #mos: number | null = null;
   #isMuted = false;
   #isHeld = false;
   #isStarted = false;
@@ -182,6 +187,10 @@ export class CallStreams implements CallMedia {
     return this.#streams.get(kind)?.stream.totals().packetsUsable ?? 0;
   }
 
+  stats(): CallStats {
+    return callStatsOf([this.#closed, ...[...this.#streams.values()].map(({ stream }) => stream.totals())], this.#mos);
+  }
+
   markLost(): void {
     for (const { stream } of this.#streams.values()) stream.markLost();
   }
@@ -228,8 +237,12 @@ export class CallStreams implements CallMedia {
   }
 
   close(): void {
-    this.#endStreams((stream) => void stream.close());
+    this.#endStreams((stream) => this.#closeStream(stream));
     this.#streams.clear();
+  }
+
+  #closeStream(stream: MediaStream): void {
+    this.#closed = mergeTotals([this.#closed, stream.close()]);
   }
 
   #endStreams(end: (stream: MediaStream) => void): void {
@@ -245,7 +258,7 @@ export class CallStreams implements CallMedia {
     const negotiated = this.#negotiated ?? [];
     for (const [kind, { stream, negotiated: previous }] of this.#streams) {
       if (negotiated.some((each) => each.kind === kind && hasSameEncoding(each, previous))) continue;
-      stream.close();
+      this.#closeStream(stream);
       this.#expectations?.setExpecting(kind, false);
       this.#expectations?.measure(kind, 'out', null);
       this.#streams.delete(kind);
@@ -305,7 +318,10 @@ export class CallStreams implements CallMedia {
       onUsable: (direction, ratio) => this.#onUsable(kind, direction, ratio),
       expectsReports: this.#group.expectsReports,
       onMediaTimeout: (detail) => this.#onError('media-timeout', `outgoing ${kind}: ${detail}`),
-      onMos: (mos) => this.#owner.reportScore?.('audio', mos),
+      onMos: (mos) => {
+        this.#mos = mos;
+        this.#owner.reportScore?.('audio', mos);
+      },
       onFirstPacket: (atMs) => {
         if (kind === 'content') this.#expectations?.setExpecting(kind, true);
         this.#notifyFirstPacket(atMs);

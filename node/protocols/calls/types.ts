@@ -6,6 +6,7 @@
 // logical channels in between, and WebRTC runs ICE and DTLS.
 
 import type { ErrorFields } from '../../base/error-fields.ts';
+import type { CallStats } from '../clients/types.ts';
 import type { CallExpectations } from './call-expectations.ts';
 
 /** The client that places and receives a participant's calls: a phone, a terminal or a browser tab. */
@@ -85,6 +86,8 @@ export interface CallMedia {
   expectsPackets(): boolean;
   /** Packet count of the stream that shows the call is alive: audio, or video if there is no audio. */
   packetsReceived(): number;
+  /** After `close`, returns the final values. */
+  stats(): CallStats;
   /** Scores the current silence as an outage, after a media timeout. */
   markLost(): void;
   /** Reports video that has had no packet since the previous check, `withinMs` ago, in a call whose audio continues. */

@@ -12,6 +12,7 @@ import { compileTemplate, type Template } from '../../plan/template.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
+import type { PlayerStats } from '../clients/types.ts';
 import { type CookieJar, createCookieJar } from '../http/cookies.ts';
 import type { Credentials } from '../http/login.ts';
 import { renderFields } from '../http/render.ts';
@@ -44,6 +45,8 @@ const LIVE_URLS_MAX = 1000;
 
 /** Declares that a viewer expects to play from now until its planned end. */
 export const expectPlayback = (context: Pick<EndpointContext, 'expect'>): Expectation => context.expect('playback', { intervalMs: 1000 });
+
+export const NOTHING_PLAYED: PlayerStats = { playedMs: 0, stalls: 0, stalledMs: 0, bitrateBps: null };
 
 export interface HlsViewerGroupInit {
   readonly options: HlsStreamOptions;
@@ -136,6 +139,8 @@ export class PlaybackSession {
   #accountedMs = 0;
   /** The frame that a failed player left on the screen: its program date-time, and when it was at the live edge. */
   #frozenFrame: LiveFrame | null = null;
+  /** `stalls` counts those that have ended. */
+  readonly #totals = { ...NOTHING_PLAYED };
   #streamKey = '';
   #wasLive = false;
   #dueMs = 0;
@@ -217,11 +222,26 @@ export class PlaybackSession {
       stalledMs += nowMs - this.#outage.countedMs;
       this.#outage.countedMs = nowMs;
     }
+    this.#totals.playedMs += playedMs;
+    this.#totals.stalledMs += stalledMs;
     if (playedMs >= 1) stalled.add(false, Math.round(playedMs));
     if (stalledMs >= 1) stalled.add(true, Math.round(stalledMs));
     if (!this.#hasStarted || nowMs <= this.#accountedMs) return;
     this.#playback.measure(playedMs / (nowMs - this.#accountedMs));
     this.#accountedMs = nowMs;
+  }
+
+  stats(): PlayerStats {
+    if (!this.#group.sessions.has(this)) return { ...this.#totals };
+    const nowMs = this.#group.init.clock.nowMs();
+    this.recordTimes(nowMs);
+    const isStalled = this.#outage !== null || (this.#player?.stalledSinceMs(nowMs) ?? nowMs) < nowMs;
+    return { ...this.#totals, stalls: this.#totals.stalls + Number(isStalled) };
+  }
+
+  #recordStall(forMs: number): void {
+    this.#totals.stalls++;
+    this.#group.init.series.stallDuration.record(forMs);
   }
 
   /** `dateMs` is the Unix time at `nowMs`. */
@@ -241,7 +261,7 @@ export class PlaybackSession {
   #endOutage(nowMs: number): void {
     if (this.#outage === null) return;
     this.recordTimes(nowMs);
-    this.#group.init.series.stallDuration.record(nowMs - this.#outage.sinceMs);
+    this.#recordStall(nowMs - this.#outage.sinceMs);
     this.#outage = null;
   }
 
@@ -346,8 +366,9 @@ export class PlaybackSession {
         this.#init.context.session?.('up');
         onFirstFrame();
       },
-      stalled: (forMs) => series.stallDuration.record(forMs),
-      fragmentLoaded(bps, share) {
+      stalled: (forMs) => this.#recordStall(forMs),
+      fragmentLoaded: (bps, share) => {
+        if (bps > 0) this.#totals.bitrateBps = bps;
         if (bps > 0) series.bitrate.record(bps);
         if (share !== null) series.loadTimeRatio.record(share);
       },

@@ -2,6 +2,7 @@
 // the periodic tasks. All work happens when the scheduler runs it or when a packet arrives.
 
 import type { Clock } from '../../base/clock.ts';
+import type { ReceivedTotals } from '../clients/call-stats.ts';
 import { parseRtcp, type ReportBlock } from '../media/codec/rtcp.ts';
 import { readFeedback } from '../media/codec/rtcp-feedback.ts';
 import { RtcpSession } from '../media/rtcp-session.ts';
@@ -70,6 +71,10 @@ export class MediaSession implements ScheduledPeer {
   /** A receive-only session gets no reports, and uses the round-trip time from ICE. */
   roundTripMs(): number {
     return this.#rtcpSession.roundTripMs ?? this.#init.link.roundTripMs ?? DEFAULT_ROUND_TRIP_MS;
+  }
+
+  totals(): ReceivedTotals {
+    return { ...this.subscriber.totals(), roundTripMs: this.#rtcpSession.roundTripMs ?? this.#init.link.roundTripMs };
   }
 
   hasDropped(): boolean {

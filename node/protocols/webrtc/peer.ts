@@ -4,6 +4,7 @@
 import type { Clock } from '../../base/clock.ts';
 import { networkCause } from '../../base/network-cause.ts';
 import type { Trace, TraceEvent } from '../../base/trace.ts';
+import { NOTHING_RECEIVED, type ReceivedTotals } from '../clients/call-stats.ts';
 import { type RtcDescription, type RtcSection, readRtcDescription, writeRtcDescription } from '../media/sdp/sdp-webrtc.ts';
 import type { DataChannel, LinkFailure, LinkListener, LinkParameters, WebrtcLink, WebrtcLinks } from './link/types.ts';
 import { MediaSession } from './media-session.ts';
@@ -61,6 +62,7 @@ export class PeerConnection implements Peer, LinkListener {
   #onGathered: (() => void) | null = null;
   #signaledMs: number | null = null;
   #iceConnectedMs: number | null = null;
+  #finalTotals = NOTHING_RECEIVED;
   #isClosed = false;
 
   constructor(init: PeerInit, components: PeerComponents) {
@@ -137,10 +139,15 @@ export class PeerConnection implements Peer, LinkListener {
     else this.#preferences.unwantedLayers |= 1 << layer;
   }
 
+  totals(): ReceivedTotals {
+    return this.#session?.totals() ?? this.#finalTotals;
+  }
+
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#components.trace?.(stateEvent('peer connection closed'));
+    this.#finalTotals = this.totals();
     this.#session?.close(this.#components.clock.nowMs());
     this.#link?.close();
     this.#session = null;

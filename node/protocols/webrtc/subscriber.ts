@@ -2,6 +2,7 @@
 // by payload type), adds and removes tracks, and checks that the expected media arrives.
 
 import { read32 } from '../../base/binary/big-endian.ts';
+import { mergeTotals, NOTHING_RECEIVED, type ReceivedTotals } from '../clients/call-stats.ts';
 import type { ReportBlock, SenderReport } from '../media/codec/rtcp.ts';
 import { rtpPayloadEnd, rtpPayloadStart } from '../media/codec/rtp.ts';
 import { extensionText } from '../media/codec/rtp-extensions.ts';
@@ -41,6 +42,7 @@ export class MediaSubscriber {
   readonly #bySsrc = new Map<number, RemoteTrack>();
   /** End times, by SSRC. */
   readonly #endedMs = new Map<number, number>();
+  #retiredTotals = NOTHING_RECEIVED;
   #hasMedia = false;
 
   constructor(init: MediaSubscriberInit) {
@@ -80,6 +82,7 @@ export class MediaSubscriber {
   /** The track's last interval ends at its last packet, not when its end was signaled. */
   #retire(track: RemoteTrack): void {
     this.#endInterval(track, track.lastMs, true);
+    this.#retiredTotals = mergeTotals([this.#retiredTotals, { ...track.totals(), jitterMs: 0 }]);
     if (track.expectation !== undefined) this.#init.peer.expectations?.close(track.expectation);
     for (const [ssrc, each] of this.#bySsrc) if (each === track) this.#bySsrc.delete(ssrc);
   }
@@ -136,6 +139,10 @@ export class MediaSubscriber {
     if (this.#bySsrc.size >= SSRCS_MAX) this.#bySsrc.clear();
     this.#bySsrc.set(ssrc, track);
     return track;
+  }
+
+  totals(): ReceivedTotals {
+    return mergeTotals([this.#retiredTotals, ...this.#tracks.map((track) => track.totals())]);
   }
 
   onSenderReport(report: SenderReport, atMs: number): void {

@@ -4,6 +4,7 @@
 
 import { read16, read32 } from '../../base/binary/big-endian.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
+import type { ReceivedTotals } from '../clients/call-stats.ts';
 import type { ReportBlock, SenderReport } from '../media/codec/rtcp.ts';
 import { writeFir, writeNacks, writePli } from '../media/codec/rtcp-feedback.ts';
 import { VIDEO_PAYLOAD_FORMATS } from '../media/codec/video/formats.ts';
@@ -108,6 +109,12 @@ export class RemoteTrack implements VideoPlaybackListener {
     this.#codec = line.codecs[0] as RtcCodec;
     this.#format = formatOf(this.#codec);
     this.playback = line.kind === 'video' ? new VideoPlayback(this) : null;
+  }
+
+  /** Returns the totals of the current SSRC. A retransmitted packet counts as lost. */
+  totals(): ReceivedTotals {
+    const { expected, received } = this.nackTracker;
+    return { packetsReceived: received, lost: Math.max(0, expected - received), jitterMs: this.#jitterMs, roundTripMs: null };
   }
 
   codecOf(type: number): RtcCodec | undefined {

@@ -2,6 +2,7 @@
 // automatically sends its profile's media as soon as it can, and measures all media that it receives.
 
 import type { Rng } from '../../base/rng.ts';
+import type { ReceivedTotals } from '../clients/call-stats.ts';
 import type { FrameHeight, RtcVideoCodec } from '../media/codec/video/types.ts';
 import type { SendStamps } from '../media/send-stamp.ts';
 import type { TrackExpectations } from './expectations.ts';
@@ -92,6 +93,8 @@ export interface Peer {
   setTalking(isTalking: boolean): void;
   /** Sets whether the server wants a video layer, where 0 is the smallest. */
   setLayerWanted(layer: number, isWanted: boolean): void;
+  /** After `close`, returns the final values. */
+  totals(): ReceivedTotals;
   close(): void;
 }
 

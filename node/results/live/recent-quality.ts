@@ -1,7 +1,7 @@
 // Media and streaming quality over the last seconds, by endpoint type, for the live view.
 
 import { createHistogram, mergeHistograms } from '../../stats/histogram.ts';
-import type { MetricDeclaration, TypeMetrics } from '../../stats/stats-types.ts';
+import { isUsedBy, type MetricDeclaration, type TypeMetrics } from '../../stats/stats-types.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
 import { readRecent } from '../aggregate/aggregate-query.ts';
 import { type MetricValues, RECENT_S, type TypeQuality } from '../schemas/summary-types.ts';
@@ -27,8 +27,9 @@ export function recentQuality(
   types: readonly TypeMetrics[],
   groups: readonly { readonly group: string; readonly type: string }[],
 ): TypeQuality[] {
-  return types.flatMap(({ type, metrics }) => {
-    const names = groups.filter((group) => group.type === type).map(({ group }) => group);
+  return types.flatMap((used) => {
+    const { type, metrics } = used;
+    const names = groups.filter((group) => isUsedBy(used, group)).map(({ group }) => group);
     const measured = metrics
       .filter(({ name }) => isQualityMetric(name))
       .flatMap((declared) => {

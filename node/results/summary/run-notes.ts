@@ -4,7 +4,7 @@
 
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { ITERATIONS_LEFT } from '../../stats/metrics/journey-metrics.ts';
-import type { TypeMetrics } from '../../stats/stats-types.ts';
+import { isUsedBy, type TypeMetrics } from '../../stats/stats-types.ts';
 import type { Threshold } from '../../stats/threshold-syntax.ts';
 import { formatCount, formatPercent } from '../../stats/units.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
@@ -47,7 +47,7 @@ export function runNotesOf(
       const found = selectMetric(aggregate, metric, { group });
       return found?.kind === 'counter' ? found.sum : 0;
     };
-    const metrics = types.find((candidate) => candidate.type === type)?.metrics ?? [];
+    const metrics = types.flatMap((used) => (isUsedBy(used, { group, type }) ? used.metrics : []));
     const typeNotes = metrics.flatMap(({ name, remark }) => {
       if (remark === undefined) return [];
       const fraction = sum(name) / Math.max(1, sum(remark.of));

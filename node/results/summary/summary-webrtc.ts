@@ -40,11 +40,11 @@ function statisticOf(aggregate: Aggregate, metric: string, groups: ReadonlySet<s
 
 /** Returns null if there is nothing to report. */
 export function webrtcSummary(aggregate: Aggregate, groups: readonly Pick<GroupFacts, 'group' | 'type'>[]): WebrtcSummary | null {
-  const groupsOf = (endpointType: string): Set<string> =>
-    new Set(groups.filter(({ type }) => type === endpointType).map(({ group }) => group));
+  const groupsOf = (isBrowser: boolean): Set<string> =>
+    new Set(groups.filter(({ type }) => (type === 'browser') === isBrowser).map(({ group }) => group));
   const besideBrowsers = TOLERANCES.flatMap(({ metric, unit, absolute, relative }): BrowserComparison[] => {
-    const browsers = statisticOf(aggregate, metric, groupsOf('browser'));
-    const light = statisticOf(aggregate, metric, groupsOf('webrtc'));
+    const browsers = statisticOf(aggregate, metric, groupsOf(true));
+    const light = statisticOf(aggregate, metric, groupsOf(false));
     if (browsers === null || light === null) return [];
     const differenceMax = Math.max(absolute, relative * browsers);
     return [{ metric, unit, browsers, light, differenceMax, isAlike: Math.abs(light - browsers) <= differenceMax }];

@@ -11,8 +11,10 @@ import { hashInts, keyedRng, type Rng } from '../../base/rng.ts';
 import { isOrdinaryValue } from '../../base/secrets.ts';
 import type { Impairment } from '../../plan/impairment.ts';
 import type { PlannedSession } from '../../plan/plan-types.ts';
-import type { Expectation, ExpectationOptions, ExpectationOwner, OpenExpectation } from '../../stats/delivery-account.ts';
+import type { ClientHost, ClientSession, ClientStart } from '../../protocols/clients/types.ts';
+import type { AbandonedStay, Expectation, ExpectationOptions, ExpectationOwner, OpenExpectation } from '../../stats/delivery-account.ts';
 import type { ScoredMedia } from '../../stats/session-rows.ts';
+import { ClientSessions } from './client-sessions.ts';
 import type { GroupPart, WorkerGroup } from './group.ts';
 import type { SessionState } from './session-counters.ts';
 import { SessionSecrets } from './session-secrets.ts';
@@ -28,6 +30,8 @@ export interface RunningSession {
   readonly cut: () => boolean;
   /** Reapplies the impairments after one has begun or ended. */
   readonly reimpair: () => void;
+  /** Another session takes the place of this ended one, so the rest of its planned stay no longer counts as undelivered. */
+  readonly replace: () => void;
 }
 
 /** State shared by all sessions of a claim. */
@@ -40,6 +44,8 @@ export interface SessionScope {
   /** Returns the impairments that faults currently apply to a session. */
   readonly impairmentsOf: (planned: PlannedSession) => readonly Impairment[];
   readonly valuesOf: (planned: PlannedSession) => Readonly<Record<string, string>>;
+  /** The link that the client sessions of one user share. */
+  readonly sharedLink?: () => ImpairedLink;
 }
 
 /** Called once per session, when its endpoint has finished or been abandoned. */
@@ -55,7 +61,7 @@ const CONNECTION_STREAM = 'connection';
  * A worker holds tens of thousands of these, so a session allocates only what its endpoint uses. Values, the random
  * generator and the signal are created lazily, and callbacks are created on each access instead of being stored.
  */
-class EndpointSession implements RunningSession, EndpointContext, ExpectationOwner {
+class EndpointSession implements RunningSession, ClientHost, ExpectationOwner {
   readonly planned: PlannedSession;
   readonly dueMs: number;
   leaving: LeaveReason | null = null;
@@ -74,6 +80,8 @@ class EndpointSession implements RunningSession, EndpointContext, ExpectationOwn
   #session: SessionState = 'none';
   #expectations: OpenExpectation | null = null;
   #connection: Expectation | null = null;
+  #abandoned: readonly AbandonedStay[] | null = null;
+  #clients: ClientSessions<RunningSession> | null = null;
   #isJoined = false;
   #hasFailed = false;
   #hasEnded = false;
@@ -111,7 +119,9 @@ class EndpointSession implements RunningSession, EndpointContext, ExpectationOwn
   get impairedLink(): ImpairedLink {
     if (this.#link === null) {
       const { groupIndex, endpointIndex, sessionIndex } = this.planned;
-      this.#link = new ImpairedLink(this.#scope.timers, hashInts(this.#scope.seed, groupIndex, endpointIndex, sessionIndex));
+      this.#link =
+        this.#scope.sharedLink?.() ??
+        new ImpairedLink(this.#scope.timers, hashInts(this.#scope.seed, groupIndex, endpointIndex, sessionIndex));
       this.reimpair();
     }
     return this.#link;
@@ -209,6 +219,19 @@ class EndpointSession implements RunningSession, EndpointContext, ExpectationOwn
     this.#scope.group.sessions.scored(this.planned.meetingIndex, media, score);
   }
 
+  startClient(name: string, start: ClientStart): ClientSession {
+    this.#clients ??= new ClientSessions({
+      scope: this.#scope,
+      user: this,
+      startSession: (scope, dueMs, onEnd) => startSession({ ...this.#scope, ...scope }, this.planned, dueMs, onEnd),
+    });
+    return this.#clients.start(name, start, this.#leaveTimer.atMs);
+  }
+
+  replace(): void {
+    if (this.#abandoned !== null) this.#part.account.shorten(this.#abandoned);
+  }
+
   start(): void {
     const { group, timers } = this.#scope;
     group.load.started++;
@@ -229,7 +252,8 @@ class EndpointSession implements RunningSession, EndpointContext, ExpectationOwn
   #run(): Promise<void> {
     try {
       this.#endpoint = this.#part.factory.create(this);
-      return this.#endpoint.run();
+      const running = this.#endpoint.run();
+      return this.#part.clients.size === 0 ? running : running.finally(() => this.#clients?.close());
     } catch (error) {
       return Promise.reject(error);
     }
@@ -243,6 +267,7 @@ class EndpointSession implements RunningSession, EndpointContext, ExpectationOwn
     this.#leaveTimer = timers.at(timers.nowMs() + graceMs + OVERSTAY_MS, () => this.#onGraceExceeded());
     this.leaving = reason;
     this.leftAtMs = timers.nowMs();
+    this.#clients?.leave(reason, graceMs);
     this.#controller?.abort(reason);
     this.#endpoint?.leave?.();
   }
@@ -251,6 +276,7 @@ class EndpointSession implements RunningSession, EndpointContext, ExpectationOwn
     if (this.#hasEnded || this.leaving !== null || this.#leaveTimer.atMs === atMs) return;
     this.#scope.timers.cancel(this.#leaveTimer);
     this.#leaveTimer = this.#planLeave(atMs);
+    for (const client of this.#clients?.running ?? []) client.leaveAt(atMs);
   }
 
   cut(): boolean {
@@ -259,11 +285,13 @@ class EndpointSession implements RunningSession, EndpointContext, ExpectationOwn
     if (link !== null) link.isCut = true;
     this.#endpoint?.cut?.();
     if (link !== null) link.isCut = false;
+    for (const client of this.#clients?.running ?? []) client.cut();
     return true;
   }
 
   reimpair(): void {
     this.#link?.set(this.#impairments);
+    for (const client of this.#clients?.running ?? []) client.reimpair();
   }
 
   #planLeave(atMs: number): TimerEntry {
@@ -289,7 +317,8 @@ class EndpointSession implements RunningSession, EndpointContext, ExpectationOwn
     // Only an endpoint that was dropped and did not reconnect has given up its connection.
     if (typeof this.#session !== 'number') this.#connection?.close();
     // The leave timer holds the planned end, including an operator's changes.
-    if (this.#expectations !== null) this.#part.account.end(this.#expectations, this.leaving === null ? this.#leaveTimer.atMs : 0);
+    if (this.#expectations !== null)
+      this.#abandoned = this.#part.account.end(this.#expectations, this.leaving === null ? this.#leaveTimer.atMs : 0);
   }
 
   #end(): void {
@@ -305,7 +334,7 @@ class EndpointSession implements RunningSession, EndpointContext, ExpectationOwn
     group.workerLevels.active--;
     // An endpoint that never joined or was disconnected has failed as a whole. Individual failures appear in the error
     // counts.
-    if (this.#hasFailed && !this.#isJoined) group.load.failed++;
+    if ((this.#hasFailed && !this.#isJoined) || this.#clients?.hasFailed) group.load.failed++;
     else group.load.finished++;
     this.#onEnd(this.planned);
   }

@@ -2,18 +2,20 @@
 // counts. All claims of the group in this worker share it, so that pools and compiled templates exist only once. A
 // group with `impairment` is prepared once per network, so that its measurements carry that tag.
 
-import type { EndpointFactory, EndpointType, GeneratorHealthReporter, TargetAllowlist } from '../../api/endpoint.ts';
+import type { EndpointFactory, EndpointType, GeneratorHealthReporter, GroupContext, TargetAllowlist } from '../../api/endpoint.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { ReportError } from '../../base/error-fields.ts';
 import type { Redactor } from '../../base/redactor.ts';
 import { endpointRanker } from '../../plan/client-fault.ts';
 import { type Impairment, type ImpairmentMixPart, NETWORK_TAG, withUnimpairedRemainder } from '../../plan/impairment.ts';
 import type { ValidGroup } from '../../plan/scenario-types.ts';
+import type { ClientFactory } from '../../protocols/clients/types.ts';
 import { metricsOfBehavior } from '../../scenario/validate/groups.ts';
 import { DeliveryAccount } from '../../stats/delivery-account.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import type { Statistics } from '../../stats/stats.ts';
 import type { Recorder, Tags } from '../../stats/stats-types.ts';
+import { type GroupClient, prepareWithClients } from './client-factories.ts';
 import { createSessionCounters, type SessionCounters } from './session-counters.ts';
 
 export interface LevelCounts {
@@ -34,6 +36,8 @@ export interface GroupPart {
   readonly impairment: Impairment;
   readonly tags: Tags;
   readonly factory: EndpointFactory;
+  /** The factories of the group's clients, by name. `factory` flushes and closes them. */
+  readonly clients: ReadonlyMap<string, ClientFactory>;
   readonly account: DeliveryAccount;
   readonly joinDuration: ReturnType<Recorder['trend']>;
   readonly startLateness: ReturnType<Recorder['trend']>;
@@ -60,6 +64,7 @@ export interface WorkerGroup {
 export interface GroupInit extends Pick<WorkerGroup, 'redactor' | 'secretNames' | 'ambiguousNames'> {
   readonly group: ValidGroup;
   readonly type: EndpointType<unknown>;
+  readonly clients?: readonly GroupClient[];
   readonly seed: number;
   readonly countEndpoints: () => number;
   readonly statistics: Statistics;
@@ -77,8 +82,8 @@ export interface GroupInit extends Pick<WorkerGroup, 'redactor' | 'secretNames' 
 
 /** Rejects if the type cannot be prepared, in which case the group cannot run on this worker. */
 export async function prepareGroup(init: GroupInit): Promise<WorkerGroup> {
-  const { group, type, statistics } = init;
-  statistics.declare(metricsOfBehavior({ kind: type, options: group.behavior }));
+  const { group, type, statistics, clients = [] } = init;
+  statistics.declare(metricsOfBehavior({ kind: type, options: group.behavior, clients }));
   const parts: GroupPart[] = [];
   try {
     for (const part of group.impairment === undefined ? [null] : withUnimpairedRemainder(group.impairment))
@@ -125,7 +130,7 @@ async function preparePart(init: GroupInit, part: ImpairmentMixPart | null): Pro
   const tags: Tags = { ...tagsOf(group), ...(part && { [NETWORK_TAG]: part.name }) };
   // Gauges stay tagged by the whole group, because its peak cannot be derived from the peaks of its parts.
   const recorder: Recorder = { ...statistics.tagged(tags), gauge: statistics.tagged(tagsOf(group)).gauge };
-  const factory = await type.prepare({
+  const context: GroupContext<unknown> = {
     group: group.name,
     options: group.behavior,
     recorder,
@@ -138,12 +143,12 @@ async function preparePart(init: GroupInit, part: ImpairmentMixPart | null): Pro
     runId: init.runId,
     workFolder,
     scenarioFolder,
-  });
+  };
   return {
     share: part?.share ?? 1,
     impairment: part ?? { up: null, down: null },
     tags,
-    factory,
+    ...(await prepareWithClients(type, context, init.clients ?? [])),
     account: new DeliveryAccount(recorder, () => clock.nowMs()),
     joinDuration: recorder.trend(METRIC.joinDuration),
     startLateness: recorder.trend(METRIC.startLateness),

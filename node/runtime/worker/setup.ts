@@ -63,6 +63,11 @@ export async function setUpWorker(
         await prepareGroup({
           group,
           type,
+          clients: (group.clients ?? []).map(({ name, type, behavior }) => ({
+            name,
+            kind: dependencies.types.get(type)!,
+            options: behavior,
+          })),
           seed: parsed.value.seed,
           countEndpoints: () => slotCountOf(parsed.value, group),
           statistics,

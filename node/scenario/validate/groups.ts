@@ -15,6 +15,7 @@ import { connectionSettingsProblems, missingFiles } from '../../protocols/http/t
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
 import type { EndpointKind } from '../endpoint-kind.ts';
 import type { groupSchema } from '../schema.ts';
+import { demandOf } from './demand.ts';
 import { checkLoad } from './load.ts';
 
 export const UNKNOWN_TYPE = 'QUILT_ENDPOINT_TYPE';
@@ -39,6 +40,8 @@ export interface GroupCheckContext {
 export interface ParsedBehavior {
   readonly kind: EndpointKind;
   readonly options: unknown;
+  /** Absent if it has none. */
+  readonly clients?: readonly (ParsedBehavior & { readonly name: string })[];
 }
 
 export function kindOfGroup(
@@ -125,9 +128,10 @@ function pathSegmentsOf({ key }: Problem): (string | number)[] {
   return [...key.matchAll(/\[(\d+)\]|([^.[\]]+)/g)].map(([, index, name]) => (index === undefined ? (name ?? '') : Number(index)));
 }
 
-export const metricsOfBehavior = ({ kind, options }: ParsedBehavior): readonly MetricDeclaration[] => [
+export const metricsOfBehavior = ({ kind, options, clients = [] }: ParsedBehavior): readonly MetricDeclaration[] => [
   ...kind.metrics,
   ...(kind.metricsOf?.(options) ?? []),
+  ...clients.flatMap(metricsOfBehavior),
 ];
 
 /** Returns the group, or null after adding findings. The caller sets `dataRowFirst`, which depends on the other groups. */
@@ -156,6 +160,7 @@ export function checkGroup(
     type: raw.type,
     description: raw.description,
     behavior: behavior.options,
+    ...(behavior.clients && { clients: behavior.clients.map(({ name, kind, options }) => ({ name, type: kind.type, behavior: options })) }),
     perMeeting: raw.perMeeting ?? 0,
     meetings,
     load,
@@ -167,10 +172,7 @@ export function checkGroup(
     data,
     dataRowFirst: 0,
     gracefulStopMs,
-    costMillicores: behavior.kind.costMillicores(behavior.options),
-    uplinkBps: behavior.kind.uplinkBps?.(behavior.options) ?? null,
-    connections: behavior.kind.connections?.(behavior.options) ?? null,
-    targets: behavior.kind.targets(behavior.options),
+    ...demandOf(behavior),
   };
 }
 

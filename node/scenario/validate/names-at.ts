@@ -3,6 +3,7 @@
 // the names of its endpoint type. This works on the file as written, before validation.
 
 import type { DataTable } from '../../plan/scenario-types.ts';
+import { PARAMS_PREFIX } from '../../protocols/clients/params.ts';
 import type { EndpointKind } from '../endpoint-kind.ts';
 import type { NamesAt } from '../variables.ts';
 import { type Mapping, mappingOf } from './schema.ts';
@@ -18,9 +19,15 @@ export function namesAt(root: Mapping, tables: ReadonlyMap<string, DataTable>, k
     if (first === 'meetings' && second === 'teardown') return ['meeting.index', ...meetingNames];
     const group = first === 'groups' && (third === 'behavior' || third === 'behaviour') ? namesByGroup.get(String(second)) : undefined;
     if (group === undefined) return [];
-    return [...group.general, ...(capturedBefore(group.behavior, subpath) ?? [...captureNames(group.behavior), ...group.typeNames])];
+    if (subpath[0] !== 'clients') return [...group.general, ...behaviorNames(group.behavior, subpath, group.typeNames)];
+    const client = mappingOf(mappingOf(group.behavior.clients)[String(subpath[1])]);
+    const typeNames = kinds.find(({ type }) => type === client.type)?.names ?? [];
+    return [...group.general, PARAMS_PREFIX, ...behaviorNames(client, subpath.slice(2), typeNames)];
   };
 }
+
+const behaviorNames = (behavior: Mapping, path: readonly PropertyKey[], typeNames: readonly string[]): string[] =>
+  capturedBefore(behavior, path) ?? [...captureNames(behavior), ...typeNames];
 
 interface GroupNames {
   readonly behavior: Mapping;

@@ -6,11 +6,14 @@ import { z } from 'zod';
 import type { EndpointContext } from '../../../node/api/endpoint.ts';
 import type { Clock } from '../../../node/base/clock.ts';
 import { createRng } from '../../../node/base/rng.ts';
+import { ControlledPhone } from '../../../node/protocols/calls/controlled-phone.ts';
 import { callMediaOptions } from '../../../node/protocols/calls/media-options.ts';
 import { createCallSeries } from '../../../node/protocols/calls/metrics.ts';
 import { callOptions, compileCalls, DEFAULT_CALL_STEPS, stepsSchema } from '../../../node/protocols/calls/options.ts';
 import { CallParticipant } from '../../../node/protocols/calls/participant.ts';
 import type { CallListener, CallSignaling, IncomingCall, IncomingCallHandler } from '../../../node/protocols/calls/types.ts';
+import { callStatsOf } from '../../../node/protocols/clients/call-stats.ts';
+import type { PhoneControls } from '../../../node/protocols/clients/types.ts';
 import type { Recorder } from '../../../node/stats/stats-types.ts';
 import { createManualRuntimeClock, type ManualRuntimeClock } from '../manual-runtime-clock.ts';
 import { createSessionAccount } from '../session-account.ts';
@@ -73,10 +76,14 @@ export interface CallHarnessInit {
   /** The error with which opening the signaling rejects. */
   readonly openError?: Error;
   readonly graceMs?: number;
+  /** Runs the participant as a script's phone. */
+  readonly isControlled?: boolean;
 }
 
 export interface CallHarness {
   readonly account: ReturnType<typeof createSessionAccount>;
+  /** Has an effect only with `isControlled`. */
+  readonly controls: PhoneControls;
   readonly transcript: readonly string[];
   readonly sessions: readonly string[];
   /** Recorded samples by metric and tags: counter increments and trend values. */
@@ -141,6 +148,7 @@ export async function startCallHarness(init: CallHarnessInit = {}): Promise<Call
           noteCall(`press ${digits}`);
           return manualClock.nowMs() + KEY_MS * digits.length;
         },
+        stats: () => callStatsOf([], null),
         markLost: () => {},
         expectsPackets: () => call.isExpecting,
         packetsReceived: () => call.received,
@@ -232,9 +240,11 @@ export async function startCallHarness(init: CallHarnessInit = {}): Promise<Call
     series: createCallSeries(recorder, 'made'),
     clock,
   };
-  void new CallParticipant(group, context, signalling).run().then(() => note('gone'));
+  const phone = new ControlledPhone(group, context, signalling);
+  void (init.isControlled ? phone : new CallParticipant(group, context, signalling)).run().then(() => note('gone'));
   await manualClock.advance(0);
   return {
+    controls: phone.controls,
     transcript,
     sessions,
     account,

@@ -1,0 +1,130 @@
+// A script's hold on one client session. It starts the session, and turns its events into promises that follow the rules
+// of a script: a wait rejects with a `TargetError` for the target's failures, and unwinds the script when the user leaves.
+
+import { suggestion } from '../../../base/suggest.ts';
+import { paramsIn } from '../../../protocols/clients/params.ts';
+import type { ClientError, ClientHost, ClientSession } from '../../../protocols/clients/types.ts';
+import { createCookieJar } from '../../../protocols/http/cookies.ts';
+import { type Resource, type ScriptSession, userLeft } from '../session.ts';
+import type { ClientOptions, ClientParams } from './types.ts';
+
+/** A script that forgets to hang up would otherwise multiply the planned load with every iteration. */
+const OPEN_SESSIONS_MAX = 8;
+
+function checkedParams(session: ScriptSession, type: ClientOptions['type'], name: string, params: ClientParams): Record<string, string> {
+  const { clients = {} } = session.group.context.options;
+  const client = Object.hasOwn(clients, name) ? clients[name] : undefined;
+  if (client === undefined) {
+    const names = Object.keys(clients);
+    throw new TypeError(
+      `there is no client named ${name}: ${names.length === 0 ? 'declare it under clients' : suggestion(String(name), names)}`,
+    );
+  }
+  if (client.type !== type) throw new TypeError(`client ${name} has the type ${client.type}: start it with user.${client.type}()`);
+  return Object.fromEntries(
+    paramsIn(client).map((key) => {
+      const value = params[key];
+      if (typeof value === 'string' || Number.isFinite(value)) return [key, String(value)];
+      throw new TypeError(
+        `client ${name} needs a string or a number as the parameter ${key}, but got ${value === null ? value : typeof value}`,
+      );
+    }),
+  );
+}
+
+export class ClientHandle<Controls> implements Resource {
+  readonly name: string;
+  readonly session: ScriptSession;
+  /** Null if the user was already leaving. */
+  readonly client: ClientSession<Controls> | null = null;
+  /** The rejections of the pending waits. */
+  readonly #waits = new Set<(error: Error) => void>();
+  #isStopped = false;
+
+  constructor(session: ScriptSession, type: ClientOptions['type'], name: string, params: ClientParams = {}) {
+    this.name = name;
+    this.session = session;
+    const start = {
+      params: checkedParams(session, type, name, params),
+      cookies: session.cookies ?? createCookieJar(),
+      dueMs: session.dueMs(),
+    };
+    if (!session.isActive || session.context.leaving !== null) return;
+    if (session.resources.filter((each) => each instanceof ClientHandle).length >= OPEN_SESSIONS_MAX)
+      throw new RangeError(`a user can have at most ${OPEN_SESSIONS_MAX} calls and players at once: hang up or stop the earlier ones`);
+    this.client = (session.context as ClientHost).startClient(name, start) as ClientSession<Controls>;
+    session.hold(this);
+    void this.client.joined.then((hasJoined) => hasJoined && session.join());
+    void this.client.ended.then(() => session.release(this));
+  }
+
+  get controls(): Controls {
+    if (this.client === null) throw userLeft();
+    return this.client.controls;
+  }
+
+  leave(): void {
+    for (const reject of this.#waits) reject(userLeft());
+  }
+
+  close(): unknown {
+    this.#isStopped = true;
+    this.client?.leave();
+    return this.client?.ended;
+  }
+
+  /** Runs one wait of the script. */
+  wait<Result>(operation: (client: ClientSession<Controls>) => Promise<Result>): Promise<Result> {
+    const client = this.client;
+    if (client === null || !this.session.isActive) return this.session.refuse();
+    return new Promise((resolve, reject) => {
+      this.#waits.add(reject);
+      operation(client)
+        .finally(() => {
+          this.#waits.delete(reject);
+          this.session.resume();
+        })
+        .then(resolve, reject);
+    });
+  }
+
+  joined(): Promise<void> {
+    return this.wait(async (client) => {
+      if (!(await client.joined)) throw await this.endError('it had joined');
+    });
+  }
+
+  ended(): Promise<void> {
+    return this.wait(async (client) => {
+      const error = await client.ended;
+      if (error !== null) throw this.#rejection(error);
+    });
+  }
+
+  stop(): Promise<void> {
+    return this.wait(async () => void (await this.close()));
+  }
+
+  /** Runs a request within the session. It has no effect on a session that has ended as intended. */
+  request(perform: (controls: Controls) => Promise<boolean>): Promise<void> {
+    return this.wait(async (client) => {
+      const earlier = client.latestError();
+      const isPerformed = await perform(client.controls);
+      const latest = client.latestError();
+      const error = latest !== earlier ? latest : isPerformed ? null : await client.ended;
+      if (error !== null) throw this.#rejection(error);
+    });
+  }
+
+  /** Waits for the end of the session, and returns the error for a wait that can no longer succeed. */
+  async endError(awaited: string): Promise<Error> {
+    const error = (await this.client?.ended) ?? null;
+    if (error !== null) return this.#rejection(error);
+    if (this.#isStopped || this.session.context.leaving !== null) return userLeft();
+    return this.session.fail('ended-early', `the session of client ${this.name} ended before ${awaited}`);
+  }
+
+  #rejection({ side, cause, example }: ClientError): Error {
+    return side === 'target' ? this.session.failed(cause, example) : new Error(`${cause}: ${example}`);
+  }
+}

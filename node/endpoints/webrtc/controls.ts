@@ -1,0 +1,79 @@
+// A script's control of a WebRTC participant: its microphone, its data channel and its statistics. The controls outlive
+// a visit, so that they apply again after a reconnection.
+
+import { callStatsOf } from '../../protocols/clients/call-stats.ts';
+import type { CallStats, DataControls, WebrtcControls } from '../../protocols/clients/types.ts';
+import type { Peer } from '../../protocols/webrtc/types.ts';
+import type { DataListener } from './data-messages.ts';
+
+type Send = (text: string) => boolean;
+
+export class VisitControls implements WebrtcControls, DataListener {
+  readonly data: DataControls | null;
+  /** The connections of the current visit, or of the latest one until the next has any. */
+  #peers: Peer[] = [];
+  #hasVisitEnded = false;
+  #sender: Peer | null = null;
+  #channel = Promise.withResolvers<Send>();
+  #isChannelOpen = false;
+  #isMuted = false;
+  #isTalking = true;
+  #mos: number | null = null;
+
+  constructor(hasData: boolean) {
+    this.data = hasData ? { send: async (text) => (await this.#channel.promise)(text), onMessage: null } : null;
+  }
+
+  /** A muted participant sends silence, as a browser does for a disabled track. */
+  setMuted(isMuted: boolean): void {
+    this.#isMuted = isMuted;
+    this.#sender?.setTalking(this.#isTalking && !isMuted);
+  }
+
+  stats(): CallStats {
+    return callStatsOf(
+      this.#peers.map((peer) => peer.totals()),
+      this.#mos,
+    );
+  }
+
+  peerOpened(peer: Peer): void {
+    if (this.#hasVisitEnded) this.#peers = [];
+    this.#hasVisitEnded = false;
+    this.#peers.push(peer);
+  }
+
+  /** Takes the sending connection. Speaker turns use the result, so that a turn does not end a mute. */
+  microphoneOf(peer: Peer): Pick<Peer, 'setTalking'> {
+    const setTalking = (isTalking: boolean): void => {
+      this.#isTalking = isTalking;
+      this.setMuted(this.#isMuted);
+    };
+    this.#sender = peer;
+    setTalking(true);
+    return { setTalking };
+  }
+
+  scored(mos: number): void {
+    this.#mos = mos;
+  }
+
+  channelOpened(send: Send): void {
+    this.#isChannelOpen = true;
+    this.#channel.resolve(send);
+  }
+
+  received(text: string): void {
+    this.data?.onMessage?.(text);
+  }
+
+  visitEnded(): void {
+    this.#hasVisitEnded = true;
+    if (this.#isChannelOpen) this.#channel = Promise.withResolvers();
+    this.#isChannelOpen = false;
+  }
+
+  close(): void {
+    this.#channel.resolve(() => false);
+  }
+}
