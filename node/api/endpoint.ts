@@ -11,7 +11,7 @@ import type { Problem, Result } from '../base/errors.ts';
 import type { Redactor, SecretKeeper } from '../base/redactor.ts';
 import type { Rng } from '../base/rng.ts';
 import type { Trace } from '../base/trace.ts';
-import type { HeldConnections } from '../plan/scenario-types.ts';
+import type { ClientFaultKind, HeldConnections } from '../plan/scenario-types.ts';
 import type { Expectation, ExpectationOptions } from '../stats/delivery-account.ts';
 import type { ScoredMedia } from '../stats/session-rows.ts';
 import type { MetricDeclaration, Recorder, Series, Tags } from '../stats/stats-types.ts';
@@ -74,6 +74,8 @@ export interface EndpointType<Options = unknown> {
    * a `captures:` map need not be listed.
    */
   readonly names?: readonly string[];
+  /** The client faults that the endpoints support. Default: none. */
+  readonly clientFaults?: readonly ClientFaultKind[];
   /** Measured CPU use of one active endpoint, in millicores. Fractions are allowed. */
   readonly costMillicores: (options: Options) => number;
   /**
@@ -206,7 +208,7 @@ export interface Endpoint {
   readonly leave?: () => void;
   /**
    * Injects the fault `cut`: the endpoint drops its connections immediately, without a graceful close, and recovers as
-   * after any connection loss. Types that implement it must also be listed with the client faults.
+   * after any connection loss. The type must list `cut` in its `clientFaults`.
    */
   readonly cut?: () => void;
 }

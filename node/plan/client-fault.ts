@@ -5,7 +5,8 @@
 import { z } from 'zod';
 import { fail, ok, type Result } from '../base/errors.ts';
 import { keyedRng } from '../base/rng.ts';
-import { IMPAIRED_TYPES, type Impairment, percentText } from './impairment.ts';
+import { type Impairment, percentText } from './impairment.ts';
+import type { ClientFaultKind } from './scenario-types.ts';
 
 export interface ClientFault {
   /** If empty, all groups that support the fault. */
@@ -15,26 +16,31 @@ export interface ClientFault {
   readonly what: Impairment | 'cut';
 }
 
-/** The endpoint types that have `Endpoint.cut`. */
-const CUT_TYPES: readonly string[] = ['h323', 'hls', 'http', 'sip', 'viewer', 'webrtc', 'websocket'];
+/** A group, with the client faults that its endpoints support. */
+export interface FaultableGroup {
+  readonly name: string;
+  readonly type: string;
+  readonly clientFaults: readonly ClientFaultKind[];
+}
 
 export const groupsSchema = z
   .union([z.string().transform((name) => [name]), z.array(z.string()).min(1)])
   .meta({ description: 'A group or a list of groups. Default: all groups that support this fault.' });
 
 /** Returns the names of the affected groups, or a problem if there are none. */
-export function affectedGroups(fault: ClientFault, groups: readonly { readonly name: string; readonly type: string }[]): Result<string[]> {
-  const types = fault.what === 'cut' ? CUT_TYPES : IMPAIRED_TYPES;
-  const reject = (message: string): Result<string[]> => fail({ code: 'QUILT_FAULT_GROUPS', message: message });
-  const scope = `${fault.what === 'cut' ? 'a cut' : 'an impairment'} applies only to groups of type ${types.join(', ')}`;
+export function affectedGroups(fault: ClientFault, groups: readonly FaultableGroup[]): Result<string[]> {
+  const [kind, kindText] = fault.what === 'cut' ? (['cut', 'a cut'] as const) : (['impairment', 'impairment'] as const);
+  const reject = (message: string): Result<string[]> => fail({ code: 'QUILT_FAULT_GROUPS', message });
+  const supporting = groups.filter(({ clientFaults }) => clientFaults.includes(kind));
   for (const name of fault.groups) {
     const group = groups.find((candidate) => candidate.name === name);
     if (group === undefined)
       return reject(`unknown group '${name}': the scenario has ${groups.map((candidate) => candidate.name).join(', ')}`);
-    if (!types.includes(group.type)) return reject(`${scope}, but '${name}' is of type ${group.type}`);
+    if (!supporting.includes(group)) return reject(`group '${name}' is of type ${group.type}, which does not support ${kindText}`);
   }
-  const affected = groups.filter(({ name, type }) => (fault.groups.length === 0 ? types.includes(type) : fault.groups.includes(name)));
-  return affected.length === 0 ? reject(`${scope}, but the scenario has none`) : ok(affected.map(({ name }) => name));
+  const affected = supporting.map(({ name }) => name).filter((name) => fault.groups.length === 0 || fault.groups.includes(name));
+  const types = [...new Set(groups.map(({ type }) => type))].join(', ');
+  return affected.length === 0 ? reject(`no group supports ${kindText}: the scenario's types are ${types}`) : ok(affected);
 }
 
 export function affectedCallersText({ groups, share }: Pick<ClientFault, 'groups' | 'share'>): string {

@@ -35,8 +35,6 @@ export interface ImpairmentMixPart extends Impairment {
   readonly share: number;
 }
 
-/** The endpoint types whose packets pass through the built-in media engine. */
-export const IMPAIRED_TYPES: readonly string[] = ['h323', 'rtp', 'sip', 'webrtc'];
 export const NETWORK_TAG = 'network';
 /** The tag value for the unimpaired remainder of a group. */
 const UNIMPAIRED_NETWORK = 'clean';

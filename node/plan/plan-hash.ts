@@ -10,7 +10,12 @@ import { type MeetingCall, UPLINK_BPS_DEFAULT, type ValidMeetings, type ValidSce
 export function hashOfPlan({ secrets, ...redacted }: ValidScenario, plan: Omit<Plan, 'hash'>): string {
   const scenario = { ...redacted, ...secrets.unredacted };
   // `files` is excluded because it depends on the machine. The files' content is already part of the data and behaviors.
-  const groups = scenario.groups.map((group) => ({ ...group, uplinkBps: group.uplinkBps ?? UPLINK_BPS_DEFAULT, connections: undefined }));
+  const groups = scenario.groups.map((group) => ({
+    ...group,
+    uplinkBps: group.uplinkBps ?? UPLINK_BPS_DEFAULT,
+    connections: undefined,
+    clientFaults: undefined,
+  }));
   const timetable = scenario.timetable && {
     ...scenario.timetable,
     faults: scenario.timetable.faults.map((fault) => ({ ...fault, text: hashedFaultText(fault.text) })),

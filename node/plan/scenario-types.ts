@@ -58,6 +58,9 @@ export interface HeldConnections {
   readonly millicoresOfMany?: number;
 }
 
+/** `cut` needs `Endpoint.cut`. `impairment` needs the endpoint to send its packets through `EndpointContext.impairedLink`. */
+export type ClientFaultKind = 'cut' | 'impairment';
+
 export interface ValidGroup {
   readonly name: string;
   readonly index: number;
@@ -80,6 +83,8 @@ export interface ValidGroup {
   readonly tags: Readonly<Record<string, string>>;
   /** Omitted if no caller of the group is impaired. */
   readonly impairment?: readonly ImpairmentMixPart[];
+  /** The client faults that the group's endpoints support. */
+  readonly clientFaults: readonly ClientFaultKind[];
   readonly data: DataTable | null;
   /** The group's first row of `data`. Groups that use the same unique data get disjoint rows. */
   readonly dataRowFirst: number;

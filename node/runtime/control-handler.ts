@@ -9,6 +9,7 @@ import type { NodeId, NodeRole, Phase, SignedCommand } from '../core/messages.ts
 import { type NodeState, operatorCommandsOf } from '../core/state.ts';
 import { coordinatorSilentMs, isActing, nodeName, nodesOf } from '../core/view.ts';
 import { injectionsOf } from '../faults/scheduler/injections.ts';
+import type { FaultableGroup } from '../plan/client-fault.ts';
 import type { ScaleCommand } from '../plan/plan-types.ts';
 import type { LocationLatency } from '../results/aggregate/locations.ts';
 import type { DashboardView, ThresholdResult } from '../results/schemas/summary-types.ts';
@@ -60,6 +61,8 @@ export interface StatusView {
     /** Moves in the last minute: the shard, its previous owner (index in `nodes`), and how long ago it moved. */
     readonly moved: readonly { readonly shard: number; readonly from: number; readonly agoMs: number }[];
   };
+  /** The scenario's groups, against which a manual fault is validated. Omitted until the node has the scenario. */
+  readonly groups?: readonly FaultableGroup[];
   /** The scale commands so far. */
   readonly scales: readonly ScaleCommand[];
   /** Fault injections so far, and the scenario's upcoming ones. Omitted if there are none. */
@@ -85,6 +88,7 @@ export interface StatusInit {
   readonly nowMs: number;
   readonly board: DashboardView;
   readonly live: LiveFacts;
+  readonly groups?: readonly FaultableGroup[] | undefined;
   readonly notes: readonly EventNote[];
   readonly workerPids: readonly number[];
   readonly counters: Readonly<Record<string, number>>;
@@ -109,6 +113,7 @@ export function buildNodeStatus({
   nowMs,
   board,
   live,
+  groups,
   notes,
   workerPids,
   counters,
@@ -151,6 +156,7 @@ export function buildNodeStatus({
     thresholds: live.thresholds,
     latencyByPlace: live.latencyByPlace,
     shardMap: shardMapOf(state, nowMs),
+    ...(groups && { groups: groups.map(({ name, type, clientFaults }) => ({ name, type, clientFaults })) }),
     scales: operatorCommandsOf(state, chain.manifest?.runId ?? '').scales,
     ...(injections.length === 0 ? {} : { plays: injections }),
     notes: notes.slice(-STATUS_NOTES_MAX),

@@ -483,6 +483,7 @@ class RunningNode {
       state: this.#state,
       nowMs: this.#init.clock.nowMs(),
       ...this.#statistics.views(),
+      groups: this.#run?.scenario.groups,
       notes: this.#notes.notes,
       workerPids: this.#pool?.pids() ?? [],
       isEnding: this.#isEnding,

@@ -6,7 +6,7 @@ import type { ZodType } from 'zod';
 import type { CommandLine, ValidationEnvironment } from '../api/endpoint.ts';
 import type { DerivedFiles } from '../api/user-code.ts';
 import { fail, type Problem, type Result } from '../base/errors.ts';
-import type { HeldConnections } from '../plan/scenario-types.ts';
+import type { ClientFaultKind, HeldConnections } from '../plan/scenario-types.ts';
 import type { MetricDeclaration } from '../stats/stats-types.ts';
 
 export interface EndpointKind {
@@ -28,6 +28,7 @@ export interface EndpointKind {
   // biome-ignore lint/suspicious/noExplicitAny: as above.
   tagValues?(options: any): Readonly<Record<string, readonly string[]>>;
   readonly names?: readonly string[];
+  readonly clientFaults?: readonly ClientFaultKind[];
   // biome-ignore lint/suspicious/noExplicitAny: as above.
   costMillicores(options: any): number;
   // biome-ignore lint/suspicious/noExplicitAny: as above.

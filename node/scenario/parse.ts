@@ -26,6 +26,7 @@ import {
   checkBehavior,
   checkGroup,
   checkMeetingCall,
+  clientFaultsOf,
   collectBehaviorWarnings,
   type GroupCheckContext,
   kindOfGroup,
@@ -244,6 +245,7 @@ function groupsOf(state: ParseState, context: GroupCheckContext): { groups: Vali
         type: kind.type,
         metrics: behavior === null ? kind.metrics : metricsOfBehavior(behavior),
         tags,
+        clientFaults: behavior === null ? (kind.clientFaults ?? []) : clientFaultsOf(behavior),
         networks: group?.impairment === undefined ? [] : withUnimpairedRemainder(group.impairment).map((part) => part.name),
         tagValues: behavior === null ? {} : (kind.tagValues?.(behavior.options) ?? {}),
       });

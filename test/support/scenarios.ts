@@ -22,6 +22,7 @@ export const mockEndpointKinds: readonly EndpointKind[] = [
       { name: 'http_reqs', kind: 'counter', unit: 'count', help: '' },
     ],
     targets: (options: { url: string }) => [options.url],
+    clientFaults: ['cut'],
     costMillicores: () => 2,
   },
   {
@@ -72,6 +73,7 @@ export function scenarioOf(group: Partial<ValidGroup> & Pick<ValidGroup, 'load'>
     tags: {},
     data: null,
     dataRowFirst: 0,
+    clientFaults: [],
     gracefulStopMs: 0,
     costMillicores: 1,
     uplinkBps: 0,

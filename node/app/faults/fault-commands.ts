@@ -76,11 +76,10 @@ function toCommandLineProblem({ key = '', message, ...problem }: Problem): Probl
   return { ...problem, message: `${subject}${/^(is|must|needs|has) /.test(message) ? '' : ':'} ${message}` };
 }
 
-function buildManualFault({ board, nodes }: StatusView, name: string, request: BreakRequest, types: FaultRegistry): Result<Fault> {
+function buildManualFault({ groups, nodes }: StatusView, name: string, request: BreakRequest, types: FaultRegistry): Result<Fault> {
   const options = parseFaultOptions(request);
   if (!options.ok) return options;
-  const groups = board.groups.map(({ group, type }) => ({ name: group, type }));
-  const fault = parseManualFault(name, { ...request, type: request.fault, options: options.value }, { types, groups });
+  const fault = parseManualFault(name, { ...request, type: request.fault, options: options.value }, { types, groups: groups ?? null });
   if (!fault.ok) return fail(...fault.problems.map(toCommandLineProblem));
   const { actor, where } = fault.value;
   const eligible = nodes.filter(({ role, state }) => role === actor && state === 'live');

@@ -90,6 +90,7 @@ const callMetricDeclarations = callMetrics('h323', { answer: 'its Connect, admis
 export const endpointType: EndpointType<H323Options> = {
   type: 'h323',
   summary: 'H.323 room system: registers and places or answers calls, with quality metrics for audio, video and content',
+  clientFaults: ['cut', 'impairment'],
   options: optionsSchema,
   once: (options, stayMs) => callOnce(options, stayMs, 'h323'),
   check,

@@ -180,6 +180,7 @@ async function prepare({
 export const endpointType: EndpointType<HttpOptions> = {
   type: 'http',
   summary: 'a user journey of HTTP requests with checks, captures and think times',
+  clientFaults: ['cut'],
   options: optionsSchema,
   check,
   warnings,

@@ -119,6 +119,7 @@ function compileStream(
 export const endpointType: EndpointType<RtpOptions> = {
   type: 'rtp',
   summary: 'plain RTP streams to and from given addresses, with quality metrics',
+  clientFaults: ['impairment'],
   options: optionsSchema,
   once: (options) => ({ options: { ...options, joinedWhen: 'media' }, notJoined: 'no media arrived' }),
   check,

@@ -57,6 +57,7 @@ async function prepare(context: GroupContext<SipOptions>): Promise<ClientFactory
 export const endpointType: EndpointType<SipOptions> = {
   type: 'sip',
   summary: 'SIP phone: registers and places or answers calls, with quality metrics for audio and video',
+  clientFaults: ['cut', 'impairment'],
   options: optionsSchema,
   once: (options, stayMs) => callOnce(options, stayMs, 'sip'),
   check,

@@ -62,6 +62,7 @@ function once(options: WebrtcOptions): OncePlan<WebrtcOptions> {
 export const endpointType: EndpointType<WebrtcOptions> = {
   type: 'webrtc',
   summary: 'WebRTC participant without a browser: publishes and subscribes, with quality metrics',
+  clientFaults: ['cut', 'impairment'],
   options: optionsSchema,
   once,
   check: checkWebrtcOptions,

@@ -78,7 +78,9 @@ export function checkFaultSchedule(
   context: FaultScheduleCheckContext,
 ): FaultSchedule | null {
   const { types, metrics } = context;
-  const groups = metrics.isIncomplete ? null : metrics.groupMetrics.map(({ group, type }) => ({ name: group, type }));
+  const groups = metrics.isIncomplete
+    ? null
+    : metrics.groupMetrics.map(({ group, type, clientFaults = [] }) => ({ name: group, type, clientFaults }));
   const scoutsExpected = checkValue(validation, faultScheduleSections.scouts, tree.scouts, ['scouts']) ?? 0;
   const steadyOverMs = checkValue(validation, faultScheduleSections.steadyOver, tree.steadyOver, ['steadyOver']) ?? 0;
   const steady = checkConditions(validation, tree.steady, ['steady'], metrics);

@@ -7,7 +7,7 @@ import { nearest } from '../../base/suggest.ts';
 import { pathAsWritten, withStandardKeys } from '../../base/yaml/key-aliases.ts';
 import { keyText } from '../../base/yaml/problems.ts';
 import type { FaultRegistry, FaultType } from '../../faults/fault.ts';
-import { affectedGroups } from '../../plan/client-fault.ts';
+import { affectedGroups, type FaultableGroup } from '../../plan/client-fault.ts';
 import type { Fault, FaultActor, HostPick } from '../../plan/fault-types.ts';
 import { faultFields } from '../schema.ts';
 import { checkInput, checkValue, type KeyPath, type Mapping, type ValidationContext } from './schema.ts';
@@ -15,7 +15,7 @@ import { checkInput, checkValue, type KeyPath, type Mapping, type ValidationCont
 export interface FaultCheckContext {
   readonly types: FaultRegistry;
   /** The scenario's groups, or null if some are unknown. */
-  readonly groups: readonly { readonly name: string; readonly type: string }[] | null;
+  readonly groups: readonly FaultableGroup[] | null;
 }
 
 /** The options are sent in a log entry, and nodes reject entries that are deeper or larger. */

@@ -8,8 +8,8 @@ import type { DerivedFiles } from '../../api/user-code.ts';
 import type { Problem } from '../../base/errors.ts';
 import { suggestion } from '../../base/suggest.ts';
 import type { ScenarioFinding } from '../../base/yaml/schema-problems.ts';
-import { IMPAIRED_TYPES, NETWORK_TAG } from '../../plan/impairment.ts';
-import type { DataTable, MeetingCall, ValidGroup } from '../../plan/scenario-types.ts';
+import { NETWORK_TAG } from '../../plan/impairment.ts';
+import type { ClientFaultKind, DataTable, MeetingCall, ValidGroup } from '../../plan/scenario-types.ts';
 import { requestFilesOf } from '../../protocols/http/request-body.ts';
 import { connectionSettingsProblems, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
@@ -134,6 +134,8 @@ export const metricsOfBehavior = ({ kind, options, clients = [] }: ParsedBehavio
   ...clients.flatMap(metricsOfBehavior),
 ];
 
+export const clientFaultsOf = ({ kind }: ParsedBehavior): readonly ClientFaultKind[] => kind.clientFaults ?? [];
+
 /** Returns the group, or null after adding findings. The caller sets `dataRowFirst`, which depends on the other groups. */
 export function checkGroup(
   name: string,
@@ -152,7 +154,7 @@ export function checkGroup(
   const pause = raw.pause ?? null;
   const load = checkLoad(raw.load, { endpointsFromMeetings, stay, pause, path }, context.deadlineMs, findings);
   const gracefulStopMs = raw.gracefulStop ?? context.gracefulStopMs;
-  if (behavior !== null) checkImpairment(raw, path, context, findings);
+  if (behavior !== null) checkImpairment(raw, clientFaultsOf(behavior), path, context, findings);
   if (load === null || behavior === null || findings.length > findingCount) return null;
   return {
     name,
@@ -169,6 +171,7 @@ export function checkGroup(
     constraints: raw.constraints,
     tags: { ...context.tags, ...raw.tags },
     ...(raw.impairment && { impairment: raw.impairment }),
+    clientFaults: clientFaultsOf(behavior),
     data,
     dataRowFirst: 0,
     gracefulStopMs,
@@ -199,6 +202,7 @@ function meetingsOf(
 
 function checkImpairment(
   { impairment, type, tags }: RawGroup,
+  clientFaults: readonly ClientFaultKind[],
   path: readonly PropertyKey[],
   context: GroupCheckContext,
   findings: ScenarioFinding[],
@@ -207,11 +211,11 @@ function checkImpairment(
   const reportError = (message: string, hint: string): void => {
     findings.push({ path: [...path, 'impairment'], part: 'key', code: 'QUILT_IMPAIRMENT', message, hint });
   };
-  if (!IMPAIRED_TYPES.includes(type)) {
+  if (!clientFaults.includes('impairment')) {
     const hint = ['hls', 'viewer'].includes(type)
       ? 'set `lines` on its stream to simulate slow links'
       : 'use a scout to impair the server side with the faults loss, delay or bandwidth';
-    reportError(`only the types ${IMPAIRED_TYPES.join(', ')} support impairment, but this group is ${type}`, hint);
+    reportError(`only types with built-in media support impairment, but this group is ${type}`, hint);
   }
   if (NETWORK_TAG in { ...context.tags, ...tags })
     reportError(`sets the tag ${NETWORK_TAG}, which the group already has`, 'rename your own tag');

@@ -7,6 +7,7 @@ import { NETWORK_CAUSES, networkCause, UNNAMED_CAUSE } from '../../base/network-
 import { editDistance, nearest, suggestion } from '../../base/suggest.ts';
 import type { ScenarioFinding } from '../../base/yaml/schema-problems.ts';
 import { NETWORK_TAG } from '../../plan/impairment.ts';
+import type { ClientFaultKind } from '../../plan/scenario-types.ts';
 import { LOCATION_LABELS } from '../../results/aggregate/locations.ts';
 import { callAliasOf, metricsNamed } from '../../stats/call-metric-aliases.ts';
 import { BUILTIN_METRICS, DERIVED_METRICS, UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
@@ -33,6 +34,7 @@ export interface GroupMetrics {
   readonly metrics: readonly MetricDeclaration[];
   /** Tags of the group, which every sample carries. */
   readonly tags: Readonly<Record<string, string>>;
+  readonly clientFaults?: readonly ClientFaultKind[];
   /** Values of the tag that the group's `impairment` sets. */
   readonly networks?: readonly string[];
   /** All possible values of each tag of the type. A tag that is not listed can have any value. */

@@ -163,7 +163,7 @@ describe('manual faults', () => {
   const status = {
     runId: 'r1',
     phase: 'running',
-    board: { groups: [{ group: 'callers', type: 'sip' }] },
+    groups: [{ name: 'callers', type: 'sip', clientFaults: ['cut', 'impairment'] }],
     nodes: ['scout', 'load'].map((role) => ({ role, state: 'live', labels: { zone: 'a' } })),
     plays: ['store-gone', 'cut'].map((name) => ({ name, type: 'cut', isByHand: false })),
   } as unknown as StatusView;

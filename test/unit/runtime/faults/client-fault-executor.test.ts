@@ -24,7 +24,13 @@ function executeFault(type: string, options: unknown, workerHits = { endpoints: 
       healFault: () => calls.push('heal-fault'),
       faultHits: () => workerHits,
     }),
-    scenario: () => scenarioOf({ name: 'streams', type: 'rtp', load: { unit: 'endpoints', arrivals: 'even', segments: [] } }),
+    scenario: () =>
+      scenarioOf({
+        name: 'streams',
+        type: 'rtp',
+        clientFaults: ['impairment'],
+        load: { unit: 'endpoints', arrivals: 'even', segments: [] },
+      }),
   });
   const task = { id: 'a', fault: { type, options, forMs: 5000 } as Fault, atMs: startMs + 2000, seed: 1 } as FaultTask;
   const outcomes: FaultOutcome[] = [];
@@ -59,7 +65,7 @@ it.each([
 });
 
 it.each([
-  ['cut', '10%', 'the scenario has none'],
+  ['cut', '10%', "no group supports a cut: the scenario's types are rtp"],
   ['cut', { groups: 'streams' }, "'streams' is of type rtp"],
   ['impairment', { groups: 'others', loss: '1%' }, "unknown group 'others'"],
 ])('rejects %s %j', async (type, options, message) => {
