@@ -76,6 +76,8 @@ export interface EndpointType<Options = unknown> {
   readonly names?: readonly string[];
   /** The client faults that the endpoints support. Default: none. */
   readonly clientFaults?: readonly ClientFaultKind[];
+  /** True if its endpoints call `context.iterations.next`. Otherwise a session is one iteration. */
+  readonly iterates?: boolean;
   /** Measured CPU use of one active endpoint, in millicores. Fractions are allowed. */
   readonly costMillicores: (options: Options) => number;
   /**
@@ -220,6 +222,20 @@ export interface EndpointPartition {
   readonly endpointsMax: number;
 }
 
+export interface SessionIterations {
+  /**
+   * Starts an iteration, and puts its data row into `context.values`. `total` is the number of iterations that the group
+   * shares, if it has one. Returns false if the unique rows have run out, which has been reported.
+   */
+  next(total?: number): boolean;
+  /** The iteration's number, which is unique in the group on all nodes. */
+  readonly number: number;
+  /** The number of earlier iterations of this session. */
+  readonly count: number;
+  /** Random numbers that depend only on the seed, the group and the iteration's number. */
+  readonly rng: Rng;
+}
+
 export interface EndpointContext extends SecretKeeper {
   readonly endpointIndex: number;
   readonly sessionIndex: number;
@@ -229,6 +245,7 @@ export interface EndpointContext extends SecretKeeper {
    */
   readonly values: Readonly<Record<string, string>>;
   readonly rng: Rng;
+  readonly iterations: SessionIterations;
   /**
    * A group's endpoints are partitioned into stripes (endpointIndex modulo `stripes`), and each stripe runs in one
    * process of the swarm at a time. Resources that must not be used twice can be partitioned in the same way.

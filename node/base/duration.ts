@@ -15,7 +15,8 @@ const PART =
 /** Abbreviates a unit to its first letter, except for `ms`. */
 const unitOf = (word: string): string => (/^(ms|milli)/.test(word) ? 'ms' : word.slice(0, 1));
 
-function parseAnyDuration(text: string): number | null {
+/** Like `parseDuration`, without its upper limit. */
+export function parseAnyDuration(text: string): number | null {
   const normalized = text.trim().toLowerCase();
   if (normalized === '' || normalized.length > 40) return null;
   let totalMs = 0;

@@ -39,10 +39,19 @@ export function createRng(seed: number): Rng {
     s = (s + 0x9e3779b9) >>> 0;
     return mix32(s);
   };
-  let a = splitmix();
-  let b = splitmix();
-  let c = splitmix();
-  let d = splitmix() | 1;
+  return xoshiro(splitmix(), splitmix(), splitmix(), splitmix() | 1);
+}
+
+/**
+ * Creates a generator whose whole state of 128 bits depends on a key of safe integers. With the 32-bit seed of `keyedRng`,
+ * two of 100,000 keys would probably draw the same sequence.
+ */
+export function wideRng(...key: number[]): Rng {
+  const words = key.flatMap((value) => [value >>> 0, Math.floor(value / 2 ** 32)]);
+  return xoshiro(hashInts(1, ...words), hashInts(2, ...words), hashInts(3, ...words), hashInts(4, ...words) | 1);
+}
+
+function xoshiro(a: number, b: number, c: number, d: number): Rng {
   const uint32 = (): number => {
     const x = Math.imul(b, 5);
     const result = Math.imul((x << 7) | (x >>> 25), 9) >>> 0;

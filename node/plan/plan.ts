@@ -150,9 +150,9 @@ export function meetingOf(scenario: ValidScenario, group: ValidGroup, slot: numb
   return group.meetings === 'fill' ? Math.floor(slot / group.perMeeting) % count : slot % count;
 }
 
-/** Returns the data row of a slot, or -1 if there is no data or a `scale` command has exhausted the unique rows. */
+/** Returns the data row of a slot, or -1 if there is no data, each iteration takes its own row, or a `scale` command has exhausted the unique rows. */
 export function dataRowOf(group: ValidGroup, slot: number): number {
-  if (group.data === null || group.data.rows.length === 0) return -1;
+  if (group.data === null || group.data.rows.length === 0 || group.data.perIteration !== undefined) return -1;
   if (!group.data.unique) return slot % group.data.rows.length;
   const row = group.dataRowFirst + slot;
   return row < group.data.rows.length ? row : -1;

@@ -8,6 +8,7 @@ import type { Threshold } from '../stats/threshold-syntax.ts';
 import type { FaultSchedule } from './fault-types.ts';
 import type { HttpCallOptions, LinkOptions } from './http-call-schema.ts';
 import type { ImpairmentMixPart } from './impairment.ts';
+import type { NamedValueOptions } from './named-values.ts';
 import type { DurationDistribution } from './option-schemas.ts';
 import type { NodeLossPolicy } from './plan-types.ts';
 
@@ -39,6 +40,8 @@ export interface DataTable {
   readonly name: string;
   readonly file: string;
   readonly unique: boolean;
+  /** The order of the rows if each iteration takes a new one. Omitted if each endpoint keeps its row. */
+  readonly perIteration?: 'sequential' | 'random';
   readonly columns: readonly string[];
   readonly rows: DataRows;
 }
@@ -88,6 +91,8 @@ export interface ValidGroup {
   readonly data: DataTable | null;
   /** The group's first row of `data`. Groups that use the same unique data get disjoint rows. */
   readonly dataRowFirst: number;
+  /** The number of the group's rows, if each iteration takes a unique one. */
+  readonly dataRowCount?: number;
   readonly gracefulStopMs: number;
   /** Declared cost of one active endpoint, thousandths of a core. */
   readonly costMillicores: number;
@@ -144,6 +149,8 @@ export interface ValidScenario {
   /** Every declared variable, with its value as a string. */
   readonly variables: Readonly<Record<string, string>>;
   readonly targets: Readonly<Record<string, string>>;
+  /** Omitted if the scenario has no `values` section. */
+  readonly values?: Readonly<Record<string, NamedValueOptions>>;
   readonly meetings: ValidMeetings | null;
   readonly groups: readonly ValidGroup[];
   readonly thresholds: readonly Threshold[];

@@ -4,9 +4,10 @@
 // before the run, and the environment is not accessible.
 
 import { nearest } from '../base/suggest.ts';
+import { GENERATED_NAMES } from './generated-values.ts';
 import type { MeetingFacts, PlannedSession } from './plan-types.ts';
 import type { ValidGroup, ValidScenario } from './scenario-types.ts';
-import { compileTemplate, NAME_PATTERN, REFERENCE, type TemplateEscape } from './template.ts';
+import { compileTemplate, EXPRESSION_PATTERN, REFERENCE, type TemplateEscape } from './template.ts';
 import { filters } from './template-filters.ts';
 
 export type Scalar = string | number | boolean;
@@ -15,7 +16,7 @@ export type Scalar = string | number | boolean;
 export const namesIn = (text: string): readonly string[] => compileTemplate(text).names;
 
 /** Matches a string that consists of a single reference. */
-const SOLE_REFERENCE = new RegExp(String.raw`^\$\{\s*(${NAME_PATTERN})\s*\}$`, 'u');
+export const SOLE_REFERENCE = new RegExp(String.raw`^\$\{\s*(${EXPRESSION_PATTERN})\s*\}$`, 'u');
 
 /** Returns the first malformed reference, such as `${`, `${a b}` or `${x`, or null if there is none. */
 export function malformedReference(text: string): string | null {
@@ -49,13 +50,17 @@ export function substituteKnown(text: string, known: ReadonlyMap<string, Scalar>
 export function nameHint(name: string, known: readonly string[]): string {
   if (name.startsWith('env.') || name === 'env')
     return 'the environment is not available to scenarios: declare a variable, and pass it with -e NAME=VALUE or, from the environment, with -e NAME';
+  const [family] = name.split(/\W/);
+  const siblings = GENERATED_NAMES.filter((candidate) => candidate.split('.')[0] === family && known.includes(candidate));
+  if (siblings.length > 1) return `use one of: ${siblings.join(', ')}`;
   const suffixMatch = known.find((candidate) => candidate.endsWith(`.${name}`));
   const closest = suffixMatch ?? nearest(name, known);
   if (closest !== null && closest !== undefined) return `did you mean \${${closest}}?`;
-  const shown = known.slice(0, 16).map((candidate) => `\${${candidate}}`);
+  const own = known.filter((candidate) => !GENERATED_NAMES.includes(candidate));
+  const shown = own.slice(0, 16).map((candidate) => `\${${candidate}}`);
   return shown.length === 0
     ? 'no references are available here'
-    : `known here: ${shown.join(', ')}${known.length > shown.length ? ', ...' : ''}`;
+    : `known here: ${shown.join(', ')}${own.length > shown.length ? ', ...' : ''}`;
 }
 
 /**
@@ -91,7 +96,7 @@ function scenarioValues(scenario: ValidScenario): Record<string, string> {
   return values;
 }
 
-function addDataRow(values: Record<string, string>, { data }: ValidGroup, rowIndex: number): void {
+export function addDataRow(values: Record<string, string>, { data }: ValidGroup, rowIndex: number): void {
   const row = rowIndex < 0 ? undefined : data?.rows.at(rowIndex);
   if (data === null || row === undefined) return;
   data.columns.forEach((column, at) => {

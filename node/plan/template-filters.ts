@@ -9,6 +9,8 @@ export const filters: Readonly<Record<string, Filter>> = {
   html: (value) => value.replace(ENTITY, decodeEntity),
   /** Formats the value as JSON: valid JSON such as a number stays as it is, and other text is quoted. */
   json: (value) => (isJson(value) ? value : JSON.stringify(value)),
+  /** Keeps a generated number a string in JSON. */
+  string: (value) => value,
 };
 
 const ENTITY = /&(?:#(\d{1,7})|#x([\da-f]{1,6})|(amp|lt|gt|quot|apos|nbsp));/gi;

@@ -1,12 +1,23 @@
 // Compiles strings with ${name} references before the run, so that rendering is only concatenation. A name is resolved
 // from the endpoint type's local values (captures, message IDs) or the endpoint's flat values (EndpointContext.values).
+// Any other name may be a generated value (generated-values.ts), which is computed each time that it is rendered.
 // An unknown name makes rendering return undefined, which the caller counts, because a request to /meetings//join would
 // measure the wrong thing. `$${` produces a literal `${`, and `${name | url}` URL-encodes the value.
 
 import { EXACT_NUMBER_PREFIX } from '../base/exact-number.ts';
+import { compileGenerated, isGeneratedNumber, type ValueSource } from './generated-values.ts';
 import { type Filter, filters } from './template-filters.ts';
 
-export type TemplateValues = Readonly<Record<string, string>>;
+/** Holds the source of generated values among an endpoint's values. A symbol survives a spread, and is left out of JSON. */
+export const VALUE_SOURCE = Symbol('value source');
+/** Holds, among the local values of one HTTP request, the named values that last for that request. */
+export const REQUEST_VALUES = Symbol('request values');
+
+export interface TemplateValues {
+  readonly [name: string]: string;
+  readonly [VALUE_SOURCE]?: ValueSource;
+  readonly [REQUEST_VALUES]?: Map<string, string>;
+}
 
 export interface Template<Rendered = string> {
   /** The source text, for messages. */
@@ -28,9 +39,12 @@ export type TemplateEscape = (before: string, filter: string | undefined) => Fil
 /** Pattern of a name. It allows any Unicode letter, because table columns may be named in any language. */
 export const NAME_PATTERN = String.raw`[\p{L}_][\p{L}\p{M}\p{N}_.\-]*`;
 
+/** A name, followed by the arguments of a generated value or the offset of a time. */
+export const EXPRESSION_PATTERN = String.raw`${NAME_PATTERN}(?:\([^(){}"\\]*\)|\s*[+-]\s*\d[\w.]*)?`;
+
 /** `$${`, or a reference with its name and filter. */
 export const REFERENCE = new RegExp(
-  String.raw`\$(\$\{)|\$\{\s*(${NAME_PATTERN})\s*(?:\|\s*(${Object.keys(filters).join('|')})\s*)?\}`,
+  String.raw`\$(\$\{)|\$\{\s*(${EXPRESSION_PATTERN})\s*(?:\|\s*(${Object.keys(filters).join('|')})\s*)?\}`,
   'gu',
 );
 
@@ -70,15 +84,25 @@ function split(source: string, escapeAt: TemplateEscape | undefined): Parts {
   return { literals, names, filters: nameFilters };
 }
 
+type Generate = (values: TemplateValues, local: TemplateValues | undefined) => string | undefined;
+
+function generatorOf(name: string): Generate | undefined {
+  if (name.startsWith('values.')) return (values, local) => values[VALUE_SOURCE]?.named(name, values, local);
+  const generated = compileGenerated(name);
+  if (typeof generated !== 'object') return undefined;
+  return ({ [VALUE_SOURCE]: source }) => source && generated.generate(source);
+}
+
 export function compileTemplate(source: string, escapeAt?: TemplateEscape): Template {
   const { literals, names, filters: nameFilters } = split(source, escapeAt);
   const first = literals[0] as string;
   if (names.length === 0) return { source, names, constant: first, render: () => first };
+  const generators = names.map(generatorOf);
   const render = (values: TemplateValues, local?: TemplateValues): string | undefined => {
     let text = first;
     for (let index = 0; index < names.length; index++) {
       const name = names[index] as string;
-      const value = local?.[name] ?? values[name];
+      const value = local?.[name] ?? values[name] ?? generators[index]?.(values, local);
       if (value === undefined) return undefined;
       const filter = nameFilters[index];
       text += (filter === undefined ? value : filter(value)) + (literals[index + 1] as string);
@@ -106,7 +130,7 @@ export function joinTemplates<Rendered>(parts: readonly Template[], join: (texts
 
 /** Returns the names in `template` that are in neither map, to explain why rendering returned undefined. */
 export function missingNames(template: Pick<Template, 'names'>, values: TemplateValues, local: TemplateValues = {}): string[] {
-  return template.names.filter((name) => values[name] === undefined && local[name] === undefined);
+  return template.names.filter((name) => (local[name] ?? values[name] ?? generatorOf(name)?.(values, local)) === undefined);
 }
 
 const EXACT_NUMBER = new RegExp(`"${EXACT_NUMBER_PREFIX}(-?)\\+?0*(\\d+)"`, 'g');
@@ -114,17 +138,20 @@ const EXACT_NUMBER = new RegExp(`"${EXACT_NUMBER_PREFIX}(-?)\\+?0*(\\d+)"`, 'g')
 /**
  * Compiles a JSON value whose strings are templates, with substituted values JSON-escaped and `before` as a prefix. A
  * string that consists of one name in `numericNames` becomes a bare number ("${message.sentAtMs}" -> 1234.5), because
- * servers distinguish numbers from strings. Other numbers need the `json` filter.
+ * servers distinguish numbers from strings. So does a generated number. Other numbers need the `json` filter.
  */
 export function compileJsonTemplate(json: unknown, numericNames: readonly string[] = [], before = ''): Template {
   let source = before.replaceAll('${', () => '$${') + JSON.stringify(json);
   for (const name of numericNames) source = source.replaceAll(`"\${${name}}"`, `\${${name}}`);
+  source = source.replace(WHOLE_VALUE, (quoted, name: string) => (isGeneratedNumber(name) ? quoted.slice(1, -1) : quoted));
   source = source.replace(WHOLE_JSON, '$1').replace(EXACT_NUMBER, '$1$2');
   return compileTemplate(source, (_before, filter) => (filter === 'json' ? undefined : jsonEscape));
 }
 
 /** A string that consists only of `${name | json}` is replaced by the value itself. */
-const WHOLE_JSON = new RegExp(String.raw`"(\$\{\s*${NAME_PATTERN}\s*\|\s*json\s*\})"`, 'gu');
+const WHOLE_JSON = new RegExp(String.raw`"(\$\{\s*${EXPRESSION_PATTERN}\s*\|\s*json\s*\})"`, 'gu');
+/** A string that consists of one reference, and is neither a key nor the end of a longer string. */
+const WHOLE_VALUE = new RegExp(String.raw`(?<!\\)"\$\{\s*(${EXPRESSION_PATTERN})\s*\}"(?!:)`, 'gu');
 
 const NEEDS_ESCAPE = /["\\\u0000-\u001f]/;
 

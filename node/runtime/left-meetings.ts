@@ -3,6 +3,7 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { createRunValues } from '../api/value-source.ts';
 import { createRedactor } from '../base/redactor.ts';
 import { provisionedMeetings } from '../core/meetings.ts';
 import type { NodeState } from '../core/state.ts';
@@ -57,6 +58,7 @@ export class LeftMeetings {
     const timers = createTimers({ nowMs: clock.nowMs, onFired: () => {}, onError: done.reject });
     const registry = createMeetingRegistry({
       scenario: run.scenario,
+      runValues: createRunValues(run.scenario, clock.wallMs, run.manifest.runId),
       redactor: createRedactor(run.scenario.secrets.values),
       clock: timers,
       admitTarget: createAdmission(run.manifest.targets),

@@ -29,6 +29,7 @@ export interface EndpointKind {
   tagValues?(options: any): Readonly<Record<string, readonly string[]>>;
   readonly names?: readonly string[];
   readonly clientFaults?: readonly ClientFaultKind[];
+  readonly iterates?: boolean;
   // biome-ignore lint/suspicious/noExplicitAny: as above.
   costMillicores(options: any): number;
   // biome-ignore lint/suspicious/noExplicitAny: as above.

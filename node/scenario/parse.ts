@@ -20,6 +20,7 @@ import { type FoundSecrets, findSecrets, redactProblems, withSecrets } from './s
 import { checkTargets, type LoadedTables, loadTables } from './sections.ts';
 import { withTotal } from './total.ts';
 import { commandLineWarnings } from './validate/command-lines.ts';
+import { withDynamicNames } from './validate/dynamic-names.ts';
 import { checkFaultSchedule, readRawFaults } from './validate/fault-schedule.ts';
 import {
   addProblems,
@@ -34,6 +35,7 @@ import {
   type ParsedBehavior,
   type RawGroup,
 } from './validate/groups.ts';
+import { checkNamedValues } from './validate/named-values.ts';
 import { namesAt } from './validate/names-at.ts';
 import { checkRun, checkWarmUp } from './validate/run.ts';
 import { checkValue, type Mapping, mappingOf, type ValidationContext } from './validate/schema.ts';
@@ -72,7 +74,8 @@ export function parseScenario(text: string, fileName: string, options: ParseOpti
   const targets = resolveTargets(resolved, mappingOf(root).targets);
   const loaded = loadTables(mappingOf(root).data, resolved, files);
   const stateOf = (variables: ResolvedVariables): ParseState => {
-    const substituted = substituteTree(root, variables, namesAt(mappingOf(root), loaded.tables, options.endpointTypes));
+    const scope = [mappingOf(root), loaded.tables, options.endpointTypes] as const;
+    const substituted = substituteTree(root, variables, withDynamicNames(namesAt(...scope), ...scope));
     const findings = [...variables.findings, ...loaded.findings];
     return {
       tree: mappingOf(withSchemaKeys(scenarioSchema, substituted.value, [], findings)),
@@ -145,6 +148,7 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
   const policies = policiesOf(section('policies', scalarSections.policies));
   const tags = section('tags', scalarSections.tags);
   const shards = section('shards', scalarSections.shards);
+  const named = checkNamedValues(state, state.tree.values, inputs.files);
   const total = section('total', scalarSections.total);
   const findingCount = state.findings.length;
   const rawSection = section('meetings', scalarSections.meetings);
@@ -183,6 +187,7 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
     seed: seed ?? 0,
     variables: inputs.resolved.variables,
     targets: inputs.targets,
+    ...(Object.keys(named.values).length > 0 && { values: named.values }),
     meetings:
       rawSection === undefined
         ? null
@@ -201,7 +206,8 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
     files: [],
     notes: inputs.loaded.notes,
   };
-  return withSecrets(scenario, inputs.secrets, emitted.groupMetrics, (changes) => emittedIn(inputs.stateWith(changes), context));
+  const secrets = { ...inputs.secrets, values: [...inputs.secrets.values, ...named.secrets] };
+  return withSecrets(scenario, secrets, emitted.groupMetrics, (changes) => emittedIn(inputs.stateWith(changes), context));
 }
 
 const emittedIn = (state: ParseState, context: GroupCheckContext): readonly GroupMetrics[] =>

@@ -7,6 +7,7 @@ import { isEncoding } from '../base/decode-text.ts';
 import type { HostPick } from '../plan/fault-types.ts';
 import { absoluteUrlSchema, callFields, linkFields, methodSchema, validateCall } from '../plan/http-call-schema.ts';
 import { impairmentMixSchema } from '../plan/impairment.ts';
+import { namedValueSchema } from '../plan/named-values.ts';
 import { type DurationDistribution, durationSchema, secretSchema, statusesSchema, thinkSchema } from '../plan/option-schemas.ts';
 
 /** Names are used as tag values, template names and file names. */
@@ -41,7 +42,15 @@ export const dataSchema = z.strictObject({
   unique: z
     .boolean()
     .default(false)
-    .describe('Gives every endpoint slot its own row; too few rows are an error. By default, rows are reused round-robin.'),
+    .describe('Gives every endpoint slot or iteration its own row; too few rows are an error. By default, rows are reused.'),
+  per: z
+    .enum(['endpoint', 'iteration'])
+    .optional()
+    .describe('Whether an endpoint keeps its row (default), or each iteration takes a new one.'),
+  order: z
+    .enum(['sequential', 'random'])
+    .optional()
+    .describe('With per: iteration, the order in which rows are taken. Default: sequential.'),
   delimiter: z.string().length(1).optional().describe('Field separator of a CSV file. By default, it is detected from the file.'),
   encoding: z
     .string()
@@ -326,6 +335,7 @@ export const scenarioSchema = z.strictObject({
   variables: z.record(nameSchema, variableSchema).optional(),
   targets: z.record(nameSchema, targetSchema).optional(),
   data: z.record(nameSchema, dataSchema).optional(),
+  values: z.record(nameSchema, namedValueSchema).optional(),
   groups: z.record(nameSchema, groupSchema),
   thresholds: z.record(z.string(), thresholdListSchema).optional(),
   faults: faultsSchemaOf({}),

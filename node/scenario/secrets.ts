@@ -20,6 +20,8 @@ import { namesIn } from '../plan/substitute.ts';
 import { paramsIn } from '../protocols/clients/params.ts';
 import { createTagRedactor, redactTags } from '../stats/redact-tags.ts';
 import type { Threshold } from '../stats/threshold-syntax.ts';
+import { forEachSteps, itemNameOf } from './validate/dynamic-names.ts';
+import { namesBelow } from './validate/named-values.ts';
 import { isMapping, type Mapping, mappingOf } from './validate/schema.ts';
 import type { GroupMetrics } from './validate/thresholds.ts';
 
@@ -36,6 +38,7 @@ const isCaptureKey = (key: string): boolean => key === 'captures' || key === 'sa
 /** Returns the name that tells what an entry holds, which is not always its key. */
 function nameOfEntry(parent: Mapping, key: string, parentName: string): string {
   if (key === 'digits') return parentName;
+  if (key === 'key' && (parentName === 'jwt' || parentName === 'hmac')) return 'secret';
   return key === 'with' && typeof parent.fill === 'string' ? parent.fill : key;
 }
 
@@ -60,7 +63,10 @@ function credentialTexts(value: unknown, isIgnored: NameFilter, name = ''): stri
 
 /** The keys of `targets` are names, so they say nothing about their values. */
 const sectionTexts = (root: Mapping, isIgnored: NameFilter): string[] =>
-  credentialTexts([Object.values(mappingOf(root.targets)), Object.values(mappingOf(root.groups)), root.meetings, root.faults], isIgnored);
+  credentialTexts(
+    [Object.values(mappingOf(root.targets)), Object.values(mappingOf(root.groups)), root.values, root.meetings, root.faults],
+    isIgnored,
+  );
 
 const markOf = (declaration: unknown): boolean | undefined => {
   const { secret } = mappingOf(declaration);
@@ -88,6 +94,19 @@ function capturesIn(value: unknown): Declared[] {
   });
 }
 
+/** Returns the entries of `values`, except tokens, which their syntax reveals at less cost. */
+const namedValuesIn = (root: Mapping): Declared[] =>
+  Object.entries(mappingOf(root.values)).flatMap(([name, value]) =>
+    mappingOf(value).jwt === undefined ? { name, mark: markOf(value) } : [],
+  );
+
+/** Returns the items and their fields that the rounds of a `forEach` step use. They inherit a secret from their list. */
+function itemsIn(step: Mapping, secretLists: readonly string[]): Declared[] {
+  const isListSecret = namesBelow(step.forEach).some((name) => secretLists.includes(name));
+  const used = namesBelow(step).filter((name) => name.split('.')[0] === itemNameOf(step));
+  return used.map((name) => ({ name, mark: isListSecret || undefined }));
+}
+
 /** The marks of a table's columns. A list marks its columns as secret. */
 export function columnMarks(table: unknown): ReadonlyMap<string, boolean> {
   const { secret } = mappingOf(table);
@@ -111,10 +130,11 @@ export function findSecrets(
   const texts = sectionTexts(root, () => false);
   const certainTexts = new Set(sectionTexts(root, isAmbiguousName));
   const [used, certainlyUsed] = [new Set(texts.flatMap(namesIn)), new Set([...certainTexts].flatMap(namesIn))];
+  const referenceTo = (prefix: string, name: string): string => (prefix === '' ? name : `${prefix}.${name}`);
   const isSecret = (prefix: string, { name, mark, source = '' }: Declared): boolean =>
-    mark ?? (isSecretName(name) || isSecretName(source) || used.has(`${prefix}.${name}`));
+    mark ?? (isSecretName(name) || isSecretName(source) || used.has(referenceTo(prefix, name)));
   const isCertain = (prefix: string, { name, mark, source = '' }: Declared): boolean =>
-    mark ?? ([name, source].some((each) => isSecretName(each) && !isAmbiguousName(each)) || certainlyUsed.has(`${prefix}.${name}`));
+    mark ?? ([name, source].some((each) => isSecretName(each) && !isAmbiguousName(each)) || certainlyUsed.has(referenceTo(prefix, name)));
   const declared = mappingOf(root.variables);
   const literals = sectionTexts(root, (name) => isAmbiguousName(name) && LOOKUP_KEY.test(name));
   const values = new Set(literals.filter((text) => !text.includes('${') && (certainTexts.has(text) || !occursByChance(text))));
@@ -133,21 +153,26 @@ export function findSecrets(
   const meeting = capturesIn(mappingOf(root.meetings).provision).flatMap((each) => (isSecret('meeting', each) ? each.name : []));
   const certain = new Set(meeting.map((name) => `meeting.${name}`));
   const secretReferences = (prefix: string, all: readonly Declared[]): string[] => {
-    for (const each of all) if (isCertain(prefix, each)) certain.add(`${prefix}.${each.name}`);
-    return all.flatMap((each) => (isSecret(prefix, each) ? `${prefix}.${each.name}` : []));
+    for (const each of all) if (isCertain(prefix, each)) certain.add(referenceTo(prefix, each.name));
+    return all.flatMap((each) => (isSecret(prefix, each) ? referenceTo(prefix, each.name) : []));
   };
   const referencesOf = ({ data, ...group }: Mapping): string[] => {
     const marks = columnMarks(mappingOf(root.data)[String(data)]);
     const columns = (tables.get(String(data))?.columns ?? []).map((name) => ({ name, mark: marks.get(name) }));
-    return [
+    const steps = forEachSteps(group);
+    const collected = steps.flatMap(({ collect }) => Object.keys(mappingOf(collect)).map((name) => ({ name, mark: undefined })));
+    const found = [
+      ...secretReferences('values', namedValuesIn(root)),
       ...secretReferences('data', columns),
       ...meeting.map((name) => `meeting.${name}`),
-      ...secretReferences('captured', capturesIn(group)),
       ...secretReferences(
         'params',
         paramsIn(group).map((name) => ({ name, mark: undefined })),
       ),
+      ...secretReferences('captured', [...capturesIn(group), ...collected]),
     ];
+    for (const step of steps) found.push(...secretReferences('', itemsIn(step, found)));
+    return found;
   };
   const references = Object.fromEntries(
     Object.entries(mappingOf(root.groups)).map(([name, group]) => [name, referencesOf(mappingOf(group))]),

@@ -41,6 +41,9 @@ export function loadTables(section: unknown, resolved: ResolvedVariables, files:
       findings.push(...findingsOf(parsed.error.issues, dataSchema, value, path));
       continue;
     }
+    const { per, order } = parsed.data;
+    if (order !== undefined && per !== 'iteration')
+      findings.push({ path: [...path, 'order'], part: 'key', code: 'QUILT_DATA', message: 'requires per: iteration' });
     const file = String(substituteKnown(parsed.data.file, resolved.known));
     const marks = columnMarks(value);
     const isSecret = (column: string): boolean => marks.get(column) ?? isSecretName(column);
@@ -52,7 +55,7 @@ export function loadTables(section: unknown, resolved: ResolvedVariables, files:
         const message = `${file} has no column ${column}`;
         findings.push({ path: [...path, 'secret'], part: 'value', code: 'QUILT_DATA', message, hint: suggestion(column, columns) });
       }
-      tables.set(name, read.value.table);
+      tables.set(name, { ...read.value.table, ...(per === 'iteration' && { perIteration: order ?? 'sequential' }) });
       notes.push(...read.value.notes.map((note) => ({ ...note, file })));
       continue;
     }

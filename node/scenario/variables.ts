@@ -5,10 +5,13 @@
 import { nearest, suggestion } from '../base/suggest.ts';
 import { AMBIGUOUS_THOUSANDS, BOOLEAN_WORDS, parseLenientNumber } from '../base/yaml/coerce.ts';
 import { findingsOf, type ScenarioFinding } from '../base/yaml/schema-problems.ts';
-import { malformedReference, nameHint, namesIn, type Scalar, substituteKnown } from '../plan/substitute.ts';
+import { compileGenerated, ITERATION_NAMES } from '../plan/generated-values.ts';
+import { malformedReference, nameHint, namesIn, type Scalar, SOLE_REFERENCE, substituteKnown } from '../plan/substitute.ts';
 import { OLDER_PLACEHOLDERS, withPlanPlaceholders } from '../plan/template.ts';
 import { urlEscape } from '../plan/template-filters.ts';
 import { isName, variableSchema } from './schema.ts';
+import { dependenciesOf, isNumericValue } from './validate/named-values.ts';
+import { mappingOf } from './validate/schema.ts';
 
 export interface ResolvedVariables {
   /** Variable values as text, by name. */
@@ -138,6 +141,7 @@ export const pathKey = (path: readonly PropertyKey[]): string => path.map(String
 function holdsJson(mapping: Record<string, unknown>, key: string, path: readonly PropertyKey[]): boolean {
   // Above this depth, keys are names that the user chose, such as those of groups and targets.
   if (path.length < 2) return false;
+  if (path[0] === 'values' ? key === 'claims' : key === 'forEach' || (key === 'collect' && 'forEach' in mapping)) return true;
   return key === 'json' || key === 'settings' || (key === 'equals' && 'json' in mapping);
 }
 
@@ -146,11 +150,14 @@ export function substituteTree(tree: unknown, resolved: ResolvedVariables, names
   const replaced = new Set<string>();
   const poisoned = new Set<string>();
   const knownInJson = new Map([...resolved.known, ...resolved.jsonNumbers]);
+  const namedValues = mappingOf(mappingOf(tree).values);
   const visit = (value: unknown, path: readonly PropertyKey[], isJson = false): unknown => {
     if (typeof value === 'string') {
       if (!value.includes('${')) return value;
-      const isKnown = checkReferences(value, path, resolved, namesAt);
+      const isKnown = checkReferences(value, path, resolved, namesAt, namedValues);
       if (!isKnown) poisoned.add(pathKey(path));
+      const soleName = (isJson && SOLE_REFERENCE.exec(value)?.[1]) || '';
+      if (isNumericValue(soleName, namedValues, resolved.known)) return `\${${soleName} | json}`;
       const asJson = isJson ? substituteKnown(value, knownInJson) : undefined;
       const escapeAt = path.at(-1) === 'url' || path.at(-1) === 'goto' ? urlEscape : undefined;
       const substituted = typeof asJson === 'number' ? asJson : substituteKnown(value, resolved.known, escapeAt);
@@ -171,26 +178,54 @@ export function substituteTree(tree: unknown, resolved: ResolvedVariables, names
   return { value: visit(tree, []), replaced, poisoned };
 }
 
-function checkReferences(text: string, path: readonly PropertyKey[], resolved: ResolvedVariables, namesAt: NamesAt): boolean {
+/** An entry of `values` may use any name, because its names are checked where the entry is used. */
+function checkReferences(
+  written: string,
+  path: readonly PropertyKey[],
+  resolved: ResolvedVariables,
+  namesAt: NamesAt,
+  namedValues: Readonly<Record<string, unknown>>,
+): boolean {
   const findingCount = resolved.findings.length;
+  const report = (code: ScenarioFinding['code'], message: string, hint: string): void =>
+    void resolved.findings.push({ path, part: 'value', code, message, hint });
+  // The arguments of a generated value may be variables.
+  const text = malformedReference(written) === null ? written : String(substituteKnown(written, resolved.known));
   const malformed = malformedReference(text);
-  if (malformed !== null) {
-    const hint = 'write ${vars.NAME}, or ${vars.NAME | url} or | base64; a literal ${ is written $${';
-    resolved.findings.push({ path, part: 'value', code: 'QUILT_REFERENCE', message: `'${malformed}' is not a valid reference`, hint });
-  }
+  const syntaxHint = 'write ${vars.NAME}, or ${vars.NAME | url} or | base64; a literal ${ is written $${';
+  if (malformed !== null) report('QUILT_REFERENCE', `'${malformed}' is not a valid reference`, syntaxHint);
   const local = namesAt(path);
+  const isDefined = (name: string): boolean =>
+    resolved.known.has(name) ||
+    local.includes(compileGenerated(name) === undefined ? name : name.replace(/[^\w.].*/s, '')) ||
+    local.some((word) => (word.endsWith('.') && name.startsWith(word) && !/[\s(+]/.test(name)) || OLDER_PLACEHOLDERS.get(word) === name);
+  const hintFor = (name: string): string =>
+    hintForReference(name, path, local, [...local.filter((word) => !word.endsWith('.')), ...resolved.known.keys()]);
+  const isInHeader = path.includes('headers') || path.includes('auth');
   for (const name of namesIn(text)) {
-    if (resolved.known.has(name) || local.includes(name) || local.some((prefix) => prefix.endsWith('.') && name.startsWith(prefix)))
-      continue;
-    if (local.some((standard) => OLDER_PLACEHOLDERS.get(standard) === name)) continue;
-    const hint = hintForReference(name, local, [...local.filter((word) => !word.endsWith('.')), ...resolved.known.keys()]);
-    resolved.findings.push({ path, part: 'value', code: 'QUILT_REFERENCE_UNKNOWN', message: `\${${name}} is not defined here`, hint });
+    const generated = compileGenerated(name);
+    if (typeof generated === 'string') report('QUILT_REFERENCE', `\${${name}} is not valid`, generated);
+    else if (path[0] === 'values' && !name.startsWith('vars.')) continue;
+    else if (!isDefined(name)) report('QUILT_REFERENCE_UNKNOWN', `\${${name}} is not defined here`, hintFor(name));
+    for (const used of dependenciesOf(name, namedValues)) {
+      if (used.startsWith('vars.') || isDefined(used) || (isInHeader && REQUEST_NAMES.includes(used))) continue;
+      report('QUILT_REFERENCE_UNKNOWN', `\${${name}} uses \${${used}}, which is not defined here`, hintFor(used));
+    }
   }
   return resolved.findings.length === findingCount;
 }
 
-function hintForReference(name: string, local: readonly string[], known: readonly string[]): string {
+const REQUEST_NAMES = ['request.method', 'request.path', 'request.body'];
+
+function hintForReference(name: string, path: readonly PropertyKey[], local: readonly string[], known: readonly string[]): string {
   const namesOf = (prefix: string): string[] => local.flatMap((word) => (word.startsWith(prefix) ? [word.slice(prefix.length)] : []));
+  if (name.startsWith('request.')) return `only an entry of values that is used in a header can refer to ${REQUEST_NAMES.join(', ')}`;
+  if (
+    path[3] === 'before' &&
+    !local.includes('iteration') &&
+    (ITERATION_NAMES.includes(name) || (name.startsWith('data.') && namesOf('data.').length === 0))
+  )
+    return '`before` runs before the first iteration, so it has no iteration number, and a data row only from a table with per: endpoint';
   if (name.startsWith('captured.')) {
     const closest = nearest(name.slice('captured.'.length), namesOf('captured.'));
     return closest === null ? 'no earlier request or message captures it' : `did you mean \${captured.${closest}}?`;

@@ -94,17 +94,29 @@ export async function createEndpointHarness(
     workFolder: tmpdir(),
     scenarioFolder,
   });
+  let iterationCount = 0;
   const run = (graceMs: number): RunningEndpoint => {
     const controller = new AbortController();
     const nowMs = clock.nowMs();
     const index = runs++;
     let abortedMs = Number.NaN;
+    const iterations = {
+      number: -1,
+      count: -1,
+      rng: createRng(index),
+      next() {
+        iterations.number = iterationCount++;
+        iterations.count++;
+        return true;
+      },
+    };
     const context: EndpointContext = {
       partition: { stripe: 0, stripes: 1, endpointsMax: 1 },
       endpointIndex: index,
       sessionIndex: 0,
       values: { 'endpoint.index': String(index), 'endpoint.id': `${group}-${index}`, 'group.name': group },
       rng: createRng(index),
+      iterations,
       dueMs: nowMs,
       stopAtMs: nowMs + 60_000,
       runStartMs: nowMs,

@@ -51,10 +51,10 @@ export async function executeOnce(init: OnceExecutionOptions): Promise<OnceOutco
   const health = { taint: () => {}, socketDrops: () => {} };
   const ready = await setUpWorker(setup, { types, statistics, redactor, clock: timers, wallNowMs, health, onGeneratorError: () => {} });
   if (!ready.ok) return { exit: 'setupFailed', text: `Setup failed: ${ready.problems.map(({ message }) => message).join('; ')}` };
-  const { scenario, groups, admitTarget } = ready.value;
+  const { scenario, groups, admitTarget, runValues } = ready.value;
   const parts = groups.flatMap((group) => group.parts);
   const readFile = (path: string): Buffer => readFileSync(join(setup.scenarioFolder, path));
-  const meeting = createSingleMeeting({ scenario, redactor, clock: timers, admitTarget, readFile }, log);
+  const meeting = createSingleMeeting({ scenario, runValues, redactor, clock: timers, admitTarget, readFile }, log);
   const flush = (): void => {
     for (const { factory } of parts) factory.flush?.();
     nextFlush = timers.at(timers.nowMs() + FLUSH_MS, flush);
@@ -122,7 +122,11 @@ function runEndpoints(
     const session = firstSession(scenario, groupIndex, limitMs + 2 * GRACE_MS);
     const values = valuesFor(session, scenario, session.meetingIndex < 0 ? null : meeting.facts());
     const partition = { stripe: 0, stripes: 1, endpointsMax: 1 };
-    run.start({ group, timers, partition, seed: scenario.seed, runStartMs, impairmentsOf: () => [], valuesOf: () => values }, session);
+    const iterations = group.iterations.startShard(partition, 0);
+    run.start(
+      { group, timers, partition, iterations, seed: scenario.seed, runStartMs, impairmentsOf: () => [], valuesOf: () => values },
+      session,
+    );
   };
   const interrupted = new Promise<void>((resolve) => interruption.addEventListener('abort', () => resolve()));
   return runSchedule({ clock: timers, runs, start, stayMs, limitMs, graceMs: GRACE_MS, interrupted });

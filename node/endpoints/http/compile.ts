@@ -42,7 +42,7 @@ const methodOf = (request: HookRequestOptions | JourneyStepOptions): string =>
 
 /** The causes of a journey, besides those of the network, of statuses, and of its checks and captures. */
 const CAUSES = [
-  ...[UNANSWERED, 'never-sent', 'until-unmet', 'body-unreadable'],
+  ...[UNANSWERED, 'never-sent', 'until-unmet', 'not-a-list', 'body-unreadable'],
   ...['redirect-limit', 'redirect-refused', 'target-refused', 'cannot-render'],
 ];
 

@@ -26,13 +26,15 @@ import { allRequestsOf, compileJourney, tagValuesOf } from './compile.ts';
 import { JourneyEndpoint, type JourneyGroup } from './journey.ts';
 import { journeyOnce } from './once.ts';
 import { type HttpOptions, type JourneyStepOptions, optionsSchema } from './options.ts';
-import { listCompiledRequests } from './program.ts';
+import { concurrencyOf, listCompiledRequests } from './program.ts';
 
 /** Millicores per request per second, and for an idle endpoint. Measured with tools/bench/web/http-rate.ts. */
 const MILLICORES_PER_REQUEST = 0.02;
 const MILLICORES_IDLE = 0.02;
 /** Assumed request rate of an endpoint without think times, which sends as fast as the target responds. */
 const REQUESTS_PER_S_UNPACED = 100;
+/** Assumed length of a list that is known only during the run. */
+const CAPTURED_ITEMS_ASSUMED = 5;
 /** Size of the request line, header fields and TCP/IP headers, for the traffic cost estimate. Request bodies are not included. */
 const REQUEST_BITS = 8 * 800;
 
@@ -95,7 +97,7 @@ function estimateWork(steps: readonly JourneyStepOptions[], think: ThinkTime | u
   });
   let total: Work = { requests: 0, thinkMs: 0 };
   for (const step of steps) {
-    const thinkMs = meanMs(step.think ?? (step.url === undefined ? undefined : think));
+    const thinkMs = meanMs(step.think ?? ((step.url ?? step.parallel) === undefined ? undefined : think));
     let round: Work = { requests: step.url === undefined ? 0 : 1, thinkMs };
     const inner = [step.requests ?? [], step.else ?? []].map((each) => estimateWork(each, think));
     round = add(
@@ -104,7 +106,10 @@ function estimateWork(steps: readonly JourneyStepOptions[], think: ThinkTime | u
     );
     const weights = (step.choose ?? []).reduce((sum, { weight }) => sum + weight, 0);
     for (const { weight, requests } of step.choose ?? []) round = add(round, estimateWork(requests, think), weight / weights);
-    total = add(total, round, step.repeat);
+    round = add(round, estimateWork(step.parallel ?? [], undefined));
+    const { forEach = 1, concurrency = 1 } = step;
+    const items = typeof forEach === 'number' ? forEach : typeof forEach === 'string' ? CAPTURED_ITEMS_ASSUMED : forEach.length;
+    total = add(total, { requests: round.requests * items, thinkMs: round.thinkMs * (concurrency > 1 ? 1 : items) }, step.repeat);
   }
   return total;
 }
@@ -141,6 +146,7 @@ async function prepare({
     connections,
     connectionsMax,
     keepAlive,
+    isParallel: concurrencyOf(options.requests) > 1,
     link: connectionSettings,
     timeoutMs,
     metrics: socketMetrics,
@@ -191,7 +197,8 @@ export const endpointType: EndpointType<HttpOptions> = {
   tagValues: tagValuesOf,
   costMillicores,
   uplinkBps: (options) => requestsPerSecond(options) * REQUEST_BITS,
-  connections: ({ connections }) => ({ each: connections === 'per-endpoint' ? 1 : 0, areSpread: false }),
+  connections: ({ connections, requests }) => ({ each: connections === 'per-endpoint' ? concurrencyOf(requests) : 0, areSpread: false }),
+  iterates: true,
   once: journeyOnce,
   prepare,
 };

@@ -5,7 +5,7 @@
 
 import type { Endpoint, EndpointContext } from '../../api/endpoint.ts';
 import { exponentialBackoffMs } from '../../base/backoff.ts';
-import { drawThinkMs, type ThinkTime } from '../../plan/option-schemas.ts';
+import type { Clock } from '../../base/clock.ts';
 import { createCookieJar } from '../../protocols/http/cookies.ts';
 import { HttpSession } from '../../protocols/http/http-session.ts';
 import type { IterationPool } from '../../protocols/http/iteration-pool.ts';
@@ -16,7 +16,8 @@ import type { HttpTransport } from '../../protocols/http/transport/transport.ts'
 import type { Recorder } from '../../stats/stats-types.ts';
 import type { CompiledJourney } from './compile.ts';
 import type { HttpOptions } from './options.ts';
-import { JourneyCursor, type JourneyInstruction } from './program.ts';
+import { listCompiledRequests } from './program.ts';
+import { JourneyRunner, type ProgramEnd, RETRY_PAUSE_MS_MIN, type RunnerOwner } from './runner.ts';
 
 /** State shared by the endpoints of a group. */
 export interface JourneyGroup {
@@ -32,36 +33,45 @@ export interface JourneyGroup {
   readonly active: Set<JourneyEndpoint>;
 }
 
-/** Minimum pause after a failure, so that a journey that cannot send does not block the event loop. */
-const RETRY_PAUSE_MS_MIN = 5;
 /** Upper limit of the exponential backoff between login attempts. */
 const LOGIN_PAUSE_MS_MAX = 60_000;
 /** Fraction of the grace period available to requests. The rest is for cleanup. */
 const GRACE_FRACTION = 0.8;
-/** A loop that makes no request yields to the event loop after this many instructions. */
-const INSTRUCTIONS_PER_YIELD = 1000;
 /** An iteration counts as unsent only if it is at least this late, because the generator itself can lag slightly. */
 const UNSENT_MS_MIN = 500;
 /** Fraction of the grace period available to a request in flight when `after` requests must follow it. */
 const GRACE_FRACTION_WITH_AFTER = 0.4;
 
-export class JourneyEndpoint implements Endpoint {
+export class JourneyEndpoint implements Endpoint, RunnerOwner {
   readonly #group: JourneyGroup;
-  readonly #context: EndpointContext;
+  readonly context: EndpointContext;
   readonly #session: HttpSession;
   readonly #responses: ResponseAccount;
-  #dueMs: number;
-  readonly #cursor = new JourneyCursor();
+  readonly #runner: JourneyRunner;
+  #isIdle = true;
   #isJoined = false;
   /** Time at which the endpoint was asked to leave. */
   #leaveMs = Number.NaN;
 
   constructor(group: JourneyGroup, context: EndpointContext) {
     this.#group = group;
-    this.#context = context;
+    this.context = context;
     this.#responses = new ResponseAccount(context);
     this.#session = new HttpSession(group.transport, context, group.options.cookies ? createCookieJar() : null, this.#responses);
-    this.#dueMs = context.dueMs;
+    this.#runner = new JourneyRunner(this, this.#session, context.dueMs);
+  }
+
+  get options(): HttpOptions {
+    return this.#group.options;
+  }
+
+  get clock(): Clock {
+    return this.#group.transport.clock;
+  }
+
+  onRequest(isOk: boolean): void {
+    this.#isIdle = false;
+    if (isOk) this.#join();
   }
 
   /**
@@ -69,7 +79,7 @@ export class JourneyEndpoint implements Endpoint {
    * immediately for the reason 'now'.
    */
   handleEvent(): void {
-    const { signal, graceMs } = this.#context;
+    const { signal, graceMs } = this.context;
     this.#leaveMs = this.#group.transport.clock.nowMs();
     const graceFraction = this.#group.journey.after.length === 0 ? GRACE_FRACTION : GRACE_FRACTION_WITH_AFTER;
     this.#session.leaveBy(signal.reason === 'now' ? this.#leaveMs : this.#leaveMs + graceMs * graceFraction);
@@ -87,12 +97,12 @@ export class JourneyEndpoint implements Endpoint {
   }
 
   async run(): Promise<void> {
-    const { signal, dueMs } = this.#context;
+    const { signal, dueMs } = this.context;
     signal.addEventListener('abort', this, { once: true });
     this.#group.active.add(this);
-    this.#group.pool?.contribute(this.#context.endpointIndex);
+    this.#group.pool?.contribute(this.context.endpointIndex);
     try {
-      this.#dueMs = dueMs + this.#thinkMs(this.#group.options.start);
+      this.#runner.dueMs = dueMs + this.#runner.thinkMs(this.#group.options.start);
       if (!(await this.#runBefore())) return;
       const isComplete = await this.#runIterations();
       if (signal.reason !== 'now') await this.#runAfter();
@@ -110,43 +120,47 @@ export class JourneyEndpoint implements Endpoint {
     const { journey, transport, options } = this.#group;
     if (journey.before.length === 0) return true;
     const { clock } = transport;
-    const context = this.#context;
+    const context = this.context;
     const { signal } = context;
     for (let failures = 0; ; failures++) {
       const nextMs = await performRequestSteps(journey.before, {
         caller: this.#session,
         clock,
         context,
-        dueMs: this.#dueMs,
+        dueMs: this.#runner.dueMs,
         phase: 'before',
       });
       if (nextMs !== null) {
         this.#session.persistState();
         this.#join();
-        this.#dueMs = nextMs;
+        this.#runner.dueMs = nextMs;
         return true;
       }
       if (options.onFailure === 'leave' || failures + 1 === options.beforeAttemptsMax || signal.aborted) return false;
       const pauseMs = exponentialBackoffMs(Math.max(RETRY_PAUSE_MS_MIN, options.retryPause), failures, LOGIN_PAUSE_MS_MAX);
-      this.#dueMs = Math.max(clock.nowMs(), this.#session.lastEndMs) + pauseMs;
+      this.#runner.dueMs = Math.max(clock.nowMs(), this.#session.lastEndMs) + pauseMs;
       this.#session.resetIteration();
-      if ((await clock.until(this.#dueMs, signal)) === 'aborted') return false;
+      if ((await clock.until(this.#runner.dueMs, signal)) === 'aborted') return false;
     }
   }
 
   /** Returns false if the endpoint ended in the middle of an iteration. */
   async #runIterations(): Promise<boolean> {
-    const { options, iterations, iterationDuration, recentMaxIteration, pool } = this.#group;
-    const { signal } = this.#context;
-    const firstDueMs = this.#dueMs;
+    const { options, journey, iterations, iterationDuration, recentMaxIteration, pool } = this.#group;
+    const { signal } = this.context;
+    const firstDueMs = this.#runner.dueMs;
     const iterationsMax = options.repeat === 'until leave' ? Number.POSITIVE_INFINITY : options.repeat;
     let index = 0;
     let isCutShort = false;
     for (; index < iterationsMax && !signal.aborted && !isCutShort; index++) {
-      if (options.every !== undefined) this.#dueMs = firstDueMs + index * options.every;
+      if (options.every !== undefined) this.#runner.dueMs = firstDueMs + index * options.every;
       if (pool !== null && !(await this.#takeIteration(pool))) break;
-      const startMs = this.#dueMs;
-      const end = await this.#iterate();
+      const startMs = this.#runner.dueMs;
+      if (!this.context.iterations.next(options.iterations)) break;
+      this.#session.resetIteration();
+      this.#isIdle = true;
+      let end = await this.#runner.run(journey.program);
+      if (this.#isIdle && end !== 'session-ended') end = await this.#pauseAfterIdle(end);
       isCutShort = end === 'session-ended';
       if (end !== 'complete') {
         this.#recordUnfinished(startMs);
@@ -166,8 +180,8 @@ export class JourneyEndpoint implements Endpoint {
   /** Takes an iteration only when it is due, so that a waiting endpoint neither holds one back from the others nor leaves with it. */
   async #takeIteration(pool: IterationPool): Promise<boolean> {
     const { clock } = this.#group.transport;
-    const isDue = this.#dueMs <= this.#session.lastEndMs;
-    if (!isDue && pool.left > 0 && (await clock.until(this.#dueMs, this.#context.signal)) === 'aborted') return false;
+    const isDue = this.#runner.dueMs <= this.#session.lastEndMs;
+    if (!isDue && pool.left > 0 && (await clock.until(this.#runner.dueMs, this.context.signal)) === 'aborted') return false;
     return pool.take(1) === 1;
   }
 
@@ -185,9 +199,9 @@ export class JourneyEndpoint implements Endpoint {
   async #iterationEndMs(hasNextIteration: boolean): Promise<number> {
     const { clock } = this.#group.transport;
     const { lastEndMs } = this.#session;
-    if (this.#dueMs <= lastEndMs) return lastEndMs;
-    if (hasNextIteration) await clock.until(this.#dueMs, this.#context.signal);
-    return Math.max(lastEndMs, Math.min(this.#dueMs, clock.nowMs()));
+    if (this.#runner.dueMs <= lastEndMs) return lastEndMs;
+    if (hasNextIteration) await clock.until(this.#runner.dueMs, this.context.signal);
+    return Math.max(lastEndMs, Math.min(this.#runner.dueMs, clock.nowMs()));
   }
 
   /**
@@ -198,69 +212,25 @@ export class JourneyEndpoint implements Endpoint {
     const lateMs = this.#leaveMs - fromMs;
     const dueCount = Math.max(0, Math.min(countMax, Math.floor((lateMs - UNSENT_MS_MIN) / everyMs) + 1));
     const count = this.#group.pool?.take(dueCount) ?? dueCount;
-    const first = this.#group.journey.program.find((instruction) => instruction.op === 'request');
-    if (count < 1 || first?.op !== 'request') return;
-    const { call } = first;
+    const [call] = count < 1 ? [] : listCompiledRequests(this.#group.journey.program);
+    if (call === undefined) return;
     call.metrics?.unsent?.(count, lateMs, lateMs - (count - 1) * everyMs);
     const example = `${call.name}: ${count} scheduled requests were not sent because earlier ones took longer than ${everyMs} ms`;
-    this.#context.fail('never-sent', example, { request: call.name });
+    this.context.fail('never-sent', example, { request: call.name });
   }
 
-  /** Runs one iteration of the journey. 'session-ended' means that the session has ended. */
-  async #iterate(): Promise<'complete' | 'aborted' | 'session-ended'> {
-    const { options, journey, transport } = this.#group;
-    const { program } = journey;
-    const { clock } = transport;
-    const { signal, values, rng } = this.#context;
-    this.#session.resetIteration();
-    let isIdle = true;
-    /** Counts control-flow instructions, in order to yield to the event loop periodically. */
-    let instructionCount = 0;
-    for (let position = 0; position < program.length; ) {
-      const instruction = program[position] as JourneyInstruction;
-      if (instruction.op !== 'request') {
-        if (++instructionCount % INSTRUCTIONS_PER_YIELD === 0 && (await clock.until(clock.nowMs() + 1, signal)) === 'aborted')
-          return 'session-ended';
-        if (instruction.op === 'think') {
-          this.#dueMs = Math.max(this.#dueMs, clock.nowMs()) + this.#thinkMs(instruction.think);
-          if ((await clock.until(this.#dueMs, signal)) === 'aborted') return 'session-ended';
-          position++;
-          continue;
-        }
-        position = this.#cursor.execute(instruction, position, values, this.#session.captured, rng.float);
-        if (this.#cursor.unmetCondition === null) continue;
-        this.#context.fail('until-unmet', `the loop ended without meeting its condition: ${this.#cursor.unmetCondition.description}`);
-        if (options.onFailure === 'continue') continue;
-        return options.onFailure === 'leave' ? 'session-ended' : 'aborted';
-      }
-      const { call, think, repeat } = instruction;
-      isIdle = false;
-      position++;
-      for (let round = 0; round < repeat; round++) {
-        // Skip reading the clock if the request was already due when the previous one ended.
-        const isDue = this.#dueMs <= this.#session.lastEndMs || this.#dueMs <= clock.nowMs();
-        if (!isDue && (await clock.until(this.#dueMs, signal)) === 'aborted') return 'session-ended';
-        if (signal.aborted) return 'session-ended';
-        const outcome = await this.#session.perform(call, this.#dueMs);
-        if (outcome === 'left') return 'session-ended';
-        if (outcome === 'ok') this.#join();
-        // Without this pause, a journey with no think times would flood an unreachable target.
-        const pauseMs = outcome === 'no-answer' ? Math.max(RETRY_PAUSE_MS_MIN, options.retryPause) : 0;
-        this.#dueMs = this.#session.lastEndMs + Math.max(pauseMs, this.#thinkMs(think));
-        if (outcome === 'ok' || options.onFailure === 'continue') continue;
-        return options.onFailure === 'leave' ? 'session-ended' : 'aborted';
-      }
-    }
-    // The iteration made no request, so pause before the next one.
-    if (isIdle) this.#dueMs = Math.max(this.#dueMs, clock.nowMs() + Math.max(RETRY_PAUSE_MS_MIN, options.retryPause));
-    return !isIdle || (await clock.until(this.#dueMs, signal)) === 'due' ? 'complete' : 'session-ended';
+  /** Pauses after an iteration that made no request. */
+  async #pauseAfterIdle(end: ProgramEnd): Promise<ProgramEnd> {
+    const { clock, options } = this;
+    this.#runner.dueMs = Math.max(this.#runner.dueMs, clock.nowMs() + Math.max(RETRY_PAUSE_MS_MIN, options.retryPause));
+    return (await clock.until(this.#runner.dueMs, this.context.signal)) === 'due' ? end : 'session-ended';
   }
 
   /** Performs the `after` requests, within the remaining grace period if the endpoint was asked to leave. */
   async #runAfter(): Promise<void> {
     const { journey, transport } = this.#group;
     if (journey.after.length === 0) return;
-    const context = this.#context;
+    const context = this.context;
     const { clock } = transport;
     if (context.signal.aborted) this.#session.leaveBy(this.#leaveMs + context.graceMs * GRACE_FRACTION);
     await performRequestSteps(journey.after, { caller: this.#session, clock, context, dueMs: clock.nowMs(), phase: 'after' });
@@ -269,10 +239,6 @@ export class JourneyEndpoint implements Endpoint {
   #join(): void {
     if (this.#isJoined) return;
     this.#isJoined = true;
-    this.#context.joined();
-  }
-
-  #thinkMs(think: ThinkTime | undefined): number {
-    return think === undefined ? 0 : drawThinkMs(think, this.#context.rng.float);
+    this.context.joined();
   }
 }

@@ -22,6 +22,7 @@ function stepsOnce(steps: readonly JourneyStepOptions[], defaultThink: ThinkTime
       repeat: step.until !== undefined && step.repeat === 1 ? UNTIL_ROUNDS_MAX : step.repeat,
       stream: step.stream?.duration === undefined ? step.stream : { ...step.stream, duration: Math.min(step.stream.duration, FEED_MS_MAX) },
       requests: step.requests && stepsOnce(step.requests, defaultThink, isPolling),
+      parallel: step.parallel && stepsOnce(step.parallel, undefined, isPolling),
       else: step.else && stepsOnce(step.else, defaultThink, isInLoop),
       choose: step.choose?.map((choice) => ({ ...choice, requests: stepsOnce(choice.requests, defaultThink, isPolling) })),
     };

@@ -1,10 +1,11 @@
 // Schema of `behavior:` for a group with `type: http`. A journey is a list of requests, each with its content, checks
-// on the response, captures and a think time. The list can also contain control-flow steps (`if`, `choose`, `until`),
-// nested to any depth.
+// on the response, captures and a think time. The list can also contain control-flow steps (`if`, `choose`, `until`,
+// `forEach`, `parallel`), nested to any depth.
 
 import { z } from 'zod';
+import { forEachFields } from '../../plan/for-each.ts';
 import { authSchema, BODY_KEYS, callFields, linkFields, methodSchema, stepFields, validateCall } from '../../plan/http-call-schema.ts';
-import { durationSchema, headersSchema, statusesSchema, thinkSchema } from '../../plan/option-schemas.ts';
+import { durationSchema, headersSchema, jsonSchema, nameSchema, statusesSchema, thinkSchema } from '../../plan/option-schemas.ts';
 import { streamSchema, validateStream } from '../../plan/stream-schema.ts';
 import { conditionSchema } from './condition.ts';
 
@@ -26,11 +27,20 @@ const requestFields = {
   until: conditionSchema
     .optional()
     .describe('Repeats the step until this condition is true, at most `repeat` times (by default, until the endpoint leaves).'),
+  ...forEachFields,
+  collect: z.record(nameSchema, jsonSchema).optional().describe('Lists to capture, with one value from each round of `forEach`.'),
+  concurrency: z
+    .int()
+    .min(1)
+    .max(100)
+    .optional()
+    .describe('How many rounds of `forEach` (default 1) or steps of `parallel` (default 6) run at a time.'),
 };
 
-/** A request, a block of nested steps, or a weighted choice. */
+/** A request, a block of nested steps, parallel steps, or a weighted choice. */
 export interface JourneyStepOptions extends z.output<z.ZodObject<typeof requestFields>> {
   readonly requests?: readonly JourneyStepOptions[] | undefined;
+  readonly parallel?: readonly JourneyStepOptions[] | undefined;
   readonly else?: readonly JourneyStepOptions[] | undefined;
   readonly choose?: readonly { readonly weight: number; readonly requests: readonly JourneyStepOptions[] }[] | undefined;
 }
@@ -41,6 +51,7 @@ const stepSchema = z
   .strictObject({
     ...requestFields,
     requests: stepsSchema.optional().describe('A block of steps to which `if`, `repeat` and `until` apply as a whole.'),
+    parallel: stepsSchema.optional().describe('Steps that run at the same time. The journey continues when all have ended.'),
     else: stepsSchema.optional().describe('Steps to run if the `if` condition is false.'),
     choose: z
       .array(
@@ -72,10 +83,15 @@ const REQUEST_ONLY_KEYS = [
 function validateStep(step: JourneyStepOptions, context: z.RefinementCtx): void {
   const reportError = (message: string, key?: string): void =>
     context.addIssue({ code: 'custom', message, ...(key === undefined ? {} : { path: [key] }) });
-  const kinds = (['url', 'requests', 'choose'] as const).filter((key) => step[key] !== undefined);
-  if (kinds.length > 1) reportError(`a step can have only one of url, requests and choose; found ${kinds.join(' and ')}`);
-  if (kinds.length === 0 && step.think === undefined) reportError('a step needs one of url, requests or choose, or only think');
+  const kinds = (['url', 'requests', 'choose', 'parallel'] as const).filter((key) => step[key] !== undefined);
+  if (kinds.length > 1) reportError(`a step can have only one of url, requests, choose and parallel; found ${kinds.join(' and ')}`);
+  if (kinds.length === 0 && step.think === undefined) reportError('a step needs one of url, requests, choose or parallel, or only think');
   if (step.else !== undefined && step.if === undefined) reportError('requires an if in the same step', 'else');
+  if (step.forEach === undefined) {
+    for (const key of ['as', 'collect'] as const) if (step[key] !== undefined) reportError('requires a forEach in the same step', key);
+    if (step.concurrency !== undefined && step.parallel === undefined)
+      reportError('requires forEach or parallel in the same step', 'concurrency');
+  }
   if (step.url !== undefined) return;
   for (const key of REQUEST_ONLY_KEYS) if (step[key] !== undefined) reportError('applies only to a request, but this step has no url', key);
 }

@@ -1,14 +1,31 @@
 // Compiles a journey to a flat list of instructions. Conditions, loops and choices become jumps, so execution is a
-// simple loop however deeply the steps are nested. The module is pure: the caller supplies the values and the random
+// simple loop however deeply the steps are nested. Only `forEach` and `parallel` have programs of their own. The module is pure: the caller supplies the values and the random
 // numbers.
 
+import { compileItemList, type ItemList } from '../../plan/for-each.ts';
 import type { ThinkTime } from '../../plan/option-schemas.ts';
-import type { TemplateValues } from '../../plan/template.ts';
+import { compileJsonTemplate, type Template, type TemplateValues } from '../../plan/template.ts';
 import type { CompiledRequest } from '../../protocols/http/compile-request.ts';
 import { compileCondition, type JourneyCondition } from './condition.ts';
 import type { JourneyStepOptions } from './options.ts';
 
+/** Runs one program for each item of `list`, or without a list, each of `programs`. */
+export interface FanOut {
+  readonly op: 'fan-out';
+  readonly list: ItemList | null;
+  readonly programs: readonly JourneyProgram[];
+  readonly concurrency: number;
+  /** The lists to capture, with one JSON value from each round. */
+  readonly collect: readonly { readonly key: string; readonly template: Template }[];
+  /** The think time after all of them. */
+  readonly think: ThinkTime | undefined;
+}
+
+/** As many as a browser has connections to one host. */
+const PARALLEL_CONCURRENCY_DEFAULT = 6;
+
 export type JourneyInstruction =
+  | FanOut
   | { readonly op: 'request'; readonly call: CompiledRequest; readonly think: ThinkTime | undefined; readonly repeat: number }
   | { readonly op: 'think'; readonly think: ThinkTime }
   /** Continues with the next instruction if the condition is true, otherwise jumps to `otherwise`. */
@@ -28,19 +45,22 @@ export type JourneyInstruction =
 
 export type JourneyProgram = readonly JourneyInstruction[];
 
+/** `loops` numbers the loops of nested programs too, because one cursor runs them all. */
 export function compileJourneyProgram(
   steps: readonly JourneyStepOptions[],
   compileRequestStep: (step: JourneyStepOptions) => CompiledRequest,
   think: ThinkTime | undefined,
+  loops = { count: 0 },
 ): JourneyProgram {
   const program: JourneyInstruction[] = [];
-  let loopCount = 0;
+  const compileNested: CompileNested = (step, nestedThink) => compileJourneyProgram([step], compileRequestStep, nestedThink, loops);
   const createJump = (): { op: 'jump'; to: number } => ({ op: 'jump', to: 0 });
 
   const add = (step: JourneyStepOptions): void => {
     const test = step.if === undefined ? null : { op: 'test' as const, condition: compileCondition(step.if), otherwise: 0 };
     if (test !== null) program.push(test);
-    addRounds(step);
+    if (step.forEach === undefined) addRounds(step);
+    else program.push(compileForEach(step, compileItemList(step.forEach, step.as), think, compileNested));
     if (test === null) return;
     const end = createJump();
     if (step.else !== undefined) program.push(end);
@@ -53,7 +73,7 @@ export function compileJourneyProgram(
     if (url !== undefined && until === undefined)
       return void program.push({ op: 'request', call: compileRequestStep(step), think: step.think ?? think, repeat });
     if (until === undefined && repeat === 1) return addRound(step);
-    const loop = loopCount++;
+    const loop = loops.count++;
     program.push({ op: 'loop-start', loop });
     const to = program.length;
     addRound(step);
@@ -64,6 +84,11 @@ export function compileJourneyProgram(
   const addRound = (step: JourneyStepOptions): void => {
     if (step.url !== undefined)
       return void program.push({ op: 'request', call: compileRequestStep(step), think: step.think ?? think, repeat: 1 });
+    if (step.parallel !== undefined) {
+      const programs = step.parallel.map((branch) => compileNested(branch, undefined));
+      const { concurrency = PARALLEL_CONCURRENCY_DEFAULT } = step;
+      return void program.push({ op: 'fan-out', list: null, programs, concurrency, collect: [], think: step.think ?? think });
+    }
     if (step.choose !== undefined) addChoice(step.choose);
     step.requests?.forEach(add);
     if (step.think !== undefined) program.push({ op: 'think', think: step.think });
@@ -88,6 +113,37 @@ export function compileJourneyProgram(
   return program;
 }
 
+type CompileNested = (step: JourneyStepOptions, think: ThinkTime | undefined) => JourneyProgram;
+
+/** Concurrent rounds are one action of the user, so they have one think time, at their end. */
+function compileForEach(step: JourneyStepOptions, list: ItemList, think: ThinkTime | undefined, compile: CompileNested): FanOut {
+  const { forEach: _list, if: _condition, concurrency = 1, collect = {}, ...round } = step;
+  const isSerial = concurrency === 1;
+  return {
+    op: 'fan-out',
+    list,
+    programs: [isSerial ? compile(round, think) : compile({ ...round, think: undefined }, undefined)],
+    concurrency,
+    collect: Object.entries(collect).map(([name, value]) => ({ key: `captured.${name}`, template: compileJsonTemplate(value) })),
+    think: isSerial ? undefined : (step.think ?? think),
+  };
+}
+
+/** Returns the most requests that the steps can have in flight, if every list is long enough. */
+export function concurrencyOf(steps: readonly JourneyStepOptions[]): number {
+  const widths = steps.map(({ requests = [], choose = [], parallel, forEach, concurrency, else: otherwise = [] }) => {
+    const branches = (parallel ?? []).map((branch) => concurrencyOf([branch])).sort((a, b) => b - a);
+    const running = branches.slice(0, (forEach === undefined && concurrency) || PARALLEL_CONCURRENCY_DEFAULT);
+    const inner = concurrencyOf([...requests, ...choose.flatMap((choice) => choice.requests)]);
+    const round = Math.max(
+      inner,
+      running.reduce((sum, width) => sum + width, 0),
+    );
+    return Math.max(round * (forEach === undefined ? 1 : (concurrency ?? 1)), concurrencyOf(otherwise));
+  });
+  return Math.max(1, ...widths);
+}
+
 /** One endpoint's execution state in a journey program: the round counters of its loops. */
 export class JourneyCursor {
   readonly #rounds: number[] = [];
@@ -96,7 +152,7 @@ export class JourneyCursor {
 
   /** Executes a control-flow instruction and returns the index of the next instruction. */
   execute(
-    instruction: Exclude<JourneyInstruction, { op: 'request' | 'think' }>,
+    instruction: Exclude<JourneyInstruction, { op: 'request' | 'think' | 'fan-out' }>,
     at: number,
     values: TemplateValues,
     captured: TemplateValues,
@@ -130,7 +186,13 @@ export class JourneyCursor {
 }
 
 export const listCompiledRequests = (program: JourneyProgram): CompiledRequest[] =>
-  program.flatMap((instruction) => (instruction.op === 'request' ? [instruction.call] : []));
+  program.flatMap((instruction) =>
+    instruction.op === 'request'
+      ? [instruction.call]
+      : instruction.op === 'fan-out'
+        ? instruction.programs.flatMap(listCompiledRequests)
+        : [],
+  );
 
 /** Returns all requests of a journey, at any depth, with their keys in the options. */
 export function listRequestSteps(
@@ -143,6 +205,7 @@ export function listRequestSteps(
     const inner = [
       ...listRequestSteps(step.requests ?? [], `${key}.requests`),
       ...listRequestSteps(step.else ?? [], `${key}.else`),
+      ...listRequestSteps(step.parallel ?? [], `${key}.parallel`),
       ...choices,
     ];
     return step.url === undefined ? inner : [{ step, key }, ...inner];

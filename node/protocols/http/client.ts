@@ -33,9 +33,10 @@ export class HttpClient implements ExchangeOwner {
   #resolve: (response: HttpResponse) => void = () => {};
   #leaveByMs = Number.POSITIVE_INFINITY;
 
-  constructor(init: HttpClientInit) {
+  /** With `sibling`, the client uses that client's connections, which needs a transport with `isParallel`. */
+  constructor(init: HttpClientInit, sibling?: HttpClient) {
     this.#init = init;
-    this.#connections = emptyEndpointConnections(init.throttle ?? null);
+    this.#connections = sibling === undefined ? emptyEndpointConnections(init.throttle ?? null) : sibling.#connections;
     this.#exchange = new HttpExchange(init.transport.clock, this);
   }
 

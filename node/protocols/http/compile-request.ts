@@ -75,6 +75,8 @@ export interface CompiledRequest {
   readonly fields: readonly string[] | undefined;
   /** The complete request, if no part of it has variables. */
   readonly constant: HttpRequest | undefined;
+  /** Whether it uses entries of the scenario's `values` section. */
+  readonly hasNamedValues: boolean;
   readonly sendOptions: HttpSendOptions;
   readonly expect: readonly StatusRange[];
   /** Maximum retries after a 429 or 503 response. */
@@ -133,6 +135,9 @@ export function compileRequest(
     parsedUrl,
     fields,
     constant: isConstant ? { ...parsedUrl, method, headers: fields, body: body?.constant } : undefined,
+    hasNamedValues: [url, body, ...headers.map(([, value]) => value)].some((part) =>
+      part?.names.some((used) => used.startsWith('values.')),
+    ),
     sendOptions: {
       timeoutMs,
       redirectsMax: defaults.redirectsMax ?? 0,

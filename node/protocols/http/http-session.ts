@@ -90,23 +90,37 @@ export class HttpSession implements RequestObserver {
   #captured: Record<string, string> = {};
   /** The captures that resetIteration() keeps, or null if it keeps nothing. */
   #persistentCaptures: TemplateValues | null = null;
+  #forks: HttpSession[] | null = null;
 
   constructor(
     transport: HttpTransport,
     context: HttpSessionContext,
     cookies: CookieJar | null,
     expectation: RequestExpectation | null = null,
+    sibling?: HttpClient,
   ) {
     this.#expectation = expectation;
     this.#transport = transport;
     this.#context = context;
     this.#cookies = cookies;
-    this.#client = new HttpClient({ transport, cookies, observer: this });
+    this.#client = new HttpClient({ transport, cookies, observer: this }, sibling);
   }
 
   /** The captured values, keyed by their template names (captured.NAME). */
   get captured(): TemplateValues {
     return this.#captured;
+  }
+
+  set captured(values: TemplateValues) {
+    this.#captured = { ...values };
+  }
+
+  /** Returns a session for parallel requests, with the same cookies, connections and expectation. It leaves when this one does. */
+  fork(): HttpSession {
+    const fork = new HttpSession(this.#transport, this.#context, this.#cookies, this.#expectation, this.#client);
+    this.#forks ??= [];
+    this.#forks.push(fork);
+    return fork;
   }
 
   /** Makes the current captures and all cookies, including future ones, persist across iterations. */
@@ -132,6 +146,13 @@ export class HttpSession implements RequestObserver {
    * recent response took.
    */
   reviewPending(nowMs: number): 'streaming' | 'overdue' | null {
+    let state = this.#reviewOwn(nowMs);
+    // A request that is streaming must not hide an overdue one.
+    for (const fork of this.#forks ?? []) if (state !== 'overdue') state = fork.reviewPending(nowMs) ?? state;
+    return state;
+  }
+
+  #reviewOwn(nowMs: number): 'streaming' | 'overdue' | null {
     const compiled = this.#current;
     if (compiled === null || Number.isNaN(this.#waitingSinceMs)) return null;
     const reader = this.#stream?.reader.isOpen === true ? this.#stream.reader : null;
@@ -148,9 +169,11 @@ export class HttpSession implements RequestObserver {
   /** Sets the deadline for leaving. See HttpClient.leaveBy. */
   leaveBy(atMs: number): void {
     this.#client.leaveBy(atMs);
+    for (const fork of this.#forks ?? []) fork.leaveBy(atMs);
   }
 
   cut(): void {
+    for (const fork of this.#forks ?? []) fork.cut();
     this.#client.cut();
   }
 

@@ -1,25 +1,34 @@
 // Renders a compiled request with an endpoint's values, as a pure function. A request without variables was already
 // rendered before the run.
 
-import { missingNames, type Template, type TemplateValues } from '../../plan/template.ts';
+import { missingNames, REQUEST_VALUES, type Template, type TemplateValues } from '../../plan/template.ts';
 import type { CompiledRequest } from './compile-request.ts';
 import type { HttpRequest, SplitUrl } from './types.ts';
 import { resolveLocation, splitUrl, withUrlCredentials } from './url.ts';
 
 /** Returns the request, or an error message if a variable has no value or the URL is invalid. */
-export function renderRequest(compiled: CompiledRequest, values: TemplateValues, captured: TemplateValues): HttpRequest | string {
+export function renderRequest(compiled: CompiledRequest, values: TemplateValues, local: TemplateValues): HttpRequest | string {
   if (compiled.constant !== undefined) return compiled.constant;
+  const captured: Record<string, string> = compiled.hasNamedValues ? { ...local, [REQUEST_VALUES]: new Map() } : local;
   const url = compiled.parsedUrl === undefined ? compiled.url.render(values, captured) : undefined;
   const parsedUrl =
     compiled.parsedUrl ??
     (url === undefined ? undefined : (splitUrl(url) ?? resolveRelativeLink(compiled.baseUrl?.render(values, captured), url)));
   const body = compiled.body?.render(values, captured);
+  if (compiled.hasNamedValues) addRequestParts(captured, compiled.method, parsedUrl, compiled.body === undefined ? '' : body);
   const headers = withUrlCredentials(compiled.fields ?? renderFields(compiled.headers, values, captured), url);
   if (parsedUrl === undefined || headers === undefined || (compiled.body !== undefined && body === undefined)) {
     const missing = [...new Set(templatesOf(compiled).flatMap((template) => missingNames(template, values, captured)))];
     return missing.length > 0 ? `${compiled.name}: no value for ${missing.join(', ')}` : `${compiled.name}: not an http(s) URL: ${url}`;
   }
   return { ...parsedUrl, method: compiled.method, headers, body };
+}
+
+/** Headers are rendered last, so that a signature in one of them can cover the rest of the request. */
+function addRequestParts(local: Record<string, string>, method: string, url: SplitUrl | undefined, body: HttpRequest['body']): void {
+  local['request.method'] = method;
+  if (url !== undefined) local['request.path'] = url.path;
+  if (typeof body === 'string') local['request.body'] = body;
 }
 
 /** Resolves a relative link from a response, such as `/items?page=2`. */

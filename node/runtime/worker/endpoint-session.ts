@@ -11,11 +11,13 @@ import { hashInts, keyedRng, type Rng } from '../../base/rng.ts';
 import { isOrdinaryValue } from '../../base/secrets.ts';
 import type { Impairment } from '../../plan/impairment.ts';
 import type { PlannedSession } from '../../plan/plan-types.ts';
+import { type TemplateValues, VALUE_SOURCE } from '../../plan/template.ts';
 import type { ClientHost, ClientSession, ClientStart } from '../../protocols/clients/types.ts';
 import type { AbandonedStay, Expectation, ExpectationOptions, ExpectationOwner, OpenExpectation } from '../../stats/delivery-account.ts';
 import type { ScoredMedia } from '../../stats/session-rows.ts';
 import { ClientSessions } from './client-sessions.ts';
 import type { GroupPart, WorkerGroup } from './group.ts';
+import { SessionValueSource, type ShardIterations } from './iterations.ts';
 import type { SessionState } from './session-counters.ts';
 import { SessionSecrets } from './session-secrets.ts';
 import type { Timers } from './timers.ts';
@@ -39,11 +41,13 @@ export interface SessionScope {
   readonly group: WorkerGroup;
   readonly timers: Timers;
   readonly partition: EndpointPartition;
+  readonly iterations: ShardIterations;
   readonly seed: number;
   readonly runStartMs: number;
   /** Returns the impairments that faults currently apply to a session. */
   readonly impairmentsOf: (planned: PlannedSession) => readonly Impairment[];
-  readonly valuesOf: (planned: PlannedSession) => Readonly<Record<string, string>>;
+  /** Returns a new object, which the session then owns. */
+  readonly valuesOf: (planned: PlannedSession) => TemplateValues;
   /** The link that the client sessions of one user share. */
   readonly sharedLink?: () => ImpairedLink;
 }
@@ -69,7 +73,8 @@ class EndpointSession implements RunningSession, ClientHost, ExpectationOwner {
   readonly #scope: SessionScope;
   readonly #onEnd: OnSessionEnd;
   #endpoint: Endpoint | null = null;
-  #values: Readonly<Record<string, string>> | null = null;
+  #values: TemplateValues | null = null;
+  #iterations: SessionValueSource | null = null;
   #secrets: SessionSecrets | null = null;
   #rng: Rng | null = null;
   #link: ImpairedLink | null = null;
@@ -103,10 +108,16 @@ class EndpointSession implements RunningSession, ClientHost, ExpectationOwner {
   }
   get values(): Readonly<Record<string, string>> {
     if (this.#values === null) {
-      this.#values = this.#scope.valuesOf(this.planned);
+      const values = this.#scope.valuesOf(this.planned);
+      // A client session gets the source of its user.
+      this.#values = Object.assign(values, { [VALUE_SOURCE]: values[VALUE_SOURCE] ?? this.iterations });
       for (const name of this.#scope.group.secretNames) if (name in this.#values) this.noteValue(name, this.#values[name] as string);
     }
     return this.#values;
+  }
+  get iterations(): SessionValueSource {
+    this.#iterations ??= new SessionValueSource(this.#scope.iterations, this);
+    return this.#iterations;
   }
   get redactor(): Redactor {
     return this.#scope.group.redactor;
@@ -251,6 +262,7 @@ class EndpointSession implements RunningSession, ClientHost, ExpectationOwner {
 
   #run(): Promise<void> {
     try {
+      if (this.#scope.group.takesRowPerSession && !this.iterations.next()) return Promise.resolve();
       this.#endpoint = this.#part.factory.create(this);
       const running = this.#endpoint.run();
       return this.#part.clients.size === 0 ? running : running.finally(() => this.#clients?.close());

@@ -3,6 +3,7 @@
 // group with `impairment` is prepared once per network, so that its measurements carry that tag.
 
 import type { EndpointFactory, EndpointType, GeneratorHealthReporter, GroupContext, TargetAllowlist } from '../../api/endpoint.ts';
+import type { RunValues } from '../../api/value-source.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { ReportError } from '../../base/error-fields.ts';
 import type { Redactor } from '../../base/redactor.ts';
@@ -16,6 +17,7 @@ import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import type { Statistics } from '../../stats/stats.ts';
 import type { Recorder, Tags } from '../../stats/stats-types.ts';
 import { type GroupClient, prepareWithClients } from './client-factories.ts';
+import { GroupIterations } from './iterations.ts';
 import { createSessionCounters, type SessionCounters } from './session-counters.ts';
 
 export interface LevelCounts {
@@ -52,6 +54,9 @@ export interface WorkerGroup {
   /** Counts across all groups of the worker. */
   readonly workerLevels: LevelCounts;
   readonly sessions: SessionCounters;
+  readonly iterations: GroupIterations;
+  /** True if each session takes a new data row, because its type has no iterations of its own. */
+  readonly takesRowPerSession: boolean;
   readonly redactor: Redactor;
   /** Template names of the secret values that differ between sessions. */
   readonly secretNames: ReadonlySet<string>;
@@ -66,6 +71,7 @@ export interface GroupInit extends Pick<WorkerGroup, 'redactor' | 'secretNames' 
   readonly type: EndpointType<unknown>;
   readonly clients?: readonly GroupClient[];
   readonly seed: number;
+  readonly runValues: RunValues;
   readonly countEndpoints: () => number;
   readonly statistics: Statistics;
   readonly clock: Clock;
@@ -93,6 +99,7 @@ export async function prepareGroup(init: GroupInit): Promise<WorkerGroup> {
     throw error;
   }
   const rankOf = endpointRanker('mix', init.seed, group.index);
+  const iterations = new GroupIterations(group, init.runValues, init.countEndpoints);
   return {
     name: group.name,
     gracefulStopMs: group.gracefulStopMs,
@@ -106,6 +113,8 @@ export async function prepareGroup(init: GroupInit): Promise<WorkerGroup> {
       return parts.at(-1) as GroupPart;
     },
     load: { active: 0, activePeak: 0, started: 0, finished: 0, failed: 0 },
+    iterations,
+    takesRowPerSession: iterations.takesRows && type.iterates !== true,
     workerLevels: init.workerLevels,
     redactor: init.redactor,
     secretNames: init.secretNames,

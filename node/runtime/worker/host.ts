@@ -178,10 +178,11 @@ class WorkerHostImpl implements WorkerHost {
       this.#init.send({ type: 'setup-failed', message: result.problems.map((problem) => problem.message).join('\n') });
       return;
     }
-    const { scenario, groups, admitTarget } = result.value;
+    const { scenario, groups, admitTarget, runValues } = result.value;
     const readFile = (path: string): Buffer => readFileSync(join(message.scenarioFolder, path));
     const meetingRegistry = createMeetingRegistry({
       scenario,
+      runValues,
       redactor: this.#redactor,
       clock: this.#timers,
       admitTarget,
@@ -228,11 +229,16 @@ class WorkerHostImpl implements WorkerHost {
     load.begin();
   }
 
-  #scopeOf({ scenario, meetingRegistry, clientFaults }: ReadyState, group: WorkerGroup, { t0Ms, shard }: LoadMessage): SessionScope {
+  #scopeOf(
+    { scenario, meetingRegistry, clientFaults }: ReadyState,
+    group: WorkerGroup,
+    { t0Ms, shard, fromMs }: LoadMessage,
+  ): SessionScope {
     return {
       group,
       timers: this.#timers,
       partition: { stripe: shard.stripe, stripes: shard.stripes, endpointsMax: shard.activeMax },
+      iterations: group.iterations.startShard(shard, fromMs),
       seed: scenario.seed,
       runStartMs: t0Ms,
       impairmentsOf: clientFaults.impairmentsOf,

@@ -1,6 +1,7 @@
 // A worker's registry of meetings: the facts received from the log, and its own requests to create or remove meetings.
 // Results are sent in chunks, so that endpoints elsewhere can start while the remaining meetings are being created.
 
+import type { RunValues } from '../../api/value-source.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Redactor } from '../../base/redactor.ts';
 import type { Trace } from '../../base/trace.ts';
@@ -21,6 +22,7 @@ export interface MeetingRegistry {
 
 export interface MeetingRegistryInit {
   readonly scenario: ValidScenario;
+  readonly runValues: RunValues;
   readonly redactor: Redactor;
   readonly clock: Clock;
   readonly admitTarget: (url: string) => void;

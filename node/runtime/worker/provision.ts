@@ -2,6 +2,7 @@
 // this worker has already created is never created again. If a meeting cannot be created, the request fails with an
 // actionable message (exit 100). If one cannot be removed, the failure is counted and the others are still removed.
 
+import { type RunValues, withValueSource } from '../../api/value-source.ts';
 import { exponentialBackoffMs } from '../../base/backoff.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Redactor } from '../../base/redactor.ts';
@@ -25,6 +26,7 @@ export interface ProvisionInit {
   readonly admitTarget: (url: string) => void;
   /** Returns the template values for one meeting's call. */
   readonly valuesOf: (meeting: number) => TemplateValues;
+  readonly runValues: RunValues;
   readonly redactor: Redactor;
   /** Names of the values of a meeting that are secret. */
   readonly secretCaptures: readonly string[];
@@ -131,14 +133,14 @@ export function createProvisioner(init: ProvisionInit, stopsAtFailure: boolean):
 
 async function callOnce(init: ProvisionInit, call: CompiledRequest, transport: HttpTransport, meeting: number): Promise<CallOutcome> {
   const { clock, signal, redactor } = init;
-  const values = init.valuesOf(meeting);
   const secrets = new SessionSecrets(redactor);
   const noteValue = (key: string, value: string): void => {
     if (init.secretCaptures.includes(key.replace(/^(?:captured|meeting)\./, ''))) secrets.set(key, value);
   };
-  for (const [key, value] of Object.entries(values)) noteValue(key, value);
   const problems: { readonly cause: string; readonly example: string }[] = [];
   const recordProblem = (cause: string, example: string): void => void problems.push({ cause, example: redactor.text(example) });
+  const values = withValueSource(init.valuesOf(meeting), init.runValues, { noteValue, reportGeneratorError: recordProblem }, [meeting]);
+  for (const [key, value] of Object.entries(values)) noteValue(key, value);
   // Meetings belong to different users, so no state carries over from the previous call.
   const session = new HttpSession(
     transport,
@@ -148,7 +150,7 @@ async function callOnce(init: ProvisionInit, call: CompiledRequest, transport: H
   const abortCall = (): void => session.leaveBy(clock.nowMs());
   signal.addEventListener('abort', abortCall, { once: true });
   // Messages concern one meeting, so they name the actual URL.
-  const name = init.call.name ?? `${call.method} ${call.url.render(values) ?? init.call.url}`;
+  const name = init.call.name ?? `${call.method} ${call.url.render(init.valuesOf(meeting)) ?? init.call.url}`;
   const outcome = await session.perform({ ...call, name, descriptions: new ResponseDescriptions() }, clock.nowMs());
   signal.removeEventListener('abort', abortCall);
   secrets.release();

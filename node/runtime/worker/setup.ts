@@ -5,6 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { GeneratorHealthReporter } from '../../api/endpoint.ts';
+import { createRunValues, type RunValues } from '../../api/value-source.ts';
 import type { Clock } from '../../base/clock.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { withholdFromPrograms } from '../../base/programs/program.ts';
@@ -35,6 +36,7 @@ export interface WorkerSetup {
   /** By group index. */
   readonly groups: readonly WorkerGroup[];
   readonly admitTarget: (url: string) => void;
+  readonly runValues: RunValues;
 }
 
 export async function setUpWorker(
@@ -52,6 +54,7 @@ export async function setUpWorker(
   withholdFromPrograms(secrets);
   dependencies.statistics.redactWith(redactor, createTagRedactor(redactor, new Map(secrets.tagValues)));
   const admitTarget = createAdmission(targets);
+  const runValues = createRunValues(parsed.value, dependencies.wallNowMs, runId);
   const groups: WorkerGroup[] = [];
   const workerLevels: LevelCounts = { active: 0, activePeak: 0 };
   for (const group of parsed.value.groups) {
@@ -69,6 +72,7 @@ export async function setUpWorker(
             options: behavior,
           })),
           seed: parsed.value.seed,
+          runValues,
           countEndpoints: () => slotCountOf(parsed.value, group),
           statistics,
           redactor,
@@ -90,7 +94,7 @@ export async function setUpWorker(
       return fail({ code: 'QUILT_WORKER_PREPARE', message: `group ${group.name} (${group.type}): ${(error as Error).message}` });
     }
   }
-  return ok({ scenario: parsed.value, groups, admitTarget });
+  return ok({ scenario: parsed.value, groups, admitTarget, runValues });
 }
 
 /** Returns every selector that the run evaluates: thresholds, the steady state, stop conditions and the triggers of faults. */

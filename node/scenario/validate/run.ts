@@ -7,6 +7,7 @@ import { cumulativeTotal, evenPoints, forEachArrival } from '../../plan/arrivals
 import { curveEndMs, curvePeak, wantedSlots } from '../../plan/load-profile.ts';
 import type { DurationDistribution } from '../../plan/option-schemas.ts';
 import type { ValidGroup } from '../../plan/scenario-types.ts';
+import { mappingOf } from './schema.ts';
 
 /**
  * Margin beyond the planned end and all grace periods, for slow targets and a lost node. The default deadline must
@@ -69,16 +70,38 @@ function allocateRows(groups: readonly ValidGroup[], findings: ScenarioFinding[]
   return groups.map((group) => {
     if (group.data === null || !group.data.unique) return group;
     const first = used.get(group.data.name) ?? 0;
-    const needed = slotsOf(group);
-    used.set(group.data.name, first + needed);
+    const needed = rowsNeededBy(group);
+    const dataRowCount = group.data.perIteration && needed + spareRowsOf(group, groups);
+    used.set(group.data.name, first + (dataRowCount ?? needed));
     const remaining = Math.max(0, group.data.rows.length - first);
     if (needed > remaining) {
       const message = `needs ${needed} unique rows, but ${group.data.file} has ${remaining} left`;
       const hint = first > 0 ? `earlier groups use ${first}` : 'add rows, lower the load, or remove unique';
       findings.push({ path: ['groups', group.name, 'data'], part: 'value', code: 'QUILT_DATA_ROWS', message, hint });
     }
-    return { ...group, dataRowFirst: first };
+    return { ...group, dataRowFirst: first, ...(dataRowCount !== undefined && { dataRowCount }) };
   });
+}
+
+/** Returns the number of iterations if `iterations` or `repeat` fixes it and each of them takes a row, and otherwise null. */
+function fixedIterationsOf(group: ValidGroup): number | null {
+  const { iterations, repeat } = mappingOf(group.behavior);
+  if (group.data?.perIteration === undefined) return null;
+  if (typeof iterations === 'number') return iterations;
+  const hasChurn = group.load.unit === 'endpoints' && group.stay !== null;
+  return typeof repeat === 'number' && !hasChurn ? repeat * slotsOf(group) : null;
+}
+
+const rowsNeededBy = (group: ValidGroup): number => fixedIterationsOf(group) ?? slotsOf(group);
+
+/** The rows that no group is known to need go to the groups whose iterations are not fixed, in proportion to their sizes. */
+function spareRowsOf(group: ValidGroup, groups: readonly ValidGroup[]): number {
+  const sharing = groups.filter(({ data }) => data?.name === group.data?.name);
+  const spare = (group.data?.rows.length ?? 0) - sharing.reduce((sum, each) => sum + rowsNeededBy(each), 0);
+  const open = sharing.filter((each) => fixedIterationsOf(each) === null);
+  const takers = open.length > 0 ? open : sharing;
+  const slots = takers.reduce((sum, each) => sum + slotsOf(each), 0);
+  return takers.includes(group) && spare > 0 ? Math.floor((spare * slotsOf(group)) / Math.max(1, slots)) : 0;
 }
 
 /** Returns the number of slots that the group can use. The number of Poisson arrivals is random, so four standard deviations are added. */

@@ -213,6 +213,7 @@ export async function startCallHarness(init: CallHarnessInit = {}): Promise<Call
     partition: { stripe: 0, stripes: 1, endpointsMax: 1 },
     endpointIndex: 0,
     sessionIndex: 0,
+    iterations: { next: () => true, number: 0, count: 0, rng: createRng(0) },
     values: { 'meeting.passcode': '47' },
     rng: createRng(1),
     dueMs: startMs,

@@ -15,12 +15,14 @@ export interface HttpConnectionsOptions {
   /** Maximum size of a shared pool, per origin. */
   readonly connectionsMax: number;
   readonly keepAlive: boolean;
+  /** An endpoint may have several requests in flight, so with `per-endpoint` it has a pool of its own. */
+  readonly isParallel?: boolean;
 }
 
 export interface HttpConnections {
   /** Returns an endpoint's dispatcher for an origin. `endpoint` holds that endpoint's connections. */
   readonly dispatcherOf: (endpoint: EndpointConnections, origin: string) => RequestDispatcher;
-  /** Closes an endpoint's connection to an origin immediately. A shared pool is not affected. */
+  /** Closes an endpoint's connection to an origin immediately. A pool is not affected. */
   readonly discard: (endpoint: EndpointConnections, origin: string) => void;
   readonly release: (endpoint: EndpointConnections) => void;
   readonly close: () => Promise<void>;
@@ -52,7 +54,7 @@ export const emptyEndpointConnections = (throttle: ReadThrottle | null): Endpoin
 });
 
 export function createHttpConnections(options: HttpConnectionsOptions, sockets: HttpSockets, nowMs: () => number): HttpConnections {
-  const { keepAlive } = options;
+  const { keepAlive, isParallel = false } = options;
   const clients = new Set<Connection>();
   const drop = (client: Connection | null | undefined): void => {
     if (client === null || client === undefined) return;
@@ -72,7 +74,8 @@ export function createHttpConnections(options: HttpConnectionsOptions, sockets: 
     return new Http2Dispatcher({ origin, sockets, nowMs, connectionsMax, fallBack });
   };
   const createClient = (origin: string, throttle: ReadThrottle | null): Connection => {
-    const create = (): Http1Client => new Http1Client({ origin, sockets, nowMs, keepAlive, throttle });
+    const init = { origin, sockets, nowMs, keepAlive, throttle };
+    const create = (): Http1Client | Http1Pool => (isParallel ? new Http1Pool(init, Number.POSITIVE_INFINITY) : new Http1Client(init));
     const client = throttle === null ? withHttp2(origin, 1, create) : create();
     clients.add(client);
     return client;
@@ -80,6 +83,7 @@ export function createHttpConnections(options: HttpConnectionsOptions, sockets: 
   const perEndpoint: HttpConnections = {
     dispatcherOf: (endpoint, origin) => clientOf(endpoint, origin, createClient),
     discard(endpoint, origin) {
+      if (isParallel) return;
       if (endpoint.origin === origin) {
         drop(endpoint.client);
         endpoint.client = null;

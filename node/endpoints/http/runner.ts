@@ -1,0 +1,177 @@
+// Executes a journey program for one endpoint. Every request has a scheduled start time, which is the end of the preceding
+// think time, and its latency is measured from that time. Parallel steps run on further runners, each with its own
+// connections and a copy of the captured values, which are merged when all of them have ended.
+
+import type { EndpointContext } from '../../api/endpoint.ts';
+import type { Clock } from '../../base/clock.ts';
+import { itemValues } from '../../plan/for-each.ts';
+import { drawThinkMs, type ThinkTime } from '../../plan/option-schemas.ts';
+import type { TemplateValues } from '../../plan/template.ts';
+import type { HttpSession } from '../../protocols/http/http-session.ts';
+import type { HttpOptions } from './options.ts';
+import { type FanOut, JourneyCursor, type JourneyInstruction, type JourneyProgram } from './program.ts';
+
+/** Minimum pause after a failure, so that a journey that cannot send does not block the event loop. */
+export const RETRY_PAUSE_MS_MIN = 5;
+/** A loop that makes no request yields to the event loop after this many instructions. */
+const INSTRUCTIONS_PER_YIELD = 1000;
+
+/** `aborted`: a failure ended the iteration. */
+export type ProgramEnd = 'complete' | 'aborted' | 'session-ended';
+
+/** The endpoint that a runner works for. */
+export interface RunnerOwner {
+  readonly options: Pick<HttpOptions, 'onFailure' | 'retryPause'>;
+  readonly clock: Clock;
+  readonly context: EndpointContext;
+  /** Called for each request that was attempted. */
+  onRequest(isOk: boolean): void;
+}
+
+/** One branch of `parallel`, or one round of `forEach`. */
+interface Task {
+  readonly program: JourneyProgram;
+  readonly item: TemplateValues;
+}
+
+export class JourneyRunner {
+  /** The scheduled start of the next request. */
+  dueMs: number;
+  readonly #owner: RunnerOwner;
+  readonly #session: HttpSession;
+  readonly #cursor = new JourneyCursor();
+  /** Counts control-flow instructions, in order to yield to the event loop periodically. */
+  #instructionCount = 0;
+  /** Idle runners for parallel steps. They are kept, so that their connections are reused. */
+  #spares: JourneyRunner[] | null = null;
+
+  constructor(owner: RunnerOwner, session: HttpSession, dueMs: number) {
+    this.#owner = owner;
+    this.#session = session;
+    this.dueMs = dueMs;
+  }
+
+  async run(program: JourneyProgram): Promise<ProgramEnd> {
+    const { options, clock, context } = this.#owner;
+    const { signal, values, rng } = context;
+    const session = this.#session;
+    for (let position = 0; position < program.length; ) {
+      const instruction = program[position] as JourneyInstruction;
+      if (instruction.op !== 'request') {
+        if (this.#mustYield() && (await clock.until(clock.nowMs() + 1, signal)) === 'aborted') return 'session-ended';
+        let end: ProgramEnd = 'complete';
+        if (instruction.op === 'think' || instruction.op === 'fan-out') {
+          end = await (instruction.op === 'think' ? this.#think(instruction.think) : this.#fanOut(instruction));
+          position++;
+        } else {
+          position = this.#cursor.execute(instruction, position, values, session.captured, rng.float);
+          const { unmetCondition } = this.#cursor;
+          if (unmetCondition === null) continue;
+          context.fail('until-unmet', `the loop ended without meeting its condition: ${unmetCondition.description}`);
+          end = this.#endAfterFailure();
+        }
+        if (end === 'complete') continue;
+        return end;
+      }
+      const { call, think, repeat } = instruction;
+      position++;
+      for (let round = 0; round < repeat; round++) {
+        // Skip reading the clock if the request was already due when the previous one ended.
+        const isDue = this.dueMs <= session.lastEndMs || this.dueMs <= clock.nowMs();
+        if (!isDue && (await clock.until(this.dueMs, signal)) === 'aborted') return 'session-ended';
+        if (signal.aborted) return 'session-ended';
+        const outcome = await session.perform(call, this.dueMs);
+        if (outcome === 'left') return 'session-ended';
+        this.#owner.onRequest(outcome === 'ok');
+        // Without this pause, a journey with no think times would flood an unreachable target.
+        const pauseMs = outcome === 'no-answer' ? Math.max(RETRY_PAUSE_MS_MIN, options.retryPause) : 0;
+        this.dueMs = session.lastEndMs + Math.max(pauseMs, this.thinkMs(think));
+        if (outcome !== 'ok' && options.onFailure !== 'continue') return this.#endAfterFailure();
+      }
+    }
+    return 'complete';
+  }
+
+  thinkMs(think: ThinkTime | undefined): number {
+    return think === undefined ? 0 : drawThinkMs(think, this.#owner.context.rng.float);
+  }
+
+  #mustYield(): boolean {
+    this.#instructionCount = (this.#instructionCount + 1) % INSTRUCTIONS_PER_YIELD;
+    return this.#instructionCount === 0;
+  }
+
+  #endAfterFailure(): ProgramEnd {
+    const { onFailure } = this.#owner.options;
+    return onFailure === 'continue' ? 'complete' : onFailure === 'leave' ? 'session-ended' : 'aborted';
+  }
+
+  async #think(think: ThinkTime): Promise<ProgramEnd> {
+    const { clock, context } = this.#owner;
+    this.dueMs = Math.max(this.dueMs, clock.nowMs()) + this.thinkMs(think);
+    return (await clock.until(this.dueMs, context.signal)) === 'aborted' ? 'session-ended' : 'complete';
+  }
+
+  /** Runs the tasks of a step, up to `concurrency` at a time. After a failure that ends the iteration, no further task starts. */
+  async #fanOut(step: FanOut): Promise<ProgramEnd> {
+    const tasks = this.#tasksOf(step);
+    if (tasks === null) return this.#endAfterFailure();
+    const session = this.#session;
+    const before = session.captured;
+    const merged = { ...before };
+    /** By task, the JSON text of each collected value. */
+    const collected: (string | undefined)[][] = [];
+    let end: ProgramEnd = 'complete';
+    let next = 0;
+    const work = async (runner: JourneyRunner): Promise<void> => {
+      while (next < tasks.length && end === 'complete') {
+        const index = next++;
+        const { program, item } = tasks[index] as Task;
+        const start = { ...(step.concurrency === 1 ? merged : before), ...item };
+        runner.#session.captured = start;
+        const taskEnd = await runner.run(program);
+        if (taskEnd === 'session-ended' || end === 'complete') end = taskEnd;
+        const { captured } = runner.#session;
+        if (taskEnd === 'complete')
+          collected[index] = step.collect.map(({ template }) => template.render(this.#owner.context.values, captured));
+        for (const name of Object.keys(start)) if (captured[name] === undefined) delete merged[name];
+        for (const [name, value] of Object.entries(captured)) if (value !== start[name]) merged[name] = value;
+      }
+    };
+    const helpers = Array.from({ length: Math.min(step.concurrency, tasks.length) - 1 }, () => this.#takeSpare());
+    await Promise.all([this, ...helpers].map(work));
+    for (const helper of helpers) this.#join(helper);
+    step.collect.forEach(({ key }, at) => {
+      merged[key] = `[${collected.flatMap((texts) => texts[at] ?? []).join(',')}]`;
+      this.#owner.context.noteValue?.(key, merged[key]);
+    });
+    session.captured = merged;
+    if (end === 'complete') this.dueMs += this.thinkMs(step.think);
+    return end;
+  }
+
+  /** Returns null after it has reported that a list is missing or invalid. */
+  #tasksOf({ programs, list }: FanOut): Task[] | null {
+    if (list === null) return programs.map((program) => ({ program, item: {} }));
+    const { context } = this.#owner;
+    const items = list.render(context.values, this.#session.captured);
+    if (Array.isArray(items)) return items.map((item) => ({ program: programs[0] ?? [], item: itemValues(list.name, item, context) }));
+    if (items === undefined) context.reportGeneratorError('cannot-render', `forEach: no value for ${list.source}`);
+    else context.fail('not-a-list', `forEach: ${list.source} is not a JSON array`);
+    return null;
+  }
+
+  #takeSpare(): JourneyRunner {
+    const spare = this.#spares?.pop() ?? new JourneyRunner(this.#owner, this.#session.fork(), 0);
+    spare.dueMs = this.dueMs;
+    spare.#session.lastEndMs = this.#session.lastEndMs;
+    return spare;
+  }
+
+  #join(helper: JourneyRunner): void {
+    this.dueMs = Math.max(this.dueMs, helper.dueMs);
+    this.#session.lastEndMs = Math.max(this.#session.lastEndMs, helper.#session.lastEndMs);
+    this.#spares ??= [];
+    this.#spares.push(helper);
+  }
+}
